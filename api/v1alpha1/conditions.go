@@ -31,6 +31,8 @@ const (
 	// ConditionSnapshotsUnproved says that the store has snapshots of the cluster for
 	// which nobody vouches: they have no signature, or one that does not fit.
 	ConditionSnapshotsUnproved = "SnapshotsUnproved"
+	// ConditionMarkerUnproved says that the store has a restore's marker that is not obeyed.
+	ConditionMarkerUnproved = "MarkerUnproved"
 	// ConditionSnapshotsVanished says that snapshots which were listed are gone, and that
 	// the controller did not remove them. It stays for a day.
 	ConditionSnapshotsVanished = "SnapshotsVanished"

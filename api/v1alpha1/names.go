@@ -21,6 +21,9 @@ const (
 	// AnnotationRequestedBy on a TalosOperation is the user name of who ordered it. The
 	// gate lets nobody give another name than their own.
 	AnnotationRequestedBy = "quorate.dev/requested-by"
+	// AnnotationResumes on a TalosOperation is the number of the restore from whose marker the
+	// controller made it again. Such an operation ends that restore, and begins none.
+	AnnotationResumes = "quorate.dev/resumes"
 )
 
 // Finalizers.

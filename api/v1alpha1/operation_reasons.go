@@ -34,4 +34,6 @@ const (
 	ReasonDeletionWaits = "DeletionWaits"
 	// ReasonNewerMarker warns of a restore that a newer Quorate began.
 	ReasonNewerMarker = "NewerMarker"
+	// ReasonMarkerUnproved warns of a marker that is not obeyed.
+	ReasonMarkerUnproved = "MarkerUnproved"
 )

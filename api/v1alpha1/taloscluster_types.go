@@ -101,6 +101,25 @@ type TalosClusterStatus struct {
 	// +optional
 	// +kubebuilder:validation:Minimum=0
 	RestoreEpoch int64 `json:"restoreEpoch,omitempty"`
+	// restoreMarker is the marker with which a restore last paused or ended. An
+	// earlier one that somebody puts back into the object store is not obeyed.
+	// +optional
+	RestoreMarker *RestoreMarker `json:"restoreMarker,omitempty"`
+}
+
+// RestoreMarker identifies one write of a restore's marker.
+type RestoreMarker struct {
+	// epoch is the number of the restore.
+	// +required
+	// +kubebuilder:validation:Minimum=0
+	Epoch int64 `json:"epoch"`
+	// sequence rises with each write of the marker.
+	// +required
+	// +kubebuilder:validation:Minimum=0
+	Sequence int64 `json:"sequence"`
+	// ended is true if the restore was completed or given up.
+	// +optional
+	Ended bool `json:"ended,omitempty"`
 }
 
 // ClusterLock is who changes the cluster just now. One change runs at a time.

@@ -10,10 +10,11 @@ expression: |
   && self.?status.?talosClusterID == oldSelf.?status.?talosClusterID
   && self.?status.?removedMembers == oldSelf.?status.?removedMembers
   && self.?status.?restoreEpoch == oldSelf.?status.?restoreEpoch
+  && self.?status.?restoreMarker == oldSelf.?status.?restoreMarker
 message: >-
-  Writing members, lock, clusterID, talosClusterID, removedMembers or restoreEpoch is refused: the controller alone records them. Heal or change the cluster instead, and the controller follows. (cluster-status-is-ours)
+  Writing members, lock, clusterID, talosClusterID, removedMembers, restoreEpoch or restoreMarker is refused: the controller alone records them. Heal or change the cluster instead, and the controller follows. (cluster-status-is-ours)
 messageExpression: |
-  'Writing members, lock, clusterID, talosClusterID, removedMembers or restoreEpoch of %s as %s is refused: the controller alone records them. Heal or change the cluster instead, and the controller follows. (cluster-status-is-ours)'.format([
+  'Writing members, lock, clusterID, talosClusterID, removedMembers, restoreEpoch or restoreMarker of %s as %s is refused: the controller alone records them. Heal or change the cluster instead, and the controller follows. (cluster-status-is-ours)'.format([
     request.name, request.userInfo.username])
 reason: FieldValueForbidden
 fieldPath: .status

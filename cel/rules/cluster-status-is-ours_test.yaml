@@ -8,7 +8,7 @@ defaults:
     status:
       conditions: [{type: Quorate, status: 'True', reason: Quorate}]
       members: [{id: a1, name: cp-1, role: voter, started: true, healthy: true}, {id: a2, name: cp-2, role: voter, started: true, healthy: false}]
-  message: 'Writing members, lock, clusterID, talosClusterID, removedMembers or restoreEpoch of prod as alice@example.com is refused: the controller alone records them. Heal or change the cluster instead, and the controller follows. (cluster-status-is-ours)'
+  message: 'Writing members, lock, clusterID, talosClusterID, removedMembers, restoreEpoch or restoreMarker of prod as alice@example.com is refused: the controller alone records them. Heal or change the cluster instead, and the controller follows. (cluster-status-is-ours)'
 cases:
 - name: an ill member called healthy
   patch: {status: {members: [{id: a1, name: cp-1, role: voter, started: true, healthy: true}, {id: a2, name: cp-2, role: voter, started: true, healthy: true}]}}
@@ -37,6 +37,10 @@ cases:
   old: {status: {talosClusterID: ozNo7rrzFTEzgnFwWaFVz2}}
   patch: {status: {talosClusterID: null}}
   expect: deny
+- name: the last marker forgotten
+  old: {status: {restoreMarker: {epoch: 7, sequence: 40, ended: true}}}
+  patch: {status: {restoreMarker: null}}
+  expect: deny
 - name: the ledger written
   patch: {status: {removedMembers: [{id: a2, name: cp-2, clusterID: cdf818194e3a8c32, state: confirmed, at: '2026-01-31T02:00:00Z'}]}}
   expect: deny
@@ -62,4 +66,4 @@ cases:
   user: {name: 'system:serviceaccount:default:quorate-controller', groups: ['system:serviceaccounts']}
   patch: {status: {members: [{id: a1, name: cp-1, role: voter, started: true, healthy: true}, {id: a2, name: cp-2, role: voter, started: true, healthy: true}]}}
   expect: deny
-  message: 'Writing members, lock, clusterID, talosClusterID, removedMembers or restoreEpoch of prod as system:serviceaccount:default:quorate-controller is refused: the controller alone records them. Heal or change the cluster instead, and the controller follows. (cluster-status-is-ours)'
+  message: 'Writing members, lock, clusterID, talosClusterID, removedMembers, restoreEpoch or restoreMarker of prod as system:serviceaccount:default:quorate-controller is refused: the controller alone records them. Heal or change the cluster instead, and the controller follows. (cluster-status-is-ours)'

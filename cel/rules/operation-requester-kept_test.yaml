@@ -3,7 +3,7 @@ defaults:
   old:
     metadata: {annotations: {quorate.dev/requested-by: bob@example.com}}
     spec: {kind: etcd-restore, clusterRef: {name: prod}, etcdRestore: {backupRef: {name: nightly}, snapshot: etcd-20260131T020000Z.snapshot.age, confirm: prod}}
-  message: 'Changing who ordered an operation is refused: the annotation quorate.dev/requested-by is kept as it was given. Leave it as it is. (operation-requester-kept)'
+  message: 'Changing who ordered an operation is refused: the annotations quorate.dev/requested-by and quorate.dev/resumes are kept as they were given. Leave them as they are. (operation-requester-kept)'
 cases:
 - name: to one's own name
   patch: {metadata: {annotations: {quorate.dev/requested-by: alice@example.com}}}
@@ -18,6 +18,14 @@ cases:
   old: {metadata: {annotations: null}}
   patch: {metadata: {annotations: {quorate.dev/requested-by: bob@example.com}}}
   expect: deny
+- name: one that was made again passed off as an order
+  old: {metadata: {annotations: {quorate.dev/resumes: '7'}}}
+  patch: {metadata: {annotations: {quorate.dev/resumes: null}}}
+  expect: deny
+- name: a note on one that was made again
+  old: {metadata: {annotations: {quorate.dev/resumes: '7'}}}
+  patch: {metadata: {annotations: {example.com/note: x}}}
+  expect: allow
 - name: another annotation
   patch: {metadata: {annotations: {example.com/note: x}}}
   expect: allow

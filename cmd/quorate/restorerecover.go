@@ -25,6 +25,7 @@ type recoverOptions struct {
 	bundle, store        string
 	endpoint, region, ca string
 	nodes, without       []string
+	adoptMarker          bool
 }
 
 func (o *recoverOptions) addFlags(flags *pflag.FlagSet) {
@@ -34,6 +35,7 @@ func (o *recoverOptions) addFlags(flags *pflag.FlagSet) {
 	flags.StringVar(&o.region, "s3-region", v1alpha1.DefaultRegion, "region of the object store")
 	flags.StringVar(&o.ca, "s3-ca", "", "file of the certificates that the object store's is signed by; default: the system's")
 	flags.StringArrayVar(&o.without, "without", nil, "leave a control plane out that does not come back, by its name or its endpoint, once for each; it must stay off until it is wiped. For --recover-cluster")
+	flags.BoolVar(&o.adoptMarker, "adopt-marker", false, "go on with a restore whose marker is not signed for this store, as one that an older Quorate began; you vouch for its plan. For --recover-cluster")
 	flags.StringArrayVar(&o.nodes, "node-endpoint", nil, "machine API of a control plane, once for each; etcd is recovered on the first. Not needed where a restore goes on")
 }
 
@@ -135,7 +137,7 @@ func (o *recoverOptions) recovery(said liveOptions, p *person) (r *recovercluste
 	nodes := &restore.Talos{Bundle: bundle}
 	r = &recovercluster.Recovery{
 		Store: at, At: o.at(), Key: key, Authorities: restoring.Authorities{Etcd: found.Etcd, Kubernetes: found.K8s, OS: found.OS},
-		Nodes: nodes, Etcd: nodes, Folder: folder, Snapshot: said.snapshot, Endpoints: o.nodes, Without: o.without,
+		Nodes: nodes, Etcd: nodes, Folder: folder, Snapshot: said.snapshot, Endpoints: o.nodes, Without: o.without, AdoptMarker: o.adoptMarker,
 		WithoutUndo: said.withoutUndo, AllowUnsigned: said.allowUnsigned, Members: nodes, ClusterID: bundle.ClusterID(),
 		Requester: requesterHere(), Quorate: buildVersion(version, debug.ReadBuildInfo), Now: time.Now, Report: recoverReport(p.err), Preparing: preparingTo(p.err),
 	}

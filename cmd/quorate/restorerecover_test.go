@@ -17,6 +17,7 @@ import (
 	"github.com/quorate/quorate/internal/recovercluster"
 	"github.com/quorate/quorate/internal/restore"
 	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/internal/snapshot/sample"
 	"github.com/quorate/quorate/internal/snapshot/worker"
 	"github.com/quorate/quorate/internal/store"
 )
@@ -82,7 +83,7 @@ func TestRestoreRecoverAsks(t *testing.T) {
 //
 // covers: C-41
 func TestRestoreRecoverGoesOn(t *testing.T) {
-	dir, nodes := t.TempDir(), &joined{}
+	dir, nodes, key := t.TempDir(), &joined{}, sample.Key("prod")
 	at, err := store.NewFolder(dir)
 	check(t, err)
 	folder, err := restore.OpenFolder(filepath.Join(t.TempDir(), "job"), filepath.Join(t.TempDir(), "keys"))
@@ -91,9 +92,9 @@ func TestRestoreRecoverGoesOn(t *testing.T) {
 		Snapshot: restore.Snapshot{Name: lostSnapshot}, Pinned: restore.Pinned{Floor: 1_000_000_000}, StartedAt: time.Now(),
 		State: restoring.State{Step: v1alpha1.StepRejoining, Since: time.Now()}}
 	check(t, m.AddControlPlanes(t.Context(), nodes, []string{"192.0.2.11", "192.0.2.12"}))
-	_, err = restore.Markers{Store: at}.Create(t.Context(), m)
+	_, err = restore.Markers{Store: at, Key: key}.Create(t.Context(), m)
 	check(t, err)
-	r := &recovercluster.Recovery{Store: at, Nodes: nodes, Etcd: nodes, Folder: folder, Quorate: "v1.0.0", Now: time.Now, Limits: restore.Limits{Poll: time.Millisecond}}
+	r := &recovercluster.Recovery{Store: at, Key: key, Nodes: nodes, Etcd: nodes, Folder: folder, Quorate: "v1.0.0", Now: time.Now, Limits: restore.Limits{Poll: time.Millisecond}}
 	var out, errs bytes.Buffer
 	r.Report = recoverReport(&errs)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -106,7 +107,7 @@ func TestRestoreRecoverGoesOn(t *testing.T) {
 	if !strings.Contains(errs.String(), "Running Rejoining") || !strings.Contains(errs.String(), "Take the restore over from a controller that died") || len(nodes.wiped) != 0 {
 		t.Errorf("wiped %v, said %s", nodes.wiped, errs.String())
 	}
-	if m, _, err = (restore.Markers{Store: at}).Load(t.Context()); err != nil || !m.Done {
+	if m, _, err = (restore.Markers{Store: at, Key: key}).Load(t.Context()); err != nil || !m.Done {
 		t.Errorf("the marker is %+v, %v", m, err)
 	}
 }

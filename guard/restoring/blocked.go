@@ -59,6 +59,8 @@ type Unfinished struct {
 type OtherMarker struct {
 	Operation, Snapshot string
 	Step                v1alpha1.RestoreStep
+	// Unproved says why the marker is not obeyed, and the way out. Nothing else is known then.
+	Unproved string
 }
 
 // Silent is a control plane that could not be asked, or whose data could not be read.
@@ -218,7 +220,9 @@ func (p Prospect) others() (out []Block) {
 		out = append(out, blockIf(true, BlockedOperation,
 			"Operation %s of cluster %s is unfinished (%s). Wait until its phase is Completed, or delete it if it must not run.", o.Name, p.Cluster, cmp.Or(o.Phase, v1alpha1.PhasePending))...)
 	}
-	if m := p.Marker; m != nil {
+	if m := p.Marker; m != nil && m.Unproved != "" {
+		out = append(out, blockIf(true, BlockedMarker, "No restore can begin in the store of backup %s: %s.", p.Backup, m.Unproved)...)
+	} else if m != nil {
 		finish := p.Recovery
 		finish.Snapshot = m.Snapshot // beside its marker, no other one is taken
 		out = append(out, blockIf(true, BlockedMarker,

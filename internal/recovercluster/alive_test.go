@@ -75,7 +75,7 @@ func TestNoUndo(t *testing.T) {
 	if err == nil || err.Error() != want || len(n.asked) != 0 {
 		t.Errorf("got %v, asked %v; want %s", err, n.asked, want)
 	}
-	if _, _, err := (restore.Markers{Store: r.Store}).Load(t.Context()); !errors.Is(err, restore.ErrNoMarker) {
+	if _, _, err := r.markers().Load(t.Context()); !errors.Is(err, restore.ErrNoMarker) {
 		t.Errorf("there is a marker: %v", err)
 	}
 	r.WithoutUndo = true

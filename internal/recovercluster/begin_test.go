@@ -62,7 +62,7 @@ func TestTwoBegin(t *testing.T) {
 		if !errors.Is(err, ErrOther) || !strings.Contains(err.Error(), "Leave --snapshot out to go on with that one") || len(n.asked) != 0 {
 			t.Errorf("late %t: got %v, asked %v", late, err, n.asked)
 		}
-		m, _, err := restore.Markers{Store: first.Store}.Load(t.Context())
+		m, _, err := first.markers().Load(t.Context())
 		if err != nil || m.Owner.Identity != "the first" || m.Pinned.Name == "" || !slices.Equal(r.copies(t), []string{m.Pinned.Name, restore.MarkerName}) {
 			t.Errorf("late %t: %v, %+v, the store has %q", late, err, m, r.copies(t))
 		}

@@ -37,6 +37,8 @@ type Recovery struct {
 	Without []string
 	// AllowUnsigned lets a snapshot pass for which nobody can vouch.
 	AllowUnsigned bool
+	// AdoptMarker takes a restore over whose marker has no signature that fits.
+	AdoptMarker bool
 	// WithoutUndo: no snapshot is taken that leads back.
 	WithoutUndo bool
 	// Members give the snapshot that leads back.
@@ -94,6 +96,11 @@ type Plan struct {
 	alive       *restore.Probe
 	// prepared is what was got ready for a restore that is new.
 	prepared *prepare.Preparation
+	// epoch is the number of the restore that goes on.
+	epoch int64
+	// adopted is the marker that a person vouches for, as the plan shows it; version is its.
+	adopted *restore.Marker
+	version store.Version
 }
 
 // Alive is an etcd that has a quorum.
@@ -108,7 +115,11 @@ type Alive struct {
 // Prepare reads the store and says what Run would do. It changes nothing but this
 // process's folder, where the snapshot is checked.
 func (r *Recovery) Prepare(ctx context.Context) (*Plan, error) {
-	m, _, err := restore.Markers{Store: r.Store}.Load(ctx)
+	m, version, err := r.markers().Load(ctx)
+	var unproved *restore.UnprovedError
+	if errors.As(err, &unproved) && r.AdoptMarker {
+		m, err = unproved.Claimed, nil
+	}
 	switch {
 	case errors.Is(err, restore.ErrNoMarker):
 		return r.planNew(ctx)
@@ -117,12 +128,20 @@ func (r *Recovery) Prepare(ctx context.Context) (*Plan, error) {
 	case r.Snapshot != "" && r.Snapshot != m.Snapshot.Name:
 		return nil, other(m)
 	}
-	p, err := planOn(m, r.Without, r.Now())
-	if err == nil {
-		p.Warnings = r.port(ctx, m.Target, m.Node(m.Target).Address)
+	shown := *m // the job leaves machines out by itself
+	p, err := planOn(&shown, r.Without, r.Now())
+	if err != nil {
+		return nil, err
 	}
-	return p, err
+	p.epoch, p.Warnings = m.Epoch, r.port(ctx, shown.Target, shown.Node(shown.Target).Address)
+	if unproved != nil {
+		p.adopted, p.version = m, version
+		p.Warnings = append(p.Warnings, fmt.Sprintf("Nothing shows who wrote the marker: %s. By going on you vouch for all that this plan says, the nodes that are wiped above all.", unproved.Why))
+	}
+	return p, nil
 }
+
+func (r *Recovery) markers() restore.Markers { return restore.Markers{Store: r.Store, Key: r.Key} }
 
 // other names the restore that is on its way.
 func other(m *restore.Marker) error {
@@ -178,9 +197,15 @@ func (r *Recovery) Run(ctx context.Context, p *Plan) (restore.Result, error) {
 		if err := r.begin(ctx, p, identity); err != nil {
 			return restore.Result{}, fmt.Errorf("%w; nothing was changed on the nodes", err)
 		}
+		p.epoch = p.prepared.Epoch
+	}
+	if p.adopted != nil {
+		if _, err := r.markers().Save(ctx, p.adopted, p.version); err != nil {
+			return restore.Result{}, fmt.Errorf("%w; nothing was changed on the nodes. If an older Quorate is still at work, let it end or stop it", err)
+		}
 	}
 	job := &restore.Job{
-		Nodes: r.Nodes, Etcd: r.Etcd, Store: r.Store, Desk: r.Folder, Identity: identity, Ordered: p.GoesOn, Without: r.Without, Log: logr.Discard(), Limits: r.Limits, Report: r.Report,
+		Nodes: r.Nodes, Etcd: r.Etcd, Store: r.Store, Key: r.Key, Epoch: p.epoch, Desk: r.Folder, Identity: identity, Ordered: p.GoesOn, Without: r.Without, Log: logr.Discard(), Limits: r.Limits, Report: r.Report,
 		Decrypt: func(from io.Reader) (io.Reader, error) { return snapshot.Open(from, r.Key) },
 	}
 	return job.Run(ctx)

@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard/restoring"
 	"github.com/quorate/quorate/internal/restore"
+	"github.com/quorate/quorate/internal/store"
 )
 
 // withoutCRDs is said of the snapshot of a world, which has none.
@@ -54,7 +55,7 @@ Everything that was written after the snapshot is lost.
 	if err != nil || result.Outcome != restore.Done {
 		t.Fatalf("%v, %+v", err, result)
 	}
-	m, _, err := restore.Markers{Store: r.Store}.Load(ctx)
+	m, _, err := r.markers().Load(ctx)
 	if err != nil || !m.Done || m.Cluster != "prod" || m.Pinned.Floor < restore.RevisionBump || m.Operation.Requester != "alice" || m.Snapshot.Revision != 11 {
 		t.Errorf("%v, %+v", err, m)
 	}
@@ -136,5 +137,47 @@ func TestRefused(t *testing.T) {
 				t.Errorf("got  %v\nwant %s", err, tt.want)
 			}
 		})
+	}
+}
+
+// A marker as commit 8b7e0f1 wrote it, without a signature, is taken over on a person's word
+// alone, and only as the plan showed it.
+func TestAdoptMarker(t *testing.T) {
+	r, n := world(t)
+	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
+	defer cancel()
+	plan, err := r.Prepare(ctx)
+	must(t, err)
+	must(t, r.begin(ctx, plan, "an older controller"))
+	m, version, err := r.markers().Load(ctx)
+	must(t, err)
+	unsign := func() {
+		m.Sequence++
+		data, err := m.Encode()
+		must(t, err)
+		version, err = r.Store.Replace(ctx, restore.MarkerName, data, version)
+		must(t, err)
+	}
+	unsign()
+	if _, err := r.Prepare(ctx); err == nil || !strings.Contains(err.Error(), "--adopt-marker") {
+		t.Fatalf("without a person's word: %v", err)
+	}
+	r.AdoptMarker = true
+	plan, err = r.Prepare(ctx)
+	must(t, err)
+	if !strings.Contains(strings.Join(plan.Warnings, " "), "you vouch for") {
+		t.Errorf("the plan warns of %q", plan.Warnings)
+	}
+	unsign()
+	if _, err := r.Run(ctx, plan); !errors.Is(err, store.ErrChanged) || len(n.asked) > 0 {
+		t.Fatalf("changed since the plan: %v, and the nodes were asked for %q", err, n.asked)
+	}
+	plan, err = r.Prepare(ctx)
+	must(t, err)
+	if result, err := r.Run(ctx, plan); err != nil || result.Outcome != restore.Done {
+		t.Fatalf("%v, %+v", err, result)
+	}
+	if m, _, err := r.markers().Load(ctx); err != nil || !m.Done {
+		t.Errorf("the controller would find %+v, %v", m, err)
 	}
 }

@@ -238,7 +238,7 @@ func world(t *testing.T) (*Recovery, *nodes) {
 	}
 	r.Members = membersOf{n, func() ([]byte, error) { return nil, errors.New("it gives none") }}
 	n.revision = func() int64 {
-		m, _, err := restore.Markers{Store: at}.Load(t.Context())
+		m, _, err := restore.Markers{Store: at, Key: key}.Load(t.Context())
 		if err != nil {
 			return 0
 		}

@@ -16,7 +16,7 @@ func (p *play) second(id string, ordered bool) *Job {
 	d := &shelfDesk{id: id}
 	p.w.store.desks = append(p.w.store.desks, d)
 	proc := &process{w: p.w, calls: p.calls, id: id, cancel: func() {}}
-	return &Job{Nodes: proc, Etcd: proc, Store: shop{proc}, Desk: desk{proc, d}, Decrypt: unseal, Ordered: ordered, Log: logr.Discard(), Limits: p.limits}
+	return &Job{Nodes: proc, Etcd: proc, Store: shop{proc}, Key: key, Desk: desk{proc, d}, Decrypt: unseal, Ordered: ordered, Log: logr.Discard(), Limits: p.limits}
 }
 
 // A person's command takes the restore over at any time while a process is at work. That

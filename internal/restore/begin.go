@@ -1,6 +1,7 @@
 package restore
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -75,14 +76,17 @@ func (r *run) own(ctx context.Context, local *Marker) (Result, error) {
 	switch {
 	case errors.Is(err, ErrNoMarker) && local != nil:
 		return Result{Outcome: Lost, Marker: *local, Why: "The restore is over: " + err.Error() + " in the object store any more."}, nil
-	case errors.Is(err, ErrNoMarker), errors.Is(err, ErrNewerMarker), errors.Is(err, ErrMarker), ctx.Err() != nil:
+	case errors.Is(err, ErrNoMarker), Unusable(err), ctx.Err() != nil:
 		return Result{}, errors.Join(err, ctx.Err())
 	case err != nil:
 		return r.alone(local, err)
 	}
+	if is.Epoch != r.Epoch {
+		return Result{Outcome: Lost, Marker: *cmp.Or(local, is), Why: "The restore is over: the object store has the marker of another one."}, nil
+	}
 	m := is
 	if is.Owner.Identity == r.identity {
-		if local != nil && local.Fence == is.Fence && local.Owner.Identity == r.identity && local.Sequence > is.Sequence {
+		if local != nil && local.Epoch == is.Epoch && local.Fence == is.Fence && local.Owner.Identity == r.identity && local.Sequence > is.Sequence {
 			m = local
 		}
 	} else if now := r.Clock.Now(); !r.Ordered && now.Before(is.Owner.Expires) {
@@ -127,6 +131,9 @@ func (r *run) claim(ctx context.Context, m *Marker, sequence int64, version stor
 		}
 		m.Failure, m.TargetWipes, m.Since = "", 0, r.Clock.Now()
 		m.Done = false
+		// A person's order is later than all markers before it, also than those that somebody
+		// has replaced by an earlier one.
+		m.Sequence = max(m.Sequence, r.Clock.Now().UnixMilli())
 	}
 	m.Owner.Expires = r.Clock.Now().Add(r.Limits.Hold)
 	m.Sequence = max(m.Sequence, sequence)

@@ -18,9 +18,11 @@ var (
 	ErrNoMarker = errors.New("there is no marker of a restore")
 )
 
-// Encode writes the marker as it is stored.
-func (m *Marker) Encode() ([]byte, error) {
-	data, err := json.MarshalIndent(m, "", "  ")
+// Encode writes the marker as the folder has it, without a signature.
+func (m *Marker) Encode() ([]byte, error) { return encode(m) }
+
+func encode(marker any) ([]byte, error) {
+	data, err := json.MarshalIndent(marker, "", "  ")
 	if err != nil {
 		return nil, fmt.Errorf("write the marker of the restore: %w", err)
 	}

@@ -16,6 +16,13 @@
 // happened. Such a process may wipe a node once more than needed, and never one of the
 // recovered etcd.
 //
+// # Which marker is believed
+//
+// Whoever can write to the store can write a marker. So each is signed with the cluster's
+// key, for its store, and [Markers.Load] gives no other. An earlier marker that somebody
+// puts back is told by what the TalosCluster's status records of the last restore that
+// paused or ended. The folder is this process's own, and its marker is not signed.
+//
 // # Whose the restore is
 //
 // The owner in the marker may act until it expires, and stops a margin earlier by its

@@ -49,7 +49,7 @@ func TestHoldOutlastsALeave(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newPlay()
 		p.begin()
-		m, version, err := Markers{p.second("x", false).Store}.Load(t.Context())
+		m, version, err := p.second("x", false).markers().Load(t.Context())
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -58,12 +58,12 @@ func TestHoldOutlastsALeave(t *testing.T) {
 		job.Clock, job.Log = clock.RealClock{}, logr.Discard()
 		h := hold{job: job, marker: m, version: version, leaving: time.Now().Add(talos.LeaveNeeds)}
 		h.release(t.Context())
-		if is, _, err := (Markers{job.Store}).Load(t.Context()); err != nil || !is.Owner.Expires.Equal(until) {
+		if is, _, err := job.markers().Load(t.Context()); err != nil || !is.Owner.Expires.Equal(until) {
 			t.Errorf("the hold ends at %v, %v; want %v", is.Owner.Expires, err, until)
 		}
 		<-time.After(talos.LeaveNeeds)
 		h.release(t.Context())
-		if is, _, err := (Markers{job.Store}).Load(t.Context()); err != nil || is.Owner.Expires.After(time.Now()) {
+		if is, _, err := job.markers().Load(t.Context()); err != nil || is.Owner.Expires.After(time.Now()) {
 			t.Errorf("the hold ends at %v, %v; want it to be over", is.Owner.Expires, err)
 		}
 	})

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/quorate/quorate/internal/snapshot/sample"
 	"github.com/quorate/quorate/internal/store"
 )
 
@@ -46,6 +47,17 @@ func (s *shelf) put(name string, data []byte) store.Version {
 
 // shop is the store as a process sees it.
 type shop struct{ p *process }
+
+func (shop) Place() string { return "s3://backups/prod/" }
+
+// key is the cluster's.
+var key = sample.Key("prod")
+
+// mark stores a marker as a holder of the key does.
+func (s *shelf) mark(m *Marker) {
+	data, _ := Markers{Store: shop{}, Key: key}.signed(m)
+	s.put(MarkerName, data)
+}
 
 var errGone = fmt.Errorf("the store: %w", store.ErrUnreachable)
 

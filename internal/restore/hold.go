@@ -93,7 +93,7 @@ func (h *hold) check(ctx context.Context) error {
 			return lostTo(is)
 		case err == nil:
 			h.know(is, version)
-		case errors.Is(err, ErrNoMarker), errors.Is(err, ErrNewerMarker), errors.Is(err, ErrMarker):
+		case errors.Is(err, ErrNoMarker), Unusable(err):
 			return fmt.Errorf("%w: %w", errLost, err)
 		}
 	}
@@ -125,13 +125,14 @@ func (h *hold) release(ctx context.Context) {
 }
 
 func (h *hold) mine(is *Marker) bool {
-	return is.Owner.Identity == h.marker.Owner.Identity && is.Fence == h.marker.Fence
+	return is.Epoch == h.marker.Epoch && is.Owner.Identity == h.marker.Owner.Identity && is.Fence == h.marker.Fence
 }
 
 // know takes the version of what the store has of this very owner.
 func (h *hold) know(is *Marker, version store.Version) {
 	h.version = version
 	h.behind = is.Sequence != h.marker.Sequence
+	h.marker.Sequence = max(h.marker.Sequence, is.Sequence)
 }
 
 func lostTo(is *Marker) error {
@@ -141,7 +142,7 @@ func lostTo(is *Marker) error {
 func (h *hold) load(ctx context.Context) (*Marker, store.Version, error) {
 	ctx, cancel := context.WithTimeout(ctx, callStore)
 	defer cancel()
-	m, version, err := Markers{h.job.Store}.Load(ctx)
+	m, version, err := h.job.markers().Load(ctx)
 	h.heard(err)
 	return m, version, err
 }
@@ -165,14 +166,14 @@ func (h *hold) push(ctx context.Context) error {
 	if errors.Is(err, store.ErrChanged) || errors.Is(err, store.ErrNotFound) {
 		is, version, loadErr := h.load(ctx)
 		switch {
-		case errors.Is(loadErr, ErrNoMarker):
+		case errors.Is(loadErr, ErrNoMarker), Unusable(loadErr):
 			return fmt.Errorf("%w: %w", errLost, loadErr)
 		case loadErr != nil:
 			return loadErr
 		case !h.mine(is):
 			return lostTo(is)
 		}
-		h.version = version
+		h.version, h.marker.Sequence = version, max(h.marker.Sequence, is.Sequence+1)
 		err = h.put(ctx)
 	}
 	return err
@@ -181,7 +182,7 @@ func (h *hold) push(ctx context.Context) error {
 func (h *hold) put(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, callStore)
 	defer cancel()
-	version, err := Markers{h.job.Store}.put(ctx, h.marker, h.version)
+	version, err := h.job.markers().put(ctx, h.marker, h.version)
 	h.heard(err)
 	if err == nil {
 		h.version, h.behind, h.savedAt = version, false, h.job.Clock.Now()

@@ -10,6 +10,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard/restoring"
+	"github.com/quorate/quorate/internal/snapshot"
 )
 
 // Limits are how long things may take; 0 is the default.
@@ -30,6 +31,10 @@ type Job struct {
 	Etcd  Etcd
 	// Store is nil if there is none to be had, and then the folder alone is trusted.
 	Store Store
+	// Key signs the marker in the store.
+	Key *snapshot.Key
+	// Epoch is that of the restore that the job is for. It takes no other one over.
+	Epoch int64
 	// Desk is the folder; nil without one.
 	Desk Desk
 	// Decrypt opens the pinned ciphertext.
@@ -83,6 +88,8 @@ type Result struct {
 }
 
 // Run works until the job is done, fails for good, or is another's. The error is the
-// context's, or says why the restore could not be begun: ErrNoMarker, ErrNewerMarker
-// or ErrMarker. A panic is a final failure.
+// context's, or says why the restore could not be begun: ErrNoMarker, or one that
+// is [Unusable]. A panic is a final failure.
 func (j *Job) Run(ctx context.Context) (Result, error) { return j.run(ctx) }
+
+func (j *Job) markers() Markers { return Markers{Store: j.Store, Key: j.Key} }

@@ -8,7 +8,9 @@ import (
 )
 
 // Schema is the form of markers that this version writes. Since 2 the copy has a name of
-// its own and machines may be left out: who knows 1 alone would miss both.
+// its own and machines may be left out: who knows 1 alone would miss both. The
+// signature did not raise it: a rewind may bring back a manager that knows none, and that
+// one has to end the restore.
 const Schema = 2
 
 // MarkerName is the marker's in the store, beside the backups.

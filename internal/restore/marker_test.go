@@ -53,7 +53,7 @@ func TestMarkers(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	all, ctx := Markers{s}, context.Background()
+	all, ctx := Markers{Store: s, Key: key}, context.Background()
 	if _, _, err := all.Load(ctx); !errors.Is(err, ErrNoMarker) {
 		t.Errorf("got %v, want ErrNoMarker", err)
 	}

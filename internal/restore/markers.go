@@ -6,13 +6,22 @@ import (
 	"fmt"
 	"io"
 
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/store"
 )
 
-// Markers keep the marker in the store, by compare-and-swap.
-type Markers struct{ Store Store }
+// Markers keep the marker in the store, signed and by compare-and-swap.
+type Markers struct {
+	Store Store
+	// Key is the cluster's. Without it no marker is believed.
+	Key *snapshot.Key
+	// Cluster is the TalosCluster that the marker has to be of; nil where no API answers.
+	Cluster *v1alpha1.TalosCluster
+}
 
-// Load reads the marker: ErrNoMarker, ErrNewerMarker, ErrMarker, or the store's error.
+// Load reads the marker. It fails with ErrNoMarker, with an error that is [Unusable], or
+// with the store's.
 func (s Markers) Load(ctx context.Context) (*Marker, store.Version, error) {
 	r, info, err := s.Store.Get(ctx, MarkerName)
 	if errors.Is(err, store.ErrNotFound) {
@@ -27,14 +36,20 @@ func (s Markers) Load(ctx context.Context) (*Marker, store.Version, error) {
 		return nil, "", fmt.Errorf("read %s: %w", MarkerName, err)
 	}
 	m, err := Decode(data)
-	return m, info.Version, err
+	if err != nil {
+		return nil, info.Version, err
+	}
+	if why := s.doubt(m, data); why != nil {
+		return nil, info.Version, &UnprovedError{Claimed: m, Why: why}
+	}
+	return m, info.Version, nil
 }
 
 // Create writes the marker if there is none; store.ErrExists if there is.
 func (s Markers) Create(ctx context.Context, m *Marker) (store.Version, error) {
 	m.Schema = Schema
 	m.Sequence++
-	data, err := m.Encode()
+	data, err := s.signed(m)
 	if err != nil {
 		return "", err
 	}
@@ -81,7 +96,7 @@ func (s Markers) Save(ctx context.Context, m *Marker, v store.Version) (store.Ve
 
 func (s Markers) put(ctx context.Context, m *Marker, v store.Version) (store.Version, error) {
 	m.Schema = max(m.Schema, Schema) // what is written may have what an older form has not
-	data, err := m.Encode()
+	data, err := s.signed(m)
 	if err != nil {
 		return "", err
 	}

@@ -68,6 +68,7 @@ type Store interface {
 	Replace(ctx context.Context, name string, data []byte, v store.Version) (store.Version, error)
 	Remove(ctx context.Context, name string, v store.Version) error
 	Get(ctx context.Context, name string) (io.ReadCloser, store.Info, error)
+	Place() string
 }
 
 // Desk is the job's folder, which outlives the container and not the pod.

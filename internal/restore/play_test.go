@@ -81,9 +81,8 @@ func (p *play) mark() {
 	if p.prepare != nil {
 		p.prepare(p.w, m)
 	}
-	data, _ := m.Encode()
-	p.w.store.put(MarkerName, data)
-	p.desk.marker = data
+	p.w.store.mark(m)
+	p.desk.marker, _ = m.Encode()
 }
 
 // run plays it to its end, process after process.
@@ -105,7 +104,7 @@ func (p *play) process() bool {
 	defer cancel()
 	proc := &process{w: p.w, calls: p.calls, id: p.desk.id, cancel: cancel}
 	own := p.host(proc)
-	job := &Job{Nodes: proc, Etcd: proc, Store: shop{proc}, Desk: desk{proc, p.desk}, Decrypt: unseal, Identity: p.desk.id,
+	job := &Job{Nodes: proc, Etcd: proc, Store: shop{proc}, Key: key, Desk: desk{proc, p.desk}, Decrypt: unseal, Identity: p.desk.id,
 		Here: own, Ordered: p.ordered, Log: logr.Discard(), Limits: p.limits, Report: func(g Progress) { p.notes = append(p.notes, g.Note) }}
 	result, err := job.Run(ctx)
 	p.ordered = false

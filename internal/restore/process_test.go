@@ -73,8 +73,7 @@ func (p *process) do(name string, gone error, act func() error) error {
 	if p.calls.fault.kind == "taken" { // by a person's command, at this very moment
 		m, _ := Decode(w.store.objects[MarkerName].data)
 		m.Fence, m.Owner.Identity = m.Fence+1, "a person"
-		data, _ := m.Encode()
-		w.store.put(MarkerName, data)
+		w.store.mark(m)
 		return act()
 	}
 	if name, ok := strings.CutPrefix(p.calls.fault.kind, "boot:"); ok { // so fast that nobody saw it

@@ -32,7 +32,8 @@ func TestAddControlPlanes(t *testing.T) {
 		if err := m.AddControlPlanes(context.Background(), job.Nodes, []string{"192.0.2.1", "192.0.2.2", "192.0.2.3"}); err != nil {
 			t.Fatal(err)
 		}
-		_, err := (Markers{job.Store}).Create(context.Background(), m)
+		job.Epoch = m.Epoch
+		_, err := job.markers().Create(context.Background(), m)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -33,6 +33,7 @@ type Reach struct {
 	storeErr  error // why there is none
 	bundle    *bundle
 	bundleErr error
+	cluster   *v1alpha1.TalosCluster
 	machines  []v1alpha1.TalosMachine
 	access    *controlplane.Access
 	beside    stored.Beside
@@ -54,7 +55,7 @@ type bundle struct {
 // neither the store's nor the cluster's can be had.
 func Reacher(kube client.Reader) Open {
 	return func(ctx context.Context, cluster *v1alpha1.TalosCluster, backup *v1alpha1.TalosEtcdBackup, machines []v1alpha1.TalosMachine) (Beyond, error) {
-		r := &Reach{machines: machines, access: controlplane.New(kube, talos.Timeouts{}), beside: stored.Beside{Known: stored.KnownOf(backup)}}
+		r := &Reach{cluster: cluster, machines: machines, access: controlplane.New(kube, talos.Timeouts{}), beside: stored.Beside{Known: stored.KnownOf(backup)}}
 		r.store, r.storeErr = store.FromBackup(ctx, kube, backup)
 		r.bundle, r.bundleErr = readBundle(ctx, kube, cluster)
 		if r.storeErr != nil && r.bundleErr != nil {

@@ -177,8 +177,15 @@ func TestReachMarker(t *testing.T) {
 			if m, err := r.Marker(t.Context()); m != nil || err != nil {
 				t.Fatalf("%v, %v", m, err)
 			}
-			_, err := r.store.Create(t.Context(), restore.MarkerName, []byte(tt.data))
+			version, err := r.store.Create(t.Context(), restore.MarkerName, []byte(tt.data))
 			must(t, err)
+			if whole, err := restore.Decode([]byte(tt.data)); err == nil {
+				if m, err := r.Marker(t.Context()); err != nil || m.Operation != "" || !strings.Contains(m.Unproved, "it is not signed") {
+					t.Errorf("before it is signed: %v, %+v", err, m)
+				}
+				_, err = restore.Markers{Store: r.store, Key: r.bundle.key}.Save(t.Context(), whole, version)
+				must(t, err)
+			}
 			m, err := r.Marker(t.Context())
 			if err != nil || m == nil || m.Operation != tt.operation || string(m.Step) != tt.step {
 				t.Errorf("%v, %+v", err, m)

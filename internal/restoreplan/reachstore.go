@@ -68,11 +68,19 @@ func (r *Reach) Marker(ctx context.Context) (*restoring.OtherMarker, error) {
 	if r.storeErr != nil {
 		return nil, r.storeErr
 	}
-	m, _, err := restore.Markers{Store: r.store}.Load(ctx)
+	markers := restore.Markers{Store: r.store, Cluster: r.cluster}
+	if r.bundleErr == nil {
+		markers.Key = r.bundle.key
+	}
+	m, _, err := markers.Load(ctx)
 	switch {
-	case errors.Is(err, restore.ErrNoMarker):
+	case errors.Is(err, restore.ErrNoMarker), errors.Is(err, restore.ErrEnded):
 		return nil, nil
-	case errors.Is(err, restore.ErrNewerMarker), errors.Is(err, restore.ErrMarker):
+	case errors.Is(err, restore.ErrNoKey):
+		return &restoring.OtherMarker{Operation: "unknown", Step: "a step that cannot be checked without the secrets bundle"}, nil
+	case errors.As(err, new(*restore.UnprovedError)):
+		return &restoring.OtherMarker{Unproved: err.Error()}, nil
+	case restore.Unusable(err):
 		return &restoring.OtherMarker{Operation: "unknown", Step: "a step that this version cannot read"}, nil
 	case err != nil:
 		return nil, err

@@ -19,6 +19,8 @@ const purpose = "quorate.dev/snapshot/1"
 type Key struct {
 	identity  *age.X25519Identity
 	recipient *age.X25519Recipient
+	// signing is the key of signatures.
+	signing []byte
 }
 
 // DeriveKey derives it from a secrets bundle in YAML by HKDF-SHA256 over cluster.id,
@@ -56,7 +58,11 @@ func keyOf(secret []byte) (*Key, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w: no key follows from it", ErrBundle)
 	}
-	return &Key{identity: identity, recipient: identity.Recipient()}, nil
+	mac, err := hkdf.Key(sha256.New, []byte(identity.String()), nil, signing, sha256.Size)
+	if err != nil {
+		return nil, fmt.Errorf("derive the key of signatures: %w", err)
+	}
+	return &Key{identity: identity, recipient: identity.Recipient(), signing: mac}, nil
 }
 
 // Fingerprint tells keys apart and gives nothing away: the SHA-256 of the recipient,

@@ -1,7 +1,6 @@
 package snapshot
 
 import (
-	"crypto/hkdf"
 	"crypto/hmac"
 	"crypto/sha256"
 	"encoding/binary"
@@ -41,11 +40,7 @@ func (k *Key) Signature(object []byte, about ...string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	sum, err := k.sign(signed, about)
-	if err != nil {
-		return "", err
-	}
-	return signatureKind + hex.EncodeToString(sum), nil
+	return k.sign(signed, about), nil
 }
 
 // CheckSignature fails with ErrUnsigned or ErrSignature unless the object has the signature
@@ -58,11 +53,7 @@ func (k *Key) CheckSignature(object []byte, about ...string) error {
 	if signature == "" {
 		return ErrUnsigned
 	}
-	want, err := k.Signature(signed, about...)
-	if err != nil {
-		return err
-	}
-	if !hmac.Equal([]byte(signature), []byte(want)) {
+	if !hmac.Equal([]byte(signature), []byte(k.sign(signed, about))) {
 		return ErrSignature
 	}
 	return nil
@@ -90,16 +81,12 @@ func withoutSignature(object []byte) (signed []byte, signature string, err error
 	return signed, signature, nil
 }
 
-func (k *Key) sign(object []byte, about []string) ([]byte, error) {
-	key, err := hkdf.Key(sha256.New, []byte(k.identity.String()), nil, signing, sha256.Size)
-	if err != nil {
-		return nil, fmt.Errorf("derive the key of signatures: %w", err)
-	}
-	mac := hmac.New(sha256.New, key)
+func (k *Key) sign(object []byte, about []string) string {
+	mac := hmac.New(sha256.New, k.signing)
 	for _, part := range append(about[:len(about):len(about)], string(object)) {
 		// With its length before it, no part can be moved into the next one.
 		mac.Write(binary.BigEndian.AppendUint64(nil, uint64(len(part))))
 		mac.Write([]byte(part))
 	}
-	return mac.Sum(nil), nil
+	return signatureKind + hex.EncodeToString(mac.Sum(nil))
 }

@@ -54,6 +54,8 @@ func (f *folder) Sweep(_ context.Context, before time.Time) error {
 
 func (f *folder) path(name string) string { return filepath.Join(f.dir, name) }
 
+func (*folder) Place() string { return "folder" }
+
 func (f *folder) Probe(ctx context.Context) error { return probe(ctx, f) }
 
 func (f *folder) Get(ctx context.Context, name string) (io.ReadCloser, Info, error) {

@@ -169,6 +169,8 @@ func (o Options) retryer() aws.Retryer {
 
 func (b *bucket) key(name string) *string { return aws.String(b.prefix + name) }
 
+func (b *bucket) Place() string { return "s3://" + b.bucket + "/" + b.prefix }
+
 func (b *bucket) Probe(ctx context.Context) error { return probe(ctx, b) }
 
 // metaPut names the metadata by which a writer knows its own object again, after an

@@ -75,6 +75,9 @@ type Store interface {
 	// Probe asks whether the store holds to the conditions of writes: ErrUnconditional
 	// if not. It writes an object of its own and removes it.
 	Probe(ctx context.Context) error
+	// Place names where the objects are, in the same way for all who reach them: without
+	// the endpoint or the path, which differ with where somebody stands.
+	Place() string
 }
 
 // Sweeper removes what writers left that died while they put an object: parts that no

@@ -2,6 +2,8 @@ package talos
 
 import (
 	"context"
+	"fmt"
+	"slices"
 
 	"github.com/siderolabs/talos/pkg/machinery/api/machine"
 	"github.com/siderolabs/talos/pkg/machinery/constants"
@@ -31,6 +33,11 @@ func NewRestorer(b *Bundle, o Options) (*Restorer, error) {
 // reset while the first runs. Another boot ID is the only proof. After an error it is
 // open whether it happens.
 func (r *Restorer) Reset(ctx context.Context, volumes []string) error {
+	for _, label := range volumes {
+		if !slices.Contains(promotable, label) {
+			return fmt.Errorf("reset the node: %w: %q", ErrVolume, label)
+		}
+	}
 	request := &machine.ResetRequest{Reboot: true, Mode: machine.ResetRequest_SYSTEM_DISK}
 	for _, label := range append([]string{constants.EphemeralPartitionLabel}, volumes...) {
 		request.SystemPartitionsToWipe = append(request.SystemPartitionsToWipe, &machine.ResetPartitionSpec{Label: label, Wipe: true})

@@ -122,6 +122,16 @@ func TestWhatARestoreAsksFor(t *testing.T) {
 	}
 }
 
+// The volumes come from a marker, for which a person may have vouched without reading it.
+func TestResetWipesNoOtherVolume(t *testing.T) {
+	b := loadBundle(t)
+	s := newServer(t, b, nil)
+	err := newRestorer(t, b, Options{Address: s.address}).Reset(t.Context(), []string{"ETCD", "STATE"})
+	if !errors.Is(err, ErrVolume) || len(s.played.asked) > 0 {
+		t.Errorf("got %v, and the node was asked for %v", err, s.played.asked)
+	}
+}
+
 // A node that is booting is waited for, and one that has data is asked what they are:
 // neither is a failure.
 func TestAnswersToABootstrap(t *testing.T) {

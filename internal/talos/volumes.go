@@ -19,6 +19,9 @@ import (
 // constants in the API's module.
 var promotable = []string{constants.EtcdDataVolumeID, "CRI", "KUBELET", "LOG"}
 
+// ErrVolume says that a volume is none of those, such as STATE with the node's configuration.
+var ErrVolume = errors.New("a restore does not wipe this volume")
+
 // Volumes are those besides EPHEMERAL that a restore has to wipe, sorted: the
 // promotable ones that are partitions here. It is ErrNotReady while one of those, or
 // EPHEMERAL itself, is not located on a disk yet: a reset would fail on it. It is ErrFounds

@@ -374,6 +374,29 @@ spec:
                 format: int64
                 minimum: 0
                 type: integer
+              restoreMarker:
+                description: |-
+                  restoreMarker is the marker with which a restore last paused or ended. An
+                  earlier one that somebody puts back into the object store is not obeyed.
+                properties:
+                  ended:
+                    description: ended is true if the restore was completed or given
+                      up.
+                    type: boolean
+                  epoch:
+                    description: epoch is the number of the restore.
+                    format: int64
+                    minimum: 0
+                    type: integer
+                  sequence:
+                    description: sequence rises with each write of the marker.
+                    format: int64
+                    minimum: 0
+                    type: integer
+                required:
+                - epoch
+                - sequence
+                type: object
               talosClusterID:
                 description: |-
                   talosClusterID is the ID of the Talos cluster that this object stands for, as its

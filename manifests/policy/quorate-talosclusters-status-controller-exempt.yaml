@@ -30,11 +30,12 @@ spec:
       && object.?status.?talosClusterID == oldObject.?status.?talosClusterID
       && object.?status.?removedMembers == oldObject.?status.?removedMembers
       && object.?status.?restoreEpoch == oldObject.?status.?restoreEpoch
-    message: 'Writing members, lock, clusterID, talosClusterID, removedMembers or
-      restoreEpoch is refused: the controller alone records them. Heal or change the
-      cluster instead, and the controller follows. (cluster-status-is-ours)'
+      && object.?status.?restoreMarker == oldObject.?status.?restoreMarker
+    message: 'Writing members, lock, clusterID, talosClusterID, removedMembers, restoreEpoch
+      or restoreMarker is refused: the controller alone records them. Heal or change
+      the cluster instead, and the controller follows. (cluster-status-is-ours)'
     messageExpression: |-
-      'Writing members, lock, clusterID, talosClusterID, removedMembers or restoreEpoch of %s as %s is refused: the controller alone records them. Heal or change the cluster instead, and the controller follows. (cluster-status-is-ours)'.format([
+      'Writing members, lock, clusterID, talosClusterID, removedMembers, restoreEpoch or restoreMarker of %s as %s is refused: the controller alone records them. Heal or change the cluster instead, and the controller follows. (cluster-status-is-ours)'.format([
         request.name, request.userInfo.username])
     reason: Forbidden
 ---

@@ -37,9 +37,11 @@ spec:
   - expression: |-
       request.operation != 'UPDATE' || (
       object.metadata.?annotations[?'quorate.dev/requested-by'] == oldObject.metadata.?annotations[?'quorate.dev/requested-by']
+      && object.metadata.?annotations[?'quorate.dev/resumes'] == oldObject.metadata.?annotations[?'quorate.dev/resumes']
       )
-    message: 'Changing who ordered an operation is refused: the annotation quorate.dev/requested-by
-      is kept as it was given. Leave it as it is. (operation-requester-kept)'
+    message: 'Changing who ordered an operation is refused: the annotations quorate.dev/requested-by
+      and quorate.dev/resumes are kept as they were given. Leave them as they are.
+      (operation-requester-kept)'
     reason: Forbidden
   - expression: |-
       request.operation != 'UPDATE' || (

@@ -13,9 +13,6 @@ import (
 	"github.com/quorate/quorate/internal/store"
 )
 
-// markerName is a restore's, beside the snapshots. Package restore writes it.
-const markerName = "etcd-restore.marker.json"
-
 // snapshot takes one if it is due, and says so first: it may take minutes.
 func (c *cycle) snapshot(ctx context.Context) error {
 	if !c.wanted {

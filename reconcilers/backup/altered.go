@@ -58,10 +58,9 @@ func (c *cycle) remember() {
 func (c *cycle) altered() {
 	all := &c.backup.Status.Conditions
 	if c.seen != nil {
-		meta.RemoveStatusCondition(all, v1alpha1.ConditionSnapshotsUnproved)
-		if len(c.seen.Unproved) > 0 {
-			c.set(v1alpha1.ConditionSnapshotsUnproved, metav1.ConditionTrue, v1alpha1.ReasonChangedInStore, unprovedText(c.seen.Unproved))
-		}
+		c.changedInStore(v1alpha1.ConditionSnapshotsUnproved, unprovedText(c.seen.Unproved))
+		c.changedInStore(v1alpha1.ConditionMarkerUnproved, markerText(c.markerDoubt))
+		c.Metrics.marker(c.backup, c.markerDoubt != nil)
 	}
 	if len(c.vanished) > 0 {
 		meta.RemoveStatusCondition(all, v1alpha1.ConditionSnapshotsVanished) // its time begins anew
@@ -71,7 +70,26 @@ func (c *cycle) altered() {
 	}
 }
 
+// changedInStore sets a condition, or removes it where there is nothing to say.
+func (c *cycle) changedInStore(kind, text string) {
+	if text == "" {
+		meta.RemoveStatusCondition(&c.backup.Status.Conditions, kind)
+		return
+	}
+	c.set(kind, metav1.ConditionTrue, v1alpha1.ReasonChangedInStore, text)
+}
+
+func markerText(doubt error) string {
+	if doubt == nil {
+		return ""
+	}
+	return "Snapshots are taken, but none is removed and no restore can begin: " + conditions.OneLine(doubt) + "."
+}
+
 func unprovedText(all []Unproved) string {
+	if len(all) == 0 {
+		return ""
+	}
 	var names []string
 	for _, u := range slices.Backward(all) {
 		names = append(names, u.Name)
@@ -100,7 +118,7 @@ func some(names []string) string {
 
 // tellAltered tells of what the conditions say anew.
 func (c *cycle) tellAltered(was []metav1.Condition) {
-	for _, kind := range []string{v1alpha1.ConditionSnapshotsUnproved, v1alpha1.ConditionSnapshotsVanished} {
+	for _, kind := range []string{v1alpha1.ConditionSnapshotsUnproved, v1alpha1.ConditionMarkerUnproved, v1alpha1.ConditionSnapshotsVanished} {
 		before, is := meta.FindStatusCondition(was, kind), meta.FindStatusCondition(c.backup.Status.Conditions, kind)
 		if is == nil || before != nil && before.Message == is.Message {
 			continue

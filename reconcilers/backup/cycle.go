@@ -12,6 +12,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/conditions"
+	"github.com/quorate/quorate/internal/restore"
 	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/internal/talos"
 )
@@ -34,6 +35,8 @@ type cycle struct {
 	// vanished are snapshots that somebody else removed, left is the newest that was there then.
 	vanished []string
 	left     *Entry
+	// markerDoubt is why the marker in the store is not obeyed; nil if it is, or there is none.
+	markerDoubt error
 	// wanted says that a snapshot is due, and requested for which request; empty if by
 	// the schedule.
 	wanted    bool
@@ -109,16 +112,23 @@ func (c *cycle) catalog(ctx context.Context) error {
 	return c.unmarked(ctx)
 }
 
-// unmarked ends the steps while a restore's marker is there.
+// unmarked ends the steps while a restore's marker is there. One that is not obeyed is told,
+// and stops no snapshot: else whoever writes to the store could end all backups with it.
 func (c *cycle) unmarked(ctx context.Context) error {
-	switch _, err := c.store.Stat(ctx, markerName); {
+	_, _, err := restore.Markers{Store: c.store, Key: c.keys.Key, Cluster: c.cluster}.Load(ctx)
+	c.markerDoubt = nil
+	switch {
 	case err == nil:
 		return c.stop(trouble{v1alpha1.ReasonRestoreInProgress,
-			fmt.Sprintf("A restore is on its way, as its marker %s beside the snapshots says: no snapshot is taken and none removed before its end.", markerName), false})
-	case !errors.Is(err, store.ErrNotFound):
-		return c.failed(err)
+			fmt.Sprintf("A restore is on its way, as its marker %s beside the snapshots says: no snapshot is taken and none removed before its end.", restore.MarkerName), false})
+	case errors.Is(err, restore.ErrNoMarker), errors.Is(err, restore.ErrEnded):
+		return nil
+	case restore.Unusable(err):
+		c.markerDoubt = err
+		c.soon(unwell)
+		return nil
 	}
-	return nil
+	return c.failed(err)
 }
 
 func (c *cycle) look(ctx context.Context) error {

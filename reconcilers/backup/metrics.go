@@ -18,6 +18,7 @@ type Metrics struct {
 	lasted    *prometheus.GaugeVec
 	attempts  *prometheus.CounterVec
 	unproved  *prometheus.GaugeVec
+	markers   *prometheus.GaugeVec
 	vanished  *prometheus.CounterVec
 }
 
@@ -36,11 +37,12 @@ func NewMetrics(registry prometheus.Registerer) (*Metrics, error) {
 			Name: "quorate_talosetcdbackup_attempts_total", Help: "Attempts to take a snapshot by result: proved, failed.",
 		}, append(of[:2:2], "result")),
 		unproved: gauge("unproved_snapshots", "Snapshots in the store for which nobody vouches: not signed, or changed."),
+		markers:  gauge("unproved_markers", "1 while the store has a restore's marker that is not obeyed, else 0."),
 		vanished: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "quorate_talosetcdbackup_vanished_snapshots_total", Help: "Snapshots that were gone from the store and that the controller did not remove.",
 		}, of),
 	}
-	for _, collector := range []prometheus.Collector{m.snapshots, m.newest, m.size, m.lasted, m.attempts, m.unproved, m.vanished} {
+	for _, collector := range []prometheus.Collector{m.snapshots, m.newest, m.size, m.lasted, m.attempts, m.unproved, m.markers, m.vanished} {
 		if err := registry.Register(collector); err != nil {
 			return nil, fmt.Errorf("register the metrics of TalosEtcdBackups: %w", err)
 		}
@@ -61,6 +63,18 @@ func (m *Metrics) observe(b *v1alpha1.TalosEtcdBackup, seen *Catalog, now time.T
 	m.newest.WithLabelValues(b.Namespace, b.Name).Set(at)
 	m.size.WithLabelValues(b.Namespace, b.Name).Set(size)
 	m.unproved.WithLabelValues(b.Namespace, b.Name).Set(float64(len(seen.Unproved)))
+}
+
+// marker takes whether the store has a marker that is not obeyed.
+func (m *Metrics) marker(b *v1alpha1.TalosEtcdBackup, unproved bool) {
+	if m == nil {
+		return
+	}
+	count := 0.0
+	if unproved {
+		count = 1
+	}
+	m.markers.WithLabelValues(b.Namespace, b.Name).Set(count)
 }
 
 // lost counts snapshots that somebody else removed. None makes a row of 0, from which a rise
@@ -90,7 +104,7 @@ func (m *Metrics) forget(b types.NamespacedName) {
 		return
 	}
 	of := prometheus.Labels{"namespace": b.Namespace, "talosetcdbackup": b.Name}
-	for _, g := range []*prometheus.GaugeVec{m.snapshots, m.newest, m.size, m.lasted, m.unproved} {
+	for _, g := range []*prometheus.GaugeVec{m.snapshots, m.newest, m.size, m.lasted, m.unproved, m.markers} {
 		g.DeletePartialMatch(of)
 	}
 	m.attempts.DeletePartialMatch(of)

@@ -7,6 +7,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/restore"
 )
 
 // A snapshot that an operation names stays until that is completed; a marker that came
@@ -20,14 +21,14 @@ func TestRemovesNothingThatARestoreNeeds(t *testing.T) {
 	}
 	w.stored = func(name string) {
 		if name == metaOf("etcd-20300102T140100Z.snapshot.age") {
-			w.put(markerName, "{}")
+			w.mark()
 		}
 	}
 	w.reconcile()
 	if got := w.files(); !slices.Contains(got, one) {
 		t.Fatalf("removed beside a marker: %q", got)
 	}
-	w.unstore(markerName)
+	w.unstore(restore.MarkerName)
 	w.stored = nil
 	w.reconcile()
 	w.lists("etcd-20300102T140100Z.snapshot.age", noon)

@@ -52,7 +52,8 @@ func (c *cycle) remove(ctx context.Context) (gone int, err error) {
 	if err != nil {
 		return 0, err
 	}
-	if err := c.unmarked(ctx); err != nil {
+	// A marker that is not obeyed may be that of an older Quorate's restore, which needs its copy.
+	if err := c.unmarked(ctx); err != nil || c.markerDoubt != nil {
 		return 0, err
 	}
 	var errs []error

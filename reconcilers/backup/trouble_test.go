@@ -1,15 +1,20 @@
 package backup
 
 import (
+	"errors"
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/restore"
+	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/store"
 )
 
@@ -83,7 +88,7 @@ func TestRestoreHoldsBackups(t *testing.T) {
 	w := newWorld(t, func(b *v1alpha1.TalosEtcdBackup) { b.Spec.Retention = 1 })
 	w.to(12, 0)
 	w.reconcile()
-	w.put("etcd-restore.marker.json", "{}")
+	w.mark()
 	w.put("etcd-restore.snapshot.age", "pinned")
 	w.put("etcd-restore-1a2b.snapshot.age", "pinned")
 	w.put("etcd-20300101T000000Z.snapshot.age", "half")
@@ -100,6 +105,42 @@ func TestRestoreHoldsBackups(t *testing.T) {
 	w.lists("etcd-20300105T113000Z.snapshot.age")
 	w.stores("etcd-20300105T113000Z.snapshot.age", "etcd-20300105T113000Z.snapshot.json", "etcd-restore.snapshot.age")
 	w.is("Reconciling", "", "", "")
+}
+
+const unsignedMarker = `{"schema":2,"cluster":"quay","step":"Wiping","target":"cp-1","pinned":{"floor":1},"nodes":[{"machine":"cp-1"}]}`
+
+// mark begins a restore.
+func (w *world) mark() {
+	w.t.Helper()
+	bundle, noBundle := bundleYAML()
+	key, noKey := snapshot.DeriveKey(bundle)
+	m, noMarker := restore.Decode([]byte(unsignedMarker))
+	if err := errors.Join(noBundle, noKey, noMarker); err != nil {
+		w.t.Fatal(err)
+	}
+	if _, err := (restore.Markers{Store: w.disk, Key: key}).Create(w.t.Context(), m); err != nil {
+		w.t.Fatal(err)
+	}
+}
+
+// Whoever writes a marker without the key stops no backup, and is not passed over in silence.
+func TestFalseMarkerStopsNoBackup(t *testing.T) {
+	for marker, says := range map[string]string{unsignedMarker: "it is not signed", "{}": "cannot be read", `{"schema":99}`: "a newer Quorate"} {
+		w := newWorld(t, func(b *v1alpha1.TalosEtcdBackup) { b.Spec.Retention = 1 })
+		w.to(12, 0)
+		w.reconcile()
+		w.put(restore.MarkerName, marker)
+		w.to(13, 0)
+		w.reconcile()
+		w.lists("etcd-20300102T130000Z.snapshot.age", noon)
+		if c := meta.FindStatusCondition(w.backup().Status.Conditions, v1alpha1.ConditionMarkerUnproved); c == nil || !strings.Contains(c.Message, says) {
+			t.Errorf("the condition is %+v, want one that says %q", c, says)
+		}
+		w.unstore(restore.MarkerName)
+		w.reconcile()
+		w.lists("etcd-20300102T130000Z.snapshot.age")
+		w.is(v1alpha1.ConditionMarkerUnproved, "", "", "")
+	}
 }
 
 func (w *world) unstore(name string) {

@@ -85,22 +85,12 @@ func whole(database []byte) []byte {
 	return append(pages, sum[:]...)
 }
 
-const secretsBundle = `cluster:
-  id: cXVheQ==
-  secret: c2VjcmV0LXNlY3JldC1zZWNyZXQtc2VjcmV0LTEyMw==
-secrets:
-  secretboxencryptionsecret: Ym94LWJveC1ib3gtYm94LWJveC1ib3gtYm94LTEyMw==
-`
-
 func newBench(t *testing.T, more ...client.Object) *bench {
 	t.Helper()
 	size := int32(5)
 	more = append(more, &v1alpha1.Etcd{ObjectMeta: metav1.ObjectMeta{Namespace: "apps", Name: "main"}, Spec: v1alpha1.EtcdSpec{Replicas: &size}})
 	b := &bench{world: newWorld(t, more...), dir: t.TempDir(), nodes: map[string]*playedNode{}, worker: &playedWorker{}}
-	var err error
-	if b.key, err = snapshot.DeriveKey([]byte(secretsBundle)); err != nil {
-		t.Fatal(err)
-	}
+	b.key = quayKey
 	for n := range 3 {
 		name := fmt.Sprintf("cp-%d", n+1)
 		b.nodes[name] = &playedNode{name: "node-" + name, address: fmt.Sprintf("192.0.2.%d:50000", n+1)}

@@ -33,10 +33,11 @@ type cycle struct {
 	// not answer.
 	store    store.Store
 	storeErr error
+	markers  restore.Markers
 	// marker is what the store has, ours or not; version is its.
 	marker    *restore.Marker
 	version   store.Version
-	markerErr error // restore.ErrNewerMarker or ErrMarker
+	markerErr error // why the marker is restore.Unusable
 }
 
 func (c *cycle) clusterKey() types.NamespacedName {
@@ -59,7 +60,9 @@ func (c *cycle) find(ctx context.Context) error {
 		c.storeErr = fmt.Errorf("there is no TalosEtcdBackup %s", key)
 		return nil
 	}
-	c.findMarker(ctx)
+	if err := c.findMarker(ctx); err != nil {
+		return err
+	}
 	if c.marker == nil && c.markerErr == nil && c.storeErr == nil {
 		return c.findOthers(ctx)
 	}
@@ -78,7 +81,9 @@ func (c *cycle) findOthers(ctx context.Context) error {
 			continue
 		}
 		other := &cycle{Reconciler: c.Reconciler, op: c.op, backup: b}
-		other.findMarker(ctx)
+		if err := other.findMarker(ctx); err != nil {
+			return err
+		}
 		c.marker, c.markerErr = other.marker, other.markerErr
 		if !errors.Is(other.storeErr, store.ErrSettings) { // such a backup has none
 			c.storeErr = other.storeErr
@@ -97,29 +102,9 @@ func get[T client.Object](ctx context.Context, live client.Reader, key types.Nam
 	return o, nil
 }
 
-// storeTimeout bounds a look for the marker.
-const storeTimeout = 20 * time.Second
-
-func (c *cycle) findMarker(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
-	defer cancel()
-	if c.store, c.storeErr = c.Stores(ctx, c.backup); c.storeErr != nil {
-		return
-	}
-	m, version, err := (restore.Markers{Store: c.store}).Load(ctx)
-	switch {
-	case err == nil:
-		c.marker, c.version = m, version
-	case errors.Is(err, restore.ErrNoMarker):
-	case errors.Is(err, restore.ErrNewerMarker), errors.Is(err, restore.ErrMarker):
-		c.markerErr = err
-	default:
-		c.storeErr = err
-	}
-}
-
 func (c *cycle) facts() facts {
 	f := facts{phase: c.op.Status.Phase, deleted: !c.op.DeletionTimestamp.IsZero(), released: c.released(), marker: c.markerState()}
+	f.resumed = c.op.Annotations[v1alpha1.AnnotationResumes] != ""
 	if c.op.Status.EtcdRestore != nil {
 		f.step = c.op.Status.EtcdRestore.Step
 	}

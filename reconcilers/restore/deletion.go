@@ -8,7 +8,6 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta"
 
 	"github.com/quorate/quorate/api/v1alpha1"
-	"github.com/quorate/quorate/internal/restore"
 )
 
 // refuse keeps an operation that is deleted while its cluster has no etcd.
@@ -48,21 +47,6 @@ func (c *cycle) forget(ctx context.Context) error {
 	}
 	c.normal(v1alpha1.ReasonRestoreGivenUp, fmt.Sprintf("The restore was deleted while it was %s; its marker and its copy of the snapshot are removed.", c.marker.Step))
 	return c.drop(ctx)
-}
-
-// removeMarker removes the copy and the marker, the marker last: while there is one,
-// nothing else begins.
-func (c *cycle) removeMarker(ctx context.Context) error {
-	// Whoever has taken the restore over meanwhile needs the copy.
-	if err := c.saveMarker(ctx); err != nil {
-		return err
-	}
-	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
-	defer cancel()
-	if err := c.store.Delete(ctx, c.marker.Pinned.Object()); err != nil {
-		return fmt.Errorf("remove the copy of the snapshot: %w", err)
-	}
-	return (restore.Markers{Store: c.store}).Delete(ctx, c.version)
 }
 
 // drop lets the operation go.

@@ -45,6 +45,7 @@ func (c *cycle) unannotate(ctx context.Context) error {
 	changed := c.op.DeepCopy()
 	delete(changed.Annotations, v1alpha1.AnnotationRelease)
 	delete(changed.Annotations, v1alpha1.AnnotationHeldByRestore)
+	delete(changed.Annotations, v1alpha1.AnnotationResumes) // who released it has the verb override
 	c.again = soonest
 	return c.patch(ctx, changed)
 }

@@ -2,6 +2,7 @@ package restore
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/quorate/quorate/api/v1alpha1"
@@ -61,13 +62,16 @@ func (c *cycle) jobEnded(ctx context.Context, state JobState) (over bool, _ erro
 		if err := c.saveMarker(ctx); err != nil {
 			return true, err
 		}
-		return true, c.pause(ctx, c.marker.Failure+" "+c.wayOut())
+		return true, c.stayPaused(ctx)
 	}
 	return false, nil
 }
 
 // stayPaused says why the job gave up. It is never tried again by itself.
 func (c *cycle) stayPaused(ctx context.Context) error {
+	if err := c.recordMarker(ctx, false); err != nil {
+		return err
+	}
 	c.mirror()
 	return c.pause(ctx, c.marker.Failure+" "+c.wayOut())
 }
@@ -85,17 +89,6 @@ func (c *cycle) retry(ctx context.Context) error {
 		return err
 	}
 	return c.unannotate(ctx)
-}
-
-func (c *cycle) saveMarker(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
-	defer cancel()
-	version, err := (restore.Markers{Store: c.store}).Save(ctx, c.marker, c.version)
-	if err != nil {
-		return err
-	}
-	c.version = version
-	return nil
 }
 
 // wayOut is how a restore ends that cannot go on here. It ends with the command, which
@@ -125,6 +118,11 @@ func (c *cycle) awaitStore(ctx context.Context) error {
 
 // astray pauses an operation whose marker somebody took away before its time.
 func (c *cycle) astray(ctx context.Context) error {
+	if state, _ := c.Jobs.State(c.clusterKey()); state.Running && errors.Is(c.markerErr, restore.ErrNoKey) {
+		// The job has the key in its folder, and goes on.
+		c.onward(v1alpha1.ReasonRestoreWaits, fmt.Sprintf("The restore goes on, but cannot be ended without TalosCluster %s and its secrets bundle. Put them back.", c.clusterKey()))
+		return c.rest(ctx, busy)
+	}
 	seen := "the marker of the restore is gone from the object store"
 	switch {
 	case c.markerErr != nil:

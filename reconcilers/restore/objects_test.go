@@ -8,10 +8,18 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/snapshot/sample"
 )
 
 func quay() *v1alpha1.TalosCluster {
-	return &v1alpha1.TalosCluster{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "quay", UID: "quay-1"}}
+	return &v1alpha1.TalosCluster{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "quay", UID: "quay-1"},
+		Spec: v1alpha1.TalosClusterSpec{SecretsBundleRef: v1alpha1.LocalRef{Name: "quay"}}}
+}
+
+var quayKey = sample.Key("quay")
+
+func bundleOf(cluster string) *corev1.Secret {
+	return &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: cluster}, Data: map[string][]byte{"bundle": sample.Bundle(cluster)}}
 }
 
 func nightly() *v1alpha1.TalosEtcdBackup {

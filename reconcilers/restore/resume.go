@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"sync"
 	"time"
 
@@ -18,6 +19,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/conditions"
 	"github.com/quorate/quorate/internal/epoch"
 	"github.com/quorate/quorate/internal/restore"
 	"github.com/quorate/quorate/internal/store"
@@ -47,7 +49,7 @@ type Resume struct {
 	// broken is why the others' settings cannot be used.
 	asked  map[types.UID]int64
 	broken map[types.UID]string
-	// told are the backups whose marker was told to be of a newer Quorate.
+	// told are the backups whose marker was told to be left alone.
 	told map[types.NamespacedName]bool
 }
 
@@ -89,12 +91,17 @@ func (r *Resume) lookAt(ctx context.Context, b *v1alpha1.TalosEtcdBackup) error 
 	if err == nil {
 		err = r.backup(ctx, b, s)
 	}
+	if restore.Unusable(err) {
+		r.tell(b, err)
+		return nil // it is looked at again, since a person may take the restore over
+	}
 	if err != nil {
 		return fmt.Errorf("look for a restore beside backup %s/%s: %w", b.Namespace, b.Name, err)
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.asked[b.UID] = b.Generation
+	delete(r.told, client.ObjectKeyFromObject(b))
 	return nil
 }
 
@@ -120,23 +127,24 @@ func (r *Resume) unasked(backups []v1alpha1.TalosEtcdBackup) []v1alpha1.TalosEtc
 func (r *Resume) backup(ctx context.Context, b *v1alpha1.TalosEtcdBackup, s store.Store) error {
 	bounded, cancel := context.WithTimeout(ctx, storeTimeout)
 	defer cancel()
-	m, version, err := (restore.Markers{Store: s}).Load(bounded)
-	switch {
-	case errors.Is(err, restore.ErrNoMarker):
-		return nil
-	case errors.Is(err, restore.ErrNewerMarker), errors.Is(err, restore.ErrMarker):
-		r.tell(b, err)
-		return nil
-	case err != nil:
+	markers, err := restore.MarkersOf(bounded, r.Live, types.NamespacedName{Namespace: b.Namespace, Name: b.Spec.ClusterRef.Name}, s)
+	if err != nil {
 		return err
 	}
-	return r.operation(ctx, found{b, s, m, version})
+	m, version, err := markers.Load(bounded)
+	if errors.Is(err, restore.ErrNoMarker) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	return r.operation(ctx, found{b, markers, m, version})
 }
 
 // found is a marker beside a backup.
 type found struct {
 	backup  *v1alpha1.TalosEtcdBackup
-	store   store.Store
+	markers restore.Markers
 	marker  *restore.Marker
 	version store.Version
 }
@@ -145,6 +153,7 @@ type found struct {
 func (r *Resume) tell(b *v1alpha1.TalosEtcdBackup, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	delete(r.asked, b.UID)
 	key := client.ObjectKeyFromObject(b)
 	if r.told[key] {
 		return
@@ -154,7 +163,11 @@ func (r *Resume) tell(b *v1alpha1.TalosEtcdBackup, err error) {
 	}
 	r.told[key] = true
 	r.Log.Error(err, "a restore is left alone", "backup", key.String())
-	r.Events.Eventf(b, nil, corev1.EventTypeWarning, v1alpha1.ReasonNewerMarker, "Restore", "%s", sentence(err))
+	reason := v1alpha1.ReasonNewerMarker
+	if errors.As(err, new(*restore.UnprovedError)) {
+		reason = v1alpha1.ReasonMarkerUnproved
+	}
+	r.Events.Eventf(b, nil, corev1.EventTypeWarning, reason, "Restore", "%s", conditions.Cut(sentence(err), conditions.MaxNote))
 }
 
 // operation makes a marker's operation once, however many find the marker at that time.
@@ -176,8 +189,9 @@ func (r *Resume) recreate(ctx context.Context, f found) error {
 		return err
 	}
 	op.Spec = orderOf(b, m)
+	op.Annotations = map[string]string{v1alpha1.AnnotationResumes: strconv.FormatInt(m.Epoch, 10)}
 	if m.Operation.Requester != "" {
-		op.Annotations = map[string]string{v1alpha1.AnnotationRequestedBy: m.Operation.Requester}
+		op.Annotations[v1alpha1.AnnotationRequestedBy] = m.Operation.Requester
 	}
 	if err := r.Client.Create(ctx, op); err != nil && !apierrors.IsAlreadyExists(err) {
 		return fmt.Errorf("make operation %s again: %w", op.Name, err)

@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"time"
 
-	"k8s.io/apimachinery/pkg/types"
-
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/restore"
 )
@@ -27,7 +25,7 @@ func (r *Resume) rewound(ctx context.Context, f found) error {
 	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
 	defer cancel()
 	m.Step = v1alpha1.StepRejoining
-	if _, err := (restore.Markers{Store: f.store}).Save(ctx, m, f.version); err != nil {
+	if _, err := f.markers.Save(ctx, m, f.version); err != nil {
 		return fmt.Errorf("move the marker to %s: %w", m.Step, err)
 	}
 	r.Log.Info("the rewind has happened: the marker of the restore is moved", "step", m.Step, "operation", OperationName(m))
@@ -42,15 +40,7 @@ const proofTimeout = 30 * time.Second
 func (r *Resume) proof(ctx context.Context, f found) error {
 	ctx, cancel := context.WithTimeout(ctx, proofTimeout)
 	defer cancel()
-	key := types.NamespacedName{Namespace: f.backup.Namespace, Name: f.backup.Spec.ClusterRef.Name}
-	cluster, err := get(ctx, r.Live, key, &v1alpha1.TalosCluster{})
-	switch {
-	case err != nil:
-		return err
-	case cluster == nil:
-		return fmt.Errorf("there is no TalosCluster %s", key)
-	}
-	answer, err := r.Recovered(ctx, cluster, f.marker)
+	answer, err := r.Recovered(ctx, f.markers.Cluster, f.marker)
 	return recovered(answer, err, f.marker)
 }
 

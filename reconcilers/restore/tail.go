@@ -54,7 +54,7 @@ func (c *cycle) bound(ctx context.Context) error {
 	if err := c.saveMarker(ctx); err != nil {
 		return err
 	}
-	return c.pause(ctx, c.marker.Failure+" "+c.wayOut())
+	return c.stayPaused(ctx)
 }
 
 // renewAgents waits until the nodes that were not wiped have let go of what they held of

@@ -61,6 +61,9 @@ type facts struct {
 	// failed, done and at are the marker's, if it is ours.
 	failed, done bool
 	at           v1alpha1.RestoreStep
+	// resumed is set for an operation that the controller made again: nobody was asked for the
+	// verb override, so it begins no restore.
+	resumed bool
 	// older: it is older than the other restore whose marker there is.
 	older bool
 	// unreachable: the backup or its settings are gone, so that no store will answer.
@@ -99,13 +102,13 @@ func (f facts) ours() way {
 
 func (f facts) without() way {
 	switch {
-	case f.phase == v1alpha1.PhasePaused && f.step == "":
+	case f.phase == v1alpha1.PhasePaused && f.step == "" && !f.resumed:
 		return wayStuck
 	case f.marker == markerOther && f.older:
 		return wayBehind
 	case f.marker == markerUnknown && !(f.unreachable && f.step == ""):
 		return wayUnknown
-	case f.step == "":
+	case f.step == "" && !f.resumed:
 		return wayPrepare
 	case f.step == v1alpha1.StepReconciling && f.marker == markerNone:
 		return wayComplete

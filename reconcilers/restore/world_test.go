@@ -81,7 +81,7 @@ func newWorld(t *testing.T, more ...client.Object) *world {
 	if err != nil {
 		t.Fatal(err)
 	}
-	objects := append([]client.Object{quay(), nightly(), order()}, more...)
+	objects := append([]client.Object{quay(), bundleOf("quay"), nightly(), order()}, more...)
 	for n := range 3 {
 		objects = append(objects, plane(n+1))
 	}
@@ -109,7 +109,7 @@ func (w *world) marker(o *v1alpha1.TalosOperation) *restore.Marker {
 	if _, err := w.at.Put(w.t.Context(), restore.PinnedName, strings.NewReader("ciphertext")); err != nil {
 		w.t.Fatal(err)
 	}
-	if _, err := (restore.Markers{Store: w.at}).Create(w.t.Context(), m); err != nil {
+	if _, err := (restore.Markers{Store: w.at, Key: quayKey}).Create(w.t.Context(), m); err != nil {
 		w.t.Fatal(err)
 	}
 	return m
@@ -118,7 +118,7 @@ func (w *world) marker(o *v1alpha1.TalosOperation) *restore.Marker {
 // edit changes the marker in the store, as the job does.
 func (w *world) edit(change func(*restore.Marker)) {
 	w.t.Helper()
-	markers := restore.Markers{Store: w.at}
+	markers := restore.Markers{Store: w.at, Key: quayKey}
 	m, version, err := markers.Load(w.t.Context())
 	if err == nil {
 		change(m)
@@ -132,7 +132,7 @@ func (w *world) edit(change func(*restore.Marker)) {
 // loaded is the marker in the store; nil if there is none.
 func (w *world) loaded() *restore.Marker {
 	w.t.Helper()
-	m, _, err := (restore.Markers{Store: w.at}).Load(w.t.Context())
+	m, _, err := (restore.Markers{Store: w.at, Key: quayKey}).Load(w.t.Context())
 	if err != nil && !errors.Is(err, restore.ErrNoMarker) {
 		w.t.Fatal(err)
 	}

@@ -14,6 +14,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/internal/restore"
+	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/test/restored"
 	"github.com/quorate/quorate/test/s3"
@@ -159,7 +160,9 @@ func (s *stage) marker(t *testing.T) *restore.Marker {
 	t.Helper()
 	at, err := store.NewS3(s.objects.Options(restored.Cluster))
 	must(t, err)
-	m, _, err := (restore.Markers{Store: at}).Load(within(t))
+	key, err := snapshot.DeriveKey(s.Talos.Bundle())
+	must(t, err)
+	m, _, err := (restore.Markers{Store: at, Key: key}).Load(within(t))
 	if errors.Is(err, restore.ErrNoMarker) {
 		return nil
 	}

@@ -82,17 +82,21 @@ func (s storeMarks) Marked(ctx context.Context, b *v1alpha1.TalosEtcdBackup) (st
 	if err != nil {
 		return "", err
 	}
-	marker, _, err := restore.Markers{Store: at}.Load(ctx)
+	markers, err := restore.MarkersOf(ctx, s.secrets, types.NamespacedName{Namespace: b.Namespace, Name: b.Spec.ClusterRef.Name}, at)
+	if err != nil {
+		return "", err
+	}
+	marker, _, err := markers.Load(ctx)
 	return markText(marker, err)
 }
 
 // markText names the restore of a marker; nothing if there is none. One of a newer
-// version is a restore all the same.
+// version is a restore all the same, and an unproved one may be.
 func markText(m *restore.Marker, err error) (string, error) {
 	switch {
-	case errors.Is(err, restore.ErrNoMarker), errors.Is(err, store.ErrSettings):
+	case errors.Is(err, restore.ErrNoMarker), errors.Is(err, restore.ErrEnded), errors.Is(err, store.ErrSettings):
 		return "", nil
-	case errors.Is(err, restore.ErrNewerMarker):
+	case errors.Is(err, restore.ErrNewerMarker), errors.As(err, new(*restore.UnprovedError)):
 		return conditions.OneLine(err), nil
 	case err != nil:
 		return "", err

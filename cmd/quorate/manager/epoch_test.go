@@ -9,13 +9,13 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/client-go/kubernetes/scheme"
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard/restoring"
 	"github.com/quorate/quorate/internal/restore"
 	"github.com/quorate/quorate/internal/store"
+	"github.com/quorate/quorate/reconcilers/etcd"
 )
 
 // A marker is named by the operation that it belongs to; one that cannot be understood
@@ -35,6 +35,8 @@ func TestMarkText(t *testing.T) {
 		"an operation's":   {&ordered, nil, "TalosOperation factory/rewind restores TalosCluster prod from etcd-20300102T140405Z.snapshot.age (Rejoining)", nil},
 		"a person's":       {m, nil, "a restore from the command line restores TalosCluster prod from etcd-20300102T140405Z.snapshot.age (Rejoining)", nil},
 		"a newer one":      {nil, newer, "the marker is of a newer Quorate: it has schema 9", nil},
+		"one put back":     {nil, &restore.UnprovedError{Claimed: m, Why: restore.ErrOutdated}, (&restore.UnprovedError{Why: restore.ErrOutdated}).Error(), nil},
+		"an ended one":     {nil, &restore.UnprovedError{Claimed: m, Why: restore.ErrEnded}, "", nil},
 		"a damaged one":    {nil, restore.ErrMarker, "", restore.ErrMarker},
 		"nobody who tells": {nil, away, "", away},
 	} {
@@ -53,7 +55,11 @@ func TestMarkOfNoStore(t *testing.T) {
 	secret := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: "factory", Name: "keys"}, Data: map[string][]byte{"accessKeyID": []byte("a"), "secretAccessKey": []byte("b")}}
 	b := &v1alpha1.TalosEtcdBackup{ObjectMeta: metav1.ObjectMeta{Namespace: "factory", Name: "nightly"}}
 	b.Spec.ObjectStore = v1alpha1.ObjectStore{Endpoint: "http://127.0.0.1:1", Region: "us-east-1", Bucket: "backups", CredentialsRef: v1alpha1.LocalRef{Name: "none"}}
-	marks := storeMarks{fake.NewClientBuilder().WithScheme(scheme.Scheme).WithObjects(secret).Build()}
+	scheme, err := etcd.Scheme()
+	if err != nil {
+		t.Fatal(err)
+	}
+	marks := storeMarks{fake.NewClientBuilder().WithScheme(scheme).WithObjects(secret).Build()}
 	if found, err := marks.Marked(t.Context(), b); err != nil || found != "" {
 		t.Errorf("without credentials: %q, %v", found, err)
 	}

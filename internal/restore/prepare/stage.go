@@ -93,7 +93,7 @@ func (p *Preparation) reseal(ctx context.Context) error {
 // pin stores what is going to be uploaded, encrypted. It looks once more for another
 // restore's marker first, before much is written.
 func (p *Preparation) pin(ctx context.Context) error {
-	switch is, _, err := (restore.Markers{Store: p.Store}).Load(ctx); {
+	switch is, _, err := (restore.Markers{Store: p.Store, Key: p.Key}).Load(ctx); {
 	case err == nil:
 		return p.Other(is)
 	case !errors.Is(err, restore.ErrNoMarker):
@@ -123,7 +123,7 @@ func (p *Preparation) mark(ctx context.Context) error {
 		return err
 	}
 	p.marking = true
-	is, err := (restore.Markers{Store: p.Store}).Begin(ctx, m)
+	is, err := (restore.Markers{Store: p.Store, Key: p.Key}).Begin(ctx, m)
 	switch {
 	case err == nil:
 		p.marker = is

@@ -44,7 +44,7 @@ func TestJobIsResumed(t *testing.T) {
 	if len(next.opened) != 1 || string(next.opened[0].Bundle) != "bundle" || next.opened[0].Store.Bucket != "backups" {
 		t.Errorf("opened with %+v", next.opened)
 	}
-	is, _, err := (restore.Markers{Store: w.at}).Load(t.Context())
+	is, _, err := (restore.Markers{Store: w.at, Key: quayKey}).Load(t.Context())
 	if err != nil || is.Owner.Identity != m.Owner.Identity || is.Fence != 1 {
 		t.Errorf("the owner is %+v (fence %d), %v; want %s still", is.Owner, is.Fence, err, m.Owner.Identity)
 	}
@@ -128,7 +128,7 @@ func TestFolderOfALostRestoreIsErased(t *testing.T) {
 // taken has another process own the restore.
 func (w *world) taken() {
 	w.t.Helper()
-	markers := restore.Markers{Store: w.at}
+	markers := restore.Markers{Store: w.at, Key: quayKey}
 	m, version, err := markers.Load(w.t.Context())
 	if err == nil {
 		m.Fence, m.Owner = 2, restore.Owner{Identity: "another", Expires: time.Now().Add(time.Hour)}
@@ -209,7 +209,7 @@ func TestStopGivesUpTheHold(t *testing.T) {
 		if s, _ := next.State(quay); !s.Running {
 			t.Fatalf("it does not go on: %+v, %v", s.Result.Why, s.Err)
 		}
-		is, _, err := (restore.Markers{Store: w.at}).Load(t.Context())
+		is, _, err := (restore.Markers{Store: w.at, Key: quayKey}).Load(t.Context())
 		return err == nil && is.Fence == 2
 	})
 }

@@ -14,6 +14,7 @@ type World struct {
 	Nodes   restore.Nodes
 	Etcd    restore.Etcd
 	Store   store.Store // nil without one
+	Key     *snapshot.Key
 	Decrypt func(io.Reader) (io.Reader, error)
 	Close   func() error
 }
@@ -40,5 +41,5 @@ func OpenWith(bundle []byte, s store.Store) (*World, error) {
 	}
 	reach := &restore.Talos{Bundle: secrets}
 	decrypt := func(r io.Reader) (io.Reader, error) { return snapshot.Open(r, key) }
-	return &World{Nodes: reach, Etcd: reach, Store: s, Decrypt: decrypt, Close: reach.Close}, nil
+	return &World{Nodes: reach, Etcd: reach, Store: s, Key: key, Decrypt: decrypt, Close: reach.Close}, nil
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/guard/restoring"
 	"github.com/quorate/quorate/internal/restore"
+	"github.com/quorate/quorate/internal/snapshot/sample"
 	"github.com/quorate/quorate/internal/store"
 )
 
@@ -104,6 +105,8 @@ type process struct {
 	opened  []Access
 }
 
+var quayKey = sample.Key("quay")
+
 // begins makes a process, in the folders of another one or in new ones.
 func (w *world) begins(name, dir string) *process {
 	w.t.Helper()
@@ -119,7 +122,7 @@ func (w *world) begins(name, dir string) *process {
 			defer p.mu.Unlock()
 			p.opened = append(p.opened, a)
 			n := node{w: w, by: name}
-			return &World{Nodes: n, Etcd: n, Store: w.at, Decrypt: func(r io.Reader) (io.Reader, error) { return r, nil }, Close: func() error { return nil }}, nil
+			return &World{Nodes: n, Etcd: n, Store: w.at, Key: quayKey, Decrypt: func(r io.Reader) (io.Reader, error) { return r, nil }, Close: func() error { return nil }}, nil
 		},
 		Changed: func(_ types.NamespacedName, running bool) {
 			p.mu.Lock()
@@ -160,7 +163,7 @@ func (w *world) orders(p *process) *restore.Marker {
 		w.t.Fatal(err)
 	}
 	w.puts(restore.PinnedName)
-	if _, err := (restore.Markers{Store: w.at}).Create(w.t.Context(), m); err != nil {
+	if _, err := (restore.Markers{Store: w.at, Key: quayKey}).Create(w.t.Context(), m); err != nil {
 		w.t.Fatal(err)
 	}
 	return m
