@@ -32,3 +32,10 @@ func (t *Timeline) Rewound(resourceVersion string) bool {
 	t.at = is
 	return was > 0 && (is < was || is-was >= rewindLeap)
 }
+
+// Below reports whether the resource version of a list shows that the API server's etcd has
+// not reached a revision.
+func Below(resourceVersion string, revision int64) bool {
+	is, err := strconv.ParseInt(resourceVersion, 10, 64)
+	return err == nil && is < revision
+}

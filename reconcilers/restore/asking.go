@@ -17,6 +17,7 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard/restoring"
 	"github.com/quorate/quorate/internal/controlplane"
+	"github.com/quorate/quorate/internal/epoch"
 	"github.com/quorate/quorate/internal/restore"
 	"github.com/quorate/quorate/internal/restoreplan"
 	"github.com/quorate/quorate/internal/snapshot"
@@ -43,6 +44,9 @@ func (w *preparation) read(ctx context.Context) (err error) {
 	if w.secrets, err = w.Secrets(ctx, w.Cluster); err != nil {
 		return err
 	}
+	if w.hosting, err = hostingOf(ctx, w.Hosts, client.ObjectKeyFromObject(w.Cluster)); err != nil {
+		return err
+	}
 	if err = w.readMeta(ctx); err != nil {
 		return err
 	}
@@ -63,14 +67,14 @@ func (w *preparation) readMeta(ctx context.Context) (err error) {
 	return err
 }
 
-// readEtcds keeps the sizes of all Etcds, to hold those that come back at another one.
+// readEtcds keeps the sizes of Etcds, to hold those that come back at another one.
 func (w *preparation) readEtcds(ctx context.Context) error {
-	var list v1alpha1.EtcdList
-	if err := w.Live.List(ctx, &list); err != nil {
-		return fmt.Errorf("list the Etcds: %w", err)
+	all, err := etcdsInReach(ctx, w.Live, w.hosting, w.Cluster.Namespace)
+	if err != nil {
+		return err
 	}
-	for i := range list.Items {
-		e := &list.Items[i]
+	for i := range all {
+		e := &all[i]
 		w.etcds = append(w.etcds, restore.EtcdSize{Namespace: e.Namespace, Name: e.Name, Replicas: sizeOf(e)})
 	}
 	return nil
@@ -151,7 +155,7 @@ func (w *preparation) askPlane(ctx context.Context, api Node, n *restore.Node) (
 // findOwn tells which control plane this process runs on: by the Node's name, as the
 // machine itself gives it, or by the Node's addresses.
 func (w *preparation) findOwn(ctx context.Context) {
-	if w.NodeName == "" {
+	if w.NodeName == "" || w.hosting == epoch.Elsewhere {
 		return
 	}
 	node := &corev1.Node{}

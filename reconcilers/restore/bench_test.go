@@ -105,7 +105,7 @@ func newBench(t *testing.T, more ...client.Object) *bench {
 		KeyFingerprint: b.key.Fingerprint(), Authorities: snapshot.Fingerprints{Etcd: "sha256:e", K8s: "sha256:k", OS: "sha256:o"}}
 	b.store(shot, b.sealed([]byte("a database of long ago")))
 	b.p = &Preparer{
-		Live: b.r.Live, Plane: b, Secrets: b.secrets, Worker: b.worker, Events: recorder{b.world}, Clock: b.clock, Log: logr.Discard(), Version: "v1.2.0",
+		Live: b.r.Live, Plane: b, Hosts: b, Secrets: b.secrets, Worker: b.worker, Events: recorder{b.world}, Clock: b.clock, Log: logr.Discard(), Version: "v1.2.0",
 		Dial:  func(_ *talos.Bundle, m *v1alpha1.TalosMachine) (Node, error) { return b.nodes[m.Name], nil },
 		Probe: b.probe,
 		Undo:  func(context.Context, Order) (string, error) { return "etcd-20300102T145900Z.snapshot.age", b.undo },

@@ -20,6 +20,8 @@ type holder struct {
 	marker *restore.Marker
 	// namespace and cluster are the TalosCluster's.
 	namespace, cluster string
+	// hosting tells whether this API server was rewound.
+	hosting epoch.Hosting
 	// own is the operation of the restore itself.
 	own string
 	// held are those that it found to be held, with the reason, by name.
@@ -86,14 +88,13 @@ func (h *holder) machines(ctx context.Context) error {
 	return nil
 }
 
-// etcds are those of the whole API server: all of it was rewound.
 func (h *holder) etcds(ctx context.Context) error {
-	var list v1alpha1.EtcdList
-	if err := h.live.List(ctx, &list); err != nil {
-		return fmt.Errorf("list the Etcds of before: %w", err)
+	all, err := etcdsInReach(ctx, h.live, h.hosting, h.namespace)
+	if err != nil {
+		return err
 	}
-	for i := range list.Items {
-		e := &list.Items[i]
+	for i := range all {
+		e := &all[i]
 		size, known := h.sizeBefore(e)
 		if err := h.keep(ctx, e, "Etcd "+e.Namespace+"/"+e.Name, unfinishedEtcd(e, size, known)); err != nil {
 			return err
@@ -138,7 +139,11 @@ func (c *cycle) holdReturned(ctx context.Context) error {
 	if s := c.marker.Step; s != v1alpha1.StepRejoining && s != v1alpha1.StepReconciling {
 		return nil
 	}
-	h := &holder{client: c.Client, live: c.Live, marker: c.marker, namespace: c.op.Namespace, cluster: c.clusterKey().Name, own: c.op.Name}
+	hosting, err := c.rewoundHere(ctx)
+	if err != nil {
+		return err
+	}
+	h := &holder{hosting: hosting, client: c.Client, live: c.Live, marker: c.marker, namespace: c.op.Namespace, cluster: c.clusterKey().Name, own: c.op.Name}
 	if err := h.hold(ctx); err != nil {
 		return err
 	}

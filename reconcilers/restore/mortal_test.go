@@ -7,6 +7,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
+	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/store"
 )
 
@@ -45,6 +46,13 @@ func (w *world) intercept() interceptor.Funcs {
 				return errDied
 			}
 			return c.Get(ctx, key, o, opts...)
+		},
+		List: func(ctx context.Context, c client.WithWatch, list client.ObjectList, opts ...client.ListOption) error {
+			err := c.List(ctx, list, opts...)
+			if _, ok := list.(*v1alpha1.TalosOperationList); ok {
+				list.SetResourceVersion(map[bool]string{false: "2000000001", true: "900"}[w.unrewound])
+			}
+			return err
 		},
 		Create: func(ctx context.Context, c client.WithWatch, o client.Object, opts ...client.CreateOption) error {
 			return w.call(name("create", o), func() error { return c.Create(ctx, o, opts...) })

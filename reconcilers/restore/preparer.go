@@ -12,6 +12,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard/restoring"
+	"github.com/quorate/quorate/internal/epoch"
 	"github.com/quorate/quorate/internal/restore"
 	"github.com/quorate/quorate/internal/restore/prepare"
 	"github.com/quorate/quorate/internal/snapshot"
@@ -73,6 +74,8 @@ type Preparer struct {
 	Version, NodeName string
 	// Hold is how long the process owns a restore before it renews that; 0 is the default.
 	Hold time.Duration
+	// Hosts is that of the Reconciler.
+	Hosts epoch.Hosts
 }
 
 // Prepare implements Preparing.
@@ -102,6 +105,7 @@ type preparation struct {
 	check func(context.Context) error
 	say   func(string)
 
+	hosting  epoch.Hosting
 	bundle   *talos.Bundle
 	machines []v1alpha1.TalosMachine
 	secrets  Secrets
@@ -135,7 +139,7 @@ func (w *preparation) judge(ctx context.Context) error {
 	if err := w.readUnfinished(ctx, &p); err != nil {
 		return err
 	}
-	at, err := w.StoreAt(ctx, w.Backup.Spec.ObjectStore.Endpoint)
+	at, err := w.storeAt(ctx)
 	if err != nil {
 		return err
 	}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard/restoring"
+	"github.com/quorate/quorate/internal/epoch"
 	"github.com/quorate/quorate/internal/restore"
 )
 
@@ -35,6 +36,9 @@ type Reconciler struct {
 	Jobs      Jobs
 	// Recovered asks the etcd of a restore's target how it is.
 	Recovered func(ctx context.Context, cluster *v1alpha1.TalosCluster, m *restore.Marker) (restore.Probe, error)
+	// Hosts tells which clusters host this API server. Without it no restore reaches beyond its
+	// namespace.
+	Hosts epoch.Hosts
 	// Limits are how long things may take.
 	Limits Limits
 	// Recover is what finishes a restore without Kubernetes, by a backup's store, for

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+	"strings"
 	"time"
 
 	"k8s.io/apimachinery/pkg/api/meta"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard/shell"
+	"github.com/quorate/quorate/internal/epoch"
 	"github.com/quorate/quorate/internal/lease"
 	"github.com/quorate/quorate/internal/restore"
 )
@@ -60,8 +62,17 @@ func (c *cycle) bound(ctx context.Context) error {
 // renewAgents waits until the nodes that were not wiped have let go of what they held of
 // the old state, for a limited time.
 func (c *cycle) renewAgents(ctx context.Context) error {
-	if c.marker.Step == v1alpha1.StepReconciling || c.marker.AgentsSince == nil {
+	if c.marker.Step == v1alpha1.StepReconciling || c.marker.AgentsSince == nil || len(c.unwiped()) == 0 {
 		return nil
+	}
+	hosting, err := c.rewoundHere(ctx)
+	if err != nil {
+		return err
+	}
+	if hosting != epoch.Here {
+		c.marker.AgentWarning = strings.TrimSpace(fmt.Sprintf("%s Nothing proves that the controller runs in the restored cluster, so it replaced no pod: "+
+			"restart kube-proxy and the network's agent on %s, which may hold what was before the restore.", c.marker.AgentWarning, names(c.unwiped(), 5)))
+		return nil // saved with the next step
 	}
 	list, err := hosts(ctx, c.Live, c.unwiped())
 	if err != nil {

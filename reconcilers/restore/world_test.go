@@ -22,6 +22,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard/restoring"
+	"github.com/quorate/quorate/internal/epoch"
 	"github.com/quorate/quorate/internal/lease"
 	"github.com/quorate/quorate/internal/restore"
 	"github.com/quorate/quorate/internal/store"
@@ -47,6 +48,9 @@ type world struct {
 	prep  func(Order) (*restore.Marker, error)
 	// revision is that of etcd.
 	revision int64
+	// hosting tells whether the API server is the cluster's; unrewound, that it has another etcd.
+	hosting   epoch.Hosting
+	unrewound bool
 	// events are told by all processes.
 	events []string
 	process
@@ -85,7 +89,7 @@ func newWorld(t *testing.T, more ...client.Object) *world {
 	for n := range 3 {
 		objects = append(objects, plane(n+1))
 	}
-	w := &world{t: t, at: at, clock: clocktesting.NewFakePassiveClock(start), jobs: &fakeJobs{}, revision: 2_000_000_001}
+	w := &world{t: t, hosting: epoch.Here, at: at, clock: clocktesting.NewFakePassiveClock(start), jobs: &fakeJobs{}, revision: 2_000_000_001}
 	w.prep = func(o Order) (*restore.Marker, error) { return w.marker(o.Operation), nil }
 	w.api = fake.NewClientBuilder().WithScheme(scheme).WithObjects(objects...).
 		WithIndex(&corev1.Pod{}, "spec.nodeName", func(o client.Object) []string { return []string{o.(*corev1.Pod).Spec.NodeName} }).
@@ -152,7 +156,7 @@ func (w *world) restart() {
 	}
 	w.r = &Reconciler{
 		Client: api, Live: api, Events: recorder{w}, Clock: w.clock, Log: logr.Discard(), Lock: LockBy(locks), Stores: stores,
-		Preparing: w, Jobs: w.jobs, Recovered: w.recovered, Recover: func(*v1alpha1.TalosEtcdBackup) restoring.Recovery {
+		Hosts: w, Preparing: w, Jobs: w.jobs, Recovered: w.recovered, Recover: func(*v1alpha1.TalosEtcdBackup) restoring.Recovery {
 			return restoring.Recovery{Store: "s3://backups/quay"}
 		},
 	}

@@ -150,11 +150,12 @@ func (c *controllers) talosOperations(m term) error {
 	c.restores.term(m.gate)
 	live, log := m.GetAPIReader(), c.options.Log.WithName("talosoperation")
 	stores := restore.Stores(backup.StoresBy(live))
+	hosts := hosting{live, m.plane, m.elsewhere, c.restores.jobs}
 	r := &restore.Reconciler{
 		Client: m.GetClient(), Live: live, Events: m.GetEventRecorder("quorate"), Clock: clock.RealClock{}, Log: log,
-		Lock: restore.LockBy(m.locks), Stores: stores, Jobs: access{c.restores, live},
+		Lock: restore.LockBy(m.locks), Stores: stores, Hosts: hosts, Jobs: access{c.restores, live},
 		Preparing: &restore.Preparer{
-			Live: live, Plane: m.plane, Dial: dialNode(m.plane), Probe: probe, Secrets: secretsBy(live), Worker: &snapshot.Worker{},
+			Live: live, Plane: m.plane, Hosts: hosts, Dial: dialNode(m.plane), Probe: probe, Secrets: secretsBy(live), Worker: &snapshot.Worker{},
 			Undo: undoBy(c.backups), Folder: c.restores.jobs.Folder, StoreAt: restore.StoreAt(live, net.DefaultResolver.LookupHost),
 			Events: m.GetEventRecorder("quorate"), Clock: clock.RealClock{}, Log: log, Version: c.options.Version, NodeName: c.options.NodeName, Hold: c.options.RestoreHold,
 		},
