@@ -1,9 +1,11 @@
 package controlplane
 
 import (
+	"bytes"
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"os"
@@ -72,11 +74,11 @@ func (e *Elsewhere) IsHere(b *talos.Bundle) (here, known bool, err error) {
 // kubernetesTimeout bounds one call of another cluster's API.
 const kubernetesTimeout = 15 * time.Second
 
-// maxKubernetes bounds an answer of another cluster's API, in bytes: the list of a thousand
-// Nodes has some ten million.
-const maxKubernetes = 16 << 20
+// maxKubernetes bounds an answer of another cluster's API, in bytes: the pods of a full Node
+// have less.
+const maxKubernetes = 4 << 20
 
-// bounded cuts answers off.
+// bounded lets no answer through that is too long, or would be too large once it is decoded.
 type bounded struct{ http.RoundTripper }
 
 // RoundTrip implements http.RoundTripper.
@@ -85,7 +87,17 @@ func (b bounded) RoundTrip(r *http.Request) (*http.Response, error) {
 	if err != nil {
 		return nil, netdial.Fault(err)
 	}
-	answer.Body = netdial.Bounded(answer.Body, maxKubernetes)
+	text, err := io.ReadAll(netdial.Bounded(answer.Body, maxKubernetes))
+	_ = answer.Body.Close() // nothing was written to it
+	if err == nil {
+		err = netdial.CheckWeight(r.Context(), text)
+	}
+	if err != nil {
+		return nil, netdial.Fault(err)
+	}
+	// The client decodes by this header, and only JSON was weighed.
+	answer.Header.Set("Content-Type", runtime.ContentTypeJSON)
+	answer.Body = io.NopCloser(bytes.NewReader(text))
 	return answer, nil
 }
 
@@ -125,7 +137,7 @@ func (e *Elsewhere) reach(b *talos.Bundle, endpoint string) (*Kubernetes, error)
 		TLSClientConfig: config, ForceAttemptHTTP2: true, TLSHandshakeTimeout: kubernetesTimeout, IdleConnTimeout: time.Minute,
 		MaxResponseHeaderBytes: netdial.MaxHeader,
 	}}}
-	to := &rest.Config{Host: endpoint, UserAgent: "quorate"}
+	to := &rest.Config{Host: endpoint, UserAgent: "quorate", ContentConfig: rest.ContentConfig{ContentType: runtime.ContentTypeJSON, AcceptContentTypes: runtime.ContentTypeJSON}}
 	reader, err := client.New(to, client.Options{HTTPClient: web, Scheme: e.scheme, Mapper: nodesAlone()})
 	if err != nil {
 		return nil, err

@@ -11,6 +11,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/kubernetes"
 	kubectl "k8s.io/kubectl/pkg/drain"
+
+	"github.com/quorate/quorate/internal/dial"
 )
 
 const (
@@ -84,7 +86,7 @@ func (d *Drainer) cordon(ctx context.Context, name string) (*corev1.Node, error)
 // pods are those that have to go.
 func (d *Drainer) pods(ctx context.Context, node *corev1.Node) ([]corev1.Pod, error) {
 	helper := &kubectl.Helper{
-		Ctx: ctx, Client: d.Client, ChunkSize: pageSize,
+		Ctx: dial.Together(ctx), Client: d.Client, ChunkSize: pageSize,
 		Force: true, IgnoreAllDaemonSets: true, DeleteEmptyDirData: true,
 	}
 	if !ready(node) {

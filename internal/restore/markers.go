@@ -7,6 +7,7 @@ import (
 	"io"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/dial"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/store"
 )
@@ -34,6 +35,9 @@ func (s Markers) Load(ctx context.Context) (*Marker, store.Version, error) {
 	data, err := io.ReadAll(io.LimitReader(r, store.MaxSmall+1))
 	if err != nil {
 		return nil, "", fmt.Errorf("read %s: %w", MarkerName, err)
+	}
+	if err := dial.CheckWeight(ctx, data); err != nil {
+		return nil, info.Version, fmt.Errorf("%w: %w", ErrMarker, err)
 	}
 	m, err := Decode(data)
 	if err != nil {

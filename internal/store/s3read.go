@@ -10,6 +10,8 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
+
+	"github.com/quorate/quorate/internal/dial"
 )
 
 func (b *bucket) Stat(ctx context.Context, name string) (Info, error) {
@@ -48,21 +50,24 @@ func infoOf(name string, size *int64, at *time.Time, tag *string) Info {
 const (
 	pageSize = 500
 	maxPages = 200
+	// maxVersion bounds an ETag, in bytes: callers keep one for each object.
+	maxVersion = 128
 )
 
 // errNoLength: without a length nobody could tell a whole object from an endless one.
 var errNoLength = errors.New("the store does not say how long it is")
 
 // errEndless: a store gives one page after the other.
-var errEndless = fmt.Errorf("the list has more than %d objects", pageSize*maxPages)
+var errEndless = fmt.Errorf("%w: the list has more than %d objects", ErrSettings, pageSize*maxPages)
 
 func (b *bucket) List(ctx context.Context, prefix string) iter.Seq2[Info, error] {
 	pages := s3.NewListObjectsV2Paginator(b.api, &s3.ListObjectsV2Input{
 		Bucket: &b.bucket, Prefix: aws.String(b.prefix + prefix), Delimiter: aws.String("/"), MaxKeys: aws.Int32(pageSize),
 	})
 	return func(yield func(Info, error) bool) {
+		listed := 0
 		for n := 0; pages.HasMorePages(); n++ {
-			if n == maxPages {
+			if n == maxPages || listed >= pageSize*maxPages {
 				yield(Info{}, fmt.Errorf("list objects: %w", errEndless))
 				return
 			}
@@ -71,7 +76,12 @@ func (b *bucket) List(ctx context.Context, prefix string) iter.Seq2[Info, error]
 				yield(Info{}, fmt.Errorf("list objects: %w", b.classify(err)))
 				return
 			}
+			listed += len(page.Contents)
 			for _, o := range page.Contents {
+				if len(aws.ToString(o.ETag)) > maxVersion {
+					yield(Info{}, fmt.Errorf("list objects: %w: %w: an ETag has more than %d bytes", ErrSettings, dial.ErrTooLong, maxVersion))
+					return
+				}
 				info := infoOf(trimPrefix(o.Key, b.prefix), o.Size, o.LastModified, o.ETag)
 				if checkName(info.Name) == nil && !yield(info, nil) {
 					return

@@ -66,6 +66,8 @@ type beside struct {
 	doubt   error
 	meta    snapshot.Meta
 	sum     string
+	// weight estimates the memory that meta and doubt take, in bytes.
+	weight int64
 }
 
 // owner is the cluster whose snapshots are looked for. Two of one name are told apart by

@@ -10,6 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/dial"
 	"github.com/quorate/quorate/internal/restore"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/stored"
@@ -28,9 +29,22 @@ type metas struct {
 
 // judged is what was read beside the snapshots of an owner.
 type judged struct {
-	owner string
-	metas map[string]beside
+	owner  string
+	metas  map[string]beside
+	weight int64
 }
+
+// Bounds on the memory for what was read beside snapshots, in bytes.
+const (
+	// maxCatalog is for one store. The 500 snapshots of the longest retention take a fifth of it.
+	maxCatalog = 24 << 20
+	// maxRemembered is for all stores between two looks.
+	maxRemembered = 64 << 20
+	// entryWeight is what an entry takes by itself.
+	entryWeight = 1 << 10
+)
+
+var errCrowded = fmt.Errorf("%w: it has more snapshots, or longer descriptions of them, than fit into %d MiB; give this backup a prefix of its own", store.ErrSettings, maxCatalog>>20)
 
 // take gives what is remembered of a backup, if it was judged for the same owner. keep
 // replaces it.
@@ -49,7 +63,21 @@ func (m *metas) keep(backup types.UID, of owner, read map[string]beside) {
 	if m.read == nil {
 		m.read = map[types.UID]judged{}
 	}
-	m.read[backup] = judged{of.String(), read}
+	is := judged{owner: of.String(), metas: read}
+	for _, b := range read {
+		is.weight += entryWeight + b.weight
+	}
+	delete(m.read, backup)
+	sum := is.weight
+	// In the order of chance, so that what is left of deleted backups goes too.
+	for other, kept := range m.read {
+		if sum+kept.weight > maxRemembered {
+			delete(m.read, other)
+			continue
+		}
+		sum += kept.weight
+	}
+	m.read[backup] = is
 }
 
 // Read is the catalog of a cluster's snapshots in a store; id is the Talos cluster's, of
@@ -88,7 +116,8 @@ func read(ctx context.Context, s store.Store, of owner, known map[string]beside)
 			copies = append(copies, info)
 		}
 	}
-	found, signed := make(map[string]beside, len(metas)), false
+	found, signed := map[string]beside{}, false
+	var weight int64
 	for _, info := range metas { // the oldest first
 		whose, _ := snapshot.OfMeta(info.Name)
 		b, err := readBeside(ctx, s, of, info, known[whose], signed)
@@ -97,6 +126,9 @@ func read(ctx context.Context, s store.Store, of owner, known map[string]beside)
 		}
 		if err != nil {
 			return Catalog{}, nil, err
+		}
+		if weight += entryWeight + b.weight; weight > maxCatalog {
+			return Catalog{}, nil, errCrowded
 		}
 		found[whose] = b
 		signed = signed || b.meta.Signature != ""
@@ -110,7 +142,7 @@ func read(ctx context.Context, s store.Store, of owner, known map[string]beside)
 // maxBeside bounds the object beside a snapshot, in bytes. Ours have some thousand.
 const maxBeside = 64 << 10
 
-var errLarge = fmt.Errorf("%w: it has more than %d bytes", snapshot.ErrMeta, maxBeside)
+var errLarge = fmt.Errorf("%w: it takes more than %d bytes", snapshot.ErrMeta, maxBeside)
 
 func readBeside(ctx context.Context, s store.Store, of owner, info store.Info, known beside, signedBefore bool) (beside, error) {
 	if known.object.Version == info.Version && info.Version != "" {
@@ -123,8 +155,14 @@ func readBeside(ctx context.Context, s store.Store, of owner, info store.Info, k
 	if err != nil {
 		return beside{}, fmt.Errorf("read what is beside a snapshot: %w", err)
 	}
+	weight := dial.Weight(data)
+	if weight > maxBeside {
+		return beside{object: info, doubt: errLarge}, nil
+	}
 	whose, _ := snapshot.OfMeta(info.Name)
 	b := of.judge(data, whose, signedBefore)
-	b.object = info
+	if b.object = info; !b.foreign {
+		b.weight = weight
+	}
 	return b, nil
 }

@@ -65,9 +65,9 @@ func volumes(attached []storagev1.VolumeAttachment) string {
 
 // attachments are those of the machine's Node.
 func (c *cycle) attachments(ctx context.Context) ([]storagev1.VolumeAttachment, error) {
-	var list storagev1.VolumeAttachmentList
-	if err := c.kubernetes.Reader.List(ctx, &list); err != nil {
+	all, err := pick(ctx, c.kubernetes.Reader, &storagev1.VolumeAttachmentList{}, func(a *storagev1.VolumeAttachment) bool { return a.Spec.NodeName == c.node })
+	if err != nil {
 		return nil, fmt.Errorf("list volume attachments: %w", err)
 	}
-	return slices.DeleteFunc(list.Items, func(a storagev1.VolumeAttachment) bool { return a.Spec.NodeName != c.node }), nil
+	return all, nil
 }

@@ -58,11 +58,11 @@ func (c *cycle) search(ctx context.Context, own *traits, others []traits) (whose
 		return whose{}, nil //nolint:nilerr // resolve says that the cluster is not known
 	}
 	c.ownWords(ctx, own)
-	var nodes corev1.NodeList
-	if err := c.kubernetes.Reader.List(ctx, &nodes); err != nil {
+	nodes, err := pick(ctx, c.kubernetes.Reader, &corev1.NodeList{}, func(n *corev1.Node) bool { return own.proves(n) || sameName(n.Name, own.name()) })
+	if err != nil {
 		return whose{}, fmt.Errorf("list Nodes: %w", err)
 	}
-	return nodeOf(nodes.Items, *own, others), nil
+	return nodeOf(nodes, *own, others), nil
 }
 
 // reach finds the Kubernetes API that has the machine's Node: never the own one for a
