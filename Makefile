@@ -195,6 +195,14 @@ bench: ## Measure against what others offer; writes bin/bench.json (ONLY=regexp 
 checklist: ## Each behaviour of docs/behaviours.md with its tests
 	go run ./internal/checklist/cmd
 
+# Not a part of verify, which asks no other host. VULNDB may name a mirror or a folder (file://).
+VULNDB ?= https://vuln.go.dev
+
+.PHONY: vulnerabilities
+vulnerabilities: build ## The programs against Go's database of known vulnerabilities
+	@for program in quorate quorate-guard quorate-guard-reader; do \
+		go run golang.org/x/vuln/cmd/govulncheck@v1.10.0 -db '$(VULNDB)' -mode binary bin/$$program || exit 1; done
+
 .PHONY: verify
 verify: verify-generated verify-format verify-modules verify-paths verify-vet verify-lint verify-api ## Generated files, format, modules, vet, lint, and that what others import still fits
 

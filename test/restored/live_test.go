@@ -27,8 +27,10 @@ import (
 // covers: C-16, C-17, C-22, C-25
 func TestLiveRestore(t *testing.T) {
 	var seen cache.Store
+	var marker []byte
 	done := restoreLive(t, "on-a-worker", play{
 		before: func() { seen = informs(t, "worker-1") },
+		away:   func() { marker = markerAsStored(t) },
 	})
 	t.Logf("%s", done.Status.EtcdRestore.Message)
 	must(t, cluster.Until(within(t), "the informer on worker-1 to see the rewound world", func(context.Context) error {
@@ -39,6 +41,7 @@ func TestLiveRestore(t *testing.T) {
 		}
 		return nil
 	}))
+	t.Run("a bucket's writer", func(t *testing.T) { forges(t, marker, done) })
 }
 
 // TestContainerIsKilled: the manager's container is killed while no API server answers. It
