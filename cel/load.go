@@ -4,8 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"path"
-	"strings"
+
+	"github.com/quorate/quorate/cel/internal/yamlfile"
 )
 
 // DefaultGroup is the API group of a folder whose policy.yaml names none.
@@ -15,30 +15,23 @@ const DefaultGroup = "quorate.dev"
 // from it; the rest belongs to the policy suite.
 const PolicyFile = "policy.yaml"
 
-const (
-	ruleSuffix = ".yaml"
-	caseSuffix = "_test.yaml"
-)
-
 // ErrNoRules says that a folder holds no rule file: nothing would be refused.
 var ErrNoRules = errors.New("no rule files")
 
 // Load reads the rule files of a folder: *.yaml, except the cases (*_test.yaml)
-// and policy.yaml. Parsing is strict. Problems are joined, one *SourceError with
+// and policy.yaml, and those of *.yml and *.json that have a rule's fields.
+// Parsing is strict. Problems are joined, one *SourceError with
 // file, line and column each. The catalogue is not validated yet.
 func Load(fsys fs.FS, dir string) (*Catalogue, error) {
-	entries, err := fs.ReadDir(fsys, dir)
+	files, err := yamlfile.List(fsys, dir)
 	if err != nil {
 		return nil, fmt.Errorf("list rule folder %s: %w", dir, err)
 	}
-	group, err := loadGroup(fsys, path.Join(dir, PolicyFile))
+	group, err := loadGroup(fsys, yamlfile.SettingsOf(fsys, dir))
 	problems := []error{err}
 	catalogue := &Catalogue{Group: group}
-	for _, entry := range entries {
-		if entry.IsDir() || !isRuleFile(entry.Name()) {
-			continue
-		}
-		rule, err := loadRule(fsys, path.Join(dir, entry.Name()))
+	for _, file := range files[yamlfile.Rule] {
+		rule, err := loadRule(fsys, file)
 		problems = append(problems, err)
 		if err == nil {
 			catalogue.Rules = append(catalogue.Rules, rule)
@@ -52,10 +45,6 @@ func Load(fsys fs.FS, dir string) (*Catalogue, error) {
 	}
 	catalogue.sort()
 	return catalogue, nil
-}
-
-func isRuleFile(name string) bool {
-	return strings.HasSuffix(name, ruleSuffix) && !strings.HasSuffix(name, caseSuffix) && name != PolicyFile
 }
 
 func loadRule(fsys fs.FS, file string) (*Rule, error) {

@@ -107,7 +107,7 @@ func TestLoadRefusesWithPositions(t *testing.T) {
 		},
 		"empty file":         {map[string]string{"a.yaml": ""}, "rules/a.yaml:1:1: the file is empty"},
 		"comments alone":     {map[string]string{"a.yaml": "# nothing\n"}, "rules/a.yaml:1:1: the file is empty"},
-		"empty document":     {map[string]string{"a.yaml": "---\n"}, "rules/a.yaml:2:1: the document is empty"},
+		"empty document":     {map[string]string{"a.yaml": "---\n"}, "rules/a.yaml:1:1: the file is empty"},
 		"two documents":      {map[string]string{"a.yaml": "id: a\n---\nid: b\n"}, "rules/a.yaml:3:1: a second document; one file holds one"},
 		"broken second":      {map[string]string{"a.yaml": "id: a\n---\n  x: [\n"}, "rules/a.yaml:3:3: did not find expected node content"},
 		"broken first line":  {map[string]string{"a.yaml": "\tid: a"}, "rules/a.yaml:1:2: found character that cannot start any token"},
@@ -157,7 +157,7 @@ func TestDecodeStrictGivesWhatJSONWould(t *testing.T) {
 	if out.Flag == nil || !*out.Flag || out.Share != 2 || out.None != nil {
 		t.Errorf("decoded %+v", out)
 	}
-	err = DecodeStrict("f.yaml", []byte("any: {b: !!binary aGk=, <<: {}}\nshare: x\nflag: 99\n"), &out)
+	err = DecodeStrict("f.yaml", []byte("any: {b: !!binary aGk=, []: {}}\nshare: x\nflag: 99\n"), &out)
 	wantText(t, errorText(err), lines(
 		`f.yaml:1:10: any.b: binary data has no JSON form`,
 		`f.yaml:1:25: any: a field's name must be a string`,

@@ -51,7 +51,7 @@ func CheckMinors(c *Catalogue, crds []*apiextensionsv1.CustomResourceDefinition)
 	for _, v := range compatibilityVersions() {
 		env := environment.MustBaseEnvSet(v)
 		for _, crd := range injected {
-			problems = append(problems, checkCRD(crd, env, v))
+			problems = append(problems, joined(fmt.Sprintf("layer crd, compatibility version %s", v), checkCRD(crd, env)))
 		}
 		for _, p := range policies {
 			_, found := compilePolicy(p, env, environment.NewExpressions)
@@ -65,21 +65,21 @@ func CheckMinors(c *Catalogue, crds []*apiextensionsv1.CustomResourceDefinition)
 }
 
 // checkCRD compiles the rules of every schema node for one version.
-func checkCRD(crd *apiextensionsv1.CustomResourceDefinition, env *environment.EnvSet, v *version.Version) error {
+func checkCRD(crd *apiextensionsv1.CustomResourceDefinition, env *environment.EnvSet) []error {
 	var problems []error
 	for _, schema := range schemas(crd) {
 		internal := &apiextensions.JSONSchemaProps{}
 		if err := apiextensionsv1.Convert_v1_JSONSchemaProps_To_apiextensions_JSONSchemaProps(schema, internal, nil); err != nil {
-			return fmt.Errorf("convert schema of %s: %w", crd.Name, err)
+			return []error{fmt.Errorf("convert schema of %s: %w", crd.Name, err)}
 		}
 		check := crdCheck{env: env}
 		check.node(internal, validation.RootCELContext(internal))
 		if check.total > validation.StaticEstimatedCRDCostLimit {
-			check.add("all rules of %s: estimated cost %d, at most %d", crd.Name, check.total, validation.StaticEstimatedCRDCostLimit)
+			check.problems = append(check.problems, &costError{text: fmt.Sprintf("all rules of %s: estimated cost %d, at most %d", crd.Name, check.total, validation.StaticEstimatedCRDCostLimit)})
 		}
-		problems = append(problems, joined(fmt.Sprintf("layer crd, compatibility version %s", v), check.problems))
+		problems = append(problems, check.problems...)
 	}
-	return errors.Join(problems...)
+	return problems
 }
 
 // crdCheck walks a schema as the API server's CRD validation does.
@@ -115,7 +115,7 @@ func (c *crdCheck) rules(schema *apiextensions.JSONSchemaProps, at *validation.C
 		c.add("%s: %w", named(schema.XValidations[0]), err)
 	}
 	for i, result := range results {
-		c.result(named(schema.XValidations[i]), result, at.MaxCardinality)
+		c.result(schema, schema.XValidations[i], result, at.MaxCardinality)
 	}
 }
 
@@ -132,7 +132,8 @@ func named(rule apiextensions.ValidationRule) string {
 	return "rule " + cmp.Or(idIn(rule.Message), fmt.Sprintf("%q", rule.Rule))
 }
 
-func (c *crdCheck) result(rule string, result schemacel.CompilationResult, cardinality *uint64) {
+func (c *crdCheck) result(schema *apiextensions.JSONSchemaProps, v apiextensions.ValidationRule, result schemacel.CompilationResult, cardinality *uint64) {
+	rule := named(v)
 	if result.Error != nil {
 		c.add("%s: %w", rule, result.Error)
 	}
@@ -143,16 +144,8 @@ func (c *crdCheck) result(rule string, result schemacel.CompilationResult, cardi
 	if cardinality != nil {
 		times = *cardinality
 	}
-	c.cost(rule, "expression", product(result.MaxCost, times))
-	c.cost(rule, "messageExpression", result.MessageExpressionMaxCost)
-}
-
-func (c *crdCheck) cost(rule, what string, cost uint64) {
-	c.total += min(cost, math.MaxUint64-c.total)
-	if cost > validation.StaticEstimatedCostLimit {
-		c.add("%s: estimated cost of its %s is %d, at most %d; shorten it, or lower maxItems and maxLength of what it reads",
-			rule, what, cost, validation.StaticEstimatedCostLimit)
-	}
+	c.cost(schema, v, "expression", product(result.MaxCost, times))
+	c.cost(schema, v, "messageExpression", result.MessageExpressionMaxCost)
 }
 
 func product(a, b uint64) uint64 {

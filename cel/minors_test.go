@@ -86,7 +86,7 @@ func TestCheckMinorsHoldsTheCostLimits(t *testing.T) {
 	got := errorText(checkWidgets(t, widgetRule("costly", "spec", pairs)))
 	for _, want := range []string{
 		"layer crd, compatibility version 1.33: rule costly: estimated cost of its expression is ",
-		", at most 10000000; shorten it, or lower maxItems and maxLength of what it reads",
+		", at most 10000000 (6.63 times what an API server takes); shorten it, or lower maxItems and maxLength of what it reads",
 		"validate CRD widgets.example.com: spec.validation.openAPIV3Schema.properties[spec].x-kubernetes-validations[0].rule: Forbidden: estimated rule cost exceeds budget",
 	} {
 		if !strings.Contains(got, want) {

@@ -1,16 +1,14 @@
 package cel
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
-	"io"
 	"reflect"
-	"regexp"
-	"strconv"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/quorate/quorate/cel/internal/yamlfile"
 )
 
 // SourceError is a problem at a place of a file. Line and Column count from 1;
@@ -31,7 +29,8 @@ func (e *SourceError) Error() string {
 
 // DecodeStrict decodes a file of exactly one YAML document into out, a pointer
 // to a type with json tags. Unknown and repeated fields, values of the wrong
-// type, and empty or further documents are errors. Every problem is a
+// type, and further documents with content are errors. Fields at the top whose
+// names begin with "x-" are passed over. Every problem is a
 // *SourceError; all of them are joined. A value of type any gets what JSON would
 // give it, with integers as int64.
 func DecodeStrict(file string, data []byte, out any) error {
@@ -45,47 +44,16 @@ func DecodeStrict(file string, data []byte, out any) error {
 }
 
 func singleDocument(file string, data []byte) (*yaml.Node, error) {
-	dec := yaml.NewDecoder(bytes.NewReader(data))
-	var first, second yaml.Node
-	switch err := dec.Decode(&first); {
-	case errors.Is(err, io.EOF):
+	all, problem := yamlfile.Documents(file, data)
+	switch {
+	case problem != nil:
+		return nil, (*SourceError)(problem)
+	case len(all) == 0:
 		return nil, &SourceError{File: file, Line: 1, Column: 1, Problem: "the file is empty"}
-	case err != nil:
-		return nil, syntaxError(file, data, err)
+	case len(all) > 1:
+		return nil, (*SourceError)(yamlfile.At(file, all[1], "a second document; one file holds one"))
 	}
-	root := first.Content[0]
-	if root.ShortTag() == "!!null" {
-		return nil, &SourceError{File: file, Line: root.Line, Column: root.Column, Problem: "the document is empty"}
-	}
-	switch err := dec.Decode(&second); {
-	case errors.Is(err, io.EOF):
-		return root, nil
-	case err != nil:
-		return nil, syntaxError(file, data, err)
-	}
-	return nil, &SourceError{File: file, Line: second.Content[0].Line, Column: second.Content[0].Column,
-		Problem: "a second document; one file holds one"}
-}
-
-// The YAML library gives a syntax error's line in its text alone, and no line for
-// the first one; the column is where that line's text begins.
-var syntaxLine = regexp.MustCompile(`^yaml: (?:line (\d+): )?`)
-
-func syntaxError(file string, data []byte, err error) error {
-	text := err.Error()
-	match := syntaxLine.FindStringSubmatch(text)
-	line := 1
-	if len(match) == 2 && match[1] != "" {
-		line, _ = strconv.Atoi(match[1])
-	}
-	if match != nil {
-		text = text[len(match[0]):]
-	}
-	column := 1
-	if lines := strings.Split(string(data), "\n"); line <= len(lines) {
-		column += len(lines[line-1]) - len(strings.TrimLeft(lines[line-1], " \t"))
-	}
-	return &SourceError{File: file, Line: line, Column: column, Problem: text}
+	return all[0], nil
 }
 
 type strictDecoder struct {
@@ -101,9 +69,6 @@ func (d *strictDecoder) problem(n *yaml.Node, format string, args ...any) {
 
 // decode stores n in v; at names the place within the document, for messages.
 func (d *strictDecoder) decode(n *yaml.Node, v reflect.Value, at string) {
-	if n.Kind == yaml.AliasNode {
-		n = n.Alias
-	}
 	switch v.Kind() {
 	case reflect.Pointer:
 		if n.ShortTag() == "!!null" {
@@ -130,6 +95,9 @@ func (d *strictDecoder) decodeStruct(n *yaml.Node, v reflect.Value, at string) {
 	fields := fieldsByTag(v.Type())
 	d.eachField(n, at, func(key, value *yaml.Node) {
 		index, ok := fields[key.Value]
+		if !ok && at == "" && strings.HasPrefix(key.Value, "x-") {
+			return // a place for anchors
+		}
 		if !ok {
 			d.problem(key, "unknown field %q", join(at, key.Value))
 			return
@@ -169,7 +137,7 @@ func (d *strictDecoder) eachField(n *yaml.Node, at string, visit func(key, value
 	for i := 0; i < len(n.Content); i += 2 {
 		key := n.Content[i]
 		switch {
-		case key.Kind != yaml.ScalarNode || key.ShortTag() == "!!merge":
+		case key.Kind != yaml.ScalarNode:
 			d.problem(key, "%s: a field's name must be a string", orDocument(at))
 		case seen[key.Value]:
 			d.problem(key, "field %q is there twice", join(at, key.Value))

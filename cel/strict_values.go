@@ -32,8 +32,6 @@ func (d *strictDecoder) decodeScalar(n *yaml.Node, v reflect.Value, at string) {
 // jsonValue gives what the API machinery's JSON decoding would: a date stays text.
 func (d *strictDecoder) jsonValue(n *yaml.Node, at string) any {
 	switch n.Kind {
-	case yaml.AliasNode:
-		return d.jsonValue(n.Alias, at)
 	case yaml.MappingNode:
 		object := make(map[string]any, len(n.Content)/2)
 		d.eachField(n, at, func(key, value *yaml.Node) {

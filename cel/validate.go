@@ -8,6 +8,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/quorate/quorate/cel/internal/yamlfile"
 )
 
 // maxMessage is what the CRD API accepts as a rule's message, in bytes.
@@ -75,7 +77,7 @@ func (c *checks) want(ok bool, format string, args ...any) {
 
 func (r *Rule) nameProblems() []string {
 	var c checks
-	name := strings.TrimSuffix(path.Base(r.File), ruleSuffix)
+	name := yamlfile.Stem(path.Base(r.File))
 	c.want(idForm.MatchString(r.ID), "id %q: want lower-case words joined by dashes", r.ID)
 	c.want(r.File == "" || r.ID == name, "id %q: want the file's name, %q", r.ID, name)
 	c.want(strings.TrimSpace(r.Doc) != "" && oneLine(r.Doc), "doc: want one line that says what is refused")

@@ -9,6 +9,7 @@ import (
 	authenticationv1 "k8s.io/api/authentication/v1"
 
 	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/cel/internal/yamlfile"
 )
 
 // DefaultUser makes the requests of cases that name no user.
@@ -75,7 +76,7 @@ func parseFile(name string, data []byte) (*File, error) {
 	if err := cel.DecodeStrict(name, data, &loose); err != nil {
 		return nil, err
 	}
-	root := parseNode(data)
+	root := yamlfile.First(data)
 	whole := source{file: name, own: root}
 	file := &File{Path: name, Rule: form.Rule, At: whole.at("rule")}
 	if err := checkFile(form, whole); err != nil {

@@ -1,7 +1,6 @@
 package suite
 
 import (
-	"bytes"
 	"cmp"
 	"fmt"
 	"io/fs"
@@ -12,6 +11,7 @@ import (
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 
 	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/cel/internal/yamlfile"
 )
 
 const caseSuffix = "_test.yaml"
@@ -66,12 +66,11 @@ func LoadFolderWith(fsys fs.FS, dir string, crds []*apiextensionsv1.CustomResour
 }
 
 func (f *Folder) loadCases(fsys fs.FS) error {
-	names, err := fs.Glob(fsys, path.Join(f.Dir, "*"+caseSuffix))
+	files, err := yamlfile.List(fsys, f.Dir)
 	if err != nil {
 		return fmt.Errorf("find case files: %w", err)
 	}
-	slices.Sort(names)
-	for _, name := range names {
+	for _, name := range files[yamlfile.Cases] {
 		file, err := ReadFile(fsys, name)
 		if err != nil {
 			f.report(name, err)
@@ -116,10 +115,19 @@ func flatten(err error) []error {
 	return out
 }
 
-func documents(data []byte) [][]byte {
-	return bytes.Split(append([]byte("\n"), data...), []byte("\n---"))
-}
-
 func compareText(a, b string) int { return cmp.Compare(a, b) }
 
-func caseFileOf(ruleFile string) string { return strings.TrimSuffix(ruleFile, ".yaml") + caseSuffix }
+// caseFileOf is the file of a rule's cases, which need not be there.
+func caseFileOf(fsys fs.FS, ruleFile string) string {
+	file, _ := yamlfile.Find(fsys, yamlfile.Stem(ruleFile)+yamlfile.CasesSuffix, yamlfile.Cases)
+	return file
+}
+
+// PassedOver returns the files of a folder that are read neither as rules, nor as cases, nor as
+// its settings. Hidden files, Markdown and Go are left out: nobody takes those for rules.
+func PassedOver(fsys fs.FS, dir string) []string {
+	files, _ := yamlfile.List(fsys, dir) // loading the folder tells why it cannot be listed
+	return slices.DeleteFunc(files[yamlfile.Other], func(file string) bool {
+		return strings.HasPrefix(path.Base(file), ".") || path.Ext(file) == ".md" || path.Ext(file) == ".go"
+	})
+}

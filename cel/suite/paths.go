@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/cel/internal/yamlfile"
 )
 
 // HostFS reads files of this machine by relative or absolute path, slashes
@@ -69,11 +70,11 @@ func find(fsys fs.FS, p string, found map[string]*Target) error {
 }
 
 func addFile(fsys fs.FS, p string, found map[string]*Target) error {
-	if !strings.HasSuffix(p, ".yaml") || path.Base(p) == cel.PolicyFile {
+	switch yamlfile.RoleOf(fsys, p) {
+	case yamlfile.Other, yamlfile.Settings:
 		return fmt.Errorf("%w: %s is neither a case file nor a rule file", ErrNoFolder, p)
-	}
-	if !strings.HasSuffix(p, caseSuffix) {
-		p = strings.TrimSuffix(p, ".yaml") + caseSuffix
+	case yamlfile.Rule:
+		p = caseFileOf(fsys, p)
 	}
 	if _, err := fs.Stat(fsys, p); err != nil {
 		return fmt.Errorf("find the cases of the rule: %w", err)
@@ -118,15 +119,15 @@ func hidden(name string) bool {
 // marksFolder tells policy.yaml, and a case file beside its rule, from files of
 // other tools that are called alike.
 func marksFolder(fsys fs.FS, p string) bool {
-	if path.Base(p) == cel.PolicyFile {
-		return !isManifest(fsys, p)
+	if yamlfile.Stem(path.Base(p)) == yamlfile.Stem(cel.PolicyFile) {
+		return yamlfile.RoleOf(fsys, p) == yamlfile.Settings && !isManifest(fsys, p)
 	}
-	rule, ok := strings.CutSuffix(p, caseSuffix)
-	if !ok {
+	rule, ok := strings.CutSuffix(yamlfile.Stem(p), yamlfile.CasesSuffix)
+	if !ok || yamlfile.RoleOf(fsys, p) != yamlfile.Cases {
 		return false
 	}
-	_, err := fs.Stat(fsys, rule+".yaml")
-	return err == nil
+	_, found := yamlfile.Find(fsys, rule, yamlfile.Rule)
+	return found
 }
 
 func isManifest(fsys fs.FS, p string) bool {
@@ -134,6 +135,6 @@ func isManifest(fsys fs.FS, p string) bool {
 	if err != nil {
 		return false // reading it again says why
 	}
-	_, kind := child(parseNode(data), "kind")
+	_, kind := child(yamlfile.First(data), "kind")
 	return kind != nil
 }

@@ -7,6 +7,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/cel/internal/yamlfile"
 )
 
 // placer turns a place in a rule's expression into one in the rule's file.
@@ -24,10 +25,10 @@ func newPlacer(fsys fs.FS, r *cel.Rule) *placer {
 	if err != nil {
 		return p
 	}
-	if _, p.node = child(parseNode(data), "expression"); p.node == nil || !p.isBlock() {
+	if _, p.node = child(yamlfile.First(data), "expression"); p.node == nil || !p.isBlock() {
 		return p
 	}
-	lines := strings.Split(string(data), "\n")
+	lines := strings.Split(yamlfile.Text(data), "\n")
 	p.lines = lines[min(p.node.Line, len(lines)):]
 	for _, line := range p.lines {
 		if text := strings.TrimLeft(line, " "); text != "" {

@@ -63,6 +63,9 @@ func (r *runner) run(ctx context.Context) error {
 		r.problems(r.target.Dir, err)
 		return nil
 	}
+	if err := cel.CheckCosts(r.folder.Catalogue, r.folder.CRDs); err != nil {
+		r.problems(r.target.Dir, err)
+	}
 	for _, p := range r.folder.Problems {
 		if r.selected(p.At.File) {
 			r.report.Problems = append(r.report.Problems, p)
@@ -142,12 +145,12 @@ func (r *runner) filesOf(rule *cel.Rule) []*File {
 		}
 	}
 	unreadable := slices.ContainsFunc(r.folder.Problems, func(p Problem) bool {
-		return p.At.File == caseFileOf(rule.File)
+		return p.At.File == caseFileOf(r.fsys, rule.File)
 	})
 	if !has && !unreadable && r.target.Files == nil {
 		r.report.Problems = append(r.report.Problems, Problem{
 			Kind: KindNoCase, Rule: rule.ID, At: Position{File: rule.File, Line: 1, Column: 1},
-			Message: fmt.Sprintf("rule %s has no case; add %s", rule.ID, caseFileOf(rule.File)),
+			Message: fmt.Sprintf("rule %s has no case; add %s", rule.ID, caseFileOf(r.fsys, rule.File)),
 		})
 	}
 	return files

@@ -18,14 +18,6 @@ type source struct {
 	own, defaulted *yaml.Node
 }
 
-func parseNode(data []byte) *yaml.Node {
-	var doc yaml.Node
-	if err := yaml.Unmarshal(data, &doc); err != nil || len(doc.Content) == 0 {
-		return &yaml.Node{}
-	}
-	return doc.Content[0]
-}
-
 // at gives the place of the deepest part of the path that the file spells out.
 func (s source) at(path ...string) Position {
 	node, depth := descend(s.own, path)
@@ -63,9 +55,6 @@ func descend(node *yaml.Node, path []string) (*yaml.Node, int) {
 func child(node *yaml.Node, step string) (key, value *yaml.Node) {
 	if node == nil {
 		return nil, nil
-	}
-	if node.Kind == yaml.AliasNode {
-		node = node.Alias
 	}
 	switch node.Kind {
 	case yaml.MappingNode:

@@ -8,6 +8,8 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+
+	"github.com/quorate/quorate/cel/suite"
 )
 
 // writeGenerated makes the folder's generated files those given. Files that are
@@ -52,4 +54,11 @@ func removeStale(progress io.Writer, dir string, files map[string][]byte) error 
 		fmt.Fprintf(progress, "removed %s\n", file)
 	}
 	return nil
+}
+
+// tellPassedOver names the files of a folder that somebody may take for rules that count.
+func tellPassedOver(w io.Writer, dir string) {
+	for _, file := range suite.PassedOver(suite.HostFS{}, dir) {
+		fmt.Fprintf(w, "%s is passed over: it is no rule, no file of cases and not the folder's settings, in YAML or JSON.\n", file)
+	}
 }

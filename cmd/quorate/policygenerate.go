@@ -54,6 +54,7 @@ wrote and this one does not are removed; other files are left alone.`,
 }
 
 func runPolicyGenerate(progress io.Writer, dir string, o generateOptions) error {
+	tellPassedOver(progress, dir)
 	catalogue, err := loadRules(dir)
 	if err != nil {
 		return err
@@ -62,7 +63,7 @@ func runPolicyGenerate(progress io.Writer, dir string, o generateOptions) error 
 	if err != nil {
 		return err
 	}
-	crds, err := suite.ReadCRDs(suite.HostFS{}, o.crds, []string{"*.yaml"})
+	crds, err := suite.ReadCRDs(suite.HostFS{}, o.crds, []string{"*.yaml", "*.yml", "*.json"})
 	if err != nil {
 		return err
 	}
@@ -82,6 +83,9 @@ func runPolicyGenerate(progress io.Writer, dir string, o generateOptions) error 
 // generateCRDs gives the files of the CRD folder by name.
 func generateCRDs(c *cel.Catalogue, crds []*apiextensionsv1.CustomResourceDefinition) (map[string][]byte, error) {
 	injected, err := cel.Inject(c, crds)
+	if err == nil {
+		err = cel.CheckCosts(c, injected)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -148,6 +152,10 @@ func encodeGenerated(objects ...runtime.Object) ([]byte, error) {
 		}
 		delete(content, "status")
 		unstructured.RemoveNestedField(content, "metadata", "creationTimestamp")
+		// A CRD from kubectl get has these, and no server would create it with them.
+		for _, field := range []string{"resourceVersion", "uid", "generation", "managedFields"} {
+			unstructured.RemoveNestedField(content, "metadata", field)
+		}
 		data, err := yaml.Marshal(content)
 		if err != nil {
 			return nil, fmt.Errorf("encode a manifest: %w", err)

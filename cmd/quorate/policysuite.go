@@ -71,6 +71,9 @@ func runPolicyTest(cmd *cobra.Command, paths []string, o testOptions) error {
 	if err != nil {
 		return usageError(err)
 	}
+	for _, target := range targets {
+		tellPassedOver(cmd.ErrOrStderr(), target.Dir)
+	}
 	p := newProgress(cmd.ErrOrStderr())
 	options.Progress = p.show
 	report, err := suite.Run(cmd.Context(), suite.HostFS{}, targets, options)

@@ -1,0 +1,100 @@
+package yamlfile
+
+import (
+	"io/fs"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// Endings are those of the files that are read, the usual one first.
+var Endings = []string{".yaml", ".yml", ".json"}
+
+// Role is what a file is to its folder.
+type Role int
+
+// The roles.
+const (
+	Other Role = iota
+	Rule
+	Cases
+	Settings
+)
+
+// CasesSuffix ends the name of a file of cases, before its ending.
+const CasesSuffix = "_test"
+
+// Stem is a file's name without its ending.
+func Stem(file string) string { return strings.TrimSuffix(file, path.Ext(file)) }
+
+// telling are fields that a file in a role has.
+var telling = map[Role][]string{
+	Rule:     {"expression", "layers", "binds"},
+	Cases:    {"rule", "cases"},
+	Settings: {"group", "crds", "controller", "equivalent"},
+}
+
+// RoleOf tells what a file is. One that ends in .yaml is ours by its name. Other tools keep
+// their .yml and .json files in the same folders, so those have to look like ours too.
+func RoleOf(fsys fs.FS, file string) Role {
+	role, name := Rule, path.Base(file)
+	switch {
+	case !slices.Contains(Endings, strings.ToLower(path.Ext(name))), strings.HasPrefix(name, "._"): // macOS keeps attributes there
+		return Other
+	case Stem(name) == "policy":
+		role = Settings
+	case strings.HasSuffix(Stem(name), CasesSuffix):
+		role = Cases
+	}
+	if path.Ext(name) == Endings[0] {
+		return role
+	}
+	// Who cannot read it here is told why when they read it in its role.
+	if data, err := fs.ReadFile(fsys, file); err == nil && !hasAny(data, telling[role]) {
+		return Other
+	}
+	return role
+}
+
+// hasAny reports whether a file has one of these fields, or seems to where it is broken.
+func hasAny(data []byte, fields []string) bool {
+	if root := First(data); !root.IsZero() {
+		return slices.ContainsFunc(fields, func(name string) bool { return !Field(root, name).IsZero() })
+	}
+	return regexp.MustCompile(`\b(` + strings.Join(fields, "|") + `)\W?\s*:`).MatchString(Text(data))
+}
+
+// Find returns the file with a stem and a role. Without one it returns the usual name.
+func Find(fsys fs.FS, stem string, role Role) (file string, found bool) {
+	for _, ending := range Endings {
+		if _, err := fs.Stat(fsys, stem+ending); err == nil && RoleOf(fsys, stem+ending) == role {
+			return stem + ending, true
+		}
+	}
+	return stem + Endings[0], false
+}
+
+// SettingsOf returns the name of a folder's settings, which need not be there.
+func SettingsOf(fsys fs.FS, dir string) string {
+	file, _ := Find(fsys, path.Join(dir, "policy"), Settings)
+	return file
+}
+
+// List returns the files of a folder by their roles, sorted.
+func List(fsys fs.FS, dir string) (map[Role][]string, error) {
+	entries, err := fs.ReadDir(fsys, dir)
+	files := map[Role][]string{}
+	for _, entry := range entries {
+		if entry.IsDir() {
+			continue
+		}
+		file := path.Join(dir, entry.Name())
+		role := RoleOf(fsys, file)
+		if role == Settings && file != SettingsOf(fsys, dir) {
+			role = Other
+		}
+		files[role] = append(files[role], file)
+	}
+	return files, err
+}

@@ -1,0 +1,123 @@
+// Package yamlfile reads the files of a policy folder as people and their tools save them.
+package yamlfile
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode/utf8"
+
+	"go.yaml.in/yaml/v3"
+	"golang.org/x/text/encoding/unicode"
+)
+
+// Problem is what is wrong at a place of a file. It converts to a cel.SourceError.
+type Problem struct {
+	File         string
+	Line, Column int
+	Problem      string
+}
+
+// At is a problem with a node.
+func At(file string, n *yaml.Node, format string, args ...any) *Problem {
+	return &Problem{file, n.Line, n.Column, fmt.Sprintf(format, args...)}
+}
+
+// Text returns a file's text without a byte order mark, with \n at the end of each line, and
+// in UTF-8 if it was in UTF-16.
+func Text(data []byte) string {
+	// Without a mark, the zero byte of the first letter tells the order.
+	if len(data) >= 2 && (data[0] == 0 || data[1] == 0 || data[0] >= 0xfe && data[1] >= 0xfe) {
+		order := unicode.LittleEndian
+		if data[0] == 0 {
+			order = unicode.BigEndian
+		}
+		if decoded, err := unicode.UTF16(order, unicode.UseBOM).NewDecoder().Bytes(data); err == nil {
+			data = decoded
+		}
+	}
+	// Files that were joined have a mark where each began.
+	return lineEnds.Replace(string(bytes.TrimLeft(data, "\ufeff")))
+}
+
+var lineEnds = strings.NewReplacer("\r\n\ufeff", "\n", "\n\ufeff", "\n", "\r\n", "\n", "\r", "\n")
+
+// Documents returns those documents of a file in YAML or JSON that have content. Aliases and
+// merge keys are resolved, and each node has its place in the file.
+func Documents(file string, data []byte) (all []*yaml.Node, _ *Problem) {
+	text := Text(data)
+	lines := strings.Split(text, "\n")
+	if i := slices.IndexFunc(lines, func(line string) bool { return !utf8.ValidString(line) }); i >= 0 {
+		return nil, atLine(file, lines, i+1, "the line has characters of a legacy code page; save the file as UTF-8")
+	}
+	for decoder := yaml.NewDecoder(strings.NewReader(text)); ; {
+		var doc yaml.Node
+		switch err := decoder.Decode(&doc); {
+		case errors.Is(err, io.EOF):
+			return all, nil
+		case err != nil:
+			return nil, syntax(file, lines, err)
+		}
+		r := resolver{file: file, left: len(text) + maxRepeated}
+		root := r.resolve(doc.Content[0])
+		if r.problem != nil {
+			return nil, r.problem
+		}
+		if root.ShortTag() != "!!null" {
+			all = append(all, root)
+		}
+	}
+}
+
+// First returns the first document, or an empty node for a file that has none or cannot be read.
+func First(data []byte) *yaml.Node {
+	if all, _ := Documents("", data); len(all) > 0 {
+		return all[0]
+	}
+	return &yaml.Node{}
+}
+
+// Field returns the value of a mapping's field, or an empty node.
+func Field(n *yaml.Node, name string) *yaml.Node {
+	for i := 0; n.Kind == yaml.MappingNode && i < len(n.Content); i += 2 {
+		if n.Content[i].Value == name {
+			return n.Content[i+1]
+		}
+	}
+	return &yaml.Node{}
+}
+
+const isTemplate = "the file is a Helm template; render it first, with helm template"
+
+var (
+	// The YAML library gives a syntax error's line in its text alone, and none for the first line.
+	syntaxLine = regexp.MustCompile(`^yaml: (?:line (\d+): )?`)
+	// action is one of a template where YAML expects a line or a value to begin.
+	action = regexp.MustCompile(`^\s*(- +)?([\w./-]+: +)?\{\{`)
+)
+
+func syntax(file string, lines []string, err error) *Problem {
+	if i := slices.IndexFunc(lines, action.MatchString); i >= 0 {
+		return atLine(file, lines, i+1, isTemplate)
+	}
+	text, line := err.Error(), 1
+	if match := syntaxLine.FindStringSubmatch(text); match != nil {
+		line, _ = strconv.Atoi(match[1])
+		text = text[len(match[0]):]
+	}
+	return atLine(file, lines, max(line, 1), text)
+}
+
+// atLine is a problem where the text of a line begins.
+func atLine(file string, lines []string, line int, problem string) *Problem {
+	column := 1
+	if line <= len(lines) {
+		column += len(lines[line-1]) - len(strings.TrimLeft(lines[line-1], " \t"))
+	}
+	return &Problem{file, line, column, problem}
+}
