@@ -81,11 +81,17 @@ type ObjectStore struct {
 	// +kubebuilder:validation:MaxLength=253
 	// +kubebuilder:validation:Pattern=`^[^/\s\x00-\x1f\x7f]+(/[^/\s\x00-\x1f\x7f]+)*$`
 	Prefix string `json:"prefix,omitempty"`
+	// hostStyle names the bucket in the host (bucket.endpoint) and not in the path, for
+	// a store that takes nothing else. AWS's own endpoints need no such word.
+	// +optional
+	HostStyle bool `json:"hostStyle,omitempty"`
 	// credentialsRef names a Secret with the keys accessKeyID and
-	// secretAccessKey, and with ca.crt where the store's certificate is signed by a CA
-	// that the system does not trust: certificates in PEM.
-	// +required
-	CredentialsRef LocalRef `json:"credentialsRef"`
+	// secretAccessKey, with sessionToken where they are temporary, and with ca.crt where
+	// the store's certificate is signed by a CA that the system does not trust:
+	// certificates in PEM. Without it the manager uses its own cloud identity, if its
+	// flag --cloud-identity lists this namespace and bucket.
+	// +optional
+	CredentialsRef LocalRef `json:"credentialsRef,omitzero"`
 }
 
 // TalosEtcdBackupStatus is what is so. The controller writes it, nobody else.

@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/stored"
+	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/reconcilers/backup"
 )
 
@@ -86,7 +87,7 @@ func (o *backupOptions) connect() (namespace string, err error) {
 	if o.client, err = client.NewWithWatch(config, client.Options{Scheme: scheme}); err != nil {
 		return "", fmt.Errorf("make a client: %w", err)
 	}
-	o.stores = backup.StoresBy(o.client)
+	o.stores = store.Personal.Stores(o.client)
 	return namespace, nil
 }
 

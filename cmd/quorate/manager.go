@@ -72,6 +72,7 @@ func managerFlags(flags *pflag.FlagSet, o *manager.Options) {
 	flags.DurationVar(&o.RestoreHold, "restore-hold", o.RestoreHold, "how long a process may go on with a live restore without renewing its hold of it, at least 30s; as long may another one wait for a process that is gone")
 	flags.StringVar(&o.PodName, "pod-name", fromEnv("POD_NAME", o.PodName), "pod that this replica runs in, whose image the members' agent is taken from; empty outside of the cluster")
 	flags.StringVar(&o.NodeName, "node-name", fromEnv("NODE_NAME", o.NodeName), "Node that this replica runs on; empty outside of the cluster")
+	flags.StringArrayVar(&o.CloudIdentity, "cloud-identity", nil, "let the backups of a namespace that name no Secret use the manager's own credentials in a bucket: NAMESPACE=s3://BUCKET/PREFIX, once for each; default: none")
 	flags.StringSliceVar(&o.AllowAddresses, "allow-addresses", nil, "loopback, link-local and metadata addresses, as CIDRs, at which the controllers may reach servers that users name; default: none")
 	flags.BoolVar(&o.GateOnly, "gate-only", false, "run the gate without the controllers")
 	certificateFlags(flags, &o.Certificates)

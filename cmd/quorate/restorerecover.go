@@ -22,16 +22,17 @@ import (
 )
 
 type recoverOptions struct {
-	bundle, store        string
-	endpoint, region, ca string
-	nodes, without       []string
-	adoptMarker          bool
+	bundle, store          string
+	endpoint, region, ca   string
+	nodes, without         []string
+	adoptMarker, hostStyle bool
 }
 
 func (o *recoverOptions) addFlags(flags *pflag.FlagSet) {
 	flags.StringVar(&o.bundle, "bundle", "", "file of the Talos secrets bundle, for --recover-cluster")
 	flags.StringVar(&o.store, "store", "", "where the backups are: s3://bucket/prefix, or a folder, for --recover-cluster")
 	flags.StringVar(&o.endpoint, "s3-endpoint", "", "URL of the object store; default: AWS's own of the region")
+	flags.BoolVar(&o.hostStyle, "s3-host-style", false, "name the bucket in the host of --s3-endpoint, not in the path")
 	flags.StringVar(&o.region, "s3-region", v1alpha1.DefaultRegion, "region of the object store")
 	flags.StringVar(&o.ca, "s3-ca", "", "file of the certificates that the object store's is signed by; default: the system's")
 	flags.StringArrayVar(&o.without, "without", nil, "leave a control plane out that does not come back, by its name or its endpoint, once for each; it must stay off until it is wiped. For --recover-cluster")
@@ -72,7 +73,7 @@ func (o *recoverOptions) open() (store.Store, error) {
 	if at == nil {
 		return folderAt(o.store)
 	}
-	options := store.Options{Endpoint: at.Endpoint, Region: at.Region, Bucket: at.Bucket, Prefix: at.Prefix,
+	options := store.Options{Endpoint: at.Endpoint, HostStyle: o.hostStyle, Region: at.Region, Bucket: at.Bucket, Prefix: at.Prefix,
 		AccessKeyID: os.Getenv("AWS_ACCESS_KEY_ID"), SecretAccessKey: os.Getenv("AWS_SECRET_ACCESS_KEY"), SessionToken: os.Getenv("AWS_SESSION_TOKEN")}
 	if o.ca != "" {
 		ca, err := os.ReadFile(o.ca)

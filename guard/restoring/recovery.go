@@ -15,6 +15,8 @@ type Recovery struct {
 	Snapshot                string
 	// Nodes are addresses of the machine API of the control planes.
 	Nodes []string
+	// HostStyle has the bucket named in the host.
+	HostStyle bool
 }
 
 // Command is the command line.
@@ -22,6 +24,9 @@ func (r Recovery) Command() string {
 	args := []string{"quorate", "restore", "--recover-cluster", "--bundle", "BUNDLE.yaml", "--store", cmp.Or(r.Store, "s3://BUCKET/PREFIX")}
 	if r.Endpoint != "" {
 		args = append(args, "--s3-endpoint", r.Endpoint)
+	}
+	if r.HostStyle {
+		args = append(args, "--s3-host-style")
 	}
 	if r.Region != "" {
 		args = append(args, "--s3-region", r.Region)

@@ -48,6 +48,6 @@ func ReturnedOf(s *snapshot.BackupSpec, cluster string) restoring.Returned {
 	}
 	return restoring.Returned{
 		Store:  &restoring.StoreSettings{Endpoint: s.Endpoint, Region: s.Region, Bucket: s.Bucket, Prefix: s.Prefix},
-		Secret: s.Secret, NoSecret: !s.HasSecret,
+		Secret: s.Secret, NoSecret: s.Secret != "" && !s.HasSecret,
 	}
 }

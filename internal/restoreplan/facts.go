@@ -120,7 +120,7 @@ func settingsOf(b *v1alpha1.TalosEtcdBackup) restoring.StoreSettings {
 // RecoveryOf is the command that finishes a restore without Kubernetes.
 func RecoveryOf(b *v1alpha1.TalosEtcdBackup, snapshot string, machines []v1alpha1.TalosMachine) restoring.Recovery {
 	s := b.Spec.ObjectStore
-	r := restoring.Recovery{Store: strings.TrimSuffix("s3://"+s.Bucket+"/"+s.Prefix, "/"), Endpoint: s.Endpoint, Region: s.Region, Snapshot: snapshot}
+	r := restoring.Recovery{Store: strings.TrimSuffix("s3://"+s.Bucket+"/"+s.Prefix, "/"), Endpoint: s.Endpoint, HostStyle: s.HostStyle, Region: s.Region, Snapshot: snapshot}
 	for i := range machines {
 		if m := &machines[i]; controlplane.Approved(m) {
 			r.Nodes = append(r.Nodes, controlplane.Address(m))

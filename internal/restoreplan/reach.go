@@ -56,7 +56,7 @@ type bundle struct {
 func Reacher(kube client.Reader) Open {
 	return func(ctx context.Context, cluster *v1alpha1.TalosCluster, backup *v1alpha1.TalosEtcdBackup, machines []v1alpha1.TalosMachine) (Beyond, error) {
 		r := &Reach{cluster: cluster, machines: machines, access: controlplane.New(kube, talos.Timeouts{}), beside: stored.Beside{Known: stored.KnownOf(backup)}}
-		r.store, r.storeErr = store.FromBackup(ctx, kube, backup)
+		r.store, r.storeErr = store.Personal.FromBackup(ctx, kube, backup)
 		r.bundle, r.bundleErr = readBundle(ctx, kube, cluster)
 		if r.storeErr != nil && r.bundleErr != nil {
 			return nil, fmt.Errorf("%w; %w", r.storeErr, r.bundleErr)

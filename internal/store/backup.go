@@ -3,6 +3,8 @@ package store
 import (
 	"context"
 	"fmt"
+	"strings"
+	"unicode"
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -16,6 +18,8 @@ import (
 const (
 	KeyAccessKeyID     = "accessKeyID"
 	KeySecretAccessKey = "secretAccessKey"
+	// KeySessionToken is optional: that of temporary credentials.
+	KeySessionToken = "sessionToken"
 	// KeyCA is optional: certificates in PEM, in place of the system's.
 	KeyCA = "ca.crt"
 )
@@ -23,8 +27,8 @@ const (
 // FromBackup is the store of a TalosEtcdBackup, with the credentials of its Secret. It
 // fails with ErrSettings if Secret or keys are missing or cannot be used; an error of the
 // API server is none of those. The store is asked nothing yet.
-func FromBackup(ctx context.Context, reader client.Reader, b *v1alpha1.TalosEtcdBackup) (Store, error) {
-	o, err := BackupOptions(ctx, reader, b)
+func (lends Lender) FromBackup(ctx context.Context, reader client.Reader, b *v1alpha1.TalosEtcdBackup) (Store, error) {
+	o, err := lends.BackupOptions(ctx, reader, b)
 	if err != nil {
 		return nil, err
 	}
@@ -35,10 +39,28 @@ func FromBackup(ctx context.Context, reader client.Reader, b *v1alpha1.TalosEtcd
 	return s, nil
 }
 
+// Stores returns FromBackup for one reader.
+func (lends Lender) Stores(reader client.Reader) func(context.Context, *v1alpha1.TalosEtcdBackup) (Store, error) {
+	return func(ctx context.Context, b *v1alpha1.TalosEtcdBackup) (Store, error) {
+		return lends.FromBackup(ctx, reader, b)
+	}
+}
+
 // BackupOptions are what FromBackup makes the store with, for one that must do without
 // the API server later.
-func BackupOptions(ctx context.Context, reader client.Reader, b *v1alpha1.TalosEtcdBackup) (Options, error) {
+func (lends Lender) BackupOptions(ctx context.Context, reader client.Reader, b *v1alpha1.TalosEtcdBackup) (Options, error) {
 	at := b.Spec.ObjectStore
+	o := Options{Endpoint: at.Endpoint, HostStyle: at.HostStyle, Region: at.Region, Bucket: at.Bucket, Prefix: at.Prefix}
+	if at.CredentialsRef.Name == "" {
+		if lends == nil {
+			lends = notLent
+		}
+		if err := lends(b); err != nil {
+			return Options{}, fmt.Errorf("%w: %w", ErrSettings, err)
+		}
+		o.CloudIdentity = true
+		return o, nil
+	}
 	name := types.NamespacedName{Namespace: b.Namespace, Name: at.CredentialsRef.Name}
 	secret := &corev1.Secret{}
 	err := reader.Get(ctx, name, secret)
@@ -48,13 +70,19 @@ func BackupOptions(ctx context.Context, reader client.Reader, b *v1alpha1.TalosE
 	case err != nil:
 		return Options{}, fmt.Errorf("get Secret %s: %w", name, err)
 	}
-	for _, key := range []string{KeyAccessKeyID, KeySecretAccessKey} {
-		if len(secret.Data[key]) == 0 {
-			return Options{}, fmt.Errorf("%w: Secret %s has no key %s; put the store's credentials there", ErrSettings, name, key)
+	for _, field := range []struct {
+		key  string
+		into *string
+	}{{KeyAccessKeyID, &o.AccessKeyID}, {KeySecretAccessKey, &o.SecretAccessKey}, {KeySessionToken, &o.SessionToken}} {
+		// echo ends a value with a line break, and some editors begin it with a byte order mark.
+		*field.into = strings.TrimSpace(strings.TrimPrefix(string(secret.Data[field.key]), "\ufeff"))
+		switch {
+		case *field.into == "" && field.key != KeySessionToken:
+			return Options{}, fmt.Errorf("%w: Secret %s has no key %s; put the store's credentials there", ErrSettings, name, field.key)
+		case strings.ContainsFunc(*field.into, unicode.IsControl):
+			return Options{}, fmt.Errorf("%w: the key %s of Secret %s has several lines, or is in UTF-16; put the value alone there, in UTF-8", ErrSettings, field.key, name)
 		}
 	}
-	return Options{
-		Endpoint: at.Endpoint, Region: at.Region, Bucket: at.Bucket, Prefix: at.Prefix,
-		AccessKeyID: string(secret.Data[KeyAccessKeyID]), SecretAccessKey: string(secret.Data[KeySecretAccessKey]), CA: secret.Data[KeyCA],
-	}, nil
+	o.CA = secret.Data[KeyCA]
+	return o, nil
 }

@@ -27,6 +27,8 @@ func TestFromBackup(t *testing.T) {
 		{"no key", map[string][]byte{"accessKeyID": []byte("x"), "secretAccessKey": {}}, "settings of the object store: Secret factory/keys has no key secretAccessKey; put the store's credentials there"},
 		{"no certificate", map[string][]byte{"accessKeyID": []byte("x"), "secretAccessKey": []byte("y"), "ca.crt": []byte("z")},
 			"TalosEtcdBackup factory/hourly: settings of the object store: the CA is no certificate in PEM"},
+		{"UTF-16", map[string][]byte{"accessKeyID": []byte("\xff\xfex\x00"), "secretAccessKey": []byte("y")},
+			"settings of the object store: the key accessKeyID of Secret factory/keys has several lines, or is in UTF-16; put the value alone there, in UTF-8"},
 		{"all", map[string][]byte{"accessKeyID": []byte("x"), "secretAccessKey": []byte("y")}, ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -34,7 +36,7 @@ func TestFromBackup(t *testing.T) {
 			if c.data != nil {
 				api.WithObjects(&corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: "factory", Name: "keys"}, Data: c.data})
 			}
-			s, err := store.FromBackup(t.Context(), api.Build(), b)
+			s, err := store.Lender(nil).FromBackup(t.Context(), api.Build(), b)
 			if c.want == "" {
 				if s == nil || err != nil {
 					t.Errorf("said %v", err)
@@ -45,5 +47,46 @@ func TestFromBackup(t *testing.T) {
 				t.Errorf("said %v, want %s", err, c.want)
 			}
 		})
+	}
+}
+
+func TestIdentityIsLentAsListed(t *testing.T) {
+	lends, err := store.Lends([]string{"factory=s3://backups/factory", "mill=https://s3.example.com/backups/"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	type at = v1alpha1.ObjectStore
+	for _, c := range []struct {
+		namespace string
+		at        at
+		lent      bool
+	}{
+		{"factory", at{Bucket: "backups", Prefix: "factory"}, true},
+		{"factory", at{Bucket: "backups", Prefix: "factory/hourly"}, true},
+		{"factory", at{Bucket: "backups", Prefix: "factory-2"}, false},
+		{"factory", at{Bucket: "backups", Prefix: "factory/../mill"}, false},
+		{"factory", at{Bucket: "backups"}, false},
+		{"factory", at{Bucket: "payroll", Prefix: "factory"}, false},
+		{"factory", at{Endpoint: "https://mine.example.com", Bucket: "backups", Prefix: "factory"}, false},
+		{"mill", at{Bucket: "backups", Prefix: "factory"}, false},
+		{"mill", at{Endpoint: "https://s3.example.com/", Bucket: "backups", Prefix: "any"}, true},
+		{"mill", at{Endpoint: "https://s3.example.com", Bucket: "backups", Prefix: "payroll", HostStyle: true}, false},
+		{"mill", at{Endpoint: "http://s3.example.com", Bucket: "backups"}, false},
+	} {
+		b := &v1alpha1.TalosEtcdBackup{ObjectMeta: metav1.ObjectMeta{Namespace: c.namespace}, Spec: v1alpha1.TalosEtcdBackupSpec{ObjectStore: c.at}}
+		if o, err := lends.BackupOptions(t.Context(), nil, b); o.CloudIdentity != c.lent || errors.Is(err, store.ErrSettings) == c.lent {
+			t.Errorf("%s, %+v: lent %t, %v", c.namespace, c.at, o.CloudIdentity, err)
+		}
+		if _, err := store.Lender(nil).BackupOptions(t.Context(), nil, b); err == nil {
+			t.Errorf("%s, %+v: lent without a list", c.namespace, c.at)
+		}
+		if err := store.Personal(b); (err == nil) != (c.at.Endpoint == "") {
+			t.Errorf("%+v, by a person: %v", c.at, err)
+		}
+	}
+	for _, entry := range []string{"factory", "factory=backups", "=s3://backups", "factory=https://s3.example.com", "factory=gs://backups/a"} {
+		if _, err := store.Lends([]string{entry}); err == nil {
+			t.Errorf("%s is taken", entry)
+		}
 	}
 }

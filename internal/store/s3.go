@@ -15,9 +15,9 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/aws/ratelimit"
 	"github.com/aws/aws-sdk-go-v2/aws/retry"
-	"github.com/aws/aws-sdk-go-v2/credentials"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/smithy-go/logging"
+	"github.com/aws/smithy-go/middleware"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/dial"
@@ -28,6 +28,8 @@ type Options struct {
 	// Endpoint is the URL; empty for AWS's own of the region. A bucket of another
 	// endpoint is named in the path, as not all have a DNS name for each.
 	Endpoint string
+	// HostStyle names it in the host all the same.
+	HostStyle bool
 	// Region is us-east-1 if it is empty.
 	Region string
 	Bucket string
@@ -36,6 +38,8 @@ type Options struct {
 	AccessKeyID, SecretAccessKey string
 	// SessionToken is that of credentials for a time; empty for lasting ones.
 	SessionToken string
+	// CloudIdentity takes the credentials of the process in place of these.
+	CloudIdentity bool
 	// CA are the certificates in PEM that the store's is signed by; empty for those of
 	// the system.
 	CA []byte
@@ -57,9 +61,8 @@ const (
 	idleTimeout = 20 * time.Second
 )
 
-// bucket is a Store in a bucket that speaks S3. Checksums are sent only where the
-// protocol demands them: not all that speak it know the newer kinds, and what is stored
-// here carries sums of its own.
+// bucket is a Store in a bucket that speaks S3. Checksums other than MD5 are sent only
+// where the protocol demands them: not all that speak it know the newer kinds.
 type bucket struct {
 	api *s3.Client
 	// objects has a call take an answer of any length.
@@ -81,12 +84,13 @@ func NewS3(o Options) (Store, error) {
 	}
 	api := s3.New(s3.Options{
 		Region: o.Region, HTTPClient: client, Retryer: o.retryer(), Logger: logging.Nop{},
-		Credentials:                credentials.NewStaticCredentialsProvider(o.AccessKeyID, o.SecretAccessKey, o.SessionToken),
+		Credentials:                o.credentials(),
+		APIOptions:                 []func(*middleware.Stack) error{withoutAcceptEncoding},
 		RequestChecksumCalculation: aws.RequestChecksumCalculationWhenRequired,
 		ResponseChecksumValidation: aws.ResponseChecksumValidationWhenRequired,
 	}, func(s *s3.Options) {
 		if o.Endpoint != "" {
-			s.BaseEndpoint, s.UsePathStyle = aws.String(o.Endpoint), true
+			s.BaseEndpoint, s.UsePathStyle = aws.String(o.Endpoint), !o.HostStyle
 		}
 	})
 	prefix := o.Prefix
@@ -96,6 +100,14 @@ func NewS3(o Options) (Store, error) {
 	objects := *client
 	objects.objects = true
 	return &bucket{api: api, objects: func(s *s3.Options) { s.HTTPClient = &objects }, bucket: o.Bucket, prefix: prefix, options: o}, nil
+}
+
+// withoutAcceptEncoding keeps that header out of the request, and so out of its signature:
+// Google's store changes it before it checks the signature. The transport asks for no
+// compression either way.
+func withoutAcceptEncoding(stack *middleware.Stack) error {
+	_, _ = stack.Finalize.Remove("DisableAcceptEncodingGzip") // it fails where the call sets none
+	return nil
 }
 
 func (o Options) withDefaults() Options {
@@ -118,7 +130,7 @@ func (o Options) check() error {
 	switch {
 	case o.Bucket == "":
 		return fmt.Errorf("%w: no bucket is named", ErrSettings)
-	case o.AccessKeyID == "" || o.SecretAccessKey == "":
+	case !o.CloudIdentity && (o.AccessKeyID == "" || o.SecretAccessKey == ""):
 		return fmt.Errorf("%w: access key ID or secret access key is empty", ErrSettings)
 	case o.Endpoint == "":
 		return nil

@@ -43,6 +43,7 @@ func (b *bucket) write(ctx context.Context, name string, data []byte, in *s3.Put
 	}
 	own := nonce()
 	in.Bucket, in.Key, in.Body, in.Metadata = &b.bucket, b.key(name), bytes.NewReader(data), map[string]string{metaPut: own}
+	in.ContentMD5 = contentMD5(data)
 	out, err := b.api.PutObject(ctx, in)
 	if err == nil {
 		return Version(aws.ToString(out.ETag)), nil

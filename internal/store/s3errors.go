@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"regexp"
 	"slices"
 
 	"github.com/aws/smithy-go"
@@ -29,6 +30,12 @@ var absent = []string{"NoSuchKey", "NotFound", "NoSuchUpload", "NoSuchVersion"}
 // misplaced are the codes of a bucket that is elsewhere.
 var misplaced = []string{"PermanentRedirect", "AuthorizationHeaderMalformed", "IllegalLocationConstraintException", "InvalidBucketName"}
 
+// hostStyleAlone are the codes of stores that take no bucket in the path.
+var hostStyleAlone = []string{"SecondLevelDomainForbidden", "PathStyleDomainForbidden", "VirtualHostDomainRequired", "InvalidPathAccess"}
+
+// outOfDate are the codes of temporary credentials that count no more. They come with 400.
+var outOfDate = []string{"ExpiredToken", "InvalidToken", "TokenRefreshRequired"}
+
 // errCondition says that a write was refused on its condition; what it means depends on
 // the condition.
 var errCondition = errors.New("the condition does not hold")
@@ -38,11 +45,38 @@ func (b *bucket) classify(err error) error {
 	if err == nil {
 		return nil
 	}
+	if none, ok := errors.AsType[noIdentity](err); ok {
+		return fmt.Errorf("%w: %w", ErrDenied, none)
+	}
 	var said smithy.APIError
 	if errors.As(err, &said) {
+		if region := regionOf(err, said); region != "" && region != b.options.Region {
+			return fmt.Errorf("%w: the bucket %s is in region %s, not in %s; set spec.objectStore.region (--s3-region) to %[3]s", ErrSettings, b.bucket, region, b.options.Region)
+		}
 		return b.answered(said, statusOf(err))
 	}
 	return b.unanswered(err)
+}
+
+var (
+	regionName = regexp.MustCompile(`^[\w-]{1,63}$`)
+	expecting  = regexp.MustCompile(`expecting ['"]([\w-]{1,63})['"]`)
+)
+
+// regionOf returns the region that a store names when it refuses a request for another one.
+func regionOf(err error, said smithy.APIError) string {
+	answer, ok := errors.AsType[*smithyhttp.ResponseError](err)
+	if !ok || !isMisplaced(said, answer.HTTPStatusCode()) {
+		return ""
+	}
+	if match := expecting.FindStringSubmatch(said.ErrorMessage()); match != nil {
+		return match[1]
+	}
+	return regionName.FindString(answer.Response.Header.Get("X-Amz-Bucket-Region"))
+}
+
+func isMisplaced(said smithy.APIError, status int) bool {
+	return slices.Contains(misplaced, said.ErrorCode()) || status == http.StatusMovedPermanently || status == http.StatusTemporaryRedirect
 }
 
 func statusOf(err error) int {
@@ -63,8 +97,12 @@ func (b *bucket) answered(said smithy.APIError, status int) error {
 	switch code := said.ErrorCode(); {
 	case code == codeNoBucket:
 		return fmt.Errorf("%w: there is no bucket %s", ErrSettings, b.bucket)
-	case slices.Contains(misplaced, code) || status == http.StatusMovedPermanently || status == http.StatusTemporaryRedirect:
-		return fmt.Errorf("%w: the bucket %s is not served there: %s", ErrSettings, b.bucket, text)
+	case slices.Contains(hostStyleAlone, code):
+		return fmt.Errorf("%w: the store wants the bucket named in the host (%s); set spec.objectStore.hostStyle (--s3-host-style)", ErrSettings, code)
+	case slices.Contains(outOfDate, code):
+		return fmt.Errorf("%w: the session token has expired or is not that of the access key (%s); renew both", ErrDenied, code)
+	case isMisplaced(said, status):
+		return fmt.Errorf("%w: the bucket %s is not served there: %s; see to endpoint, region and hostStyle of spec.objectStore", ErrSettings, b.bucket, text)
 	case status == http.StatusUnauthorized || status == http.StatusForbidden:
 		return fmt.Errorf("%w: %s", ErrDenied, text)
 	case slices.Contains(absent, code):
@@ -78,7 +116,7 @@ func (b *bucket) answered(said smithy.APIError, status int) error {
 	case status >= 500 || status == http.StatusTooManyRequests || status == http.StatusRequestTimeout:
 		return fmt.Errorf("%w: it answers %d %s", ErrUnreachable, status, text)
 	}
-	return fmt.Errorf("the store answers %d %s: %w", status, text, dial.Fault(said))
+	return fmt.Errorf("the store answers %d %s: %w", status, said.ErrorCode(), dial.Fault(said))
 }
 
 // unanswered judges what kept the store from answering.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"iter"
+	"net/http"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -22,14 +23,15 @@ func (b *bucket) Stat(ctx context.Context, name string) (Info, error) {
 	return info, nil
 }
 
-// stat answers who put the object, too. A HEAD has no room for the reason of a 404: it is
-// asked for in another way.
+// stat answers who put the object, too. A HEAD has no room for the reason of a refusal: it
+// is asked for in another way.
 func (b *bucket) stat(ctx context.Context, name string) (Info, string, error) {
 	if err := checkName(name); err != nil {
 		return Info{}, "", err
 	}
 	out, err := b.api.HeadObject(ctx, &s3.HeadObjectInput{Bucket: &b.bucket, Key: b.key(name)})
-	if err = b.classify(err); errors.Is(err, ErrNotFound) {
+	status := statusOf(err)
+	if err = b.classify(err); status >= http.StatusMultipleChoices && status <= http.StatusNotFound {
 		_, why := b.api.ListObjectsV2(ctx, &s3.ListObjectsV2Input{Bucket: &b.bucket, Prefix: b.key(name), MaxKeys: aws.Int32(1)})
 		if why = b.classify(why); why != nil {
 			err = why

@@ -3,6 +3,8 @@ package store
 import (
 	"bytes"
 	"context"
+	"crypto/md5"
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"io"
@@ -43,7 +45,7 @@ func (b *bucket) put(ctx context.Context, name string, r io.Reader) (Info, error
 	case err != nil:
 		return Info{}, err
 	case end:
-		out, err := b.api.PutObject(ctx, &s3.PutObjectInput{Bucket: &b.bucket, Key: b.key(name), Body: bytes.NewReader(part[:n])})
+		out, err := b.api.PutObject(ctx, &s3.PutObjectInput{Bucket: &b.bucket, Key: b.key(name), Body: bytes.NewReader(part[:n]), ContentMD5: contentMD5(part[:n])})
 		if err != nil {
 			return Info{}, b.classify(err)
 		}
@@ -51,6 +53,12 @@ func (b *bucket) put(ctx context.Context, name string, r io.Reader) (Info, error
 	}
 	u := &upload{bucket: b, name: name, nonce: nonce(), buffer: part}
 	return u.run(ctx, r)
+}
+
+// contentMD5 is sent with all content, since a bucket with Object Lock takes none without a sum.
+func contentMD5(content []byte) *string {
+	sum := md5.Sum(content)
+	return aws.String(base64.StdEncoding.EncodeToString(sum[:]))
 }
 
 // fill reads until the buffer is full, or the source at its end. Unlike io.ReadFull it takes
@@ -116,7 +124,7 @@ func (u *upload) part(ctx context.Context, content []byte) error {
 	}
 	b := u.bucket
 	out, err := b.api.UploadPart(ctx, &s3.UploadPartInput{
-		Bucket: &b.bucket, Key: b.key(u.name), UploadId: u.id, PartNumber: &number, Body: bytes.NewReader(content),
+		Bucket: &b.bucket, Key: b.key(u.name), UploadId: u.id, PartNumber: &number, Body: bytes.NewReader(content), ContentMD5: contentMD5(content),
 	})
 	if err != nil {
 		return fmt.Errorf("send part %d: %w", number, b.classify(err))

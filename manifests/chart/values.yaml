@@ -45,6 +45,8 @@ tolerations: []
 affinity: {}
 podLabels: {}
 podAnnotations: {}
+# For a cloud identity, such as eks.amazonaws.com/role-arn; docs/backup.md says who may use it.
+serviceAccountAnnotations: {}
 
 # Further flags of the manager, such as --learner-grace=5m.
 extraArgs: []

@@ -97,8 +97,10 @@ spec:
                   credentialsRef:
                     description: |-
                       credentialsRef names a Secret with the keys accessKeyID and
-                      secretAccessKey, and with ca.crt where the store's certificate is signed by a CA
-                      that the system does not trust: certificates in PEM.
+                      secretAccessKey, with sessionToken where they are temporary, and with ca.crt where
+                      the store's certificate is signed by a CA that the system does not trust:
+                      certificates in PEM. Without it the manager uses its own cloud identity, if its
+                      flag --cloud-identity lists this namespace and bucket.
                     properties:
                       name:
                         description: name is the object's metadata.name.
@@ -115,6 +117,11 @@ spec:
                     maxLength: 300
                     pattern: ^https?://[-A-Za-z0-9._:\[\]]+(/[-A-Za-z0-9._~%/]*)?$
                     type: string
+                  hostStyle:
+                    description: |-
+                      hostStyle names the bucket in the host (bucket.endpoint) and not in the path, for
+                      a store that takes nothing else. AWS's own endpoints need no such word.
+                    type: boolean
                   prefix:
                     description: |-
                       prefix is the folder within the bucket, without a slash at either end; the
@@ -131,7 +138,6 @@ spec:
                     type: string
                 required:
                 - bucket
-                - credentialsRef
                 type: object
               retention:
                 default: 48

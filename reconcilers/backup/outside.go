@@ -33,11 +33,7 @@ type Source func(context.Context, *talos.Bundle, *v1alpha1.TalosMachine) (io.Rea
 type Stores func(context.Context, *v1alpha1.TalosEtcdBackup) (store.Store, error)
 
 // StoresBy reads credentials with a reader that asks the API server itself.
-func StoresBy(live client.Reader) Stores {
-	return func(ctx context.Context, b *v1alpha1.TalosEtcdBackup) (store.Store, error) {
-		return store.FromBackup(ctx, live, b)
-	}
-}
+func StoresBy(live client.Reader) Stores { return store.Lender(nil).Stores(live) }
 
 // SourceBy streams from nodes.
 func SourceBy(a *controlplane.Access) Source {

@@ -234,6 +234,7 @@ func TestChartValues(t *testing.T) {
 		{"affinity.nodeAffinity.some=terms", []string{"+affinity:", "+nodeAffinity:", "+some: terms"}},
 		{"podLabels.team=etcd", []string{"+team: etcd"}},
 		{"podAnnotations.team=etcd", []string{"+annotations:", "+team: etcd"}},
+		{"serviceAccountAnnotations.role=backups", []string{"+annotations:", "+role: backups"}},
 		{"extraArgs[0]=--learner-grace=5m", []string{"+--learner-grace=5m"}},
 		{"metrics.service=true", []string{"+Service quorate-metrics"}},
 		{"metrics.serviceMonitor=true", []string{"+Service quorate-metrics", "+ServiceMonitor quorate"}},

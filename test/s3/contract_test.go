@@ -31,7 +31,7 @@ func TestSettings(t *testing.T) {
 			"stat object a: settings of the object store: there is no bucket elsewhere"},
 		{"an unknown key", func(o *store.Options) { o.AccessKeyID = "nobody" }, store.ErrSettings,
 			"stat object a: settings of the object store: the store answers 404 XAdminUserNotFound: No user exists with the provided access key ID."},
-		{"a wrong key", func(o *store.Options) { o.SecretAccessKey = "wrong" }, store.ErrDenied, "stat object a: denied: Forbidden"},
+		{"a wrong key", func(o *store.Options) { o.SecretAccessKey = "wrong" }, store.ErrDenied, "stat object a: denied: SignatureDoesNotMatch: The request signature we calculated does not match the signature you provided. Check your key and signing method."},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			o := good

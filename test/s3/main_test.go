@@ -2,6 +2,7 @@ package s3
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"strconv"
@@ -14,6 +15,8 @@ import (
 
 var (
 	server *Server
+	// everyName gets the requests for all hosts that have a name, so that no DNS is asked.
+	everyName *Proxy
 	// folders counts the bucket's folders, so that each test has one of its own.
 	folders atomic.Int64
 )
@@ -43,6 +46,15 @@ func run(m *testing.M) int {
 		return 1
 	}
 	defer func() { _ = server.Stop() }()
+	if everyName, err = NewProxy(server.Endpoint, false); err == nil {
+		defer everyName.Close()
+		// Go reads these once, and uses no proxy for loopback.
+		err = errors.Join(os.Setenv("HTTP_PROXY", everyName.URL), os.Setenv("HTTPS_PROXY", everyName.URL), os.Setenv("NO_PROXY", "localhost"))
+	}
+	if err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		return 1
+	}
 	return m.Run()
 }
 

@@ -31,6 +31,8 @@ type Fault struct {
 	Cut int64
 	// Status is answered in the server's place.
 	Status int
+	// Code and Message are the error that comes with Status; Region is the bucket's.
+	Code, Message, Region string
 	// Unconditional drops the conditions of a write.
 	Unconditional bool
 }
@@ -115,7 +117,7 @@ func (p *Proxy) handle(back http.Handler) http.Handler {
 			panic(http.ErrAbortHandler)
 		}
 		if f.Status != 0 {
-			w.WriteHeader(f.Status)
+			f.refuse(w)
 			return
 		}
 		if f.Unconditional && !unconditional(r) {
@@ -128,6 +130,16 @@ func (p *Proxy) handle(back http.Handler) http.Handler {
 		}
 		back.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), cutKey{}, f.Cut)))
 	})
+}
+
+func (f Fault) refuse(w http.ResponseWriter) {
+	if f.Region != "" {
+		w.Header().Set("X-Amz-Bucket-Region", f.Region)
+	}
+	w.WriteHeader(f.Status)
+	if f.Code != "" {
+		fmt.Fprintf(w, "<Error><Code>%s</Code><Message>%s</Message></Error>", f.Code, f.Message)
+	}
 }
 
 func (f Fault) then() {
@@ -152,7 +164,13 @@ func (p *Proxy) wait(ctx context.Context, d time.Duration) bool {
 func unconditional(r *http.Request) bool {
 	r.Header.Del("If-Match")
 	r.Header.Del("If-None-Match")
+	return resign(r)
+}
+
+// resign signs a request that was changed, with the server's own credentials.
+func resign(r *http.Request) bool {
 	r.Header.Del("Authorization")
+	r.Header.Del("X-Amz-Security-Token")
 	own := aws.Credentials{AccessKeyID: AccessKeyID, SecretAccessKey: SecretAccessKey}
 	return v4.NewSigner().SignHTTP(r.Context(), own, r, r.Header.Get("X-Amz-Content-Sha256"), "s3", Region, time.Now()) == nil
 }

@@ -13,7 +13,7 @@ import (
 func (c *controllers) talosEtcdBackups(m term) error {
 	c.backups = &backup.Reconciler{
 		Client: m.GetClient(), Live: m.GetAPIReader(), Events: m.GetEventRecorder("quorate"), Clock: clock.RealClock{},
-		Log: c.options.Log.WithName("talosetcdbackup"), Plane: m.plane, Source: backup.SourceBy(m.plane), Etcd: backup.EtcdBy(m.plane), Stores: backup.StoresBy(m.GetAPIReader()),
+		Log: c.options.Log.WithName("talosetcdbackup"), Plane: m.plane, Source: backup.SourceBy(m.plane), Etcd: backup.EtcdBy(m.plane), Stores: c.restores.lends.Stores(m.GetAPIReader()),
 		Inspector: &snapshot.Worker{}, Version: c.options.Version, Metrics: c.backupMetrics,
 	}
 	return c.backups.Setup(m.Manager)

@@ -22,7 +22,7 @@ import (
 // newEpochGate is the gate of one term: what was known of restores in the term before is
 // worth nothing after a rewind.
 func (c *controllers) newEpochGate(live client.Reader, plane *controlplane.Access, elsewhere *controlplane.Elsewhere) *epoch.Gate {
-	return epoch.New(live, storeMarks{live}, hosting{live, plane, elsewhere, c.restores.jobs}, clock.RealClock{}, c.options.Log.WithName("epoch"))
+	return epoch.New(live, storeMarks{live, c.restores.lends}, hosting{live, plane, elsewhere, c.restores.jobs}, clock.RealClock{}, c.options.Log.WithName("epoch"))
 }
 
 // hosting tells by a cluster's secrets bundle whether it hosts this API server: the key of
@@ -69,13 +69,16 @@ func (h hosting) bundle(ctx context.Context, name types.NamespacedName) (*talos.
 }
 
 // storeMarks looks for markers in the stores that backups name.
-type storeMarks struct{ secrets client.Reader }
+type storeMarks struct {
+	secrets client.Reader
+	lends   store.Lender
+}
 
 // Marked names the restore whose marker is in the backup's store. A backup that cannot be
 // used as it is declared has none: a snapshot of it brings back the Secret and the bucket
 // that it was stored with.
 func (s storeMarks) Marked(ctx context.Context, b *v1alpha1.TalosEtcdBackup) (string, error) {
-	at, err := store.FromBackup(ctx, s.secrets, b)
+	at, err := s.lends.FromBackup(ctx, s.secrets, b)
 	if errors.Is(err, store.ErrSettings) {
 		return "", nil
 	}

@@ -59,7 +59,7 @@ func TestMarkOfNoStore(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	marks := storeMarks{fake.NewClientBuilder().WithScheme(scheme).WithObjects(secret).Build()}
+	marks := storeMarks{secrets: fake.NewClientBuilder().WithScheme(scheme).WithObjects(secret).Build()}
 	if found, err := marks.Marked(t.Context(), b); err != nil || found != "" {
 		t.Errorf("without credentials: %q, %v", found, err)
 	}

@@ -74,6 +74,9 @@ type Options struct {
 	// AllowAddresses are exceptions, as CIDRs, from the rule that the controllers connect to no
 	// loopback, link-local or metadata address that a user names.
 	AllowAddresses []string
+	// CloudIdentity lists the namespaces and buckets whose backups may use the manager's own
+	// credentials, as NAMESPACE=s3://BUCKET/PREFIX.
+	CloudIdentity []string
 	// GateOnly leaves the controllers out.
 	GateOnly bool
 	// Certificates holds the lifetimes.

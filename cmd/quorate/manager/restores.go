@@ -29,6 +29,8 @@ import (
 // server, and outlive each term of the controllers.
 type restores struct {
 	jobs *running.Jobs
+	// lends says which backups may use the manager's cloud identity.
+	lends store.Lender
 
 	mu sync.Mutex
 	// gate is that of the term; nil before the first.
@@ -37,7 +39,11 @@ type restores struct {
 }
 
 func newRestores(o Options) (*restores, error) {
-	r := &restores{on: map[types.NamespacedName]bool{}}
+	lends, err := store.Lends(o.CloudIdentity)
+	if err != nil {
+		return nil, fmt.Errorf("%w: --cloud-identity: %w", ErrOptions, err)
+	}
+	r := &restores{lends: lends, on: map[types.NamespacedName]bool{}}
 	jobs, err := running.New(running.Options{
 		Dir: o.RestoreDir, KeysDir: o.RestoreKeysDir, Identity: o.Identity() + "@" + o.NodeName, NodeName: o.NodeName,
 		Clock: clock.RealClock{}, Log: o.Log.WithName("restore"), Changed: r.changed, Limits: marker.Limits{Hold: o.RestoreHold},
@@ -121,7 +127,7 @@ func (a access) Start(ctx context.Context, cluster *v1alpha1.TalosCluster, b *v1
 	if err := a.live.Get(ctx, name, secret); err != nil {
 		return fmt.Errorf("get Secret %s: %w", name, err)
 	}
-	options, err := store.BackupOptions(ctx, a.live, b)
+	options, err := a.lends.BackupOptions(ctx, a.live, b)
 	if err != nil {
 		return err
 	}
@@ -149,7 +155,7 @@ func (a access) End(ctx context.Context, cluster types.NamespacedName) error {
 func (c *controllers) talosOperations(m term) error {
 	c.restores.term(m.gate)
 	live, log := m.GetAPIReader(), c.options.Log.WithName("talosoperation")
-	stores := restore.Stores(backup.StoresBy(live))
+	stores := c.restores.lends.Stores(live)
 	hosts := hosting{live, m.plane, m.elsewhere, c.restores.jobs}
 	r := &restore.Reconciler{
 		Client: m.GetClient(), Live: live, Events: m.GetEventRecorder("quorate"), Clock: clock.RealClock{}, Log: log,

@@ -1,0 +1,123 @@
+package store
+
+import (
+	"context"
+	"fmt"
+	"net/url"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/config"
+	"github.com/aws/aws-sdk-go-v2/credentials"
+	"github.com/aws/smithy-go/logging"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/dial"
+)
+
+// Lender fails unless a backup that names no Secret may be reached with the cloud identity of
+// this process. A nil one lends it to none.
+type Lender func(*v1alpha1.TalosEtcdBackup) error
+
+// Personal is the Lender of a command that a person runs. Others choose the endpoint, so the
+// person's credentials go to AWS alone.
+var Personal Lender = func(b *v1alpha1.TalosEtcdBackup) error {
+	if b.Spec.ObjectStore.Endpoint != "" {
+		return fmt.Errorf("TalosEtcdBackup %s names no Secret, and your own credentials are sent to no other endpoint than AWS's", b.Name)
+	}
+	return nil
+}
+
+// loan is a folder of a bucket that the backups of one namespace may use.
+type loan struct{ namespace, endpoint, bucket, prefix string }
+
+// Lends returns the Lender for a list of NAMESPACE=s3://BUCKET/PREFIX, or with
+// https://HOST/BUCKET/PREFIX for another store than AWS's. The prefix may be left out.
+func Lends(list []string) (Lender, error) {
+	var loans []loan
+	for _, entry := range list {
+		l, ok := parseLoan(entry)
+		if !ok {
+			return nil, fmt.Errorf("%q is neither NAMESPACE=s3://BUCKET/PREFIX nor NAMESPACE=https://HOST/BUCKET/PREFIX", entry)
+		}
+		loans = append(loans, l)
+	}
+	return func(b *v1alpha1.TalosEtcdBackup) error {
+		if slices.ContainsFunc(loans, func(l loan) bool { return l.covers(b) }) {
+			return nil
+		}
+		return notLent(b)
+	}, nil
+}
+
+func notLent(b *v1alpha1.TalosEtcdBackup) error {
+	return fmt.Errorf("spec.objectStore.credentialsRef names no Secret, and the manager's flag --cloud-identity does not list this bucket and prefix for namespace %s; name a Secret, or ask the manager's administrator", b.Namespace)
+}
+
+func parseLoan(entry string) (l loan, ok bool) {
+	namespace, place, _ := strings.Cut(entry, "=")
+	u, err := url.Parse(place)
+	if err != nil || namespace == "" || u.Host == "" {
+		return l, false
+	}
+	l = loan{namespace: namespace, bucket: u.Host, prefix: strings.Trim(u.Path, "/")}
+	if u.Scheme != "s3" {
+		l.endpoint = u.Scheme + "://" + u.Host
+		l.bucket, l.prefix, _ = strings.Cut(l.prefix, "/")
+	}
+	return l, l.bucket != "" && slices.Contains([]string{"s3", "http", "https"}, u.Scheme)
+}
+
+func (l loan) covers(b *v1alpha1.TalosEtcdBackup) bool {
+	at := b.Spec.ObjectStore
+	// Some stores take ".." for the folder above. With hostStyle, one that knows no buckets in
+	// hosts takes the prefix for the bucket.
+	return b.Namespace == l.namespace && strings.TrimSuffix(at.Endpoint, "/") == l.endpoint && at.Bucket == l.bucket &&
+		(l.prefix == "" || strings.HasPrefix(at.Prefix+"/", l.prefix+"/")) && !strings.Contains(at.Prefix, "..") && (l.endpoint == "" || !at.HostStyle)
+}
+
+// identities keeps the providers of this process's credentials by region, so that each is asked
+// again only when its credentials run out.
+var identities sync.Map
+
+// noIdentity says that the cloud gives this process no credentials.
+type noIdentity struct{ why error }
+
+func (e noIdentity) Error() string {
+	return fmt.Sprintf("no Secret is named, and this process gets no credentials from its environment, a web identity or its instance: %v", e.why)
+}
+
+func (o Options) credentials() aws.CredentialsProvider {
+	if !o.CloudIdentity {
+		return credentials.NewStaticCredentialsProvider(o.AccessKeyID, o.SecretAccessKey, o.SessionToken)
+	}
+	return aws.CredentialsProviderFunc(func(ctx context.Context) (aws.Credentials, error) {
+		ctx, cancel := context.WithTimeout(ctx, o.Timeout)
+		defer cancel()
+		found, err := cloudIdentity(ctx, o.Region)
+		if err != nil {
+			identities.Delete(o.Region) // the provider may be waiting for an answer that never comes
+			return found, noIdentity{dial.Fault(err)}
+		}
+		return found, nil
+	})
+}
+
+func cloudIdentity(ctx context.Context, region string) (aws.Credentials, error) {
+	provider, ok := identities.Load(region)
+	if !ok {
+		c, err := config.LoadDefaultConfig(ctx, config.WithRegion(region), config.WithLogger(logging.Nop{}),
+			config.WithCredentialsCacheOptions(func(o *aws.CredentialsCacheOptions) { o.ExpiryWindow = renewBefore }))
+		if err != nil {
+			return aws.Credentials{}, err
+		}
+		provider, _ = identities.LoadOrStore(region, c.Credentials)
+	}
+	return provider.(aws.CredentialsProvider).Retrieve(ctx)
+}
+
+// renewBefore keeps credentials from running out between signing a request and its arrival.
+const renewBefore = 2 * time.Minute
