@@ -64,7 +64,7 @@ func (o order) Prospect() restoring.Prospect {
 	return restoring.Prospect{
 		Cluster: m.Cluster, BackupOf: m.Cluster, Snapshot: m.Name, Listed: true, ControlPlanes: o.Endpoints, Twins: restoring.Twins(o.plan.nodes), WithoutKubernetes: true,
 		Now: o.Authorities, Then: restoring.Authorities{Etcd: m.Authorities.Etcd, Kubernetes: m.Authorities.K8s, OS: m.Authorities.OS},
-		KeyNow: o.Key.Fingerprint(), KeyThen: m.KeyFingerprint, Quorate: o.Quorate, TakenBy: m.Quorate,
+		KeyNow: o.Key.FingerprintFor(m.KeyFingerprint), KeyThen: m.KeyFingerprint, Quorate: o.Quorate, TakenBy: m.Quorate,
 		Unproved: o.plan.unproved, AllowUnproved: o.AllowUnsigned,
 	}
 }

@@ -90,7 +90,8 @@ func (s Markers) signed(m *Marker) ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("write %s: %w", MarkerName, err)
 	}
-	signature, err := s.Key.Signature(data, signedAs, s.Store.Place())
+	// The rewind may bring back the bundle as it was earlier.
+	signature, err := s.Key.Earliest().Signature(data, signedAs, s.Store.Place())
 	if err != nil {
 		return nil, err
 	}

@@ -33,6 +33,8 @@ type Then struct {
 type Secrets struct {
 	Authorities    restoring.Authorities
 	KeyFingerprint string
+	// EarliestKey is the fingerprint of the key that the bundle gave first.
+	EarliestKey string
 }
 
 // Now is the cluster's etcd as it is now. Alarms are by the names of its members.
@@ -81,6 +83,9 @@ func (f *facts) plan() *Plan {
 func (f *facts) prospect() restoring.Prospect {
 	p := ProspectOf(f.cluster, f.backup, f.snapshot.Name, f.machines)
 	p.Listed, p.Now, p.KeyNow, p.Quorate = f.listed, f.secrets.Authorities, f.secrets.KeyFingerprint, f.request.Quorate
+	if f.then != nil && f.then.KeyFingerprint == f.secrets.EarliestKey {
+		p.KeyNow = f.secrets.EarliestKey
+	}
 	p.Own, p.Unfound, p.Unfinished, p.Marker = f.ownPlane(), restoring.Unfound(f.planes(), f.ownPlane()), f.unfinished, f.marker
 	p.Twins = restoring.Twins(f.planes())
 	if t := f.then; t != nil {

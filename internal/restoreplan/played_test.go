@@ -114,7 +114,7 @@ func world() []client.Object {
 func known() *beyond {
 	all := restoring.Authorities{Etcd: "sha256:e1", Kubernetes: "sha256:k1", OS: "sha256:o1"}
 	b := &beyond{
-		secrets: Secrets{all, "sha256:a1"},
+		secrets: Secrets{all, "sha256:a1", "sha256:a0"},
 		then: Then{Signed: true, Time: taken, Revision: 4000, Quorate: "v1.0.0", Authorities: all, KeyFingerprint: "sha256:a1", Members: []guard.Member{
 			{ID: 1, Name: "cp-a", PeerURLs: []string{"https://192.0.2.11:2380"}}, {ID: 2, Name: "cp-b", PeerURLs: []string{"https://192.0.2.12:2380"}},
 			{ID: 4, Name: "cp-d", PeerURLs: []string{"https://192.0.2.14:2380"}}}},

@@ -104,7 +104,7 @@ func (r *Reach) Secrets(context.Context) (Secrets, error) {
 	if r.bundleErr != nil {
 		return Secrets{}, r.bundleErr
 	}
-	return Secrets{r.bundle.authorities, r.bundle.key.Fingerprint()}, nil
+	return Secrets{r.bundle.authorities, r.bundle.key.Fingerprint(), r.bundle.key.Earliest().Fingerprint()}, nil
 }
 
 // Now implements Beyond.

@@ -1,6 +1,7 @@
 package snapshot
 
 import (
+	"cmp"
 	"crypto/hkdf"
 	"crypto/sha256"
 	"encoding/binary"
@@ -21,6 +22,8 @@ type Key struct {
 	recipient *age.X25519Recipient
 	// signing is the key of signatures.
 	signing []byte
+	// earlier is the key that the bundle gave before it gained a secretbox secret, or nil.
+	earlier *Key
 }
 
 // DeriveKey derives it from a secrets bundle in YAML by HKDF-SHA256 over cluster.id,
@@ -31,13 +34,30 @@ func DeriveKey(data []byte) (*Key, error) {
 	if err != nil {
 		return nil, err
 	}
-	if b.Secrets.Secretbox == "" {
-		b.Secrets.Secretbox = b.Secrets.AESCBC
+	key, err := b.key(cmp.Or(b.Secrets.Secretbox, b.Secrets.AESCBC))
+	if err == nil && b.Secrets.Secretbox != "" && b.Secrets.AESCBC != "" {
+		key.earlier, err = b.key(b.Secrets.AESCBC)
 	}
+	return key, err
+}
+
+// Earliest returns the key that the bundle gave before it gained a secretbox secret, or else k.
+// k opens and checks all that this one has encrypted or signed.
+func (k *Key) Earliest() *Key { return cmp.Or(k.earlier, k) }
+
+// FingerprintFor returns a snapshot's fingerprint if k opens that snapshot, and else k's own.
+func (k *Key) FingerprintFor(snapshots string) string {
+	if snapshots == k.Earliest().Fingerprint() {
+		return snapshots
+	}
+	return k.Fingerprint()
+}
+
+func (b *bundle) key(encryptionSecret string) (*Key, error) {
 	var secret []byte
 	for _, field := range []struct{ name, value string }{
 		{"cluster.id", b.Cluster.ID}, {"cluster.secret", b.Cluster.Secret},
-		{"secrets.secretboxencryptionsecret", b.Secrets.Secretbox},
+		{"secrets.secretboxencryptionsecret", encryptionSecret},
 	} {
 		if field.value == "" {
 			return nil, fmt.Errorf("%w: %s is missing", ErrBundle, field.name)

@@ -176,3 +176,18 @@ func TestAuthorities(t *testing.T) {
 		}
 	}
 }
+
+func TestBundleThatGainedASecret(t *testing.T) {
+	before, err := DeriveKey([]byte(strings.Replace(bundleText, "secretboxencryptionsecret", "aescbcencryptionsecret", 1)))
+	must(t, err)
+	after, err := DeriveKey([]byte(strings.Replace(bundleText, "Ym94", "bmV3, aescbcencryptionsecret: Ym94", 1)))
+	must(t, err)
+	older, _ := sealed(t, summedOf(t, 4096), before)
+	_, err = Open(bytes.NewReader(older), after)
+	must(t, err)
+	must(t, after.CheckSignature([]byte(signedObject(t, before))))
+	must(t, before.CheckSignature([]byte(signedObject(t, after.Earliest()))))
+	if was := before.Fingerprint(); after.Fingerprint() == was || after.FingerprintFor(was) != was || after.FingerprintFor("another") != after.Fingerprint() {
+		t.Errorf("the keys are %s and %s", before, after)
+	}
+}

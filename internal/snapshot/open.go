@@ -57,7 +57,7 @@ func (k Keyring) decrypt(r io.Reader) (io.Reader, error) {
 
 func (k Keyring) identities() (all []age.Identity, err error) {
 	if k.Key != nil {
-		all = append(all, k.Key.identity)
+		all = append(all, k.Key.identity, k.Key.Earliest().identity)
 	}
 	for _, p := range k.Passphrases {
 		identity, err := age.NewScryptIdentity(p)

@@ -53,10 +53,12 @@ func (k *Key) CheckSignature(object []byte, about ...string) error {
 	if signature == "" {
 		return ErrUnsigned
 	}
-	if !hmac.Equal([]byte(signature), []byte(k.sign(signed, about))) {
-		return ErrSignature
+	for ; k != nil; k = k.earlier {
+		if hmac.Equal([]byte(signature), []byte(k.sign(signed, about))) {
+			return nil
+		}
 	}
-	return nil
+	return ErrSignature
 }
 
 // withoutSignature gives what is signed of an object: all but the signature, in the one

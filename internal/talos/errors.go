@@ -35,6 +35,8 @@ var (
 	ErrFailed = errors.New("the node answers with an error")
 	// ErrOtherCluster: the node names another Talos cluster than the bundle's.
 	ErrOtherCluster = errors.New("the node is of another cluster")
+	// ErrNoCluster: the node names no Talos cluster at all.
+	ErrNoCluster = errors.New("the node does not say which cluster it is of")
 	// ErrShortDeadline: nothing was sent, as the caller leaves too little time.
 	ErrShortDeadline = errors.New("the deadline is too short")
 	// ErrBundle: the secrets bundle cannot be used.
@@ -58,5 +60,6 @@ var waysOut = map[error]string{
 	ErrFounds:           "set machine.type to controlplane in its configuration",
 	ErrFailed:           "see the node's logs",
 	ErrOtherCluster:     "check the address and that the secrets bundle is this cluster's",
+	ErrNoCluster:        "wait if it is booting; else set cluster.id and cluster.secret in its configuration to those of the secrets bundle",
 	ErrShortDeadline:    "give the call more time",
 }

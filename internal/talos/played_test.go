@@ -50,7 +50,7 @@ func newPlayed() *played {
 		volumes: []*block.VolumeStatus{volumeOf("EPHEMERAL", block.VolumeTypePartition, "/dev/vda4"), volumeOf("ETCD", block.VolumeTypeDirectory, "")},
 		paths:   map[string]string{"/var/lib": "", "/var/lib/etcd/member": ""},
 		services: []*machine.ServiceInfo{
-			{Id: "apid", State: "Running"},
+			{Id: "kubelet", State: "Running"},
 			{Id: "etcd", State: "Failed", Health: &machine.ServiceHealth{LastMessage: "no route"}, Events: &machine.ServiceEvents{Events: []*machine.ServiceEvent{
 				{Msg: "Running pre state"}, {Msg: "error verifying snapshot"},
 			}}},

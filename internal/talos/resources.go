@@ -75,10 +75,14 @@ func (c *client) endpoints(ctx context.Context, id resource.ID) (addresses []str
 }
 
 // VerifyCluster fails with ErrOtherCluster if the node names another Talos cluster
-// than the bundle's.
+// than the bundle's, and with ErrNoCluster if it names none.
 func (c *client) VerifyCluster(ctx context.Context) error {
 	const doing = "read the ID of the Talos cluster"
 	info, err := get(ctx, c, doing, cluster.NewInfo())
+	// Talos 1.13 gives an empty ID then, and 1.14 no resource.
+	if errors.Is(err, ErrNotFound) || err == nil && info.TypedSpec().ClusterID == "" {
+		return c.explain(doing, ErrNoCluster, errors.New("it has no cluster ID"))
+	}
 	if err != nil {
 		return err
 	}

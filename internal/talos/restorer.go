@@ -4,9 +4,11 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/siderolabs/talos/pkg/machinery/api/machine"
 	"github.com/siderolabs/talos/pkg/machinery/constants"
+	"k8s.io/apimachinery/pkg/util/wait"
 )
 
 // Restorer is a client of one node with what backups and a restore need: all that
@@ -80,5 +82,20 @@ func (r *Restorer) RestartKubelet(ctx context.Context) error {
 		}
 		return only(answer.GetMessages())
 	})
-	return err
+	if err != nil {
+		return err
+	}
+	// Talos answers once it has stopped the kubelet and begun to start it.
+	var is Service
+	err = wait.PollUntilContextTimeout(ctx, kubeletPoll, r.timeouts.Restart, true, func(context.Context) (_ bool, err error) {
+		is, err = r.service(ctx, kubeletService)
+		return is.State == "Running" || is.State == "Failed", err
+	})
+	if is.State == "Running" || is.State == "" || ctx.Err() != nil {
+		return err
+	}
+	return r.explain("restart the kubelet", ErrFailed, fmt.Errorf("its service is %s: %s", is.State, is.Event))
 }
+
+// kubeletPoll is the time between two looks at a kubelet that starts.
+const kubeletPoll = 500 * time.Millisecond

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"reflect"
+	"strings"
 	"testing"
 
 	cosi "github.com/cosi-project/runtime/api/v1alpha1"
@@ -129,6 +130,16 @@ func TestResetWipesNoOtherVolume(t *testing.T) {
 	err := newRestorer(t, b, Options{Address: s.address}).Reset(t.Context(), []string{"ETCD", "STATE"})
 	if !errors.Is(err, ErrVolume) || len(s.played.asked) > 0 {
 		t.Errorf("got %v, and the node was asked for %v", err, s.played.asked)
+	}
+}
+
+func TestKubeletThatDoesNotStart(t *testing.T) {
+	b := loadBundle(t)
+	s := newServer(t, b, nil)
+	s.played.services[0].State = "Failed"
+	err := newRestorer(t, b, Options{Address: s.address}).RestartKubelet(t.Context())
+	if !errors.Is(err, ErrFailed) || !strings.Contains(err.Error(), "its service is Failed") {
+		t.Errorf("got %v", err)
 	}
 }
 

@@ -52,7 +52,11 @@ type Service struct {
 // EtcdService tells how the node's etcd service is, and so why a restore has failed
 // that [Restorer.Bootstrap] began. It is ErrNotFound on a node that has none yet.
 func (r *Restorer) EtcdService(ctx context.Context) (Service, error) {
-	const doing = "read the state of the etcd service"
+	return r.service(ctx, etcdService)
+}
+
+func (r *Restorer) service(ctx context.Context, id string) (Service, error) {
+	doing := "read the state of the " + id + " service"
 	all, err := ask(ctx, r.client, r.timeouts.Read, doing, func(ctx context.Context) ([]*machine.ServiceInfo, error) {
 		answer, err := r.machine.ServiceList(ctx, &emptypb.Empty{}, grpc.MaxCallRecvMsgSize(maxServices))
 		if err != nil {
@@ -64,7 +68,7 @@ func (r *Restorer) EtcdService(ctx context.Context) (Service, error) {
 	if err != nil {
 		return Service{}, err
 	}
-	i := slices.IndexFunc(all, func(s *machine.ServiceInfo) bool { return s.GetId() == etcdService })
+	i := slices.IndexFunc(all, func(s *machine.ServiceInfo) bool { return s.GetId() == id })
 	if i < 0 {
 		return Service{}, r.explain(doing, ErrNotFound, fmt.Errorf("it has %d other services", len(all)))
 	}

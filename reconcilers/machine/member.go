@@ -185,4 +185,4 @@ func (c *cycle) lost(ctx context.Context, why error) error {
 
 // strange are failures of something that answers and is not the machine, or does not
 // take us for its cluster's.
-var strange = []error{talos.ErrOtherCluster, talos.ErrWrongCA, talos.ErrWrongCertificate, talos.ErrExpired, talos.ErrDenied, talos.ErrNotControlPlane}
+var strange = []error{talos.ErrOtherCluster, talos.ErrNoCluster, talos.ErrWrongCA, talos.ErrWrongCertificate, talos.ErrExpired, talos.ErrDenied, talos.ErrNotControlPlane}

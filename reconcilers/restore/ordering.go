@@ -44,7 +44,7 @@ func (w *preparation) Prospect() restoring.Prospect {
 	p.Own, p.Unfound, p.Silent = w.seen.own, restoring.Unfound(w.seen.nodes, w.seen.own), w.seen.silent
 	p.Twins = restoring.Twins(w.seen.nodes)
 	if w.secrets.Key != nil {
-		p.KeyNow = w.secrets.Key.Fingerprint()
+		p.KeyNow = w.secrets.Key.FingerprintFor(p.KeyThen)
 	}
 	if w.Marker != nil {
 		p.Marker = &restoring.OtherMarker{Operation: OperationName(w.Marker), Snapshot: w.Marker.Snapshot.Name, Step: w.Marker.Step}
