@@ -29,13 +29,13 @@ expression: |
 message: >-
   Deleting this control plane is refused: by the cluster's last report etcd would lose its quorum. Heal the unhealthy members first; status.members of the TalosCluster names them. (machine-delete-keeps-quorum)
 messageExpression: |
-  'Deleting machine %s is refused: %d of %d etcd voters are healthy, and without it %d of %d would be. Heal or add voters first (unhealthy: %s), then delete again. (machine-delete-keeps-quorum)'.format([
+  'Deleting machine %s is refused: %d of %d etcd voters are healthy, and without it %d of %d would be. Heal or add voters first%s, then delete again. (machine-delete-keeps-quorum)'.format([
     oldSelf.metadata.name,
     live.cluster.status.members.filter(m, m.role == 'voter' && m.healthy).size(),
     live.cluster.status.members.filter(m, m.role == 'voter').size(),
     live.cluster.status.members.filter(m, m.role == 'voter' && m.healthy && m.id != oldSelf.status.etcdMember.id).size(),
     live.cluster.status.members.filter(m, m.role == 'voter').size() - 1,
-    live.cluster.status.members.filter(m, m.role == 'voter' && !m.healthy).map(m, m.?name.orValue('') == '' ? m.id : m.name).join(', ')])
+    (' (unhealthy: ' + live.cluster.status.members.filter(m, m.role == 'voter' && !m.healthy).map(m, m.?name.orValue('') == '' ? m.id : m.name).join(', ') + ')').replace(' (unhealthy: )', '')])
 reason: FieldValueForbidden
 fieldPath: .status.etcdMember
 layers: [webhook]

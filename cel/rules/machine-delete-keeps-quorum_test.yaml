@@ -53,7 +53,7 @@ cases:
 - name: the only voter beside learners
   live: {cluster: {status: {members: [{id: a1, name: cp-1, role: voter, healthy: true}, {id: a2, name: cp-2, role: learner, healthy: true}]}}}
   expect: deny
-  message: 'Deleting machine cp-1 is refused: 1 of 1 etcd voters are healthy, and without it 0 of 0 would be. Heal or add voters first (unhealthy: ), then delete again. (machine-delete-keeps-quorum)'
+  message: 'Deleting machine cp-1 is refused: 1 of 1 etcd voters are healthy, and without it 0 of 0 would be. Heal or add voters first, then delete again. (machine-delete-keeps-quorum)'
 - name: the ill one of three
   old: {status: {etcdMember: {id: a3}}}
   expect: allow

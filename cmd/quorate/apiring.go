@@ -17,8 +17,8 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 )
 
-// ringTimeout bounds one question to one API server: the next one waits behind it.
-const ringTimeout = 10 * time.Second
+// ringTimeout bounds one question to one API server: nothing new is shown meanwhile.
+const ringTimeout = 5 * time.Second
 
 // defaultAPIPort is Kubernetes' own, on Talos too.
 const defaultAPIPort = "6443"

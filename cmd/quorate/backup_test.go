@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/siderolabs/talos/pkg/machinery/config"
@@ -176,7 +177,8 @@ func TestBackupList(t *testing.T) {
 	w.gives(2, "", "a name and --all-namespaces exclude each other\n", "list", "hourly", "-A")
 	w.gives(2, "", "unknown output \"xml\"; want one of table, json, yaml\n", "list", "-o", "xml")
 	check(t, w.api.DeleteAllOf(t.Context(), &v1alpha1.TalosEtcdBackup{}, client.InNamespace("factory")))
-	w.gives(0, "", "No snapshots. kubectl describe talosetcdbackups says what they wait for.\n", "list", "-A")
+	w.gives(0, "", "There is no TalosEtcdBackup in any namespace.\n", "list", "-A")
+	w.gives(0, "", "There is no TalosEtcdBackup in namespace factory. Try -n or -A.\n", "list")
 	w.gives(0, "[]\n", "", "list", "-o", "json")
 }
 
@@ -197,7 +199,11 @@ func TestBackupNow(t *testing.T) {
 	w.gives(0, "", "Asked for a snapshot of cluster mill.\n", "now", "hourly", "--wait=false")
 	w.gives(2, "", "accepts 1 arg(s), received 0\n", "now")
 	w.taken = false
-	w.gives(1, "", "The object store refuses the credentials.\nthe snapshot was not taken in time; it is still asked for: context deadline exceeded\n", "now", "hourly", "--timeout", "20ms")
+	w.gives(1, "", "The object store refuses the credentials.\nthe snapshot was not taken in time; it is still asked for\n", "now", "hourly", "--timeout", "20ms")
+	synctest.Test(t, func(t *testing.T) {
+		w.t = t
+		w.gives(1, "", "The object store refuses the credentials.\nno snapshot is taken before that is mended; it stays asked for\n", "now", "hourly")
+	})
 }
 
 func TestBackupVerify(t *testing.T) {

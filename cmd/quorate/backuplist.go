@@ -62,6 +62,14 @@ func (o *backupOptions) list(cmd *cobra.Command, args []string, all bool) error 
 	if o.output != "table" {
 		return printData(cmd.OutOrStdout(), found, o.output)
 	}
+	if len(backups) == 0 {
+		where := "namespace " + namespace + ". Try -n or -A."
+		if all {
+			where = "any namespace."
+		}
+		fmt.Fprintln(cmd.ErrOrStderr(), "There is no TalosEtcdBackup in "+where)
+		return nil
+	}
 	if len(found) == 0 {
 		fmt.Fprintln(cmd.ErrOrStderr(), "No snapshots. kubectl describe talosetcdbackups says what they wait for.")
 		return nil
@@ -71,7 +79,7 @@ func (o *backupOptions) list(cmd *cobra.Command, args []string, all bool) error 
 
 // tellAltered says what others did to the snapshots in the store.
 func tellAltered(w io.Writer, b *v1alpha1.TalosEtcdBackup) {
-	for _, kind := range []string{v1alpha1.ConditionSnapshotsUnproved, v1alpha1.ConditionSnapshotsVanished} {
+	for _, kind := range []string{v1alpha1.ConditionSnapshotsUnproved, v1alpha1.ConditionMarkerUnproved, v1alpha1.ConditionSnapshotsVanished} {
 		if c := meta.FindStatusCondition(b.Status.Conditions, kind); c != nil && c.Status == metav1.ConditionTrue {
 			fmt.Fprintf(w, "%s/%s: %s\n", b.Namespace, b.Name, c.Message)
 		}
@@ -93,7 +101,7 @@ func (o *backupOptions) backups(ctx context.Context, namespace string, args []st
 	defer cancel()
 	var list v1alpha1.TalosEtcdBackupList
 	if err := o.client.List(ctx, &list, client.InNamespace(namespace)); err != nil {
-		return nil, fmt.Errorf("list the TalosEtcdBackups: %w", err)
+		return nil, fmt.Errorf("list the TalosEtcdBackups: %w", withoutAPI(err))
 	}
 	return list.Items, nil
 }

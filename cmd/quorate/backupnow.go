@@ -18,6 +18,12 @@ import (
 // lookEvery is how often a request is looked at while one waits for it.
 const lookEvery = time.Second
 
+// stalledLooks is for how many looks in a row a backup may be stalled: the controller may not have
+// seen yet that the cause is mended.
+const stalledLooks = 15
+
+var errStalled = errors.New("no snapshot is taken before that is mended; it stays asked for")
+
 var errNotTaken = errors.New("the snapshot was not taken in time; it is still asked for")
 
 func newBackupNowCommand(o *backupOptions) *cobra.Command {
@@ -30,7 +36,8 @@ func newBackupNowCommand(o *backupOptions) *cobra.Command {
 The controller takes it, as it takes those of the schedule. What it waits for is told
 on standard error.
 
-Exit codes: 0 taken and proved, or asked for with --wait=false; 1 not in time; 2 usage.`,
+Exit codes: 0 taken and proved, or asked for with --wait=false; 1 not in time, or a
+person has to help; 2 usage.`,
 		Example: `  quorate backup now hourly -n factory`,
 		Args:    usageArgs(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -60,9 +67,7 @@ func (o *backupOptions) takeNow(cmd *cobra.Command, name string, wait bool, time
 		fmt.Fprintf(cmd.ErrOrStderr(), "Asked for a snapshot of cluster %s.\n", b.Spec.ClusterRef.Name)
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(cmd.Context(), timeout)
-	defer cancel()
-	b, err = o.await(ctx, cmd.ErrOrStderr(), b, asked)
+	b, err = o.await(cmd.Context(), cmd.ErrOrStderr(), b, asked, timeout)
 	if err != nil {
 		return err
 	}
@@ -88,8 +93,9 @@ func (o *backupOptions) ask(ctx context.Context, b *v1alpha1.TalosEtcdBackup, va
 }
 
 // await looks until the request is echoed, and tells what it waits for when that changes.
-func (o *backupOptions) await(ctx context.Context, progress io.Writer, b *v1alpha1.TalosEtcdBackup, asked string) (*v1alpha1.TalosEtcdBackup, error) {
-	told := ""
+func (o *backupOptions) await(ctx context.Context, progress io.Writer, b *v1alpha1.TalosEtcdBackup, asked string, timeout time.Duration) (*v1alpha1.TalosEtcdBackup, error) {
+	// Not the context's deadline: the client would refuse the last request in words of its own.
+	told, stalled, over := "", 0, time.After(timeout)
 	every := time.NewTicker(lookEvery)
 	defer every.Stop()
 	for {
@@ -104,12 +110,24 @@ func (o *backupOptions) await(ctx context.Context, progress io.Writer, b *v1alph
 			fmt.Fprintln(progress, text)
 			told = text
 		}
+		if stalled++; err != nil || !isStalled(now) {
+			stalled = 0
+		} else if stalled == stalledLooks {
+			return nil, errStalled
+		}
 		select {
 		case <-every.C:
+		case <-over:
+			return nil, errNotTaken
 		case <-ctx.Done():
-			return nil, fmt.Errorf("%w: %w", errNotTaken, ctx.Err())
+			return nil, errors.New("interrupted; the snapshot is still asked for")
 		}
 	}
+}
+
+// isStalled reports whether a backup waits for a person, and no attempt is being made.
+func isStalled(b *v1alpha1.TalosEtcdBackup) bool {
+	return meta.IsStatusConditionTrue(b.Status.Conditions, v1alpha1.ConditionStalled) && !meta.IsStatusConditionTrue(b.Status.Conditions, v1alpha1.ConditionReconciling)
 }
 
 // backupWaits is what stands in the way, else what goes on.

@@ -1,15 +1,19 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"net/url"
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard/shell"
+	"github.com/quorate/quorate/internal/restore"
 	"github.com/quorate/quorate/internal/screen"
 )
 
@@ -20,8 +24,8 @@ const (
 	missingLimit = 15 * time.Minute
 	// silenceLimit is for all API servers: a restore has 60 minutes to bring one back.
 	silenceLimit = 75 * time.Minute
-	// askEvery is the pause after an answer; after none it grows to askAtMost.
-	askEvery, askAtMost = 2 * time.Second, 15 * time.Second
+	// askEvery is the pause between two looks; askRarely is that once an outage is no usual one.
+	askEvery, askRarely = 2 * time.Second, 15 * time.Second
 )
 
 // follower shows an operation until it ends.
@@ -29,6 +33,8 @@ type follower struct {
 	servers []apiServer
 	// op is the operation as it was seen last.
 	op *v1alpha1.TalosOperation
+	// stored reads the restore's marker, which tells how far it is while no API does; it may be nil.
+	stored func(context.Context) *restore.Marker
 	// recover is the command that goes on without an API.
 	recover  string
 	progress *operationProgress
@@ -51,21 +57,75 @@ func (f *follower) follow(ctx context.Context) (*v1alpha1.TalosOperation, error)
 	defer f.progress.end()
 	name := types.NamespacedName{Namespace: f.op.Namespace, Name: f.op.Name}
 	for {
-		op, err := f.servers[f.at].get(ctx, name)
+		op, err := f.ask(ctx, name)
 		if ctx.Err() == nil {
-			if err = f.heard(op, err); err != nil || over(f.op) {
+			if err = f.heard(ctx, op, err); err != nil || over(f.op) {
 				return f.op, err
 			}
 			err = f.wait(ctx, f.pause)
 		}
 		if ctx.Err() != nil || err != nil {
-			return nil, fmt.Errorf("stop following operation %s, which goes on: %w", f.op.Name, errors.Join(ctx.Err(), err))
+			return nil, fmt.Errorf("stop following operation %s, which goes on: %w. To see it again: %s", f.op.Name, cmp.Or(ctx.Err(), err), watchCommand(f.op))
 		}
 	}
 }
 
+func watchCommand(op *v1alpha1.TalosOperation) string {
+	return shell.Command("quorate", "operation", "watch", op.Name, "-n", op.Namespace)
+}
+
+// ask asks the API server that answered last. While none does it asks all at once, and stays with
+// the first that answers.
+func (f *follower) ask(ctx context.Context, name types.NamespacedName) (*v1alpha1.TalosOperation, error) {
+	if f.silent.IsZero() {
+		return f.servers[f.at].get(ctx, name)
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	type answer struct {
+		at  int
+		op  *v1alpha1.TalosOperation
+		err error
+	}
+	answers := make(chan answer, len(f.servers))
+	for i, s := range f.servers {
+		go func() {
+			op, err := s.get(ctx, name)
+			answers <- answer{i, op, err}
+		}()
+	}
+	var a answer
+	for range f.servers {
+		if a = <-answers; a.err == nil || apierrors.IsNotFound(a.err) || refusal(a.err, name.Name) != "" {
+			f.at = a.at
+			break
+		}
+	}
+	return a.op, a.err
+}
+
+// showStored shows the restore by its marker, where the person can read that.
+func (f *follower) showStored(ctx context.Context, aside string) {
+	var m *restore.Marker
+	if f.stored != nil {
+		m = f.stored(ctx)
+	}
+	if m == nil || m.Operation.Name != f.op.Name {
+		f.progress.unseen(f.op, aside)
+		return
+	}
+	f.op = f.op.DeepCopy()
+	f.op.Status = v1alpha1.TalosOperationStatus{
+		Phase: v1alpha1.PhaseRunning, EtcdRestore: &v1alpha1.EtcdRestoreStatus{Step: m.Step, Message: cmp.Or(m.LastNote, "the job begins") + "."},
+	}
+	if m.Failure != "" {
+		f.op.Status.Phase, f.op.Status.FailureReason, aside = v1alpha1.PhasePaused, m.Failure, ""
+	}
+	f.progress.show(f.op, aside)
+}
+
 // heard takes one answer in, or its absence. It fails when that has lasted too long.
-func (f *follower) heard(op *v1alpha1.TalosOperation, err error) error {
+func (f *follower) heard(ctx context.Context, op *v1alpha1.TalosOperation, err error) error {
 	switch {
 	case err == nil:
 		f.answered()
@@ -75,12 +135,12 @@ func (f *follower) heard(op *v1alpha1.TalosOperation, err error) error {
 	case apierrors.IsNotFound(err):
 		f.answered()
 		f.refused = time.Time{}
-		return f.missing()
+		return f.missing(ctx)
 	case refusal(err, f.op.Name) != "":
 		f.answered()
 		return f.denied(err)
 	}
-	return f.unanswered(err)
+	return f.unanswered(ctx, err)
 }
 
 func (f *follower) answered() {
@@ -92,19 +152,18 @@ func (f *follower) answered() {
 
 // say prints a line that stays.
 func (f *follower) say(format string, args ...any) {
-	f.progress.end()
-	fmt.Fprintf(f.progress.w, format+"\n", args...)
+	f.progress.say(fmt.Sprintf(format, args...))
 }
 
 // missing puts up with an operation that the rewind took.
-func (f *follower) missing() error {
+func (f *follower) missing(ctx context.Context) error {
 	if f.gone.IsZero() {
 		f.gone = f.now()
 	}
 	if f.now().Sub(f.gone) >= missingLimit {
 		return fmt.Errorf("%w: the API answers, and has had no operation %s for %s. See what the manager says (kubectl -n quorate-system logs deploy/quorate-manager); what it cannot finish, this does: %s", errUnresumed, f.op.Name, missingLimit, f.recover)
 	}
-	f.progress.show(f.op, "waiting for the restore to resume")
+	f.showStored(ctx, "The API is back, and the rewind took this operation: waiting for the restore to resume. Nothing to do.")
 	return nil
 }
 
@@ -122,21 +181,33 @@ func (f *follower) denied(err error) error {
 	return nil
 }
 
-// unanswered goes on to the next API server. What none says is not that the operation is
+// unanswered puts up with API servers that are silent. What none says is not that the operation is
 // missing.
-func (f *follower) unanswered(err error) error {
+func (f *follower) unanswered(ctx context.Context, err error) error {
 	f.gone = time.Time{}
 	if f.silent.IsZero() {
 		f.silent = f.now()
-		f.say("API server %s does not answer: %s", f.servers[f.at].url, screen.Line(err.Error()))
+		f.say("API server %s does not answer: %s", f.servers[f.at].url, screen.Line(innermost(err).Error()))
+		for i, s := range f.servers {
+			if i != f.at {
+				f.say("trying API server %s", s.url)
+			}
+		}
 	}
 	if f.now().Sub(f.silent) >= silenceLimit {
 		return fmt.Errorf("%w since %s (%w). Go on without one: %s", errSilence, f.silent.UTC().Format(time.RFC3339), err, f.recover)
 	}
-	f.at = (f.at + 1) % len(f.servers)
-	if f.at == 0 { // each was tried once more
-		f.pause = min(max(2*f.pause, askEvery), askAtMost)
+	if f.pause = askEvery; f.now().Sub(f.silent) >= usualOutage {
+		f.pause = askRarely
 	}
-	f.say("trying API server %s", f.servers[f.at].url)
+	f.showStored(ctx, f.progress.away(f.silent))
 	return nil
+}
+
+// innermost is an error without the request that met it.
+func innermost(err error) error {
+	if request, ok := errors.AsType[*url.Error](err); ok {
+		return request.Err
+	}
+	return err
 }

@@ -149,9 +149,9 @@ func TestFollowFailsOver(t *testing.T) {
 	}
 	got := p.text()
 	for _, want := range []string{
-		"Running Wiping: cp-a is rebooting\nAPI server https://127.0.0.1 does not answer\ntrying API server https://127.0.0.2\ntrying API server https://127.0.0.3\ntrying API server https://127.0.0.1\n",
-		"trying API server https://127.0.0.3\nAPI server https://127.0.0.3 answered\n",
-		"waiting for the restore to resume\n",
+		"Running Wiping: cp-a is rebooting\nAPI server https://127.0.0.1 does not answer\ntrying API server https://127.0.0.2\ntrying API server https://127.0.0.3\nThe API is away, as expected while etcd is wiped and recovered. Nothing to do.\n",
+		"Nothing to do.\nAPI server https://127.0.0.3 answered\n",
+		"waiting for the restore to resume. Nothing to do.\n",
 		"Running Rejoining: cp-b has not rejoined\n",
 	} {
 		if !strings.Contains(got, want) {
@@ -236,7 +236,7 @@ func TestFollowSilence(t *testing.T) {
 	if !errors.Is(err, errSilence) || !strings.HasPrefix(err.Error(), "no API server answers since 2030-01-02T15:00:00Z (") || !strings.HasSuffix(err.Error(), "). Go on without one: quorate restore --recover-cluster") {
 		t.Errorf("got %v", err)
 	}
-	if elapsed := p.clock.Sub(p.began); elapsed < silenceLimit || elapsed > silenceLimit+time.Minute || asked > 400 {
+	if elapsed := p.clock.Sub(p.began); elapsed < silenceLimit || elapsed > silenceLimit+time.Minute || asked > int(usualOutage/askEvery+silenceLimit/askRarely) {
 		t.Errorf("asked %d times in %s", asked, elapsed)
 	}
 }

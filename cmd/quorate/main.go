@@ -46,6 +46,7 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	stdout, stderr = screen.New(stdout), screen.New(stderr)
 	root := newRootCommand()
 	root.SetArgs(args)
+	root.SetIn(interruptible{ctx, os.Stdin})
 	root.SetOut(stdout)
 	root.SetErr(stderr)
 	err := root.ExecuteContext(ctx)

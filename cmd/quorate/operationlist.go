@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/util/duration"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -70,14 +71,30 @@ func (o *operationOptions) list(cmd *cobra.Command, all bool) error {
 	if err != nil {
 		return err
 	}
+	// A restore that has just ended may still be shown by its backup.
+	underWay := ""
+	if !slices.ContainsFunc(found.Operations, func(op v1alpha1.TalosOperation) bool { return stepOf(&op) != "" && !endedLongAgo(&op, o.now()) }) {
+		underWay = o.underWay(cmd.Context(), namespace)
+	}
+	if underWay != "" {
+		fmt.Fprintln(cmd.ErrOrStderr(), underWay)
+	}
 	if o.output != "table" {
 		return printData(cmd.OutOrStdout(), found, o.output)
 	}
 	if len(found.Operations)+len(found.Held) == 0 {
-		fmt.Fprintln(cmd.ErrOrStderr(), "No operations, and nothing is held.")
+		if underWay == "" {
+			fmt.Fprintln(cmd.ErrOrStderr(), "No operations, and nothing is held.")
+		}
 		return nil
 	}
 	return found.writeTable(cmd.OutOrStdout(), all, o.now())
+}
+
+// endedLongAgo reports whether an operation was completed so long ago that its backup has noticed.
+func endedLongAgo(op *v1alpha1.TalosOperation, now time.Time) bool {
+	c := meta.FindStatusCondition(op.Status.Conditions, v1alpha1.ConditionReady)
+	return op.Status.Phase == v1alpha1.PhaseCompleted && c != nil && now.Sub(c.LastTransitionTime.Time) > 2*time.Minute
 }
 
 // find lists what is in a namespace; in all if that is empty.
@@ -91,7 +108,7 @@ func (o *operationOptions) find(ctx context.Context, namespace string) (findings
 	)
 	for what, list := range map[string]client.ObjectList{"TalosOperations": &operations, "TalosMachines": &machines, "Etcds": &etcds} {
 		if err := o.client.List(ctx, list, client.InNamespace(namespace)); err != nil {
-			return findings{}, fmt.Errorf("list the %s: %w", what, err)
+			return findings{}, fmt.Errorf("list the %s: %w", what, withoutAPI(err))
 		}
 	}
 	found := findings{Operations: operations.Items, Held: []heldObject{}}

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"unicode/utf8"
 
-	"golang.org/x/term"
 	"k8s.io/apimachinery/pkg/util/duration"
 
 	"github.com/quorate/quorate/api/v1alpha1"
@@ -32,16 +32,10 @@ type operationProgress struct {
 const anyWidth = 80
 
 func newOperationProgress(w io.Writer, now func() time.Time) *operationProgress {
-	p := &operationProgress{w: w, now: now, redraw: isTerminal(w), width: anyWidth, steps: map[v1alpha1.RestoreStep]time.Time{}}
-	if file := screen.File(w); file != nil && p.redraw {
-		if width, _, err := term.GetSize(int(file.Fd())); err == nil && width > 0 { //nolint:gosec // a file descriptor
-			p.width = width
-		}
-	}
-	return p
+	return &operationProgress{w: w, now: now, redraw: isTerminal(w), width: cmp.Or(screen.Width(w), anyWidth), steps: map[v1alpha1.RestoreStep]time.Time{}}
 }
 
-// show takes a look in. aside is what is in the way of one; empty if nothing is.
+// show takes a look in. aside is said besides; it may be empty.
 func (p *operationProgress) show(op *v1alpha1.TalosOperation, aside string) {
 	step := v1alpha1.RestoreStep(stepOf(op))
 	if _, known := p.steps[step]; !known && step != "" {
@@ -51,19 +45,51 @@ func (p *operationProgress) show(op *v1alpha1.TalosOperation, aside string) {
 		p.draw(p.block(op, aside))
 		return
 	}
-	text := strings.Join(strings.Fields(phaseOf(op)+" "+stepOf(op)+": "+cmp.Or(aside, messageOf(op), "no word yet")), " ")
-	if text = strings.Replace(text, " :", ":", 1); text != p.last {
+	p.stream(strings.TrimSpace(phaseOf(op)+" "+stepOf(op)) + ": " + cmp.Or(messageOf(op), "no word yet") + " " + aside)
+}
+
+// unseen says why an operation cannot be seen, and nothing of how it was: that is over by now.
+func (p *operationProgress) unseen(op *v1alpha1.TalosOperation, why string) {
+	if p.redraw {
+		p.draw([]string{subject{"TalosOperation", op.Name}.String(), "  " + screen.Line(why)})
+		return
+	}
+	p.stream(why)
+}
+
+func (p *operationProgress) stream(text string) {
+	if text = strings.Join(strings.Fields(text), " "); text != p.last {
 		p.last = text
 		fmt.Fprintf(p.w, "%s %s\n", p.now().Format(time.TimeOnly), text)
 	}
 }
+
+// away says that no API server has answered for some time. A stream has the time on each line,
+// and would get a new one at each look.
+func (p *operationProgress) away(since time.Time) string {
+	sofar := ""
+	if p.redraw {
+		sofar = " (" + duration.HumanDuration(p.now().Sub(since)) + " so far)"
+	}
+	if p.now().Sub(since) >= usualOutage {
+		return "The API is away for longer than a restore takes as a rule" + sofar + ". Look at the consoles of the control planes."
+	}
+	return "The API is away, as expected while etcd is wiped and recovered" + sofar + ". Nothing to do."
+}
+
+// usualOutage has room for machines that take long to reboot and to pull their images.
+const usualOutage = 20 * time.Minute
 
 // restoreSteps are those of a restore in their order.
 var restoreSteps = []v1alpha1.RestoreStep{v1alpha1.StepWiping, v1alpha1.StepRecovering, v1alpha1.StepRejoining, v1alpha1.StepReconciling}
 
 // block is the whole picture: a headline, a line for each step, and what is waited for.
 func (p *operationProgress) block(op *v1alpha1.TalosOperation, aside string) []string {
-	out := []string{fmt.Sprintf("%s  %s  %s", subject{"TalosOperation", op.Name}, phaseOf(op), duration.HumanDuration(p.now().Sub(op.CreationTimestamp.Time)))}
+	ordered := op.CreationTimestamp.Time
+	if s := op.Status.EtcdRestore; s != nil && s.RequestedAt != nil {
+		ordered = s.RequestedAt.Time // the object is younger once it was made again
+	}
+	out := []string{fmt.Sprintf("%s  %s  %s", subject{"TalosOperation", op.Name}, phaseOf(op), duration.HumanDuration(p.now().Sub(ordered)))}
 	if op.Spec.EtcdRestore != nil {
 		at := slices.Index(restoreSteps, v1alpha1.RestoreStep(stepOf(op)))
 		for i, s := range restoreSteps {
@@ -80,25 +106,40 @@ func (p *operationProgress) block(op *v1alpha1.TalosOperation, aside string) []s
 			out = append(out, strings.TrimRight(fmt.Sprintf("  %s %-12s %s", mark, s, since), " "))
 		}
 	}
-	if text := cmp.Or(aside, messageOf(op)); text != "" {
-		out = append(out, "  "+screen.Line(text))
+	for _, text := range []string{messageOf(op), aside} {
+		if text != "" {
+			out = append(out, "  "+screen.Line(text))
+		}
 	}
 	return out
 }
 
-// draw writes lines over those that were drawn before. Each is cut to one row, so that
-// it is known how many rows there are.
+// draw writes lines over those that were drawn before. It breaks them into rows by itself, so
+// that it is known how many there are.
 func (p *operationProgress) draw(lines []string) {
 	if p.drawn > 0 {
 		fmt.Fprintf(screen.Bare(p.w), "\x1b[%dA\x1b[J", p.drawn)
 	}
 	var b strings.Builder
+	p.drawn = 0
 	for _, line := range lines {
-		b.WriteString(shorten(line, p.width-1) + "\n")
+		for _, row := range screen.Wrap(line, "  ", p.width-1) {
+			b.WriteString(row + "\n")
+			p.drawn += 1 + (utf8.RuneCountInString(row)-1)/p.width
+		}
 	}
-	p.drawn = len(lines)
 	_, _ = io.WriteString(p.w, b.String()) // a terminal that is gone sees nothing
 }
 
 // end leaves the last picture where it is.
 func (p *operationProgress) end() { p.drawn = 0 }
+
+// say prints a line that stays. The picture, which would be out of date, makes room for it.
+func (p *operationProgress) say(line string) {
+	if !p.redraw {
+		fmt.Fprintln(p.w, line)
+		return
+	}
+	p.draw([]string{line})
+	p.end()
+}

@@ -34,7 +34,7 @@ func messageOf(op *v1alpha1.TalosOperation) string {
 	case op.Status.Phase == v1alpha1.PhasePaused:
 		return op.Status.FailureReason
 	case op.Status.EtcdRestore != nil:
-		return op.Status.EtcdRestore.Message
+		return strings.TrimPrefix(op.Status.EtcdRestore.Message, stepOf(op)+": ") // the step is shown beside it
 	}
 	return ""
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard/shell"
@@ -64,11 +65,17 @@ func (o *operationOptions) watch(cmd *cobra.Command, arg string) error {
 	if err != nil {
 		return err
 	}
-	op, err := o.operationOf(cmd.Context(), namespace, arg) // a name that is wrong is told at once
-	if err != nil {
-		return err
-	}
+	op, err := o.operationOf(cmd.Context(), namespace, arg)
 	p := newOperationProgress(cmd.ErrOrStderr(), o.now)
+	switch s, _ := subjectOf(arg); {
+	case err == nil:
+		p.show(op, "")
+	case s.kind == "TalosOperation" && (unanswered(err) || apierrors.IsNotFound(err) && o.underWay(cmd.Context(), namespace) != ""):
+		op = &v1alpha1.TalosOperation{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: s.name}}
+		p.unseen(op, waitingFor(err, op.Name))
+	default:
+		return err // a name that is wrong is told at once
+	}
 	op, err = o.follow(cmd.Context(), op, p)
 	p.end()
 	if err != nil {
@@ -88,10 +95,8 @@ func (o *operationOptions) follow(ctx context.Context, op *v1alpha1.TalosOperati
 	var missed absence
 	for {
 		if over(op) {
-			p.show(op, "")
 			return op, nil
 		}
-		p.show(op, "")
 		for seen := false; !seen; {
 			select {
 			case <-ctx.Done():
@@ -102,8 +107,9 @@ func (o *operationOptions) follow(ctx context.Context, op *v1alpha1.TalosOperati
 			switch {
 			case err == nil:
 				op, seen, missed = next, true, absence{}
+				p.show(op, "")
 			case !missed.tooLong(err, o.now()):
-				p.show(op, waitingFor(err, op.Name))
+				p.unseen(op, waitingFor(err, op.Name))
 			case refusal(err, op.Name) != "":
 				return nil, refusedError("the API server", op.Name, err)
 			default:
@@ -157,10 +163,10 @@ func waitingFor(err error, operation string) string {
 	if text := refusal(err, operation); text != "" {
 		return "The API server answers, and " + text
 	}
-	if errors.Is(err, errOperation) {
+	if apierrors.IsNotFound(err) {
 		return "The operation is not there: a restore's rewind takes it, and its controller makes it anew. It is waited for."
 	}
-	return "The API server does not answer, as during a restore; it is asked again: " + screen.Line(err.Error())
+	return "The API server does not answer, as during a restore; it is asked again: " + screen.Line(innermost(err).Error())
 }
 
 // over tells whether it goes on by itself no more.

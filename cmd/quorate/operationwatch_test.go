@@ -54,8 +54,8 @@ func TestOperationWatch(t *testing.T) {
 		code, out, errs := w.run(newOperationWatchCommand, "rewind", "-o", "json")
 		want := `15:30:00 Pending: no word yet
 15:30:02 Running Wiping: cp-2 reboots.
-15:30:06 Running Wiping: The API server does not answer, as during a restore; it is asked again: the API server is away: get talosoperation/rewind in factory: connection refused
-15:30:10 Running Wiping: The operation is not there: a restore's rewind takes it, and its controller makes it anew. It is waited for.
+15:30:06 The API server does not answer, as during a restore; it is asked again: the API server is away: get talosoperation/rewind in factory: connection refused
+15:30:10 The operation is not there: a restore's rewind takes it, and its controller makes it anew. It is waited for.
 15:30:12 Running Reconciling: cp-1 is waited for.
 15:30:14 Completed Reconciling: Done.
 `
@@ -108,13 +108,13 @@ func TestProgressIsRedrawn(t *testing.T) {
 	p := newOperationProgress(&b, func() time.Time { return operationNow })
 	p.redraw, p.width = true, 40
 	p.show(at(v1alpha1.PhaseRunning, v1alpha1.StepWiping, "cp-2 reboots, and everybody waits for it."), "")
-	first := "talosoperation/rewind  Running  5m\n  ▸ Wiping       since 15:30:00\n    Recovering\n    Rejoining\n    Reconciling\n  cp-2 reboots, and everybody waits fo…\n"
+	first := "talosoperation/rewind  Running  5m\n  ▸ Wiping       since 15:30:00\n    Recovering\n    Rejoining\n    Reconciling\n  cp-2 reboots, and everybody waits for\n  it.\n"
 	if got := b.String(); got != first {
 		t.Errorf("got\n%s\nwant\n%s", got, first)
 	}
 	b.Reset()
 	p.show(at(v1alpha1.PhaseCompleted, v1alpha1.StepReconciling, ""), "")
-	second := fmt.Sprintf("\x1b[%dA\x1b[J", 6) + "talosoperation/rewind  Completed  5m\n  ✓ Wiping       since 15:30:00\n  ✓ Recovering\n  ✓ Rejoining\n  ✓ Reconciling  since 15:30:00\n"
+	second := fmt.Sprintf("\x1b[%dA\x1b[J", 7) + "talosoperation/rewind  Completed  5m\n  ✓ Wiping       since 15:30:00\n  ✓ Recovering\n  ✓ Rejoining\n  ✓ Reconciling  since 15:30:00\n"
 	if got := b.String(); got != second {
 		t.Errorf("got\n%q\nwant\n%q", got, second)
 	}

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -18,6 +19,7 @@ func newPerson(in io.Reader, err io.Writer) *person { return &person{bufio.NewRe
 
 var (
 	errDeclined = errors.New("declined; nothing was changed")
+	errStopped  = errors.New("interrupted; nothing was changed")
 	errUnasked  = errors.New("nobody answered; nothing was changed")
 )
 
@@ -61,6 +63,10 @@ func (p *person) ask(question string) (string, error) {
 		return "", fmt.Errorf("ask: %w", err)
 	}
 	line, err := p.in.ReadString('\n')
+	if errors.Is(err, errStopped) {
+		_, _ = fmt.Fprintln(p.err)
+		return "", err
+	}
 	if errors.Is(err, io.EOF) && line == "" {
 		_, _ = fmt.Fprintln(p.err)
 		return "", errUnasked
@@ -69,4 +75,32 @@ func (p *person) ask(question string) (string, error) {
 		return "", fmt.Errorf("read the answer: %w", err)
 	}
 	return strings.TrimSpace(line), nil
+}
+
+// interruptible is an input whose reads end with a context. The program handles Ctrl-C by
+// itself, so a read of the terminal would go on, and take the next line for its answer.
+type interruptible struct {
+	ctx context.Context
+	in  io.Reader
+}
+
+func (r interruptible) Read(p []byte) (int, error) {
+	var (
+		n   int
+		err error
+	)
+	// A read that is given up goes on until the process ends, and must not write to p.
+	own, done := make([]byte, len(p)), make(chan struct{})
+	go func() {
+		defer close(done)
+		n, err = r.in.Read(own)
+	}()
+	select {
+	case <-done:
+	case <-r.ctx.Done():
+	}
+	if r.ctx.Err() != nil {
+		return 0, errStopped
+	}
+	return copy(p, own[:n]), err
 }

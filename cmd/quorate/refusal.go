@@ -1,7 +1,11 @@
 package main
 
 import (
+	"errors"
 	"fmt"
+	"io"
+	"net"
+	"net/url"
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -29,4 +33,19 @@ func refusal(err error, operation string) string {
 
 func refusedError(url, operation string, err error) error {
 	return fmt.Errorf("%s answers, and for %s %s (%w)", url, refusedLimit, refusal(err, operation), err)
+}
+
+// unanswered reports whether no API server has answered, or one without its etcd.
+func unanswered(err error) bool {
+	request, ok := errors.AsType[*url.Error](err)
+	return ok && (request.Timeout() || errors.As(err, new(*net.OpError)) || errors.Is(err, io.EOF)) ||
+		apierrors.IsServiceUnavailable(err) || apierrors.IsTimeout(err) || apierrors.IsInternalError(err)
+}
+
+// withoutAPI adds the way out to the error of an API server that does not answer.
+func withoutAPI(err error) error {
+	if !unanswered(err) {
+		return err
+	}
+	return fmt.Errorf("%w. If a restore is on its way, wait for it with quorate operation watch NAME. To restore without an API, use quorate restore --recover-cluster", err)
 }

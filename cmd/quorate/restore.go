@@ -19,8 +19,8 @@ type restoreOptions struct {
 
 const restoreHelp = `Restore a cluster's etcd from a snapshot. Everything written after it is lost.
 
---live restores a cluster whose API answers. The plan comes first: what happens in
-which order, what is lost, what stands in the way. Then it asks, and wants the
+--live restores a cluster whose API answers. The plan comes first: what is lost, what
+happens in which order, what stands in the way. Then it asks, and wants the
 cluster's name typed. The controller does the work; --follow shows it, over the time
 without an API and through whichever control plane answers.
 
@@ -33,7 +33,8 @@ for credentials that last for a time, AWS_SESSION_TOKEN are the store's.
 Exit codes: 0 restored (with --live and without --follow: ordered), 1 refused, declined,
 paused or failed, 2 usage.`
 
-const restoreExample = `  quorate restore --live --override --follow
+const restoreExample = `  quorate restore --live --plan
+  quorate restore --live --override --follow
   quorate restore --live --cluster prod --backup nightly --snapshot etcd-20300102T150405Z.snapshot.age --override
   quorate restore --recover-cluster --bundle secrets.yaml --store s3://backups/prod --s3-endpoint https://s3.example.com \
     --snapshot etcd-20300102T150405Z.snapshot.age --node-endpoint 192.0.2.11 --node-endpoint 192.0.2.12 --node-endpoint 192.0.2.13`

@@ -67,6 +67,9 @@ func (l *live) follower(ctx context.Context) (*follower, error) {
 		return nil, err
 	}
 	f := &follower{servers: servers, recover: l.plan.RecoverCommand, progress: newOperationProgress(l.person.err, l.now), now: l.now, wait: sleep}
+	if b := new(v1alpha1.TalosEtcdBackup); l.kube.Get(ctx, client.ObjectKey{Namespace: l.plan.Namespace, Name: l.plan.Backup}, b) == nil {
+		f.stored = markerOf(ctx, l.kube, b)
+	}
 	if why != "" {
 		f.say("API server %s is asked alone: %s", servers[0].url, why)
 		return f, nil
@@ -75,6 +78,6 @@ func (l *live) follower(ctx context.Context) (*follower, error) {
 	for _, s := range servers {
 		urls = append(urls, s.url)
 	}
-	f.say("API servers that are asked, one after the other while one does not answer: %s", strings.Join(urls, ", "))
+	f.say("API servers that are asked, all at once while the first does not answer: %s", strings.Join(urls, ", "))
 	return f, nil
 }

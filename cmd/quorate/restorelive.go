@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/duration"
 	"k8s.io/cli-runtime/pkg/genericclioptions"
 	"k8s.io/client-go/rest"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -26,15 +27,16 @@ type liveOptions struct {
 	override, follow, yes     bool
 	confirm                   string
 	withoutUndo, weakStore    bool
-	allowUnsigned             bool
+	allowUnsigned, planOnly   bool
 	installation              string
 }
 
 func (o *liveOptions) addFlags(flags *pflag.FlagSet) {
 	flags.StringVar(&o.cluster, "cluster", "", "TalosCluster to restore; default: the only one of the namespace")
 	flags.StringVar(&o.backup, "backup", "", "TalosEtcdBackup that has the snapshot; default: the only one of the cluster")
-	flags.StringVar(&o.snapshot, "snapshot", "", "the snapshot's name; default with --live: the newest")
+	flags.StringVar(&o.snapshot, "snapshot", "", "the snapshot's name; default with --live: the newest that is not from before a restore")
 	flags.BoolVar(&o.override, "override", false, "say that losing all that came after the snapshot is meant; needs the verb override on the TalosCluster")
+	flags.BoolVar(&o.planOnly, "plan", false, "show the plan and change nothing; needs neither --override nor its verb")
 	flags.BoolVar(&o.follow, "follow", false, "show the restore until it ends")
 	flags.BoolVar(&o.yes, "yes", false, "do not ask whether to go on; the cluster's name is wanted all the same")
 	flags.StringVar(&o.confirm, "confirm", "", "the cluster's name, in place of typing it")
@@ -44,7 +46,7 @@ func (o *liveOptions) addFlags(flags *pflag.FlagSet) {
 	flags.StringVar(&o.installation, "installation", doctor.DefaultNames().Namespace, "namespace that Quorate is installed in")
 }
 
-var errNoOverride = errors.New("restoring a live cluster is refused without --override: everything that was written after the snapshot is lost. Give it if that is what you mean")
+var errNoOverride = errors.New("restoring a live cluster is refused without --override: everything that was written after the snapshot is lost. Give it if that is what you mean, or --plan to see what would be lost")
 
 var errUnsignedUnnamed = errors.New("--allow-unsigned is for one snapshot that you know: name it with --snapshot")
 
@@ -67,7 +69,7 @@ type live struct {
 }
 
 func runLive(cmd *cobra.Command, flags *genericclioptions.ConfigFlags, o liveOptions, p *person, output string) error {
-	if !o.override {
+	if !o.override && !o.planOnly {
 		return &exitError{exitFailed, errNoOverride}
 	}
 	if o.allowUnsigned && o.snapshot == "" {
@@ -102,6 +104,9 @@ func (l *live) run(ctx context.Context, namespace string) error {
 
 // makePlan prints the plan where a person reads: beside the data, if data is wanted.
 func (l *live) makePlan(ctx context.Context, namespace string) (err error) {
+	if isTerminal(l.person.err) {
+		fmt.Fprintln(l.person.err, "Comparing the snapshot with the cluster. Nothing is changed.")
+	}
 	l.plan, err = restoreplan.Make(ctx, l.kube, restoreplan.Reacher(l.kube), restoreplan.Request{
 		Namespace: namespace, Cluster: l.cluster, Backup: l.backup, Snapshot: l.snapshot,
 		WithoutUndo: l.withoutUndo, AllowUnconditionalStore: l.weakStore, AllowUnsigned: l.allowUnsigned, Installation: l.installation, Quorate: buildVersion(version, debug.ReadBuildInfo),
@@ -110,7 +115,10 @@ func (l *live) makePlan(ctx context.Context, namespace string) (err error) {
 		return usageError(err)
 	}
 	if err != nil {
-		return err
+		return withoutAPI(err)
+	}
+	if ctx.Err() != nil {
+		return errStopped // the plan would blame what it could not ask
 	}
 	w := l.stdout
 	if l.output != "table" {
@@ -124,6 +132,9 @@ func (l *live) makePlan(ctx context.Context, namespace string) (err error) {
 func (l *live) order(ctx context.Context) (*v1alpha1.TalosOperation, error) {
 	if n := len(l.plan.Blocked); n > 0 {
 		return nil, fmt.Errorf("the restore cannot begin, for the reasons that the plan ends with (%d)", n)
+	}
+	if l.planOnly {
+		return nil, nil
 	}
 	if err := mayOverride(ctx, l.kube, l.plan.Namespace, l.plan.Cluster); err != nil {
 		return nil, err
@@ -141,6 +152,7 @@ func (l *live) order(ctx context.Context) (*v1alpha1.TalosOperation, error) {
 		return nil, fmt.Errorf("create the operation: %w", err)
 	}
 	if f == nil {
+		fmt.Fprintln(l.person.err, "The restore is ordered. To see how far it is: "+watchCommand(op))
 		return op, nil
 	}
 	f.say("operation %s is created", op.Name)
@@ -153,6 +165,9 @@ func (l *live) order(ctx context.Context) (*v1alpha1.TalosOperation, error) {
 }
 
 func (l *live) agree() error {
+	if isTerminal(l.person.err) { // the plan's beginning has left the screen
+		fmt.Fprintf(l.person.err, "\nAll that was written in the last %s will be lost.\n", duration.HumanDuration(time.Duration(l.plan.Lost.Seconds)*time.Second))
+	}
 	if !l.yes {
 		if err := l.person.agree(fmt.Sprintf("\nRestore etcd of cluster %s?", l.plan.ConfirmName)); err != nil {
 			return err

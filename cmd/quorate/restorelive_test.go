@@ -23,7 +23,7 @@ func TestRestoreLiveAsks(t *testing.T) {
 		code int
 		want string
 	}{
-		{"without --override nothing is even read", "y\nprod\n", nil, false, exitFailed, "quorate: restoring a live cluster is refused without --override: everything that was written after the snapshot is lost. Give it if that is what you mean\n"},
+		{"without --override nothing is even read", "y\nprod\n", nil, false, exitFailed, "quorate: restoring a live cluster is refused without --override: everything that was written after the snapshot is lost. Give it if that is what you mean, or --plan to see what would be lost\n"},
 		{"without the verb", "y\nprod\n", []string{"--override"}, true, exitFailed, "quorate: restoring cluster prod is refused: you do not hold the verb override on talosclusters.quorate.dev prod in namespace default. Ask an administrator to grant it, for instance with the ClusterRole quorate-override\n"},
 		{"no", "n\n", []string{"--override"}, false, exitFailed, question + "quorate: declined; nothing was changed\n"},
 		{"return is no", "\n", []string{"--override"}, false, exitFailed, question + "quorate: declined; nothing was changed\n"},
@@ -31,7 +31,7 @@ func TestRestoreLiveAsks(t *testing.T) {
 		{"another name", "y\ntest\n", []string{"--override"}, false, exitFailed, question + name + "quorate: the name given is \"test\", and the cluster is prod; nothing was changed\n"},
 		{"--yes does not skip the name", "", []string{"--override", "--yes"}, false, exitFailed, name + "\nquorate: nobody answered; nothing was changed. Give the name with --confirm\n"},
 		{"--confirm with another name", "", []string{"--override", "--yes", "--confirm", "test"}, false, exitFailed, "quorate: the name given is \"test\", and the cluster is prod; nothing was changed\n"},
-		{"no such cluster", "", []string{"--override", "--backup", "nightly", "--snapshot", "x"}, false, exitUsage, "quorate: what is to be restored is open: \"x\" is no snapshot's name; they are like etcd-20300102T150405Z.snapshot.age\n"},
+		{"no such cluster", "", []string{"--override", "--backup", "nightly", "--snapshot", "x"}, false, exitUsage, "quorate: \"x\" is no snapshot's name; they are like etcd-20300102T150405Z.snapshot.age\n"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			a := &liveAPI{allowed: !tt.deny}

@@ -74,6 +74,12 @@ func recoverCluster(ctx context.Context, r *recovercluster.Recovery, said liveOp
 	if err := plan.WriteText(w); err != nil {
 		return err
 	}
+	if said.planOnly {
+		if output == "table" {
+			return nil
+		}
+		return printData(stdout, recovered{Plan: plan}, output)
+	}
 	if !said.yes {
 		if err := p.agree(fmt.Sprintf("\nRecover etcd of cluster %s?", plan.Cluster)); err != nil {
 			return err

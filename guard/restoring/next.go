@@ -158,7 +158,7 @@ func (t *turn) note() string {
 
 var verbs = map[Kind]string{
 	ActLeave: "taking out of etcd", ActReset: "wiping", ActUpload: "bringing the snapshot to", ActBootstrap: "recovering etcd on",
-	ActKubelet: "restarting the kubelet of", ActRemove: "removing a learner that never started from the etcd on", ActAlarms: "asking for alarms",
+	ActKubelet: "restarting the kubelet of", ActRemove: "removing a learner that never started from the etcd on", ActAlarms: "asking for the alarms of etcd on",
 }
 
 func because(why string) string {

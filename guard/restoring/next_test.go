@@ -62,7 +62,7 @@ func TestNext(t *testing.T) {
 		{"not rebooted", wiping, func(_ *State, seen map[string]Seen) { seen["cp-b"] = Seen{BootID: "1"} }, wiping,
 			"cp-b is being wiped and has yet to reboot"},
 		{"data, not rebooted", wiping, func(_ *State, seen map[string]Seen) { seen["cp-b"] = Seen{BootID: "1", Data: true} }, wiping,
-			"cp-b was asked at 11:59:00 and has etcd data still"},
+			"cp-b was asked to wipe at 11:59:00 and still has etcd data"},
 		{"data, not answered", wiping, func(s *State, seen map[string]Seen) {
 			s.Nodes[1].Answered = false
 			seen["cp-b"] = Seen{BootID: "1", Data: true}
@@ -107,7 +107,7 @@ func TestNext(t *testing.T) {
 		{"no proof after the grace", recovering, func(s *State, seen map[string]Seen) {
 			s.BootstrapAt, s.BootstrapBoot = before(5*time.Minute), "2"
 			seen["cp-a"] = Seen{BootID: "2", Data: true, Etcd: etcdOf(12, "cp-a")}
-		}, recovering, "wiping cp-a (it has data and no recovered etcd (it answers at revision 12)); cp-a was asked at 12:00:00 and has etcd data still"},
+		}, recovering, "wiping cp-a (it has data and no recovered etcd (it answers at revision 12)); cp-a was asked to wipe at 12:00:00 and still has etcd data"},
 		{"they join", rejoining, func(_ *State, seen map[string]Seen) {
 			e := etcdOf(1000, "cp-a", "cp-b")
 			e.Members[1].Learner = true
@@ -135,7 +135,7 @@ func TestNext(t *testing.T) {
 			s.Own, s.AgentsSince, s.Nodes[2].Address = "cp-c", before(time.Hour), s.Nodes[0].Address
 			seen["cp-a"] = Seen{BootID: "2", Data: true, Etcd: etcdOf(1000, "cp-a", "cp-b")}
 			seen["cp-c"] = Seen{BootID: "2", Data: true}
-		}, rejoining, "asking for alarms cp-a"},
+		}, rejoining, "asking for the alarms of etcd on cp-a"},
 		{"stale, wiped lately", rejoining, func(s *State, seen map[string]Seen) {
 			s.Nodes[2].StaleWipeAt = before(9 * time.Minute)
 			seen["cp-a"] = Seen{BootID: "2", Data: true, Etcd: etcdOf(1000, "cp-a", "cp-b")}

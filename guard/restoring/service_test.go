@@ -29,14 +29,14 @@ func TestSecondWitness(t *testing.T) {
 		{"healthy", Seen{Service: healthy}, 5 * time.Minute, left, ""},
 		{"healthy, and the request is not known any more", Seen{Service: healthy}, 0, left, ""},
 		{"of another member", Seen{Service: &Service{State: "Running", Healthy: true, MemberID: 2, Members: member}}, 5 * time.Minute, "",
-			"wiping cp-a (it has data and no recovered etcd: " + refused + says + "); cp-a was asked at 12:00:00 and has etcd data still"},
+			"wiping cp-a (it has data and no recovered etcd: " + refused + says + "); cp-a was asked to wipe at 12:00:00 and still has etcd data"},
 		{"failed", Seen{Service: &Service{State: "Failed", Says: "hash mismatch"}}, 5 * time.Minute, "",
-			"wiping cp-a (it has data and no recovered etcd: " + refused + "; its machine API says that etcd is Failed: hash mismatch); cp-a was asked at 12:00:00 and has etcd data still"},
+			"wiping cp-a (it has data and no recovered etcd: " + refused + "; its machine API says that etcd is Failed: hash mismatch); cp-a was asked to wipe at 12:00:00 and still has etcd data"},
 		{"not there", Seen{Service: &Service{State: "not there"}}, 0, "", "wiping cp-a (it has rebooted and has etcd data again)"},
 		{"nobody says", Seen{Unheard: "timeout"}, 5 * time.Minute, "", "cp-a has etcd data, and neither its etcd nor its machine API says how etcd is: " + refused + "; timeout"},
 		{"nobody says, and the request is not known any more", Seen{Unheard: "timeout"}, 0, "", "cp-a has etcd data, and neither its etcd nor its machine API says how etcd is: " + refused + "; timeout"},
 		{"etcd itself says that it is an old one", Seen{Etcd: etcdOf(12, "cp-a")}, 5 * time.Minute, "",
-			"wiping cp-a (it has data and no recovered etcd (it answers at revision 12)); cp-a was asked at 12:00:00 and has etcd data still"},
+			"wiping cp-a (it has data and no recovered etcd (it answers at revision 12)); cp-a was asked to wipe at 12:00:00 and still has etcd data"},
 	} {
 		s, seen := started(v1alpha1.StepRecovering), empties()
 		if tt.ago > 0 {

@@ -64,7 +64,7 @@ func (t *turn) wipe(n *Node) bool {
 	case t.due(*n):
 		t.reset(n, "it has not rebooted since "+clock(*n.ResetAt))
 	default:
-		t.wait(fmt.Sprintf("%s was asked at %s and has etcd data still", n.Machine, clock(*n.ResetAt)))
+		t.wait(fmt.Sprintf("%s was asked to wipe at %s and still has etcd data", n.Machine, clock(*n.ResetAt)))
 	}
 	return false
 }

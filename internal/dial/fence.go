@@ -59,7 +59,7 @@ func private(a netip.Addr) bool {
 func CheckHost(host string) error {
 	address, err := netip.ParseAddr(host)
 	if err != nil {
-		return nil // a name
+		return nil //nolint:nilerr // it is a name
 	}
 	return fence.Load().check(address)
 }

@@ -66,7 +66,7 @@ func TestPrivate(t *testing.T) {
 func TestSparing(t *testing.T) {
 	file, err := Temp(t.TempDir(), "a-")
 	must(t, err)
-	defer file.Close()
+	defer func() { _ = file.Close() }()
 	if _, err := Sparing(file, 11, 10); !errors.Is(err, ErrLarge) {
 		t.Errorf("larger than it may be: %v", err)
 	}

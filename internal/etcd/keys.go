@@ -17,21 +17,27 @@ const keysPage = 1000
 // maxKeysPage bounds such an answer, in bytes: a key of Kubernetes has some 500 at the most.
 const maxKeysPage = 1 << 20
 
+// Key is a key's name, and the revision of its last change.
+type Key struct {
+	Name     string
+	Revision int64
+}
+
 // Keys are those that begin with prefix, sorted, all at the revision of the first
 // answer. Values are not read. An error is the last that it gives; one is that the
 // revision was compacted meanwhile.
-func (c *Client) Keys(ctx context.Context, prefix string) iter.Seq2[string, error] {
-	return func(yield func(string, error) bool) {
+func (c *Client) Keys(ctx context.Context, prefix string) iter.Seq2[Key, error] {
+	return func(yield func(Key, error) bool) {
 		from, revision := prefix, int64(0)
 		for {
 			page, err := c.keysFrom(ctx, from, prefix, revision)
 			if err != nil {
-				yield("", fmt.Errorf("list the keys of etcd: %w", err))
+				yield(Key{}, fmt.Errorf("list the keys of etcd: %w", err))
 				return
 			}
 			for _, kv := range page.Kvs {
 				from = string(kv.Key)
-				if !yield(from, nil) {
+				if !yield(Key{from, kv.ModRevision}, nil) {
 					return
 				}
 			}

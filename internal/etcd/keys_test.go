@@ -81,7 +81,7 @@ func TestKeys(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		got = append(got, key)
+		got = append(got, key.Name)
 	}
 	if want := p.keys[1 : len(p.keys)-1]; !slices.Equal(got, want) {
 		t.Errorf("%d keys, want %d", len(got), len(want))

@@ -156,7 +156,7 @@ func planOn(m *restore.Marker, without []string, now time.Time) (*Plan, error) {
 	if err := m.LeaveOut(without, now); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrBlocked, err)
 	}
-	p.Steps = []string{fmt.Sprintf("Take the restore over from %s, which may not act any more from then on", m.Owner.Identity)}
+	p.Steps = []string{fmt.Sprintf("Take the restore over from %s, which may not act any more from then on", m.Owner.Name())}
 	if left := m.LeftOut[len(before):]; len(left) > 0 {
 		p.Steps = append(p.Steps, fmt.Sprintf("Do without %s from here on: nothing is asked of it any more", named(left)))
 	}
@@ -205,7 +205,7 @@ func (r *Recovery) Run(ctx context.Context, p *Plan) (restore.Result, error) {
 		}
 	}
 	job := &restore.Job{
-		Nodes: r.Nodes, Etcd: r.Etcd, Store: r.Store, Key: r.Key, Epoch: p.epoch, Desk: r.Folder, Identity: identity, Ordered: p.GoesOn, Without: r.Without, Log: logr.Discard(), Limits: r.Limits, Report: r.Report,
+		Nodes: r.Nodes, Etcd: r.Etcd, Store: r.Store, Key: r.Key, Epoch: p.epoch, Desk: r.Folder, Identity: identity, Process: r.Requester, Ordered: p.GoesOn, Without: r.Without, Log: logr.Discard(), Limits: r.Limits, Report: r.Report,
 		Decrypt: func(from io.Reader) (io.Reader, error) { return snapshot.Open(from, r.Key) },
 	}
 	return job.Run(ctx)

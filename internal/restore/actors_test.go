@@ -79,7 +79,7 @@ func TestOwnedByAnother(t *testing.T) {
 		if err != nil || result.Outcome != Lost || !result.Retry.Equal(p.began.Add(DefaultHold)) || len(p.w.node("cp-a").name) == 0 {
 			t.Errorf("got %+v, %v; want Lost until the hold ends", result, err)
 		}
-		want := "the restore is not this process's any more: process-0 has it since takeover 1, until " + clockTime(result.Retry)
+		want := "the restore is not this process's any more: process-0 has it until " + clockTime(result.Retry)
 		if result.Why != want {
 			t.Errorf("got %q, want %q", result.Why, want)
 		}

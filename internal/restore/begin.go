@@ -135,7 +135,7 @@ func (r *run) claim(ctx context.Context, m *Marker, sequence int64, version stor
 		// has replaced by an earlier one.
 		m.Sequence = max(m.Sequence, r.Clock.Now().UnixMilli())
 	}
-	m.Owner.Expires = r.Clock.Now().Add(r.Limits.Hold)
+	m.Owner.Expires, m.Owner.Process = r.Clock.Now().Add(r.Limits.Hold), r.Process
 	m.Sequence = max(m.Sequence, sequence)
 	r.marker, r.version = m, version
 	m.Sequence++

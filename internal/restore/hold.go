@@ -136,7 +136,7 @@ func (h *hold) know(is *Marker, version store.Version) {
 }
 
 func lostTo(is *Marker) error {
-	return fmt.Errorf("%w: %s has it since takeover %d, until %s", errLost, is.Owner.Identity, is.Fence, clockTime(is.Owner.Expires))
+	return fmt.Errorf("%w: %s has it until %s", errLost, is.Owner.Name(), clockTime(is.Owner.Expires))
 }
 
 func (h *hold) load(ctx context.Context) (*Marker, store.Version, error) {

@@ -42,6 +42,8 @@ type Job struct {
 	Clock   clock.PassiveClock
 	// Identity is that of the process if the folder has none to give.
 	Identity string
+	// Process tells people where this process runs.
+	Process string
 	// Here is the machine that this process runs on, if it is a control plane of the
 	// cluster; empty if not.
 	Here string

@@ -1,6 +1,7 @@
 package restore
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/quorate/quorate/api/v1alpha1"
@@ -90,7 +91,12 @@ func (m *Marker) LeftOutText() []string {
 type Owner struct {
 	Identity string    `json:"identity"`
 	Expires  time.Time `json:"expires"`
+	// Process tells people where it runs; empty in older markers.
+	Process string `json:"process,omitempty"`
 }
+
+// Name is what people are told of the owner.
+func (o Owner) Name() string { return cmp.Or(o.Process, o.Identity) }
 
 // Operation is the TalosOperation that ordered the restore; empty but for the
 // requester if it was ordered by command line.

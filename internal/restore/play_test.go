@@ -70,7 +70,7 @@ func (p *play) begin() {
 func (p *play) mark() {
 	sum := sha256.Sum256([]byte(plaintext))
 	m := &Marker{
-		Schema: Schema, Fence: 1, Sequence: 1, Owner: Owner{"process-0", p.began.Add(DefaultHold)}, Cluster: "prod", Backup: "nightly",
+		Schema: Schema, Fence: 1, Sequence: 1, Owner: Owner{Identity: "process-0", Expires: p.began.Add(DefaultHold)}, Cluster: "prod", Backup: "nightly",
 		Snapshot: Snapshot{Name: "etcd-20300102T150405Z.snapshot.age"}, Pinned: Pinned{PlainSum: hex.EncodeToString(sum[:]), Floor: floor}, StartedAt: p.began,
 		State: restoring.State{Step: v1alpha1.StepWiping, Since: p.began, Own: p.own},
 	}

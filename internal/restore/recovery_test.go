@@ -26,7 +26,7 @@ func TestAddControlPlanes(t *testing.T) {
 		p.desk.marker = nil
 		job := p.second("person", true)
 		sum := sha256.Sum256([]byte(plaintext))
-		m := &Marker{Fence: 1, Owner: Owner{"person", p.began.Add(DefaultHold)}, Cluster: "prod", Snapshot: Snapshot{Name: "etcd-20300102T150405Z.snapshot.age"},
+		m := &Marker{Fence: 1, Owner: Owner{Identity: "person", Expires: p.began.Add(DefaultHold)}, Cluster: "prod", Snapshot: Snapshot{Name: "etcd-20300102T150405Z.snapshot.age"},
 			Pinned: Pinned{PlainSum: hex.EncodeToString(sum[:]), Floor: floor}, StartedAt: p.began, Epoch: p.began.UnixMilli(),
 			State: restoring.State{Step: v1alpha1.StepWiping, Since: p.began}}
 		if err := m.AddControlPlanes(context.Background(), job.Nodes, []string{"192.0.2.1", "192.0.2.2", "192.0.2.3"}); err != nil {

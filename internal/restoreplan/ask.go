@@ -3,6 +3,8 @@ package restoreplan
 import (
 	"context"
 	"errors"
+
+	"github.com/quorate/quorate/internal/restore"
 )
 
 // ask reads what lies beyond the API server, and says of each piece if it could not.
@@ -41,7 +43,7 @@ func (f *facts) ask(ctx context.Context, beyond Beyond) {
 func (f *facts) askThen(ctx context.Context, beyond Beyond) error {
 	then, err := beyond.Then(ctx, f.snapshot.Name)
 	if unfit(then, err) && f.request.Snapshot == "" {
-		for _, s := range f.backup.Status.Snapshots[1:] {
+		for _, s := range defaults(f.backup)[1:] {
 			older, failed := beyond.Then(ctx, s.Name)
 			if unfit(older, failed) {
 				continue
@@ -112,6 +114,9 @@ func (f *facts) askFound(ctx context.Context, beyond Beyond) error {
 func (f *facts) compare(ctx context.Context, beyond Beyond) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, compareTimeout)
 	defer cancel()
-	f.differences, err = compare(ctx, beyond.KeysNow(ctx, registry), beyond.KeysThen(ctx, f.snapshot.Name, registry))
+	f.differences, err = compare(ctx, beyond.KeysNow(ctx, registry), beyond.KeysThen(ctx, f.snapshot.Name, registry), f.snapshot.Revision)
+	if err == nil && f.lost().Revisions >= restore.RevisionBump {
+		f.unknown = append(f.unknown, "A restore lies between the snapshot and now: objects that it set back are not counted as changed.")
+	}
 	return err
 }

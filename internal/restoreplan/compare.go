@@ -5,6 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"strings"
+
+	"github.com/quorate/quorate/internal/etcd"
 )
 
 // How much of a difference is kept, whatever its size.
@@ -16,11 +19,13 @@ const (
 // errUnsorted: keys did not come in order, and a comparison would be wrong.
 var errUnsorted = errors.New("the keys are not in order")
 
-// Differences are the objects of which only one side has any.
+// Differences are the objects that a restore changes.
 type Differences struct {
 	// Vanish exist now and not in the snapshot, Return the reverse.
 	Vanish Tally `json:"vanish"`
 	Return Tally `json:"return"`
+	// Changed exist in both, and were written since the snapshot. Leases are left out.
+	Changed Tally `json:"changed"`
 }
 
 // Tally counts objects by kind and namespace.
@@ -66,11 +71,12 @@ func (t *Tally) add(o object) {
 	}
 }
 
-// compare walks two sorted lists of keys at once and keeps neither.
-func compare(ctx context.Context, now, then iter.Seq2[string, error]) (*Differences, error) {
+// compare walks two sorted lists of keys at once and keeps neither. revision is the snapshot's;
+// where it is not known, nothing counts as changed.
+func compare(ctx context.Context, now iter.Seq2[etcd.Key, error], then iter.Seq2[string, error], revision int64) (*Differences, error) {
 	a, stopA := newCursor(now, "as they are now")
 	defer stopA()
-	b, stopB := newCursor(then, "of the snapshot")
+	b, stopB := newCursor(writtenAt(revision, then), "of the snapshot")
 	defer stopB()
 	var d Differences
 	a.advance()
@@ -89,6 +95,10 @@ func compare(ctx context.Context, now, then iter.Seq2[string, error]) (*Differen
 			d.Return.count(b.key)
 			b.advance()
 		default:
+			// Leases are renewed all the time, and would hide what people have changed.
+			if revision > 0 && a.revision > revision && !strings.HasPrefix(a.key, registry+"leases/") {
+				d.Changed.count(a.key)
+			}
 			a.advance()
 			b.advance()
 		}
@@ -101,22 +111,31 @@ func (t *Tally) count(key string) {
 	}
 }
 
+// writtenAt gives all keys of a list one revision.
+func writtenAt(revision int64, names iter.Seq2[string, error]) iter.Seq2[etcd.Key, error] {
+	return func(yield func(etcd.Key, error) bool) {
+		names(func(name string, err error) bool { return yield(etcd.Key{Name: name, Revision: revision}, err) })
+	}
+}
+
 // cursor is a place in a sorted list.
 type cursor struct {
-	next          func() (string, error, bool)
+	next          func() (etcd.Key, error, bool)
+	revision      int64
 	what, key     string
 	started, done bool
 	err           error
 }
 
-func newCursor(list iter.Seq2[string, error], what string) (*cursor, func()) {
+func newCursor(list iter.Seq2[etcd.Key, error], what string) (*cursor, func()) {
 	next, stop := iter.Pull2(list)
 	return &cursor{next: next, what: what}, stop
 }
 
 func (c *cursor) advance() {
-	key, err, more := c.next()
-	c.done = !more
+	next, err, more := c.next()
+	key := next.Name
+	c.done, c.revision = !more, next.Revision
 	switch {
 	case !more:
 		return

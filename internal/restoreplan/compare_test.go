@@ -52,7 +52,7 @@ func TestParseKey(t *testing.T) {
 func TestCompare(t *testing.T) {
 	now := listed("/registry/configmaps/shop/a", "/registry/configmaps/shop/c", "/registry/health", "/registry/pods/bank/web", "/registry/pods/shop/web")
 	then := listed("/registry/configmaps/shop/a", "/registry/configmaps/shop/b", "/registry/minions/cp-d", "/registry/pods/shop/web", "/registry/secrets/shop/s")
-	got, err := compare(t.Context(), now, then)
+	got, err := compareNames(t.Context(), now, then)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -79,7 +79,7 @@ func TestCompareAll(t *testing.T) {
 	}
 	for a := range 1 << len(keys) {
 		for b := range 1 << len(keys) {
-			got, err := compare(t.Context(), listed(subset(a)...), listed(subset(b)...))
+			got, err := compareNames(t.Context(), listed(subset(a)...), listed(subset(b)...))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -100,13 +100,13 @@ func TestCompareFails(t *testing.T) {
 		{listed(), listed("/registry/a", "/registry/a"), "list the objects of the snapshot: the keys are not in order: /registry/a after /registry/a"},
 		{listed("/registry/a"), broken, "list the objects of the snapshot: the store is away"},
 	} {
-		if d, err := compare(t.Context(), tt.now, tt.then); d != nil || err == nil || err.Error() != tt.want {
+		if d, err := compareNames(t.Context(), tt.now, tt.then); d != nil || err == nil || err.Error() != tt.want {
 			t.Errorf("got %v, %v; want %s", d, err, tt.want)
 		}
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if _, err := compare(ctx, listed("/registry/a"), listed()); !errors.Is(err, context.Canceled) {
+	if _, err := compareNames(ctx, listed("/registry/a"), listed()); !errors.Is(err, context.Canceled) {
 		t.Errorf("got %v", err)
 	}
 }
@@ -125,7 +125,7 @@ func TestCompareIsBounded(t *testing.T) {
 	var before, after runtime.MemStats
 	runtime.GC()
 	runtime.ReadMemStats(&before)
-	d, err := compare(t.Context(), many, listed())
+	d, err := compareNames(t.Context(), many, listed())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -151,8 +151,23 @@ func TestCompareIsBounded(t *testing.T) {
 			}
 		}
 	}
-	d, err = compare(t.Context(), listed(), one)
+	d, err = compareNames(t.Context(), listed(), one)
 	if err != nil || len(d.Return.Groups) != 1 || d.Return.Groups[0].Objects != 100 || len(d.Return.Groups[0].Names) != maxNames {
 		t.Errorf("%+v, %v", d, err)
+	}
+}
+
+// compareNames compares lists in which nothing was written since the snapshot.
+func compareNames(ctx context.Context, now, then iter.Seq2[string, error]) (*Differences, error) {
+	return compare(ctx, writtenAt(7, now), then, 7)
+}
+
+func TestChangedObjectsAreCounted(t *testing.T) {
+	const lease, kept, late = "/registry/leases/shop/leader", "/registry/secrets/shop/key", "/registry/secrets/shop/late"
+	for written, want := range map[int64]int{7: 0, 8: 1} {
+		d, err := compare(t.Context(), writtenAt(written, listed(lease, kept, late)), listed(lease, kept), 7)
+		if err != nil || d.Changed.Objects != want || d.Vanish.Objects != 1 {
+			t.Errorf("written at %d: %+v, %v", written, d, err)
+		}
 	}
 }

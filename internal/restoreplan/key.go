@@ -13,7 +13,7 @@ type object struct{ kind, namespace, name string }
 var renamed = map[string]string{"minions": "nodes", "controllers": "replicationcontrollers"}
 
 // bookkeeping are the API server's own records, which are no objects.
-var bookkeeping = map[string]bool{"health": true, "masterleases": true, "ranges": true}
+var bookkeeping = map[string]bool{"health": true, "masterleases": true, "peerserverleases": true, "ranges": true}
 
 // parseKey reads /registry/[group/]resource/[namespace/]name; a group has a dot in it,
 // and those of Kubernetes' first kinds are left out. ok is false for what is no object.

@@ -16,6 +16,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard/restoring"
+	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/snapshot"
 )
 
@@ -51,7 +52,7 @@ type Beyond interface {
 	// KeysThen and KeysNow are the keys below a prefix, sorted, of the snapshot and of
 	// etcd as it is now. A list ends with its first error.
 	KeysThen(ctx context.Context, snapshot, prefix string) iter.Seq2[string, error]
-	KeysNow(ctx context.Context, prefix string) iter.Seq2[string, error]
+	KeysNow(ctx context.Context, prefix string) iter.Seq2[etcd.Key, error]
 	// Reported is what a machine calls its Node, empty if it does not say.
 	Reported(ctx context.Context, m *v1alpha1.TalosMachine) string
 	// Close gives up what is open.

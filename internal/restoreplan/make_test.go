@@ -17,16 +17,11 @@ import (
 const wholePlan = `Restore of etcd of cluster default/prod from backup nightly
 Snapshot etcd-20300102T150405Z.snapshot.age, taken 2030-01-02T15:04:05Z, at revision 4000
 
-What happens
-  1. Take a snapshot of etcd as it is now, by which this restore can be undone
-  2. Check snapshot etcd-20300102T150405Z.snapshot.age of backup nightly, and keep a sealed copy of it beside the backups
-  3. Let cp-b (where this controller runs) leave etcd
-  4. Wipe etcd data on cp-a, cp-c, then cp-b (where this controller runs) once the others have rejoined
-  5. Recover etcd on cp-a from the snapshot; the Kubernetes API is away from the wipe until then
-  6. Wait until cp-b and cp-c have rejoined etcd
-  7. Restart the kubelet of worker-1, and replace the pods of kube-proxy and of the network there
-  8. Have every machine reconcile against the restored state, and wait until each is Ready: cp-a, cp-b, cp-c and worker-1
-  9. Delete the sealed copy
+Exist now and not in the snapshot: they are lost: 1 object
+  1 pods in shop: late
+
+Exist in the snapshot and not now: they come back: 1 object
+  1 configmaps in shop: lost
 
 What to know
   - Everything that was written after 2030-01-02T15:04:05Z is lost (2h3m, 1234 revisions of etcd), Quorate's own objects and Secrets among it.
@@ -37,11 +32,16 @@ What to know
   - cp-c has become a control plane since the snapshot: it joins the restored etcd, and is a stranger to Quorate until its TalosMachine is created and approved again.
   - etcd has an alarm now: NOSPACE on cp-a. If the snapshot has it too, it is back after the restore.
 
-Exist now and not in the snapshot: they are lost: 1 object
-  1 pods in shop: late
-
-Exist in the snapshot and not now: they come back: 1 object
-  1 configmaps in shop: lost
+What happens
+  1. Take a snapshot of etcd as it is now, by which this restore can be undone
+  2. Check snapshot etcd-20300102T150405Z.snapshot.age of backup nightly, and keep a sealed copy of it beside the backups
+  3. Let cp-b (where this controller runs) leave etcd
+  4. Wipe etcd data on cp-a, cp-c, then cp-b (where this controller runs) once the others have rejoined
+  5. Recover etcd on cp-a from the snapshot; the Kubernetes API is away from the wipe until then
+  6. Wait until cp-b and cp-c have rejoined etcd
+  7. Restart the kubelet of worker-1, and replace the pods of kube-proxy and of the network there
+  8. Have every machine reconcile against the restored state, and wait until each is Ready: cp-a, cp-b, cp-c and worker-1
+  9. Delete the sealed copy
 
 If it stops after the wipe has begun, this goes on, from any machine that reaches the nodes:
   quorate restore --recover-cluster --bundle BUNDLE.yaml --store s3://backups/prod --s3-endpoint https://s3.example.com --snapshot etcd-20300102T150405Z.snapshot.age --node-endpoint 192.0.2.11 --node-endpoint 192.0.2.12 --node-endpoint 192.0.2.13

@@ -21,6 +21,14 @@ import (
 // there is nothing of the name.
 var ErrChoice = errors.New("what is to be restored is open")
 
+// choice is an ErrChoice that says no more than what to choose.
+type choice string
+
+func (c choice) Error() string { return string(c) }
+func (choice) Unwrap() error   { return ErrChoice }
+
+func choicef(format string, args ...any) error { return choice(fmt.Sprintf(format, args...)) }
+
 // pickCluster is the named cluster, or the only one of the namespace.
 func pickCluster(ctx context.Context, kube client.Reader, namespace, name string) (*v1alpha1.TalosCluster, error) {
 	if name != "" {
@@ -29,6 +37,9 @@ func pickCluster(ctx context.Context, kube client.Reader, namespace, name string
 	var list v1alpha1.TalosClusterList
 	if err := kube.List(ctx, &list, client.InNamespace(namespace)); err != nil {
 		return nil, fmt.Errorf("list the TalosClusters in %s: %w", namespace, err)
+	}
+	if len(list.Items) == 0 {
+		return nil, choicef("there is no TalosCluster in namespace %s; name another namespace with -n", namespace)
 	}
 	var names []string
 	for _, c := range list.Items {
@@ -65,9 +76,9 @@ func pickBackup(ctx context.Context, kube client.Reader, cluster *v1alpha1.Talos
 func pickSnapshot(b *v1alpha1.TalosEtcdBackup, name string) (s v1alpha1.Snapshot, listed bool, err error) {
 	if name == "" {
 		if len(b.Status.Snapshots) == 0 {
-			return s, false, fmt.Errorf("%w: TalosEtcdBackup %s has no snapshot yet; take one with %s", ErrChoice, b.Name, shell.Command("quorate", "backup", "now", b.Name))
+			return s, false, choicef("TalosEtcdBackup %s has no snapshot yet; take one with %s", b.Name, shell.Command("quorate", "backup", "now", b.Name, "-n", b.Namespace))
 		}
-		return b.Status.Snapshots[0], true, nil
+		return defaults(b)[0], true, nil
 	}
 	for _, s := range b.Status.Snapshots {
 		if s.Name == name {
@@ -76,15 +87,29 @@ func pickSnapshot(b *v1alpha1.TalosEtcdBackup, name string) (s v1alpha1.Snapshot
 	}
 	taken, ok := snapshot.ParseName(name)
 	if !ok {
-		return s, false, fmt.Errorf("%w: %q is no snapshot's name; they are like etcd-20300102T150405Z.snapshot.age", ErrChoice, name)
+		return s, false, choicef("%q is no snapshot's name; they are like etcd-20300102T150405Z.snapshot.age", name)
 	}
 	return v1alpha1.Snapshot{Name: name, Time: metav1.NewTime(taken)}, false, nil
+}
+
+// defaults are the snapshots that are restored without being named, the newest first. One that a
+// restore took before it began has what somebody wanted to be rid of, so those come last.
+func defaults(b *v1alpha1.TalosEtcdBackup) []v1alpha1.Snapshot {
+	var ordinary, undos []v1alpha1.Snapshot
+	for _, s := range b.Status.Snapshots {
+		if s.UndoOf == "" {
+			ordinary = append(ordinary, s)
+		} else {
+			undos = append(undos, s)
+		}
+	}
+	return append(ordinary, undos...)
 }
 
 func named[O client.Object](ctx context.Context, kube client.Reader, namespace, name, kind string, into O) (O, error) {
 	err := kube.Get(ctx, types.NamespacedName{Namespace: namespace, Name: name}, into)
 	if apierrors.IsNotFound(err) {
-		return into, fmt.Errorf("%w: there is no %s %s in namespace %s", ErrChoice, kind, name, namespace)
+		return into, choicef("there is no %s %s in namespace %s", kind, name, namespace)
 	}
 	if err != nil {
 		return into, fmt.Errorf("get %s %s: %w", kind, name, err)
@@ -97,8 +122,8 @@ func only(names []string, kind, where, flag string) error {
 	case 1:
 		return nil
 	case 0:
-		return fmt.Errorf("%w: there is no %s %s", ErrChoice, kind, where)
+		return choicef("there is no %s %s", kind, where)
 	}
 	slices.Sort(names)
-	return fmt.Errorf("%w: there is more than one %s %s: %s; name one with %s", ErrChoice, kind, where, strings.Join(names, ", "), flag)
+	return choicef("there is more than one %s %s: %s; name one with %s", kind, where, strings.Join(names, ", "), flag)
 }

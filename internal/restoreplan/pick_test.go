@@ -3,6 +3,7 @@ package restoreplan
 import (
 	"errors"
 	"slices"
+	"strings"
 	"testing"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -14,20 +15,20 @@ import (
 func TestChoice(t *testing.T) {
 	cluster := &v1alpha1.TalosCluster{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "pier"}}
 	empty := &v1alpha1.TalosEtcdBackup{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "empty"}, Spec: v1alpha1.TalosEtcdBackupSpec{ClusterRef: v1alpha1.LocalRef{Name: "prod"}}}
-	const open = "what is to be restored is open: "
+	const open = ""
 	for _, tt := range []struct {
 		name    string
 		request Request
 		objects []client.Object
 		want    string
 	}{
-		{"no cluster", Request{}, nil, open + "there is no TalosCluster in namespace default"},
+		{"no cluster", Request{}, nil, open + "there is no TalosCluster in namespace default; name another namespace with -n"},
 		{"two clusters", Request{}, append(world(), cluster), open + "there is more than one TalosCluster in namespace default: pier, prod; name one with --cluster"},
 		{"another cluster", Request{Cluster: "quay"}, world(), open + "there is no TalosCluster quay in namespace default"},
 		{"no backup", Request{Cluster: "pier"}, append(world(), cluster), open + "there is no TalosEtcdBackup of cluster pier"},
 		{"two backups", Request{}, append(world(), empty), open + "there is more than one TalosEtcdBackup of cluster prod: empty, nightly; name one with --backup"},
 		{"another backup", Request{Backup: "hourly"}, world(), open + "there is no TalosEtcdBackup hourly in namespace default"},
-		{"no snapshot yet", Request{Backup: "empty"}, append(world(), empty), open + "TalosEtcdBackup empty has no snapshot yet; take one with quorate backup now empty"},
+		{"no snapshot yet", Request{Backup: "empty"}, append(world(), empty), open + "TalosEtcdBackup empty has no snapshot yet; take one with quorate backup now empty -n default"},
 		{"no snapshot's name", Request{Snapshot: "yesterday"}, world(), open + `"yesterday" is no snapshot's name; they are like etcd-20300102T150405Z.snapshot.age`},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -67,6 +68,23 @@ func TestNewestIsGone(t *testing.T) {
 		told := slices.Contains(p.Warnings, "The newest snapshot that backup nightly lists, "+newest+", is not in the store any more, or what is beside it was changed: "+older+" is the newest one that is as it was.")
 		if p.Snapshot != tt.want || len(p.Blocked) > 0 != tt.blocked || told != (tt.want == older) {
 			t.Errorf("%s: got %s, blocked by %v, warned %t", tt.name, p.Snapshot, p.Blocked, told)
+		}
+	}
+}
+
+// The command that has just restored a cluster, given once more, does not undo that.
+func TestUndoSnapshotIsNoDefault(t *testing.T) {
+	const undo = "etcd-20300102T160000Z.snapshot.age"
+	all := world()
+	for _, o := range all {
+		if b, ok := o.(*v1alpha1.TalosEtcdBackup); ok {
+			b.Status.Snapshots = append([]v1alpha1.Snapshot{{Name: undo, UndoOf: "first"}}, b.Status.Snapshots...)
+		}
+	}
+	for named, says := range map[string]string{"": "is passed over: it has what restore first threw away", undo: "restoring it undoes that restore"} {
+		p, err := planned(t, known(), Request{Snapshot: named}, all...)
+		if err != nil || (p.Snapshot == undo) != (named == undo) || !strings.Contains(p.Warnings[0], says) {
+			t.Errorf("named %q: %+v, %v", named, p, err)
 		}
 	}
 }

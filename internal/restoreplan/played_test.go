@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/guard/restoring"
+	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/restore"
 	"github.com/quorate/quorate/internal/snapshot"
 )
@@ -74,8 +75,8 @@ func (b *beyond) Found(ctx context.Context, _ string) (snapshot.Inspection, erro
 func (b *beyond) KeysThen(ctx context.Context, _, _ string) iter.Seq2[string, error] {
 	return b.keys(ctx, "keys then", b.keysThen)
 }
-func (b *beyond) KeysNow(ctx context.Context, _ string) iter.Seq2[string, error] {
-	return b.keys(ctx, "keys now", b.keysNow)
+func (b *beyond) KeysNow(ctx context.Context, _ string) iter.Seq2[etcd.Key, error] {
+	return writtenAt(1, b.keys(ctx, "keys now", b.keysNow))
 }
 func (b *beyond) keys(ctx context.Context, question string, keys []string) iter.Seq2[string, error] {
 	if err := b.asked(ctx, question); err != nil {

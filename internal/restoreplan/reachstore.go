@@ -91,7 +91,7 @@ func (r *Reach) Marker(ctx context.Context) (*restoring.OtherMarker, error) {
 }
 
 // KeysNow implements Beyond.
-func (r *Reach) KeysNow(ctx context.Context, prefix string) iter.Seq2[string, error] {
+func (r *Reach) KeysNow(ctx context.Context, prefix string) iter.Seq2[etcd.Key, error] {
 	if r.bundleErr != nil {
 		return failed(r.bundleErr)
 	}
@@ -151,6 +151,6 @@ func (r *Reach) inPlain(ctx context.Context, name string) (path string, err erro
 	return path, nil
 }
 
-func failed(err error) iter.Seq2[string, error] {
-	return func(yield func(string, error) bool) { yield("", err) }
+func failed(err error) iter.Seq2[etcd.Key, error] {
+	return func(yield func(etcd.Key, error) bool) { yield(etcd.Key{}, err) }
 }

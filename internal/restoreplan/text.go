@@ -2,10 +2,14 @@ package restoreplan
 
 import (
 	"bufio"
+	"cmp"
 	"fmt"
 	"io"
+	"math"
 	"strings"
 	"time"
+
+	"github.com/quorate/quorate/internal/screen"
 )
 
 // maxLines is how many groups of a difference are printed.
@@ -13,12 +17,12 @@ const maxLines = 20
 
 // WriteText prints the plan for a person.
 func (p *Plan) WriteText(w io.Writer) error {
-	t := text{bufio.NewWriter(w)}
+	t := text{bufio.NewWriter(w), cmp.Or(screen.Width(w), math.MaxInt) - 1}
 	t.line("Restore of etcd of cluster %s/%s from backup %s", p.Namespace, p.Cluster, p.Backup)
 	t.line("Snapshot %s, taken %s%s", p.Snapshot, p.SnapshotTime.Format(time.RFC3339), revision(p.SnapshotRevision))
-	t.numbered("What happens", p.Steps)
-	t.listed("What to know", p.Warnings)
 	t.differences(p.Objects)
+	t.listed("What to know", p.Warnings)
+	t.numbered("What happens", p.Steps)
 	t.listed("What is not known", p.Unknown)
 	if len(p.Blocked) > 0 {
 		t.line("\nWhat stands in the way")
@@ -26,7 +30,8 @@ func (p *Plan) WriteText(w io.Writer) error {
 			t.line("  - %s (%s)", b.Message, b.Reason)
 		}
 	}
-	t.line("\nIf it stops after the wipe has begun, this goes on, from any machine that reaches the nodes:\n  %s", p.RecoverCommand)
+	t.line("\nIf it stops after the wipe has begun, this goes on, from any machine that reaches the nodes:")
+	fmt.Fprintf(t, "  %s\n", p.RecoverCommand) // in one piece, to be copied
 	return t.Flush()
 }
 
@@ -38,9 +43,16 @@ func revision(r int64) string {
 }
 
 // text writes to a buffer, whose error Flush gives.
-type text struct{ *bufio.Writer }
+type text struct {
+	*bufio.Writer
+	width int
+}
 
-func (t text) line(format string, args ...any) { fmt.Fprintf(t, format+"\n", args...) }
+func (t text) line(format string, args ...any) {
+	for line := range strings.SplitSeq(fmt.Sprintf(format, args...), "\n") {
+		fmt.Fprintln(t, strings.Join(screen.Wrap(line, "    ", t.width), "\n"))
+	}
+}
 
 func (t text) numbered(heading string, items []string) {
 	t.line("\n%s", heading)
@@ -64,6 +76,9 @@ func (t text) differences(d *Differences) {
 		return
 	}
 	t.tally("Exist now and not in the snapshot: they are lost", d.Vanish)
+	if d.Changed.Objects > 0 {
+		t.tally("Changed since the snapshot: their changes are lost", d.Changed)
+	}
 	t.tally("Exist in the snapshot and not now: they come back", d.Return)
 }
 

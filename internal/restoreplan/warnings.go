@@ -15,6 +15,11 @@ func (f *facts) warnings(p *Plan) []string {
 	if f.gone != "" {
 		say("The newest snapshot that backup %s lists, %s, is not in the store any more, or what is beside it was changed: %s is the newest one that is as it was.", f.backup.Name, f.gone, f.snapshot.Name)
 	}
+	if all := f.backup.Status.Snapshots; f.snapshot.UndoOf != "" {
+		say("This snapshot has what restore %s threw away: restoring it undoes that restore.", f.snapshot.UndoOf)
+	} else if f.request.Snapshot == "" && all[0].UndoOf != "" {
+		say("The newest snapshot, %s, is passed over: it has what restore %s threw away. Name it with --snapshot to undo that restore.", all[0].Name, all[0].UndoOf)
+	}
 	if f.then != nil && !f.then.Signed && f.then.Unproved == "" {
 		say("What is written beside the snapshot is not signed, as it is of an older Quorate: whoever could write to the object store since may have changed it.")
 	}

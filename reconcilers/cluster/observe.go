@@ -37,7 +37,7 @@ func (c *cycle) look(ctx context.Context) (err error) {
 	if c.view, c.viewErr = c.Plane.View(ctx, c.bundle, c.machines, c.cluster.Status.ClusterID); c.viewErr != nil {
 		c.view = nil
 		c.log.V(1).Info("no member list", "why", c.viewErr.Error())
-		return nil
+		return c.excuse(ctx)
 	}
 	if c.cluster.Status.ClusterID == "" {
 		c.cluster.Status.ClusterID = v1alpha1.HexID(hexOf(c.view.ClusterID))

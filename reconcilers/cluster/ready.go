@@ -19,6 +19,8 @@ type facts struct {
 	err        error
 	members    []guard.Member
 	complaints map[uint64]string
+	// restoring tells of a restore that is on its way, or may be.
+	restoring string
 	// without are the approved control planes that stay and have no member.
 	without []string
 	unknown []stranger
@@ -45,7 +47,7 @@ type trouble struct{ reason, text string }
 func verdict(f facts) (ready bool, reason, message string) {
 	var all []trouble
 	if f.err != nil {
-		all = append(all, unseen(f.err)...)
+		all = append(all, unseen(f.err, f.restoring)...)
 	} else {
 		all = append(all, quorumless(f)...)
 		all = append(all, unhealthy(f)...)
@@ -64,13 +66,15 @@ func verdict(f facts) (ready bool, reason, message string) {
 }
 
 // unseen is why there is no member list. That nobody is approved is said by the count.
-func unseen(err error) []trouble {
+func unseen(err error, restoring string) []trouble {
 	text := conditions.OneLine(err)
 	switch {
 	case errors.Is(err, controlplane.ErrNoControlPlane):
 		return nil
 	case errors.Is(err, talos.ErrBundle):
 		return []trouble{{v1alpha1.ReasonBundleUnusable, "No control plane can be asked: " + text + "."}}
+	case errors.Is(err, controlplane.ErrOtherCluster) && restoring != "":
+		return []trouble{{v1alpha1.ReasonOtherCluster, "Another etcd cluster answers than the recorded one, as expected during a restore. Leave endpoints and secrets bundle as they are. " + restoring}}
 	case errors.Is(err, controlplane.ErrOtherCluster):
 		return []trouble{{v1alpha1.ReasonOtherCluster, "Another etcd cluster answers than the recorded one, and nothing is changed: " + text + ". Correct spec.endpoint of the TalosMachines, or the secrets bundle."}}
 	}

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"strings"
 
 	"k8s.io/apimachinery/pkg/api/meta"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
+	"github.com/quorate/quorate/internal/controlplane"
 )
 
 // Gate says why a destructive step for a cluster has to wait for a restore, in whole
@@ -31,6 +33,15 @@ func (c *cycle) waits(ctx context.Context, target guard.Member) (bool, error) {
 	c.hinder(target, strings.TrimSuffix(why, "."))
 	c.soon(unwell)
 	return true, nil
+}
+
+// excuse notes a restore that explains why another etcd answers: the recovered one is another
+// cluster until the restore has recorded it.
+func (c *cycle) excuse(ctx context.Context) (err error) {
+	if c.Gate != nil && errors.Is(c.viewErr, controlplane.ErrOtherCluster) {
+		c.waiting, err = c.Gate.Wait(ctx, c.cluster.Namespace, c.cluster.Name)
+	}
+	return err
 }
 
 // restoring sets Reconciling while a restore is waited for: the work goes on by itself.

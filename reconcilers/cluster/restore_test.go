@@ -63,3 +63,11 @@ func TestNoRemovalWithoutAnAnswer(t *testing.T) {
 		t.Errorf("error %v, removals %x", err, w.removals)
 	}
 }
+
+// Whoever corrected the endpoints or the bundle now would break the restore.
+func TestRecoveredEtcdIsNobodysMistake(t *testing.T) {
+	w := rejoin(t)
+	w.r.Gate, w.id = &gates{w: w, why: []string{restoreText}}, 0xd2
+	w.reconcile()
+	w.says("Ready", "False OtherCluster: Another etcd cluster answers than the recorded one, as expected during a restore. Leave endpoints and secrets bundle as they are. "+restoreText)
+}

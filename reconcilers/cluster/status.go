@@ -113,7 +113,7 @@ func (c *cycle) ready() {
 func (c *cycle) facts() facts {
 	stay := c.staying()
 	twins := controlplane.Twins(stay)
-	f := facts{err: c.viewErr, members: c.members(), approved: len(stay) - len(twins), count: int(c.cluster.Spec.ControlPlane.Count), twins: twins}
+	f := facts{err: c.viewErr, restoring: c.waiting, members: c.members(), approved: len(stay) - len(twins), count: int(c.cluster.Spec.ControlPlane.Count), twins: twins}
 	if c.view != nil {
 		f.complaints = c.view.Complaints
 	}

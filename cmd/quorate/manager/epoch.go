@@ -44,7 +44,7 @@ func (h hosting) Hosts(ctx context.Context, cluster types.NamespacedName) (epoch
 	here, known, err := h.elsewhere.IsHere(bundle)
 	switch {
 	case err != nil, !known:
-		return epoch.Unproven, nil // such a bundle is missing the authority of Kubernetes
+		return epoch.Unproven, nil //nolint:nilerr // such a bundle is missing the authority of Kubernetes
 	case here:
 		return epoch.Here, nil
 	}

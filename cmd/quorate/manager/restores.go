@@ -44,8 +44,12 @@ func newRestores(o Options) (*restores, error) {
 		return nil, fmt.Errorf("%w: --cloud-identity: %w", ErrOptions, err)
 	}
 	r := &restores{lends: lends, on: map[types.NamespacedName]bool{}}
+	process := "a manager outside the cluster"
+	if o.NodeName != "" {
+		process = fmt.Sprintf("the manager's pod %s on Node %s", o.PodName, o.NodeName)
+	}
 	jobs, err := running.New(running.Options{
-		Dir: o.RestoreDir, KeysDir: o.RestoreKeysDir, Identity: o.Identity() + "@" + o.NodeName, NodeName: o.NodeName,
+		Dir: o.RestoreDir, KeysDir: o.RestoreKeysDir, Identity: o.Identity() + "@" + o.NodeName, NodeName: o.NodeName, Process: process,
 		Clock: clock.RealClock{}, Log: o.Log.WithName("restore"), Changed: r.changed, Limits: marker.Limits{Hold: o.RestoreHold},
 	})
 	r.jobs = jobs

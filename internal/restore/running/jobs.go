@@ -38,6 +38,8 @@ type Options struct {
 	Dir, KeysDir string
 	// Identity is this process, where a folder has none to give.
 	Identity string
+	// Process tells people where this process runs.
+	Process string
 	// NodeName is the Node that this process runs on; empty outside of the cluster.
 	NodeName string
 	Clock    clock.PassiveClock

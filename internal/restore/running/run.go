@@ -57,7 +57,7 @@ func errText(err error) string {
 
 func (j *Jobs) job(cluster types.NamespacedName, folder *restore.Folder, w *World, m *restore.Marker) *restore.Job {
 	job := &restore.Job{
-		Nodes: w.Nodes, Etcd: w.Etcd, Key: w.Key, Epoch: m.Epoch, Desk: folder, Decrypt: w.Decrypt, Clock: j.o.Clock, Identity: j.o.Identity,
+		Nodes: w.Nodes, Etcd: w.Etcd, Key: w.Key, Epoch: m.Epoch, Desk: folder, Decrypt: w.Decrypt, Clock: j.o.Clock, Identity: j.o.Identity, Process: j.o.Process,
 		Log: j.o.Log.WithValues("cluster", cluster.String()), Limits: j.o.Limits, Here: Here(m.Nodes, j.o.NodeName),
 		Report: func(p restore.Progress) { j.report(cluster, p) },
 	}

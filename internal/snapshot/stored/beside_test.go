@@ -68,7 +68,7 @@ func TestBeside(t *testing.T) {
 				t.Fatalf("got %v, want %v", err, tt.want)
 			}
 			unproved := errors.Is(err, snapshot.ErrUnproved)
-			if unproved != (tt.want != nil && tt.want != store.ErrNotFound) {
+			if unproved != (tt.want != nil && !errors.Is(tt.want, store.ErrNotFound)) {
 				t.Errorf("unproved: %t, %v", unproved, err)
 			}
 			if unproved && (m.Name != tt.of || m.PlainSum+m.Sum != "" || m.Revision != 0 || !strings.Contains(tt.of, m.Time.Format("150405"))) {
