@@ -64,11 +64,11 @@ func TestLogsHoldARelease(t *testing.T) {
 			t.Fatal(l.story)
 		}
 		pass()
-		runs(DefaultVersion, "etcd 3.7.3 is not rolled out yet: it would crash on what etcd 3.5 wrote into the log of "+last+
-			" (entry 7, and the last snapshot is of entry 0). The members run on, and the rollout begins by itself once each has written a snapshot of its log: after 10,000 writes, or at once by etcdctl downgrade enable 3.5 and, when status.clusterVersion is 3.5.0, etcdctl downgrade cancel. To call it off, set spec.etcd.version to "+DefaultVersion)
+		runs(initialVersion, "etcd 3.7.3 is not rolled out yet: it would crash on what etcd 3.5 wrote into the log of "+last+
+			" (entry 7, and the last snapshot is of entry 0). The members run on, and the rollout begins by itself once each has written a snapshot of its log: after 10,000 writes, or at once by etcdctl downgrade enable 3.5 and, when status.clusterVersion is 3.5.0, etcdctl downgrade cancel. To call it off, set spec.etcd.version to "+initialVersion)
 		answer, why = rejoin.Witness{}, errors.New("nobody answers")
 		pass()
-		runs(DefaultVersion, "whether the log of "+last+" has any is not known: nobody answers.")
+		runs(initialVersion, "whether the log of "+last+" has any is not known: nobody answers.")
 		answer, why = clean, nil
 		pass()
 		runs("3.7.3", "")
@@ -92,7 +92,7 @@ func TestLogsOfAnEtcdThatSleeps(t *testing.T) {
 			l.pass()
 		}
 	}
-	if pod := one[*corev1.Pod](l.store, "main-0"); pod.Spec.Containers[0].Image != "etcd:"+DefaultVersion || !ready(pod) {
+	if pod := one[*corev1.Pod](l.store, "main-0"); pod.Spec.Containers[0].Image != "etcd:"+initialVersion || !ready(pod) {
 		t.Errorf("%s runs %s", pod.Name, pod.Spec.Containers[0].Image)
 	}
 }
@@ -120,7 +120,7 @@ func TestLogsAreReadyBeforeTheVersionHasRisen(t *testing.T) {
 	if !l.change(g, []edits.Edit{edits.Version("3.7.3")}) {
 		t.Fatal(l.story)
 	}
-	if image := runs(); image != "etcd:"+DefaultVersion {
+	if image := runs(); image != "etcd:"+initialVersion {
 		t.Errorf("%s runs while the cluster version is %s", image, l.version)
 	}
 	lowers, l.version = false, guard.ReleaseOf("3.6.0")

@@ -29,8 +29,12 @@ const (
 	// optionsAnnotation rolls the pods when etcd's options change. Replicas and ledger
 	// are no part of it: a change of size must restart nobody.
 	optionsAnnotation = "quorate.dev/options"
-	// DefaultVersion is the etcd release that a new Etcd is made with where spec names none.
-	DefaultVersion = "3.6.16"
+	// initialVersion is the etcd release that a new Etcd is made with where spec names none.
+	initialVersion = "3.6.16"
+	// DefaultVersion is that release as of commit 8b7e0f1.
+	//
+	// Deprecated: The release follows etcd's patches, and status.version of an Etcd names its own.
+	DefaultVersion = "3.6.14"
 	defaultSize    = "8Gi"
 )
 

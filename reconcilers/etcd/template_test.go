@@ -79,7 +79,7 @@ func TestFormOfTheTemplate(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if strings.Contains(string(content), DefaultVersion) {
+	if strings.Contains(string(content), initialVersion) {
 		t.Errorf("the sample has the default release: %s", string(content))
 	}
 }

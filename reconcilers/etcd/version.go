@@ -31,7 +31,7 @@ func firstRelease(spec v1alpha1.EtcdConfig, set *appsv1.StatefulSet) v1alpha1.Re
 			return v1alpha1.Release(known.String())
 		}
 	}
-	return DefaultVersion
+	return initialVersion
 }
 
 // etcdImageOf is the image with etcd in it that a StatefulSet has; empty without one.
@@ -55,7 +55,7 @@ func (c *cycle) image() (string, guard.Release) {
 	asked, release := c.askedImage()
 	now, has := etcdImageOf(c.set), releaseOf(c.set)
 	if now == "" {
-		has = guard.ReleaseOf(or(string(c.etcd.Status.Version), DefaultVersion))
+		has = guard.ReleaseOf(or(string(c.etcd.Status.Version), initialVersion))
 		now = c.managersImage(has.String())
 	}
 	if now == asked {
@@ -104,7 +104,7 @@ func (c *cycle) managersImage(release string) string {
 func (c *cycle) askedImage() (string, guard.Release) {
 	s := c.names.settings()
 	if s.Image == "" {
-		version := or(s.Version, or(string(c.etcd.Status.Version), DefaultVersion))
+		version := or(s.Version, or(string(c.etcd.Status.Version), initialVersion))
 		return c.managersImage(version), guard.ReleaseOf(version)
 	}
 	if tagged := guard.ReleaseInImage(s.Image); tagged.Known() {

@@ -35,7 +35,7 @@ func TestAnEtcdKeepsItsRelease(t *testing.T) {
 		recorded, runs    string
 		wantImage, status string
 	}{
-		{"a new one", "", "", "", "", "etcd:v" + DefaultVersion, DefaultVersion},
+		{"a new one", "", "", "", "", "etcd:v" + initialVersion, initialVersion},
 		{"a new one with a version", "3.5.35", "", "", "", "etcd:v3.5.35", "3.5.35"},
 		{"a new one with an image", "", "own/etcd:v3.7.3", "", "", "own/etcd:v3.7.3", "3.7.3"},
 		{"made by an older manager without a record", "", "", "", "etcd:v3.6.1", "etcd:v3.6.1", "3.6.1"},
@@ -64,12 +64,12 @@ func TestDefaultVersionIsTheOneThatTestsBuild(t *testing.T) {
 		t.Fatal(err)
 	}
 	built := regexp.MustCompile(`go\.etcd\.io/etcd/server/v3 v(\S+)`).FindSubmatch(module)
-	if built == nil || string(built[1]) != DefaultVersion {
-		t.Errorf("the default is %s, and the tests build %s", DefaultVersion, built)
+	if built == nil || string(built[1]) != initialVersion {
+		t.Errorf("the default is %s, and the tests build %s", initialVersion, built)
 	}
 	grpc := regexp.MustCompile(`google\.golang\.org/grpc v(\S+)`).FindSubmatch(module)
 	if grpc == nil || version.MustParseSemantic(string(grpc[1])).LessThan(version.MustParseSemantic("1.83.2")) {
-		t.Errorf("etcd %s is built with gRPC %s", DefaultVersion, grpc)
+		t.Errorf("etcd %s is built with gRPC %s", initialVersion, grpc)
 	}
 }
 
