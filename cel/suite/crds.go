@@ -94,6 +94,9 @@ func decodeCRD(file string, n *yaml.Node) (*apiextensionsv1.CustomResourceDefini
 	if err != nil {
 		return nil, yamlfile.At(file, n, "the CRD cannot be read: %v", err)
 	}
+	if scope := crd.Spec.Scope; scope != apiextensionsv1.NamespaceScoped && scope != apiextensionsv1.ClusterScoped {
+		return nil, yamlfile.At(file, n, "spec.scope of the CRD is %q; want Namespaced or Cluster", scope)
+	}
 	return crd, nil
 }
 

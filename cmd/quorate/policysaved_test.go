@@ -86,6 +86,7 @@ func TestPolicyFilesAsSaved(t *testing.T) {
 		{"a template that is YAML", files{crd: strings.Replace(savedCRD, "Namespaced", "{{ .Values.scope }}", 1)}, exitFailed, "widgets.yaml:6:10: the file is a Helm template"},
 		{"too costly", files{rule: strings.Replace(savedRule, "oldSelf.spec.replicas", "oldSelf.spec.replicas || self.spec.tags.all(t, self.spec.tags.exists_one(u, u.matches(t)))", 1)}, exitFailed,
 			"times what an API server takes); shorten it, or set in the CRD: maxItems of self.spec.tags, maxLength of self.spec.tags[*]"},
+		{"a scope in small letters", files{crd: strings.Replace(savedCRD, "Namespaced", "namespaced", 1)}, exitFailed, "want Namespaced or Cluster"},
 		{"v1beta1", files{crd: strings.Replace(savedCRD, "/v1", "/v1beta1", 1)}, exitFailed, "widgets.yaml:1:13: the CRD is of apiextensions.k8s.io/v1beta1"},
 		{"UTF-16", files{rule: utf16(savedRule), cases: utf16(savedCases), crd: utf16(savedCRD)}, exitOK, ""},
 		{"a legacy code page", files{rule: savedRule + "# Gr\xf6\xdfe\n"}, exitFailed, "no-shrink.yaml:10:1: the line has characters of a legacy code page; save the file as UTF-8"},

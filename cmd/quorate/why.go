@@ -4,7 +4,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -12,6 +14,7 @@ import (
 	"k8s.io/cli-runtime/pkg/genericclioptions"
 	"k8s.io/cli-runtime/pkg/resource"
 
+	"github.com/quorate/quorate/cel/pasted"
 	"github.com/quorate/quorate/internal/doctor"
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/internal/why"
@@ -129,7 +132,10 @@ func (o whyOptions) asks(cmd *cobra.Command) ([]why.Ask, error) {
 	}
 	infos, err := builder.Flatten().Do().Infos()
 	if err != nil {
-		return nil, fmt.Errorf("read the objects: %w", err)
+		return nil, fmt.Errorf("read the objects: %w", unparsed(files, err))
+	}
+	if len(infos) == 0 {
+		return nil, fmt.Errorf("there is no object in %s", strings.Join(o.files, ", "))
 	}
 	asks := make([]why.Ask, 0, len(infos))
 	for _, info := range infos {
@@ -139,6 +145,18 @@ func (o whyOptions) asks(cmd *cobra.Command) ([]why.Ask, error) {
 		asks = append(asks, a)
 	}
 	return asks, nil
+}
+
+// unparsed adds the cause to an error which says that one of the files is no YAML.
+func unparsed(files []string, err error) error {
+	for _, file := range files {
+		// A pipe cannot be read again.
+		if is, failed := os.Stat(file); failed == nil && is.Mode().IsRegular() && strings.Contains(err.Error(), "error parsing "+file) {
+			text, _ := os.ReadFile(file) // without it nothing is added
+			return pasted.Explain(text, err)
+		}
+	}
+	return err
 }
 
 func whyConfig(flags *genericclioptions.ConfigFlags) (why.Config, error) {

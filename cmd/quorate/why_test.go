@@ -158,3 +158,16 @@ func TestWithoutServer(t *testing.T) {
 		t.Errorf("doctor: exit %d, %q, %q", code, stdout.String(), stderr.String())
 	}
 }
+
+// An empty file, as a failed export leaves it, is not one that the gate lets pass.
+func TestWhyOfFilesAsSaved(t *testing.T) {
+	for text, says := range map[string]string{"": "there is no object in", "spec:\n\treplicas: 3\n": "line 2: the line is indented by a tab"} {
+		file := filepath.Join(t.TempDir(), "etcd.yaml")
+		check(t, os.WriteFile(file, []byte(text), 0o600))
+		var out strings.Builder
+		code := run(t.Context(), []string{"why", "-f", file, "--server", "http://127.0.0.1:1", "--cache-dir", t.TempDir()}, &out, &out)
+		if code != exitFailed || !strings.Contains(out.String(), says) {
+			t.Errorf("%q: exit code %d, %s", text, code, &out)
+		}
+	}
+}

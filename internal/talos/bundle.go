@@ -10,6 +10,8 @@ import (
 
 	"github.com/siderolabs/talos/pkg/machinery/config/generate/secrets"
 	"go.yaml.in/yaml/v3"
+
+	"github.com/quorate/quorate/cel/pasted"
 )
 
 // Bundle is a cluster's Talos secrets: what makes its client certificates. It is
@@ -31,7 +33,7 @@ func LoadBundle(data []byte) (*Bundle, error) {
 	}
 	var file bundleFile
 	if err := yaml.Unmarshal(data, &file); err != nil {
-		return nil, unreadable(err)
+		return nil, unreadable(pasted.Explain(data, err))
 	}
 	if err := file.check(); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrBundle, err)

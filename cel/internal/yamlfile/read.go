@@ -14,6 +14,8 @@ import (
 
 	"go.yaml.in/yaml/v3"
 	"golang.org/x/text/encoding/unicode"
+
+	"github.com/quorate/quorate/cel/pasted"
 )
 
 // Problem is what is wrong at a place of a file. It converts to a cel.SourceError.
@@ -92,18 +94,12 @@ func Field(n *yaml.Node, name string) *yaml.Node {
 	return &yaml.Node{}
 }
 
-const isTemplate = "the file is a Helm template; render it first, with helm template"
-
-var (
-	// The YAML library gives a syntax error's line in its text alone, and none for the first line.
-	syntaxLine = regexp.MustCompile(`^yaml: (?:line (\d+): )?`)
-	// action is one of a template where YAML expects a line or a value to begin.
-	action = regexp.MustCompile(`^\s*(- +)?([\w./-]+: +)?\{\{`)
-)
+// The YAML library gives a syntax error's line in its text alone, and none for the first line.
+var syntaxLine = regexp.MustCompile(`^yaml: (?:line (\d+): )?`)
 
 func syntax(file string, lines []string, err error) *Problem {
-	if i := slices.IndexFunc(lines, action.MatchString); i >= 0 {
-		return atLine(file, lines, i+1, isTemplate)
+	if line, cause := pasted.Cause(strings.Join(lines, "\n")); line > 0 {
+		return atLine(file, lines, line, cause)
 	}
 	text, line := err.Error(), 1
 	if match := syntaxLine.FindStringSubmatch(text); match != nil {

@@ -1,0 +1,43 @@
+// Package pasted explains why a file is no YAML where the cause cannot be seen, or came with
+// the place that the text was copied from. A parser's own words name neither.
+package pasted
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+)
+
+// Template is the cause for a file that Helm has yet to render.
+const Template = "the file is a Helm template; render it first, with helm template"
+
+var causes = []struct {
+	line  *regexp.Regexp
+	cause string
+}{
+	{regexp.MustCompile(`^\s*(- +)?([\w./-]+: +)?\{\{`), Template},
+	{regexp.MustCompile("^```"), "the line is a fence of Markdown; remove it"},
+	{regexp.MustCompile(`^ *(- *)?([\w./-]+:)?\x{a0}`), "the line has a no-break space where YAML wants a plain one; type it anew"},
+	{regexp.MustCompile(`^ *\t+ *[\w-]`), "the line is indented by a tab; YAML wants spaces"},
+}
+
+// Cause returns the likely cause why a parser has refused a text, and its line from 1. The line
+// is 0 if it knows none. The cause quotes nothing of the text, which may be secret.
+func Cause(text string) (line int, cause string) {
+	for i, line := range strings.Split(text, "\n") {
+		for _, c := range causes {
+			if c.line.MatchString(line) {
+				return i + 1, c.cause
+			}
+		}
+	}
+	return 0, ""
+}
+
+// Explain adds the Cause to a parser's error.
+func Explain(text []byte, err error) error {
+	if line, cause := Cause(string(text)); line > 0 {
+		return fmt.Errorf("line %d: %s (%w)", line, cause, err)
+	}
+	return err
+}
