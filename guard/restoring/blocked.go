@@ -146,12 +146,12 @@ func (p Prospect) source() []Block {
 	out := blockIf(p.BackupOf != p.Cluster, BlockedOtherCluster,
 		"Backup %s is of cluster %s, and %s would be restored. Name a backup whose spec.clusterRef is %s.", p.Backup, p.BackupOf, p.Cluster, p.Cluster)
 	return append(out, blockIf(!p.Listed, BlockedNotListed,
-		"Backup %s has no whole snapshot %s. Take one of those that quorate backup list shows.", p.Backup, p.Snapshot)...)
+		"Backup %s has no whole snapshot %s. Choose one of those that quorate backup list shows.", p.Backup, p.Snapshot)...)
 }
 
 func (p Prospect) unproved() []Block {
 	return blockIf(p.Unproved != "" && !p.AllowUnproved, BlockedUnproved,
-		"What is written beside snapshot %s cannot be believed: %s. Take one of those that quorate backup list shows; or, if you know where this one comes from, name it with --snapshot and --allow-unsigned.", p.Snapshot, p.Unproved)
+		"What is written beside snapshot %s cannot be believed: %s. Choose one of those that quorate backup list shows; or, if you know where this one comes from, name it with --snapshot and --allow-unsigned.", p.Snapshot, p.Unproved)
 }
 
 func (p Prospect) authorities() (out []Block) {
@@ -159,10 +159,10 @@ func (p Prospect) authorities() (out []Block) {
 		{"etcd", p.Now.Etcd, p.Then.Etcd}, {"Kubernetes", p.Now.Kubernetes, p.Then.Kubernetes}, {"Talos", p.Now.OS, p.Then.OS},
 	} {
 		out = append(out, blockIf(a.now != "" && a.then != "" && a.now != a.then, BlockedAuthority,
-			"The %s CA is %s now and was %s at the snapshot: what is restored would not match the nodes' certificates. Take a snapshot from after the change of the CA.", a.name, a.now, a.then)...)
+			"The %s CA is %s now and was %s at the snapshot: what is restored would not match the nodes' certificates. Choose a snapshot from after the change of the CA.", a.name, a.now, a.then)...)
 	}
 	return append(out, blockIf(p.KeyNow != "" && p.KeyThen != "" && p.KeyNow != p.KeyThen, BlockedKey,
-		"The snapshot is encrypted to the key %s, and the secrets bundle of the cluster gives %s: nobody could decrypt it. Take a snapshot from after the change of the bundle.", p.KeyThen, p.KeyNow)...)
+		"The snapshot is encrypted to the key %s, and the secrets bundle of the cluster gives %s: nobody could decrypt it. Choose a snapshot from after the change of the bundle.", p.KeyThen, p.KeyNow)...)
 }
 
 // program refuses what this version could not go on with after the rewind.
@@ -170,7 +170,7 @@ func (p Prospect) program() []Block {
 	out := blockIf(newerRelease(p.TakenBy, p.Quorate), BlockedNewer,
 		"The snapshot was taken by Quorate %s, and this is %s: its objects may say what this version does not understand. Upgrade Quorate first.", p.TakenBy, p.Quorate)
 	return append(out, blockIf(len(p.MissingCRDs) > 0 && !p.WithoutKubernetes, BlockedCRDs,
-		"The snapshot has not the CRDs of this version: %s. The controller could not start after the rewind. Take a later snapshot, or install the Quorate of then first.", strings.Join(p.MissingCRDs, ", "))...)
+		"The snapshot lacks CRDs of this version: %s. The controller could not start after the rewind. Choose a later snapshot, or first install the version of Quorate that took this one.", strings.Join(p.MissingCRDs, ", "))...)
 }
 
 // newerRelease compares releases; what is none, such as a build of a working tree, is not newer.
@@ -233,7 +233,7 @@ func (p Prospect) others() (out []Block) {
 
 func (p Prospect) objectStore() []Block {
 	out := blockIf(p.Unconditional && !p.AllowUnconditional && !p.WithoutKubernetes, BlockedUnconditional,
-		"The store of backup %s ignores conditional writes, so that it cannot keep two restores apart. Use a store that honours them, or set allowUnconditionalStore and be sure that no other restore runs.", p.Backup)
+		"The store of backup %s ignores conditional writes, as Google Cloud Storage does, so it cannot keep two restores apart. Use a store that honours them, or set allowUnconditionalStore (--allow-unconditional-store) and be sure that no other restore runs.", p.Backup)
 	return append(out, blockIf(p.StoreAt != "", BlockedStoreInCluster,
 		"The store of backup %s seems to run in this cluster (%s), and would be away just when it is needed. Copy its snapshots to a place outside and restore from there: %s", p.Backup, p.StoreAt, p.Recovery.Command())...)
 }

@@ -35,17 +35,17 @@ func TestBlocked(t *testing.T) {
 		{"another cluster's backup", func(p *Prospect) { p.BackupOf = "test" },
 			"BackupOfAnotherCluster: Backup nightly is of cluster test, and prod would be restored. Name a backup whose spec.clusterRef is prod."},
 		{"not listed", func(p *Prospect) { p.Listed = false },
-			"SnapshotNotListed: Backup nightly has no whole snapshot etcd-20300102T150405Z.snapshot.age. Take one of those that quorate backup list shows."},
+			"SnapshotNotListed: Backup nightly has no whole snapshot etcd-20300102T150405Z.snapshot.age. Choose one of those that quorate backup list shows."},
 		{"etcd's CA changed", func(p *Prospect) { p.Then.Etcd = "sha256:e0" },
-			"AuthorityChanged: The etcd CA is sha256:e1 now and was sha256:e0 at the snapshot: what is restored would not match the nodes' certificates. Take a snapshot from after the change of the CA."},
+			"AuthorityChanged: The etcd CA is sha256:e1 now and was sha256:e0 at the snapshot: what is restored would not match the nodes' certificates. Choose a snapshot from after the change of the CA."},
 		{"all CAs changed", func(p *Prospect) { p.Then = Authorities{"sha256:e0", "sha256:k0", "sha256:o0"} },
-			"AuthorityChanged: The etcd CA is sha256:e1 now and was sha256:e0 at the snapshot: what is restored would not match the nodes' certificates. Take a snapshot from after the change of the CA.\n" +
-				"AuthorityChanged: The Kubernetes CA is sha256:k1 now and was sha256:k0 at the snapshot: what is restored would not match the nodes' certificates. Take a snapshot from after the change of the CA.\n" +
-				"AuthorityChanged: The Talos CA is sha256:o1 now and was sha256:o0 at the snapshot: what is restored would not match the nodes' certificates. Take a snapshot from after the change of the CA."},
+			"AuthorityChanged: The etcd CA is sha256:e1 now and was sha256:e0 at the snapshot: what is restored would not match the nodes' certificates. Choose a snapshot from after the change of the CA.\n" +
+				"AuthorityChanged: The Kubernetes CA is sha256:k1 now and was sha256:k0 at the snapshot: what is restored would not match the nodes' certificates. Choose a snapshot from after the change of the CA.\n" +
+				"AuthorityChanged: The Talos CA is sha256:o1 now and was sha256:o0 at the snapshot: what is restored would not match the nodes' certificates. Choose a snapshot from after the change of the CA."},
 		{"authorities not known now", func(p *Prospect) { p.Now, p.KeyNow = Authorities{}, "" }, ""},
 		{"authorities not recorded then", func(p *Prospect) { p.Then, p.KeyThen = Authorities{}, "" }, ""},
 		{"key changed", func(p *Prospect) { p.KeyThen = "sha256:a0" },
-			"KeyChanged: The snapshot is encrypted to the key sha256:a0, and the secrets bundle of the cluster gives sha256:a1: nobody could decrypt it. Take a snapshot from after the change of the bundle."},
+			"KeyChanged: The snapshot is encrypted to the key sha256:a0, and the secrets bundle of the cluster gives sha256:a1: nobody could decrypt it. Choose a snapshot from after the change of the bundle."},
 		{"a newer Quorate", func(p *Prospect) { p.TakenBy = "v1.10.0" },
 			"SnapshotOfANewerQuorate: The snapshot was taken by Quorate v1.10.0, and this is v1.4.0: its objects may say what this version does not understand. Upgrade Quorate first."},
 		{"a build of a working tree", func(p *Prospect) { p.Quorate = "12737e7-dirty" }, ""},
@@ -53,9 +53,9 @@ func TestBlocked(t *testing.T) {
 		{"without CRDs", func(p *Prospect) {
 			p.MissingCRDs = []string{"talosoperations.quorate.dev", "talosmachines.quorate.dev"}
 		},
-			"SnapshotWithoutCRDs: The snapshot has not the CRDs of this version: talosoperations.quorate.dev, talosmachines.quorate.dev. The controller could not start after the rewind. Take a later snapshot, or install the Quorate of then first."},
+			"SnapshotWithoutCRDs: The snapshot lacks CRDs of this version: talosoperations.quorate.dev, talosmachines.quorate.dev. The controller could not start after the rewind. Choose a later snapshot, or first install the version of Quorate that took this one."},
 		{"nobody vouches for the snapshot", func(p *Prospect) { p.Unproved = "nothing shows who wrote it: it is not signed" },
-			"SnapshotNotProved: What is written beside snapshot etcd-20300102T150405Z.snapshot.age cannot be believed: nothing shows who wrote it: it is not signed. Take one of those that quorate backup list shows; or, if you know where this one comes from, name it with --snapshot and --allow-unsigned."},
+			"SnapshotNotProved: What is written beside snapshot etcd-20300102T150405Z.snapshot.age cannot be believed: nothing shows who wrote it: it is not signed. Choose one of those that quorate backup list shows; or, if you know where this one comes from, name it with --snapshot and --allow-unsigned."},
 		{"a person vouches for the snapshot", func(p *Prospect) { p.Unproved, p.AllowUnproved = "it is not signed", true }, ""},
 		{"no control plane", func(p *Prospect) { p.ControlPlanes, p.Own = nil, "" },
 			"NoControlPlane: No TalosMachine of cluster prod is an approved control plane: there is nothing to restore on. Approve the cluster's control planes (spec.approved) first."},
@@ -81,14 +81,14 @@ func TestBlocked(t *testing.T) {
 		},
 			"MarkerOfAnotherRestore: The store of backup nightly has the marker of another restore: operation first, at Wiping. Let that one end, or finish it: " + strings.Replace(recoverCommand, "etcd-20300102T150405Z", "etcd-20291224T000000Z", 1)},
 		{"no conditional writes", func(p *Prospect) { p.Unconditional = true },
-			"StoreIgnoresConditions: The store of backup nightly ignores conditional writes, so that it cannot keep two restores apart. Use a store that honours them, or set allowUnconditionalStore and be sure that no other restore runs."},
+			"StoreIgnoresConditions: The store of backup nightly ignores conditional writes, as Google Cloud Storage does, so it cannot keep two restores apart. Use a store that honours them, or set allowUnconditionalStore (--allow-unconditional-store) and be sure that no other restore runs."},
 		{"no conditional writes, allowed", func(p *Prospect) { p.Unconditional, p.AllowUnconditional = true, true }, ""},
 		{"store in the cluster", func(p *Prospect) { p.StoreAt = "Service storage/minio" },
 			"StoreInThisCluster: The store of backup nightly seems to run in this cluster (Service storage/minio), and would be away just when it is needed. Copy its snapshots to a place outside and restore from there: " + recoverCommand},
 		{"several at once, in order", func(p *Prospect) {
 			p.Marker, p.Listed = &OtherMarker{Operation: "first", Snapshot: "etcd-20300102T150405Z.snapshot.age", Step: v1alpha1.StepRejoining}, false
 		},
-			"SnapshotNotListed: Backup nightly has no whole snapshot etcd-20300102T150405Z.snapshot.age. Take one of those that quorate backup list shows.\n" +
+			"SnapshotNotListed: Backup nightly has no whole snapshot etcd-20300102T150405Z.snapshot.age. Choose one of those that quorate backup list shows.\n" +
 				"MarkerOfAnotherRestore: The store of backup nightly has the marker of another restore: operation first, at Rejoining. Let that one end, or finish it: " + recoverCommand},
 	} {
 		t.Run(tt.name, func(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 // to do. through is the address of a control plane that stays.
 func LeftOutText(left []Node, through string) (out []string) {
 	for _, n := range left {
-		text := fmt.Sprintf("%s (%s) is left out: it must be off, and stay off until it is wiped. What its disk has of etcd is of another lineage, and with it the machine would serve what is no more, or vote for it. "+
+		text := fmt.Sprintf("%s (%s) is left out: it must be off, and stay off until it is wiped. Its disk has the etcd from before the restore: if it started, it would serve that old data, or vote for it. "+
 			"To have it back, start it cut off from the others and wipe it: %s; or install it anew. Then it joins by itself.", n.Machine, n.Address, n.wipeCommand())
 		if n.BootID == "" {
 			text += " It was not asked for its volumes: name ETCD too, if it has one of that name."

@@ -32,17 +32,17 @@ func (p Prospect) returned() []Block {
 		return nil
 	}
 	out := blockIf(r.Absent, BlockedBackupAbsent,
-		"The snapshot has no TalosEtcdBackup %s of cluster %s in namespace %s: after the rewind the controllers would find neither it nor the marker of this restore, and would not end it. Take a snapshot from after it was made. Else restore without Kubernetes, and make it as it is now once the API answers: %s",
+		"The snapshot has no TalosEtcdBackup %s of cluster %s in namespace %s: after the rewind the controllers would find neither it nor the marker of this restore, and would not end it. Choose a snapshot from after it was made. Else restore without Kubernetes, and make it as it is now once the API answers: %s",
 		p.Backup, p.Cluster, p.Namespace, p.Recovery.Command())
 	if r.Absent || r.Store == nil {
 		return out
 	}
 	changed := p.Store.changed(*r.Store)
 	out = blockIf(len(changed) > 0, BlockedOtherStore,
-		"In the snapshot backup %s points to another store: %s. After the rewind the controllers would look for the marker of this restore there, and would not end it. Take a snapshot from after the change, or set spec.objectStore to what it was, if that leads to the same objects. Else restore without Kubernetes, and set spec.objectStore to what it is now once the API answers: %s",
+		"In the snapshot backup %s points to another store: %s. After the rewind the controllers would look for the marker of this restore there, and would not end it. Choose a snapshot from after the change, or set spec.objectStore to what it was, if that leads to the same objects. Else restore without Kubernetes, and set spec.objectStore to what it is now once the API answers: %s",
 		p.Backup, strings.Join(changed, ", "), p.Recovery.Command())
 	return append(out, blockIf(r.NoSecret, BlockedNoCredentials,
-		"The snapshot has no Secret %s/%s, by which backup %s reaches its store there: after the rewind the controllers could not look for the marker of this restore, and would not end it. Take a snapshot from after it was made. Else restore without Kubernetes, and make it once the API answers: %s",
+		"The snapshot has no Secret %s/%s, by which backup %s reaches its store there: after the rewind the controllers could not look for the marker of this restore, and would not end it. Choose a snapshot from after it was made. Else restore without Kubernetes, and make it once the API answers: %s",
 		p.Namespace, r.Secret, p.Backup, p.Recovery.Command())...)
 }
 

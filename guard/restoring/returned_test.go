@@ -7,9 +7,9 @@ import (
 
 const (
 	absent = "SnapshotWithoutBackup: The snapshot has no TalosEtcdBackup nightly of cluster prod in namespace default: after the rewind the controllers would find neither it nor the marker of this restore, and would not end it. " +
-		"Take a snapshot from after it was made. Else restore without Kubernetes, and make it as it is now once the API answers: " + recoverCommand
+		"Choose a snapshot from after it was made. Else restore without Kubernetes, and make it as it is now once the API answers: " + recoverCommand
 	noSecret = "SnapshotWithoutCredentials: The snapshot has no Secret default/keys, by which backup nightly reaches its store there: after the rewind the controllers could not look for the marker of this restore, and would not end it. " +
-		"Take a snapshot from after it was made. Else restore without Kubernetes, and make it once the API answers: " + recoverCommand
+		"Choose a snapshot from after it was made. Else restore without Kubernetes, and make it once the API answers: " + recoverCommand
 	unread = "What the snapshot says of backup nightly could not be read, as where objects are encrypted at rest. " +
 		"The controllers look for the marker of this restore where it points to: if spec.objectStore was changed since, set it to what it is now once the API answers."
 )
@@ -17,7 +17,7 @@ const (
 // another is what is said of a store that differs in these settings.
 func another(changed string) string {
 	return "BackupInAnotherStore: In the snapshot backup nightly points to another store: " + changed + ". After the rewind the controllers would look for the marker of this restore there, and would not end it. " +
-		"Take a snapshot from after the change, or set spec.objectStore to what it was, if that leads to the same objects. Else restore without Kubernetes, and set spec.objectStore to what it is now once the API answers: " + recoverCommand
+		"Choose a snapshot from after the change, or set spec.objectStore to what it was, if that leads to the same objects. Else restore without Kubernetes, and set spec.objectStore to what it is now once the API answers: " + recoverCommand
 }
 
 // What the rewind brings back has to lead to the marker. What cannot be read is a doubt,

@@ -104,7 +104,7 @@ func vanishedText(names []string, left *Entry) string {
 	if left != nil {
 		newest = "the newest that was left is " + left.Name
 	}
-	return fmt.Sprintf("Gone from the store are %s, which this controller did not remove; %s. Find out who did.", some(names), newest)
+	return fmt.Sprintf("The store has lost %s, which this controller did not remove; %s. Find out who did.", some(names), newest)
 }
 
 // some names the first few and counts the others.

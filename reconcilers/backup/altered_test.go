@@ -175,7 +175,7 @@ func TestSnapshotsVanish(t *testing.T) {
 	w.unstore(metaOf(two))
 	w.to(14, 20)
 	w.reconcile()
-	const text = "Gone from the store are snapshots " + two + ", which this controller did not remove; the newest that was left is " + one + ". Find out who did."
+	const text = "The store has lost snapshots " + two + ", which this controller did not remove; the newest that was left is " + one + ". Find out who did."
 	w.is(v1alpha1.ConditionSnapshotsVanished, metav1.ConditionTrue, v1alpha1.ReasonRemovedFromStore, text)
 	told := w.took()
 	if !slices.Contains(told, "Warning SnapshotsVanished: "+text) {

@@ -20,7 +20,7 @@ func (c *cycle) intend(ctx context.Context, target guard.Member) error {
 	status := c.cluster.Status
 	ledger, ok := guard.Ledger(status.RemovedMembers).IntendAt(target, v1alpha1.HexID(hexOf(target.ID)), status.ClusterID, c.Clock.Now())
 	if !ok {
-		return c.fail(ctx, fmt.Sprintf("No removal is asked for that cannot be written down: %s.", errLedgerFull))
+		return c.fail(ctx, fmt.Sprintf("The member is not removed, since its removal cannot be recorded: %s.", errLedgerFull))
 	}
 	return c.writeLedger(ctx, ledger)
 }

@@ -23,7 +23,7 @@ func (c *cycle) member(ctx context.Context) error {
 		return c.left(ctx)
 	}
 	if c.cluster.Status.ClusterID == "" {
-		c.onward(v1alpha1.ReasonRemovingEtcdMember, fmt.Sprintf("Waits until TalosCluster %s has recorded the ID of its etcd: no removal is written down before.", c.cluster.Name))
+		c.onward(v1alpha1.ReasonRemovingEtcdMember, fmt.Sprintf("The removal waits until TalosCluster %s has recorded the ID of its etcd, under which it will be recorded.", c.cluster.Name))
 		return c.over(ctx, busy)
 	}
 	probe := c.probe(ctx) // before the lock: a machine that does not answer holds up no other
@@ -114,7 +114,7 @@ func (c *cycle) act(ctx context.Context, target guard.Member, p *probe) error {
 	case p.fault == nil:
 		return c.leave(ctx, target, p)
 	case p.stranger && !c.provedDead(target):
-		return c.fail(ctx, fmt.Sprintf("What answers at %s is not to be trusted with it: %s. Correct spec.endpoint, or the secrets bundle.", p.address, conditions.OneLine(p.fault)))
+		return c.fail(ctx, fmt.Sprintf("What answers at %s is not proved to be this machine, and is not asked to leave etcd: %s. Correct spec.endpoint, or the secrets bundle.", p.address, conditions.OneLine(p.fault)))
 	}
 	return c.bySurvivor(ctx, target, p.fault)
 }

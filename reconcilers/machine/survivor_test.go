@@ -76,7 +76,7 @@ func TestStrangerAtTheAddress(t *testing.T) {
 				says(t, got, metav1.ConditionTrue, v1alpha1.ReasonRemovingEtcdMember, "cp-4 was removed through cp-1")
 				return
 			}
-			says(t, got, metav1.ConditionFalse, v1alpha1.ReasonEtcdMemberRemovalFailed, "What answers at 192.0.2.4 is not to be trusted with it: ")
+			says(t, got, metav1.ConditionFalse, v1alpha1.ReasonEtcdMemberRemovalFailed, "What answers at 192.0.2.4 is not proved to be this machine, and is not asked to leave etcd: ")
 			if len(p.sent) > 0 {
 				t.Errorf("asked for: %v", p.sent)
 			}

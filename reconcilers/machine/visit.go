@@ -137,7 +137,7 @@ func (c *cycle) recordMember(ctx context.Context, node Node) (reason, message st
 		}
 		c.machine.Status.EtcdMember = recordOf(m)
 		if m.Learner {
-			return v1alpha1.ReasonMemberUnhealthy, "Its etcd member is a learner still: it receives the log and has no vote yet."
+			return v1alpha1.ReasonMemberUnhealthy, "Its etcd member is still a learner: it receives the log and has no vote yet."
 		}
 		return "", ""
 	}

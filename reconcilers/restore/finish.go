@@ -54,7 +54,7 @@ func (c *cycle) farewell(ctx context.Context) string {
 		said = append(said, fmt.Sprintf("%d wipes were needed beyond the first of each node.", m.ExtraWipes))
 	}
 	if strangers := c.strangers(ctx); len(strangers) > 0 {
-		said = append(said, fmt.Sprintf("Control planes that were added since the snapshot are strangers until they are declared and approved again: %s.", names(strangers, 5)))
+		said = append(said, fmt.Sprintf("Control planes that were added since the snapshot are unknown to Quorate until their TalosMachines are created and approved again: %s.", names(strangers, 5)))
 	}
 	said = append(said, leftOut(m)...)
 	for _, more := range []string{m.Alarms, m.AgentWarning} {

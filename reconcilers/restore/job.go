@@ -83,7 +83,7 @@ func (c *cycle) retry(ctx context.Context) error {
 		return err
 	}
 	c.mirror()
-	c.onward(string(c.marker.Step), "A person has the restore go on.")
+	c.onward(string(c.marker.Step), "A person has released the restore, and it goes on.")
 	c.normal(v1alpha1.ReasonRestoreResumed, "The restore goes on, as a person asked.")
 	if err := c.persist(ctx); err != nil {
 		return err

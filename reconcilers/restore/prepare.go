@@ -62,7 +62,7 @@ func (c *cycle) prepareUnder(ctx context.Context, hold Hold) error {
 		return err
 	}
 	c.op.Status.Phase = v1alpha1.PhaseRunning
-	c.onward(v1alpha1.ReasonPreparing, "Nothing is changed yet: the restore is prepared.")
+	c.onward(v1alpha1.ReasonPreparing, "Nothing is changed yet: the restore is being prepared.")
 	if err := c.persist(ctx); err != nil {
 		return err
 	}

@@ -83,7 +83,7 @@ func (c *cycle) renewAgents(ctx context.Context) error {
 		return nil
 	}
 	if since := c.agentsSince(); c.Clock.Now().Sub(since) >= c.Limits.agents() {
-		c.marker.AgentWarning = fmt.Sprintf("Not all of the nodes that were not wiped have let go of the old state within %s: it was still waited for %s. Restart what is named there.",
+		c.marker.AgentWarning = fmt.Sprintf("Not all of the nodes that were not wiped have let go of the old state within %s: the restore still waited for %s. Restart what is named there.",
 			c.Limits.agents(), names(todo.waits, 5))
 		return nil // saved with the next step
 	}

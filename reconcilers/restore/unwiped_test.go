@@ -87,7 +87,7 @@ func TestWorkerTakesTooLong(t *testing.T) {
 	w.look()
 	w.clock.SetTime(start.Add(13 * time.Minute))
 	w.look()
-	want := "Not all of the nodes that were not wiped have let go of the old state within 10m0s: it was still waited for a heartbeat of Node worker-1 from after 2030-01-02T15:01:00Z, when its kubelet was restarted. Restart what is named there."
+	want := "Not all of the nodes that were not wiped have let go of the old state within 10m0s: the restore still waited for a heartbeat of Node worker-1 from after 2030-01-02T15:01:00Z, when its kubelet was restarted. Restart what is named there."
 	if m := w.loaded(); m.Step != v1alpha1.StepReconciling || m.AgentWarning != want {
 		t.Fatalf("at %s, warning %q", m.Step, m.AgentWarning)
 	}
