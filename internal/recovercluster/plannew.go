@@ -26,6 +26,8 @@ func (r *Recovery) planNew(ctx context.Context) (*Plan, error) {
 	p := &Plan{Cluster: meta.Cluster, Snapshot: meta.Name, SnapshotTime: meta.Time.UTC(), meta: meta}
 	if err != nil {
 		p.unproved = err.Error()
+	} else if meta.Signature == "" {
+		p.Warnings = append(p.Warnings, snapshot.UnsignedWarning)
 	}
 	if err := prepare.BlockedBy(restoring.Blocked(order{r, p}.Prospect())); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrBlocked, err)

@@ -1,6 +1,7 @@
 package recovercluster
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"slices"
@@ -11,6 +12,7 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard/restoring"
 	"github.com/quorate/quorate/internal/restore"
+	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/store"
 )
 
@@ -179,5 +181,22 @@ func TestAdoptMarker(t *testing.T) {
 	}
 	if m, _, err := r.markers().Load(ctx); err != nil || !m.Done {
 		t.Errorf("the controller would find %+v, %v", m, err)
+	}
+}
+
+// Without an API nothing remembers that the store had signatures.
+func TestPlanWarnsOfAnUnsignedSnapshot(t *testing.T) {
+	r, _ := world(t)
+	meta, err := r.meta(t.Context(), taken)
+	must(t, err)
+	meta.Signature = ""
+	data, err := meta.Encode()
+	must(t, err)
+	_, err = r.Store.Put(t.Context(), snapshot.MetaName(taken), bytes.NewReader(data))
+	must(t, err)
+	plan, err := r.Prepare(t.Context())
+	must(t, err)
+	if !slices.Contains(plan.Warnings, snapshot.UnsignedWarning) {
+		t.Errorf("the plan warns of %q", plan.Warnings)
 	}
 }

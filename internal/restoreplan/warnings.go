@@ -6,6 +6,7 @@ import (
 
 	"github.com/quorate/quorate/guard/restoring"
 	"github.com/quorate/quorate/internal/restore"
+	"github.com/quorate/quorate/internal/snapshot"
 )
 
 // warnings are what whoever agrees has to know.
@@ -21,7 +22,7 @@ func (f *facts) warnings(p *Plan) []string {
 		say("The newest snapshot, %s, is passed over: it has what restore %s threw away. Name it with --snapshot to undo that restore.", all[0].Name, all[0].UndoOf)
 	}
 	if f.then != nil && !f.then.Signed && f.then.Unproved == "" {
-		say("What is written beside the snapshot is not signed, as it is of an older Quorate: whoever could write to the object store since may have changed it.")
+		say(snapshot.UnsignedWarning)
 	}
 	say("Everything that was written after %s is lost%s, Quorate's own objects and Secrets among it.", p.Lost.Since.Format(time.RFC3339), f.extent(p.Lost))
 	say("The Kubernetes API is unavailable from the wipe until etcd is recovered, some minutes at least. Pods of workers go on; nothing is scheduled meanwhile.")

@@ -9,6 +9,9 @@ import (
 // snapshot. It comes with ErrUnsigned or ErrSignature.
 var ErrUnproved = errors.New("nothing shows who wrote it")
 
+// UnsignedWarning is what a plan says of a snapshot that is believed without a signature.
+const UnsignedWarning = "What is written beside the snapshot is not signed, as it is of an older Quorate: whoever could write to the object store since may have changed it."
+
 // Known is what is remembered of the snapshots in a store at a place that whoever writes to
 // the store does not reach: the status of a TalosEtcdBackup. The zero value is for a reader
 // without such a place.
