@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/aws/smithy-go"
 	smithyhttp "github.com/aws/smithy-go/transport/http"
@@ -112,11 +113,16 @@ func (b *bucket) answered(said smithy.APIError, status int) error {
 	case status == http.StatusPreconditionFailed || code == codeConflict:
 		return fmt.Errorf("%w (%s)", errCondition, text)
 	case code == codeNotImplemented:
-		return fmt.Errorf("the store cannot do that: %w", dial.Fault(said))
+		return fmt.Errorf("%w: the store cannot do that: %w", ErrRefused, dial.Fault(said))
 	case status >= 500 || status == http.StatusTooManyRequests || status == http.StatusRequestTimeout:
 		return fmt.Errorf("%w: it answers %d %s", ErrUnreachable, status, text)
 	}
-	return fmt.Errorf("the store answers %d %s: %w", status, said.ErrorCode(), dial.Fault(said))
+	// Fault either leaves the store's words to the log, or has them with their code.
+	detail := dial.Fault(said)
+	if !strings.Contains(detail.Error(), said.ErrorCode()) {
+		detail = fmt.Errorf("%s: %w", said.ErrorCode(), detail)
+	}
+	return fmt.Errorf("%w: the store answers %d, %w", ErrRefused, status, detail)
 }
 
 // unanswered judges what kept the store from answering.

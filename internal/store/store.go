@@ -20,6 +20,8 @@ var (
 	ErrChanged = errors.New("changed since it was read")
 	// ErrDenied says that the store refuses these credentials.
 	ErrDenied = errors.New("denied")
+	// ErrRefused says that the store refuses a request for a reason that is none of the others.
+	ErrRefused = errors.New("refused")
 	// ErrUnreachable says that the store did not answer, or not in time. What was asked
 	// for may have been done all the same.
 	ErrUnreachable = errors.New("unreachable")

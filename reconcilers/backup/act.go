@@ -94,6 +94,7 @@ var judgements = []struct {
 }{
 	{store.ErrSettings, v1alpha1.ReasonStoreUnusable, "The object store cannot be used: ", "", true},
 	{store.ErrDenied, v1alpha1.ReasonStoreUnusable, "The object store refuses the credentials: ", " Correct them in the Secret of spec.objectStore.credentialsRef, or what they are allowed.", true},
+	{store.ErrRefused, v1alpha1.ReasonStoreUnusable, "The object store cannot be used: ", " See to spec.objectStore, and to the bucket's own settings.", true},
 	{store.ErrUnreachable, v1alpha1.ReasonStoreUnreachable, "The object store does not answer: ", " It is asked again.", false},
 	{errBundle, v1alpha1.ReasonBundleUnusable, "No snapshot can be encrypted: ", "", true},
 	{snapshot.ErrDamaged, v1alpha1.ReasonSnapshotDamaged, "A snapshot is no good and is not listed: ", " Another one is taken.", false},

@@ -38,6 +38,8 @@ func TestStalls(t *testing.T) {
 			v1alpha1.ReasonStoreUnusable, "The object store cannot be used: settings of the object store: there is no Secret."},
 		{"refused", func(w *world) { w.broken["list"] = fmt.Errorf("list objects: %w: AccessDenied", store.ErrDenied) },
 			v1alpha1.ReasonStoreUnusable, "The object store refuses the credentials: list objects: denied: AccessDenied. Correct them in the Secret of spec.objectStore.credentialsRef, or what they are allowed."},
+		{"refused without a known reason", func(w *world) { w.broken["list"] = fmt.Errorf("list objects: %w", store.ErrRefused) },
+			v1alpha1.ReasonStoreUnusable, "The object store cannot be used: list objects: refused. See to spec.objectStore, and to the bucket's own settings."},
 		{"no control plane", func(w *world) {
 			for n := range 3 {
 				w.remove(&v1alpha1.TalosMachine{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: fmt.Sprintf("cp-%d", n+1)}})

@@ -104,6 +104,13 @@ func TestRegionIsCorrected(t *testing.T) {
 	tells(t, open(t, o), store.ErrSettings, "(--s3-region) to "+Region)
 }
 
+func TestRefusalOfAnotherKind(t *testing.T) {
+	o := behind(t, func(*http.Request) Fault {
+		return Fault{Status: http.StatusBadRequest, Code: "QuotaExceeded", Message: "full"}
+	})
+	tells(t, open(t, o), store.ErrRefused, "QuotaExceeded")
+}
+
 // withToken returns a backup whose store takes one session token.
 func withToken(t *testing.T, token string) *v1alpha1.TalosEtcdBackup {
 	o := behind(t, func(r *http.Request) Fault {
