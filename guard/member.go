@@ -18,6 +18,8 @@ type Member struct {
 	// Version is the release that the member reports, such as 3.6.14; empty if it does
 	// not answer.
 	Version string
+	// DatabaseSize is in bytes; 0 if the member does not answer.
+	DatabaseSize int64
 }
 
 // Label is how people are told of the member: by its name, or by its peer URLs

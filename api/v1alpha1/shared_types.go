@@ -69,6 +69,15 @@ type EtcdMember struct {
 	// version is the release that the member runs, as it said when it last answered.
 	// +optional
 	Version Release `json:"version,omitempty"`
+	// databaseSize is the size of the member's database in bytes when it last answered.
+	// It follows changes of more than a MiB and a twentieth alone.
+	// +optional
+	// +kubebuilder:validation:Minimum=0
+	DatabaseSize int64 `json:"databaseSize,omitempty"`
+	// unhealthySince is when the member was first seen not to be healthy; absent while
+	// it is.
+	// +optional
+	UnhealthySince metav1.Time `json:"unhealthySince,omitzero"`
 }
 
 // RemovalState is how far the removal of a member has come.

@@ -80,7 +80,7 @@ func (c *Client) examine(ctx context.Context, v *View, listed []*etcdserverpb.Me
 			status, err := c.status(ctx, m)
 			members[i].Healthy, complaints[i] = health(status, err, corrupt)
 			if err == nil {
-				members[i].Version = status.Version
+				members[i].Version, members[i].DatabaseSize = status.Version, max(0, status.DbSize)
 			}
 			if members[i].Leader = err == nil && status.Leader == m.ID; members[i].Leader && c.options.ClusterVersion {
 				version.Store(c.clusterVersion(ctx, m.ClientURLs))

@@ -748,6 +748,13 @@ spec:
                   description: EtcdMember is one member of an etcd cluster as the
                     live member list had it.
                   properties:
+                    databaseSize:
+                      description: |-
+                        databaseSize is the size of the member's database in bytes when it last answered.
+                        It follows changes of more than a MiB and a twentieth alone.
+                      format: int64
+                      minimum: 0
+                      type: integer
                     healthy:
                       description: |-
                         healthy is true when the member answered, saw a leader and is not named by
@@ -780,6 +787,12 @@ spec:
                       description: started is true once the member has published its
                         client URLs.
                       type: boolean
+                    unhealthySince:
+                      description: |-
+                        unhealthySince is when the member was first seen not to be healthy; absent while
+                        it is.
+                      format: date-time
+                      type: string
                     version:
                       description: version is the release that the member runs, as
                         it said when it last answered.

@@ -33,17 +33,15 @@ func (c *cycle) status(ctx context.Context) error {
 // report is status.members. Of a cluster that was not asked the last report stays, with
 // Quorate Unknown beside it: that a Secret is gone makes nobody ill.
 func (c *cycle) report() {
-	s := &c.cluster.Status
+	s, now := &c.cluster.Status, metav1.NewTime(c.Clock.Now())
 	if c.view != nil {
-		s.Members = etcd.StatusOf(c.view.Members, maxMembers)
+		s.Members = etcd.Continued(etcd.StatusOf(c.view.Members, maxMembers), s.Members, now)
 		return
 	}
 	if is, _, _ := quorum(false, nil, c.viewErr); is == metav1.ConditionUnknown {
 		return
 	}
-	for i := range s.Members {
-		s.Members[i].Healthy, s.Members[i].Leader = false, false
-	}
+	s.Members = etcd.Unheard(s.Members, now)
 }
 
 // maxMembers is what the API allows.

@@ -25,11 +25,9 @@ func (c *cycle) status(ctx context.Context) error {
 	s.Replicas = int32(c.recorded().StatefulSet) //nolint:gosec // at most 9
 	s.Selector = metav1.FormatLabelSelector(&metav1.LabelSelector{MatchLabels: c.names.labels()})
 	if c.view != nil {
-		s.Members = withVersions(etcdclient.StatusOf(c.view.Members, maxMembers), s.Members)
+		s.Members = etcdclient.Continued(etcdclient.StatusOf(c.view.Members, maxMembers), s.Members, c.now())
 	} else if c.replicas() > 0 {
-		for i := range s.Members {
-			s.Members[i].Healthy, s.Members[i].Leader = false, false
-		}
+		s.Members = etcdclient.Unheard(s.Members, c.now())
 	}
 	c.versioned()
 	c.mounted(ctx)

@@ -121,7 +121,7 @@ func (c *cycle) running() guard.Running {
 	}
 	members := c.etcd.Status.Members
 	if c.view != nil {
-		members = withVersions(etcdclient.StatusOf(c.view.Members, maxMembers), members)
+		members = etcdclient.Continued(etcdclient.StatusOf(c.view.Members, maxMembers), members, c.now())
 	}
 	for _, m := range members {
 		if release := guard.ReleaseOf(string(m.Version)); release.Known() {
@@ -129,18 +129,6 @@ func (c *cycle) running() guard.Running {
 		}
 	}
 	return r
-}
-
-// withVersions gives members that do not answer the release that they last reported.
-func withVersions(members, before []v1alpha1.EtcdMember) []v1alpha1.EtcdMember {
-	for i := range members {
-		for _, b := range before {
-			if members[i].Version == "" && members[i].ID == b.ID {
-				members[i].Version = b.Version
-			}
-		}
-	}
-	return members
 }
 
 // versioned records etcd's own cluster version, and the release that spec asked for once

@@ -8,6 +8,7 @@ import (
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/validation"
 	"k8s.io/apimachinery/pkg/util/version"
 	"k8s.io/utils/ptr"
@@ -111,7 +112,7 @@ func TestReleasesAreRecorded(t *testing.T) {
 		for i, p := range c.names.places(len(versions)) {
 			c.view.Members = append(c.view.Members, guard.Member{ID: uint64(i + 1), Name: p.Name, PeerURLs: p.PeerURLs, Version: versions[i]}) //nolint:gosec // a few
 		}
-		e.Status.Members = withVersions(etcdclient.StatusOf(c.view.Members, maxMembers), e.Status.Members)
+		e.Status.Members = etcdclient.Continued(etcdclient.StatusOf(c.view.Members, maxMembers), e.Status.Members, metav1.Time{})
 		c.versioned()
 	}
 	for _, step := range []struct {
