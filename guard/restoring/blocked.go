@@ -19,6 +19,7 @@ const (
 	BlockedConfirm          Reason = "ConfirmDiffers"
 	BlockedOtherCluster     Reason = "BackupOfAnotherCluster"
 	BlockedNotListed        Reason = "SnapshotNotListed"
+	BlockedDamaged          Reason = "SnapshotDamaged"
 	BlockedUnproved         Reason = "SnapshotNotProved"
 	BlockedAuthority        Reason = "AuthorityChanged"
 	BlockedKey              Reason = "KeyChanged"
@@ -77,6 +78,8 @@ type Prospect struct {
 	Store               StoreSettings
 	// Listed tells whether the snapshot is among the whole ones of the backup.
 	Listed bool
+	// Damaged says what is wrong with the snapshot itself, where somebody has read it.
+	Damaged string
 	// Unproved is why what is recorded beside the snapshot may be anybody's word; empty if it
 	// is the word of the cluster's own controller. AllowUnproved: a person lets that pass.
 	Unproved      string
@@ -120,7 +123,7 @@ type Prospect struct {
 func Blocked(p Prospect) []Block {
 	var out []Block
 	for _, check := range []func() []Block{
-		p.confirm, p.source, p.unproved, p.authorities, p.program, p.returned, p.planes, p.unfound, p.silent, p.others, p.objectStore,
+		p.confirm, p.source, p.damaged, p.unproved, p.authorities, p.program, p.returned, p.planes, p.unfound, p.silent, p.others, p.objectStore,
 	} {
 		out = append(out, check()...)
 	}
@@ -147,6 +150,10 @@ func (p Prospect) source() []Block {
 		"Backup %s is of cluster %s, and %s would be restored. Name a backup whose spec.clusterRef is %s.", p.Backup, p.BackupOf, p.Cluster, p.Cluster)
 	return append(out, blockIf(!p.Listed, BlockedNotListed,
 		"Backup %s has no whole snapshot %s. Choose one of those that quorate backup list shows.", p.Backup, p.Snapshot)...)
+}
+
+func (p Prospect) damaged() []Block {
+	return blockIf(p.Damaged != "", BlockedDamaged, "The snapshot cannot be restored: %s. Choose another one.", p.Damaged)
 }
 
 func (p Prospect) unproved() []Block {

@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/quorate/quorate/internal/restore"
+	"github.com/quorate/quorate/internal/snapshot"
 )
 
 // ask reads what lies beyond the API server, and says of each piece if it could not.
@@ -29,7 +30,10 @@ func (f *facts) ask(ctx context.Context, beyond Beyond) {
 	if f.then == nil {
 		return
 	}
-	if err := f.askFound(ctx, beyond); err != nil {
+	if err := f.askFound(ctx, beyond); errors.Is(err, snapshot.ErrDamaged) {
+		f.damaged = err.Error()
+		return
+	} else if err != nil {
 		f.missing("What the controllers will find after the rewind could not be read in the snapshot", err)
 	}
 	if err := f.compare(ctx, beyond); err != nil {

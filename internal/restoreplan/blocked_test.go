@@ -35,6 +35,7 @@ func TestBlockedPlans(t *testing.T) {
 		{"another cluster's backup", Request{Backup: "foreign", Snapshot: newest}, func(b *beyond) {
 			b.found.Backups = append(b.found.Backups, snapshot.Backup{Namespace: "default", Name: "foreign", Spec: &snapshot.BackupSpec{Cluster: "pier", HasSecret: true}})
 		}, []client.Object{foreign}, []restoring.Reason{restoring.BlockedOtherCluster}},
+		{"damaged", Request{}, func(b *beyond) { b.fails = map[string]error{"found": snapshot.ErrDamaged} }, nil, []restoring.Reason{restoring.BlockedDamaged}},
 		{"a CA", Request{}, func(b *beyond) { b.secrets.Authorities.Kubernetes = "sha256:k2" }, nil, []restoring.Reason{restoring.BlockedAuthority}},
 		{"the key", Request{}, func(b *beyond) { b.secrets.KeyFingerprint = "sha256:a2" }, nil, []restoring.Reason{restoring.BlockedKey}},
 		{"a newer Quorate", Request{}, func(b *beyond) { b.then.Quorate = "v1.1.0" }, nil, []restoring.Reason{restoring.BlockedNewer}},

@@ -51,6 +51,7 @@ type facts struct {
 	backup   *v1alpha1.TalosEtcdBackup
 	snapshot v1alpha1.Snapshot
 	listed   bool
+	damaged  string
 	gone     string // the newest one that is listed, if the store has it no more
 	machines []v1alpha1.TalosMachine
 	// own is the machine that the controller runs on, nil if it runs elsewhere.
@@ -87,7 +88,7 @@ func (f *facts) prospect() restoring.Prospect {
 		p.KeyNow = f.secrets.EarliestKey
 	}
 	p.Own, p.Unfound, p.Unfinished, p.Marker = f.ownPlane(), restoring.Unfound(f.planes(), f.ownPlane()), f.unfinished, f.marker
-	p.Twins = restoring.Twins(f.planes())
+	p.Twins, p.Damaged = restoring.Twins(f.planes()), f.damaged
 	if t := f.then; t != nil {
 		p.Then, p.KeyThen, p.TakenBy = t.Authorities, t.KeyFingerprint, t.Quorate
 		p.Unproved, p.AllowUnproved = t.Unproved, f.request.AllowUnsigned
