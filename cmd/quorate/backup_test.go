@@ -25,6 +25,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/operate"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/store"
 )
@@ -185,7 +186,7 @@ func TestBackupList(t *testing.T) {
 // A way back that was taken without a quorum says what may be missing.
 func TestListTellsOfNoQuorum(t *testing.T) {
 	var out strings.Builder
-	check(t, writeSnapshots(&out, []listedSnapshot{{Namespace: "factory", Backup: "hourly", Cluster: "mill", Snapshot: v1alpha1.Snapshot{
+	check(t, writeSnapshots(&out, []operate.Snapshot{{Namespace: "factory", Backup: "hourly", Cluster: "mill", Snapshot: v1alpha1.Snapshot{
 		Name: threeOClock, Time: metav1.NewTime(backupNow), UndoOf: "rewind", WithoutQuorum: true,
 	}}}, backupNow))
 	if want := "rewind (etcd had no quorum: it may lack the last writes)  no\n"; !strings.HasSuffix(out.String(), want) {

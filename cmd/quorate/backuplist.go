@@ -15,15 +15,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/operate"
 )
-
-// listedSnapshot is a snapshot with where it belongs.
-type listedSnapshot struct {
-	Namespace string `json:"namespace"`
-	Backup    string `json:"backup"`
-	Cluster   string `json:"cluster"`
-	v1alpha1.Snapshot
-}
 
 func newBackupListCommand(o *backupOptions) *cobra.Command {
 	all := false
@@ -52,12 +45,9 @@ func (o *backupOptions) list(cmd *cobra.Command, args []string, all bool) error 
 	if err != nil {
 		return err
 	}
-	found := []listedSnapshot{}
+	found := operate.Snapshots(backups...)
 	for _, b := range backups {
 		tellAltered(cmd.ErrOrStderr(), &b)
-		for _, s := range b.Status.Snapshots {
-			found = append(found, listedSnapshot{b.Namespace, b.Name, b.Spec.ClusterRef.Name, s})
-		}
 	}
 	if o.output != "table" {
 		return printData(cmd.OutOrStdout(), found, o.output)
@@ -101,12 +91,12 @@ func (o *backupOptions) backups(ctx context.Context, namespace string, args []st
 	defer cancel()
 	var list v1alpha1.TalosEtcdBackupList
 	if err := o.client.List(ctx, &list, client.InNamespace(namespace)); err != nil {
-		return nil, fmt.Errorf("list the TalosEtcdBackups: %w", withoutAPI(err))
+		return nil, fmt.Errorf("list the TalosEtcdBackups: %w", operate.WithoutAPI(err))
 	}
 	return list.Items, nil
 }
 
-func writeSnapshots(w io.Writer, found []listedSnapshot, now time.Time) error {
+func writeSnapshots(w io.Writer, found []operate.Snapshot, now time.Time) error {
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(t, "BACKUP\tCLUSTER\tSNAPSHOT\tAGE\tBYTES\tREVISION\tVERIFIED\tUNDO OF\tSIGNED")
 	for _, s := range found {

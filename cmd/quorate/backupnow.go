@@ -9,10 +9,9 @@ import (
 
 	"github.com/spf13/cobra"
 	"k8s.io/apimachinery/pkg/api/meta"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/operate"
 )
 
 // lookEvery is how often a request is looked at while one waits for it.
@@ -59,9 +58,9 @@ func (o *backupOptions) takeNow(cmd *cobra.Command, name string, wait bool, time
 	if err != nil {
 		return err
 	}
-	asked := o.now().UTC().Format(time.RFC3339Nano)
-	if err := o.ask(cmd.Context(), b, asked); err != nil {
-		return err
+	take, asked := operate.TakeBackup(b, o.now())
+	if err := take.Send(cmd.Context(), o.client); err != nil {
+		return fmt.Errorf("ask for a snapshot: %w", err)
 	}
 	if !wait {
 		fmt.Fprintf(cmd.ErrOrStderr(), "Asked for a snapshot of cluster %s.\n", b.Spec.ClusterRef.Name)
@@ -74,22 +73,11 @@ func (o *backupOptions) takeNow(cmd *cobra.Command, name string, wait bool, time
 	if len(b.Status.Snapshots) == 0 {
 		return errNotTaken
 	}
-	taken := []listedSnapshot{{b.Namespace, b.Name, b.Spec.ClusterRef.Name, b.Status.Snapshots[0]}}
+	taken := operate.Snapshots(*b)[:1]
 	if o.output != "table" {
 		return printData(cmd.OutOrStdout(), taken[0], o.output)
 	}
 	return writeSnapshots(cmd.OutOrStdout(), taken, o.now())
-}
-
-func (o *backupOptions) ask(ctx context.Context, b *v1alpha1.TalosEtcdBackup, value string) error {
-	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
-	defer cancel()
-	before := b.DeepCopy()
-	metav1.SetMetaDataAnnotation(&b.ObjectMeta, v1alpha1.AnnotationBackupRequested, value)
-	if err := o.client.Patch(ctx, b, client.MergeFrom(before)); err != nil {
-		return fmt.Errorf("ask for a snapshot: %w", err)
-	}
-	return nil
 }
 
 // await looks until the request is echoed, and tells what it waits for when that changes.
@@ -106,7 +94,7 @@ func (o *backupOptions) await(ctx context.Context, progress io.Writer, b *v1alph
 		if err == nil && now.Status.ObservedBackupRequest == asked {
 			return now, nil
 		}
-		if text := backupWaits(now); err == nil && text != told {
+		if text := operate.BackupWaits(now); err == nil && text != told {
 			fmt.Fprintln(progress, text)
 			told = text
 		}
@@ -128,20 +116,4 @@ func (o *backupOptions) await(ctx context.Context, progress io.Writer, b *v1alph
 // isStalled reports whether a backup waits for a person, and no attempt is being made.
 func isStalled(b *v1alpha1.TalosEtcdBackup) bool {
 	return meta.IsStatusConditionTrue(b.Status.Conditions, v1alpha1.ConditionStalled) && !meta.IsStatusConditionTrue(b.Status.Conditions, v1alpha1.ConditionReconciling)
-}
-
-// backupWaits is what stands in the way, else what goes on.
-func backupWaits(b *v1alpha1.TalosEtcdBackup) string {
-	if b == nil {
-		return ""
-	}
-	for _, kind := range []string{v1alpha1.ConditionStalled, v1alpha1.ConditionReconciling} {
-		if c := meta.FindStatusCondition(b.Status.Conditions, kind); c != nil {
-			return c.Message
-		}
-	}
-	if c := meta.FindStatusCondition(b.Status.Conditions, v1alpha1.ConditionReady); c != nil && c.Status == metav1.ConditionFalse && c.Reason != v1alpha1.ReasonNoSnapshot {
-		return c.Message
-	}
-	return "Waiting for the controller."
 }

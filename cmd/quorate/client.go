@@ -2,16 +2,16 @@ package main
 
 import (
 	"fmt"
-	"time"
 
 	"k8s.io/cli-runtime/pkg/genericclioptions"
 	"k8s.io/client-go/rest"
 
 	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/internal/operate"
 )
 
 // requestTimeout bounds requests for which no shorter deadline is set.
-const requestTimeout = 30 * time.Second
+const requestTimeout = operate.RequestTimeout
 
 // newConfigFlags gives kubectl's flags for finding a cluster and an identity.
 // Server warnings are the commands' own business.

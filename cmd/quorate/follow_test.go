@@ -6,8 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"net/http"
-	"net/url"
-	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -18,6 +16,7 @@ import (
 	"k8s.io/client-go/rest"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/operate"
 )
 
 // stage is what an API server says, and can be changed while it runs.
@@ -71,13 +70,14 @@ func shows(op *v1alpha1.TalosOperation) func(http.ResponseWriter) {
 // played follows over three API servers on one port, in a time of its own: turn is
 // called each time that the follower waits, with the time since the beginning.
 type played struct {
-	*follower
-	stages []*stage
-	port   string
-	out    bytes.Buffer
-	clock  time.Time
-	began  time.Time
-	turn   func(p *played, elapsed time.Duration)
+	*operate.Follower
+	progress *operationProgress
+	stages   []*stage
+	port     string
+	out      bytes.Buffer
+	clock    time.Time
+	began    time.Time
+	turn     func(p *played, elapsed time.Duration)
 }
 
 func play(t *testing.T, turn func(p *played, elapsed time.Duration)) *played {
@@ -90,13 +90,14 @@ func play(t *testing.T, turn func(p *played, elapsed time.Duration)) *played {
 	ca.serves(t, "127.0.0.2:"+p.port, p.stages[1].ServeHTTP, "127.0.0.2")
 	ca.serves(t, "127.0.0.3:"+p.port, p.stages[2].ServeHTTP, "127.0.0.3", "127.0.0.1")
 	config := &rest.Config{Host: "https://127.0.0.1:" + p.port, TLSClientConfig: rest.TLSClientConfig{CAData: ca.pem}}
-	servers, why, err := ring(config, []string{"127.0.0.1", "127.0.0.2", "127.0.0.3"})
+	servers, why, err := operate.NewRing(config, []string{"127.0.0.1", "127.0.0.2", "127.0.0.3"})
 	if err != nil || why != "" || len(servers) != 3 {
 		t.Fatalf("%d servers, %q, %v", len(servers), why, err)
 	}
 	now := func() time.Time { return p.clock }
-	p.follower = &follower{servers: servers, op: operationAt(v1alpha1.PhasePending, "", ""), recover: "quorate restore --recover-cluster", progress: newOperationProgress(&p.out, now), now: now,
-		wait: func(ctx context.Context, d time.Duration) error {
+	p.progress = newOperationProgress(&p.out, now)
+	p.Follower = &operate.Follower{Sources: operate.Sources{Ring: servers, Recover: "quorate restore --recover-cluster"}, Display: p.progress, Patience: operate.SilenceLimit, Now: now,
+		Wait: func(ctx context.Context, d time.Duration) error {
 			p.clock = p.clock.Add(d)
 			if p.clock.Sub(p.began) > 5*time.Hour {
 				return errors.New("the test goes on for ever")
@@ -105,6 +106,10 @@ func play(t *testing.T, turn func(p *played, elapsed time.Duration)) *played {
 			return ctx.Err()
 		}}
 	return p
+}
+
+func (p *played) follow(ctx context.Context) (*v1alpha1.TalosOperation, error) {
+	return p.Follow(ctx, operationAt(v1alpha1.PhasePending, "", ""))
 }
 
 // text is what was shown, with ports, times and what a system says of a connection left out.
@@ -163,20 +168,11 @@ func TestFollowFailsOver(t *testing.T) {
 	}
 }
 
-// Without a look at certificates, the hosts that TalosMachines name are sent nothing.
-func TestFollowInsecurely(t *testing.T) {
-	config := &rest.Config{Host: "https://api.example.com:6443", TLSClientConfig: rest.TLSClientConfig{Insecure: true}}
-	servers, why, err := ring(config, []string{"192.0.2.1", "192.0.2.2"})
-	if err != nil || len(servers) != 1 || servers[0].url != config.Host || !strings.Contains(why, "insecure-skip-tls-verify") {
-		t.Errorf("%d servers are asked, and the reason is %q: %v", len(servers), why, err)
-	}
-}
-
 // The operation may be missing for just under fifteen minutes, counted anew each time.
 //
 // covers: C-40
 func TestFollowMissing(t *testing.T) {
-	almost := missingLimit - 3*time.Second
+	almost := operate.MissingLimit - 3*time.Second
 	p := play(t, func(p *played, elapsed time.Duration) {
 		if again := elapsed - almost; again > 0 && again < 5*time.Second {
 			p.stages[0].set(shows(operationAt(v1alpha1.PhaseRunning, v1alpha1.StepRejoining, "")))
@@ -187,10 +183,10 @@ func TestFollowMissing(t *testing.T) {
 	p.stages[0].set(absent)
 	_, err := p.follow(t.Context())
 	const want = "nobody has resumed the restore: the API answers, and has had no operation rewind for 15m0s. See what the manager says (kubectl -n quorate-system logs deploy/quorate-manager); what it cannot finish, this does: quorate restore --recover-cluster"
-	if !errors.Is(err, errUnresumed) || err.Error() != want {
+	if !errors.Is(err, operate.ErrUnresumed) || err.Error() != want {
 		t.Errorf("got  %v\nwant %s", err, want)
 	}
-	if elapsed := p.clock.Sub(p.began); elapsed < almost+missingLimit || elapsed > almost+missingLimit+10*time.Second {
+	if elapsed := p.clock.Sub(p.began); elapsed < almost+operate.MissingLimit || elapsed > almost+operate.MissingLimit+10*time.Second {
 		t.Errorf("it gave up after %s", elapsed)
 	}
 }
@@ -200,7 +196,7 @@ func TestFollowMissing(t *testing.T) {
 //
 // covers: C-40
 func TestFollowMissingIsOnlyWhatIsAnswered(t *testing.T) {
-	silence := missingLimit + 5*time.Minute
+	silence := operate.MissingLimit + 5*time.Minute
 	var back time.Duration // when it answered again
 	p := play(t, func(p *played, elapsed time.Duration) {
 		switch {
@@ -217,10 +213,10 @@ func TestFollowMissingIsOnlyWhatIsAnswered(t *testing.T) {
 	p.stages[1].set(away)
 	p.stages[2].set(away)
 	_, err := p.follow(t.Context())
-	if !errors.Is(err, errUnresumed) {
+	if !errors.Is(err, operate.ErrUnresumed) {
 		t.Errorf("got %v", err)
 	}
-	if elapsed := p.clock.Sub(p.began); elapsed < back+missingLimit || elapsed > back+missingLimit+time.Minute {
+	if elapsed := p.clock.Sub(p.began); elapsed < back+operate.MissingLimit || elapsed > back+operate.MissingLimit+time.Minute {
 		t.Errorf("it gave up after %s, and the API was back after %s", elapsed, back)
 	}
 }
@@ -233,10 +229,10 @@ func TestFollowSilence(t *testing.T) {
 		s.set(away)
 	}
 	_, err := p.follow(t.Context())
-	if !errors.Is(err, errSilence) || !strings.HasPrefix(err.Error(), "no API server answers since 2030-01-02T15:00:00Z (") || !strings.HasSuffix(err.Error(), "). Go on without one: quorate restore --recover-cluster") {
+	if !errors.Is(err, operate.ErrSilence) || !strings.HasPrefix(err.Error(), "no API server answers since 2030-01-02T15:00:00Z (") || !strings.HasSuffix(err.Error(), "). Go on without one: quorate restore --recover-cluster") {
 		t.Errorf("got %v", err)
 	}
-	if elapsed := p.clock.Sub(p.began); elapsed < silenceLimit || elapsed > silenceLimit+time.Minute || asked > int(usualOutage/askEvery+silenceLimit/askRarely) {
+	if elapsed := p.clock.Sub(p.began); elapsed < operate.SilenceLimit || elapsed > operate.SilenceLimit+time.Minute || asked > int(operate.UsualOutage/operate.AskEvery+operate.SilenceLimit/operate.AskRarely) {
 		t.Errorf("asked %d times in %s", asked, elapsed)
 	}
 }
@@ -259,31 +255,6 @@ func TestFollowEnds(t *testing.T) {
 	}
 }
 
-func TestRingURLs(t *testing.T) {
-	for _, tt := range []struct {
-		original string
-		hosts    []string
-		want     []string
-		why      string
-	}{
-		{"https://k8s.example.com:443", []string{"192.0.2.11", "192.0.2.12"}, []string{"https://k8s.example.com:443", "https://192.0.2.11:443", "https://192.0.2.12:443"}, ""},
-		{"https://k8s.example.com", []string{"192.0.2.11"}, []string{"https://k8s.example.com", "https://192.0.2.11:6443"}, ""},
-		{"https://192.0.2.11:6443/", []string{"192.0.2.11", "192.0.2.12", "192.0.2.12", ""}, []string{"https://192.0.2.11:6443", "https://192.0.2.12:6443"}, ""},
-		{"https://k8s.example.com:6443", []string{"2001:db8::11"}, []string{"https://k8s.example.com:6443", "https://[2001:db8::11]:6443"}, ""},
-		{"https://192.0.2.11:6443", []string{"192.0.2.11"}, []string{"https://192.0.2.11:6443"}, "there is no other control plane whose address is known"},
-		{"http://127.0.0.1:8080", []string{"192.0.2.11"}, []string{"http://127.0.0.1:8080"}, "the kubeconfig's server is not reached by TLS, so that no other one could prove what it is"},
-		{"https://proxy.example.com/k8s/prod", []string{"192.0.2.11"}, []string{"https://proxy.example.com/k8s/prod"}, "the kubeconfig's server is behind the path /k8s/prod, which the control planes do not have"},
-	} {
-		original, err := url.Parse(tt.original)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if got, why := ringURLs(original, tt.hosts); !slices.Equal(got, tt.want) || why != tt.why {
-			t.Errorf("%s: got %v, %q", tt.original, got, why)
-		}
-	}
-}
-
 // A name that the kubeconfig sets stays the one that is verified.
 func TestRingKeepsTheServerName(t *testing.T) {
 	ca := newAuthority(t)
@@ -291,13 +262,13 @@ func TestRingKeepsTheServerName(t *testing.T) {
 	_, port := ca.serves(t, "127.0.0.1:0", func(w http.ResponseWriter, _ *http.Request) { answer(w) }, "192.0.2.9")
 	ca.serves(t, "127.0.0.2:"+port, func(w http.ResponseWriter, _ *http.Request) { answer(w) }, "192.0.2.9")
 	config := &rest.Config{Host: "https://127.0.0.1:" + port, TLSClientConfig: rest.TLSClientConfig{CAData: ca.pem, ServerName: "192.0.2.9"}}
-	servers, _, err := ring(config, []string{"127.0.0.2"})
+	servers, _, err := operate.NewRing(config, []string{"127.0.0.2"})
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, s := range servers {
-		if _, err := s.get(t.Context(), types.NamespacedName{Namespace: "default", Name: "rewind"}); err != nil {
-			t.Errorf("%s: %v", s.url, err)
+		if _, err := s.Get(t.Context(), types.NamespacedName{Namespace: "default", Name: "rewind"}); err != nil {
+			t.Errorf("%s: %v", s.URL, err)
 		}
 	}
 }

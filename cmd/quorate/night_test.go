@@ -16,6 +16,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/operate"
 	"github.com/quorate/quorate/internal/restore"
 )
 
@@ -52,7 +53,7 @@ func TestFollowSeesTheAPIReturnAtOnce(t *testing.T) {
 	for _, s := range p.stages {
 		s.set(away)
 	}
-	if _, err := p.follow(t.Context()); err != nil || p.clock.Sub(p.began) > back+askEvery {
+	if _, err := p.follow(t.Context()); err != nil || p.clock.Sub(p.began) > back+operate.AskEvery {
 		t.Errorf("it ended after %s: %v", p.clock.Sub(p.began), err)
 	}
 }
@@ -66,14 +67,14 @@ func TestFollowShowsNothingOld(t *testing.T) {
 		screens = append(screens, all[len(all)-1])
 		p.stages[0].set(away)
 		switch elapsed {
-		case 2 * askEvery:
+		case 2 * operate.AskEvery:
 			m = &restore.Marker{Operation: restore.Operation{Name: "rewind"}, LastNote: "recovering etcd on cp-a"}
 			m.Step = v1alpha1.StepRecovering
-		case 3 * askEvery:
+		case 3 * operate.AskEvery:
 			m.Failure = "cp-a cannot recover etcd."
 		}
 	})
-	p.progress.redraw, p.stored = true, func(context.Context) *restore.Marker { return m }
+	p.progress.redraw, p.Marker = true, func(context.Context) (*restore.Marker, error) { return m, nil }
 	p.stages[0].set(shows(at(v1alpha1.PhaseRunning, "", "Nothing is changed yet.")))
 	p.stages[2].set(away)
 	op, err := p.follow(t.Context())
@@ -90,7 +91,7 @@ func TestFollowShowsNothingOld(t *testing.T) {
 
 func TestStepIsNamedOnce(t *testing.T) {
 	var out bytes.Buffer
-	newOperationProgress(&out, time.Now).show(at(v1alpha1.PhaseRunning, v1alpha1.StepRejoining, "Rejoining: cp-2 joins."), "")
+	newOperationProgress(&out, time.Now).Show(at(v1alpha1.PhaseRunning, v1alpha1.StepRejoining, "Rejoining: cp-2 joins."), "")
 	if !strings.HasSuffix(out.String(), " Running Rejoining: cp-2 joins.\n") {
 		t.Errorf("got %q", &out)
 	}
@@ -99,7 +100,7 @@ func TestStepIsNamedOnce(t *testing.T) {
 // Somebody who is woken in the middle of a restore finds no API, or no operation.
 func TestComingInTheMiddleOfARestore(t *testing.T) {
 	refused := &url.Error{Op: "Get", Err: &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED}}
-	if err := withoutAPI(refused); !strings.Contains(err.Error(), "--recover-cluster") {
+	if err := operate.WithoutAPI(refused); !strings.Contains(err.Error(), "--recover-cluster") {
 		t.Errorf("no way out: %v", err)
 	}
 	for _, first := range []error{errMissing, refused} {

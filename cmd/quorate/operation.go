@@ -12,14 +12,16 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/operate"
 )
 
 // operationOptions are those that all commands on operations share.
 type operationOptions struct {
 	flags  *genericclioptions.ConfigFlags
 	output string
-	// client is made from flags; a test sets it.
+	// client and gather are made from flags; a test sets them.
 	client client.Client
+	gather func(context.Context, *v1alpha1.TalosOperation) (operate.Sources, error)
 	now    func() time.Time
 }
 
@@ -63,7 +65,10 @@ func (o *operationOptions) connect() (namespace string, err error) {
 	if err != nil {
 		return "", err
 	}
-	o.client, err = newKube(config)
+	o.client, err = operate.NewClient(config)
+	o.gather = func(ctx context.Context, op *v1alpha1.TalosOperation) (operate.Sources, error) {
+		return operate.Gather(ctx, config, o.client, op)
+	}
 	return namespace, err
 }
 

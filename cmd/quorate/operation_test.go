@@ -12,6 +12,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/operate"
 )
 
 func everything() []client.Object {
@@ -41,7 +42,7 @@ etcd/orders            -        Held     -           3h   Once it is released: `
 		t.Errorf("in all namespaces: %d\n%s", code, out)
 	}
 	code, out, _ = w.run(newOperationListCommand, "-o", "json")
-	var found findings
+	var found operate.Findings
 	if err := json.Unmarshal([]byte(out), &found); err != nil || code != exitOK || len(found.Operations) != 2 || len(found.Held) != 3 || found.Held[2].Epoch != "7" || found.Held[2].Then != afterEtcd {
 		t.Errorf("as data: %d, %v\n%s", code, err, out)
 	}
@@ -151,7 +152,7 @@ func TestAfterwards(t *testing.T) {
 		{etcd(func(e *v1alpha1.Etcd) { e.Spec.Replicas = ptr.To[int32](0) }), "its pods are gone, since spec.replicas is 0; its volumes stay."},
 		{etcd(func(e *v1alpha1.Etcd) { e.Spec.Replicas = ptr.To[int32](3) }), "its controller makes it what spec asks for (3 members), and may remove, replace or restart members for that."},
 	} {
-		if got := afterwards(c.of); got != c.want {
+		if got := operate.Afterwards(c.of); got != c.want {
 			t.Errorf("got  %q\nwant %q", got, c.want)
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/operate"
 )
 
 // looksAt answers by the time since the first look.
@@ -31,7 +32,7 @@ func (w *operationWorld) looksAt(answer func(time.Duration) any) {
 // What is waited for has its whole time from when it is seen first: an API that was away
 // for long leaves the operation's own absence all of its own, and the other way round.
 func TestOperationWatchCountsAnew(t *testing.T) {
-	long := watchGone - time.Minute
+	long := operate.MissingLimit - time.Minute
 	for name, c := range map[string]struct {
 		answer func(time.Duration) any
 		after  time.Duration
@@ -39,22 +40,22 @@ func TestOperationWatchCountsAnew(t *testing.T) {
 	}{
 		"away, then missing, then there": {func(at time.Duration) any {
 			switch {
-			case at > 0 && at < 2*watchGone:
+			case at > 0 && at < 2*operate.MissingLimit:
 				return errBroken
-			case at >= 2*watchGone && at < 2*watchGone+long:
+			case at >= 2*operate.MissingLimit && at < 2*operate.MissingLimit+long:
 				return errMissing
 			}
 			return rewind()
 		}, 0, nil},
 		"away, then missing for ever": {func(at time.Duration) any {
 			switch {
-			case at > 0 && at < 2*watchGone:
+			case at > 0 && at < 2*operate.MissingLimit:
 				return errBroken
 			case at > 0:
 				return errMissing
 			}
 			return rewind()
-		}, 3 * watchGone, errOperation},
+		}, 3 * operate.MissingLimit, operate.ErrUnresumed},
 		"missing, then away, then missing": {func(at time.Duration) any {
 			switch {
 			case at > long && at < 2*long:
@@ -63,7 +64,7 @@ func TestOperationWatchCountsAnew(t *testing.T) {
 				return errMissing
 			}
 			return rewind()
-		}, 2*long + watchGone, errOperation},
+		}, 2*long + operate.MissingLimit, operate.ErrUnresumed},
 		"missing, then away for ever": {func(at time.Duration) any {
 			switch {
 			case at > long:
@@ -72,20 +73,20 @@ func TestOperationWatchCountsAnew(t *testing.T) {
 				return errMissing
 			}
 			return rewind()
-		}, long + watchAway, errAway},
+		}, long + watchAway, operate.ErrSilence},
 		"there in between": {func(at time.Duration) any {
 			if at == 0 || at > long && at < long+10*time.Second {
 				return rewind()
 			}
 			return errMissing
-		}, long + 10*time.Second + watchGone, errOperation},
+		}, long + 10*time.Second + operate.MissingLimit, operate.ErrUnresumed},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				w := newOperationWorld(t)
 				w.now = time.Now
 				began := time.Now()
-				done := 4 * watchGone // longer than any that is to end by itself
+				done := 4 * operate.MissingLimit // longer than any that is to end by itself
 				w.looksAt(func(elapsed time.Duration) any {
 					if c.want == nil && elapsed >= done {
 						return at(v1alpha1.PhaseCompleted, v1alpha1.StepReconciling, "Done.")
@@ -100,7 +101,7 @@ func TestOperationWatchCountsAnew(t *testing.T) {
 					}
 					return
 				}
-				if code != exitFailed || !strings.Contains(errs, c.want.Error()+": get talosoperation/rewind") || took < c.after || took > c.after+2*watchEvery {
+				if code != exitFailed || !strings.Contains(errs, c.want.Error()) || took < c.after || took > c.after+operate.AskRarely+operate.AskEvery {
 					t.Errorf("exit %d after %s, want %s: %s", code, took, c.after, errs)
 				}
 			})

@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/operate"
 )
 
 // completeTimeout bounds what a key press may wait for.
@@ -24,16 +25,16 @@ func (o *operationOptions) complete(held bool) cobra.CompletionFunc {
 		if err != nil {
 			return nil, cobra.ShellCompDirectiveError
 		}
-		found, err := o.find(ctx, namespace)
+		found, err := operate.Find(ctx, o.client, namespace)
 		if err != nil {
 			return nil, cobra.ShellCompDirectiveError
 		}
-		return found.names(held), cobra.ShellCompDirectiveNoFileComp
+		return argumentsOf(found, held), cobra.ShellCompDirectiveNoFileComp
 	}
 }
 
-// names are arguments by which what was found can be told.
-func (f findings) names(held bool) (out []string) {
+// argumentsOf are arguments by which what was found can be told.
+func argumentsOf(f operate.Findings, held bool) (out []string) {
 	if !held {
 		for _, op := range f.Operations {
 			out = append(out, op.Name)
@@ -41,7 +42,7 @@ func (f findings) names(held bool) (out []string) {
 		return out
 	}
 	for i := range f.Operations {
-		if op := &f.Operations[i]; op.Status.Phase == v1alpha1.PhasePaused && stepOf(op) != "" {
+		if op := &f.Operations[i]; op.Status.Phase == v1alpha1.PhasePaused && operate.Step(op) != "" {
 			out = append(out, subject{"TalosOperation", op.Name}.String())
 		}
 	}

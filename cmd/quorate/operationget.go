@@ -11,6 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/duration"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/operate"
 	"github.com/quorate/quorate/internal/screen"
 )
 
@@ -46,9 +47,7 @@ func (o *operationOptions) get(cmd *cobra.Command, arg string) error {
 // printOperation writes it whole as data, or what people ask of it as a table.
 func printOperation(w io.Writer, op *v1alpha1.TalosOperation, output string, now time.Time) error {
 	if output != "table" {
-		op.SetGroupVersionKind(v1alpha1.GroupVersion.WithKind("TalosOperation"))
-		op.ManagedFields = nil
-		return printData(w, op, output)
+		return printData(w, operate.AsData(op), output)
 	}
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	for _, f := range fieldsOf(op) {
@@ -71,7 +70,7 @@ func printOperation(w io.Writer, op *v1alpha1.TalosOperation, output string, now
 func fieldsOf(op *v1alpha1.TalosOperation) [][2]string {
 	out := [][2]string{
 		{"Operation", op.Namespace + "/" + op.Name}, {"Kind", op.Spec.Kind}, {"Cluster", op.Spec.ClusterRef.Name},
-		{"Phase", phaseOf(op)}, {"Step", stepOf(op)}, {"Message", messageOf(op)},
+		{"Phase", operate.Phase(op)}, {"Step", operate.Step(op)}, {"Message", operate.Message(op)},
 	}
 	if r := op.Spec.EtcdRestore; r != nil {
 		out = append(out, [2]string{"Snapshot", r.Snapshot}, [2]string{"Backup", r.BackupRef.Name})

@@ -12,6 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/duration"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/operate"
 	"github.com/quorate/quorate/internal/screen"
 )
 
@@ -35,9 +36,9 @@ func newOperationProgress(w io.Writer, now func() time.Time) *operationProgress 
 	return &operationProgress{w: w, now: now, redraw: isTerminal(w), width: cmp.Or(screen.Width(w), anyWidth), steps: map[v1alpha1.RestoreStep]time.Time{}}
 }
 
-// show takes a look in. aside is said besides; it may be empty.
-func (p *operationProgress) show(op *v1alpha1.TalosOperation, aside string) {
-	step := v1alpha1.RestoreStep(stepOf(op))
+// Show takes a look in. aside is said besides; it may be empty.
+func (p *operationProgress) Show(op *v1alpha1.TalosOperation, aside string) {
+	step := v1alpha1.RestoreStep(operate.Step(op))
 	if _, known := p.steps[step]; !known && step != "" {
 		p.steps[step] = p.now()
 	}
@@ -45,11 +46,11 @@ func (p *operationProgress) show(op *v1alpha1.TalosOperation, aside string) {
 		p.draw(p.block(op, aside))
 		return
 	}
-	p.stream(strings.TrimSpace(phaseOf(op)+" "+stepOf(op)) + ": " + cmp.Or(messageOf(op), "no word yet") + " " + aside)
+	p.stream(strings.TrimSpace(operate.Phase(op)+" "+operate.Step(op)) + ": " + cmp.Or(operate.Message(op), "no word yet") + " " + aside)
 }
 
-// unseen says why an operation cannot be seen, and nothing of how it was: that is over by now.
-func (p *operationProgress) unseen(op *v1alpha1.TalosOperation, why string) {
+// Unseen says why an operation cannot be seen, and nothing of how it was: that is over by now.
+func (p *operationProgress) Unseen(op *v1alpha1.TalosOperation, why string) {
 	if p.redraw {
 		p.draw([]string{subject{"TalosOperation", op.Name}.String(), "  " + screen.Line(why)})
 		return
@@ -64,35 +65,22 @@ func (p *operationProgress) stream(text string) {
 	}
 }
 
-// away says that no API server has answered for some time. A stream has the time on each line,
+// Away says that no API server has answered for some time. A stream has the time on each line,
 // and would get a new one at each look.
-func (p *operationProgress) away(since time.Time) string {
+func (p *operationProgress) Away(since time.Time) string {
 	sofar := ""
 	if p.redraw {
 		sofar = " (" + duration.HumanDuration(p.now().Sub(since)) + " so far)"
 	}
-	if p.now().Sub(since) >= usualOutage {
-		return "The API is away for longer than a restore takes as a rule" + sofar + ". Look at the consoles of the control planes."
-	}
-	return "The API is away, as expected while etcd is wiped and recovered" + sofar + ". Nothing to do."
+	return operate.Away(p.now().Sub(since), sofar)
 }
-
-// usualOutage has room for machines that take long to reboot and to pull their images.
-const usualOutage = 20 * time.Minute
-
-// restoreSteps are those of a restore in their order.
-var restoreSteps = []v1alpha1.RestoreStep{v1alpha1.StepWiping, v1alpha1.StepRecovering, v1alpha1.StepRejoining, v1alpha1.StepReconciling}
 
 // block is the whole picture: a headline, a line for each step, and what is waited for.
 func (p *operationProgress) block(op *v1alpha1.TalosOperation, aside string) []string {
-	ordered := op.CreationTimestamp.Time
-	if s := op.Status.EtcdRestore; s != nil && s.RequestedAt != nil {
-		ordered = s.RequestedAt.Time // the object is younger once it was made again
-	}
-	out := []string{fmt.Sprintf("%s  %s  %s", subject{"TalosOperation", op.Name}, phaseOf(op), duration.HumanDuration(p.now().Sub(ordered)))}
+	out := []string{fmt.Sprintf("%s  %s  %s", subject{"TalosOperation", op.Name}, operate.Phase(op), duration.HumanDuration(p.now().Sub(operate.Ordered(op))))}
 	if op.Spec.EtcdRestore != nil {
-		at := slices.Index(restoreSteps, v1alpha1.RestoreStep(stepOf(op)))
-		for i, s := range restoreSteps {
+		at := slices.Index(operate.Steps, v1alpha1.RestoreStep(operate.Step(op)))
+		for i, s := range operate.Steps {
 			mark, since := " ", ""
 			switch {
 			case i < at || op.Status.Phase == v1alpha1.PhaseCompleted:
@@ -106,7 +94,7 @@ func (p *operationProgress) block(op *v1alpha1.TalosOperation, aside string) []s
 			out = append(out, strings.TrimRight(fmt.Sprintf("  %s %-12s %s", mark, s, since), " "))
 		}
 	}
-	for _, text := range []string{messageOf(op), aside} {
+	for _, text := range []string{operate.Message(op), aside} {
 		if text != "" {
 			out = append(out, "  "+screen.Line(text))
 		}
@@ -131,15 +119,12 @@ func (p *operationProgress) draw(lines []string) {
 	_, _ = io.WriteString(p.w, b.String()) // a terminal that is gone sees nothing
 }
 
-// end leaves the last picture where it is.
-func (p *operationProgress) end() { p.drawn = 0 }
-
-// say prints a line that stays. The picture, which would be out of date, makes room for it.
-func (p *operationProgress) say(line string) {
+// Say prints a line that stays. The picture, which would be out of date, makes room for it.
+func (p *operationProgress) Say(line string) {
 	if !p.redraw {
 		fmt.Fprintln(p.w, line)
 		return
 	}
 	p.draw([]string{line})
-	p.end()
+	p.drawn = 0
 }

@@ -1,16 +1,11 @@
 package main
 
 import (
-	"context"
-	"errors"
 	"fmt"
 
 	"github.com/spf13/cobra"
-	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/quorate/quorate/api/v1alpha1"
-	"github.com/quorate/quorate/internal/epoch"
-	"github.com/quorate/quorate/internal/screen"
+	"github.com/quorate/quorate/internal/operate"
 )
 
 const releaseHelp = `Let go what a restore holds, or an operation that is paused, after saying what will
@@ -39,12 +34,6 @@ func newOperationReleaseCommand(o *operationOptions) *cobra.Command {
 	return cmd
 }
 
-var (
-	errNotHeld  = errors.New("no restore holds it, nor is it paused, so there is nothing to release")
-	errUnbegun  = errors.New("it was paused before it changed anything, and does not go on. Delete it, and order it again once what it names is mended")
-	errReleased = errors.New("it was released before, and its controller has not followed yet")
-)
-
 func (o *operationOptions) release(cmd *cobra.Command, arg string, yes bool) error {
 	s, err := subjectOf(arg)
 	if err != nil {
@@ -58,50 +47,19 @@ func (o *operationOptions) release(cmd *cobra.Command, arg string, yes bool) err
 	if err != nil {
 		return err
 	}
-	before := found.DeepCopyObject().(client.Object)
-	if err := releasable(found); err != nil {
-		return fmt.Errorf("%s in %s: %w", s, namespace, err)
+	release, err := operate.Release(found)
+	if err != nil {
+		return err
 	}
-	fmt.Fprintf(cmd.ErrOrStderr(), "%s Once it is released: %s\n", waitsFor(before, s), screen.Line(afterwards(before)))
+	fmt.Fprintln(cmd.ErrOrStderr(), release.Effect)
 	if !yes {
 		if err := newPerson(cmd.InOrStdin(), cmd.ErrOrStderr()).agree("Release it?"); err != nil {
 			return err
 		}
 	}
-	if err := o.write(cmd.Context(), before, found); err != nil {
+	if err := release.Send(cmd.Context(), o.client); err != nil {
 		return fmt.Errorf("release %s in %s: %w", s, namespace, err)
 	}
 	fmt.Fprintf(cmd.OutOrStdout(), "%s released\n", s)
 	return nil
-}
-
-// waitsFor says what keeps an object from going on.
-func waitsFor(o client.Object, s subject) string {
-	if number, held := epoch.Held(o); held {
-		return fmt.Sprintf("Restore %s holds %s in %s.", number, s, o.GetNamespace())
-	}
-	return fmt.Sprintf("%s in %s is paused: %s", s, o.GetNamespace(), screen.Line(messageOf(o.(*v1alpha1.TalosOperation))))
-}
-
-// releasable releases the object in memory, or says why there is nothing to release.
-func releasable(found client.Object) error {
-	op, is := found.(*v1alpha1.TalosOperation)
-	switch {
-	case is && epoch.Released(op):
-		return errReleased
-	case is && op.Status.Phase == v1alpha1.PhasePaused && stepOf(op) == "":
-		return errUnbegun
-	}
-	if !epoch.Release(found) {
-		return errNotHeld
-	}
-	return nil
-}
-
-// write sends the change on condition that nobody has written the object since it was
-// shown.
-func (o *operationOptions) write(ctx context.Context, before, after client.Object) error {
-	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
-	defer cancel()
-	return o.client.Patch(ctx, after, client.MergeFromWithOptions(before, client.MergeFromWithOptimisticLock{}))
 }

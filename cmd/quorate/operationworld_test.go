@@ -16,6 +16,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/operate"
 )
 
 var operationNow = time.Date(2030, 1, 2, 15, 30, 0, 0, time.UTC)
@@ -47,6 +48,13 @@ func (w *operationWorld) run(make func(*operationOptions) *cobra.Command, args .
 	o.client, o.now = w.api, w.now
 	if w.through != nil {
 		o.client = w.through
+	}
+	o.gather = func(context.Context, *v1alpha1.TalosOperation) (operate.Sources, error) {
+		get := func(ctx context.Context, name client.ObjectKey) (*v1alpha1.TalosOperation, error) {
+			op := &v1alpha1.TalosOperation{}
+			return op, o.client.Get(ctx, name, op)
+		}
+		return operate.Sources{Ring: operate.Ring{{URL: "https://api.example.com", Get: get}}, Recover: "quorate restore --recover-cluster"}, nil
 	}
 	cmd := make(o)
 	cmd.SilenceErrors, cmd.SilenceUsage = true, true

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"io"
 	"strings"
+
+	"github.com/quorate/quorate/internal/operate"
 )
 
 // person is who is asked, on the standard error.
@@ -51,10 +53,7 @@ func (p *person) confirm(name, given, question string) error {
 			return err
 		}
 	}
-	if typed != name {
-		return fmt.Errorf("the name given is %q, and the cluster is %s; nothing was changed", typed, name)
-	}
-	return nil
+	return operate.Confirm("cluster", name, typed)
 }
 
 // ask gives one line. An end without a line is nobody's answer.

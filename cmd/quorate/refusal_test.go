@@ -10,6 +10,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/operate"
 )
 
 // refuses answers with a status that is no silence.
@@ -37,7 +38,7 @@ func TestFollowIsRefused(t *testing.T) {
 		if err == nil || !strings.HasPrefix(strings.ReplaceAll(err.Error(), ":"+p.port, ""), "API server https://127.0.0.1 answers, and for 5m0s "+text) {
 			t.Errorf("got %v\nwant %s", err, text)
 		}
-		if elapsed := p.clock.Sub(p.began); elapsed < refusedLimit || elapsed > refusedLimit+10*time.Second {
+		if elapsed := p.clock.Sub(p.began); elapsed < operate.RefusedLimit || elapsed > operate.RefusedLimit+10*time.Second {
 			t.Errorf("it gave up after %s", elapsed)
 		}
 		if got := p.text(); strings.Count(got, "API server https://127.0.0.1 answers, and "+text) != 1 || strings.Contains(got, "trying") || strings.Contains(got, "does not answer") {
@@ -50,7 +51,7 @@ func TestFollowIsRefused(t *testing.T) {
 //
 // covers: C-40
 func TestFollowIsRefusedForAWhile(t *testing.T) {
-	most := refusedLimit - 10*time.Second
+	most := operate.RefusedLimit - 10*time.Second
 	p := play(t, func(p *played, elapsed time.Duration) {
 		switch {
 		case elapsed < most:

@@ -1,9 +1,7 @@
 package main
 
 import (
-	"context"
 	"errors"
-	"time"
 
 	"github.com/spf13/cobra"
 	"k8s.io/cli-runtime/pkg/genericclioptions"
@@ -74,16 +72,4 @@ func runRestore(cmd *cobra.Command, o restoreOptions) error {
 		return runRecover(cmd, o.recoverPart, o.livePart, p, o.output)
 	}
 	return runLive(cmd, o.flags, o.livePart, p, o.output)
-}
-
-// sleep waits for d, or until the context ends.
-func sleep(ctx context.Context, d time.Duration) error {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-timer.C:
-		return nil
-	}
 }

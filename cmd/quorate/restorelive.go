@@ -11,7 +11,6 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/duration"
 	"k8s.io/cli-runtime/pkg/genericclioptions"
 	"k8s.io/client-go/rest"
@@ -19,6 +18,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/doctor"
+	"github.com/quorate/quorate/internal/operate"
 	"github.com/quorate/quorate/internal/restoreplan"
 )
 
@@ -50,22 +50,17 @@ var errNoOverride = errors.New("restoring a live cluster is refused without --ov
 
 var errUnsignedUnnamed = errors.New("--allow-unsigned is for one snapshot that you know: name it with --snapshot")
 
-// restored is the outcome as data.
-type restored struct {
-	Plan      *restoreplan.Plan        `json:"plan"`
-	Operation *v1alpha1.TalosOperation `json:"operation,omitempty"`
-}
-
 // live is one restore of a live cluster.
 type live struct {
 	liveOptions
-	config *rest.Config
-	kube   client.Client
-	person *person
-	stdout io.Writer
-	output string
-	plan   *restoreplan.Plan
-	now    func() time.Time
+	config  *rest.Config
+	kube    client.Client
+	person  *person
+	stdout  io.Writer
+	output  string
+	request restoreplan.Request
+	plan    *restoreplan.Plan
+	now     func() time.Time
 }
 
 func runLive(cmd *cobra.Command, flags *genericclioptions.ConfigFlags, o liveOptions, p *person, output string) error {
@@ -83,7 +78,7 @@ func runLive(cmd *cobra.Command, flags *genericclioptions.ConfigFlags, o liveOpt
 	if l.config, err = restConfig(flags); err != nil {
 		return err
 	}
-	if l.kube, err = newKube(l.config); err != nil {
+	if l.kube, err = operate.NewClient(l.config); err != nil {
 		return err
 	}
 	return l.run(cmd.Context(), namespace)
@@ -97,7 +92,7 @@ func (l *live) run(ctx context.Context, namespace string) error {
 	if op != nil {
 		err = errors.Join(err, l.tell(op))
 	} else if l.output != "table" {
-		err = errors.Join(err, printData(l.stdout, restored{Plan: l.plan}, l.output))
+		err = errors.Join(err, printData(l.stdout, operate.Restored{Plan: l.plan}, l.output))
 	}
 	return err
 }
@@ -107,15 +102,16 @@ func (l *live) makePlan(ctx context.Context, namespace string) (err error) {
 	if isTerminal(l.person.err) {
 		fmt.Fprintln(l.person.err, "Comparing the snapshot with the cluster. Nothing is changed.")
 	}
-	l.plan, err = restoreplan.Make(ctx, l.kube, restoreplan.Reacher(l.kube), restoreplan.Request{
+	l.request = restoreplan.Request{
 		Namespace: namespace, Cluster: l.cluster, Backup: l.backup, Snapshot: l.snapshot,
 		WithoutUndo: l.withoutUndo, AllowUnconditionalStore: l.weakStore, AllowUnsigned: l.allowUnsigned, Installation: l.installation, Quorate: buildVersion(version, debug.ReadBuildInfo),
-	}, l.now())
+	}
+	l.plan, err = restoreplan.Make(ctx, l.kube, restoreplan.Reacher(l.kube), l.request, l.now())
 	if errors.Is(err, restoreplan.ErrChoice) {
 		return usageError(err)
 	}
 	if err != nil {
-		return withoutAPI(err)
+		return operate.WithoutAPI(err)
 	}
 	if ctx.Err() != nil {
 		return errStopped // the plan would blame what it could not ask
@@ -130,38 +126,55 @@ func (l *live) makePlan(ctx context.Context, namespace string) (err error) {
 // order has everything in its way say so, asks, and creates the operation. It gives the
 // operation as it is at the end, if it was created.
 func (l *live) order(ctx context.Context) (*v1alpha1.TalosOperation, error) {
-	if n := len(l.plan.Blocked); n > 0 {
-		return nil, fmt.Errorf("the restore cannot begin, for the reasons that the plan ends with (%d)", n)
+	if err := operate.Unblocked(l.plan); err != nil || l.planOnly {
+		return nil, err
 	}
-	if l.planOnly {
-		return nil, nil
-	}
-	if err := mayOverride(ctx, l.kube, l.plan.Namespace, l.plan.Cluster); err != nil {
+	if err := operate.MayOverride(ctx, l.kube, l.plan.Namespace, l.plan.Cluster); err != nil {
 		return nil, err
 	}
 	if err := l.agree(); err != nil {
 		return nil, err
 	}
-	f, err := l.follower(ctx)
+	op := operate.RestoreOf(l.request, l.plan, l.now())
+	f, err := l.follower(ctx, op)
 	if err != nil {
 		return nil, err
 	}
-	op := l.operation()
-	op.Annotations = requester(ctx, l.kube)
-	if err := l.kube.Create(ctx, op); err != nil {
-		return nil, fmt.Errorf("create the operation: %w", err)
+	if err := operate.Order(ctx, l.kube, op); err != nil {
+		return nil, err
 	}
 	if f == nil {
-		fmt.Fprintln(l.person.err, "The restore is ordered. To see how far it is: "+watchCommand(op))
+		fmt.Fprintln(l.person.err, "The restore is ordered. To see how far it is: "+operate.WatchCommand(op))
 		return op, nil
 	}
-	f.say("operation %s is created", op.Name)
-	f.op = op
-	ended, err := f.follow(ctx)
+	f.Display.Say("operation " + op.Name + " is created")
+	ended, err := f.Follow(ctx, op)
 	if ended == nil {
 		return op, err
 	}
 	return ended, errors.Join(err, ending(ended))
+}
+
+// follower is nil if nobody wants one. Whom it will ask is said now, while all answer.
+func (l *live) follower(ctx context.Context, op *v1alpha1.TalosOperation) (*operate.Follower, error) {
+	if !l.follow {
+		return nil, nil
+	}
+	sources, err := operate.Gather(ctx, l.config, l.kube, op)
+	if err != nil {
+		return nil, err
+	}
+	progress := newOperationProgress(l.person.err, l.now)
+	var urls []string
+	for _, s := range sources.Ring {
+		urls = append(urls, s.URL)
+	}
+	if sources.Alone != "" {
+		progress.Say("API server " + urls[0] + " is asked alone: " + sources.Alone)
+	} else {
+		progress.Say("API servers that are asked, all at once while the first does not answer: " + strings.Join(urls, ", "))
+	}
+	return &operate.Follower{Sources: sources, Display: progress, Patience: operate.SilenceLimit, Now: l.now, Wait: operate.Sleep}, nil
 }
 
 func (l *live) agree() error {
@@ -176,24 +189,10 @@ func (l *live) agree() error {
 	return l.person.confirm(l.plan.ConfirmName, l.confirm, "The cluster's name, to be sure: ")
 }
 
-func (l *live) operation() *v1alpha1.TalosOperation {
-	p := l.plan
-	return &v1alpha1.TalosOperation{
-		ObjectMeta: metav1.ObjectMeta{Namespace: p.Namespace, Name: p.Cluster + "-restore-" + l.now().UTC().Format("20060102-150405")},
-		Spec: v1alpha1.TalosOperationSpec{
-			Kind: v1alpha1.OperationEtcdRestore, ClusterRef: v1alpha1.LocalRef{Name: p.Cluster},
-			EtcdRestore: &v1alpha1.EtcdRestoreSpec{
-				BackupRef: v1alpha1.LocalRef{Name: p.Backup}, Snapshot: p.Snapshot, Confirm: p.ConfirmName,
-				WithoutUndo: l.withoutUndo, AllowUnconditionalStore: l.weakStore, AllowUnsignedSnapshot: l.allowUnsigned,
-			},
-		},
-	}
-}
-
 func (l *live) tell(op *v1alpha1.TalosOperation) error {
 	if l.output != "table" {
-		return printData(l.stdout, restored{l.plan, op}, l.output)
+		return printData(l.stdout, operate.Restored{Plan: l.plan, Operation: op}, l.output)
 	}
-	_, err := fmt.Fprintf(l.stdout, "talosoperation.quorate.dev/%s %s\n", op.Name, strings.ToLower(phaseOf(op)))
+	_, err := fmt.Fprintf(l.stdout, "talosoperation.quorate.dev/%s %s\n", op.Name, strings.ToLower(operate.Phase(op)))
 	return err
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/operate"
 )
 
 const question = "\nRestore etcd of cluster prod? [y/N] "
@@ -80,7 +81,7 @@ func TestRestoreLiveOrders(t *testing.T) {
 func TestRestoreLiveAsData(t *testing.T) {
 	a := &liveAPI{allowed: true}
 	code, out, errs := runLiveCommand(t, a, "", "--override", "--yes", "--confirm", "prod", "--follow", "-o", "json")
-	var got restored
+	var got operate.Restored
 	if err := json.Unmarshal([]byte(out), &got); err != nil {
 		t.Fatalf("%v in %s, %s", err, out, errs)
 	}

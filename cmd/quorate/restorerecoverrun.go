@@ -45,7 +45,7 @@ func recoverReport(w io.Writer) func(restore.Progress) {
 	shown := newOperationProgress(w, time.Now)
 	began := metav1.Now()
 	return func(at restore.Progress) {
-		shown.show(&v1alpha1.TalosOperation{
+		shown.Show(&v1alpha1.TalosOperation{
 			ObjectMeta: metav1.ObjectMeta{Name: "recover-cluster", CreationTimestamp: began},
 			Spec:       v1alpha1.TalosOperationSpec{EtcdRestore: &v1alpha1.EtcdRestoreSpec{}},
 			Status:     v1alpha1.TalosOperationStatus{Phase: v1alpha1.PhaseRunning, EtcdRestore: &v1alpha1.EtcdRestoreStatus{Step: at.Step, Message: at.Note}},

@@ -1,7 +1,11 @@
-package main
+// Package operate is what a person does with clusters, whether at the command line or in the
+// console: order a restore and follow it, list and release what it holds, ask for a backup, scale,
+// and the words for all of that. Everything is done with the person's own rights.
+package operate
 
 import (
 	"fmt"
+	"time"
 
 	"github.com/go-logr/logr"
 	authenticationv1 "k8s.io/api/authentication/v1"
@@ -19,9 +23,12 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 )
 
-// newKube makes a client of the kinds that restores and operations are about. It asks no API server which
+// RequestTimeout bounds requests for which no shorter deadline is set.
+const RequestTimeout = 30 * time.Second
+
+// NewClient makes a client of the kinds that restores and operations are about. It asks no API server which
 // kinds it has: during a restore none may answer.
-func newKube(config *rest.Config) (client.Client, error) {
+func NewClient(config *rest.Config) (client.Client, error) {
 	log.SetLogger(logr.Discard()) // without one the library complains to the person after half a minute
 	scheme := runtime.NewScheme()
 	for _, add := range []func(*runtime.Scheme) error{clientgoscheme.AddToScheme, v1alpha1.AddToScheme} {
@@ -36,7 +43,8 @@ func newKube(config *rest.Config) (client.Client, error) {
 			authenticationv1.SchemeGroupVersion.WithKind("SelfSubjectReview"), authorizationv1.SchemeGroupVersion.WithKind("SelfSubjectAccessReview"),
 		},
 		meta.RESTScopeNamespace: {
-			corev1.SchemeGroupVersion.WithKind("Pod"), corev1.SchemeGroupVersion.WithKind("Secret"), coordinationv1.SchemeGroupVersion.WithKind("Lease"),
+			corev1.SchemeGroupVersion.WithKind("Pod"), corev1.SchemeGroupVersion.WithKind("Event"),
+			corev1.SchemeGroupVersion.WithKind("Secret"), coordinationv1.SchemeGroupVersion.WithKind("Lease"),
 			v1alpha1.GroupVersion.WithKind("TalosCluster"), v1alpha1.GroupVersion.WithKind("TalosMachine"),
 			v1alpha1.GroupVersion.WithKind("TalosEtcdBackup"), v1alpha1.GroupVersion.WithKind("TalosOperation"), v1alpha1.GroupVersion.WithKind("Etcd"),
 		},

@@ -1,4 +1,4 @@
-package main
+package operate
 
 import (
 	"context"
@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/serializer"
 	"k8s.io/apimachinery/pkg/types"
@@ -23,16 +24,62 @@ const ringTimeout = 5 * time.Second
 // defaultAPIPort is Kubernetes' own, on Talos too.
 const defaultAPIPort = "6443"
 
-// apiServer is one of the API servers that may answer.
-type apiServer struct {
-	url string
-	get func(ctx context.Context, name types.NamespacedName) (*v1alpha1.TalosOperation, error)
+// Server is one of the API servers that may answer.
+type Server struct {
+	URL string
+	Get func(ctx context.Context, name types.NamespacedName) (*v1alpha1.TalosOperation, error)
 }
 
-// ring are the configuration's API server, then those of the other control planes.
+// Ring is the API servers that are asked for an operation, the kubeconfig's own first.
+type Ring []Server
+
+// betterAnswer is how long the others are waited for once a server has denied the operation. One
+// that has just started knows neither kinds nor roles yet.
+const betterAnswer = 500 * time.Millisecond
+
+// Ask asks all servers at once, and returns the first operation with the index of who gave it.
+// Failing that it returns a denial, and failing that a silence.
+func (r Ring) Ask(ctx context.Context, name types.NamespacedName) (*v1alpha1.TalosOperation, int, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	type answer struct {
+		at  int
+		op  *v1alpha1.TalosOperation
+		err error
+	}
+	answers := make(chan answer, len(r))
+	for i, s := range r {
+		go func() {
+			op, err := s.Get(ctx, name)
+			answers <- answer{i, op, err}
+		}()
+	}
+	var (
+		best   answer
+		enough <-chan time.Time
+	)
+	for range r {
+		select {
+		case <-enough:
+			return nil, best.at, best.err
+		case a := <-answers:
+			switch {
+			case a.err == nil:
+				return a.op, a.at, nil
+			case apierrors.IsNotFound(a.err), enough == nil && Refusal(a.err, name.Name) != "":
+				best, enough = a, time.After(betterAnswer)
+			case enough == nil && a.at == 0:
+				best = a
+			}
+		}
+	}
+	return nil, best.at, best.err
+}
+
+// NewRing returns the configuration's API server, then those of the other control planes.
 // Why says why there are no others: whoever edits TalosMachines chooses those hosts, and each
 // is sent the person's credentials once it has proved to be the API server.
-func ring(config *rest.Config, hosts []string) (servers []apiServer, why string, err error) {
+func NewRing(config *rest.Config, hosts []string) (servers Ring, why string, err error) {
 	original, _, err := rest.DefaultServerUrlFor(config)
 	if err != nil {
 		return nil, "", fmt.Errorf("read the address of the API server: %w", err)
@@ -54,7 +101,7 @@ func ring(config *rest.Config, hosts []string) (servers []apiServer, why string,
 		if err != nil {
 			return nil, "", err
 		}
-		servers = append(servers, apiServer{u, get})
+		servers = append(servers, Server{u, get})
 	}
 	return servers, why, nil
 }

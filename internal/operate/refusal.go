@@ -1,4 +1,4 @@
-package main
+package operate
 
 import (
 	"errors"
@@ -13,14 +13,14 @@ import (
 	"github.com/quorate/quorate/guard/shell"
 )
 
-// refusedLimit is for an API server that answers and lets the caller read nothing: one that
+// RefusedLimit is for an API server that answers and lets the caller read nothing: one that
 // has just started knows no rules yet.
-const refusedLimit = 5 * time.Minute
+const RefusedLimit = 5 * time.Minute
 
-// refusal says what an API server means that lets the caller read nothing, with the way
+// Refusal says what an API server means that lets the caller read nothing, with the way
 // out; empty if that is not what it answers. The rewind takes tokens and roles with it that
 // were made after the snapshot.
-func refusal(err error, operation string) string {
+func Refusal(err error, operation string) string {
 	again := "then follow it again: " + shell.Command("quorate", "operation", "watch", operation)
 	switch {
 	case apierrors.IsUnauthorized(err):
@@ -32,20 +32,28 @@ func refusal(err error, operation string) string {
 }
 
 func refusedError(url, operation string, err error) error {
-	return fmt.Errorf("%s answers, and for %s %s (%w)", url, refusedLimit, refusal(err, operation), err)
+	return fmt.Errorf("%s answers, and for %s %s (%w)", url, RefusedLimit, Refusal(err, operation), err)
 }
 
-// unanswered reports whether no API server has answered, or one without its etcd.
-func unanswered(err error) bool {
+// Unanswered reports whether no API server has answered, or one without its etcd.
+func Unanswered(err error) bool {
 	request, ok := errors.AsType[*url.Error](err)
 	return ok && (request.Timeout() || errors.As(err, new(*net.OpError)) || errors.Is(err, io.EOF)) ||
 		apierrors.IsServiceUnavailable(err) || apierrors.IsTimeout(err) || apierrors.IsInternalError(err)
 }
 
-// withoutAPI adds the way out to the error of an API server that does not answer.
-func withoutAPI(err error) error {
-	if !unanswered(err) {
+// WithoutAPI adds the way out to the error of an API server that does not answer.
+func WithoutAPI(err error) error {
+	if !Unanswered(err) {
 		return err
 	}
 	return fmt.Errorf("%w. If a restore is on its way, wait for it with quorate operation watch NAME. To restore without an API, use quorate restore --recover-cluster", err)
+}
+
+// Innermost is an error without the request that met it.
+func Innermost(err error) error {
+	if request, ok := errors.AsType[*url.Error](err); ok {
+		return request.Err
+	}
+	return err
 }

@@ -1,10 +1,11 @@
-package main
+package operate
 
 import (
 	"cmp"
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -13,34 +14,70 @@ import (
 	"github.com/quorate/quorate/internal/epoch"
 )
 
-func phaseOf(op *v1alpha1.TalosOperation) string {
+// Rewound is said while the API answers, and does not have the operation of a restore yet.
+const Rewound = "The API is back, and the rewind took this operation: waiting for the restore to resume. Nothing to do."
+
+// UsualOutage has room for machines that take long to reboot and to pull their images.
+const UsualOutage = 20 * time.Minute
+
+// Away words an outage of the API in a restore. sofar is put into the first sentence.
+func Away(lasted time.Duration, sofar string) string {
+	if lasted >= UsualOutage {
+		return "The API is away for longer than a restore takes as a rule" + sofar + ". Look at the consoles of the control planes."
+	}
+	return "The API is away, as expected while etcd is wiped and recovered" + sofar + ". Nothing to do."
+}
+
+// Steps are those of a restore in their order.
+var Steps = []v1alpha1.RestoreStep{v1alpha1.StepWiping, v1alpha1.StepRecovering, v1alpha1.StepRejoining, v1alpha1.StepReconciling}
+
+// Over reports whether an operation goes on by itself no more.
+func Over(op *v1alpha1.TalosOperation) bool {
+	switch op.Status.Phase {
+	case v1alpha1.PhaseCompleted, v1alpha1.PhasePaused, v1alpha1.PhaseHeld:
+		return true
+	}
+	return false
+}
+
+// Ordered is when an operation was ordered. Its object is younger once it was made again.
+func Ordered(op *v1alpha1.TalosOperation) time.Time {
+	if s := op.Status.EtcdRestore; s != nil && s.RequestedAt != nil {
+		return s.RequestedAt.Time
+	}
+	return op.CreationTimestamp.Time
+}
+
+// Phase is an operation's phase, also before it has a status.
+func Phase(op *v1alpha1.TalosOperation) string {
 	return string(cmp.Or(op.Status.Phase, v1alpha1.PhasePending))
 }
 
-func stepOf(op *v1alpha1.TalosOperation) string {
+// Step is the step of a restore; it is empty while nothing is changed.
+func Step(op *v1alpha1.TalosOperation) string {
 	if op.Status.EtcdRestore == nil {
 		return ""
 	}
 	return string(op.Status.EtcdRestore.Step)
 }
 
-// messageOf is what an operation waits for, or why it does not go on.
-func messageOf(op *v1alpha1.TalosOperation) string {
+// Message is what an operation waits for, or why it does not go on.
+func Message(op *v1alpha1.TalosOperation) string {
 	switch {
 	case epoch.Released(op):
 		return "It was released, and its controller has not followed yet."
 	case op.Status.Phase == v1alpha1.PhaseHeld:
-		return "Once it is released: " + afterwards(op)
+		return "Once it is released: " + Afterwards(op)
 	case op.Status.Phase == v1alpha1.PhasePaused:
 		return op.Status.FailureReason
 	case op.Status.EtcdRestore != nil:
-		return strings.TrimPrefix(op.Status.EtcdRestore.Message, stepOf(op)+": ") // the step is shown beside it
+		return strings.TrimPrefix(op.Status.EtcdRestore.Message, Step(op)+": ") // the step is shown beside it
 	}
 	return ""
 }
 
-// afterwards says what runs once an object is released.
-func afterwards(o client.Object) string {
+// Afterwards says what runs once an object is released.
+func Afterwards(o client.Object) string {
 	switch o := o.(type) {
 	case *v1alpha1.TalosMachine:
 		return machineAfterwards(o)
@@ -54,8 +91,8 @@ func afterwards(o client.Object) string {
 
 func operationAfterwards(op *v1alpha1.TalosOperation) string {
 	r := op.Spec.EtcdRestore
-	if op.Status.Phase == v1alpha1.PhasePaused && stepOf(op) != "" {
-		return fmt.Sprintf("the operation goes on at %s.", stepOf(op))
+	if op.Status.Phase == v1alpha1.PhasePaused && Step(op) != "" {
+		return fmt.Sprintf("the operation goes on at %s.", Step(op))
 	}
 	if r == nil {
 		return fmt.Sprintf("the operation %s runs on TalosCluster %s.", op.Spec.Kind, op.Spec.ClusterRef.Name)
@@ -68,7 +105,12 @@ func machineAfterwards(m *v1alpha1.TalosMachine) string {
 	if m.DeletionTimestamp.IsZero() {
 		return "nothing: it is not being deleted."
 	}
-	text := "its deletion goes on: Node " + cmp.Or(m.Status.NodeName, m.Spec.Hostname, m.Name) + " is drained"
+	return "its deletion goes on: " + deletionOf(m)
+}
+
+// deletionOf says what the deletion of a machine does.
+func deletionOf(m *v1alpha1.TalosMachine) string {
+	text := "Node " + cmp.Or(m.Status.NodeName, m.Spec.Hostname, m.Name) + " is drained"
 	if m.Spec.Role == v1alpha1.MachineControlPlane {
 		text += ", its etcd member"
 		if e := m.Status.EtcdMember; e != nil {

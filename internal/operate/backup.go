@@ -1,0 +1,55 @@
+package operate
+
+import (
+	"fmt"
+	"time"
+
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+)
+
+// Snapshot is a snapshot with where it belongs.
+type Snapshot struct {
+	Namespace string `json:"namespace"`
+	Backup    string `json:"backup"`
+	Cluster   string `json:"cluster"`
+	v1alpha1.Snapshot
+}
+
+// Snapshots lists those of backups, of each the newest first.
+func Snapshots(backups ...v1alpha1.TalosEtcdBackup) []Snapshot {
+	found := []Snapshot{}
+	for _, b := range backups {
+		for _, s := range b.Status.Snapshots {
+			found = append(found, Snapshot{b.Namespace, b.Name, b.Spec.ClusterRef.Name, s})
+		}
+	}
+	return found
+}
+
+// TakeBackup asks for a snapshot now. The backup's status echoes request once it is proved.
+func TakeBackup(b *v1alpha1.TalosEtcdBackup, now time.Time) (_ Change, request string) {
+	asked, request := b.DeepCopy(), now.UTC().Format(time.RFC3339Nano)
+	metav1.SetMetaDataAnnotation(&asked.ObjectMeta, v1alpha1.AnnotationBackupRequested, request)
+	effect := fmt.Sprintf("Backup %s takes a snapshot of cluster %s, and proves it. It keeps the newest %d, so the oldest one may be deleted.", b.Name, b.Spec.ClusterRef.Name, b.Spec.Retention)
+	return patchOf(effect, asked, client.MergeFrom(b)), request
+}
+
+// BackupWaits is what stands in the way, else what goes on.
+func BackupWaits(b *v1alpha1.TalosEtcdBackup) string {
+	if b == nil {
+		return ""
+	}
+	for _, kind := range []string{v1alpha1.ConditionStalled, v1alpha1.ConditionReconciling} {
+		if c := meta.FindStatusCondition(b.Status.Conditions, kind); c != nil {
+			return c.Message
+		}
+	}
+	if c := meta.FindStatusCondition(b.Status.Conditions, v1alpha1.ConditionReady); c != nil && c.Status == metav1.ConditionFalse && c.Reason != v1alpha1.ReasonNoSnapshot {
+		return c.Message
+	}
+	return "Waiting for the controller."
+}

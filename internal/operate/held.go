@@ -1,0 +1,111 @@
+package operate
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/epoch"
+	"github.com/quorate/quorate/internal/screen"
+)
+
+// Findings are operations and everything that is held.
+type Findings struct {
+	Operations []v1alpha1.TalosOperation `json:"operations"`
+	Held       []Held                    `json:"held"`
+}
+
+// Held is what waits for its release.
+type Held struct {
+	Kind      string `json:"kind"`
+	Namespace string `json:"namespace"`
+	Name      string `json:"name"`
+	// Cluster is the TalosCluster; empty for an Etcd.
+	Cluster string `json:"cluster,omitempty"`
+	// Epoch is the restore's.
+	Epoch string `json:"epoch,omitempty"`
+	// Then says what runs once it is released.
+	Then string `json:"then"`
+
+	Created time.Time `json:"-"`
+}
+
+// Find lists what is in a namespace; in all if that is empty.
+func Find(ctx context.Context, kube client.Reader, namespace string) (Findings, error) {
+	ctx, cancel := context.WithTimeout(ctx, RequestTimeout)
+	defer cancel()
+	var (
+		operations v1alpha1.TalosOperationList
+		machines   v1alpha1.TalosMachineList
+		etcds      v1alpha1.EtcdList
+	)
+	for what, list := range map[string]client.ObjectList{"TalosOperations": &operations, "TalosMachines": &machines, "Etcds": &etcds} {
+		if err := kube.List(ctx, list, client.InNamespace(namespace)); err != nil {
+			return Findings{}, fmt.Errorf("list the %s: %w", what, WithoutAPI(err))
+		}
+	}
+	found := Findings{Operations: operations.Items, Held: []Held{}}
+	for i := range operations.Items {
+		found.add("TalosOperation", operations.Items[i].Spec.ClusterRef.Name, &operations.Items[i])
+	}
+	for i := range machines.Items {
+		found.add("TalosMachine", machines.Items[i].Spec.ClusterRef.Name, &machines.Items[i])
+	}
+	for i := range etcds.Items {
+		found.add("Etcd", "", &etcds.Items[i])
+	}
+	slices.SortFunc(found.Operations, func(a, b v1alpha1.TalosOperation) int {
+		return b.CreationTimestamp.Compare(a.CreationTimestamp.Time)
+	})
+	return found, nil
+}
+
+// add notes an object if it is held.
+func (f *Findings) add(kind, cluster string, o client.Object) {
+	if number, held := epoch.Held(o); held {
+		f.Held = append(f.Held, Held{kind, o.GetNamespace(), o.GetName(), cluster, number, Afterwards(o), o.GetCreationTimestamp().Time})
+	}
+}
+
+var (
+	errNotHeld  = errors.New("no restore holds it, nor is it paused, so there is nothing to release")
+	errUnbegun  = errors.New("it was paused before it changed anything, and does not go on. Delete it, and order it again once what it names is mended")
+	errReleased = errors.New("it was released before, and its controller has not followed yet")
+)
+
+// Release lets go what a restore holds, or an operation that is paused. It is sent on condition
+// that nobody has written the object since it was read.
+func Release(o client.Object) (Change, error) {
+	named := strings.ToLower(KindOf(o)) + "/" + o.GetName() + " in " + o.GetNamespace()
+	released := o.DeepCopyObject().(client.Object)
+	if err := releasable(released); err != nil {
+		return Change{}, fmt.Errorf("%s: %w", named, err)
+	}
+	number, held := epoch.Held(o)
+	waits := fmt.Sprintf("Restore %s holds %s.", number, named)
+	if !held {
+		waits = named + " is paused: " + Message(o.(*v1alpha1.TalosOperation))
+	}
+	return patchOf(screen.Line(waits+" Once it is released: "+Afterwards(o)), released, client.MergeFromWithOptions(o, client.MergeFromWithOptimisticLock{})), nil
+}
+
+// releasable releases the object in memory, or says why there is nothing to release.
+func releasable(found client.Object) error {
+	op, is := found.(*v1alpha1.TalosOperation)
+	switch {
+	case is && epoch.Released(op):
+		return errReleased
+	case is && op.Status.Phase == v1alpha1.PhasePaused && Step(op) == "":
+		return errUnbegun
+	}
+	if !epoch.Release(found) {
+		return errNotHeld
+	}
+	return nil
+}
