@@ -101,6 +101,12 @@ generate: ## Deep copies, CRDs and policies from the Go types and the rule files
 	go run ./cmd/quorate policy generate --crds $(OUT)/bin/crd-base --crd-out $(OUT)/manifests/crd --vap-out $(OUT)/manifests/policy ./cel/rules
 	manifests/render.sh $(OUT)
 
+.PHONY: screenshots
+screenshots: tools ## The console's pages in bin/screenshots, and those that docs/console.md shows (needs chromium and npm)
+	@mkdir -p bin/screenshots docs/console
+	cd test && QUORATE_BROWSER=require QUORATE_SCREENSHOTS='$(CURDIR)/bin/screenshots' $(E2E) -v -run '^Test(Pages|Changes|Console)$$' ./console ./restored
+	cd bin/screenshots && cp clusters.png cluster.png scale.png plan.png operation.png ../../docs/console
+
 ##@ To test it
 
 .PHONY: test
@@ -146,6 +152,7 @@ test-e2e: tools ## The test module: real control planes
 	@echo '== e2e: against a real control plane'
 	@# The long ones first; etcds, machines and guarded, which work most, follow each other.
 	cd test && $(E2E) ./etcds ./restored ./machines ./recovered ./guarded ./talos $$(go list ./... | grep -v '/test/nodes$$')
+	@for program in chromium npm; do command -v $$program >/dev/null || echo "Left out, for this machine lacks $$program: the console's tests in a browser"; done
 
 # They install nothing and never ask for root: where something is missing they are left
 # out, and the last line says what was missing. With QUORATE_NODES=require they fail.

@@ -23,7 +23,7 @@ func (r *run) look(ctx context.Context) restoring.Observation {
 		}
 	}
 	seen := make([]restoring.Seen, len(nodes))
-	together(len(nodes), func(i int) { seen[i] = r.ask(ctx, nodes[i].Address) })
+	together(len(nodes), func(i int) { seen[i] = Ask(ctx, r.Nodes, nodes[i].Address) })
 	together(len(nodes), func(i int) {
 		recovers := r.marker.BootstrapAt != nil && r.marker.Step == v1alpha1.StepRecovering && nodes[i].Machine == r.marker.Target
 		if !seen[i].Data && (!recovers || seen[i].Mute != "") {
@@ -44,8 +44,9 @@ func (r *run) look(ctx context.Context) restoring.Observation {
 	return all
 }
 
-func (r *run) ask(ctx context.Context, address string) (seen restoring.Seen) {
-	client, err := r.Nodes.Node(address)
+// Ask asks a node for its boot, and whether it has etcd data.
+func Ask(ctx context.Context, nodes Nodes, address string) (seen restoring.Seen) {
+	client, err := nodes.Node(address)
 	if err == nil {
 		seen.BootID, err = client.BootID(ctx)
 	}

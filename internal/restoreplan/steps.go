@@ -7,6 +7,9 @@ import (
 	"time"
 )
 
+// HarmlessSteps is how many steps at the beginning of every plan change nothing in the cluster.
+const HarmlessSteps = 2
+
 // steps are those of the restore, in plain words.
 func (f *facts) steps() []string {
 	var out []string

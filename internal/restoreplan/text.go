@@ -84,15 +84,23 @@ func (t text) differences(d *Differences) {
 
 func (t text) tally(heading string, y Tally) {
 	t.line("\n%s: %d %s", heading, y.Objects, plural(y.Objects, "object", "objects"))
-	shown := y.Groups[:min(len(y.Groups), maxLines)]
-	rest := y.Objects
-	for _, g := range shown {
-		rest -= g.Objects
+	y = y.Cut()
+	for _, g := range y.Groups {
 		t.line("  %s", g)
 	}
-	if more := len(y.Groups) - len(shown) + y.MoreGroups; more > 0 {
+	if more, rest := y.MoreGroups, y.MoreObjects; more > 0 {
 		t.line("  and %d %s in %d more %s", rest, plural(rest, "object", "objects"), more, plural(more, "group", "groups"))
 	}
+}
+
+// Cut returns the tally with as many groups as a person reads.
+func (t Tally) Cut() Tally {
+	shown := t.Groups[:min(len(t.Groups), maxLines)]
+	cut := Tally{Objects: t.Objects, Groups: shown, MoreGroups: t.MoreGroups + len(t.Groups) - len(shown), MoreObjects: t.Objects}
+	for _, g := range shown {
+		cut.MoreObjects -= g.Objects
+	}
+	return cut
 }
 
 // String is the group in one line, its names cut with a count.

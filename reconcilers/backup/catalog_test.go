@@ -117,7 +117,7 @@ func TestNext(t *testing.T) {
 		"5 * * * *": "2030-01-02T07:05:00Z", "@hourly": "2030-01-02T07:00:00Z", "@daily": "2030-01-03T00:00:00Z",
 		"@weekly": "2030-01-06T00:00:00Z", "30 6 * * *": "2030-01-03T06:30:00Z", "0 0 29 2 *": "2032-02-29T00:00:00Z",
 	} {
-		got, err := next(schedule, at)
+		got, err := snapshot.Due(schedule, at)
 		if err != nil || got.Format(time.RFC3339) != want {
 			t.Errorf("%s: %v, %v; want %s", schedule, got, err, want)
 		}

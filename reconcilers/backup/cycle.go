@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/conditions"
 	"github.com/quorate/quorate/internal/restore"
+	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/internal/talos"
 )
@@ -152,7 +153,7 @@ func (c *cycle) due(context.Context) error {
 	if created := c.backup.CreationTimestamp.Time; created.After(after) {
 		after = created
 	}
-	at, err := next(c.backup.Spec.Schedule, after)
+	at, err := snapshot.Due(c.backup.Spec.Schedule, after)
 	if err != nil {
 		return c.stop(trouble{v1alpha1.ReasonScheduleUnusable, conditions.Sentence(err) + " Correct it: five cron fields in UTC, or @hourly, @daily, @weekly.", true})
 	}

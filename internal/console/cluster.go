@@ -1,0 +1,204 @@
+package console
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/utils/ptr"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/controlplane"
+	"github.com/quorate/quorate/internal/epoch"
+	"github.com/quorate/quorate/internal/operate"
+	"github.com/quorate/quorate/internal/restoreplan"
+)
+
+// details are the page of one cluster, of either kind.
+type details struct {
+	*summary
+	Facts      []fact
+	Members    []member
+	Ledger     []v1alpha1.RemovedMember
+	Conditions []need
+	Events     []entry
+	Unknown    []string
+	Unattended time.Time
+	// Doing tells more of what is on its way, and Running leads to it.
+	Doing, Running string
+
+	// The rest is a TalosCluster's.
+	Machines []machine
+	Backups  []backup
+	Restores []need
+	// Recover is the command that restores the newest snapshot without an API.
+	Recover string
+}
+
+type fact struct{ Name, Value string }
+
+type member struct {
+	v1alpha1.EtcdMember
+	State state
+}
+
+type machine struct {
+	Object  *v1alpha1.TalosMachine
+	State   state
+	Address string
+}
+
+type backup struct {
+	Object *v1alpha1.TalosEtcdBackup
+	Newest []v1alpha1.Snapshot
+	// Waits says what a snapshot that was asked for waits for, or why the last one failed.
+	Waits string
+}
+
+// maxRecent is how many snapshots and restores a cluster's page lists.
+const maxRecent = 4
+
+func (s *server) etcd(r *http.Request) (*page, error) {
+	ctx, cancel := context.WithTimeout(r.Context(), readTimeout)
+	defer cancel()
+	e := &v1alpha1.Etcd{}
+	if err := s.kube.Get(ctx, keyOf(r), e); err != nil {
+		return nil, err
+	}
+	d := detailsOf(summarizeEtcd(e), e.Status.Conditions, e.Status.Members)
+	d.Ledger, d.Facts = e.Status.RemovedMembers, []fact{{"Members asked for", fmt.Sprint(ptr.Deref(e.Spec.Replicas, 0))}}
+	for _, failed := range e.Status.LastErrors {
+		d.Conditions = append(d.Conditions, need{state: state{edgy, string(failed.Code)}, Text: failed.Description})
+	}
+	return s.clusterPage(ctx, d, e), nil
+}
+
+func (s *server) talosCluster(r *http.Request) (*page, error) {
+	ctx, cancel := context.WithTimeout(r.Context(), readTimeout)
+	defer cancel()
+	f, unknown, err := s.family(ctx, keyOf(r))
+	if err != nil {
+		return nil, err
+	}
+	c, lock := f.cluster, "Free"
+	if c.Status.Lock != nil {
+		lock = c.Status.Lock.Operation
+	}
+	d := detailsOf(summarizeTalos(f), c.Status.Conditions, c.Status.Members)
+	d.Unknown, d.Ledger = unknown, c.Status.RemovedMembers
+	d.Facts = []fact{{"Kubernetes API", string(c.Spec.Endpoint)}, {"Control planes asked for", fmt.Sprint(c.Spec.ControlPlane.Count)}, {"Lock", lock}}
+	objects := []client.Object{c}
+	for _, m := range f.machines {
+		objects, d.Machines = append(objects, &m), append(d.Machines, machine{&m, machineState(&m), controlplane.Address(&m)})
+	}
+	slices.SortStableFunc(d.Machines, func(a, b machine) int { return cmp.Compare(a.State.Tone, b.State.Tone) })
+	for _, b := range f.backups {
+		objects, d.Backups = append(objects, &b), append(d.Backups, backupOf(&b))
+		if newest := suggested(newestFirst(f.backups)); newest.Backup == b.Name {
+			d.Recover = restoreplan.RecoveryOf(&b, newest.Name, f.machines).Command()
+		}
+	}
+	for _, op := range f.operations {
+		d.Restores = append(d.Restores, need{state: phaseOf(&op), Since: operate.Ordered(&op), Act: link{op.Name, pathOf(&op)}})
+		if !operate.Over(&op) {
+			d.Doing, d.Running = operate.Message(&op), pathOf(&op)
+			s.watch(&op, nil) // while the API still gives what that takes
+		}
+	}
+	slices.SortFunc(d.Restores, func(a, b need) int { return b.Since.Compare(a.Since) })
+	d.Restores = d.Restores[:min(len(d.Restores), maxRecent)]
+	return s.clusterPage(ctx, d, objects...), nil
+}
+
+// clusterPage completes the details of the first object.
+func (s *server) clusterPage(ctx context.Context, d *details, objects ...client.Object) *page {
+	var err error
+	if d.Events, err = s.events(ctx, objects...); err != nil {
+		d.Unknown = append(d.Unknown, err.Error()+".")
+	}
+	d.Unattended = s.unattended(ctx)
+	return &page{
+		Template: "cluster", Body: d, Title: d.Name + ": " + strings.ToLower(d.State.Word), Trail: []link{{Text: d.Name}},
+		Live: true, data: operate.AsData(objects[0]),
+	}
+}
+
+func detailsOf(c *summary, conditions []metav1.Condition, members []v1alpha1.EtcdMember) *details {
+	d := &details{summary: c}
+	for _, m := range members {
+		d.Members = append(d.Members, member{m, memberState(c, m)})
+	}
+	slices.SortStableFunc(d.Members, func(a, b member) int { return cmp.Compare(a.State.Tone, b.State.Tone) })
+	for _, is := range conditions {
+		n := need{state: state{well, spaced(is.Type)}, Text: is.Message, Since: is.LastTransitionTime.Time}
+		switch {
+		case calls[is.Type] != "" || is.Type == v1alpha1.ConditionScaleOperationInProgress:
+			continue // the page's head tells of them
+		case is.Type == v1alpha1.ConditionQuorate:
+			n.state = c.State
+		case is.Type == v1alpha1.ConditionReconciling:
+			n.Tone, d.Doing = busy, is.Message
+		case is.Status != metav1.ConditionTrue:
+			n.state = state{edgy, "Not " + strings.ToLower(n.Word)}
+		}
+		d.Conditions = append(d.Conditions, n)
+	}
+	return d
+}
+
+func memberState(c *summary, m v1alpha1.EtcdMember) state {
+	switch {
+	case c.State.Tone == off:
+		return c.State
+	case c.Count.Healthy == 0:
+		return state{off, "Not known"} // without a quorum etcd lists nobody, so nobody was asked
+	case !m.Started:
+		return state{busy, "Starts"}
+	case !m.Healthy:
+		return state{bad, "Not healthy"}
+	case m.Role == v1alpha1.RoleLearner:
+		return state{busy, "Catches up"}
+	}
+	return state{well, "Healthy"}
+}
+
+func machineState(m *v1alpha1.TalosMachine) state {
+	_, held := epoch.Held(m)
+	conditions := m.Status.Conditions
+	switch removal, ready := meta.FindStatusCondition(conditions, v1alpha1.ConditionRemoval), meta.FindStatusCondition(conditions, v1alpha1.ConditionReady); {
+	case held:
+		return state{edgy, "Held"}
+	case removal != nil:
+		return state{edgy, spaced(removal.Reason)}
+	case !m.DeletionTimestamp.IsZero():
+		return state{busy, "Being deleted"}
+	case !m.Spec.Approved:
+		return state{off, "Not approved"}
+	case ready == nil:
+		return state{off, "Not known"}
+	case ready.Reason == v1alpha1.ReasonMachineUnreachable:
+		return state{bad, "Silent"}
+	case meta.IsStatusConditionTrue(conditions, v1alpha1.ConditionRebootRequired):
+		return state{edgy, "Needs a reboot"}
+	case ready.Status != metav1.ConditionTrue:
+		return state{edgy, spaced(ready.Reason)}
+	}
+	return state{well, "Ready"}
+}
+
+func backupOf(b *v1alpha1.TalosEtcdBackup) backup {
+	out := backup{Object: b, Newest: b.Status.Snapshots[:min(len(b.Status.Snapshots), maxRecent)]}
+	if asked := b.Annotations[v1alpha1.AnnotationBackupRequested]; asked != "" && asked != b.Status.ObservedBackupRequest {
+		out.Waits = "A snapshot is asked for. " + operate.BackupWaits(b)
+	} else if c := meta.FindStatusCondition(b.Status.Conditions, v1alpha1.ConditionReady); c != nil && c.Status != metav1.ConditionTrue {
+		out.Waits = c.Message
+	}
+	return out
+}

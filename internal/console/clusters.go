@@ -1,0 +1,90 @@
+package console
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"sigs.k8s.io/controller-runtime/pkg/client"
+)
+
+// overview is the first page: all clusters, the worst first.
+type overview struct {
+	Headline, Tally string
+	// Down are the first of those without a quorum. Clusters are those that Find leaves.
+	Down, Clusters  []*summary
+	Find, Namespace string
+	Unknown         []string
+	Unattended      time.Time
+}
+
+const maxDown = 5
+
+func (s *server) clusters(r *http.Request) (*page, error) {
+	ctx, cancel := context.WithTimeout(r.Context(), readTimeout)
+	defer cancel()
+	var in inventory
+	namespace, lists := s.Namespace, []client.ObjectList{&in.etcds, &in.clusters, &in.machines, &in.backups, &in.operations}
+	err := in.read(ctx, s.kube, namespace, lists...)
+	if namespace == "" && len(in.denied) == len(lists) {
+		namespace = s.Home
+		err = in.read(ctx, s.kube, namespace, lists...)
+	}
+	if len(in.denied) == len(lists) {
+		err = fmt.Errorf("%w. Start the console with -n and a namespace of yours", in.denied[&in.etcds])
+	}
+	if err != nil {
+		return nil, err
+	}
+	o := overviewOf(&in, strings.TrimSpace(r.FormValue("find")))
+	o.Namespace, o.Unattended = namespace, s.unattended(ctx)
+	return &page{Template: "clusters", Body: o, Title: o.Headline, Live: true, data: o.Clusters}, nil
+}
+
+func overviewOf(in *inventory, find string) *overview {
+	var all []*summary
+	for i := range in.etcds.Items {
+		all = append(all, summarizeEtcd(&in.etcds.Items[i]))
+	}
+	for _, f := range in.families() {
+		all = append(all, summarizeTalos(f))
+	}
+	slices.SortFunc(all, func(a, b *summary) int {
+		return cmp.Or(cmp.Compare(a.urgency(), b.urgency()), cmp.Compare(a.Name, b.Name), cmp.Compare(a.Namespace, b.Namespace), cmp.Compare(a.Kind, b.Kind))
+	})
+	o := &overview{Clusters: []*summary{}, Find: find, Unknown: in.unknown()}
+	states := map[string]int{}
+	for _, c := range all {
+		word, _, _ := strings.Cut(c.State.Word, ",")
+		states[strings.ToLower(word)]++
+		if c.Down() && len(o.Down) < maxDown {
+			o.Down = append(o.Down, c)
+		}
+		if strings.Contains(c.Namespace+"/"+c.Name, strings.ToLower(find)) {
+			o.Clusters = append(o.Clusters, c)
+		}
+	}
+	var tally []string
+	for _, word := range slices.Backward(slices.Sorted(maps.Keys(states))) {
+		tally = append(tally, fmt.Sprintf("%d %s", states[word], word))
+	}
+	o.Tally = count(len(all), "cluster", "clusters") + ": " + strings.Join(tally, ", ")
+	switch {
+	case len(all) == 0:
+		o.Headline, o.Tally = "No clusters yet", ""
+	case len(o.Down) > 1:
+		o.Headline = fmt.Sprintf("%d clusters are not quorate", states["not quorate"])
+	case len(o.Down) == 1 || len(all) == 1 && states["quorate"] == 1:
+		o.Headline = all[0].Name + " is " + strings.ToLower(all[0].State.Word)
+	case states["quorate"] == len(all):
+		o.Headline = fmt.Sprintf("All %d clusters are quorate", len(all))
+	default:
+		o.Headline = fmt.Sprintf("%d of %s quorate", states["quorate"], count(len(all), "cluster is", "clusters are"))
+	}
+	return o
+}

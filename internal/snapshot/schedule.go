@@ -1,0 +1,25 @@
+package snapshot
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/robfig/cron/v3"
+)
+
+// horizon is how far a schedule is followed: one whose next time is further off has none,
+// such as the 30th of February.
+const horizon = 5 * 366 * 24 * time.Hour
+
+// Due is when the snapshot after that of a time is due, in UTC.
+func Due(schedule string, after time.Time) (time.Time, error) {
+	s, err := cron.ParseStandard("CRON_TZ=UTC " + schedule)
+	if err != nil {
+		return time.Time{}, fmt.Errorf("spec.schedule %q is no schedule: %w", schedule, err)
+	}
+	at := s.Next(after.UTC())
+	if at.IsZero() || at.Sub(after) > horizon {
+		return time.Time{}, fmt.Errorf("spec.schedule %q never comes", schedule)
+	}
+	return at, nil
+}
