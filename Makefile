@@ -164,9 +164,9 @@ test-nodes: ## What people do, on real nodes: containerd, kubelet, kube-proxy, D
 	@if test -s bin/nodes-missing.txt; then echo 'Left out, for this machine lacks what real nodes take:'; cat bin/nodes-missing.txt; fi
 
 .PHONY: test-upgrade
-test-upgrade: ## On real nodes too, and longer: from the released version to this one, and from kubectl to Helm
+test-upgrade: ## On real nodes too, and longer: from the released version to this one, from kubectl to Helm, and docs/install.md line by line
 	@echo '== upgrade: from the released version to this one'
-	cd test && QUORATE_NODES=require go test -count=1 -v -tags upgrade -timeout 30m -run 'Upgrade|Helm' ./nodes
+	cd test && QUORATE_NODES=require go test -count=1 -v -tags upgrade -timeout 30m -run 'Upgrade|Helm|Manual' ./nodes
 
 # `make soak SOAK_FOR=10m QUORATE_CHAOS_SEED=1` repeats a run, and for how long.
 SOAK_FOR ?= 1h
