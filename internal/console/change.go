@@ -30,8 +30,9 @@ type question struct {
 	// Errors say why a choice was not carried out.
 	Errors []string `json:"errors,omitempty"`
 
-	Path string `json:"-"`
-	Back link   `json:"-"`
+	Namespace string `json:"-"`
+	Path      string `json:"-"`
+	Back      link   `json:"-"`
 }
 
 type choice struct {
@@ -65,7 +66,7 @@ func change[T any, O interface {
 		for _, c := range q.Choices {
 			shown = append(shown, c.change.Effect...)
 		}
-		q.Path, q.Back, q.Seen = r.URL.Path, pageOf(o), fmt.Sprintf("%.8x", sha256.Sum256(shown))
+		q.Namespace, q.Path, q.Back, q.Seen = o.GetNamespace(), r.URL.Path, pageOf(o), fmt.Sprintf("%.8x", sha256.Sum256(shown))
 		p := &page{Template: "change", Body: q, Title: q.Title, Trail: []link{q.Back}, data: q}
 		if r.Method == http.MethodPost {
 			if p.status, err = q.answer(r, s.kube); err == nil {

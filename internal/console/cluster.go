@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"slices"
 	"strings"
-	"time"
 
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -30,7 +29,7 @@ type details struct {
 	Conditions []need
 	Events     []entry
 	Unknown    []string
-	Unattended time.Time
+	Doubt      doubt
 	// Doing tells more of what is on its way, and Running leads to it.
 	Doing, Running string
 
@@ -123,7 +122,7 @@ func (s *server) clusterPage(ctx context.Context, d *details, objects ...client.
 	if d.Events, err = s.events(ctx, objects...); err != nil {
 		d.Unknown = append(d.Unknown, err.Error()+".")
 	}
-	d.Unattended = s.unattended(ctx)
+	d.Doubt = s.doubt(ctx)
 	return &page{
 		Template: "cluster", Body: d, Title: d.Name + ": " + strings.ToLower(d.State.Word), Trail: []link{{Text: d.Name}},
 		Live: true, data: operate.AsData(objects[0]),

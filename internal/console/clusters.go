@@ -8,7 +8,6 @@ import (
 	"net/http"
 	"slices"
 	"strings"
-	"time"
 
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
@@ -20,7 +19,7 @@ type overview struct {
 	Down, Clusters  []*summary
 	Find, Namespace string
 	Unknown         []string
-	Unattended      time.Time
+	Doubt           doubt
 }
 
 const maxDown = 5
@@ -42,7 +41,7 @@ func (s *server) clusters(r *http.Request) (*page, error) {
 		return nil, err
 	}
 	o := overviewOf(&in, strings.TrimSpace(r.FormValue("find")))
-	o.Namespace, o.Unattended = namespace, s.unattended(ctx)
+	o.Namespace, o.Doubt = namespace, s.doubt(ctx)
 	return &page{Template: "clusters", Body: o, Title: o.Headline, Live: true, data: o.Clusters}, nil
 }
 

@@ -41,6 +41,7 @@ var formats = template.FuncMap{
 	"bytes":   func(n int64) string { return humanize.IBytes(uint64(max(0, n))) },
 	"number":  func(n int64) string { return strings.ReplaceAll(humanize.Comma(n), ",", "\u00a0") },
 	"count":   count,
+	"flags":   func(command string) []string { return strings.Split(command, " --") },
 	"path":    pathOf,
 }
 

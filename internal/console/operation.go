@@ -147,7 +147,7 @@ func progressOf(s *sight) *progress {
 		}
 	}
 	if _, err := operate.Release(op); err == nil && s.apiErr == nil {
-		p.Needs = append(p.Needs, need{state: state{edgy, "It waits for your word"}, Act: link{"Release it…", pathOf(op) + "/release"}})
+		p.Needs = append(p.Needs, need{state: state{edgy, "It goes on only when you release it"}, Act: link{"Release it…", pathOf(op) + "/release"}})
 	}
 	if !known {
 		p.State, p.Message, p.Steps, p.Nodes = state{off, "How far it is cannot be seen just now"}, "", nil, nil

@@ -148,13 +148,19 @@ func (s *server) events(ctx context.Context, objects ...client.Object) (out []en
 // unattendedAfter leaves room for a change of the leading manager, and for clocks that differ.
 const unattendedAfter = 2 * time.Minute
 
-// unattended returns since when no manager keeps the statuses up to date. It is zero if one does,
-// and for somebody who may not read the managers' lease.
-func (s *server) unattended(ctx context.Context) time.Time {
-	var election coordinationv1.Lease
-	err := s.kube.Get(ctx, client.ObjectKey{Namespace: s.Installation, Name: lease.Election}, &election)
+// doubt says why the statuses that the API has may be old. It is zero if nothing speaks for that.
+type doubt struct {
+	// Rewinds lead to restores that have put the API back, and whose controller has not returned.
+	Rewinds []link
+	// Unattended is since when no manager has run, for somebody who may read their lease.
+	Unattended time.Time
+}
+
+func (s *server) doubt(ctx context.Context) doubt {
+	d, election := doubt{Rewinds: s.outages(false)}, &coordinationv1.Lease{}
+	err := s.kube.Get(ctx, client.ObjectKey{Namespace: s.Installation, Name: lease.Election}, election)
 	if renewed := election.Spec.RenewTime; err == nil && renewed != nil && now().Sub(renewed.Time) > unattendedAfter {
-		return renewed.Time
+		d.Unattended = renewed.Time
 	}
-	return time.Time{}
+	return d
 }

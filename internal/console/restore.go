@@ -21,6 +21,7 @@ import (
 // shelf is the first step of the restore dialog: the snapshots to choose from.
 type shelf struct {
 	Cluster   link
+	Namespace string
 	Snapshots []operate.Snapshot
 	Suggested operate.Snapshot
 	// Older is how many more there are.
@@ -56,7 +57,7 @@ func (s *server) chooseSnapshot(r *http.Request) (*page, error) {
 		return nil, err
 	}
 	all := newestFirst(f.backups)
-	shown := shelf{Cluster: pageOf(f.cluster), Snapshots: all, Suggested: suggested(all), Unknown: unknown}
+	shown := shelf{Cluster: pageOf(f.cluster), Namespace: f.cluster.Namespace, Snapshots: all, Suggested: suggested(all), Unknown: unknown}
 	if len(all) > maxShelf && !r.URL.Query().Has("all") {
 		shown.Snapshots, shown.Older = all[:maxShelf], len(all)-maxShelf
 	}

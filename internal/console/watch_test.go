@@ -194,6 +194,14 @@ func TestStatusesWithoutAManagerAreCalledOld(t *testing.T) {
 			}
 			<-time.After(unattendedAfter)
 		}
+		// A rewind brings an old lease back too.
+		s.watch(operationAt(nil), sourcesOf(func() moment { return moment{api: apierrors.NewNotFound(schema.GroupResource{}, "rewind")} }))
+		if got := page.soon("content"); strings.Contains(got, "No manager") || !strings.Contains(got, "Watch the restore") {
+			t.Errorf("after a rewind: %s", got)
+		}
+		if got := s.troubleOf(errSlow); got.Tone != busy {
+			t.Errorf("an API that is silent in a restore is %+v", got)
+		}
 	})
 }
 

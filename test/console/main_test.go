@@ -188,6 +188,7 @@ func (s scene) paused(b *v1alpha1.TalosEtcdBackup, why string) *v1alpha1.TalosOp
 	name := b.Spec.ClusterRef.Name
 	op := operate.RestoreOf(restoreplan.Request{}, &restoreplan.Plan{Namespace: s.namespace, Cluster: name, ConfirmName: name, Backup: b.Name, Snapshot: b.Status.Snapshots[0].Name}, time.Now())
 	op.Status = v1alpha1.TalosOperationStatus{Phase: v1alpha1.PhasePaused, FailureReason: why, EtcdRestore: &v1alpha1.EtcdRestoreStatus{Step: v1alpha1.StepWiping}}
+	op.Status.Conditions = []metav1.Condition{condition(v1alpha1.ConditionStalled, metav1.ConditionTrue, v1alpha1.ReasonRestorePaused, why)}
 	s.has(op)
 	return op
 }

@@ -194,6 +194,24 @@ func TestRefusedDeletionLeavesTheMachineProtected(t *testing.T) {
 	}
 }
 
+func TestViewerOfOneNamespace(t *testing.T) {
+	const bob = "bob@example.com"
+	tab, s := browser.Open(t), scene{t, metav1.NamespaceDefault}
+	s.etcd("orders", 3, 3)
+	access, err := shared.Access(world.Admin)
+	must(t, err)
+	tab.Go(browser.StartConsole(t, shared.Binary, access.Kubeconfig, "--as", bob).Link())
+	tab.Reads("Start the console with -n")
+	_, err = shared.Kubectl(t.Context(), world.Admin, "", "create", "rolebinding", "bob", "--clusterrole=quorate-viewer", "--user="+bob)
+	must(t, err)
+	tab.Reads("In namespace default, 1 cluster")
+	tab.Enter("orders")
+	tab.Reads("Not known events is forbidden")
+	tab.Enter("Scale")
+	tab.Press(input.ArrowUp)
+	tab.Reads("5 2 Refused", `cannot patch resource "etcds/scale"`)
+}
+
 func TestDataIsTheCommandLines(t *testing.T) {
 	s := newScene(t, "data")
 	_, b := s.talos("factory", 3, 5)

@@ -1,0 +1,32 @@
+package console
+
+import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/operate"
+	"github.com/quorate/quorate/internal/restoreplan"
+)
+
+func TestOldPlanIsNotOrdered(t *testing.T) {
+	s := testServer(t)
+	p := &planning{Path: "/plans/", done: make(chan struct{}), plan: &restoreplan.Plan{}, ended: now().Add(-planLasts - time.Second)}
+	close(p.done)
+	s.plans = append(s.plans, p)
+	got, err := s.order(httptest.NewRequest(http.MethodPost, "/", nil))
+	if err != nil || p.ordered != nil || !strings.Contains(fmt.Sprint(got.data), "More would be lost") {
+		t.Errorf("got %+v, %v", got, err)
+	}
+}
+
+func TestUndoSnapshotIsNotSuggested(t *testing.T) {
+	all := []operate.Snapshot{{Snapshot: v1alpha1.Snapshot{Name: "newest", UndoOf: "rewind"}}, {Snapshot: v1alpha1.Snapshot{Name: "older"}}}
+	if got := suggested(all).Name; got != "older" {
+		t.Errorf("got %q", got)
+	}
+}
