@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	appsv1 "k8s.io/api/apps/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
@@ -121,7 +122,7 @@ func (c *cycle) running() guard.Running {
 	}
 	members := c.etcd.Status.Members
 	if c.view != nil {
-		members = etcdclient.Continued(etcdclient.StatusOf(c.view.Members, maxMembers), members, c.now())
+		members = etcdclient.Continued(etcdclient.StatusOf(c.view.Members, maxMembers), members, metav1.Time{}) // only versions are read
 	}
 	for _, m := range members {
 		if release := guard.ReleaseOf(string(m.Version)); release.Known() {
