@@ -95,7 +95,7 @@ func TestBundleOfAnotherCluster(t *testing.T) {
 	f.count(1)
 	f.keys(other.Bundle())
 	must(t, f.deleteAs(controller, "cp-3")) // admission goes by a report that ends with the bundle
-	f.removal("cp-3", v1alpha1.ReasonEtcdMemberRemovalFailed, "the certificates are of another authority")
+	f.removal("cp-3", v1alpha1.ReasonEtcdMemberRemovalFailed, "it is of another Talos cluster")
 	f.nothingHappens()
 	f.keys(f.talos.Bundle())
 	f.gone("cp-3")

@@ -95,7 +95,7 @@ var machines = Section{
 		{
 			Name: "the ill one called healthy by a stranger", As: Admin,
 			Command: `kubectl patch taloscluster/factory --subresource=status --type=merge -p '{"status":{"members":[]}}'`,
-			Want:    refused("cluster-status-is-ours", "Writing members, lock, clusterID, removedMembers or restoreEpoch of factory", "Heal or change the cluster instead"),
+			Want:    refused("cluster-status-is-ours", "Writing members, lock, clusterID, talosClusterID, removedMembers, restoreEpoch or restoreMarker of factory", "Heal or change the cluster instead"),
 		},
 		{Name: "the ill one goes", Command: "kubectl delete talosmachine cp-2", Want: allowed("deleted")},
 		{Name: "one of two healthy ones goes", Before: []Action{twoVoters}, Command: "kubectl delete talosmachine cp-3", Want: allowed("deleted")},
