@@ -17,6 +17,10 @@ import (
 
 // Kubelets plays all nodes. Its methods may be called from several goroutines.
 type Kubelets struct {
+	// Warns has a pod that is gone from the API sent SIGTERM two seconds before it is killed, which
+	// is the least that a real kubelet gives. Without it such a pod ends as in a crash.
+	Warns atomic.Bool
+
 	options Options
 	client  kubernetes.Interface
 	block   *block

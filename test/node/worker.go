@@ -157,12 +157,16 @@ func (w *worker) grace() time.Duration {
 }
 
 // terminate ends the containers, sidecars last and in reverse. A pod that is gone
-// from the API has no more time.
+// from the API has no more time, unless the kubelet warns it.
 func (w *worker) terminate() {
 	ctx, cancel := context.WithTimeout(w.k.ctx, w.grace())
 	defer cancel()
 	go func() {
-		if w.k.bell.until(ctx, w.gone) {
+		switch {
+		case !w.k.bell.until(ctx, w.gone):
+		case w.k.Warns.Load():
+			time.AfterFunc(2*time.Second, cancel)
+		default:
 			cancel()
 		}
 	}()

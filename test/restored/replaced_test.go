@@ -25,6 +25,7 @@ func TestCrashMatrixOfReplacedPods(t *testing.T) {
 		cancel()
 		if h := <-seen; !h.takenAt.IsZero() {
 			takeovers++
+			t.Logf("restore %d was taken over with %s of the hold left; given up: %t", n, h.heldUntil.Sub(h.takenAt).Round(time.Second), h.givenUp)
 			if !h.givenUp && !h.takenAt.Before(h.heldUntil) {
 				t.Errorf("restore %d was taken over at %s, after the hold had run out at %s", n, h.takenAt, h.heldUntil)
 			}
@@ -37,8 +38,10 @@ func TestCrashMatrixOfReplacedPods(t *testing.T) {
 }
 
 func replacePod(t *testing.T) {
-	old, _, _, err := shared.Manager()
+	old, _, kubelet, err := shared.Manager()
 	must(t, err)
+	kubelet.Warns.Store(true)
+	t.Cleanup(func() { kubelet.Warns.Store(false) })
 	must(t, shared.DeletePod(within(t)))
 	until(t, "another pod", func() bool { now, _, _, err := shared.Manager(); return err == nil && now != old })
 	must(t, shared.ManagerReady(within(t)))
