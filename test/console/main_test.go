@@ -105,8 +105,8 @@ func ago(minutes time.Duration) metav1.Time {
 	return metav1.NewTime(time.Now().Add(-minutes * time.Minute))
 }
 
-func condition(kind string, is metav1.ConditionStatus, reason, message string) metav1.Condition {
-	return metav1.Condition{Type: kind, Status: is, Reason: reason, Message: message, LastTransitionTime: ago(25)}
+func condition(kind, reason, message string) metav1.Condition {
+	return metav1.Condition{Type: kind, Status: metav1.ConditionTrue, Reason: reason, Message: message, LastTransitionTime: ago(25)}
 }
 
 // voters are the members of a cluster, and its condition Quorate.
@@ -121,7 +121,7 @@ func voters(name string, healthy, all int) (members []v1alpha1.EtcdMember, _ []m
 		}
 	}
 	n := guard.Count{Voters: all, Healthy: healthy, Quorum: guard.Quorum(all)}
-	quorate := condition(v1alpha1.ConditionQuorate, metav1.ConditionTrue, v1alpha1.ReasonQuorate, n.String()+".")
+	quorate := condition(v1alpha1.ConditionQuorate, v1alpha1.ReasonQuorate, n.String()+".")
 	if !n.Quorate() {
 		quorate.Status, quorate.Reason = metav1.ConditionFalse, v1alpha1.ReasonNoQuorum
 	}
@@ -175,7 +175,7 @@ func (s scene) talos(name string, healthy int, backedUp time.Duration) (*v1alpha
 func (s scene) machine(cluster, name string, role v1alpha1.MachineRole, answers bool) *v1alpha1.TalosMachine {
 	host := shared.Client().CoreV1().RESTClient().Get().URL().Hostname()
 	m := &v1alpha1.TalosMachine{ObjectMeta: s.named(name), Spec: v1alpha1.TalosMachineSpec{ClusterRef: v1alpha1.LocalRef{Name: cluster}, Role: role, Endpoint: host, Approved: true}}
-	m.Status.Conditions = []metav1.Condition{condition(v1alpha1.ConditionReady, metav1.ConditionTrue, v1alpha1.ReasonAsAsked, "")}
+	m.Status.Conditions = []metav1.Condition{condition(v1alpha1.ConditionReady, v1alpha1.ReasonAsAsked, "")}
 	if !answers {
 		m.Status.Conditions[0].Status, m.Status.Conditions[0].Reason = metav1.ConditionFalse, v1alpha1.ReasonMachineUnreachable
 	}
@@ -188,7 +188,7 @@ func (s scene) paused(b *v1alpha1.TalosEtcdBackup, why string) *v1alpha1.TalosOp
 	name := b.Spec.ClusterRef.Name
 	op := operate.RestoreOf(restoreplan.Request{}, &restoreplan.Plan{Namespace: s.namespace, Cluster: name, ConfirmName: name, Backup: b.Name, Snapshot: b.Status.Snapshots[0].Name}, time.Now())
 	op.Status = v1alpha1.TalosOperationStatus{Phase: v1alpha1.PhasePaused, FailureReason: why, EtcdRestore: &v1alpha1.EtcdRestoreStatus{Step: v1alpha1.StepWiping}}
-	op.Status.Conditions = []metav1.Condition{condition(v1alpha1.ConditionStalled, metav1.ConditionTrue, v1alpha1.ReasonRestorePaused, why)}
+	op.Status.Conditions = []metav1.Condition{condition(v1alpha1.ConditionStalled, v1alpha1.ReasonRestorePaused, why)}
 	s.has(op)
 	return op
 }

@@ -36,7 +36,7 @@ func TestPages(t *testing.T) {
 	op := s.paused(late, "harbour-2 has not come back within 60 minutes.")
 	s.talos("factory", 3, 9)
 	worker := s.machine("factory", "worker-3", v1alpha1.MachineWorker, true)
-	worker.Status.Conditions = append(worker.Status.Conditions, condition(v1alpha1.ConditionRebootRequired, metav1.ConditionTrue, "ConfigurationStaged", "It has stored another configuration than it runs with."))
+	worker.Status.Conditions = append(worker.Status.Conditions, condition(v1alpha1.ConditionRebootRequired, "ConfigurationStaged", "It has stored another configuration than it runs with."))
 	s.reports(worker)
 	s.event(worker, "It needs a reboot.")
 
