@@ -98,9 +98,10 @@ func (s *server) talosCluster(r *http.Request) (*page, error) {
 		objects, d.Machines = append(objects, &m), append(d.Machines, machine{&m, machineState(&m), controlplane.Address(&m)})
 	}
 	slices.SortStableFunc(d.Machines, func(a, b machine) int { return cmp.Compare(a.State.Tone, b.State.Tone) })
+	newest := suggested(newestFirst(f.backups))
 	for _, b := range f.backups {
 		objects, d.Backups = append(objects, &b), append(d.Backups, backupOf(&b))
-		if newest := suggested(newestFirst(f.backups)); newest.Backup == b.Name {
+		if newest.Backup == b.Name {
 			d.Recover = restoreplan.RecoveryOf(&b, newest.Name, f.machines).Command()
 		}
 	}
