@@ -26,6 +26,9 @@ cases:
   old: {spec: {replicas: 3}}
   patch: {spec: {etcd: {bootstrapWithExistingCluster: null}}}
   expect: allow
+- name: woken by the same change, before a member of its own has the data
+  patch: {spec: {replicas: 3, etcd: {bootstrapWithExistingCluster: null}}}
+  expect: {verdict: deny, also: [one-change-at-a-time]}
 - name: a member that has not joined
   old: {status: {bootstrapWithExistingClusterMembers: [{name: src-0, peerURLs: ['https://src-0.example.com:2380']}]}}
   patch: {spec: {etcd: {bootstrapWithExistingCluster: {members: [{name: src-0, peerURLs: ['https://src-0.example.com:2380']}]}}}}
