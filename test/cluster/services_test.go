@@ -131,7 +131,8 @@ func TestTheAPIServerReachesServicesByName(t *testing.T) {
 
 func TestTheProxyRefusesWhatIsNoService(t *testing.T) {
 	for _, c := range []struct{ address, want string }{
-		{"10.0.0.254:443", "find the Service at 10.0.0.254:443: 0 Services have this address"},
+		// The network's own address: any other one may have gone to a Service of another test.
+		{"10.0.0.0:443", "find the Service at 10.0.0.0:443: 0 Services have this address"},
 		{"nonsense", "find the Service at nonsense: address nonsense: missing port in address"},
 		{"10.0.0.1:443", "service default/kubernetes: no backends"},
 	} {

@@ -28,9 +28,11 @@ func etcdOf(t *testing.T, n *Node) *clientv3.Client {
 	return c
 }
 
+// remove asks once. A call can stay without an answer while the removed etcd restarts,
+// so its deadline leaves the caller time to ask again.
 func remove(t *testing.T, via *Node, id uint64) error {
 	t.Helper()
-	return admin(t, via).EtcdRemoveMemberByID(within(t, time.Minute), &machine.EtcdRemoveMemberByIDRequest{MemberId: id})
+	return admin(t, via).EtcdRemoveMemberByID(within(t, 10*time.Second), &machine.EtcdRemoveMemberByIDRequest{MemberId: id})
 }
 
 // evicted removes a member until it is not found any more, and answers that error. A
