@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/conditions"
 	"github.com/quorate/quorate/internal/snapshot"
@@ -14,23 +12,23 @@ import (
 )
 
 // snapshot takes one if it is due, and says so first: it may take minutes.
-func (c *cycle) snapshot(ctx context.Context) error {
+func (c *backupCycle) snapshot(ctx context.Context) error {
 	if !c.wanted {
 		return nil
 	}
 	if wait := c.waits(c.backup.UID).until().Sub(c.Clock.Now()); wait > 0 {
-		c.soon(wait)
+		c.AgainWithin(wait)
 		return nil
 	}
 	if now := c.Clock.Now(); c.seen.has(snapshot.SnapshotName(now)) {
 		if c.seen.crowded(now) {
 			return c.stop(trouble{v1alpha1.ReasonStoreUnusable, "No snapshot can be taken: the store has objects by the names of all that could be taken within the next minute. Somebody else put them there: remove them.", true})
 		}
-		c.soon(soonest) // names tell seconds apart
+		c.AgainWithin(soonest) // names tell seconds apart
 		return nil
 	}
-	c.set(v1alpha1.ConditionReconciling, metav1.ConditionTrue, v1alpha1.ReasonInProgress, fmt.Sprintf("Taking a snapshot of TalosCluster %s.", c.cluster.Name))
-	if err := c.persist(ctx); err != nil {
+	c.SetCondition(v1alpha1.ConditionReconciling, true, v1alpha1.ReasonInProgress, fmt.Sprintf("Taking a snapshot of TalosCluster %s.", c.cluster.Name))
+	if err := c.WriteStatus(ctx); err != nil {
 		return err
 	}
 	began := c.Clock.Now()
@@ -38,7 +36,7 @@ func (c *cycle) snapshot(ctx context.Context) error {
 	c.tried(c.backup.UID, c.Clock.Now(), err)
 	c.Metrics.took(c.backup, c.Clock.Since(began), err)
 	if err != nil {
-		c.soon(c.waits(c.backup.UID).until().Sub(c.Clock.Now()))
+		c.AgainWithin(c.waits(c.backup.UID).until().Sub(c.Clock.Now()))
 		return c.notTaken(err)
 	}
 	c.log.Info("took a snapshot", "name", meta.Name, "revision", meta.Revision, "bytes", meta.Size)
@@ -50,17 +48,17 @@ func (c *cycle) snapshot(ctx context.Context) error {
 
 // taken says at once that a snapshot was taken, and which request it answers: whatever
 // fails afterwards, it is not taken again.
-func (c *cycle) taken(ctx context.Context, meta snapshot.Meta) error {
+func (c *backupCycle) taken(ctx context.Context, meta snapshot.Meta) error {
 	c.seen.add(Entry{Meta: meta})
 	c.remember()
 	if c.requested != "" {
 		c.answered(c.backup.UID, c.requested)
 		c.backup.Status.ObservedBackupRequest = c.requested
 	}
-	return c.persist(ctx)
+	return c.WriteStatus(ctx)
 }
 
-func (c *cycle) failedOrNil(err error) error {
+func (c *backupCycle) failedOrNil(err error) error {
 	if err == nil {
 		return nil
 	}
@@ -68,7 +66,7 @@ func (c *cycle) failedOrNil(err error) error {
 }
 
 // notTaken notes why; nothing is pruned for want of a newer one.
-func (c *cycle) notTaken(err error) error {
+func (c *backupCycle) notTaken(err error) error {
 	if t, ok := judge(err); ok {
 		return c.stop(t)
 	}

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
@@ -37,15 +36,15 @@ func (c Catalog) vanished(listed []v1alpha1.Snapshot, retention int) (names []st
 
 // compare notes which snapshots are gone since the status was written. That says nothing
 // where the spec has changed since, which may name another store.
-func (c *cycle) compare() {
-	if was := c.before.Status; was.ObservedGeneration == c.backup.Generation {
+func (c *backupCycle) compare() {
+	if was := c.Stored.Status; was.ObservedGeneration == c.backup.Generation {
 		c.vanished = c.seen.vanished(was.Snapshots, int(c.backup.Spec.Retention))
 		c.left = c.seen.newest(c.Clock.Now())
 	}
 }
 
 // remember writes down what is in the store, for what becomes of it there.
-func (c *cycle) remember() {
+func (c *backupCycle) remember() {
 	s := &c.backup.Status
 	s.Snapshots = c.seen.snapshots()
 	if s.SignedSince == nil && slices.ContainsFunc(s.Snapshots, func(s v1alpha1.Snapshot) bool { return s.Signed }) {
@@ -55,7 +54,7 @@ func (c *cycle) remember() {
 }
 
 // altered sets the conditions about what others did in the store.
-func (c *cycle) altered() {
+func (c *backupCycle) altered() {
 	all := &c.backup.Status.Conditions
 	if c.seen != nil {
 		c.changedInStore(v1alpha1.ConditionSnapshotsUnproved, unprovedText(c.seen.Unproved))
@@ -64,19 +63,19 @@ func (c *cycle) altered() {
 	}
 	if len(c.vanished) > 0 {
 		meta.RemoveStatusCondition(all, v1alpha1.ConditionSnapshotsVanished) // its time begins anew
-		c.set(v1alpha1.ConditionSnapshotsVanished, metav1.ConditionTrue, v1alpha1.ReasonRemovedFromStore, vanishedText(c.vanished, c.left))
+		c.SetCondition(v1alpha1.ConditionSnapshotsVanished, true, v1alpha1.ReasonRemovedFromStore, vanishedText(c.vanished, c.left))
 	} else if was := meta.FindStatusCondition(*all, v1alpha1.ConditionSnapshotsVanished); was != nil && c.Clock.Since(was.LastTransitionTime.Time) >= vanishedFor {
 		meta.RemoveStatusCondition(all, v1alpha1.ConditionSnapshotsVanished)
 	}
 }
 
 // changedInStore sets a condition, or removes it where there is nothing to say.
-func (c *cycle) changedInStore(kind, text string) {
+func (c *backupCycle) changedInStore(kind, text string) {
 	if text == "" {
 		meta.RemoveStatusCondition(&c.backup.Status.Conditions, kind)
 		return
 	}
-	c.set(kind, metav1.ConditionTrue, v1alpha1.ReasonChangedInStore, text)
+	c.SetCondition(kind, true, v1alpha1.ReasonChangedInStore, text)
 }
 
 func markerText(doubt error) string {
@@ -116,14 +115,13 @@ func some(names []string) string {
 	return text
 }
 
-// tellAltered tells of what the conditions say anew.
-func (c *cycle) tellAltered(was []metav1.Condition) {
+// warnOfAltered warns of what the conditions say anew.
+func (c *backupCycle) warnOfAltered(was []metav1.Condition) {
 	for _, kind := range []string{v1alpha1.ConditionSnapshotsUnproved, v1alpha1.ConditionMarkerUnproved, v1alpha1.ConditionSnapshotsVanished} {
-		before, is := meta.FindStatusCondition(was, kind), meta.FindStatusCondition(c.backup.Status.Conditions, kind)
+		before, is := meta.FindStatusCondition(was, kind), c.Condition(kind)
 		if is == nil || before != nil && before.Message == is.Message {
 			continue
 		}
-		c.log.Info(is.Message, "reason", kind)
-		c.Events.Eventf(c.backup, nil, corev1.EventTypeWarning, kind, "Reconcile", "%s", conditions.Cut(is.Message, conditions.MaxNote))
+		c.Warn(kind, is.Message)
 	}
 }

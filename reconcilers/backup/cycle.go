@@ -16,15 +16,15 @@ import (
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/internal/talos"
+	"github.com/quorate/quorate/reconcilers/cycle"
 )
 
-// cycle is one reconcile of one backup: what was read, and what is to be said.
-type cycle struct {
+// backupCycle is one reconcile of one backup: what was read, and what is to be said.
+type backupCycle struct {
 	*Reconciler
+	cycle.Frame[*v1alpha1.TalosEtcdBackup]
 	log    logr.Logger
 	backup *v1alpha1.TalosEtcdBackup
-	before *v1alpha1.TalosEtcdBackup // as it was read or last written
-	again  time.Duration
 
 	cluster  *v1alpha1.TalosCluster
 	bundle   *talos.Bundle
@@ -48,31 +48,27 @@ type cycle struct {
 	trouble *trouble
 }
 
+func (r *Reconciler) newCycle(backup *v1alpha1.TalosEtcdBackup) *backupCycle {
+	log := r.Log.WithValues("talosetcdbackup", backup.Namespace+"/"+backup.Name)
+	frame := cycle.New(backup, cycle.Options{Client: r.Client, Events: r.Events, Clock: r.Clock, Log: log, Action: "Reconcile", Soonest: soonest})
+	return &backupCycle{Reconciler: r, Frame: frame, log: log, backup: backup}
+}
+
 // trouble is what stands in the way. What is for a person to heal stalls the backup.
 type trouble struct {
 	reason, text string
 	stalls       bool
 }
 
-func (c *cycle) hold(b *v1alpha1.TalosEtcdBackup) { c.backup, c.before = b, b.DeepCopy() }
-
-// soon asks for another look after a time; the shortest wish wins.
-func (c *cycle) soon(d time.Duration) {
-	d = max(d, soonest)
-	if c.again == 0 || d < c.again {
-		c.again = d
-	}
-}
-
 // stop notes what stands in the way, and ends the steps.
-func (c *cycle) stop(t trouble) error {
+func (c *backupCycle) stop(t trouble) error {
 	c.trouble = &t
-	c.soon(unwell)
-	return errOver
+	c.AgainWithin(unwell)
+	return cycle.ErrOver
 }
 
 // observe reads what the cluster is, and opens the store.
-func (c *cycle) observe(ctx context.Context) error {
+func (c *backupCycle) observe(ctx context.Context) error {
 	name := types.NamespacedName{Namespace: c.backup.Namespace, Name: c.backup.Spec.ClusterRef.Name}
 	c.cluster = &v1alpha1.TalosCluster{}
 	err := c.Live.Get(ctx, name, c.cluster)
@@ -96,7 +92,7 @@ func (c *cycle) observe(ctx context.Context) error {
 }
 
 // failed notes an error that has a reason, and gives back one that has none.
-func (c *cycle) failed(err error) error {
+func (c *backupCycle) failed(err error) error {
 	if t, ok := judge(err); ok {
 		return c.stop(t)
 	}
@@ -105,7 +101,7 @@ func (c *cycle) failed(err error) error {
 
 // catalog reads what is in the store. While a restore's marker is there, nothing is
 // written: etcd may be away, or be another one soon.
-func (c *cycle) catalog(ctx context.Context) error {
+func (c *backupCycle) catalog(ctx context.Context) error {
 	if err := c.look(ctx); err != nil {
 		return c.failed(err)
 	}
@@ -115,7 +111,7 @@ func (c *cycle) catalog(ctx context.Context) error {
 
 // unmarked ends the steps while a restore's marker is there. One that is not obeyed is told,
 // and stops no snapshot: else whoever writes to the store could end all backups with it.
-func (c *cycle) unmarked(ctx context.Context) error {
+func (c *backupCycle) unmarked(ctx context.Context) error {
 	_, _, err := restore.Markers{Store: c.store, Key: c.keys.Key, Cluster: c.cluster}.Load(ctx)
 	c.markerDoubt = nil
 	switch {
@@ -126,13 +122,13 @@ func (c *cycle) unmarked(ctx context.Context) error {
 		return nil
 	case restore.Unusable(err):
 		c.markerDoubt = err
-		c.soon(unwell)
+		c.AgainWithin(unwell)
 		return nil
 	}
 	return c.failed(err)
 }
 
-func (c *cycle) look(ctx context.Context) error {
+func (c *backupCycle) look(ctx context.Context) error {
 	of := ownerOf(c.backup, c.keys)
 	seen, known, err := read(ctx, c.store, of, c.metas.take(c.backup.UID, of))
 	if err != nil {
@@ -147,7 +143,7 @@ func (c *cycle) look(ctx context.Context) error {
 const maxRequest = 253
 
 // due decides whether a snapshot is to be taken now.
-func (c *cycle) due(context.Context) error {
+func (c *backupCycle) due(context.Context) error {
 	now := c.Clock.Now()
 	after := c.seen.latest(now)
 	if created := c.backup.CreationTimestamp.Time; created.After(after) {

@@ -12,12 +12,13 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/conditions"
 	"github.com/quorate/quorate/internal/store"
+	"github.com/quorate/quorate/reconcilers/cycle"
 )
 
 // prune removes the oldest beyond the retention, and what has not been whole for a day.
 // An error of it is told until it is over, and tried again with growing pauses; no
 // snapshot is put off by it.
-func (c *cycle) prune(ctx context.Context) error {
+func (c *backupCycle) prune(ctx context.Context) error {
 	was := c.stuckAt(c.backup.UID)
 	if was.patience.until().After(c.Clock.Now()) {
 		return c.stuck(was)
@@ -26,7 +27,7 @@ func (c *cycle) prune(ctx context.Context) error {
 	if ctx.Err() != nil {
 		return errors.Join(ctx.Err(), err) // it is no word on the store
 	}
-	if errors.Is(err, errOver) {
+	if errors.Is(err, cycle.ErrOver) {
 		return err
 	}
 	if err != nil {
@@ -42,7 +43,7 @@ func (c *cycle) prune(ctx context.Context) error {
 
 // remove tells how many snapshots are gone. Of one that goes, what lies beside it goes
 // first: it is not listed from then on, and what is left is a leftover.
-func (c *cycle) remove(ctx context.Context) (gone int, err error) {
+func (c *backupCycle) remove(ctx context.Context) (gone int, err error) {
 	now := c.Clock.Now()
 	surplus, leftovers := c.seen.surplus(int(c.backup.Spec.Retention), now), c.seen.leftovers(now)
 	if len(surplus)+len(leftovers) == 0 {
@@ -76,7 +77,7 @@ func (c *cycle) remove(ctx context.Context) (gone int, err error) {
 
 // ordered are the snapshots that operations of the cluster name which are not at their
 // end.
-func (c *cycle) ordered(ctx context.Context) (map[string]bool, error) {
+func (c *backupCycle) ordered(ctx context.Context) (map[string]bool, error) {
 	all := &v1alpha1.TalosOperationList{}
 	if err := c.Live.List(ctx, all, client.InNamespace(c.backup.Namespace)); err != nil {
 		return nil, fmt.Errorf("list TalosOperations: %w", err)
@@ -92,7 +93,7 @@ func (c *cycle) ordered(ctx context.Context) (map[string]bool, error) {
 
 // sweep frees what writers left that died. It needs a right of its own, and nothing but
 // room depends on it.
-func (c *cycle) sweep(ctx context.Context) {
+func (c *backupCycle) sweep(ctx context.Context) {
 	s, ok := c.store.(store.Sweeper)
 	if !ok || !c.wanted {
 		return
@@ -103,7 +104,7 @@ func (c *cycle) sweep(ctx context.Context) {
 }
 
 // removeLeftover removes it as it was seen: another one may be written by that name.
-func (c *cycle) removeLeftover(ctx context.Context, o store.Info) error {
+func (c *backupCycle) removeLeftover(ctx context.Context, o store.Info) error {
 	c.log.Info("removing what is not whole", "name", o.Name, "since", o.Modified.UTC().Format(time.RFC3339))
 	err := c.store.Remove(ctx, o.Name, o.Version)
 	if errors.Is(err, store.ErrChanged) {
@@ -120,13 +121,13 @@ type stuck struct {
 
 // stuck says what stands in the way, and asks for the next attempt. What is due comes in
 // its time.
-func (c *cycle) stuck(s stuck) error {
+func (c *backupCycle) stuck(s stuck) error {
 	c.trouble = &s.trouble
-	c.soon(s.patience.until().Sub(c.Clock.Now()))
+	c.AgainWithin(s.patience.until().Sub(c.Clock.Now()))
 	if c.waits(c.backup.UID).failures == 0 {
-		c.soon(c.dueAt.Sub(c.Clock.Now()))
+		c.AgainWithin(c.dueAt.Sub(c.Clock.Now()))
 	}
-	return errOver
+	return cycle.ErrOver
 }
 
 // unpruned is what an error of removing means.

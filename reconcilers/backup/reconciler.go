@@ -3,7 +3,6 @@ package backup
 import (
 	"context"
 	"errors"
-	"fmt"
 	"sync"
 	"time"
 
@@ -12,11 +11,15 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/tools/events"
 	"k8s.io/utils/clock"
+	ctrl "sigs.k8s.io/controller-runtime"
+	"sigs.k8s.io/controller-runtime/pkg/builder"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/predicate"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/snapshot/stored"
+	"github.com/quorate/quorate/reconcilers/cycle"
 )
 
 // Reconciler follows TalosEtcdBackups.
@@ -62,32 +65,25 @@ const (
 	takeTimeout = 2 * time.Hour
 )
 
-// step is a named part of a cycle.
-type step struct {
-	name string
-	do   func(*cycle, context.Context) error
-}
-
-var steps = []step{
-	{"observe", (*cycle).observe},
-	{"catalog", (*cycle).catalog},
-	{"due", (*cycle).due},
-	{"snapshot", (*cycle).snapshot},
-	{"prune", (*cycle).prune},
+var steps = []cycle.Step[*backupCycle]{
+	{Name: "observe", Do: (*backupCycle).observe},
+	{Name: "catalog", Do: (*backupCycle).catalog},
+	{Name: "due", Do: (*backupCycle).due},
+	{Name: "snapshot", Do: (*backupCycle).snapshot},
+	{Name: "prune", Do: (*backupCycle).prune},
 }
 
 // Reconcile looks at one backup and does what is due next.
 func (r *Reconciler) Reconcile(ctx context.Context, request reconcile.Request) (reconcile.Result, error) {
 	ctx, cancel := context.WithTimeout(ctx, takeTimeout)
 	defer cancel()
-	b := &v1alpha1.TalosEtcdBackup{}
-	err := r.Live.Get(ctx, request.NamespacedName, b)
+	b, err := cycle.Get[v1alpha1.TalosEtcdBackup](ctx, r.Live, request.NamespacedName)
 	switch {
-	case apierrors.IsNotFound(err):
+	case err != nil:
+		return reconcile.Result{}, err
+	case b == nil:
 		r.Metrics.forget(request.NamespacedName)
 		return reconcile.Result{}, nil
-	case err != nil:
-		return reconcile.Result{}, fmt.Errorf("get TalosEtcdBackup %s: %w", request.NamespacedName, err)
 	case !b.DeletionTimestamp.IsZero():
 		return reconcile.Result{}, nil // what is stored stays
 	}
@@ -96,40 +92,15 @@ func (r *Reconciler) Reconcile(ctx context.Context, request reconcile.Request) (
 		return reconcile.Result{RequeueAfter: soonest}, nil
 	}
 	defer free()
-	c := &cycle{Reconciler: r, log: r.Log.WithValues("talosetcdbackup", request.String())}
-	c.hold(b)
-	return c.run(ctx)
-}
-
-// errOver ends the steps: what stands in the way is noted, and said with the status.
-var errOver = errors.New("nothing more can be done now")
-
-func (c *cycle) run(ctx context.Context) (reconcile.Result, error) {
-	for _, s := range steps {
-		err := s.do(c, ctx)
-		if errors.Is(err, errOver) {
-			break
-		}
-		if result, end, err := c.written(s.name, err); end {
-			return result, err
-		}
+	c := r.newCycle(b)
+	// A step that ends the cycle has noted why, and the status says it.
+	if err = cycle.Run(ctx, c, steps...); err == nil || errors.Is(err, cycle.ErrOver) {
+		err = cycle.Run(ctx, c, cycle.Step[*backupCycle]{Name: "status", Do: (*backupCycle).status})
 	}
-	if result, end, err := c.written("status", c.status(ctx)); end {
-		return result, err
+	if apierrors.IsNotFound(err) { // The backup was deleted while a snapshot was taken.
+		return reconcile.Result{RequeueAfter: soonest}, nil
 	}
-	return reconcile.Result{RequeueAfter: c.again}, nil
-}
-
-// written tells whether an error ends the cycle, and how.
-func (c *cycle) written(step string, err error) (reconcile.Result, bool, error) {
-	switch {
-	case err == nil:
-		return reconcile.Result{}, false, nil
-	case apierrors.IsConflict(err), apierrors.IsNotFound(err):
-		c.log.V(1).Info("written meanwhile, looking again", "step", step, "why", err.Error())
-		return reconcile.Result{RequeueAfter: soonest}, true, nil
-	}
-	return reconcile.Result{}, true, fmt.Errorf("%s: %w", step, err)
+	return c.Result(err)
 }
 
 // turns lets one backup of a cluster work at a time.
@@ -154,4 +125,16 @@ func (t *turns) take(cluster types.NamespacedName) func() {
 		defer t.mu.Unlock()
 		delete(t.taken, cluster)
 	}
+}
+
+// The workers are few, since each may have a snapshot in plain in the scratch folder.
+var workers = cycle.Workers{All: 6, PerNamespace: 4, FirstRetry: time.Second, LastRetry: time.Minute}
+
+// Setup lets the manager run the reconciler. Its own writes of the status do not wake
+// it.
+func (r *Reconciler) Setup(m ctrl.Manager) error {
+	b := ctrl.NewControllerManagedBy(m).
+		Named("talosetcdbackup").
+		For(&v1alpha1.TalosEtcdBackup{}, builder.WithPredicates(predicate.Or(predicate.GenerationChangedPredicate{}, predicate.AnnotationChangedPredicate{})))
+	return workers.Complete(b, r, "TalosEtcdBackups")
 }

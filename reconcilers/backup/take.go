@@ -18,7 +18,7 @@ var errNobody = errors.New("no TalosMachine is an approved control plane that st
 // take stores a snapshot of the first control plane that gives one of now, and proves it.
 // The way back from a restore is taken without a quorum too: the lack of one is why etcd is
 // restored.
-func (c *cycle) take(ctx context.Context) (snapshot.Meta, error) {
+func (c *backupCycle) take(ctx context.Context) (snapshot.Meta, error) {
 	now := c.Clock.Now().UTC()
 	meta := snapshot.Meta{
 		Name: snapshot.SnapshotName(now), Time: now.Truncate(1e9), Namespace: c.cluster.Namespace, Cluster: c.cluster.Name,
@@ -37,7 +37,7 @@ func (c *cycle) take(ctx context.Context) (snapshot.Meta, error) {
 }
 
 // sources are the control planes that stay.
-func (c *cycle) sources() (out []stored.Source) {
+func (c *backupCycle) sources() (out []stored.Source) {
 	for _, m := range c.asked() {
 		out = append(out, stored.Source{
 			Name:     "TalosMachine " + m.Name,
@@ -50,7 +50,7 @@ func (c *cycle) sources() (out []stored.Source) {
 }
 
 // asked are the control planes that stay.
-func (c *cycle) asked() []v1alpha1.TalosMachine {
+func (c *backupCycle) asked() []v1alpha1.TalosMachine {
 	return slices.DeleteFunc(slices.Clone(c.machines), func(m v1alpha1.TalosMachine) bool {
 		return !controlplane.Approved(&m) || !m.DeletionTimestamp.IsZero()
 	})

@@ -10,6 +10,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/reconcilers/cycle"
 )
 
 // turnPause is how long one waits for its turn, or for the next second, before it looks
@@ -26,10 +27,10 @@ func (r *Reconciler) Undo(ctx context.Context, b *v1alpha1.TalosEtcdBackup, rest
 		return "", err
 	}
 	defer free()
-	c := &cycle{Reconciler: r, log: r.Log.WithValues("talosetcdbackup", b.Namespace+"/"+b.Name), undoOf: restore}
-	c.hold(b.DeepCopy())
+	c := r.newCycle(b.DeepCopy())
+	c.undoOf = restore
 	for _, do := range []func(context.Context) error{c.observe, c.look, c.free} {
-		if err := do(ctx); errors.Is(err, errOver) {
+		if err := do(ctx); errors.Is(err, cycle.ErrOver) {
 			return "", errors.New(c.trouble.text)
 		} else if err != nil {
 			return "", err
@@ -52,7 +53,7 @@ func (r *Reconciler) turn(ctx context.Context, cluster types.NamespacedName) (fr
 }
 
 // free waits for a second of which there is no snapshot.
-func (c *cycle) free(ctx context.Context) error {
+func (c *backupCycle) free(ctx context.Context) error {
 	for c.seen.has(snapshot.SnapshotName(c.Clock.Now())) {
 		if err := pause(ctx, turnPause); err != nil {
 			return err

@@ -2,12 +2,10 @@ package cluster
 
 import (
 	"context"
-	"fmt"
+	"slices"
 	"strconv"
-	"time"
 
 	"github.com/go-logr/logr"
-	"k8s.io/apimachinery/pkg/api/equality"
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -15,16 +13,15 @@ import (
 	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/talos"
+	"github.com/quorate/quorate/reconcilers/cycle"
 )
 
-// cycle is one reconcile of one cluster: what was read, and what is to be said.
-type cycle struct {
+// clusterCycle is one reconcile of one cluster: what was read, and what is to be said.
+type clusterCycle struct {
 	*Reconciler
+	cycle.Frame[*v1alpha1.TalosCluster]
 	log     logr.Logger
 	cluster *v1alpha1.TalosCluster
-	read    *v1alpha1.TalosCluster // as it was read or last written
-	notes   []note
-	again   time.Duration
 
 	bundle   *talos.Bundle
 	machines []v1alpha1.TalosMachine
@@ -38,34 +35,35 @@ type cycle struct {
 	hindered map[uint64]string
 	// waiting says which restore is waited for.
 	waiting string
+	// unsent are the flags of warnOnce.
+	unsent []*bool
 }
 
-func (c *cycle) take(cluster *v1alpha1.TalosCluster) {
-	c.cluster, c.read = cluster, cluster.DeepCopy()
+func (r *Reconciler) newCycle(cluster *v1alpha1.TalosCluster) *clusterCycle {
+	log := r.Log.WithValues("taloscluster", cluster.Namespace+"/"+cluster.Name)
+	frame := cycle.New(cluster, cycle.Options{Client: r.Client, Events: r.Events, Clock: r.Clock, Log: log, Action: "Reconcile", Soonest: soonest})
+	return &clusterCycle{Reconciler: r, Frame: frame, log: log, cluster: cluster, hindered: map[uint64]string{}}
 }
 
-func (c *cycle) key() types.NamespacedName { return client.ObjectKeyFromObject(c.cluster) }
-
-// soon asks for another look after a time; the shortest wish wins.
-func (c *cycle) soon(d time.Duration) {
-	if c.again == 0 || d < c.again {
-		c.again = d
-	}
-}
+func (c *clusterCycle) key() types.NamespacedName { return client.ObjectKeyFromObject(c.cluster) }
 
 func hexOf(id uint64) string { return strconv.FormatUint(id, 16) }
 
-// persist writes the status if it differs, on condition that nobody has written the
-// object meanwhile, and then tells what happened.
-func (c *cycle) persist(ctx context.Context) error {
-	if !equality.Semantic.DeepEqual(c.cluster.Status, c.read.Status) {
-		changed := c.read.DeepCopy()
-		changed.Status = *c.cluster.Status.DeepCopy()
-		if err := c.Client.Status().Patch(ctx, changed, client.MergeFromWithOptions(c.read, client.MergeFromWithOptimisticLock{})); err != nil {
-			return fmt.Errorf("write the status: %w", err)
-		}
-		c.take(changed)
+// warnOnce records a warning unless *sent says that it was sent. writeStatus sets that.
+func (c *clusterCycle) warnOnce(reason, text string, sent *bool) {
+	if !*sent && !slices.Contains(c.unsent, sent) {
+		c.Warn(reason, text)
+		c.unsent = append(c.unsent, sent)
 	}
-	c.tell()
+}
+
+// writeStatus is WriteStatus, and remembers which warnings it has sent.
+func (c *clusterCycle) writeStatus(ctx context.Context) error {
+	if err := c.WriteStatus(ctx); err != nil {
+		return err
+	}
+	for _, sent := range c.unsent {
+		*sent = true
+	}
 	return nil
 }

@@ -9,7 +9,7 @@ import (
 )
 
 // ledger confirms the removals that the member list proves, whoever asked for them.
-func (c *cycle) ledger(ctx context.Context) error {
+func (c *clusterCycle) ledger(ctx context.Context) error {
 	if c.view == nil {
 		return nil
 	}
@@ -23,14 +23,14 @@ func (c *cycle) ledger(ctx context.Context) error {
 	for i := range after {
 		if after[i].State != before[i].State {
 			changed = true
-			c.normal(v1alpha1.EventMemberRemoved, fmt.Sprintf("Etcd member %s is no member any more.", nameOf(after[i])))
+			c.Inform(v1alpha1.EventMemberRemoved, fmt.Sprintf("Etcd member %s is no member any more.", nameOf(after[i])))
 		}
 	}
 	if !changed {
 		return nil
 	}
 	c.cluster.Status.RemovedMembers = after
-	return c.persist(ctx)
+	return c.writeStatus(ctx)
 }
 
 // nameOf is what people know a removed member by.

@@ -16,7 +16,7 @@ import (
 )
 
 // locked records who holds the cluster's lock, for people alone.
-func (c *cycle) locked(ctx context.Context) error {
+func (c *clusterCycle) locked(ctx context.Context) error {
 	l := &coordinationv1.Lease{}
 	err := c.Live.Get(ctx, lease.Name(c.key(), c.Home), l)
 	switch {

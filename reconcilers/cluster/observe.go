@@ -11,7 +11,7 @@ import (
 )
 
 // observe reads the secrets, the machines and etcd.
-func (c *cycle) observe(ctx context.Context) error {
+func (c *clusterCycle) observe(ctx context.Context) error {
 	bundle, err := c.Plane.Bundle(ctx, c.cluster)
 	switch {
 	case err == nil:
@@ -26,7 +26,7 @@ func (c *cycle) observe(ctx context.Context) error {
 
 // look reads machines and etcd, and compares them. The cluster was read before: an
 // intended removal whose member the list lacks has happened.
-func (c *cycle) look(ctx context.Context) (err error) {
+func (c *clusterCycle) look(ctx context.Context) (err error) {
 	if c.machines, err = c.Plane.Machines(ctx, c.cluster.Namespace, c.cluster.Name); err != nil {
 		return err
 	}
@@ -48,7 +48,7 @@ func (c *cycle) look(ctx context.Context) (err error) {
 }
 
 // claimants are the control planes that may explain a member.
-func (c *cycle) claimants() (out []guard.Machine) {
+func (c *clusterCycle) claimants() (out []guard.Machine) {
 	for i := range c.machines {
 		if m := &c.machines[i]; controlplane.Approved(m) {
 			out = append(out, controlplane.Describe(m))
@@ -58,7 +58,7 @@ func (c *cycle) claimants() (out []guard.Machine) {
 }
 
 // staying are the approved control planes that nobody deletes.
-func (c *cycle) staying() (out []*v1alpha1.TalosMachine) {
+func (c *clusterCycle) staying() (out []*v1alpha1.TalosMachine) {
 	for i := range c.machines {
 		if m := &c.machines[i]; controlplane.Approved(m) && m.DeletionTimestamp.IsZero() {
 			out = append(out, m)

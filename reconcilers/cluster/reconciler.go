@@ -2,18 +2,21 @@ package cluster
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"time"
 
 	"github.com/go-logr/logr"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/tools/events"
 	"k8s.io/utils/clock"
+	ctrl "sigs.k8s.io/controller-runtime"
+	"sigs.k8s.io/controller-runtime/pkg/builder"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/handler"
+	"sigs.k8s.io/controller-runtime/pkg/predicate"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/reconcilers/cycle"
 )
 
 // Reconciler follows TalosClusters.
@@ -55,58 +58,30 @@ const (
 	cycleTimeout = 30 * time.Second
 )
 
-// step is a named part of a cycle.
-type step struct {
-	name string
-	do   func(*cycle, context.Context) error
-}
-
-var steps = []step{
-	{"observe", (*cycle).observe},
-	{"ledger", (*cycle).ledger},
-	{"audit", (*cycle).sift},
-	{"rejoined", (*cycle).rejoined},
-	{"status", (*cycle).status},
+var steps = []cycle.Step[*clusterCycle]{
+	{Name: "observe", Do: (*clusterCycle).observe},
+	{Name: "ledger", Do: (*clusterCycle).ledger},
+	{Name: "audit", Do: (*clusterCycle).sift},
+	{Name: "rejoined", Do: (*clusterCycle).rejoined},
+	{Name: "status", Do: (*clusterCycle).status},
 }
 
 // Reconcile looks at one cluster and does what is due next.
 func (r *Reconciler) Reconcile(ctx context.Context, request reconcile.Request) (reconcile.Result, error) {
 	ctx, cancel := context.WithTimeout(ctx, cycleTimeout)
 	defer cancel()
-	cluster := &v1alpha1.TalosCluster{}
-	err := r.Live.Get(ctx, request.NamespacedName, cluster)
+	cluster, err := cycle.Get[v1alpha1.TalosCluster](ctx, r.Live, request.NamespacedName)
 	switch {
-	case apierrors.IsNotFound(err):
+	case err != nil:
+		return reconcile.Result{}, err
+	case cluster == nil:
 		r.forget(request.NamespacedName)
 		return reconcile.Result{}, nil
-	case err != nil:
-		return reconcile.Result{}, fmt.Errorf("get TalosCluster %s: %w", request.NamespacedName, err)
 	case !cluster.DeletionTimestamp.IsZero():
 		return reconcile.Result{}, nil // its machines go on their own
 	}
-	c := &cycle{Reconciler: r, log: r.Log.WithValues("taloscluster", request.String()), hindered: map[uint64]string{}}
-	c.take(cluster)
-	return c.run(ctx)
-}
-
-// errOver ends a cycle early: the cluster is gone, or is another one.
-var errOver = errors.New("the cycle is over")
-
-func (c *cycle) run(ctx context.Context) (reconcile.Result, error) {
-	for _, s := range steps {
-		err := s.do(c, ctx)
-		switch {
-		case errors.Is(err, errOver):
-			return reconcile.Result{RequeueAfter: soonest}, nil
-		case apierrors.IsConflict(err):
-			// Somebody wrote meanwhile: all that was decided is old.
-			c.log.V(1).Info("written meanwhile, looking again", "step", s.name, "why", err.Error())
-			return reconcile.Result{RequeueAfter: soonest}, nil
-		case err != nil:
-			return reconcile.Result{}, fmt.Errorf("%s: %w", s.name, err)
-		}
-	}
-	return reconcile.Result{RequeueAfter: c.again}, nil
+	c := r.newCycle(cluster)
+	return c.Result(cycle.Run(ctx, c, steps...))
 }
 
 func (r *Reconciler) grace() time.Duration {
@@ -114,4 +89,26 @@ func (r *Reconciler) grace() time.Duration {
 		return DefaultGrace
 	}
 	return r.Grace
+}
+
+// The workers are many, since they wait for etcd most of the time.
+var workers = cycle.Workers{All: 24, PerNamespace: 16, FirstRetry: 500 * time.Millisecond, LastRetry: time.Minute}
+
+// Setup lets the manager run the reconciler. Its own writes of the status do not wake
+// it.
+func (r *Reconciler) Setup(m ctrl.Manager) error {
+	b := ctrl.NewControllerManagedBy(m).
+		Named("taloscluster").
+		For(&v1alpha1.TalosCluster{}, builder.WithPredicates(predicate.Or(predicate.GenerationChangedPredicate{}, predicate.AnnotationChangedPredicate{}, predicate.LabelChangedPredicate{}))).
+		Watches(&v1alpha1.TalosMachine{}, handler.EnqueueRequestsFromMapFunc(clusterOf))
+	return workers.Complete(b, r, "TalosClusters")
+}
+
+// clusterOf is the TalosCluster of a machine.
+func clusterOf(_ context.Context, o client.Object) []reconcile.Request {
+	m, ok := o.(*v1alpha1.TalosMachine)
+	if !ok {
+		return nil
+	}
+	return []reconcile.Request{{NamespacedName: types.NamespacedName{Namespace: m.Namespace, Name: m.Spec.ClusterRef.Name}}}
 }

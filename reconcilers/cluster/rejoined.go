@@ -5,20 +5,18 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
-
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/internal/conditions"
 	"github.com/quorate/quorate/internal/controlplane"
 	"github.com/quorate/quorate/internal/lease"
+	"github.com/quorate/quorate/reconcilers/cycle"
 )
 
 // rejoined removes again what the ledger knows as removed: one member a cycle, under
 // the cluster's lock, by what is read under it.
-func (c *cycle) rejoined(ctx context.Context) error {
+func (c *clusterCycle) rejoined(ctx context.Context) error {
 	target, ok := c.due()
 	if !ok {
 		return nil
@@ -34,12 +32,12 @@ func (c *cycle) rejoined(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	defer c.release(ctx, hold)
+	defer c.Unlock(ctx, hold)
 	if err := c.lookAgain(ctx); err != nil {
 		return err
 	}
 	if now, ok := c.due(); !ok || now.ID != target.ID {
-		c.soon(soonest) // the world has changed since
+		c.AgainWithin(soonest) // the world has changed since
 		return nil
 	}
 	if waits, err := c.waits(ctx, target); err != nil || waits {
@@ -53,7 +51,7 @@ func (c *cycle) rejoined(ctx context.Context) error {
 }
 
 // due is the rejoined member that goes next, if it may go now.
-func (c *cycle) due() (guard.Member, bool) {
+func (c *clusterCycle) due() (guard.Member, bool) {
 	if c.view == nil {
 		return guard.Member{}, false
 	}
@@ -68,13 +66,13 @@ func (c *cycle) due() (guard.Member, bool) {
 
 // known are those that were removed from this cluster before, and wait for nobody's
 // approval.
-func (c *cycle) known(members []guard.Member) []guard.Member {
+func (c *clusterCycle) known(members []guard.Member) []guard.Member {
 	return slices.DeleteFunc(guard.Ledger(c.cluster.Status.RemovedMembers).Rejoined(members, c.cluster.Status.ClusterID), c.awaited)
 }
 
 // awaited tells whether a machine that waits for its approval is at the member's place:
 // who put it there is to say whether it stays.
-func (c *cycle) awaited(m guard.Member) bool {
+func (c *clusterCycle) awaited(m guard.Member) bool {
 	return slices.ContainsFunc(c.machines, func(t v1alpha1.TalosMachine) bool {
 		return t.Spec.Role == v1alpha1.MachineControlPlane && !t.Spec.Approved &&
 			len(guard.MembersOf([]guard.Member{m}, controlplane.Describe(&t), nil)) > 0
@@ -82,31 +80,26 @@ func (c *cycle) awaited(m guard.Member) bool {
 }
 
 // announce warns of each once.
-func (c *cycle) announce(rejoined []guard.Member) {
+func (c *clusterCycle) announce(rejoined []guard.Member) {
 	seen, _ := c.seen.of(c.cluster, c.audit.Unknown, c.Clock.Now())
 	for _, m := range rejoined {
-		if s := seen[m.ID]; !s.rejoined && !c.noted(&s.rejoined) {
-			c.warn(v1alpha1.EventMemberRejoined, fmt.Sprintf("Etcd member %s was removed before, has joined again, and is removed again. Reset its node or power it off, else it joins once more.", where(m)), &s.rejoined)
-		}
+		c.warnOnce(v1alpha1.EventMemberRejoined, fmt.Sprintf("Etcd member %s was removed before, has joined again, and is removed again. Reset its node or power it off, else it joins once more.", where(m)), &seen[m.ID].rejoined)
 	}
 }
 
-func (c *cycle) hinder(m guard.Member, why string) { c.hindered[m.ID] = why }
+func (c *clusterCycle) hinder(m guard.Member, why string) { c.hindered[m.ID] = why }
 
 // lookAgain reads cluster, machines and etcd anew.
-func (c *cycle) lookAgain(ctx context.Context) error {
-	before := c.cluster.UID
-	cluster := &v1alpha1.TalosCluster{}
-	err := c.Live.Get(ctx, c.key(), cluster)
-	switch {
-	case apierrors.IsNotFound(err):
-		return errOver
-	case err != nil:
-		return fmt.Errorf("get the TalosCluster again: %w", err)
-	case cluster.UID != before || !cluster.DeletionTimestamp.IsZero():
-		return errOver
+func (c *clusterCycle) lookAgain(ctx context.Context) error {
+	cluster, err := cycle.Get[v1alpha1.TalosCluster](ctx, c.Live, c.key())
+	if err != nil {
+		return err
 	}
-	c.take(cluster)
+	if cluster == nil || cluster.UID != c.cluster.UID || !cluster.DeletionTimestamp.IsZero() {
+		c.AgainWithin(soonest)
+		return cycle.ErrOver
+	}
+	c.Reset(cluster)
 	if err := c.look(ctx); err != nil {
 		return err
 	}
@@ -118,7 +111,7 @@ func (c *cycle) lookAgain(ctx context.Context) error {
 
 // intend writes the removal into the ledger before anything is asked for. A removal
 // that cannot be written down is not asked for.
-func (c *cycle) intend(ctx context.Context, target guard.Member) (bool, error) {
+func (c *clusterCycle) intend(ctx context.Context, target guard.Member) (bool, error) {
 	s := &c.cluster.Status
 	ledger, ok := guard.Ledger(s.RemovedMembers).IntendAt(target, v1alpha1.HexID(hexOf(target.ID)), s.ClusterID, c.Clock.Now())
 	if !ok {
@@ -126,16 +119,5 @@ func (c *cycle) intend(ctx context.Context, target guard.Member) (bool, error) {
 		return false, nil
 	}
 	s.RemovedMembers = ledger
-	return true, c.persist(ctx)
-}
-
-// releaseTimeout is for giving the lock back at the end of a cycle that has none left.
-const releaseTimeout = 5 * time.Second
-
-func (c *cycle) release(ctx context.Context, hold Hold) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), releaseTimeout)
-	defer cancel()
-	if err := hold.Release(ctx); err != nil {
-		c.log.Info("the lock was not given back, and expires", "why", err.Error())
-	}
+	return true, c.writeStatus(ctx)
 }

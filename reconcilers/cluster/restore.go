@@ -6,22 +6,19 @@ import (
 	"strings"
 
 	"k8s.io/apimachinery/pkg/api/meta"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/internal/controlplane"
+	"github.com/quorate/quorate/reconcilers/cycle"
 )
 
-// Gate says why a destructive step for a cluster has to wait for a restore, in whole
-// sentences; empty if it need not.
-type Gate interface {
-	Wait(ctx context.Context, namespace, cluster string) (why string, err error)
-}
+// Gate holds up what cannot be undone while a restore is on its way.
+type Gate cycle.Gate
 
 // waits tells whether a removal has to wait for a restore: the ledger by which it is
 // due may be one of before. It is asked before the lock and again under it.
-func (c *cycle) waits(ctx context.Context, target guard.Member) (bool, error) {
+func (c *clusterCycle) waits(ctx context.Context, target guard.Member) (bool, error) {
 	if c.Gate == nil {
 		return false, nil
 	}
@@ -31,13 +28,13 @@ func (c *cycle) waits(ctx context.Context, target guard.Member) (bool, error) {
 	}
 	c.waiting = why
 	c.hinder(target, strings.TrimSuffix(why, "."))
-	c.soon(unwell)
+	c.AgainWithin(unwell)
 	return true, nil
 }
 
 // excuse notes a restore that explains why another etcd answers: the recovered one is another
 // cluster until the restore has recorded it.
-func (c *cycle) excuse(ctx context.Context) (err error) {
+func (c *clusterCycle) excuse(ctx context.Context) (err error) {
 	if c.Gate != nil && errors.Is(c.viewErr, controlplane.ErrOtherCluster) {
 		c.waiting, err = c.Gate.Wait(ctx, c.cluster.Namespace, c.cluster.Name)
 	}
@@ -45,10 +42,10 @@ func (c *cycle) excuse(ctx context.Context) (err error) {
 }
 
 // restoring sets Reconciling while a restore is waited for: the work goes on by itself.
-func (c *cycle) restoring() {
+func (c *clusterCycle) restoring() {
 	if c.waiting == "" {
 		meta.RemoveStatusCondition(&c.cluster.Status.Conditions, v1alpha1.ConditionReconciling)
 		return
 	}
-	c.set(v1alpha1.ConditionReconciling, metav1.ConditionTrue, v1alpha1.ReasonRestoreInProgress, c.waiting)
+	c.SetCondition(v1alpha1.ConditionReconciling, true, v1alpha1.ReasonRestoreInProgress, c.waiting)
 }

@@ -17,7 +17,7 @@ import (
 
 // status says how the cluster is, from the live list alone. What decides removals is
 // never read from here.
-func (c *cycle) status(ctx context.Context) error {
+func (c *clusterCycle) status(ctx context.Context) error {
 	s := &c.cluster.Status
 	s.ObservedGeneration = c.cluster.Generation
 	c.report()
@@ -27,12 +27,12 @@ func (c *cycle) status(ctx context.Context) error {
 	c.quorate()
 	c.ready()
 	c.Metrics.observe(c.cluster, c.view, len(c.unknown))
-	return c.persist(ctx)
+	return c.writeStatus(ctx)
 }
 
 // report is status.members. Of a cluster that was not asked the last report stays, with
 // Quorate Unknown beside it: that a Secret is gone makes nobody ill.
-func (c *cycle) report() {
+func (c *clusterCycle) report() {
 	s, now := &c.cluster.Status, metav1.NewTime(c.Clock.Now())
 	if c.view != nil {
 		s.Members = etcd.Continued(etcd.StatusOf(c.view.Members, maxMembers), s.Members, now)
@@ -48,19 +48,19 @@ func (c *cycle) report() {
 const maxMembers = 16
 
 // quorate sets the condition Quorate, and tells of its change.
-func (c *cycle) quorate() {
-	before := c.condition(v1alpha1.ConditionQuorate)
+func (c *clusterCycle) quorate() {
+	before := c.Condition(v1alpha1.ConditionQuorate)
 	was := metav1.ConditionUnknown
 	if before != nil {
 		was = before.Status
 	}
 	is, reason, message := quorum(c.view != nil, c.members(), c.viewErr)
-	c.set(v1alpha1.ConditionQuorate, is, reason, message)
+	c.SetConditionStatus(v1alpha1.ConditionQuorate, is, reason, message)
 	switch {
 	case is == metav1.ConditionTrue && was != is:
-		c.normal(v1alpha1.EventQuorate, message)
+		c.Inform(v1alpha1.EventQuorate, message)
 	case is == metav1.ConditionFalse && was == metav1.ConditionTrue:
-		c.warn(v1alpha1.EventQuorumLost, message)
+		c.Warn(v1alpha1.EventQuorumLost, message)
 	}
 }
 
@@ -85,7 +85,7 @@ func quorum(seen bool, members []guard.Member, err error) (is metav1.ConditionSt
 	return metav1.ConditionFalse, v1alpha1.ReasonNoQuorum, text
 }
 
-func (c *cycle) members() []guard.Member {
+func (c *clusterCycle) members() []guard.Member {
 	if c.view == nil {
 		return nil
 	}
@@ -93,22 +93,22 @@ func (c *cycle) members() []guard.Member {
 }
 
 // ready sets the condition Ready.
-func (c *cycle) ready() {
+func (c *clusterCycle) ready() {
 	is, reason, message := verdict(c.facts())
 	status := metav1.ConditionTrue
-	c.soon(usual)
+	c.AgainWithin(usual)
 	if !is {
 		status = metav1.ConditionFalse
-		c.soon(unwell)
+		c.AgainWithin(unwell)
 	}
 	if len(c.audit.Unknown) > 0 {
-		c.soon(unwell)
+		c.AgainWithin(unwell)
 	}
-	c.set(v1alpha1.ConditionReady, status, reason, message)
+	c.SetConditionStatus(v1alpha1.ConditionReady, status, reason, message)
 	c.restoring()
 }
 
-func (c *cycle) facts() facts {
+func (c *clusterCycle) facts() facts {
 	stay := c.staying()
 	twins := controlplane.Twins(stay)
 	f := facts{err: c.viewErr, restoring: c.waiting, members: c.members(), approved: len(stay) - len(twins), count: int(c.cluster.Spec.ControlPlane.Count), twins: twins}

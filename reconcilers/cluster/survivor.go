@@ -29,17 +29,17 @@ const removeTimeout = lease.DefaultDuration / 3
 // removeBySurvivor has an approved control plane that stays remove the member. One call
 // that may have reached etcd is all there is in a cycle: what became of it, the next
 // list tells.
-func (c *cycle) removeBySurvivor(ctx context.Context, hold Hold, target guard.Member) {
+func (c *clusterCycle) removeBySurvivor(ctx context.Context, hold Hold, target guard.Member) {
 	var silent []string
 	for _, m := range c.survivors() {
 		asked, err := c.removeThrough(ctx, hold, m, target.ID)
 		switch {
 		case err == nil:
 			c.log.Info("removed a rejoined member", "member", target.Label(), "id", hexOf(target.ID), "through", m.Name)
-			c.soon(soonest)
+			c.AgainWithin(soonest)
 			return
 		case errors.Is(err, errNotListed):
-			c.soon(soonest)
+			c.AgainWithin(soonest)
 			return
 		case asked:
 			c.hinder(target, fmt.Sprintf("it was asked of TalosMachine %s: %s", m.Name, conditions.OneLine(err)))
@@ -51,13 +51,13 @@ func (c *cycle) removeBySurvivor(ctx context.Context, hold Hold, target guard.Me
 }
 
 // survivors are whom to ask: those with a healthy member first.
-func (c *cycle) survivors() []*v1alpha1.TalosMachine {
+func (c *clusterCycle) survivors() []*v1alpha1.TalosMachine {
 	out := c.staying()
 	slices.SortStableFunc(out, func(a, b *v1alpha1.TalosMachine) int { return c.illness(a) - c.illness(b) })
 	return out
 }
 
-func (c *cycle) illness(m *v1alpha1.TalosMachine) int {
+func (c *clusterCycle) illness(m *v1alpha1.TalosMachine) int {
 	if slices.ContainsFunc(guard.MembersOf(c.view.Members, controlplane.Describe(m), nil), func(member guard.Member) bool { return member.Healthy }) {
 		return 0
 	}
@@ -66,7 +66,7 @@ func (c *cycle) illness(m *v1alpha1.TalosMachine) int {
 
 // removeThrough lists, then removes. asked is set once etcd may have acted, or nobody
 // may any more.
-func (c *cycle) removeThrough(ctx context.Context, hold Hold, m *v1alpha1.TalosMachine, id uint64) (asked bool, err error) {
+func (c *clusterCycle) removeThrough(ctx context.Context, hold Hold, m *v1alpha1.TalosMachine, id uint64) (asked bool, err error) {
 	node, err := c.Dial(c.bundle, m, talos.Admin)
 	if err != nil {
 		return false, err

@@ -13,12 +13,12 @@ import (
 // adopt records the cluster whose volumes a person vouches for, before any member
 // starts: those whose disk has that cluster go on with it, the others wait and join, and
 // nobody forms a new one. Its creation is recorded by then.
-func (c *cycle) adopt(ctx context.Context) error {
+func (c *etcdCycle) adopt(ctx context.Context) error {
 	if c.etcd.Spec.Storage.AdoptClusterID == "" || c.etcd.Status.ClusterID != "" {
 		return nil
 	}
 	c.etcd.Status.ClusterID = c.etcd.Spec.Storage.AdoptClusterID
-	return c.persist(ctx)
+	return c.WriteStatus(ctx)
 }
 
 // diskCluster finds whose disk it is in the agent's reason of ErrOtherCluster.
@@ -26,7 +26,7 @@ var diskCluster = regexp.MustCompile(`the disk is of cluster 0*([1-9a-f][0-9a-f]
 
 // kept says whose volumes the members have found where no cluster answers: mostly those
 // of a deleted Etcd of the same name, and then there is a way to take them over.
-func (c *cycle) kept(context.Context) error {
+func (c *etcdCycle) kept(context.Context) error {
 	if c.view != nil || c.replicas() == 0 {
 		return nil
 	}
@@ -56,6 +56,6 @@ func (c *cycle) kept(context.Context) error {
 		"the volumes that the members found belong to cluster %s, and %s; nothing is changed on them. To take them over, delete this Etcd, which keeps its volumes, and create it anew with spec.storage.adoptClusterID: %s. If nobody needs them, delete the PersistentVolumeClaims %s and the pods",
 		strings.Join(found, " and "), own, found[0], strings.Join(claims, ", "))
 	c.failures = slices.Insert(c.failures, 0, failure{v1alpha1.ErrKeptVolumes, text}) // that nobody answers follows from it
-	c.soon(busy)
+	c.AgainWithin(busy)
 	return nil
 }

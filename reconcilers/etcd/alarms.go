@@ -13,7 +13,7 @@ import (
 // alarms say what etcd refuses for an alarm, and the way out; nothing if none is
 // raised. One member's alarm stops the whole cluster, until a person disarms it: even
 // after that member is gone.
-func (c *cycle) alarms() string {
+func (c *etcdCycle) alarms() string {
 	var out []string
 	for _, id := range slices.Sorted(maps.Keys(c.view.Alarms)) {
 		who := "a member that is gone"

@@ -71,11 +71,11 @@ func (r *Reconciler) forget(owner types.NamespacedName) {
 	r.Metrics.forget(owner)
 }
 
-func (c *cycle) owns(o client.Object) bool { return metav1.IsControlledBy(o, c.etcd) }
+func (c *etcdCycle) owns(o client.Object) bool { return metav1.IsControlledBy(o, c.etcd) }
 
 // apply makes the object as it is wanted by server-side apply, and tells whether it
 // changed. current is an empty object of its type, filled from the cache.
-func (c *cycle) apply(ctx context.Context, wanted, current client.Object) (bool, error) {
+func (c *etcdCycle) apply(ctx context.Context, wanted, current client.Object) (bool, error) {
 	kind, name := wanted.GetObjectKind().GroupVersionKind().Kind, wanted.GetName()
 	err := c.Client.Get(ctx, client.ObjectKeyFromObject(wanted), current)
 	if apierrors.IsNotFound(err) { // the cache has ours alone
@@ -137,7 +137,7 @@ func sumOf(u *unstructured.Unstructured) [sha256.Size]byte {
 
 // blockedBy turns what went wrong with one object into a failure: it is told, tried
 // again, and holds up nothing else.
-func (c *cycle) blockedBy(err error) error {
+func (c *etcdCycle) blockedBy(err error) error {
 	switch {
 	case err == nil, apierrors.IsConflict(err):
 		return err
@@ -146,12 +146,12 @@ func (c *cycle) blockedBy(err error) error {
 	default:
 		c.fail(v1alpha1.ErrSyncResource, oneLine(err))
 	}
-	c.soon(blocked)
+	c.AgainWithin(blocked)
 	return nil
 }
 
 // syncConfig writes what the agents read, and tells whether that was news.
-func (c *cycle) syncConfig(ctx context.Context) (bool, error) {
+func (c *etcdCycle) syncConfig(ctx context.Context) (bool, error) {
 	wanted, err := c.configMap()
 	if err != nil {
 		return false, err

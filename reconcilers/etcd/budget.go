@@ -20,7 +20,7 @@ import (
 // While there is a quorum, a pod that is not ready may always go. Without one no pod is
 // ready, and each may be what brings the quorum back: those that run stay. Before a
 // cluster has formed there is nothing to protect.
-func (c *cycle) budget() *policyv1.PodDisruptionBudget {
+func (c *etcdCycle) budget() *policyv1.PodDisruptionBudget {
 	size, unready := max(c.recorded().Size(), c.replicas()), policyv1.IfHealthyBudget
 	if c.etcd.Status.ClusterID == "" {
 		unready = policyv1.AlwaysAllow
@@ -37,7 +37,7 @@ func (c *cycle) budget() *policyv1.PodDisruptionBudget {
 }
 
 // budgetsOf are those that cover one of the pods, whoever made them.
-func (c *cycle) budgetsOf(ctx context.Context, pods ...corev1.Pod) ([]policyv1.PodDisruptionBudget, error) {
+func (c *etcdCycle) budgetsOf(ctx context.Context, pods ...corev1.Pod) ([]policyv1.PodDisruptionBudget, error) {
 	var budgets policyv1.PodDisruptionBudgetList
 	if err := c.Live.List(ctx, &budgets, client.InNamespace(c.etcd.Namespace)); err != nil {
 		return nil, fmt.Errorf("list the disruption budgets: %w", err)
@@ -48,7 +48,7 @@ func (c *cycle) budgetsOf(ctx context.Context, pods ...corev1.Pod) ([]policyv1.P
 	}), nil
 }
 
-func (c *cycle) isOwn(b policyv1.PodDisruptionBudget) bool { return c.owns(&b) }
+func (c *etcdCycle) isOwn(b policyv1.PodDisruptionBudget) bool { return c.owns(&b) }
 
 // sparesNobody tells whether a budget lets no pod go now.
 func sparesNobody(b policyv1.PodDisruptionBudget) bool {
@@ -56,7 +56,7 @@ func sparesNobody(b policyv1.PodDisruptionBudget) bool {
 }
 
 // forbidden tells whether somebody else's budget keeps all pods as they are.
-func (c *cycle) forbidden(ctx context.Context) (bool, error) {
+func (c *etcdCycle) forbidden(ctx context.Context) (bool, error) {
 	budgets, err := c.budgetsOf(ctx, c.pods...)
 	return slices.ContainsFunc(budgets, func(b policyv1.PodDisruptionBudget) bool { return !c.owns(&b) && sparesNobody(b) }), err
 }

@@ -17,7 +17,7 @@ import (
 // certified looks at the members' certificates while not all of them are well, and so also
 // before the first one has started: etcd rejects what lacks a name or is not valid, and says
 // so in its log alone. Nothing is held up for it.
-func (c *cycle) certified(ctx context.Context) {
+func (c *etcdCycle) certified(ctx context.Context) {
 	s := c.names.settings()
 	if c.replicas() == 0 || c.gone() || c.view != nil && len(c.ill()) == 0 {
 		return
@@ -51,7 +51,7 @@ func hostOf(text string) string {
 
 // certificate says what is wrong with the one in a Secret. A Secret that cannot be used at
 // all was told before.
-func (c *cycle) certificate(ctx context.Context, field string, ref v1alpha1.LocalRef, lacks func(*x509.Certificate) []string, uses ...x509.ExtKeyUsage) {
+func (c *etcdCycle) certificate(ctx context.Context, field string, ref v1alpha1.LocalRef, lacks func(*x509.Certificate) []string, uses ...x509.ExtKeyUsage) {
 	config, err := c.secret(ctx, field, ref)
 	if err != nil {
 		return
@@ -71,12 +71,12 @@ func (c *cycle) certificate(ctx context.Context, field string, ref v1alpha1.Loca
 	}
 	if wrong != "" {
 		c.fail(v1alpha1.ErrReadTLS, fmt.Sprintf("%s: Secret %s: %s", field, ref.Name, wrong))
-		c.soon(busy)
+		c.AgainWithin(busy)
 	}
 }
 
 // valid verifies a certificate as etcd does, for each of its uses.
-func (c *cycle) valid(chain []*x509.Certificate, roots *x509.CertPool, uses []x509.ExtKeyUsage) error {
+func (c *etcdCycle) valid(chain []*x509.Certificate, roots *x509.CertPool, uses []x509.ExtKeyUsage) error {
 	between := x509.NewCertPool()
 	for _, cert := range chain[1:] {
 		between.AddCert(cert)

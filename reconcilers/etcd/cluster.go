@@ -29,7 +29,7 @@ func dialEtcd(ctx context.Context, o etcdclient.Options) (Cluster, error) {
 }
 
 // connect reaches the cluster at these client URLs.
-func (c *cycle) connect(ctx context.Context, endpoints []string) (Cluster, error) {
+func (c *etcdCycle) connect(ctx context.Context, endpoints []string) (Cluster, error) {
 	config, err := c.tls(ctx)
 	if err != nil {
 		return nil, err
@@ -46,7 +46,7 @@ func (c *cycle) connect(ctx context.Context, endpoints []string) (Cluster, error
 
 // hosts are the addresses of the members' pods, by the names that lead there: DNS may be
 // silent, and has the address of a pod that is gone for a while longer.
-func (c *cycle) hosts() map[string][]netip.Addr {
+func (c *etcdCycle) hosts() map[string][]netip.Addr {
 	out := map[string][]netip.Addr{}
 	for i := range maxOrdinals {
 		u, err := url.Parse(c.names.clientURL(c.names.pod(i)))
@@ -68,7 +68,7 @@ func (c *cycle) hosts() map[string][]netip.Addr {
 }
 
 // at makes a call through members of these client URLs.
-func (c *cycle) at(ctx context.Context, urls []string, do func(Cluster) error) error {
+func (c *etcdCycle) at(ctx context.Context, urls []string, do func(Cluster) error) error {
 	cluster, err := c.connect(ctx, urls)
 	if err != nil {
 		return err
@@ -78,7 +78,7 @@ func (c *cycle) at(ctx context.Context, urls []string, do func(Cluster) error) e
 }
 
 // end closes a connection; what was asked for is answered by then.
-func (c *cycle) end(cluster Cluster) {
+func (c *etcdCycle) end(cluster Cluster) {
 	if err := cluster.Close(); err != nil {
 		c.log.V(1).Info("closing", "why", err.Error())
 	}

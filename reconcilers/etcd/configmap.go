@@ -24,7 +24,7 @@ const (
 )
 
 // configMap is what the agents of all members read: who belongs, and who was removed.
-func (c *cycle) configMap() (*corev1.ConfigMap, error) {
+func (c *etcdCycle) configMap() (*corev1.ConfigMap, error) {
 	config, err := c.agentConfig()
 	if err != nil {
 		return nil, err
@@ -40,7 +40,7 @@ func (c *cycle) configMap() (*corev1.ConfigMap, error) {
 	}, nil
 }
 
-func (c *cycle) agentConfig() (*agent.Config, error) {
+func (c *etcdCycle) agentConfig() (*agent.Config, error) {
 	e := c.etcd
 	config := &agent.Config{
 		DataDir:    dataDir,
@@ -69,7 +69,7 @@ func (c *cycle) agentConfig() (*agent.Config, error) {
 }
 
 // belong is how many ordinals may join. A cluster that sleeps keeps its size.
-func (c *cycle) belong() int {
+func (c *etcdCycle) belong() int {
 	if n := c.replicas(); n > 0 {
 		return n
 	}
@@ -78,7 +78,7 @@ func (c *cycle) belong() int {
 
 // membership adds what is recorded: the cluster, its founders or its source, and the
 // ledger.
-func (c *cycle) membership(config *agent.Config) error {
+func (c *etcdCycle) membership(config *agent.Config) error {
 	e := c.etcd
 	if e.Status.ClusterID != "" {
 		id, err := parseID(e.Status.ClusterID)
@@ -114,7 +114,7 @@ func (c *cycle) membership(config *agent.Config) error {
 
 // founders are told to late founders for as long as their cluster lives: before it
 // has formed they follow from the recorded creation, later from its ID.
-func (c *cycle) founders() []rejoin.Founder {
+func (c *etcdCycle) founders() []rejoin.Founder {
 	e := c.etcd
 	if c.names.settings().BootstrapWithExistingCluster != nil || len(e.Status.BootstrapWithExistingClusterMembers) > 0 {
 		return nil
@@ -131,7 +131,7 @@ func (c *cycle) founders() []rejoin.Founder {
 
 // options are etcd's own. They are part of the pods' template by a hash, so that a
 // change is rolled out.
-func (c *cycle) options() map[string]any {
+func (c *etcdCycle) options() map[string]any {
 	s := c.names.settings()
 	options := map[string]any{
 		"listen-client-urls": fmt.Sprintf("%s://0.0.0.0:%d", c.names.clientScheme(), c.names.clientPort()),

@@ -15,7 +15,7 @@ import (
 // crashed looks after members whose etcd ends again and again in a pod that stays: the
 // agent judged the disk before etcd began, and something has happened to it since. A new
 // pod has it judged anew. That costs nobody anything, with or without a member list.
-func (c *cycle) crashed(ctx context.Context) error {
+func (c *etcdCycle) crashed(ctx context.Context) error {
 	if c.acted || c.set == nil || c.replicas() == 0 {
 		return nil
 	}
@@ -33,8 +33,8 @@ func (c *cycle) crashed(ctx context.Context) error {
 			return err
 		}
 		c.acted = true
-		c.soon(busy)
-		c.event(v1alpha1.EventPodRestarted, fmt.Sprintf("Pod %s is started anew to have its disk looked at: %s.", pod.Name, c.crash(pod)))
+		c.AgainWithin(busy)
+		c.Inform(v1alpha1.EventPodRestarted, fmt.Sprintf("Pod %s is started anew to have its disk looked at: %s.", pod.Name, c.crash(pod)))
 		return c.deleteExactly(ctx, pod)
 	}
 	return nil
@@ -42,7 +42,7 @@ func (c *cycle) crashed(ctx context.Context) error {
 
 // takenAway tells whether somebody else has removed the member of an ordinal from a cluster
 // that others have joined. Its etcd ends again and again by that, and its pod is left alone.
-func (c *cycle) takenAway(ordinal int) bool {
+func (c *etcdCycle) takenAway(ordinal int) bool {
 	if c.view != nil {
 		_, listed := c.own(ordinal)
 		return !listed && c.decommissioned()
@@ -52,7 +52,7 @@ func (c *cycle) takenAway(ordinal int) bool {
 }
 
 // crash says how etcd ends again and again; nothing if it does not.
-func (c *cycle) crash(pod *corev1.Pod) string {
+func (c *etcdCycle) crash(pod *corev1.Pod) string {
 	for _, s := range pod.Status.ContainerStatuses {
 		if s.Name == etcdContainer && prepared(pod) && c.endsAgain(pod, s) {
 			return "etcd ends again and again" + lastLog(s)
@@ -76,7 +76,7 @@ func servedSincePrepared(pod *corev1.Pod) bool {
 // tellCrash names the way out for a member that the agent lets start and that never does,
 // though its template is proved or no news: its disk is damaged, or an old copy. Whether
 // the node is at fault a person can see, so its volume is a person's to delete.
-func (c *cycle) tellCrash(ordinal int, pod *corev1.Pod) {
+func (c *etcdCycle) tellCrash(ordinal int, pod *corev1.Pod) {
 	proved := slices.ContainsFunc(c.pods, func(p corev1.Pod) bool { return ready(&p) && isFresh(&p, c.set) })
 	rolling := slices.ContainsFunc(c.pods, func(p corev1.Pod) bool { return !isFresh(&p, c.set) })
 	if rolling && !proved || !c.dispensable(ordinal) {
@@ -85,12 +85,12 @@ func (c *cycle) tellCrash(ordinal int, pod *corev1.Pod) {
 	c.fail(v1alpha1.ErrReplaceMember, fmt.Sprintf(
 		"member %s does not start: %s. If its log blames the disk, replace the member, which the others can do without: %s",
 		pod.Name, c.crash(pod), c.deleteCommand(ordinal)))
-	c.soon(busy)
+	c.AgainWithin(busy)
 }
 
 // dispensable tells whether the others have a quorum, and all that the cluster holds,
 // without the member of an ordinal.
-func (c *cycle) dispensable(ordinal int) bool {
+func (c *etcdCycle) dispensable(ordinal int) bool {
 	member, listed := c.own(ordinal)
 	return listed && guard.MayRemove(c.view.Members, member.ID).Safe
 }

@@ -1,19 +1,21 @@
 package etcd
 
 import (
-	"context"
 	"slices"
-	"time"
+	"strings"
 
 	"github.com/go-logr/logr"
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/uuid"
 	"k8s.io/utils/ptr"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
 	client "github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/reconcilers/cycle"
 )
 
 // Images are what members run.
@@ -24,15 +26,15 @@ type Images struct {
 	Etcd string
 }
 
-// cycle is one reconcile of one Etcd: what was read, and what is to be said.
-type cycle struct {
+// etcdCycle is one reconcile of one Etcd: what was read, and what is to be said.
+type etcdCycle struct {
 	*Reconciler
+	cycle.Frame[*v1alpha1.Etcd]
 	log   logr.Logger
 	names names
 	runID string
 
 	etcd *v1alpha1.Etcd
-	read *v1alpha1.Etcd // as it was read or last written
 	set  *appsv1.StatefulSet
 	pods []corev1.Pod
 	// claims are the volumes' claims that carry the Etcd's labels.
@@ -42,11 +44,8 @@ type cycle struct {
 	viewErr error
 	// acted is set once something irreversible was asked for: what was read before is
 	// old then, and nothing else is.
-	acted bool
-	// again is when to look once more; 0 for the usual time.
-	again    time.Duration
+	acted    bool
 	failures []failure
-	notes    []note
 	// unmadeWhy is what the StatefulSet's controller says of pods that it cannot make.
 	unmadeWhy string
 	// logsHold is set while the logs of members are not ready for the release that is asked for.
@@ -59,6 +58,13 @@ type cycle struct {
 	waiting wait
 }
 
+func (r *Reconciler) newCycle(etcd *v1alpha1.Etcd) *etcdCycle {
+	runID := string(uuid.NewUUID())
+	log := r.Log.WithValues("etcd", etcd.Namespace+"/"+etcd.Name, "run", runID)
+	frame := cycle.New(etcd, cycle.Options{Client: r.Client, Events: r.Events, Clock: r.Clock, Log: log, Soonest: soonest})
+	return &etcdCycle{Reconciler: r, Frame: frame, log: log, etcd: etcd, names: names{etcd}, runID: runID}
+}
+
 // failure stands in the way and is told in lastErrors.
 type failure struct {
 	code v1alpha1.ErrorCode
@@ -66,23 +72,16 @@ type failure struct {
 }
 
 // fail records what stands in the way.
-func (c *cycle) fail(code v1alpha1.ErrorCode, text string) {
+func (c *etcdCycle) fail(code v1alpha1.ErrorCode, text string) {
 	if !slices.Contains(c.failures, failure{code, text}) {
 		c.failures = append(c.failures, failure{code, text})
 	}
 }
 
-// soon asks for another look after a time; the shortest wish wins.
-func (c *cycle) soon(d time.Duration) {
-	if c.again == 0 || d < c.again {
-		c.again = d
-	}
-}
-
-func (c *cycle) replicas() int { return int(ptr.Deref(c.etcd.Spec.Replicas, 0)) }
+func (c *etcdCycle) replicas() int { return int(ptr.Deref(c.etcd.Spec.Replicas, 0)) }
 
 // meta is that of an object of the Etcd, owned by it.
-func (c *cycle) meta(name string) metav1.ObjectMeta {
+func (c *etcdCycle) meta(name string) metav1.ObjectMeta {
 	return metav1.ObjectMeta{
 		Name: name, Namespace: c.etcd.Namespace, Labels: c.names.labels(),
 		OwnerReferences: []metav1.OwnerReference{*metav1.NewControllerRef(c.etcd, v1alpha1.GroupVersion.WithKind("Etcd"))},
@@ -90,7 +89,7 @@ func (c *cycle) meta(name string) metav1.ObjectMeta {
 }
 
 // recorded is what detection looks at, from what the cycle has read.
-func (c *cycle) recorded() guard.Recorded { return recordedOf(c.etcd, c.set, c.leftover()) }
+func (c *etcdCycle) recorded() guard.Recorded { return recordedOf(c.etcd, c.set, c.leftover()) }
 
 func recordedOf(e *v1alpha1.Etcd, set *appsv1.StatefulSet, leftover bool) guard.Recorded {
 	r := guard.Recorded{
@@ -134,15 +133,15 @@ func joiningOf(e *v1alpha1.Etcd) *v1alpha1.BootstrapWithExistingCluster {
 	return e.Spec.Etcd.BootstrapWithExistingCluster
 }
 
-func (c *cycle) joining() *v1alpha1.BootstrapWithExistingCluster { return joiningOf(c.etcd) }
+func (c *etcdCycle) joining() *v1alpha1.BootstrapWithExistingCluster { return joiningOf(c.etcd) }
 
 // places are all that this Etcd can have.
-func (c *cycle) places() []guard.Own {
+func (c *etcdCycle) places() []guard.Own {
 	return c.names.places(maxOrdinals)
 }
 
 // own finds the member of an ordinal in the live list.
-func (c *cycle) own(ordinal int) (guard.Member, bool) {
+func (c *etcdCycle) own(ordinal int) (guard.Member, bool) {
 	if c.view == nil {
 		return guard.Member{}, false
 	}
@@ -154,7 +153,7 @@ func (c *cycle) own(ordinal int) (guard.Member, bool) {
 }
 
 // beyond are the own members in the live list with ordinals of at least a number.
-func (c *cycle) beyond(replicas int) []guard.Member {
+func (c *etcdCycle) beyond(replicas int) []guard.Member {
 	if c.view == nil {
 		return nil
 	}
@@ -162,7 +161,7 @@ func (c *cycle) beyond(replicas int) []guard.Member {
 }
 
 // strangers are live members that are none of this Etcd's: it shares the cluster.
-func (c *cycle) strangers() []guard.Member {
+func (c *etcdCycle) strangers() []guard.Member {
 	if c.view == nil {
 		return nil
 	}
@@ -173,7 +172,7 @@ func (c *cycle) strangers() []guard.Member {
 }
 
 // pod finds the pod of an ordinal.
-func (c *cycle) podOf(ordinal int) *corev1.Pod {
+func (c *etcdCycle) podOf(ordinal int) *corev1.Pod {
 	for i := range c.pods {
 		if c.pods[i].Name == c.names.pod(ordinal) {
 			return &c.pods[i]
@@ -183,7 +182,7 @@ func (c *cycle) podOf(ordinal int) *corev1.Pod {
 }
 
 // progress is what the live world says of the recorded change.
-func (c *cycle) progress() guard.Progress {
+func (c *etcdCycle) progress() guard.Progress {
 	n := c.replicas()
 	p := guard.Progress{Seen: c.view != nil, Beyond: len(c.beyond(n)) > 0, Remains: c.remains()}
 	if c.view == nil {
@@ -197,12 +196,13 @@ func (c *cycle) progress() guard.Progress {
 	return p
 }
 
-// persist writes the status if it differs, on condition that nobody has written the
-// object meanwhile: what was decided on an older spec is not recorded.
-func (c *cycle) persist(ctx context.Context) error {
-	if c.sameStatus() {
-		c.tell() // what was done and is no part of the status
-		return nil
-	}
-	return c.writeStatus(ctx)
+func findCondition(e *v1alpha1.Etcd, kind string) *metav1.Condition {
+	return meta.FindStatusCondition(e.Status.Conditions, kind)
 }
+
+func isTrue(e *v1alpha1.Etcd, kind string) bool {
+	return meta.IsStatusConditionTrue(e.Status.Conditions, kind)
+}
+
+// oneLine is an error's text in one line.
+func oneLine(err error) string { return strings.Join(strings.Fields(err.Error()), " ") }

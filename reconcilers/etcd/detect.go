@@ -15,21 +15,21 @@ import (
 // detect compares spec, StatefulSet and status, and records the membership change
 // that they ask for before anything of it is done: only then can admission refuse what
 // would cross it. Etcd is not asked, so an outage of it holds up nothing here.
-func (c *cycle) detect(ctx context.Context) error {
+func (c *etcdCycle) detect(ctx context.Context) error {
 	c.recordOperation(guard.Detect(c.recorded()))
 	if c.replicas() > 0 { // only now: a cluster that sleeps is as large as it was before
 		c.etcd.Status.HibernatedReplicas = c.etcd.Spec.Replicas
 	}
-	return c.persist(ctx)
+	return c.WriteStatus(ctx)
 }
 
 // recordOperation puts the change, or that there is none, into status.
-func (c *cycle) recordOperation(op *guard.Operation) {
+func (c *etcdCycle) recordOperation(op *guard.Operation) {
 	e := c.etcd
 	before := e.Status.ScaleOperation
 	if op == nil {
 		if before != nil {
-			c.event(v1alpha1.EventScaleOperationEnded, fmt.Sprintf("%s from %d to %d members was taken back before anything was done.", before.Type, before.From, before.To))
+			c.Inform(v1alpha1.EventScaleOperationEnded, fmt.Sprintf("%s from %d to %d members was taken back before anything was done.", before.Type, before.From, before.To))
 		}
 		c.clearOperation()
 		return
@@ -37,20 +37,20 @@ func (c *cycle) recordOperation(op *guard.Operation) {
 	from, to := int32(op.From), int32(op.To) //nolint:gosec // at most 9
 	if before == nil || before.Type != op.Type || before.From != from {
 		e.Status.ScaleOperation = &v1alpha1.ScaleOperation{Type: op.Type, Generation: e.Generation, From: from, To: to, StartedAt: c.now()}
-		removeCondition(e, v1alpha1.ConditionStalled)
-		c.event(v1alpha1.EventScaleOperationStarted, c.operationText())
+		c.RemoveConditions(v1alpha1.ConditionStalled)
+		c.Inform(v1alpha1.EventScaleOperationStarted, c.operationText())
 	} else if before.To != to {
 		before.To, before.Generation = to, e.Generation
 	}
-	setCondition(e, v1alpha1.ConditionScaleOperationInProgress, true, string(op.Type), c.operationText(), c.now())
+	c.SetCondition(v1alpha1.ConditionScaleOperationInProgress, true, string(op.Type), c.operationText())
 }
 
-func (c *cycle) clearOperation() {
+func (c *etcdCycle) clearOperation() {
 	c.etcd.Status.ScaleOperation = nil
-	setCondition(c.etcd, v1alpha1.ConditionScaleOperationInProgress, false, v1alpha1.ReasonNoScaleOperation, "No membership change is on its way.", c.now())
+	c.SetCondition(v1alpha1.ConditionScaleOperationInProgress, false, v1alpha1.ReasonNoScaleOperation, "No membership change is on its way.")
 }
 
-func (c *cycle) operationText() string {
+func (c *etcdCycle) operationText() string {
 	op := c.etcd.Status.ScaleOperation
 	switch {
 	case op.Type == v1alpha1.RemoveBootstrapMembers:
@@ -73,15 +73,15 @@ const leftoverGrace = 30 * time.Second
 
 // leftover tells whether the status flow has seen own members beyond replicas for a
 // while: the condition Ready names them since then.
-func (c *cycle) leftover() bool {
-	ready := findCondition(c.etcd, v1alpha1.ConditionReady)
+func (c *etcdCycle) leftover() bool {
+	ready := c.Condition(v1alpha1.ConditionReady)
 	return ready != nil && ready.Reason == v1alpha1.ReasonLeftoverMembers && c.Clock.Since(ready.LastTransitionTime.Time) >= leftoverGrace &&
 		ready.ObservedGeneration == c.etcd.Generation
 }
 
-func (c *cycle) now() metav1.Time { return metav1.NewTime(c.Clock.Now()).Rfc3339Copy() }
+func (c *etcdCycle) now() metav1.Time { return metav1.NewTime(c.Clock.Now()).Rfc3339Copy() }
 
 // deadline is how long a change may go without progress.
-func (c *cycle) deadline() time.Duration {
+func (c *etcdCycle) deadline() time.Duration {
 	return time.Duration(ptr.Deref(c.etcd.Spec.ProgressDeadlineSeconds, 600)) * time.Second
 }

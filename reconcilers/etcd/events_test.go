@@ -31,12 +31,11 @@ func TestEventsOfOneReason(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer watch.Stop()
-	c := told(func(*destroyedObjects) {})
-	c.Events = broadcaster.NewRecorder(scheme, "quorate")
-	c.event(v1alpha1.EventPodRestarted, "Pod main-0 is restarted.")
-	c.event(v1alpha1.EventPodRestarted, "Pod main-1 is restarted.")
-	c.event(v1alpha1.EventMemberRemoved, "Member main-2 is no member any more.")
-	c.tell()
+	c := (&Reconciler{Events: broadcaster.NewRecorder(scheme, "quorate")}).newCycle(newDestroyedObjects().etcd)
+	c.Inform(v1alpha1.EventPodRestarted, "Pod main-0 is restarted.")
+	c.Inform(v1alpha1.EventPodRestarted, "Pod main-1 is restarted.")
+	c.Inform(v1alpha1.EventMemberRemoved, "Member main-2 is no member any more.")
+	c.SendEvents()
 	var notes []string
 	for len(notes) < 2 {
 		select {

@@ -6,9 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"k8s.io/apimachinery/pkg/api/equality"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
@@ -17,7 +15,7 @@ import (
 
 // finish writes how the reconcile ended. A change that has nothing left to do ends in
 // the same write that says so.
-func (c *cycle) finish(ctx context.Context) error {
+func (c *etcdCycle) finish(ctx context.Context) error {
 	ended, err := c.ended(ctx)
 	if err != nil {
 		return err
@@ -31,12 +29,12 @@ func (c *cycle) finish(ctx context.Context) error {
 	c.errors()
 	c.outcome()
 	c.progressing()
-	return c.persist(ctx)
+	return c.WriteStatus(ctx)
 }
 
 // ended looks at pods and claims in the API server once more before it believes that
 // nothing is left: a cache may not have heard of the last one.
-func (c *cycle) ended(ctx context.Context) (bool, error) {
+func (c *etcdCycle) ended(ctx context.Context) (bool, error) {
 	op := c.etcd.Status.ScaleOperation
 	if op == nil || c.acted || !guard.Ended(c.recorded(), c.progress()) {
 		return false, nil
@@ -51,30 +49,30 @@ func (c *cycle) ended(ctx context.Context) (bool, error) {
 }
 
 // close ends the recorded change.
-func (c *cycle) close() {
+func (c *etcdCycle) close() {
 	op := c.etcd.Status.ScaleOperation
 	if op.Type == v1alpha1.ScaleOut && c.joining() != nil {
-		setCondition(c.etcd, v1alpha1.ConditionBootstrappedWithExistingCluster, true, v1alpha1.ReasonJoined, "Every member is a voter of the source's cluster.", c.now())
+		c.SetCondition(v1alpha1.ConditionBootstrappedWithExistingCluster, true, v1alpha1.ReasonJoined, "Every member is a voter of the source's cluster.")
 	}
-	c.event(v1alpha1.EventScaleOperationEnded, fmt.Sprintf("%s from %d to %d members is done.", op.Type, op.From, op.To))
+	c.Inform(v1alpha1.EventScaleOperationEnded, fmt.Sprintf("%s from %d to %d members is done.", op.Type, op.From, op.To))
 	c.Metrics.ended(c.etcd, c.Clock.Since(op.StartedAt.Time))
 	c.clearOperation()
-	removeCondition(c.etcd, v1alpha1.ConditionStalled)
+	c.RemoveConditions(v1alpha1.ConditionStalled)
 	c.withdraw(func(guard.Member) bool { return true })
 	c.ready()
-	c.soon(soonest)
+	c.AgainWithin(soonest)
 }
 
 // idle tells whether nothing asks for a removal: a member that was to be replaced may
 // have come back.
-func (c *cycle) idle() bool {
+func (c *etcdCycle) idle() bool {
 	return c.view != nil && c.etcd.Status.ScaleOperation == nil && !c.acted && len(c.failures) == 0 && c.doing == "" &&
 		c.etcd.DeletionTimestamp.IsZero() && !c.decommissioned()
 }
 
 // withdraw drops intended removals that never happened and never will, of the listed
 // members that stay.
-func (c *cycle) withdraw(stays func(guard.Member) bool) {
+func (c *etcdCycle) withdraw(stays func(guard.Member) bool) {
 	ledger := guard.Ledger(c.etcd.Status.RemovedMembers)
 	for _, m := range c.view.Members {
 		if stays(m) {
@@ -89,7 +87,7 @@ const maxErrors = 10
 
 // errors replaces lastErrors by what stands in the way now: an error stays as long as
 // it does, and no longer, and one that stays does not flicker.
-func (c *cycle) errors() {
+func (c *etcdCycle) errors() {
 	before := c.etcd.Status.LastErrors
 	var after []v1alpha1.LastError
 	for _, f := range c.failures[:min(len(c.failures), maxErrors)] {
@@ -97,7 +95,7 @@ func (c *cycle) errors() {
 		next := v1alpha1.LastError{Code: f.code, Description: text, ObservedAt: c.now()}
 		i := slices.IndexFunc(before, func(e v1alpha1.LastError) bool { return e.Code == f.code })
 		if i < 0 {
-			c.warn(v1alpha1.EventBlocked, string(f.code)+": "+f.text)
+			c.Warn(v1alpha1.EventBlocked, string(f.code)+": "+f.text)
 		} else if before[i].Description == text && c.Clock.Since(before[i].ObservedAt.Time) < observedEvery {
 			next.ObservedAt = before[i].ObservedAt
 		}
@@ -105,7 +103,7 @@ func (c *cycle) errors() {
 	}
 	for _, e := range before {
 		if !slices.ContainsFunc(after, func(a v1alpha1.LastError) bool { return a.Code == e.Code }) {
-			c.event(v1alpha1.EventUnblocked, string(e.Code)+" is resolved.")
+			c.Inform(v1alpha1.EventUnblocked, string(e.Code)+" is resolved.")
 		}
 	}
 	c.etcd.Status.LastErrors = after
@@ -115,10 +113,10 @@ func (c *cycle) errors() {
 const observedEvery = time.Minute
 
 // outcome is the last operation.
-func (c *cycle) outcome() {
+func (c *etcdCycle) outcome() {
 	last := c.etcd.Status.LastOperation
 	state, text := v1alpha1.StateSucceeded, "Everything is as spec asks."
-	switch ready := findCondition(c.etcd, v1alpha1.ConditionReady); {
+	switch ready := c.Condition(v1alpha1.ConditionReady); {
 	case len(c.failures) > 0:
 		// What else is waited for may be the reason.
 		state, text = v1alpha1.StateError, c.failures[0].text
@@ -137,7 +135,7 @@ func (c *cycle) outcome() {
 		text = or(c.keptVolumes(), text)
 	}
 	if state == v1alpha1.StateRequeue {
-		c.soon(busy)
+		c.AgainWithin(busy)
 	}
 	text = conditions.Cut(text, conditions.MaxMessage)
 	if last.State == state && last.Description == text {
@@ -149,7 +147,7 @@ func (c *cycle) outcome() {
 // progressing sets Reconciling while there is something to do, and Stalled once that
 // has made no progress for too long. The message of Reconciling is how far things have
 // come, and its time is when they last got on.
-func (c *cycle) progressing() {
+func (c *etcdCycle) progressing() {
 	e := c.etcd
 	op := e.Status.ScaleOperation
 	if c.waiting.text != "" {
@@ -157,27 +155,27 @@ func (c *cycle) progressing() {
 		return
 	}
 	if op == nil || c.replicas() == 0 {
-		removeCondition(e, v1alpha1.ConditionReconciling)
-		removeCondition(e, v1alpha1.ConditionStalled)
+		c.RemoveConditions(v1alpha1.ConditionReconciling)
+		c.RemoveConditions(v1alpha1.ConditionStalled)
 		return
 	}
 	far := c.far()
 	before := findCondition(e, v1alpha1.ConditionReconciling)
 	if before == nil || before.Message != far {
-		removeCondition(e, v1alpha1.ConditionReconciling)
-		removeCondition(e, v1alpha1.ConditionStalled)
+		c.RemoveConditions(v1alpha1.ConditionReconciling)
+		c.RemoveConditions(v1alpha1.ConditionStalled)
 	}
-	setCondition(e, v1alpha1.ConditionReconciling, true, v1alpha1.ReasonInProgress, far, c.now())
+	c.SetCondition(v1alpha1.ConditionReconciling, true, v1alpha1.ReasonInProgress, far)
 	since := findCondition(e, v1alpha1.ConditionReconciling).LastTransitionTime.Time
 	c.Metrics.waiting(e, c.Clock.Since(since))
 	if c.Clock.Since(since) >= c.deadline() {
-		setCondition(e, v1alpha1.ConditionStalled, true, v1alpha1.ReasonDeadlineExceeded,
-			fmt.Sprintf("No progress for %s: %s", c.deadline(), or(e.Status.LastOperation.Description, c.operationText())), c.now())
+		c.SetCondition(v1alpha1.ConditionStalled, true, v1alpha1.ReasonDeadlineExceeded,
+			fmt.Sprintf("No progress for %s: %s", c.deadline(), or(e.Status.LastOperation.Description, c.operationText())))
 	}
 }
 
 // far is how far the change has come, in words that change with each step of it.
-func (c *cycle) far() string {
+func (c *etcdCycle) far() string {
 	voters, learners := 0, 0
 	for _, m := range c.etcd.Status.Members {
 		if m.Role == v1alpha1.RoleLearner {
@@ -187,22 +185,4 @@ func (c *cycle) far() string {
 		}
 	}
 	return fmt.Sprintf("%s %d voters, %d learners, %d replicas.", c.operationText(), voters, learners, c.etcd.Status.Replicas)
-}
-
-func (c *cycle) sameStatus() bool {
-	return equality.Semantic.DeepEqual(c.etcd.Status, c.read.Status)
-}
-
-// writeStatus writes on condition that nobody has written the object since it was
-// read; a conflict ends the cycle.
-func (c *cycle) writeStatus(ctx context.Context) error {
-	changed := c.read.DeepCopy()
-	changed.Status = *c.etcd.Status.DeepCopy()
-	if err := c.Client.Status().Patch(ctx, changed, client.MergeFromWithOptions(c.read, client.MergeFromWithOptimisticLock{})); err != nil {
-		return fmt.Errorf("write the status: %w", err)
-	}
-	c.written(changed)
-	c.etcd.Status = *changed.Status.DeepCopy()
-	c.tell()
-	return nil
 }

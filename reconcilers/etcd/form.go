@@ -36,7 +36,7 @@ func sampleTemplate() ([]byte, error) {
 	sample.Spec.Etcd = &v1alpha1.EtcdConfig{
 		ClientTLS: &v1alpha1.ClientTLS{ServerSecretRef: ref, ClientSecretRef: ref}, PeerTLS: &v1alpha1.PeerTLS{SecretRef: ref},
 	}
-	c := &cycle{Reconciler: &Reconciler{}, names: names{sample}, etcd: sample}
+	c := (&Reconciler{}).newCycle(sample)
 	template, err := c.plainTemplate()
 	if err != nil {
 		return nil, err

@@ -15,13 +15,13 @@ import (
 // join records the source's cluster before anything of this Etcd starts: its ID, so
 // that nothing else can be joined, and the listed members that it really has, so that
 // they are known from the first own voter on.
-func (c *cycle) join(ctx context.Context) error {
+func (c *etcdCycle) join(ctx context.Context) error {
 	c.recordSource()
 	source := c.joining()
 	if source == nil {
 		return nil
 	}
-	setCondition(c.etcd, v1alpha1.ConditionBootstrappedWithExistingCluster, false, v1alpha1.ReasonJoining, "Members have yet to join the source's cluster.", c.now())
+	c.SetCondition(v1alpha1.ConditionBootstrappedWithExistingCluster, false, v1alpha1.ReasonJoining, "Members have yet to join the source's cluster.")
 	if c.etcd.Status.ClusterID != "" {
 		return nil
 	}
@@ -32,22 +32,22 @@ func (c *cycle) join(ctx context.Context) error {
 			code = v1alpha1.ErrReadTLS
 		}
 		c.fail(code, "the source does not answer, and nothing is started before it does: "+oneLine(err))
-		c.soon(busy)
+		c.AgainWithin(busy)
 		return nil
 	}
 	if err := c.fits(view); err != nil {
 		c.fail(v1alpha1.ErrVersion, "nothing is started: "+oneLine(err)+". Correct "+c.releaseField())
-		c.soon(blocked)
+		c.AgainWithin(blocked)
 		return nil
 	}
 	c.etcd.Status.ClusterID = v1alpha1.HexID(strconv.FormatUint(view.ClusterID, 16))
 	c.etcd.Status.BootstrapWithExistingClusterMembers = joined(c.etcd.Status.BootstrapWithExistingClusterMembers, source.Members, view, c.places())
-	return c.persist(ctx)
+	return c.WriteStatus(ctx)
 }
 
 // fits says why the release that spec asks for would not start in the source's cluster. Where
 // the release of new clusters would not, the source's own runs unless spec names one.
-func (c *cycle) fits(source *etcdclient.View) error {
+func (c *etcdCycle) fits(source *etcdclient.View) error {
 	s := &c.etcd.Status
 	s.ClusterVersion = v1alpha1.Release(guard.ReleaseOf(source.ClusterVersion).String())
 	running := guard.Running{Cluster: guard.ReleaseOf(source.ClusterVersion)}
@@ -70,7 +70,7 @@ func (c *cycle) fits(source *etcdclient.View) error {
 
 // recordSource keeps the way to the source in status: spec may lose it while the source's
 // members still are the quorum.
-func (c *cycle) recordSource() {
+func (c *etcdCycle) recordSource() {
 	s := &c.etcd.Status
 	if b := c.names.settings().BootstrapWithExistingCluster; b != nil {
 		s.SourceEndpoints = slices.Clone(b.ClientEndpoints)
@@ -80,7 +80,7 @@ func (c *cycle) recordSource() {
 }
 
 // sourceUnknown holds the pods back until the source has answered once.
-func (c *cycle) sourceUnknown() bool { return c.joining() != nil && c.etcd.Status.ClusterID == "" }
+func (c *etcdCycle) sourceUnknown() bool { return c.joining() != nil && c.etcd.Status.ClusterID == "" }
 
 // joined adds the listed source members that the live list has, by name and peer URL,
 // to those that are recorded. An own member is none of them.

@@ -109,7 +109,7 @@ func (l *life) lacking() (out []lacks) {
 	}
 	free := e.DeepCopy() // of what the live cluster forbids
 	free.Status.ClusterVersion = ""
-	c := &cycle{Reconciler: l.r, names: names{free}, etcd: free}
+	c := l.r.newCycle(free)
 	wanted, err := c.statefulSet(n)
 	if err != nil {
 		l.t.Fatal(err)
@@ -155,7 +155,7 @@ func imageOf(set *appsv1.StatefulSet) string { return set.Spec.Template.Spec.Con
 // excuses are what status says where a person has to do something first.
 func (l *life) excuses() []string {
 	out := edits.Impossible(l.etcd().Spec)
-	c := &cycle{Reconciler: l.r, names: l.now(), etcd: l.etcd()}
+	c := l.r.newCycle(l.etcd())
 	if _, release := c.askedImage(); (guard.Running{Cluster: l.version}).Allows(release) != nil {
 		out = append(out, "Correct "+c.releaseField())
 	}

@@ -22,7 +22,7 @@ const serviceFor = time.Second
 // that stay by their own names, since readiness may lag behind, and the source, which
 // may be all that is left of a shared cluster. A cluster that had no quorum the last
 // time is asked both ways at once: each may take its whole time.
-func (c *cycle) list(ctx context.Context) (*etcdclient.View, error) {
+func (c *etcdCycle) list(ctx context.Context) (*etcdclient.View, error) {
 	after := serviceFor
 	if !isTrue(c.etcd, v1alpha1.ConditionQuorate) {
 		after = 0
@@ -48,7 +48,7 @@ func final(err error) bool {
 }
 
 // byName are the client URLs of those that stay, and of the source.
-func (c *cycle) byName() []string {
+func (c *etcdCycle) byName() []string {
 	var urls []string
 	for _, p := range c.names.places(max(c.replicas(), 1)) {
 		urls = append(urls, c.clientURLOf(p))
@@ -61,7 +61,7 @@ func (c *cycle) byName() []string {
 
 // clientURLOf is where a member is asked: a pod listens at the port that it was made with,
 // with TLS or without, until it is restarted for another one.
-func (c *cycle) clientURLOf(place guard.Own) string {
+func (c *etcdCycle) clientURLOf(place guard.Own) string {
 	if pod := c.podOf(place.Ordinal); pod != nil {
 		for _, container := range pod.Spec.Containers {
 			for _, port := range container.Ports {
@@ -77,7 +77,7 @@ func (c *cycle) clientURLOf(place guard.Own) string {
 // firstList is the first answer that any of the ways gives, or why none did. The next
 // way is tried when the one before it has failed, or has not answered for a while. The
 // others are given up then, and have ended when it returns.
-func (c *cycle) firstList(ctx context.Context, after time.Duration, ways ...[]string) (*etcdclient.View, error) {
+func (c *etcdCycle) firstList(ctx context.Context, after time.Duration, ways ...[]string) (*etcdclient.View, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	answers := make(chan answer, len(ways))
 	errs := make([]error, len(ways))
@@ -132,7 +132,7 @@ type answer struct {
 	err  error
 }
 
-func (c *cycle) answer(ctx context.Context, cluster Cluster, way int) answer {
+func (c *etcdCycle) answer(ctx context.Context, cluster Cluster, way int) answer {
 	view, err := cluster.View(ctx)
 	c.end(cluster)
 	return answer{way, view, err}

@@ -13,6 +13,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/utils/clock"
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
@@ -68,13 +69,13 @@ func TestListAsksByNameWhereTheServiceDoesNotAnswer(t *testing.T) {
 
 func holdList(t *testing.T, quorate bool, service, name way, want uint64, within time.Duration, wrong []error) {
 	e := &v1alpha1.Etcd{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "main"}, Spec: v1alpha1.EtcdSpec{Replicas: ptr.To(int32(1))}}
-	setCondition(e, v1alpha1.ConditionQuorate, quorate, "Test", "", metav1.Now())
-	c := &cycle{names: names{e}, etcd: e, Reconciler: &Reconciler{Dial: func(_ context.Context, o etcdclient.Options) (Cluster, error) {
+	(&Reconciler{Clock: clock.RealClock{}}).newCycle(e).SetCondition(v1alpha1.ConditionQuorate, quorate, "Test", "")
+	c := (&Reconciler{Dial: func(_ context.Context, o etcdclient.Options) (Cluster, error) {
 		if strings.HasPrefix(o.Endpoints[0], "http://main.ns.svc") {
 			return service, nil
 		}
 		return name, nil
-	}}}
+	}}).newCycle(e)
 	began := time.Now()
 	view, err := c.list(t.Context())
 	if took := time.Since(began); took != within {
@@ -112,7 +113,7 @@ func TestWhatMembersSayIsNoSilentDNS(t *testing.T) {
 // the certificate that it was made with.
 func TestMembersAreAskedAsTheyWereMade(t *testing.T) {
 	e := &v1alpha1.Etcd{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "main"}, Spec: v1alpha1.EtcdSpec{Replicas: ptr.To(int32(2))}}
-	c := &cycle{names: names{e}, etcd: e, Reconciler: &Reconciler{Live: fake.NewClientBuilder().Build()}}
+	c := (&Reconciler{Live: fake.NewClientBuilder().Build()}).newCycle(e)
 	secure := &v1alpha1.EtcdConfig{ClientTLS: &v1alpha1.ClientTLS{ServerSecretRef: v1alpha1.LocalRef{Name: "server"}, ClientSecretRef: v1alpha1.LocalRef{Name: "client"}}}
 	for i, settings := range []*v1alpha1.EtcdConfig{secure, nil} {
 		e.Spec.Etcd = settings

@@ -18,7 +18,7 @@ import (
 // logs holds a release back that would crash on what 3.5 wrote into the log of a member,
 // until the agents of all members say that there is no such entry. Whoever is restarted
 // before that does not come back, and an Etcd of one member would be down.
-func (c *cycle) logs(ctx context.Context) error {
+func (c *etcdCycle) logs(ctx context.Context) error {
 	release, changes := c.dropsOldEntries()
 	if !changes {
 		return nil
@@ -39,7 +39,7 @@ func (c *cycle) logs(ctx context.Context) error {
 		case err != nil:
 			c.logsHold, c.rolling = true, true
 			c.doing = fmt.Sprintf("etcd %s is not rolled out yet: it would crash on entries of etcd 3.5, and whether the log of %s has any is not known: %s.", release, c.names.pod(i), oneLine(err))
-			c.soon(busy)
+			c.AgainWithin(busy)
 			return nil
 		case old.Answer == rejoin.Yes:
 			c.logsHold = true
@@ -58,7 +58,7 @@ func (c *cycle) logs(ctx context.Context) error {
 
 // dropsOldEntries tells whether spec asks a cluster for its first release that cannot read
 // entries of 3.5, and for which. A release that is refused anyway is none.
-func (c *cycle) dropsOldEntries() (guard.Release, bool) {
+func (c *etcdCycle) dropsOldEntries() (guard.Release, bool) {
 	asked, release := c.askedImage()
 	now := etcdImageOf(c.set)
 	changes := c.etcd.Status.ClusterID != "" && now != "" && now != asked &&
@@ -71,7 +71,7 @@ func (c *cycle) dropsOldEntries() (guard.Release, bool) {
 const agentTimeout = 10 * time.Second
 
 // oldEntries asks the agent beside a member, which is found as its etcd is.
-func (c *cycle) oldEntries(ctx context.Context, ordinal int) (rejoin.Witness, error) {
+func (c *etcdCycle) oldEntries(ctx context.Context, ordinal int) (rejoin.Witness, error) {
 	ctx, cancel := context.WithTimeout(ctx, agentTimeout)
 	defer cancel()
 	address := net.JoinHostPort(hostOf(c.names.clientURL(c.names.pod(ordinal))), strconv.Itoa(probePort))

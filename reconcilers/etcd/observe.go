@@ -20,7 +20,7 @@ import (
 
 // observe reads the StatefulSet as it is, and pods and claims. Pods are read before
 // the member list: one whose agent had finished then must be in the list.
-func (c *cycle) observe(ctx context.Context) error {
+func (c *etcdCycle) observe(ctx context.Context) error {
 	set, err := c.liveSet(ctx)
 	if err != nil {
 		return err
@@ -34,7 +34,7 @@ func (c *cycle) observe(ctx context.Context) error {
 }
 
 // readPods reads pods and claims, from the cache or from the API server itself.
-func (c *cycle) readPods(ctx context.Context, from client.Reader) error {
+func (c *etcdCycle) readPods(ctx context.Context, from client.Reader) error {
 	mine := []client.ListOption{client.InNamespace(c.etcd.Namespace), client.MatchingLabels(c.names.labels())}
 	var pods corev1.PodList
 	if err := from.List(ctx, &pods, mine...); err != nil {
@@ -50,7 +50,7 @@ func (c *cycle) readPods(ctx context.Context, from client.Reader) error {
 
 // liveSet reads the StatefulSet from the API server; nil if there is none. One of
 // somebody else is none to touch.
-func (c *cycle) liveSet(ctx context.Context) (*appsv1.StatefulSet, error) {
+func (c *etcdCycle) liveSet(ctx context.Context) (*appsv1.StatefulSet, error) {
 	set := &appsv1.StatefulSet{}
 	err := c.Live.Get(ctx, client.ObjectKey{Namespace: c.etcd.Namespace, Name: c.names.statefulSet()}, set)
 	switch {
@@ -62,13 +62,13 @@ func (c *cycle) liveSet(ctx context.Context) (*appsv1.StatefulSet, error) {
 		return nil, fmt.Errorf("StatefulSet %s: %w", set.Name, errForeign)
 	case !set.DeletionTimestamp.IsZero():
 		// It is made anew once it is gone; its size still counts.
-		c.soon(busy)
+		c.AgainWithin(busy)
 	}
 	return set, nil
 }
 
 // look reads the live list. Without one no member is removed; all else goes on.
-func (c *cycle) look(ctx context.Context) error {
+func (c *etcdCycle) look(ctx context.Context) error {
 	if c.set == nil && !c.orphaned() || c.set != nil && c.recorded().StatefulSet == 0 {
 		return nil
 	}
@@ -87,12 +87,12 @@ func (c *cycle) look(ctx context.Context) error {
 
 // orphaned tells whether members run that have no StatefulSet for a moment: own ones, or
 // those of the source.
-func (c *cycle) orphaned() bool {
+func (c *etcdCycle) orphaned() bool {
 	return c.set == nil && c.etcd.Status.ClusterID != "" && c.replicas() > 0 &&
 		(len(c.pods) > 0 || len(c.etcd.Status.SourceEndpoints) > 0)
 }
 
-func (c *cycle) listAt(ctx context.Context, endpoints []string) (*etcdclient.View, error) {
+func (c *etcdCycle) listAt(ctx context.Context, endpoints []string) (*etcdclient.View, error) {
 	cluster, err := c.connect(ctx, endpoints)
 	if err != nil {
 		return nil, err
@@ -102,24 +102,24 @@ func (c *cycle) listAt(ctx context.Context, endpoints []string) (*etcdclient.Vie
 }
 
 // unlisted says why there is no list, unless the cluster has just been created.
-func (c *cycle) unlisted() {
+func (c *etcdCycle) unlisted() {
 	switch {
 	case errors.Is(c.viewErr, etcdclient.ErrOtherCluster):
 		c.fail(v1alpha1.ErrOtherCluster, oneLine(c.viewErr)+"; nothing is changed. "+c.rightEndpoints())
 	case errors.Is(c.viewErr, errTLS):
 		c.fail(v1alpha1.ErrReadTLS, oneLine(c.viewErr))
 	case c.gone():
-		c.soon(usual) // a source without members rests
+		c.AgainWithin(usual) // a source without members rests
 		return
 	default:
 		c.silent()
 	}
-	c.soon(busy)
+	c.AgainWithin(busy)
 }
 
 // silent says why nobody answers: what keeps the pods from running, as far as their status
 // tells it. Of a cluster that forms, only what a person has to do is an error.
-func (c *cycle) silent() {
+func (c *etcdCycle) silent() {
 	troubles, remedies := c.troubles()
 	formed := c.etcd.Status.ClusterID != ""
 	var text string
@@ -139,7 +139,7 @@ func (c *cycle) silent() {
 }
 
 // rightEndpoints is the way out where another cluster answers.
-func (c *cycle) rightEndpoints() string {
+func (c *etcdCycle) rightEndpoints() string {
 	text := "Make the Service " + c.names.clientService() + " lead to this Etcd's own pods"
 	if c.names.settings().BootstrapWithExistingCluster != nil {
 		text += ", and spec.etcd.bootstrapWithExistingCluster.clientEndpoints to the cluster that it joined"
@@ -150,7 +150,7 @@ func (c *cycle) rightEndpoints() string {
 // formed records the cluster's ID as soon as it is known: from then on members join,
 // and no other cluster is formed. For a creation it must be the one that its founders
 // form; another one is somebody else's.
-func (c *cycle) formed(ctx context.Context) error {
+func (c *etcdCycle) formed(ctx context.Context) error {
 	if c.etcd.Status.ClusterID != "" {
 		return nil
 	}
@@ -161,10 +161,10 @@ func (c *cycle) formed(ctx context.Context) error {
 		return nil
 	}
 	c.etcd.Status.ClusterID = v1alpha1.HexID(strconv.FormatUint(c.view.ClusterID, 16))
-	return c.persist(ctx)
+	return c.WriteStatus(ctx)
 }
 
 // foundedID is the ID of the cluster that the founders form; 0 for a join.
-func (c *cycle) foundedID() uint64 {
+func (c *etcdCycle) foundedID() uint64 {
 	return uint64(rejoin.FoundingOf(string(c.etcd.UID), c.founders()).ClusterID)
 }

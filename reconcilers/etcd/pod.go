@@ -13,7 +13,7 @@ import (
 const defaultGracePeriod = 30
 
 // pod adds what spec.pod asks for. The controller's own labels win.
-func (c *cycle) pod(t *corev1.PodTemplateSpec) {
+func (c *etcdCycle) pod(t *corev1.PodTemplateSpec) {
 	s := c.etcd.Spec.Pod
 	if s == nil {
 		s = &v1alpha1.PodSettings{}
@@ -50,7 +50,7 @@ func (c *cycle) pod(t *corev1.PodTemplateSpec) {
 // spread keeps members on nodes of their own, and where asked for as evenly over zones as
 // can be. The scheduler weighs that and never insists: where nodes have no zone, or the
 // next zone is full, a member that waits would be worse than one beside another.
-func (c *cycle) spread(spec *corev1.PodSpec, spread v1alpha1.Spread) {
+func (c *etcdCycle) spread(spec *corev1.PodSpec, spread v1alpha1.Spread) {
 	selector := &metav1.LabelSelector{MatchLabels: c.names.labels()}
 	spec.Affinity = &corev1.Affinity{PodAntiAffinity: &corev1.PodAntiAffinity{
 		RequiredDuringSchedulingIgnoredDuringExecution: []corev1.PodAffinityTerm{{LabelSelector: selector, TopologyKey: corev1.LabelHostname}},

@@ -10,7 +10,7 @@ import (
 
 // prune keeps the record of joined source members true: those that were removed go
 // from it, and listed ones that are members come onto it. It keeps the ledger short.
-func (c *cycle) prune(context.Context) error {
+func (c *etcdCycle) prune(context.Context) error {
 	c.pruneLedger()
 	if c.view == nil {
 		return nil
@@ -31,7 +31,7 @@ func (c *cycle) prune(context.Context) error {
 }
 
 // pruneLedger drops confirmed entries of own members whose volume is gone.
-func (c *cycle) pruneLedger() {
+func (c *etcdCycle) pruneLedger() {
 	ledger := guard.Ledger(c.etcd.Status.RemovedMembers)
 	for _, e := range c.etcd.Status.RemovedMembers {
 		if i, own := c.ordinalOf(e.Name); own && !c.hasClaim(i) && c.podOf(i) == nil {
@@ -41,7 +41,7 @@ func (c *cycle) pruneLedger() {
 	c.etcd.Status.RemovedMembers = ledger
 }
 
-func (c *cycle) ordinalOf(label string) (int, bool) {
+func (c *etcdCycle) ordinalOf(label string) (int, bool) {
 	for i := range maxOrdinals {
 		if pod := c.names.pod(i); label == pod || label == c.names.peerURL(pod) {
 			return i, true
@@ -50,7 +50,7 @@ func (c *cycle) ordinalOf(label string) (int, bool) {
 	return 0, false
 }
 
-func (c *cycle) hasClaim(ordinal int) bool {
+func (c *etcdCycle) hasClaim(ordinal int) bool {
 	for i := range c.claims {
 		for _, template := range c.claimTemplates() {
 			if c.claims[i].Name == c.names.claim(template, ordinal) {

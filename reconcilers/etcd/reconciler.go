@@ -2,13 +2,9 @@ package etcd
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"time"
 
 	"github.com/go-logr/logr"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	"k8s.io/apimachinery/pkg/util/uuid"
 	"k8s.io/client-go/tools/events"
 	"k8s.io/utils/clock"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -16,6 +12,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard/rejoin"
+	"github.com/quorate/quorate/reconcilers/cycle"
 )
 
 // Reconciler follows Etcds.
@@ -56,75 +53,46 @@ const (
 	cycleTimeout = 2 * time.Minute
 )
 
-// step is a named part of a cycle. An error ends the cycle; what only stands in the
-// way of a membership change is a failure of the cycle and holds up nothing else.
-type step struct {
-	name string
-	do   func(*cycle, context.Context) error
-}
-
-var steps = []step{
-	{"observe", (*cycle).observe},
-	{"start", (*cycle).start},
-	{"finalizer", (*cycle).finalizer},
-	{"version", (*cycle).version},
-	{"join", (*cycle).join},
-	{"detect", (*cycle).detect},
-	{"adopt", (*cycle).adopt},
-	{"look", (*cycle).look},
-	{"logs", (*cycle).logs},
-	{"remove", (*cycle).remove},
-	{"sync", (*cycle).sync},
-	{"reclaim", (*cycle).reclaim},
-	{"kept", (*cycle).kept},
-	{"crashed", (*cycle).crashed},
-	{"replace", (*cycle).replace},
-	{"roll", (*cycle).roll},
-	{"prune", (*cycle).prune},
-	{"status", (*cycle).status},
-	{"finish", (*cycle).finish},
+var steps = []cycle.Step[*etcdCycle]{
+	{Name: "observe", Do: (*etcdCycle).observe},
+	{Name: "start", Do: (*etcdCycle).start},
+	{Name: "finalizer", Do: (*etcdCycle).finalizer},
+	{Name: "version", Do: (*etcdCycle).version},
+	{Name: "join", Do: (*etcdCycle).join},
+	{Name: "detect", Do: (*etcdCycle).detect},
+	{Name: "adopt", Do: (*etcdCycle).adopt},
+	{Name: "look", Do: (*etcdCycle).look},
+	{Name: "logs", Do: (*etcdCycle).logs},
+	{Name: "remove", Do: (*etcdCycle).remove},
+	{Name: "sync", Do: (*etcdCycle).sync},
+	{Name: "reclaim", Do: (*etcdCycle).reclaim},
+	{Name: "kept", Do: (*etcdCycle).kept},
+	{Name: "crashed", Do: (*etcdCycle).crashed},
+	{Name: "replace", Do: (*etcdCycle).replace},
+	{Name: "roll", Do: (*etcdCycle).roll},
+	{Name: "prune", Do: (*etcdCycle).prune},
+	{Name: "status", Do: (*etcdCycle).status},
+	{Name: "finish", Do: (*etcdCycle).finish},
 }
 
 // Reconcile looks at one Etcd and does what is due next.
 func (r *Reconciler) Reconcile(ctx context.Context, request reconcile.Request) (reconcile.Result, error) {
 	ctx, cancel := context.WithTimeout(ctx, cycleTimeout)
 	defer cancel()
-	e := &v1alpha1.Etcd{}
-	if err := r.Live.Get(ctx, request.NamespacedName, e); err != nil {
-		if apierrors.IsNotFound(err) {
-			r.forget(request.NamespacedName)
-			return reconcile.Result{}, nil
-		}
-		return reconcile.Result{}, fmt.Errorf("get Etcd %s: %w", request.NamespacedName, err)
+	e, err := cycle.Get[v1alpha1.Etcd](ctx, r.Live, request.NamespacedName)
+	switch {
+	case err != nil:
+		return reconcile.Result{}, err
+	case e == nil:
+		r.forget(request.NamespacedName)
+		return reconcile.Result{}, nil
 	}
-	c := &cycle{Reconciler: r, names: names{e}, etcd: e, read: e.DeepCopy(), runID: string(uuid.NewUUID())}
-	c.log = r.Log.WithValues("etcd", request.String(), "run", c.runID)
-	list := steps
+	c, list := r.newCycle(e), steps
 	if !e.DeletionTimestamp.IsZero() {
 		list = deletion
 	}
-	return c.run(ctx, list)
-}
-
-// errOver ends a cycle early: there is nothing more to do.
-var errOver = errors.New("the cycle is over")
-
-func (c *cycle) run(ctx context.Context, list []step) (reconcile.Result, error) {
-	for _, s := range list {
-		err := s.do(c, ctx)
-		switch {
-		case errors.Is(err, errOver):
-			return reconcile.Result{RequeueAfter: c.again}, nil
-		case apierrors.IsConflict(err):
-			// Somebody wrote meanwhile: all that was decided is old.
-			c.log.V(1).Info("written meanwhile, looking again", "step", s.name, "why", err.Error())
-			return reconcile.Result{RequeueAfter: soonest}, nil
-		case err != nil:
-			return reconcile.Result{}, fmt.Errorf("%s: %w", s.name, err)
-		}
+	if err = cycle.Run(ctx, c, list...); err == nil && c.Again == 0 {
+		c.Again = usual
 	}
-	if c.again == 0 {
-		c.again = usual
-	}
-	return reconcile.Result{RequeueAfter: c.again}, nil
+	return c.Result(err)
 }

@@ -20,7 +20,7 @@ import (
 // remove takes at most one step towards the removal of one member: write it into the
 // ledger, move leadership off it, or ask etcd to remove it. Each is taken on a list, a
 // spec and a StatefulSet that were read for it.
-func (c *cycle) remove(ctx context.Context) error {
+func (c *etcdCycle) remove(ctx context.Context) error {
 	if c.replicas() == 0 || c.view == nil {
 		return nil
 	}
@@ -39,7 +39,7 @@ func (c *cycle) remove(ctx context.Context) error {
 }
 
 // confirm writes into the ledger which removals the list proves.
-func (c *cycle) confirm(ctx context.Context) error {
+func (c *etcdCycle) confirm(ctx context.Context) error {
 	var listed []v1alpha1.HexID
 	for _, m := range c.view.Members {
 		listed = append(listed, hexOf(m.ID))
@@ -56,18 +56,18 @@ func (c *cycle) confirm(ctx context.Context) error {
 	switch len(gone) { // one event: several of a reason would be counted as one
 	case 0:
 	case 1:
-		c.event(v1alpha1.EventMemberRemoved, fmt.Sprintf("Member %s is no member any more.", gone[0]))
+		c.Inform(v1alpha1.EventMemberRemoved, fmt.Sprintf("Member %s is no member any more.", gone[0]))
 	default:
-		c.event(v1alpha1.EventMemberRemoved, fmt.Sprintf("Members %s are no members any more.", strings.Join(gone, ", ")))
+		c.Inform(v1alpha1.EventMemberRemoved, fmt.Sprintf("Members %s are no members any more.", strings.Join(gone, ", ")))
 	}
 	c.etcd.Status.RemovedMembers = after
-	return c.persist(ctx)
+	return c.WriteStatus(ctx)
 }
 
 // compare reads Etcd and StatefulSet again, and asks whether the recorded change is
 // still what they want. What was asked for in the other direction, or taken back,
 // removes nobody: it is detected in the next cycle.
-func (c *cycle) compare(ctx context.Context) ([]guard.Member, bool, error) {
+func (c *etcdCycle) compare(ctx context.Context) ([]guard.Member, bool, error) {
 	fresh := &v1alpha1.Etcd{}
 	if err := c.Live.Get(ctx, client.ObjectKeyFromObject(c.etcd), fresh); err != nil {
 		return nil, false, fmt.Errorf("read the Etcd again: %w", err)
@@ -76,8 +76,8 @@ func (c *cycle) compare(ctx context.Context) ([]guard.Member, bool, error) {
 	if err != nil {
 		return nil, false, err
 	}
-	if fresh.UID != c.etcd.UID || set == nil || !fresh.DeletionTimestamp.IsZero() || fresh.ResourceVersion != c.read.ResourceVersion {
-		c.soon(soonest)
+	if fresh.UID != c.etcd.UID || set == nil || !fresh.DeletionTimestamp.IsZero() || fresh.ResourceVersion != c.Stored.ResourceVersion {
+		c.AgainWithin(soonest)
 		return nil, false, nil
 	}
 	r := recordedOf(fresh, set, c.leftover())
@@ -90,7 +90,7 @@ func (c *cycle) compare(ctx context.Context) ([]guard.Member, bool, error) {
 }
 
 // candidates are computed from the fresh spec.
-func (c *cycle) candidates(fresh *v1alpha1.Etcd, r guard.Recorded) ([]guard.Member, guard.Outcome) {
+func (c *etcdCycle) candidates(fresh *v1alpha1.Etcd, r guard.Recorded) ([]guard.Member, guard.Outcome) {
 	sizes := guard.Sizes{Spec: r.Spec, StatefulSet: r.StatefulSet}
 	if fresh.Status.ScaleOperation.Type == v1alpha1.RemoveBootstrapMembers {
 		var sources []guard.Source
@@ -104,7 +104,7 @@ func (c *cycle) candidates(fresh *v1alpha1.Etcd, r guard.Recorded) ([]guard.Memb
 }
 
 // removeNext does what is due for the candidate that goes next.
-func (c *cycle) removeNext(ctx context.Context, candidates []guard.Member, locked bool) error {
+func (c *etcdCycle) removeNext(ctx context.Context, candidates []guard.Member, locked bool) error {
 	next, verdict, ok := guard.Next(c.view.Members, candidates)
 	switch {
 	case !ok:
@@ -133,27 +133,27 @@ func (c *cycle) removeNext(ctx context.Context, candidates []guard.Member, locke
 
 // withhold says that the removal would cost the quorum. It is looked at again by
 // itself, and goes on when it is safe.
-func (c *cycle) withhold(m guard.Member, verdict guard.Removal) {
+func (c *etcdCycle) withhold(m guard.Member, verdict guard.Removal) {
 	c.fail(v1alpha1.ErrQuorumUnsafeMemberRemoval, fmt.Sprintf(
 		"member %s not removed: removal would break quorum (%s); requeuing until the cluster is healthy", m.Label(), verdict.Why))
 	c.Metrics.refused(c.etcd, v1alpha1.ErrQuorumUnsafeMemberRemoval)
-	c.soon(blocked)
+	c.AgainWithin(blocked)
 }
 
 // intend writes the removal into the ledger, and the ledger to where the agents read
 // it. Only a cycle that finds both there goes on.
-func (c *cycle) intend(ctx context.Context, m guard.Member) (bool, error) {
+func (c *etcdCycle) intend(ctx context.Context, m guard.Member) (bool, error) {
 	ledger, ok := guard.Ledger(c.etcd.Status.RemovedMembers).Intend(hexOf(m.ID), c.etcd.Status.ClusterID, m.Label(), c.Clock.Now())
 	if !ok {
 		c.fail(v1alpha1.ErrLedgerFull, fmt.Sprintf("member %s not removed: 64 removals are recorded that no member list has confirmed; heal the cluster", m.Label()))
-		c.soon(blocked)
+		c.AgainWithin(blocked)
 		return false, nil
 	}
-	known := len(ledger) == len(c.etcd.Status.RemovedMembers) && slices.ContainsFunc(c.read.Status.RemovedMembers, func(r v1alpha1.RemovedMember) bool {
+	known := len(ledger) == len(c.etcd.Status.RemovedMembers) && slices.ContainsFunc(c.Stored.Status.RemovedMembers, func(r v1alpha1.RemovedMember) bool {
 		return r.ID == hexOf(m.ID) && r.ClusterID == c.etcd.Status.ClusterID
 	})
 	c.etcd.Status.RemovedMembers = ledger
-	if err := c.persist(ctx); err != nil {
+	if err := c.WriteStatus(ctx); err != nil {
 		return false, err
 	}
 	changed, err := c.syncConfig(ctx)
@@ -162,7 +162,7 @@ func (c *cycle) intend(ctx context.Context, m guard.Member) (bool, error) {
 	}
 	if !known || changed {
 		c.acted = true
-		c.soon(soonest)
+		c.AgainWithin(soonest)
 		return false, nil
 	}
 	return true, nil
@@ -170,7 +170,7 @@ func (c *cycle) intend(ctx context.Context, m guard.Member) (bool, error) {
 
 // moveLeader moves leadership to a healthy voter that stays. If there is none, the
 // leader goes all the same: the rest elects another one.
-func (c *cycle) moveLeader(ctx context.Context, leaving []guard.Member, leader guard.Member) error {
+func (c *etcdCycle) moveLeader(ctx context.Context, leaving []guard.Member, leader guard.Member) error {
 	to, ok := guard.Successor(c.view.Members, leaving)
 	if !ok {
 		return c.removeMember(ctx, leaving, leader)
@@ -181,19 +181,19 @@ func (c *cycle) moveLeader(ctx context.Context, leaving []guard.Member, leader g
 }
 
 // handOver asks the leader to give its leadership to another member.
-func (c *cycle) handOver(ctx context.Context, leader, to guard.Member) {
+func (c *etcdCycle) handOver(ctx context.Context, leader, to guard.Member) {
 	if err := c.at(ctx, c.view.ClientURLs[leader.ID], func(cluster Cluster) error { return cluster.MoveLeader(ctx, to.ID) }); err != nil {
 		c.fail(v1alpha1.ErrMoveLeader, fmt.Sprintf("leadership not moved from %s to %s: %s", leader.Label(), to.Label(), oneLine(err)))
-		c.soon(busy)
+		c.AgainWithin(busy)
 		return
 	}
-	c.event(v1alpha1.EventLeaderMoved, fmt.Sprintf("Leadership moved from %s to %s.", leader.Label(), to.Label()))
-	c.soon(soonest)
+	c.Inform(v1alpha1.EventLeaderMoved, fmt.Sprintf("Leadership moved from %s to %s.", leader.Label(), to.Label()))
+	c.AgainWithin(soonest)
 }
 
 // removeMember asks through the members that stay, so that no call goes through one
 // that leaves. Whether it happened is for the next list to say.
-func (c *cycle) removeMember(ctx context.Context, leaving []guard.Member, m guard.Member) error {
+func (c *etcdCycle) removeMember(ctx context.Context, leaving []guard.Member, m guard.Member) error {
 	c.acted = true
 	through := c.staying(leaving)
 	if len(through) == 0 { // those that stay are ill, or nobody does
@@ -203,17 +203,17 @@ func (c *cycle) removeMember(ctx context.Context, leaving []guard.Member, m guar
 	switch {
 	case errors.Is(err, etcdclient.ErrUnhealthy) && c.justIntended(m):
 		c.doing = fmt.Sprintf("Member %s is removed once etcd has seen its members connected for a while.", m.Label())
-		c.soon(busy)
+		c.AgainWithin(busy)
 	case errors.Is(err, etcdclient.ErrUnhealthy):
 		c.fail(v1alpha1.ErrQuorumUnsafeMemberRemoval, fmt.Sprintf("member %s not removed: etcd itself refuses (%s); requeuing until the cluster is healthy", m.Label(), oneLine(err)))
 		c.Metrics.refused(c.etcd, v1alpha1.ErrQuorumUnsafeMemberRemoval)
-		c.soon(blocked)
+		c.AgainWithin(blocked)
 	case err != nil:
 		c.fail(v1alpha1.ErrRemoveMember, fmt.Sprintf("member %s: %s", m.Label(), oneLine(err)))
-		c.soon(busy)
+		c.AgainWithin(busy)
 	default:
 		c.log.Info("removed", "member", m.Label(), "id", hexOf(m.ID))
-		c.soon(soonest)
+		c.AgainWithin(soonest)
 	}
 	return nil
 }
@@ -224,14 +224,14 @@ const settling = 15 * time.Second
 
 // justIntended tells whether the removal was wanted so short a while ago that etcd's
 // own refusal says nothing yet.
-func (c *cycle) justIntended(m guard.Member) bool {
+func (c *etcdCycle) justIntended(m guard.Member) bool {
 	return slices.ContainsFunc(c.etcd.Status.RemovedMembers, func(r v1alpha1.RemovedMember) bool {
 		return r.ID == hexOf(m.ID) && r.ClusterID == c.etcd.Status.ClusterID && c.Clock.Since(r.At.Time) < settling
 	})
 }
 
 // staying are the client URLs of healthy voters that are not to leave.
-func (c *cycle) staying(leaving []guard.Member) []string {
+func (c *etcdCycle) staying(leaving []guard.Member) []string {
 	var urls []string
 	for _, m := range c.view.Members {
 		goes := slices.ContainsFunc(leaving, func(l guard.Member) bool { return l.ID == m.ID })

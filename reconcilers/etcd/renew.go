@@ -17,7 +17,7 @@ import (
 // refused goes on where the API server refuses a change of the StatefulSet. If it takes the
 // change with the volumes as they are, it is made anew for other ones. The size waits for
 // nothing else that spec asks for: members that have left etcd must lose their pods.
-func (c *cycle) refused(ctx context.Context, wanted *appsv1.StatefulSet, waits bool, why error) (changed bool, err error) {
+func (c *etcdCycle) refused(ctx context.Context, wanted *appsv1.StatefulSet, waits bool, why error) (changed bool, err error) {
 	kept := wanted.DeepCopy()
 	kept.Spec.VolumeClaimTemplates = c.set.Spec.VolumeClaimTemplates
 	volumes, err := c.taken(ctx, kept)
@@ -36,7 +36,7 @@ func (c *cycle) refused(ctx context.Context, wanted *appsv1.StatefulSet, waits b
 
 // taken asks whether the API server would take a StatefulSet. In what words it refuses
 // other volumes depends on its release.
-func (c *cycle) taken(ctx context.Context, set *appsv1.StatefulSet) (bool, error) {
+func (c *etcdCycle) taken(ctx context.Context, set *appsv1.StatefulSet) (bool, error) {
 	body, err := bare(set)
 	if err != nil {
 		return false, fmt.Errorf("print the StatefulSet: %w", err)
@@ -50,7 +50,7 @@ func (c *cycle) taken(ctx context.Context, set *appsv1.StatefulSet) (bool, error
 
 // comesBack tells whether a StatefulSet that is made anew gets this size. During a change
 // of size the StatefulSet's own says how far that has come.
-func (c *cycle) comesBack(size int) bool {
+func (c *etcdCycle) comesBack(size int) bool {
 	r := c.recorded()
 	r.Exists, r.StatefulSet = false, 0
 	return guard.TargetSize(r, c.progress()) == size
@@ -58,7 +58,7 @@ func (c *cycle) comesBack(size int) bool {
 
 // renew makes room for a StatefulSet with other volumes: that part of one cannot be
 // changed. Pods and volumes stay, and the new one takes them over.
-func (c *cycle) renew(ctx context.Context, wanted *appsv1.StatefulSet) error {
+func (c *etcdCycle) renew(ctx context.Context, wanted *appsv1.StatefulSet) error {
 	if waits, err := c.untouched(ctx); err != nil || waits {
 		return err
 	}
@@ -73,13 +73,13 @@ func (c *cycle) renew(ctx context.Context, wanted *appsv1.StatefulSet) error {
 	if err := ignoreMissing(err); err != nil {
 		return fmt.Errorf("delete the StatefulSet and keep its pods, for other volumes: %w", err)
 	}
-	c.soon(soonest)
+	c.AgainWithin(soonest)
 	return nil
 }
 
 // reclaim deletes claims that have no volume yet and are of an earlier StatefulSet, with
 // their pods: nothing is on them, and what they ask for may not exist.
-func (c *cycle) reclaim(ctx context.Context) error {
+func (c *etcdCycle) reclaim(ctx context.Context) error {
 	if c.set == nil || !c.set.DeletionTimestamp.IsZero() {
 		return nil
 	}
@@ -97,7 +97,7 @@ func (c *cycle) reclaim(ctx context.Context) error {
 			return fmt.Errorf("delete %s, which has no volume, for another one: %w", claim.Name, err)
 		}
 		c.log.Info("delete a claim without a volume", "claim", claim.Name)
-		c.soon(soonest)
+		c.AgainWithin(soonest)
 		if pod := c.podOf(i); pod != nil {
 			if err := c.deleteExactly(ctx, pod); err != nil {
 				return err
@@ -107,7 +107,7 @@ func (c *cycle) reclaim(ctx context.Context) error {
 	return nil
 }
 
-func (c *cycle) claimOf(ordinal int) *corev1.PersistentVolumeClaim {
+func (c *etcdCycle) claimOf(ordinal int) *corev1.PersistentVolumeClaim {
 	for i := range c.claims {
 		if c.claims[i].Name == c.names.claim(dataVolume, ordinal) {
 			return &c.claims[i]
@@ -118,7 +118,7 @@ func (c *cycle) claimOf(ordinal int) *corev1.PersistentVolumeClaim {
 
 // outlived tells whether a claim without a volume asks for another one than the StatefulSet
 // does now. Which class is the default one is not known here, but when each was made is.
-func (c *cycle) outlived(claim *corev1.PersistentVolumeClaim) bool {
+func (c *etcdCycle) outlived(claim *corev1.PersistentVolumeClaim) bool {
 	if claim.Status.Phase != corev1.ClaimPending || claim.Spec.VolumeName != "" || !claim.DeletionTimestamp.IsZero() {
 		return false
 	}

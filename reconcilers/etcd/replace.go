@@ -21,7 +21,7 @@ const DefaultLearnerGrace = 2 * time.Minute
 
 // replace looks after members in range that cannot come back with what they have. The
 // agents ask by their exit reason; the controller alone removes and deletes.
-func (c *cycle) replace(ctx context.Context) error {
+func (c *etcdCycle) replace(ctx context.Context) error {
 	if c.view == nil || c.acted || c.replicas() == 0 || c.decommissioned() {
 		return nil
 	}
@@ -35,11 +35,11 @@ func (c *cycle) replace(ctx context.Context) error {
 
 // decommissioned tells whether somebody else takes this Etcd's members away for good:
 // a cluster that it does not lead has members that are not its own.
-func (c *cycle) decommissioned() bool {
+func (c *etcdCycle) decommissioned() bool {
 	return len(c.strangers()) > 0 && c.names.settings().BootstrapWithExistingCluster == nil && len(c.etcd.Status.BootstrapWithExistingClusterMembers) == 0
 }
 
-func (c *cycle) replaceOne(ctx context.Context, ordinal int) error {
+func (c *etcdCycle) replaceOne(ctx context.Context, ordinal int) error {
 	pod, member, listed := c.memberAt(ordinal)
 	if pod == nil && listed && member.Learner && c.unmadeWhy != "" && c.stillness() >= c.learnerGrace() {
 		return c.removeLost(ctx, member, "its pod cannot be made, and it holds up the others")
@@ -65,13 +65,13 @@ func (c *cycle) replaceOne(ctx context.Context, ordinal int) error {
 	return nil
 }
 
-func (c *cycle) memberAt(ordinal int) (*corev1.Pod, guard.Member, bool) {
+func (c *etcdCycle) memberAt(ordinal int) (*corev1.Pod, guard.Member, bool) {
 	m, listed := c.own(ordinal)
 	return c.podOf(ordinal), m, listed
 }
 
 // diskLost removes a member whose log is gone; it joins afresh after that.
-func (c *cycle) diskLost(ctx context.Context, ordinal int, pod *corev1.Pod, m guard.Member, listed bool) error {
+func (c *etcdCycle) diskLost(ctx context.Context, ordinal int, pod *corev1.Pod, m guard.Member, listed bool) error {
 	if !listed {
 		return c.afresh(ctx, ordinal, pod, "its disk was lost")
 	}
@@ -95,27 +95,27 @@ func concerns(reason string, m guard.Member) bool {
 // startAnew deletes the pod of a member that is not in the list though its agent was
 // done before that was read: it was removed by somebody. Its reason comes with the next
 // pod.
-func (c *cycle) startAnew(ctx context.Context, pod *corev1.Pod) error {
+func (c *etcdCycle) startAnew(ctx context.Context, pod *corev1.Pod) error {
 	if waits, err := c.untouched(ctx); err != nil || waits {
 		return err
 	}
-	c.event(v1alpha1.EventMemberReplaced, fmt.Sprintf("Member %s was removed by somebody else; its pod is started anew.", pod.Name))
+	c.Inform(v1alpha1.EventMemberReplaced, fmt.Sprintf("Member %s was removed by somebody else; its pod is started anew.", pod.Name))
 	c.acted = true
-	c.soon(soonest)
+	c.AgainWithin(soonest)
 	return c.deleteExactly(ctx, pod)
 }
 
 // afresh deletes volume and pod: the next pod joins as a new member.
-func (c *cycle) afresh(ctx context.Context, ordinal int, pod *corev1.Pod, why string) error {
+func (c *etcdCycle) afresh(ctx context.Context, ordinal int, pod *corev1.Pod, why string) error {
 	if waits, err := c.untouched(ctx); err != nil || waits {
 		return err
 	}
 	if still, err := c.stillRefuses(ctx, pod); err != nil || !still {
-		c.soon(soonest)
+		c.AgainWithin(soonest)
 		return err
 	}
 	c.acted = true
-	c.soon(soonest)
+	c.AgainWithin(soonest)
 	for i := range c.claims {
 		for _, template := range c.claimTemplates() {
 			if claim := &c.claims[i]; claim.Name == c.names.claim(template, ordinal) && claim.DeletionTimestamp.IsZero() {
@@ -125,13 +125,13 @@ func (c *cycle) afresh(ctx context.Context, ordinal int, pod *corev1.Pod, why st
 			}
 		}
 	}
-	c.event(v1alpha1.EventMemberReplaced, fmt.Sprintf("Member %s gets a new volume: %s.", pod.Name, why))
+	c.Inform(v1alpha1.EventMemberReplaced, fmt.Sprintf("Member %s gets a new volume: %s.", pod.Name, why))
 	return c.deleteExactly(ctx, pod)
 }
 
 // stillRefuses reads the pod once more before its volume is deleted: the cache may not
 // have heard that the agent has joined anew on it.
-func (c *cycle) stillRefuses(ctx context.Context, pod *corev1.Pod) (bool, error) {
+func (c *etcdCycle) stillRefuses(ctx context.Context, pod *corev1.Pod) (bool, error) {
 	fresh := &corev1.Pod{}
 	if err := c.Live.Get(ctx, client.ObjectKeyFromObject(pod), fresh); err != nil {
 		return false, ignoreMissing(err)
@@ -140,7 +140,7 @@ func (c *cycle) stillRefuses(ctx context.Context, pod *corev1.Pod) (bool, error)
 }
 
 // removeLost removes a member in range that cannot come back, if the quorum allows it.
-func (c *cycle) removeLost(ctx context.Context, m guard.Member, why string) error {
+func (c *etcdCycle) removeLost(ctx context.Context, m guard.Member, why string) error {
 	if verdict := guard.MayRemove(c.view.Members, m.ID); !verdict.Safe {
 		c.withhold(m, verdict)
 		return nil
@@ -182,11 +182,11 @@ func prepared(pod *corev1.Pod) bool {
 	return false
 }
 
-func (c *cycle) learnerGrace() time.Duration { return cmp.Or(c.LearnerGrace, DefaultLearnerGrace) }
+func (c *etcdCycle) learnerGrace() time.Duration { return cmp.Or(c.LearnerGrace, DefaultLearnerGrace) }
 
 // cannotRun tells whether nothing of the pod has ever run, for longer than the grace
 // period.
-func (c *cycle) cannotRun(pod *corev1.Pod) bool {
+func (c *etcdCycle) cannotRun(pod *corev1.Pod) bool {
 	if c.Clock.Since(pod.CreationTimestamp.Time) < c.learnerGrace() {
 		return false
 	}

@@ -9,7 +9,7 @@ import (
 
 // resources are etcd's own. It gets no limits that nobody asked for: etcd needs the most
 // memory when it is busiest, and would be killed just then.
-func (c *cycle) resources() corev1.ResourceRequirements {
+func (c *etcdCycle) resources() corev1.ResourceRequirements {
 	if c.etcd.Spec.Pod == nil || c.etcd.Spec.Pod.Resources == nil {
 		return corev1.ResourceRequirements{}
 	}
@@ -19,7 +19,7 @@ func (c *cycle) resources() corev1.ResourceRequirements {
 
 // agentResources have limits, so that a quota on them lets the pods in. A request or a
 // limit that spec names moves the other one where they would contradict each other.
-func (c *cycle) agentResources() corev1.ResourceRequirements {
+func (c *etcdCycle) agentResources() corev1.ResourceRequirements {
 	out := corev1.ResourceRequirements{
 		Requests: corev1.ResourceList{corev1.ResourceCPU: resource.MustParse("10m"), corev1.ResourceMemory: resource.MustParse("32Mi")},
 		Limits:   corev1.ResourceList{corev1.ResourceCPU: resource.MustParse("500m"), corev1.ResourceMemory: resource.MustParse("256Mi")},

@@ -13,7 +13,7 @@ import (
 )
 
 // gone tells whether all own members have left a cluster that lives on elsewhere.
-func (c *cycle) gone() bool {
+func (c *etcdCycle) gone() bool {
 	if c.view == nil && c.saidGone() {
 		return true
 	}
@@ -23,8 +23,8 @@ func (c *cycle) gone() bool {
 	return c.leftBehind()
 }
 
-func (c *cycle) saidGone() bool {
-	said := findCondition(c.etcd, v1alpha1.ConditionReady)
+func (c *etcdCycle) saidGone() bool {
+	said := c.Condition(v1alpha1.ConditionReady)
 	return said != nil && said.Reason == v1alpha1.ReasonDecommissioned
 }
 
@@ -32,14 +32,14 @@ var errLeft = errors.New("every member of this Etcd has left its cluster")
 
 // resting tells whether there is nobody to ask: all own members have left, and no pod
 // serves anything.
-func (c *cycle) resting() bool {
+func (c *etcdCycle) resting() bool {
 	return c.saidGone() && !slices.ContainsFunc(c.pods, func(p corev1.Pod) bool { return ready(&p) })
 }
 
 // leftBehind tells, where nobody answers any more, whether the last list had members
 // that are not this Etcd's, and the agent of each own one in it says that it was
 // removed since.
-func (c *cycle) leftBehind() bool {
+func (c *etcdCycle) leftBehind() bool {
 	own, shared := c.lastListed()
 	return shared && !slices.ContainsFunc(own, func(ordinal int) bool {
 		pod := c.podOf(ordinal)
@@ -49,7 +49,7 @@ func (c *cycle) leftBehind() bool {
 
 // lastListed are the ordinals of own members in the last list, and whether it was that
 // of a cluster that others have joined.
-func (c *cycle) lastListed() (own []int, shared bool) {
+func (c *etcdCycle) lastListed() (own []int, shared bool) {
 	if c.names.settings().BootstrapWithExistingCluster != nil || len(c.etcd.Status.BootstrapWithExistingClusterMembers) > 0 {
 		return nil, false
 	}
@@ -73,7 +73,7 @@ const (
 // here any more. A member that is removed while its pod stays ends again and again;
 // its agent says why, but only in a new pod. They serve nothing, so all are asked at
 // once.
-func (c *cycle) inquire(ctx context.Context) error {
+func (c *etcdCycle) inquire(ctx context.Context) error {
 	own, shared := c.lastListed()
 	if !shared || c.replicas() == 0 || c.gone() {
 		return nil
@@ -87,8 +87,8 @@ func (c *cycle) inquire(ctx context.Context) error {
 			return err
 		}
 		c.acted = true
-		c.event(v1alpha1.EventPodRestarted, fmt.Sprintf("Pod %s is restarted: its etcd ends by itself, and its agent is to say why.", pod.Name))
-		c.soon(busy)
+		c.Inform(v1alpha1.EventPodRestarted, fmt.Sprintf("Pod %s is restarted: its etcd ends by itself, and its agent is to say why.", pod.Name))
+		c.AgainWithin(busy)
 		if err := c.deleteExactly(ctx, pod); err != nil {
 			return err
 		}
@@ -97,7 +97,7 @@ func (c *cycle) inquire(ctx context.Context) error {
 }
 
 // endsByItself tells whether etcd in the pod ends again and again. It may run just now.
-func (c *cycle) endsByItself(pod *corev1.Pod) bool {
+func (c *etcdCycle) endsByItself(pod *corev1.Pod) bool {
 	return !ready(pod) && slices.ContainsFunc(pod.Status.ContainerStatuses, func(s corev1.ContainerStatus) bool {
 		running := s.State.Running
 		return s.Name == etcdContainer && s.RestartCount >= endedOften && (running == nil || c.Clock.Since(running.StartedAt.Time) < runsLong)

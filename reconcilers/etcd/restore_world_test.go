@@ -77,7 +77,7 @@ type destroyedObjects struct {
 func newDestroyedObjects() *destroyedObjects {
 	e := &v1alpha1.Etcd{ObjectMeta: metav1.ObjectMeta{Namespace: "plant", Name: "main", UID: "main", Finalizers: []string{v1alpha1.FinalizerEtcd}}}
 	e.Spec.Replicas, e.Status.ClusterID, e.Status.HibernatedReplicas = ptr.To[int32](3), "c1", ptr.To[int32](3)
-	c := &cycle{Reconciler: &Reconciler{}, names: names{e}, etcd: e}
+	c := (&Reconciler{}).newCycle(e)
 	o := &destroyedObjects{etcd: e}
 	o.set, _ = c.statefulSet(3) // it prints
 	o.set.UID, o.set.Status.UpdateRevision = "set", "r2"

@@ -19,7 +19,7 @@ import (
 // nothing, which may heal by it, then the others while the rest has a quorum without
 // them, the leader last. A pod that does not become ready with the new template ends
 // the rollout there.
-func (c *cycle) roll(ctx context.Context) error {
+func (c *etcdCycle) roll(ctx context.Context) error {
 	if c.acted || c.set == nil || c.recorded().StatefulSet == 0 {
 		return nil
 	}
@@ -53,17 +53,17 @@ func (c *cycle) roll(ctx context.Context) error {
 		return c.restarted(c.podOf(next), c.deleteExactly(ctx, c.podOf(next)))
 	case waits != "":
 		c.doing = c.waitingFor(waits)
-		c.soon(busy)
+		c.AgainWithin(busy)
 		return nil
 	case c.view == nil: // whom the quorum can miss is not known
-		c.soon(busy)
+		c.AgainWithin(busy)
 		return nil
 	}
 	return c.rollNext(ctx, old)
 }
 
 // outdated are the ordinals whose pods are of an older template.
-func (c *cycle) outdated(states []podState) (old []int) {
+func (c *etcdCycle) outdated(states []podState) (old []int) {
 	for i, s := range states {
 		if !s.fresh {
 			old = append(old, i)
@@ -74,7 +74,7 @@ func (c *cycle) outdated(states []podState) (old []int) {
 
 // lastOne keeps the Etcd from being called ready before the pod that was restarted last
 // is: its member may answer before that. Nobody waits for the pods of an Etcd at rest.
-func (c *cycle) lastOne(waits string) {
+func (c *etcdCycle) lastOne(waits string) {
 	if waits == "" || c.etcd.Status.ScaleOperation != nil || c.gone() {
 		return
 	}
@@ -85,12 +85,12 @@ func (c *cycle) lastOne(waits string) {
 	}
 	if replaced || !isTrue(c.etcd, v1alpha1.ConditionReady) {
 		c.rolling, c.doing = true, "Pod "+waits+" was restarted and is waited for."
-		c.soon(busy)
+		c.AgainWithin(busy)
 	}
 }
 
 // waitingFor says why nobody else gets the changed template, and the way out.
-func (c *cycle) waitingFor(name string) string {
+func (c *etcdCycle) waitingFor(name string) string {
 	why, disk := "", ""
 	if ordinal, own := c.ordinalOf(name); own {
 		why = c.podTrouble(ordinal)
@@ -102,7 +102,7 @@ func (c *cycle) waitingFor(name string) string {
 }
 
 // rollNext restarts a pod that serves, the leader's last.
-func (c *cycle) rollNext(ctx context.Context, old []int) error {
+func (c *etcdCycle) rollNext(ctx context.Context, old []int) error {
 	pod, member, _ := c.memberAt(old[0])
 	for _, ordinal := range old {
 		if p, m, _ := c.memberAt(ordinal); !m.Leader {
@@ -112,7 +112,7 @@ func (c *cycle) rollNext(ctx context.Context, old []int) error {
 	}
 	if safe, why := guard.MayRestart(c.view.Members, member.ID); !safe {
 		c.doing = fmt.Sprintf("Pod %s is not restarted for a changed template yet: %s.", pod.Name, why)
-		c.soon(busy)
+		c.AgainWithin(busy)
 		return nil
 	}
 	if member.Leader && c.yield(ctx, member) {
@@ -123,7 +123,7 @@ func (c *cycle) rollNext(ctx context.Context, old []int) error {
 
 // yield moves leadership off a member before its restart, and tells whether the pod
 // has to wait for that.
-func (c *cycle) yield(ctx context.Context, leader guard.Member) bool {
+func (c *etcdCycle) yield(ctx context.Context, leader guard.Member) bool {
 	to, ok := guard.Successor(c.view.Members, []guard.Member{leader})
 	if !ok {
 		return false
@@ -139,7 +139,7 @@ const evictionTimeout = 5 * time.Second
 // evict restarts a pod that serves, so that every budget has its say. Our own lets none of
 // one or two members go, ever, and the API server evicts no pod that two budgets cover: there
 // the pod is deleted once the budgets that count spare one.
-func (c *cycle) evict(ctx context.Context, pod *corev1.Pod) error {
+func (c *etcdCycle) evict(ctx context.Context, pod *corev1.Pod) error {
 	budgets, err := c.budgetsOf(ctx, *pod)
 	if err != nil {
 		return err
@@ -152,7 +152,7 @@ func (c *cycle) evict(ctx context.Context, pod *corev1.Pod) error {
 	if few || len(budgets) > 1 {
 		if i := slices.IndexFunc(budgets, sparesNobody); i >= 0 {
 			c.doing = fmt.Sprintf("Pod %s is not restarted for a changed template yet: PodDisruptionBudget %s lets no pod go. Let it spare one, or delete the pod yourself.", pod.Name, budgets[i].Name)
-			c.soon(busy)
+			c.AgainWithin(busy)
 			return nil
 		}
 		return c.restarted(pod, c.deleteExactly(ctx, pod))
@@ -167,16 +167,16 @@ func (c *cycle) evict(ctx context.Context, pod *corev1.Pod) error {
 		return c.restarted(pod, nil)
 	}
 	c.doing = fmt.Sprintf("Pod %s is not restarted for a changed template yet, since it is not evicted: %s.", pod.Name, oneLine(err))
-	c.soon(busy)
+	c.AgainWithin(busy)
 	return nil
 }
 
 // restarted tells of a pod that was deleted for a changed template.
-func (c *cycle) restarted(pod *corev1.Pod, err error) error {
+func (c *etcdCycle) restarted(pod *corev1.Pod, err error) error {
 	c.acted = true
-	c.soon(busy)
+	c.AgainWithin(busy)
 	if err == nil {
-		c.event(v1alpha1.EventPodRestarted, fmt.Sprintf("Pod %s is restarted for a changed template.", pod.Name))
+		c.Inform(v1alpha1.EventPodRestarted, fmt.Sprintf("Pod %s is restarted for a changed template.", pod.Name))
 	}
 	return err
 }

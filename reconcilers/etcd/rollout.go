@@ -78,7 +78,7 @@ func nextToHeal(states []podState, all standing) (next int, waits string) {
 // serving is how many ordinals of the StatefulSet have members that are to serve. The pods
 // of members that were removed, as the Etcd shrinks, go at the end of that, and nobody waits
 // for them meanwhile.
-func (c *cycle) serving() int {
+func (c *etcdCycle) serving() int {
 	size, op := c.recorded().StatefulSet, c.etcd.Status.ScaleOperation
 	if op == nil || op.Type != v1alpha1.ScaleIn || c.view == nil {
 		return size
@@ -93,7 +93,7 @@ func (c *cycle) serving() int {
 }
 
 // podStates are those of the ordinals whose members are to serve.
-func (c *cycle) podStates() []podState {
+func (c *etcdCycle) podStates() []podState {
 	out := make([]podState, c.serving())
 	for i := range out {
 		pod, m, listed := c.memberAt(i)
@@ -112,7 +112,7 @@ func (c *cycle) podStates() []podState {
 }
 
 // runs tells whether etcd runs in the pod, and is not just between two of its ends.
-func (c *cycle) runs(pod *corev1.Pod) bool {
+func (c *etcdCycle) runs(pod *corev1.Pod) bool {
 	return slices.ContainsFunc(pod.Status.ContainerStatuses, func(s corev1.ContainerStatus) bool {
 		running := s.State.Running
 		return s.Name == etcdContainer && running != nil && (s.RestartCount == 0 || c.Clock.Since(running.StartedAt.Time) >= runsLong)
@@ -121,7 +121,7 @@ func (c *cycle) runs(pod *corev1.Pod) bool {
 
 // waitsForOthers tells whether the pod's agent has looked at the others for a while, or
 // gave up doing so, and has not let etcd start.
-func (c *cycle) waitsForOthers(pod *corev1.Pod) bool {
+func (c *etcdCycle) waitsForOthers(pod *corev1.Pod) bool {
 	if is(refusal(pod), "ErrWaited") {
 		return true
 	}

@@ -18,7 +18,7 @@ var errTLS = errors.New("TLS Secret")
 
 // tls reads the client certificate anew each time: Secrets are renewed while we run.
 // Nil for plain HTTP. Where TLS was switched off, members speak it until they are restarted.
-func (c *cycle) tls(ctx context.Context) (*tls.Config, error) {
+func (c *etcdCycle) tls(ctx context.Context) (*tls.Config, error) {
 	if settings := c.names.settings().ClientTLS; settings != nil {
 		return c.secret(ctx, "spec.etcd.clientTLS.clientSecretRef", settings.ClientSecretRef)
 	}
@@ -31,7 +31,7 @@ func (c *cycle) tls(ctx context.Context) (*tls.Config, error) {
 }
 
 // secret reads the Secret that a field of spec names.
-func (c *cycle) secret(ctx context.Context, field string, ref v1alpha1.LocalRef) (*tls.Config, error) {
+func (c *etcdCycle) secret(ctx context.Context, field string, ref v1alpha1.LocalRef) (*tls.Config, error) {
 	secret := &corev1.Secret{}
 	if err := c.Live.Get(ctx, client.ObjectKey{Namespace: c.etcd.Namespace, Name: ref.Name}, secret); err != nil {
 		return nil, fmt.Errorf("%w: %s: %w", errTLS, field, err)
@@ -45,7 +45,7 @@ func (c *cycle) secret(ctx context.Context, field string, ref v1alpha1.LocalRef)
 
 // mounted looks at the Secrets that the members mount while not all of them are well:
 // a pod waits for one that is missing without a word in its status.
-func (c *cycle) mounted(ctx context.Context) {
+func (c *etcdCycle) mounted(ctx context.Context) {
 	s := c.names.settings()
 	if c.replicas() == 0 || c.gone() || c.view != nil && len(c.ill()) == 0 {
 		return
@@ -59,10 +59,10 @@ func (c *cycle) mounted(ctx context.Context) {
 	}
 }
 
-func (c *cycle) usable(ctx context.Context, field string, ref v1alpha1.LocalRef) {
+func (c *etcdCycle) usable(ctx context.Context, field string, ref v1alpha1.LocalRef) {
 	if _, err := c.secret(ctx, field, ref); err != nil {
 		c.fail(v1alpha1.ErrReadTLS, oneLine(err))
-		c.soon(busy)
+		c.AgainWithin(busy)
 	}
 }
 

@@ -12,18 +12,16 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
 	clientgoscheme "k8s.io/client-go/kubernetes/scheme"
-	"k8s.io/client-go/util/workqueue"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/builder"
 	"sigs.k8s.io/controller-runtime/pkg/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
-	"sigs.k8s.io/controller-runtime/pkg/controller"
 	"sigs.k8s.io/controller-runtime/pkg/handler"
 	"sigs.k8s.io/controller-runtime/pkg/predicate"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	"github.com/quorate/quorate/api/v1alpha1"
-	"github.com/quorate/quorate/internal/fair"
+	"github.com/quorate/quorate/reconcilers/cycle"
 )
 
 // Scheme knows the kinds that the reconciler reads and writes.
@@ -51,18 +49,12 @@ func CacheOptions() cache.Options {
 	}
 }
 
-const (
-	// concurrency is how many Etcds are looked at at once: they wait for etcd most of the
-	// time.
-	concurrency = 24
-	// perNamespace leaves workers for others where all that one namespace names is dead.
-	perNamespace = 16
-)
+// The workers are many, since they wait for etcd most of the time.
+var workers = cycle.Workers{All: 24, PerNamespace: 16, FirstRetry: 500 * time.Millisecond, LastRetry: blockedAt}
 
 // Setup lets the manager run the reconciler.
 func (r *Reconciler) Setup(m ctrl.Manager) error {
-	skip := true // a manager that lost its lease is followed by another one in this process
-	err := ctrl.NewControllerManagedBy(m).
+	b := ctrl.NewControllerManagedBy(m).
 		Named("etcd").
 		For(&v1alpha1.Etcd{}, builder.WithPredicates(predicate.Or(predicate.GenerationChangedPredicate{}, predicate.AnnotationChangedPredicate{}, predicate.LabelChangedPredicate{}))).
 		Owns(&appsv1.StatefulSet{}).
@@ -71,16 +63,8 @@ func (r *Reconciler) Setup(m ctrl.Manager) error {
 		Owns(&corev1.ServiceAccount{}).
 		Owns(&policyv1.PodDisruptionBudget{}, builder.WithPredicates(predicate.GenerationChangedPredicate{})).
 		Watches(&corev1.Pod{}, handler.EnqueueRequestsFromMapFunc(instance)).
-		Watches(&corev1.PersistentVolumeClaim{}, handler.EnqueueRequestsFromMapFunc(instance)).
-		WithOptions(controller.Options{
-			MaxConcurrentReconciles: concurrency, SkipNameValidation: &skip,
-			RateLimiter: workqueue.NewTypedItemExponentialFailureRateLimiter[reconcile.Request](500*time.Millisecond, blockedAt),
-		}).
-		Complete(fair.Share(r, perNamespace))
-	if err != nil {
-		return fmt.Errorf("set up the reconciler of Etcds: %w", err)
-	}
-	return nil
+		Watches(&corev1.PersistentVolumeClaim{}, handler.EnqueueRequestsFromMapFunc(instance))
+	return workers.Complete(b, r, "Etcds")
 }
 
 // instance is the Etcd that a pod or a claim belongs to, by its label.

@@ -8,7 +8,7 @@ import (
 
 // start says what this reconcile sets out to do. It is written with the first thing
 // that is recorded, and not at all by a cycle that finds nothing to do.
-func (c *cycle) start(context.Context) error {
+func (c *etcdCycle) start(context.Context) error {
 	kind := v1alpha1.OperationReconcile
 	switch {
 	case !c.etcd.DeletionTimestamp.IsZero():
@@ -23,4 +23,9 @@ func (c *cycle) start(context.Context) error {
 	}
 	last.Type = kind
 	return nil
+}
+
+// finalizer keeps the Etcd until its members have left safely.
+func (c *etcdCycle) finalizer(ctx context.Context) error {
+	return c.AddFinalizer(ctx, v1alpha1.FinalizerEtcd)
 }

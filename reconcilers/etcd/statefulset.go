@@ -40,7 +40,7 @@ const (
 
 // statefulSet runs the members. Pods are restarted by the controller alone (OnDelete),
 // one at a time and through the quorum; volumes are never deleted by Kubernetes.
-func (c *cycle) statefulSet(replicas int) (*appsv1.StatefulSet, error) {
+func (c *etcdCycle) statefulSet(replicas int) (*appsv1.StatefulSet, error) {
 	template, err := c.podTemplate()
 	if err != nil {
 		return nil, err
@@ -65,7 +65,7 @@ func (c *cycle) statefulSet(replicas int) (*appsv1.StatefulSet, error) {
 	}, nil
 }
 
-func (c *cycle) claimTemplate() corev1.PersistentVolumeClaim {
+func (c *etcdCycle) claimTemplate() corev1.PersistentVolumeClaim {
 	s := c.etcd.Spec.Storage
 	size := resource.MustParse(defaultSize)
 	if s.Size != nil {
@@ -82,7 +82,7 @@ func (c *cycle) claimTemplate() corev1.PersistentVolumeClaim {
 	}
 }
 
-func (c *cycle) podTemplate() (corev1.PodTemplateSpec, error) {
+func (c *etcdCycle) podTemplate() (corev1.PodTemplateSpec, error) {
 	t, err := c.plainTemplate()
 	if err == nil {
 		t.Annotations[formAnnotation] = form()
@@ -91,7 +91,7 @@ func (c *cycle) podTemplate() (corev1.PodTemplateSpec, error) {
 }
 
 // plainTemplate is the template without the name of its form.
-func (c *cycle) plainTemplate() (corev1.PodTemplateSpec, error) {
+func (c *etcdCycle) plainTemplate() (corev1.PodTemplateSpec, error) {
 	options, err := json.Marshal(c.options())
 	if err != nil {
 		return corev1.PodTemplateSpec{}, fmt.Errorf("print etcd's options: %w", err)
@@ -138,7 +138,7 @@ const (
 	etcdConfig = runDir + "/etcd.yaml"
 )
 
-func (c *cycle) agentContainer(name, verb string, args ...string) corev1.Container {
+func (c *etcdCycle) agentContainer(name, verb string, args ...string) corev1.Container {
 	out := container(name, c.Images.Agent, append([]string{"/quorate-guard", verb, configFile, "--etcd-config=" + etcdConfig}, args...)...)
 	out.VolumeMounts = c.mounts(true)
 	out.Resources = c.agentResources()
@@ -146,7 +146,7 @@ func (c *cycle) agentContainer(name, verb string, args ...string) corev1.Contain
 }
 
 // It is told the release of etcd in the same template, so the two never differ.
-func (c *cycle) prepare(release guard.Release) corev1.Container {
+func (c *etcdCycle) prepare(release guard.Release) corev1.Container {
 	out := c.agentContainer(prepareContainer, "prepare", "--termination-message="+corev1.TerminationMessagePathDefault)
 	if release.Known() {
 		out.Env = append(out.Env, corev1.EnvVar{Name: agent.ReleaseVariable, Value: release.String()})
@@ -155,7 +155,7 @@ func (c *cycle) prepare(release guard.Release) corev1.Container {
 }
 
 // guard is a native sidecar: it runs beside etcd and is the pod's readiness.
-func (c *cycle) guard() corev1.Container {
+func (c *etcdCycle) guard() corev1.Container {
 	out := c.agentContainer(guardContainer, "serve", fmt.Sprintf("--bind-address=0.0.0.0:%d", probePort))
 	out.RestartPolicy = ptr.To(corev1.ContainerRestartPolicyAlways)
 	out.Ports = []corev1.ContainerPort{{Name: "probe", ContainerPort: probePort}}
@@ -166,7 +166,7 @@ func (c *cycle) guard() corev1.Container {
 	return out
 }
 
-func (c *cycle) member(image string) corev1.Container {
+func (c *etcdCycle) member(image string) corev1.Container {
 	out := container(etcdContainer, image, "etcd", "--config-file="+etcdConfig)
 	out.VolumeMounts = c.mounts(false)
 	out.Ports = []corev1.ContainerPort{{Name: clientPort, ContainerPort: c.names.clientPort()}, {Name: "peer", ContainerPort: c.names.peerPort()}}

@@ -19,7 +19,7 @@ import (
 
 // status says how the cluster is, from the live list alone. What decides removals is
 // never read from here.
-func (c *cycle) status(ctx context.Context) error {
+func (c *etcdCycle) status(ctx context.Context) error {
 	s := &c.etcd.Status
 	s.ObservedGeneration = c.etcd.Generation
 	s.Replicas = int32(c.recorded().StatefulSet) //nolint:gosec // at most 9
@@ -42,8 +42,8 @@ func (c *cycle) status(ctx context.Context) error {
 const maxMembers = 20
 
 // quorate sets the condition Quorate, and tells of its change.
-func (c *cycle) quorate() {
-	before := findCondition(c.etcd, v1alpha1.ConditionQuorate)
+func (c *etcdCycle) quorate() {
+	before := c.Condition(v1alpha1.ConditionQuorate)
 	was := before != nil && before.Status != metav1.ConditionFalse // what is not known is not lost
 	after := c.quorum(was)
 	after.Type, after.Message = v1alpha1.ConditionQuorate, sentence(after.Message)
@@ -51,15 +51,15 @@ func (c *cycle) quorate() {
 	conditions.Set(&c.etcd.Status.Conditions, after)
 	switch {
 	case after.Status == metav1.ConditionTrue && !was:
-		c.event(v1alpha1.EventQuorate, after.Message)
+		c.Inform(v1alpha1.EventQuorate, after.Message)
 	case after.Status == metav1.ConditionFalse && was && after.Reason == v1alpha1.ReasonNoQuorum:
-		c.warn(v1alpha1.EventQuorumLost, after.Message)
+		c.Warn(v1alpha1.EventQuorumLost, after.Message)
 	}
 }
 
 // quorum says whether etcd has one: status, reason and message of the condition. was tells
 // whether it had one when that was last known.
-func (c *cycle) quorum(was bool) metav1.Condition {
+func (c *etcdCycle) quorum(was bool) metav1.Condition {
 	no := func(message string) metav1.Condition {
 		return metav1.Condition{Status: metav1.ConditionFalse, Reason: v1alpha1.ReasonNoQuorum, Message: message}
 	}
@@ -87,7 +87,7 @@ const namesSilent = "the members' names cannot be looked up (DNS gives no answer
 // unheard is the condition while DNS is silent. A pod that is ready has served a
 // linearizable read a moment ago, which takes a quorum. Without one a quorum that was there
 // is unknown, and one that was not is still missing.
-func (c *cycle) unheard(was bool) metav1.Condition {
+func (c *etcdCycle) unheard(was bool) metav1.Condition {
 	i := slices.IndexFunc(c.pods, func(p corev1.Pod) bool { return ready(&p) })
 	switch {
 	case i >= 0:
@@ -100,18 +100,18 @@ func (c *cycle) unheard(was bool) metav1.Condition {
 }
 
 // ready sets the condition Ready: True only if everything is as spec asks.
-func (c *cycle) ready() {
+func (c *etcdCycle) ready() {
 	reason, message := c.notReady()
 	if reason == "" {
 		text := strings.TrimSpace(fmt.Sprintf("%d members are healthy voters. %s", c.replicas(), c.keptVolumes()))
-		setCondition(c.etcd, v1alpha1.ConditionReady, true, v1alpha1.ReasonAsAsked, text, c.now())
+		c.SetCondition(v1alpha1.ConditionReady, true, v1alpha1.ReasonAsAsked, text)
 		return
 	}
-	setCondition(c.etcd, v1alpha1.ConditionReady, false, reason, message, c.now())
+	c.SetCondition(v1alpha1.ConditionReady, false, reason, message)
 }
 
 // notReady is the first thing that is not as spec asks; none if all is.
-func (c *cycle) notReady() (reason, message string) {
+func (c *etcdCycle) notReady() (reason, message string) {
 	n := c.replicas()
 	if n == 0 {
 		return v1alpha1.ReasonHibernated, "spec.replicas is 0: nothing runs, volumes and membership are kept."
@@ -123,7 +123,7 @@ func (c *cycle) notReady() (reason, message string) {
 		return v1alpha1.ReasonBlocked, c.failures[0].text + c.alsoStuck(c.failures[0].text)
 	}
 	if c.view == nil {
-		return v1alpha1.ReasonNoQuorum, findCondition(c.etcd, v1alpha1.ConditionQuorate).Message
+		return v1alpha1.ReasonNoQuorum, c.Condition(v1alpha1.ConditionQuorate).Message
 	}
 	if ill := c.ill(); len(ill) > 0 {
 		return v1alpha1.ReasonMemberUnhealthy, strings.Join(ill, "; ") + "."
@@ -145,7 +145,7 @@ func (c *cycle) notReady() (reason, message string) {
 
 // alsoStuck adds what keeps pods from running until a person acts, if the text does not say
 // so: what is blocked may wait for their members.
-func (c *cycle) alsoStuck(text string) string {
+func (c *etcdCycle) alsoStuck(text string) string {
 	troubles, remedies := c.troubles()
 	if len(remedies) == 0 || strings.Contains(text, troubles[0]) {
 		return ""
@@ -154,7 +154,7 @@ func (c *cycle) alsoStuck(text string) string {
 }
 
 // ill are the members in range that are no healthy voters, each with why.
-func (c *cycle) ill() (out []string) {
+func (c *etcdCycle) ill() (out []string) {
 	for i := range c.replicas() {
 		m, listed := c.own(i)
 		name := c.names.pod(i)
@@ -176,7 +176,7 @@ func (c *cycle) ill() (out []string) {
 
 // unsent says what a source may lack whose data does not come: its leader sends that to the new
 // member by name, and a source outside of the Kubernetes cluster may not know such names.
-func (c *cycle) unsent(ordinal int) string {
+func (c *etcdCycle) unsent(ordinal int) string {
 	pod := c.podOf(ordinal)
 	if c.joining() == nil || pod == nil || !c.runs(pod) || c.Clock.Since(unreadySince(pod)) < healAfter {
 		return ""

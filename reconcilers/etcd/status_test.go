@@ -19,13 +19,11 @@ import (
 )
 
 // told is a cycle of an Etcd of three whose pods are ready, when it comes to its status.
-func told(change func(*destroyedObjects)) *cycle {
+func told(change func(*destroyedObjects)) *etcdCycle {
 	o := newDestroyedObjects()
 	change(o)
-	c := &cycle{
-		Reconciler: &Reconciler{Clock: clocktesting.NewFakePassiveClock(destroyedAt), Log: logr.Discard()},
-		names:      names{o.etcd}, etcd: o.etcd, read: o.etcd, set: o.set,
-	}
+	c := (&Reconciler{Clock: clocktesting.NewFakePassiveClock(destroyedAt), Log: logr.Discard()}).newCycle(o.etcd)
+	c.set = o.set
 	for _, p := range o.pods {
 		c.pods = append(c.pods, *p)
 	}
@@ -66,14 +64,14 @@ func TestSilentDNSIsNoLostQuorum(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			c := told(func(*destroyedObjects) {})
 			for i, l := range looks {
-				c.view, c.viewErr, c.notes = l.view, l.err, nil
+				c.view, c.viewErr, c.Pending = l.view, l.err, nil
 				for p := range c.pods {
 					c.pods[p].Status.Conditions[0].Status = map[bool]corev1.ConditionStatus{true: corev1.ConditionTrue, false: corev1.ConditionFalse}[l.ready]
 				}
 				c.quorate()
 				got, event := findCondition(c.etcd, v1alpha1.ConditionQuorate), ""
-				if len(c.notes) > 0 {
-					event = c.notes[0].reason
+				if len(c.Pending) > 0 {
+					event = c.Pending[0].Reason
 				}
 				if got.Status != l.want || event != l.event {
 					t.Errorf("look %d: %s (%s: %s) and event %q, want %s and %q", i, got.Status, got.Reason, got.Message, event, l.want, l.event)

@@ -13,7 +13,7 @@ import (
 // keptVolumes says which members have volumes that spec.storage asks for no longer, and
 // what a person can do; nothing if there are none. A change of spec.storage is for volumes
 // that are made later.
-func (c *cycle) keptVolumes() string {
+func (c *etcdCycle) keptVolumes() string {
 	var smaller, others []string
 	template := c.claimTemplate().Spec
 	size := template.Resources.Requests.Storage()
@@ -51,7 +51,7 @@ func (c *cycle) keptVolumes() string {
 
 // replaceByHand is how a person gives a member a new volume. The others must have what is
 // on the old one.
-func (c *cycle) replaceByHand(ordinal int) string {
+func (c *etcdCycle) replaceByHand(ordinal int) string {
 	if n := c.replicas(); guard.Quorum(n) == n {
 		return "To replace one, have three members first: all that the cluster holds may be on it."
 	}
@@ -59,6 +59,6 @@ func (c *cycle) replaceByHand(ordinal int) string {
 }
 
 // deleteCommand deletes a member's volume and its pod: it joins afresh.
-func (c *cycle) deleteCommand(ordinal int) string {
+func (c *etcdCycle) deleteCommand(ordinal int) string {
 	return shell.Command("kubectl", "delete", "-n", c.etcd.Namespace, "pvc/"+c.names.claim(dataVolume, ordinal), "pod/"+c.names.pod(ordinal))
 }

@@ -14,7 +14,7 @@ import (
 // surplus are the volumes of ordinals beyond replicas, once none of their members is
 // listed. A cluster that sleeps keeps all of its volumes, and source members have none
 // here.
-func (c *cycle) surplus() (out []*corev1.PersistentVolumeClaim) {
+func (c *etcdCycle) surplus() (out []*corev1.PersistentVolumeClaim) {
 	op, n := c.etcd.Status.ScaleOperation, c.replicas()
 	if op == nil || op.Type != v1alpha1.ScaleIn || n == 0 || c.view == nil || len(c.beyond(n)) > 0 {
 		return nil
@@ -29,7 +29,7 @@ func (c *cycle) surplus() (out []*corev1.PersistentVolumeClaim) {
 
 // sweep deletes them. It is repeated until nothing is left: a surplus pod that comes
 // back in between gets a fresh volume.
-func (c *cycle) sweep(ctx context.Context, surplus []*corev1.PersistentVolumeClaim) error {
+func (c *etcdCycle) sweep(ctx context.Context, surplus []*corev1.PersistentVolumeClaim) error {
 	for _, claim := range surplus {
 		if err := c.deleteExactly(ctx, claim); err != nil {
 			return err
@@ -41,7 +41,7 @@ func (c *cycle) sweep(ctx context.Context, surplus []*corev1.PersistentVolumeCla
 
 // claimBeyond tells whether a claim is that of an ordinal of at least n, by its exact
 // name.
-func (c *cycle) claimBeyond(claim *corev1.PersistentVolumeClaim, n int) bool {
+func (c *etcdCycle) claimBeyond(claim *corev1.PersistentVolumeClaim, n int) bool {
 	for _, template := range c.claimTemplates() {
 		for i := n; i < maxOrdinals; i++ {
 			if claim.Name == c.names.claim(template, i) {
@@ -53,7 +53,7 @@ func (c *cycle) claimBeyond(claim *corev1.PersistentVolumeClaim, n int) bool {
 }
 
 // claimTemplates are those of the StatefulSet as it is.
-func (c *cycle) claimTemplates() []string {
+func (c *etcdCycle) claimTemplates() []string {
 	if c.set == nil {
 		return []string{dataVolume}
 	}
@@ -65,7 +65,7 @@ func (c *cycle) claimTemplates() []string {
 }
 
 // remains tells whether pods or volumes of ordinals beyond replicas are still there.
-func (c *cycle) remains() bool {
+func (c *etcdCycle) remains() bool {
 	n := c.replicas()
 	for i := n; i < maxOrdinals; i++ {
 		if c.podOf(i) != nil {
@@ -82,7 +82,7 @@ func (c *cycle) remains() bool {
 
 // deleteExactly deletes the very object that was seen, and none that has taken its
 // name since.
-func (c *cycle) deleteExactly(ctx context.Context, o client.Object) error {
+func (c *etcdCycle) deleteExactly(ctx context.Context, o client.Object) error {
 	uid := o.GetUID()
 	err := c.Client.Delete(ctx, o, &client.DeleteOptions{Preconditions: &metav1.Preconditions{UID: &uid}})
 	if err := ignoreMissing(err); err != nil {

@@ -14,7 +14,7 @@ import (
 
 // sync makes the objects what they are to be. A removal that is held up holds up
 // nothing here but the size: a change of resources or certificates may be what heals.
-func (c *cycle) sync(ctx context.Context) error {
+func (c *etcdCycle) sync(ctx context.Context) error {
 	if c.sourceUnknown() {
 		return nil
 	}
@@ -41,7 +41,7 @@ func (c *cycle) sync(ctx context.Context) error {
 
 // syncSet sets the size that is due, and deletes the volumes of ordinals beyond it in
 // the same step, before it is lowered.
-func (c *cycle) syncSet(ctx context.Context) error {
+func (c *etcdCycle) syncSet(ctx context.Context) error {
 	if c.set != nil && !c.set.DeletionTimestamp.IsZero() {
 		return nil
 	}
@@ -74,7 +74,7 @@ func (c *cycle) syncSet(ctx context.Context) error {
 		c.trials.end(client.ObjectKeyFromObject(c.etcd))
 	}
 	if changed {
-		c.soon(soonest)
+		c.AgainWithin(soonest)
 	}
 	if changed && err == nil && c.set != nil {
 		c.tellImages(wanted)
@@ -87,7 +87,7 @@ func (c *cycle) syncSet(ctx context.Context) error {
 
 // due is the size to set, and the volumes to delete before that. Nothing is lowered or
 // deleted while a restore is waited for.
-func (c *cycle) due(ctx context.Context) (size int, surplus []*corev1.PersistentVolumeClaim, err error) {
+func (c *etcdCycle) due(ctx context.Context) (size int, surplus []*corev1.PersistentVolumeClaim, err error) {
 	size, surplus = guard.TargetSize(c.recorded(), c.progress()), c.surplus()
 	before := c.recorded().StatefulSet
 	if size >= before && len(surplus) == 0 {
@@ -103,7 +103,7 @@ func (c *cycle) due(ctx context.Context) (size int, surplus []*corev1.Persistent
 // lookAgain lists once more just before pods and volumes go. A surplus pod whose agent
 // still had the old configuration may have joined since the first look; before it could
 // vote, etcd would have to start and catch up, which takes longer than what is left.
-func (c *cycle) lookAgain(ctx context.Context) {
+func (c *etcdCycle) lookAgain(ctx context.Context) {
 	if c.view, c.viewErr = c.list(ctx); c.viewErr != nil {
 		c.unlisted()
 	}

@@ -18,7 +18,7 @@ import (
 
 func templateOf(t *testing.T, e *v1alpha1.Etcd) corev1.PodSpec {
 	t.Helper()
-	c := &cycle{Reconciler: &Reconciler{Images: Images{Agent: "quorate:latest", Etcd: "etcd:{version}"}}, names: names{e}, etcd: e}
+	c := (&Reconciler{Images: Images{Agent: "quorate:latest", Etcd: "etcd:{version}"}}).newCycle(e)
 	template, err := c.podTemplate()
 	if err != nil {
 		t.Fatal(err)
@@ -129,7 +129,7 @@ func TestZonesKeepNobodyPending(t *testing.T) {
 func TestBudget(t *testing.T) {
 	for id, want := range map[v1alpha1.HexID]policyv1.UnhealthyPodEvictionPolicyType{"": policyv1.AlwaysAllow, "c1": policyv1.IfHealthyBudget} {
 		e := &v1alpha1.Etcd{Spec: v1alpha1.EtcdSpec{Replicas: ptr.To[int32](5)}, Status: v1alpha1.EtcdStatus{ClusterID: id}}
-		c := &cycle{names: names{e}, etcd: e}
+		c := (&Reconciler{}).newCycle(e)
 		if spec := c.budget().Spec; spec.MinAvailable.IntValue() != 3 || *spec.UnhealthyPodEvictionPolicy != want {
 			t.Errorf("with the cluster %q: %+v, want 3 available and %s", id, spec, want)
 		}

@@ -158,7 +158,7 @@ func othersWith(t trial, me types.NamespacedName, tried map[types.NamespacedName
 // proveFirst keeps the template as it is while another Etcd tries the images that the
 // changed one brings, and tells whether it does: so a pod that is evicted meanwhile comes
 // back as it was.
-func (c *cycle) proveFirst(ctx context.Context, wanted *appsv1.StatefulSet) (waits bool, err error) {
+func (c *etcdCycle) proveFirst(ctx context.Context, wanted *appsv1.StatefulSet) (waits bool, err error) {
 	me := client.ObjectKeyFromObject(c.etcd)
 	if c.set == nil { // it may be made anew in the middle of a trial
 		noteTries(wanted, c.trials.by(me))
@@ -207,15 +207,15 @@ func (v verdict) waitsFor(sets []appsv1.StatefulSet, pods []corev1.Pod) string {
 }
 
 // tellImages tells which new images the StatefulSet has got, and so why pods are restarted.
-func (c *cycle) tellImages(changed *appsv1.StatefulSet) {
+func (c *etcdCycle) tellImages(changed *appsv1.StatefulSet) {
 	old := imagesOf(c.set)
 	for _, image := range slices.Sorted(maps.Keys(imagesOf(changed))) {
 		switch {
 		case old[image], strings.HasPrefix(image, formPrefix):
 		case image == c.Images.Agent:
-			c.event(v1alpha1.EventImageChanged, "The manager brings "+image+" for the agent beside each member: the pods are restarted one at a time.")
+			c.Inform(v1alpha1.EventImageChanged, "The manager brings "+image+" for the agent beside each member: the pods are restarted one at a time.")
 		default:
-			c.event(v1alpha1.EventImageChanged, "The members get "+image+" for etcd: the pods are restarted one at a time.")
+			c.Inform(v1alpha1.EventImageChanged, "The members get "+image+" for etcd: the pods are restarted one at a time.")
 		}
 	}
 }
@@ -231,7 +231,7 @@ func noteTries(set *appsv1.StatefulSet, tries []trial) {
 }
 
 // wish is what the changed template asks for, and how the Etcd is.
-func (c *cycle) wish(ctx context.Context, wanted *appsv1.StatefulSet) (wish, error) {
+func (c *etcdCycle) wish(ctx context.Context, wanted *appsv1.StatefulSet) (wish, error) {
 	runs := c.recorded().StatefulSet > 0
 	w := wish{well: runs, tests: runs && !slices.ContainsFunc(c.pods, unscheduled), brought: []string{c.Images.Agent, form()}}
 	w.edited = c.etcd.Status.ObservedGeneration != c.etcd.Generation
@@ -267,7 +267,7 @@ func unscheduled(pod corev1.Pod) bool {
 
 // everybody reads the StatefulSets and pods of all Etcds from the cache. A StatefulSet that
 // somebody made with their labels has no say: it could hold up the trials of all.
-func (c *cycle) everybody(ctx context.Context) ([]appsv1.StatefulSet, []corev1.Pod, error) {
+func (c *etcdCycle) everybody(ctx context.Context) ([]appsv1.StatefulSet, []corev1.Pod, error) {
 	members := client.MatchingLabels{labelName: "etcd", labelManagedBy: ManagedBy}
 	var sets appsv1.StatefulSetList
 	if err := c.Client.List(ctx, &sets, members, client.UnsafeDisableDeepCopy); err != nil {

@@ -13,7 +13,7 @@ import (
 // podTrouble says what keeps a member's pod from running: unschedulable, an image
 // that cannot be had, an agent that refuses, an etcd that ends again and again; nothing if
 // it runs.
-func (c *cycle) podTrouble(ordinal int) string {
+func (c *etcdCycle) podTrouble(ordinal int) string {
 	pod := c.podOf(ordinal)
 	if pod == nil {
 		return ": there is no pod " + c.names.pod(ordinal) + c.setTrouble()
@@ -31,7 +31,7 @@ type trouble struct {
 	remedy string
 }
 
-func (c *cycle) troubleOf(pod *corev1.Pod) trouble {
+func (c *etcdCycle) troubleOf(pod *corev1.Pod) trouble {
 	if !pod.DeletionTimestamp.IsZero() {
 		return trouble{text: "its pod is being deleted"}
 	}
@@ -59,7 +59,7 @@ func (c *cycle) troubleOf(pod *corev1.Pod) trouble {
 }
 
 // crashRemedy is for a cluster that gives no list.
-func (c *cycle) crashRemedy(container string) string {
+func (c *etcdCycle) crashRemedy(container string) string {
 	if container != etcdContainer || c.etcd.Status.ClusterID == "" {
 		return "See the log of that container"
 	}
@@ -67,7 +67,7 @@ func (c *cycle) crashRemedy(container string) string {
 }
 
 // neverStarted tells whether a pod has had its time on a node, and nothing of it has run.
-func (c *cycle) neverStarted(pod *corev1.Pod) bool {
+func (c *etcdCycle) neverStarted(pod *corev1.Pod) bool {
 	waits := func(s corev1.ContainerStatus) bool { return s.State.Waiting != nil && s.RestartCount == 0 }
 	return pod.Status.Phase == corev1.PodPending && c.Clock.Since(pod.CreationTimestamp.Time) >= passing &&
 		len(pod.Status.InitContainerStatuses) > 0 && waits(pod.Status.InitContainerStatuses[0])
@@ -103,7 +103,7 @@ func waitingRemedy(s corev1.ContainerStatus) string {
 
 // endsAgain tells whether a container waits for another start after it has failed, or runs
 // for a moment between two failures.
-func (c *cycle) endsAgain(pod *corev1.Pod, s corev1.ContainerStatus) bool {
+func (c *etcdCycle) endsAgain(pod *corev1.Pod, s corev1.ContainerStatus) bool {
 	if s.LastTerminationState.Terminated == nil || ready(pod) {
 		return false
 	}
@@ -149,7 +149,7 @@ func lastError(lines []string) string {
 }
 
 // setTrouble is what the StatefulSet's controller says of pods that it cannot make.
-func (c *cycle) setTrouble() string {
+func (c *etcdCycle) setTrouble() string {
 	if c.unmadeWhy == "" {
 		return ""
 	}
@@ -159,7 +159,7 @@ func (c *cycle) setTrouble() string {
 // troubles are what keeps the members' pods from running, those of one reason together.
 // Members that are to go count until they have gone: the quorum may need them. remedies are
 // for those that have lasted for a while.
-func (c *cycle) troubles() (texts, remedies []string) {
+func (c *etcdCycle) troubles() (texts, remedies []string) {
 	var found []trouble
 	of := map[string][]string{}
 	size := c.recorded().StatefulSet

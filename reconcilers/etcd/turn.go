@@ -11,7 +11,7 @@ import (
 // turn takes the lock of a shared cluster, held only for the one change; Etcds that
 // share it, perhaps in two Kubernetes clusters, so take turns. release is nil if
 // another has the turn.
-func (c *cycle) turn(ctx context.Context, shared bool) (release func(), err error) {
+func (c *etcdCycle) turn(ctx context.Context, shared bool) (release func(), err error) {
 	if !shared {
 		return func() {}, nil
 	}
@@ -27,7 +27,7 @@ func (c *cycle) turn(ctx context.Context, shared bool) (release func(), err erro
 			text = "another Etcd that shares this cluster changes its membership just now; it is this one's turn after that"
 		}
 		c.fail(v1alpha1.ErrLockHeld, text)
-		c.soon(busy)
+		c.AgainWithin(busy)
 		return nil, nil
 	}
 	return func() {
@@ -39,4 +39,4 @@ func (c *cycle) turn(ctx context.Context, shared bool) (release func(), err erro
 }
 
 // voters are the client URLs of all healthy voters.
-func (c *cycle) voters() []string { return c.staying(nil) }
+func (c *etcdCycle) voters() []string { return c.staying(nil) }

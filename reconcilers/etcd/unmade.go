@@ -24,7 +24,7 @@ const failedCreate = "FailedCreate"
 // unmade asks why pods are missing that the StatefulSet is to have, for a quota say:
 // its controller tells that in events alone. That is for people and for a learner
 // that nothing else can be said of; a cycle goes on without it.
-func (c *cycle) unmade(ctx context.Context) {
+func (c *etcdCycle) unmade(ctx context.Context) {
 	if c.set == nil || c.set.Status.ObservedGeneration != c.set.Generation || c.made() {
 		return
 	}
@@ -40,7 +40,7 @@ func (c *cycle) unmade(ctx context.Context) {
 }
 
 // made tells whether every pod is there that the StatefulSet is to have.
-func (c *cycle) made() bool {
+func (c *etcdCycle) made() bool {
 	for i := range c.recorded().StatefulSet {
 		if c.podOf(i) == nil {
 			return false
@@ -72,10 +72,10 @@ func lastAt(e eventsv1.Event) time.Time {
 }
 
 // stillness is for how long nothing has changed that status knows of.
-func (c *cycle) stillness() time.Duration {
+func (c *etcdCycle) stillness() time.Duration {
 	var last metav1.Time
 	for _, kind := range []string{v1alpha1.ConditionReady, v1alpha1.ConditionReconciling} {
-		if condition := findCondition(c.etcd, kind); condition != nil && last.Before(&condition.LastTransitionTime) {
+		if condition := c.Condition(kind); condition != nil && last.Before(&condition.LastTransitionTime) {
 			last = condition.LastTransitionTime
 		}
 	}

@@ -17,7 +17,7 @@ import (
 // version records the release that this Etcd is made with, so that a later manager with
 // another default does not change it. One that an older manager made keeps what its pods
 // run.
-func (c *cycle) version(context.Context) error {
+func (c *etcdCycle) version(context.Context) error {
 	if c.etcd.Status.Version == "" {
 		c.etcd.Status.Version = firstRelease(c.names.settings(), c.set)
 	}
@@ -52,7 +52,7 @@ func etcdImageOf(set *appsv1.StatefulSet) string {
 // spec back: where the live cluster forbids the release, the StatefulSet keeps the image that
 // it has, and a new one gets that of the recorded release. So it does while a member's log is
 // not ready for it.
-func (c *cycle) image() (string, guard.Release) {
+func (c *etcdCycle) image() (string, guard.Release) {
 	asked, release := c.askedImage()
 	now, has := etcdImageOf(c.set), releaseOf(c.set)
 	if now == "" {
@@ -88,7 +88,7 @@ func releaseOf(set *appsv1.StatefulSet) guard.Release {
 }
 
 // releaseField is what a person corrects to get another release.
-func (c *cycle) releaseField() string {
+func (c *etcdCycle) releaseField() string {
 	if c.names.settings().Image != "" {
 		return "spec.etcd.image"
 	}
@@ -96,13 +96,13 @@ func (c *cycle) releaseField() string {
 }
 
 // managersImage is the manager's own image of a release.
-func (c *cycle) managersImage(release string) string {
+func (c *etcdCycle) managersImage(release string) string {
 	return strings.ReplaceAll(c.Images.Etcd, "{version}", release)
 }
 
 // askedImage is the image that spec asks for, and the release in it if that is known. An
 // image wins over a version; a version picks the manager's image of that release.
-func (c *cycle) askedImage() (string, guard.Release) {
+func (c *etcdCycle) askedImage() (string, guard.Release) {
 	s := c.names.settings()
 	if s.Image == "" {
 		version := or(s.Version, or(string(c.etcd.Status.Version), initialVersion))
@@ -115,7 +115,7 @@ func (c *cycle) askedImage() (string, guard.Release) {
 }
 
 // running is what the members run, as they say now or said last.
-func (c *cycle) running() guard.Running {
+func (c *etcdCycle) running() guard.Running {
 	r := guard.Running{Cluster: guard.ReleaseOf(string(c.etcd.Status.ClusterVersion))}
 	if c.view != nil && guard.ReleaseOf(c.view.ClusterVersion).Known() {
 		r.Cluster = guard.ReleaseOf(c.view.ClusterVersion)
@@ -134,7 +134,7 @@ func (c *cycle) running() guard.Running {
 
 // versioned records etcd's own cluster version, and the release that spec asked for once
 // all own members run it.
-func (c *cycle) versioned() {
+func (c *etcdCycle) versioned() {
 	if c.view == nil {
 		return
 	}
@@ -150,12 +150,12 @@ func (c *cycle) versioned() {
 		s.Version = v1alpha1.Release(release.String())
 	}
 	if release.Minor != guard.ReleaseOf(string(s.ClusterVersion)).Minor {
-		c.soon(busy) // etcd raises it in a few seconds
+		c.AgainWithin(busy) // etcd raises it in a few seconds
 	}
 }
 
 // ownRelease is what all own members in range run; none if they differ or do not say.
-func (c *cycle) ownRelease() (all guard.Release) {
+func (c *etcdCycle) ownRelease() (all guard.Release) {
 	for i := range c.replicas() {
 		m, _ := c.own(i)
 		release := guard.ReleaseOf(m.Version)

@@ -46,7 +46,8 @@ func TestAnEtcdKeepsItsRelease(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			e := &v1alpha1.Etcd{Spec: v1alpha1.EtcdSpec{Etcd: &v1alpha1.EtcdConfig{Version: tt.version, Image: tt.image}}}
 			e.Status.Version = v1alpha1.Release(tt.recorded)
-			c := &cycle{Reconciler: &Reconciler{Images: Images{Etcd: "etcd:v{version}"}}, names: names{e}, etcd: e, set: setOf(tt.runs)}
+			c := (&Reconciler{Images: Images{Etcd: "etcd:v{version}"}}).newCycle(e)
+			c.set = setOf(tt.runs)
 			if err := c.version(t.Context()); err != nil {
 				t.Fatal(err)
 			}
@@ -85,7 +86,8 @@ func TestALiveClusterKeepsItsImage(t *testing.T) {
 	} {
 		e := &v1alpha1.Etcd{Spec: v1alpha1.EtcdSpec{Etcd: &v1alpha1.EtcdConfig{Version: tt.asked}}}
 		e.Status.ClusterVersion = "3.7.0" // an old record
-		c := &cycle{Reconciler: &Reconciler{Images: Images{Etcd: "etcd:v{version}"}}, names: names{e}, etcd: e, set: setOf("etcd:v" + tt.member)}
+		c := (&Reconciler{Images: Images{Etcd: "etcd:v{version}"}}).newCycle(e)
+		c.set = setOf("etcd:v" + tt.member)
 		c.view = &etcdclient.View{ClusterVersion: tt.cluster, Members: []guard.Member{{ID: 1, Version: tt.member}}}
 		want := "etcd:v" + tt.asked
 		if tt.failure != "" {
@@ -106,7 +108,7 @@ func TestALiveClusterKeepsItsImage(t *testing.T) {
 func TestReleasesAreRecorded(t *testing.T) {
 	e := &v1alpha1.Etcd{Spec: v1alpha1.EtcdSpec{Replicas: ptr.To[int32](2), Etcd: &v1alpha1.EtcdConfig{Version: "3.6.16"}}}
 	e.Name, e.Namespace, e.Status.Version = "main", "plant", "3.5.35"
-	c := &cycle{names: names{e}, etcd: e}
+	c := (&Reconciler{}).newCycle(e)
 	look := func(cluster string, versions ...string) {
 		c.view = &etcdclient.View{ClusterVersion: cluster}
 		for i, p := range c.names.places(len(versions)) {

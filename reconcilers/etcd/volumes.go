@@ -40,7 +40,7 @@ type secretVolume struct {
 	agent, etcd       bool
 }
 
-func (c *cycle) secretVolumes() (out []secretVolume) {
+func (c *etcdCycle) secretVolumes() (out []secretVolume) {
 	if t := c.names.settings().ClientTLS; t != nil {
 		out = append(out,
 			// The agent shows etcd's own certificate once spec names no other one.
@@ -53,7 +53,7 @@ func (c *cycle) secretVolumes() (out []secretVolume) {
 	return out
 }
 
-func (c *cycle) volumes() []corev1.Volume {
+func (c *etcdCycle) volumes() []corev1.Volume {
 	out := []corev1.Volume{
 		{Name: configVolume, VolumeSource: corev1.VolumeSource{ConfigMap: &corev1.ConfigMapVolumeSource{
 			LocalObjectReference: corev1.LocalObjectReference{Name: c.names.configMap()},
@@ -68,7 +68,7 @@ func (c *cycle) volumes() []corev1.Volume {
 	return out
 }
 
-func (c *cycle) mounts(agent bool) []corev1.VolumeMount {
+func (c *etcdCycle) mounts(agent bool) []corev1.VolumeMount {
 	out := []corev1.VolumeMount{
 		{Name: dataVolume, MountPath: dataMount},
 		{Name: runVolume, MountPath: runDir},

@@ -20,7 +20,7 @@ import (
 // approve asks once more whether the machine may go. The rules are those of admission,
 // on the world as it is now; then etcd itself is looked at. What is gone already is
 // not asked about: its removal was allowed.
-func (c *cycle) approve(ctx context.Context) error {
+func (c *machineCycle) approve(ctx context.Context) error {
 	if c.removedBefore() {
 		return nil
 	}
@@ -38,12 +38,12 @@ func (c *cycle) approve(ctx context.Context) error {
 	}
 	c.mine().approved = true
 	c.onward(v1alpha1.ReasonRemovalApproved, "Every check has passed: the machine may go.")
-	return c.persist(ctx)
+	return c.WriteStatus(ctx)
 }
 
 // unseen is why there is no member list. What the machine's own API says of us may tell
 // more than an etcd that cuts the connection.
-func (c *cycle) unseen(ctx context.Context) string {
+func (c *machineCycle) unseen(ctx context.Context) string {
 	text := fmt.Sprintf("The etcd cluster gives no member list: %s", conditions.OneLine(c.viewErr))
 	node, err := c.Dial(c.bundle, c.machine, talos.Reader)
 	if err == nil {
@@ -70,7 +70,7 @@ var stopped = []string{v1alpha1.ReasonNodeNameUnresolved, v1alpha1.ReasonEtcdMem
 
 // removedBefore tells whether the recorded member was removed by us, and nothing of
 // the machine is listed any more.
-func (c *cycle) removedBefore() bool {
+func (c *machineCycle) removedBefore() bool {
 	e := c.machine.Status.EtcdMember
 	if !c.controlPlane() || e == nil || c.view == nil {
 		return false
@@ -84,7 +84,7 @@ func (c *cycle) removedBefore() bool {
 }
 
 // refusal is why the machine may not go now; none if it may.
-func (c *cycle) refusal(ctx context.Context) (string, error) {
+func (c *machineCycle) refusal(ctx context.Context) (string, error) {
 	verdict, err := c.judge(ctx)
 	if err != nil {
 		return "", err
@@ -115,7 +115,7 @@ func refusalOf(v cel.Verdict) string {
 }
 
 // judge evaluates the rules of a DELETE.
-func (c *cycle) judge(ctx context.Context) (cel.Verdict, error) {
+func (c *machineCycle) judge(ctx context.Context) (cel.Verdict, error) {
 	object, err := runtime.DefaultUnstructuredConverter.ToUnstructured(c.machine)
 	if err != nil {
 		return cel.Verdict{}, fmt.Errorf("put the machine before the rules: %w", err)
@@ -141,7 +141,7 @@ func (c *cycle) judge(ctx context.Context) (cel.Verdict, error) {
 }
 
 // refresh puts what etcd says now in the place of what was last reported of it.
-func (c *cycle) refresh(request *cel.Request) {
+func (c *machineCycle) refresh(request *cel.Request) {
 	if cluster, ok := request.Live["cluster"].(map[string]any); ok {
 		status, _ := cluster["status"].(map[string]any)
 		cluster["status"] = withKey(status, "members", reported(c.view.Members))

@@ -4,12 +4,9 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/go-logr/logr"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/types"
-	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
@@ -17,16 +14,15 @@ import (
 	"github.com/quorate/quorate/internal/controlplane"
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/talos"
+	"github.com/quorate/quorate/reconcilers/cycle"
 )
 
-// cycle is one reconcile of one machine: what was read, and what is to be said.
-type cycle struct {
+// machineCycle is one reconcile of one machine: what was read, and what is to be said.
+type machineCycle struct {
 	*Reconciler
+	cycle.Frame[*v1alpha1.TalosMachine]
 	log     logr.Logger
 	machine *v1alpha1.TalosMachine
-	read    *v1alpha1.TalosMachine // as it was read or last written
-	notes   []note
-	again   time.Duration
 
 	// cluster is nil where there is none, and machines are all that are its own.
 	cluster  *v1alpha1.TalosCluster
@@ -51,32 +47,36 @@ type cycle struct {
 	nodeTrouble string
 }
 
-func (c *cycle) controlPlane() bool { return c.machine.Spec.Role == v1alpha1.MachineControlPlane }
+func (r *Reconciler) newCycle(machine *v1alpha1.TalosMachine) *machineCycle {
+	log := r.Log.WithValues("machine", machine.Namespace+"/"+machine.Name)
+	frame := cycle.New(machine, cycle.Options{Client: r.Client, Events: r.Events, Clock: r.Clock, Log: log, Action: "Reconcile", Soonest: soonest})
+	return &machineCycle{Reconciler: r, Frame: frame, log: log, machine: machine}
+}
 
-func (c *cycle) held() bool {
+func (c *machineCycle) controlPlane() bool {
+	return c.machine.Spec.Role == v1alpha1.MachineControlPlane
+}
+
+func (c *machineCycle) held() bool {
 	return slices.Contains(c.machine.Finalizers, v1alpha1.FinalizerMachine)
 }
 
-func (c *cycle) clusterKey() types.NamespacedName {
+func (c *machineCycle) clusterKey() types.NamespacedName {
 	return types.NamespacedName{Namespace: c.machine.Namespace, Name: c.machine.Spec.ClusterRef.Name}
 }
 
 // findCluster reads the machine's TalosCluster, if there is one.
-func (c *cycle) findCluster(ctx context.Context) error {
-	cluster := &v1alpha1.TalosCluster{}
-	err := c.Live.Get(ctx, c.clusterKey(), cluster)
-	switch {
-	case err == nil:
+func (c *machineCycle) findCluster(ctx context.Context) error {
+	cluster, err := cycle.Get[v1alpha1.TalosCluster](ctx, c.Live, c.clusterKey())
+	if cluster != nil {
 		c.cluster = cluster
-	case !apierrors.IsNotFound(err):
-		return fmt.Errorf("get TalosCluster %s: %w", c.clusterKey(), err)
 	}
-	return nil
+	return err
 }
 
 // survey reads the cluster's secrets and machines, and a control plane's etcd. A worker
 // goes without secrets too, if its Node is known.
-func (c *cycle) survey(ctx context.Context) error {
+func (c *machineCycle) survey(ctx context.Context) error {
 	c.bundle, c.bundleErr = c.Plane.Bundle(ctx, c.cluster)
 	if c.controlPlane() && c.bundleErr != nil {
 		return c.fail(ctx, fmt.Sprintf("The secrets bundle cannot be used, and without it nobody can be asked to remove the etcd member: %s.", conditions.OneLine(c.bundleErr)))
@@ -85,7 +85,7 @@ func (c *cycle) survey(ctx context.Context) error {
 }
 
 // look reads machines and etcd anew.
-func (c *cycle) look(ctx context.Context) (err error) {
+func (c *machineCycle) look(ctx context.Context) (err error) {
 	if c.machines, err = c.Plane.Machines(ctx, c.machine.Namespace, c.cluster.Name); err != nil || !c.controlPlane() {
 		return err
 	}
@@ -96,10 +96,10 @@ func (c *cycle) look(ctx context.Context) (err error) {
 }
 
 // self is the machine in the words by which its member can be told.
-func (c *cycle) self() guard.Machine { return describe(c.machine, c.node) }
+func (c *machineCycle) self() guard.Machine { return describe(c.machine, c.node) }
 
 // others are the other control planes that have a claim to a member.
-func (c *cycle) others() (out []guard.Machine) {
+func (c *machineCycle) others() (out []guard.Machine) {
 	for i := range c.machines {
 		if m := &c.machines[i]; m.UID != c.machine.UID && controlplane.Approved(m) {
 			other := describe(m, "")
@@ -119,26 +119,6 @@ func describe(m *v1alpha1.TalosMachine, node string) guard.Machine {
 }
 
 // target is the machine's member that goes next. ok is false if the list has none.
-func (c *cycle) target() (target guard.Member, verdict guard.Removal, ok bool) {
+func (c *machineCycle) target() (target guard.Member, verdict guard.Removal, ok bool) {
 	return guard.Next(c.view.Members, guard.MembersOf(c.view.Members, c.self(), c.others()))
-}
-
-// persist writes the status if it differs, on condition that nobody has written the
-// object meanwhile, and then tells what happened.
-func (c *cycle) persist(ctx context.Context) error {
-	if !sameStatus(c.machine, c.read) {
-		changed := c.read.DeepCopy()
-		changed.Status = *c.machine.Status.DeepCopy()
-		if err := c.Client.Status().Patch(ctx, changed, client.MergeFromWithOptions(c.read, client.MergeFromWithOptimisticLock{})); err != nil {
-			return fmt.Errorf("write the status: %w", err)
-		}
-		c.written(changed)
-	}
-	c.tell()
-	return nil
-}
-
-// written takes over what the API server made of a write.
-func (c *cycle) written(changed *v1alpha1.TalosMachine) {
-	c.machine, c.read = changed.DeepCopy(), changed
 }

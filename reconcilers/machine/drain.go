@@ -10,7 +10,7 @@ import (
 )
 
 // drain evicts the node's pods, a look at a time.
-func (c *cycle) drain(ctx context.Context) error {
+func (c *machineCycle) drain(ctx context.Context) error {
 	if c.mine().drained || c.nodeless {
 		return nil
 	}
@@ -23,7 +23,7 @@ func (c *cycle) drain(ctx context.Context) error {
 		return c.over(ctx, busy)
 	}
 	if c.reason() == v1alpha1.ReasonDraining {
-		c.normal(v1alpha1.EventNodeDrained, fmt.Sprintf("Node %s is drained.", c.node))
+		c.Inform(v1alpha1.EventNodeDrained, fmt.Sprintf("Node %s is drained.", c.node))
 	}
 	c.mine().drained = true
 	return nil

@@ -33,7 +33,7 @@ func Holds(_ context.Context, m *v1alpha1.TalosMachine, _ []storagev1.VolumeAtta
 
 // evacuate lets storage be moved off the node before pods are: once the member is
 // gone, a control plane may have no API to ask any more.
-func (c *cycle) evacuate(ctx context.Context) error {
+func (c *machineCycle) evacuate(ctx context.Context) error {
 	if c.mine().drained || c.nodeless {
 		return nil
 	}
@@ -64,7 +64,7 @@ func volumes(attached []storagev1.VolumeAttachment) string {
 }
 
 // attachments are those of the machine's Node.
-func (c *cycle) attachments(ctx context.Context) ([]storagev1.VolumeAttachment, error) {
+func (c *machineCycle) attachments(ctx context.Context) ([]storagev1.VolumeAttachment, error) {
 	all, err := pick(ctx, c.kubernetes.Reader, &storagev1.VolumeAttachmentList{}, func(a *storagev1.VolumeAttachment) bool { return a.Spec.NodeName == c.node })
 	if err != nil {
 		return nil, fmt.Errorf("list volume attachments: %w", err)

@@ -9,17 +9,16 @@ import (
 	eventsv1 "k8s.io/api/events/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"sigs.k8s.io/controller-runtime/pkg/client"
-	"sigs.k8s.io/controller-runtime/pkg/controller/controllerutil"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/internal/conditions"
+	"github.com/quorate/quorate/reconcilers/cycle"
 )
 
 // release lets a machine go whose cluster is gone or on its way out: nothing of it is
 // to be kept quorate. The rules have the first word here too.
-func (c *cycle) release(ctx context.Context) error {
+func (c *machineCycle) release(ctx context.Context) error {
 	if c.cluster != nil && c.cluster.DeletionTimestamp.IsZero() {
 		return nil
 	}
@@ -34,7 +33,7 @@ func (c *cycle) release(ctx context.Context) error {
 }
 
 // finish is the end of a removal.
-func (c *cycle) finish(ctx context.Context) error {
+func (c *machineCycle) finish(ctx context.Context) error {
 	if twin := c.twin(); twin != "" {
 		return c.end(ctx, lastWord{
 			"machine-of", corev1.EventTypeNormal, v1alpha1.EventMachineStays,
@@ -50,7 +49,7 @@ func (c *cycle) finish(ctx context.Context) error {
 
 // twin is another TalosMachine that stands for the same machine, and stays; "" for none.
 // One that took the place of a machine whose member was removed is its successor.
-func (c *cycle) twin() string {
+func (c *machineCycle) twin() string {
 	if !c.controlPlane() {
 		return c.holder
 	}
@@ -65,7 +64,7 @@ func (c *cycle) twin() string {
 type lastWord struct{ name, kind, reason, text string }
 
 // credentials warns of the keys that the machine keeps.
-func (c *cycle) credentials(what string) lastWord {
+func (c *machineCycle) credentials(what string) lastWord {
 	return lastWord{
 		"credentials-of", corev1.EventTypeWarning, v1alpha1.EventNodeStillHasClusterCredentials,
 		what + ", and still holds the cluster's credentials" + c.boots() + ". Reset the node or power it off before it is used for anything else.",
@@ -73,27 +72,25 @@ func (c *cycle) credentials(what string) lastWord {
 }
 
 // end says the last word about the machine, and only then lets it go.
-func (c *cycle) end(ctx context.Context, word lastWord) error {
+func (c *machineCycle) end(ctx context.Context, word lastWord) error {
 	if err := c.untouched(ctx); err != nil {
 		return err
 	}
 	c.letGo(ctx)
-	c.tell()
+	c.SendEvents()
 	if err := c.say(ctx, word); err != nil {
 		return err
 	}
-	changed := c.read.DeepCopy()
-	controllerutil.RemoveFinalizer(changed, v1alpha1.FinalizerMachine)
-	if err := c.Client.Patch(ctx, changed, client.MergeFromWithOptions(c.read, client.MergeFromWithOptimisticLock{})); client.IgnoreNotFound(err) != nil {
-		return fmt.Errorf("remove the finalizer: %w", err)
+	if err := c.RemoveFinalizer(ctx, v1alpha1.FinalizerMachine); err != nil {
+		return err
 	}
 	c.log.Info("the machine is let go")
 	c.work.forget(c.machine.UID)
-	return errOver
+	return cycle.ErrOver
 }
 
 // boots is what a control plane does that nobody resets.
-func (c *cycle) boots() string {
+func (c *machineCycle) boots() string {
 	if c.controlPlane() {
 		return ", and joins etcd again by itself when it boots"
 	}
@@ -107,7 +104,7 @@ const reporter = "quorate"
 // that it is about is gone a moment later. Its name makes it one, however often it is
 // written. A namespace that is being deleted takes no event any more, and nobody is there
 // to read it.
-func (c *cycle) say(ctx context.Context, word lastWord) error {
+func (c *machineCycle) say(ctx context.Context, word lastWord) error {
 	e := &eventsv1.Event{
 		ObjectMeta: metav1.ObjectMeta{Namespace: c.machine.Namespace, Name: word.name + "-" + string(c.machine.UID)},
 		EventTime:  metav1.NewMicroTime(c.Clock.Now()),

@@ -6,17 +6,16 @@ import (
 	"fmt"
 	"slices"
 
-	"sigs.k8s.io/controller-runtime/pkg/client"
-
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
+	"github.com/quorate/quorate/reconcilers/cycle"
 )
 
 // errLedgerFull: nothing can be written down any more.
 var errLedgerFull = errors.New("the ledger of removed members is full, and none of its entries is confirmed")
 
 // intend writes the removal into the cluster's ledger before anything is asked for.
-func (c *cycle) intend(ctx context.Context, target guard.Member) error {
+func (c *machineCycle) intend(ctx context.Context, target guard.Member) error {
 	status := c.cluster.Status
 	ledger, ok := guard.Ledger(status.RemovedMembers).IntendAt(target, v1alpha1.HexID(hexOf(target.ID)), status.ClusterID, c.Clock.Now())
 	if !ok {
@@ -26,7 +25,7 @@ func (c *cycle) intend(ctx context.Context, target guard.Member) error {
 }
 
 // left confirms in the ledger what the list proves.
-func (c *cycle) left(ctx context.Context) error {
+func (c *machineCycle) left(ctx context.Context) error {
 	var listed []v1alpha1.HexID
 	for _, m := range c.view.Members {
 		listed = append(listed, v1alpha1.HexID(hexOf(m.ID)))
@@ -35,7 +34,7 @@ func (c *cycle) left(ctx context.Context) error {
 	after := before.Confirm(c.cluster.Status.ClusterID, listed, c.Clock.Now())
 	for i := range after {
 		if after[i].State != before[i].State {
-			c.normal(v1alpha1.EventMemberRemoved, fmt.Sprintf("Member %s is no member of etcd any more.", after[i].Name))
+			c.Inform(v1alpha1.EventMemberRemoved, fmt.Sprintf("Member %s is no member of etcd any more.", after[i].Name))
 		}
 	}
 	if err := c.writeLedger(ctx, after); err != nil {
@@ -48,7 +47,7 @@ func (c *cycle) left(ctx context.Context) error {
 // leftBehind waits until a machine that is still leaving has stopped its etcd and has
 // deleted its data: a call that is cut would leave these, and an etcd that crashes over
 // them for ever. Nobody else waits for it.
-func (c *cycle) leftBehind(ctx context.Context) error {
+func (c *machineCycle) leftBehind(ctx context.Context) error {
 	l := c.mine().leave
 	if l == nil {
 		return nil
@@ -68,16 +67,13 @@ func (c *cycle) leftBehind(ctx context.Context) error {
 }
 
 // writeLedger writes on condition that nobody has written the cluster meanwhile.
-func (c *cycle) writeLedger(ctx context.Context, ledger guard.Ledger) error {
+func (c *machineCycle) writeLedger(ctx context.Context, ledger guard.Ledger) error {
 	if slices.EqualFunc(ledger, c.cluster.Status.RemovedMembers, sameEntry) {
 		return nil
 	}
-	changed := c.cluster.DeepCopy()
-	changed.Status.RemovedMembers = ledger
-	if err := c.Client.Status().Patch(ctx, changed, client.MergeFromWithOptions(c.cluster, client.MergeFromWithOptimisticLock{})); err != nil {
+	if err := cycle.PatchStatus(ctx, c.Client, c.cluster, func(o *v1alpha1.TalosCluster) { o.Status.RemovedMembers = ledger }); err != nil {
 		return fmt.Errorf("write the ledger: %w", err)
 	}
-	c.cluster = changed
 	return nil
 }
 

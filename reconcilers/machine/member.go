@@ -15,7 +15,7 @@ import (
 // member takes the machine's member out of etcd, a step a cycle: under the lock, on a
 // list that was read under it, once the ledger has it. A list without the member is
 // the only proof, and ends it.
-func (c *cycle) member(ctx context.Context) error {
+func (c *machineCycle) member(ctx context.Context) error {
 	if !c.controlPlane() {
 		return nil
 	}
@@ -45,7 +45,7 @@ func (c *cycle) member(ctx context.Context) error {
 }
 
 // lock takes the cluster's lock, or keeps it.
-func (c *cycle) lock(ctx context.Context) error {
+func (c *machineCycle) lock(ctx context.Context) error {
 	w := c.mine()
 	if w.hold != nil {
 		err := w.hold.Check(ctx)
@@ -68,7 +68,7 @@ func (c *cycle) lock(ctx context.Context) error {
 }
 
 // lookAgain reads the world under the lock, and asks again whether the member may go.
-func (c *cycle) lookAgain(ctx context.Context) (guard.Member, guard.Removal, error) {
+func (c *machineCycle) lookAgain(ctx context.Context) (guard.Member, guard.Removal, error) {
 	var none guard.Member
 	if err := c.findCluster(ctx); err != nil {
 		return none, guard.Removal{}, err
@@ -94,7 +94,7 @@ func (c *cycle) lookAgain(ctx context.Context) (guard.Member, guard.Removal, err
 }
 
 // act has the machine leave, follows its leaving, or has one that stays remove it.
-func (c *cycle) act(ctx context.Context, target guard.Member, p *probe) error {
+func (c *machineCycle) act(ctx context.Context, target guard.Member, p *probe) error {
 	w := c.mine()
 	if w.leave != nil {
 		ended, err, since := w.leave.state()
@@ -128,12 +128,12 @@ func leaveFault(err error) error {
 
 // provedDead tells whether the member was recorded as this machine's and is ill: then
 // it is not what answers at the machine's address.
-func (c *cycle) provedDead(target guard.Member) bool {
+func (c *machineCycle) provedDead(target guard.Member) bool {
 	return c.self().MemberID == target.ID && !target.Healthy
 }
 
 // leave has the machine's own etcd leave, after it has handed over leadership.
-func (c *cycle) leave(ctx context.Context, target guard.Member, p *probe) error {
+func (c *machineCycle) leave(ctx context.Context, target guard.Member, p *probe) error {
 	if target.Leader {
 		if to, err := p.node.ForfeitLeadership(ctx); err != nil {
 			c.log.Info("leadership was not handed over; an election will follow", "member", target.Label(), "why", err.Error())
@@ -171,13 +171,13 @@ func lists(ctx context.Context, node Node, id uint64) (bool, error) {
 }
 
 // waits says what is on its way, and looks again soon.
-func (c *cycle) waits(ctx context.Context, text string) error {
+func (c *machineCycle) waits(ctx context.Context, text string) error {
 	c.onward(v1alpha1.ReasonRemovingEtcdMember, text)
 	return c.over(ctx, soonest)
 }
 
 // lost ends a cycle whose lock is gone: nothing may be done any more.
-func (c *cycle) lost(ctx context.Context, why error) error {
+func (c *machineCycle) lost(ctx context.Context, why error) error {
 	c.mine().hold = nil
 	c.onward(v1alpha1.ReasonLockHeld, fmt.Sprintf("The cluster's lock was lost, and nothing is done without it: %s.", conditions.OneLine(why)))
 	return c.over(ctx, busy)

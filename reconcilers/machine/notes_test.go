@@ -4,7 +4,6 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/go-logr/logr"
 	"k8s.io/client-go/tools/events"
 
 	"github.com/quorate/quorate/api/v1alpha1"
@@ -13,11 +12,11 @@ import (
 // Two texts of one reason are one event, since the recorder would drop the second.
 func TestEventsOfOneCycle(t *testing.T) {
 	recorder := events.NewFakeRecorder(8)
-	c := &cycle{Reconciler: &Reconciler{Events: recorder}, log: logr.Discard()}
-	c.normal(v1alpha1.EventMemberRemoved, "Member cp-4 is no member of etcd any more.")
-	c.normal(v1alpha1.EventNodeDrained, "Node cp-4 is drained.")
-	c.normal(v1alpha1.EventMemberRemoved, "Member cp-5 is no member of etcd any more.")
-	c.tell()
+	c := (&Reconciler{Events: recorder}).newCycle(&v1alpha1.TalosMachine{})
+	c.Inform(v1alpha1.EventMemberRemoved, "Member cp-4 is no member of etcd any more.")
+	c.Inform(v1alpha1.EventNodeDrained, "Node cp-4 is drained.")
+	c.Inform(v1alpha1.EventMemberRemoved, "Member cp-5 is no member of etcd any more.")
+	c.SendEvents()
 	close(recorder.Events)
 	var got []string
 	for e := range recorder.Events {

@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/lease"
 	"github.com/quorate/quorate/internal/talos"
+	"github.com/quorate/quorate/reconcilers/cycle"
 )
 
 // Plane is the control plane of a TalosCluster as it is now.
@@ -55,26 +56,14 @@ func DialBy(a *controlplane.Access) Dial {
 	}
 }
 
-// Hold is a cluster's lock, held.
-type Hold interface {
-	// Check fails unless it is held still, and long enough for one call.
-	Check(context.Context) error
-	Release(context.Context) error
-}
+// Hold is a cluster's lock while this process holds it.
+type Hold cycle.Hold
 
-// Lock takes a cluster's lock; lease.ErrHeld if somebody else has it.
+// Lock takes a cluster's lock. It fails with lease.ErrHeld if somebody else has it.
 type Lock func(ctx context.Context, cluster types.NamespacedName, operation string) (Hold, error)
 
-// LockBy takes Leases.
-func LockBy(l *lease.Locks) Lock {
-	return func(ctx context.Context, cluster types.NamespacedName, operation string) (Hold, error) {
-		held, err := l.Take(ctx, cluster, operation)
-		if err != nil {
-			return nil, err
-		}
-		return held, nil
-	}
-}
+// LockBy returns a Lock that takes Leases.
+func LockBy(l *lease.Locks) Lock { return cycle.LockBy[Hold](l) }
 
 // Judge has the admission rules.
 type Judge interface {

@@ -23,7 +23,7 @@ type probe struct {
 }
 
 // probe asks the machine. While it is leaving, a sign of life is all that is wanted.
-func (c *cycle) probe(ctx context.Context) *probe {
+func (c *machineCycle) probe(ctx context.Context) *probe {
 	p := &probe{address: controlplane.Address(c.machine)}
 	if p.node, p.fault = c.Dial(c.bundle, c.machine, talos.Admin); p.fault != nil {
 		return p
@@ -44,7 +44,7 @@ func (c *cycle) probe(ctx context.Context) *probe {
 
 // canLeave fails unless the node is of this cluster and its etcd is healthy: an ill one
 // would wait for minutes before it fails.
-func (c *cycle) canLeave(ctx context.Context, node Node) error {
+func (c *machineCycle) canLeave(ctx context.Context, node Node) error {
 	if err := node.VerifyCluster(ctx); err != nil {
 		return err
 	}

@@ -49,12 +49,10 @@ func (w *randomWorld) List(context.Context, string, string) (out []any, err erro
 	return out, nil
 }
 
-func (w *randomWorld) cycle(engine *cel.Engine) *cycle {
+func (w *randomWorld) cycle(engine *cel.Engine) *machineCycle {
 	m := w.machines[0].DeepCopy()
-	c := &cycle{
-		Reconciler: &Reconciler{Judge: engine, Objects: w, Log: logr.Discard()},
-		machine:    m, read: m.DeepCopy(), cluster: w.cluster, machines: w.machines,
-	}
+	c := (&Reconciler{Judge: engine, Objects: w, Log: logr.Discard()}).newCycle(m)
+	c.cluster, c.machines = w.cluster, w.machines
 	if w.cluster != nil && w.cluster.DeletionTimestamp == nil {
 		c.view = &etcd.View{Members: w.members}
 	}

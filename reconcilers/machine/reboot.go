@@ -14,7 +14,7 @@ const stagedMessage = "It has stored another machine configuration than the one 
 
 // recordReboot records whether the machine wants a reboot. One that does not say keeps
 // what was recorded.
-func (c *cycle) recordReboot(ctx context.Context, at *v1alpha1.TalosMachine) {
+func (c *machineCycle) recordReboot(ctx context.Context, at *v1alpha1.TalosMachine) {
 	node, err := c.Dial(c.bundle, at, talos.Admin) // there are secrets in configurations
 	if err == nil {
 		defer func() { _ = node.Close() }() // nothing is written through it
@@ -27,10 +27,10 @@ func (c *cycle) recordReboot(ctx context.Context, at *v1alpha1.TalosMachine) {
 	c.log.V(1).Info("it is not known whether the machine wants a reboot", "why", err.Error())
 }
 
-func (c *cycle) rebootRequired(staged bool) {
+func (c *machineCycle) rebootRequired(staged bool) {
 	if !staged {
-		c.drop(v1alpha1.ConditionRebootRequired)
+		c.RemoveConditions(v1alpha1.ConditionRebootRequired)
 		return
 	}
-	c.set(v1alpha1.ConditionRebootRequired, true, v1alpha1.ReasonConfigurationStaged, stagedMessage)
+	c.SetCondition(v1alpha1.ConditionRebootRequired, true, v1alpha1.ReasonConfigurationStaged, stagedMessage)
 }

@@ -2,19 +2,22 @@ package machine
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"time"
 
 	"github.com/go-logr/logr"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/tools/events"
 	"k8s.io/utils/clock"
+	ctrl "sigs.k8s.io/controller-runtime"
+	"sigs.k8s.io/controller-runtime/pkg/builder"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/handler"
+	"sigs.k8s.io/controller-runtime/pkg/predicate"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/reconcilers/cycle"
 )
 
 // Reconciler follows TalosMachines.
@@ -56,72 +59,71 @@ const (
 	cycleTimeout = 2 * time.Minute
 )
 
-// step is a named part of a cycle.
-type step struct {
-	name string
-	do   func(*cycle, context.Context) error
-}
-
 // steady is the way of a machine that stays.
-var steady = []step{
-	{"cluster", (*cycle).findCluster},
-	{"finalizer", (*cycle).finalizer},
-	{"visit", (*cycle).visit},
-	{"status", (*cycle).status},
+var steady = []cycle.Step[*machineCycle]{
+	{Name: "cluster", Do: (*machineCycle).findCluster},
+	{Name: "finalizer", Do: (*machineCycle).finalizer},
+	{Name: "visit", Do: (*machineCycle).visit},
+	{Name: "status", Do: (*machineCycle).status},
 }
 
 // removal is the way of one that is deleted. Each cycle goes it from the start: what
 // is done already is seen as done.
-var removal = []step{
-	{"cluster", (*cycle).findCluster},
-	{"release", (*cycle).release},
-	{"survey", (*cycle).survey},
-	{"approve", (*cycle).approve},
-	{"resolve", (*cycle).resolve},
-	{"restore", (*cycle).untouched},
-	{"evacuate", (*cycle).evacuate},
-	{"drain", (*cycle).drain},
-	{"member", (*cycle).member},
-	{"finish", (*cycle).finish},
+var removal = []cycle.Step[*machineCycle]{
+	{Name: "cluster", Do: (*machineCycle).findCluster},
+	{Name: "release", Do: (*machineCycle).release},
+	{Name: "survey", Do: (*machineCycle).survey},
+	{Name: "approve", Do: (*machineCycle).approve},
+	{Name: "resolve", Do: (*machineCycle).resolve},
+	{Name: "restore", Do: (*machineCycle).untouched},
+	{Name: "evacuate", Do: (*machineCycle).evacuate},
+	{Name: "drain", Do: (*machineCycle).drain},
+	{Name: "member", Do: (*machineCycle).member},
+	{Name: "finish", Do: (*machineCycle).finish},
 }
 
 // Reconcile looks at one machine and does what is due next.
 func (r *Reconciler) Reconcile(ctx context.Context, request reconcile.Request) (reconcile.Result, error) {
 	ctx, cancel := context.WithTimeout(ctx, cycleTimeout)
 	defer cancel()
-	m := &v1alpha1.TalosMachine{}
-	if err := r.Live.Get(ctx, request.NamespacedName, m); err != nil {
-		if apierrors.IsNotFound(err) {
-			return reconcile.Result{}, nil
-		}
-		return reconcile.Result{}, fmt.Errorf("get TalosMachine %s: %w", request.NamespacedName, err)
+	m, err := cycle.Get[v1alpha1.TalosMachine](ctx, r.Live, request.NamespacedName)
+	if m == nil {
+		return reconcile.Result{}, err
 	}
-	c := &cycle{Reconciler: r, machine: m, read: m.DeepCopy(), log: r.Log.WithValues("machine", request.String())}
+	c := r.newCycle(m)
 	switch {
 	case m.DeletionTimestamp.IsZero():
-		return c.run(ctx, steady)
+		err = cycle.Run(ctx, c, steady...)
 	case c.held():
-		return c.run(ctx, removal)
+		err = cycle.Run(ctx, c, removal...)
 	}
-	return reconcile.Result{}, nil
+	return c.Result(err)
 }
 
-// errOver ends a cycle early: there is nothing more to do now.
-var errOver = errors.New("the cycle is over")
+// The workers are many, so that a machine that does not answer holds up no other.
+var workers = cycle.Workers{All: 24, PerNamespace: 16, FirstRetry: 500 * time.Millisecond, LastRetry: time.Minute}
 
-func (c *cycle) run(ctx context.Context, list []step) (reconcile.Result, error) {
-	for _, s := range list {
-		err := s.do(c, ctx)
-		switch {
-		case errors.Is(err, errOver):
-			return reconcile.Result{RequeueAfter: c.again}, nil
-		case apierrors.IsConflict(err):
-			// Somebody wrote meanwhile: all that was decided is old.
-			c.log.V(1).Info("written meanwhile, looking again", "step", s.name, "why", err.Error())
-			return reconcile.Result{RequeueAfter: soonest}, nil
-		case err != nil:
-			return reconcile.Result{}, fmt.Errorf("%s: %w", s.name, err)
+// Setup lets the manager run the reconciler.
+func (r *Reconciler) Setup(m ctrl.Manager) error {
+	changes := predicate.Or(predicate.GenerationChangedPredicate{}, predicate.AnnotationChangedPredicate{})
+	b := ctrl.NewControllerManagedBy(m).
+		Named("machine").
+		For(&v1alpha1.TalosMachine{}, builder.WithPredicates(changes)).
+		Watches(&v1alpha1.TalosCluster{}, handler.EnqueueRequestsFromMapFunc(r.machinesOf), builder.WithPredicates(changes))
+	return workers.Complete(b, r, "TalosMachines")
+}
+
+// machinesOf are those of a cluster: a changed count may free one that is deleted.
+func (r *Reconciler) machinesOf(ctx context.Context, cluster client.Object) (out []reconcile.Request) {
+	var list v1alpha1.TalosMachineList
+	if err := r.Client.List(ctx, &list, client.InNamespace(cluster.GetNamespace())); err != nil {
+		r.Log.Error(err, "list the machines of a cluster", "cluster", cluster.GetName())
+		return nil
+	}
+	for _, m := range list.Items {
+		if m.Spec.ClusterRef.Name == cluster.GetName() {
+			out = append(out, reconcile.Request{NamespacedName: types.NamespacedName{Namespace: m.Namespace, Name: m.Name}})
 		}
 	}
-	return reconcile.Result{RequeueAfter: c.again}, nil
+	return out
 }

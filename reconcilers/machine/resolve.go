@@ -18,7 +18,7 @@ import (
 
 // resolve finds the machine's Node, in the cluster that the machine is of. A Node that
 // is gone, or that another TalosMachine stands for too, is left alone.
-func (c *cycle) resolve(ctx context.Context) error {
+func (c *machineCycle) resolve(ctx context.Context) error {
 	if err := c.reach(); err != nil {
 		return c.unresolved(ctx, conditions.OneLine(err)+".")
 	}
@@ -43,7 +43,7 @@ func (c *cycle) resolve(ctx context.Context) error {
 
 // search looks at the Node that was recorded, and if that is not the machine's any more,
 // asks the machine and looks at all.
-func (c *cycle) search(ctx context.Context, own *traits, others []traits) (whose, error) {
+func (c *machineCycle) search(ctx context.Context, own *traits, others []traits) (whose, error) {
 	if own.recordedUUID != "" {
 		node := &corev1.Node{}
 		err := c.kubernetes.Reader.Get(ctx, types.NamespacedName{Name: own.recorded}, node)
@@ -67,7 +67,7 @@ func (c *cycle) search(ctx context.Context, own *traits, others []traits) (whose
 
 // reach finds the Kubernetes API that has the machine's Node: never the own one for a
 // machine of another cluster.
-func (c *cycle) reach() error {
+func (c *machineCycle) reach() error {
 	c.kubernetes = Kubernetes{Reader: c.Live, Drainer: c.Drainer}
 	if c.Elsewhere == nil {
 		return nil
@@ -86,7 +86,7 @@ func (c *cycle) reach() error {
 }
 
 // staying are the other approved machines of the cluster that nobody deletes.
-func (c *cycle) staying() (out []traits) {
+func (c *machineCycle) staying() (out []traits) {
 	for i := range c.machines {
 		if m := &c.machines[i]; m.UID != c.machine.UID && m.Spec.Approved && m.DeletionTimestamp.IsZero() {
 			out = append(out, traitsOf(m))
@@ -111,7 +111,7 @@ func traitsOf(m *v1alpha1.TalosMachine) traits {
 }
 
 // ownWords adds what the machine says of itself, if it answers and is of its cluster.
-func (c *cycle) ownWords(ctx context.Context, t *traits) {
+func (c *machineCycle) ownWords(ctx context.Context, t *traits) {
 	if c.bundle == nil {
 		return
 	}
@@ -131,7 +131,7 @@ func (c *cycle) ownWords(ctx context.Context, t *traits) {
 }
 
 // introduce adds what a machine says of itself that was seen to be of its cluster.
-func (c *cycle) introduce(ctx context.Context, node Node, t *traits) error {
+func (c *machineCycle) introduce(ctx context.Context, node Node, t *traits) error {
 	name, err := node.NodeName(ctx)
 	if err != nil {
 		return err
@@ -147,6 +147,6 @@ func (c *cycle) introduce(ctx context.Context, node Node, t *traits) error {
 	return nil
 }
 
-func (c *cycle) unresolved(ctx context.Context, why string) error {
+func (c *machineCycle) unresolved(ctx context.Context, why string) error {
 	return c.stuck(ctx, v1alpha1.ReasonNodeNameUnresolved, "The machine's Node cannot be told: "+why)
 }

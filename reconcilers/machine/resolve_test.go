@@ -55,20 +55,20 @@ func TestNodeIsProved(t *testing.T) {
 				}
 				return
 			}
-			says(t, cy.condition(v1alpha1.ConditionRemoval), metav1.ConditionFalse, v1alpha1.ReasonNodeNameUnresolved, "The machine's Node cannot be told: "+c.refused)
+			says(t, cy.Condition(v1alpha1.ConditionRemoval), metav1.ConditionFalse, v1alpha1.ReasonNodeNameUnresolved, "The machine's Node cannot be told: "+c.refused)
 		})
 	}
 }
 
 // removing is a cycle of a machine that is deleted, as far as its Node is to be found.
-func (p *played) removing(t *testing.T, name string) *cycle {
+func (p *played) removing(t *testing.T, name string) *machineCycle {
 	t.Helper()
 	r := p.reconciler(immortal())
 	m := &v1alpha1.TalosMachine{}
 	if err := r.Live.Get(t.Context(), types.NamespacedName{Namespace: "default", Name: name}, m); err != nil {
 		t.Fatal(err)
 	}
-	c := &cycle{Reconciler: r, machine: m, read: m.DeepCopy(), log: r.Log}
+	c := r.newCycle(m)
 	if err := errors.Join(c.findCluster(t.Context()), c.survey(t.Context())); err != nil {
 		t.Fatal(err)
 	}

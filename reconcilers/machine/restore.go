@@ -5,18 +5,16 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/epoch"
+	"github.com/quorate/quorate/reconcilers/cycle"
 )
 
-// Gate says why a destructive step for a cluster has to wait for a restore, in whole
-// sentences; empty if it need not.
-type Gate interface {
-	Wait(ctx context.Context, namespace, cluster string) (why string, err error)
-}
+// Gate holds up what cannot be undone while a restore is on its way.
+type Gate cycle.Gate
 
 // untouched ends the cycle before anything is done that cannot be undone, while a
 // restore is on its way and as long as the machine is held by one. It is asked before
 // the drain, under the lock before the member goes, and before the finalizer does.
-func (c *cycle) untouched(ctx context.Context) error {
+func (c *machineCycle) untouched(ctx context.Context) error {
 	if text := epoch.HeldText("TalosMachine", c.machine); text != "" {
 		return c.stuck(ctx, v1alpha1.ReasonHeldByRestore, text)
 	}

@@ -20,7 +20,7 @@ var errNotListed = errors.New("the member is not listed any more")
 
 // bySurvivor has a control plane that stays remove the member by its ID. One call that
 // reaches etcd is all there is in a cycle: what became of it, the next list tells.
-func (c *cycle) bySurvivor(ctx context.Context, target guard.Member, why error) error {
+func (c *machineCycle) bySurvivor(ctx context.Context, target guard.Member, why error) error {
 	var silent []string
 	for _, m := range c.survivors() {
 		asked, err := c.removeThrough(ctx, m, target.ID)
@@ -46,7 +46,7 @@ func (c *cycle) bySurvivor(ctx context.Context, target guard.Member, why error) 
 const mostRefusals = 3
 
 // refused looks again soon, and keeps the lock for that; then it is a failure.
-func (c *cycle) refused(ctx context.Context, text string) error {
+func (c *machineCycle) refused(ctx context.Context, text string) error {
 	w := c.mine()
 	if w.refused++; w.refused > mostRefusals {
 		return c.fail(ctx, text)
@@ -65,7 +65,7 @@ func noneOr(texts []string) string {
 
 // survivors are the approved control planes that stay, those with a healthy member
 // first.
-func (c *cycle) survivors() (out []*v1alpha1.TalosMachine) {
+func (c *machineCycle) survivors() (out []*v1alpha1.TalosMachine) {
 	var rest []*v1alpha1.TalosMachine
 	for i := range c.machines {
 		m := &c.machines[i]
@@ -80,7 +80,7 @@ func (c *cycle) survivors() (out []*v1alpha1.TalosMachine) {
 	return append(out, rest...)
 }
 
-func (c *cycle) healthy(m *v1alpha1.TalosMachine) bool {
+func (c *machineCycle) healthy(m *v1alpha1.TalosMachine) bool {
 	return slices.ContainsFunc(guard.MembersOf(c.view.Members, describe(m, ""), nil), func(member guard.Member) bool { return member.Healthy })
 }
 
@@ -88,7 +88,7 @@ func (c *cycle) healthy(m *v1alpha1.TalosMachine) bool {
 const removeTimeout = lease.DefaultDuration / 3
 
 // removeThrough lists, then removes. asked is set once etcd may have acted.
-func (c *cycle) removeThrough(ctx context.Context, m *v1alpha1.TalosMachine, id uint64) (asked bool, err error) {
+func (c *machineCycle) removeThrough(ctx context.Context, m *v1alpha1.TalosMachine, id uint64) (asked bool, err error) {
 	node, err := c.Dial(c.bundle, m, talos.Admin)
 	if err != nil {
 		return false, err

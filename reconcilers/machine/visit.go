@@ -10,8 +10,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/types"
-	"sigs.k8s.io/controller-runtime/pkg/client"
-	"sigs.k8s.io/controller-runtime/pkg/controller/controllerutil"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/conditions"
@@ -21,34 +19,28 @@ import (
 
 // finalizer keeps an approved machine until it has left its cluster. One that nobody
 // let in has nothing to leave.
-func (c *cycle) finalizer(ctx context.Context) error {
-	if !c.machine.Spec.Approved || c.held() {
+func (c *machineCycle) finalizer(ctx context.Context) error {
+	if !c.machine.Spec.Approved {
 		return nil
 	}
-	changed := c.read.DeepCopy()
-	controllerutil.AddFinalizer(changed, v1alpha1.FinalizerMachine)
-	if err := c.Client.Patch(ctx, changed, client.MergeFromWithOptions(c.read, client.MergeFromWithOptimisticLock{})); err != nil {
-		return fmt.Errorf("write the finalizer: %w", err)
-	}
-	c.written(changed)
-	return nil
+	return c.AddFinalizer(ctx, v1alpha1.FinalizerMachine)
 }
 
 // visit asks the machine who it is, and records what it says. A machine that does not
 // answer keeps what was recorded.
-func (c *cycle) visit(ctx context.Context) error {
+func (c *machineCycle) visit(ctx context.Context) error {
 	reason, message := c.ask(ctx)
 	if reason == "" {
-		c.set(v1alpha1.ConditionReady, true, v1alpha1.ReasonAsAsked, c.wellMessage())
-		c.again = usual
+		c.SetCondition(v1alpha1.ConditionReady, true, v1alpha1.ReasonAsAsked, c.wellMessage())
+		c.Again = usual
 		return nil
 	}
-	c.set(v1alpha1.ConditionReady, false, reason, message)
-	c.again = blocked
+	c.SetCondition(v1alpha1.ConditionReady, false, reason, message)
+	c.Again = blocked
 	return nil
 }
 
-func (c *cycle) wellMessage() string {
+func (c *machineCycle) wellMessage() string {
 	if c.controlPlane() {
 		return "The machine API answers, the Node is Ready, and the etcd member is a healthy voter."
 	}
@@ -56,7 +48,7 @@ func (c *cycle) wellMessage() string {
 }
 
 // ask is the first thing that is not as it should be; none if all is.
-func (c *cycle) ask(ctx context.Context) (reason, message string) {
+func (c *machineCycle) ask(ctx context.Context) (reason, message string) {
 	var err error
 	switch {
 	case !c.machine.Spec.Approved:
@@ -78,7 +70,7 @@ func (c *cycle) ask(ctx context.Context) (reason, message string) {
 
 // identify records the machine's address, Node and etcd member. One that does not
 // answer where it was last is looked for at its endpoint.
-func (c *cycle) identify(ctx context.Context) (reason, message string) {
+func (c *machineCycle) identify(ctx context.Context) (reason, message string) {
 	reason, message = c.identifyAt(ctx, c.machine)
 	moved := c.machine.DeepCopy()
 	moved.Status.Address = ""
@@ -88,7 +80,7 @@ func (c *cycle) identify(ctx context.Context) (reason, message string) {
 	return reason, message
 }
 
-func (c *cycle) identifyAt(ctx context.Context, at *v1alpha1.TalosMachine) (reason, message string) {
+func (c *machineCycle) identifyAt(ctx context.Context, at *v1alpha1.TalosMachine) (reason, message string) {
 	node, err := c.Dial(c.bundle, at, talos.Reader)
 	if err != nil {
 		return v1alpha1.ReasonMachineUnreachable, conditions.Sentence(err)
@@ -119,7 +111,7 @@ func visitReason(err error) string {
 
 // recordMember takes down the member while it is healthy: by that it is known later,
 // when the machine may not answer any more.
-func (c *cycle) recordMember(ctx context.Context, node Node) (reason, message string) {
+func (c *machineCycle) recordMember(ctx context.Context, node Node) (reason, message string) {
 	id, err := node.MemberID(ctx)
 	if errors.Is(err, talos.ErrNotFound) {
 		return v1alpha1.ReasonMemberUnhealthy, "Its etcd is not healthy, or has not joined yet: Talos shows no member of it."
@@ -157,7 +149,7 @@ func recordOf(m talos.Member) *v1alpha1.MachineEtcdMember {
 
 // recordNode takes down the machine's Node, and what that says of itself once it is
 // proved to be the machine. It answers what is wrong with the Node; "" if nothing is.
-func (c *cycle) recordNode(ctx context.Context, self traits) string {
+func (c *machineCycle) recordNode(ctx context.Context, self traits) string {
 	s := &c.machine.Status
 	if s.NodeName != self.reported {
 		s.NodeName, s.NodeSystemUUID = self.reported, ""
@@ -184,15 +176,15 @@ func (c *cycle) recordNode(ctx context.Context, self traits) string {
 }
 
 // status writes what was found, and that a request to look was followed.
-func (c *cycle) status(ctx context.Context) error {
+func (c *machineCycle) status(ctx context.Context) error {
 	c.machine.Status.ObservedGeneration = c.machine.Generation
 	c.echo()
-	return c.persist(ctx)
+	return c.WriteStatus(ctx)
 }
 
 // echo says which request to look was followed. It comes with the last write of a
 // cycle, so that one that was cut short has followed none.
-func (c *cycle) echo() {
+func (c *machineCycle) echo() {
 	c.machine.Status.ObservedReconcileRequest = conditions.Cut(c.machine.Annotations[v1alpha1.AnnotationReconcileRequested], maxRequest)
 }
 

@@ -3,7 +3,6 @@ package machine
 import (
 	"context"
 	"sync"
-	"time"
 
 	"k8s.io/apimachinery/pkg/types"
 )
@@ -45,21 +44,14 @@ func (w *works) forget(id types.UID) {
 	delete(w.of, id)
 }
 
-func (c *cycle) mine() *work { return c.work.get(c.machine.UID) }
-
-// releaseTimeout bounds giving the lock back: it runs out by itself too.
-const releaseTimeout = 5 * time.Second
+func (c *machineCycle) mine() *work { return c.work.get(c.machine.UID) }
 
 // letGo gives the cluster's lock back, if it is held.
-func (c *cycle) letGo(ctx context.Context) {
+func (c *machineCycle) letGo(ctx context.Context) {
 	w := c.mine()
 	if w.hold == nil {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, releaseTimeout)
-	defer cancel()
-	if err := w.hold.Release(ctx); err != nil {
-		c.log.Info("the cluster's lock runs out by itself", "why", err.Error())
-	}
+	c.Unlock(ctx, w.hold)
 	w.hold = nil
 }

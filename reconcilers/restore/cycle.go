@@ -4,10 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
 	"github.com/go-logr/logr"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -15,16 +13,15 @@ import (
 	"github.com/quorate/quorate/internal/epoch"
 	"github.com/quorate/quorate/internal/restore"
 	"github.com/quorate/quorate/internal/store"
+	"github.com/quorate/quorate/reconcilers/cycle"
 )
 
-// cycle is one reconcile of one operation: what was read, and what is to be said.
-type cycle struct {
+// restoreCycle is one reconcile of one operation: what was read, and what is to be said.
+type restoreCycle struct {
 	*Reconciler
-	log   logr.Logger
-	op    *v1alpha1.TalosOperation
-	read  *v1alpha1.TalosOperation // as it was read or last written
-	notes []note
-	again time.Duration
+	cycle.Frame[*v1alpha1.TalosOperation]
+	log logr.Logger
+	op  *v1alpha1.TalosOperation
 
 	// cluster and backup are nil where there are none.
 	cluster *v1alpha1.TalosCluster
@@ -40,23 +37,29 @@ type cycle struct {
 	markerErr error // why the marker is restore.Unusable
 }
 
-func (c *cycle) clusterKey() types.NamespacedName {
+func (r *Reconciler) newCycle(op *v1alpha1.TalosOperation) *restoreCycle {
+	log := r.Log.WithValues("operation", op.Namespace+"/"+op.Name)
+	frame := cycle.New(op, cycle.Options{Client: r.Client, Events: r.Events, Clock: r.Clock, Log: log, Action: "Restore", Soonest: soonest})
+	return &restoreCycle{Reconciler: r, Frame: frame, log: log, op: op}
+}
+
+func (c *restoreCycle) clusterKey() types.NamespacedName {
 	return types.NamespacedName{Namespace: c.op.Namespace, Name: c.op.Spec.ClusterRef.Name}
 }
 
 // find reads what the operation is about: cluster, backup, and the marker.
-func (c *cycle) find(ctx context.Context) error {
-	cluster, err := get(ctx, c.Live, c.clusterKey(), &v1alpha1.TalosCluster{})
-	if err != nil {
-		return fmt.Errorf("get TalosCluster %s: %w", c.clusterKey(), err)
+func (c *restoreCycle) find(ctx context.Context) (err error) {
+	if c.cluster, err = cycle.Get[v1alpha1.TalosCluster](ctx, c.Live, c.clusterKey()); err != nil {
+		return err
+	}
+	if c.cluster != nil {
+		c.Parent = c.cluster
 	}
 	key := types.NamespacedName{Namespace: c.op.Namespace, Name: c.op.Spec.EtcdRestore.BackupRef.Name}
-	backup, err := get(ctx, c.Live, key, &v1alpha1.TalosEtcdBackup{})
-	if err != nil {
-		return fmt.Errorf("get TalosEtcdBackup %s: %w", key, err)
+	if c.backup, err = cycle.Get[v1alpha1.TalosEtcdBackup](ctx, c.Live, key); err != nil {
+		return err
 	}
-	c.cluster, c.backup = cluster, backup
-	if backup == nil {
+	if c.backup == nil {
 		c.storeErr = fmt.Errorf("there is no TalosEtcdBackup %s", key)
 		return nil
 	}
@@ -70,7 +73,7 @@ func (c *cycle) find(ctx context.Context) error {
 }
 
 // findOthers looks for a restore of the cluster that goes by another of its backups.
-func (c *cycle) findOthers(ctx context.Context) error {
+func (c *restoreCycle) findOthers(ctx context.Context) error {
 	var list v1alpha1.TalosEtcdBackupList
 	if err := c.Live.List(ctx, &list, client.InNamespace(c.op.Namespace)); err != nil {
 		return fmt.Errorf("list the backups: %w", err)
@@ -80,7 +83,7 @@ func (c *cycle) findOthers(ctx context.Context) error {
 		if b.Name == c.backup.Name || b.Spec.ClusterRef.Name != c.op.Spec.ClusterRef.Name || c.marker != nil || c.storeErr != nil {
 			continue
 		}
-		other := &cycle{Reconciler: c.Reconciler, op: c.op, backup: b}
+		other := &restoreCycle{Reconciler: c.Reconciler, op: c.op, backup: b}
 		if err := other.findMarker(ctx); err != nil {
 			return err
 		}
@@ -92,17 +95,7 @@ func (c *cycle) findOthers(ctx context.Context) error {
 	return nil
 }
 
-// get reads an object; nil if there is none.
-func get[T client.Object](ctx context.Context, live client.Reader, key types.NamespacedName, o T) (found T, err error) {
-	if err = live.Get(ctx, key, o); apierrors.IsNotFound(err) {
-		return found, nil
-	} else if err != nil {
-		return found, err
-	}
-	return o, nil
-}
-
-func (c *cycle) facts() facts {
+func (c *restoreCycle) facts() facts {
 	f := facts{phase: c.op.Status.Phase, deleted: !c.op.DeletionTimestamp.IsZero(), released: c.released(), marker: c.markerState()}
 	f.resumed = c.op.Annotations[v1alpha1.AnnotationResumes] != ""
 	if c.op.Status.EtcdRestore != nil {
@@ -118,7 +111,7 @@ func (c *cycle) facts() facts {
 	return f
 }
 
-func (c *cycle) markerState() markerState {
+func (c *restoreCycle) markerState() markerState {
 	switch {
 	case c.storeErr != nil:
 		return markerUnknown
@@ -132,7 +125,7 @@ func (c *cycle) markerState() markerState {
 
 // ours tells whether the marker is this operation's: after a rewind it is another object
 // of the same name.
-func (c *cycle) ours() bool { return c.marker != nil && OperationName(c.marker) == c.op.Name }
+func (c *restoreCycle) ours() bool { return c.marker != nil && OperationName(c.marker) == c.op.Name }
 
 // OperationName is the name of the operation of a marker: the one that ordered it, or
 // one made up for a restore that was ordered by command line.
@@ -145,7 +138,7 @@ func OperationName(m *restore.Marker) string {
 
 // released tells whether a person lets the operation go on: after a hold, for the epoch
 // that holds it; after a pause, at all.
-func (c *cycle) released() bool {
+func (c *restoreCycle) released() bool {
 	if c.op.Status.Phase == v1alpha1.PhaseHeld {
 		return epoch.Released(c.op)
 	}

@@ -11,40 +11,38 @@ import (
 
 // finish removes the copy and the marker, and says that the restore is over. If it is
 // cut short, it is repeated: without a marker the status alone is left.
-func (c *cycle) finish(ctx context.Context, hold Hold) error {
+func (c *restoreCycle) finish(ctx context.Context, hold Hold) error {
 	c.restoring().Message = c.farewell(ctx)
 	// What is said at the end is written before the marker that it is said from is gone.
 	c.onward(string(v1alpha1.StepReconciling), c.restoring().Message)
-	if err := c.persist(ctx); err != nil {
+	if err := c.writeStatus(ctx); err != nil {
 		return err
 	}
 	if err := c.removeMarker(ctx); err != nil {
 		return err
 	}
-	if err := hold.Release(ctx); err != nil {
-		c.log.Info("the cluster's lock runs out by itself", "why", err.Error())
-	}
+	c.Unlock(ctx, hold)
 	return c.complete(ctx)
 }
 
 // complete says that the restore is over, and leaves no plaintext behind.
-func (c *cycle) complete(ctx context.Context) error {
+func (c *restoreCycle) complete(ctx context.Context) error {
 	if err := c.Jobs.End(ctx, c.clusterKey()); err != nil {
 		return err
 	}
 	said := c.restoring().Message
 	c.op.Status.Phase, c.op.Status.FailureReason = v1alpha1.PhaseCompleted, ""
-	c.set(v1alpha1.ConditionReady, true, v1alpha1.ReasonRestored, said)
-	c.unset(v1alpha1.ConditionReconciling, v1alpha1.ConditionStalled)
-	c.normal(v1alpha1.ReasonRestored, said)
-	if err := c.persist(ctx); err != nil {
+	c.SetCondition(v1alpha1.ConditionReady, true, v1alpha1.ReasonRestored, said)
+	c.RemoveConditions(v1alpha1.ConditionReconciling, v1alpha1.ConditionStalled)
+	c.Inform(v1alpha1.ReasonRestored, said)
+	if err := c.writeStatus(ctx); err != nil {
 		return err
 	}
-	return c.dropFinalizer(ctx)
+	return c.RemoveFinalizer(ctx, v1alpha1.FinalizerEtcdRestore)
 }
 
 // farewell is what is left to know of a restore.
-func (c *cycle) farewell(ctx context.Context) string {
+func (c *restoreCycle) farewell(ctx context.Context) string {
 	m := c.marker
 	said := []string{fmt.Sprintf("etcd is as it was at %s.", clockTime(m.Snapshot.Time))}
 	if m.Pinned.Undo != "" {
@@ -67,7 +65,7 @@ func (c *cycle) farewell(ctx context.Context) string {
 
 // strangers are the control planes that were wiped and that the restored cluster does
 // not know, or has not approved.
-func (c *cycle) strangers(ctx context.Context) (out []string) {
+func (c *restoreCycle) strangers(ctx context.Context) (out []string) {
 	machines, err := c.machines(ctx)
 	if err != nil {
 		return nil // it is said, and decides nothing

@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/internal/conditions"
 	"github.com/quorate/quorate/internal/epoch"
 	"github.com/quorate/quorate/internal/restore"
+	"github.com/quorate/quorate/reconcilers/cycle"
 )
 
 // holder has what a rewind brought back wait for a person. It can be repeated.
@@ -64,7 +65,7 @@ func (h *holder) operation(ctx context.Context, o *v1alpha1.TalosOperation) erro
 	}
 	before := o.DeepCopy()
 	o.Status.Phase = v1alpha1.PhaseHeld
-	if err := h.client.Status().Patch(ctx, o, client.MergeFromWithOptions(before, client.MergeFromWithOptimisticLock{})); err != nil {
+	if err := h.client.Status().Patch(ctx, o, cycle.Unchanged(before)); err != nil {
 		return fmt.Errorf("hold TalosOperation %s: %w", o.Name, err)
 	}
 	h.held = append(h.held, "TalosOperation "+o.Name+" (it was unfinished at the snapshot)")
@@ -125,7 +126,7 @@ func (h *holder) annotate(ctx context.Context, o client.Object) error {
 	if !ok || !epoch.Hold(o, h.epoch()) {
 		return nil
 	}
-	err := h.client.Patch(ctx, o, client.MergeFromWithOptions(before, client.MergeFromWithOptimisticLock{}))
+	err := h.client.Patch(ctx, o, cycle.Unchanged(before))
 	if client.IgnoreNotFound(err) != nil {
 		return fmt.Errorf("hold %s: %w", o.GetName(), err)
 	}
@@ -135,7 +136,7 @@ func (h *holder) annotate(ctx context.Context, o client.Object) error {
 // holdReturned holds what the rewind brought back, and records the epoch in the cluster.
 // It comes before the end of the marker, which keeps all of it from being done so far.
 // Where etcd was not rewound, there is nothing to hold.
-func (c *cycle) holdReturned(ctx context.Context) error {
+func (c *restoreCycle) holdReturned(ctx context.Context) error {
 	if s := c.marker.Step; s != v1alpha1.StepRejoining && s != v1alpha1.StepReconciling {
 		return nil
 	}
@@ -148,20 +149,17 @@ func (c *cycle) holdReturned(ctx context.Context) error {
 		return err
 	}
 	if len(h.held) > 0 {
-		c.warn(v1alpha1.ReasonHeldByRestore, conditions.Cut(fmt.Sprintf("Held until a person lets it go on (quorate operation list, quorate operation release): %s.", names(h.held, 8)), conditions.MaxNote))
+		c.Warn(v1alpha1.ReasonHeldByRestore, conditions.Cut(fmt.Sprintf("Held until a person lets it go on (quorate operation list, quorate operation release): %s.", names(h.held, 8)), conditions.MaxNote))
 	}
 	return c.recordEpoch(ctx)
 }
 
-func (c *cycle) recordEpoch(ctx context.Context) error {
+func (c *restoreCycle) recordEpoch(ctx context.Context) error {
 	if c.cluster == nil || c.cluster.Status.RestoreEpoch >= c.marker.Epoch {
 		return nil
 	}
-	changed := c.cluster.DeepCopy()
-	changed.Status.RestoreEpoch = c.marker.Epoch
-	if err := c.Client.Status().Patch(ctx, changed, client.MergeFromWithOptions(c.cluster, client.MergeFromWithOptimisticLock{})); err != nil {
+	if err := cycle.PatchStatus(ctx, c.Client, c.cluster, func(o *v1alpha1.TalosCluster) { o.Status.RestoreEpoch = c.marker.Epoch }); err != nil {
 		return fmt.Errorf("record the restore in the cluster's status: %w", err)
 	}
-	c.cluster = changed
 	return nil
 }

@@ -11,13 +11,13 @@ import (
 )
 
 // followJob has the job of the marker run in this process, and says how it is.
-func (c *cycle) followJob(ctx context.Context) error {
+func (c *restoreCycle) followJob(ctx context.Context) error {
 	c.mirror()
 	state, known := c.Jobs.State(c.clusterKey())
 	if c.cluster == nil && !state.Running { // a job that runs needs none
 		return c.pause(ctx, fmt.Sprintf("There is no TalosCluster %s any more, whose nodes the restore goes on with. %s", c.clusterKey(), c.wayOut()))
 	}
-	if err := c.finalizer(ctx); err != nil {
+	if err := c.AddFinalizer(ctx, v1alpha1.FinalizerEtcdRestore); err != nil {
 		return err
 	}
 	if known && !state.Running {
@@ -36,7 +36,7 @@ func (c *cycle) followJob(ctx context.Context) error {
 }
 
 // jobSays is what the job does or waits for. What it saved is older than what it says.
-func (c *cycle) jobSays(state JobState) string {
+func (c *restoreCycle) jobSays(state JobState) string {
 	note := c.marker.LastNote
 	if state.Running && state.Progress.Note != "" {
 		note = state.Progress.Note
@@ -49,7 +49,7 @@ func (c *cycle) jobSays(state JobState) string {
 
 // jobEnded says how this process's job ended, where the marker does not say it. over is
 // false where the job is to be started again.
-func (c *cycle) jobEnded(ctx context.Context, state JobState) (over bool, _ error) {
+func (c *restoreCycle) jobEnded(ctx context.Context, state JobState) (over bool, _ error) {
 	r, now := state.Result, c.Clock.Now()
 	switch {
 	// The owner may have given up its hold since this process's job has seen it.
@@ -68,7 +68,7 @@ func (c *cycle) jobEnded(ctx context.Context, state JobState) (over bool, _ erro
 }
 
 // stayPaused says why the job gave up. It is never tried again by itself.
-func (c *cycle) stayPaused(ctx context.Context) error {
+func (c *restoreCycle) stayPaused(ctx context.Context) error {
 	if err := c.recordMarker(ctx, false); err != nil {
 		return err
 	}
@@ -77,15 +77,15 @@ func (c *cycle) stayPaused(ctx context.Context) error {
 }
 
 // retry has the restore go on, as a person asked.
-func (c *cycle) retry(ctx context.Context) error {
+func (c *restoreCycle) retry(ctx context.Context) error {
 	c.marker.Failure, c.marker.Since, c.marker.TargetWipes = "", c.Clock.Now(), 0
 	if err := c.saveMarker(ctx); err != nil {
 		return err
 	}
 	c.mirror()
 	c.onward(string(c.marker.Step), "A person has released the restore, and it goes on.")
-	c.normal(v1alpha1.ReasonRestoreResumed, "The restore goes on, as a person asked.")
-	if err := c.persist(ctx); err != nil {
+	c.Inform(v1alpha1.ReasonRestoreResumed, "The restore goes on, as a person asked.")
+	if err := c.writeStatus(ctx); err != nil {
 		return err
 	}
 	return c.unannotate(ctx)
@@ -93,7 +93,7 @@ func (c *cycle) retry(ctx context.Context) error {
 
 // wayOut is how a restore ends that cannot go on here. It ends with the command, which
 // names the snapshot of the marker: with a marker no other one is taken.
-func (c *cycle) wayOut() string {
+func (c *restoreCycle) wayOut() string {
 	way := restoring.Recovery{}
 	if c.backup != nil {
 		way = c.Recover(c.backup)
@@ -107,7 +107,7 @@ func (c *cycle) wayOut() string {
 
 // awaitStore waits for the store: whether a restore is on its way cannot be told
 // without it.
-func (c *cycle) awaitStore(ctx context.Context) error {
+func (c *restoreCycle) awaitStore(ctx context.Context) error {
 	message := fmt.Sprintf("The object store has to answer first, since only its marker tells how far the restore is: %s. It is asked again.", oneLine(c.storeErr))
 	if state, ok := c.Jobs.State(c.clusterKey()); ok && state.Running && state.Progress.Note != "" {
 		message = fmt.Sprintf("%s: %s. The object store does not answer meanwhile: %s.", state.Progress.Step, state.Progress.Note, oneLine(c.storeErr))
@@ -117,7 +117,7 @@ func (c *cycle) awaitStore(ctx context.Context) error {
 }
 
 // astray pauses an operation whose marker somebody took away before its time.
-func (c *cycle) astray(ctx context.Context) error {
+func (c *restoreCycle) astray(ctx context.Context) error {
 	if state, _ := c.Jobs.State(c.clusterKey()); state.Running && errors.Is(c.markerErr, restore.ErrNoKey) {
 		// The job has the key in its folder, and goes on.
 		c.onward(v1alpha1.ReasonRestoreWaits, fmt.Sprintf("The restore goes on, but cannot be ended without TalosCluster %s and its secrets bundle. Put them back.", c.clusterKey()))
@@ -137,7 +137,7 @@ func (c *cycle) astray(ctx context.Context) error {
 
 // standBehind waits for the restore that is on its way: what it brought back is held at
 // its end.
-func (c *cycle) standBehind(ctx context.Context) error {
+func (c *restoreCycle) standBehind(ctx context.Context) error {
 	c.onward(v1alpha1.ReasonRestoreWaits, fmt.Sprintf("Restore %s is on its way. This operation is older, and is held when that one is over.", OperationName(c.marker)))
 	return c.rest(ctx, blocked)
 }

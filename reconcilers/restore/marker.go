@@ -6,11 +6,10 @@ import (
 	"fmt"
 	"time"
 
-	"sigs.k8s.io/controller-runtime/pkg/client"
-
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/restore"
 	"github.com/quorate/quorate/internal/store"
+	"github.com/quorate/quorate/reconcilers/cycle"
 )
 
 // storeTimeout bounds a look for the marker.
@@ -18,7 +17,7 @@ const storeTimeout = 20 * time.Second
 
 // findMarker reads the marker beside the backup, by the key of the operation's cluster. An
 // error is that of the API server.
-func (c *cycle) findMarker(ctx context.Context) (err error) {
+func (c *restoreCycle) findMarker(ctx context.Context) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
 	defer cancel()
 	if c.store, c.storeErr = c.Stores(ctx, c.backup); c.storeErr == nil {
@@ -29,7 +28,7 @@ func (c *cycle) findMarker(ctx context.Context) (err error) {
 	return err
 }
 
-func (c *cycle) loadMarker(ctx context.Context) {
+func (c *restoreCycle) loadMarker(ctx context.Context) {
 	m, version, err := c.markers.Load(ctx)
 	var unproved *restore.UnprovedError
 	switch {
@@ -45,7 +44,7 @@ func (c *cycle) loadMarker(ctx context.Context) {
 	}
 }
 
-func (c *cycle) saveMarker(ctx context.Context) error {
+func (c *restoreCycle) saveMarker(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
 	defer cancel()
 	version, err := c.markers.Save(ctx, c.marker, c.version)
@@ -58,22 +57,19 @@ func (c *cycle) saveMarker(ctx context.Context) error {
 
 // recordMarker writes into the cluster's status that the restore has paused or ended with this
 // marker. Whoever puts an earlier one back would otherwise have it go on without a person.
-func (c *cycle) recordMarker(ctx context.Context, ended bool) error {
+func (c *restoreCycle) recordMarker(ctx context.Context, ended bool) error {
 	is := v1alpha1.RestoreMarker{Epoch: c.marker.Epoch, Sequence: c.marker.Sequence, Ended: ended}
 	if c.cluster == nil || c.cluster.Status.RestoreMarker != nil && *c.cluster.Status.RestoreMarker == is {
 		return nil
 	}
-	changed := c.cluster.DeepCopy()
-	changed.Status.RestoreMarker = &is
-	if err := c.Client.Status().Patch(ctx, changed, client.MergeFromWithOptions(c.cluster, client.MergeFromWithOptimisticLock{})); err != nil {
+	if err := cycle.PatchStatus(ctx, c.Client, c.cluster, func(o *v1alpha1.TalosCluster) { o.Status.RestoreMarker = &is }); err != nil {
 		return fmt.Errorf("record the restore's marker in the cluster's status: %w", err)
 	}
-	c.cluster = changed
 	return nil
 }
 
 // removeMarker ends the restore in the store.
-func (c *cycle) removeMarker(ctx context.Context) error {
+func (c *restoreCycle) removeMarker(ctx context.Context) error {
 	// Whoever has taken the restore over meanwhile needs the copy.
 	if err := c.saveMarker(ctx); err != nil {
 		return err
@@ -85,7 +81,7 @@ func (c *cycle) removeMarker(ctx context.Context) error {
 }
 
 // deleteMarker deletes the copy and then the marker: while there is one, nothing else begins.
-func (c *cycle) deleteMarker(ctx context.Context, m *restore.Marker, version store.Version) error {
+func (c *restoreCycle) deleteMarker(ctx context.Context, m *restore.Marker, version store.Version) error {
 	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
 	defer cancel()
 	if err := c.store.Delete(ctx, m.Pinned.Object()); err != nil {

@@ -10,28 +10,17 @@ import (
 	"github.com/quorate/quorate/internal/restore"
 	"github.com/quorate/quorate/internal/restore/running"
 	"github.com/quorate/quorate/internal/store"
+	"github.com/quorate/quorate/reconcilers/cycle"
 )
 
-// Hold is a cluster's lock, held.
-type Hold interface {
-	// Check fails unless it is held still, and renews it in time.
-	Check(context.Context) error
-	Release(context.Context) error
-}
+// Hold is a cluster's lock while this process holds it.
+type Hold cycle.Hold
 
-// Lock takes a cluster's lock; lease.ErrHeld if somebody else has it.
+// Lock takes a cluster's lock. It fails with lease.ErrHeld if somebody else has it.
 type Lock func(ctx context.Context, cluster types.NamespacedName, operation string) (Hold, error)
 
-// LockBy takes Leases.
-func LockBy(l *lease.Locks) Lock {
-	return func(ctx context.Context, cluster types.NamespacedName, operation string) (Hold, error) {
-		held, err := l.Take(ctx, cluster, operation)
-		if err != nil {
-			return nil, err
-		}
-		return held, nil
-	}
-}
+// LockBy returns a Lock that takes Leases.
+func LockBy(l *lease.Locks) Lock { return cycle.LockBy[Hold](l) }
 
 // Stores gives the store of a backup; store.ErrSettings where its settings are wrong.
 type Stores func(ctx context.Context, backup *v1alpha1.TalosEtcdBackup) (store.Store, error)

@@ -15,7 +15,7 @@ import (
 
 // prepare gets everything ready under the cluster's lock, writes the marker, and has the
 // job start. A failure here has changed nothing.
-func (c *cycle) prepare(ctx context.Context) error {
+func (c *restoreCycle) prepare(ctx context.Context) error {
 	if c.cluster == nil || c.backup == nil || c.storeErr != nil {
 		return c.cannot(ctx, c.missing())
 	}
@@ -36,12 +36,12 @@ func (c *cycle) prepare(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	defer c.giveBack(ctx, hold)
+	defer c.Unlock(ctx, hold) // From then on the marker keeps everybody else out.
 	return c.prepareUnder(ctx, hold)
 }
 
 // missing says what the restore cannot do without.
-func (c *cycle) missing() string {
+func (c *restoreCycle) missing() string {
 	switch {
 	case c.cluster == nil:
 		return fmt.Sprintf("There is no TalosCluster %s.", c.clusterKey())
@@ -53,17 +53,17 @@ func (c *cycle) missing() string {
 
 // cannot pauses before anything was changed. Why comes last, since it may end with the
 // command that does it all the same.
-func (c *cycle) cannot(ctx context.Context, why string) error {
+func (c *restoreCycle) cannot(ctx context.Context, why string) error {
 	return c.pause(ctx, "Nothing was changed. When what is named here is mended, delete this operation and order the restore again. "+why)
 }
 
-func (c *cycle) prepareUnder(ctx context.Context, hold Hold) error {
-	if err := c.finalizer(ctx); err != nil {
+func (c *restoreCycle) prepareUnder(ctx context.Context, hold Hold) error {
+	if err := c.AddFinalizer(ctx, v1alpha1.FinalizerEtcdRestore); err != nil {
 		return err
 	}
 	c.op.Status.Phase = v1alpha1.PhaseRunning
 	c.onward(v1alpha1.ReasonPreparing, "Nothing is changed yet: the restore is being prepared.")
-	if err := c.persist(ctx); err != nil {
+	if err := c.writeStatus(ctx); err != nil {
 		return err
 	}
 	ctx, stop := keep(ctx, hold)
@@ -76,19 +76,19 @@ func (c *cycle) prepareUnder(ctx context.Context, hold Hold) error {
 	c.Jobs.Begun(c.clusterKey())
 	c.marker = m
 	c.mirror()
-	c.warn(v1alpha1.ReasonRestoreStarted, fmt.Sprintf("etcd of cluster %s is restored from snapshot %s of %s, as ordered by %s: all that was written since is lost, and the Kubernetes API is away meanwhile. %s",
+	c.Warn(v1alpha1.ReasonRestoreStarted, fmt.Sprintf("etcd of cluster %s is restored from snapshot %s of %s, as ordered by %s: all that was written since is lost, and the Kubernetes API is away meanwhile. %s",
 		c.op.Spec.ClusterRef.Name, m.Snapshot.Name, clockTime(m.Snapshot.Time), requester(m.Operation.Requester), c.wayOut()))
 	return c.followAfter(ctx)
 }
 
 // followAfter begins the job. The marker says all that this needs, so that it is begun
 // in the next cycle if this one ends early.
-func (c *cycle) followAfter(ctx context.Context) error {
+func (c *restoreCycle) followAfter(ctx context.Context) error {
 	c.onward(string(c.marker.Step), fmt.Sprintf("%s: the job begins.", c.marker.Step))
-	if err := c.persist(ctx); err != nil {
+	if err := c.writeStatus(ctx); err != nil {
 		return err
 	}
-	c.again = soonest
+	c.Again = soonest
 	return nil
 }
 
@@ -101,7 +101,7 @@ func requester(name string) string {
 
 // unprepared pauses, unless this process is on its way out or has lost the lock, or it is
 // open whether the restore has begun: then the next look tells.
-func (c *cycle) unprepared(ctx context.Context, err error) error {
+func (c *restoreCycle) unprepared(ctx context.Context, err error) error {
 	if ctx.Err() != nil || errors.Is(err, restore.ErrUnsure) || errors.Is(err, lease.ErrLost) {
 		return fmt.Errorf("prepare the restore: %w", err)
 	}
@@ -121,21 +121,17 @@ func sentence(err error) string {
 
 // saying writes what is being prepared into the status. That it cannot be written stops
 // nothing.
-func (c *cycle) saying(ctx context.Context) func(string) {
+func (c *restoreCycle) saying(ctx context.Context) func(string) {
 	return func(what string) {
 		c.onward(v1alpha1.ReasonPreparing, conditions.Cut("Nothing is changed yet: "+what+".", conditions.MaxMessage))
-		if err := c.persist(ctx); err != nil {
+		if err := c.writeStatus(ctx); err != nil {
 			c.log.Info("the status could not be written", "why", err.Error())
 		}
 	}
 }
 
-const (
-	// keepEvery is how often the lock is looked at while something takes its time.
-	keepEvery = 5 * time.Second
-	// releaseTimeout bounds giving the lock back: it runs out by itself too.
-	releaseTimeout = 5 * time.Second
-)
+// keepEvery is how often the lock is checked while something takes its time.
+const keepEvery = 5 * time.Second
 
 // keep renews the lock, and ends the context when it is lost.
 func keep(ctx context.Context, hold Hold) (context.Context, context.CancelFunc) {
@@ -157,13 +153,4 @@ func keep(ctx context.Context, hold Hold) (context.Context, context.CancelFunc) 
 		}
 	}()
 	return ctx, func() { cancel(context.Canceled); <-done }
-}
-
-// giveBack releases the lock: from here on the marker keeps everybody else out.
-func (c *cycle) giveBack(ctx context.Context, hold Hold) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), releaseTimeout)
-	defer cancel()
-	if err := hold.Release(ctx); err != nil {
-		c.log.Info("the cluster's lock runs out by itself", "why", err.Error())
-	}
 }

@@ -21,7 +21,7 @@ func hostingOf(ctx context.Context, hosts epoch.Hosts, cluster types.NamespacedN
 
 // rewoundHere tells whether the restore has rewound this API server, without which it touches
 // nothing outside its namespace. The marker cannot tell: whoever has any cluster signs their own.
-func (c *cycle) rewoundHere(ctx context.Context) (epoch.Hosting, error) {
+func (c *restoreCycle) rewoundHere(ctx context.Context) (epoch.Hosting, error) {
 	is, err := hostingOf(ctx, c.Hosts, c.clusterKey())
 	if is != epoch.Here || err != nil {
 		return is, err

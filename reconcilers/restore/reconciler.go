@@ -3,21 +3,22 @@ package restore
 import (
 	"cmp"
 	"context"
-	"errors"
-	"fmt"
 	"time"
 
 	"github.com/go-logr/logr"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/client-go/tools/events"
 	"k8s.io/utils/clock"
+	ctrl "sigs.k8s.io/controller-runtime"
+	"sigs.k8s.io/controller-runtime/pkg/builder"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/predicate"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard/restoring"
 	"github.com/quorate/quorate/internal/epoch"
 	"github.com/quorate/quorate/internal/restore"
+	"github.com/quorate/quorate/reconcilers/cycle"
 )
 
 // Reconciler carries out TalosOperations of kind etcd-restore.
@@ -66,50 +67,39 @@ const (
 	cycleTimeout = 45 * time.Minute
 )
 
-// errOver ends a cycle early: there is nothing more to do now.
-var errOver = errors.New("the cycle is over")
-
 // does is what each way comes to.
-var does = map[way]func(*cycle, context.Context) error{
-	wayOver: (*cycle).over, wayHeld: (*cycle).stayHeld, wayRelease: (*cycle).release, wayPrepare: (*cycle).prepare,
-	wayStuck: (*cycle).nothing, wayJob: (*cycle).followJob, wayPaused: (*cycle).stayPaused, wayRetry: (*cycle).retry,
-	wayTail: (*cycle).tail, wayComplete: (*cycle).complete, wayAstray: (*cycle).astray, wayBehind: (*cycle).standBehind, wayUnknown: (*cycle).awaitStore,
-	wayRefuse: (*cycle).refuse, wayForget: (*cycle).forget, wayDrop: (*cycle).drop,
+var does = map[way]func(*restoreCycle, context.Context) error{
+	wayOver: (*restoreCycle).over, wayHeld: (*restoreCycle).stayHeld, wayRelease: (*restoreCycle).release, wayPrepare: (*restoreCycle).prepare,
+	wayStuck: (*restoreCycle).nothing, wayJob: (*restoreCycle).followJob, wayPaused: (*restoreCycle).stayPaused, wayRetry: (*restoreCycle).retry,
+	wayTail: (*restoreCycle).tail, wayComplete: (*restoreCycle).complete, wayAstray: (*restoreCycle).astray, wayBehind: (*restoreCycle).standBehind, wayUnknown: (*restoreCycle).awaitStore,
+	wayRefuse: (*restoreCycle).refuse, wayForget: (*restoreCycle).forget, wayDrop: (*restoreCycle).drop,
 }
 
 // Reconcile looks at one operation and does what is due next.
 func (r *Reconciler) Reconcile(ctx context.Context, request reconcile.Request) (reconcile.Result, error) {
 	ctx, cancel := context.WithTimeout(ctx, cycleTimeout)
 	defer cancel()
-	op := &v1alpha1.TalosOperation{}
-	if err := r.Live.Get(ctx, request.NamespacedName, op); err != nil {
-		if apierrors.IsNotFound(err) {
-			return reconcile.Result{}, nil
-		}
-		return reconcile.Result{}, fmt.Errorf("get TalosOperation %s: %w", request.NamespacedName, err)
+	op, err := cycle.Get[v1alpha1.TalosOperation](ctx, r.Live, request.NamespacedName)
+	if op == nil || op.Spec.Kind != v1alpha1.OperationEtcdRestore || op.Spec.EtcdRestore == nil {
+		return reconcile.Result{}, err
 	}
-	if op.Spec.Kind != v1alpha1.OperationEtcdRestore || op.Spec.EtcdRestore == nil {
-		return reconcile.Result{}, nil
+	c := r.newCycle(op)
+	if err := c.find(ctx); err != nil {
+		return c.Result(err)
 	}
-	c := &cycle{Reconciler: r, op: op, read: op.DeepCopy(), log: r.Log.WithValues("operation", request.String())}
-	return c.run(ctx)
+	chosen := choose(c.facts())
+	c.log.V(1).Info("looked at", "way", string(chosen))
+	return c.Result(cycle.Run(ctx, c, cycle.Step[*restoreCycle]{Name: string(chosen), Do: does[chosen]}))
 }
 
-func (c *cycle) run(ctx context.Context) (reconcile.Result, error) {
-	err := c.find(ctx)
-	if err == nil {
-		chosen := choose(c.facts())
-		c.log.V(1).Info("looked at", "way", string(chosen))
-		if err = does[chosen](c, ctx); err != nil && !errors.Is(err, errOver) {
-			err = fmt.Errorf("%s: %w", chosen, err)
-		}
-	}
-	switch {
-	case err == nil, errors.Is(err, errOver):
-		return reconcile.Result{RequeueAfter: c.again}, nil
-	case apierrors.IsConflict(err):
-		c.log.V(1).Info("written meanwhile, looking again", "why", err.Error())
-		return reconcile.Result{RequeueAfter: soonest}, nil
-	}
-	return reconcile.Result{}, err
+// The workers are several, since preparing a restore takes its time.
+var workers = cycle.Workers{All: 6, PerNamespace: 4, FirstRetry: 500 * time.Millisecond, LastRetry: 30 * time.Second}
+
+// Setup lets the manager run the reconciler.
+func (r *Reconciler) Setup(m ctrl.Manager) error {
+	changes := predicate.Or(predicate.GenerationChangedPredicate{}, predicate.AnnotationChangedPredicate{})
+	b := ctrl.NewControllerManagedBy(m).
+		Named("operation").
+		For(&v1alpha1.TalosOperation{}, builder.WithPredicates(changes))
+	return workers.Complete(b, r, "TalosOperations")
 }

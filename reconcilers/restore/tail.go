@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"k8s.io/apimachinery/pkg/api/meta"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
@@ -16,12 +15,13 @@ import (
 	"github.com/quorate/quorate/internal/epoch"
 	"github.com/quorate/quorate/internal/lease"
 	"github.com/quorate/quorate/internal/restore"
+	"github.com/quorate/quorate/reconcilers/cycle"
 )
 
 // tail is what needs Kubernetes: etcd is complete, and as it was at the snapshot.
-func (c *cycle) tail(ctx context.Context) error {
+func (c *restoreCycle) tail(ctx context.Context) error {
 	c.mirror()
-	if err := c.finalizer(ctx); err != nil {
+	if err := c.AddFinalizer(ctx, v1alpha1.FinalizerEtcdRestore); err != nil {
 		return err
 	}
 	hold, err := c.Lock(ctx, c.clusterKey(), c.lockFor())
@@ -32,7 +32,7 @@ func (c *cycle) tail(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	for _, step := range []func(*cycle, context.Context) error{(*cycle).workers, (*cycle).bound, (*cycle).renewAgents, (*cycle).adopt, (*cycle).request, (*cycle).awaitMachines, (*cycle).holdReturned} {
+	for _, step := range []func(*restoreCycle, context.Context) error{(*restoreCycle).workers, (*restoreCycle).bound, (*restoreCycle).renewAgents, (*restoreCycle).adopt, (*restoreCycle).request, (*restoreCycle).awaitMachines, (*restoreCycle).holdReturned} {
 		if err := step(c, ctx); err != nil {
 			return err
 		}
@@ -40,10 +40,10 @@ func (c *cycle) tail(ctx context.Context) error {
 	return c.finish(ctx, hold)
 }
 
-func (c *cycle) lockFor() string { return "restore etcd by talosoperation " + c.op.Name }
+func (c *restoreCycle) lockFor() string { return "restore etcd by talosoperation " + c.op.Name }
 
 // bound pauses a restore that has taken too long.
-func (c *cycle) bound(ctx context.Context) error {
+func (c *restoreCycle) bound(ctx context.Context) error {
 	from := c.marker.Since
 	if from.IsZero() {
 		from = c.marker.StartedAt
@@ -61,7 +61,7 @@ func (c *cycle) bound(ctx context.Context) error {
 
 // renewAgents waits until the nodes that were not wiped have let go of what they held of
 // the old state, for a limited time.
-func (c *cycle) renewAgents(ctx context.Context) error {
+func (c *restoreCycle) renewAgents(ctx context.Context) error {
 	if c.marker.Step == v1alpha1.StepReconciling || c.marker.AgentsSince == nil || len(c.unwiped()) == 0 {
 		return nil
 	}
@@ -103,15 +103,15 @@ func (c *cycle) renewAgents(ctx context.Context) error {
 const reasonAgents = "RenewingAgents"
 
 // agentsSince is since when this operation waits for the agents.
-func (c *cycle) agentsSince() time.Time {
-	if r := meta.FindStatusCondition(c.op.Status.Conditions, v1alpha1.ConditionReconciling); r != nil && r.Reason == reasonAgents {
+func (c *restoreCycle) agentsSince() time.Time {
+	if r := c.Condition(v1alpha1.ConditionReconciling); r != nil && r.Reason == reasonAgents {
 		return r.LastTransitionTime.Time
 	}
 	return c.Clock.Now()
 }
 
 // unwiped are the Nodes of the machines that no wipe took the old state from.
-func (c *cycle) unwiped() (out []string) {
+func (c *restoreCycle) unwiped() (out []string) {
 	for _, n := range c.marker.Nodes {
 		if !n.ControlPlane() && n.NodeName != "" {
 			out = append(out, n.NodeName)
@@ -123,7 +123,7 @@ func (c *cycle) unwiped() (out []string) {
 // adopt records the ID of the recovered etcd: it is another cluster than the one of
 // before, and the rewound status names that one. Only an etcd that proves to be the
 // recovered one is adopted.
-func (c *cycle) adopt(ctx context.Context) error {
+func (c *restoreCycle) adopt(ctx context.Context) error {
 	if c.cluster == nil || c.marker.Step != v1alpha1.StepRejoining {
 		return nil
 	}
@@ -136,17 +136,14 @@ func (c *cycle) adopt(ctx context.Context) error {
 	if c.cluster.Status.ClusterID == id {
 		return nil
 	}
-	changed := c.cluster.DeepCopy()
-	changed.Status.ClusterID = id
-	if err := c.Client.Status().Patch(ctx, changed, client.MergeFromWithOptions(c.cluster, client.MergeFromWithOptimisticLock{})); err != nil {
+	if err := cycle.PatchStatus(ctx, c.Client, c.cluster, func(o *v1alpha1.TalosCluster) { o.Status.ClusterID = id }); err != nil {
 		return fmt.Errorf("record the ID of the recovered etcd in the cluster's status: %w", err)
 	}
-	c.cluster = changed
 	return nil
 }
 
 // request asks every approved machine to reconcile against the restored state.
-func (c *cycle) request(ctx context.Context) error {
+func (c *restoreCycle) request(ctx context.Context) error {
 	if c.marker.Step != v1alpha1.StepReconciling {
 		c.marker.Step = v1alpha1.StepReconciling
 		c.marker.ReconcileRequest = fmt.Sprintf("restore-%d", c.marker.Epoch)
@@ -167,7 +164,7 @@ func (c *cycle) request(ctx context.Context) error {
 	return nil
 }
 
-func (c *cycle) ask(ctx context.Context, m *v1alpha1.TalosMachine) error {
+func (c *restoreCycle) ask(ctx context.Context, m *v1alpha1.TalosMachine) error {
 	if !m.Spec.Approved || m.Annotations[v1alpha1.AnnotationReconcileRequested] == c.marker.ReconcileRequest {
 		return nil
 	}
@@ -182,7 +179,7 @@ func (c *cycle) ask(ctx context.Context, m *v1alpha1.TalosMachine) error {
 	return nil
 }
 
-func (c *cycle) machines(ctx context.Context) (out []v1alpha1.TalosMachine, _ error) {
+func (c *restoreCycle) machines(ctx context.Context) (out []v1alpha1.TalosMachine, _ error) {
 	var list v1alpha1.TalosMachineList
 	if err := c.Live.List(ctx, &list, client.InNamespace(c.op.Namespace)); err != nil {
 		return nil, fmt.Errorf("list the TalosMachines: %w", err)
@@ -196,7 +193,7 @@ func (c *cycle) machines(ctx context.Context) (out []v1alpha1.TalosMachine, _ er
 }
 
 // awaitMachines waits until each has done so and is Ready.
-func (c *cycle) awaitMachines(ctx context.Context) error {
+func (c *restoreCycle) awaitMachines(ctx context.Context) error {
 	machines, err := c.machines(ctx)
 	if err != nil {
 		return err

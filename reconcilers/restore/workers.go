@@ -14,7 +14,7 @@ import (
 // Kubernetes, so that its marker knows no workers, whose kubelets hold what was before the
 // rewind. They are those that the restored cluster has; the job restarts their kubelets,
 // within its limit, and says which it could not.
-func (c *cycle) workers(ctx context.Context) error {
+func (c *restoreCycle) workers(ctx context.Context) error {
 	m := c.marker
 	if m.Operation.Name != "" || m.Step != v1alpha1.StepRejoining || slices.ContainsFunc(m.Nodes, isWorker) {
 		return nil

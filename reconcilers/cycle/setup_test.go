@@ -1,4 +1,4 @@
-package fair
+package cycle
 
 import (
 	"context"
@@ -21,7 +21,7 @@ func TestShare(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		silent, end := context.WithCancel(t.Context())
 		var served atomic.Int64
-		r := Share(reconcile.Func(func(_ context.Context, request reconcile.Request) (reconcile.Result, error) {
+		r := shared(reconcile.Func(func(_ context.Context, request reconcile.Request) (reconcile.Result, error) {
 			if request.Namespace == "silent" {
 				<-silent.Done()
 			}
