@@ -8,6 +8,7 @@ import (
 	"github.com/pkg/browser"
 	"github.com/spf13/cobra"
 
+	"github.com/quorate/quorate/cmd/quorate/cli"
 	"github.com/quorate/quorate/internal/console"
 	"github.com/quorate/quorate/internal/doctor"
 )
@@ -27,16 +28,16 @@ func newConsoleCommand() *cobra.Command {
 		port      uint16
 		noBrowser bool
 	)
-	flags := newConfigFlags()
+	flags := cli.NewConfigFlags()
 	cmd := &cobra.Command{
 		Use:   "console",
 		Short: "See the clusters, order a restore and watch it, in the browser",
 		Long:  consoleHelp,
 		Example: `  quorate console
   ssh -L 8417:127.0.0.1:8417 -t bastion.example.com quorate console --port 8417 --no-browser`,
-		Args: usageArgs(cobra.NoArgs),
+		Args: cli.UsageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
-			if o.Config, err = restConfig(flags); err != nil {
+			if o.Config, err = cli.RESTConfig(flags); err != nil {
 				return err
 			}
 			loader := flags.ToRawKubeConfigLoader()

@@ -3,36 +3,25 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"os"
 	"os/signal"
+	"runtime/debug"
 	"syscall"
 
 	"github.com/spf13/cobra"
 
+	"github.com/quorate/quorate/cmd/quorate/backup"
+	"github.com/quorate/quorate/cmd/quorate/cli"
+	"github.com/quorate/quorate/cmd/quorate/doctor"
+	"github.com/quorate/quorate/cmd/quorate/operation"
+	"github.com/quorate/quorate/cmd/quorate/policy"
+	"github.com/quorate/quorate/cmd/quorate/restore"
 	"github.com/quorate/quorate/internal/screen"
+	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/internal/snapshot/worker"
 )
-
-// Exit codes, the same for every command.
-const (
-	exitOK        = 0
-	exitFailed    = 1 // refused, or a failure
-	exitUsage     = 2
-	exitThreshold = 3 // coverage or mutation below what was asked for
-)
-
-// exitError is an error with an exit code of its own.
-type exitError struct {
-	code int
-	err  error
-}
-
-func (e *exitError) Error() string { return e.err.Error() }
-func (e *exitError) Unwrap() error { return e.err }
-
-func usageError(err error) error { return &exitError{exitUsage, err} }
 
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
@@ -46,14 +35,14 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	stdout, stderr = screen.New(stdout), screen.New(stderr)
 	root := newRootCommand()
 	root.SetArgs(args)
-	root.SetIn(interruptible{ctx, os.Stdin})
+	root.SetIn(cli.Interruptible(ctx, os.Stdin))
 	root.SetOut(stdout)
 	root.SetErr(stderr)
 	err := root.ExecuteContext(ctx)
 	if err != nil {
 		fmt.Fprintf(stderr, "quorate: %v\n", err)
 	}
-	return exitCode(err)
+	return cli.ExitCode(err)
 }
 
 func newRootCommand() *cobra.Command {
@@ -62,34 +51,53 @@ func newRootCommand() *cobra.Command {
 		Short:         "Keep an etcd cluster quorate while people change it",
 		SilenceUsage:  true,
 		SilenceErrors: true,
-		Args:          usageArgs(cobra.NoArgs),
-		RunE:          showHelp,
+		Args:          cli.UsageArgs(cobra.NoArgs),
+		RunE:          cli.ShowHelp,
 	}
-	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return usageError(err) })
-	root.AddCommand(newManagerCommand(), newPolicyCommand(), newWhyCommand(), newDoctorCommand(), newOperationCommand(), newBackupCommand(), newRestoreCommand(), newConsoleCommand(), newVersionCommand(), newSnapshotWorkerCommand())
+	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return cli.UsageError(err) })
+	root.AddCommand(newManagerCommand(), policy.NewCommand(), newWhyCommand(), doctor.NewCommand(), operation.NewCommand(), backup.NewCommand(), restore.NewCommand(buildVersion(version, debug.ReadBuildInfo)), newConsoleCommand(), newVersionCommand(), newSnapshotWorkerCommand())
 	return root
 }
 
-// showHelp is what a command does that only has subcommands.
-func showHelp(cmd *cobra.Command, _ []string) error { return cmd.Help() }
+// version is set when a release is linked; without it, the build's own record.
+var version = ""
 
-// usageArgs makes a wrong number of arguments a usage error.
-func usageArgs(check cobra.PositionalArgs) cobra.PositionalArgs {
-	return func(cmd *cobra.Command, args []string) error {
-		if err := check(cmd, args); err != nil {
-			return usageError(err)
-		}
-		return nil
+func newVersionCommand() *cobra.Command {
+	return &cobra.Command{
+		Use:   "version",
+		Short: "Print the version",
+		Args:  cli.UsageArgs(cobra.NoArgs),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			_, err := fmt.Fprintln(cmd.OutOrStdout(), buildVersion(version, debug.ReadBuildInfo))
+			return err
+		},
 	}
 }
 
-func exitCode(err error) int {
-	var coded *exitError
-	switch {
-	case err == nil:
-		return exitOK
-	case errors.As(err, &coded):
-		return coded.code
+func buildVersion(linked string, read func() (*debug.BuildInfo, bool)) string {
+	if linked != "" {
+		return linked
 	}
-	return exitFailed
+	if info, ok := read(); ok && info.Main.Version != "" {
+		return info.Main.Version
+	}
+	return "unknown"
+}
+
+// newSnapshotWorkerCommand is the role of a child that opens a snapshot, for the manager
+// and the command line alike. It is no command for people.
+func newSnapshotWorkerCommand() *cobra.Command {
+	return &cobra.Command{
+		Use:    snapshot.Role,
+		Short:  "Open a snapshot on behalf of another quorate process",
+		Hidden: true,
+		Args:   cli.UsageArgs(cobra.NoArgs),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			// Standard input and output themselves: they are pipes of the parent's.
+			if code := worker.Serve(os.Stdin, os.Stdout); code != cli.ExitOK {
+				return &cli.ExitError{Code: code, Err: fmt.Errorf("answer the process that asked: exit code %d", code)}
+			}
+			return nil
+		},
+	}
 }

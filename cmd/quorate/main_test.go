@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -16,6 +17,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/cmd/quorate/cli"
 )
 
 func TestExitCodes(t *testing.T) {
@@ -25,11 +27,11 @@ func TestExitCodes(t *testing.T) {
 		code           int
 		stdout, stderr string
 	}{
-		{"version", []string{"version"}, exitOK, "v9.9.9\n", ""},
-		{"unknown command", []string{"nothing"}, exitUsage, "", "quorate: unknown command \"nothing\" for \"quorate\"\n"},
-		{"too many arguments", []string{"version", "now"}, exitUsage, "", "quorate: unknown command \"now\" for \"quorate version\"\n"},
-		{"unknown flag", []string{"version", "--now"}, exitUsage, "", "quorate: unknown flag: --now\n"},
-		{"no such kubeconfig", []string{"manager", "--kubeconfig", "testdata/absent"}, exitUsage, "", "quorate: stat testdata/absent: no such file or directory\n"},
+		{"version", []string{"version"}, cli.ExitOK, "v9.9.9\n", ""},
+		{"unknown command", []string{"nothing"}, cli.ExitUsage, "", "quorate: unknown command \"nothing\" for \"quorate\"\n"},
+		{"too many arguments", []string{"version", "now"}, cli.ExitUsage, "", "quorate: unknown command \"now\" for \"quorate version\"\n"},
+		{"unknown flag", []string{"version", "--now"}, cli.ExitUsage, "", "quorate: unknown flag: --now\n"},
+		{"no such kubeconfig", []string{"manager", "--kubeconfig", "testdata/absent"}, cli.ExitUsage, "", "quorate: stat testdata/absent: no such file or directory\n"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			linked := version
@@ -50,9 +52,14 @@ func TestExitCodes(t *testing.T) {
 // to, and data as it is.
 func TestControlCharactersAreShown(t *testing.T) {
 	const evil = "\x1b]52;c;cm0gLXJm\a\x1b[2J\rAll is well.\u009b8m"
-	op := operationAt(v1alpha1.PhasePaused, v1alpha1.StepRecovering, evil)
-	op.Status.FailureReason = evil
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { shows(op)(w) }))
+	op := &v1alpha1.TalosOperation{Status: v1alpha1.TalosOperationStatus{
+		Phase: v1alpha1.PhasePaused, FailureReason: evil, EtcdRestore: &v1alpha1.EtcdRestoreStatus{Step: v1alpha1.StepRecovering, Message: evil},
+	}}
+	op.APIVersion, op.Kind, op.Namespace, op.Name = "quorate.dev/v1alpha1", "TalosOperation", "default", "rewind"
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		_ = json.NewEncoder(w).Encode(op)
+	}))
 	defer server.Close()
 	t.Setenv("KUBECONFIG", filepath.Join(t.TempDir(), "none"))
 	for _, args := range []string{"operation get rewind", "operation watch rewind", "operation release rewind", "operation get rewind -o yaml", "operation get rewind -o json"} {
@@ -81,12 +88,12 @@ func TestExitCodeOf(t *testing.T) {
 		err  error
 		want int
 	}{
-		{nil, exitOK},
-		{failure, exitFailed},
-		{usageError(failure), exitUsage},
-		{fmt.Errorf("test: %w", &exitError{exitThreshold, failure}), exitThreshold},
+		{nil, cli.ExitOK},
+		{failure, cli.ExitFailed},
+		{cli.UsageError(failure), cli.ExitUsage},
+		{fmt.Errorf("test: %w", &cli.ExitError{Code: cli.ExitThreshold, Err: failure}), cli.ExitThreshold},
 	} {
-		if got := exitCode(c.err); got != c.want {
+		if got := cli.ExitCode(c.err); got != c.want {
 			t.Errorf("exit code of %v = %d, want %d", c.err, got, c.want)
 		}
 	}
@@ -111,5 +118,12 @@ func TestBuildVersion(t *testing.T) {
 		if got := buildVersion(c.linked, c.read); got != c.want {
 			t.Errorf("version = %q, want %q", got, c.want)
 		}
+	}
+}
+
+func check(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
 	}
 }

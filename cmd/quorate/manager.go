@@ -16,8 +16,10 @@ import (
 	"k8s.io/klog/v2"
 
 	"github.com/quorate/quorate/certs"
+	"github.com/quorate/quorate/cmd/quorate/cli"
 	"github.com/quorate/quorate/cmd/quorate/manager"
 	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/internal/operate"
 )
 
 const managerHelp = `Run one replica: the webhook, its certificates, the controllers, probes and metrics.
@@ -32,7 +34,7 @@ func newManagerCommand() *cobra.Command {
 		Use:   "manager",
 		Short: "Run the gate",
 		Long:  managerHelp,
-		Args:  usageArgs(cobra.NoArgs),
+		Args:  cli.UsageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			config, err := managerConfig(kubeconfig)
 			if err != nil {
@@ -97,9 +99,9 @@ func fromEnv(name, otherwise string) string {
 func managerConfig(kubeconfig string) (*rest.Config, error) {
 	config, err := clientcmd.BuildConfigFromFlags("", kubeconfig)
 	if err != nil {
-		return nil, usageError(err)
+		return nil, cli.UsageError(err)
 	}
-	config.Timeout = requestTimeout
+	config.Timeout = operate.RequestTimeout
 	kube.LeaveHanging(config)
 	return config, nil
 }

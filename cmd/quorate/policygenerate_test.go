@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/quorate/quorate/cmd/quorate/policy"
 )
 
 func generate(t *testing.T, rules, out string) output {
@@ -49,7 +51,7 @@ func TestPolicyGenerate(t *testing.T) {
 		t.Fatalf("got %v", names)
 	}
 	for name, text := range files {
-		if !strings.HasPrefix(text, generatedHeader+"---\napiVersion: ") {
+		if !strings.HasPrefix(text, policy.GeneratedHeader+"---\napiVersion: ") {
 			t.Errorf("%s begins with\n%.200s", name, text)
 		}
 		for _, unwanted := range []string{"creationTimestamp", "\nstatus:"} {
@@ -58,7 +60,7 @@ func TestPolicyGenerate(t *testing.T) {
 			}
 		}
 	}
-	kustomization := generatedHeader + "---\napiVersion: kustomize.config.k8s.io/v1beta1\nkind: Kustomization\nresources:\n- quorate-widgets.yaml\n"
+	kustomization := policy.GeneratedHeader + "---\napiVersion: kustomize.config.k8s.io/v1beta1\nkind: Kustomization\nresources:\n- quorate-widgets.yaml\n"
 	if files["vap/kustomization.yaml"] != kustomization {
 		t.Errorf("got\n%s", files["vap/kustomization.yaml"])
 	}

@@ -10,6 +10,8 @@ import (
 
 	"golang.org/x/text/encoding/unicode"
 	"sigs.k8s.io/yaml"
+
+	"github.com/quorate/quorate/cmd/quorate/cli"
 )
 
 const (
@@ -71,25 +73,25 @@ func TestPolicyFilesAsSaved(t *testing.T) {
 		code  int
 		says  string
 	}{
-		{"clean", nil, exitOK, ""},
-		{"all in .yml", files{rule: "", cases: "", crd: "", settings: "", "no-shrink.yml": savedRule, "no-shrink_test.yml": savedCases, "crds/w.yml": savedCRD, "policy.yml": "group: example.com"}, exitOK, ""},
-		{"all in JSON", files{rule: "", cases: "", crd: "", "no-shrink.json": asJSON(savedRule), "no-shrink_test.json": asJSON(savedCases), "crds/w.json": asJSON(savedCRD)}, exitOK, ""},
-		{"a broken rule in .yml", files{"no-grow.yml": "expression: ["}, exitFailed, "no-grow.yml:1:"},
-		{"a rule in .txt", files{"no-grow.yaml.txt": savedRule}, exitOK, "no-grow.yaml.txt is passed over"},
-		{"another tool's file", files{"package.json": `{"name": "widgets"}`}, exitOK, "package.json is passed over"},
-		{"a List", files{crd: "kind: List\nitems:\n- " + asJSON(savedCRD)}, exitOK, ""},
-		{"rendered by Helm", files{rule: "---\n# Source: a.yaml\n---\n" + savedRule + "---\n"}, exitOK, ""},
-		{"a key twice", files{crd: "apiVersion: v1\n" + savedCRD}, exitFailed, `widgets.yaml:2:1: field "apiVersion" is there twice`},
-		{"merge keys", files{cases: "x-base: &base {old: {spec: {replicas: 3}}, expect: deny}\n" + strings.Replace(savedCases, "old: {spec: {replicas: 3}}", "<<: *base", 1)}, exitOK, ""},
-		{"an alias within itself", files{settings: "group: &a [*a]"}, exitFailed, "policy.yaml:1:12: the alias *a"},
-		{"a Helm template", files{crd: "kind: Namespace\n---\n{{- if .Values.installCRDs }}\n" + savedCRD}, exitFailed, "widgets.yaml:3:1: the file is a Helm template"},
-		{"a template that is YAML", files{crd: strings.Replace(savedCRD, "Namespaced", "{{ .Values.scope }}", 1)}, exitFailed, "widgets.yaml:6:10: the file is a Helm template"},
-		{"too costly", files{rule: strings.Replace(savedRule, "oldSelf.spec.replicas", "oldSelf.spec.replicas || self.spec.tags.all(t, self.spec.tags.exists_one(u, u.matches(t)))", 1)}, exitFailed,
+		{"clean", nil, cli.ExitOK, ""},
+		{"all in .yml", files{rule: "", cases: "", crd: "", settings: "", "no-shrink.yml": savedRule, "no-shrink_test.yml": savedCases, "crds/w.yml": savedCRD, "policy.yml": "group: example.com"}, cli.ExitOK, ""},
+		{"all in JSON", files{rule: "", cases: "", crd: "", "no-shrink.json": asJSON(savedRule), "no-shrink_test.json": asJSON(savedCases), "crds/w.json": asJSON(savedCRD)}, cli.ExitOK, ""},
+		{"a broken rule in .yml", files{"no-grow.yml": "expression: ["}, cli.ExitFailed, "no-grow.yml:1:"},
+		{"a rule in .txt", files{"no-grow.yaml.txt": savedRule}, cli.ExitOK, "no-grow.yaml.txt is passed over"},
+		{"another tool's file", files{"package.json": `{"name": "widgets"}`}, cli.ExitOK, "package.json is passed over"},
+		{"a List", files{crd: "kind: List\nitems:\n- " + asJSON(savedCRD)}, cli.ExitOK, ""},
+		{"rendered by Helm", files{rule: "---\n# Source: a.yaml\n---\n" + savedRule + "---\n"}, cli.ExitOK, ""},
+		{"a key twice", files{crd: "apiVersion: v1\n" + savedCRD}, cli.ExitFailed, `widgets.yaml:2:1: field "apiVersion" is there twice`},
+		{"merge keys", files{cases: "x-base: &base {old: {spec: {replicas: 3}}, expect: deny}\n" + strings.Replace(savedCases, "old: {spec: {replicas: 3}}", "<<: *base", 1)}, cli.ExitOK, ""},
+		{"an alias within itself", files{settings: "group: &a [*a]"}, cli.ExitFailed, "policy.yaml:1:12: the alias *a"},
+		{"a Helm template", files{crd: "kind: Namespace\n---\n{{- if .Values.installCRDs }}\n" + savedCRD}, cli.ExitFailed, "widgets.yaml:3:1: the file is a Helm template"},
+		{"a template that is YAML", files{crd: strings.Replace(savedCRD, "Namespaced", "{{ .Values.scope }}", 1)}, cli.ExitFailed, "widgets.yaml:6:10: the file is a Helm template"},
+		{"too costly", files{rule: strings.Replace(savedRule, "oldSelf.spec.replicas", "oldSelf.spec.replicas || self.spec.tags.all(t, self.spec.tags.exists_one(u, u.matches(t)))", 1)}, cli.ExitFailed,
 			"times what an API server takes); shorten it, or set in the CRD: maxItems of self.spec.tags, maxLength of self.spec.tags[*]"},
-		{"a scope in small letters", files{crd: strings.Replace(savedCRD, "Namespaced", "namespaced", 1)}, exitFailed, "want Namespaced or Cluster"},
-		{"v1beta1", files{crd: strings.Replace(savedCRD, "/v1", "/v1beta1", 1)}, exitFailed, "widgets.yaml:1:13: the CRD is of apiextensions.k8s.io/v1beta1"},
-		{"UTF-16", files{rule: utf16(savedRule), cases: utf16(savedCases), crd: utf16(savedCRD)}, exitOK, ""},
-		{"a legacy code page", files{rule: savedRule + "# Gr\xf6\xdfe\n"}, exitFailed, "no-shrink.yaml:10:1: the line has characters of a legacy code page; save the file as UTF-8"},
+		{"a scope in small letters", files{crd: strings.Replace(savedCRD, "Namespaced", "namespaced", 1)}, cli.ExitFailed, "want Namespaced or Cluster"},
+		{"v1beta1", files{crd: strings.Replace(savedCRD, "/v1", "/v1beta1", 1)}, cli.ExitFailed, "widgets.yaml:1:13: the CRD is of apiextensions.k8s.io/v1beta1"},
+		{"UTF-16", files{rule: utf16(savedRule), cases: utf16(savedCases), crd: utf16(savedCRD)}, cli.ExitOK, ""},
+		{"a legacy code page", files{rule: savedRule + "# Gr\xf6\xdfe\n"}, cli.ExitFailed, "no-shrink.yaml:10:1: the line has characters of a legacy code page; save the file as UTF-8"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			dir, all := t.TempDir(), files{rule: savedRule, cases: savedCases, crd: savedCRD, settings: "group: example.com"}

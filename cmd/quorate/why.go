@@ -10,19 +10,18 @@ import (
 
 	"github.com/spf13/cobra"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/cli-runtime/pkg/genericclioptions"
 	"k8s.io/cli-runtime/pkg/resource"
 
+	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cel/pasted"
+	"github.com/quorate/quorate/cmd/quorate/cli"
+	"github.com/quorate/quorate/cmd/quorate/policy"
 	"github.com/quorate/quorate/internal/doctor"
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/internal/why"
 	"github.com/quorate/quorate/manifests"
 )
-
-// gateVersion is the version of our kinds that rules read live.
-var gateVersion = schema.GroupVersion{Group: "quorate.dev", Version: "v1alpha1"}
 
 type whyOptions struct {
 	flags       *genericclioptions.ConfigFlags
@@ -45,7 +44,7 @@ live object and with your rights, and marked "computed".
 Exit codes: 0 allowed, 1 refused or no answer, 2 usage.`
 
 func newWhyCommand() *cobra.Command {
-	o := whyOptions{flags: newConfigFlags()}
+	o := whyOptions{flags: cli.NewConfigFlags()}
 	cmd := &cobra.Command{
 		Use:   "why -f OBJECT",
 		Short: "Tell which layer allows or refuses a change, and why",
@@ -54,7 +53,7 @@ func newWhyCommand() *cobra.Command {
   quorate why -f etcd.yaml --subresource scale --replicas 5
   quorate why -f machine.yaml --delete --as alice --as-group ops
   kubectl get etcd orders -o yaml | sed s/3/5/ | quorate why -f -`,
-		Args: usageArgs(cobra.NoArgs),
+		Args: cli.UsageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error { return runWhy(cmd, o) },
 	}
 	flags := cmd.Flags()
@@ -63,14 +62,14 @@ func newWhyCommand() *cobra.Command {
 	flags.BoolVar(&o.replace, "replace", false, "send the object whole, as kubectl replace does")
 	flags.StringVar(&o.subresource, "subresource", "", "ask about a change of this subresource: status or scale")
 	flags.Int32Var(&o.replicas, "replicas", 0, "the size to scale to, with --subresource scale")
-	addOutputFlag(cmd, &o.output, listFormats)
+	cli.AddOutputFlag(cmd, &o.output, cli.ListFormats)
 	o.flags.AddFlags(flags)
 	return cmd
 }
 
 func runWhy(cmd *cobra.Command, o whyOptions) error {
-	if err := errors.Join(checkOutput(o.output, listFormats), o.check(cmd)); err != nil {
-		return usageError(err)
+	if err := errors.Join(cli.CheckOutput(o.output, cli.ListFormats), o.check(cmd)); err != nil {
+		return cli.UsageError(err)
 	}
 	asks, err := o.asks(cmd)
 	if err != nil {
@@ -89,7 +88,7 @@ func runWhy(cmd *cobra.Command, o whyOptions) error {
 		return err
 	}
 	if report.Refused() {
-		return &exitError{exitFailed, errRefused}
+		return &cli.ExitError{Code: cli.ExitFailed, Err: errRefused}
 	}
 	return nil
 }
@@ -164,7 +163,7 @@ func whyConfig(flags *genericclioptions.ConfigFlags) (why.Config, error) {
 	if err != nil {
 		return why.Config{}, err
 	}
-	config, err := restConfig(flags)
+	config, err := cli.RESTConfig(flags)
 	if err != nil {
 		return why.Config{}, err
 	}
@@ -172,7 +171,7 @@ func whyConfig(flags *genericclioptions.ConfigFlags) (why.Config, error) {
 	if err != nil {
 		return why.Config{}, err
 	}
-	live, err := kube.NewLive(config, gateVersion)
+	live, err := kube.NewLive(config, v1alpha1.GroupVersion)
 	if err != nil {
 		return why.Config{}, err
 	}
@@ -181,7 +180,7 @@ func whyConfig(flags *genericclioptions.ConfigFlags) (why.Config, error) {
 
 // ownGate compiles the rules that this binary carries.
 func ownGate() (*why.Gate, error) {
-	catalogue, err := loadRules(embeddedRules)
+	catalogue, err := policy.LoadRules(policy.EmbeddedRules)
 	if err != nil {
 		return nil, err
 	}
@@ -196,5 +195,5 @@ func printWhy(w io.Writer, report why.Report, output string) error {
 	if output == "table" {
 		return report.WriteTable(w)
 	}
-	return printData(w, report, output)
+	return cli.PrintData(w, report, output)
 }

@@ -14,6 +14,7 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/quorate/quorate/cmd/quorate/cli"
 	"github.com/quorate/quorate/internal/why"
 )
 
@@ -101,7 +102,7 @@ crd      deny     server    scale-out-blocked  spec.replicas: ` + refusedText + 
 vap      deny     computed  scale-out-blocked  spec.replicas: ` + refusedText + `
 webhook  deny     computed  scale-out-blocked  spec.replicas: ` + refusedText + `
 `
-	if code != exitFailed || out != want || errs != "quorate: the API server refuses it\n" {
+	if code != cli.ExitFailed || out != want || errs != "quorate: the API server refuses it\n" {
 		t.Errorf("exit %d, stderr %q, got\n%s\nwant\n%s", code, errs, out, want)
 	}
 }
@@ -118,7 +119,7 @@ func TestWhyAllowedAsData(t *testing.T) {
 	if err := json.Unmarshal([]byte(out), &report); err != nil {
 		t.Fatalf("%v in %s", err, out)
 	}
-	if code != exitOK || errs != "" || report.Cases[0].Verdict != why.Allow || report.Cases[0].Warnings[0] != "think twice" {
+	if code != cli.ExitOK || errs != "" || report.Cases[0].Verdict != why.Allow || report.Cases[0].Warnings[0] != "think twice" {
 		t.Errorf("exit %d, stderr %q, got %s", code, errs, out)
 	}
 }
@@ -139,8 +140,8 @@ func TestWhyUsage(t *testing.T) {
 	} {
 		var out, errs bytes.Buffer
 		code := run(context.Background(), tc.args, &out, &errs)
-		if got := strings.TrimSuffix(errs.String(), "\n"); code != exitUsage || got != "quorate: "+tc.want {
-			t.Errorf("%v: exit %d, %q, want %d, %q", tc.args, code, got, exitUsage, tc.want)
+		if got := strings.TrimSuffix(errs.String(), "\n"); code != cli.ExitUsage || got != "quorate: "+tc.want {
+			t.Errorf("%v: exit %d, %q, want %d, %q", tc.args, code, got, cli.ExitUsage, tc.want)
 		}
 	}
 }
@@ -149,12 +150,12 @@ func TestWhyUsage(t *testing.T) {
 func TestWithoutServer(t *testing.T) {
 	t.Setenv("KUBECONFIG", filepath.Join(t.TempDir(), "none"))
 	code, out, errs := runWhyCommand(t, "http://127.0.0.1:1")
-	if code != exitFailed || out != "" || !strings.Contains(errs, "connection refused") {
+	if code != cli.ExitFailed || out != "" || !strings.Contains(errs, "connection refused") {
 		t.Errorf("why: exit %d, %q, %q", code, out, errs)
 	}
 	var stdout, stderr bytes.Buffer
 	code = run(context.Background(), []string{"doctor", "--server", "http://127.0.0.1:1"}, &stdout, &stderr)
-	if code != exitFailed || stdout.Len() != 0 || !strings.HasPrefix(stderr.String(), "quorate: ask the API server for its version: ") {
+	if code != cli.ExitFailed || stdout.Len() != 0 || !strings.HasPrefix(stderr.String(), "quorate: ask the API server for its version: ") {
 		t.Errorf("doctor: exit %d, %q, %q", code, stdout.String(), stderr.String())
 	}
 }
@@ -166,7 +167,7 @@ func TestWhyOfFilesAsSaved(t *testing.T) {
 		check(t, os.WriteFile(file, []byte(text), 0o600))
 		var out strings.Builder
 		code := run(t.Context(), []string{"why", "-f", file, "--server", "http://127.0.0.1:1", "--cache-dir", t.TempDir()}, &out, &out)
-		if code != exitFailed || !strings.Contains(out.String(), says) {
+		if code != cli.ExitFailed || !strings.Contains(out.String(), says) {
 			t.Errorf("%q: exit code %d, %s", text, code, &out)
 		}
 	}

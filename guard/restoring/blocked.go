@@ -9,6 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/version"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard/shell"
 )
 
 // Reason names what stands in the way of a restore, for programs.
@@ -243,4 +244,83 @@ func (p Prospect) objectStore() []Block {
 		"The store of backup %s ignores conditional writes, as Google Cloud Storage does, so it cannot keep two restores apart. Use a store that honours them, or set allowUnconditionalStore (--allow-unconditional-store) and be sure that no other restore runs.", p.Backup)
 	return append(out, blockIf(p.StoreAt != "", BlockedStoreInCluster,
 		"The store of backup %s seems to run in this cluster (%s), and would be away just when it is needed. Copy its snapshots to a place outside and restore from there: %s", p.Backup, p.StoreAt, p.Recovery.Command())...)
+}
+
+// Twins are pairs of control planes that are one machine, with the proof: they have one
+// address, one running kernel or one etcd member. A restore would wipe that machine for each
+// of them, the last time when etcd is recovered on it.
+func Twins(nodes []Node) (out []Twin) {
+	for i, n := range nodes {
+		for _, o := range nodes[:i] {
+			if proof := n.twinOf(o); proof != "" && n.ControlPlane() && o.ControlPlane() {
+				out = append(out, Twin{o.Machine, n.Machine, proof})
+				break // of three, each pair is one machine less
+			}
+		}
+	}
+	return out
+}
+
+// Twin is a pair of control planes that are one machine.
+type Twin struct{ Machine, Other, Proof string }
+
+func (n Node) twinOf(o Node) string {
+	switch {
+	case n.Host() != "" && n.Host() == o.Host():
+		return "both are at " + n.Host()
+	case n.BootID != "" && n.BootID == o.BootID:
+		return "both have the boot ID " + n.BootID
+	case n.MemberID != 0 && n.MemberID == o.MemberID:
+		return fmt.Sprintf("both have etcd member %016x", n.MemberID)
+	}
+	return ""
+}
+
+// spared tells whether a node runs the recovered etcd, by its own answer or as another node
+// of the restore at the same address. What proves the recovery is never wiped, whatever else
+// speaks for that.
+func (t *turn) spared(n Node) bool {
+	etcd, _ := t.recovered(t.seen)
+	if etcd == nil {
+		return false
+	}
+	return t.proves(t.seen.Nodes[n.Machine].Etcd) || slices.ContainsFunc(t.Nodes, func(o Node) bool {
+		return o.ControlPlane() && o.Machine != n.Machine && o.Host() == n.Host() &&
+			(t.proves(t.seen.Nodes[o.Machine].Etcd) || voter(t.membersOf(etcd.Members, o)))
+	})
+}
+
+// Recovery is what finishes a restore from any machine that reaches the nodes and the
+// store, without Kubernetes. What is not known is shown in capitals.
+type Recovery struct {
+	// Store is s3://bucket/prefix or a folder; Endpoint and Region are the store's,
+	// where they are not AWS's own.
+	Store, Endpoint, Region string
+	Snapshot                string
+	// Nodes are addresses of the machine API of the control planes.
+	Nodes []string
+	// HostStyle has the bucket named in the host.
+	HostStyle bool
+}
+
+// Command is the command line.
+func (r Recovery) Command() string {
+	args := []string{"quorate", "restore", "--recover-cluster", "--bundle", "BUNDLE.yaml", "--store", cmp.Or(r.Store, "s3://BUCKET/PREFIX")}
+	if r.Endpoint != "" {
+		args = append(args, "--s3-endpoint", r.Endpoint)
+	}
+	if r.HostStyle {
+		args = append(args, "--s3-host-style")
+	}
+	if r.Region != "" {
+		args = append(args, "--s3-region", r.Region)
+	}
+	args = append(args, "--snapshot", cmp.Or(r.Snapshot, "SNAPSHOT"))
+	if len(r.Nodes) == 0 {
+		args = append(args, "--node-endpoint", "ADDRESS")
+	}
+	for _, n := range r.Nodes {
+		args = append(args, "--node-endpoint", n)
+	}
+	return shell.Command(args...)
 }

@@ -15,9 +15,9 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/controlplane"
-	"github.com/quorate/quorate/internal/epoch"
 	"github.com/quorate/quorate/internal/operate"
-	"github.com/quorate/quorate/internal/restoreplan"
+	"github.com/quorate/quorate/internal/restore/gate"
+	"github.com/quorate/quorate/internal/restore/prepare"
 )
 
 // details are the page of one cluster, of either kind.
@@ -102,7 +102,7 @@ func (s *server) talosCluster(r *http.Request) (*page, error) {
 	for _, b := range f.backups {
 		objects, d.Backups = append(objects, &b), append(d.Backups, backupOf(&b))
 		if newest.Backup == b.Name {
-			d.Recover = restoreplan.RecoveryOf(&b, newest.Name, f.machines).Command()
+			d.Recover = prepare.RecoveryOf(&b, newest.Name, f.machines).Command()
 		}
 	}
 	for _, op := range f.operations {
@@ -170,7 +170,7 @@ func memberState(c *summary, m v1alpha1.EtcdMember) state {
 }
 
 func machineState(m *v1alpha1.TalosMachine) state {
-	_, held := epoch.Held(m)
+	_, held := gate.Held(m)
 	conditions := m.Status.Conditions
 	switch removal, ready := meta.FindStatusCondition(conditions, v1alpha1.ConditionRemoval), meta.FindStatusCondition(conditions, v1alpha1.ConditionReady); {
 	case held:

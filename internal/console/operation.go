@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard/shell"
 	"github.com/quorate/quorate/internal/operate"
+	"github.com/quorate/quorate/internal/restore"
 	"github.com/quorate/quorate/internal/snapshot"
 )
 
@@ -160,7 +161,7 @@ func progressOf(s *sight) *progress {
 
 // stepsOf lists all steps. since is when the present one was first seen, or zero.
 func stepsOf(op *v1alpha1.TalosOperation, since time.Time) (out []step) {
-	all := append([]v1alpha1.RestoreStep{preparing}, operate.Steps...)
+	all := append([]v1alpha1.RestoreStep{preparing}, restore.Steps...)
 	at := slices.Index(all, v1alpha1.RestoreStep(stepOf(op)))
 	for i, name := range all {
 		s := step{Name: string(name), Text: "To come"}

@@ -15,7 +15,7 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/operate"
 	"github.com/quorate/quorate/internal/restore"
-	"github.com/quorate/quorate/internal/restoreplan"
+	"github.com/quorate/quorate/internal/restore/plan"
 )
 
 // shelf is the first step of the restore dialog: the snapshots to choose from.
@@ -69,13 +69,13 @@ func (s *server) chooseSnapshot(r *http.Request) (*page, error) {
 type planning struct {
 	Path    string
 	Cluster link
-	Request restoreplan.Request
+	Request plan.Request
 	Began   time.Time
 	cancel  context.CancelFunc
 
 	// These are set once done is closed.
 	done  chan struct{}
-	plan  *restoreplan.Plan
+	plan  *plan.Plan
 	err   error
 	ended time.Time
 
@@ -95,7 +95,7 @@ func (s *server) beginPlan(r *http.Request) (*page, error) {
 	ctx, cancel := context.WithCancel(s.ctx)
 	p := &planning{
 		Path: "/plans/" + strings.ToLower(rand.Text()[:8]), Cluster: clusterLink(key.Namespace, key.Name), Began: now(), cancel: cancel, done: make(chan struct{}),
-		Request: restoreplan.Request{
+		Request: plan.Request{
 			Namespace: key.Namespace, Cluster: key.Name, Backup: backup, Snapshot: snapshot, Installation: s.Installation, Quorate: s.Version,
 			WithoutUndo: r.PostFormValue("without-undo") == "true", AllowUnconditionalStore: r.PostFormValue("allow-unconditional-store") == "true",
 		},
@@ -108,8 +108,8 @@ func (s *server) beginPlan(r *http.Request) (*page, error) {
 	s.mu.Unlock()
 	s.work.Go(func() {
 		defer close(p.done)
-		p.plan, p.err = restoreplan.Make(ctx, s.kube, restoreplan.Reacher(s.kube), p.Request, p.Began)
-		if errors.Is(p.err, restoreplan.ErrChoice) {
+		p.plan, p.err = plan.Make(ctx, s.kube, plan.Reacher(s.kube), p.Request, p.Began)
+		if errors.Is(p.err, plan.ErrChoice) {
 			p.err = requestError{http.StatusBadRequest, p.err.Error()}
 		}
 		p.err, p.ended = cmp.Or(ctx.Err(), p.err), now()
@@ -138,7 +138,7 @@ func (p *planning) ready(r *http.Request) bool {
 // review is the second and third step of the dialog. Plan is nil while it is made.
 type review struct {
 	*planning
-	Plan *restoreplan.Plan
+	Plan *plan.Plan
 	// Obstacles are the plan's, and a lack of rights.
 	Obstacles []need
 	// Errors say why an order was not taken.
@@ -147,7 +147,7 @@ type review struct {
 
 // tally is objects to which a restore does the same.
 type tally struct {
-	restoreplan.Tally
+	plan.Tally
 	Fate, Because string
 }
 
@@ -167,8 +167,8 @@ func (v review) Changes() int64 {
 	return 0
 }
 
-func (v review) Harmless() []string { return v.Plan.Steps[:restoreplan.HarmlessSteps] }
-func (v review) Harmful() []string  { return v.Plan.Steps[restoreplan.HarmlessSteps:] }
+func (v review) Harmless() []string { return v.Plan.Steps[:plan.HarmlessSteps] }
+func (v review) Harmful() []string  { return v.Plan.Steps[plan.HarmlessSteps:] }
 
 // planOf finds the plan that a request names.
 func (s *server) planOf(r *http.Request) (*planning, error) {

@@ -10,12 +10,12 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/operate"
-	"github.com/quorate/quorate/internal/restoreplan"
+	"github.com/quorate/quorate/internal/restore/plan"
 )
 
 func TestOldPlanIsNotOrdered(t *testing.T) {
 	s := testServer(t)
-	p := &planning{Path: "/plans/", done: make(chan struct{}), plan: &restoreplan.Plan{}, ended: now().Add(-planLasts - time.Second)}
+	p := &planning{Path: "/plans/", done: make(chan struct{}), plan: &plan.Plan{}, ended: now().Add(-planLasts - time.Second)}
 	close(p.done)
 	s.plans = append(s.plans, p)
 	got, err := s.order(httptest.NewRequest(http.MethodPost, "/", nil))

@@ -7,7 +7,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/quorate/quorate/internal/operate"
+	"github.com/quorate/quorate/internal/pause"
 )
 
 const (
@@ -40,13 +40,13 @@ func readings(r *http.Request, v view) <-chan reading {
 		for r.Context().Err() == nil {
 			began := now()
 			p, err := v(r)
-			pause := min(max(2*beat, 3*now().Sub(began)), 4*beat)
+			rest := min(max(2*beat, 3*now().Sub(began)), 4*beat)
 			if err != nil || p.Moving {
-				pause = beat / 2
+				rest = beat / 2
 			}
 			select {
-			case out <- reading{p, err, now().Add(pause)}:
-				_ = operate.Sleep(r.Context(), pause)
+			case out <- reading{p, err, now().Add(rest)}:
+				_ = pause.For(r.Context(), rest)
 			case <-r.Context().Done():
 			}
 		}

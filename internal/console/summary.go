@@ -13,8 +13,8 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
-	"github.com/quorate/quorate/internal/epoch"
 	"github.com/quorate/quorate/internal/operate"
+	"github.com/quorate/quorate/internal/restore/gate"
 	"github.com/quorate/quorate/internal/snapshot"
 )
 
@@ -129,7 +129,7 @@ var calls = map[string]string{
 }
 
 func needsOf(o client.Object, conditions []metav1.Condition) (out []need) {
-	_, isHeld := epoch.Held(o)
+	_, isHeld := gate.Held(o)
 	if isHeld {
 		out = append(out, held(o.GetName(), pathOf(o), operate.Afterwards(o)))
 	}

@@ -14,7 +14,9 @@ import (
 	"github.com/quorate/quorate/guard/restoring"
 	"github.com/quorate/quorate/internal/controlplane"
 	"github.com/quorate/quorate/internal/operate"
+	"github.com/quorate/quorate/internal/pause"
 	"github.com/quorate/quorate/internal/restore"
+	"github.com/quorate/quorate/internal/restore/running"
 	"github.com/quorate/quorate/internal/talos"
 )
 
@@ -116,7 +118,7 @@ func (w *watch) run(ctx context.Context, kube client.Reader, op *v1alpha1.TalosO
 	defer loops.Wait()
 	repeat := func(ask func(context.Context) (news func(*sight))) {
 		loops.Go(func() {
-			for ; ctx.Err() == nil; _ = operate.Sleep(ctx, lookEvery) {
+			for ; ctx.Err() == nil; _ = pause.For(ctx, lookEvery) {
 				bounded, cancel := context.WithTimeout(ctx, lookTimeout)
 				news := ask(bounded)
 				if cancel(); ctx.Err() == nil {
@@ -157,7 +159,7 @@ func (w *watch) run(ctx context.Context, kube client.Reader, op *v1alpha1.TalosO
 }
 
 func askNode(ctx context.Context, nodes *restore.Talos, n restore.Node) func(*sight) {
-	seen := restore.Ask(ctx, nodes, n.Address)
+	seen := running.ReadNode(ctx, nodes, n.Address)
 	if seen.Data {
 		if answer, err := nodes.Probe(ctx, n.Address); err == nil {
 			seen.Etcd = &restoring.Etcd{Revision: answer.Revision}

@@ -28,6 +28,7 @@ import (
 	"github.com/quorate/quorate/guard/restoring"
 	"github.com/quorate/quorate/internal/lease"
 	"github.com/quorate/quorate/internal/operate"
+	"github.com/quorate/quorate/internal/pause"
 	"github.com/quorate/quorate/internal/restore"
 	"github.com/quorate/quorate/internal/screen"
 )
@@ -94,7 +95,7 @@ func sourcesOf(present func() moment) *operate.Sources {
 	fails := func(ctx context.Context, answer any, deadline time.Duration) error {
 		err, _ := answer.(error)
 		if errors.Is(err, errSlow) {
-			_ = operate.Sleep(ctx, deadline)
+			_ = pause.For(ctx, deadline)
 		}
 		return err
 	}

@@ -31,8 +31,8 @@ func TestAddresses(t *testing.T) {
 			if err := node.Close(); err != nil {
 				t.Error(err)
 			}
-			if Address(m) != c.address || node.Address() != c.api || etcdURL(m) != c.etcd {
-				t.Errorf("got %s, %s, %s", Address(m), node.Address(), etcdURL(m))
+			if Address(m) != c.address || node.Address() != c.api || EtcdURL(m) != c.etcd {
+				t.Errorf("got %s, %s, %s", Address(m), node.Address(), EtcdURL(m))
 			}
 		})
 	}

@@ -2,6 +2,7 @@ package controlplane
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	corev1 "k8s.io/api/core/v1"
@@ -31,15 +32,13 @@ var ErrForeignBundle = fmt.Errorf("%w: it is of another Talos cluster", talos.Er
 // is missing or holds no usable one, and with ErrForeignBundle; an error of the API server
 // is none of those. A bundle is parsed once a version of its Secret.
 func (a *Access) Bundle(ctx context.Context, cluster *v1alpha1.TalosCluster) (*talos.Bundle, error) {
-	name := types.NamespacedName{Namespace: cluster.Namespace, Name: cluster.Spec.SecretsBundleRef.Name}
-	secret := &corev1.Secret{}
-	err := a.live.Get(ctx, name, secret)
-	if apierrors.IsNotFound(err) {
+	name := bundleName(cluster)
+	secret, err := bundleSecret(ctx, a.live, name)
+	if errors.Is(err, talos.ErrBundle) {
 		a.drop(name)
-		return nil, fmt.Errorf("Secret %s: %w: there is no such Secret; create it with the output of talosctl gen secrets under the key %s", name, talos.ErrBundle, bundleKey)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("get Secret %s: %w", name, err)
+		return nil, err
 	}
 	bundle, err := a.parsed(name, secret)
 	if err != nil {
@@ -86,11 +85,7 @@ func (a *Access) parsed(name types.NamespacedName, secret *corev1.Secret) (*talo
 		return k.bundle, nil
 	}
 	delete(a.bundles, name)
-	data, ok := secret.Data[bundleKey]
-	if !ok {
-		return nil, fmt.Errorf("%w: it has no key %s; put the output of talosctl gen secrets there", talos.ErrBundle, bundleKey)
-	}
-	bundle, err := talos.LoadBundle(data)
+	bundle, err := talos.LoadBundle(secret.Data[bundleKey])
 	if err != nil {
 		return nil, err
 	}
@@ -103,4 +98,41 @@ func (a *Access) drop(name types.NamespacedName) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	delete(a.bundles, name)
+}
+
+// ReadBundle gets a cluster's secrets bundle, and gives its YAML to parse. It fails with
+// talos.ErrBundle if the bundle is missing or parse refuses it; any other error is the API
+// server's.
+func ReadBundle[T any](ctx context.Context, live client.Reader, cluster *v1alpha1.TalosCluster, parse func([]byte) (T, error)) (none T, _ error) {
+	name := bundleName(cluster)
+	secret, err := bundleSecret(ctx, live, name)
+	if err != nil {
+		return none, err
+	}
+	parsed, err := parse(secret.Data[bundleKey])
+	switch {
+	case errors.Is(err, talos.ErrBundle):
+		return none, fmt.Errorf("Secret %s: %w", name, err)
+	case err != nil:
+		return none, fmt.Errorf("Secret %s: %w: %w", name, talos.ErrBundle, err)
+	}
+	return parsed, nil
+}
+
+func bundleName(cluster *v1alpha1.TalosCluster) types.NamespacedName {
+	return types.NamespacedName{Namespace: cluster.Namespace, Name: cluster.Spec.SecretsBundleRef.Name}
+}
+
+func bundleSecret(ctx context.Context, live client.Reader, name types.NamespacedName) (*corev1.Secret, error) {
+	secret := &corev1.Secret{}
+	switch err := live.Get(ctx, name, secret); {
+	case apierrors.IsNotFound(err):
+		return nil, fmt.Errorf("Secret %s: %w: there is no such Secret; create it with the output of talosctl gen secrets under the key %s", name, talos.ErrBundle, bundleKey)
+	case err != nil:
+		return nil, fmt.Errorf("get Secret %s: %w", name, err)
+	}
+	if _, ok := secret.Data[bundleKey]; !ok {
+		return nil, fmt.Errorf("Secret %s: %w: it has no key %s; put the output of talosctl gen secrets there", name, talos.ErrBundle, bundleKey)
+	}
+	return secret, nil
 }

@@ -1,8 +1,12 @@
 package controlplane
 
 import (
+	"net"
 	"slices"
 	"strconv"
+	"strings"
+
+	"github.com/siderolabs/talos/pkg/machinery/constants"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
@@ -36,4 +40,51 @@ func Describe(m *v1alpha1.TalosMachine) guard.Machine {
 // that is being deleted is so until it is gone.
 func Approved(m *v1alpha1.TalosMachine) bool {
 	return m.Spec.Role == v1alpha1.MachineControlPlane && m.Spec.Approved
+}
+
+// Address is a machine's host name or IP address, without port or brackets: the one
+// that answered last, else the one that spec.endpoint has.
+func Address(m *v1alpha1.TalosMachine) string {
+	if m.Status.Address != "" {
+		return hostOf(m.Status.Address)
+	}
+	return hostOf(m.Spec.Endpoint)
+}
+
+// APIAddress is where the machine API is; without a port it is Talos' own.
+func APIAddress(m *v1alpha1.TalosMachine) string {
+	if _, port, err := net.SplitHostPort(m.Spec.Endpoint); err == nil {
+		return net.JoinHostPort(Address(m), port)
+	}
+	return Address(m)
+}
+
+// EtcdURL is where the machine's member of etcd serves clients.
+func EtcdURL(m *v1alpha1.TalosMachine) string {
+	return "https://" + net.JoinHostPort(Address(m), strconv.Itoa(constants.EtcdClientPort))
+}
+
+func hostOf(endpoint string) string {
+	if host, _, err := net.SplitHostPort(endpoint); err == nil {
+		return host
+	}
+	return strings.Trim(endpoint, "[]")
+}
+
+// Twins are pairs of machines that have recorded the same member of etcd: two objects for one
+// machine. Of three the first is in two pairs, so that each pair is one machine less.
+func Twins(machines []*v1alpha1.TalosMachine) (out [][2]string) {
+	first := map[v1alpha1.HexID]string{}
+	for _, m := range machines {
+		e := m.Status.EtcdMember
+		if e == nil {
+			continue
+		}
+		if name, have := first[e.ID]; have {
+			out = append(out, [2]string{name, m.Name})
+			continue
+		}
+		first[e.ID] = m.Name
+	}
+	return out
 }

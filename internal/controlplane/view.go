@@ -63,9 +63,9 @@ func ways(machines []v1alpha1.TalosMachine) (out [][]string) {
 		switch {
 		case !Approved(m) || Address(m) == "":
 		case m.DeletionTimestamp.IsZero():
-			stay = append(stay, etcdURL(m))
+			stay = append(stay, EtcdURL(m))
 		default:
-			leave = append(leave, etcdURL(m))
+			leave = append(leave, EtcdURL(m))
 		}
 	}
 	if len(stay) > 0 {

@@ -2,6 +2,7 @@ package lease
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -83,4 +84,29 @@ func (h *Held) own(ctx context.Context) (*coordinationv1.Lease, error) {
 		return nil, fmt.Errorf("%w: it was %s, and is %s", ErrLost, h.is, is)
 	}
 	return lease, nil
+}
+
+// Release gives the lock back. It does nothing to a lock that is lost; one that could
+// not be given back expires by itself.
+func (h *Held) Release(ctx context.Context) error {
+	if err := h.release(ctx); err != nil {
+		return fmt.Errorf("release the lock of cluster %s for %q: %w", h.cluster, h.is.operation, err)
+	}
+	return nil
+}
+
+func (h *Held) release(ctx context.Context) error {
+	lease, err := h.own(ctx)
+	switch {
+	case errors.Is(err, ErrLost):
+		return nil
+	case err != nil:
+		return err
+	}
+	vacate(lease)
+	err = h.locks.write(ctx, lease, true)
+	if apierrors.IsConflict(err) || apierrors.IsNotFound(err) {
+		return nil // lost between the read and the write
+	}
+	return err
 }

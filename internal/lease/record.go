@@ -57,7 +57,7 @@ func (r record) held(identity, operation string) bool {
 	return r.holder == identity && r.operation == operation
 }
 
-// tooLittle: what is left would not outlast an act, and clocks that differ.
+// tooLittle reports whether the lease has less time left than one call and the clock skew need.
 func (r record) tooLittle(now time.Time) bool { return r.expires().Sub(now) < r.duration/3 }
 
 func (r record) renewable(now time.Time) bool { return now.Sub(r.renewed) > r.duration/3 }

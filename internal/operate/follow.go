@@ -186,15 +186,3 @@ func (f *Follower) unanswered(ctx context.Context, err error) error {
 	f.showStored(ctx, f.Display.Away(f.silent))
 	return nil
 }
-
-// Sleep waits for d, or until the context ends.
-func Sleep(ctx context.Context, d time.Duration) error {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-timer.C:
-		return nil
-	}
-}

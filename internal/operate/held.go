@@ -11,7 +11,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
-	"github.com/quorate/quorate/internal/epoch"
+	"github.com/quorate/quorate/internal/restore/gate"
 	"github.com/quorate/quorate/internal/screen"
 )
 
@@ -68,7 +68,7 @@ func Find(ctx context.Context, kube client.Reader, namespace string) (Findings, 
 
 // add notes an object if it is held.
 func (f *Findings) add(kind, cluster string, o client.Object) {
-	if number, held := epoch.Held(o); held {
+	if number, held := gate.Held(o); held {
 		f.Held = append(f.Held, Held{kind, o.GetNamespace(), o.GetName(), cluster, number, Afterwards(o), o.GetCreationTimestamp().Time})
 	}
 }
@@ -87,7 +87,7 @@ func Release(o client.Object) (Change, error) {
 	if err := releasable(released); err != nil {
 		return Change{}, fmt.Errorf("%s: %w", named, err)
 	}
-	number, held := epoch.Held(o)
+	number, held := gate.Held(o)
 	waits := fmt.Sprintf("Restore %s holds %s.", number, named)
 	if !held {
 		waits = named + " is paused: " + Message(o.(*v1alpha1.TalosOperation))
@@ -99,12 +99,12 @@ func Release(o client.Object) (Change, error) {
 func releasable(found client.Object) error {
 	op, is := found.(*v1alpha1.TalosOperation)
 	switch {
-	case is && epoch.Released(op):
+	case is && gate.Released(op):
 		return errReleased
 	case is && op.Status.Phase == v1alpha1.PhasePaused && Step(op) == "":
 		return errUnbegun
 	}
-	if !epoch.Release(found) {
+	if !gate.Release(found) {
 		return errNotHeld
 	}
 	return nil

@@ -12,7 +12,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
-	"github.com/quorate/quorate/internal/restoreplan"
+	"github.com/quorate/quorate/internal/restore/plan"
 )
 
 // MayOverride asks before anybody is asked to confirm what admission would refuse.
@@ -43,12 +43,12 @@ func requester(ctx context.Context, kube client.Writer) map[string]string {
 
 // Restored is a plan with the operation that carries it out, as data for programs.
 type Restored struct {
-	Plan      *restoreplan.Plan        `json:"plan"`
+	Plan      *plan.Plan               `json:"plan"`
 	Operation *v1alpha1.TalosOperation `json:"operation,omitempty"`
 }
 
 // Unblocked fails if anything stands in a plan's way.
-func Unblocked(p *restoreplan.Plan) error {
+func Unblocked(p *plan.Plan) error {
 	if n := len(p.Blocked); n > 0 {
 		return fmt.Errorf("the restore cannot begin, for the reasons that the plan ends with (%d)", n)
 	}
@@ -64,7 +64,7 @@ func Confirm(what, name, typed string) error {
 }
 
 // RestoreOf is the operation that carries out the plan of a request.
-func RestoreOf(r restoreplan.Request, p *restoreplan.Plan, now time.Time) *v1alpha1.TalosOperation {
+func RestoreOf(r plan.Request, p *plan.Plan, now time.Time) *v1alpha1.TalosOperation {
 	return &v1alpha1.TalosOperation{
 		ObjectMeta: metav1.ObjectMeta{Namespace: p.Namespace, Name: p.Cluster + "-restore-" + now.UTC().Format("20060102-150405")},
 		Spec: v1alpha1.TalosOperationSpec{

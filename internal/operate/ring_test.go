@@ -18,6 +18,7 @@ import (
 	"k8s.io/client-go/rest"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/pause"
 )
 
 func TestRingURLs(t *testing.T) {
@@ -58,7 +59,7 @@ func TestFollowInsecurely(t *testing.T) {
 func TestRingTakesTheBestAnswer(t *testing.T) {
 	after := func(d time.Duration, err error) Server {
 		return Server{Get: func(ctx context.Context, _ types.NamespacedName) (*v1alpha1.TalosOperation, error) {
-			return &v1alpha1.TalosOperation{}, cmp.Or(Sleep(ctx, d), err)
+			return &v1alpha1.TalosOperation{}, cmp.Or(pause.For(ctx, d), err)
 		}}
 	}
 	missing, unknown := apierrors.NewNotFound(schema.GroupResource{}, "rewind"), apierrors.NewUnauthorized("")

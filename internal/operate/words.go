@@ -11,7 +11,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
-	"github.com/quorate/quorate/internal/epoch"
+	"github.com/quorate/quorate/internal/restore/gate"
 )
 
 // Rewound is said while the API answers, and does not have the operation of a restore yet.
@@ -27,9 +27,6 @@ func Away(lasted time.Duration, sofar string) string {
 	}
 	return "The API is away, as expected while etcd is wiped and recovered" + sofar + ". Nothing to do."
 }
-
-// Steps are those of a restore in their order.
-var Steps = []v1alpha1.RestoreStep{v1alpha1.StepWiping, v1alpha1.StepRecovering, v1alpha1.StepRejoining, v1alpha1.StepReconciling}
 
 // Over reports whether an operation goes on by itself no more.
 func Over(op *v1alpha1.TalosOperation) bool {
@@ -64,7 +61,7 @@ func Step(op *v1alpha1.TalosOperation) string {
 // Message is what an operation waits for, or why it does not go on.
 func Message(op *v1alpha1.TalosOperation) string {
 	switch {
-	case epoch.Released(op):
+	case gate.Released(op):
 		return "It was released, and its controller has not followed yet."
 	case op.Status.Phase == v1alpha1.PhaseHeld:
 		return "Once it is released: " + Afterwards(op)

@@ -1,11 +1,34 @@
+// Package restore holds what every part of a live restore of etcd shares: the marker, which
+// outlives the cluster that is rewound; the folder, which outlives the container; and the
+// clients of the nodes. The parts, in the order in which a restore passes them:
+//
+//   - plan shows a person what would happen.
+//   - reconcilers/restore takes the order, or recovercluster does where no API answers.
+//   - prepare checks and copies the snapshot, and writes the marker.
+//   - running wipes and recovers etcd, as guard/restoring decides.
+//   - gate holds up the other reconcilers meanwhile.
+//
+// # Which marker is believed
+//
+// Whoever can write to the store can write a marker. So each is signed with the cluster's
+// key, for its store, and [Markers.Load] gives no other. An earlier marker that somebody
+// puts back is told by what the TalosCluster's status records of the last restore that
+// paused or ended. The folder is this process's own, and its marker is not signed.
 package restore
 
 import (
 	"cmp"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard/restoring"
+	"github.com/quorate/quorate/internal/snapshot"
 )
 
 // Schema is the form of markers that this version writes. Since 2 the copy has a name of
@@ -61,8 +84,8 @@ type Marker struct {
 	TakenOver string `json:"takenOver,omitempty"`
 }
 
-// state is the marker's for package restoring, with the revision that is kept in Pinned.
-func (m *Marker) state() restoring.State {
+// StateWithFloor returns the state for package restoring, with the revision that Pinned keeps.
+func (m *Marker) StateWithFloor() restoring.State {
 	s := m.State
 	s.Floor = m.Pinned.Floor
 	return s
@@ -71,7 +94,7 @@ func (m *Marker) state() restoring.State {
 // LeaveOut has the restore do without machines from here on; restoring.ErrLeaveOut if it
 // cannot, and then the marker is as it was.
 func (m *Marker) LeaveOut(names []string, now time.Time) error {
-	s, err := m.state().LeaveOut(names, now)
+	s, err := m.StateWithFloor().LeaveOut(names, now)
 	if err == nil {
 		m.State = s
 	}
@@ -120,4 +143,146 @@ type EtcdSize struct {
 	Namespace string `json:"namespace"`
 	Name      string `json:"name"`
 	Replicas  int32  `json:"replicas"`
+}
+
+// DefaultHold is how long an owner is one without renewing it.
+const DefaultHold = 15 * time.Minute
+
+// RevisionBump is how far beyond all revisions that etcd has reached the recovered one
+// begins: so far that no watcher has seen what comes.
+const RevisionBump = 1_000_000_000
+
+// PinnedName is the name of older restores' copies of what they upload: one for all.
+const PinnedName = pinnedPrefix + pinnedSuffix
+
+const (
+	pinnedPrefix = "etcd-restore"
+	pinnedSuffix = ".snapshot.age"
+)
+
+// NewPinnedName is the name of the copy of one restore, beside the backups: two that begin
+// at once do not write over each other's. It is no snapshot's.
+func NewPinnedName() string {
+	return pinnedPrefix + "-" + strings.ToLower(rand.Text()) + pinnedSuffix
+}
+
+// IsPinned tells whether a name is that of a restore's copy. No snapshot's begins so.
+func IsPinned(name string) bool {
+	return strings.HasPrefix(name, pinnedPrefix) && strings.HasSuffix(name, pinnedSuffix)
+}
+
+// Pinned is what is uploaded: the resealed snapshot, of which the object
+// Object is the ciphertext.
+type Pinned struct {
+	// Name is the object's; empty in older markers, whose copy is PinnedName.
+	Name string `json:"name,omitempty"`
+	// Sum and Size are the ciphertext's, PlainSum and PlainSize those of what is
+	// uploaded: hexadecimal SHA-256, and bytes.
+	Sum       string `json:"sum"`
+	Size      int64  `json:"size"`
+	PlainSum  string `json:"plainSum"`
+	PlainSize int64  `json:"plainSize,omitempty"`
+	// Floor is a revision that only the recovered etcd has: above all that the old one
+	// reached or could still reach.
+	Floor int64 `json:"floor"`
+	// Undo is the name of the snapshot of what was thrown away; empty without one.
+	Undo string `json:"undo,omitempty"`
+}
+
+// PinnedOf is a copy as it was encrypted, by its name in the store. Sums are bare here.
+func PinnedOf(name string, s snapshot.Sealed) Pinned {
+	bare := func(sum string) string { return strings.TrimPrefix(sum, "sha256:") }
+	return Pinned{Name: name, Sum: bare(s.Sum), Size: s.Size, PlainSum: bare(s.PlainSum), PlainSize: s.PlainSize}
+}
+
+// Object is the copy's name in the store.
+func (p Pinned) Object() string { return cmp.Or(p.Name, PinnedName) }
+
+var (
+	// ErrNewerMarker: a later version of Quorate wrote the marker. It is left alone.
+	ErrNewerMarker = errors.New("the marker is of a newer Quorate")
+	// ErrMarker: the marker cannot be read.
+	ErrMarker = errors.New("the marker of the restore cannot be read")
+	// ErrNoMarker: there is no marker.
+	ErrNoMarker = errors.New("there is no marker of a restore")
+)
+
+// Encode writes the marker as the folder has it, without a signature.
+func (m *Marker) Encode() ([]byte, error) { return encode(m) }
+
+func encode(marker any) ([]byte, error) {
+	data, err := json.MarshalIndent(marker, "", "  ")
+	if err != nil {
+		return nil, fmt.Errorf("write the marker of the restore: %w", err)
+	}
+	return append(data, '\n'), nil
+}
+
+// Decode reads a marker: ErrNewerMarker for a schema that this version does not know,
+// ErrMarker for what is none. Fields that are not known, such as the reason of earlier
+// forms, are passed over.
+func Decode(data []byte) (*Marker, error) {
+	var m Marker
+	if err := json.Unmarshal(data, &m); err != nil {
+		var head struct{ Schema int }
+		if json.Unmarshal(data, &head) == nil && head.Schema > Schema {
+			return nil, newer(head.Schema, "")
+		}
+		return nil, fmt.Errorf("%w: %w", ErrMarker, err)
+	}
+	if m.Schema > Schema {
+		return nil, newer(m.Schema, m.Quorate)
+	}
+	return &m, m.check()
+}
+
+func newer(schema int, version string) error {
+	if version == "" {
+		version = "a later version"
+	}
+	return fmt.Errorf("%w: it has schema %d, written by %s, and this version knows schema %d; let that version finish the restore",
+		ErrNewerMarker, schema, version, Schema)
+}
+
+// Steps are those of a restore, in their order.
+var Steps = []v1alpha1.RestoreStep{v1alpha1.StepWiping, v1alpha1.StepRecovering, v1alpha1.StepRejoining, v1alpha1.StepReconciling}
+
+func (m *Marker) check() error {
+	switch {
+	case m.Schema < 1 || m.Cluster == "":
+		return fmt.Errorf("%w: schema or cluster is missing", ErrMarker)
+	case !slices.Contains(Steps, m.Step):
+		return fmt.Errorf("%w: %q is no step", ErrMarker, m.Step)
+	case m.Node(m.Target) == nil:
+		return fmt.Errorf("%w: the target %q is not among its nodes", ErrMarker, m.Target)
+	}
+	if !IsPinned(m.Pinned.Object()) {
+		return fmt.Errorf("%w: %q is not the name of a restore's copy", ErrMarker, m.Pinned.Name)
+	}
+	if m.Pinned.Floor < 1 {
+		return fmt.Errorf("%w: it says no revision that only the recovered etcd has", ErrMarker)
+	}
+	if m.Since.IsZero() {
+		m.Since = m.StartedAt
+	}
+	return nil
+}
+
+// Endpoints are where the control planes' machine API is.
+func (m *Marker) Endpoints() (out []string) {
+	for _, n := range m.Nodes {
+		if n.ControlPlane() {
+			out = append(out, n.Address)
+		}
+	}
+	return out
+}
+
+// Node is the node of a machine, to read and change; nil if there is none.
+func (m *Marker) Node(machine string) *Node {
+	i := slices.IndexFunc(m.Nodes, func(n Node) bool { return n.Machine == machine })
+	if i < 0 {
+		return nil
+	}
+	return &m.Nodes[i]
 }

@@ -2,12 +2,8 @@ package backup
 
 import (
 	"context"
-	"fmt"
 	"io"
 
-	corev1 "k8s.io/api/core/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
@@ -105,25 +101,14 @@ type Keys struct {
 // KeysOf derives the keys of a cluster's backups from its secrets bundle, which the
 // reader gets by its name. It fails with talos.ErrBundle.
 func KeysOf(ctx context.Context, live client.Reader, cluster *v1alpha1.TalosCluster) (Keys, error) {
-	name := types.NamespacedName{Namespace: cluster.Namespace, Name: cluster.Spec.SecretsBundleRef.Name}
-	secret := &corev1.Secret{}
-	switch err := live.Get(ctx, name, secret); {
-	case apierrors.IsNotFound(err):
-		return Keys{}, fmt.Errorf("Secret %s: %w: there is no such Secret; create it with the output of talosctl gen secrets under the key bundle", name, talos.ErrBundle)
-	case err != nil:
-		return Keys{}, fmt.Errorf("get Secret %s: %w", name, err)
-	}
-	key, err := snapshot.DeriveKey(secret.Data["bundle"])
-	if err != nil {
-		return Keys{}, fmt.Errorf("Secret %s: %w: %w", name, talos.ErrBundle, err)
-	}
-	authorities, err := snapshot.Authorities(secret.Data["bundle"])
-	if err != nil {
-		return Keys{}, fmt.Errorf("Secret %s: %w: %w", name, talos.ErrBundle, err)
-	}
-	id, err := snapshot.ClusterID(secret.Data["bundle"])
-	if err != nil {
-		return Keys{}, fmt.Errorf("Secret %s: %w: %w", name, talos.ErrBundle, err)
-	}
-	return Keys{key, authorities, id}, nil
+	return controlplane.ReadBundle(ctx, live, cluster, func(bundle []byte) (k Keys, err error) {
+		if k.Key, err = snapshot.DeriveKey(bundle); err != nil {
+			return k, err
+		}
+		if k.Authorities, err = snapshot.Authorities(bundle); err != nil {
+			return k, err
+		}
+		k.ClusterID, err = snapshot.ClusterID(bundle)
+		return k, err
+	})
 }

@@ -9,6 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/pause"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/reconcilers/cycle"
 )
@@ -46,7 +47,7 @@ func (r *Reconciler) turn(ctx context.Context, cluster types.NamespacedName) (fr
 		if free := r.turns.take(cluster); free != nil {
 			return free, nil
 		}
-		if err := pause(ctx, turnPause); err != nil {
+		if err := pause.For(ctx, turnPause); err != nil {
 			return nil, fmt.Errorf("wait for a backup of TalosCluster %s that is at work: %w", cluster.Name, err)
 		}
 	}
@@ -55,18 +56,9 @@ func (r *Reconciler) turn(ctx context.Context, cluster types.NamespacedName) (fr
 // free waits for a second of which there is no snapshot.
 func (c *backupCycle) free(ctx context.Context) error {
 	for c.seen.has(snapshot.SnapshotName(c.Clock.Now())) {
-		if err := pause(ctx, turnPause); err != nil {
+		if err := pause.For(ctx, turnPause); err != nil {
 			return err
 		}
 	}
 	return nil
-}
-
-func pause(ctx context.Context, d time.Duration) error {
-	select {
-	case <-time.After(d):
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
 }

@@ -12,7 +12,7 @@ import (
 )
 
 // moves are edits of the list that the rules admit, and the controller's death.
-func (m sharing) moves(g *gate) (out []sharing) {
+func (m sharing) moves(g *admission) (out []sharing) {
 	if m.edits > 0 {
 		for listed := range set(1 << sources) {
 			if listed != m.listed && g.admitsList(m, listed) {
@@ -28,7 +28,7 @@ func (m sharing) moves(g *gate) (out []sharing) {
 	return out
 }
 
-func (g *gate) admitsList(m sharing, listed set) bool {
+func (g *admission) admitsList(m sharing, listed set) bool {
 	q := listQuestion{m.listed, listed, m.joined, m.op}
 	if answer, known := g.lists[q]; known {
 		return answer

@@ -11,11 +11,11 @@ import (
 // exploration walks every state that operator, members, failures, crashes and the
 // controller can reach together, each a shortest way.
 type exploration struct {
-	gate  *gate
-	d     decisions
-	from  map[model]model // the state before
-	calm  map[model]bool  // states from which a calm world settles
-	limit int
+	admission *admission
+	d         decisions
+	from      map[model]model // the state before
+	calm      map[model]bool  // states from which a calm world settles
+	limit     int
 	// safetyAlone leaves out whether a state settles, which a fault may break first.
 	safetyAlone bool
 }
@@ -48,7 +48,7 @@ func (x *exploration) run(first ...model) string {
 		if broken != "" {
 			return broken + "\n" + x.way(m)
 		}
-		for _, n := range append(x.gate.moves(m), next) {
+		for _, n := range append(x.admission.moves(m), next) {
 			if _, known := x.from[n]; known {
 				continue
 			}
@@ -111,7 +111,7 @@ func (x *exploration) way(m model) string {
 
 func explore(t *testing.T, d decisions, safetyAlone bool, limit int, first ...model) (string, int) {
 	t.Helper()
-	x := &exploration{gate: newGate(t), d: d, from: map[model]model{}, calm: map[model]bool{}, limit: limit, safetyAlone: safetyAlone}
+	x := &exploration{admission: newGate(t), d: d, from: map[model]model{}, calm: map[model]bool{}, limit: limit, safetyAlone: safetyAlone}
 	return x.run(first...), len(x.from)
 }
 

@@ -11,7 +11,7 @@ import (
 )
 
 // gate asks the product's own rules whether an edit of spec.replicas is admitted.
-type gate struct {
+type admission struct {
 	t       *testing.T
 	engine  *cel.Engine
 	answers map[question]bool
@@ -24,7 +24,7 @@ type question struct {
 	stalled        bool
 }
 
-func newGate(t *testing.T) *gate {
+func newGate(t *testing.T) *admission {
 	t.Helper()
 	catalogue, err := cel.Load(rules.FS, ".")
 	if err != nil {
@@ -39,10 +39,10 @@ func newGate(t *testing.T) *gate {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return &gate{t, engine, map[question]bool{}, map[listQuestion]bool{}}
+	return &admission{t, engine, map[question]bool{}, map[listQuestion]bool{}}
 }
 
-func (g *gate) admits(m model, to int8) bool {
+func (g *admission) admits(m model, to int8) bool {
 	q := question{m.spec, to, m.last, m.op, m.stalled}
 	if answer, known := g.answers[q]; known {
 		return answer
@@ -87,7 +87,7 @@ func condition(kind, status, reason string) map[string]any {
 }
 
 // moves are all that the world can do next besides the controller.
-func (g *gate) moves(m model) []model {
+func (g *admission) moves(m model) []model {
 	out := pods(m)
 	if m.edits > 0 {
 		for to := range int8(places + 1) {

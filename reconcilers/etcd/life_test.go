@@ -30,7 +30,7 @@ const (
 )
 
 // change applies edits if the product's rules admit them together.
-func (l *life) change(g *gate, asked []edits.Edit) bool {
+func (l *life) change(g *admission, asked []edits.Edit) bool {
 	e := l.etcd()
 	wanted := e.DeepCopy()
 	names := edits.Apply(&wanted.Spec, asked)
@@ -197,7 +197,7 @@ var (
 )
 
 // heed does what status asks of a person, and tells whether that was anything.
-func (l *life) heed(g *gate) bool {
+func (l *life) heed(g *admission) bool {
 	text := edits.Says(l.etcd().Status)
 	did := false
 	if named := replaceCommand.FindStringSubmatch(text); named != nil {
@@ -225,7 +225,7 @@ func (l *life) heed(g *gate) bool {
 }
 
 // helped lets a person do what status says for as long as something is not as asked.
-func (l *life) helped(g *gate) string {
+func (l *life) helped(g *admission) string {
 	for range 2 * maxOrdinals {
 		lacking := l.lacking()
 		if len(lacking) == 0 {
@@ -275,7 +275,7 @@ func (l *life) settle() string {
 
 // live plays one life: a first spec, some passes, and twice an edit at whichever moment.
 // At the end a person does what status says, and all comes to be as asked.
-func live(t *testing.T, g *gate, seed uint64) (*life, string) {
+func live(t *testing.T, g *admission, seed uint64) (*life, string) {
 	l := newLife(t, seed, v1alpha1.EtcdSpec{Replicas: ptr.To[int32](1), Storage: v1alpha1.StorageSpec{Size: ptr.To(resource.MustParse("1Gi"))}})
 	if l.rand.IntN(4) == 0 {
 		l.joins(1+2*l.rand.IntN(2), edits.Releases[l.rand.IntN(len(edits.Releases))])

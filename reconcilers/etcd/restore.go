@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/quorate/quorate/api/v1alpha1"
-	"github.com/quorate/quorate/internal/epoch"
+	"github.com/quorate/quorate/internal/restore/gate"
 	"github.com/quorate/quorate/reconcilers/cycle"
 )
 
@@ -19,7 +19,7 @@ type wait struct{ reason, text string }
 // it removes a member, moves leadership, or deletes or lowers anything; all else goes
 // on.
 func (c *etcdCycle) untouched(ctx context.Context) (bool, error) {
-	w := wait{v1alpha1.ReasonHeldByRestore, epoch.HeldText("Etcd", c.etcd)}
+	w := wait{v1alpha1.ReasonHeldByRestore, gate.HeldText("Etcd", c.etcd)}
 	if w.text == "" && c.Gate != nil {
 		why, err := c.Gate.Wait(ctx, c.etcd.Namespace, "")
 		if err != nil {

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/quorate/quorate/api/v1alpha1"
-	"github.com/quorate/quorate/internal/epoch"
+	"github.com/quorate/quorate/internal/restore/gate"
 	"github.com/quorate/quorate/reconcilers/cycle"
 )
 
@@ -15,7 +15,7 @@ type Gate cycle.Gate
 // restore is on its way and as long as the machine is held by one. It is asked before
 // the drain, under the lock before the member goes, and before the finalizer does.
 func (c *machineCycle) untouched(ctx context.Context) error {
-	if text := epoch.HeldText("TalosMachine", c.machine); text != "" {
+	if text := gate.HeldText("TalosMachine", c.machine); text != "" {
 		return c.stuck(ctx, v1alpha1.ReasonHeldByRestore, text)
 	}
 	if c.Gate == nil {

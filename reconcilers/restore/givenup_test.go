@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/restore"
+	"github.com/quorate/quorate/internal/restore/running"
 )
 
 // A restore that another process holds is waited for, and taken up as soon as that process has
@@ -15,7 +16,7 @@ func TestHoldThatIsGivenUp(t *testing.T) {
 	w.marker(w.op())
 	until := w.clock.Now().Add(restore.DefaultHold)
 	w.edit(func(m *restore.Marker) { m.Owner = restore.Owner{Identity: "another", Expires: until} })
-	w.jobs.known, w.jobs.state.Result = true, restore.Result{Outcome: restore.Lost, Why: "another has it", Retry: until}
+	w.jobs.known, w.jobs.state.Result = true, running.Result{Outcome: running.Lost, Why: "another has it", Retry: until}
 	w.look()
 	if said := w.op().Status.EtcdRestore.Message; w.jobs.starts != 0 || !strings.Contains(said, "another process is at work: another has it") {
 		t.Errorf("while another process holds it: %d starts, %q", w.jobs.starts, said)

@@ -7,12 +7,15 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard/restoring"
+	"github.com/quorate/quorate/internal/conditions"
 	"github.com/quorate/quorate/internal/restore"
+	"github.com/quorate/quorate/internal/restore/running"
+	"github.com/quorate/quorate/reconcilers/cycle"
 )
 
 // followJob has the job of the marker run in this process, and says how it is.
 func (c *restoreCycle) followJob(ctx context.Context) error {
-	c.mirror()
+	c.copyMarkerToStatus()
 	state, known := c.Jobs.State(c.clusterKey())
 	if c.cluster == nil && !state.Running { // a job that runs needs none
 		return c.pause(ctx, fmt.Sprintf("There is no TalosCluster %s any more, whose nodes the restore goes on with. %s", c.clusterKey(), c.wayOut()))
@@ -27,16 +30,16 @@ func (c *restoreCycle) followJob(ctx context.Context) error {
 	}
 	if !state.Running {
 		if err := c.Jobs.Start(ctx, c.cluster, c.backup, c.marker); err != nil {
-			c.stalled(v1alpha1.ReasonRestoreWaits, fmt.Sprintf("The restore cannot go on: %s. It is tried again. %s", oneLine(err), c.wayOut()))
+			c.setStalled(v1alpha1.ReasonRestoreWaits, fmt.Sprintf("The restore cannot go on: %s. It is tried again. %s", conditions.OneLine(err), c.wayOut()))
 			return c.rest(ctx, blocked)
 		}
 	}
-	c.onward(string(c.marker.Step), c.jobSays(state))
+	c.setProgress(string(c.marker.Step), c.jobMessage(state))
 	return c.rest(ctx, busy)
 }
 
-// jobSays is what the job does or waits for. What it saved is older than what it says.
-func (c *restoreCycle) jobSays(state JobState) string {
+// jobMessage is what the job does or waits for. What it saved is older than what it says.
+func (c *restoreCycle) jobMessage(state JobState) string {
 	note := c.marker.LastNote
 	if state.Running && state.Progress.Note != "" {
 		note = state.Progress.Note
@@ -53,10 +56,10 @@ func (c *restoreCycle) jobEnded(ctx context.Context, state JobState) (over bool,
 	r, now := state.Result, c.Clock.Now()
 	switch {
 	// The owner may have given up its hold since this process's job has seen it.
-	case state.Err == nil && r.Outcome == restore.Lost && r.Retry.After(now) && c.marker.Owner.Expires.After(now):
-		c.onward(v1alpha1.ReasonRestoreWaits, fmt.Sprintf("%s: another process is at work: %s.", c.marker.Step, r.Why))
+	case state.Err == nil && r.Outcome == running.Lost && r.Retry.After(now) && c.marker.Owner.Expires.After(now):
+		c.setProgress(v1alpha1.ReasonRestoreWaits, fmt.Sprintf("%s: another process is at work: %s.", c.marker.Step, r.Why))
 		return true, c.rest(ctx, busy)
-	case state.Err == nil && r.Outcome == restore.Paused && r.Marker.Fence >= c.marker.Fence && r.Marker.Sequence > c.marker.Sequence:
+	case state.Err == nil && r.Outcome == running.Paused && r.Marker.Fence >= c.marker.Fence && r.Marker.Sequence > c.marker.Sequence:
 		// The store was away when it gave up: a release goes by what the store has.
 		c.marker.Failure = r.Marker.Failure
 		if err := c.saveMarker(ctx); err != nil {
@@ -72,7 +75,7 @@ func (c *restoreCycle) stayPaused(ctx context.Context) error {
 	if err := c.recordMarker(ctx, false); err != nil {
 		return err
 	}
-	c.mirror()
+	c.copyMarkerToStatus()
 	return c.pause(ctx, c.marker.Failure+" "+c.wayOut())
 }
 
@@ -82,8 +85,8 @@ func (c *restoreCycle) retry(ctx context.Context) error {
 	if err := c.saveMarker(ctx); err != nil {
 		return err
 	}
-	c.mirror()
-	c.onward(string(c.marker.Step), "A person has released the restore, and it goes on.")
+	c.copyMarkerToStatus()
+	c.setProgress(string(c.marker.Step), "A person has released the restore, and it goes on.")
 	c.Inform(v1alpha1.ReasonRestoreResumed, "The restore goes on, as a person asked.")
 	if err := c.writeStatus(ctx); err != nil {
 		return err
@@ -108,36 +111,86 @@ func (c *restoreCycle) wayOut() string {
 // awaitStore waits for the store: whether a restore is on its way cannot be told
 // without it.
 func (c *restoreCycle) awaitStore(ctx context.Context) error {
-	message := fmt.Sprintf("The object store has to answer first, since only its marker tells how far the restore is: %s. It is asked again.", oneLine(c.storeErr))
+	message := fmt.Sprintf("The object store has to answer first, since only its marker tells how far the restore is: %s. It is asked again.", conditions.OneLine(c.storeErr))
 	if state, ok := c.Jobs.State(c.clusterKey()); ok && state.Running && state.Progress.Note != "" {
-		message = fmt.Sprintf("%s: %s. The object store does not answer meanwhile: %s.", state.Progress.Step, state.Progress.Note, oneLine(c.storeErr))
+		message = fmt.Sprintf("%s: %s. The object store does not answer meanwhile: %s.", state.Progress.Step, state.Progress.Note, conditions.OneLine(c.storeErr))
 	}
-	c.onward(v1alpha1.ReasonRestoreWaits, message)
+	c.setProgress(v1alpha1.ReasonRestoreWaits, message)
 	return c.rest(ctx, blocked)
 }
 
-// astray pauses an operation whose marker somebody took away before its time.
-func (c *restoreCycle) astray(ctx context.Context) error {
+// pauseWithoutMarker pauses an operation whose marker somebody took away before its time.
+func (c *restoreCycle) pauseWithoutMarker(ctx context.Context) error {
 	if state, _ := c.Jobs.State(c.clusterKey()); state.Running && errors.Is(c.markerErr, restore.ErrNoKey) {
 		// The job has the key in its folder, and goes on.
-		c.onward(v1alpha1.ReasonRestoreWaits, fmt.Sprintf("The restore goes on, but cannot be ended without TalosCluster %s and its secrets bundle. Put them back.", c.clusterKey()))
+		c.setProgress(v1alpha1.ReasonRestoreWaits, fmt.Sprintf("The restore goes on, but cannot be ended without TalosCluster %s and its secrets bundle. Put them back.", c.clusterKey()))
 		return c.rest(ctx, busy)
 	}
 	seen := "the marker of the restore is gone from the object store"
 	switch {
 	case c.markerErr != nil:
-		seen = oneLine(c.markerErr)
+		seen = conditions.OneLine(c.markerErr)
 	case c.marker != nil:
 		seen = "the object store has the marker of another restore, " + OperationName(c.marker)
 	case c.storeErr != nil:
-		seen = oneLine(c.storeErr)
+		seen = conditions.OneLine(c.storeErr)
 	}
 	return c.pause(ctx, fmt.Sprintf("The restore cannot go on: %s. %s", seen, c.wayOut()))
 }
 
-// standBehind waits for the restore that is on its way: what it brought back is held at
+// awaitOtherRestore waits for the restore that is on its way: what it brought back is held at
 // its end.
-func (c *restoreCycle) standBehind(ctx context.Context) error {
-	c.onward(v1alpha1.ReasonRestoreWaits, fmt.Sprintf("Restore %s is on its way. This operation is older, and is held when that one is over.", OperationName(c.marker)))
+func (c *restoreCycle) awaitOtherRestore(ctx context.Context) error {
+	c.setProgress(v1alpha1.ReasonRestoreWaits, fmt.Sprintf("Restore %s is on its way. This operation is older, and is held when that one is over.", OperationName(c.marker)))
 	return c.rest(ctx, blocked)
+}
+
+// refuse keeps an operation that is deleted while its cluster has no etcd.
+func (c *restoreCycle) refuse(ctx context.Context) error {
+	c.copyMarkerToStatus()
+	step := c.marker.Step
+	c.warnOnce(v1alpha1.ReasonDeletionWaits, fmt.Sprintf("The operation is deleted while it is %s: the cluster has no etcd until it ends, so it goes on, and is gone after that.", step))
+	return c.followJob(ctx)
+}
+
+// warnOnce tells an event unless the status says it already.
+func (c *restoreCycle) warnOnce(reason, text string) {
+	before := c.Condition(v1alpha1.ConditionDeletion)
+	if before == nil || before.Reason != reason {
+		c.Warn(reason, text)
+	}
+	c.SetCondition(v1alpha1.ConditionDeletion, false, reason, text)
+}
+
+// forget removes the copy and the marker before the operation, so that it never comes
+// back.
+func (c *restoreCycle) forget(ctx context.Context) error {
+	if err := c.Jobs.End(ctx, c.clusterKey()); err != nil {
+		return err
+	}
+	if err := c.recordClusterID(ctx); errors.Is(err, cycle.ErrOver) {
+		c.Warn(v1alpha1.ReasonRestoreGivenUp, "The restore is given up before anybody could say which etcd was recovered: the cluster's status names the one of before.")
+	} else if err != nil {
+		return err
+	}
+	// What the rewind brought back waits for a person, whether the restore ends well or not.
+	if err := c.holdReturned(ctx); err != nil {
+		return err
+	}
+	if err := c.removeMarker(ctx); err != nil {
+		return err
+	}
+	c.Inform(v1alpha1.ReasonRestoreGivenUp, fmt.Sprintf("The restore was deleted while it was %s; its marker and its copy of the snapshot are removed.", c.marker.Step))
+	return c.drop(ctx)
+}
+
+// drop lets the operation go.
+func (c *restoreCycle) drop(ctx context.Context) error {
+	if c.markerState() == markerNone { // the job of another restore is its own
+		if err := c.Jobs.End(ctx, c.clusterKey()); err != nil {
+			return err
+		}
+	}
+	c.SendEvents()
+	return c.RemoveFinalizer(ctx, v1alpha1.FinalizerEtcdRestore)
 }

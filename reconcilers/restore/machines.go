@@ -1,12 +1,15 @@
 package restore
 
 import (
+	"context"
 	"fmt"
+	"slices"
 
 	"k8s.io/apimachinery/pkg/api/meta"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/controlplane"
+	"github.com/quorate/quorate/internal/restore"
 )
 
 // echoes tells what is still waited for, by name, until every approved machine has
@@ -56,4 +59,83 @@ func since(m *v1alpha1.TalosMachine, known map[string]bool) string {
 
 func needsReboot(m *v1alpha1.TalosMachine) bool {
 	return meta.IsStatusConditionTrue(m.Status.Conditions, v1alpha1.ConditionRebootRequired)
+}
+
+// staying are the machines but for those that a person has left out of the restore: they
+// are off, and nobody waits for them.
+func staying(machines []v1alpha1.TalosMachine, left []restore.Node) []v1alpha1.TalosMachine {
+	return slices.DeleteFunc(slices.Clone(machines), func(m v1alpha1.TalosMachine) bool {
+		return slices.ContainsFunc(left, func(n restore.Node) bool { return isOf(&m, n) })
+	})
+}
+
+// isOf tells whether a node of a marker is the machine: a marker of the command line knows
+// no machine's name.
+func isOf(m *v1alpha1.TalosMachine, n restore.Node) bool {
+	if m.Name == n.Machine || n.Address != "" && controlplane.Address(m) == n.Host() {
+		return true
+	}
+	return n.NodeName != "" && (m.Status.NodeName == n.NodeName || m.Spec.Hostname == n.NodeName)
+}
+
+// leftOut is what a person has to do about the machines that were left out.
+func leftOut(m *restore.Marker) []string {
+	said := m.LeftOutText()
+	if len(said) > 0 {
+		said = append(said, "The TalosMachine of one that is gone for good is to be deleted: kubectl annotate talosmachine NAME "+v1alpha1.AnnotationAllowDelete+"=true, then kubectl delete talosmachine NAME.")
+	}
+	return said
+}
+
+// stayOff says while the restore goes on what must stay off; empty if nothing.
+func stayOff(m *restore.Marker) string {
+	var list []string
+	for _, n := range m.LeftOut {
+		list = append(list, n.Machine)
+	}
+	if len(list) == 0 {
+		return ""
+	}
+	return fmt.Sprintf(" Left out, and to stay off until it is wiped: %s.", names(list, 5))
+}
+
+// workers has the job go on where the restore was ordered by command line: that asks no
+// Kubernetes, so that its marker knows no workers, whose kubelets hold what was before the
+// rewind. They are those that the restored cluster has; the job restarts their kubelets,
+// within its limit, and says which it could not.
+func (c *restoreCycle) workers(ctx context.Context) error {
+	m := c.marker
+	if m.Operation.Name != "" || m.Step != v1alpha1.StepRejoining || slices.ContainsFunc(m.Nodes, isWorker) {
+		return nil
+	}
+	machines, err := c.machines(ctx)
+	if err != nil {
+		return err
+	}
+	found := workersOf(machines)
+	if len(found) == 0 {
+		return nil
+	}
+	now := c.Clock.Now()
+	m.Nodes = append(m.Nodes, found...)
+	// The job of the command is done, so that its process has nothing to hold any more.
+	m.Done, m.AgentsSince, m.AgentWarning, m.Since, m.Owner.Expires = false, nil, "", now, now
+	if err := c.saveMarker(ctx); err != nil {
+		return err
+	}
+	c.setProgress(string(m.Step), fmt.Sprintf("%s: the kubelets of %d workers are to be restarted, of which the command that restored etcd knew nothing.", m.Step, len(found)))
+	return c.rest(ctx, soonest)
+}
+
+func isWorker(n restore.Node) bool { return !n.ControlPlane() }
+
+// workersOf are the approved workers that can be reached.
+func workersOf(machines []v1alpha1.TalosMachine) (out []restore.Node) {
+	for i := range machines {
+		m := &machines[i]
+		if m.Spec.Approved && m.DeletionTimestamp.IsZero() && m.Spec.Role == v1alpha1.MachineWorker && controlplane.Address(m) != "" {
+			out = append(out, restore.Node{Machine: m.Name, NodeName: m.Status.NodeName, Address: controlplane.APIAddress(m), Role: m.Spec.Role})
+		}
+	}
+	return out
 }

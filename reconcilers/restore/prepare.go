@@ -17,20 +17,20 @@ import (
 // job start. A failure here has changed nothing.
 func (c *restoreCycle) prepare(ctx context.Context) error {
 	if c.cluster == nil || c.backup == nil || c.storeErr != nil {
-		return c.cannot(ctx, c.missing())
+		return c.pauseUnchanged(ctx, c.missing())
 	}
 	if c.markerErr != nil {
-		return c.cannot(ctx, sentence(c.markerErr))
+		return c.pauseUnchanged(ctx, sentence(c.markerErr))
 	}
 	if state, ok := c.Jobs.State(c.clusterKey()); ok && state.Running {
 		c.op.Status.Phase = v1alpha1.PhasePending
-		c.onward(v1alpha1.ReasonRestoreWaits, "Nothing is changed yet: another restore of the cluster is at work in this process.")
+		c.setProgress(v1alpha1.ReasonRestoreWaits, "Nothing is changed yet: another restore of the cluster is at work in this process.")
 		return c.rest(ctx, busy)
 	}
 	hold, err := c.Lock(ctx, c.clusterKey(), c.lockFor())
 	if errors.Is(err, lease.ErrHeld) {
 		c.op.Status.Phase = v1alpha1.PhasePending
-		c.onward(v1alpha1.ReasonRestoreWaits, fmt.Sprintf("Nothing is changed yet: %s.", oneLine(err)))
+		c.setProgress(v1alpha1.ReasonRestoreWaits, fmt.Sprintf("Nothing is changed yet: %s.", conditions.OneLine(err)))
 		return c.rest(ctx, busy)
 	}
 	if err != nil {
@@ -48,12 +48,12 @@ func (c *restoreCycle) missing() string {
 	case c.backup == nil:
 		return fmt.Sprintf("There is no TalosEtcdBackup %s/%s.", c.op.Namespace, c.op.Spec.EtcdRestore.BackupRef.Name)
 	}
-	return fmt.Sprintf("The object store of backup %s cannot be used: %s.", c.backup.Name, oneLine(c.storeErr))
+	return fmt.Sprintf("The object store of backup %s cannot be used: %s.", c.backup.Name, conditions.OneLine(c.storeErr))
 }
 
-// cannot pauses before anything was changed. Why comes last, since it may end with the
+// pauseUnchanged pauses before anything was changed. Why comes last, since it may end with the
 // command that does it all the same.
-func (c *restoreCycle) cannot(ctx context.Context, why string) error {
+func (c *restoreCycle) pauseUnchanged(ctx context.Context, why string) error {
 	return c.pause(ctx, "Nothing was changed. When what is named here is mended, delete this operation and order the restore again. "+why)
 }
 
@@ -62,20 +62,20 @@ func (c *restoreCycle) prepareUnder(ctx context.Context, hold Hold) error {
 		return err
 	}
 	c.op.Status.Phase = v1alpha1.PhaseRunning
-	c.onward(v1alpha1.ReasonPreparing, "Nothing is changed yet: the restore is being prepared.")
+	c.setProgress(v1alpha1.ReasonPreparing, "Nothing is changed yet: the restore is being prepared.")
 	if err := c.writeStatus(ctx); err != nil {
 		return err
 	}
-	ctx, stop := keep(ctx, hold)
+	ctx, stop := keepLock(ctx, hold)
 	defer stop()
 	order := Order{Operation: c.op, Cluster: c.cluster, Backup: c.backup, Store: c.store, Marker: c.marker}
-	m, err := c.Preparing.Prepare(ctx, order, hold.Check, c.saying(ctx))
+	m, err := c.Preparing.Prepare(ctx, order, hold.Check, c.progressWriter(ctx))
 	if err != nil {
-		return c.unprepared(ctx, err)
+		return c.preparationFailed(ctx, err)
 	}
 	c.Jobs.Begun(c.clusterKey())
 	c.marker = m
-	c.mirror()
+	c.copyMarkerToStatus()
 	c.Warn(v1alpha1.ReasonRestoreStarted, fmt.Sprintf("etcd of cluster %s is restored from snapshot %s of %s, as ordered by %s: all that was written since is lost, and the Kubernetes API is away meanwhile. %s",
 		c.op.Spec.ClusterRef.Name, m.Snapshot.Name, clockTime(m.Snapshot.Time), requester(m.Operation.Requester), c.wayOut()))
 	return c.followAfter(ctx)
@@ -84,7 +84,7 @@ func (c *restoreCycle) prepareUnder(ctx context.Context, hold Hold) error {
 // followAfter begins the job. The marker says all that this needs, so that it is begun
 // in the next cycle if this one ends early.
 func (c *restoreCycle) followAfter(ctx context.Context) error {
-	c.onward(string(c.marker.Step), fmt.Sprintf("%s: the job begins.", c.marker.Step))
+	c.setProgress(string(c.marker.Step), fmt.Sprintf("%s: the job begins.", c.marker.Step))
 	if err := c.writeStatus(ctx); err != nil {
 		return err
 	}
@@ -99,31 +99,31 @@ func requester(name string) string {
 	return name
 }
 
-// unprepared pauses, unless this process is on its way out or has lost the lock, or it is
+// preparationFailed pauses, unless this process is on its way out or has lost the lock, or it is
 // open whether the restore has begun: then the next look tells.
-func (c *restoreCycle) unprepared(ctx context.Context, err error) error {
+func (c *restoreCycle) preparationFailed(ctx context.Context, err error) error {
 	if ctx.Err() != nil || errors.Is(err, restore.ErrUnsure) || errors.Is(err, lease.ErrLost) {
 		return fmt.Errorf("prepare the restore: %w", err)
 	}
 	if errors.Is(err, prepare.ErrBlocked) {
-		return c.cannot(ctx, err.Error()) // whole sentences, or a command at the end
+		return c.pauseUnchanged(ctx, err.Error()) // whole sentences, or a command at the end
 	}
-	return c.cannot(ctx, sentence(err))
+	return c.pauseUnchanged(ctx, sentence(err))
 }
 
 func sentence(err error) string {
-	text := []rune(oneLine(err))
+	text := []rune(conditions.OneLine(err))
 	if len(text) > 0 && text[0] >= 'a' && text[0] <= 'z' {
 		text[0] -= 'a' - 'A'
 	}
 	return string(text) + "."
 }
 
-// saying writes what is being prepared into the status. That it cannot be written stops
+// progressWriter writes what is being prepared into the status. That it cannot be written stops
 // nothing.
-func (c *restoreCycle) saying(ctx context.Context) func(string) {
+func (c *restoreCycle) progressWriter(ctx context.Context) func(string) {
 	return func(what string) {
-		c.onward(v1alpha1.ReasonPreparing, conditions.Cut("Nothing is changed yet: "+what+".", conditions.MaxMessage))
+		c.setProgress(v1alpha1.ReasonPreparing, conditions.Cut("Nothing is changed yet: "+what+".", conditions.MaxMessage))
 		if err := c.writeStatus(ctx); err != nil {
 			c.log.Info("the status could not be written", "why", err.Error())
 		}
@@ -133,8 +133,8 @@ func (c *restoreCycle) saying(ctx context.Context) func(string) {
 // keepEvery is how often the lock is checked while something takes its time.
 const keepEvery = 5 * time.Second
 
-// keep renews the lock, and ends the context when it is lost.
-func keep(ctx context.Context, hold Hold) (context.Context, context.CancelFunc) {
+// keepLock renews the lock, and ends the context when it is lost.
+func keepLock(ctx context.Context, hold Hold) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	done := make(chan struct{})
 	go func() {

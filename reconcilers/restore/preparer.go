@@ -2,9 +2,12 @@ package restore
 
 import (
 	"context"
+	"fmt"
+	"strings"
 	"time"
 
 	"github.com/go-logr/logr"
+	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/tools/events"
 	"k8s.io/utils/clock"
@@ -12,8 +15,9 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard/restoring"
-	"github.com/quorate/quorate/internal/epoch"
+	"github.com/quorate/quorate/internal/conditions"
 	"github.com/quorate/quorate/internal/restore"
+	"github.com/quorate/quorate/internal/restore/gate"
 	"github.com/quorate/quorate/internal/restore/prepare"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/talos"
@@ -75,7 +79,7 @@ type Preparer struct {
 	// Hold is how long the process owns a restore before it renews that; 0 is the default.
 	Hold time.Duration
 	// Hosts is that of the Reconciler.
-	Hosts epoch.Hosts
+	Hosts gate.Hosts
 }
 
 // Prepare implements Preparing.
@@ -105,7 +109,7 @@ type preparation struct {
 	check func(context.Context) error
 	say   func(string)
 
-	hosting  epoch.Hosting
+	hosting  gate.Hosting
 	bundle   *talos.Bundle
 	machines []v1alpha1.TalosMachine
 	secrets  Secrets
@@ -125,7 +129,7 @@ func (w *preparation) judge(ctx context.Context) error {
 		do   func(context.Context) error
 	}{
 		{"what is asked for is compared with the cluster", w.read},
-		{"every control plane is asked", w.ask},
+		{"every control plane is asked", w.describeMachines},
 	} {
 		if err := w.check(ctx); err != nil {
 			return err
@@ -145,4 +149,73 @@ func (w *preparation) judge(ctx context.Context) error {
 	}
 	p.StoreAt = at
 	return prepare.BlockedBy(restoring.Blocked(p))
+}
+
+// A TalosOperation orders what package prepare does.
+var _ prepare.Orderer = (*preparation)(nil)
+
+// Check implements prepare.Orderer.
+func (w *preparation) Check(ctx context.Context) error { return w.check(ctx) }
+
+// Say implements prepare.Orderer.
+func (w *preparation) Say(what string) { w.say(what) }
+
+// Doubt implements prepare.Orderer. It is one event: to the recorder a second one of the
+// same reason is the first one again, so it counts it and drops its text.
+func (w *preparation) Doubt(doubts []string) {
+	text := strings.Join(doubts, " ")
+	w.Log.Info(text, "operation", w.Operation.Namespace+"/"+w.Operation.Name)
+	w.Events.Eventf(w.Operation, nil, corev1.EventTypeWarning, v1alpha1.ReasonRestoreDoubtful, "Restore", "%s", conditions.Cut(text, conditions.MaxNote))
+}
+
+// Prospect implements prepare.Orderer.
+func (w *preparation) Prospect() restoring.Prospect {
+	ask := w.Operation.Spec.EtcdRestore
+	p := prepare.ProspectOf(w.Cluster, w.Backup, ask.Snapshot, w.machines)
+	p.Confirm, p.AllowUnconditional, p.Quorate = &ask.Confirm, ask.AllowUnconditionalStore, w.Version
+	p.Now, p.Then, p.KeyThen = prepare.AuthoritiesOf(w.secrets.Authorities), prepare.AuthoritiesOf(w.meta.Authorities), w.meta.KeyFingerprint
+	p.Listed, p.TakenBy = w.meta.Name != "", w.meta.Quorate
+	p.Unproved, p.AllowUnproved = w.unproved, ask.AllowUnsignedSnapshot
+	p.Own, p.Unfound, p.Silent = w.seen.own, restoring.Unfound(w.seen.nodes, w.seen.own), w.seen.silent
+	p.Twins = restoring.Twins(w.seen.nodes)
+	if w.secrets.Key != nil {
+		p.KeyNow = w.secrets.Key.FingerprintFor(p.KeyThen)
+	}
+	if w.Marker != nil {
+		p.Marker = &restoring.OtherMarker{Operation: OperationName(w.Marker), Snapshot: w.Marker.Snapshot.Name, Step: w.Marker.Step}
+	}
+	return p
+}
+
+// Other implements prepare.Orderer.
+func (w *preparation) Other(m *restore.Marker) error {
+	w.Marker = m
+	return prepare.BlockedBy(restoring.Blocked(w.Prospect()))
+}
+
+// Undo implements prepare.Orderer.
+func (w *preparation) Undo(ctx context.Context) (string, error) {
+	if w.Operation.Spec.EtcdRestore.WithoutUndo {
+		return "", nil
+	}
+	name, err := w.Preparer.Undo(ctx, w.Order)
+	if err != nil {
+		return "", fmt.Errorf("take a snapshot that leads back (set withoutUndo to do without): %w", err)
+	}
+	return name, nil
+}
+
+// Furthest implements prepare.Orderer: all control planes have answered.
+func (w *preparation) Furthest(context.Context) (int64, error) { return w.live, nil }
+
+// Complete implements prepare.Orderer.
+func (w *preparation) Complete(_ context.Context, m *restore.Marker) error {
+	o := w.Operation
+	m.Operation = restore.Operation{
+		Namespace: o.Namespace, Name: o.Name, UID: string(o.UID), Requester: o.Annotations[v1alpha1.AnnotationRequestedBy], Spec: o.Spec,
+	}
+	m.Cluster, m.Namespace, m.Backup = w.Cluster.Name, w.Cluster.Namespace, w.Backup.Name
+	m.RequestedAt, m.Etcds = o.CreationTimestamp.Time, w.etcds
+	m.Nodes, m.Own, m.Target = w.seen.nodes, w.seen.own, restoring.Target(w.seen.nodes, w.seen.own)
+	return nil
 }

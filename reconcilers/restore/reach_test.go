@@ -11,12 +11,12 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/quorate/quorate/api/v1alpha1"
-	"github.com/quorate/quorate/internal/epoch"
 	"github.com/quorate/quorate/internal/restore"
+	"github.com/quorate/quorate/internal/restore/gate"
 )
 
-// Hosts implements epoch.Hosts.
-func (w *world) Hosts(context.Context, types.NamespacedName) (epoch.Hosting, error) {
+// Hosts implements gate.Hosts.
+func (w *world) Hosts(context.Context, types.NamespacedName) (gate.Hosting, error) {
 	return w.hosting, nil
 }
 
@@ -24,15 +24,15 @@ func (w *world) Hosts(context.Context, types.NamespacedName) (epoch.Hosting, err
 func TestRestoreStaysInItsNamespace(t *testing.T) {
 	for _, tt := range []struct {
 		name      string
-		hosting   epoch.Hosting
+		hosting   gate.Hosting
 		unrewound bool
 		held      []string
 		replaces  bool
 	}{
-		{"this cluster", epoch.Here, false, []string{"apps", "default"}, true},
-		{"a copy of it", epoch.Here, true, nil, false},
-		{"another one", epoch.Elsewhere, false, nil, false},
-		{"one that proves nothing", epoch.Unproven, false, []string{"default"}, false},
+		{"this cluster", gate.Here, false, []string{"apps", "default"}, true},
+		{"a copy of it", gate.Here, true, nil, false},
+		{"another one", gate.Elsewhere, false, nil, false},
+		{"one that proves nothing", gate.Unproven, false, []string{"default"}, false},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			w := afterwards(t)
@@ -72,7 +72,7 @@ func TestRestoreStaysInItsNamespace(t *testing.T) {
 // restored, and a Node here that bears the name of a machine there is not that machine.
 func TestRestoreOfAnotherClusterLearnsNothing(t *testing.T) {
 	b := newBench(t)
-	b.hosting, b.p.NodeName = epoch.Elsewhere, "node-cp-1"
+	b.hosting, b.p.NodeName = gate.Elsewhere, "node-cp-1"
 	b.p.StoreAt = func(context.Context, string) (string, error) { return "Service storage/objects", nil }
 	m, err := b.prepare()
 	if err != nil || len(m.Etcds) > 0 || m.Own != "" {

@@ -1,3 +1,10 @@
+// Package restore carries out TalosOperations of kind etcd-restore: it prepares what
+// must be at hand before anything is destroyed, has a job of this process wipe and
+// recover etcd, and afterwards, with Kubernetes back as it was at the snapshot, sees to
+// nodes and machines until each is Ready.
+//
+// The restore deletes its own operation. What outlives it is the marker beside the
+// backups (package internal/restore): Resume makes the operation again from there.
 package restore
 
 import (
@@ -6,6 +13,7 @@ import (
 	"time"
 
 	"github.com/go-logr/logr"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/tools/events"
 	"k8s.io/utils/clock"
 	ctrl "sigs.k8s.io/controller-runtime"
@@ -16,8 +24,11 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard/restoring"
-	"github.com/quorate/quorate/internal/epoch"
+	"github.com/quorate/quorate/internal/lease"
 	"github.com/quorate/quorate/internal/restore"
+	"github.com/quorate/quorate/internal/restore/gate"
+	"github.com/quorate/quorate/internal/restore/running"
+	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/reconcilers/cycle"
 )
 
@@ -39,7 +50,7 @@ type Reconciler struct {
 	Recovered func(ctx context.Context, cluster *v1alpha1.TalosCluster, m *restore.Marker) (restore.Probe, error)
 	// Hosts tells which clusters host this API server. Without it no restore reaches beyond its
 	// namespace.
-	Hosts epoch.Hosts
+	Hosts gate.Hosts
 	// Limits are how long things may take.
 	Limits Limits
 	// Recover is what finishes a restore without Kubernetes, by a backup's store, for
@@ -71,7 +82,7 @@ const (
 var does = map[way]func(*restoreCycle, context.Context) error{
 	wayOver: (*restoreCycle).over, wayHeld: (*restoreCycle).stayHeld, wayRelease: (*restoreCycle).release, wayPrepare: (*restoreCycle).prepare,
 	wayStuck: (*restoreCycle).nothing, wayJob: (*restoreCycle).followJob, wayPaused: (*restoreCycle).stayPaused, wayRetry: (*restoreCycle).retry,
-	wayTail: (*restoreCycle).tail, wayComplete: (*restoreCycle).complete, wayAstray: (*restoreCycle).astray, wayBehind: (*restoreCycle).standBehind, wayUnknown: (*restoreCycle).awaitStore,
+	wayTail: (*restoreCycle).tail, wayComplete: (*restoreCycle).complete, wayAstray: (*restoreCycle).pauseWithoutMarker, wayBehind: (*restoreCycle).awaitOtherRestore, wayUnknown: (*restoreCycle).awaitStore,
 	wayRefuse: (*restoreCycle).refuse, wayForget: (*restoreCycle).forget, wayDrop: (*restoreCycle).drop,
 }
 
@@ -103,3 +114,50 @@ func (r *Reconciler) Setup(m ctrl.Manager) error {
 		For(&v1alpha1.TalosOperation{}, builder.WithPredicates(changes))
 	return workers.Complete(b, r, "TalosOperations")
 }
+
+// Hold is a cluster's lock while this process holds it.
+type Hold cycle.Hold
+
+// Lock takes a cluster's lock. It fails with lease.ErrHeld if somebody else has it.
+type Lock func(ctx context.Context, cluster types.NamespacedName, operation string) (Hold, error)
+
+// LockBy returns a Lock that takes Leases.
+func LockBy(l *lease.Locks) Lock { return cycle.LockBy[Hold](l) }
+
+// Stores gives the store of a backup; store.ErrSettings where its settings are wrong.
+type Stores func(ctx context.Context, backup *v1alpha1.TalosEtcdBackup) (store.Store, error)
+
+// Preparing makes everything ready that a restore needs before it destroys anything,
+// and the marker last. Whatever it fails with, it has changed nothing and leaves
+// nothing behind; Blocked is for the reasons that a person has to see to.
+type Preparing interface {
+	// Prepare tells what it does in say. check fails once the cluster's lock is lost.
+	Prepare(ctx context.Context, o Order, check func(context.Context) error, say func(string)) (*restore.Marker, error)
+}
+
+// Order is what is restored.
+type Order struct {
+	Operation *v1alpha1.TalosOperation
+	Cluster   *v1alpha1.TalosCluster
+	Backup    *v1alpha1.TalosEtcdBackup
+	Store     store.Store
+	// Marker is another restore's that is in the store; nil without one.
+	Marker *restore.Marker
+}
+
+// Jobs run in this process and outlive the term of the controllers: the API goes away
+// while they work.
+type Jobs interface {
+	// Start runs the job of the cluster's marker, unless it runs. The secrets are read
+	// now, while the API answers.
+	Start(ctx context.Context, cluster *v1alpha1.TalosCluster, backup *v1alpha1.TalosEtcdBackup, m *restore.Marker) error
+	// Begun closes the gate of the cluster, before there is a job: its marker is written.
+	Begun(cluster types.NamespacedName)
+	// State is how the cluster's job is; false if this process has had none.
+	State(cluster types.NamespacedName) (JobState, bool)
+	// End stops the cluster's job and erases its folder.
+	End(ctx context.Context, cluster types.NamespacedName) error
+}
+
+// JobState is how a job is.
+type JobState = running.State

@@ -1,27 +1,28 @@
 package restore
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"sync"
 	"time"
 
 	"github.com/go-logr/logr"
+	"golang.org/x/sync/errgroup"
 	"golang.org/x/sync/singleflight"
 	corev1 "k8s.io/api/core/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/client-go/tools/events"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/conditions"
-	"github.com/quorate/quorate/internal/epoch"
+	"github.com/quorate/quorate/internal/pause"
 	"github.com/quorate/quorate/internal/restore"
+	"github.com/quorate/quorate/internal/restore/gate"
 	"github.com/quorate/quorate/internal/store"
 )
 
@@ -37,7 +38,7 @@ type Resume struct {
 	Recovered func(ctx context.Context, cluster *v1alpha1.TalosCluster, m *restore.Marker) (restore.Probe, error)
 	Log       logr.Logger
 
-	line epoch.Timeline
+	line gate.Timeline
 
 	// making has an operation made once, where several backups lead to its marker.
 	making singleflight.Group
@@ -92,7 +93,7 @@ func (r *Resume) lookAt(ctx context.Context, b *v1alpha1.TalosEtcdBackup) error 
 		err = r.backup(ctx, b, s)
 	}
 	if restore.Unusable(err) {
-		r.tell(b, err)
+		r.warnOnce(b, err)
 		return nil // it is looked at again, since a person may take the restore over
 	}
 	if err != nil {
@@ -141,16 +142,8 @@ func (r *Resume) backup(ctx context.Context, b *v1alpha1.TalosEtcdBackup, s stor
 	return r.operation(ctx, found{b, markers, m, version})
 }
 
-// found is a marker beside a backup.
-type found struct {
-	backup  *v1alpha1.TalosEtcdBackup
-	markers restore.Markers
-	marker  *restore.Marker
-	version store.Version
-}
-
-// tell says once that a marker is left alone.
-func (r *Resume) tell(b *v1alpha1.TalosEtcdBackup, err error) {
+// warnOnce says once that a marker is left alone.
+func (r *Resume) warnOnce(b *v1alpha1.TalosEtcdBackup, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	delete(r.asked, b.UID)
@@ -170,46 +163,103 @@ func (r *Resume) tell(b *v1alpha1.TalosEtcdBackup, err error) {
 	r.Events.Eventf(b, nil, corev1.EventTypeWarning, reason, "Restore", "%s", conditions.Cut(sentence(err), conditions.MaxNote))
 }
 
-// operation makes a marker's operation once, however many find the marker at that time.
-func (r *Resume) operation(ctx context.Context, f found) error {
-	_, err, _ := r.making.Do(f.backup.Namespace+"/"+OperationName(f.marker), func() (any, error) { return nil, r.recreate(ctx, f) })
-	return err
-}
+// rewindPoll is how often it is looked whether the API server was rewound, or a backup was
+// made or mended.
+const rewindPoll = time.Minute
 
-// recreate makes a marker's operation if there is none, and holds what came back beside
-// it. The status is the reconciler's, which has it from the marker.
-func (r *Resume) recreate(ctx context.Context, f found) error {
-	b, m := f.backup, f.marker
-	op := &v1alpha1.TalosOperation{ObjectMeta: metav1.ObjectMeta{Namespace: b.Namespace, Name: OperationName(m)}}
-	err := r.Live.Get(ctx, client.ObjectKeyFromObject(op), op)
-	if err == nil || !apierrors.IsNotFound(err) {
-		return err
+// Start looks at once, and again after each rewind and beside each backup that is made or
+// mended, until the context ends.
+func (r *Resume) Start(ctx context.Context) error {
+	for r.untilDone(ctx) && r.untilRewound(ctx) {
+		r.Log.Info("the API server's etcd was rewound: restores are looked for")
 	}
-	if err := r.rewound(ctx, f); err != nil {
-		return err
-	}
-	op.Spec = orderOf(b, m)
-	op.Annotations = map[string]string{v1alpha1.AnnotationResumes: strconv.FormatInt(m.Epoch, 10)}
-	if m.Operation.Requester != "" {
-		op.Annotations[v1alpha1.AnnotationRequestedBy] = m.Operation.Requester
-	}
-	if err := r.Client.Create(ctx, op); err != nil && !apierrors.IsAlreadyExists(err) {
-		return fmt.Errorf("make operation %s again: %w", op.Name, err)
-	}
-	r.Log.Info("made the operation of a restore again", "operation", op.Namespace+"/"+op.Name, "step", m.Step)
-	r.Events.Eventf(op, nil, corev1.EventTypeNormal, v1alpha1.ReasonRestoreRecreated, "Restore", "%s",
-		"The rewind took this operation, and it was made again from the marker beside the backups.")
 	return nil
 }
 
-// orderOf is the order of before; or, if the restore was ordered by command line, one
-// that says what was done.
-func orderOf(b *v1alpha1.TalosEtcdBackup, m *restore.Marker) v1alpha1.TalosOperationSpec {
-	if m.Operation.Name != "" && m.Operation.Spec.Kind != "" {
-		return m.Operation.Spec
+// untilDone repeats until a pass leaves nothing to do, after 1 s, 2 s and so on up to
+// 30 s; false if the context ends. The webhook that admits the operation may be this very
+// process's, and not be reached yet.
+func (r *Resume) untilDone(ctx context.Context) bool {
+	backoff := wait.Backoff{Duration: time.Second, Factor: 2, Steps: 6, Cap: 30 * time.Second}
+	for {
+		err := r.Pass(ctx)
+		if err == nil || ctx.Err() != nil {
+			return ctx.Err() == nil
+		}
+		r.Log.Error(err, "restores are looked for again")
+		if pause.For(ctx, backoff.Step()) != nil {
+			return false
+		}
 	}
-	return v1alpha1.TalosOperationSpec{
-		Kind: v1alpha1.OperationEtcdRestore, ClusterRef: b.Spec.ClusterRef,
-		EtcdRestore: &v1alpha1.EtcdRestoreSpec{BackupRef: v1alpha1.LocalRef{Name: b.Name}, Snapshot: m.Snapshot.Name, Confirm: b.Spec.ClusterRef.Name},
+}
+
+// untilRewound waits for a list of another timeline, and looks meanwhile beside backups that
+// were made or changed; false if the context ends.
+func (r *Resume) untilRewound(ctx context.Context) bool {
+	for pause.For(ctx, rewindPoll) == nil {
+		list, err := r.backups(ctx)
+		if err != nil {
+			continue
+		}
+		if r.line.Rewound(list.ResourceVersion) {
+			return true
+		}
+		r.lookLater(ctx, list.Items)
 	}
+	return false
+}
+
+// lookLater looks at what nobody has asked yet. What fails is tried at the next poll.
+func (r *Resume) lookLater(ctx context.Context, backups []v1alpha1.TalosEtcdBackup) {
+	ctx, cancel := context.WithTimeout(ctx, passTimeout)
+	defer cancel()
+	if err := r.look(ctx, r.unasked(backups)); err != nil {
+		r.Log.Error(err, "restores are looked for again in a minute")
+	}
+}
+
+// storesAtOnce is how many stores are asked side by side for restores.
+const storesAtOnce = 32
+
+// look looks at some backups side by side, and keeps which of them have said what they have.
+func (r *Resume) look(ctx context.Context, backups []v1alpha1.TalosEtcdBackup) error {
+	if r.asked == nil {
+		r.asked, r.broken, r.tried = map[types.UID]int64{}, map[types.UID]string{}, map[types.UID]int{}
+	}
+	var group errgroup.Group
+	group.SetLimit(storesAtOnce)
+	errs := make([]error, len(backups))
+	for i, b := range inTurn(backups, r.tried) {
+		if ctx.Err() != nil {
+			errs[i] = ctx.Err() // the next pass begins with those that are left
+			break
+		}
+		r.tried[b.UID]++
+		group.Go(func() error {
+			errs[i] = r.lookAt(ctx, b)
+			return nil
+		})
+	}
+	_ = group.Wait() // errs have it
+	return errors.Join(errs...)
+}
+
+// inTurn puts backups in the order in which they are looked at: those first that were looked
+// at least often, and among these one of each namespace before the second of any. So neither
+// stores that do not answer nor many backups of one namespace keep the others waiting.
+func inTurn(backups []v1alpha1.TalosEtcdBackup, tried map[types.UID]int) []*v1alpha1.TalosEtcdBackup {
+	out := make([]*v1alpha1.TalosEtcdBackup, len(backups))
+	for i := range backups {
+		out[i] = &backups[i]
+	}
+	slices.SortStableFunc(out, func(a, b *v1alpha1.TalosEtcdBackup) int { return cmp.Compare(tried[a.UID], tried[b.UID]) })
+	before, place := map[string]int{}, map[types.UID]int{}
+	for _, b := range out {
+		place[b.UID] = before[b.Namespace]
+		before[b.Namespace]++
+	}
+	slices.SortStableFunc(out, func(a, b *v1alpha1.TalosEtcdBackup) int {
+		return cmp.Or(cmp.Compare(tried[a.UID], tried[b.UID]), cmp.Compare(place[a.UID], place[b.UID]))
+	})
+	return out
 }

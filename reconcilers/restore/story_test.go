@@ -10,6 +10,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/restore"
+	"github.com/quorate/quorate/internal/restore/running"
 	"github.com/quorate/quorate/internal/store"
 )
 
@@ -33,7 +34,7 @@ func TestStory(t *testing.T) {
 		t.Errorf("the cluster's event does not tell what is left without an API: %q", got)
 	}
 	w.look()
-	w.jobs.state.Progress = restore.Progress{Step: v1alpha1.StepWiping, Note: "cp-2 does not answer, as one that reboots"}
+	w.jobs.state.Progress = running.Progress{Step: v1alpha1.StepWiping, Note: "cp-2 does not answer, as one that reboots"}
 	w.look()
 	if got := w.op().Status.EtcdRestore.Message; w.jobs.starts != 1 || got != "Wiping: cp-2 does not answer, as one that reboots." {
 		t.Errorf("%d jobs were started, and the message is %q", w.jobs.starts, got)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -12,27 +13,28 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard/shell"
-	"github.com/quorate/quorate/internal/epoch"
+	"github.com/quorate/quorate/internal/conditions"
 	"github.com/quorate/quorate/internal/lease"
 	"github.com/quorate/quorate/internal/restore"
+	"github.com/quorate/quorate/internal/restore/gate"
 	"github.com/quorate/quorate/reconcilers/cycle"
 )
 
 // tail is what needs Kubernetes: etcd is complete, and as it was at the snapshot.
 func (c *restoreCycle) tail(ctx context.Context) error {
-	c.mirror()
+	c.copyMarkerToStatus()
 	if err := c.AddFinalizer(ctx, v1alpha1.FinalizerEtcdRestore); err != nil {
 		return err
 	}
 	hold, err := c.Lock(ctx, c.clusterKey(), c.lockFor())
 	if errors.Is(err, lease.ErrHeld) {
-		c.onward(v1alpha1.ReasonRestoreWaits, fmt.Sprintf("%s: %s.", c.marker.Step, oneLine(err)))
+		c.setProgress(v1alpha1.ReasonRestoreWaits, fmt.Sprintf("%s: %s.", c.marker.Step, conditions.OneLine(err)))
 		return c.rest(ctx, busy)
 	}
 	if err != nil {
 		return err
 	}
-	for _, step := range []func(*restoreCycle, context.Context) error{(*restoreCycle).workers, (*restoreCycle).bound, (*restoreCycle).renewAgents, (*restoreCycle).adopt, (*restoreCycle).request, (*restoreCycle).awaitMachines, (*restoreCycle).holdReturned} {
+	for _, step := range []func(*restoreCycle, context.Context) error{(*restoreCycle).workers, (*restoreCycle).pauseIfOverdue, (*restoreCycle).renewAgents, (*restoreCycle).recordClusterID, (*restoreCycle).requestReconciles, (*restoreCycle).awaitMachines, (*restoreCycle).holdReturned} {
 		if err := step(c, ctx); err != nil {
 			return err
 		}
@@ -42,8 +44,8 @@ func (c *restoreCycle) tail(ctx context.Context) error {
 
 func (c *restoreCycle) lockFor() string { return "restore etcd by talosoperation " + c.op.Name }
 
-// bound pauses a restore that has taken too long.
-func (c *restoreCycle) bound(ctx context.Context) error {
+// pauseIfOverdue pauses a restore that has taken too long.
+func (c *restoreCycle) pauseIfOverdue(ctx context.Context) error {
 	from := c.marker.Since
 	if from.IsZero() {
 		from = c.marker.StartedAt
@@ -69,7 +71,7 @@ func (c *restoreCycle) renewAgents(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if hosting != epoch.Here {
+	if hosting != gate.Here {
 		c.marker.AgentWarning = strings.TrimSpace(fmt.Sprintf("%s Nothing proves that the controller runs in the restored cluster, so it replaced no pod: "+
 			"restart kube-proxy and the network's agent on %s, which may hold what was before the restore.", c.marker.AgentWarning, names(c.unwiped(), 5)))
 		return nil // saved with the next step
@@ -95,7 +97,7 @@ func (c *restoreCycle) renewAgents(ctx context.Context) error {
 		}
 		c.log.Info("deleted a pod that is older than the rewind", "pod", p.Namespace+"/"+p.Name, "node", p.Spec.NodeName)
 	}
-	c.onward(reasonAgents, fmt.Sprintf("%s: waiting for %s.", c.marker.Step, names(todo.waits, 5)))
+	c.setProgress(reasonAgents, fmt.Sprintf("%s: waiting for %s.", c.marker.Step, names(todo.waits, 5)))
 	return c.rest(ctx, busy)
 }
 
@@ -120,16 +122,16 @@ func (c *restoreCycle) unwiped() (out []string) {
 	return out
 }
 
-// adopt records the ID of the recovered etcd: it is another cluster than the one of
+// recordClusterID records the ID of the recovered etcd: it is another cluster than the one of
 // before, and the rewound status names that one. Only an etcd that proves to be the
 // recovered one is adopted.
-func (c *restoreCycle) adopt(ctx context.Context) error {
+func (c *restoreCycle) recordClusterID(ctx context.Context) error {
 	if c.cluster == nil || c.marker.Step != v1alpha1.StepRejoining {
 		return nil
 	}
 	found, err := c.Recovered(ctx, c.cluster, c.marker)
 	if err = recovered(found, err, c.marker); err != nil {
-		c.onward(v1alpha1.ReasonRestoreWaits, fmt.Sprintf("%s: the etcd of %s has to say which cluster it is: %s.", c.marker.Step, c.marker.Target, oneLine(err)))
+		c.setProgress(v1alpha1.ReasonRestoreWaits, fmt.Sprintf("%s: the etcd of %s has to say which cluster it is: %s.", c.marker.Step, c.marker.Target, conditions.OneLine(err)))
 		return c.rest(ctx, busy)
 	}
 	id := v1alpha1.HexID(strconv.FormatUint(found.ClusterID, 16))
@@ -142,29 +144,29 @@ func (c *restoreCycle) adopt(ctx context.Context) error {
 	return nil
 }
 
-// request asks every approved machine to reconcile against the restored state.
-func (c *restoreCycle) request(ctx context.Context) error {
+// requestReconciles asks every approved machine to reconcile against the restored state.
+func (c *restoreCycle) requestReconciles(ctx context.Context) error {
 	if c.marker.Step != v1alpha1.StepReconciling {
 		c.marker.Step = v1alpha1.StepReconciling
 		c.marker.ReconcileRequest = fmt.Sprintf("restore-%d", c.marker.Epoch)
 		if err := c.saveMarker(ctx); err != nil {
 			return err
 		}
-		c.mirror()
+		c.copyMarkerToStatus()
 	}
 	machines, err := c.machines(ctx)
 	if err != nil {
 		return err
 	}
 	for i := range machines {
-		if err := c.ask(ctx, &machines[i]); err != nil {
+		if err := c.requestReconcile(ctx, &machines[i]); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (c *restoreCycle) ask(ctx context.Context, m *v1alpha1.TalosMachine) error {
+func (c *restoreCycle) requestReconcile(ctx context.Context, m *v1alpha1.TalosMachine) error {
 	if !m.Spec.Approved || m.Annotations[v1alpha1.AnnotationReconcileRequested] == c.marker.ReconcileRequest {
 		return nil
 	}
@@ -206,7 +208,7 @@ func (c *restoreCycle) awaitMachines(ctx context.Context) error {
 	if len(reboot) > 0 {
 		message += fmt.Sprintf(" A person has to reboot %s, whose condition RebootRequired says why; the restore reboots nothing for that.", names(reboot, 5))
 	}
-	c.onward(string(c.marker.Step), message+stayOff(c.marker))
+	c.setProgress(string(c.marker.Step), message+stayOff(c.marker))
 	return c.rest(ctx, busy)
 }
 
@@ -218,5 +220,77 @@ func wiped(m *restore.Marker) map[string]bool {
 		out[n.Machine], out[n.NodeName] = true, true
 	}
 	delete(out, "")
+	return out
+}
+
+// finish removes the copy and the marker, and says that the restore is over. If it is
+// cut short, it is repeated: without a marker the status alone is left.
+func (c *restoreCycle) finish(ctx context.Context, hold Hold) error {
+	c.restoring().Message = c.summary(ctx)
+	// What is said at the end is written before the marker that it is said from is gone.
+	c.setProgress(string(v1alpha1.StepReconciling), c.restoring().Message)
+	if err := c.writeStatus(ctx); err != nil {
+		return err
+	}
+	if err := c.removeMarker(ctx); err != nil {
+		return err
+	}
+	c.Unlock(ctx, hold)
+	return c.complete(ctx)
+}
+
+// complete says that the restore is over, and leaves no plaintext behind.
+func (c *restoreCycle) complete(ctx context.Context) error {
+	if err := c.Jobs.End(ctx, c.clusterKey()); err != nil {
+		return err
+	}
+	said := c.restoring().Message
+	c.op.Status.Phase, c.op.Status.FailureReason = v1alpha1.PhaseCompleted, ""
+	c.SetCondition(v1alpha1.ConditionReady, true, v1alpha1.ReasonRestored, said)
+	c.RemoveConditions(v1alpha1.ConditionReconciling, v1alpha1.ConditionStalled)
+	c.Inform(v1alpha1.ReasonRestored, said)
+	if err := c.writeStatus(ctx); err != nil {
+		return err
+	}
+	return c.RemoveFinalizer(ctx, v1alpha1.FinalizerEtcdRestore)
+}
+
+// summary returns what people should know once the restore is over.
+func (c *restoreCycle) summary(ctx context.Context) string {
+	m := c.marker
+	said := []string{fmt.Sprintf("etcd is as it was at %s.", clockTime(m.Snapshot.Time))}
+	if m.Pinned.Undo != "" {
+		said = append(said, fmt.Sprintf("What it was before the restore is in snapshot %s.", m.Pinned.Undo))
+	}
+	if m.ExtraWipes > 0 {
+		said = append(said, fmt.Sprintf("%d wipes were needed beyond the first of each node.", m.ExtraWipes))
+	}
+	if strangers := c.unknownControlPlanes(ctx); len(strangers) > 0 {
+		said = append(said, fmt.Sprintf("Control planes that were added since the snapshot are unknown to Quorate until their TalosMachines are created and approved again: %s.", names(strangers, 5)))
+	}
+	said = append(said, leftOut(m)...)
+	for _, more := range []string{m.Alarms, m.AgentWarning} {
+		if more != "" {
+			said = append(said, more)
+		}
+	}
+	return strings.Join(said, " ")
+}
+
+// unknownControlPlanes are the control planes that were wiped and that the restored cluster does
+// not know, or has not approved.
+func (c *restoreCycle) unknownControlPlanes(ctx context.Context) (out []string) {
+	machines, err := c.machines(ctx)
+	if err != nil {
+		return nil // it is said, and decides nothing
+	}
+	for _, n := range c.marker.Nodes {
+		known := slices.ContainsFunc(machines, func(m v1alpha1.TalosMachine) bool {
+			return m.Spec.Approved && (m.Name == n.Machine || n.NodeName != "" && (m.Status.NodeName == n.NodeName || m.Spec.Hostname == n.NodeName))
+		})
+		if n.ControlPlane() && !known {
+			out = append(out, n.Machine)
+		}
+	}
 	return out
 }

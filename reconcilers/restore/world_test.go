@@ -22,9 +22,9 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard/restoring"
-	"github.com/quorate/quorate/internal/epoch"
 	"github.com/quorate/quorate/internal/lease"
 	"github.com/quorate/quorate/internal/restore"
+	"github.com/quorate/quorate/internal/restore/gate"
 	"github.com/quorate/quorate/internal/store"
 )
 
@@ -49,7 +49,7 @@ type world struct {
 	// revision is that of etcd.
 	revision int64
 	// hosting tells whether the API server is the cluster's; unrewound, that it has another etcd.
-	hosting   epoch.Hosting
+	hosting   gate.Hosting
 	unrewound bool
 	// events are told by all processes.
 	events []string
@@ -89,7 +89,7 @@ func newWorld(t *testing.T, more ...client.Object) *world {
 	for n := range 3 {
 		objects = append(objects, plane(n+1))
 	}
-	w := &world{t: t, hosting: epoch.Here, at: at, clock: clocktesting.NewFakePassiveClock(start), jobs: &fakeJobs{}, revision: 2_000_000_001}
+	w := &world{t: t, hosting: gate.Here, at: at, clock: clocktesting.NewFakePassiveClock(start), jobs: &fakeJobs{}, revision: 2_000_000_001}
 	w.prep = func(o Order) (*restore.Marker, error) { return w.marker(o.Operation), nil }
 	w.api = fake.NewClientBuilder().WithScheme(scheme).WithObjects(objects...).
 		WithIndex(&corev1.Pod{}, "spec.nodeName", func(o client.Object) []string { return []string{o.(*corev1.Pod).Spec.NodeName} }).

@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/guard/restoring"
-	"github.com/quorate/quorate/internal/recovercluster"
 	"github.com/quorate/quorate/internal/restore"
+	"github.com/quorate/quorate/internal/restore/recovercluster"
+	"github.com/quorate/quorate/internal/restore/running"
 	sealed "github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/stored"
 	"github.com/quorate/quorate/internal/store"
@@ -49,10 +49,10 @@ func recoveryOf(t *testing.T, o Options) (*Cluster, *recovercluster.Recovery) {
 	nodes := &restore.Talos{Bundle: b}
 	t.Cleanup(func() { must(t, nodes.Close()) })
 	r := &recovercluster.Recovery{
-		Store: at, Key: key, Authorities: restoring.Authorities{Etcd: found.Etcd, Kubernetes: found.K8s, OS: found.OS}, Folder: folder,
+		Store: at, Key: key, Authorities: found, Folder: folder,
 		Worker: sealed.Worker{Command: []string{program, sealed.Role}},
 		Nodes:  nodes, Etcd: nodes, Members: nodes, WithoutUndo: true, Requester: "a test", Quorate: "v1.0.0", Now: time.Now,
-		Limits: restore.Limits{Poll: time.Second}, Report: func(p restore.Progress) { t.Log(p.At.Format(time.TimeOnly), p.Note) },
+		Limits: running.Limits{Poll: time.Second}, Report: func(p running.Progress) { t.Log(p.At.Format(time.TimeOnly), p.Note) },
 	}
 	for _, n := range c.ControlPlanes() {
 		r.Endpoints = append(r.Endpoints, n.Endpoint())
@@ -81,7 +81,7 @@ func recovers(t *testing.T, c *Cluster, r *recovercluster.Recovery) restore.Mark
 	plan, err := r.Prepare(ctx)
 	must(t, err)
 	result, err := r.Run(ctx, plan)
-	if err != nil || result.Outcome != restore.Done {
+	if err != nil || result.Outcome != running.Done {
 		t.Fatalf("it ended %s (%s), %v; want Done", result.Outcome, result.Why, err)
 	}
 	for _, n := range c.ControlPlanes() {

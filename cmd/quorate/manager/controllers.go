@@ -8,6 +8,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/leaderelection/resourcelock"
 	"k8s.io/utils/clock"
@@ -15,14 +16,19 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/manager"
 	"sigs.k8s.io/controller-runtime/pkg/metrics/server"
 
+	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cel"
 	"github.com/quorate/quorate/internal/controlplane"
-	"github.com/quorate/quorate/internal/epoch"
+	"github.com/quorate/quorate/internal/drain"
+	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/internal/lease"
+	"github.com/quorate/quorate/internal/restore/gate"
+	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/talos"
 	"github.com/quorate/quorate/reconcilers/backup"
 	"github.com/quorate/quorate/reconcilers/cluster"
 	"github.com/quorate/quorate/reconcilers/etcd"
+	"github.com/quorate/quorate/reconcilers/machine"
 )
 
 // pause is how long a replica waits before it competes again after it lost the lease.
@@ -138,7 +144,7 @@ func (c *controllers) termOptions(scheme *runtime.Scheme, lease resourcelock.Int
 // read of secrets bundles, and the locks, are for all that follows Talos clusters.
 type term struct {
 	ctrl.Manager
-	gate  *epoch.Gate
+	gate  *gate.Gate
 	plane *controlplane.Access
 	// elsewhere are the Kubernetes APIs of other clusters than this API server's.
 	elsewhere *controlplane.Elsewhere
@@ -167,4 +173,46 @@ func (c *controllers) etcds(m term) error {
 		Images: etcd.Images{Agent: m.agentImage, Etcd: c.options.EtcdImage}, LearnerGrace: c.options.LearnerGrace, Gate: m.gate,
 	}
 	return r.Setup(m.Manager)
+}
+
+// talosEtcdBackups sets up what follows TalosEtcdBackups. What it reads back of a snapshot
+// lies in the system's folder for temporary files, and is opened by this program in
+// another role.
+func (c *controllers) talosEtcdBackups(m term) error {
+	c.backups = &backup.Reconciler{
+		Client: m.GetClient(), Live: m.GetAPIReader(), Events: m.GetEventRecorder("quorate"), Clock: clock.RealClock{},
+		Log: c.options.Log.WithName("talosetcdbackup"), Plane: m.plane, Source: backup.SourceBy(m.plane), Etcd: backup.EtcdBy(m.plane), Stores: c.restores.lends.Stores(m.GetAPIReader()),
+		Inspector: &snapshot.Worker{}, Version: c.options.Version, Metrics: c.backupMetrics,
+	}
+	return c.backups.Setup(m.Manager)
+}
+
+// talosClusters sets up what follows TalosClusters and TalosMachines.
+func (c *controllers) talosClusters(m term) error {
+	clusters := &cluster.Reconciler{
+		Client: m.GetClient(), Live: m.GetAPIReader(), Events: m.GetEventRecorder("quorate"), Clock: clock.RealClock{},
+		Log: c.options.Log.WithName("taloscluster"), Plane: m.plane, Dial: cluster.DialBy(m.plane), Lock: cluster.LockBy(m.locks), Home: m.locks.Home,
+		Grace: c.options.UnknownMemberGrace, Metrics: c.clusterMetrics, Gate: m.gate,
+	}
+	if err := clusters.Setup(m.Manager); err != nil {
+		return err
+	}
+	return c.talosMachines(m)
+}
+
+func (c *controllers) talosMachines(m term) error {
+	objects, err := kube.NewLive(m.GetConfig(), v1alpha1.GroupVersion)
+	if err != nil {
+		return err
+	}
+	client, err := kubernetes.NewForConfigAndClient(m.GetConfig(), m.GetHTTPClient())
+	if err != nil {
+		return fmt.Errorf("make a client for drains: %w", err)
+	}
+	machines := &machine.Reconciler{
+		Client: m.GetClient(), Live: m.GetAPIReader(), Events: m.GetEventRecorder("quorate"), Clock: clock.RealClock{},
+		Log: c.options.Log.WithName("talosmachine"), Plane: m.plane, Dial: machine.DialBy(m.plane), Lock: machine.LockBy(m.locks),
+		Judge: c.engine, Objects: objects, Drainer: &drain.Drainer{Client: client}, Elsewhere: machine.ElsewhereBy(m.elsewhere), Gate: m.gate,
+	}
+	return machines.Setup(m.Manager)
 }

@@ -12,8 +12,8 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/conditions"
 	"github.com/quorate/quorate/internal/controlplane"
-	"github.com/quorate/quorate/internal/epoch"
 	"github.com/quorate/quorate/internal/restore"
+	"github.com/quorate/quorate/internal/restore/gate"
 	"github.com/quorate/quorate/internal/restore/running"
 	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/internal/talos"
@@ -21,8 +21,8 @@ import (
 
 // newEpochGate is the gate of one term: what was known of restores in the term before is
 // worth nothing after a rewind.
-func (c *controllers) newEpochGate(live client.Reader, plane *controlplane.Access, elsewhere *controlplane.Elsewhere) *epoch.Gate {
-	return epoch.New(live, storeMarks{live, c.restores.lends}, hosting{live, plane, elsewhere, c.restores.jobs}, clock.RealClock{}, c.options.Log.WithName("epoch"))
+func (c *controllers) newEpochGate(live client.Reader, plane *controlplane.Access, elsewhere *controlplane.Elsewhere) *gate.Gate {
+	return gate.New(live, storeMarks{live, c.restores.lends}, hosting{live, plane, elsewhere, c.restores.jobs}, clock.RealClock{}, c.options.Log.WithName("epoch"))
 }
 
 // hosting tells by a cluster's secrets bundle whether it hosts this API server: the key of
@@ -35,20 +35,20 @@ type hosting struct {
 	jobs      *running.Jobs
 }
 
-// Hosts implements epoch.Hosts.
-func (h hosting) Hosts(ctx context.Context, cluster types.NamespacedName) (epoch.Hosting, error) {
+// Hosts implements gate.Hosts.
+func (h hosting) Hosts(ctx context.Context, cluster types.NamespacedName) (gate.Hosting, error) {
 	bundle, err := h.bundle(ctx, cluster)
 	if bundle == nil || err != nil {
-		return epoch.Unproven, err
+		return gate.Unproven, err
 	}
 	here, known, err := h.elsewhere.IsHere(bundle)
 	switch {
 	case err != nil, !known:
-		return epoch.Unproven, nil //nolint:nilerr // such a bundle is missing the authority of Kubernetes
+		return gate.Unproven, nil //nolint:nilerr // such a bundle is missing the authority of Kubernetes
 	case here:
-		return epoch.Here, nil
+		return gate.Here, nil
 	}
-	return epoch.Elsewhere, nil
+	return gate.Elsewhere, nil
 }
 
 // bundle is that of a restore of this process, or the one that the TalosCluster names; nil

@@ -21,15 +21,15 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/controlplane"
-	"github.com/quorate/quorate/internal/epoch"
+	"github.com/quorate/quorate/internal/restore/gate"
 	"github.com/quorate/quorate/internal/talos"
 )
 
 // unproven is what clusters prove where there are none.
 type unproven struct{}
 
-func (unproven) Hosts(context.Context, types.NamespacedName) (epoch.Hosting, error) {
-	return epoch.Unproven, nil
+func (unproven) Hosts(context.Context, types.NamespacedName) (gate.Hosting, error) {
+	return gate.Unproven, nil
 }
 
 // newBundle is a cluster's secrets bundle, and its authority of Kubernetes.
@@ -76,7 +76,7 @@ func TestHosting(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	hosts := func(known []byte, name string) (epoch.Hosting, error) {
+	hosts := func(known []byte, name string) (gate.Hosting, error) {
 		t.Helper()
 		elsewhere, err := controlplane.NewElsewhere(&rest.Config{TLSClientConfig: rest.TLSClientConfig{CAData: known}}, scheme)
 		if err != nil {
@@ -84,14 +84,14 @@ func TestHosting(t *testing.T) {
 		}
 		return hosting{api, controlplane.New(api, talos.Timeouts{}), elsewhere, r.jobs}.Hosts(t.Context(), types.NamespacedName{Namespace: "factory", Name: name})
 	}
-	for name, want := range map[string]epoch.Hosting{
-		"host": epoch.Here, "tenant": epoch.Elsewhere, "broken": epoch.Unproven, "none": epoch.Unproven, "gone": epoch.Unproven,
+	for name, want := range map[string]gate.Hosting{
+		"host": gate.Here, "tenant": gate.Elsewhere, "broken": gate.Unproven, "none": gate.Unproven, "gone": gate.Unproven,
 	} {
 		if got, err := hosts(authority, name); err != nil || got != want {
 			t.Errorf("%s: got %d, %v; want %d", name, got, err, want)
 		}
 	}
-	if got, err := hosts(nil, "tenant"); err != nil || got != epoch.Unproven {
+	if got, err := hosts(nil, "tenant"); err != nil || got != gate.Unproven {
 		t.Errorf("an API server without an authority of its own: %d, %v", got, err)
 	}
 	away = errors.New("away")
@@ -107,7 +107,7 @@ func TestHosting(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got, err := hosts(authority, "gone"); err != nil || got != epoch.Here {
+	if got, err := hosts(authority, "gone"); err != nil || got != gate.Here {
 		t.Errorf("a restore of this process: got %d, %v", got, err)
 	}
 }

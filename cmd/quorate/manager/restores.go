@@ -6,7 +6,6 @@ import (
 	"net"
 	"sync"
 
-	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/utils/clock"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -14,10 +13,10 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard/restoring"
 	"github.com/quorate/quorate/internal/controlplane"
-	"github.com/quorate/quorate/internal/epoch"
 	marker "github.com/quorate/quorate/internal/restore"
+	"github.com/quorate/quorate/internal/restore/gate"
+	"github.com/quorate/quorate/internal/restore/prepare"
 	"github.com/quorate/quorate/internal/restore/running"
-	"github.com/quorate/quorate/internal/restoreplan"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/internal/talos"
@@ -34,7 +33,7 @@ type restores struct {
 
 	mu sync.Mutex
 	// gate is that of the term; nil before the first.
-	gate *epoch.Gate
+	gate *gate.Gate
 	on   map[types.NamespacedName]bool
 }
 
@@ -50,7 +49,7 @@ func newRestores(o Options) (*restores, error) {
 	}
 	jobs, err := running.New(running.Options{
 		Dir: o.RestoreDir, KeysDir: o.RestoreKeysDir, Identity: o.Identity() + "@" + o.NodeName, NodeName: o.NodeName, Process: process,
-		Clock: clock.RealClock{}, Log: o.Log.WithName("restore"), Changed: r.changed, Limits: marker.Limits{Hold: o.RestoreHold},
+		Clock: clock.RealClock{}, Log: o.Log.WithName("restore"), Changed: r.changed, Limits: running.Limits{Hold: o.RestoreHold},
 	})
 	r.jobs = jobs
 	return r, err
@@ -91,12 +90,12 @@ func (r *restores) tell(cluster types.NamespacedName) {
 
 // term has a new gate know of the jobs that run and of the folders that are left, and
 // looks with the latter whether their restores are over.
-func (r *restores) term(gate *epoch.Gate) {
+func (r *restores) term(gate *gate.Gate) {
 	r.begin(gate)
 	r.jobs.Resume()
 }
 
-func (r *restores) begin(gate *epoch.Gate) {
+func (r *restores) begin(gate *gate.Gate) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.gate = gate
@@ -126,16 +125,15 @@ type access struct {
 
 // Start implements restore.Jobs.
 func (a access) Start(ctx context.Context, cluster *v1alpha1.TalosCluster, b *v1alpha1.TalosEtcdBackup, m *marker.Marker) error {
-	name := types.NamespacedName{Namespace: cluster.Namespace, Name: cluster.Spec.SecretsBundleRef.Name}
-	secret := &corev1.Secret{}
-	if err := a.live.Get(ctx, name, secret); err != nil {
-		return fmt.Errorf("get Secret %s: %w", name, err)
+	bundle, err := controlplane.ReadBundle(ctx, a.live, cluster, func(yaml []byte) ([]byte, error) { return yaml, nil })
+	if err != nil {
+		return err
 	}
 	options, err := a.lends.BackupOptions(ctx, a.live, b)
 	if err != nil {
 		return err
 	}
-	return a.jobs.Start(client.ObjectKeyFromObject(cluster), running.Access{Bundle: secret.Data["bundle"], Store: options}, m)
+	return a.jobs.Start(client.ObjectKeyFromObject(cluster), running.Access{Bundle: bundle, Store: options}, m)
 }
 
 // Begun implements restore.Jobs.
@@ -170,7 +168,7 @@ func (c *controllers) talosOperations(m term) error {
 			Events: m.GetEventRecorder("quorate"), Clock: clock.RealClock{}, Log: log, Version: c.options.Version, NodeName: c.options.NodeName, Hold: c.options.RestoreHold,
 		},
 		Recovered: recoveredBy(m.plane),
-		Recover:   func(b *v1alpha1.TalosEtcdBackup) restoring.Recovery { return restoreplan.RecoveryOf(b, "", nil) },
+		Recover:   func(b *v1alpha1.TalosEtcdBackup) restoring.Recovery { return prepare.RecoveryOf(b, "", nil) },
 	}
 	if err := r.Setup(m.Manager); err != nil {
 		return err
@@ -200,4 +198,20 @@ func undoBy(r *backup.Reconciler) func(context.Context, restore.Order) (string, 
 	return func(ctx context.Context, o restore.Order) (string, error) {
 		return r.Undo(ctx, o.Backup, o.Operation.Name)
 	}
+}
+
+// recoveredBy asks the etcd of a cluster whether it is the recovered one.
+func recoveredBy(plane *controlplane.Access) func(context.Context, *v1alpha1.TalosCluster, *marker.Marker) (marker.Probe, error) {
+	return func(ctx context.Context, cluster *v1alpha1.TalosCluster, is *marker.Marker) (marker.Probe, error) {
+		bundle, err := plane.Bundle(ctx, cluster)
+		if err != nil {
+			return marker.Probe{}, err
+		}
+		return marker.Proven(ctx, &marker.Talos{Bundle: bundle}, is)
+	}
+}
+
+// probe asks the etcd beside a machine API.
+func probe(ctx context.Context, b *talos.Bundle, address string) (marker.Probe, error) {
+	return (&marker.Talos{Bundle: b}).Probe(ctx, address)
 }

@@ -12,8 +12,8 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard/restoring"
-	"github.com/quorate/quorate/internal/epoch"
 	marker "github.com/quorate/quorate/internal/restore"
+	"github.com/quorate/quorate/internal/restore/gate"
 )
 
 // A folder with the marker of a restore that did not end here keeps the gate of each term
@@ -40,16 +40,16 @@ func TestFolderWithAMarkerClosesTheGate(t *testing.T) {
 		t.Fatal(err)
 	}
 	const closed = "A restore is on its way, and nothing that cannot be undone is done before its end: the folder of this controller has the marker of a restore of TalosCluster quay from etcd-20300102T140405Z.snapshot.age (Rejoining) that did not end here; if it is over, delete the controller's pod, which takes the folder with it. See quorate operation list; a restore that does not go on is finished by quorate restore --recover-cluster."
-	var gate *epoch.Gate
+	var g *gate.Gate
 	waits := func(cluster, want string) {
 		t.Helper()
-		if got, err := gate.Wait(t.Context(), "factory", cluster); err != nil || got != want {
+		if got, err := g.Wait(t.Context(), "factory", cluster); err != nil || got != want {
 			t.Errorf("cluster %q\ngot  %q, %v\nwant %q", cluster, got, err, want)
 		}
 	}
 	for range 2 { // terms
-		gate = epoch.New(fake.NewClientBuilder().WithScheme(scheme).Build(), storeMarks{}, unproven{}, clock.RealClock{}, logr.Discard())
-		r.term(gate)
+		g = gate.New(fake.NewClientBuilder().WithScheme(scheme).Build(), storeMarks{}, unproven{}, clock.RealClock{}, logr.Discard())
+		r.term(g)
 		waits("quay", closed)
 		waits("", closed)
 		waits("mill", "")

@@ -2,20 +2,22 @@ package running
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"os"
-	"path/filepath"
 	"sync"
 
 	"github.com/go-logr/logr"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/utils/clock"
 
+	"github.com/quorate/quorate/guard/restoring"
 	"github.com/quorate/quorate/internal/disk"
 	"github.com/quorate/quorate/internal/restore"
+	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/store"
+	"github.com/quorate/quorate/internal/talos"
 )
 
 // Access is what a job needs besides its marker; it is kept in the folder of keys.
@@ -44,7 +46,7 @@ type Options struct {
 	NodeName string
 	Clock    clock.PassiveClock
 	Log      logr.Logger
-	Limits   restore.Limits
+	Limits   Limits
 	// Open makes what a job reaches the world with. It is Open of this package unless a
 	// test has another one.
 	Open func(Access) (*World, error)
@@ -67,17 +69,17 @@ type Jobs struct {
 type running struct {
 	cancel   context.CancelFunc
 	done     chan struct{}
-	progress restore.Progress
-	result   restore.Result
+	progress Progress
+	result   Result
 	err      error
 }
 
 // State is how a job is.
 type State struct {
 	Running  bool
-	Progress restore.Progress
+	Progress Progress
 	// Result and Err are of one that has ended.
-	Result restore.Result
+	Result Result
 	Err    error
 }
 
@@ -94,12 +96,6 @@ func New(o Options) (*Jobs, error) {
 	return &Jobs{o: o, ctx: ctx, stop: stop, of: map[types.NamespacedName]*running{}}, nil
 }
 
-// Folder is the cluster's.
-func (j *Jobs) Folder(cluster types.NamespacedName) (*restore.Folder, error) {
-	name := cluster.Namespace + "_" + cluster.Name // an underscore is in neither
-	return restore.OpenFolder(filepath.Join(j.o.Dir, name), filepath.Join(j.o.KeysDir, name))
-}
-
 // Start runs the job of a cluster's marker, unless it runs already. What it needs is kept
 // in the folder first.
 func (j *Jobs) Start(cluster types.NamespacedName, a Access, m *restore.Marker) error {
@@ -113,66 +109,193 @@ func (j *Jobs) Start(cluster types.NamespacedName, a Access, m *restore.Marker) 
 	return j.run(cluster, folder, a, m)
 }
 
-// Resume starts the jobs that a process before this one has left in the folders. It asks
-// nobody. A folder that cannot be used is told of, and stops nothing.
-func (j *Jobs) Resume() {
-	entries, err := os.ReadDir(j.o.Dir)
-	if err != nil {
-		j.o.Log.Error(err, "the folder of restores cannot be read")
-		return
+// errStopped: this process is on its way out.
+var errStopped = errors.New("no job is started any more: the process ends")
+
+func (j *Jobs) run(cluster types.NamespacedName, folder *restore.Folder, a Access, m *restore.Marker) error {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if j.ctx.Err() != nil {
+		return errStopped
 	}
-	for _, e := range entries {
-		cluster, ok := clusterOf(e)
-		if !ok {
-			continue
+	if r := j.of[cluster]; r != nil && !r.ended() {
+		return nil
+	}
+	world, err := j.o.Open(a)
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithCancel(j.ctx)
+	r := &running{cancel: cancel, done: make(chan struct{})}
+	j.of[cluster] = r
+	job := j.job(cluster, folder, world, m)
+	j.changed(cluster, true)
+	go func() {
+		defer cancel()
+		result, err := job.Run(ctx)
+		if kept := j.eraseIfLost(world, folder, result); kept != nil {
+			j.o.Log.Error(kept, "the folder of a restore that is not this process's any more stays, with the snapshot in plain", "cluster", cluster.String())
 		}
-		if err := j.resume(cluster); err != nil {
-			j.o.Log.Error(err, "a restore that this folder has begun is not gone on with", "cluster", cluster.String())
+		err = errors.Join(err, world.Close())
+		j.mu.Lock()
+		r.result, r.err = result, err
+		close(r.done)
+		j.mu.Unlock()
+		j.o.Log.Info("the job of a restore has ended", "cluster", cluster.String(), "outcome", result.Outcome, "why", result.Why, "error", errText(err))
+		j.changed(cluster, false)
+	}()
+	return nil
+}
+
+func errText(err error) string {
+	if err == nil {
+		return ""
+	}
+	return err.Error()
+}
+
+func (j *Jobs) job(cluster types.NamespacedName, folder *restore.Folder, w *World, m *restore.Marker) *Job {
+	job := &Job{
+		Nodes: w.Nodes, Etcd: w.Etcd, Key: w.Key, Epoch: m.Epoch, Desk: folder, Decrypt: w.Decrypt, Clock: j.o.Clock, Identity: j.o.Identity, Process: j.o.Process,
+		Log: j.o.Log.WithValues("cluster", cluster.String()), Limits: j.o.Limits, Here: Here(m.Nodes, j.o.NodeName),
+		Report: func(p Progress) { j.report(cluster, p) },
+	}
+	if w.Store != nil {
+		job.Store = w.Store
+	}
+	return job
+}
+
+// Here is the control plane whose Node has a name; empty if none has.
+func Here(nodes []restoring.Node, nodeName string) string {
+	for _, n := range nodes {
+		if nodeName != "" && n.ControlPlane() && n.NodeName == nodeName {
+			return n.Machine
 		}
+	}
+	return ""
+}
+
+func (j *Jobs) report(cluster types.NamespacedName, p Progress) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if r := j.of[cluster]; r != nil {
+		r.progress = p
 	}
 }
 
-func (j *Jobs) resume(cluster types.NamespacedName) error {
+func (j *Jobs) changed(cluster types.NamespacedName, running bool) {
+	if j.o.Changed != nil {
+		j.o.Changed(cluster, running)
+	}
+}
+
+func (r *running) ended() bool {
+	select {
+	case <-r.done:
+		return true
+	default:
+		return false
+	}
+}
+
+// State is how the cluster's job is; false if this process has had none.
+func (j *Jobs) State(cluster types.NamespacedName) (State, bool) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	r := j.of[cluster]
+	if r == nil {
+		return State{}, false
+	}
+	return State{!r.ended(), r.progress, r.result, r.err}, true
+}
+
+// Running tells whether any job is at work.
+func (j *Jobs) Running() bool {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	for _, r := range j.of {
+		if !r.ended() {
+			return true
+		}
+	}
+	return false
+}
+
+// End stops the cluster's job, and erases its folder.
+func (j *Jobs) End(ctx context.Context, cluster types.NamespacedName) error {
+	j.mu.Lock()
+	r := j.of[cluster]
+	j.mu.Unlock()
+	if r != nil {
+		r.cancel()
+		select {
+		case <-r.done:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
 	folder, err := j.Folder(cluster)
 	if err != nil {
 		return err
 	}
-	m, err := folder.Marker()
-	if errors.Is(err, restore.ErrNoMarker) {
-		return folder.Erase() // nothing was begun; what was staged is in plain
-	}
-	if err != nil {
+	if err := folder.Erase(); err != nil {
 		return err
 	}
-	a, err := keptKeys(folder)
-	if err != nil {
-		return err
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if j.of[cluster] == r {
+		delete(j.of, cluster)
 	}
-	j.o.Log.Info("a restore goes on from its folder", "cluster", cluster.String())
-	return j.run(cluster, folder, a, m)
+	return nil
 }
 
-func keepKeys(f *restore.Folder, a Access) error {
-	settings, err := json.Marshal(a.Store)
-	if err != nil {
-		return fmt.Errorf("keep the settings of the object store: %w", err)
+// Stop ends all jobs and waits for them. Each gives up its hold in the store, so that another
+// process goes on at once; the folders stay for the next one in this pod.
+func (j *Jobs) Stop() {
+	j.stop(ErrEnding)
+	j.mu.Lock()
+	var open []*running
+	for _, r := range j.of {
+		open = append(open, r)
 	}
-	if err := f.PutKey(keyBundle, a.Bundle); err != nil {
-		return err
+	j.mu.Unlock()
+	for _, r := range open {
+		<-r.done
 	}
-	return f.PutKey(keyStore, settings)
 }
 
-func keptKeys(f *restore.Folder) (a Access, err error) {
-	if a.Bundle, err = f.Key(keyBundle); err != nil {
-		return a, err
-	}
-	settings, err := f.Key(keyStore)
+// World is what a job reaches.
+type World struct {
+	Nodes   restore.Nodes
+	Etcd    restore.Etcd
+	Store   store.Store // nil without one
+	Key     *snapshot.Key
+	Decrypt func(io.Reader) (io.Reader, error)
+	Close   func() error
+}
+
+// Open reaches the cluster of a bundle, and the store.
+func Open(a Access) (*World, error) {
+	s, err := store.NewS3(a.Store)
 	if err != nil {
-		return a, err
+		return nil, err
 	}
-	if err := json.Unmarshal(settings, &a.Store); err != nil {
-		return a, fmt.Errorf("read the settings of the object store: %w", err)
+	return OpenWith(a.Bundle, s)
+}
+
+// OpenWith reaches the cluster of a bundle, with a store that is open already; nil for
+// none.
+func OpenWith(bundle []byte, s store.Store) (*World, error) {
+	secrets, err := talos.LoadBundle(bundle)
+	if err != nil {
+		return nil, err
 	}
-	return a, nil
+	key, err := snapshot.DeriveKey(bundle)
+	if err != nil {
+		return nil, err
+	}
+	reach := &restore.Talos{Bundle: secrets}
+	decrypt := func(r io.Reader) (io.Reader, error) { return snapshot.Open(r, key) }
+	return &World{Nodes: reach, Etcd: reach, Store: s, Key: key, Decrypt: decrypt, Close: reach.Close}, nil
 }

@@ -68,7 +68,7 @@ func TestTwoProcesses(t *testing.T) {
 	until(t, "the second to give way", func() bool { s, _ := second.State(quay); return !s.Running })
 	until(t, "the wipe", func() bool { return len(w.wiped()) > 0 })
 	s, _ := second.State(quay)
-	if s.Err != nil || s.Result.Outcome != restore.Lost || time.Until(s.Result.Retry) < 10*time.Minute {
+	if s.Err != nil || s.Result.Outcome != Lost || time.Until(s.Result.Retry) < 10*time.Minute {
 		t.Errorf("the second ended with %+v, %v; want Lost until the hold ends", s.Result, s.Err)
 	}
 	if got := w.wiped(); !slices.Equal(got, []string{"first"}) {
@@ -90,18 +90,18 @@ func TestTwoProcesses(t *testing.T) {
 func TestFolderOfALostRestoreIsErased(t *testing.T) {
 	for _, c := range []struct {
 		label string
-		lose  func(w *world, m *restore.Marker)
+		lose  func(w *site, m *restore.Marker)
 		stays bool
 	}{
-		{"taken over", func(w *world, m *restore.Marker) { w.taken() }, false},
-		{"over, and the backup is there", func(w *world, _ *restore.Marker) { w.gone(restore.MarkerName, restore.PinnedName); w.puts(shot) }, false},
-		{"over, and etcd is the recovered one", func(w *world, _ *restore.Marker) {
+		{"taken over", func(w *site, m *restore.Marker) { w.taken() }, false},
+		{"over, and the backup is there", func(w *site, _ *restore.Marker) { w.gone(restore.MarkerName, restore.PinnedName); w.puts(shot) }, false},
+		{"over, and etcd is the recovered one", func(w *site, _ *restore.Marker) {
 			w.gone(restore.MarkerName, restore.PinnedName)
-			w.revision = floor
+			w.revision = siteFloor
 		}, false},
-		{"a store that has lost everything", func(w *world, _ *restore.Marker) {
+		{"a store that has lost everything", func(w *site, _ *restore.Marker) {
 			w.gone(restore.MarkerName, restore.PinnedName)
-			w.revision = floor - 1
+			w.revision = siteFloor - 1
 		}, true},
 	} {
 		w := newWorld(t)
@@ -116,7 +116,7 @@ func TestFolderOfALostRestoreIsErased(t *testing.T) {
 		next := w.begins("second", p.dir)
 		next.Resume()
 		until(t, c.label+": the job to end", func() bool { s, known := next.State(quay); return known && !s.Running })
-		if s, _ := next.State(quay); s.Result.Outcome != restore.Lost || s.Err != nil {
+		if s, _ := next.State(quay); s.Result.Outcome != Lost || s.Err != nil {
 			t.Errorf("%s: %+v, %v", c.label, s.Result, s.Err)
 		}
 		if left := next.plain(t); slices.Contains(left, "snapshot.db") != c.stays || slices.Contains(left, "bundle") != c.stays {
@@ -126,7 +126,7 @@ func TestFolderOfALostRestoreIsErased(t *testing.T) {
 }
 
 // taken has another process own the restore.
-func (w *world) taken() {
+func (w *site) taken() {
 	w.t.Helper()
 	markers := restore.Markers{Store: w.at, Key: quayKey}
 	m, version, err := markers.Load(w.t.Context())
@@ -139,7 +139,7 @@ func (w *world) taken() {
 	}
 }
 
-func (w *world) gone(names ...string) {
+func (w *site) gone(names ...string) {
 	w.t.Helper()
 	for _, name := range names {
 		if err := w.at.Delete(w.t.Context(), name); err != nil {

@@ -3,165 +3,213 @@ package running
 import (
 	"context"
 	"errors"
+	"fmt"
+	"runtime/debug"
+	"time"
 
-	"k8s.io/apimachinery/pkg/types"
-
+	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard/restoring"
+	"github.com/quorate/quorate/internal/pause"
 	"github.com/quorate/quorate/internal/restore"
 )
 
-// errStopped: this process is on its way out.
-var errStopped = errors.New("no job is started any more: the process ends")
+// errLost: the restore is another process's, or over.
+var errLost = errors.New("the restore is not this process's any more")
 
-func (j *Jobs) run(cluster types.NamespacedName, folder *restore.Folder, a Access, m *restore.Marker) error {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	if j.ctx.Err() != nil {
-		return errStopped
+// ErrEnding is the cause that ends the context of a job whose process was told to end. The
+// job gives its hold up then, so that nobody waits for a process that is gone.
+var ErrEnding = errors.New("this process is told to end")
+
+// run is one run of a job.
+type run struct {
+	*Job
+	hold
+	// begun is set once the marker is known.
+	begun    bool
+	identity string
+	// source says where the snapshot that was verified is.
+	source source
+	// refusals count answers without a code in a row.
+	refusals map[restoring.Kind]int
+	pause    time.Duration
+	told     string
+}
+
+// guarded turns a panic into a final failure.
+func (r *run) guarded(ctx context.Context) (result Result, err error) {
+	defer func() {
+		if p := recover(); p != nil {
+			r.Log.Error(fmt.Errorf("%v", p), "the job of the restore panicked", "stack", string(debug.Stack()))
+			result, err = r.panicked(ctx, p)
+		}
+	}()
+	if result, err := r.begin(ctx); err != nil || result.Outcome != "" {
+		return result, err
 	}
-	if r := j.of[cluster]; r != nil && !r.ended() {
-		return nil
+	r.begun = true
+	return r.loop(ctx)
+}
+
+func (r *run) panicked(ctx context.Context, p any) (result Result, err error) {
+	if !r.begun {
+		return Result{}, fmt.Errorf("begin the job of the restore: it panicked: %v", p)
 	}
-	world, err := j.o.Open(a)
+	defer func() { // the folder or the store may be what panics
+		if again := recover(); again != nil {
+			result, err = r.result(Paused, r.marker.Failure), nil
+		}
+	}()
+	r.marker.Failure = failure(r.marker, fmt.Sprintf("The job of the restore panicked: %v.", p))
+	return r.end(ctx)
+}
+
+func (r *run) loop(ctx context.Context) (Result, error) {
+	for {
+		err := r.pass(ctx)
+		switch {
+		case errors.Is(err, errLost):
+			return r.result(Lost, err.Error()), nil
+		case ctx.Err() != nil:
+			return r.result("", ""), ctx.Err()
+		case r.marker.Failure != "" || r.marker.Done:
+			return r.end(ctx)
+		}
+		if err := pause.For(ctx, r.pause); err != nil {
+			return r.result("", ""), err
+		}
+	}
+}
+
+// pass is one look, one decision, and its acts.
+func (r *run) pass(ctx context.Context) error {
+	if err := r.keepHold(ctx); err != nil {
+		return r.noteObstacle(err)
+	}
+	decision, err := r.settle(ctx)
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	if err != nil {
+		return r.noteObstacle(err)
+	}
+	before := r.marker.StateWithFloor()
+	r.marker.State = decision.State
+	r.marker.Failure = failure(r.marker, decision.State.Failure)
+	r.reportNote(decision.Note)
+	must := len(decision.Acts) > 0 || decision.State.Step != before.Step || r.marker.Failure != "" || r.marker.Done
+	if err := r.save(ctx, must); err != nil {
+		r.marker.State = before
+		return r.noteObstacle(err)
+	}
+	return r.carryOut(ctx, before, decision)
+}
+
+// keepHold renews the hold when that is due, and saves the new expiry in the folder.
+func (r *run) keepHold(ctx context.Context) error {
+	longer, err := r.renew(ctx)
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithCancel(j.ctx)
-	r := &running{cancel: cancel, done: make(chan struct{})}
-	j.of[cluster] = r
-	job := j.job(cluster, folder, world, m)
-	j.changed(cluster, true)
-	go func() {
-		defer cancel()
-		result, err := job.Run(ctx)
-		if kept := j.leave(world, folder, result); kept != nil {
-			j.o.Log.Error(kept, "the folder of a restore that is not this process's any more stays, with the snapshot in plain", "cluster", cluster.String())
-		}
-		err = errors.Join(err, world.Close())
-		j.mu.Lock()
-		r.result, r.err = result, err
-		close(r.done)
-		j.mu.Unlock()
-		j.o.Log.Info("the job of a restore has ended", "cluster", cluster.String(), "outcome", result.Outcome, "why", result.Why, "error", errText(err))
-		j.changed(cluster, false)
-	}()
+	if longer {
+		r.keepFolder()
+	}
 	return nil
 }
 
-func errText(err error) string {
-	if err == nil {
+// settle decides, and looks again where the decision needs it, or where the snapshot had
+// to be brought here first.
+func (r *run) settle(ctx context.Context) (restoring.Decision, error) {
+	decision := r.decide(ctx)
+	if needsSnapshot(decision) && r.source == nowhere {
+		if err := r.stage(ctx); err != nil {
+			return decision, err
+		}
+		decision = r.decide(ctx)
+	}
+	if decision.Confirm {
+		if again := r.decide(ctx); !again.Confirm {
+			decision = again
+		}
+	}
+	return decision, nil
+}
+
+func (r *run) decide(ctx context.Context) restoring.Decision {
+	seen := r.observe(ctx)
+	return restoring.Next(r.marker.StateWithFloor(), seen, r.Clock.Now(), r.Limits.Limits)
+}
+
+// noteObstacle reports what stands in the way, and pauses the restore if it has taken too long.
+// It fails only if the hold is lost.
+func (r *run) noteObstacle(err error) error {
+	if errors.Is(err, errLost) {
+		return err
+	}
+	what := restoring.Overdue(r.marker.StateWithFloor(), err.Error(), r.Clock.Now(), r.Limits.Limits)
+	if errors.Is(err, errDamaged) {
+		what = err.Error()
+	}
+	r.marker.Failure = failure(r.marker, what)
+	r.reportNote(err.Error())
+	r.backOff()
+	return nil
+}
+
+func (r *run) backOff() { r.pause = min(max(2*r.pause, r.Limits.Poll), maxPause) }
+
+// pollInterval is the pause between two looks where all goes well.
+func (r *run) pollInterval() time.Duration {
+	if r.marker.Step == v1alpha1.StepRejoining {
+		return r.Limits.Poll
+	}
+	return r.Limits.Poll / hurry
+}
+
+// end saves how the job ended, and waits a limited time for a store that is away.
+func (r *run) end(ctx context.Context) (Result, error) {
+	outcome, why := Done, ""
+	if r.marker.Failure != "" {
+		outcome, why = Paused, r.marker.Failure
+	}
+	r.reportNote(r.marker.LastNote)
+	giveUp := r.Clock.Now().Add(tellLimit)
+	for r.behind || r.saved != stableText(*r.marker) {
+		err := r.save(ctx, true)
+		switch {
+		case errors.Is(err, errLost):
+			return r.result(Lost, err.Error()), nil
+		case err == nil && !r.behind, r.Store == nil, !r.Clock.Now().Before(giveUp):
+			return r.result(outcome, why), nil
+		}
+		r.backOff()
+		if err := pause.For(ctx, r.pause); err != nil {
+			return r.result(outcome, why), err
+		}
+	}
+	return r.result(outcome, why), nil
+}
+
+func (r *run) result(o Outcome, why string) Result {
+	return Result{Outcome: o, Marker: *r.marker, Why: why}
+}
+
+// failure adds the way out to what went wrong.
+func failure(m *restore.Marker, what string) string {
+	if what == "" {
 		return ""
 	}
-	return err.Error()
+	way := restoring.Recovery{Snapshot: m.Snapshot.Name, Nodes: m.Endpoints()}
+	return what + " See to the cause, then go on from here with: " + way.Command()
 }
 
-func (j *Jobs) job(cluster types.NamespacedName, folder *restore.Folder, w *World, m *restore.Marker) *restore.Job {
-	job := &restore.Job{
-		Nodes: w.Nodes, Etcd: w.Etcd, Key: w.Key, Epoch: m.Epoch, Desk: folder, Decrypt: w.Decrypt, Clock: j.o.Clock, Identity: j.o.Identity, Process: j.o.Process,
-		Log: j.o.Log.WithValues("cluster", cluster.String()), Limits: j.o.Limits, Here: Here(m.Nodes, j.o.NodeName),
-		Report: func(p restore.Progress) { j.report(cluster, p) },
-	}
-	if w.Store != nil {
-		job.Store = w.Store
-	}
-	return job
-}
-
-// Here is the control plane whose Node has a name; empty if none has.
-func Here(nodes []restoring.Node, nodeName string) string {
-	for _, n := range nodes {
-		if nodeName != "" && n.ControlPlane() && n.NodeName == nodeName {
-			return n.Machine
+// reportNote keeps and reports what is done or waited for.
+func (r *run) reportNote(note string) {
+	r.marker.LastNote = note
+	if told := string(r.marker.Step) + note + r.marker.Failure; told != r.told {
+		r.told = told
+		r.Log.Info("restore", "step", r.marker.Step, "note", note, "failure", r.marker.Failure)
+		if r.Report != nil {
+			r.Report(Progress{r.Clock.Now(), r.marker.Step, note, r.marker.ExtraWipes})
 		}
-	}
-	return ""
-}
-
-func (j *Jobs) report(cluster types.NamespacedName, p restore.Progress) {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	if r := j.of[cluster]; r != nil {
-		r.progress = p
-	}
-}
-
-func (j *Jobs) changed(cluster types.NamespacedName, running bool) {
-	if j.o.Changed != nil {
-		j.o.Changed(cluster, running)
-	}
-}
-
-func (r *running) ended() bool {
-	select {
-	case <-r.done:
-		return true
-	default:
-		return false
-	}
-}
-
-// State is how the cluster's job is; false if this process has had none.
-func (j *Jobs) State(cluster types.NamespacedName) (State, bool) {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	r := j.of[cluster]
-	if r == nil {
-		return State{}, false
-	}
-	return State{!r.ended(), r.progress, r.result, r.err}, true
-}
-
-// Running tells whether any job is at work.
-func (j *Jobs) Running() bool {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	for _, r := range j.of {
-		if !r.ended() {
-			return true
-		}
-	}
-	return false
-}
-
-// End stops the cluster's job, and erases its folder.
-func (j *Jobs) End(ctx context.Context, cluster types.NamespacedName) error {
-	j.mu.Lock()
-	r := j.of[cluster]
-	j.mu.Unlock()
-	if r != nil {
-		r.cancel()
-		select {
-		case <-r.done:
-		case <-ctx.Done():
-			return ctx.Err()
-		}
-	}
-	folder, err := j.Folder(cluster)
-	if err != nil {
-		return err
-	}
-	if err := folder.Erase(); err != nil {
-		return err
-	}
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	if j.of[cluster] == r {
-		delete(j.of, cluster)
-	}
-	return nil
-}
-
-// Stop ends all jobs and waits for them. Each gives up its hold in the store, so that another
-// process goes on at once; the folders stay for the next one in this pod.
-func (j *Jobs) Stop() {
-	j.stop(restore.ErrEnding)
-	j.mu.Lock()
-	var open []*running
-	for _, r := range j.of {
-		open = append(open, r)
-	}
-	j.mu.Unlock()
-	for _, r := range open {
-		<-r.done
 	}
 }

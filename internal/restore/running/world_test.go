@@ -1,207 +1,208 @@
 package running
 
 import (
-	"context"
-	"errors"
-	"io"
-	"os"
-	"path/filepath"
-	"strings"
+	"fmt"
+	"slices"
 	"sync"
-	"testing"
 	"time"
 
-	"github.com/go-logr/logr"
-	"k8s.io/apimachinery/pkg/types"
-	"k8s.io/utils/clock"
-
 	"github.com/quorate/quorate/api/v1alpha1"
-	"github.com/quorate/quorate/guard"
-	"github.com/quorate/quorate/guard/restoring"
 	"github.com/quorate/quorate/internal/restore"
-	"github.com/quorate/quorate/internal/snapshot/sample"
-	"github.com/quorate/quorate/internal/store"
 )
+
+// world is a cluster of Talos nodes with etcd as a model, in virtual time. It moves on
+// when it is asked for something, event by event in their order, and judges each event
+// by what must never be.
+type world struct {
+	mu    sync.Mutex
+	nodes []*machine
+	at    time.Time
+	store *shelf
+	// lineages are all etcds that ever were: the first is the old one.
+	lineages []*lineage
+	faults   []string // what must never be, and was
+	lastID   uint64
+	// mismatch is how many recoveries end with a hash that does not match.
+	mismatch int
+	alarms   []string
+	wipes    int
+	// unstarted are learners that were added and never started, by their IDs.
+	unstarted map[uint64]bool
+}
+
+// lineage is an etcd: members, and whether it came of the snapshot.
+type lineage struct {
+	name      string
+	recovered bool
+	revision  int64
+	members   []*member
+}
+
+type member struct {
+	id      uint64
+	node    *machine
+	learner bool
+}
+
+// machine is a node: a control plane, or a worker.
+type machine struct {
+	name, address string
+	role          v1alpha1.MachineRole
+	boot          int
+	upAt          time.Time
+	// data is the etcd that the data directory is of; junk is data without any.
+	data *lineage
+	junk bool
+	id   uint64
+	// wipeAt, recoverAt and promoteAt are to come.
+	wipeAt, recoverAt, promoteAt, joinAt time.Time
+	// resetAfter is the time until a wipe acts, rebootFor that of a reboot.
+	resetAfter, rebootFor time.Duration
+	uploaded              []byte
+	idle                  bool // it has left, and etcd is stopped until a reboot
+	kubelets              int
+	silent                bool // it never answers
+	deaf                  bool // it answers a reset and does nothing
+	shut                  bool // nobody gets to its etcd
+	falters               int  // how often it loses its power between being added and its start
+	onDown                func()
+	// says are the answers to calls of a name, one after the other; nil is a call that acts.
+	says map[string][]error
+}
 
 const (
-	shot  = "etcd-20300102T150405Z.snapshot.age"
-	floor = 1_000_000_000
+	stepJoin    = 3 * time.Second
+	stepPromote = 9 * time.Second
+	stepRecover = 4 * time.Second
+	stepReady   = 2 * time.Second
+	oldRevision = 5000
+	floor       = 1_000_000_000
 )
 
-var quay = types.NamespacedName{Namespace: "default", Name: "quay"}
-
-// world is a store in a folder and one control plane, which has etcd data for ever.
-type world struct {
-	t  *testing.T
-	at store.Store
-
-	mu       sync.Mutex
-	resets   []string // who asked for them
-	silent   bool
-	revision int64 // of etcd; 0 while it does not answer
+// never notes what must never be.
+func (w *world) never(format string, args ...any) {
+	w.faults = append(w.faults, fmt.Sprintf(format, args...))
 }
 
-func newWorld(t *testing.T) *world {
-	t.Helper()
-	at, err := store.NewFolder(t.TempDir())
-	if err != nil {
-		t.Fatal(err)
+func (w *world) node(name string) *machine {
+	i := slices.IndexFunc(w.nodes, func(n *machine) bool { return n.name == name || n.address == name })
+	if i < 0 {
+		return nil
 	}
-	return &world{t: t, at: at}
+	return w.nodes[i]
 }
 
-// node is the control plane as a process sees it.
-type node struct {
-	restore.NodeClient // what is not asked here, nor of etcd
-	restore.Etcd
-	w  *world
-	by string
-}
-
-var errSilent = errors.New("no answer from the node")
-
-func (n node) Node(string) (restore.NodeClient, error) { return n, nil }
-
-func (n node) BootID(context.Context) (string, error) {
-	n.w.mu.Lock()
-	defer n.w.mu.Unlock()
-	if n.w.silent {
-		return "", errSilent
-	}
-	return "boot-1", nil
-}
-
-func (n node) HasEtcdData(context.Context) (bool, error)           { return true, nil }
-func (n node) Members(context.Context) (m []guard.Member, _ error) { return m, nil }
-
-func (n node) Reset(context.Context, []string) error {
-	n.w.mu.Lock()
-	defer n.w.mu.Unlock()
-	n.w.resets = append(n.w.resets, n.by)
-	return nil
-}
-
-func (n node) Probe(context.Context, string) (p restore.Probe, err error) {
-	n.w.mu.Lock()
-	defer n.w.mu.Unlock()
-	if p.Revision = n.w.revision; p.Revision == 0 {
-		err = errSilent
-	}
-	return p, err
-}
-
-func (w *world) wiped() []string {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return append([]string(nil), w.resets...)
-}
-
-// process is one with folders of its own.
-type process struct {
-	*Jobs
-	dir     string
-	mu      sync.Mutex
-	changes []bool
-	opened  []Access
-}
-
-var quayKey = sample.Key("quay")
-
-// begins makes a process, in the folders of another one or in new ones.
-func (w *world) begins(name, dir string) *process {
-	w.t.Helper()
-	if dir == "" {
-		dir = w.t.TempDir()
-	}
-	p := &process{dir: dir}
-	jobs, err := New(Options{
-		Dir: filepath.Join(dir, "jobs"), KeysDir: filepath.Join(dir, "keys"), Identity: name, Clock: clock.RealClock{}, Log: logr.Discard(),
-		Limits: restore.Limits{Poll: 10 * time.Millisecond},
-		Open: func(a Access) (*World, error) {
-			p.mu.Lock()
-			defer p.mu.Unlock()
-			p.opened = append(p.opened, a)
-			n := node{w: w, by: name}
-			return &World{Nodes: n, Etcd: n, Store: w.at, Key: quayKey, Decrypt: func(r io.Reader) (io.Reader, error) { return r, nil }, Close: func() error { return nil }}, nil
-		},
-		Changed: func(_ types.NamespacedName, running bool) {
-			p.mu.Lock()
-			defer p.mu.Unlock()
-			p.changes = append(p.changes, running)
-		},
-	})
-	if err != nil {
-		w.t.Fatal(err)
-	}
-	p.Jobs = jobs
-	w.t.Cleanup(jobs.Stop)
-	return p
-}
-
-// orders has a restore prepared in a process: what is staged, its marker and the store's.
-func (w *world) orders(p *process) *restore.Marker {
-	w.t.Helper()
-	folder, err := p.Folder(quay)
-	if err != nil {
-		w.t.Fatal(err)
-	}
-	identity, err := folder.Identity()
-	if err != nil {
-		w.t.Fatal(err)
-	}
-	const plain, sum = "plaintext", "96d62e2abd3e42de5f50330fb8efc4c5599835278077b21e9aa0b33c1df07a1c"
-	if err := folder.Stage(strings.NewReader(plain)); err != nil {
-		w.t.Fatal(err)
-	}
+// advance plays all that happens until now.
+func (w *world) advance() {
 	now := time.Now()
-	m := &restore.Marker{
-		Schema: restore.Schema, Fence: 1, Owner: restore.Owner{Identity: identity, Expires: now.Add(restore.DefaultHold)}, Cluster: "quay",
-		Snapshot: restore.Snapshot{Name: shot}, Pinned: restore.Pinned{PlainSum: sum, Floor: floor}, StartedAt: now, Epoch: 7,
-		State: restoring.State{Step: v1alpha1.StepWiping, Since: now, Nodes: []restoring.Node{{Machine: "cp-1", NodeName: "cp-1", Address: "192.0.2.1", Role: v1alpha1.MachineControlPlane}}, Target: "cp-1"},
-	}
-	if err := folder.SaveMarker(m); err != nil {
-		w.t.Fatal(err)
-	}
-	w.puts(restore.PinnedName)
-	if _, err := (restore.Markers{Store: w.at, Key: quayKey}).Create(w.t.Context(), m); err != nil {
-		w.t.Fatal(err)
-	}
-	return m
-}
-
-func (w *world) puts(name string) {
-	w.t.Helper()
-	if _, err := w.at.Put(w.t.Context(), name, strings.NewReader("plaintext")); err != nil {
-		w.t.Fatal(err)
-	}
-}
-
-// plain are the files of a process's folders, but for those that say whose they are.
-func (p *process) plain(t *testing.T) (out []string) {
-	t.Helper()
-	err := filepath.WalkDir(p.dir, func(path string, d os.DirEntry, err error) error {
-		if err == nil && !d.IsDir() {
-			out = append(out, filepath.Base(path))
+	for {
+		n, at, event := w.first(now)
+		if n == nil {
+			break
 		}
-		return err
-	})
-	if err != nil {
-		t.Fatal(err)
+		w.at = at
+		event(n)
+		w.failIfFinal()
 	}
-	return out
+	w.at = now
 }
 
-// until waits for a condition, and says what was missing.
-func until(t *testing.T, what string, is func() bool) {
-	t.Helper()
-	deadline := time.After(20 * time.Second)
-	tick := time.NewTicker(5 * time.Millisecond)
-	defer tick.Stop()
-	for !is() {
-		select {
-		case <-deadline:
-			t.Fatalf("waited 20s for %s", what)
-		case <-tick.C:
+// first is the earliest event until now.
+func (w *world) first(now time.Time) (who *machine, when time.Time, what func(*machine)) {
+	for _, n := range w.nodes {
+		for _, e := range []struct {
+			at time.Time
+			do func(*machine)
+		}{{n.wipeAt, w.wiped}, {n.recoverAt, w.recovers}, {n.promoteAt, w.promotes}, {n.joinAt, w.joins}} {
+			if !e.at.IsZero() && !e.at.After(now) && (who == nil || e.at.Before(when)) {
+				who, when, what = n, e.at, e.do
+			}
 		}
+	}
+	return who, when, what
+}
+
+func (n *machine) up(at time.Time) bool { return !n.silent && !at.Before(n.upAt) }
+
+// wiped: the data is erased and the node reboots.
+func (w *world) wiped(n *machine) {
+	if !w.store.whole(restore.PinnedName) && !slices.ContainsFunc(w.store.desks, (*shelfDesk).whole) {
+		w.never("%s is wiped and no verified snapshot is at hand", n.name)
+	}
+	w.wipes++
+	n.data, n.junk, n.uploaded = nil, false, nil
+	w.reboots(n, n.rebootFor)
+}
+
+func (w *world) reboots(n *machine, down time.Duration) {
+	n.boot++
+	n.upAt = w.at.Add(down)
+	n.wipeAt, n.recoverAt, n.promoteAt, n.idle = time.Time{}, time.Time{}, time.Time{}, false
+	n.joinAt = n.upAt.Add(stepJoin)
+	if n.onDown != nil {
+		n.onDown()
+	}
+}
+
+// recovers: what was uploaded becomes an etcd of one member, if it is what it should be.
+func (w *world) recovers(n *machine) {
+	n.recoverAt = time.Time{}
+	switch {
+	case n.data != nil || n.junk:
+	case w.mismatch > 0 || string(n.uploaded) != plaintext:
+		w.mismatch--
+		n.junk, n.uploaded = true, nil
+	default:
+		w.lastID++
+		l := &lineage{name: fmt.Sprintf("recovered %d", len(w.lineages)), recovered: true, revision: floor}
+		l.members = []*member{{w.lastID, n, false}}
+		n.data, n.id, n.uploaded = l, w.lastID, nil
+		w.lineages = append(w.lineages, l)
+	}
+}
+
+// recovered has a node be the recovered etcd's only member.
+func (w *world) recovered(name string) {
+	n := w.node(name)
+	l := &lineage{name: "recovered", recovered: true, revision: floor + 7, members: []*member{{1, n, false}}}
+	w.lineages = append(w.lineages, l)
+	n.data, n.id = l, 1
+}
+
+// joins: an empty node takes its old member out of whichever etcd answers, by its name, and
+// comes as a learner. One that never started has no name.
+func (w *world) joins(n *machine) {
+	n.joinAt = time.Time{}
+	if n.role == v1alpha1.MachineWorker || n.data != nil || n.junk || n.idle || !n.recoverAt.IsZero() {
+		return
+	}
+	n.joinAt = w.at.Add(stepJoin)
+	for _, l := range w.lineages {
+		if !w.alive(l) || slices.ContainsFunc(l.members, func(m *member) bool { return m.learner && (m.node != n || w.unstarted[m.id]) }) {
+			continue
+		}
+		l.members = slices.DeleteFunc(l.members, func(m *member) bool { return m.node == n })
+		w.lastID++
+		l.members = append(l.members, &member{w.lastID, n, true})
+		if n.falters > 0 {
+			n.falters--
+			w.unstarted[w.lastID] = true
+			w.reboots(n, n.rebootFor)
+			return
+		}
+		n.data, n.id, n.joinAt, n.promoteAt = l, w.lastID, time.Time{}, w.at.Add(stepPromote)
+		return
+	}
+}
+
+func (w *world) promotes(n *machine) {
+	n.promoteAt = time.Time{}
+	if n.data == nil || !w.alive(n.data) {
+		n.promoteAt = w.at.Add(stepPromote)
+		return
+	}
+	if m := n.member(); m != nil {
+		m.learner = false
+		n.data.revision++
 	}
 }

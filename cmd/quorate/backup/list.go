@@ -1,0 +1,123 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"text/tabwriter"
+	"time"
+
+	"github.com/spf13/cobra"
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/duration"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/cmd/quorate/cli"
+	"github.com/quorate/quorate/internal/operate"
+)
+
+func newListCommand(o *options) *cobra.Command {
+	all := false
+	cmd := &cobra.Command{
+		Use:   "list [BACKUP]",
+		Short: "List whole snapshots, the newest first",
+		Example: `  quorate backup list -n factory
+  quorate backup list hourly -n factory -o json | jq -r '.[0].name'`,
+		Args: cli.UsageArgs(cobra.MaximumNArgs(1)),
+		RunE: func(cmd *cobra.Command, args []string) error { return o.list(cmd, args, all) },
+	}
+	cmd.Flags().BoolVarP(&all, "all-namespaces", "A", false, "list those of all namespaces")
+	o.addFlags(cmd)
+	return cmd
+}
+
+func (o *options) list(cmd *cobra.Command, args []string, all bool) error {
+	if all && len(args) > 0 {
+		return cli.UsageError(fmt.Errorf("a name and --all-namespaces exclude each other"))
+	}
+	namespace, err := o.connect()
+	if err != nil {
+		return err
+	}
+	backups, err := o.backups(cmd.Context(), namespace, args, all)
+	if err != nil {
+		return err
+	}
+	found := operate.Snapshots(backups...)
+	for _, b := range backups {
+		tellAltered(cmd.ErrOrStderr(), &b)
+	}
+	if o.output != "table" {
+		return cli.PrintData(cmd.OutOrStdout(), found, o.output)
+	}
+	if len(backups) == 0 {
+		where := "namespace " + namespace + ". Try -n or -A."
+		if all {
+			where = "any namespace."
+		}
+		fmt.Fprintln(cmd.ErrOrStderr(), "There is no TalosEtcdBackup in "+where)
+		return nil
+	}
+	if len(found) == 0 {
+		fmt.Fprintln(cmd.ErrOrStderr(), "No snapshots. kubectl describe talosetcdbackups says what they wait for.")
+		return nil
+	}
+	return writeSnapshots(cmd.OutOrStdout(), found, o.now())
+}
+
+// tellAltered says what others did to the snapshots in the store.
+func tellAltered(w io.Writer, b *v1alpha1.TalosEtcdBackup) {
+	for _, kind := range []string{v1alpha1.ConditionSnapshotsUnproved, v1alpha1.ConditionMarkerUnproved, v1alpha1.ConditionSnapshotsVanished} {
+		if c := meta.FindStatusCondition(b.Status.Conditions, kind); c != nil && c.Status == metav1.ConditionTrue {
+			fmt.Fprintf(w, "%s/%s: %s\n", b.Namespace, b.Name, c.Message)
+		}
+	}
+}
+
+func (o *options) backups(ctx context.Context, namespace string, args []string, all bool) ([]v1alpha1.TalosEtcdBackup, error) {
+	if len(args) > 0 {
+		b, err := o.get(ctx, namespace, args[0])
+		if err != nil {
+			return nil, err
+		}
+		return []v1alpha1.TalosEtcdBackup{*b}, nil
+	}
+	if all {
+		namespace = ""
+	}
+	ctx, cancel := context.WithTimeout(ctx, operate.RequestTimeout)
+	defer cancel()
+	var list v1alpha1.TalosEtcdBackupList
+	if err := o.client.List(ctx, &list, client.InNamespace(namespace)); err != nil {
+		return nil, fmt.Errorf("list the TalosEtcdBackups: %w", operate.WithoutAPI(err))
+	}
+	return list.Items, nil
+}
+
+func writeSnapshots(w io.Writer, found []operate.Snapshot, now time.Time) error {
+	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(t, "BACKUP\tCLUSTER\tSNAPSHOT\tAGE\tBYTES\tREVISION\tVERIFIED\tUNDO OF\tSIGNED")
+	for _, s := range found {
+		verified := "never"
+		if s.Verified != nil {
+			verified = duration.HumanDuration(now.Sub(s.Verified.Time)) + " ago"
+		}
+		undoOf := cmp.Or(s.UndoOf, "-")
+		if s.WithoutQuorum {
+			undoOf += " (etcd had no quorum: it may lack the last writes)"
+		}
+		signed := "yes"
+		if !s.Signed {
+			signed = "no"
+		}
+		fmt.Fprintf(t, "%s/%s\t%s\t%s\t%s\t%d\t%d\t%s\t%s\t%s\n", s.Namespace, s.Backup, s.Cluster, s.Name,
+			duration.HumanDuration(now.Sub(s.Time.Time)), s.Size, s.Revision, verified, undoOf, signed)
+	}
+	if err := t.Flush(); err != nil {
+		return fmt.Errorf("write the table: %w", err)
+	}
+	return nil
+}

@@ -1,0 +1,120 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/spf13/cobra"
+	"k8s.io/apimachinery/pkg/api/meta"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/cmd/quorate/cli"
+	"github.com/quorate/quorate/internal/operate"
+)
+
+// lookEvery is how often a request is looked at while one waits for it.
+const lookEvery = time.Second
+
+// stalledLooks is for how many looks in a row a backup may be stalled: the controller may not have
+// seen yet that the cause is mended.
+const stalledLooks = 15
+
+var errStalled = errors.New("no snapshot is taken before that is mended; it stays asked for")
+
+var errNotTaken = errors.New("the snapshot was not taken in time; it is still asked for")
+
+func newNowCommand(o *options) *cobra.Command {
+	wait, timeout := true, 15*time.Minute
+	cmd := &cobra.Command{
+		Use:   "now BACKUP",
+		Short: "Take a snapshot now, and wait until it is proved",
+		Long: `Take a snapshot now, and wait until it is proved.
+
+The controller takes it, as it takes those of the schedule. What it waits for is told
+on standard error.
+
+Exit codes: 0 taken and proved, or asked for with --wait=false; 1 not in time, or a
+person has to help; 2 usage.`,
+		Example: `  quorate backup now hourly -n factory`,
+		Args:    cli.UsageArgs(cobra.ExactArgs(1)),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return o.takeNow(cmd, args[0], wait, timeout)
+		},
+	}
+	cmd.Flags().BoolVar(&wait, "wait", wait, "wait until it is proved")
+	cmd.Flags().DurationVar(&timeout, "timeout", timeout, "how long to wait")
+	o.addFlags(cmd)
+	return cmd
+}
+
+func (o *options) takeNow(cmd *cobra.Command, name string, wait bool, timeout time.Duration) error {
+	namespace, err := o.connect()
+	if err != nil {
+		return err
+	}
+	b, err := o.get(cmd.Context(), namespace, name)
+	if err != nil {
+		return err
+	}
+	take, asked := operate.TakeBackup(b, o.now())
+	if err := take.Send(cmd.Context(), o.client); err != nil {
+		return fmt.Errorf("ask for a snapshot: %w", err)
+	}
+	if !wait {
+		fmt.Fprintf(cmd.ErrOrStderr(), "Asked for a snapshot of cluster %s.\n", b.Spec.ClusterRef.Name)
+		return nil
+	}
+	b, err = o.await(cmd.Context(), cmd.ErrOrStderr(), b, asked, timeout)
+	if err != nil {
+		return err
+	}
+	if len(b.Status.Snapshots) == 0 {
+		return errNotTaken
+	}
+	taken := operate.Snapshots(*b)[:1]
+	if o.output != "table" {
+		return cli.PrintData(cmd.OutOrStdout(), taken[0], o.output)
+	}
+	return writeSnapshots(cmd.OutOrStdout(), taken, o.now())
+}
+
+// await looks until the request is echoed, and tells what it waits for when that changes.
+func (o *options) await(ctx context.Context, progress io.Writer, b *v1alpha1.TalosEtcdBackup, asked string, timeout time.Duration) (*v1alpha1.TalosEtcdBackup, error) {
+	// Not the context's deadline: the client would refuse the last request in words of its own.
+	told, stalled, over := "", 0, time.After(timeout)
+	every := time.NewTicker(lookEvery)
+	defer every.Stop()
+	for {
+		now, err := o.get(ctx, b.Namespace, b.Name)
+		if err != nil && ctx.Err() == nil {
+			return nil, err
+		}
+		if err == nil && now.Status.ObservedBackupRequest == asked {
+			return now, nil
+		}
+		if text := operate.BackupWaits(now); err == nil && text != told {
+			fmt.Fprintln(progress, text)
+			told = text
+		}
+		if stalled++; err != nil || !isStalled(now) {
+			stalled = 0
+		} else if stalled == stalledLooks {
+			return nil, errStalled
+		}
+		select {
+		case <-every.C:
+		case <-over:
+			return nil, errNotTaken
+		case <-ctx.Done():
+			return nil, errors.New("interrupted; the snapshot is still asked for")
+		}
+	}
+}
+
+// isStalled reports whether a backup waits for a person, and no attempt is being made.
+func isStalled(b *v1alpha1.TalosEtcdBackup) bool {
+	return meta.IsStatusConditionTrue(b.Status.Conditions, v1alpha1.ConditionStalled) && !meta.IsStatusConditionTrue(b.Status.Conditions, v1alpha1.ConditionReconciling)
+}

@@ -1,0 +1,58 @@
+package cli
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"golang.org/x/term"
+	"sigs.k8s.io/yaml"
+
+	"github.com/quorate/quorate/internal/screen"
+)
+
+// ListFormats are the values of -o for most commands.
+var ListFormats = []string{"table", "json", "yaml"}
+
+// PrintData writes a value as JSON or YAML.
+func PrintData(w io.Writer, value any, output string) error {
+	var buffer bytes.Buffer
+	encoder := json.NewEncoder(&buffer)
+	encoder.SetEscapeHTML(false)
+	encoder.SetIndent("", "  ")
+	err := encoder.Encode(value)
+	data := screen.JSON(buffer.Bytes())
+	if err == nil && output == "yaml" {
+		data, err = yaml.JSONToYAML(data)
+	}
+	if err != nil {
+		return fmt.Errorf("encode the output: %w", err)
+	}
+	_, err = screen.Bare(w).Write(data)
+	return err
+}
+
+// AddOutputFlag adds -o with the formats that the command knows, the first one
+// being the default.
+func AddOutputFlag(cmd *cobra.Command, output *string, formats []string) {
+	cmd.Flags().StringVarP(output, "output", "o", formats[0], "one of "+strings.Join(formats, ", "))
+	_ = cmd.RegisterFlagCompletionFunc("output", cobra.FixedCompletions(formats, cobra.ShellCompDirectiveNoFileComp))
+}
+
+// CheckOutput refuses a value of -o that the command does not know.
+func CheckOutput(output string, formats []string) error {
+	if slices.Contains(formats, output) {
+		return nil
+	}
+	return UsageError(fmt.Errorf("unknown output %q; want one of %s", output, strings.Join(formats, ", ")))
+}
+
+// IsTerminal reports whether a person sees what is written.
+func IsTerminal(w io.Writer) bool {
+	file := screen.File(w)
+	return file != nil && term.IsTerminal(int(file.Fd()))
+}

@@ -1,0 +1,183 @@
+// Package operation is the command that shows, follows and releases operations.
+package operation
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"k8s.io/cli-runtime/pkg/genericclioptions"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/cmd/quorate/cli"
+	"github.com/quorate/quorate/internal/operate"
+)
+
+// options are those that all commands on operations share.
+type options struct {
+	flags  *genericclioptions.ConfigFlags
+	output string
+	// client and gather are made from flags; a test sets them.
+	client client.Client
+	gather func(context.Context, *v1alpha1.TalosOperation) (operate.Sources, error)
+	now    func() time.Time
+}
+
+func newOptions() *options {
+	return &options{flags: cli.NewConfigFlags(), now: time.Now}
+}
+
+const operationHelp = `Follow TalosOperations, and let go what a restore holds.
+
+A restore rewinds etcd, and brings back what was under way when the snapshot was
+taken: unfinished operations, machines that were being deleted, Etcds at another
+size. None of it runs by itself: it is held until a person releases it.`
+
+// NewCommand returns quorate operation.
+func NewCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:     "operation",
+		Aliases: []string{"operations", "op"},
+		Short:   "Follow operations such as a restore, and release what a restore holds",
+		Long:    operationHelp,
+		Args:    cli.UsageArgs(cobra.NoArgs),
+		RunE:    cli.ShowHelp,
+	}
+	o := newOptions()
+	cmd.AddCommand(newListCommand(o), newGetCommand(o), newWatchCommand(o), newReleaseCommand(o))
+	return cmd
+}
+
+// addFlags gives a command kubectl's flags.
+func (o *options) addFlags(cmd *cobra.Command) { o.flags.AddFlags(cmd.Flags()) }
+
+// connect makes the client, and finds the namespace.
+func (o *options) connect() (namespace string, err error) {
+	namespace, _, err = o.flags.ToRawKubeConfigLoader().Namespace()
+	if err != nil {
+		return "", fmt.Errorf("find the namespace: %w", err)
+	}
+	if o.client != nil {
+		return namespace, nil
+	}
+	config, err := cli.RESTConfig(o.flags)
+	if err != nil {
+		return "", err
+	}
+	o.client, err = operate.NewClient(config)
+	o.gather = func(ctx context.Context, op *v1alpha1.TalosOperation) (operate.Sources, error) {
+		return operate.Gather(ctx, config, o.client, op)
+	}
+	return namespace, err
+}
+
+// subject is an object that a command line names.
+type subject struct{ kind, name string }
+
+// subjectKinds are the kinds that can be held, by what people call them.
+var subjectKinds = map[string]string{
+	"talosoperation": "TalosOperation", "talosoperations": "TalosOperation", "top": "TalosOperation", "operation": "TalosOperation",
+	"talosmachine": "TalosMachine", "talosmachines": "TalosMachine", "tm": "TalosMachine", "machine": "TalosMachine",
+	"etcd": "Etcd", "etcds": "Etcd",
+}
+
+var errSubject = errors.New("want NAME of a TalosOperation, or KIND/NAME with talosoperation, talosmachine or etcd")
+
+// subjectOf reads NAME, which is an operation's, or KIND/NAME.
+func subjectOf(arg string) (subject, error) {
+	kind, name, ok := strings.Cut(arg, "/")
+	if !ok {
+		kind, name = "talosoperation", arg
+	}
+	full, known := subjectKinds[strings.ToLower(kind)]
+	if !known || name == "" || strings.Contains(name, "/") {
+		return subject{}, cli.UsageError(fmt.Errorf("%q: %w", arg, errSubject))
+	}
+	return subject{full, name}, nil
+}
+
+func (s subject) String() string { return strings.ToLower(s.kind) + "/" + s.name }
+
+func (s subject) object() client.Object {
+	switch s.kind {
+	case "TalosMachine":
+		return &v1alpha1.TalosMachine{}
+	case "Etcd":
+		return &v1alpha1.Etcd{}
+	}
+	return &v1alpha1.TalosOperation{}
+}
+
+// read gets the object.
+func (o *options) read(ctx context.Context, namespace string, s subject) (client.Object, error) {
+	ctx, cancel := context.WithTimeout(ctx, operate.RequestTimeout)
+	defer cancel()
+	out := s.object()
+	if err := o.client.Get(ctx, client.ObjectKey{Namespace: namespace, Name: s.name}, out); err != nil {
+		return nil, fmt.Errorf("get %s in %s: %w", s, namespace, err)
+	}
+	return out, nil
+}
+
+// operationOf reads an operation that an argument names.
+func (o *options) operationOf(ctx context.Context, namespace, arg string) (*v1alpha1.TalosOperation, error) {
+	s, err := subjectOf(arg)
+	if err != nil {
+		return nil, err
+	}
+	found, err := o.read(ctx, namespace, s)
+	if err != nil {
+		return nil, err
+	}
+	op, ok := found.(*v1alpha1.TalosOperation)
+	if !ok {
+		return nil, cli.UsageError(fmt.Errorf("%s is no TalosOperation", s))
+	}
+	return op, nil
+}
+
+// completeTimeout bounds what a key press may wait for.
+const completeTimeout = 3 * time.Second
+
+// complete offers the first argument: operations, or only what can be released.
+func (o *options) complete(held bool) cobra.CompletionFunc {
+	return func(cmd *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
+		if len(args) > 0 {
+			return nil, cobra.ShellCompDirectiveNoFileComp
+		}
+		ctx, cancel := context.WithTimeout(cmd.Context(), completeTimeout)
+		defer cancel()
+		namespace, err := o.connect()
+		if err != nil {
+			return nil, cobra.ShellCompDirectiveError
+		}
+		found, err := operate.Find(ctx, o.client, namespace)
+		if err != nil {
+			return nil, cobra.ShellCompDirectiveError
+		}
+		return argumentsOf(found, held), cobra.ShellCompDirectiveNoFileComp
+	}
+}
+
+// argumentsOf are arguments by which what was found can be told.
+func argumentsOf(f operate.Findings, held bool) (out []string) {
+	if !held {
+		for _, op := range f.Operations {
+			out = append(out, op.Name)
+		}
+		return out
+	}
+	for i := range f.Operations {
+		if op := &f.Operations[i]; op.Status.Phase == v1alpha1.PhasePaused && operate.Step(op) != "" {
+			out = append(out, subject{"TalosOperation", op.Name}.String())
+		}
+	}
+	for _, h := range f.Held {
+		out = append(out, subject{h.Kind, h.Name}.String())
+	}
+	return out
+}

@@ -1,0 +1,59 @@
+// Package policy is the command that tests, lists, explains and generates rules.
+package policy
+
+import (
+	"io"
+	"io/fs"
+	"os"
+
+	"github.com/spf13/cobra"
+
+	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/cel/rules"
+	"github.com/quorate/quorate/cel/suite"
+	"github.com/quorate/quorate/cmd/quorate/cli"
+)
+
+// NewCommand returns quorate policy.
+func NewCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "policy",
+		Short: "Test, list, explain and generate policy rules",
+		Args:  cli.UsageArgs(cobra.NoArgs),
+		RunE:  cli.ShowHelp,
+	}
+	cmd.AddCommand(newTestCommand(), newRulesCommand(), newExplainCommand(), newGenerateCommand())
+	return cmd
+}
+
+// EmbeddedRules names the rules that this binary carries, where a folder is asked
+// for.
+const EmbeddedRules = ""
+
+// ruleSource gives the file system and folder of rules: the folder named, or the
+// embedded rules.
+func ruleSource(dir string) (fs.FS, string) {
+	if dir == EmbeddedRules {
+		return rules.FS, "."
+	}
+	return suite.HostFS{}, dir
+}
+
+// LoadRules reads and validates a folder of rules.
+func LoadRules(dir string) (*cel.Catalogue, error) {
+	fsys, folder := ruleSource(dir)
+	catalogue, err := cel.Load(fsys, folder)
+	if err != nil {
+		return nil, err
+	}
+	return catalogue, catalogue.Validate()
+}
+
+func addRulesFlag(cmd *cobra.Command, dir *string) {
+	cmd.Flags().StringVar(dir, "rules", EmbeddedRules, "folder of rules; default: the rules that this binary carries")
+}
+
+// colorful follows https://no-color.org.
+func colorful(w io.Writer) bool {
+	return cli.IsTerminal(w) && os.Getenv("NO_COLOR") == "" && os.Getenv("TERM") != "dumb"
+}

@@ -1,0 +1,179 @@
+package restore
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard"
+	"github.com/quorate/quorate/guard/restoring"
+	"github.com/quorate/quorate/internal/talos"
+)
+
+// Nodes gives the clients of nodes; safe for many at once.
+type Nodes interface {
+	Node(address string) (NodeClient, error)
+}
+
+// NodeClient is the machine API of one node, with a deadline of its own for each call.
+// Errors are those of package talos. After an error it is open whether a call acted.
+type NodeClient interface {
+	// BootID changes with each boot.
+	BootID(ctx context.Context) (string, error)
+	// HasEtcdData tells whether there is a member's folder in etcd's data directory.
+	HasEtcdData(ctx context.Context) (bool, error)
+	// Members is the linearizable list of the node's etcd.
+	Members(ctx context.Context) ([]guard.Member, error)
+	// EtcdService is the node's etcd as its machine API has it; where there is none at all,
+	// its State says so.
+	EtcdService(ctx context.Context) (restoring.Service, error)
+	// Alarms are those of etcd, as NOSPACE.
+	Alarms(ctx context.Context) ([]string, error)
+	ForfeitLeadership(ctx context.Context) error
+	// Leave takes the node's member out of etcd and deletes its data.
+	Leave(ctx context.Context) error
+	// Reset wipes EPHEMERAL and the volumes, and reboots, some time after it answers.
+	Reset(ctx context.Context, volumes []string) error
+	// Recover uploads a snapshot.
+	Recover(ctx context.Context, r io.Reader) error
+	// Bootstrap has the node recover etcd from what was uploaded, some time after it
+	// answers.
+	Bootstrap(ctx context.Context) error
+	RestartKubelet(ctx context.Context) error
+	// NodeName is the name of the node in Kubernetes, and of its member in etcd.
+	NodeName(ctx context.Context) (string, error)
+	// Volumes are those that are wiped with EPHEMERAL.
+	Volumes(ctx context.Context) ([]string, error)
+}
+
+// Etcd reaches the member on a node by its client port. An answer is linearizable, so it
+// proves that a quorum is behind the member. An error is etcd.ErrUnreached where nothing
+// could be asked.
+type Etcd interface {
+	Probe(ctx context.Context, address string) (Probe, error)
+	// RemoveUnstarted removes a learner that has not started yet, by its ID, and no other
+	// member.
+	RemoveUnstarted(ctx context.Context, address string, member uint64) error
+}
+
+// Probe is the answer of one member of etcd.
+type Probe struct {
+	ClusterID, MemberID uint64
+	Revision            int64
+	Members             []guard.Member
+}
+
+// Describer is what a control plane is asked before a restore. Nothing in it changes one.
+type Describer interface {
+	NodeName(ctx context.Context) (string, error)
+	BootID(ctx context.Context) (string, error)
+	HasEtcdData(ctx context.Context) (bool, error)
+	Volumes(ctx context.Context) ([]string, error)
+}
+
+// Finder is a Describer that also says where it looks for etcd once it is wiped.
+type Finder interface {
+	// JoinsAt are addresses; none where it knows every control plane.
+	JoinsAt(ctx context.Context) ([]string, error)
+}
+
+// Describe adds to a control plane what a restore has to know before it wipes it. What does
+// not say all of it stands in the way.
+func Describe(ctx context.Context, api Describer, n *Node) error {
+	name, err := api.NodeName(ctx)
+	if err != nil {
+		return err
+	}
+	n.NodeName = cmp.Or(name, n.NodeName)
+	if n.BootID, err = api.BootID(ctx); err != nil {
+		return err
+	}
+	if _, err := api.HasEtcdData(ctx); err != nil {
+		return err
+	}
+	if n.Volumes, err = api.Volumes(ctx); err != nil {
+		return err
+	}
+	if f, ok := api.(Finder); ok {
+		n.JoinsAt, err = f.JoinsAt(ctx)
+	}
+	return err
+}
+
+// DescribeAt is Describe for a control plane that is known by its address alone. Its machine
+// is called by its Node's name, or by the address while that is not known.
+func DescribeAt(ctx context.Context, nodes Nodes, address string) (Node, error) {
+	n := Node{Machine: address, Address: address, Role: v1alpha1.MachineControlPlane}
+	client, err := nodes.Node(address)
+	if err != nil {
+		return n, err
+	}
+	err = Describe(ctx, client, &n)
+	n.Machine = cmp.Or(n.NodeName, address)
+	return n, err
+}
+
+// CommandName is the name of the operation of a restore that was ordered by command line,
+// of an epoch.
+func CommandName(epoch int64) string { return fmt.Sprintf("etcd-restore-%d", epoch) }
+
+// AddControlPlanes adds the control planes at these addresses of the machine API, and has
+// etcd be recovered on the first that the others find. It asks every one what a restore has
+// to know of it; one that does not answer is an error.
+func (m *Marker) AddControlPlanes(ctx context.Context, nodes Nodes, endpoints []string) error {
+	for _, address := range endpoints {
+		n, err := DescribeAt(ctx, nodes, address)
+		if err == nil {
+			err = hasEtcd(ctx, nodes, address)
+		}
+		if err != nil {
+			return fmt.Errorf("ask node %s: %w", address, err)
+		}
+		if m.Node(n.Machine) != nil {
+			return fmt.Errorf("node %s: %s is another endpoint of it; give each control plane once", address, m.Node(n.Machine).Address)
+		}
+		m.Nodes = append(m.Nodes, n)
+	}
+	if len(m.Nodes) == 0 {
+		return errors.New("no control plane is given; name the machine API of each of them with --node-endpoint")
+	}
+	m.Target = restoring.FirstFound(m.Nodes).Machine
+	return nil
+}
+
+// hasEtcd fails for a worker, which must not be wiped for etcd's sake. That etcd does not
+// answer says nothing.
+func hasEtcd(ctx context.Context, nodes Nodes, address string) error {
+	client, err := nodes.Node(address)
+	if err != nil {
+		return err
+	}
+	if _, err := client.Members(ctx); errors.Is(err, talos.ErrNotControlPlane) {
+		return fmt.Errorf("it is no control plane: %w", err)
+	}
+	return nil
+}
+
+// Proven is the answer of a control plane whose etcd is the recovered one, which its
+// revision tells; else that of the target, or its error.
+func Proven(ctx context.Context, etcd Etcd, m *Marker) (answer Probe, err error) {
+	answer, err = etcd.Probe(ctx, m.Node(m.Target).Address)
+	for _, n := range m.Nodes {
+		if err == nil && m.Reached(answer) {
+			return answer, nil
+		}
+		if !n.ControlPlane() || n.Machine == m.Target {
+			continue
+		}
+		if found, failed := etcd.Probe(ctx, n.Address); failed == nil && m.Reached(found) {
+			return found, nil
+		}
+	}
+	return answer, err
+}
+
+// Reached tells whether an answer is at a revision that only the recovered etcd has.
+func (m *Marker) Reached(p Probe) bool { return p.Revision >= m.Pinned.Floor }

@@ -1,0 +1,175 @@
+package plan
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	coordinationv1 "k8s.io/api/coordination/v1"
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard/shell"
+	"github.com/quorate/quorate/internal/lease"
+	"github.com/quorate/quorate/internal/snapshot"
+)
+
+// ErrChoice: what is to be restored was not said, and is not the only one of its kind; or
+// there is nothing of the name.
+var ErrChoice = errors.New("what is to be restored is open")
+
+// choice is an ErrChoice that says no more than what to choose.
+type choice string
+
+func (c choice) Error() string { return string(c) }
+func (choice) Unwrap() error   { return ErrChoice }
+
+func choicef(format string, args ...any) error { return choice(fmt.Sprintf(format, args...)) }
+
+// pickCluster is the named cluster, or the only one of the namespace.
+func pickCluster(ctx context.Context, kube client.Reader, namespace, name string) (*v1alpha1.TalosCluster, error) {
+	if name != "" {
+		return named(ctx, kube, namespace, name, "TalosCluster", &v1alpha1.TalosCluster{})
+	}
+	var list v1alpha1.TalosClusterList
+	if err := kube.List(ctx, &list, client.InNamespace(namespace)); err != nil {
+		return nil, fmt.Errorf("list the TalosClusters in %s: %w", namespace, err)
+	}
+	if len(list.Items) == 0 {
+		return nil, choicef("there is no TalosCluster in namespace %s; name another namespace with -n", namespace)
+	}
+	var names []string
+	for _, c := range list.Items {
+		names = append(names, c.Name)
+	}
+	if err := only(names, "TalosCluster", "in namespace "+namespace, "--cluster"); err != nil {
+		return nil, err
+	}
+	return &list.Items[0], nil
+}
+
+// pickBackup is the named backup, of whatever cluster, or the only one of the cluster.
+func pickBackup(ctx context.Context, kube client.Reader, cluster *v1alpha1.TalosCluster, name string) (*v1alpha1.TalosEtcdBackup, error) {
+	if name != "" {
+		return named(ctx, kube, cluster.Namespace, name, "TalosEtcdBackup", &v1alpha1.TalosEtcdBackup{})
+	}
+	var list v1alpha1.TalosEtcdBackupList
+	if err := kube.List(ctx, &list, client.InNamespace(cluster.Namespace)); err != nil {
+		return nil, fmt.Errorf("list the TalosEtcdBackups in %s: %w", cluster.Namespace, err)
+	}
+	ours := slices.DeleteFunc(list.Items, func(b v1alpha1.TalosEtcdBackup) bool { return b.Spec.ClusterRef.Name != cluster.Name })
+	var names []string
+	for _, b := range ours {
+		names = append(names, b.Name)
+	}
+	if err := only(names, "TalosEtcdBackup", "of cluster "+cluster.Name, "--backup"); err != nil {
+		return nil, err
+	}
+	return &ours[0], nil
+}
+
+// pickSnapshot is the named snapshot, or the newest. One that is not listed is an answer
+// too, with the time that its name has.
+func pickSnapshot(b *v1alpha1.TalosEtcdBackup, name string) (s v1alpha1.Snapshot, listed bool, err error) {
+	if name == "" {
+		if len(b.Status.Snapshots) == 0 {
+			return s, false, choicef("TalosEtcdBackup %s has no snapshot yet; take one with %s", b.Name, shell.Command("quorate", "backup", "now", b.Name, "-n", b.Namespace))
+		}
+		return defaults(b)[0], true, nil
+	}
+	for _, s := range b.Status.Snapshots {
+		if s.Name == name {
+			return s, true, nil
+		}
+	}
+	taken, ok := snapshot.ParseName(name)
+	if !ok {
+		return s, false, choicef("%q is no snapshot's name; they are like etcd-20300102T150405Z.snapshot.age", name)
+	}
+	return v1alpha1.Snapshot{Name: name, Time: metav1.NewTime(taken)}, false, nil
+}
+
+// defaults are the snapshots that are restored without being named, the newest first. One that a
+// restore took before it began has what somebody wanted to be rid of, so those come last.
+func defaults(b *v1alpha1.TalosEtcdBackup) []v1alpha1.Snapshot {
+	var ordinary, undos []v1alpha1.Snapshot
+	for _, s := range b.Status.Snapshots {
+		if s.UndoOf == "" {
+			ordinary = append(ordinary, s)
+		} else {
+			undos = append(undos, s)
+		}
+	}
+	return append(ordinary, undos...)
+}
+
+func named[O client.Object](ctx context.Context, kube client.Reader, namespace, name, kind string, into O) (O, error) {
+	err := kube.Get(ctx, types.NamespacedName{Namespace: namespace, Name: name}, into)
+	if apierrors.IsNotFound(err) {
+		return into, choicef("there is no %s %s in namespace %s", kind, name, namespace)
+	}
+	if err != nil {
+		return into, fmt.Errorf("get %s %s: %w", kind, name, err)
+	}
+	return into, nil
+}
+
+func only(names []string, kind, where, flag string) error {
+	switch len(names) {
+	case 1:
+		return nil
+	case 0:
+		return choicef("there is no %s %s", kind, where)
+	}
+	slices.Sort(names)
+	return choicef("there is more than one %s %s: %s; name one with %s", kind, where, strings.Join(names, ", "), flag)
+}
+
+// managerLabels are those of the manager's Deployment.
+var managerLabels = client.MatchingLabels{"app.kubernetes.io/name": "quorate", "app.kubernetes.io/component": "manager"}
+
+// ControllerNode is the name of the Node that the controller runs on: of the manager's
+// pod that holds the lease, looked for in the namespace of the installation, then in the
+// cluster's, then everywhere. Empty if there is no such pod here: it runs elsewhere.
+func ControllerNode(ctx context.Context, kube client.Reader, installation, namespace string) (string, error) {
+	for _, where := range []string{installation, namespace, corev1.NamespaceAll} {
+		var pods corev1.PodList
+		if err := kube.List(ctx, &pods, client.InNamespace(where), managerLabels); err != nil {
+			return "", fmt.Errorf("list the manager's pods: %w", err)
+		}
+		running := slices.DeleteFunc(pods.Items, func(p corev1.Pod) bool {
+			return p.Spec.NodeName == "" || p.Status.Phase == corev1.PodSucceeded || p.Status.Phase == corev1.PodFailed
+		})
+		if len(running) > 0 {
+			return leader(ctx, kube, running)
+		}
+	}
+	return "", nil
+}
+
+// leader is the Node of the pod that holds the lease; the first one by name if none does
+// just now.
+func leader(ctx context.Context, kube client.Reader, pods []corev1.Pod) (string, error) {
+	slices.SortFunc(pods, func(a, b corev1.Pod) int { return strings.Compare(a.Name, b.Name) })
+	var election coordinationv1.Lease
+	err := kube.Get(ctx, types.NamespacedName{Namespace: pods[0].Namespace, Name: lease.Election}, &election)
+	if err != nil && !apierrors.IsNotFound(err) {
+		return "", fmt.Errorf("get Lease %s, which says which replica runs the controllers: %w", lease.Election, err)
+	}
+	holder := ""
+	if election.Spec.HolderIdentity != nil {
+		holder, _, _ = strings.Cut(*election.Spec.HolderIdentity, "_") // the host name, which is the pod's or, on the host's network, the Node's
+	}
+	for _, p := range pods {
+		if holder != "" && (p.Name == holder || p.Spec.NodeName == holder) {
+			return p.Spec.NodeName, nil
+		}
+	}
+	return pods[0].Spec.NodeName, nil
+}

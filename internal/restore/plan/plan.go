@@ -1,0 +1,201 @@
+// Package plan says what a live restore of a cluster's etcd would do, before
+// anybody agrees to it: its steps in plain words, what is lost, and what stands in its
+// way. A plan is values alone, for a command line and for a web page. Making one reads,
+// as the caller, and changes nothing; what the caller may not read is said and left out.
+package plan
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/guard/restoring"
+	"github.com/quorate/quorate/internal/restore"
+	"github.com/quorate/quorate/internal/snapshot"
+)
+
+// Plan is what a restore would do. Times are in UTC.
+type Plan struct {
+	Namespace string `json:"namespace"`
+	Cluster   string `json:"cluster"`
+	Backup    string `json:"backup"`
+	Snapshot  string `json:"snapshot"`
+	// SnapshotTime and SnapshotRevision are when the snapshot was taken, by the clock and
+	// by etcd; the revision is 0 if nobody has recorded it.
+	SnapshotTime     time.Time `json:"snapshot_time"`
+	SnapshotRevision int64     `json:"snapshot_revision,omitempty"`
+	// Signed: only a holder of the cluster's secrets can have written what is known of it.
+	Signed bool `json:"signed"`
+	// Steps say what happens, in order.
+	Steps []string `json:"steps"`
+	Lost  Lost     `json:"lost"`
+	// ControlPlanes are the approved ones, by their TalosMachines; Target is the one that
+	// etcd is recovered on, ControllerOn the one that the controller runs on, empty if it
+	// runs on none.
+	ControlPlanes []string `json:"control_planes"`
+	Target        string   `json:"target,omitempty"`
+	ControllerOn  string   `json:"controller_on,omitempty"`
+	Nodes         Nodes    `json:"nodes"`
+	// Objects are those that differ; nil if they could not be compared.
+	Objects *Differences `json:"objects,omitempty"`
+	// Alarms are those of etcd as it is now.
+	Alarms   []string `json:"alarms,omitempty"`
+	Warnings []string `json:"warnings"`
+	// Unknown says what could not be read or compared, and why.
+	Unknown []string `json:"unknown,omitempty"`
+	// Blocked is what stands in the way; the restore can begin if it is empty.
+	Blocked []restoring.Block `json:"blocked,omitempty"`
+	// ConfirmName is what the requester must repeat.
+	ConfirmName string `json:"confirm_name"`
+	// OverrideRequired: the requester needs the verb override on the cluster. Always so.
+	OverrideRequired bool `json:"override_required"`
+	// RecoverCommand finishes the restore without Kubernetes.
+	RecoverCommand string `json:"recover_command"`
+}
+
+// Lost is what the rewind takes away.
+type Lost struct {
+	Since   time.Time `json:"since"`
+	Seconds int64     `json:"seconds"`
+	// Revisions are the changes of etcd since the snapshot, 0 if that cannot be said.
+	Revisions int64 `json:"revisions,omitempty"`
+}
+
+// Nodes are the control planes at the snapshot and now.
+type Nodes struct {
+	// Then are the members of etcd at the snapshot, by name; empty if not known.
+	Then []string `json:"then,omitempty"`
+	Now  []string `json:"now"`
+	// Removed were members then and are no control plane now; Added the reverse.
+	Removed []string `json:"removed,omitempty"`
+	Added   []string `json:"added,omitempty"`
+}
+
+// HarmlessSteps is how many steps at the beginning of every plan change nothing in the cluster.
+const HarmlessSteps = 2
+
+// steps are those of the restore, in plain words.
+func (f *facts) steps() []string {
+	var out []string
+	say := func(format string, args ...any) { out = append(out, fmt.Sprintf(format, args...)) }
+	planes, own, target := f.controlPlanes(), f.ownPlane(), f.target()
+	if f.request.WithoutUndo {
+		say("Take no snapshot of etcd as it is now: this restore cannot be undone")
+	} else {
+		say("Take a snapshot of etcd as it is now, by which this restore can be undone")
+	}
+	say("Check snapshot %s of backup %s, and keep a sealed copy of it beside the backups", f.snapshot.Name, f.backup.Name)
+	if len(planes) == 0 {
+		return out
+	}
+	if own != "" {
+		say("Let %s (where this controller runs) leave etcd", own)
+	}
+	say("Wipe etcd data on %s", wiped(planes, own))
+	say("Recover etcd on %s from the snapshot; the Kubernetes API is away from the wipe until then", target)
+	if others := slices.DeleteFunc(slices.Clone(planes), func(p string) bool { return p == target }); len(others) > 0 {
+		say("Wait until %s %s", join(others), plural(len(others), "has rejoined etcd", "have rejoined etcd"))
+	}
+	if workers := f.workers(); len(workers) > 0 {
+		say("Restart the kubelet of %s, and replace the pods of kube-proxy and of the network there", join(workers))
+	}
+	say("Have every machine reconcile against the restored state, and wait until each is Ready: %s", join(f.approved()))
+	say("Delete the sealed copy")
+	return out
+}
+
+// wiped names who is wiped, the controller's own node last: its reboot ends the
+// controller.
+func wiped(planes []string, own string) string {
+	if own == "" {
+		return strings.Join(planes, ", ")
+	}
+	others := slices.DeleteFunc(slices.Clone(planes), func(p string) bool { return p == own })
+	if len(others) == 0 {
+		return own + " (where this controller runs)"
+	}
+	return fmt.Sprintf("%s, then %s (where this controller runs) once the others have rejoined", strings.Join(others, ", "), own)
+}
+
+func join(names []string) string {
+	if len(names) < 2 {
+		return strings.Join(names, "")
+	}
+	return strings.Join(names[:len(names)-1], ", ") + " and " + names[len(names)-1]
+}
+
+func plural(n int, one, many string) string {
+	if n == 1 {
+		return one
+	}
+	return many
+}
+
+// span is a time in the two largest of its units.
+func span(d time.Duration) string {
+	d = d.Round(time.Second)
+	days, hours, minutes, seconds := int(d.Hours())/24, int(d.Hours())%24, int(d.Minutes())%60, int(d.Seconds())%60
+	switch {
+	case days > 0:
+		return fmt.Sprintf("%dd%dh", days, hours)
+	case hours > 0:
+		return fmt.Sprintf("%dh%dm", hours, minutes)
+	case minutes > 0:
+		return fmt.Sprintf("%dm%ds", minutes, seconds)
+	}
+	return fmt.Sprintf("%ds", seconds)
+}
+
+// warnings are what whoever agrees has to know.
+func (f *facts) warnings(p *Plan) []string {
+	var out []string
+	say := func(format string, args ...any) { out = append(out, fmt.Sprintf(format, args...)) }
+	if f.gone != "" {
+		say("The newest snapshot that backup %s lists, %s, is not in the store any more, or what is beside it was changed: %s is the newest one that is as it was.", f.backup.Name, f.gone, f.snapshot.Name)
+	}
+	if all := f.backup.Status.Snapshots; f.snapshot.UndoOf != "" {
+		say("This snapshot has what restore %s threw away: restoring it undoes that restore.", f.snapshot.UndoOf)
+	} else if f.request.Snapshot == "" && all[0].UndoOf != "" {
+		say("The newest snapshot, %s, is passed over: it has what restore %s threw away. Name it with --snapshot to undo that restore.", all[0].Name, all[0].UndoOf)
+	}
+	if f.then != nil && !f.then.Signed && f.then.Unproved == "" {
+		say(snapshot.UnsignedWarning)
+	}
+	say("Everything that was written after %s is lost%s, Quorate's own objects and Secrets among it.", p.Lost.Since.Format(time.RFC3339), f.extent(p.Lost))
+	say("The Kubernetes API is unavailable from the wipe until etcd is recovered, some minutes at least. Pods of workers go on; nothing is scheduled meanwhile.")
+	say("Machines reconcile against the restored state: what was changed in their objects since is undone. Check each of them afterwards.")
+	say("Every control plane reboots, and what its ephemeral partition holds is erased: images, logs, and the volumes of pods there.")
+	for _, name := range p.Nodes.Removed {
+		say("%s was a member of etcd at the snapshot and is no control plane now: its TalosMachine comes back, and its member does not. Delete that TalosMachine once the restore is done.", name)
+	}
+	for _, name := range p.Nodes.Added {
+		say("%s has become a control plane since the snapshot: it joins the restored etcd, and is a stranger to Quorate until its TalosMachine is created and approved again.", name)
+	}
+	for _, alarm := range p.Alarms {
+		say("etcd has an alarm now: %s. If the snapshot has it too, it is back after the restore.", alarm)
+	}
+	out = append(out, restoring.Doubts(f.prospect())...)
+	if f.own != nil && f.ownPlane() == "" {
+		say("This controller runs on %s, which is not wiped.", f.own.Name)
+	}
+	if f.request.WithoutUndo {
+		say("No snapshot is taken of what is thrown away: there is no way back.")
+	}
+	if f.request.AllowUnconditionalStore {
+		say("A store that ignores conditional writes is let pass: nothing but you keeps a second restore of this cluster from running at the same time.")
+	}
+	return out
+}
+
+// extent is how much is lost. A difference as large as a restore's own counts no changes.
+func (f *facts) extent(l Lost) string {
+	since := span(time.Duration(l.Seconds) * time.Second)
+	switch {
+	case l.Revisions >= restore.RevisionBump:
+		return fmt.Sprintf(" (%s; a restore in between keeps the changes from being counted)", since)
+	case l.Revisions > 0:
+		return fmt.Sprintf(" (%s, %d %s of etcd)", since, l.Revisions, plural(int(l.Revisions), "revision", "revisions"))
+	}
+	return " (" + since + ")"
+}

@@ -1,0 +1,200 @@
+package recovercluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/go-logr/logr"
+
+	"github.com/quorate/quorate/guard/restoring"
+	"github.com/quorate/quorate/internal/restore"
+	"github.com/quorate/quorate/internal/restore/prepare"
+	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/internal/snapshot/stored"
+	"github.com/quorate/quorate/internal/store"
+)
+
+// askTimeout bounds asking one node how far its etcd is.
+const askTimeout = 10 * time.Second
+
+// order is a person's at the command line, of what package prepare does.
+type order struct {
+	*Recovery
+	plan *Plan
+}
+
+var _ prepare.Orderer = order{}
+
+// preparation is that of a plan's snapshot.
+func (r *Recovery) preparation(p *Plan) *prepare.Preparation {
+	return &prepare.Preparation{
+		Orderer: order{r, p}, Store: r.Store, Key: r.Key, Folder: r.Folder, Worker: &r.Worker, Log: logr.Discard(), Now: r.Now,
+		Meta: p.meta, Version: r.Quorate, Hold: r.Limits.Hold,
+	}
+}
+
+// begin prepares the rest of the restore and writes its marker. If it fails, there is no
+// restore, and no copy of it either.
+func (r *Recovery) begin(ctx context.Context, p *Plan, identity string) error {
+	p.prepared.Orderer, p.prepared.Store, p.prepared.Identity, p.prepared.Epoch = order{r, p}, r.Store, identity, r.Now().UnixMilli()
+	_, err := p.prepared.Begin(ctx)
+	if errors.Is(err, restore.ErrUnsure) {
+		return fmt.Errorf("%w. Give the command again: it goes on if it has", err)
+	}
+	return err
+}
+
+// Check implements prepare.Orderer: nobody else holds a lock.
+func (order) Check(ctx context.Context) error { return ctx.Err() }
+
+// Say implements prepare.Orderer.
+func (o order) Say(what string) {
+	if o.Preparing != nil {
+		o.Preparing(what)
+	}
+}
+
+// Doubt implements prepare.Orderer.
+func (o order) Doubt(doubts []string) { o.plan.Warnings = append(o.plan.Warnings, doubts...) }
+
+// Prospect implements prepare.Orderer.
+func (o order) Prospect() restoring.Prospect {
+	m := o.plan.meta
+	return restoring.Prospect{
+		Cluster: m.Cluster, BackupOf: m.Cluster, Snapshot: m.Name, Listed: true, ControlPlanes: o.Endpoints, Twins: restoring.Twins(o.plan.nodes), WithoutKubernetes: true,
+		Now: prepare.AuthoritiesOf(o.Authorities), Then: prepare.AuthoritiesOf(m.Authorities),
+		KeyNow: o.Key.FingerprintFor(m.KeyFingerprint), KeyThen: m.KeyFingerprint, Quorate: o.Quorate, TakenBy: m.Quorate,
+		Unproved: o.plan.unproved, AllowUnproved: o.AllowUnsigned,
+	}
+}
+
+// Other implements prepare.Orderer.
+func (order) Other(m *restore.Marker) error { return other(m) }
+
+// Undo implements prepare.Orderer.
+func (o order) Undo(ctx context.Context) (string, error) {
+	return o.undo(ctx, o.plan, restore.CommandName(o.plan.prepared.Epoch))
+}
+
+// Furthest implements prepare.Orderer.
+func (o order) Furthest(ctx context.Context) (int64, error) { return o.furthest(ctx) }
+
+// Complete implements prepare.Orderer. All nodes have to answer.
+func (o order) Complete(ctx context.Context, m *restore.Marker) error {
+	m.Operation.Requester, m.Cluster, m.Namespace, m.LeftOut = o.Requester, o.plan.meta.Cluster, o.plan.meta.Namespace, o.plan.left
+	var endpoints []string
+	for _, n := range o.plan.nodes {
+		endpoints = append(endpoints, n.Address)
+	}
+	return m.AddControlPlanes(ctx, o.Nodes, endpoints)
+}
+
+// afterwards is what a person has to do once the API answers: about the CRDs that the
+// snapshot lacks, and about the backups that it brings back, compared with the store.
+func (r *Recovery) afterwards(meta snapshot.Meta, found snapshot.Inspection) string {
+	missing := prepare.Inspected(restoring.Prospect{}, found).MissingCRDs
+	return strings.TrimSpace(restoring.InstallText(missing) + " " + r.leadsHere(meta, found))
+}
+
+func (r *Recovery) leadsHere(meta snapshot.Meta, found snapshot.Inspection) string {
+	if r.At == nil {
+		return ""
+	}
+	var backups []restoring.ReturnedBackup
+	for _, b := range found.Backups {
+		if b.Namespace == meta.Namespace {
+			backups = append(backups, restoring.ReturnedBackup{Name: b.Name, Returned: prepare.ReturnedOf(b.Spec, meta.Cluster)})
+		}
+	}
+	return restoring.Afterwards(*r.At, meta.Cluster, meta.Namespace, backups, found.MoreBackups > 0)
+}
+
+// furthest is the last revision that etcd is known to have had: what is recorded beside
+// all snapshots, and what nodes say whose etcd still answers.
+func (r *Recovery) furthest(ctx context.Context) (revision int64, _ error) {
+	for info, err := range r.Store.List(ctx, "etcd-") {
+		if err != nil {
+			return 0, fmt.Errorf("look how far etcd has come, by the snapshots in the store: %w", err)
+		}
+		if _, ok := snapshot.ParseName(info.Name); !ok {
+			continue
+		}
+		if meta, err := r.meta(ctx, info.Name); err == nil {
+			revision = max(revision, meta.Revision)
+		}
+	}
+	for _, endpoint := range r.Endpoints {
+		bounded, cancel := context.WithTimeout(ctx, askTimeout)
+		if found, err := r.Etcd.Probe(bounded, endpoint); err == nil {
+			revision = max(revision, found.Revision)
+		}
+		cancel()
+	}
+	return revision, nil
+}
+
+// Members ask the member of etcd on the node at an address for a snapshot, and for what shows
+// whether that is of now.
+type Members interface {
+	Snapshot(ctx context.Context, address string) (io.ReadCloser, error)
+	Standing(ctx context.Context, address string) (stored.Standing, error)
+	Quorum(ctx context.Context, address string) (stored.Quorum, error)
+}
+
+// undo takes a snapshot that leads back, and gives its name. If etcd has no quorum, it is of
+// the member that is the furthest, and it is done without if none gives one.
+func (r *Recovery) undo(ctx context.Context, p *Plan, restoration string) (string, error) {
+	if r.WithoutUndo {
+		return "", nil
+	}
+	now, err := r.free(ctx)
+	if err != nil {
+		return "", err
+	}
+	meta := snapshot.Meta{
+		Name: snapshot.SnapshotName(now), Time: now, Namespace: p.meta.Namespace, Cluster: p.meta.Cluster, TalosClusterID: r.ClusterID,
+		Authorities:    r.Authorities,
+		KeyFingerprint: r.Key.Fingerprint(), Quorate: r.Quorate, UndoOf: restoration,
+	}
+	taking := stored.Taking{
+		Store: r.Store, Key: r.Key, Inspector: &r.Worker, Scratch: filepath.Dir(r.Folder.SnapshotPath()), Now: r.Now, WithoutQuorum: true,
+	}
+	meta, err = taking.Take(ctx, meta, r.sources(p.nodes))
+	if err != nil && p.alive == nil && ctx.Err() == nil {
+		return "", nil
+	}
+	if err != nil {
+		return "", fmt.Errorf("take a snapshot that leads back (give --without-undo to do without): %w", err)
+	}
+	return meta.Name, nil
+}
+
+func (r *Recovery) sources(nodes []restore.Node) (out []stored.Source) {
+	for _, n := range nodes {
+		out = append(out, stored.Source{
+			Name:     n.Machine,
+			Open:     func(ctx context.Context) (io.ReadCloser, error) { return r.Members.Snapshot(ctx, n.Address) },
+			Standing: func(ctx context.Context) (stored.Standing, error) { return r.Members.Standing(ctx, n.Address) },
+			Quorum:   func(ctx context.Context) (stored.Quorum, error) { return r.Members.Quorum(ctx, n.Address) },
+		})
+	}
+	return out
+}
+
+// free is the next second of which there is no snapshot: a controller may take one too.
+func (r *Recovery) free(ctx context.Context) (time.Time, error) {
+	for at := r.Now().UTC().Truncate(time.Second); ; at = at.Add(time.Second) {
+		_, err := r.Store.Stat(ctx, snapshot.SnapshotName(at))
+		if errors.Is(err, store.ErrNotFound) {
+			return at, nil
+		}
+		if err != nil {
+			return at, err
+		}
+	}
+}

@@ -1,0 +1,174 @@
+package recovercluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/guard"
+	"github.com/quorate/quorate/guard/restoring"
+	"github.com/quorate/quorate/internal/restore"
+	"github.com/quorate/quorate/internal/restore/prepare"
+	"github.com/quorate/quorate/internal/snapshot"
+)
+
+// planNew looks at the nodes as they are before anything is begun.
+func (r *Recovery) planNew(ctx context.Context) (*Plan, error) {
+	if r.Snapshot == "" || len(r.Endpoints) == 0 {
+		return nil, fmt.Errorf("%w: the store has no marker. Name a snapshot with --snapshot, and the machine API of each control plane with --node-endpoint", ErrIncomplete)
+	}
+	meta, err := r.meta(ctx, r.Snapshot)
+	if err != nil && !errors.Is(err, snapshot.ErrUnproved) {
+		return nil, err
+	}
+	p := &Plan{Cluster: meta.Cluster, Snapshot: meta.Name, SnapshotTime: meta.Time.UTC(), meta: meta}
+	if err != nil {
+		p.unproved = err.Error()
+	} else if meta.Signature == "" {
+		p.Warnings = append(p.Warnings, snapshot.UnsignedWarning)
+	}
+	if err := prepare.BlockedBy(restoring.Blocked(order{r, p}.Prospect())); err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrBlocked, err)
+	}
+	seen := r.look(ctx)
+	p.nodes, p.alive = seen.nodes, seen.alive
+	if err := p.leaveOut(r.Without, seen); err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrBlocked, err)
+	}
+	if err := p.compare(); err != nil {
+		return nil, err
+	}
+	target := restoring.FirstFound(p.nodes)
+	p.LeftOut = restoring.LeftOutText(p.left, target.Address)
+	p.Warnings = slices.Concat(p.Warnings, seen.warnings(p.nodes), r.portWarning(ctx, target.Machine, target.Address, seen.silent[target.Address]))
+	p.prepared = r.preparation(p)
+	if err := p.prepared.Look(ctx); err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrBlocked, err)
+	}
+	p.Afterwards = r.afterwards(meta, p.prepared.Found)
+	p.say(r.WithoutUndo)
+	return p, nil
+}
+
+// leaveOut takes out what is not to be wiped: an endpoint, or a member that none stands
+// for, of etcd as it is or else as it was at the snapshot.
+func (p *Plan) leaveOut(names []string, seen sight) error {
+	for _, name := range names {
+		if i := restoring.Named(p.nodes, name); len(i) == 1 {
+			p.left, p.nodes = append(p.left, p.nodes[i[0]]), slices.Delete(slices.Clone(p.nodes), i[0], i[0]+1)
+			continue
+		}
+		known := nodesOf(members(seen.alive, p.meta))
+		i := restoring.Named(known, name)
+		if len(i) != 1 {
+			return fmt.Errorf("%w: nobody knows a machine %s. The endpoints are %s; the members are %s", restoring.ErrLeaveOut, name, named(p.nodes), named(known))
+		}
+		p.left = append(p.left, known[i[0]])
+	}
+	if len(p.nodes) == 0 {
+		return fmt.Errorf("%w: no endpoint is left, and etcd has to be recovered on one", restoring.ErrLeaveOut)
+	}
+	return nil
+}
+
+// compare refuses to begin where etcd has a member that no endpoint stands for: it would
+// go on with the old data. Of an etcd that does not answer, the snapshot says who was in.
+func (p *Plan) compare() error {
+	if p.alive == nil {
+		for _, n := range nodesOf(restoring.Unclaimed(slices.Concat(p.nodes, p.left), members(nil, p.meta))) {
+			p.Warnings = append(p.Warnings, fmt.Sprintf("%s was a member of etcd at the snapshot, and no --node-endpoint stands for it. If it is a control plane still, name it, or leave it out.", named([]restore.Node{n})))
+		}
+		return nil
+	}
+	var texts []string
+	for _, n := range nodesOf(restoring.Unclaimed(slices.Concat(p.nodes, p.left), p.alive.Members)) {
+		texts = append(texts, fmt.Sprintf("%s is a member of etcd, and no --node-endpoint stands for it: with its data the old etcd would go on. Name its machine API, or leave it out with --without %s.", named([]restore.Node{n}), n.Machine))
+	}
+	if len(texts) > 0 {
+		return fmt.Errorf("%w: %s", ErrBlocked, strings.Join(texts, " "))
+	}
+	return nil
+}
+
+// members are those of etcd as it is, or at the snapshot if it does not answer.
+func members(alive *restore.Probe, meta snapshot.Meta) (out []guard.Member) {
+	if alive != nil {
+		return alive.Members
+	}
+	for _, m := range meta.Members {
+		out = append(out, guard.Member{Name: m.Name, PeerURLs: m.PeerURLs, Learner: m.Learner})
+	}
+	return out
+}
+
+// say puts it into words.
+func (p *Plan) say(withoutUndo bool) {
+	switch {
+	case withoutUndo:
+	case p.alive != nil:
+		p.Steps = append(p.Steps, "Take a snapshot of etcd as it is, which leads back")
+	default:
+		p.Steps = append(p.Steps, "Take a snapshot that leads back, of the member that is the furthest, if one still gives it: etcd has no quorum")
+	}
+	if p.alive != nil {
+		p.Alive = &Alive{Revision: p.alive.Revision, Lost: max(0, p.alive.Revision-p.prepared.Found.Revision)}
+		for _, m := range p.alive.Members {
+			p.Alive.Members = append(p.Alive.Members, m.Name)
+		}
+	}
+	var addresses []string
+	for _, n := range p.nodes {
+		addresses = append(addresses, n.Address)
+	}
+	p.Steps = append(p.Steps,
+		fmt.Sprintf("Check snapshot %s, and keep a sealed copy of it beside the backups", p.meta.Name),
+		"Wipe etcd data on "+strings.Join(addresses, ", ")+", all at once; each reboots",
+		fmt.Sprintf("Recover etcd on %s from the snapshot", restoring.FirstFound(p.nodes).Address),
+		"Wait until the others have rejoined etcd",
+		"Leave the marker in the store: the controller finishes what needs Kubernetes",
+	)
+}
+
+// WriteText prints the plan for a person.
+func (p *Plan) WriteText(w io.Writer) error {
+	var b strings.Builder
+	fmt.Fprintf(&b, "Recovery of etcd of cluster %s from snapshot %s, taken %s\n", p.Cluster, p.Snapshot, p.SnapshotTime.Format(time.RFC3339))
+	if p.GoesOn {
+		fmt.Fprintf(&b, "A restore is on its way, at %s; %s may act until %s. Be sure that it does not: only one may.\n", p.Step, p.Owner, p.Until.Format(time.RFC3339))
+	}
+	if a := p.Alive; a != nil {
+		fmt.Fprintf(&b, "Its etcd LIVES: a quorum of its members %s answers, %s. If its API answers too, quorate restore --live is the way.\n", strings.Join(a.Members, ", "), a.lost())
+	}
+	if p.Failure != "" {
+		fmt.Fprintf(&b, "It stopped: %s\n", p.Failure)
+	}
+	b.WriteString("\nWhat happens\n")
+	for i, s := range p.Steps {
+		fmt.Fprintf(&b, "  %d. %s\n", i+1, s)
+	}
+	list(&b, "Left out", p.LeftOut)
+	list(&b, "Mind", p.Warnings)
+	b.WriteString("\nEverything that was written after the snapshot is lost.\n")
+	_, err := io.WriteString(w, b.String())
+	return err
+}
+
+func list(b *strings.Builder, head string, texts []string) {
+	if len(texts) > 0 {
+		fmt.Fprintf(b, "\n%s\n", head)
+	}
+	for _, text := range texts {
+		fmt.Fprintf(b, "  - %s\n", text)
+	}
+}
+
+func (a *Alive) lost() string {
+	if a.Revision == 0 {
+		return "at a revision that cannot be asked from here. That is thrown away, with all that it has had since the snapshot"
+	}
+	return fmt.Sprintf("at revision %d. That is thrown away, with all that its %d revisions since the snapshot brought", a.Revision, a.Lost)
+}

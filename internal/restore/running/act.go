@@ -1,0 +1,256 @@
+package running
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/guard/restoring"
+	"github.com/quorate/quorate/internal/restore"
+	"github.com/quorate/quorate/internal/talos"
+)
+
+var (
+	// errRebooted: the node is not in the boot any more that was decided about.
+	errRebooted = errors.New("it has rebooted since it was looked at")
+	// errSkipped: nothing was asked.
+	errSkipped = errors.New("not asked")
+)
+
+// carryOut runs the acts of a decision in parallel, and reverts the state of those it skipped.
+func (r *run) carryOut(ctx context.Context, before restoring.State, d restoring.Decision) error {
+	r.pause = r.pollInterval()
+	if d.State.Step != before.Step {
+		r.pause = 0 // nothing is waited for
+	}
+	if len(d.Acts) == 0 {
+		return nil
+	}
+	results := make([]error, len(d.Acts))
+	for i, a := range d.Acts {
+		if a.Kind.Destroys() {
+			results[i] = r.check(ctx)
+		}
+		if a.Kind == restoring.ActLeave && results[i] == nil {
+			results[i] = r.extend(ctx, talos.LeaveNeeds+leaveSlack)
+		}
+	}
+	together(len(d.Acts), func(i int) {
+		if results[i] != nil {
+			results[i] = fmt.Errorf("%w: %w", errSkipped, results[i])
+			return
+		}
+		results[i] = r.act(ctx, d.Acts[i], r.nodeOf(d.Acts[i]))
+	})
+	var trouble []string
+	for i, a := range d.Acts {
+		if text := r.recordAnswer(before, a, results[i]); text != "" {
+			trouble = append(trouble, text)
+		}
+	}
+	if slices.ContainsFunc(results, needsBackoff) {
+		r.backOff()
+	}
+	if len(trouble) > 0 {
+		r.reportNote(strings.Join(append([]string{d.Note}, trouble...), "; "))
+	}
+	if err := errors.Join(results...); errors.Is(err, errLost) {
+		return err
+	}
+	return r.save(ctx, r.marker.Failure != "" || !r.held() || r.Clock.Now().Before(r.yielded))
+}
+
+// needsBackoff reports whether a failed act has to wait before its next try. A node that is not
+// ready yet will be within seconds, and every second is one without an API.
+func needsBackoff(err error) bool { return err != nil && !errors.Is(err, talos.ErrNotReady) }
+
+func (r *run) nodeOf(a restoring.Act) restore.Node { return *r.marker.Node(a.Node) }
+
+// act asks one node for one thing, with a line in the journal before and after.
+func (r *run) act(ctx context.Context, a restoring.Act, n restore.Node) error {
+	client, err := r.Nodes.Node(n.Address)
+	if err != nil {
+		return fmt.Errorf("%w: %w", errSkipped, err)
+	}
+	boot, err := r.sameBoot(ctx, client, n, a)
+	if err != nil {
+		return fmt.Errorf("%w: %w", errSkipped, err)
+	}
+	r.journal(a, restore.Asking, nil)
+	if r.Store != nil && a.Kind != restoring.ActUpload {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithDeadline(ctx, r.marker.Owner.Expires)
+		defer cancel()
+	}
+	if err = r.call(ctx, client, a, n); err != nil {
+		r.journal(a, restore.Refused, err)
+		return err
+	}
+	r.journal(a, restore.Answered, nil)
+	if a.Kind == restoring.ActUpload {
+		r.marker.UploadBoot = boot
+	}
+	return nil
+}
+
+// sameBoot reads the boot ID once more, right before the act.
+func (r *run) sameBoot(ctx context.Context, client restore.NodeClient, n restore.Node, a restoring.Act) (string, error) {
+	if !a.Kind.Destroys() || a.Kind == restoring.ActRemove { // it is etcd's, whatever boot that is in
+		return "", nil
+	}
+	is, err := client.BootID(ctx)
+	switch {
+	case err != nil:
+		return "", err
+	case a.Kind == restoring.ActUpload:
+	case a.Kind == restoring.ActBootstrap && is != r.marker.BootstrapBoot, a.Kind != restoring.ActBootstrap && is != n.BootID:
+		return "", errRebooted
+	}
+	return is, nil
+}
+
+func (r *run) call(ctx context.Context, client restore.NodeClient, a restoring.Act, n restore.Node) error {
+	switch a.Kind {
+	case restoring.ActLeave:
+		// It fails where the member is the only one, or does not lead and nobody does; what
+		// counts is that it leaves.
+		if err := client.ForfeitLeadership(ctx); err != nil {
+			r.Log.Info("the own node keeps the leadership", "why", err.Error())
+		}
+		r.leaving = r.Clock.Now().Add(talos.LeaveNeeds)
+		err := client.Leave(ctx)
+		if ctx.Err() == nil {
+			r.leaving = time.Time{}
+		}
+		return err
+	case restoring.ActReset:
+		return client.Reset(ctx, n.Volumes)
+	case restoring.ActUpload:
+		return r.upload(ctx, client)
+	case restoring.ActBootstrap:
+		return client.Bootstrap(ctx)
+	case restoring.ActKubelet:
+		return client.RestartKubelet(ctx)
+	case restoring.ActRemove:
+		if err := r.Etcd.RemoveUnstarted(ctx, n.Address, a.Member); err != nil {
+			return fmt.Errorf("%w; by hand it is %s", err, restoring.RemoveCommand(n.Host(), a.Member))
+		}
+		return nil
+	}
+	return r.alarms(ctx, client)
+}
+
+// alarms are a note for people: nothing of the restore depends on them.
+func (r *run) alarms(ctx context.Context, client restore.NodeClient) error {
+	alarms, err := client.Alarms(ctx)
+	now := r.Clock.Now()
+	r.marker.AlarmsAt = &now
+	slices.Sort(alarms)
+	switch alarms = slices.Compact(alarms); {
+	case err != nil:
+		r.marker.Alarms = "The alarms of etcd could not be read after the recovery: " + err.Error()
+	case len(alarms) > 0:
+		r.marker.Alarms = "The alarms of the snapshot are back: " + strings.Join(alarms, ", ") + ". See to their cause and disarm them."
+	}
+	return nil
+}
+
+func (r *run) journal(a restoring.Act, state string, err error) {
+	if r.Desk == nil {
+		return
+	}
+	e := restore.Entry{At: r.Clock.Now(), Act: string(a.Kind), Node: a.Node, Why: a.Why, State: state}
+	if err != nil {
+		e.Error = err.Error()
+	}
+	if err := r.Desk.Write(e); err != nil {
+		r.Log.Info("the journal of the restore misses a line", "act", a.Kind, "node", a.Node, "why", err.Error())
+	}
+}
+
+// recordAnswer writes the result of an act into the marker, and returns a text if it failed.
+func (r *run) recordAnswer(before restoring.State, a restoring.Act, err error) string {
+	n, now := r.marker.Node(a.Node), r.Clock.Now()
+	if errors.Is(err, errSkipped) {
+		r.revertWipe(before, a)
+	}
+	switch {
+	case a.Kind == restoring.ActReset:
+		n.Answered = err == nil
+		if err == nil && a.Node == r.marker.Own && a.Node == r.Here && r.Store != nil {
+			r.yield()
+		}
+	case a.Kind == restoring.ActUpload && err == nil:
+		r.pause = 0 // nothing is waited for
+	case a.Kind == restoring.ActBootstrap:
+		r.bootstrapped(err)
+	case a.Kind == restoring.ActKubelet && err == nil:
+		n.AgentAt = &now
+	}
+	r.failIfFinal(a, err)
+	if err == nil {
+		return ""
+	}
+	return fmt.Sprintf("%s of %s failed: %s", a.Kind, a.Node, err)
+}
+
+func (r *run) bootstrapped(err error) {
+	switch {
+	case err == nil, errors.Is(err, talos.ErrHasData):
+		r.marker.BootstrapOK = true // whether it is recovered, etcd will tell
+	case errors.Is(err, talos.ErrNotReady), errors.Is(err, errSkipped):
+		r.marker.BootstrapAt = nil
+	}
+}
+
+// revertWipe restores the state from before a wipe was decided.
+func (r *run) revertWipe(before restoring.State, a restoring.Act) {
+	if a.Kind != restoring.ActReset {
+		return
+	}
+	i := slices.IndexFunc(before.Nodes, func(n restore.Node) bool { return n.Machine == a.Node })
+	*r.marker.Node(a.Node) = before.Nodes[i]
+	if a.Node == r.marker.Own {
+		r.marker.OwnWipeAt = before.OwnWipeAt
+	}
+	if a.Extra {
+		r.marker.ExtraWipes--
+	}
+}
+
+// finals are the answers of a node to an upload or a bootstrap that another try does not
+// change. All else may pass, within the limits: a node that is not ready, ran out of time,
+// has data already or is silent, and what is wrong with the store or the folder.
+var finals = []error{
+	talos.ErrDenied, talos.ErrWrongCA, talos.ErrWrongCertificate, talos.ErrExpired, talos.ErrNotControlPlane, talos.ErrNotFound,
+	talos.ErrOtherCluster, talos.ErrBundle, talos.ErrClosedDoor,
+}
+
+// maxRefusals is how many answers without a code of Talos in a row are an end: a node that
+// reboots meanwhile gives such ones too.
+const maxRefusals = 3
+
+// failIfFinal ends the restore where the answer to an upload or a bootstrap is final.
+func (r *run) failIfFinal(a restoring.Act, err error) {
+	recovers := a.Kind == restoring.ActUpload || a.Kind == restoring.ActBootstrap
+	if recovers && r.final(a.Kind, err) {
+		r.marker.Failure = failure(r.marker, fmt.Sprintf("%s cannot recover etcd (%s): %s.", a.Node, a.Kind, err))
+	}
+}
+
+// final tells whether the answer to an upload or a bootstrap ends the restore. It counts
+// those without a code for each kind of act; any other answer to it begins anew.
+func (r *run) final(kind restoring.Kind, err error) bool {
+	if errors.Is(err, errSkipped) {
+		return false // it was not asked, so this is no answer
+	}
+	if !errors.Is(err, talos.ErrFailed) {
+		r.refusals[kind] = 0
+		return slices.ContainsFunc(finals, func(f error) bool { return errors.Is(err, f) })
+	}
+	r.refusals[kind]++
+	return r.refusals[kind] >= maxRefusals
+}

@@ -1,0 +1,70 @@
+package running
+
+import (
+	"context"
+	"fmt"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/go-logr/logr"
+	"k8s.io/utils/clock"
+
+	"github.com/quorate/quorate/internal/talos"
+)
+
+// A process that is told to end, as by the kubelet of a node whose pod a rewound API does not
+// know, gives up its hold: another one with an empty folder goes on at once, whatever the
+// restore was at.
+func TestProcessThatIsToldToEnd(t *testing.T) {
+	for at := range 10 {
+		t.Run(fmt.Sprint(at), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				p := newPlay()
+				p.begin()
+				ctx, end := context.WithCancelCause(t.Context())
+				job := p.second(p.desk.id, false)
+				told := 0
+				job.Report = func(Progress) {
+					if told++; told == at+1 {
+						end(ErrEnding)
+					}
+				}
+				if _, err := job.Run(ctx); err == nil {
+					t.Fatalf("the job was over after %d words, before it was told to end", told)
+				}
+				p.lose()
+				if !p.process() {
+					t.Fatalf("the next process does not go on at once: %s (%s)", p.result.Outcome, p.result.Why)
+				}
+				p.check(t)
+			})
+		})
+	}
+}
+
+// While a node may be leaving etcd yet, as the process asked it to, nobody else is to act: the
+// hold stays.
+func TestHoldOutlastsALeave(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newPlay()
+		p.begin()
+		m, version, err := p.second("x", false).markers().Load(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		until := m.Owner.Expires
+		job := p.second(m.Owner.Identity, false)
+		job.Clock, job.Log = clock.RealClock{}, logr.Discard()
+		h := hold{job: job, marker: m, version: version, leaving: time.Now().Add(talos.LeaveNeeds)}
+		h.release(t.Context())
+		if is, _, err := job.markers().Load(t.Context()); err != nil || !is.Owner.Expires.Equal(until) {
+			t.Errorf("the hold ends at %v, %v; want %v", is.Owner.Expires, err, until)
+		}
+		<-time.After(talos.LeaveNeeds)
+		h.release(t.Context())
+		if is, _, err := job.markers().Load(t.Context()); err != nil || is.Owner.Expires.After(time.Now()) {
+			t.Errorf("the hold ends at %v, %v; want it to be over", is.Owner.Expires, err)
+		}
+	})
+}
