@@ -41,12 +41,15 @@ type crashes struct {
 	seen map[string]bool
 }
 
+// irreversible has a call for each lane to aim at by name. Counting calls can miss one, since
+// the number of status writes before it differs from run to run.
+var irreversible = [lanes]string{
+	"remove a member", "move the leader", "delete *v1.PersistentVolumeClaim data-main-3", "delete *v1.PersistentVolumeClaim data-main-4",
+}
+
 func (c *crashes) report(t *testing.T) {
 	t.Logf("%d deaths, at %d kinds of calls: %v", c.runs, len(c.seen), slices.Sorted(keysOf(c.seen)))
-	for _, want := range []string{
-		"remove a member", "move the leader", "delete *v1.PersistentVolumeClaim data-main-3", "delete *v1.PersistentVolumeClaim data-main-4",
-		"apply *client.unstructuredApplyConfiguration", "patch status of *v1alpha1.Etcd main",
-	} {
+	for _, want := range append(irreversible[:], "apply *client.unstructuredApplyConfiguration", "patch status of *v1alpha1.Etcd main") {
 		if !c.seen[want] && !t.Failed() {
 			t.Errorf("no death at %q", want)
 		}
@@ -75,13 +78,12 @@ func (c *crashes) lane(t *testing.T, lane int) {
 	must(t, err)
 	t.Cleanup(func() { must(t, stop()) })
 	p.create(3)
-	for point, missed := lane, 0; missed < misses; point += lanes {
+	shrink := func(victim *mortal) bool {
 		p.scale(5)
 		p.settled(5)
 		p.lead(4)
-		p.put(fmt.Sprint("before ", point))
+		p.put(fmt.Sprint("before ", victim.at, victim.after))
 		must(t, stop())
-		victim := &mortal{at: point / 2, after: point%2 == 1}
 		stop, err = live(ctx, p.ns, victim)
 		must(t, err)
 		p.scale(3)
@@ -92,12 +94,18 @@ func (c *crashes) lane(t *testing.T, lane int) {
 		p.settled(3)
 		p.want(3)
 		p.kept()
-		if !reached {
-			missed++
-			continue
+		if reached {
+			c.met(victim)
 		}
-		missed = 0
-		c.met(victim)
+		return reached
+	}
+	for _, after := range []bool{false, true} {
+		shrink(&mortal{at: -1, aim: irreversible[lane], after: after})
+	}
+	for point, missed := lane, 0; missed < misses; point += lanes {
+		if missed++; shrink(&mortal{at: point / 2, after: point%2 == 1}) {
+			missed = 0
+		}
 	}
 }
 

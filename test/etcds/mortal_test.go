@@ -25,8 +25,9 @@ import (
 // mortal is a controller that dies at one of its calls that change something outside:
 // before it or after it. Nothing leaves it from then on, as from a killed process.
 type mortal struct {
-	at    int  // the call it dies at; below 0 for none
-	after bool // whether the call is still made
+	at    int    // the call it dies at; below 0 for none
+	aim   string // if set, it dies at the first call of this name
+	after bool   // whether the call is still made
 
 	mu    sync.Mutex
 	calls []string
@@ -41,6 +42,9 @@ func (m *mortal) call(what string, do func() error) error {
 	if m.died {
 		m.mu.Unlock()
 		return errDead
+	}
+	if m.at < 0 && what == m.aim {
+		m.at = len(m.calls)
 	}
 	now := len(m.calls) == m.at
 	m.calls = append(m.calls, what)

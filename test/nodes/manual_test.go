@@ -126,6 +126,7 @@ func TestManualOfInstallation(t *testing.T) {
 			}
 		}
 	}
+	awaitNamespaceGone(t)
 	if _, err := e.Get(t.Context()); !apierrors.IsNotFound(err) {
 		t.Errorf("the Etcd is not gone: %v", err)
 	}

@@ -99,6 +99,12 @@ func removeQuorate(t *testing.T) {
 	for _, kind := range []string{"validatingadmissionpolicy", "validatingadmissionpolicybinding"} {
 		kubectl(t, "patch", kind, "quorate-protection", "--type=merge", "-p", `{"metadata":{"finalizers":null}}`)
 	}
+	awaitNamespaceGone(t)
+}
+
+// awaitNamespaceGone waits until Quorate can be installed again.
+func awaitNamespaceGone(t *testing.T) {
+	t.Helper()
 	must(t, cluster.Until(within(t, limit), "the namespace to be gone", func(ctx context.Context) error {
 		err := shared.Client.Get(ctx, client.ObjectKey{Name: "quorate-system"}, &corev1.Namespace{})
 		if apierrors.IsNotFound(err) {
