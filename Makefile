@@ -27,7 +27,8 @@ OUT ?= .
 TOOLS     := go -C test/tools/build run .
 MODULES   := . release test test/bench test/tools/build
 ALL_GO    := git ls-files -co --exclude-standard '*.go'
-GENERATED := api/v1alpha1/zz_generated.deepcopy.go manifests/crd manifests/policy
+CONDITION := manifests/chart/files/condition.cel
+GENERATED := api/v1alpha1/zz_generated.deepcopy.go manifests/crd manifests/policy $(CONDITION)
 
 ##@ To see it
 
@@ -98,7 +99,8 @@ generate: ## Deep copies, CRDs and policies from the Go types and the rule files
 	@rm -rf $(OUT)/bin/crd-base
 	go tool controller-gen object paths=./api/v1alpha1 output:object:dir=$(OUT)/api/v1alpha1
 	go tool controller-gen crd paths=./api/v1alpha1 output:crd:dir=$(OUT)/bin/crd-base
-	go run ./cmd/quorate policy generate --crds $(OUT)/bin/crd-base --crd-out $(OUT)/manifests/crd --vap-out $(OUT)/manifests/policy ./cel/rules
+	go run ./cmd/quorate policy generate --crds $(OUT)/bin/crd-base --crd-out $(OUT)/manifests/crd --vap-out $(OUT)/manifests/policy \
+		--condition-out $(OUT)/$(CONDITION) ./cel/rules
 	manifests/render.sh $(OUT)
 
 .PHONY: screenshots

@@ -28,16 +28,24 @@ type use struct {
 
 func (u use) free() bool { return !slices.Contains(u.scope, u.name) }
 
-// uses lists the identifiers of an expression, in reading order. Fields, strings
-// and comments are none, nor are names that macros bring along.
-func uses(expression string) ([]use, error) {
+func parse(expression string) (*ast.AST, error) {
 	env := environment.MustBaseEnvSet(environment.DefaultCompatibilityVersion()).StoredExpressionsEnv()
 	parsed, issues := env.Parse(expression)
 	if issues.Err() != nil {
 		return nil, fmt.Errorf("parse expression: %w", issues.Err())
 	}
-	w := walker{info: parsed.NativeRep().SourceInfo(), found: map[int]use{}}
-	w.visit(parsed.NativeRep().Expr(), nil)
+	return parsed.NativeRep(), nil
+}
+
+// uses lists the identifiers of an expression, in reading order. Fields, strings
+// and comments are none, nor are names that macros bring along.
+func uses(expression string) ([]use, error) {
+	parsed, err := parse(expression)
+	if err != nil {
+		return nil, err
+	}
+	w := walker{info: parsed.SourceInfo(), found: map[int]use{}}
+	w.visit(parsed.Expr(), nil)
 	return slices.SortedFunc(maps.Values(w.found), func(a, b use) int { return a.offset - b.offset }), nil
 }
 

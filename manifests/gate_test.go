@@ -116,8 +116,8 @@ func TestOneIdentity(t *testing.T) {
 	}
 	for _, w := range configuration.Webhooks {
 		want := fmt.Sprintf("request.userInfo.username != '%s'", o.Identity())
-		if len(w.MatchConditions) != 1 || w.MatchConditions[0].Expression != want {
-			t.Errorf("%s: match conditions %v, want %s alone", w.Name, w.MatchConditions, want)
+		if len(w.MatchConditions) != 2 || w.MatchConditions[0].Expression != want || strings.Contains(w.MatchConditions[1].Expression, "userInfo") {
+			t.Errorf("%s: match conditions %v, want %s and no other about the user", w.Name, w.MatchConditions, want)
 		}
 	}
 	exempting := 0

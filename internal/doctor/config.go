@@ -43,6 +43,8 @@ type Expected struct {
 	Bindings []*admissionregistrationv1.ValidatingAdmissionPolicyBinding
 	// Handles reports whether the webhook has a rule for such requests.
 	Handles func(resource string, operation cel.Operation, subresource string) bool
+	// Condition is the match condition that leaves out what no rule reads.
+	Condition string
 	// Minors are the supported minor versions of Kubernetes 1.
 	Minors []int
 }

@@ -58,7 +58,9 @@ func asks(ctx context.Context, m matchconditions.Matcher, u user.Info) (bool, er
 	kind := schema.GroupVersionKind{Group: "quorate.dev", Version: "v1alpha1", Kind: "Etcd"}
 	object := &unstructured.Unstructured{Object: map[string]any{
 		"apiVersion": "quorate.dev/v1alpha1", "kind": "Etcd", "metadata": map[string]any{"name": "a", "namespace": "a"}}}
-	attributes := admission.NewAttributesRecord(object, object, kind, "a", "a",
+	changed := object.DeepCopy()
+	changed.Object["spec"] = map[string]any{"replicas": int64(3)}
+	attributes := admission.NewAttributesRecord(changed, object, kind, "a", "a",
 		schema.GroupVersionResource{Group: kind.Group, Version: kind.Version, Resource: "etcds"}, "",
 		admission.Update, &metav1.UpdateOptions{}, false, u)
 	versioned, err := admission.NewVersionedAttributes(attributes, kind, nil)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -52,6 +53,10 @@ func JudgeWebhook(ctx context.Context, w *admissionregistrationv1.ValidatingWebh
 	for _, entry := range w.Webhooks {
 		findings = append(findings, judgeSettings(entry)...)
 		findings = append(findings, judgeSelectors(entry)...)
+		// This version's own condition leaves out nobody, and nothing that a rule refuses.
+		entry.MatchConditions = slices.DeleteFunc(slices.Clone(entry.MatchConditions), func(c admissionregistrationv1.MatchCondition) bool {
+			return slices.Equal(strings.Fields(c.Expression), strings.Fields(e.Condition))
+		})
 		findings = append(findings, judgeExemption(ctx, entry, controller)...)
 	}
 	findings = append(findings, judgeCoverage(w.Webhooks, e)...)

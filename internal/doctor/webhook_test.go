@@ -51,7 +51,7 @@ const twoCRDs = `
 `
 
 func expectedScopes(t *testing.T) Expected {
-	return Expected{Group: "quorate.dev", CRDs: *decode[[]*apiextensionsv1.CustomResourceDefinition](t, twoCRDs), Handles: handled}
+	return Expected{Group: "quorate.dev", CRDs: *decode[[]*apiextensionsv1.CustomResourceDefinition](t, twoCRDs), Handles: handled, Condition: "object != oldObject"}
 }
 
 func TestJudgeWebhook(t *testing.T) {
@@ -110,6 +110,12 @@ func TestJudgeWebhook(t *testing.T) {
 			failed("gate.quorate.dev has match conditions that fail for " + controller + " of system:authenticated: compilation error: compilation failed: ERROR: <input>:1:17: undefined field 'nothing'\n | request.userInfo.nothing == 1\n | ................^")},
 		{"more than the user", condition("request.userInfo.username != '" + controller + "' && !has(object.metadata.labels)"),
 			warning("gate.quorate.dev has match conditions that look at more than the user, so who is left out cannot be told for sure")},
+		{"the condition of this version", func(w *admissionregistrationv1.ValidatingWebhook) {
+			w.MatchConditions = append(w.MatchConditions, admissionregistrationv1.MatchCondition{Name: "x", Expression: "object\n!= oldObject"})
+		}, good},
+		{"the condition of another version", func(w *admissionregistrationv1.ValidatingWebhook) {
+			w.MatchConditions = append(w.MatchConditions, admissionregistrationv1.MatchCondition{Name: "x", Expression: "object.?spec != oldObject.?spec"})
+		}, warning("gate.quorate.dev has match conditions that look at more than the user, so who is left out cannot be told for sure")},
 		{"scale forgotten", func(w *admissionregistrationv1.ValidatingWebhook) {
 			w.Rules[0].Resources = []string{"etcds", "etcds/status", "talosmachines"}
 		},

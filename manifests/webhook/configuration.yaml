@@ -30,6 +30,18 @@ webhooks:
   matchConditions:
   - name: not-the-controller
     expression: request.userInfo.username != 'system:serviceaccount:quorate-system:quorate-controller'
+  # Generated from what the rules read. A change of labels, or of other annotations,
+  # needs no round trip, and passes while the webhook is down.
+  - name: a-rule-could-judge-it
+    expression: |-
+      request.operation != "UPDATE"
+      || request.?subResource.orValue("") != ""
+      || object[?"spec"] != oldObject[?"spec"]
+      || object[?"metadata"][?"finalizers"] != oldObject[?"metadata"][?"finalizers"]
+      || object[?"metadata"][?"annotations"][?"quorate.dev/resumes"] != oldObject[?"metadata"][?"annotations"][?"quorate.dev/resumes"]
+      || object[?"metadata"][?"annotations"][?"quorate.dev/requested-by"] != oldObject[?"metadata"][?"annotations"][?"quorate.dev/requested-by"]
+      || object[?"metadata"][?"annotations"][?"quorate.dev/release"] != oldObject[?"metadata"][?"annotations"][?"quorate.dev/release"]
+      || object[?"metadata"][?"annotations"][?"quorate.dev/held-by-restore"] != oldObject[?"metadata"][?"annotations"][?"quorate.dev/held-by-restore"]
   rules:
   - apiGroups: [quorate.dev]
     apiVersions: [v1alpha1]

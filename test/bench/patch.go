@@ -20,7 +20,7 @@ const (
 var patchRounds = []struct{ p, size int }{{50, 100}, {99, 500}}
 
 // patchGoals are of the median.
-var patchGoals = map[string]float64{"webhook that allows everything": 1.05}
+var patchGoals = map[string]float64{"webhook that allows everything": 1.05, "no webhook, a label": 1.03}
 
 // latencies are what test/patch prints of one side.
 type latencies struct {
@@ -34,7 +34,11 @@ func patchRows(ctx context.Context) ([]Row, error) {
 	if err != nil {
 		return nil, err
 	}
-	var rows []Row
+	return append(comparePatches(sides[:4]), comparePatches(sides[4:])...), nil
+}
+
+// comparePatches compares the first side with the others, which make the same change.
+func comparePatches(sides []latencies) (rows []Row) {
 	for _, r := range patchRounds {
 		ours := byRound(sides[0].Micros, r.size, r.p)
 		for _, other := range sides[1:] {
@@ -45,7 +49,7 @@ func patchRows(ctx context.Context) ([]Row, error) {
 			rows = append(rows, row)
 		}
 	}
-	return rows, nil
+	return rows
 }
 
 // byRound is the percentile of each whole round.

@@ -17,7 +17,7 @@ import (
 // order is the proof that no side acts in another's namespace: before there are
 // policies nobody but the gate could refuse, and a policy would refuse first.
 func install(ctx context.Context, w *world.World, allow *allowProcess, sides []*side) error {
-	for _, s := range sides {
+	for _, s := range sides[:4] { // The others share their namespaces.
 		if err := s.prepare(ctx, w); err != nil {
 			return err
 		}

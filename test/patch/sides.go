@@ -29,6 +29,8 @@ type side struct {
 	Micros []float64 `json:"micros"`
 
 	namespace string
+	// labels makes it change a label, which no rule reads.
+	labels bool
 	// What a dry run in the namespace shows when everything is in place.
 	refuses refuser
 	warns   bool
@@ -37,13 +39,16 @@ type side struct {
 	turn               int
 }
 
-// newSides are the four, ours first. The person who patches is no exempt one.
+// newSides are four that change the spec and two that change a label, ours first in each group.
+// The person who patches is no exempt one.
 func newSides(w *world.World) ([]*side, error) {
 	sides := []*side{
 		{Name: "gate", namespace: "bench-gate", refuses: gate},
 		{Name: "no webhook", namespace: "bench-none", refuses: nobody},
 		{Name: "webhook that allows everything", namespace: "bench-allow", refuses: nobody, warns: true},
 		{Name: "policies", namespace: "bench-policies", refuses: policies},
+		{Name: "gate, a label", namespace: "bench-gate", refuses: gate, labels: true},
+		{Name: "no webhook, a label", namespace: "bench-none", refuses: nobody, labels: true},
 	}
 	person, err := client(w, world.Alice)
 	if err != nil {
@@ -78,7 +83,7 @@ func client(w *world.World, actor string) (rest.Interface, error) {
 const etcd = `
 apiVersion: quorate.dev/v1alpha1
 kind: Etcd
-metadata: {name: main, namespace: %s}
+metadata: {name: main, namespace: %s, labels: {turn: "1"}}
 spec:
   replicas: 3
   etcd:
@@ -114,6 +119,9 @@ func (s *side) request(c rest.Interface, patch string, subresource ...string) *r
 // patch makes the next permitted change.
 func (s *side) patch(ctx context.Context) error {
 	body := permitted[s.turn%len(permitted)]
+	if s.labels {
+		body = fmt.Sprintf(`{"metadata":{"labels":{"turn":"%d"}}}`, s.turn%2)
+	}
 	s.turn++
 	if _, err := s.request(s.person, body).DoRaw(ctx); err != nil {
 		return fmt.Errorf("patch with %s: %w", s.Name, err)

@@ -145,9 +145,13 @@ func thisVersion(ctx context.Context, names doctor.Names) (doctor.Expected, doct
 	if err != nil {
 		return doctor.Expected{}, doctor.Probe{}, fmt.Errorf("write the policies: %w", err)
 	}
+	condition, err := cel.WebhookCondition(catalogue)
+	if err != nil {
+		return doctor.Expected{}, doctor.Probe{}, fmt.Errorf("write the webhook's match condition: %w", err)
+	}
 	probe, err := newProbe(ctx, engine, crds, names)
 	return doctor.Expected{Group: catalogue.Group, CRDs: crds, Policies: policies, Bindings: bindings,
-		Handles: engine.Handles, Minors: cel.SupportedMinors}, probe, err
+		Handles: engine.Handles, Condition: condition, Minors: cel.SupportedMinors}, probe, err
 }
 
 // newProbe makes an Etcd of an even size, which the webhook allows with a warning.

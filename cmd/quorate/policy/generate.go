@@ -27,7 +27,7 @@ const GeneratedHeader = "# Generated from the rule files by `quorate policy gene
 	"# generate again; what is edited here is lost.\n"
 
 type generateOptions struct {
-	crds, crdOut, vapOut string
+	crds, crdOut, vapOut, conditionOut string
 }
 
 func newGenerateCommand() *cobra.Command {
@@ -50,6 +50,7 @@ wrote and this one does not are removed; other files are left alone.`,
 	cmd.Flags().StringVar(&o.crds, "crds", "", "folder of CRDs to write the rules into")
 	cmd.Flags().StringVar(&o.crdOut, "crd-out", "", "folder for the CRDs with rules")
 	cmd.Flags().StringVar(&o.vapOut, "vap-out", "", "folder for the policies and bindings")
+	cmd.Flags().StringVar(&o.conditionOut, "condition-out", "", "file for a match condition that spares the webhook updates which no rule reads")
 	for _, name := range []string{"crds", "crd-out", "vap-out"} {
 		_ = cmd.MarkFlagDirname(name)
 	}
@@ -80,7 +81,23 @@ func runGenerate(progress io.Writer, dir string, o generateOptions) error {
 	}
 	return errors.Join(
 		writeGenerated(progress, o.crdOut, crdFiles),
-		writeGenerated(progress, o.vapOut, policyFiles))
+		writeGenerated(progress, o.vapOut, policyFiles),
+		writeCondition(o.conditionOut, catalogue))
+}
+
+// writeCondition writes the webhook's match condition, if a file is named for it.
+func writeCondition(file string, c *cel.Catalogue) error {
+	if file == "" {
+		return nil
+	}
+	condition, err := cel.WebhookCondition(c)
+	if err != nil {
+		return err
+	}
+	if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
+		return fmt.Errorf("make the folder for the match condition: %w", err)
+	}
+	return os.WriteFile(file, []byte(condition+"\n"), 0o644)
 }
 
 // generateCRDs gives the files of the CRD folder by name.

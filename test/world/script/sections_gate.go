@@ -52,18 +52,19 @@ var layers = Section{
 	},
 }
 
-const ticket = "kubectl annotate etcd/main --overwrite example.com/ticket="
+const toOne = `kubectl patch etcd/main --type=merge -p '{"spec":{"replicas":1}}' --dry-run=server`
 
 var closed = Section{
 	Title: "The gate is gone",
 	Line:  "Without the webhook nobody changes what it guards, but for the controller; and nothing else is held up.",
 	Steps: []Step{
 		{
-			Name: "a user's change", Before: []Action{Stops{}}, Command: ticket + "4712",
+			Name: "a user's change", Before: []Action{Stops{}}, Command: toOne,
 			Want: Want{Refused: true, Says: []string{"failed calling webhook"}},
 		},
-		{Name: "the controller's change", As: Controller, Command: ticket + "4713", Want: allowed("annotated")},
+		{Name: "the controller's change", As: Controller, Command: toOne, Want: allowed("patched")},
+		{Name: "a label, which no rule reads", Command: "kubectl label etcd/main team=storage", Want: allowed("labeled")},
 		{Name: "somebody else's objects", As: Admin, Command: "kubectl create configmap not-ours", Want: allowed("created")},
-		{Name: "the gate is back", Before: []Action{Starts{}}, Command: ticket + "4714", Want: allowed("annotated")},
+		{Name: "the gate is back", Before: []Action{Starts{}}, Command: toOne, Want: allowed("patched")},
 	},
 }

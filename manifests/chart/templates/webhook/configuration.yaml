@@ -28,6 +28,11 @@ webhooks:
   matchConditions:
   - name: not-the-controller
     expression: request.userInfo.username != 'system:serviceaccount:{{ .Release.Namespace }}:quorate-controller'
+  # Generated from what the rules read. A change of labels, or of other annotations,
+  # needs no round trip, and passes while the webhook is down.
+  - name: a-rule-could-judge-it
+    expression: |-
+      {{- .Files.Get "files/condition.cel" | trim | nindent 6 }}
   rules:
   - apiGroups: [quorate.dev]
     apiVersions: [v1alpha1]

@@ -1,0 +1,99 @@
+package cel
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/google/cel-go/common/ast"
+	"github.com/google/cel-go/common/operators"
+)
+
+// WebhookCondition returns a match condition with which the API server skips the webhook for an
+// update of an object that changes nothing that the webhook's rules read. Creations, deletions
+// and subresources always reach the webhook.
+//
+// A rule over oldSelf must allow an update that changes nothing, since it is not asked about one.
+func WebhookCondition(c *Catalogue) (string, error) {
+	var clauses []string
+	for _, r := range c.Rules {
+		if !r.In(LayerWebhook) || !r.covers(Update, Main) {
+			continue
+		}
+		more, err := r.updateClauses()
+		if err != nil {
+			return "", fmt.Errorf("rule %s: %w", r.ID, err)
+		}
+		clauses = append(clauses, more...)
+	}
+	// The reverse order puts spec first, which ends the evaluation most often.
+	slices.Sort(clauses)
+	slices.Reverse(clauses)
+	always := []string{`request.operation != "UPDATE"`, `request.?subResource.orValue("") != ""`}
+	return strings.Join(append(always, slices.Compact(clauses)...), "\n|| "), nil
+}
+
+// updateClauses returns expressions of which one is true if the rule could refuse an update.
+func (r *Rule) updateClauses() (clauses []string, _ error) {
+	idents, err := uses(r.Expression)
+	if err != nil {
+		return nil, err
+	}
+	// Such a rule refuses an object that is invalid already, whatever the update changes. Only
+	// a CRD rule on a node that is unchanged lets it pass.
+	if !mentions(idents, oldSelfVar) && (!r.In(LayerCRD) || r.Path == "") {
+		return []string{fmt.Sprintf("request.resource.resource == %q", r.Resource)}, nil
+	}
+	if r.Path != "" {
+		return []string{differs(strings.Split(r.Path, "."))}, nil
+	}
+	expressions := []string{r.Expression}
+	for _, read := range r.Live {
+		if read.Name != "" {
+			expressions = append(expressions, read.Name)
+		}
+	}
+	for _, expression := range expressions {
+		parsed, err := parse(expression)
+		if err != nil {
+			return nil, err
+		}
+		for _, e := range ast.MatchDescendants(ast.NavigateAST(parsed), ast.KindMatcher(ast.IdentKind)) {
+			if strings.TrimPrefix(e.AsIdent(), ".") == selfVar {
+				clauses = append(clauses, differs(selected(e)))
+			}
+		}
+	}
+	return clauses, nil
+}
+
+// selected returns the fields and constant keys that follow an expression.
+func selected(e ast.NavigableExpr) []string {
+	parent, ok := e.Parent()
+	switch {
+	case !ok:
+	case parent.Kind() == ast.SelectKind:
+		return append([]string{parent.AsSelect().FieldName()}, selected(parent)...)
+	case parent.Kind() == ast.CallKind && slices.Contains([]string{operators.OptSelect, operators.Index, operators.OptIndex}, parent.AsCall().FunctionName()):
+		if key := parent.AsCall().Args()[1]; key.Kind() == ast.LiteralKind {
+			if name, ok := key.AsLiteral().Value().(string); ok {
+				return append([]string{name}, selected(parent)...)
+			}
+		}
+	}
+	return nil
+}
+
+// differs compares a field of the new object with that of the old one. It goes down to a single
+// key only in the metadata: one comparison of spec costs less than one for each of its fields.
+func differs(path []string) string {
+	depth := 1
+	if len(path) > 0 && path[0] == "metadata" {
+		depth = 3
+	}
+	var field strings.Builder
+	for _, name := range path[:min(depth, len(path))] {
+		fmt.Fprintf(&field, "[?%q]", name)
+	}
+	return fmt.Sprintf("object%[1]s != oldObject%[1]s", &field)
+}

@@ -1,0 +1,26 @@
+package cel
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestWebhookCondition(t *testing.T) {
+	for expression, want := range map[string]string{
+		"self.spec.size >= oldSelf.status.size":         `object[?"spec"] != oldObject[?"spec"]`,
+		"self.metadata.?labels[?'a/b'] == oldSelf.?x":   `object[?"metadata"][?"labels"][?"a/b"] != oldObject[?"metadata"][?"labels"][?"a/b"]`,
+		"self.metadata.labels[oldSelf.spec.key] == 'a'": `object[?"metadata"][?"labels"] != oldObject[?"metadata"][?"labels"]`,
+		"self.metadata.labels.all(l, l in oldSelf.x)":   `object[?"metadata"][?"labels"] != oldObject[?"metadata"][?"labels"]`,
+		"[self].all(o, o.metadata.labels == oldSelf.x)": "object != oldObject",
+		"self.spec.size > 0":                            `request.resource.resource == "widgets"`,
+	} {
+		got, err := WebhookCondition(&Catalogue{Rules: []*Rule{
+			{Resource: "widgets", Expression: expression, Layers: []Layer{LayerWebhook}},
+			{Resource: "widgets", Expression: "self.other == oldSelf.other", Layers: []Layer{LayerVAP}},
+			{Resource: "widgets", Expression: "self.other", Layers: []Layer{LayerWebhook}, Operations: []Operation{Create}},
+		}})
+		if clauses := strings.Split(got, "\n|| "); err != nil || len(clauses) != 3 || clauses[2] != want {
+			t.Errorf("%s: %v:\n%s\nwant the one clause %s", expression, err, got, want)
+		}
+	}
+}
