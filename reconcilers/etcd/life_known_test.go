@@ -3,6 +3,7 @@ package etcd
 import (
 	"strings"
 	"testing"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
@@ -45,6 +46,10 @@ func TestKnownLives(t *testing.T) {
 		{"larger volumes", []moment{{0, []edits.Edit{edits.Replicas(3)}, nil}, {settled, []edits.Edit{edits.Size("2Gi")}, nil}}, "data-main-2", ""},
 		{"a class that does not exist, corrected before the cluster has formed", []moment{{0, []edits.Edit{edits.Replicas(3), edits.Class(edits.MissingClass)}, nil}, {settled, []edits.Edit{edits.Class("fast")}, nil}}, "", ""},
 		{"a class that does not exist, corrected while members are added", []moment{{0, []edits.Edit{edits.Replicas(1)}, nil}, {settled, []edits.Edit{edits.Replicas(3), edits.Class(edits.MissingClass)}, nil}, {settled, []edits.Edit{edits.Class("")}, nil}}, "", ""},
+		{"a class that does not exist, unset within the second", []moment{{0, []edits.Edit{edits.Replicas(1), edits.Class(edits.MissingClass)}, nil}, {settled, []edits.Edit{edits.Class("")}, func(l *life) {
+			// The claim is no older than the next StatefulSet, however long the played world takes for that.
+			one[*corev1.PersistentVolumeClaim](l.store, "data-main-0").CreationTimestamp.Time = l.clock.Now().Add(time.Hour)
+		}}}, "", ""},
 		{"a class that is no name", []moment{{0, []edits.Edit{edits.Replicas(3)}, nil}, {settled, []edits.Edit{edits.Class(edits.MisspeltClass)}, nil}}, "Mis_spelt", ""},
 		{"fewer members and a label that is none", []moment{{0, []edits.Edit{edits.Replicas(3)}, nil}, {settled, []edits.Edit{edits.Replicas(1), edits.Label(edits.MisspeltLabel)}, nil}}, "ERR_SYNC_RESOURCE", ""},
 		{"another port for clients", []moment{{0, []edits.Edit{edits.Replicas(3)}, nil}, {settled, []edits.Edit{edits.ClientPort(4001)}, nil}}, "", ""},

@@ -78,12 +78,16 @@ func (c *etcdCycle) renew(ctx context.Context, wanted *appsv1.StatefulSet) error
 }
 
 // reclaim deletes claims that have no volume yet and are of an earlier StatefulSet, with
-// their pods: nothing is on them, and what they ask for may not exist.
+// their pods: nothing is on them, and what they ask for may not exist. It runs before a missing
+// StatefulSet is made, since timestamps cannot tell which of the two came first within a second.
 func (c *etcdCycle) reclaim(ctx context.Context) error {
-	if c.set == nil || !c.set.DeletionTimestamp.IsZero() {
+	size := c.recorded().StatefulSet
+	if c.set == nil {
+		size = c.replicas()
+	} else if !c.set.DeletionTimestamp.IsZero() {
 		return nil
 	}
-	for i := range c.recorded().StatefulSet {
+	for i := range size {
 		claim := c.claimOf(i)
 		if claim == nil || !c.outlived(claim) {
 			continue
@@ -121,6 +125,9 @@ func (c *etcdCycle) claimOf(ordinal int) *corev1.PersistentVolumeClaim {
 func (c *etcdCycle) outlived(claim *corev1.PersistentVolumeClaim) bool {
 	if claim.Status.Phase != corev1.ClaimPending || claim.Spec.VolumeName != "" || !claim.DeletionTimestamp.IsZero() {
 		return false
+	}
+	if c.set == nil {
+		return true
 	}
 	class := c.set.Spec.VolumeClaimTemplates[0].Spec.StorageClassName
 	return claim.CreationTimestamp.Before(&c.set.CreationTimestamp) ||
