@@ -31,6 +31,9 @@ func TestFailClosed(t *testing.T) {
 		must(t, shared.Enforce(ctx, world.AllLayers...))
 	})
 	t.Run("a user is refused", func(t *testing.T) { testUserRefused(t, e) })
+	t.Run("what no rule reads passes", func(t *testing.T) {
+		must(t, as(t, world.Alice).Patch(t.Context(), e, merge(`{"metadata":{"labels":{"team":"storage"},"annotations":{"example.com/ticket":"4711"}}}`)))
+	})
 	t.Run("the controller goes on", func(t *testing.T) { testControllerGoesOn(t, e) })
 	t.Run("nothing else is held up", func(t *testing.T) { testOthersUntouched(t, ns) })
 	t.Run("a namespace can go", func(t *testing.T) { testNamespaceGoes(t, doomed) })
@@ -48,6 +51,7 @@ func testUserRefused(t *testing.T, e *v1alpha1.Etcd) {
 		"scale":        alice.SubResource("scale").Update(t.Context(), e.DeepCopy(), client.WithSubResourceBody(scaleTo(e, 5))),
 		"dry run":      alice.Update(t.Context(), changed.DeepCopy(), client.DryRunAll),
 		"as an admin":  as(t, world.Admin).Update(t.Context(), changed.DeepCopy()),
+		"a finalizer":  alice.Patch(t.Context(), e.DeepCopy(), merge(`{"metadata":{"finalizers":["example.com/keep"]}}`)),
 		"a new backup": alice.Create(t.Context(), newBackup(e.Namespace)),
 	} {
 		if err == nil || !strings.Contains(err.Error(), `failed calling webhook`) {
@@ -73,7 +77,7 @@ func newBackup(ns string) *v1alpha1.TalosEtcdBackup {
 func testControllerGoesOn(t *testing.T, e *v1alpha1.Etcd) {
 	controller := as(t, world.Controller)
 	must(t, controller.Get(t.Context(), key(e), e))
-	e.Annotations = map[string]string{"example.com/seen": "yes"}
+	resize(1)(e)
 	must(t, controller.Update(t.Context(), e))
 	e.Status.Replicas = 3
 	must(t, controller.Status().Update(t.Context(), e))
@@ -131,7 +135,7 @@ func testWayOut(t *testing.T, e *v1alpha1.Etcd) {
 	alice := as(t, world.Alice)
 	until(t, "a user's change after the configuration is gone", func(ctx context.Context) error {
 		must(t, alice.Get(ctx, key(e), e))
-		e.Labels = map[string]string{"example.com/way": "out"}
+		resize(3)(e)
 		return alice.Update(ctx, e)
 	})
 }
