@@ -3,7 +3,8 @@
 version: "2"
 
 run:
-  timeout: 30m
+  # In CI it gets only the time that the tests leave.
+  timeout: 80m
   # The long tests have these tags: without them, what only they use seems unused.
   build-tags: [crash, upgrade]
   # The tests run on the same cores.

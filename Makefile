@@ -62,9 +62,10 @@ build: ## bin/quorate, bin/quorate-guard and its reader, static and reproducible
 	@ln -sf quorate bin/kubectl-quorate
 
 .PHONY: tools
-tools: control-plane ## What the tests run: a control plane, etcd 3.5 to 3.7 and an object store (what is there is reused)
+tools: control-plane ## What the tests run: a control plane, etcd 3.5 to 3.7, an object store and Helm (what is there is reused)
 	@$(TOOLS) --etcd all >/dev/null
 	@$(TOOLS) --s3 >/dev/null
+	@$(TOOLS) --helm >/dev/null
 
 .PHONY: control-plane
 control-plane:
@@ -111,8 +112,11 @@ screenshots: tools ## The console's pages in bin/screenshots, and those that doc
 
 ##@ To test it
 
+# Real nodes wait most of the time, so the tests that only compute run beside them.
 .PHONY: test
-test: test-unit test-parity test-tools test-policy test-fuzz test-e2e test-nodes ## Every test; those on real nodes where root and the packages are there
+test: build tools ## Every test; those on real nodes where root and the packages are there
+	@nice $(MAKE) test-unit test-parity test-tools test-policy test-fuzz & \
+		code=0; $(MAKE) test-nodes || code=1; wait $$! || code=1; $(MAKE) test-e2e && exit $$code
 
 .PHONY: test-unit
 test-unit: ## The product's own module, without a cluster
@@ -145,15 +149,15 @@ test-fuzz: ## Hostile admission reviews, FUZZTIME (12000x) twice: the envelope, 
 	$(FUZZ) '^FuzzHandler$$' ./webhooks
 	$(FUZZ) '^FuzzProduct$$' ./webhooks
 
-# Two packages at a time: each runs a control plane of its own, on addresses that it
+# Three packages at a time: each runs a control plane of its own, on addresses that it
 # claims, and waits more than it works.
-E2E := go test -count=1 -p 2 -parallel 4 -timeout 30m
+E2E := go test -count=1 -p 3 -parallel 4 -timeout 30m
 
 .PHONY: test-e2e
 test-e2e: tools ## The test module: real control planes
 	@echo '== e2e: against a real control plane'
-	@# The long ones first; etcds, machines and guarded, which work most, follow each other.
-	cd test && $(E2E) ./etcds ./restored ./machines ./recovered ./guarded ./talos $$(go list ./... | grep -v '/test/nodes$$')
+	@# The long ones first; etcds and machines, which work most, follow each other.
+	cd test && $(E2E) ./etcds ./restored ./talos ./recovered ./machines ./guarded $$(go list ./... | grep -v '/test/nodes$$')
 	@for program in chromium npm; do command -v $$program >/dev/null || echo "Left out, for this machine lacks $$program: the console's tests in a browser"; done
 
 # They install nothing and never ask for root: where something is missing they are left
