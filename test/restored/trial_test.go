@@ -12,6 +12,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/restore"
 	"github.com/quorate/quorate/test/cluster"
 )
 
@@ -123,8 +124,9 @@ const patience = 10 * time.Second
 // orphaned has a person type the command where no API server is, and no manager that has
 // the restore in its folder: one that took the place of a lost pod may have it as well.
 func (r *trial) orphaned(err error) error {
-	switch {
-	case shared.ManagerRuns() && hasJob():
+	switch m := markerInFolder(); {
+	// A manager ends when its job is done, and the API servers may need longer than that to start.
+	case m != nil && (m.Done || shared.ManagerRuns()):
 		r.alone = time.Time{}
 	case r.alone.IsZero():
 		r.alone = time.Now()
@@ -139,10 +141,14 @@ func (r *trial) orphaned(err error) error {
 	return err
 }
 
-// hasJob tells whether the restore is in the folder of the pod that was seen last.
-func hasJob() bool {
-	_, err := os.Stat(filepath.Join(shared.JobPath(), "restores", Namespace+"_"+Cluster, "marker.json"))
-	return err == nil
+// markerInFolder returns the marker in the folder of the pod that was seen last, or nil.
+func markerInFolder() *restore.Marker {
+	data, err := os.ReadFile(filepath.Join(shared.JobPath(), "restores", Namespace+"_"+Cluster, "marker.json"))
+	if err != nil {
+		return nil
+	}
+	m, _ := restore.Decode(data)
+	return m
 }
 
 func (r *trial) check(end outcome) {
