@@ -9,6 +9,7 @@ import (
 
 	"github.com/go-logr/logr"
 	admissionv1 "k8s.io/api/admission/v1"
+	authenticationv1 "k8s.io/api/authentication/v1"
 
 	"github.com/quorate/quorate/cel"
 )
@@ -159,4 +160,16 @@ func (g *Gate) record(review *reviewRequest, r *cel.Request, v cel.Verdict, cont
 
 func (g *Gate) count(rule string, outcome cel.Outcome, r *reviewRequest) {
 	g.metrics.decided(rule, outcome, operationLabel(r.Operation), g.known.label(r.Resource))
+}
+
+// identity is the controller's exact user name. No prefix and no group counts:
+// system:serviceaccount:quorate-system:quorate-controller-2 is somebody else,
+// and so is another account of the namespace.
+type identity string
+
+// is reports whether the user is the controller. Under impersonation admission
+// sees the impersonated user alone, so whoever may impersonate the controller
+// counts as it.
+func (i identity) is(user authenticationv1.UserInfo) bool {
+	return i != "" && user.Username == string(i)
 }

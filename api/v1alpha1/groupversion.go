@@ -12,6 +12,8 @@
 package v1alpha1
 
 import (
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 )
 
@@ -29,3 +31,20 @@ const (
 	ResourceTalosEtcdBackups = "talosetcdbackups"
 	ResourceTalosOperations  = "talosoperations"
 )
+
+var schemeBuilder = runtime.NewSchemeBuilder(addKnownTypes)
+
+// AddToScheme adds the five kinds and their lists to a scheme.
+var AddToScheme = schemeBuilder.AddToScheme
+
+func addKnownTypes(s *runtime.Scheme) error {
+	s.AddKnownTypes(GroupVersion,
+		&Etcd{}, &EtcdList{},
+		&TalosCluster{}, &TalosClusterList{},
+		&TalosMachine{}, &TalosMachineList{},
+		&TalosEtcdBackup{}, &TalosEtcdBackupList{},
+		&TalosOperation{}, &TalosOperationList{},
+	)
+	metav1.AddToGroupVersion(s, GroupVersion)
+	return nil
+}

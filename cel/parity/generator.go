@@ -1,6 +1,7 @@
 package parity
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"iter"
@@ -9,9 +10,11 @@ import (
 	"slices"
 	"strings"
 
+	authenticationv1 "k8s.io/api/authentication/v1"
 	"k8s.io/apiextensions-apiserver/pkg/apis/apiextensions"
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	"k8s.io/apiextensions-apiserver/pkg/apiserver/schema"
+	"k8s.io/apiserver/pkg/authorization/authorizer"
 
 	"github.com/quorate/quorate/cel"
 )
@@ -174,4 +177,42 @@ func (n *node) has(path []string) bool {
 	}
 	p, ok := n.property(path[0])
 	return ok && p.node.has(path[1:])
+}
+
+func (m maker) operation() cel.Operation {
+	switch f := m.Float64(); {
+	case f < 0.12:
+		return cel.Create
+	case f < 0.13:
+		return cel.Delete
+	}
+	return cel.Update
+}
+
+func (m maker) subresource(k *kind) string {
+	switch f := m.Float64(); {
+	case f < 0.2:
+		return cel.Status
+	case f < 0.3 && k.scale:
+		return cel.Scale
+	}
+	return cel.Main
+}
+
+func (m maker) user(controller string) authenticationv1.UserInfo {
+	name := pick(m, []string{controller, Restorer, Restorer, "sam", "sam", "sam", "sam", "sam", "ünï", "system:anonymous"})
+	return authenticationv1.UserInfo{Username: name, Groups: []string{"system:authenticated"}}
+}
+
+// Restorer is the requester who holds the verb override on every TalosCluster.
+const Restorer = "jo"
+
+// overrides is an authorizer that grants that, and nothing else.
+type overrides struct{}
+
+func (overrides) Authorize(_ context.Context, a authorizer.Attributes) (authorizer.Decision, string, error) {
+	if a.GetUser().GetName() == Restorer && a.GetVerb() == "override" && a.GetResource() == "talosclusters" {
+		return authorizer.DecisionAllow, "", nil
+	}
+	return authorizer.DecisionNoOpinion, "", nil
 }

@@ -11,6 +11,8 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/client-go/dynamic"
 	"k8s.io/client-go/rest"
+
+	"github.com/quorate/quorate/cel"
 )
 
 // Bounds of a list: objects a page, and in all. A namespace with more is none
@@ -82,4 +84,40 @@ func (l *Live) List(ctx context.Context, resource, namespace string) ([]any, err
 
 func (l *Live) of(resource, namespace string) dynamic.ResourceInterface {
 	return l.client.Resource(l.version.WithResource(resource)).Namespace(namespace)
+}
+
+// unthrottled is the configuration without client-side limits: a verdict must
+// not queue behind others, and the API server's own fairness protects it.
+func unthrottled(config *rest.Config) *rest.Config {
+	c := rest.CopyConfig(config)
+	c.QPS, c.Burst, c.RateLimiter = -1, 0, nil
+	return c
+}
+
+// Reader reads objects of our own group, as Live does.
+type Reader interface {
+	// Get returns the object; found is false where the API server knows that it
+	// does not exist. An API server that cannot tell is an error.
+	Get(ctx context.Context, resource, namespace, name string) (object map[string]any, found bool, err error)
+	// List returns every object of the namespace, each a map[string]any.
+	List(ctx context.Context, resource, namespace string) ([]any, error)
+}
+
+// Read gives what a rule wants to know: the object, null where there is none, or
+// the namespace's list. A panic is an error: where reads run beside each other, it
+// would end the process, and with it the gate for everybody.
+func Read(ctx context.Context, from Reader, t cel.LiveTarget) (value any, err error) {
+	defer func() {
+		if p := recover(); p != nil {
+			value, err = nil, fmt.Errorf("the reader crashed: %v", p)
+		}
+	}()
+	if t.Name == "" {
+		return from.List(ctx, t.Resource, t.Namespace)
+	}
+	object, found, err := from.Get(ctx, t.Resource, t.Namespace, t.Name)
+	if err != nil || !found {
+		return nil, err
+	}
+	return object, nil
 }

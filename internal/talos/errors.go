@@ -1,6 +1,10 @@
 package talos
 
-import "errors"
+import (
+	"errors"
+
+	"github.com/siderolabs/talos/pkg/machinery/api/common"
+)
 
 // What a caller branches on. Each error of a client is one of these, or the
 // context's own if the caller ended it, with what was seen and the way out.
@@ -62,4 +66,24 @@ var waysOut = map[error]string{
 	ErrOtherCluster:     "check the address and that the secrets bundle is this cluster's",
 	ErrNoCluster:        "wait if it is booting; else set cluster.id and cluster.secret in its configuration to those of the secrets bundle",
 	ErrShortDeadline:    "give the call more time",
+}
+
+// errEmpty is an answer without what was asked for, which no Talos gives. Read as an
+// empty list it would say that every member is gone.
+var errEmpty = errors.New("the answer is empty")
+
+// message is one node's part of an answer.
+type message interface{ GetMetadata() *common.Metadata }
+
+// only is the part of the one node that was asked. A proxy that asks several puts a
+// node's error there.
+func only[M message](messages []M) (M, error) {
+	var none M
+	if len(messages) == 0 {
+		return none, errEmpty
+	}
+	if text := messages[0].GetMetadata().GetError(); text != "" {
+		return none, errors.New(text)
+	}
+	return messages[0], nil
 }

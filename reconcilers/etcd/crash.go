@@ -3,7 +3,9 @@ package etcd
 import (
 	"context"
 	"fmt"
+	"regexp"
 	"slices"
+	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -93,4 +95,29 @@ func (c *etcdCycle) tellCrash(ordinal int, pod *corev1.Pod) {
 func (c *etcdCycle) dispensable(ordinal int) bool {
 	member, listed := c.own(ordinal)
 	return listed && guard.MayRemove(c.view.Members, member.ID).Safe
+}
+
+// memberID is a member's ID as agents print it, with the word before it.
+var memberID = regexp.MustCompile(`\b(member )?[0-9a-f]{12,16}\b`)
+
+// withoutIDs is a text for people: they know members by their names, and IDs are for
+// logs.
+func withoutIDs(text string) string {
+	return memberID.ReplaceAllStringFunc(text, func(found string) string {
+		if len(found) > len("member ") && found[:len("member ")] == "member " {
+			return "a member"
+		}
+		return "(an ID)"
+	})
+}
+
+// namedMembers are the IDs of the members that an agent speaks of.
+func namedMembers(text string) []v1alpha1.HexID {
+	var ids []v1alpha1.HexID
+	for _, found := range memberID.FindAllString(text, -1) {
+		if id, ok := strings.CutPrefix(found, "member "); ok {
+			ids = append(ids, v1alpha1.HexID(id))
+		}
+	}
+	return ids
 }

@@ -9,8 +9,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/store"
+	"github.com/quorate/quorate/internal/talos"
 )
 
 // Source is a member of etcd that can give a snapshot. Name is for errors.
@@ -86,3 +88,31 @@ func (f failures) Error() string {
 }
 
 func (f failures) Unwrap() []error { return f }
+
+// StandingOf asks the machine API of a Talos node for the standing of its member.
+func StandingOf(ctx context.Context, node *talos.Restorer) (Standing, error) {
+	is, err := node.EtcdStatus(ctx)
+	return Standing{Leader: is.Leader, Learner: is.Learner, Applied: is.Applied}, err
+}
+
+// QuorumBy reads through the member of a Talos node, which is at the one endpoint of o. Where
+// that cannot be reached from here, the machine API lists the members by any control plane.
+func QuorumBy(ctx context.Context, node *talos.Restorer, o etcd.Options) (Quorum, error) {
+	found, err := etcd.Probe(ctx, o)
+	if err == nil {
+		q := Quorum{ClusterID: found.ClusterID, Revision: found.Revision}
+		for _, m := range found.Members {
+			q.Members = append(q.Members, m.ID)
+		}
+		return q, nil
+	}
+	if !errors.Is(err, etcd.ErrUnreached) {
+		return Quorum{}, err
+	}
+	listed, err := node.Members(ctx)
+	var q Quorum
+	for _, m := range listed {
+		q.Members = append(q.Members, m.ID)
+	}
+	return q, err
+}

@@ -1,3 +1,5 @@
+// Package stored puts snapshots into an object store, encrypted on their way, and proves
+// that they can be read from there.
 package stored
 
 import (
@@ -152,4 +154,62 @@ func (t Taking) receive(ctx context.Context, s Source, to io.Writer) (snapshot.S
 	}
 	defer func() { _ = plain.Close() }() // it was read to its end, or given up
 	return snapshot.Seal(to, plain, t.Key)
+}
+
+// Putter is what is needed of a store.
+type Putter interface {
+	Put(ctx context.Context, name string, r io.Reader) (store.Info, error)
+}
+
+// errFull ends the sealing when the store has given up.
+var errFull = errors.New("the store takes no more")
+
+// Put encrypts a snapshot in plain to a key and stores it. If either end fails, the other
+// one is let go, and nothing is stored. It closes plain, so that a stream from which
+// nothing comes is let go too.
+func Put(ctx context.Context, s Putter, name string, plain io.ReadCloser, k *snapshot.Key) (sealed snapshot.Sealed, info store.Info, err error) {
+	r, w := io.Pipe()
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		var err error
+		sealed, err = snapshot.Seal(w, plain, k)
+		_ = w.CloseWithError(err) // never fails
+	}()
+	info, err = s.Put(ctx, name, r)
+	_ = r.CloseWithError(errors.Join(errFull, err))
+	_ = plain.Close() // it was read to its end, or given up
+	<-done
+	return sealed, info, err
+}
+
+// Prove reads a snapshot from the store, decrypts it into a file of a scratch folder,
+// which is the system's for temporary files if it is empty, and has another process open
+// it. The file is gone afterwards; see snapshot.Spill. It fails with what is wrong with the
+// snapshot, or with the store's errors.
+func Prove(ctx context.Context, s store.Store, key *snapshot.Key, in Inspector, scratch, name string) (found snapshot.Inspection, err error) {
+	path, erase, err := Plain(ctx, s, key, scratch, name)
+	if err != nil {
+		return found, err
+	}
+	defer func() { err = errors.Join(err, erase()) }()
+	return in.Inspect(ctx, path)
+}
+
+// Plain decrypts a snapshot of the store into a file, as snapshot.Spill has it.
+func Plain(ctx context.Context, s store.Store, key *snapshot.Key, scratch, name string) (path string, erase func() error, err error) {
+	object, info, err := s.Get(ctx, name)
+	if err != nil {
+		return "", nil, err
+	}
+	defer func() { _ = object.Close() }() // it was read to its end, or given up
+	plain, err := snapshot.Open(object, key)
+	if err != nil {
+		return "", nil, err
+	}
+	// Encryption adds to a snapshot, so that it is smaller than its object.
+	return snapshot.Spill(scratch, info.Size, func(w io.Writer) error {
+		_, err := io.Copy(w, plain)
+		return err
+	})
 }

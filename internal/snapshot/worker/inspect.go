@@ -1,10 +1,12 @@
 package worker
 
 import (
+	"bufio"
 	"cmp"
 	"encoding/json"
 	"fmt"
 	"slices"
+	"strings"
 
 	bolt "go.etcd.io/bbolt"
 
@@ -68,4 +70,53 @@ func members(tx *bolt.Tx) (all []snapshot.Member, err error) {
 	})
 	slices.SortFunc(all, func(a, b snapshot.Member) int { return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.ID, b.ID)) })
 	return all, err
+}
+
+// keys writes those that are alive as frames.
+func keys(path, prefix string, out *bufio.Writer) error {
+	return reading(path, func(tx *bolt.Tx) error {
+		b := tx.Bucket(keyBucket)
+		if b == nil {
+			return fmt.Errorf("%w: it is no database of etcd", snapshot.ErrDamaged)
+		}
+		return alive(b, prefix, batchSize, func(name string, _ []byte) error {
+			return snapshot.WriteFrame(out, snapshot.FrameKey, []byte(name))
+		})
+	})
+}
+
+const (
+	crdFolder = "/apiextensions.k8s.io/customresourcedefinitions/"
+	crdGroup  = ".quorate.dev"
+)
+
+// crdOf is the CustomResourceDefinition of ours that a key holds. The API server writes
+// them in JSON, as v1 or v1beta1, whose versions are the same.
+func crdOf(b *bolt.Bucket, name string, revision []byte) (snapshot.CRD, bool) {
+	_, object, found := strings.Cut(name, crdFolder)
+	if !found || !strings.HasSuffix(object, crdGroup) || strings.Contains(object, "/") {
+		return snapshot.CRD{}, false
+	}
+	crd := snapshot.CRD{Name: object}
+	value, err := fieldsOf(b.Get(revision))
+	if err != nil {
+		return crd, true
+	}
+	var o struct {
+		Spec struct {
+			Versions []struct {
+				Name   string `json:"name"`
+				Served bool   `json:"served"`
+			} `json:"versions"`
+		} `json:"spec"`
+	}
+	if err := json.Unmarshal(value.value, &o); err != nil {
+		return crd, true
+	}
+	for _, v := range o.Spec.Versions {
+		if v.Served {
+			crd.Versions = append(crd.Versions, v.Name)
+		}
+	}
+	return crd, true
 }
