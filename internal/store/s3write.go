@@ -24,9 +24,9 @@ const (
 	abortTimeout = time.Minute
 )
 
-// Put sends what is short at once, else in parts. It does so by plain calls: the
-// client's own manager of transfers holds three times the memory, hides why an upload
-// failed behind a failing abort, and takes one for failed whose answer was lost.
+// Put sends a short object at once, and a long one in parts. It does without the SDK's uploader,
+// which needs three times the memory, masks the first error, and reports a completed upload as
+// failed if the reply is lost.
 func (b *bucket) Put(ctx context.Context, name string, r io.Reader) (Info, error) {
 	if err := checkName(name); err != nil {
 		return Info{}, err

@@ -36,7 +36,7 @@ func (c *backupCycle) snapshot(ctx context.Context) error {
 		return err
 	}
 	began := c.Clock.Now()
-	meta, err := c.take(ctx)
+	meta, err := c.takeSnapshot(ctx)
 	c.tried(c.backup.UID, c.Clock.Now(), err)
 	c.Metrics.took(c.backup, c.Clock.Since(began), err)
 	if err != nil {
@@ -47,7 +47,7 @@ func (c *backupCycle) snapshot(ctx context.Context) error {
 	if err := c.taken(ctx, meta); err != nil {
 		return err
 	}
-	return c.failedOrNil(c.look(ctx))
+	return c.failedOrNil(c.readCatalog(ctx))
 }
 
 // taken says at once that a snapshot was taken, and which request it answers: whatever
@@ -106,10 +106,10 @@ var judgements = []struct {
 // errNobody says that there is no control plane to ask.
 var errNobody = errors.New("no TalosMachine is an approved control plane that stays: approve one")
 
-// take stores a snapshot of the first control plane that gives one of now, and proves it.
+// takeSnapshot stores a snapshot of the first control plane that gives one of now, and proves it.
 // The way back from a restore is taken without a quorum too: the lack of one is why etcd is
 // restored.
-func (c *backupCycle) take(ctx context.Context) (snapshot.Meta, error) {
+func (c *backupCycle) takeSnapshot(ctx context.Context) (snapshot.Meta, error) {
 	now := c.Clock.Now().UTC()
 	meta := snapshot.Meta{
 		Name: snapshot.SnapshotName(now), Time: now.Truncate(1e9), Namespace: c.cluster.Namespace, Cluster: c.cluster.Name,

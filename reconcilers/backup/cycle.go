@@ -102,7 +102,7 @@ func (c *backupCycle) failed(err error) error {
 // catalog reads what is in the store. While a restore's marker is there, nothing is
 // written: etcd may be away, or be another one soon.
 func (c *backupCycle) catalog(ctx context.Context) error {
-	if err := c.look(ctx); err != nil {
+	if err := c.readCatalog(ctx); err != nil {
 		return c.failed(err)
 	}
 	c.compare()
@@ -128,9 +128,9 @@ func (c *backupCycle) unmarked(ctx context.Context) error {
 	return c.failed(err)
 }
 
-func (c *backupCycle) look(ctx context.Context) error {
+func (c *backupCycle) readCatalog(ctx context.Context) error {
 	of := ownerOf(c.backup, c.keys)
-	seen, known, err := read(ctx, c.store, of, c.metas.take(c.backup.UID, of))
+	seen, known, err := read(ctx, c.store, of, c.metas.cached(c.backup.UID, of))
 	if err != nil {
 		return err
 	}

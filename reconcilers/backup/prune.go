@@ -36,7 +36,7 @@ func (c *backupCycle) prune(ctx context.Context) error {
 	c.pruned(c.backup.UID)
 	c.sweep(ctx)
 	if gone > 0 {
-		return c.failedOrNil(c.look(ctx))
+		return c.failedOrNil(c.readCatalog(ctx))
 	}
 	return nil
 }

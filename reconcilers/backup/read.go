@@ -46,9 +46,9 @@ const (
 
 var errCrowded = fmt.Errorf("%w: it has more snapshots, or longer descriptions of them, than fit into %d MiB; give this backup a prefix of its own", store.ErrSettings, maxCatalog>>20)
 
-// take gives what is remembered of a backup, if it was judged for the same owner. keep
+// cached gives what is remembered of a backup, if it was judged for the same owner. keep
 // replaces it.
-func (m *metas) take(backup types.UID, of owner) map[string]beside {
+func (m *metas) cached(backup types.UID, of owner) map[string]beside {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if is := m.read[backup]; is.owner == of.String() {

@@ -95,7 +95,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, request reconcile.Request) (
 	case !b.DeletionTimestamp.IsZero():
 		return reconcile.Result{}, nil // what is stored stays
 	}
-	free := r.turns.take(types.NamespacedName{Namespace: b.Namespace, Name: b.Spec.ClusterRef.Name})
+	free := r.turns.tryLock(types.NamespacedName{Namespace: b.Namespace, Name: b.Spec.ClusterRef.Name})
 	if free == nil {
 		return reconcile.Result{RequeueAfter: soonest}, nil
 	}
@@ -117,8 +117,8 @@ type turns struct {
 	taken map[types.NamespacedName]bool
 }
 
-// take gives what ends the turn; nil if somebody else has it.
-func (t *turns) take(cluster types.NamespacedName) func() {
+// tryLock takes the cluster's turn and returns what ends it, or nil if another backup has it.
+func (t *turns) tryLock(cluster types.NamespacedName) func() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.taken[cluster] {

@@ -30,21 +30,21 @@ func (r *Reconciler) Undo(ctx context.Context, b *v1alpha1.TalosEtcdBackup, rest
 	defer free()
 	c := r.newCycle(b.DeepCopy())
 	c.undoOf = restore
-	for _, do := range []func(context.Context) error{c.observe, c.look, c.free} {
+	for _, do := range []func(context.Context) error{c.observe, c.readCatalog, c.free} {
 		if err := do(ctx); errors.Is(err, cycle.ErrOver) {
 			return "", errors.New(c.trouble.text)
 		} else if err != nil {
 			return "", err
 		}
 	}
-	meta, err := c.take(ctx)
+	meta, err := c.takeSnapshot(ctx)
 	return meta.Name, err
 }
 
 // turn waits until no other backup of the cluster is at work.
 func (r *Reconciler) turn(ctx context.Context, cluster types.NamespacedName) (free func(), err error) {
 	for {
-		if free := r.turns.take(cluster); free != nil {
+		if free := r.turns.tryLock(cluster); free != nil {
 			return free, nil
 		}
 		if err := pause.For(ctx, turnPause); err != nil {

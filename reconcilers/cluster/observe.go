@@ -22,12 +22,12 @@ func (c *clusterCycle) observe(ctx context.Context) error {
 	default:
 		return err
 	}
-	return c.look(ctx)
+	return c.readMembers(ctx)
 }
 
-// look reads machines and etcd, and compares them. The cluster was read before: an
+// readMembers reads machines and etcd, and compares them. The cluster was read before: an
 // intended removal whose member the list lacks has happened.
-func (c *clusterCycle) look(ctx context.Context) (err error) {
+func (c *clusterCycle) readMembers(ctx context.Context) (err error) {
 	if c.machines, err = c.Plane.Machines(ctx, c.cluster.Namespace, c.cluster.Name); err != nil {
 		return err
 	}

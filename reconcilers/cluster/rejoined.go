@@ -100,7 +100,7 @@ func (c *clusterCycle) lookAgain(ctx context.Context) error {
 		return cycle.ErrOver
 	}
 	c.Reset(cluster)
-	if err := c.look(ctx); err != nil {
+	if err := c.readMembers(ctx); err != nil {
 		return err
 	}
 	c.unknown = slices.DeleteFunc(c.unknown, func(m guard.Member) bool {

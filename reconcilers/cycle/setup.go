@@ -54,14 +54,14 @@ type share struct {
 
 // Reconcile implements reconcile.Reconciler.
 func (s *share) Reconcile(ctx context.Context, request reconcile.Request) (reconcile.Result, error) {
-	if !s.take(request.Namespace) {
+	if !s.tryAcquire(request.Namespace) {
 		return reconcile.Result{RequeueAfter: again}, nil
 	}
-	defer s.give(request.Namespace)
+	defer s.release(request.Namespace)
 	return s.next.Reconcile(ctx, request)
 }
 
-func (s *share) take(namespace string) bool {
+func (s *share) tryAcquire(namespace string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.taken[namespace] >= s.most {
@@ -71,7 +71,7 @@ func (s *share) take(namespace string) bool {
 	return true
 }
 
-func (s *share) give(namespace string) {
+func (s *share) release(namespace string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.taken[namespace]--; s.taken[namespace] == 0 {

@@ -172,7 +172,7 @@ func (c *etcdCycle) strangers() []guard.Member {
 	})
 }
 
-// pod finds the pod of an ordinal.
+// podOf finds the pod of an ordinal.
 func (c *etcdCycle) podOf(ordinal int) *corev1.Pod {
 	for i := range c.pods {
 		if c.pods[i].Name == c.names.pod(ordinal) {
@@ -195,10 +195,6 @@ func (c *etcdCycle) progress() guard.Progress {
 		p.Missing = p.Missing || !ok || m.Learner || !m.Started
 	}
 	return p
-}
-
-func findCondition(e *v1alpha1.Etcd, kind string) *metav1.Condition {
-	return meta.FindStatusCondition(e.Status.Conditions, kind)
 }
 
 func isTrue(e *v1alpha1.Etcd, kind string) bool {

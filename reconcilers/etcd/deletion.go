@@ -17,7 +17,7 @@ var deletion = []cycle.Step[*etcdCycle]{
 	{Name: "held", Do: (*etcdCycle).held},
 	{Name: "observe", Do: (*etcdCycle).observe},
 	{Name: "start", Do: (*etcdCycle).start},
-	{Name: "look", Do: (*etcdCycle).look},
+	{Name: "look", Do: (*etcdCycle).readMembers},
 	{Name: "leave", Do: (*etcdCycle).leave},
 	{Name: "status", Do: (*etcdCycle).status},
 	{Name: "finish", Do: (*etcdCycle).finish},

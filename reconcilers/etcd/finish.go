@@ -160,13 +160,13 @@ func (c *etcdCycle) progressing() {
 		return
 	}
 	far := c.far()
-	before := findCondition(e, v1alpha1.ConditionReconciling)
+	before := c.Condition(v1alpha1.ConditionReconciling)
 	if before == nil || before.Message != far {
 		c.RemoveConditions(v1alpha1.ConditionReconciling)
 		c.RemoveConditions(v1alpha1.ConditionStalled)
 	}
 	c.SetCondition(v1alpha1.ConditionReconciling, true, v1alpha1.ReasonInProgress, far)
-	since := findCondition(e, v1alpha1.ConditionReconciling).LastTransitionTime.Time
+	since := c.Condition(v1alpha1.ConditionReconciling).LastTransitionTime.Time
 	c.Metrics.waiting(e, c.Clock.Since(since))
 	if c.Clock.Since(since) >= c.deadline() {
 		c.SetCondition(v1alpha1.ConditionStalled, true, v1alpha1.ReasonDeadlineExceeded,

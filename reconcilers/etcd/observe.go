@@ -67,8 +67,8 @@ func (c *etcdCycle) liveSet(ctx context.Context) (*appsv1.StatefulSet, error) {
 	return set, nil
 }
 
-// look reads the live list. Without one no member is removed; all else goes on.
-func (c *etcdCycle) look(ctx context.Context) error {
+// readMembers reads the live list. Without one no member is removed; all else goes on.
+func (c *etcdCycle) readMembers(ctx context.Context) error {
 	if c.set == nil && !c.orphaned() || c.set != nil && c.recorded().StatefulSet == 0 {
 		return nil
 	}

@@ -65,7 +65,7 @@ var steps = []cycle.Step[*etcdCycle]{
 	{Name: "join", Do: (*etcdCycle).join},
 	{Name: "detect", Do: (*etcdCycle).detect},
 	{Name: "adopt", Do: (*etcdCycle).adopt},
-	{Name: "look", Do: (*etcdCycle).look},
+	{Name: "look", Do: (*etcdCycle).readMembers},
 	{Name: "logs", Do: (*etcdCycle).logs},
 	{Name: "remove", Do: (*etcdCycle).remove},
 	{Name: "reclaim", Do: (*etcdCycle).reclaim},

@@ -7,6 +7,7 @@ import (
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
@@ -141,7 +142,7 @@ func TestHeldEtcd(t *testing.T) {
 
 func (d *destroyed) condition(kind string) *metav1.Condition {
 	d.t.Helper()
-	return findCondition(d.etcd(), kind)
+	return meta.FindStatusCondition(d.etcd().Status.Conditions, kind)
 }
 
 // says holds a condition to a reason and a message, and the other one to be absent.

@@ -95,7 +95,7 @@ func TestReadyAfterTheLastPodIsReplaced(t *testing.T) {
 		}
 		c.quorate()
 		c.ready()
-		if got := findCondition(c.etcd, v1alpha1.ConditionReady); got.Status != look.want || got.Status == metav1.ConditionFalse && got.Reason != v1alpha1.ReasonRollingOut {
+		if got := c.Condition(v1alpha1.ConditionReady); got.Status != look.want || got.Status == metav1.ConditionFalse && got.Reason != v1alpha1.ReasonRollingOut {
 			t.Errorf("%s: Ready is %s (%s: %s), want %s", look.what, got.Status, got.Reason, got.Message, look.want)
 		}
 	}

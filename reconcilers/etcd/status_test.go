@@ -69,7 +69,7 @@ func TestSilentDNSIsNoLostQuorum(t *testing.T) {
 					c.pods[p].Status.Conditions[0].Status = map[bool]corev1.ConditionStatus{true: corev1.ConditionTrue, false: corev1.ConditionFalse}[l.ready]
 				}
 				c.quorate()
-				got, event := findCondition(c.etcd, v1alpha1.ConditionQuorate), ""
+				got, event := c.Condition(v1alpha1.ConditionQuorate), ""
 				if len(c.Pending) > 0 {
 					event = c.Pending[0].Reason
 				}
@@ -138,7 +138,7 @@ func TestSilentClusterSaysWhy(t *testing.T) {
 			for _, f := range cycle.failures {
 				texts = append(texts, f.text)
 			}
-			if got := findCondition(cycle.etcd, v1alpha1.ConditionQuorate).Message; got != c.message || !slices.Equal(texts, c.errors) {
+			if got := cycle.Condition(v1alpha1.ConditionQuorate).Message; got != c.message || !slices.Equal(texts, c.errors) {
 				t.Errorf("got %q and errors %q\nwant %q and %q", got, texts, c.message, c.errors)
 			}
 		})

@@ -81,11 +81,11 @@ func (c *machineCycle) survey(ctx context.Context) error {
 	if c.controlPlane() && c.bundleErr != nil {
 		return c.fail(ctx, fmt.Sprintf("The secrets bundle cannot be used, and without it nobody can be asked to remove the etcd member: %s.", conditions.OneLine(c.bundleErr)))
 	}
-	return c.look(ctx)
+	return c.readMembers(ctx)
 }
 
-// look reads machines and etcd anew.
-func (c *machineCycle) look(ctx context.Context) (err error) {
+// readMembers reads machines and etcd anew.
+func (c *machineCycle) readMembers(ctx context.Context) (err error) {
 	if c.machines, err = c.Plane.Machines(ctx, c.machine.Namespace, c.cluster.Name); err != nil || !c.controlPlane() {
 		return err
 	}

@@ -73,7 +73,7 @@ func (c *machineCycle) lookAgain(ctx context.Context) (guard.Member, guard.Remov
 	if err := c.findCluster(ctx); err != nil {
 		return none, guard.Removal{}, err
 	}
-	if err := c.look(ctx); err != nil {
+	if err := c.readMembers(ctx); err != nil {
 		return none, guard.Removal{}, err
 	}
 	if c.viewErr != nil {
@@ -152,7 +152,7 @@ func (c *machineCycle) leave(ctx context.Context, target guard.Member, p *probe)
 		return c.waits(ctx, fmt.Sprintf("%s has left etcd, by its own list.", target.Label()))
 	}
 	c.log.Info("leaves etcd", "member", target.Label(), "id", hexOf(target.ID))
-	c.mine().leave = begin(p.take(), c.Clock)
+	c.mine().leave = begin(p.detach(), c.Clock)
 	return c.waits(ctx, fmt.Sprintf("%s is leaving etcd.", target.Label()))
 }
 

@@ -58,8 +58,8 @@ func (c *machineCycle) canLeave(ctx context.Context, node Node) error {
 	return nil
 }
 
-// take hands the client over; close leaves it alone then.
-func (p *probe) take() Node {
+// detach hands the client over; close leaves it alone then.
+func (p *probe) detach() Node {
 	node := p.node
 	p.node = nil
 	return node

@@ -29,7 +29,7 @@ func (c *machineCycle) finalizer(ctx context.Context) error {
 // visit asks the machine who it is, and records what it says. A machine that does not
 // answer keeps what was recorded.
 func (c *machineCycle) visit(ctx context.Context) error {
-	reason, message := c.ask(ctx)
+	reason, message := c.firstProblem(ctx)
 	if reason == "" {
 		c.SetCondition(v1alpha1.ConditionReady, true, v1alpha1.ReasonAsAsked, c.wellMessage())
 		c.Again = usual
@@ -47,8 +47,8 @@ func (c *machineCycle) wellMessage() string {
 	return "The machine API answers, and the Node is Ready."
 }
 
-// ask is the first thing that is not as it should be; none if all is.
-func (c *machineCycle) ask(ctx context.Context) (reason, message string) {
+// firstProblem returns why the machine is not Ready, or empty strings if it is.
+func (c *machineCycle) firstProblem(ctx context.Context) (reason, message string) {
 	var err error
 	switch {
 	case !c.machine.Spec.Approved:

@@ -79,11 +79,11 @@ func (r *Resume) Pass(ctx context.Context) error {
 		return err
 	}
 	r.line.Rewound(list.ResourceVersion) // this pass sees to it
-	return r.look(ctx, list.Items)
+	return r.scanStores(ctx, list.Items)
 }
 
-// lookAt looks at one backup, and keeps that it has said what it has.
-func (r *Resume) lookAt(ctx context.Context, b *v1alpha1.TalosEtcdBackup) error {
+// scanStore looks for a marker in one backup's store, and remembers that the store has answered.
+func (r *Resume) scanStore(ctx context.Context, b *v1alpha1.TalosEtcdBackup) error {
 	s, err := r.Stores(ctx, b)
 	if errors.Is(err, store.ErrSettings) {
 		r.passOver(b, err)
@@ -213,7 +213,7 @@ func (r *Resume) untilRewound(ctx context.Context) bool {
 func (r *Resume) lookLater(ctx context.Context, backups []v1alpha1.TalosEtcdBackup) {
 	ctx, cancel := context.WithTimeout(ctx, passTimeout)
 	defer cancel()
-	if err := r.look(ctx, r.unasked(backups)); err != nil {
+	if err := r.scanStores(ctx, r.unasked(backups)); err != nil {
 		r.Log.Error(err, "restores are looked for again in a minute")
 	}
 }
@@ -221,8 +221,8 @@ func (r *Resume) lookLater(ctx context.Context, backups []v1alpha1.TalosEtcdBack
 // storesAtOnce is how many stores are asked side by side for restores.
 const storesAtOnce = 32
 
-// look looks at some backups side by side, and keeps which of them have said what they have.
-func (r *Resume) look(ctx context.Context, backups []v1alpha1.TalosEtcdBackup) error {
+// scanStores looks for markers in the stores of some backups in parallel.
+func (r *Resume) scanStores(ctx context.Context, backups []v1alpha1.TalosEtcdBackup) error {
 	if r.asked == nil {
 		r.asked, r.broken, r.tried = map[types.UID]int64{}, map[types.UID]string{}, map[types.UID]int{}
 	}
@@ -236,7 +236,7 @@ func (r *Resume) look(ctx context.Context, backups []v1alpha1.TalosEtcdBackup) e
 		}
 		r.tried[b.UID]++
 		group.Go(func() error {
-			errs[i] = r.lookAt(ctx, b)
+			errs[i] = r.scanStore(ctx, b)
 			return nil
 		})
 	}

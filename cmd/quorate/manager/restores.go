@@ -70,10 +70,10 @@ func (r *restores) changed(cluster types.NamespacedName, running bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.on[cluster] = running
-	r.tell(cluster)
+	r.updateGate(cluster)
 }
 
-func (r *restores) tell(cluster types.NamespacedName) {
+func (r *restores) updateGate(cluster types.NamespacedName) {
 	if r.gate == nil {
 		return
 	}
@@ -101,11 +101,11 @@ func (r *restores) begin(gate *gate.Gate) {
 	r.gate = gate
 	for cluster, on := range r.on {
 		if on {
-			r.tell(cluster)
+			r.updateGate(cluster)
 		}
 	}
 	for cluster := range r.jobs.Left() {
-		r.tell(cluster)
+		r.updateGate(cluster)
 	}
 }
 

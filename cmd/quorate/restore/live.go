@@ -93,7 +93,7 @@ func (l *live) run(ctx context.Context, namespace string) error {
 	}
 	op, err := l.order(ctx)
 	if op != nil {
-		err = errors.Join(err, l.tell(op))
+		err = errors.Join(err, l.printResult(op))
 	} else if l.output != "table" {
 		err = errors.Join(err, cli.PrintData(l.stdout, operate.Restored{Plan: l.plan}, l.output))
 	}
@@ -126,8 +126,8 @@ func (l *live) makePlan(ctx context.Context, namespace string) (err error) {
 	return l.plan.WriteText(w)
 }
 
-// order has everything in its way say so, asks, and creates the operation. It gives the
-// operation as it is at the end, if it was created.
+// order prints what blocks the restore, asks for confirmation, and creates the TalosOperation. It
+// returns the operation as it was last seen, if it was created.
 func (l *live) order(ctx context.Context) (*v1alpha1.TalosOperation, error) {
 	if err := operate.Unblocked(l.plan); err != nil || l.planOnly {
 		return nil, err
@@ -192,7 +192,7 @@ func (l *live) agree() error {
 	return l.person.Confirm(l.plan.ConfirmName, l.confirm, "The cluster's name, to be sure: ")
 }
 
-func (l *live) tell(op *v1alpha1.TalosOperation) error {
+func (l *live) printResult(op *v1alpha1.TalosOperation) error {
 	if l.output != "table" {
 		return cli.PrintData(l.stdout, operate.Restored{Plan: l.plan, Operation: op}, l.output)
 	}

@@ -71,8 +71,8 @@ func (t *Tally) add(o object) {
 	}
 }
 
-// compare walks two sorted lists of keys at once and keeps neither. revision is the snapshot's;
-// where it is not known, nothing counts as changed.
+// compare merges two sorted streams of keys in constant memory. revision is the snapshot's; if
+// that is not known, nothing counts as changed.
 func compare(ctx context.Context, now iter.Seq2[etcd.Key, error], then iter.Seq2[string, error], revision int64) (*Differences, error) {
 	a, stopA := newCursor(now, "as they are now")
 	defer stopA()

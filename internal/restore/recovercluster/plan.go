@@ -34,7 +34,7 @@ func (r *Recovery) planNew(ctx context.Context) (*Plan, error) {
 	if err := prepare.BlockedBy(restoring.Blocked(order{r, p}.Prospect())); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrBlocked, err)
 	}
-	seen := r.look(ctx)
+	seen := r.observe(ctx)
 	p.nodes, p.alive = seen.nodes, seen.alive
 	if err := p.leaveOut(r.Without, seen); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrBlocked, err)

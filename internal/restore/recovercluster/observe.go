@@ -31,8 +31,8 @@ type sight struct {
 	alive *restore.Probe
 }
 
-// look asks all endpoints at once for their names and their etcd.
-func (r *Recovery) look(ctx context.Context) sight {
+// observe asks all endpoints at once for their names and their etcd.
+func (r *Recovery) observe(ctx context.Context) sight {
 	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
 	defer cancel()
 	out := sight{nodes: make([]restore.Node, len(r.Endpoints)), mute: map[string]string{}, silent: map[string]error{}}
