@@ -45,6 +45,11 @@ demo-nodes: released-control-plane ## Installed as people do on real nodes with 
 	@$(TOOLS) --nodes --download >/dev/null
 	cd test && go run ./cmd/demo-nodes
 
+.PHONY: demo-recovery
+demo-recovery: released-control-plane ## On real nodes too: two of three volumes are destroyed, and one command brings the quorum back
+	@$(TOOLS) --nodes --download >/dev/null
+	cd test && go run ./cmd/demo-nodes -recovery
+
 .PHONY: demo-restore
 demo-restore: tools ## A cluster restored by the controller in it: the API goes away and comes back; fails if an answer differs
 	cd test && go run ./cmd/demo-restore
@@ -188,11 +193,16 @@ test-oldest: control-plane-oldest ## The gate's end-to-end tests on the oldest s
 	cd test && QUORATE_TEST_KUBERNETES=$(OLDEST) $(E2E) ./cluster ./e2e/... ./parity
 
 .PHONY: test-crash
-test-crash: tools ## The crash matrix: controllers die before and after each of their calls, as an Etcd shrinks, a Talos machine leaves and a cluster is restored
+test-crash: tools ## The crash matrix: controllers die before and after each of their calls, as an Etcd shrinks or is recovered, a Talos machine leaves and a cluster is restored
 	@echo '== crash: the controllers die at each of their calls'
-	cd test && go test -count=1 -v -tags crash -p 1 -parallel 4 -timeout 60m -run CrashMatrix ./etcds ./machines
+	cd test && go test -count=1 -v -tags crash -p 1 -parallel 4 -timeout 120m -run CrashMatrix ./etcds ./machines
 	@echo '== crash: managers, pods, nodes and the store, in the middle of live restores'
 	cd test && go test -count=1 -v -tags crash -timeout 120m -run CrashMatrix ./restored
+
+.PHONY: test-outages
+test-outages: tools ## No recovery in 100 short outages, nor in 10 on real nodes; the right survivor out of 1,000 sets of disks
+	QUORATE_DISK_SETS=1000 go test -count=1 -timeout 30m ./internal/seed
+	cd test && QUORATE_NODES=require go test -count=1 -v -tags crash -p 1 -parallel 10 -timeout 60m -run ShortOutages ./etcds ./nodes
 
 .PHONY: test-race
 test-race: ## The product's own module under the race detector (needs a C compiler)

@@ -38,6 +38,8 @@ func TestKindsHaveTheirNamesAndSubresources(t *testing.T) {
 		got = append(got, strings.Join(line, " "))
 	}
 	want := []string{
+		"EtcdBackup etcdbackups.quorate.dev Namespaced v1alpha1 qeb quorate status",
+		"EtcdOperation etcdoperations.quorate.dev Namespaced v1alpha1 qeo quorate status",
 		"Etcd etcds.quorate.dev Namespaced v1alpha1 qe quorate status .spec.replicas .status.replicas .status.selector",
 		"TalosCluster talosclusters.quorate.dev Namespaced v1alpha1 tc quorate status",
 		"TalosEtcdBackup talosetcdbackups.quorate.dev Namespaced v1alpha1 teb quorate status",

@@ -18,6 +18,8 @@ var samples = map[string]string{
 	"etcd.yaml":            "Etcd",
 	"etcd-tls.yaml":        "Etcd",
 	"etcd-bootstrap.yaml":  "Etcd",
+	"etcdbackup.yaml":      "EtcdBackup",
+	"etcdoperation.yaml":   "EtcdOperation",
 	"taloscluster.yaml":    "TalosCluster",
 	"talosmachine.yaml":    "TalosMachine",
 	"talosetcdbackup.yaml": "TalosEtcdBackup",

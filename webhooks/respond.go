@@ -45,13 +45,13 @@ func respondTo(r *cel.Request, res resource, v cel.Verdict) *admissionv1.Admissi
 
 // auditOrder says who ordered an operation that is let in.
 func auditOrder(response *admissionv1.AdmissionResponse, r *cel.Request) {
-	if response.Allowed && r.Operation == cel.Create && r.Resource == operations && r.Subresource == "" {
+	if response.Allowed && r.Operation == cel.Create && slices.Contains(operations, r.Resource) && r.Subresource == "" {
 		response.AuditAnnotations[auditOrderedBy] = r.User.Username
 	}
 }
 
-// operations is the resource of TalosOperations.
-const operations = "talosoperations"
+// operations are the resources that order a restore or a recovery.
+var operations = []string{"etcdoperations", "talosoperations"}
 
 // respondWith puts a refusal into an answer.
 func respondWith(r *refusal) *admissionv1.AdmissionResponse {

@@ -38,4 +38,10 @@ const (
 	ErrKeptVolumes ErrorCode = "ERR_KEPT_VOLUMES"
 	// ErrVersion: the release of etcd that spec asks for would not run on this cluster.
 	ErrVersion ErrorCode = "ERR_VERSION"
+	// ErrVolumesLost means that too few members have their log for a quorum to come back.
+	ErrVolumesLost ErrorCode = "ERR_VOLUMES_LOST"
+	// ErrRestoreFrom means that the snapshot of spec.etcd.restoreFrom cannot be restored.
+	ErrRestoreFrom ErrorCode = "ERR_RESTORE_FROM"
+	// ErrSnapshotBefore means that a change waits for a snapshot that fails.
+	ErrSnapshotBefore ErrorCode = "ERR_SNAPSHOT_BEFORE"
 )

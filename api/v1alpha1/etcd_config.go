@@ -48,6 +48,12 @@ type EtcdConfig struct {
 	// cluster: that is how a migration ends.
 	// +optional
 	BootstrapWithExistingCluster *BootstrapWithExistingCluster `json:"bootstrapWithExistingCluster,omitempty"`
+
+	// restoreFrom makes this Etcd begin with the keys of a snapshot, under a new
+	// cluster ID. It is set at creation, and can be corrected until the cluster
+	// has formed. After that it has no effect.
+	// +optional
+	RestoreFrom *RestoreFrom `json:"restoreFrom,omitempty"`
 }
 
 // ClientTLS is the TLS of the client port.

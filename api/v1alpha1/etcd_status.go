@@ -52,7 +52,7 @@ type EtcdStatus struct {
 	// +kubebuilder:validation:MaxItems=10
 	SourceEndpoints []URL `json:"sourceEndpoints,omitempty"`
 	// clusterID is etcd's own cluster ID. Once recorded, members join and never
-	// form a cluster again.
+	// form a cluster again. Only an EtcdOperation changes it.
 	// +optional
 	ClusterID HexID `json:"clusterID,omitempty"`
 	// version is the release of etcd that runs where spec names none: the one that
@@ -81,6 +81,25 @@ type EtcdStatus struct {
 	// +kubebuilder:validation:Minimum=1
 	// +kubebuilder:validation:Maximum=9
 	HibernatedReplicas *int32 `json:"hibernatedReplicas,omitempty"`
+	// disks say what each member has on its volume; present only while there is no
+	// quorum. At most 9.
+	// +optional
+	// +listType=atomic
+	// +kubebuilder:validation:MaxItems=9
+	Disks []MemberDisk `json:"disks,omitempty"`
+
+	// recovery is the restore or recovery on its way; absent when there is none.
+	// +optional
+	Recovery *Recovery `json:"recovery,omitempty"`
+
+	// lineage is present once the Etcd was restored or recovered.
+	// +optional
+	Lineage *Lineage `json:"lineage,omitempty"`
+
+	// snapshotRequest asks the Etcd's backups for a snapshot before a change.
+	// +optional
+	SnapshotRequest *SnapshotRequest `json:"snapshotRequest,omitempty"`
+
 	// replicas is the number of members that the StatefulSet runs.
 	// +optional
 	// +kubebuilder:validation:Minimum=0

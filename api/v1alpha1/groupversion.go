@@ -1,6 +1,6 @@
 // Package v1alpha1 holds Quorate's API: etcd clusters run as a StatefulSet
-// (Etcd), and the etcd of Talos Linux control planes (TalosCluster,
-// TalosMachine, TalosEtcdBackup, TalosOperation).
+// (Etcd, EtcdBackup, EtcdOperation), and the etcd of Talos Linux control planes
+// (TalosCluster, TalosMachine, TalosEtcdBackup, TalosOperation).
 //
 // The comments on kinds and fields are what `kubectl explain` prints. Validation
 // that compares fields or versions of an object is not written here: it lives in
@@ -26,6 +26,8 @@ var GroupVersion = schema.GroupVersion{Group: Group, Version: "v1alpha1"}
 // Plural resource names, as they appear in paths, rules and RBAC.
 const (
 	ResourceEtcds            = "etcds"
+	ResourceEtcdBackups      = "etcdbackups"
+	ResourceEtcdOperations   = "etcdoperations"
 	ResourceTalosClusters    = "talosclusters"
 	ResourceTalosMachines    = "talosmachines"
 	ResourceTalosEtcdBackups = "talosetcdbackups"
@@ -34,12 +36,14 @@ const (
 
 var schemeBuilder = runtime.NewSchemeBuilder(addKnownTypes)
 
-// AddToScheme adds the five kinds and their lists to a scheme.
+// AddToScheme adds the kinds and their lists to a scheme.
 var AddToScheme = schemeBuilder.AddToScheme
 
 func addKnownTypes(s *runtime.Scheme) error {
 	s.AddKnownTypes(GroupVersion,
 		&Etcd{}, &EtcdList{},
+		&EtcdBackup{}, &EtcdBackupList{},
+		&EtcdOperation{}, &EtcdOperationList{},
 		&TalosCluster{}, &TalosClusterList{},
 		&TalosMachine{}, &TalosMachineList{},
 		&TalosEtcdBackup{}, &TalosEtcdBackupList{},

@@ -8,7 +8,7 @@ const (
 	// AnnotationReconcileRequested asks for one more reconcile; a TalosMachine
 	// echoes its value in status.observedReconcileRequest.
 	AnnotationReconcileRequested = "quorate.dev/reconcile-requested"
-	// AnnotationBackupRequested asks for a snapshot now; a TalosEtcdBackup echoes its
+	// AnnotationBackupRequested asks for a snapshot now; a backup echoes its
 	// value in status.observedBackupRequest once it is taken and proved.
 	AnnotationBackupRequested = "quorate.dev/backup-requested"
 	// AnnotationHeldByRestore is on what a restore brought back with unfinished work:
@@ -36,6 +36,6 @@ const (
 	FinalizerEtcdRestore = "quorate.dev/etcd-restore"
 )
 
-// VerbOverride is the verb on talosclusters that a requester needs to create an
+// VerbOverride is the verb on talosclusters and etcds that a requester needs to create an
 // operation that destroys state, such as an etcd restore.
 const VerbOverride = "override"

@@ -239,3 +239,15 @@ const (
 	// ReasonMarkerUnproved warns of a marker that is not obeyed.
 	ReasonMarkerUnproved = "MarkerUnproved"
 )
+
+// Reasons and events of the backups and the recovery of an Etcd.
+const (
+	// ReasonVolumesLost means that the quorum cannot come back without an EtcdOperation.
+	ReasonVolumesLost = "VolumesLost"
+	// ReasonTakingSnapshot means that a snapshot is being taken, or that a change waits for one.
+	ReasonTakingSnapshot = "TakingSnapshot"
+	// ReasonIdentityUnusable means that the Secret of identityRef or a recipient is no key of age.
+	ReasonIdentityUnusable = "IdentityUnusable"
+	// EventSnapshotSkipped means that a change goes on although its snapshot failed.
+	EventSnapshotSkipped = "SnapshotSkipped"
+)

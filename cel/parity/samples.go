@@ -15,6 +15,7 @@ var texts = []any{
 	"https://a.example.com:2379", "http://b.example.com:2380", "https://store.example.com/x",
 	"@hourly", "*/5 * * * *", "ERR_QUORUM_UNSAFE_MEMBER_REMOVAL", "8Gi", "1", "Reason", "path/to",
 	"2030-01-02T15:04:05Z", "2031-12-31T23:59:59Z",
+	"etcd-20300102T150405Z.snapshot.age", "age1" + strings.Repeat("q", 58),
 }
 
 // numbers are tried for every integer, beside the schema's own limits.
@@ -72,6 +73,9 @@ var hints = map[string][]any{
 	"status.clusterVersion":     {"3.5.0", "3.6.0", "3.7.0"},
 	"status.members[*].version": {"3.5.21", "3.5.35", "3.6.9", "3.6.14", "3.7.3"},
 
+	"spec.etcdRef.name": {"prod", "staging"},
+	"spec.confirm":      {"prod", "prod", "staging"},
+
 	"spec.clusterRef.name":        {"prod", "staging"},
 	"spec.controlPlane.count":     {int64(1), int64(3), int64(5), int64(5)},
 	"spec.kind":                   {"etcd-restore", "etcd-restore", "etcd-restore", "etcd-defrag"},
@@ -89,7 +93,7 @@ var sources = []any{"src-0", "src-1", "src-2", "src-3"}
 // presence is how often an optional property is there; usual is for all others.
 var presence = map[string]float64{
 	"status": 0.95, "status.conditions": 0.9,
-	"spec.etcd": 0.85, "spec.etcd.bootstrapWithExistingCluster": 0.75, "spec.pod": 0.1,
+	"spec.etcd": 0.85, "spec.etcd.bootstrapWithExistingCluster": 0.75, "spec.pod": 0.1, "spec.etcd.restoreFrom": 0.05,
 	"status.bootstrapWithExistingClusterMembers": 0.6, "status.scaleOperation": 0.6, "status.hibernatedReplicas": 0.7,
 	"spec.etcdRestore": 0.8, "status.etcdRestore": 0.6, "status.etcdMember": 0.7,
 }

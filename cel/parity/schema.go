@@ -56,7 +56,9 @@ func compile(s *schema.Structural, path string) (*node, error) {
 	if len(n.leaves) == 0 {
 		return nil, fmt.Errorf("no sample fits the schema of %s", path)
 	}
-	if len(n.hints) != len(hints[path]) {
+	// Kinds share paths, and an enumeration that has none of the hints is another kind's.
+	foreign := len(n.hints) == 0 && s.ValueValidation != nil && len(s.ValueValidation.Enum) > 0
+	if len(n.hints) != len(hints[path]) && !foreign {
 		return nil, fmt.Errorf("not all hints fit the schema of %s", path)
 	}
 	return n, nil

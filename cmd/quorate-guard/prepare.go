@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io/fs"
 	"os"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -33,6 +34,10 @@ func newPrepareCommand() *cobra.Command {
 				return err
 			}
 			a.EtcdConfig, a.Patience = etcdConfig, patience
+			a.Replaced = strings.FieldsFunc(os.Getenv(agent.ReplacedVariable), func(r rune) bool { return r == ',' })
+			if address := os.Getenv(agent.AddressVariable); address != "" {
+				defer a.ServeDisk(cmd.Context(), address)()
+			}
 			err = a.Prepare(cmd.Context())
 			if err != nil {
 				err = errors.Join(err, terminate(message, agent.Reason(err)))

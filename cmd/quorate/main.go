@@ -56,6 +56,7 @@ func newRootCommand() *cobra.Command {
 	}
 	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return cli.UsageError(err) })
 	root.AddCommand(newManagerCommand(), policy.NewCommand(), newWhyCommand(), doctor.NewCommand(), operation.NewCommand(), backup.NewCommand(), restore.NewCommand(buildVersion(version, debug.ReadBuildInfo)), newConsoleCommand(), newVersionCommand(), newSnapshotWorkerCommand())
+	root.AddCommand(podCommands()...)
 	return root
 }
 

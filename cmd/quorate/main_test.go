@@ -56,7 +56,11 @@ func TestControlCharactersAreShown(t *testing.T) {
 		Phase: v1alpha1.PhasePaused, FailureReason: evil, EtcdRestore: &v1alpha1.EtcdRestoreStatus{Step: v1alpha1.StepRecovering, Message: evil},
 	}}
 	op.APIVersion, op.Kind, op.Namespace, op.Name = "quorate.dev/v1alpha1", "TalosOperation", "default", "rewind"
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if strings.Contains(r.URL.Path, "/etcdoperations") {
+			http.NotFound(w, r)
+			return
+		}
 		w.Header().Set("Content-Type", "application/json")
 		_ = json.NewEncoder(w).Encode(op)
 	}))

@@ -17,3 +17,5 @@ func newManagerCommand() *cobra.Command {
 		},
 	}
 }
+
+func podCommands() []*cobra.Command { return nil }

@@ -67,7 +67,7 @@ func (t *tail) read(ctx context.Context, dataDir string) error {
 
 func (t *tail) committed(index uint64) { t.commit = index }
 
-func (t *tail) snapshot(index uint64) { t.last = max(t.last, index) }
+func (t *tail) snapshot(at Position) { t.last = max(t.last, at.Index) }
 
 // entry takes an entry. One at an index that was there before replaces all from
 // that index on, as a new leader does with what was not committed.

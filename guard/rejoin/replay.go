@@ -88,8 +88,8 @@ func (r *replay) committed(index uint64) {
 	r.trim()
 }
 
-func (r *replay) snapshot(index uint64) {
-	r.snapshots = append(r.snapshots, index)
+func (r *replay) snapshot(at Position) {
+	r.snapshots = append(r.snapshots, at.Index)
 	r.trim()
 }
 

@@ -27,7 +27,7 @@ type walk struct {
 type consumer interface {
 	entry(*raftpb.Entry) error
 	committed(index uint64)
-	snapshot(index uint64)
+	snapshot(Position)
 }
 
 // segmentsOf lists the segments of a WAL, oldest first, of which there must be one.
@@ -111,7 +111,7 @@ func (w *walk) decode(rec *walpb.Record) error {
 		if err := proto.Unmarshal(rec.GetData(), &snapshot); err != nil {
 			return fmt.Errorf("read a snapshot record: %w", errGarbled)
 		}
-		w.to.snapshot(snapshot.GetIndex())
+		w.to.snapshot(Position{snapshot.GetTerm(), snapshot.GetIndex()})
 	case wal.CrcType:
 	default:
 		return fmt.Errorf("a record of type %d", rec.GetType())

@@ -69,14 +69,16 @@ func TestEtcdConfigOfALearner(t *testing.T) {
 	}
 }
 
-// disk answers for a database.
-type disk struct{ applied rejoin.Answer }
+// playedDisk answers for a database.
+type playedDisk struct{ applied rejoin.Answer }
 
-func (d disk) Applied(context.Context, string) rejoin.Witness {
+func (d playedDisk) Applied(context.Context, string) rejoin.Witness {
 	return rejoin.Witness{Answer: d.applied}
 }
-func (disk) Tombstone(context.Context, string, rejoin.ID) rejoin.Witness { return rejoin.Witness{} }
-func (disk) Log(context.Context, string, rejoin.ID) rejoin.Witness       { return rejoin.Witness{} }
+func (playedDisk) Tombstone(context.Context, string, rejoin.ID) rejoin.Witness {
+	return rejoin.Witness{}
+}
+func (playedDisk) Log(context.Context, string, rejoin.ID) rejoin.Witness { return rejoin.Witness{} }
 
 // Files without a WAL are put aside, each time under another name. Those of an etcd
 // that has applied nothing stay.
@@ -91,7 +93,7 @@ func TestClear(t *testing.T) {
 	}
 	clear := func(applied rejoin.Answer, stays bool) {
 		t.Helper()
-		if err := c.clear(t.Context(), disk{applied}); err != nil {
+		if err := c.clear(t.Context(), playedDisk{applied}); err != nil {
 			t.Fatal(err)
 		}
 		if _, err := os.Stat(db); (err == nil) != stays {

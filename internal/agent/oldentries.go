@@ -2,11 +2,8 @@ package agent
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
-	"io"
 	"net/http"
-	"sync"
 	"time"
 
 	"github.com/quorate/quorate/guard/rejoin"
@@ -19,18 +16,6 @@ const ReleaseVariable = "ETCD_RELEASE"
 
 const oldEntriesPath = "/old-entries"
 
-// oldEntries answers whether the log of the member that runs beside the agent has entries
-// that 3.5 wrote.
-type oldEntries struct {
-	agent *Agent
-	// serving ends with the server. A reading goes on for the next one who asks.
-	serving context.Context
-
-	mutex sync.Mutex
-	at    time.Time
-	found rejoin.Witness
-}
-
 // foundFor is how long an answer is given again: whoever asks must not keep the disk busy.
 const foundFor = 20 * time.Second
 
@@ -38,16 +23,6 @@ const foundFor = 20 * time.Second
 type oldEntriesAnswer struct {
 	Answer rejoin.Answer `json:"answer"`
 	Why    string        `json:"why"`
-}
-
-func (o *oldEntries) ServeHTTP(w http.ResponseWriter, _ *http.Request) {
-	o.mutex.Lock()
-	defer o.mutex.Unlock()
-	if o.at.IsZero() || time.Since(o.at) > foundFor {
-		o.found, o.at = o.agent.oldEntries(o.serving), time.Now()
-	}
-	w.Header().Set("Content-Type", "application/json")
-	_ = json.NewEncoder(w).Encode(oldEntriesAnswer(o.found)) // who asked may have gone
 }
 
 func (a *Agent) oldEntries(ctx context.Context) rejoin.Witness {
@@ -65,27 +40,12 @@ func (a *Agent) oldEntries(ctx context.Context) rejoin.Witness {
 	}
 }
 
-// longestAnswer is in bytes.
-const longestAnswer = 64 << 10
-
 // AskOldEntries asks the agent that serves at host:port whether its member's log has entries
 // that 3.5 wrote: see rejoin.ReadOldEntries. It fails if the agent does not say yes or no.
 func AskOldEntries(ctx context.Context, client *http.Client, address string) (rejoin.Witness, error) {
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+address+oldEntriesPath, nil)
-	if err != nil {
-		return rejoin.Witness{}, fmt.Errorf("ask the agent: %w", err)
-	}
-	response, err := client.Do(request)
-	if err != nil {
-		return rejoin.Witness{}, fmt.Errorf("ask the agent: %w", err)
-	}
-	defer response.Body.Close()
-	if response.StatusCode != http.StatusOK {
-		return rejoin.Witness{}, fmt.Errorf("the agent at %s answers %s: it is an older one", address, response.Status)
-	}
 	var a oldEntriesAnswer
-	if err := json.NewDecoder(io.LimitReader(response.Body, longestAnswer)).Decode(&a); err != nil {
-		return rejoin.Witness{}, fmt.Errorf("read the agent's answer: %w", err)
+	if err := askAgent(ctx, client, address, oldEntriesPath, &a); err != nil {
+		return rejoin.Witness{}, err
 	}
 	if a.Answer != rejoin.Yes && a.Answer != rejoin.No {
 		return rejoin.Witness{}, fmt.Errorf("the agent cannot read the log: %s", a.Why)

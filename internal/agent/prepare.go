@@ -22,6 +22,8 @@ type Agent struct {
 	Name string
 	// Release is that of the etcd that is to start, such as 3.7.3; empty if it is not known.
 	Release string
+	// Replaced are the cluster IDs of ReplacedVariable.
+	Replaced []string
 	// EtcdConfig is where etcd's configuration is written.
 	EtcdConfig  string
 	Witnesses   Witnesses
@@ -87,6 +89,9 @@ func (a *Agent) try(ctx context.Context) (done bool, err error) {
 	c, id, err := a.load()
 	if err == nil {
 		err = c.checkRoom()
+	}
+	if err == nil {
+		err = c.follow(a.Replaced)
 	}
 	if err != nil {
 		return false, err

@@ -30,6 +30,12 @@ type question struct {
 	// Errors say why a choice was not carried out.
 	Errors []string `json:"errors,omitempty"`
 
+	// Plan is shown in place of the effect, if the change is an EtcdOperation.
+	Plan    *operate.EtcdPlan `json:"plan,omitempty"`
+	Volumes []fact            `json:"-"`
+
+	// what is the kind of thing that Confirm names.
+	what      string
 	Namespace string `json:"-"`
 	Path      string `json:"-"`
 	Back      link   `json:"-"`
@@ -110,7 +116,7 @@ func (q *question) answer(r *http.Request, kube client.Client) (int, error) {
 	if i < 0 {
 		return http.StatusBadRequest, errNoChoice
 	}
-	if err := operate.Confirm("machine", q.Confirm, typed(r)); q.Confirm != "" && err != nil {
+	if err := operate.Confirm(q.what, q.Confirm, typed(r)); q.Confirm != "" && err != nil {
 		return http.StatusUnprocessableEntity, err
 	}
 	err := q.Choices[i].change.Send(context.WithoutCancel(r.Context()), kube)
@@ -122,6 +128,8 @@ func typed(r *http.Request) string { return strings.TrimSpace(r.PostFormValue("c
 // pageOf leads to the page that shows an object.
 func pageOf(o client.Object) link {
 	switch o := o.(type) {
+	case *v1alpha1.EtcdBackup:
+		return link{o.Spec.EtcdRef.Name, pathTo("Etcd", o.Namespace, o.Spec.EtcdRef.Name)}
 	case *v1alpha1.TalosMachine:
 		return clusterLink(o.Namespace, o.Spec.ClusterRef.Name)
 	case *v1alpha1.TalosEtcdBackup:
@@ -157,7 +165,7 @@ func yesOrNo(act string, c operate.Change) *question {
 
 func deleting(m *v1alpha1.TalosMachine) (*question, error) {
 	q := yesOrNo("Delete "+m.Name, operate.DeleteMachine(m))
-	q.Confirm = m.Name
+	q.Confirm, q.what = m.Name, "machine"
 	return q, nil
 }
 
@@ -166,7 +174,7 @@ func releasing[O client.Object](o O) (*question, error) {
 	return yesOrNo("Release "+o.GetName(), release), err
 }
 
-func backingUp(b *v1alpha1.TalosEtcdBackup) (*question, error) {
+func backingUp[B v1alpha1.Backup](b B) (*question, error) {
 	take, _ := operate.TakeBackup(b, now())
-	return yesOrNo("Take a snapshot of "+b.Spec.ClusterRef.Name, take), nil
+	return yesOrNo("Take a snapshot of "+b.BackupSpec().ClusterRef.Name, take), nil
 }

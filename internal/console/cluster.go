@@ -10,7 +10,6 @@ import (
 
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
@@ -32,11 +31,13 @@ type details struct {
 	Doubt      doubt
 	// Doing tells more of what is on its way, and Running leads to it.
 	Doing, Running string
+	// Recovering is set while an Etcd gets a new cluster.
+	Recovering bool
 
-	// The rest is a TalosCluster's.
-	Machines []machine
 	Backups  []backup
 	Restores []need
+	// The rest is a TalosCluster's.
+	Machines []machine
 	// Recover is the command that restores the newest snapshot without an API.
 	Recover string
 }
@@ -55,7 +56,7 @@ type machine struct {
 }
 
 type backup struct {
-	Object *v1alpha1.TalosEtcdBackup
+	Object v1alpha1.Backup
 	Newest []v1alpha1.Snapshot
 	// Waits says what a snapshot that was asked for waits for, or why the last one failed.
 	Waits string
@@ -63,21 +64,6 @@ type backup struct {
 
 // maxRecent is how many snapshots and restores a cluster's page lists.
 const maxRecent = 4
-
-func (s *server) etcd(r *http.Request) (*page, error) {
-	ctx, cancel := context.WithTimeout(r.Context(), readTimeout)
-	defer cancel()
-	e := &v1alpha1.Etcd{}
-	if err := s.kube.Get(ctx, keyOf(r), e); err != nil {
-		return nil, err
-	}
-	d := detailsOf(summarizeEtcd(e), e.Status.Conditions, e.Status.Members)
-	d.Ledger, d.Facts = e.Status.RemovedMembers, []fact{{"Members asked for", fmt.Sprint(ptr.Deref(e.Spec.Replicas, 0))}}
-	for _, failed := range e.Status.LastErrors {
-		d.Conditions = append(d.Conditions, need{state: state{edgy, string(failed.Code)}, Text: failed.Description})
-	}
-	return s.clusterPage(ctx, d, e), nil
-}
 
 func (s *server) talosCluster(r *http.Request) (*page, error) {
 	ctx, cancel := context.WithTimeout(r.Context(), readTimeout)
@@ -193,11 +179,11 @@ func machineState(m *v1alpha1.TalosMachine) state {
 	return state{well, "Ready"}
 }
 
-func backupOf(b *v1alpha1.TalosEtcdBackup) backup {
-	out := backup{Object: b, Newest: b.Status.Snapshots[:min(len(b.Status.Snapshots), maxRecent)]}
-	if asked := b.Annotations[v1alpha1.AnnotationBackupRequested]; asked != "" && asked != b.Status.ObservedBackupRequest {
+func backupOf(b v1alpha1.Backup) backup {
+	out := backup{Object: b, Newest: b.BackupStatus().Snapshots[:min(len(b.BackupStatus().Snapshots), maxRecent)]}
+	if asked := b.GetAnnotations()[v1alpha1.AnnotationBackupRequested]; asked != "" && asked != b.BackupStatus().ObservedBackupRequest {
 		out.Waits = "A snapshot is asked for. " + operate.BackupWaits(b)
-	} else if c := meta.FindStatusCondition(b.Status.Conditions, v1alpha1.ConditionReady); c != nil && c.Status != metav1.ConditionTrue {
+	} else if c := meta.FindStatusCondition(b.BackupStatus().Conditions, v1alpha1.ConditionReady); c != nil && c.Status != metav1.ConditionTrue {
 		out.Waits = c.Message
 	}
 	return out

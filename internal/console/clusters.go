@@ -28,7 +28,7 @@ func (s *server) clusters(r *http.Request) (*page, error) {
 	ctx, cancel := context.WithTimeout(r.Context(), readTimeout)
 	defer cancel()
 	var in inventory
-	namespace, lists := s.Namespace, []client.ObjectList{&in.etcds, &in.clusters, &in.machines, &in.backups, &in.operations}
+	namespace, lists := s.Namespace, []client.ObjectList{&in.etcds, &in.clusters, &in.machines, &in.backups, &in.operations, &in.etcdBackups}
 	err := in.read(ctx, s.kube, namespace, lists...)
 	if namespace == "" && len(in.denied) == len(lists) {
 		namespace = s.Home
@@ -48,7 +48,7 @@ func (s *server) clusters(r *http.Request) (*page, error) {
 func overviewOf(in *inventory, find string) *overview {
 	var all []*summary
 	for i := range in.etcds.Items {
-		all = append(all, summarizeEtcd(&in.etcds.Items[i]))
+		all = append(all, summarizeEtcd(&in.etcds.Items[i], in))
 	}
 	for _, f := range in.families() {
 		all = append(all, summarizeTalos(f))

@@ -90,7 +90,7 @@ func (s *server) aftermath(ctx context.Context, op *v1alpha1.TalosOperation) (_ 
 			left = append(left, held(h.Name, pathTo(h.Kind, h.Namespace, h.Name), h.Then))
 		}
 	}
-	for _, undo := range operate.Snapshots(f.backups...) {
+	for _, undo := range operate.Snapshots(operate.Backups(f.backups)...) {
 		if undo.UndoOf == op.Name {
 			return f.machines, append(left, need{
 				state: state{off, "See that all is as you want it"}, Act: link{"Restore from backup…", pathOf(f.cluster) + "/restore"},

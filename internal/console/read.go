@@ -29,6 +29,8 @@ type inventory struct {
 	backups    v1alpha1.TalosEtcdBackupList
 	operations v1alpha1.TalosOperationList
 
+	etcdBackups    v1alpha1.EtcdBackupList
+	etcdOperations v1alpha1.EtcdOperationList
 	// denied has the API server's answer for each list that the person may not read.
 	denied map[client.ObjectList]error
 }
@@ -46,6 +48,8 @@ func (in *inventory) read(ctx context.Context, kube client.Reader, namespace str
 		switch {
 		case apierrors.IsForbidden(err):
 			in.denied[lists[i]] = err
+		case apierrors.IsNotFound(err) && (lists[i] == &in.etcdBackups || lists[i] == &in.etcdOperations):
+			// An older installation has neither kind.
 		case apierrors.IsNotFound(err):
 			return fmt.Errorf("%w. See with quorate doctor whether Quorate is installed in this cluster", err)
 		case err != nil:

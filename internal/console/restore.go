@@ -32,7 +32,7 @@ type shelf struct {
 const maxShelf = 8
 
 func newestFirst(backups []v1alpha1.TalosEtcdBackup) []operate.Snapshot {
-	all := operate.Snapshots(backups...)
+	all := operate.Snapshots(operate.Backups(backups)...)
 	slices.SortStableFunc(all, func(a, b operate.Snapshot) int { return b.Time.Compare(a.Time.Time) })
 	return all
 }

@@ -115,7 +115,11 @@ func (s *server) handler() http.Handler {
 		"/talosmachines" + one + "/delete":    change(s, deleting),
 		"/talosmachines" + one + "/release":   change(s, releasing[*v1alpha1.TalosMachine]),
 		"/talosoperations" + one + "/release": change(s, releasing[*v1alpha1.TalosOperation]),
-		"/talosetcdbackups" + one + "/now":    change(s, backingUp),
+		"/talosetcdbackups" + one + "/now":    change(s, backingUp[*v1alpha1.TalosEtcdBackup]),
+		"/etcdbackups" + one + "/now":         change(s, backingUp[*v1alpha1.EtcdBackup]),
+
+		"/etcds" + one + "/recover":                     s.replacing,
+		"/etcds" + one + "/restore/{backup}/{snapshot}": s.replacing,
 	} {
 		mux.Handle("GET "+path, s.serve(v))
 		mux.Handle("POST "+path, s.serve(v))

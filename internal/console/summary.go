@@ -145,10 +145,13 @@ func held(name, path, then string) need {
 	return need{state: state{edgy, name + " is held by a restore"}, Text: "Once it is released: " + then, Act: link{"Release " + name + "…", path + "/release"}}
 }
 
-func summarizeEtcd(e *v1alpha1.Etcd) *summary {
+func summarizeEtcd(e *v1alpha1.Etcd, in *inventory) *summary {
 	c := summarize(e, e.Status.Conditions, e.Status.Members)
+	c.backedUpBy(in.backupsOf(e), in.denied[&in.etcdBackups] != nil)
 	switch op, ready := e.Status.ScaleOperation, meta.FindStatusCondition(e.Status.Conditions, v1alpha1.ConditionReady); {
 	case c.OnItsWay != "":
+	case e.Status.Recovery != nil:
+		c.OnItsWay = "A restore: " + strings.ToLower(string(e.Status.Recovery.Step))
 	case op != nil && op.Type == v1alpha1.RemoveBootstrapMembers:
 		c.OnItsWay = "Removing the source's members"
 	case op != nil:
@@ -183,22 +186,25 @@ func summarizeTalos(f family) *summary {
 			c.OnItsWay = "A restore: " + stepOf(op)
 		}
 	}
-	if f.backupsDenied {
+	c.backedUpBy(operate.Backups(f.backups), f.backupsDenied)
+	return c
+}
+
+func (c *summary) backedUpBy(backups []v1alpha1.Backup, denied bool) {
+	if denied {
 		c.NoBackup = "Not known"
 	}
-	for i := range f.backups {
-		b := &f.backups[i]
-		c.Needs = append(c.Needs, needsOf(b, b.Status.Conditions)...)
+	for _, b := range backups {
+		c.Needs = append(c.Needs, needsOf(b, b.BackupStatus().Conditions)...)
 		c.NoBackup, c.BackupLate = "None yet", c.BackupLate || late(b)
 		if at := lastProved(b); at.After(c.LastBackup) {
 			c.LastBackup = at
 		}
 	}
-	return c
 }
 
-func lastProved(b *v1alpha1.TalosEtcdBackup) time.Time {
-	for _, s := range b.Status.Snapshots {
+func lastProved(b v1alpha1.Backup) time.Time {
+	for _, s := range b.BackupStatus().Snapshots {
 		if s.Verified != nil {
 			return s.Time.Time
 		}
@@ -209,7 +215,7 @@ func lastProved(b *v1alpha1.TalosEtcdBackup) time.Time {
 // lateAfter is the time that a snapshot has to be taken and proved once it is due.
 const lateAfter = 15 * time.Minute
 
-func late(b *v1alpha1.TalosEtcdBackup) bool {
-	due, err := snapshot.Due(b.Spec.Schedule, cmp.Or(lastProved(b), b.CreationTimestamp.Time))
+func late(b v1alpha1.Backup) bool {
+	due, err := snapshot.Due(b.BackupSpec().Schedule, cmp.Or(lastProved(b), b.GetCreationTimestamp().Time))
 	return err != nil || now().Sub(due) > lateAfter
 }

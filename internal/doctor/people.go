@@ -14,7 +14,7 @@ import (
 func reaching() []Power {
 	change := []string{"create", "update", "patch", "delete"}
 	return []Power{
-		{What: "restore clusters", by: []rbacv1.PolicyRule{allow("quorate.dev", []string{"talosclusters"}, []string{"override"})}},
+		{What: "restore clusters", by: []rbacv1.PolicyRule{allow("quorate.dev", []string{"etcds", "talosclusters"}, []string{"override"})}},
 		{What: "have Nodes drained and backups taken", by: []rbacv1.PolicyRule{
 			allow("quorate.dev", []string{"talosclusters", "talosmachines", "talosetcdbackups"}, change)}},
 	}

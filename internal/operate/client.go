@@ -12,6 +12,7 @@ import (
 	authorizationv1 "k8s.io/api/authorization/v1"
 	coordinationv1 "k8s.io/api/coordination/v1"
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
@@ -47,6 +48,7 @@ func NewClient(config *rest.Config) (client.Client, error) {
 			corev1.SchemeGroupVersion.WithKind("Secret"), coordinationv1.SchemeGroupVersion.WithKind("Lease"),
 			v1alpha1.GroupVersion.WithKind("TalosCluster"), v1alpha1.GroupVersion.WithKind("TalosMachine"),
 			v1alpha1.GroupVersion.WithKind("TalosEtcdBackup"), v1alpha1.GroupVersion.WithKind("TalosOperation"), v1alpha1.GroupVersion.WithKind("Etcd"),
+			v1alpha1.GroupVersion.WithKind("EtcdBackup"), v1alpha1.GroupVersion.WithKind("EtcdOperation"),
 		},
 	} {
 		for _, kind := range kinds {
@@ -58,4 +60,10 @@ func NewClient(config *rest.Config) (client.Client, error) {
 		return nil, fmt.Errorf("make a client: %w", err)
 	}
 	return kube, nil
+}
+
+// Absent reports whether an error means that there is nothing of a kind for this person: an
+// installation or a role from before EtcdBackups and EtcdOperations knows neither.
+func Absent(err error) bool {
+	return apierrors.IsNotFound(err) || apierrors.IsForbidden(err) || meta.IsNoMatchError(err)
 }

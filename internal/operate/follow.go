@@ -9,6 +9,7 @@ import (
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/types"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard/shell"
@@ -79,8 +80,8 @@ func (f *Follower) Follow(ctx context.Context, op *v1alpha1.TalosOperation) (*v1
 }
 
 // WatchCommand is the command line that follows an operation.
-func WatchCommand(op *v1alpha1.TalosOperation) string {
-	return shell.Command("quorate", "operation", "watch", op.Name, "-n", op.Namespace)
+func WatchCommand(op client.Object) string {
+	return shell.Command("quorate", "operation", "watch", op.GetName(), "-n", op.GetNamespace())
 }
 
 // ask asks the API server that answered last. While none does it asks all at once, and stays with

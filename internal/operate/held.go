@@ -17,8 +17,9 @@ import (
 
 // Findings are operations and everything that is held.
 type Findings struct {
-	Operations []v1alpha1.TalosOperation `json:"operations"`
-	Held       []Held                    `json:"held"`
+	Operations     []v1alpha1.TalosOperation `json:"operations"`
+	EtcdOperations []v1alpha1.EtcdOperation  `json:"etcdOperations,omitempty"`
+	Held           []Held                    `json:"held"`
 }
 
 // Held is what waits for its release.
@@ -50,7 +51,12 @@ func Find(ctx context.Context, kube client.Reader, namespace string) (Findings, 
 			return Findings{}, fmt.Errorf("list the %s: %w", what, WithoutAPI(err))
 		}
 	}
-	found := Findings{Operations: operations.Items, Held: []Held{}}
+	var ofEtcds v1alpha1.EtcdOperationList
+	if err := kube.List(ctx, &ofEtcds, client.InNamespace(namespace)); err != nil && !Absent(err) {
+		return Findings{}, fmt.Errorf("list the EtcdOperations: %w", err)
+	}
+	slices.SortFunc(ofEtcds.Items, func(a, b v1alpha1.EtcdOperation) int { return b.CreationTimestamp.Compare(a.CreationTimestamp.Time) })
+	found := Findings{Operations: operations.Items, EtcdOperations: ofEtcds.Items, Held: []Held{}}
 	for i := range operations.Items {
 		found.add("TalosOperation", operations.Items[i].Spec.ClusterRef.Name, &operations.Items[i])
 	}
@@ -97,6 +103,9 @@ func Release(o client.Object) (Change, error) {
 
 // releasable releases the object in memory, or says why there is nothing to release.
 func releasable(found client.Object) error {
+	if op, is := found.(*v1alpha1.EtcdOperation); is && op.Status.Phase == v1alpha1.PhasePaused {
+		return errUnbegun
+	}
 	op, is := found.(*v1alpha1.TalosOperation)
 	switch {
 	case is && gate.Released(op):

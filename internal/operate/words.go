@@ -123,6 +123,9 @@ func etcdAfterwards(e *v1alpha1.Etcd) string {
 	if !e.DeletionTimestamp.IsZero() {
 		return "its deletion goes on: its members leave a cluster that others share, and its pods are gone; its volumes stay."
 	}
+	if r := e.Status.Recovery; r != nil && r.Operation != "" {
+		return fmt.Sprintf("EtcdOperation %s goes on at %s and replaces its cluster, unless you delete that operation first.", r.Operation, r.Step)
+	}
 	asked, own := int(ptr.Deref(e.Spec.Replicas, 0)), ownMembers(e)
 	switch {
 	case asked == 0:

@@ -11,6 +11,8 @@ type Inspection struct {
 	// Compacted is the revision up to which etcd was told to forget; 0 if never.
 	Compacted int64 `json:"compacted,omitempty"`
 	Keys      int64 `json:"keys"` // alive at the last revision
+	// ClusterVersion is etcd's own, such as 3.6.0; empty if the database has none.
+	ClusterVersion string `json:"clusterVersion,omitempty"`
 	// Members are as etcd last listed them, by name.
 	Members []Member `json:"members"`
 	// CRDs are those of quorate.dev, by name.

@@ -23,7 +23,10 @@ type Key struct {
 	recipient *age.X25519Recipient
 	// signing is the key of signatures.
 	signing []byte
-	// earlier is the key that the bundle gave before it gained a secretbox secret, or nil.
+	// others are further recipients that snapshots are encrypted to.
+	others []age.Recipient
+	// earlier opens older snapshots, and may be nil. It is the next identity of a file, or the key
+	// that a bundle gave before it gained a secretbox secret.
 	earlier *Key
 }
 
@@ -79,6 +82,10 @@ func keyOf(secret []byte) (*Key, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w: no key follows from it", ErrBundle)
 	}
+	return keyOfIdentity(identity)
+}
+
+func keyOfIdentity(identity *age.X25519Identity) (*Key, error) {
 	mac, err := hkdf.Key(sha256.New, []byte(identity.String()), nil, signing, sha256.Size)
 	if err != nil {
 		return nil, fmt.Errorf("derive the key of signatures: %w", err)

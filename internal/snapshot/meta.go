@@ -18,7 +18,7 @@ const maxMeta = 1 << 20
 type Meta struct {
 	Schema int    `json:"schema"`
 	Name   string `json:"name"` // of the snapshot's object, without the prefix of the store
-	// Cluster and Namespace are those of the TalosCluster.
+	// Cluster and Namespace are those of the TalosCluster or the Etcd.
 	Cluster        string       `json:"cluster"`
 	Namespace      string       `json:"namespace"`
 	TalosClusterID string       `json:"talosClusterID"`
@@ -34,6 +34,10 @@ type Meta struct {
 	Authorities    Fingerprints `json:"authorities"`
 	KeyFingerprint string       `json:"keyFingerprint"`
 	Quorate        string       `json:"quorate"` // the version that wrote it
+	// EtcdUID is the UID of the Etcd; empty for a TalosCluster.
+	EtcdUID string `json:"etcdUID,omitempty"`
+	// ClusterVersion is etcd's own. No older minor starts on the snapshot.
+	ClusterVersion string `json:"clusterVersion,omitempty"`
 	// Verified says when a restore of it was tried and what was in it; nil if never.
 	Verified *Verified `json:"verified,omitempty"`
 	// UndoOf is the restore that this one leads back from.

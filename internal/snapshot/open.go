@@ -56,8 +56,8 @@ func (k Keyring) decrypt(r io.Reader) (io.Reader, error) {
 }
 
 func (k Keyring) identities() (all []age.Identity, err error) {
-	if k.Key != nil {
-		all = append(all, k.Key.identity, k.Key.Earliest().identity)
+	for key := k.Key; key != nil; key = key.earlier {
+		all = append(all, key.identity)
 	}
 	for _, p := range k.Passphrases {
 		identity, err := age.NewScryptIdentity(p)

@@ -29,7 +29,7 @@ func Seal(w io.Writer, r io.Reader, k *Key) (Sealed, error) {
 	defer ciphered.Close()
 	defer plainly.Close()
 	out := &failing{w: io.MultiWriter(w, ciphered)}
-	encrypted, err := age.Encrypt(out, k.recipient)
+	encrypted, err := age.Encrypt(out, append([]age.Recipient{k.recipient}, k.others...)...)
 	if err != nil {
 		return Sealed{}, out.explain(err)
 	}

@@ -24,17 +24,17 @@ const (
 	KeyCA = "ca.crt"
 )
 
-// FromBackup is the store of a TalosEtcdBackup, with the credentials of its Secret. It
+// FromBackup is the store of a backup, with the credentials of its Secret. It
 // fails with ErrSettings if Secret or keys are missing or cannot be used; an error of the
 // API server is none of those. The store is asked nothing yet.
-func (lends Lender) FromBackup(ctx context.Context, reader client.Reader, b *v1alpha1.TalosEtcdBackup) (Store, error) {
+func (lends Lender) FromBackup(ctx context.Context, reader client.Reader, b v1alpha1.Backup) (Store, error) {
 	o, err := lends.BackupOptions(ctx, reader, b)
 	if err != nil {
 		return nil, err
 	}
 	s, err := NewS3(o)
 	if err != nil {
-		return nil, fmt.Errorf("TalosEtcdBackup %s: %w", client.ObjectKeyFromObject(b), err)
+		return nil, fmt.Errorf("backup %s: %w", client.ObjectKeyFromObject(b), err)
 	}
 	return s, nil
 }
@@ -48,8 +48,8 @@ func (lends Lender) Stores(reader client.Reader) func(context.Context, *v1alpha1
 
 // BackupOptions are what FromBackup makes the store with, for one that must do without
 // the API server later.
-func (lends Lender) BackupOptions(ctx context.Context, reader client.Reader, b *v1alpha1.TalosEtcdBackup) (Options, error) {
-	at := b.Spec.ObjectStore
+func (lends Lender) BackupOptions(ctx context.Context, reader client.Reader, b v1alpha1.Backup) (Options, error) {
+	at := b.BackupSpec().ObjectStore
 	o := Options{Endpoint: at.Endpoint, HostStyle: at.HostStyle, Region: at.Region, Bucket: at.Bucket, Prefix: at.Prefix}
 	if at.CredentialsRef.Name == "" {
 		if lends == nil {
@@ -61,7 +61,7 @@ func (lends Lender) BackupOptions(ctx context.Context, reader client.Reader, b *
 		o.CloudIdentity = true
 		return o, nil
 	}
-	name := types.NamespacedName{Namespace: b.Namespace, Name: at.CredentialsRef.Name}
+	name := types.NamespacedName{Namespace: b.GetNamespace(), Name: at.CredentialsRef.Name}
 	secret := &corev1.Secret{}
 	err := reader.Get(ctx, name, secret)
 	switch {

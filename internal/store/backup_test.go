@@ -26,7 +26,7 @@ func TestFromBackup(t *testing.T) {
 		{"no ID", map[string][]byte{"secretAccessKey": []byte("x")}, "settings of the object store: Secret factory/keys has no key accessKeyID; put the store's credentials there"},
 		{"no key", map[string][]byte{"accessKeyID": []byte("x"), "secretAccessKey": {}}, "settings of the object store: Secret factory/keys has no key secretAccessKey; put the store's credentials there"},
 		{"no certificate", map[string][]byte{"accessKeyID": []byte("x"), "secretAccessKey": []byte("y"), "ca.crt": []byte("z")},
-			"TalosEtcdBackup factory/hourly: settings of the object store: the CA is no certificate in PEM"},
+			"backup factory/hourly: settings of the object store: the CA is no certificate in PEM"},
 		{"UTF-16", map[string][]byte{"accessKeyID": []byte("\xff\xfex\x00"), "secretAccessKey": []byte("y")},
 			"settings of the object store: the key accessKeyID of Secret factory/keys has several lines, or is in UTF-16; put the value alone there, in UTF-8"},
 		{"all", map[string][]byte{"accessKeyID": []byte("x"), "secretAccessKey": []byte("y")}, ""},

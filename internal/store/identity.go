@@ -20,13 +20,13 @@ import (
 
 // Lender fails unless a backup that names no Secret may be reached with the cloud identity of
 // this process. A nil one lends it to none.
-type Lender func(*v1alpha1.TalosEtcdBackup) error
+type Lender func(v1alpha1.Backup) error
 
 // Personal is the Lender of a command that a person runs. Others choose the endpoint, so the
 // person's credentials go to AWS alone.
-var Personal Lender = func(b *v1alpha1.TalosEtcdBackup) error {
-	if b.Spec.ObjectStore.Endpoint != "" {
-		return fmt.Errorf("TalosEtcdBackup %s names no Secret, and your own credentials are sent to no other endpoint than AWS's", b.Name)
+var Personal Lender = func(b v1alpha1.Backup) error {
+	if b.BackupSpec().ObjectStore.Endpoint != "" {
+		return fmt.Errorf("backup %s names no Secret, and your own credentials are sent to no other endpoint than AWS's", b.GetName())
 	}
 	return nil
 }
@@ -45,7 +45,7 @@ func Lends(list []string) (Lender, error) {
 		}
 		loans = append(loans, l)
 	}
-	return func(b *v1alpha1.TalosEtcdBackup) error {
+	return func(b v1alpha1.Backup) error {
 		if slices.ContainsFunc(loans, func(l loan) bool { return l.covers(b) }) {
 			return nil
 		}
@@ -53,8 +53,8 @@ func Lends(list []string) (Lender, error) {
 	}, nil
 }
 
-func notLent(b *v1alpha1.TalosEtcdBackup) error {
-	return fmt.Errorf("spec.objectStore.credentialsRef names no Secret, and the manager's flag --cloud-identity does not list this bucket and prefix for namespace %s; name a Secret, or ask the manager's administrator", b.Namespace)
+func notLent(b v1alpha1.Backup) error {
+	return fmt.Errorf("spec.objectStore.credentialsRef names no Secret, and the manager's flag --cloud-identity does not list this bucket and prefix for namespace %s; name a Secret, or ask the manager's administrator", b.GetNamespace())
 }
 
 func parseLoan(entry string) (l loan, ok bool) {
@@ -71,11 +71,11 @@ func parseLoan(entry string) (l loan, ok bool) {
 	return l, l.bucket != "" && slices.Contains([]string{"s3", "http", "https"}, u.Scheme)
 }
 
-func (l loan) covers(b *v1alpha1.TalosEtcdBackup) bool {
-	at := b.Spec.ObjectStore
+func (l loan) covers(b v1alpha1.Backup) bool {
+	at := b.BackupSpec().ObjectStore
 	// Some stores take ".." for the folder above. With hostStyle, one that knows no buckets in
 	// hosts takes the prefix for the bucket.
-	return b.Namespace == l.namespace && strings.TrimSuffix(at.Endpoint, "/") == l.endpoint && at.Bucket == l.bucket &&
+	return b.GetNamespace() == l.namespace && strings.TrimSuffix(at.Endpoint, "/") == l.endpoint && at.Bucket == l.bucket &&
 		(l.prefix == "" || strings.HasPrefix(at.Prefix+"/", l.prefix+"/")) && !strings.Contains(at.Prefix, "..") && (l.endpoint == "" || !at.HostStyle)
 }
 

@@ -4,6 +4,8 @@
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:
+- quorate.dev_etcdbackups.yaml
+- quorate.dev_etcdoperations.yaml
 - quorate.dev_etcds.yaml
 - quorate.dev_talosclusters.yaml
 - quorate.dev_talosetcdbackups.yaml

@@ -58,6 +58,10 @@ spec:
     - jsonPath: .metadata.creationTimestamp
       name: Age
       type: date
+    - description: Why it is ready or not
+      jsonPath: .status.conditions[?(@.type=="Ready")].reason
+      name: Reason
+      type: string
     name: v1alpha1
     schema:
       openAPIV3Schema:
@@ -251,6 +255,90 @@ spec:
                     maximum: 17179869184
                     minimum: 67108864
                     type: integer
+                  restoreFrom:
+                    description: |-
+                      restoreFrom makes this Etcd begin with the keys of a snapshot, under a new
+                      cluster ID. It is set at creation, and can be corrected until the cluster
+                      has formed. After that it has no effect.
+                    properties:
+                      identityRef:
+                        description: identityRef names a Secret whose key identity
+                          holds the backup's identity.
+                        properties:
+                          name:
+                            description: name is the object's metadata.name.
+                            maxLength: 253
+                            minLength: 1
+                            pattern: ^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$
+                            type: string
+                        required:
+                        - name
+                        type: object
+                      objectStore:
+                        description: objectStore is where the snapshot is kept.
+                        properties:
+                          bucket:
+                            description: bucket is the bucket's name.
+                            maxLength: 63
+                            minLength: 3
+                            pattern: ^[A-Za-z0-9][-A-Za-z0-9._:]*$
+                            type: string
+                          credentialsRef:
+                            description: |-
+                              credentialsRef names a Secret with the keys accessKeyID and
+                              secretAccessKey, with sessionToken where they are temporary, and with ca.crt where
+                              the store's certificate is signed by a CA that the system does not trust:
+                              certificates in PEM. Without it the manager uses its own cloud identity, if its
+                              flag --cloud-identity lists this namespace and bucket.
+                            properties:
+                              name:
+                                description: name is the object's metadata.name.
+                                maxLength: 253
+                                minLength: 1
+                                pattern: ^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$
+                                type: string
+                            required:
+                            - name
+                            type: object
+                          endpoint:
+                            description: endpoint is the store's URL; AWS's own of
+                              the region when it is left out.
+                            maxLength: 300
+                            pattern: ^https?://[-A-Za-z0-9._:\[\]]+(/[-A-Za-z0-9._~%/]*)?$
+                            type: string
+                          hostStyle:
+                            description: |-
+                              hostStyle names the bucket in the host (bucket.endpoint) and not in the path, for
+                              a store that takes nothing else. AWS's own endpoints need no such word.
+                            type: boolean
+                          prefix:
+                            description: |-
+                              prefix is the folder within the bucket, without a slash at either end; the
+                              bucket's root when it is left out.
+                            maxLength: 253
+                            pattern: ^[^/\s\x00-\x1f\x7f]+(/[^/\s\x00-\x1f\x7f]+)*$
+                            type: string
+                          region:
+                            default: us-east-1
+                            description: region is the store's region; us-east-1 when
+                              it is left out.
+                            maxLength: 63
+                            pattern: ^[-A-Za-z0-9._]*$
+                            type: string
+                        required:
+                        - bucket
+                        type: object
+                      snapshot:
+                        description: snapshot is the snapshot's name, as quorate backup
+                          list shows it.
+                        maxLength: 63
+                        pattern: ^etcd-[0-9]{8}T[0-9]{6}Z\.snapshot\.age$
+                        type: string
+                    required:
+                    - identityRef
+                    - objectStore
+                    - snapshot
+                    type: object
                   version:
                     description: |-
                       version is the etcd release without a leading v, from 3.5 to 3.7, e.g.
@@ -542,6 +630,14 @@ spec:
               rule: |-
                 !(has(self.storage) && has(self.storage.adoptClusterID)
                   && has(self.etcd) && has(self.etcd.bootstrapWithExistingCluster))
+            - fieldPath: .etcd
+              message: 'Setting restoreFrom beside storage.adoptClusterID or bootstrapWithExistingCluster
+                is refused: an Etcd gets its keys from one place. Leave one of them
+                out. (restore-from-alone)'
+              reason: FieldValueForbidden
+              rule: |-
+                !self.?etcd.?restoreFrom.hasValue()
+                || !has(self.etcd.bootstrapWithExistingCluster) && !self.?storage.?adoptClusterID.hasValue()
           status:
             description: status is what is so; the controller writes it, nobody else.
             properties:
@@ -586,7 +682,7 @@ spec:
               clusterID:
                 description: |-
                   clusterID is etcd's own cluster ID. Once recorded, members join and never
-                  form a cluster again.
+                  form a cluster again. Only an EtcdOperation changes it.
                 maxLength: 16
                 minLength: 1
                 pattern: ^[1-9a-f][0-9a-f]*$
@@ -665,6 +761,42 @@ spec:
                 x-kubernetes-list-map-keys:
                 - type
                 x-kubernetes-list-type: map
+              disks:
+                description: |-
+                  disks say what each member has on its volume; present only while there is no
+                  quorum. At most 9.
+                items:
+                  description: MemberDisk is what one member has on its volume.
+                  properties:
+                    index:
+                      description: index is the raft index of the log's last entry.
+                      format: int64
+                      minimum: 0
+                      type: integer
+                    name:
+                      description: name is the member's name.
+                      maxLength: 63
+                      type: string
+                    state:
+                      description: state is Log, Empty, Damaged or Unknown.
+                      enum:
+                      - Log
+                      - Empty
+                      - Damaged
+                      - Unknown
+                      type: string
+                    term:
+                      description: term is the raft term of the log's last entry.
+                      format: int64
+                      minimum: 0
+                      type: integer
+                  required:
+                  - name
+                  - state
+                  type: object
+                maxItems: 9
+                type: array
+                x-kubernetes-list-type: atomic
               hibernatedReplicas:
                 description: |-
                   hibernatedReplicas is the last size above 0. A hibernated cluster wakes at
@@ -739,6 +871,33 @@ spec:
                 - lastUpdateTime
                 - state
                 - type
+                type: object
+              lineage:
+                description: lineage is present once the Etcd was restored or recovered.
+                properties:
+                  replaced:
+                    description: |-
+                      replaced are the clusters that this Etcd had before, the last 16 at most. A
+                      member that finds one on its volume puts it aside and joins anew.
+                    items:
+                      description: |-
+                        HexID is an etcd member or cluster ID: lower-case hexadecimal without 0x and
+                        without leading zeros, as etcdctl prints it.
+                      maxLength: 16
+                      minLength: 1
+                      pattern: ^[1-9a-f][0-9a-f]*$
+                      type: string
+                    maxItems: 16
+                    type: array
+                    x-kubernetes-list-type: atomic
+                  revision:
+                    description: revision is the one that the present cluster began
+                      with.
+                    format: int64
+                    minimum: 0
+                    type: integer
+                required:
+                - revision
                 type: object
               members:
                 description: |-
@@ -818,6 +977,75 @@ spec:
                 format: int64
                 minimum: 0
                 type: integer
+              recovery:
+                description: recovery is the restore or recovery on its way; absent
+                  when there is none.
+                properties:
+                  abandoned:
+                    description: abandoned are the silent members that the operation
+                      gives up, at most 9.
+                    items:
+                      maxLength: 63
+                      type: string
+                    maxItems: 9
+                    type: array
+                    x-kubernetes-list-type: atomic
+                  founder:
+                    description: founder is the member on whose volume the new cluster
+                      begins.
+                    properties:
+                      index:
+                        description: index is the raft index of the log's last entry.
+                        format: int64
+                        minimum: 0
+                        type: integer
+                      name:
+                        description: name is the member's name.
+                        maxLength: 63
+                        type: string
+                      state:
+                        description: state is Log, Empty, Damaged or Unknown.
+                        enum:
+                        - Log
+                        - Empty
+                        - Damaged
+                        - Unknown
+                        type: string
+                      term:
+                        description: term is the raft term of the log's last entry.
+                        format: int64
+                        minimum: 0
+                        type: integer
+                    required:
+                    - name
+                    - state
+                    type: object
+                  operation:
+                    description: operation names the EtcdOperation; empty for restoreFrom.
+                    maxLength: 253
+                    type: string
+                  since:
+                    description: since is when the step began.
+                    format: date-time
+                    type: string
+                  step:
+                    description: step is Stopping, Seeding or Rejoining.
+                    enum:
+                    - Stopping
+                    - Seeding
+                    - Rejoining
+                    type: string
+                  token:
+                    description: 'token is the new cluster''s initial token: the UID
+                      of the operation, if any.'
+                    maxLength: 63
+                    type: string
+                required:
+                - founder
+                - since
+                - step
+                - token
+                type: object
               removedMembers:
                 description: removedMembers is the ledger of members that were removed,
                   at most 64.
@@ -937,6 +1165,31 @@ spec:
                   in text form.
                 maxLength: 1024
                 type: string
+              snapshotRequest:
+                description: snapshotRequest asks the Etcd's backups for a snapshot
+                  before a change.
+                properties:
+                  before:
+                    description: before names the change, such as sleep.
+                    maxLength: 1024
+                    type: string
+                  done:
+                    description: done is true once the change does not wait any more.
+                    type: boolean
+                  since:
+                    description: since is when it was asked for. A snapshot of a later
+                      second answers it.
+                    format: date-time
+                    type: string
+                  undoOf:
+                    description: undoOf names the EtcdOperation, if the change is
+                      a restore.
+                    maxLength: 253
+                    type: string
+                required:
+                - before
+                - since
+                type: object
               sourceEndpoints:
                 description: |-
                   sourceEndpoints are the source's client URLs, as spec had them last. The
@@ -1095,6 +1348,15 @@ spec:
                   != (has(self.spec.etcd) ? self.spec.etcd.peerPort : 2380)
                 || (has(oldSelf.spec.etcd) && has(oldSelf.spec.etcd.peerTLS))
                   != (has(self.spec.etcd) && has(self.spec.etcd.peerTLS))))
+        - fieldPath: .spec.etcd
+          message: 'Setting restoreFrom on an existing Etcd is refused: it would have
+            no effect. Restore this Etcd with quorate restore --etcd, or create another
+            one. (restore-from-at-creation)'
+          reason: FieldValueForbidden
+          rule: |-
+            !self.spec.?etcd.?restoreFrom.hasValue()
+            || oldSelf.spec.?etcd.?restoreFrom.hasValue()
+              && (!oldSelf.?status.?clusterID.hasValue() || self.spec.etcd.restoreFrom == oldSelf.spec.etcd.restoreFrom)
         - fieldPath: .spec.replicas
           message: Scaling in is refused while members are joining or bootstrap members
             are being removed. Wait until condition ScaleOperationInProgress is False,

@@ -4,6 +4,10 @@
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:
+- quorate-etcdbackups.yaml
+- quorate-etcdoperations-controller-exempt.yaml
+- quorate-etcdoperations-status-controller-exempt.yaml
+- quorate-etcdoperations.yaml
 - quorate-etcds-controller-exempt.yaml
 - quorate-etcds-status-controller-exempt.yaml
 - quorate-etcds.yaml

@@ -24,6 +24,14 @@ spec:
       scope: '*'
   validations:
   - expression: |-
+      object.?status.?recovery == oldObject.?status.?recovery
+      && object.?status.?lineage == oldObject.?status.?lineage
+      && object.?status.?disks == oldObject.?status.?disks
+      && object.?status.?snapshotRequest == oldObject.?status.?snapshotRequest
+    message: 'Writing recovery, lineage, disks or snapshotRequest is refused: the
+      controller alone records them. Create or delete an EtcdOperation instead. (recovery-status-is-ours)'
+    reason: Forbidden
+  - expression: |-
       object.?status.?conditions.orValue([]).filter(c, c.type in ['ScaleOperationInProgress', 'BootstrappedWithExistingCluster', 'Stalled'])
         == oldObject.?status.?conditions.orValue([]).filter(c, c.type in ['ScaleOperationInProgress', 'BootstrappedWithExistingCluster', 'Stalled'])
       && object.?status.?scaleOperation == oldObject.?status.?scaleOperation

@@ -186,6 +186,24 @@ spec:
       (peer-address-immutable)'
     reason: Forbidden
   - expression: |-
+      variables.spec == null || (
+      !variables.spec.?etcd.?restoreFrom.hasValue()
+      || !has(variables.spec.etcd.bootstrapWithExistingCluster) && !variables.spec.?storage.?adoptClusterID.hasValue()
+      ) ? true : variables.spec == variables.oldSpec
+    message: 'Setting restoreFrom beside storage.adoptClusterID or bootstrapWithExistingCluster
+      is refused: an Etcd gets its keys from one place. Leave one of them out. (restore-from-alone)'
+    reason: Forbidden
+  - expression: |-
+      oldObject == null || (
+      !object.spec.?etcd.?restoreFrom.hasValue()
+      || oldObject.spec.?etcd.?restoreFrom.hasValue()
+        && (!oldObject.?status.?clusterID.hasValue() || object.spec.etcd.restoreFrom == oldObject.spec.etcd.restoreFrom)
+      )
+    message: 'Setting restoreFrom on an existing Etcd is refused: it would have no
+      effect. Restore this Etcd with quorate restore --etcd, or create another one.
+      (restore-from-at-creation)'
+    reason: Forbidden
+  - expression: |-
       oldObject == null || (
       !(object.spec.replicas > 0 && object.spec.replicas < oldObject.spec.replicas
         && has(oldObject.status) && has(oldObject.status.conditions)

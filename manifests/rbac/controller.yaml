@@ -10,10 +10,10 @@ metadata:
 rules:
 # Live reads before a verdict, and the objects that it looks after.
 - apiGroups: [quorate.dev]
-  resources: [etcds, talosclusters, talosmachines, talosetcdbackups, talosoperations]
+  resources: [etcds, etcdbackups, etcdoperations, talosclusters, talosmachines, talosetcdbackups, talosoperations]
   verbs: [get, list, watch, update, patch]
 - apiGroups: [quorate.dev]
-  resources: [etcds/status, talosclusters/status, talosmachines/status, talosetcdbackups/status, talosoperations/status]
+  resources: [etcds/status, etcdbackups/status, etcdoperations/status, talosclusters/status, talosmachines/status, talosetcdbackups/status, talosoperations/status]
   verbs: [get, update, patch]
 - apiGroups: [quorate.dev]
   resources: [etcds/scale]
@@ -41,6 +41,8 @@ rules:
 - apiGroups: [admissionregistration.k8s.io]
   resources: [validatingadmissionpolicies]
   resourceNames:
+  - quorate-etcdoperations-controller-exempt
+  - quorate-etcdoperations-status-controller-exempt
   - quorate-etcds-controller-exempt
   - quorate-etcds-status-controller-exempt
   - quorate-talosclusters-status-controller-exempt
@@ -54,6 +56,8 @@ rules:
   resources: [customresourcedefinitions]
   resourceNames:
   - etcds.quorate.dev
+  - etcdbackups.quorate.dev
+  - etcdoperations.quorate.dev
   - talosclusters.quorate.dev
   - talosmachines.quorate.dev
   - talosetcdbackups.quorate.dev

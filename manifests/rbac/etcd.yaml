@@ -20,9 +20,10 @@ rules:
   resources: [poddisruptionbudgets]
   verbs: [get, list, watch, create, patch]
 # Pods are restarted one at a time, and volumes deleted after their member was removed.
+# A restore creates a pod that fills the first member's volume, and that volume.
 - apiGroups: [""]
   resources: [pods, persistentvolumeclaims]
-  verbs: [get, list, watch, delete]
+  verbs: [get, list, watch, create, delete]
 # A member that serves is evicted, so that the disruption budget has its say.
 - apiGroups: [""]
   resources: [pods/eviction]

@@ -47,7 +47,7 @@ webhooks:
     apiVersions: [v1alpha1]
     scope: Namespaced
     operations: [CREATE, UPDATE]
-    resources: [etcds, talosclusters, talosetcdbackups, talosoperations]
+    resources: [etcds, etcdbackups, etcdoperations, talosclusters, talosetcdbackups, talosoperations]
   - apiGroups: [quorate.dev]
     apiVersions: [v1alpha1]
     scope: Namespaced
@@ -57,4 +57,4 @@ webhooks:
     apiVersions: [v1alpha1]
     scope: Namespaced
     operations: [UPDATE]
-    resources: [etcds/status, talosclusters/status, talosmachines/status, talosetcdbackups/status, talosoperations/status, etcds/scale]
+    resources: [etcds/status, etcdbackups/status, etcdoperations/status, talosclusters/status, talosmachines/status, talosetcdbackups/status, talosoperations/status, etcds/scale]

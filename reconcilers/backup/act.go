@@ -3,13 +3,9 @@ package backup
 import (
 	"context"
 	"errors"
-	"fmt"
-	"io"
-	"slices"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/conditions"
-	"github.com/quorate/quorate/internal/controlplane"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/stored"
 	"github.com/quorate/quorate/internal/store"
@@ -20,7 +16,7 @@ func (c *backupCycle) snapshot(ctx context.Context) error {
 	if !c.wanted {
 		return nil
 	}
-	if wait := c.waits(c.backup.UID).until().Sub(c.Clock.Now()); wait > 0 {
+	if wait := c.waits(c.backup.GetUID()).until().Sub(c.Clock.Now()); wait > 0 && !c.urgent {
 		c.AgainWithin(wait)
 		return nil
 	}
@@ -31,16 +27,16 @@ func (c *backupCycle) snapshot(ctx context.Context) error {
 		c.AgainWithin(soonest) // names tell seconds apart
 		return nil
 	}
-	c.SetCondition(v1alpha1.ConditionReconciling, true, v1alpha1.ReasonInProgress, fmt.Sprintf("Taking a snapshot of TalosCluster %s.", c.cluster.Name))
+	c.subject.announce()
 	if err := c.WriteStatus(ctx); err != nil {
 		return err
 	}
 	began := c.Clock.Now()
 	meta, err := c.takeSnapshot(ctx)
-	c.tried(c.backup.UID, c.Clock.Now(), err)
+	c.tried(c.backup.GetUID(), c.Clock.Now(), err)
 	c.Metrics.took(c.backup, c.Clock.Since(began), err)
 	if err != nil {
-		c.AgainWithin(c.waits(c.backup.UID).until().Sub(c.Clock.Now()))
+		c.AgainWithin(c.waits(c.backup.GetUID()).until().Sub(c.Clock.Now()))
 		return c.notTaken(err)
 	}
 	c.log.Info("took a snapshot", "name", meta.Name, "revision", meta.Revision, "bytes", meta.Size)
@@ -56,8 +52,8 @@ func (c *backupCycle) taken(ctx context.Context, meta snapshot.Meta) error {
 	c.seen.add(Entry{Meta: meta})
 	c.remember()
 	if c.requested != "" {
-		c.answered(c.backup.UID, c.requested)
-		c.backup.Status.ObservedBackupRequest = c.requested
+		c.answered(c.backup.GetUID(), c.requested)
+		c.backup.BackupStatus().ObservedBackupRequest = c.requested
 	}
 	return c.WriteStatus(ctx)
 }
@@ -99,50 +95,27 @@ var judgements = []struct {
 	{store.ErrRefused, v1alpha1.ReasonStoreUnusable, "The object store cannot be used: ", " See to spec.objectStore, and to the bucket's own settings.", true},
 	{store.ErrUnreachable, v1alpha1.ReasonStoreUnreachable, "The object store does not answer: ", " It is asked again.", false},
 	{errBundle, v1alpha1.ReasonBundleUnusable, "No snapshot can be encrypted: ", "", true},
+	{snapshot.ErrIdentity, v1alpha1.ReasonIdentityUnusable, "No snapshot can be encrypted: ", "", true},
 	{snapshot.ErrDamaged, v1alpha1.ReasonSnapshotDamaged, "A snapshot is no good and is not listed: ", " Another one is taken.", false},
 	{errNobody, v1alpha1.ReasonSnapshotFailed, "No snapshot could be taken: ", "", true},
 }
 
-// errNobody says that there is no control plane to ask.
-var errNobody = errors.New("no TalosMachine is an approved control plane that stays: approve one")
-
-// takeSnapshot stores a snapshot of the first control plane that gives one of now, and proves it.
+// takeSnapshot stores a snapshot of the first member that gives one of now, and proves it.
 // The way back from a restore is taken without a quorum too: the lack of one is why etcd is
 // restored.
 func (c *backupCycle) takeSnapshot(ctx context.Context) (snapshot.Meta, error) {
 	now := c.Clock.Now().UTC()
 	meta := snapshot.Meta{
-		Name: snapshot.SnapshotName(now), Time: now.Truncate(1e9), Namespace: c.cluster.Namespace, Cluster: c.cluster.Name,
-		TalosClusterID: c.bundle.ClusterID(), EtcdClusterID: string(c.cluster.Status.ClusterID),
-		Authorities: c.keys.Authorities, KeyFingerprint: c.keys.Key.Fingerprint(), Quorate: c.Version, UndoOf: c.undoOf,
+		Name: snapshot.SnapshotName(now), Time: now.Truncate(1e9), Namespace: c.backup.GetNamespace(), Cluster: c.backup.BackupSpec().ClusterRef.Name,
+		KeyFingerprint: c.keys.Key.Fingerprint(), Quorate: c.Version, UndoOf: c.undoOf,
 	}
-	from := c.sources()
-	if len(from) == 0 {
-		return meta, errNobody
+	from, err := c.subject.sources(ctx, &meta)
+	if err != nil {
+		return meta, err
 	}
 	taking := stored.Taking{
 		Store: c.store, Key: c.keys.Key, Inspector: c.Inspector, Scratch: c.Scratch, Now: c.Clock.Now,
 		Earlier: c.seen.earlier(now), WithoutQuorum: c.undoOf != "",
 	}
 	return taking.Take(ctx, meta, from)
-}
-
-// sources are the control planes that stay.
-func (c *backupCycle) sources() (out []stored.Source) {
-	for _, m := range c.asked() {
-		out = append(out, stored.Source{
-			Name:     "TalosMachine " + m.Name,
-			Open:     func(ctx context.Context) (io.ReadCloser, error) { return c.Source(ctx, c.bundle, &m) },
-			Standing: func(ctx context.Context) (stored.Standing, error) { return c.Etcd.Standing(ctx, c.bundle, &m) },
-			Quorum:   func(ctx context.Context) (stored.Quorum, error) { return c.Etcd.Quorum(ctx, c.bundle, &m) },
-		})
-	}
-	return out
-}
-
-// asked are the control planes that stay.
-func (c *backupCycle) asked() []v1alpha1.TalosMachine {
-	return slices.DeleteFunc(slices.Clone(c.machines), func(m v1alpha1.TalosMachine) bool {
-		return !controlplane.Approved(&m) || !m.DeletionTimestamp.IsZero()
-	})
 }

@@ -31,7 +31,7 @@ func TestClockThatWasAhead(t *testing.T) {
 	w.to(13, 0)
 	w.reconcile()
 	w.lists(ahead, one)
-	if got, want := testutil.ToFloat64(metrics.newest), float64(w.clock.Now().Unix()); got != want {
+	if got, want := testutil.ToFloat64(metrics.talos.newest), float64(w.clock.Now().Unix()); got != want {
 		t.Errorf("the newest is of %v, want %v", got, want)
 	}
 	if got := w.backup().Status.Conditions[0].Message; !strings.Contains(got, fmt.Sprintf("The newest, %s,", one)) {

@@ -37,15 +37,15 @@ func (c Catalog) vanished(listed []v1alpha1.Snapshot, retention int) (names []st
 // compare notes which snapshots are gone since the status was written. That says nothing
 // where the spec has changed since, which may name another store.
 func (c *backupCycle) compare() {
-	if was := c.Stored.Status; was.ObservedGeneration == c.backup.Generation {
-		c.vanished = c.seen.vanished(was.Snapshots, int(c.backup.Spec.Retention))
+	if was := c.backup.BackupStatus(); was.ObservedGeneration == c.backup.GetGeneration() {
+		c.vanished = c.seen.vanished(was.Snapshots, int(c.backup.BackupSpec().Retention))
 		c.left = c.seen.newest(c.Clock.Now())
 	}
 }
 
 // remember writes down what is in the store, for what becomes of it there.
 func (c *backupCycle) remember() {
-	s := &c.backup.Status
+	s := c.backup.BackupStatus()
 	s.Snapshots = c.seen.snapshots()
 	if s.SignedSince == nil && slices.ContainsFunc(s.Snapshots, func(s v1alpha1.Snapshot) bool { return s.Signed }) {
 		now := metav1.NewTime(c.Clock.Now())
@@ -55,9 +55,9 @@ func (c *backupCycle) remember() {
 
 // altered sets the conditions about what others did in the store.
 func (c *backupCycle) altered() {
-	all := &c.backup.Status.Conditions
+	all := &c.backup.BackupStatus().Conditions
 	if c.seen != nil {
-		c.changedInStore(v1alpha1.ConditionSnapshotsUnproved, unprovedText(c.seen.Unproved))
+		c.changedInStore(v1alpha1.ConditionSnapshotsUnproved, unprovedText(c.seen.Unproved, kindOf(c.backup)))
 		c.changedInStore(v1alpha1.ConditionMarkerUnproved, markerText(c.markerDoubt))
 		c.Metrics.marker(c.backup, c.markerDoubt != nil)
 	}
@@ -72,7 +72,7 @@ func (c *backupCycle) altered() {
 // changedInStore sets a condition, or removes it where there is nothing to say.
 func (c *backupCycle) changedInStore(kind, text string) {
 	if text == "" {
-		meta.RemoveStatusCondition(&c.backup.Status.Conditions, kind)
+		meta.RemoveStatusCondition(&c.backup.BackupStatus().Conditions, kind)
 		return
 	}
 	c.SetCondition(kind, true, v1alpha1.ReasonChangedInStore, text)
@@ -85,7 +85,7 @@ func markerText(doubt error) string {
 	return "Snapshots are taken, but none is removed and no restore can begin: " + conditions.OneLine(doubt) + "."
 }
 
-func unprovedText(all []Unproved) string {
+func unprovedText(all []Unproved, kind string) string {
 	if len(all) == 0 {
 		return ""
 	}
@@ -93,9 +93,12 @@ func unprovedText(all []Unproved) string {
 	for _, u := range slices.Backward(all) {
 		names = append(names, u.Name)
 	}
-	last := all[len(all)-1]
+	last, otherwise := all[len(all)-1], "restore one that you know by its name, with --allow-unsigned"
+	if kind == etcdKind {
+		otherwise = "add the identity that they were taken with to the Secret, below the present one"
+	}
 	return fmt.Sprintf("Nobody vouches for %s in the store: of %s, %s. They are neither listed nor counted, and left alone. "+
-		"Find out who writes to the store, and remove them there; or restore one that you know by its name, with --allow-unsigned.", some(names), last.Name, conditions.OneLine(last.Why))
+		"Find out who writes to the store, and remove them there; or %s.", some(names), last.Name, conditions.OneLine(last.Why), otherwise)
 }
 
 func vanishedText(names []string, left *Entry) string {

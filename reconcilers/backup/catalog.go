@@ -78,11 +78,13 @@ type owner struct {
 	// key tells what was signed; without one, all is believed. known is what is remembered.
 	key   *snapshot.Key
 	known snapshot.Known
+	// etcd is set if the cluster is an Etcd.
+	etcd bool
 }
 
 // String tells owners apart.
 func (o owner) String() string {
-	return strings.Join([]string{o.namespace, o.cluster, o.id, o.key.Fingerprint()}, "/")
+	return strings.Join(append([]string{o.namespace, o.cluster, o.id}, o.key.Fingerprints()...), "/")
 }
 
 // judge tells what lies beside the snapshot of a name: pure. signedBefore: an older one is
@@ -154,7 +156,7 @@ func (c *Catalog) add(e Entry) {
 
 func (o owner) foreign(m snapshot.Meta) bool {
 	id := m.TalosClusterID
-	return m.Namespace != o.namespace || m.Cluster != o.cluster || id != "" && o.id != "" && id != o.id
+	return o.etcd != (m.EtcdUID != "") || m.Namespace != o.namespace || m.Cluster != o.cluster || id != "" && o.id != "" && id != o.id
 }
 
 // snapshots is status.snapshots.

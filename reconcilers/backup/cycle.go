@@ -2,34 +2,31 @@ package backup
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"time"
 
 	"github.com/go-logr/logr"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/internal/conditions"
-	"github.com/quorate/quorate/internal/restore"
 	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/internal/snapshot/stored"
 	"github.com/quorate/quorate/internal/store"
-	"github.com/quorate/quorate/internal/talos"
 	"github.com/quorate/quorate/reconcilers/cycle"
 )
 
 // backupCycle is one reconcile of one backup: what was read, and what is to be said.
 type backupCycle struct {
 	*Reconciler
-	cycle.Frame[*v1alpha1.TalosEtcdBackup]
-	log    logr.Logger
-	backup *v1alpha1.TalosEtcdBackup
-
-	cluster  *v1alpha1.TalosCluster
-	bundle   *talos.Bundle
-	machines []v1alpha1.TalosMachine
-	keys     Keys
+	frame
+	log     logr.Logger
+	backup  v1alpha1.Backup
+	subject subject
+	keys    Keys
 
 	store store.Store
 	seen  *Catalog // nil while the store was not read
@@ -42,16 +39,65 @@ type backupCycle struct {
 	// the schedule.
 	wanted    bool
 	requested string
+	// urgent skips the pause after a failure, once for each change that waits.
+	urgent bool
 	// undoOf is the restore that the snapshot leads back from; empty for an ordinary one.
 	undoOf  string
 	dueAt   time.Time
 	trouble *trouble
 }
 
-func (r *Reconciler) newCycle(backup *v1alpha1.TalosEtcdBackup) *backupCycle {
-	log := r.Log.WithValues("talosetcdbackup", backup.Namespace+"/"+backup.Name)
-	frame := cycle.New(backup, cycle.Options{Client: r.Client, Events: r.Events, Clock: r.Clock, Log: log, Action: "Reconcile", Soonest: soonest})
-	return &backupCycle{Reconciler: r, Frame: frame, log: log, backup: backup}
+// frame is a cycle.Frame of either kind of backup.
+type frame interface {
+	AgainWithin(time.Duration)
+	Condition(kind string) *metav1.Condition
+	SetCondition(kind string, is bool, reason, message string)
+	SetConditionStatus(kind string, is metav1.ConditionStatus, reason, message string)
+	Record(eventType, reason, text string)
+	Warn(reason, text string)
+	WriteStatus(context.Context) error
+	Result(error) (reconcile.Result, error)
+}
+
+// subject is the part of a cycle that depends on what is backed up: a TalosCluster or an Etcd.
+type subject interface {
+	// observe reads the subject, and sets the cycle's store and keys.
+	observe(context.Context) error
+	// available ends the cycle while no snapshot may be taken or removed.
+	available(context.Context) error
+	// request returns the snapshot that the subject's own controller waits for, or nil.
+	request() *v1alpha1.SnapshotRequest
+	// announce says in the status that a snapshot is being taken.
+	announce()
+	// sources returns the members to ask, and notes in meta whose snapshot it is.
+	sources(ctx context.Context, meta *snapshot.Meta) ([]stored.Source, error)
+	// pinned returns the names of the snapshots that stay, whatever the retention.
+	pinned(context.Context) (map[string]bool, error)
+}
+
+func (r *Reconciler) newCycle(backup v1alpha1.Backup) *backupCycle {
+	c := &backupCycle{Reconciler: r, backup: backup, log: r.Log.WithValues(kindOf(backup), client.ObjectKeyFromObject(backup).String())}
+	o := cycle.Options{Client: r.Client, Events: r.Events, Clock: r.Clock, Log: c.log, Action: "Reconcile", Soonest: soonest}
+	switch b := backup.(type) {
+	case *v1alpha1.EtcdBackup:
+		c.frame, c.subject = new(cycle.New(b, o)), &etcdSubject{backupCycle: c, object: b}
+	case *v1alpha1.TalosEtcdBackup:
+		c.frame, c.subject = new(cycle.New(b, o)), &talosSubject{backupCycle: c, object: b}
+	}
+	return c
+}
+
+// The kinds of backups, as logs and metrics name them.
+const (
+	etcdKind  = "etcdbackup"
+	talosKind = "talosetcdbackup"
+)
+
+func kindOf(b v1alpha1.Backup) string {
+	if _, ok := b.(*v1alpha1.EtcdBackup); ok {
+		return etcdKind
+	}
+	return talosKind
 }
 
 // trouble is what stands in the way. What is for a person to heal stalls the backup.
@@ -65,30 +111,6 @@ func (c *backupCycle) stop(t trouble) error {
 	c.trouble = &t
 	c.AgainWithin(unwell)
 	return cycle.ErrOver
-}
-
-// observe reads what the cluster is, and opens the store.
-func (c *backupCycle) observe(ctx context.Context) error {
-	name := types.NamespacedName{Namespace: c.backup.Namespace, Name: c.backup.Spec.ClusterRef.Name}
-	c.cluster = &v1alpha1.TalosCluster{}
-	err := c.Live.Get(ctx, name, c.cluster)
-	switch {
-	case apierrors.IsNotFound(err):
-		return c.stop(trouble{v1alpha1.ReasonClusterNotFound, fmt.Sprintf("There is no TalosCluster %s to back up: create it, or delete this backup.", name.Name), true})
-	case err != nil:
-		return fmt.Errorf("get TalosCluster %s: %w", name, err)
-	}
-	if c.store, err = c.Stores(ctx, c.backup); err != nil {
-		return c.failed(err)
-	}
-	if c.bundle, err = c.Plane.Bundle(ctx, c.cluster); err != nil {
-		return c.failed(err)
-	}
-	if c.keys, err = KeysOf(ctx, c.Live, c.cluster); err != nil {
-		return c.failed(err)
-	}
-	c.machines, err = c.Plane.Machines(ctx, c.backup.Namespace, c.cluster.Name)
-	return err
 }
 
 // failed notes an error that has a reason, and gives back one that has none.
@@ -106,36 +128,17 @@ func (c *backupCycle) catalog(ctx context.Context) error {
 		return c.failed(err)
 	}
 	c.compare()
-	return c.unmarked(ctx)
-}
-
-// unmarked ends the steps while a restore's marker is there. One that is not obeyed is told,
-// and stops no snapshot: else whoever writes to the store could end all backups with it.
-func (c *backupCycle) unmarked(ctx context.Context) error {
-	_, _, err := restore.Markers{Store: c.store, Key: c.keys.Key, Cluster: c.cluster}.Load(ctx)
-	c.markerDoubt = nil
-	switch {
-	case err == nil:
-		return c.stop(trouble{v1alpha1.ReasonRestoreInProgress,
-			fmt.Sprintf("A restore is on its way, as its marker %s beside the snapshots says: no snapshot is taken and none removed before its end.", restore.MarkerName), false})
-	case errors.Is(err, restore.ErrNoMarker), errors.Is(err, restore.ErrEnded):
-		return nil
-	case restore.Unusable(err):
-		c.markerDoubt = err
-		c.AgainWithin(unwell)
-		return nil
-	}
-	return c.failed(err)
+	return c.subject.available(ctx)
 }
 
 func (c *backupCycle) readCatalog(ctx context.Context) error {
 	of := ownerOf(c.backup, c.keys)
-	seen, known, err := read(ctx, c.store, of, c.metas.cached(c.backup.UID, of))
+	seen, known, err := read(ctx, c.store, of, c.metas.cached(c.backup.GetUID(), of))
 	if err != nil {
 		return err
 	}
 	c.seen = &seen
-	c.metas.keep(c.backup.UID, of, known)
+	c.metas.keep(c.backup.GetUID(), of, known)
 	return nil
 }
 
@@ -146,22 +149,30 @@ const maxRequest = 253
 func (c *backupCycle) due(context.Context) error {
 	now := c.Clock.Now()
 	after := c.seen.latest(now)
-	if created := c.backup.CreationTimestamp.Time; created.After(after) {
+	if created := c.backup.GetCreationTimestamp().Time; created.After(after) {
 		after = created
 	}
-	at, err := snapshot.Due(c.backup.Spec.Schedule, after)
+	at, err := snapshot.Due(c.backup.BackupSpec().Schedule, after)
 	if err != nil {
 		return c.stop(trouble{v1alpha1.ReasonScheduleUnusable, conditions.Sentence(err) + " Correct it: five cron fields in UTC, or @hourly, @daily, @weekly.", true})
 	}
 	c.dueAt = at
-	switch asked := conditions.Cut(c.backup.Annotations[v1alpha1.AnnotationBackupRequested], maxRequest); {
-	case asked == c.backup.Status.ObservedBackupRequest:
-	case asked == c.answer(c.backup.UID): // it could not be said then
-		c.backup.Status.ObservedBackupRequest = asked
+	switch asked := conditions.Cut(c.backup.GetAnnotations()[v1alpha1.AnnotationBackupRequested], maxRequest); {
+	case asked == c.backup.BackupStatus().ObservedBackupRequest:
+	case asked == c.answer(c.backup.GetUID()): // it could not be said then
+		c.backup.BackupStatus().ObservedBackupRequest = asked
 	default:
 		c.requested = asked
 	}
 	c.wanted = c.requested != "" || !at.After(now)
+	if r := c.subject.request(); r != nil && !guard.Answered(r, c.seen.snapshots(), now) {
+		if now.Unix() <= r.Since.Unix() {
+			c.AgainWithin(soonest)
+			return nil
+		}
+		c.wanted, c.undoOf = true, r.UndoOf
+		c.urgent = c.waits(c.backup.GetUID()).last.Unix() <= r.Since.Unix()
+	}
 	return nil
 }
 

@@ -109,7 +109,7 @@ func TestForgedMetadata(t *testing.T) {
 	const hours, unsigned, forgeries = 48, 8, 100_000
 	seed := rand.Uint64()
 	f := &forger{Rand: rand.New(rand.NewPCG(seed, 0)), good: map[string][]byte{}, key: keyAndBundle(t)}
-	of := owner{"default", "quay", "id", keyAndBundle(t), snapshot.Known{Signed: true, Unsigned: map[string]snapshot.Remembered{}}}
+	of := owner{"default", "quay", "id", keyAndBundle(t), snapshot.Known{Signed: true, Unsigned: map[string]snapshot.Remembered{}}, false}
 	var objects []store.Info
 	good := map[string]beside{}
 	for hour := range hours {
@@ -169,7 +169,7 @@ func TestUnprovedTextIsShort(t *testing.T) {
 	for n := range 1000 {
 		all = append(all, Unproved{snapshot.SnapshotName(start.Add(time.Duration(n) * time.Hour)), errOther})
 	}
-	if text := unprovedText(all); !strings.Contains(text, fmt.Sprintf(" and %d more in the store", 1000-maxNamed)) || len(text) > 700 {
+	if text := unprovedText(all, talosKind); !strings.Contains(text, fmt.Sprintf(" and %d more in the store", 1000-maxNamed)) || len(text) > 700 {
 		t.Errorf("got %s", text)
 	}
 }

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"k8s.io/apimachinery/pkg/types"
-	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/conditions"
@@ -19,7 +18,7 @@ import (
 // An error of it is told until it is over, and tried again with growing pauses; no
 // snapshot is put off by it.
 func (c *backupCycle) prune(ctx context.Context) error {
-	was := c.stuckAt(c.backup.UID)
+	was := c.stuckAt(c.backup.GetUID())
 	if was.patience.until().After(c.Clock.Now()) {
 		return c.stuck(was)
 	}
@@ -31,9 +30,9 @@ func (c *backupCycle) prune(ctx context.Context) error {
 		return err
 	}
 	if err != nil {
-		return c.stuck(c.notPruned(c.backup.UID, unpruned(err)))
+		return c.stuck(c.notPruned(c.backup.GetUID(), unpruned(err)))
 	}
-	c.pruned(c.backup.UID)
+	c.pruned(c.backup.GetUID())
 	c.sweep(ctx)
 	if gone > 0 {
 		return c.failedOrNil(c.readCatalog(ctx))
@@ -45,21 +44,21 @@ func (c *backupCycle) prune(ctx context.Context) error {
 // first: it is not listed from then on, and what is left is a leftover.
 func (c *backupCycle) remove(ctx context.Context) (gone int, err error) {
 	now := c.Clock.Now()
-	surplus, leftovers := c.seen.surplus(int(c.backup.Spec.Retention), now), c.seen.leftovers(now)
+	surplus, leftovers := c.seen.surplus(int(c.backup.BackupSpec().Retention), now), c.seen.leftovers(now)
 	if len(surplus)+len(leftovers) == 0 {
 		return 0, nil
 	}
-	ordered, err := c.ordered(ctx)
+	pinned, err := c.subject.pinned(ctx)
 	if err != nil {
 		return 0, err
 	}
 	// A marker that is not obeyed may be that of an older Quorate's restore, which needs its copy.
-	if err := c.unmarked(ctx); err != nil || c.markerDoubt != nil {
+	if err := c.subject.available(ctx); err != nil || c.markerDoubt != nil {
 		return 0, err
 	}
 	var errs []error
 	for _, e := range surplus {
-		if ordered[e.Name] {
+		if pinned[e.Name] {
 			continue
 		}
 		err := c.store.Remove(ctx, e.MetaObject.Name, e.MetaObject.Version)
@@ -73,22 +72,6 @@ func (c *backupCycle) remove(ctx context.Context) (gone int, err error) {
 		errs = append(errs, c.removeLeftover(ctx, o))
 	}
 	return gone, errors.Join(errs...)
-}
-
-// ordered are the snapshots that operations of the cluster name which are not at their
-// end.
-func (c *backupCycle) ordered(ctx context.Context) (map[string]bool, error) {
-	all := &v1alpha1.TalosOperationList{}
-	if err := c.Live.List(ctx, all, client.InNamespace(c.backup.Namespace)); err != nil {
-		return nil, fmt.Errorf("list TalosOperations: %w", err)
-	}
-	names := map[string]bool{}
-	for _, op := range all.Items {
-		if r := op.Spec.EtcdRestore; r != nil && op.Spec.ClusterRef.Name == c.cluster.Name && op.Status.Phase != v1alpha1.PhaseCompleted {
-			names[r.Snapshot] = true
-		}
-	}
-	return names, nil
 }
 
 // sweep frees what writers left that died. It needs a right of its own, and nothing but
@@ -124,7 +107,7 @@ type stuck struct {
 func (c *backupCycle) stuck(s stuck) error {
 	c.trouble = &s.trouble
 	c.AgainWithin(s.patience.until().Sub(c.Clock.Now()))
-	if c.waits(c.backup.UID).failures == 0 {
+	if c.waits(c.backup.GetUID()).failures == 0 {
 		c.AgainWithin(c.dueAt.Sub(c.Clock.Now()))
 	}
 	return cycle.ErrOver

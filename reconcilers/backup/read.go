@@ -89,13 +89,13 @@ func Read(ctx context.Context, s store.Store, namespace, cluster, id string) (Ca
 }
 
 // ReadProved is the catalog of a backup's snapshots, by the keys of its cluster.
-func ReadProved(ctx context.Context, s store.Store, b *v1alpha1.TalosEtcdBackup, keys Keys) (Catalog, error) {
+func ReadProved(ctx context.Context, s store.Store, b v1alpha1.Backup, keys Keys) (Catalog, error) {
 	c, _, err := read(ctx, s, ownerOf(b, keys), nil)
 	return c, err
 }
 
-func ownerOf(b *v1alpha1.TalosEtcdBackup, keys Keys) owner {
-	return owner{b.Namespace, b.Spec.ClusterRef.Name, keys.ClusterID, keys.Key, stored.KnownOf(b)}
+func ownerOf(b v1alpha1.Backup, keys Keys) owner {
+	return owner{b.GetNamespace(), b.BackupSpec().ClusterRef.Name, keys.ClusterID, keys.Key, stored.KnownOf(b), kindOf(b) == etcdKind}
 }
 
 // read asks for those metas alone that are not known by their versions. It gives all by
@@ -112,7 +112,7 @@ func read(ctx context.Context, s store.Store, of owner, known map[string]beside)
 		if _, ok := snapshot.ParseName(info.Name); ok {
 			snapshots = append(snapshots, info)
 		}
-		if restore.IsPinned(info.Name) && info.Name != restore.PinnedName { // that one is of older versions
+		if !of.etcd && restore.IsPinned(info.Name) && info.Name != restore.PinnedName { // that one is of older versions
 			copies = append(copies, info)
 		}
 	}

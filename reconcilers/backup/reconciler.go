@@ -1,4 +1,4 @@
-// Package backup follows TalosEtcdBackups: it takes snapshots of a cluster's etcd on a
+// Package backup follows EtcdBackups and TalosEtcdBackups: it takes snapshots of etcd on a
 // schedule and on demand, encrypts them on their way into the object store, reads each
 // back and opens it, lists those that are whole, and removes the oldest.
 //
@@ -11,6 +11,7 @@ package backup
 import (
 	"context"
 	"errors"
+	"fmt"
 	"sync"
 	"time"
 
@@ -22,6 +23,7 @@ import (
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/builder"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/handler"
 	"sigs.k8s.io/controller-runtime/pkg/predicate"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
@@ -30,7 +32,7 @@ import (
 	"github.com/quorate/quorate/reconcilers/cycle"
 )
 
-// Reconciler follows TalosEtcdBackups.
+// Reconciler follows backups.
 type Reconciler struct {
 	// Client writes; Live reads from the API server itself.
 	Client client.Client
@@ -45,6 +47,8 @@ type Reconciler struct {
 	Etcd      Etcd
 	Stores    Stores
 	Inspector stored.Inspector
+	// Etcds reaches what EtcdBackups need. If it is nil, only TalosEtcdBackups are followed.
+	Etcds Etcds
 	// Scratch is a folder with room for a snapshot in plain for each cluster, which is
 	// there while it is opened; empty for the system's.
 	Scratch string
@@ -74,28 +78,33 @@ const (
 )
 
 var steps = []cycle.Step[*backupCycle]{
-	{Name: "observe", Do: (*backupCycle).observe},
+	{Name: "observe", Do: func(c *backupCycle, ctx context.Context) error { return c.subject.observe(ctx) }},
 	{Name: "catalog", Do: (*backupCycle).catalog},
 	{Name: "due", Do: (*backupCycle).due},
 	{Name: "snapshot", Do: (*backupCycle).snapshot},
 	{Name: "prune", Do: (*backupCycle).prune},
 }
 
-// Reconcile looks at one backup and does what is due next.
+// Reconcile looks at one TalosEtcdBackup and does what is due next.
 func (r *Reconciler) Reconcile(ctx context.Context, request reconcile.Request) (reconcile.Result, error) {
+	return r.reconcile(ctx, request, &v1alpha1.TalosEtcdBackup{})
+}
+
+// reconcile reads the backup into b, which is empty.
+func (r *Reconciler) reconcile(ctx context.Context, request reconcile.Request, b v1alpha1.Backup) (reconcile.Result, error) {
 	ctx, cancel := context.WithTimeout(ctx, takeTimeout)
 	defer cancel()
-	b, err := cycle.Get[v1alpha1.TalosEtcdBackup](ctx, r.Live, request.NamespacedName)
+	err := r.Live.Get(ctx, request.NamespacedName, b)
 	switch {
-	case err != nil:
-		return reconcile.Result{}, err
-	case b == nil:
-		r.Metrics.forget(request.NamespacedName)
+	case apierrors.IsNotFound(err):
+		r.Metrics.forget(b, request.NamespacedName)
 		return reconcile.Result{}, nil
-	case !b.DeletionTimestamp.IsZero():
+	case err != nil:
+		return reconcile.Result{}, fmt.Errorf("get %s %s: %w", kindOf(b), request, err)
+	case !b.GetDeletionTimestamp().IsZero():
 		return reconcile.Result{}, nil // what is stored stays
 	}
-	free := r.turns.tryLock(types.NamespacedName{Namespace: b.Namespace, Name: b.Spec.ClusterRef.Name})
+	free := r.turns.tryLock(turn{kindOf(b), types.NamespacedName{Namespace: b.GetNamespace(), Name: b.BackupSpec().ClusterRef.Name}})
 	if free == nil {
 		return reconcile.Result{RequeueAfter: soonest}, nil
 	}
@@ -111,21 +120,27 @@ func (r *Reconciler) Reconcile(ctx context.Context, request reconcile.Request) (
 	return c.Result(err)
 }
 
+// turn names a cluster. An Etcd and a TalosCluster may have the same name.
+type turn struct {
+	kind    string
+	cluster types.NamespacedName
+}
+
 // turns lets one backup of a cluster work at a time.
 type turns struct {
 	mu    sync.Mutex
-	taken map[types.NamespacedName]bool
+	taken map[turn]bool
 }
 
 // tryLock takes the cluster's turn and returns what ends it, or nil if another backup has it.
-func (t *turns) tryLock(cluster types.NamespacedName) func() {
+func (t *turns) tryLock(cluster turn) func() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.taken[cluster] {
 		return nil
 	}
 	if t.taken == nil {
-		t.taken = map[types.NamespacedName]bool{}
+		t.taken = map[turn]bool{}
 	}
 	t.taken[cluster] = true
 	return func() {
@@ -141,8 +156,14 @@ var workers = cycle.Workers{All: 6, PerNamespace: 4, FirstRetry: time.Second, La
 // Setup lets the manager run the reconciler. Its own writes of the status do not wake
 // it.
 func (r *Reconciler) Setup(m ctrl.Manager) error {
-	b := ctrl.NewControllerManagedBy(m).
-		Named("talosetcdbackup").
-		For(&v1alpha1.TalosEtcdBackup{}, builder.WithPredicates(predicate.Or(predicate.GenerationChangedPredicate{}, predicate.AnnotationChangedPredicate{})))
-	return workers.Complete(b, r, "TalosEtcdBackups")
+	edited := builder.WithPredicates(predicate.Or(predicate.GenerationChangedPredicate{}, predicate.AnnotationChangedPredicate{}))
+	b := ctrl.NewControllerManagedBy(m).Named(talosKind).For(&v1alpha1.TalosEtcdBackup{}, edited)
+	if err := workers.Complete(b, r, "TalosEtcdBackups"); err != nil || r.Etcds == nil {
+		return err
+	}
+	b = ctrl.NewControllerManagedBy(m).Named(etcdKind).For(&v1alpha1.EtcdBackup{}, edited).
+		Watches(&v1alpha1.Etcd{}, handler.EnqueueRequestsFromMapFunc(r.backupsOf), builder.WithPredicates(predicate.Funcs{UpdateFunc: concernsBackups}))
+	return workers.Complete(b, reconcile.Func(func(ctx context.Context, request reconcile.Request) (reconcile.Result, error) {
+		return r.reconcile(ctx, request, &v1alpha1.EtcdBackup{})
+	}), "EtcdBackups")
 }

@@ -19,8 +19,8 @@ var errBundle = talos.ErrBundle
 
 // status says what is in the store, and what stands in the way.
 func (c *backupCycle) status(ctx context.Context) error {
-	s := &c.backup.Status
-	s.ObservedGeneration = c.backup.Generation
+	s := c.backup.BackupStatus()
+	s.ObservedGeneration = c.backup.GetGeneration()
 	if c.seen != nil {
 		c.remember()
 		c.Metrics.observe(c.backup, c.seen, c.Clock.Now())
@@ -31,7 +31,7 @@ func (c *backupCycle) status(ctx context.Context) error {
 	c.abnormal()
 	c.altered()
 	c.AgainWithin(usual)
-	if !c.dueAt.IsZero() && c.trouble == nil && c.waits(c.backup.UID).failures == 0 {
+	if !c.dueAt.IsZero() && c.trouble == nil && c.waits(c.backup.GetUID()).failures == 0 {
 		c.AgainWithin(c.dueAt.Sub(c.Clock.Now()))
 	}
 	c.recordReady(was)
@@ -43,14 +43,14 @@ func (c *backupCycle) status(ctx context.Context) error {
 	return nil
 }
 
-// verdict sets Ready. A restore changes nothing about the last snapshot; after a failure
+// verdict sets Ready. Sleep or a restore changes nothing about the last snapshot; after a failure
 // Ready stays False until one is taken.
 func (c *backupCycle) verdict() {
 	is := metav1.ConditionFalse
 	switch ready := c.Condition(v1alpha1.ConditionReady); {
-	case c.trouble != nil && c.trouble.reason != v1alpha1.ReasonRestoreInProgress:
+	case c.trouble != nil && c.trouble.reason != v1alpha1.ReasonRestoreInProgress && c.trouble.reason != v1alpha1.ReasonHibernated:
 		c.SetConditionStatus(v1alpha1.ConditionReady, is, c.trouble.reason, c.trouble.text)
-	case c.waits(c.backup.UID).failures > 0 && ready != nil && ready.Status == is:
+	case c.waits(c.backup.GetUID()).failures > 0 && ready != nil && ready.Status == is:
 		// It is said why, and the next attempt is to come.
 	case c.seen == nil || len(c.seen.Whole) == 0:
 		c.SetConditionStatus(v1alpha1.ConditionReady, is, v1alpha1.ReasonNoSnapshot, "No snapshot is in the store yet."+c.nextText())
@@ -79,6 +79,9 @@ func (c *backupCycle) newest() string {
 }
 
 func (c *backupCycle) nextText() string {
+	if c.trouble != nil && c.trouble.reason == v1alpha1.ReasonHibernated {
+		return " " + c.trouble.text
+	}
 	if c.dueAt.IsZero() {
 		return ""
 	}
@@ -87,16 +90,18 @@ func (c *backupCycle) nextText() string {
 
 // abnormal sets Reconciling and Stalled, which are there only while they are True.
 func (c *backupCycle) abnormal() {
-	all := &c.backup.Status.Conditions
+	all := &c.backup.BackupStatus().Conditions
 	meta.RemoveStatusCondition(all, v1alpha1.ConditionReconciling)
 	switch t := c.trouble; {
 	case t != nil && t.stalls:
 		c.SetCondition(v1alpha1.ConditionStalled, true, t.reason, t.text)
 		return
+	case t != nil && t.reason == v1alpha1.ReasonHibernated:
+		// Nothing is left to do until the Etcd wakes.
 	case t != nil:
 		c.SetCondition(v1alpha1.ConditionReconciling, true, t.reason, t.text)
-	case c.waits(c.backup.UID).failures > 0:
-		until := c.waits(c.backup.UID).until()
+	case c.waits(c.backup.GetUID()).failures > 0:
+		until := c.waits(c.backup.GetUID()).until()
 		c.SetCondition(v1alpha1.ConditionReconciling, true, v1alpha1.ReasonInProgress, "The next attempt is at "+until.UTC().Format(time.RFC3339)+".")
 	}
 	meta.RemoveStatusCondition(all, v1alpha1.ConditionStalled)

@@ -30,7 +30,7 @@ func (r *Reconciler) Undo(ctx context.Context, b *v1alpha1.TalosEtcdBackup, rest
 	defer free()
 	c := r.newCycle(b.DeepCopy())
 	c.undoOf = restore
-	for _, do := range []func(context.Context) error{c.observe, c.readCatalog, c.free} {
+	for _, do := range []func(context.Context) error{c.subject.observe, c.readCatalog, c.free} {
 		if err := do(ctx); errors.Is(err, cycle.ErrOver) {
 			return "", errors.New(c.trouble.text)
 		} else if err != nil {
@@ -44,7 +44,7 @@ func (r *Reconciler) Undo(ctx context.Context, b *v1alpha1.TalosEtcdBackup, rest
 // turn waits until no other backup of the cluster is at work.
 func (r *Reconciler) turn(ctx context.Context, cluster types.NamespacedName) (free func(), err error) {
 	for {
-		if free := r.turns.tryLock(cluster); free != nil {
+		if free := r.turns.tryLock(turn{talosKind, cluster}); free != nil {
 			return free, nil
 		}
 		if err := pause.For(ctx, turnPause); err != nil {

@@ -30,18 +30,25 @@ func dialEtcd(ctx context.Context, o etcdclient.Options) (Cluster, error) {
 
 // connect reaches the cluster at these client URLs.
 func (c *etcdCycle) connect(ctx context.Context, endpoints []string) (Cluster, error) {
-	config, err := c.tls(ctx)
+	o, err := c.clientOptions(ctx)
 	if err != nil {
 		return nil, err
 	}
-	o := etcdclient.Options{Endpoints: endpoints, TLS: config, Hosts: c.hosts(), ClusterVersion: true}
-	if o.ClusterID, err = parseID(c.etcd.Status.ClusterID); err != nil {
-		return nil, err
-	}
+	o.Endpoints = endpoints
 	if c.Dial == nil {
 		return dialEtcd(ctx, o)
 	}
 	return c.Dial(ctx, o)
+}
+
+// clientOptions have all but the endpoints.
+func (c *etcdCycle) clientOptions(ctx context.Context) (o etcdclient.Options, err error) {
+	o = etcdclient.Options{Hosts: c.hosts(), ClusterVersion: true}
+	if o.TLS, err = c.tls(ctx); err != nil {
+		return o, err
+	}
+	o.ClusterID, err = parseID(c.etcd.Status.ClusterID)
+	return o, err
 }
 
 // hosts are the addresses of the members' pods, by the names that lead there: DNS may be

@@ -51,11 +51,15 @@ type etcdCycle struct {
 	unmadeWhy string
 	// logsHold is set while the logs of members are not ready for the release that is asked for.
 	logsHold bool
+	// changesHeld is set while a snapshot or an operation keeps size and release as they are.
+	changesHeld bool
+	// operation is the one at work, or nil.
+	operation *v1alpha1.EtcdOperation
 	// rolling is set while pods of an older template are left.
 	rolling bool
 	// doing is the description of the last operation.
 	doing string
-	// waiting is what was left undone for a restore.
+	// waiting is what was left undone for a restore or a snapshot.
 	waiting wait
 }
 

@@ -154,6 +154,11 @@ func (c *etcdCycle) progressing() {
 		c.sayWaiting()
 		return
 	}
+	if text := c.lostVolumes(); text != "" {
+		c.RemoveConditions(v1alpha1.ConditionReconciling)
+		c.SetCondition(v1alpha1.ConditionStalled, true, v1alpha1.ReasonVolumesLost, text)
+		return
+	}
 	if op == nil || c.replicas() == 0 {
 		c.RemoveConditions(v1alpha1.ConditionReconciling)
 		c.RemoveConditions(v1alpha1.ConditionStalled)

@@ -26,10 +26,10 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 )
 
-// store is an API server in memory, as far as the reconciler needs one, and fast enough
+// apiStore is an API server in memory, as far as the reconciler needs one, and fast enough
 // for thousands of lives. Like a real one it refuses a write on an old version, a changed
 // volume of a StatefulSet, and an eviction that a budget has no room for.
-type store struct {
+type apiStore struct {
 	client.Client // whatever else is called fails the test
 	objects       map[string]client.Object
 	version       int
@@ -38,7 +38,7 @@ type store struct {
 
 func keyOf(o client.Object, name string) string { return reflect.TypeOf(o).String() + "/" + name }
 
-func put(s *store, o client.Object) {
+func put(s *apiStore, o client.Object) {
 	s.version++
 	o.SetResourceVersion(strconv.Itoa(s.version))
 	if o.GetUID() == "" {
@@ -50,7 +50,7 @@ func put(s *store, o client.Object) {
 
 // shape tells one state of everything but the Etcd, whose status counts minutes, from
 // another one.
-func (s *store) shape() string {
+func (s *apiStore) shape() string {
 	out := ""
 	for _, key := range slices.Sorted(maps.Keys(s.objects)) {
 		if o := s.objects[key]; key != keyOf(&v1alpha1.Etcd{}, o.GetName()) {
@@ -61,7 +61,7 @@ func (s *store) shape() string {
 }
 
 // all are the objects of a kind by name, to be changed in place and put back.
-func all[T client.Object](s *store) (out []T) {
+func all[T client.Object](s *apiStore) (out []T) {
 	for _, key := range slices.Sorted(maps.Keys(s.objects)) {
 		if o, ok := s.objects[key].(T); ok {
 			out = append(out, o)
@@ -70,7 +70,7 @@ func all[T client.Object](s *store) (out []T) {
 	return out
 }
 
-func one[T client.Object](s *store, name string) (found T) {
+func one[T client.Object](s *apiStore, name string) (found T) {
 	found, _ = s.objects[keyOf(found, name)].(T)
 	return found
 }
@@ -79,7 +79,7 @@ func gone(o client.Object) error {
 	return apierrors.NewNotFound(schema.GroupResource{Resource: reflect.TypeOf(o).String()}, o.GetName())
 }
 
-func (s *store) Get(_ context.Context, key client.ObjectKey, into client.Object, _ ...client.GetOption) error {
+func (s *apiStore) Get(_ context.Context, key client.ObjectKey, into client.Object, _ ...client.GetOption) error {
 	o, ok := s.objects[keyOf(into, key.Name)]
 	if !ok {
 		return gone(into)
@@ -88,7 +88,7 @@ func (s *store) Get(_ context.Context, key client.ObjectKey, into client.Object,
 	return nil
 }
 
-func (s *store) List(_ context.Context, into client.ObjectList, _ ...client.ListOption) error {
+func (s *apiStore) List(_ context.Context, into client.ObjectList, _ ...client.ListOption) error {
 	switch l := into.(type) {
 	case *corev1.PodList:
 		for _, p := range all[*corev1.Pod](s) {
@@ -108,7 +108,7 @@ func (s *store) List(_ context.Context, into client.ObjectList, _ ...client.List
 
 // Delete lets pods and claims end in their time. An object that has ended meanwhile, or
 // another one of its name, stays.
-func (s *store) Delete(_ context.Context, o client.Object, given ...client.DeleteOption) error {
+func (s *apiStore) Delete(_ context.Context, o client.Object, given ...client.DeleteOption) error {
 	options := (&client.DeleteOptions{}).ApplyOptions(given)
 	have, ok := s.objects[keyOf(o, o.GetName())]
 	if !ok {
@@ -125,12 +125,12 @@ func (s *store) Delete(_ context.Context, o client.Object, given ...client.Delet
 }
 
 // Create only tells whether a StatefulSet would be made.
-func (s *store) Create(_ context.Context, o client.Object, _ ...client.CreateOption) error {
+func (s *apiStore) Create(_ context.Context, o client.Object, _ ...client.CreateOption) error {
 	return admitSet(o.(*appsv1.StatefulSet), nil)
 }
 
 // Patch is for the Etcd's finalizers.
-func (s *store) Patch(ctx context.Context, o client.Object, _ client.Patch, _ ...client.PatchOption) error {
+func (s *apiStore) Patch(ctx context.Context, o client.Object, _ client.Patch, _ ...client.PatchOption) error {
 	have, err := s.current(o)
 	if err != nil {
 		return err
@@ -140,7 +140,7 @@ func (s *store) Patch(ctx context.Context, o client.Object, _ client.Patch, _ ..
 	return s.Get(ctx, client.ObjectKeyFromObject(o), o)
 }
 
-func (s *store) current(o client.Object) (client.Object, error) {
+func (s *apiStore) current(o client.Object) (client.Object, error) {
 	have, ok := s.objects[keyOf(o, o.GetName())]
 	switch {
 	case !ok:
@@ -151,42 +151,42 @@ func (s *store) current(o client.Object) (client.Object, error) {
 	return have, nil
 }
 
-func (s *store) Status() client.SubResourceWriter { return storedPart{store: s} }
+func (s *apiStore) Status() client.SubResourceWriter { return storedPart{apiStore: s} }
 
-func (s *store) SubResource(string) client.SubResourceClient { return storedPart{store: s} }
+func (s *apiStore) SubResource(string) client.SubResourceClient { return storedPart{apiStore: s} }
 
 type storedPart struct {
 	client.SubResourceClient
-	store *store
+	apiStore *apiStore
 }
 
 func (p storedPart) Patch(ctx context.Context, o client.Object, _ client.Patch, _ ...client.SubResourcePatchOption) error {
-	have, err := p.store.current(o)
+	have, err := p.apiStore.current(o)
 	if err != nil {
 		return err
 	}
 	have.(*v1alpha1.Etcd).Status = *o.(*v1alpha1.Etcd).Status.DeepCopy()
-	put(p.store, have)
-	return p.store.Get(ctx, client.ObjectKeyFromObject(o), o)
+	put(p.apiStore, have)
+	return p.apiStore.Get(ctx, client.ObjectKeyFromObject(o), o)
 }
 
 // Create evicts a pod if the budget has room for that.
 func (p storedPart) Create(ctx context.Context, o, sub client.Object, _ ...client.SubResourceCreateOption) error {
 	healthy := 0
-	for _, pod := range all[*corev1.Pod](p.store) {
+	for _, pod := range all[*corev1.Pod](p.apiStore) {
 		if ready(pod) && pod.DeletionTimestamp.IsZero() {
 			healthy++
 		}
 	}
-	least := all[*policyv1.PodDisruptionBudget](p.store)[0].Spec.MinAvailable.IntValue()
-	if pod := one[*corev1.Pod](p.store, o.GetName()); pod != nil && (healthy < least || healthy == least && ready(pod)) {
+	least := all[*policyv1.PodDisruptionBudget](p.apiStore)[0].Spec.MinAvailable.IntValue()
+	if pod := one[*corev1.Pod](p.apiStore, o.GetName()); pod != nil && (healthy < least || healthy == least && ready(pod)) {
 		return apierrors.NewTooManyRequests("Cannot evict pod as it would violate the pod's disruption budget.", 0)
 	}
-	return p.store.Delete(ctx, o, &client.DeleteOptions{Preconditions: sub.(*policyv1.Eviction).DeleteOptions.Preconditions})
+	return p.apiStore.Delete(ctx, o, &client.DeleteOptions{Preconditions: sub.(*policyv1.Eviction).DeleteOptions.Preconditions})
 }
 
 // Apply makes an object as it is wanted.
-func (s *store) Apply(_ context.Context, a runtime.ApplyConfiguration, given ...client.ApplyOption) error {
+func (s *apiStore) Apply(_ context.Context, a runtime.ApplyConfiguration, given ...client.ApplyOption) error {
 	content, err := runtime.DefaultUnstructuredConverter.ToUnstructured(a)
 	if err != nil {
 		return err

@@ -55,7 +55,7 @@ func TestOldCopyOfADisk(t *testing.T) {
 	if len(errors) != 1 || !strings.Contains(errors[0].Description, "tocommit(9) is out of range") || !strings.HasSuffix(errors[0].Description, command) {
 		t.Fatalf("%+v", errors)
 	}
-	for _, err := range []error{l.store.Delete(t.Context(), l.claim(1)), l.store.Delete(t.Context(), one[*corev1.Pod](l.store, "main-1"))} {
+	for _, err := range []error{l.apiStore.Delete(t.Context(), l.claim(1)), l.apiStore.Delete(t.Context(), one[*corev1.Pod](l.apiStore, "main-1"))} {
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -73,14 +73,14 @@ func TestMemberTakenAwayIsLeftAlone(t *testing.T) {
 		l.strangers = append(l.strangers, guard.Member{ID: uint64(i + 1), Name: name, PeerURLs: []string{"http://" + name}, Started: true, Healthy: true})
 	}
 	l.pass()
-	before := one[*corev1.Pod](l.store, "main-1").CreationTimestamp
+	before := one[*corev1.Pod](l.apiStore, "main-1").CreationTimestamp
 	if err := (livingEtcd{l, true}).Remove(t.Context(), l.seat(1).ID); err != nil {
 		t.Fatal(err)
 	}
 	for range waits {
 		l.pass()
 	}
-	if now := one[*corev1.Pod](l.store, "main-1").CreationTimestamp; !now.Equal(&before) || !strings.Contains(edits.Says(l.etcd().Status), "it is left alone") {
+	if now := one[*corev1.Pod](l.apiStore, "main-1").CreationTimestamp; !now.Equal(&before) || !strings.Contains(edits.Says(l.etcd().Status), "it is left alone") {
 		t.Errorf("the pod of %s was replaced at %s\n%s\n%s", before, now, strings.Join(l.story, "\n"), edits.Says(l.etcd().Status))
 	}
 }

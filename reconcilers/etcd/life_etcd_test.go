@@ -31,7 +31,7 @@ func (l *life) members() []guard.Member {
 	for i := range out {
 		ordinal := l.ordinal(out[i].Name)
 		if out[i].Healthy = out[i].Started && l.up(ordinal) && uint64(l.diskOf(ordinal).member) == out[i].ID; out[i].Healthy {
-			out[i].Version = releaseIn(one[*corev1.Pod](l.store, l.names.pod(ordinal))).String()
+			out[i].Version = releaseIn(one[*corev1.Pod](l.apiStore, l.names.pod(ordinal))).String()
 		}
 	}
 	out = append(out, l.strangers...)
@@ -58,7 +58,7 @@ func (l *life) quorate() bool { return guard.CountOf(l.members()).Quorate() }
 
 // config is what the agents read.
 func (l *life) config() *agent.Config {
-	content := one[*corev1.ConfigMap](l.store, l.names.configMap())
+	content := one[*corev1.ConfigMap](l.apiStore, l.names.configMap())
 	if l.told != nil && l.toldAt == content.ResourceVersion {
 		return l.told
 	}
@@ -231,7 +231,7 @@ func (l *life) dial(_ context.Context, o etcdclient.Options) (Cluster, error) {
 		if !l.up(ordinal) {
 			continue
 		}
-		pod := one[*corev1.Pod](l.store, l.names.pod(ordinal))
+		pod := one[*corev1.Pod](l.apiStore, l.names.pod(ordinal))
 		for _, endpoint := range o.Endpoints {
 			byName := strings.Contains(endpoint, "//"+pod.Name+".") && portOf(endpoint) == l.diskOf(ordinal).port
 			if byName || endpoint == l.now().serviceURL() && ready(pod) || endpoint == "http://"+pod.Name {

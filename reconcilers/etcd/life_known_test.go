@@ -30,7 +30,7 @@ func TestKnownLives(t *testing.T) {
 		}
 	}
 	gone := func(l *life) {
-		if err := l.store.Delete(t.Context(), one[*corev1.Pod](l.store, "main-0")); err != nil {
+		if err := l.apiStore.Delete(t.Context(), one[*corev1.Pod](l.apiStore, "main-0")); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -48,7 +48,7 @@ func TestKnownLives(t *testing.T) {
 		{"a class that does not exist, corrected while members are added", []moment{{0, []edits.Edit{edits.Replicas(1)}, nil}, {settled, []edits.Edit{edits.Replicas(3), edits.Class(edits.MissingClass)}, nil}, {settled, []edits.Edit{edits.Class("")}, nil}}, "", ""},
 		{"a class that does not exist, unset within the second", []moment{{0, []edits.Edit{edits.Replicas(1), edits.Class(edits.MissingClass)}, nil}, {settled, []edits.Edit{edits.Class("")}, func(l *life) {
 			// The claim is no older than the next StatefulSet, however long the played world takes for that.
-			one[*corev1.PersistentVolumeClaim](l.store, "data-main-0").CreationTimestamp.Time = l.clock.Now().Add(time.Hour)
+			one[*corev1.PersistentVolumeClaim](l.apiStore, "data-main-0").CreationTimestamp.Time = l.clock.Now().Add(time.Hour)
 		}}}, "", ""},
 		{"a class that is no name", []moment{{0, []edits.Edit{edits.Replicas(3)}, nil}, {settled, []edits.Edit{edits.Class(edits.MisspeltClass)}, nil}}, "Mis_spelt", ""},
 		{"fewer members and a label that is none", []moment{{0, []edits.Edit{edits.Replicas(3)}, nil}, {settled, []edits.Edit{edits.Replicas(1), edits.Label(edits.MisspeltLabel)}, nil}}, "ERR_SYNC_RESOURCE", ""},

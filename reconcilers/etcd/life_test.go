@@ -49,7 +49,7 @@ func (l *life) change(g *admission, asked []edits.Edit) bool {
 	}
 	if !equality.Semantic.DeepEqual(wanted.Spec, e.Spec) {
 		wanted.Generation++
-		put(l.store, wanted)
+		put(l.apiStore, wanted)
 	}
 	return true
 }
@@ -66,14 +66,14 @@ func contentOf(t *testing.T, e *v1alpha1.Etcd) map[string]any {
 // harm is what befalls a member besides.
 func (l *life) harm() {
 	ordinal := l.rand.IntN(max(1, int(*l.etcd().Spec.Replicas)))
-	pod := one[*corev1.Pod](l.store, l.names.pod(ordinal))
+	pod := one[*corev1.Pod](l.apiStore, l.names.pod(ordinal))
 	if pod == nil || l.etcd().Status.ClusterID == "" || l.diskOf(ordinal).member == 0 {
 		return
 	}
 	switch l.rand.IntN(8) {
 	case 0:
 		l.note("pod %s is deleted by somebody", pod.Name)
-		if err := l.store.Delete(l.t.Context(), pod); err != nil {
+		if err := l.apiStore.Delete(l.t.Context(), pod); err != nil {
 			l.t.Fatal(err)
 		}
 	case 1:
@@ -95,7 +95,7 @@ type lacks struct {
 func (l *life) lacking() (out []lacks) {
 	e := l.etcd()
 	n := int(*e.Spec.Replicas)
-	set := one[*appsv1.StatefulSet](l.store, "main")
+	set := one[*appsv1.StatefulSet](l.apiStore, "main")
 	add := func(what string, says ...string) { out = append(out, lacks{what, says}) }
 	excuses := l.excuses()
 	if n == 0 { // it wakes with what it ran
@@ -126,7 +126,7 @@ func (l *life) lacking() (out []lacks) {
 		return out
 	}
 	for i := range n {
-		pod, m := one[*corev1.Pod](l.store, l.names.pod(i)), l.seat(i)
+		pod, m := one[*corev1.Pod](l.apiStore, l.names.pod(i)), l.seat(i)
 		if m == nil || m.Learner || !m.Started || !l.up(i) || uint64(l.diskOf(i).member) != m.ID {
 			add(l.names.pod(i)+" is no healthy voter", excuses...)
 		}
@@ -202,8 +202,8 @@ func (l *life) heed(g *admission) bool {
 	did := false
 	if named := replaceCommand.FindStringSubmatch(text); named != nil {
 		l.note("a person replaces %s", named[2])
-		for _, o := range []client.Object{one[*corev1.PersistentVolumeClaim](l.store, named[1]), one[*corev1.Pod](l.store, named[2])} {
-			if err := l.store.Delete(l.t.Context(), o); err != nil {
+		for _, o := range []client.Object{one[*corev1.PersistentVolumeClaim](l.apiStore, named[1]), one[*corev1.Pod](l.apiStore, named[2])} {
+			if err := l.apiStore.Delete(l.t.Context(), o); err != nil {
 				l.t.Fatal(err)
 			}
 		}
@@ -211,10 +211,10 @@ func (l *life) heed(g *admission) bool {
 	}
 	if strings.Contains(text, growCommand) {
 		l.note("a person lets the volumes grow")
-		for _, claim := range all[*corev1.PersistentVolumeClaim](l.store) {
+		for _, claim := range all[*corev1.PersistentVolumeClaim](l.apiStore) {
 			if size := *l.etcd().Spec.Storage.Size; claim.Spec.Resources.Requests.Storage().Cmp(size) < 0 {
 				claim.Spec.Resources.Requests = corev1.ResourceList{corev1.ResourceStorage: size}
-				put(l.store, claim)
+				put(l.apiStore, claim)
 				did = true
 			}
 		}
@@ -263,8 +263,8 @@ func (l *life) settle() string {
 		if calm++; len(l.lacking()) > 0 || l.unsaid(nil) != "" {
 			calm = 0
 		}
-		if still++; l.store.shape() != before {
-			still, before = 0, l.store.shape()
+		if still++; l.apiStore.shape() != before {
+			still, before = 0, l.apiStore.shape()
 		}
 		if calm == settles || still == waits {
 			break

@@ -33,12 +33,12 @@ import (
 // life is one Etcd with its world: the reconciler is the product's, and so are the
 // agents' verdicts; Kubernetes and etcd are played.
 type life struct {
-	t     *testing.T
-	rand  *rand.Rand
-	store *store
-	clock *clocktesting.FakePassiveClock
-	r     *Reconciler
-	names names
+	t        *testing.T
+	rand     *rand.Rand
+	apiStore *apiStore
+	clock    *clocktesting.FakePassiveClock
+	r        *Reconciler
+	names    names
 	// seats are etcd's members, and disks what the volumes hold, by the claim's UID.
 	seats []guard.Member
 	// strangers are members of others in the same cluster, always well.
@@ -76,14 +76,14 @@ func newLife(t *testing.T, seed uint64, spec v1alpha1.EtcdSpec) *life {
 	now := clocktesting.NewFakePassiveClock(destroyedAt)
 	l := &life{
 		t: t, rand: rand.New(rand.NewPCG(seed, 0)), clock: now, //nolint:gosec // a seed tells it all
-		store: &store{objects: map[string]client.Object{}, clock: now}, disks: map[string]*played{},
+		apiStore: &apiStore{objects: map[string]client.Object{}, clock: now}, disks: map[string]*played{},
 		joined: 0xabcd << 48, // as long as real ones
 	}
 	e := &v1alpha1.Etcd{ObjectMeta: metav1.ObjectMeta{Namespace: "plant", Name: "main", UID: "main", Generation: 1}, Spec: spec}
-	put(l.store, e)
+	put(l.apiStore, e)
 	l.names = names{e}
 	l.r = &Reconciler{
-		Client: l.store, Live: l.store, Events: l, Clock: l.clock, Log: logr.Discard(), Images: Images{Agent: "agent:1", Etcd: "etcd:{version}"},
+		Client: l.apiStore, Live: l.apiStore, Events: l, Clock: l.clock, Log: logr.Discard(), Images: Images{Agent: "agent:1", Etcd: "etcd:{version}"},
 		Dial:     l.dial,
 		askAgent: func(context.Context, string) (rejoin.Witness, error) { return rejoin.Witness{Answer: rejoin.No}, nil },
 	}
@@ -102,7 +102,7 @@ func (l *life) joins(members int, release string) {
 	l.cluster, l.version = 0x5e5e5e5e5e5e5e5e, minorOf(guard.ReleaseOf(release))
 	e := l.etcd()
 	edits.Apply(&e.Spec, []edits.Edit{edits.Sources(l.source, l.source.Members...)})
-	put(l.store, e)
+	put(l.apiStore, e)
 	l.note("joins %d members of etcd %s", members, release)
 }
 
@@ -125,7 +125,7 @@ func (l *life) note(format string, args ...any) {
 // now are the names by the present spec: the client port may have changed.
 func (l *life) now() names { return names{l.etcd()} }
 
-func (l *life) etcd() *v1alpha1.Etcd { return one[*v1alpha1.Etcd](l.store, "main") }
+func (l *life) etcd() *v1alpha1.Etcd { return one[*v1alpha1.Etcd](l.apiStore, "main") }
 
 // Eventf is told what the reconciler tells.
 func (l *life) Eventf(_, _ runtime.Object, _, reason, _, note string, args ...any) {
@@ -150,39 +150,39 @@ func (l *life) pass() {
 
 // kubernetes makes and ends pods and volumes, and lets the members run.
 func (l *life) kubernetes() {
-	pods := all[*corev1.Pod](l.store)
-	for _, set := range all[*appsv1.StatefulSet](l.store) {
+	pods := all[*corev1.Pod](l.apiStore)
+	for _, set := range all[*appsv1.StatefulSet](l.apiStore) {
 		if !set.DeletionTimestamp.IsZero() { // its pods stay
-			delete(l.store.objects, keyOf(set, set.Name))
+			delete(l.apiStore.objects, keyOf(set, set.Name))
 		}
 	}
 	for _, pod := range pods {
-		set := one[*appsv1.StatefulSet](l.store, "main")
+		set := one[*appsv1.StatefulSet](l.apiStore, "main")
 		if !pod.DeletionTimestamp.IsZero() || set != nil && l.ordinal(pod.Name) >= int(*set.Spec.Replicas) {
-			delete(l.store.objects, keyOf(pod, pod.Name))
+			delete(l.apiStore.objects, keyOf(pod, pod.Name))
 		}
 	}
-	for _, claim := range all[*corev1.PersistentVolumeClaim](l.store) {
-		if !claim.DeletionTimestamp.IsZero() && one[*corev1.Pod](l.store, strings.TrimPrefix(claim.Name, "data-")) == nil {
-			delete(l.store.objects, keyOf(claim, claim.Name))
+	for _, claim := range all[*corev1.PersistentVolumeClaim](l.apiStore) {
+		if !claim.DeletionTimestamp.IsZero() && one[*corev1.Pod](l.apiStore, strings.TrimPrefix(claim.Name, "data-")) == nil {
+			delete(l.apiStore.objects, keyOf(claim, claim.Name))
 		}
 	}
-	if set := one[*appsv1.StatefulSet](l.store, "main"); set != nil {
+	if set := one[*appsv1.StatefulSet](l.apiStore, "main"); set != nil {
 		template, _ := json.Marshal(set.Spec.Template) // it came as JSON
 		revision := fmt.Sprintf("%x", sha256.Sum256(template))[:8]
 		if set.Status.ObservedGeneration != set.Generation || set.Status.UpdateRevision != revision {
 			set.Status.ObservedGeneration, set.Status.UpdateRevision = set.Generation, revision
-			put(l.store, set)
+			put(l.apiStore, set)
 		}
 		for i := range int(*set.Spec.Replicas) {
 			l.makePod(set, i)
 		}
 	}
-	for _, pod := range all[*corev1.Pod](l.store) {
+	for _, pod := range all[*corev1.Pod](l.apiStore) {
 		l.run(pod)
 	}
 	l.form()
-	for _, pod := range all[*corev1.Pod](l.store) {
+	for _, pod := range all[*corev1.Pod](l.apiStore) {
 		l.probe(pod)
 	}
 }
@@ -190,13 +190,13 @@ func (l *life) kubernetes() {
 func (l *life) ordinal(pod string) int { return int(pod[len(pod)-1] - '0') }
 
 func (l *life) claim(ordinal int) *corev1.PersistentVolumeClaim {
-	return one[*corev1.PersistentVolumeClaim](l.store, l.names.claim(dataVolume, ordinal))
+	return one[*corev1.PersistentVolumeClaim](l.apiStore, l.names.claim(dataVolume, ordinal))
 }
 
 func (l *life) makePod(set *appsv1.StatefulSet, ordinal int) {
 	name := l.names.pod(ordinal)
 	claim := l.claim(ordinal)
-	if one[*corev1.Pod](l.store, name) != nil || claim != nil && !claim.DeletionTimestamp.IsZero() {
+	if one[*corev1.Pod](l.apiStore, name) != nil || claim != nil && !claim.DeletionTimestamp.IsZero() {
 		return
 	}
 	if claim == nil {
@@ -210,14 +210,14 @@ func (l *life) makePod(set *appsv1.StatefulSet, ordinal int) {
 			claim.Status.Phase, claim.Spec.VolumeName = corev1.ClaimBound, "volume"
 			claim.Status.Capacity = claim.Spec.Resources.Requests
 		}
-		put(l.store, claim)
+		put(l.apiStore, claim)
 		l.disks[string(claim.UID)] = &played{}
 	}
 	pod := &corev1.Pod{ObjectMeta: *set.Spec.Template.ObjectMeta.DeepCopy(), Spec: *set.Spec.Template.Spec.DeepCopy()}
 	pod.Name, pod.Namespace, pod.CreationTimestamp = name, "plant", metav1.NewTime(l.clock.Now())
 	pod.Labels[appsv1.ControllerRevisionHashLabelKey] = set.Status.UpdateRevision
 	pod.Status.Phase = corev1.PodPending
-	put(l.store, pod)
+	put(l.apiStore, pod)
 }
 
 // run lets a pod get on: scheduling, the agent's verdict, etcd.
@@ -250,13 +250,13 @@ func setPod(l *life, pod *corev1.Pod, change func(*corev1.PodStatus)) {
 	before := pod.Status.DeepCopy()
 	change(&pod.Status)
 	if !equality.Semantic.DeepEqual(before, &pod.Status) {
-		put(l.store, pod)
+		put(l.apiStore, pod)
 	}
 }
 
 // up tells whether etcd runs in the pod of an ordinal, with a disk that it can use.
 func (l *life) up(ordinal int) bool {
-	pod := one[*corev1.Pod](l.store, l.names.pod(ordinal))
+	pod := one[*corev1.Pod](l.apiStore, l.names.pod(ordinal))
 	if pod == nil || !pod.DeletionTimestamp.IsZero() || !prepared(pod) || pod.Spec.Containers[0].Image == edits.MissingImage {
 		return false
 	}

@@ -3,16 +3,12 @@ package etcd
 import (
 	"context"
 	"fmt"
-	"net"
-	"net/http"
-	"strconv"
 	"time"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/guard/rejoin"
 	"github.com/quorate/quorate/internal/agent"
-	"github.com/quorate/quorate/internal/dial"
 )
 
 // logs holds a release back that would crash on what 3.5 wrote into the log of a member,
@@ -70,19 +66,13 @@ func (c *etcdCycle) dropsOldEntries() (guard.Release, bool) {
 // time.
 const agentTimeout = 10 * time.Second
 
-// oldEntries asks the agent beside a member, which is found as its etcd is.
+// oldEntries asks the agent beside a member.
 func (c *etcdCycle) oldEntries(ctx context.Context, ordinal int) (rejoin.Witness, error) {
 	ctx, cancel := context.WithTimeout(ctx, agentTimeout)
 	defer cancel()
-	address := net.JoinHostPort(hostOf(c.names.clientURL(c.names.pod(ordinal))), strconv.Itoa(probePort))
+	address := c.agentAddress(ordinal)
 	if c.askAgent != nil {
 		return c.askAgent(ctx, address)
 	}
-	transport := &http.Transport{
-		DialContext: func(ctx context.Context, _, address string) (net.Conn, error) {
-			return (&dial.Dialer{Known: c.hosts()}).Dial(ctx, address)
-		},
-		DisableKeepAlives: true,
-	}
-	return agent.AskOldEntries(ctx, &http.Client{Transport: transport}, address)
+	return agent.AskOldEntries(ctx, c.agentClient(), address)
 }

@@ -3,6 +3,7 @@ package etcd
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
 	"testing"
 
@@ -43,11 +44,11 @@ func TestLogsHoldARelease(t *testing.T) {
 		runs := func(version, want string) {
 			t.Helper()
 			for i := range int(size) {
-				pod := one[*corev1.Pod](l.store, l.names.pod(i))
+				pod := one[*corev1.Pod](l.apiStore, l.names.pod(i))
 				if image := pod.Spec.Containers[0].Image; image != "etcd:"+version || !ready(pod) {
 					t.Errorf("%d members: %s runs %s, ready %t; want %s", size, pod.Name, image, ready(pod), version)
 				}
-				if e := pod.Spec.InitContainers[0].Env; e[len(e)-1] != (corev1.EnvVar{Name: agent.ReleaseVariable, Value: version}) {
+				if e := pod.Spec.InitContainers[0].Env; !slices.Contains(e, corev1.EnvVar{Name: agent.ReleaseVariable, Value: version}) {
 					t.Errorf("the agent of %s is told %v", pod.Name, e)
 				}
 			}
@@ -92,7 +93,7 @@ func TestLogsOfAnEtcdThatSleeps(t *testing.T) {
 			l.pass()
 		}
 	}
-	if pod := one[*corev1.Pod](l.store, "main-0"); pod.Spec.Containers[0].Image != "etcd:"+initialVersion || !ready(pod) {
+	if pod := one[*corev1.Pod](l.apiStore, "main-0"); pod.Spec.Containers[0].Image != "etcd:"+initialVersion || !ready(pod) {
 		t.Errorf("%s runs %s", pod.Name, pod.Spec.Containers[0].Image)
 	}
 }
@@ -114,7 +115,7 @@ func TestLogsAreReadyBeforeTheVersionHasRisen(t *testing.T) {
 		for range 15 {
 			l.pass()
 		}
-		return one[*corev1.Pod](l.store, "main-0").Spec.Containers[0].Image
+		return one[*corev1.Pod](l.apiStore, "main-0").Spec.Containers[0].Image
 	}
 	runs()
 	if !l.change(g, []edits.Edit{edits.Version("3.7.3")}) {

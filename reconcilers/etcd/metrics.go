@@ -21,6 +21,8 @@ type Metrics struct {
 	removals *prometheus.CounterVec
 	waits    *prometheus.GaugeVec
 	seconds  *prometheus.HistogramVec
+	lost     *prometheus.GaugeVec
+	restores *prometheus.CounterVec
 }
 
 // NewMetrics registers them.
@@ -33,8 +35,10 @@ func NewMetrics(registry prometheus.Registerer) (*Metrics, error) {
 		removals: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "quorate_etcd_removals_total", Help: "Members whose removal a member list has confirmed."}, of),
 		waits:    prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "quorate_etcd_operation_waiting_seconds", Help: "How long the membership change on its way has made no progress; 0 for none."}, of),
 		seconds:  prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "quorate_etcd_operation_seconds", Help: "How long membership changes took.", Buckets: prometheus.ExponentialBuckets(1, 2, 14)}, []string{"type"}),
+		lost:     prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "quorate_etcd_needs_recovery", Help: "1 while so many volumes are lost that the quorum cannot come back, else 0."}, of),
+		restores: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "quorate_etcdoperations_total", Help: "EtcdOperations that have ended, by kind and phase."}, append(of, "kind", "phase")),
 	}
-	for _, collector := range []prometheus.Collector{m.members, m.margin, m.refusals, m.removals, m.waits, m.seconds} {
+	for _, collector := range []prometheus.Collector{m.members, m.margin, m.refusals, m.removals, m.waits, m.seconds, m.lost, m.restores} {
 		if err := registry.Register(collector); err != nil {
 			return nil, fmt.Errorf("register the metrics of Etcds: %w", err)
 		}
@@ -88,6 +92,22 @@ func (m *Metrics) ended(e *v1alpha1.Etcd, d time.Duration) {
 	}
 }
 
+func (m *Metrics) needsRecovery(o client.Object, needs bool) {
+	value := 0.0
+	if needs {
+		value = 1
+	}
+	if m != nil {
+		m.lost.WithLabelValues(o.GetNamespace(), o.GetName()).Set(value)
+	}
+}
+
+func (m *Metrics) operated(op *v1alpha1.EtcdOperation) {
+	if m != nil && op.Ended() {
+		m.restores.WithLabelValues(op.Namespace, op.Spec.EtcdRef.Name, op.Spec.Kind, string(op.Status.Phase)).Inc()
+	}
+}
+
 // forget drops the rows of an Etcd that is gone.
 func (m *Metrics) forget(owner types.NamespacedName) {
 	if m == nil {
@@ -99,4 +119,6 @@ func (m *Metrics) forget(owner types.NamespacedName) {
 	m.refusals.DeletePartialMatch(of)
 	m.removals.DeletePartialMatch(of)
 	m.waits.DeletePartialMatch(of)
+	m.lost.DeletePartialMatch(of)
+	m.restores.DeletePartialMatch(of)
 }

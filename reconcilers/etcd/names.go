@@ -33,6 +33,7 @@ func (n names) statefulSet() string   { return n.etcd.Name }
 func (n names) peerService() string   { return n.etcd.Name + "-peer" }
 func (n names) clientService() string { return n.etcd.Name }
 func (n names) configMap() string     { return n.etcd.Name + "-guard" }
+func (n names) seedPod() string       { return n.etcd.Name + "-seed" }
 func (n names) budget() string        { return n.etcd.Name }
 
 func (n names) serviceAccount() string {

@@ -36,6 +36,12 @@ type Reconciler struct {
 	// Gate holds destructive steps up while a restore is on its way; nil where nothing
 	// is ever restored.
 	Gate Gate
+	// Recovery turns on all that needs the kinds EtcdBackup and EtcdOperation: restores,
+	// recoveries, and snapshots before changes.
+	Recovery bool
+	// Lend fails unless a store without a Secret may be reached with the process's cloud identity.
+	// If it is nil, none may.
+	Lend func(v1alpha1.Backup) error
 	// Metrics may be nil.
 	Metrics *Metrics
 
@@ -66,7 +72,11 @@ var steps = []cycle.Step[*etcdCycle]{
 	{Name: "detect", Do: (*etcdCycle).detect},
 	{Name: "adopt", Do: (*etcdCycle).adopt},
 	{Name: "look", Do: (*etcdCycle).readMembers},
+	{Name: "disks", Do: (*etcdCycle).disks},
+	{Name: "operate", Do: (*etcdCycle).operate},
+	{Name: "recovery", Do: (*etcdCycle).recovery},
 	{Name: "logs", Do: (*etcdCycle).logs},
+	{Name: "snapshot", Do: (*etcdCycle).snapshot},
 	{Name: "remove", Do: (*etcdCycle).remove},
 	{Name: "reclaim", Do: (*etcdCycle).reclaim},
 	{Name: "sync", Do: (*etcdCycle).sync},
@@ -88,8 +98,8 @@ func (r *Reconciler) Reconcile(ctx context.Context, request reconcile.Request) (
 	case err != nil:
 		return reconcile.Result{}, err
 	case e == nil:
-		r.forget(request.NamespacedName)
-		return reconcile.Result{}, nil
+		defer r.forget(request.NamespacedName)
+		return reconcile.Result{}, r.pauseOrphans(ctx, request.NamespacedName)
 	}
 	c, list := r.newCycle(e), steps
 	if !e.DeletionTimestamp.IsZero() {

@@ -28,7 +28,7 @@ func (c *etcdCycle) remove(ctx context.Context) error {
 		return err
 	}
 	op := c.etcd.Status.ScaleOperation
-	if op == nil || op.Type == v1alpha1.ScaleOut {
+	if op == nil || op.Type == v1alpha1.ScaleOut || c.changesHeld {
 		return nil
 	}
 	candidates, proceed, err := c.compare(ctx)

@@ -39,7 +39,7 @@ func (c *etcdCycle) untouched(ctx context.Context) (bool, error) {
 // itself, and what it holds waits for a person.
 func (c *etcdCycle) sayWaiting() {
 	set, drop := v1alpha1.ConditionReconciling, v1alpha1.ConditionStalled
-	if c.waiting.reason == v1alpha1.ReasonHeldByRestore {
+	if c.waiting.reason == v1alpha1.ReasonHeldByRestore || c.waiting.reason == v1alpha1.ReasonDeadlineExceeded {
 		set, drop = drop, set
 	}
 	c.RemoveConditions(drop)

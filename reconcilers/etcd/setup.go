@@ -64,6 +64,9 @@ func (r *Reconciler) Setup(m ctrl.Manager) error {
 		Owns(&policyv1.PodDisruptionBudget{}, builder.WithPredicates(predicate.GenerationChangedPredicate{})).
 		Watches(&corev1.Pod{}, handler.EnqueueRequestsFromMapFunc(instance)).
 		Watches(&corev1.PersistentVolumeClaim{}, handler.EnqueueRequestsFromMapFunc(instance))
+	if r.Recovery {
+		b.Watches(&v1alpha1.EtcdOperation{}, handler.EnqueueRequestsFromMapFunc(operated), builder.WithPredicates(predicate.GenerationChangedPredicate{}))
+	}
 	return workers.Complete(b, r, "Etcds")
 }
 
@@ -74,4 +77,9 @@ func instance(_ context.Context, o client.Object) []reconcile.Request {
 		return nil
 	}
 	return []reconcile.Request{{NamespacedName: types.NamespacedName{Namespace: o.GetNamespace(), Name: name}}}
+}
+
+// operated is the Etcd that an operation names.
+func operated(_ context.Context, o client.Object) []reconcile.Request {
+	return []reconcile.Request{{NamespacedName: types.NamespacedName{Namespace: o.GetNamespace(), Name: o.(*v1alpha1.EtcdOperation).Spec.EtcdRef.Name}}}
 }

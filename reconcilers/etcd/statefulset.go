@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
+	"strings"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -11,6 +12,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
 
+	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/internal/agent"
 )
@@ -151,6 +153,14 @@ func (c *etcdCycle) prepare(release guard.Release) corev1.Container {
 	if release.Known() {
 		out.Env = append(out.Env, corev1.EnvVar{Name: agent.ReleaseVariable, Value: release.String()})
 	}
+	out.Env = append(out.Env, corev1.EnvVar{Name: agent.AddressVariable, Value: fmt.Sprintf("0.0.0.0:%d", probePort)})
+	var replaced []string
+	for _, id := range ptr.Deref(c.etcd.Status.Lineage, v1alpha1.Lineage{}).Replaced {
+		replaced = append(replaced, string(id))
+	}
+	if len(replaced) > 0 {
+		out.Env = append(out.Env, corev1.EnvVar{Name: agent.ReplacedVariable, Value: strings.Join(replaced, ",")})
+	}
 	return out
 }
 
@@ -173,3 +183,20 @@ func (c *etcdCycle) member(image string) corev1.Container {
 	out.Resources = c.resources()
 	return out
 }
+
+// agentVariable returns what a StatefulSet tells its agents in a variable, or nothing.
+func agentVariable(set *appsv1.StatefulSet, name string) string {
+	if set == nil {
+		return ""
+	}
+	for _, container := range set.Spec.Template.Spec.InitContainers {
+		for _, e := range container.Env {
+			if e.Name == name {
+				return e.Value
+			}
+		}
+	}
+	return ""
+}
+
+func replacedIn(set *appsv1.StatefulSet) string { return agentVariable(set, agent.ReplacedVariable) }

@@ -37,6 +37,7 @@ func (c *etcdCycle) status(ctx context.Context) error {
 	c.quorate()
 	c.ready()
 	c.Metrics.observe(c.etcd, c.view)
+	c.Metrics.needsRecovery(c.etcd, c.lostVolumes() != "")
 	return nil
 }
 
@@ -74,6 +75,8 @@ func (c *etcdCycle) quorum(was bool) metav1.Condition {
 		return no(guard.CountOf(c.view.Members).String())
 	case c.recorded().StatefulSet == 0 && c.replicas() == 0:
 		return metav1.Condition{Status: metav1.ConditionFalse, Reason: v1alpha1.ReasonHibernated, Message: "spec.replicas is 0: nothing runs"}
+	case c.etcd.Status.Recovery != nil:
+		return metav1.Condition{Status: metav1.ConditionFalse, Reason: v1alpha1.ReasonRestoreInProgress, Message: "The members are stopped for a new cluster, or start it"}
 	case c.viewErr != nil:
 		if troubles, _ := c.troubles(); len(troubles) > 0 {
 			return no(strings.Join(troubles, "; "))
@@ -115,6 +118,12 @@ func (c *etcdCycle) ready() {
 // notReady is the first thing that is not as spec asks; none if all is.
 func (c *etcdCycle) notReady() (reason, message string) {
 	n := c.replicas()
+	if c.changesHeld && c.waiting.text != "" && (len(c.failures) == 0 || n == 0) {
+		return c.waiting.reason, c.waiting.text
+	}
+	if text := c.lostVolumes(); text != "" {
+		return v1alpha1.ReasonVolumesLost, text
+	}
 	if n == 0 {
 		return v1alpha1.ReasonHibernated, "spec.replicas is 0: nothing runs, volumes and membership are kept."
 	}

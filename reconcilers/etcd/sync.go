@@ -86,7 +86,7 @@ func (c *etcdCycle) syncSet(ctx context.Context) error {
 }
 
 // due is the size to set, and the volumes to delete before that. Nothing is lowered or
-// deleted while a restore is waited for.
+// deleted while a restore or a snapshot is waited for.
 func (c *etcdCycle) due(ctx context.Context) (size int, surplus []*corev1.PersistentVolumeClaim, err error) {
 	size, surplus = guard.TargetSize(c.recorded(), c.progress()), c.surplus()
 	before := c.recorded().StatefulSet
@@ -94,7 +94,7 @@ func (c *etcdCycle) due(ctx context.Context) (size int, surplus []*corev1.Persis
 		return size, nil, nil
 	}
 	waits, err := c.untouched(ctx)
-	if err != nil || !waits {
+	if err != nil || !waits && !c.changesHeld {
 		return size, surplus, err
 	}
 	return max(size, before), nil, nil

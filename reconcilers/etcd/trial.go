@@ -164,7 +164,8 @@ func (c *etcdCycle) proveFirst(ctx context.Context, wanted *appsv1.StatefulSet) 
 		noteTries(wanted, c.trials.by(me))
 		return false, nil
 	}
-	if maps.Equal(imagesOf(wanted), imagesOf(c.set)) && c.set.Annotations[triesAnnotation] == "" {
+	// The agents must learn of a replaced cluster, whatever other Etcds try meanwhile.
+	if replacedIn(wanted) != replacedIn(c.set) || maps.Equal(imagesOf(wanted), imagesOf(c.set)) && c.set.Annotations[triesAnnotation] == "" {
 		c.trials.end(me)
 		return false, nil
 	}

@@ -66,7 +66,7 @@ func (c *etcdCycle) image() (string, guard.Release) {
 		c.fail(v1alpha1.ErrVersion, fmt.Sprintf("etcd %s is not rolled out: %s. Correct %s", release, oneLine(err), c.releaseField()))
 		return now, has
 	}
-	if c.logsHold {
+	if c.logsHold || c.changesHeld {
 		return now, has
 	}
 	return asked, release
@@ -74,15 +74,8 @@ func (c *etcdCycle) image() (string, guard.Release) {
 
 // releaseOf is the release of etcd that a StatefulSet runs; none if that is not known.
 func releaseOf(set *appsv1.StatefulSet) guard.Release {
-	if set == nil {
-		return guard.Release{}
-	}
-	for _, container := range set.Spec.Template.Spec.InitContainers {
-		for _, e := range container.Env {
-			if e.Name == agent.ReleaseVariable {
-				return guard.ReleaseOf(e.Value)
-			}
-		}
+	if release := agentVariable(set, agent.ReleaseVariable); release != "" {
+		return guard.ReleaseOf(release)
 	}
 	return guard.ReleaseInImage(etcdImageOf(set))
 }

@@ -25,11 +25,15 @@ var granted = map[string]string{
 	"talosclusters.quorate.dev":           "get list patch update watch",
 	"talosmachines.quorate.dev":           "get list patch update watch",
 	"talosetcdbackups.quorate.dev":        "get list patch update watch",
+	"etcdbackups.quorate.dev":             "get list patch update watch",
+	"etcdoperations.quorate.dev":          "get list patch update watch",
 	"talosoperations.quorate.dev":         "create get list patch update watch",
 	"etcds/status.quorate.dev":            "get patch update",
 	"talosclusters/status.quorate.dev":    "get patch update",
 	"talosmachines/status.quorate.dev":    "get patch update",
 	"talosetcdbackups/status.quorate.dev": "get patch update",
+	"etcdbackups/status.quorate.dev":      "get patch update",
+	"etcdoperations/status.quorate.dev":   "get patch update",
 	"talosoperations/status.quorate.dev":  "get patch update",
 	"etcds/scale.quorate.dev":             "get patch update",
 
@@ -40,8 +44,8 @@ var granted = map[string]string{
 	"configmaps.":                  "create get list patch watch",
 	"serviceaccounts.":             "create get list patch watch",
 	"poddisruptionbudgets.policy":  "create get list patch watch",
-	"pods.":                        "delete get list watch",
-	"persistentvolumeclaims.":      "delete get list watch",
+	"pods.":                        "create delete get list watch",
+	"persistentvolumeclaims.":      "create delete get list watch",
 	"secrets.":                     "get",
 	"etcds/finalizers.quorate.dev": "update",
 	"events.events.k8s.io":         "create list patch",
@@ -57,6 +61,8 @@ var granted = map[string]string{
 	"customresourcedefinitions.apiextensions.k8s.io/talosclusters.quorate.dev":    "get",
 	"customresourcedefinitions.apiextensions.k8s.io/talosmachines.quorate.dev":    "get",
 	"customresourcedefinitions.apiextensions.k8s.io/talosetcdbackups.quorate.dev": "get",
+	"customresourcedefinitions.apiextensions.k8s.io/etcdbackups.quorate.dev":      "get",
+	"customresourcedefinitions.apiextensions.k8s.io/etcdoperations.quorate.dev":   "get",
 	"customresourcedefinitions.apiextensions.k8s.io/talosoperations.quorate.dev":  "get",
 
 	// It keeps the controller's name in them true, wherever it is installed, and renews what
@@ -69,7 +75,9 @@ var granted = map[string]string{
 	"validatingadmissionpolicies.admissionregistration.k8s.io/quorate-talosmachines-controller-exempt":          "get patch",
 	"validatingadmissionpolicies.admissionregistration.k8s.io/quorate-talosmachines-status-controller-exempt":   "get patch",
 	"validatingadmissionpolicies.admissionregistration.k8s.io/quorate-talosoperations-controller-exempt":        "get patch",
+	"validatingadmissionpolicies.admissionregistration.k8s.io/quorate-etcdoperations-controller-exempt":         "get patch",
 	"validatingadmissionpolicies.admissionregistration.k8s.io/quorate-talosoperations-status-controller-exempt": "get patch",
+	"validatingadmissionpolicies.admissionregistration.k8s.io/quorate-etcdoperations-status-controller-exempt":  "get patch",
 }
 
 // grantedAtHome is what it may do besides in its own namespace.

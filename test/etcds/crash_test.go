@@ -3,7 +3,6 @@
 package etcds
 
 import (
-	"context"
 	"fmt"
 	"slices"
 	"sync"
@@ -49,7 +48,7 @@ var irreversible = [lanes]string{
 
 func (c *crashes) report(t *testing.T) {
 	t.Logf("%d deaths, at %d kinds of calls: %v", c.runs, len(c.seen), slices.Sorted(keysOf(c.seen)))
-	for _, want := range append(irreversible[:], "apply *client.unstructuredApplyConfiguration", "patch status of *v1alpha1.Etcd main") {
+	for _, want := range append(irreversible[:], "apply StatefulSet", "patch status of *v1alpha1.Etcd main") {
 		if !c.seen[want] && !t.Failed() {
 			t.Errorf("no death at %q", want)
 		}
@@ -72,25 +71,17 @@ const misses = 2
 
 // lane takes every fourth call, one cluster for all of them.
 func (c *crashes) lane(t *testing.T, lane int) {
-	p := &plant{t: t, ns: newNamespace(t), name: "main"}
-	ctx := context.WithoutCancel(t.Context()) // the Etcd is deleted after the test
-	stop, err := live(ctx, p.ns, &mortal{at: -1})
-	must(t, err)
-	t.Cleanup(func() { must(t, stop()) })
+	p, reign := mortalPlant(t)
 	p.create(3)
 	shrink := func(victim *mortal) bool {
 		p.scale(5)
 		p.settled(5)
 		p.lead(4)
 		p.put(fmt.Sprint("before ", victim.at, victim.after))
-		must(t, stop())
-		stop, err = live(ctx, p.ns, victim)
-		must(t, err)
+		reign(victim)
 		p.scale(3)
 		reached := p.diesOrSettles(victim)
-		must(t, stop())
-		stop, err = live(ctx, p.ns, &mortal{at: -1})
-		must(t, err)
+		reign(&mortal{at: -1})
 		p.settled(3)
 		p.want(3)
 		p.kept()

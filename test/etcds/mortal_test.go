@@ -3,10 +3,13 @@
 package etcds
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
+	"testing"
 
 	"github.com/go-logr/logr"
 	"k8s.io/apimachinery/pkg/runtime"
@@ -17,7 +20,10 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/manager"
 	"sigs.k8s.io/controller-runtime/pkg/metrics/server"
 
+	"github.com/quorate/quorate/api/v1alpha1"
 	etcdclient "github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/reconcilers/backup"
 	"github.com/quorate/quorate/reconcilers/etcd"
 	"github.com/quorate/quorate/test/world"
 )
@@ -27,6 +33,7 @@ import (
 type mortal struct {
 	at    int    // the call it dies at; below 0 for none
 	aim   string // if set, it dies at the first call of this name
+	since string // if set, aim counts only after a call of this name
 	after bool   // whether the call is still made
 
 	mu    sync.Mutex
@@ -43,7 +50,7 @@ func (m *mortal) call(what string, do func() error) error {
 		m.mu.Unlock()
 		return errDead
 	}
-	if m.at < 0 && what == m.aim {
+	if m.at < 0 && what == m.aim && (m.since == "" || slices.Contains(m.calls, m.since)) {
 		m.at = len(m.calls)
 	}
 	now := len(m.calls) == m.at
@@ -87,12 +94,16 @@ func (c mortalClient) Patch(ctx context.Context, o client.Object, p client.Patch
 	return c.m.call(named("patch", o), func() error { return c.Client.Patch(ctx, o, p, opts...) })
 }
 
+func (c mortalClient) Create(ctx context.Context, o client.Object, opts ...client.CreateOption) error {
+	return c.m.call(named("create", o), func() error { return c.Client.Create(ctx, o, opts...) })
+}
+
 func (c mortalClient) Delete(ctx context.Context, o client.Object, opts ...client.DeleteOption) error {
 	return c.m.call(named("delete", o), func() error { return c.Client.Delete(ctx, o, opts...) })
 }
 
 func (c mortalClient) Apply(ctx context.Context, o runtime.ApplyConfiguration, opts ...client.ApplyOption) error {
-	return c.m.call(fmt.Sprintf("apply %T", o), func() error { return c.Client.Apply(ctx, o, opts...) })
+	return c.m.call("apply "+o.(interface{ GetKind() string }).GetKind(), func() error { return c.Client.Apply(ctx, o, opts...) })
 }
 
 func (c mortalClient) Status() client.SubResourceWriter {
@@ -105,7 +116,16 @@ type mortalStatus struct {
 }
 
 func (s mortalStatus) Patch(ctx context.Context, o client.Object, p client.Patch, opts ...client.SubResourcePatchOption) error {
-	return s.m.call(named("patch status of", o), func() error { return s.SubResourceWriter.Patch(ctx, o, p, opts...) })
+	what := named("patch status of", o)
+	switch o := o.(type) {
+	case *v1alpha1.Etcd:
+		if r := o.Status.Recovery; r != nil {
+			what = "record " + string(r.Step)
+		}
+	case *v1alpha1.EtcdOperation:
+		what = "report " + cmp.Or(string(o.Status.Step), string(o.Status.Phase))
+	}
+	return s.m.call(what, func() error { return s.SubResourceWriter.Patch(ctx, o, p, opts...) })
 }
 
 // mortalCluster stands before etcd.
@@ -150,9 +170,12 @@ func live(ctx context.Context, ns string, m *mortal) (stop func() error, err err
 	}
 	r := &etcd.Reconciler{
 		Client: mortalClient{mgr.GetClient(), m}, Live: mgr.GetAPIReader(), Events: mgr.GetEventRecorder("quorate"), Clock: clock.RealClock{},
-		Log: logr.Discard(), Images: etcd.Images{Agent: "quorate:latest", Etcd: "etcd:v{version}"}, Dial: m.dial,
+		Log: logr.Discard(), Images: etcd.Images{Agent: "quorate:latest", Etcd: "etcd:v{version}"}, Dial: m.dial, Recovery: true,
 	}
-	if err := r.Setup(mgr); err != nil {
+	backups := &backup.Reconciler{
+		Client: r.Client, Live: r.Live, Events: r.Events, Clock: r.Clock, Log: r.Log, Etcds: r, Inspector: &snapshot.Worker{Command: []string{shared.Binary, snapshot.Role}},
+	}
+	if err := errors.Join(r.Setup(mgr), backups.Setup(mgr)); err != nil {
 		return nil, err
 	}
 	ctx, cancel := context.WithCancel(ctx)
@@ -165,4 +188,21 @@ func live(ctx context.Context, ns string, m *mortal) (stop func() error, err err
 		cancel()
 		return <-ended
 	}, nil
+}
+
+// mortalPlant is a plant whose controllers run in this process. reign replaces them by others, or
+// by none for nil.
+func mortalPlant(t *testing.T) (p *plant, reign func(*mortal)) {
+	p, stop := &plant{t: t, ns: newNamespace(t), name: "main"}, func() error { return nil }
+	reign = func(m *mortal) {
+		must(t, stop())
+		if stop = func() error { return nil }; m != nil {
+			next, err := live(context.WithoutCancel(t.Context()), p.ns, m) // the Etcd is deleted after the test
+			must(t, err)
+			stop = next
+		}
+	}
+	reign(&mortal{at: -1})
+	t.Cleanup(func() { reign(nil) })
+	return p, reign
 }

@@ -5,8 +5,11 @@ package nodes
 import (
 	"context"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"net"
+	"os"
+	"path/filepath"
 	"strconv"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -90,4 +93,29 @@ func (e Etcd) Connect(ctx context.Context) (*clientv3.Client, error) {
 		return nil, fmt.Errorf("connect to %s: %w", e.Name, err)
 	}
 	return c, nil
+}
+
+// DestroyVolumes cuts the power of some members' nodes, erases their volumes, and turns the nodes on again.
+func (e Etcd) DestroyVolumes(ctx context.Context, members ...string) error {
+	var off []string
+	for _, name := range members {
+		pod, claim := &corev1.Pod{}, &corev1.PersistentVolumeClaim{}
+		if err := errors.Join(e.Cluster.Client.Get(ctx, client.ObjectKey{Namespace: e.Namespace, Name: name}, pod),
+			e.Cluster.Client.Get(ctx, client.ObjectKey{Namespace: e.Namespace, Name: "data-" + name}, claim)); err != nil {
+			return err
+		}
+		if err := e.Cluster.Kill(pod.Spec.NodeName); err != nil {
+			return err
+		}
+		off = append(off, pod.Spec.NodeName)
+		if err := os.RemoveAll(filepath.Join(e.Cluster.claim.dir, "volumes", claim.Spec.VolumeName, "data")); err != nil {
+			return err
+		}
+	}
+	for _, node := range off {
+		if err := e.Cluster.PowerOn(node); err != nil {
+			return err
+		}
+	}
+	return nil
 }

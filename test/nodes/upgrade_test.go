@@ -85,7 +85,7 @@ func TestUpgradeFromReleased(t *testing.T) {
 func removeQuorate(t *testing.T) {
 	t.Helper()
 	installed(t)
-	kubectl(t, "delete", "etcds,talosetcdbackups,talosoperations", "--all", "--all-namespaces")
+	kubectl(t, "delete", "etcds,etcdbackups,etcdoperations,talosetcdbackups,talosoperations", "--all", "--all-namespaces")
 	kubectl(t, "delete", "pvc", "--all", "--all-namespaces")
 	const word = "quorate.dev/allow-delete=true"
 	for _, crd := range strings.Fields(kubectl(t, "get", "crd", "-o", "name")) {

@@ -17,6 +17,7 @@ type Writer struct {
 	etcd   Etcd
 	client *clientv3.Client
 	acked  atomic.Int64
+	pause  atomic.Int64
 	last   atomic.Value // the last refusal, as text
 	cancel context.CancelFunc
 	done   chan struct{}
@@ -48,7 +49,7 @@ func (w *Writer) run(ctx context.Context) {
 	defer close(w.done)
 	ticker := time.NewTicker(writesEvery)
 	defer ticker.Stop()
-	for {
+	for acked := time.Now(); ; {
 		select {
 		case <-ctx.Done():
 			return
@@ -57,6 +58,8 @@ func (w *Writer) run(ctx context.Context) {
 		put, stop := context.WithTimeout(ctx, putTimeout)
 		// One that failed is written again: only what was acknowledged counts.
 		if _, err := w.client.Put(put, fmt.Sprintf("%s%08d", writerPrefix, w.acked.Load()), "there"); err == nil {
+			w.pause.Store(max(w.pause.Load(), int64(time.Since(acked))))
+			acked = time.Now()
 			w.acked.Add(1)
 		} else {
 			w.last.Store(err.Error())
@@ -67,6 +70,9 @@ func (w *Writer) run(ctx context.Context) {
 
 // Acknowledged is how many keys are written by now.
 func (w *Writer) Acknowledged() int { return int(w.acked.Load()) }
+
+// LongestPause is the longest time between two acknowledged writes since it was last asked for.
+func (w *Writer) LongestPause() time.Duration { return time.Duration(w.pause.Swap(0)) }
 
 // LastFailure says why a key was not acknowledged most recently. It is empty if all were.
 func (w *Writer) LastFailure() string {

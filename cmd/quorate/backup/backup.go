@@ -4,6 +4,7 @@ package backup
 import (
 	"context"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -36,11 +37,11 @@ func newOptions() *options {
 	return &options{flags: cli.NewConfigFlags(), inspector: &snapshot.Worker{}, now: time.Now}
 }
 
-const backupHelp = `List the snapshots of a Talos cluster's etcd, take one now, and prove them.
+const backupHelp = `List the snapshots of an Etcd or a Talos cluster, take one now, and prove them.
 
-A TalosEtcdBackup takes them on its schedule. Each is encrypted with a key that is
-derived from the cluster's secrets bundle, read back from the object store and opened
-before it is listed.`
+An EtcdBackup or a TalosEtcdBackup takes them on its schedule. Each is encrypted, read
+back from the object store and opened before it is listed. Where both kinds have a name,
+give KIND/NAME.`
 
 // NewCommand returns quorate backup.
 func NewCommand() *cobra.Command {
@@ -51,7 +52,7 @@ func newBackupCommandOf(o *options) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "backup",
 		Aliases: []string{"backups"},
-		Short:   "List, take and prove snapshots of a Talos cluster's etcd",
+		Short:   "List, take and prove snapshots of etcd",
 		Long:    backupHelp,
 		Args:    cli.UsageArgs(cobra.NoArgs),
 		RunE:    cli.ShowHelp,
@@ -95,12 +96,41 @@ func (o *options) connect() (namespace string, err error) {
 	return namespace, nil
 }
 
-func (o *options) get(ctx context.Context, namespace, name string) (*v1alpha1.TalosEtcdBackup, error) {
+// get reads the backup that an argument names: KIND/NAME, or a name that one kind alone has.
+func (o *options) get(ctx context.Context, namespace, arg string) (v1alpha1.Backup, error) {
+	kind, name, qualified := strings.Cut(arg, "/")
+	if !qualified {
+		return o.getEither(ctx, namespace, arg)
+	}
+	var b v1alpha1.Backup
+	switch strings.TrimSuffix(strings.ToLower(kind), "."+v1alpha1.Group) {
+	case "etcdbackup", "etcdbackups", "qeb":
+		b = &v1alpha1.EtcdBackup{}
+	case "talosetcdbackup", "talosetcdbackups", "teb":
+		b = &v1alpha1.TalosEtcdBackup{}
+	default:
+		return nil, cli.UsageError(fmt.Errorf("%q: want NAME, etcdbackup/NAME or talosetcdbackup/NAME; the namespace goes after -n", arg))
+	}
 	ctx, cancel := context.WithTimeout(ctx, operate.RequestTimeout)
 	defer cancel()
-	b := &v1alpha1.TalosEtcdBackup{}
 	if err := o.client.Get(ctx, client.ObjectKey{Namespace: namespace, Name: name}, b); err != nil {
-		return nil, fmt.Errorf("get talosetcdbackup/%s in %s: %w", name, namespace, err)
+		return nil, fmt.Errorf("get %s in %s: %w", arg, namespace, err)
 	}
 	return b, nil
+}
+
+func (o *options) getEither(ctx context.Context, namespace, name string) (v1alpha1.Backup, error) {
+	talos, err := o.get(ctx, namespace, "talosetcdbackup/"+name)
+	if err != nil && !operate.Absent(err) {
+		return nil, err
+	}
+	switch etcd, missing := o.get(ctx, namespace, "etcdbackup/"+name); {
+	case err == nil && missing == nil:
+		return nil, cli.UsageError(fmt.Errorf("two backups have that name: give etcdbackup/%s or talosetcdbackup/%[1]s", name))
+	case missing == nil:
+		return etcd, nil
+	case err != nil:
+		return nil, fmt.Errorf("%w; %w", err, missing)
+	}
+	return talos, nil
 }

@@ -175,12 +175,12 @@ func TestBackupList(t *testing.T) {
   time: "2030-01-02T14:00:00Z"
   undoOf: rewind
 `, "", "list", "hourly", "-o", "yaml")
-	w.gives(1, "", "get talosetcdbackup/weekly in factory: talosetcdbackups.quorate.dev \"weekly\" not found\n", "list", "weekly")
+	w.gives(1, "", "get talosetcdbackup/weekly in factory: talosetcdbackups.quorate.dev \"weekly\" not found; get etcdbackup/weekly in factory: etcdbackups.quorate.dev \"weekly\" not found\n", "list", "weekly")
 	w.gives(2, "", "a name and --all-namespaces exclude each other\n", "list", "hourly", "-A")
 	w.gives(2, "", "unknown output \"xml\"; want one of table, json, yaml\n", "list", "-o", "xml")
 	check(t, w.api.DeleteAllOf(t.Context(), &v1alpha1.TalosEtcdBackup{}, client.InNamespace("factory")))
-	w.gives(0, "", "There is no TalosEtcdBackup in any namespace.\n", "list", "-A")
-	w.gives(0, "", "There is no TalosEtcdBackup in namespace factory. Try -n or -A.\n", "list")
+	w.gives(0, "", "There is no EtcdBackup and no TalosEtcdBackup in any namespace.\n", "list", "-A")
+	w.gives(0, "", "There is no EtcdBackup and no TalosEtcdBackup in namespace factory. Try -n or -A.\n", "list")
 	w.gives(0, "[]\n", "", "list", "-o", "json")
 }
 

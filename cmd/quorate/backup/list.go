@@ -48,7 +48,7 @@ func (o *options) list(cmd *cobra.Command, args []string, all bool) error {
 	}
 	found := operate.Snapshots(backups...)
 	for _, b := range backups {
-		tellAltered(cmd.ErrOrStderr(), &b)
+		tellAltered(cmd.ErrOrStderr(), b)
 	}
 	if o.output != "table" {
 		return cli.PrintData(cmd.OutOrStdout(), found, o.output)
@@ -58,43 +58,49 @@ func (o *options) list(cmd *cobra.Command, args []string, all bool) error {
 		if all {
 			where = "any namespace."
 		}
-		fmt.Fprintln(cmd.ErrOrStderr(), "There is no TalosEtcdBackup in "+where)
+		fmt.Fprintln(cmd.ErrOrStderr(), "There is no EtcdBackup and no TalosEtcdBackup in "+where)
 		return nil
 	}
 	if len(found) == 0 {
-		fmt.Fprintln(cmd.ErrOrStderr(), "No snapshots. kubectl describe talosetcdbackups says what they wait for.")
+		fmt.Fprintln(cmd.ErrOrStderr(), "No snapshots. kubectl describe etcdbackups,talosetcdbackups says what they wait for.")
 		return nil
 	}
 	return writeSnapshots(cmd.OutOrStdout(), found, o.now())
 }
 
 // tellAltered says what others did to the snapshots in the store.
-func tellAltered(w io.Writer, b *v1alpha1.TalosEtcdBackup) {
+func tellAltered(w io.Writer, b v1alpha1.Backup) {
 	for _, kind := range []string{v1alpha1.ConditionSnapshotsUnproved, v1alpha1.ConditionMarkerUnproved, v1alpha1.ConditionSnapshotsVanished} {
-		if c := meta.FindStatusCondition(b.Status.Conditions, kind); c != nil && c.Status == metav1.ConditionTrue {
-			fmt.Fprintf(w, "%s/%s: %s\n", b.Namespace, b.Name, c.Message)
+		if c := meta.FindStatusCondition(b.BackupStatus().Conditions, kind); c != nil && c.Status == metav1.ConditionTrue {
+			fmt.Fprintf(w, "%s/%s: %s\n", b.GetNamespace(), b.GetName(), c.Message)
 		}
 	}
 }
 
-func (o *options) backups(ctx context.Context, namespace string, args []string, all bool) ([]v1alpha1.TalosEtcdBackup, error) {
+func (o *options) backups(ctx context.Context, namespace string, args []string, all bool) ([]v1alpha1.Backup, error) {
 	if len(args) > 0 {
 		b, err := o.get(ctx, namespace, args[0])
 		if err != nil {
 			return nil, err
 		}
-		return []v1alpha1.TalosEtcdBackup{*b}, nil
+		return []v1alpha1.Backup{b}, nil
 	}
 	if all {
 		namespace = ""
 	}
 	ctx, cancel := context.WithTimeout(ctx, operate.RequestTimeout)
 	defer cancel()
-	var list v1alpha1.TalosEtcdBackupList
-	if err := o.client.List(ctx, &list, client.InNamespace(namespace)); err != nil {
+	var (
+		talos v1alpha1.TalosEtcdBackupList
+		etcd  v1alpha1.EtcdBackupList
+	)
+	if err := o.client.List(ctx, &talos, client.InNamespace(namespace)); err != nil {
 		return nil, fmt.Errorf("list the TalosEtcdBackups: %w", operate.WithoutAPI(err))
 	}
-	return list.Items, nil
+	if err := o.client.List(ctx, &etcd, client.InNamespace(namespace)); err != nil && !operate.Absent(err) {
+		return nil, fmt.Errorf("list the EtcdBackups: %w", err)
+	}
+	return append(operate.Backups(talos.Items), operate.Backups(etcd.Items)...), nil
 }
 
 func writeSnapshots(w io.Writer, found []operate.Snapshot, now time.Time) error {

@@ -64,17 +64,17 @@ func (o *options) takeNow(cmd *cobra.Command, name string, wait bool, timeout ti
 		return fmt.Errorf("ask for a snapshot: %w", err)
 	}
 	if !wait {
-		fmt.Fprintf(cmd.ErrOrStderr(), "Asked for a snapshot of cluster %s.\n", b.Spec.ClusterRef.Name)
+		fmt.Fprintf(cmd.ErrOrStderr(), "Asked for a snapshot of cluster %s.\n", b.BackupSpec().ClusterRef.Name)
 		return nil
 	}
 	b, err = o.await(cmd.Context(), cmd.ErrOrStderr(), b, asked, timeout)
 	if err != nil {
 		return err
 	}
-	if len(b.Status.Snapshots) == 0 {
+	if len(b.BackupStatus().Snapshots) == 0 {
 		return errNotTaken
 	}
-	taken := operate.Snapshots(*b)[:1]
+	taken := operate.Snapshots(b)[:1]
 	if o.output != "table" {
 		return cli.PrintData(cmd.OutOrStdout(), taken[0], o.output)
 	}
@@ -82,17 +82,17 @@ func (o *options) takeNow(cmd *cobra.Command, name string, wait bool, timeout ti
 }
 
 // await looks until the request is echoed, and tells what it waits for when that changes.
-func (o *options) await(ctx context.Context, progress io.Writer, b *v1alpha1.TalosEtcdBackup, asked string, timeout time.Duration) (*v1alpha1.TalosEtcdBackup, error) {
+func (o *options) await(ctx context.Context, progress io.Writer, b v1alpha1.Backup, asked string, timeout time.Duration) (v1alpha1.Backup, error) {
 	// Not the context's deadline: the client would refuse the last request in words of its own.
 	told, stalled, over := "", 0, time.After(timeout)
 	every := time.NewTicker(lookEvery)
 	defer every.Stop()
 	for {
-		now, err := o.get(ctx, b.Namespace, b.Name)
+		now, err := o.get(ctx, b.GetNamespace(), operate.KindOf(b)+"/"+b.GetName())
 		if err != nil && ctx.Err() == nil {
 			return nil, err
 		}
-		if err == nil && now.Status.ObservedBackupRequest == asked {
+		if err == nil && now.BackupStatus().ObservedBackupRequest == asked {
 			return now, nil
 		}
 		if text := operate.BackupWaits(now); err == nil && text != told {
@@ -115,6 +115,6 @@ func (o *options) await(ctx context.Context, progress io.Writer, b *v1alpha1.Tal
 }
 
 // isStalled reports whether a backup waits for a person, and no attempt is being made.
-func isStalled(b *v1alpha1.TalosEtcdBackup) bool {
-	return meta.IsStatusConditionTrue(b.Status.Conditions, v1alpha1.ConditionStalled) && !meta.IsStatusConditionTrue(b.Status.Conditions, v1alpha1.ConditionReconciling)
+func isStalled(b v1alpha1.Backup) bool {
+	return meta.IsStatusConditionTrue(b.BackupStatus().Conditions, v1alpha1.ConditionStalled) && !meta.IsStatusConditionTrue(b.BackupStatus().Conditions, v1alpha1.ConditionReconciling)
 }

@@ -49,8 +49,8 @@ func newVerifyCommand(o *options) *cobra.Command {
 		Short: "Read a snapshot from the store, decrypt it and open it",
 		Long: `Read a snapshot from the store, decrypt it and open it, here and now.
 
-It is the newest if none is named. You need to be allowed to get the TalosEtcdBackup, its
-TalosCluster, and the Secrets of both. The snapshot lies in plain in a temporary file
+It is the newest if none is named. You need to be allowed to get the backup, any
+TalosCluster that it names, and the Secrets of both. The snapshot lies in plain in a temporary file
 while it is opened, and is gone afterwards.
 
 Exit codes: 0 all can be restored, 1 one cannot or none was found, 2 usage.`,
@@ -100,23 +100,31 @@ func (o *options) verify(cmd *cobra.Command, args []string, v verifyOptions) err
 	return nil
 }
 
-func (o *options) open(ctx context.Context, b *v1alpha1.TalosEtcdBackup) (store.Store, backup.Keys, error) {
+func (o *options) open(ctx context.Context, b v1alpha1.Backup) (store.Store, backup.Keys, error) {
 	ctx, cancel := context.WithTimeout(ctx, operate.RequestTimeout)
 	defer cancel()
+	if b, ok := b.(*v1alpha1.EtcdBackup); ok {
+		key, err := stored.KeyOf(ctx, o.client, b)
+		if err != nil {
+			return nil, backup.Keys{}, err
+		}
+		s, err := store.Personal.FromBackup(ctx, o.client, b)
+		return s, backup.Keys{Key: key}, err
+	}
 	cluster := &v1alpha1.TalosCluster{}
-	if err := o.client.Get(ctx, client.ObjectKey{Namespace: b.Namespace, Name: b.Spec.ClusterRef.Name}, cluster); err != nil {
-		return nil, backup.Keys{}, fmt.Errorf("get taloscluster/%s in %s: %w", b.Spec.ClusterRef.Name, b.Namespace, err)
+	if err := o.client.Get(ctx, client.ObjectKey{Namespace: b.GetNamespace(), Name: b.BackupSpec().ClusterRef.Name}, cluster); err != nil {
+		return nil, backup.Keys{}, fmt.Errorf("get taloscluster/%s in %s: %w", b.BackupSpec().ClusterRef.Name, b.GetNamespace(), err)
 	}
 	keys, err := backup.KeysOf(ctx, o.client, cluster)
 	if err != nil {
 		return nil, backup.Keys{}, err
 	}
-	s, err := o.stores(ctx, b)
+	s, err := o.stores(ctx, b.(*v1alpha1.TalosEtcdBackup))
 	return s, keys, err
 }
 
 // chosen are the entries to look at, of the cluster of a secrets bundle.
-func chosen(ctx context.Context, s store.Store, b *v1alpha1.TalosEtcdBackup, keys backup.Keys, names []string, all bool) ([]backup.Entry, error) {
+func chosen(ctx context.Context, s store.Store, b v1alpha1.Backup, keys backup.Keys, names []string, all bool) ([]backup.Entry, error) {
 	seen, err := backup.ReadProved(ctx, s, b, keys)
 	if err != nil {
 		return nil, err
@@ -134,7 +142,7 @@ func chosen(ctx context.Context, s store.Store, b *v1alpha1.TalosEtcdBackup, key
 	}
 	i := slices.IndexFunc(seen.Whole, func(e backup.Entry) bool { return e.Name == names[0] })
 	if i < 0 {
-		return nil, fmt.Errorf("%w by the name %s; %s shows those that it has", errNoSnapshot, names[0], shell.Command("quorate", "backup", "list", b.Name))
+		return nil, fmt.Errorf("%w by the name %s; %s shows those that it has", errNoSnapshot, names[0], shell.Command("quorate", "backup", "list", b.GetName()))
 	}
 	return seen.Whole[i : i+1], nil
 }
@@ -142,7 +150,8 @@ func chosen(ctx context.Context, s store.Store, b *v1alpha1.TalosEtcdBackup, key
 // prove looks at one, and compares it with what is written beside it.
 func (o *options) prove(ctx context.Context, s store.Store, key *snapshot.Key, scratch string, e backup.Entry) proof {
 	found, err := stored.Prove(ctx, s, key, o.inspector, scratch, e.Name)
-	if err == nil && (found.Sum != e.PlainSum || found.Revision != e.Revision) {
+	// Older versions wrote a lower revision where the last one was compacted.
+	if err == nil && (found.Sum != e.PlainSum || found.Revision != max(e.Revision, found.Compacted)) {
 		err = fmt.Errorf("%w: it is another one than is written beside it", snapshot.ErrDamaged)
 	}
 	if err != nil {

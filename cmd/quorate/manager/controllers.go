@@ -1,18 +1,22 @@
 package manager
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/leaderelection/resourcelock"
 	"k8s.io/utils/clock"
 	ctrl "sigs.k8s.io/controller-runtime"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/manager"
 	"sigs.k8s.io/controller-runtime/pkg/metrics/server"
 
@@ -40,10 +44,12 @@ type controllers struct {
 	metrics *etcd.Metrics
 	// clusterMetrics are of TalosClusters.
 	clusterMetrics *cluster.Metrics
-	// backupMetrics are of TalosEtcdBackups; backups follows them in this term.
+	// backupMetrics are of both kinds of backups; backups follows them in this term.
 	backupMetrics *backup.Metrics
 	backups       *backup.Reconciler
-	engine        *cel.Engine
+	// members follows Etcds in this term.
+	members *etcd.Reconciler
+	engine  *cel.Engine
 	// restores outlive each term; stay ends a process that lost the lease to one.
 	restores *restores
 	stay     *stay
@@ -120,7 +126,10 @@ func (c *controllers) once(ctx context.Context) error {
 	if t.agentImage, err = agentImage(ctx, m.GetAPIReader(), c.options); err != nil {
 		return err
 	}
-	for _, setup := range []func(term) error{c.etcds, c.talosEtcdBackups, c.talosClusters, c.talosOperations} {
+	if t.recovery, err = c.readsRecoveryKinds(ctx, m.GetAPIReader()); err != nil {
+		return err
+	}
+	for _, setup := range []func(term) error{c.etcds, c.snapshots, c.talosClusters, c.talosOperations} {
 		if err := setup(t); err != nil {
 			return fmt.Errorf("%w: %w", errControllers, err)
 		}
@@ -129,6 +138,23 @@ func (c *controllers) once(ctx context.Context) error {
 		return fmt.Errorf("%w: %w", errControllers, err)
 	}
 	return lease.hold(ctx, c.options.Log.WithName("controllers"), m.Start)
+}
+
+// readsRecoveryKinds reports whether the newer kinds are installed. A live restore may have put the
+// API back to a release without them, and the controllers that end it must start all the same.
+func (c *controllers) readsRecoveryKinds(ctx context.Context, live client.Reader) (bool, error) {
+	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
+	defer cancel()
+	// An API server that has just started refuses every kind, so the oldest one is asked for first.
+	if err := live.List(ctx, &v1alpha1.EtcdList{}, client.Limit(1)); err != nil {
+		return false, fmt.Errorf("list the Etcds: %w", err)
+	}
+	err := cmp.Or(live.List(ctx, &v1alpha1.EtcdBackupList{}, client.Limit(1)), live.List(ctx, &v1alpha1.EtcdOperationList{}, client.Limit(1)))
+	if meta.IsNoMatchError(err) || apierrors.IsNotFound(err) || apierrors.IsForbidden(err) {
+		c.options.Log.Error(err, "Etcds are neither backed up nor restored: apply the manifests of this version, and restart the manager")
+		return false, nil
+	}
+	return err == nil, err
 }
 
 // termOptions let a term end only once its last reconcile has, however long that takes.
@@ -151,6 +177,8 @@ type term struct {
 	locks     *lease.Locks
 	// agentImage is what members' pods run quorate-guard from.
 	agentImage string
+	// recovery is set if EtcdBackups and EtcdOperations can be read.
+	recovery bool
 }
 
 func (c *controllers) newTerm(m ctrl.Manager) (term, error) {
@@ -167,22 +195,26 @@ func (c *controllers) newTerm(m ctrl.Manager) (term, error) {
 }
 
 func (c *controllers) etcds(m term) error {
-	r := &etcd.Reconciler{
+	c.members = &etcd.Reconciler{
+		Recovery: m.recovery, Lend: c.restores.lends,
 		Client: m.GetClient(), Live: m.GetAPIReader(), Events: m.GetEventRecorder("quorate"), Clock: clock.RealClock{},
 		Log: c.options.Log.WithName("etcd"), Metrics: c.metrics,
 		Images: etcd.Images{Agent: m.agentImage, Etcd: c.options.EtcdImage}, LearnerGrace: c.options.LearnerGrace, Gate: m.gate,
 	}
-	return r.Setup(m.Manager)
+	return c.members.Setup(m.Manager)
 }
 
-// talosEtcdBackups sets up what follows TalosEtcdBackups. What it reads back of a snapshot
+// snapshots sets up what follows both kinds of backups. What it reads back of a snapshot
 // lies in the system's folder for temporary files, and is opened by this program in
 // another role.
-func (c *controllers) talosEtcdBackups(m term) error {
+func (c *controllers) snapshots(m term) error {
 	c.backups = &backup.Reconciler{
 		Client: m.GetClient(), Live: m.GetAPIReader(), Events: m.GetEventRecorder("quorate"), Clock: clock.RealClock{},
-		Log: c.options.Log.WithName("talosetcdbackup"), Plane: m.plane, Source: backup.SourceBy(m.plane), Etcd: backup.EtcdBy(m.plane), Stores: c.restores.lends.Stores(m.GetAPIReader()),
+		Log: c.options.Log.WithName("backup"), Plane: m.plane, Source: backup.SourceBy(m.plane), Etcd: backup.EtcdBy(m.plane), Stores: c.restores.lends.Stores(m.GetAPIReader()),
 		Inspector: &snapshot.Worker{}, Version: c.options.Version, Metrics: c.backupMetrics,
+	}
+	if m.recovery {
+		c.backups.Etcds = c.members
 	}
 	return c.backups.Setup(m.Manager)
 }

@@ -88,7 +88,7 @@ func (b *driftBench) events(t *testing.T) []eventsv1.Event {
 func (b *driftBench) gauge(t *testing.T, etcds string) {
 	t.Helper()
 	want := "# HELP quorate_rule_drift 1 where the rules of the installed CRD differ from those of this release, else 0.\n# TYPE quorate_rule_drift gauge\n"
-	for _, crd := range []string{"etcds", "talosclusters", "talosetcdbackups", "talosmachines", "talosoperations"} {
+	for _, crd := range []string{"etcdbackups", "etcdoperations", "etcds", "talosclusters", "talosetcdbackups", "talosmachines", "talosoperations"} {
 		value := "0"
 		if crd == "etcds" {
 			value = etcds
@@ -121,8 +121,8 @@ func TestDriftIsToldOnTransitions(t *testing.T) {
 	if len(told) != 1 {
 		t.Fatalf("%d events of one drift, want 1", len(told)) // whether looked at once or twice
 	}
-	if e := told[0]; e.Reason != "RuleDrift" || e.Type != "Warning" || e.Regarding.Name != "etcds.quorate.dev" || !strings.Contains(e.Note, "scale-out-blocked") {
-		t.Errorf("event = %s %s on %s: %s; want a RuleDrift warning on etcds.quorate.dev that names scale-out-blocked", e.Type, e.Reason, e.Regarding.Name, e.Note)
+	if e := told[0]; e.Reason != "RuleDrift" || e.Type != "Warning" || e.Regarding.Name != "etcds.quorate.dev" || !strings.Contains(e.Note, "bootstrap-unset-blocked") {
+		t.Errorf("event = %s %s on %s: %s; want a RuleDrift warning on etcds.quorate.dev that names bootstrap-unset-blocked", e.Type, e.Reason, e.Regarding.Name, e.Note)
 	}
 
 	b.change(t, restore)

@@ -19,7 +19,10 @@ import (
 func (w *operationWorld) looksAt(answer func(time.Duration) any) {
 	began := time.Now()
 	w.through = interceptor.NewClient(w.api, interceptor.Funcs{
-		Get: func(_ context.Context, _ client.WithWatch, _ client.ObjectKey, o client.Object, _ ...client.GetOption) error {
+		Get: func(ctx context.Context, api client.WithWatch, key client.ObjectKey, o client.Object, _ ...client.GetOption) error {
+			if _, other := o.(*v1alpha1.EtcdOperation); other {
+				return api.Get(ctx, key, o)
+			}
 			next := answer(time.Since(began))
 			if err, bad := next.(error); bad {
 				return err

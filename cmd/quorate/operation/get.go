@@ -4,11 +4,14 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"strings"
 	"text/tabwriter"
 	"time"
 
 	"github.com/spf13/cobra"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/duration"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cmd/quorate/cli"
@@ -18,7 +21,7 @@ import (
 
 func newGetCommand(o *options) *cobra.Command {
 	cmd := &cobra.Command{
-		Use:               "get NAME",
+		Use:               "get [KIND/]NAME",
 		Short:             "Show an operation with its conditions",
 		Example:           `  quorate operation get rewind -n factory`,
 		Args:              cli.UsageArgs(cobra.ExactArgs(1)),
@@ -46,26 +49,42 @@ func (o *options) get(cmd *cobra.Command, arg string) error {
 }
 
 // printOperation writes it whole as data, or what people ask of it as a table.
-func printOperation(w io.Writer, op *v1alpha1.TalosOperation, output string, now time.Time) error {
+func printOperation(w io.Writer, op client.Object, output string, now time.Time) error {
 	if output != "table" {
 		return cli.PrintData(w, operate.AsData(op), output)
 	}
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
-	for _, f := range fieldsOf(op) {
+	fields, conditions := describe(op)
+	for _, f := range fields {
 		if f[1] != "" {
 			fmt.Fprintf(t, "%s\t%s\n", f[0], screen.Line(f[1]))
 		}
 	}
-	if len(op.Status.Conditions) > 0 {
+	if len(conditions) > 0 {
 		fmt.Fprintln(t, "\nCONDITION\tSTATUS\tREASON\tSINCE\tMESSAGE")
 	}
-	for _, c := range op.Status.Conditions {
+	for _, c := range conditions {
 		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%s\n", c.Type, c.Status, c.Reason, duration.HumanDuration(now.Sub(c.LastTransitionTime.Time)), cmp.Or(screen.Line(c.Message), "-"))
 	}
 	if err := t.Flush(); err != nil {
 		return fmt.Errorf("write the table: %w", err)
 	}
 	return nil
+}
+
+func describe(o client.Object) ([][2]string, []metav1.Condition) {
+	if op, ok := o.(*v1alpha1.TalosOperation); ok {
+		return fieldsOf(op), op.Status.Conditions
+	}
+	op := o.(*v1alpha1.EtcdOperation)
+	out := [][2]string{
+		{"Operation", op.Namespace + "/" + op.Name}, {"Kind", op.Spec.Kind}, {"Etcd", op.Spec.EtcdRef.Name},
+		{"Phase", operate.EtcdPhase(op)}, {"Step", string(op.Status.Step)}, {"Message", op.Status.Message}, {"Without", strings.Join(op.Spec.Without, ", ")},
+	}
+	if r := op.Spec.Restore; r != nil {
+		out = append(out, [2]string{"Snapshot", string(r.Snapshot)}, [2]string{"Backup", r.BackupRef.Name})
+	}
+	return out, op.Status.Conditions
 }
 
 func fieldsOf(op *v1alpha1.TalosOperation) [][2]string {

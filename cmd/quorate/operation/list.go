@@ -60,7 +60,7 @@ func (o *options) list(cmd *cobra.Command, all bool) error {
 	if o.output != "table" {
 		return cli.PrintData(cmd.OutOrStdout(), found, o.output)
 	}
-	if len(found.Operations)+len(found.Held) == 0 {
+	if len(found.Operations)+len(found.EtcdOperations)+len(found.Held) == 0 {
 		if underWay == "" {
 			fmt.Fprintln(cmd.ErrOrStderr(), "No operations, and nothing is held.")
 		}
@@ -95,6 +95,9 @@ func writeFindings(w io.Writer, f operate.Findings, namespaces bool, now time.Ti
 	for i := range f.Operations {
 		op := &f.Operations[i]
 		line(op.Namespace, subject{"TalosOperation", op.Name}.String(), op.Spec.ClusterRef.Name, operate.Phase(op), operate.Step(op), age(op.CreationTimestamp.Time), operate.Message(op))
+	}
+	for _, op := range f.EtcdOperations {
+		line(op.Namespace, subject{"EtcdOperation", op.Name}.String(), op.Spec.EtcdRef.Name, operate.EtcdPhase(&op), string(op.Status.Step), age(op.CreationTimestamp.Time), op.Status.Message)
 	}
 	for _, h := range f.Held {
 		if h.Kind != "TalosOperation" {

@@ -31,7 +31,7 @@ func newOptions() *options {
 	return &options{flags: cli.NewConfigFlags(), now: time.Now}
 }
 
-const operationHelp = `Follow TalosOperations, and let go what a restore holds.
+const operationHelp = `Follow EtcdOperations and TalosOperations, and let go what a restore holds.
 
 A restore rewinds etcd, and brings back what was under way when the snapshot was
 taken: unfinished operations, machines that were being deleted, Etcds at another
@@ -82,10 +82,11 @@ type subject struct{ kind, name string }
 var subjectKinds = map[string]string{
 	"talosoperation": "TalosOperation", "talosoperations": "TalosOperation", "top": "TalosOperation", "operation": "TalosOperation",
 	"talosmachine": "TalosMachine", "talosmachines": "TalosMachine", "tm": "TalosMachine", "machine": "TalosMachine",
+	"etcdoperation": "EtcdOperation", "etcdoperations": "EtcdOperation", "qeo": "EtcdOperation",
 	"etcd": "Etcd", "etcds": "Etcd",
 }
 
-var errSubject = errors.New("want NAME of a TalosOperation, or KIND/NAME with talosoperation, talosmachine or etcd")
+var errSubject = errors.New("want NAME of an operation, or KIND/NAME with etcdoperation, talosoperation, talosmachine or etcd")
 
 // subjectOf reads NAME, which is an operation's, or KIND/NAME.
 func subjectOf(arg string) (subject, error) {
@@ -106,6 +107,8 @@ func (s subject) object() client.Object {
 	switch s.kind {
 	case "TalosMachine":
 		return &v1alpha1.TalosMachine{}
+	case "EtcdOperation":
+		return &v1alpha1.EtcdOperation{}
 	case "Etcd":
 		return &v1alpha1.Etcd{}
 	}
@@ -123,21 +126,32 @@ func (o *options) read(ctx context.Context, namespace string, s subject) (client
 	return out, nil
 }
 
-// operationOf reads an operation that an argument names.
-func (o *options) operationOf(ctx context.Context, namespace, arg string) (*v1alpha1.TalosOperation, error) {
+// find reads the object that an argument names. A name alone is an operation of either kind.
+func (o *options) find(ctx context.Context, namespace, arg string) (client.Object, error) {
 	s, err := subjectOf(arg)
 	if err != nil {
 		return nil, err
 	}
 	found, err := o.read(ctx, namespace, s)
-	if err != nil {
-		return nil, err
+	if s.name != arg || err != nil && !operate.Absent(err) {
+		return found, err
 	}
-	op, ok := found.(*v1alpha1.TalosOperation)
-	if !ok {
-		return nil, cli.UsageError(fmt.Errorf("%s is no TalosOperation", s))
+	switch other, missing := o.read(ctx, namespace, subject{"EtcdOperation", arg}); {
+	case missing != nil:
+		return found, err
+	case err != nil:
+		return other, nil
 	}
-	return op, nil
+	return nil, cli.UsageError(fmt.Errorf("two operations have that name: give etcdoperation/%s or talosoperation/%[1]s", arg))
+}
+
+// operationOf reads the TalosOperation or the EtcdOperation that an argument names.
+func (o *options) operationOf(ctx context.Context, namespace, arg string) (client.Object, error) {
+	found, err := o.find(ctx, namespace, arg)
+	if err == nil && !strings.HasSuffix(operate.KindOf(found), "Operation") {
+		return nil, cli.UsageError(fmt.Errorf("%s is no TalosOperation and no EtcdOperation", subject{operate.KindOf(found), found.GetName()}))
+	}
+	return found, err
 }
 
 // completeTimeout bounds what a key press may wait for.
@@ -167,6 +181,9 @@ func (o *options) complete(held bool) cobra.CompletionFunc {
 func argumentsOf(f operate.Findings, held bool) (out []string) {
 	if !held {
 		for _, op := range f.Operations {
+			out = append(out, op.Name)
+		}
+		for _, op := range f.EtcdOperations {
 			out = append(out, op.Name)
 		}
 		return out

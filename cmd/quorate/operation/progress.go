@@ -49,7 +49,7 @@ func (p *Progress) Show(op *v1alpha1.TalosOperation, aside string) {
 		p.draw(p.block(op, aside))
 		return
 	}
-	p.stream(strings.TrimSpace(operate.Phase(op)+" "+operate.Step(op)) + ": " + cmp.Or(operate.Message(op), "no word yet") + " " + aside)
+	p.Stream(strings.TrimSpace(operate.Phase(op)+" "+operate.Step(op)) + ": " + cmp.Or(operate.Message(op), "no word yet") + " " + aside)
 }
 
 // Unseen says why an operation cannot be seen, and nothing of how it was: that is over by now.
@@ -58,10 +58,11 @@ func (p *Progress) Unseen(op *v1alpha1.TalosOperation, why string) {
 		p.draw([]string{subject{"TalosOperation", op.Name}.String(), "  " + screen.Line(why)})
 		return
 	}
-	p.stream(why)
+	p.Stream(why)
 }
 
-func (p *Progress) stream(text string) {
+// Stream prints a line with the time, unless it is the same as the last one.
+func (p *Progress) Stream(text string) {
 	if text = strings.Join(strings.Fields(text), " "); text != p.last {
 		p.last = text
 		fmt.Fprintf(p.w, "%s %s\n", p.now().Format(time.TimeOnly), text)

@@ -44,7 +44,7 @@ func (o *options) release(cmd *cobra.Command, arg string, yes bool) error {
 	if err != nil {
 		return err
 	}
-	found, err := o.read(cmd.Context(), namespace, s)
+	found, err := o.find(cmd.Context(), namespace, arg)
 	if err != nil {
 		return err
 	}

@@ -29,7 +29,7 @@ Exit codes: 0 completed, 1 paused, held, gone or failed, 2 usage.`
 
 func newWatchCommand(o *options) *cobra.Command {
 	cmd := &cobra.Command{
-		Use:   "watch NAME",
+		Use:   "watch [KIND/]NAME",
 		Short: "Follow an operation to its end",
 		Long:  watchHelp,
 		Example: `  quorate operation watch rewind -n factory
@@ -56,7 +56,12 @@ func (o *options) watch(cmd *cobra.Command, arg string) error {
 	if err != nil {
 		return err
 	}
-	op, err := o.operationOf(cmd.Context(), namespace, arg)
+	found, err := o.operationOf(cmd.Context(), namespace, arg)
+	if op, ok := found.(*v1alpha1.EtcdOperation); ok {
+		err := operate.FollowEtcd(cmd.Context(), o.client, op, NewProgress(cmd.ErrOrStderr(), o.now).Stream)
+		return errors.Join(err, printOperation(cmd.OutOrStdout(), op, o.output, o.now()))
+	}
+	op, _ := found.(*v1alpha1.TalosOperation)
 	switch s, _ := subjectOf(arg); {
 	case err == nil:
 	case s.kind == "TalosOperation" && (operate.Unanswered(err) || apierrors.IsNotFound(err) && operate.UnderWay(cmd.Context(), o.client, namespace) != ""):

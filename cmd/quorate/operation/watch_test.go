@@ -22,7 +22,10 @@ import (
 // looks answers the n-th look with the n-th of these; the last one stays.
 func (w *operationWorld) looks(answers ...any) {
 	w.through = interceptor.NewClient(w.api, interceptor.Funcs{
-		Get: func(_ context.Context, _ client.WithWatch, _ client.ObjectKey, o client.Object, _ ...client.GetOption) error {
+		Get: func(ctx context.Context, api client.WithWatch, key client.ObjectKey, o client.Object, _ ...client.GetOption) error {
+			if _, other := o.(*v1alpha1.EtcdOperation); other {
+				return api.Get(ctx, key, o)
+			}
 			next := answers[0]
 			if len(answers) > 1 {
 				answers = answers[1:]

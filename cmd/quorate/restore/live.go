@@ -36,9 +36,9 @@ type liveOptions struct {
 
 func (o *liveOptions) addFlags(flags *pflag.FlagSet) {
 	flags.StringVar(&o.cluster, "cluster", "", "TalosCluster to restore; default: the only one of the namespace")
-	flags.StringVar(&o.backup, "backup", "", "TalosEtcdBackup that has the snapshot; default: the only one of the cluster")
-	flags.StringVar(&o.snapshot, "snapshot", "", "the snapshot's name; default with --live: the newest that is not from before a restore")
-	flags.BoolVar(&o.override, "override", false, "say that losing all that came after the snapshot is meant; needs the verb override on the TalosCluster")
+	flags.StringVar(&o.backup, "backup", "", "backup that has the snapshot; default: the only one of the cluster")
+	flags.StringVar(&o.snapshot, "snapshot", "", "the snapshot's name; default with --live or --etcd: the newest that is not from before a restore")
+	flags.BoolVar(&o.override, "override", false, "say that losing all that came after the snapshot is meant; needs the verb override on the TalosCluster or the Etcd")
 	flags.BoolVar(&o.planOnly, "plan", false, "show the plan and change nothing; needs neither --override nor its verb")
 	flags.BoolVar(&o.follow, "follow", false, "show the restore until it ends")
 	flags.BoolVar(&o.yes, "yes", false, "do not ask whether to go on; the cluster's name is wanted all the same")

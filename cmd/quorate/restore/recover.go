@@ -42,7 +42,7 @@ func (o *recoverOptions) addFlags(flags *pflag.FlagSet) {
 	flags.BoolVar(&o.hostStyle, "s3-host-style", false, "name the bucket in the host of --s3-endpoint, not in the path")
 	flags.StringVar(&o.region, "s3-region", v1alpha1.DefaultRegion, "region of the object store")
 	flags.StringVar(&o.ca, "s3-ca", "", "file of the certificates that the object store's is signed by; default: the system's")
-	flags.StringArrayVar(&o.without, "without", nil, "leave a control plane out that does not come back, by its name or its endpoint, once for each; it must stay off until it is wiped. For --recover-cluster")
+	flags.StringArrayVar(&o.without, "without", nil, "leave a control plane out that does not come back, by its name or its endpoint, once for each; it must stay off until it is wiped. For --recover-cluster; with --etcd, a member that is lost for good")
 	flags.BoolVar(&o.adoptMarker, "adopt-marker", false, "go on with a restore whose marker is not signed for this store, as one that an older Quorate began; you vouch for its plan. For --recover-cluster")
 	flags.StringArrayVar(&o.nodes, "node-endpoint", nil, "machine API of a control plane, once for each; etcd is recovered on the first. Not needed where a restore goes on")
 }

@@ -50,8 +50,8 @@ func TestRestoreRecoverAsks(t *testing.T) {
 		code int
 		want string
 	}{
-		{"", nil, cli.ExitUsage, "quorate: which restore? Give --live for a cluster whose API answers, or --recover-cluster for one without\n"},
-		{"", []string{"--live", "--recover-cluster"}, cli.ExitUsage, "quorate: which restore? Give --live for a cluster whose API answers, or --recover-cluster for one without\n"},
+		{"", nil, cli.ExitUsage, "quorate: which restore? Give --live for a cluster whose API answers, or --recover-cluster for one without; for an Etcd, give --etcd NAME\n"},
+		{"", []string{"--live", "--recover-cluster"}, cli.ExitUsage, "quorate: which restore? Give --live for a cluster whose API answers, or --recover-cluster for one without; for an Etcd, give --etcd NAME\n"},
 		{"", whole[:1], cli.ExitUsage, "quorate: which cluster? Give the file of its Talos secrets bundle with --bundle\n"},
 		{"", whole[:3], cli.ExitUsage, "quorate: where are the backups? Give --store s3://bucket/prefix, or a folder\n"},
 		{"", whole[:5], cli.ExitUsage, "quorate: there is no restore to go on with: the store has no marker. Name a snapshot with --snapshot, and the machine API of each control plane with --node-endpoint\n"},

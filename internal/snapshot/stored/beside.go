@@ -3,23 +3,45 @@ package stored
 import (
 	"context"
 	"errors"
+	"fmt"
 
+	corev1 "k8s.io/api/core/v1"
 	"k8s.io/utils/ptr"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/store"
 )
 
-// KnownOf is what the status of a TalosEtcdBackup remembers of its store.
-func KnownOf(b *v1alpha1.TalosEtcdBackup) snapshot.Known {
-	k := snapshot.Known{Signed: b.Status.SignedSince != nil, Unsigned: map[string]snapshot.Remembered{}}
-	for _, s := range b.Status.Snapshots {
-		if !s.Signed {
+// KnownOf is what the status of a backup remembers of its store.
+func KnownOf(b v1alpha1.Backup) snapshot.Known {
+	_, alwaysSigned := b.(*v1alpha1.EtcdBackup)
+	k := snapshot.Known{Signed: alwaysSigned || b.BackupStatus().SignedSince != nil, Unsigned: map[string]snapshot.Remembered{}}
+	for _, s := range b.BackupStatus().Snapshots {
+		if !s.Signed && !alwaysSigned {
 			k.Unsigned[s.Name] = snapshot.Remembered{Size: s.Size, Revision: s.Revision, Sum: s.MetadataSum}
 		}
 	}
 	return k
+}
+
+// KeyOf reads the identity of an EtcdBackup from its Secret. It fails with snapshot.ErrIdentity,
+// or with an error of the API server.
+func KeyOf(ctx context.Context, live client.Reader, b *v1alpha1.EtcdBackup) (*snapshot.Key, error) {
+	name, secret := client.ObjectKey{Namespace: b.Namespace, Name: b.Spec.IdentityRef.Name}, &corev1.Secret{}
+	if err := live.Get(ctx, name, secret); client.IgnoreNotFound(err) != nil {
+		return nil, fmt.Errorf("get Secret %s: %w", name, err)
+	}
+	file, ok := secret.Data[v1alpha1.KeyIdentity]
+	if !ok {
+		return nil, fmt.Errorf("%w: there is no Secret %s with the key %s; put the file of age-keygen there", snapshot.ErrIdentity, name, v1alpha1.KeyIdentity)
+	}
+	key, err := snapshot.ParseKey(file, b.Spec.Recipients...)
+	if err != nil {
+		return nil, fmt.Errorf("read Secret %s: %w", name, err)
+	}
+	return key, nil
 }
 
 // Beside reads what is written beside the snapshots of one cluster, and tells whether to

@@ -100,11 +100,7 @@ func StandingOf(ctx context.Context, node *talos.Restorer) (Standing, error) {
 func QuorumBy(ctx context.Context, node *talos.Restorer, o etcd.Options) (Quorum, error) {
 	found, err := etcd.Probe(ctx, o)
 	if err == nil {
-		q := Quorum{ClusterID: found.ClusterID, Revision: found.Revision}
-		for _, m := range found.Members {
-			q.Members = append(q.Members, m.ID)
-		}
-		return q, nil
+		return quorumOf(found), nil
 	}
 	if !errors.Is(err, etcd.ErrUnreached) {
 		return Quorum{}, err
@@ -115,4 +111,28 @@ func QuorumBy(ctx context.Context, node *talos.Restorer, o etcd.Options) (Quorum
 		q.Members = append(q.Members, m.ID)
 	}
 	return q, err
+}
+
+func quorumOf(found etcd.ProbeResult) Quorum {
+	q := Quorum{ClusterID: found.ClusterID, Revision: found.Revision}
+	for _, m := range found.Members {
+		q.Members = append(q.Members, m.ID)
+	}
+	return q
+}
+
+// MemberAt returns the member at the one endpoint of o as a source.
+func MemberAt(name string, o etcd.Options) Source {
+	return Source{
+		Name: name,
+		Open: func(ctx context.Context) (io.ReadCloser, error) { return etcd.Snapshot(ctx, o) },
+		Standing: func(ctx context.Context) (Standing, error) {
+			is, err := etcd.MemberStatus(ctx, o)
+			return Standing{Leader: is.GetLeader(), Learner: is.GetIsLearner(), Applied: is.GetRaftAppliedIndex()}, err
+		},
+		Quorum: func(ctx context.Context) (Quorum, error) {
+			found, err := etcd.Probe(ctx, o)
+			return quorumOf(found), err
+		},
+	}
 }

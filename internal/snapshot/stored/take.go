@@ -106,7 +106,7 @@ func (t Taking) prove(ctx context.Context, meta snapshot.Meta, sealed snapshot.S
 		return meta, fmt.Errorf("read %s back: %w: it is another one than was stored", meta.Name, snapshot.ErrDamaged)
 	}
 	meta.Size, meta.PlainSize, meta.Sum, meta.PlainSum = sealed.Size, sealed.PlainSize, sealed.Sum, sealed.PlainSum
-	meta.Revision, meta.Keys, meta.Members = found.Revision, found.Keys, found.Members
+	meta.Revision, meta.Keys, meta.Members, meta.ClusterVersion = found.Revision, found.Keys, found.Members, found.ClusterVersion
 	meta.Verified = &snapshot.Verified{Revision: found.Revision, Keys: found.Keys, Members: len(found.Members), At: t.Now().UTC().Truncate(time.Second)}
 	return meta, nil
 }

@@ -29,12 +29,13 @@ func inspect(path string, size int64, sum string) (snapshot.Inspection, error) {
 		if found.Members, err = members(tx); err != nil {
 			return err
 		}
-		if k, _ := b.Cursor().Last(); k != nil {
-			last, err := changeOf(k, nil)
-			if err != nil {
-				return err
-			}
-			found.Revision = last.main
+		if found.Revision, err = lastChange(b); err != nil {
+			return err
+		}
+		// A compaction may have removed the last change, such as the mark that a restore leaves.
+		found.Revision = max(found.Revision, found.Compacted)
+		if cluster := tx.Bucket([]byte("cluster")); cluster != nil {
+			found.ClusterVersion = fmt.Sprintf("%.16s", cluster.Get([]byte("clusterVersion")))
 		}
 		kept := backups{into: &found, secrets: map[string][]*snapshot.BackupSpec{}}
 		return alive(b, "", batchSize, func(name string, revision []byte) error {

@@ -11,6 +11,7 @@ import (
 
 	bolt "go.etcd.io/bbolt"
 	etcdsnapshot "go.etcd.io/etcd/etcdutl/v3/snapshot"
+	"go.etcd.io/etcd/server/v3/storage/datadir"
 	"go.uber.org/zap"
 	"go.uber.org/zap/zapcore"
 
@@ -39,13 +40,11 @@ func reseal(job snapshot.Job) (snapshot.Resealed, error) {
 		return snapshot.Resealed{}, err
 	}
 	data := filepath.Join(job.Scratch, "data")
-	if err := restore(job.Path, data, job.Bump); err != nil {
-		return snapshot.Resealed{}, fmt.Errorf("%w: restore it: %w", blamed(err), err)
+	member := Founder{Name: memberName, PeerURL: memberURL}
+	if _, err := member.Restore(job.Path, data, 0, job.Bump); err != nil {
+		return snapshot.Resealed{}, fmt.Errorf("%w: %w", blamed(err), err)
 	}
-	made := filepath.Join(data, "member", "snap", "db")
-	if err := dropAlarms(made); err != nil {
-		return snapshot.Resealed{}, fmt.Errorf("%w: take the alarms out: %w", blamed(err), err)
-	}
+	made := datadir.ToBackendFileName(data)
 	size, sum, err := seal(made)
 	if err != nil {
 		return snapshot.Resealed{}, fmt.Errorf("%w: write the sum: %w", snapshot.ErrWorker, err)
@@ -64,12 +63,42 @@ func reseal(job snapshot.Job) (snapshot.Resealed, error) {
 	return snapshot.Resealed{Revision: after.Revision, Before: before.Revision, Keys: after.Keys, Size: size, Sum: sum}, nil
 }
 
-func restore(path, data string, bump int64) error {
-	return etcdsnapshot.NewV3(logger()).Restore(etcdsnapshot.RestoreConfig{
-		SnapshotPath: path, OutputDataDir: data,
-		Name: memberName, PeerURLs: []string{memberURL}, InitialCluster: memberName + "=" + memberURL,
-		RevisionBump: uint64(bump), MarkCompacted: true,
+// Founder is the only member of a new cluster.
+type Founder struct {
+	Name    string `json:"name"`
+	PeerURL string `json:"peerURL"`
+	Token   string `json:"token"`
+}
+
+// Restore makes the founder's data directory from a database or a snapshot, whose sum the caller
+// has checked. The cluster begins bump revisions after the database's last one, or after floor if
+// that is higher, and all before that counts as compacted.
+func (f Founder) Restore(path, dataDir string, floor, bump int64) (revision int64, err error) {
+	var last int64
+	err = reading(path, func(tx *bolt.Tx) (err error) {
+		keys := tx.Bucket(keyBucket)
+		if keys == nil {
+			return fmt.Errorf("%w: it is no database of etcd", snapshot.ErrDamaged)
+		}
+		last, err = lastChange(keys)
+		revision = max(last, compacted(tx), floor) + bump
+		return err
 	})
+	if err != nil {
+		return 0, err
+	}
+	err = etcdsnapshot.NewV3(logger()).Restore(etcdsnapshot.RestoreConfig{
+		SnapshotPath: path, OutputDataDir: dataDir, SkipHashCheck: true,
+		Name: f.Name, PeerURLs: []string{f.PeerURL}, InitialCluster: f.Name + "=" + f.PeerURL, InitialClusterToken: f.Token,
+		RevisionBump: uint64(revision - last), MarkCompacted: true,
+	})
+	if err != nil {
+		return 0, fmt.Errorf("restore it: %w", err)
+	}
+	if err := dropAlarms(datadir.ToBackendFileName(dataDir)); err != nil {
+		return 0, fmt.Errorf("take the alarms out: %w", err)
+	}
+	return revision, nil
 }
 
 // dropAlarms takes out what members had raised that are gone. Whoever recovers would have

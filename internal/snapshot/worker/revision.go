@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 
+	bolt "go.etcd.io/bbolt"
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/quorate/quorate/internal/snapshot"
@@ -81,4 +82,14 @@ func fieldsOf(v []byte) (f fields, err error) {
 		return fields{}, fmt.Errorf("a key of %d bytes", len(f.name))
 	}
 	return f, nil
+}
+
+// lastChange returns the revision of the last entry in the bucket of keys, or 0.
+func lastChange(keys *bolt.Bucket) (int64, error) {
+	k, _ := keys.Cursor().Last()
+	if k == nil {
+		return 0, nil
+	}
+	last, err := changeOf(k, nil)
+	return last.main, err
 }

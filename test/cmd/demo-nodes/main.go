@@ -4,12 +4,14 @@
 // on this machine, Quorate installed as its documentation says, and a transcript of kubectl
 // commands and answers. Members run in containers; they grow and shrink while an application
 // writes, and a node loses its power. It ends with 1 when an answer is not as expected.
-// The transcript is also written to bin/demo-nodes.txt.
+// With -recovery, two of three volumes are destroyed instead, and the quorum is recovered.
+// The transcript is also written to bin/demo-nodes.txt or bin/demo-recovery.txt.
 package main
 
 import (
 	"context"
 	"errors"
+	"flag"
 	"fmt"
 	"os"
 	"os/signal"
@@ -24,7 +26,10 @@ import (
 	"github.com/quorate/quorate/test/world/script"
 )
 
+var recovery = flag.Bool("recovery", false, "show the way back from a lost quorum")
+
 func main() {
+	flag.Parse()
 	log.SetLogger(logr.Discard()) // the transcript says it all
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
@@ -55,7 +60,11 @@ func run(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	kept, err := os.Create(filepath.Join(c.Root(), "bin", "demo-nodes.txt"))
+	name := "demo-nodes.txt"
+	if *recovery {
+		name = "demo-recovery.txt"
+	}
+	kept, err := os.Create(filepath.Join(c.Root(), "bin", name))
 	if err != nil {
 		return fmt.Errorf("keep the transcript: %w", err)
 	}

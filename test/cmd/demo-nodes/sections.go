@@ -56,6 +56,9 @@ func (s *stage) sections(version string) []script.Section {
 			},
 		},
 	}
+	if *recovery {
+		sections = append(sections[:2], s.recovery()...)
+	}
 	for _, section := range sections {
 		for i := range section.Steps {
 			section.Steps[i].As = script.Admin

@@ -34,6 +34,9 @@ type stage struct {
 
 // Kubectl finds the folder wherever the demonstration was started.
 func (s *stage) Kubectl(ctx context.Context, _, stdin string, args ...string) (cluster.Result, error) {
+	if args[0] == "quorate" { // as kubectl starts a plugin
+		return s.cluster.Command(ctx, stdin, filepath.Join(s.cluster.Root(), "bin", "world", "quorate"), args[1:]...)
+	}
 	for i, arg := range args {
 		if arg == folder {
 			args[i] = filepath.Join(s.cluster.Root(), folder)

@@ -1,4 +1,4 @@
-# For people: the first two join the built-in roles view, edit and admin. Status is
+# For people: the first three join the built-in roles view, edit and admin. Status is
 # the controller's alone, and so no role for people has it.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
@@ -9,7 +9,7 @@ metadata:
     rbac.authorization.k8s.io/aggregate-to-view: "true"
 rules:
 - apiGroups: [quorate.dev]
-  resources: [etcds, talosclusters, talosmachines, talosetcdbackups, talosoperations]
+  resources: [etcds, etcdbackups, etcdoperations, talosclusters, talosmachines, talosetcdbackups, talosoperations]
   verbs: [get, list, watch]
 - apiGroups: [quorate.dev]
   resources: [etcds/scale]
@@ -26,11 +26,26 @@ metadata:
 rules:
 # An operation does nothing without the verb override, which is below.
 - apiGroups: [quorate.dev]
-  resources: [etcds, talosoperations]
+  resources: [etcds, etcdoperations, talosoperations]
   verbs: [get, list, watch, create, update, patch, delete]
 - apiGroups: [quorate.dev]
   resources: [etcds/scale]
   verbs: [get, update, patch]
+---
+# An EtcdBackup writes to a bucket with any credentials of its namespace, so this role is
+# for those who may read the Secrets there.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: quorate-backup-editor
+  labels:
+    app.kubernetes.io/name: quorate
+    rbac.authorization.k8s.io/aggregate-to-edit: "true"
+    rbac.authorization.k8s.io/aggregate-to-admin: "true"
+rules:
+- apiGroups: [quorate.dev]
+  resources: [etcdbackups]
+  verbs: [get, list, watch, create, update, patch, delete]
 ---
 # Not aggregated: a TalosMachine that is deleted has its Node drained, and a backup has
 # every Secret of the cluster in it. Who edits a namespace has no right to either, so an
@@ -43,7 +58,7 @@ metadata:
     app.kubernetes.io/name: quorate
 rules:
 - apiGroups: [quorate.dev]
-  resources: [etcds, talosclusters, talosmachines, talosetcdbackups, talosoperations]
+  resources: [etcds, etcdbackups, etcdoperations, talosclusters, talosmachines, talosetcdbackups, talosoperations]
   verbs: [get, list, watch, create, update, patch, delete]
 - apiGroups: [quorate.dev]
   resources: [etcds/scale]
@@ -59,5 +74,5 @@ metadata:
     app.kubernetes.io/name: quorate
 rules:
 - apiGroups: [quorate.dev]
-  resources: [talosclusters]
+  resources: [etcds, talosclusters]
   verbs: [override]

@@ -1,0 +1,140 @@
+package v1alpha1
+
+import (
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+)
+
+// EtcdBackup takes snapshots of an Etcd on a schedule and before risky changes,
+// verifies and encrypts them, and keeps them in an object store. A snapshot is
+// listed only once it is whole.
+//
+// +kubebuilder:object:root=true
+// +kubebuilder:resource:path=etcdbackups,singular=etcdbackup,shortName=qeb,categories=quorate,scope=Namespaced
+// +kubebuilder:subresource:status
+// +kubebuilder:printcolumn:name="Etcd",type=string,JSONPath=`.spec.etcdRef.name`,description="The Etcd that is backed up"
+// +kubebuilder:printcolumn:name="Schedule",type=string,JSONPath=`.spec.schedule`,description="When snapshots are taken"
+// +kubebuilder:printcolumn:name="Ready",type=string,JSONPath=`.status.conditions[?(@.type=="Ready")].status`,description="Whether the last snapshot was taken and proved"
+// +kubebuilder:printcolumn:name="Latest",type=date,JSONPath=`.status.snapshots[0].time`,description="How old the newest snapshot is"
+// +kubebuilder:printcolumn:name="Waiting For",type=string,priority=1,JSONPath=`.status.conditions[?(@.type=="Stalled")].message`,description="What must be healed before the work can go on"
+// +kubebuilder:printcolumn:name="Age",type=date,JSONPath=`.metadata.creationTimestamp`
+type EtcdBackup struct {
+	metav1.TypeMeta   `json:",inline"`
+	metav1.ObjectMeta `json:"metadata,omitempty"`
+
+	// spec is what is asked for.
+	// +required
+	Spec EtcdBackupSpec `json:"spec"`
+
+	// status lists the snapshots. Only the controller writes it.
+	// +optional
+	Status TalosEtcdBackupStatus `json:"status,omitzero"`
+}
+
+// EtcdBackupSpec is what is asked of a backup.
+type EtcdBackupSpec struct {
+	// etcdRef names the Etcd that is backed up.
+	// +required
+	EtcdRef LocalRef `json:"etcdRef"`
+
+	// schedule says when snapshots are taken: five cron fields in UTC, or one of
+	// @hourly, @daily and @weekly.
+	// +required
+	// +kubebuilder:validation:MinLength=1
+	// +kubebuilder:validation:MaxLength=100
+	// +kubebuilder:validation:Pattern=`^(@hourly|@daily|@weekly|[^\s@]+(\s+[^\s]+){4})$`
+	Schedule string `json:"schedule"`
+
+	// retention is the number of snapshots that are kept, the newest first; 1 to
+	// 500, 48 when it is left out.
+	// +optional
+	// +kubebuilder:default=48
+	// +kubebuilder:validation:Minimum=1
+	// +kubebuilder:validation:Maximum=500
+	Retention int32 `json:"retention,omitempty"`
+
+	// objectStore is where snapshots are kept.
+	// +required
+	ObjectStore ObjectStore `json:"objectStore"`
+
+	// identityRef names a Secret whose key identity holds what age-keygen writes.
+	// Its first identity encrypts and signs; further ones open older snapshots.
+	// Keep a copy outside the cluster, since no snapshot is restored without it.
+	// +required
+	IdentityRef LocalRef `json:"identityRef"`
+
+	// recipients are further public keys of age that snapshots are encrypted to, at
+	// most 10. Their owners can decrypt a snapshot with age itself.
+	// +optional
+	// +listType=atomic
+	// +kubebuilder:validation:MaxItems=10
+	// +kubebuilder:validation:items:MaxLength=62
+	// +kubebuilder:validation:items:Pattern=`^age1[a-z0-9]{58}$`
+	Recipients []string `json:"recipients,omitempty"`
+
+	// holdChanges makes sleep, a change of version and a scale-in wait until their
+	// snapshot is proved. When it is false or left out, they go on with a warning
+	// if the snapshot fails.
+	// +optional
+	HoldChanges bool `json:"holdChanges,omitempty"`
+}
+
+// KeyIdentity is the key of the Secret that an identityRef names.
+const KeyIdentity = "identity"
+
+// EtcdBackupList is a list of EtcdBackup.
+//
+// +kubebuilder:object:root=true
+type EtcdBackupList struct {
+	metav1.TypeMeta `json:",inline"`
+	metav1.ListMeta `json:"metadata,omitempty"`
+	Items           []EtcdBackup `json:"items"`
+}
+
+// Backup is an EtcdBackup or a TalosEtcdBackup.
+//
+// +kubebuilder:object:generate=false
+type Backup interface {
+	metav1.Object
+	runtime.Object
+	// BackupSpec returns the fields that both kinds have. ClusterRef names the Etcd or the
+	// TalosCluster.
+	BackupSpec() TalosEtcdBackupSpec
+	// BackupStatus returns the object's own status.
+	BackupStatus() *TalosEtcdBackupStatus
+}
+
+// BackupSpec implements Backup.
+func (b *EtcdBackup) BackupSpec() TalosEtcdBackupSpec {
+	return TalosEtcdBackupSpec{ClusterRef: b.Spec.EtcdRef, Schedule: b.Spec.Schedule, Retention: b.Spec.Retention, ObjectStore: b.Spec.ObjectStore}
+}
+
+// BackupStatus implements Backup.
+func (b *EtcdBackup) BackupStatus() *TalosEtcdBackupStatus { return &b.Status }
+
+// BackupSpec implements Backup.
+func (b *TalosEtcdBackup) BackupSpec() TalosEtcdBackupSpec { return b.Spec }
+
+// BackupStatus implements Backup.
+func (b *TalosEtcdBackup) BackupStatus() *TalosEtcdBackupStatus { return &b.Status }
+
+// SnapshotRequest asks an Etcd's backups for a snapshot before a change.
+type SnapshotRequest struct {
+	// before names the change, such as sleep.
+	// +required
+	// +kubebuilder:validation:MaxLength=1024
+	Before string `json:"before"`
+
+	// since is when it was asked for. A snapshot of a later second answers it.
+	// +required
+	Since metav1.Time `json:"since"`
+
+	// undoOf names the EtcdOperation, if the change is a restore.
+	// +optional
+	// +kubebuilder:validation:MaxLength=253
+	UndoOf string `json:"undoOf,omitempty"`
+
+	// done is true once the change does not wait any more.
+	// +optional
+	Done bool `json:"done,omitempty"`
+}

@@ -1,0 +1,16 @@
+id: etcd-operation-has-etcd
+doc: An EtcdOperation names an Etcd that exists.
+resource: etcdoperations
+operations: [CREATE]
+live:
+  etcd:
+    resource: etcds
+    name: self.spec.etcdRef.name
+expression: |
+  live.etcd != null
+message: >-
+  An operation on an Etcd that does not exist is refused. Check the name and the namespace, or create the Etcd with spec.etcd.restoreFrom. (etcd-operation-has-etcd)
+reason: FieldValueForbidden
+fieldPath: .spec.etcdRef
+layers: [webhook]
+binds: everyone

@@ -1,0 +1,14 @@
+rule: etcd-operation-has-etcd
+defaults:
+  operation: CREATE
+  new: {spec: {kind: recover-quorum, etcdRef: {name: orders}, confirm: orders}}
+  allow: [{verb: override, resource: etcds, name: orders}]
+  live: {etcd: {status: {conditions: [{type: Quorate, status: 'False'}]}}}
+  message: >-
+    An operation on an Etcd that does not exist is refused. Check the name and the namespace, or create the Etcd with spec.etcd.restoreFrom. (etcd-operation-has-etcd)
+cases:
+- name: it exists
+  expect: allow
+- name: it does not
+  live: {etcd: null}
+  expect: deny

@@ -1,0 +1,142 @@
+package guard
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"k8s.io/apimachinery/pkg/api/meta"
+	"k8s.io/utils/ptr"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+)
+
+// RecoveryPlan says on which volume an EtcdOperation begins the new cluster, or why it must not.
+type RecoveryPlan struct {
+	// Members has each of the Etcd's members with what is known of its volume.
+	Members []v1alpha1.MemberDisk `json:"members"`
+	// Founder is one of them, unless the plan is blocked.
+	Founder v1alpha1.MemberDisk `json:"founder,omitzero"`
+	// Abandoned are the silent members that the order gives up, and Silent the other silent ones.
+	Abandoned []string `json:"abandoned,omitempty"`
+	Silent    []string `json:"silent,omitempty"`
+	// Blocked is why the operation is refused, with the way out; empty if it is not.
+	Blocked string `json:"blocked,omitempty"`
+}
+
+// PlanRecovery decides by an Etcd's status, so a person's plan and the controller agree.
+func PlanRecovery(e *v1alpha1.Etcd, order v1alpha1.EtcdOperationSpec) RecoveryPlan {
+	p := RecoveryPlan{Members: disksOf(e)}
+	var kept []v1alpha1.MemberDisk
+	for _, d := range p.Members {
+		switch givenUp, silent := slices.Contains(order.Without, d.Name), d.State == v1alpha1.DiskUnknown; {
+		case givenUp && silent:
+			p.Abandoned = append(p.Abandoned, d.Name)
+		case silent:
+			p.Silent, kept = append(p.Silent, d.Name), append(kept, d)
+		case !givenUp:
+			kept = append(kept, d)
+		}
+	}
+	if p.Blocked = p.unfit(e, order); p.Blocked != "" {
+		return p
+	}
+	if len(kept) == 0 {
+		p.Blocked = "Every member is given up, and the new cluster needs the volume of one. Delete the pod and the PersistentVolumeClaim of one member yourself, and do not give that one up."
+		return p
+	}
+	best := slices.MaxFunc(kept, compareDisks)
+	if order.Kind == v1alpha1.OperationRecoverQuorum {
+		p.Blocked = p.unrecoverable(e, order, best)
+	}
+	if p.Blocked == "" {
+		p.Founder = best
+	}
+	return p
+}
+
+// compareDisks orders logs as raft does in an election. The committed index would be the wrong
+// measure, since a follower learns late what is committed.
+func compareDisks(a, b v1alpha1.MemberDisk) int {
+	rank := []v1alpha1.DiskState{v1alpha1.DiskUnknown, v1alpha1.DiskDamaged, v1alpha1.DiskEmpty, v1alpha1.DiskLog}
+	return cmp.Or(cmp.Compare(slices.Index(rank, a.State), slices.Index(rank, b.State)), cmp.Compare(a.Term, b.Term), cmp.Compare(a.Index, b.Index))
+}
+
+// disksOf returns the reported disks. While there are none, a healthy member has its log.
+func disksOf(e *v1alpha1.Etcd) (out []v1alpha1.MemberDisk) {
+	if len(e.Status.Disks) > 0 {
+		return e.Status.Disks
+	}
+	for i := range e.Status.Replicas {
+		d := v1alpha1.MemberDisk{Name: fmt.Sprintf("%s-%d", e.Name, i), State: v1alpha1.DiskUnknown}
+		if slices.ContainsFunc(e.Status.Members, func(m v1alpha1.EtcdMember) bool { return m.Name == d.Name && m.Healthy }) {
+			d.State = v1alpha1.DiskLog
+		}
+		out = append(out, d)
+	}
+	return out
+}
+
+func (p RecoveryPlan) lacks(name string) bool {
+	return !slices.ContainsFunc(p.Members, func(d v1alpha1.MemberDisk) bool { return d.Name == name })
+}
+
+// unfit returns what speaks against an operation of either kind.
+func (p RecoveryPlan) unfit(e *v1alpha1.Etcd, order v1alpha1.EtcdOperationSpec) string {
+	s := e.Status
+	switch stranger := slices.IndexFunc(order.Without, p.lacks); {
+	case !e.DeletionTimestamp.IsZero():
+		return "The Etcd is being deleted."
+	case e.Annotations[v1alpha1.AnnotationHeldByRestore] != "":
+		return "A restore of the Kubernetes cluster holds the Etcd. Release it first."
+	case s.Recovery != nil && s.Recovery.Operation != "":
+		return fmt.Sprintf("EtcdOperation %s is at work. Wait for its end, or delete it.", s.Recovery.Operation)
+	case s.ClusterID == "":
+		return "The Etcd has never formed a cluster. To begin with a snapshot, create it with spec.etcd.restoreFrom."
+	case ptr.Deref(e.Spec.Replicas, 0) == 0 || len(p.Members) == 0:
+		return "The Etcd sleeps. Wake it first."
+	case len(s.SourceEndpoints) > 0 || slices.ContainsFunc(s.Members, func(m v1alpha1.EtcdMember) bool { return m.Name != "" && p.lacks(m.Name) }):
+		return "The Etcd shares its cluster with members that the controller cannot stop, and they could go on as a second cluster. Create a new Etcd with spec.etcd.restoreFrom."
+	case stranger >= 0:
+		return fmt.Sprintf("%q is to be given up, and is no member of this Etcd.", order.Without[stranger])
+	}
+	return ""
+}
+
+func (p RecoveryPlan) unrecoverable(e *v1alpha1.Etcd, order v1alpha1.EtcdOperationSpec, best v1alpha1.MemberDisk) string {
+	const wayOut = "Bring them back; only if they are lost for good, name each with --without (spec.without)."
+	switch left, voters := VotersLeft(e, order.Without); {
+	case meta.IsStatusConditionTrue(e.Status.Conditions, v1alpha1.ConditionQuorate):
+		return "The Etcd has a quorum, and replaces lost members by itself."
+	case left >= Quorum(voters):
+		return fmt.Sprintf("The quorum can come back without a loss: %d of %d voters have their log or may have it. %s", left, voters, wayOut)
+	case len(p.Silent) > 0:
+		return fmt.Sprintf("Members that do not answer may have newer writes: %s. %s", strings.Join(p.Silent, ", "), wayOut)
+	case best.State != v1alpha1.DiskLog:
+		return "No member has a log left. Restore a snapshot instead."
+	}
+	return ""
+}
+
+// VotersLeft counts the voters of the last member list, and those of them that are neither given
+// up nor known to have lost their log. Without a list, every member counts as a voter.
+func VotersLeft(e *v1alpha1.Etcd, givenUp []string) (left, voters int) {
+	var names []string
+	for _, m := range e.Status.Members {
+		if m.Role == v1alpha1.RoleVoter {
+			names = append(names, m.Name)
+		}
+	}
+	lost := slices.Clone(givenUp)
+	for _, d := range disksOf(e) {
+		if len(e.Status.Members) == 0 {
+			names = append(names, d.Name)
+		}
+		if d.State == v1alpha1.DiskEmpty || d.State == v1alpha1.DiskDamaged {
+			lost = append(lost, d.Name)
+		}
+	}
+	voters = len(names)
+	return len(slices.DeleteFunc(names, func(name string) bool { return slices.Contains(lost, name) })), voters
+}

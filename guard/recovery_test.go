@@ -1,0 +1,65 @@
+package guard_test
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+	"testing"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard"
+)
+
+// withDisks has a voter for each letter: a digit is the index of its log.
+func withDisks(disks string) *v1alpha1.Etcd {
+	e := &v1alpha1.Etcd{Spec: v1alpha1.EtcdSpec{Replicas: new(int32(len(disks)))}, Status: v1alpha1.EtcdStatus{ClusterID: "c1"}}
+	for i, c := range disks {
+		d := v1alpha1.MemberDisk{Name: fmt.Sprint("m-", i), State: map[rune]v1alpha1.DiskState{'-': v1alpha1.DiskEmpty, 'x': v1alpha1.DiskDamaged, '?': v1alpha1.DiskUnknown}[c]}
+		if d.State == "" {
+			d.State, d.Index = v1alpha1.DiskLog, int64(c-'0')
+		}
+		e.Status.Disks = append(e.Status.Disks, d)
+		e.Status.Members = append(e.Status.Members, v1alpha1.EtcdMember{Name: d.Name, Role: v1alpha1.RoleVoter})
+	}
+	return e
+}
+
+func TestPlanRecovery(t *testing.T) {
+	for _, c := range []struct {
+		disks, without, kind string
+		change               func(*v1alpha1.EtcdStatus)
+		want                 string
+	}{
+		{disks: "-5x", want: "m-1 []"},
+		{disks: "-5-7-", want: "m-3 []"},
+		{disks: "-55", want: "can come back"},
+		{disks: "-5?", want: "can come back"},
+		{disks: "???", want: "can come back"},
+		{disks: "?5?", without: "m-0", want: "can come back"},
+		{disks: "?5?", without: "m-0 m-2", want: "m-1 [m-0 m-2]"},
+		{disks: "-57", without: "m-2", want: "m-1 []"},
+		{disks: "-5-?-", want: "may have newer writes: m-3"},
+		{disks: "-x-", want: "No member has a log"},
+		{disks: "-5-", without: "m-3", want: "no member of this Etcd"},
+		{disks: "-5-7", change: func(s *v1alpha1.EtcdStatus) { s.Members[3].Role = v1alpha1.RoleLearner }, want: "m-3 []"},
+		{disks: "-5-7", change: func(s *v1alpha1.EtcdStatus) { s.Members[0].Role = v1alpha1.RoleLearner }, want: "can come back"},
+		{disks: "-55", change: func(s *v1alpha1.EtcdStatus) { s.Members = nil }, want: "can come back"},
+		{disks: "-5-", change: func(s *v1alpha1.EtcdStatus) { s.Members[0].Name = "source-0" }, want: "shares its cluster"},
+		{disks: "-5-", change: func(s *v1alpha1.EtcdStatus) { s.Recovery = &v1alpha1.Recovery{Operation: "a"} }, want: "a is at work"},
+		{disks: "-5-", change: func(s *v1alpha1.EtcdStatus) { s.Conditions = []metav1.Condition{{Type: "Quorate", Status: "True"}} }, want: "has a quorum"},
+		{disks: "?x-", kind: "restore", want: "m-2 []"},
+		{disks: "?", kind: "restore", without: "m-0", want: "Every member is given up"},
+		{disks: "", kind: "restore", want: "sleeps"},
+	} {
+		e := withDisks(c.disks)
+		if c.change != nil {
+			c.change(&e.Status)
+		}
+		p := guard.PlanRecovery(e, v1alpha1.EtcdOperationSpec{Kind: cmp.Or(c.kind, "recover-quorum"), Without: strings.Fields(c.without)})
+		if got := cmp.Or(p.Blocked, fmt.Sprint(p.Founder.Name, " ", p.Abandoned)); !strings.Contains(got, c.want) {
+			t.Errorf("%s without %q: got %q, want %q", c.disks, c.without, got, c.want)
+		}
+	}
+}

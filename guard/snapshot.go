@@ -1,0 +1,39 @@
+package guard
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+)
+
+// Answered reports whether one of the snapshots was begun after the request. One of a clock that
+// was ahead does not count.
+func Answered(r *v1alpha1.SnapshotRequest, snapshots []v1alpha1.Snapshot, now time.Time) bool {
+	return slices.ContainsFunc(snapshots, func(s v1alpha1.Snapshot) bool {
+		return s.Time.After(r.Since.Time) && !s.Time.After(now) && s.UndoOf == r.UndoOf
+	})
+}
+
+// noticeWithin is the time that a backup has to notice a request. Until then, a failure in its
+// status may be that of an earlier attempt.
+const noticeWithin = 15 * time.Second
+
+// SnapshotFailure says why a backup has not answered a request. It returns nothing while the
+// snapshot is worth waiting for.
+func SnapshotFailure(b *v1alpha1.EtcdBackup, waited, deadline time.Duration) string {
+	ready := meta.FindStatusCondition(b.Status.Conditions, v1alpha1.ConditionReady)
+	working := meta.FindStatusCondition(b.Status.Conditions, v1alpha1.ConditionReconciling)
+	taking := working != nil && working.Reason == v1alpha1.ReasonTakingSnapshot
+	switch {
+	case waited >= noticeWithin && !taking && ready != nil && ready.Status == metav1.ConditionFalse && ready.Reason != v1alpha1.ReasonNoSnapshot:
+		return fmt.Sprintf("EtcdBackup %s says: %s", b.Name, ready.Message)
+	case waited >= deadline:
+		return fmt.Sprintf("EtcdBackup %s has proved none within %s.", b.Name, deadline)
+	}
+	return ""
+}

@@ -1,0 +1,121 @@
+package agent
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"sync"
+	"time"
+
+	"github.com/quorate/quorate/guard/rejoin"
+)
+
+// AddressVariable has the host:port at which prepare says what is on the disk while it waits.
+const AddressVariable = "QUORATE_BIND_ADDRESS"
+
+const (
+	diskPath = "/disk"
+	// diskFor is how long the answer about a disk is given again.
+	diskFor = 5 * time.Second
+)
+
+// DiskReport is what an agent finds on its member's disk.
+type DiskReport struct {
+	// Name and Token say who answers, since another pod may have the address by now.
+	Name      string           `json:"name"`
+	Token     string           `json:"token"`
+	State     rejoin.DiskState `json:"state"`
+	ClusterID rejoin.ID        `json:"clusterID,omitempty"`
+	Term      uint64           `json:"term,omitempty"`
+	Index     uint64           `json:"index,omitempty"`
+}
+
+func (a *Agent) diskHandler(ctx context.Context, running bool) http.Handler {
+	return &cachedAnswer{keep: diskFor, read: func() any {
+		c, _, err := a.load()
+		if err != nil {
+			return DiskReport{}
+		}
+		found := rejoin.ReadDisk(c.DataDir)
+		report := DiskReport{Name: a.Name, Token: c.Cluster.Token, State: found.State, ClusterID: found.ClusterID}
+		if found.State != rejoin.HasWAL {
+			return report
+		}
+		end, err := rejoin.ReadEnd(ctx, c.DataDir, found.MemberID, running)
+		switch {
+		case ctx.Err() != nil: // The agent ends, which says nothing about the disk.
+			return DiskReport{}
+		case err != nil:
+			a.Log.Info("the log cannot be read", "because", err)
+			report.State = rejoin.UnreadableWAL
+		default:
+			report.Term, report.Index = end.Term, end.Index
+		}
+		return report
+	}}
+}
+
+// ServeDisk answers AskDisk until stop is called, for the time before Serve runs.
+func (a *Agent) ServeDisk(ctx context.Context, address string) (stop func()) {
+	mux := http.NewServeMux()
+	mux.Handle("GET "+diskPath, a.diskHandler(ctx, false))
+	server := &http.Server{Addr: address, Handler: mux, ReadHeaderTimeout: headerTimeout}
+	go func() {
+		if err := server.ListenAndServe(); !errors.Is(err, http.ErrServerClosed) {
+			a.Log.Info("the controller cannot ask what is on the disk", "because", err)
+		}
+	}()
+	return func() { _ = server.Close() } // whoever asks just now asks again
+}
+
+// AskDisk asks the agent at host:port what is on its member's disk.
+func AskDisk(ctx context.Context, client *http.Client, address string) (report DiskReport, err error) {
+	err = askAgent(ctx, client, address, diskPath, &report)
+	return report, err
+}
+
+// cachedAnswer repeats an answer for a while, so that whoever asks cannot keep the disk busy. A
+// reading goes on for the next one who asks.
+type cachedAnswer struct {
+	keep time.Duration
+	read func() any
+
+	mutex  sync.Mutex
+	at     time.Time
+	answer any
+}
+
+func (c *cachedAnswer) ServeHTTP(w http.ResponseWriter, _ *http.Request) {
+	c.mutex.Lock()
+	defer c.mutex.Unlock()
+	if c.at.IsZero() || time.Since(c.at) > c.keep {
+		c.answer, c.at = c.read(), time.Now()
+	}
+	w.Header().Set("Content-Type", "application/json")
+	_ = json.NewEncoder(w).Encode(c.answer) // who asked may have gone
+}
+
+// longestAnswer is in bytes.
+const longestAnswer = 64 << 10
+
+func askAgent(ctx context.Context, client *http.Client, address, path string, answer any) error {
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+address+path, nil)
+	if err != nil {
+		return fmt.Errorf("ask the agent: %w", err)
+	}
+	response, err := client.Do(request)
+	if err != nil {
+		return fmt.Errorf("ask the agent: %w", err)
+	}
+	defer response.Body.Close()
+	if response.StatusCode != http.StatusOK {
+		return fmt.Errorf("the agent at %s answers %s: its member has not started, or it is an older one", address, response.Status)
+	}
+	if err := json.NewDecoder(io.LimitReader(response.Body, longestAnswer)).Decode(answer); err != nil {
+		return fmt.Errorf("read the agent's answer: %w", err)
+	}
+	return nil
+}

@@ -1,0 +1,85 @@
+package console
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"slices"
+
+	"k8s.io/utils/ptr"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/operate"
+)
+
+func (s *server) etcd(r *http.Request) (*page, error) {
+	ctx, cancel := context.WithTimeout(r.Context(), readTimeout)
+	defer cancel()
+	e := &v1alpha1.Etcd{}
+	if err := s.kube.Get(ctx, keyOf(r), e); err != nil {
+		return nil, err
+	}
+	var in inventory
+	if err := in.read(ctx, s.kube, e.Namespace, &in.etcdBackups, &in.etcdOperations); err != nil {
+		return nil, err
+	}
+	d := detailsOf(summarizeEtcd(e, &in), e.Status.Conditions, e.Status.Members)
+	d.Ledger, d.Facts = e.Status.RemovedMembers, []fact{{"Members asked for", fmt.Sprint(ptr.Deref(e.Spec.Replicas, 0))}}
+	for _, failed := range e.Status.LastErrors {
+		d.Conditions = append(d.Conditions, need{state: state{edgy, string(failed.Code)}, Text: failed.Description})
+	}
+	d.Unknown, d.Restores, d.Recovering = in.unknown(), in.operationsOf(e), e.Status.Recovery != nil
+	objects := []client.Object{e}
+	for _, b := range in.backupsOf(e) {
+		objects, d.Backups = append(objects, b), append(d.Backups, backupOf(b))
+	}
+	return s.clusterPage(ctx, d, objects...), nil
+}
+
+func (in *inventory) backupsOf(e *v1alpha1.Etcd) (out []v1alpha1.Backup) {
+	for i := range in.etcdBackups.Items {
+		if b := &in.etcdBackups.Items[i]; b.Spec.EtcdRef.Name == e.Name && b.Namespace == e.Namespace {
+			out = append(out, b)
+		}
+	}
+	return out
+}
+
+// operationsOf returns the newest ones. They have no page of their own, since the API stays.
+func (in *inventory) operationsOf(e *v1alpha1.Etcd) (out []need) {
+	for _, op := range in.etcdOperations.Items {
+		n := need{state: state{busy, operate.EtcdPhase(&op)}, Text: op.Status.Message, Since: op.CreationTimestamp.Time, Act: link{Text: op.Name}}
+		switch op.Status.Phase {
+		case v1alpha1.PhaseCompleted:
+			n.Tone = well
+		case v1alpha1.PhasePaused:
+			n.Tone = edgy
+		}
+		if op.Spec.EtcdRef.Name == e.Name {
+			out = append(out, n)
+		}
+	}
+	slices.SortFunc(out, func(a, b need) int { return b.Since.Compare(a.Since) })
+	return out[:min(len(out), maxRecent)]
+}
+
+// replacing shows the plan of a restore from the snapshot that the path names, or of a recovery if
+// it names none, and takes the order.
+func (s *server) replacing(r *http.Request) (*page, error) {
+	request := operate.EtcdRequest{Backup: r.PathValue("backup"), Snapshot: r.PathValue("snapshot")}
+	request.RecoverQuorum = request.Snapshot == ""
+	return change(s, func(e *v1alpha1.Etcd) (*question, error) {
+		plan, err := operate.PlanEtcd(r.Context(), s.kube, e, request)
+		if err != nil {
+			return nil, err
+		}
+		_, order := plan.Operation(now())
+		q := yesOrNo(plan.Title, order)
+		q.Confirm, q.what, q.Plan = e.Name, "Etcd", plan
+		for _, d := range plan.Members {
+			q.Volumes = append(q.Volumes, fact{d.Name, operate.DiskText(d)})
+		}
+		return q, nil
+	})(r)
+}

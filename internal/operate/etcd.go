@@ -1,0 +1,192 @@
+package operate
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"text/tabwriter"
+	"time"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard"
+	"github.com/quorate/quorate/guard/shell"
+	"github.com/quorate/quorate/internal/pause"
+	"github.com/quorate/quorate/internal/screen"
+)
+
+// EtcdRequest asks for the restore of an Etcd, or for the recovery of its quorum.
+type EtcdRequest struct {
+	RecoverQuorum bool
+	// Backup and Snapshot default to the newest snapshot that was not taken before a restore.
+	Backup, Snapshot string
+	WithoutUndo      bool
+	Without          []string
+}
+
+// EtcdPlan is what an EtcdOperation would do.
+type EtcdPlan struct {
+	Namespace string                     `json:"namespace"`
+	Title     string                     `json:"title"`
+	Order     v1alpha1.EtcdOperationSpec `json:"order"`
+	guard.RecoveryPlan
+	// Lost and Steps are sentences. A blocked plan has none.
+	Lost  []string `json:"lost,omitempty"`
+	Steps []string `json:"steps,omitempty"`
+}
+
+// PlanEtcd makes the plan from statuses alone, so it needs the right to no Secret.
+func PlanEtcd(ctx context.Context, kube client.Reader, e *v1alpha1.Etcd, r EtcdRequest) (*EtcdPlan, error) {
+	p := &EtcdPlan{
+		Namespace: e.Namespace, Title: "Restore Etcd " + e.Name,
+		Order: v1alpha1.EtcdOperationSpec{Kind: v1alpha1.OperationRestore, EtcdRef: v1alpha1.LocalRef{Name: e.Name}, Confirm: e.Name, Without: r.Without},
+	}
+	if r.RecoverQuorum {
+		p.Title, p.Order.Kind = "Recover the quorum of Etcd "+e.Name, v1alpha1.OperationRecoverQuorum
+	}
+	if p.RecoveryPlan = guard.PlanRecovery(e, p.Order); p.Blocked != "" {
+		return p, nil
+	}
+	source := "all that is in its log"
+	if r.RecoverQuorum {
+		p.Lost = []string{fmt.Sprintf("Nothing that %s has is lost. A write that had reached only the lost members is, even if etcd acknowledged it.", p.Founder.Name)}
+	} else {
+		b, s, err := chooseSnapshot(ctx, kube, e, r)
+		if err != nil {
+			return nil, err
+		}
+		source = fmt.Sprintf("%s of EtcdBackup %s. Only the identity in Secret %s opens it: without that, no snapshot of this backup can be restored", s.Name, b.Name, b.Spec.IdentityRef.Name)
+		p.restores(b, s, r.WithoutUndo)
+	}
+	if len(p.Abandoned) > 0 {
+		p.Lost = append(p.Lost, fmt.Sprintf("The volumes of %s are deleted unseen. Their nodes must be off, or they could go on as a second cluster.", strings.Join(p.Abandoned, ", ")))
+	}
+	stop := "All members stop."
+	if len(p.Silent) > 0 {
+		stop += fmt.Sprintf(" Not healthy now: %s. If such a pod does not end, the operation is called off.", strings.Join(p.Silent, ", "))
+	}
+	p.Steps = append(p.Steps, stop,
+		fmt.Sprintf("A new cluster is built on the volume of %s, from %s. If that fails, the members start again as they were.", p.Founder.Name, source),
+		p.Founder.Name+" starts under a new cluster ID and takes writes, and the others join it. Watches end as compacted, so clients list again.")
+	return p, nil
+}
+
+func (p *EtcdPlan) restores(b *v1alpha1.EtcdBackup, s v1alpha1.Snapshot, withoutUndo bool) {
+	p.Order.Restore = &v1alpha1.SnapshotChoice{BackupRef: v1alpha1.LocalRef{Name: b.Name}, Snapshot: v1alpha1.SnapshotName(s.Name), WithoutUndo: withoutUndo}
+	p.Lost = []string{fmt.Sprintf("All that was written after %s (revision %d) is lost. Users and roles are those of then.", s.Time.UTC().Format(time.RFC3339), s.Revision)}
+	if s.WithoutQuorum {
+		p.Lost = append(p.Lost, "The snapshot was taken without a quorum, so it may lack the last writes before it.")
+	}
+	if withoutUndo {
+		p.Lost = append(p.Lost, "No snapshot is taken of what is thrown away.")
+	} else {
+		p.Steps = []string{"A snapshot is taken of what is thrown away. If no member gives one, nothing is changed."}
+	}
+}
+
+func chooseSnapshot(ctx context.Context, kube client.Reader, e *v1alpha1.Etcd, r EtcdRequest) (of *v1alpha1.EtcdBackup, chosen v1alpha1.Snapshot, _ error) {
+	var all v1alpha1.EtcdBackupList
+	if err := kube.List(ctx, &all, client.InNamespace(e.Namespace)); err != nil {
+		return nil, chosen, fmt.Errorf("list the EtcdBackups: %w", err)
+	}
+	for _, b := range all.Items {
+		i := slices.IndexFunc(b.Status.Snapshots, func(s v1alpha1.Snapshot) bool { return s.Name == r.Snapshot || r.Snapshot == "" && s.UndoOf == "" })
+		if b.Spec.EtcdRef.Name == e.Name && cmp.Or(r.Backup, b.Name) == b.Name && i >= 0 && b.Status.Snapshots[i].Name > chosen.Name {
+			of, chosen = &b, b.Status.Snapshots[i]
+		}
+	}
+	if of == nil {
+		return nil, chosen, fmt.Errorf("no %s of Etcd %s lists %s; see %s", strings.TrimSpace("EtcdBackup "+r.Backup), e.Name, cmp.Or(r.Snapshot, "a snapshot"), shell.Command("quorate", "backup", "list", "-n", e.Namespace))
+	}
+	return of, chosen, nil
+}
+
+// DiskText says what a member has on its volume.
+func DiskText(d v1alpha1.MemberDisk) string {
+	switch {
+	case d.State == v1alpha1.DiskEmpty:
+		return "no data"
+	case d.State == v1alpha1.DiskDamaged:
+		return "a log that cannot be read"
+	case d.State == v1alpha1.DiskUnknown:
+		return "not known"
+	case d.Index == 0:
+		return "whole"
+	}
+	return fmt.Sprintf("a log up to term %d, index %d", d.Term, d.Index)
+}
+
+// planWidth is that of a plan's text, in characters.
+const planWidth = 80
+
+// WriteText prints the plan for a person.
+func (p *EtcdPlan) WriteText(w io.Writer) error {
+	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
+	fmt.Fprintf(t, "%s in namespace %s\n\nVolumes\n", p.Title, p.Namespace)
+	for _, d := range p.Members {
+		fmt.Fprintf(t, "  %s\t%s\n", d.Name, DiskText(d))
+	}
+	section := func(title string, sentences ...string) {
+		fmt.Fprintf(t, "\n%s\n", title)
+		for _, s := range sentences {
+			fmt.Fprintln(t, strings.Join(screen.Wrap("  - "+s, "    ", planWidth), "\n"))
+		}
+	}
+	if p.Blocked != "" {
+		section("It cannot begin", p.Blocked)
+	} else {
+		section("What is lost", p.Lost...)
+		section("What happens", p.Steps...)
+	}
+	return t.Flush()
+}
+
+// Operation returns the operation that carries the plan out, and the change that creates it.
+func (p *EtcdPlan) Operation(now time.Time) (*v1alpha1.EtcdOperation, Change) {
+	name := p.Order.EtcdRef.Name + "-" + p.Order.Kind + now.UTC().Format("-20060102-150405")
+	op := &v1alpha1.EtcdOperation{ObjectMeta: metav1.ObjectMeta{Namespace: p.Namespace, Name: name}, Spec: p.Order}
+	return op, Change{strings.Join(slices.Concat(p.Lost, p.Steps), " "), func(ctx context.Context, kube client.Client, _ bool) error {
+		if p.Blocked != "" {
+			return errors.New(p.Blocked)
+		}
+		return kube.Create(ctx, op.DeepCopy())
+	}}
+}
+
+// EtcdPhase is an operation's phase, also before it has a status.
+func EtcdPhase(op *v1alpha1.EtcdOperation) string {
+	return string(cmp.Or(op.Status.Phase, v1alpha1.PhasePending))
+}
+
+// FollowEtcd shows an operation until it ends, and keeps op up to date. It fails unless the
+// operation is completed.
+func FollowEtcd(ctx context.Context, kube client.Reader, op *v1alpha1.EtcdOperation, show func(line string)) error {
+	for answered := time.Now(); ; {
+		var seen v1alpha1.EtcdOperation
+		switch err := kube.Get(ctx, client.ObjectKeyFromObject(op), &seen); {
+		case err == nil:
+			*op, answered = seen, time.Now()
+			show(strings.TrimSpace(EtcdPhase(op)+" "+string(op.Status.Step)) + ": " + cmp.Or(op.Status.Message, "waiting for the controller"))
+		case apierrors.IsNotFound(err), time.Since(answered) > RefusedLimit:
+			return fmt.Errorf("follow operation %s: %w", op.Name, err)
+		case ctx.Err() == nil:
+			show("The operation cannot be read: " + Innermost(err).Error())
+		}
+		if op.Status.Phase == v1alpha1.PhasePaused {
+			return fmt.Errorf("the operation is paused: %s", op.Status.Message)
+		}
+		if op.Ended() {
+			return nil
+		}
+		if err := pause.For(ctx, time.Second); err != nil {
+			return fmt.Errorf("stop following operation %s, which goes on: %w", op.Name, err)
+		}
+	}
+}

@@ -1,0 +1,156 @@
+// Package seed builds the data directory of a new cluster's only member, from a snapshot or from
+// what a survivor has on its disk. It runs in a pod on that member's volume, and never changes the
+// member's own files: the agent moves the result in once the controller has recorded the new cluster.
+package seed
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"os"
+	"path/filepath"
+
+	"github.com/quorate/quorate/guard/rejoin"
+	"github.com/quorate/quorate/internal/agent"
+	"github.com/quorate/quorate/internal/disk"
+	"github.com/quorate/quorate/internal/restore"
+	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/internal/snapshot/worker"
+	"github.com/quorate/quorate/internal/store"
+)
+
+const (
+	// Role is the argument that makes quorate run a job.
+	Role = "seed-member"
+	// JobVariable has the job in JSON.
+	JobVariable = "QUORATE_SEED"
+)
+
+// Job says what to build. It has either Snapshot or Survivor.
+type Job struct {
+	worker.Founder
+	// Floor is the highest revision that the Etcd is known to have had.
+	Floor    int64     `json:"floor,omitempty"`
+	Snapshot *Snapshot `json:"snapshot,omitempty"`
+	Survivor *Survivor `json:"survivor,omitempty"`
+}
+
+// Snapshot is one in an object store. Size and Sum are those of its plaintext, from metadata
+// whose signature the controller has checked.
+type Snapshot struct {
+	store.Link
+	Size int64  `json:"size"`
+	Sum  string `json:"sum"`
+}
+
+// Survivor is what the member's disk was chosen for.
+type Survivor struct {
+	ClusterID rejoin.ID `json:"clusterID"`
+	Term      uint64    `json:"term"`
+	Index     uint64    `json:"index"`
+}
+
+// Result describes the new cluster.
+type Result struct {
+	ClusterID rejoin.ID `json:"clusterID"`
+	Revision  int64     `json:"revision"`
+}
+
+// Run builds the seed in a member's data directory, in place of any earlier one. identityFile is
+// needed for a snapshot only.
+func (j Job) Run(ctx context.Context, dataDir, identityFile string, log *slog.Logger) (_ Result, err error) {
+	seed := filepath.Join(dataDir, agent.SeedDir)
+	database, built := filepath.Join(seed, "db"), filepath.Join(seed, "built")
+	if err := errors.Join(os.RemoveAll(seed), os.MkdirAll(seed, 0o700)); err != nil {
+		return Result{}, err
+	}
+	defer func() { err = errors.Join(err, os.RemoveAll(database), os.RemoveAll(built)) }()
+	switch {
+	case j.Snapshot != nil:
+		log.Info("downloading the snapshot", "bytes", j.Snapshot.Size)
+		err = j.Snapshot.download(ctx, identityFile, database, log)
+	case j.Survivor != nil:
+		err = j.Survivor.catchUp(ctx, dataDir, database, log)
+	default:
+		err = errors.New("the job names neither a snapshot nor a survivor")
+	}
+	if err != nil {
+		return Result{}, err
+	}
+	log.Info("building the new cluster's data directory")
+	revision, err := j.Restore(database, built, j.Floor, restore.RevisionBump)
+	if err != nil {
+		return Result{}, err
+	}
+	member := filepath.Join(seed, "member")
+	if err := disk.Replace(filepath.Join(built, "member"), member); err != nil {
+		return Result{}, err
+	}
+	// The old data is given up on this answer, so the new data must survive a power failure.
+	for _, dir := range []string{filepath.Join(member, "snap"), member, dataDir, filepath.Dir(dataDir)} {
+		if err := disk.SyncFolder(dir); err != nil {
+			return Result{}, err
+		}
+	}
+	return Result{rejoin.ReadDisk(seed).ClusterID, revision}, nil
+}
+
+func (s *Snapshot) download(ctx context.Context, identityFile, to string, log *slog.Logger) error {
+	identity, err := os.ReadFile(identityFile)
+	if err != nil {
+		return err
+	}
+	key, err := snapshot.ParseKey(identity)
+	if err != nil {
+		return err
+	}
+	object, err := s.Open(ctx)
+	if err != nil {
+		return fmt.Errorf("download the snapshot: %w", err)
+	}
+	defer object.Close()
+	plain, err := snapshot.Open(object, key)
+	if err != nil {
+		return err
+	}
+	sum := sha256.New()
+	if err := save(to, io.TeeReader(io.LimitReader(plain, s.Size+1), sum), s.Size, log); err != nil {
+		return err
+	}
+	if fmt.Sprintf("sha256:%x", sum.Sum(nil)) != s.Sum {
+		return fmt.Errorf("%w: it is another one than its metadata describes", snapshot.ErrDamaged)
+	}
+	return nil
+}
+
+const (
+	// logRoom is for the two segments that etcd allocates for a new log, in bytes.
+	logRoom = 128 << 20
+	// progressEvery is the number of bytes between two lines of progress.
+	progressEvery = 256 << 20
+)
+
+// save writes a database of the given size, if there is room for the restored copy too.
+func save(path string, from io.Reader, size int64, log *slog.Logger) (err error) {
+	free, err := disk.Free(filepath.Dir(path))
+	if err != nil {
+		return err
+	}
+	if needed := uint64(2*size + logRoom); free < needed {
+		return fmt.Errorf("the volume has %d MiB free and needs %d MiB; enlarge its PersistentVolumeClaim", free>>20, needed>>20)
+	}
+	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, file.Close()) }()
+	for done := int64(progressEvery); ; done += progressEvery {
+		if n, err := io.Copy(file, io.LimitReader(from, progressEvery)); err != nil || n < progressEvery {
+			return err
+		}
+		log.Info("copying the database", "bytes", done, "of", size)
+	}
+}

@@ -1,0 +1,61 @@
+package snapshot
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	"filippo.io/age"
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
+)
+
+// ErrIdentity means that an identity or a recipient is no key of age.
+var ErrIdentity = errors.New("the key of the snapshots cannot be used")
+
+// maxIdentities bounds the keys that are tried on each snapshot.
+const maxIdentities = 16
+
+// ParseKey reads a file as age-keygen writes it. Its first identity encrypts and signs, and the
+// others open and check older snapshots. An error never quotes the file.
+func ParseKey(file []byte, recipients ...string) (*Key, error) {
+	// PowerShell redirects into UTF-16.
+	text, _, err := transform.String(unicode.BOMOverride(unicode.UTF8.NewDecoder()), string(file))
+	if err != nil {
+		return nil, fmt.Errorf("%w: it is no text", ErrIdentity)
+	}
+	var first *Key
+	next, count := &first, 0
+	for n, line := range strings.Split(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text), "\n") {
+		if line = strings.TrimSpace(line); line == "" || line[0] == '#' {
+			continue
+		}
+		identity, err := age.ParseX25519Identity(line)
+		if err != nil {
+			return nil, fmt.Errorf("%w: line %d is neither a comment nor a whole identity that begins with AGE-SECRET-KEY-1", ErrIdentity, n+1)
+		}
+		if *next, err = keyOfIdentity(identity); err != nil {
+			return nil, err
+		}
+		next, count = &(*next).earlier, count+1
+	}
+	if count == 0 || count > maxIdentities {
+		return nil, fmt.Errorf("%w: it has %d identities, and needs 1 to %d; age-keygen makes one", ErrIdentity, count, maxIdentities)
+	}
+	for i, text := range recipients {
+		recipient, err := age.ParseX25519Recipient(text)
+		if err != nil {
+			return nil, fmt.Errorf("%w: spec.recipients[%d] is mistyped", ErrIdentity, i)
+		}
+		first.others = append(first.others, recipient)
+	}
+	return first, nil
+}
+
+// Fingerprints returns those of all keys that k opens snapshots with, its own first.
+func (k *Key) Fingerprints() (all []string) {
+	for ; k != nil; k = k.earlier {
+		all = append(all, k.Fingerprint())
+	}
+	return all
+}

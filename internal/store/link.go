@@ -1,0 +1,60 @@
+package store
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/service/s3"
+
+	"github.com/quorate/quorate/internal/dial"
+)
+
+// Link lets a process without credentials read one object for a while.
+type Link struct {
+	URL string `json:"url"`
+	// CA is that of Options.
+	CA []byte `json:"ca,omitempty"`
+}
+
+// LinkTo signs a link to an object of a store that NewS3 made.
+func LinkTo(ctx context.Context, s Store, name string, valid time.Duration) (Link, error) {
+	b, ok := s.(*bucket)
+	if !ok {
+		return Link{}, fmt.Errorf("%w: %s gives no links", ErrSettings, s.Place())
+	}
+	signed, err := s3.NewPresignClient(b.api).PresignGetObject(ctx, &s3.GetObjectInput{Bucket: &b.bucket, Key: b.key(name)}, s3.WithPresignExpires(valid))
+	if err != nil {
+		return Link{}, fmt.Errorf("sign a link to %s: %w", name, b.classify(err))
+	}
+	return Link{signed.URL, b.options.CA}, nil
+}
+
+// Open reads the object once, with the deadlines of a store. No error has the link in it.
+func (l Link) Open(ctx context.Context) (io.ReadCloser, error) {
+	client, err := Options{CA: l.CA}.withDefaults().client()
+	if err != nil {
+		return nil, err
+	}
+	client.objects = true
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, l.URL, nil)
+	if err != nil {
+		return nil, fmt.Errorf("%w: the link is no URL", ErrSettings)
+	}
+	answer, err := client.Do(request)
+	if failed, ok := errors.AsType[*url.Error](err); ok {
+		err = dial.Fault(failed.Err)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrUnreachable, err)
+	}
+	if answer.StatusCode != http.StatusOK {
+		_ = answer.Body.Close() // nothing of it is needed
+		return nil, fmt.Errorf("%w: HTTP status %d", ErrRefused, answer.StatusCode)
+	}
+	return answer.Body, nil
+}

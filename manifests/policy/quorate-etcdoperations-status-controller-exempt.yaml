@@ -1,0 +1,38 @@
+# Generated from the rule files by `quorate policy generate`. Change a rule and
+# generate again; what is edited here is lost.
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: quorate-etcdoperations-status-controller-exempt
+spec:
+  failurePolicy: Fail
+  matchConditions:
+  - expression: request.userInfo.username != 'system:serviceaccount:quorate-system:quorate-controller'
+    name: not-the-controller
+  matchConstraints:
+    matchPolicy: Equivalent
+    resourceRules:
+    - apiGroups:
+      - quorate.dev
+      apiVersions:
+      - '*'
+      operations:
+      - UPDATE
+      resources:
+      - etcdoperations/status
+      scope: '*'
+  validations:
+  - expression: object.?status.?phase == oldObject.?status.?phase
+    message: 'Writing the phase is refused: an operation that has ended would run
+      again. Create a new operation, or delete one that must not run. (etcd-operation-status-is-ours)'
+    reason: Forbidden
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: quorate-etcdoperations-status-controller-exempt
+spec:
+  policyName: quorate-etcdoperations-status-controller-exempt
+  validationActions:
+  - Deny

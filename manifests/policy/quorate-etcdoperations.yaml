@@ -1,0 +1,61 @@
+# Generated from the rule files by `quorate policy generate`. Change a rule and
+# generate again; what is edited here is lost.
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: quorate-etcdoperations
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    matchPolicy: Equivalent
+    resourceRules:
+    - apiGroups:
+      - quorate.dev
+      apiVersions:
+      - '*'
+      operations:
+      - CREATE
+      - UPDATE
+      resources:
+      - etcdoperations
+      - etcdoperations/status
+      scope: '*'
+  validations:
+  - expression: |-
+      variables.spec == null || (
+      variables.spec.confirm == variables.spec.etcdRef.name
+      ) ? true : variables.spec == variables.oldSpec
+    message: 'An operation without the Etcd''s name is refused: confirm must repeat
+      spec.etcdRef.name, since writes may be lost. Set confirm to the Etcd''s name.
+      (etcd-operation-confirmed)'
+    reason: Invalid
+  - expression: |-
+      oldObject == null || (
+      object.spec == oldObject.spec
+      )
+    message: 'Changing an operation is refused: it may be running already. Delete
+      it and create a new one. (etcd-operation-immutable)'
+    reason: Forbidden
+  - expression: |-
+      variables.spec == null || (
+      (variables.spec.kind == 'restore') == has(variables.spec.restore)
+      ) ? true : variables.spec == variables.oldSpec
+    message: 'A payload of another kind, or none, is refused: spec.restore belongs
+      to kind restore and to no other. Give the operation the payload of its kind.
+      (etcd-operation-payload)'
+    reason: Invalid
+  variables:
+  - expression: object.?spec.orValue(null)
+    name: spec
+  - expression: oldObject.?spec.orValue(null)
+    name: oldSpec
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: quorate-etcdoperations
+spec:
+  policyName: quorate-etcdoperations
+  validationActions:
+  - Deny

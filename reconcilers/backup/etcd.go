@@ -1,0 +1,119 @@
+package backup
+
+import (
+	"context"
+	"fmt"
+
+	"k8s.io/apimachinery/pkg/api/equality"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/event"
+	"sigs.k8s.io/controller-runtime/pkg/reconcile"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/internal/snapshot/stored"
+	"github.com/quorate/quorate/internal/store"
+	"github.com/quorate/quorate/reconcilers/cycle"
+)
+
+// Etcds reaches the members of Etcds and the stores of their backups. The reconciler of Etcds is one.
+type Etcds interface {
+	Members(context.Context, *v1alpha1.Etcd) ([]stored.Source, error)
+	Store(context.Context, *v1alpha1.EtcdBackup) (store.Store, error)
+}
+
+// etcdSubject is the Etcd of an EtcdBackup.
+type etcdSubject struct {
+	*backupCycle
+	object *v1alpha1.EtcdBackup
+	// etcd is nil if there is none. Its snapshots are listed all the same, for restoreFrom.
+	etcd *v1alpha1.Etcd
+}
+
+func (c *etcdSubject) observe(ctx context.Context) (err error) {
+	if c.etcd, err = cycle.Get[v1alpha1.Etcd](ctx, c.Live, client.ObjectKey{Namespace: c.object.Namespace, Name: c.object.Spec.EtcdRef.Name}); err != nil {
+		return err
+	}
+	if c.store, err = c.Etcds.Store(ctx, c.object); err != nil {
+		return c.failed(err)
+	}
+	c.keys.Key, err = stored.KeyOf(ctx, c.Live, c.object)
+	return c.failedOrNil(err)
+}
+
+func (c *etcdSubject) available(context.Context) error {
+	if c.etcd == nil {
+		return c.stop(trouble{v1alpha1.ReasonClusterNotFound, fmt.Sprintf("There is no Etcd %s to back up: create it, or delete this backup.", c.object.Spec.EtcdRef.Name), true})
+	}
+	t := unavailable(c.etcd)
+	if t.reason == "" {
+		return nil
+	}
+	c.trouble = &t // The Etcd's next change starts a cycle.
+	return cycle.ErrOver
+}
+
+// unavailable returns why an Etcd gives no snapshot for now, or the zero value.
+func unavailable(e *v1alpha1.Etcd) trouble {
+	switch s := e.Status; {
+	case s.Recovery != nil && s.Recovery.Step != v1alpha1.RecoveryRejoining:
+		return trouble{reason: v1alpha1.ReasonRestoreInProgress, text: "The Etcd is being restored: no snapshot is taken and none removed before it runs again."}
+	case s.ClusterID == "" || s.Replicas == 0 || len(s.Members) == 0:
+		return trouble{reason: v1alpha1.ReasonHibernated, text: "The Etcd does not run; the next one is taken once it does."}
+	}
+	return trouble{}
+}
+
+func (c *etcdSubject) request() *v1alpha1.SnapshotRequest {
+	if r := c.etcd.Status.SnapshotRequest; r != nil && !r.Done {
+		return r
+	}
+	return nil
+}
+
+func (c *etcdSubject) announce() {
+	c.SetCondition(v1alpha1.ConditionReconciling, true, v1alpha1.ReasonTakingSnapshot, fmt.Sprintf("Taking a snapshot of Etcd %s.", c.etcd.Name))
+}
+
+func (c *etcdSubject) sources(ctx context.Context, meta *snapshot.Meta) ([]stored.Source, error) {
+	meta.EtcdUID, meta.EtcdClusterID = string(c.etcd.UID), string(c.etcd.Status.ClusterID)
+	return c.Etcds.Members(ctx, c.etcd)
+}
+
+// pinned are the snapshots that unfinished operations name, and those of an earlier Etcd of the
+// same name: one that was deleted by mistake and came back empty must not push them out.
+func (c *etcdSubject) pinned(ctx context.Context) (map[string]bool, error) {
+	var all v1alpha1.EtcdOperationList
+	if err := c.Live.List(ctx, &all, client.InNamespace(c.object.Namespace)); err != nil {
+		return nil, fmt.Errorf("list EtcdOperations: %w", err)
+	}
+	names := map[string]bool{}
+	for _, e := range c.seen.Whole {
+		names[e.Name] = e.EtcdUID != string(c.etcd.UID)
+	}
+	for _, op := range all.Items {
+		if r := op.Spec.Restore; r != nil && r.BackupRef.Name == c.object.Name && op.Status.Phase != v1alpha1.PhaseCompleted {
+			names[string(r.Snapshot)] = true
+		}
+	}
+	return names, nil
+}
+
+// concernsBackups spares the store a list for each write of an Etcd's status.
+func concernsBackups(e event.UpdateEvent) bool {
+	was, is := e.ObjectOld.(*v1alpha1.Etcd), e.ObjectNew.(*v1alpha1.Etcd)
+	return unavailable(was) != unavailable(is) || !equality.Semantic.DeepEqual(was.Status.SnapshotRequest, is.Status.SnapshotRequest)
+}
+
+func (r *Reconciler) backupsOf(ctx context.Context, etcd client.Object) (out []reconcile.Request) {
+	var all v1alpha1.EtcdBackupList
+	if err := r.Client.List(ctx, &all, client.InNamespace(etcd.GetNamespace())); err != nil {
+		r.Log.Error(err, "could not list the backups of an Etcd", "etcd", client.ObjectKeyFromObject(etcd))
+	}
+	for _, b := range all.Items {
+		if b.Spec.EtcdRef.Name == etcd.GetName() {
+			out = append(out, reconcile.Request{NamespacedName: client.ObjectKeyFromObject(&b)})
+		}
+	}
+	return out
+}
