@@ -193,11 +193,15 @@ test-oldest: control-plane-oldest ## The gate's end-to-end tests on the oldest s
 	cd test && QUORATE_TEST_KUBERNETES=$(OLDEST) $(E2E) ./cluster ./e2e/... ./parity
 
 .PHONY: test-crash
-test-crash: tools ## The crash matrix: controllers die before and after each of their calls, as an Etcd shrinks or is recovered, a Talos machine leaves and a cluster is restored
+test-crash: tools ## The crash matrix: controllers die before and after each of their calls, as an Etcd shrinks, is upgraded or recovered, a Talos machine leaves and a cluster is restored
 	@echo '== crash: the controllers die at each of their calls'
 	cd test && go test -count=1 -v -tags crash -p 1 -parallel 4 -timeout 120m -run CrashMatrix ./etcds ./machines
 	@echo '== crash: managers, pods, nodes and the store, in the middle of live restores'
 	cd test && go test -count=1 -v -tags crash -timeout 120m -run CrashMatrix ./restored
+
+.PHONY: test-upkeep
+test-upkeep: ## On real nodes: etcd from 3.5 to 3.7 and one back, defragmenting and growing volumes, with the pauses of a writer
+	cd test && QUORATE_NODES=require go test -count=1 -v -tags upgrade -timeout 40m -run Upkeep ./nodes
 
 .PHONY: test-outages
 test-outages: tools ## No recovery in 100 short outages, nor in 10 on real nodes; the right survivor out of 1,000 sets of disks
@@ -230,14 +234,15 @@ vulnerabilities: build ## The programs against Go's database of known vulnerabil
 verify: verify-generated verify-format verify-modules verify-paths verify-vet verify-lint verify-api ## Generated files, format, modules, vet, lint, and that what others import still fits
 
 .PHONY: verify-generated
+# The underscore hides the folder from the ./... of tests that run meanwhile.
 verify-generated:
-	@rm -rf bin/verify
-	@$(MAKE) generate OUT=bin/verify
-	@for path in $(GENERATED); do diff -ru "$$path" "bin/verify/$$path" || { \
+	@rm -rf bin/_verify
+	@$(MAKE) generate OUT=bin/_verify
+	@for path in $(GENERATED); do diff -ru "$$path" "bin/_verify/$$path" || { \
 		echo "verify: $$path is not what the types and rules generate: run make generate" >&2; exit 1; }; done
-	@for file in $$(cd bin/verify && find manifests -name '*.yaml'); do diff -u "$$file" "bin/verify/$$file" || { \
+	@for file in $$(cd bin/_verify && find manifests -name '*.yaml'); do diff -u "$$file" "bin/_verify/$$file" || { \
 		echo "verify: $$file is not what manifests/chart gives: run make generate" >&2; exit 1; }; done
-	@rm -rf bin/verify
+	@rm -rf bin/_verify
 
 .PHONY: verify-format
 verify-format:
@@ -271,7 +276,7 @@ verify-api:
 
 .PHONY: clean
 clean: ## Remove what was built, but for the control plane
-	rm -rf bin/quorate bin/quorate-guard bin/quorate-guard-reader bin/kubectl-quorate bin/crd-base bin/verify bin/ci bin/bench.json
+	rm -rf bin/quorate bin/quorate-guard bin/quorate-guard-reader bin/kubectl-quorate bin/crd-base bin/_verify bin/ci bin/bench.json
 
 .PHONY: help
 help: ## This list

@@ -30,8 +30,8 @@ const (
 // refusedBy is which rule refuses the way from one release to each minor; none allows it.
 func refusedBy(from guard.Release, minor int) string {
 	row := map[bool]map[int][3]string{
-		true:  {5: {"", floor, skips}, 6: {back, "", floor}},
-		false: {5: {"", "", skips}, 6: {back, "", ""}, 7: {back, back, ""}},
+		true:  {5: {"", floor, skips}, 6: {"", "", floor}},
+		false: {5: {"", "", skips}, 6: {"", "", ""}, 7: {back, "", ""}},
 	}
 	old := from.Minor == 5 && from.Patch < 26 || from.Minor == 6 && from.Patch < 11
 	return row[old][from.Minor][minor-5]
@@ -52,7 +52,7 @@ func TestEveryPairOfReleases(t *testing.T) {
 		}}}
 		for j, to := range releasesOfEtcd() {
 			want := refusedBy(from, to.Minor)
-			if err := (guard.Running{Cluster: cluster, Members: []guard.Release{from}}).Allows(to); !errors.Is(err, errs[want]) {
+			if err := (guard.Running{Cluster: cluster, Members: []guard.Release{from}}).Reaches(to); !errors.Is(err, errs[want]) {
 				t.Errorf("%s to %s: the guard says %v, want %v", from, to, err, errs[want])
 			}
 			way := waysToWrite[(i+j)%len(waysToWrite)]

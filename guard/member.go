@@ -20,6 +20,10 @@ type Member struct {
 	Version string
 	// DatabaseSize is in bytes; 0 if the member does not answer.
 	DatabaseSize int64
+	// DatabaseInUse is the part of it that defragmenting would not free.
+	DatabaseInUse int64
+	// StorageVersion is the oldest minor that starts on the member's disk; empty before 3.6.
+	StorageVersion string
 }
 
 // Label is how people are told of the member: by its name, or by its peer URLs

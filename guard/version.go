@@ -73,9 +73,8 @@ type Running struct {
 	Members []Release
 }
 
-// Allows says why the members must not be given a release; nil if they may. It is what the
-// rules version-skips-a-minor, version-goes-back and version-below-floor say of an edit,
-// said of the live cluster. What is not known forbids nothing.
+// Allows says why the members must not be given a release now; nil if they may. What is not known
+// forbids nothing.
 func (r Running) Allows(next Release) error {
 	if !r.Cluster.Known() || !next.Known() {
 		return nil
@@ -94,4 +93,18 @@ func (r Running) Allows(next Release) error {
 		}
 	}
 	return nil
+}
+
+// Downgrades reports whether a release takes etcd's own downgrade first.
+func (r Running) Downgrades(next Release) bool {
+	return next.Known() && next.Minor == r.Cluster.Minor-1
+}
+
+// Reaches is Allows with a downgrade first where that helps. It is what the rules
+// version-skips-a-minor, version-goes-back and version-below-floor say of an edit.
+func (r Running) Reaches(next Release) error {
+	if r.Downgrades(next) {
+		return nil
+	}
+	return r.Allows(next)
 }

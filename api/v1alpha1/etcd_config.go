@@ -3,7 +3,7 @@ package v1alpha1
 // EtcdConfig is how etcd is set up.
 type EtcdConfig struct {
 	// version is the etcd release without a leading v, from 3.5 to 3.7, e.g.
-	// 3.6.14. It goes up one minor at a time. When neither version nor image is
+	// 3.6.14. It moves one minor at a time. When neither version nor image is
 	// given, status.version runs: at first the one that the controller has for new
 	// clusters.
 	// +optional
@@ -37,11 +37,17 @@ type EtcdConfig struct {
 	// +optional
 	PeerTLS *PeerTLS `json:"peerTLS,omitempty"`
 	// quotaBackendBytes is the size at which etcd raises its NOSPACE alarm, in
-	// bytes; 64 MiB to 16 GiB. etcd's own default when it is left out.
+	// bytes; 64 MiB to 16 GiB. When it is left out, a quarter of the smallest
+	// volume, from 2 GiB to 8 GiB.
 	// +optional
 	// +kubebuilder:validation:Minimum=67108864
 	// +kubebuilder:validation:Maximum=17179869184
 	QuotaBackendBytes *int64 `json:"quotaBackendBytes,omitempty"`
+	// autoCompaction says how much history is kept. When it is left out,
+	// status.autoCompaction holds: one hour for a new cluster.
+	// +optional
+	AutoCompaction *AutoCompaction `json:"autoCompaction,omitempty"`
+
 	// bootstrapWithExistingCluster makes this Etcd join a cluster that exists
 	// instead of forming its own. It is set at creation. Taking members off its
 	// list later, or unsetting it, removes those source members from the shared
@@ -66,6 +72,11 @@ type ClientTLS struct {
 	// controller shows to the members.
 	// +required
 	ClientSecretRef LocalRef `json:"clientSecretRef"`
+
+	// caSecretRef names a Secret whose ca.crt is trusted in place of the one beside
+	// the certificate. It can hold two authorities while one replaces the other.
+	// +optional
+	CASecretRef LocalRef `json:"caSecretRef,omitzero"`
 }
 
 // PeerTLS is the TLS between members.
@@ -74,6 +85,11 @@ type PeerTLS struct {
 	// as server and as client towards each other.
 	// +required
 	SecretRef LocalRef `json:"secretRef"`
+
+	// caSecretRef names a Secret whose ca.crt is trusted in place of the one beside
+	// the certificate. It can hold two authorities while one replaces the other.
+	// +optional
+	CASecretRef LocalRef `json:"caSecretRef,omitzero"`
 }
 
 // BootstrapWithExistingCluster is the cluster that is joined, the source.

@@ -81,6 +81,26 @@ type EtcdStatus struct {
 	// +kubebuilder:validation:Minimum=1
 	// +kubebuilder:validation:Maximum=9
 	HibernatedReplicas *int32 `json:"hibernatedReplicas,omitempty"`
+	// space says how full the database is.
+	// +optional
+	Space EtcdSpace `json:"space,omitzero"`
+
+	// autoCompaction is what holds where spec has none: the default of the time at
+	// which this Etcd was made. If it is absent too, etcd keeps all history.
+	// +optional
+	AutoCompaction *AutoCompaction `json:"autoCompaction,omitempty"`
+
+	// downgrade is the cluster version that the controller has asked etcd to go
+	// back to; absent once all members run it.
+	// +optional
+	Downgrade Release `json:"downgrade,omitempty"`
+
+	// trusted names the certificate authorities that all running members have read,
+	// each by its common name and the beginning of its SHA-256.
+	// +optional
+	// +kubebuilder:validation:MaxLength=4096
+	Trusted string `json:"trusted,omitempty"`
+
 	// disks say what each member has on its volume; present only while there is no
 	// quorum. At most 9.
 	// +optional

@@ -23,6 +23,10 @@ import (
 // +kubebuilder:printcolumn:name="Cluster ID",type=string,priority=1,JSONPath=`.status.clusterID`,description="etcd's own cluster ID"
 // +kubebuilder:printcolumn:name="Age",type=date,JSONPath=`.metadata.creationTimestamp`
 // +kubebuilder:printcolumn:name="Reason",type=string,JSONPath=`.status.conditions[?(@.type=="Ready")].reason`,description="Why it is ready or not"
+// +kubebuilder:printcolumn:name="Size",type=string,JSONPath=`.status.space.size`,description="The largest database file"
+// +kubebuilder:printcolumn:name="Quota",type=string,JSONPath=`.status.space.quota`,description="The size at which etcd takes no more writes"
+// +kubebuilder:printcolumn:name="In Use",type=string,priority=1,JSONPath=`.status.space.inUse`,description="What defragmenting would not free"
+// +kubebuilder:printcolumn:name="Version",type=string,priority=1,JSONPath=`.status.version`,description="The release of etcd"
 type Etcd struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata,omitempty"`
@@ -66,20 +70,28 @@ type EtcdSpec struct {
 	Pod *PodSettings `json:"pod,omitempty"`
 }
 
-// StorageSpec is a member's volume. A change applies to volumes made later.
+// StorageSpec is a member's volume.
 type StorageSpec struct {
 	// size is the capacity that each member's volume asks for, e.g. 8Gi; 8Gi
-	// when it is left out.
+	// when it is left out. A larger one grows the volumes; they never shrink.
 	// +optional
 	// +kubebuilder:default="8Gi"
 	// +kubebuilder:validation:XIntOrString
 	// +kubebuilder:validation:MaxLength=32
 	Size *resource.Quantity `json:"size,omitempty"`
 	// class is the StorageClass; the cluster's default one when it is left out.
+	// A change is for volumes that are made later.
 	// +optional
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=253
 	Class *string `json:"class,omitempty"`
+	// onResize says what happens to volumes whose class cannot grow them: Keep,
+	// also when it is left out, or Replace, which gives one member after the other
+	// a new volume. Replace needs three members.
+	// +optional
+	// +kubebuilder:validation:Enum=Keep;Replace
+	OnResize string `json:"onResize,omitempty"`
+
 	// adoptClusterID makes an Etcd take over the volumes of one that was deleted, with
 	// all that is on them: its members belong to the etcd cluster of this ID and form no
 	// new one. By setting it a person vouches for the volumes. It is set at creation,

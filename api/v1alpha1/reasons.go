@@ -251,3 +251,21 @@ const (
 	// EventSnapshotSkipped means that a change goes on although its snapshot failed.
 	EventSnapshotSkipped = "SnapshotSkipped"
 )
+
+// Events of the upkeep of an Etcd.
+const (
+	// EventCompacted means that the history was dropped because the database was full.
+	EventCompacted = "Compacted"
+	// EventDefragmented means that a member's database file was made smaller.
+	EventDefragmented = "Defragmented"
+	// EventAlarmDisarmed means that etcd takes writes again after NOSPACE.
+	EventAlarmDisarmed = "AlarmDisarmed"
+	// EventUpkeepFailed means that etcd refused one of these, or did not answer.
+	EventUpkeepFailed = "UpkeepFailed"
+	// EventQuotaAhead means that the quota is reached within a day at the present rate.
+	EventQuotaAhead = "QuotaAhead"
+	// EventVolumeGrows means that a member's claim asks for more.
+	EventVolumeGrows = "VolumeGrows"
+	// EventDowngrade means that etcd's own downgrade has begun or ended.
+	EventDowngrade = "Downgrade"
+)

@@ -16,7 +16,7 @@ import (
 )
 
 // sample is how many pairs the tests of the generator look at.
-const sample = 4_000
+const sample = 8_000
 
 func TestPairIsAFunctionOfSeedAndNumber(t *testing.T) {
 	g, again := productGenerator(t), productGenerator(t)

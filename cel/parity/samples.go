@@ -94,6 +94,7 @@ var sources = []any{"src-0", "src-1", "src-2", "src-3"}
 var presence = map[string]float64{
 	"status": 0.95, "status.conditions": 0.9,
 	"spec.etcd": 0.85, "spec.etcd.bootstrapWithExistingCluster": 0.75, "spec.pod": 0.1, "spec.etcd.restoreFrom": 0.05,
+	"spec.etcd.autoCompaction": 0.05, "status.space": 0.6, "status.space.volume": 0.8,
 	"status.bootstrapWithExistingClusterMembers": 0.6, "status.scaleOperation": 0.6, "status.hibernatedReplicas": 0.7,
 	"spec.etcdRestore": 0.8, "status.etcdRestore": 0.6, "status.etcdMember": 0.7,
 }

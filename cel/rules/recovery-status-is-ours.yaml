@@ -1,5 +1,5 @@
 id: recovery-status-is-ours
-doc: What an Etcd's status says of recoveries and snapshots is written by the controller alone.
+doc: What an Etcd's status says of recoveries, snapshots and upkeep is written by the controller alone.
 resource: etcds
 subresources: [status]
 operations: [UPDATE]
@@ -8,8 +8,10 @@ expression: |
   && self.?status.?lineage == oldSelf.?status.?lineage
   && self.?status.?disks == oldSelf.?status.?disks
   && self.?status.?snapshotRequest == oldSelf.?status.?snapshotRequest
+  && self.?status.?downgrade == oldSelf.?status.?downgrade
+  && self.?status.?autoCompaction == oldSelf.?status.?autoCompaction
 message: >-
-  Writing recovery, lineage, disks or snapshotRequest is refused: the controller alone records them. Create or delete an EtcdOperation instead. (recovery-status-is-ours)
+  Writing recovery, lineage, disks, snapshotRequest, downgrade or autoCompaction is refused: the controller alone records them. Change spec, or create or delete an EtcdOperation. (recovery-status-is-ours)
 reason: FieldValueForbidden
 fieldPath: .status
 layers: [webhook, vap]

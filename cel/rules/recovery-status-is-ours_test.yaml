@@ -3,7 +3,7 @@ defaults:
   subresource: status
   old: {spec: {replicas: 3}, status: {replicas: 3}}
   message: >-
-    Writing recovery, lineage, disks or snapshotRequest is refused: the controller alone records them. Create or delete an EtcdOperation instead. (recovery-status-is-ours)
+    Writing recovery, lineage, disks, snapshotRequest, downgrade or autoCompaction is refused: the controller alone records them. Change spec, or create or delete an EtcdOperation. (recovery-status-is-ours)
 cases:
 - name: recovery forged
   patch: {status: {recovery: {token: a, step: Stopping, since: '2026-01-31T02:00:00Z', founder: {name: orders-0, state: Log}}}}
@@ -32,3 +32,9 @@ cases:
   fires: false
   patch: {status: {lineage: {revision: 1, replaced: [a1]}}}
   expect: allow
+- name: downgrade forged
+  patch: {status: {downgrade: 3.5.0}}
+  expect: deny
+- name: autoCompaction forged
+  patch: {status: {autoCompaction: {mode: Never}}}
+  expect: deny

@@ -1,20 +1,19 @@
 id: version-goes-back
-doc: etcd does not go back to an older minor once its own cluster version has risen.
+doc: etcd goes back by one minor at a time.
 resource: etcds
-# Until every member runs the new minor, the old release is the cure of an upgrade that fails. Afterwards its
-# members refuse the disk, unless etcd's own downgrade has lowered the cluster version.
+# The controller takes it one minor below the cluster version, by etcd's own downgrade.
 expression: |
   !has(oldSelf.status) || !has(oldSelf.status.clusterVersion)
   || [?self.spec.?etcd.?version.or(self.spec.?etcd.?image)].all(asked,
     asked in [?oldSelf.spec.?etcd.?version.or(oldSelf.spec.?etcd.?image)]
     || asked.findAll('^3[.][0-9]+[.][0-9]+$|:v?3[.][0-9]{1,3}').all(release,
-      int(release.split('.')[1]) >= int(oldSelf.status.clusterVersion.split('.')[1])))
+      int(release.split('.')[1]) >= int(oldSelf.status.clusterVersion.split('.')[1]) - 1))
 message: >-
-  Going back to an older minor of etcd is refused: the cluster version has risen, and an older member does not start on such a disk. Set a release of the minor in status.clusterVersion. (version-goes-back)
+  Going back by two minors of etcd is refused: its downgrade takes one at a time. Set a release of the minor before status.clusterVersion first. (version-goes-back)
 messageExpression: |
-  'Going back to etcd %s is refused: every member has run %s, and an older one does not start on such a disk. Set %s.0 or a later %s. (version-goes-back)'.format([
+  'Going back to etcd %s is refused: every member has run %s, and etcd goes back one minor at a time. Set a release of 3.%d first. (version-goes-back)'.format([
     [?self.spec.?etcd.?version.or(self.spec.?etcd.?image)].map(asked, asked.find('^3[.][0-9.]+$|:v?3[.][0-9]+([.][0-9]+)?').find('3.*'))[0],
-    oldSelf.status.clusterVersion.find('^3[.][0-9]+'), oldSelf.status.clusterVersion.find('^3[.][0-9]+'), oldSelf.status.clusterVersion.find('^3[.][0-9]+')])
+    oldSelf.status.clusterVersion.find('^3[.][0-9]+'), int(oldSelf.status.clusterVersion.split('.')[1]) - 1])
 reason: FieldValueForbidden
 fieldPath: .spec.etcd
 layers: [crd, webhook, vap]

@@ -3,29 +3,25 @@ defaults:
   old:
     spec: {replicas: 3, etcd: {version: 3.7.3}}
     status: {clusterVersion: 3.7.0}
-  message: 'Going back to etcd 3.6.16 is refused: every member has run 3.7, and an older one does not start on such a disk. Set 3.7.0 or a later 3.7. (version-goes-back)'
+  message: 'Going back to etcd 3.5.35 is refused: every member has run 3.7, and etcd goes back one minor at a time. Set a release of 3.6 first. (version-goes-back)'
 cases:
-- name: a minor back
-  patch: {spec: {etcd: {version: 3.6.16}}}
-  expect: deny
 - name: two minors back
   patch: {spec: {etcd: {version: 3.5.35}}}
   expect: deny
-  message: 'Going back to etcd 3.5.35 is refused: every member has run 3.7, and an older one does not start on such a disk. Set 3.7.0 or a later 3.7. (version-goes-back)'
-- name: a minor back by an image
-  patch: {spec: {etcd: {version: null, image: 'registry.example.com:5000/etcd:v3.6.16'}}}
+- name: two minors back by an image
+  patch: {spec: {etcd: {version: null, image: 'registry.example.com:5000/etcd:v3.5.35'}}}
   expect: deny
-- name: a minor back by another image
+- name: two minors back by another image
   old: {spec: {etcd: {version: null, image: 'registry.example.com/etcd:v3.7.3'}}}
-  patch: {spec: {etcd: {image: 'registry.example.com/etcd:3.6.16-0'}}}
+  patch: {spec: {etcd: {image: 'registry.example.com/etcd:3.5.35-0'}}}
   expect: deny
-- name: a minor back where there was no spec.etcd
+- name: two minors back where there was no spec.etcd
   old: {spec: {etcd: null}}
-  patch: {spec: {etcd: {version: 3.6.16}}}
+  patch: {spec: {etcd: {version: 3.5.35}}}
   expect: deny
-- name: the old release is the cure until the cluster version has risen
+- name: one minor back
   old: {status: {clusterVersion: 3.6.0}}
-  patch: {spec: {etcd: {version: 3.6.16}}}
+  patch: {spec: {etcd: {version: 3.5.35}}}
   expect: allow
 - name: a patch back
   patch: {spec: {etcd: {version: 3.7.2}}}
@@ -37,30 +33,30 @@ cases:
   patch: {spec: {etcd: {version: null, image: 'registry.example.com/etcd@sha256:5b1d1c2e'}}}
   expect: allow
 - name: what is stored stays editable
-  old: {spec: {etcd: {version: 3.6.16}}}
+  old: {spec: {etcd: {version: 3.5.35}}}
   patch: {spec: {replicas: 5}}
   expect: allow
 - name: a stored image stays editable
-  old: {spec: {etcd: {version: null, image: 'registry.example.com/etcd:v3.6.16'}}}
+  old: {spec: {etcd: {version: null, image: 'registry.example.com/etcd:v3.5.35'}}}
   patch: {spec: {replicas: 5}}
   expect: allow
 - name: no cluster version is known yet
   old: {status: {clusterVersion: null}}
-  patch: {spec: {etcd: {version: 3.6.16}}}
+  patch: {spec: {etcd: {version: 3.5.35}}}
   expect: allow
 - name: nothing has run yet
   old: {status: null}
-  patch: {spec: {etcd: {version: 3.6.16}}}
+  patch: {spec: {etcd: {version: 3.5.35}}}
   expect: allow
 - name: a status sent along helps nobody
   raw: true
-  patch: {spec: {etcd: {version: 3.6.16}}, status: {clusterVersion: 3.6.0}}
+  patch: {spec: {etcd: {version: 3.5.35}}, status: {clusterVersion: 3.6.0}}
   expect: deny
 - name: an emptied status sent along helps nobody
   raw: true
-  patch: {spec: {etcd: {version: 3.6.16}}, status: null}
+  patch: {spec: {etcd: {version: 3.5.35}}, status: null}
   expect: deny
 - name: a cluster version taken away along with it helps nobody
   raw: true
-  patch: {spec: {etcd: {version: 3.6.16}}, status: {clusterVersion: null}}
+  patch: {spec: {etcd: {version: 3.5.35}}, status: {clusterVersion: null}}
   expect: deny

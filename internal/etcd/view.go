@@ -81,6 +81,7 @@ func (c *Client) examine(ctx context.Context, v *View, listed []*etcdserverpb.Me
 			members[i].Healthy, complaints[i] = health(status, err, corrupt)
 			if err == nil {
 				members[i].Version, members[i].DatabaseSize = status.Version, max(0, status.DbSize)
+				members[i].DatabaseInUse, members[i].StorageVersion = max(0, status.DbSizeInUse), status.StorageVersion
 			}
 			if members[i].Leader = err == nil && status.Leader == m.ID; members[i].Leader && c.options.ClusterVersion {
 				version.Store(c.clusterVersion(ctx, m.ClientURLs))

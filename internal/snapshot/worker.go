@@ -85,6 +85,21 @@ func (w *Worker) Keys(ctx context.Context, path, prefix string) iter.Seq2[string
 	}
 }
 
+// Usage is what the keys under one prefix take, with their values.
+type Usage struct {
+	Prefix string `json:"prefix"`
+	Keys   int64  `json:"keys"`
+	Bytes  int64  `json:"bytes"`
+}
+
+// Largest returns the three prefixes that take the most, the largest first.
+func (w *Worker) Largest(ctx context.Context, path string) (largest []Usage, _ error) {
+	if err := w.ask(ctx, Job{Do: JobUsage, Path: path}, &largest); err != nil {
+		return nil, fmt.Errorf("sum up the keys of the snapshot: %w", err)
+	}
+	return largest, nil
+}
+
 // ask has one piece of work done whose result is into.
 func (w *Worker) ask(ctx context.Context, job Job, into any) error {
 	var result []byte
@@ -164,6 +179,7 @@ const (
 	JobInspect = "inspect"
 	JobReseal  = "reseal"
 	JobKeys    = "keys"
+	JobUsage   = "usage"
 )
 
 // Job is what the parent writes to the child: one line of JSON. After it the child's

@@ -56,8 +56,12 @@ metrics:
   service: false
   # A ServiceMonitor, for the Prometheus operator, with the Service.
   serviceMonitor: false
-  # Labels by which a Prometheus finds its ServiceMonitors.
+  # Labels by which a Prometheus finds its ServiceMonitors and rules.
   serviceMonitorLabels: {}
+  # A PrometheusRule with files/alerts.yaml.
+  alerts: false
+  # A ConfigMap with files/dashboard.json, for Grafana's sidecar.
+  dashboard: false
 
 networkPolicy:
   # Off, as some networks (Cilium's among them) take no range of addresses for the API server

@@ -62,6 +62,24 @@ spec:
       jsonPath: .status.conditions[?(@.type=="Ready")].reason
       name: Reason
       type: string
+    - description: The largest database file
+      jsonPath: .status.space.size
+      name: Size
+      type: string
+    - description: The size at which etcd takes no more writes
+      jsonPath: .status.space.quota
+      name: Quota
+      type: string
+    - description: What defragmenting would not free
+      jsonPath: .status.space.inUse
+      name: In Use
+      priority: 1
+      type: string
+    - description: The release of etcd
+      jsonPath: .status.version
+      name: Version
+      priority: 1
+      type: string
     name: v1alpha1
     schema:
       openAPIV3Schema:
@@ -94,6 +112,39 @@ spec:
                 description: etcd is how etcd itself is set up. Everything in it has
                   a default.
                 properties:
+                  autoCompaction:
+                    description: |-
+                      autoCompaction says how much history is kept. When it is left out,
+                      status.autoCompaction holds: one hour for a new cluster.
+                    properties:
+                      mode:
+                        description: |-
+                          mode is Periodic, Revision or Never. With Never the controller does not
+                          compact either when the database is full.
+                        enum:
+                        - Periodic
+                        - Revision
+                        - Never
+                        type: string
+                      retention:
+                        description: |-
+                          retention is a time with its unit for Periodic, such as 30m or 1h, and a
+                          number of revisions for Revision, such as "10000". Never has none.
+                        maxLength: 16
+                        type: string
+                    required:
+                    - mode
+                    type: object
+                    x-kubernetes-validations:
+                    - fieldPath: .retention
+                      message: 'This retention is refused: etcd would read it as something
+                        else. Give Periodic a time such as 30m or 1h, Revision a number,
+                        and Never none. (compaction-retention)'
+                      reason: FieldValueInvalid
+                      rule: |-
+                        !has(self.retention) ? self.mode == 'Never'
+                        : self.mode == 'Periodic' && self.retention.matches('^[1-9][0-9]{0,5}[smh]$')
+                          || self.mode == 'Revision' && self.retention.matches('^[1-9][0-9]*$')
                   bootstrapWithExistingCluster:
                     description: |-
                       bootstrapWithExistingCluster makes this Etcd join a cluster that exists
@@ -177,6 +228,20 @@ spec:
                     description: clientTLS secures the client port. Plain HTTP when
                       it is left out.
                     properties:
+                      caSecretRef:
+                        description: |-
+                          caSecretRef names a Secret whose ca.crt is trusted in place of the one beside
+                          the certificate. It can hold two authorities while one replaces the other.
+                        properties:
+                          name:
+                            description: name is the object's metadata.name.
+                            maxLength: 253
+                            minLength: 1
+                            pattern: ^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$
+                            type: string
+                        required:
+                        - name
+                        type: object
                       clientSecretRef:
                         description: |-
                           clientSecretRef names a Secret with tls.crt, tls.key and ca.crt that the
@@ -230,6 +295,20 @@ spec:
                       peerTLS secures the traffic between members. Plain HTTP when it is left out.
                       It stays on or off once the cluster has formed; its Secret may change.
                     properties:
+                      caSecretRef:
+                        description: |-
+                          caSecretRef names a Secret whose ca.crt is trusted in place of the one beside
+                          the certificate. It can hold two authorities while one replaces the other.
+                        properties:
+                          name:
+                            description: name is the object's metadata.name.
+                            maxLength: 253
+                            minLength: 1
+                            pattern: ^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$
+                            type: string
+                        required:
+                        - name
+                        type: object
                       secretRef:
                         description: |-
                           secretRef names a Secret with tls.crt, tls.key and ca.crt that members use
@@ -250,7 +329,8 @@ spec:
                   quotaBackendBytes:
                     description: |-
                       quotaBackendBytes is the size at which etcd raises its NOSPACE alarm, in
-                      bytes; 64 MiB to 16 GiB. etcd's own default when it is left out.
+                      bytes; 64 MiB to 16 GiB. When it is left out, a quarter of the smallest
+                      volume, from 2 GiB to 8 GiB.
                     format: int64
                     maximum: 17179869184
                     minimum: 67108864
@@ -342,7 +422,7 @@ spec:
                   version:
                     description: |-
                       version is the etcd release without a leading v, from 3.5 to 3.7, e.g.
-                      3.6.14. It goes up one minor at a time. When neither version nor image is
+                      3.6.14. It moves one minor at a time. When neither version nor image is
                       given, status.version runs: at first the one that the controller has for new
                       clusters.
                     maxLength: 16
@@ -601,10 +681,20 @@ spec:
                     pattern: ^[1-9a-f][0-9a-f]*$
                     type: string
                   class:
-                    description: class is the StorageClass; the cluster's default
-                      one when it is left out.
+                    description: |-
+                      class is the StorageClass; the cluster's default one when it is left out.
+                      A change is for volumes that are made later.
                     maxLength: 253
                     minLength: 1
+                    type: string
+                  onResize:
+                    description: |-
+                      onResize says what happens to volumes whose class cannot grow them: Keep,
+                      also when it is left out, or Replace, which gives one member after the other
+                      a new volume. Replace needs three members.
+                    enum:
+                    - Keep
+                    - Replace
                     type: string
                   size:
                     anyOf:
@@ -613,7 +703,7 @@ spec:
                     default: 8Gi
                     description: |-
                       size is the capacity that each member's volume asks for, e.g. 8Gi; 8Gi
-                      when it is left out.
+                      when it is left out. A larger one grows the volumes; they never shrink.
                     maxLength: 32
                     pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
                     x-kubernetes-int-or-string: true
@@ -641,6 +731,29 @@ spec:
           status:
             description: status is what is so; the controller writes it, nobody else.
             properties:
+              autoCompaction:
+                description: |-
+                  autoCompaction is what holds where spec has none: the default of the time at
+                  which this Etcd was made. If it is absent too, etcd keeps all history.
+                properties:
+                  mode:
+                    description: |-
+                      mode is Periodic, Revision or Never. With Never the controller does not
+                      compact either when the database is full.
+                    enum:
+                    - Periodic
+                    - Revision
+                    - Never
+                    type: string
+                  retention:
+                    description: |-
+                      retention is a time with its unit for Periodic, such as 30m or 1h, and a
+                      number of revisions for Revision, such as "10000". Never has none.
+                    maxLength: 16
+                    type: string
+                required:
+                - mode
+                type: object
               bootstrapWithExistingClusterMembers:
                 description: |-
                   bootstrapWithExistingClusterMembers are the source members that were
@@ -797,6 +910,13 @@ spec:
                 maxItems: 9
                 type: array
                 x-kubernetes-list-type: atomic
+              downgrade:
+                description: |-
+                  downgrade is the cluster version that the controller has asked etcd to go
+                  back to; absent once all members run it.
+                maxLength: 16
+                pattern: ^[0-9]+\.[0-9]+\.[0-9]+$
+                type: string
               hibernatedReplicas:
                 description: |-
                   hibernatedReplicas is the last size above 0. A hibernated cluster wakes at
@@ -1204,6 +1324,50 @@ spec:
                 maxItems: 10
                 type: array
                 x-kubernetes-list-type: atomic
+              space:
+                description: space says how full the database is.
+                properties:
+                  inUse:
+                    anyOf:
+                    - type: integer
+                    - type: string
+                    description: inUse is the part of that file which defragmenting
+                      would not free.
+                    maxLength: 32
+                    pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
+                    x-kubernetes-int-or-string: true
+                  quota:
+                    anyOf:
+                    - type: integer
+                    - type: string
+                    description: quota is the size at which etcd takes no more writes.
+                    maxLength: 32
+                    pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
+                    x-kubernetes-int-or-string: true
+                  size:
+                    anyOf:
+                    - type: integer
+                    - type: string
+                    description: size is that of the largest member's database file,
+                      which the quota counts.
+                    maxLength: 32
+                    pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
+                    x-kubernetes-int-or-string: true
+                  volume:
+                    anyOf:
+                    - type: integer
+                    - type: string
+                    description: volume is the capacity of the smallest member's volume.
+                    maxLength: 32
+                    pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
+                    x-kubernetes-int-or-string: true
+                type: object
+              trusted:
+                description: |-
+                  trusted names the certificate authorities that all running members have read,
+                  each by its common name and the beginning of its SHA-256.
+                maxLength: 4096
+                type: string
               version:
                 description: |-
                   version is the release of etcd that runs where spec names none: the one that
@@ -1426,6 +1590,14 @@ spec:
                 oldSelf.spec.etcd.bootstrapWithExistingCluster.members.exists(m, m.name == j.name)
                 && !(has(self.spec.etcd) && has(self.spec.etcd.bootstrapWithExistingCluster)
                   && self.spec.etcd.bootstrapWithExistingCluster.members.exists(m, m.name == j.name))))
+        - fieldPath: .spec.storage.size
+          message: 'A smaller storage.size is refused: volumes do not shrink, and
+            the database may not fit on a new one. Keep the size, or begin a smaller
+            Etcd with a snapshot. (storage-not-smaller)'
+          reason: FieldValueForbidden
+          rule: |-
+            [?self.spec.?storage.?size].all(size, [?oldSelf.?status.?space.?volume].all(volume, [?oldSelf.spec.?storage.?size].all(before,
+              !quantity(string(size)).isLessThan(quantity(string(volume))) || !quantity(string(size)).isLessThan(quantity(string(before))))))
         - fieldPath: .spec.etcd
           message: 'This minor of etcd is refused: every member must have run 3.5.26
             or a later 3.5 before 3.6, and 3.6.11 or a later 3.6 before 3.7. Set that
@@ -1445,20 +1617,20 @@ spec:
                 && (asked.matches('^3[.]6[.]|:v?3[.]6') && m.version.matches('^3[.]5[.](1?[0-9]|2[0-5])$')
                   || asked.matches('^3[.]7[.]|:v?3[.]7') && m.version.matches('^3[.]6[.]([0-9]|10)$'))))
         - fieldPath: .spec.etcd
-          message: 'Going back to an older minor of etcd is refused: the cluster version
-            has risen, and an older member does not start on such a disk. Set a release
-            of the minor in status.clusterVersion. (version-goes-back)'
+          message: 'Going back by two minors of etcd is refused: its downgrade takes
+            one at a time. Set a release of the minor before status.clusterVersion
+            first. (version-goes-back)'
           messageExpression: |-
-            'Going back to etcd %s is refused: every member has run %s, and an older one does not start on such a disk. Set %s.0 or a later %s. (version-goes-back)'.format([
+            'Going back to etcd %s is refused: every member has run %s, and etcd goes back one minor at a time. Set a release of 3.%d first. (version-goes-back)'.format([
               [?self.spec.?etcd.?version.or(self.spec.?etcd.?image)].map(asked, asked.find('^3[.][0-9.]+$|:v?3[.][0-9]+([.][0-9]+)?').find('3.*'))[0],
-              oldSelf.status.clusterVersion.find('^3[.][0-9]+'), oldSelf.status.clusterVersion.find('^3[.][0-9]+'), oldSelf.status.clusterVersion.find('^3[.][0-9]+')])
+              oldSelf.status.clusterVersion.find('^3[.][0-9]+'), int(oldSelf.status.clusterVersion.split('.')[1]) - 1])
           reason: FieldValueForbidden
           rule: |-
             !has(oldSelf.status) || !has(oldSelf.status.clusterVersion)
             || [?self.spec.?etcd.?version.or(self.spec.?etcd.?image)].all(asked,
               asked in [?oldSelf.spec.?etcd.?version.or(oldSelf.spec.?etcd.?image)]
               || asked.findAll('^3[.][0-9]+[.][0-9]+$|:v?3[.][0-9]{1,3}').all(release,
-                int(release.split('.')[1]) >= int(oldSelf.status.clusterVersion.split('.')[1])))
+                int(release.split('.')[1]) >= int(oldSelf.status.clusterVersion.split('.')[1]) - 1))
         - fieldPath: .spec.etcd
           message: 'This version is refused: spec.etcd.image wins over it and has
             another release in it. Set version to that one, or leave it out. (version-matches-image)'

@@ -28,8 +28,11 @@ spec:
       && object.?status.?lineage == oldObject.?status.?lineage
       && object.?status.?disks == oldObject.?status.?disks
       && object.?status.?snapshotRequest == oldObject.?status.?snapshotRequest
-    message: 'Writing recovery, lineage, disks or snapshotRequest is refused: the
-      controller alone records them. Create or delete an EtcdOperation instead. (recovery-status-is-ours)'
+      && object.?status.?downgrade == oldObject.?status.?downgrade
+      && object.?status.?autoCompaction == oldObject.?status.?autoCompaction
+    message: 'Writing recovery, lineage, disks, snapshotRequest, downgrade or autoCompaction
+      is refused: the controller alone records them. Change spec, or create or delete
+      an EtcdOperation. (recovery-status-is-ours)'
     reason: Forbidden
   - expression: |-
       object.?status.?conditions.orValue([]).filter(c, c.type in ['ScaleOperationInProgress', 'BootstrappedWithExistingCluster', 'Stalled'])

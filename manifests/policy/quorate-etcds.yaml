@@ -144,6 +144,15 @@ spec:
         ? '; a join that is Stalled ends with fewer replicas above 0, or with the deletion of this Etcd' : ''])
     reason: Forbidden
   - expression: |-
+      variables.specEtcdAutoCompaction == null || (
+      !has(variables.specEtcdAutoCompaction.retention) ? variables.specEtcdAutoCompaction.mode == 'Never'
+      : variables.specEtcdAutoCompaction.mode == 'Periodic' && variables.specEtcdAutoCompaction.retention.matches('^[1-9][0-9]{0,5}[smh]$')
+        || variables.specEtcdAutoCompaction.mode == 'Revision' && variables.specEtcdAutoCompaction.retention.matches('^[1-9][0-9]*$')
+      ) ? true : variables.specEtcdAutoCompaction == variables.oldSpecEtcdAutoCompaction
+    message: 'This retention is refused: etcd would read it as something else. Give
+      Periodic a time such as 30m or 1h, Revision a number, and Never none. (compaction-retention)'
+    reason: Invalid
+  - expression: |-
       request.operation != 'CREATE' || request.?subResource.orValue('') != '' || (
       [?object.metadata.?name].filter(name, !name.matches('^[a-z][-a-z0-9]{0,50}[a-z0-9]$|^[a-z]$')).size() == 0
       )
@@ -278,6 +287,15 @@ spec:
     reason: Forbidden
   - expression: |-
       oldObject == null || (
+      [?object.spec.?storage.?size].all(size, [?oldObject.?status.?space.?volume].all(volume, [?oldObject.spec.?storage.?size].all(before,
+        !quantity(string(size)).isLessThan(quantity(string(volume))) || !quantity(string(size)).isLessThan(quantity(string(before))))))
+      )
+    message: 'A smaller storage.size is refused: volumes do not shrink, and the database
+      may not fit on a new one. Keep the size, or begin a smaller Etcd with a snapshot.
+      (storage-not-smaller)'
+    reason: Forbidden
+  - expression: |-
+      oldObject == null || (
       !has(oldObject.status) || !has(oldObject.status.members)
       || [?object.spec.?etcd.?version.or(object.spec.?etcd.?image)].all(asked,
         asked in [?oldObject.spec.?etcd.?version.or(oldObject.spec.?etcd.?image)]
@@ -301,15 +319,14 @@ spec:
       || [?object.spec.?etcd.?version.or(object.spec.?etcd.?image)].all(asked,
         asked in [?oldObject.spec.?etcd.?version.or(oldObject.spec.?etcd.?image)]
         || asked.findAll('^3[.][0-9]+[.][0-9]+$|:v?3[.][0-9]{1,3}').all(release,
-          int(release.split('.')[1]) >= int(oldObject.status.clusterVersion.split('.')[1])))
+          int(release.split('.')[1]) >= int(oldObject.status.clusterVersion.split('.')[1]) - 1))
       )
-    message: 'Going back to an older minor of etcd is refused: the cluster version
-      has risen, and an older member does not start on such a disk. Set a release
-      of the minor in status.clusterVersion. (version-goes-back)'
+    message: 'Going back by two minors of etcd is refused: its downgrade takes one
+      at a time. Set a release of the minor before status.clusterVersion first. (version-goes-back)'
     messageExpression: |-
-      'Going back to etcd %s is refused: every member has run %s, and an older one does not start on such a disk. Set %s.0 or a later %s. (version-goes-back)'.format([
+      'Going back to etcd %s is refused: every member has run %s, and etcd goes back one minor at a time. Set a release of 3.%d first. (version-goes-back)'.format([
         [?object.spec.?etcd.?version.or(object.spec.?etcd.?image)].map(asked, asked.find('^3[.][0-9.]+$|:v?3[.][0-9]+([.][0-9]+)?').find('3.*'))[0],
-        oldObject.status.clusterVersion.find('^3[.][0-9]+'), oldObject.status.clusterVersion.find('^3[.][0-9]+'), oldObject.status.clusterVersion.find('^3[.][0-9]+')])
+        oldObject.status.clusterVersion.find('^3[.][0-9]+'), int(oldObject.status.clusterVersion.split('.')[1]) - 1])
     reason: Forbidden
   - expression: |-
       oldObject == null || (
@@ -370,6 +387,10 @@ spec:
     name: specEtcdBootstrapWithExistingCluster
   - expression: oldObject.?spec.?etcd.?bootstrapWithExistingCluster.orValue(null)
     name: oldSpecEtcdBootstrapWithExistingCluster
+  - expression: object.?spec.?etcd.?autoCompaction.orValue(null)
+    name: specEtcdAutoCompaction
+  - expression: oldObject.?spec.?etcd.?autoCompaction.orValue(null)
+    name: oldSpecEtcdAutoCompaction
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/quorate/quorate/api/v1alpha1"
@@ -21,6 +22,7 @@ type kindMetrics struct {
 	lasted    *prometheus.GaugeVec
 	attempts  *prometheus.CounterVec
 	unproved  *prometheus.GaugeVec
+	failing   *prometheus.GaugeVec
 	markers   *prometheus.GaugeVec
 	vanished  *prometheus.CounterVec
 }
@@ -59,12 +61,13 @@ func newKindMetrics(registry prometheus.Registerer, kind string) (*kindMetrics, 
 			Name: "quorate_" + kind + "_attempts_total", Help: "Attempts to take a snapshot by result: proved, failed.",
 		}, append(of[:2:2], "result")),
 		unproved: gauge("unproved_snapshots", "Snapshots in the store for which nobody vouches: not signed, or changed."),
+		failing:  gauge("failing", "1 while something keeps snapshots from being taken or removed, else 0."),
 		markers:  gauge("unproved_markers", "1 while the store has a restore's marker that is not obeyed, else 0."),
 		vanished: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "quorate_" + kind + "_vanished_snapshots_total", Help: "Snapshots that were gone from the store and that the controller did not remove.",
 		}, of),
 	}
-	for _, collector := range []prometheus.Collector{m.snapshots, m.newest, m.size, m.lasted, m.attempts, m.unproved, m.markers, m.vanished} {
+	for _, collector := range []prometheus.Collector{m.snapshots, m.newest, m.size, m.lasted, m.attempts, m.unproved, m.markers, m.failing, m.vanished} {
 		if err := registry.Register(collector); err != nil {
 			return nil, fmt.Errorf("register the metrics of backups: %w", err)
 		}
@@ -107,6 +110,17 @@ func (m *Metrics) lost(b v1alpha1.Backup, snapshots int) {
 	}
 }
 
+// judged takes the condition Ready.
+func (m *Metrics) judged(b v1alpha1.Backup, ready *metav1.Condition) {
+	failing := 0.0
+	if ready.Status != metav1.ConditionTrue && ready.Reason != v1alpha1.ReasonNoSnapshot {
+		failing = 1
+	}
+	if m != nil {
+		m.of(b).failing.WithLabelValues(b.GetNamespace(), b.GetName()).Set(failing)
+	}
+}
+
 // took counts an attempt.
 func (m *Metrics) took(b v1alpha1.Backup, d time.Duration, err error) {
 	if m == nil {
@@ -126,7 +140,7 @@ func (m *Metrics) forget(b v1alpha1.Backup, name types.NamespacedName) {
 		return
 	}
 	k, of := m.of(b), prometheus.Labels{"namespace": name.Namespace, kindOf(b): name.Name}
-	for _, g := range []*prometheus.GaugeVec{k.snapshots, k.newest, k.size, k.lasted, k.unproved, k.markers} {
+	for _, g := range []*prometheus.GaugeVec{k.snapshots, k.newest, k.size, k.lasted, k.unproved, k.markers, k.failing} {
 		g.DeletePartialMatch(of)
 	}
 	k.attempts.DeletePartialMatch(of)

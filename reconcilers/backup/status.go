@@ -28,6 +28,7 @@ func (c *backupCycle) status(ctx context.Context) error {
 	was := meta.FindStatusCondition(s.Conditions, v1alpha1.ConditionReady).DeepCopy()
 	altered := slices.Clone(s.Conditions)
 	c.verdict()
+	c.Metrics.judged(c.backup, c.Condition(v1alpha1.ConditionReady))
 	c.abnormal()
 	c.altered()
 	c.AgainWithin(usual)

@@ -68,6 +68,7 @@ func (r *Reconciler) forget(owner types.NamespacedName) {
 		}
 	}
 	r.trials.end(owner)
+	r.upkeeps.Delete(owner)
 	r.Metrics.forget(owner)
 }
 

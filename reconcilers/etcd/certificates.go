@@ -27,12 +27,12 @@ func (c *etcdCycle) certified(ctx context.Context) {
 		clients, peers = append(clients, hostOf(c.names.clientURL(p.Name))), append(peers, hostOf(c.names.peerURL(p.Name)))
 	}
 	if s.ClientTLS != nil {
-		c.certificate(ctx, "spec.etcd.clientTLS.serverSecretRef", s.ClientTLS.ServerSecretRef, func(cert *x509.Certificate) []string {
+		c.certificate(ctx, "spec.etcd.clientTLS.serverSecretRef", pairOf(s.ClientTLS.ServerSecretRef, s.ClientTLS.CASecretRef), func(cert *x509.Certificate) []string {
 			return lacksServed(cert, append(clients, hostOf(c.names.serviceURL())))
 		}, x509.ExtKeyUsageServerAuth)
 	}
 	if s.PeerTLS != nil {
-		c.certificate(ctx, "spec.etcd.peerTLS.secretRef", s.PeerTLS.SecretRef, func(cert *x509.Certificate) []string {
+		c.certificate(ctx, "spec.etcd.peerTLS.secretRef", pairOf(s.PeerTLS.SecretRef, s.PeerTLS.CASecretRef), func(cert *x509.Certificate) []string {
 			if len(peers) == 1 && c.joining() == nil {
 				return nil // it has no peers
 			}
@@ -51,7 +51,7 @@ func hostOf(text string) string {
 
 // certificate says what is wrong with the one in a Secret. A Secret that cannot be used at
 // all was told before.
-func (c *etcdCycle) certificate(ctx context.Context, field string, ref v1alpha1.LocalRef, lacks func(*x509.Certificate) []string, uses ...x509.ExtKeyUsage) {
+func (c *etcdCycle) certificate(ctx context.Context, field string, ref secretPair, lacks func(*x509.Certificate) []string, uses ...x509.ExtKeyUsage) {
 	config, err := c.secret(ctx, field, ref)
 	if err != nil {
 		return
@@ -70,7 +70,7 @@ func (c *etcdCycle) certificate(ctx context.Context, field string, ref v1alpha1.
 		wrong = "etcd rejects the certificate: " + oneLine(err)
 	}
 	if wrong != "" {
-		c.fail(v1alpha1.ErrReadTLS, fmt.Sprintf("%s: Secret %s: %s", field, ref.Name, wrong))
+		c.fail(v1alpha1.ErrReadTLS, fmt.Sprintf("%s: Secret %s: %s", field, ref.secret, wrong))
 		c.AgainWithin(busy)
 	}
 }

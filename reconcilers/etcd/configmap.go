@@ -2,12 +2,14 @@ package etcd
 
 import (
 	"fmt"
+	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/yaml"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/guard/rejoin"
 	"github.com/quorate/quorate/internal/agent"
 )
@@ -139,8 +141,12 @@ func (c *etcdCycle) options() map[string]any {
 		// A removal or an addition is refused by etcd too where it costs the quorum.
 		"strict-reconfig-check": true,
 	}
-	if s.QuotaBackendBytes != nil {
-		options["quota-backend-bytes"] = *s.QuotaBackendBytes
+	// etcd ignores a key that it does not know. Each of these means the same from 3.5 to 3.7.
+	if quota := c.quota(); quota != guard.DefaultQuota {
+		options["quota-backend-bytes"] = quota
+	}
+	if a := c.compaction(); a.Retention != "" {
+		options["auto-compaction-mode"], options["auto-compaction-retention"] = strings.ToLower(a.Mode), a.Retention
 	}
 	if s.ClientTLS != nil {
 		options["client-transport-security"] = transport(clientTLS)

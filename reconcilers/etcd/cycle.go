@@ -49,10 +49,14 @@ type etcdCycle struct {
 	failures []failure
 	// unmadeWhy is what the StatefulSet's controller says of pods that it cannot make.
 	unmadeWhy string
-	// logsHold is set while the logs of members are not ready for the release that is asked for.
-	logsHold bool
+	// releaseHeld is set while the cluster or its logs are not ready for the release that is asked for.
+	releaseHeld bool
 	// changesHeld is set while a snapshot or an operation keeps size and release as they are.
 	changesHeld bool
+	// ungrown has the API server's refusal for each claim that cannot grow.
+	ungrown map[string]error
+	// authorities is what the members are to trust, and is part of their template.
+	authorities string
 	// operation is the one at work, or nil.
 	operation *v1alpha1.EtcdOperation
 	// rolling is set while pods of an older template are left.

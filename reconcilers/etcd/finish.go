@@ -29,6 +29,7 @@ func (c *etcdCycle) finish(ctx context.Context) error {
 	c.errors()
 	c.outcome()
 	c.progressing()
+	c.Metrics.concluded(c.etcd)
 	return c.WriteStatus(ctx)
 }
 

@@ -131,6 +131,14 @@ func (s *apiStore) Create(_ context.Context, o client.Object, _ ...client.Create
 
 // Patch is for the Etcd's finalizers.
 func (s *apiStore) Patch(ctx context.Context, o client.Object, _ client.Patch, _ ...client.PatchOption) error {
+	if claim, ok := o.(*corev1.PersistentVolumeClaim); ok { // Every class grows its volumes at once.
+		if _, err := s.current(o); err != nil {
+			return err
+		}
+		claim.Status.Capacity = claim.Spec.Resources.Requests
+		put(s, claim)
+		return nil
+	}
 	have, err := s.current(o)
 	if err != nil {
 		return err

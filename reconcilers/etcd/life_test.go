@@ -193,7 +193,6 @@ func (l *life) unsaid(lacking []lacks) string {
 // Commands that status names.
 var (
 	replaceCommand = regexp.MustCompile(`kubectl delete -n plant pvc/(data-main-[0-9]) pod/(main-[0-9])`)
-	growCommand    = "kubectl patch pvc -n plant NAME"
 )
 
 // heed does what status asks of a person, and tells whether that was anything.
@@ -208,16 +207,6 @@ func (l *life) heed(g *admission) bool {
 			}
 		}
 		did = true
-	}
-	if strings.Contains(text, growCommand) {
-		l.note("a person lets the volumes grow")
-		for _, claim := range all[*corev1.PersistentVolumeClaim](l.apiStore) {
-			if size := *l.etcd().Spec.Storage.Size; claim.Spec.Resources.Requests.Storage().Cmp(size) < 0 {
-				claim.Spec.Resources.Requests = corev1.ResourceList{corev1.ResourceStorage: size}
-				put(l.apiStore, claim)
-				did = true
-			}
-		}
 	}
 	before := l.etcd().Generation
 	corrected := edits.Edit{Name: "a person corrects spec", Do: func(s *v1alpha1.EtcdSpec) { edits.Correct(s, l.version.Minor) }}

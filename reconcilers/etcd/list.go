@@ -66,7 +66,7 @@ func (c *etcdCycle) clientURLOf(place guard.Own) string {
 		for _, container := range pod.Spec.Containers {
 			for _, port := range container.Ports {
 				if container.Name == etcdContainer && port.Name == clientPort {
-					return c.names.clientURLAt(scheme(clientSecretOf(pod) != ""), place.Name, port.ContainerPort)
+					return c.names.clientURLAt(scheme(clientSecretOf(pod).secret != ""), place.Name, port.ContainerPort)
 				}
 			}
 		}

@@ -16,14 +16,14 @@ import (
 // before that does not come back, and an Etcd of one member would be down.
 func (c *etcdCycle) logs(ctx context.Context) error {
 	release, changes := c.dropsOldEntries()
-	if !changes {
+	if !changes || c.releaseHeld {
 		return nil
 	}
 	if rejoin.NeedsNewEntries(c.running().Cluster.String()) { // every member has run such a release
 		return nil
 	}
 	if c.view == nil {
-		c.logsHold = true
+		c.releaseHeld = true
 		if c.replicas() > 0 { // else it sleeps, and wakes with what it ran
 			c.rolling, c.doing = true, fmt.Sprintf("etcd %s is rolled out once the members answer: before that, their logs may have entries that it would crash on.", release)
 		}
@@ -33,23 +33,42 @@ func (c *etcdCycle) logs(ctx context.Context) error {
 		old, err := c.oldEntries(ctx, i)
 		switch {
 		case err != nil:
-			c.logsHold, c.rolling = true, true
+			c.releaseHeld, c.rolling = true, true
 			c.doing = fmt.Sprintf("etcd %s is not rolled out yet: it would crash on entries of etcd 3.5, and whether the log of %s has any is not known: %s.", release, c.names.pod(i), oneLine(err))
 			c.AgainWithin(busy)
 			return nil
 		case old.Answer == rejoin.Yes:
-			c.logsHold = true
-			c.fail(v1alpha1.ErrVersion, fmt.Sprintf(
-				"etcd %s is not rolled out yet: it would crash on what etcd 3.5 wrote into the log of %s (%s). The members run on, and the rollout begins by itself once each has written a snapshot of its log: after 10,000 writes, or at once by etcdctl downgrade enable 3.5 and, when status.clusterVersion is 3.5.0, etcdctl downgrade cancel. To call it off, set spec.etcd.version to %s",
-				release, c.names.pod(i), old.Why, or(releaseOf(c.set).String(), "the release that runs")))
+			c.padLogs(ctx, fmt.Sprintf("etcd %s is not rolled out yet: it would crash on what etcd 3.5 wrote into the log of %s (%s).", release, c.names.pod(i), old.Why))
 			return nil
 		}
 	}
-	// Who lets etcd write the snapshot has lowered the cluster version for it, and 3.7 does not
+	// A downgrade by hand makes etcd write the snapshot too. It lowers the cluster version, and 3.7 does not
 	// start before that has risen again.
 	c.lookAgain(ctx)
-	c.logsHold = c.view == nil
+	c.releaseHeld = c.view == nil
 	return nil
+}
+
+const (
+	// padding is more than the entries after which 3.6 writes a snapshot of its log, and than those
+	// that a leader keeps in memory for new members.
+	padding = 10_100
+	// padEvery leaves the agents the time to read their logs again.
+	padEvery = 2 * time.Minute
+)
+
+// padLogs makes every member write a snapshot of its log, behind the entries of 3.5. A low
+// snapshot count would do the same, and cost a restart of each member.
+func (c *etcdCycle) padLogs(ctx context.Context, why string) {
+	c.holdRelease(why + " Empty writes push that out of the logs, and then the rollout begins.")
+	if c.Clock.Since(c.upkeep().padded) < padEvery {
+		return
+	}
+	if err := c.maintain(ctx, c.leader(), func(m maintainer) error { return m.PadLog(ctx, padding) }); err != nil {
+		c.fail(v1alpha1.ErrVersion, fmt.Sprintf("%s Pushing it out has failed, and is tried again: %s. To call it off, set spec.etcd.version to %s", why, oneLine(err), c.templateRelease()))
+		return
+	}
+	c.upkeep().padded = c.Clock.Now()
 }
 
 // dropsOldEntries tells whether spec asks a cluster for its first release that cannot read

@@ -66,7 +66,7 @@ func TestLogsHoldARelease(t *testing.T) {
 		}
 		pass()
 		runs(initialVersion, "etcd 3.7.3 is not rolled out yet: it would crash on what etcd 3.5 wrote into the log of "+last+
-			" (entry 7, and the last snapshot is of entry 0). The members run on, and the rollout begins by itself once each has written a snapshot of its log: after 10,000 writes, or at once by etcdctl downgrade enable 3.5 and, when status.clusterVersion is 3.5.0, etcdctl downgrade cancel. To call it off, set spec.etcd.version to "+initialVersion)
+			" (entry 7, and the last snapshot is of entry 0). Pushing it out has failed, and is tried again: unsupported operation. To call it off, set spec.etcd.version to "+initialVersion)
 		answer, why = rejoin.Witness{}, errors.New("nobody answers")
 		pass()
 		runs(initialVersion, "whether the log of "+last+" has any is not known: nobody answers.")

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -21,8 +22,21 @@ type Metrics struct {
 	removals *prometheus.CounterVec
 	waits    *prometheus.GaugeVec
 	seconds  *prometheus.HistogramVec
-	lost     *prometheus.GaugeVec
+	// gauges are those of gaugeHelp, by the same keys.
+	gauges   map[string]*prometheus.GaugeVec
 	restores *prometheus.CounterVec
+}
+
+// gaugeHelp has the gauges that an Etcd has while it runs.
+var gaugeHelp = map[string]string{
+	"quorate":               "1 while the Etcd has a quorum, else 0; absent while it sleeps or forms.",
+	"unhealthy_members":     "Listed members that are not healthy.",
+	"blocked":               "1 while the Etcd is Stalled or has lastErrors, else 0.",
+	"needs_recovery":        "1 while so many volumes are lost that the quorum cannot come back, else 0.",
+	"alarms":                "Members that have raised an alarm.",
+	"database_bytes":        "The size of the largest member's database file.",
+	"database_in_use_bytes": "The part of that file which defragmenting would not free.",
+	"quota_bytes":           "The size at which etcd takes no more writes.",
 }
 
 // NewMetrics registers them.
@@ -35,10 +49,15 @@ func NewMetrics(registry prometheus.Registerer) (*Metrics, error) {
 		removals: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "quorate_etcd_removals_total", Help: "Members whose removal a member list has confirmed."}, of),
 		waits:    prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "quorate_etcd_operation_waiting_seconds", Help: "How long the membership change on its way has made no progress; 0 for none."}, of),
 		seconds:  prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "quorate_etcd_operation_seconds", Help: "How long membership changes took.", Buckets: prometheus.ExponentialBuckets(1, 2, 14)}, []string{"type"}),
-		lost:     prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "quorate_etcd_needs_recovery", Help: "1 while so many volumes are lost that the quorum cannot come back, else 0."}, of),
+		gauges:   map[string]*prometheus.GaugeVec{},
 		restores: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "quorate_etcdoperations_total", Help: "EtcdOperations that have ended, by kind and phase."}, append(of, "kind", "phase")),
 	}
-	for _, collector := range []prometheus.Collector{m.members, m.margin, m.refusals, m.removals, m.waits, m.seconds, m.lost, m.restores} {
+	all := []prometheus.Collector{m.members, m.margin, m.refusals, m.removals, m.waits, m.seconds, m.restores}
+	for name, help := range gaugeHelp {
+		m.gauges[name] = prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "quorate_etcd_" + name, Help: help}, of)
+		all = append(all, m.gauges[name])
+	}
+	for _, collector := range all {
 		if err := registry.Register(collector); err != nil {
 			return nil, fmt.Errorf("register the metrics of Etcds: %w", err)
 		}
@@ -92,14 +111,38 @@ func (m *Metrics) ended(e *v1alpha1.Etcd, d time.Duration) {
 	}
 }
 
-func (m *Metrics) needsRecovery(o client.Object, needs bool) {
-	value := 0.0
-	if needs {
-		value = 1
+func (m *Metrics) set(o client.Object, values map[string]int64) {
+	if m == nil {
+		return
 	}
-	if m != nil {
-		m.lost.WithLabelValues(o.GetNamespace(), o.GetName()).Set(value)
+	for name, value := range values {
+		m.gauges[name].WithLabelValues(o.GetNamespace(), o.GetName()).Set(float64(value))
 	}
+}
+
+func (m *Metrics) measured(o client.Object, largest guard.Member, quota int64, alarms int) {
+	m.set(o, map[string]int64{"database_bytes": largest.DatabaseSize, "database_in_use_bytes": largest.DatabaseInUse, "quota_bytes": quota, "alarms": int64(alarms)})
+}
+
+// concluded takes the status at the end of a cycle. An Etcd that is not meant to serve wakes nobody.
+func (m *Metrics) concluded(e *v1alpha1.Etcd) {
+	ready := meta.FindStatusCondition(e.Status.Conditions, v1alpha1.ConditionReady)
+	if m == nil || ready == nil {
+		return
+	}
+	number := map[bool]int64{true: 1}
+	if ready.Reason == v1alpha1.ReasonHibernated || ready.Reason == v1alpha1.ReasonDecommissioned || e.Status.ClusterID == "" {
+		for _, g := range m.gauges {
+			g.DeleteLabelValues(e.Namespace, e.Name)
+		}
+	} else {
+		var unhealthy int64
+		for _, member := range e.Status.Members {
+			unhealthy += number[!member.Healthy]
+		}
+		m.set(e, map[string]int64{"quorate": number[isTrue(e, v1alpha1.ConditionQuorate)], "unhealthy_members": unhealthy, "needs_recovery": number[ready.Reason == v1alpha1.ReasonVolumesLost]})
+	}
+	m.set(e, map[string]int64{"blocked": number[isTrue(e, v1alpha1.ConditionStalled) || len(e.Status.LastErrors) > 0]})
 }
 
 func (m *Metrics) operated(op *v1alpha1.EtcdOperation) {
@@ -119,6 +162,8 @@ func (m *Metrics) forget(owner types.NamespacedName) {
 	m.refusals.DeletePartialMatch(of)
 	m.removals.DeletePartialMatch(of)
 	m.waits.DeletePartialMatch(of)
-	m.lost.DeletePartialMatch(of)
+	for _, g := range m.gauges {
+		g.DeletePartialMatch(of)
+	}
 	m.restores.DeletePartialMatch(of)
 }

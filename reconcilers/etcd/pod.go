@@ -12,6 +12,10 @@ import (
 
 const defaultGracePeriod = 30
 
+// lingerSeconds is how long etcd serves on in a pod that is deleted. A client that connects anew
+// before its node has heard of that would be led to the pod that ends, and wait for 20 seconds.
+const lingerSeconds = 5
+
 // pod adds what spec.pod asks for. The controller's own labels win.
 func (c *etcdCycle) pod(t *corev1.PodTemplateSpec) {
 	s := c.etcd.Spec.Pod
@@ -44,6 +48,9 @@ func (c *etcdCycle) pod(t *corev1.PodTemplateSpec) {
 	}
 	t.Spec.PriorityClassName = s.PriorityClassName
 	t.Spec.TerminationGracePeriodSeconds = ptr.To(ptr.Deref(s.TerminationGracePeriodSeconds, defaultGracePeriod))
+	if linger := min(lingerSeconds, *t.Spec.TerminationGracePeriodSeconds/2); linger > 0 {
+		t.Spec.Containers[0].Lifecycle = &corev1.Lifecycle{PreStop: &corev1.LifecycleHandler{Sleep: &corev1.SleepAction{Seconds: linger}}}
+	}
 	c.spread(&t.Spec, s.Spread)
 }
 
@@ -61,4 +68,15 @@ func (c *etcdCycle) spread(spec *corev1.PodSpec, spread v1alpha1.Spread) {
 			NodeTaintsPolicy: ptr.To(corev1.NodeInclusionPolicyHonor), // a zone whose nodes are tainted is none to fill
 		}}
 	}
+}
+
+// lingering names a member that is still healthy in a pod that is about to end, or nothing. The
+// quorum cannot count on it.
+func (c *etcdCycle) lingering() string {
+	for i := range maxOrdinals {
+		if pod, m, _ := c.memberAt(i); pod != nil && m.Healthy && pod.DeletionTimestamp != nil && pod.DeletionTimestamp.After(c.Clock.Now()) {
+			return pod.Name
+		}
+	}
+	return ""
 }

@@ -6,6 +6,7 @@ package etcd
 
 import (
 	"context"
+	"sync"
 	"time"
 
 	"github.com/go-logr/logr"
@@ -16,6 +17,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard/rejoin"
+	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/reconcilers/cycle"
 )
 
@@ -42,6 +44,8 @@ type Reconciler struct {
 	// Lend fails unless a store without a Secret may be reached with the process's cloud identity.
 	// If it is nil, none may.
 	Lend func(v1alpha1.Backup) error
+	// Worker sums up the keys of a database that is full. It may be nil.
+	Worker *snapshot.Worker
 	// Metrics may be nil.
 	Metrics *Metrics
 
@@ -50,6 +54,8 @@ type Reconciler struct {
 
 	applied appliedObjects
 	trials  trials
+	// upkeeps has an *upkeep for each Etcd, by its name.
+	upkeeps sync.Map
 }
 
 // How soon an Etcd is looked at again.
@@ -68,6 +74,7 @@ var steps = []cycle.Step[*etcdCycle]{
 	{Name: "start", Do: (*etcdCycle).start},
 	{Name: "finalizer", Do: (*etcdCycle).finalizer},
 	{Name: "version", Do: (*etcdCycle).version},
+	{Name: "trust", Do: (*etcdCycle).trust},
 	{Name: "join", Do: (*etcdCycle).join},
 	{Name: "detect", Do: (*etcdCycle).detect},
 	{Name: "adopt", Do: (*etcdCycle).adopt},
@@ -75,8 +82,10 @@ var steps = []cycle.Step[*etcdCycle]{
 	{Name: "disks", Do: (*etcdCycle).disks},
 	{Name: "operate", Do: (*etcdCycle).operate},
 	{Name: "recovery", Do: (*etcdCycle).recovery},
+	{Name: "minor", Do: (*etcdCycle).minor},
 	{Name: "logs", Do: (*etcdCycle).logs},
 	{Name: "snapshot", Do: (*etcdCycle).snapshot},
+	{Name: "downgrade", Do: (*etcdCycle).downgrade},
 	{Name: "remove", Do: (*etcdCycle).remove},
 	{Name: "reclaim", Do: (*etcdCycle).reclaim},
 	{Name: "sync", Do: (*etcdCycle).sync},
@@ -84,6 +93,8 @@ var steps = []cycle.Step[*etcdCycle]{
 	{Name: "crashed", Do: (*etcdCycle).crashed},
 	{Name: "replace", Do: (*etcdCycle).replace},
 	{Name: "roll", Do: (*etcdCycle).roll},
+	{Name: "grow", Do: (*etcdCycle).grow},
+	{Name: "space", Do: (*etcdCycle).space},
 	{Name: "prune", Do: (*etcdCycle).prune},
 	{Name: "status", Do: (*etcdCycle).status},
 	{Name: "finish", Do: (*etcdCycle).finish},

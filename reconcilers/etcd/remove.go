@@ -112,6 +112,10 @@ func (c *etcdCycle) removeNext(ctx context.Context, candidates []guard.Member, l
 	case !verdict.Safe:
 		c.withhold(next, verdict)
 		return nil
+	case c.lingering() != "":
+		c.doing = fmt.Sprintf("No member is removed while pod %s ends.", c.lingering())
+		c.AgainWithin(busy)
+		return nil
 	}
 	if waits, err := c.untouched(ctx); err != nil || waits {
 		return err

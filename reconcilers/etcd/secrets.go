@@ -20,25 +20,33 @@ var errTLS = errors.New("TLS Secret")
 // Nil for plain HTTP. Where TLS was switched off, members speak it until they are restarted.
 func (c *etcdCycle) tls(ctx context.Context) (*tls.Config, error) {
 	if settings := c.names.settings().ClientTLS; settings != nil {
-		return c.secret(ctx, "spec.etcd.clientTLS.clientSecretRef", settings.ClientSecretRef)
+		return c.secret(ctx, "spec.etcd.clientTLS.clientSecretRef", pairOf(settings.ClientSecretRef, settings.CASecretRef))
 	}
 	for i := range c.pods {
-		if name := clientSecretOf(&c.pods[i]); name != "" {
-			return c.secret(ctx, "pod "+c.pods[i].Name+" still speaks TLS", v1alpha1.LocalRef{Name: name})
+		if pair := clientSecretOf(&c.pods[i]); pair.secret != "" {
+			return c.secret(ctx, "pod "+c.pods[i].Name+" still speaks TLS", pair)
 		}
 	}
 	return nil, nil
 }
 
 // secret reads the Secret that a field of spec names.
-func (c *etcdCycle) secret(ctx context.Context, field string, ref v1alpha1.LocalRef) (*tls.Config, error) {
+func (c *etcdCycle) secret(ctx context.Context, field string, ref secretPair) (*tls.Config, error) {
 	secret := &corev1.Secret{}
-	if err := c.Live.Get(ctx, client.ObjectKey{Namespace: c.etcd.Namespace, Name: ref.Name}, secret); err != nil {
+	if err := c.Live.Get(ctx, client.ObjectKey{Namespace: c.etcd.Namespace, Name: ref.secret}, secret); err != nil {
 		return nil, fmt.Errorf("%w: %s: %w", errTLS, field, err)
+	}
+	if ref.authority != "" && secret.Data != nil {
+		authority := &corev1.Secret{}
+		if err := c.Live.Get(ctx, client.ObjectKey{Namespace: c.etcd.Namespace, Name: ref.authority}, authority); err != nil {
+			return nil, fmt.Errorf("%w: caSecretRef beside %s: %w", errTLS, field, err)
+		}
+		secret.Data[corev1.ServiceAccountRootCAKey] = authority.Data[corev1.ServiceAccountRootCAKey]
+		ref.secret += " with the ca.crt of Secret " + ref.authority
 	}
 	config, err := tlsOf(secret.Data)
 	if err != nil {
-		return nil, fmt.Errorf("%w: %s: Secret %s: %w", errTLS, field, ref.Name, err)
+		return nil, fmt.Errorf("%w: %s: Secret %s: %w", errTLS, field, ref.secret, err)
 	}
 	return config, nil
 }
@@ -51,15 +59,15 @@ func (c *etcdCycle) mounted(ctx context.Context) {
 		return
 	}
 	if s.ClientTLS != nil {
-		c.usable(ctx, "spec.etcd.clientTLS.serverSecretRef", s.ClientTLS.ServerSecretRef)
-		c.usable(ctx, "spec.etcd.clientTLS.clientSecretRef", s.ClientTLS.ClientSecretRef)
+		c.usable(ctx, "spec.etcd.clientTLS.serverSecretRef", pairOf(s.ClientTLS.ServerSecretRef, s.ClientTLS.CASecretRef))
+		c.usable(ctx, "spec.etcd.clientTLS.clientSecretRef", pairOf(s.ClientTLS.ClientSecretRef, s.ClientTLS.CASecretRef))
 	}
 	if s.PeerTLS != nil {
-		c.usable(ctx, "spec.etcd.peerTLS.secretRef", s.PeerTLS.SecretRef)
+		c.usable(ctx, "spec.etcd.peerTLS.secretRef", pairOf(s.PeerTLS.SecretRef, s.PeerTLS.CASecretRef))
 	}
 }
 
-func (c *etcdCycle) usable(ctx context.Context, field string, ref v1alpha1.LocalRef) {
+func (c *etcdCycle) usable(ctx context.Context, field string, ref secretPair) {
 	if _, err := c.secret(ctx, field, ref); err != nil {
 		c.fail(v1alpha1.ErrReadTLS, oneLine(err))
 		c.AgainWithin(busy)

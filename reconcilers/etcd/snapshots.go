@@ -116,7 +116,11 @@ func (c *etcdCycle) riskyChange() string {
 	switch op := c.etcd.Status.ScaleOperation; {
 	case c.replicas() == 0:
 		return "sleep"
-	case changes && !c.logsHold && c.running().Allows(release) == nil:
+	case changes && !c.releaseHeld && c.running().Reaches(release) == nil:
+		// A downgrade gets two snapshots, since only the second one restores into the older minor.
+		if c.running().Downgrades(release) {
+			return "the downgrade for " + asked
+		}
 		return "the change to " + asked
 	case op != nil && op.Type == v1alpha1.ScaleIn:
 		return fmt.Sprintf("the scale-in to %d members", op.To)

@@ -8,7 +8,6 @@ import (
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
 
@@ -69,17 +68,13 @@ func (c *etcdCycle) statefulSet(replicas int) (*appsv1.StatefulSet, error) {
 
 func (c *etcdCycle) claimTemplate() corev1.PersistentVolumeClaim {
 	s := c.etcd.Spec.Storage
-	size := resource.MustParse(defaultSize)
-	if s.Size != nil {
-		size = *s.Size
-	}
 	return corev1.PersistentVolumeClaim{
 		TypeMeta:   metav1.TypeMeta{APIVersion: "v1", Kind: "PersistentVolumeClaim"},
 		ObjectMeta: metav1.ObjectMeta{Name: dataVolume, Labels: c.names.labels()},
 		Spec: corev1.PersistentVolumeClaimSpec{
 			AccessModes:      []corev1.PersistentVolumeAccessMode{corev1.ReadWriteOnce},
 			StorageClassName: s.Class,
-			Resources:        corev1.VolumeResourceRequirements{Requests: corev1.ResourceList{corev1.ResourceStorage: size}},
+			Resources:        corev1.VolumeResourceRequirements{Requests: corev1.ResourceList{corev1.ResourceStorage: c.volumeSize()}},
 		},
 	}
 }
@@ -115,6 +110,9 @@ func (c *etcdCycle) plainTemplate() (corev1.PodTemplateSpec, error) {
 			Containers:     []corev1.Container{c.member(image)},
 			Volumes:        c.volumes(),
 		},
+	}
+	if c.authorities != "" {
+		t.Annotations[trustAnnotation] = c.authorities
 	}
 	c.pod(&t)
 	return t, nil

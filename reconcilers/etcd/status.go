@@ -32,12 +32,13 @@ func (c *etcdCycle) status(ctx context.Context) error {
 		s.Members = etcdclient.Unheard(s.Members, c.now())
 	}
 	c.versioned()
+	c.measure()
+	c.trusted()
 	c.mounted(ctx)
 	c.certified(ctx)
 	c.quorate()
 	c.ready()
 	c.Metrics.observe(c.etcd, c.view)
-	c.Metrics.needsRecovery(c.etcd, c.lostVolumes() != "")
 	return nil
 }
 
@@ -210,26 +211,34 @@ func sentence(text string) string {
 }
 
 // alarms say what etcd refuses for an alarm, and the way out; nothing if none is
-// raised. One member's alarm stops the whole cluster, until a person disarms it: even
+// raised. One member's alarm stops the whole cluster, until it is disarmed: even
 // after that member is gone.
 func (c *etcdCycle) alarms() string {
 	var out []string
+	raised := map[string][]string{}
 	for _, id := range slices.Sorted(maps.Keys(c.view.Alarms)) {
 		who := "a member that is gone"
 		if i := slices.IndexFunc(c.view.Members, func(m guard.Member) bool { return m.ID == id }); i >= 0 {
 			who = c.view.Members[i].Label()
 		}
 		for _, kind := range c.view.Alarms[id] {
-			out = append(out, who+" has raised "+kind+": "+remedy(kind))
+			raised[kind] = append(raised[kind], who)
 		}
+	}
+	for _, kind := range slices.Sorted(maps.Keys(raised)) {
+		verb := " has raised "
+		if len(raised[kind]) > 1 {
+			verb = " have raised "
+		}
+		out = append(out, strings.Join(raised[kind], " and ")+verb+kind+": "+c.remedy(kind))
 	}
 	return strings.Join(out, " ")
 }
 
-func remedy(alarm string) string {
+func (c *etcdCycle) remedy(alarm string) string {
 	switch alarm {
-	case etcdserverpb.AlarmType_NOSPACE.String():
-		return "the cluster takes no writes. Compact and defragment it or raise spec.etcd.quotaBackendBytes, then disarm the alarm."
+	case noSpace:
+		return "the cluster takes no writes. " + c.fullRemedy()
 	case etcdserverpb.AlarmType_CORRUPT.String():
 		return "the cluster answers no requests for keys. Once that member is replaced or removed, disarm the alarm."
 	}

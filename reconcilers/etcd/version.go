@@ -14,12 +14,16 @@ import (
 	etcdclient "github.com/quorate/quorate/internal/etcd"
 )
 
-// version records the release that this Etcd is made with, so that a later manager with
-// another default does not change it. One that an older manager made keeps what its pods
+// version records the release and the compaction that this Etcd is made with, so that a later
+// manager with other defaults does not change them. One that an older manager made keeps what its pods
 // run.
 func (c *etcdCycle) version(context.Context) error {
 	if c.etcd.Status.Version == "" {
 		c.etcd.Status.Version = firstRelease(c.names.settings(), c.set)
+		// A cluster that exists already may have clients that count on its history.
+		if c.set == nil && c.etcd.Status.ClusterID == "" && c.joining() == nil && c.etcd.Spec.Storage.AdoptClusterID == "" {
+			c.etcd.Status.AutoCompaction = &v1alpha1.AutoCompaction{Mode: v1alpha1.CompactionPeriodic, Retention: "1h"}
+		}
 	}
 	return nil
 }
@@ -50,8 +54,8 @@ func etcdImageOf(set *appsv1.StatefulSet) string {
 // image is what the members run, and the release in it if that is known. Admission has
 // judged it, but by a status that may have been old, or before a restore brought an older
 // spec back: where the live cluster forbids the release, the StatefulSet keeps the image that
-// it has, and a new one gets that of the recorded release. So it does while a member's log is
-// not ready for it.
+// it has, and a new one gets that of the recorded release. So it does while a step holds the
+// release back.
 func (c *etcdCycle) image() (string, guard.Release) {
 	asked, release := c.askedImage()
 	now, has := etcdImageOf(c.set), releaseOf(c.set)
@@ -62,11 +66,11 @@ func (c *etcdCycle) image() (string, guard.Release) {
 	if now == asked {
 		return asked, release
 	}
-	if err := c.running().Allows(release); err != nil {
-		c.fail(v1alpha1.ErrVersion, fmt.Sprintf("etcd %s is not rolled out: %s. Correct %s", release, oneLine(err), c.releaseField()))
+	if c.releaseHeld || c.changesHeld {
 		return now, has
 	}
-	if c.logsHold || c.changesHeld {
+	if err := c.running().Allows(release); err != nil {
+		c.fail(v1alpha1.ErrVersion, fmt.Sprintf("etcd %s is not rolled out: %s. Correct %s", release, oneLine(err), c.releaseField()))
 		return now, has
 	}
 	return asked, release

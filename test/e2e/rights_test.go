@@ -45,7 +45,7 @@ var granted = map[string]string{
 	"serviceaccounts.":             "create get list patch watch",
 	"poddisruptionbudgets.policy":  "create get list patch watch",
 	"pods.":                        "create delete get list watch",
-	"persistentvolumeclaims.":      "create delete get list watch",
+	"persistentvolumeclaims.":      "create delete get list patch watch",
 	"secrets.":                     "get",
 	"etcds/finalizers.quorate.dev": "update",
 	"events.events.k8s.io":         "create list patch",

@@ -6,21 +6,21 @@ import (
 	"testing"
 
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
+	clientv3 "go.etcd.io/etcd/client/v3"
 	"k8s.io/apimachinery/pkg/api/meta"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 )
 
-// NOSPACE is no illness of raft: it holds up no removal.
+// NOSPACE is no illness of raft: it holds up no removal. Where keys fill the database, the status
+// names them, and deleting them is all that a person has to do.
 //
 // covers: A-4
 func TestNoSpaceHoldsUpNoRemoval(t *testing.T) {
 	t.Parallel()
-	p := newPlant(t, 3)
+	p := newPlant(t, 3, withSmallQuota)
 	p.put("three")
-	m, _ := p.at(0)
-	disarm := p.alarm(m.ID, etcdserverpb.AlarmType_NOSPACE)
-	p.until("the alarm to be told", func(e *v1alpha1.Etcd) error { return readySays(e, "AlarmRaised", "main-0", "NOSPACE") })
+	p.fillWithKeys(`50 keys under "/three/"`)
 	p.scale(1)
 	p.until("one member to be left", func(e *v1alpha1.Etcd) error {
 		if len(p.names()) != 1 || e.Status.ScaleOperation != nil {
@@ -29,7 +29,8 @@ func TestNoSpaceHoldsUpNoRemoval(t *testing.T) {
 		return nil
 	})
 	p.want(1)
-	disarm()
+	_, err := p.client(p.member(0)).Delete(t.Context(), "/jobs/", clientv3.WithPrefix())
+	must(t, err)
 	p.settled(1)
 	p.kept()
 }

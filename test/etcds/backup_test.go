@@ -100,11 +100,6 @@ func (p *plant) shows(words string) {
 	})
 }
 
-func (p *plant) patchEtcd(settings string) {
-	p.t.Helper()
-	must(p.t, admin.Patch(p.t.Context(), p.get(), client.RawPatch(types.MergePatchType, []byte(`{"spec":{"etcd":`+settings+`}}`))))
-}
-
 func ofRelease(release string) func(*v1alpha1.Etcd) {
 	return func(e *v1alpha1.Etcd) { e.Spec.Etcd.Version = release }
 }
@@ -129,7 +124,7 @@ func TestSnapshotsBeforeChanges(t *testing.T) {
 	p.scale(1)
 	p.settled(1)
 	wantNewest(1, 3, "3.6.0")
-	p.patchEtcd(`{"version":"3.7.3"}`)
+	p.change(`{"etcd":{"version":"3.7.3"}}`)
 	p.settled(1)
 	wantNewest(2, 1, "3.6.0")
 	p.put("awake")
@@ -159,9 +154,9 @@ func TestNewEtcdFromASnapshot(t *testing.T) {
 	p := &plant{t: t, ns: newNamespace(t), name: "copy", written: source.written}
 	p.create(3, ofRelease("3.6.16"), func(e *v1alpha1.Etcd) { e.Spec.Etcd.RestoreFrom = v.openTo(p, "etcd-20200102T150405Z.snapshot.age") })
 	p.shows("there is no whole snapshot")
-	p.patchEtcd(`{"restoreFrom":{"snapshot":"` + name + `"}}`)
+	p.change(`{"etcd":{"restoreFrom":{"snapshot":"` + name + `"}}}`)
 	p.shows("3.6.16 does not start on it")
-	p.patchEtcd(`{"version":"3.7.3"}`)
+	p.change(`{"etcd":{"version":"3.7.3"}}`)
 	p.settled(3)
 	p.kept()
 	if p.view().ClusterID == source.view().ClusterID {

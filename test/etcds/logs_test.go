@@ -1,57 +1,31 @@
 package etcds
 
 import (
-	"fmt"
-	"maps"
+	"slices"
 	"testing"
-
-	"golang.org/x/sync/errgroup"
-
-	"github.com/quorate/quorate/api/v1alpha1"
 )
 
-// snapshotCount is after how many writes etcd 3.6 writes a snapshot of its log.
-const snapshotCount = 10_000
-
-// fill writes so many times, with many calls at once.
-func (p *plant) fill(writes int) {
-	p.t.Helper()
-	c := p.client()
-	group, ctx := errgroup.WithContext(p.t.Context())
-	group.SetLimit(100)
-	for i := range writes {
-		group.Go(func() error {
-			_, err := c.Put(ctx, fmt.Sprintf("/fill/%d", i%100), "x")
-			return err
-		})
-	}
-	must(p.t, group.Wait())
-}
-
-// 3.7 crashes on what 3.5 wrote into the log. The only member is not restarted for it before
-// 3.6 has written a snapshot of the log, and the status says so; then the rollout begins by
-// itself, with every key.
+// 3.7 crashes on what 3.5 wrote into the log of a cluster that nobody writes to. The controller
+// pushes that out first, and takes the Etcd back again by etcd's own downgrade.
 func TestEntriesOfAnOlderEtcd(t *testing.T) {
 	t.Parallel()
-	p := newPlant(t, 1, func(e *v1alpha1.Etcd) { e.Spec.Etcd.Version = "3.5.35" })
-	p.runsEverywhere("3.5.35", "3.5.0")
+	p := newPlant(t, 1, ofRelease("3.5.35"))
+	p.arrives("3.5.35")
 	p.put("by 3.5")
+	ids := p.statusIDs()
 	must(t, p.setVersion("3.6.16"))
-	p.runsEverywhere("3.6.16", "3.6.0")
-	p.settled(1)
-	p.put("by 3.6")
-	before := p.podUIDs()
+	p.arrives("3.6.16")
 	must(t, p.setVersion("3.7.3"))
-	p.blockedBy(v1alpha1.ErrVersion, "etcd 3.7.3 is not rolled out yet", "the log of "+p.pod(0), "set spec.etcd.version to 3.6.16")
-	p.put("while it waits")
-	if after := p.podUIDs(); !maps.Equal(after, before) {
-		t.Errorf("pods %v, and before %v: somebody was restarted", after, before)
+	p.shows("it would crash on what etcd 3.5 wrote into the log of main-0")
+	p.arrives("3.7.3")
+	p.refuses("3.5.35", "version-goes-back", "Set a release of 3.6 first")
+
+	v := p.backUp()
+	must(t, p.setVersion("3.6.16"))
+	p.arrives("3.6.16")
+	if all := v.get().Status.Snapshots; len(all) != 2 || all[0].Revision != keys+1 || !slices.Equal(p.statusIDs(), ids) {
+		t.Errorf("the snapshots are %+v, and the members were %v and are %v", all, ids, p.statusIDs())
 	}
-	p.runs("3.6.16")
-	p.fill(snapshotCount)
-	w := p.write()
-	p.runsEverywhere("3.7.3", "3.7.0")
-	p.settled(1)
-	w.kept()
+	p.quorate(restoreLine+" --without-undo", 0) // The second snapshot fits the older minor.
 	p.kept()
 }

@@ -130,16 +130,42 @@ func (s mortalStatus) Patch(ctx context.Context, o client.Object, p client.Patch
 
 // mortalCluster stands before etcd.
 type mortalCluster struct {
-	etcd.Cluster
+	*etcdclient.Client
 	m *mortal
 }
 
 func (c mortalCluster) Remove(ctx context.Context, id uint64) error {
-	return c.m.call("remove a member", func() error { return c.Cluster.Remove(ctx, id) })
+	return c.m.call("remove a member", func() error { return c.Client.Remove(ctx, id) })
 }
 
 func (c mortalCluster) MoveLeader(ctx context.Context, to uint64) error {
-	return c.m.call("move the leader", func() error { return c.Cluster.MoveLeader(ctx, to) })
+	return c.m.call("move the leader", func() error { return c.Client.MoveLeader(ctx, to) })
+}
+
+func (c mortalCluster) Downgrade(ctx context.Context, to string) error {
+	return c.m.call("begin the downgrade", func() error { return c.Client.Downgrade(ctx, to) })
+}
+
+func (c mortalCluster) EndDowngrade(ctx context.Context) error {
+	return c.m.call("end the downgrade", func() error { return c.Client.EndDowngrade(ctx) })
+}
+
+func (c mortalCluster) PadLog(ctx context.Context, entries int) error {
+	return c.m.call("pad the log", func() error { return c.Client.PadLog(ctx, entries) })
+}
+
+func (c mortalClient) SubResource(name string) client.SubResourceClient {
+	return mortalPart{c.Client.SubResource(name), c.m, name}
+}
+
+type mortalPart struct {
+	client.SubResourceClient
+	m    *mortal
+	name string
+}
+
+func (p mortalPart) Create(ctx context.Context, o, part client.Object, opts ...client.SubResourceCreateOption) error {
+	return p.m.call(p.name, func() error { return p.SubResourceClient.Create(ctx, o, part, opts...) })
 }
 
 func (m *mortal) dial(ctx context.Context, o etcdclient.Options) (etcd.Cluster, error) {

@@ -129,9 +129,12 @@ func (p *plant) meddle(what string, op *v1alpha1.EtcdOperation) {
 		must(p.t, admin.Delete(ctx, set))
 	case "the StatefulSet is scaled up":
 		must(p.t, admin.Patch(ctx, set, client.RawPatch(types.MergePatchType, []byte(`{"spec":{"replicas":3}}`))))
-		p.answered(func(ctx context.Context) error {
-			_, err := etcd.MemberStatus(ctx, etcd.Options{Endpoints: []string{p.member(1)}})
-			return err
+		p.until("the old member to start", func(*v1alpha1.Etcd) error {
+			pod := &corev1.Pod{}
+			if err := admin.Get(ctx, client.ObjectKey{Namespace: p.ns, Name: p.pod(1)}, pod); err != nil || pod.Status.Phase != corev1.PodRunning {
+				return errors.Join(errNotYet, err)
+			}
+			return nil
 		})
 	case "all members are killed":
 		p.crash(0, 1, 2)()

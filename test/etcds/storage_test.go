@@ -19,7 +19,7 @@ func (p *plant) change(spec string) {
 }
 
 // Other volumes hold no change of size up, and members run on while their StatefulSet is
-// made anew. New volumes are as spec asks; of the old ones status says what to do.
+// made anew. New volumes are as spec asks; an old one that cannot grow is named, and replaced on request.
 func TestOtherVolumes(t *testing.T) {
 	t.Parallel()
 	p := newPlant(t, 1, func(e *v1alpha1.Etcd) { e.Spec.Storage.Class = ptr.To("standard") })
@@ -32,6 +32,14 @@ func TestOtherVolumes(t *testing.T) {
 		}
 		return nil
 	})
+	p.change(`{"storage":{"onResize":"Replace"}}`)
+	p.until("a new volume in its place", func(e *v1alpha1.Etcd) error {
+		if v := e.Status.Space.Volume; v == nil || v.String() != "2Gi" {
+			return errNotYet
+		}
+		return settledAt(e, 3)
+	})
+
 	p.change(`{"storage":{"class":null}}`)
 	p.scale(1)
 	p.settled(1)

@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"math/big"
 	"net"
+	"strings"
 	"testing"
 	"time"
 
@@ -20,6 +21,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/etcd"
 )
 
 // authority signs certificates of one Etcd.
@@ -223,4 +225,52 @@ func TestNewClusterSaysWhy(t *testing.T) {
 		house()
 	}
 	p.settled(2)
+}
+
+// Both authorities are trusted, then each certificate is issued anew with its own ca.crt, as
+// cert-manager does it, and then the old authority goes. The quorum is never lost.
+func TestAuthorityIsReplaced(t *testing.T) {
+	t.Parallel()
+	p, old, next := &plant{t: t, ns: newNamespace(t), name: "main"}, newAuthority(t), newAuthority(t)
+	p.tls = old.client(p)
+	p.tls.RootCAs.AddCert(next.cert)
+	p.renew(old)
+	p.create(3, overTLS)
+	p.settled(3)
+	trusts := func(authorities ...*authority) {
+		t.Helper()
+		w := p.write()
+		var file []byte
+		for _, a := range authorities {
+			file = append(file, pemOf("CERTIFICATE", a.cert.Raw)...)
+		}
+		p.secret("authorities", map[string][]byte{"ca.crt": file})
+		p.change(`{"etcd":{"clientTLS":{"caSecretRef":{"name":"authorities"}},"peerTLS":{"caSecretRef":{"name":"authorities"}}}}`)
+		p.until("the authorities to be trusted", func(e *v1alpha1.Etcd) error {
+			if strings.Count(e.Status.Trusted, "authority (") != 2*len(authorities) {
+				return fmt.Errorf("trusted are %s", e.Status.Trusted)
+			}
+			return settledAt(e, 3)
+		})
+		w.kept()
+	}
+	trusts(old, next)
+	p.renew(next)
+	stale := p.tls
+	p.tls = next.client(p)
+	for i := range 3 {
+		p.answered(func(ctx context.Context) error {
+			_, err := viewAt(ctx, p.tls, p.member(i))
+			return err
+		})
+	}
+	trusts(next)
+	if _, err := etcd.MemberStatus(t.Context(), etcd.Options{Endpoints: []string{p.member(0)}, TLS: stale}); err == nil {
+		t.Error("a client of the old authority is still let in")
+	}
+	for _, event := range p.story("PodRestarted") {
+		if strings.HasPrefix(event, v1alpha1.EventQuorumLost) {
+			t.Error(event)
+		}
+	}
 }

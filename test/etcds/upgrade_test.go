@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
@@ -40,6 +41,58 @@ func (p *plant) runsEverywhere(version, cluster string) {
 	})
 }
 
+// arrives waits until a change of the release has nothing left to do.
+func (p *plant) arrives(release string) {
+	p.t.Helper()
+	p.runsEverywhere(release, release[:4]+"0")
+	p.until("the end of the change", func(e *v1alpha1.Etcd) error {
+		if e.Status.Downgrade != "" {
+			return errNotYet
+		}
+		return settledAt(e, int(*e.Spec.Replicas))
+	})
+}
+
+func (p *plant) statusIDs() (ids []v1alpha1.HexID) {
+	for _, m := range p.get().Status.Members {
+		ids = append(ids, m.ID)
+	}
+	return ids
+}
+
+// A minor waits for an ill member and for an alarm. A member that does not come back stops it.
+func TestUpgradeWaitsAndStops(t *testing.T) {
+	t.Parallel()
+	p := newPlant(t, 3, ofRelease("3.6.16"))
+	p.runsEverywhere("3.6.16", "3.6.0")
+	p.lead(2)
+	up := p.down(1)
+	must(t, p.setVersion("3.7.3"))
+	p.shows("etcd 3.7.3 is not rolled out yet: main-1 is ill")
+	disarm := p.alarm(1, etcdserverpb.AlarmType_CORRUPT)
+	up()
+	p.shows("etcd 3.7.3 is not rolled out yet: a member that is gone has raised CORRUPT")
+	first := client.ObjectKey{Namespace: p.ns, Name: p.pod(0)}
+	p.change(`{"etcd":{"version":"3.6.16"}}`)
+	disarm()
+	p.settled(3)
+
+	p.lead(2)
+	hold(first, true)
+	must(t, p.setVersion("3.7.3"))
+	p.shows("main-0 is waited for")
+	p.put("with two")
+	for _, m := range p.view().Members {
+		if m.Name != p.pod(0) && m.Version != "3.6.16" {
+			t.Errorf("%s runs %q", m.Name, m.Version)
+		}
+	}
+	must(t, p.setVersion("3.6.16"))
+	hold(first, false)
+	p.arrives("3.6.16")
+	p.kept()
+}
+
 // Each kind of change of the release, while keys are written: refused, or done with no
 // write lost. Minors are real ones. Of each one patch is built, which reports the number
 // that it is given: what a change of patch restarts is the same code.
@@ -60,7 +113,6 @@ func TestVersionsOfARunningEtcd(t *testing.T) {
 			must(t, p.setVersion("3.6.16"))
 			p.runsEverywhere("3.6.16", "3.6.0")
 			p.settled(size)
-			p.refuses("3.5.35", "version-goes-back", "Set 3.6.0 or a later 3.6")
 			w.kept()
 		})
 	}

@@ -11,6 +11,7 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
+	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
@@ -28,6 +29,8 @@ type Etcd struct {
 	Cluster         *Cluster
 	Namespace, Name string
 	TLS             *tls.Config // nil for plain HTTP
+	// WritesEvery is the pace of a Writer; 0 is a hundred writes a second.
+	WritesEvery time.Duration
 }
 
 // Get reads the object.

@@ -3,6 +3,7 @@
 package nodes
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -47,7 +48,7 @@ func (e Etcd) Write(ctx context.Context) (*Writer, error) {
 
 func (w *Writer) run(ctx context.Context) {
 	defer close(w.done)
-	ticker := time.NewTicker(writesEvery)
+	ticker := time.NewTicker(cmp.Or(w.etcd.WritesEvery, writesEvery))
 	defer ticker.Stop()
 	for acked := time.Now(); ; {
 		select {

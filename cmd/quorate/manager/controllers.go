@@ -196,7 +196,7 @@ func (c *controllers) newTerm(m ctrl.Manager) (term, error) {
 
 func (c *controllers) etcds(m term) error {
 	c.members = &etcd.Reconciler{
-		Recovery: m.recovery, Lend: c.restores.lends,
+		Recovery: m.recovery, Lend: c.restores.lends, Worker: &snapshot.Worker{},
 		Client: m.GetClient(), Live: m.GetAPIReader(), Events: m.GetEventRecorder("quorate"), Clock: clock.RealClock{},
 		Log: c.options.Log.WithName("etcd"), Metrics: c.metrics,
 		Images: etcd.Images{Agent: m.agentImage, Etcd: c.options.EtcdImage}, LearnerGrace: c.options.LearnerGrace, Gate: m.gate,

@@ -74,8 +74,8 @@ Reconciling  True    InProgress  5m     etcd starts on cp-1.
 	if code != cli.ExitOK || !strings.HasPrefix(out, "apiVersion: quorate.dev/v1alpha1\nkind: TalosOperation\n") {
 		t.Errorf("as data: %d\n%s", code, out)
 	}
-	w.gives(newGetCommand, cli.ExitUsage, "", "etcd/orders is no TalosOperation\n", "etcd/orders")
-	w.gives(newGetCommand, cli.ExitUsage, "", "\"pod/orders-0\": want NAME of a TalosOperation, or KIND/NAME with talosoperation, talosmachine or etcd\n", "pod/orders-0")
+	w.gives(newGetCommand, cli.ExitUsage, "", "etcd/orders is no TalosOperation and no EtcdOperation\n", "etcd/orders")
+	w.gives(newGetCommand, cli.ExitUsage, "", "\"pod/orders-0\": want NAME of an operation, or KIND/NAME with etcdoperation, talosoperation, talosmachine or etcd\n", "pod/orders-0")
 	w.gives(newGetCommand, cli.ExitFailed, "", "get talosoperation/none in factory: talosoperations.quorate.dev \"none\" not found\n", "none")
 }
 

@@ -99,6 +99,8 @@ func do(job snapshot.Job, out *bufio.Writer) (result any, err error) {
 		return inspect(job.Path, size, sum)
 	case snapshot.JobReseal:
 		return reseal(job)
+	case snapshot.JobUsage:
+		return largest(job.Path)
 	case snapshot.JobKeys:
 		return nil, keys(job.Path, job.Prefix, out)
 	}

@@ -38,4 +38,35 @@ spec:
       app.kubernetes.io/component: metrics
   endpoints:
   - port: metrics
+    # The label namespace is that of the Etcd, not of the manager.
+    honorLabels: true
+{{- end }}
+{{- if .Values.metrics.alerts }}
+---
+apiVersion: monitoring.coreos.com/v1
+kind: PrometheusRule
+metadata:
+  name: quorate
+  namespace: {{ .Release.Namespace }}
+  labels:
+    app.kubernetes.io/name: quorate
+    {{- with .Values.metrics.serviceMonitorLabels }}
+    {{- toYaml . | nindent 4 }}
+    {{- end }}
+spec:
+  {{- .Files.Get "files/alerts.yaml" | nindent 2 }}
+{{- end }}
+{{- if .Values.metrics.dashboard }}
+---
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: quorate-dashboard
+  namespace: {{ .Release.Namespace }}
+  labels:
+    app.kubernetes.io/name: quorate
+    grafana_dashboard: "1"
+data:
+  quorate.json: |
+    {{- .Files.Get "files/dashboard.json" | nindent 4 }}
 {{- end }}

@@ -20,8 +20,12 @@ rules:
 # Pods are restarted one at a time, and volumes deleted after their member was removed.
 # A restore creates a pod that fills the first member's volume, and that volume.
 - apiGroups: [""]
-  resources: [pods, persistentvolumeclaims]
+  resources: [pods]
   verbs: [get, list, watch, create, delete]
+# Volumes grow with spec.storage.size.
+- apiGroups: [""]
+  resources: [persistentvolumeclaims]
+  verbs: [get, list, watch, create, patch, delete]
 # A member that serves is evicted, so that the disruption budget has its say.
 - apiGroups: [""]
   resources: [pods/eviction]

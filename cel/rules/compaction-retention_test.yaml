@@ -1,0 +1,30 @@
+rule: compaction-retention
+defaults:
+  operation: CREATE
+  message: >-
+    This retention is refused: etcd would read it as something else. Give Periodic a time such as 30m or 1h, Revision a number, and Never none. (compaction-retention)
+cases:
+- name: a time
+  new: {spec: {replicas: 3, etcd: {autoCompaction: {mode: Periodic, retention: 30m}}}}
+  expect: allow
+- name: a time without its unit
+  new: {spec: {replicas: 3, etcd: {autoCompaction: {mode: Periodic, retention: '30'}}}}
+  expect: deny
+- name: no time
+  new: {spec: {replicas: 3, etcd: {autoCompaction: {mode: Periodic}}}}
+  expect: deny
+- name: revisions
+  new: {spec: {replicas: 3, etcd: {autoCompaction: {mode: Revision, retention: '1000'}}}}
+  expect: allow
+- name: revisions with a unit
+  new: {spec: {replicas: 3, etcd: {autoCompaction: {mode: Revision, retention: 1h}}}}
+  expect: deny
+- name: no revisions
+  new: {spec: {replicas: 3, etcd: {autoCompaction: {mode: Revision}}}}
+  expect: deny
+- name: never
+  new: {spec: {replicas: 3, etcd: {autoCompaction: {mode: Never}}}}
+  expect: allow
+- name: never, with a time
+  new: {spec: {replicas: 3, etcd: {autoCompaction: {mode: Never, retention: 1h}}}}
+  expect: deny

@@ -1,0 +1,43 @@
+rule: storage-not-smaller
+defaults:
+  old: {spec: {replicas: 3, storage: {size: 16Gi}}, status: {space: {volume: 16Gi}}}
+  message: >-
+    A smaller storage.size is refused: volumes do not shrink, and the database may not fit on a new one. Keep the size, or begin a smaller Etcd with a snapshot. (storage-not-smaller)
+cases:
+- name: smaller
+  patch: {spec: {storage: {size: 8Gi}}}
+  expect: deny
+- name: smaller, as a number
+  patch: {spec: {storage: {size: 1000000}}}
+  expect: deny
+- name: larger
+  patch: {spec: {storage: {size: 1Ti}}}
+  expect: allow
+- name: the same in another unit
+  patch: {spec: {storage: {size: 16384Mi}}}
+  expect: allow
+- name: a growth taken back that did not happen
+  old: {status: {space: {volume: 8Gi}}}
+  patch: {spec: {storage: {size: 8Gi}}}
+  expect: allow
+- name: volumes that are larger than asked for
+  old: {status: {space: {volume: 20Gi}}}
+  patch: {spec: {replicas: 5}}
+  expect: allow
+- name: no volume exists yet
+  old: {status: null}
+  patch: {spec: {storage: {size: 8Gi}}}
+  expect: allow
+- name: a status sent along helps nobody
+  raw: true
+  patch: {spec: {storage: {size: 8Gi}}, status: null}
+  expect: deny
+- name: no size now
+  raw: true
+  patch: {spec: {storage: null}}
+  expect: allow
+- name: no size before
+  raw: true
+  old: {spec: {storage: null}}
+  patch: {spec: {storage: {size: 8Gi}}}
+  expect: allow

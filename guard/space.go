@@ -1,0 +1,73 @@
+package guard
+
+import (
+	"cmp"
+	"slices"
+	"time"
+)
+
+// Quotas in bytes.
+const (
+	// DefaultQuota is etcd's own.
+	DefaultQuota = 2 << 30
+	// maxQuota is the most that etcd advises.
+	maxQuota = 8 << 30
+)
+
+// QuotaFor returns the quota for a volume. The rest of the volume is for the log, and for the
+// copies that defragmenting and restoring make.
+func QuotaFor(volume int64) int64 { return min(max(volume/4, DefaultQuota), maxQuota) }
+
+// Crowded reports whether so little is left below a quota that the alarm would be back at once.
+func Crowded(size, quota int64) bool { return size > quota/10*9 }
+
+// NextToDefragment returns the member whose turn it is: followers before the leader, and always
+// in the same order, so that a new manager comes back to a member that is still at work.
+//
+// A cluster that takes writes must have a member to spare, and nearly half of a file must be free.
+// In one that is full, it is enough that a member gets below its quota.
+func NextToDefragment(members []Member, quota int64, full bool) (Member, bool) {
+	if all := count(members); !full && (all.Margin() < 1 || all.Healthy < len(members)) {
+		return Member{}, false
+	}
+	worth := slices.DeleteFunc(slices.Clone(members), func(m Member) bool {
+		sparse := m.DatabaseSize >= min(100<<20, quota/2) && m.DatabaseInUse <= m.DatabaseSize/100*55
+		rescues := full && Crowded(m.DatabaseSize, quota) && !Crowded(m.DatabaseInUse, quota)
+		return !m.Healthy || !sparse && !rescues
+	})
+	if len(worth) == 0 {
+		return Member{}, false
+	}
+	slices.SortFunc(worth, func(a, b Member) int { return cmp.Compare(a.ID, b.ID) })
+	return worth[max(0, slices.IndexFunc(worth, func(m Member) bool { return !m.Leader }))], true
+}
+
+// growthWindow is longer than the usual retention, so that each window has a compaction in it.
+const growthWindow = 2 * time.Hour
+
+// Growth follows how much of a database is in use. It compares the low points of two windows,
+// since history grows until each compaction and is no growth.
+type Growth struct {
+	since       time.Time
+	low, before int64
+}
+
+// Observe takes a sample. At the end of a window it reports whether the quota is reached within a
+// day at the present rate, and after how long.
+func (g *Growth) Observe(now time.Time, inUse, quota int64) (left time.Duration, soon bool) {
+	if g.since.IsZero() {
+		g.since, g.low = now, inUse
+	}
+	passed := now.Sub(g.since)
+	if g.low = min(g.low, inUse); passed < growthWindow {
+		return 0, false
+	}
+	grown, known := g.low-g.before, g.before > 0
+	*g = Growth{since: now, low: inUse, before: g.low}
+	// The next warning would come a window later.
+	hours := float64(max(0, quota-inUse)) / float64(grown) * passed.Hours()
+	if !known || grown <= 0 || hours > 24+growthWindow.Hours() {
+		return 0, false
+	}
+	return time.Duration(hours * float64(time.Hour)), true
+}

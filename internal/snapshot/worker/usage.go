@@ -1,0 +1,46 @@
+package worker
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+
+	bolt "go.etcd.io/bbolt"
+
+	"github.com/quorate/quorate/internal/snapshot"
+)
+
+// folders finds the first one or two parts of a key that end in a slash or a colon. The last part
+// of a key is never among them, since it may be a secret.
+var folders = regexp.MustCompile(`^(/?[^/:]{1,64}[/:])?([^/:]{1,64}[/:])?`)
+
+// maxPrefixes bounds the memory. Further prefixes count towards the one above them.
+const maxPrefixes = 10_000
+
+func largest(path string) ([]snapshot.Usage, error) {
+	sums := map[string]snapshot.Usage{}
+	err := reading(path, func(tx *bolt.Tx) error {
+		b := tx.Bucket(keyBucket)
+		if b == nil {
+			return fmt.Errorf("%w: it is no database of etcd", snapshot.ErrDamaged)
+		}
+		return alive(b, "", batchSize, func(name string, revision []byte) error {
+			parts := folders.FindStringSubmatch(name)
+			prefix := parts[0]
+			for i, above := range []string{parts[1], ""} {
+				if _, known := sums[prefix]; !known && len(sums) >= (i+1)*maxPrefixes {
+					prefix = above
+				}
+			}
+			sum := sums[prefix]
+			sums[prefix] = snapshot.Usage{Prefix: prefix, Keys: sum.Keys + 1, Bytes: sum.Bytes + int64(len(b.Get(revision)))}
+			return nil
+		})
+	})
+	all := slices.SortedFunc(maps.Values(sums), func(a, b snapshot.Usage) int {
+		return cmp.Or(cmp.Compare(b.Bytes, a.Bytes), cmp.Compare(a.Prefix, b.Prefix))
+	})
+	return all[:min(len(all), 3)], err
+}
