@@ -79,7 +79,7 @@ var hints = map[string][]any{
 	"spec.clusterRef.name":        {"prod", "staging"},
 	"spec.controlPlane.count":     {int64(1), int64(3), int64(5), int64(5)},
 	"spec.kind":                   {"etcd-restore", "etcd-restore", "etcd-restore", "etcd-defrag"},
-	"spec.etcdRestore.confirm":    {"prod", "prod", "staging"},
+	"spec.etcdRestore.confirm":    {"prod", "prod", "staging", "ünïcode 😀"},
 	"spec.etcdRestore.snapshot":   {"etcd-20300102T150405Z.snapshot.age", "etcd-20300102T150405Z.snapshot.age", "etcd-latest.snapshot.age"},
 	"status.etcdRestore.step":     {"Wiping", "Recovering", "Rejoining", "Reconciling"},
 	"status.etcdMember.id":        {"a1", "a2"},

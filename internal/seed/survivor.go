@@ -66,7 +66,7 @@ func copyFile(from, to string, log *slog.Logger) error {
 	if err != nil {
 		return err
 	}
-	defer file.Close()
+	defer func() { _ = file.Close() }() // it is only read
 	info, err := file.Stat()
 	if err != nil {
 		return err
@@ -89,13 +89,13 @@ func applyLog(ctx context.Context, dataDir string, id rejoin.ID, database string
 	leases := lease.NewLessor(quiet, db, cluster, lease.LessorConfig{})
 	defer leases.Stop()
 	keys := mvcc.NewStore(quiet, db, leases, mvcc.StoreConfig{})
-	defer keys.Close()
+	defer func() { err = errors.Join(err, keys.Close()) }()
 	tokens, err := auth.NewTokenProvider(quiet, "", nil, 0)
 	if err != nil {
 		return err
 	}
 	users := auth.NewAuthStore(quiet, schema.NewAuthBackend(quiet, db), tokens, 0)
-	defer users.Close()
+	defer func() { err = errors.Join(err, users.Close()) }()
 	alarms, err := v3alarm.NewAlarmStore(quiet, schema.NewAlarmBackend(quiet, db))
 	if err != nil {
 		return err

@@ -2,6 +2,7 @@ package seed
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
@@ -153,8 +154,7 @@ func wantSeed(t *testing.T, dir string, has history) {
 	result, err := job.Run(t.Context(), dir, "", discard)
 	must(t, err)
 	db, keys := openKeys(datadir.ToBackendFileName(filepath.Join(dir, agent.SeedDir)))
-	defer db.Close()
-	defer keys.Close()
+	defer func() { must(t, errors.Join(keys.Close(), db.Close())) }()
 	found, err := keys.Range(t.Context(), []byte("0"), []byte("z"), mvcc.RangeOptions{})
 	must(t, err)
 	var got []string

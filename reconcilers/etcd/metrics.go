@@ -22,9 +22,13 @@ type Metrics struct {
 	removals *prometheus.CounterVec
 	waits    *prometheus.GaugeVec
 	seconds  *prometheus.HistogramVec
-	// gauges are those of gaugeHelp, by the same keys.
-	gauges   map[string]*prometheus.GaugeVec
+	gauges   *gauges
 	restores *prometheus.CounterVec
+}
+
+// gauges are those of gaugeHelp. They are behind a pointer so that Metrics stays comparable.
+type gauges struct {
+	byName map[string]*prometheus.GaugeVec
 }
 
 // gaugeHelp has the gauges that an Etcd has while it runs.
@@ -49,13 +53,13 @@ func NewMetrics(registry prometheus.Registerer) (*Metrics, error) {
 		removals: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "quorate_etcd_removals_total", Help: "Members whose removal a member list has confirmed."}, of),
 		waits:    prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "quorate_etcd_operation_waiting_seconds", Help: "How long the membership change on its way has made no progress; 0 for none."}, of),
 		seconds:  prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "quorate_etcd_operation_seconds", Help: "How long membership changes took.", Buckets: prometheus.ExponentialBuckets(1, 2, 14)}, []string{"type"}),
-		gauges:   map[string]*prometheus.GaugeVec{},
+		gauges:   &gauges{map[string]*prometheus.GaugeVec{}},
 		restores: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "quorate_etcdoperations_total", Help: "EtcdOperations that have ended, by kind and phase."}, append(of, "kind", "phase")),
 	}
 	all := []prometheus.Collector{m.members, m.margin, m.refusals, m.removals, m.waits, m.seconds, m.restores}
 	for name, help := range gaugeHelp {
-		m.gauges[name] = prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "quorate_etcd_" + name, Help: help}, of)
-		all = append(all, m.gauges[name])
+		m.gauges.byName[name] = prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "quorate_etcd_" + name, Help: help}, of)
+		all = append(all, m.gauges.byName[name])
 	}
 	for _, collector := range all {
 		if err := registry.Register(collector); err != nil {
@@ -116,7 +120,7 @@ func (m *Metrics) set(o client.Object, values map[string]int64) {
 		return
 	}
 	for name, value := range values {
-		m.gauges[name].WithLabelValues(o.GetNamespace(), o.GetName()).Set(float64(value))
+		m.gauges.byName[name].WithLabelValues(o.GetNamespace(), o.GetName()).Set(float64(value))
 	}
 }
 
@@ -132,7 +136,7 @@ func (m *Metrics) concluded(e *v1alpha1.Etcd) {
 	}
 	number := map[bool]int64{true: 1}
 	if ready.Reason == v1alpha1.ReasonHibernated || ready.Reason == v1alpha1.ReasonDecommissioned || e.Status.ClusterID == "" {
-		for _, g := range m.gauges {
+		for _, g := range m.gauges.byName {
 			g.DeleteLabelValues(e.Namespace, e.Name)
 		}
 	} else {
@@ -162,7 +166,7 @@ func (m *Metrics) forget(owner types.NamespacedName) {
 	m.refusals.DeletePartialMatch(of)
 	m.removals.DeletePartialMatch(of)
 	m.waits.DeletePartialMatch(of)
-	for _, g := range m.gauges {
+	for _, g := range m.gauges.byName {
 		g.DeletePartialMatch(of)
 	}
 	m.restores.DeletePartialMatch(of)

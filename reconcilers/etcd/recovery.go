@@ -176,7 +176,8 @@ func (c *etcdCycle) rejoin(ctx context.Context) error {
 		return err
 	}
 	s := &c.etcd.Status
-	text, late := "", c.Clock.Since(s.Recovery.Since.Time) >= c.deadline()
+	var text string
+	late := c.Clock.Since(s.Recovery.Since.Time) >= c.deadline()
 	switch {
 	case c.replicas() == 0:
 		return c.report(ctx, c.operation, v1alpha1.PhaseRunning, s.Recovery.Step, "The Etcd sleeps. The members join when it wakes.")

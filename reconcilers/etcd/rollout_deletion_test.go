@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"testing"
+	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -34,5 +35,16 @@ func TestNoRestartBesideADeletion(t *testing.T) {
 		if restarted := slices.Contains(d.done, "eviction of main-0"); restarted == deleted {
 			t.Errorf("another pod is deleted: %t; done: %q", deleted, d.done)
 		}
+	}
+}
+
+// A member answers for some seconds after its pod was deleted. No removal counts on it.
+func TestNoRemovalBesideADeletion(t *testing.T) {
+	d := newDestroyed(t, func(o *destroyedObjects) {
+		o.etcd.Spec.Replicas = new(int32(2))
+		o.pods[1].DeletionTimestamp, o.pods[1].Finalizers = &metav1.Time{Time: destroyedAt.Add(time.Hour)}, []string{"example.com/kept"}
+	})
+	if d.cycles(5); len(d.done) > 0 {
+		t.Errorf("done: %q", d.done)
 	}
 }

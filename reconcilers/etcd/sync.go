@@ -90,6 +90,10 @@ func (c *etcdCycle) syncSet(ctx context.Context) error {
 func (c *etcdCycle) due(ctx context.Context) (size int, surplus []*corev1.PersistentVolumeClaim, err error) {
 	size, surplus = guard.TargetSize(c.recorded(), c.progress()), c.surplus()
 	before := c.recorded().StatefulSet
+	// etcd refuses a new member during a downgrade, and the rollout would wait for it for good.
+	if c.etcd.Status.Downgrade != "" && before > 0 {
+		size = min(size, before)
+	}
 	if size >= before && len(surplus) == 0 {
 		return size, nil, nil
 	}

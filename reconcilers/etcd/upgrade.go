@@ -20,11 +20,14 @@ import (
 func (c *etcdCycle) minor(context.Context) error {
 	_, asked := c.askedImage()
 	has, running, target := c.templateRelease(), c.running(), guard.ReleaseOf(string(c.etcd.Status.Downgrade))
-	if !asked.Known() || !running.Cluster.Known() || asked.Minor == has.Minor && !running.Downgrades(asked) || running.Reaches(asked) != nil {
+	reachable := asked.Known() && running.Cluster.Known() && running.Reaches(asked) == nil
+	if !reachable || asked.Minor == has.Minor && !running.Downgrades(asked) {
 		return nil
 	}
 	var why string
 	switch {
+	case running.Downgrades(asked) && asked.Minor == target.Minor:
+		// It was checked before it was recorded, and a scale-out waits for it now.
 	case running.Downgrades(asked):
 		why = cmp.Or(c.unwell(), c.mixed(running.Cluster))
 		// Waiting heals neither a shared cluster nor an image that does not start.
@@ -110,7 +113,7 @@ func (c *etcdCycle) downgrade(ctx context.Context) error {
 	if !c.running().Downgrades(asked) || c.releaseHeld || c.changesHeld {
 		return nil
 	}
-	c.holdRelease(fmt.Sprintf("etcd lowers its cluster version for %s.", asked))
+	c.holdRelease(fmt.Sprintf("etcd lowers its cluster version for %s, once every member answers.", asked))
 	if waits, err := c.untouched(ctx); err != nil || waits {
 		return err
 	}

@@ -3,7 +3,6 @@ package etcd
 import (
 	"context"
 	"errors"
-	"slices"
 	"time"
 
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -35,9 +34,14 @@ func (c *etcdCycle) maintain(ctx context.Context, at guard.Member, do func(maint
 	})
 }
 
-// leader returns the leader, or the first member while none says that it leads.
-func (c *etcdCycle) leader() guard.Member {
-	return c.view.Members[max(0, slices.IndexFunc(c.view.Members, func(m guard.Member) bool { return m.Leader }))]
+// leader returns the leader, or a healthy member while none says that it leads.
+func (c *etcdCycle) leader() (out guard.Member) {
+	for _, m := range c.view.Members {
+		if m.Leader || m.Healthy && !m.Learner && !out.Leader {
+			out = m
+		}
+	}
+	return out
 }
 
 // upkeep is what the reconciler remembers of an Etcd between cycles. It only spaces work out, so a

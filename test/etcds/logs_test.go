@@ -28,4 +28,11 @@ func TestEntriesOfAnOlderEtcd(t *testing.T) {
 	}
 	p.quorate(restoreLine+" --without-undo", 0) // The second snapshot fits the older minor.
 	p.kept()
+
+	// In the newer minor it brings no downgrade along.
+	second := v.get().Status.Snapshots[0].Name
+	must(t, p.setVersion("3.7.3"))
+	p.arrives("3.7.3")
+	p.quorate(restoreLine+" --without-undo --snapshot "+second, 0)
+	p.arrives("3.7.3")
 }

@@ -24,7 +24,7 @@ func withSmallQuota(e *v1alpha1.Etcd) { e.Spec.Etcd.QuotaBackendBytes = new(int6
 func (p *plant) fill(key func() string) {
 	p.t.Helper()
 	c, value, i := p.client(), strings.Repeat("x", 128<<10), 0
-	defer c.Close()
+	defer func() { _ = c.Close() }() // nothing is written by closing it
 	p.until("a full database", func(*v1alpha1.Etcd) (err error) {
 		ctx, cancel := context.WithTimeout(p.t.Context(), time.Minute)
 		defer cancel()

@@ -13,7 +13,7 @@ import (
 func TestCrashMatrixOfUpgrades(t *testing.T) {
 	const evict, begin, end = "eviction", "begin the downgrade", "end the downgrade"
 	ways := [][4]death{
-		{{aim: evict}, {aim: "pad the log"}, {aim: begin}, {aim: end, after: true}},
+		{{aim: evict}, {aim: "pad the log"}, {aim: begin, meanwhile: "5"}, {aim: end, after: true}},
 		{{aim: "move the leader", after: true}, {aim: "pad the log", after: true}, {aim: begin, after: true, meanwhile: "called off"}, {aim: end}},
 		{{aim: evict, meanwhile: "a node is lost"}, {aim: evict, after: true, meanwhile: "a node is lost"}, {aim: begin, after: true, meanwhile: "a node is lost"}, {aim: evict, after: true, meanwhile: "called off"}},
 		{{aim: evict, after: true}, {aim: evict, after: true, meanwhile: "5"}, {aim: evict, after: true, meanwhile: "3"}, {aim: begin, after: true, meanwhile: "5"}},

@@ -80,7 +80,7 @@ func TestUpkeepOfSpace(t *testing.T) {
 	e := another(t, "sparse", "etcd: {version: 3.7.3}")
 	c, err := e.Connect(t.Context())
 	must(t, err)
-	defer c.Close()
+	defer func() { _ = c.Close() }() // nothing is written by closing it
 	var last *clientv3.PutResponse
 	for i := range 400 { // 200 MiB, a quarter of which stays
 		last, err = c.Put(t.Context(), fmt.Sprint("/large/", i%100), strings.Repeat("x", 512<<10))

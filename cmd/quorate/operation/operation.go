@@ -137,12 +137,12 @@ func (o *options) find(ctx context.Context, namespace, arg string) (client.Objec
 		return found, err
 	}
 	switch other, missing := o.read(ctx, namespace, subject{"EtcdOperation", arg}); {
-	case missing != nil:
-		return found, err
-	case err != nil:
+	case err == nil && missing == nil:
+		return nil, cli.UsageError(fmt.Errorf("two operations have that name: give etcdoperation/%s or talosoperation/%[1]s", arg))
+	case missing == nil:
 		return other, nil
 	}
-	return nil, cli.UsageError(fmt.Errorf("two operations have that name: give etcdoperation/%s or talosoperation/%[1]s", arg))
+	return found, err
 }
 
 // operationOf reads the TalosOperation or the EtcdOperation that an argument names.

@@ -18,6 +18,7 @@ var (
 	metaBucket    = []byte("meta")
 	membersBucket = []byte("members")
 	alarmBucket   = []byte("alarm")
+	clusterBucket = []byte("cluster")
 	scheduledName = []byte("scheduledCompactRev")
 	finishedName  = []byte("finishedCompactRev")
 )

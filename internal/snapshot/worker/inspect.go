@@ -34,7 +34,7 @@ func inspect(path string, size int64, sum string) (snapshot.Inspection, error) {
 		}
 		// A compaction may have removed the last change, such as the mark that a restore leaves.
 		found.Revision = max(found.Revision, found.Compacted)
-		if cluster := tx.Bucket([]byte("cluster")); cluster != nil {
+		if cluster := tx.Bucket(clusterBucket); cluster != nil {
 			found.ClusterVersion = fmt.Sprintf("%.16s", cluster.Get([]byte("clusterVersion")))
 		}
 		kept := backups{into: &found, secrets: map[string][]*snapshot.BackupSpec{}}

@@ -102,13 +102,19 @@ func (f Founder) Restore(path, dataDir string, floor, bump int64) (revision int6
 }
 
 // dropAlarms takes out what members had raised that are gone. Whoever recovers would have
-// them again: NOSPACE refuses writes, and CORRUPT reads too.
+// them again: NOSPACE refuses writes, and CORRUPT reads too. A downgrade that was on its way goes
+// as well, since nobody would end it.
 func dropAlarms(path string) error {
 	db, err := bolt.Open(path, 0o600, &bolt.Options{Timeout: lockTimeout, NoFreelistSync: true}) // as etcd does
 	if err != nil {
 		return err
 	}
 	err = db.Update(func(tx *bolt.Tx) error {
+		if cluster := tx.Bucket(clusterBucket); cluster != nil {
+			if err := cluster.Delete([]byte("downgrade")); err != nil {
+				return err
+			}
+		}
 		if tx.Bucket(alarmBucket) == nil {
 			return nil
 		}
