@@ -22,6 +22,9 @@ import (
 // cluster has formed there is nothing to protect.
 func (c *etcdCycle) budget() *policyv1.PodDisruptionBudget {
 	size, unready := max(c.recorded().Size(), c.replicas()), policyv1.IfHealthyBudget
+	if c.etcd.Status.Downgrade != "" { // A scale-out waits for the restarts of a downgrade.
+		size = c.recorded().Size()
+	}
 	if c.etcd.Status.ClusterID == "" {
 		unready = policyv1.AlwaysAllow
 	}

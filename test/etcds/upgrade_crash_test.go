@@ -24,8 +24,11 @@ func TestCrashMatrixOfUpgrades(t *testing.T) {
 				t.Run(fmt.Sprint(lane), func(t *testing.T) {
 					t.Parallel()
 					p, reign := mortalPlant(t)
-					p.create(3, ofRelease("3.5.35"))
-					p.runsEverywhere("3.5.35", "3.5.0")
+					// Of several founders one may be late. The cluster then begins at version 3.0, and
+					// 3.6 writes a snapshot of the log by itself when it reads that.
+					p.create(1, ofRelease("3.5.35"))
+					p.arrives("3.5.35")
+					p.scale(3)
 					p.settled(3)
 					ids := p.statusIDs()
 					for i, release := range []string{"3.6.16", "3.7.3", "3.6.16", "3.5.35"} {

@@ -71,6 +71,8 @@ func TestUpkeepOfVersions(t *testing.T) {
 		t.Logf("to %s in %s: the longest pause was %s (%s)", release, time.Since(began).Round(time.Second), w.LongestPause().Round(time.Millisecond), w.LastFailure())
 	}
 	must(t, once.Check(t.Context()))
+	// A raft index above 10,000 shows that its log was padded.
+	t.Log(kubectl(t, "exec", "quiet-0", "-c", "etcd", "--", "etcdctl", "endpoint", "status", "-w", "json"))
 	if now := memberIDs(t, busy) + memberIDs(t, quiet); now != ids {
 		t.Errorf("the members were %s and are %s", ids, now)
 	}
