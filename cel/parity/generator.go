@@ -69,6 +69,10 @@ func NewGenerator(crds []*apiextensionsv1.CustomResourceDefinition, controller s
 	if len(g.kinds) == 0 {
 		return nil, errors.New("no CRD to make objects of")
 	}
+	// Half of the pairs are of the first kind, and Etcds have most of the rules.
+	if i := slices.IndexFunc(g.kinds, func(k *kind) bool { return k.resource == "etcds" }); i > 0 {
+		g.kinds[0], g.kinds[i] = g.kinds[i], g.kinds[0]
+	}
 	return g, nil
 }
 
@@ -120,7 +124,7 @@ func (g *Generator) Pairs(count int, keep func(Pair) bool) iter.Seq[Pair] {
 func (g *Generator) Pair(number uint64) Pair {
 	m := maker{rand.New(rand.NewPCG(g.seed, number))}
 	k := g.kinds[0]
-	if m.chance(0.5) { // the first kind has most of the rules
+	if m.chance(0.5) {
 		k = pick(m, g.kinds)
 	}
 	p := Pair{Number: number, Request: &cel.Request{
@@ -204,14 +208,14 @@ func (m maker) user(controller string) authenticationv1.UserInfo {
 	return authenticationv1.UserInfo{Username: name, Groups: []string{"system:authenticated"}}
 }
 
-// Restorer is the requester who holds the verb override on every TalosCluster.
+// Restorer is the requester who holds the verb override on every Etcd and TalosCluster.
 const Restorer = "jo"
 
 // overrides is an authorizer that grants that, and nothing else.
 type overrides struct{}
 
 func (overrides) Authorize(_ context.Context, a authorizer.Attributes) (authorizer.Decision, string, error) {
-	if a.GetUser().GetName() == Restorer && a.GetVerb() == "override" && a.GetResource() == "talosclusters" {
+	if a.GetUser().GetName() == Restorer && a.GetVerb() == "override" && (a.GetResource() == "etcds" || a.GetResource() == "talosclusters") {
 		return authorizer.DecisionAllow, "", nil
 	}
 	return authorizer.DecisionNoOpinion, "", nil

@@ -60,6 +60,8 @@ func (k *kind) changed(m maker, old map[string]any, subresource string) map[stri
 		return old
 	case f < 0.1:
 		return k.replaced(m, old)
+	case f < 0.15:
+		return m.changeMeta(old)
 	}
 	out := old
 	focus := k.spec

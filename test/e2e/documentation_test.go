@@ -54,7 +54,7 @@ func TestSamples(t *testing.T) {
 	ns := namespace(t)
 	files, err := filepath.Glob(filepath.Join(shared.Root, "manifests", "samples", "*.yaml"))
 	must(t, err)
-	order := []string{"etcd.yaml", "etcd-bootstrap.yaml", "taloscluster.yaml", "talosmachine.yaml", "talosetcdbackup.yaml", "talosoperation.yaml"}
+	order := []string{"etcd.yaml", "etcdbackup.yaml", "etcdoperation.yaml", "etcd-bootstrap.yaml", "taloscluster.yaml", "talosmachine.yaml", "talosetcdbackup.yaml", "talosoperation.yaml"}
 	for _, file := range files {
 		if filepath.Base(file) == "etcd-tls.yaml" {
 			continue // it has kinds of cert-manager, which is not here

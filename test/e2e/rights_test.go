@@ -152,13 +152,15 @@ func things(rule authorizationv1.ResourceRule) []string {
 	return all
 }
 
-// TestControllerCannot asks for what a stolen token would be used for.
+// TestControllerCannot asks for what a stolen token would be used for. It can create pods, which its
+// StatefulSets do anyway, and must not get into those of others.
 func TestControllerCannot(t *testing.T) {
 	for _, question := range []string{
-		"list secrets -n default", "list secrets -n quorate-system", "create pods -n quorate-system", "create pods --subresource=exec -n default",
+		"list secrets -n default", "list secrets -n quorate-system", "patch pods -n quorate-system", "patch pods --subresource=ephemeralcontainers -n default", "create pods --subresource=exec -n default",
 		"delete services -n default", "create roles -n default", "delete leases/other -n quorate-system", "delete nodes", "update nodes --subresource=status", "delete pods --subresource=eviction -n default", "patch leases/other -n kube-system", "impersonate users", "impersonate serviceaccounts -n default", "create serviceaccounts --subresource=token -n quorate-system",
 		"delete validatingwebhookconfigurations/quorate-gate", "create validatingwebhookconfigurations", "patch validatingwebhookconfigurations/another",
 		"update customresourcedefinitions/etcds.quorate.dev", "delete validatingadmissionpolicies/quorate-etcds", "escalate clusterroles", "bind clusterroles",
+		"override etcds.quorate.dev -n default", "create etcdoperations -n default",
 		"override talosclusters.quorate.dev -n default", "delete etcds -n default", "delete talosmachines -n default", "create etcds -n default",
 	} {
 		args := append([]string{"auth", "can-i"}, strings.Fields(question)...)
