@@ -70,7 +70,7 @@ func (c *etcdCycle) space(ctx context.Context) error {
 		return nil
 	}
 	full := len(c.full()) > 0
-	next, worth := guard.NextToDefragment(c.view.Members, c.quota(), full)
+	_, worth := guard.NextToDefragment(c.view.Members, c.quota(), full)
 	if u.failure = ""; !full {
 		u.summed, u.contents = time.Time{}, ""
 		if !worth || c.etcd.Status.ScaleOperation != nil || c.changesHeld || c.doing != "" {
@@ -80,18 +80,28 @@ func (c *etcdCycle) space(ctx context.Context) error {
 	if waits, err := c.untouched(ctx); err != nil || waits {
 		return err
 	}
-	var err error
-	switch {
-	case worth:
-		err = c.defragment(ctx, next)
-	case guard.Crowded(c.largest().DatabaseSize, c.quota()):
-		err = c.compact(ctx)
-	default:
-		err = c.disarm(ctx)
-	}
-	if err != nil && !errors.Is(err, errors.ErrUnsupported) {
+	if err := c.makeRoom(ctx, full); err != nil && !errors.Is(err, errors.ErrUnsupported) {
 		u.failed, u.failure = c.Clock.Now(), fmt.Sprintf("Making room has failed, and is tried again every %s: %s.", upkeepPause, oneLine(err))
 		c.Warn(v1alpha1.EventUpkeepFailed, u.failure)
+	}
+	return nil
+}
+
+func (c *etcdCycle) makeRoom(ctx context.Context, full bool) error {
+	u, crowded := c.upkeep(), full && guard.Crowded(c.largest().DatabaseSize, c.quota())
+	// Deletes go on in a full database, so compacting pauses to let the other steps have their turn.
+	if crowded && c.compaction().Mode != v1alpha1.CompactionNever && c.Clock.Since(u.compacted) >= 2*freedWithin {
+		if dropped, err := c.compact(ctx); dropped || err != nil {
+			return err
+		}
+	}
+	switch next, worth := guard.NextToDefragment(c.view.Members, c.quota(), full); {
+	case worth:
+		return c.defragment(ctx, next)
+	case !crowded:
+		return c.disarm(ctx)
+	case c.Clock.Since(u.compacted) >= freedWithin && c.Clock.Since(u.summed) >= sumEvery:
+		u.summed, u.contents = c.Clock.Now(), c.contents(ctx)
 	}
 	return nil
 }
@@ -127,27 +137,17 @@ func (c *etcdCycle) defragment(ctx context.Context, m guard.Member) error {
 
 func bytesOf(n int64) string { return humanize.IBytes(uint64(n)) }
 
-// compact drops the history of a full database. Once that has not helped, it finds out what fills it.
-func (c *etcdCycle) compact(ctx context.Context) error {
-	u := c.upkeep()
-	if c.compaction().Mode != v1alpha1.CompactionNever {
-		var revision int64
-		err := c.maintain(ctx, c.leader(), func(m maintainer) (err error) {
-			revision, err = m.Compact(ctx)
-			return err
-		})
-		if err != nil {
-			return err
-		}
-		if revision > 0 {
-			u.compacted = c.Clock.Now()
+// compact drops the history of a full database, and reports whether there was any.
+func (c *etcdCycle) compact(ctx context.Context) (dropped bool, err error) {
+	err = c.maintain(ctx, c.leader(), func(m maintainer) error {
+		revision, err := m.Compact(ctx)
+		if dropped = revision > 0; dropped {
+			c.upkeep().compacted = c.Clock.Now()
 			c.Warn(v1alpha1.EventCompacted, fmt.Sprintf("The database is full, so the history before revision %d was dropped.", revision))
 		}
-	}
-	if c.Clock.Since(u.compacted) >= freedWithin && c.Clock.Since(u.summed) >= sumEvery {
-		u.summed, u.contents = c.Clock.Now(), c.contents(ctx)
-	}
-	return nil
+		return err
+	})
+	return dropped, err
 }
 
 func (c *etcdCycle) disarm(ctx context.Context) error {

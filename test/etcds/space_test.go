@@ -41,13 +41,25 @@ func (p *plant) fill(key func() string) {
 // fillWithKeys goes on until the status says what fills the database. Defragmenting may free a little first.
 func (p *plant) fillWithKeys(words ...string) {
 	p.t.Helper()
-	n := 0
-	p.until("what fills it to be told", func(e *v1alpha1.Etcd) error {
-		if readySays(e, "AlarmRaised") != nil {
-			p.fill(func() string { n++; return fmt.Sprint("/jobs/results/", n) })
+	words = append(words, "NOSPACE", "Its quota is 64 MiB, and it holds", `keys under "/jobs/results/"`)
+	c, n := p.client(), 0
+	for range 5 {
+		p.fill(func() string { n++; return fmt.Sprint("/jobs/results/", n) })
+		told := false
+		p.until("what fills it to be told, or room", func(e *v1alpha1.Etcd) error {
+			if told = readySays(e, "AlarmRaised", words...) == nil; told {
+				return nil
+			}
+			ctx, cancel := context.WithTimeout(p.t.Context(), putTimeout)
+			defer cancel()
+			_, err := c.Put(ctx, "/jobs/results/probe", "")
+			return err
+		})
+		if told {
+			return
 		}
-		return readySays(e, "AlarmRaised", append(words, "NOSPACE", "Its quota is 64 MiB, and it holds", `keys under "/jobs/results/"`)...)
-	})
+	}
+	p.t.Fatal("the database does not stay full")
 }
 
 func TestHistoryFillsTheQuota(t *testing.T) {
