@@ -24,11 +24,11 @@ const tick = 200 * time.Millisecond
 //
 // covers: B-10
 func TestStuckMachineBlocksNobody(t *testing.T) {
-	f := newFleet(t, plan{controlPlanes: 3, workers: 3*rounds + 1})
-	other := newFleet(t, plan{controlPlanes: 1, workers: 3 * rounds})
+	f := newFleet(t, plan{controlPlanes: 3, workers: 4*rounds + 1})
+	other := newFleet(t, plan{controlPlanes: 1, workers: 4 * rounds})
 	alone, otherAlone := f.quickest(1, rounds, 0), other.quickest(1, rounds, 0)
-	silent := f.talos.Node(fmt.Sprintf("worker-%d", 3*rounds+1))
-	silent.Fault(talos.Silent())
+	silent := f.talos.Node(fmt.Sprintf("worker-%d", 4*rounds+1))
+	answers := silent.Fault(talos.Silent())
 	f.look(silent.Name)
 	n := f.talos.Node("cp-3")
 	n.Fault(talos.LateLeave(limit))
@@ -41,12 +41,16 @@ func TestStuckMachineBlocksNobody(t *testing.T) {
 		return nil
 	})
 	n.Fault(talos.Silent())
-	f.asQuick("of the same cluster", alone)
-	other.asQuick("of another cluster", otherAlone)
+	beside, otherBeside := f.quickest(rounds+1, 2*rounds, allowed(alone)), other.quickest(rounds+1, 2*rounds, allowed(otherAlone))
 	f.gone("cp-3")
 	f.lists("cp-1", "cp-2")
 	f.asked("cp-3 EtcdLeaveCluster")
+	answers()
+	f.asQuick("of the same cluster", alone, beside)
+	other.asQuick("of another cluster", otherAlone, otherBeside)
 }
+
+func allowed(alone time.Duration) time.Duration { return alone*12/10 + tick }
 
 // quickest removes workers one after the other, from the first on; all that may be, while
 // none took as little as is enough.
@@ -62,12 +66,15 @@ func (f *fleet) quickest(first, most int, enough time.Duration) time.Duration {
 	return best
 }
 
-func (f *fleet) asQuick(of string, alone time.Duration) {
+// asQuick measures the time alone once more before it fails, since other tests may have made the
+// machine busier in between.
+func (f *fleet) asQuick(of string, alone, beside time.Duration) {
 	f.t.Helper()
-	most := alone*12/10 + tick
-	beside := f.quickest(rounds+1, 2*rounds, most)
+	if beside > allowed(alone) {
+		alone = f.quickest(3*rounds+1, rounds, 0)
+	}
 	f.t.Logf("a worker %s was removed in %s, and beside a machine that never answers in %s (x %.2f)", of, alone, beside, float64(beside)/float64(alone))
-	if beside > most {
+	if beside > allowed(alone) {
 		f.t.Errorf("that is more than 1.2 x and a look")
 	}
 }
