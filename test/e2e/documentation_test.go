@@ -88,7 +88,7 @@ func testColumns(t *testing.T, ns string) {
 			}
 		}
 	}
-	if all := kubectl(t, world.Alice, ns, "", "get", "quorate", "-o", "name"); strings.Count(all, "\n") != 6 {
+	if all := kubectl(t, world.Alice, ns, "", "get", "quorate", "-o", "name"); strings.Count(all, "\n") != 8 {
 		t.Errorf("kubectl get quorate lists:\n%s", all)
 	}
 }
