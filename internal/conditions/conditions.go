@@ -3,7 +3,9 @@
 package conditions
 
 import (
+	"fmt"
 	"strings"
+	"time"
 
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -40,3 +42,14 @@ func Set(all *[]metav1.Condition, c metav1.Condition) {
 	c.Message = Cut(c.Message, MaxMessage)
 	meta.SetStatusCondition(all, c)
 }
+
+// List joins the first names of a list, and counts the rest.
+func List(names []string, most int) string {
+	if len(names) <= most {
+		return strings.Join(names, ", ")
+	}
+	return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
+}
+
+// Time formats a time for a message.
+func Time(t time.Time) string { return t.UTC().Format(time.RFC3339) }

@@ -35,16 +35,32 @@ func New(live client.Reader, t talos.Timeouts) *Access {
 	return &Access{live: live, timeouts: t, dial: dialEtcd, bundles: map[types.NamespacedName]kept{}}
 }
 
-// Machines are all TalosMachines of a cluster, workers and those that nobody has
-// approved too, sorted by name.
+// Machines is [MachinesOf] at the API server itself.
 func (a *Access) Machines(ctx context.Context, namespace, cluster string) ([]v1alpha1.TalosMachine, error) {
+	return MachinesOf(ctx, a.live, namespace, cluster)
+}
+
+// MachinesOf returns all TalosMachines of a cluster sorted by name, also workers and those that
+// nobody has approved.
+func MachinesOf(ctx context.Context, from client.Reader, namespace, cluster string) ([]v1alpha1.TalosMachine, error) {
 	var list v1alpha1.TalosMachineList
-	if err := a.live.List(ctx, &list, client.InNamespace(namespace)); err != nil {
+	if err := from.List(ctx, &list, client.InNamespace(namespace)); err != nil {
 		return nil, fmt.Errorf("list the TalosMachines in %s: %w", namespace, err)
 	}
 	machines := slices.DeleteFunc(list.Items, func(m v1alpha1.TalosMachine) bool { return m.Spec.ClusterRef.Name != cluster })
 	slices.SortFunc(machines, func(a, b v1alpha1.TalosMachine) int { return strings.Compare(a.Name, b.Name) })
 	return machines, nil
+}
+
+// UnfinishedOf returns the TalosOperations of a cluster that have not completed.
+func UnfinishedOf(ctx context.Context, from client.Reader, namespace, cluster string) ([]v1alpha1.TalosOperation, error) {
+	var list v1alpha1.TalosOperationList
+	if err := from.List(ctx, &list, client.InNamespace(namespace)); err != nil {
+		return nil, fmt.Errorf("list the TalosOperations in %s: %w", namespace, err)
+	}
+	return slices.DeleteFunc(list.Items, func(o v1alpha1.TalosOperation) bool {
+		return o.Spec.ClusterRef.Name != cluster || o.Status.Phase == v1alpha1.PhaseCompleted
+	}), nil
 }
 
 // Dial makes a client of the machine's API, which connects when it is first used. The

@@ -88,3 +88,13 @@ func Twins(machines []*v1alpha1.TalosMachine) (out [][2]string) {
 	}
 	return out
 }
+
+// Among returns the approved control planes among some machines.
+func Among(machines []v1alpha1.TalosMachine) (out []*v1alpha1.TalosMachine) {
+	for i := range machines {
+		if Approved(&machines[i]) {
+			out = append(out, &machines[i])
+		}
+	}
+	return out
+}

@@ -8,6 +8,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/quorate/quorate/internal/conditions"
 )
 
 var ruleID = regexp.MustCompile(`\(([a-z][a-z0-9]*(?:-[a-z0-9]+)*)\)$`)
@@ -88,9 +90,4 @@ func fields(v any) map[string]any {
 // shownAtMost bounds what is listed of a long list.
 const shownAtMost = 10
 
-func list(names []string) string {
-	if len(names) <= shownAtMost {
-		return strings.Join(names, ", ")
-	}
-	return fmt.Sprintf("%s and %d more", strings.Join(names[:shownAtMost], ", "), len(names)-shownAtMost)
-}
+func list(names []string) string { return conditions.List(names, shownAtMost) }

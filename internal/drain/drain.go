@@ -90,7 +90,7 @@ func (d *Drainer) pods(ctx context.Context, node *corev1.Node) ([]corev1.Pod, er
 		Ctx: dial.Together(ctx), Client: d.Client, ChunkSize: pageSize,
 		Force: true, IgnoreAllDaemonSets: true, DeleteEmptyDirData: true,
 	}
-	if !ready(node) {
+	if !NodeReady(node) {
 		helper.SkipWaitForDeleteTimeoutSeconds = int(deadPodGrace.Seconds())
 	}
 	list, errs := helper.GetPodsForDeletion(node.Name)
@@ -100,7 +100,8 @@ func (d *Drainer) pods(ctx context.Context, node *corev1.Node) ([]corev1.Pod, er
 	return list.Pods(), nil
 }
 
-func ready(node *corev1.Node) bool {
+// NodeReady reports whether a Node has the condition Ready.
+func NodeReady(node *corev1.Node) bool {
 	for _, c := range node.Status.Conditions {
 		if c.Type == corev1.NodeReady {
 			return c.Status == corev1.ConditionTrue

@@ -143,11 +143,7 @@ func (f *Folder) Key(name string) ([]byte, error) {
 // Erase removes all that is in the folders, the marker last, so that what is left of an
 // Erase that was cut is erased by the next one.
 func (f *Folder) Erase() error {
-	var errs []error
-	for _, d := range []string{f.keys, f.dir} {
-		errs = append(errs, f.empty(d))
-	}
-	if err := errors.Join(errs...); err != nil {
+	if err := errors.Join(f.empty(f.keys), f.empty(f.dir)); err != nil {
 		return fmt.Errorf("erase the restore's folder: %w", err)
 	}
 	return nil

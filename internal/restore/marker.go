@@ -237,11 +237,8 @@ func Decode(data []byte) (*Marker, error) {
 }
 
 func newer(schema int, version string) error {
-	if version == "" {
-		version = "a later version"
-	}
 	return fmt.Errorf("%w: it has schema %d, written by %s, and this version knows schema %d; let that version finish the restore",
-		ErrNewerMarker, schema, version, Schema)
+		ErrNewerMarker, schema, cmp.Or(version, "a later version"), Schema)
 }
 
 // Steps are those of a restore, in their order.
@@ -255,11 +252,9 @@ func (m *Marker) check() error {
 		return fmt.Errorf("%w: %q is no step", ErrMarker, m.Step)
 	case m.Node(m.Target) == nil:
 		return fmt.Errorf("%w: the target %q is not among its nodes", ErrMarker, m.Target)
-	}
-	if !IsPinned(m.Pinned.Object()) {
+	case !IsPinned(m.Pinned.Object()):
 		return fmt.Errorf("%w: %q is not the name of a restore's copy", ErrMarker, m.Pinned.Name)
-	}
-	if m.Pinned.Floor < 1 {
+	case m.Pinned.Floor < 1:
 		return fmt.Errorf("%w: it says no revision that only the recovered etcd has", ErrMarker)
 	}
 	if m.Since.IsZero() {
@@ -268,12 +263,18 @@ func (m *Marker) check() error {
 	return nil
 }
 
-// Endpoints are where the control planes' machine API is.
-func (m *Marker) Endpoints() (out []string) {
-	for _, n := range m.Nodes {
-		if n.ControlPlane() {
-			out = append(out, n.Address)
-		}
+// ControlPlanes returns the nodes that have etcd.
+func (m *Marker) ControlPlanes() []Node {
+	return slices.DeleteFunc(slices.Clone(m.Nodes), func(n Node) bool { return !n.ControlPlane() })
+}
+
+// Endpoints returns the addresses of the control planes' machine API.
+func (m *Marker) Endpoints() []string { return Addresses(m.ControlPlanes()) }
+
+// Addresses returns the address of each node.
+func Addresses(nodes []Node) (out []string) {
+	for _, n := range nodes {
+		out = append(out, n.Address)
 	}
 	return out
 }

@@ -21,10 +21,7 @@ type Nodes interface {
 // NodeClient is the machine API of one node, with a deadline of its own for each call.
 // Errors are those of package talos. After an error it is open whether a call acted.
 type NodeClient interface {
-	// BootID changes with each boot.
-	BootID(ctx context.Context) (string, error)
-	// HasEtcdData tells whether there is a member's folder in etcd's data directory.
-	HasEtcdData(ctx context.Context) (bool, error)
+	Describer
 	// Members is the linearizable list of the node's etcd.
 	Members(ctx context.Context) ([]guard.Member, error)
 	// EtcdService is the node's etcd as its machine API has it; where there is none at all,
@@ -43,10 +40,6 @@ type NodeClient interface {
 	// answers.
 	Bootstrap(ctx context.Context) error
 	RestartKubelet(ctx context.Context) error
-	// NodeName is the name of the node in Kubernetes, and of its member in etcd.
-	NodeName(ctx context.Context) (string, error)
-	// Volumes are those that are wiped with EPHEMERAL.
-	Volumes(ctx context.Context) ([]string, error)
 }
 
 // Etcd reaches the member on a node by its client port. An answer is linearizable, so it
@@ -66,11 +59,25 @@ type Probe struct {
 	Members             []guard.Member
 }
 
+// PeerURLs returns those of the member that answered.
+func (p Probe) PeerURLs() []string {
+	for _, m := range p.Members {
+		if m.ID == p.MemberID {
+			return m.PeerURLs
+		}
+	}
+	return nil
+}
+
 // Describer is what a control plane is asked before a restore. Nothing in it changes one.
 type Describer interface {
+	// NodeName is the name of the node in Kubernetes, and of its member in etcd.
 	NodeName(ctx context.Context) (string, error)
+	// BootID changes with each boot.
 	BootID(ctx context.Context) (string, error)
+	// HasEtcdData reports whether there is a member's folder in etcd's data directory.
 	HasEtcdData(ctx context.Context) (bool, error)
+	// Volumes are those that are wiped with EPHEMERAL.
 	Volumes(ctx context.Context) ([]string, error)
 }
 

@@ -11,17 +11,34 @@ import (
 	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/guard/restoring"
 	"github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/stored"
 	"github.com/quorate/quorate/internal/talos"
 )
 
+// Secrets is what a restore needs of a cluster's secrets bundle.
+type Secrets struct {
+	Bundle      *talos.Bundle
+	Key         *snapshot.Key
+	Authorities snapshot.Fingerprints
+}
+
+// ParseSecrets reads a secrets bundle in YAML.
+func ParseSecrets(data []byte) (s Secrets, err error) {
+	if s.Bundle, err = talos.LoadBundle(data); err != nil {
+		return s, err
+	}
+	if s.Key, err = snapshot.DeriveKey(data); err != nil {
+		return s, err
+	}
+	s.Authorities, err = snapshot.Authorities(data)
+	return s, err
+}
+
 // Talos reaches the nodes and their etcd by the cluster's secrets bundle. Safe for many
 // at once.
 type Talos struct {
-	Bundle  *talos.Bundle
-	Options talos.Options // but for the address
-	// EtcdURL is where the member of a node at an address listens; nil for port 2379.
-	EtcdURL func(address string) string
+	Bundle *talos.Bundle
 
 	mu    sync.Mutex
 	nodes map[string]*talos.Restorer
@@ -47,9 +64,7 @@ func (t *Talos) restorer(address string) (*talos.Restorer, error) {
 	if r, ok := t.nodes[address]; ok {
 		return r, nil
 	}
-	o := t.Options
-	o.Address = address
-	r, err := talos.NewRestorer(t.Bundle, o)
+	r, err := talos.NewRestorer(t.Bundle, talos.Options{Address: address})
 	if err != nil {
 		return nil, err
 	}
@@ -119,42 +134,22 @@ func (t *Talos) RemoveUnstarted(ctx context.Context, address string, member uint
 
 // member leads to the member of the node at an address, and to no other one.
 func (t *Talos) member(address string) etcd.Options {
-	url := etcdURL(address)
-	if t.EtcdURL != nil {
-		url = t.EtcdURL(address)
-	}
+	url := "https://" + net.JoinHostPort(Node{Address: address}.Host(), "2379")
 	return etcd.Options{Endpoints: []string{url}, TLS: t.Bundle.EtcdTLS()}
 }
 
-func etcdURL(address string) string {
-	return "https://" + net.JoinHostPort(Node{Address: address}.Host(), "2379")
-}
-
 // node is the machine API in the words of this package.
-type node struct{ r *talos.Restorer }
-
-func (n node) BootID(ctx context.Context) (string, error)        { return n.r.BootID(ctx) }
-func (n node) HasEtcdData(ctx context.Context) (bool, error)     { return n.r.HasEtcdData(ctx) }
-func (n node) Leave(ctx context.Context) error                   { return n.r.Leave(ctx) }
-func (n node) Reset(ctx context.Context, volumes []string) error { return n.r.Reset(ctx, volumes) }
-func (n node) Recover(ctx context.Context, snapshot io.Reader) error {
-	return n.r.Recover(ctx, snapshot)
-}
-func (n node) Bootstrap(ctx context.Context) error                     { return n.r.Bootstrap(ctx) }
-func (n node) RestartKubelet(ctx context.Context) error                { return n.r.RestartKubelet(ctx) }
-func (n node) Volumes(ctx context.Context) (volumes []string, _ error) { return n.r.Volumes(ctx) }
+type node struct{ *talos.Restorer }
 
 var _ Finder = node{}
 
-func (n node) JoinsAt(ctx context.Context) ([]string, error) { return n.r.JoinsAt(ctx) }
-
 func (n node) ForfeitLeadership(ctx context.Context) error {
-	_, err := n.r.ForfeitLeadership(ctx)
+	_, err := n.Restorer.ForfeitLeadership(ctx)
 	return err
 }
 
 func (n node) Members(ctx context.Context) ([]guard.Member, error) {
-	listed, err := n.r.Members(ctx)
+	listed, err := n.Restorer.Members(ctx)
 	var members []guard.Member
 	for _, m := range listed {
 		members = append(members, guard.Member{ID: m.ID, Name: m.Hostname, PeerURLs: m.PeerURLs, Learner: m.Learner, Started: len(m.ClientURLs) > 0})
@@ -164,7 +159,7 @@ func (n node) Members(ctx context.Context) ([]guard.Member, error) {
 
 // EtcdService asks for the members only where etcd is healthy: they prove nothing else.
 func (n node) EtcdService(ctx context.Context) (restoring.Service, error) {
-	s, err := n.r.EtcdService(ctx)
+	s, err := n.Restorer.EtcdService(ctx)
 	if errors.Is(err, talos.ErrNotFound) {
 		return restoring.Service{State: "not there"}, nil
 	}
@@ -172,7 +167,7 @@ func (n node) EtcdService(ctx context.Context) (restoring.Service, error) {
 	if err != nil || !s.Healthy {
 		return is, err
 	}
-	own, err := n.r.EtcdStatus(ctx)
+	own, err := n.Restorer.EtcdStatus(ctx)
 	if err != nil {
 		return is, err
 	}
@@ -182,7 +177,7 @@ func (n node) EtcdService(ctx context.Context) (restoring.Service, error) {
 }
 
 func (n node) Alarms(ctx context.Context) ([]string, error) {
-	raised, err := n.r.Alarms(ctx)
+	raised, err := n.Restorer.Alarms(ctx)
 	var names []string
 	for _, a := range raised {
 		names = append(names, a.Name)
@@ -192,9 +187,9 @@ func (n node) Alarms(ctx context.Context) ([]string, error) {
 
 // NodeName is the hostname while the node has no name in Kubernetes.
 func (n node) NodeName(ctx context.Context) (string, error) {
-	name, err := n.r.NodeName(ctx)
+	name, err := n.Restorer.NodeName(ctx)
 	if errors.Is(err, talos.ErrNotFound) {
-		name, _, err = n.r.Hostname(ctx)
+		name, _, err = n.Restorer.Hostname(ctx)
 	}
 	return name, err
 }

@@ -50,10 +50,8 @@ func (c *clusterCycle) readMembers(ctx context.Context) (err error) {
 
 // claimants are the control planes that may explain a member.
 func (c *clusterCycle) claimants() (out []guard.Machine) {
-	for i := range c.machines {
-		if m := &c.machines[i]; controlplane.Approved(m) {
-			out = append(out, controlplane.Describe(m))
-		}
+	for _, m := range controlplane.Among(c.machines) {
+		out = append(out, controlplane.Describe(m))
 	}
 	return out
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/conditions"
 	"github.com/quorate/quorate/internal/controlplane"
+	"github.com/quorate/quorate/internal/drain"
 	"github.com/quorate/quorate/internal/talos"
 )
 
@@ -169,7 +170,7 @@ func (c *machineCycle) recordNode(ctx context.Context, self traits) string {
 		return fmt.Sprintf("Node %s has the machine's name and is not this machine: the Node has %s, and the machine is at %s.", node.Name, addressesOf(node), self.whereabouts())
 	}
 	s.NodeSystemUUID = strings.ToLower(node.Status.NodeInfo.SystemUUID)
-	if !isReady(node) {
+	if !drain.NodeReady(node) {
 		return fmt.Sprintf("Node %s is not Ready.", node.Name)
 	}
 	return ""

@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+
+	"github.com/quorate/quorate/internal/drain"
 )
 
 // traits are what is known of a machine by which its Node can be told. A name alone
@@ -47,7 +49,7 @@ func (t traits) holds(n *corev1.Node) bool {
 	if t.recordedUUID != "" {
 		return n.Name == t.recorded && strings.ToLower(n.Status.NodeInfo.SystemUUID) == t.recordedUUID
 	}
-	return isReady(n) && hasAddress(n, t.places)
+	return drain.NodeReady(n) && hasAddress(n, t.places)
 }
 
 // hasAddress compares IP addresses alone: the other addresses of a Node are names.
@@ -58,12 +60,6 @@ func hasAddress(n *corev1.Node, places []string) bool {
 			other, err := netip.ParseAddr(place)
 			return err == nil && other.Unmap() == ip.Unmap()
 		})
-	})
-}
-
-func isReady(n *corev1.Node) bool {
-	return slices.ContainsFunc(n.Status.Conditions, func(c corev1.NodeCondition) bool {
-		return c.Type == corev1.NodeReady && c.Status == corev1.ConditionTrue
 	})
 }
 

@@ -3,20 +3,25 @@ package restore
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
 	coordinationv1 "k8s.io/api/coordination/v1"
 	corev1 "k8s.io/api/core/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	scheduling "k8s.io/component-helpers/scheduling/corev1"
 	"k8s.io/component-helpers/scheduling/corev1/nodeaffinity"
 	"k8s.io/klog/v2"
+	"k8s.io/kubectl/pkg/util/podutils"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/conditions"
+	"github.com/quorate/quorate/internal/drain"
+	"github.com/quorate/quorate/internal/restore/gate"
+	"github.com/quorate/quorate/reconcilers/cycle"
 )
 
 // Agents are the DaemonSets in kube-system whose pods keep what they have read of the
@@ -75,7 +80,7 @@ func (h host) kubelet(since time.Time) string {
 	case !h.found:
 		return fmt.Sprintf("Node %s, which the API server does not have", h.name)
 	case !h.beat.After(since):
-		return fmt.Sprintf("a heartbeat of Node %s from after %s, when its kubelet was restarted", h.name, clockTime(since))
+		return fmt.Sprintf("a heartbeat of Node %s from after %s, when its kubelet was restarted", h.name, conditions.Time(since))
 	case !h.ready:
 		return fmt.Sprintf("Node %s to be Ready", h.name)
 	}
@@ -92,7 +97,7 @@ func (h host) renew(since time.Time) (out []corev1.Pod, waits []string) {
 					out = append(out, a)
 				}
 				waits = append(waits, fmt.Sprintf("pod %s of Node %s to go", a.Name, h.name))
-			case isReady(a):
+			case podutils.IsPodReady(&a):
 				fresh = true
 			}
 		}
@@ -112,37 +117,6 @@ func (h host) of(daemonSet string) (out []corev1.Pod) {
 	return out
 }
 
-func isReady(p corev1.Pod) bool {
-	return slices.ContainsFunc(p.Status.Conditions, func(c corev1.PodCondition) bool {
-		return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue
-	})
-}
-
-func nodeIsReady(n *corev1.Node) bool {
-	return slices.ContainsFunc(n.Status.Conditions, func(c corev1.NodeCondition) bool {
-		return c.Type == corev1.NodeReady && c.Status == corev1.ConditionTrue
-	})
-}
-
-// controlledBy tells whether a pod is of the DaemonSet with this UID.
-func controlledBy(p *corev1.Pod, of metav1.Object) bool {
-	owner := metav1.GetControllerOf(p)
-	return owner != nil && owner.UID == of.GetUID()
-}
-
-func clockTime(t time.Time) string { return t.UTC().Format(time.RFC3339) }
-
-// names puts so many names of a list into a sentence, and counts the rest.
-func names(list []string, most int) string {
-	if len(list) <= most {
-		return strings.Join(list, ", ")
-	}
-	return fmt.Sprintf("%s and %d more", strings.Join(list[:most], ", "), len(list)-most)
-}
-
-// nodeLeases is the namespace of the kubelets' heartbeats.
-const nodeLeases = corev1.NamespaceNodeLease
-
 // hosts reads these nodes and their agents from the API server itself.
 func hosts(ctx context.Context, live client.Reader, names []string) ([]host, error) {
 	sets, err := daemonSets(ctx, live)
@@ -160,17 +134,15 @@ func hosts(ctx context.Context, live client.Reader, names []string) ([]host, err
 	return out, nil
 }
 
-// daemonSets are those of the agents that the cluster has.
+// daemonSets returns the agents that the cluster has.
 func daemonSets(ctx context.Context, live client.Reader) (out []appsv1.DaemonSet, _ error) {
 	for _, name := range Agents {
-		var set appsv1.DaemonSet
-		err := live.Get(ctx, types.NamespacedName{Namespace: agentsNamespace, Name: name}, &set)
-		switch {
-		case apierrors.IsNotFound(err):
-		case err != nil:
-			return nil, fmt.Errorf("get DaemonSet %s/%s: %w", agentsNamespace, name, err)
-		default:
-			out = append(out, set)
+		set, err := cycle.Get[appsv1.DaemonSet](ctx, live, types.NamespacedName{Namespace: agentsNamespace, Name: name})
+		if err != nil {
+			return nil, err
+		}
+		if set != nil {
+			out = append(out, *set)
 		}
 	}
 	return out, nil
@@ -178,39 +150,24 @@ func daemonSets(ctx context.Context, live client.Reader) (out []appsv1.DaemonSet
 
 func readHost(ctx context.Context, live client.Reader, name string, sets []appsv1.DaemonSet) (host, error) {
 	h := host{name: name}
-	var node corev1.Node
-	if err := live.Get(ctx, types.NamespacedName{Name: name}, &node); err != nil {
-		if apierrors.IsNotFound(err) {
-			return h, nil
-		}
-		return h, fmt.Errorf("get Node %s: %w", name, err)
-	}
-	h.found, h.ready = true, nodeIsReady(&node)
-	var err error
-	if h.beat, err = heartbeat(ctx, live, name); err != nil {
+	node, err := cycle.Get[corev1.Node](ctx, live, types.NamespacedName{Name: name})
+	if node == nil {
 		return h, err
 	}
+	h.found, h.ready = true, drain.NodeReady(node)
+	heartbeat, err := cycle.Get[coordinationv1.Lease](ctx, live, types.NamespacedName{Namespace: corev1.NamespaceNodeLease, Name: name})
+	if err != nil {
+		return h, err
+	}
+	if heartbeat != nil && heartbeat.Spec.RenewTime != nil {
+		h.beat = heartbeat.Spec.RenewTime.Time
+	}
 	for i := range sets {
-		if err := h.add(ctx, live, &node, &sets[i]); err != nil {
+		if err := h.add(ctx, live, node, &sets[i]); err != nil {
 			return h, err
 		}
 	}
 	return h, nil
-}
-
-// heartbeat is when the kubelet of a node was heard of last.
-func heartbeat(ctx context.Context, live client.Reader, node string) (time.Time, error) {
-	var lease coordinationv1.Lease
-	err := live.Get(ctx, types.NamespacedName{Namespace: nodeLeases, Name: node}, &lease)
-	switch {
-	case apierrors.IsNotFound(err):
-		return time.Time{}, nil
-	case err != nil:
-		return time.Time{}, fmt.Errorf("get the heartbeat of Node %s: %w", node, err)
-	case lease.Spec.RenewTime == nil:
-		return time.Time{}, nil
-	}
-	return lease.Spec.RenewTime.Time, nil
 }
 
 // add looks for a DaemonSet's pods on the node.
@@ -225,7 +182,7 @@ func (h *host) add(ctx context.Context, live client.Reader, node *corev1.Node, s
 		return fmt.Errorf("list the pods of DaemonSet %s on Node %s: %w", set.Name, node.Name, err)
 	}
 	for _, p := range pods.Items {
-		if p.Spec.NodeName == node.Name && controlledBy(&p, set) {
+		if p.Spec.NodeName == node.Name && metav1.IsControlledBy(&p, set) {
 			h.agents = append(h.agents, agent{set.Name, p})
 		}
 	}
@@ -253,4 +210,65 @@ func runsOn(set *appsv1.DaemonSet, node *corev1.Node) bool {
 var illness = map[string]bool{
 	corev1.TaintNodeNotReady: true, corev1.TaintNodeUnreachable: true, corev1.TaintNodeDiskPressure: true,
 	corev1.TaintNodeMemoryPressure: true, corev1.TaintNodePIDPressure: true, corev1.TaintNodeUnschedulable: true,
+}
+
+// renewAgents waits until the nodes that were not wiped have let go of what they held of
+// the old state, for a limited time.
+func (c *restoreCycle) renewAgents(ctx context.Context) error {
+	if c.marker.Step == v1alpha1.StepReconciling || c.marker.AgentsSince == nil || len(c.unwiped()) == 0 {
+		return nil
+	}
+	hosting, err := c.rewoundHere(ctx)
+	if err != nil {
+		return err
+	}
+	if hosting != gate.Here {
+		c.marker.AgentWarning = strings.TrimSpace(fmt.Sprintf("%s Nothing proves that the controller runs in the restored cluster, so it replaced no pod: "+
+			"restart kube-proxy and the network's agent on %s, which may hold what was before the restore.", c.marker.AgentWarning, conditions.List(c.unwiped(), 5)))
+		return nil // saved with the next step
+	}
+	list, err := hosts(ctx, c.Live, c.unwiped())
+	if err != nil {
+		return err
+	}
+	todo := renew(list, *c.marker.AgentsSince)
+	if len(todo.waits) == 0 {
+		return nil
+	}
+	if since := c.agentsSince(); c.Clock.Now().Sub(since) >= c.Limits.agents() {
+		c.marker.AgentWarning = fmt.Sprintf("Not all of the nodes that were not wiped have let go of the old state within %s: the restore still waited for %s. Restart what is named there.",
+			c.Limits.agents(), conditions.List(todo.waits, 5))
+		return nil // saved with the next step
+	}
+	for i := range todo.delete {
+		p := &todo.delete[i]
+		err := c.Client.Delete(ctx, p, client.Preconditions{UID: &p.UID})
+		if client.IgnoreNotFound(err) != nil {
+			return fmt.Errorf("replace pod %s/%s: %w", p.Namespace, p.Name, err)
+		}
+		c.log.Info("deleted a pod that is older than the rewind", "pod", p.Namespace+"/"+p.Name, "node", p.Spec.NodeName)
+	}
+	c.setProgress(reasonAgents, fmt.Sprintf("%s: waiting for %s.", c.marker.Step, conditions.List(todo.waits, 5)))
+	return c.rest(ctx, busy)
+}
+
+// reasonAgents is the reason while the agents of nodes are waited for.
+const reasonAgents = "RenewingAgents"
+
+// agentsSince is since when this operation waits for the agents.
+func (c *restoreCycle) agentsSince() time.Time {
+	if r := c.Condition(v1alpha1.ConditionReconciling); r != nil && r.Reason == reasonAgents {
+		return r.LastTransitionTime.Time
+	}
+	return c.Clock.Now()
+}
+
+// unwiped are the Nodes of the machines that no wipe took the old state from.
+func (c *restoreCycle) unwiped() (out []string) {
+	for _, n := range c.marker.Nodes {
+		if !n.ControlPlane() && n.NodeName != "" {
+			out = append(out, n.NodeName)
+		}
+	}
+	return out
 }

@@ -7,6 +7,8 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/quorate/quorate/internal/conditions"
 )
 
 var agentsBegin = time.Date(2030, 1, 2, 15, 4, 5, 0, time.UTC)
@@ -74,7 +76,7 @@ func TestNames(t *testing.T) {
 		most int
 		want string
 	}{{3, "a, b, c"}, {2, "a, b and 1 more"}} {
-		if got := names([]string{"a", "b", "c"}, c.most); got != c.want {
+		if got := conditions.List([]string{"a", "b", "c"}, c.most); got != c.want {
 			t.Errorf("got %q, want %q", got, c.want)
 		}
 	}

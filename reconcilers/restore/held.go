@@ -3,6 +3,7 @@ package restore
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 
 	"k8s.io/apimachinery/pkg/api/meta"
@@ -11,7 +12,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/conditions"
-	"github.com/quorate/quorate/internal/restore"
+	"github.com/quorate/quorate/internal/controlplane"
 	"github.com/quorate/quorate/internal/restore/gate"
 	"github.com/quorate/quorate/reconcilers/cycle"
 )
@@ -55,125 +56,6 @@ func (c *restoreCycle) unannotate(ctx context.Context) error {
 	})
 }
 
-// holder has what a rewind brought back wait for a person. It can be repeated.
-type holder struct {
-	client client.Client
-	live   client.Reader
-	marker *restore.Marker
-	// namespace and cluster are the TalosCluster's.
-	namespace, cluster string
-	// hosting tells whether this API server was rewound.
-	hosting gate.Hosting
-	// own is the operation of the restore itself.
-	own string
-	// held are those that it found to be held, with the reason, by name.
-	held []string
-}
-
-func (h *holder) epoch() string { return strconv.FormatInt(h.marker.Epoch, 10) }
-
-// hold goes through all that the rewind may have brought back.
-func (h *holder) hold(ctx context.Context) error {
-	for _, one := range []func(context.Context) error{h.operations, h.machines, h.etcds} {
-		if err := one(ctx); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func (h *holder) operations(ctx context.Context) error {
-	var list v1alpha1.TalosOperationList
-	if err := h.live.List(ctx, &list, client.InNamespace(h.namespace)); err != nil {
-		return fmt.Errorf("list the operations of before: %w", err)
-	}
-	for i := range list.Items {
-		o := &list.Items[i]
-		if o.Name == h.own || o.Spec.ClusterRef.Name != h.cluster || !unfinishedOperation(o) {
-			continue
-		}
-		if err := h.operation(ctx, o); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// operation holds by annotation first: the phase says by which restore only with it.
-func (h *holder) operation(ctx context.Context, o *v1alpha1.TalosOperation) error {
-	if err := h.annotate(ctx, o); err != nil {
-		return err
-	}
-	before := o.DeepCopy()
-	o.Status.Phase = v1alpha1.PhaseHeld
-	if err := h.client.Status().Patch(ctx, o, cycle.Unchanged(before)); err != nil {
-		return fmt.Errorf("hold TalosOperation %s: %w", o.Name, err)
-	}
-	h.held = append(h.held, "TalosOperation "+o.Name+" (it was unfinished at the snapshot)")
-	return nil
-}
-
-func (h *holder) machines(ctx context.Context) error {
-	var list v1alpha1.TalosMachineList
-	if err := h.live.List(ctx, &list, client.InNamespace(h.namespace)); err != nil {
-		return fmt.Errorf("list the machines of before: %w", err)
-	}
-	for i := range list.Items {
-		m := &list.Items[i]
-		if m.Spec.ClusterRef.Name != h.cluster {
-			continue
-		}
-		if err := h.keep(ctx, m, "TalosMachine "+m.Name, unfinishedMachine(m)); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func (h *holder) etcds(ctx context.Context) error {
-	all, err := etcdsInReach(ctx, h.live, h.hosting, h.namespace)
-	if err != nil {
-		return err
-	}
-	for i := range all {
-		e := &all[i]
-		size, known := h.sizeBefore(e)
-		if err := h.keep(ctx, e, "Etcd "+e.Namespace+"/"+e.Name, unfinishedEtcd(e, size, known)); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func (h *holder) sizeBefore(e *v1alpha1.Etcd) (size int32, known bool) {
-	for _, was := range h.marker.Etcds {
-		if was.Namespace == e.Namespace && was.Name == e.Name {
-			return was.Replicas, true
-		}
-	}
-	return 0, false
-}
-
-func (h *holder) keep(ctx context.Context, o client.Object, name, why string) error {
-	if why == "" {
-		return nil
-	}
-	h.held = append(h.held, fmt.Sprintf("%s (%s)", name, why))
-	return h.annotate(ctx, o)
-}
-
-func (h *holder) annotate(ctx context.Context, o client.Object) error {
-	before, ok := o.DeepCopyObject().(client.Object)
-	if !ok || !gate.Hold(o, h.epoch()) {
-		return nil
-	}
-	err := h.client.Patch(ctx, o, cycle.Unchanged(before))
-	if client.IgnoreNotFound(err) != nil {
-		return fmt.Errorf("hold %s: %w", o.GetName(), err)
-	}
-	return nil
-}
-
 // holdReturned holds what the rewind brought back, and records the epoch in the cluster.
 // It comes before the end of the marker, which keeps all of it from being done so far.
 // Where etcd was not rewound, there is nothing to hold.
@@ -185,14 +67,71 @@ func (c *restoreCycle) holdReturned(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	h := &holder{hosting: hosting, client: c.Client, live: c.Live, marker: c.marker, namespace: c.op.Namespace, cluster: c.clusterKey().Name, own: c.op.Name}
-	if err := h.hold(ctx); err != nil {
+	all, err := c.listReturned(ctx, hosting)
+	if err != nil {
 		return err
 	}
-	if len(h.held) > 0 {
-		c.Warn(v1alpha1.ReasonHeldByRestore, conditions.Cut(fmt.Sprintf("Held until a person lets it go on (quorate operation list, quorate operation release): %s.", names(h.held, 8)), conditions.MaxNote))
+	var held []string
+	for _, r := range all {
+		if err := c.hold(ctx, r.object); err != nil {
+			return fmt.Errorf("hold %s: %w", r.name, err)
+		}
+		held = append(held, fmt.Sprintf("%s (%s)", r.name, r.why))
+	}
+	if len(held) > 0 {
+		c.Warn(v1alpha1.ReasonHeldByRestore, fmt.Sprintf("Held until a person lets it go on (quorate operation list, quorate operation release): %s.", conditions.List(held, 8)))
 	}
 	return c.recordEpoch(ctx)
+}
+
+// returned is an object that the rewind brought back with unfinished work.
+type returned struct {
+	object    client.Object
+	name, why string
+}
+
+func (c *restoreCycle) listReturned(ctx context.Context, hosting gate.Hosting) (all []returned, _ error) {
+	operations, err := controlplane.UnfinishedOf(ctx, c.Live, c.op.Namespace, c.clusterKey().Name)
+	if err != nil {
+		return nil, err
+	}
+	for _, o := range operations {
+		if o.Name != c.op.Name && unfinishedOperation(&o) {
+			all = append(all, returned{&o, "TalosOperation " + o.Name, "it was unfinished at the snapshot"})
+		}
+	}
+	machines, err := c.machines(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for _, m := range machines {
+		all = append(all, returned{&m, "TalosMachine " + m.Name, unfinishedMachine(&m)})
+	}
+	sizes := map[string]int32{}
+	for _, was := range c.marker.Etcds {
+		sizes[was.Namespace+"/"+was.Name] = was.Replicas
+	}
+	etcds, err := etcdsInReach(ctx, c.Live, hosting, c.op.Namespace)
+	for _, e := range etcds {
+		name := e.Namespace + "/" + e.Name
+		size, known := sizes[name]
+		all = append(all, returned{&e, "Etcd " + name, unfinishedEtcd(&e, size, known)})
+	}
+	return slices.DeleteFunc(all, func(r returned) bool { return r.why == "" }), err
+}
+
+// hold makes an object wait for a person. An operation gets its phase last, since only the
+// annotation says which restore holds it.
+func (c *restoreCycle) hold(ctx context.Context, o client.Object) error {
+	if before := o.DeepCopyObject().(client.Object); gate.Hold(o, strconv.FormatInt(c.marker.Epoch, 10)) {
+		if err := c.Client.Patch(ctx, o, cycle.Unchanged(before)); err != nil {
+			return client.IgnoreNotFound(err)
+		}
+	}
+	if op, ok := o.(*v1alpha1.TalosOperation); ok {
+		return cycle.PatchStatus(ctx, c.Client, op, func(op *v1alpha1.TalosOperation) { op.Status.Phase = v1alpha1.PhaseHeld })
+	}
+	return nil
 }
 
 func (c *restoreCycle) recordEpoch(ctx context.Context) error {

@@ -1,6 +1,7 @@
 package restore
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -44,10 +45,7 @@ func (c *restoreCycle) jobMessage(state JobState) string {
 	if state.Running && state.Progress.Note != "" {
 		note = state.Progress.Note
 	}
-	if note == "" {
-		note = "the job begins"
-	}
-	return fmt.Sprintf("%s: %s.", c.marker.Step, note) + stayOff(c.marker)
+	return fmt.Sprintf("%s: %s.", c.marker.Step, cmp.Or(note, "the job begins")) + stayOff(c.marker)
 }
 
 // jobEnded says how this process's job ended, where the marker does not say it. over is
@@ -193,4 +191,16 @@ func (c *restoreCycle) drop(ctx context.Context) error {
 	}
 	c.SendEvents()
 	return c.RemoveFinalizer(ctx, v1alpha1.FinalizerEtcdRestore)
+}
+
+// stayOff says while the restore goes on what must stay off; empty if nothing.
+func stayOff(m *restore.Marker) string {
+	var list []string
+	for _, n := range m.LeftOut {
+		list = append(list, n.Machine)
+	}
+	if len(list) == 0 {
+		return ""
+	}
+	return fmt.Sprintf(" Left out, and to stay off until it is wiped: %s.", conditions.List(list, 5))
 }

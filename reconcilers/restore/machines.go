@@ -6,8 +6,11 @@ import (
 	"slices"
 
 	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/conditions"
 	"github.com/quorate/quorate/internal/controlplane"
 	"github.com/quorate/quorate/internal/restore"
 )
@@ -87,18 +90,6 @@ func leftOut(m *restore.Marker) []string {
 	return said
 }
 
-// stayOff says while the restore goes on what must stay off; empty if nothing.
-func stayOff(m *restore.Marker) string {
-	var list []string
-	for _, n := range m.LeftOut {
-		list = append(list, n.Machine)
-	}
-	if len(list) == 0 {
-		return ""
-	}
-	return fmt.Sprintf(" Left out, and to stay off until it is wiped: %s.", names(list, 5))
-}
-
 // workers has the job go on where the restore was ordered by command line: that asks no
 // Kubernetes, so that its marker knows no workers, whose kubelets hold what was before the
 // rewind. They are those that the restored cluster has; the job restarts their kubelets,
@@ -137,5 +128,72 @@ func workersOf(machines []v1alpha1.TalosMachine) (out []restore.Node) {
 			out = append(out, restore.Node{Machine: m.Name, NodeName: m.Status.NodeName, Address: controlplane.APIAddress(m), Role: m.Spec.Role})
 		}
 	}
+	return out
+}
+
+func (c *restoreCycle) machines(ctx context.Context) ([]v1alpha1.TalosMachine, error) {
+	return controlplane.MachinesOf(ctx, c.Live, c.op.Namespace, c.clusterKey().Name)
+}
+
+// requestReconciles asks every approved machine to reconcile against the restored state.
+func (c *restoreCycle) requestReconciles(ctx context.Context) error {
+	if c.marker.Step != v1alpha1.StepReconciling {
+		c.marker.Step = v1alpha1.StepReconciling
+		c.marker.ReconcileRequest = fmt.Sprintf("restore-%d", c.marker.Epoch)
+		if err := c.saveMarker(ctx); err != nil {
+			return err
+		}
+		c.copyMarkerToStatus()
+	}
+	machines, err := c.machines(ctx)
+	if err != nil {
+		return err
+	}
+	for i := range machines {
+		if err := c.requestReconcile(ctx, &machines[i]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (c *restoreCycle) requestReconcile(ctx context.Context, m *v1alpha1.TalosMachine) error {
+	if !m.Spec.Approved || m.Annotations[v1alpha1.AnnotationReconcileRequested] == c.marker.ReconcileRequest {
+		return nil
+	}
+	changed := m.DeepCopy()
+	metav1.SetMetaDataAnnotation(&changed.ObjectMeta, v1alpha1.AnnotationReconcileRequested, c.marker.ReconcileRequest)
+	if err := c.Client.Patch(ctx, changed, client.MergeFrom(m)); err != nil {
+		return fmt.Errorf("ask TalosMachine %s to reconcile: %w", m.Name, err)
+	}
+	return nil
+}
+
+// awaitMachines waits until each has done so and is Ready.
+func (c *restoreCycle) awaitMachines(ctx context.Context) error {
+	machines, err := c.machines(ctx)
+	if err != nil {
+		return err
+	}
+	waits, reboot := echoes(staying(machines, c.marker.LeftOut), c.marker.ReconcileRequest, wiped(c.marker))
+	if len(waits) == 0 {
+		return nil
+	}
+	message := fmt.Sprintf("%s: waiting for %s.", c.marker.Step, conditions.List(waits, 5))
+	if len(reboot) > 0 {
+		message += fmt.Sprintf(" A person has to reboot %s, whose condition RebootRequired says why; the restore reboots nothing for that.", conditions.List(reboot, 5))
+	}
+	c.setProgress(string(c.marker.Step), message+stayOff(c.marker))
+	return c.rest(ctx, busy)
+}
+
+// wiped are the nodes that the restore was about, by the names of machine and Node: a
+// restore that was ordered by command line knows no machine's.
+func wiped(m *restore.Marker) map[string]bool {
+	out := map[string]bool{}
+	for _, n := range m.Nodes {
+		out[n.Machine], out[n.NodeName] = true, true
+	}
+	delete(out, "")
 	return out
 }

@@ -1,6 +1,7 @@
 package restore
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -76,27 +77,12 @@ func (c *restoreCycle) prepareUnder(ctx context.Context, hold Hold) error {
 	c.Jobs.Begun(c.clusterKey())
 	c.marker = m
 	c.copyMarkerToStatus()
+	requester := cmp.Or(m.Operation.Requester, "somebody who is not recorded; see the audit log of the API server")
 	c.Warn(v1alpha1.ReasonRestoreStarted, fmt.Sprintf("etcd of cluster %s is restored from snapshot %s of %s, as ordered by %s: all that was written since is lost, and the Kubernetes API is away meanwhile. %s",
-		c.op.Spec.ClusterRef.Name, m.Snapshot.Name, clockTime(m.Snapshot.Time), requester(m.Operation.Requester), c.wayOut()))
-	return c.followAfter(ctx)
-}
-
-// followAfter begins the job. The marker says all that this needs, so that it is begun
-// in the next cycle if this one ends early.
-func (c *restoreCycle) followAfter(ctx context.Context) error {
-	c.setProgress(string(c.marker.Step), fmt.Sprintf("%s: the job begins.", c.marker.Step))
-	if err := c.writeStatus(ctx); err != nil {
-		return err
-	}
-	c.Again = soonest
-	return nil
-}
-
-func requester(name string) string {
-	if name == "" {
-		return "somebody who is not recorded; see the audit log of the API server"
-	}
-	return name
+		c.op.Spec.ClusterRef.Name, m.Snapshot.Name, conditions.Time(m.Snapshot.Time), requester, c.wayOut()))
+	// The next cycle starts the job from the marker, as it would if this one ended early.
+	c.setProgress(string(m.Step), fmt.Sprintf("%s: the job begins.", m.Step))
+	return c.rest(ctx, soonest)
 }
 
 // preparationFailed pauses, unless this process is on its way out or has lost the lock, or it is
@@ -123,7 +109,7 @@ func sentence(err error) string {
 // nothing.
 func (c *restoreCycle) progressWriter(ctx context.Context) func(string) {
 	return func(what string) {
-		c.setProgress(v1alpha1.ReasonPreparing, conditions.Cut("Nothing is changed yet: "+what+".", conditions.MaxMessage))
+		c.setProgress(v1alpha1.ReasonPreparing, "Nothing is changed yet: "+what+".")
 		if err := c.writeStatus(ctx); err != nil {
 			c.log.Info("the status could not be written", "why", err.Error())
 		}
@@ -154,3 +140,5 @@ func keepLock(ctx context.Context, hold Hold) (context.Context, context.CancelFu
 	}()
 	return ctx, func() { cancel(context.Canceled); <-done }
 }
+
+func (c *restoreCycle) lockFor() string { return "restore etcd by talosoperation " + c.op.Name }

@@ -24,6 +24,7 @@ import (
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/stored"
 	"github.com/quorate/quorate/internal/store"
+	"github.com/quorate/quorate/reconcilers/cycle"
 )
 
 // sight is what the machines said.
@@ -144,12 +145,7 @@ func (w *preparation) describeControlPlane(ctx context.Context, api Node, n *res
 	if err != nil {
 		return 0, fmt.Errorf("ask its etcd: %w", err)
 	}
-	n.MemberID = found.MemberID
-	for _, m := range found.Members {
-		if m.ID == found.MemberID {
-			n.PeerURLs = m.PeerURLs
-		}
-	}
+	n.MemberID, n.PeerURLs = found.MemberID, found.PeerURLs()
 	return found.Revision, nil
 }
 
@@ -159,10 +155,7 @@ func (w *preparation) findOwn(ctx context.Context) {
 	if w.NodeName == "" || w.hosting == gate.Elsewhere {
 		return
 	}
-	node := &corev1.Node{}
-	if err := w.Live.Get(ctx, types.NamespacedName{Name: w.NodeName}, node); err != nil {
-		node = nil
-	}
+	node, _ := cycle.Get[corev1.Node](ctx, w.Live, types.NamespacedName{Name: w.NodeName}) // Without it, the names alone count.
 	reported := func(_ context.Context, m *v1alpha1.TalosMachine) string {
 		i := slices.IndexFunc(w.seen.nodes, func(n restore.Node) bool { return n.Machine == m.Name })
 		if i < 0 {
@@ -188,22 +181,16 @@ func (w *preparation) nameOwn() {
 
 // readUnfinished adds the operations that were ordered before this one.
 func (w *preparation) readUnfinished(ctx context.Context, p *restoring.Prospect) error {
-	var list v1alpha1.TalosOperationList
-	if err := w.Live.List(ctx, &list, client.InNamespace(w.Cluster.Namespace)); err != nil {
-		return fmt.Errorf("list the operations: %w", err)
-	}
-	for _, o := range list.Items {
-		if o.Spec.ClusterRef.Name == w.Cluster.Name && o.Name != w.Operation.Name && o.Status.Phase != v1alpha1.PhaseCompleted && older(&o, w.Operation) {
+	operations, err := controlplane.UnfinishedOf(ctx, w.Live, w.Cluster.Namespace, w.Cluster.Name)
+	for _, o := range operations {
+		if o.Name != w.Operation.Name && older(&o, w.Operation) {
 			p.Unfinished = append(p.Unfinished, restoring.Unfinished{Name: o.Name, Phase: o.Status.Phase})
 		}
 	}
-	return nil
+	return err
 }
 
 // older reports whether o was ordered first. The name breaks a tie.
 func older(o, than *v1alpha1.TalosOperation) bool {
-	if c := o.CreationTimestamp.Compare(than.CreationTimestamp.Time); c != 0 {
-		return c < 0
-	}
-	return strings.Compare(o.Name, than.Name) < 0
+	return cmp.Or(o.CreationTimestamp.Compare(than.CreationTimestamp.Time), strings.Compare(o.Name, than.Name)) < 0
 }

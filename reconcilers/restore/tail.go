@@ -7,16 +7,11 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
-
-	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard/shell"
 	"github.com/quorate/quorate/internal/conditions"
 	"github.com/quorate/quorate/internal/lease"
-	"github.com/quorate/quorate/internal/restore"
-	"github.com/quorate/quorate/internal/restore/gate"
 	"github.com/quorate/quorate/reconcilers/cycle"
 )
 
@@ -42,15 +37,9 @@ func (c *restoreCycle) tail(ctx context.Context) error {
 	return c.finish(ctx, hold)
 }
 
-func (c *restoreCycle) lockFor() string { return "restore etcd by talosoperation " + c.op.Name }
-
 // pauseIfOverdue pauses a restore that has taken too long.
 func (c *restoreCycle) pauseIfOverdue(ctx context.Context) error {
-	from := c.marker.Since
-	if from.IsZero() {
-		from = c.marker.StartedAt
-	}
-	if c.Clock.Now().Sub(from) <= c.Limits.all() {
+	if c.Clock.Since(c.marker.Since) <= c.Limits.all() {
 		return nil
 	}
 	c.marker.Failure = fmt.Sprintf("The restore was not over within %s. Last: %s etcd is recovered; heal what is named, and have the restore go on: %s.",
@@ -59,67 +48,6 @@ func (c *restoreCycle) pauseIfOverdue(ctx context.Context) error {
 		return err
 	}
 	return c.stayPaused(ctx)
-}
-
-// renewAgents waits until the nodes that were not wiped have let go of what they held of
-// the old state, for a limited time.
-func (c *restoreCycle) renewAgents(ctx context.Context) error {
-	if c.marker.Step == v1alpha1.StepReconciling || c.marker.AgentsSince == nil || len(c.unwiped()) == 0 {
-		return nil
-	}
-	hosting, err := c.rewoundHere(ctx)
-	if err != nil {
-		return err
-	}
-	if hosting != gate.Here {
-		c.marker.AgentWarning = strings.TrimSpace(fmt.Sprintf("%s Nothing proves that the controller runs in the restored cluster, so it replaced no pod: "+
-			"restart kube-proxy and the network's agent on %s, which may hold what was before the restore.", c.marker.AgentWarning, names(c.unwiped(), 5)))
-		return nil // saved with the next step
-	}
-	list, err := hosts(ctx, c.Live, c.unwiped())
-	if err != nil {
-		return err
-	}
-	todo := renew(list, *c.marker.AgentsSince)
-	if len(todo.waits) == 0 {
-		return nil
-	}
-	if since := c.agentsSince(); c.Clock.Now().Sub(since) >= c.Limits.agents() {
-		c.marker.AgentWarning = fmt.Sprintf("Not all of the nodes that were not wiped have let go of the old state within %s: the restore still waited for %s. Restart what is named there.",
-			c.Limits.agents(), names(todo.waits, 5))
-		return nil // saved with the next step
-	}
-	for i := range todo.delete {
-		p := &todo.delete[i]
-		err := c.Client.Delete(ctx, p, client.Preconditions{UID: &p.UID})
-		if client.IgnoreNotFound(err) != nil {
-			return fmt.Errorf("replace pod %s/%s: %w", p.Namespace, p.Name, err)
-		}
-		c.log.Info("deleted a pod that is older than the rewind", "pod", p.Namespace+"/"+p.Name, "node", p.Spec.NodeName)
-	}
-	c.setProgress(reasonAgents, fmt.Sprintf("%s: waiting for %s.", c.marker.Step, names(todo.waits, 5)))
-	return c.rest(ctx, busy)
-}
-
-// reasonAgents is the reason while the agents of nodes are waited for.
-const reasonAgents = "RenewingAgents"
-
-// agentsSince is since when this operation waits for the agents.
-func (c *restoreCycle) agentsSince() time.Time {
-	if r := c.Condition(v1alpha1.ConditionReconciling); r != nil && r.Reason == reasonAgents {
-		return r.LastTransitionTime.Time
-	}
-	return c.Clock.Now()
-}
-
-// unwiped are the Nodes of the machines that no wipe took the old state from.
-func (c *restoreCycle) unwiped() (out []string) {
-	for _, n := range c.marker.Nodes {
-		if !n.ControlPlane() && n.NodeName != "" {
-			out = append(out, n.NodeName)
-		}
-	}
-	return out
 }
 
 // recordClusterID records the ID of the recovered etcd: it is another cluster than the one of
@@ -142,85 +70,6 @@ func (c *restoreCycle) recordClusterID(ctx context.Context) error {
 		return fmt.Errorf("record the ID of the recovered etcd in the cluster's status: %w", err)
 	}
 	return nil
-}
-
-// requestReconciles asks every approved machine to reconcile against the restored state.
-func (c *restoreCycle) requestReconciles(ctx context.Context) error {
-	if c.marker.Step != v1alpha1.StepReconciling {
-		c.marker.Step = v1alpha1.StepReconciling
-		c.marker.ReconcileRequest = fmt.Sprintf("restore-%d", c.marker.Epoch)
-		if err := c.saveMarker(ctx); err != nil {
-			return err
-		}
-		c.copyMarkerToStatus()
-	}
-	machines, err := c.machines(ctx)
-	if err != nil {
-		return err
-	}
-	for i := range machines {
-		if err := c.requestReconcile(ctx, &machines[i]); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func (c *restoreCycle) requestReconcile(ctx context.Context, m *v1alpha1.TalosMachine) error {
-	if !m.Spec.Approved || m.Annotations[v1alpha1.AnnotationReconcileRequested] == c.marker.ReconcileRequest {
-		return nil
-	}
-	changed := m.DeepCopy()
-	if changed.Annotations == nil {
-		changed.Annotations = map[string]string{}
-	}
-	changed.Annotations[v1alpha1.AnnotationReconcileRequested] = c.marker.ReconcileRequest
-	if err := c.Client.Patch(ctx, changed, client.MergeFrom(m)); err != nil {
-		return fmt.Errorf("ask TalosMachine %s to reconcile: %w", m.Name, err)
-	}
-	return nil
-}
-
-func (c *restoreCycle) machines(ctx context.Context) (out []v1alpha1.TalosMachine, _ error) {
-	var list v1alpha1.TalosMachineList
-	if err := c.Live.List(ctx, &list, client.InNamespace(c.op.Namespace)); err != nil {
-		return nil, fmt.Errorf("list the TalosMachines: %w", err)
-	}
-	for _, m := range list.Items {
-		if m.Spec.ClusterRef.Name == c.clusterKey().Name {
-			out = append(out, m)
-		}
-	}
-	return out, nil
-}
-
-// awaitMachines waits until each has done so and is Ready.
-func (c *restoreCycle) awaitMachines(ctx context.Context) error {
-	machines, err := c.machines(ctx)
-	if err != nil {
-		return err
-	}
-	waits, reboot := echoes(staying(machines, c.marker.LeftOut), c.marker.ReconcileRequest, wiped(c.marker))
-	if len(waits) == 0 {
-		return nil
-	}
-	message := fmt.Sprintf("%s: waiting for %s.", c.marker.Step, names(waits, 5))
-	if len(reboot) > 0 {
-		message += fmt.Sprintf(" A person has to reboot %s, whose condition RebootRequired says why; the restore reboots nothing for that.", names(reboot, 5))
-	}
-	c.setProgress(string(c.marker.Step), message+stayOff(c.marker))
-	return c.rest(ctx, busy)
-}
-
-// wiped are the nodes that the restore was about, by the names of machine and Node: a
-// restore that was ordered by command line knows no machine's.
-func wiped(m *restore.Marker) map[string]bool {
-	out := map[string]bool{}
-	for _, n := range m.Nodes {
-		out[n.Machine], out[n.NodeName] = true, true
-	}
-	delete(out, "")
-	return out
 }
 
 // finish removes the copy and the marker, and says that the restore is over. If it is
@@ -258,7 +107,7 @@ func (c *restoreCycle) complete(ctx context.Context) error {
 // summary returns what people should know once the restore is over.
 func (c *restoreCycle) summary(ctx context.Context) string {
 	m := c.marker
-	said := []string{fmt.Sprintf("etcd is as it was at %s.", clockTime(m.Snapshot.Time))}
+	said := []string{fmt.Sprintf("etcd is as it was at %s.", conditions.Time(m.Snapshot.Time))}
 	if m.Pinned.Undo != "" {
 		said = append(said, fmt.Sprintf("What it was before the restore is in snapshot %s.", m.Pinned.Undo))
 	}
@@ -266,7 +115,7 @@ func (c *restoreCycle) summary(ctx context.Context) string {
 		said = append(said, fmt.Sprintf("%d wipes were needed beyond the first of each node.", m.ExtraWipes))
 	}
 	if strangers := c.unknownControlPlanes(ctx); len(strangers) > 0 {
-		said = append(said, fmt.Sprintf("Control planes that were added since the snapshot are unknown to Quorate until their TalosMachines are created and approved again: %s.", names(strangers, 5)))
+		said = append(said, fmt.Sprintf("Control planes that were added since the snapshot are unknown to Quorate until their TalosMachines are created and approved again: %s.", conditions.List(strangers, 5)))
 	}
 	said = append(said, leftOut(m)...)
 	for _, more := range []string{m.Alarms, m.AgentWarning} {

@@ -22,9 +22,7 @@ import (
 	"github.com/quorate/quorate/internal/restore"
 	"github.com/quorate/quorate/internal/restore/recovercluster"
 	"github.com/quorate/quorate/internal/restore/running"
-	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/store"
-	"github.com/quorate/quorate/internal/talos"
 )
 
 type recoverOptions struct {
@@ -118,15 +116,7 @@ func (o *recoverOptions) recovery(said liveOptions, p *cli.Person) (r *recovercl
 	if err != nil {
 		return nil, nil, fmt.Errorf("read the secrets bundle: %w", err)
 	}
-	bundle, err := talos.LoadBundle(data)
-	if err != nil {
-		return nil, nil, fmt.Errorf("%s: %w", o.bundle, err)
-	}
-	key, err := snapshot.DeriveKey(data)
-	if err != nil {
-		return nil, nil, fmt.Errorf("%s: %w", o.bundle, err)
-	}
-	found, err := snapshot.Authorities(data)
+	secrets, err := restore.ParseSecrets(data)
 	if err != nil {
 		return nil, nil, fmt.Errorf("%s: %w", o.bundle, err)
 	}
@@ -142,11 +132,11 @@ func (o *recoverOptions) recovery(said liveOptions, p *cli.Person) (r *recovercl
 	if err != nil {
 		return nil, nil, errors.Join(err, os.RemoveAll(dir))
 	}
-	nodes := &restore.Talos{Bundle: bundle}
+	nodes := &restore.Talos{Bundle: secrets.Bundle}
 	r = &recovercluster.Recovery{
-		Store: at, At: o.at(), Key: key, Authorities: found,
+		Store: at, At: o.at(), Key: secrets.Key, Authorities: secrets.Authorities,
 		Nodes: nodes, Etcd: nodes, Folder: folder, Snapshot: said.snapshot, Endpoints: o.nodes, Without: o.without, AdoptMarker: o.adoptMarker,
-		WithoutUndo: said.withoutUndo, AllowUnsigned: said.allowUnsigned, Members: nodes, ClusterID: bundle.ClusterID(),
+		WithoutUndo: said.withoutUndo, AllowUnsigned: said.allowUnsigned, Members: nodes, ClusterID: secrets.Bundle.ClusterID(),
 		Requester: requesterHere(), Quorate: o.version, Now: time.Now, Report: recoverReport(p.Out), Preparing: preparingTo(p.Out),
 	}
 	return r, func() error { return errors.Join(nodes.Close(), os.RemoveAll(dir)) }, nil

@@ -1,6 +1,7 @@
 package gate
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -200,11 +201,7 @@ func (a *storeState) silence(b *v1alpha1.TalosEtcdBackup) string {
 // (bucket backups at https://s3.example.com, folder prod)".
 func storeText(b *v1alpha1.TalosEtcdBackup) string {
 	s := b.Spec.ObjectStore
-	at := s.Endpoint
-	if at == "" {
-		at = "AWS, region " + s.Region
-	}
-	where := "bucket " + s.Bucket + " at " + at
+	where := "bucket " + s.Bucket + " at " + cmp.Or(s.Endpoint, "AWS, region "+s.Region)
 	if s.Prefix != "" {
 		where += ", folder " + s.Prefix
 	}

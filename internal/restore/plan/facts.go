@@ -148,10 +148,8 @@ func (f *facts) target() string {
 
 // planes are the approved control planes as a restore will see them.
 func (f *facts) planes() (out []restoring.Node) {
-	for i := range f.machines {
-		if m := &f.machines[i]; controlplane.Approved(m) {
-			out = append(out, restoring.Node{Machine: m.Name, Address: controlplane.Address(m), Role: m.Spec.Role, JoinsAt: f.joinsAt})
-		}
+	for _, m := range controlplane.Among(f.machines) {
+		out = append(out, restoring.Node{Machine: m.Name, Address: controlplane.Address(m), Role: m.Spec.Role, JoinsAt: f.joinsAt})
 	}
 	return out
 }
@@ -164,10 +162,8 @@ func (f *facts) nodes() Nodes {
 		return n
 	}
 	machines := map[string]guard.Machine{}
-	for i := range f.machines {
-		if m := &f.machines[i]; controlplane.Approved(m) {
-			machines[m.Name] = controlplane.Describe(m)
-		}
+	for _, m := range controlplane.Among(f.machines) {
+		machines[m.Name] = controlplane.Describe(m)
 	}
 	kept := map[uint64]bool{}
 	for _, name := range n.Now {

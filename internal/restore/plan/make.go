@@ -16,6 +16,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard/restoring"
+	"github.com/quorate/quorate/internal/controlplane"
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/restore"
 	"github.com/quorate/quorate/internal/restore/prepare"
@@ -69,7 +70,7 @@ type Open func(ctx context.Context, cluster *v1alpha1.TalosCluster, backup *v1al
 
 // Bounds of one question beyond the API server, and of one that takes the whole snapshot.
 const (
-	askTimeout     = 30 * time.Second
+	readTimeout    = 30 * time.Second
 	compareTimeout = 10 * time.Minute
 )
 
@@ -99,7 +100,7 @@ func (f *facts) open(ctx context.Context, open Open) (Beyond, error) {
 	if open == nil {
 		return nil, nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
 	return open(ctx, f.cluster, f.backup, f.machines)
 }
@@ -132,16 +133,11 @@ func (f *facts) readMachines(ctx context.Context, kube client.Reader) error {
 }
 
 func (f *facts) readOperations(ctx context.Context, kube client.Reader) error {
-	var list v1alpha1.TalosOperationList
-	if err := kube.List(ctx, &list, client.InNamespace(f.cluster.Namespace)); err != nil {
-		return fmt.Errorf("list the TalosOperations in %s: %w", f.cluster.Namespace, err)
+	operations, err := controlplane.UnfinishedOf(ctx, kube, f.cluster.Namespace, f.cluster.Name)
+	for _, o := range operations {
+		f.unfinished = append(f.unfinished, restoring.Unfinished{Name: o.Name, Phase: o.Status.Phase})
 	}
-	for _, o := range list.Items {
-		if o.Spec.ClusterRef.Name == f.cluster.Name && o.Status.Phase != v1alpha1.PhaseCompleted {
-			f.unfinished = append(f.unfinished, restoring.Unfinished{Name: o.Name, Phase: o.Status.Phase})
-		}
-	}
-	return nil
+	return err
 }
 
 // readOwn finds the controller's machine. That it could not be looked for is said, since
@@ -167,27 +163,22 @@ func (f *facts) readOwn(ctx context.Context, kube client.Reader, beyond Beyond) 
 
 // readBeyond reads what lies beyond the API server, and says of each piece if it could not.
 func (f *facts) readBeyond(ctx context.Context, beyond Beyond) {
-	for _, question := range []struct {
-		failed string
-		ask    func(context.Context, Beyond) error
-	}{
-		{"What is recorded beside the snapshot could not be read", f.askThen},
-		{"The CAs and the key of the backups could not be compared", f.askSecrets},
-		{"Whether another restore has begun could not be read", f.askMarker},
-		{"etcd's revision and alarms could not be read", f.askNow},
-		{"Where wiped control planes look for etcd could not be asked", f.askJoinsAt},
-	} {
-		bounded, cancel := context.WithTimeout(ctx, askTimeout)
-		err := question.ask(bounded, beyond)
-		cancel()
-		if err != nil {
-			f.missing(question.failed, err)
+	read := func(failed string, do func(context.Context) error) {
+		ctx, cancel := context.WithTimeout(ctx, readTimeout)
+		defer cancel()
+		if err := do(ctx); err != nil {
+			f.missing(failed, err)
 		}
 	}
+	read("What is recorded beside the snapshot could not be read", func(ctx context.Context) error { return f.readMeta(ctx, beyond) })
+	read("The CAs and the key of the backups could not be compared", into(&f.secrets, beyond.Secrets))
+	read("Whether another restore has begun could not be read", into(&f.marker, beyond.Marker))
+	read("etcd's revision and alarms could not be read", func(ctx context.Context) error { return f.readEtcd(ctx, beyond) })
+	read("Where wiped control planes look for etcd could not be asked", into(&f.joinsAt, beyond.JoinsAt))
 	if f.then == nil {
 		return
 	}
-	if err := f.askFound(ctx, beyond); errors.Is(err, snapshot.ErrDamaged) {
+	if err := f.inspect(ctx, beyond); errors.Is(err, snapshot.ErrDamaged) {
 		f.damaged = err.Error()
 		return
 	} else if err != nil {
@@ -198,10 +189,10 @@ func (f *facts) readBeyond(ctx context.Context, beyond Beyond) {
 	}
 }
 
-// askThen also knows of a snapshot that the backup's status does not list yet, or that is
+// readMeta also knows of a snapshot that the backup's status does not list yet, or that is
 // gone although it does. Where nobody named one, the newest is taken that is not gone and
 // whose description can be believed.
-func (f *facts) askThen(ctx context.Context, beyond Beyond) error {
+func (f *facts) readMeta(ctx context.Context, beyond Beyond) error {
 	then, err := beyond.Then(ctx, f.snapshot.Name)
 	if unfit(then, err) && f.request.Snapshot == "" {
 		for _, s := range defaults(f.backup)[1:] {
@@ -235,17 +226,7 @@ func unfit(t Then, err error) bool {
 	return errors.Is(err, ErrNotWhole) || err == nil && t.Unproved != ""
 }
 
-func (f *facts) askSecrets(ctx context.Context, beyond Beyond) (err error) {
-	f.secrets, err = beyond.Secrets(ctx)
-	return err
-}
-
-func (f *facts) askMarker(ctx context.Context, beyond Beyond) (err error) {
-	f.marker, err = beyond.Marker(ctx)
-	return err
-}
-
-func (f *facts) askNow(ctx context.Context, beyond Beyond) error {
+func (f *facts) readEtcd(ctx context.Context, beyond Beyond) error {
 	now, err := beyond.Now(ctx)
 	if err != nil {
 		return err
@@ -257,12 +238,7 @@ func (f *facts) askNow(ctx context.Context, beyond Beyond) error {
 	return nil
 }
 
-func (f *facts) askJoinsAt(ctx context.Context, beyond Beyond) (err error) {
-	f.joinsAt, err = beyond.JoinsAt(ctx)
-	return err
-}
-
-func (f *facts) askFound(ctx context.Context, beyond Beyond) error {
+func (f *facts) inspect(ctx context.Context, beyond Beyond) error {
 	ctx, cancel := context.WithTimeout(ctx, compareTimeout)
 	defer cancel()
 	found, err := beyond.Found(ctx, f.snapshot.Name)
@@ -280,4 +256,12 @@ func (f *facts) compare(ctx context.Context, beyond Beyond) (err error) {
 		f.unknown = append(f.unknown, "A restore lies between the snapshot and now: objects that it set back are not counted as changed.")
 	}
 	return err
+}
+
+// into returns a function that stores what get returns.
+func into[T any](to *T, get func(context.Context) (T, error)) func(context.Context) error {
+	return func(ctx context.Context) (err error) {
+		*to, err = get(ctx)
+		return err
+	}
 }

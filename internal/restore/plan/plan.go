@@ -10,6 +10,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/quorate/quorate/guard/restoring"
 	"github.com/quorate/quorate/internal/restore"
 	"github.com/quorate/quorate/internal/snapshot"
@@ -95,12 +97,12 @@ func (f *facts) steps() []string {
 	say("Wipe etcd data on %s", wiped(planes, own))
 	say("Recover etcd on %s from the snapshot; the Kubernetes API is away from the wipe until then", target)
 	if others := slices.DeleteFunc(slices.Clone(planes), func(p string) bool { return p == target }); len(others) > 0 {
-		say("Wait until %s %s", join(others), plural(len(others), "has rejoined etcd", "have rejoined etcd"))
+		say("Wait until %s %s rejoined etcd", english.WordSeries(others, "and"), english.PluralWord(len(others), "has", "have"))
 	}
 	if workers := f.workers(); len(workers) > 0 {
-		say("Restart the kubelet of %s, and replace the pods of kube-proxy and of the network there", join(workers))
+		say("Restart the kubelet of %s, and replace the pods of kube-proxy and of the network there", english.WordSeries(workers, "and"))
 	}
-	say("Have every machine reconcile against the restored state, and wait until each is Ready: %s", join(f.approved()))
+	say("Have every machine reconcile against the restored state, and wait until each is Ready: %s", english.WordSeries(f.approved(), "and"))
 	say("Delete the sealed copy")
 	return out
 }
@@ -116,20 +118,6 @@ func wiped(planes []string, own string) string {
 		return own + " (where this controller runs)"
 	}
 	return fmt.Sprintf("%s, then %s (where this controller runs) once the others have rejoined", strings.Join(others, ", "), own)
-}
-
-func join(names []string) string {
-	if len(names) < 2 {
-		return strings.Join(names, "")
-	}
-	return strings.Join(names[:len(names)-1], ", ") + " and " + names[len(names)-1]
-}
-
-func plural(n int, one, many string) string {
-	if n == 1 {
-		return one
-	}
-	return many
 }
 
 // span is a time in the two largest of its units.
@@ -195,7 +183,7 @@ func (f *facts) extent(l Lost) string {
 	case l.Revisions >= restore.RevisionBump:
 		return fmt.Sprintf(" (%s; a restore in between keeps the changes from being counted)", since)
 	case l.Revisions > 0:
-		return fmt.Sprintf(" (%s, %d %s of etcd)", since, l.Revisions, plural(int(l.Revisions), "revision", "revisions"))
+		return fmt.Sprintf(" (%s, %d %s of etcd)", since, l.Revisions, english.PluralWord(int(l.Revisions), "revision", "revisions"))
 	}
 	return " (" + since + ")"
 }

@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -28,7 +29,7 @@ import (
 type Reach struct {
 	store     store.Store
 	storeErr  error // why there is none
-	bundle    *bundle
+	bundle    restore.Secrets
 	bundleErr error
 	cluster   *v1alpha1.TalosCluster
 	machines  []v1alpha1.TalosMachine
@@ -41,20 +42,13 @@ type Reach struct {
 	erase          func() error
 }
 
-// bundle is a secrets bundle in its three uses.
-type bundle struct {
-	talos       *talos.Bundle
-	key         *snapshot.Key
-	authorities restoring.Authorities
-}
-
 // Reacher opens what lies beyond, by the Secrets that kube may read. It fails only if
 // neither the store's nor the cluster's can be had.
 func Reacher(kube client.Reader) Open {
 	return func(ctx context.Context, cluster *v1alpha1.TalosCluster, backup *v1alpha1.TalosEtcdBackup, machines []v1alpha1.TalosMachine) (Beyond, error) {
 		r := &Reach{cluster: cluster, machines: machines, access: controlplane.New(kube, talos.Timeouts{}), beside: stored.Beside{Known: stored.KnownOf(backup)}}
 		r.store, r.storeErr = store.Personal.FromBackup(ctx, kube, backup)
-		r.bundle, r.bundleErr = controlplane.ReadBundle(ctx, kube, cluster, parseBundle)
+		r.bundle, r.bundleErr = controlplane.ReadBundle(ctx, kube, cluster, restore.ParseSecrets)
 		if r.storeErr != nil && r.bundleErr != nil {
 			return nil, fmt.Errorf("%w; %w", r.storeErr, r.bundleErr)
 		}
@@ -62,25 +56,12 @@ func Reacher(kube client.Reader) Open {
 	}
 }
 
-func parseBundle(data []byte) (b *bundle, err error) {
-	b = &bundle{}
-	if b.talos, err = talos.LoadBundle(data); err != nil {
-		return nil, err
-	}
-	if b.key, err = snapshot.DeriveKey(data); err != nil {
-		return nil, err
-	}
-	found, err := snapshot.Authorities(data)
-	b.authorities = prepare.AuthoritiesOf(found)
-	return b, err
-}
-
 // Secrets implements Beyond.
 func (r *Reach) Secrets(context.Context) (Secrets, error) {
 	if r.bundleErr != nil {
 		return Secrets{}, r.bundleErr
 	}
-	return Secrets{r.bundle.authorities, r.bundle.key.Fingerprint(), r.bundle.key.Earliest().Fingerprint()}, nil
+	return Secrets{prepare.AuthoritiesOf(r.bundle.Authorities), r.bundle.Key.Fingerprint(), r.bundle.Key.Earliest().Fingerprint()}, nil
 }
 
 // Now implements Beyond.
@@ -88,7 +69,7 @@ func (r *Reach) Now(ctx context.Context) (Now, error) {
 	if r.bundleErr != nil {
 		return Now{}, r.bundleErr
 	}
-	view, err := r.access.View(ctx, r.bundle.talos, r.machines, "")
+	view, err := r.access.View(ctx, r.bundle.Bundle, r.machines, "")
 	if err != nil {
 		return Now{}, err
 	}
@@ -101,7 +82,7 @@ func (r *Reach) Now(ctx context.Context) (Now, error) {
 	slices.Sort(now.Alarms)
 	var errs []error
 	for _, url := range r.etcdURLs() {
-		found, err := etcd.Probe(ctx, etcd.Options{Endpoints: []string{url}, TLS: r.bundle.talos.EtcdTLS()})
+		found, err := etcd.Probe(ctx, etcd.Options{Endpoints: []string{url}, TLS: r.bundle.Bundle.EtcdTLS()})
 		if err == nil {
 			now.Revision = found.Revision
 			return now, nil
@@ -112,10 +93,8 @@ func (r *Reach) Now(ctx context.Context) (Now, error) {
 }
 
 func (r *Reach) etcdURLs() (urls []string) {
-	for i := range r.machines {
-		if m := &r.machines[i]; controlplane.Approved(m) {
-			urls = append(urls, controlplane.EtcdURL(m))
-		}
+	for _, m := range controlplane.Among(r.machines) {
+		urls = append(urls, controlplane.EtcdURL(m))
 	}
 	return urls
 }
@@ -136,21 +115,19 @@ func (r *Reach) JoinsAt(ctx context.Context) (addresses []string, _ error) {
 		return nil, r.bundleErr
 	}
 	var errs []error
-	for i := range r.machines {
-		if m := &r.machines[i]; controlplane.Approved(m) {
-			err := r.withNode(ctx, m, func(node *talos.Node) (err error) { addresses, err = node.JoinsAt(ctx); return err })
-			if err == nil {
-				return addresses, nil
-			}
-			errs = append(errs, err)
+	for _, m := range controlplane.Among(r.machines) {
+		err := r.withNode(ctx, m, func(node *talos.Node) (err error) { addresses, err = node.JoinsAt(ctx); return err })
+		if err == nil {
+			return addresses, nil
 		}
+		errs = append(errs, err)
 	}
 	return nil, errors.Join(errs...)
 }
 
 // withNode asks a machine that proves to be one of this cluster.
 func (r *Reach) withNode(ctx context.Context, m *v1alpha1.TalosMachine, question func(*talos.Node) error) error {
-	node, err := r.access.Dial(r.bundle.talos, m, talos.Reader)
+	node, err := r.access.Dial(r.bundle.Bundle, m, talos.Reader)
 	if err != nil {
 		return err
 	}
@@ -184,7 +161,7 @@ func (r *Reach) Then(ctx context.Context, name string) (Then, error) {
 	if r.bundleErr != nil {
 		return Then{}, r.bundleErr
 	}
-	r.beside.Store, r.beside.Key = r.store, r.bundle.key
+	r.beside.Store, r.beside.Key = r.store, r.bundle.Key
 	meta, err := r.beside.Meta(ctx, name)
 	if err != nil && !errors.Is(err, snapshot.ErrUnproved) {
 		return Then{}, whole(name, err)
@@ -223,7 +200,7 @@ func (r *Reach) Marker(ctx context.Context) (*restoring.OtherMarker, error) {
 	}
 	markers := restore.Markers{Store: r.store, Cluster: r.cluster}
 	if r.bundleErr == nil {
-		markers.Key = r.bundle.key
+		markers.Key = r.bundle.Key
 	}
 	m, _, err := markers.Load(ctx)
 	switch {
@@ -237,10 +214,8 @@ func (r *Reach) Marker(ctx context.Context) (*restoring.OtherMarker, error) {
 		return &restoring.OtherMarker{Operation: "unknown", Step: "a step that this version cannot read"}, nil
 	case err != nil:
 		return nil, err
-	case m.Operation.Name == "":
-		return &restoring.OtherMarker{Operation: "ordered by command line", Snapshot: m.Snapshot.Name, Step: m.Step}, nil
 	}
-	return &restoring.OtherMarker{Operation: m.Operation.Name, Snapshot: m.Snapshot.Name, Step: m.Step}, nil
+	return &restoring.OtherMarker{Operation: cmp.Or(m.Operation.Name, "ordered by command line"), Snapshot: m.Snapshot.Name, Step: m.Step}, nil
 }
 
 // KeysNow implements Beyond.
@@ -249,7 +224,7 @@ func (r *Reach) KeysNow(ctx context.Context, prefix string) iter.Seq2[etcd.Key, 
 		return failed(r.bundleErr)
 	}
 	if r.etcd == nil {
-		client, err := etcd.New(ctx, etcd.Options{Endpoints: r.etcdURLs(), TLS: r.bundle.talos.EtcdTLS()})
+		client, err := etcd.New(ctx, etcd.Options{Endpoints: r.etcdURLs(), TLS: r.bundle.Bundle.EtcdTLS()})
 		if err != nil {
 			return failed(err)
 		}
@@ -275,11 +250,7 @@ func (r *Reach) KeysThen(ctx context.Context, name, prefix string) iter.Seq2[str
 			yield("", err)
 			return
 		}
-		for key, err := range r.worker.Keys(ctx, path, prefix) {
-			if !yield(key, err) {
-				return
-			}
-		}
+		r.worker.Keys(ctx, path, prefix)(yield)
 	}
 }
 
@@ -293,7 +264,7 @@ func (r *Reach) inPlain(ctx context.Context, name string) (path string, err erro
 	case r.plainOf == name:
 		return r.plain, nil
 	}
-	path, erase, err := stored.Plain(ctx, r.store, r.bundle.key, "", name)
+	path, erase, err := stored.Plain(ctx, r.store, r.bundle.Key, "", name)
 	if err != nil {
 		return "", whole(name, err)
 	}

@@ -54,19 +54,19 @@ func reached(t *testing.T) *Reach {
 	data, err := bundleYAML()
 	must(t, err)
 	r := &Reach{}
-	r.bundle, err = parseBundle(data)
+	r.bundle, err = restore.ParseSecrets(data)
 	must(t, err)
 	r.store, err = store.NewFolder(t.TempDir())
 	must(t, err)
 	var sealed bytes.Buffer
-	found, err := snapshot.Seal(&sealed, bytes.NewReader(sample.Of(t, "/registry/pods/shop/b", "/registry/pods/shop/a", "/other")), r.bundle.key)
+	found, err := snapshot.Seal(&sealed, bytes.NewReader(sample.Of(t, "/registry/pods/shop/b", "/registry/pods/shop/a", "/other")), r.bundle.Key)
 	must(t, err)
 	_, err = r.store.Put(t.Context(), newest, &sealed)
 	must(t, err)
 	authorities, err := snapshot.Authorities(data)
 	must(t, err)
 	meta, err := snapshot.Meta{Name: newest, Cluster: "prod", Time: taken, Revision: 4000, Members: []snapshot.Member{{ID: "a1", Name: "cp-a", PeerURLs: []string{"https://192.0.2.11:2380"}}},
-		Size: found.Size, PlainSize: found.PlainSize, Sum: found.Sum, PlainSum: found.PlainSum, Authorities: authorities, KeyFingerprint: r.bundle.key.Fingerprint(), Quorate: "v1.0.0"}.Encode()
+		Size: found.Size, PlainSize: found.PlainSize, Sum: found.Sum, PlainSum: found.PlainSum, Authorities: authorities, KeyFingerprint: r.bundle.Key.Fingerprint(), Quorate: "v1.0.0"}.Encode()
 	must(t, err)
 	_, err = r.store.Create(t.Context(), snapshot.MetaName(newest), meta)
 	must(t, err)
@@ -183,7 +183,7 @@ func TestReachMarker(t *testing.T) {
 				if m, err := r.Marker(t.Context()); err != nil || m.Operation != "" || !strings.Contains(m.Unproved, "it is not signed") {
 					t.Errorf("before it is signed: %v, %+v", err, m)
 				}
-				_, err = restore.Markers{Store: r.store, Key: r.bundle.key}.Save(t.Context(), whole, version)
+				_, err = restore.Markers{Store: r.store, Key: r.bundle.Key}.Save(t.Context(), whole, version)
 				must(t, err)
 			}
 			m, err := r.Marker(t.Context())

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/quorate/quorate/internal/screen"
 )
 
@@ -83,13 +85,13 @@ func (t text) differences(d *Differences) {
 }
 
 func (t text) tally(heading string, y Tally) {
-	t.line("\n%s: %d %s", heading, y.Objects, plural(y.Objects, "object", "objects"))
+	t.line("\n%s: %d %s", heading, y.Objects, english.PluralWord(y.Objects, "object", "objects"))
 	y = y.Cut()
 	for _, g := range y.Groups {
 		t.line("  %s", g)
 	}
 	if more, rest := y.MoreGroups, y.MoreObjects; more > 0 {
-		t.line("  and %d %s in %d more %s", rest, plural(rest, "object", "objects"), more, plural(more, "group", "groups"))
+		t.line("  and %d %s in %d more %s", rest, english.PluralWord(rest, "object", "objects"), more, english.PluralWord(more, "group", "groups"))
 	}
 }
 

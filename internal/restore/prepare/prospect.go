@@ -64,10 +64,8 @@ func ProspectOf(cluster *v1alpha1.TalosCluster, backup *v1alpha1.TalosEtcdBackup
 		Cluster: cluster.Name, Backup: backup.Name, Snapshot: snapshot, BackupOf: backup.Spec.ClusterRef.Name,
 		Namespace: backup.Namespace, Store: settingsOf(backup), Recovery: RecoveryOf(backup, snapshot, machines),
 	}
-	for i := range machines {
-		if m := &machines[i]; controlplane.Approved(m) {
-			p.ControlPlanes = append(p.ControlPlanes, m.Name)
-		}
+	for _, m := range controlplane.Among(machines) {
+		p.ControlPlanes = append(p.ControlPlanes, m.Name)
 	}
 	return p
 }
@@ -82,10 +80,8 @@ func settingsOf(b *v1alpha1.TalosEtcdBackup) restoring.StoreSettings {
 func RecoveryOf(b *v1alpha1.TalosEtcdBackup, snapshot string, machines []v1alpha1.TalosMachine) restoring.Recovery {
 	s := b.Spec.ObjectStore
 	r := restoring.Recovery{Store: strings.TrimSuffix("s3://"+s.Bucket+"/"+s.Prefix, "/"), Endpoint: s.Endpoint, HostStyle: s.HostStyle, Region: s.Region, Snapshot: snapshot}
-	for i := range machines {
-		if m := &machines[i]; controlplane.Approved(m) {
-			r.Nodes = append(r.Nodes, controlplane.Address(m))
-		}
+	for _, m := range controlplane.Among(machines) {
+		r.Nodes = append(r.Nodes, controlplane.Address(m))
 	}
 	return r
 }

@@ -81,17 +81,10 @@ func (o order) Undo(ctx context.Context) (string, error) {
 	return o.undo(ctx, o.plan, restore.CommandName(o.plan.prepared.Epoch))
 }
 
-// Furthest implements prepare.Orderer.
-func (o order) Furthest(ctx context.Context) (int64, error) { return o.furthest(ctx) }
-
 // Complete implements prepare.Orderer. All nodes have to answer.
 func (o order) Complete(ctx context.Context, m *restore.Marker) error {
 	m.Operation.Requester, m.Cluster, m.Namespace, m.LeftOut = o.Requester, o.plan.meta.Cluster, o.plan.meta.Namespace, o.plan.left
-	var endpoints []string
-	for _, n := range o.plan.nodes {
-		endpoints = append(endpoints, n.Address)
-	}
-	return m.AddControlPlanes(ctx, o.Nodes, endpoints)
+	return m.AddControlPlanes(ctx, o.Nodes, restore.Addresses(o.plan.nodes))
 }
 
 // afterwards is what a person has to do once the API answers: about the CRDs that the
@@ -114,9 +107,9 @@ func (r *Recovery) leadsHere(meta snapshot.Meta, found snapshot.Inspection) stri
 	return restoring.Afterwards(*r.At, meta.Cluster, meta.Namespace, backups, found.MoreBackups > 0)
 }
 
-// furthest is the last revision that etcd is known to have had: what is recorded beside
+// Furthest returns the last revision that etcd is known to have had: what is recorded beside
 // all snapshots, and what nodes say whose etcd still answers.
-func (r *Recovery) furthest(ctx context.Context) (revision int64, _ error) {
+func (r *Recovery) Furthest(ctx context.Context) (revision int64, _ error) {
 	for info, err := range r.Store.List(ctx, "etcd-") {
 		if err != nil {
 			return 0, fmt.Errorf("look how far etcd has come, by the snapshots in the store: %w", err)

@@ -52,7 +52,7 @@ func (r *Recovery) observe(ctx context.Context) sight {
 			continue
 		}
 		p := &probes[i]
-		out.nodes[i].PeerURLs = peersOf(p)
+		out.nodes[i].PeerURLs = p.PeerURLs()
 		if out.alive == nil || p.Revision > out.alive.Revision {
 			out.alive = p
 		}
@@ -72,15 +72,6 @@ func (r *Recovery) aliveByMachineAPI(ctx context.Context, seen sight) *restore.P
 		}
 		if is := r.service(ctx, n.Address); is.Healthy && len(is.Members) > 0 {
 			return &restore.Probe{MemberID: is.MemberID, Members: is.Members}
-		}
-	}
-	return nil
-}
-
-func peersOf(p *restore.Probe) []string {
-	for _, m := range p.Members {
-		if m.ID == p.MemberID {
-			return m.PeerURLs
 		}
 	}
 	return nil

@@ -50,7 +50,7 @@ func (r *Recovery) planNew(ctx context.Context) (*Plan, error) {
 		return nil, fmt.Errorf("%w: %w", ErrBlocked, err)
 	}
 	p.Afterwards = r.afterwards(meta, p.prepared.Found)
-	p.say(r.WithoutUndo)
+	p.describeSteps(r.WithoutUndo)
 	return p, nil
 }
 
@@ -105,8 +105,8 @@ func members(alive *restore.Probe, meta snapshot.Meta) (out []guard.Member) {
 	return out
 }
 
-// say puts it into words.
-func (p *Plan) say(withoutUndo bool) {
+// describeSteps adds the steps, and what a living etcd would lose.
+func (p *Plan) describeSteps(withoutUndo bool) {
 	switch {
 	case withoutUndo:
 	case p.alive != nil:
@@ -120,13 +120,9 @@ func (p *Plan) say(withoutUndo bool) {
 			p.Alive.Members = append(p.Alive.Members, m.Name)
 		}
 	}
-	var addresses []string
-	for _, n := range p.nodes {
-		addresses = append(addresses, n.Address)
-	}
 	p.Steps = append(p.Steps,
 		fmt.Sprintf("Check snapshot %s, and keep a sealed copy of it beside the backups", p.meta.Name),
-		"Wipe etcd data on "+strings.Join(addresses, ", ")+", all at once; each reboots",
+		"Wipe etcd data on "+strings.Join(restore.Addresses(p.nodes), ", ")+", all at once; each reboots",
 		fmt.Sprintf("Recover etcd on %s from the snapshot", restoring.FirstFound(p.nodes).Address),
 		"Wait until the others have rejoined etcd",
 		"Leave the marker in the store: the controller finishes what needs Kubernetes",

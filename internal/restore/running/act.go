@@ -43,7 +43,7 @@ func (r *run) carryOut(ctx context.Context, before restoring.State, d restoring.
 			results[i] = fmt.Errorf("%w: %w", errSkipped, results[i])
 			return
 		}
-		results[i] = r.act(ctx, d.Acts[i], r.nodeOf(d.Acts[i]))
+		results[i] = r.act(ctx, d.Acts[i], *r.marker.Node(d.Acts[i].Node))
 	})
 	var trouble []string
 	for i, a := range d.Acts {
@@ -67,8 +67,6 @@ func (r *run) carryOut(ctx context.Context, before restoring.State, d restoring.
 // ready yet will be within seconds, and every second is one without an API.
 func needsBackoff(err error) bool { return err != nil && !errors.Is(err, talos.ErrNotReady) }
 
-func (r *run) nodeOf(a restoring.Act) restore.Node { return *r.marker.Node(a.Node) }
-
 // act asks one node for one thing, with a line in the journal before and after.
 func (r *run) act(ctx context.Context, a restoring.Act, n restore.Node) error {
 	client, err := r.Nodes.Node(n.Address)
@@ -80,7 +78,7 @@ func (r *run) act(ctx context.Context, a restoring.Act, n restore.Node) error {
 		return fmt.Errorf("%w: %w", errSkipped, err)
 	}
 	r.journal(a, restore.Asking, nil)
-	if r.Store != nil && a.Kind != restoring.ActUpload {
+	if a.Kind != restoring.ActUpload {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithDeadline(ctx, r.marker.Owner.Expires)
 		defer cancel()
@@ -159,13 +157,7 @@ func (r *run) alarms(ctx context.Context, client restore.NodeClient) error {
 }
 
 func (r *run) journal(a restoring.Act, state string, err error) {
-	if r.Desk == nil {
-		return
-	}
-	e := restore.Entry{At: r.Clock.Now(), Act: string(a.Kind), Node: a.Node, Why: a.Why, State: state}
-	if err != nil {
-		e.Error = err.Error()
-	}
+	e := restore.Entry{At: r.Clock.Now(), Act: string(a.Kind), Node: a.Node, Why: a.Why, State: state, Error: errText(err)}
 	if err := r.Desk.Write(e); err != nil {
 		r.Log.Info("the journal of the restore misses a line", "act", a.Kind, "node", a.Node, "why", err.Error())
 	}
@@ -174,13 +166,13 @@ func (r *run) journal(a restoring.Act, state string, err error) {
 // recordAnswer writes the result of an act into the marker, and returns a text if it failed.
 func (r *run) recordAnswer(before restoring.State, a restoring.Act, err error) string {
 	n, now := r.marker.Node(a.Node), r.Clock.Now()
-	if errors.Is(err, errSkipped) {
+	if a.Kind == restoring.ActReset && errors.Is(err, errSkipped) {
 		r.revertWipe(before, a)
 	}
 	switch {
 	case a.Kind == restoring.ActReset:
 		n.Answered = err == nil
-		if err == nil && a.Node == r.marker.Own && a.Node == r.Here && r.Store != nil {
+		if err == nil && a.Node == r.marker.Own && a.Node == r.Here {
 			r.yield()
 		}
 	case a.Kind == restoring.ActUpload && err == nil:
@@ -190,7 +182,9 @@ func (r *run) recordAnswer(before restoring.State, a restoring.Act, err error) s
 	case a.Kind == restoring.ActKubelet && err == nil:
 		n.AgentAt = &now
 	}
-	r.failIfFinal(a, err)
+	if (a.Kind == restoring.ActUpload || a.Kind == restoring.ActBootstrap) && r.final(a.Kind, err) {
+		r.marker.Failure = failure(r.marker, fmt.Sprintf("%s cannot recover etcd (%s): %s.", a.Node, a.Kind, err))
+	}
 	if err == nil {
 		return ""
 	}
@@ -208,9 +202,6 @@ func (r *run) bootstrapped(err error) {
 
 // revertWipe restores the state from before a wipe was decided.
 func (r *run) revertWipe(before restoring.State, a restoring.Act) {
-	if a.Kind != restoring.ActReset {
-		return
-	}
 	i := slices.IndexFunc(before.Nodes, func(n restore.Node) bool { return n.Machine == a.Node })
 	*r.marker.Node(a.Node) = before.Nodes[i]
 	if a.Node == r.marker.Own {
@@ -232,14 +223,6 @@ var finals = []error{
 // maxRefusals is how many answers without a code of Talos in a row are an end: a node that
 // reboots meanwhile gives such ones too.
 const maxRefusals = 3
-
-// failIfFinal ends the restore where the answer to an upload or a bootstrap is final.
-func (r *run) failIfFinal(a restoring.Act, err error) {
-	recovers := a.Kind == restoring.ActUpload || a.Kind == restoring.ActBootstrap
-	if recovers && r.final(a.Kind, err) {
-		r.marker.Failure = failure(r.marker, fmt.Sprintf("%s cannot recover etcd (%s): %s.", a.Node, a.Kind, err))
-	}
-}
 
 // final tells whether the answer to an upload or a bootstrap ends the restore. It counts
 // those without a code for each kind of act; any other answer to it begins anew.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/go-logr/logr"
 
+	"github.com/quorate/quorate/internal/conditions"
 	"github.com/quorate/quorate/internal/restore"
 )
 
@@ -81,14 +82,14 @@ func TestOwnedByAnother(t *testing.T) {
 		if err != nil || result.Outcome != Lost || !result.Retry.Equal(p.began.Add(restore.DefaultHold)) || len(p.w.node("cp-a").name) == 0 {
 			t.Errorf("got %+v, %v; want Lost until the hold ends", result, err)
 		}
-		want := "the restore is not this process's any more: process-0 has it until " + clockTime(result.Retry)
+		want := "the restore is not this process's any more: process-0 has it until " + conditions.Time(result.Retry)
 		if result.Why != want {
 			t.Errorf("got %q, want %q", result.Why, want)
 		}
 		<-time.After(time.Until(result.Retry))
 		p.result, err = job.Run(context.Background())
 		p.check(t)
-		want = "process-1 took it over from process-0 at " + clockTime(result.Retry) + ", as its hold was over"
+		want = "process-1 took it over from process-0 at " + conditions.Time(result.Retry) + ", as its hold was over"
 		if err != nil || p.result.Marker.Fence != 2 || p.result.Marker.TakenOver != want {
 			t.Errorf("got fence %d, %q, %v; want 2, %q", p.result.Marker.Fence, p.result.Marker.TakenOver, err, want)
 		}

@@ -19,17 +19,8 @@ import (
 // Left are the clusters whose folder has the marker of a restore that was not ended here,
 // with that marker. A folder that cannot be read has none.
 func (j *Jobs) Left() map[types.NamespacedName]*restore.Marker {
-	entries, err := os.ReadDir(j.o.Dir)
-	if err != nil {
-		j.o.Log.Error(err, "the folder of restores cannot be read")
-		return nil
-	}
 	left := map[types.NamespacedName]*restore.Marker{}
-	for _, e := range entries {
-		cluster, ok := clusterOf(e)
-		if !ok {
-			continue
-		}
+	for _, cluster := range j.clusters() {
 		folder, err := j.Folder(cluster)
 		if err != nil {
 			continue
@@ -41,10 +32,18 @@ func (j *Jobs) Left() map[types.NamespacedName]*restore.Marker {
 	return left
 }
 
-// clusterOf is the cluster that a folder is for.
-func clusterOf(e os.DirEntry) (types.NamespacedName, bool) {
-	namespace, name, ok := strings.Cut(e.Name(), "_") // which is in neither
-	return types.NamespacedName{Namespace: namespace, Name: name}, ok && e.IsDir()
+// clusters returns the clusters that have a folder.
+func (j *Jobs) clusters() (out []types.NamespacedName) {
+	entries, err := os.ReadDir(j.o.Dir)
+	if err != nil {
+		j.o.Log.Error(err, "the folder of restores cannot be read")
+	}
+	for _, e := range entries {
+		if namespace, name, ok := strings.Cut(e.Name(), "_"); ok && e.IsDir() {
+			out = append(out, types.NamespacedName{Namespace: namespace, Name: name})
+		}
+	}
+	return out
 }
 
 // Folder is the cluster's.
@@ -56,16 +55,7 @@ func (j *Jobs) Folder(cluster types.NamespacedName) (*restore.Folder, error) {
 // Resume starts the jobs that a process before this one has left in the folders. It asks
 // nobody. A folder that cannot be used is told of, and stops nothing.
 func (j *Jobs) Resume() {
-	entries, err := os.ReadDir(j.o.Dir)
-	if err != nil {
-		j.o.Log.Error(err, "the folder of restores cannot be read")
-		return
-	}
-	for _, e := range entries {
-		cluster, ok := clusterOf(e)
-		if !ok {
-			continue
-		}
+	for _, cluster := range j.clusters() {
 		if err := j.resume(cluster); err != nil {
 			j.o.Log.Error(err, "a restore that this folder has begun is not gone on with", "cluster", cluster.String())
 		}
@@ -158,7 +148,7 @@ func (j *Jobs) eraseIfLost(w *World, folder *restore.Folder, r Result) error {
 // or etcd is the one that was recovered from it.
 func hasOtherCopy(ctx context.Context, w *World, m *restore.Marker) bool {
 	for _, name := range []string{m.Snapshot.Name, m.Pinned.Object()} {
-		if w.Store == nil || name == "" {
+		if name == "" {
 			continue
 		}
 		if _, err := w.Store.Stat(ctx, name); err == nil {

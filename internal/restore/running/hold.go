@@ -1,11 +1,14 @@
 package running
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"time"
 
+	"github.com/quorate/quorate/internal/conditions"
+	"github.com/quorate/quorate/internal/pause"
 	"github.com/quorate/quorate/internal/restore"
 	"github.com/quorate/quorate/internal/store"
 )
@@ -45,10 +48,6 @@ func (h *hold) held() bool {
 func (h *hold) renew(ctx context.Context) (longer bool, err error) {
 	now := h.job.Clock.Now()
 	left := h.marker.Owner.Expires.Sub(now)
-	if h.job.Store == nil {
-		h.marker.Owner.Expires = now.Add(h.job.Limits.Hold)
-		return false, nil
-	}
 	if left > h.job.Limits.Hold*2/3 || now.Before(h.yielded) || h.held() && now.Before(h.away) {
 		return false, nil
 	}
@@ -64,13 +63,13 @@ func (h *hold) renew(ctx context.Context) (longer bool, err error) {
 	case h.held():
 		return false, nil
 	}
-	return false, fmt.Errorf("%w, as this process's hold of the restore is over at %s: %w", errWait, clockTime(until), err)
+	return false, fmt.Errorf("%w, as this process's hold of the restore is over at %s: %w", errWait, conditions.Time(until), err)
 }
 
 // extend makes the hold long enough for an act that must not be interrupted.
 func (h *hold) extend(ctx context.Context, needs time.Duration) error {
 	now, until := h.job.Clock.Now(), h.marker.Owner.Expires
-	if h.job.Store == nil || until.Sub(now) >= needs {
+	if until.Sub(now) >= needs {
 		return nil
 	}
 	h.marker.Owner.Expires = now.Add(needs)
@@ -84,24 +83,36 @@ func (h *hold) extend(ctx context.Context, needs time.Duration) error {
 	return nil
 }
 
-// check is asked before each act that destroys: is the restore still this process's?
-// The store says so, or the clock where the store is away.
+// check fails unless this process may destroy something now. The store decides that, or the
+// clock while the store is away.
 func (h *hold) check(ctx context.Context) error {
-	if h.job.Store != nil && !h.job.Clock.Now().Before(h.away) {
-		is, version, err := h.load(ctx)
-		switch {
-		case err == nil && !h.isOwn(is):
-			return lostTo(is)
-		case err == nil:
-			h.adoptVersion(is, version)
-		case errors.Is(err, restore.ErrNoMarker), restore.Unusable(err):
-			return fmt.Errorf("%w: %w", errLost, err)
+	if !h.job.Clock.Now().Before(h.away) {
+		if stored, err := h.refresh(ctx); errors.Is(err, errLost) {
+			return err
+		} else if err == nil {
+			h.behind, h.marker.Sequence = stored != h.marker.Sequence, max(h.marker.Sequence, stored)
 		}
 	}
 	if !h.held() {
-		return fmt.Errorf("%w, as this process's hold of the restore is over at %s", errWait, clockTime(h.marker.Owner.Expires))
+		return fmt.Errorf("%w, as this process's hold of the restore is over at %s", errWait, conditions.Time(h.marker.Owner.Expires))
 	}
 	return nil
+}
+
+// refresh adopts the version of the stored marker and returns its sequence. It fails with
+// errLost if that marker is not this owner's.
+func (h *hold) refresh(ctx context.Context) (sequence int64, _ error) {
+	is, version, err := h.load(ctx)
+	switch {
+	case errors.Is(err, restore.ErrNoMarker), restore.Unusable(err):
+		return 0, fmt.Errorf("%w: %w", errLost, err)
+	case err != nil:
+		return 0, err
+	case is.Epoch != h.marker.Epoch || is.Owner.Identity != h.marker.Owner.Identity || is.Fence != h.marker.Fence:
+		return 0, lostTo(is)
+	}
+	h.version = version
+	return is.Sequence, nil
 }
 
 // yield gives the hold up for the process that comes after this one, which is about to
@@ -116,7 +127,7 @@ func (h *hold) yield() {
 // as a node may be leaving etcd yet, as it was asked to: nobody else is to act meanwhile.
 func (h *hold) release(ctx context.Context) {
 	now := h.job.Clock.Now()
-	if h.job.Store == nil || now.Before(h.leaving) {
+	if now.Before(h.leaving) {
 		return
 	}
 	h.marker.Owner.Expires = now
@@ -125,19 +136,8 @@ func (h *hold) release(ctx context.Context) {
 	}
 }
 
-func (h *hold) isOwn(is *restore.Marker) bool {
-	return is.Epoch == h.marker.Epoch && is.Owner.Identity == h.marker.Owner.Identity && is.Fence == h.marker.Fence
-}
-
-// adoptVersion continues from the store's version of this owner's marker.
-func (h *hold) adoptVersion(is *restore.Marker, version store.Version) {
-	h.version = version
-	h.behind = is.Sequence != h.marker.Sequence
-	h.marker.Sequence = max(h.marker.Sequence, is.Sequence)
-}
-
 func lostTo(is *restore.Marker) error {
-	return fmt.Errorf("%w: %s has it until %s", errLost, is.Owner.Name(), clockTime(is.Owner.Expires))
+	return fmt.Errorf("%w: %s has it until %s", errLost, is.Owner.Name(), conditions.Time(is.Owner.Expires))
 }
 
 func (h *hold) load(ctx context.Context) (*restore.Marker, store.Version, error) {
@@ -151,33 +151,27 @@ func (h *hold) load(ctx context.Context) (*restore.Marker, store.Version, error)
 // noteStoreAnswer records whether the store answers.
 func (h *hold) noteStoreAnswer(err error) {
 	h.awayWhy = nil
-	if err == nil || errors.Is(err, restore.ErrNoMarker) || errors.Is(err, store.ErrChanged) || errors.Is(err, store.ErrNotFound) {
+	if err == nil || errors.Is(err, restore.ErrNoMarker) || isConflict(err) {
 		h.away = time.Time{}
 		return
 	}
 	h.away, h.awayWhy = h.job.Clock.Now().Add(awayStore), err
 }
 
-// push writes the marker to the store. The answer to an earlier write may have been
-// lost, so that a version that is not the expected one is looked into.
+// push writes the marker to the store. A conflict may only mean that the answer to an earlier
+// write was lost, so it reads the owner and tries once more.
 func (h *hold) push(ctx context.Context) error {
 	h.marker.Sequence++
 	h.behind = true
-	err := h.put(ctx)
-	if errors.Is(err, store.ErrChanged) || errors.Is(err, store.ErrNotFound) {
-		is, version, loadErr := h.load(ctx)
-		switch {
-		case errors.Is(loadErr, restore.ErrNoMarker), restore.Unusable(loadErr):
-			return fmt.Errorf("%w: %w", errLost, loadErr)
-		case loadErr != nil:
-			return loadErr
-		case !h.isOwn(is):
-			return lostTo(is)
-		}
-		h.version, h.marker.Sequence = version, max(h.marker.Sequence, is.Sequence+1)
-		err = h.put(ctx)
+	if err := h.put(ctx); !isConflict(err) {
+		return err
 	}
-	return err
+	stored, err := h.refresh(ctx)
+	if err != nil {
+		return err
+	}
+	h.marker.Sequence = max(h.marker.Sequence, stored+1)
+	return h.put(ctx)
 }
 
 func (h *hold) put(ctx context.Context) error {
@@ -190,8 +184,6 @@ func (h *hold) put(ctx context.Context) error {
 	}
 	return err
 }
-
-func clockTime(at time.Time) string { return at.UTC().Format(time.RFC3339) }
 
 // save keeps the marker in the folder and then in the store, so that the folder's is
 // never older. Where nothing depends on it, the store is spared. What must be saved is
@@ -206,17 +198,17 @@ func (r *run) save(ctx context.Context, must bool) error {
 		return nil
 	}
 	r.marker.Sequence++
-	folder := r.saveFolder()
+	folder := r.Desk.SaveMarker(r.marker)
 	var away error
-	if r.Store != nil && (must && folder != nil || !now.Before(r.away)) {
+	if must && folder != nil || !now.Before(r.away) {
 		away = r.push(ctx)
-	} else if r.Store != nil {
+	} else {
 		r.behind, away = true, r.awayWhy
 	}
 	if errors.Is(away, errLost) {
 		return away
 	}
-	if must && folder != nil && (away != nil || r.Store == nil) {
+	if must && folder != nil && away != nil {
 		return fmt.Errorf("nothing is done before the marker can be saved: %w", errors.Join(folder, away))
 	}
 	if away == nil || folder == nil {
@@ -227,19 +219,10 @@ func (r *run) save(ctx context.Context, must bool) error {
 
 // keepFolder has the folder follow what the store has already.
 func (r *run) keepFolder() {
-	if err := r.saveFolder(); err != nil {
+	if err := r.Desk.SaveMarker(r.marker); err != nil {
 		r.Log.Info("the restore's folder is behind the object store", "why", err.Error())
 	}
 }
-
-func (r *run) saveFolder() error {
-	if r.Desk == nil {
-		return errNoFolder
-	}
-	return r.Desk.SaveMarker(r.marker)
-}
-
-var errNoFolder = errors.New("this process has no folder")
 
 // stableText encodes a marker without what changes at each write.
 func stableText(m restore.Marker) string {
@@ -249,4 +232,150 @@ func stableText(m restore.Marker) string {
 		return err.Error()
 	}
 	return string(data)
+}
+
+// isConflict reports whether the store refused a write because it has another marker, or none.
+func isConflict(err error) bool {
+	return errors.Is(err, store.ErrChanged) || errors.Is(err, store.ErrNotFound)
+}
+
+// begin finds the marker and makes this process its owner. The folder is asked before
+// anything else: a container that was killed goes on though the store is away.
+func (r *run) begin(ctx context.Context) (Result, error) {
+	local, err := r.openDesk()
+	if err != nil {
+		return Result{}, err
+	}
+	for {
+		result, err := r.acquire(ctx, local)
+		if !errors.Is(err, errAgain) || local == nil && errors.Is(err, errAway) {
+			return result, err
+		}
+		r.Log.Info("the restore waits for the object store", "why", err.Error())
+		if r.Report != nil && local != nil {
+			r.Report(Progress{r.Clock.Now(), local.Step, err.Error(), local.ExtraWipes})
+		}
+		r.backOff()
+		if err := pause.For(ctx, r.pause); err != nil {
+			return Result{}, err
+		}
+	}
+}
+
+var (
+	// errAgain: another try may help.
+	errAgain = errors.New("it is not known whose the restore is")
+	// errAway: for as long as the store is away.
+	errAway = errors.New("the object store does not answer")
+)
+
+// openDesk reads identity and marker of the folder. What is damaged there is passed
+// over, as the store has the marker too; a newer marker is left alone.
+func (r *run) openDesk() (*restore.Marker, error) {
+	r.identity = r.Identity
+	if id, err := r.Desk.Identity(); err == nil {
+		r.identity = id
+	} else {
+		r.Log.Error(err, "the restore's folder cannot be used", "identity", r.identity)
+	}
+	m, err := r.Desk.Marker()
+	switch {
+	case err == nil:
+		return m, nil
+	case errors.Is(err, restore.ErrNewerMarker):
+		return nil, err
+	case !errors.Is(err, restore.ErrNoMarker):
+		r.Log.Error(err, "the marker in the restore's folder is passed over")
+	}
+	return nil, nil
+}
+
+// acquire makes this process the owner. The error is errAgain where the store did not
+// answer.
+func (r *run) acquire(ctx context.Context, local *restore.Marker) (Result, error) {
+	is, version, err := r.load(ctx)
+	switch {
+	case errors.Is(err, restore.ErrNoMarker) && local != nil:
+		return Result{Outcome: Lost, Marker: *local, Why: "The restore is over: " + err.Error() + " in the object store any more."}, nil
+	case errors.Is(err, restore.ErrNoMarker), restore.Unusable(err), ctx.Err() != nil:
+		return Result{}, errors.Join(err, ctx.Err())
+	case err != nil:
+		return r.continueWithoutStore(local, err)
+	}
+	if is.Epoch != r.Epoch {
+		return Result{Outcome: Lost, Marker: *cmp.Or(local, is), Why: "The restore is over: the object store has the marker of another one."}, nil
+	}
+	m := is
+	if is.Owner.Identity == r.identity {
+		if local != nil && local.Epoch == is.Epoch && local.Fence == is.Fence && local.Owner.Identity == r.identity && local.Sequence > is.Sequence {
+			m = local
+		}
+	} else if now := r.Clock.Now(); !r.Ordered && now.Before(is.Owner.Expires) {
+		return Result{Outcome: Lost, Marker: *is, Why: lostTo(is).Error(), Retry: is.Owner.Expires}, nil
+	} else {
+		r.takeOver(m)
+	}
+	return r.claim(ctx, m, is.Sequence, version)
+}
+
+// continueWithoutStore goes on without the store while the hold of before lasts.
+func (r *run) continueWithoutStore(local *restore.Marker, err error) (Result, error) {
+	if local != nil && local.Owner.Identity == r.identity {
+		r.marker = local
+		if r.held() && !r.Ordered {
+			r.behind = true
+			return r.enter(local)
+		}
+	}
+	return Result{}, fmt.Errorf("%w: %w: %w", errAgain, errAway, err)
+}
+
+func (r *run) takeOver(m *restore.Marker) {
+	why := "its hold was over"
+	if r.Ordered {
+		why = "a person ordered it"
+	}
+	m.TakenOver = fmt.Sprintf("%s took it over from %s at %s, as %s", r.identity, m.Owner.Identity, conditions.Time(r.Clock.Now()), why)
+	m.Fence++
+	m.Owner.Identity = r.identity
+	if now := r.Clock.Now(); m.AgentsSince != nil && !m.Done {
+		m.AgentsSince = &now // this process gets its time for them too
+	}
+	m.State = m.StateWithFloor().Rehome(r.Here)
+}
+
+// claim writes the owner.
+func (r *run) claim(ctx context.Context, m *restore.Marker, sequence int64, version store.Version) (Result, error) {
+	if r.Ordered {
+		if err := m.LeaveOut(r.Without, r.Clock.Now()); err != nil {
+			return Result{}, err
+		}
+		m.Failure, m.TargetWipes, m.Since = "", 0, r.Clock.Now()
+		m.Done = false
+		// A person's order is later than all markers before it, also than those that somebody
+		// has replaced by an earlier one.
+		m.Sequence = max(m.Sequence, r.Clock.Now().UnixMilli())
+	}
+	m.Owner.Expires, m.Owner.Process = r.Clock.Now().Add(r.Limits.Hold), r.Process
+	m.Sequence = max(m.Sequence, sequence) + 1
+	r.marker, r.version = m, version
+	if err := r.put(ctx); isConflict(err) {
+		return Result{}, fmt.Errorf("%w: somebody else wrote the marker at the same moment: %w", errAgain, err)
+	} else if err != nil {
+		return Result{}, fmt.Errorf("%w: %w: %w", errAgain, errAway, err)
+	}
+	r.Ordered = false
+	r.keepFolder()
+	return r.enter(m)
+}
+
+func (r *run) enter(m *restore.Marker) (Result, error) {
+	r.marker, r.begun = m, true
+	if m.Failure != "" {
+		return r.result(Paused, m.Failure), nil
+	}
+	if m.Done {
+		return r.result(Done, ""), nil
+	}
+	return Result{}, nil
 }

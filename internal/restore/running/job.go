@@ -1,56 +1,12 @@
-// Package running wipes, recovers and completes etcd from a marker, without Kubernetes. A [Job]
-// observes the nodes, has package restoring decide, saves the decision, and acts. [Jobs] runs one
-// for each cluster in a folder of its own, from which a process that was killed goes on.
-//
-// # Where the state is
-//
-// The marker is in the store, written by compare-and-swap, and in the folder, which is
-// written first, so that the folder is never older. What an act depends on is saved
-// before the act, in at least one of the two: a store that is away delays nothing while
-// the folder can be written, and a folder that cannot be written is done without while
-// the store answers. A process that has neither waits.
-//
-// A process that goes on from a marker in the store that is too old, as its predecessor
-// could write its folder alone, harms nothing: boot IDs and etcd itself tell what has
-// happened. Such a process may wipe a node once more than needed, and never one of the
-// recovered etcd.
-//
-// # Whose the restore is
-//
-// The owner in the marker may act until it expires, and stops a margin earlier by its
-// own clock, so that clocks may differ by the margin. It renews after a third. Before
-// each act that destroys, the owner is read again; a store that does not answer is
-// passed over until the margin is reached. Who takes it over, after its end or because
-// a person ordered it, raises the fence; the process of before finds that out before its
-// next act, and a write of its own fails. A store that ignores conditions has no such
-// write: there, reading before each act is all there is.
-//
-// The identity is the folder's, so that a container that is started again is the same
-// owner. A process that wipes the node it runs on gives its hold up first: the next one
-// need not wait.
-//
-// While all are being wiped, the node that is spared is the one that the process runs
-// on now; later, nothing depends on where it runs.
-//
-// # How it ends
-//
-// Done, when etcd is recovered, every control plane is a voter, kubelets were restarted
-// (or AgentWarning says which was not) and alarms were read. Paused, by a limit, by an
-// answer to an upload or a bootstrap that another try does not change (one without a
-// code of its own counts when it comes three times in a row), by a snapshot that is not
-// the pinned one, or by a panic; a Failure in the marker ends every later run at once,
-// until a person orders it on, from where it ended and with new limits. Lost, when it is
-// another process's or the marker is gone.
-//
-// A wipe, a leave or a look that fails is repeated within the limits, whatever the error:
-// half of the nodes may be wiped already, and a person may mend the cause meanwhile.
 package running
 
 import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io"
+	"runtime/debug"
 	"time"
 
 	"github.com/go-logr/logr"
@@ -58,6 +14,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard/restoring"
+	"github.com/quorate/quorate/internal/pause"
 	"github.com/quorate/quorate/internal/restore"
 	"github.com/quorate/quorate/internal/snapshot"
 )
@@ -78,13 +35,12 @@ type Limits struct {
 type Job struct {
 	Nodes restore.Nodes
 	Etcd  restore.Etcd
-	// Store is nil if there is none to be had, and then the folder alone is trusted.
 	Store restore.Store
 	// Key signs the marker in the store.
 	Key *snapshot.Key
 	// Epoch is that of the restore that the job is for. It takes no other one over.
 	Epoch int64
-	// Desk is the folder; nil without one.
+	// Desk is the folder.
 	Desk Desk
 	// Decrypt opens the pinned ciphertext.
 	Decrypt func(io.Reader) (io.Reader, error)
@@ -158,20 +114,13 @@ func (j *Job) Run(ctx context.Context) (Result, error) {
 
 func (j *Job) markers() restore.Markers { return restore.Markers{Store: j.Store, Key: j.Key} }
 
-// Desk is the job's folder, which outlives the container and not the pod.
+// Desk is what a job needs of a [restore.Folder]. Tests make it fail.
 type Desk interface {
-	// Identity is whose folder it is: made up at its first use, the same ever after.
 	Identity() (string, error)
-	// Marker is the marker as it was last saved here; ErrNoMarker before that.
 	Marker() (*restore.Marker, error)
-	// SaveMarker returns once it is on disk.
 	SaveMarker(m *restore.Marker) error
-	// Write adds to the journal and returns once it is on disk.
 	Write(e restore.Entry) error
-	// Snapshot opens the resealed snapshot; fs.ErrNotExist if it is not here.
 	Snapshot() (io.ReadCloser, error)
-	// Stage keeps a resealed snapshot, in place of one that was here, once it was read
-	// whole.
 	Stage(r io.Reader) error
 }
 
@@ -203,3 +152,193 @@ const (
 	// tellLimit is how long the end of the job waits for a store that is away.
 	tellLimit = 10 * time.Minute
 )
+
+// errLost: the restore is another process's, or over.
+var errLost = errors.New("the restore is not this process's any more")
+
+// ErrEnding is the cause that ends the context of a job whose process was told to end. The
+// job gives its hold up then, so that nobody waits for a process that is gone.
+var ErrEnding = errors.New("this process is told to end")
+
+// run is one run of a job.
+type run struct {
+	*Job
+	hold
+	// begun is set once the marker is known.
+	begun    bool
+	identity string
+	// source says where the snapshot that was verified is.
+	source source
+	// refusals count answers without a code in a row.
+	refusals map[restoring.Kind]int
+	pause    time.Duration
+	told     string
+}
+
+// guarded turns a panic into a final failure.
+func (r *run) guarded(ctx context.Context) (result Result, err error) {
+	defer func() {
+		if p := recover(); p != nil {
+			r.Log.Error(fmt.Errorf("%v", p), "the job of the restore panicked", "stack", string(debug.Stack()))
+			result, err = r.panicked(ctx, p)
+		}
+	}()
+	if result, err := r.begin(ctx); err != nil || result.Outcome != "" {
+		return result, err
+	}
+	return r.loop(ctx)
+}
+
+func (r *run) panicked(ctx context.Context, p any) (result Result, err error) {
+	if !r.begun {
+		return Result{}, fmt.Errorf("begin the job of the restore: it panicked: %v", p)
+	}
+	defer func() { // the folder or the store may be what panics
+		if again := recover(); again != nil {
+			result, err = r.result(Paused, r.marker.Failure), nil
+		}
+	}()
+	r.marker.Failure = failure(r.marker, fmt.Sprintf("The job of the restore panicked: %v.", p))
+	return r.end(ctx)
+}
+
+func (r *run) loop(ctx context.Context) (Result, error) {
+	for {
+		err := r.pass(ctx)
+		switch {
+		case errors.Is(err, errLost):
+			return r.result(Lost, err.Error()), nil
+		case ctx.Err() != nil:
+			return r.result("", ""), ctx.Err()
+		case r.marker.Failure != "" || r.marker.Done:
+			return r.end(ctx)
+		}
+		if err := pause.For(ctx, r.pause); err != nil {
+			return r.result("", ""), err
+		}
+	}
+}
+
+// pass is one look, one decision, and its acts.
+func (r *run) pass(ctx context.Context) error {
+	if longer, err := r.renew(ctx); err != nil {
+		return r.noteObstacle(err)
+	} else if longer {
+		r.keepFolder()
+	}
+	decision, err := r.settle(ctx)
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	if err != nil {
+		return r.noteObstacle(err)
+	}
+	before := r.marker.StateWithFloor()
+	r.marker.State = decision.State
+	r.marker.Failure = failure(r.marker, decision.State.Failure)
+	r.reportNote(decision.Note)
+	must := len(decision.Acts) > 0 || decision.State.Step != before.Step || r.marker.Failure != "" || r.marker.Done
+	if err := r.save(ctx, must); err != nil {
+		r.marker.State = before
+		return r.noteObstacle(err)
+	}
+	return r.carryOut(ctx, before, decision)
+}
+
+// settle decides, and looks again where the decision needs it, or where the snapshot had
+// to be brought here first.
+func (r *run) settle(ctx context.Context) (restoring.Decision, error) {
+	decision := r.decide(ctx)
+	if needsSnapshot(decision) && r.source == nowhere {
+		if err := r.stage(ctx); err != nil {
+			return decision, err
+		}
+		decision = r.decide(ctx)
+	}
+	if decision.Confirm {
+		if again := r.decide(ctx); !again.Confirm {
+			decision = again
+		}
+	}
+	return decision, nil
+}
+
+func (r *run) decide(ctx context.Context) restoring.Decision {
+	seen := r.observe(ctx)
+	return restoring.Next(r.marker.StateWithFloor(), seen, r.Clock.Now(), r.Limits.Limits)
+}
+
+// noteObstacle reports what stands in the way, and pauses the restore if it has taken too long.
+// It fails only if the hold is lost.
+func (r *run) noteObstacle(err error) error {
+	if errors.Is(err, errLost) {
+		return err
+	}
+	what := restoring.Overdue(r.marker.StateWithFloor(), err.Error(), r.Clock.Now(), r.Limits.Limits)
+	if errors.Is(err, errDamaged) {
+		what = err.Error()
+	}
+	r.marker.Failure = failure(r.marker, what)
+	r.reportNote(err.Error())
+	r.backOff()
+	return nil
+}
+
+func (r *run) backOff() { r.pause = min(max(2*r.pause, r.Limits.Poll), maxPause) }
+
+// pollInterval is the pause between two looks where all goes well.
+func (r *run) pollInterval() time.Duration {
+	if r.marker.Step == v1alpha1.StepRejoining {
+		return r.Limits.Poll
+	}
+	return r.Limits.Poll / hurry
+}
+
+// end saves how the job ended, and waits a limited time for a store that is away.
+func (r *run) end(ctx context.Context) (Result, error) {
+	outcome, why := Done, ""
+	if r.marker.Failure != "" {
+		outcome, why = Paused, r.marker.Failure
+	}
+	r.reportNote(r.marker.LastNote)
+	giveUp := r.Clock.Now().Add(tellLimit)
+	for r.behind || r.saved != stableText(*r.marker) {
+		err := r.save(ctx, true)
+		switch {
+		case errors.Is(err, errLost):
+			return r.result(Lost, err.Error()), nil
+		case err == nil && !r.behind, !r.Clock.Now().Before(giveUp):
+			return r.result(outcome, why), nil
+		}
+		r.backOff()
+		if err := pause.For(ctx, r.pause); err != nil {
+			return r.result(outcome, why), err
+		}
+	}
+	return r.result(outcome, why), nil
+}
+
+func (r *run) result(o Outcome, why string) Result {
+	return Result{Outcome: o, Marker: *r.marker, Why: why}
+}
+
+// failure adds the way out to what went wrong.
+func failure(m *restore.Marker, what string) string {
+	if what == "" {
+		return ""
+	}
+	way := restoring.Recovery{Snapshot: m.Snapshot.Name, Nodes: m.Endpoints()}
+	return what + " See to the cause, then go on from here with: " + way.Command()
+}
+
+// reportNote keeps and reports what is done or waited for.
+func (r *run) reportNote(note string) {
+	r.marker.LastNote = note
+	if told := string(r.marker.Step) + note + r.marker.Failure; told != r.told {
+		r.told = told
+		r.Log.Info("restore", "step", r.marker.Step, "note", note, "failure", r.marker.Failure)
+		if r.Report != nil {
+			r.Report(Progress{r.Clock.Now(), r.marker.Step, note, r.marker.ExtraWipes})
+		}
+	}
+}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"sync"
 
@@ -17,7 +18,6 @@ import (
 	"github.com/quorate/quorate/internal/restore"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/store"
-	"github.com/quorate/quorate/internal/talos"
 )
 
 // Access is what a job needs besides its marker; it is kept in the folder of keys.
@@ -155,15 +155,11 @@ func errText(err error) string {
 }
 
 func (j *Jobs) job(cluster types.NamespacedName, folder *restore.Folder, w *World, m *restore.Marker) *Job {
-	job := &Job{
-		Nodes: w.Nodes, Etcd: w.Etcd, Key: w.Key, Epoch: m.Epoch, Desk: folder, Decrypt: w.Decrypt, Clock: j.o.Clock, Identity: j.o.Identity, Process: j.o.Process,
+	return &Job{
+		Nodes: w.Nodes, Etcd: w.Etcd, Store: w.Store, Key: w.Key, Epoch: m.Epoch, Desk: folder, Decrypt: w.Decrypt, Clock: j.o.Clock, Identity: j.o.Identity, Process: j.o.Process,
 		Log: j.o.Log.WithValues("cluster", cluster.String()), Limits: j.o.Limits, Here: Here(m.Nodes, j.o.NodeName),
 		Report: func(p Progress) { j.report(cluster, p) },
 	}
-	if w.Store != nil {
-		job.Store = w.Store
-	}
-	return job
 }
 
 // Here is the control plane whose Node has a name; empty if none has.
@@ -255,10 +251,7 @@ func (j *Jobs) End(ctx context.Context, cluster types.NamespacedName) error {
 func (j *Jobs) Stop() {
 	j.stop(ErrEnding)
 	j.mu.Lock()
-	var open []*running
-	for _, r := range j.of {
-		open = append(open, r)
-	}
+	open := maps.Clone(j.of)
 	j.mu.Unlock()
 	for _, r := range open {
 		<-r.done
@@ -269,7 +262,7 @@ func (j *Jobs) Stop() {
 type World struct {
 	Nodes   restore.Nodes
 	Etcd    restore.Etcd
-	Store   store.Store // nil without one
+	Store   store.Store
 	Key     *snapshot.Key
 	Decrypt func(io.Reader) (io.Reader, error)
 	Close   func() error
@@ -281,21 +274,11 @@ func Open(a Access) (*World, error) {
 	if err != nil {
 		return nil, err
 	}
-	return OpenWith(a.Bundle, s)
-}
-
-// OpenWith reaches the cluster of a bundle, with a store that is open already; nil for
-// none.
-func OpenWith(bundle []byte, s store.Store) (*World, error) {
-	secrets, err := talos.LoadBundle(bundle)
+	secrets, err := restore.ParseSecrets(a.Bundle)
 	if err != nil {
 		return nil, err
 	}
-	key, err := snapshot.DeriveKey(bundle)
-	if err != nil {
-		return nil, err
-	}
-	reach := &restore.Talos{Bundle: secrets}
-	decrypt := func(r io.Reader) (io.Reader, error) { return snapshot.Open(r, key) }
-	return &World{Nodes: reach, Etcd: reach, Store: s, Key: key, Decrypt: decrypt, Close: reach.Close}, nil
+	reach := &restore.Talos{Bundle: secrets.Bundle}
+	decrypt := func(r io.Reader) (io.Reader, error) { return snapshot.Open(r, secrets.Key) }
+	return &World{Nodes: reach, Etcd: reach, Store: s, Key: secrets.Key, Decrypt: decrypt, Close: reach.Close}, nil
 }

@@ -1,9 +1,8 @@
 package running
 
 import (
+	"cmp"
 	"context"
-	"fmt"
-	"runtime/debug"
 	"sync"
 
 	"github.com/quorate/quorate/api/v1alpha1"
@@ -17,12 +16,7 @@ import (
 func (r *run) observe(ctx context.Context) restoring.Observation {
 	ctx, cancel := context.WithTimeout(ctx, lookLimit)
 	defer cancel()
-	var nodes []restore.Node
-	for _, n := range r.marker.Nodes {
-		if n.ControlPlane() {
-			nodes = append(nodes, n)
-		}
-	}
+	nodes := r.marker.ControlPlanes()
 	seen := make([]restoring.Seen, len(nodes))
 	together(len(nodes), func(i int) { seen[i] = ReadNode(ctx, r.Nodes, nodes[i].Address) })
 	together(len(nodes), func(i int) {
@@ -103,33 +97,18 @@ func (r *run) readOldMembers(ctx context.Context, nodes []restore.Node, all *res
 	}
 }
 
-// panicked is a panic of one of many.
-type panicked struct {
-	value any
-	stack []byte
-}
-
-func (p panicked) String() string { return fmt.Sprint(p.value) }
-
-// together runs f for all at once. A panic in one of them is one of the caller's.
+// together runs f for each index in parallel, and passes a panic on to the caller.
 func together(n int, f func(i int)) {
 	var running sync.WaitGroup
-	var mu sync.Mutex
-	var first *panicked
+	panics := make([]any, n)
 	for i := range n {
 		running.Go(func() {
-			defer func() {
-				if p := recover(); p != nil {
-					mu.Lock()
-					defer mu.Unlock()
-					first = &panicked{p, debug.Stack()}
-				}
-			}()
+			defer func() { panics[i] = recover() }()
 			f(i)
 		})
 	}
 	running.Wait()
-	if first != nil {
-		panic(*first)
+	if p := cmp.Or(panics...); p != nil {
+		panic(p)
 	}
 }

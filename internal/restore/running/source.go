@@ -36,64 +36,45 @@ func needsSnapshot(d restoring.Decision) bool {
 	return d.State.Step != v1alpha1.StepRejoining && slices.ContainsFunc(d.Acts, func(a restoring.Act) bool { return a.Kind.Destroys() })
 }
 
-// stage sees that a verified snapshot is at hand before anything is wiped: in the
-// folder, where it outlives the store, or in the store if the folder fails.
+// stage makes sure that a verified snapshot is at hand before anything is wiped: in the folder,
+// where it outlives the store, or in the store if the folder fails.
 func (r *run) stage(ctx context.Context) error {
-	folder := r.verifyFolder()
-	if folder == nil {
+	discard := func(from io.Reader) error { _, err := io.Copy(io.Discard, from); return err }
+	if err := r.read(ctx, inFolder, discard); err == nil {
 		r.source = inFolder
 		return nil
 	}
-	folder, err := r.fetch(ctx)
+	var folderErr error
+	err := r.read(ctx, inStore, func(from io.Reader) error {
+		watched := &failing{r: from}
+		folderErr = r.Desk.Stage(watched)
+		return watched.err
+	})
+	if err == nil && folderErr != nil {
+		err = r.read(ctx, inStore, discard)
+	}
 	switch {
 	case errors.Is(err, errSum):
 		return fmt.Errorf("%w: %s in the object store: %w", errDamaged, r.marker.Pinned.Object(), err)
 	case err != nil:
-		return fmt.Errorf("nothing is done before the snapshot is at hand: %w", errors.Join(folder, err))
-	case folder != nil:
-		r.Log.Info("the snapshot stays in the object store alone", "why", folder.Error())
+		return fmt.Errorf("nothing is done before the snapshot is at hand: %w", errors.Join(folderErr, err))
+	case folderErr != nil:
+		r.Log.Info("the snapshot stays in the object store alone", "why", folderErr.Error())
 		r.source = inStore
-		return nil
+	default:
+		r.source = inFolder
 	}
-	r.source = inFolder
 	return nil
 }
 
-func (r *run) verifyFolder() error {
-	if r.Desk == nil {
-		return errNoFolder
-	}
-	f, err := r.Desk.Snapshot()
+// read passes one copy of the snapshot to use, decrypted and checked on its way.
+func (r *run) read(ctx context.Context, from source, use func(io.Reader) error) error {
+	plain, err := r.open(ctx, from)
 	if err != nil {
 		return err
 	}
-	defer func() { _ = f.Close() }() // nothing is written to it
-	_, err = io.Copy(io.Discard, r.checked(f))
-	return err
-}
-
-// fetch copies the pinned snapshot into the folder, or only reads it if that fails.
-func (r *run) fetch(ctx context.Context) (folder, err error) {
-	folder = errNoFolder
-	if r.Desk != nil {
-		var plain io.ReadCloser
-		if plain, err = r.pinned(ctx); err != nil {
-			return nil, err
-		}
-		failed := &failing{r: r.checked(plain)}
-		folder = r.Desk.Stage(failed)
-		_ = plain.Close() // nothing is written to it
-		if folder == nil || failed.err != nil {
-			return folder, failed.err
-		}
-	}
-	plain, err := r.pinned(ctx)
-	if err != nil {
-		return folder, err
-	}
-	defer func() { _ = plain.Close() }() // nothing is written to it
-	_, err = io.Copy(io.Discard, r.checked(plain))
-	return folder, err
+	defer plain.Close()
+	return use(&checked{r: plain, sum: sha256.New(), want: r.marker.Pinned})
 }
 
 // failing keeps the reader's error apart from the writer's.
@@ -110,10 +91,9 @@ func (f *failing) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// pinned opens the plaintext of the copy in the store.
-func (r *run) pinned(ctx context.Context) (io.ReadCloser, error) {
-	if r.Store == nil || r.Decrypt == nil {
-		return nil, errors.New("there is no object store or no key to read the pinned snapshot with")
+func (r *run) open(ctx context.Context, from source) (io.ReadCloser, error) {
+	if from == inFolder {
+		return r.Desk.Snapshot()
 	}
 	sealed, _, err := r.Store.Get(ctx, r.marker.Pinned.Object())
 	if err != nil {
@@ -132,30 +112,14 @@ func (r *run) pinned(ctx context.Context) (io.ReadCloser, error) {
 // upload brings the verified snapshot to the target. It is checked once more on its
 // way: if it changed, the stream is broken off, and the node keeps nothing.
 func (r *run) upload(ctx context.Context, client restore.NodeClient) error {
-	from, err := r.open(ctx)
-	if err == nil {
-		err = client.Recover(ctx, &holding{ctx: ctx, run: r, r: r.checked(from)})
-		_ = from.Close() // nothing was written to it
-	}
+	err := r.read(ctx, r.source, func(from io.Reader) error { return client.Recover(ctx, &holding{ctx: ctx, run: r, r: from}) })
 	if err != nil {
-		r.source = nowhere // verify again, and take the other copy if this one is bad
-		return err
+		r.source = nowhere // The next try verifies again, and takes the other copy if this one is bad.
 	}
-	return nil
+	return err
 }
 
-func (r *run) open(ctx context.Context) (io.ReadCloser, error) {
-	if r.source == inFolder {
-		return r.Desk.Snapshot()
-	}
-	return r.pinned(ctx)
-}
-
-// checked ends with errSum in the place of io.EOF if it is not what was pinned.
-func (r *run) checked(from io.Reader) io.Reader {
-	return &checked{r: from, sum: sha256.New(), want: r.marker.Pinned}
-}
-
+// checked returns errSum in place of io.EOF unless it has read what was pinned.
 type checked struct {
 	r    io.Reader
 	sum  hash.Hash
