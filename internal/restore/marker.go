@@ -166,7 +166,7 @@ func NewPinnedName() string {
 	return pinnedPrefix + "-" + strings.ToLower(rand.Text()) + pinnedSuffix
 }
 
-// IsPinned tells whether a name is that of a restore's copy. No snapshot's begins so.
+// IsPinned reports whether a name is that of a restore's copy. No snapshot's begins so.
 func IsPinned(name string) bool {
 	return strings.HasPrefix(name, pinnedPrefix) && strings.HasSuffix(name, pinnedSuffix)
 }
@@ -199,11 +199,11 @@ func PinnedOf(name string, s snapshot.Sealed) Pinned {
 func (p Pinned) Object() string { return cmp.Or(p.Name, PinnedName) }
 
 var (
-	// ErrNewerMarker: a later version of Quorate wrote the marker. It is left alone.
+	// ErrNewerMarker means that a later version of Quorate wrote the marker. It is left alone.
 	ErrNewerMarker = errors.New("the marker is of a newer Quorate")
-	// ErrMarker: the marker cannot be read.
+	// ErrMarker means that the marker cannot be read.
 	ErrMarker = errors.New("the marker of the restore cannot be read")
-	// ErrNoMarker: there is no marker.
+	// ErrNoMarker means that there is no marker.
 	ErrNoMarker = errors.New("there is no marker of a restore")
 )
 

@@ -50,7 +50,7 @@ func (s Markers) Load(ctx context.Context) (*Marker, store.Version, error) {
 	if err != nil {
 		return nil, info.Version, err
 	}
-	if why := s.doubt(m, data); why != nil {
+	if why := s.verify(m, data); why != nil {
 		return nil, info.Version, &UnprovedError{Claimed: m, Why: why}
 	}
 	return m, info.Version, nil
@@ -72,15 +72,15 @@ func (s Markers) Create(ctx context.Context, m *Marker) (store.Version, error) {
 }
 
 var (
-	// ErrOther: another restore's marker is there.
+	// ErrOther means that another restore's marker is there.
 	ErrOther = errors.New("another restore has begun")
-	// ErrUnsure: it is open whether the marker was written.
+	// ErrUnsure means that it is open whether the marker was written.
 	ErrUnsure = errors.New("it is open whether the restore has begun")
 )
 
-// Begin creates the marker of a restore, and looks what there is where that was not
-// answered: it gives the marker, or with ErrOther the other restore's. ErrUnsure where the
-// store does not tell; after any other error there is no marker.
+// Begin creates the marker of a restore and returns it. If the write fails it reads the store,
+// since the answer may have been lost. It returns another restore's marker with ErrOther, and
+// ErrUnsure if the read fails too. After any other error there is no marker.
 func (s Markers) Begin(ctx context.Context, m *Marker) (*Marker, error) {
 	_, err := s.Create(ctx, m)
 	if err == nil {
@@ -218,8 +218,8 @@ func (s Markers) Signed(m *Marker) ([]byte, error) {
 	}{m, signature})
 }
 
-// doubt returns why a marker, which was decoded from data, is not to be believed.
-func (s Markers) doubt(m *Marker, data []byte) error {
+// verify fails unless a marker, which was decoded from data, is signed, ours and current.
+func (s Markers) verify(m *Marker, data []byte) error {
 	if s.Key == nil {
 		return ErrNoKey
 	}

@@ -164,8 +164,8 @@ func hasEtcd(ctx context.Context, nodes Nodes, address string) error {
 	return nil
 }
 
-// Proven is the answer of a control plane whose etcd is the recovered one, which its
-// revision tells; else that of the target, or its error.
+// Proven returns the answer of a control plane that has reached the recovered revision. If none
+// has, it returns the target's answer or error.
 func Proven(ctx context.Context, etcd Etcd, m *Marker) (answer Probe, err error) {
 	answer, err = etcd.Probe(ctx, m.Node(m.Target).Address)
 	for _, n := range m.Nodes {
@@ -182,5 +182,5 @@ func Proven(ctx context.Context, etcd Etcd, m *Marker) (answer Probe, err error)
 	return answer, err
 }
 
-// Reached tells whether an answer is at a revision that only the recovered etcd has.
+// Reached reports whether an answer is at a revision that only the recovered etcd has.
 func (m *Marker) Reached(p Probe) bool { return p.Revision >= m.Pinned.Floor }

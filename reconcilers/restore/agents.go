@@ -24,9 +24,9 @@ import (
 	"github.com/quorate/quorate/reconcilers/cycle"
 )
 
-// Agents are the DaemonSets in kube-system whose pods keep what they have read of the
-// API: after a rewind those of a node that was not wiped go by a state that is not any
-// more. Each is replaced once (field report: a Service's address refused for hours).
+// Agents are the DaemonSets in kube-system whose pods cache the API. On a node that was not
+// wiped that cache outlives the rewind, and a Service's address may be refused for hours. So
+// each of their pods is replaced once.
 var Agents = []string{"kube-proxy", "cilium", "kube-flannel"}
 
 // agentsNamespace is where they are looked for, and nowhere else.
@@ -58,9 +58,8 @@ type renewal struct {
 	waits  []string
 }
 
-// renew tells which agents' pods go, and what must be seen before the nodes are as the
-// restored cluster has them. A kubelet that has not been heard of since deletes no pod:
-// it comes first.
+// renew returns the agents' pods to delete, and what is still waited for. A node's kubelet has
+// to send a heartbeat first, since a kubelet that is away would not stop the pod.
 func renew(hosts []host, since time.Time) (out renewal) {
 	for _, h := range hosts {
 		if wait := h.kubelet(since); wait != "" {
@@ -192,22 +191,22 @@ func (h *host) add(ctx context.Context, live client.Reader, node *corev1.Node, s
 	return nil
 }
 
-// runsOn tells whether a DaemonSet is to have a pod on a node.
+// runsOn reports whether a DaemonSet is to have a pod on a node.
 func runsOn(set *appsv1.DaemonSet, node *corev1.Node) bool {
 	template := corev1.Pod{Spec: set.Spec.Template.Spec}
 	if fits, err := nodeaffinity.GetRequiredNodeAffinity(&template).Match(node); err != nil || !fits {
 		return false
 	}
-	// A DaemonSet's pods tolerate what a node's illness taints it with.
+	// A DaemonSet's pods tolerate the taints of an unhealthy node.
 	_, untolerated := scheduling.FindMatchingUntoleratedTaint(klog.Background(), node.Spec.Taints, template.Spec.Tolerations,
 		func(t *corev1.Taint) bool {
-			return !illness[t.Key] && (t.Effect == corev1.TaintEffectNoSchedule || t.Effect == corev1.TaintEffectNoExecute)
+			return !toleratedTaints[t.Key] && (t.Effect == corev1.TaintEffectNoSchedule || t.Effect == corev1.TaintEffectNoExecute)
 		}, true)
 	return !untolerated
 }
 
-// illness are the taints that every DaemonSet's pod tolerates.
-var illness = map[string]bool{
+// toleratedTaints are the taints that every DaemonSet's pod tolerates.
+var toleratedTaints = map[string]bool{
 	corev1.TaintNodeNotReady: true, corev1.TaintNodeUnreachable: true, corev1.TaintNodeDiskPressure: true,
 	corev1.TaintNodeMemoryPressure: true, corev1.TaintNodePIDPressure: true, corev1.TaintNodeUnschedulable: true,
 }
@@ -249,7 +248,7 @@ func (c *restoreCycle) renewAgents(ctx context.Context) error {
 		c.log.Info("deleted a pod that is older than the rewind", "pod", p.Namespace+"/"+p.Name, "node", p.Spec.NodeName)
 	}
 	c.setProgress(reasonAgents, fmt.Sprintf("%s: waiting for %s.", c.marker.Step, conditions.List(todo.waits, 5)))
-	return c.rest(ctx, busy)
+	return c.endCycle(ctx, busy)
 }
 
 // reasonAgents is the reason while the agents of nodes are waited for.

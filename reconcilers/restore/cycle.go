@@ -127,7 +127,7 @@ func (c *restoreCycle) markerState() markerState {
 	return markerNone
 }
 
-// ours tells whether the marker is this operation's: after a rewind it is another object
+// ours reports whether the marker is this operation's: after a rewind it is another object
 // of the same name.
 func (c *restoreCycle) ours() bool { return c.marker != nil && OperationName(c.marker) == c.op.Name }
 
@@ -137,7 +137,7 @@ func OperationName(m *restore.Marker) string {
 	return cmp.Or(m.Operation.Name, restore.CommandName(m.Epoch))
 }
 
-// released tells whether a person lets the operation go on: after a hold, for the epoch
+// released reports whether a person lets the operation go on: after a hold, for the epoch
 // that holds it; after a pause, at all.
 func (c *restoreCycle) released() bool {
 	if c.op.Status.Phase == v1alpha1.PhaseHeld {
@@ -230,8 +230,8 @@ func (c *restoreCycle) writeStatus(ctx context.Context) error {
 	return c.WriteStatus(ctx)
 }
 
-// rest writes the status and ends the cycle. The next one is due after again.
-func (c *restoreCycle) rest(ctx context.Context, again time.Duration) error {
+// endCycle writes the status and ends the cycle. The next one is due after again.
+func (c *restoreCycle) endCycle(ctx context.Context, again time.Duration) error {
 	c.Again = again
 	if err := c.writeStatus(ctx); err != nil {
 		return err
@@ -262,7 +262,7 @@ func (c *restoreCycle) pause(ctx context.Context, why string) error {
 	}
 	c.op.Status.Phase, c.op.Status.FailureReason = v1alpha1.PhasePaused, conditions.Cut(why, conditions.MaxMessage)
 	c.setStalled(v1alpha1.ReasonRestorePaused, why)
-	return c.rest(ctx, blocked)
+	return c.endCycle(ctx, blocked)
 }
 
 func (c *restoreCycle) restoring() *v1alpha1.EtcdRestoreStatus {

@@ -17,13 +17,10 @@ import (
 	"github.com/quorate/quorate/reconcilers/cycle"
 )
 
-// over lets a completed operation be deleted.
-func (c *restoreCycle) over(ctx context.Context) error {
+// removeFinalizer lets the operation be deleted.
+func (c *restoreCycle) removeFinalizer(ctx context.Context) error {
 	return c.RemoveFinalizer(ctx, v1alpha1.FinalizerEtcdRestore)
 }
-
-// nothing leaves an operation as it is.
-func (c *restoreCycle) nothing(context.Context) error { return nil }
 
 // stayHeld waits for a person.
 func (c *restoreCycle) stayHeld(ctx context.Context) error {
@@ -31,11 +28,10 @@ func (c *restoreCycle) stayHeld(ctx context.Context) error {
 	c.SetCondition(v1alpha1.ConditionReady, false, v1alpha1.ReasonHeldByRestore, text)
 	c.SetCondition(v1alpha1.ConditionStalled, true, v1alpha1.ReasonHeldByRestore, text)
 	c.RemoveConditions(v1alpha1.ConditionReconciling)
-	return c.rest(ctx, 0)
+	return c.endCycle(ctx, 0)
 }
 
-// release has an operation begin anew that a person has let go on: what its status says
-// is of another time.
+// release restarts an operation that a person has released. Its status dates from the snapshot.
 func (c *restoreCycle) release(ctx context.Context) error {
 	c.op.Status.Phase, c.op.Status.FailureReason, c.op.Status.EtcdRestore = v1alpha1.PhasePending, "", nil
 	c.RemoveConditions(v1alpha1.ConditionStalled)
@@ -56,9 +52,8 @@ func (c *restoreCycle) unannotate(ctx context.Context) error {
 	})
 }
 
-// holdReturned holds what the rewind brought back, and records the epoch in the cluster.
-// It comes before the end of the marker, which keeps all of it from being done so far.
-// Where etcd was not rewound, there is nothing to hold.
+// holdReturned holds the unfinished work that the rewind brought back, which would otherwise run
+// a second time, and records the epoch. It has to run while the marker still blocks that work.
 func (c *restoreCycle) holdReturned(ctx context.Context) error {
 	if s := c.marker.Step; s != v1alpha1.StepRejoining && s != v1alpha1.StepReconciling {
 		return nil
@@ -144,9 +139,6 @@ func (c *restoreCycle) recordEpoch(ctx context.Context) error {
 	return nil
 }
 
-// What a rewind brings back unfinished would go on by itself, on the word of a state
-// that is not any more. It is held until a person releases it.
-
 // unfinishedMachine tells why a machine that came back is held; empty if it is not.
 func unfinishedMachine(m *v1alpha1.TalosMachine) string {
 	if m.DeletionTimestamp.IsZero() {
@@ -172,7 +164,7 @@ func unfinishedEtcd(e *v1alpha1.Etcd, before int32, known bool) string {
 // sizeOf is how many members an Etcd asks for.
 func sizeOf(e *v1alpha1.Etcd) int32 { return ptr.Deref(e.Spec.Replicas, 0) }
 
-// unfinishedOperation tells whether an operation that came back is held.
+// unfinishedOperation reports whether an operation that came back is held.
 func unfinishedOperation(o *v1alpha1.TalosOperation) bool {
 	return o.Status.Phase != v1alpha1.PhaseCompleted && o.Status.Phase != v1alpha1.PhaseHeld
 }

@@ -32,11 +32,11 @@ func (c *restoreCycle) followJob(ctx context.Context) error {
 	if !state.Running {
 		if err := c.Jobs.Start(ctx, c.cluster, c.backup, c.marker); err != nil {
 			c.setStalled(v1alpha1.ReasonRestoreWaits, fmt.Sprintf("The restore cannot go on: %s. It is tried again. %s", conditions.OneLine(err), c.wayOut()))
-			return c.rest(ctx, blocked)
+			return c.endCycle(ctx, blocked)
 		}
 	}
 	c.setProgress(string(c.marker.Step), c.jobMessage(state))
-	return c.rest(ctx, busy)
+	return c.endCycle(ctx, busy)
 }
 
 // jobMessage is what the job does or waits for. What it saved is older than what it says.
@@ -45,7 +45,7 @@ func (c *restoreCycle) jobMessage(state JobState) string {
 	if state.Running && state.Progress.Note != "" {
 		note = state.Progress.Note
 	}
-	return fmt.Sprintf("%s: %s.", c.marker.Step, cmp.Or(note, "the job begins")) + stayOff(c.marker)
+	return fmt.Sprintf("%s: %s.", c.marker.Step, cmp.Or(note, "the job begins")) + leftOutNote(c.marker)
 }
 
 // jobEnded says how this process's job ended, where the marker does not say it. over is
@@ -56,7 +56,7 @@ func (c *restoreCycle) jobEnded(ctx context.Context, state JobState) (over bool,
 	// The owner may have given up its hold since this process's job has seen it.
 	case state.Err == nil && r.Outcome == running.Lost && r.Retry.After(now) && c.marker.Owner.Expires.After(now):
 		c.setProgress(v1alpha1.ReasonRestoreWaits, fmt.Sprintf("%s: another process is at work: %s.", c.marker.Step, r.Why))
-		return true, c.rest(ctx, busy)
+		return true, c.endCycle(ctx, busy)
 	case state.Err == nil && r.Outcome == running.Paused && r.Marker.Fence >= c.marker.Fence && r.Marker.Sequence > c.marker.Sequence:
 		// The store was away when it gave up: a release goes by what the store has.
 		c.marker.Failure = r.Marker.Failure
@@ -114,7 +114,7 @@ func (c *restoreCycle) awaitStore(ctx context.Context) error {
 		message = fmt.Sprintf("%s: %s. The object store does not answer meanwhile: %s.", state.Progress.Step, state.Progress.Note, conditions.OneLine(c.storeErr))
 	}
 	c.setProgress(v1alpha1.ReasonRestoreWaits, message)
-	return c.rest(ctx, blocked)
+	return c.endCycle(ctx, blocked)
 }
 
 // pauseWithoutMarker pauses an operation whose marker somebody took away before its time.
@@ -122,7 +122,7 @@ func (c *restoreCycle) pauseWithoutMarker(ctx context.Context) error {
 	if state, _ := c.Jobs.State(c.clusterKey()); state.Running && errors.Is(c.markerErr, restore.ErrNoKey) {
 		// The job has the key in its folder, and goes on.
 		c.setProgress(v1alpha1.ReasonRestoreWaits, fmt.Sprintf("The restore goes on, but cannot be ended without TalosCluster %s and its secrets bundle. Put them back.", c.clusterKey()))
-		return c.rest(ctx, busy)
+		return c.endCycle(ctx, busy)
 	}
 	seen := "the marker of the restore is gone from the object store"
 	switch {
@@ -140,18 +140,18 @@ func (c *restoreCycle) pauseWithoutMarker(ctx context.Context) error {
 // its end.
 func (c *restoreCycle) awaitOtherRestore(ctx context.Context) error {
 	c.setProgress(v1alpha1.ReasonRestoreWaits, fmt.Sprintf("Restore %s is on its way. This operation is older, and is held when that one is over.", OperationName(c.marker)))
-	return c.rest(ctx, blocked)
+	return c.endCycle(ctx, blocked)
 }
 
-// refuse keeps an operation that is deleted while its cluster has no etcd.
-func (c *restoreCycle) refuse(ctx context.Context) error {
+// delayDeletion keeps an operation that is deleted while its cluster has no etcd.
+func (c *restoreCycle) delayDeletion(ctx context.Context) error {
 	c.copyMarkerToStatus()
 	step := c.marker.Step
 	c.warnOnce(v1alpha1.ReasonDeletionWaits, fmt.Sprintf("The operation is deleted while it is %s: the cluster has no etcd until it ends, so it goes on, and is gone after that.", step))
 	return c.followJob(ctx)
 }
 
-// warnOnce tells an event unless the status says it already.
+// warnOnce sends an event unless the status has its reason already.
 func (c *restoreCycle) warnOnce(reason, text string) {
 	before := c.Condition(v1alpha1.ConditionDeletion)
 	if before == nil || before.Reason != reason {
@@ -160,9 +160,9 @@ func (c *restoreCycle) warnOnce(reason, text string) {
 	c.SetCondition(v1alpha1.ConditionDeletion, false, reason, text)
 }
 
-// forget removes the copy and the marker before the operation, so that it never comes
+// giveUp removes the copy and the marker before the operation, so that it never comes
 // back.
-func (c *restoreCycle) forget(ctx context.Context) error {
+func (c *restoreCycle) giveUp(ctx context.Context) error {
 	if err := c.Jobs.End(ctx, c.clusterKey()); err != nil {
 		return err
 	}
@@ -179,22 +179,22 @@ func (c *restoreCycle) forget(ctx context.Context) error {
 		return err
 	}
 	c.Inform(v1alpha1.ReasonRestoreGivenUp, fmt.Sprintf("The restore was deleted while it was %s; its marker and its copy of the snapshot are removed.", c.marker.Step))
-	return c.drop(ctx)
+	return c.allowDeletion(ctx)
 }
 
-// drop lets the operation go.
-func (c *restoreCycle) drop(ctx context.Context) error {
+// allowDeletion lets the operation go.
+func (c *restoreCycle) allowDeletion(ctx context.Context) error {
 	if c.markerState() == markerNone { // the job of another restore is its own
 		if err := c.Jobs.End(ctx, c.clusterKey()); err != nil {
 			return err
 		}
 	}
 	c.SendEvents()
-	return c.RemoveFinalizer(ctx, v1alpha1.FinalizerEtcdRestore)
+	return c.removeFinalizer(ctx)
 }
 
-// stayOff says while the restore goes on what must stay off; empty if nothing.
-func stayOff(m *restore.Marker) string {
+// leftOutNote returns a sentence about the machines that must stay off, if there are any.
+func leftOutNote(m *restore.Marker) string {
 	var list []string
 	for _, n := range m.LeftOut {
 		list = append(list, n.Machine)

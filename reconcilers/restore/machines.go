@@ -15,10 +15,9 @@ import (
 	"github.com/quorate/quorate/internal/restore"
 )
 
-// echoes tells what is still waited for, by name, until every approved machine has
-// reconciled against the restored state, is Ready and wants no reboot. reboot names those
-// that a person has to reboot; nothing is rebooted by itself. known are the machines of when the
-// restore began: a control plane beyond them came back with the rewind.
+// echoes describes each approved machine that has yet to reconcile against the restored state
+// and be Ready, and names those that a person has to reboot. known holds the machines that
+// existed when the restore began.
 func echoes(machines []v1alpha1.TalosMachine, request string, known map[string]bool) (waits, reboot []string) {
 	for i := range machines {
 		m := &machines[i]
@@ -28,14 +27,14 @@ func echoes(machines []v1alpha1.TalosMachine, request string, known map[string]b
 		if needsReboot(m) {
 			reboot = append(reboot, m.Name)
 		}
-		if wait := echo(m, request); wait != "" {
-			waits = append(waits, wait+since(m, known))
+		if wait := machineWait(m, request); wait != "" {
+			waits = append(waits, wait+returnedNote(m, known))
 		}
 	}
 	return waits, reboot
 }
 
-func echo(m *v1alpha1.TalosMachine, request string) string {
+func machineWait(m *v1alpha1.TalosMachine, request string) string {
 	if m.Status.ObservedReconcileRequest != request {
 		return fmt.Sprintf("TalosMachine %s, which has not reconciled since", m.Name)
 	}
@@ -51,9 +50,9 @@ func echo(m *v1alpha1.TalosMachine, request string) string {
 	return ""
 }
 
-// since says of a control plane that is waited for that it was removed after the
-// snapshot, as its wait may never end.
-func since(m *v1alpha1.TalosMachine, known map[string]bool) string {
+// returnedNote explains that a control plane was removed after the snapshot, since the wait for
+// it may never end.
+func returnedNote(m *v1alpha1.TalosMachine, known map[string]bool) string {
 	if known[m.Name] || known[m.Status.NodeName] || known[m.Spec.Hostname] || !controlplane.Approved(m) {
 		return ""
 	}
@@ -72,7 +71,7 @@ func staying(machines []v1alpha1.TalosMachine, left []restore.Node) []v1alpha1.T
 	})
 }
 
-// isOf tells whether a node of a marker is the machine: a marker of the command line knows
+// isOf reports whether a node of a marker is the machine: a marker of the command line knows
 // no machine's name.
 func isOf(m *v1alpha1.TalosMachine, n restore.Node) bool {
 	if m.Name == n.Machine || n.Address != "" && controlplane.Address(m) == n.Host() {
@@ -90,11 +89,9 @@ func leftOut(m *restore.Marker) []string {
 	return said
 }
 
-// workers has the job go on where the restore was ordered by command line: that asks no
-// Kubernetes, so that its marker knows no workers, whose kubelets hold what was before the
-// rewind. They are those that the restored cluster has; the job restarts their kubelets,
-// within its limit, and says which it could not.
-func (c *restoreCycle) workers(ctx context.Context) error {
+// addWorkers adds the restored cluster's workers to a marker from the command line, which knows
+// none, and runs the job again to restart their kubelets.
+func (c *restoreCycle) addWorkers(ctx context.Context) error {
 	m := c.marker
 	if m.Operation.Name != "" || m.Step != v1alpha1.StepRejoining || slices.ContainsFunc(m.Nodes, isWorker) {
 		return nil
@@ -115,7 +112,7 @@ func (c *restoreCycle) workers(ctx context.Context) error {
 		return err
 	}
 	c.setProgress(string(m.Step), fmt.Sprintf("%s: the kubelets of %d workers are to be restarted, of which the command that restored etcd knew nothing.", m.Step, len(found)))
-	return c.rest(ctx, soonest)
+	return c.endCycle(ctx, soonest)
 }
 
 func isWorker(n restore.Node) bool { return !n.ControlPlane() }
@@ -183,8 +180,8 @@ func (c *restoreCycle) awaitMachines(ctx context.Context) error {
 	if len(reboot) > 0 {
 		message += fmt.Sprintf(" A person has to reboot %s, whose condition RebootRequired says why; the restore reboots nothing for that.", conditions.List(reboot, 5))
 	}
-	c.setProgress(string(c.marker.Step), message+stayOff(c.marker))
-	return c.rest(ctx, busy)
+	c.setProgress(string(c.marker.Step), message+leftOutNote(c.marker))
+	return c.endCycle(ctx, busy)
 }
 
 // wiped are the nodes that the restore was about, by the names of machine and Node: a

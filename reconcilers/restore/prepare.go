@@ -26,13 +26,13 @@ func (c *restoreCycle) prepare(ctx context.Context) error {
 	if state, ok := c.Jobs.State(c.clusterKey()); ok && state.Running {
 		c.op.Status.Phase = v1alpha1.PhasePending
 		c.setProgress(v1alpha1.ReasonRestoreWaits, "Nothing is changed yet: another restore of the cluster is at work in this process.")
-		return c.rest(ctx, busy)
+		return c.endCycle(ctx, busy)
 	}
 	hold, err := c.Lock(ctx, c.clusterKey(), c.lockFor())
 	if errors.Is(err, lease.ErrHeld) {
 		c.op.Status.Phase = v1alpha1.PhasePending
 		c.setProgress(v1alpha1.ReasonRestoreWaits, fmt.Sprintf("Nothing is changed yet: %s.", conditions.OneLine(err)))
-		return c.rest(ctx, busy)
+		return c.endCycle(ctx, busy)
 	}
 	if err != nil {
 		return err
@@ -82,7 +82,7 @@ func (c *restoreCycle) prepareUnder(ctx context.Context, hold Hold) error {
 		c.op.Spec.ClusterRef.Name, m.Snapshot.Name, conditions.Time(m.Snapshot.Time), requester, c.wayOut()))
 	// The next cycle starts the job from the marker, as it would if this one ended early.
 	c.setProgress(string(m.Step), fmt.Sprintf("%s: the job begins.", m.Step))
-	return c.rest(ctx, soonest)
+	return c.endCycle(ctx, soonest)
 }
 
 // preparationFailed pauses, unless this process is on its way out or has lost the lock, or it is

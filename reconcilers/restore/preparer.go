@@ -89,7 +89,7 @@ func (p *Preparer) Prepare(ctx context.Context, o Order, check func(context.Cont
 		return nil, err
 	}
 	w := &preparation{Preparer: p, Order: o, check: check, say: say}
-	if err := w.judge(ctx); err != nil {
+	if err := w.checkCluster(ctx); err != nil {
 		return nil, err
 	}
 	all := prepare.Preparation{
@@ -122,8 +122,8 @@ type preparation struct {
 	live int64
 }
 
-// judge refuses what cannot work, by what the cluster and its machines say.
-func (w *preparation) judge(ctx context.Context) error {
+// checkCluster refuses what cannot work, by what the cluster and its machines say.
+func (w *preparation) checkCluster(ctx context.Context) error {
 	for _, s := range []struct {
 		says string
 		do   func(context.Context) error

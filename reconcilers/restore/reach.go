@@ -17,7 +17,7 @@ import (
 	"github.com/quorate/quorate/internal/restore/gate"
 )
 
-// hostingOf tells whether a restore of a cluster rewinds this API server.
+// hostingOf reports whether a restore of a cluster rewinds this API server.
 func hostingOf(ctx context.Context, hosts gate.Hosts, cluster types.NamespacedName) (gate.Hosting, error) {
 	if hosts == nil {
 		return gate.Unproven, nil
@@ -25,7 +25,7 @@ func hostingOf(ctx context.Context, hosts gate.Hosts, cluster types.NamespacedNa
 	return hosts.Hosts(ctx, cluster)
 }
 
-// rewoundHere tells whether the restore has rewound this API server, without which it touches
+// rewoundHere reports whether the restore has rewound this API server, without which it touches
 // nothing outside its namespace. The marker cannot tell: whoever has any cluster signs their own.
 func (c *restoreCycle) rewoundHere(ctx context.Context) (gate.Hosting, error) {
 	is, err := hostingOf(ctx, c.Hosts, c.clusterKey())

@@ -78,12 +78,24 @@ const (
 	cycleTimeout = 45 * time.Minute
 )
 
-// does is what each way comes to.
-var does = map[way]func(*restoreCycle, context.Context) error{
-	wayOver: (*restoreCycle).over, wayHeld: (*restoreCycle).stayHeld, wayRelease: (*restoreCycle).release, wayPrepare: (*restoreCycle).prepare,
-	wayStuck: (*restoreCycle).nothing, wayJob: (*restoreCycle).followJob, wayPaused: (*restoreCycle).stayPaused, wayRetry: (*restoreCycle).retry,
-	wayTail: (*restoreCycle).tail, wayComplete: (*restoreCycle).complete, wayAstray: (*restoreCycle).pauseWithoutMarker, wayBehind: (*restoreCycle).awaitOtherRestore, wayUnknown: (*restoreCycle).awaitStore,
-	wayRefuse: (*restoreCycle).refuse, wayForget: (*restoreCycle).forget, wayDrop: (*restoreCycle).drop,
+// steps has the step for each way that choose returns.
+var steps = map[way]func(*restoreCycle, context.Context) error{
+	wayPrepare:  (*restoreCycle).prepare,
+	wayJob:      (*restoreCycle).followJob,
+	wayTail:     (*restoreCycle).afterJob,
+	wayComplete: (*restoreCycle).complete,
+	wayOver:     (*restoreCycle).removeFinalizer,
+	wayHeld:     (*restoreCycle).stayHeld,
+	wayRelease:  (*restoreCycle).release,
+	wayStuck:    func(*restoreCycle, context.Context) error { return nil },
+	wayPaused:   (*restoreCycle).stayPaused,
+	wayRetry:    (*restoreCycle).retry,
+	wayAstray:   (*restoreCycle).pauseWithoutMarker,
+	wayBehind:   (*restoreCycle).awaitOtherRestore,
+	wayUnknown:  (*restoreCycle).awaitStore,
+	wayRefuse:   (*restoreCycle).delayDeletion,
+	wayForget:   (*restoreCycle).giveUp,
+	wayDrop:     (*restoreCycle).allowDeletion,
 }
 
 // Reconcile looks at one operation and does what is due next.
@@ -100,7 +112,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, request reconcile.Request) (
 	}
 	chosen := choose(c.facts())
 	c.log.V(1).Info("looked at", "way", string(chosen))
-	return c.Result(cycle.Run(ctx, c, cycle.Step[*restoreCycle]{Name: string(chosen), Do: does[chosen]}))
+	return c.Result(cycle.Run(ctx, c, cycle.Step[*restoreCycle]{Name: string(chosen), Do: steps[chosen]}))
 }
 
 // The workers are several, since preparing a restore takes its time.

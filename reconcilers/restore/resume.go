@@ -29,9 +29,9 @@ import (
 	"github.com/quorate/quorate/internal/store"
 )
 
-// Resume makes operations again that a rewind took, from the markers beside the backups.
-// It begins anew with each term of the controllers: a rewind ends one. Where it does not,
-// as of a cluster that the controllers do not run in, the API server's revision tells.
+// Resume recreates the operations that a rewind deleted, from the markers beside the backups. It
+// scans the stores when this replica becomes the leader, and when the API server's revision
+// shows a rewind.
 type Resume struct {
 	Client client.Client
 	Live   client.Reader
@@ -89,7 +89,7 @@ func (r *Resume) Pass(ctx context.Context) error {
 func (r *Resume) scanStore(ctx context.Context, b *v1alpha1.TalosEtcdBackup) error {
 	s, err := r.Stores(ctx, b)
 	if errors.Is(err, store.ErrSettings) {
-		r.passOver(b, err)
+		r.logUnusable(b, err)
 		return nil
 	}
 	if err == nil {
@@ -109,8 +109,8 @@ func (r *Resume) scanStore(ctx context.Context, b *v1alpha1.TalosEtcdBackup) err
 	return nil
 }
 
-// passOver says once why a store cannot be used.
-func (r *Resume) passOver(b *v1alpha1.TalosEtcdBackup, err error) {
+// logUnusable says once why a store cannot be used.
+func (r *Resume) logUnusable(b *v1alpha1.TalosEtcdBackup, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.broken[b.UID] != err.Error() {
@@ -119,9 +119,9 @@ func (r *Resume) passOver(b *v1alpha1.TalosEtcdBackup, err error) {
 	}
 }
 
-// unasked are the backups that were made or changed since they were looked at, and those
+// unscanned are the backups that were made or changed since they were looked at, and those
 // whose settings could not be used: what a rewind made of them may have hidden a marker.
-func (r *Resume) unasked(backups []v1alpha1.TalosEtcdBackup) []v1alpha1.TalosEtcdBackup {
+func (r *Resume) unscanned(backups []v1alpha1.TalosEtcdBackup) []v1alpha1.TalosEtcdBackup {
 	return slices.DeleteFunc(backups, func(b v1alpha1.TalosEtcdBackup) bool {
 		generation, ok := r.asked[b.UID]
 		return ok && generation == b.Generation
@@ -173,16 +173,16 @@ const rewindPoll = time.Minute
 // Start looks at once, and again after each rewind and beside each backup that is made or
 // mended, until the context ends.
 func (r *Resume) Start(ctx context.Context) error {
-	for r.untilDone(ctx) && r.untilRewound(ctx) {
+	for r.repeatPasses(ctx) && r.awaitRewind(ctx) {
 		r.Log.Info("the API server's etcd was rewound: restores are looked for")
 	}
 	return nil
 }
 
-// untilDone repeats until a pass leaves nothing to do, after 1 s, 2 s and so on up to
+// repeatPasses repeats until a pass leaves nothing to do, after 1 s, 2 s and so on up to
 // 30 s; false if the context ends. The webhook that admits the operation may be this very
 // process's, and not be reached yet.
-func (r *Resume) untilDone(ctx context.Context) bool {
+func (r *Resume) repeatPasses(ctx context.Context) bool {
 	backoff := wait.Backoff{Duration: time.Second, Factor: 2, Steps: 6, Cap: 30 * time.Second}
 	for {
 		err := r.Pass(ctx)
@@ -196,9 +196,9 @@ func (r *Resume) untilDone(ctx context.Context) bool {
 	}
 }
 
-// untilRewound waits for a list of another timeline, and looks meanwhile beside backups that
+// awaitRewind waits for a list of another timeline, and looks meanwhile beside backups that
 // were made or changed; false if the context ends.
-func (r *Resume) untilRewound(ctx context.Context) bool {
+func (r *Resume) awaitRewind(ctx context.Context) bool {
 	for pause.For(ctx, rewindPoll) == nil {
 		list, err := r.backups(ctx)
 		if err != nil {
@@ -216,7 +216,7 @@ func (r *Resume) untilRewound(ctx context.Context) bool {
 func (r *Resume) lookLater(ctx context.Context, backups []v1alpha1.TalosEtcdBackup) {
 	ctx, cancel := context.WithTimeout(ctx, passTimeout)
 	defer cancel()
-	if err := r.scanStores(ctx, r.unasked(backups)); err != nil {
+	if err := r.scanStores(ctx, r.unscanned(backups)); err != nil {
 		r.Log.Error(err, "restores are looked for again in a minute")
 	}
 }

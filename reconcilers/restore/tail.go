@@ -15,8 +15,8 @@ import (
 	"github.com/quorate/quorate/reconcilers/cycle"
 )
 
-// tail is what needs Kubernetes: etcd is complete, and as it was at the snapshot.
-func (c *restoreCycle) tail(ctx context.Context) error {
+// afterJob runs the steps that need Kubernetes, once the job has recovered etcd.
+func (c *restoreCycle) afterJob(ctx context.Context) error {
 	c.copyMarkerToStatus()
 	if err := c.AddFinalizer(ctx, v1alpha1.FinalizerEtcdRestore); err != nil {
 		return err
@@ -24,12 +24,16 @@ func (c *restoreCycle) tail(ctx context.Context) error {
 	hold, err := c.Lock(ctx, c.clusterKey(), c.lockFor())
 	if errors.Is(err, lease.ErrHeld) {
 		c.setProgress(v1alpha1.ReasonRestoreWaits, fmt.Sprintf("%s: %s.", c.marker.Step, conditions.OneLine(err)))
-		return c.rest(ctx, busy)
+		return c.endCycle(ctx, busy)
 	}
 	if err != nil {
 		return err
 	}
-	for _, step := range []func(*restoreCycle, context.Context) error{(*restoreCycle).workers, (*restoreCycle).pauseIfOverdue, (*restoreCycle).renewAgents, (*restoreCycle).recordClusterID, (*restoreCycle).requestReconciles, (*restoreCycle).awaitMachines, (*restoreCycle).holdReturned} {
+	for _, step := range []func(*restoreCycle, context.Context) error{
+		(*restoreCycle).addWorkers, (*restoreCycle).pauseIfOverdue, (*restoreCycle).renewAgents,
+		(*restoreCycle).recordClusterID, (*restoreCycle).requestReconciles,
+		(*restoreCycle).awaitMachines, (*restoreCycle).holdReturned,
+	} {
 		if err := step(c, ctx); err != nil {
 			return err
 		}
@@ -60,7 +64,7 @@ func (c *restoreCycle) recordClusterID(ctx context.Context) error {
 	found, err := c.Recovered(ctx, c.cluster, c.marker)
 	if err = recovered(found, err, c.marker); err != nil {
 		c.setProgress(v1alpha1.ReasonRestoreWaits, fmt.Sprintf("%s: the etcd of %s has to say which cluster it is: %s.", c.marker.Step, c.marker.Target, conditions.OneLine(err)))
-		return c.rest(ctx, busy)
+		return c.endCycle(ctx, busy)
 	}
 	id := v1alpha1.HexID(strconv.FormatUint(found.ClusterID, 16))
 	if c.cluster.Status.ClusterID == id {
@@ -101,7 +105,7 @@ func (c *restoreCycle) complete(ctx context.Context) error {
 	if err := c.writeStatus(ctx); err != nil {
 		return err
 	}
-	return c.RemoveFinalizer(ctx, v1alpha1.FinalizerEtcdRestore)
+	return c.removeFinalizer(ctx)
 }
 
 // summary returns what people should know once the restore is over.

@@ -2,42 +2,42 @@ package restore
 
 import "github.com/quorate/quorate/api/v1alpha1"
 
-// way is what a look at an operation comes to.
+// way names what a reconcile does with an operation.
 type way string
 
 const (
-	// wayOver: nothing is to be done any more.
+	// wayOver means that nothing is to be done any more.
 	wayOver way = "over"
-	// wayHeld: a rewind brought it back, and no person has released it.
+	// wayHeld means that a rewind brought it back, and no person has released it.
 	wayHeld way = "held"
-	// wayRelease: a person has.
+	// wayRelease means that a person has released a held operation.
 	wayRelease way = "release"
-	// wayPrepare: nothing is done yet.
+	// wayPrepare means that nothing is done yet.
 	wayPrepare way = "prepare"
-	// wayStuck: it was paused before anything was changed, and stays so.
+	// wayStuck means that it was paused before anything was changed, and stays so.
 	wayStuck way = "stuck"
-	// wayJob: the job of the marker is at work, or has to be.
+	// wayJob means that the job of the marker is at work, or has to be.
 	wayJob way = "job"
-	// wayPaused: the marker says why it has given up.
+	// wayPaused means that the marker says why it has given up.
 	wayPaused way = "paused"
-	// wayRetry: a person has it go on.
+	// wayRetry means that a person has it go on.
 	wayRetry way = "retry"
-	// wayTail: etcd is complete, and what is left needs Kubernetes.
+	// wayTail means that etcd is complete, and what is left needs Kubernetes.
 	wayTail way = "tail"
-	// wayComplete: the marker is gone as the end has it; only the status is left.
+	// wayComplete means that the marker is gone as the end has it; only the status is left.
 	wayComplete way = "complete"
-	// wayAstray: the marker is gone before its time.
+	// wayAstray means that the marker is gone before its time.
 	wayAstray way = "astray"
-	// wayBehind: it was there before the restore that is on its way, which holds it at
+	// wayBehind means that it was there before the restore that is on its way, which holds it at
 	// its end.
 	wayBehind way = "behind"
-	// wayUnknown: the store has to answer first.
+	// wayUnknown means that the store has to answer first.
 	wayUnknown way = "unknown"
-	// wayRefuse: it is deleted, and cannot be while etcd is away.
+	// wayRefuse means that it is deleted, and cannot be while etcd is away.
 	wayRefuse way = "refuse"
-	// wayForget: it is deleted, and marker and copy go before it.
+	// wayForget means that it is deleted, and marker and copy go before it.
 	wayForget way = "forget"
-	// wayDrop: it is deleted, and nothing is left of it.
+	// wayDrop means that it is deleted, and nothing is left of it.
 	wayDrop way = "drop"
 )
 

@@ -192,7 +192,7 @@ func sentences(all ...string) string {
 	return strings.Join(slices.DeleteFunc(all, func(s string) bool { return s == "" }), " ")
 }
 
-// Hosting tells whether a restore of a cluster rewinds the API server that has the
+// Hosting reports whether a restore of a cluster rewinds the API server that has the
 // controllers' objects.
 type Hosting int
 
@@ -220,7 +220,7 @@ type hosted struct {
 	until time.Time
 }
 
-// concerns tells whether an act has to wait for a restore of a cluster: of its own one, and
+// concerns reports whether an act has to wait for a restore of a cluster: of its own one, and
 // of one that rewinds this API server, with all objects in it. Where nothing proves that it
 // does not, what belongs to no cluster waits in that cluster's own namespace alone, so that
 // whoever may declare a cluster there holds up nobody else.
@@ -264,7 +264,7 @@ type Timeline struct {
 }
 
 // Rewound takes the resource version of a list that was read from the API server itself,
-// and tells whether the list before it was of another timeline. One that is no number, as
+// and reports whether the list before it was of another timeline. One that is no number, as
 // of an API server without etcd, tells nothing.
 func (t *Timeline) Rewound(resourceVersion string) bool {
 	is, err := strconv.ParseUint(resourceVersion, 10, 64)

@@ -10,7 +10,7 @@ import (
 	"github.com/quorate/quorate/guard/shell"
 )
 
-// Held tells whether a restore brought an object back with unfinished work that waits
+// Held reports whether a restore brought an object back with unfinished work that waits
 // for a person, and by which epoch. A TalosOperation is held by its phase.
 func Held(o metav1.Object) (epoch string, ok bool) {
 	epoch, ok = o.GetAnnotations()[v1alpha1.AnnotationHeldByRestore]
@@ -20,7 +20,7 @@ func Held(o metav1.Object) (epoch string, ok bool) {
 	return epoch, ok
 }
 
-// Hold has an object wait for a person, and tells whether that is news. The caller
+// Hold has an object wait for a person, and reports whether that is news. The caller
 // writes the object, and the phase of a TalosOperation.
 func Hold(o metav1.Object, epoch string) bool {
 	return annotate(o, v1alpha1.AnnotationHeldByRestore, epoch)
@@ -29,7 +29,7 @@ func Hold(o metav1.Object, epoch string) bool {
 // retry is what releases a paused TalosOperation, which no epoch holds.
 const retry = "retry"
 
-// Release lets a held object or a paused TalosOperation go on, and tells whether it was
+// Release lets a held object or a paused TalosOperation go on, and reports whether it was
 // one. The caller writes the object. Of a TalosOperation it is a request, which its
 // controller follows.
 func Release(o metav1.Object) bool {
@@ -48,7 +48,7 @@ func Release(o metav1.Object) bool {
 	return true
 }
 
-// Released tells whether a person has let a TalosOperation go on: a held one for the
+// Released reports whether a person has let a TalosOperation go on: a held one for the
 // epoch that holds it, and not for one before; a paused one with any value.
 func Released(op *v1alpha1.TalosOperation) bool {
 	epoch, held := Held(op)

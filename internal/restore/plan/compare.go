@@ -16,7 +16,7 @@ const (
 	maxNames  = 5
 )
 
-// errUnsorted: keys did not come in order, and a comparison would be wrong.
+// errUnsorted means that keys did not come in order, and a comparison would be wrong.
 var errUnsorted = errors.New("the keys are not in order")
 
 // Differences are the objects that a restore changes.

@@ -36,8 +36,8 @@ type Request struct {
 	Quorate string
 }
 
-// Beyond is what lies behind Secrets and outside the API server. Each of it may be denied
-// to the caller, and then is left out of the plan.
+// Beyond reads the object store, etcd and the machines, which takes Secrets. The plan leaves out
+// whatever the caller may not read.
 type Beyond interface {
 	// Secrets reads the cluster's secrets bundle.
 	Secrets(ctx context.Context) (Secrets, error)
@@ -62,7 +62,7 @@ type Beyond interface {
 	Close() error
 }
 
-// ErrNotWhole: nothing is recorded beside the snapshot, so that it is not whole.
+// ErrNotWhole means that nothing is recorded beside the snapshot, so that it is not whole.
 var ErrNotWhole = errors.New("the store has no such snapshot that is whole")
 
 // Open reaches what lies behind the Secrets of a cluster and one of its backups.

@@ -20,7 +20,7 @@ import (
 	"github.com/quorate/quorate/internal/snapshot"
 )
 
-// ErrChoice: what is to be restored was not said, and is not the only one of its kind; or
+// ErrChoice means that what is to be restored was not said, and is not the only one of its kind; or
 // there is nothing of the name.
 var ErrChoice = errors.New("what is to be restored is open")
 

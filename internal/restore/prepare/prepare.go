@@ -38,7 +38,7 @@ type Orderer interface {
 	Check(context.Context) error
 	// Say is told what is done next.
 	Say(string)
-	// Doubt is told what stands in nobody's way and has to be known.
+	// Doubt receives warnings, which do not block the restore.
 	Doubt([]string)
 	// Prospect is the restore as far as the orderer knows it.
 	Prospect() restoring.Prospect
@@ -93,7 +93,7 @@ type step struct {
 
 var (
 	looks = []step{
-		{"the object store is tried", (*Preparation).try},
+		{"the object store is tried", (*Preparation).probeStore},
 		{"the snapshot is read and checked", (*Preparation).fetch},
 		{"the snapshot is looked into", (*Preparation).inspect},
 	}
@@ -106,17 +106,17 @@ var (
 )
 
 // Look finds out whether the restore can begin. It leaves the snapshot in the folder.
-func (p *Preparation) Look(ctx context.Context) error { return p.each(ctx, looks) }
+func (p *Preparation) Look(ctx context.Context) error { return p.runSteps(ctx, looks) }
 
 // Begin prepares the rest after Look, and gives the marker as the store has it.
 func (p *Preparation) Begin(ctx context.Context) (*restore.Marker, error) {
-	if err := p.each(ctx, begins); err != nil {
+	if err := p.runSteps(ctx, begins); err != nil {
 		return nil, err
 	}
 	return p.marker, nil
 }
 
-func (p *Preparation) each(ctx context.Context, steps []step) error {
+func (p *Preparation) runSteps(ctx context.Context, steps []step) error {
 	for _, s := range steps {
 		err := p.Check(ctx)
 		if err == nil {
@@ -126,23 +126,23 @@ func (p *Preparation) each(ctx context.Context, steps []step) error {
 			err = s.do(p, ctx)
 		}
 		if err != nil {
-			p.undone(ctx)
+			p.cleanUp(ctx)
 			return err
 		}
 	}
 	return nil
 }
 
-// undoneTimeout bounds removing the copy.
-const undoneTimeout = 20 * time.Second
+// cleanUpTimeout bounds removing the copy.
+const cleanUpTimeout = 20 * time.Second
 
-// undone leaves nothing behind: no copy, no plaintext. What may have become a restore is
-// left as it is, since its marker decides.
-func (p *Preparation) undone(ctx context.Context) {
+// cleanUp removes the copy and the plaintext, unless the marker may have been written: then the
+// restore may have begun, and needs both.
+func (p *Preparation) cleanUp(ctx context.Context) {
 	if p.marking {
 		return
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), undoneTimeout)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanUpTimeout)
 	defer cancel()
 	if p.pinning != "" {
 		if err := p.Store.Delete(ctx, p.pinning); err != nil {
@@ -179,8 +179,8 @@ func (p *Preparation) copyPlain(ctx context.Context, file *os.File) error {
 	return nil
 }
 
-// try tells whether the store keeps two writers apart.
-func (p *Preparation) try(ctx context.Context) error {
+// probeStore reports whether the store keeps two writers apart.
+func (p *Preparation) probeStore(ctx context.Context) error {
 	err := p.Store.Probe(ctx)
 	if !errors.Is(err, store.ErrUnconditional) {
 		return err
@@ -189,15 +189,15 @@ func (p *Preparation) try(ctx context.Context) error {
 	return BlockedBy(restoring.Blocked(p.prospect()))
 }
 
-// taken is where the snapshot in plain is, as it was taken.
-func (p *Preparation) taken() string {
+// originalPath returns the path of the decrypted snapshot before it is resealed.
+func (p *Preparation) originalPath() string {
 	return filepath.Join(filepath.Dir(p.Folder.SnapshotPath()), "taken.db")
 }
 
 // fetch reads the snapshot into the folder; nothing opens it before its sum is right.
 func (p *Preparation) fetch(ctx context.Context) (err error) {
 	p.staging = true
-	f, err := os.OpenFile(p.taken(), os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
+	f, err := os.OpenFile(p.originalPath(), os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
 	if err != nil {
 		return fmt.Errorf("write the snapshot into the folder of the restore: %w", err)
 	}
@@ -208,7 +208,7 @@ func (p *Preparation) fetch(ctx context.Context) (err error) {
 // inspect compares the snapshot with what is described beside it and with what the
 // controllers will need, and tells all doubts there are.
 func (p *Preparation) inspect(ctx context.Context) (err error) {
-	if p.Found, err = p.Worker.Inspect(ctx, p.taken()); err != nil {
+	if p.Found, err = p.Worker.Inspect(ctx, p.originalPath()); err != nil {
 		return err
 	}
 	// A person may have let a snapshot pass of which nothing is described.
@@ -245,10 +245,10 @@ func (p *Preparation) reseal(ctx context.Context) error {
 		return err
 	}
 	bump := max(furthest, p.Found.Revision) + restore.RevisionBump - p.Found.Revision
-	if p.resealed, err = p.Worker.Reseal(ctx, p.taken(), p.Folder.SnapshotPath(), bump); err != nil {
+	if p.resealed, err = p.Worker.Reseal(ctx, p.originalPath(), p.Folder.SnapshotPath(), bump); err != nil {
 		return err
 	}
-	if err := os.Remove(p.taken()); err != nil {
+	if err := os.Remove(p.originalPath()); err != nil {
 		return fmt.Errorf("remove the snapshot as it was taken: %w", err)
 	}
 	return nil

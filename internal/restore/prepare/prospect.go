@@ -127,7 +127,7 @@ func AuthoritiesOf(f snapshot.Fingerprints) restoring.Authorities {
 	return restoring.Authorities{Etcd: f.Etcd, Kubernetes: f.K8s, OS: f.OS}
 }
 
-// ErrBlocked: a person has to see to what stands in the way. The text is of whole
+// ErrBlocked means that a person has to see to what stands in the way. The text is of whole
 // sentences, of which the last may end with a command.
 var ErrBlocked = errors.New("the restore is refused")
 

@@ -145,7 +145,7 @@ func (r *Recovery) undo(ctx context.Context, p *Plan, restoration string) (strin
 	if r.WithoutUndo {
 		return "", nil
 	}
-	now, err := r.free(ctx)
+	now, err := r.unusedSecond(ctx)
 	if err != nil {
 		return "", err
 	}
@@ -179,8 +179,8 @@ func (r *Recovery) sources(nodes []restore.Node) (out []stored.Source) {
 	return out
 }
 
-// free is the next second of which there is no snapshot: a controller may take one too.
-func (r *Recovery) free(ctx context.Context) (time.Time, error) {
+// unusedSecond returns the next second that names no snapshot, since a controller may take one too.
+func (r *Recovery) unusedSecond(ctx context.Context) (time.Time, error) {
 	for at := r.Now().UTC().Truncate(time.Second); ; at = at.Add(time.Second) {
 		_, err := r.Store.Stat(ctx, snapshot.SnapshotName(at))
 		if errors.Is(err, store.ErrNotFound) {

@@ -105,9 +105,9 @@ func nodesOf(members []guard.Member) (out []restore.Node) {
 // portTimeout bounds asking whether the target's etcd can be reached.
 const portTimeout = 15 * time.Second
 
-// port warns where the etcd of the target, at its address, cannot be reached from here. As
-// long as it is down that says little; later the restore cannot go on without.
-func (r *Recovery) port(ctx context.Context, target, address string) []string {
+// checkPort warns if the target's etcd cannot be reached from here. That is no error yet, since
+// etcd may be down, but the restore needs the port later.
+func (r *Recovery) checkPort(ctx context.Context, target, address string) []string {
 	ctx, cancel := context.WithTimeout(ctx, portTimeout)
 	defer cancel()
 	_, err := r.Etcd.Probe(ctx, address)

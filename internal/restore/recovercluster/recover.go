@@ -61,11 +61,11 @@ type Recovery struct {
 }
 
 var (
-	// ErrIncomplete: the store has no marker, and the snapshot or the nodes were not given.
+	// ErrIncomplete means that the store has no marker, and the snapshot or the nodes were not given.
 	ErrIncomplete = errors.New("there is no restore to go on with")
-	// ErrOther: the store has the marker of another restore.
+	// ErrOther means that the store has the marker of another restore.
 	ErrOther = errors.New("another restore is on its way")
-	// ErrBlocked: the snapshot cannot be restored on this cluster.
+	// ErrBlocked means that the snapshot cannot be restored on this cluster.
 	ErrBlocked = errors.New("the restore cannot begin")
 )
 
@@ -137,7 +137,7 @@ func (r *Recovery) Prepare(ctx context.Context) (*Plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	p.epoch, p.Warnings = m.Epoch, r.port(ctx, shown.Target, shown.Node(shown.Target).Address)
+	p.epoch, p.Warnings = m.Epoch, r.checkPort(ctx, shown.Target, shown.Node(shown.Target).Address)
 	if unproved != nil {
 		p.adopted, p.version = m, version
 		p.Warnings = append(p.Warnings, fmt.Sprintf("Nothing shows who wrote the marker: %s. By going on you vouch for all that this plan says, the nodes that are wiped above all.", unproved.Why))

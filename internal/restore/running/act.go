@@ -14,9 +14,9 @@ import (
 )
 
 var (
-	// errRebooted: the node is not in the boot any more that was decided about.
+	// errRebooted means that the node is not in the boot any more that was decided about.
 	errRebooted = errors.New("it has rebooted since it was looked at")
-	// errSkipped: nothing was asked.
+	// errSkipped means that nothing was asked.
 	errSkipped = errors.New("not asked")
 )
 
@@ -38,7 +38,7 @@ func (r *run) carryOut(ctx context.Context, before restoring.State, d restoring.
 			results[i] = r.extend(ctx, talos.LeaveNeeds+leaveSlack)
 		}
 	}
-	together(len(d.Acts), func(i int) {
+	inParallel(len(d.Acts), func(i int) {
 		if results[i] != nil {
 			results[i] = fmt.Errorf("%w: %w", errSkipped, results[i])
 			return
@@ -182,7 +182,7 @@ func (r *run) recordAnswer(before restoring.State, a restoring.Act, err error) s
 	case a.Kind == restoring.ActKubelet && err == nil:
 		n.AgentAt = &now
 	}
-	if (a.Kind == restoring.ActUpload || a.Kind == restoring.ActBootstrap) && r.final(a.Kind, err) {
+	if (a.Kind == restoring.ActUpload || a.Kind == restoring.ActBootstrap) && r.isFinal(a.Kind, err) {
 		r.marker.Failure = failure(r.marker, fmt.Sprintf("%s cannot recover etcd (%s): %s.", a.Node, a.Kind, err))
 	}
 	if err == nil {
@@ -212,27 +212,26 @@ func (r *run) revertWipe(before restoring.State, a restoring.Act) {
 	}
 }
 
-// finals are the answers of a node to an upload or a bootstrap that another try does not
-// change. All else may pass, within the limits: a node that is not ready, ran out of time,
-// has data already or is silent, and what is wrong with the store or the folder.
-var finals = []error{
+// finalErrors are the answers to an upload or a bootstrap that another try does not change. Every
+// other error is retried within the limits.
+var finalErrors = []error{
 	talos.ErrDenied, talos.ErrWrongCA, talos.ErrWrongCertificate, talos.ErrExpired, talos.ErrNotControlPlane, talos.ErrNotFound,
 	talos.ErrOtherCluster, talos.ErrBundle, talos.ErrClosedDoor,
 }
 
-// maxRefusals is how many answers without a code of Talos in a row are an end: a node that
-// reboots meanwhile gives such ones too.
+// maxRefusals is how many errors without a code of Talos in a row end the restore. A single one
+// may come from a node that reboots.
 const maxRefusals = 3
 
-// final tells whether the answer to an upload or a bootstrap ends the restore. It counts
+// isFinal reports whether the answer to an upload or a bootstrap ends the restore. It counts
 // those without a code for each kind of act; any other answer to it begins anew.
-func (r *run) final(kind restoring.Kind, err error) bool {
+func (r *run) isFinal(kind restoring.Kind, err error) bool {
 	if errors.Is(err, errSkipped) {
 		return false // it was not asked, so this is no answer
 	}
 	if !errors.Is(err, talos.ErrFailed) {
 		r.refusals[kind] = 0
-		return slices.ContainsFunc(finals, func(f error) bool { return errors.Is(err, f) })
+		return slices.ContainsFunc(finalErrors, func(f error) bool { return errors.Is(err, f) })
 	}
 	r.refusals[kind]++
 	return r.refusals[kind] >= maxRefusals

@@ -127,7 +127,7 @@ func (j *Jobs) Bundle(cluster types.NamespacedName) (*talos.Bundle, error) {
 // eraseTimeout bounds what is asked before a folder is erased.
 const eraseTimeout = 30 * time.Second
 
-// errLastCopy: what is in the folder may be all that is left of the snapshot.
+// errLastCopy means that what is in the folder may be all that is left of the snapshot.
 var errLastCopy = errors.New("neither the object store nor etcd shows that the snapshot is anywhere else")
 
 // eraseIfLost erases the folder of a restore that is not this process's any more: the snapshot
@@ -144,7 +144,7 @@ func (j *Jobs) eraseIfLost(w *World, folder *restore.Folder, r Result) error {
 	return folder.Erase()
 }
 
-// hasOtherCopy tells whether the store has the snapshot, as it was taken or as it is pinned,
+// hasOtherCopy reports whether the store has the snapshot, as it was taken or as it is pinned,
 // or etcd is the one that was recovered from it.
 func hasOtherCopy(ctx context.Context, w *World, m *restore.Marker) bool {
 	for _, name := range []string{m.Snapshot.Name, m.Pinned.Object()} {

@@ -13,37 +13,35 @@ import (
 	"github.com/quorate/quorate/internal/store"
 )
 
-// hold is the marker with its owner: this process, as long as nobody took it over and
-// its time is not up by the local clock.
+// hold is this process's ownership of the marker. It lasts until another process takes it over,
+// or until it expires by the local clock.
 type hold struct {
 	job     *Job
 	marker  *restore.Marker
 	version store.Version
-	// behind tells that the store has not the marker as it is here, or that it is not
-	// known whether it has.
+	// behind is set while the store may lack the latest changes of the marker.
 	behind  bool
 	savedAt time.Time
 	// saved is what was saved last.
 	saved string
 	// yielded is until when the hold is not renewed: this process is to end.
 	yielded time.Time
-	// leaving is until when a node may be leaving etcd whose answer was not awaited.
+	// leaving is when an unanswered request to leave etcd has ended for certain.
 	leaving time.Time
-	// away is until when a store that did not answer is not asked in vain, awayWhy its
-	// words.
+	// away is when a store that failed with awayWhy is tried again.
 	away    time.Time
 	awayWhy error
 }
 
-// errWait: nothing may be done before the store answers.
+// errWait means that nothing may be done before the store answers.
 var errWait = errors.New("nothing is done before the object store answers")
 
-// held tells whether this process may act by the local clock alone.
+// held reports whether this process may act by the local clock alone.
 func (h *hold) held() bool {
 	return h.job.Clock.Now().Before(h.marker.Owner.Expires.Add(-h.job.Limits.Margin))
 }
 
-// renew makes the hold longer after a third of it, and tells whether it did. A store
+// renew makes the hold longer after a third of it, and reports whether it did. A store
 // that is away is no error until the time is nearly up.
 func (h *hold) renew(ctx context.Context) (longer bool, err error) {
 	now := h.job.Clock.Now()
@@ -141,7 +139,7 @@ func lostTo(is *restore.Marker) error {
 }
 
 func (h *hold) load(ctx context.Context) (*restore.Marker, store.Version, error) {
-	ctx, cancel := context.WithTimeout(ctx, callStore)
+	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
 	defer cancel()
 	m, version, err := h.job.markers().Load(ctx)
 	h.noteStoreAnswer(err)
@@ -155,7 +153,7 @@ func (h *hold) noteStoreAnswer(err error) {
 		h.away = time.Time{}
 		return
 	}
-	h.away, h.awayWhy = h.job.Clock.Now().Add(awayStore), err
+	h.away, h.awayWhy = h.job.Clock.Now().Add(storeBackoff), err
 }
 
 // push writes the marker to the store. A conflict may only mean that the answer to an earlier
@@ -175,7 +173,7 @@ func (h *hold) push(ctx context.Context) error {
 }
 
 func (h *hold) put(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, callStore)
+	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
 	defer cancel()
 	version, err := h.job.markers().Replace(ctx, h.marker, h.version)
 	h.noteStoreAnswer(err)
@@ -185,9 +183,8 @@ func (h *hold) put(ctx context.Context) error {
 	return err
 }
 
-// save keeps the marker in the folder and then in the store, so that the folder's is
-// never older. Where nothing depends on it, the store is spared. What must be saved is
-// so if either has it: the folder outlives the container, the store the pod too.
+// save writes the marker to the folder and then to the store, so that the folder's is never
+// older. With must it fails unless one of them has it; without, it limits the rate of writes.
 func (r *run) save(ctx context.Context, must bool) error {
 	now := r.Clock.Now()
 	if !must && now.Sub(r.savedAt) < r.Limits.Note {
@@ -217,8 +214,8 @@ func (r *run) save(ctx context.Context, must bool) error {
 	return nil
 }
 
-// keepFolder has the folder follow what the store has already.
-func (r *run) keepFolder() {
+// updateFolder has the folder follow what the store has already.
+func (r *run) updateFolder() {
 	if err := r.Desk.SaveMarker(r.marker); err != nil {
 		r.Log.Info("the restore's folder is behind the object store", "why", err.Error())
 	}
@@ -242,7 +239,7 @@ func isConflict(err error) bool {
 // begin finds the marker and makes this process its owner. The folder is asked before
 // anything else: a container that was killed goes on though the store is away.
 func (r *run) begin(ctx context.Context) (Result, error) {
-	local, err := r.openDesk()
+	local, err := r.readFolder()
 	if err != nil {
 		return Result{}, err
 	}
@@ -263,15 +260,15 @@ func (r *run) begin(ctx context.Context) (Result, error) {
 }
 
 var (
-	// errAgain: another try may help.
+	// errAgain means that another try may help.
 	errAgain = errors.New("it is not known whose the restore is")
-	// errAway: for as long as the store is away.
+	// errAway comes with errAgain while the store does not answer.
 	errAway = errors.New("the object store does not answer")
 )
 
-// openDesk reads identity and marker of the folder. What is damaged there is passed
+// readFolder reads identity and marker of the folder. What is damaged there is passed
 // over, as the store has the marker too; a newer marker is left alone.
-func (r *run) openDesk() (*restore.Marker, error) {
+func (r *run) readFolder() (*restore.Marker, error) {
 	r.identity = r.Identity
 	if id, err := r.Desk.Identity(); err == nil {
 		r.identity = id
@@ -365,7 +362,7 @@ func (r *run) claim(ctx context.Context, m *restore.Marker, sequence int64, vers
 		return Result{}, fmt.Errorf("%w: %w: %w", errAgain, errAway, err)
 	}
 	r.Ordered = false
-	r.keepFolder()
+	r.updateFolder()
 	return r.enter(m)
 }
 

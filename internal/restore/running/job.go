@@ -52,8 +52,8 @@ type Job struct {
 	// Here is the machine that this process runs on, if it is a control plane of the
 	// cluster; empty if not.
 	Here string
-	// Ordered: a person has this process take the restore over at once, whoever owns
-	// it, and a failure be forgotten.
+	// Ordered makes this process take the restore over at once, whoever owns it, and clears
+	// a failure. Only a person may ask for that.
 	Ordered bool
 	// Without are machines to leave out from here on, if it is Ordered.
 	Without []string
@@ -76,11 +76,11 @@ type Progress struct {
 type Outcome string
 
 const (
-	// Done: etcd is recovered and complete.
+	// Done means that etcd is recovered and complete.
 	Done Outcome = "Done"
-	// Paused: a final failure; a person has to act.
+	// Paused means that the job has failed, and a person has to act.
 	Paused Outcome = "Paused"
-	// Lost: another process owns the restore, or it is over.
+	// Lost means that another process owns the restore, or it is over.
 	Lost Outcome = "Lost"
 )
 
@@ -105,7 +105,7 @@ func (j *Job) Run(ctx context.Context) (Result, error) {
 	job.Limits = j.Limits.filled()
 	r := &run{Job: &job, pause: job.Limits.Poll, refusals: map[restoring.Kind]int{}}
 	r.hold = hold{job: &job}
-	result, err := r.guarded(ctx)
+	result, err := r.runOrPause(ctx)
 	if errors.Is(context.Cause(ctx), ErrEnding) && r.begun {
 		r.release(ctx)
 	}
@@ -133,27 +133,27 @@ func (l Limits) filled() Limits {
 }
 
 const (
-	// callStore bounds a call of the store for the marker, whose client has bounds of its
+	// storeTimeout bounds a call of the store for the marker, whose client has bounds of its
 	// own as well.
-	callStore = 10 * time.Second
-	// awayStore is how long a store that did not answer is not asked again by what can
+	storeTimeout = 10 * time.Second
+	// storeBackoff is how long a store that did not answer is not asked again by what can
 	// do without it.
-	awayStore = 15 * time.Second
+	storeBackoff = 15 * time.Second
 	// yieldFor is how long a hold lasts that is given up.
 	yieldFor = time.Minute
 	// leaveSlack is how much longer than a leave the hold lasts.
 	leaveSlack = time.Minute
-	// lookLimit bounds one look at all nodes.
-	lookLimit = time.Minute
-	// hurry is how much more often nodes are looked at while no API answers.
-	hurry = 6
+	// observeTimeout bounds one look at all nodes.
+	observeTimeout = time.Minute
+	// outagePolls is how many times more often the nodes are polled while no API answers.
+	outagePolls = 6
 	// maxPause is the longest pause after acts that failed.
 	maxPause = 30 * time.Second
-	// tellLimit is how long the end of the job waits for a store that is away.
-	tellLimit = 10 * time.Minute
+	// lastSaveTimeout is how long the end of the job waits for a store that is away.
+	lastSaveTimeout = 10 * time.Minute
 )
 
-// errLost: the restore is another process's, or over.
+// errLost means that the restore is another process's, or over.
 var errLost = errors.New("the restore is not this process's any more")
 
 // ErrEnding is the cause that ends the context of a job whose process was told to end. The
@@ -175,8 +175,8 @@ type run struct {
 	told     string
 }
 
-// guarded turns a panic into a final failure.
-func (r *run) guarded(ctx context.Context) (result Result, err error) {
+// runOrPause runs the job, and pauses the restore if it panics.
+func (r *run) runOrPause(ctx context.Context) (result Result, err error) {
 	defer func() {
 		if p := recover(); p != nil {
 			r.Log.Error(fmt.Errorf("%v", p), "the job of the restore panicked", "stack", string(debug.Stack()))
@@ -224,9 +224,9 @@ func (r *run) pass(ctx context.Context) error {
 	if longer, err := r.renew(ctx); err != nil {
 		return r.noteObstacle(err)
 	} else if longer {
-		r.keepFolder()
+		r.updateFolder()
 	}
-	decision, err := r.settle(ctx)
+	decision, err := r.nextDecision(ctx)
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
@@ -245,9 +245,9 @@ func (r *run) pass(ctx context.Context) error {
 	return r.carryOut(ctx, before, decision)
 }
 
-// settle decides, and looks again where the decision needs it, or where the snapshot had
-// to be brought here first.
-func (r *run) settle(ctx context.Context) (restoring.Decision, error) {
+// nextDecision decides, and observes a second time if the decision asks for that or the snapshot
+// had to be fetched first.
+func (r *run) nextDecision(ctx context.Context) (restoring.Decision, error) {
 	decision := r.decide(ctx)
 	if needsSnapshot(decision) && r.source == nowhere {
 		if err := r.stage(ctx); err != nil {
@@ -291,7 +291,7 @@ func (r *run) pollInterval() time.Duration {
 	if r.marker.Step == v1alpha1.StepRejoining {
 		return r.Limits.Poll
 	}
-	return r.Limits.Poll / hurry
+	return r.Limits.Poll / outagePolls
 }
 
 // end saves how the job ended, and waits a limited time for a store that is away.
@@ -301,7 +301,7 @@ func (r *run) end(ctx context.Context) (Result, error) {
 		outcome, why = Paused, r.marker.Failure
 	}
 	r.reportNote(r.marker.LastNote)
-	giveUp := r.Clock.Now().Add(tellLimit)
+	giveUp := r.Clock.Now().Add(lastSaveTimeout)
 	for r.behind || r.saved != stableText(*r.marker) {
 		err := r.save(ctx, true)
 		switch {

@@ -109,7 +109,7 @@ func (j *Jobs) Start(cluster types.NamespacedName, a Access, m *restore.Marker) 
 	return j.run(cluster, folder, a, m)
 }
 
-// errStopped: this process is on its way out.
+// errStopped means that this process is on its way out.
 var errStopped = errors.New("no job is started any more: the process ends")
 
 func (j *Jobs) run(cluster types.NamespacedName, folder *restore.Folder, a Access, m *restore.Marker) error {
@@ -206,7 +206,7 @@ func (j *Jobs) State(cluster types.NamespacedName) (State, bool) {
 	return State{!r.ended(), r.progress, r.result, r.err}, true
 }
 
-// Running tells whether any job is at work.
+// Running reports whether any job is at work.
 func (j *Jobs) Running() bool {
 	j.mu.Lock()
 	defer j.mu.Unlock()

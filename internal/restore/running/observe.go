@@ -14,12 +14,12 @@ import (
 // that have data, and where that does not answer and may be the recovered one, the
 // machine API in its place. A target that recovers etcd is asked there before it has data.
 func (r *run) observe(ctx context.Context) restoring.Observation {
-	ctx, cancel := context.WithTimeout(ctx, lookLimit)
+	ctx, cancel := context.WithTimeout(ctx, observeTimeout)
 	defer cancel()
 	nodes := r.marker.ControlPlanes()
 	seen := make([]restoring.Seen, len(nodes))
-	together(len(nodes), func(i int) { seen[i] = ReadNode(ctx, r.Nodes, nodes[i].Address) })
-	together(len(nodes), func(i int) {
+	inParallel(len(nodes), func(i int) { seen[i] = ReadNode(ctx, r.Nodes, nodes[i].Address) })
+	inParallel(len(nodes), func(i int) {
 		recovers := r.marker.BootstrapAt != nil && r.marker.Step == v1alpha1.StepRecovering && nodes[i].Machine == r.marker.Target
 		if !seen[i].Data && (!recovers || seen[i].Mute != "") {
 			return
@@ -97,8 +97,8 @@ func (r *run) readOldMembers(ctx context.Context, nodes []restore.Node, all *res
 	}
 }
 
-// together runs f for each index in parallel, and passes a panic on to the caller.
-func together(n int, f func(i int)) {
+// inParallel runs f for each index in parallel, and passes a panic on to the caller.
+func inParallel(n int, f func(i int)) {
 	var running sync.WaitGroup
 	panics := make([]any, n)
 	for i := range n {

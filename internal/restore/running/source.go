@@ -25,13 +25,13 @@ const (
 )
 
 var (
-	// errSum: what was read is not the snapshot that was pinned.
+	// errSum means that what was read is not the snapshot that was pinned.
 	errSum = errors.New("it is not what was pinned")
-	// errDamaged: the last copy is not.
+	// errDamaged means that no intact copy is left.
 	errDamaged = errors.New("the pinned snapshot is damaged")
 )
 
-// needsSnapshot tells whether a decision needs a verified snapshot at hand.
+// needsSnapshot reports whether a decision needs a verified snapshot at hand.
 func needsSnapshot(d restoring.Decision) bool {
 	return d.State.Step != v1alpha1.StepRejoining && slices.ContainsFunc(d.Acts, func(a restoring.Act) bool { return a.Kind.Destroys() })
 }
