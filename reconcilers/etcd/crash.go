@@ -28,7 +28,7 @@ func (c *etcdCycle) crashed(ctx context.Context) error {
 			continue
 		}
 		if !servedSincePrepared(pod) {
-			c.tellCrash(i, pod)
+			c.reportCrash(i, pod)
 			continue
 		}
 		if waits, err := c.untouched(ctx); err != nil || waits {
@@ -75,13 +75,12 @@ func servedSincePrepared(pod *corev1.Pod) bool {
 	return !judged.IsZero() && unreadySince(pod).After(judged)
 }
 
-// tellCrash names the way out for a member that the agent lets start and that never does,
+// reportCrash names the way out for a member that the agent lets start and that never does,
 // though its template is proved or no news: its disk is damaged, or an old copy. Whether
 // the node is at fault a person can see, so its volume is a person's to delete.
-func (c *etcdCycle) tellCrash(ordinal int, pod *corev1.Pod) {
-	proved := slices.ContainsFunc(c.pods, func(p corev1.Pod) bool { return ready(&p) && isFresh(&p, c.set) })
+func (c *etcdCycle) reportCrash(ordinal int, pod *corev1.Pod) {
 	rolling := slices.ContainsFunc(c.pods, func(p corev1.Pod) bool { return !isFresh(&p, c.set) })
-	if rolling && !proved || !c.dispensable(ordinal) {
+	if rolling && !c.templateProved() || !c.dispensable(ordinal) {
 		return
 	}
 	c.fail(v1alpha1.ErrReplaceMember, fmt.Sprintf(

@@ -44,7 +44,7 @@ func (c *etcdCycle) logs(ctx context.Context) error {
 	}
 	// A downgrade by hand makes etcd write the snapshot too. It lowers the cluster version, and 3.7 does not
 	// start before that has risen again.
-	c.lookAgain(ctx)
+	c.refreshMembers(ctx)
 	c.releaseHeld = c.view == nil
 	return nil
 }

@@ -60,8 +60,8 @@ func (c *etcdCycle) conclude(ctx context.Context) error {
 	return cycle.ErrOver
 }
 
-// tell says what the recovery waits for, on the Etcd and on its operation.
-func (c *etcdCycle) tell(ctx context.Context, text string) error {
+// reportWait says what the recovery waits for, on the Etcd and on its operation.
+func (c *etcdCycle) reportWait(ctx context.Context, text string) error {
 	c.holdChanges(v1alpha1.ReasonRestoreInProgress, text)
 	if c.operation == nil {
 		return nil
@@ -106,7 +106,7 @@ func (c *etcdCycle) stopMembers(ctx context.Context) (bool, error) {
 		return false, err
 	}
 	if c.set == nil || c.recorded().StatefulSet > 0 || c.set.Status.ObservedGeneration != c.set.Generation {
-		return false, c.tell(ctx, "The members are stopped.")
+		return false, c.reportWait(ctx, "The members are stopped.")
 	}
 	if err := c.readPods(ctx, c.Live); err != nil {
 		return false, err
@@ -127,7 +127,7 @@ func (c *etcdCycle) stopMembers(ctx context.Context) (bool, error) {
 		}
 	}
 	if len(left) > 0 {
-		return false, c.tell(ctx, "The members are stopped; still there: "+strings.Join(left, ", ")+".")
+		return false, c.reportWait(ctx, "The members are stopped; still there: "+strings.Join(left, ", ")+".")
 	}
 	return true, nil
 }
@@ -167,7 +167,7 @@ func (c *etcdCycle) commit(ctx context.Context, seeded seed.Result) error {
 		return err
 	}
 	c.AgainWithin(soonest)
-	return c.tell(ctx, text)
+	return c.reportWait(ctx, text)
 }
 
 // rejoin waits until the usual steps have started the founder and the others have joined it.
@@ -197,9 +197,9 @@ func (c *etcdCycle) rejoin(ctx context.Context) error {
 	}
 	if !late {
 		c.failures = slices.DeleteFunc(c.failures, func(f failure) bool { return f.code == v1alpha1.ErrListMembers })
-		return c.tell(ctx, sentence(text))
+		return c.reportWait(ctx, sentence(text))
 	}
-	err := c.tell(ctx, sentence(text)+" This takes too long. Heal what is named, or delete the operation to scale the Etcd or to restore it again.")
+	err := c.reportWait(ctx, sentence(text)+" This takes too long. Heal what is named, or delete the operation to scale the Etcd or to restore it again.")
 	c.waiting.reason = v1alpha1.ReasonDeadlineExceeded
 	return err
 }

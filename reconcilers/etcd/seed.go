@@ -59,7 +59,7 @@ func (c *etcdCycle) seed(ctx context.Context) (*seed.Result, error) {
 	if pod != nil && c.troubleOf(pod).text != "" {
 		text += "; " + c.troubleOf(pod).text
 	}
-	return nil, c.tell(ctx, sentence(text))
+	return nil, c.reportWait(ctx, sentence(text))
 }
 
 func (c *etcdCycle) seedOrder() string {

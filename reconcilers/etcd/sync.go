@@ -46,7 +46,7 @@ func (c *etcdCycle) syncSet(ctx context.Context) error {
 		return nil
 	}
 	if before := c.recorded().StatefulSet; c.replicas() > 0 && guard.TargetSize(c.recorded(), c.progress()) < before {
-		c.lookAgain(ctx)
+		c.refreshMembers(ctx)
 	}
 	size, surplus, err := c.due(ctx)
 	if err != nil {
@@ -77,7 +77,7 @@ func (c *etcdCycle) syncSet(ctx context.Context) error {
 		c.AgainWithin(soonest)
 	}
 	if changed && err == nil && c.set != nil {
-		c.tellImages(wanted)
+		c.announceImages(wanted)
 	}
 	if err == nil && (changed || c.set == nil) {
 		c.set, err = c.liveSet(ctx) // what it says of its pods is old now
@@ -104,10 +104,10 @@ func (c *etcdCycle) due(ctx context.Context) (size int, surplus []*corev1.Persis
 	return max(size, before), nil, nil
 }
 
-// lookAgain lists once more just before pods and volumes go. A surplus pod whose agent
+// refreshMembers lists once more just before pods and volumes go. A surplus pod whose agent
 // still had the old configuration may have joined since the first look; before it could
 // vote, etcd would have to start and catch up, which takes longer than what is left.
-func (c *etcdCycle) lookAgain(ctx context.Context) {
+func (c *etcdCycle) refreshMembers(ctx context.Context) {
 	if c.view, c.viewErr = c.list(ctx); c.viewErr != nil {
 		c.unlisted()
 	}

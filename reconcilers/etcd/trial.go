@@ -207,8 +207,8 @@ func (v verdict) waitsFor(sets []appsv1.StatefulSet, pods []corev1.Pod) string {
 		triedBy(v.waits[0], sets, pods), v.waits[0], described(v.image))
 }
 
-// tellImages tells which new images the StatefulSet has got, and so why pods are restarted.
-func (c *etcdCycle) tellImages(changed *appsv1.StatefulSet) {
+// announceImages sends an event for each new image, so that people know why pods restart.
+func (c *etcdCycle) announceImages(changed *appsv1.StatefulSet) {
 	old := imagesOf(c.set)
 	for _, image := range slices.Sorted(maps.Keys(imagesOf(changed))) {
 		switch {

@@ -35,6 +35,17 @@ func reading(path string, use func(tx *bolt.Tx) error) error {
 	return errors.Join(db.View(use), db.Close())
 }
 
+// readingKeys is reading for a database that must have etcd's bucket of keys.
+func readingKeys(path string, use func(tx *bolt.Tx, keys *bolt.Bucket) error) error {
+	return reading(path, func(tx *bolt.Tx) error {
+		keys := tx.Bucket(keyBucket)
+		if keys == nil {
+			return fmt.Errorf("%w: it is no database of etcd", snapshot.ErrDamaged)
+		}
+		return use(tx, keys)
+	})
+}
+
 // ordered goes through a bucket, and fails where a key does not come after the one
 // before: bolt itself does not look, and pages that lead back would never end.
 func ordered(b *bolt.Bucket, name []byte, use func(k, v []byte) error) error {

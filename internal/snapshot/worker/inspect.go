@@ -16,11 +16,7 @@ import (
 // inspect reads what is in a database.
 func inspect(path string, size int64, sum string) (snapshot.Inspection, error) {
 	found := snapshot.Inspection{Size: size, Sum: sum}
-	err := reading(path, func(tx *bolt.Tx) error {
-		b := tx.Bucket(keyBucket)
-		if b == nil {
-			return fmt.Errorf("%w: it is no database of etcd", snapshot.ErrDamaged)
-		}
+	err := readingKeys(path, func(tx *bolt.Tx, b *bolt.Bucket) error {
 		if err := structure(tx); err != nil {
 			return err
 		}
@@ -75,11 +71,7 @@ func members(tx *bolt.Tx) (all []snapshot.Member, err error) {
 
 // keys writes those that are alive as frames.
 func keys(path, prefix string, out *bufio.Writer) error {
-	return reading(path, func(tx *bolt.Tx) error {
-		b := tx.Bucket(keyBucket)
-		if b == nil {
-			return fmt.Errorf("%w: it is no database of etcd", snapshot.ErrDamaged)
-		}
+	return readingKeys(path, func(_ *bolt.Tx, b *bolt.Bucket) error {
 		return alive(b, prefix, batchSize, func(name string, _ []byte) error {
 			return snapshot.WriteFrame(out, snapshot.FrameKey, []byte(name))
 		})

@@ -75,11 +75,7 @@ type Founder struct {
 // that is higher, and all before that counts as compacted.
 func (f Founder) Restore(path, dataDir string, floor, bump int64) (revision int64, err error) {
 	var last int64
-	err = reading(path, func(tx *bolt.Tx) (err error) {
-		keys := tx.Bucket(keyBucket)
-		if keys == nil {
-			return fmt.Errorf("%w: it is no database of etcd", snapshot.ErrDamaged)
-		}
+	err = readingKeys(path, func(tx *bolt.Tx, keys *bolt.Bucket) (err error) {
 		last, err = lastChange(keys)
 		revision = max(last, compacted(tx), floor) + bump
 		return err

@@ -2,7 +2,6 @@ package worker
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
 	"regexp"
 	"slices"
@@ -21,11 +20,7 @@ const maxPrefixes = 10_000
 
 func largest(path string) ([]snapshot.Usage, error) {
 	sums := map[string]snapshot.Usage{}
-	err := reading(path, func(tx *bolt.Tx) error {
-		b := tx.Bucket(keyBucket)
-		if b == nil {
-			return fmt.Errorf("%w: it is no database of etcd", snapshot.ErrDamaged)
-		}
+	err := readingKeys(path, func(_ *bolt.Tx, b *bolt.Bucket) error {
 		return alive(b, "", batchSize, func(name string, revision []byte) error {
 			parts := folders.FindStringSubmatch(name)
 			prefix := parts[0]
