@@ -22,6 +22,14 @@ type platform struct{ os, arch string }
 
 func (p platform) String() string { return p.os + "/" + p.arch }
 
+// programs returns the folders in cmd that are built for the platform.
+func (p platform) programs() []string {
+	if p.os == "linux" {
+		return []string{"quorate", "quorate-guard", "quorate-guard-reader"}
+	}
+	return []string{"quorate"}
+}
+
 // platforms have an archive of the command line each; those of Linux have an image, too.
 var platforms = []platform{{"linux", "amd64"}, {"linux", "arm64"}, {"darwin", "amd64"}, {"darwin", "arm64"}, {"windows", "amd64"}}
 
@@ -170,10 +178,7 @@ func (r release) makePlatform(ctx context.Context, root, out string, p platform,
 		return made, fmt.Errorf("make a folder for the programs: %w", err)
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(programs)) }()
-	names := []string{"quorate"}
-	if p.os == "linux" {
-		names = append(names, "quorate-guard", "quorate-guard-reader")
-	}
+	names := p.programs()
 	if err := build(ctx, root, programs, r.version, p, names, s); err != nil {
 		return made, err
 	}
