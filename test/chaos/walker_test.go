@@ -123,7 +123,7 @@ func (w *walker) finish(ctx context.Context, size int) {
 
 // comeHome walks to the last size, as admission lets it, and waits until all is well.
 func (w *walker) comeHome(ctx context.Context) error {
-	return cluster.Until(ctx, "three healthy voters and a clean status", func(ctx context.Context) error {
+	return cluster.UntilStable(ctx, "three healthy voters and a clean status", func(ctx context.Context) error {
 		e, err := get(ctx)
 		if err != nil {
 			return err

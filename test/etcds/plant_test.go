@@ -91,7 +91,7 @@ func (p *plant) clear() {
 	if err := client.IgnoreNotFound(admin.Delete(ctx, e)); err != nil {
 		p.t.Error(err)
 	}
-	err := cluster.Until(ctx, "the Etcd to end", func(ctx context.Context) error {
+	err := cluster.UntilStable(ctx, "the Etcd to end", func(ctx context.Context) error {
 		if err := admin.Get(ctx, p.key(), e); client.IgnoreNotFound(err) != nil || err == nil {
 			return fmt.Errorf("the Etcd is there (%v): %s", err, describe(e))
 		}
@@ -144,9 +144,14 @@ func (p *plant) tryScale(replicas int) error {
 // until waits for the Etcd to be so.
 func (p *plant) until(what string, check func(*v1alpha1.Etcd) error) {
 	p.t.Helper()
+	p.wait(cluster.Until, what, check)
+}
+
+func (p *plant) wait(until cluster.Waiter, what string, check func(*v1alpha1.Etcd) error) {
+	p.t.Helper()
 	ctx, cancel := context.WithTimeout(p.t.Context(), limit)
 	defer cancel()
-	must(p.t, cluster.Until(ctx, what, func(ctx context.Context) error {
+	must(p.t, until(ctx, what, func(ctx context.Context) error {
 		e := &v1alpha1.Etcd{}
 		if err := admin.Get(ctx, p.key(), e); err != nil {
 			return err
@@ -163,7 +168,7 @@ var errNotYet = errors.New("not yet")
 // settled waits until the Etcd has that many healthy voters, and nothing else.
 func (p *plant) settled(replicas int) {
 	p.t.Helper()
-	p.until(fmt.Sprintf("%d healthy members and nothing left to do", replicas), func(e *v1alpha1.Etcd) error {
+	p.wait(cluster.UntilStable, fmt.Sprintf("%d healthy members and nothing left to do", replicas), func(e *v1alpha1.Etcd) error {
 		return settledAt(e, replicas)
 	})
 }

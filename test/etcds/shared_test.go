@@ -140,7 +140,7 @@ func TestJoinedEtcdIsDeleted(t *testing.T) {
 	moved.lead(1)
 	writes := source.write()
 	must(t, admin.Delete(t.Context(), moved.get()))
-	must(t, cluster.Until(t.Context(), "the joined Etcd to be gone", moved.absent))
+	must(t, cluster.UntilStable(t.Context(), "the joined Etcd to be gone", moved.absent))
 	source.lists("main-0")
 	source.written = moved.written
 	source.settled(1)
@@ -167,7 +167,7 @@ func TestDeletionOfTheDead(t *testing.T) {
 	moved.down(0)
 	before := metav1.Now()
 	must(t, admin.Delete(t.Context(), moved.get()))
-	must(t, cluster.Until(t.Context(), "the joined Etcd to be gone", moved.absent))
+	must(t, cluster.UntilStable(t.Context(), "the joined Etcd to be gone", moved.absent))
 	if waited := metav1.Now().Sub(before.Time).Seconds(); waited < 29 {
 		t.Errorf("gone after %.0f s: members of a shared cluster have 30 s to leave it safely", waited)
 	}
@@ -177,7 +177,7 @@ func TestDeletionOfTheDead(t *testing.T) {
 	alone.down(0)
 	before = metav1.Now()
 	must(t, admin.Delete(t.Context(), alone.get()))
-	must(t, cluster.Until(t.Context(), "the Etcd to be gone", alone.absent))
+	must(t, cluster.UntilStable(t.Context(), "the Etcd to be gone", alone.absent))
 	t.Logf("gone after %.0f s", metav1.Now().Sub(before.Time).Seconds())
 	if claims, err := alone.claims(t.Context()); err != nil || len(claims) != 1 {
 		t.Errorf("volumes %v (%v), want the one there was", claims, err)

@@ -53,7 +53,7 @@ func release(ctx context.Context, key client.ObjectKey) error {
 
 // left waits until no machine is there.
 func (f *fleet) left(ctx context.Context) error {
-	return cluster.Until(ctx, "the machines to be let go with their cluster", func(ctx context.Context) error {
+	return cluster.UntilStable(ctx, "the machines to be let go with their cluster", func(ctx context.Context) error {
 		var machines v1alpha1.TalosMachineList
 		if err := admin.List(ctx, &machines, client.InNamespace(f.ns)); err != nil {
 			return err

@@ -124,14 +124,16 @@ func (f *fleet) removal(name, reason string, texts ...string) {
 func (f *fleet) gone(names ...string) {
 	f.t.Helper()
 	for _, name := range names {
-		f.until(name+" to be gone", func(ctx context.Context) error {
+		ctx, cancel := context.WithTimeout(f.t.Context(), limit)
+		defer cancel()
+		must(f.t, cluster.UntilStable(ctx, name+" to be gone", func(ctx context.Context) error {
 			m := &v1alpha1.TalosMachine{}
 			err := admin.Get(ctx, f.key(name), m)
 			if apierrors.IsNotFound(err) {
 				return nil
 			}
 			return fmt.Errorf("%w: %v %s", errNotYet, err, describe(m))
-		})
+		}))
 	}
 }
 

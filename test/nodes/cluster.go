@@ -136,7 +136,7 @@ func (c *Cluster) startPlane(ctx context.Context) (err error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
-	err = cluster.Until(ctx, "the API server", func(ctx context.Context) error {
+	err = cluster.UntilStable(ctx, "the API server", func(ctx context.Context) error {
 		if err := c.plane.alive(); err != nil {
 			return err
 		}
@@ -190,7 +190,7 @@ func (c *Cluster) waitReady(ctx context.Context) error {
 			return err
 		}
 	}
-	return cluster.Until(ctx, "DNS", func(ctx context.Context) error {
+	return cluster.UntilStable(ctx, "DNS", func(ctx context.Context) error {
 		return c.deployed(ctx, "kube-system", "coredns")
 	})
 }
@@ -216,7 +216,7 @@ func (c *Cluster) WaitReady(ctx context.Context, node string) error {
 	if err != nil {
 		return err
 	}
-	return cluster.Until(ctx, "node "+node, func(ctx context.Context) error {
+	return cluster.UntilStable(ctx, "node "+node, func(ctx context.Context) error {
 		if err := m.alive(); err != nil {
 			return err
 		}

@@ -41,7 +41,7 @@ func (e Etcd) Get(ctx context.Context) (*v1alpha1.Etcd, error) {
 
 // WaitSettled waits until so many members are healthy voters and nothing is on its way.
 func (e Etcd) WaitSettled(ctx context.Context, replicas int) error {
-	return cluster.Until(ctx, fmt.Sprintf("%d healthy members of %s", replicas, e.Name), func(ctx context.Context) error {
+	return cluster.UntilStable(ctx, fmt.Sprintf("%d healthy members of %s", replicas, e.Name), func(ctx context.Context) error {
 		got, err := e.Get(ctx)
 		if err == nil && !settled(got, replicas) {
 			err = fmt.Errorf("%w: %s", errNotYet, describe(got))

@@ -67,7 +67,7 @@ func (c *Cluster) ManagerImage(ctx context.Context, folder string) (string, erro
 
 // WaitManager waits until every replica of the manager is new and ready, and the old ones are gone.
 func (c *Cluster) WaitManager(ctx context.Context) error {
-	return cluster.Until(ctx, "the manager", func(ctx context.Context) error {
+	return cluster.UntilStable(ctx, "the manager", func(ctx context.Context) error {
 		return c.deployed(ctx, "quorate-system", "quorate-manager")
 	})
 }

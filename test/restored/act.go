@@ -82,7 +82,7 @@ func (w *World) Away(ctx context.Context) error {
 
 // Back waits until some API server answers from etcd.
 func (w *World) Back(ctx context.Context) error {
-	return cluster.Until(ctx, "an API server to be back", w.ask)
+	return cluster.UntilStable(ctx, "an API server to be back", w.ask)
 }
 
 func (w *World) ask(ctx context.Context) error {

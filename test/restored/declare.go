@@ -63,7 +63,7 @@ func machineOf(n *sim.Node) *v1alpha1.TalosMachine {
 
 // Ready waits until the TalosCluster and each TalosMachine say that they are.
 func (w *World) Ready(ctx context.Context) error {
-	return cluster.Until(ctx, "the cluster and its machines to be ready", func(ctx context.Context) error {
+	return cluster.UntilStable(ctx, "the cluster and its machines to be ready", func(ctx context.Context) error {
 		ctx, cancel := context.WithTimeout(ctx, callTimeout)
 		defer cancel()
 		c := &v1alpha1.TalosCluster{}
@@ -103,7 +103,7 @@ func (w *World) Reconciles(ctx context.Context, machine string) error {
 	request := rand.Text()
 	patch := client.RawPatch(types.MergePatchType, fmt.Appendf(nil, `{"metadata":{"annotations":{%q:%q}}}`, v1alpha1.AnnotationReconcileRequested, request))
 	m := &v1alpha1.TalosMachine{ObjectMeta: named(machine)}
-	return cluster.Until(ctx, "the controller to look at "+machine, func(ctx context.Context) error {
+	return cluster.UntilStable(ctx, "the controller to look at "+machine, func(ctx context.Context) error {
 		ctx, cancel := context.WithTimeout(ctx, callTimeout)
 		defer cancel()
 		if err := w.Client.Get(ctx, client.ObjectKeyFromObject(m), m); err != nil {

@@ -145,7 +145,7 @@ func (w *World) ManagerReady(ctx context.Context) error {
 	if w.outside != nil {
 		return cluster.Until(ctx, "the manager to be ready", w.outside.ready)
 	}
-	return cluster.Until(ctx, "a pod of the manager to be ready", func(ctx context.Context) error {
+	return cluster.UntilStable(ctx, "a pod of the manager to be ready", func(ctx context.Context) error {
 		ctx, cancel := context.WithTimeout(ctx, callTimeout)
 		defer cancel()
 		pods, err := w.pods(ctx)

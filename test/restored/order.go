@@ -24,7 +24,7 @@ var ErrPaused = errors.New("the operation is paused")
 
 // AtStep waits until an operation is at a step, and fails at once if it is paused.
 func (w *World) AtStep(ctx context.Context, name string, step v1alpha1.RestoreStep) error {
-	_, err := w.await(ctx, name, "to be "+string(step), func(o *v1alpha1.TalosOperation) bool {
+	_, err := w.await(ctx, cluster.Until, name, "to be "+string(step), func(o *v1alpha1.TalosOperation) bool {
 		return o.Status.EtcdRestore != nil && o.Status.EtcdRestore.Step == step
 	})
 	return err
@@ -33,15 +33,15 @@ func (w *World) AtStep(ctx context.Context, name string, step v1alpha1.RestoreSt
 // Completed waits until an operation, which may have been made again, is over, and fails
 // at once if it is paused.
 func (w *World) Completed(ctx context.Context, name string) (*v1alpha1.TalosOperation, error) {
-	return w.await(ctx, name, "to end", func(o *v1alpha1.TalosOperation) bool {
+	return w.await(ctx, cluster.UntilStable, name, "to end", func(o *v1alpha1.TalosOperation) bool {
 		return o.Status.Phase == v1alpha1.PhaseCompleted
 	})
 }
 
-func (w *World) await(ctx context.Context, name, what string, is func(*v1alpha1.TalosOperation) bool) (o *v1alpha1.TalosOperation, err error) {
+func (w *World) await(ctx context.Context, until cluster.Waiter, name, what string, is func(*v1alpha1.TalosOperation) bool) (o *v1alpha1.TalosOperation, err error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	err = cluster.Until(ctx, "operation "+name+" "+what, func(ctx context.Context) error {
+	err = until(ctx, "operation "+name+" "+what, func(ctx context.Context) error {
 		ctx, end := context.WithTimeout(ctx, callTimeout)
 		defer end()
 		o = &v1alpha1.TalosOperation{ObjectMeta: named(name)}

@@ -110,7 +110,7 @@ func (n *Node) Serving(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("make a client of the API server of %s: %w", n.Name, err)
 	}
-	return cluster.Until(ctx, "the API server of "+n.Name, func(ctx context.Context) error {
+	return cluster.UntilStable(ctx, "the API server of "+n.Name, func(ctx context.Context) error {
 		_, err := client.Discovery().RESTClient().Get().AbsPath("/readyz").DoRaw(ctx)
 		return err
 	})

@@ -95,6 +95,8 @@ func (e *etcdService) flags(s start) []string {
 		"--listen-client-urls=" + client, "--advertise-client-urls=" + client,
 		"--client-cert-auth=true", "--cert-file=" + n.pki.cert, "--key-file=" + n.pki.key, "--trusted-ca-file=" + n.pki.ca,
 		"--peer-client-cert-auth=true", "--peer-cert-file=" + n.pki.cert, "--peer-key-file=" + n.pki.key, "--peer-trusted-ca-file=" + n.pki.ca,
+		// A power failure kills the process here, and what it wrote survives that without a sync.
+		"--unsafe-no-fsync",
 	}
 	if s.initial != "" {
 		flags = append(flags, "--initial-cluster="+s.initial, "--initial-cluster-state="+s.state)

@@ -141,7 +141,7 @@ func (n *Node) Registered(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return cluster.Until(ctx, "the Node of "+n.Name, func(ctx context.Context) error {
+	return cluster.UntilStable(ctx, "the Node of "+n.Name, func(ctx context.Context) error {
 		ctx, cancel := context.WithTimeout(ctx, registerTimeout)
 		defer cancel()
 		found, err := client.CoreV1().Nodes().Get(ctx, n.NodeName(), metav1.GetOptions{})

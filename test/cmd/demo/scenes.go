@@ -81,7 +81,7 @@ var errNotYet = errors.New("not yet")
 // settled waits until so many members are healthy voters and nothing is on its way.
 func (m *members) settled(ctx context.Context, replicas int) error {
 	want := fmt.Sprintf("True NoScaleOperation %d %s", replicas, strings.Repeat("voter,true;", replicas))
-	return cluster.Until(ctx, fmt.Sprintf("%d healthy voters", replicas), func(ctx context.Context) error {
+	return cluster.UntilStable(ctx, fmt.Sprintf("%d healthy voters", replicas), func(ctx context.Context) error {
 		got, err := m.field(ctx, stateOf)
 		if err != nil {
 			return err
