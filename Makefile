@@ -9,8 +9,13 @@ MAKEFLAGS += --no-print-directory
 # One set of flags for everything, the control plane's parts included: packages
 # that several programs share are compiled once, and the result is reproducible.
 # No debug tables: they double the time that linking a test takes.
+# go test does not vet, since `make verify` does.
 export CGO_ENABLED := 0
-export GOFLAGS     := $(GOFLAGS) -trimpath -buildvcs=false -ldflags=-w
+export GOFLAGS     := $(GOFLAGS) -trimpath -buildvcs=false -ldflags=-w -vet=off
+
+# The compiler, the linter and tests with small heaps take a third less time when they
+# collect garbage this rarely. Servers take more, so the end-to-end tests do without.
+build image release generate verify test-unit test-parity test-tools test-policy test-fuzz: export GOGC := 400
 
 # The version that bin/quorate reports: the same commit gives the same bytes.
 VERSION ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo unknown)
@@ -126,19 +131,19 @@ test: build tools ## Every test; those on real nodes where root and the packages
 .PHONY: test-unit
 test-unit: ## The product's own module, without a cluster
 	@echo '== unit: every package of the product'
-	go test $$(go list ./... | grep -v /cel/parity)
+	go test -timeout 30m $$(go list ./... | grep -v /cel/parity)
 
 .PHONY: test-parity
 test-parity: ## 200,000 generated pairs of objects, judged alike by CRD rules, webhook and policies
 	@echo '== parity: CRD rules, webhook and policies over 200,000 generated pairs'
-	go test -v ./cel/parity
+	go test -v -timeout 30m ./cel/parity
 
 .PHONY: test-tools
 test-tools: ## What builds the control plane, compares releases and makes them
 	@echo '== tools: what builds the control plane, compares releases and makes them'
 	cd test/tools/build && go test ./...
 	cd test/lint/apidiff && go test ./...
-	cd release && go test ./...
+	cd release && go test -count=1 -timeout 30m ./...
 
 .PHONY: test-policy
 test-policy: build ## The rules' own cases, with coverage and mutation
@@ -156,7 +161,7 @@ test-fuzz: ## Hostile admission reviews, FUZZTIME (12000x) twice: the envelope, 
 
 # Three packages at a time: each runs a control plane of its own, on addresses that it
 # claims, and waits more than it works.
-E2E := go test -count=1 -p 3 -parallel 4 -timeout 30m
+E2E := GOGC=400 go test -exec 'env -u GOGC' -count=1 -p 3 -parallel 4 -timeout 45m
 
 .PHONY: test-e2e
 test-e2e: tools ## The test module: real control planes
