@@ -115,8 +115,8 @@ func (t target) goBuild(ctx context.Context, out string, step *step) error {
 	cmd := exec.CommandContext(ctx, "go", t.goArgs(out)...)
 	cmd.Dir = t.module
 	// The compiler takes a third less time when it collects garbage this rarely.
-	env := append([]string{"GOGC=400"}, os.Environ()...)
-	cmd.Env = append(env, "CGO_ENABLED=0", "GOWORK=off", "GOOS="+runtime.GOOS, "GOARCH="+runtime.GOARCH)
+	cmd.Env = append([]string{"GOGC=400"}, os.Environ()...)
+	cmd.Env = append(cmd.Env, "CGO_ENABLED=0", "GOWORK=off", "GOOS="+runtime.GOOS, "GOARCH="+runtime.GOARCH)
 	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }
 	said, err := cmd.StderrPipe()
 	if err != nil {
