@@ -40,7 +40,9 @@ func TestTwoActors(t *testing.T) {
 				}
 				ended <- result
 			}()
-			<-time.After(after)
+			// The first process acts at whole tenths of a second. A takeover at that very instant could
+			// fall between its read of the owner and its act, which nothing can prevent.
+			<-time.After(after + time.Millisecond)
 			result, err := p.second("process-1", true).Run(context.Background())
 			if err != nil {
 				t.Errorf("after %s: the second: %v", after, err)

@@ -23,7 +23,8 @@
 // passed over until the margin is reached. Who takes it over, after its end or because
 // a person ordered it, raises the fence; the process of before finds that out before its
 // next act, and a write of its own fails. A store that ignores conditions has no such
-// write: there, reading before each act is all there is.
+// write: there, reading before each act is all there is. An act whose read came just
+// before the takeover still goes out, since Talos knows nothing of the fence.
 //
 // The identity is the folder's, so that a container that is started again is the same
 // owner. A process that wipes the node it runs on gives its hold up first: the next one
