@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"runtime/debug"
 	"strings"
 	"testing"
 
@@ -138,6 +139,7 @@ func TestOldEntriesOfALongLog(t *testing.T) {
 		l.save(l.index+1, request(1<<20))
 	}
 	l.close()
+	defer debug.SetGCPercent(debug.SetGCPercent(100)) // The bound is for Go's default.
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
 	if got := ReadOldEntries(t.Context(), dir, me, false); got.Answer != Yes {

@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime/debug"
 	"strconv"
 	"strings"
 	"testing"
@@ -120,6 +121,9 @@ func piped(path string, k *snapshot.Key) (made, found snapshot.Sealed, err error
 //
 // covers: C-37
 func TestMemory(t *testing.T) {
+	// The bound is for Go's default, whatever the environment says.
+	defer debug.SetGCPercent(debug.SetGCPercent(100))
+	t.Setenv("GOGC", "100")
 	dir := t.TempDir()
 	path, out := filepath.Join(dir, "snapshot"), filepath.Join(dir, "out")
 	self, err := os.Executable()
