@@ -113,13 +113,19 @@ func restartKeeps(t *testing.T, restart func(*Cluster, context.Context) error) {
 		t.Fatal(err)
 	}
 	defer watch.Stop()
-	began := time.Now()
+	// Only the stop is timed, by the end of the watch: the start is slow on a busy machine.
+	began, stopped := time.Now(), make(chan time.Duration, 1)
+	go func() {
+		for range watch.ResultChan() {
+		}
+		stopped <- time.Since(began)
+	}()
 	if err := restart(c, t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	// An open watch must not hold up the stop until the server's own limit of a minute.
-	if took := time.Since(began); took > 50*time.Second {
-		t.Errorf("the restart took %s", took)
+	if took := <-stopped; took > 50*time.Second {
+		t.Errorf("the stop took %s", took)
 	}
 	if after := readFile(t, filepath.Join(c.Dir, "run", "kube-apiserver.pid")); after == before {
 		t.Error("the process is the same one")

@@ -22,8 +22,8 @@ import (
 	"github.com/quorate/quorate/test/world"
 )
 
-// limit bounds what a test waits for at once.
-const limit = 3 * time.Minute
+// limit bounds what a test waits for at once. Two other packages may share two slow cores with it.
+const limit = 5 * time.Minute
 
 // version is the release that runs in the pods.
 const version = "3.7.3"
