@@ -19,6 +19,9 @@ import (
 // callTimeout bounds one call; a busy machine may take seconds for an election.
 const callTimeout = 10 * time.Second
 
+// snapshotTimeout bounds a snapshot, which may have hundreds of megabytes.
+const snapshotTimeout = 2 * time.Minute
+
 // Client connects to the given members, or to all voters that run.
 func (c *Cluster) Client(ctx context.Context, via ...*Member) (*clientv3.Client, error) {
 	if len(via) == 0 {
@@ -37,7 +40,11 @@ func (c *Cluster) Client(ctx context.Context, via ...*Member) (*clientv3.Client,
 
 // call runs one call with a client and a deadline of its own.
 func (c *Cluster) call(ctx context.Context, what string, via []*Member, do func(context.Context, *clientv3.Client) error) error {
-	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	return c.callWithin(ctx, callTimeout, what, via, do)
+}
+
+func (c *Cluster) callWithin(ctx context.Context, limit time.Duration, what string, via []*Member, do func(context.Context, *clientv3.Client) error) error {
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	client, err := c.Client(ctx, via...)
 	if err != nil {
@@ -184,7 +191,7 @@ func (c *Cluster) leads(ctx context.Context, m *Member) (bool, error) {
 // Snapshot saves the database of a member to a file, with the checksum at its end
 // that a restore asks for.
 func (c *Cluster) Snapshot(ctx context.Context, m *Member, file string) error {
-	return c.call(ctx, "save a snapshot of "+m.Name, []*Member{m}, func(ctx context.Context, client *clientv3.Client) error {
+	return c.callWithin(ctx, snapshotTimeout, "save a snapshot of "+m.Name, []*Member{m}, func(ctx context.Context, client *clientv3.Client) error {
 		stream, err := client.Snapshot(ctx)
 		if err != nil {
 			return err
