@@ -4,9 +4,11 @@ package conditions
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
@@ -53,3 +55,10 @@ func List(names []string, most int) string {
 
 // Time formats a time for a message.
 func Time(t time.Time) string { return t.UTC().Format(time.RFC3339) }
+
+// IsPodReady reports whether a pod has the condition Ready.
+func IsPodReady(pod *corev1.Pod) bool {
+	return slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
+		return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue
+	})
+}

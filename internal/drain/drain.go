@@ -2,7 +2,6 @@ package drain
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -10,8 +9,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/kubernetes"
-	kubectl "k8s.io/kubectl/pkg/drain"
 
 	"github.com/quorate/quorate/internal/dial"
 )
@@ -72,32 +71,62 @@ func (d *Drainer) cordon(ctx context.Context, name string) (*corev1.Node, error)
 	if err != nil {
 		return nil, fmt.Errorf("get it: %w", err)
 	}
-	c := kubectl.NewCordonHelper(node)
-	if !c.UpdateIfRequired(true) {
+	if node.Spec.Unschedulable {
 		return node, nil
 	}
-	// The second error is about the patch's making, and only where kubectl replaces
-	// the Node instead.
-	if err, _ := c.PatchOrReplaceWithContext(ctx, d.Client, false); err != nil {
+	patch := []byte(`{"spec":{"unschedulable":true}}`)
+	if _, err := d.Client.CoreV1().Nodes().Patch(ctx, name, types.StrategicMergePatchType, patch, metav1.PatchOptions{}); err != nil {
 		return nil, fmt.Errorf("cordon it: %w", err)
 	}
 	return node, nil
 }
 
-// pods are those that have to go.
+// pods returns the pods of the Node that have to be evicted.
 func (d *Drainer) pods(ctx context.Context, node *corev1.Node) ([]corev1.Pod, error) {
-	helper := &kubectl.Helper{
-		Ctx: dial.Together(ctx), Client: d.Client, ChunkSize: pageSize,
-		Force: true, IgnoreAllDaemonSets: true, DeleteEmptyDirData: true,
+	ctx = dial.Together(ctx)
+	options := metav1.ListOptions{FieldSelector: "spec.nodeName=" + node.Name, Limit: pageSize}
+	var pods []corev1.Pod
+	for {
+		page, err := d.Client.CoreV1().Pods(metav1.NamespaceAll).List(ctx, options)
+		if err != nil {
+			return nil, fmt.Errorf("list its pods: %w", err)
+		}
+		for _, pod := range page.Items {
+			stays, err := d.stays(ctx, node, &pod)
+			if err != nil {
+				return nil, fmt.Errorf("get the DaemonSet of Pod %s/%s: %w", pod.Namespace, pod.Name, err)
+			}
+			if !stays {
+				pods = append(pods, pod)
+			}
+		}
+		if options.Continue = page.Continue; options.Continue == "" {
+			return pods, nil
+		}
 	}
-	if !NodeReady(node) {
-		helper.SkipWaitForDeleteTimeoutSeconds = int(deadPodGrace.Seconds())
+}
+
+// stays reports whether the drain leaves a pod alone, as kubectl drain does with --force,
+// --ignore-daemonsets and --delete-emptydir-data.
+func (d *Drainer) stays(ctx context.Context, node *corev1.Node, pod *corev1.Pod) (bool, error) {
+	if _, static := pod.Annotations[corev1.MirrorPodAnnotationKey]; static {
+		return true, nil
 	}
-	list, errs := helper.GetPodsForDeletion(node.Name)
-	if len(errs) > 0 {
-		return nil, fmt.Errorf("list its pods: %w", errors.Join(errs...))
+	// A kubelet that is down never confirms that a pod has ended.
+	if !NodeReady(node) && pod.DeletionTimestamp != nil && time.Since(pod.DeletionTimestamp.Time) > deadPodGrace {
+		return true, nil
 	}
-	return list.Pods(), nil
+	owner := metav1.GetControllerOf(pod)
+	finished := pod.Status.Phase == corev1.PodSucceeded || pod.Status.Phase == corev1.PodFailed
+	if finished || owner == nil || owner.APIVersion != "apps/v1" || owner.Kind != "DaemonSet" {
+		return false, nil
+	}
+	// A DaemonSet that still exists would create the pod again on the same Node.
+	_, err := d.Client.AppsV1().DaemonSets(pod.Namespace).Get(ctx, owner.Name, metav1.GetOptions{})
+	if apierrors.IsNotFound(err) {
+		return false, nil
+	}
+	return err == nil, err
 }
 
 // NodeReady reports whether a Node has the condition Ready.

@@ -94,7 +94,7 @@ func TestErrorsOfTheAPIServerAreNamed(t *testing.T) {
 		"get":            {"get", "nodes", errDown, "drain Node cp-2: get it: connection refused"},
 		"cordon":         {"patch", "nodes", errDown, "drain Node cp-2: cordon it: connection refused"},
 		"list":           {"list", "pods", errDown, "drain Node cp-2: list its pods: connection refused"},
-		"DaemonSets":     {"get", "daemonsets", errDown, "drain Node cp-2: list its pods: cannot delete connection refused: web/daemon"},
+		"DaemonSets":     {"get", "daemonsets", errDown, "drain Node cp-2: get the DaemonSet of Pod web/daemon: connection refused"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t, node(corev1.ConditionTrue), daemonSet("logs"), pod("a"), pod("daemon", of("DaemonSet", "logs")))

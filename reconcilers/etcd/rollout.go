@@ -7,6 +7,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/conditions"
 )
 
 // podState is what the pod of one ordinal shows during a rollout.
@@ -130,11 +131,7 @@ func (c *etcdCycle) waitsForOthers(pod *corev1.Pod) bool {
 	})
 }
 
-func ready(pod *corev1.Pod) bool {
-	return slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
-		return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue
-	})
-}
+func ready(pod *corev1.Pod) bool { return conditions.IsPodReady(pod) }
 
 // unreadySince is when the pod stopped being ready; when it was made, if it never was.
 func unreadySince(pod *corev1.Pod) time.Time {

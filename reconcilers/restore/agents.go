@@ -14,7 +14,6 @@ import (
 	scheduling "k8s.io/component-helpers/scheduling/corev1"
 	"k8s.io/component-helpers/scheduling/corev1/nodeaffinity"
 	"k8s.io/klog/v2"
-	"k8s.io/kubectl/pkg/util/podutils"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
@@ -96,7 +95,7 @@ func (h host) renew(since time.Time) (out []corev1.Pod, waits []string) {
 					out = append(out, a)
 				}
 				waits = append(waits, fmt.Sprintf("pod %s of Node %s to go", a.Name, h.name))
-			case podutils.IsPodReady(&a):
+			case conditions.IsPodReady(&a):
 				fresh = true
 			}
 		}
