@@ -15,12 +15,14 @@ export GOFLAGS     := $(GOFLAGS) -trimpath -buildvcs=false -ldflags=-w -vet=off
 
 # The compiler, the linter and tests with small heaps take a third less time when they
 # collect garbage this rarely. Servers take more, so the end-to-end tests do without.
-build image release generate verify test-unit test-parity test-tools test-policy test-fuzz: export GOGC := 400
+build image release generate verify test-unit test-parity test-policy test-fuzz: export GOGC := 400
 
 # The version that bin/quorate reports: the same commit gives the same bytes.
 VERSION ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo unknown)
+# The oldest and the newest supported Kubernetes. CI tests the oldest, which conda-forge has.
 OLDEST  := 1.34
-# How long each of the two fuzzing steps of `make test` lasts.
+NEWEST  := 1.37
+# How long each of the two steps of `make test-fuzz` lasts.
 # A count: a time that runs out in the middle of an input fails a run by itself
 # (golang/go#75804, mended in Go 1.27).
 FUZZTIME ?= 12000x
@@ -30,7 +32,12 @@ ONLY ?=
 OUT ?= .
 
 TOOLS     := go -C test/tools/build run .
-MODULES   := . release test test/bench test/tools/build
+# $(call command,NAME) builds test/cmd/NAME, showing progress, and runs it.
+command    = $(TOOLS) --command $(1) >/dev/null && cd test && exec ../bin/cmd/$(1)
+RUN_TESTS := go -C test build -o '$(CURDIR)/bin/cmd/' ./cmd/run-tests && bin/cmd/run-tests
+# gotestsum prints the results of go test and repeats the output of failed tests at the end.
+GO_TEST   := "$$(go -C '$(CURDIR)/test' tool -n gotestsum)" --
+MODULES   := . release test test/benchmarks/runner test/tools/build
 ALL_GO    := git ls-files -co --exclude-standard '*.go'
 CONDITION := manifests/chart/files/condition.cel
 GENERATED := api/v1alpha1/zz_generated.deepcopy.go manifests/crd manifests/policy $(CONDITION)
@@ -38,30 +45,28 @@ GENERATED := api/v1alpha1/zz_generated.deepcopy.go manifests/crd manifests/polic
 ##@ To see it
 
 .PHONY: demo
-demo: released-control-plane ## A real control plane, the gate in front of it, kubectl refused; fails if a verdict differs
-	cd test && go run ./cmd/demo
+demo: control-plane ## Refusals at a real API server, then etcd members that scale; fails if a result differs
+	@$(call command,demo)
 
 .PHONY: demo-talos
-demo-talos: released-control-plane ## Talos machines with real etcds: one is deleted, leaves etcd and is replaced; fails if an answer differs
-	cd test && go run ./cmd/demo-talos
+demo-talos: control-plane ## Talos machines with real etcds: one is deleted, leaves etcd and is replaced; fails if an answer differs
+	@$(call command,demo-talos)
 
 .PHONY: demo-nodes
-demo-nodes: released-control-plane ## Installed as people do on real nodes with containers (Linux, root): grown, shrunk, a node lost and healed
-	@$(TOOLS) --nodes --download >/dev/null
-	cd test && go run ./cmd/demo-nodes
+demo-nodes: tools-nodes ## Installed as people do on real nodes with containers (Linux, root): grown, shrunk, a node lost and healed
+	@$(call command,demo-nodes)
 
 .PHONY: demo-recovery
-demo-recovery: released-control-plane ## On real nodes too: two of three volumes are destroyed, and one command brings the quorum back
-	@$(TOOLS) --nodes --download >/dev/null
-	cd test && go run ./cmd/demo-nodes -recovery
+demo-recovery: tools-nodes ## On real nodes too: two of three volumes are destroyed, and one command brings the quorum back
+	@$(call command,demo-nodes) -recovery
 
 .PHONY: demo-restore
 demo-restore: tools ## A cluster restored by the controller in it: the API goes away and comes back; fails if an answer differs
-	cd test && go run ./cmd/demo-restore
+	@$(call command,demo-restore)
 
 .PHONY: up
-up: released-control-plane ## The same world, kept running, with things to try
-	cd test && go run ./cmd/up
+up: control-plane ## A local cluster with Quorate's controllers, kept running: apply an Etcd and write a key
+	@$(call command,up)
 
 ##@ To build it
 
@@ -72,24 +77,15 @@ build: ## bin/quorate, bin/quorate-guard and its reader, static and reproducible
 	@ln -sf quorate bin/kubectl-quorate
 
 .PHONY: tools
-tools: control-plane ## What the tests run: a control plane, etcd 3.5 to 3.7, an object store and Helm (what is there is reused)
+tools: control-plane ## Install what the tests run: a control plane, etcd 3.5 to 3.7, an object store and Helm
 	@$(TOOLS) --etcd all >/dev/null
+	@$(TOOLS) --etcd all --wrapped >/dev/null
 	@$(TOOLS) --s3 >/dev/null
 	@$(TOOLS) --helm >/dev/null
 
 .PHONY: control-plane
 control-plane:
 	@$(TOOLS) >/dev/null
-
-# For demonstrations: official binaries where they can be had, else as above.
-# QUORATE_DOWNLOADS=off always builds.
-.PHONY: released-control-plane
-released-control-plane:
-	@$(TOOLS) --download >/dev/null
-
-.PHONY: control-plane-oldest
-control-plane-oldest:
-	@$(TOOLS) --version $(OLDEST) >/dev/null
 
 # What a real node runs: containerd, kubelet, kube-proxy and so on.
 .PHONY: tools-nodes
@@ -117,38 +113,51 @@ generate: ## Deep copies, CRDs and policies from the Go types and the rule files
 .PHONY: screenshots
 screenshots: tools ## The console's pages in bin/screenshots, and those that docs/console.md shows (needs chromium and npm)
 	@mkdir -p bin/screenshots docs/console
-	cd test && QUORATE_BROWSER=require QUORATE_SCREENSHOTS='$(CURDIR)/bin/screenshots' $(E2E) -v -run '^Test(Pages|Changes|Console)$$' ./console ./restored
+	cd test && QUORATE_BROWSER=require QUORATE_SCREENSHOTS='$(CURDIR)/bin/screenshots' $(GO_TEST) -count=1 -timeout 30m \
+		-run '^Test(Pages|Changes|Console)$$' ./suites/console ./suites/talosrestore
 	cd bin/screenshots && cp clusters.png cluster.png scale.png plan.png operation.png ../../docs/console
 
-##@ To test it
+##@ To test it (test/README.md explains the tiers)
 
-# Real nodes wait most of the time, so the tests that only compute run beside them.
 .PHONY: test
-test: build tools ## Every test; those on real nodes where root and the packages are there
-	@nice $(MAKE) test-unit test-parity test-tools test-policy test-fuzz & \
-		code=0; $(MAKE) test-nodes || code=1; wait $$! || code=1; $(MAKE) test-e2e && exit $$code
+test: tools test-policy ## The quick tier: unit tests, rules, admission and a smoke test of each main flow; no root, no browser
+	@$(RUN_TESTS) quick
+
+.PHONY: test-ci
+test-ci: tools-nodes ## The end-to-end tests that CI runs after make test, real nodes among them (Linux, root)
+	@$(RUN_TESTS) ci
+
+.PHONY: test-all
+test-all: export QUORATE_NODES ?= require
+test-all: export QUORATE_BROWSER ?= require
+test-all: tools ## Every test, which takes hours; SLICE=N or SLICE='N M' runs only those slices
+	@$(RUN_TESTS) all $(SLICE)
+
+.PHONY: test-slices
+test-slices: ## List the slices of test-all
+	@$(RUN_TESTS) list
+
+.PHONY: test-rotation
+test-rotation: tools
+	@$(RUN_TESTS) rotate $$(git rev-list --count HEAD)
+
+.PHONY: test-suite
+test-suite: tools ## All tiers of some packages, except tests with a slice of their own: SUITE=test/suites/etcd
+	@$(RUN_TESTS) suite $(SUITE)
+
+##@ To run a part of the tests
 
 .PHONY: test-unit
 test-unit: ## The product's own module, without a cluster
-	@echo '== unit: every package of the product'
-	go test -timeout 30m $$(go list ./... | grep -v /cel/parity)
-
-.PHONY: test-parity
-test-parity: ## 200,000 generated pairs of objects, judged alike by CRD rules, webhook and policies
-	@echo '== parity: CRD rules, webhook and policies over 200,000 generated pairs'
-	go test -v -timeout 30m ./cel/parity
-
-.PHONY: test-tools
-test-tools: ## What builds the control plane, compares releases and makes them
-	@echo '== tools: what builds the control plane, compares releases and makes them'
-	cd test/tools/build && go test ./...
-	cd test/lint/apidiff && go test ./...
-	cd release && go test -count=1 -timeout 30m ./...
+	$(GO_TEST) -short -timeout 30m ./...
 
 .PHONY: test-policy
 test-policy: build ## The rules' own cases, with coverage and mutation
-	@echo '== policy: cases, coverage and mutation of the rules'
 	bin/quorate policy test --coverage --mutate ./cel/rules/...
+
+.PHONY: test-parity
+test-parity: ## 200,000 generated pairs of objects, judged alike by CRD rules, webhook and policies
+	$(GO_TEST) -timeout 30m ./cel/parity
 
 # Go would spend most of its time on shortening inputs that are new, not wrong.
 FUZZ := go test -run '^$$' -fuzztime $(FUZZTIME) -fuzzminimizetime 1x -fuzz
@@ -159,30 +168,15 @@ test-fuzz: ## Hostile admission reviews, FUZZTIME (12000x) twice: the envelope, 
 	$(FUZZ) '^FuzzHandler$$' ./webhooks
 	$(FUZZ) '^FuzzProduct$$' ./webhooks
 
-# Three packages at a time: each runs a control plane of its own, on addresses that it
-# claims, and waits more than it works.
-E2E := GOGC=400 go test -exec 'env -u GOGC' -count=1 -p 3 -parallel 4 -timeout 45m
-
-.PHONY: test-e2e
-test-e2e: tools ## The test module: real control planes
-	@echo '== e2e: against a real control plane'
-	@# The long ones first; etcds and machines, which work most, follow each other.
-	cd test && $(E2E) ./etcds ./restored ./talos ./recovered ./machines ./guarded $$(go list ./... | grep -v '/test/nodes$$')
-	@for program in chromium npm; do command -v $$program >/dev/null || echo "Left out, for this machine lacks $$program: the console's tests in a browser"; done
-
-# They install nothing and never ask for root: where something is missing they are left
-# out, and the last line says what was missing. With QUORATE_NODES=require they fail.
+# Without root or a package that nodes need, these tests say what is missing and pass.
+# With QUORATE_NODES=require they fail.
 .PHONY: test-nodes
 test-nodes: ## What people do, on real nodes: containerd, kubelet, kube-proxy, DNS (Linux, root)
-	@echo '== nodes: what people do, on real nodes'
-	@rm -f bin/nodes-missing.txt
-	cd test && go test -count=1 -v -timeout 30m ./nodes
-	@if test -s bin/nodes-missing.txt; then echo 'Left out, for this machine lacks what real nodes take:'; cat bin/nodes-missing.txt; fi
+	cd test && go test -count=1 -v -timeout 60m ./suites/realnodes
 
 .PHONY: test-upgrade
-test-upgrade: ## On real nodes too, and longer: from the released version to this one, from kubectl to Helm, and docs/install.md line by line
-	@echo '== upgrade: from the released version to this one'
-	cd test && QUORATE_NODES=require go test -count=1 -v -tags upgrade -timeout 30m -run 'Upgrade|Helm|Manual' ./nodes
+test-upgrade: ## On real nodes too, and longer: from each released version to this one, from kubectl to Helm, and docs/install.md line by line
+	cd test && QUORATE_NODES=require $(GO_TEST) -count=1 -tags upgrade -timeout 90m -run 'Upgrade|Helm|Manual' ./suites/realnodes
 
 # `make soak SOAK_FOR=10m QUORATE_CHAOS_SEED=1` repeats a run, and for how long.
 SOAK_FOR ?= 1h
@@ -190,42 +184,52 @@ SOAK_FOR ?= 1h
 .PHONY: soak
 soak: tools ## An Etcd walked at random for SOAK_FOR (1h) while members, manager and API server are killed
 	@echo '== soak: chaos for $(SOAK_FOR)'
-	cd test && QUORATE_CHAOS_FOR=$(SOAK_FOR) go test -count=1 -v -timeout 0 -run '^TestChaos$$' ./chaos
+	cd test && QUORATE_CHAOS_FOR=$(SOAK_FOR) go test -count=1 -v -timeout 0 -run '^TestChaos$$' ./suites/chaos
 
-.PHONY: test-oldest
-test-oldest: control-plane-oldest ## The gate's end-to-end tests on the oldest supported Kubernetes (1.34)
-	@echo '== oldest: the gate against Kubernetes $(OLDEST)'
-	cd test && QUORATE_TEST_KUBERNETES=$(OLDEST) $(E2E) ./cluster ./e2e/... ./parity
+.PHONY: test-oldest test-newest
+test-oldest: export QUORATE_TEST_KUBERNETES := $(OLDEST)
+test-newest: export QUORATE_TEST_KUBERNETES := $(NEWEST)
+test-oldest: ## Admission and the smoke tests on the oldest supported Kubernetes
+test-newest: ## The same on the newest supported Kubernetes, which may have to be compiled
+test-oldest test-newest: tools
+	cd test && $(GO_TEST) -count=1 -timeout 30m ./harness/cluster ./suites/admission ./suites/parity
+	cd test && $(GO_TEST) -count=1 -timeout 30m -run '^Test(LeaderGoesLast|SelfLeave|LiveRestore)$$' ./suites/etcd ./suites/talosmachine ./suites/talosrestore
 
 .PHONY: test-crash
 test-crash: tools ## The crash matrix: controllers die before and after each of their calls, as an Etcd shrinks, is upgraded or recovered, a Talos machine leaves and a cluster is restored
 	@echo '== crash: the controllers die at each of their calls'
-	cd test && go test -count=1 -v -tags crash -p 1 -parallel 4 -timeout 120m -run CrashMatrix ./etcds ./machines
+	cd test && go test -count=1 -v -tags crash -p 1 -parallel 4 -timeout 120m -run CrashMatrix ./suites/etcd ./suites/talosmachine
 	@echo '== crash: managers, pods, nodes and the store, in the middle of live restores'
-	cd test && go test -count=1 -v -tags crash -timeout 120m -run CrashMatrix ./restored
+	cd test && go test -count=1 -v -tags crash -timeout 120m -run CrashMatrix ./suites/talosrestore
 
 .PHONY: test-upkeep
 test-upkeep: ## On real nodes: etcd from 3.5 to 3.7 and one back, defragmenting and growing volumes, with the pauses of a writer
-	cd test && QUORATE_NODES=require go test -count=1 -v -tags upgrade -timeout 40m -run Upkeep ./nodes
+	cd test && QUORATE_NODES=require go test -count=1 -v -tags upgrade -timeout 40m -run Upkeep ./suites/realnodes
 
 .PHONY: test-outages
 test-outages: tools ## No recovery in 100 short outages, nor in 10 on real nodes; the right survivor out of 1,000 sets of disks
 	QUORATE_DISK_SETS=1000 go test -count=1 -timeout 30m ./internal/seed
-	cd test && QUORATE_NODES=require go test -count=1 -v -tags crash -p 1 -parallel 10 -timeout 60m -run ShortOutages ./etcds ./nodes
+	cd test && QUORATE_NODES=require go test -count=1 -v -tags crash -p 1 -parallel 10 -timeout 60m -run ShortOutages ./suites/etcd ./suites/realnodes
 
 .PHONY: test-race
 test-race: ## The product's own module under the race detector (needs a C compiler)
 	CGO_ENABLED=1 go test -race ./...
 
 .PHONY: bench
+bench: export QUORATE_TEST_KUBERNETES ?= $(NEWEST)
 bench: ## Measure against what others offer; writes bin/bench.json (ONLY=regexp runs a part)
-	cd test/bench && ONLY='$(ONLY)' go run .
+	cd test/benchmarks/runner && ONLY='$(ONLY)' go run .
 
 ##@ To hold it to its word
 
 .PHONY: checklist
-checklist: ## Each behaviour of docs/behaviours.md with its tests
-	go run ./internal/checklist/cmd
+checklist: ## Each behaviour of docs/behaviours.md with its tests and their tiers
+	@go -C test build -o '$(CURDIR)/bin/cmd/' ./cmd/checklist && bin/cmd/checklist
+
+.PHONY: mutants
+mutants: export GOGC := 400
+mutants: ## Test COUNT (20) random mutants of guard, webhooks and reconcilers; SEED=N repeats a draw
+	@go -C test build -o '$(CURDIR)/bin/cmd/' ./cmd/mutants && bin/cmd/mutants -count '$(or $(COUNT),20)' -seed '$(or $(SEED),0)'
 
 # Not a part of verify, which asks no other host. VULNDB may name a mirror or a folder (file://).
 VULNDB ?= https://vuln.go.dev
@@ -281,10 +285,10 @@ verify-api:
 
 .PHONY: clean
 clean: ## Remove what was built, but for the control plane
-	rm -rf bin/quorate bin/quorate-guard bin/quorate-guard-reader bin/kubectl-quorate bin/crd-base bin/_verify bin/ci bin/bench.json
+	rm -rf bin/quorate bin/quorate-guard bin/quorate-guard-reader bin/kubectl-quorate bin/crd-base bin/_verify bin/ci bin/cmd bin/test-results bin/bench.json
 
 .PHONY: help
 help: ## This list
 	@awk 'BEGIN { FS = ":.*## " } \
 		/^##@ / { printf "\n%s\n", substr($$0, 5) } \
-		/^[a-z0-9-]+:.*## / { printf "  make %-12s %s\n", $$1, $$2 }' $(firstword $(MAKEFILE_LIST))
+		/^[a-z0-9-]+:.*## / { printf "  make %-15s %s\n", $$1, $$2 }' $(firstword $(MAKEFILE_LIST))

@@ -12,10 +12,13 @@ import (
 	"github.com/quorate/quorate/cel"
 )
 
-// pairCount is 200,000, unless PARITY_PAIRS asks for another number.
+// pairCount is 200,000, or 20,000 with -short, unless PARITY_PAIRS asks for another number.
 func pairCount(t testing.TB) int {
 	t.Helper()
 	text, ok := os.LookupEnv("PARITY_PAIRS")
+	if !ok && testing.Short() {
+		return 20_000
+	}
 	if !ok {
 		return 200_000
 	}

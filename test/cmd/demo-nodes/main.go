@@ -22,8 +22,8 @@ import (
 	"github.com/go-logr/logr"
 	"sigs.k8s.io/controller-runtime/pkg/log"
 
-	"github.com/quorate/quorate/test/nodes"
-	"github.com/quorate/quorate/test/world/script"
+	"github.com/quorate/quorate/test/harness/realnode"
+	"github.com/quorate/quorate/test/harness/world/script"
 )
 
 var recovery = flag.Bool("recovery", false, "show the way back from a lost quorum")
@@ -47,11 +47,11 @@ var (
 )
 
 func run(ctx context.Context) (err error) {
-	if missing := nodes.Missing(); missing != "" {
+	if missing := realnode.Missing(); missing != "" {
 		return fmt.Errorf("%w %s (make demo needs nothing)", errMissing, missing)
 	}
 	began := time.Now()
-	c, err := nodes.Start(ctx, nodes.Options{Nodes: 5})
+	c, err := realnode.Start(ctx, realnode.Options{Nodes: 5})
 	if err != nil {
 		return err
 	}
@@ -73,7 +73,7 @@ func run(ctx context.Context) (err error) {
 }
 
 // load brings the images to the nodes, as kind load image-archive does, and answers etcd's release.
-func load(ctx context.Context, c *nodes.Cluster) (string, error) {
+func load(ctx context.Context, c *realnode.Cluster) (string, error) {
 	fmt.Fprintln(os.Stderr, "nodes: loading the images of Quorate and etcd …")
 	name, err := c.ManagerImage(ctx, filepath.Join(c.Root(), folder))
 	if err != nil {
@@ -85,9 +85,9 @@ func load(ctx context.Context, c *nodes.Cluster) (string, error) {
 	return c.LoadEtcd(ctx, "3.7")
 }
 
-func play(ctx context.Context, c *nodes.Cluster, version string, began time.Time, transcripts []*script.Transcript) error {
+func play(ctx context.Context, c *realnode.Cluster, version string, began time.Time, transcripts []*script.Transcript) error {
 	ready := time.Now()
-	s := &stage{cluster: c, etcd: nodes.Etcd{Cluster: c, Namespace: "default", Name: "orders"}}
+	s := &stage{cluster: c, etcd: realnode.Etcd{Cluster: c, Namespace: "default", Name: "orders"}}
 	player := &script.Player{Stage: s}
 	for _, t := range transcripts {
 		player.Tellers = append(player.Tellers, t)

@@ -9,7 +9,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
-	"github.com/quorate/quorate/test/world/script"
+	"github.com/quorate/quorate/test/harness/world/script"
 )
 
 // longestOutage is from the loss of the volumes to the next acknowledged write.

@@ -5,7 +5,7 @@ package main
 import (
 	"fmt"
 
-	"github.com/quorate/quorate/test/world/script"
+	"github.com/quorate/quorate/test/harness/world/script"
 )
 
 // sections are what is shown. Each action before a command must come true, or it ends there.

@@ -14,9 +14,9 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
-	"github.com/quorate/quorate/test/cluster"
-	"github.com/quorate/quorate/test/nodes"
-	"github.com/quorate/quorate/test/world/script"
+	"github.com/quorate/quorate/test/harness/cluster"
+	"github.com/quorate/quorate/test/harness/realnode"
+	"github.com/quorate/quorate/test/harness/world/script"
 )
 
 // folder is what a person applies, seen from the repository.
@@ -26,9 +26,9 @@ const folder = "manifests/default"
 type stage struct {
 	script.Stage // no step here switches a layer or ends a manager
 
-	cluster *nodes.Cluster
-	etcd    nodes.Etcd
-	writer  *nodes.Writer
+	cluster *realnode.Cluster
+	etcd    realnode.Etcd
+	writer  *realnode.Writer
 	node    string // the one without power
 }
 

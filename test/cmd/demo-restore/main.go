@@ -20,10 +20,10 @@ import (
 	"github.com/go-logr/logr"
 	"sigs.k8s.io/controller-runtime/pkg/log"
 
-	"github.com/quorate/quorate/test/cluster"
-	"github.com/quorate/quorate/test/product"
-	"github.com/quorate/quorate/test/restored"
-	"github.com/quorate/quorate/test/s3"
+	"github.com/quorate/quorate/test/harness/cluster"
+	"github.com/quorate/quorate/test/harness/product"
+	"github.com/quorate/quorate/test/harness/restoreworld"
+	"github.com/quorate/quorate/test/harness/s3"
 )
 
 func main() {
@@ -52,7 +52,7 @@ func run(ctx context.Context) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, objects.Stop()) }()
-	w, err := restored.Start(ctx, restored.Options{})
+	w, err := restoreworld.Start(ctx, restoreworld.Options{})
 	if err != nil {
 		return err
 	}
@@ -72,7 +72,7 @@ func store(ctx context.Context, dir string) (*s3.Server, error) {
 	return s3.Start(ctx, binary, at)
 }
 
-func perform(ctx context.Context, w *restored.World, objects *s3.Server, dir string, began time.Time) (err error) {
+func perform(ctx context.Context, w *restoreworld.World, objects *s3.Server, dir string, began time.Time) (err error) {
 	p, kept, err := newPerformance(ctx, w, dir)
 	if err != nil {
 		return err
@@ -90,7 +90,7 @@ func perform(ctx context.Context, w *restored.World, objects *s3.Server, dir str
 	return nil
 }
 
-func newPerformance(ctx context.Context, w *restored.World, dir string) (*performance, *os.File, error) {
+func newPerformance(ctx context.Context, w *restoreworld.World, dir string) (*performance, *os.File, error) {
 	root, err := product.Root(ctx)
 	if err != nil {
 		return nil, nil, err

@@ -5,8 +5,8 @@ import (
 
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/quorate/quorate/test/fleet"
-	"github.com/quorate/quorate/test/world/script"
+	"github.com/quorate/quorate/test/harness/talosfleet"
+	"github.com/quorate/quorate/test/harness/world/script"
 )
 
 // apply is a beat: alice applies objects, after something has happened to machines.
@@ -20,7 +20,7 @@ func (a apply) play(ctx context.Context, s *show) ([]string, error) {
 	if err := s.happen(ctx, a.after); err != nil {
 		return nil, err
 	}
-	text, err := fleet.YAML(a.objects()...)
+	text, err := talosfleet.YAML(a.objects()...)
 	if err != nil {
 		return nil, err
 	}
@@ -28,7 +28,7 @@ func (a apply) play(ctx context.Context, s *show) ([]string, error) {
 }
 
 // machines are the TalosMachines of these names.
-func machines(f *fleet.Fleet, names ...string) (out []client.Object) {
+func machines(f *talosfleet.Fleet, names ...string) (out []client.Object) {
 	for _, name := range names {
 		out = append(out, f.TalosMachine(name))
 	}

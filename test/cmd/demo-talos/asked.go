@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/test/talos"
+	"github.com/quorate/quorate/test/harness/faketalos"
 )
 
 // asked is a beat: exactly these calls that take a member out have reached the machines,
@@ -18,7 +18,7 @@ type asked struct {
 }
 
 func (a asked) play(_ context.Context, s *show) (problems []string, _ error) {
-	calls := slices.DeleteFunc(s.fleet.Talos.Calls(), func(c talos.Call) bool {
+	calls := slices.DeleteFunc(s.fleet.Talos.Calls(), func(c faketalos.Call) bool {
 		return c.Method != "EtcdLeaveCluster" && c.Method != "EtcdRemoveMemberByID"
 	})
 	var got []string

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/test/cluster"
-	"github.com/quorate/quorate/test/fleet"
+	"github.com/quorate/quorate/test/harness/cluster"
+	"github.com/quorate/quorate/test/harness/talosfleet"
 )
 
 // lists is a beat: etcd's own member list, once these are its members and all of them
@@ -19,7 +19,7 @@ type lists struct {
 }
 
 func (l lists) play(ctx context.Context, s *show) ([]string, error) {
-	return s.list(ctx, l.name, "the voters are "+strings.Join(l.want, ", "), func(members []fleet.Member) error {
+	return s.list(ctx, l.name, "the voters are "+strings.Join(l.want, ", "), func(members []talosfleet.Member) error {
 		return differs(members, l.want)
 	}), nil
 }
@@ -35,8 +35,8 @@ func (r rejoins) play(ctx context.Context, s *show) ([]string, error) {
 		return nil, err
 	}
 	url := s.fleet.Talos.Node(r.machine).PeerURL()
-	return s.list(ctx, "it joins by itself", "etcd lists "+r.machine+" again", func(members []fleet.Member) error {
-		if !slices.ContainsFunc(members, func(m fleet.Member) bool { return slices.Contains(m.PeerURLs, url) }) {
+	return s.list(ctx, "it joins by itself", "etcd lists "+r.machine+" again", func(members []talosfleet.Member) error {
+		if !slices.ContainsFunc(members, func(m talosfleet.Member) bool { return slices.Contains(m.PeerURLs, url) }) {
 			return fmt.Errorf("%w: nobody is at %s", errNotYet, url)
 		}
 		return nil
@@ -44,8 +44,8 @@ func (r rejoins) play(ctx context.Context, s *show) ([]string, error) {
 }
 
 // list shows etcd's list as soon as check is content, and answers what is wrong.
-func (s *show) list(ctx context.Context, name, want string, check func([]fleet.Member) error) (problems []string) {
-	var members []fleet.Member
+func (s *show) list(ctx context.Context, name, want string, check func([]talosfleet.Member) error) (problems []string) {
+	var members []talosfleet.Member
 	var by string
 	err := cluster.Until(ctx, "etcd's list", func(ctx context.Context) (err error) {
 		if members, by, err = s.fleet.Members(ctx); err != nil {
@@ -65,7 +65,7 @@ func (s *show) list(ctx context.Context, name, want string, check func([]fleet.M
 var errNotYet = errors.New("not yet")
 
 // differs tells what is not as wanted.
-func differs(members []fleet.Member, want []string) error {
+func differs(members []talosfleet.Member, want []string) error {
 	var got []string
 	for _, m := range members {
 		got = append(got, m.Name)
@@ -80,7 +80,7 @@ func differs(members []fleet.Member, want []string) error {
 }
 
 // table has a member a line.
-func table(members []fleet.Member) string {
+func table(members []talosfleet.Member) string {
 	var b strings.Builder
 	for _, m := range members {
 		role := "voter"

@@ -18,10 +18,10 @@ import (
 	"github.com/go-logr/logr"
 	"sigs.k8s.io/controller-runtime/pkg/log"
 
-	"github.com/quorate/quorate/test/cluster"
-	"github.com/quorate/quorate/test/fleet"
-	"github.com/quorate/quorate/test/world"
-	"github.com/quorate/quorate/test/world/script"
+	"github.com/quorate/quorate/test/harness/cluster"
+	"github.com/quorate/quorate/test/harness/talosfleet"
+	"github.com/quorate/quorate/test/harness/world"
+	"github.com/quorate/quorate/test/harness/world/script"
 )
 
 func main() {
@@ -55,7 +55,7 @@ func run(ctx context.Context) (err error) {
 	}
 	defer func() { err = errors.Join(err, w.Stop()) }()
 	fmt.Fprintln(os.Stderr, "starting three Talos machines …")
-	f, err := fleet.Start(ctx, fleet.Options{Config: w.AdminConfig(), Authority: w.Authority(), Namespace: namespace, Cluster: clusterName, ControlPlanes: 3})
+	f, err := talosfleet.Start(ctx, talosfleet.Options{Config: w.AdminConfig(), Authority: w.Authority(), Namespace: namespace, Cluster: clusterName, ControlPlanes: 3})
 	if err != nil {
 		return err
 	}

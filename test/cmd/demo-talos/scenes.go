@@ -5,12 +5,12 @@ import (
 
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/quorate/quorate/test/fleet"
-	"github.com/quorate/quorate/test/world/script"
+	"github.com/quorate/quorate/test/harness/talosfleet"
+	"github.com/quorate/quorate/test/harness/world/script"
 )
 
 // scenes are the demonstration, in order.
-func scenes(f *fleet.Fleet) []scene {
+func scenes(f *talosfleet.Fleet) []scene {
 	return []scene{declared(f), refusals, replacement(f), removal, rejoined(f), grown(f)}
 }
 
@@ -21,7 +21,7 @@ func refused(rules []string, texts ...string) script.Want {
 	return script.Want{Refused: true, Rules: rules, Says: texts}
 }
 
-func declared(f *fleet.Fleet) scene {
+func declared(f *talosfleet.Fleet) scene {
 	return scene{
 		title: "Three control planes",
 		line:  "Three Talos machines run, with an etcd member each. They are declared, and a person has let them in.",
@@ -70,7 +70,7 @@ var refusals = scene{
 	},
 }
 
-func replacement(f *fleet.Fleet) scene {
+func replacement(f *talosfleet.Fleet) scene {
 	return scene{
 		title: "A replacement first",
 		line:  "A fourth machine joins etcd by itself, and is approved: now one may go, and the count holds.",
@@ -121,7 +121,7 @@ var removal = scene{
 	},
 }
 
-func rejoined(f *fleet.Fleet) scene {
+func rejoined(f *talosfleet.Fleet) scene {
 	return scene{
 		title: "Rebooted instead of reset",
 		line:  "A Talos control plane that boots joins etcd by itself. The ledger knows that it was removed, and it is removed again.",
@@ -142,7 +142,7 @@ func rejoined(f *fleet.Fleet) scene {
 	}
 }
 
-func grown(f *fleet.Fleet) scene {
+func grown(f *talosfleet.Fleet) scene {
 	return scene{
 		title: "The count raised, and new machines",
 		line:  "The old cp-3, wiped, is a new machine; a fifth one comes too.",

@@ -7,22 +7,22 @@ import (
 	"sync"
 	"time"
 
-	"github.com/quorate/quorate/test/fleet"
-	"github.com/quorate/quorate/test/world"
-	"github.com/quorate/quorate/test/world/script"
+	"github.com/quorate/quorate/test/harness/talosfleet"
+	"github.com/quorate/quorate/test/harness/world"
+	"github.com/quorate/quorate/test/harness/world/script"
 )
 
 // show is the demonstration while it is played.
 type show struct {
 	world       *world.World
-	fleet       *fleet.Fleet
+	fleet       *talosfleet.Fleet
 	transcripts []*script.Transcript
 	player      *script.Player
 	result      script.Result
 	began       time.Time
 }
 
-func newShow(w *world.World, f *fleet.Fleet, transcripts ...*script.Transcript) *show {
+func newShow(w *world.World, f *talosfleet.Fleet, transcripts ...*script.Transcript) *show {
 	s := &show{world: w, fleet: f, transcripts: transcripts, player: &script.Player{Stage: w}, began: time.Now()}
 	for _, t := range transcripts {
 		s.player.Tellers = append(s.player.Tellers, t)

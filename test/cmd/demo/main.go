@@ -15,9 +15,9 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/quorate/quorate/test/cluster"
-	"github.com/quorate/quorate/test/world"
-	"github.com/quorate/quorate/test/world/script"
+	"github.com/quorate/quorate/test/harness/cluster"
+	"github.com/quorate/quorate/test/harness/world"
+	"github.com/quorate/quorate/test/harness/world/script"
 )
 
 func main() {

@@ -9,10 +9,10 @@ import (
 
 	"k8s.io/client-go/kubernetes"
 
-	"github.com/quorate/quorate/test/cluster"
-	"github.com/quorate/quorate/test/node/wrap"
-	"github.com/quorate/quorate/test/world"
-	"github.com/quorate/quorate/test/world/script"
+	"github.com/quorate/quorate/test/harness/cluster"
+	"github.com/quorate/quorate/test/harness/fakenode/wrap"
+	"github.com/quorate/quorate/test/harness/world"
+	"github.com/quorate/quorate/test/harness/world/script"
 )
 
 // members is the second act: real etcd members in pods, and the controllers at work.

@@ -9,8 +9,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/quorate/quorate/test/cluster"
-	"github.com/quorate/quorate/test/world"
+	"github.com/quorate/quorate/test/harness/cluster"
+	"github.com/quorate/quorate/test/harness/world"
 )
 
 const manifest = `apiVersion: quorate.dev/v1alpha1

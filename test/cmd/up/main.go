@@ -1,5 +1,5 @@
-// Command up runs the world of the demonstration until it is interrupted, and
-// says how to reach it and what to try.
+// Command up runs Quorate with its controllers on a local control plane until it is
+// interrupted, and prints commands to try. The pods of an Etcd run as local processes.
 package main
 
 import (
@@ -13,67 +13,86 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/quorate/quorate/test/cluster"
-	"github.com/quorate/quorate/test/world"
-	"github.com/quorate/quorate/test/world/script"
+	"github.com/quorate/quorate/test/harness/cluster"
+	"github.com/quorate/quorate/test/harness/fakenode/wrap"
+	"github.com/quorate/quorate/test/harness/product"
+	"github.com/quorate/quorate/test/harness/world"
 )
+
+// etcdctlMinor is the minor of etcd whose tool module has etcdctl.
+const etcdctlMinor = "3.6"
+
+// example is a command to try, with a part of its output.
+type example struct{ comment, command, output string }
+
+// examples run in this order, in the repository's root.
+var examples = []example{
+	{"Create an etcd cluster of three members.", "kubectl apply -f manifests/samples/etcd.yaml", "orders created"},
+	{"Wait until it is ready.", "kubectl wait etcd/orders --for=condition=Ready --timeout=3m", "condition met"},
+	{"Write a key.", "etcdctl --endpoints=http://orders.default.svc:2379 put greeting hello", "OK"},
+	{"Read the key.", "etcdctl --endpoints=http://orders.default.svc:2379 get greeting", "hello"},
+	{
+		"Try to shrink the volumes. Quorate refuses.",
+		`kubectl patch etcd/orders --type=merge -p '{"spec":{"storage":{"size":"1Gi"}}}'`, "(storage-not-smaller)",
+	},
+	{"Add two members.", "kubectl scale etcd/orders --replicas=5", "scaled"},
+	{"Show the status.", "kubectl get etcd", "orders"},
+	{"Read about a field.", "kubectl explain etcd.spec.replicas", "hibernates the cluster"},
+}
 
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	if err := run(ctx, os.Stdout); err != nil {
+	err := up(ctx, func(exports string, w *world.World) {
+		printInstructions(os.Stdout, exports, w)
+		<-ctx.Done()
+		fmt.Println("\nstopping …")
+	})
+	if err != nil {
 		fmt.Fprintln(os.Stderr, "up:", err)
 		os.Exit(1)
 	}
 }
 
-func run(ctx context.Context, out io.Writer) (err error) {
-	w, err := world.Start(ctx, world.Options{Cluster: cluster.Options{ControllerManager: true}})
+// up starts the cluster, calls use with the shell commands that give access to it, and stops it.
+func up(ctx context.Context, use func(exports string, w *world.World)) (err error) {
+	w, err := world.Start(ctx, world.Options{
+		Cluster: cluster.Options{ControllerManager: true}, Nodes: true, Controllers: true,
+		EtcdMinors: []string{"3.5", "3.6", "3.7"},
+	})
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, w.Stop()) }()
-	if err := greet(out, w); err != nil {
+	etcdctl, err := product.WrappedEtcd(ctx, os.Stderr, etcdctlMinor)
+	if err != nil {
 		return err
 	}
-	<-ctx.Done()
-	_, _ = fmt.Fprintln(out, "\nstopping …")
+	admin, err := w.Access(world.Admin)
+	if err != nil {
+		return err
+	}
+	user, err := w.Access(world.Alice)
+	if err != nil {
+		return err
+	}
+	use(fmt.Sprintf(`export PATH=%s:"$PATH"
+export KUBECONFIG=%s # may edit Quorate's resources
+export ADMIN=%s # may do everything: kubectl --kubeconfig "$ADMIN" get pods
+export %s=%s # lets etcdctl and quorate resolve the names of Services
+`,
+		quote(strings.Join([]string{w.Assets(), filepath.Dir(w.Binary), etcdctl}, ":")),
+		quote(user.Kubeconfig), quote(admin.Kubeconfig), wrap.DNSVariable, w.Nodes.DNS()), w)
 	return nil
 }
 
-// greet prints how to reach the world and what to try, to be copied.
-func greet(out io.Writer, w *world.World) error {
-	var text strings.Builder
-	text.WriteString("\nQuorate runs on a control plane of its own. Interrupt (Ctrl-C) ends it and removes all of it.\n\nIn another terminal:\n\n")
-	fmt.Fprintf(&text, "export PATH=%s:%s:$PATH\n", w.Assets(), filepath.Dir(w.Binary))
-	for _, who := range []struct{ variable, actor, what string }{
-		{"KUBECONFIG", world.Alice, "may edit all kinds of Quorate"},
-		{"ADMIN", world.Admin, "may do everything"},
-		{"CONTROLLER", world.Controller, "Quorate's own identity, which the gate lets through"},
-	} {
-		access, err := w.Access(who.actor)
-		if err != nil {
-			return err
-		}
-		fmt.Fprintf(&text, "export %s=%s # %s\n", who.variable, access.Kubeconfig, who.what)
-	}
-	text.WriteString("\nThings to try:\n")
-	for _, step := range script.Tries() {
-		fmt.Fprintf(&text, "\n# %s: %s\n%s\n", strings.TrimPrefix(step.Name, "try: "), step.Want, typed(step))
-	}
-	fmt.Fprintf(&text, "\n# which layer says what about a change, without making it\nquorate why --help\n\n# is the gate in order?\nquorate doctor --kubeconfig $ADMIN\n\nLogs: %s/logs\n", w.Dir)
-	_, err := io.WriteString(out, text.String())
-	return err
-}
+// quote makes text one word for the shell.
+func quote(text string) string { return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'" }
 
-// typed is the step as a person types it.
-func typed(s script.Step) string {
-	command := s.Command
-	if s.As == script.Controller {
-		command = "KUBECONFIG=$CONTROLLER " + command
+func printInstructions(out io.Writer, exports string, w *world.World) {
+	fmt.Fprintf(out, "\nQuorate is running. Ctrl-C stops it and deletes all its data. Logs are in %s.\n", filepath.Join(w.Dir, "logs"))
+	fmt.Fprintf(out, "\nIn another terminal, in this repository:\n\n%s", exports)
+	for _, e := range examples {
+		fmt.Fprintf(out, "\n# %s\n%s\n", e.comment, e.command)
 	}
-	if s.Input == "" {
-		return command
-	}
-	return command + " <<'EOF'\n" + s.Input + "EOF"
 }

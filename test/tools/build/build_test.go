@@ -17,6 +17,7 @@ import (
 func repository(t *testing.T) string {
 	t.Helper()
 	t.Setenv(assetsVariable, "")
+	t.Setenv(versionVariable, "")
 	t.Setenv("GOFLAGS", "")
 	t.Setenv(downloadsVariable, "off") // until a test has a server of its own
 	root := t.TempDir()
@@ -27,7 +28,7 @@ func repository(t *testing.T) string {
 		"test/tools/kubernetes-1.9/base/go.mod":          "module k8s.io/component-base\n\ngo 1.26.0\n",
 		"test/tools/kubernetes-1.9/base/version/text.go": "package version\n\nvar gitVersion, gitMajor, gitMinor string\n\nfunc Text() string { return gitVersion + \" \" + gitMajor + \" \" + gitMinor }\n",
 		"test/tools/kubernetes-1.9/kube/go.mod":          "module k8s.io/kubernetes\n\ngo 1.26.0\n\nrequire k8s.io/component-base v0.9.3\n",
-		"test/tools/etcd/go.mod":                         "module tools\n\ngo 1.26.0\n\nrequire go.etcd.io/etcd/server/v3 v3.1.4\n\nreplace go.etcd.io/etcd/server/v3 => ./etcd\n",
+		"test/tools/build/go.mod":                        "module build\n",
 		"test/tools/etcd/etcd/go.mod":                    "module go.etcd.io/etcd/server/v3\n\ngo 1.26.0\n",
 		"test/tools/etcd/etcd/main.go":                   "package main\n\nfunc main() {}\n",
 	}
@@ -73,7 +74,7 @@ func TestBuildsOnceAndReports(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	dir := filepath.Join(root, "bin", "k8s-1.9.3")
+	dir := filepath.Join(root, "bin", "k8s-1.9")
 	if stdout != dir+"\n" {
 		t.Errorf("stdout is %q, want the folder alone: %q", stdout, dir)
 	}
@@ -121,15 +122,15 @@ func TestBuildsAgainWhatChanged(t *testing.T) {
 		want   []string
 	}{
 		{"the module of etcd", func(t *testing.T, root string) {
-			write(t, filepath.Join(root, "test/tools/etcd/go.sum"), "\n")
+			write(t, filepath.Join(root, "test/tools/etcd-3.1/go.sum"), "\n")
 		}, []string{"etcd v3.1.4"}},
 		{"a binary is gone", func(t *testing.T, root string) {
-			if err := os.Remove(filepath.Join(root, "bin/k8s-1.9.3/kubectl")); err != nil {
+			if err := os.Remove(filepath.Join(root, "bin/k8s-1.9/kubectl")); err != nil {
 				t.Fatal(err)
 			}
 		}, []string{"kubectl v1.9.3"}},
 		{"a stamp of another build", func(t *testing.T, root string) {
-			write(t, filepath.Join(root, "bin/k8s-1.9.3/.kubectl.origin"), "other\n")
+			write(t, filepath.Join(root, "bin/k8s-1.9/.kubectl.origin"), "other\n")
 		}, []string{"kubectl v1.9.3"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -166,7 +167,7 @@ func TestAFailedBuildSaysWhy(t *testing.T) {
 	if !strings.Contains(stderr, "[3/4] kubectl v1.9.3: failed after ") {
 		t.Errorf("progress does not say that it failed:\n%s", stderr)
 	}
-	if _, err := os.Stat(filepath.Join(root, "bin/k8s-1.9.3/.kubectl.origin")); !errors.Is(err, os.ErrNotExist) {
+	if _, err := os.Stat(filepath.Join(root, "bin/k8s-1.9/.kubectl.origin")); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("a failed build left a stamp: %v", err)
 	}
 }

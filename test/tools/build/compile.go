@@ -35,33 +35,26 @@ func (p *plan) missing() ([]job, error) {
 	return jobs, nil
 }
 
-// build brings what is missing: by official releases, if they may be taken, and else
-// by compiling it, one after the other: the targets share most packages through Go's
+// compiler is the source of last resort, which builds programs from their Go modules.
+type compiler struct{}
+
+// take compiles the jobs one after the other, because they share most packages through Go's
 // build cache.
-func (p *plan) build(ctx context.Context, official *downloads, show *progress) error {
-	jobs, err := p.missing()
-	if err != nil {
-		return err
-	}
-	if official != nil {
-		if jobs, err = official.take(ctx, p, jobs, show); err != nil {
-			return err
-		}
-	}
+func (compiler) take(ctx context.Context, p *plan, jobs []job, show *progress) ([]job, error) {
 	for _, j := range jobs {
 		if err := j.compile(ctx, p.dir, j.stamp, show.start(p.title(j), "building", "built")); err != nil {
-			return err
+			return nil, err
 		}
 	}
-	return nil
+	return nil, nil
 }
 
 // title names a job in what people see.
 func (p *plan) title(j job) string {
-	return fmt.Sprintf("[%d/%d] %s %s", j.number, len(p.targets), j.name, j.version)
+	return strings.TrimSpace(fmt.Sprintf("[%d/%d] %s %s", j.number, len(p.targets), j.name, j.version))
 }
 
-// originFile says what the binary was made from: a stamp, or an official release.
+// originFile says what the binary was made from: a stamp, an official release or a conda package.
 func (t target) originFile(dir string) string { return filepath.Join(dir, "."+t.name+".origin") }
 
 func (t target) upToDate(dir, want string) bool {
@@ -73,7 +66,7 @@ func (t target) upToDate(dir, want string) bool {
 		return false
 	}
 	origin := strings.TrimSpace(string(have))
-	if official, published := t.release.here(); origin != want && !(published && origin == official.origin()) {
+	if official, published := t.release.here(); origin != want && origin != t.conda.origin() && !(published && origin == official.origin()) {
 		return false
 	}
 	_, err = os.Stat(filepath.Join(dir, t.name))
@@ -86,6 +79,10 @@ func (t target) compile(ctx context.Context, dir, stamp string, step *step) (err
 	defer func() { step.end(err) }()
 	fresh := filepath.Join(dir, "."+t.name+".new")
 	defer os.Remove(fresh)
+	if t.unstamped {
+		// Go does not link again if the output file is up to date, and replaces it otherwise.
+		_ = os.Link(filepath.Join(dir, t.name), fresh) // fails on the first build
+	}
 	if t.wrapper != nil {
 		if err := t.wrapper.write(); err != nil {
 			return err

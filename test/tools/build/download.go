@@ -17,13 +17,9 @@ import (
 	"time"
 )
 
-const (
-	// downloadsVariable switches downloads "off", for machines that shall not try any.
-	downloadsVariable = "QUORATE_DOWNLOADS"
-	// mirrorVariable is the URL of a mirror. It has each file under the name of the
-	// official host: MIRROR/dl.k8s.io/release/…
-	mirrorVariable = "QUORATE_DOWNLOADS_FROM"
-)
+// mirrorVariable is the URL of a mirror. It has each file under the name of the
+// official host: MIRROR/dl.k8s.io/release/…
+const mirrorVariable = "QUORATE_DOWNLOADS_FROM"
 
 // downloads takes official releases in place of building them.
 type downloads struct {
@@ -38,15 +34,7 @@ type downloads struct {
 	given map[string]bool   // URLs and hosts that were given up
 }
 
-// newDownloads answers nil if downloads are switched off.
 func newDownloads(root string) (*downloads, error) {
-	switch value := os.Getenv(downloadsVariable); value {
-	case "off":
-		return nil, nil
-	case "", "on":
-	default:
-		return nil, fmt.Errorf("%s=%s: give on or off", downloadsVariable, value)
-	}
 	mirror := strings.TrimSuffix(os.Getenv(mirrorVariable), "/")
 	if mirror != "" {
 		if parsed, err := url.Parse(mirror); err != nil || parsed.Host == "" || parsed.Scheme != "https" && parsed.Scheme != "http" {
@@ -80,7 +68,7 @@ func staySafe(next *http.Request, before []*http.Request) error {
 }
 
 // take puts the official binaries of a plan in place, and answers the jobs that are
-// left to build. Each reason to build is told once.
+// left for other sources. Each reason is reported once.
 func (d *downloads) take(ctx context.Context, p *plan, jobs []job, show *progress) ([]job, error) {
 	scratch := filepath.Join(p.dir, ".download") // only one build at a time is in this folder
 	defer os.RemoveAll(scratch)
@@ -101,7 +89,7 @@ func (d *downloads) take(ctx context.Context, p *plan, jobs []job, show *progres
 		}
 		if err != nil {
 			d.given[r.url] = true
-			fmt.Fprintf(show.out, "building %s %s instead: %v\n", j.name, j.version, err)
+			fmt.Fprintf(show.out, "no official release of %s %s: %v\n", j.name, j.version, err)
 			left = append(left, j)
 		}
 	}
@@ -198,7 +186,7 @@ func (d *downloads) get(ctx context.Context, official string) (*http.Response, e
 	response, err := d.client.Do(request)
 	if err != nil {
 		d.given[host(official)] = true
-		return nil, fmt.Errorf("official releases cannot be had: %w", err)
+		return nil, fmt.Errorf("the server does not answer: %w", err)
 	}
 	if response.StatusCode == http.StatusNotFound {
 		response.Body.Close()

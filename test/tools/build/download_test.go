@@ -109,8 +109,8 @@ func TestTakesOfficialReleases(t *testing.T) {
 	files["https://dl.k8s.io/release/v1.9.3/bin/linux/"+runtime.GOARCH+"/kubectl"] = "break once"
 	server := publish(t, files)
 	pinAll(t, root, files)
-	stdout, stderr, err := build(t, root, "--download")
-	dir := filepath.Join(root, "bin", "k8s-1.9.3")
+	stdout, stderr, err := build(t, root)
+	dir := filepath.Join(root, "bin", "k8s-1.9")
 	if err != nil || stdout != dir+"\n" {
 		t.Fatalf("printed %q, %v; want %q", stdout, err, dir)
 	}
@@ -130,11 +130,9 @@ func TestTakesOfficialReleases(t *testing.T) {
 		}
 	}
 	// An official binary is that of its version, whatever the module says besides.
-	write(t, filepath.Join(root, "test/tools/etcd/go.sum"), "\n")
-	for _, args := range [][]string{{"--download"}, nil} {
-		if _, stderr, err := build(t, root, args...); err != nil || stderr != "" {
-			t.Errorf("%q again: said %q, %v", args, stderr, err)
-		}
+	write(t, filepath.Join(root, "test/tools/etcd-3.1/go.sum"), "\n")
+	if _, stderr, err := build(t, root); err != nil || stderr != "" {
+		t.Errorf("the second run said %q, %v", stderr, err)
 	}
 	if len(server.asked) != 5 { // twice for kubectl
 		t.Errorf("asked for %q", server.asked)
@@ -147,18 +145,18 @@ func TestBuildsWhatCameWithAWrongChecksum(t *testing.T) {
 	pinAll(t, root, files)
 	kubectl := "https://dl.k8s.io/release/v1.9.3/bin/linux/" + runtime.GOARCH + "/kubectl"
 	files[kubectl] = "something else"
-	_, stderr, err := build(t, root, "--download")
+	_, stderr, err := build(t, root)
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := "building kubectl v1.9.3 instead: what was downloaded is WRONG and was thrown away:\n" +
+	want := "no official release of kubectl v1.9.3: what was downloaded is WRONG and was thrown away:\n" +
 		"  file              " + kubectl + "\n" +
 		"  expected SHA-256  " + sha("official kubectl") + "\n" +
 		"  actual SHA-256    " + sha("something else") + "\n"
 	if !strings.Contains(stderr, want) {
 		t.Errorf("said:\n%s\nwant in it:\n%s", stderr, want)
 	}
-	says(t, filepath.Join(root, "bin/k8s-1.9.3/kubectl"), "v1.9.3 1 9\n")
+	says(t, filepath.Join(root, "bin/k8s-1.9/kubectl"), "v1.9.3 1 9\n")
 }
 
 // Each reason not to take a release leaves its program to be built, and nothing behind.
@@ -209,7 +207,7 @@ func TestReasonsToBuild(t *testing.T) {
 			if err != nil || len(left) != 1 {
 				t.Fatalf("%d jobs are left, %v", len(left), err)
 			}
-			want := "building kubectl v1.9.3 instead: " + strings.ReplaceAll(c.want, "MIRROR", os.Getenv(mirrorVariable)) + "\n"
+			want := "no official release of kubectl v1.9.3: " + strings.ReplaceAll(c.want, "MIRROR", os.Getenv(mirrorVariable)) + "\n"
 			if !strings.HasSuffix(said.String(), want) {
 				t.Errorf("said:\n%s\nwant at its end:\n%s", &said, want)
 			}
@@ -232,7 +230,7 @@ func TestAHostThatDoesNotAnswerIsAskedOnce(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	p, err := makePlan(root, "")
+	p, err := makePlan(root, "1.9")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -246,7 +244,7 @@ func TestAHostThatDoesNotAnswerIsAskedOnce(t *testing.T) {
 		t.Errorf("%d jobs are left, %v", len(left), err)
 	}
 	// One of dl.k8s.io, and one of github.com.
-	if n := strings.Count(said.String(), " instead: official releases cannot be had: "); n != 2 {
+	if n := strings.Count(said.String(), ": the server does not answer: "); n != 2 {
 		t.Errorf("told %d times:\n%s", n, &said)
 	}
 }
@@ -255,19 +253,19 @@ func TestSettingsOfDownloads(t *testing.T) {
 	root := repository(t)
 	server := publish(t, nil)
 	t.Setenv(downloadsVariable, "off")
-	if d, err := newDownloads(root); d != nil || err != nil {
-		t.Errorf("switched off: %v, %v", d, err)
+	if in, err := newInstaller(root, os.Stderr); err != nil || len(in.prebuilt) > 0 {
+		t.Errorf("switched off: %v, %v", in, err)
 	}
 	bad := filepath.Join(t.TempDir(), "bad")
 	write(t, sumsFile(bad), "\n"+sha("")+" https://example.com/a\nABC https://example.com/b\n")
 	for _, c := range []struct{ root, downloads, mirror, want string }{
-		{root, "no", "", "QUORATE_DOWNLOADS=no: give on or off"},
+		{root, "no", "", "QUORATE_DOWNLOADS=no: give on, conda or off"},
 		{root, "on", "mirror.example.com", "QUORATE_DOWNLOADS_FROM=mirror.example.com: give a URL such as https://mirror.example.com/releases"},
 		{bad, "on", "", sumsFile(bad) + ", line 3: not a SHA-256 in small letters and a URL"},
 	} {
 		t.Setenv(downloadsVariable, c.downloads)
 		t.Setenv(mirrorVariable, c.mirror)
-		if _, err := newDownloads(c.root); err == nil || err.Error() != c.want {
+		if _, err := newInstaller(c.root, os.Stderr); err == nil || err.Error() != c.want {
 			t.Errorf("error is %v, want %q", err, c.want)
 		}
 	}

@@ -1,15 +1,13 @@
-// Command build makes the control plane that the tests run: kube-apiserver,
-// kube-controller-manager, kubectl and etcd, from their Go modules, into
-// bin/k8s-<version> of the repository; with --etcd an etcd server and its etcdutl
-// instead, into bin/etcd-<version>; with --s3 an object store, into
-// bin/versitygw-<version>; with --nodes what a real node runs, into
-// bin/nodes-<version of Kubernetes>; with --helm Helm, into bin/helm; with --wrapped
-// programs that can run in the pods of test/node, into bin/wrapped. What is there
-// already and was made from the same module files and flags is reused.
+// Command build installs the programs that the tests run into bin/ of the repository. Without
+// flags it installs a control plane: kube-apiserver, kube-controller-manager, kubectl and etcd.
+// Run it with --help for the other programs.
 //
-// With --download it takes official release binaries where they can be had, and
-// builds the rest. Their checksums are pinned in test/tools/releases.sha256; --pin
-// writes that file from what is published.
+// Each program comes from the first of these that has it:
+//
+//  1. bin/, if an earlier run put the same version there
+//  2. its makers' release, if test/tools/releases.sha256 has the checksum
+//  3. conda-forge, if micromamba is installed
+//  4. a build from the Go module in test/tools that pins it
 //
 // The folder's path is the only thing on stdout (one a line with --etcd all);
 // progress goes to stderr. The module uses the standard library alone, so that it
@@ -17,6 +15,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -29,8 +28,12 @@ import (
 	"syscall"
 )
 
-// assetsVariable names a folder of ready binaries, as envtest knows it.
-const assetsVariable = "KUBEBUILDER_ASSETS"
+const (
+	// assetsVariable names a folder of ready binaries, as envtest knows it.
+	assetsVariable = "KUBEBUILDER_ASSETS"
+	// versionVariable is the default of --version.
+	versionVariable = "QUORATE_TEST_KUBERNETES"
+)
 
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
@@ -50,43 +53,45 @@ var errUsage = errors.New("usage")
 
 // request is what the flags ask for.
 type request struct {
-	root, minor, etcd           string
-	store, nodes, helm, wrapped bool
-	download, pin               bool
+	root, minor, etcd, command          string
+	store, nodes, helm, linter, wrapped bool
+	pin                                 bool
 }
 
 func parse(args []string, stderr io.Writer) (request, error) {
 	var r request
 	flags := flag.NewFlagSet("build", flag.ContinueOnError)
 	flags.SetOutput(stderr)
-	flags.StringVar(&r.minor, "version", "", "Kubernetes `minor`, such as 1.34 (default: the newest one here)")
+	flags.StringVar(&r.minor, "version", "", "Kubernetes `minor`, such as 1.34 (default: $"+versionVariable+", else one that need not be compiled)")
 	flags.StringVar(&r.etcd, "etcd", "", "etcd `minor`, such as 3.5, or all, in place of a control plane")
 	flags.BoolVar(&r.store, "s3", false, "an object store, in place of a control plane")
 	flags.BoolVar(&r.nodes, "nodes", false, "what a real node runs, in place of a control plane")
 	flags.BoolVar(&r.helm, "helm", false, "Helm, in place of a control plane")
+	flags.BoolVar(&r.linter, "linter", false, "golangci-lint, in place of a control plane")
+	flags.StringVar(&r.command, "command", "", "the command with this `name` in test/cmd, in place of a control plane")
 	flags.BoolVar(&r.wrapped, "wrapped", false, "programs that can run in the tests' pods: those of --etcd, else the product's")
-	flags.BoolVar(&r.download, "download", false, "take official release binaries where they can be had ("+downloadsVariable+"=off: nowhere)")
-	flags.BoolVar(&r.pin, "pin", false, "pin the published checksums of those releases, in place of a control plane")
+	flags.BoolVar(&r.pin, "pin", false, "pin the published checksums of the official releases, in place of a control plane")
 	flags.StringVar(&r.root, "root", "", "the repository's `folder` (default: searched upwards from here)")
 	if err := flags.Parse(args); err != nil || flags.NArg() > 0 {
 		return r, errUsage
 	}
 	asked := 0
-	for _, one := range []bool{r.minor != "", r.etcd != "" || r.wrapped, r.store, r.nodes, r.helm, r.pin} {
+	for _, one := range []bool{r.minor != "" || r.nodes, r.etcd != "" || r.wrapped, r.store, r.helm, r.linter, r.command != "", r.pin} {
 		if one {
 			asked++
 		}
 	}
 	if asked > 1 {
-		fmt.Fprintln(stderr, "give one of --version, --etcd, --s3, --nodes, --helm and --pin; --wrapped goes with --etcd alone")
+		fmt.Fprintln(stderr, "ask for one thing at a time; only --version goes with --nodes, and --wrapped with --etcd")
 		return r, errUsage
 	}
+	r.minor = cmp.Or(r.minor, os.Getenv(versionVariable))
 	return r, nil
 }
 
 // controlPlane tells whether nothing else was asked for.
 func (r request) controlPlane() bool {
-	return r.etcd == "" && !r.store && !r.nodes && !r.helm && !r.wrapped && !r.pin
+	return r.etcd == "" && r.command == "" && !r.store && !r.nodes && !r.helm && !r.linter && !r.wrapped && !r.pin
 }
 
 func run(ctx context.Context, args []string, stdout, stderr io.Writer) error {
@@ -102,21 +107,24 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) error {
 	if err != nil {
 		return err
 	}
-	var official *downloads
-	if asked.download || asked.pin {
-		if official, err = newDownloads(root); err != nil {
-			return err
-		}
+	in, err := newInstaller(root, stderr)
+	if err != nil {
+		return err
 	}
 	if asked.pin {
-		return pin(ctx, official, root, stdout, stderr)
+		return pin(ctx, in.official, root, stdout, stderr)
+	}
+	if asked.minor == "" && (asked.controlPlane() || asked.nodes) {
+		if asked.minor, err = in.chooseMinor(ctx); err != nil {
+			return err
+		}
 	}
 	plans, err := asked.plans(root)
 	if err != nil {
 		return err
 	}
 	for _, p := range plans {
-		if err := p.bringUpToDate(ctx, root, official, stderr); err != nil {
+		if err := in.install(ctx, p); err != nil {
 			return err
 		}
 		if _, err := fmt.Fprintln(stdout, p.dir); err != nil {
@@ -136,9 +144,13 @@ func (r request) plans(root string) ([]*plan, error) {
 	case r.nodes && runtime.GOOS != "linux":
 		err = errors.New("build the programs of a node: they run on Linux alone")
 	case r.nodes:
-		p, err = nodesPlan(root)
+		p, err = nodesPlan(root, r.minor)
 	case r.helm:
 		p, err = helmPlan(root)
+	case r.linter:
+		p, err = linterPlan(root)
+	case r.command != "":
+		p = commandPlan(root, r.command)
 	case r.etcd != "":
 		return etcdPlans(root, r.etcd, r.wrapped)
 	case r.wrapped:
@@ -165,21 +177,4 @@ func useAssets(dir string, stdout, stderr io.Writer) error {
 	fmt.Fprintf(stderr, "control plane: using %s=%s\n", assetsVariable, dir)
 	_, err := fmt.Fprintln(stdout, dir)
 	return err
-}
-
-// bringUpToDate downloads or builds what is missing in the plan's folder. What is there is used
-// at once, even while another version is being built.
-func (p *plan) bringUpToDate(ctx context.Context, root string, official *downloads, stderr io.Writer) error {
-	if missing, err := p.missing(); err != nil || len(missing) == 0 {
-		return err
-	}
-	if err := os.MkdirAll(p.dir, 0o755); err != nil {
-		return fmt.Errorf("make the folder for the binaries: %w", err)
-	}
-	unlock, err := lock(ctx, filepath.Join(root, "bin", ".tools.lock"), stderr)
-	if err != nil {
-		return err
-	}
-	defer unlock()
-	return p.build(ctx, official, newProgress(stderr))
 }

@@ -3,17 +3,12 @@ package main
 import (
 	"path/filepath"
 	"slices"
-	"strings"
 )
 
-// nodesPlan answers what a real node runs, of the newest Kubernetes here. containerd
+// nodesPlan answers what a real node runs, of one Kubernetes minor. containerd
 // is the first, as nothing on a node works without it.
-func nodesPlan(root string) (*plan, error) {
+func nodesPlan(root, minor string) (*plan, error) {
 	tools := filepath.Join(root, "test", "tools")
-	minor, err := newestMinor(tools)
-	if err != nil {
-		return nil, err
-	}
 	kube := filepath.Join(tools, "kubernetes-"+minor)
 	kubeVersion, err := pinned(kube, "k8s.io/kubernetes")
 	if err != nil {
@@ -28,10 +23,10 @@ func nodesPlan(root string) (*plan, error) {
 		return nil, err
 	}
 	return &plan{
-		dir: filepath.Join(root, "bin", "nodes-"+strings.TrimPrefix(kubeVersion, "v")),
+		dir: filepath.Join(root, "bin", "nodes-"+minor),
 		targets: slices.Concat(
 			containerd,
-			kubeTargets(kube, kubeVersion, "kubelet", "kube-proxy", "kube-scheduler"),
+			kubeTargets(kube, minor, kubeVersion, "kubelet", "kube-proxy", "kube-scheduler"),
 			small),
 	}, nil
 }

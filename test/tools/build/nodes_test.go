@@ -1,6 +1,7 @@
 package main
 
 import (
+	goversion "go/version"
 	"path/filepath"
 	"runtime"
 	"strings"
@@ -24,17 +25,14 @@ func TestNodesAndHelmOfThisRepositoryHavePlans(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	controlPlane, err := makePlan(root, "")
-	if err != nil {
-		t.Fatal(err)
-	}
-	version := strings.TrimPrefix(filepath.Base(controlPlane.dir), "k8s-")
 	for _, c := range []struct {
 		asked          request
 		folder, builds string
 	}{
-		{request{nodes: true}, "nodes-" + version, "containerd containerd-shim-runc-v2 ctr kubelet kube-proxy kube-scheduler coredns pause etcdctl"},
+		{request{nodes: true, minor: "1.34"}, "nodes-1.34", "containerd containerd-shim-runc-v2 ctr kubelet kube-proxy kube-scheduler coredns pause etcdctl"},
 		{request{helm: true}, "helm", "helm"},
+		{request{linter: true}, "golangci-lint-" + goversion.Lang(runtime.Version()), "golangci-lint"},
+		{request{command: "demo"}, "cmd", "demo"},
 	} {
 		plans, err := c.asked.plans(root)
 		if err != nil {

@@ -80,23 +80,31 @@ func allReleases(root string) ([]release, error) {
 	if err != nil {
 		return nil, err
 	}
-	kubes, err := filepath.Glob(filepath.Join(root, "test", "tools", "kubernetes-*"))
+	minors, err := kubeMinors(filepath.Join(root, "test", "tools"))
 	if err != nil {
-		return nil, fmt.Errorf("list the tool modules: %w", err)
+		return nil, err
 	}
-	for _, kube := range kubes {
-		p, err := makePlan(root, strings.TrimPrefix(filepath.Base(kube), "kubernetes-"))
+	for _, minor := range minors {
+		controlPlane, err := makePlan(root, minor)
 		if err != nil {
 			return nil, err
 		}
-		plans = append(plans, p)
+		nodes, err := nodesPlan(root, minor)
+		if err != nil {
+			return nil, err
+		}
+		plans = append(plans, controlPlane, nodes)
 	}
-	nodes, err := nodesPlan(root)
+	helm, err := helmPlan(root)
+	if err != nil {
+		return nil, err
+	}
+	linter, err := linterPlan(root)
 	if err != nil {
 		return nil, err
 	}
 	var out []release
-	for _, p := range append(plans, nodes) {
+	for _, p := range append(plans, helm, linter) {
 		for _, t := range p.targets {
 			if t.release.url != "" {
 				out = append(out, t.release.on("amd64"), t.release.on("arm64"))

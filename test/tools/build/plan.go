@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"runtime"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -21,6 +22,7 @@ type target struct {
 	pkg     string // import path of its main package
 	flags   []string
 	release release
+	conda   condaPackage
 
 	wrapper   *wrapper // nil for a program as it is
 	unstamped bool     // it is built each time
@@ -40,11 +42,11 @@ func findRoot(given string) (string, error) {
 		return "", fmt.Errorf("find the repository: %w", err)
 	}
 	for dir := start; ; dir = filepath.Dir(dir) {
-		if _, err := os.Stat(filepath.Join(dir, "test", "tools", "etcd", "go.mod")); err == nil {
+		if _, err := os.Stat(filepath.Join(dir, "test", "tools", "build", "go.mod")); err == nil {
 			return dir, nil
 		}
 		if given != "" || dir == filepath.Dir(dir) {
-			return "", fmt.Errorf("find the repository: no test/tools/etcd/go.mod in %s or above it", start)
+			return "", fmt.Errorf("find the repository: no test/tools/build/go.mod in %s or above it", start)
 		}
 	}
 }
@@ -53,41 +55,29 @@ func findRoot(given string) (string, error) {
 // a version is written down once.
 func makePlan(root, minor string) (*plan, error) {
 	tools := filepath.Join(root, "test", "tools")
-	if minor == "" {
-		newest, err := newestMinor(tools)
-		if err != nil {
-			return nil, err
-		}
-		minor = newest
-	}
 	kube := filepath.Join(tools, "kubernetes-"+minor)
 	version, err := pinned(kube, "k8s.io/kubernetes")
 	if err != nil {
 		return nil, err
 	}
-	p := &plan{
-		dir:     filepath.Join(root, "bin", "k8s-"+strings.TrimPrefix(version, "v")),
-		targets: kubeTargets(kube, version, "kube-apiserver", "kube-controller-manager", "kubectl"),
-	}
-	etcd := filepath.Join(tools, "etcd")
-	etcdVersion, err := pinned(etcd, "go.etcd.io/etcd/server/v3")
+	etcds, err := etcdPlans(root, allMinors, false)
 	if err != nil {
 		return nil, err
 	}
-	p.targets = append(p.targets, target{
-		name: "etcd", version: etcdVersion, module: etcd,
-		pkg: "go.etcd.io/etcd/server/v3", flags: []string{"-ldflags=-s -w"}, release: etcdRelease(etcdVersion, "etcd"),
-	})
-	return p, nil
+	return &plan{
+		dir: filepath.Join(root, "bin", "k8s-"+minor),
+		targets: append(kubeTargets(kube, minor, version, "kube-apiserver", "kube-controller-manager", "kubectl"),
+			etcds[len(etcds)-1].targets[0]),
+	}, nil
 }
 
 // kubeTargets are programs of Kubernetes itself.
-func kubeTargets(module, version string, names ...string) []target {
+func kubeTargets(module, minor, version string, names ...string) []target {
 	var out []target
 	for _, name := range names {
 		out = append(out, target{
-			name: name, version: version, module: module,
-			pkg: "k8s.io/kubernetes/cmd/" + name, flags: kubeFlags(version), release: kubeRelease(version, name),
+			name: name, version: version, module: module, pkg: "k8s.io/kubernetes/cmd/" + name,
+			flags: kubeFlags(version), release: kubeRelease(version, name), conda: kubePackage(minor, name),
 		})
 	}
 	return out
@@ -174,21 +164,25 @@ func pinned(dir, module string) (string, error) {
 	return string(found[1]), nil
 }
 
-// newestMinor compares by number: 1.9 is older than 1.10.
-func newestMinor(tools string) (string, error) {
+// kubeMinors returns the Kubernetes minors that have a tool module, oldest first.
+func kubeMinors(tools string) ([]string, error) {
 	folders, err := filepath.Glob(filepath.Join(tools, "kubernetes-1.*"))
 	if err != nil {
-		return "", fmt.Errorf("list the tool modules: %w", err)
+		return nil, fmt.Errorf("list the tool modules: %w", err)
 	}
-	best := -1
+	var numbers []int
 	for _, folder := range folders {
-		n, err := strconv.Atoi(strings.TrimPrefix(filepath.Base(folder), "kubernetes-1."))
-		if err == nil && n > best {
-			best = n
+		if n, err := strconv.Atoi(strings.TrimPrefix(filepath.Base(folder), "kubernetes-1.")); err == nil {
+			numbers = append(numbers, n)
 		}
 	}
-	if best < 0 {
-		return "", fmt.Errorf("no kubernetes-1.N module in %s", tools)
+	if len(numbers) == 0 {
+		return nil, fmt.Errorf("no kubernetes-1.N module in %s", tools)
 	}
-	return "1." + strconv.Itoa(best), nil
+	slices.Sort(numbers)
+	var minors []string
+	for _, n := range numbers {
+		minors = append(minors, "1."+strconv.Itoa(n))
+	}
+	return minors, nil
 }

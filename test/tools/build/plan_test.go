@@ -29,12 +29,12 @@ func TestRefusals(t *testing.T) {
 			filepath.Join(root, "test/tools/etcd-3.2/go.mod") + ": no version of go.etcd.io/etcd/etcdutl/v3 is required there"},
 		{"both at once", "", []string{"--root", root, "--etcd", "3.1", "--version", "1.9"}, "usage"},
 		{"a store and more", "", []string{"--root", root, "--s3", "--etcd", "3.1"}, "usage"},
-		{"nodes and more", "", []string{"--root", root, "--nodes", "--version", "1.9"}, "usage"},
+		{"nodes and more", "", []string{"--root", root, "--nodes", "--s3"}, "usage"},
 		{"Helm and more", "", []string{"--root", root, "--helm", "--wrapped"}, "usage"},
 		{"a store without a module", "", []string{"--root", root, "--s3"},
 			"no tool module " + filepath.Join(root, "test/tools/versitygw") + ": this version cannot be built here: "},
 		{"no repository", "", []string{"--root", empty},
-			"find the repository: no test/tools/etcd/go.mod in " + empty + " or above it"},
+			"find the repository: no test/tools/build/go.mod in " + empty + " or above it"},
 		{"an unknown flag", "", []string{"--verison", "1.9"}, "usage"},
 		{"an argument too many", "", []string{"1.9"}, "usage"},
 		{"assets without a binary", empty, nil,
@@ -71,15 +71,15 @@ func TestGivenAssetsAreUsedAsTheyAre(t *testing.T) {
 	}
 }
 
-func TestTheNewestMinorIsTheDefault(t *testing.T) {
+func TestMinorsAreSortedByNumber(t *testing.T) {
 	tools := t.TempDir()
 	for _, minor := range []string{"1.9", "1.34", "1.37", "1.x"} {
 		if err := os.Mkdir(filepath.Join(tools, "kubernetes-"+minor), 0o755); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if got, err := newestMinor(tools); err != nil || got != "1.37" {
-		t.Errorf("newest minor is %q, %v; want 1.37", got, err)
+	if got, err := kubeMinors(tools); err != nil || strings.Join(got, " ") != "1.9 1.34 1.37" {
+		t.Errorf("minors are %q, %v", got, err)
 	}
 }
 
@@ -93,7 +93,7 @@ func TestEveryMinorOfThisRepositoryHasAPlan(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if base := filepath.Base(p.dir); !strings.HasPrefix(base, "k8s-"+minor+".") || len(p.targets) != 4 {
+		if base := filepath.Base(p.dir); base != "k8s-"+minor || len(p.targets) != 4 {
 			t.Errorf("plan of %s: folder %s, %d targets", minor, base, len(p.targets))
 		}
 	}

@@ -23,7 +23,7 @@ func newProgress(out io.Writer) *progress {
 			return &progress{out: out, terminal: true, every: time.Second}
 		}
 	}
-	return &progress{out: out, every: 30 * time.Second}
+	return &progress{out: out, every: 10 * time.Second}
 }
 
 // step is one binary in the making.

@@ -59,6 +59,17 @@ func corednsRelease(version string) release {
 	return release{url: url, member: "coredns", sums: url + ".sha256"}
 }
 
+func helmRelease(version string) release {
+	url := "https://get.helm.sh/helm-" + version + "-linux-{arch}.tar.gz"
+	return release{url: url, member: "linux-{arch}/helm", sums: url + ".sha256sum"}
+}
+
+func linterRelease(version string) release {
+	folder := "https://github.com/golangci/golangci-lint/releases/download/" + version + "/"
+	name := "golangci-lint-" + strings.TrimPrefix(version, "v")
+	return release{url: folder + name + "-linux-{arch}.tar.gz", member: name + "-linux-{arch}/golangci-lint", sums: folder + name + "-checksums.txt"}
+}
+
 // sumsFile has the SHA-256 of each official release that may be used, and its URL:
 // one a line, in the form of sha256sum.
 func sumsFile(root string) string {

@@ -1,7 +1,9 @@
 package main
 
 import (
+	goversion "go/version"
 	"path/filepath"
+	"runtime"
 	"strings"
 )
 
@@ -33,7 +35,38 @@ func helmPlan(root string) (*plan, error) {
 		dir: filepath.Join(root, "bin", "helm"),
 		targets: []target{{
 			name: "helm", version: version, module: module, pkg: "helm.sh/helm/v4/cmd/helm",
-			flags: []string{"-ldflags=-s -w -X helm.sh/helm/v4/internal/version.version=" + version},
+			flags:   []string{"-ldflags=-s -w -X helm.sh/helm/v4/internal/version.version=" + version},
+			release: helmRelease(version), conda: condaPackage{"kubernetes-helm", condaHelm},
 		}},
 	}, nil
+}
+
+// prebuiltLinterGo is the Go minor that the linter's prebuilt binaries were built with.
+const prebuiltLinterGo = "go1.26"
+
+// linterPlan returns the plan for golangci-lint. Every source has the same version, so that
+// all developers get the same findings. The linter cannot read packages of a newer Go than
+// it was built with, so each Go minor has its own folder.
+func linterPlan(root string) (*plan, error) {
+	const path = "github.com/golangci/golangci-lint/v2"
+	module := filepath.Join(root, "test", "tools", "golangci-lint")
+	version, err := pinned(module, path)
+	if err != nil {
+		return nil, err
+	}
+	linter := target{name: "golangci-lint", version: version, module: module, pkg: path + "/cmd/golangci-lint", flags: []string{"-ldflags=-s -w"}}
+	goMinor := goversion.Lang(runtime.Version())
+	if goMinor == prebuiltLinterGo {
+		linter.release, linter.conda = linterRelease(version), condaPackage{"golangci-lint", strings.TrimPrefix(version, "v")}
+	}
+	return &plan{dir: filepath.Join(root, "bin", "golangci-lint-"+goMinor), targets: []target{linter}}, nil
+}
+
+// commandPlan returns the plan for a command in test/cmd. Unlike go run, this program shows
+// progress, and the first build takes minutes.
+func commandPlan(root, name string) *plan {
+	return &plan{
+		dir:     filepath.Join(root, "bin", "cmd"),
+		targets: []target{{name: name, module: filepath.Join(root, "test"), pkg: "./cmd/" + name, flags: []string{"-ldflags=-w"}, unstamped: true}},
+	}
 }

@@ -10,7 +10,7 @@ import (
 	"strings"
 )
 
-// wrapper adds the package of test/node/wrap to a program by an overlay: to its main
+// wrapper adds the package of test/harness/fakenode/wrap to a program by an overlay: to its main
 // package a file that imports it, and beneath that the package itself. So no
 // program's source knows of it.
 type wrapper struct {
@@ -20,7 +20,7 @@ type wrapper struct {
 }
 
 func (w wrapper) sources() ([]string, error) {
-	return goSources(filepath.Join(w.root, "test", "node", "wrap"))
+	return goSources(filepath.Join(w.root, "test", "harness", "fakenode", "wrap"))
 }
 
 // goSources are a folder's Go files but for its tests.
@@ -89,15 +89,21 @@ func (w wrapper) importPath() (string, error) {
 	return string(found[1]) + "/" + filepath.ToSlash(below), nil
 }
 
-// wrappedEtcd is the plan's etcd, moved into a pod.
+// wrappedEtcd is the plan's etcd, moved into a pod, and a wrapped etcdctl if the module has one.
 func wrappedEtcd(root, minor string, p *plan) *plan {
-	etcd := p.targets[0]
-	program := "test/tools/etcd-" + minor + "/wrapped"
-	etcd.wrapper = &wrapper{root: root, program: program, module: etcd.module}
-	etcd.pkg = "./wrapped"
-	etcd.release = release{} // the official one is not wrapped
-	etcd.flags = append([]string{"-overlay=" + etcd.wrapper.overlayFile()}, etcd.flags...)
-	return &plan{dir: filepath.Join(root, "bin", "wrapped", filepath.Base(p.dir)), targets: []target{etcd}}
+	wrap := func(name, folder string) target {
+		t := p.targets[0]
+		t.name, t.pkg = name, "./"+folder
+		t.wrapper = &wrapper{root: root, program: "test/tools/etcd-" + minor + "/" + folder, module: t.module}
+		t.release = release{} // the official one is not wrapped
+		t.flags = append([]string{"-overlay=" + t.wrapper.overlayFile()}, t.flags...)
+		return t
+	}
+	targets := []target{wrap("etcd", "wrapped")}
+	if _, err := os.Stat(filepath.Join(p.targets[0].module, "wrapped-etcdctl")); err == nil {
+		targets = append(targets, wrap("etcdctl", "wrapped-etcdctl"))
+	}
+	return &plan{dir: filepath.Join(root, "bin", "wrapped", filepath.Base(p.dir)), targets: targets}
 }
 
 // wrappedProduct has no stamps: only Go's build cache knows what the programs are

@@ -13,13 +13,13 @@ func wrappable(t *testing.T) string {
 	root := repository(t)
 	hello := "package main\n\nfunc main() { print(\"main\\n\") }\n"
 	for name, content := range map[string]string{
-		"go.mod":                              "module example.com/product\n\ngo 1.26.0\n",
-		"cmd/quorate/main.go":                 hello,
-		"cmd/quorate-guard/main.go":           hello,
-		"cmd/quorate-guard-reader/main.go":    hello,
-		"test/tools/etcd-3.1/wrapped/main.go": hello,
-		"test/node/wrap/wrap.go":              "package wrap\n\nfunc init() { print(\"wrapped \") }\n",
-		"test/node/wrap/wrap_test.go":         "package wrap\n\nthis is no Go\n",
+		"go.mod":                                  "module example.com/product\n\ngo 1.26.0\n",
+		"cmd/quorate/main.go":                     hello,
+		"cmd/quorate-guard/main.go":               hello,
+		"cmd/quorate-guard-reader/main.go":        hello,
+		"test/tools/etcd-3.1/wrapped/main.go":     hello,
+		"test/harness/fakenode/wrap/wrap.go":      "package wrap\n\nfunc init() { print(\"wrapped \") }\n",
+		"test/harness/fakenode/wrap/wrap_test.go": "package wrap\n\nthis is no Go\n",
 	} {
 		write(t, filepath.Join(root, name), content)
 	}
@@ -59,7 +59,7 @@ func TestWrapsEtcdAgainWhenTheWrapperChanged(t *testing.T) {
 		{"first ", "first main\n", ""},
 		{"second ", "second main\n", "[1/1] etcd v3.1.4: building\n"},
 	} {
-		write(t, filepath.Join(root, "test/node/wrap/wrap.go"), "package wrap\n\nfunc init() { print(\""+c.wrap+"\") }\n")
+		write(t, filepath.Join(root, "test/harness/fakenode/wrap/wrap.go"), "package wrap\n\nfunc init() { print(\""+c.wrap+"\") }\n")
 		stdout, stderr, err := build(t, root, "--wrapped", "--etcd", "3.1")
 		if err != nil || stdout != etcd+"\n" || !strings.HasPrefix(stderr, c.built) || c.built == "" && stderr != "" {
 			t.Errorf("printed %q and %q, %v", stdout, stderr, err)

@@ -1,4 +1,4 @@
-// client-go and its dependencies are at the versions of ../helm, so that they are compiled once.
+// Dependencies that the product has too are at the product's versions, so that they are compiled once.
 module github.com/quorate/quorate/test/tools/coredns
 
 go 1.26.3

@@ -1,4 +1,4 @@
-// Command wrapped is etcd itself. The builder adds package wrap of test/node to it,
+// Command wrapped is etcd itself. The builder adds package wrap of test/harness/fakenode to it,
 // which moves it into a pod of the tests.
 package main
 

@@ -1,0 +1,144 @@
+package main
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/quorate/quorate/test/tiers"
+)
+
+// parallelJobs is more than the two cores of CI, because end-to-end tests often wait.
+const parallelJobs = 3
+
+// runJobs runs go test for each job, and has one gotestsum report on all of them. The events
+// are kept in bin/test-results/NAME.json.
+func runJobs(ctx context.Context, name string, jobs []tiers.Job, flags ...string) error {
+	results, err := filepath.Abs(filepath.Join("bin", "test-results", name+".json"))
+	if err != nil {
+		return err
+	}
+	if err := os.MkdirAll(filepath.Dir(results), 0o755); err != nil {
+		return err
+	}
+	// Build gotestsum first, because the tests block while nothing reads their output.
+	gotestsum, err := command(ctx, "go", "-C", "test", "tool", "-n", "gotestsum").Output()
+	if err != nil {
+		return fmt.Errorf("build gotestsum: %w", err)
+	}
+	// gotestsum reads the events from a command, and gives that command its own input.
+	report := command(ctx, strings.TrimSpace(string(gotestsum)), "--jsonfile", results, "--raw-command", "--", "cat")
+	report.Stdout = os.Stdout
+	input, err := report.StdinPipe()
+	if err != nil {
+		return err
+	}
+	if err := report.Start(); err != nil {
+		return fmt.Errorf("start gotestsum: %w", err)
+	}
+
+	var finished atomic.Int32
+	stopProgress := showProgress(&finished, len(jobs))
+	events := &lineWriter{out: input}
+	errs := make([]error, len(jobs))
+	var group errgroup.Group
+	group.SetLimit(parallelJobs)
+	for i, job := range jobs {
+		group.Go(func() error {
+			errs[i] = runJob(ctx, job, flags, events)
+			finished.Add(1)
+			return nil
+		})
+	}
+	_ = group.Wait() // the errors are in errs
+	stopProgress()
+	return errors.Join(errors.Join(errs...), input.Close(), report.Wait())
+}
+
+// showProgress prints a line every minute, because gotestsum is silent while a package runs.
+func showProgress(finished *atomic.Int32, total int) (stop func()) {
+	began, ticker, done := time.Now(), time.NewTicker(time.Minute), make(chan struct{})
+	go func() {
+		defer ticker.Stop()
+		for {
+			select {
+			case <-done:
+				return
+			case <-ticker.C:
+				fmt.Printf("… %d of %d runs of go test have finished after %s\n", finished.Load(), total, time.Since(began).Round(time.Second))
+			}
+		}
+	}()
+	return func() { close(done) }
+}
+
+// goTestArgs returns the arguments of the go command for a job.
+func goTestArgs(job tiers.Job, flags []string) []string {
+	// The tags only keep the longest tests out of a plain go test.
+	args := append([]string{"-C", job.Module, "test", "-json", "-tags=crash,upgrade", "-timeout=4h"}, flags...)
+	if job.Module != "." {
+		// These tests run programs that Go's test cache knows nothing of. The servers that they
+		// start would use much more memory with the compiler's GOGC.
+		args = append(args, "-count=1", "-parallel=4", "-exec=env -u GOGC")
+	}
+	if len(job.Tests) > 0 {
+		args = append(args, "-run=^("+strings.Join(job.Tests, "|")+")$")
+	}
+	return append(args, job.Packages...)
+}
+
+func runJob(ctx context.Context, job tiers.Job, flags []string, events *lineWriter) error {
+	cmd := command(ctx, "go", goTestArgs(job, flags)...)
+	// The compiler, the linker and unit tests take a third less time with this setting.
+	cmd.Env = append(os.Environ(), "GOGC=400")
+	out, err := cmd.StdoutPipe()
+	if err != nil {
+		return err
+	}
+	if err := cmd.Start(); err != nil {
+		return fmt.Errorf("start go test: %w", err)
+	}
+	if err := errors.Join(events.copyFrom(out), cmd.Wait()); err != nil {
+		what := filepath.Join(job.Module, job.Packages[0])
+		if len(job.Packages) > 1 {
+			what = "the product's packages"
+		}
+		return fmt.Errorf("test %s: %w", what, err)
+	}
+	return nil
+}
+
+// lineWriter merges streams without mixing their lines.
+type lineWriter struct {
+	mu  sync.Mutex
+	out io.Writer
+}
+
+// copyFrom reads in to its end even after a failed write, so that the writer of in never blocks.
+func (w *lineWriter) copyFrom(in io.Reader) (failed error) {
+	lines := bufio.NewReader(in)
+	for {
+		line, err := lines.ReadBytes('\n')
+		if errors.Is(err, io.EOF) {
+			return failed // an incomplete last line is from a killed process, and is no event
+		}
+		if err != nil {
+			return err
+		}
+		if failed == nil {
+			w.mu.Lock()
+			_, failed = w.out.Write(line)
+			w.mu.Unlock()
+		}
+	}
+}

@@ -1,0 +1,134 @@
+// Command run-tests runs the tiers and slices of test/tiers/tiers.yaml. The Makefile calls it
+// in the repository's root, after it has installed the programs that the tests need.
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"os/signal"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+
+	"github.com/quorate/quorate/test/tiers"
+)
+
+var errUsage = errors.New(`usage:
+  run-tests quick | ci     run one tier
+  run-tests all [N...]     run all slices, or the ones with these numbers
+  run-tests rotate COUNT   run the short slice of the long tier whose turn it is at this commit count
+  run-tests suite DIR...   run these packages, except tests that have a slice of their own
+  run-tests list           list the slices`)
+
+func main() {
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	if err := run(ctx, os.Args[1:]); err != nil {
+		fmt.Fprintln(os.Stderr, "run-tests:", err)
+		os.Exit(1)
+	}
+}
+
+func run(ctx context.Context, args []string) error {
+	if len(args) == 0 {
+		return errUsage
+	}
+	plan, err := tiers.Load(os.DirFS("."))
+	if err != nil {
+		return err
+	}
+	switch command, args := args[0], args[1:]; {
+	case command == "quick" && len(args) == 0:
+		return runJobs(ctx, command, plan.Jobs(tiers.Quick), "-short")
+	case command == "ci" && len(args) == 0:
+		return runJobs(ctx, command, plan.Jobs(tiers.CI))
+	case command == "all":
+		chosen, err := chooseSlices(plan.Slices(), args)
+		if err != nil {
+			return err
+		}
+		return runSlices(ctx, chosen)
+	case command == "rotate" && len(args) == 1:
+		count, err := strconv.ParseUint(args[0], 10, 31)
+		rotation := plan.Rotation()
+		if err != nil || len(rotation) == 0 {
+			return errUsage
+		}
+		return runSlices(ctx, []tiers.Slice{rotation[int(count)%len(rotation)]})
+	case command == "suite" && len(args) > 0:
+		jobs := make([]tiers.Job, len(args))
+		for i, dir := range args {
+			if jobs[i], err = plan.Suite(strings.Trim(dir, "./")); err != nil {
+				return err
+			}
+		}
+		return runJobs(ctx, command, jobs)
+	case command == "list" && len(args) == 0:
+		listSlices(plan)
+		return nil
+	}
+	return errUsage
+}
+
+func listSlices(plan *tiers.Plan) {
+	rotation := plan.Rotation()
+	for _, s := range plan.Slices() {
+		if slices.ContainsFunc(rotation, func(r tiers.Slice) bool { return r.Number == s.Number }) {
+			fmt.Printf("%s, in CI's rotation\n", s)
+		} else {
+			fmt.Println(s)
+		}
+	}
+}
+
+// chooseSlices returns the slices with these numbers, or all slices if no number is given.
+func chooseSlices(all []tiers.Slice, numbers []string) ([]tiers.Slice, error) {
+	if len(numbers) == 0 {
+		return all, nil
+	}
+	var chosen []tiers.Slice
+	for _, number := range numbers {
+		n, err := strconv.Atoi(number)
+		if err != nil || n < 1 || n > len(all) {
+			return nil, fmt.Errorf("there is no slice %q: give a number from 1 to %d (make test-slices lists them)", number, len(all))
+		}
+		chosen = append(chosen, all[n-1])
+	}
+	return chosen, nil
+}
+
+// runSlices goes on after a failure, so that a run of hours reports every one.
+func runSlices(ctx context.Context, chosen []tiers.Slice) error {
+	var errs []error
+	for _, s := range chosen {
+		if ctx.Err() != nil {
+			break
+		}
+		repeat := fmt.Sprintf("make test-all SLICE=%d", s.Number)
+		fmt.Printf("== %s. To repeat it: %s\n", s, repeat)
+		var err error
+		if s.Make != "" {
+			cmd := command(ctx, "make", strings.Fields(s.Make)...)
+			cmd.Stdout = os.Stdout
+			err = cmd.Run()
+		} else {
+			err = runJobs(ctx, fmt.Sprint("slice-", s.Number), s.Jobs)
+		}
+		if err != nil {
+			errs = append(errs, fmt.Errorf("%s failed (to repeat it: %s): %w", s, repeat, err))
+		}
+	}
+	return errors.Join(append(errs, ctx.Err())...)
+}
+
+// command returns a command that gets an interrupt when ctx ends, so that it can clean up.
+func command(ctx context.Context, name string, args ...string) *exec.Cmd {
+	cmd := exec.CommandContext(ctx, name, args...)
+	cmd.Stderr = os.Stderr
+	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }
+	return cmd
+}

@@ -1,0 +1,124 @@
+//go:build linux
+
+package realnode
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+	"strconv"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+	"go.uber.org/zap"
+	"google.golang.org/grpc"
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/meta"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/test/harness/cluster"
+)
+
+// Etcd is one of the cluster's Etcds as a person sees it.
+type Etcd struct {
+	Cluster         *Cluster
+	Namespace, Name string
+	TLS             *tls.Config // nil for plain HTTP
+	// WritesEvery is the pace of a Writer; 0 is a hundred writes a second.
+	WritesEvery time.Duration
+}
+
+// Get reads the object.
+func (e Etcd) Get(ctx context.Context) (*v1alpha1.Etcd, error) {
+	got := &v1alpha1.Etcd{}
+	return got, e.Cluster.Client.Get(ctx, client.ObjectKey{Namespace: e.Namespace, Name: e.Name}, got)
+}
+
+// WaitSettled waits until so many members are healthy voters and nothing is on its way.
+func (e Etcd) WaitSettled(ctx context.Context, replicas int) error {
+	return cluster.UntilStable(ctx, fmt.Sprintf("%d healthy members of %s", replicas, e.Name), func(ctx context.Context) error {
+		got, err := e.Get(ctx)
+		if err == nil && !settled(got, replicas) {
+			err = fmt.Errorf("%w: %s", errNotYet, Describe(got))
+		}
+		return err
+	})
+}
+
+func settled(e *v1alpha1.Etcd, replicas int) bool {
+	s := e.Status
+	healthy := 0
+	for _, m := range s.Members {
+		if m.Healthy && m.Role == v1alpha1.RoleVoter {
+			healthy++
+		}
+	}
+	return s.ObservedGeneration == e.Generation && healthy == replicas && len(s.Members) == replicas &&
+		meta.IsStatusConditionTrue(s.Conditions, v1alpha1.ConditionReady) &&
+		meta.IsStatusConditionFalse(s.Conditions, v1alpha1.ConditionScaleOperationInProgress)
+}
+
+// Describe is what the status says, in one line.
+func Describe(e *v1alpha1.Etcd) string {
+	text := fmt.Sprintf("generation %d of %d", e.Status.ObservedGeneration, e.Generation)
+	for _, c := range e.Status.Conditions {
+		text += fmt.Sprintf("; %s=%s %s: %s", c.Type, c.Status, c.Reason, c.Message)
+	}
+	for _, m := range e.Status.Members {
+		text += fmt.Sprintf("; %s %s healthy=%t", m.Name, m.Role, m.Healthy)
+	}
+	for _, l := range e.Status.LastErrors {
+		text += fmt.Sprintf("; %s: %s", l.Code, l.Description)
+	}
+	return text
+}
+
+// Connect makes a client that goes through the Etcd's Service, as an application does.
+func (e Etcd) Connect(ctx context.Context) (*clientv3.Client, error) {
+	service := &corev1.Service{}
+	if err := e.Cluster.Client.Get(ctx, client.ObjectKey{Namespace: e.Namespace, Name: e.Name}, service); err != nil {
+		return nil, fmt.Errorf("find the Service of %s: %w", e.Name, err)
+	}
+	port := strconv.Itoa(int(service.Spec.Ports[0].Port))
+	dial := func(ctx context.Context, _ string) (net.Conn, error) { // this machine does not know the Service's name
+		return e.Cluster.Dial(ctx, net.JoinHostPort(service.Spec.ClusterIP, port))
+	}
+	c, err := clientv3.New(clientv3.Config{
+		Endpoints: []string{net.JoinHostPort(e.Name+"."+e.Namespace+".svc", port)}, TLS: e.TLS, Logger: zap.NewNop(),
+		DialOptions: []grpc.DialOption{grpc.WithContextDialer(dial)},
+	})
+	if err != nil {
+		return nil, fmt.Errorf("connect to %s: %w", e.Name, err)
+	}
+	return c, nil
+}
+
+// DestroyVolumes cuts the power of some members' nodes, erases their volumes, and turns the nodes on again.
+func (e Etcd) DestroyVolumes(ctx context.Context, members ...string) error {
+	var off []string
+	for _, name := range members {
+		pod, claim := &corev1.Pod{}, &corev1.PersistentVolumeClaim{}
+		if err := errors.Join(e.Cluster.Client.Get(ctx, client.ObjectKey{Namespace: e.Namespace, Name: name}, pod),
+			e.Cluster.Client.Get(ctx, client.ObjectKey{Namespace: e.Namespace, Name: "data-" + name}, claim)); err != nil {
+			return err
+		}
+		if err := e.Cluster.Kill(pod.Spec.NodeName); err != nil {
+			return err
+		}
+		off = append(off, pod.Spec.NodeName)
+		if err := os.RemoveAll(filepath.Join(e.Cluster.claim.dir, "volumes", claim.Spec.VolumeName, "data")); err != nil {
+			return err
+		}
+	}
+	for _, node := range off {
+		if err := e.Cluster.PowerOn(node); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,137 @@
+//go:build linux
+
+package realnode
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"os/exec"
+	"runtime"
+	"strconv"
+	"sync"
+
+	"golang.org/x/sys/unix"
+)
+
+// The addresses of every cluster: its network ends at its own switch.
+const (
+	planeAddress = "10.77.0.1"
+	dnsAddress   = "10.79.0.10"
+)
+
+func nodeAddress(number int) string { return fmt.Sprintf("10.77.0.%d", 10+number) }
+
+// cableScript connects the switch, in whose network it runs, with a node. $1: name,
+// $2: process ID, $3: address, $4: network of its pods. The old cable went with the
+// node's old network, the route with the cable's end or not.
+const cableScript = `set -e
+ip link delete "$1" 2>/dev/null || :
+ip link add "$1" type veth peer name eth0 netns "$2"
+ip link set "$1" master switch up
+ip route replace "$4" via "$3"
+`
+
+// connect lays the cable between the switch and a node.
+func (c *Cluster) connect(number, pid int) error {
+	args := []string{
+		"--net=/proc/" + strconv.Itoa(c.plane.cmd.Process.Pid) + "/ns/net", "--", "/bin/sh", "-c", cableScript, "cable",
+		nodeName(number), strconv.Itoa(pid), nodeAddress(number), podNetwork(number),
+	}
+	if out, err := exec.Command("nsenter", args...).CombinedOutput(); err != nil {
+		return fmt.Errorf("connect %s: %w: %s", nodeName(number), err, bytes.TrimSpace(out))
+	}
+	return nil
+}
+
+// dial connects to an address as the machine sees it. The connection ends with the machine.
+func (m *machine) dial(ctx context.Context, address string) (net.Conn, error) {
+	if err := m.alive(); err != nil {
+		return nil, err
+	}
+	type answer struct {
+		conn net.Conn
+		err  error
+	}
+	answers := make(chan answer, 1)
+	go func() {
+		// A thread that has entered another network serves nobody else: it is never
+		// unlocked, and ends with this goroutine. The connection stays where it was made.
+		runtime.LockOSThread()
+		conn, err := dialIn(ctx, m.cmd.Process.Pid, address)
+		answers <- answer{conn, err}
+	}()
+	a := <-answers
+	if a.err == nil {
+		// The connection would keep the machine's network, and hang once there is a new one.
+		go func(ended <-chan struct{}) {
+			<-ended
+			_ = a.conn.Close() // it may be closed already
+		}(m.ended)
+	}
+	return a.conn, a.err
+}
+
+func dialIn(ctx context.Context, pid int, address string) (net.Conn, error) {
+	network, err := os.Open(fmt.Sprintf("/proc/%d/ns/net", pid))
+	if err != nil {
+		return nil, fmt.Errorf("find a machine's network: %w", err)
+	}
+	defer func() { _ = network.Close() }() // nothing is written to it
+	if err := unix.Setns(int(network.Fd()), unix.CLONE_NEWNET); err != nil {
+		return nil, fmt.Errorf("enter a machine's network: %w", err)
+	}
+	return (&net.Dialer{}).DialContext(ctx, "tcp", address)
+}
+
+// forward lets programs outside reach an address on the machine, until the listener is closed.
+func (m *machine) forward(address string) (net.Listener, error) {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		return nil, fmt.Errorf("listen for %s: %w", address, err)
+	}
+	go func() {
+		for {
+			conn, err := listener.Accept()
+			if err != nil {
+				return
+			}
+			go m.serve(conn, address)
+		}
+	}()
+	return listener, nil
+}
+
+func (m *machine) serve(near net.Conn, address string) {
+	defer func() { _ = near.Close() }() // all that was sent is sent
+	far, err := m.dial(context.Background(), address)
+	if err != nil {
+		return // the caller sees a closed connection
+	}
+	defer func() { _ = far.Close() }()
+	var both sync.WaitGroup
+	pass := func(to, from net.Conn) {
+		_, _ = io.Copy(to, from)
+		// The other side may still have something to say.
+		if half, ok := to.(*net.TCPConn); ok {
+			_ = half.CloseWrite()
+		}
+	}
+	both.Go(func() { pass(near, far) })
+	both.Go(func() { pass(far, near) })
+	both.Wait()
+}
+
+// Dial connects to an address as the pods of the nodes see it, of a Service too. It goes
+// through the first node that is on.
+func (c *Cluster) Dial(ctx context.Context, address string) (net.Conn, error) {
+	for _, n := range c.nodes {
+		if n.alive() == nil {
+			return n.dial(ctx, address)
+		}
+	}
+	return nil, fmt.Errorf("connect to %s: no node: %w", address, errOff)
+}

@@ -1,0 +1,84 @@
+//go:build linux
+
+package realnode
+
+import (
+	"context"
+	"fmt"
+	"path/filepath"
+	"strings"
+
+	"github.com/quorate/quorate/test/harness/cluster"
+	"github.com/quorate/quorate/test/harness/product"
+)
+
+// Root is the repository's folder.
+func (c *Cluster) Root() string { return c.tools.root }
+
+// Assets is the folder that has kubectl and the control plane's programs.
+func (c *Cluster) Assets() string { return c.tools.plane }
+
+// Dir is the cluster's folder, which Stop removes.
+func (c *Cluster) Dir() string { return c.claim.dir }
+
+// Helm returns the folder that has Helm, and installs Helm there if it is missing.
+func (c *Cluster) Helm(ctx context.Context) (string, error) {
+	return c.tools.build(ctx, c.options, "--helm")
+}
+
+// LoadProduct makes the product's image from a checkout, with the programs that other tests
+// have built already, and brings it to every node. It answers the programs' folder.
+func (c *Cluster) LoadProduct(ctx context.Context, source, name string) (string, error) {
+	var programs string
+	for _, program := range []string{"quorate", "quorate-guard"} { // and what the guard starts
+		built, err := product.Build(ctx, source, program)
+		if err != nil {
+			return "", err
+		}
+		programs = filepath.Dir(built)
+	}
+	image := Image{Name: name, Entrypoint: "/quorate", User: "65532:65532"}
+	for _, program := range []string{"quorate", "quorate-guard", "quorate-guard-reader"} {
+		image.Files = append(image.Files, filepath.Join(programs, program))
+	}
+	return programs, c.LoadImage(ctx, image)
+}
+
+// LoadEtcd brings etcd's image of the newest release of a minor, such as 3.7, to every node,
+// under the name that etcd publishes it by. It answers the release, such as 3.7.3.
+func (c *Cluster) LoadEtcd(ctx context.Context, minor string) (string, error) {
+	folder, err := c.tools.build(ctx, c.options, "--etcd", minor)
+	if err != nil {
+		return "", err
+	}
+	_, version, _ := strings.Cut(filepath.Base(folder), "-")
+	const inside = "/usr/local/bin/"
+	return version, c.LoadImage(ctx, Image{
+		Name: "gcr.io/etcd-development/etcd:v" + version, Entrypoint: inside + "etcd",
+		Files: []string{
+			filepath.Join(folder, "etcd") + "=" + inside + "etcd", filepath.Join(folder, "etcdutl") + "=" + inside + "etcdutl",
+			filepath.Join(c.tools.nodes, "etcdctl") + "=" + inside + "etcdctl",
+		},
+	})
+}
+
+// ManagerImage is the image that a kustomization folder gives to the manager.
+func (c *Cluster) ManagerImage(ctx context.Context, folder string) (string, error) {
+	result, err := c.Kubectl(ctx, "", "kustomize", folder)
+	if err != nil {
+		return "", err
+	}
+	for line := range strings.Lines(result.Stdout) {
+		if image, ok := strings.CutPrefix(strings.TrimSpace(line), "image: "); ok {
+			return image, nil
+		}
+	}
+	return "", fmt.Errorf("kubectl kustomize %s: no image: %s: %w", folder, result.Stderr, cluster.ErrRefused)
+}
+
+// WaitManager waits until every replica of the manager is new and ready, and the old ones are gone.
+func (c *Cluster) WaitManager(ctx context.Context) error {
+	return cluster.UntilStable(ctx, "the manager", func(ctx context.Context) error {
+		return c.Deployed(ctx, "quorate-system", "quorate-manager")
+	})
+}

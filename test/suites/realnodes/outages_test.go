@@ -1,0 +1,86 @@
+//go:build linux && crash
+
+package realnodes
+
+import (
+	"context"
+	"strings"
+	"testing"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/test/harness/cluster"
+	"github.com/quorate/quorate/test/harness/realnode"
+)
+
+// TestShortOutages takes the quorum away ten times, and orders recoveries for as long as each
+// outage lasts.
+func TestShortOutages(t *testing.T) {
+	e := orders(t)
+	w, id := written(t, e), kubectl(t, "get", "etcd/orders", "-o", "jsonpath={.status.clusterID}")
+	for round := range 10 {
+		began, refused := time.Now(), 0
+		lasts, heal := outage(t, e, round)
+		kubectl(t, "wait", "--for=condition=Quorate=False", "--timeout=4m", "etcd/orders")
+		for ; refused == 0 || time.Since(began) < lasts; refused++ {
+			wantRefusal(t, e)
+		}
+		heal()
+		must(t, e.WaitSettled(within(t, limit), 3))
+		goesOn(t, w, 50)
+		if now := kubectl(t, "get", "etcd/orders", "-o", "jsonpath={.status.clusterID}{.status.lineage}"); now != id {
+			t.Fatalf("the cluster was %s and is %s", id, now)
+		}
+		t.Logf("outage %d: %d orders refused, no writes for %s", round, refused, w.LongestPause().Round(time.Second))
+	}
+}
+
+func outage(t *testing.T, e realnode.Etcd, round int) (lasts time.Duration, heal func()) {
+	// A manager must be left to refuse anything.
+	var hit []*corev1.Pod
+	manager := pods(t, "quorate-system", nil)[0].Spec.NodeName
+	for i := range 3 {
+		if pod := member(t, e, (round+i)%3); pod.Spec.NodeName != manager && len(hit) < 2 {
+			hit = append(hit, pod)
+		}
+	}
+	each := func(do func(node string) error) {
+		for _, pod := range hit {
+			must(t, do(pod.Spec.NodeName))
+		}
+	}
+	switch round % 4 {
+	case 0, 3: // The pods are killed, and the next ones find no node for a while.
+		kubectl(t, "cordon", "-l", "kubernetes.io/hostname")
+		kubectl(t, "delete", "pod", "--force", hit[0].Name, hit[1].Name)
+		return 0, func() { kubectl(t, "uncordon", "-l", "kubernetes.io/hostname") }
+	case 1:
+		each(shared.Kill)
+		return time.Minute, func() { each(shared.PowerOn) }
+	}
+	partition := func(verb string) {
+		each(func(node string) error {
+			_, err := shared.Exec(t.Context(), node, "iptables", verb, "FORWARD", "-p", "tcp", "-m", "multiport", "--ports", "2380", "-j", "DROP")
+			return err
+		})
+	}
+	partition("-I")
+	return 0, func() { partition("-D") }
+}
+
+func wantRefusal(t *testing.T, e realnode.Etcd) {
+	op := &v1alpha1.EtcdOperation{
+		ObjectMeta: metav1.ObjectMeta{Namespace: e.Namespace, GenerateName: "too-early-"},
+		Spec:       v1alpha1.EtcdOperationSpec{Kind: v1alpha1.OperationRecoverQuorum, EtcdRef: v1alpha1.LocalRef{Name: e.Name}, Confirm: e.Name},
+	}
+	must(t, cluster.Until(within(t, limit), "a gate that answers", func(ctx context.Context) error { return shared.Client.Create(ctx, op) }))
+	kubectl(t, "wait", "--for=condition=Stalled", "--timeout=3m", "etcdoperation/"+op.Name)
+	must(t, shared.Client.Get(t.Context(), client.ObjectKeyFromObject(op), op))
+	if op.Status.Step != "" || !strings.Contains(op.Status.Message, "The quorum can come back") {
+		t.Fatalf("it was not refused for the quorum: %+v", op.Status)
+	}
+}

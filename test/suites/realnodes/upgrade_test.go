@@ -1,0 +1,118 @@
+//go:build linux && upgrade
+
+package realnodes
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/quorate/quorate/test/harness/cluster"
+	"github.com/quorate/quorate/test/harness/realnode"
+)
+
+// checkout answers the folder of the released sources. A clone without history has none.
+func checkout(t *testing.T, released string) string {
+	t.Helper()
+	if out, err := exec.CommandContext(t.Context(), "git", "-C", shared.Root(), "cat-file", "-e", released+"^{commit}").CombinedOutput(); err != nil {
+		t.Skipf("NOT TESTED: the upgrade from %s, which this clone does not have; git fetch --unshallow brings it: %s", released, out)
+	}
+	dir := t.TempDir()
+	archive := filepath.Join(dir, "released.tar")
+	for _, args := range [][]string{
+		{"git", "-C", shared.Root(), "archive", "--output", archive, released},
+		{"tar", "-C", dir, "-xf", archive},
+	} {
+		if out, err := exec.CommandContext(t.Context(), args[0], args[1:]...).CombinedOutput(); err != nil {
+			t.Fatalf("%s: %v: %s", strings.Join(args, " "), err, out)
+		}
+	}
+	must(t, os.Remove(archive))
+	return dir
+}
+
+func TestUpgradeFromLatestRelease(t *testing.T) { upgradeFrom(t, "77a6fe7") }
+
+func TestUpgradeFromFirstRelease(t *testing.T) { upgradeFrom(t, "8b7e0f1") }
+
+// upgradeFrom installs a released commit and applies today's manifests over it. The Etcd must
+// keep every member and every key.
+func upgradeFrom(t *testing.T, released string) {
+	source := checkout(t, released)
+	_, err := images()
+	must(t, err)
+	removeQuorate(t)
+	image := "quorate:" + released
+	_, err = shared.LoadProduct(within(t, buildTimeout), source, image)
+	must(t, err)
+	// The default image of etcd in 8b7e0f1 exists nowhere, so its users have set another.
+	manifests := strings.NewReplacer("quorate:latest", image, "value: etcd:v{version}", "value: gcr.io/etcd-development/etcd:v{version}").
+		Replace(kubectl(t, "kustomize", filepath.Join(source, "manifests", "default")))
+	kubectlInput(t, manifests, "apply", "-f", "-")
+	must(t, shared.WaitManager(within(t, limit)))
+
+	ns := "upgraded-from-" + released
+	newNamespace(t, ns, nil)
+	kubectlInput(t, manifest(t, "main", 3), "-n", ns, "apply", "-f", "-")
+	e := realnode.Etcd{Cluster: shared, Namespace: ns, Name: "main"}
+	must(t, e.WaitSettled(within(t, limit), 3))
+	w := written(t, e)
+	goesOn(t, w, 100)
+
+	install(t)
+	must(t, cluster.Until(within(t, limit), "the members to run today's agent", func(context.Context) error {
+		var errs []error
+		for _, p := range members(t, e) {
+			for _, c := range append(p.Spec.InitContainers, p.Spec.Containers...) {
+				if c.Image == image {
+					errs = append(errs, fmt.Errorf("%s has %s: %w", p.Name, c.Name, errNotYet))
+				}
+			}
+		}
+		return errors.Join(errs...)
+	}))
+	must(t, e.WaitSettled(within(t, limit), 3))
+	goesOn(t, w, 100)
+}
+
+// removeQuorate ends every Etcd and takes Quorate out for good, as the documentation says to end everything.
+func removeQuorate(t *testing.T) {
+	t.Helper()
+	installed(t)
+	kubectl(t, "delete", "etcds,etcdbackups,etcdoperations,talosetcdbackups,talosoperations", "--all", "--all-namespaces")
+	kubectl(t, "delete", "pvc", "--all", "--all-namespaces")
+	const word = "quorate.dev/allow-delete=true"
+	for _, crd := range strings.Fields(kubectl(t, "get", "crd", "-o", "name")) {
+		if strings.HasSuffix(crd, ".quorate.dev") {
+			kubectl(t, "annotate", crd, word)
+			kubectl(t, "delete", crd)
+		}
+	}
+	kubectl(t, "annotate", "namespace", "quorate-system", word)
+	kubectl(t, "delete", "-k", manifests(), "--ignore-not-found", "--wait=false")
+	for _, kind := range []string{"validatingadmissionpolicy", "validatingadmissionpolicybinding"} {
+		kubectl(t, "patch", kind, "quorate-protection", "--type=merge", "-p", `{"metadata":{"finalizers":null}}`)
+	}
+	awaitNamespaceGone(t)
+}
+
+// awaitNamespaceGone waits until Quorate can be installed again.
+func awaitNamespaceGone(t *testing.T) {
+	t.Helper()
+	must(t, cluster.Until(within(t, limit), "the namespace to be gone", func(ctx context.Context) error {
+		err := shared.Client.Get(ctx, client.ObjectKey{Name: "quorate-system"}, &corev1.Namespace{})
+		if apierrors.IsNotFound(err) {
+			return nil
+		}
+		return errors.Join(err, errNotYet)
+	}))
+}

@@ -1,0 +1,203 @@
+// Package tiers assigns every Go test of the repository to a tier, as tiers.yaml says, and
+// divides the tiers into numbered slices.
+package tiers
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+
+	"sigs.k8s.io/yaml"
+)
+
+// File is the path of the configuration, from the repository's root.
+const File = "test/tiers/tiers.yaml"
+
+// Tier says when a test runs.
+type Tier string
+
+const (
+	// Quick tests run in make test.
+	Quick Tier = "quick"
+	// CI tests run in every CI run, after the quick ones.
+	CI Tier = "ci"
+	// Long tests run in make test-all, and some of them in each CI run.
+	Long Tier = "long"
+)
+
+// config is the content of File, which explains the fields.
+type config struct {
+	Minutes  map[Tier]float64 `json:"minutes"`
+	Packages []rule           `json:"packages"`
+	Targets  []target         `json:"targets"`
+}
+
+type rule struct {
+	Path    string             `json:"path"`
+	Default Tier               `json:"default"`
+	Quick   []string           `json:"quick"`
+	CI      []string           `json:"ci"`
+	Long    []string           `json:"long"`
+	Minutes float64            `json:"minutes"`
+	Alone   map[string]float64 `json:"alone"`
+}
+
+type target struct {
+	Make    string  `json:"make"`
+	Minutes float64 `json:"minutes"`
+}
+
+// testPackage is a package that has tests.
+type testPackage struct {
+	rule
+	module string          // folder of its go.mod
+	tiers  map[string]Tier // by the name of the test
+}
+
+// Plan is the tier of every test in a repository.
+type Plan struct {
+	config   config
+	packages []testPackage // in the order of File, then the packages that File does not list
+}
+
+// Load reads File and the names of all tests below root. It fails if File names a test that
+// does not exist, or leaves out a package that is not in the product's module.
+func Load(root fs.FS) (*Plan, error) {
+	content, err := fs.ReadFile(root, File)
+	if err != nil {
+		return nil, fmt.Errorf("read the tiers: %w", err)
+	}
+	plan := &Plan{}
+	if err := yaml.UnmarshalStrict(content, &plan.config); err != nil {
+		return nil, fmt.Errorf("%s: %w", File, err)
+	}
+	tests, err := findTests(root)
+	if err != nil {
+		return nil, fmt.Errorf("find the tests: %w", err)
+	}
+	var errs []error
+	add := func(r rule) {
+		tiers, err := r.assign(tests[r.Path])
+		if err != nil {
+			errs = append(errs, fmt.Errorf("%s: %s: %w", File, r.Path, err))
+		}
+		plan.packages = append(plan.packages, testPackage{r, moduleOf(root, r.Path), tiers})
+		delete(tests, r.Path)
+	}
+	for _, r := range plan.config.Packages {
+		add(r)
+	}
+	for _, dir := range slices.Sorted(maps.Keys(tests)) {
+		if moduleOf(root, dir) != "." {
+			errs = append(errs, fmt.Errorf("%s: %s has tests but is not listed: add it, with a default tier", File, dir))
+		}
+		add(rule{Path: dir})
+	}
+	return plan, errors.Join(errs...)
+}
+
+// assign returns the tier of each of a package's tests.
+func (r rule) assign(tests []string) (map[string]Tier, error) {
+	if len(tests) == 0 {
+		return nil, errors.New("the package has no tests, or is listed twice")
+	}
+	fallback := cmp.Or(r.Default, Quick)
+	if !slices.Contains([]Tier{Quick, CI, Long}, fallback) {
+		return nil, fmt.Errorf("the default is %q: give quick, ci or long", fallback)
+	}
+	tiers := make(map[string]Tier)
+	for tier, names := range map[Tier][]string{Quick: r.Quick, CI: r.CI, Long: slices.AppendSeq(slices.Clone(r.Long), maps.Keys(r.Alone))} {
+		for _, name := range names {
+			if !slices.Contains(tests, name) {
+				return nil, fmt.Errorf("%s does not exist", name)
+			}
+			if tiers[name] != "" {
+				return nil, fmt.Errorf("%s is listed twice", name)
+			}
+			tiers[name] = tier
+		}
+	}
+	for _, name := range tests {
+		tiers[name] = cmp.Or(tiers[name], fallback)
+	}
+	if r.Minutes <= 0 && len(testPackage{rule: r, tiers: tiers}.sharedLongTests()) > 0 {
+		return nil, errors.New("the package has long tests: give their duration as minutes")
+	}
+	return tiers, nil
+}
+
+// Tier returns the tier of a test in the package at dir. Without the name of a test, as for
+// a helper or a file of cases, it returns the first tier that runs any test of the package.
+func (p *Plan) Tier(dir, test string) Tier {
+	for _, tier := range []Tier{Quick, CI, Long} {
+		if tests := p.Tests(dir, tier); slices.Contains(tests, test) || test == "" && len(tests) > 0 {
+			return tier
+		}
+	}
+	return Quick // the rules' cases, which make test runs
+}
+
+// Tests returns the names of the tests that the package at dir has in a tier.
+func (p *Plan) Tests(dir string, tier Tier) []string {
+	for _, pkg := range p.packages {
+		if pkg.Path == dir {
+			return pkg.testsIn(tier)
+		}
+	}
+	return nil
+}
+
+// testsIn returns the sorted names of the package's tests in the given tiers.
+func (p testPackage) testsIn(tiers ...Tier) []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(p.tiers)), func(name string) bool { return !slices.Contains(tiers, p.tiers[name]) })
+}
+
+// sharedLongTests returns the long tests that do not have a slice of their own.
+func (p testPackage) sharedLongTests() []string {
+	return slices.DeleteFunc(p.testsIn(Long), func(name string) bool { _, alone := p.Alone[name]; return alone })
+}
+
+// testFunction matches what go test -run selects, and TestMain.
+var testFunction = regexp.MustCompile(`(?m)^func ((?:Test|Fuzz|Example)(?:[^a-z(]\w*)?)\(`)
+
+// findTests returns the names of all tests by folder. It reads source files, because listing
+// the tests with go test would link every test binary and start every TestMain.
+func findTests(root fs.FS) (map[string][]string, error) {
+	tests := make(map[string][]string)
+	err := fs.WalkDir(root, ".", func(file string, entry fs.DirEntry, err error) error {
+		if err != nil {
+			return err
+		}
+		name := entry.Name()
+		if entry.IsDir() && file != "." && (name == "bin" || name == "testdata" || name[0] == '.' || name[0] == '_') {
+			return fs.SkipDir
+		}
+		if !strings.HasSuffix(name, "_test.go") {
+			return nil
+		}
+		source, err := fs.ReadFile(root, file)
+		for _, match := range testFunction.FindAllSubmatch(source, -1) {
+			if test := string(match[1]); test != "TestMain" {
+				tests[path.Dir(file)] = append(tests[path.Dir(file)], test)
+			}
+		}
+		return err
+	})
+	return tests, err
+}
+
+// moduleOf returns the nearest folder at or above dir that has a go.mod.
+func moduleOf(root fs.FS, dir string) string {
+	for ; dir != "." && dir != "/"; dir = path.Dir(dir) {
+		if _, err := fs.Stat(root, path.Join(dir, "go.mod")); err == nil {
+			return dir
+		}
+	}
+	return "."
+}

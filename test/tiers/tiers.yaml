@@ -1,0 +1,160 @@
+# The tier of every Go test. test/README.md says what each tier is for.
+#
+# A package of the product's module is quick unless it is listed here. Every other package
+# that has tests must be listed. Packages start in the order of this file, so slow ones go first.
+#
+#   default          the tier of the tests that are not named; quick if left out
+#   quick, ci, long  tests in another tier than the default
+#   minutes          how long the long tests take together; they are cut into slices of 3 minutes
+#   alone            long tests that get a slice each, with their minutes
+#
+# Minutes are for two cores of a 2.0 GHz Xeon.
+
+minutes: {quick: 9, ci: 17}
+
+packages:
+  - path: test/suites/realnodes
+    default: long
+    ci:
+      - TestInstall
+      - TestFirstEtcd
+      - TestScaleUnderWrites
+      - TestTLS
+      - TestANodeLosesPower
+      - TestAnEtcdBeginsWithASnapshot
+      - TestUninstallAndInstallAgain
+    minutes: 12
+    alone:
+      TestHelmInstallsTheSame: 5
+      TestManualOfInstallation: 15
+      TestShortOutages: 30
+      TestUpgradeFromFirstRelease: 18
+      TestUpgradeFromLatestRelease: 18
+      TestUpkeepOfSpace: 6
+      TestUpkeepOfVersions: 10
+      TestUpkeepOfVolumes: 5
+
+  - path: test/suites/etcd
+    default: long
+    quick: [TestLeaderGoesLast]
+    ci:
+      - TestAnotherClusterAnswers
+      - TestEntriesOfAnOlderEtcd
+      - TestHibernateHalfWayIn
+      - TestHistoryFillsTheQuota
+      - TestJoinedEtcdIsDeleted
+      - TestLostDisk
+      - TestLostDiskWithoutQuorum
+      - TestLostLearnerMakesWay
+      - TestLostQuorum
+      - TestMigration
+      - TestRemovalIsWithheldAndHealed
+      - TestRemovedByHand
+      - TestReplaceTheOnlyVolume
+      - TestRestoreInPlace
+      - TestRestoreOfAnAlteredSnapshot
+      - TestRevertedInTheWindow
+      - TestSnapshotsBeforeChanges
+      - TestSurplusPodThatComesBackIsSwept
+      - TestTemplateIsRolledOnePodAtATime
+    minutes: 21
+    alone:
+      TestCrashMatrix: 50
+      TestCrashMatrixOfRecoveries: 40
+      TestCrashMatrixOfUpgrades: 30
+      TestShortOutages: 20
+
+  - path: test/suites/talosrestore
+    default: long
+    quick: [TestLiveRestore]
+    ci: [TestContainerIsKilled, TestControllerOnAControlPlane]
+    minutes: 12
+    alone:
+      TestCrashMatrix: 40
+      TestCrashMatrixOfReplacedPods: 20
+      TestCrashMatrixOfSkew: 20
+
+  - path: test/suites/talosmachine
+    default: long
+    quick: [TestSelfLeave]
+    ci:
+      - TestBudgetHoldsTheDrain
+      - TestEndpointOfAnotherCluster
+      - TestKilledAfterTheLeave
+      - TestLeaderDeparts
+      - TestLeaveFails
+      - TestQuorumNotSafeThenHealed
+      - TestRemovedNodeReboots
+      - TestSilentNodeIsRemovedByASurvivor
+      - TestTwoDeletionsAtOnce
+      - TestWorker
+      - TestWorkerOfAnotherCluster
+    minutes: 9
+    alone: {TestCrashMatrix: 35}
+
+  - path: test/suites/admission
+    ci: [TestAnotherNamespace, TestChart, TestChartValues, TestCommandsAcrossLayers, TestRollingRestartAndRotation]
+
+  - path: test/suites/talosrecovery
+    default: long
+    ci: [TestCommandGoesOn]
+    minutes: 6
+
+  - path: test/harness/faketalos
+    default: long
+    # These test the product's Talos client. The others test the simulator.
+    ci:
+      - TestCutSnapshotByTheProduct
+      - TestRecoverPastUnstartedLearners
+      - TestRestoreByTheProduct
+      - TestSilentNodeAndTheProduct
+    minutes: 9
+
+  - path: test/suites/agent
+    default: long
+    ci: [TestCopiedDisk, TestDatabaseWithoutWAL, TestPowerFailure, TestPredecessorsDisks]
+    minutes: 5
+
+  - {path: cel/parity, ci: [TestObjectsAreAsTheAPIServerHasThem, TestPlantedDifferencesAreFound]}
+  - {path: internal/restore/running, ci: [TestCrashMatrix]}
+  - {path: internal/snapshot/worker, ci: [TestMemory]}
+
+  - {path: test/suites/parity, default: ci}
+  - {path: test/suites/console, default: long, ci: [TestPages], minutes: 2}
+  - {path: test/suites/snapshots, default: long, ci: [TestResealedIsAccepted], minutes: 2}
+  - {path: test/suites/disks, default: long, minutes: 2}
+  - {path: test/suites/chaos, default: long, minutes: 3}
+  - {path: test/suites/hostile, default: long, minutes: 3}
+  - {path: test/suites/etcdclient, default: ci}
+  - {path: test/suites/released}
+  - {path: test/cmd/up, default: ci}
+
+  - {path: test/harness/cluster, default: long, minutes: 2}
+  - {path: test/harness/etcdcluster, default: long, minutes: 1}
+  - {path: test/harness/fakenode, default: long, minutes: 2}
+  - {path: test/harness/realnode, default: long, minutes: 1}
+  - {path: test/harness/s3, default: ci} # also tests the product's S3 client
+  - {path: test/harness/fakenode/wrap, default: ci}
+  - {path: test/harness/process, default: ci}
+  - {path: test/harness/world, default: ci}
+  - {path: test/harness/world/script, default: ci}
+
+  - {path: test/tiers}
+  - {path: test/checklist}
+  - {path: test/cmd/mutants, default: ci}
+  - {path: test/cmd/run-tests, default: ci}
+  - {path: test/tools/build, default: ci}
+  - {path: test/tools/build/pause, default: ci}
+  - {path: test/lint/apidiff, default: ci}
+  - {path: test/benchmarks/runner, default: long, minutes: 3}
+  - {path: release, default: long, minutes: 5}
+  - {path: release/image, default: ci}
+
+# Targets of the Makefile that belong to the long tier. Each is a slice.
+targets:
+  - {make: test-parity, minutes: 4}
+  - {make: test-fuzz, minutes: 3}
+  - {make: demo, minutes: 2}
+  - {make: demo-talos, minutes: 2}
+  - {make: demo-restore, minutes: 2}
+  - {make: test-newest, minutes: 20}

@@ -1,0 +1,136 @@
+package tiers
+
+import (
+	"fmt"
+	"os"
+	"path"
+	"slices"
+	"strings"
+	"testing"
+	"testing/fstest"
+)
+
+const suiteConfig = `
+packages:
+  - path: test/suite
+    default: long
+    quick: [TestA]
+    ci: [TestB]
+    minutes: 5
+    alone: {TestMatrix: 40}
+`
+
+func repository(config string) fstest.MapFS {
+	file := func(names ...string) *fstest.MapFile {
+		source := "package p\n"
+		for _, name := range names {
+			source += "func " + name + "(t *testing.T) {}\n"
+		}
+		return &fstest.MapFile{Data: []byte(source)}
+	}
+	return fstest.MapFS{
+		File:                        {Data: []byte(config)},
+		"go.mod":                    {},
+		"guard/a_test.go":           file("TestGuard", "FuzzGuard"),
+		"guard/testdata/a_test.go":  file("TestFixture"),
+		"webhooks/a_test.go":        file("TestHook"),
+		"test/go.mod":               {},
+		"test/suite/a_test.go":      file("TestMain", "TestA", "TestB", "TestC", "Testify"),
+		"test/suite/tagged_test.go": file("TestD", "TestE", "TestMatrix"),
+	}
+}
+
+func TestSlices(t *testing.T) {
+	plan, err := Load(repository(suiteConfig + "targets: [{make: test-fuzz, minutes: 2}]"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got, want := fmt.Sprint(plan.Jobs(Quick)), "[{. [./guard ./webhooks] []} {test [./suite] [TestA]}]"; got != want {
+		t.Errorf("the quick tier is %s, want %s", got, want)
+	}
+	var got []string
+	for _, s := range plan.Slices() {
+		got = append(got, fmt.Sprint(s, " ", s.Jobs, s.Make))
+	}
+	want := []string{
+		"slice 1: the quick tier (about 0 min) []test",
+		"slice 2: the CI tier (about 0 min) [{test [./suite] [TestB]}]",
+		"slice 3: test/suite, part 1 of 2 (about 3 min) [{test [./suite] [TestC TestE]}]",
+		"slice 4: test/suite, part 2 of 2 (about 3 min) [{test [./suite] [TestD]}]",
+		"slice 5: test/suite, TestMatrix (about 40 min) [{test [./suite] [TestMatrix]}]",
+		"slice 6: make test-fuzz (about 2 min) []test-fuzz",
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("got\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
+	}
+	var rotation []int
+	for _, s := range plan.Rotation() {
+		rotation = append(rotation, s.Number)
+	}
+	if want := []int{3, 4, 6}; !slices.Equal(rotation, want) {
+		t.Errorf("CI rotates through slices %v, want %v", rotation, want)
+	}
+	if job, err := plan.Suite("test/suite"); err != nil || fmt.Sprint(job.Tests) != "[TestA TestB TestC TestD TestE]" {
+		t.Errorf("the suite is %v, %v; want every test but the matrix", job, err)
+	}
+	for test, want := range map[string]Tier{"TestA": Quick, "TestB": CI, "TestC": Long, "TestMatrix": Long, "": Quick} {
+		if got := plan.Tier("test/suite", test); got != want {
+			t.Errorf("%q is in tier %s, want %s", test, got, want)
+		}
+	}
+}
+
+func TestLoadErrors(t *testing.T) {
+	for _, c := range []struct{ name, old, new, want string }{
+		{"renamed test", "[TestA]", "[TestZ]", "test/suite: TestZ does not exist"},
+		{"test in two tiers", "[TestB]", "[TestA]", "test/suite: TestA is listed twice"},
+		{"unknown tier", "long", "slow", `test/suite: the default is "slow": give quick, ci or long`},
+		{"no duration", "minutes: 5", "", "test/suite: the package has long tests: give their duration as minutes"},
+		{"moved package", "test/suite", "test/gone", "test/gone: the package has no tests, or is listed twice"},
+		{"unlisted package", suiteConfig, "packages: []", "test/suite has tests but is not listed: add it, with a default tier"},
+		{"misspelled field", "quick:", "quik:", `unknown field "quik"`},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			_, err := Load(repository(strings.Replace(suiteConfig, c.old, c.new, 1)))
+			if err == nil || !strings.Contains(err.Error(), c.want) {
+				t.Errorf("error is %v, want %q in it", err, c.want)
+			}
+		})
+	}
+}
+
+// TestNoTestIsLost checks that the slices of this repository run each of its tests exactly once.
+func TestNoTestIsLost(t *testing.T) {
+	root := os.DirFS("../..")
+	plan, err := Load(root)
+	if err != nil {
+		t.Fatal(err)
+	}
+	tests, err := findTests(root)
+	if err != nil {
+		t.Fatal(err)
+	}
+	jobs := plan.Jobs(Quick) // the first slice runs them through make
+	for _, s := range plan.Slices() {
+		jobs = append(jobs, s.Jobs...)
+	}
+	runs := make(map[string]int)
+	for _, job := range jobs {
+		for _, pkg := range job.Packages {
+			dir, selected := path.Join(job.Module, pkg), job.Tests
+			if len(selected) == 0 {
+				selected = tests[dir]
+			}
+			for _, test := range selected {
+				runs[dir+" "+test]++
+			}
+		}
+	}
+	for dir, names := range tests {
+		for _, test := range names {
+			if n := runs[dir+" "+test]; n != 1 {
+				t.Errorf("%s in %s runs %d times", test, dir, n)
+			}
+		}
+	}
+}
