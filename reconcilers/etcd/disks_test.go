@@ -1,6 +1,9 @@
 package etcd
 
 import (
+	"context"
+	"errors"
+	"slices"
 	"testing"
 
 	"github.com/quorate/quorate/api/v1alpha1"
@@ -20,5 +23,31 @@ func TestDiskByLastWords(t *testing.T) {
 		if got := diskByLastWords(words); got != want {
 			t.Errorf("%q is taken for %s, want %s", words, got, want)
 		}
+	}
+}
+
+func TestDisksAreReportedWithoutQuorum(t *testing.T) {
+	o := newDestroyedObjects()
+	o.ended(1, 10, "ErrDiskLost: no log")
+	o.ended(2, 10, "ErrDiskLost: no log")
+	o.etcd.Status.Members = []v1alpha1.EtcdMember{
+		{Name: "main-0", Role: v1alpha1.RoleVoter}, {Name: "main-1", Role: v1alpha1.RoleVoter}, {Name: "main-2", Role: v1alpha1.RoleVoter},
+	}
+	c := o.cycle(&Reconciler{Recovery: true})
+	c.viewErr = errors.New("no leader")
+	// With a canceled context no agent is contacted, so the pods' termination messages decide.
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	if err := c.disks(ctx); err != nil {
+		t.Fatal(err)
+	}
+	want := []v1alpha1.MemberDisk{
+		{Name: "main-0", State: v1alpha1.DiskUnknown}, {Name: "main-1", State: v1alpha1.DiskEmpty}, {Name: "main-2", State: v1alpha1.DiskEmpty},
+	}
+	if got := c.etcd.Status.Disks; !slices.Equal(got, want) {
+		t.Errorf("status.disks is %v, want %v", got, want)
+	}
+	if len(c.failures) != 1 || c.failures[0].code != v1alpha1.ErrVolumesLost {
+		t.Errorf("failures are %v, want only %s", c.failures, v1alpha1.ErrVolumesLost)
 	}
 }

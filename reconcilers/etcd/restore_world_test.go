@@ -108,6 +108,17 @@ func (o *destroyedObjects) all() []client.Object {
 	return out
 }
 
+// cycle returns a cycle that has read these objects, for tests of a single step.
+func (o *destroyedObjects) cycle(r *Reconciler) *etcdCycle {
+	r.Clock = clocktesting.NewFakePassiveClock(destroyedAt)
+	c := r.newCycle(o.etcd)
+	c.set = o.set
+	for _, pod := range o.pods {
+		c.pods = append(c.pods, *pod)
+	}
+	return c
+}
+
 // ended gives a member's pod an agent that ended with a reason, and no readiness.
 func (o *destroyedObjects) ended(ordinal int, exit int32, reason string) {
 	o.pods[ordinal].Status.Conditions = nil

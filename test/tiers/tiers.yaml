@@ -39,7 +39,6 @@ packages:
     quick: [TestLeaderGoesLast]
     ci:
       - TestAnotherClusterAnswers
-      - TestEntriesOfAnOlderEtcd
       - TestHibernateHalfWayIn
       - TestHistoryFillsTheQuota
       - TestJoinedEtcdIsDeleted
@@ -49,7 +48,6 @@ packages:
       - TestLostQuorum
       - TestMigration
       - TestRemovalIsWithheldAndHealed
-      - TestRemovedByHand
       - TestReplaceTheOnlyVolume
       - TestRestoreInPlace
       - TestRestoreOfAnAlteredSnapshot
@@ -64,15 +62,8 @@ packages:
       TestCrashMatrixOfUpgrades: 30
       TestShortOutages: 20
 
-  - path: test/suites/talosrestore
-    default: long
-    quick: [TestLiveRestore]
-    ci: [TestContainerIsKilled, TestControllerOnAControlPlane]
-    minutes: 12
-    alone:
-      TestCrashMatrix: 40
-      TestCrashMatrixOfReplacedPods: 20
-      TestCrashMatrixOfSkew: 20
+  - path: test/suites/admission
+    ci: [TestAnotherNamespace, TestChart, TestChartValues, TestCommandsAcrossLayers, TestRollingRestartAndRotation]
 
   - path: test/suites/talosmachine
     default: long
@@ -92,8 +83,15 @@ packages:
     minutes: 9
     alone: {TestCrashMatrix: 35}
 
-  - path: test/suites/admission
-    ci: [TestAnotherNamespace, TestChart, TestChartValues, TestCommandsAcrossLayers, TestRollingRestartAndRotation]
+  - path: test/suites/talosrestore
+    default: long
+    quick: [TestLiveRestore]
+    ci: [TestContainerIsKilled, TestControllerOnAControlPlane]
+    minutes: 12
+    alone:
+      TestCrashMatrix: 40
+      TestCrashMatrixOfReplacedPods: 20
+      TestCrashMatrixOfSkew: 20
 
   - path: test/suites/talosrecovery
     default: long
@@ -119,13 +117,13 @@ packages:
   - {path: internal/restore/running, ci: [TestCrashMatrix]}
   - {path: internal/snapshot/worker, ci: [TestMemory]}
 
-  - {path: test/suites/parity, default: ci}
+  - {path: test/suites/parity, default: long, minutes: 2}
   - {path: test/suites/console, default: long, ci: [TestPages], minutes: 2}
   - {path: test/suites/snapshots, default: long, ci: [TestResealedIsAccepted], minutes: 2}
   - {path: test/suites/disks, default: long, minutes: 2}
   - {path: test/suites/chaos, default: long, minutes: 3}
   - {path: test/suites/hostile, default: long, minutes: 3}
-  - {path: test/suites/etcdclient, default: ci}
+  - {path: test/suites/etcdclient, default: long, minutes: 1}
   - {path: test/suites/released}
   - {path: test/cmd/up, default: ci}
 

@@ -45,9 +45,8 @@ func newInstallation(o Options, client kubernetes.Interface) (*installation, err
 }
 
 // run looks at once and then at intervals, until the context ends.
-func (i *installation) run(ctx context.Context) error {
+func (i *installation) run(ctx context.Context) {
 	wait.JitterUntilWithContext(ctx, i.look, installationInterval, 0.1, true)
-	return nil
 }
 
 func (i *installation) look(ctx context.Context) {

@@ -189,7 +189,8 @@ func (r *replica) run(ctx context.Context) error {
 	group.Go(func() error {
 		working, end := whileBoth(ctx, others)
 		defer end()
-		return r.kept.run(working)
+		r.kept.run(working)
+		return nil
 	})
 	group.Go(func() error {
 		working, end := whileBoth(ctx, others)
