@@ -53,11 +53,11 @@ demo-talos: control-plane ## Talos machines with real etcds: one is deleted, lea
 	@$(call command,demo-talos)
 
 .PHONY: demo-nodes
-demo-nodes: tools-nodes ## Installed as people do on real nodes with containers (Linux, root): grown, shrunk, a node lost and healed
+demo-nodes: control-plane ## Installed as people do on real nodes with containers (Linux, root): grown, shrunk, a node lost and healed
 	@$(call command,demo-nodes)
 
 .PHONY: demo-recovery
-demo-recovery: tools-nodes ## On real nodes too: two of three volumes are destroyed, and one command brings the quorum back
+demo-recovery: control-plane ## On real nodes too: two of three volumes are destroyed, and one command brings the quorum back
 	@$(call command,demo-nodes) -recovery
 
 .PHONY: demo-restore

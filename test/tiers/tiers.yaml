@@ -8,7 +8,7 @@
 #   minutes          how long the long tests take together; they are cut into slices of 3 minutes
 #   alone            long tests that get a slice each, with their minutes
 #
-# Minutes are for two cores of a 2.0 GHz Xeon.
+# Minutes are estimates for two cores of a 2.0 GHz Xeon. Correct them when a slice takes longer.
 
 minutes: {quick: 9, ci: 17}
 
