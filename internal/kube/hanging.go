@@ -52,7 +52,10 @@ func (o *overseer) RoundTrip(r *http.Request) (*http.Response, error) {
 	var used connection
 	late := time.AfterFunc(o.patience, func() { o.ask(r, prefix, used.get()) })
 	defer late.Stop()
-	return o.next.RoundTrip(r.WithContext(used.trace(r.Context())))
+	// If connecting takes longer than patience, the timer fires before there is a server to
+	// check. So it starts again with each connection.
+	ctx := httptrace.WithClientTrace(r.Context(), &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { late.Reset(o.patience) }})
+	return o.next.RoundTrip(r.WithContext(used.trace(ctx)))
 }
 
 // ask ends a connection unless its server says that it is ready. A server may take its time

@@ -6,10 +6,12 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"net/http/httptrace"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -45,6 +47,8 @@ func service(t *testing.T, first, second net.Addr) string {
 			if err != nil {
 				return
 			}
+			// The client keeps a connection that is busy when the test ends open for 90 seconds.
+			context.AfterFunc(t.Context(), func() { _ = from.Close() })
 			relayed.Go(func() { relay(from, to) })
 		}
 	})
@@ -144,4 +148,38 @@ func TestServerThatIsSlow(t *testing.T) {
 	if found, err := get(t.Context(), clientOf(t, service(t, slow, hangs))); err != nil || found.Name != "default" {
 		t.Errorf("got %v", err)
 	}
+}
+
+// slowConnector is a transport that takes longer than the overseer's patience to connect, to a
+// server that is not ready and never answers other requests.
+type slowConnector struct{ conn net.Conn }
+
+func (s slowConnector) RoundTrip(r *http.Request) (*http.Response, error) {
+	if r.URL.Path != "/readyz" {
+		<-time.After(2 * patience)
+	}
+	httptrace.ContextClientTrace(r.Context()).GotConn(httptrace.GotConnInfo{Conn: s.conn})
+	if r.URL.Path == "/readyz" {
+		return &http.Response{StatusCode: http.StatusInternalServerError, Body: http.NoBody}, nil
+	}
+	_, err := s.conn.Read(make([]byte, 1))
+	return nil, err
+}
+
+func TestServerThatHangsAfterASlowConnect(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		conn, _ := net.Pipe()
+		began := time.Now()
+		if err := conn.SetReadDeadline(began.Add(time.Minute)); err != nil {
+			t.Fatal(err)
+		}
+		o := &overseer{next: slowConnector{conn}, patience: patience, timeout: readyTimeout}
+		response, err := o.RoundTrip(httptest.NewRequest(http.MethodGet, "https://cluster.example.com/api/v1/pods", nil))
+		if err == nil {
+			_ = response.Body.Close()
+		}
+		if took := time.Since(began); err == nil || took != 3*patience {
+			t.Errorf("the request ended after %s with %v, want its connection closed after %s", took, err, 3*patience)
+		}
+	})
 }
