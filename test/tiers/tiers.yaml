@@ -1,7 +1,8 @@
 # The tier of every Go test. test/README.md says what each tier is for.
 #
 # A package of the product's module is quick unless it is listed here. Every other package
-# that has tests must be listed. Packages start in the order of this file, so slow ones go first.
+# that has tests must be listed. Packages start in the order of this file, two at a time. Slow ones
+# go first, but the two heaviest, realnodes and etcd, stand apart so that they barely overlap.
 #
 #   default          the tier of the tests that are not named; quick if left out
 #   quick, ci, long  tests in another tier than the default
@@ -10,7 +11,7 @@
 #
 # Minutes are estimates for two cores of a 2.0 GHz Xeon. Correct them when a slice takes longer.
 
-minutes: {quick: 9, ci: 17}
+minutes: {quick: 8, ci: 20}
 
 packages:
   - path: test/suites/realnodes
@@ -33,6 +34,37 @@ packages:
       TestUpkeepOfSpace: 6
       TestUpkeepOfVersions: 10
       TestUpkeepOfVolumes: 5
+
+  - path: test/suites/admission
+    ci: [TestAnotherNamespace, TestChart, TestChartValues, TestCommandsAcrossLayers, TestRollingRestartAndRotation]
+
+  - path: test/suites/talosmachine
+    default: long
+    quick: [TestSelfLeave]
+    ci:
+      - TestBudgetHoldsTheDrain
+      - TestEndpointOfAnotherCluster
+      - TestKilledAfterTheLeave
+      - TestLeaderDeparts
+      - TestLeaveFails
+      - TestQuorumNotSafeThenHealed
+      - TestRemovedNodeReboots
+      - TestSilentNodeIsRemovedByASurvivor
+      - TestTwoDeletionsAtOnce
+      - TestWorker
+      - TestWorkerOfAnotherCluster
+    minutes: 9
+    alone: {TestCrashMatrix: 35}
+
+  - path: test/harness/faketalos
+    default: long
+    # These test the product's Talos client. The others test the simulator.
+    ci:
+      - TestCutSnapshotByTheProduct
+      - TestRecoverPastUnstartedLearners
+      - TestRestoreByTheProduct
+      - TestSilentNodeAndTheProduct
+    minutes: 9
 
   - path: test/suites/etcd
     default: long
@@ -62,27 +94,6 @@ packages:
       TestCrashMatrixOfUpgrades: 30
       TestShortOutages: 20
 
-  - path: test/suites/admission
-    ci: [TestAnotherNamespace, TestChart, TestChartValues, TestCommandsAcrossLayers, TestRollingRestartAndRotation]
-
-  - path: test/suites/talosmachine
-    default: long
-    quick: [TestSelfLeave]
-    ci:
-      - TestBudgetHoldsTheDrain
-      - TestEndpointOfAnotherCluster
-      - TestKilledAfterTheLeave
-      - TestLeaderDeparts
-      - TestLeaveFails
-      - TestQuorumNotSafeThenHealed
-      - TestRemovedNodeReboots
-      - TestSilentNodeIsRemovedByASurvivor
-      - TestTwoDeletionsAtOnce
-      - TestWorker
-      - TestWorkerOfAnotherCluster
-    minutes: 9
-    alone: {TestCrashMatrix: 35}
-
   - path: test/suites/talosrestore
     default: long
     quick: [TestLiveRestore]
@@ -97,16 +108,6 @@ packages:
     default: long
     ci: [TestCommandGoesOn]
     minutes: 6
-
-  - path: test/harness/faketalos
-    default: long
-    # These test the product's Talos client. The others test the simulator.
-    ci:
-      - TestCutSnapshotByTheProduct
-      - TestRecoverPastUnstartedLearners
-      - TestRestoreByTheProduct
-      - TestSilentNodeAndTheProduct
-    minutes: 9
 
   - path: test/suites/agent
     default: long

@@ -18,8 +18,9 @@ import (
 	"github.com/quorate/quorate/test/tiers"
 )
 
-// parallelJobs is more than the two cores of CI, because end-to-end tests often wait.
-const parallelJobs = 3
+// parallelJobs is low because a third suite starves etcd members of CPU on two cores. They then
+// hold elections that the tests do not expect.
+const parallelJobs = 2
 
 // runJobs runs go test for each job, and has one gotestsum report on all of them. The events
 // are kept in bin/test-results/NAME.json.
