@@ -73,7 +73,7 @@ func TestWrongPermissions(t *testing.T) {
 		names      string
 	}{
 		{"a volume with data", "data/etcd", 0o500, "data/etcd (dr-x------"},
-		{"a new volume", "data", 0o755, "data (drwxr-xr-x"},
+		{"a new volume", "data", 0o555, "data (dr-xr-xr-x"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			dir, flags := place(t, strings.Replace(config, "DATA", "DATA/etcd", 1))
