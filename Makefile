@@ -32,9 +32,10 @@ ONLY ?=
 OUT ?= .
 
 TOOLS     := go -C test/tools/build run .
-# $(call command,NAME) builds test/cmd/NAME, showing progress, and runs it.
-command    = $(TOOLS) --command $(1) >/dev/null && cd test && exec ../bin/cmd/$(1)
-RUN_TESTS := go -C test build -o '$(CURDIR)/bin/cmd/' ./cmd/run-tests && bin/cmd/run-tests
+# $(call command,NAME) builds test/cmd/NAME, showing progress, and runs it. $(call demo,NAME) runs it in test/.
+command    = $(TOOLS) --command $(1) >/dev/null && exec bin/cmd/$(1)
+demo       = $(TOOLS) --command $(1) >/dev/null && cd test && exec ../bin/cmd/$(1)
+RUN_TESTS := $(call command,run-tests)
 # gotestsum prints the results of go test and repeats the output of failed tests at the end.
 GO_TEST   := "$$(go -C '$(CURDIR)/test' tool -n gotestsum)" --
 MODULES   := . release test test/benchmarks/runner test/tools/build
@@ -46,27 +47,27 @@ GENERATED := api/v1alpha1/zz_generated.deepcopy.go manifests/crd manifests/polic
 
 .PHONY: demo
 demo: control-plane ## Refusals at a real API server, then etcd members that scale; fails if a result differs
-	@$(call command,demo)
+	@$(call demo,demo)
 
 .PHONY: demo-talos
 demo-talos: control-plane ## Talos machines with real etcds: one is deleted, leaves etcd and is replaced; fails if an answer differs
-	@$(call command,demo-talos)
+	@$(call demo,demo-talos)
 
 .PHONY: demo-nodes
 demo-nodes: control-plane ## Installed as people do on real nodes with containers (Linux, root): grown, shrunk, a node lost and healed
-	@$(call command,demo-nodes)
+	@$(call demo,demo-nodes)
 
 .PHONY: demo-recovery
 demo-recovery: control-plane ## On real nodes too: two of three volumes are destroyed, and one command brings the quorum back
-	@$(call command,demo-nodes) -recovery
+	@$(call demo,demo-nodes) -recovery
 
 .PHONY: demo-restore
 demo-restore: tools ## A cluster restored by the controller in it: the API goes away and comes back; fails if an answer differs
-	@$(call command,demo-restore)
+	@$(call demo,demo-restore)
 
 .PHONY: up
 up: control-plane ## A local cluster with Quorate's controllers, kept running: apply an Etcd and write a key
-	@$(call command,up)
+	@$(call demo,up)
 
 ##@ To build it
 
@@ -193,7 +194,7 @@ test-oldest: ## Admission and the smoke tests on the oldest supported Kubernetes
 test-newest: ## The same on the newest supported Kubernetes, which may have to be compiled
 test-oldest test-newest: tools
 	cd test && $(GO_TEST) -count=1 -timeout 30m ./harness/cluster ./suites/admission ./suites/parity
-	cd test && $(GO_TEST) -count=1 -timeout 30m -run '^Test(LeaderGoesLast|SelfLeave|LiveRestore)$$' ./suites/etcd ./suites/talosmachine ./suites/talosrestore
+	@$(RUN_TESTS) quick test/suites/etcd test/suites/talosmachine test/suites/talosrestore
 
 .PHONY: test-crash
 test-crash: tools ## The crash matrix: controllers die before and after each of their calls, as an Etcd shrinks, is upgraded or recovered, a Talos machine leaves and a cluster is restored
@@ -207,9 +208,12 @@ test-upkeep: ## On real nodes: etcd from 3.5 to 3.7 and one back, defragmenting 
 	cd test && QUORATE_NODES=require go test -count=1 -v -tags upgrade -timeout 40m -run Upkeep ./suites/realnodes
 
 .PHONY: test-outages
-test-outages: tools ## No recovery in 100 short outages, nor in 10 on real nodes; the right survivor out of 1,000 sets of disks
-	QUORATE_DISK_SETS=1000 go test -count=1 -timeout 30m ./internal/seed
+test-outages: tools test-disk-sets ## No recovery in 100 short outages, nor in 10 on real nodes; the right survivor out of 1,000 sets of disks
 	cd test && QUORATE_NODES=require go test -count=1 -v -tags crash -p 1 -parallel 10 -timeout 60m -run ShortOutages ./suites/etcd ./suites/realnodes
+
+.PHONY: test-disk-sets
+test-disk-sets:
+	QUORATE_DISK_SETS=1000 $(GO_TEST) -count=1 -timeout 30m ./internal/seed
 
 .PHONY: test-race
 test-race: ## The product's own module under the race detector (needs a C compiler)
@@ -224,12 +228,12 @@ bench: ## Measure against what others offer; writes bin/bench.json (ONLY=regexp 
 
 .PHONY: checklist
 checklist: ## Each behaviour of docs/behaviours.md with its tests and their tiers
-	@go -C test build -o '$(CURDIR)/bin/cmd/' ./cmd/checklist && bin/cmd/checklist
+	@$(call command,checklist)
 
 .PHONY: mutants
 mutants: export GOGC := 400
 mutants: ## Test COUNT (20) random mutants of guard, webhooks and reconcilers; SEED=N repeats a draw
-	@go -C test build -o '$(CURDIR)/bin/cmd/' ./cmd/mutants && bin/cmd/mutants -count '$(or $(COUNT),20)' -seed '$(or $(SEED),0)'
+	@$(call command,mutants) -count '$(or $(COUNT),20)' -seed '$(or $(SEED),0)'
 
 # Not a part of verify, which asks no other host. VULNDB may name a mirror or a folder (file://).
 VULNDB ?= https://vuln.go.dev

@@ -151,3 +151,16 @@ func TestRunningPodsOfADeadNodeAreEvicted(t *testing.T) {
 	same(t, "left", w.step(t).Left, "web/running")
 	same(t, "evicted", w.asked(), "web/running")
 }
+
+func TestPodsOfEveryPageAreEvicted(t *testing.T) {
+	w := newWorld(t, node(corev1.ConditionTrue))
+	pages := map[string]*corev1.PodList{
+		"":       {ListMeta: metav1.ListMeta{Continue: "second"}, Items: []corev1.Pod{*pod("a")}},
+		"second": {Items: []corev1.Pod{*pod("b")}},
+	}
+	w.PrependReactor("list", "pods", func(a clienttesting.Action) (bool, runtime.Object, error) {
+		return true, pages[a.(clienttesting.ListActionImpl).ListOptions.Continue], nil
+	})
+	w.step(t)
+	same(t, "evicted", w.asked(), "web/a", "web/b")
+}

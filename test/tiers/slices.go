@@ -46,15 +46,16 @@ func (p testPackage) job(tests []string) Job {
 	return job
 }
 
-// Jobs returns the jobs that run one tier. Packages of the product's module that run whole
-// share a job, because one go command loads the build graph only once.
-func (p *Plan) Jobs(tier Tier) []Job {
+// Jobs returns the jobs that run one tier, in the packages at dirs or in all packages. Packages
+// of the product's module that run whole share a job, because one go command loads the build
+// graph only once.
+func (p *Plan) Jobs(tier Tier, dirs ...string) []Job {
 	var jobs []Job
 	whole := Job{Module: "."}
 	for _, pkg := range p.packages {
 		tests := pkg.testsIn(tier)
 		switch job := pkg.job(tests); {
-		case len(tests) == 0:
+		case len(tests) == 0, len(dirs) > 0 && !slices.Contains(dirs, pkg.Path):
 		case pkg.module == "." && job.Tests == nil:
 			whole.Packages = append(whole.Packages, job.Packages...)
 		default:

@@ -153,6 +153,7 @@ packages:
 targets:
   - {make: test-parity, minutes: 4}
   - {make: test-fuzz, minutes: 3}
+  - {make: test-disk-sets, minutes: 5}
   - {make: demo, minutes: 2}
   - {make: demo-talos, minutes: 2}
   - {make: demo-restore, minutes: 2}

@@ -48,6 +48,9 @@ func TestSlices(t *testing.T) {
 	if got, want := fmt.Sprint(plan.Jobs(Quick)), "[{. [./guard ./webhooks] []} {test [./suite] [TestA]}]"; got != want {
 		t.Errorf("the quick tier is %s, want %s", got, want)
 	}
+	if got, want := fmt.Sprint(plan.Jobs(Quick, "test/suite")), "[{test [./suite] [TestA]}]"; got != want {
+		t.Errorf("one package's quick tests are %s, want %s", got, want)
+	}
 	var got []string
 	for _, s := range plan.Slices() {
 		got = append(got, fmt.Sprint(s, " ", s.Jobs, s.Make))

@@ -18,7 +18,8 @@ import (
 )
 
 var errUsage = errors.New(`usage:
-  run-tests quick | ci     run one tier
+  run-tests quick [DIR...] run the quick tier, or these packages' part of it
+  run-tests ci             run the CI tier
   run-tests all [N...]     run all slices, or the ones with these numbers
   run-tests rotate COUNT   run the short slice of the long tier whose turn it is at this commit count
   run-tests suite DIR...   run these packages, except tests that have a slice of their own
@@ -42,8 +43,8 @@ func run(ctx context.Context, args []string) error {
 		return err
 	}
 	switch command, args := args[0], args[1:]; {
-	case command == "quick" && len(args) == 0:
-		return runJobs(ctx, command, plan.Jobs(tiers.Quick), "-short")
+	case command == "quick":
+		return runJobs(ctx, command, plan.Jobs(tiers.Quick, args...), "-short")
 	case command == "ci" && len(args) == 0:
 		return runJobs(ctx, command, plan.Jobs(tiers.CI))
 	case command == "all":

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"regexp"
 	"slices"
 	"strconv"
@@ -24,7 +23,7 @@ import (
 	"github.com/quorate/quorate/test/harness/cluster"
 )
 
-// livesVariable is how many lives TestLives has, which is run by hand; firstLifeVariable the
+// livesVariable is how many lives TestLives has, of half a minute each; firstLifeVariable the
 // seed to begin with. The played world of reconcilers/etcd has thousands of the same kind.
 const (
 	livesVariable     = "QUORATE_REAL_LIVES"
@@ -47,11 +46,8 @@ func (l *life) note(format string, args ...any) {
 // ends in what was asked, in a refusal, or in a status that names what a person has to do.
 // Once that is done all is as asked, and no acknowledged write is lost.
 func TestLives(t *testing.T) {
-	if os.Getenv(livesVariable) == "" {
-		t.Skip("each life takes half a minute: say how many with " + livesVariable)
-	}
 	t.Parallel()
-	lives, first := edits.Number(t, livesVariable, 1), edits.Number(t, firstLifeVariable, 1)
+	lives, first := edits.Number(t, livesVariable, 2), edits.Number(t, firstLifeVariable, 1)
 	for seed := first; seed < first+lives; seed++ {
 		t.Run(strconv.Itoa(seed), func(t *testing.T) {
 			t.Parallel()

@@ -30,7 +30,7 @@ func TestMissingProgramsAreTold(t *testing.T) {
 		}
 		line := strings.TrimSpace(string(out))
 		if code := cmd.ProcessState.ExitCode(); code != wantCode || strings.Contains(line, "\n") || !strings.Contains(line, "apt-get install") {
-			t.Errorf("%s=%s: exit code %d, want %d and one line with the way out:\n%s", realnode.RequireVariable, require, code, wantCode, line)
+			t.Errorf("%s=%s: exit code %d, want %d and one line with the install command:\n%s", realnode.RequireVariable, require, code, wantCode, line)
 		}
 	}
 }
