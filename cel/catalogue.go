@@ -11,6 +11,8 @@ type Catalogue struct {
 	// Group is the API group that the rules' resources belong to.
 	Group string
 	Rules []*Rule
+	// Match limits the requests that the rules apply to. It is nil for all requests.
+	Match *Match
 }
 
 // Rule finds a rule by its ID.
@@ -26,7 +28,7 @@ func (c *Catalogue) Rule(id string) (*Rule, bool) {
 // WithExpression copies the catalogue with one rule's expression replaced; the
 // other rules are shared. An unknown ID gives an equal copy.
 func (c *Catalogue) WithExpression(id, expression string) *Catalogue {
-	copied := &Catalogue{Group: c.Group, Rules: slices.Clone(c.Rules)}
+	copied := &Catalogue{Group: c.Group, Rules: slices.Clone(c.Rules), Match: c.Match}
 	for i, r := range copied.Rules {
 		if r.ID == id {
 			changed := *r
@@ -39,7 +41,7 @@ func (c *Catalogue) WithExpression(id, expression string) *Catalogue {
 
 func (c *Catalogue) sort() {
 	slices.SortFunc(c.Rules, func(a, b *Rule) int {
-		return cmp.Or(cmp.Compare(a.Resource, b.Resource), cmp.Compare(a.ID, b.ID))
+		return cmp.Or(cmp.Compare(a.AppliesTo()[0], b.AppliesTo()[0]), cmp.Compare(a.ID, b.ID))
 	})
 }
 

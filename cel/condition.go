@@ -11,13 +11,13 @@ import (
 
 // WebhookCondition returns a match condition with which the API server skips the webhook for an
 // update of an object that changes nothing that the webhook's rules read. Creations, deletions
-// and subresources always reach the webhook.
+// and subresources always reach the webhook. For built-in resources, see BuiltInWebhookMatch.
 //
 // A rule over oldSelf must allow an update that changes nothing, since it is not asked about one.
 func WebhookCondition(c *Catalogue) (string, error) {
 	var clauses []string
 	for _, r := range c.Rules {
-		if !r.In(LayerWebhook) || !r.covers(Update, Main) {
+		if !r.In(LayerWebhook) || !r.covers(Update, Main) || isBuiltIn(r.AppliesTo()[0]) {
 			continue
 		}
 		more, err := r.updateClauses()

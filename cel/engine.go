@@ -81,7 +81,11 @@ func (rules *resourceRules) judge(ctx context.Context, r *Request, controller bo
 		findings, warnings = tree.judge(ctx, r.Object, old)
 	}
 	if len(rules.gates) > 0 {
-		findings = append(findings, judgeGates(ctx, rules.gates, rules.vars(r, version), controller)...)
+		objections, hints := judgeGates(ctx, rules.gates, rules.vars(r, version), controller)
+		// A warning describes a change that happens, so it would mislead beside a refusal.
+		if findings = append(findings, objections...); len(findings) == 0 {
+			warnings = append(warnings, hints...)
+		}
 	}
 	return findings, warnings, nil
 }
@@ -118,7 +122,7 @@ func (rules *resourceRules) version(r *Request) (string, error) {
 		object = r.OldObject
 	}
 	apiVersion, _ := object["apiVersion"].(string)
-	if apiVersion == "" {
+	if apiVersion == "" || isBuiltIn(r.Resource) { // the API server converts those to the one version that rules know
 		return rules.storage, nil
 	}
 	version, ok := strings.CutPrefix(apiVersion, rules.group+"/")

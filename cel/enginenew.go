@@ -14,7 +14,7 @@ var ErrNotGenerated = errors.New("the CRD does not hold the rule as its file has
 // New compiles an engine. The rules of the CRD layer are taken from the CRDs,
 // which must hold them as the catalogue does (ErrNotGenerated); foreign rules in
 // the CRDs are judged too. Every served version is compiled. A rule whose
-// resource has no CRD is an error (ErrNoCRD). All errors are joined.
+// resource is not built in and has no CRD is an error (ErrNoCRD). All errors are joined.
 func New(c *Catalogue, crds []*apiextensionsv1.CustomResourceDefinition) (*Engine, error) {
 	e := &Engine{group: c.Group, order: orderOf(c), resources: map[string]*resourceRules{}}
 	var problems []error
@@ -29,7 +29,9 @@ func New(c *Catalogue, crds []*apiextensionsv1.CustomResourceDefinition) (*Engin
 		}
 	}
 	for _, r := range c.Rules {
-		if _, ok := findCRD(c.Group, r.Resource, crds); !ok {
+		if isBuiltIn(r.AppliesTo()[0]) {
+			problems = append(problems, e.addBuiltInRule(r))
+		} else if _, ok := findCRD(c.Group, r.Resource, crds); !ok {
 			problems = append(problems, fmt.Errorf("compile rule %s: %w: %s.%s", r.ID, ErrNoCRD, r.Resource, c.Group))
 		}
 	}
@@ -37,6 +39,24 @@ func New(c *Catalogue, crds []*apiextensionsv1.CustomResourceDefinition) (*Engin
 		return nil, err
 	}
 	return e, nil
+}
+
+func (e *Engine) addBuiltInRule(r *Rule) error {
+	if !r.In(LayerWebhook) {
+		return nil
+	}
+	gate, err := newGateRule(r)
+	if err != nil {
+		return err
+	}
+	for _, resource := range r.AppliesTo() {
+		if e.resources[resource] == nil {
+			kind := builtIns[resource].Kind
+			e.resources[resource] = &resourceRules{group: kind.Group, kind: kind.Kind, storage: kind.Version}
+		}
+		e.resources[resource].gates = append(e.resources[resource].gates, gate)
+	}
+	return nil
 }
 
 func newResourceRules(c *Catalogue, crd *apiextensionsv1.CustomResourceDefinition) (*resourceRules, error) {

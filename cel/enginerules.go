@@ -17,32 +17,41 @@ var ErrUnknownRule = errors.New("unknown rule")
 // has another expression or message. Only that rule is compiled; all else is
 // shared. Its resource, path, layers and binding stay those of the engine's rule.
 func (e *Engine) WithRule(r *Rule) (*Engine, error) {
-	resource, rules := e.resourceOf(r.ID)
-	if rules == nil {
+	if e.rulesWith(r.ID) == nil {
 		return nil, fmt.Errorf("%w: %s", ErrUnknownRule, r.ID)
-	}
-	changed, err := rules.withRule(r)
-	if err != nil {
-		return nil, err
 	}
 	out := *e
 	out.resources = maps.Clone(e.resources)
-	out.resources[resource] = changed
+	for resource, rules := range e.resources {
+		if !rules.has(r.ID) {
+			continue
+		}
+		changed, err := rules.withRule(r)
+		if err != nil {
+			return nil, err
+		}
+		out.resources[resource] = changed
+	}
 	return &out, nil
 }
 
-func (e *Engine) resourceOf(id string) (string, *resourceRules) {
-	for resource, rules := range e.resources {
-		if rules.gate(id) >= 0 {
-			return resource, rules
-		}
-		for _, tree := range rules.trees {
-			if n, _ := tree.find(id); n != nil {
-				return resource, rules
-			}
+// rulesWith returns the rules of any resource that has the rule with this ID, or nil.
+func (e *Engine) rulesWith(id string) *resourceRules {
+	for _, rules := range e.resources {
+		if rules.has(id) {
+			return rules
 		}
 	}
-	return "", nil
+	return nil
+}
+
+func (rules *resourceRules) has(id string) bool {
+	for _, tree := range rules.trees {
+		if n, _ := tree.find(id); n != nil {
+			return true
+		}
+	}
+	return rules.gate(id) >= 0
 }
 
 func (rules *resourceRules) gate(id string) int {
@@ -91,7 +100,7 @@ func (t *crdTree) withRule(r *Rule) (*crdTree, error) {
 // RuleEnv gives the environment that the rule's expression is compiled in; for a
 // rule in several versions of a CRD, that of the storage version.
 func (e *Engine) RuleEnv(id string) (*celgo.Env, error) {
-	_, rules := e.resourceOf(id)
+	rules := e.rulesWith(id)
 	if rules == nil {
 		return nil, fmt.Errorf("%w: %s", ErrUnknownRule, id)
 	}
@@ -139,11 +148,11 @@ type evaluation struct {
 }
 
 func (e *Engine) evaluations(id string, r *Request) ([]evaluation, error) {
-	_, rules := e.resourceOf(id)
-	if rules == nil {
+	if e.rulesWith(id) == nil {
 		return nil, fmt.Errorf("%w: %s", ErrUnknownRule, id)
 	}
-	if rules != e.resources[r.Resource] {
+	rules := e.resources[r.Resource]
+	if rules == nil || !rules.has(id) {
 		return nil, nil
 	}
 	if err := r.complete(); err != nil {

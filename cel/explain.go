@@ -113,7 +113,7 @@ func (e *Engine) newExplainer(ctx context.Context, id string) (*explainer, error
 }
 
 func (e *Engine) expression(id string) string {
-	_, rules := e.resourceOf(id)
+	rules := e.rulesWith(id)
 	if i := rules.gate(id); i >= 0 {
 		return rules.gates[i].rule.Expression
 	}

@@ -32,6 +32,8 @@ type gateRead struct {
 	variable string
 	resource string
 	program  celgo.Program
+	// selects is set if program gives a label selector, and not a name.
+	selects bool
 }
 
 // The environments of gate rules are those of a ValidatingAdmissionPolicy, with
@@ -116,14 +118,18 @@ func compileReads(r *Rule) ([]gateRead, error) {
 	var reads []gateRead
 	for _, variable := range slices.Sorted(maps.Keys(r.Live)) {
 		read := gateRead{variable: variable, resource: r.Live[variable].Resource}
-		if name := r.Live[variable].Name; name != "" {
+		field, expression := "name", r.Live[variable].Name
+		if selector := r.Live[variable].Selector; selector != "" {
+			field, expression, read.selects = "selector", selector, true
+		}
+		if expression != "" {
 			env, err := gateNameEnv()
 			if err != nil {
 				return nil, err
 			}
-			read.program, _, err = compileExpression(env, name, celgo.StringType, celgo.DynType)
+			read.program, _, err = compileExpression(env, expression, celgo.StringType, celgo.DynType)
 			if err != nil {
-				return nil, fmt.Errorf("live.%s.name: %w", variable, err)
+				return nil, fmt.Errorf("live.%s.%s: %w", variable, field, err)
 			}
 		}
 		reads = append(reads, read)

@@ -2,6 +2,7 @@ package cel
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -10,6 +11,7 @@ import (
 	"github.com/google/cel-go/interpreter"
 	admissionv1 "k8s.io/api/admission/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	admissioncel "k8s.io/apiserver/pkg/admission/plugin/cel"
 	celconfig "k8s.io/apiserver/pkg/apis/cel"
@@ -28,19 +30,24 @@ func (g *gateRule) applies(r *Request, controller bool) bool {
 }
 
 // judgeGates evaluates gate rules in catalogue order, with a request's budget for
-// all of them.
-func judgeGates(ctx context.Context, gates []*gateRule, vars *gateVars, controller bool) []Finding {
+// all of them. A rule that only warns never refuses, not even if it fails.
+func judgeGates(ctx context.Context, gates []*gateRule, vars *gateVars, controller bool) (findings []Finding, warnings []string) {
 	budget := uint64(celconfig.RuntimeCELCostBudget)
-	var findings []Finding
 	for _, g := range gates {
 		if !g.applies(vars.request, controller) {
 			continue
 		}
-		if f, ok := g.judge(ctx, vars, &budget); !ok {
+		switch f, ok := g.judge(ctx, vars, &budget); {
+		case ok:
+		case g.rule.Action != ActionWarn:
 			findings = append(findings, f)
+		case f.Outcome == RuleError:
+			warnings = append(warnings, fmt.Sprintf("A rule could not be evaluated: %s (%s)", f.Message, g.rule.ID))
+		default:
+			warnings = append(warnings, f.Message)
 		}
 	}
-	return findings
+	return findings, warnings
 }
 
 // judge gives the finding of a rule that does not hold.
@@ -171,7 +178,7 @@ func (v *gateVars) admissionRequest() ref.Val {
 		return v.admission
 	}
 	r, kind := v.request, metav1.GroupVersionKind(v.kind)
-	resource := metav1.GroupVersionResource{Group: v.kind.Group, Version: v.kind.Version, Resource: r.Resource}
+	resource := metav1.GroupVersionResource(ResolveResource(r.Resource, v.kind.GroupVersion()))
 	if r.Subresource == Scale {
 		kind = metav1.GroupVersionKind{Group: "autoscaling", Version: "v1", Kind: "Scale"}
 	}
@@ -180,7 +187,7 @@ func (v *gateVars) admissionRequest() ref.Val {
 		Resource: resource, RequestResource: &resource,
 		SubResource: r.Subresource, RequestSubResource: r.Subresource,
 		Name: r.Name, Namespace: r.Namespace, Operation: admissionv1.Operation(r.Operation),
-		UserInfo: r.User, DryRun: &r.DryRun,
+		UserInfo: r.User, DryRun: &r.DryRun, Options: runtime.RawExtension{Object: object(r.Options)},
 	})
 	return v.admission
 }

@@ -9,10 +9,12 @@ import (
 	"github.com/google/cel-go/common/types"
 )
 
-// LiveTarget is what must be read before a request is judged: an object of the
-// catalogue's API group in a namespace, or with an empty name all of them.
+// LiveTarget is what must be read before a request is judged: an object in a
+// namespace, or with an empty name all of them.
 type LiveTarget struct {
 	Resource, Namespace, Name string
+	// Selector is a label selector that limits the list.
+	Selector string
 }
 
 // ErrNoName says that a live read's name expression gives no name, which would
@@ -82,6 +84,10 @@ func (read gateRead) target(a *gateActivation) (LiveTarget, error) {
 	if !ok || name == "" {
 		return target, fmt.Errorf("%w: %v", ErrNoName, result.Value())
 	}
-	target.Name = string(name)
+	if read.selects {
+		target.Selector = string(name)
+	} else {
+		target.Name = string(name)
+	}
 	return target, nil
 }

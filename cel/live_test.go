@@ -39,8 +39,8 @@ func TestLiveReads(t *testing.T) {
 		err  string
 	}{
 		"of all rules that apply": {r: update("{name: a}"), want: map[string]LiveTarget{
-			"cluster": {"clusters", "ns", "a"}, "peers": {"widgets", "ns", ""}, "user": {"users", "ns", "ann"}}},
-		"of a delete":          {r: del, want: map[string]LiveTarget{"old": {"clusters", "ns", "before"}}},
+			"cluster": {Resource: "clusters", Namespace: "ns", Name: "a"}, "peers": {Resource: "widgets", Namespace: "ns", Name: ""}, "user": {Resource: "users", Namespace: "ns", Name: "ann"}}},
+		"of a delete":          {r: del, want: map[string]LiveTarget{"old": {Resource: "clusters", Namespace: "ns", Name: "before"}}},
 		"none for status":      {r: status},
 		"none elsewhere":       {r: &Request{Resource: "gadgets"}},
 		"an absent name":       {r: update("{size: 1}"), err: "rule one: tell what live.cluster is: no such key: name"},

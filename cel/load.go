@@ -5,14 +5,16 @@ import (
 	"fmt"
 	"io/fs"
 
+	"k8s.io/apimachinery/pkg/runtime"
+
 	"github.com/quorate/quorate/cel/internal/yamlfile"
 )
 
 // DefaultGroup is the API group of a folder whose policy.yaml names none.
 const DefaultGroup = "quorate.dev"
 
-// PolicyFile is the settings file of a rule folder. Load takes the field group
-// from it; the rest belongs to the policy suite.
+// PolicyFile is the settings file of a rule folder. Load takes the fields group
+// and match from it; the rest belongs to the policy suite.
 const PolicyFile = "policy.yaml"
 
 // ErrNoRules says that a folder holds no rule file: nothing would be refused.
@@ -27,9 +29,8 @@ func Load(fsys fs.FS, dir string) (*Catalogue, error) {
 	if err != nil {
 		return nil, fmt.Errorf("list rule folder %s: %w", dir, err)
 	}
-	group, err := loadGroup(fsys, yamlfile.SettingsOf(fsys, dir))
-	problems := []error{err}
-	catalogue := &Catalogue{Group: group}
+	catalogue := &Catalogue{Group: DefaultGroup}
+	problems := []error{catalogue.loadSettings(fsys, yamlfile.SettingsOf(fsys, dir))}
 	for _, file := range files[yamlfile.Rule] {
 		rule, err := loadRule(fsys, file)
 		problems = append(problems, err)
@@ -56,24 +57,32 @@ func loadRule(fsys fs.FS, file string) (*Rule, error) {
 	return rule, DecodeStrict(file, data, rule)
 }
 
-func loadGroup(fsys fs.FS, file string) (string, error) {
+func (c *Catalogue) loadSettings(fsys fs.FS, file string) error {
 	data, err := fs.ReadFile(fsys, file)
 	if errors.Is(err, fs.ErrNotExist) {
-		return DefaultGroup, nil
+		return nil
 	}
 	if err != nil {
-		return "", fmt.Errorf("read policy file: %w", err)
+		return fmt.Errorf("read policy file: %w", err)
 	}
 	var settings map[string]any
 	if err := DecodeStrict(file, data, &settings); err != nil {
-		return "", err
+		return err
+	}
+	if match := settings["match"]; match != nil {
+		fields, isMap := match.(map[string]any)
+		c.Match = &Match{}
+		if !isMap || runtime.DefaultUnstructuredConverter.FromUnstructuredWithValidation(fields, c.Match, true) != nil {
+			return &SourceError{File: file, Problem: "match: want labels, a map of strings, and conditions, a list of {name, expression}"}
+		}
 	}
 	group, isText := settings["group"].(string)
 	switch {
 	case settings["group"] == nil:
-		return DefaultGroup, nil
+		return nil
 	case !isText || group == "":
-		return "", &SourceError{File: file, Problem: "group: want an API group's name"}
+		return &SourceError{File: file, Problem: "group: want an API group's name"}
 	}
-	return group, nil
+	c.Group = group
+	return nil
 }

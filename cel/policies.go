@@ -9,6 +9,7 @@ import (
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/utils/ptr"
 )
 
@@ -44,11 +45,18 @@ func Policies(c *Catalogue, controller string) ([]*admissionregistrationv1.Valid
 			problems = append(problems, fmt.Errorf("write rule %s as a policy: %w", r.ID, err))
 			continue
 		}
-		name := clause.policy()
-		if drafts[name] == nil {
-			drafts[name] = &draft{name: name, group: c.Group, resource: r.Resource}
+		for _, resource := range r.AppliesTo() {
+			// Every version of a CRD has the same rules.
+			gvr := ResolveResource(resource, schema.GroupVersion{Group: c.Group, Version: "*"})
+			name := clause.policy(gvr.Resource)
+			if drafts[name] == nil {
+				drafts[name] = &draft{name: name, resource: gvr, limits: c.Match}
+			}
+			if drafts[name].resource != gvr {
+				problems = append(problems, fmt.Errorf("write rule %s as a policy: a built-in and a custom resource are both called %s; keep their rules in two folders", r.ID, gvr.Resource))
+			}
+			drafts[name].clauses = append(drafts[name].clauses, clause)
 		}
-		drafts[name].clauses = append(drafts[name].clauses, clause)
 	}
 	if err := errors.Join(problems...); err != nil {
 		return nil, nil, err
@@ -67,21 +75,21 @@ func render(drafts map[string]*draft, controller string) (policies []*admissionr
 
 // draft is a policy while its rules are gathered.
 type draft struct {
-	name, group, resource string
-	clauses               []clause
+	name     string
+	resource schema.GroupVersionResource
+	limits   *Match
+	clauses  []clause
 }
 
 func (d *draft) render(controller string) *admissionregistrationv1.ValidatingAdmissionPolicy {
 	spec := admissionregistrationv1.ValidatingAdmissionPolicySpec{
 		FailurePolicy:    ptr.To(admissionregistrationv1.Fail),
 		MatchConstraints: d.match(),
+		MatchConditions:  d.limits.conditions(),
 		Variables:        d.variables(),
 	}
 	if d.clauses[0].exempt {
-		spec.MatchConditions = []admissionregistrationv1.MatchCondition{{
-			Name:       exemptCondition,
-			Expression: "request.userInfo.username != " + literal(controller),
-		}}
+		spec.MatchConditions = append(spec.MatchConditions, notTheController(controller))
 	}
 	for _, clause := range d.clauses {
 		spec.Validations = append(spec.Validations, clause.validation(d.operations(), d.subresources()))
@@ -93,15 +101,14 @@ func (d *draft) render(controller string) *admissionregistrationv1.ValidatingAdm
 	}
 }
 
-// match names every version: a rule stands in each version of its CRD.
 func (d *draft) match() *admissionregistrationv1.MatchResources {
 	rule := admissionregistrationv1.Rule{
-		APIGroups:   []string{d.group},
-		APIVersions: []string{"*"},
+		APIGroups:   []string{d.resource.Group},
+		APIVersions: []string{d.resource.Version},
 		Scope:       ptr.To(admissionregistrationv1.AllScopes),
 	}
 	for _, subresource := range d.subresources() {
-		resource := strings.TrimSuffix(d.resource+"/"+subresource, "/")
+		resource := strings.TrimSuffix(d.resource.Resource+"/"+subresource, "/")
 		rule.Resources = append(rule.Resources, resource)
 	}
 	operations := []admissionregistrationv1.OperationType{}
@@ -109,7 +116,8 @@ func (d *draft) match() *admissionregistrationv1.MatchResources {
 		operations = append(operations, admissionregistrationv1.OperationType(op))
 	}
 	return &admissionregistrationv1.MatchResources{
-		MatchPolicy: ptr.To(admissionregistrationv1.Equivalent),
+		MatchPolicy:    ptr.To(admissionregistrationv1.Equivalent),
+		ObjectSelector: d.limits.objectSelector(),
 		ResourceRules: []admissionregistrationv1.NamedRuleWithOperations{{
 			RuleWithOperations: admissionregistrationv1.RuleWithOperations{Operations: operations, Rule: rule},
 		}},

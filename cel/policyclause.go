@@ -90,8 +90,8 @@ func mentionsOldSelf(expression string) bool {
 	return err == nil && mentions(all, oldSelfVar)
 }
 
-func (c clause) policy() string {
-	name := policyPrefix + c.rule.Resource
+func (c clause) policy(resource string) string {
+	name := policyPrefix + resource
 	if !slices.Contains(c.subresources, Main) {
 		name += statusSuffix
 	}

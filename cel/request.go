@@ -9,12 +9,14 @@ import (
 // For a scale request the objects are the parents, before and after.
 type Request struct {
 	Operation   Operation
-	Resource    string // plural, e.g. etcds
+	Resource    string // as rules name it, e.g. etcds or v1/pods
 	Subresource string // Main, Status or Scale
 	Namespace   string
 	Name        string // empty with generateName
 	User        authenticationv1.UserInfo
 	DryRun      bool
+	// Options are the DeleteOptions of a deletion. They may be nil.
+	Options map[string]any
 	// Object is nil on DELETE, OldObject is nil on CREATE.
 	Object, OldObject map[string]any
 	// Authorizer answers the authorizer variable; nil leaves it unbound, and a

@@ -50,12 +50,26 @@ const (
 // before a rule is judged. The result is bound to live.NAME: the object, or null
 // when it does not exist; a list when Name is empty.
 type LiveRead struct {
-	// Resource is the plural name within the catalogue's API group.
+	// Resource is the plural name within the catalogue's API group, or the name of
+	// a built-in resource (see BuiltIns).
 	Resource string `json:"resource"`
 	// Name is a CEL expression over self, oldSelf and request that gives the
 	// object's name in the request's namespace. Empty lists the namespace.
 	Name string `json:"name,omitempty"`
+	// Selector is such an expression that gives a label selector, which limits
+	// the list.
+	Selector string `json:"selector,omitempty"`
 }
+
+// Action says what happens to a request that a rule objects to.
+type Action string
+
+const (
+	// ActionDeny refuses the request. It is the default.
+	ActionDeny Action = "deny"
+	// ActionWarn admits the request, with the rule's message as a warning.
+	ActionWarn Action = "warn"
+)
 
 // Rule is one rule file.
 type Rule struct {
@@ -63,8 +77,11 @@ type Rule struct {
 	ID string `json:"id"`
 	// Doc is one line for people: what the rule refuses.
 	Doc string `json:"doc"`
-	// Resource is the plural name within the catalogue's API group, e.g. etcds.
+	// Resource is the plural name within the catalogue's API group, e.g. etcds, or
+	// the name of a built-in resource, e.g. apps/v1/statefulsets.
 	Resource string `json:"resource"`
+	// Resources replaces Resource in a rule for several built-in resources.
+	Resources []string `json:"resources,omitempty"`
 	// Path is the schema node the rule is anchored at, dots between properties;
 	// empty is the root.
 	Path string `json:"path,omitempty"`
@@ -87,6 +104,8 @@ type Rule struct {
 	Layers []Layer `json:"layers"`
 	// Binds says whom the rule binds.
 	Binds Binding `json:"binds"`
+	// Action is deny or warn. Only the webhook gives warnings.
+	Action Action `json:"action,omitempty"`
 	// Operations default to CREATE and UPDATE; a rule over oldSelf is skipped on
 	// CREATE, as the API server skips transition rules.
 	Operations []Operation `json:"operations,omitempty"`
@@ -102,3 +121,11 @@ type Rule struct {
 
 // In reports whether the rule is enforced in the layer.
 func (r *Rule) In(l Layer) bool { return slices.Contains(r.Layers, l) }
+
+// AppliesTo returns the rule's resources. There is at least one.
+func (r *Rule) AppliesTo() []string {
+	if len(r.Resources) > 0 {
+		return r.Resources
+	}
+	return []string{r.Resource}
+}

@@ -48,14 +48,16 @@ func (c *Catalogue) liveProblems() []error {
 	var problems []error
 	first := map[variable]*Rule{}
 	for _, r := range c.Rules {
-		for _, name := range slices.Sorted(maps.Keys(r.Live)) {
-			key := variable{r.Resource, name}
-			other, ok := first[key]
-			if !ok {
-				first[key] = r
-			} else if other.Live[name] != r.Live[name] {
-				problems = append(problems, &SourceError{File: r.File,
-					Problem: fmt.Sprintf("live.%s reads something else in %s", name, other.File)})
+		for _, resource := range r.AppliesTo() {
+			for _, name := range slices.Sorted(maps.Keys(r.Live)) {
+				key := variable{resource, name}
+				other, ok := first[key]
+				if !ok {
+					first[key] = r
+				} else if other.Live[name] != r.Live[name] {
+					problems = append(problems, &SourceError{File: r.File,
+						Problem: fmt.Sprintf("live.%s reads something else in %s", name, other.File)})
+				}
 			}
 		}
 	}
@@ -75,13 +77,28 @@ func (c *checks) want(ok bool, format string, args ...any) {
 	}
 }
 
+func (c *checks) wantResource(field, name string) {
+	if strings.Contains(name, "/") {
+		c.want(isBuiltIn(name), "%s %q: want one of the built-in resources %s", field, name, strings.Join(builtInNames(), ", "))
+		return
+	}
+	c.want(idForm.MatchString(name), "%s %q: want the plural name in lower case", field, name)
+}
+
+func builtInNames() []string { return slices.Sorted(maps.Keys(builtIns)) }
+
 func (r *Rule) nameProblems() []string {
 	var c checks
 	name := yamlfile.Stem(path.Base(r.File))
 	c.want(idForm.MatchString(r.ID), "id %q: want lower-case words joined by dashes", r.ID)
 	c.want(r.File == "" || r.ID == name, "id %q: want the file's name, %q", r.ID, name)
 	c.want(strings.TrimSpace(r.Doc) != "" && oneLine(r.Doc), "doc: want one line that says what is refused")
-	c.want(idForm.MatchString(r.Resource), "resource %q: want the plural name in lower case", r.Resource)
+	if len(r.Resources) == 0 {
+		c.wantResource("resource", r.Resource)
+	} else {
+		c.want(r.Resource == "", "resources: want either resource or resources")
+		c.want(known(r.Resources, builtInNames()...), "resources %q: want built-in resources, each once: %s", r.Resources, strings.Join(builtInNames(), ", "))
+	}
 	c.want(r.Path == "" || pathForm.MatchString(r.Path), "path %q: want property names joined by dots", r.Path)
 	c.want(strings.TrimSpace(r.Expression) != "", "expression: want a CEL expression")
 	return c
@@ -114,7 +131,11 @@ func (r *Rule) layerProblems() []string {
 	c.want(known(r.Layers, LayerCRD, LayerWebhook, LayerVAP), "layers %v: want crd, webhook or vap, each once", r.Layers)
 	c.want(r.Binds == BindsEveryone || r.Binds == BindsAllButController,
 		"binds %q: want %s or %s", r.Binds, BindsEveryone, BindsAllButController)
+	c.want(slices.Contains([]Action{"", ActionDeny, ActionWarn}, r.Action), "action %q: want %s or %s", r.Action, ActionDeny, ActionWarn)
+	c.want(r.Action != ActionWarn || slices.Equal(r.Layers, []Layer{LayerWebhook}),
+		"action: only the webhook gives warnings, so it must be the only layer")
 	if r.In(LayerCRD) {
+		c.want(!isBuiltIn(r.AppliesTo()[0]), "layers: a built-in resource has no CRD")
 		c.want(r.Binds != BindsAllButController, "binds: the crd layer binds everyone")
 		c.want(len(r.Subresources) == 0, "subresources: the crd layer cannot choose them")
 		c.want(slices.Contains(r.RunsOn(), Update) && !slices.Contains(r.RunsOn(), Delete),
@@ -133,8 +154,8 @@ func (r *Rule) scopeProblems() []string {
 		"subresources %q: want \"\", status or scale, each once", r.Subresources)
 	for _, name := range slices.Sorted(maps.Keys(r.Live)) {
 		c.want(identForm.MatchString(name), "live.%s: want a CEL identifier", name)
-		c.want(idForm.MatchString(r.Live[name].Resource),
-			"live.%s.resource %q: want the plural name in lower case", name, r.Live[name].Resource)
+		c.wantResource("live."+name+".resource", r.Live[name].Resource)
+		c.want(r.Live[name].Name == "" || r.Live[name].Selector == "", "live.%s: want either name or selector", name)
 	}
 	return c
 }

@@ -60,7 +60,7 @@ func (l *vapLayer) Judge(ctx context.Context, r *Request) Verdict {
 		return VerdictOf([]Finding{{Rule: EngineRule, Outcome: RuleError, Message: err.Error()}})
 	}
 	for _, e := range l.policies {
-		if matches(e.policy.Spec.MatchConstraints, l.group, r) {
+		if matches(e.policy.Spec.MatchConstraints, attributes.GetResource().GroupResource(), r) {
 			result := e.validator.Validate(ctx, attributes.GetResource(), attributes, nil, nil, celconfig.RuntimeCELCostBudget, r.Authorizer)
 			findings = append(findings, l.findings(e.policy, result.Decisions)...)
 		}
@@ -70,11 +70,11 @@ func (l *vapLayer) Judge(ctx context.Context, r *Request) Verdict {
 }
 
 func (l *vapLayer) attributes(r *Request) (*admission.VersionedAttributes, error) {
-	object, old := object(r.Object), object(r.OldObject)
+	options, object, old := object(r.Options), object(r.Object), object(r.OldObject)
 	kind := kindOfEither(object, old)
 	attributes := admission.NewAttributesRecord(object, old, kind, r.Namespace, r.Name,
-		schema.GroupVersionResource{Group: l.group, Version: kind.Version, Resource: r.Resource},
-		r.Subresource, admission.Operation(r.Operation), nil, r.DryRun, userInfo(r.User))
+		ResolveResource(r.Resource, schema.GroupVersion{Group: l.group, Version: kind.Version}),
+		r.Subresource, admission.Operation(r.Operation), options, r.DryRun, userInfo(r.User))
 	versioned, err := admission.NewVersionedAttributes(attributes, kind, nil)
 	if err != nil {
 		return nil, fmt.Errorf("prepare request for policies: %w", err)
@@ -109,10 +109,10 @@ func userInfo(u authenticationv1.UserInfo) user.Info {
 
 // matches reads the constraints that Policies writes: group, operation, resource
 // with subresource. Versions, selectors and wildcards of resources are not read.
-func matches(m *admissionregistrationv1.MatchResources, group string, r *Request) bool {
-	resource := strings.TrimSuffix(r.Resource+"/"+r.Subresource, "/")
+func matches(m *admissionregistrationv1.MatchResources, of schema.GroupResource, r *Request) bool {
+	resource := strings.TrimSuffix(of.Resource+"/"+r.Subresource, "/")
 	return m != nil && slices.ContainsFunc(m.ResourceRules, func(rule admissionregistrationv1.NamedRuleWithOperations) bool {
-		return slices.Contains(rule.APIGroups, group) && slices.Contains(rule.Resources, resource) &&
+		return slices.Contains(rule.APIGroups, of.Group) && slices.Contains(rule.Resources, resource) &&
 			slices.Contains(rule.Operations, admissionregistrationv1.OperationType(r.Operation))
 	})
 }

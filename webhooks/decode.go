@@ -1,6 +1,7 @@
 package webhooks
 
 import (
+	stdjson "encoding/json"
 	"errors"
 	"fmt"
 
@@ -34,6 +35,8 @@ type reviewRequest struct {
 	Object      map[string]any              `json:"object"`
 	OldObject   map[string]any              `json:"oldObject"`
 	DryRun      bool                        `json:"dryRun"`
+	// Options are decoded only for a deletion, which saves every other review the allocations.
+	Options stdjson.RawMessage `json:"options"`
 }
 
 // Why a body is no review that could be answered. None of them has a UID that

@@ -83,7 +83,11 @@ func (g *Gate) answer(w http.ResponseWriter, r *http.Request, buffer *bytes.Buff
 	if err != nil {
 		return http.StatusOK, seal(request.UID, g.turnAway(request, refuse(badReview, "%v", err)))
 	}
-	return http.StatusOK, seal(request.UID, g.respond(r.Context(), request))
+	response := g.respond(r.Context(), request)
+	if r.URL.Path == WarnPath {
+		admitWithWarnings(response)
+	}
+	return http.StatusOK, seal(request.UID, response)
 }
 
 // crashed answers after a panic, in kind if the request was known by then.

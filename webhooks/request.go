@@ -1,9 +1,11 @@
 package webhooks
 
 import (
+	"cmp"
 	"fmt"
 
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	"sigs.k8s.io/json"
 
 	"github.com/quorate/quorate/cel"
 )
@@ -21,14 +23,21 @@ func newRequest(r *reviewRequest, known Resources) (*cel.Request, resource, erro
 	if err := checkShape(r, res); err != nil {
 		return nil, res, err
 	}
+	var options map[string]any
+	if cel.Operation(r.Operation) == cel.Delete && len(r.Options) > 0 {
+		if err := json.UnmarshalCaseSensitivePreserveInts(r.Options, &options); err != nil {
+			return nil, res, refuse(badReview, "the options of the deletion cannot be read: %v", err)
+		}
+	}
 	return &cel.Request{
 		Operation:   cel.Operation(r.Operation),
-		Resource:    r.Resource.Resource,
+		Resource:    cmp.Or(res.builtIn, r.Resource.Resource),
 		Subresource: r.SubResource,
 		Namespace:   r.Namespace,
 		Name:        nameOf(r),
 		User:        r.UserInfo,
 		DryRun:      r.DryRun,
+		Options:     options,
 		Object:      r.Object,
 		OldObject:   r.OldObject,
 	}, res, nil

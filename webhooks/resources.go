@@ -3,6 +3,7 @@ package webhooks
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"strings"
 
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
@@ -21,6 +22,8 @@ type resource struct {
 	status, scale bool
 	// replicas is the field behind the scale subresource.
 	replicas []string
+	// builtIn is the name that rules have for a built-in resource.
+	builtIn string
 }
 
 // Resources are the kinds that the gate judges.
@@ -39,6 +42,22 @@ func ResourcesOf(crds []*apiextensionsv1.CustomResourceDefinition) (Resources, e
 		known[schema.GroupResource{Group: crd.Spec.Group, Resource: crd.Spec.Names.Plural}] = r
 	}
 	return known, nil
+}
+
+// WithBuiltIns returns a copy that also has the built-in resources that the catalogue's rules judge.
+func (known Resources) WithBuiltIns(c *cel.Catalogue) Resources {
+	all, builtIns := Resources{}, cel.BuiltIns()
+	maps.Copy(all, known)
+	for _, r := range c.Rules {
+		for _, name := range r.AppliesTo() {
+			if b, ok := builtIns[name]; ok {
+				all[cel.ResolveResource(name, schema.GroupVersion{}).GroupResource()] = resource{
+					kind: b.Kind, scale: b.HasScale, replicas: []string{"spec", "replicas"}, builtIn: name,
+				}
+			}
+		}
+	}
+	return all
 }
 
 func resourceOf(crd *apiextensionsv1.CustomResourceDefinition) (resource, error) {

@@ -43,6 +43,23 @@ func respondTo(r *cel.Request, res resource, v cel.Verdict) *admissionv1.Admissi
 	return response
 }
 
+// admitWithWarnings turns a refusal into an admission with one warning for each cause. The audit
+// annotations keep the verdict.
+func admitWithWarnings(response *admissionv1.AdmissionResponse) {
+	if response.Allowed {
+		return
+	}
+	const prefix = "Admitted only because the rules are set to Warn. "
+	if details := response.Result.Details; details != nil && len(details.Causes) > 0 {
+		for _, cause := range details.Causes {
+			response.Warnings = append(response.Warnings, prefix+cause.Message)
+		}
+	} else {
+		response.Warnings = append(response.Warnings, prefix+response.Result.Message)
+	}
+	response.Allowed, response.Result = true, nil
+}
+
 // auditOrder says who ordered an operation that is let in.
 func auditOrder(response *admissionv1.AdmissionResponse, r *cel.Request) {
 	if response.Allowed && r.Operation == cel.Create && slices.Contains(operations, r.Resource) && r.Subresource == "" {

@@ -19,6 +19,9 @@ import (
 // Path is where reviews are answered.
 const Path = "/gate"
 
+// WarnPath is where reviews are answered with a warning in place of each refusal.
+const WarnPath = Path + "/warn"
+
 // Defaults of ServerOptions, but for the drain delay, which is the manager's.
 const (
 	DefaultAddress = ":9443"
@@ -88,7 +91,9 @@ func NewServer(o ServerOptions) (*Server, error) {
 	}
 	s := &Server{o: withDefaults(o)}
 	mux := http.NewServeMux()
-	mux.Handle(Path, s.lastCall(s.toClients(o.Gate)))
+	gate := s.lastCall(s.toClients(o.Gate))
+	mux.Handle(Path, gate)
+	mux.Handle(WarnPath, gate)
 	s.http = &http.Server{
 		Handler: mux, TLSConfig: serving(o.TLS, o.Clients), Protocols: protocols(),
 		ReadHeaderTimeout: readHeaderTimeout, ReadTimeout: readTimeout, WriteTimeout: writeTimeout,

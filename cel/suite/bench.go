@@ -1,10 +1,12 @@
 package suite
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	authenticationv1 "k8s.io/api/authentication/v1"
 	"k8s.io/apiserver/pkg/authentication/serviceaccount"
@@ -84,8 +86,16 @@ func uses(c *cel.Catalogue, layer cel.Layer) bool {
 }
 
 // prepare completes a case's request. Problems carry their place.
-func (b *bench) prepare(rule *cel.Rule, k *kind, c *Case) (*trial, error) {
-	request, err := k.request(c, rule.Resource)
+func (b *bench) prepare(rule *cel.Rule, c *Case) (*trial, error) {
+	resource := cmp.Or(c.Resource, rule.AppliesTo()[0])
+	if !slices.Contains(rule.AppliesTo(), resource) {
+		return nil, c.source.errorf(c.source.at("resource"), "resource: rule %s is for %s", rule.ID, strings.Join(rule.AppliesTo(), ", "))
+	}
+	k, err := b.folder.kind(resource)
+	if err != nil {
+		return nil, err
+	}
+	request, err := k.request(c, resource)
 	problems := []error{err, expectsOnly(rule, c)}
 	if c.Controller {
 		request.User, err = b.controller(c)

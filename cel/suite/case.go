@@ -29,13 +29,17 @@ type Case struct {
 	Old, New, Patch map[string]any
 	Operation       cel.Operation // empty: derived from Old, New and Patch
 	Subresource     string
-	User            authenticationv1.UserInfo
-	Controller      bool
-	DryRun          bool
-	Raw             bool
-	Live            map[string]any
-	Allow           []Grant
-	Expect          Expect
+	// Resource chooses among a rule's resources. Empty means the first.
+	Resource string
+	// Options are the DeleteOptions of a deletion.
+	Options    map[string]any
+	User       authenticationv1.UserInfo
+	Controller bool
+	DryRun     bool
+	Raw        bool
+	Live       map[string]any
+	Allow      []Grant
+	Expect     Expect
 	// Warnings is nil where the case says nothing of them.
 	Warnings []string
 	// Fires is false where the rule is not meant to be evaluated.

@@ -41,6 +41,7 @@ func buildCase(form caseForm, defaults, own map[string]any, src source, rule str
 		Name: form.Name, At: src.position(src.own), Fires: form.Fires == nil || *form.Fires, source: src,
 		Operation:   cel.Operation(text(merged["operation"])),
 		Subresource: text(merged["subresource"]),
+		Resource:    text(merged["resource"]),
 		Controller:  merged["controller"] == true,
 		DryRun:      merged["dryRun"] == true,
 		Raw:         merged["raw"] == true,
@@ -51,6 +52,7 @@ func buildCase(form caseForm, defaults, own map[string]any, src source, rule str
 	c.Old, _ = merged["old"].(map[string]any)
 	c.New, _ = merged["new"].(map[string]any)
 	c.Patch, _ = merged["patch"].(map[string]any)
+	c.Options, _ = merged["options"].(map[string]any)
 	c.Live, _ = merged["live"].(map[string]any)
 	if user, ok := merged["user"].(map[string]any); ok {
 		setUser(c, user)

@@ -26,6 +26,8 @@ type caseForm struct {
 	Patch       *map[string]any `json:"patch"`
 	Operation   string          `json:"operation"`
 	Subresource string          `json:"subresource"`
+	Resource    string          `json:"resource"`
+	Options     *map[string]any `json:"options"`
 	User        *userForm       `json:"user"`
 	Controller  bool            `json:"controller"`
 	DryRun      bool            `json:"dryRun"`

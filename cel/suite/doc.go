@@ -33,6 +33,8 @@
 //	             patch give the created object
 //	subresource  status or scale; default is the object itself. Objects are always
 //	             the whole ones: for scale, the parents
+//	resource     which of the rule's resources the object is; default is the first
+//	options      the options of a deletion, such as {propagationPolicy: Orphan}
 //	user         {name, groups, uid, extra}; default {name: alice@example.com,
 //	             groups: [system:authenticated]}
 //	controller   true: the request is the controller's own (policy.yaml names it).
@@ -50,7 +52,8 @@
 //	expect       the verdict, see below; required
 //	message      the exact text of the denial or of the rule error, without the
 //	             layer's prefix; required with deny and error
-//	warnings     exact list of the webhook's warnings; not compared when absent
+//	warnings     exact list of the webhook's warnings; not compared when absent.
+//	             A rule with action: warn is tested by this and expect: allow
 //	fires        false: the rule's expression is not meant to be evaluated here
 //	             (wrong operation, absent node, creation under a transition rule, the
 //	             controller where the rule does not bind it)
@@ -102,7 +105,7 @@
 // status (all for resources with these subresources). A case that asks for what
 // would be dropped is an error, and so is a field unknown to the schema or a
 // value that it refuses, with file, line and column. Required fields may be left
-// out, for brevity.
+// out, for brevity. Objects of built-in kinds get no defaults.
 //
 // With raw: true none of that is done: the pair is judged as it is written, even
 // one that no API server would let through to the rules, such as an update that
@@ -116,6 +119,9 @@
 //	group: example.com                       # API group of the rules' resources
 //	crds: [crds/*.yaml]                      # relative to this file
 //	controller: system:serviceaccount:shop:widget-controller
+//	match:                                   # limits the generated policies
+//	  labels: {app.kubernetes.io/managed-by: shop}
+//	  conditions: [{name: not-root, expression: "request.userInfo.username != 'root'"}]
 //	equivalent:                              # mutants that change nothing
 //	- rule: no-shrink
 //	  mutant: drop-has has(self.spec)        # the ID that --mutate prints

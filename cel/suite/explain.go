@@ -53,15 +53,11 @@ func (f *Folder) Explain(ctx context.Context, ruleID string, c *Case) (*Explaine
 	if !ok {
 		return nil, fmt.Errorf("%w: %q", ErrNoRule, ruleID)
 	}
-	k, err := f.kind(rule.Resource)
-	if err != nil {
-		return nil, err
-	}
 	b, err := newBench(f)
 	if err != nil {
 		return nil, err
 	}
-	t, err := b.prepare(rule, k, c)
+	t, err := b.prepare(rule, c)
 	if err != nil {
 		return nil, err
 	}

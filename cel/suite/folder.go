@@ -51,7 +51,7 @@ func LoadFolderWith(fsys fs.FS, dir string, crds []*apiextensionsv1.CustomResour
 	if err := f.Catalogue.Validate(); err != nil {
 		return nil, err
 	}
-	if crds == nil {
+	if crds == nil && needsCRDs(f.Catalogue) {
 		if crds, err = ReadCRDs(fsys, dir, f.Policy.CRDs); err != nil {
 			return nil, err
 		}

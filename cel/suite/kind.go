@@ -15,6 +15,8 @@ import (
 	"k8s.io/apiextensions-apiserver/pkg/apiserver/validation"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/validation/field"
+
+	"github.com/quorate/quorate/cel"
 )
 
 // kind is what the suite knows of a resource: enough to treat its objects the way
@@ -26,13 +28,15 @@ type kind struct {
 	replicasPath     []string // empty: no scale subresource
 	structural       *schema.Structural
 	validator        validation.SchemaValidator
+	// builtIn is set for a kind that has a Go type in place of structural and validator.
+	builtIn *cel.BuiltIn
 }
 
 // ErrNoSchema says that no CRD defines a rule's resource.
 var ErrNoSchema = errors.New("no CRD defines the resource")
 
 func kindsOf(group string, crds []*apiextensionsv1.CustomResourceDefinition) (map[string]*kind, error) {
-	kinds := map[string]*kind{}
+	kinds := builtInKinds()
 	for _, crd := range crds {
 		if crd.Spec.Group != group {
 			continue
@@ -94,7 +98,7 @@ func (k *kind) complete(object map[string]any, name string, raw bool) map[string
 			setMissing(metadata, "namespace", "default")
 		}
 	}
-	if !raw {
+	if !raw && k.builtIn == nil {
 		defaulting.Default(object, k.structural)
 	}
 	return object
@@ -115,6 +119,9 @@ type fault struct {
 // check finds unknown fields and, unless raw, values that the schema refuses.
 // Required fields may be missing: cases are brief.
 func (k *kind) check(object map[string]any, raw bool) []fault {
+	if k.builtIn != nil {
+		return checkBuiltIn(k.builtIn, object)
+	}
 	var faults []fault
 	for _, path := range k.unknownFields(object) {
 		faults = append(faults, fault{splitPath(path), fmt.Sprintf("unknown field %q", path)})

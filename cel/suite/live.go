@@ -35,7 +35,7 @@ func (b *bench) live(c *Case, r *cel.Request) (map[string]any, error) {
 func (b *bench) readsOf(resource string) map[string]cel.LiveRead {
 	reads := map[string]cel.LiveRead{}
 	for _, rule := range b.folder.Catalogue.Rules {
-		if rule.Resource == resource {
+		if slices.Contains(rule.AppliesTo(), resource) {
 			maps.Copy(reads, rule.Live)
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/quorate/quorate/cel"
@@ -95,6 +96,11 @@ func outcomeOf(v cel.Verdict, rule string) cel.Outcome {
 	for _, f := range v.Findings {
 		if f.Rule == rule {
 			return f.Outcome
+		}
+	}
+	for _, warning := range v.Warnings {
+		if strings.HasSuffix(warning, "("+rule+")") {
+			return cel.Outcome(warning) // its text tells an objection from a failure
 		}
 	}
 	return cel.Allow

@@ -19,6 +19,8 @@ type Policy struct {
 	// Controller is the user name of the rules' own controller.
 	Controller string       `json:"controller"`
 	Equivalent []Equivalent `json:"equivalent"`
+	// Match limits the requests that generated policies apply to.
+	Match *cel.Match `json:"match,omitempty"`
 }
 
 // Equivalent is a mutant that a person has proved to change nothing.

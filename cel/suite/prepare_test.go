@@ -39,7 +39,7 @@ func TestPrepareProblems(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			_, err = bench.prepare(rule, bench.folder.kinds["widgets"], file.Cases[0])
+			_, err = bench.prepare(rule, file.Cases[0])
 			if err == nil || err.Error() != test.want {
 				t.Errorf("got\n%v\nwant\n%s", err, test.want)
 			}

@@ -33,7 +33,7 @@ func (k *kind) request(c *Case, resource string) (*cel.Request, error) {
 	}
 	r := &cel.Request{
 		Operation: c.Operation, Resource: resource, Subresource: c.Subresource,
-		User: c.User, DryRun: c.DryRun, Object: after, OldObject: before,
+		User: c.User, DryRun: c.DryRun, Options: c.Options, Object: after, OldObject: before,
 	}
 	r.Namespace, r.Name = identity(after, before)
 	return r, errors.Join(problems...)

@@ -101,11 +101,6 @@ func (r *runner) runRule(ctx context.Context, rule *cel.Rule) error {
 	if len(files) == 0 {
 		return nil
 	}
-	k, err := r.folder.kind(rule.Resource)
-	if err != nil {
-		r.problems(rule.File, err)
-		return nil
-	}
 	w, err := newWatcher(rule, r.bench.whole)
 	if err != nil {
 		r.problems(rule.File, fmt.Errorf("rule %s: %w", rule.ID, err))
@@ -116,7 +111,7 @@ func (r *runner) runRule(ctx context.Context, rule *cel.Rule) error {
 		if r.options.Only != nil && !r.options.Only.MatchString(rule.ID+"/"+c.Name) {
 			continue
 		}
-		t, err := r.bench.prepare(rule, k, c)
+		t, err := r.bench.prepare(rule, c)
 		if err != nil {
 			r.problems(c.At.File, err)
 			continue

@@ -25,8 +25,8 @@ const (
 // ErrTooMany ends a list that does not fit its bound.
 var ErrTooMany = errors.New("too many objects")
 
-// Live reads objects of one API group as they are now: each read asks the API
-// server for its most recent state.
+// Live reads objects of one API group, and of built-in resources, as they are now:
+// each read asks the API server for its most recent state.
 type Live struct {
 	client  dynamic.Interface
 	version schema.GroupVersion
@@ -62,8 +62,13 @@ func (l *Live) Get(ctx context.Context, resource, namespace, name string) (objec
 // List returns every object of the namespace, each a map[string]any. It fails
 // with ErrTooMany beyond 10,000.
 func (l *Live) List(ctx context.Context, resource, namespace string) ([]any, error) {
+	return l.Select(ctx, resource, namespace, "")
+}
+
+// Select is List for the objects that match a label selector.
+func (l *Live) Select(ctx context.Context, resource, namespace, selector string) ([]any, error) {
 	items := []any{}
-	options := metav1.ListOptions{Limit: pageSize}
+	options := metav1.ListOptions{Limit: pageSize, LabelSelector: selector}
 	for {
 		page, err := l.of(resource, namespace).List(ctx, options)
 		if err != nil {
@@ -83,7 +88,7 @@ func (l *Live) List(ctx context.Context, resource, namespace string) ([]any, err
 }
 
 func (l *Live) of(resource, namespace string) dynamic.ResourceInterface {
-	return l.client.Resource(l.version.WithResource(resource)).Namespace(namespace)
+	return l.client.Resource(cel.ResolveResource(resource, l.version)).Namespace(namespace)
 }
 
 // unthrottled is the configuration without client-side limits: a verdict must
@@ -112,6 +117,16 @@ func Read(ctx context.Context, from Reader, t cel.LiveTarget) (value any, err er
 			value, err = nil, fmt.Errorf("the reader crashed: %v", p)
 		}
 	}()
+	if t.Selector != "" {
+		// Select is not part of Reader, because other programs implement that interface.
+		selecting, ok := from.(interface {
+			Select(ctx context.Context, resource, namespace, selector string) ([]any, error)
+		})
+		if !ok {
+			return nil, fmt.Errorf("list %s by labels: %w", t.Resource, errors.ErrUnsupported)
+		}
+		return selecting.Select(ctx, t.Resource, t.Namespace, t.Selector)
+	}
 	if t.Name == "" {
 		return from.List(ctx, t.Resource, t.Namespace)
 	}

@@ -30,6 +30,8 @@ type generateOptions struct {
 	crds, crdOut, vapOut, conditionOut string
 }
 
+var errFolders = cli.UsageError(errors.New("--crds, --crd-out and --vap-out are all needed"))
+
 func newGenerateCommand() *cobra.Command {
 	var o generateOptions
 	cmd := &cobra.Command{
@@ -38,11 +40,13 @@ func newGenerateCommand() *cobra.Command {
 		Long: `Write the rules of a folder into copies of the CRDs and into
 ValidatingAdmissionPolicies with their bindings, each folder with a
 kustomization.yaml. The same rules give the same bytes. Files that an earlier run
-wrote and this one does not are removed; other files are left alone.`,
+wrote and this one does not are removed; other files are left alone.
+
+If no rule has the layer crd, --crds and --crd-out can be left out.`,
 		Args: cli.UsageArgs(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if o.crds == "" || o.crdOut == "" || o.vapOut == "" {
-				return cli.UsageError(errors.New("--crds, --crd-out and --vap-out are all needed"))
+			if (o.crds == "") != (o.crdOut == "") || o.vapOut == "" {
+				return errFolders
 			}
 			return runGenerate(cmd.ErrOrStderr(), args[0], o)
 		},
@@ -67,13 +71,17 @@ func runGenerate(progress io.Writer, dir string, o generateOptions) error {
 	if err != nil {
 		return err
 	}
-	crds, err := suite.ReadCRDs(suite.HostFS{}, o.crds, []string{"*.yaml", "*.yml", "*.json"})
-	if err != nil {
-		return err
-	}
-	crdFiles, err := generateCRDs(catalogue, crds)
-	if err != nil {
-		return err
+	var crdFiles map[string][]byte
+	if o.crds != "" {
+		crds, err := suite.ReadCRDs(suite.HostFS{}, o.crds, []string{"*.yaml", "*.yml", "*.json"})
+		if err != nil {
+			return err
+		}
+		if crdFiles, err = generateCRDs(catalogue, crds); err != nil {
+			return err
+		}
+	} else if slices.ContainsFunc(catalogue.Rules, func(r *cel.Rule) bool { return r.In(cel.LayerCRD) }) {
+		return errFolders
 	}
 	policyFiles, err := generatePolicies(catalogue, policy.Controller)
 	if err != nil {
@@ -187,8 +195,11 @@ func encodeGenerated(objects ...runtime.Object) ([]byte, error) {
 }
 
 // writeGenerated makes the folder's generated files those given. Files that are
-// right already keep their time.
+// right already keep their time. Without a folder it does nothing.
 func writeGenerated(progress io.Writer, dir string, files map[string][]byte) error {
+	if dir == "" {
+		return nil
+	}
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return fmt.Errorf("make the folder for generated files: %w", err)
 	}

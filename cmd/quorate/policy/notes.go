@@ -67,6 +67,8 @@ func webhookNotes(r *cel.Rule) []string {
 		what := "all " + read.Resource + " of the namespace"
 		if read.Name != "" {
 			what = fmt.Sprintf("the %s named by %s", read.Resource, read.Name)
+		} else if read.Selector != "" {
+			what = fmt.Sprintf("the %s selected by %s", read.Resource, strings.TrimSpace(read.Selector))
 		}
 		notes = append(notes, fmt.Sprintf("reads live.%s before it judges: %s", name, what))
 	}

@@ -29,14 +29,21 @@ func printExplanation(w io.Writer, group string, told explanation) error {
 	p := page{bufio.NewWriter(w)}
 	r := &told.Rule
 	p.line("%s\n%s\n", r.ID, r.Doc)
-	resource := r.Resource + "." + group
+	resource := strings.Join(r.AppliesTo(), ", ")
+	if !strings.Contains(resource, "/") { // the name of a built-in resource has its group
+		resource += "." + group
+	}
 	if r.Path != "" {
 		resource += ", node " + r.Path
 	}
 	p.line("Resource  %s", resource)
 	p.line("Judged    %s", judgedOn(r))
 	p.line("Binds     %s", r.Binds)
-	p.line("Answers   %s at %s", r.Reason, strings.TrimPrefix(r.Path+r.FieldPath, "."))
+	if r.Action == cel.ActionWarn {
+		p.line("Answers   with a warning")
+	} else {
+		p.line("Answers   %s at %s", r.Reason, strings.TrimPrefix(r.Path+r.FieldPath, "."))
+	}
 	p.block("Allowed when", r.Expression)
 	p.block("Message", r.Message)
 	if r.MessageExpression != "" {
