@@ -41,7 +41,7 @@ GO_TEST   := "$$(go -C '$(CURDIR)/test' tool -n gotestsum)" --
 MODULES   := . release test test/benchmarks/runner test/tools/build
 ALL_GO    := git ls-files -co --exclude-standard '*.go'
 CONDITION := manifests/chart/files/condition.cel
-GENERATED := api/v1alpha1/zz_generated.deepcopy.go manifests/crd manifests/policy $(CONDITION)
+GENERATED := api/v1alpha1/zz_generated.deepcopy.go manifests/crd manifests/policy manifests/components $(CONDITION)
 
 ##@ To see it
 
@@ -109,6 +109,7 @@ generate: ## Deep copies, CRDs and policies from the Go types and the rule files
 	go tool controller-gen crd paths=./api/v1alpha1 output:crd:dir=$(OUT)/bin/crd-base
 	go run ./cmd/quorate policy generate --crds $(OUT)/bin/crd-base --crd-out $(OUT)/manifests/crd --vap-out $(OUT)/manifests/policy \
 		--condition-out $(OUT)/$(CONDITION) ./cel/rules
+	go run ./cmd/quorate policy generate --vap-out $(OUT)/manifests/components ./cel/rules/components
 	manifests/render.sh $(OUT)
 
 .PHONY: screenshots

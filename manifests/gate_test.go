@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/cel"
 	rulefiles "github.com/quorate/quorate/cel/rules"
 	"github.com/quorate/quorate/cmd/quorate/manager"
+	"github.com/quorate/quorate/internal/components"
 	"github.com/quorate/quorate/manifests"
 	"github.com/quorate/quorate/webhooks"
 )
@@ -116,6 +117,9 @@ func TestOneIdentity(t *testing.T) {
 	}
 	for _, w := range configuration.Webhooks {
 		want := fmt.Sprintf("request.userInfo.username != '%s'", o.Identity())
+		if components.IsWebhook(w) {
+			continue // the manager writes their match conditions
+		}
 		if len(w.MatchConditions) != 2 || w.MatchConditions[0].Expression != want || strings.Contains(w.MatchConditions[1].Expression, "userInfo") {
 			t.Errorf("%s: match conditions %v, want %s and no other about the user", w.Name, w.MatchConditions, want)
 		}

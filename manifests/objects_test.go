@@ -21,7 +21,7 @@ import (
 )
 
 // installed are the folders that manifests/default brings together.
-var installed = []string{"manager", "crd", "rbac", "policy", "protection", "webhook"}
+var installed = []string{"manager", "crd", "rbac", "policy", "components", "protection", "webhook"}
 
 // kustomization is as much of kustomize's file as is used here.
 type kustomization struct {

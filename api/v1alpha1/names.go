@@ -5,6 +5,9 @@ const (
 	// AnnotationAllowDelete, set to "true" on a TalosMachine, says that its
 	// deletion is meant. Without it DELETE is refused.
 	AnnotationAllowDelete = "quorate.dev/allow-delete"
+	// AnnotationSkipProtection, set to "true" on a pod, a PVC or another object of an Etcd, turns
+	// the admission rules off for that object. It also works while the webhook is down.
+	AnnotationSkipProtection = "quorate.dev/skip-protection"
 	// AnnotationReconcileRequested asks for one more reconcile; a TalosMachine
 	// echoes its value in status.observedReconcileRequest.
 	AnnotationReconcileRequested = "quorate.dev/reconcile-requested"

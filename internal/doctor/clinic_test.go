@@ -23,6 +23,7 @@ import (
 
 	"github.com/quorate/quorate/cel"
 	"github.com/quorate/quorate/certs"
+	"github.com/quorate/quorate/internal/components"
 	"github.com/quorate/quorate/internal/why"
 	"github.com/quorate/quorate/manifests"
 )
@@ -93,6 +94,13 @@ func healthy(t *testing.T) *clinic {
 	}
 	webhook := decode[admissionregistrationv1.ValidatingWebhookConfiguration](t, gate)
 	webhook.Webhooks[0].ClientConfig.CABundle = ca.CertPEM
+	matches, err := components.LoadMatches(DefaultNames().Controller())
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, m := range matches {
+		webhook.Webhooks = append(webhook.Webhooks, admissionregistrationv1.ValidatingWebhook{Name: name, Rules: m.Rules, ObjectSelector: m.ObjectSelector, MatchConditions: m.MatchConditions})
+	}
 	objects := []runtime.Object{webhook, secretOf(certs.Authority{Current: ca}), decode[appsv1.Deployment](t, deployment),
 		decode[policyv1.PodDisruptionBudget](t, budget), decode[discoveryv1.EndpointSlice](t, endpoints)}
 	policies, bindings := ownPolicies(t)

@@ -29,8 +29,9 @@ func TestWithoutPermissions(t *testing.T) {
 		"manager":        "get deployments.apps in quorate-system", "webhook-configuration": "get validatingwebhookconfigurations.admissionregistration.k8s.io",
 		"webhook-endpoints": "get validatingwebhookconfigurations", "webhook-answers": "create etcds.quorate.dev in quorate-system",
 		"certificate-authority": "get validatingwebhookconfigurations", "serving-certificate": "get validatingwebhookconfigurations",
-		"controller-identity": "list clusterrolebindings.rbac.authorization.k8s.io",
-		"rights-of-people":    "list rolebindings.rbac.authorization.k8s.io in all namespaces",
+		"component-protection": "get validatingwebhookconfigurations",
+		"controller-identity":  "list clusterrolebindings.rbac.authorization.k8s.io",
+		"rights-of-people":     "list rolebindings.rbac.authorization.k8s.io in all namespaces",
 	}
 	for _, check := range c.examine(t).Checks {
 		if check.Name == "server-version" {

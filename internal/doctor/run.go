@@ -24,6 +24,7 @@ var questions = []question{
 	{"crd-protection", checkProtection},
 	{"manager", checkManager},
 	{"webhook-configuration", checkWebhook},
+	{"component-protection", checkComponents},
 	{"webhook-endpoints", checkEndpoints},
 	{"webhook-answers", checkAnswer},
 	{"certificate-authority", checkAuthority},

@@ -8,6 +8,8 @@ import (
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/quorate/quorate/internal/components"
 )
 
 // maxTimeout is the longest that a user waits for a webhook that is down, in
@@ -16,7 +18,17 @@ const maxTimeout = 5
 
 const reinstall = "Install the configuration of this version: kubectl apply -k manifests/default."
 
+// webhook returns the configuration without the component webhooks. Those share the gate's Service
+// and CA, and have a check of their own.
 func (c Config) webhook(ctx context.Context) (*admissionregistrationv1.ValidatingWebhookConfiguration, *Finding) {
+	configuration, problem := c.configuration(ctx)
+	if problem == nil {
+		configuration.Webhooks = slices.DeleteFunc(configuration.Webhooks, components.IsWebhook)
+	}
+	return configuration, problem
+}
+
+func (c Config) configuration(ctx context.Context) (*admissionregistrationv1.ValidatingWebhookConfiguration, *Finding) {
 	name := c.Names.Webhook
 	missing := Finding{Failed, fmt.Sprintf("there is no ValidatingWebhookConfiguration %s, so the webhook is never asked", name), reinstall}
 	return one(ctx, c, "the ValidatingWebhookConfiguration "+name, "get validatingwebhookconfigurations.admissionregistration.k8s.io", missing,

@@ -30,6 +30,10 @@ webhook:
   # comes first.
   clientCASecret: ""
 
+# What happens to a change to an Etcd's pods, PVCs, StatefulSet, Services, ConfigMap or
+# PodDisruptionBudget that would cost the quorum or data: Deny, Warn or Off.
+componentProtection: Deny
+
 # Empty for none. Classes whose names begin with system- get a ResourceQuota, without which
 # some clusters refuse them outside of kube-system.
 priorityClassName: system-cluster-critical

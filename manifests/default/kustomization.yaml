@@ -9,5 +9,6 @@ resources:
 - ../crd
 - ../rbac
 - ../policy
+- ../components
 - ../protection
 - ../webhook

@@ -26,7 +26,7 @@ rules:
 - apiGroups: [authorization.k8s.io]
   resources: [subjectaccessreviews]
   verbs: [create]
-# The CA bundle of its own webhook configuration, and no other one's.
+# The CA bundle and the component rules of its own webhook configuration, and no other one's.
 - apiGroups: [admissionregistration.k8s.io]
   resources: [validatingwebhookconfigurations]
   resourceNames: [quorate-gate]
@@ -50,6 +50,12 @@ rules:
   - quorate-talosmachines-status-controller-exempt
   - quorate-talosoperations-controller-exempt
   - quorate-talosoperations-status-controller-exempt
+  - quorate-configmaps-controller-exempt
+  - quorate-persistentvolumeclaims-controller-exempt
+  - quorate-poddisruptionbudgets-controller-exempt
+  - quorate-pods-controller-exempt
+  - quorate-services-controller-exempt
+  - quorate-statefulsets-controller-exempt
   verbs: [get, patch]
 # Drift between the live definitions and this version's.
 - apiGroups: [apiextensions.k8s.io]

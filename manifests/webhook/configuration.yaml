@@ -1,7 +1,7 @@
 # Written from manifests/chart/templates/webhook/configuration.yaml by manifests/render.sh: change it there.
 ---
-# The gate. It fails closed, for our own resources alone: pods, secrets, leases
-# and nodes never wait for it. Deleting this object is the way out when it must be.
+# The webhooks fail closed, but only for Quorate's own kinds and for the objects that an Etcd
+# is made of. Nobody else's objects wait for them. Deleting this object turns them off.
 #
 # DELETE stands only where a rule judges deletions: a dead webhook must not hold
 # a namespace that is being deleted.
@@ -58,3 +58,29 @@ webhooks:
     scope: Namespaced
     operations: [UPDATE]
     resources: [etcds/status, etcdbackups/status, etcdoperations/status, talosclusters/status, talosmachines/status, talosetcdbackups/status, talosoperations/status, etcds/scale]
+# These two protect the objects that an Etcd is made of. They match no request until the manager
+# adds rules, objectSelector and matchConditions, which it does once no older manager serves.
+- name: components.quorate.dev
+  admissionReviewVersions: [v1]
+  failurePolicy: Fail
+  matchPolicy: Equivalent
+  sideEffects: None
+  timeoutSeconds: 5
+  clientConfig:
+    service:
+      name: quorate-webhook
+      namespace: quorate-system
+      path: /gate
+      port: 443
+- name: scale.components.quorate.dev
+  admissionReviewVersions: [v1]
+  failurePolicy: Fail
+  matchPolicy: Equivalent
+  sideEffects: None
+  timeoutSeconds: 5
+  clientConfig:
+    service:
+      name: quorate-webhook
+      namespace: quorate-system
+      path: /gate
+      port: 443

@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cel"
 	"github.com/quorate/quorate/cel/rules"
+	"github.com/quorate/quorate/internal/components"
 )
 
 // leavesOut is the match condition that leaves out a user, as the manifests write it.
@@ -30,8 +31,15 @@ func exemptingPolicies(identity string) ([]string, error) {
 	if err != nil {
 		return nil, fmt.Errorf("write the policies: %w", err)
 	}
+	if catalogue, err = components.Load(); err != nil {
+		return nil, err
+	}
+	more, _, err := cel.Policies(catalogue, identity)
+	if err != nil {
+		return nil, fmt.Errorf("write the policies for components: %w", err)
+	}
 	var names []string
-	for _, p := range policies {
+	for _, p := range append(policies, more...) {
 		if len(p.Spec.MatchConditions) > 0 {
 			names = append(names, p.Name)
 		}
@@ -93,7 +101,7 @@ func ignoreAbsent(err error) error {
 type change struct {
 	Op    string `json:"op"`
 	Path  string `json:"path"`
-	Value string `json:"value"`
+	Value any    `json:"value"`
 }
 
 // changes puts the controller's user name in the place of the shipped one. A condition that

@@ -8,6 +8,7 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cel"
 	"github.com/quorate/quorate/cel/rules"
+	"github.com/quorate/quorate/internal/components"
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/manifests"
 	"github.com/quorate/quorate/webhooks"
@@ -20,6 +21,10 @@ func newGate(o Options, engine *cel.Engine, crds []*apiextensionsv1.CustomResour
 	if err != nil {
 		return nil, err
 	}
+	parts, err := components.Load()
+	if err != nil {
+		return nil, err
+	}
 	live, err := kube.NewLive(o.Config, v1alpha1.GroupVersion)
 	if err != nil {
 		return nil, err
@@ -29,7 +34,7 @@ func newGate(o Options, engine *cel.Engine, crds []*apiextensionsv1.CustomResour
 		return nil, err
 	}
 	return webhooks.New(webhooks.Options{
-		Judge: engine, Resources: resources, Live: live, Access: access,
+		Judge: engine, Resources: resources.WithBuiltIns(parts), Live: live, Access: access,
 		Controller: o.Identity(), Metrics: metrics, Log: o.Log.WithName("gate"),
 	})
 }
@@ -40,7 +45,11 @@ func newEngine() (*cel.Engine, []*apiextensionsv1.CustomResourceDefinition, erro
 	if err != nil {
 		return nil, nil, fmt.Errorf("load the rules: %w", err)
 	}
-	catalogue.Group = v1alpha1.Group
+	parts, err := components.Load()
+	if err != nil {
+		return nil, nil, err
+	}
+	catalogue.Group, catalogue.Rules = v1alpha1.Group, append(catalogue.Rules, parts.Rules...)
 	crds, err := manifests.LoadCRDs()
 	if err != nil {
 		return nil, nil, fmt.Errorf("load the CRDs: %w", err)

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"sync"
 	"time"
 
 	"github.com/go-logr/logr"
@@ -14,6 +15,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/client-go/kubernetes"
 
+	"github.com/quorate/quorate/internal/components"
 	"github.com/quorate/quorate/manifests"
 )
 
@@ -24,11 +26,15 @@ const (
 )
 
 // installation mends what no manifest can: the protection of the CRDs after an uninstall that
-// was taken back, and the controller's user name where it is not the shipped one.
+// was taken back, the controller's user name where it is not the shipped one, and the rules of
+// the component webhooks.
 type installation struct {
 	client kubernetes.Interface
 	// identity is the controller's user name.
 	identity string
+	// namespace is that of the manager's pods.
+	namespace string
+	matches   components.Matches
 	// configuration names the ValidatingWebhookConfiguration, and policies the
 	// ValidatingAdmissionPolicies that leave out the controller.
 	configuration string
@@ -41,22 +47,34 @@ func newInstallation(o Options, client kubernetes.Interface) (*installation, err
 	if err != nil {
 		return nil, err
 	}
-	return &installation{client: client, identity: o.Identity(), configuration: o.Configuration, policies: policies, log: o.Log.WithName("installation")}, nil
-}
-
-// run looks at once and then at intervals, until the context ends.
-func (i *installation) run(ctx context.Context) {
-	wait.JitterUntilWithContext(ctx, i.look, installationInterval, 0.1, true)
-}
-
-func (i *installation) look(ctx context.Context) {
-	calls, cancel := context.WithTimeout(ctx, installationTimeout)
-	defer cancel()
-	for what, keep := range map[string]func(context.Context) error{"protect the CRDs": i.protect, "leave out the controller": i.exempt} {
-		if err := keep(calls); err != nil && ctx.Err() == nil {
-			i.log.Error(err, what)
-		}
+	matches, err := components.LoadMatches(o.Identity())
+	if err != nil {
+		return nil, err
 	}
+	return &installation{
+		client: client, identity: o.Identity(), namespace: o.Namespace, matches: matches,
+		configuration: o.Configuration, policies: policies, log: o.Log.WithName("installation"),
+	}, nil
+}
+
+// run does each task at once and then at intervals, until the context ends.
+func (i *installation) run(ctx context.Context) {
+	var tasks sync.WaitGroup
+	repeat := func(what string, interval time.Duration, task func(context.Context) error) {
+		tasks.Go(func() {
+			wait.JitterUntilWithContext(ctx, func(ctx context.Context) {
+				calls, cancel := context.WithTimeout(ctx, installationTimeout)
+				defer cancel()
+				if err := task(calls); err != nil && ctx.Err() == nil {
+					i.log.Error(err, what)
+				}
+			}, interval, 0.1, true)
+		})
+	}
+	repeat("protect the CRDs", installationInterval, i.protect)
+	repeat("leave out the controller", installationInterval, i.exempt)
+	repeat("activate the component webhooks", activationInterval, i.activate)
+	tasks.Wait()
 }
 
 // protect makes the policy that refuses to delete the CRDs anew, and its binding, where they

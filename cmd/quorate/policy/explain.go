@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path"
 
 	"github.com/spf13/cobra"
 
@@ -75,7 +76,7 @@ func runExplain(ctx context.Context, w io.Writer, args []string, o explainOption
 	if err != nil {
 		return err
 	}
-	catalogue, err := LoadRules(o.rules)
+	catalogue, err := loadListedRules(o.rules)
 	if err != nil {
 		return err
 	}
@@ -85,7 +86,7 @@ func runExplain(ctx context.Context, w io.Writer, args []string, o explainOption
 	}
 	told := explanation{Rule: *rule, Layers: notesOf(rule)}
 	if request != nil {
-		if told.Explained, err = explainRequest(ctx, o.rules, id, request); err != nil {
+		if told.Explained, err = explainRequest(ctx, o.rules, rule, request); err != nil {
 			return err
 		}
 	}
@@ -166,29 +167,29 @@ func readObject(name string) (map[string]any, error) {
 
 // explainRequest judges by the folder's CRDs, or by those that this binary
 // carries along with its rules.
-func explainRequest(ctx context.Context, dir, id string, c *suite.Case) (*suite.Explained, error) {
+func explainRequest(ctx context.Context, dir string, rule *cel.Rule, c *suite.Case) (*suite.Explained, error) {
 	fsys, folder := ruleSource(dir)
 	if dir != EmbeddedRules {
 		loaded, err := suite.LoadFolder(fsys, folder)
 		if err != nil {
 			return nil, err
 		}
-		return loaded.Explain(ctx, id, c)
+		return loaded.Explain(ctx, rule.ID, c)
 	}
 	crds, err := manifests.LoadCRDs()
 	if err != nil {
 		return nil, err
 	}
-	loaded, err := suite.LoadFolderWith(fsys, folder, crds)
+	loaded, err := suite.LoadFolderWith(fsys, path.Dir(rule.File), crds)
 	if err != nil {
 		return nil, err
 	}
-	return loaded.Explain(ctx, id, c)
+	return loaded.Explain(ctx, rule.ID, c)
 }
 
 func completeRules(dir *string) cobra.CompletionFunc {
 	return func(_ *cobra.Command, args []string, _ string) ([]cobra.Completion, cobra.ShellCompDirective) {
-		catalogue, err := LoadRules(*dir)
+		catalogue, err := loadListedRules(*dir)
 		if err != nil || len(args) > 0 {
 			return nil, cobra.ShellCompDirectiveNoFileComp
 		}

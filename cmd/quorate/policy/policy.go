@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/cel/rules"
 	"github.com/quorate/quorate/cel/suite"
 	"github.com/quorate/quorate/cmd/quorate/cli"
+	"github.com/quorate/quorate/internal/components"
 )
 
 // NewCommand returns quorate policy.
@@ -47,6 +48,20 @@ func LoadRules(dir string) (*cel.Catalogue, error) {
 		return nil, err
 	}
 	return catalogue, catalogue.Validate()
+}
+
+// loadListedRules is LoadRules, but the embedded rules include those for components.
+func loadListedRules(dir string) (*cel.Catalogue, error) {
+	catalogue, err := LoadRules(dir)
+	if err != nil || dir != EmbeddedRules {
+		return catalogue, err
+	}
+	parts, err := components.Load()
+	if err != nil {
+		return nil, err
+	}
+	catalogue.Rules = append(catalogue.Rules, parts.Rules...)
+	return catalogue, nil
 }
 
 func addRulesFlag(cmd *cobra.Command, dir *string) {

@@ -15,6 +15,12 @@ leave out the controller by its user name, which the release's namespace is a pa
 ---
 {{ regexReplaceAll $header (toString $policy) "" | replace $shipped $own }}
 {{- end }}
+{{- if eq (toString .Values.componentProtection) "Deny" }}
+{{- range $_, $policy := .Files.Glob "files/components/*.yaml" }}
+---
+{{ regexReplaceAll $header (toString $policy) "" | replace $shipped $own }}
+{{- end }}
+{{- end }}
 {{- range $_, $policy := .Files.Glob "files/protection/*.yaml" }}
 ---
 {{ toString $policy | replace "\n  labels:\n" "\n  annotations:\n    helm.sh/resource-policy: keep\n  labels:\n" }}

@@ -33,7 +33,12 @@ func (c *Cluster) runControllerManager(ctx context.Context) (*controllerManager,
 	if err != nil {
 		return nil, err
 	}
-	cmd := exec.Command(path, c.managerFlags()...)
+	// Admission exempts the control plane by its user names.
+	user, err := c.AddUser("system:kube-controller-manager", "system:masters")
+	if err != nil {
+		return nil, err
+	}
+	cmd := exec.Command(path, c.managerFlags(user.Kubeconfig)...)
 	cmd.Stdout, cmd.Stderr = log, log
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	if err := cmd.Start(); err != nil {
@@ -47,10 +52,10 @@ func (c *Cluster) runControllerManager(ctx context.Context) (*controllerManager,
 	return m, c.waitForManager(ctx, m)
 }
 
-func (c *Cluster) managerFlags() []string {
+func (c *Cluster) managerFlags(kubeconfig string) []string {
 	certs := filepath.Join(c.Dir, "certs")
 	return []string{
-		"--kubeconfig=" + c.admin.Kubeconfig,
+		"--kubeconfig=" + kubeconfig,
 		"--leader-elect=false",
 		"--service-account-private-key-file=" + filepath.Join(certs, "sa-signer.key"),
 		"--enable-hostpath-provisioner",

@@ -13,6 +13,7 @@ import (
 
 	"github.com/quorate/quorate/cel"
 	"github.com/quorate/quorate/manifests"
+	"github.com/quorate/quorate/test/harness/cluster"
 )
 
 // AllLayers are the layers of an ordinary installation.
@@ -73,6 +74,21 @@ func (w *World) removeWebhook(ctx context.Context) error {
 		return fmt.Errorf("delete the webhook configuration: %w", err)
 	}
 	return nil
+}
+
+func (w *World) awaitComponentWebhooks(ctx context.Context) error {
+	return cluster.Until(ctx, "rules in every webhook", func(ctx context.Context) error {
+		found, err := w.configurations().Get(ctx, ConfigurationName, metav1.GetOptions{})
+		if err != nil {
+			return err
+		}
+		for _, webhook := range found.Webhooks {
+			if len(webhook.Rules) == 0 {
+				return fmt.Errorf("%s has none", webhook.Name)
+			}
+		}
+		return nil
+	})
 }
 
 func (w *World) configurations() admissionregistration.ValidatingWebhookConfigurationInterface {

@@ -21,8 +21,11 @@ func (w *World) startNodes(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if w.Kubelet, err = w.AddUser("system:node:fake", "system:masters"); err != nil {
+		return err
+	}
 	w.Nodes, err = fakenode.Start(ctx, fakenode.Options{
-		Config: w.AdminConfig(), Dir: filepath.Join(w.Dir, "nodes"), Programs: programs, ProbeEvery: time.Second,
+		Config: w.Kubelet.Config, Dir: filepath.Join(w.Dir, "nodes"), Programs: programs, ProbeEvery: time.Second,
 	})
 	if err != nil {
 		return err

@@ -55,6 +55,9 @@ type World struct {
 	Root, Binary string
 	// Nodes run the members' pods; nil without Options.Nodes.
 	Nodes *fakenode.Kubelets
+	// Kubelet is their identity. It has all rights, and the rules for an Etcd's components
+	// exempt it, so tests inject faults with it.
+	Kubelet *cluster.Access
 
 	options   Options
 	catalogue *cel.Catalogue
@@ -90,6 +93,7 @@ func (w *World) start(ctx context.Context) error {
 		{"starting the nodes", w.startNodes},
 		{"installing Quorate", w.install},
 		{"starting the manager", w.StartManagers},
+		{"waiting until the manager has activated its webhooks", w.awaitComponentWebhooks},
 		{"waiting until the API server asks the gate", w.enforceFirst},
 	}
 	for _, step := range steps {

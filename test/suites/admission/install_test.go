@@ -244,6 +244,18 @@ func TestChartValues(t *testing.T) {
 			t.Errorf("%s changes %q, want %q", c.set, got, c.want)
 		}
 	}
+	for mode, want := range map[string]string{
+		"Deny": "3 webhooks, 0 that warn, policies: true", "Warn": "3 webhooks, 2 that warn, policies: false",
+		"Off": "1 webhooks, 0 that warn, policies: false", "false": "1 webhooks, 0 that warn, policies: false",
+	} {
+		all := render("componentProtection=" + mode)
+		webhooks := all["ValidatingWebhookConfiguration quorate-gate"]
+		got := fmt.Sprintf("%d webhooks, %d that warn, policies: %t", strings.Count(webhooks, "clientConfig:"),
+			min(strings.Count(webhooks, "path: /gate/warn"), strings.Count(webhooks, "failurePolicy: Ignore")), all["ValidatingAdmissionPolicy quorate-pods-controller-exempt"] != "")
+		if got != want {
+			t.Errorf("componentProtection=%s gives %s, want %s", mode, got, want)
+		}
+	}
 }
 
 // changes are the lines of changed objects that go and that come, and the objects that do.

@@ -78,6 +78,12 @@ var granted = map[string]string{
 	"validatingadmissionpolicies.admissionregistration.k8s.io/quorate-etcdoperations-controller-exempt":         "get patch",
 	"validatingadmissionpolicies.admissionregistration.k8s.io/quorate-talosoperations-status-controller-exempt": "get patch",
 	"validatingadmissionpolicies.admissionregistration.k8s.io/quorate-etcdoperations-status-controller-exempt":  "get patch",
+	"validatingadmissionpolicies.admissionregistration.k8s.io/quorate-configmaps-controller-exempt":             "get patch",
+	"validatingadmissionpolicies.admissionregistration.k8s.io/quorate-persistentvolumeclaims-controller-exempt": "get patch",
+	"validatingadmissionpolicies.admissionregistration.k8s.io/quorate-poddisruptionbudgets-controller-exempt":   "get patch",
+	"validatingadmissionpolicies.admissionregistration.k8s.io/quorate-pods-controller-exempt":                   "get patch",
+	"validatingadmissionpolicies.admissionregistration.k8s.io/quorate-services-controller-exempt":               "get patch",
+	"validatingadmissionpolicies.admissionregistration.k8s.io/quorate-statefulsets-controller-exempt":           "get patch",
 }
 
 // grantedAtHome is what it may do besides in its own namespace.

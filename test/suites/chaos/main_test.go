@@ -53,7 +53,7 @@ func prepare(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if admin, err = client.New(shared.AdminConfig(), client.Options{Scheme: scheme}); err != nil {
+	if admin, err = client.New(shared.Kubelet.Config, client.Options{Scheme: scheme}); err != nil {
 		return fmt.Errorf("make a client: %w", err)
 	}
 	if err := shared.Apply(ctx, storageClass); err != nil {

@@ -17,7 +17,8 @@ import (
 	"github.com/quorate/quorate/test/harness/world"
 )
 
-// shared is the world of all tests, and admin an uncached client of it.
+// shared is the world of all tests, and admin an uncached client of it. admin can delete any
+// pod or PVC, because these tests check what the controller does if admission lets a fault through.
 var (
 	shared *world.World
 	admin  client.Client
@@ -48,7 +49,7 @@ func run(m *testing.M) (code int, err error) {
 	if err != nil {
 		return 1, err
 	}
-	if admin, err = client.New(shared.AdminConfig(), client.Options{Scheme: scheme}); err != nil {
+	if admin, err = client.New(shared.Kubelet.Config, client.Options{Scheme: scheme}); err != nil {
 		return 1, err
 	}
 	if err := shared.Apply(ctx, storageClass); err != nil {

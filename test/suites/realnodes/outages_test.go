@@ -56,6 +56,7 @@ func outage(t *testing.T, e realnode.Etcd, round int) (lasts time.Duration, heal
 	switch round % 4 {
 	case 0, 3: // The pods are killed, and the next ones find no node for a while.
 		kubectl(t, "cordon", "-l", "kubernetes.io/hostname")
+		skipProtection(t, e, "pod/"+hit[0].Name, "pod/"+hit[1].Name)
 		kubectl(t, "delete", "pod", "--force", hit[0].Name, hit[1].Name)
 		return 0, func() { kubectl(t, "uncordon", "-l", "kubernetes.io/hostname") }
 	case 1:

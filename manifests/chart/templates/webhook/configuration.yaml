@@ -1,5 +1,5 @@
-# The gate. It fails closed, for our own resources alone: pods, secrets, leases
-# and nodes never wait for it. Deleting this object is the way out when it must be.
+# The webhooks fail closed, but only for Quorate's own kinds and for the objects that an Etcd
+# is made of. Nobody else's objects wait for them. Deleting this object turns them off.
 #
 # DELETE stands only where a rule judges deletions: a dead webhook must not hold
 # a namespace that is being deleted.
@@ -49,3 +49,22 @@ webhooks:
     scope: Namespaced
     operations: [UPDATE]
     resources: [etcds/status, etcdbackups/status, etcdoperations/status, talosclusters/status, talosmachines/status, talosetcdbackups/status, talosoperations/status, etcds/scale]
+{{- if has .Values.componentProtection (list "Deny" "Warn") }}
+{{- $warn := eq .Values.componentProtection "Warn" }}
+# These two protect the objects that an Etcd is made of. They match no request until the manager
+# adds rules, objectSelector and matchConditions, which it does once no older manager serves.
+{{- range list "components" "scale.components" }}
+- name: {{ . }}.quorate.dev
+  admissionReviewVersions: [v1]
+  failurePolicy: {{ ternary "Ignore" "Fail" $warn }}
+  matchPolicy: Equivalent
+  sideEffects: None
+  timeoutSeconds: 5
+  clientConfig:
+    service:
+      name: quorate-webhook
+      namespace: {{ $.Release.Namespace }}
+      path: {{ ternary "/gate/warn" "/gate" $warn }}
+      port: 443
+{{- end }}
+{{- end }}

@@ -1,0 +1,15 @@
+id: budget-not-weakened
+doc: An Etcd's PodDisruptionBudget is not changed to allow more evictions.
+resource: policy/v1/poddisruptionbudgets
+operations: [UPDATE]
+expression: |
+  self.spec.?selector == oldSelf.spec.?selector
+  && self.spec.?unhealthyPodEvictionPolicy == oldSelf.spec.?unhealthyPodEvictionPolicy
+  && [?oldSelf.spec.?minAvailable].all(before, [?self.spec.?minAvailable].exists(after,
+    type(before) != int || type(after) == int && after >= before))
+message: >-
+  Weakening an Etcd's PodDisruptionBudget is refused: evictions could cost the quorum. To allow more evictions, heal the unhealthy members or raise spec.replicas of the Etcd. (budget-not-weakened)
+reason: FieldValueForbidden
+fieldPath: .spec
+layers: [webhook, vap]
+binds: all-but-controller

@@ -1,0 +1,13 @@
+id: pvc-finalizer-kept
+doc: A member's PVC keeps the finalizer that protects it while a pod uses it.
+resource: v1/persistentvolumeclaims
+operations: [UPDATE]
+expression: |
+  !('kubernetes.io/pvc-protection' in oldSelf.metadata.?finalizers.orValue([]))
+  || 'kubernetes.io/pvc-protection' in self.metadata.?finalizers.orValue([])
+message: >-
+  Removing the finalizer kubernetes.io/pvc-protection is refused: the volume could be deleted while its etcd member still needs the data. Kubernetes removes the finalizer once the pod is gone. (pvc-finalizer-kept)
+reason: FieldValueForbidden
+fieldPath: .metadata.finalizers
+layers: [webhook, vap]
+binds: all-but-controller

@@ -1,0 +1,68 @@
+package manager
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"time"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+)
+
+const (
+	// activationInterval is short because the components are unprotected until activate has run.
+	activationInterval = 5 * time.Second
+	managerPods        = "app.kubernetes.io/name=quorate,app.kubernetes.io/component=manager"
+)
+
+// activate makes the API server call the component webhooks. Package components explains why the
+// manifests cannot do that.
+func (i *installation) activate(ctx context.Context) error {
+	configurations := i.client.AdmissionregistrationV1().ValidatingWebhookConfigurations()
+	live, err := configurations.Get(ctx, i.configuration, metav1.GetOptions{})
+	if err != nil {
+		return ignoreAbsent(fmt.Errorf("read webhook configuration %s: %w", i.configuration, err))
+	}
+	outdated := i.matches.Outdated(live.Webhooks)
+	if len(outdated) == 0 {
+		return nil
+	}
+	pods, err := i.client.CoreV1().Pods(i.namespace).List(ctx, metav1.ListOptions{LabelSelector: managerPods})
+	if err != nil {
+		return fmt.Errorf("list the manager's pods: %w", err)
+	}
+	if isRollingOut(pods.Items) {
+		return nil
+	}
+	var changes []change
+	for _, n := range outdated {
+		at, name := fmt.Sprintf("/webhooks/%d/", n), live.Webhooks[n].Name
+		match := i.matches[name]
+		changes = append(changes, change{"test", at + "name", name}, change{"add", at + "rules", match.Rules},
+			change{"add", at + "objectSelector", match.ObjectSelector}, change{"add", at + "matchConditions", match.MatchConditions})
+	}
+	patch, err := json.Marshal(changes)
+	if err == nil {
+		_, err = configurations.Patch(ctx, live.Name, types.JSONPatchType, patch, metav1.PatchOptions{FieldManager: fieldManager})
+	}
+	if err != nil {
+		return fmt.Errorf("add the rules to webhook configuration %s: %w", live.Name, err)
+	}
+	i.log.Info("the webhooks for components are active")
+	return nil
+}
+
+// isRollingOut reports whether pods of two templates may answer reviews. A Terminating pod counts,
+// because it serves open connections until it has drained.
+func isRollingOut(pods []corev1.Pod) bool {
+	pods = slices.DeleteFunc(slices.Clone(pods), func(p corev1.Pod) bool {
+		return p.Status.Phase == corev1.PodFailed || p.Status.Phase == corev1.PodSucceeded
+	})
+	return slices.ContainsFunc(pods, func(p corev1.Pod) bool {
+		return p.Labels[appsv1.DefaultDeploymentUniqueLabelKey] != pods[0].Labels[appsv1.DefaultDeploymentUniqueLabelKey]
+	})
+}

@@ -1,0 +1,68 @@
+// Package components connects the rules for the objects that an Etcd is made of (its pods, PVCs,
+// StatefulSet and so on) to their webhooks.
+//
+// The manifests ship these webhooks without rules, so that the API server does not call them. The
+// manager of an older release refuses every resource that it does not know, and keeps serving
+// during an upgrade. The new manager adds the rules once the old replicas are gone.
+package components
+
+import (
+	"fmt"
+
+	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
+	"k8s.io/apimachinery/pkg/api/equality"
+
+	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/cel/rules"
+)
+
+// subresources has the subresource that each webhook judges, by the webhook's name.
+var subresources = map[string]string{
+	"components.quorate.dev":       cel.Main,
+	"scale.components.quorate.dev": cel.Scale,
+}
+
+// IsWebhook reports whether a webhook is one of those for components.
+func IsWebhook(w admissionregistrationv1.ValidatingWebhook) bool {
+	_, ok := subresources[w.Name]
+	return ok
+}
+
+// Load returns the rules that this binary carries.
+func Load() (*cel.Catalogue, error) {
+	catalogue, err := cel.Load(rules.FS, rules.Components)
+	if err != nil {
+		return nil, fmt.Errorf("load the rules for components: %w", err)
+	}
+	return catalogue, nil
+}
+
+// Matches has the requests that each webhook must be asked about, by the webhook's name.
+type Matches map[string]cel.WebhookMatch
+
+// LoadMatches returns the matches of an installation whose controller has this user name.
+func LoadMatches(controller string) (Matches, error) {
+	catalogue, err := Load()
+	if err != nil {
+		return nil, err
+	}
+	matches := Matches{}
+	for name, subresource := range subresources {
+		if matches[name], err = cel.BuiltInWebhookMatch(catalogue, subresource, controller); err != nil {
+			return nil, fmt.Errorf("write the match of webhook %s: %w", name, err)
+		}
+	}
+	return matches, nil
+}
+
+// Outdated returns the indexes of the component webhooks that match other requests than they should.
+func (m Matches) Outdated(webhooks []admissionregistrationv1.ValidatingWebhook) []int {
+	var indexes []int
+	for i, w := range webhooks {
+		live := cel.WebhookMatch{Rules: w.Rules, ObjectSelector: w.ObjectSelector, MatchConditions: w.MatchConditions}
+		if wanted, ok := m[w.Name]; ok && !equality.Semantic.DeepEqual(live, wanted) {
+			indexes = append(indexes, i)
+		}
+	}
+	return indexes
+}

@@ -1,0 +1,63 @@
+# Generated from the rule files by `quorate policy generate`. Change a rule and
+# generate again; what is edited here is lost.
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: quorate-persistentvolumeclaims-controller-exempt
+spec:
+  failurePolicy: Fail
+  matchConditions:
+  - expression: '!request.userInfo.username.matches(''^system:(apiserver|kube-controller-manager|kube-scheduler|node:.+|serviceaccount:kube-system:.+-(controller|garbage-collector))$'')'
+    name: not-kubernetes-itself
+  - expression: '![object, oldObject].exists(o, o != null && o.metadata.?annotations[?''quorate.dev/skip-protection''].orValue('''')
+      == ''true'')'
+    name: protection-is-not-skipped
+  - expression: request.userInfo.username != 'system:serviceaccount:quorate-system:quorate-controller'
+    name: not-the-controller
+  matchConstraints:
+    matchPolicy: Equivalent
+    objectSelector:
+      matchExpressions:
+      - key: app.kubernetes.io/instance
+        operator: Exists
+      matchLabels:
+        app.kubernetes.io/managed-by: quorate
+        app.kubernetes.io/name: etcd
+    resourceRules:
+    - apiGroups:
+      - ""
+      apiVersions:
+      - v1
+      operations:
+      - UPDATE
+      resources:
+      - persistentvolumeclaims
+      scope: '*'
+  validations:
+  - expression: |-
+      !('kubernetes.io/pvc-protection' in oldObject.metadata.?finalizers.orValue([]))
+      || 'kubernetes.io/pvc-protection' in object.metadata.?finalizers.orValue([])
+    message: 'Removing the finalizer kubernetes.io/pvc-protection is refused: the
+      volume could be deleted while its etcd member still needs the data. Kubernetes
+      removes the finalizer once the pod is gone. (pvc-finalizer-kept)'
+    reason: Forbidden
+  - expression: |-
+      ['app.kubernetes.io/name', 'app.kubernetes.io/instance', 'app.kubernetes.io/managed-by'].all(key,
+        [?oldObject.metadata.?labels[?key]].all(value, value in [?object.metadata.?labels[?key]]))
+      && oldObject.metadata.?ownerReferences.orValue([]).all(owner,
+        owner.kind != 'Etcd' || object.metadata.?ownerReferences.orValue([]).exists(kept, kept.uid == owner.uid))
+    message: 'Changing the labels app.kubernetes.io/name, instance or managed-by,
+      or removing the Etcd as owner, is refused: Quorate would no longer manage or
+      protect this object. Other labels can be added, for pods in spec.pod.labels
+      of the Etcd. (labels-kept)'
+    reason: Forbidden
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: quorate-persistentvolumeclaims-controller-exempt
+spec:
+  policyName: quorate-persistentvolumeclaims-controller-exempt
+  validationActions:
+  - Deny

@@ -1,0 +1,83 @@
+# Generated from the rule files by `quorate policy generate`. Change a rule and
+# generate again; what is edited here is lost.
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: quorate-poddisruptionbudgets-controller-exempt
+spec:
+  failurePolicy: Fail
+  matchConditions:
+  - expression: '!request.userInfo.username.matches(''^system:(apiserver|kube-controller-manager|kube-scheduler|node:.+|serviceaccount:kube-system:.+-(controller|garbage-collector))$'')'
+    name: not-kubernetes-itself
+  - expression: '![object, oldObject].exists(o, o != null && o.metadata.?annotations[?''quorate.dev/skip-protection''].orValue('''')
+      == ''true'')'
+    name: protection-is-not-skipped
+  - expression: request.userInfo.username != 'system:serviceaccount:quorate-system:quorate-controller'
+    name: not-the-controller
+  matchConstraints:
+    matchPolicy: Equivalent
+    objectSelector:
+      matchExpressions:
+      - key: app.kubernetes.io/instance
+        operator: Exists
+      matchLabels:
+        app.kubernetes.io/managed-by: quorate
+        app.kubernetes.io/name: etcd
+    resourceRules:
+    - apiGroups:
+      - policy
+      apiVersions:
+      - v1
+      operations:
+      - UPDATE
+      - DELETE
+      resources:
+      - poddisruptionbudgets
+      scope: '*'
+  validations:
+  - expression: |-
+      request.operation != 'UPDATE' || (
+      object.spec.?selector == oldObject.spec.?selector
+      && object.spec.?unhealthyPodEvictionPolicy == oldObject.spec.?unhealthyPodEvictionPolicy
+      && [?oldObject.spec.?minAvailable].all(before, [?object.spec.?minAvailable].exists(after,
+        type(before) != int || type(after) == int && after >= before))
+      )
+    message: 'Weakening an Etcd''s PodDisruptionBudget is refused: evictions could
+      cost the quorum. To allow more evictions, heal the unhealthy members or raise
+      spec.replicas of the Etcd. (budget-not-weakened)'
+    reason: Forbidden
+  - expression: |-
+      request.operation != 'UPDATE' || (
+      ['app.kubernetes.io/name', 'app.kubernetes.io/instance', 'app.kubernetes.io/managed-by'].all(key,
+        [?oldObject.metadata.?labels[?key]].all(value, value in [?object.metadata.?labels[?key]]))
+      && oldObject.metadata.?ownerReferences.orValue([]).all(owner,
+        owner.kind != 'Etcd' || object.metadata.?ownerReferences.orValue([]).exists(kept, kept.uid == owner.uid))
+      )
+    message: 'Changing the labels app.kubernetes.io/name, instance or managed-by,
+      or removing the Etcd as owner, is refused: Quorate would no longer manage or
+      protect this object. Other labels can be added, for pods in spec.pod.labels
+      of the Etcd. (labels-kept)'
+    reason: Forbidden
+  - expression: |-
+      request.operation != 'DELETE' || (
+      !oldObject.metadata.?ownerReferences.orValue([]).exists(owner, owner.kind == 'Etcd')
+      )
+    message: 'Deleting this object is refused: its Etcd needs it. Delete the Etcd
+      instead. (component-deletion)'
+    messageExpression: |-
+      'Deleting %s %s is refused: until the controller has created it again, %s. It is deleted together with its Etcd. (component-deletion)'.format([
+        oldObject.kind, oldObject.metadata.name,
+        oldObject.kind == 'Service' ? 'members or clients could not reach etcd'
+        : oldObject.kind == 'ConfigMap' ? 'no etcd member could start'
+        : 'evictions could cost etcd its quorum'])
+    reason: Forbidden
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: quorate-poddisruptionbudgets-controller-exempt
+spec:
+  policyName: quorate-poddisruptionbudgets-controller-exempt
+  validationActions:
+  - Deny
