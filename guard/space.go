@@ -10,13 +10,19 @@ import (
 const (
 	// DefaultQuota is etcd's own.
 	DefaultQuota = 2 << 30
+	// minQuota is the least that spec may ask for.
+	minQuota = 64 << 20
 	// maxQuota is the most that etcd advises.
 	maxQuota = 8 << 30
 )
 
-// QuotaFor returns the quota for a volume. The rest of the volume is for the log, and for the
+// FittingQuota returns the quota for a volume. The rest of the volume is for the log, and for the
 // copies that defragmenting and restoring make.
-func QuotaFor(volume int64) int64 { return min(max(volume/4, DefaultQuota), maxQuota) }
+func FittingQuota(volume int64) int64 { return min(max(volume/4, minQuota), maxQuota) }
+
+// QuotaFor returns FittingQuota, but at least etcd's default. It is for a cluster that exists
+// already, whose database may be that large.
+func QuotaFor(volume int64) int64 { return max(FittingQuota(volume), DefaultQuota) }
 
 // Crowded reports whether so little is left below a quota that the alarm would be back at once.
 func Crowded(size, quota int64) bool { return size > quota/10*9 }

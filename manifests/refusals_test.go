@@ -21,7 +21,7 @@ func TestSchemaRefusals(t *testing.T) {
 		{"etcd.yaml", "spec.replicas", "-1", "spec.replicas: Invalid value: -1: spec.replicas in body should be greater than or equal to 0"},
 		{"etcd.yaml", "spec.size", "3", "unknown field spec.size"},
 		{"etcd.yaml", "spec.storage.size", "lots", `spec.storage.size: Invalid value: "lots": spec.storage.size in body should match '^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$'`},
-		{"etcd.yaml", "spec.etcd.version", "3.4.34", `spec.etcd.version: Invalid value: "3.4.34": spec.etcd.version in body should match '^3\.[5-7]\.[0-9]+$'`},
+		{"etcd.yaml", "spec.etcd.version", "3.4.34", `spec.etcd.version: Invalid value: "3.4.34": spec.etcd.version in body should match '^v?3\.[5-7]\.[0-9]+$'`},
 		{"etcd.yaml", "spec.pod.spread", "Rack", `spec.pod.spread: Unsupported value: "Rack": supported values: "Node", "Zone"`},
 		{"etcd.yaml", "status.clusterID", "0cdf", `status.clusterID: Invalid value: "0cdf": status.clusterID in body should match '^[1-9a-f][0-9a-f]*$'`},
 		{"etcd.yaml", "status.members", "[{id: a1, name: '', role: voter, started: true, leader: false}]", "status.members[0].healthy: Required value"},

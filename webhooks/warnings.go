@@ -2,6 +2,7 @@ package webhooks
 
 import (
 	"fmt"
+	"strings"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
@@ -85,7 +86,7 @@ func versionAdvice(r *cel.Request) []string {
 func releaseAsked(object map[string]any) (version, image string) {
 	version, _, _ = unstructured.NestedString(object, "spec", "etcd", "version")
 	image, _, _ = unstructured.NestedString(object, "spec", "etcd", "image")
-	return version, image
+	return strings.TrimPrefix(version, "v"), image
 }
 
 // oldestMember is the oldest release that status has of a member.

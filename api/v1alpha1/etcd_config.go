@@ -1,14 +1,16 @@
 package v1alpha1
 
+import "k8s.io/apimachinery/pkg/api/resource"
+
 // EtcdConfig is how etcd is set up.
 type EtcdConfig struct {
-	// version is the etcd release without a leading v, from 3.5 to 3.7, e.g.
-	// 3.6.14. It moves one minor at a time. When neither version nor image is
+	// version is the etcd release, from 3.5 to 3.7, such as 3.6.16 or
+	// v3.6.16. It moves one minor at a time. When neither version nor image is
 	// given, status.version runs: at first the one that the controller has for new
 	// clusters.
 	// +optional
 	// +kubebuilder:validation:MaxLength=16
-	// +kubebuilder:validation:Pattern=`^3\.[5-7]\.[0-9]+$`
+	// +kubebuilder:validation:Pattern=`^v?3\.[5-7]\.[0-9]+$`
 	Version string `json:"version,omitempty"`
 	// image is the full reference of a container image with etcd in it. It wins
 	// over version, which then only says what is in the image and must be right.
@@ -36,9 +38,15 @@ type EtcdConfig struct {
 	// It stays on or off once the cluster has formed; its Secret may change.
 	// +optional
 	PeerTLS *PeerTLS `json:"peerTLS,omitempty"`
-	// quotaBackendBytes is the size at which etcd raises its NOSPACE alarm, in
-	// bytes; 64 MiB to 16 GiB. When it is left out, a quarter of the smallest
-	// volume, from 2 GiB to 8 GiB.
+	// quota is the database size at which etcd raises its NOSPACE alarm and
+	// refuses writes, such as 4Gi. It must be between 64Mi and 16Gi, and should be
+	// at most 40% of storage.size. The default is a quarter of the smallest volume,
+	// at most 8Gi. The default of an existing cluster never falls.
+	// +optional
+	// +kubebuilder:validation:XIntOrString
+	// +kubebuilder:validation:MaxLength=32
+	Quota *resource.Quantity `json:"quota,omitempty"`
+	// quotaBackendBytes is quota as a number of bytes. Set only one of the two.
 	// +optional
 	// +kubebuilder:validation:Minimum=67108864
 	// +kubebuilder:validation:Maximum=17179869184

@@ -68,6 +68,11 @@ type EtcdSpec struct {
 	// pod is what the members' pods have beyond etcd.
 	// +optional
 	Pod *PodSettings `json:"pod,omitempty"`
+	// deletionProtection refuses requests to delete this Etcd while it is true. It
+	// does not prevent or delay the deletion of the Etcd's namespace, which deletes
+	// the Etcd and its PVCs.
+	// +optional
+	DeletionProtection bool `json:"deletionProtection,omitempty"`
 }
 
 // StorageSpec is a member's volume.

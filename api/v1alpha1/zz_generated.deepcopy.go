@@ -267,6 +267,11 @@ func (in *EtcdConfig) DeepCopyInto(out *EtcdConfig) {
 		*out = new(PeerTLS)
 		**out = **in
 	}
+	if in.Quota != nil {
+		in, out := &in.Quota, &out.Quota
+		x := (*in).DeepCopy()
+		*out = &x
+	}
 	if in.QuotaBackendBytes != nil {
 		in, out := &in.QuotaBackendBytes, &out.QuotaBackendBytes
 		*out = new(int64)

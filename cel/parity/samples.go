@@ -68,10 +68,14 @@ var hints = map[string][]any{
 	"spec.etcd.bootstrapWithExistingCluster.members[*].peerURLs[*]": {"https://src.example.com:2380", "https://moved.example.com:2380"},
 	"status.bootstrapWithExistingClusterMembers[*].name":            sources,
 
-	"spec.etcd.version":         {"3.5.21", "3.5.35", "3.6.14", "3.7.3"},
+	"spec.etcd.version":         {"3.5.21", "3.5.35", "3.6.14", "v3.6.14", "3.7.3", "v3.7.3"},
 	"spec.etcd.image":           {"registry.example.com/etcd:v3.5.21", "registry.example.com:5000/etcd:3.6.14-0", "registry.example.com/etcd:v3.7.3", "10.3.9.1/etcd:latest"},
 	"status.clusterVersion":     {"3.5.0", "3.6.0", "3.7.0"},
 	"status.members[*].version": {"3.5.21", "3.5.35", "3.6.9", "3.6.14", "3.7.3"},
+
+	"spec.storage.size":                  {"8Gi", "8Gi", "1Gi"},
+	"spec.etcd.quota":                    {"1Gi", "4Gi"},
+	"spec.pod.resources.requests.memory": {"8Gi"},
 
 	"spec.etcdRef.name": {"prod", "staging"},
 	"spec.confirm":      {"prod", "prod", "staging"},
@@ -96,6 +100,8 @@ var presence = map[string]float64{
 	"spec.etcd": 0.85, "spec.etcd.bootstrapWithExistingCluster": 0.75, "spec.pod": 0.1, "spec.etcd.restoreFrom": 0.05,
 	"spec.etcd.autoCompaction": 0.05, "status.space": 0.6, "status.space.volume": 0.8,
 	"status.bootstrapWithExistingClusterMembers": 0.6, "status.scaleOperation": 0.6, "status.hibernatedReplicas": 0.7,
+	"spec.etcd.quota": 0.1, "spec.pod.resources": 0.8, "spec.pod.resources.requests": 0.8, "spec.pod.resources.limits": 0.8,
+	"spec.pod.resources.requests.memory": 0.8, "spec.pod.resources.limits.memory": 0.8,
 	"spec.etcdRestore": 0.8, "status.etcdRestore": 0.6, "status.etcdMember": 0.7,
 }
 

@@ -8,7 +8,7 @@ cases:
   patch: {spec: {storage: {size: 8Gi}}}
   expect: deny
 - name: smaller, as a number
-  patch: {spec: {storage: {size: 1000000}}}
+  patch: {spec: {storage: {size: 1073741824}}}
   expect: deny
 - name: larger
   patch: {spec: {storage: {size: 1Ti}}}

@@ -8,12 +8,12 @@ expression: |
   || [?self.spec.?etcd.?version.or(self.spec.?etcd.?image)].all(asked,
     asked in [?oldSelf.spec.?etcd.?version.or(oldSelf.spec.?etcd.?image)]
     || !oldSelf.status.members.exists(m, has(m.version)
-      && (asked.matches('^3[.]6[.]|:v?3[.]6') && m.version.matches('^3[.]5[.](1?[0-9]|2[0-5])$')
-        || asked.matches('^3[.]7[.]|:v?3[.]7') && m.version.matches('^3[.]6[.]([0-9]|10)$'))))
+      && (asked.matches('^v?3[.]6[.]|:v?3[.]6') && m.version.matches('^3[.]5[.](1?[0-9]|2[0-5])$')
+        || asked.matches('^v?3[.]7[.]|:v?3[.]7') && m.version.matches('^3[.]6[.]([0-9]|10)$'))))
 message: >-
   This minor of etcd is refused: every member must have run 3.5.26 or a later 3.5 before 3.6, and 3.6.11 or a later 3.6 before 3.7. Set that first. (version-below-floor)
 messageExpression: |
-  [?self.spec.?etcd.?version.or(self.spec.?etcd.?image)].map(asked, asked.find('^3[.][0-9.]+$|:v?3[.][0-9]+([.][0-9]+)?').find('3.*'))
+  [?self.spec.?etcd.?version.or(self.spec.?etcd.?image)].map(asked, asked.find('^v?3[.][0-9.]+$|:v?3[.][0-9]+([.][0-9]+)?').find('3.*'))
     .map(asked, 'Going to etcd %s is refused: a member runs %s, from which that is not safe. Set %s first, and go on once condition Ready is True. (version-below-floor)'.format(
       asked.startsWith('3.6')
       ? [asked, oldSelf.status.members.filter(m, has(m.version) && m.version.matches('^3[.]5[.](1?[0-9]|2[0-5])$'))[0].version, '3.5.26 or a later 3.5']

@@ -89,3 +89,6 @@ cases:
   patch: {spec: {etcd: {version: null, image: 'registry.example.com/etcd:3.7.3-0'}}}
   expect: deny
   message: 'Going to etcd 3.7.3 is refused: a member runs 3.6.10, from which that is not safe. Set 3.6.11 or a later 3.6 first, and go on once condition Ready is True. (version-below-floor)'
+- name: a version with a leading v
+  patch: {spec: {etcd: {version: v3.6.16}}}
+  expect: deny

@@ -6,13 +6,13 @@ expression: |
   !has(oldSelf.status) || !has(oldSelf.status.clusterVersion)
   || [?self.spec.?etcd.?version.or(self.spec.?etcd.?image)].all(asked,
     asked in [?oldSelf.spec.?etcd.?version.or(oldSelf.spec.?etcd.?image)]
-    || asked.findAll('^3[.][0-9]+[.][0-9]+$|:v?3[.][0-9]{1,3}').all(release,
+    || asked.findAll('^v?3[.][0-9]+[.][0-9]+$|:v?3[.][0-9]{1,3}').all(release,
       int(release.split('.')[1]) >= int(oldSelf.status.clusterVersion.split('.')[1]) - 1))
 message: >-
   Going back by two minors of etcd is refused: its downgrade takes one at a time. Set a release of the minor before status.clusterVersion first. (version-goes-back)
 messageExpression: |
   'Going back to etcd %s is refused: every member has run %s, and etcd goes back one minor at a time. Set a release of 3.%d first. (version-goes-back)'.format([
-    [?self.spec.?etcd.?version.or(self.spec.?etcd.?image)].map(asked, asked.find('^3[.][0-9.]+$|:v?3[.][0-9]+([.][0-9]+)?').find('3.*'))[0],
+    [?self.spec.?etcd.?version.or(self.spec.?etcd.?image)].map(asked, asked.find('^v?3[.][0-9.]+$|:v?3[.][0-9]+([.][0-9]+)?').find('3.*'))[0],
     oldSelf.status.clusterVersion.find('^3[.][0-9]+'), int(oldSelf.status.clusterVersion.split('.')[1]) - 1])
 reason: FieldValueForbidden
 fieldPath: .spec.etcd

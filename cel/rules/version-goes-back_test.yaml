@@ -60,3 +60,6 @@ cases:
   raw: true
   patch: {spec: {etcd: {version: 3.5.35}}, status: {clusterVersion: null}}
   expect: deny
+- name: a version with a leading v
+  patch: {spec: {etcd: {version: v3.5.35}}}
+  expect: deny

@@ -8,8 +8,8 @@ expression: |
     ? self.spec.etcd.version in [?oldSelf.spec.?etcd.?version]
       || !has(oldSelf.status) || !has(oldSelf.status.members)
       || !oldSelf.status.members.exists(m, has(m.version))
-      || oldSelf.status.members.exists(m, self.spec.etcd.version in [?m.?version])
-    : self.spec.etcd.image.find(':v?3[.][0-9]+[.][0-9]+').find('3.*') in ['', string(self.spec.etcd.version)])
+      || oldSelf.status.members.exists(m, self.spec.etcd.version.find('3.*') in [?m.?version])
+    : self.spec.etcd.image.find(':v?3[.][0-9]+[.][0-9]+').find('3.*') in ['', self.spec.etcd.version.find('3.*')])
 message: >-
   This version is refused: spec.etcd.image wins over it and has another release in it. Set version to that one, or leave it out. (version-matches-image)
 messageExpression: |

@@ -69,3 +69,9 @@ cases:
   old: {status: {members: [{name: main-0, id: a1, role: voter, started: true, leader: true, healthy: true, version: 3.6.14}, {name: main-1, id: a2, role: voter, started: true, leader: false, healthy: false}]}}
   patch: {spec: {etcd: {version: 3.6.16}}}
   expect: deny
+- name: the version that runs, with a leading v
+  patch: {spec: {etcd: {version: v3.6.14}}}
+  expect: allow
+- name: a version with a leading v beside a new image
+  patch: {spec: {etcd: {version: v3.6.16, image: 'registry.example.com/etcd:v3.6.16'}}}
+  expect: allow

@@ -7,14 +7,14 @@ expression: |
   !has(oldSelf.status) || !has(oldSelf.status.clusterVersion)
   || [?self.spec.?etcd.?version.or(self.spec.?etcd.?image)].all(asked,
     asked in [?oldSelf.spec.?etcd.?version.or(oldSelf.spec.?etcd.?image)]
-    || asked.findAll('^3[.][0-9]+[.][0-9]+$|:v?3[.][0-9]{1,3}').all(release,
+    || asked.findAll('^v?3[.][0-9]+[.][0-9]+$|:v?3[.][0-9]{1,3}').all(release,
       int(release.split('.')[1]) <= int(oldSelf.status.clusterVersion.split('.')[1]) + 1))
 message: >-
   Skipping a minor of etcd is refused: etcd goes up one minor at a time. Set a release of the minor that follows status.clusterVersion first. (version-skips-a-minor)
 messageExpression: |
   'Going from etcd %s to %s is refused: etcd goes up one minor at a time. Set %s first, and go on once condition Ready is True and status.clusterVersion has followed. (version-skips-a-minor)'.format([
     oldSelf.status.clusterVersion.find('^3[.][0-9]+'),
-    [?self.spec.?etcd.?version.or(self.spec.?etcd.?image)].map(asked, asked.find('^3[.][0-9.]+$|:v?3[.][0-9]+([.][0-9]+)?').find('3.*'))[0],
+    [?self.spec.?etcd.?version.or(self.spec.?etcd.?image)].map(asked, asked.find('^v?3[.][0-9.]+$|:v?3[.][0-9]+([.][0-9]+)?').find('3.*'))[0],
     has(oldSelf.status.members) && oldSelf.status.members.exists(m, has(m.version) && m.version.matches('^3[.]5[.](1?[0-9]|2[0-5])$')) ? '3.5.26 or a later 3.5'
     : oldSelf.status.clusterVersion.startsWith('3.5.') ? '3.6.11 or a later 3.6'
     : '3.%d.0 or later'.format([int(oldSelf.status.clusterVersion.split('.')[1]) + 1])])

@@ -82,3 +82,6 @@ cases:
   raw: true
   patch: {spec: {etcd: {version: 3.7.3}}, status: {clusterVersion: null}}
   expect: deny
+- name: a version with a leading v
+  patch: {spec: {etcd: {version: v3.7.3}}}
+  expect: deny

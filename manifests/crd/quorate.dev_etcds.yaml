@@ -108,6 +108,12 @@ spec:
           spec:
             description: spec is what is asked for.
             properties:
+              deletionProtection:
+                description: |-
+                  deletionProtection refuses requests to delete this Etcd while it is true. It
+                  does not prevent or delay the deletion of the Etcd's namespace, which deletes
+                  the Etcd and its PVCs.
+                type: boolean
               etcd:
                 description: etcd is how etcd itself is set up. Everything in it has
                   a default.
@@ -326,11 +332,21 @@ spec:
                     required:
                     - secretRef
                     type: object
-                  quotaBackendBytes:
+                  quota:
+                    anyOf:
+                    - type: integer
+                    - type: string
                     description: |-
-                      quotaBackendBytes is the size at which etcd raises its NOSPACE alarm, in
-                      bytes; 64 MiB to 16 GiB. When it is left out, a quarter of the smallest
-                      volume, from 2 GiB to 8 GiB.
+                      quota is the database size at which etcd raises its NOSPACE alarm and
+                      refuses writes, such as 4Gi. It must be between 64Mi and 16Gi, and should be
+                      at most 40% of storage.size. The default is a quarter of the smallest volume,
+                      at most 8Gi. The default of an existing cluster never falls.
+                    maxLength: 32
+                    pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
+                    x-kubernetes-int-or-string: true
+                  quotaBackendBytes:
+                    description: quotaBackendBytes is quota as a number of bytes.
+                      Set only one of the two.
                     format: int64
                     maximum: 17179869184
                     minimum: 67108864
@@ -421,14 +437,24 @@ spec:
                     type: object
                   version:
                     description: |-
-                      version is the etcd release without a leading v, from 3.5 to 3.7, e.g.
-                      3.6.14. It moves one minor at a time. When neither version nor image is
+                      version is the etcd release, from 3.5 to 3.7, such as 3.6.16 or
+                      v3.6.16. It moves one minor at a time. When neither version nor image is
                       given, status.version runs: at first the one that the controller has for new
                       clusters.
                     maxLength: 16
-                    pattern: ^3\.[5-7]\.[0-9]+$
+                    pattern: ^v?3\.[5-7]\.[0-9]+$
                     type: string
                 type: object
+                x-kubernetes-validations:
+                - fieldPath: .quota
+                  message: 'This quota is refused: it must be between 64Mi and 16Gi,
+                    and quotaBackendBytes must not be set beside it. Set only quota,
+                    such as 4Gi. (quota-in-range)'
+                  reason: FieldValueInvalid
+                  rule: |-
+                    !has(self.quota) || !has(self.quotaBackendBytes)
+                      && !quantity(string(self.quota)).isLessThan(quantity('64Mi'))
+                      && !quantity(string(self.quota)).isGreaterThan(quantity('16Gi'))
               pod:
                 description: pod is what the members' pods have beyond etcd.
                 properties:
@@ -1603,7 +1629,7 @@ spec:
             or a later 3.5 before 3.6, and 3.6.11 or a later 3.6 before 3.7. Set that
             first. (version-below-floor)'
           messageExpression: |-
-            [?self.spec.?etcd.?version.or(self.spec.?etcd.?image)].map(asked, asked.find('^3[.][0-9.]+$|:v?3[.][0-9]+([.][0-9]+)?').find('3.*'))
+            [?self.spec.?etcd.?version.or(self.spec.?etcd.?image)].map(asked, asked.find('^v?3[.][0-9.]+$|:v?3[.][0-9]+([.][0-9]+)?').find('3.*'))
               .map(asked, 'Going to etcd %s is refused: a member runs %s, from which that is not safe. Set %s first, and go on once condition Ready is True. (version-below-floor)'.format(
                 asked.startsWith('3.6')
                 ? [asked, oldSelf.status.members.filter(m, has(m.version) && m.version.matches('^3[.]5[.](1?[0-9]|2[0-5])$'))[0].version, '3.5.26 or a later 3.5']
@@ -1614,22 +1640,22 @@ spec:
             || [?self.spec.?etcd.?version.or(self.spec.?etcd.?image)].all(asked,
               asked in [?oldSelf.spec.?etcd.?version.or(oldSelf.spec.?etcd.?image)]
               || !oldSelf.status.members.exists(m, has(m.version)
-                && (asked.matches('^3[.]6[.]|:v?3[.]6') && m.version.matches('^3[.]5[.](1?[0-9]|2[0-5])$')
-                  || asked.matches('^3[.]7[.]|:v?3[.]7') && m.version.matches('^3[.]6[.]([0-9]|10)$'))))
+                && (asked.matches('^v?3[.]6[.]|:v?3[.]6') && m.version.matches('^3[.]5[.](1?[0-9]|2[0-5])$')
+                  || asked.matches('^v?3[.]7[.]|:v?3[.]7') && m.version.matches('^3[.]6[.]([0-9]|10)$'))))
         - fieldPath: .spec.etcd
           message: 'Going back by two minors of etcd is refused: its downgrade takes
             one at a time. Set a release of the minor before status.clusterVersion
             first. (version-goes-back)'
           messageExpression: |-
             'Going back to etcd %s is refused: every member has run %s, and etcd goes back one minor at a time. Set a release of 3.%d first. (version-goes-back)'.format([
-              [?self.spec.?etcd.?version.or(self.spec.?etcd.?image)].map(asked, asked.find('^3[.][0-9.]+$|:v?3[.][0-9]+([.][0-9]+)?').find('3.*'))[0],
+              [?self.spec.?etcd.?version.or(self.spec.?etcd.?image)].map(asked, asked.find('^v?3[.][0-9.]+$|:v?3[.][0-9]+([.][0-9]+)?').find('3.*'))[0],
               oldSelf.status.clusterVersion.find('^3[.][0-9]+'), int(oldSelf.status.clusterVersion.split('.')[1]) - 1])
           reason: FieldValueForbidden
           rule: |-
             !has(oldSelf.status) || !has(oldSelf.status.clusterVersion)
             || [?self.spec.?etcd.?version.or(self.spec.?etcd.?image)].all(asked,
               asked in [?oldSelf.spec.?etcd.?version.or(oldSelf.spec.?etcd.?image)]
-              || asked.findAll('^3[.][0-9]+[.][0-9]+$|:v?3[.][0-9]{1,3}').all(release,
+              || asked.findAll('^v?3[.][0-9]+[.][0-9]+$|:v?3[.][0-9]{1,3}').all(release,
                 int(release.split('.')[1]) >= int(oldSelf.status.clusterVersion.split('.')[1]) - 1))
         - fieldPath: .spec.etcd
           message: 'This version is refused: spec.etcd.image wins over it and has
@@ -1648,8 +1674,8 @@ spec:
               ? self.spec.etcd.version in [?oldSelf.spec.?etcd.?version]
                 || !has(oldSelf.status) || !has(oldSelf.status.members)
                 || !oldSelf.status.members.exists(m, has(m.version))
-                || oldSelf.status.members.exists(m, self.spec.etcd.version in [?m.?version])
-              : self.spec.etcd.image.find(':v?3[.][0-9]+[.][0-9]+').find('3.*') in ['', string(self.spec.etcd.version)])
+                || oldSelf.status.members.exists(m, self.spec.etcd.version.find('3.*') in [?m.?version])
+              : self.spec.etcd.image.find(':v?3[.][0-9]+[.][0-9]+').find('3.*') in ['', self.spec.etcd.version.find('3.*')])
         - fieldPath: .spec.etcd
           message: 'Skipping a minor of etcd is refused: etcd goes up one minor at
             a time. Set a release of the minor that follows status.clusterVersion
@@ -1657,7 +1683,7 @@ spec:
           messageExpression: |-
             'Going from etcd %s to %s is refused: etcd goes up one minor at a time. Set %s first, and go on once condition Ready is True and status.clusterVersion has followed. (version-skips-a-minor)'.format([
               oldSelf.status.clusterVersion.find('^3[.][0-9]+'),
-              [?self.spec.?etcd.?version.or(self.spec.?etcd.?image)].map(asked, asked.find('^3[.][0-9.]+$|:v?3[.][0-9]+([.][0-9]+)?').find('3.*'))[0],
+              [?self.spec.?etcd.?version.or(self.spec.?etcd.?image)].map(asked, asked.find('^v?3[.][0-9.]+$|:v?3[.][0-9]+([.][0-9]+)?').find('3.*'))[0],
               has(oldSelf.status.members) && oldSelf.status.members.exists(m, has(m.version) && m.version.matches('^3[.]5[.](1?[0-9]|2[0-5])$')) ? '3.5.26 or a later 3.5'
               : oldSelf.status.clusterVersion.startsWith('3.5.') ? '3.6.11 or a later 3.6'
               : '3.%d.0 or later'.format([int(oldSelf.status.clusterVersion.split('.')[1]) + 1])])
@@ -1666,7 +1692,7 @@ spec:
             !has(oldSelf.status) || !has(oldSelf.status.clusterVersion)
             || [?self.spec.?etcd.?version.or(self.spec.?etcd.?image)].all(asked,
               asked in [?oldSelf.spec.?etcd.?version.or(oldSelf.spec.?etcd.?image)]
-              || asked.findAll('^3[.][0-9]+[.][0-9]+$|:v?3[.][0-9]{1,3}').all(release,
+              || asked.findAll('^v?3[.][0-9]+[.][0-9]+$|:v?3[.][0-9]{1,3}').all(release,
                 int(release.split('.')[1]) <= int(oldSelf.status.clusterVersion.split('.')[1]) + 1))
         - fieldPath: .spec.replicas
           message: 'Waking at another size is refused: members and volumes of the

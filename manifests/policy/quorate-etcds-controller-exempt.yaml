@@ -19,14 +19,25 @@ spec:
       - '*'
       operations:
       - UPDATE
+      - DELETE
       resources:
       - etcds
       scope: '*'
   validations:
   - expression: |-
+      request.operation != 'DELETE' || (
+      !oldObject.spec.?deletionProtection.orValue(false)
+      || request.userInfo.username in ['system:serviceaccount:kube-system:namespace-controller', 'system:kube-controller-manager']
+      )
+    message: 'Deleting this Etcd is refused: spec.deletionProtection is set. To delete
+      it, set spec.deletionProtection to false first. (deletion-protection)'
+    reason: Forbidden
+  - expression: |-
+      request.operation != 'UPDATE' || (
       !(oldObject.metadata.?finalizers.orValue([]).exists(f, f == 'quorate.dev/etcd')
         && !object.metadata.?finalizers.orValue([]).exists(f, f == 'quorate.dev/etcd')
         && oldObject.?status.?conditions.orValue([]).exists(c, c.type == 'ScaleOperationInProgress' && c.status == 'True'))
+      )
     message: 'Removing the finalizer quorate.dev/etcd is refused while members are
       changing: a member half removed would stay behind. Wait until condition ScaleOperationInProgress
       is False; the controller removes it when the Etcd is deleted. (etcd-finalizer-held)'

@@ -163,6 +163,15 @@ spec:
         object.metadata.name, object.metadata.name.size() > 52 ? ', which is %d characters long'.format([object.metadata.name.size()]) : ''])
     reason: Invalid
   - expression: |-
+      request.?subResource.orValue('') != '' || (
+      ['resources', 'agentResources'].all(field, [?variables.specPod[?field].?limits.?memory].all(limit,
+        limit in [?variables.oldSpecPod[?field].?limits.?memory] || !quantity(string(limit)).isLessThan(quantity('16Mi'))))
+      )
+    message: 'A memory limit below 16Mi is refused: the container could not start.
+      Check the unit in resources and agentResources: 512Mi is 512 mebibytes, but
+      512m is half a byte. (memory-limit-too-low)'
+    reason: Invalid
+  - expression: |-
       oldObject == null || (
       !(object.spec.replicas != oldObject.spec.replicas
         && has(oldObject.spec.etcd) && has(oldObject.spec.etcd.bootstrapWithExistingCluster)
@@ -194,6 +203,44 @@ spec:
       the new address that joins this cluster by bootstrapWithExistingCluster instead.
       (peer-address-immutable)'
     reason: Forbidden
+  - expression: |-
+      request.?subResource.orValue('') != '' || (
+      variables.specEtcd.?clientPort == variables.oldSpecEtcd.?clientPort && variables.specEtcd.?peerPort == variables.oldSpecEtcd.?peerPort
+      || [?variables.specEtcd.?clientPort].all(client, [?variables.specEtcd.?peerPort].all(peer, client != peer && !(8081 in [client, peer])))
+      )
+    message: 'These ports are refused: etcd could not listen on them. clientPort and
+      peerPort must differ from each other, and from 8081, which the agent uses. (ports-distinct)'
+    reason: Invalid
+  - expression: |-
+      request.?subResource.orValue('') != '' || (
+      [?variables.spec.?etcd.?quota.or(variables.spec.?etcd.?quotaBackendBytes)].all(quota,
+        quota in [?variables.oldSpec.?etcd.?quota.or(variables.oldSpec.?etcd.?quotaBackendBytes)]
+          && !quantity(string(variables.spec.storage.size)).isLessThan(quantity(string(variables.oldSpec.storage.size)))
+        || !quantity(string(quota)).isGreaterThan(quantity(string(variables.spec.storage.size))))
+      )
+    message: 'A quota larger than spec.storage.size is refused: the disks of all members
+      would fill up at once, and the quorum would be lost without an alarm. Raise
+      spec.storage.size to four times the quota, or lower the quota. (quota-fits-volume)'
+    reason: Invalid
+  - expression: |-
+      variables.specEtcd == null || (
+      !has(variables.specEtcd.quota) || !has(variables.specEtcd.quotaBackendBytes)
+        && !quantity(string(variables.specEtcd.quota)).isLessThan(quantity('64Mi'))
+        && !quantity(string(variables.specEtcd.quota)).isGreaterThan(quantity('16Gi'))
+      ) ? true : variables.specEtcd == variables.oldSpecEtcd
+    message: 'This quota is refused: it must be between 64Mi and 16Gi, and quotaBackendBytes
+      must not be set beside it. Set only quota, such as 4Gi. (quota-in-range)'
+    reason: Invalid
+  - expression: |-
+      request.?subResource.orValue('') != '' || (
+      ['resources', 'agentResources'].all(field, variables.specPod[?field] == variables.oldSpecPod[?field]
+        || ['cpu', 'memory'].all(name, [?variables.specPod[?field].?requests[?name]].all(wanted, [?variables.specPod[?field].?limits[?name]].all(limit,
+          !quantity(string(dyn(wanted))).isGreaterThan(quantity(string(dyn(limit))))))))
+      )
+    message: 'A request above its limit is refused: Kubernetes would not create the
+      pods. Lower the request or raise the limit, in resources or agentResources.
+      (request-above-limit)'
+    reason: Invalid
   - expression: |-
       variables.spec == null || (
       !variables.spec.?etcd.?restoreFrom.hasValue()
@@ -295,19 +342,26 @@ spec:
       (storage-not-smaller)'
     reason: Forbidden
   - expression: |-
+      request.?subResource.orValue('') != '' || (
+      [?variables.specStorage.?size].all(size, size in [?variables.oldSpecStorage.?size] || !quantity(string(size)).isLessThan(quantity('128Mi')))
+      )
+    message: 'A storage.size below 128Mi is refused: etcd needs that much for its
+      empty log. Check the unit, and give at least 1Gi. (storage-too-small)'
+    reason: Invalid
+  - expression: |-
       oldObject == null || (
       !has(oldObject.status) || !has(oldObject.status.members)
       || [?object.spec.?etcd.?version.or(object.spec.?etcd.?image)].all(asked,
         asked in [?oldObject.spec.?etcd.?version.or(oldObject.spec.?etcd.?image)]
         || !oldObject.status.members.exists(m, has(m.version)
-          && (asked.matches('^3[.]6[.]|:v?3[.]6') && m.version.matches('^3[.]5[.](1?[0-9]|2[0-5])$')
-            || asked.matches('^3[.]7[.]|:v?3[.]7') && m.version.matches('^3[.]6[.]([0-9]|10)$'))))
+          && (asked.matches('^v?3[.]6[.]|:v?3[.]6') && m.version.matches('^3[.]5[.](1?[0-9]|2[0-5])$')
+            || asked.matches('^v?3[.]7[.]|:v?3[.]7') && m.version.matches('^3[.]6[.]([0-9]|10)$'))))
       )
     message: 'This minor of etcd is refused: every member must have run 3.5.26 or
       a later 3.5 before 3.6, and 3.6.11 or a later 3.6 before 3.7. Set that first.
       (version-below-floor)'
     messageExpression: |-
-      [?object.spec.?etcd.?version.or(object.spec.?etcd.?image)].map(asked, asked.find('^3[.][0-9.]+$|:v?3[.][0-9]+([.][0-9]+)?').find('3.*'))
+      [?object.spec.?etcd.?version.or(object.spec.?etcd.?image)].map(asked, asked.find('^v?3[.][0-9.]+$|:v?3[.][0-9]+([.][0-9]+)?').find('3.*'))
         .map(asked, 'Going to etcd %s is refused: a member runs %s, from which that is not safe. Set %s first, and go on once condition Ready is True. (version-below-floor)'.format(
           asked.startsWith('3.6')
           ? [asked, oldObject.status.members.filter(m, has(m.version) && m.version.matches('^3[.]5[.](1?[0-9]|2[0-5])$'))[0].version, '3.5.26 or a later 3.5']
@@ -318,14 +372,14 @@ spec:
       !has(oldObject.status) || !has(oldObject.status.clusterVersion)
       || [?object.spec.?etcd.?version.or(object.spec.?etcd.?image)].all(asked,
         asked in [?oldObject.spec.?etcd.?version.or(oldObject.spec.?etcd.?image)]
-        || asked.findAll('^3[.][0-9]+[.][0-9]+$|:v?3[.][0-9]{1,3}').all(release,
+        || asked.findAll('^v?3[.][0-9]+[.][0-9]+$|:v?3[.][0-9]{1,3}').all(release,
           int(release.split('.')[1]) >= int(oldObject.status.clusterVersion.split('.')[1]) - 1))
       )
     message: 'Going back by two minors of etcd is refused: its downgrade takes one
       at a time. Set a release of the minor before status.clusterVersion first. (version-goes-back)'
     messageExpression: |-
       'Going back to etcd %s is refused: every member has run %s, and etcd goes back one minor at a time. Set a release of 3.%d first. (version-goes-back)'.format([
-        [?object.spec.?etcd.?version.or(object.spec.?etcd.?image)].map(asked, asked.find('^3[.][0-9.]+$|:v?3[.][0-9]+([.][0-9]+)?').find('3.*'))[0],
+        [?object.spec.?etcd.?version.or(object.spec.?etcd.?image)].map(asked, asked.find('^v?3[.][0-9.]+$|:v?3[.][0-9]+([.][0-9]+)?').find('3.*'))[0],
         oldObject.status.clusterVersion.find('^3[.][0-9]+'), int(oldObject.status.clusterVersion.split('.')[1]) - 1])
     reason: Forbidden
   - expression: |-
@@ -335,8 +389,8 @@ spec:
         ? object.spec.etcd.version in [?oldObject.spec.?etcd.?version]
           || !has(oldObject.status) || !has(oldObject.status.members)
           || !oldObject.status.members.exists(m, has(m.version))
-          || oldObject.status.members.exists(m, object.spec.etcd.version in [?m.?version])
-        : object.spec.etcd.image.find(':v?3[.][0-9]+[.][0-9]+').find('3.*') in ['', string(object.spec.etcd.version)])
+          || oldObject.status.members.exists(m, object.spec.etcd.version.find('3.*') in [?m.?version])
+        : object.spec.etcd.image.find(':v?3[.][0-9]+[.][0-9]+').find('3.*') in ['', object.spec.etcd.version.find('3.*')])
       )
     message: 'This version is refused: spec.etcd.image wins over it and has another
       release in it. Set version to that one, or leave it out. (version-matches-image)'
@@ -353,7 +407,7 @@ spec:
       !has(oldObject.status) || !has(oldObject.status.clusterVersion)
       || [?object.spec.?etcd.?version.or(object.spec.?etcd.?image)].all(asked,
         asked in [?oldObject.spec.?etcd.?version.or(oldObject.spec.?etcd.?image)]
-        || asked.findAll('^3[.][0-9]+[.][0-9]+$|:v?3[.][0-9]{1,3}').all(release,
+        || asked.findAll('^v?3[.][0-9]+[.][0-9]+$|:v?3[.][0-9]{1,3}').all(release,
           int(release.split('.')[1]) <= int(oldObject.status.clusterVersion.split('.')[1]) + 1))
       )
     message: 'Skipping a minor of etcd is refused: etcd goes up one minor at a time.
@@ -361,7 +415,7 @@ spec:
     messageExpression: |-
       'Going from etcd %s to %s is refused: etcd goes up one minor at a time. Set %s first, and go on once condition Ready is True and status.clusterVersion has followed. (version-skips-a-minor)'.format([
         oldObject.status.clusterVersion.find('^3[.][0-9]+'),
-        [?object.spec.?etcd.?version.or(object.spec.?etcd.?image)].map(asked, asked.find('^3[.][0-9.]+$|:v?3[.][0-9]+([.][0-9]+)?').find('3.*'))[0],
+        [?object.spec.?etcd.?version.or(object.spec.?etcd.?image)].map(asked, asked.find('^v?3[.][0-9.]+$|:v?3[.][0-9]+([.][0-9]+)?').find('3.*'))[0],
         has(oldObject.status.members) && oldObject.status.members.exists(m, has(m.version) && m.version.matches('^3[.]5[.](1?[0-9]|2[0-5])$')) ? '3.5.26 or a later 3.5'
         : oldObject.status.clusterVersion.startsWith('3.5.') ? '3.6.11 or a later 3.6'
         : '3.%d.0 or later'.format([int(oldObject.status.clusterVersion.split('.')[1]) + 1])])
@@ -391,6 +445,18 @@ spec:
     name: specEtcdAutoCompaction
   - expression: oldObject.?spec.?etcd.?autoCompaction.orValue(null)
     name: oldSpecEtcdAutoCompaction
+  - expression: object.?spec.?pod.orValue(null)
+    name: specPod
+  - expression: oldObject.?spec.?pod.orValue(null)
+    name: oldSpecPod
+  - expression: object.?spec.?etcd.orValue(null)
+    name: specEtcd
+  - expression: oldObject.?spec.?etcd.orValue(null)
+    name: oldSpecEtcd
+  - expression: object.?spec.?storage.orValue(null)
+    name: specStorage
+  - expression: oldObject.?spec.?storage.orValue(null)
+    name: oldSpecStorage
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

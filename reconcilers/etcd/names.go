@@ -2,6 +2,7 @@ package etcd
 
 import (
 	"fmt"
+	"strings"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
@@ -49,12 +50,14 @@ func (n names) claim(template string, ordinal int) string {
 	return fmt.Sprintf("%s-%s-%d", template, n.statefulSet(), ordinal)
 }
 
-// settings are spec.etcd, or an empty one.
+// settings are spec.etcd, or an empty one. The version has no leading v.
 func (n names) settings() v1alpha1.EtcdConfig {
 	if n.etcd.Spec.Etcd == nil {
 		return v1alpha1.EtcdConfig{}
 	}
-	return *n.etcd.Spec.Etcd
+	settings := *n.etcd.Spec.Etcd
+	settings.Version = strings.TrimPrefix(settings.Version, "v")
+	return settings
 }
 
 func scheme(tls bool) string {

@@ -38,17 +38,27 @@ func (c *etcdCycle) compaction() v1alpha1.AutoCompaction {
 // quota is the same for all members, so it rises only once every volume has grown. It never falls
 // by itself, since the database may have used it.
 func (c *etcdCycle) quota() int64 {
-	if asked := c.names.settings().QuotaBackendBytes; asked != nil {
-		return *asked
+	settings := c.names.settings()
+	switch {
+	case settings.Quota != nil:
+		return settings.Quota.Value()
+	case settings.QuotaBackendBytes != nil:
+		return *settings.QuotaBackendBytes
 	}
 	size := c.volumeSize()
 	if smallest := c.smallestVolume(); smallest != nil && smallest.Cmp(size) < 0 {
 		size = *smallest
 	}
-	if was := c.etcd.Status.Space.Quota; was != nil && c.etcd.Status.ClusterID != "" {
-		return max(guard.QuotaFor(size.Value()), was.Value())
+	switch was, formed := c.etcd.Status.Space.Quota, c.etcd.Status.ClusterID != ""; {
+	case formed && was != nil:
+		return max(guard.FittingQuota(size.Value()), was.Value())
+	case formed, settings.BootstrapWithExistingCluster != nil, c.etcd.Spec.Storage.AdoptClusterID != "":
+		return guard.QuotaFor(size.Value()) // The cluster has run with etcd's default so far.
+	case settings.RestoreFrom != nil:
+		// A snapshot is restored if it fits the volume twice, and must not raise the alarm then.
+		return min(guard.QuotaFor(size.Value()), max(size.Value()/2, guard.FittingQuota(size.Value())))
 	}
-	return guard.QuotaFor(size.Value())
+	return guard.FittingQuota(size.Value())
 }
 
 // full returns the members that have raised NOSPACE.
@@ -202,6 +212,8 @@ func (c *etcdCycle) sumKeys(ctx context.Context) (_ []snapshot.Usage, err error)
 	return c.Worker.Largest(ctx, path)
 }
 
+const raiseQuota = "raise spec.etcd.quota (or quotaBackendBytes) together with spec.storage.size; the rest follows by itself."
+
 // fullRemedy says what the controller does about NOSPACE, or what is left for a person.
 func (c *etcdCycle) fullRemedy() string {
 	switch u := c.upkeep(); {
@@ -212,9 +224,9 @@ func (c *etcdCycle) fullRemedy() string {
 	case u.contents == "":
 		return "The controller makes room where that helps, once all pods have the present template."
 	case c.compaction().Mode == v1alpha1.CompactionNever:
-		return u.contents + " Its history is kept, as spec.etcd.autoCompaction asks. Compact it, or raise spec.etcd.quotaBackendBytes; the rest follows by itself."
+		return u.contents + " Its history is kept, as spec.etcd.autoCompaction asks. Compact it, or " + raiseQuota
 	default:
-		return u.contents + " Delete keys, or raise spec.etcd.quotaBackendBytes; the rest follows by itself."
+		return u.contents + " Delete keys, or " + raiseQuota
 	}
 }
 
@@ -232,7 +244,7 @@ func (c *etcdCycle) measure() {
 	}
 	c.Metrics.measured(c.etcd, m, c.quota(), len(c.view.Alarms))
 	if left, soon := c.upkeep().growth.Observe(c.Clock.Now(), m.DatabaseInUse, c.quota()); soon {
-		c.Warn(v1alpha1.EventQuotaAhead, fmt.Sprintf("At the present rate the database reaches its quota of %s in %.0f hours. Delete keys, keep less history, or raise the quota.", bytesOf(c.quota()), left.Hours()))
+		c.Warn(v1alpha1.EventQuotaAhead, fmt.Sprintf("At the present rate the database reaches its quota of %s in %.0f hours. Delete keys, keep less history, or raise the quota and spec.storage.size.", bytesOf(c.quota()), left.Hours()))
 	}
 }
 

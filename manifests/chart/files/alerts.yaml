@@ -29,7 +29,7 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: Etcd {{ $labels.namespace }}/{{ $labels.etcd }} has used {{ $value | humanizePercentage }} of its quota.
-      runbook: Compare SIZE and IN USE in kubectl get etcd -o wide. If most is in use, delete keys, keep less history with spec.etcd.autoCompaction, or raise spec.storage.size or spec.etcd.quotaBackendBytes.
+      runbook: Compare SIZE and IN USE in kubectl get etcd -o wide. If most is in use, delete keys, keep less history with spec.etcd.autoCompaction, or raise spec.storage.size, and spec.etcd.quota if it is set.
   - alert: QuorateAlarm
     expr: max by (namespace, etcd) (quorate_etcd_alarms) > 0
     for: 3m
