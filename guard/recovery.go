@@ -94,6 +94,8 @@ func (p RecoveryPlan) unfit(e *v1alpha1.Etcd, order v1alpha1.EtcdOperationSpec) 
 		return fmt.Sprintf("EtcdOperation %s is at work. Wait for its end, or delete it.", s.Recovery.Operation)
 	case s.ClusterID == "":
 		return "The Etcd has never formed a cluster. To begin with a snapshot, create it with spec.etcd.restoreFrom."
+	case order.ClusterID != "" && order.ClusterID != s.ClusterID:
+		return fmt.Sprintf("It was created for cluster %s (spec.clusterID), but the Etcd has cluster %s now. It may have run already.", order.ClusterID, s.ClusterID)
 	case ptr.Deref(e.Spec.Replicas, 0) == 0 || len(p.Members) == 0:
 		return "The Etcd sleeps. Wake it first."
 	case len(s.SourceEndpoints) > 0 || slices.ContainsFunc(s.Members, func(m v1alpha1.EtcdMember) bool { return m.Name != "" && p.lacks(m.Name) }):

@@ -112,4 +112,12 @@ type Lineage struct {
 	// +required
 	// +kubebuilder:validation:Minimum=0
 	Revision int64 `json:"revision"`
+
+	// completedOperations has a hash of the name and spec of the last 32 operations
+	// that replaced the cluster. An operation with such a hash does not run again.
+	// +optional
+	// +listType=atomic
+	// +kubebuilder:validation:MaxItems=32
+	// +kubebuilder:validation:items:MaxLength=16
+	CompletedOperations []string `json:"completedOperations,omitempty"`
 }

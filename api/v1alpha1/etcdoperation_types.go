@@ -52,6 +52,12 @@ type EtcdOperationSpec struct {
 	// +kubebuilder:validation:MaxLength=253
 	Confirm string `json:"confirm"`
 
+	// clusterID is the Etcd's status.clusterID, which names the cluster that this
+	// operation replaces. The operation is paused if the Etcd has another cluster,
+	// so it cannot run twice, even if a GitOps or backup tool creates it again.
+	// +optional
+	ClusterID HexID `json:"clusterID,omitempty"`
+
 	// restore says what is restored. Only the kind restore has it.
 	// +optional
 	Restore *SnapshotChoice `json:"restore,omitempty"`

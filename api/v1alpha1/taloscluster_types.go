@@ -105,6 +105,13 @@ type TalosClusterStatus struct {
 	// earlier one that somebody puts back into the object store is not obeyed.
 	// +optional
 	RestoreMarker *RestoreMarker `json:"restoreMarker,omitempty"`
+	// completedOperations has a hash of the name and spec of the last 32 operations
+	// that replaced the cluster. An operation with such a hash does not run again.
+	// +optional
+	// +listType=atomic
+	// +kubebuilder:validation:MaxItems=32
+	// +kubebuilder:validation:items:MaxLength=16
+	CompletedOperations []string `json:"completedOperations,omitempty"`
 }
 
 // RestoreMarker identifies one write of a restore's marker.

@@ -46,7 +46,7 @@ type EtcdPlan struct {
 func PlanEtcd(ctx context.Context, kube client.Reader, e *v1alpha1.Etcd, r EtcdRequest) (*EtcdPlan, error) {
 	p := &EtcdPlan{
 		Namespace: e.Namespace, Title: "Restore Etcd " + e.Name,
-		Order: v1alpha1.EtcdOperationSpec{Kind: v1alpha1.OperationRestore, EtcdRef: v1alpha1.LocalRef{Name: e.Name}, Confirm: e.Name, Without: r.Without},
+		Order: v1alpha1.EtcdOperationSpec{Kind: v1alpha1.OperationRestore, EtcdRef: v1alpha1.LocalRef{Name: e.Name}, Confirm: e.Name, ClusterID: e.Status.ClusterID, Without: r.Without},
 	}
 	if r.RecoverQuorum {
 		p.Title, p.Order.Kind = "Recover the quorum of Etcd "+e.Name, v1alpha1.OperationRecoverQuorum

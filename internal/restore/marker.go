@@ -78,6 +78,10 @@ type Marker struct {
 	// another size.
 	Etcds []EtcdSize `json:"etcds,omitempty"`
 
+	// Completed are the cluster's status.completedOperations at prepare. The rewind
+	// brings back an older list.
+	Completed []string `json:"completed,omitempty"`
+
 	// LastNote is what is done or waited for.
 	LastNote string `json:"lastNote,omitempty"`
 	// TakenOver says of the last takeover from whom, by whom and why.

@@ -74,6 +74,15 @@ spec:
           spec:
             description: spec is the order. It never changes.
             properties:
+              clusterID:
+                description: |-
+                  clusterID is the Etcd's status.clusterID, which names the cluster that this
+                  operation replaces. The operation is paused if the Etcd has another cluster,
+                  so it cannot run twice, even if a GitOps or backup tool creates it again.
+                maxLength: 16
+                minLength: 1
+                pattern: ^[1-9a-f][0-9a-f]*$
+                type: string
               confirm:
                 description: confirm repeats the Etcd's name, so that nobody replaces
                   the wrong one.

@@ -1021,6 +1021,16 @@ spec:
               lineage:
                 description: lineage is present once the Etcd was restored or recovered.
                 properties:
+                  completedOperations:
+                    description: |-
+                      completedOperations has a hash of the name and spec of the last 32 operations
+                      that replaced the cluster. An operation with such a hash does not run again.
+                    items:
+                      maxLength: 16
+                      type: string
+                    maxItems: 32
+                    type: array
+                    x-kubernetes-list-type: atomic
                   replaced:
                     description: |-
                       replaced are the clusters that this Etcd had before, the last 16 at most. A

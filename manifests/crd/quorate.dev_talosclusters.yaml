@@ -148,6 +148,16 @@ spec:
                 minLength: 1
                 pattern: ^[1-9a-f][0-9a-f]*$
                 type: string
+              completedOperations:
+                description: |-
+                  completedOperations has a hash of the name and spec of the last 32 operations
+                  that replaced the cluster. An operation with such a hash does not run again.
+                items:
+                  maxLength: 16
+                  type: string
+                maxItems: 32
+                type: array
+                x-kubernetes-list-type: atomic
               conditions:
                 description: |-
                   conditions say how the cluster is. Quorate: enough voters are healthy to

@@ -29,6 +29,9 @@ func (c *etcdCycle) operate(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if err := c.recordEarlierOperations(ctx); err != nil {
+		return err
+	}
 	if err := c.resume(ctx, open); err != nil {
 		return err
 	}
@@ -44,6 +47,24 @@ func (c *etcdCycle) operate(ctx context.Context) error {
 		return nil
 	}
 	return c.beginRestoreFrom(ctx)
+}
+
+// recordEarlierOperations records the operations that completed under a release without that record.
+func (c *etcdCycle) recordEarlierOperations(ctx context.Context) error {
+	lineage := c.etcd.Status.Lineage
+	if lineage == nil || len(lineage.CompletedOperations) > 0 {
+		return nil
+	}
+	var all v1alpha1.EtcdOperationList
+	if err := c.Client.List(ctx, &all, client.InNamespace(c.etcd.Namespace)); err != nil {
+		return fmt.Errorf("list the EtcdOperations: %w", err)
+	}
+	for _, op := range all.Items {
+		if op.Spec.EtcdRef.Name == c.etcd.Name && op.Status.Phase == v1alpha1.PhaseCompleted {
+			lineage.CompletedOperations = guard.WithCompleted(lineage.CompletedOperations, guard.Fingerprint(op.Name, op.Spec))
+		}
+	}
+	return nil
 }
 
 func (c *etcdCycle) beginsWithSnapshot() bool {
@@ -126,6 +147,8 @@ func (c *etcdCycle) plan(op *v1alpha1.EtcdOperation) guard.RecoveryPlan {
 		return guard.RecoveryPlan{Blocked: fmt.Sprintf("EtcdOperation %s came first.", c.operation.Name)}
 	case op.Status.Phase == v1alpha1.PhaseRunning, op.CreationTimestamp.Before(&c.etcd.CreationTimestamp):
 		return guard.RecoveryPlan{Blocked: "It was ordered for an earlier Etcd of this name."}
+	case c.etcd.Status.Lineage != nil && slices.Contains(c.etcd.Status.Lineage.CompletedOperations, guard.Fingerprint(op.Name, op.Spec)):
+		return guard.RecoveryPlan{Blocked: guard.AlreadyCompleted}
 	case c.viewErr != nil && final(c.viewErr):
 		return guard.RecoveryPlan{Blocked: "It cannot begin: " + conditions.Sentence(c.viewErr)}
 	}

@@ -14,6 +14,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/internal/conditions"
 	"github.com/quorate/quorate/internal/seed"
 	"github.com/quorate/quorate/reconcilers/cycle"
@@ -154,11 +155,15 @@ func (c *etcdCycle) commit(ctx context.Context, seeded seed.Result) error {
 			}
 		}
 	}
-	replaced := ptr.Deref(s.Lineage, v1alpha1.Lineage{}).Replaced
+	lineage := ptr.Deref(s.Lineage, v1alpha1.Lineage{})
 	if s.ClusterID != "" {
-		replaced = append(replaced[max(0, len(replaced)+1-maxReplaced):], s.ClusterID)
+		lineage.Replaced = append(lineage.Replaced[max(0, len(lineage.Replaced)+1-maxReplaced):], s.ClusterID)
 	}
-	s.Lineage = &v1alpha1.Lineage{Replaced: replaced, Revision: seeded.Revision}
+	if op := c.operation; op != nil {
+		lineage.CompletedOperations = guard.WithCompleted(lineage.CompletedOperations, guard.Fingerprint(op.Name, op.Spec))
+	}
+	lineage.Revision = seeded.Revision
+	s.Lineage = &lineage
 	s.ClusterID, s.Members, s.RemovedMembers = hexOf(uint64(seeded.ClusterID)), nil, nil
 	s.Recovery.Step, s.Recovery.Since = v1alpha1.RecoveryRejoining, c.now()
 	text := fmt.Sprintf("Cluster %s begins on %s at revision %d.", s.ClusterID, s.Recovery.Founder.Name, seeded.Revision)

@@ -5,9 +5,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/internal/conditions"
 	"github.com/quorate/quorate/internal/lease"
 	"github.com/quorate/quorate/internal/restore"
@@ -19,6 +21,9 @@ import (
 func (c *restoreCycle) prepare(ctx context.Context) error {
 	if c.cluster == nil || c.backup == nil || c.storeErr != nil {
 		return c.pauseUnchanged(ctx, c.missing())
+	}
+	if slices.Contains(c.cluster.Status.CompletedOperations, guard.Fingerprint(c.op.Name, c.op.Spec)) {
+		return c.pause(ctx, "Nothing was changed. "+guard.AlreadyCompleted)
 	}
 	if c.markerErr != nil {
 		return c.pauseUnchanged(ctx, sentence(c.markerErr))

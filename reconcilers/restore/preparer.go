@@ -215,7 +215,7 @@ func (w *preparation) Complete(_ context.Context, m *restore.Marker) error {
 		Namespace: o.Namespace, Name: o.Name, UID: string(o.UID), Requester: o.Annotations[v1alpha1.AnnotationRequestedBy], Spec: o.Spec,
 	}
 	m.Cluster, m.Namespace, m.Backup = w.Cluster.Name, w.Cluster.Namespace, w.Backup.Name
-	m.RequestedAt, m.Etcds = o.CreationTimestamp.Time, w.etcds
+	m.RequestedAt, m.Etcds, m.Completed = o.CreationTimestamp.Time, w.etcds, w.Cluster.Status.CompletedOperations
 	m.Nodes, m.Own, m.Target = w.seen.nodes, w.seen.own, restoring.Target(w.seen.nodes, w.seen.own)
 	return nil
 }

@@ -84,7 +84,7 @@ var steps = map[way]func(*restoreCycle, context.Context) error{
 	wayJob:      (*restoreCycle).followJob,
 	wayTail:     (*restoreCycle).afterJob,
 	wayComplete: (*restoreCycle).complete,
-	wayOver:     (*restoreCycle).removeFinalizer,
+	wayOver:     (*restoreCycle).stayCompleted,
 	wayHeld:     (*restoreCycle).stayHeld,
 	wayRelease:  (*restoreCycle).release,
 	wayStuck:    func(*restoreCycle, context.Context) error { return nil },

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/guard/shell"
 	"github.com/quorate/quorate/internal/conditions"
 	"github.com/quorate/quorate/internal/lease"
@@ -31,7 +32,7 @@ func (c *restoreCycle) afterJob(ctx context.Context) error {
 	}
 	for _, step := range []func(*restoreCycle, context.Context) error{
 		(*restoreCycle).addWorkers, (*restoreCycle).pauseIfOverdue, (*restoreCycle).renewAgents,
-		(*restoreCycle).recordClusterID, (*restoreCycle).requestReconciles,
+		(*restoreCycle).recordClusterID, (*restoreCycle).recordCompleted, (*restoreCycle).requestReconciles,
 		(*restoreCycle).awaitMachines, (*restoreCycle).holdReturned,
 	} {
 		if err := step(c, ctx); err != nil {
@@ -74,6 +75,34 @@ func (c *restoreCycle) recordClusterID(ctx context.Context) error {
 		return fmt.Errorf("record the ID of the recovered etcd in the cluster's status: %w", err)
 	}
 	return nil
+}
+
+// recordCompleted records in the cluster's status that this operation has replaced etcd, so that it
+// does not run again if somebody deletes it and creates it anew.
+func (c *restoreCycle) recordCompleted(ctx context.Context) error {
+	if c.cluster == nil {
+		return nil
+	}
+	completed := c.cluster.Status.CompletedOperations
+	if c.ours() {
+		completed = c.marker.Completed
+	}
+	completed = guard.WithCompleted(completed, guard.Fingerprint(c.op.Name, c.op.Spec))
+	if slices.Equal(completed, c.cluster.Status.CompletedOperations) {
+		return nil
+	}
+	if err := cycle.PatchStatus(ctx, c.Client, c.cluster, func(o *v1alpha1.TalosCluster) { o.Status.CompletedOperations = completed }); err != nil {
+		return fmt.Errorf("record the operation in the cluster's status: %w", err)
+	}
+	return nil
+}
+
+// stayCompleted also records an operation that completed under a release without that record.
+func (c *restoreCycle) stayCompleted(ctx context.Context) error {
+	if err := c.recordCompleted(ctx); err != nil {
+		return err
+	}
+	return c.removeFinalizer(ctx)
 }
 
 // finish removes the copy and the marker, and says that the restore is over. If it is

@@ -1,0 +1,14 @@
+rule: etcd-operation-names-cluster
+defaults:
+  new: {spec: {kind: recover-quorum, etcdRef: {name: orders}, confirm: orders}}
+  allow: [{verb: override, resource: etcds, name: orders}]
+  live: {etcd: {status: {conditions: [{type: Quorate, status: 'False'}]}}}
+  expect: allow
+cases:
+- name: without an ID
+  warnings:
+  - >-
+    spec.clusterID is not set, so this operation could replace a later cluster if a GitOps or backup tool creates it again. Set it to status.clusterID of the Etcd. (etcd-operation-names-cluster)
+- name: with an ID
+  new: {spec: {clusterID: c1}}
+  warnings: []

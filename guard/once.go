@@ -1,0 +1,37 @@
+package guard
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"slices"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+)
+
+// maxCompleted is how many completed operations a status holds.
+const maxCompleted = 32
+
+// AlreadyCompleted says why an operation with a known fingerprint does not run.
+const AlreadyCompleted = "An operation with this name and spec has already completed, and running it again would discard the writes since then. " +
+	"If a GitOps or backup tool created it again, remove it there. To repeat it on purpose, give it another name."
+
+// Fingerprint identifies an operation by its name and spec. Unlike the UID, it stays the same when
+// a tool creates the operation again. Fingerprints are stored, so a new field of a spec must be
+// omitted from JSON while it is not set.
+func Fingerprint[Spec v1alpha1.EtcdOperationSpec | v1alpha1.TalosOperationSpec](name string, spec Spec) string {
+	sum := sha256.New()
+	_ = json.NewEncoder(sum).Encode([]any{name, spec}) // these types always encode
+	return hex.EncodeToString(sum.Sum(nil)[:8])
+}
+
+// WithCompleted returns the fingerprints of completed operations with more added, oldest first.
+func WithCompleted(completed []string, more ...string) []string {
+	all := slices.Clone(completed)
+	for _, fingerprint := range more {
+		if !slices.Contains(all, fingerprint) {
+			all = append(all, fingerprint)
+		}
+	}
+	return all[max(0, len(all)-maxCompleted):]
+}

@@ -1,0 +1,43 @@
+package guard_test
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard"
+)
+
+// Fingerprints are stored, so a later release must compute the same ones.
+func TestFingerprintIsStable(t *testing.T) {
+	spec := v1alpha1.EtcdOperationSpec{Kind: "restore", EtcdRef: v1alpha1.LocalRef{Name: "orders"}, Confirm: "orders"}
+	if got, want := guard.Fingerprint("again", spec), "4153c0cf1dc19f8b"; got != want {
+		t.Errorf("an EtcdOperation has %s, want %s", got, want)
+	}
+	talos := v1alpha1.TalosOperationSpec{Kind: "etcd-restore", ClusterRef: v1alpha1.LocalRef{Name: "factory"}}
+	if got, want := guard.Fingerprint("again", talos), "dddc71ad0ac501a6"; got != want {
+		t.Errorf("a TalosOperation has %s, want %s", got, want)
+	}
+}
+
+func TestWithCompletedKeepsTheNewest(t *testing.T) {
+	var all []string
+	for i := range 40 {
+		all = guard.WithCompleted(all, strconv.Itoa(i), strconv.Itoa(i))
+	}
+	if len(all) != 32 || !slices.Equal(all[:2], []string{"8", "9"}) {
+		t.Errorf("got %v, want 8 to 39", all)
+	}
+}
+
+func TestOperationIsBoundToItsCluster(t *testing.T) {
+	e := &v1alpha1.Etcd{Spec: v1alpha1.EtcdSpec{Replicas: new(int32(1))}, Status: v1alpha1.EtcdStatus{ClusterID: "c2", Replicas: 1}}
+	for id, want := range map[v1alpha1.HexID]bool{"": false, "c2": false, "c1": true} {
+		blocked := guard.PlanRecovery(e, v1alpha1.EtcdOperationSpec{Kind: v1alpha1.OperationRestore, ClusterID: id}).Blocked
+		if (blocked != "") != want || want && !strings.Contains(blocked, "created for cluster c1") {
+			t.Errorf("clusterID %q: blocked by %q", id, blocked)
+		}
+	}
+}
