@@ -43,7 +43,8 @@ func PlanRecovery(e *v1alpha1.Etcd, order v1alpha1.EtcdOperationSpec) RecoveryPl
 		return p
 	}
 	if len(kept) == 0 {
-		p.Blocked = "Every member is given up, and the new cluster needs the volume of one. Delete the pod and the PersistentVolumeClaim of one member yourself, and do not give that one up."
+		p.Blocked = "Every member is given up, and the new cluster needs the volume of one. Annotate the pod and the PVC of one member with " +
+			v1alpha1.AnnotationSkipProtection + "=true, delete both, and do not give that member up."
 		return p
 	}
 	best := slices.MaxFunc(kept, compareDisks)

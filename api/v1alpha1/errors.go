@@ -40,6 +40,8 @@ const (
 	ErrVersion ErrorCode = "ERR_VERSION"
 	// ErrVolumesLost means that too few members have their log for a quorum to come back.
 	ErrVolumesLost ErrorCode = "ERR_VOLUMES_LOST"
+	// ErrVolumeTerminating means that a voter's PVC was deleted, and exists only as long as its pod.
+	ErrVolumeTerminating ErrorCode = "ERR_VOLUME_TERMINATING"
 	// ErrRestoreFrom means that the snapshot of spec.etcd.restoreFrom cannot be restored.
 	ErrRestoreFrom ErrorCode = "ERR_RESTORE_FROM"
 	// ErrSnapshotBefore means that a change waits for a snapshot that fails.

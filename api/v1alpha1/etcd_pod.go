@@ -39,6 +39,12 @@ type PodSettings struct {
 	// +optional
 	// +kubebuilder:default=Node
 	Spread Spread `json:"spread,omitempty"`
+	// antiAffinity says whether members may share a node. With Required, the
+	// default, each member needs a node of its own. With Preferred, members share a
+	// node if no other one fits, and the loss of that node can cost the quorum. Use
+	// Preferred only for development, such as on a cluster with a single node.
+	// +optional
+	AntiAffinity AntiAffinity `json:"antiAffinity,omitempty"`
 	// priorityClassName is the pods' priority class.
 	// +optional
 	// +kubebuilder:validation:MaxLength=253
@@ -80,6 +86,17 @@ const (
 	SpreadNode Spread = "Node"
 	// SpreadZone keeps them on different nodes, and as evenly over zones as can be.
 	SpreadZone Spread = "Zone"
+)
+
+// AntiAffinity says whether members may share a node.
+// +kubebuilder:validation:Enum=Required;Preferred
+type AntiAffinity string
+
+const (
+	// AntiAffinityRequired gives each member a node of its own.
+	AntiAffinityRequired AntiAffinity = "Required"
+	// AntiAffinityPreferred lets members share a node if no other node fits.
+	AntiAffinityPreferred AntiAffinity = "Preferred"
 )
 
 // PodResources are a container's requests and limits.

@@ -54,6 +54,25 @@ type MemberDisk struct {
 	Index int64 `json:"index,omitempty"`
 }
 
+// RetainedVolume is a PersistentVolume whose reclaim policy the controller has set to Retain.
+type RetainedVolume struct {
+	// member is the name of the member whose data is on the volume.
+	// +required
+	// +kubebuilder:validation:MaxLength=63
+	Member string `json:"member"`
+
+	// volume is the name of the PersistentVolume.
+	// +required
+	// +kubebuilder:validation:MaxLength=253
+	Volume string `json:"volume"`
+
+	// reclaimPolicy is the policy that the volume had before. The volume gets it back
+	// once it has a new PVC, or once its data is no longer needed.
+	// +required
+	// +kubebuilder:validation:MaxLength=16
+	ReclaimPolicy string `json:"reclaimPolicy"`
+}
+
 // RecoveryStep is a step on the way to a new cluster.
 // +kubebuilder:validation:Enum=Stopping;Seeding;Rejoining
 type RecoveryStep string

@@ -108,6 +108,13 @@ type EtcdStatus struct {
 	// +kubebuilder:validation:MaxItems=9
 	Disks []MemberDisk `json:"disks,omitempty"`
 
+	// retainedVolumes are the PersistentVolumes that the controller keeps from being
+	// deleted, because their PVCs were deleted while their data is needed. At most 9.
+	// +optional
+	// +listType=atomic
+	// +kubebuilder:validation:MaxItems=9
+	RetainedVolumes []RetainedVolume `json:"retainedVolumes,omitempty"`
+
 	// recovery is the restore or recovery on its way; absent when there is none.
 	// +optional
 	Recovery *Recovery `json:"recovery,omitempty"`

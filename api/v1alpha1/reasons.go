@@ -58,6 +58,8 @@ const (
 	ReasonInProgress = "InProgress"
 	// ReasonDeadlineExceeded: a change made no progress for progressDeadlineSeconds.
 	ReasonDeadlineExceeded = "ProgressDeadlineExceeded"
+	// ReasonUnschedulable means that the pod of a new member finds no node.
+	ReasonUnschedulable = "Unschedulable"
 )
 
 // Reasons of the conditions Reconciling and Stalled of every kind whose destructive steps
@@ -248,6 +250,8 @@ const (
 	ReasonTakingSnapshot = "TakingSnapshot"
 	// ReasonIdentityUnusable means that the Secret of identityRef or a recipient is no key of age.
 	ReasonIdentityUnusable = "IdentityUnusable"
+	// EventVolumeRetained means that the volume of a deleted PVC is kept, or has got a new PVC.
+	EventVolumeRetained = "VolumeRetained"
 	// EventSnapshotSkipped means that a change goes on although its snapshot failed.
 	EventSnapshotSkipped = "SnapshotSkipped"
 )

@@ -512,6 +512,16 @@ spec:
                     description: annotations are added to the pods.
                     maxProperties: 32
                     type: object
+                  antiAffinity:
+                    description: |-
+                      antiAffinity says whether members may share a node. With Required, the
+                      default, each member needs a node of its own. With Preferred, members share a
+                      node if no other one fits, and the loss of that node can cost the quorum. Use
+                      Preferred only for development, such as on a cluster with a single node.
+                    enum:
+                    - Required
+                    - Preferred
+                    type: string
                   imagePullSecrets:
                     description: imagePullSecrets are the Secrets that images are
                       pulled with, at most 8.
@@ -1272,6 +1282,37 @@ spec:
                 format: int32
                 minimum: 0
                 type: integer
+              retainedVolumes:
+                description: |-
+                  retainedVolumes are the PersistentVolumes that the controller keeps from being
+                  deleted, because their PVCs were deleted while their data is needed. At most 9.
+                items:
+                  description: RetainedVolume is a PersistentVolume whose reclaim
+                    policy the controller has set to Retain.
+                  properties:
+                    member:
+                      description: member is the name of the member whose data is
+                        on the volume.
+                      maxLength: 63
+                      type: string
+                    reclaimPolicy:
+                      description: |-
+                        reclaimPolicy is the policy that the volume had before. The volume gets it back
+                        once it has a new PVC, or once its data is no longer needed.
+                      maxLength: 16
+                      type: string
+                    volume:
+                      description: volume is the name of the PersistentVolume.
+                      maxLength: 253
+                      type: string
+                  required:
+                  - member
+                  - reclaimPolicy
+                  - volume
+                  type: object
+                maxItems: 9
+                type: array
+                x-kubernetes-list-type: atomic
               scaleOperation:
                 description: |-
                   scaleOperation is the membership change on its way, recorded before it

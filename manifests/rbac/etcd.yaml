@@ -28,6 +28,10 @@ rules:
 - apiGroups: [""]
   resources: [persistentvolumeclaims]
   verbs: [get, list, watch, create, patch, delete]
+# The volume of a deleted PVC is retained while its data is needed, and bound to a new PVC.
+- apiGroups: [""]
+  resources: [persistentvolumes]
+  verbs: [get, patch]
 # A member that serves is evicted, so that the disruption budget has its say.
 - apiGroups: [""]
   resources: [pods/eviction]

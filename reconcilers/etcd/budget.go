@@ -13,6 +13,7 @@ import (
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
 )
 
@@ -22,7 +23,7 @@ import (
 // cluster has formed there is nothing to protect.
 func (c *etcdCycle) budget() *policyv1.PodDisruptionBudget {
 	size, unready := max(c.recorded().Size(), c.replicas()), policyv1.IfHealthyBudget
-	if c.etcd.Status.Downgrade != "" { // A scale-out waits for the restarts of a downgrade.
+	if c.etcd.Status.Downgrade != "" || c.isRelaxingAffinity() { // A scale-out waits for these restarts.
 		size = c.recorded().Size()
 	}
 	if c.etcd.Status.ClusterID == "" {
@@ -32,11 +33,27 @@ func (c *etcdCycle) budget() *policyv1.PodDisruptionBudget {
 		TypeMeta:   metav1.TypeMeta{APIVersion: "policy/v1", Kind: "PodDisruptionBudget"},
 		ObjectMeta: c.meta(c.names.budget()),
 		Spec: policyv1.PodDisruptionBudgetSpec{
-			MinAvailable:               ptr.To(intstr.FromInt(guard.Quorum(size))),
+			MinAvailable:               ptr.To(intstr.FromInt(guard.Quorum(size) + c.departingPods())),
 			Selector:                   &metav1.LabelSelector{MatchLabels: c.names.labels()},
 			UnhealthyPodEvictionPolicy: ptr.To(unready),
 		},
 	}
+}
+
+// departingPods counts the ready pods that the quorum cannot rely on, because their members are
+// being replaced or removed. Kubernetes counts every ready pod as available.
+func (c *etcdCycle) departingPods() (count int) {
+	for i := range maxOrdinals {
+		pod, m, listed := c.memberAt(i)
+		if pod == nil || !ready(pod) || !pod.DeletionTimestamp.IsZero() {
+			continue
+		}
+		intended := slices.ContainsFunc(c.etcd.Status.RemovedMembers, func(r v1alpha1.RemovedMember) bool { return r.ID == hexOf(m.ID) })
+		if c.isTerminating(i) || c.view != nil && (!listed || intended) {
+			count++
+		}
+	}
+	return count
 }
 
 // budgetsOf are those that cover one of the pods, whoever made them.

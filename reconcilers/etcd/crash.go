@@ -24,7 +24,7 @@ func (c *etcdCycle) crashed(ctx context.Context) error {
 	for i := range min(c.replicas(), c.recorded().StatefulSet) {
 		pod := c.podOf(i)
 		// One of an older template is restarted in its turn.
-		if pod == nil || !pod.DeletionTimestamp.IsZero() || !isFresh(pod, c.set) || c.crash(pod) == "" || c.takenAway(i) {
+		if pod == nil || !pod.DeletionTimestamp.IsZero() || !isFresh(pod, c.set) || c.crash(pod) == "" || c.takenAway(i) || c.holdsNeededData(i) {
 			continue
 		}
 		if !servedSincePrepared(pod) {

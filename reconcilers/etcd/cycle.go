@@ -55,6 +55,8 @@ type etcdCycle struct {
 	changesHeld bool
 	// ungrown has the API server's refusal for each claim that cannot grow.
 	ungrown map[string]error
+	// retentionErr is why a volume whose data is needed could not be retained.
+	retentionErr error
 	// authorities is what the members are to trust, and is part of their template.
 	authorities string
 	// operation is the one at work, or nil.

@@ -100,6 +100,7 @@ func (c *etcdCycle) mayShare() bool {
 
 // over lets the Etcd go; what it owns goes with it, but for the volumes.
 func (c *etcdCycle) over(ctx context.Context) error {
+	c.releaseVolumes(ctx)
 	c.SendEvents()
 	if err := c.RemoveFinalizer(ctx, v1alpha1.FinalizerEtcd); err != nil {
 		return err

@@ -38,6 +38,11 @@ func (c *etcdCycle) disks(ctx context.Context) error {
 		asked.Go(func() { s.Disks[i] = c.diskOf(ctx, i) })
 	}
 	asked.Wait()
+	for i := range s.Disks {
+		if c.awaitsRetainedVolume(i) { // Its data is not lost, whatever the agent finds meanwhile.
+			s.Disks[i] = v1alpha1.MemberDisk{Name: c.names.pod(i), State: v1alpha1.DiskUnknown}
+		}
+	}
 	if text := c.lostVolumes(); text != "" {
 		c.failures = slices.Insert(c.failures, 0, failure{v1alpha1.ErrVolumesLost, text})
 	}

@@ -30,7 +30,11 @@ func newGate(t *testing.T) *admission {
 	if err != nil {
 		t.Fatal(err)
 	}
-	catalogue.Group = v1alpha1.Group
+	parts, err := cel.Load(rules.FS, rules.Components)
+	if err != nil {
+		t.Fatal(err)
+	}
+	catalogue.Group, catalogue.Rules = v1alpha1.Group, append(catalogue.Rules, parts.Rules...)
 	crds, err := manifests.LoadCRDs()
 	if err != nil {
 		t.Fatal(err)

@@ -166,17 +166,22 @@ func (c *etcdCycle) progressing() {
 		return
 	}
 	far := c.far()
+	unscheduled := c.unschedulableText()
 	before := c.Condition(v1alpha1.ConditionReconciling)
 	if before == nil || before.Message != far {
 		c.RemoveConditions(v1alpha1.ConditionReconciling)
-		c.RemoveConditions(v1alpha1.ConditionStalled)
 	}
 	c.SetCondition(v1alpha1.ConditionReconciling, true, v1alpha1.ReasonInProgress, far)
 	since := c.Condition(v1alpha1.ConditionReconciling).LastTransitionTime.Time
 	c.Metrics.waiting(e, c.Clock.Since(since))
-	if c.Clock.Since(since) >= c.deadline() {
+	switch {
+	case c.Clock.Since(since) >= c.deadline():
 		c.SetCondition(v1alpha1.ConditionStalled, true, v1alpha1.ReasonDeadlineExceeded,
 			fmt.Sprintf("No progress for %s: %s", c.deadline(), or(e.Status.LastOperation.Description, c.operationText())))
+	case unscheduled != "":
+		c.SetCondition(v1alpha1.ConditionStalled, true, v1alpha1.ReasonUnschedulable, unscheduled)
+	default:
+		c.RemoveConditions(v1alpha1.ConditionStalled)
 	}
 }
 

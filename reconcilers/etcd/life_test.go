@@ -2,6 +2,7 @@ package etcd
 
 import (
 	"fmt"
+	"reflect"
 	"regexp"
 	"slices"
 	"strings"
@@ -195,6 +196,33 @@ var (
 	replaceCommand = regexp.MustCompile(`kubectl delete -n plant pvc/(data-main-[0-9]) pod/(main-[0-9])`)
 )
 
+// deleteIfAdmitted deletes a pod or a PVC as the status advises. Admission must allow that.
+func (l *life) deleteIfAdmitted(g *admission, o client.Object) {
+	content := func(o client.Object) map[string]any {
+		content, err := runtime.DefaultUnstructuredConverter.ToUnstructured(o)
+		if err != nil {
+			l.t.Fatal(err)
+		}
+		content["kind"] = reflect.TypeOf(o).Elem().Name()
+		return content
+	}
+	var pods, pvcs []any
+	for _, pod := range all[*corev1.Pod](l.apiStore) {
+		pods = append(pods, content(pod))
+	}
+	for _, claim := range all[*corev1.PersistentVolumeClaim](l.apiStore) {
+		pvcs = append(pvcs, content(claim))
+	}
+	verdict := g.engine.Judge(l.t.Context(), &cel.Request{
+		Operation: cel.Delete, Resource: "v1/" + strings.ToLower(reflect.TypeOf(o).Elem().Name()) + "s", OldObject: content(o),
+		Live: map[string]any{"etcd": content(l.etcd()), "pods": pods, "pvcs": pvcs},
+	})
+	if verdict.Outcome != cel.Allow {
+		l.fatal(fmt.Sprintf("the status advises a deletion that is refused: %+v", verdict.Findings))
+	}
+	l.mustDelete(o)
+}
+
 // heed does what status asks of a person, and tells whether that was anything.
 func (l *life) heed(g *admission) bool {
 	text := edits.Says(l.etcd().Status)
@@ -202,9 +230,7 @@ func (l *life) heed(g *admission) bool {
 	if named := replaceCommand.FindStringSubmatch(text); named != nil {
 		l.note("a person replaces %s", named[2])
 		for _, o := range []client.Object{one[*corev1.PersistentVolumeClaim](l.apiStore, named[1]), one[*corev1.Pod](l.apiStore, named[2])} {
-			if err := l.apiStore.Delete(l.t.Context(), o); err != nil {
-				l.t.Fatal(err)
-			}
+			l.deleteIfAdmitted(g, o)
 		}
 		did = true
 	}

@@ -54,6 +54,8 @@ type life struct {
 	// told is what the agents read, of that version.
 	told   *agent.Config
 	toldAt string
+	// nodes is how many nodes there are, or 0 for enough.
+	nodes int
 	// story is what happened, for a failure's sake.
 	story []string
 	// broken is a promise that was not kept on the way.
@@ -178,6 +180,7 @@ func (l *life) kubernetes() {
 			l.makePod(set, i)
 		}
 	}
+	l.schedule()
 	for _, pod := range all[*corev1.Pod](l.apiStore) {
 		l.run(pod)
 	}
@@ -220,12 +223,35 @@ func (l *life) makePod(set *appsv1.StatefulSet, ordinal int) {
 	put(l.apiStore, pod)
 }
 
+// schedule gives free nodes to pods, to those first that have waited longest.
+func (l *life) schedule() {
+	pods := all[*corev1.Pod](l.apiStore)
+	slices.SortStableFunc(pods, func(a, b *corev1.Pod) int { return a.CreationTimestamp.Compare(b.CreationTimestamp.Time) })
+	for _, pod := range pods {
+		for n := 0; n < l.nodes && pod.Spec.NodeName == ""; n++ {
+			node := fmt.Sprint("node-", n)
+			if !slices.ContainsFunc(pods, func(p *corev1.Pod) bool {
+				return p.Spec.NodeName == node && (requiresOwnNode(p) || requiresOwnNode(pod))
+			}) {
+				pod.Spec.NodeName, pod.Status.Conditions = node, nil
+				put(l.apiStore, pod)
+			}
+		}
+	}
+}
+
 // run lets a pod get on: scheduling, the agent's verdict, etcd.
 func (l *life) run(pod *corev1.Pod) {
 	claim := l.claim(l.ordinal(pod.Name))
 	if claim.Status.Phase != corev1.ClaimBound {
 		setPod(l, pod, func(s *corev1.PodStatus) {
 			s.Conditions = []corev1.PodCondition{{Type: corev1.PodScheduled, Status: corev1.ConditionFalse, Message: "0/3 nodes are available: pod has unbound immediate PersistentVolumeClaims."}}
+		})
+		return
+	}
+	if l.nodes > 0 && pod.Spec.NodeName == "" {
+		setPod(l, pod, func(s *corev1.PodStatus) {
+			s.Conditions = []corev1.PodCondition{{Type: corev1.PodScheduled, Status: corev1.ConditionFalse, Message: fmt.Sprintf("0/%d nodes are available.", l.nodes)}}
 		})
 		return
 	}

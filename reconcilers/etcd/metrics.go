@@ -37,6 +37,7 @@ var gaugeHelp = map[string]string{
 	"unhealthy_members":     "Listed members that are not healthy.",
 	"blocked":               "1 while the Etcd is Stalled or has lastErrors, else 0.",
 	"needs_recovery":        "1 while so many volumes are lost that the quorum cannot come back, else 0.",
+	"terminating_volumes":   "Voters whose PVC was deleted, and exists only as long as their pod.",
 	"alarms":                "Members that have raised an alarm.",
 	"database_bytes":        "The size of the largest member's database file.",
 	"database_in_use_bytes": "The part of that file which defragmenting would not free.",

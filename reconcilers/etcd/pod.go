@@ -59,15 +59,22 @@ func (c *etcdCycle) pod(t *corev1.PodTemplateSpec) {
 // next zone is full, a member that waits would be worse than one beside another.
 func (c *etcdCycle) spread(spec *corev1.PodSpec, spread v1alpha1.Spread) {
 	selector := &metav1.LabelSelector{MatchLabels: c.names.labels()}
-	spec.Affinity = &corev1.Affinity{PodAntiAffinity: &corev1.PodAntiAffinity{
-		RequiredDuringSchedulingIgnoredDuringExecution: []corev1.PodAffinityTerm{{LabelSelector: selector, TopologyKey: corev1.LabelHostname}},
-	}}
+	term := corev1.PodAffinityTerm{LabelSelector: selector, TopologyKey: corev1.LabelHostname}
+	apart := &corev1.PodAntiAffinity{RequiredDuringSchedulingIgnoredDuringExecution: []corev1.PodAffinityTerm{term}}
+	if c.prefersAntiAffinity() {
+		apart = &corev1.PodAntiAffinity{PreferredDuringSchedulingIgnoredDuringExecution: []corev1.WeightedPodAffinityTerm{{Weight: 100, PodAffinityTerm: term}}}
+	}
+	spec.Affinity = &corev1.Affinity{PodAntiAffinity: apart}
 	if spread == v1alpha1.SpreadZone {
 		spec.TopologySpreadConstraints = []corev1.TopologySpreadConstraint{{
 			MaxSkew: 1, TopologyKey: corev1.LabelTopologyZone, WhenUnsatisfiable: corev1.ScheduleAnyway, LabelSelector: selector,
 			NodeTaintsPolicy: ptr.To(corev1.NodeInclusionPolicyHonor), // a zone whose nodes are tainted is none to fill
 		}}
 	}
+}
+
+func (c *etcdCycle) prefersAntiAffinity() bool {
+	return c.etcd.Spec.Pod != nil && c.etcd.Spec.Pod.AntiAffinity == v1alpha1.AntiAffinityPreferred
 }
 
 // lingering names a member that is still healthy in a pod that is about to end, or nothing. The

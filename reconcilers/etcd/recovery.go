@@ -71,8 +71,14 @@ func (c *etcdCycle) reportWait(ctx context.Context, text string) error {
 }
 
 func (c *etcdCycle) replaceCluster(ctx context.Context) error {
+	if c.retentionErr != nil && c.recorded().StatefulSet > 0 { // Stopping the members would destroy a volume.
+		return refusedByAPI(c.retentionErr)
+	}
 	if stopped, err := c.stopMembers(ctx); err != nil || !stopped {
 		return err
+	}
+	if claim := c.awaitedClaim(); claim != "" {
+		return c.reportWait(ctx, "The members are stopped. PVC "+claim+" is created again with its data, once the Terminating one is gone.")
 	}
 	if r := c.etcd.Status.Recovery; r.Step == v1alpha1.RecoveryStopping {
 		r.Step, r.Since = v1alpha1.RecoverySeeding, c.now()

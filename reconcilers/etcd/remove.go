@@ -35,7 +35,7 @@ func (c *etcdCycle) remove(ctx context.Context) error {
 	if err != nil || !proceed {
 		return err
 	}
-	return c.removeNext(ctx, candidates, op.Type == v1alpha1.RemoveBootstrapMembers)
+	return c.removeNext(ctx, c.withoutNeededVoters(candidates), op.Type == v1alpha1.RemoveBootstrapMembers)
 }
 
 // confirm writes into the ledger which removals the list proves.

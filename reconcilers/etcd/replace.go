@@ -58,7 +58,7 @@ func (c *etcdCycle) replaceOne(ctx context.Context, ordinal int) error {
 			"member %s refuses to start, and its volume may hold what nobody else has: %s. If it is not needed, delete PersistentVolumeClaim %s and the pod",
 			pod.Name, reason, c.names.claim(dataVolume, ordinal)))
 	case reason == "" && prepared(pod) && !listed:
-		return c.startAnew(ctx, pod)
+		return c.startAnew(ctx, ordinal, pod)
 	case listed && member.Learner && c.cannotRun(pod):
 		return c.removeLost(ctx, member, "its pod cannot run, and it holds up the others")
 	}
@@ -95,11 +95,15 @@ func concerns(reason string, m guard.Member) bool {
 // startAnew deletes the pod of a member that is not in the list though its agent was
 // done before that was read: it was removed by somebody. Its reason comes with the next
 // pod.
-func (c *etcdCycle) startAnew(ctx context.Context, pod *corev1.Pod) error {
+func (c *etcdCycle) startAnew(ctx context.Context, ordinal int, pod *corev1.Pod) error {
 	if waits, err := c.untouched(ctx); err != nil || waits {
 		return err
 	}
-	c.Inform(v1alpha1.EventMemberReplaced, fmt.Sprintf("Member %s was removed by somebody else; its pod is started anew.", pod.Name))
+	text := "Member %s was removed by somebody else; its pod is started anew."
+	if c.isTerminating(ordinal) {
+		text = "Member %s gets a new volume: its PVC was deleted."
+	}
+	c.Inform(v1alpha1.EventMemberReplaced, fmt.Sprintf(text, pod.Name))
 	c.acted = true
 	c.AgainWithin(soonest)
 	return c.deleteExactly(ctx, pod)

@@ -80,7 +80,7 @@ func (c *etcdCycle) inquire(ctx context.Context) error {
 	}
 	for _, ordinal := range own {
 		pod := c.podOf(ordinal)
-		if pod == nil || !pod.DeletionTimestamp.IsZero() || refusal(pod) != "" || !c.endsByItself(pod) {
+		if pod == nil || !pod.DeletionTimestamp.IsZero() || refusal(pod) != "" || !c.endsByItself(pod) || c.holdsNeededData(ordinal) {
 			continue
 		}
 		if waits, err := c.untouched(ctx); err != nil || waits {

@@ -48,6 +48,12 @@ func (c *etcdCycle) roll(ctx context.Context) error {
 	if waits, err := c.untouched(ctx); err != nil || waits {
 		return err
 	}
+	if c.etcd.Status.ClusterID == "" && c.isRelaxingAffinity() {
+		// No pod with the new template could be scheduled beside these, and there is no data yet.
+		if i := slices.IndexFunc(old, func(i int) bool { return requiresOwnNode(c.podOf(i)) }); i >= 0 {
+			next = old[i]
+		}
+	}
 	switch {
 	case next >= 0:
 		return c.restarted(c.podOf(next), c.deleteExactly(ctx, c.podOf(next)))
@@ -103,6 +109,10 @@ func (c *etcdCycle) waitingFor(name string) string {
 
 // rollNext restarts a pod that serves, the leader's last.
 func (c *etcdCycle) rollNext(ctx context.Context, old []int) error {
+	if old = slices.DeleteFunc(old, c.holdsNeededData); len(old) == 0 {
+		c.doing = "The rollout waits until the members with Terminating PVCs are replaced."
+		return nil
+	}
 	pod, member, _ := c.memberAt(old[0])
 	for _, ordinal := range old {
 		if p, m, _ := c.memberAt(ordinal); !m.Leader {

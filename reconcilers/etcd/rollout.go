@@ -16,7 +16,7 @@ type podState struct {
 	// fresh tells that the pod has the present template, or will have it once it is made.
 	fresh bool
 	// ready is the pod's readiness; serves also counts a member that takes part in the
-	// quorum by the live list.
+	// quorum by the live list, and one whose data would be lost with its pod.
 	ready, serves bool
 	// runs tells that etcd runs in the pod and has not just ended, and down that the pod
 	// cannot run as it is. A pod that is neither is on its way.
@@ -106,7 +106,7 @@ func (c *etcdCycle) podStates() []podState {
 		out[i].fresh = isFresh(pod, c.set)
 		out[i].ready, out[i].runs, out[i].silent = ready(pod), c.runs(pod), c.Clock.Since(unreadySince(pod))
 		out[i].held = !out[i].ready && c.waitsForOthers(pod)
-		out[i].serves = out[i].ready || listed && !m.Learner && m.Started && m.Healthy
+		out[i].serves = out[i].ready || listed && !m.Learner && m.Started && m.Healthy || c.holdsNeededData(i)
 		out[i].down = !out[i].serves && !out[i].runs && (c.troubleOf(pod).text != "" || out[i].silent >= healAfter)
 	}
 	return out

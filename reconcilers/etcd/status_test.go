@@ -118,7 +118,7 @@ func TestSilentClusterSaysWhy(t *testing.T) {
 		{"an agent refuses", "", func(o *destroyedObjects) {
 			o.ended(1, 12, "ErrOtherCluster: the disk is of another cluster")
 		}, "main-1: ErrOtherCluster: the disk is of another cluster.", []string{
-			"the cluster cannot form: main-1: ErrOtherCluster: the disk is of another cluster. The volume may hold what nobody else has. If it is not needed, delete the pod's PersistentVolumeClaim and the pod"}},
+			"the cluster cannot form: main-1: ErrOtherCluster: the disk is of another cluster. The volume may hold what nobody else has. If it is not needed, annotate the pod and its PVC with quorate.dev/skip-protection=true, and delete both"}},
 		{"etcd ends again and again", "c1", all(func(p *corev1.Pod) {
 			p.Status.ContainerStatuses = []corev1.ContainerStatus{{
 				Name: etcdContainer, RestartCount: 4, State: waits("CrashLoopBackOff", "back-off 40s restarting"),

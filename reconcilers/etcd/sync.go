@@ -88,8 +88,11 @@ func (c *etcdCycle) syncSet(ctx context.Context) error {
 // due is the size to set, and the volumes to delete before that. Nothing is lowered or
 // deleted while a restore or a snapshot is waited for.
 func (c *etcdCycle) due(ctx context.Context) (size int, surplus []*corev1.PersistentVolumeClaim, err error) {
-	size, surplus = guard.TargetSize(c.recorded(), c.progress()), c.surplus()
+	size, surplus = min(guard.TargetSize(c.recorded(), c.progress()), c.scaleOutLimit()), c.surplus()
 	before := c.recorded().StatefulSet
+	if c.set != nil && before == 0 && c.awaitedClaim() != "" {
+		return 0, nil, nil
+	}
 	// etcd refuses a new member during a downgrade, and the rollout would wait for it for good.
 	if c.etcd.Status.Downgrade != "" && before > 0 {
 		size = min(size, before)

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+
+	"github.com/quorate/quorate/api/v1alpha1"
 )
 
 // podTrouble says what keeps a member's pod from running: unschedulable, an image
@@ -35,10 +37,8 @@ func (c *etcdCycle) troubleOf(pod *corev1.Pod) trouble {
 	if !pod.DeletionTimestamp.IsZero() {
 		return trouble{text: "its pod is being deleted"}
 	}
-	for _, condition := range pod.Status.Conditions {
-		if condition.Type == corev1.PodScheduled && condition.Status == corev1.ConditionFalse {
-			return trouble{"its pod is not scheduled: " + condition.Message, "Each member needs a node of its own that fits spec.pod, and a volume that can be made there"}
-		}
+	if rejected := unschedulable(pod); rejected != nil {
+		return trouble{"its pod is not scheduled: " + rejected.Message, "Each member needs a node of its own that fits spec.pod, and a volume that can be made there"}
 	}
 	if text := refusal(pod); text != "" {
 		return trouble{text, refusalRemedy(text)}
@@ -80,7 +80,7 @@ func refusalRemedy(reason string) string {
 	case is(reason, "ErrDiskLost"):
 		return "What the cluster held was on that volume: restore it from a backup, or delete the Etcd and make it anew"
 	case is(reason, "ErrOtherCluster"), is(reason, "ErrCopiedVolume"), is(reason, "ErrMembershipCheckFailed"):
-		return "The volume may hold what nobody else has. If it is not needed, delete the pod's PersistentVolumeClaim and the pod"
+		return "The volume may hold what nobody else has. If it is not needed, annotate the pod and its PVC with " + v1alpha1.AnnotationSkipProtection + "=true, and delete both"
 	case is(reason, "ErrOldEntries"):
 		return "Set the release that ran before in spec.etcd, and the member starts again"
 	case is(reason, "ErrVolumeNotWritable"):

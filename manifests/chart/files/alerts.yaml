@@ -16,6 +16,13 @@ groups:
     annotations:
       summary: Etcd {{ $labels.namespace }}/{{ $labels.etcd }} has lost too many volumes for its quorum to come back.
       runbook: Run the command that kubectl get etcd -o wide shows. It prints a plan and asks before it changes anything.
+  - alert: QuorateVolumeTerminating
+    expr: max by (namespace, etcd) (quorate_etcd_terminating_volumes) > 0
+    for: 1m
+    labels: {severity: critical}
+    annotations:
+      summary: Etcd {{ $labels.namespace }}/{{ $labels.etcd }} has a PVC that was deleted. Its data is lost when its pod stops.
+      runbook: Delete no pod and drain no node of this Etcd. Read ERR_VOLUME_TERMINATING in status.lastErrors, which says whether Quorate can replace the member by itself.
   - alert: QuorateMemberUnhealthy
     expr: max by (namespace, etcd) (quorate_etcd_unhealthy_members > 0 and quorate_etcd_quorate == 1)
     for: 10m

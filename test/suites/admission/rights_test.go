@@ -46,6 +46,7 @@ var granted = map[string]string{
 	"poddisruptionbudgets.policy":  "create get list patch watch",
 	"pods.":                        "create delete get list watch",
 	"persistentvolumeclaims.":      "create delete get list patch watch",
+	"persistentvolumes.":           "get patch",
 	"secrets.":                     "get",
 	"etcds/finalizers.quorate.dev": "update",
 	"events.events.k8s.io":         "create list patch",

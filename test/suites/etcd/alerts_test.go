@@ -113,6 +113,13 @@ func TestAlertsFireAndGoQuiet(t *testing.T) {
 	up()
 	s.fires()
 
+	up = p.down(2) // No member is replaced meanwhile.
+	p.deleteClaim(1)
+	s.fires("VolumeTerminating", "MemberUnhealthy", "Blocked")
+	up()
+	s.fires()
+	p.settled(3)
+
 	p.destroy(0, 2)
 	s.fires("NoQuorum", "NeedsRecovery", "Blocked")
 	p.surveyed("Empty Log Empty")

@@ -1,0 +1,122 @@
+package etcd
+
+import (
+	"context"
+	"errors"
+	"testing"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+)
+
+// survivor is an Etcd without a quorum whose member main-0 has a Terminating PVC.
+type survivor struct {
+	*destroyed
+	disk v1alpha1.DiskState
+}
+
+func newSurvivor(t *testing.T, disk v1alpha1.DiskState) *survivor {
+	d := newDestroyed(t, func(o *destroyedObjects) {
+		claim := o.claims[0]
+		claim.DeletionTimestamp, claim.Finalizers = &metav1.Time{Time: destroyedAt}, []string{"kubernetes.io/pvc-protection"}
+		claim.Spec.VolumeName, claim.Status.Phase = "disk", corev1.ClaimBound
+	})
+	d.r.Client, d.r.Gate = d.api, nil
+	s := &survivor{d, disk}
+	s.must(d.api.Create(t.Context(), &corev1.PersistentVolume{ObjectMeta: metav1.ObjectMeta{Name: "disk"}, Spec: corev1.PersistentVolumeSpec{
+		PersistentVolumeReclaimPolicy: corev1.PersistentVolumeReclaimDelete, StorageClassName: "local",
+		Capacity: corev1.ResourceList{corev1.ResourceStorage: resource.MustParse("1Gi")},
+		ClaimRef: &corev1.ObjectReference{Namespace: "plant", Name: "data-main-0", UID: "claim-uid"},
+	}}))
+	return s
+}
+
+func (s *survivor) must(err error) {
+	s.t.Helper()
+	if err != nil {
+		s.t.Fatal(err)
+	}
+}
+
+// step runs retainVolumes, and returns the volume and its PVC afterwards. The PVC may be nil.
+func (s *survivor) step() (*corev1.PersistentVolume, *corev1.PersistentVolumeClaim) {
+	s.t.Helper()
+	ctx, c := s.t.Context(), s.r.newCycle(s.etcd())
+	c.etcd.Status.Disks = []v1alpha1.MemberDisk{{Name: "main-0", State: s.disk}}
+	volume := &corev1.PersistentVolume{}
+	s.must(errors.Join(c.readPods(ctx, s.api), c.retainVolumes(ctx), c.retentionErr, c.WriteStatus(ctx),
+		c.readPods(ctx, s.api), s.api.Get(ctx, client.ObjectKey{Name: "disk"}, volume)))
+	return volume, c.claimOf(0)
+}
+
+// losePVC lets Kubernetes finish the PVC's deletion.
+func (s *survivor) losePVC(ctx context.Context, claim *corev1.PersistentVolumeClaim) {
+	claim.Finalizers = nil
+	s.must(s.api.Update(ctx, claim))
+}
+
+func TestRetainedVolumeGetsANewPVC(t *testing.T) {
+	s := newSurvivor(t, v1alpha1.DiskLog)
+	volume, claim := s.step()
+	if volume.Spec.PersistentVolumeReclaimPolicy != corev1.PersistentVolumeReclaimRetain || volume.Spec.ClaimRef.UID == "" {
+		t.Fatalf("while its PVC is Terminating, the volume is %+v", volume.Spec)
+	}
+	s.losePVC(t.Context(), claim)
+	s.disk = v1alpha1.DiskUnknown
+	volume, claim = s.step()
+	if claim == nil || claim.Spec.VolumeName != "disk" || *claim.Spec.StorageClassName != "local" || claim.Spec.Resources.Requests.Storage().String() != "1Gi" || volume.Spec.ClaimRef.UID != "" {
+		t.Fatalf("the new PVC is %+v, and the volume is for %+v", claim, volume.Spec.ClaimRef)
+	}
+	claim.UID, volume.Spec.ClaimRef.UID = "new", "new"
+	s.must(s.api.Update(t.Context(), claim))
+	if early, _ := s.step(); early.Spec.PersistentVolumeReclaimPolicy != corev1.PersistentVolumeReclaimRetain {
+		t.Fatal("the volume has its reclaim policy back before it is bound")
+	}
+	s.must(s.api.Update(t.Context(), volume))
+	if volume, _ = s.step(); volume.Spec.PersistentVolumeReclaimPolicy != corev1.PersistentVolumeReclaimDelete || len(s.etcd().Status.RetainedVolumes) > 0 {
+		t.Errorf("the bound volume is %+v, and the status has %+v", volume.Spec, s.etcd().Status.RetainedVolumes)
+	}
+}
+
+func TestEmptyPVCMakesWayForTheRetainedVolume(t *testing.T) {
+	s := newSurvivor(t, v1alpha1.DiskLog)
+	_, claim := s.step()
+	s.losePVC(t.Context(), claim)
+	s.must(s.api.Create(t.Context(), &corev1.PersistentVolumeClaim{
+		ObjectMeta: metav1.ObjectMeta{Namespace: "plant", Name: claim.Name, Labels: claim.Labels, UID: "other"},
+		Spec:       corev1.PersistentVolumeClaimSpec{VolumeName: "empty"},
+	}))
+	s.disk = v1alpha1.DiskUnknown
+	if _, claim = s.step(); claim == nil {
+		t.Fatal("a PVC of unknown content was deleted")
+	}
+	pod := &corev1.Pod{}
+	s.must(s.api.Get(t.Context(), client.ObjectKey{Namespace: "plant", Name: "main-0"}, pod))
+	pod.Status.InitContainerStatuses = []corev1.ContainerStatus{{
+		Name: prepareContainer, State: corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{ExitCode: 10, Message: "ErrDiskLost: no log"}},
+	}}
+	s.must(s.api.Status().Update(t.Context(), pod))
+	s.r.Recovery = true
+	c := s.r.newCycle(s.etcd())
+	c.viewErr = errSilent
+	s.must(errors.Join(c.readPods(t.Context(), s.api), c.disks(t.Context())))
+	if state := c.diskState(0); state != v1alpha1.DiskUnknown {
+		t.Errorf("the disk is %s, although its data is about to come back", state)
+	}
+	s.step()
+	if volume, claim := s.step(); claim == nil || claim.Spec.VolumeName != "disk" || volume.Spec.PersistentVolumeReclaimPolicy != corev1.PersistentVolumeReclaimRetain {
+		t.Errorf("the PVC is %+v, and the volume is %+v", claim, volume.Spec)
+	}
+}
+
+func TestVolumeWithoutALogIsNotRetained(t *testing.T) {
+	for _, disk := range []v1alpha1.DiskState{v1alpha1.DiskEmpty, v1alpha1.DiskUnknown} {
+		if volume, _ := newSurvivor(t, disk).step(); volume.Spec.PersistentVolumeReclaimPolicy != corev1.PersistentVolumeReclaimDelete {
+			t.Errorf("a disk in state %s is retained", disk)
+		}
+	}
+}

@@ -1,0 +1,89 @@
+package etcd
+
+import (
+	"strings"
+	"testing"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/meta"
+	"k8s.io/apimachinery/pkg/api/resource"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/edits"
+)
+
+var preferred = edits.Edit{Name: "antiAffinity: Preferred", Do: func(s *v1alpha1.EtcdSpec) {
+	s.Pod = &v1alpha1.PodSettings{AntiAffinity: v1alpha1.AntiAffinityPreferred}
+}}
+
+func lifeOnNodes(t *testing.T, replicas int32, nodes int) *life {
+	l := newLife(t, 1, v1alpha1.EtcdSpec{Replicas: &replicas, Storage: v1alpha1.StorageSpec{Size: new(resource.MustParse("1Gi"))}})
+	l.nodes = nodes
+	for range waits {
+		l.pass()
+	}
+	return l
+}
+
+func (l *life) wantUnschedulable(says string) {
+	l.t.Helper()
+	stalled := meta.FindStatusCondition(l.etcd().Status.Conditions, v1alpha1.ConditionStalled)
+	if stalled == nil || stalled.Reason != v1alpha1.ReasonUnschedulable || !strings.Contains(stalled.Message, says) {
+		l.fatal("the Etcd is not Stalled with " + says)
+	}
+}
+
+func (l *life) wantAsAsked() {
+	l.t.Helper()
+	if broken := l.settle(); broken != "" || len(l.lacking()) > 0 {
+		l.fatal("the Etcd is not as asked: " + broken)
+	}
+}
+
+func TestScaleOutWithoutNodes(t *testing.T) {
+	for name, restart := range map[string]func(*life){
+		"a voter restarts": func(l *life) { l.mustDelete(one[*corev1.Pod](l.apiStore, "main-1")) },
+		"two voters lose their nodes while no manager runs": func(l *life) {
+			l.mustDelete(one[*corev1.Pod](l.apiStore, "main-0"))
+			l.mustDelete(one[*corev1.Pod](l.apiStore, "main-1"))
+			l.kubernetes()
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			g, l := newGate(t), lifeOnNodes(t, 3, 3)
+			l.mustChange(g, edits.Replicas(5))
+			l.passWithQuorum(4) // a minute
+			l.wantUnschedulable("main-3, main-4: 0/3 nodes are available.")
+			restart(l)
+			for range 4 {
+				l.pass()
+				l.wantUnschedulable("set spec.replicas back to 3")
+			}
+			if !l.up(0) || !l.up(1) {
+				l.fatal("a voter has no node")
+			}
+			l.mustChange(g, edits.Replicas(3))
+			l.wantAsAsked()
+		})
+	}
+}
+
+func TestScaleOutGoesOnWhenNodesAreAdded(t *testing.T) {
+	l := lifeOnNodes(t, 3, 3)
+	l.mustChange(newGate(t), edits.Replicas(5))
+	l.passWithQuorum(waits)
+	l.nodes = 5
+	l.wantAsAsked()
+}
+
+func TestThreeMembersOnOneNode(t *testing.T) {
+	g := newGate(t)
+	created := lifeOnNodes(t, 3, 1)
+	created.wantUnschedulable("spec.pod.antiAffinity: Preferred")
+	created.mustChange(g, preferred)
+	created.wantAsAsked()
+
+	grown := lifeOnNodes(t, 1, 1)
+	grown.mustChange(g, preferred, edits.Replicas(3))
+	grown.wantAsAsked()
+}
