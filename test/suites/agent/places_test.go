@@ -126,6 +126,13 @@ func TestDatabaseWithoutWAL(t *testing.T) {
 	s := newSet(t, 3, 3)
 	s.form()
 	lost := s.pods[2]
+	// etcd commits to its database in batches, and a database that has no entry yet is not kept.
+	// Defragmenting commits at once.
+	c := s.client(lost)
+	_, err := c.Put(t.Context(), "key", "value")
+	must(t, err)
+	_, err = c.Defragment(t.Context(), c.Endpoints()[0])
+	must(t, err)
 	lost.rest()
 	must(t, os.RemoveAll(filepath.Join(lost.DataDir, "member", "wal")))
 	lost.run()
