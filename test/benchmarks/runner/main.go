@@ -29,6 +29,7 @@ func groups() []group {
 		{"handler", handlerRows},
 		{"tls", tlsRows},
 		{"patch", patchRows},
+		{"foreign", foreignRows},
 		{"rejoin", rejoinRows},
 		{"idle", idleRows},
 		{"shrink", shrinkRows},

@@ -1,0 +1,122 @@
+// Command foreign measures what Quorate's admission costs objects that are not its own. It deletes
+// pods and scales a StatefulSet at two API servers in turn, one with Quorate and one without.
+//
+// It prints every latency as JSON, and `make bench` makes ratios of them.
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"os/signal"
+	"syscall"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/quorate/quorate/test/harness/cluster"
+	"github.com/quorate/quorate/test/harness/world"
+)
+
+const (
+	warmUp    = 100
+	requests  = 2_000
+	namespace = "default"
+	objects   = `apiVersion: v1
+kind: ServiceAccount
+metadata: {name: default, namespace: default}
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata: {name: web, namespace: default, labels: {app: web}}
+spec:
+  selector: {matchLabels: {app: web}}
+  template:
+    metadata: {labels: {app: web}}
+    spec: {containers: [{name: web, image: web}]}
+`
+)
+
+// operations return how long their nth request took.
+var operations = []struct {
+	name string
+	do   func(ctx context.Context, c *cluster.Cluster, n int) (time.Duration, error)
+}{{"delete a foreign pod", deletePod}, {"scale a foreign StatefulSet", scale}}
+
+// result has the latencies of one operation in microseconds: with Quorate, then without.
+type result struct {
+	Name   string       `json:"name"`
+	Micros [2][]float64 `json:"micros"`
+}
+
+func main() {
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	if err := run(ctx); err != nil {
+		fmt.Fprintln(os.Stderr, "foreign:", err)
+		os.Exit(1)
+	}
+}
+
+func run(ctx context.Context) (err error) {
+	with, err := world.Start(ctx, world.Options{})
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, with.Stop()) }()
+	without, err := cluster.Start(ctx, cluster.Options{Progress: os.Stderr})
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, without.Stop()) }()
+	sides := [2]*cluster.Cluster{with.Cluster, without}
+	if err := errors.Join(with.Apply(ctx, objects), without.Apply(ctx, objects)); err != nil {
+		return err
+	}
+	var results []result
+	for _, operation := range operations {
+		fmt.Fprintf(os.Stderr, "measuring: %s …\n", operation.name)
+		r := result{Name: operation.name}
+		for n := range warmUp + requests {
+			for _, side := range rand.Perm(len(sides)) {
+				took, err := operation.do(ctx, sides[side], n)
+				if err != nil {
+					return fmt.Errorf("%s: %w", operation.name, err)
+				}
+				if n >= warmUp {
+					r.Micros[side] = append(r.Micros[side], float64(took.Nanoseconds())/1e3)
+				}
+			}
+		}
+		results = append(results, r)
+	}
+	return json.NewEncoder(os.Stdout).Encode(results)
+}
+
+func deletePod(ctx context.Context, c *cluster.Cluster, n int) (time.Duration, error) {
+	pods, name := c.Client().CoreV1().Pods(namespace), fmt.Sprint("web-", n)
+	pod := &corev1.Pod{
+		ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{"app": "web"}},
+		Spec:       corev1.PodSpec{Containers: []corev1.Container{{Name: "web", Image: "web"}}},
+	}
+	if _, err := pods.Create(ctx, pod, metav1.CreateOptions{}); err != nil {
+		return 0, err
+	}
+	began := time.Now()
+	err := pods.Delete(ctx, name, metav1.DeleteOptions{})
+	return time.Since(began), err
+}
+
+// scale sends the request that kubectl scale sends.
+func scale(ctx context.Context, c *cluster.Cluster, n int) (time.Duration, error) {
+	request := c.Client().AppsV1().RESTClient().Patch(types.MergePatchType).Namespace(namespace).Resource("statefulsets").Name("web").
+		SubResource("scale").Body(fmt.Appendf(nil, `{"spec":{"replicas":%d}}`, 2+n%2))
+	began := time.Now()
+	err := request.Do(ctx).Error()
+	return time.Since(began), err
+}
