@@ -24,8 +24,10 @@ packages:
       - TestANodeLosesPower
       - TestAnEtcdBeginsWithASnapshot
       - TestUninstallAndInstallAgain
-    minutes: 12
+    minutes: 21
     alone:
+      TestRandomCommands: 10
+      TestRandomCommandsWithoutProtection: 5
       TestHelmInstallsTheSame: 5
       TestManualOfInstallation: 15
       TestShortOutages: 30

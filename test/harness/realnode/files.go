@@ -23,7 +23,7 @@ const (
 	services   = "10.79.0.0/16"
 	serviceAPI = "10.79.0.1"
 	// volumes is how many claims the cluster can satisfy in its life.
-	volumes = 60
+	volumes = 150
 )
 
 func podNetwork(number int) string { return fmt.Sprintf("10.78.%d.0/24", number) }

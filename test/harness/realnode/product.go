@@ -8,6 +8,9 @@ import (
 	"path/filepath"
 	"strings"
 
+	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
 	"github.com/quorate/quorate/test/harness/cluster"
 	"github.com/quorate/quorate/test/harness/product"
 )
@@ -80,5 +83,21 @@ func (c *Cluster) ManagerImage(ctx context.Context, folder string) (string, erro
 func (c *Cluster) WaitManager(ctx context.Context) error {
 	return cluster.UntilStable(ctx, "the manager", func(ctx context.Context) error {
 		return c.Deployed(ctx, "quorate-system", "quorate-manager")
+	})
+}
+
+// WaitProtection waits until the manager has activated the webhooks for an Etcd's components.
+func (c *Cluster) WaitProtection(ctx context.Context) error {
+	return cluster.UntilStable(ctx, "rules in every webhook", func(ctx context.Context) error {
+		configuration := &admissionregistrationv1.ValidatingWebhookConfiguration{}
+		if err := c.Client.Get(ctx, client.ObjectKey{Name: "quorate-gate"}, configuration); err != nil {
+			return err
+		}
+		for _, webhook := range configuration.Webhooks {
+			if len(webhook.Rules) == 0 {
+				return fmt.Errorf("%s: %w", webhook.Name, errNotYet)
+			}
+		}
+		return nil
 	})
 }

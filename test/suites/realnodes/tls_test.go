@@ -24,7 +24,7 @@ const securely = `    clientTLS:
 func newNamespace(t *testing.T, name string, labels map[string]string) {
 	t.Helper()
 	must(t, shared.Client.Create(t.Context(), &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: labels}}))
-	t.Cleanup(func() { kubectlLater(t, "delete", "namespace", name, "--wait=false") })
+	t.Cleanup(func() { kubectlLater(t, "delete", "namespace", name, "--wait=false", "--ignore-not-found") })
 }
 
 // Certificates name what cert-manager is told to name: the members by their peers' Service, with

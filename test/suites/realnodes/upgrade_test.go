@@ -10,10 +10,13 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/util/wait"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/test/harness/cluster"
@@ -68,7 +71,10 @@ func upgradeFrom(t *testing.T, released string) {
 	w := written(t, e)
 	goesOn(t, w, 100)
 
+	stopProbing := probeSafeRequests(t, e)
 	install(t)
+	must(t, shared.WaitProtection(within(t, limit)))
+	stopProbing()
 	must(t, cluster.Until(within(t, limit), "the members to run today's agent", func(context.Context) error {
 		var errs []error
 		for _, p := range members(t, e) {
@@ -82,6 +88,33 @@ func upgradeFrom(t *testing.T, released string) {
 	}))
 	must(t, e.WaitSettled(within(t, limit), 3))
 	goesOn(t, w, 100)
+}
+
+// probeSafeRequests repeats dry runs of requests that are always safe, until stop is called. The old
+// manager's webhook would refuse each of them, since it does not know their resources.
+func probeSafeRequests(t *testing.T, e realnode.Etcd) (stop func()) {
+	kubectlInput(t, `apiVersion: v1
+kind: PersistentVolumeClaim
+metadata:
+  name: data-earlier-0
+  labels: {app.kubernetes.io/name: etcd, app.kubernetes.io/instance: earlier, app.kubernetes.io/managed-by: quorate}
+spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}`, "-n", e.Namespace, "apply", "-f", "-")
+	ctx, cancel := context.WithCancel(t.Context())
+	var probing sync.WaitGroup
+	sent := 0
+	probing.Go(func() {
+		wait.UntilWithContext(ctx, func(ctx context.Context) {
+			for _, line := range []string{"delete pvc data-earlier-0", "scale statefulset main --replicas=3", "label pod main-0 team=shop", `patch statefulset main -p {"spec":{"minReadySeconds":1}}`} {
+				result, err := shared.Kubectl(ctx, "", append(strings.Fields(line), "-n", e.Namespace, "--dry-run=server")...)
+				if sent++; err == nil && result.Code != 0 && !strings.Contains(result.Stderr, "NotFound") {
+					t.Errorf("kubectl %s: %s", line, result.Stderr)
+				}
+			}
+		}, time.Second)
+	})
+	stop = func() { cancel(); probing.Wait() }
+	t.Cleanup(func() { stop(); t.Logf("%d safe requests were sent during the upgrade", sent) })
+	return stop
 }
 
 // removeQuorate ends every Etcd and takes Quorate out for good, as the documentation says to end everything.
