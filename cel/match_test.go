@@ -10,7 +10,7 @@ import (
 func TestBuiltInWebhookMatch(t *testing.T) {
 	c, err := Load(fstest.MapFS{
 		"policy.yaml": {Data: []byte("match: {labels: {app: shop, shard: '*'}, conditions: [{name: always, expression: 'true'}]}")},
-		"a.yaml":      {Data: []byte("{id: a, resource: v1/pods, operations: [DELETE], layers: [webhook], live: {all: {resource: v1/pods}}, expression: live.all == []}")},
+		"a.yaml":      {Data: []byte("{id: a, resource: v1/pods, operations: [DELETE], layers: [webhook], live: {all: {resource: v1/pods}}, expression: 'live.all == []'}")},
 		"b.yaml":      {Data: []byte("{id: b, resource: v1/pods, operations: [UPDATE], layers: [webhook], expression: self.spec == oldSelf.spec}")},
 		"c.yaml":      {Data: []byte("{id: c, resource: apps/v1/statefulsets, operations: [UPDATE], subresources: [scale], layers: [webhook], expression: 'false'}")},
 		"d.yaml":      {Data: []byte("{id: d, resource: v1/services, layers: [vap], expression: 'false'}")},
