@@ -40,6 +40,12 @@ func (w *World) Enforce(ctx context.Context, layers ...cel.Layer) error {
 			return fmt.Errorf("switch the layer %s: %w", step.layer, err)
 		}
 	}
+	if slices.Contains(layers, cel.LayerWebhook) {
+		// A configuration that was created from the manifests lacks the rules that the manager adds.
+		if err := w.awaitComponentWebhooks(ctx); err != nil {
+			return err
+		}
+	}
 	return w.answersBy(ctx, layers)
 }
 
