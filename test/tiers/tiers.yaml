@@ -11,7 +11,7 @@
 #
 # Minutes are estimates for two cores of a 2.0 GHz Xeon. Correct them when a slice takes longer.
 
-minutes: {quick: 8, ci: 20}
+minutes: {quick: 9, ci: 20}
 
 packages:
   - path: test/suites/realnodes
@@ -26,7 +26,7 @@ packages:
       - TestUninstallAndInstallAgain
     minutes: 21
     alone:
-      TestRandomCommands: 10
+      TestRandomCommands: 12
       TestRandomCommandsWithoutProtection: 5
       TestHelmInstallsTheSame: 5
       TestManualOfInstallation: 15
@@ -38,7 +38,7 @@ packages:
       TestUpkeepOfVolumes: 5
 
   - path: test/suites/admission
-    ci: [TestAnotherNamespace, TestChart, TestChartValues, TestCommandsAcrossLayers, TestRollingRestartAndRotation]
+    ci: [TestAnotherNamespace, TestChart, TestChartValues, TestCommandsAcrossLayers, TestDemo, TestRollingRestartAndRotation]
 
   - path: test/suites/talosmachine
     default: long
@@ -116,6 +116,8 @@ packages:
     ci: [TestCopiedDisk, TestDatabaseWithoutWAL, TestPowerFailure, TestPredecessorsDisks]
     minutes: 5
 
+  - {path: reconcilers/restore, ci: [TestForgedMarkers]}
+  - {path: reconcilers/backup, ci: [TestForgedMetadata]}
   - {path: cel/parity, ci: [TestObjectsAreAsTheAPIServerHasThem, TestPlantedDifferencesAreFound]}
   - {path: internal/restore/running, ci: [TestCrashMatrix]}
   - {path: internal/snapshot/worker, ci: [TestMemory]}
