@@ -44,6 +44,10 @@ type EtcdPlan struct {
 
 // PlanEtcd makes the plan from statuses alone, so it needs the right to no Secret.
 func PlanEtcd(ctx context.Context, kube client.Reader, e *v1alpha1.Etcd, r EtcdRequest) (*EtcdPlan, error) {
+	e, err := withoutEndedOperation(ctx, kube, e)
+	if err != nil {
+		return nil, err
+	}
 	p := &EtcdPlan{
 		Namespace: e.Namespace, Title: "Restore Etcd " + e.Name,
 		Order: v1alpha1.EtcdOperationSpec{Kind: v1alpha1.OperationRestore, EtcdRef: v1alpha1.LocalRef{Name: e.Name}, Confirm: e.Name, ClusterID: e.Status.ClusterID, Without: r.Without},
@@ -76,6 +80,26 @@ func PlanEtcd(ctx context.Context, kube client.Reader, e *v1alpha1.Etcd, r EtcdR
 		fmt.Sprintf("A new cluster is built on the volume of %s, from %s. If that fails, the members start again as they were.", p.Founder.Name, source),
 		p.Founder.Name+" starts under a new cluster ID and takes writes, and the others join it. Watches end as compacted, so clients list again.")
 	return p, nil
+}
+
+// withoutEndedOperation drops status.recovery if its EtcdOperation has ended or is gone. The
+// controller clears that field a moment later, and always before it begins another operation.
+func withoutEndedOperation(ctx context.Context, kube client.Reader, e *v1alpha1.Etcd) (*v1alpha1.Etcd, error) {
+	r := e.Status.Recovery
+	if r == nil || r.Operation == "" {
+		return e, nil
+	}
+	var op v1alpha1.EtcdOperation
+	err := kube.Get(ctx, client.ObjectKey{Namespace: e.Namespace, Name: r.Operation}, &op)
+	if client.IgnoreNotFound(err) != nil {
+		return nil, fmt.Errorf("get EtcdOperation %s: %w", r.Operation, err)
+	}
+	if err == nil && string(op.UID) == r.Token && !op.Ended() && op.DeletionTimestamp.IsZero() {
+		return e, nil
+	}
+	e = e.DeepCopy()
+	e.Status.Recovery = nil
+	return e, nil
 }
 
 func (p *EtcdPlan) restores(b *v1alpha1.EtcdBackup, s v1alpha1.Snapshot, withoutUndo bool) {

@@ -1,0 +1,57 @@
+package operate
+
+import (
+	"strings"
+	"testing"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+	"sigs.k8s.io/controller-runtime/pkg/client/fake"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+)
+
+// The controller ends an operation in one reconcile, and clears status.recovery in the next.
+func TestPlanIgnoresAnOperationThatHasEnded(t *testing.T) {
+	scheme := runtime.NewScheme()
+	if err := v1alpha1.AddToScheme(scheme); err != nil {
+		t.Fatal(err)
+	}
+	for name, tc := range map[string]struct {
+		change  func(*v1alpha1.EtcdOperation)
+		blocked bool
+	}{
+		"running":       {func(*v1alpha1.EtcdOperation) {}, true},
+		"completed":     {func(op *v1alpha1.EtcdOperation) { op.Status.Phase = v1alpha1.PhaseCompleted }, false},
+		"paused":        {func(op *v1alpha1.EtcdOperation) { op.Status.Phase = v1alpha1.PhasePaused }, false},
+		"deleted":       {func(op *v1alpha1.EtcdOperation) { op.Name = "other" }, false},
+		"created again": {func(op *v1alpha1.EtcdOperation) { op.UID = "2" }, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			op := &v1alpha1.EtcdOperation{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "first", UID: "1"}}
+			op.Status.Phase = v1alpha1.PhaseRunning
+			tc.change(op)
+			backup := &v1alpha1.EtcdBackup{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "daily"}}
+			backup.Spec.EtcdRef.Name = "main"
+			backup.Status.Snapshots = []v1alpha1.Snapshot{{Name: "etcd-20261226T094545Z.snapshot.age"}}
+			e := &v1alpha1.Etcd{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "main"}}
+			e.Spec.Replicas = new(int32(1))
+			e.Status = v1alpha1.EtcdStatus{
+				ClusterID: "c1", Replicas: 1,
+				Members:  []v1alpha1.EtcdMember{{Name: "main-0", Role: v1alpha1.RoleVoter, Healthy: true}},
+				Recovery: &v1alpha1.Recovery{Operation: "first", Token: "1", Step: v1alpha1.RecoveryRejoining},
+			}
+
+			plan, err := PlanEtcd(t.Context(), fake.NewClientBuilder().WithScheme(scheme).WithObjects(op, backup).Build(), e, EtcdRequest{})
+			if err != nil {
+				t.Fatal(err)
+			}
+			if tc.blocked != strings.Contains(plan.Blocked, "EtcdOperation first") || !tc.blocked && plan.Blocked != "" {
+				t.Errorf("Blocked = %q, want blocked by the operation: %t", plan.Blocked, tc.blocked)
+			}
+			if e.Status.Recovery == nil {
+				t.Error("the caller's Etcd was changed")
+			}
+		})
+	}
+}
