@@ -116,6 +116,7 @@ packages:
     ci: [TestCopiedDisk, TestDatabaseWithoutWAL, TestPowerFailure, TestPredecessorsDisks]
     minutes: 5
 
+  - {path: reconcilers/etcd, ci: [TestExplorationFindsFaults, TestMissingImageCostsOnePod]}
   - {path: reconcilers/restore, ci: [TestForgedMarkers]}
   - {path: reconcilers/backup, ci: [TestForgedMetadata]}
   - {path: cel/parity, ci: [TestObjectsAreAsTheAPIServerHasThem, TestPlantedDifferencesAreFound]}
