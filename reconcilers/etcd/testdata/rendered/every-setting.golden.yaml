@@ -1,0 +1,449 @@
+apiVersion: v1
+data:
+  guard.yaml: |
+    clientURLs:
+    - https://{name}.main-peer.plant.svc:4001
+    cluster:
+      clientEndpoints:
+      - https://main.plant.svc:4001
+      - https://main-0.main-peer.plant.svc:4001
+      - https://main-1.main-peer.plant.svc:4001
+      - https://main-2.main-peer.plant.svc:4001
+      - https://main-3.main-peer.plant.svc:4001
+      - https://main-4.main-peer.plant.svc:4001
+      founders:
+      - name: main-0
+        peerURLs:
+        - https://main-0.main-peer.plant.svc:7001
+      - name: main-1
+        peerURLs:
+        - https://main-1.main-peer.plant.svc:7001
+      - name: main-2
+        peerURLs:
+        - https://main-2.main-peer.plant.svc:7001
+      - name: main-3
+        peerURLs:
+        - https://main-3.main-peer.plant.svc:7001
+      - name: main-4
+        peerURLs:
+        - https://main-4.main-peer.plant.svc:7001
+      replicas: 5
+      token: main
+    dataDir: /var/lib/etcd/data
+    etcd:
+      auto-compaction-mode: revision
+      auto-compaction-retention: "1000"
+      client-transport-security:
+        cert-file: /etc/etcd/client-tls/tls.crt
+        client-cert-auth: true
+        key-file: /etc/etcd/client-tls/tls.key
+        trusted-ca-file: /etc/etcd/client-tls/ca.crt
+      listen-client-urls: https://0.0.0.0:4001
+      listen-peer-urls: https://0.0.0.0:7001
+      peer-transport-security:
+        cert-file: /etc/etcd/peer-tls/tls.crt
+        client-cert-auth: true
+        key-file: /etc/etcd/peer-tls/tls.key
+        trusted-ca-file: /etc/etcd/peer-tls/ca.crt
+      quota-backend-bytes: 4294967296
+      strict-reconfig-check: true
+    peerURLs:
+    - https://{name}.main-peer.plant.svc:7001
+    tls:
+      caFile: /etc/etcd/agent-tls/ca.crt
+      certFile: /etc/etcd/agent-tls/tls.crt
+      keyFile: /etc/etcd/agent-tls/tls.key
+kind: ConfigMap
+metadata:
+  labels:
+    app.kubernetes.io/instance: main
+    app.kubernetes.io/managed-by: quorate
+    app.kubernetes.io/name: etcd
+  name: main-guard
+  namespace: plant
+  ownerReferences:
+  - apiVersion: quorate.dev/v1alpha1
+    blockOwnerDeletion: true
+    controller: true
+    kind: Etcd
+    name: main
+    uid: main
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  labels:
+    app.kubernetes.io/instance: main
+    app.kubernetes.io/managed-by: quorate
+    app.kubernetes.io/name: etcd
+  name: main
+  namespace: plant
+  ownerReferences:
+  - apiVersion: quorate.dev/v1alpha1
+    blockOwnerDeletion: true
+    controller: true
+    kind: Etcd
+    name: main
+    uid: main
+spec:
+  minAvailable: 3
+  selector:
+    matchLabels:
+      app.kubernetes.io/instance: main
+      app.kubernetes.io/managed-by: quorate
+      app.kubernetes.io/name: etcd
+  unhealthyPodEvictionPolicy: AlwaysAllow
+---
+apiVersion: v1
+kind: Service
+metadata:
+  labels:
+    app.kubernetes.io/instance: main
+    app.kubernetes.io/managed-by: quorate
+    app.kubernetes.io/name: etcd
+  name: main
+  namespace: plant
+  ownerReferences:
+  - apiVersion: quorate.dev/v1alpha1
+    blockOwnerDeletion: true
+    controller: true
+    kind: Etcd
+    name: main
+    uid: main
+spec:
+  ports:
+  - name: client
+    port: 4001
+    targetPort: client
+  selector:
+    app.kubernetes.io/instance: main
+    app.kubernetes.io/managed-by: quorate
+    app.kubernetes.io/name: etcd
+---
+apiVersion: v1
+kind: Service
+metadata:
+  labels:
+    app.kubernetes.io/instance: main
+    app.kubernetes.io/managed-by: quorate
+    app.kubernetes.io/name: etcd
+  name: main-peer
+  namespace: plant
+  ownerReferences:
+  - apiVersion: quorate.dev/v1alpha1
+    blockOwnerDeletion: true
+    controller: true
+    kind: Etcd
+    name: main
+    uid: main
+spec:
+  clusterIP: None
+  ports:
+  - name: peer
+    port: 7001
+    targetPort: peer
+  publishNotReadyAddresses: true
+  selector:
+    app.kubernetes.io/instance: main
+    app.kubernetes.io/managed-by: quorate
+    app.kubernetes.io/name: etcd
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  labels:
+    app.kubernetes.io/instance: main
+    app.kubernetes.io/managed-by: quorate
+    app.kubernetes.io/name: etcd
+  name: main
+  namespace: plant
+  ownerReferences:
+  - apiVersion: quorate.dev/v1alpha1
+    blockOwnerDeletion: true
+    controller: true
+    kind: Etcd
+    name: main
+    uid: main
+spec:
+  persistentVolumeClaimRetentionPolicy:
+    whenDeleted: Retain
+    whenScaled: Retain
+  podManagementPolicy: Parallel
+  replicas: 5
+  revisionHistoryLimit: 2
+  selector:
+    matchLabels:
+      app.kubernetes.io/instance: main
+      app.kubernetes.io/managed-by: quorate
+      app.kubernetes.io/name: etcd
+  serviceName: main-peer
+  template:
+    metadata:
+      annotations:
+        example.com/owner: shop
+        quorate.dev/options: 7ae3ee0e84440ab5
+        quorate.dev/template: template:58716fe09f5466af
+        quorate.dev/trusted: 'client: ca.example.com (db9f5e20); peer: peer.example.com
+          (949b3951)'
+      labels:
+        app.kubernetes.io/instance: main
+        app.kubernetes.io/managed-by: quorate
+        app.kubernetes.io/name: etcd
+        example.com/team: shop
+    spec:
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+          - podAffinityTerm:
+              labelSelector:
+                matchLabels:
+                  app.kubernetes.io/instance: main
+                  app.kubernetes.io/managed-by: quorate
+                  app.kubernetes.io/name: etcd
+              topologyKey: kubernetes.io/hostname
+            weight: 100
+      automountServiceAccountToken: false
+      containers:
+      - command:
+        - etcd
+        - --config-file=/run/quorate/etcd.yaml
+        env:
+        - name: POD_NAME
+          valueFrom:
+            fieldRef:
+              fieldPath: metadata.name
+        image: etcd:v3.7.3
+        imagePullPolicy: IfNotPresent
+        lifecycle:
+          preStop:
+            sleep:
+              seconds: 3
+        name: etcd
+        ports:
+        - containerPort: 4001
+          name: client
+        - containerPort: 7001
+          name: peer
+        resources:
+          limits:
+            memory: 2Gi
+          requests:
+            cpu: 500m
+            memory: 1Gi
+        securityContext:
+          allowPrivilegeEscalation: false
+          capabilities:
+            drop:
+            - ALL
+          readOnlyRootFilesystem: true
+        terminationMessagePolicy: FallbackToLogsOnError
+        volumeMounts:
+        - mountPath: /var/lib/etcd
+          name: data
+        - mountPath: /run/quorate
+          name: run
+        - mountPath: /etc/etcd/client-tls
+          name: client-tls
+          readOnly: true
+        - mountPath: /etc/etcd/peer-tls
+          name: peer-tls
+          readOnly: true
+      enableServiceLinks: false
+      imagePullSecrets:
+      - name: registry
+      initContainers:
+      - command:
+        - /quorate-guard
+        - prepare
+        - --config=/etc/quorate/guard.yaml
+        - --etcd-config=/run/quorate/etcd.yaml
+        - --termination-message=/dev/termination-log
+        env:
+        - name: POD_NAME
+          valueFrom:
+            fieldRef:
+              fieldPath: metadata.name
+        - name: ETCD_RELEASE
+          value: 3.7.3
+        - name: QUORATE_BIND_ADDRESS
+          value: 0.0.0.0:8081
+        image: quorate:1
+        imagePullPolicy: IfNotPresent
+        name: prepare
+        resources:
+          limits:
+            cpu: "1"
+            memory: 256Mi
+          requests:
+            cpu: "1"
+            memory: 32Mi
+        securityContext:
+          allowPrivilegeEscalation: false
+          capabilities:
+            drop:
+            - ALL
+          readOnlyRootFilesystem: true
+        terminationMessagePolicy: FallbackToLogsOnError
+        volumeMounts:
+        - mountPath: /var/lib/etcd
+          name: data
+        - mountPath: /run/quorate
+          name: run
+        - mountPath: /etc/quorate
+          name: config
+          readOnly: true
+        - mountPath: /etc/etcd/client-tls
+          name: client-tls
+          readOnly: true
+        - mountPath: /etc/etcd/agent-tls
+          name: agent-tls
+          readOnly: true
+      - command:
+        - /quorate-guard
+        - serve
+        - --config=/etc/quorate/guard.yaml
+        - --etcd-config=/run/quorate/etcd.yaml
+        - --bind-address=0.0.0.0:8081
+        env:
+        - name: POD_NAME
+          valueFrom:
+            fieldRef:
+              fieldPath: metadata.name
+        image: quorate:1
+        imagePullPolicy: IfNotPresent
+        name: guard
+        ports:
+        - containerPort: 8081
+          name: probe
+        readinessProbe:
+          failureThreshold: 3
+          httpGet:
+            path: /readyz
+            port: probe
+          periodSeconds: 5
+          timeoutSeconds: 3
+        resources:
+          limits:
+            cpu: "1"
+            memory: 256Mi
+          requests:
+            cpu: "1"
+            memory: 32Mi
+        restartPolicy: Always
+        securityContext:
+          allowPrivilegeEscalation: false
+          capabilities:
+            drop:
+            - ALL
+          readOnlyRootFilesystem: true
+        terminationMessagePolicy: FallbackToLogsOnError
+        volumeMounts:
+        - mountPath: /var/lib/etcd
+          name: data
+        - mountPath: /run/quorate
+          name: run
+        - mountPath: /etc/quorate
+          name: config
+          readOnly: true
+        - mountPath: /etc/etcd/client-tls
+          name: client-tls
+          readOnly: true
+        - mountPath: /etc/etcd/agent-tls
+          name: agent-tls
+          readOnly: true
+      nodeSelector:
+        example.com/disk: ssd
+      priorityClassName: critical
+      securityContext:
+        fsGroup: 65532
+        fsGroupChangePolicy: OnRootMismatch
+        runAsGroup: 65532
+        runAsNonRoot: true
+        runAsUser: 65532
+        seccompProfile:
+          type: RuntimeDefault
+      serviceAccountName: etcd
+      terminationGracePeriodSeconds: 6
+      tolerations:
+      - effect: NoExecute
+        key: example.com/etcd
+        operator: Equal
+        tolerationSeconds: 60
+        value: "true"
+      topologySpreadConstraints:
+      - labelSelector:
+          matchLabels:
+            app.kubernetes.io/instance: main
+            app.kubernetes.io/managed-by: quorate
+            app.kubernetes.io/name: etcd
+        maxSkew: 1
+        nodeTaintsPolicy: Honor
+        topologyKey: topology.kubernetes.io/zone
+        whenUnsatisfiable: ScheduleAnyway
+      volumes:
+      - configMap:
+          name: main-guard
+        name: config
+      - emptyDir: {}
+        name: run
+      - name: client-tls
+        projected:
+          defaultMode: 288
+          sources:
+          - secret:
+              items:
+              - key: tls.crt
+                path: tls.crt
+              - key: tls.key
+                path: tls.key
+              name: server
+          - secret:
+              items:
+              - key: ca.crt
+                path: ca.crt
+              name: ca
+      - name: agent-tls
+        projected:
+          defaultMode: 288
+          sources:
+          - secret:
+              items:
+              - key: tls.crt
+                path: tls.crt
+              - key: tls.key
+                path: tls.key
+              name: client
+          - secret:
+              items:
+              - key: ca.crt
+                path: ca.crt
+              name: ca
+      - name: peer-tls
+        secret:
+          defaultMode: 288
+          items:
+          - key: tls.crt
+            path: tls.crt
+          - key: tls.key
+            path: tls.key
+          - key: ca.crt
+            path: ca.crt
+          secretName: peer
+  updateStrategy:
+    type: OnDelete
+  volumeClaimTemplates:
+  - apiVersion: v1
+    kind: PersistentVolumeClaim
+    metadata:
+      labels:
+        app.kubernetes.io/instance: main
+        app.kubernetes.io/managed-by: quorate
+        app.kubernetes.io/name: etcd
+      name: data
+    spec:
+      accessModes:
+      - ReadWriteOnce
+      resources:
+        requests:
+          storage: 32Gi
+      storageClassName: fast

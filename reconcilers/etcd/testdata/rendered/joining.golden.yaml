@@ -1,0 +1,339 @@
+apiVersion: v1
+data:
+  guard.yaml: |
+    clientURLs:
+    - http://{name}.main-peer.plant.svc:2379
+    cluster:
+      clientEndpoints:
+      - http://main.plant.svc:2379
+      - http://main-0.main-peer.plant.svc:2379
+      - http://main-1.main-peer.plant.svc:2379
+      - http://main-2.main-peer.plant.svc:2379
+      id: c1
+      replicas: 3
+      source:
+      - http://old.example.com:2379
+      token: main
+    dataDir: /var/lib/etcd/data
+    etcd:
+      listen-client-urls: http://0.0.0.0:2379
+      listen-peer-urls: http://0.0.0.0:2380
+      strict-reconfig-check: true
+    peerURLs:
+    - http://{name}.main-peer.plant.svc:2380
+kind: ConfigMap
+metadata:
+  labels:
+    app.kubernetes.io/instance: main
+    app.kubernetes.io/managed-by: quorate
+    app.kubernetes.io/name: etcd
+  name: main-guard
+  namespace: plant
+  ownerReferences:
+  - apiVersion: quorate.dev/v1alpha1
+    blockOwnerDeletion: true
+    controller: true
+    kind: Etcd
+    name: main
+    uid: main
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  labels:
+    app.kubernetes.io/instance: main
+    app.kubernetes.io/managed-by: quorate
+    app.kubernetes.io/name: etcd
+  name: main
+  namespace: plant
+  ownerReferences:
+  - apiVersion: quorate.dev/v1alpha1
+    blockOwnerDeletion: true
+    controller: true
+    kind: Etcd
+    name: main
+    uid: main
+spec:
+  minAvailable: 2
+  selector:
+    matchLabels:
+      app.kubernetes.io/instance: main
+      app.kubernetes.io/managed-by: quorate
+      app.kubernetes.io/name: etcd
+  unhealthyPodEvictionPolicy: IfHealthyBudget
+---
+apiVersion: v1
+kind: Service
+metadata:
+  labels:
+    app.kubernetes.io/instance: main
+    app.kubernetes.io/managed-by: quorate
+    app.kubernetes.io/name: etcd
+  name: main
+  namespace: plant
+  ownerReferences:
+  - apiVersion: quorate.dev/v1alpha1
+    blockOwnerDeletion: true
+    controller: true
+    kind: Etcd
+    name: main
+    uid: main
+spec:
+  ports:
+  - name: client
+    port: 2379
+    targetPort: client
+  selector:
+    app.kubernetes.io/instance: main
+    app.kubernetes.io/managed-by: quorate
+    app.kubernetes.io/name: etcd
+---
+apiVersion: v1
+kind: Service
+metadata:
+  labels:
+    app.kubernetes.io/instance: main
+    app.kubernetes.io/managed-by: quorate
+    app.kubernetes.io/name: etcd
+  name: main-peer
+  namespace: plant
+  ownerReferences:
+  - apiVersion: quorate.dev/v1alpha1
+    blockOwnerDeletion: true
+    controller: true
+    kind: Etcd
+    name: main
+    uid: main
+spec:
+  clusterIP: None
+  ports:
+  - name: peer
+    port: 2380
+    targetPort: peer
+  publishNotReadyAddresses: true
+  selector:
+    app.kubernetes.io/instance: main
+    app.kubernetes.io/managed-by: quorate
+    app.kubernetes.io/name: etcd
+---
+apiVersion: v1
+automountServiceAccountToken: false
+kind: ServiceAccount
+metadata:
+  labels:
+    app.kubernetes.io/instance: main
+    app.kubernetes.io/managed-by: quorate
+    app.kubernetes.io/name: etcd
+  name: main-member
+  namespace: plant
+  ownerReferences:
+  - apiVersion: quorate.dev/v1alpha1
+    blockOwnerDeletion: true
+    controller: true
+    kind: Etcd
+    name: main
+    uid: main
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  labels:
+    app.kubernetes.io/instance: main
+    app.kubernetes.io/managed-by: quorate
+    app.kubernetes.io/name: etcd
+  name: main
+  namespace: plant
+  ownerReferences:
+  - apiVersion: quorate.dev/v1alpha1
+    blockOwnerDeletion: true
+    controller: true
+    kind: Etcd
+    name: main
+    uid: main
+spec:
+  persistentVolumeClaimRetentionPolicy:
+    whenDeleted: Retain
+    whenScaled: Retain
+  podManagementPolicy: Parallel
+  replicas: 3
+  revisionHistoryLimit: 2
+  selector:
+    matchLabels:
+      app.kubernetes.io/instance: main
+      app.kubernetes.io/managed-by: quorate
+      app.kubernetes.io/name: etcd
+  serviceName: main-peer
+  template:
+    metadata:
+      annotations:
+        quorate.dev/options: 11fab5982fdf4714
+        quorate.dev/template: template:58716fe09f5466af
+      labels:
+        app.kubernetes.io/instance: main
+        app.kubernetes.io/managed-by: quorate
+        app.kubernetes.io/name: etcd
+    spec:
+      affinity:
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+          - labelSelector:
+              matchLabels:
+                app.kubernetes.io/instance: main
+                app.kubernetes.io/managed-by: quorate
+                app.kubernetes.io/name: etcd
+            topologyKey: kubernetes.io/hostname
+      automountServiceAccountToken: false
+      containers:
+      - command:
+        - etcd
+        - --config-file=/run/quorate/etcd.yaml
+        env:
+        - name: POD_NAME
+          valueFrom:
+            fieldRef:
+              fieldPath: metadata.name
+        image: registry.example.com/etcd:custom
+        imagePullPolicy: IfNotPresent
+        lifecycle:
+          preStop:
+            sleep:
+              seconds: 5
+        name: etcd
+        ports:
+        - containerPort: 2379
+          name: client
+        - containerPort: 2380
+          name: peer
+        resources: {}
+        securityContext:
+          allowPrivilegeEscalation: false
+          capabilities:
+            drop:
+            - ALL
+          readOnlyRootFilesystem: true
+        terminationMessagePolicy: FallbackToLogsOnError
+        volumeMounts:
+        - mountPath: /var/lib/etcd
+          name: data
+        - mountPath: /run/quorate
+          name: run
+      enableServiceLinks: false
+      initContainers:
+      - command:
+        - /quorate-guard
+        - prepare
+        - --config=/etc/quorate/guard.yaml
+        - --etcd-config=/run/quorate/etcd.yaml
+        - --termination-message=/dev/termination-log
+        env:
+        - name: POD_NAME
+          valueFrom:
+            fieldRef:
+              fieldPath: metadata.name
+        - name: QUORATE_BIND_ADDRESS
+          value: 0.0.0.0:8081
+        image: quorate:1
+        imagePullPolicy: IfNotPresent
+        name: prepare
+        resources:
+          limits:
+            cpu: 500m
+            memory: 256Mi
+          requests:
+            cpu: 10m
+            memory: 32Mi
+        securityContext:
+          allowPrivilegeEscalation: false
+          capabilities:
+            drop:
+            - ALL
+          readOnlyRootFilesystem: true
+        terminationMessagePolicy: FallbackToLogsOnError
+        volumeMounts:
+        - mountPath: /var/lib/etcd
+          name: data
+        - mountPath: /run/quorate
+          name: run
+        - mountPath: /etc/quorate
+          name: config
+          readOnly: true
+      - command:
+        - /quorate-guard
+        - serve
+        - --config=/etc/quorate/guard.yaml
+        - --etcd-config=/run/quorate/etcd.yaml
+        - --bind-address=0.0.0.0:8081
+        env:
+        - name: POD_NAME
+          valueFrom:
+            fieldRef:
+              fieldPath: metadata.name
+        image: quorate:1
+        imagePullPolicy: IfNotPresent
+        name: guard
+        ports:
+        - containerPort: 8081
+          name: probe
+        readinessProbe:
+          failureThreshold: 3
+          httpGet:
+            path: /readyz
+            port: probe
+          periodSeconds: 5
+          timeoutSeconds: 3
+        resources:
+          limits:
+            cpu: 500m
+            memory: 256Mi
+          requests:
+            cpu: 10m
+            memory: 32Mi
+        restartPolicy: Always
+        securityContext:
+          allowPrivilegeEscalation: false
+          capabilities:
+            drop:
+            - ALL
+          readOnlyRootFilesystem: true
+        terminationMessagePolicy: FallbackToLogsOnError
+        volumeMounts:
+        - mountPath: /var/lib/etcd
+          name: data
+        - mountPath: /run/quorate
+          name: run
+        - mountPath: /etc/quorate
+          name: config
+          readOnly: true
+      securityContext:
+        fsGroup: 65532
+        fsGroupChangePolicy: OnRootMismatch
+        runAsGroup: 65532
+        runAsNonRoot: true
+        runAsUser: 65532
+        seccompProfile:
+          type: RuntimeDefault
+      serviceAccountName: main-member
+      terminationGracePeriodSeconds: 30
+      volumes:
+      - configMap:
+          name: main-guard
+        name: config
+      - emptyDir: {}
+        name: run
+  updateStrategy:
+    type: OnDelete
+  volumeClaimTemplates:
+  - apiVersion: v1
+    kind: PersistentVolumeClaim
+    metadata:
+      labels:
+        app.kubernetes.io/instance: main
+        app.kubernetes.io/managed-by: quorate
+        app.kubernetes.io/name: etcd
+      name: data
+    spec:
+      accessModes:
+      - ReadWriteOnce
+      resources:
+        requests:
+          storage: 8Gi

@@ -1,0 +1,2 @@
+spec:
+  replicas: 3
