@@ -14,7 +14,8 @@ import (
 	"github.com/quorate/quorate/internal/agent"
 )
 
-// A refusal is one line, in the termination message as on stderr.
+// A refusal is one line, in the termination message as on stderr. The termination message adds
+// fields for the controller.
 func TestRefusal(t *testing.T) {
 	dir, flags := place(t, strings.Replace(config, "replicas: 1", "replicas: 0", 1))
 	code, _, stderr := prepare(dir, append(flags, "--patience", "10ms"))
@@ -22,8 +23,8 @@ func TestRefusal(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := "ErrBeyondReplicas: the ordinal is beyond the replicas: ordinal 0 has no place in 0 replicas, and its disk is empty: it is deleted by the controller\n"
-	if code != agent.ExitBeyondReplicas || string(message) != want || !strings.HasSuffix(stderr, want) {
+	want := "ErrBeyondReplicas: the ordinal is beyond the replicas: ordinal 0 has no place in 0 replicas, and its disk is empty: it is deleted by the controller"
+	if code != agent.ExitBeyondReplicas || string(message) != want+` [disk="no WAL" cluster=0 member=0]`+"\n" || !strings.HasSuffix(stderr, want+"\n") {
 		t.Errorf("exit code %d, message %q, stderr %q", code, message, stderr)
 	}
 	if _, err := os.Stat(filepath.Join(dir, "etcd.yaml")); !os.IsNotExist(err) {

@@ -40,7 +40,7 @@ func newPrepareCommand() *cobra.Command {
 			}
 			err = a.Prepare(cmd.Context())
 			if err != nil {
-				err = errors.Join(err, terminate(message, agent.Reason(err)))
+				err = errors.Join(err, terminate(message, agent.TerminationMessage(err)))
 			}
 			return err
 		},
@@ -62,6 +62,6 @@ func terminate(path, reason string) error {
 	if err != nil {
 		return err
 	}
-	_, err = file.WriteString(reason + "\n")
+	_, err = file.WriteString(reason)
 	return errors.Join(err, file.Close())
 }

@@ -26,23 +26,40 @@ const (
 // ErrWaited ends a wait that has lasted for too long. The next try goes on.
 var ErrWaited = errors.New("waited for too long")
 
-// Causes are the errors that have an exit code and a name of their own. The name
-// begins the one line of reason, for the controller that reads it.
+// Cause names a kind of failure. It begins the agent's line of reason, and is part of its interface.
+type Cause string
+
+// The causes.
+const (
+	CausePermanentlyRemoved Cause = "ErrMemberPermanentlyRemoved"
+	CauseCheckFailed        Cause = "ErrMembershipCheckFailed"
+	CauseOtherCluster       Cause = "ErrOtherCluster"
+	CauseCopiedVolume       Cause = "ErrCopiedVolume"
+	CauseDiskLost           Cause = "ErrDiskLost"
+	CauseBeyondReplicas     Cause = "ErrBeyondReplicas"
+	CauseOldEntries         Cause = "ErrOldEntries"
+	CauseVolumeNotWritable  Cause = "ErrVolumeNotWritable"
+	CauseWaited             Cause = "ErrWaited"
+	CauseConfig             Cause = "ErrConfig"
+	CauseFailed             Cause = "ErrFailed"
+)
+
+// causes are the errors that have a Cause and an exit code of their own.
 var causes = []struct {
 	err  error
-	name string
+	name Cause
 	code int
 }{
-	{rejoin.ErrMemberPermanentlyRemoved, "ErrMemberPermanentlyRemoved", ExitPermanentlyRemoved},
-	{rejoin.ErrMembershipCheckFailed, "ErrMembershipCheckFailed", ExitCheckFailed},
-	{rejoin.ErrOtherCluster, "ErrOtherCluster", ExitOtherCluster},
-	{rejoin.ErrCopiedVolume, "ErrCopiedVolume", ExitCopiedVolume},
-	{rejoin.ErrDiskLost, "ErrDiskLost", ExitDiskLost},
-	{rejoin.ErrBeyondReplicas, "ErrBeyondReplicas", ExitBeyondReplicas},
-	{rejoin.ErrOldEntries, "ErrOldEntries", ExitOldEntries},
-	{ErrVolume, "ErrVolumeNotWritable", ExitVolume},
-	{ErrWaited, "ErrWaited", ExitWaited},
-	{ErrConfig, "ErrConfig", ExitUsage},
+	{rejoin.ErrMemberPermanentlyRemoved, CausePermanentlyRemoved, ExitPermanentlyRemoved},
+	{rejoin.ErrMembershipCheckFailed, CauseCheckFailed, ExitCheckFailed},
+	{rejoin.ErrOtherCluster, CauseOtherCluster, ExitOtherCluster},
+	{rejoin.ErrCopiedVolume, CauseCopiedVolume, ExitCopiedVolume},
+	{rejoin.ErrDiskLost, CauseDiskLost, ExitDiskLost},
+	{rejoin.ErrBeyondReplicas, CauseBeyondReplicas, ExitBeyondReplicas},
+	{rejoin.ErrOldEntries, CauseOldEntries, ExitOldEntries},
+	{ErrVolume, CauseVolumeNotWritable, ExitVolume},
+	{ErrWaited, CauseWaited, ExitWaited},
+	{ErrConfig, CauseConfig, ExitUsage},
 }
 
 // Code is the exit code of an error.
@@ -62,19 +79,16 @@ func Code(err error) int {
 func Name(err error) string {
 	for _, c := range causes {
 		if errors.Is(err, c.err) {
-			return c.name
+			return string(c.name)
 		}
 	}
-	return "ErrFailed"
+	return string(CauseFailed)
 }
-
-// maxReason is the most that a kubelet keeps of a termination message.
-const maxReason = 4096
 
 // Reason is one line: the error's name and text.
 func Reason(err error) string {
 	line := Name(err) + ": " + strings.Join(strings.Fields(err.Error()), " ")
-	return line[:min(len(line), maxReason)]
+	return line[:min(len(line), maxMessage)]
 }
 
 // refusal is a verdict that ends the agent.

@@ -28,7 +28,7 @@ func TestReasonAndCode(t *testing.T) {
 	if Code(nil) != ExitOK {
 		t.Error("no error is no success")
 	}
-	if long := Reason(errors.New(strings.Repeat("x", 5000))); len(long) != maxReason {
+	if long := Reason(errors.New(strings.Repeat("x", 5000))); len(long) != maxMessage {
 		t.Errorf("a reason of %d bytes", len(long))
 	}
 	if err := (Judgement{Verdict: rejoin.Verdict{Action: rejoin.Wait}}).Refusal(); err != nil {

@@ -102,10 +102,8 @@ func (a *Agent) try(ctx context.Context) (done bool, err error) {
 	}
 	a.Log.Info("verdict", "action", j.Action, "by", j.By, "reason", j.Reason)
 	switch j.Action {
-	case rejoin.Refuse:
-		return false, j.Refusal()
-	case rejoin.Wait:
-		return false, fmt.Errorf("%w: %s", errNotYet, j.Reason)
+	case rejoin.Refuse, rejoin.Wait:
+		return false, j.failure()
 	case rejoin.Join:
 		return false, c.join(ctx, id, j.Facts.Live, a.ListTimeout)
 	case rejoin.Start:

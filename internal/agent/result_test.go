@@ -1,0 +1,85 @@
+package agent
+
+import (
+	"errors"
+	"strings"
+	"testing"
+
+	"github.com/quorate/quorate/guard/rejoin"
+)
+
+// The released messages are copies of what 77a6fe7 writes, and must stay as they are.
+func TestResult(t *testing.T) {
+	peerURLs := []string{"http://main-1:2380"}
+	self := rejoin.Self{Name: "main-1", Ordinal: 1, Replicas: 3, ClusterID: 0xc1, PeerURLs: peerURLs, Founder: true}
+	list := func(m rejoin.Member) rejoin.Live {
+		m.ID, m.Name, m.PeerURLs = 0x42728ac423c3d8e6, "main-1", peerURLs
+		return rejoin.Live{Answered: true, ClusterID: 0xc1, Members: []rejoin.Member{{ID: 0xa0, Name: "main-0"}, m}}
+	}
+	empty := rejoin.Disk{State: rejoin.NoWAL}
+	for name, tc := range map[string]struct {
+		facts    rejoin.Facts
+		released string
+		want     Result
+	}{
+		"a lost disk": {
+			rejoin.Facts{Disk: empty, Live: list(rejoin.Member{ClientURLs: []string{"http://main-1:2379"}})},
+			"ErrDiskLost: the member's disk is lost: member 42728ac423c3d8e6 (main-1) has run with the peer URLs [http://main-1:2380] and this disk has no WAL: it must be removed and joined afresh",
+			Result{Cause: CauseDiskLost, Disk: rejoin.NoWAL, LostMemberID: 0x42728ac423c3d8e6},
+		},
+		"an initial member with a database and no WAL": {
+			rejoin.Facts{Disk: empty, Live: list(rejoin.Member{}), Applied: rejoin.Witness{Answer: rejoin.Yes}},
+			"ErrDiskLost: the member's disk is lost: the disk has a database (yes) and no WAL, so this founder has run: it must be removed and joined afresh, or the cluster restored from a backup",
+			Result{Cause: CauseDiskLost, Disk: rejoin.NoWAL},
+		},
+		"an empty disk and no answer": {
+			rejoin.Facts{Disk: empty},
+			"ErrWaited: waited for too long (5m0s): not yet: this disk is empty and cluster c1 does not answer (refused): heal its members; if all their disks are lost, restore it from a backup",
+			Result{Cause: CauseWaited, Disk: rejoin.NoWAL},
+		},
+		"a damaged WAL": {
+			rejoin.Facts{Disk: rejoin.Disk{State: rejoin.UnreadableWAL}},
+			"ErrMembershipCheckFailed: whether the member was removed cannot be told: the IDs in the WAL cannot be read (not a WAL) and the cluster does not answer (refused): heal the cluster, or replace this member's volume",
+			Result{Cause: CauseCheckFailed, Disk: rejoin.UnreadableWAL},
+		},
+		"the disk of another cluster": {
+			rejoin.Facts{Disk: rejoin.Disk{State: rejoin.HasWAL, MemberID: 0xa1, ClusterID: 0xdf818194e3a8c32}},
+			"ErrOtherCluster: another cluster than this member's: the disk is of cluster df818194e3a8c32 and this member belongs to c1: give it a volume of its own, or an empty one",
+			Result{Cause: CauseOtherCluster, Disk: rejoin.HasWAL, DiskClusterID: 0xdf818194e3a8c32},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			check := func(message, text string) {
+				t.Helper()
+				want := tc.want
+				want.Text = text
+				if got := ParseResult(message); got != want {
+					t.Errorf("ParseResult(%q)\n got %+v\nwant %+v", message, got, want)
+				}
+			}
+			check(tc.released+"\n", tc.released)
+
+			tc.facts.Self = self
+			j := Judgement{rejoin.Judge(tc.facts), tc.facts}
+			j.Reason = "Reworded: member 1234567890abcdef, this disk is empty."
+			err := overdue(0, j.failure())
+			check(TerminationMessage(err), Reason(err))
+
+			j.Reason = strings.Repeat("x", 2*maxMessage)
+			long := TerminationMessage(overdue(0, j.failure()))
+			if got := ParseResult(long); len(long) != maxMessage || got.Disk != tc.want.Disk {
+				t.Errorf("a message of %d bytes has the disk state %q", len(long), got.Disk)
+			}
+		})
+	}
+}
+
+func TestResultWithoutAVerdict(t *testing.T) {
+	want := Result{Cause: CauseFailed, Text: "ErrFailed: no space left"}
+	if got := ParseResult(TerminationMessage(errors.New("no space left"))); got != want {
+		t.Errorf("got %+v, want %+v", got, want)
+	}
+	if got := ParseResult(""); got != (Result{}) {
+		t.Errorf("an empty message gives %+v", got)
+	}
+}
