@@ -18,8 +18,10 @@ linters:
   enable:
     - bodyclose
     - copyloopvar
+    - depguard
     - errcheck
     - errorlint
+    - forbidigo
     - gocritic
     - ineffassign
     - misspell
@@ -29,7 +31,23 @@ linters:
     - unused
     - usestdlibvars
     - wastedassign
+  exclusions:
+    rules:
+      - {linters: [forbidigo], path-except: ^reconcilers/etcd/}
+      - {linters: [forbidigo], path: '^reconcilers/etcd/internal/act/|_test\.go$'}
   settings:
+    depguard:
+      rules:
+        etcd-features:
+          files: ["**/reconcilers/etcd/internal/**"]
+          deny:
+            - pkg: github.com/quorate/quorate/reconcilers/etcd/internal/feature
+              desc: only reconcilers/etcd imports a feature; move shared code down, or declare an interface
+    forbidigo:
+      # The pattern matches names and not types, so a type assertion does not get around it.
+      forbid:
+        - pattern: \.(Delete|DeleteAllOf|DeleteCollection|SubResource|Evict(V1)?|Remove|MemberRemove|MoveLeader)$
+          msg: destructive calls of the Etcd controller go through internal/act
     errcheck:
       # Nothing is lost, and nobody could be told.
       exclude-functions:

@@ -16,47 +16,15 @@ const (
 	viewTimeout = 15 * time.Second
 )
 
-type answer struct {
-	way  int
-	view *etcd.View
-	err  error
-}
-
-// first is the first view that any of the ways gives, or why none did. The others are
-// given up then, and have ended when it returns.
-func (a *Access) first(ctx context.Context, o etcd.Options, asked [][]string) (*etcd.View, error) {
+// first is the first view that any of the ways gives, or why none did.
+func (a *Access) first(ctx context.Context, o etcd.Options, ways [][]string) (*etcd.View, error) {
 	ctx, cancel := context.WithTimeout(ctx, viewTimeout)
-	answers := make(chan answer, len(asked))
-	begun, ended := 0, 0
-	defer func() {
-		cancel()
-		for ; ended < begun; ended++ {
-			<-answers
-		}
-	}()
-	errs := make([]error, len(asked))
-	next := time.NewTimer(0)
-	defer next.Stop()
-	for ended < len(asked) {
-		select {
-		case got := <-answers:
-			ended++
-			if got.err == nil {
-				return got.view, nil
-			}
-			errs[got.way] = got.err
-			next.Reset(0)
-		case <-next.C:
-			if begun == len(asked) {
-				continue
-			}
-			o.Endpoints = asked[begun]
-			go func(way int, o etcd.Options) { answers <- a.ask(ctx, way, o) }(begun, o)
-			begun++
-			next.Reset(nextAfter)
-		}
+	defer cancel()
+	view, errs := etcd.FirstView(ctx, o, ways, nextAfter, a.view, func(error) bool { return false })
+	if errs != nil {
+		return nil, foremost(errs)
 	}
-	return nil, foremost(errs)
+	return view, nil
 }
 
 // foremost is what to tell of several failures: that another cluster answers, else what
@@ -70,12 +38,11 @@ func foremost(errs []error) error {
 	return errs[0]
 }
 
-func (a *Access) ask(ctx context.Context, way int, o etcd.Options) answer {
+func (a *Access) view(ctx context.Context, o etcd.Options) (*etcd.View, error) {
 	c, err := a.dial(ctx, o)
 	if err != nil {
-		return answer{way, nil, err}
+		return nil, err
 	}
 	defer func() { _ = c.Close() }() // nothing is written through it
-	view, err := c.View(ctx)
-	return answer{way, view, err}
+	return c.View(ctx)
 }

@@ -2,6 +2,7 @@ package etcd
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -21,7 +22,7 @@ func StatusOf(members []guard.Member, most int) []v1alpha1.EtcdMember {
 			role = v1alpha1.RoleLearner
 		}
 		out = append(out, v1alpha1.EtcdMember{
-			Name: m.Name, ID: v1alpha1.HexID(strconv.FormatUint(m.ID, 16)), Role: role, Started: m.Started, Leader: m.Leader, Healthy: m.Healthy,
+			Name: m.Name, ID: FormatID(m.ID), Role: role, Started: m.Started, Leader: m.Leader, Healthy: m.Healthy,
 			Version: v1alpha1.Release(guard.ReleaseOf(m.Version).String()), DatabaseSize: m.DatabaseSize,
 		})
 	}
@@ -59,4 +60,19 @@ func Unheard(before []v1alpha1.EtcdMember, now metav1.Time) []v1alpha1.EtcdMembe
 		members[i].Healthy, members[i].Leader = false, false
 	}
 	return Continued(members, before, now)
+}
+
+// FormatID returns a member or cluster ID as the API has it.
+func FormatID(id uint64) v1alpha1.HexID { return v1alpha1.HexID(strconv.FormatUint(id, 16)) }
+
+// ParseID is the inverse of FormatID. An empty ID is 0.
+func ParseID(id v1alpha1.HexID) (uint64, error) {
+	if id == "" {
+		return 0, nil
+	}
+	n, err := strconv.ParseUint(string(id), 16, 64)
+	if err != nil {
+		return 0, fmt.Errorf("read the ID %q: %w", id, err)
+	}
+	return n, nil
 }

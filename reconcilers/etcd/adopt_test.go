@@ -8,6 +8,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
 )
 
 const keptReason = "ErrOtherCluster: another cluster than this member's: the disk is of cluster 0df818194e3a8c32 and this member belongs to 8e9e05c52164694d: give it a volume of its own, or an empty one"
@@ -61,7 +62,7 @@ func TestAdoptedClusterIsRecordedFirst(t *testing.T) {
 	if err := d.api.Get(t.Context(), client.ObjectKey{Namespace: "plant", Name: "main-guard"}, config); err != nil {
 		t.Fatal(err)
 	}
-	if text := config.Data[configKey]; !strings.Contains(text, "id: c1") || strings.Contains(text, "founders") {
+	if text := config.Data[render.ConfigKey]; !strings.Contains(text, "id: c1") || strings.Contains(text, "founders") {
 		t.Errorf("the agents read\n%s", text)
 	}
 	if status := d.etcd().Status; status.ClusterID != "c1" || status.ScaleOperation == nil || d.set().Spec.Replicas == nil || *d.set().Spec.Replicas != 3 {

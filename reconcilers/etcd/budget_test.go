@@ -14,6 +14,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
 )
 
 // Whoever covers the pods by a budget has a say when they are restarted, however few they
@@ -26,7 +27,7 @@ func TestRestartsAskEveryBudget(t *testing.T) {
 			Status:     policyv1.PodDisruptionBudgetStatus{DisruptionsAllowed: spares},
 		}
 	}
-	main, foreign := map[string]string{labelInstance: "main"}, map[string]string{labelInstance: "web"}
+	main, foreign := map[string]string{render.LabelInstance: "main"}, map[string]string{render.LabelInstance: "web"}
 	const deleted = "delete *v1.Pod main-0"
 	for _, c := range []struct {
 		name    string

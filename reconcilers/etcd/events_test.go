@@ -31,11 +31,11 @@ func TestEventsOfOneReason(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer watch.Stop()
-	c := (&Reconciler{Events: broadcaster.NewRecorder(scheme, "quorate")}).newCycle(newDestroyedObjects().etcd)
-	c.Inform(v1alpha1.EventPodRestarted, "Pod main-0 is restarted.")
-	c.Inform(v1alpha1.EventPodRestarted, "Pod main-1 is restarted.")
-	c.Inform(v1alpha1.EventMemberRemoved, "Member main-2 is no member any more.")
-	c.SendEvents()
+	f := (&Reconciler{Events: broadcaster.NewRecorder(scheme, "quorate")}).newFeatures(newDestroyedObjects().etcd)
+	f.out.Inform(v1alpha1.EventPodRestarted, "Pod main-0 is restarted.")
+	f.out.Inform(v1alpha1.EventPodRestarted, "Pod main-1 is restarted.")
+	f.out.Inform(v1alpha1.EventMemberRemoved, "Member main-2 is no member any more.")
+	f.out.SendEvents()
 	var notes []string
 	for len(notes) < 2 {
 		select {

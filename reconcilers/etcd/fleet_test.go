@@ -23,7 +23,10 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
+	"github.com/quorate/quorate/internal/conditions"
 	etcdclient "github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/feature/rollout"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
 )
 
 // fleet are Etcds of three members each under one manager. Their pods become ready
@@ -87,11 +90,11 @@ type fleetEtcd struct {
 
 func (e fleetEtcd) View(context.Context) (*etcdclient.View, error) {
 	v := &etcdclient.View{ClusterID: 0xc1, ClientURLs: map[uint64][]string{}}
-	n := names{&v1alpha1.Etcd{ObjectMeta: metav1.ObjectMeta{Namespace: "plant", Name: e.name}}}
+	n := render.Names{Etcd: &v1alpha1.Etcd{ObjectMeta: metav1.ObjectMeta{Namespace: "plant", Name: e.name}}}
 	for i := range 3 {
-		pod, name := e.f.pod(n.pod(i)), n.pod(i)
+		pod, name := e.f.pod(n.Pod(i)), n.Pod(i)
 		v.Members = append(v.Members, guard.Member{
-			ID: uint64(0xa0 + i), Name: name, PeerURLs: []string{n.peerURL(name)}, Started: true, Healthy: pod != nil && ready(pod), //nolint:gosec // 3 at most
+			ID: uint64(0xa0 + i), Name: name, PeerURLs: []string{n.PeerURL(name)}, Started: true, Healthy: pod != nil && conditions.IsPodReady(pod), //nolint:gosec // 3 at most
 		})
 	}
 	if !guard.CountOf(v.Members).Quorate() {
@@ -130,7 +133,7 @@ func (f *fleet) kubernetes() {
 	var sets appsv1.StatefulSetList
 	f.must(f.api.api.List(f.t.Context(), &sets))
 	for _, set := range sets.Items {
-		_, form, _ := strings.Cut(set.Spec.Template.Annotations[formAnnotation], ":")
+		_, form, _ := strings.Cut(set.Spec.Template.Annotations[render.TemplateHashAnnotation], ":")
 		set.Status.UpdateRevision = set.Spec.Template.Spec.InitContainers[0].Image[len("agent:"):] + form
 		set.Status.ObservedGeneration = set.Generation
 		f.must(f.api.api.Status().Update(f.t.Context(), &set))
@@ -142,7 +145,7 @@ func (f *fleet) kubernetes() {
 			pod := &corev1.Pod{ObjectMeta: *set.Spec.Template.ObjectMeta.DeepCopy(), Spec: set.Spec.Template.Spec}
 			pod.Namespace, pod.Name, pod.UID, pod.CreationTimestamp = "plant", name, types.UID(name+f.clock.Now().String()), metav1.NewTime(f.clock.Now())
 			pod.Labels[appsv1.ControllerRevisionHashLabelKey] = set.Status.UpdateRevision
-			etcd := corev1.ContainerStatus{Name: etcdContainer, State: corev1.ContainerState{Running: &corev1.ContainerStateRunning{}}}
+			etcd := corev1.ContainerStatus{Name: render.EtcdContainer, State: corev1.ContainerState{Running: &corev1.ContainerStateRunning{}}}
 			pod.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}
 			if pod.Spec.InitContainers[0].Image == missingImage {
 				pod.Status.Conditions = nil
@@ -162,7 +165,7 @@ func (f *fleet) running() map[string]int {
 	out := map[string]int{}
 	for i := range pods.Items {
 		image := ""
-		if ready(&pods.Items[i]) {
+		if conditions.IsPodReady(&pods.Items[i]) {
 			image = pods.Items[i].Spec.InitContainers[0].Image
 		}
 		out[image]++
@@ -241,8 +244,8 @@ func TestNewAgentGoesToFewEtcdsAtATime(t *testing.T) {
 	f.rounds(1)
 	f.wants("in the end", 18, 0, "agent:2")
 	f.says("e5", "Everything is as spec asks.")
-	if first := slices.IndexFunc(together, func(n int) bool { return n > 1 }); first < 2 || slices.Max(together) != atOnce {
-		t.Errorf("Etcds on their way, round by round: %v; want one at first, then %d", together, atOnce)
+	if first := slices.IndexFunc(together, func(n int) bool { return n > 1 }); first < 2 || slices.Max(together) != rollout.MaxConcurrent {
+		t.Errorf("Etcds on their way, round by round: %v; want one at first, then %d", together, rollout.MaxConcurrent)
 	}
 	told := 0
 	for recorded := f.r.Events.(*events.FakeRecorder).Events; len(recorded) > 0; {
@@ -263,13 +266,13 @@ func TestNewFormGoesToFewEtcdsAtATime(t *testing.T) {
 	var sets appsv1.StatefulSetList
 	f.must(f.api.api.List(t.Context(), &sets))
 	for _, set := range sets.Items { // as the manager before left them
-		delete(set.Spec.Template.Annotations, formAnnotation)
+		delete(set.Spec.Template.Annotations, render.TemplateHashAnnotation)
 		f.must(f.api.api.Update(t.Context(), &set))
 	}
 	var pods corev1.PodList
 	f.must(f.api.api.List(t.Context(), &pods))
 	for _, pod := range pods.Items {
-		delete(pod.Annotations, formAnnotation)
+		delete(pod.Annotations, render.TemplateHashAnnotation)
 		pod.Labels[appsv1.ControllerRevisionHashLabelKey] = "1"
 		f.must(f.api.api.Update(t.Context(), &pod))
 	}
@@ -298,8 +301,8 @@ func TestNewFormGoesToFewEtcdsAtATime(t *testing.T) {
 			}
 		}
 	}
-	if first := slices.IndexFunc(together, func(n int) bool { return n > 1 }); first < 2 || slices.Max(together) != atOnce {
-		t.Errorf("Etcds on their way, round by round: %v; want one at first, then %d", together, atOnce)
+	if first := slices.IndexFunc(together, func(n int) bool { return n > 1 }); first < 2 || slices.Max(together) != rollout.MaxConcurrent {
+		t.Errorf("Etcds on their way, round by round: %v; want one at first, then %d", together, rollout.MaxConcurrent)
 	}
 }
 
@@ -310,12 +313,12 @@ func TestForgedTrialsHoldUpNobody(t *testing.T) {
 	f.rounds(2)
 	forged := &appsv1.StatefulSet{}
 	f.must(f.api.api.Get(t.Context(), client.ObjectKey{Namespace: "plant", Name: "east"}, forged))
-	forged.Annotations = map[string]string{triesAnnotation: "/agent:2"}
+	forged.Annotations = map[string]string{rollout.CanaryAnnotation: "/agent:2"}
 	f.must(f.api.api.Update(t.Context(), forged))
-	for i := range atOnce {
+	for i := range rollout.MaxConcurrent {
 		forged = forged.DeepCopy()
 		forged.Name, forged.ResourceVersion, forged.OwnerReferences, forged.Spec.Replicas = fmt.Sprintf("forged-%d", i), "", nil, ptr.To[int32](0)
-		forged.Labels[labelInstance] = forged.Name
+		forged.Labels[render.LabelInstance] = forged.Name
 		f.must(f.api.api.Create(t.Context(), forged))
 	}
 	f.manager("agent:2")
@@ -326,9 +329,9 @@ func TestForgedTrialsHoldUpNobody(t *testing.T) {
 // inForm counts the ready pods of an Etcd, and those of them in the form of this manager.
 func (f *fleet) inForm(name string) (all, formed int) {
 	for i := range 3 {
-		if pod := f.pod(fmt.Sprintf("%s-%d", name, i)); pod != nil && ready(pod) {
+		if pod := f.pod(fmt.Sprintf("%s-%d", name, i)); pod != nil && conditions.IsPodReady(pod) {
 			all++
-			if pod.Annotations[formAnnotation] == form() {
+			if pod.Annotations[render.TemplateHashAnnotation] == render.TemplateHash() {
 				formed++
 			}
 		}
@@ -339,7 +342,7 @@ func (f *fleet) inForm(name string) (all, formed int) {
 // on counts the ready pods of an Etcd with this agent's image.
 func (f *fleet) on(name, image string) (n int) {
 	for i := range 3 {
-		if pod := f.pod(fmt.Sprintf("%s-%d", name, i)); pod != nil && ready(pod) && pod.Spec.InitContainers[0].Image == image {
+		if pod := f.pod(fmt.Sprintf("%s-%d", name, i)); pod != nil && conditions.IsPodReady(pod) && pod.Spec.InitContainers[0].Image == image {
 			n++
 		}
 	}

@@ -24,6 +24,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/conditions"
 )
 
 // apiStore is an API server in memory, as far as the reconciler needs one, and fast enough
@@ -182,12 +183,12 @@ func (p storedPart) Patch(ctx context.Context, o client.Object, _ client.Patch, 
 func (p storedPart) Create(ctx context.Context, o, sub client.Object, _ ...client.SubResourceCreateOption) error {
 	healthy := 0
 	for _, pod := range all[*corev1.Pod](p.apiStore) {
-		if ready(pod) && pod.DeletionTimestamp.IsZero() {
+		if conditions.IsPodReady(pod) && pod.DeletionTimestamp.IsZero() {
 			healthy++
 		}
 	}
 	least := all[*policyv1.PodDisruptionBudget](p.apiStore)[0].Spec.MinAvailable.IntValue()
-	if pod := one[*corev1.Pod](p.apiStore, o.GetName()); pod != nil && (healthy < least || healthy == least && ready(pod)) {
+	if pod := one[*corev1.Pod](p.apiStore, o.GetName()); pod != nil && (healthy < least || healthy == least && conditions.IsPodReady(pod)) {
 		return apierrors.NewTooManyRequests("Cannot evict pod as it would violate the pod's disruption budget.", 0)
 	}
 	return p.apiStore.Delete(ctx, o, &client.DeleteOptions{Preconditions: sub.(*policyv1.Eviction).DeleteOptions.Preconditions})

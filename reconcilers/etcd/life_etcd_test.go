@@ -13,12 +13,14 @@ import (
 	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/guard/rejoin"
 	"github.com/quorate/quorate/internal/agent"
+	"github.com/quorate/quorate/internal/conditions"
 	etcdclient "github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
 )
 
 // seat is the member of an ordinal in etcd's list; nil for none.
 func (l *life) seat(ordinal int) *guard.Member {
-	i := slices.IndexFunc(l.seats, func(m guard.Member) bool { return m.PeerURLs[0] == l.names.peerURL(l.names.pod(ordinal)) })
+	i := slices.IndexFunc(l.seats, func(m guard.Member) bool { return m.PeerURLs[0] == l.names.PeerURL(l.names.Pod(ordinal)) })
 	if i < 0 {
 		return nil
 	}
@@ -31,7 +33,7 @@ func (l *life) members() []guard.Member {
 	for i := range out {
 		ordinal := l.ordinal(out[i].Name)
 		if out[i].Healthy = out[i].Started && l.up(ordinal) && uint64(l.diskOf(ordinal).member) == out[i].ID; out[i].Healthy {
-			out[i].Version = releaseIn(one[*corev1.Pod](l.apiStore, l.names.pod(ordinal))).String()
+			out[i].Version = releaseIn(one[*corev1.Pod](l.apiStore, l.names.Pod(ordinal))).String()
 		}
 	}
 	out = append(out, l.strangers...)
@@ -58,12 +60,12 @@ func (l *life) quorate() bool { return guard.CountOf(l.members()).Quorate() }
 
 // config is what the agents read.
 func (l *life) config() *agent.Config {
-	content := one[*corev1.ConfigMap](l.apiStore, l.names.configMap())
+	content := one[*corev1.ConfigMap](l.apiStore, l.names.ConfigMap())
 	if l.told != nil && l.toldAt == content.ResourceVersion {
 		return l.told
 	}
 	l.told, l.toldAt = &agent.Config{}, content.ResourceVersion
-	if err := yaml.Unmarshal([]byte(content.Data[configKey]), l.told); err != nil {
+	if err := yaml.Unmarshal([]byte(content.Data[render.ConfigKey]), l.told); err != nil {
 		l.t.Fatal(err)
 	}
 	return l.told
@@ -73,9 +75,9 @@ func (l *life) config() *agent.Config {
 // verdicts are the product's.
 func (l *life) prepare(ordinal int, disk *played) string {
 	config := l.config()
-	name := l.names.pod(ordinal)
+	name := l.names.Pod(ordinal)
 	f := rejoin.Facts{Ledger: config.Ledger, Self: rejoin.Self{
-		Name: name, PeerURLs: []string{l.names.peerURL(name)}, Ordinal: ordinal, Replicas: config.Cluster.Replicas, ClusterID: config.Cluster.ID,
+		Name: name, PeerURLs: []string{l.names.PeerURL(name)}, Ordinal: ordinal, Replicas: config.Cluster.Replicas, ClusterID: config.Cluster.ID,
 		Source: len(config.Cluster.Source) > 0,
 	}, Disk: rejoin.Disk{State: rejoin.NoWAL}}
 	var founders []rejoin.Founder
@@ -102,7 +104,7 @@ func (l *life) prepare(ordinal int, disk *played) string {
 
 // answers tells whether any member runs that an agent asks.
 func (l *life) answers(config *agent.Config) bool {
-	for ordinal := range maxOrdinals {
+	for ordinal := range render.MaxOrdinals {
 		if l.up(ordinal) {
 			return true
 		}
@@ -201,7 +203,7 @@ func (l *life) rise() {
 }
 
 func (l *life) found() {
-	for ordinal := range maxOrdinals {
+	for ordinal := range render.MaxOrdinals {
 		disk := l.diskOf(ordinal)
 		if !l.up(ordinal) || disk.founders == 0 {
 			continue
@@ -216,8 +218,8 @@ func (l *life) found() {
 			continue
 		}
 		l.cluster = disk.cluster
-		for id, name := range rejoin.FoundingOf("main", l.names.founders(disk.founders)).Members {
-			l.seats = append(l.seats, guard.Member{ID: uint64(id), Name: name, PeerURLs: []string{l.names.peerURL(name)}})
+		for id, name := range rejoin.FoundingOf("main", l.names.InitialMembers(disk.founders)).Members {
+			l.seats = append(l.seats, guard.Member{ID: uint64(id), Name: name, PeerURLs: []string{l.names.PeerURL(name)}})
 		}
 		slices.SortFunc(l.seats, func(a, b guard.Member) int { return strings.Compare(a.Name, b.Name) })
 		return
@@ -227,14 +229,14 @@ func (l *life) found() {
 // dial reaches the members that listen at these endpoints. A Service leads to those that
 // are ready, at whichever port they have.
 func (l *life) dial(_ context.Context, o etcdclient.Options) (Cluster, error) {
-	for ordinal := range maxOrdinals {
+	for ordinal := range render.MaxOrdinals {
 		if !l.up(ordinal) {
 			continue
 		}
-		pod := one[*corev1.Pod](l.apiStore, l.names.pod(ordinal))
+		pod := one[*corev1.Pod](l.apiStore, l.names.Pod(ordinal))
 		for _, endpoint := range o.Endpoints {
 			byName := strings.Contains(endpoint, "//"+pod.Name+".") && portOf(endpoint) == l.diskOf(ordinal).port
-			if byName || endpoint == l.now().serviceURL() && ready(pod) || endpoint == "http://"+pod.Name {
+			if byName || endpoint == l.now().ServiceURL() && conditions.IsPodReady(pod) || endpoint == "http://"+pod.Name {
 				return livingEtcd{l, true}, nil
 			}
 		}

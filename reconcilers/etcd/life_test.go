@@ -13,6 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/equality"
 	"k8s.io/apimachinery/pkg/api/resource"
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/utils/clock"
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -20,6 +21,9 @@ import (
 	"github.com/quorate/quorate/cel"
 	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/internal/edits"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/desired"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
 )
 
 // livesVariable is how many lives TestLives plays; firstLifeVariable the seed to begin
@@ -55,6 +59,11 @@ func (l *life) change(g *admission, asked []edits.Edit) bool {
 	return true
 }
 
+// listedOf names the source members in an Etcd's spec.
+func listedOf(e *v1alpha1.Etcd) []string {
+	return (&Reconciler{Clock: clock.RealClock{}}).newObserved(e, nil).Recorded().Listed
+}
+
 func contentOf(t *testing.T, e *v1alpha1.Etcd) map[string]any {
 	content, err := runtime.DefaultUnstructuredConverter.ToUnstructured(e)
 	if err != nil {
@@ -67,7 +76,7 @@ func contentOf(t *testing.T, e *v1alpha1.Etcd) map[string]any {
 // harm is what befalls a member besides.
 func (l *life) harm() {
 	ordinal := l.rand.IntN(max(1, int(*l.etcd().Spec.Replicas)))
-	pod := one[*corev1.Pod](l.apiStore, l.names.pod(ordinal))
+	pod := one[*corev1.Pod](l.apiStore, l.names.Pod(ordinal))
 	if pod == nil || l.etcd().Status.ClusterID == "" || l.diskOf(ordinal).member == 0 {
 		return
 	}
@@ -110,12 +119,9 @@ func (l *life) lacking() (out []lacks) {
 	}
 	free := e.DeepCopy() // of what the live cluster forbids
 	free.Status.ClusterVersion = ""
-	c := l.r.newCycle(free)
-	wanted, err := c.statefulSet(n)
-	if err != nil {
-		l.t.Fatal(err)
-	}
-	if wanted.Spec.Template.Annotations[optionsAnnotation] != set.Spec.Template.Annotations[optionsAnnotation] || imageOf(wanted) != imageOf(set) ||
+	f := l.r.newFeatures(free)
+	wanted := render.StatefulSet(desired.Params(f.state, f.out), n)
+	if wanted.Spec.Template.Annotations[render.OptionsAnnotation] != set.Spec.Template.Annotations[render.OptionsAnnotation] || imageOf(wanted) != imageOf(set) ||
 		fmt.Sprint(wanted.Spec.Template.Labels, wanted.Spec.Template.Annotations) != fmt.Sprint(set.Spec.Template.Labels, set.Spec.Template.Annotations) {
 		add("the template is another one", excuses...)
 	}
@@ -127,12 +133,12 @@ func (l *life) lacking() (out []lacks) {
 		return out
 	}
 	for i := range n {
-		pod, m := one[*corev1.Pod](l.apiStore, l.names.pod(i)), l.seat(i)
+		pod, m := one[*corev1.Pod](l.apiStore, l.names.Pod(i)), l.seat(i)
 		if m == nil || m.Learner || !m.Started || !l.up(i) || uint64(l.diskOf(i).member) != m.ID {
-			add(l.names.pod(i)+" is no healthy voter", excuses...)
+			add(l.names.Pod(i)+" is no healthy voter", excuses...)
 		}
-		if pod == nil || !isFresh(pod, set) {
-			add("the pod of "+l.names.pod(i)+" is of an older template", excuses...)
+		if pod == nil || !state.IsUpToDate(pod, set) {
+			add("the pod of "+l.names.Pod(i)+" is of an older template", excuses...)
 		}
 		if claim := l.claim(i); claim != nil {
 			if class := e.Spec.Storage.Class; claim.Spec.Resources.Requests.Storage().Cmp(*e.Spec.Storage.Size) != 0 || class != nil && *claim.Spec.StorageClassName != *class {
@@ -156,12 +162,12 @@ func imageOf(set *appsv1.StatefulSet) string { return set.Spec.Template.Spec.Con
 // excuses are what status says where a person has to do something first.
 func (l *life) excuses() []string {
 	out := edits.Impossible(l.etcd().Spec)
-	c := l.r.newCycle(l.etcd())
-	if _, release := c.askedImage(); (guard.Running{Cluster: l.version}).Allows(release) != nil {
-		out = append(out, "Correct "+c.releaseField())
+	s := l.r.newObserved(l.etcd(), nil)
+	if _, release := desired.RequestedImage(s); (guard.Running{Cluster: l.version}).Allows(release) != nil {
+		out = append(out, "Correct "+desired.ReleaseField(s))
 	}
 	harmed := 0
-	for i := range maxOrdinals {
+	for i := range render.MaxOrdinals {
 		if m := l.seat(i); m != nil && uint64(l.diskOf(i).member) != m.ID || l.diskOf(i).stale {
 			out = append(out, "kubectl delete")
 			harmed++
@@ -241,7 +247,7 @@ func (l *life) heed(g *admission) bool {
 
 // helped lets a person do what status says for as long as something is not as asked.
 func (l *life) helped(g *admission) string {
-	for range 2 * maxOrdinals {
+	for range 2 * render.MaxOrdinals {
 		lacking := l.lacking()
 		if len(lacking) == 0 {
 			return ""

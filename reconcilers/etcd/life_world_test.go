@@ -28,6 +28,8 @@ import (
 	"github.com/quorate/quorate/guard/rejoin"
 	"github.com/quorate/quorate/internal/agent"
 	"github.com/quorate/quorate/internal/edits"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/diagnose"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
 )
 
 // life is one Etcd with its world: the reconciler is the product's, and so are the
@@ -38,7 +40,7 @@ type life struct {
 	apiStore *apiStore
 	clock    *clocktesting.FakePassiveClock
 	r        *Reconciler
-	names    names
+	names    render.Names
 	// seats are etcd's members, and disks what the volumes hold, by the claim's UID.
 	seats []guard.Member
 	// strangers are members of others in the same cluster, always well.
@@ -83,11 +85,11 @@ func newLife(t *testing.T, seed uint64, spec v1alpha1.EtcdSpec) *life {
 	}
 	e := &v1alpha1.Etcd{ObjectMeta: metav1.ObjectMeta{Namespace: "plant", Name: "main", UID: "main", Generation: 1}, Spec: spec}
 	put(l.apiStore, e)
-	l.names = names{e}
+	l.names = render.Names{Etcd: e}
 	l.r = &Reconciler{
 		Client: l.apiStore, Live: l.apiStore, Events: l, Clock: l.clock, Log: logr.Discard(), Images: Images{Agent: "agent:1", Etcd: "etcd:{version}"},
-		Dial:     l.dial,
-		askAgent: func(context.Context, string) (rejoin.Witness, error) { return rejoin.Witness{Answer: rejoin.No}, nil },
+		Dial:          l.dial,
+		askOldEntries: func(context.Context, string) (rejoin.Witness, error) { return rejoin.Witness{Answer: rejoin.No}, nil },
 	}
 	return l
 }
@@ -125,7 +127,7 @@ func (l *life) note(format string, args ...any) {
 }
 
 // now are the names by the present spec: the client port may have changed.
-func (l *life) now() names { return names{l.etcd()} }
+func (l *life) now() render.Names { return render.Names{Etcd: l.etcd()} }
 
 func (l *life) etcd() *v1alpha1.Etcd { return one[*v1alpha1.Etcd](l.apiStore, "main") }
 
@@ -193,18 +195,18 @@ func (l *life) kubernetes() {
 func (l *life) ordinal(pod string) int { return int(pod[len(pod)-1] - '0') }
 
 func (l *life) claim(ordinal int) *corev1.PersistentVolumeClaim {
-	return one[*corev1.PersistentVolumeClaim](l.apiStore, l.names.claim(dataVolume, ordinal))
+	return one[*corev1.PersistentVolumeClaim](l.apiStore, l.names.PVC(ordinal))
 }
 
 func (l *life) makePod(set *appsv1.StatefulSet, ordinal int) {
-	name := l.names.pod(ordinal)
+	name := l.names.Pod(ordinal)
 	claim := l.claim(ordinal)
 	if one[*corev1.Pod](l.apiStore, name) != nil || claim != nil && !claim.DeletionTimestamp.IsZero() {
 		return
 	}
 	if claim == nil {
 		claim = set.Spec.VolumeClaimTemplates[0].DeepCopy()
-		claim.Name, claim.Namespace = l.names.claim(dataVolume, ordinal), "plant"
+		claim.Name, claim.Namespace = l.names.PVC(ordinal), "plant"
 		if claim.Spec.StorageClassName == nil {
 			claim.Spec.StorageClassName = ptr.To(classes[0])
 		}
@@ -231,7 +233,7 @@ func (l *life) schedule() {
 		for n := 0; n < l.nodes && pod.Spec.NodeName == ""; n++ {
 			node := fmt.Sprint("node-", n)
 			if !slices.ContainsFunc(pods, func(p *corev1.Pod) bool {
-				return p.Spec.NodeName == node && (requiresOwnNode(p) || requiresOwnNode(pod))
+				return p.Spec.NodeName == node && (render.RequiresOwnNode(p) || render.RequiresOwnNode(pod))
 			}) {
 				pod.Spec.NodeName, pod.Status.Conditions = node, nil
 				put(l.apiStore, pod)
@@ -255,7 +257,7 @@ func (l *life) run(pod *corev1.Pod) {
 		})
 		return
 	}
-	if !prepared(pod) {
+	if !diagnose.IsPrepared(pod) {
 		disk := l.disks[string(claim.UID)]
 		before := *disk
 		reason := l.prepare(l.ordinal(pod.Name), disk)
@@ -267,7 +269,7 @@ func (l *life) run(pod *corev1.Pod) {
 			ended.ExitCode = 1
 		}
 		setPod(l, pod, func(s *corev1.PodStatus) {
-			s.InitContainerStatuses = []corev1.ContainerStatus{{Name: prepareContainer, State: corev1.ContainerState{Terminated: ended}}}
+			s.InitContainerStatuses = []corev1.ContainerStatus{{Name: render.PrepareContainer, State: corev1.ContainerState{Terminated: ended}}}
 		})
 	}
 }
@@ -282,8 +284,8 @@ func setPod(l *life, pod *corev1.Pod, change func(*corev1.PodStatus)) {
 
 // up tells whether etcd runs in the pod of an ordinal, with a disk that it can use.
 func (l *life) up(ordinal int) bool {
-	pod := one[*corev1.Pod](l.apiStore, l.names.pod(ordinal))
-	if pod == nil || !pod.DeletionTimestamp.IsZero() || !prepared(pod) || pod.Spec.Containers[0].Image == edits.MissingImage {
+	pod := one[*corev1.Pod](l.apiStore, l.names.Pod(ordinal))
+	if pod == nil || !pod.DeletionTimestamp.IsZero() || !diagnose.IsPrepared(pod) || pod.Spec.Containers[0].Image == edits.MissingImage {
 		return false
 	}
 	disk := l.diskOf(ordinal)
@@ -308,10 +310,10 @@ func (l *life) probe(pod *corev1.Pod) {
 	m := l.seat(ordinal)
 	runs := l.up(ordinal)
 	isReady := runs && m != nil && !m.Learner && l.quorate()
-	state := corev1.ContainerStatus{Name: etcdContainer, State: corev1.ContainerState{Running: &corev1.ContainerStateRunning{StartedAt: pod.CreationTimestamp}}}
+	state := corev1.ContainerStatus{Name: render.EtcdContainer, State: corev1.ContainerState{Running: &corev1.ContainerStateRunning{StartedAt: pod.CreationTimestamp}}}
 	switch {
-	case !prepared(pod):
-		state = corev1.ContainerStatus{Name: etcdContainer, State: corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{Reason: "PodInitializing"}}}
+	case !diagnose.IsPrepared(pod):
+		state = corev1.ContainerStatus{Name: render.EtcdContainer, State: corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{Reason: "PodInitializing"}}}
 	case pod.Spec.Containers[0].Image == edits.MissingImage:
 		state.State = corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{Reason: "ImagePullBackOff"}}
 	case !runs || l.cluster != 0 && m == nil:
@@ -326,7 +328,7 @@ func (l *life) probe(pod *corev1.Pod) {
 		if isReady {
 			status = corev1.ConditionTrue
 		}
-		if len(s.Conditions) == 0 || s.Conditions[0].Type != corev1.PodReady && prepared(pod) || s.Conditions[0].Type == corev1.PodReady && s.Conditions[0].Status != status {
+		if len(s.Conditions) == 0 || s.Conditions[0].Type != corev1.PodReady && diagnose.IsPrepared(pod) || s.Conditions[0].Type == corev1.PodReady && s.Conditions[0].Status != status {
 			s.Conditions = []corev1.PodCondition{{Type: corev1.PodReady, Status: status, LastTransitionTime: metav1.NewTime(l.clock.Now())}}
 		}
 	})

@@ -14,7 +14,9 @@ import (
 	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/guard/rejoin"
 	"github.com/quorate/quorate/internal/agent"
+	"github.com/quorate/quorate/internal/conditions"
 	"github.com/quorate/quorate/internal/edits"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/desired"
 )
 
 // Nobody is restarted with 3.7 before the agents of all members have said that their logs
@@ -26,10 +28,10 @@ func TestLogsHoldARelease(t *testing.T) {
 	for _, size := range []int32{1, 3} {
 		l := newLife(t, 1, v1alpha1.EtcdSpec{Replicas: ptr.To(size)})
 		clean, why := rejoin.Witness{Answer: rejoin.No}, error(nil)
-		last := l.names.pod(int(size) - 1)
+		last := l.names.Pod(int(size) - 1)
 		answer := clean
 		var asked []string
-		l.r.askAgent = func(_ context.Context, address string) (rejoin.Witness, error) {
+		l.r.askOldEntries = func(_ context.Context, address string) (rejoin.Witness, error) {
 			asked = append(asked, address)
 			if strings.HasPrefix(address, last+".") {
 				return answer, why
@@ -44,9 +46,9 @@ func TestLogsHoldARelease(t *testing.T) {
 		runs := func(version, want string) {
 			t.Helper()
 			for i := range int(size) {
-				pod := one[*corev1.Pod](l.apiStore, l.names.pod(i))
-				if image := pod.Spec.Containers[0].Image; image != "etcd:"+version || !ready(pod) {
-					t.Errorf("%d members: %s runs %s, ready %t; want %s", size, pod.Name, image, ready(pod), version)
+				pod := one[*corev1.Pod](l.apiStore, l.names.Pod(i))
+				if image := pod.Spec.Containers[0].Image; image != "etcd:"+version || !conditions.IsPodReady(pod) {
+					t.Errorf("%d members: %s runs %s, ready %t; want %s", size, pod.Name, image, conditions.IsPodReady(pod), version)
 				}
 				if e := pod.Spec.InitContainers[0].Env; !slices.Contains(e, corev1.EnvVar{Name: agent.ReleaseVariable, Value: version}) {
 					t.Errorf("the agent of %s is told %v", pod.Name, e)
@@ -65,11 +67,11 @@ func TestLogsHoldARelease(t *testing.T) {
 			t.Fatal(l.story)
 		}
 		pass()
-		runs(initialVersion, "etcd 3.7.3 is not rolled out yet: it would crash on what etcd 3.5 wrote into the log of "+last+
-			" (entry 7, and the last snapshot is of entry 0). Pushing it out has failed, and is tried again: unsupported operation. To call it off, set spec.etcd.version to "+initialVersion)
+		runs(desired.DefaultRelease, "etcd 3.7.3 is not rolled out yet: it would crash on what etcd 3.5 wrote into the log of "+last+
+			" (entry 7, and the last snapshot is of entry 0). Pushing it out has failed, and is tried again: unsupported operation. To call it off, set spec.etcd.version to "+desired.DefaultRelease)
 		answer, why = rejoin.Witness{}, errors.New("nobody answers")
 		pass()
-		runs(initialVersion, "whether the log of "+last+" has any is not known: nobody answers.")
+		runs(desired.DefaultRelease, "whether the log of "+last+" has any is not known: nobody answers.")
 		answer, why = clean, nil
 		pass()
 		runs("3.7.3", "")
@@ -84,7 +86,7 @@ func TestLogsOfAnEtcdThatSleeps(t *testing.T) {
 	g := newGate(t)
 	l := newLife(t, 1, v1alpha1.EtcdSpec{Replicas: ptr.To[int32](1)})
 	old := rejoin.Witness{Answer: rejoin.Yes}
-	l.r.askAgent = func(context.Context, string) (rejoin.Witness, error) { return old, nil }
+	l.r.askOldEntries = func(context.Context, string) (rejoin.Witness, error) { return old, nil }
 	for _, asked := range [][]edits.Edit{{}, {edits.Replicas(0)}, {edits.Version("3.7.3")}, {edits.Replicas(1)}} {
 		if len(asked) > 0 && !l.change(g, asked) {
 			t.Fatal(l.story)
@@ -93,7 +95,7 @@ func TestLogsOfAnEtcdThatSleeps(t *testing.T) {
 			l.pass()
 		}
 	}
-	if pod := one[*corev1.Pod](l.apiStore, "main-0"); pod.Spec.Containers[0].Image != "etcd:"+initialVersion || !ready(pod) {
+	if pod := one[*corev1.Pod](l.apiStore, "main-0"); pod.Spec.Containers[0].Image != "etcd:"+desired.DefaultRelease || !conditions.IsPodReady(pod) {
 		t.Errorf("%s runs %s", pod.Name, pod.Spec.Containers[0].Image)
 	}
 }
@@ -105,7 +107,7 @@ func TestLogsAreReadyBeforeTheVersionHasRisen(t *testing.T) {
 	l := newLife(t, 1, v1alpha1.EtcdSpec{Replicas: ptr.To[int32](1)})
 	l.version = guard.ReleaseOf("3.6.0")
 	lowers := true
-	l.r.askAgent = func(context.Context, string) (rejoin.Witness, error) {
+	l.r.askOldEntries = func(context.Context, string) (rejoin.Witness, error) {
 		if lowers {
 			l.version = guard.ReleaseOf("3.5.0")
 		}
@@ -121,7 +123,7 @@ func TestLogsAreReadyBeforeTheVersionHasRisen(t *testing.T) {
 	if !l.change(g, []edits.Edit{edits.Version("3.7.3")}) {
 		t.Fatal(l.story)
 	}
-	if image := runs(); image != "etcd:"+initialVersion {
+	if image := runs(); image != "etcd:"+desired.DefaultRelease {
 		t.Errorf("%s runs while the cluster version is %s", image, l.version)
 	}
 	lowers, l.version = false, guard.ReleaseOf("3.6.0")

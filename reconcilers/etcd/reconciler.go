@@ -1,126 +1,159 @@
-// Package etcd follows an Etcd: it runs its members as a StatefulSet, and changes the
-// membership one member at a time. A reconcile is a list of named steps, a file each.
-// What may be done is decided by package guard, from what was read immediately before;
-// nothing irreversible is done on the word of a cache.
+// Package etcd is the controller for Etcds. It runs their members as a StatefulSet, and changes the
+// membership one member at a time. This file lists the steps of a reconcile. The steps belong to the
+// packages in internal/feature, and CONTRIBUTING.md describes how those fit together.
 package etcd
 
 import (
 	"context"
-	"sync"
+	"errors"
+	"fmt"
 	"time"
 
-	"github.com/go-logr/logr"
-	"k8s.io/client-go/tools/events"
-	"k8s.io/utils/clock"
-	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/controller/controllerutil"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	"github.com/quorate/quorate/api/v1alpha1"
-	"github.com/quorate/quorate/guard/rejoin"
-	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/reconcilers/cycle"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
 )
 
-// Reconciler follows Etcds.
-type Reconciler struct {
-	// Client reads from the cache and writes; Live reads from the API server itself.
-	Client client.Client
-	Live   client.Reader
-	Events events.EventRecorder
-	Clock  clock.PassiveClock
-	Log    logr.Logger
-	Images Images
-	// LearnerGrace is how long a learner whose pod cannot run may hold up the others;
-	// 0 is DefaultLearnerGrace.
-	LearnerGrace time.Duration
-	// Dial reaches etcd; nil for internal/etcd.
-	Dial Dial
-	// Gate holds destructive steps up while a restore is on its way; nil where nothing
-	// is ever restored.
-	Gate Gate
-	// Recovery turns on all that needs the kinds EtcdBackup and EtcdOperation: restores,
-	// recoveries, and snapshots before changes.
-	Recovery bool
-	// Lend fails unless a store without a Secret may be reached with the process's cloud identity.
-	// If it is nil, none may.
-	Lend func(v1alpha1.Backup) error
-	// Worker sums up the keys of a database that is full. It may be nil.
-	Worker *snapshot.Worker
-	// Metrics may be nil.
-	Metrics *Metrics
+// reconcileTimeout bounds one reconcile, whatever hangs.
+const reconcileTimeout = 2 * time.Minute
 
-	// askAgent asks the agent at host:port for entries of etcd 3.5; nil for HTTP.
-	askAgent func(ctx context.Context, address string) (rejoin.Witness, error)
-
-	applied appliedObjects
-	trials  trials
-	// upkeeps has an *upkeep for each Etcd, by its name.
-	upkeeps sync.Map
-}
-
-// How soon an Etcd is looked at again.
-const (
-	soonest   = 200 * time.Millisecond // a step was done, the next one is due
-	busy      = 2 * time.Second        // something outside is waited for
-	usual     = 30 * time.Second       // health has no watch
-	blocked   = 5 * time.Second        // the first wait after a refusal
-	blockedAt = time.Minute            // and the longest one
-	// cycleTimeout bounds one reconcile, whatever hangs.
-	cycleTimeout = 2 * time.Minute
-)
-
-var steps = []cycle.Step[*etcdCycle]{
-	{Name: "observe", Do: (*etcdCycle).observe},
-	{Name: "start", Do: (*etcdCycle).start},
-	{Name: "finalizer", Do: (*etcdCycle).finalizer},
-	{Name: "version", Do: (*etcdCycle).version},
-	{Name: "trust", Do: (*etcdCycle).trust},
-	{Name: "join", Do: (*etcdCycle).join},
-	{Name: "detect", Do: (*etcdCycle).detect},
-	{Name: "adopt", Do: (*etcdCycle).adopt},
-	{Name: "look", Do: (*etcdCycle).readMembers},
-	{Name: "disks", Do: (*etcdCycle).disks},
-	{Name: "operate", Do: (*etcdCycle).operate},
-	{Name: "retain", Do: (*etcdCycle).retainVolumes},
-	{Name: "recovery", Do: (*etcdCycle).recovery},
-	{Name: "minor", Do: (*etcdCycle).minor},
-	{Name: "logs", Do: (*etcdCycle).logs},
-	{Name: "snapshot", Do: (*etcdCycle).snapshot},
-	{Name: "downgrade", Do: (*etcdCycle).downgrade},
-	{Name: "remove", Do: (*etcdCycle).remove},
-	{Name: "terminating", Do: (*etcdCycle).replaceTerminating},
-	{Name: "nodes", Do: (*etcdCycle).freeNodes},
-	{Name: "reclaim", Do: (*etcdCycle).reclaim},
-	{Name: "sync", Do: (*etcdCycle).sync},
-	{Name: "kept", Do: (*etcdCycle).kept},
-	{Name: "crashed", Do: (*etcdCycle).crashed},
-	{Name: "replace", Do: (*etcdCycle).replace},
-	{Name: "roll", Do: (*etcdCycle).roll},
-	{Name: "grow", Do: (*etcdCycle).grow},
-	{Name: "space", Do: (*etcdCycle).space},
-	{Name: "prune", Do: (*etcdCycle).prune},
-	{Name: "status", Do: (*etcdCycle).status},
-	{Name: "finish", Do: (*etcdCycle).finish},
-}
-
-// Reconcile looks at one Etcd and does what is due next.
+// Reconcile reads one Etcd and does what is due next. Every reconcile starts at the first step, so
+// each step has to recognize work that is already done.
 func (r *Reconciler) Reconcile(ctx context.Context, request reconcile.Request) (reconcile.Result, error) {
-	ctx, cancel := context.WithTimeout(ctx, cycleTimeout)
+	ctx, cancel := context.WithTimeout(ctx, reconcileTimeout)
 	defer cancel()
 	e, err := cycle.Get[v1alpha1.Etcd](ctx, r.Live, request.NamespacedName)
 	switch {
 	case err != nil:
 		return reconcile.Result{}, err
 	case e == nil:
-		defer r.forget(request.NamespacedName)
-		return reconcile.Result{}, r.pauseOrphans(ctx, request.NamespacedName)
+		return reconcile.Result{}, r.forget(ctx, request.NamespacedName)
 	}
-	c, list := r.newCycle(e), steps
-	if !e.DeletionTimestamp.IsZero() {
-		list = deletion
+	f := r.newFeatures(e)
+	if e.DeletionTimestamp.IsZero() {
+		err = run(ctx, f.steps())
+	} else {
+		err = run(ctx, f.deletionSteps())
 	}
-	if err = cycle.Run(ctx, c, list...); err == nil && c.Again == 0 {
-		c.Again = usual
+	if err == nil || errors.Is(err, state.ErrSkipToStatus) {
+		err = run(ctx, f.statusSteps())
+		f.out.AgainWithin(state.ResyncPeriod)
 	}
-	return c.Result(err)
+	return f.out.Result(err)
+}
+
+// steps are in order of priority: only one of them gets to take a destructive action.
+func (f *features) steps() []step {
+	return []step{
+		// Record the intent. These steps do not need the Etcd's own members, so an outage does not stop them.
+		{"read objects", f.observe.ReadObjects},                       // Pods are read before the member list.
+		{"begin", f.status.Begin},                                     // Any later write includes lastOperation.
+		{"add finalizer", f.addFinalizer},                             // No member may exist without it.
+		{"record defaults", f.upgrade.RecordDefaults},                 // Joining a source may change the default release.
+		{"read CAs", f.observe.ReadTrustedCAs},                        // Every pod template includes them.
+		{"record source", f.membership.RecordSource},                  // A join changes what counts as a scale-out.
+		{"record scale operation", f.membership.RecordScaleOperation}, // Admission must see it before anything is done.
+		{"adopt cluster", f.membership.AdoptCluster},                  // The creation has to be recorded first.
+
+		// Observe etcd.
+		{"read members", f.observe.ReadMembers},                       // All later decisions use this list.
+		{"restart removed pods", f.membership.RestartPossiblyRemoved}, // Without a list, only a new agent can tell.
+		{"record disks", f.recovery.RecordDisks},                      // A recovery is planned from them.
+
+		// Recover. While the cluster is being replaced, no later step runs.
+		{"start operation", f.recovery.StartOperation}, // It decides which data is needed.
+		{"retain volumes", f.recovery.RetainVolumes},   // Needed data is safe before pods stop.
+		{"replace cluster", f.recovery.ReplaceCluster}, // Later steps would start the old members.
+
+		// Hold back changes that the cluster is not ready for.
+		{"hold minor change", f.upgrade.HoldMinorChange},            // An unhealthy cluster keeps its release.
+		{"flush legacy WAL", f.upgrade.FlushLegacyWALEntries},       // It writes, so only for a release that is not held.
+		{"snapshot before change", f.recovery.SnapshotBeforeChange}, // It is taken as late as possible.
+		{"downgrade", f.upgrade.Downgrade},                          // It converts the data, so it follows the snapshot.
+
+		// Change the membership and the objects.
+		{"scale in", f.membership.ScaleIn},                        // Members leave etcd before their pods stop.
+		{"replace terminating", f.membership.ReplaceTerminating},  // The PDB must count the member that leaves.
+		{"free nodes", f.workload.FreeNodesForVoters},             // Sync then removes the preempted ordinals.
+		{"delete unbound PVCs", f.storage.DeleteStaleUnboundPVCs}, // Timestamps cannot tell them from a new StatefulSet's.
+		{"sync", f.workload.Sync},                                 // It respects all holds above.
+
+		// Repair, then update, then maintain. These steps need the current StatefulSet.
+		{"report foreign volumes", f.membership.ReportForeignVolumes}, // It explains the failures so far.
+		{"restart crash loops", f.membership.RestartCrashLooping},     // A restart may reveal a lost disk.
+		{"replace lost members", f.membership.ReplaceLostMembers},     // The rolling update needs healthy members.
+		{"rolling update", f.rollout.RestartOutdatedPod},              // A new template may be what heals.
+		{"expand PVCs", f.storage.ExpandPVCs},                         // It replaces no member during a rolling update.
+		{"maintain", f.maintenance.CompactAndDefragment},              // It runs only when nothing else does.
+		{"prune ledger", f.membership.PruneLedger},                    // It needs the volumes to be gone.
+		{"update source members", f.membership.UpdateSourceMembers},   // It needs a list that no removal has outdated.
+	}
+}
+
+// deletionSteps end a deleted Etcd.
+func (f *features) deletionSteps() []step {
+	return []step{
+		{"check finalizer", f.stopIfFinalizerRemoved},
+		{"read objects", f.observe.ReadObjects},
+		{"begin", f.status.Begin},
+		{"read members", f.observe.ReadMembers},
+		{"restart removed pods", f.membership.RestartPossiblyRemoved}, // An Etcd whose members were removed may go at once.
+		{"leave", f.leaveAndRemoveFinalizer},                          // A shared cluster must not keep dead voters.
+	}
+}
+
+// statusSteps end every reconcile that has not failed.
+func (f *features) statusSteps() []step {
+	return []step{
+		{"record versions", f.upgrade.RecordVersions},
+		{"record space", f.maintenance.RecordSpace},
+		{"record CAs", f.rollout.RecordTrustedCAs},
+		{"check certificates", f.observe.CheckCertificates},           // It adds the last failures.
+		{"finish scale operation", f.membership.FinishScaleOperation}, // The same write then says Ready.
+		{"update status", f.status.Update},
+		{"write status", f.out.WriteStatus}, // Events are sent only if this succeeds.
+	}
+}
+
+type step struct {
+	name string
+	do   func(context.Context) error
+}
+
+func run(ctx context.Context, steps []step) error {
+	for _, s := range steps {
+		if err := s.do(ctx); err != nil {
+			return fmt.Errorf("%s: %w", s.name, err)
+		}
+	}
+	return nil
+}
+
+func (f *features) addFinalizer(ctx context.Context) error {
+	return f.out.AddFinalizer(ctx, v1alpha1.FinalizerEtcd)
+}
+
+func (f *features) stopIfFinalizerRemoved(context.Context) error {
+	if !controllerutil.ContainsFinalizer(f.state.Etcd, v1alpha1.FinalizerEtcd) {
+		return cycle.ErrOver
+	}
+	return nil
+}
+
+// leaveAndRemoveFinalizer lets the Etcd go once its members have left. Kubernetes then deletes its
+// objects, except for the PVCs.
+func (f *features) leaveAndRemoveFinalizer(ctx context.Context) error {
+	if done, err := f.membership.Leave(ctx); err != nil || !done {
+		return err
+	}
+	f.recovery.ReleaseVolumes(ctx)
+	f.out.SendEvents()
+	if err := f.out.RemoveFinalizer(ctx, v1alpha1.FinalizerEtcd); err != nil {
+		return err
+	}
+	f.out.Log.Info("the Etcd is gone; its volumes stay")
+	return cycle.ErrOver
 }

@@ -15,29 +15,6 @@ import (
 	"github.com/quorate/quorate/guard"
 )
 
-// A disk is lost for the member that the agent names, and for no member that has
-// joined in its place since; who names nobody is a founder.
-func TestConcerns(t *testing.T) {
-	const lost = "ErrDiskLost: the member's disk is lost: member 42728ac423c3d8e6 (main-1) has run with the peer URLs [http://main-1:2380]"
-	const founder = "ErrDiskLost: the member's disk is lost: the disk has a database and no WAL, so this founder has run"
-	for _, c := range []struct {
-		name   string
-		reason string
-		member guard.Member
-		want   bool
-	}{
-		{"the member", lost, guard.Member{ID: 0x42728ac423c3d8e6, Started: true}, true},
-		{"its successor", lost, guard.Member{ID: 0x83bcae4ca2f78b1c, Learner: true}, false},
-		{"its successor, a voter already", lost, guard.Member{ID: 0x83bcae4ca2f78b1c, Started: true}, false},
-		{"a founder", founder, guard.Member{ID: 0x42728ac423c3d8e6, Started: true}, true},
-		{"a founder's successor", founder, guard.Member{ID: 0x83bcae4ca2f78b1c, Learner: true, Started: true}, false},
-	} {
-		if got := concerns(c.reason, c.member); got != c.want {
-			t.Errorf("%s: %t", c.name, got)
-		}
-	}
-}
-
 // The agent joined anew before the pod's status said so: the new learner is neither
 // removed nor written into the ledger, and its volume stays.
 //
@@ -56,11 +33,12 @@ func TestSuccessorIsNoLostMember(t *testing.T) {
 // An intended removal of a member that came back is taken out of the ledger, once etcd
 // would have answered to it; one of a member that is ill stays.
 func TestIntendedRemovalIsWithdrawn(t *testing.T) {
+	const settlingTime = 15 * time.Second
 	intended := func(id v1alpha1.HexID, ago time.Duration) v1alpha1.RemovedMember {
 		return v1alpha1.RemovedMember{ID: id, Name: string(id), ClusterID: "c1", State: v1alpha1.RemovalIntended, At: metav1.NewTime(destroyedAt.Add(-ago))}
 	}
 	d := newDestroyed(t, func(o *destroyedObjects) {
-		o.etcd.Status.RemovedMembers = []v1alpha1.RemovedMember{intended("a0", settling), intended("a1", settling-time.Second), intended("a2", time.Hour)}
+		o.etcd.Status.RemovedMembers = []v1alpha1.RemovedMember{intended("a0", settlingTime), intended("a1", settlingTime-time.Second), intended("a2", time.Hour)}
 		o.members[0].Leader, o.members[2].Leader, o.members[2].Healthy = true, false, false
 	})
 	d.cycles(mostCycles)

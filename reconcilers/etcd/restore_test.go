@@ -14,6 +14,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
 )
 
 // losses are ways to lose something, each with all of its steps that cannot be undone.
@@ -54,7 +55,7 @@ var losses = []struct {
 	{"an etcd that ends by itself", func(o *destroyedObjects) {
 		o.etcd.Status.Members = []v1alpha1.EtcdMember{{Name: "main-0", ID: "a0", Role: v1alpha1.RoleVoter}, {Name: "old-0", ID: "b0", Role: v1alpha1.RoleVoter}}
 		o.pods[0].Status.Conditions = nil
-		o.pods[0].Status.ContainerStatuses = []corev1.ContainerStatus{{Name: etcdContainer, RestartCount: endedOften}}
+		o.pods[0].Status.ContainerStatuses = []corev1.ContainerStatus{{Name: render.EtcdContainer, RestartCount: 3}}
 		o.members = nil
 	}, []string{"delete *v1.Pod main-0"}},
 }

@@ -26,6 +26,8 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
 	etcdclient "github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/desired"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
 )
 
 // destroyed is an Etcd main of three members that is to lose something. It notes each
@@ -77,21 +79,22 @@ type destroyedObjects struct {
 func newDestroyedObjects() *destroyedObjects {
 	e := &v1alpha1.Etcd{ObjectMeta: metav1.ObjectMeta{Namespace: "plant", Name: "main", UID: "main", Finalizers: []string{v1alpha1.FinalizerEtcd}}}
 	e.Spec.Replicas, e.Status.ClusterID, e.Status.HibernatedReplicas = ptr.To[int32](3), "c1", ptr.To[int32](3)
-	c := (&Reconciler{}).newCycle(e)
+	f := (&Reconciler{}).newFeatures(e)
+	n := f.state.Names
 	o := &destroyedObjects{etcd: e}
-	o.set, _ = c.statefulSet(3) // it prints
+	o.set = render.StatefulSet(desired.Params(f.state, f.out), 3)
 	o.set.UID, o.set.Status.UpdateRevision = "set", "r2"
 	for i := range 3 {
-		name := c.names.pod(i)
-		pod := &corev1.Pod{ObjectMeta: c.meta(name)}
+		name := n.Pod(i)
+		pod := &corev1.Pod{ObjectMeta: n.Meta(name)}
 		pod.OwnerReferences, pod.UID, pod.CreationTimestamp = nil, "pod-uid", metav1.NewTime(destroyedAt.Add(-time.Hour))
 		pod.Labels[appsv1.ControllerRevisionHashLabelKey] = "r2"
 		pod.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}
-		claim := &corev1.PersistentVolumeClaim{ObjectMeta: c.meta(c.names.claim(dataVolume, i))}
+		claim := &corev1.PersistentVolumeClaim{ObjectMeta: n.Meta(n.PVC(i))}
 		claim.OwnerReferences, claim.UID = nil, "claim-uid"
 		o.pods, o.claims = append(o.pods, pod), append(o.claims, claim)
 		o.members = append(o.members, guard.Member{
-			ID: uint64(0xa0 + i), Name: name, PeerURLs: []string{c.names.peerURL(name)}, Started: true, Healthy: true, Leader: i == 2, //nolint:gosec // 3 at most
+			ID: uint64(0xa0 + i), Name: name, PeerURLs: []string{n.PeerURL(name)}, Started: true, Healthy: true, Leader: i == 2, //nolint:gosec // 3 at most
 		})
 	}
 	return o
@@ -108,22 +111,22 @@ func (o *destroyedObjects) all() []client.Object {
 	return out
 }
 
-// cycle returns a cycle that has read these objects, for tests of a single step.
-func (o *destroyedObjects) cycle(r *Reconciler) *etcdCycle {
+// features returns those of a reconcile that has read these objects, for tests of a single step.
+func (o *destroyedObjects) features(r *Reconciler) *features {
 	r.Clock = clocktesting.NewFakePassiveClock(destroyedAt)
-	c := r.newCycle(o.etcd)
-	c.set = o.set
+	f := r.newFeatures(o.etcd)
+	f.state.Set, f.out.Status.LastOperation = o.set, &v1alpha1.LastOperation{}
 	for _, pod := range o.pods {
-		c.pods = append(c.pods, *pod)
+		f.state.Pods = append(f.state.Pods, *pod)
 	}
-	return c
+	return f
 }
 
 // ended gives a member's pod an agent that ended with a reason, and no readiness.
 func (o *destroyedObjects) ended(ordinal int, exit int32, reason string) {
 	o.pods[ordinal].Status.Conditions = nil
 	o.pods[ordinal].Status.InitContainerStatuses = []corev1.ContainerStatus{{
-		Name: prepareContainer, State: corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{ExitCode: exit, Message: reason}},
+		Name: render.PrepareContainer, State: corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{ExitCode: exit, Message: reason}},
 	}}
 }
 
@@ -229,7 +232,7 @@ func templateIn(set *unstructured.Unstructured) string {
 		return ""
 	}
 	image, _, _ := unstructured.NestedString(agents[0].(map[string]any), "image")
-	form, _, _ := unstructured.NestedString(set.Object, "spec", "template", "metadata", "annotations", formAnnotation)
+	form, _, _ := unstructured.NestedString(set.Object, "spec", "template", "metadata", "annotations", render.TemplateHashAnnotation)
 	return image + " " + form
 }
 

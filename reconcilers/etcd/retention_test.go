@@ -3,6 +3,7 @@ package etcd
 import (
 	"context"
 	"errors"
+	"slices"
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
@@ -11,6 +12,9 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/observe"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
 )
 
 // survivor is an Etcd without a quorum whose member main-0 has a Terminating PVC.
@@ -42,15 +46,18 @@ func (s *survivor) must(err error) {
 	}
 }
 
-// step runs retainVolumes, and returns the volume and its PVC afterwards. The PVC may be nil.
+// step runs RetainVolumes, and returns the volume and its PVC afterwards. The PVC may be nil.
 func (s *survivor) step() (*corev1.PersistentVolume, *corev1.PersistentVolumeClaim) {
 	s.t.Helper()
-	ctx, c := s.t.Context(), s.r.newCycle(s.etcd())
-	c.etcd.Status.Disks = []v1alpha1.MemberDisk{{Name: "main-0", State: s.disk}}
+	ctx, f := s.t.Context(), s.r.newFeatures(s.etcd())
+	f.out.Status.Disks = []v1alpha1.MemberDisk{{Name: "main-0", State: s.disk}}
 	volume := &corev1.PersistentVolume{}
-	s.must(errors.Join(c.readPods(ctx, s.api), c.retainVolumes(ctx), c.retentionErr, c.WriteStatus(ctx),
-		c.readPods(ctx, s.api), s.api.Get(ctx, client.ObjectKey{Name: "disk"}, volume)))
-	return volume, c.claimOf(0)
+	s.must(errors.Join(observe.ReadPods(ctx, s.api, f.state), f.recovery.RetainVolumes(ctx), f.out.WriteStatus(ctx),
+		observe.ReadPods(ctx, s.api, f.state), s.api.Get(ctx, client.ObjectKey{Name: "disk"}, volume)))
+	if i := slices.IndexFunc(f.out.Failures, func(f state.Failure) bool { return f.Code != v1alpha1.ErrVolumeTerminating }); i >= 0 {
+		s.t.Fatal(f.out.Failures[i])
+	}
+	return volume, f.state.PVC(0)
 }
 
 // losePVC lets Kubernetes finish the PVC's deletion.
@@ -97,14 +104,14 @@ func TestEmptyPVCMakesWayForTheRetainedVolume(t *testing.T) {
 	pod := &corev1.Pod{}
 	s.must(s.api.Get(t.Context(), client.ObjectKey{Namespace: "plant", Name: "main-0"}, pod))
 	pod.Status.InitContainerStatuses = []corev1.ContainerStatus{{
-		Name: prepareContainer, State: corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{ExitCode: 10, Message: "ErrDiskLost: no log"}},
+		Name: render.PrepareContainer, State: corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{ExitCode: 10, Message: "ErrDiskLost: no log"}},
 	}}
 	s.must(s.api.Status().Update(t.Context(), pod))
 	s.r.Recovery = true
-	c := s.r.newCycle(s.etcd())
-	c.viewErr = errSilent
-	s.must(errors.Join(c.readPods(t.Context(), s.api), c.disks(t.Context())))
-	if state := c.diskState(0); state != v1alpha1.DiskUnknown {
+	f := s.r.newFeatures(s.etcd())
+	f.state.ViewErr = errSilent
+	s.must(errors.Join(observe.ReadPods(t.Context(), s.api, f.state), f.recovery.RecordDisks(t.Context())))
+	if state := f.state.DiskState(0); state != v1alpha1.DiskUnknown {
 		t.Errorf("the disk is %s, although its data is about to come back", state)
 	}
 	s.step()

@@ -22,6 +22,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/reconcilers/cycle"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
 )
 
 // Scheme knows the kinds that the reconciler reads and writes.
@@ -39,7 +40,7 @@ func Scheme() (*runtime.Scheme, error) {
 // CacheOptions keep what is not ours out of memory: of a large cluster's pods the
 // reconciler needs a few.
 func CacheOptions() cache.Options {
-	ours := cache.ByObject{Label: labels.SelectorFromSet(labels.Set{labelManagedBy: ManagedBy})}
+	ours := cache.ByObject{Label: labels.SelectorFromSet(labels.Set{render.LabelManagedBy: ManagedBy})}
 	return cache.Options{
 		DefaultTransform: cache.TransformStripManagedFields(),
 		ByObject: map[client.Object]cache.ByObject{
@@ -50,7 +51,7 @@ func CacheOptions() cache.Options {
 }
 
 // The workers are many, since they wait for etcd most of the time.
-var workers = cycle.Workers{All: 24, PerNamespace: 16, FirstRetry: 500 * time.Millisecond, LastRetry: blockedAt}
+var workers = cycle.Workers{All: 24, PerNamespace: 16, FirstRetry: 500 * time.Millisecond, LastRetry: time.Minute}
 
 // Setup lets the manager run the reconciler.
 func (r *Reconciler) Setup(m ctrl.Manager) error {
@@ -72,7 +73,7 @@ func (r *Reconciler) Setup(m ctrl.Manager) error {
 
 // instance is the Etcd that a pod or a claim belongs to, by its label.
 func instance(_ context.Context, o client.Object) []reconcile.Request {
-	name := o.GetLabels()[labelInstance]
+	name := o.GetLabels()[render.LabelInstance]
 	if name == "" {
 		return nil
 	}

@@ -7,27 +7,23 @@ import (
 	"testing"
 	"time"
 
-	"github.com/go-logr/logr"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	clocktesting "k8s.io/utils/clock/testing"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/internal/dial"
 	etcdclient "github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/diagnose"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/observe"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
 )
 
-// told is a cycle of an Etcd of three whose pods are ready, when it comes to its status.
-func told(change func(*destroyedObjects)) *etcdCycle {
+// observedWith returns the features of a reconcile that has read an Etcd with three ready pods.
+func observedWith(change func(*destroyedObjects)) *features {
 	o := newDestroyedObjects()
 	change(o)
-	c := (&Reconciler{Clock: clocktesting.NewFakePassiveClock(destroyedAt), Log: logr.Discard()}).newCycle(o.etcd)
-	c.set = o.set
-	for _, p := range o.pods {
-		c.pods = append(c.pods, *p)
-	}
-	return c
+	return o.features(&Reconciler{})
 }
 
 // A DNS that is silent is never told as a lost quorum, and what comes after it is told as if
@@ -62,16 +58,16 @@ func TestSilentDNSIsNoLostQuorum(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			c := told(func(*destroyedObjects) {})
+			f := observedWith(func(*destroyedObjects) {})
 			for i, l := range looks {
-				c.view, c.viewErr, c.Pending = l.view, l.err, nil
-				for p := range c.pods {
-					c.pods[p].Status.Conditions[0].Status = map[bool]corev1.ConditionStatus{true: corev1.ConditionTrue, false: corev1.ConditionFalse}[l.ready]
+				f.state.View, f.state.ViewErr, f.out.Pending = l.view, l.err, nil
+				for p := range f.state.Pods {
+					f.state.Pods[p].Status.Conditions[0].Status = map[bool]corev1.ConditionStatus{true: corev1.ConditionTrue, false: corev1.ConditionFalse}[l.ready]
 				}
-				c.quorate()
-				got, event := c.Condition(v1alpha1.ConditionQuorate), ""
-				if len(c.Pending) > 0 {
-					event = c.Pending[0].Reason
+				noError(t, f.status.Update(t.Context()))
+				got, event := f.out.Condition(v1alpha1.ConditionQuorate), ""
+				if len(f.out.Pending) > 0 {
+					event = f.out.Pending[0].Reason
 				}
 				if got.Status != l.want || event != l.event {
 					t.Errorf("look %d: %s (%s: %s) and event %q, want %s and %q", i, got.Status, got.Reason, got.Message, event, l.want, l.event)
@@ -112,7 +108,7 @@ func TestSilentClusterSaysWhy(t *testing.T) {
 			p.CreationTimestamp = metav1.NewTime(destroyedAt)
 		}), "main-0, main-1, main-2: its pod is not scheduled: 0/1 nodes are available: 1 Insufficient memory.", nil},
 		{"no image", "", all(func(p *corev1.Pod) {
-			p.Status.ContainerStatuses = []corev1.ContainerStatus{{Name: etcdContainer, State: waits("ImagePullBackOff", `Back-off pulling image "etcd:v1"`)}}
+			p.Status.ContainerStatuses = []corev1.ContainerStatus{{Name: render.EtcdContainer, State: waits("ImagePullBackOff", `Back-off pulling image "etcd:v1"`)}}
 		}), `main-0, main-1, main-2: container etcd: ImagePullBackOff: Back-off pulling image "etcd:v1".`, []string{
 			`the cluster cannot form: main-0, main-1, main-2: container etcd: ImagePullBackOff: Back-off pulling image "etcd:v1". Name an image that the nodes can pull, in spec.etcd.image or the manager's --etcd-image, and spec.pod.imagePullSecrets if it needs them`}},
 		{"an agent refuses", "", func(o *destroyedObjects) {
@@ -121,7 +117,7 @@ func TestSilentClusterSaysWhy(t *testing.T) {
 			"the cluster cannot form: main-1: ErrOtherCluster: the disk is of another cluster. The volume may hold what nobody else has. If it is not needed, annotate the pod and its PVC with quorate.dev/skip-protection=true, and delete both"}},
 		{"etcd ends again and again", "c1", all(func(p *corev1.Pod) {
 			p.Status.ContainerStatuses = []corev1.ContainerStatus{{
-				Name: etcdContainer, RestartCount: 4, State: waits("CrashLoopBackOff", "back-off 40s restarting"),
+				Name: render.EtcdContainer, RestartCount: 4, State: waits("CrashLoopBackOff", "back-off 40s restarting"),
 				LastTerminationState: corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{ExitCode: 1, Message: log}},
 			}}
 		}), "main-0, main-1, main-2: container etcd ends again and again (exit code 1): discovery failed: member count is unequal.", []string{
@@ -130,15 +126,15 @@ func TestSilentClusterSaysWhy(t *testing.T) {
 		{"it has just begun", "", func(*destroyedObjects) {}, "refused.", nil},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			cycle := told(c.change)
-			cycle.etcd.Status.ClusterID, cycle.viewErr = v1alpha1.HexID(c.id), errors.New("refused")
-			cycle.unlisted()
-			cycle.quorate()
+			f := observedWith(c.change)
+			f.state.Etcd.Status.ClusterID, f.state.ViewErr = v1alpha1.HexID(c.id), errors.New("refused")
+			observe.ReportListError(f.state, f.out)
+			noError(t, f.status.Update(t.Context()))
 			var texts []string
-			for _, f := range cycle.failures {
-				texts = append(texts, f.text)
+			for _, failure := range f.out.Failures {
+				texts = append(texts, failure.Text)
 			}
-			if got := cycle.Condition(v1alpha1.ConditionQuorate).Message; got != c.message || !slices.Equal(texts, c.errors) {
+			if got := f.out.Condition(v1alpha1.ConditionQuorate).Message; got != c.message || !slices.Equal(texts, c.errors) {
 				t.Errorf("got %q and errors %q\nwant %q and %q", got, texts, c.message, c.errors)
 			}
 		})
@@ -156,19 +152,19 @@ func TestNewMemberThatTheSourceCannotReach(t *testing.T) {
 		since time.Duration
 		want  string
 	}{
-		{"it joins a source, and gets nothing", source, healAfter, hint},
-		{"it has just started", source, healAfter / 2, "main-0 is still a learner"},
-		{"it has no source", nil, healAfter, "main-0 is still a learner"},
+		{"it joins a source, and gets nothing", source, diagnose.StartTimeout, hint},
+		{"it has just started", source, diagnose.StartTimeout / 2, "main-0 is still a learner"},
+		{"it has no source", nil, diagnose.StartTimeout, "main-0 is still a learner"},
 	} {
-		c := told(func(o *destroyedObjects) {
+		f := observedWith(func(o *destroyedObjects) {
 			o.etcd.Spec.Etcd = l.etcd
 			o.pods[0].CreationTimestamp = metav1.NewTime(destroyedAt.Add(-l.since))
 			o.pods[0].Status.Conditions = nil
-			o.pods[0].Status.ContainerStatuses = []corev1.ContainerStatus{{Name: etcdContainer, State: corev1.ContainerState{Running: &corev1.ContainerStateRunning{}}}}
+			o.pods[0].Status.ContainerStatuses = []corev1.ContainerStatus{{Name: render.EtcdContainer, State: corev1.ContainerState{Running: &corev1.ContainerStateRunning{}}}}
 		})
-		c.view = &etcdclient.View{Members: newDestroyedObjects().members}
-		c.view.Members[0].Learner = true
-		if got := c.ill(); !slices.Equal(got, []string{l.want}) {
+		f.state.View = &etcdclient.View{Members: newDestroyedObjects().members}
+		f.state.View.Members[0].Learner = true
+		if got := diagnose.UnhealthyMembers(f.state); !slices.Equal(got, []string{l.want}) {
 			t.Errorf("%s: %q, want %q", l.name, got, l.want)
 		}
 	}

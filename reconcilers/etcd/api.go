@@ -1,0 +1,140 @@
+package etcd
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/go-logr/logr"
+	"github.com/prometheus/client_golang/prometheus"
+	"k8s.io/client-go/tools/events"
+	"k8s.io/utils/clock"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard/rejoin"
+	etcdclient "github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/internal/snapshot/stored"
+	"github.com/quorate/quorate/internal/store"
+	"github.com/quorate/quorate/reconcilers/cycle"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/feature/rollout"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/metrics"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/observe"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
+)
+
+const (
+	// ManagedBy is the value of the label app.kubernetes.io/managed-by.
+	ManagedBy = render.ManagedBy
+	// DefaultVersion is the etcd release that new Etcds got in release 8b7e0f1.
+	//
+	// Deprecated: The default follows etcd's patch releases. status.version has the release of an Etcd.
+	DefaultVersion = "3.6.14"
+	// DefaultLearnerGrace is how long a learner whose pod cannot run may keep other members from
+	// joining. etcd allows only one learner at a time.
+	DefaultLearnerGrace = 2 * time.Minute
+)
+
+// Reconciler reconciles Etcds.
+type Reconciler struct {
+	// Client writes, and reads from the cache. Live reads from the API server.
+	Client client.Client
+	Live   client.Reader
+	Events events.EventRecorder
+	Clock  clock.PassiveClock
+	Log    logr.Logger
+	Images Images
+	// LearnerGrace replaces DefaultLearnerGrace unless it is 0.
+	LearnerGrace time.Duration
+	// Dial connects to etcd. If it is nil, the real client is used.
+	Dial Dial
+	// Gate may be nil if Kubernetes is never restored.
+	Gate Gate
+	// Recovery turns on everything that needs the kinds EtcdBackup and EtcdOperation: restores,
+	// recoveries, and snapshots before changes.
+	Recovery bool
+	// Lend returns an error unless a store without a Secret may be reached with the process's cloud
+	// identity. If it is nil, none may.
+	Lend func(v1alpha1.Backup) error
+	// Worker finds out which keys fill a full database. It may be nil.
+	Worker *snapshot.Worker
+	// Metrics may be nil.
+	Metrics *Metrics
+
+	// askOldEntries replaces the request to an agent in tests.
+	askOldEntries func(ctx context.Context, address string) (rejoin.Witness, error)
+
+	canaries rollout.Registry
+	// memories has a *state.Memory for each Etcd, by its namespace and name.
+	memories sync.Map
+}
+
+// Images are what members run.
+type Images struct {
+	// Agent contains quorate-guard. It is the manager's own image.
+	Agent string
+	// Etcd contains etcd. {version} in it stands for the release, such as 3.6.16.
+	Etcd string
+}
+
+// Cluster is a connection to an etcd cluster.
+type Cluster interface {
+	View(ctx context.Context) (*etcdclient.View, error)
+	Remove(ctx context.Context, id uint64) error
+	MoveLeader(ctx context.Context, to uint64) error
+	Lock(ctx context.Context) (unlock func() error, err error)
+	Close() error
+}
+
+// Dial connects to a cluster.
+type Dial func(ctx context.Context, o etcdclient.Options) (Cluster, error)
+
+// Gate is the restore interlock. It holds back destructive actions while Kubernetes is being restored.
+type Gate cycle.Gate
+
+// Metrics are the reconciler's Prometheus metrics. A nil Metrics records nothing.
+type Metrics struct{ collectors *metrics.Metrics }
+
+// NewMetrics registers the metrics.
+func NewMetrics(registry prometheus.Registerer) (*Metrics, error) {
+	collectors, err := metrics.New(registry)
+	if err != nil {
+		return nil, err
+	}
+	return &Metrics{collectors}, nil
+}
+
+// Members returns the members of an Etcd as sources of a snapshot: healthy followers first, then the
+// leader, then the unhealthy members.
+func (r *Reconciler) Members(ctx context.Context, e *v1alpha1.Etcd) ([]stored.Source, error) {
+	s := r.newObserved(e, nil)
+	if err := observe.ReadPods(ctx, r.Client, s); err != nil {
+		return nil, err
+	}
+	o, err := r.newRemote(s).Options(ctx)
+	if err != nil {
+		return nil, err
+	}
+	var followers, leader, unhealthy []stored.Source
+	for ordinal := range int(e.Status.Replicas) {
+		name := s.Names.Pod(ordinal)
+		o.Endpoints = []string{s.ClientURL(ordinal)}
+		source := stored.MemberAt("member "+name, o)
+		switch i := slices.IndexFunc(e.Status.Members, func(m v1alpha1.EtcdMember) bool { return m.Name == name && m.Healthy }); {
+		case i < 0:
+			unhealthy = append(unhealthy, source)
+		case e.Status.Members[i].Leader:
+			leader = append(leader, source)
+		default:
+			followers = append(followers, source)
+		}
+	}
+	return slices.Concat(followers, leader, unhealthy), nil
+}
+
+// Store opens the object store of a backup.
+func (r *Reconciler) Store(ctx context.Context, b *v1alpha1.EtcdBackup) (store.Store, error) {
+	return store.Lender(r.Lend).FromBackup(ctx, r.Live, b)
+}

@@ -1,0 +1,115 @@
+// Package act makes every destructive call of the Etcd controller: it removes members, moves the
+// leader, deletes and evicts pods, and deletes PVCs and the StatefulSet. It enforces three rules, so
+// that no feature has to remember them:
+//
+//   - Nothing is destroyed during a restore of the Kubernetes cluster.
+//   - A reconcile takes at most one action, because what it observed is out of date afterwards. An
+//     action may be several calls, such as deleting a PVC and its pod.
+//   - No pod is stopped whose Terminating PVC holds data that is still needed.
+//
+// The linter rejects such calls in the controller's other packages.
+package act
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	corev1 "k8s.io/api/core/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	etcdclient "github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/restore/gate"
+	"github.com/quorate/quorate/reconcilers/cycle"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/remote"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
+)
+
+var (
+	errSecondAction = errors.New("this reconcile has already taken a destructive action")
+	errDataNeeded   = errors.New("its PVC is Terminating, and holds data that is still needed")
+)
+
+// Conn has the destructive calls of a connection to etcd.
+type Conn interface {
+	Remove(ctx context.Context, id uint64) error
+	MoveLeader(ctx context.Context, to uint64) error
+	Close() error
+}
+
+// Clients are what an Actor needs.
+type Clients struct {
+	Kubernetes client.Client
+	Dial       func(context.Context, etcdclient.Options) (Conn, error)
+	Remote     *remote.Client
+	// Interlock is nil if this manager never restores Kubernetes.
+	Interlock cycle.Gate
+}
+
+// Actor allows the destructive action of one reconcile.
+type Actor struct {
+	state   *state.Observed
+	out     *state.Outcome
+	clients Clients
+	taken   *Action
+}
+
+// New returns the Actor of a reconcile.
+func New(s *state.Observed, out *state.Outcome, clients Clients) *Actor {
+	return &Actor{state: s, out: out, clients: clients}
+}
+
+// HasActed reports whether this reconcile has taken its action.
+func (a *Actor) HasActed() bool { return a.taken != nil }
+
+// IsBlocked reports whether irreversible work must wait because Kubernetes is being restored, or
+// because a restore brought this Etcd back and nobody has released it. It reports the wait in the
+// status. Begin calls it. Features call it for irreversible work that is no Action, such as compaction.
+func (a *Actor) IsBlocked(ctx context.Context) (bool, error) {
+	w := state.Wait{Reason: v1alpha1.ReasonHeldByRestore, Text: gate.HeldText("Etcd", a.state.Etcd)}
+	if w.Text == "" && a.clients.Interlock != nil {
+		why, err := a.clients.Interlock.Wait(ctx, a.state.Etcd.Namespace, "")
+		if err != nil {
+			return true, err
+		}
+		w = state.Wait{Reason: v1alpha1.ReasonRestoreInProgress, Text: why}
+	}
+	if w.Text == "" {
+		return false, nil
+	}
+	a.out.Wait, a.out.Activity = w, w.Text
+	a.out.AgainWithin(state.RequeueBlocked)
+	return true, nil
+}
+
+// Begin returns an Action, or nil if the caller has to try again in a later reconcile. An Action that
+// makes no call leaves the reconcile's turn to the next step.
+func (a *Actor) Begin(ctx context.Context) (*Action, error) {
+	if a.HasActed() {
+		a.out.AgainWithin(state.RequeueWaiting)
+		return nil, nil
+	}
+	if blocked, err := a.IsBlocked(ctx); blocked {
+		return nil, err
+	}
+	return &Action{a}, nil
+}
+
+// DeleteSeedPod deletes the pod that builds a restored cluster. That needs no Action: the pod is not a
+// member, and it has to be gone before members can start, even while Kubernetes is being restored.
+func (a *Actor) DeleteSeedPod(ctx context.Context, pod *corev1.Pod) error {
+	if pod.Name != a.state.Names.SeedPod() {
+		return fmt.Errorf("delete pod %s: it is not the seed pod", pod.Name)
+	}
+	return a.delete(ctx, pod)
+}
+
+// delete deletes exactly the observed object, and not one that has taken its name since.
+func (a *Actor) delete(ctx context.Context, o client.Object, options ...client.DeleteOption) error {
+	options = append([]client.DeleteOption{client.Preconditions{UID: new(o.GetUID())}}, options...)
+	if err := a.clients.Kubernetes.Delete(ctx, o, options...); client.IgnoreNotFound(err) != nil {
+		return fmt.Errorf("delete %s: %w", o.GetName(), err)
+	}
+	return nil
+}

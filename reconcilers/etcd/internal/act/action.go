@@ -1,0 +1,129 @@
+package act
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard"
+	"github.com/quorate/quorate/internal/conditions"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/remote"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
+)
+
+// Action is the permission to make the destructive calls of one reconcile.
+type Action struct{ actor *Actor }
+
+// call takes the reconcile's turn, unless the API server has refused the call. A call that a policy
+// refuses every time must not keep all later steps from acting.
+func (a *Action) call(do func() error) error {
+	if a.actor.taken != nil && a.actor.taken != a {
+		return errSecondAction
+	}
+	err := do()
+	if !apierrors.IsForbidden(err) && !apierrors.IsInvalid(err) && !apierrors.IsBadRequest(err) && !apierrors.IsTooManyRequests(err) {
+		a.actor.taken = a
+	}
+	return err
+}
+
+// Reserve takes the turn without a call, for an action that has recorded its intent and continues in the next reconcile.
+func (a *Action) Reserve() error { return a.call(func() error { return nil }) }
+
+func (a *Action) stopPod(pod *corev1.Pod, do func() error) error {
+	if ordinal, own := a.actor.state.Names.Ordinal(pod.Name); own && a.actor.state.HoldsNeededData(ordinal) {
+		return fmt.Errorf("stop pod %s: %w", pod.Name, errDataNeeded)
+	}
+	return a.call(do)
+}
+
+// DeletePod deletes a pod without asking its PodDisruptionBudgets.
+func (a *Action) DeletePod(ctx context.Context, pod *corev1.Pod, options ...client.DeleteOption) error {
+	return a.stopPod(pod, func() error { return a.actor.delete(ctx, pod, options...) })
+}
+
+// evictionTimeout is shorter than the 10 s after which client-go retries by itself when the API
+// server has not yet processed a changed PDB.
+const evictionTimeout = 5 * time.Second
+
+// EvictPod evicts a pod, and returns the API server's error as it is.
+func (a *Action) EvictPod(ctx context.Context, pod *corev1.Pod) error {
+	ctx, cancel := context.WithTimeout(ctx, evictionTimeout)
+	defer cancel()
+	return a.stopPod(pod, func() error {
+		return a.actor.clients.Kubernetes.SubResource("eviction").Create(ctx, pod, &policyv1.Eviction{
+			ObjectMeta:    metav1.ObjectMeta{Namespace: pod.Namespace, Name: pod.Name},
+			DeleteOptions: &metav1.DeleteOptions{Preconditions: metav1.NewUIDPreconditions(string(pod.UID))},
+		})
+	})
+}
+
+// DeletePVCs deletes PVCs, and stops at the first error.
+func (a *Action) DeletePVCs(ctx context.Context, pvcs ...*corev1.PersistentVolumeClaim) error {
+	for _, pvc := range pvcs {
+		if err := a.call(func() error { return a.actor.delete(ctx, pvc) }); err != nil {
+			return err
+		}
+		a.actor.out.Log.Info("deleted a PVC", "pvc", pvc.Name)
+	}
+	return nil
+}
+
+// DeleteUnboundPVC deletes a PVC unless it has changed since it was read, because it may be bound by now.
+func (a *Action) DeleteUnboundPVC(ctx context.Context, pvc *corev1.PersistentVolumeClaim) error {
+	return a.call(func() error {
+		return a.actor.delete(ctx, pvc, client.Preconditions{UID: &pvc.UID, ResourceVersion: &pvc.ResourceVersion})
+	})
+}
+
+// OrphanStatefulSet deletes the StatefulSet, and keeps its pods and PVCs.
+func (a *Action) OrphanStatefulSet(ctx context.Context) error {
+	return a.call(func() error {
+		return a.actor.delete(ctx, a.actor.state.Set, client.PropagationPolicy(metav1.DeletePropagationOrphan))
+	})
+}
+
+// RemoveMember asks the members at these client URLs to remove a member.
+func (a *Action) RemoveMember(ctx context.Context, urls []string, m guard.Member) error {
+	return a.callEtcd(ctx, urls, func(conn Conn) error { return conn.Remove(ctx, m.ID) })
+}
+
+// TransferLeadership moves leadership to a healthy voter that is not leaving, and reports the result
+// in the status. It returns false, and does nothing, if there is no such voter.
+func (a *Action) TransferLeadership(ctx context.Context, leader guard.Member, leaving ...guard.Member) (attempted bool) {
+	view, out := a.actor.state.View, a.actor.out
+	to, ok := guard.Successor(view.Members, append([]guard.Member{leader}, leaving...))
+	if !ok {
+		return false
+	}
+	if err := a.callEtcd(ctx, view.ClientURLs[leader.ID], func(conn Conn) error { return conn.MoveLeader(ctx, to.ID) }); err != nil {
+		out.Fail(v1alpha1.ErrMoveLeader, fmt.Sprintf("leadership not moved from %s to %s: %s", leader.Label(), to.Label(), conditions.OneLine(err)))
+		out.AgainWithin(state.RequeueWaiting)
+		return true
+	}
+	out.Inform(v1alpha1.EventLeaderMoved, fmt.Sprintf("Leadership moved from %s to %s.", leader.Label(), to.Label()))
+	out.AgainWithin(state.RequeueImmediate)
+	return true
+}
+
+func (a *Action) callEtcd(ctx context.Context, urls []string, do func(Conn) error) error {
+	return a.call(func() error {
+		o, err := a.actor.clients.Remote.Options(ctx, urls...)
+		if err != nil {
+			return err
+		}
+		conn, err := a.actor.clients.Dial(ctx, o)
+		if err != nil {
+			return err
+		}
+		defer remote.Close(conn)
+		return do(conn)
+	})
+}

@@ -1,0 +1,106 @@
+// Package apply creates and updates an Etcd's objects. It cannot delete or evict: those calls belong
+// to package act.
+package apply
+
+import (
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"reflect"
+	"slices"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/quorate/quorate/reconcilers/etcd/internal/desired"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
+)
+
+const fieldOwner = client.FieldOwner("quorate")
+
+// Client is a Kubernetes client without the destructive calls. It reads from the cache.
+type Client interface {
+	client.Reader
+	Create(context.Context, client.Object, ...client.CreateOption) error
+	Patch(context.Context, client.Object, client.Patch, ...client.PatchOption) error
+	Apply(context.Context, runtime.ApplyConfiguration, ...client.ApplyOption) error
+}
+
+// Applier applies the objects of one Etcd on the server side.
+type Applier struct {
+	State  *state.Observed
+	Client Client
+	Live   client.Reader
+}
+
+// Apply applies an object, and reports whether that changed it. It fails with state.ErrForeign if the
+// object belongs to somebody else. An object that nobody has changed since the last call costs no request.
+func (a *Applier) Apply(ctx context.Context, wanted client.Object) (changed bool, _ error) {
+	what := wanted.GetObjectKind().GroupVersionKind().Kind + " " + wanted.GetName()
+	current := reflect.New(reflect.TypeOf(wanted).Elem()).Interface().(client.Object)
+	err := a.Client.Get(ctx, client.ObjectKeyFromObject(wanted), current)
+	if apierrors.IsNotFound(err) { // The cache has only objects with our labels.
+		err = a.Live.Get(ctx, client.ObjectKeyFromObject(wanted), current)
+	}
+	if client.IgnoreNotFound(err) != nil {
+		return false, fmt.Errorf("get %s: %w", what, err)
+	}
+	if err == nil && !a.State.Owns(current) {
+		return false, fmt.Errorf("%s: %w", what, state.ErrForeign)
+	}
+	body, err := toApplyBody(wanted)
+	if err != nil {
+		return false, fmt.Errorf("convert %s: %w", what, err)
+	}
+	content, err := body.MarshalJSON()
+	if err != nil {
+		return false, fmt.Errorf("encode %s: %w", what, err)
+	}
+	hash, before := fmt.Sprintf("%x ", sha256.Sum256(content)), current.GetResourceVersion()
+	if before != "" && a.State.Memory.Applied[what] == hash+before {
+		return false, nil
+	}
+	if err := a.Client.Apply(ctx, client.ApplyConfigurationFromUnstructured(body), fieldOwner, client.ForceOwnership); err != nil {
+		return false, fmt.Errorf("apply %s: %w", what, err)
+	}
+	a.State.Memory.Applied[what] = hash + body.GetResourceVersion()
+	return body.GetResourceVersion() != before, nil
+}
+
+// ApplyConfigMap applies the agents' configuration, and reports whether that changed it.
+func (a *Applier) ApplyConfigMap(ctx context.Context) (changed bool, _ error) {
+	wanted, err := desired.ConfigMap(a.State)
+	if err != nil {
+		return false, err
+	}
+	return a.Apply(ctx, wanted)
+}
+
+// DryRun returns the error that applying an object would give.
+func (a *Applier) DryRun(ctx context.Context, wanted client.Object) error {
+	body, err := toApplyBody(wanted)
+	if err != nil {
+		return err
+	}
+	return a.Client.Apply(ctx, client.ApplyConfigurationFromUnstructured(body), fieldOwner, client.ForceOwnership, client.DryRunAll)
+}
+
+// toApplyBody strips status and creationTimestamp, which the controller must not own.
+func toApplyBody(o client.Object) (*unstructured.Unstructured, error) {
+	content, err := runtime.DefaultUnstructuredConverter.ToUnstructured(o)
+	if err != nil {
+		return nil, err
+	}
+	unstructured.RemoveNestedField(content, "spec", "template", "metadata", "creationTimestamp")
+	templates, _, _ := unstructured.NestedFieldNoCopy(content, "spec", "volumeClaimTemplates")
+	pvcs, _ := templates.([]any)
+	for _, object := range slices.Concat(pvcs, []any{content}) {
+		if m, ok := object.(map[string]any); ok {
+			delete(m, "status")
+			unstructured.RemoveNestedField(m, "metadata", "creationTimestamp")
+		}
+	}
+	return &unstructured.Unstructured{Object: content}, nil
+}

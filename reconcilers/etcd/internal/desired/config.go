@@ -1,0 +1,68 @@
+package desired
+
+import (
+	"cmp"
+	"errors"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard/rejoin"
+	"github.com/quorate/quorate/internal/agent"
+	etcdclient "github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
+)
+
+// ConfigMap returns the agents' configuration.
+func ConfigMap(s *state.Observed) (*corev1.ConfigMap, error) {
+	status, size := &s.Etcd.Status, s.Recorded().Size()
+	var errs []error
+	parse := func(text v1alpha1.HexID) rejoin.ID {
+		id, err := etcdclient.ParseID(text)
+		errs = append(errs, err)
+		return rejoin.ID(id)
+	}
+	cluster := agent.Cluster{
+		ID: parse(status.ClusterID), Token: string(s.Etcd.UID), ClientEndpoints: []string{s.Names.ServiceURL()},
+		Replicas: cmp.Or(s.Replicas(), size), // A hibernating cluster keeps its size.
+	}
+	for i := range size {
+		cluster.ClientEndpoints = append(cluster.ClientEndpoints, s.ClientURL(i))
+	}
+	if source := s.JoiningSource(); source != nil {
+		cluster.Source = render.Strings(source.ClientEndpoints)
+	} else { // If the only own member is replaced, its agent finds nobody but the source.
+		cluster.ClientEndpoints = append(cluster.ClientEndpoints, render.Strings(status.SourceEndpoints)...)
+	}
+	for _, f := range InitialMembers(s) {
+		cluster.Founders = append(cluster.Founders, agent.Founder(f))
+	}
+	var ledger []rejoin.Removal
+	for _, r := range status.RemovedMembers {
+		ledger = append(ledger, rejoin.Removal{MemberID: parse(r.ID), ClusterID: parse(r.ClusterID), Confirmed: r.State == v1alpha1.RemovalConfirmed})
+	}
+	if err := errors.Join(errs...); err != nil {
+		return nil, err
+	}
+	return render.ConfigMap(s.Names, cluster, ledger, Quota(s))
+}
+
+// InitialMembers returns the members that form, or have formed, the cluster. One of them may start
+// late, so they stay in the configuration. It returns nil if they did not produce the cluster's ID,
+// as after a join or a restore.
+func InitialMembers(s *state.Observed) []rejoin.Founder {
+	switch {
+	case s.HasSource():
+		return nil
+	case !s.HasFormed():
+		return s.Names.InitialMembers(s.Recorded().Size())
+	}
+	id, err := etcdclient.ParseID(s.Etcd.Status.ClusterID)
+	for size := 1; err == nil && size <= render.MaxOrdinals; size++ {
+		if members := s.Names.InitialMembers(size); rejoin.FoundingOf(string(s.Etcd.UID), members).ClusterID == rejoin.ID(id) {
+			return members
+		}
+	}
+	return nil
+}

@@ -1,0 +1,124 @@
+// Package desired decides the settings that depend on both the spec and the live cluster, such as
+// the etcd image and the quota, and passes them to package render. It does no I/O.
+package desired
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	policyv1 "k8s.io/api/policy/v1"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard"
+	"github.com/quorate/quorate/internal/conditions"
+	etcdclient "github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
+)
+
+// DefaultRelease is the etcd release of a new Etcd whose spec names none.
+const DefaultRelease = "3.6.16"
+
+// Params returns the inputs of the pod template. It reports a requested release that the cluster cannot run.
+func Params(s *state.Observed, out *state.Outcome) render.Params {
+	p := render.Params{Names: s.Names, AgentImage: s.AgentImage, Quota: Quota(s), TrustedCAs: s.TrustedCAs}
+	p.EtcdImage, p.Release = RequestedImage(s)
+	image, release := render.EtcdImageOf(s.Set), render.ReleaseOf(s.Set)
+	if image == "" {
+		release = guard.ReleaseOf(cmp.Or(string(s.Etcd.Status.Version), DefaultRelease))
+		image = managerImage(s, release.String())
+	}
+	if image == p.EtcdImage {
+		return p
+	}
+	if !out.ReleaseHeld && !out.ChangesHeld {
+		// Admission has checked this too, but against a status that may have been out of date, or
+		// before a restore of Kubernetes brought an older spec back.
+		err := s.Running().Allows(p.Release)
+		if err == nil {
+			return p
+		}
+		out.Fail(v1alpha1.ErrVersion, fmt.Sprintf("etcd %s is not rolled out: %s. Correct %s", p.Release, conditions.OneLine(err), ReleaseField(s)))
+	}
+	p.EtcdImage, p.Release = image, release
+	return p
+}
+
+// RequestedImage returns the etcd image that the spec asks for, and its release if that is known.
+// spec.etcd.image takes precedence over spec.etcd.version.
+func RequestedImage(s *state.Observed) (string, guard.Release) {
+	spec := s.Names.Settings()
+	if spec.Image == "" {
+		version := cmp.Or(spec.Version, string(s.Etcd.Status.Version), DefaultRelease)
+		return managerImage(s, version), guard.ReleaseOf(version)
+	}
+	if tagged := guard.ReleaseInImage(spec.Image); tagged.Known() {
+		return spec.Image, tagged
+	}
+	return spec.Image, guard.ReleaseOf(spec.Version)
+}
+
+func managerImage(s *state.Observed, release string) string {
+	return strings.ReplaceAll(s.EtcdImage, "{version}", release)
+}
+
+// ReleaseField names the field that a person changes to get another release.
+func ReleaseField(s *state.Observed) string {
+	if s.Names.Settings().Image != "" {
+		return "spec.etcd.image"
+	}
+	return "spec.etcd.version"
+}
+
+// Quota returns the database quota. All members share it, so the default rises only once every
+// volume has grown. The default never falls, because the database may have used it.
+func Quota(s *state.Observed) int64 {
+	spec := s.Names.Settings()
+	switch {
+	case spec.Quota != nil:
+		return spec.Quota.Value()
+	case spec.QuotaBackendBytes != nil:
+		return *spec.QuotaBackendBytes
+	}
+	size := new(render.VolumeSize(s.Etcd)).Value()
+	if smallest := s.SmallestVolume(); smallest != nil {
+		size = min(size, smallest.Value())
+	}
+	switch recorded := s.Etcd.Status.Space.Quota; {
+	case s.HasFormed() && recorded != nil:
+		return max(guard.FittingQuota(size), recorded.Value())
+	case s.HasFormed(), spec.BootstrapWithExistingCluster != nil, s.Etcd.Spec.Storage.AdoptClusterID != "":
+		return guard.QuotaFor(size) // The cluster has run with etcd's default so far.
+	case spec.RestoreFrom != nil:
+		// A snapshot is restored if it fits the volume twice, and must not raise the alarm then.
+		return min(guard.QuotaFor(size), max(size/2, guard.FittingQuota(size)))
+	}
+	return guard.FittingQuota(size)
+}
+
+// PDB keeps a quorum of the requested size available.
+func PDB(s *state.Observed) *policyv1.PodDisruptionBudget {
+	size := max(s.Recorded().Size(), s.Replicas())
+	if s.Etcd.Status.Downgrade != "" || s.IsRelaxingAffinity() { // A scale-out waits for these restarts.
+		size = s.Recorded().Size()
+	}
+	return render.PDB(s.Names, guard.Quorum(size)+departingPods(s))
+}
+
+// departingPods counts the ready pods that the quorum cannot rely on, because their members are
+// being replaced or removed. Kubernetes counts every ready pod as available.
+func departingPods(s *state.Observed) (count int) {
+	for i := range render.MaxOrdinals {
+		if pod := s.Pod(i); pod == nil || !conditions.IsPodReady(pod) || !pod.DeletionTimestamp.IsZero() {
+			continue
+		}
+		m, listed := s.Member(i)
+		intended := slices.ContainsFunc(s.Etcd.Status.RemovedMembers, func(r v1alpha1.RemovedMember) bool { return r.ID == etcdclient.FormatID(m.ID) })
+		if s.HasTerminatingPVC(i) || s.View != nil && (!listed || intended) {
+			count++
+		}
+	}
+	return count
+}

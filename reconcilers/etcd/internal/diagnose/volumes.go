@@ -1,0 +1,117 @@
+package diagnose
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/utils/ptr"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard"
+	"github.com/quorate/quorate/guard/shell"
+	"github.com/quorate/quorate/internal/conditions"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
+)
+
+// LostVolumes names the lost volumes and the command that recovers the Etcd. It is empty while a
+// quorum can still come back.
+func LostVolumes(s *state.Observed) string {
+	disks := s.Etcd.Status.Disks
+	left, voters := guard.VotersLeft(s.Etcd, nil)
+	if len(disks) == 0 || left >= guard.Quorum(voters) || s.MayShareCluster() {
+		return ""
+	}
+	var lost []string
+	for _, d := range disks {
+		if d.State == v1alpha1.DiskEmpty || d.State == v1alpha1.DiskDamaged {
+			lost = append(lost, d.Name)
+		}
+	}
+	way, flag := "go on with what survives", "--recover-quorum"
+	if len(lost) == len(disks) {
+		way, flag = "restore it from a backup", "--without-undo"
+	}
+	return fmt.Sprintf("The data of %s is lost, so the quorum cannot come back. To %s, with a plan first: %s",
+		strings.Join(lost, ", "), way, shell.Command("quorate", "restore", "--etcd", s.Etcd.Name, "-n", s.Etcd.Namespace, flag, "--override", "--follow"))
+}
+
+// TerminatingPVCs names the Terminating PVCs of voters, and says what happens next.
+func TerminatingPVCs(s *state.Observed) string {
+	var names []string
+	for _, i := range s.TerminatingVoters() {
+		names = append(names, s.Names.PVC(i))
+	}
+	next := "Quorate replaces these members one at a time, whenever all other members are healthy and no scale-out is in progress."
+	switch {
+	case s.View == nil || s.IsReplacingCluster():
+		next = "Members cannot be replaced without a quorum. Quorate retains the PersistentVolumes that hold data, so a recovery can use them."
+	case s.Replicas() == 0:
+		next = fmt.Sprintf("To have these members replaced before the Etcd hibernates, set spec.replicas back to %d.", s.Recorded().Size())
+	case guard.CountOf(s.View.Members).Voters == 1 && !s.IsScalingOut():
+		next = "The only member cannot be replaced. Add members, and Quorate replaces it: " + shell.Command("kubectl", "scale", "-n", s.Etcd.Namespace, "etcd/"+s.Etcd.Name, "--replicas=3")
+	}
+	return fmt.Sprintf("These PVCs are Terminating, and are deleted when their pods stop: %s. Do not delete those pods. %s", strings.Join(names, ", "), next)
+}
+
+// IsExpansionUnsupported reports whether a PVC was not expanded because of its StorageClass. A
+// refusal by a ResourceQuota is different, because it would hit a new volume too.
+func IsExpansionUnsupported(err error) bool {
+	return apierrors.IsForbidden(err) && strings.Contains(err.Error(), "support resize")
+}
+
+// MismatchedVolumes names the volumes that differ from spec.storage, and says why. It is empty if there are none.
+func MismatchedVolumes(s *state.Observed, expansionErrors map[string]error) string {
+	size, class := render.VolumeSize(s.Etcd), s.Etcd.Spec.Storage.Class
+	smaller, last := map[string][]string{}, 0
+	var others, texts []string
+	for i := range s.Replicas() {
+		pvc, capacity := s.BoundPVC(i)
+		if pvc == nil {
+			continue
+		}
+		if capacity.Cmp(size) < 0 {
+			why := whyNotExpanded(pvc, expansionErrors[pvc.Name])
+			smaller[why] = append(smaller[why], fmt.Sprintf("%s (%s)", pvc.Name, capacity))
+		}
+		switch {
+		case class != nil && ptr.Deref(pvc.Spec.StorageClassName, *class) != *class:
+			others, last = append(others, fmt.Sprintf("%s (%s of class %s)", pvc.Name, capacity, *pvc.Spec.StorageClassName)), i
+		case pvc.Spec.Resources.Requests.Storage().Cmp(size) > 0:
+			others, last = append(others, fmt.Sprintf("%s (%s)", pvc.Name, pvc.Spec.Resources.Requests.Storage())), i
+		}
+	}
+	for _, why := range slices.Sorted(maps.Keys(smaller)) {
+		texts = append(texts, fmt.Sprintf("Volumes are smaller than the %s of spec.storage: %s. %s", &size, strings.Join(smaller[why], ", "), why))
+	}
+	if len(others) > 0 {
+		texts = append(texts, fmt.Sprintf("Volumes were made for another spec.storage, which new ones follow: %s. %s", strings.Join(others, ", "), howToReplace(s, last)))
+	}
+	return strings.Join(texts, " ")
+}
+
+func whyNotExpanded(pvc *corev1.PersistentVolumeClaim, err error) string {
+	switch {
+	case IsExpansionUnsupported(err):
+		return "Their StorageClass cannot grow them; with three members or more, spec.storage.onResize: Replace gives each a new one."
+	case err != nil:
+		return "The API server refuses to grow it: " + conditions.Sentence(err)
+	}
+	for _, c := range pvc.Status.Conditions {
+		if c.Status == corev1.ConditionTrue && c.Message != "" {
+			return "They are to grow, and say: " + Sentence(c.Message)
+		}
+	}
+	return "They are to grow, and wait for their storage driver."
+}
+
+func howToReplace(s *state.Observed, ordinal int) string {
+	if n := s.Replicas(); guard.Quorum(n) == n {
+		return "To replace one, have three members first: all that the cluster holds may be on it."
+	}
+	return fmt.Sprintf("To replace one, while the Etcd is Ready and one member at a time: %s.", ReplaceCommand(s.Names, ordinal))
+}

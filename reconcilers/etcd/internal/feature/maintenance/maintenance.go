@@ -1,0 +1,151 @@
+// Package maintenance keeps the database below its quota. It compacts, defragments and disarms
+// NOSPACE, and reports how large the database is and what fills it.
+package maintenance
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/dustin/go-humanize"
+	"go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard"
+	"github.com/quorate/quorate/internal/conditions"
+	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/act"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/desired"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/diagnose"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/remote"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
+)
+
+const (
+	// failureBackoff is long, because a member may still be defragmenting after the call's deadline.
+	failureBackoff = 3 * time.Minute
+	// freedWithin is how long the members may take to free what a compaction has dropped.
+	freedWithin = 15 * time.Second
+	// analyzeInterval and analyzeTimeout are for finding out what fills the database.
+	analyzeInterval, analyzeTimeout = 30 * time.Minute, 75 * time.Second
+)
+
+// Reconciler has the maintenance steps for one reconcile.
+type Reconciler struct {
+	State  *state.Observed
+	Out    *state.Outcome
+	Remote *remote.Client
+	Act    *act.Actor
+	// Worker analyzes a full database. It may be nil.
+	Worker *snapshot.Worker
+}
+
+// CompactAndDefragment takes one step towards smaller database files. A full cluster is compacted,
+// defragmented and disarmed, in that order, or the alarm would return with the next write.
+func (r *Reconciler) CompactAndDefragment(ctx context.Context) error {
+	s, memory := r.State, r.State.Memory
+	// A pod with an older template may have another quota.
+	if s.View == nil || r.Act.HasActed() || !diagnose.IsSteady(s) || s.Clock.Since(memory.FailedAt) < failureBackoff {
+		return nil
+	}
+	full := len(fullMembers(s)) > 0
+	_, worthwhile := guard.NextToDefragment(s.View.Members, desired.Quota(s), full)
+	if memory.Failure = ""; !full {
+		memory.AnalyzedAt, memory.Contents = time.Time{}, ""
+		if !worthwhile || s.Etcd.Status.ScaleOperation != nil || r.Out.ChangesHeld || r.Out.Activity != "" {
+			return nil
+		}
+	}
+	action, err := r.Act.Begin(ctx)
+	if action == nil {
+		return err
+	}
+	if err := r.freeSpace(ctx, action, full); err != nil && !errors.Is(err, errors.ErrUnsupported) {
+		memory.FailedAt, memory.Failure = s.Clock.Now(), fmt.Sprintf("Making room has failed, and is tried again every %s: %s", failureBackoff, conditions.Sentence(err))
+		r.Out.Warn(v1alpha1.EventUpkeepFailed, memory.Failure)
+	}
+	return nil
+}
+
+func (r *Reconciler) freeSpace(ctx context.Context, action *act.Action, full bool) error {
+	s, memory, quota := r.State, r.State.Memory, desired.Quota(r.State)
+	crowded := full && guard.Crowded(largestMember(s).DatabaseSize, quota)
+	// Deletes still create history in a full database, so compaction pauses to let the other steps run.
+	if crowded && render.Compaction(s.Names).Mode != v1alpha1.CompactionNever && s.Clock.Since(memory.CompactedAt) >= 2*freedWithin {
+		if dropped, err := r.compact(ctx); dropped || err != nil {
+			return err
+		}
+	}
+	switch next, worthwhile := guard.NextToDefragment(s.View.Members, quota, full); {
+	case worthwhile:
+		// A leader that defragments stalls the writes of all members.
+		if !next.Leader || !action.TransferLeadership(ctx, next) {
+			return r.defragment(ctx, next)
+		}
+	case !crowded:
+		return r.disarm(ctx)
+	case s.Clock.Since(memory.CompactedAt) >= freedWithin && s.Clock.Since(memory.AnalyzedAt) >= analyzeInterval:
+		memory.AnalyzedAt, memory.Contents = s.Clock.Now(), r.describeContents(ctx)
+	}
+	return nil
+}
+
+// fullMembers returns the IDs of the members that have raised NOSPACE.
+func fullMembers(s *state.Observed) (ids []uint64) {
+	for id, alarms := range s.View.Alarms {
+		if slices.Contains(alarms, etcdserverpb.AlarmType_NOSPACE.String()) {
+			ids = append(ids, id)
+		}
+	}
+	return ids
+}
+
+func largestMember(s *state.Observed) (out guard.Member) {
+	for _, m := range s.View.Members {
+		if m.DatabaseSize > out.DatabaseSize {
+			out = m
+		}
+	}
+	return out
+}
+
+func formatBytes(n int64) string { return humanize.IBytes(uint64(n)) }
+
+// compact drops the history of a full database, and reports whether there was any.
+func (r *Reconciler) compact(ctx context.Context) (dropped bool, err error) {
+	err = r.Remote.Maintain(ctx, r.State.Leader(), func(m remote.Maintainer) error {
+		revision, err := m.Compact(ctx)
+		if dropped = revision > 0; dropped {
+			r.State.Memory.CompactedAt = r.State.Clock.Now()
+			r.Out.Warn(v1alpha1.EventCompacted, fmt.Sprintf("The database is full, so the history before revision %d was dropped.", revision))
+		}
+		return err
+	})
+	return dropped, err
+}
+
+func (r *Reconciler) defragment(ctx context.Context, member guard.Member) error {
+	r.Out.AgainWithin(state.RequeueWaiting)
+	began := r.State.Clock.Now()
+	if err := r.Remote.Maintain(ctx, member, func(m remote.Maintainer) error { return m.Defragment(ctx) }); err != nil {
+		return fmt.Errorf("%s: %w", member.Label(), err)
+	}
+	r.Out.Inform(v1alpha1.EventDefragmented, fmt.Sprintf("Member %s was defragmented in %s; %s of %s were in use.",
+		member.Label(), r.State.Clock.Since(began).Round(time.Millisecond), formatBytes(member.DatabaseInUse), formatBytes(member.DatabaseSize)))
+	return nil
+}
+
+func (r *Reconciler) disarm(ctx context.Context) error {
+	s := r.State
+	for _, id := range fullMembers(s) {
+		if err := r.Remote.Maintain(ctx, s.Leader(), func(m remote.Maintainer) error { return m.Disarm(ctx, id) }); err != nil {
+			return err
+		}
+	}
+	r.Out.AgainWithin(state.RequeueImmediate)
+	r.Out.Inform(v1alpha1.EventAlarmDisarmed, fmt.Sprintf("etcd takes writes again: its database has %s of %s.", formatBytes(largestMember(s).DatabaseSize), formatBytes(desired.Quota(s))))
+	return nil
+}

@@ -1,0 +1,89 @@
+package maintenance
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"k8s.io/apimachinery/pkg/api/resource"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard"
+	"github.com/quorate/quorate/internal/conditions"
+	etcdclient "github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/desired"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
+)
+
+// RecordSpace records the database's size and quota, and warns a day before the size reaches the quota.
+func (r *Reconciler) RecordSpace(context.Context) error {
+	s, space, quota := r.State, &r.Out.Status.Space, desired.Quota(r.State)
+	space.Quota, space.Volume = resource.NewQuantity(quota, resource.BinarySI), s.SmallestVolume()
+	if s.View == nil || largestMember(s).DatabaseSize == 0 {
+		return nil
+	}
+	m := largestMember(s)
+	space.Size, space.InUse = roundSize(m.DatabaseSize, space.Size), roundSize(m.DatabaseInUse, space.InUse)
+	if guard.Crowded(m.DatabaseSize, quota) {
+		r.Out.AgainWithin(state.RequeueBlocked) // Alarms cannot be watched.
+	}
+	r.Out.Metrics.ObserveSpace(s.Etcd, m, quota, len(s.View.Alarms))
+	if left, soon := s.Memory.Growth.Observe(s.Clock.Now(), m.DatabaseInUse, quota); soon {
+		r.Out.Warn(v1alpha1.EventQuotaAhead, fmt.Sprintf("At the present rate the database reaches its quota of %s in %.0f hours. Delete keys, keep less history, or raise the quota and spec.storage.size.", formatBytes(quota), left.Hours()))
+	}
+	return nil
+}
+
+// roundSize keeps the previous size if it is within 5%, so that not every reconcile writes the status.
+func roundSize(size int64, previous *resource.Quantity) *resource.Quantity {
+	size = (size + 1<<20 - 1) >> 20 << 20
+	if previous != nil && max(size-previous.Value(), previous.Value()-size) <= previous.Value()/20 {
+		return previous
+	}
+	return resource.NewQuantity(size, resource.BinarySI)
+}
+
+// describeContents says in a sentence which key prefixes take the most space.
+func (r *Reconciler) describeContents(ctx context.Context) string {
+	largest, err := r.largestPrefixes(ctx)
+	if err != nil {
+		return "What fills it is not known: " + conditions.Sentence(err)
+	}
+	var parts []string
+	for _, u := range largest {
+		parts = append(parts, fmt.Sprintf("%s in %d keys under %q", formatBytes(u.Bytes), u.Keys, u.Prefix))
+	}
+	return fmt.Sprintf("Its quota is %s, and it holds %s.", formatBytes(desired.Quota(r.State)), cmp.Or(strings.Join(parts, ", "), "no keys"))
+}
+
+// largestPrefixes takes its own snapshot, because a backup may be missing or older than the keys in question.
+func (r *Reconciler) largestPrefixes(ctx context.Context) (_ []snapshot.Usage, err error) {
+	if r.Worker == nil {
+		return nil, errors.ErrUnsupported
+	}
+	ctx, cancel := context.WithTimeout(ctx, analyzeTimeout)
+	defer cancel()
+	m := largestMember(r.State)
+	o, err := r.Remote.Options(ctx, r.State.View.ClientURLs[m.ID]...)
+	if err != nil {
+		return nil, err
+	}
+	stream, err := etcdclient.Snapshot(ctx, o)
+	if err != nil {
+		return nil, err
+	}
+	defer stream.Close()
+	path, erase, err := snapshot.Spill("", m.DatabaseSize, func(w io.Writer) error {
+		_, err := io.Copy(w, stream)
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	defer func() { err = errors.Join(err, erase()) }()
+	return r.Worker.Largest(ctx, path)
+}

@@ -1,0 +1,97 @@
+package membership
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/diagnose"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
+)
+
+// The agent checks the disk only when a pod starts. The steps in this file restart a pod whose etcd
+// keeps exiting, so that its agent can say why. Such a pod serves nothing, so that costs no quorum.
+
+// RestartCrashLooping restarts a pod whose etcd has served and now crashes.
+func (r *Reconciler) RestartCrashLooping(ctx context.Context) error {
+	s := r.State
+	if r.Act.HasActed() {
+		return nil
+	}
+	for i := range min(s.Replicas(), s.SetReplicas()) {
+		pod := s.Pod(i)
+		// The rolling update restarts a pod with an older template.
+		if pod == nil || !pod.DeletionTimestamp.IsZero() || !state.IsUpToDate(pod, s.Set) || diagnose.EtcdCrash(s, pod) == "" || wasMigratedAway(s, i) || s.HoldsNeededData(i) {
+			continue
+		}
+		if !diagnose.HasServedSincePrepared(pod) {
+			r.reportCrash(i)
+			continue
+		}
+		action, err := r.Act.Begin(ctx)
+		if action == nil {
+			return err
+		}
+		r.Out.AgainWithin(state.RequeueWaiting)
+		r.Out.Inform(v1alpha1.EventPodRestarted, fmt.Sprintf("Pod %s is started anew to have its disk looked at: %s.", pod.Name, diagnose.EtcdCrash(s, pod)))
+		return action.DeletePod(ctx, pod)
+	}
+	return nil
+}
+
+// wasMigratedAway reports whether those who joined this Etcd's cluster have removed the member of an
+// ordinal. Its etcd keeps exiting for that reason, and its pod is left alone.
+func wasMigratedAway(s *state.Observed, ordinal int) bool {
+	if s.View != nil {
+		_, listed := s.Member(ordinal)
+		return !listed && s.IsMigrationSource()
+	}
+	ordinals, isSource := s.LastListed()
+	return isSource && !slices.Contains(ordinals, ordinal)
+}
+
+// reportCrash names the remedy for a member that has never started in its pod, unless a new template
+// may be the cause. Its disk is damaged or an old copy, or the node is at fault. A person has to tell which.
+func (r *Reconciler) reportCrash(ordinal int) {
+	s := r.State
+	rolling := slices.ContainsFunc(s.Pods, func(p corev1.Pod) bool { return !state.IsUpToDate(&p, s.Set) })
+	if rolling && !s.IsTemplateVerified() || !s.CanSpare(ordinal) {
+		return
+	}
+	r.Out.Fail(v1alpha1.ErrReplaceMember, fmt.Sprintf(
+		"member %s does not start: %s. If its log blames the disk, replace the member, which the others can do without: %s",
+		s.Names.Pod(ordinal), diagnose.EtcdCrash(s, s.Pod(ordinal)), diagnose.ReplaceCommand(s.Names, ordinal)))
+	r.Out.AgainWithin(state.RequeueWaiting)
+}
+
+// RestartPossiblyRemoved is for a migration source that gets no member list any more. Its members may
+// all have been removed, and only their agents can tell. It restarts all such pods at once.
+func (r *Reconciler) RestartPossiblyRemoved(ctx context.Context) error {
+	s := r.State
+	ordinals, isSource := s.LastListed()
+	if s.ViewErr == nil || !isSource || s.Replicas() == 0 || diagnose.IsDecommissioned(s) {
+		return nil
+	}
+	ordinals = slices.DeleteFunc(ordinals, func(i int) bool {
+		pod := s.Pod(i)
+		return pod == nil || !pod.DeletionTimestamp.IsZero() || diagnose.AgentResult(pod).Text != "" || !diagnose.KeepsExiting(s, pod) || s.HoldsNeededData(i)
+	})
+	if len(ordinals) == 0 {
+		return nil
+	}
+	action, err := r.Act.Begin(ctx)
+	if action == nil {
+		return err
+	}
+	r.Out.AgainWithin(state.RequeueWaiting)
+	for _, i := range ordinals {
+		r.Out.Inform(v1alpha1.EventPodRestarted, fmt.Sprintf("Pod %s is restarted: its etcd ends by itself, and its agent is to say why.", s.Names.Pod(i)))
+		if err := action.DeletePod(ctx, s.Pod(i)); err != nil {
+			return err
+		}
+	}
+	return nil
+}

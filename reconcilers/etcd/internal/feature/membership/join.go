@@ -1,0 +1,164 @@
+package membership
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard"
+	"github.com/quorate/quorate/internal/agent"
+	"github.com/quorate/quorate/internal/conditions"
+	etcdclient "github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/desired"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/diagnose"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/remote"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
+)
+
+// RecordSource records the existing cluster that this Etcd joins, before any pod starts. Its ID keeps
+// members from joining any other cluster.
+func (r *Reconciler) RecordSource(ctx context.Context) error {
+	s, status := r.State, r.Out.Status
+	// The endpoints stay in the status, because the spec may drop them while the source still has the quorum.
+	if spec := s.Names.Settings().BootstrapWithExistingCluster; spec != nil {
+		status.SourceEndpoints = slices.Clone(spec.ClientEndpoints)
+	} else if !s.HasSource() {
+		status.SourceEndpoints = nil
+	}
+	source := s.JoiningSource()
+	if source == nil {
+		return nil
+	}
+	r.Out.SetCondition(v1alpha1.ConditionBootstrappedWithExistingCluster, false, v1alpha1.ReasonJoining, "Members have yet to join the source's cluster.")
+	if s.HasFormed() {
+		return nil
+	}
+	view, err := r.Remote.ListMembersAt(ctx, render.Strings(source.ClientEndpoints))
+	if err != nil {
+		code := v1alpha1.ErrListMembers
+		if errors.Is(err, remote.ErrTLS) {
+			code = v1alpha1.ErrReadTLS
+		}
+		r.Out.Fail(code, "the source does not answer, and nothing is started before it does: "+conditions.OneLine(err))
+		r.Out.AgainWithin(state.RequeueWaiting)
+		return nil
+	}
+	if err := r.matchSourceRelease(view); err != nil {
+		r.Out.Fail(v1alpha1.ErrVersion, "nothing is started: "+conditions.OneLine(err)+". Correct "+desired.ReleaseField(s))
+		r.Out.AgainWithin(state.RequeueBlocked)
+		return nil
+	}
+	status.ClusterID = etcdclient.FormatID(view.ClusterID)
+	r.addSourceMembers(view)
+	return r.Out.WriteStatus(ctx)
+}
+
+// matchSourceRelease fails if the requested release would not start in the source's cluster. If the
+// default release would not, the source's release becomes the default.
+func (r *Reconciler) matchSourceRelease(source *etcdclient.View) error {
+	running, newest := guard.Running{Cluster: guard.ReleaseOf(source.ClusterVersion)}, guard.Release{}
+	r.Out.Status.ClusterVersion = v1alpha1.Release(running.Cluster.String())
+	for _, m := range source.Members {
+		release := guard.ReleaseOf(m.Version)
+		running.Members = append(running.Members, release)
+		if release.Compare(newest) > 0 {
+			newest = release
+		}
+	}
+	if newest.Known() && running.Allows(guard.ReleaseOf(string(r.Out.Status.Version))) != nil {
+		r.Out.Status.Version = v1alpha1.Release(newest.String())
+	}
+	if _, requested := desired.RequestedImage(r.State); running.Allows(requested) != nil {
+		return fmt.Errorf("etcd %s does not fit the source's cluster: %w", requested, running.Allows(requested))
+	}
+	return nil
+}
+
+// UpdateSourceMembers keeps status.bootstrapWithExistingClusterMembers in line with the member list.
+func (r *Reconciler) UpdateSourceMembers(context.Context) error {
+	s, status := r.State, r.Out.Status
+	if s.View == nil {
+		return nil
+	}
+	r.addSourceMembers(s.View)
+	if op := status.ScaleOperation; op != nil && op.Type == v1alpha1.RemoveBootstrapMembers && !r.Act.HasActed() {
+		inSpec := s.Recorded().Listed
+		status.BootstrapWithExistingClusterMembers = slices.DeleteFunc(status.BootstrapWithExistingClusterMembers, func(m v1alpha1.BootstrapMember) bool {
+			return !slices.Contains(inSpec, m.Name) && !isListed(s.Names, s.View, m)
+		})
+	}
+	return nil
+}
+
+// addSourceMembers records the source members that are in both the spec and the member list.
+func (r *Reconciler) addSourceMembers(view *etcdclient.View) {
+	source, recorded := r.State.Names.Settings().BootstrapWithExistingCluster, &r.Out.Status.BootstrapWithExistingClusterMembers
+	if source == nil {
+		return
+	}
+	for _, m := range source.Members {
+		if isListed(r.State.Names, view, m) && !slices.ContainsFunc(*recorded, func(known v1alpha1.BootstrapMember) bool { return known.Name == m.Name }) {
+			*recorded = append(*recorded, *m.DeepCopy())
+		}
+	}
+}
+
+// isListed matches a source member by name and peer URL. A member of this Etcd never matches.
+func isListed(n render.Names, view *etcdclient.View, m v1alpha1.BootstrapMember) bool {
+	return len(guard.BootstrapCandidates(view.Members, sourcesOf(m), nil, n.Slots(render.MaxOrdinals))) > 0
+}
+
+func sourcesOf(members ...v1alpha1.BootstrapMember) (out []guard.Source) {
+	for _, m := range members {
+		out = append(out, guard.Source{Name: m.Name, PeerURLs: render.Strings(m.PeerURLs)})
+	}
+	return out
+}
+
+// AdoptCluster records spec.storage.adoptClusterID before any member starts. Members with a volume of
+// that cluster continue it, the others join, and none forms a new cluster.
+func (r *Reconciler) AdoptCluster(ctx context.Context) error {
+	id := r.State.Etcd.Spec.Storage.AdoptClusterID
+	if id == "" || r.State.HasFormed() {
+		return nil
+	}
+	r.Out.Status.ClusterID = id
+	return r.Out.WriteStatus(ctx)
+}
+
+// ReportForeignVolumes says which cluster the members' volumes belong to, and how to adopt them.
+// They are usually left from a deleted Etcd of the same name.
+func (r *Reconciler) ReportForeignVolumes(context.Context) error {
+	s := r.State
+	if s.View != nil || s.Replicas() == 0 {
+		return nil
+	}
+	var clusters, pvcs []string
+	for i := range s.SetReplicas() {
+		if result := diagnose.AgentResult(cmp.Or(s.Pod(i), &corev1.Pod{})); result.Cause == agent.CauseOtherCluster && result.DiskClusterID != 0 {
+			pvcs = append(pvcs, s.Names.PVC(i))
+			if id := result.DiskClusterID.String(); !slices.Contains(clusters, id) {
+				clusters = append(clusters, id)
+			}
+		}
+	}
+	if len(clusters) == 0 {
+		return nil
+	}
+	own := "this Etcd would form a new one"
+	if s.HasFormed() {
+		own = fmt.Sprintf("this Etcd's is %s", s.Etcd.Status.ClusterID)
+	}
+	r.Out.FailFirst(v1alpha1.ErrKeptVolumes, fmt.Sprintf(
+		"the volumes that the members found belong to cluster %s, and %s; nothing is changed on them. To take them over, delete this Etcd, which keeps its volumes, and create it anew with spec.storage.adoptClusterID: %s. If nobody needs them, delete the PersistentVolumeClaims %s and the pods",
+		strings.Join(clusters, " and "), own, clusters[0], strings.Join(pvcs, ", ")))
+	r.Out.AgainWithin(state.RequeueWaiting)
+	return nil
+}

@@ -1,0 +1,103 @@
+package membership
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard"
+	"github.com/quorate/quorate/internal/conditions"
+	etcdclient "github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/act"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
+)
+
+// RemoveNext takes one step towards removing one of the candidates, if the quorum allows it. A
+// removed member below spec.replicas then joins again with a new volume.
+func (r *Reconciler) RemoveNext(ctx context.Context, candidates []guard.Member) error {
+	return r.removeNext(ctx, candidates, false)
+}
+
+// removeNext does one of three things: it records the intent, moves leadership off the member, or
+// asks etcd to remove the member. shared forces the lock of a shared cluster.
+func (r *Reconciler) removeNext(ctx context.Context, candidates []guard.Member, shared bool) error {
+	s := r.State
+	next, verdict, ok := guard.Next(s.View.Members, candidates)
+	switch {
+	case !ok:
+		return nil
+	case !verdict.Safe:
+		r.reportUnsafe(next, fmt.Sprintf("removal would break quorum (%s)", verdict.Why))
+		return nil
+	case s.StoppingPod() != "":
+		r.Out.Await(fmt.Sprintf("No member is removed while pod %s ends.", s.StoppingPod()))
+		return nil
+	}
+	action, err := r.Act.Begin(ctx)
+	if action == nil {
+		return err
+	}
+	r.Out.Log.Info("may be removed", "member", next.Label(), "id", etcdclient.FormatID(next.ID), "why", verdict.Why)
+	if recorded, err := r.recordIntent(ctx, action, next); err != nil || !recorded {
+		return err
+	}
+	if shared || len(s.ForeignMembers()) > 0 {
+		unlock := r.lockSharedCluster(ctx)
+		if unlock == nil {
+			return nil
+		}
+		defer unlock()
+	}
+	// A leader without a successor is removed all the same, and the others elect a new one.
+	if !next.Leader || !action.TransferLeadership(ctx, next, candidates...) {
+		r.removeMember(ctx, action, candidates, next)
+	}
+	return nil
+}
+
+func (r *Reconciler) reportUnsafe(m guard.Member, why string) {
+	r.Out.Fail(v1alpha1.ErrQuorumUnsafeMemberRemoval, fmt.Sprintf("member %s not removed: %s; requeuing until the cluster is healthy", m.Label(), why))
+	r.Out.Metrics.CountRefusal(r.State.Etcd, v1alpha1.ErrQuorumUnsafeMemberRemoval)
+	r.Out.AgainWithin(state.RequeueBlocked)
+}
+
+// removeMember calls etcd through members that stay. The next member list shows whether it worked.
+func (r *Reconciler) removeMember(ctx context.Context, action *act.Action, leaving []guard.Member, m guard.Member) {
+	urls := r.State.VoterURLs(leaving...)
+	if len(urls) == 0 { // Those that stay are unhealthy, or none stays.
+		urls = r.State.VoterURLs(m)
+	}
+	switch err := action.RemoveMember(ctx, urls, m); {
+	case errors.Is(err, etcdclient.ErrUnhealthy) && isRecentlyIntended(r.State, m):
+		r.Out.Await(fmt.Sprintf("Member %s is removed once etcd has seen its members connected for a while.", m.Label()))
+	case errors.Is(err, etcdclient.ErrUnhealthy):
+		r.reportUnsafe(m, fmt.Sprintf("etcd itself refuses (%s)", conditions.OneLine(err)))
+	case err != nil:
+		r.Out.Fail(v1alpha1.ErrRemoveMember, fmt.Sprintf("member %s: %s", m.Label(), conditions.OneLine(err)))
+		r.Out.AgainWithin(state.RequeueWaiting)
+	default:
+		r.Out.Log.Info("removed", "member", m.Label(), "id", etcdclient.FormatID(m.ID))
+		r.Out.AgainWithin(state.RequeueImmediate)
+	}
+}
+
+// lockSharedCluster makes Etcds that share a cluster take turns, even across Kubernetes clusters. It
+// reports why, and returns nil, if it did not get the lock.
+func (r *Reconciler) lockSharedCluster(ctx context.Context) (unlock func()) {
+	release, err := r.Remote.Lock(ctx)
+	if err != nil {
+		text := "the lock of the shared cluster was not to be had: " + conditions.OneLine(err)
+		if errors.Is(err, etcdclient.ErrLocked) {
+			text = "another Etcd that shares this cluster changes its membership just now; it is this one's turn after that"
+		}
+		r.Out.Fail(v1alpha1.ErrLockHeld, text)
+		r.Out.AgainWithin(state.RequeueWaiting)
+		return nil
+	}
+	return func() {
+		if err := release(); err != nil {
+			r.Out.Log.Info("the lock of the shared cluster was not released, and will expire", "why", err.Error())
+		}
+	}
+}

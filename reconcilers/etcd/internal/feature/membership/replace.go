@@ -1,0 +1,163 @@
+package membership
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard"
+	"github.com/quorate/quorate/internal/agent"
+	etcdclient "github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/reconcilers/cycle"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/diagnose"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
+)
+
+// ReplaceLostMembers replaces members that cannot come back with the volume that they have. Their
+// agents only report that. Removing and deleting is the controller's job.
+func (r *Reconciler) ReplaceLostMembers(ctx context.Context) error {
+	s := r.State
+	if s.View == nil || s.IsMigrationSource() {
+		return nil
+	}
+	for i := 0; i < min(s.Replicas(), s.SetReplicas()) && !r.Act.HasActed(); i++ {
+		if err := r.replaceIfLost(ctx, i); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (r *Reconciler) replaceIfLost(ctx context.Context, ordinal int) error {
+	s, pod := r.State, r.State.Pod(ordinal)
+	m, listed := s.Member(ordinal)
+	if pod == nil && listed && m.Learner && s.PodCreationFailure != "" && sinceLastTransition(s) >= r.LearnerGrace {
+		return r.removeLost(ctx, m, "its pod cannot be created, and it keeps others from joining")
+	}
+	if pod == nil || !pod.DeletionTimestamp.IsZero() || listed && m.Started && m.Healthy {
+		return nil
+	}
+	switch result := diagnose.AgentResult(pod); {
+	case result.Cause == agent.CausePermanentlyRemoved:
+		return r.replaceVolume(ctx, ordinal, "its disk is that of a removed member")
+	case result.Cause == agent.CauseDiskLost && !listed:
+		return r.replaceVolume(ctx, ordinal, "its disk was lost")
+	case result.Cause == agent.CauseDiskLost:
+		if isLostMember(result, m) {
+			return r.removeLost(ctx, m, "its disk was lost")
+		}
+	case result.Cause == agent.CauseOtherCluster, result.Cause == agent.CauseCopiedVolume, result.Cause == agent.CauseCheckFailed:
+		r.Out.Fail(v1alpha1.ErrReplaceMember, fmt.Sprintf(
+			"member %s refuses to start, and its volume may hold what nobody else has: %s. If it is not needed, delete PersistentVolumeClaim %s and the pod",
+			pod.Name, diagnose.WithoutIDs(result.Text), s.Names.PVC(ordinal)))
+	case diagnose.IsPrepared(pod) && !listed:
+		return r.restartRemoved(ctx, ordinal)
+	case listed && m.Learner && s.Clock.Since(pod.CreationTimestamp.Time) >= r.LearnerGrace && !hasEverRun(pod):
+		return r.removeLost(ctx, m, "its pod cannot run, and it keeps others from joining")
+	}
+	return nil
+}
+
+// isLostMember reports whether a lost disk is that of a listed member. After the lost member is
+// removed, its agent may join as a new one before the pod's status shows that. A result without a
+// member ID comes from an initial member, which is never a learner.
+func isLostMember(result agent.Result, m guard.Member) bool {
+	return uint64(result.LostMemberID) == m.ID || result.LostMemberID == 0 && !m.Learner
+}
+
+func hasEverRun(pod *corev1.Pod) bool {
+	return slices.ContainsFunc(pod.Status.InitContainerStatuses, func(c corev1.ContainerStatus) bool {
+		return c.State.Running != nil || c.State.Terminated != nil || c.LastTerminationState.Terminated != nil
+	})
+}
+
+// sinceLastTransition returns how long the Ready and Reconciling conditions have both been unchanged.
+func sinceLastTransition(s *state.Observed) time.Duration {
+	var last time.Time
+	for _, kind := range []string{v1alpha1.ConditionReady, v1alpha1.ConditionReconciling} {
+		if c := s.Condition(kind); c != nil && c.LastTransitionTime.After(last) {
+			last = c.LastTransitionTime.Time
+		}
+	}
+	return s.Clock.Since(last)
+}
+
+func (r *Reconciler) removeLost(ctx context.Context, m guard.Member, why string) error {
+	r.Out.Log.Info("is to be replaced", "member", m.Label(), "id", etcdclient.FormatID(m.ID), "why", why)
+	return r.RemoveNext(ctx, []guard.Member{m})
+}
+
+// restartRemoved deletes the pod of a member that is not listed although its agent had finished
+// before the list was read. The agent in the next pod reports the removal.
+func (r *Reconciler) restartRemoved(ctx context.Context, ordinal int) error {
+	action, err := r.Act.Begin(ctx)
+	if action == nil {
+		return err
+	}
+	pod, text := r.State.Pod(ordinal), "Member %s was removed by somebody else; its pod is started anew."
+	if r.State.HasTerminatingPVC(ordinal) {
+		text = "Member %s gets a new volume: its PVC was deleted."
+	}
+	r.Out.Inform(v1alpha1.EventMemberReplaced, fmt.Sprintf(text, pod.Name))
+	r.Out.AgainWithin(state.RequeueImmediate)
+	return action.DeletePod(ctx, pod)
+}
+
+// replaceVolume deletes the PVC and the pod of an ordinal. The next pod joins as a new member.
+func (r *Reconciler) replaceVolume(ctx context.Context, ordinal int, why string) error {
+	action, err := r.Act.Begin(ctx)
+	if action == nil || r.State.HoldsNeededData(ordinal) {
+		return err
+	}
+	r.Out.AgainWithin(state.RequeueImmediate)
+	// The cache may not show yet that the agent has joined again on this volume.
+	pod := r.State.Pod(ordinal)
+	live, err := cycle.Get[corev1.Pod](ctx, r.Live, client.ObjectKeyFromObject(pod))
+	if live == nil || live.UID != pod.UID || !live.DeletionTimestamp.IsZero() || diagnose.AgentResult(live) != diagnose.AgentResult(pod) {
+		return err
+	}
+	pvcs := slices.DeleteFunc(r.State.AllPVCs(ordinal), func(pvc *corev1.PersistentVolumeClaim) bool { return !pvc.DeletionTimestamp.IsZero() })
+	if err := action.DeletePVCs(ctx, pvcs...); err != nil {
+		return err
+	}
+	r.Out.Inform(v1alpha1.EventMemberReplaced, fmt.Sprintf("Member %s gets a new volume: %s.", pod.Name, why))
+	return action.DeletePod(ctx, pod)
+}
+
+// ReplaceTerminating removes one member whose PVC is Terminating. ReplaceLostMembers then deletes its
+// pod, and the next pod joins with a new PVC. Hibernation waits instead, since it would stop all pods.
+func (r *Reconciler) ReplaceTerminating(ctx context.Context) error {
+	s := r.State
+	if s.Replicas() == 0 && s.SetReplicas() > 0 {
+		if err := r.Observe.RefreshPods(ctx); err != nil {
+			return err
+		}
+		if slices.ContainsFunc(s.TerminatingVoters(), s.HoldsNeededData) {
+			r.Out.HoldChanges(v1alpha1.ReasonBlocked, "Hibernation waits. "+diagnose.TerminatingPVCs(s))
+		}
+	}
+	ordinals := s.TerminatingVoters()
+	if len(ordinals) == 0 || s.View == nil || r.Act.HasActed() {
+		return nil
+	}
+	// etcd lets no member join during a downgrade, nor while a voter is unreachable.
+	if s.IsScalingOut() || r.Out.ChangesHeld || s.Etcd.Status.Downgrade != "" || s.IsMigrationSource() || guard.CountOf(s.View.Members).Voters == 1 {
+		return nil
+	}
+	var candidates []guard.Member
+	for i := range s.Replicas() {
+		switch m, _ := s.Member(i); {
+		case slices.Contains(ordinals, i):
+			candidates = append(candidates, m)
+		case !s.IsVoter(i) || !m.Healthy || diagnose.LacksNode(s, i):
+			return nil
+		}
+	}
+	r.Out.AgainWithin(state.RequeueWaiting)
+	return r.RemoveNext(ctx, candidates)
+}

@@ -1,0 +1,201 @@
+// Package recovery brings an Etcd back after a loss, and prepares for one. It restores a snapshot or
+// recovers the quorum for an EtcdOperation or spec.etcd.restoreFrom, retains volumes whose data is
+// needed, and requests a snapshot before a risky change.
+package recovery
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard"
+	"github.com/quorate/quorate/internal/conditions"
+	etcdclient "github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/store"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/act"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/apply"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/diagnose"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/observe"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/remote"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
+)
+
+// Reconciler has the recovery steps for one reconcile.
+type Reconciler struct {
+	State      *state.Observed
+	Out        *state.Outcome
+	Observe    *observe.Observer
+	Remote     *remote.Client
+	Apply      *apply.Applier
+	Act        *act.Actor
+	Live       client.Reader
+	Operations *Operations
+	// OpenStore opens the object store of a backup.
+	OpenStore func(context.Context, *v1alpha1.EtcdBackup) (store.Store, error)
+	// Enabled is false if the manager cannot read EtcdBackups and EtcdOperations.
+	Enabled bool
+
+	// operation is the EtcdOperation in progress. It is nil for spec.etcd.restoreFrom.
+	operation *v1alpha1.EtcdOperation
+	// retentionErr is why a volume whose data is needed could not be retained.
+	retentionErr error
+}
+
+// StartOperation starts what an EtcdOperation or spec.etcd.restoreFrom asks for, and ends what is no
+// longer asked for. status.recovery of the Etcd has the state of the work. An operation's status only reports it.
+func (r *Reconciler) StartOperation(ctx context.Context) error {
+	s := r.State
+	if !r.Enabled {
+		if s.Etcd.Status.Recovery != nil || startsFromSnapshot(s) {
+			return errors.New("the Etcd is to be restored, and this manager cannot read EtcdBackups and EtcdOperations")
+		}
+		return nil
+	}
+	open, completed, err := r.Operations.list(ctx, client.ObjectKeyFromObject(s.Etcd), s.Etcd.Status.Recovery != nil)
+	if err != nil {
+		return err
+	}
+	// Release 77a6fe7 did not record completed operations.
+	if lineage := r.Out.Status.Lineage; lineage != nil && len(lineage.CompletedOperations) == 0 {
+		for _, op := range completed {
+			lineage.CompletedOperations = guard.WithCompleted(lineage.CompletedOperations, guard.Fingerprint(op.Name, op.Spec))
+		}
+	}
+	if err := r.resume(ctx, open); err != nil {
+		return err
+	}
+	for _, op := range open {
+		if op == r.operation {
+			continue
+		}
+		if err := r.start(ctx, op); err != nil {
+			return err
+		}
+	}
+	if s.Etcd.Status.Recovery != nil || !startsFromSnapshot(s) {
+		return nil
+	}
+	return r.startRestoreFrom(ctx)
+}
+
+func startsFromSnapshot(s *state.Observed) bool {
+	return s.Names.Settings().RestoreFrom != nil && !s.HasFormed()
+}
+
+// resume finds the operation that status.recovery names. If that has ended or was deleted, it clears
+// the field, and the members start with the cluster in status.clusterID.
+func (r *Reconciler) resume(ctx context.Context, open []*v1alpha1.EtcdOperation) error {
+	recorded := r.Out.Status.Recovery
+	if recorded == nil || recorded.Operation == "" && startsFromSnapshot(r.State) {
+		return nil
+	}
+	if i := slices.IndexFunc(open, func(op *v1alpha1.EtcdOperation) bool { return string(op.UID) == recorded.Token }); i >= 0 {
+		r.operation = open[i]
+		return nil
+	}
+	if err := r.deleteSeedPod(ctx); err != nil {
+		return err
+	}
+	r.Out.Status.Recovery = nil
+	return r.Out.WriteStatus(ctx)
+}
+
+// start checks an operation against the live cluster, and records its first step. A refused operation
+// ends at once, so that it cannot start by itself in a later outage.
+func (r *Reconciler) start(ctx context.Context, op *v1alpha1.EtcdOperation) error {
+	if r.operation != nil {
+		return r.pause(ctx, op, fmt.Sprintf("EtcdOperation %s came first.", r.operation.Name))
+	}
+	plan := planOperation(r.State, op)
+	if plan.Blocked != "" {
+		return r.pause(ctx, op, plan.Blocked)
+	}
+	r.operation = op
+	waits, err := r.Act.IsBlocked(ctx)
+	if err != nil {
+		return err
+	}
+	if !waits && op.Spec.Restore != nil {
+		if waits, err = r.prepareRestore(ctx); err != nil {
+			r.operation = nil
+			return r.pause(ctx, op, "It cannot begin: "+conditions.Sentence(err))
+		}
+	}
+	if waits {
+		return r.Operations.report(ctx, op, v1alpha1.PhasePending, "", r.Out.Activity)
+	}
+	r.Out.Status.SnapshotRequest, r.Out.Status.Disks, r.Out.Failures = nil, nil, nil
+	r.Out.Status.Recovery = &v1alpha1.Recovery{
+		Operation: op.Name, Token: string(op.UID), Step: v1alpha1.RecoveryStopping, Since: r.State.Now(), Founder: plan.Founder, Abandoned: plan.Abandoned,
+	}
+	r.Out.Inform(v1alpha1.ReasonRestoreStarted, fmt.Sprintf("EtcdOperation %s (%s) stops all members; the new cluster begins on %s.", op.Name, op.Spec.Kind, plan.Founder.Name))
+	return r.Out.WriteStatus(ctx)
+}
+
+// planOperation decides on what this reconcile has observed, which the status does not show yet.
+func planOperation(s *state.Observed, op *v1alpha1.EtcdOperation) guard.RecoveryPlan {
+	switch lineage := s.Etcd.Status.Lineage; {
+	case op.Status.Phase == v1alpha1.PhaseRunning, op.CreationTimestamp.Before(&s.Etcd.CreationTimestamp):
+		return guard.RecoveryPlan{Blocked: "It was ordered for an earlier Etcd of this name."}
+	case lineage != nil && slices.Contains(lineage.CompletedOperations, guard.Fingerprint(op.Name, op.Spec)):
+		return guard.RecoveryPlan{Blocked: guard.AlreadyCompleted}
+	case remote.IsMisconfigured(s.ViewErr):
+		return guard.RecoveryPlan{Blocked: "It cannot begin: " + conditions.Sentence(s.ViewErr)}
+	}
+	current, quorate := s.Etcd.DeepCopy(), diagnose.Quorum(s, true)
+	if s.View != nil { // A linearizable list takes a quorum.
+		current.Status.Members, quorate.Status = etcdclient.StatusOf(s.View.Members, state.MaxMembers), metav1.ConditionTrue
+	}
+	current.Status.Conditions = []metav1.Condition{quorate}
+	return guard.PlanRecovery(current, op.Spec)
+}
+
+// prepareRestore checks the snapshot to restore, and waits for a snapshot of the data that will be lost.
+func (r *Reconciler) prepareRestore(ctx context.Context) (waits bool, _ error) {
+	s := r.State
+	r.Out.ChangesHeld = true
+	chosen, err := r.verifySnapshot(ctx)
+	if err != nil || r.operation.Spec.Restore.WithoutUndo {
+		return false, err
+	}
+	request := r.requestSnapshot("restore "+string(r.operation.UID), r.operation.Name)
+	if guard.Answered(request, chosen.backup.Status.Snapshots, s.Clock.Now()) {
+		return false, nil
+	}
+	if why := guard.SnapshotFailure(chosen.backup, s.Clock.Since(request.Since.Time), s.ProgressDeadline()); why != "" {
+		return false, fmt.Errorf("there is no snapshot of what would be thrown away. %s To restore without one, give --without-undo (spec.restore.withoutUndo)", why)
+	}
+	r.Out.HoldChanges(v1alpha1.ReasonTakingSnapshot, "A snapshot is taken of what the restore throws away.")
+	return true, nil
+}
+
+// startRestoreFrom records the first step, unless PVCs of an earlier Etcd exist.
+func (r *Reconciler) startRestoreFrom(ctx context.Context) error {
+	s := r.State
+	if err := r.Observe.RefreshPods(ctx); err != nil {
+		return err
+	}
+	if len(s.PVCs) > 0 {
+		r.Out.Fail(v1alpha1.ErrRestoreFrom, fmt.Sprintf("nothing is restored: %s is a volume of an earlier Etcd, and may be newer than the snapshot. "+
+			"Delete that Etcd's PersistentVolumeClaims, or take spec.etcd.restoreFrom out to see how they are adopted", s.PVCs[0].Name))
+		r.Out.AgainWithin(state.RequeueBlocked)
+		return state.ErrSkipToStatus
+	}
+	r.Out.Status.Recovery = &v1alpha1.Recovery{
+		Token: "restored-" + string(s.Etcd.UID), Step: v1alpha1.RecoverySeeding, Since: s.Now(),
+		Founder: v1alpha1.MemberDisk{Name: s.Names.Pod(0), State: v1alpha1.DiskEmpty},
+	}
+	return r.Out.WriteStatus(ctx)
+}
+
+// pause ends an operation that has not replaced the cluster.
+func (r *Reconciler) pause(ctx context.Context, op *v1alpha1.EtcdOperation, why string) error {
+	r.Out.AgainWithin(state.RequeueImmediate)
+	r.Out.Warn(v1alpha1.ReasonRestorePaused, fmt.Sprintf("EtcdOperation %s is paused: %s", op.Name, why))
+	return r.Operations.report(ctx, op, v1alpha1.PhasePaused, op.Status.Step, why+" The Etcd keeps the data that it had. This operation does not go on: order a new one.")
+}

@@ -1,0 +1,85 @@
+package recovery
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/conditions"
+	"github.com/quorate/quorate/reconcilers/cycle"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/metrics"
+)
+
+// Operations reads EtcdOperations and writes their status.
+type Operations struct {
+	Cache, Live client.Reader
+	Metrics     *metrics.Metrics
+	// NewFrame returns what writes the status and the events of an operation.
+	NewFrame func(*v1alpha1.EtcdOperation) cycle.Frame[*v1alpha1.EtcdOperation]
+}
+
+// list returns the operations of an Etcd that have not ended, oldest first, and those that have
+// completed. It trusts the cache only if that has no open operation and none is expected.
+func (o *Operations) list(ctx context.Context, etcd client.ObjectKey, expected bool) (open, completed []*v1alpha1.EtcdOperation, _ error) {
+	for _, from := range []client.Reader{o.Cache, o.Live} {
+		var all v1alpha1.EtcdOperationList
+		if err := from.List(ctx, &all, client.InNamespace(etcd.Namespace)); err != nil {
+			return nil, nil, fmt.Errorf("list the EtcdOperations: %w", err)
+		}
+		open, completed = nil, nil
+		for _, op := range all.Items {
+			switch {
+			case op.Spec.EtcdRef.Name != etcd.Name:
+			case op.Status.Phase == v1alpha1.PhaseCompleted:
+				completed = append(completed, &op)
+			case !op.Ended() && op.DeletionTimestamp.IsZero():
+				open = append(open, &op)
+			}
+		}
+		if len(open) == 0 && !expected {
+			break
+		}
+	}
+	slices.SortStableFunc(open, func(a, b *v1alpha1.EtcdOperation) int { return a.CreationTimestamp.Compare(b.CreationTimestamp.Time) })
+	return open, completed, nil
+}
+
+// PauseAll ends the operations of an Etcd that is gone.
+func (o *Operations) PauseAll(ctx context.Context, etcd client.ObjectKey) error {
+	open, _, err := o.list(ctx, etcd, false)
+	for _, op := range open {
+		err = errors.Join(err, o.report(ctx, op, v1alpha1.PhasePaused, op.Status.Step, "The Etcd was deleted. Create a new one with spec.etcd.restoreFrom."))
+	}
+	return err
+}
+
+// report writes an operation's status.
+func (o *Operations) report(ctx context.Context, op *v1alpha1.EtcdOperation, phase v1alpha1.OperationPhase, step v1alpha1.RecoveryStep, text string) error {
+	f, s := o.NewFrame(op), &op.Status
+	s.ObservedGeneration, s.Phase, s.Step, s.Message = op.Generation, phase, step, conditions.Cut(text, conditions.MaxMessage)
+	reason := v1alpha1.ReasonInProgress
+	switch phase {
+	case v1alpha1.PhaseCompleted:
+		reason = v1alpha1.ReasonRestored
+		f.Inform(reason, text)
+	case v1alpha1.PhasePaused:
+		reason = v1alpha1.ReasonRestorePaused
+		f.Warn(reason, text)
+		f.SetCondition(v1alpha1.ConditionStalled, true, reason, text)
+	default:
+		f.SetCondition(v1alpha1.ConditionReconciling, true, reason, text)
+	}
+	f.SetCondition(v1alpha1.ConditionReady, phase == v1alpha1.PhaseCompleted, reason, text)
+	if op.Ended() {
+		f.RemoveConditions(v1alpha1.ConditionReconciling)
+	}
+	if err := f.WriteStatus(ctx); err != nil {
+		return err
+	}
+	o.Metrics.CountOperation(op)
+	return nil
+}

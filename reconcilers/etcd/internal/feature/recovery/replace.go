@@ -1,0 +1,235 @@
+package recovery
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/utils/ptr"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard"
+	"github.com/quorate/quorate/internal/conditions"
+	etcdclient "github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/seed"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/desired"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/diagnose"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
+)
+
+const (
+	// stopTimeout is how long a pod may outlast its grace period before its node counts as unreachable.
+	stopTimeout = time.Minute
+	// maxReplaced is the most that status.lineage.replaced can hold.
+	maxReplaced = 16
+)
+
+// permanentError is a failure that a retry does not fix, so a person has to look at it.
+type permanentError struct{ error }
+
+// markRefusal marks a refusal by the API server as permanent, such as that of a ResourceQuota.
+func markRefusal(err error) error {
+	if apierrors.IsForbidden(err) || apierrors.IsInvalid(err) || apierrors.IsBadRequest(err) || errors.Is(err, state.ErrForeign) {
+		return permanentError{err}
+	}
+	return err
+}
+
+// ReplaceCluster takes the step in status.recovery: it stops the members, seeds a new cluster, and waits
+// for the members to join. One write of the status, which names the new cluster, is the commit point.
+// Before it, every volume still has the old cluster. After it, no agent starts the old cluster again.
+// No member runs at the time of that write, and until then no later step runs.
+func (r *Reconciler) ReplaceCluster(ctx context.Context) error {
+	if r.Out.Status.Recovery == nil {
+		return nil
+	}
+	if !r.State.IsReplacingCluster() {
+		return r.awaitRejoin(ctx)
+	}
+	blocked, err := r.Act.IsBlocked(ctx)
+	if !blocked {
+		err = r.stopAndSeed(ctx)
+	}
+	switch failed, permanent := errors.AsType[permanentError](err); {
+	case permanent && r.operation != nil:
+		err = r.pause(ctx, r.operation, "It is called off: "+conditions.Sentence(failed))
+	case permanent:
+		r.Out.Fail(v1alpha1.ErrRestoreFrom, "the Etcd does not start yet: "+conditions.OneLine(failed)+". It is tried again, and spec.etcd.restoreFrom can be corrected")
+		err = nil
+	}
+	return cmp.Or(err, state.ErrSkipToStatus)
+}
+
+// reportWait says what the recovery waits for, on the Etcd and on its operation.
+func (r *Reconciler) reportWait(ctx context.Context, text string) error {
+	r.Out.HoldChanges(v1alpha1.ReasonRestoreInProgress, text)
+	if r.operation == nil {
+		return nil
+	}
+	return r.Operations.report(ctx, r.operation, v1alpha1.PhaseRunning, r.Out.Status.Recovery.Step, text)
+}
+
+func (r *Reconciler) stopAndSeed(ctx context.Context) error {
+	if r.retentionErr != nil && r.State.SetReplicas() > 0 { // Stopping the members would destroy a volume.
+		return markRefusal(r.retentionErr)
+	}
+	if stopped, err := r.stopMembers(ctx); err != nil || !stopped {
+		return err
+	}
+	if pvc := r.State.AwaitedPVC(); pvc != "" {
+		return r.reportWait(ctx, "The members are stopped. PVC "+pvc+" is created again with its data, once the Terminating one is gone.")
+	}
+	if recorded := r.Out.Status.Recovery; recorded.Step == v1alpha1.RecoveryStopping {
+		recorded.Step, recorded.Since = v1alpha1.RecoverySeeding, r.State.Now()
+		if err := r.Out.WriteStatus(ctx); err != nil {
+			return err
+		}
+	}
+	result, err := r.runSeedPod(ctx)
+	if result == nil {
+		return err
+	}
+	return r.commit(ctx, *result)
+}
+
+// stopMembers scales the StatefulSet to 0, and reports whether no member runs and none can start.
+func (r *Reconciler) stopMembers(ctx context.Context) (stopped bool, _ error) {
+	s := r.State
+	r.Out.ChangesHeld = r.operation != nil // A new Etcd may still get a corrected version.
+	wanted := render.StatefulSet(desired.Params(s, r.Out), 0)
+	if s.Set != nil {
+		wanted.Spec.VolumeClaimTemplates = s.Set.Spec.VolumeClaimTemplates
+	}
+	if _, err := r.Apply.Apply(ctx, wanted); err != nil {
+		return false, markRefusal(err)
+	}
+	if err := r.Observe.RefreshStatefulSet(ctx); err != nil {
+		return false, err
+	}
+	if s.Set == nil || s.SetReplicas() > 0 || s.Set.Status.ObservedGeneration != s.Set.Generation {
+		return false, r.reportWait(ctx, "The members are stopped.")
+	}
+	if err := r.Observe.RefreshPods(ctx); err != nil {
+		return false, err
+	}
+	if err := r.forceDeleteAbandonedPods(ctx); err != nil {
+		return false, err
+	}
+	var left []string
+	for _, pod := range s.Pods {
+		if _, own := s.Names.Ordinal(pod.Name); !own {
+			continue
+		}
+		left = append(left, pod.Name)
+		isAbandoned := slices.Contains(s.Etcd.Status.Recovery.Abandoned, pod.Name)
+		if at := pod.DeletionTimestamp; at != nil && s.Clock.Since(at.Time) > stopTimeout && (len(pod.Finalizers) > 0 || !isAbandoned) {
+			return false, permanentError{fmt.Errorf("pod %s does not end, and may still serve the old cluster. Bring node %s back, or turn it off and give the member up with --without (spec.without)", pod.Name, pod.Spec.NodeName)}
+		}
+	}
+	if len(left) > 0 {
+		return false, r.reportWait(ctx, "The members are stopped; still there: "+strings.Join(left, ", ")+".")
+	}
+	return true, nil
+}
+
+// abandoned returns the pods or the PVCs of the members that the operation gives up.
+func abandoned[T any](s *state.Observed, get func(ordinal int) *T) (out []*T) {
+	for _, name := range s.Etcd.Status.Recovery.Abandoned {
+		if ordinal, own := s.Names.Ordinal(name); own && get(ordinal) != nil {
+			out = append(out, get(ordinal))
+		}
+	}
+	return out
+}
+
+// forceDeleteAbandonedPods does not wait for the kubelet, because the nodes of these pods are gone.
+func (r *Reconciler) forceDeleteAbandonedPods(ctx context.Context) error {
+	pods := abandoned(r.State, r.State.Pod)
+	if len(pods) == 0 {
+		return nil
+	}
+	action, err := r.Act.Begin(ctx)
+	if action == nil {
+		return err
+	}
+	for _, pod := range pods {
+		if err := action.DeletePod(ctx, pod, client.GracePeriodSeconds(0)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// commit makes the seeded cluster the Etcd's own.
+func (r *Reconciler) commit(ctx context.Context, seeded seed.Result) error {
+	if pvcs := abandoned(r.State, r.State.PVC); len(pvcs) > 0 { // They would tie the new pods to nodes that are gone.
+		action, err := r.Act.Begin(ctx)
+		if action == nil {
+			return err
+		}
+		if err := action.DeletePVCs(ctx, pvcs...); err != nil {
+			return err
+		}
+	}
+	status := r.Out.Status
+	lineage := ptr.Deref(status.Lineage, v1alpha1.Lineage{})
+	if status.ClusterID != "" {
+		lineage.Replaced = append(lineage.Replaced[max(0, len(lineage.Replaced)+1-maxReplaced):], status.ClusterID)
+	}
+	if op := r.operation; op != nil {
+		lineage.CompletedOperations = guard.WithCompleted(lineage.CompletedOperations, guard.Fingerprint(op.Name, op.Spec))
+	}
+	lineage.Revision = seeded.Revision
+	status.Lineage = &lineage
+	status.ClusterID, status.Members, status.RemovedMembers = etcdclient.FormatID(uint64(seeded.ClusterID)), nil, nil
+	status.Recovery.Step, status.Recovery.Since = v1alpha1.RecoveryRejoining, r.State.Now()
+	text := fmt.Sprintf("Cluster %s begins on %s at revision %d.", status.ClusterID, status.Recovery.Founder.Name, seeded.Revision)
+	r.Out.Inform(v1alpha1.ReasonRestored, text)
+	if err := r.Out.WriteStatus(ctx); err != nil {
+		return err
+	}
+	r.Out.AgainWithin(state.RequeueImmediate)
+	return r.reportWait(ctx, text)
+}
+
+// awaitRejoin reports progress while the later steps start the first member and the others join it.
+func (r *Reconciler) awaitRejoin(ctx context.Context) error {
+	if err := r.deleteSeedPod(ctx); err != nil {
+		return err
+	}
+	s, status := r.State, r.Out.Status
+	late := s.Clock.Since(status.Recovery.Since.Time) >= s.ProgressDeadline()
+	var text string
+	switch unhealthy := diagnose.UnhealthyMembers(s); {
+	case s.Replicas() == 0:
+		return r.Operations.report(ctx, r.operation, v1alpha1.PhaseRunning, status.Recovery.Step, "The Etcd sleeps. The members join when it wakes.")
+	case s.View == nil:
+		founder, _ := s.Names.Ordinal(status.Recovery.Founder.Name)
+		text = status.Recovery.Founder.Name + " starts the new cluster" + diagnose.ProblemSuffix(s, founder)
+	case len(unhealthy) > 0:
+		text = fmt.Sprintf("The new cluster takes writes, and %d of %d members have joined", s.Replicas()-len(unhealthy), s.Replicas())
+		if problems, remedies := diagnose.Problems(s); late {
+			text += ": " + strings.Join(unhealthy, "; ")
+		} else if len(remedies) > 0 {
+			text += ": " + strings.Join(problems, "; ")
+		}
+	default:
+		r.Out.AgainWithin(state.RequeueImmediate)
+		return r.Operations.report(ctx, r.operation, v1alpha1.PhaseCompleted, "",
+			fmt.Sprintf("%d members are healthy voters of cluster %s, which began at revision %d.", s.Replicas(), status.ClusterID, status.Lineage.Revision))
+	}
+	if !late {
+		r.Out.Failures = slices.DeleteFunc(r.Out.Failures, func(f state.Failure) bool { return f.Code == v1alpha1.ErrListMembers })
+		return r.reportWait(ctx, diagnose.Sentence(text))
+	}
+	err := r.reportWait(ctx, diagnose.Sentence(text)+" This takes too long. Heal what is named, or delete the operation to scale the Etcd or to restore it again.")
+	r.Out.Wait.Reason = v1alpha1.ReasonDeadlineExceeded
+	return err
+}

@@ -1,0 +1,164 @@
+package recovery
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/utils/ptr"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard/rejoin"
+	etcdclient "github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/seed"
+	"github.com/quorate/quorate/internal/snapshot/worker"
+	"github.com/quorate/quorate/internal/store"
+	"github.com/quorate/quorate/reconcilers/cycle"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/desired"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/diagnose"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
+)
+
+const (
+	// seedAnnotation says for which operation, and which generation of the StatefulSet, a seed pod was
+	// created. After another generation members may have run, so the seed is built again.
+	seedAnnotation = "quorate.dev/seed"
+	// seedAttempts is how often the pod's container may fail.
+	seedAttempts = 3
+	// seedTimeout bounds the pod and its link to the snapshot.
+	seedTimeout = 2 * time.Hour
+	// seedRetry is how long a failed pod of spec.etcd.restoreFrom stays, so that its log can be read.
+	seedRetry = 5 * time.Minute
+)
+
+// runSeedPod has a pod build the new cluster's data on the first member's volume. The result is nil until it is done.
+func (r *Reconciler) runSeedPod(ctx context.Context) (*seed.Result, error) {
+	s := r.State
+	pod, err := r.seedPod(ctx)
+	switch {
+	case err != nil:
+	case pod == nil:
+		err = r.createSeedPod(ctx)
+	case !s.Owns(pod):
+		err = permanentError{fmt.Errorf("pod %s: %w", pod.Name, state.ErrForeign)}
+	case pod.Annotations[seedAnnotation] != seedToken(s):
+		err = r.Act.DeleteSeedPod(ctx, pod)
+	case pod.Status.Phase == corev1.PodSucceeded:
+		return seedResult(s, pod)
+	default:
+		err = seedFailure(s, pod)
+		if err != nil && r.operation == nil && s.Clock.Since(pod.CreationTimestamp.Time) > seedRetry {
+			err = errors.Join(err, r.Act.DeleteSeedPod(ctx, pod))
+		}
+	}
+	if err != nil {
+		return nil, err
+	}
+	text := fmt.Sprintf("Pod %s builds the new cluster on the volume of %s; its log shows how far it is", s.Names.SeedPod(), s.Etcd.Status.Recovery.Founder.Name)
+	if pod != nil && diagnose.PodProblem(s, pod).Text != "" {
+		text += "; " + diagnose.PodProblem(s, pod).Text
+	}
+	return nil, r.reportWait(ctx, diagnose.Sentence(text))
+}
+
+func seedToken(s *state.Observed) string {
+	return fmt.Sprintf("%s %d %s %d", s.Etcd.Status.Recovery.Token, s.Etcd.Generation, s.Set.UID, s.Set.Generation)
+}
+
+func (r *Reconciler) seedPod(ctx context.Context) (*corev1.Pod, error) {
+	return cycle.Get[corev1.Pod](ctx, r.Live, r.State.Names.Key(r.State.Names.SeedPod()))
+}
+
+func (r *Reconciler) deleteSeedPod(ctx context.Context) error {
+	pod, err := r.seedPod(ctx)
+	if pod == nil || !r.State.Owns(pod) || !pod.DeletionTimestamp.IsZero() {
+		return err
+	}
+	return r.Act.DeleteSeedPod(ctx, pod)
+}
+
+func seedResult(s *state.Observed, pod *corev1.Pod) (*seed.Result, error) {
+	founder, _ := s.Names.Ordinal(s.Etcd.Status.Recovery.Founder.Name)
+	if pvc := s.PVC(founder); pvc == nil || !pvc.DeletionTimestamp.IsZero() {
+		return nil, permanentError{fmt.Errorf("the volume of %s was deleted", s.Names.Pod(founder))}
+	}
+	var result seed.Result
+	for _, c := range pod.Status.ContainerStatuses {
+		if t := c.State.Terminated; c.Name == render.SeedContainer && t != nil && json.Unmarshal([]byte(t.Message), &result) == nil && result.ClusterID != 0 {
+			return &result, nil
+		}
+	}
+	return nil, permanentError{fmt.Errorf("pod %s has ended without a result", pod.Name)}
+}
+
+// seedFailure returns nil while the pod is worth waiting for.
+func seedFailure(s *state.Observed, pod *corev1.Pod) error {
+	for _, c := range pod.Status.ContainerStatuses {
+		failures := c.RestartCount
+		if t := c.State.Terminated; c.State.Waiting != nil || t != nil && t.ExitCode != 0 {
+			failures++
+		}
+		if c.Name == render.SeedContainer && failures >= seedAttempts && c.LastTerminationState.Terminated != nil {
+			return permanentError{fmt.Errorf("pod %s has failed %d times%s", pod.Name, seedAttempts, diagnose.LastExit(c))}
+		}
+	}
+	switch age := s.Clock.Since(pod.CreationTimestamp.Time); {
+	case pod.Status.Phase == corev1.PodFailed:
+		return permanentError{fmt.Errorf("pod %s has failed: %s", pod.Name, cmp.Or(pod.Status.Message, "it was ended from outside"))}
+	case age > seedTimeout, age > s.ProgressDeadline() && pod.Status.Phase == corev1.PodPending, pod.DeletionTimestamp != nil && s.Clock.Since(pod.DeletionTimestamp.Time) > stopTimeout:
+		return permanentError{fmt.Errorf("pod %s takes too long: %s", pod.Name, cmp.Or(diagnose.PodProblem(s, pod).Text, "see its events"))}
+	}
+	return nil
+}
+
+func (r *Reconciler) createSeedPod(ctx context.Context) error {
+	s := r.State
+	job, identity, err := r.seedJob(ctx)
+	if err != nil {
+		return permanentError{err}
+	}
+	if s.Names.HasOwnServiceAccount() {
+		if _, err := r.Apply.Apply(ctx, render.ServiceAccount(s.Names)); err != nil {
+			return markRefusal(err)
+		}
+	}
+	founder, _ := s.Names.Ordinal(job.Name)
+	if s.PVC(founder) == nil {
+		if err := r.Apply.Client.Create(ctx, render.PVC(s.Names, founder)); client.IgnoreAlreadyExists(err) != nil {
+			return markRefusal(err)
+		}
+	}
+	pod := render.SeedPod(desired.Params(s, r.Out), job, s.Names.PVC(founder), identity)
+	pod.Annotations[seedAnnotation] = seedToken(s)
+	return markRefusal(r.Apply.Client.Create(ctx, pod))
+}
+
+// seedJob returns the pod's job, and the Secret with the identity if the job needs one. The pod gets
+// a link to one object, and never the store's credentials.
+func (r *Reconciler) seedJob(ctx context.Context) (job seed.Job, identity string, _ error) {
+	status := r.Out.Status
+	founder := status.Recovery.Founder
+	job.Founder = worker.Founder{Name: founder.Name, PeerURL: r.State.Names.PeerURL(founder.Name), Token: status.Recovery.Token}
+	job.Floor = ptr.Deref(status.Lineage, v1alpha1.Lineage{}).Revision
+	if r.operation != nil && r.operation.Spec.Restore == nil {
+		id, err := etcdclient.ParseID(status.ClusterID)
+		job.Survivor = &seed.Survivor{ClusterID: rejoin.ID(id), Term: uint64(founder.Term), Index: uint64(founder.Index)}
+		return job, "", err
+	}
+	chosen, err := r.verifySnapshot(ctx)
+	if err != nil {
+		return job, "", err
+	}
+	for _, listed := range chosen.backup.Status.Snapshots {
+		job.Floor = max(job.Floor, listed.Revision)
+	}
+	link, err := store.LinkTo(ctx, chosen.store, chosen.Name, seedTimeout)
+	job.Snapshot = &seed.Snapshot{Link: link, Size: chosen.PlainSize, Sum: chosen.PlainSum}
+	return job, chosen.backup.Spec.IdentityRef.Name, err
+}

@@ -1,0 +1,155 @@
+package recovery
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard"
+	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/internal/snapshot/stored"
+	"github.com/quorate/quorate/internal/store"
+	"github.com/quorate/quorate/reconcilers/cycle"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/desired"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/diagnose"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
+)
+
+// SnapshotBeforeChange holds back hibernation, a scale-in or a new release until each EtcdBackup has a snapshot.
+func (r *Reconciler) SnapshotBeforeChange(ctx context.Context) error {
+	s := r.State
+	if r.Out.ChangesHeld { // An operation is in progress, and may have its own request.
+		return nil
+	}
+	var backups v1alpha1.EtcdBackupList
+	change := riskyChange(s, r.Out.ReleaseHeld)
+	if r.Enabled && change != "" {
+		if err := r.Live.List(ctx, &backups, client.InNamespace(s.Etcd.Namespace)); err != nil {
+			return fmt.Errorf("list the EtcdBackups: %w", err)
+		}
+	}
+	own := slices.DeleteFunc(backups.Items, func(b v1alpha1.EtcdBackup) bool {
+		return b.Spec.EtcdRef.Name != s.Etcd.Name || !b.DeletionTimestamp.IsZero()
+	})
+	if len(own) == 0 {
+		r.Out.Status.SnapshotRequest = nil
+		return nil
+	}
+	request := r.requestSnapshot(change, "")
+	if request.Done {
+		return nil
+	}
+	var skipped []string
+	for _, b := range own {
+		switch why := guard.SnapshotFailure(&b, s.Clock.Since(request.Since.Time), s.ProgressDeadline()); {
+		case guard.Answered(request, b.Status.Snapshots, s.Clock.Now()):
+		case why == "":
+			r.Out.HoldChanges(v1alpha1.ReasonTakingSnapshot, fmt.Sprintf("EtcdBackup %s takes a snapshot before %s.", b.Name, change))
+		case b.Spec.HoldChanges:
+			r.Out.HoldChanges(v1alpha1.ReasonTakingSnapshot, fmt.Sprintf("To go on without it, unset spec.holdChanges of EtcdBackup %s.", b.Name))
+			r.Out.Fail(v1alpha1.ErrSnapshotBefore, fmt.Sprintf("The snapshot before %s is still missing. %s", change, why))
+		default:
+			skipped = append(skipped, why)
+		}
+	}
+	if request.Done = !r.Out.ChangesHeld; request.Done && len(skipped) > 0 {
+		r.Out.Warn(v1alpha1.EventSnapshotSkipped, fmt.Sprintf("No snapshot was taken before %s, which goes on. %s", change, strings.Join(skipped, " ")))
+	}
+	return r.Out.WriteStatus(ctx)
+}
+
+// riskyChange names the imminent change that a snapshot should precede, or is empty.
+func riskyChange(s *state.Observed, releaseHeld bool) string {
+	if !s.HasFormed() || s.SetReplicas() == 0 || diagnose.IsDecommissioned(s) {
+		return ""
+	}
+	image, release := desired.RequestedImage(s)
+	changes := image != render.EtcdImageOf(s.Set) && (!release.Known() || release != render.ReleaseOf(s.Set))
+	switch op := s.Etcd.Status.ScaleOperation; {
+	case s.Replicas() == 0:
+		return "sleep"
+	case changes && !releaseHeld && s.Running().Reaches(release) == nil:
+		// A downgrade gets two snapshots, because only the second can be restored into the older release.
+		if s.Running().Downgrades(release) {
+			return "the downgrade for " + image
+		}
+		return "the change to " + image
+	case op != nil && op.Type == v1alpha1.ScaleIn:
+		return fmt.Sprintf("the scale-in to %d members", op.To)
+	}
+	return ""
+}
+
+// requestSnapshot returns status.snapshotRequest, which the backup controller answers. It replaces a
+// request for another change.
+func (r *Reconciler) requestSnapshot(before, undoOf string) *v1alpha1.SnapshotRequest {
+	status := r.Out.Status
+	if status.SnapshotRequest == nil || status.SnapshotRequest.Before != before {
+		status.SnapshotRequest = &v1alpha1.SnapshotRequest{Before: before, Since: r.State.Now(), UndoOf: undoOf}
+	}
+	return status.SnapshotRequest
+}
+
+// verifiedSnapshot has metadata that the backup's identity has signed.
+type verifiedSnapshot struct {
+	snapshot.Meta
+	backup *v1alpha1.EtcdBackup
+	store  store.Store
+}
+
+// storeTimeout leaves the reconcile time to report that a store does not answer.
+const storeTimeout = 45 * time.Second
+
+// verifySnapshot checks the snapshot of the operation, or that of spec.etcd.restoreFrom if there is no operation.
+func (r *Reconciler) verifySnapshot(ctx context.Context) (v verifiedSnapshot, err error) {
+	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
+	defer cancel()
+	var name v1alpha1.SnapshotName
+	if v.backup, name, err = r.snapshotSource(ctx); err != nil {
+		return v, err
+	}
+	key, err := stored.KeyOf(ctx, r.Live, v.backup)
+	if err != nil {
+		return v, err
+	}
+	if v.store, err = r.OpenStore(ctx, v.backup); err != nil {
+		return v, err
+	}
+	v.Meta, err = (&stored.Beside{Store: v.store, Key: key, Known: stored.KnownOf(v.backup)}).Meta(ctx, string(name))
+	e, release := r.State.Etcd, desired.Params(r.State, r.Out).Release
+	switch needs := guard.ReleaseOf(v.ClusterVersion); {
+	case errors.Is(err, store.ErrNotFound):
+		return v, fmt.Errorf("there is no whole snapshot %s in %s", name, v.store.Place())
+	case errors.Is(err, snapshot.ErrUnproved):
+		return v, fmt.Errorf("snapshot %s was taken with another identity than that of Secret %s, or its metadata was changed", name, v.backup.Spec.IdentityRef.Name)
+	case err != nil:
+		return v, err
+	case r.operation != nil && (v.Namespace != e.Namespace || v.Cluster != e.Name):
+		return v, fmt.Errorf("snapshot %s is of Etcd %s/%s; create a new Etcd from it with spec.etcd.restoreFrom", name, v.Namespace, v.Cluster)
+	case release.Known() && needs.Minor > release.Minor:
+		return v, fmt.Errorf("snapshot %s is of etcd %s, and %s does not start on it; raise %s", name, needs, release, desired.ReleaseField(r.State))
+	}
+	_, err = v.store.Stat(ctx, v.Name)
+	return v, err
+}
+
+func (r *Reconciler) snapshotSource(ctx context.Context) (*v1alpha1.EtcdBackup, v1alpha1.SnapshotName, error) {
+	n := r.State.Names
+	if r.operation == nil {
+		from := n.Settings().RestoreFrom
+		return &v1alpha1.EtcdBackup{ObjectMeta: n.Meta("of restoreFrom"), Spec: v1alpha1.EtcdBackupSpec{ObjectStore: from.ObjectStore, IdentityRef: from.IdentityRef}}, from.Snapshot, nil
+	}
+	choice := r.operation.Spec.Restore
+	b, err := cycle.Get[v1alpha1.EtcdBackup](ctx, r.Live, n.Key(choice.BackupRef.Name))
+	if err == nil && (b == nil || b.Spec.EtcdRef.Name != n.Etcd.Name) {
+		err = fmt.Errorf("there is no EtcdBackup %s of this Etcd", choice.BackupRef.Name)
+	}
+	return b, choice.Snapshot, err
+}

@@ -1,0 +1,204 @@
+package recovery
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+
+	corev1 "k8s.io/api/core/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/reconcilers/cycle"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/diagnose"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/remote"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
+)
+
+// RecordDisks records what each volume holds while there is no member list, and reports if too many
+// are lost for the quorum to come back. It never starts a recovery.
+func (r *Reconciler) RecordDisks(ctx context.Context) error {
+	s, status := r.State, r.Out.Status
+	status.Disks = nil
+	if !r.Enabled || s.ViewErr == nil || remote.IsMisconfigured(s.ViewErr) || !s.HasFormed() || status.Recovery != nil || s.Replicas() == 0 || diagnose.IsDecommissioned(s) {
+		return nil
+	}
+	disks := make([]v1alpha1.MemberDisk, min(s.Recorded().Size(), render.MaxOrdinals))
+	var requests sync.WaitGroup
+	for i := range disks {
+		if awaitsRetainedVolume(s, i) { // Its data is not lost, whatever the agent finds meanwhile.
+			disks[i] = v1alpha1.MemberDisk{Name: s.Names.Pod(i), State: v1alpha1.DiskUnknown}
+			continue
+		}
+		requests.Go(func() { disks[i] = r.Remote.Disk(ctx, i) })
+	}
+	requests.Wait()
+	status.Disks = disks
+	if text := diagnose.LostVolumes(s); text != "" {
+		r.Out.FailFirst(v1alpha1.ErrVolumesLost, text)
+	}
+	return nil
+}
+
+// awaitsRetainedVolume reports whether a member's data is on a retained volume that its PVC does not have.
+func awaitsRetainedVolume(s *state.Observed, ordinal int) bool {
+	pvc := s.PVC(ordinal)
+	return slices.ContainsFunc(s.Etcd.Status.RetainedVolumes, func(v v1alpha1.RetainedVolume) bool {
+		return v.Member == s.Names.Pod(ordinal) && (pvc == nil || pvc.Spec.VolumeName != v.Volume)
+	})
+}
+
+// RetainVolumes reports Terminating PVCs, and keeps their data while it is needed. A recovery has to stop
+// every pod, and a lost node stops one unasked. So the PersistentVolume gets the reclaim policy Retain,
+// and is bound to a new PVC of the same name once the old one is gone. status.retainedVolumes is written
+// before each change of a volume, so the work survives a restart of the manager.
+func (r *Reconciler) RetainVolumes(ctx context.Context) error {
+	s, status := r.State, r.Out.Status
+	if s.IsReplacingCluster() || len(status.RetainedVolumes) > 0 || len(s.TerminatingVoters()) > 0 {
+		if err := r.Observe.RefreshPods(ctx); err != nil {
+			return err
+		}
+	}
+	ordinals := s.TerminatingVoters()
+	if r.Out.Metrics.ObserveTerminatingPVCs(s.Etcd, len(ordinals)); len(ordinals) > 0 {
+		r.Out.Fail(v1alpha1.ErrVolumeTerminating, diagnose.TerminatingPVCs(s))
+	}
+	var errs []error
+	for _, i := range ordinals {
+		// A volume of unknown content may be one that a person has deleted on purpose, to go on without it.
+		if s.IsDataNeeded(i) && (s.View != nil || s.IsReplacingCluster() || s.DiskState(i) == v1alpha1.DiskLog) {
+			errs = append(errs, r.recordVolume(ctx, i))
+		}
+	}
+	for _, retained := range slices.Clone(status.RetainedVolumes) {
+		r.Out.AgainWithin(state.RequeueWaiting)
+		done, err := r.reconcileVolume(ctx, retained)
+		if errs = append(errs, err); done && err == nil {
+			status.RetainedVolumes = slices.DeleteFunc(status.RetainedVolumes, func(v v1alpha1.RetainedVolume) bool { return v == retained })
+		}
+	}
+	r.retentionErr = errors.Join(errs...)
+	return r.Out.Tolerate(r.retentionErr)
+}
+
+func (r *Reconciler) recordVolume(ctx context.Context, ordinal int) error {
+	status, member := r.Out.Status, r.State.Names.Pod(ordinal)
+	if slices.ContainsFunc(status.RetainedVolumes, func(v v1alpha1.RetainedVolume) bool { return v.Member == member }) {
+		return nil
+	}
+	volume, err := r.liveVolume(ctx, r.State.PVC(ordinal).Spec.VolumeName, ordinal)
+	if volume == nil {
+		return err
+	}
+	status.RetainedVolumes = append(status.RetainedVolumes, v1alpha1.RetainedVolume{Member: member, Volume: volume.Name, ReclaimPolicy: string(volume.Spec.PersistentVolumeReclaimPolicy)})
+	r.Out.Warn(v1alpha1.EventVolumeRetained, fmt.Sprintf("Retaining PersistentVolume %s, because the data of %s is still needed and its PVC is Terminating.", volume.Name, member))
+	return r.Out.WriteStatus(ctx)
+}
+
+// liveVolume returns a PersistentVolume, or nil if it is gone or is no longer for this ordinal's PVC.
+func (r *Reconciler) liveVolume(ctx context.Context, name string, ordinal int) (*corev1.PersistentVolume, error) {
+	volume, err := cycle.Get[corev1.PersistentVolume](ctx, r.Live, client.ObjectKey{Name: name})
+	if volume == nil {
+		return nil, err
+	}
+	if ref := volume.Spec.ClaimRef; ref == nil || ref.Namespace != r.State.Etcd.Namespace || ref.Name != r.State.Names.PVC(ordinal) {
+		return nil, nil
+	}
+	return volume, nil
+}
+
+// reconcileVolume reports whether the volume need not be retained any longer.
+func (r *Reconciler) reconcileVolume(ctx context.Context, retained v1alpha1.RetainedVolume) (done bool, _ error) {
+	s := r.State
+	ordinal, _ := s.Names.Ordinal(retained.Member)
+	volume, err := r.liveVolume(ctx, retained.Volume, ordinal)
+	if volume == nil {
+		return true, err
+	}
+	pvc := s.PVC(ordinal)
+	isBound := pvc != nil && pvc.UID == volume.Spec.ClaimRef.UID
+	isKnown := s.View != nil || s.IsReplacingCluster()
+	if isBound && pvc.DeletionTimestamp.IsZero() || isKnown && !s.IsDataNeeded(ordinal) {
+		return true, r.setReclaimPolicy(ctx, volume, retained.ReclaimPolicy)
+	}
+	if err := r.setReclaimPolicy(ctx, volume, string(corev1.PersistentVolumeReclaimRetain)); err != nil {
+		return false, err
+	}
+	if isBound || s.View != nil { // With a quorum, the member is replaced.
+		return false, nil
+	}
+	return false, r.rebind(ctx, volume, ordinal)
+}
+
+func (r *Reconciler) setReclaimPolicy(ctx context.Context, volume *corev1.PersistentVolume, policy string) error {
+	if string(volume.Spec.PersistentVolumeReclaimPolicy) == policy {
+		return nil
+	}
+	unchanged := cycle.Unchanged(volume.DeepCopy())
+	volume.Spec.PersistentVolumeReclaimPolicy = corev1.PersistentVolumeReclaimPolicy(policy)
+	if err := r.Apply.Client.Patch(ctx, volume, unchanged); err != nil {
+		return fmt.Errorf("set the reclaim policy of PersistentVolume %s to %s: %w", volume.Name, policy, err)
+	}
+	return nil
+}
+
+// rebind gives a released volume to the next PVC of its member.
+func (r *Reconciler) rebind(ctx context.Context, volume *corev1.PersistentVolume, ordinal int) error {
+	pvc := r.State.PVC(ordinal)
+	if pvc != nil && pvc.Spec.VolumeName == volume.Name {
+		return nil // Kubernetes is about to bind it.
+	}
+	if ref := volume.Spec.ClaimRef; ref.UID != "" { // Without a UID, the volume is reserved for any PVC of that name.
+		unchanged := cycle.Unchanged(volume.DeepCopy())
+		ref.UID, ref.ResourceVersion = "", ""
+		if err := r.Apply.Client.Patch(ctx, volume, unchanged); err != nil {
+			return fmt.Errorf("reserve PersistentVolume %s for a new PVC: %w", volume.Name, err)
+		}
+	}
+	if pvc == nil {
+		return r.createPVCFor(ctx, volume, ordinal)
+	}
+	// The StatefulSet was faster, and its PVC got a new volume. The next PVC gets the reserved one.
+	if !pvc.DeletionTimestamp.IsZero() || r.Remote.Disk(ctx, ordinal).State != v1alpha1.DiskEmpty {
+		return nil
+	}
+	action, err := r.Act.Begin(ctx)
+	if action == nil {
+		return err
+	}
+	if err := action.DeletePVCs(ctx, pvc); err != nil {
+		return err
+	}
+	return action.DeletePod(ctx, r.State.Pod(ordinal))
+}
+
+func (r *Reconciler) createPVCFor(ctx context.Context, volume *corev1.PersistentVolume, ordinal int) error {
+	pvc := render.PVC(r.State.Names, ordinal)
+	pvc.Spec.VolumeName, pvc.Spec.StorageClassName = volume.Name, &volume.Spec.StorageClassName
+	if capacity := volume.Spec.Capacity.Storage(); capacity.Cmp(render.VolumeSize(r.State.Etcd)) < 0 {
+		pvc.Spec.Resources.Requests[corev1.ResourceStorage] = *capacity
+	}
+	if err := r.Apply.Client.Create(ctx, pvc); err != nil {
+		return client.IgnoreAlreadyExists(fmt.Errorf("create PVC %s for PersistentVolume %s: %w", pvc.Name, volume.Name, err))
+	}
+	r.Out.Inform(v1alpha1.EventVolumeRetained, fmt.Sprintf("Created PVC %s again, with the data in PersistentVolume %s.", pvc.Name, volume.Name))
+	return nil
+}
+
+// ReleaseVolumes gives the retained volumes of a deleted Etcd their reclaim policies back. A failure
+// only leaves a volume behind, and must not keep the Etcd or its namespace.
+func (r *Reconciler) ReleaseVolumes(ctx context.Context) {
+	for _, retained := range r.Out.Status.RetainedVolumes {
+		ordinal, _ := r.State.Names.Ordinal(retained.Member)
+		volume, err := r.liveVolume(ctx, retained.Volume, ordinal)
+		if volume != nil {
+			err = r.setReclaimPolicy(ctx, volume, retained.ReclaimPolicy)
+		}
+		if err != nil {
+			r.Out.Log.Error(err, "a PersistentVolume stays retained", "volume", retained.Volume)
+		}
+	}
+}

@@ -1,0 +1,97 @@
+package rollout
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard"
+	"github.com/quorate/quorate/internal/conditions"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/act"
+)
+
+// restartServingPod restarts one of the outdated pods, the leader's last.
+func (r *Reconciler) restartServingPod(ctx context.Context, action *act.Action, outdated []int) error {
+	s := r.State
+	if outdated = slices.DeleteFunc(outdated, s.HoldsNeededData); len(outdated) == 0 {
+		r.Out.Activity = "The rollout waits until the members with Terminating PVCs are replaced."
+		return nil
+	}
+	ordinal := outdated[max(0, slices.IndexFunc(outdated, func(i int) bool {
+		m, _ := s.Member(i)
+		return !m.Leader
+	}))]
+	m, _ := s.Member(ordinal)
+	if safe, why := guard.MayRestart(s.View.Members, m.ID); !safe {
+		r.Out.Activity = fmt.Sprintf("Pod %s is not restarted for a changed template yet: %s.", s.Names.Pod(ordinal), why)
+		return nil
+	}
+	if m.Leader && action.TransferLeadership(ctx, m) {
+		return nil
+	}
+	return r.evict(ctx, action, s.Pod(ordinal))
+}
+
+// evict restarts a pod so that every PDB is respected. An eviction cannot work in two cases: the Etcd's
+// own PDB never allows one with one or two members, and the API server evicts no pod that two PDBs
+// cover. The pod is then deleted, once the PDBs that count allow a disruption.
+func (r *Reconciler) evict(ctx context.Context, action *act.Action, pod *corev1.Pod) error {
+	pdbs, err := pdbsCovering(ctx, r.Live, pod.Namespace, *pod)
+	if err != nil {
+		return err
+	}
+	size := r.State.SetReplicas()
+	noSpare := guard.Quorum(size) == size
+	if noSpare {
+		pdbs = slices.DeleteFunc(pdbs, func(b policyv1.PodDisruptionBudget) bool { return r.State.Owns(&b) })
+	}
+	if noSpare || len(pdbs) > 1 {
+		if i := slices.IndexFunc(pdbs, allowsNoDisruption); i >= 0 {
+			r.Out.Activity = fmt.Sprintf("Pod %s is not restarted for a changed template yet: PodDisruptionBudget %s lets no pod go. Let it spare one, or delete the pod yourself.", pod.Name, pdbs[i].Name)
+			return nil
+		}
+		return r.deletePod(ctx, action, pod)
+	}
+	if err := action.EvictPod(ctx, pod); err != nil && !apierrors.IsNotFound(err) && !apierrors.IsConflict(err) {
+		r.Out.Activity = fmt.Sprintf("Pod %s is not restarted for a changed template yet, since it is not evicted: %s", pod.Name, conditions.Sentence(err))
+		return nil
+	}
+	r.announceRestart(pod)
+	return nil
+}
+
+func (r *Reconciler) deletePod(ctx context.Context, action *act.Action, pod *corev1.Pod) error {
+	err := action.DeletePod(ctx, pod)
+	if err == nil {
+		r.announceRestart(pod)
+	}
+	return err
+}
+
+func (r *Reconciler) announceRestart(pod *corev1.Pod) {
+	r.Out.Inform(v1alpha1.EventPodRestarted, fmt.Sprintf("Pod %s is restarted for a changed template.", pod.Name))
+}
+
+// pdbsCovering returns the PDBs that select any of the pods, whoever owns them.
+func pdbsCovering(ctx context.Context, live client.Reader, namespace string, pods ...corev1.Pod) ([]policyv1.PodDisruptionBudget, error) {
+	var list policyv1.PodDisruptionBudgetList
+	if err := live.List(ctx, &list, client.InNamespace(namespace)); err != nil {
+		return nil, fmt.Errorf("list the disruption budgets: %w", err)
+	}
+	return slices.DeleteFunc(list.Items, func(b policyv1.PodDisruptionBudget) bool {
+		selector, err := metav1.LabelSelectorAsSelector(b.Spec.Selector)
+		return err != nil || !slices.ContainsFunc(pods, func(pod corev1.Pod) bool { return selector.Matches(labels.Set(pod.Labels)) })
+	}), nil
+}
+
+func allowsNoDisruption(b policyv1.PodDisruptionBudget) bool {
+	return b.Status.DisruptionsAllowed < 1 || b.Status.ObservedGeneration < b.Generation
+}

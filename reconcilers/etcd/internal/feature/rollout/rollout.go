@@ -1,0 +1,158 @@
+// Package rollout brings a changed pod template to the members. Within one Etcd that is a rolling
+// update. Across Etcds, a new image goes to a canary first.
+package rollout
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard"
+	"github.com/quorate/quorate/internal/conditions"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/act"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/diagnose"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/observe"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
+)
+
+// Reconciler has the rolling update for one reconcile.
+type Reconciler struct {
+	State   *state.Observed
+	Out     *state.Outcome
+	Observe *observe.Observer
+	Act     *act.Actor
+	Live    client.Reader
+}
+
+// RestartOutdatedPod restarts one pod that has an older template. Pods that serve nothing go first,
+// because the template may heal them. The others follow while the quorum can spare them, the leader
+// last. A pod that does not become ready with the new template stops the rolling update.
+func (r *Reconciler) RestartOutdatedPod(ctx context.Context) error {
+	s := r.State
+	if r.Act.HasActed() || s.SetReplicas() == 0 {
+		return nil
+	}
+	if s.Set.Status.ObservedGeneration != s.Set.Generation {
+		if s.Etcd.Status.ScaleOperation == nil {
+			r.Out.Rolling, r.Out.Activity = true, "The StatefulSet was changed; which pods are of an older template is not known yet."
+		}
+		return nil
+	}
+	if len(diagnose.Outdated(diagnose.PodStates(s))) > 0 {
+		if err := r.Observe.RefreshPods(ctx); err != nil { // The cache may not show yet that somebody has deleted a pod.
+			return err
+		}
+	}
+	states := diagnose.PodStates(s)
+	outdated := diagnose.Outdated(states)
+	next, awaited := nextToHeal(states, clusterState{formed: s.HasFormed(), quorate: s.View != nil && guard.CountOf(s.View.Members).Quorate()})
+	if len(outdated) == 0 {
+		r.awaitLastPod(awaited)
+		return nil
+	}
+	r.Out.Rolling = true
+	action, err := r.Act.Begin(ctx)
+	if action == nil {
+		return err
+	}
+	if !s.HasFormed() && s.IsRelaxingAffinity() {
+		// No pod with the new template could be scheduled beside these, and there is no data yet.
+		if i := slices.IndexFunc(outdated, func(i int) bool { return render.RequiresOwnNode(s.Pod(i)) }); i >= 0 {
+			next = outdated[i]
+		}
+	}
+	r.Out.AgainWithin(state.RequeueWaiting)
+	switch {
+	case next >= 0:
+		return r.deletePod(ctx, action, s.Pod(next))
+	case awaited != "":
+		r.Out.Activity = awaitedMessage(s, awaited)
+		return nil
+	case s.View == nil: // Which member the quorum can spare is unknown.
+		return nil
+	}
+	return r.restartServingPod(ctx, action, outdated)
+}
+
+// clusterState is what a rolling update needs to know about the cluster as a whole.
+type clusterState struct{ formed, quorate bool }
+
+// nextToHeal returns the ordinal of the next outdated pod to restart among those that serve nothing,
+// or -1. The first pod with a template verifies it, and no second pod gets it before that. awaited
+// names the pod that has yet to become ready.
+//
+// No pod can become ready without a quorum. In that case it is enough that etcd runs in the new pod,
+// but only to restart pods that are down, or any pod if no cluster has formed. A member that runs and
+// merely waits for the others is left alone, because it may be one of the last good ones.
+//
+// An updated pod may itself wait for a pod that is down, since etcd lets no member join while a voter
+// is away. The pod that is down is then restarted with the unverified template.
+func nextToHeal(states []diagnose.PodState, cluster clusterState) (next int, awaited string) {
+	verified, running, awaitsPeers := false, false, true
+	for _, p := range states {
+		if !p.UpToDate {
+			continue
+		}
+		verified, running = verified || p.Ready, running || p.Running
+		if !p.Ready && (awaitsPeers || !p.AwaitsPeers) { // Prefer to name a pod that waits for nobody.
+			awaited, awaitsPeers = p.Name, awaitsPeers && p.AwaitsPeers
+		}
+	}
+	canRestart := func(p diagnose.PodState) bool {
+		switch {
+		case p.UpToDate || p.Serving:
+			return false
+		case awaited == "" || verified:
+			return p.Down || cluster.quorate || !cluster.formed || p.UnreadyFor >= diagnose.StartTimeout
+		}
+		return p.Down && awaitsPeers || running && !cluster.quorate && (p.Down || !cluster.formed)
+	}
+	if next = slices.IndexFunc(states, func(p diagnose.PodState) bool { return p.Down && canRestart(p) }); next < 0 {
+		next = slices.IndexFunc(states, canRestart)
+	}
+	return next, awaited
+}
+
+// awaitLastPod keeps the Etcd from being Ready before the last restarted pod is. That pod's member may answer earlier.
+func (r *Reconciler) awaitLastPod(name string) {
+	s := r.State
+	if name == "" || s.Etcd.Status.ScaleOperation != nil || diagnose.IsDecommissioned(s) {
+		return
+	}
+	restarting := false
+	for i := range s.SetReplicas() {
+		pod := s.Pod(i)
+		restarting = restarting || pod != nil && !pod.DeletionTimestamp.IsZero() && !state.IsUpToDate(pod, s.Set)
+	}
+	if restarting || !s.IsTrue(v1alpha1.ConditionReady) {
+		r.Out.Rolling = true
+		r.Out.Await("Pod " + name + " was restarted and is waited for.")
+	}
+}
+
+func awaitedMessage(s *state.Observed, name string) string {
+	ordinal, _ := s.Names.Ordinal(name)
+	disk := ""
+	if pod := s.Pod(ordinal); pod != nil && diagnose.EtcdCrash(s, pod) != "" && s.CanSpare(ordinal) {
+		disk = "; if the member's disk is, replace it: " + diagnose.ReplaceCommand(s.Names, ordinal)
+	}
+	return fmt.Sprintf("A changed template is rolled out; %s is waited for%s. No other pod gets the template before that one is ready: if the template is at fault, correct it%s.",
+		name, diagnose.ProblemSuffix(s, ordinal), disk)
+}
+
+// RecordTrustedCAs sets status.trusted once every member serves with the current CAs.
+func (r *Reconciler) RecordTrustedCAs(context.Context) error {
+	s := r.State
+	behind := func(p corev1.Pod) bool {
+		return !conditions.IsPodReady(&p) || p.Annotations[render.TrustAnnotation] != s.TrustedCAs
+	}
+	if s.Replicas() > 0 && len(s.Pods) >= s.Replicas() && !slices.ContainsFunc(s.Pods, behind) {
+		r.Out.Status.Trusted = s.TrustedCAs
+	}
+	return nil
+}

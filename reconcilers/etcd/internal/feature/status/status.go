@@ -1,0 +1,116 @@
+// Package status turns the observed state and the outcome of a reconcile into the Etcd's members,
+// conditions, lastErrors and lastOperation.
+package status
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/conditions"
+	etcdclient "github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/diagnose"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
+)
+
+const (
+	// maxErrors is the most that status.lastErrors can hold.
+	maxErrors = 10
+	// observedInterval is how often the time of a lasting error is updated.
+	observedInterval = time.Minute
+)
+
+// Reconciler has the status steps for one reconcile.
+type Reconciler struct {
+	State *state.Observed
+	Out   *state.Outcome
+	// RunID identifies this reconcile in status.lastOperation and in the log.
+	RunID string
+}
+
+// Begin sets the type of status.lastOperation. It is stored with the first thing that a later step writes.
+func (r *Reconciler) Begin(context.Context) error {
+	status := r.Out.Status
+	if status.LastOperation == nil {
+		status.LastOperation = &v1alpha1.LastOperation{State: v1alpha1.StateProcessing, RunID: r.RunID, LastUpdateTime: r.State.Now()}
+	}
+	switch {
+	case !r.State.Etcd.DeletionTimestamp.IsZero():
+		status.LastOperation.Type = v1alpha1.OperationDelete
+	case !r.State.HasFormed():
+		status.LastOperation.Type = v1alpha1.OperationCreate
+	default:
+		status.LastOperation.Type = v1alpha1.OperationReconcile
+	}
+	return nil
+}
+
+// Update sets the status in memory.
+func (r *Reconciler) Update(context.Context) error {
+	s, status := r.State, r.Out.Status
+	status.ObservedGeneration, status.Replicas = s.Etcd.Generation, int32(s.SetReplicas())
+	status.Selector = metav1.FormatLabelSelector(s.Names.Selector())
+	if s.View != nil {
+		status.Members = etcdclient.Continued(etcdclient.StatusOf(s.View.Members, state.MaxMembers), status.Members, s.Now())
+	} else if s.Replicas() > 0 {
+		status.Members = etcdclient.Unheard(status.Members, s.Now())
+	}
+	r.setQuorate()
+	r.setReady()
+	r.setLastErrors()
+	r.setLastOperation()
+	r.setProgress()
+	r.Out.Metrics.ObserveMembers(s.Etcd, s.View)
+	r.Out.Metrics.ObserveStatus(s.Etcd)
+	return nil
+}
+
+// setLastErrors replaces status.lastErrors with the failures of this reconcile, and sends an event for
+// each one that is new or resolved.
+func (r *Reconciler) setLastErrors() {
+	before := r.Out.Status.LastErrors
+	var after []v1alpha1.LastError
+	for _, f := range r.Out.Failures[:min(len(r.Out.Failures), maxErrors)] {
+		next := v1alpha1.LastError{Code: f.Code, Description: conditions.Cut(f.Text, conditions.MaxMessage), ObservedAt: r.State.Now()}
+		if i := slices.IndexFunc(before, func(e v1alpha1.LastError) bool { return e.Code == f.Code }); i < 0 {
+			r.Out.Warn(v1alpha1.EventBlocked, string(f.Code)+": "+f.Text)
+		} else if before[i].Description == next.Description && r.State.Clock.Since(before[i].ObservedAt.Time) < observedInterval {
+			next.ObservedAt = before[i].ObservedAt
+		}
+		after = append(after, next)
+	}
+	for _, e := range before {
+		if !slices.ContainsFunc(after, func(a v1alpha1.LastError) bool { return a.Code == e.Code }) {
+			r.Out.Inform(v1alpha1.EventUnblocked, string(e.Code)+" is resolved.")
+		}
+	}
+	r.Out.Status.LastErrors = after
+}
+
+func (r *Reconciler) setLastOperation() {
+	s, out := r.State, r.Out
+	result, text := v1alpha1.StateSucceeded, ""
+	switch ready := s.Condition(v1alpha1.ConditionReady); {
+	case len(out.Failures) > 0:
+		result, text = v1alpha1.StateError, out.Failures[0].Text
+		if out.Activity != "" { // It may be the cause of the failure.
+			text = diagnose.Sentence(text) + " " + out.Activity
+		}
+	case out.Activity != "", out.Status.ScaleOperation != nil && s.Replicas() > 0,
+		ready.Status != metav1.ConditionTrue && ready.Reason != v1alpha1.ReasonHibernated && ready.Reason != v1alpha1.ReasonDecommissioned:
+		result, text = v1alpha1.StateRequeue, cmp.Or(out.Activity, ready.Message)
+		out.AgainWithin(state.RequeueWaiting)
+	case ready.Status != metav1.ConditionTrue:
+		text = ready.Message
+	default:
+		text = cmp.Or(diagnose.MismatchedVolumes(s, out.ExpansionErrors), "Everything is as spec asks.")
+	}
+	text = conditions.Cut(text, conditions.MaxMessage)
+	if last := out.Status.LastOperation; last.State != result || last.Description != text {
+		last.State, last.Description, last.RunID, last.LastUpdateTime = result, text, r.RunID, s.Now()
+	}
+}

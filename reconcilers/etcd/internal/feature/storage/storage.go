@@ -1,0 +1,125 @@
+// Package storage makes the members' PVCs follow spec.storage.
+package storage
+
+import (
+	"context"
+	"fmt"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard"
+	"github.com/quorate/quorate/reconcilers/cycle"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/act"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/apply"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/diagnose"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
+)
+
+// Remover removes a member, which then joins again with a new volume.
+type Remover interface {
+	RemoveNext(ctx context.Context, candidates []guard.Member) error
+}
+
+// Reconciler has the storage steps for one reconcile.
+type Reconciler struct {
+	State   *state.Observed
+	Out     *state.Outcome
+	Client  apply.Client
+	Act     *act.Actor
+	Remover Remover
+}
+
+// DeleteStaleUnboundPVCs deletes the unbound PVCs of an earlier StatefulSet, with their pods. They
+// hold nothing, and may ask for a StorageClass that does not exist.
+func (r *Reconciler) DeleteStaleUnboundPVCs(ctx context.Context) error {
+	ordinals := staleUnboundPVCs(r.State)
+	if len(ordinals) == 0 {
+		return nil
+	}
+	action, err := r.Act.Begin(ctx)
+	if action == nil {
+		return err
+	}
+	r.Out.AgainWithin(state.RequeueImmediate)
+	for _, i := range ordinals {
+		if err := action.DeleteUnboundPVC(ctx, r.State.PVC(i)); err != nil {
+			return err
+		}
+		r.Out.Log.Info("deleted an unbound PVC", "pvc", r.State.Names.PVC(i))
+		if pod := r.State.Pod(i); pod != nil {
+			if err := action.DeletePod(ctx, pod); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func staleUnboundPVCs(s *state.Observed) (ordinals []int) {
+	size := s.SetReplicas()
+	if s.Set == nil {
+		size = s.Replicas()
+	} else if !s.Set.DeletionTimestamp.IsZero() {
+		return nil
+	}
+	for i := range size {
+		pvc := s.PVC(i)
+		if pvc != nil && pvc.Status.Phase == corev1.ClaimPending && pvc.Spec.VolumeName == "" && pvc.DeletionTimestamp.IsZero() && !isFromTemplate(pvc, s.Set) {
+			ordinals = append(ordinals, i)
+		}
+	}
+	return ordinals
+}
+
+// isFromTemplate also compares creation times, because the default StorageClass is not known here.
+func isFromTemplate(pvc *corev1.PersistentVolumeClaim, set *appsv1.StatefulSet) bool {
+	if set == nil || pvc.CreationTimestamp.Before(&set.CreationTimestamp) {
+		return false
+	}
+	class := set.Spec.VolumeClaimTemplates[0].Spec.StorageClassName
+	return class == nil || pvc.Spec.StorageClassName == nil || *class == *pvc.Spec.StorageClassName
+}
+
+// ExpandPVCs raises the request of each PVC to spec.storage.size. If the StorageClass cannot expand
+// volumes and spec.storage.onResize is Replace, it replaces the members one at a time.
+func (r *Reconciler) ExpandPVCs(ctx context.Context) error {
+	s, size := r.State, render.VolumeSize(r.State.Etcd)
+	r.Out.ExpansionErrors = map[string]error{}
+	var unexpandable []guard.Member
+	for i := range s.Replicas() {
+		pvc, capacity := s.BoundPVC(i)
+		if pvc == nil || capacity.Cmp(size) >= 0 || pvc.Spec.Resources.Requests.Storage().Cmp(size) >= 0 {
+			continue
+		}
+		larger := pvc.DeepCopy()
+		larger.Spec.Resources.Requests[corev1.ResourceStorage] = size
+		switch err := r.Client.Patch(ctx, larger, cycle.Unchanged(pvc)); {
+		case err == nil:
+			r.Out.Inform(v1alpha1.EventVolumeGrows, fmt.Sprintf("Claim %s grows from %s to %s.", pvc.Name, capacity, &size))
+		case apierrors.IsConflict(err), apierrors.IsNotFound(err):
+			r.Out.AgainWithin(state.RequeueImmediate)
+		default:
+			r.Out.ExpansionErrors[pvc.Name] = err
+			if m, listed := s.Member(i); listed && diagnose.IsExpansionUnsupported(err) {
+				unexpandable = append(unexpandable, m)
+			}
+		}
+	}
+	if len(unexpandable) == 0 || r.Act.HasActed() || r.Out.Rolling || r.Out.ChangesHeld || !canReplaceMember(s) {
+		return nil
+	}
+	r.Out.Rolling = true
+	r.Out.Await(fmt.Sprintf("Members are replaced one by one on volumes of %s; %d are left.", &size, len(unexpandable)))
+	return r.Remover.RemoveNext(ctx, unexpandable)
+}
+
+// canReplaceMember reports whether a member can be spared now, and would get a volume of the new size.
+func canReplaceMember(s *state.Observed) bool {
+	return s.Etcd.Spec.Storage.OnResize == v1alpha1.ResizeReplace && s.Etcd.Status.ScaleOperation == nil && s.Replicas() >= 3 &&
+		diagnose.IsSteady(s) && len(diagnose.UnhealthyMembers(s)) == 0 &&
+		s.Set.Spec.VolumeClaimTemplates[0].Spec.Resources.Requests.Storage().Cmp(render.VolumeSize(s.Etcd)) == 0
+}

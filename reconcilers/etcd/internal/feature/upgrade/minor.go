@@ -1,0 +1,135 @@
+package upgrade
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard"
+	"github.com/quorate/quorate/internal/conditions"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/desired"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/diagnose"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/remote"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
+)
+
+// HoldMinorChange holds another minor release back until the cluster is healthy, and during a downgrade
+// until every database is converted. Going back before the cluster version has risen is how a failed
+// upgrade is undone, so that waits for nothing.
+func (r *Reconciler) HoldMinorChange(context.Context) error {
+	s := r.State
+	_, requested := desired.RequestedImage(s)
+	current, running, target := templateRelease(s), s.Running(), guard.ReleaseOf(string(s.Etcd.Status.Downgrade))
+	reachable := requested.Known() && running.Cluster.Known() && running.Reaches(requested) == nil
+	if !reachable || requested.Minor == current.Minor && !running.Downgrades(requested) {
+		return nil
+	}
+	var why string
+	switch {
+	case running.Downgrades(requested) && requested.Minor == target.Minor:
+		// The downgrade was checked before it was recorded, and a scale-out now waits for it.
+	case running.Downgrades(requested):
+		why = cmp.Or(whyUnhealthy(s), whyMixed(s, running.Cluster))
+		// Waiting helps neither a shared cluster nor an image that does not start.
+		isDown := func(p diagnose.PodState) bool { return p.Down }
+		if why != "" && (len(s.ForeignMembers()) > 0 || !s.IsTemplateVerified() && slices.ContainsFunc(diagnose.PodStates(s), isDown)) {
+			r.Out.Fail(v1alpha1.ErrVersion, fmt.Sprintf("etcd %s takes a downgrade, which cannot begin. Correct %s to a release of 3.%d", requested, desired.ReleaseField(s), running.Cluster.Minor))
+		}
+	case requested.Minor == target.Minor:
+		why = whyUnconverted(s, target)
+	case requested.Minor > max(current.Minor, running.Cluster.Minor) && !target.Known() && s.IsTemplateVerified():
+		// If no member serves with the current template, another image may be what heals the cluster.
+		why = whyUnhealthy(s)
+	}
+	if why != "" {
+		r.holdRelease(fmt.Sprintf("etcd %s is not rolled out yet: %s", requested, diagnose.Sentence(why)))
+	}
+	return nil
+}
+
+const noAnswer = "the members do not answer"
+
+func whyUnhealthy(s *state.Observed) string {
+	if s.View == nil {
+		return noAnswer
+	}
+	return cmp.Or(strings.Join(diagnose.UnhealthyMembers(s), "; "), diagnose.Alarms(s))
+}
+
+// whyMixed is empty if all members belong to this Etcd and run the given minor release.
+func whyMixed(s *state.Observed, release guard.Release) string {
+	if len(s.ForeignMembers()) > 0 {
+		return "a downgrade is for the whole cluster, which has members that are not this Etcd's"
+	}
+	for _, m := range s.OwnMembers(0) {
+		if guard.ReleaseOf(m.Version).Minor != release.Minor {
+			return fmt.Sprintf("%s does not run 3.%d; finish that change first", m.Label(), release.Minor)
+		}
+	}
+	return ""
+}
+
+// whyUnconverted is empty if the older minor release would start on every member's disk.
+func whyUnconverted(s *state.Observed, target guard.Release) string {
+	if s.View == nil {
+		return noAnswer
+	}
+	for _, m := range s.View.Members {
+		if m.Started && guard.ReleaseOf(cmp.Or(m.StorageVersion, m.Version)).Minor != target.Minor {
+			return fmt.Sprintf("%s has yet to convert its database to 3.%d", m.Label(), target.Minor)
+		}
+	}
+	return ""
+}
+
+// Downgrade starts and ends etcd's downgrade procedure. It is recorded before it starts, because a
+// downgrade that nobody ends keeps the cluster version from ever rising again.
+func (r *Reconciler) Downgrade(ctx context.Context) error {
+	s := r.State
+	if s.View == nil || s.Replicas() == 0 {
+		return nil
+	}
+	_, requested := desired.RequestedImage(s)
+	if target := guard.ReleaseOf(string(s.Etcd.Status.Downgrade)); target.Known() {
+		done := s.Running().Cluster.Minor == target.Minor && whyMixed(s, target) == ""
+		// As long as the template has the older release, a member may still start with it.
+		if done || requested.Minor != target.Minor && templateRelease(s).Minor != target.Minor {
+			return r.endDowngrade(ctx, target)
+		}
+	}
+	if !s.Running().Downgrades(requested) || r.Out.ReleaseHeld || r.Out.ChangesHeld {
+		return nil
+	}
+	r.holdRelease(fmt.Sprintf("etcd lowers its cluster version for %s, once every member answers.", requested))
+	if blocked, err := r.Act.IsBlocked(ctx); blocked {
+		return err
+	}
+	target := v1alpha1.Release(guard.Release{Major: requested.Major, Minor: requested.Minor}.String())
+	if r.Out.Status.Downgrade != target {
+		r.Out.Status.Downgrade = target
+		r.Out.Inform(v1alpha1.EventDowngrade, r.Out.Activity)
+	}
+	if err := r.Out.WriteStatus(ctx); err != nil {
+		return err
+	}
+	if err := r.Remote.Maintain(ctx, s.Leader(), func(m remote.Maintainer) error { return m.Downgrade(ctx, string(target)) }); err != nil {
+		r.Out.Fail(v1alpha1.ErrVersion, fmt.Sprintf("etcd %s is not rolled out: %s. It is tried again. Correct %s to call it off", requested, conditions.OneLine(err), desired.ReleaseField(s)))
+	}
+	return nil
+}
+
+func (r *Reconciler) endDowngrade(ctx context.Context, target guard.Release) error {
+	r.holdRelease("The downgrade of etcd ends.")
+	err := r.Remote.Maintain(ctx, r.State.Leader(), func(m remote.Maintainer) error { return m.EndDowngrade(ctx) })
+	if err != nil && !errors.Is(err, errors.ErrUnsupported) {
+		r.Out.Fail(v1alpha1.ErrVersion, conditions.OneLine(err)+"; it is tried again")
+		return nil
+	}
+	r.Out.Status.Downgrade = ""
+	r.Out.Inform(v1alpha1.EventDowngrade, fmt.Sprintf("The downgrade to 3.%d has ended.", target.Minor))
+	return r.Out.WriteStatus(ctx)
+}

@@ -1,0 +1,76 @@
+package upgrade
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard"
+	"github.com/quorate/quorate/guard/rejoin"
+	"github.com/quorate/quorate/internal/conditions"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/desired"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/remote"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
+)
+
+const (
+	// paddingEntries is more than the entries after which etcd 3.6 snapshots its log, and more than a
+	// leader keeps in memory for new members.
+	paddingEntries = 10_100
+	// paddingInterval gives the agents time to read their WALs again.
+	paddingInterval = 2 * time.Minute
+)
+
+// FlushLegacyWALEntries holds back a release that would crash on WAL entries of etcd 3.5, until every
+// agent reports that it has none. A member that is restarted earlier does not come back.
+func (r *Reconciler) FlushLegacyWALEntries(ctx context.Context) error {
+	s := r.State
+	image, release := desired.RequestedImage(s)
+	if r.Out.ReleaseHeld || !dropsLegacyEntries(s, image, release) {
+		return nil
+	}
+	if s.View == nil {
+		r.holdRelease(fmt.Sprintf("etcd %s is rolled out once the members answer: before that, their logs may have entries that it would crash on.", release))
+		return nil
+	}
+	for i := range s.SetReplicas() {
+		switch legacy, err := r.Remote.OldEntries(ctx, i); {
+		case err != nil:
+			r.holdRelease(fmt.Sprintf("etcd %s is not rolled out yet: it would crash on entries of etcd 3.5, and whether the log of %s has any is not known: %s", release, s.Names.Pod(i), conditions.Sentence(err)))
+			return nil
+		case legacy.Answer == rejoin.Yes:
+			r.padLogs(ctx, fmt.Sprintf("etcd %s is not rolled out yet: it would crash on what etcd 3.5 wrote into the log of %s (%s).", release, s.Names.Pod(i), legacy.Why))
+			return nil
+		}
+	}
+	// A manual downgrade also makes etcd write a snapshot. It lowers the cluster version, and etcd 3.7 does
+	// not start before that has risen again.
+	r.Observe.RefreshMembers(ctx)
+	r.Out.ReleaseHeld = s.View == nil
+	return nil
+}
+
+// dropsLegacyEntries reports whether a release is the cluster's first that cannot read entries of
+// etcd 3.5. It is false for a release that is refused anyway.
+func dropsLegacyEntries(s *state.Observed, image string, release guard.Release) bool {
+	current, running := render.EtcdImageOf(s.Set), s.Running()
+	return s.HasFormed() && current != "" && current != image && running.Allows(release) == nil && rejoin.NeedsNewEntries(release.String()) &&
+		!rejoin.NeedsNewEntries(render.ReleaseOf(s.Set).String()) && !rejoin.NeedsNewEntries(running.Cluster.String())
+}
+
+// padLogs makes every member snapshot its log past the legacy entries. A low snapshot count would do
+// the same, but would cost a restart of each member.
+func (r *Reconciler) padLogs(ctx context.Context, why string) {
+	s := r.State
+	r.holdRelease(why + " Empty writes push that out of the logs, and then the rollout begins.")
+	if s.Clock.Since(s.Memory.PaddedAt) < paddingInterval {
+		return
+	}
+	if err := r.Remote.Maintain(ctx, s.Leader(), func(m remote.Maintainer) error { return m.PadLog(ctx, paddingEntries) }); err != nil {
+		r.Out.Fail(v1alpha1.ErrVersion, fmt.Sprintf("%s Pushing it out has failed, and is tried again: %s. To call it off, set spec.etcd.version to %s", why, conditions.OneLine(err), templateRelease(s)))
+		return
+	}
+	s.Memory.PaddedAt = s.Clock.Now()
+}

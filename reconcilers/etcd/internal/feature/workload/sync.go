@@ -1,0 +1,142 @@
+// Package workload applies the Kubernetes objects of an Etcd, and decides the size of its StatefulSet.
+package workload
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	appsv1 "k8s.io/api/apps/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/quorate/quorate/guard"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/act"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/apply"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/desired"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/observe"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
+)
+
+// Canary decides when an Etcd gets a pod template with new images.
+type Canary interface {
+	// Admit puts the current template into wanted if the new one has to wait, and reports whether it did.
+	Admit(ctx context.Context, wanted *appsv1.StatefulSet) (held bool, err error)
+	// Abandon releases the other Etcds when the template could not be applied.
+	Abandon()
+	// Announce sends events for the new images in a template that was applied.
+	Announce(applied *appsv1.StatefulSet)
+}
+
+// Reconciler has the workload steps for one reconcile.
+type Reconciler struct {
+	State   *state.Observed
+	Out     *state.Outcome
+	Observe *observe.Observer
+	Apply   *apply.Applier
+	Act     *act.Actor
+	Canary  Canary
+}
+
+// Sync applies all objects. A blocked removal holds back only the size, because a change of resources
+// or certificates may be what heals the cluster.
+func (r *Reconciler) Sync(ctx context.Context) error {
+	s := r.State
+	if s.JoiningSource() != nil && !s.HasFormed() { // No pod may start before the source has answered once.
+		return nil
+	}
+	objects := []client.Object{render.PeerService(s.Names), render.ClientService(s.Names), desired.PDB(s)}
+	if s.Names.HasOwnServiceAccount() {
+		objects = append(objects, render.ServiceAccount(s.Names))
+	}
+	for _, o := range objects {
+		if _, err := r.Apply.Apply(ctx, o); r.Out.Tolerate(err) != nil {
+			return err
+		}
+	}
+	if _, err := r.Apply.ApplyConfigMap(ctx); err != nil {
+		return r.Out.Tolerate(err)
+	}
+	return r.Out.Tolerate(r.syncStatefulSet(ctx))
+}
+
+func (r *Reconciler) syncStatefulSet(ctx context.Context) error {
+	s := r.State
+	if s.Set != nil && !s.Set.DeletionTimestamp.IsZero() {
+		return nil
+	}
+	size, err := r.prepareResize(ctx)
+	if err != nil {
+		return err
+	}
+	if s.Set != nil && s.SetReplicas() != size {
+		r.Out.Log.Info("resize the StatefulSet", "from", s.SetReplicas(), "to", size)
+	}
+	wanted := render.StatefulSet(desired.Params(s, r.Out), size)
+	held, err := r.Canary.Admit(ctx, wanted)
+	if err != nil {
+		return err
+	}
+	changed, err := r.Apply.Apply(ctx, wanted)
+	if s.Set != nil && apierrors.IsInvalid(err) {
+		changed, err = r.applyValidParts(ctx, wanted, held, err)
+	}
+	if changed {
+		r.Out.AgainWithin(state.RequeueImmediate)
+	}
+	switch {
+	case err != nil:
+		r.Canary.Abandon()
+		return err
+	case changed && s.Set != nil:
+		r.Canary.Announce(wanted)
+	case s.Set != nil:
+		return nil
+	}
+	return r.Observe.RefreshStatefulSet(ctx) // Its revisions are out of date now.
+}
+
+// applyValidParts handles a StatefulSet that the API server has refused as invalid. If only the PVC
+// template is at fault, which is immutable, the StatefulSet is recreated. The size is applied in any
+// case, because members that have left etcd must lose their pods.
+func (r *Reconciler) applyValidParts(ctx context.Context, wanted *appsv1.StatefulSet, held bool, refusal error) (changed bool, _ error) {
+	partial := wanted.DeepCopy()
+	partial.Spec.VolumeClaimTemplates = r.State.Set.Spec.VolumeClaimTemplates
+	// A dry run tells the cases apart, because the wording of the refusal depends on the Kubernetes release.
+	switch err := r.Apply.DryRun(ctx, partial); {
+	case apierrors.IsInvalid(err):
+		partial.Spec.Template = r.State.Set.Spec.Template
+		changed, err = r.Apply.Apply(ctx, partial)
+		return changed, errors.Join(refusal, err)
+	case err != nil:
+		return false, fmt.Errorf("ask whether the StatefulSet can be changed: %w", err)
+	case !held && sizeIfRecreated(r.State) == int(*wanted.Spec.Replicas):
+		return false, r.deleteForRecreation(ctx, wanted)
+	}
+	return r.Apply.Apply(ctx, partial)
+}
+
+// sizeIfRecreated can differ from the current size during a scale operation, whose progress only
+// the StatefulSet records.
+func sizeIfRecreated(s *state.Observed) int {
+	recorded := s.Recorded()
+	recorded.Exists, recorded.StatefulSet = false, 0
+	return guard.TargetSize(recorded, s.Progress())
+}
+
+// deleteForRecreation deletes the StatefulSet. A later reconcile creates the wanted one, which adopts the pods.
+func (r *Reconciler) deleteForRecreation(ctx context.Context, wanted *appsv1.StatefulSet) error {
+	action, err := r.Act.Begin(ctx)
+	if action == nil {
+		return err
+	}
+	// If the new one were refused, the members would have none.
+	probe := wanted.DeepCopy()
+	probe.Name, probe.GenerateName = "", wanted.Name+"-"
+	if err := r.Apply.Client.Create(ctx, probe, client.DryRunAll); err != nil {
+		return fmt.Errorf("make the StatefulSet anew, for other volumes: %w", err)
+	}
+	r.Out.AgainWithin(state.RequeueImmediate)
+	return action.OrphanStatefulSet(ctx)
+}

@@ -1,0 +1,183 @@
+// Package metrics has the Prometheus metrics of the Etcd controller.
+package metrics
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"k8s.io/apimachinery/pkg/api/meta"
+	"k8s.io/apimachinery/pkg/types"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard"
+	etcdclient "github.com/quorate/quorate/internal/etcd"
+)
+
+// Metrics are the collectors for all Etcds. A nil Metrics records nothing.
+type Metrics struct {
+	members  *prometheus.GaugeVec
+	margin   *prometheus.GaugeVec
+	refusals *prometheus.CounterVec
+	removals *prometheus.CounterVec
+	waits    *prometheus.GaugeVec
+	seconds  *prometheus.HistogramVec
+	gauges   map[string]*prometheus.GaugeVec
+	restores *prometheus.CounterVec
+}
+
+// gaugeHelp has the gauges that an Etcd has while it runs.
+var gaugeHelp = map[string]string{
+	"quorate":               "1 while the Etcd has a quorum, else 0; absent while it sleeps or forms.",
+	"unhealthy_members":     "Listed members that are not healthy.",
+	"blocked":               "1 while the Etcd is Stalled or has lastErrors, else 0.",
+	"needs_recovery":        "1 while so many volumes are lost that the quorum cannot come back, else 0.",
+	"terminating_volumes":   "Voters whose PVC was deleted, and exists only as long as their pod.",
+	"alarms":                "Members that have raised an alarm.",
+	"database_bytes":        "The size of the largest member's database file.",
+	"database_in_use_bytes": "The part of that file which defragmenting would not free.",
+	"quota_bytes":           "The size at which etcd takes no more writes.",
+}
+
+// New registers the metrics.
+func New(registry prometheus.Registerer) (*Metrics, error) {
+	of := []string{"namespace", "etcd"}
+	m := &Metrics{
+		members:  prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "quorate_etcd_members", Help: "Members of the live list by role: voter, learner, unstarted."}, append(of, "role")),
+		margin:   prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "quorate_etcd_quorum_margin", Help: "Healthy voters more than the quorum needs; below 0, how many are missing."}, of),
+		refusals: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "quorate_etcd_refusals_total", Help: "Cycles that withheld a membership change, by the code of lastErrors."}, append(of, "code")),
+		removals: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "quorate_etcd_removals_total", Help: "Members whose removal a member list has confirmed."}, of),
+		waits:    prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "quorate_etcd_operation_waiting_seconds", Help: "How long the membership change on its way has made no progress; 0 for none."}, of),
+		seconds:  prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "quorate_etcd_operation_seconds", Help: "How long membership changes took.", Buckets: prometheus.ExponentialBuckets(1, 2, 14)}, []string{"type"}),
+		gauges:   map[string]*prometheus.GaugeVec{},
+		restores: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "quorate_etcdoperations_total", Help: "EtcdOperations that have ended, by kind and phase."}, append(of, "kind", "phase")),
+	}
+	all := []prometheus.Collector{m.members, m.margin, m.refusals, m.removals, m.waits, m.seconds, m.restores}
+	for name, help := range gaugeHelp {
+		m.gauges[name] = prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "quorate_etcd_" + name, Help: help}, of)
+		all = append(all, m.gauges[name])
+	}
+	for _, collector := range all {
+		if err := registry.Register(collector); err != nil {
+			return nil, fmt.Errorf("register the metrics of Etcds: %w", err)
+		}
+	}
+	return m, nil
+}
+
+// ObserveMembers records the member list, if there is one.
+func (m *Metrics) ObserveMembers(o client.Object, view *etcdclient.View) {
+	if m == nil || view == nil {
+		return
+	}
+	roles := map[string]float64{"voter": 0, "learner": 0, "unstarted": 0}
+	for _, member := range view.Members {
+		switch {
+		case !member.Started:
+			roles["unstarted"]++
+		case member.Learner:
+			roles["learner"]++
+		default:
+			roles["voter"]++
+		}
+	}
+	for role, n := range roles {
+		m.members.WithLabelValues(o.GetNamespace(), o.GetName(), role).Set(n)
+	}
+	m.margin.WithLabelValues(o.GetNamespace(), o.GetName()).Set(float64(guard.CountOf(view.Members).Margin()))
+}
+
+// CountRefusal counts a removal that was withheld.
+func (m *Metrics) CountRefusal(o client.Object, code v1alpha1.ErrorCode) {
+	if m != nil {
+		m.refusals.WithLabelValues(o.GetNamespace(), o.GetName(), string(code)).Inc()
+	}
+}
+
+// CountRemoval counts a removal that a member list has confirmed.
+func (m *Metrics) CountRemoval(o client.Object) {
+	if m != nil {
+		m.removals.WithLabelValues(o.GetNamespace(), o.GetName()).Inc()
+	}
+}
+
+// ObserveWait records how long the scale operation has made no progress.
+func (m *Metrics) ObserveWait(o client.Object, d time.Duration) {
+	if m != nil {
+		m.waits.WithLabelValues(o.GetNamespace(), o.GetName()).Set(d.Seconds())
+	}
+}
+
+// ObserveScaleDuration records a scale operation that has finished.
+func (m *Metrics) ObserveScaleDuration(e *v1alpha1.Etcd, d time.Duration) {
+	if m != nil {
+		m.waits.WithLabelValues(e.Namespace, e.Name).Set(0)
+		m.seconds.WithLabelValues(string(e.Status.ScaleOperation.Type)).Observe(d.Seconds())
+	}
+}
+
+func (m *Metrics) set(o client.Object, values map[string]int64) {
+	if m == nil {
+		return
+	}
+	for name, value := range values {
+		m.gauges[name].WithLabelValues(o.GetNamespace(), o.GetName()).Set(float64(value))
+	}
+}
+
+// ObserveSpace records the size of the largest database, the quota and the number of alarms.
+func (m *Metrics) ObserveSpace(o client.Object, largest guard.Member, quota int64, alarms int) {
+	m.set(o, map[string]int64{"database_bytes": largest.DatabaseSize, "database_in_use_bytes": largest.DatabaseInUse, "quota_bytes": quota, "alarms": int64(alarms)})
+}
+
+// ObserveTerminatingPVCs records how many voters have a Terminating PVC.
+func (m *Metrics) ObserveTerminatingPVCs(o client.Object, count int) {
+	m.set(o, map[string]int64{"terminating_volumes": int64(count)})
+}
+
+// ObserveStatus records the status at the end of a reconcile. An Etcd that is not meant to serve
+// has no gauges, so that it raises no alert.
+func (m *Metrics) ObserveStatus(e *v1alpha1.Etcd) {
+	ready := meta.FindStatusCondition(e.Status.Conditions, v1alpha1.ConditionReady)
+	if m == nil || ready == nil {
+		return
+	}
+	number := map[bool]int64{true: 1}
+	if ready.Reason == v1alpha1.ReasonHibernated || ready.Reason == v1alpha1.ReasonDecommissioned || e.Status.ClusterID == "" {
+		for _, g := range m.gauges {
+			g.DeleteLabelValues(e.Namespace, e.Name)
+		}
+	} else {
+		var unhealthy int64
+		for _, member := range e.Status.Members {
+			unhealthy += number[!member.Healthy]
+		}
+		m.set(e, map[string]int64{"quorate": number[meta.IsStatusConditionTrue(e.Status.Conditions, v1alpha1.ConditionQuorate)], "unhealthy_members": unhealthy, "needs_recovery": number[ready.Reason == v1alpha1.ReasonVolumesLost]})
+	}
+	m.set(e, map[string]int64{"blocked": number[meta.IsStatusConditionTrue(e.Status.Conditions, v1alpha1.ConditionStalled) || len(e.Status.LastErrors) > 0]})
+}
+
+// CountOperation counts an EtcdOperation if it has ended.
+func (m *Metrics) CountOperation(op *v1alpha1.EtcdOperation) {
+	if m != nil && op.Ended() {
+		m.restores.WithLabelValues(op.Namespace, op.Spec.EtcdRef.Name, op.Spec.Kind, string(op.Status.Phase)).Inc()
+	}
+}
+
+// Forget drops the series of an Etcd that is gone.
+func (m *Metrics) Forget(owner types.NamespacedName) {
+	if m == nil {
+		return
+	}
+	of := prometheus.Labels{"namespace": owner.Namespace, "etcd": owner.Name}
+	m.members.DeletePartialMatch(of)
+	m.margin.DeletePartialMatch(of)
+	m.refusals.DeletePartialMatch(of)
+	m.removals.DeletePartialMatch(of)
+	m.waits.DeletePartialMatch(of)
+	for _, g := range m.gauges {
+		g.DeletePartialMatch(of)
+	}
+	m.restores.DeletePartialMatch(of)
+}

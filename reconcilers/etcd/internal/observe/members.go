@@ -1,0 +1,111 @@
+package observe
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard/rejoin"
+	"github.com/quorate/quorate/internal/conditions"
+	"github.com/quorate/quorate/internal/dial"
+	etcdclient "github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/desired"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/diagnose"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/remote"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
+)
+
+var errDecommissioned = errors.New("every member of this Etcd has left its cluster")
+
+// ReadMembers reads the member list. Without one no member is removed, but the other steps still run.
+func (o *Observer) ReadMembers(ctx context.Context) error {
+	s := o.State
+	// Members also run while the StatefulSet is being recreated, and so do those of the source.
+	orphaned := s.Set == nil && s.HasFormed() && s.Replicas() > 0 && (len(s.Pods) > 0 || len(s.Etcd.Status.SourceEndpoints) > 0)
+	if s.SetReplicas() == 0 && !orphaned {
+		return nil
+	}
+	if diagnose.WasDecommissioned(s) && !slices.ContainsFunc(s.Pods, func(p corev1.Pod) bool { return conditions.IsPodReady(&p) }) {
+		s.ViewErr = errDecommissioned
+		return nil
+	}
+	if o.RefreshMembers(ctx); s.View == nil || s.HasFormed() {
+		return nil
+	}
+	return o.recordClusterID(ctx)
+}
+
+// RefreshMembers reads the member list again.
+func (o *Observer) RefreshMembers(ctx context.Context) {
+	if o.State.View, o.State.ViewErr = o.Remote.ListMembers(ctx); o.State.ViewErr != nil {
+		o.Out.Log.V(1).Info("no member list", "why", o.State.ViewErr.Error())
+		ReportListError(o.State, o.Out)
+	}
+}
+
+// RefreshMembersAt reads the member list from these client URLs. If they give none, it keeps the
+// previous list and returns false.
+func (o *Observer) RefreshMembersAt(ctx context.Context, urls []string) bool {
+	view, err := o.Remote.ListMembersAt(ctx, urls)
+	if err != nil {
+		o.Out.Log.Info("no member list", "urls", urls, "why", err.Error())
+		return false
+	}
+	o.State.View = view
+	return true
+}
+
+// recordClusterID stores the ID of a cluster that has just formed. From then on members only join,
+// and never form another cluster. An ID that the initial members would not produce is somebody else's.
+func (o *Observer) recordClusterID(ctx context.Context) error {
+	s := o.State
+	if expected := uint64(rejoin.FoundingOf(string(s.Etcd.UID), desired.InitialMembers(s)).ClusterID); expected != 0 && expected != s.View.ClusterID {
+		s.View, s.ViewErr = nil, fmt.Errorf("%w: %x, and the founders of this Etcd form %x", etcdclient.ErrOtherCluster, s.View.ClusterID, expected)
+		ReportListError(s, o.Out)
+		return nil
+	}
+	o.Out.Status.ClusterID = etcdclient.FormatID(s.View.ClusterID)
+	return o.Out.WriteStatus(ctx)
+}
+
+// ReportListError says why there is no member list.
+func ReportListError(s *state.Observed, out *state.Outcome) {
+	switch {
+	case errors.Is(s.ViewErr, etcdclient.ErrOtherCluster):
+		text := conditions.OneLine(s.ViewErr) + "; nothing is changed. Make the Service " + s.Names.ClientService() + " lead to this Etcd's own pods"
+		if s.Names.Settings().BootstrapWithExistingCluster != nil {
+			text += ", and spec.etcd.bootstrapWithExistingCluster.clientEndpoints to the cluster that it joined"
+		}
+		out.Fail(v1alpha1.ErrOtherCluster, text)
+	case errors.Is(s.ViewErr, remote.ErrTLS):
+		out.Fail(v1alpha1.ErrReadTLS, conditions.OneLine(s.ViewErr))
+	case diagnose.IsDecommissioned(s):
+		out.AgainWithin(state.ResyncPeriod)
+		return
+	default:
+		if text := whyNoAnswer(s); text != "" {
+			out.Fail(v1alpha1.ErrListMembers, text)
+		}
+	}
+	out.AgainWithin(state.RequeueWaiting)
+}
+
+// whyNoAnswer is empty for a cluster that is still forming, unless a person has to do something.
+func whyNoAnswer(s *state.Observed) string {
+	problems, remedies := diagnose.Problems(s)
+	switch {
+	case !s.HasFormed() && len(remedies) == 0:
+		return ""
+	case !s.HasFormed():
+		return diagnose.WithRemedies("the cluster cannot form: "+strings.Join(problems, "; "), remedies)
+	case errors.Is(s.ViewErr, dial.ErrNames):
+		return diagnose.DNSFailure + ". Heal the cluster's DNS"
+	}
+	return diagnose.WithRemedies("no member gives a linearizable list: "+cmp.Or(strings.Join(problems, "; "), conditions.OneLine(s.ViewErr)), remedies)
+}

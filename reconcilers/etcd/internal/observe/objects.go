@@ -1,0 +1,117 @@
+// Package observe fills the state.Observed of a reconcile from Kubernetes and etcd, and reports
+// what it could not read.
+package observe
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	eventsv1 "k8s.io/api/events/v1"
+	"k8s.io/utils/ptr"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/quorate/quorate/reconcilers/cycle"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/remote"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
+)
+
+// Observer reads the state of one Etcd.
+type Observer struct {
+	State *state.Observed
+	Out   *state.Outcome
+	// Cache may be out of date. Live reads from the API server.
+	Cache, Live client.Reader
+	Remote      *remote.Client
+}
+
+// ReadObjects reads the StatefulSet, the pods and the PVCs. It must run before ReadMembers, so that
+// a pod whose agent has finished is certain to be in the member list.
+func (o *Observer) ReadObjects(ctx context.Context) (err error) {
+	if o.State.Set, err = o.LiveStatefulSet(ctx); err != nil {
+		return err
+	}
+	if err := ReadPods(ctx, o.Cache, o.State); err != nil {
+		return err
+	}
+	o.readPodCreationFailure(ctx)
+	return nil
+}
+
+// RefreshPods reads the pods and the PVCs again, past the cache.
+func (o *Observer) RefreshPods(ctx context.Context) error { return ReadPods(ctx, o.Live, o.State) }
+
+// ReadPods reads the pods and the PVCs into s.
+func ReadPods(ctx context.Context, from client.Reader, s *state.Observed) error {
+	own := []client.ListOption{client.InNamespace(s.Etcd.Namespace), client.MatchingLabels(s.Names.Labels())}
+	var pods corev1.PodList
+	if err := from.List(ctx, &pods, own...); err != nil {
+		return fmt.Errorf("list the pods: %w", err)
+	}
+	var pvcs corev1.PersistentVolumeClaimList
+	if err := from.List(ctx, &pvcs, own...); err != nil {
+		return fmt.Errorf("list the PVCs: %w", err)
+	}
+	s.Pods, s.PVCs = pods.Items, pvcs.Items
+	return nil
+}
+
+// LiveStatefulSet returns the StatefulSet from the API server, or nil. It fails if somebody else owns it.
+func (o *Observer) LiveStatefulSet(ctx context.Context) (*appsv1.StatefulSet, error) {
+	set, err := cycle.Get[appsv1.StatefulSet](ctx, o.Live, o.State.Names.Key(o.State.Names.StatefulSet()))
+	switch {
+	case set == nil:
+		return nil, err
+	case !o.State.Owns(set):
+		return nil, fmt.Errorf("StatefulSet %s: %w", set.Name, state.ErrForeign)
+	case !set.DeletionTimestamp.IsZero(): // It is created again once it is gone. Until then its size counts.
+		o.Out.AgainWithin(state.RequeueWaiting)
+	}
+	return set, nil
+}
+
+// RefreshStatefulSet reads the StatefulSet again, after it was changed.
+func (o *Observer) RefreshStatefulSet(ctx context.Context) (err error) {
+	o.State.Set, err = o.LiveStatefulSet(ctx)
+	return err
+}
+
+// eventMaxAge is a little longer than the StatefulSet controller's longest backoff (1000 s, from
+// client-go's default rate limiter). An older failure has not been repeated.
+const eventMaxAge = 20 * time.Minute
+
+// readPodCreationFailure finds out why a pod is missing, such as an exceeded ResourceQuota. The
+// StatefulSet controller reports that only in events. The reconcile can go on without the answer.
+func (o *Observer) readPodCreationFailure(ctx context.Context) {
+	s, missing := o.State, false
+	for i := range s.SetReplicas() {
+		missing = missing || s.Pod(i) == nil
+	}
+	if !missing || s.Set.Status.ObservedGeneration != s.Set.Generation {
+		return
+	}
+	var list eventsv1.EventList
+	err := o.Live.List(ctx, &list, client.InNamespace(s.Etcd.Namespace), client.MatchingFields{
+		"regarding.kind": "StatefulSet", "regarding.name": s.Set.Name, "reason": "FailedCreate",
+	})
+	if err != nil {
+		o.Out.Log.V(1).Info("no events of the StatefulSet", "why", err.Error())
+		return
+	}
+	s.PodCreationFailure = latestWarning(list.Items, s.Set, s.Clock.Now().Add(-eventMaxAge))
+}
+
+// latestWarning returns the note of the newest warning about a StatefulSet after a time.
+func latestWarning(list []eventsv1.Event, set *appsv1.StatefulSet, since time.Time) (note string) {
+	for _, e := range list {
+		// Which field has the time depends on the recorder.
+		times := []time.Time{e.EventTime.Time, e.DeprecatedLastTimestamp.Time, ptr.Deref(e.Series, eventsv1.EventSeries{}).LastObservedTime.Time}
+		if at := slices.MaxFunc(times, time.Time.Compare); e.Type == corev1.EventTypeWarning && e.Regarding.UID == set.UID && at.After(since) {
+			note, since = e.Note, at
+		}
+	}
+	return note
+}

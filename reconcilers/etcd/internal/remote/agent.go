@@ -1,0 +1,70 @@
+package remote
+
+import (
+	"context"
+	"math"
+	"net"
+	"net/http"
+	"strconv"
+	"time"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard/rejoin"
+	"github.com/quorate/quorate/internal/agent"
+	"github.com/quorate/quorate/internal/dial"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/diagnose"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
+)
+
+const (
+	diskTimeout = 5 * time.Second
+	// An agent that needs longer than oldEntriesTimeout for a large log has the answer ready the next time.
+	oldEntriesTimeout = 10 * time.Second
+)
+
+// Disk asks the agent of an ordinal what its volume holds.
+func (c *Client) Disk(ctx context.Context, ordinal int) v1alpha1.MemberDisk {
+	s := c.State
+	d, pod := v1alpha1.MemberDisk{Name: s.Names.Pod(ordinal), State: v1alpha1.DiskUnknown}, s.Pod(ordinal)
+	if pod == nil {
+		return d
+	}
+	ctx, cancel := context.WithTimeout(ctx, diskTimeout)
+	defer cancel()
+	report, err := agent.AskDisk(ctx, c.agentClient(), c.agentAddress(ordinal))
+	answered := err == nil && report.Name == d.Name && report.Token == string(s.Etcd.UID)
+	if !answered { // The kubelet waits for minutes before it restarts a failed agent.
+		report.State = diagnose.AgentResult(pod).Disk
+	}
+	switch {
+	case report.State == rejoin.NoWAL:
+		d.State = v1alpha1.DiskEmpty
+	case report.State == rejoin.UnreadableWAL:
+		d.State = v1alpha1.DiskDamaged
+	case answered && report.ClusterID.String() == string(s.Etcd.Status.ClusterID):
+		d.State, d.Term, d.Index = v1alpha1.DiskLog, int64(min(report.Term, math.MaxInt64)), int64(min(report.Index, math.MaxInt64))
+	}
+	return d
+}
+
+// OldEntries asks the agent of an ordinal whether its WAL has entries that etcd 3.5 wrote.
+func (c *Client) OldEntries(ctx context.Context, ordinal int) (rejoin.Witness, error) {
+	ctx, cancel := context.WithTimeout(ctx, oldEntriesTimeout)
+	defer cancel()
+	if c.AskOldEntries != nil {
+		return c.AskOldEntries(ctx, c.agentAddress(ordinal))
+	}
+	return agent.AskOldEntries(ctx, c.agentClient(), c.agentAddress(ordinal))
+}
+
+func (c *Client) agentAddress(ordinal int) string {
+	return net.JoinHostPort(c.State.Names.Host(c.State.Names.Pod(ordinal)), strconv.Itoa(render.AgentPort))
+}
+
+func (c *Client) agentClient() *http.Client {
+	dialer := &dial.Dialer{Known: podAddresses(c.State)}
+	return &http.Client{Transport: &http.Transport{
+		DialContext:       func(ctx context.Context, _, address string) (net.Conn, error) { return dialer.Dial(ctx, address) },
+		DisableKeepAlives: true,
+	}}
+}

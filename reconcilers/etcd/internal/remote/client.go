@@ -1,0 +1,161 @@
+// Package remote calls an Etcd's members and their agents. It cannot change the membership or the
+// leader: those calls belong to package act.
+package remote
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"io"
+	"net/netip"
+
+	corev1 "k8s.io/api/core/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/quorate/quorate/guard"
+	"github.com/quorate/quorate/guard/rejoin"
+	etcdclient "github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
+)
+
+// Conn is a connection to etcd without the destructive calls.
+type Conn interface {
+	View(ctx context.Context) (*etcdclient.View, error)
+	Lock(ctx context.Context) (unlock func() error, err error)
+	Close() error
+}
+
+// Maintainer has the optional methods of a Conn. Without them, an Etcd is never compacted,
+// defragmented or downgraded.
+type Maintainer interface {
+	Compact(context.Context) (revision int64, err error)
+	Defragment(context.Context) error
+	Disarm(ctx context.Context, member uint64) error
+	Downgrade(ctx context.Context, to string) error
+	EndDowngrade(context.Context) error
+	PadLog(ctx context.Context, entries int) error
+}
+
+var _ Maintainer = (*etcdclient.Client)(nil)
+
+// Client calls the members of one Etcd.
+type Client struct {
+	State *state.Observed
+	// Live reads the TLS Secrets.
+	Live client.Reader
+	Dial func(context.Context, etcdclient.Options) (Conn, error)
+	// AskOldEntries replaces the HTTP request to an agent in tests.
+	AskOldEntries func(ctx context.Context, address string) (rejoin.Witness, error)
+}
+
+// Options returns the options of a connection to the members at these client URLs.
+func (c *Client) Options(ctx context.Context, urls ...string) (o etcdclient.Options, err error) {
+	o = etcdclient.Options{Endpoints: urls, Hosts: podAddresses(c.State), ClusterVersion: true}
+	if o.TLS, err = c.clientTLS(ctx); err != nil {
+		return o, err
+	}
+	o.ClusterID, err = etcdclient.ParseID(c.State.Etcd.Status.ClusterID)
+	return o, err
+}
+
+// podAddresses maps the DNS name of every ordinal to its pod's addresses. DNS may be down, and
+// keeps the address of a deleted pod for a while.
+func podAddresses(s *state.Observed) map[string][]netip.Addr {
+	out := map[string][]netip.Addr{}
+	for i := range render.MaxOrdinals {
+		var addresses []netip.Addr
+		for _, ip := range cmp.Or(s.Pod(i), &corev1.Pod{}).Status.PodIPs {
+			if address, err := netip.ParseAddr(ip.IP); err == nil {
+				addresses = append(addresses, address)
+			}
+		}
+		out[s.Names.Host(s.Names.Pod(i))] = addresses
+	}
+	return out
+}
+
+func (c *Client) connect(ctx context.Context, urls []string) (Conn, error) {
+	o, err := c.Options(ctx, urls...)
+	if err != nil {
+		return nil, err
+	}
+	return c.Dial(ctx, o)
+}
+
+// Close closes a connection. An error does not matter, because every call has been answered.
+func Close(conn io.Closer) { _ = conn.Close() }
+
+// Maintain makes a maintenance call at one member.
+func (c *Client) Maintain(ctx context.Context, at guard.Member, call func(Maintainer) error) error {
+	conn, err := c.connect(ctx, c.State.View.ClientURLs[at.ID])
+	if err != nil {
+		return err
+	}
+	defer Close(conn)
+	if m, ok := conn.(Maintainer); ok {
+		return call(m)
+	}
+	return errors.ErrUnsupported
+}
+
+// Lock takes the lock in etcd with which Etcds that share a cluster take turns.
+func (c *Client) Lock(ctx context.Context) (unlock func() error, err error) {
+	conn, err := c.connect(ctx, c.State.VoterURLs())
+	if err != nil {
+		return nil, err
+	}
+	release, err := conn.Lock(ctx)
+	if err != nil {
+		Close(conn)
+		return nil, err
+	}
+	return func() error {
+		defer Close(conn)
+		return release()
+	}, nil
+}
+
+// ErrTLS marks a TLS Secret that cannot be used.
+var ErrTLS = errors.New("TLS Secret")
+
+// clientTLS reads the client certificate for each connection, because Secrets are renewed. It returns
+// nil for plain HTTP. After TLS is switched off, members use it until they are restarted.
+func (c *Client) clientTLS(ctx context.Context) (*tls.Config, error) {
+	if c.State.Names.Settings().ClientTLS != nil {
+		return c.ReadTLS(ctx, render.ClientSecret(c.State.Names))
+	}
+	for i := range c.State.Pods {
+		if secret := render.ClientSecretOf(&c.State.Pods[i]); secret.Name != "" {
+			return c.ReadTLS(ctx, secret)
+		}
+	}
+	return nil, nil
+}
+
+// ReadTLS reads a certificate, its key and its CAs. Every error wraps ErrTLS.
+func (c *Client) ReadTLS(ctx context.Context, ref render.TLSSecret) (*tls.Config, error) {
+	secret, name := &corev1.Secret{}, ref.Name
+	if err := c.Live.Get(ctx, c.State.Names.Key(ref.Name), secret); err != nil {
+		return nil, fmt.Errorf("%w: %s: %w", ErrTLS, ref.Field, err)
+	}
+	ca := secret
+	if ref.CA != "" && secret.Data != nil {
+		ca, name = &corev1.Secret{}, name+" with the ca.crt of Secret "+ref.CA
+		if err := c.Live.Get(ctx, c.State.Names.Key(ref.CA), ca); err != nil {
+			return nil, fmt.Errorf("%w: caSecretRef beside %s: %w", ErrTLS, ref.Field, err)
+		}
+	}
+	pair, err := tls.X509KeyPair(secret.Data[corev1.TLSCertKey], secret.Data[corev1.TLSPrivateKeyKey])
+	if err != nil {
+		return nil, fmt.Errorf("%w: %s: Secret %s: tls.crt and tls.key: %w", ErrTLS, ref.Field, name, err)
+	}
+	roots := x509.NewCertPool()
+	if !roots.AppendCertsFromPEM(ca.Data[corev1.ServiceAccountRootCAKey]) {
+		return nil, fmt.Errorf("%w: %s: Secret %s: ca.crt holds no certificate", ErrTLS, ref.Field, name)
+	}
+	return &tls.Config{Certificates: []tls.Certificate{pair}, RootCAs: roots, MinVersion: tls.VersionTLS12}, nil
+}

@@ -1,0 +1,83 @@
+package render
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/yaml"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard"
+	"github.com/quorate/quorate/guard/rejoin"
+	"github.com/quorate/quorate/internal/agent"
+)
+
+// ConfigKey is the key of the agents' configuration in the ConfigMap.
+const ConfigKey = "guard.yaml"
+
+// ConfigMap returns the configuration that all agents of an Etcd read: who belongs to the cluster,
+// and who was removed.
+func ConfigMap(n Names, cluster agent.Cluster, ledger []rejoin.Removal, quota int64) (*corev1.ConfigMap, error) {
+	config := &agent.Config{
+		DataDir: dataDir, PeerURLs: []string{n.PeerURL("{name}")}, ClientURLs: []string{n.ClientURL("{name}")},
+		Cluster: cluster, Ledger: ledger, Etcd: etcdOptions(n, quota),
+	}
+	if n.Settings().ClientTLS != nil {
+		config.TLS = &agent.TLS{CertFile: agentTLSDir + "/tls.crt", KeyFile: agentTLSDir + "/tls.key", CAFile: agentTLSDir + "/ca.crt"}
+	}
+	content, err := yaml.Marshal(config)
+	if err != nil {
+		return nil, fmt.Errorf("print the agents' configuration: %w", err)
+	}
+	return &corev1.ConfigMap{
+		TypeMeta:   metav1.TypeMeta{APIVersion: "v1", Kind: "ConfigMap"},
+		ObjectMeta: n.Meta(n.ConfigMap()),
+		Data:       map[string]string{ConfigKey: string(content)},
+	}, nil
+}
+
+// Compaction returns spec.etcd.autoCompaction, or the default that the Etcd was created with.
+func Compaction(n Names) v1alpha1.AutoCompaction {
+	return *cmp.Or(n.Settings().AutoCompaction, n.Etcd.Status.AutoCompaction, &v1alpha1.AutoCompaction{})
+}
+
+// etcdOptions may use only keys that mean the same from etcd 3.5 to 3.7, because etcd silently
+// ignores keys that it does not know.
+func etcdOptions(n Names, quota int64) map[string]any {
+	options := map[string]any{
+		"listen-client-urls": urlOf(n.clientScheme(), "0.0.0.0", n.clientPort()),
+		"listen-peer-urls":   urlOf(n.peerScheme(), "0.0.0.0", n.peerPort()),
+		// etcd then also refuses a membership change that would cost the quorum.
+		"strict-reconfig-check": true,
+	}
+	if quota != guard.DefaultQuota {
+		options["quota-backend-bytes"] = quota
+	}
+	if a := Compaction(n); a.Retention != "" {
+		options["auto-compaction-mode"], options["auto-compaction-retention"] = strings.ToLower(a.Mode), a.Retention
+	}
+	if n.Settings().ClientTLS != nil {
+		options["client-transport-security"] = transportSecurity(clientTLSDir)
+	}
+	if n.Settings().PeerTLS != nil {
+		options["peer-transport-security"] = transportSecurity(peerTLSDir)
+	}
+	return options
+}
+
+func transportSecurity(dir string) map[string]any {
+	return map[string]any{
+		"cert-file": dir + "/tls.crt", "key-file": dir + "/tls.key", "trusted-ca-file": dir + "/ca.crt", "client-cert-auth": true,
+	}
+}
+
+// Strings converts a list of URLs or IDs.
+func Strings[S ~string](list []S) (out []string) {
+	for _, s := range list {
+		out = append(out, string(s))
+	}
+	return out
+}

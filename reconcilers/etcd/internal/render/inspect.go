@@ -1,0 +1,90 @@
+package render
+
+import (
+	"slices"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/quorate/quorate/guard"
+	"github.com/quorate/quorate/internal/agent"
+)
+
+// The functions in this file read settings back from a live pod or StatefulSet, which may have been
+// rendered from an older spec. A nil StatefulSet gives zero values.
+
+// EtcdImageOf returns the etcd image in a StatefulSet's template.
+func EtcdImageOf(set *appsv1.StatefulSet) string {
+	if set != nil {
+		for _, c := range set.Spec.Template.Spec.Containers {
+			if c.Name == EtcdContainer {
+				return c.Image
+			}
+		}
+	}
+	return ""
+}
+
+// ReleaseOf returns the etcd release in a StatefulSet's template, if it is known.
+func ReleaseOf(set *appsv1.StatefulSet) guard.Release {
+	if release := agentVariable(set, agent.ReleaseVariable); release != "" {
+		return guard.ReleaseOf(release)
+	}
+	return guard.ReleaseInImage(EtcdImageOf(set))
+}
+
+// ReplacedClustersOf returns the IDs of the clusters that a StatefulSet's agents refuse to start again.
+func ReplacedClustersOf(set *appsv1.StatefulSet) string {
+	return agentVariable(set, agent.ReplacedVariable)
+}
+
+func agentVariable(set *appsv1.StatefulSet, name string) string {
+	if set == nil {
+		return ""
+	}
+	for _, c := range set.Spec.Template.Spec.InitContainers {
+		for _, e := range c.Env {
+			if e.Name == name {
+				return e.Value
+			}
+		}
+	}
+	return ""
+}
+
+// ClientSecretOf returns the Secret with the client certificate that a pod mounts. Name is empty if
+// the pod's member serves plain HTTP.
+func ClientSecretOf(pod *corev1.Pod) TLSSecret {
+	s := TLSSecret{Field: "pod " + pod.Name + " still speaks TLS"}
+	for _, v := range pod.Spec.Volumes {
+		switch p := v.Projected; {
+		case v.Name != agentTLSVolume:
+		case v.Secret != nil:
+			s.Name = v.Secret.SecretName
+		case p != nil && len(p.Sources) == 2 && p.Sources[0].Secret != nil && p.Sources[1].Secret != nil:
+			s.Name, s.CA = p.Sources[0].Secret.Name, p.Sources[1].Secret.Name
+		}
+	}
+	return s
+}
+
+// ClientURLOf returns the URL that a pod's member listens at. A pod keeps its port and its TLS
+// setting until it is restarted.
+func ClientURLOf(n Names, pod *corev1.Pod) string {
+	for _, c := range pod.Spec.Containers {
+		for _, port := range c.Ports {
+			if c.Name == EtcdContainer && port.Name == clientPortName {
+				return urlOf(scheme(ClientSecretOf(pod).Name != ""), n.Host(pod.Name), port.ContainerPort)
+			}
+		}
+	}
+	return n.ClientURL(pod.Name)
+}
+
+// RequiresOwnNode reports whether a pod was created with the required anti-affinity.
+func RequiresOwnNode(pod *corev1.Pod) bool {
+	a := pod.Spec.Affinity
+	return a != nil && a.PodAntiAffinity != nil && slices.ContainsFunc(a.PodAntiAffinity.RequiredDuringSchedulingIgnoredDuringExecution, func(term corev1.PodAffinityTerm) bool {
+		return term.LabelSelector != nil && term.LabelSelector.MatchLabels[LabelManagedBy] == ManagedBy
+	})
+}

@@ -1,0 +1,151 @@
+// Package render turns an Etcd into the Kubernetes objects that run it, and reads back what it put
+// into them. It does no I/O. testdata/rendered in the parent package pins its output, because a
+// changed pod template restarts every member.
+package render
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/utils/ptr"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard"
+	"github.com/quorate/quorate/guard/rejoin"
+)
+
+// Labels of every object that belongs to an Etcd.
+const (
+	LabelName      = "app.kubernetes.io/name"
+	LabelInstance  = "app.kubernetes.io/instance"
+	LabelManagedBy = "app.kubernetes.io/managed-by"
+	// ManagedBy is the value of LabelManagedBy.
+	ManagedBy = "quorate"
+)
+
+// MaxOrdinals is one more than the highest ordinal that an Etcd can ever have had.
+const MaxOrdinals = 9
+
+// Names derives the names and URLs of an Etcd's objects and members.
+type Names struct {
+	Etcd *v1alpha1.Etcd
+}
+
+// Labels returns a new map with the labels of the Etcd's objects.
+func (n Names) Labels() map[string]string {
+	return map[string]string{LabelName: "etcd", LabelInstance: n.Etcd.Name, LabelManagedBy: ManagedBy}
+}
+
+// Selector selects the Etcd's pods.
+func (n Names) Selector() *metav1.LabelSelector {
+	return &metav1.LabelSelector{MatchLabels: n.Labels()}
+}
+
+// Meta returns the metadata of an object that the Etcd owns.
+func (n Names) Meta(name string) metav1.ObjectMeta {
+	return metav1.ObjectMeta{
+		Name: name, Namespace: n.Etcd.Namespace, Labels: n.Labels(),
+		OwnerReferences: []metav1.OwnerReference{*metav1.NewControllerRef(n.Etcd, v1alpha1.GroupVersion.WithKind("Etcd"))},
+	}
+}
+
+// Key returns the key of an object in the Etcd's namespace.
+func (n Names) Key(name string) types.NamespacedName {
+	return types.NamespacedName{Namespace: n.Etcd.Namespace, Name: name}
+}
+
+func (n Names) StatefulSet() string   { return n.Etcd.Name }
+func (n Names) PeerService() string   { return n.Etcd.Name + "-peer" }
+func (n Names) ClientService() string { return n.Etcd.Name }
+func (n Names) ConfigMap() string     { return n.Etcd.Name + "-guard" }
+func (n Names) SeedPod() string       { return n.Etcd.Name + "-seed" }
+
+// HasOwnServiceAccount reports whether the controller creates the members' ServiceAccount.
+func (n Names) HasOwnServiceAccount() bool { return n.podSettings().ServiceAccountName == "" }
+
+func (n Names) serviceAccount() string {
+	return cmp.Or(n.podSettings().ServiceAccountName, n.Etcd.Name+"-member")
+}
+
+// Pod returns the name of a pod, which is also the name of its member.
+func (n Names) Pod(ordinal int) string { return fmt.Sprintf("%s-%d", n.Etcd.Name, ordinal) }
+
+// PVC returns the name of a member's data PVC.
+func (n Names) PVC(ordinal int) string { return DataVolume + "-" + n.Pod(ordinal) }
+
+// Ordinal returns the ordinal of a member of this Etcd, given its name or its peer URL.
+func (n Names) Ordinal(member string) (ordinal int, own bool) {
+	for i := range MaxOrdinals {
+		if pod := n.Pod(i); member == pod || member == n.PeerURL(pod) {
+			return i, true
+		}
+	}
+	return 0, false
+}
+
+// Settings returns spec.etcd, or an empty one. The version has no leading v.
+func (n Names) Settings() v1alpha1.EtcdConfig {
+	settings := ptr.Deref(n.Etcd.Spec.Etcd, v1alpha1.EtcdConfig{})
+	settings.Version = strings.TrimPrefix(settings.Version, "v")
+	return settings
+}
+
+func (n Names) podSettings() v1alpha1.PodSettings {
+	return ptr.Deref(n.Etcd.Spec.Pod, v1alpha1.PodSettings{})
+}
+
+func scheme(tls bool) string {
+	if tls {
+		return "https"
+	}
+	return "http"
+}
+
+func (n Names) clientPort() int32    { return cmp.Or(n.Settings().ClientPort, 2379) }
+func (n Names) peerPort() int32      { return cmp.Or(n.Settings().PeerPort, 2380) }
+func (n Names) clientScheme() string { return scheme(n.Settings().ClientTLS != nil) }
+func (n Names) peerScheme() string   { return scheme(n.Settings().PeerTLS != nil) }
+
+// Host returns the DNS name of a pod.
+func (n Names) Host(pod string) string {
+	return fmt.Sprintf("%s.%s.%s.svc", pod, n.PeerService(), n.Etcd.Namespace)
+}
+
+// ServiceHost returns the DNS name of the client Service.
+func (n Names) ServiceHost() string { return n.ClientService() + "." + n.Etcd.Namespace + ".svc" }
+
+func urlOf(scheme, host string, port int32) string {
+	return fmt.Sprintf("%s://%s:%d", scheme, host, port)
+}
+
+// PeerURL returns the peer URL of the member in a pod.
+func (n Names) PeerURL(pod string) string { return urlOf(n.peerScheme(), n.Host(pod), n.peerPort()) }
+
+// ClientURL returns the client URL that the spec gives the member in a pod.
+func (n Names) ClientURL(pod string) string {
+	return urlOf(n.clientScheme(), n.Host(pod), n.clientPort())
+}
+
+// ServiceURL returns the URL of the client Service.
+func (n Names) ServiceURL() string { return urlOf(n.clientScheme(), n.ServiceHost(), n.clientPort()) }
+
+// Slots returns the name and peer URL of each ordinal below size.
+func (n Names) Slots(size int) []guard.Own {
+	out := make([]guard.Own, size)
+	for i := range out {
+		name := n.Pod(i)
+		out[i] = guard.Own{Ordinal: i, Name: name, PeerURLs: []string{n.PeerURL(name)}}
+	}
+	return out
+}
+
+// InitialMembers returns the members that form a new cluster of this size.
+func (n Names) InitialMembers(size int) (out []rejoin.Founder) {
+	for _, slot := range n.Slots(size) {
+		out = append(out, rejoin.Founder{Name: slot.Name, PeerURLs: slot.PeerURLs})
+	}
+	return out
+}

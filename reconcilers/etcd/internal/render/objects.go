@@ -1,0 +1,139 @@
+package render
+
+import (
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/intstr"
+	"k8s.io/utils/ptr"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/seed"
+)
+
+const defaultVolumeSize = "8Gi"
+
+// StatefulSet runs the members. Only the controller restarts pods (OnDelete), so that it can check
+// the quorum first, and Kubernetes never deletes a PVC.
+func StatefulSet(p Params, replicas int) *appsv1.StatefulSet {
+	template := podTemplate(p)
+	template.Annotations[TemplateHashAnnotation] = TemplateHash()
+	return &appsv1.StatefulSet{
+		TypeMeta:   metav1.TypeMeta{APIVersion: "apps/v1", Kind: "StatefulSet"},
+		ObjectMeta: p.Meta(p.StatefulSet()),
+		Spec: appsv1.StatefulSetSpec{
+			Replicas:             new(int32(replicas)),
+			ServiceName:          p.PeerService(),
+			Selector:             p.Selector(),
+			PodManagementPolicy:  appsv1.ParallelPodManagement,
+			UpdateStrategy:       appsv1.StatefulSetUpdateStrategy{Type: appsv1.OnDeleteStatefulSetStrategyType},
+			RevisionHistoryLimit: new(int32(2)),
+			PersistentVolumeClaimRetentionPolicy: &appsv1.StatefulSetPersistentVolumeClaimRetentionPolicy{
+				WhenDeleted: appsv1.RetainPersistentVolumeClaimRetentionPolicyType,
+				WhenScaled:  appsv1.RetainPersistentVolumeClaimRetentionPolicyType,
+			},
+			Template:             template,
+			VolumeClaimTemplates: []corev1.PersistentVolumeClaim{pvcTemplate(p.Names)},
+		},
+	}
+}
+
+// VolumeSize returns spec.storage.size, or its default.
+func VolumeSize(e *v1alpha1.Etcd) resource.Quantity {
+	return ptr.Deref(e.Spec.Storage.Size, resource.MustParse(defaultVolumeSize))
+}
+
+func pvcTemplate(n Names) corev1.PersistentVolumeClaim {
+	return corev1.PersistentVolumeClaim{
+		TypeMeta:   metav1.TypeMeta{APIVersion: "v1", Kind: "PersistentVolumeClaim"},
+		ObjectMeta: metav1.ObjectMeta{Name: DataVolume, Labels: n.Labels()},
+		Spec: corev1.PersistentVolumeClaimSpec{
+			AccessModes:      []corev1.PersistentVolumeAccessMode{corev1.ReadWriteOnce},
+			StorageClassName: n.Etcd.Spec.Storage.Class,
+			Resources:        corev1.VolumeResourceRequirements{Requests: corev1.ResourceList{corev1.ResourceStorage: VolumeSize(n.Etcd)}},
+		},
+	}
+}
+
+// PVC returns the PVC that the StatefulSet would create for an ordinal.
+func PVC(n Names, ordinal int) *corev1.PersistentVolumeClaim {
+	pvc := pvcTemplate(n)
+	pvc.Namespace, pvc.Name = n.Etcd.Namespace, n.PVC(ordinal)
+	return &pvc
+}
+
+// PeerService gives each pod a DNS name before the pod is ready, because members must find each
+// other to become ready.
+func PeerService(n Names) *corev1.Service {
+	s := service(n, n.PeerService(), peerPortName, n.peerPort())
+	s.Spec.ClusterIP, s.Spec.PublishNotReadyAddresses = corev1.ClusterIPNone, true
+	return s
+}
+
+// ClientService leads to the ready members, which are those that serve linearizable reads.
+func ClientService(n Names) *corev1.Service {
+	return service(n, n.ClientService(), clientPortName, n.clientPort())
+}
+
+func service(n Names, name, port string, number int32) *corev1.Service {
+	return &corev1.Service{
+		TypeMeta:   metav1.TypeMeta{APIVersion: "v1", Kind: "Service"},
+		ObjectMeta: n.Meta(name),
+		Spec: corev1.ServiceSpec{
+			Selector: n.Labels(),
+			Ports:    []corev1.ServicePort{{Name: port, Port: number, TargetPort: intstr.FromString(port)}},
+		},
+	}
+}
+
+// ServiceAccount is what members run as unless the spec names another one. It has no permissions.
+func ServiceAccount(n Names) *corev1.ServiceAccount {
+	return &corev1.ServiceAccount{
+		TypeMeta:                     metav1.TypeMeta{APIVersion: "v1", Kind: "ServiceAccount"},
+		ObjectMeta:                   n.Meta(n.serviceAccount()),
+		AutomountServiceAccountToken: new(false),
+	}
+}
+
+// PDB returns the PodDisruptionBudget. Without a quorum no pod is ready and any running pod may be
+// needed to regain it, so unready pods can be evicted only while the budget is met. A cluster that
+// has not formed has nothing to protect.
+func PDB(n Names, minAvailable int) *policyv1.PodDisruptionBudget {
+	unready := policyv1.IfHealthyBudget
+	if n.Etcd.Status.ClusterID == "" {
+		unready = policyv1.AlwaysAllow
+	}
+	return &policyv1.PodDisruptionBudget{
+		TypeMeta:   metav1.TypeMeta{APIVersion: "policy/v1", Kind: "PodDisruptionBudget"},
+		ObjectMeta: n.Meta(n.Etcd.Name),
+		Spec: policyv1.PodDisruptionBudgetSpec{
+			MinAvailable: new(intstr.FromInt(minAvailable)), Selector: n.Selector(), UnhealthyPodEvictionPolicy: &unready,
+		},
+	}
+}
+
+// SeedPod returns the pod that builds a restored or recovered cluster on a PVC. It is scheduled like
+// a member, but no Service and no PDB selects it. identity names the Secret that decrypts the
+// snapshot, and is empty if the job has none.
+func SeedPod(p Params, job seed.Job, pvc, identity string) *corev1.Pod {
+	run := container(SeedContainer, p.AgentImage, "/quorate", seed.Role, dataDir, identityDir+"/"+v1alpha1.KeyIdentity, corev1.TerminationMessagePathDefault)
+	run.Env = []corev1.EnvVar{{Name: seed.JobVariable, Value: string(mustJSON(job))}}
+	run.Resources = etcdResources(p.podSettings()) // It opens the database as etcd does.
+	run.VolumeMounts = []corev1.VolumeMount{{Name: DataVolume, MountPath: dataMount}}
+	volumes := []corev1.Volume{{Name: DataVolume, VolumeSource: corev1.VolumeSource{PersistentVolumeClaim: &corev1.PersistentVolumeClaimVolumeSource{ClaimName: pvc}}}}
+	if identity != "" {
+		run.VolumeMounts = append(run.VolumeMounts, corev1.VolumeMount{Name: "identity", MountPath: identityDir, ReadOnly: true})
+		volumes = append(volumes, corev1.Volume{Name: "identity", VolumeSource: corev1.VolumeSource{Secret: &corev1.SecretVolumeSource{
+			SecretName: identity, Items: []corev1.KeyToPath{{Key: v1alpha1.KeyIdentity, Path: v1alpha1.KeyIdentity}}, DefaultMode: new(secretMode),
+		}}})
+	}
+	template := podTemplate(p)
+	pod := &corev1.Pod{ObjectMeta: p.Meta(p.SeedPod()), Spec: template.Spec}
+	pod.Labels, pod.Annotations = template.Labels, template.Annotations
+	pod.Labels[LabelName] = "etcd-seed"
+	pod.Spec.InitContainers, pod.Spec.Containers, pod.Spec.Volumes = nil, []corev1.Container{run}, volumes
+	pod.Spec.RestartPolicy = corev1.RestartPolicyOnFailure
+	return pod
+}

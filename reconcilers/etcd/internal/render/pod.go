@@ -1,0 +1,220 @@
+package render
+
+import (
+	"crypto/sha256"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"strings"
+	"sync"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/intstr"
+	"k8s.io/utils/ptr"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard"
+	"github.com/quorate/quorate/internal/agent"
+)
+
+// The containers of a member's pod, and of the seed pod.
+const (
+	// PrepareContainer decides whether and how the member may start.
+	PrepareContainer = "prepare"
+	// GuardContainer runs beside etcd, and answers the readiness probe at AgentPort.
+	GuardContainer = "guard"
+	EtcdContainer  = "etcd"
+	SeedContainer  = "seed"
+	AgentPort      = 8081
+)
+
+// Annotations of the pod template. A change of any of them starts a rolling update.
+const (
+	// OptionsAnnotation has a hash of etcd's options. The number of replicas is not one of
+	// them, so scaling restarts no pod.
+	OptionsAnnotation = "quorate.dev/options"
+	// TrustAnnotation names the CAs that the members trust. etcd reloads certificates for each
+	// connection, but reads CAs only when it starts.
+	TrustAnnotation = "quorate.dev/trusted"
+	// TemplateHashAnnotation has the TemplateHash of the manager that rendered the template.
+	TemplateHashAnnotation = "quorate.dev/template"
+	// TemplateHashPrefix tells a TemplateHash from an image.
+	TemplateHashPrefix = "template:"
+)
+
+const (
+	clientPortName = "client"
+	peerPortName   = "peer"
+
+	defaultGracePeriod = 30
+	// preStopSeconds is how long etcd keeps serving in a deleted pod. Without that delay, a client
+	// whose node has not heard of the deletion would connect to the pod and hang for 20 seconds.
+	preStopSeconds = 5
+)
+
+// Params are the inputs of a pod template: the Etcd, and what depends on the live cluster.
+type Params struct {
+	Names
+	AgentImage, EtcdImage string
+	// Release is the release in EtcdImage, if it is known.
+	Release guard.Release
+	Quota   int64
+	// TrustedCAs is the value of TrustAnnotation.
+	TrustedCAs string
+}
+
+// TemplateHash changes when a new manager renders pods differently, even with the same images. Such
+// a change reaches every Etcd, so it goes through a canary like a new image. It is computed from a
+// sample, so nobody has to remember to change it.
+var TemplateHash = sync.OnceValue(func() string {
+	ref := v1alpha1.LocalRef{Name: "sample"}
+	sample := &v1alpha1.Etcd{ObjectMeta: metav1.ObjectMeta{Name: "sample"}}
+	sample.Spec.Etcd = &v1alpha1.EtcdConfig{
+		ClientTLS: &v1alpha1.ClientTLS{ServerSecretRef: ref, ClientSecretRef: ref}, PeerTLS: &v1alpha1.PeerTLS{SecretRef: ref},
+	}
+	sum := sha256.Sum256(mustJSON(podTemplate(Params{Names: Names{sample}, Release: guard.ReleaseOf("1.0.0"), Quota: guard.DefaultQuota})))
+	return fmt.Sprintf("%s%x", TemplateHashPrefix, sum[:8])
+})
+
+// mustJSON is for values whose types always marshal.
+func mustJSON(v any) []byte {
+	content, err := json.Marshal(v)
+	if err != nil {
+		panic(err)
+	}
+	return content
+}
+
+func podTemplate(p Params) corev1.PodTemplateSpec {
+	sum := sha256.Sum256(mustJSON(etcdOptions(p.Names, p.Quota)))
+	t := corev1.PodTemplateSpec{
+		ObjectMeta: metav1.ObjectMeta{Labels: map[string]string{}, Annotations: map[string]string{OptionsAnnotation: fmt.Sprintf("%x", sum[:8])}},
+		Spec: corev1.PodSpec{
+			ServiceAccountName:           p.serviceAccount(),
+			AutomountServiceAccountToken: new(false),
+			EnableServiceLinks:           new(false),
+			SecurityContext: &corev1.PodSecurityContext{
+				RunAsNonRoot: new(true), RunAsUser: new(int64(65532)), RunAsGroup: new(int64(65532)), FSGroup: new(int64(65532)),
+				FSGroupChangePolicy: new(corev1.FSGroupChangeOnRootMismatch),
+				SeccompProfile:      &corev1.SeccompProfile{Type: corev1.SeccompProfileTypeRuntimeDefault},
+			},
+			InitContainers: []corev1.Container{prepareContainer(p), guardContainer(p)},
+			Containers:     []corev1.Container{etcdContainer(p)},
+			Volumes:        volumes(p.Names),
+		},
+	}
+	if p.TrustedCAs != "" {
+		t.Annotations[TrustAnnotation] = p.TrustedCAs
+	}
+	addPodSettings(&t, p.Names)
+	addPlacement(&t.Spec, p.Names)
+	return t
+}
+
+func container(name, image string, command ...string) corev1.Container {
+	return corev1.Container{
+		Name: name, Image: image, Command: command,
+		// The default for the tag latest is Always, which ignores images that were loaded onto the nodes.
+		ImagePullPolicy:          corev1.PullIfNotPresent,
+		Env:                      []corev1.EnvVar{{Name: "POD_NAME", ValueFrom: &corev1.EnvVarSource{FieldRef: &corev1.ObjectFieldSelector{FieldPath: "metadata.name"}}}},
+		TerminationMessagePolicy: corev1.TerminationMessageFallbackToLogsOnError,
+		SecurityContext: &corev1.SecurityContext{
+			AllowPrivilegeEscalation: new(false), ReadOnlyRootFilesystem: new(true),
+			Capabilities: &corev1.Capabilities{Drop: []corev1.Capability{"ALL"}},
+		},
+	}
+}
+
+func agentContainer(p Params, name, verb, flag string) corev1.Container {
+	out := container(name, p.AgentImage, "/quorate-guard", verb, "--config="+configDir+"/"+ConfigKey, "--etcd-config="+etcdConfigFile, flag)
+	out.VolumeMounts, out.Resources = mounts(p.Names, true), agentResources(p.podSettings())
+	return out
+}
+
+// prepareContainer gets the release from the same template as etcd's image, so the two never differ.
+func prepareContainer(p Params) corev1.Container {
+	out := agentContainer(p, PrepareContainer, "prepare", "--termination-message="+corev1.TerminationMessagePathDefault)
+	if p.Release.Known() {
+		out.Env = append(out.Env, corev1.EnvVar{Name: agent.ReleaseVariable, Value: p.Release.String()})
+	}
+	out.Env = append(out.Env, corev1.EnvVar{Name: agent.AddressVariable, Value: fmt.Sprintf("0.0.0.0:%d", AgentPort)})
+	if replaced := Strings(ptr.Deref(p.Etcd.Status.Lineage, v1alpha1.Lineage{}).Replaced); len(replaced) > 0 {
+		out.Env = append(out.Env, corev1.EnvVar{Name: agent.ReplacedVariable, Value: strings.Join(replaced, ",")})
+	}
+	return out
+}
+
+func guardContainer(p Params) corev1.Container {
+	out := agentContainer(p, GuardContainer, "serve", fmt.Sprintf("--bind-address=0.0.0.0:%d", AgentPort))
+	out.RestartPolicy = new(corev1.ContainerRestartPolicyAlways) // This makes it a native sidecar.
+	out.Ports = []corev1.ContainerPort{{Name: "probe", ContainerPort: AgentPort}}
+	out.ReadinessProbe = &corev1.Probe{
+		ProbeHandler:  corev1.ProbeHandler{HTTPGet: &corev1.HTTPGetAction{Path: "/readyz", Port: intstr.FromString("probe")}},
+		PeriodSeconds: 5, TimeoutSeconds: 3, FailureThreshold: 3,
+	}
+	return out
+}
+
+func etcdContainer(p Params) corev1.Container {
+	out := container(EtcdContainer, p.EtcdImage, "etcd", "--config-file="+etcdConfigFile)
+	out.VolumeMounts, out.Resources = mounts(p.Names, false), etcdResources(p.podSettings())
+	out.Ports = []corev1.ContainerPort{{Name: clientPortName, ContainerPort: p.clientPort()}, {Name: peerPortName, ContainerPort: p.peerPort()}}
+	return out
+}
+
+// addPodSettings adds spec.pod. The controller's own labels and annotations take precedence.
+func addPodSettings(t *corev1.PodTemplateSpec, n Names) {
+	s := n.podSettings()
+	for k, v := range s.Labels {
+		t.Labels[k] = string(v)
+	}
+	maps.Copy(t.Labels, n.Labels())
+	for k, v := range s.Annotations {
+		if _, own := t.Annotations[k]; !own {
+			t.Annotations[k] = string(v)
+		}
+	}
+	for k, v := range s.NodeSelector {
+		if t.Spec.NodeSelector == nil {
+			t.Spec.NodeSelector = map[string]string{}
+		}
+		t.Spec.NodeSelector[k] = string(v)
+	}
+	for _, tol := range s.Tolerations {
+		t.Spec.Tolerations = append(t.Spec.Tolerations, corev1.Toleration{
+			Key: tol.Key, Operator: corev1.TolerationOperator(tol.Operator), Value: tol.Value,
+			Effect: corev1.TaintEffect(tol.Effect), TolerationSeconds: tol.TolerationSeconds,
+		})
+	}
+	for _, secret := range s.ImagePullSecrets {
+		t.Spec.ImagePullSecrets = append(t.Spec.ImagePullSecrets, corev1.LocalObjectReference{Name: secret.Name})
+	}
+	t.Spec.PriorityClassName = s.PriorityClassName
+	t.Spec.TerminationGracePeriodSeconds = new(ptr.Deref(s.TerminationGracePeriodSeconds, defaultGracePeriod))
+	if delay := min(preStopSeconds, *t.Spec.TerminationGracePeriodSeconds/2); delay > 0 {
+		t.Spec.Containers[0].Lifecycle = &corev1.Lifecycle{PreStop: &corev1.LifecycleHandler{Sleep: &corev1.SleepAction{Seconds: delay}}}
+	}
+}
+
+// addPlacement keeps members on separate nodes, and spreads them over zones if the spec asks for
+// that. Zones are only a preference: a Pending member would be worse than two in one zone.
+func addPlacement(spec *corev1.PodSpec, n Names) {
+	term := corev1.PodAffinityTerm{LabelSelector: n.Selector(), TopologyKey: corev1.LabelHostname}
+	apart := &corev1.PodAntiAffinity{RequiredDuringSchedulingIgnoredDuringExecution: []corev1.PodAffinityTerm{term}}
+	if PrefersAntiAffinity(n.Etcd) {
+		apart = &corev1.PodAntiAffinity{PreferredDuringSchedulingIgnoredDuringExecution: []corev1.WeightedPodAffinityTerm{{Weight: 100, PodAffinityTerm: term}}}
+	}
+	spec.Affinity = &corev1.Affinity{PodAntiAffinity: apart}
+	if n.podSettings().Spread == v1alpha1.SpreadZone {
+		spec.TopologySpreadConstraints = []corev1.TopologySpreadConstraint{{
+			MaxSkew: 1, TopologyKey: corev1.LabelTopologyZone, WhenUnsatisfiable: corev1.ScheduleAnyway, LabelSelector: n.Selector(),
+			NodeTaintsPolicy: new(corev1.NodeInclusionPolicyHonor), // Ignore zones that have only tainted nodes.
+		}}
+	}
+}
+
+// PrefersAntiAffinity reports whether the spec lets members share a node.
+func PrefersAntiAffinity(e *v1alpha1.Etcd) bool {
+	return e.Spec.Pod != nil && e.Spec.Pod.AntiAffinity == v1alpha1.AntiAffinityPreferred
+}

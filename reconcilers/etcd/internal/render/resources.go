@@ -1,0 +1,60 @@
+package render
+
+import (
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+)
+
+// etcdResources has no default limits, because etcd would be killed exactly when it is busiest.
+func etcdResources(s v1alpha1.PodSettings) corev1.ResourceRequirements {
+	if s.Resources == nil {
+		return corev1.ResourceRequirements{}
+	}
+	return corev1.ResourceRequirements{Requests: resourceList(s.Resources.Requests), Limits: resourceList(s.Resources.Limits)}
+}
+
+// agentResources has default limits, so that a ResourceQuota on limits admits the pods. If the spec
+// sets only a request or only a limit, the other one moves as far as it must.
+func agentResources(s v1alpha1.PodSettings) corev1.ResourceRequirements {
+	out := corev1.ResourceRequirements{
+		Requests: corev1.ResourceList{corev1.ResourceCPU: resource.MustParse("10m"), corev1.ResourceMemory: resource.MustParse("32Mi")},
+		Limits:   corev1.ResourceList{corev1.ResourceCPU: resource.MustParse("500m"), corev1.ResourceMemory: resource.MustParse("256Mi")},
+	}
+	if s.AgentResources == nil {
+		return out
+	}
+	requests, limits := resourceList(s.AgentResources.Requests), resourceList(s.AgentResources.Limits)
+	for name := range out.Requests {
+		request, requested := requests[name]
+		if !requested {
+			request = out.Requests[name]
+		}
+		limit, limited := limits[name]
+		if !limited {
+			limit = out.Limits[name]
+		}
+		if over := request.Cmp(limit) > 0; over && !requested {
+			request = limit
+		} else if over && !limited {
+			limit = request
+		}
+		out.Requests[name], out.Limits[name] = request, limit
+	}
+	return out
+}
+
+func resourceList(r *v1alpha1.ComputeResources) corev1.ResourceList {
+	if r == nil {
+		return nil
+	}
+	out := corev1.ResourceList{}
+	if r.CPU != nil {
+		out[corev1.ResourceCPU] = *r.CPU
+	}
+	if r.Memory != nil {
+		out[corev1.ResourceMemory] = *r.Memory
+	}
+	return out
+}

@@ -1,0 +1,156 @@
+package state
+
+import (
+	"slices"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard"
+	etcdclient "github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
+)
+
+// MaxMembers is the most that status.members can hold.
+const MaxMembers = 20
+
+// Member returns the member of an ordinal from the member list.
+func (s *Observed) Member(ordinal int) (_ guard.Member, listed bool) {
+	if s.View != nil {
+		if found := guard.OwnMembers(s.View.Members, s.Names.Slots(ordinal + 1)[ordinal:]); len(found) > 0 {
+			return found[0], true
+		}
+	}
+	return guard.Member{}, false
+}
+
+// OwnMembers returns the listed members of this Etcd, from an ordinal upwards.
+func (s *Observed) OwnMembers(from int) []guard.Member {
+	if s.View == nil {
+		return nil
+	}
+	return guard.OwnMembers(s.View.Members, s.Names.Slots(render.MaxOrdinals)[min(from, render.MaxOrdinals):])
+}
+
+// ForeignMembers returns the listed members that do not belong to this Etcd.
+func (s *Observed) ForeignMembers() []guard.Member {
+	if s.View == nil {
+		return nil
+	}
+	own := s.OwnMembers(0)
+	return slices.DeleteFunc(slices.Clone(s.View.Members), func(m guard.Member) bool { return includes(own, m) })
+}
+
+func includes(members []guard.Member, m guard.Member) bool {
+	return slices.ContainsFunc(members, func(other guard.Member) bool { return other.ID == m.ID })
+}
+
+// Leader returns the leader, or any healthy voter while no member reports being the leader. It needs a View.
+func (s *Observed) Leader() (out guard.Member) {
+	for _, m := range s.View.Members {
+		if m.Leader || m.Healthy && !m.Learner && !out.Leader {
+			out = m
+		}
+	}
+	return out
+}
+
+// VoterURLs returns the client URLs of the healthy voters, except the given ones. It needs a View.
+func (s *Observed) VoterURLs(except ...guard.Member) (urls []string) {
+	for _, m := range s.View.Members {
+		if !includes(except, m) && !m.Learner && m.Healthy {
+			urls = append(urls, s.View.ClientURLs[m.ID]...)
+		}
+	}
+	return urls
+}
+
+// IsVoter uses the member list, or status.members while there is none.
+func (s *Observed) IsVoter(ordinal int) bool {
+	if s.View != nil {
+		m, listed := s.Member(ordinal)
+		return listed && !m.Learner
+	}
+	return slices.ContainsFunc(s.Etcd.Status.Members, func(m v1alpha1.EtcdMember) bool {
+		return m.Name == s.Names.Pod(ordinal) && m.Role == v1alpha1.RoleVoter
+	})
+}
+
+// CanSpare reports whether the other members keep the quorum without the member of an ordinal.
+func (s *Observed) CanSpare(ordinal int) bool {
+	m, listed := s.Member(ordinal)
+	return listed && guard.MayRemove(s.View.Members, m.ID).Safe
+}
+
+// StoppingPod names a terminating pod whose member is still healthy, or is empty. The quorum cannot
+// count on that member.
+func (s *Observed) StoppingPod() string {
+	for i := range render.MaxOrdinals {
+		if pod := s.Pod(i); pod != nil && pod.DeletionTimestamp != nil && pod.DeletionTimestamp.After(s.Clock.Now()) {
+			if m, _ := s.Member(i); m.Healthy {
+				return pod.Name
+			}
+		}
+	}
+	return ""
+}
+
+// Running returns the releases of the cluster and its members, from the member list or else from the status.
+func (s *Observed) Running() guard.Running {
+	r := guard.Running{Cluster: guard.ReleaseOf(string(s.Etcd.Status.ClusterVersion))}
+	members := s.Etcd.Status.Members
+	if s.View != nil {
+		if live := guard.ReleaseOf(s.View.ClusterVersion); live.Known() {
+			r.Cluster = live
+		}
+		members = etcdclient.Continued(etcdclient.StatusOf(s.View.Members, MaxMembers), members, metav1.Time{})
+	}
+	for _, m := range members {
+		if release := guard.ReleaseOf(string(m.Version)); release.Known() {
+			r.Members = append(r.Members, release)
+		}
+	}
+	return r
+}
+
+// JoiningSource returns spec.etcd.bootstrapWithExistingCluster until the join is complete, and nil otherwise.
+func (s *Observed) JoiningSource() *v1alpha1.BootstrapWithExistingCluster {
+	if s.IsTrue(v1alpha1.ConditionBootstrappedWithExistingCluster) {
+		return nil
+	}
+	return s.Names.Settings().BootstrapWithExistingCluster
+}
+
+// HasSource reports whether this Etcd joins an existing cluster, or still shares that cluster with
+// its original members.
+func (s *Observed) HasSource() bool {
+	return s.Names.Settings().BootstrapWithExistingCluster != nil || len(s.Etcd.Status.BootstrapWithExistingClusterMembers) > 0
+}
+
+// IsMigrationSource reports whether others have joined this Etcd's cluster. They may remove its
+// members, which must not be replaced then.
+func (s *Observed) IsMigrationSource() bool { return len(s.ForeignMembers()) > 0 && !s.HasSource() }
+
+// LastListed returns the ordinals of this Etcd's members in status.members, and whether that list
+// shows a migration source.
+func (s *Observed) LastListed() (ordinals []int, isSource bool) {
+	for _, m := range s.Etcd.Status.Members {
+		ordinal, own := s.Names.Ordinal(m.Name)
+		if own {
+			ordinals = append(ordinals, ordinal)
+		}
+		isSource = isSource || m.Name != "" && !own && !s.HasSource()
+	}
+	return ordinals, isSource
+}
+
+// MayShareCluster reports whether members of others may depend on this Etcd's members.
+func (s *Observed) MayShareCluster() bool {
+	if len(s.Etcd.Status.BootstrapWithExistingClusterMembers) > 0 || s.JoiningSource() != nil && s.HasFormed() {
+		return true
+	}
+	return slices.ContainsFunc(s.Etcd.Status.Members, func(m v1alpha1.EtcdMember) bool {
+		_, own := s.Names.Ordinal(m.Name)
+		return m.Name != "" && !own
+	})
+}

@@ -1,0 +1,109 @@
+package state
+
+import (
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/go-logr/logr"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/conditions"
+	"github.com/quorate/quorate/reconcilers/cycle"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/metrics"
+)
+
+// How soon an Etcd is reconciled again.
+const (
+	// RequeueImmediate is for a step that is done, when the next one is due.
+	RequeueImmediate = 200 * time.Millisecond
+	// RequeueWaiting is for waiting on etcd or on Kubernetes.
+	RequeueWaiting = 2 * time.Second
+	// RequeueBlocked is for a refusal.
+	RequeueBlocked = 5 * time.Second
+	// ResyncPeriod is the longest wait, because etcd's health cannot be watched.
+	ResyncPeriod = 30 * time.Second
+)
+
+var (
+	// ErrSkipToStatus is returned by a step after which only the status may be written.
+	ErrSkipToStatus = errors.New("only the status is left to write")
+	// ErrForeign means that an object with one of the Etcd's names belongs to somebody else.
+	ErrForeign = errors.New("it is not controlled by this Etcd: rename the Etcd, or remove that object")
+)
+
+// Outcome collects what the steps of one reconcile report. The Frame has conditions, events, the
+// requeue time, and WriteStatus.
+type Outcome struct {
+	cycle.Frame[*v1alpha1.Etcd]
+	// Status is the Etcd's status. Steps change it in memory.
+	Status  *v1alpha1.EtcdStatus
+	Log     logr.Logger
+	Metrics *metrics.Metrics
+
+	// Failures become status.lastErrors. The first one is the message of the Ready condition.
+	Failures []Failure
+	// Activity describes the work in progress, for status.lastOperation.
+	Activity string
+	// Rolling is set while pods still have to be restarted. The Etcd is not Ready meanwhile.
+	Rolling bool
+	// Wait is what postponed work is waiting for. It becomes the Reconciling or Stalled condition.
+	Wait Wait
+	// ExpansionErrors has the API server's refusal for each PVC that could not be expanded, by name.
+	ExpansionErrors map[string]error
+
+	// ChangesHeld makes later steps keep the size and the etcd release as they are. A pending
+	// snapshot, an EtcdOperation or a Terminating PVC sets it.
+	ChangesHeld bool
+	// ReleaseHeld makes later steps keep the etcd release, because the cluster is not ready for another one.
+	ReleaseHeld bool
+}
+
+// Failure is an entry of status.lastErrors.
+type Failure struct {
+	Code v1alpha1.ErrorCode
+	Text string
+}
+
+// Wait has the reason and the message of a condition.
+type Wait struct{ Reason, Text string }
+
+// Fail records a failure once.
+func (o *Outcome) Fail(code v1alpha1.ErrorCode, text string) {
+	if f := (Failure{code, text}); !slices.Contains(o.Failures, f) {
+		o.Failures = append(o.Failures, f)
+	}
+}
+
+// FailFirst records the failure that the others follow from.
+func (o *Outcome) FailFirst(code v1alpha1.ErrorCode, text string) {
+	o.Failures = slices.Insert(o.Failures, 0, Failure{code, text})
+}
+
+// Tolerate turns an error about one object into a failure, which is reported and retried without
+// stopping later steps. It returns a conflict unchanged, because the observed state is then out of date.
+func (o *Outcome) Tolerate(err error) error {
+	switch {
+	case err == nil, apierrors.IsConflict(err):
+		return err
+	case errors.Is(err, ErrForeign):
+		o.Fail(v1alpha1.ErrForeignResource, conditions.OneLine(err))
+	default:
+		o.Fail(v1alpha1.ErrSyncResource, conditions.OneLine(err))
+	}
+	o.AgainWithin(RequeueBlocked)
+	return nil
+}
+
+// Await sets the Activity, and requeues soon.
+func (o *Outcome) Await(activity string) {
+	o.Activity = activity
+	o.AgainWithin(RequeueWaiting)
+}
+
+// HoldChanges sets ChangesHeld, and says why.
+func (o *Outcome) HoldChanges(reason, text string) {
+	o.ChangesHeld, o.Wait = true, Wait{reason, text}
+	o.Await(text)
+}
