@@ -15,7 +15,12 @@ const module = "github.com/quorate/quorate/"
 
 // rank is how far down the one way of imports a folder is: a package imports those
 // of its own rank and below. What is not listed is not imported at all.
-var rank = map[string]int{"api": 0, "cel": 1, "guard": 1, "certs": 1, "manifests": 1, "internal": 2, "webhooks": 3, "reconcilers": 3, "cmd": 4}
+var rank = map[string]int{
+	"api": 0, "cel": 1, "guard": 1, "certs": 1, "manifests": 1, "internal": 2, "webhooks": 3, "reconcilers": 3, managerFolder: 4, "cmd": 5,
+}
+
+// managerFolder wires the webhook and the reconcilers together, so it ranks above them.
+const managerFolder = "internal/manager"
 
 // wrongImport says what is wrong where a file of one folder imports a package.
 func wrongImport(file, imported string) string {
@@ -23,14 +28,19 @@ func wrongImport(file, imported string) string {
 	if !ours {
 		return ""
 	}
-	from, to := first(file), first(below)
+	from, to := layerOf(file), layerOf(below)
 	if r, known := rank[to]; !known || r > rank[from] {
 		return file + " imports " + below
 	}
 	return ""
 }
 
-func first(path string) string { return strings.SplitN(path, "/", 2)[0] }
+func layerOf(path string) string {
+	if strings.HasPrefix(path+"/", managerFolder+"/") {
+		return managerFolder
+	}
+	return strings.SplitN(path, "/", 2)[0]
+}
 
 // Imports run one way, as README.md says, and nothing imports test.
 func TestImportsRunOneWay(t *testing.T) {
@@ -74,7 +84,9 @@ func TestWrongImport(t *testing.T) {
 		{"cel/a.go", "fmt", ""},
 		{"cel/a.go", module + "api/v1alpha1", ""},
 		{"webhooks/a.go", module + "internal/kube", ""},
-		{"internal/manager/a.go", module + "webhooks", "internal/manager/a.go imports webhooks"},
+		{"internal/kube/a.go", module + "webhooks", "internal/kube/a.go imports webhooks"},
+		{"internal/manager/a.go", module + "webhooks", ""},
+		{"reconcilers/etcd/a.go", module + "internal/manager", "reconcilers/etcd/a.go imports internal/manager"},
 		{"cel/a.go", module + "internal/kube", "cel/a.go imports internal/kube"},
 		{"cmd/quorate/a.go", module + "test/world", "cmd/quorate/a.go imports test/world"},
 	} {

@@ -18,7 +18,7 @@ import (
 
 // staying is a process that holds the lease and restores a cluster.
 type staying struct {
-	*stay
+	*shutdownDelayer
 	restores atomic.Bool
 	left     time.Duration // since the lease was lost; 0 while it stays
 	said     []string
@@ -28,7 +28,7 @@ func newStaying() *staying {
 	s := &staying{}
 	s.restores.Store(true)
 	began := time.Now()
-	s.stay = &stay{busy: s.restores.Load, leave: func() { s.left = time.Since(began) }}
+	s.shutdownDelayer = &shutdownDelayer{busy: s.restores.Load, leave: func() { s.left = time.Since(began) }}
 	s.log = funcr.New(func(_, args string) { s.said = append(s.said, args) }, funcr.Options{})
 	return s
 }
@@ -107,13 +107,13 @@ func TestServesWhileItStays(t *testing.T) {
 	r, o := testReplica(t, clock.RealClock{}, time.Millisecond)
 	var restores atomic.Bool
 	restores.Store(true)
-	r.work.stay.busy = restores.Load
+	r.work.delayer.busy = restores.Load
 	ended := make(chan error, 1)
 	go func() { ended <- r.run(t.Context()) }()
 	await(t, "http://"+o.HealthAddress+"/readyz", http.StatusOK, "ok")
 	lease, lose := context.WithCancel(t.Context())
 	lose()
-	if err := r.work.stay.term(t.Context())(lease); err != nil {
+	if err := r.work.delayer.term(t.Context())(lease); err != nil {
 		t.Fatal(err)
 	}
 	await(t, "http://"+o.HealthAddress+"/healthz", http.StatusOK, "ok")

@@ -31,7 +31,7 @@ func TestTheLeaseIsGivenBackAfterTheLastReconcile(t *testing.T) {
 				ObjectMeta: metav1.ObjectMeta{Namespace: DefaultNamespace, Name: lease.Election},
 				Spec:       coordinationv1.LeaseSpec{HolderIdentity: &c.holder},
 			})
-			s, err := seatOf(client, DefaultNamespace, "manager-0")
+			s, err := leaderLockOf(client, DefaultNamespace, "manager-0")
 			if err != nil {
 				t.Fatal(err)
 			}

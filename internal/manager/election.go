@@ -24,16 +24,15 @@ import (
 // must renew it.
 const electionTimeout = 5 * time.Second
 
-// seat is the lease of the controllers as one term of one replica competes for it. The
-// library would give it back as soon as it cannot be renewed, while the last reconciles of a
-// process that lives on are still ending: another replica would act beside them. So the
-// seat is given back here, after they have ended.
-type seat struct {
+// leaderLock is the controllers' lease for one term of one replica. The library would release the
+// lease as soon as a renewal fails, while the last reconciles are still running, and another replica
+// would act beside them. So the lease is released here, after they have ended.
+type leaderLock struct {
 	resourcelock.Interface
 	events record.EventBroadcaster
 }
 
-func newSeat(config *rest.Config, namespace string) (*seat, error) {
+func newLeaderLock(config *rest.Config, namespace string) (*leaderLock, error) {
 	host, err := os.Hostname()
 	if err != nil {
 		return nil, fmt.Errorf("name this replica: %w", err)
@@ -44,10 +43,10 @@ func newSeat(config *rest.Config, namespace string) (*seat, error) {
 	if err != nil {
 		return nil, fmt.Errorf("make a client for the lease: %w", err)
 	}
-	return seatOf(client, namespace, host+"_"+string(uuid.NewUUID()))
+	return leaderLockOf(client, namespace, host+"_"+string(uuid.NewUUID()))
 }
 
-func seatOf(client kubernetes.Interface, namespace, identity string) (*seat, error) {
+func leaderLockOf(client kubernetes.Interface, namespace, identity string) (*leaderLock, error) {
 	events := record.NewBroadcaster()
 	events.StartRecordingToSink(&typedcorev1.EventSinkImpl{Interface: client.CoreV1().Events(namespace)})
 	lock, err := resourcelock.New(resourcelock.LeasesResourceLock, namespace, lease.Election, client.CoreV1(), client.CoordinationV1(), resourcelock.ResourceLockConfig{
@@ -56,23 +55,23 @@ func seatOf(client kubernetes.Interface, namespace, identity string) (*seat, err
 	if err != nil {
 		return nil, fmt.Errorf("make the lock of the controllers: %w", err)
 	}
-	return &seat{lock, events}, nil
+	return &leaderLock{lock, events}, nil
 }
 
 // hold runs a term, and gives the lease back if it ends without an error: then every
 // reconcile has ended. Else the lease expires by itself.
-func (s *seat) hold(ctx context.Context, log logr.Logger, term func(context.Context) error) error {
+func (s *leaderLock) hold(ctx context.Context, log logr.Logger, term func(context.Context) error) error {
 	if err := term(ctx); err != nil {
 		return err
 	}
-	if err := s.giveBack(ctx); err != nil {
+	if err := s.release(ctx); err != nil {
 		log.Info("the next replica waits until the lease of the controllers expires", "why", err.Error())
 	}
 	return nil
 }
 
-// giveBack lets the next replica begin at once. The context may have ended.
-func (s *seat) giveBack(ctx context.Context) error {
+// release lets the next replica begin at once. The context may have ended.
+func (s *leaderLock) release(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), electionTimeout)
 	defer cancel()
 	held, _, err := s.Get(ctx)

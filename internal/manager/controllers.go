@@ -50,9 +50,9 @@ type controllers struct {
 	// members follows Etcds in this term.
 	members *etcd.Reconciler
 	engine  *cel.Engine
-	// restores outlive each term; stay ends a process that lost the lease to one.
+	// restores outlive each term; delayer ends a process that lost the lease to one.
 	restores *restores
-	stay     *stay
+	delayer  *shutdownDelayer
 	// on is false where nothing but the gate is wanted.
 	on bool
 }
@@ -70,11 +70,11 @@ func newControllers(o Options, engine *cel.Engine, registry prometheus.Registere
 	if err != nil {
 		return nil, err
 	}
-	return &controllers{options: o, metrics: metrics, clusterMetrics: clusterMetrics, backupMetrics: backupMetrics, engine: engine, restores: jobs, stay: newStay(o, jobs), on: !o.GateOnly}, nil
+	return &controllers{options: o, metrics: metrics, clusterMetrics: clusterMetrics, backupMetrics: backupMetrics, engine: engine, restores: jobs, delayer: newShutdownDelayer(o, jobs), on: !o.GateOnly}, nil
 }
 
 // run competes for the lease and reconciles while it holds it. Who loses it, since the
-// API server was away say, competes again, and the gate serves on meanwhile; stay says for
+// API server was away say, competes again, and the gate serves on meanwhile; shutdownDelayer says for
 // how long.
 func (c *controllers) run(ctx context.Context) error {
 	if !c.on {
@@ -110,7 +110,7 @@ func (c *controllers) once(ctx context.Context) error {
 	config := rest.CopyConfig(c.options.Config)
 	config.Timeout = 0 // it would cut watches; each reconcile has a deadline of its own
 	config.QPS, config.Burst = 100, 200
-	lease, err := newSeat(config, c.options.Namespace)
+	lease, err := newLeaderLock(config, c.options.Namespace)
 	if err != nil {
 		return err
 	}
@@ -134,7 +134,7 @@ func (c *controllers) once(ctx context.Context) error {
 			return fmt.Errorf("%w: %w", errControllers, err)
 		}
 	}
-	if err := m.Add(c.stay.term(ctx)); err != nil {
+	if err := m.Add(c.delayer.term(ctx)); err != nil {
 		return fmt.Errorf("%w: %w", errControllers, err)
 	}
 	return lease.hold(ctx, c.options.Log.WithName("controllers"), m.Start)
