@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
 	"k8s.io/utils/ptr"
@@ -82,5 +83,20 @@ func TestMemberTakenAwayIsLeftAlone(t *testing.T) {
 	}
 	if now := one[*corev1.Pod](l.apiStore, "main-1").CreationTimestamp; !now.Equal(&before) || !strings.Contains(edits.Says(l.etcd().Status), "it is left alone") {
 		t.Errorf("the pod of %s was replaced at %s\n%s\n%s", before, now, strings.Join(l.story, "\n"), edits.Says(l.etcd().Status))
+	}
+}
+
+// A scale-in takes the destructive action of every reconcile. That must not delay the new PVC
+// template beyond the point where the Etcd reports that everything is done.
+func TestPVCTemplateChangesDuringAScaleIn(t *testing.T) {
+	l := settledLife(t, 3)
+	l.mustChange(newGate(t), edits.Class(edits.OtherClass), edits.Replicas(1))
+	l.pass()
+	for i := 0; i < longest && l.etcd().Status.ScaleOperation != nil; i++ {
+		l.pass()
+	}
+	set := one[*appsv1.StatefulSet](l.apiStore, "main")
+	if *set.Spec.Replicas != 1 || ptr.Deref(set.Spec.VolumeClaimTemplates[0].Spec.StorageClassName, "") != edits.OtherClass {
+		l.fatal("the StatefulSet is out of date after the scale-in")
 	}
 }

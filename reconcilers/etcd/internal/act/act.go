@@ -16,6 +16,7 @@ import (
 	"fmt"
 
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
@@ -103,6 +104,16 @@ func (a *Actor) DeleteSeedPod(ctx context.Context, pod *corev1.Pod) error {
 		return fmt.Errorf("delete pod %s: it is not the seed pod", pod.Name)
 	}
 	return a.delete(ctx, pod)
+}
+
+// OrphanStatefulSet deletes the StatefulSet, unless IsBlocked. That needs no Action, because the pods
+// and the PVCs stay, and so it does not have to wait for the end of a scale-in.
+func (a *Actor) OrphanStatefulSet(ctx context.Context) error {
+	if blocked, err := a.IsBlocked(ctx); blocked {
+		return err
+	}
+	a.out.AgainWithin(state.RequeueImmediate)
+	return a.delete(ctx, a.state.Set, client.PropagationPolicy(metav1.DeletePropagationOrphan))
 }
 
 // delete deletes exactly the observed object, and not one that has taken its name since.

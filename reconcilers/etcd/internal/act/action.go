@@ -83,13 +83,6 @@ func (a *Action) DeleteUnboundPVC(ctx context.Context, pvc *corev1.PersistentVol
 	})
 }
 
-// OrphanStatefulSet deletes the StatefulSet, and keeps its pods and PVCs.
-func (a *Action) OrphanStatefulSet(ctx context.Context) error {
-	return a.call(func() error {
-		return a.actor.delete(ctx, a.actor.state.Set, client.PropagationPolicy(metav1.DeletePropagationOrphan))
-	})
-}
-
 // RemoveMember asks the members at these client URLs to remove a member.
 func (a *Action) RemoveMember(ctx context.Context, urls []string, m guard.Member) error {
 	return a.callEtcd(ctx, urls, func(conn Conn) error { return conn.Remove(ctx, m.ID) })

@@ -127,16 +127,11 @@ func sizeIfRecreated(s *state.Observed) int {
 
 // deleteForRecreation deletes the StatefulSet. A later reconcile creates the wanted one, which adopts the pods.
 func (r *Reconciler) deleteForRecreation(ctx context.Context, wanted *appsv1.StatefulSet) error {
-	action, err := r.Act.Begin(ctx)
-	if action == nil {
-		return err
-	}
 	// If the new one were refused, the members would have none.
 	probe := wanted.DeepCopy()
 	probe.Name, probe.GenerateName = "", wanted.Name+"-"
 	if err := r.Apply.Client.Create(ctx, probe, client.DryRunAll); err != nil {
 		return fmt.Errorf("make the StatefulSet anew, for other volumes: %w", err)
 	}
-	r.Out.AgainWithin(state.RequeueImmediate)
-	return action.OrphanStatefulSet(ctx)
+	return r.Act.OrphanStatefulSet(ctx)
 }
