@@ -85,7 +85,7 @@ func (c *controllers) run(ctx context.Context) error {
 	for {
 		err := c.once(ctx)
 		if ctx.Err() != nil {
-			return nil
+			return nil //nolint:nilerr // The process is shutting down, which is what ended the term.
 		}
 		if errors.Is(err, errControllers) {
 			return err

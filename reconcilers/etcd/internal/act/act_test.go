@@ -82,7 +82,9 @@ func TestOneActionPerReconcile(t *testing.T) {
 		"DeleteUnboundPVC": func(a *Action, s *state.Observed) error { return a.DeleteUnboundPVC(ctx, s.PVC(0)) },
 		"RemoveMember":     func(a *Action, s *state.Observed) error { return a.RemoveMember(ctx, nil, s.Leader()) },
 		"TransferLeadership": func(a *Action, s *state.Observed) error {
-			a.TransferLeadership(ctx, s.Leader())
+			if !a.TransferLeadership(ctx, s.Leader()) {
+				return errors.New("no successor")
+			}
 			return nil
 		},
 	} {

@@ -93,7 +93,8 @@ func (r *Reconciler) setLastErrors() {
 
 func (r *Reconciler) setLastOperation() {
 	s, out := r.State, r.Out
-	result, text := v1alpha1.StateSucceeded, ""
+	result := v1alpha1.StateSucceeded
+	var text string
 	switch ready := s.Condition(v1alpha1.ConditionReady); {
 	case len(out.Failures) > 0:
 		result, text = v1alpha1.StateError, out.Failures[0].Text
