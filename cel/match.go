@@ -40,20 +40,18 @@ func (m *Match) objectSelector() *metav1.LabelSelector {
 }
 
 // scaleCondition does the work of objectSelector for a Scale. A Scale has no labels, but its
-// status has the selector of its parent's pods. The other conditions are joined to it, because the
-// API server evaluates every separate condition for everybody's scale requests.
-func (m *Match) scaleCondition(others []admissionregistrationv1.MatchCondition) admissionregistrationv1.MatchCondition {
+// status has the selector of its parent's pods.
+func (m *Match) scaleCondition() admissionregistrationv1.MatchCondition {
 	var wanted []string
 	if selector := m.objectSelector(); selector != nil {
 		for _, key := range slices.Sorted(maps.Keys(selector.MatchLabels)) {
 			wanted = append(wanted, literal(key+"="+selector.MatchLabels[key]))
 		}
 	}
-	expression := fmt.Sprintf("sets.contains(oldObject.?status.?selector.orValue('').split(','), [%s])", strings.Join(wanted, ", "))
-	for _, c := range others {
-		expression += "\n&& (" + c.Expression + "\n)" // The line break ends a trailing comment.
+	return admissionregistrationv1.MatchCondition{
+		Name:       "selects-matching-pods",
+		Expression: fmt.Sprintf("sets.contains(oldObject.?status.?selector.orValue('').split(','), [%s])", strings.Join(wanted, ", ")),
 	}
-	return admissionregistrationv1.MatchCondition{Name: "selects-matching-pods", Expression: expression}
 }
 
 func (m *Match) conditions() []admissionregistrationv1.MatchCondition {
@@ -101,7 +99,7 @@ func BuiltInWebhookMatch(c *Catalogue, subresource, controller string) (WebhookM
 		m.Rules = append(m.Rules, ruleWithOperations(resource, subresource, operations[resource]))
 	}
 	if subresource == Scale {
-		m.MatchConditions = []admissionregistrationv1.MatchCondition{c.Match.scaleCondition(m.MatchConditions)}
+		m.MatchConditions = append(m.MatchConditions, c.Match.scaleCondition())
 		return m, nil
 	}
 	if selector := c.Match.objectSelector(); selector != nil {

@@ -34,13 +34,7 @@ func TestBuiltInWebhookMatch(t *testing.T) {
   name: a-rule-could-object
 objectSelector: {matchLabels: {app: shop}, matchExpressions: [{key: shard, operator: Exists}]}
 rules: [{apiGroups: [""], apiVersions: [v1], operations: [DELETE, UPDATE], resources: [pods], scope: Namespaced}]`,
-		Scale: `matchConditions:
-- expression: |-
-    sets.contains(oldObject.?status.?selector.orValue('').split(','), ['app=shop'])
-    && (true
-    )
-    && (request.userInfo.username != 'robot'
-    )
+		Scale: common + `- expression: sets.contains(oldObject.?status.?selector.orValue('').split(','), ['app=shop'])
   name: selects-matching-pods
 objectSelector: {}
 rules: [{apiGroups: [apps], apiVersions: [v1], operations: [UPDATE], resources: [statefulsets/scale], scope: Namespaced}]`,
