@@ -16,7 +16,7 @@ const exitUsage = 2
 
 func main() {
 	if len(os.Args) > 1 {
-		fmt.Fprintln(os.Stderr, "quorate-guard-reader takes no arguments: quorate-guard starts it, for people there is quorate-guard check")
+		fmt.Fprintln(os.Stderr, "quorate-guard-reader takes no arguments and is only run by quorate-guard; use quorate-guard check instead")
 		os.Exit(exitUsage)
 	}
 	os.Exit(tombstone.Serve(os.Stdin, os.Stdout))

@@ -59,7 +59,7 @@ func TestProgram(t *testing.T) {
 		{name: "a request", in: `{"ask":"tombstone","dataDir":"/gone","id":"a","timeout":1000000000}` + "\n", out: `{"Answer":"no","Why":"no bolt file"}` + "\n"},
 		{name: "nothing asked"},
 		{name: "no request", in: "tombstone\n", says: "read the request: invalid character 'o' in literal true (expecting 'r')\n", code: 1},
-		{name: "arguments", args: []string{"--help"}, says: "quorate-guard-reader takes no arguments: quorate-guard starts it, for people there is quorate-guard check\n", code: exitUsage},
+		{name: "arguments", args: []string{"--help"}, says: "quorate-guard-reader takes no arguments and is only run by quorate-guard; use quorate-guard check instead\n", code: exitUsage},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			var out, says bytes.Buffer

@@ -12,14 +12,14 @@ import (
 	"github.com/quorate/quorate/internal/screen"
 )
 
-const checkHelp = `Print the verdict that prepare would come to now, and what it rests on. It changes
-nothing. The exit code is that of the verdict; 0 for a wait.`
+const checkHelp = `Print whether the member may start, and the evidence for that verdict. Nothing is
+changed. The exit code is that of the verdict, or 0 if the member would wait.`
 
 func newCheckCommand() *cobra.Command {
 	var c common
 	var output string
 	cmd := &cobra.Command{
-		Use: "check", Short: "Print the verdict, and change nothing", Long: checkHelp, Args: noArgs,
+		Use: "check", Short: "Print whether the member may start, without changing anything", Long: checkHelp, Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if output != "text" && output != "json" {
 				return usage(fmt.Errorf("--output %q is neither text nor json", output))

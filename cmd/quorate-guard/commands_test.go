@@ -23,7 +23,7 @@ func TestRefusal(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := "ErrBeyondReplicas: the ordinal is beyond the replicas: ordinal 0 has no place in 0 replicas, and its disk is empty: it is deleted by the controller"
+	want := "ErrBeyondReplicas: the ordinal exceeds the number of replicas: ordinal 0 is not needed for 0 replicas, and its disk is empty: the controller will delete the pod"
 	if code != agent.ExitBeyondReplicas || string(message) != want+` [disk="no WAL" cluster=0 member=0]`+"\n" || !strings.HasSuffix(stderr, want+"\n") {
 		t.Errorf("exit code %d, message %q, stderr %q", code, message, stderr)
 	}
@@ -49,7 +49,7 @@ func TestFounder(t *testing.T) {
 func TestWaitIsBounded(t *testing.T) {
 	dir, flags := place(t, strings.Replace(config, "token: t", "token: t\n  id: c", 1))
 	code, _, stderr := prepare(dir, append(flags, "--patience", "10ms"))
-	if want := "ErrWaited: waited for too long (0s): not yet: this disk is empty and cluster c does not answer (there is no endpoint to ask): heal its members; if all their disks are lost, restore it from a backup"; code != agent.ExitWaited || !strings.Contains(stderr, want) {
+	if want := "ErrWaited: timed out (0s): not yet: this disk is empty and cluster c does not answer (no endpoints are configured): bring its members back; if all their disks are lost, restore the cluster from a backup"; code != agent.ExitWaited || !strings.Contains(stderr, want) {
 		t.Errorf("exit code %d: %s", code, stderr)
 	}
 }
@@ -68,7 +68,7 @@ func TestCheck(t *testing.T) {
 	if code := run(context.Background(), append([]string{"check"}, flags...), &stdout, &stderr); code != agent.ExitOK {
 		t.Errorf("exit code %d: %s", code, &stderr)
 	}
-	want := "start as a founder (by configuration)\nthe cluster has never formed, and this member is one of its founders\ndisk: no WAL\nremoved, by the ledger: no; by the tombstone: not asked; by the log: not asked\n"
+	want := "start as a founder (by configuration)\nthe cluster has never formed, and this member is an initial member\ndisk: no WAL\nremoved, by the ledger: no; by the tombstone: not asked; by the log: not asked\n"
 	if stdout.String() != want {
 		t.Errorf("got\n%s\nwant\n%s", &stdout, want)
 	}
@@ -110,7 +110,7 @@ func TestFounderWithoutReader(t *testing.T) {
 	reader := beside(t)
 	dir, flags := place(t, config)
 	code, _, stderr := prepare(dir, append(flags, "--patience", "10ms"))
-	want := "ErrDiskLost: the member's disk is lost: the disk has no WAL, and whether it has a database with data cannot be told (the reader " + reader + " is missing: install it), so this founder may have run"
+	want := "ErrDiskLost: the member's disk is lost: the disk has no WAL and its database cannot be read (the reader " + reader + " is missing: install it), so this initial member may have run"
 	if code != agent.ExitDiskLost || !strings.Contains(stderr, want) {
 		t.Errorf("exit code %d: %s", code, stderr)
 	}

@@ -19,10 +19,10 @@ type common struct {
 }
 
 func (c *common) register(flags *pflag.FlagSet) {
-	flags.StringVar(&c.config, "config", "/etc/quorate/guard.yaml", "path of the configuration")
-	flags.StringVar(&c.name, "name", memberName(), "name of the member, ending in its ordinal; POD_NAME or the host's name if not given")
-	flags.StringVar(&c.release, "etcd-release", os.Getenv(agent.ReleaseVariable), "release of etcd that is to start, such as 3.7.3; "+agent.ReleaseVariable+" if not given")
-	flags.DurationVar(&c.listTimeout, "list-timeout", agent.DefaultListTimeout, "how long the cluster may take to answer")
+	flags.StringVar(&c.config, "config", "/etc/quorate/guard.yaml", "path of the configuration file")
+	flags.StringVar(&c.name, "name", memberName(), "member name, ending in its ordinal; defaults to POD_NAME or the hostname")
+	flags.StringVar(&c.release, "etcd-release", os.Getenv(agent.ReleaseVariable), "etcd version that will start, such as 3.7.3; defaults to "+agent.ReleaseVariable)
+	flags.DurationVar(&c.listTimeout, "list-timeout", agent.DefaultListTimeout, "how long to wait for the member list")
 }
 
 func memberName() string {
@@ -36,7 +36,7 @@ func memberName() string {
 	return name
 }
 
-var errTimeout = errors.New("--list-timeout must be above 0")
+var errTimeout = errors.New("--list-timeout must be greater than 0")
 
 // agent logs to stderr, so that stdout is for answers.
 func (c *common) agent(stderr io.Writer) (*agent.Agent, error) {

@@ -32,11 +32,11 @@ func TestBadInput(t *testing.T) {
 				t.Fatal(err)
 			}
 			return f
-		}, "is a file and should be a folder"},
+		}, "is a file, not a directory"},
 		"no ordinal":         {func(_ *testing.T, _ string, f []string) []string { return append(f, "--name", "main") }, `the name "main" does not end in an ordinal`},
 		"an unknown flag":    {func(_ *testing.T, _ string, f []string) []string { return append(f, "--fast") }, "unknown flag: --fast"},
 		"an argument":        {func(_ *testing.T, _ string, f []string) []string { return append(f, "main-0") }, `unknown command "main-0"`},
-		"no time for a list": {func(_ *testing.T, _ string, f []string) []string { return append(f, "--list-timeout", "0s") }, "--list-timeout must be above 0"},
+		"no time for a list": {func(_ *testing.T, _ string, f []string) []string { return append(f, "--list-timeout", "0s") }, "--list-timeout must be greater than 0"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir, flags := place(t, config)

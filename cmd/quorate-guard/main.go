@@ -17,25 +17,25 @@ import (
 	"github.com/quorate/quorate/internal/screen"
 )
 
-const rootHelp = `Beside an etcd member: decide how it may start, promote it, say whether it serves.
-A member that was removed is never let back in; none is ever removed.
+const rootHelp = `quorate-guard runs in the pod of each etcd member. It checks that the member may
+start, promotes it from learner to voter, and reports its readiness. It keeps a
+removed member from rejoining, and never removes a member itself.
 
 Exit codes:
    0  the member may start
-   1  something failed
-   2  the command line or the configuration cannot be used; nothing was touched
-  10  ErrMemberPermanentlyRemoved: the disk is that of a removed member
-  11  ErrMembershipCheckFailed: whether it was removed cannot be told
-  12  ErrOtherCluster: another cluster than this member's
-  13  ErrCopiedVolume: the disk's member is alive under another name
-  14  ErrDiskLost: the cluster counts on a member whose log is gone
-  15  ErrBeyondReplicas: the ordinal does not belong, and the disk is empty
-  16  ErrVolumeNotWritable: the volume belongs to another user than the agent's
-  17  ErrOldEntries: this release of etcd would crash on what 3.5 wrote into the log
-  20  ErrWaited: what it waits for has not come about; try again
-After 10 to 17 the same start fails again until somebody acts: the reason says who.
-What may pass by itself, such as a silent cluster, is looked at again for --patience
-before it is final.`
+   1  an unexpected error occurred
+   2  the command line or the configuration is invalid; nothing was changed
+  10  ErrMemberPermanentlyRemoved: the disk belongs to a removed member
+  11  ErrMembershipCheckFailed: cannot determine whether the member was removed
+  12  ErrOtherCluster: the cluster ID does not match
+  13  ErrCopiedVolume: the disk's member runs under another name
+  14  ErrDiskLost: the cluster lists the member, but its WAL is missing
+  15  ErrBeyondReplicas: the replica is not needed, and its disk is empty
+  16  ErrVolumeNotWritable: the volume belongs to another user
+  17  ErrOldEntries: this etcd version would crash on log entries from etcd 3.5
+  20  ErrWaited: timed out; try again
+Codes 10 to 17 repeat until their cause is fixed, and the message says how.
+Transient failures, such as an unreachable cluster, are retried for --patience.`
 
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
@@ -71,7 +71,7 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 func newRootCommand() *cobra.Command {
 	root := &cobra.Command{
 		Use:           "quorate-guard",
-		Short:         "Decide how an etcd member may start, and stay beside it",
+		Short:         "Run the agent of an etcd member",
 		Long:          rootHelp,
 		SilenceUsage:  true,
 		SilenceErrors: true,

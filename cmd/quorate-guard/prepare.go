@@ -12,10 +12,12 @@ import (
 	"github.com/quorate/quorate/internal/agent"
 )
 
-const prepareHelp = `Decide how this member starts and write etcd's configuration: an init container.
-Only after the verdict, and only if the configuration has a place for it, a new
-member adds itself as a learner. A refusal is one line on stderr and in the
-termination message, and an exit code of its own (see quorate-guard --help).`
+const prepareHelp = `Check that the member may start, and write the etcd configuration. This command
+runs as an init container.
+
+A new member that passes the check and is within the number of replicas adds itself
+as a learner. A refusal is written as one line to stderr and to the termination
+message, and has its own exit code (see quorate-guard --help).`
 
 // defaultPatience lets a pod show up as one that waits, before it is tried anew.
 const defaultPatience = 5 * time.Minute
@@ -27,7 +29,7 @@ func newPrepareCommand() *cobra.Command {
 	var etcdConfig, message string
 	var patience time.Duration
 	cmd := &cobra.Command{
-		Use: "prepare", Short: "Decide how this member starts, and write etcd's configuration", Long: prepareHelp, Args: noArgs,
+		Use: "prepare", Short: "Check that the member may start, and write the etcd configuration", Long: prepareHelp, Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			a, err := c.agent(cmd.ErrOrStderr())
 			if err != nil {
@@ -46,9 +48,9 @@ func newPrepareCommand() *cobra.Command {
 		},
 	}
 	c.register(cmd.Flags())
-	cmd.Flags().StringVar(&etcdConfig, "etcd-config", defaultEtcdConfig, "where etcd's configuration is written")
-	cmd.Flags().StringVar(&message, "termination-message", "/dev/termination-log", "file that gets the reason of a failure, if it exists")
-	cmd.Flags().DurationVar(&patience, "patience", defaultPatience, "how long to wait for what changes by itself")
+	cmd.Flags().StringVar(&etcdConfig, "etcd-config", defaultEtcdConfig, "path to write the etcd configuration to")
+	cmd.Flags().StringVar(&message, "termination-message", "/dev/termination-log", "file to write the reason for a failure to, if the file exists")
+	cmd.Flags().DurationVar(&patience, "patience", defaultPatience, "how long to retry transient failures")
 	return cmd
 }
 

@@ -4,15 +4,17 @@ import (
 	"github.com/spf13/cobra"
 )
 
-const serveHelp = `Answer readiness by a linearizable read through the member, promote it as soon as
-etcd allows that, and keep etcd's configuration true while the pod lives: a sidecar. /readyz is 503 with the reason while the member does
-not serve; /healthz is always 200.`
+const serveHelp = `Serve the readiness probe, promote the member from learner to voter as soon as etcd
+allows it, and keep the etcd configuration up to date. This command runs as a sidecar.
+
+/readyz returns 503 and the reason while the member is not serving. /healthz always
+returns 200.`
 
 func newServeCommand() *cobra.Command {
 	var c common
 	var address, etcdConfig string
 	cmd := &cobra.Command{
-		Use: "serve", Short: "Answer readiness, and promote the member", Long: serveHelp, Args: noArgs,
+		Use: "serve", Short: "Serve the readiness probe, and promote the member from learner to voter", Long: serveHelp, Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			a, err := c.agent(cmd.ErrOrStderr())
 			if err != nil {
@@ -23,7 +25,7 @@ func newServeCommand() *cobra.Command {
 		},
 	}
 	c.register(cmd.Flags())
-	cmd.Flags().StringVar(&etcdConfig, "etcd-config", defaultEtcdConfig, "etcd's configuration, which is kept true: a container that starts again is not prepared again")
-	cmd.Flags().StringVar(&address, "bind-address", ":8081", "host:port of the probes")
+	cmd.Flags().StringVar(&etcdConfig, "etcd-config", defaultEtcdConfig, "path of the etcd configuration, which is kept up to date for container restarts")
+	cmd.Flags().StringVar(&address, "bind-address", ":8081", "host:port to serve the probes on")
 	return cmd
 }

@@ -25,7 +25,7 @@ type witnesses struct {
 func newWitnesses() witnesses {
 	self, err := executable()
 	if err != nil {
-		return witnesses{lost: fmt.Errorf("find the folder of %s: %w", readerName, err)}
+		return witnesses{lost: fmt.Errorf("find the directory of %s: %w", readerName, err)}
 	}
 	return witnesses{child: rejoin.Child{Program: filepath.Join(filepath.Dir(self), readerName)}}
 }

@@ -84,7 +84,7 @@ func TestNoReader(t *testing.T) {
 		}, "start the reader: fork/exec READER: permission denied"},
 		"of an unknown folder": {func(*testing.T, string) {
 			executable = func() (string, error) { return "", errors.New("no /proc") }
-		}, "find the folder of quorate-guard-reader: no /proc"},
+		}, "find the directory of quorate-guard-reader: no /proc"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			reader := beside(t)

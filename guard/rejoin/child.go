@@ -138,7 +138,7 @@ func (p *process) ask(r tombstone.Request) (Witness, error) {
 		return Witness{}, err
 	}
 	if w.Answer != Yes && w.Answer != No && w.Answer != Unreadable {
-		return Witness{}, fmt.Errorf("it answers %q", w.Answer)
+		return Witness{}, fmt.Errorf("unknown answer %q", w.Answer)
 	}
 	return w, nil
 }
@@ -158,13 +158,13 @@ func (p *process) cause(ctx context.Context, err, ended error) string {
 	line, _, _ := strings.Cut(strings.TrimSpace(p.stderr.String()), "\n")
 	switch {
 	case ctx.Err() != nil:
-		return "the reader did not answer in time"
+		return "the reader timed out"
 	case line != "":
 		return "the reader crashed: " + line
 	case errors.Is(err, io.EOF):
 		return fmt.Sprintf("the reader crashed: %v", ended)
 	}
-	return fmt.Sprintf("the reader talks nonsense: %v", err)
+	return fmt.Sprintf("the reader's response is invalid: %v", err)
 }
 
 // head keeps the first 4 KiB that are written to it.

@@ -35,7 +35,7 @@ func segmentNames(dataDir string) ([]string, error) {
 		}
 	}
 	if len(paths) == 0 && strange != "" {
-		return nil, fmt.Errorf("%s is not named as a segment", strange)
+		return nil, fmt.Errorf("%s is not a WAL segment name", strange)
 	}
 	slices.Sort(paths)
 	return paths, nil

@@ -98,9 +98,9 @@ func (t *tail) witness() Witness {
 		case c.removed && c.index <= t.commit:
 			return Witness{Answer: Yes, Why: fmt.Sprintf("entry %d, committed up to %d", c.index, t.commit)}
 		case c.removed:
-			return Witness{Answer: No, Why: fmt.Sprintf("entry %d removes it and is not committed, which is up to %d", c.index, t.commit)}
+			return Witness{Answer: No, Why: fmt.Sprintf("entry %d removes the member, but the log is only committed up to %d", c.index, t.commit)}
 		case c.index <= t.commit:
-			return Witness{Answer: No, Why: fmt.Sprintf("entry %d has added it, committed up to %d", c.index, t.commit)}
+			return Witness{Answer: No, Why: fmt.Sprintf("entry %d added the member, committed up to %d", c.index, t.commit)}
 		}
 	}
 	return Witness{Answer: No, Why: fmt.Sprintf("no removal from %s to entry %d", t.from, t.last)}

@@ -29,11 +29,11 @@ func TestReadLog(t *testing.T) {
 		{"removed, the commit after it", func(l *logWriter) { l.save(1, put(10), remove(me)); l.save(2) }, Yes, "entry 2, committed up to 2"},
 		{"removed by a joint change", func(l *logWriter) { l.save(2, put(10), conf2(raftpb.ConfChangeRemoveNode, me)) }, Yes, "entry 2, committed up to 2"},
 		{"leaves a joint change", func(l *logWriter) { l.save(1, &raftpb.Entry{Type: raftpb.EntryConfChangeV2.Enum()}) }, No, "no removal from " + firstSegment + " to entry 1"},
-		{"removal not committed", func(l *logWriter) { l.save(1, put(10), remove(me)) }, No, "entry 2 removes it and is not committed, which is up to 1"},
+		{"removal not committed", func(l *logWriter) { l.save(1, put(10), remove(me)) }, No, "entry 2 removes the member, but the log is only committed up to 1"},
 		{"another removed", func(l *logWriter) { l.save(2, put(10), remove(other)) }, No, "no removal from " + firstSegment + " to entry 2"},
-		{"added as a learner and promoted", func(l *logWriter) { l.save(2, conf(raftpb.ConfChangeAddLearnerNode, me), add(me)) }, No, "entry 1 has added it, committed up to 2"},
+		{"added as a learner and promoted", func(l *logWriter) { l.save(2, conf(raftpb.ConfChangeAddLearnerNode, me), add(me)) }, No, "entry 1 added the member, committed up to 2"},
 		{"updated after the removal", func(l *logWriter) { l.save(2, remove(me), conf(raftpb.ConfChangeUpdateNode, me)) }, Yes, "entry 1, committed up to 2"},
-		{"removed and added again", func(l *logWriter) { l.save(3, remove(me), put(10), add(me)) }, No, "entry 3 has added it, committed up to 3"},
+		{"removed and added again", func(l *logWriter) { l.save(3, remove(me), put(10), add(me)) }, No, "entry 3 added the member, committed up to 3"},
 		{"removed, the second addition not committed", func(l *logWriter) { l.save(2, remove(me), put(10), add(me)) }, Yes, "entry 1, committed up to 2"},
 		{"removed twice, the second not committed", func(l *logWriter) { l.save(2, remove(me), put(10), remove(me)) }, Yes, "entry 1, committed up to 2"},
 		{"removal replaced by a new leader", func(l *logWriter) {
@@ -68,7 +68,7 @@ func TestReadLog(t *testing.T) {
 		{"a value that looks like a removal", func(l *logWriter) { l.save(1, &raftpb.Entry{Data: remove(me).GetData()}) }, No, "no removal from " + firstSegment + " to entry 1"},
 		{"a change that is none", func(l *logWriter) {
 			l.save(1, &raftpb.Entry{Type: raftpb.EntryConfChange.Enum(), Data: []byte{0xff}})
-		}, Unreadable, "DIR/" + firstSegment + " at offset 64: read the membership change of entry 1: it is no message of its type"},
+		}, Unreadable, "DIR/" + firstSegment + " at offset 64: read the membership change of entry 1: the record cannot be decoded"},
 		{"a gap", func(l *logWriter) { l.save(1, put(10)); l.index = 5; l.save(1, put(10)) }, Unreadable, "DIR/" + firstSegment + " at offset 128: entry 6 follows entry 1"},
 		{"committed beyond its end", func(l *logWriter) { l.save(5, put(10)) }, Unreadable, "DIR/" + firstSegment + ": the log ends at entry 1 and entry 5 was committed"},
 	} {
@@ -113,8 +113,8 @@ func TestReadDamagedLog(t *testing.T) {
 		why    string
 	}{
 		{"none", func(*logWriter) {}, Yes, "entry 21, committed up to 21"},
-		{"cut within the last record", damage(func(b []byte, _, _, state int) []byte { return b[:state+12] }), No, "entry 21 removes it and is not committed, which is up to 19"},
-		{"cut within the last frame", damage(func(b []byte, _, _, state int) []byte { return b[:state+3] }), No, "entry 21 removes it and is not committed, which is up to 19"},
+		{"cut within the last record", damage(func(b []byte, _, _, state int) []byte { return b[:state+12] }), No, "entry 21 removes the member, but the log is only committed up to 19"},
+		{"cut within the last frame", damage(func(b []byte, _, _, state int) []byte { return b[:state+3] }), No, "entry 21 removes the member, but the log is only committed up to 19"},
 		{"cut at a record", damage(func(b []byte, _, removal, _ int) []byte { return b[:removal] }), No, "no removal from 0000000000000001-000000000000000a.wal to entry 20"},
 		{"zero from a record on", damage(func(b []byte, _, removal, _ int) []byte { clear(b[removal:]); return b }), No, "no removal from 0000000000000001-000000000000000a.wal to entry 20"},
 		{"a sector of the last record never written", damage(func(b []byte, entry, _, _ int) []byte { clear(b[(entry/512+1)*512:]); return b }), No, "no removal from 0000000000000001-000000000000000a.wal to entry 19"},
@@ -133,7 +133,7 @@ func TestReadDamagedLog(t *testing.T) {
 		{"a length beyond the end and a flip in what it has", damage(func(b []byte, entry, _, _ int) []byte { b[entry+2] ^= 1; b[entry+100] ^= 4; return b }), Unreadable, "LAST at offset 1120: a record with a broken length"},
 		{"a length beyond the end for the last record", damage(func(b []byte, _, _, state int) []byte { b[state+2] ^= 1; return b }), Unreadable, "LAST at offset 2208: a record with a broken length"},
 		{"a hostile length", damage(func(b []byte, _, _, state int) []byte { b[state+5] = 1; return b }), Unreadable, "LAST at offset 2208: a record claims 1099511627792 bytes"},
-		{"the newest segment blank", func(l *logWriter) { must(l.t, os.WriteFile(l.last(), make([]byte, segmentBytes), 0o600)) }, Unreadable, "LAST: it does not begin with etcd's IDs: it is blank"},
+		{"the newest segment blank", func(l *logWriter) { must(l.t, os.WriteFile(l.last(), make([]byte, segmentBytes), 0o600)) }, Unreadable, "LAST: the segment does not begin with the member and cluster IDs: it is blank"},
 		{"a flip in the segment before", func(l *logWriter) {
 			edit(l.t, l.segments()[1], func(b []byte) []byte { b[500] ^= 1; return b })
 		}, Unreadable, "DIR/0000000000000001-000000000000000a.wal at offset 64: the checksum is wrong"},
@@ -174,7 +174,7 @@ func TestReadLogOfAnother(t *testing.T) {
 	dir := t.TempDir()
 	l := newLog(t, dir)
 	l.close()
-	want := Witness{Answer: Unreadable, Why: filepath.Join(l.dir, firstSegment) + " is of member a, not b"}
+	want := Witness{Answer: Unreadable, Why: filepath.Join(l.dir, firstSegment) + " belongs to member a, not b"}
 	if got := ReadLog(t.Context(), dir, other); got != want {
 		t.Errorf("got %q", got)
 	}

@@ -12,14 +12,14 @@ func (f Facts) member() Verdict {
 		return f.otherDisk()
 	}
 	if f.Live.ClusterID != f.Disk.ClusterID {
-		return refuse(ErrOtherCluster, ByList, "the disk is of cluster %s and the cluster that answers is %s: give this member a volume of its own, or an empty one", f.Disk.ClusterID, f.Live.ClusterID)
+		return refuse(ErrOtherCluster, ByList, "the disk belongs to cluster %s, but cluster %s responds: give this member its own volume or an empty one", f.Disk.ClusterID, f.Live.ClusterID)
 	}
 	m, listed := f.Live.ByID(f.Disk.MemberID)
 	if !listed {
 		return f.absent()
 	}
 	if f.isOther(m) {
-		return refuse(ErrCopiedVolume, ByList, "member %s on the disk is %s in the cluster and this is %s: give this member a volume of its own, or an empty one", m.ID, orPeers(m), f.Self.Name)
+		return refuse(ErrCopiedVolume, ByList, "the disk has member %s, which the cluster lists as %s, but this member is %s: give this member its own volume or an empty one", m.ID, orPeers(m), f.Self.Name)
 	}
 	return do(Start, ByList, "member %s is in the list of cluster %s", m.ID, f.Live.ClusterID)
 }
@@ -28,7 +28,7 @@ func (f Facts) absent() Verdict {
 	if f.Tombstone.Answer == NotAsked {
 		return do(AskTombstone, ByList, "member %s is not in the list of cluster %s", f.Disk.MemberID, f.Live.ClusterID)
 	}
-	return refuse(ErrMemberPermanentlyRemoved, ByList, "member %s is not in the list of cluster %s; removed by the ledger: %s, by the tombstone: %s, by the log: %s: it is joined afresh on an empty volume, if its ordinal belongs",
+	return refuse(ErrMemberPermanentlyRemoved, ByList, "member %s is not in the list of cluster %s; removed by the ledger: %s, by the tombstone: %s, by the log: %s: if the cluster still needs this replica, it joins again with an empty volume",
 		f.Disk.MemberID, f.Live.ClusterID, f.LedgerSays(), f.Tombstone, f.Logged)
 }
 
@@ -78,7 +78,7 @@ func (f Facts) LedgerSays() Witness {
 }
 
 func (f Facts) otherDisk() Verdict {
-	return refuse(ErrOtherCluster, ByConfiguration, "the disk is of cluster %s and this member belongs to %s: give it a volume of its own, or an empty one", f.Disk.ClusterID, f.Self.cluster())
+	return refuse(ErrOtherCluster, ByConfiguration, "the disk belongs to cluster %s, but this member belongs to %s: give this member its own volume or an empty one", f.Disk.ClusterID, f.Self.cluster())
 }
 
 // unanswered judges a disk with an identity when the cluster is silent. It may be
@@ -90,28 +90,28 @@ func (f Facts) unanswered() Verdict {
 	case f.foreign(cluster):
 		return f.otherDisk()
 	case f.ofAnother() != "":
-		return refuse(ErrCopiedVolume, ByDisk, "the disk with member %s is that of %s and this is %s: give this member a volume of its own, or an empty one", id, f.ofAnother(), f.Self.Name)
+		return refuse(ErrCopiedVolume, ByDisk, "the disk has member %s and belongs to %s, but this member is %s: give this member its own volume or an empty one", id, f.ofAnother(), f.Self.Name)
 	case f.LedgerSays().Answer == Yes:
-		return refuse(ErrMemberPermanentlyRemoved, ByLedger, "the ledger has the confirmed removal of member %s of cluster %s: it is joined afresh on an empty volume, if its ordinal belongs", id, cluster)
+		return refuse(ErrMemberPermanentlyRemoved, ByLedger, "the ledger has the confirmed removal of member %s of cluster %s: if the cluster still needs this replica, it joins again with an empty volume", id, cluster)
 	case f.Tombstone.Answer == NotAsked:
 		return do(AskTombstone, ByDisk, "the cluster does not answer: %s", f.Live.Why)
 	case f.Tombstone.Answer == Yes:
-		return refuse(ErrMemberPermanentlyRemoved, ByTombstone, "member %s of cluster %s has its own tombstone: it is joined afresh on an empty volume, if its ordinal belongs", id, cluster)
+		return refuse(ErrMemberPermanentlyRemoved, ByTombstone, "member %s of cluster %s is marked as removed in its own database: if the cluster still needs this replica, it joins again with an empty volume", id, cluster)
 	case f.Logged.Answer == NotAsked:
 		return do(AskLog, ByDisk, "the cluster does not answer: %s", f.Live.Why)
 	case f.Logged.Answer == Yes:
-		return refuse(ErrMemberPermanentlyRemoved, ByLog, "member %s of cluster %s has its own removal in its log (%s): it is joined afresh on an empty volume, if its ordinal belongs", id, cluster, f.Logged.Why)
+		return refuse(ErrMemberPermanentlyRemoved, ByLog, "member %s of cluster %s has its own removal in its log (%s): if the cluster still needs this replica, it joins again with an empty volume", id, cluster, f.Logged.Why)
 	case f.Tombstone.Answer == Unreadable && !f.Self.Accepted:
 		return f.unreadable(ByTombstone, "the tombstones", f.Tombstone)
 	case f.Logged.Answer == Unreadable && !f.Self.Accepted:
 		return f.unreadable(ByLog, "the log", f.Logged)
 	}
-	return do(Start, ByDisk, "the cluster does not answer (%s), and nothing says that member %s was removed: ledger %s, tombstone %s, log %s",
+	return do(Start, ByDisk, "the cluster does not answer (%s), and there is no record that member %s was removed: ledger %s, tombstone %s, log %s",
 		f.Live.Why, id, f.LedgerSays(), f.Tombstone, f.Logged)
 }
 
 func (f Facts) unreadable(by By, what string, w Witness) Verdict {
-	return mayPass(refuse(ErrMembershipCheckFailed, by, "the cluster does not answer (%s) and %s cannot be read (%s): heal the cluster, replace this member's volume, or, if you know that member %s was never removed, put it on the list accept of the configuration",
+	return mayPass(refuse(ErrMembershipCheckFailed, by, "the cluster does not answer (%s) and %s cannot be read (%s): restore the quorum, or replace this member's volume; if you know that member %s was never removed, add that ID to the Etcd's annotation quorate.dev/accept-members (accept in the agent's configuration)",
 		f.Live.Why, what, w.Why, f.Disk.MemberID))
 }
 

@@ -13,15 +13,15 @@ func (f Facts) newcomer() Verdict {
 	m, listed := f.listedByURL()
 	switch {
 	case listed && m.Started():
-		return refuse(ErrDiskLost, ByList, "member %s (%s) has run with the peer URLs %v and this disk has no WAL: it must be removed and joined afresh", m.ID, orPeers(m), m.PeerURLs)
+		return refuse(ErrDiskLost, ByList, "member %s (%s) has run with the peer URLs %v, but this disk has no WAL: the member must be removed and added again", m.ID, orPeers(m), m.PeerURLs)
 	case listed && f.Self.Founder && m.Name == f.Self.Name:
-		return f.found(ByList, fmt.Sprintf("member %s of cluster %s is a founder that never started", m.ID, f.Live.ClusterID))
+		return f.found(ByList, fmt.Sprintf("member %s of cluster %s is an initial member that never started", m.ID, f.Live.ClusterID))
 	case listed:
 		return do(StartAsListed, ByList, "member %s of cluster %s was added with the peer URLs %v and never started", m.ID, f.Live.ClusterID, m.PeerURLs)
 	case f.Self.ClusterID != 0 || f.Self.Source:
 		return do(Join, ByList, "cluster %s has no member with the peer URLs %v", f.Live.ClusterID, f.Self.PeerURLs)
 	}
-	return do(Wait, ByConfiguration, "cluster %s answers, and the configuration has no cluster ID yet: wait until the controller has recorded it; if it never does, see its log", f.Live.ClusterID)
+	return do(Wait, ByConfiguration, "cluster %s responds, but the controller has not recorded the cluster ID yet; if this persists, check the manager's log", f.Live.ClusterID)
 }
 
 // found starts a founder, unless its disk says that it has run before: it would
@@ -33,9 +33,9 @@ func (f Facts) found(by By, reason string) Verdict {
 	case No:
 		return do(StartAsFounder, by, "%s", reason)
 	case Unreadable:
-		return refuse(ErrDiskLost, ByDisk, "the disk has no WAL, and whether it has a database with data cannot be told (%s), so this founder may have run: mend that, or remove it and join it afresh, or restore the cluster from a backup", f.Applied.Why)
+		return refuse(ErrDiskLost, ByDisk, "the disk has no WAL and its database cannot be read (%s), so this initial member may have run before: fix that error, replace the member, or restore the cluster from a backup", f.Applied.Why)
 	}
-	return refuse(ErrDiskLost, ByDisk, "the disk has a database (%s) and no WAL, so this founder has run: it must be removed and joined afresh, or the cluster restored from a backup", f.Applied)
+	return refuse(ErrDiskLost, ByDisk, "the disk has a database (%s) but no WAL, so this initial member has run before: the member must be removed and added again, or the cluster restored from a backup", f.Applied)
 }
 
 // alone judges an empty disk when the cluster is silent. A cluster that had an ID
@@ -46,13 +46,13 @@ func (f Facts) alone() Verdict {
 	}
 	switch {
 	case f.Self.ClusterID != 0:
-		return do(Wait, ByConfiguration, "this disk is empty and cluster %s does not answer (%s): heal its members; if all their disks are lost, restore it from a backup", f.Self.ClusterID, f.Live.Why)
+		return do(Wait, ByConfiguration, "this disk is empty and cluster %s does not answer (%s): bring its members back; if all their disks are lost, restore the cluster from a backup", f.Self.ClusterID, f.Live.Why)
 	case f.Self.Source:
-		return do(Wait, ByConfiguration, "this disk is empty and the cluster to join does not answer (%s): wait until it does", f.Live.Why)
+		return do(Wait, ByConfiguration, "this disk is empty and the cluster to join does not answer (%s): waiting for that cluster", f.Live.Why)
 	case f.Self.Founder:
-		return f.found(ByConfiguration, "the cluster has never formed, and this member is one of its founders")
+		return f.found(ByConfiguration, "the cluster has never formed, and this member is an initial member")
 	}
-	return do(Wait, ByConfiguration, "the cluster has never formed, and this member is none of its founders: wait for them (%s)", f.Live.Why)
+	return do(Wait, ByConfiguration, "the cluster has never formed, and this member is not an initial member: waiting for the initial members (%s)", f.Live.Why)
 }
 
 // misplaced is for an empty disk that no cluster waits for. Both may pass: the
@@ -60,9 +60,9 @@ func (f Facts) alone() Verdict {
 func (f Facts) misplaced() (Verdict, bool) {
 	switch {
 	case f.Self.Ordinal >= f.Self.Replicas:
-		return mayPass(refuse(ErrBeyondReplicas, ByConfiguration, "ordinal %d has no place in %d replicas, and its disk is empty: it is deleted by the controller", f.Self.Ordinal, f.Self.Replicas)), true
+		return mayPass(refuse(ErrBeyondReplicas, ByConfiguration, "ordinal %d is not needed for %d replicas, and its disk is empty: the controller will delete the pod", f.Self.Ordinal, f.Self.Replicas)), true
 	case f.Live.Answered && f.foreign(f.Live.ClusterID):
-		return mayPass(refuse(ErrOtherCluster, ByConfiguration, "cluster %s answers at %s and this member belongs to %s: see what serves there", f.Live.ClusterID, f.Live.Endpoint, f.Self.cluster())), true
+		return mayPass(refuse(ErrOtherCluster, ByConfiguration, "cluster %s responds at %s, but this member belongs to %s: check which pods serve that endpoint", f.Live.ClusterID, f.Live.Endpoint, f.Self.cluster())), true
 	}
 	return Verdict{}, false
 }

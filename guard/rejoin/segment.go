@@ -92,11 +92,11 @@ type header struct {
 }
 
 var (
-	errNoHeader = errors.New("it does not begin with etcd's IDs")
+	errNoHeader = errors.New("the segment does not begin with the member and cluster IDs")
 	errTorn     = errors.New("a record is torn")
 	errChecksum = errors.New("the checksum is wrong")
 	// errGarbled stands for protobuf's errors, whose text differs from run to run.
-	errGarbled = errors.New("it is no message of its type")
+	errGarbled = errors.New("the record cannot be decoded")
 )
 
 // plain is an error of etcd's decoder in few words.

@@ -74,9 +74,9 @@ func Judge(f Facts) Verdict {
 func (f Facts) replays(start Verdict) Verdict {
 	switch f.OldEntries.Answer {
 	case NotAsked:
-		return do(AskOldEntries, ByLog, "etcd %s is to start", f.Release)
+		return do(AskOldEntries, ByLog, "etcd %s will start", f.Release)
 	case Yes:
-		return refuse(ErrOldEntries, ByLog, "etcd %s would crash on them (%s); nothing is damaged: start the release of 3.6 that ran before, and let it write a snapshot of its log first, which takes more writes than its --snapshot-count (10000 by default)", f.Release, f.OldEntries.Why)
+		return refuse(ErrOldEntries, ByLog, "etcd %s would crash on them (%s); nothing is damaged: start the 3.6 version that ran before, and let it write a snapshot of its log first, which takes more writes than its --snapshot-count (10000 by default)", f.Release, f.OldEntries.Why)
 	}
 	return start
 }
@@ -84,11 +84,11 @@ func (f Facts) replays(start Verdict) Verdict {
 // belongs judges whose disk it is and whether its member may start.
 func (f Facts) belongs() Verdict {
 	if f.impostor() {
-		f.Live = Live{Why: fmt.Sprintf("another cluster, %s, answers in its place", f.Live.ClusterID)}
+		f.Live = Live{Why: fmt.Sprintf("another cluster, %s, responds at its address", f.Live.ClusterID)}
 	}
 	switch {
 	case f.Live.Denied:
-		return mayPass(refuse(ErrMembershipCheckFailed, ByList, "the cluster answers, and not to this member's certificate (%s): its common name must be a user of etcd with the role root", f.Live.Why))
+		return mayPass(refuse(ErrMembershipCheckFailed, ByList, "the cluster denies access to this member's certificate (%s): its common name must be an etcd user with the role root", f.Live.Why))
 	case f.Disk.State == HasWAL && f.Live.Answered:
 		return f.member()
 	case f.Disk.State == HasWAL:
@@ -100,7 +100,7 @@ func (f Facts) belongs() Verdict {
 	case f.Live.Answered:
 		return f.damaged()
 	}
-	return mayPass(refuse(ErrMembershipCheckFailed, ByDisk, "the IDs in the WAL cannot be read (%s) and the cluster does not answer (%s): heal the cluster, or replace this member's volume", f.Disk.Why, f.Live.Why))
+	return mayPass(refuse(ErrMembershipCheckFailed, ByDisk, "the IDs in the WAL cannot be read (%s) and the cluster does not answer (%s): restore the quorum, or replace this member's volume", f.Disk.Why, f.Live.Why))
 }
 
 // Wanted is the cluster whose list counts: the disk's own, else the member's; 0 if
@@ -138,20 +138,20 @@ func do(action Action, by By, format string, args ...any) Verdict {
 var (
 	// ErrMemberPermanentlyRemoved: the disk is that of a member that was removed.
 	// It never starts again; a controller deletes it.
-	ErrMemberPermanentlyRemoved = errors.New("the member was removed from the cluster for good")
+	ErrMemberPermanentlyRemoved = errors.New("the member was permanently removed from the cluster")
 	// ErrMembershipCheckFailed: whether the member was removed cannot be told, since
 	// a witness cannot be read.
-	ErrMembershipCheckFailed = errors.New("whether the member was removed cannot be told")
+	ErrMembershipCheckFailed = errors.New("cannot determine whether the member was removed")
 	// ErrOtherCluster: disk and cluster do not belong together.
-	ErrOtherCluster = errors.New("another cluster than this member's")
+	ErrOtherCluster = errors.New("the cluster ID does not match")
 	// ErrCopiedVolume: the disk's member is in the cluster under another name.
 	ErrCopiedVolume = errors.New("the disk is a copy of another member's")
 	// ErrDiskLost: the cluster counts on a member whose log is gone. It must be
 	// removed and joined afresh, never started empty: it has promised votes.
 	ErrDiskLost = errors.New("the member's disk is lost")
 	// ErrBeyondReplicas: the configuration has no place for this ordinal.
-	ErrBeyondReplicas = errors.New("the ordinal is beyond the replicas")
+	ErrBeyondReplicas = errors.New("the ordinal exceeds the number of replicas")
 	// ErrOldEntries: the release of etcd that is to start would crash on entries of the log
 	// that 3.5 wrote. The one that ran before still starts.
-	ErrOldEntries = errors.New("the log has entries of etcd 3.5")
+	ErrOldEntries = errors.New("the log has entries written by etcd 3.5")
 )

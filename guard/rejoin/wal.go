@@ -53,7 +53,7 @@ func agrees(h header, older []string) error {
 	path := older[len(older)-1]
 	before, err := headerOf(path)
 	if err == nil && (before.memberID != h.memberID || before.clusterID != h.clusterID) {
-		return fmt.Errorf("%s is of member %s of cluster %s and the segment after it of member %s of cluster %s", path, before.memberID, before.clusterID, h.memberID, h.clusterID)
+		return fmt.Errorf("%s belongs to member %s of cluster %s, but the next segment belongs to member %s of cluster %s", path, before.memberID, before.clusterID, h.memberID, h.clusterID)
 	}
 	return nil
 }

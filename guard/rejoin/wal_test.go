@@ -63,12 +63,12 @@ func TestReadDisk(t *testing.T) {
 			l := newLog(t, dir)
 			l.close()
 			must(t, os.Truncate(l.last(), 30))
-		}, UnreadableWAL, "DIR/member/wal/0000000000000000-0000000000000000.wal: it does not begin with etcd's IDs: a record is torn"},
+		}, UnreadableWAL, "DIR/member/wal/0000000000000000-0000000000000000.wal: the segment does not begin with the member and cluster IDs: a record is torn"},
 		{"every segment blank", func(t *testing.T, dir string) {
 			for _, path := range long(t, dir).segments() {
 				must(t, os.WriteFile(path, make([]byte, segmentBytes), 0o600))
 			}
-		}, UnreadableWAL, "DIR/member/wal/0000000000000006-0000000000000061.wal: it does not begin with etcd's IDs: it is blank"},
+		}, UnreadableWAL, "DIR/member/wal/0000000000000006-0000000000000061.wal: the segment does not begin with the member and cluster IDs: it is blank"},
 		{"a flipped ID", func(t *testing.T, dir string) {
 			l := newLog(t, dir)
 			l.close()
@@ -77,25 +77,25 @@ func TestReadDisk(t *testing.T) {
 				b[at+1] ^= 1
 				return b
 			})
-		}, UnreadableWAL, "DIR/member/wal/0000000000000000-0000000000000000.wal: it does not begin with etcd's IDs: the checksum is wrong"},
+		}, UnreadableWAL, "DIR/member/wal/0000000000000000-0000000000000000.wal: the segment does not begin with the member and cluster IDs: the checksum is wrong"},
 		{"IDs of nobody", func(t *testing.T, dir string) {
 			foreign(t, walDir(dir), &etcdserverpb.Metadata{NodeID: new(uint64(0)), ClusterID: new(uint64(ours))})
-		}, UnreadableWAL, "DIR/member/wal/0000000000000000-0000000000000000.wal: it does not begin with etcd's IDs"},
+		}, UnreadableWAL, "DIR/member/wal/0000000000000000-0000000000000000.wal: the segment does not begin with the member and cluster IDs"},
 		{"segments of two members", func(t *testing.T, dir string) {
 			newLog(t, dir).close()
 			foreign(t, dir+"/other", &etcdserverpb.Metadata{NodeID: new(uint64(0xb)), ClusterID: new(uint64(ours))})
 			must(t, os.Rename(dir+"/other/0000000000000000-0000000000000000.wal", walDir(dir)+"/0000000000000001-0000000000000001.wal"))
-		}, UnreadableWAL, "DIR/member/wal/0000000000000000-0000000000000000.wal is of member a of cluster c and the segment after it of member b of cluster c"},
+		}, UnreadableWAL, "DIR/member/wal/0000000000000000-0000000000000000.wal belongs to member a of cluster c, but the next segment belongs to member b of cluster c"},
 		{"a hostile length", func(t *testing.T, dir string) {
 			must(t, os.MkdirAll(walDir(dir), 0o700))
 			path := walDir(dir) + "/0000000000000000-0000000000000000.wal"
 			must(t, os.WriteFile(path, []byte{0, 0, 0, 0, 0xff, 0, 0, 0, 1}, 0o600))
 			must(t, os.Truncate(path, 2<<40))
-		}, UnreadableWAL, "DIR/member/wal/0000000000000000-0000000000000000.wal: it does not begin with etcd's IDs: a record is torn"},
+		}, UnreadableWAL, "DIR/member/wal/0000000000000000-0000000000000000.wal: the segment does not begin with the member and cluster IDs: a record is torn"},
 		{"no segment by name", func(t *testing.T, dir string) {
 			must(t, os.MkdirAll(walDir(dir), 0o700))
 			must(t, os.WriteFile(walDir(dir)+"/1.wal", nil, 0o600))
-		}, UnreadableWAL, "DIR/member/wal/1.wal is not named as a segment"},
+		}, UnreadableWAL, "DIR/member/wal/1.wal is not a WAL segment name"},
 		{"a file for the data directory", func(t *testing.T, dir string) {
 			must(t, os.Remove(dir))
 			must(t, os.WriteFile(dir, nil, 0o600))
@@ -104,15 +104,15 @@ func TestReadDisk(t *testing.T) {
 			must(t, os.Mkdir(member(dir), 0o700))
 			must(t, os.WriteFile(walDir(dir), nil, 0o600))
 		}, UnreadableWAL, "list the WAL: open DIR/member/wal: not a directory"},
-		{"a link that leads nowhere", func(t *testing.T, dir string) { must(t, os.Symlink(dir+"/gone", member(dir))) }, UnreadableWAL, "DIR/member is a link that leads nowhere"},
+		{"a link that leads nowhere", func(t *testing.T, dir string) { must(t, os.Symlink(dir+"/gone", member(dir))) }, UnreadableWAL, "DIR/member is a broken symbolic link"},
 		{"a link to itself", func(t *testing.T, dir string) { must(t, os.Symlink(member(dir), member(dir))) }, UnreadableWAL, "list the WAL: open DIR/member/wal: too many levels of symbolic links"},
 		{"a folder for a segment", func(t *testing.T, dir string) {
 			must(t, os.MkdirAll(walDir(dir)+"/0000000000000000-0000000000000000.wal", 0o700))
-		}, UnreadableWAL, "open a segment: DIR/member/wal/0000000000000000-0000000000000000.wal is no regular file"},
+		}, UnreadableWAL, "open a segment: DIR/member/wal/0000000000000000-0000000000000000.wal is not a regular file"},
 		{"a pipe for a segment", func(t *testing.T, dir string) {
 			must(t, os.MkdirAll(walDir(dir), 0o700))
 			must(t, syscall.Mkfifo(walDir(dir)+"/0000000000000000-0000000000000000.wal", 0o600))
-		}, UnreadableWAL, "open a segment: DIR/member/wal/0000000000000000-0000000000000000.wal is no regular file"},
+		}, UnreadableWAL, "open a segment: DIR/member/wal/0000000000000000-0000000000000000.wal is not a regular file"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			dir := filepath.Join(t.TempDir(), "data")

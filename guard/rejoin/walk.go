@@ -62,7 +62,7 @@ func (w *walk) segment(ctx context.Context, path string, chained, last bool) err
 	case err != nil:
 		return err
 	case h.memberID != w.id:
-		return fmt.Errorf("%s is of member %s, not %s", path, h.memberID, w.id)
+		return fmt.Errorf("%s belongs to member %s, not %s", path, h.memberID, w.id)
 	case chained && h.crc != w.crc:
 		return fmt.Errorf("%s does not continue the segment before it", path)
 	}

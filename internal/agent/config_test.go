@@ -68,14 +68,14 @@ func TestLoadRefuses(t *testing.T) {
 	for old, c := range map[string]struct{ put, says string }{
 		"dataDir: /var/lib/etcd":         {"", "dataDir: is missing"},
 		"  token: 6a1f2a52":              {"", "cluster.token: is missing"},
-		"cdf818194e3a8c32\n  replica":    {"xyz\n  replica", `"xyz" is no ID (up to 16 hex digits)`},
-		"replicas: 3":                    {"replicas: -1", "cluster.replicas: -1 is below 0"},
+		"cdf818194e3a8c32\n  replica":    {"xyz\n  replica", `"xyz" is not a valid ID (up to 16 hex digits)`},
+		"replicas: 3":                    {"replicas: -1", "cluster.replicas: -1 is negative"},
 		"https://main.plant.svc:2379\"]": {"https://main.plant.svc:2379/\"]", `cluster.clientEndpoints[0]: "https://main.plant.svc:2379/" is not http(s)://host:port`},
 		"clientEndpoints: [\"https":      {"clientEndpoints: [\"HTTPS", `cluster.clientEndpoints[0]: "HTTPS://main.plant.svc:2379" is not http(s)://host:port`},
 		"https://main.plant.svc:2379":    {"main.plant.svc:2379", `cluster.clientEndpoints[0]: "main.plant.svc:2379" is not http(s)://host:port`},
 		"- {name: main-0, peer":          {"- {peer", "cluster.founders[0].name: is missing"},
-		"{memberID: 8e9e05c52164694d":    {"{memberID: ''", "ledger[0]: memberID and clusterID are both needed"},
-		"snapshot-count: 10000":          {"data-dir: /elsewhere", "etcd.data-dir: is decided by the agent: leave it out"},
+		"{memberID: 8e9e05c52164694d":    {"{memberID: ''", "ledger[0]: memberID and clusterID are both required"},
+		"snapshot-count: 10000":          {"data-dir: /elsewhere", "etcd.data-dir: is set by the agent: remove it"},
 		"heartbeat-note: of {name}":      {"max-request-bytes: 16777216", "etcd.max-request-bytes: 16777216 is more than 16773120, and the log of such requests could not be read"},
 		"etcd:\n":                        {"tls: {keyFile: k, caFile: c}\netcd:\n", "tls.certFile: is missing"},
 		"ledger:":                        {"leger:", `unknown field "leger"`},
@@ -111,7 +111,7 @@ func TestIdentifyRefuses(t *testing.T) {
 func TestFoundersURLs(t *testing.T) {
 	c := loaded(t, good)
 	c.Cluster.Founders[0].PeerURLs = []string{"https://other.example.com:2380"}
-	want := "cluster.founders[0].peerURLs are [https://other.example.com:2380] and peerURLs say [https://main-0.main-peer.plant.svc:2380] for main-0: etcd wants the same"
+	want := "cluster.founders[0].peerURLs are [https://other.example.com:2380], but peerURLs are [https://main-0.main-peer.plant.svc:2380] for main-0: etcd requires them to match"
 	if _, err := c.Identify("main-0"); Code(err) != ExitUsage || !strings.Contains(err.Error(), want) {
 		t.Errorf("%v", err)
 	}

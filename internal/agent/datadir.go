@@ -46,7 +46,7 @@ func usable(dir string) error {
 	case err != nil:
 		return fmt.Errorf("%w: dataDir: %w", ErrConfig, err)
 	case !info.IsDir():
-		return fmt.Errorf("%w: dataDir: %s is a file and should be a folder", ErrConfig, dir)
+		return fmt.Errorf("%w: dataDir: %s is a file, not a directory", ErrConfig, dir)
 	}
 	if err := unix.Access(dir, unix.R_OK|unix.W_OK|unix.X_OK); err != nil {
 		return fmt.Errorf("%w: %s (%s%s) cannot be read and written by user %d: %w: %s", ErrVolume, dir, info.Mode(), ownerOf(info), os.Geteuid(), err, remedy())
@@ -84,7 +84,7 @@ func (c *Config) own(id Identity) error {
 		return nil
 	}
 	if err := os.MkdirAll(c.DataDir, 0o700); err != nil {
-		return fmt.Errorf("make the data directory: %w", err)
+		return fmt.Errorf("create the data directory: %w", err)
 	}
 	return replaceFile(filepath.Join(c.DataDir, ownerFile), []byte(id.Name+"\n"))
 }
@@ -107,7 +107,7 @@ func (c *Config) clear(ctx context.Context, w Witnesses) error {
 	}
 	snapshots, err := filepath.Glob(filepath.Join(member, "snap", "*.snap"))
 	if err != nil {
-		return fmt.Errorf("look for files without a WAL: %w", err)
+		return fmt.Errorf("check for files without a WAL: %w", err)
 	}
 	if len(snapshots) == 0 && w.Applied(ctx, c.DataDir).Answer == rejoin.No {
 		return nil
@@ -118,9 +118,9 @@ func (c *Config) clear(ctx context.Context, w Witnesses) error {
 			continue
 		}
 		if err := os.Rename(member, aside); err != nil {
-			return fmt.Errorf("put files without a WAL aside: %w", err)
+			return fmt.Errorf("move files without a WAL aside: %w", err)
 		}
 		return nil
 	}
-	return fmt.Errorf("put %s aside: %s.0 to .%d are there already: look at them and remove them", member, leftover, mostLeftover-1)
+	return fmt.Errorf("move %s aside: %s.0 to .%d already exist; inspect and remove them", member, leftover, mostLeftover-1)
 }

@@ -80,7 +80,7 @@ func (c *Config) etcdConfig(id Identity, s start) ([]byte, error) {
 	})
 	content, err := yaml.Marshal(options)
 	if err != nil {
-		return nil, fmt.Errorf("print etcd's configuration: %w", err)
+		return nil, fmt.Errorf("encode etcd's configuration: %w", err)
 	}
 	return content, nil
 }

@@ -131,8 +131,8 @@ func TestCheckDataDir(t *testing.T) {
 	for path, says := range map[string]string{
 		filepath.Join(dir, "new"):     "",
 		dir:                           "",
-		file:                          "dataDir: " + file + " is a file and should be a folder",
-		filepath.Join(dir, "data"):    "dataDir: " + filepath.Join(dir, "data", "member", "wal") + " is a file and should be a folder",
+		file:                          "dataDir: " + file + " is a file, not a directory",
+		filepath.Join(dir, "data"):    "dataDir: " + filepath.Join(dir, "data", "member", "wal") + " is a file, not a directory",
 		filepath.Join(file, "below"):  "not a directory",
 		strings.Repeat("long/", 1000): "file name too long",
 	} {

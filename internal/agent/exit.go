@@ -24,7 +24,7 @@ const (
 )
 
 // ErrWaited ends a wait that has lasted for too long. The next try goes on.
-var ErrWaited = errors.New("waited for too long")
+var ErrWaited = errors.New("timed out")
 
 // Cause names a kind of failure. It begins the agent's line of reason, and is part of its interface.
 type Cause string

@@ -17,7 +17,7 @@ func TestReasonAndCode(t *testing.T) {
 		reason string
 	}{
 		{refused, ExitDiskLost, "ErrDiskLost: the member's disk is lost: replace it"},
-		{fmt.Errorf("%w (5m): of\n  two lines", ErrWaited), ExitWaited, "ErrWaited: waited for too long (5m): of two lines"},
+		{fmt.Errorf("%w (5m): of\n  two lines", ErrWaited), ExitWaited, "ErrWaited: timed out (5m): of two lines"},
 		{fmt.Errorf("%w: guard.yaml", ErrConfig), ExitUsage, "ErrConfig: configuration: guard.yaml"},
 		{errors.New("disk full"), ExitFailed, "ErrFailed: disk full"},
 	} {

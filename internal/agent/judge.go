@@ -41,7 +41,7 @@ func (a *Agent) judge(ctx context.Context, c *Config, id Identity) (Judgement, e
 			return Judgement{v, f}, nil
 		}
 		if ctx.Err() != nil {
-			return Judgement{}, fmt.Errorf("judge the member: %w", context.Cause(ctx))
+			return Judgement{}, fmt.Errorf("check the member: %w", context.Cause(ctx))
 		}
 	}
 }

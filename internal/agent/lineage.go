@@ -34,14 +34,14 @@ func (c *Config) follow(replaced []string) error {
 	}
 	if len(replaced) > 0 {
 		if err := c.retire(replaced); err != nil {
-			return fmt.Errorf("put the data of a replaced cluster aside: %w", err)
+			return fmt.Errorf("move the data of a replaced cluster aside: %w", err)
 		}
 	}
 	seed := filepath.Join(c.DataDir, SeedDir)
 	if found := rejoin.ReadDisk(seed); found.State == rejoin.HasWAL && found.ClusterID == c.Cluster.ID {
 		// The renaming fails if other data is in the way.
 		if err := disk.Replace(filepath.Join(seed, "member"), filepath.Join(c.DataDir, "member")); err != nil {
-			return fmt.Errorf("move the restored data in: %w", err)
+			return fmt.Errorf("move the restored data into place: %w", err)
 		}
 	}
 	// Any other seed is of an operation that was called off.

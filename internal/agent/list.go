@@ -66,7 +66,7 @@ func (c *Config) list(ctx context.Context, timeout time.Duration, wanted rejoin.
 
 func silence(errs []error) string {
 	if len(errs) == 0 {
-		return "there is no endpoint to ask"
+		return "no endpoints are configured"
 	}
 	texts := make([]string, len(errs))
 	for i, err := range errs {

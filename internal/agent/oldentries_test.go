@@ -81,7 +81,7 @@ func TestOldEntriesAreRefused(t *testing.T) {
 		if _, written := os.Stat(a.EtcdConfig); (written == nil) != (c.want == ExitOK) {
 			t.Errorf("%+v: etcd's configuration: %v", c, written)
 		}
-		want := "ErrOldEntries: the log has entries of etcd 3.5: etcd 3.7.3 would crash on them (entry 1, and the last snapshot is of entry 0); nothing is damaged: start the release of 3.6 that ran before, and let it write a snapshot of its log first, which takes more writes than its --snapshot-count (10000 by default)"
+		want := "ErrOldEntries: the log has entries written by etcd 3.5: etcd 3.7.3 would crash on them (entry 1, and the last snapshot is of entry 0); nothing is damaged: start the 3.6 version that ran before, and let it write a snapshot of its log first, which takes more writes than its --snapshot-count (10000 by default)"
 		if err != nil && Reason(err) != want {
 			t.Errorf("got  %s\nwant %s", Reason(err), want)
 		}

@@ -65,7 +65,7 @@ func (a *Agent) Prepare(ctx context.Context) error {
 		if waited := time.Since(began); a.Patience-waited < pause {
 			return overdue(waited, err)
 		}
-		a.Log.Info("the member waits", "for", err, "again", pause)
+		a.Log.Info("waiting before the member can start", "for", err, "again", pause)
 		select {
 		case <-ctx.Done():
 			return context.Cause(ctx)

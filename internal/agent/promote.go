@@ -25,7 +25,7 @@ func (a *Agent) Promote(ctx context.Context) {
 			return
 		}
 		if text := fmt.Sprint(err); text != said && ctx.Err() == nil {
-			a.Log.Info("the member is no voter yet", "because", text)
+			a.Log.Info("the member is not a voter yet", "because", text)
 			said = text
 		}
 		select {
@@ -37,12 +37,12 @@ func (a *Agent) Promote(ctx context.Context) {
 
 // Why a member is not promoted.
 var (
-	errNoDisk   = errors.New("it has no WAL yet")
-	errUnlisted = errors.New("it is not in the list")
-	errPromoted = errors.New("it was promoted just now")
+	errNoDisk   = errors.New("the member has no WAL yet")
+	errUnlisted = errors.New("not in the member list")
+	errPromoted = errors.New("the member was just promoted")
 	// A voter without client URLs would be taken for one that never started.
-	errUnpublished = errors.New("it has not published its client URLs yet")
-	errSurplus     = errors.New("its ordinal has no place among the replicas")
+	errUnpublished = errors.New("the member has not published its client URLs yet")
+	errSurplus     = errors.New("the member's ordinal is not below the number of replicas")
 )
 
 // promote is done when the member is a voter. It asks voters: a learner answers

@@ -65,7 +65,7 @@ func (a *Agent) ServeDisk(ctx context.Context, address string) (stop func()) {
 	server := &http.Server{Addr: address, Handler: mux, ReadHeaderTimeout: headerTimeout}
 	go func() {
 		if err := server.ListenAndServe(); !errors.Is(err, http.ErrServerClosed) {
-			a.Log.Info("the controller cannot ask what is on the disk", "because", err)
+			a.Log.Info("cannot serve the disk report to the controller", "because", err)
 		}
 	}()
 	return func() { _ = server.Close() } // whoever asks just now asks again
@@ -104,18 +104,18 @@ const longestAnswer = 64 << 10
 func askAgent(ctx context.Context, client *http.Client, address, path string, answer any) error {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+address+path, nil)
 	if err != nil {
-		return fmt.Errorf("ask the agent: %w", err)
+		return fmt.Errorf("query the agent: %w", err)
 	}
 	response, err := client.Do(request)
 	if err != nil {
-		return fmt.Errorf("ask the agent: %w", err)
+		return fmt.Errorf("query the agent: %w", err)
 	}
 	defer response.Body.Close()
 	if response.StatusCode != http.StatusOK {
-		return fmt.Errorf("the agent at %s answers %s: its member has not started, or it is an older one", address, response.Status)
+		return fmt.Errorf("the agent at %s returned %s: its member has not started, or the agent is an older version", address, response.Status)
 	}
 	if err := json.NewDecoder(io.LimitReader(response.Body, longestAnswer)).Decode(answer); err != nil {
-		return fmt.Errorf("read the agent's answer: %w", err)
+		return fmt.Errorf("read the agent's response: %w", err)
 	}
 	return nil
 }

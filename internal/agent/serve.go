@@ -98,11 +98,11 @@ func (a *Agent) Ready(ctx context.Context) error {
 }
 
 // errSomebodyElse: a shared address led to another member.
-var errSomebodyElse = errors.New("another member answers where this one listens")
+var errSomebodyElse = errors.New("another member responds at this member's address")
 
 func (c *Config) itself(answered rejoin.ID) error {
 	if disk := rejoin.ReadDisk(c.DataDir); disk.State == rejoin.HasWAL && disk.MemberID != answered {
-		return fmt.Errorf("%w: %s, and the disk is of %s", errSomebodyElse, answered, disk.MemberID)
+		return fmt.Errorf("%w: %s, but the disk belongs to member %s", errSomebodyElse, answered, disk.MemberID)
 	}
 	return nil
 }

@@ -44,7 +44,7 @@ func (c *Config) validate() error {
 	urls("cluster.clientEndpoints", c.Cluster.ClientEndpoints, false)
 	urls("cluster.source", c.Cluster.Source, false)
 	if c.Cluster.Replicas < 0 {
-		bad("cluster.replicas", "%d is below 0", c.Cluster.Replicas)
+		bad("cluster.replicas", "%d is negative", c.Cluster.Replicas)
 	}
 	for i, f := range c.Cluster.Founders {
 		required(fmt.Sprintf("cluster.founders[%d].name", i), f.Name)
@@ -52,7 +52,7 @@ func (c *Config) validate() error {
 	}
 	for i, r := range c.Ledger {
 		if r.MemberID == 0 || r.ClusterID == 0 {
-			bad(fmt.Sprintf("ledger[%d]", i), "memberID and clusterID are both needed")
+			bad(fmt.Sprintf("ledger[%d]", i), "memberID and clusterID are both required")
 		}
 	}
 	if c.TLS != nil {
@@ -65,7 +65,7 @@ func (c *Config) validate() error {
 	}
 	for _, option := range decided {
 		if _, ok := c.Etcd[option]; ok {
-			bad("etcd."+option, "is decided by the agent: leave it out")
+			bad("etcd."+option, "is set by the agent: remove it")
 		}
 	}
 	return errors.Join(errs...)

@@ -105,7 +105,7 @@ func buried(tx *bbolt.Tx, id witness.ID) (witness.Witness, error) {
 	found, count := false, 0
 	err := bucket.ForEach(func(key, value []byte) error {
 		if len(key) > 16 || string(value) != "removed" {
-			return errors.New("bucket members_removed has what is no tombstone")
+			return errors.New("bucket members_removed has an invalid entry")
 		}
 		other, err := strconv.ParseUint(string(key), 16, 64)
 		if err != nil || witness.ID(other).String() != string(key) {

@@ -78,17 +78,17 @@ func TestRead(t *testing.T) {
 		{"a key in upper case", entry("C", "removed"), witness.Unreadable, `DB: bucket members_removed has the key "C"`},
 		{"a key with zeros", entry("0c", "removed"), witness.Unreadable, `DB: bucket members_removed has the key "0c"`},
 		{"a key that is no ID", entry("g", "removed"), witness.Unreadable, `DB: bucket members_removed has the key "g"`},
-		{"a long key", entry("ccccccccccccccccc", "removed"), witness.Unreadable, "DB: bucket members_removed has what is no tombstone"},
-		{"another value", entry("c", "Removed"), witness.Unreadable, "DB: bucket members_removed has what is no tombstone"},
+		{"a long key", entry("ccccccccccccccccc", "removed"), witness.Unreadable, "DB: bucket members_removed has an invalid entry"},
+		{"another value", entry("c", "Removed"), witness.Unreadable, "DB: bucket members_removed has an invalid entry"},
 		{"an empty file", damaged(func([]byte) []byte { return nil }), witness.Unreadable, "open DB: the bolt file is empty"},
 		{"no database", damaged(func(b []byte) []byte { return bytes.Repeat([]byte("x"), len(b)) }), witness.Unreadable, "open DB: invalid database"},
-		{"cut", damaged(func(b []byte) []byte { return b[:4*page] }), witness.Unreadable, "DB: it ends before the last of its 6 pages"},
+		{"cut", damaged(func(b []byte) []byte { return b[:4*page] }), witness.Unreadable, "DB: the file ends before the last of its 6 pages"},
 		{"cut to one page", damaged(func(b []byte) []byte { return b[:page] }), witness.Unreadable, "open DB: file size too small 4096"},
 		{"the first meta page damaged", damaged(func(b []byte) []byte { b[40] ^= 1; return b }), witness.Unreadable, "DB: meta page 0 is damaged"},
 		{"the second meta page zeroed", damaged(func(b []byte) []byte { clear(b[page : 2*page]); return b }), witness.Unreadable, "DB: meta page 1 is damaged"},
 		{"both meta pages zeroed", damaged(func(b []byte) []byte { clear(b[:2*page]); return b }), witness.Unreadable, "open DB: invalid database"},
-		{"a meta page never written", damaged(func(b []byte) []byte { copy(b[page:2*page], b[:page]); return b }), witness.Unreadable, "DB: the meta pages are of transactions 2 and 2"},
-		{"a folder for the file", func(t *testing.T, dir string) { must(t, os.MkdirAll(dir+"/member/snap/db", 0o700)) }, witness.Unreadable, "open the bolt file: DB is no regular file"},
+		{"a meta page never written", damaged(func(b []byte) []byte { copy(b[page:2*page], b[:page]); return b }), witness.Unreadable, "DB: the meta pages belong to transactions 2 and 2"},
+		{"a folder for the file", func(t *testing.T, dir string) { must(t, os.MkdirAll(dir+"/member/snap/db", 0o700)) }, witness.Unreadable, "open the bolt file: DB is not a regular file"},
 		{"a file for the folder", func(t *testing.T, dir string) {
 			must(t, os.Mkdir(dir+"/member", 0o700))
 			must(t, os.WriteFile(dir+"/member/snap", nil, 0o600))
@@ -96,11 +96,11 @@ func TestRead(t *testing.T) {
 		{"a pipe for the file", func(t *testing.T, dir string) {
 			must(t, os.MkdirAll(dir+"/member/snap", 0o700))
 			must(t, syscall.Mkfifo(dir+"/member/snap/db", 0o600))
-		}, witness.Unreadable, "open the bolt file: DB is no regular file"},
+		}, witness.Unreadable, "open the bolt file: DB is not a regular file"},
 		{"a link that leads nowhere", func(t *testing.T, dir string) {
 			must(t, os.MkdirAll(dir+"/member/snap", 0o700))
 			must(t, os.Symlink(dir+"/gone", dir+"/member/snap/db"))
-		}, witness.Unreadable, "DB is a link that leads nowhere"},
+		}, witness.Unreadable, "DB is a broken symbolic link"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			dir := t.TempDir()

@@ -41,7 +41,7 @@ func metas(file io.ReaderAt, pageSize int64) error {
 	}
 	a, b := transactions[0], transactions[1]
 	if a+1 != b && b+1 != a {
-		return fmt.Errorf("the meta pages are of transactions %d and %d", a, b)
+		return fmt.Errorf("the meta pages belong to transactions %d and %d", a, b)
 	}
 	return nil
 }
@@ -54,7 +54,7 @@ func long(file io.ReaderAt, pageSize int64, pages uint64) error {
 	}
 	var b [1]byte
 	if _, err := file.ReadAt(b[:], int64(pages)*pageSize-1); errors.Is(err, io.EOF) {
-		return fmt.Errorf("it ends before the last of its %d pages", pages)
+		return fmt.Errorf("the file ends before the last of its %d pages", pages)
 	} else if err != nil {
 		return fmt.Errorf("read the last page: %w", err)
 	}

@@ -63,7 +63,7 @@ func answer(line []byte, out io.Writer) error {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), r.Timeout)
 	defer cancel()
-	w := witness.Witness{Answer: witness.Unreadable, Why: fmt.Sprintf("nothing is called %q", r.Ask)}
+	w := witness.Witness{Answer: witness.Unreadable, Why: fmt.Sprintf("unknown request %q", r.Ask)}
 	switch r.Ask {
 	case AskTombstone:
 		w = Read(ctx, r.DataDir, r.ID)

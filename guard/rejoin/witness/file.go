@@ -15,7 +15,7 @@ func Missing(paths ...string) error {
 			continue
 		}
 		if _, err := os.Lstat(path); err == nil {
-			return fmt.Errorf("%s is a link that leads nowhere", path)
+			return fmt.Errorf("%s is a broken symbolic link", path)
 		}
 		return nil
 	}
@@ -31,7 +31,7 @@ func OpenRegular(path string) (*os.File, fs.FileInfo, error) {
 	}
 	info, err := file.Stat()
 	if err == nil && !info.Mode().IsRegular() {
-		err = fmt.Errorf("%s is no regular file", path)
+		err = fmt.Errorf("%s is not a regular file", path)
 	}
 	if err != nil {
 		_ = file.Close()

@@ -30,7 +30,7 @@ func (id *ID) UnmarshalText(text []byte) error {
 	}
 	n, err := strconv.ParseUint(string(text), 16, 64)
 	if err != nil {
-		return fmt.Errorf("%q is no ID (up to 16 hex digits)", text)
+		return fmt.Errorf("%q is not a valid ID (up to 16 hex digits)", text)
 	}
 	*id = ID(n)
 	return nil

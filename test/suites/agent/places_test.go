@@ -57,7 +57,7 @@ func TestPredecessorsDisks(t *testing.T) {
 	s.publish()
 	for _, p := range s.pods {
 		p.run()
-		s.refuses(p, "ErrOtherCluster: another cluster than this member's: ")
+		s.refuses(p, "ErrOtherCluster: the cluster ID does not match: ")
 	}
 }
 
@@ -73,7 +73,7 @@ func TestCopiedDisk(t *testing.T) {
 	must(t, copied.wipe())
 	must(t, etcdcluster.CopyDisk(s.pods[0].DataDir, copied.DataDir))
 	copied.run()
-	s.refuses(copied, "ErrCopiedVolume: the disk is a copy of another member's: the disk with member ")
+	s.refuses(copied, "ErrCopiedVolume: the disk is a copy of another member's: the disk has member ")
 	s.pods[0].run()
 	s.pods[1].run()
 	s.ready(s.pods[:2]...)

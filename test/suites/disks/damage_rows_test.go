@@ -43,8 +43,8 @@ func emptyRows() []row {
 	beyond := func(s *rejoin.Self) { s.Replicas = s.Ordinal }
 	joins := want{rejoin.Join, nil, rejoin.ByList, []string{"cluster {cluster} has no member with the peer URLs"}}
 	waits := want{rejoin.Wait, nil, rejoin.ByConfiguration, []string{"this disk is empty and cluster {cluster} does not answer (nobody listens)"}}
-	surplus := want{rejoin.Refuse, rejoin.ErrBeyondReplicas, rejoin.ByConfiguration, []string{"has no place in", "deleted by the controller"}}
-	lost := want{rejoin.Refuse, rejoin.ErrDiskLost, rejoin.ByList, []string{"member {id} ", "this disk has no WAL", "removed and joined afresh"}}
+	surplus := want{rejoin.Refuse, rejoin.ErrBeyondReplicas, rejoin.ByConfiguration, []string{"is not needed for", "the controller will delete the pod"}}
+	lost := want{rejoin.Refuse, rejoin.ErrDiskLost, rejoin.ByList, []string{"member {id} ", "this disk has no WAL", "removed and added again"}}
 	return []row{
 		{name: "wiped disk of a removed member that belongs again", disk: "removed while healthy", damage: wiped, list: end, want: joins},
 		{name: "wiped disk of a removed member that belongs again, nobody answers", disk: "removed while healthy", damage: wiped, ledger: confirmed, want: waits},
@@ -57,7 +57,7 @@ func emptyRows() []row {
 		{name: "wiped disk of a listed member", disk: "a member's", damage: wiped, list: end, want: lost},
 		{name: "no WAL of a listed member, nobody answers", disk: "a member's", damage: without("wal"), want: waits},
 		{name: "a founder that never started", disk: "a founder's that never started", list: "a founder has not started", self: founder,
-			want: want{rejoin.StartAsFounder, nil, rejoin.ByList, []string{"member {id} of cluster {cluster} is a founder that never started"}}},
+			want: want{rejoin.StartAsFounder, nil, rejoin.ByList, []string{"member {id} of cluster {cluster} is an initial member that never started"}}},
 		{name: "a founder that never started, nobody answers", disk: "a founder's that never started", self: founder, want: waits},
 		{name: "a founder before there was a cluster", disk: "a founder's that never started",
 			self: func(s *rejoin.Self) { founder(s); s.ClusterID = 0 },

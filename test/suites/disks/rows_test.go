@@ -13,7 +13,7 @@ func rows() []row {
 
 // removed is a refusal for good.
 func removed(by rejoin.By, says ...string) want {
-	return want{rejoin.Refuse, rejoin.ErrMemberPermanentlyRemoved, by, append(says, "member {id} ", "cluster {cluster}", "joined afresh on an empty volume")}
+	return want{rejoin.Refuse, rejoin.ErrMemberPermanentlyRemoved, by, append(says, "member {id} ", "cluster {cluster}", "joins again with an empty volume")}
 }
 
 // absent is the same by the list, with what the tombstone says.
@@ -29,7 +29,7 @@ func starts(by rejoin.By, says ...string) want { return want{rejoin.Start, nil, 
 
 // doubted starts since nothing says that the member was removed.
 func doubted(says ...string) want {
-	return starts(rejoin.ByDisk, append(says, "the cluster does not answer (nobody listens)", "nothing says that member {id} was removed")...)
+	return starts(rejoin.ByDisk, append(says, "the cluster does not answer (nobody listens)", "there is no record that member {id} was removed")...)
 }
 
 //
@@ -39,12 +39,12 @@ func removedRows() []row {
 		{name: "removed while healthy, listed no more", disk: "removed while healthy", list: end, want: absent("by the ledger: no", "by the log: not asked")},
 		{name: "removed while healthy, all witnesses agree", disk: "buried", list: end, ledger: confirmed,
 			want: absent("by the ledger: yes (confirmed)", "by the tombstone: yes (among ")},
-		{name: "removed while healthy, nobody answers", disk: "buried", want: removed(rejoin.ByTombstone, "has its own tombstone")},
-		{name: "removed while healthy, nobody answers, intended", disk: "buried", ledger: intended, want: removed(rejoin.ByTombstone, "has its own tombstone")},
+		{name: "removed while healthy, nobody answers", disk: "buried", want: removed(rejoin.ByTombstone, "is marked as removed in its own database")},
+		{name: "removed while healthy, nobody answers, intended", disk: "buried", ledger: intended, want: removed(rejoin.ByTombstone, "is marked as removed in its own database")},
 		{name: "removed while healthy, nobody answers, confirmed", disk: "removed while healthy", ledger: confirmed,
 			want: removed(rejoin.ByLedger, "the ledger has the confirmed removal")},
 		{name: "removed while healthy, another cluster answers in its place", disk: "buried", list: "the other cluster",
-			want: removed(rejoin.ByTombstone, "has its own tombstone")},
+			want: removed(rejoin.ByTombstone, "is marked as removed in its own database")},
 		{name: "removed while down, listed no more", disk: "removed while down", list: end, want: absent("by the tombstone: no (not among ")},
 		{name: "removed while down, nobody answers", disk: "removed while down", want: doubted("tombstone no (not among ", "log no (")},
 		{name: "removed while down, nobody answers, intended", disk: "removed while down", ledger: intended, want: doubted("ledger no (intended, not confirmed)")},
@@ -97,7 +97,7 @@ func memberRows() []row {
 		{name: "with purged segments, nobody answers", disk: "with purged segments", want: doubted("tombstone no (not among 0 ", "log no (no removal from 000000000000000")},
 		{name: "a removal that was never committed, listed", disk: "removed by nobody but its own log", list: "a removal was not committed", want: starts(rejoin.ByList)},
 		{name: "a removal that was never committed, nobody answers", disk: "removed by nobody but its own log", ledger: intended,
-			want: doubted("ledger no (intended, not confirmed)", "removes it and is not committed")},
+			want: doubted("ledger no (intended, not confirmed)", "removes the member, but the log is only committed up to")},
 		{name: "a learner that was killed at its birth, listed", disk: "a newborn learner's", list: "a newborn learner", want: starts(rejoin.ByList)},
 		{name: "a learner that was killed at its birth, nobody answers", disk: "a newborn learner's", want: doubted("tombstone no (", "log no (")},
 		{name: "a learner that was killed at its birth, listed no more", disk: "a newborn learner's", list: end, want: absent("by the tombstone: no (")},

@@ -66,7 +66,7 @@ func (e *estate) halfRemoved(c *etcdcluster.Cluster, leader *etcdcluster.Member,
 	defer asked.Wait()
 	asked.Go(func() { _, _ = client.MemberRemove(ctx, member) }) // it never answers
 	return cluster.Until(ctx, "the removal in the leader's log", func(ctx context.Context) error {
-		if w := rejoin.ReadLog(ctx, leader.DataDir, rejoin.ID(member)); !strings.Contains(w.Why, "removes it and is not committed") {
+		if w := rejoin.ReadLog(ctx, leader.DataDir, rejoin.ID(member)); !strings.Contains(w.Why, "removes the member, but the log is only committed up to") {
 			return fmt.Errorf("%w: %s", errNotYet, w)
 		}
 		cancel()

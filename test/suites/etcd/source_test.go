@@ -46,7 +46,7 @@ func TestSourceBecomesAnotherCluster(t *testing.T) {
 	moved.blockedBy(v1alpha1.ErrOtherCluster, string(ours), string(theirs), "clientEndpoints to the cluster that it joined")
 	moved.told("Blocked: ERR_OTHER_CLUSTER: ")
 	housed()
-	moved.hears(0, "prepare", fmt.Sprintf("cluster %s answers at %s and this member belongs to %s", theirs, source.service(), ours))
+	moved.hears(0, "prepare", fmt.Sprintf("cluster %s responds at %s, but this member belongs to %s", theirs, source.service(), ours))
 	other.lists("main-0")
 	if moved.get().Status.ClusterID != ours {
 		t.Errorf("cluster %s is recorded, want %s", moved.get().Status.ClusterID, ours)
