@@ -57,11 +57,11 @@ func TestParseFaults(t *testing.T) {
 
 // The list itself: whole, and with the lines that this release answers for.
 func TestTheListOfBehaviours(t *testing.T) {
-	data, err := os.ReadFile("../../docs/behaviours.md")
+	data, err := os.ReadFile("../../docs/development/behaviours.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	list, faults := Parse("docs/behaviours.md", string(data))
+	list, faults := Parse("docs/development/behaviours.md", string(data))
 	for _, f := range faults {
 		t.Error(f)
 	}

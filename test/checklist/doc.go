@@ -1,5 +1,5 @@
 // Package checklist holds the list of behaviours against the tests: each line of
-// docs/behaviours.md has tests that name its id, or a mark that says which part
+// docs/development/behaviours.md has tests that name its id, or a mark that says which part
 // of the product will bring it.
 //
 // A Go test names ids in a comment (`covers: A-9, A-10`) or at the beginning of

@@ -106,6 +106,8 @@ packages:
       TestCrashMatrixOfReplacedPods: 20
       TestCrashMatrixOfSkew: 20
 
+  - {path: test/suites/quickstart, default: ci}
+
   - path: test/suites/talosrecovery
     default: long
     ci: [TestCommandGoesOn]
@@ -143,6 +145,7 @@ packages:
   - {path: test/harness/world, default: ci}
   - {path: test/harness/world/script, default: ci}
 
+  - {path: test/harness/manual}
   - {path: test/tiers}
   - {path: test/checklist}
   - {path: test/cmd/mutants, default: ci}

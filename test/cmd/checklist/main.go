@@ -1,4 +1,4 @@
-// Command checklist prints each behaviour of docs/behaviours.md with its tests and their tiers, for
+// Command checklist prints each behaviour of docs/development/behaviours.md with its tests and their tiers, for
 // the repository in the working directory. It exits with 1 when a behaviour has
 // neither a test nor a mark, or a test names one that is not listed.
 package main
@@ -18,7 +18,7 @@ func main() {
 		fmt.Fprintln(os.Stderr, "checklist:", err)
 		os.Exit(1)
 	}
-	faults, err := checklist.Run(os.Stdout, root, "docs/behaviours.md", plan.Tier)
+	faults, err := checklist.Run(os.Stdout, root, "docs/development/behaviours.md", plan.Tier)
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "checklist:", err)
 		os.Exit(1)

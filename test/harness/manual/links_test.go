@@ -1,0 +1,84 @@
+package manual
+
+import (
+	"os"
+	"os/exec"
+	"path"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+const root = "../../.."
+
+func readPages(t *testing.T) map[string]Page {
+	t.Helper()
+	pages, err := ReadAll(root)
+	if err != nil {
+		t.Fatal(err)
+	}
+	byPath := map[string]Page{}
+	for _, page := range pages {
+		byPath[page.Path] = page
+	}
+	return byPath
+}
+
+// resolve returns the file that a link leads to, or "" for a link to another site.
+func resolve(from Page, link string) (file, anchor string) {
+	file, anchor, _ = strings.Cut(link, "#")
+	switch {
+	case strings.Contains(file, ":"):
+		return "", ""
+	case file == "":
+		return from.Path, anchor
+	}
+	return path.Join(path.Dir(from.Path), file), anchor
+}
+
+func TestLinksResolve(t *testing.T) {
+	pages := readPages(t)
+	for _, page := range pages {
+		for _, link := range page.Links {
+			file, anchor := resolve(page, link)
+			if file == "" {
+				continue
+			}
+			if _, err := os.Stat(filepath.Join(root, file)); err != nil {
+				t.Errorf("%s links to %s, which does not exist", page.Path, link)
+			} else if anchor != "" && !pages[file].Anchors[anchor] {
+				t.Errorf("%s links to %s, but %s has no such heading", page.Path, link, file)
+			}
+		}
+	}
+}
+
+func TestREADMELinksToEveryPage(t *testing.T) {
+	pages := readPages(t)
+	readme := pages["README.md"]
+	delete(pages, readme.Path)
+	for _, link := range readme.Links {
+		file, _ := resolve(readme, link)
+		delete(pages, file)
+	}
+	for file := range pages {
+		t.Errorf("README.md does not link to %s", file)
+	}
+}
+
+// Messages, samples and comments name pages too.
+func TestNamedPagesExist(t *testing.T) {
+	grep := exec.CommandContext(t.Context(), "git", "grep", "-IoE", `docs/[a-z/-]+\.md`, "--", ".", ":!test/checklist/checklist_test.go")
+	grep.Dir = root
+	out, err := grep.Output()
+	if err != nil {
+		t.Skipf("git cannot search this tree: %v", err)
+	}
+	pages := readPages(t)
+	for line := range strings.Lines(string(out)) {
+		file, named, _ := strings.Cut(strings.TrimSpace(line), ":")
+		if _, ok := pages[named]; !ok {
+			t.Errorf("%s names %s, which does not exist", file, named)
+		}
+	}
+}

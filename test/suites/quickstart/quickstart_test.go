@@ -1,0 +1,122 @@
+//go:build linux
+
+// Package quickstart runs the quick start of the manual on one real node. It needs Linux and root.
+package quickstart
+
+import (
+	"context"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/go-logr/logr"
+	"sigs.k8s.io/controller-runtime/pkg/log"
+
+	"github.com/quorate/quorate/test/harness/manual"
+	"github.com/quorate/quorate/test/harness/realnode"
+)
+
+const commandTimeout = 10 * time.Minute
+
+// TestQuickStart runs each sh block of the page, and compares what it prints with the text block
+// that follows. The test's node stands in for kind.
+func TestQuickStart(t *testing.T) {
+	if missing := realnode.Missing(); missing != "" {
+		if realnode.Required() {
+			t.Fatal("this machine lacks", missing)
+		}
+		t.Skip("this machine lacks", missing)
+	}
+	log.SetLogger(logr.Discard())
+	node, err := realnode.Start(t.Context(), realnode.Options{Nodes: 1})
+	must(t, err)
+	t.Cleanup(func() {
+		if t.Failed() {
+			t.Log(node.Logs())
+		}
+		must(t, node.Stop())
+	})
+	// A kind node pulls this image, and the test's node has no way out.
+	_, err = node.LoadEtcd(t.Context(), "3.6")
+	must(t, err)
+
+	page, err := manual.Read(node.Root(), "docs/quickstart.md")
+	must(t, err)
+	var command, printed string
+	compared := 0
+	for _, block := range page.Blocks {
+		switch block.Language {
+		case "sh":
+			command, printed = block.Text, ""
+			for _, line := range commands(block.Text) {
+				printed += run(t, node, line, strings.Contains(line, "statefulset"))
+			}
+		case "text":
+			compared++
+			if normalize(printed) != normalize(block.Text) {
+				t.Errorf("%sprinted:\n%s\nbut the page shows:\n%s", command, printed, block.Text)
+			}
+		default:
+			t.Fatalf("a block must be sh or text:\n%s", block.Text)
+		}
+	}
+	if compared == 0 {
+		t.Error("the page shows no output")
+	}
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// commands splits a block into lines, unless it is one command with a here-document.
+func commands(block string) []string {
+	if strings.Contains(block, "<<EOF") {
+		return []string{block}
+	}
+	return strings.Split(strings.TrimSpace(block), "\n")
+}
+
+// run returns what a command prints. The command must fail if, and only if, wantRefusal is set.
+func run(t *testing.T, node *realnode.Cluster, command string, wantRefusal bool) string {
+	t.Helper()
+	t.Log("$ " + command)
+	ctx, cancel := context.WithTimeout(t.Context(), commandTimeout)
+	defer cancel()
+	if archive, ok := strings.CutPrefix(command, "kind load image-archive "); ok {
+		must(t, node.LoadArchive(ctx, filepath.Join(node.Root(), archive)))
+		return ""
+	}
+	switch command {
+	case "kind create cluster", "kind delete cluster":
+		return ""
+	case "make image":
+		// The build needs Go's caches and module proxy, which the cluster's network lacks.
+		if out, err := exec.CommandContext(t.Context(), "make", "-C", node.Root(), "image").CombinedOutput(); err != nil {
+			t.Fatalf("%v: %s", err, out)
+		}
+		return ""
+	}
+	const script = `cd "$1" && PATH="$2" && eval "$3" 2>&1`
+	result, err := node.Command(ctx, "", "bash", "-c", script, "bash", node.Root(), node.Assets()+":"+os.Getenv("PATH"), command)
+	must(t, err)
+	t.Log(result.Stdout)
+	if (result.Code != 0) != wantRefusal {
+		t.Fatalf("exit code %d", result.Code)
+	}
+	return result.Stdout
+}
+
+// variable matches the ages and database sizes in kubectl's tables.
+var variable = regexp.MustCompile(`\b((\d+[ms]){1,2}|[\d.]+Ki)\b`)
+
+func normalize(output string) string {
+	return variable.ReplaceAllString(strings.Join(strings.Fields(output), " "), "N")
+}
