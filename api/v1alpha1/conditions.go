@@ -1,52 +1,52 @@
 package v1alpha1
 
-// Condition types that every kind has, as kstatus reads them.
+// Condition types common to all kinds. They follow the kstatus conventions.
 const (
-	// ConditionReady is True when the object is as its spec asks.
+	// ConditionReady is True when the observed state matches the spec.
 	ConditionReady = "Ready"
-	// ConditionReconciling is True only while the controller is at work on the
-	// object; it is absent otherwise.
+	// ConditionReconciling is True while the controller is working on the object, and absent
+	// otherwise.
 	ConditionReconciling = "Reconciling"
-	// ConditionStalled is True only when the work makes no progress by itself;
-	// its message names what to heal. It is absent otherwise.
+	// ConditionStalled is True when the controller cannot make progress without help, and
+	// absent otherwise. Its message says what to fix.
 	ConditionStalled = "Stalled"
 )
 
-// ConditionQuorate is True while enough voters are healthy for etcd to commit
-// writes. Etcd and TalosCluster have it.
+// ConditionQuorate is True while enough voting members are healthy for etcd to commit
+// writes. It is set on Etcd and TalosCluster.
 const ConditionQuorate = "Quorate"
 
 // Condition types of Etcd.
 const (
-	// ConditionScaleOperationInProgress is True while a membership change is on
-	// its way; its reason says which. Admission refuses what would cross it.
+	// ConditionScaleOperationInProgress is True while a membership change is in progress. Its
+	// reason names the change. Admission rejects conflicting changes.
 	ConditionScaleOperationInProgress = "ScaleOperationInProgress"
-	// ConditionBootstrappedWithExistingCluster is True once every member of the
-	// Etcd has joined the source's cluster as a voter.
+	// ConditionBootstrappedWithExistingCluster is True once every member of the Etcd has
+	// joined the existing cluster as a voting member.
 	ConditionBootstrappedWithExistingCluster = "BootstrappedWithExistingCluster"
 )
 
-// Condition types of TalosEtcdBackup, present only while they are True.
+// Condition types of EtcdBackup and TalosEtcdBackup. They are present only while True.
 const (
-	// ConditionSnapshotsUnproved says that the store has snapshots of the cluster for
-	// which nobody vouches: they have no signature, or one that does not fit.
+	// ConditionSnapshotsUnproved means that the object store contains snapshots of the cluster
+	// whose signature is missing or invalid.
 	ConditionSnapshotsUnproved = "SnapshotsUnproved"
-	// ConditionMarkerUnproved says that the store has a restore's marker that is not obeyed.
+	// ConditionMarkerUnproved means that the object store contains a restore marker that the
+	// controller does not trust and ignores.
 	ConditionMarkerUnproved = "MarkerUnproved"
-	// ConditionSnapshotsVanished says that snapshots which were listed are gone, and that
-	// the controller did not remove them. It stays for a day.
+	// ConditionSnapshotsVanished means that listed snapshots have disappeared from the object
+	// store, and that the controller did not delete them. The condition stays for one day.
 	ConditionSnapshotsVanished = "SnapshotsVanished"
 )
 
 // Condition types of TalosMachine and TalosOperation.
 const (
-	// ConditionRemoval says how far a TalosMachine's deletion has come.
+	// ConditionRemoval reports the progress of a TalosMachine's deletion.
 	ConditionRemoval = "Removal"
-	// ConditionRebootRequired is True when a TalosMachine's node must be
-	// rebooted by a person before it runs with the configuration that it has
-	// stored. A restore waits for that.
+	// ConditionRebootRequired is True when a TalosMachine's node has a staged configuration
+	// that takes effect only after a manual reboot. A restore waits for the reboot.
 	ConditionRebootRequired = "RebootRequired"
-	// ConditionStaleWipeSentPrefix and a machine's name make the condition type
-	// by which a restore remembers that it asked that machine to wipe stale data.
+	// ConditionStaleWipeSentPrefix is followed by a machine's name. A restore uses that
+	// condition type to record that it asked the machine to wipe stale etcd data.
 	ConditionStaleWipeSentPrefix = "StaleWipeSent-"
 )

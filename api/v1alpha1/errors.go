@@ -1,49 +1,56 @@
 package v1alpha1
 
-// ErrorCode tells a failure in status.lastErrors apart from others. The form is
-// ERR_ and what failed, in capitals.
+// ErrorCode identifies the type of an error in status.lastErrors. It is
+// written in upper case and starts with ERR_.
 // +kubebuilder:validation:MaxLength=63
 // +kubebuilder:validation:Pattern=`^ERR_[A-Z0-9]+(_[A-Z0-9]+)*$`
 type ErrorCode string
 
-// ErrQuorumUnsafeMemberRemoval: a removal was withheld because the cluster would
-// have lost quorum. It stays until the removal is safe.
+// ErrQuorumUnsafeMemberRemoval means that a member was not removed because the cluster
+// would have lost quorum. The error stays until the removal is safe.
 const ErrQuorumUnsafeMemberRemoval ErrorCode = "ERR_QUORUM_UNSAFE_MEMBER_REMOVAL"
 
-// What else can stand in the way of an Etcd.
+// Other errors that can block an Etcd.
 const (
-	// ErrListMembers: the cluster gave no linearizable member list.
+	// ErrListMembers means that no member returned a linearizable member list.
 	ErrListMembers ErrorCode = "ERR_LIST_MEMBERS"
-	// ErrRemoveMember: etcd was asked to remove a member and did not.
+	// ErrRemoveMember means that etcd failed to remove a member.
 	ErrRemoveMember ErrorCode = "ERR_REMOVE_MEMBER"
-	// ErrMoveLeader: leadership could not be moved off a member that is to go.
+	// ErrMoveLeader means that leadership could not be moved away from a member that is about
+	// to be removed.
 	ErrMoveLeader ErrorCode = "ERR_MOVE_LEADER"
-	// ErrOtherCluster: another etcd cluster answers than the recorded one.
+	// ErrOtherCluster means that the responding etcd cluster is not the one recorded in
+	// status.clusterID.
 	ErrOtherCluster ErrorCode = "ERR_OTHER_CLUSTER"
-	// ErrReadTLS: a Secret that spec names is missing or holds no usable certificate.
+	// ErrReadTLS means that a TLS Secret named in the spec is missing or has no usable
+	// certificate.
 	ErrReadTLS ErrorCode = "ERR_READ_TLS"
-	// ErrSyncResource: an object of the cluster could not be written.
+	// ErrSyncResource means that one of the Etcd's Kubernetes objects could not be created or
+	// updated.
 	ErrSyncResource ErrorCode = "ERR_SYNC_RESOURCE"
-	// ErrForeignResource: an object of a name that is needed belongs to somebody else.
+	// ErrForeignResource means that an object with a name that the Etcd needs already exists
+	// and has another owner.
 	ErrForeignResource ErrorCode = "ERR_FOREIGN_RESOURCE"
-	// ErrLedgerFull: no removal can be recorded any more.
+	// ErrLedgerFull means that status.removedMembers has no room to record another removal.
 	ErrLedgerFull ErrorCode = "ERR_LEDGER_FULL"
-	// ErrLockHeld: another Etcd that shares the cluster changes its membership.
+	// ErrLockHeld means that another Etcd in the same etcd cluster is changing the membership.
 	ErrLockHeld ErrorCode = "ERR_MEMBERSHIP_LOCK"
-	// ErrReplaceMember: a member's disk cannot be used, and is not the controller's to
-	// delete.
+	// ErrReplaceMember means that a member's volume is unusable, and that the controller
+	// cannot safely delete it.
 	ErrReplaceMember ErrorCode = "ERR_REPLACE_MEMBER"
-	// ErrKeptVolumes: members find volumes of another cluster, such as that of a deleted
-	// Etcd of the same name.
+	// ErrKeptVolumes means that the members' volumes belong to another etcd cluster, such as
+	// that of a deleted Etcd with the same name.
 	ErrKeptVolumes ErrorCode = "ERR_KEPT_VOLUMES"
-	// ErrVersion: the release of etcd that spec asks for would not run on this cluster.
+	// ErrVersion means that the etcd version in the spec cannot run on this cluster.
 	ErrVersion ErrorCode = "ERR_VERSION"
-	// ErrVolumesLost means that too few members have their log for a quorum to come back.
+	// ErrVolumesLost means that too few members still have their data for the cluster to
+	// regain quorum.
 	ErrVolumesLost ErrorCode = "ERR_VOLUMES_LOST"
-	// ErrVolumeTerminating means that a voter's PVC was deleted, and exists only as long as its pod.
+	// ErrVolumeTerminating means that a voting member's PVC was deleted, and exists only as
+	// long as its pod.
 	ErrVolumeTerminating ErrorCode = "ERR_VOLUME_TERMINATING"
 	// ErrRestoreFrom means that the snapshot of spec.etcd.restoreFrom cannot be restored.
 	ErrRestoreFrom ErrorCode = "ERR_RESTORE_FROM"
-	// ErrSnapshotBefore means that a change waits for a snapshot that fails.
+	// ErrSnapshotBefore means that a change is waiting for a snapshot that keeps failing.
 	ErrSnapshotBefore ErrorCode = "ERR_SNAPSHOT_BEFORE"
 )

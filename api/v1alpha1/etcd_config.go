@@ -2,114 +2,123 @@ package v1alpha1
 
 import "k8s.io/apimachinery/pkg/api/resource"
 
-// EtcdConfig is how etcd is set up.
+// EtcdConfig configures etcd itself.
 type EtcdConfig struct {
-	// version is the etcd release, from 3.5 to 3.7, such as 3.6.16 or
-	// v3.6.16. It moves one minor at a time. When neither version nor image is
-	// given, status.version runs: at first the one that the controller has for new
-	// clusters.
+	// version is the etcd version, from 3.5 to 3.7, such as 3.6.16 or v3.6.16.
+	// It can change by only one minor version at a time. If neither version nor
+	// image is set, the members run status.version, which starts as the
+	// operator's default for new clusters.
 	// +optional
 	// +kubebuilder:validation:MaxLength=16
 	// +kubebuilder:validation:Pattern=`^v?3\.[5-7]\.[0-9]+$`
 	Version string `json:"version,omitempty"`
-	// image is the full reference of a container image with etcd in it. It wins
-	// over version, which then only says what is in the image and must be right.
+	// image is the full reference of the etcd container image. It takes
+	// precedence over version. If both are set, version must match the etcd
+	// version in the image.
 	// +optional
 	// +kubebuilder:validation:MaxLength=512
 	// +kubebuilder:validation:Pattern=`^[-A-Za-z0-9._:/@\[\]]*$`
 	Image string `json:"image,omitempty"`
-	// clientPort is the port for clients; 2379 when it is left out.
+	// clientPort is the port for client traffic. Defaults to 2379.
 	// +optional
 	// +kubebuilder:default=2379
 	// +kubebuilder:validation:Minimum=1
 	// +kubebuilder:validation:Maximum=65535
 	ClientPort int32 `json:"clientPort,omitempty"`
-	// peerPort is the port between members; 2380 when it is left out. It stays
-	// once the cluster has formed.
+	// peerPort is the port for traffic between members. Defaults to 2380. It
+	// cannot be changed after the cluster has formed.
 	// +optional
 	// +kubebuilder:default=2380
 	// +kubebuilder:validation:Minimum=1
 	// +kubebuilder:validation:Maximum=65535
 	PeerPort int32 `json:"peerPort,omitempty"`
-	// clientTLS secures the client port. Plain HTTP when it is left out.
+	// clientTLS enables TLS on the client port. If unset, clients use plain
+	// HTTP.
 	// +optional
 	ClientTLS *ClientTLS `json:"clientTLS,omitempty"`
-	// peerTLS secures the traffic between members. Plain HTTP when it is left out.
-	// It stays on or off once the cluster has formed; its Secret may change.
+	// peerTLS enables TLS between members. If unset, members use plain HTTP. It
+	// cannot be enabled or disabled after the cluster has formed, but its Secret
+	// can be changed.
 	// +optional
 	PeerTLS *PeerTLS `json:"peerTLS,omitempty"`
 	// quota is the database size at which etcd raises its NOSPACE alarm and
-	// refuses writes, such as 4Gi. It must be between 64Mi and 16Gi, and should be
-	// at most 40% of storage.size. The default is a quarter of the smallest volume,
-	// at most 8Gi. The default of an existing cluster never falls.
+	// rejects writes, such as 4Gi. It must be between 64Mi and 16Gi, and should
+	// be at most 40% of spec.storage.size. Defaults to a quarter of the smallest
+	// volume, up to 8Gi; the default can be higher for an adopted, migrated or
+	// restored cluster. The default of an existing cluster never decreases.
 	// +optional
 	// +kubebuilder:validation:XIntOrString
 	// +kubebuilder:validation:MaxLength=32
 	Quota *resource.Quantity `json:"quota,omitempty"`
-	// quotaBackendBytes is quota as a number of bytes. Set only one of the two.
+	// quotaBackendBytes is the quota as a number of bytes. It cannot be set
+	// together with quota.
 	// +optional
 	// +kubebuilder:validation:Minimum=67108864
 	// +kubebuilder:validation:Maximum=17179869184
 	QuotaBackendBytes *int64 `json:"quotaBackendBytes,omitempty"`
-	// autoCompaction says how much history is kept. When it is left out,
-	// status.autoCompaction holds: one hour for a new cluster.
+	// autoCompaction configures how much key history etcd keeps. Defaults to
+	// status.autoCompaction, which is one hour for a new cluster.
 	// +optional
 	AutoCompaction *AutoCompaction `json:"autoCompaction,omitempty"`
 
-	// bootstrapWithExistingCluster makes this Etcd join a cluster that exists
-	// instead of forming its own. It is set at creation. Taking members off its
-	// list later, or unsetting it, removes those source members from the shared
-	// cluster: that is how a migration ends.
+	// bootstrapWithExistingCluster makes this Etcd join an existing etcd cluster
+	// instead of forming a new one. It can be added only at creation. To finish
+	// the migration, remove entries from its members list or unset it: the
+	// controller then removes those members from the cluster.
 	// +optional
 	BootstrapWithExistingCluster *BootstrapWithExistingCluster `json:"bootstrapWithExistingCluster,omitempty"`
 
-	// restoreFrom makes this Etcd begin with the keys of a snapshot, under a new
-	// cluster ID. It is set at creation, and can be corrected until the cluster
-	// has formed. After that it has no effect.
+	// restoreFrom creates this Etcd from a snapshot, with a new cluster ID. It
+	// can be added only at creation, and can be corrected until the cluster has
+	// formed. After that it has no effect.
 	// +optional
 	RestoreFrom *RestoreFrom `json:"restoreFrom,omitempty"`
 }
 
-// ClientTLS is the TLS of the client port.
+// ClientTLS configures TLS on the client port.
 type ClientTLS struct {
-	// serverSecretRef names a Secret with tls.crt and tls.key that members serve
-	// with, and with ca.crt that clients' certificates are checked against.
+	// serverSecretRef names the Secret with the members' server certificate
+	// (tls.crt and tls.key) and the CA that verifies client certificates
+	// (ca.crt).
 	// +required
 	ServerSecretRef LocalRef `json:"serverSecretRef"`
-	// clientSecretRef names a Secret with tls.crt, tls.key and ca.crt that the
-	// controller shows to the members.
+	// clientSecretRef names the Secret with the client certificate that the
+	// controller and the agents use to connect to etcd. It must contain tls.crt,
+	// tls.key and ca.crt.
 	// +required
 	ClientSecretRef LocalRef `json:"clientSecretRef"`
 
-	// caSecretRef names a Secret whose ca.crt is trusted in place of the one beside
-	// the certificate. It can hold two authorities while one replaces the other.
+	// caSecretRef names a Secret whose ca.crt is trusted instead of the ca.crt
+	// in the certificates' Secrets. It can contain two CAs during a CA rotation.
 	// +optional
 	CASecretRef LocalRef `json:"caSecretRef,omitzero"`
 }
 
-// PeerTLS is the TLS between members.
+// PeerTLS configures TLS between members.
 type PeerTLS struct {
-	// secretRef names a Secret with tls.crt, tls.key and ca.crt that members use
-	// as server and as client towards each other.
+	// secretRef names the Secret with the certificate that members present to
+	// each other, both as server and as client. It must contain tls.crt, tls.key
+	// and ca.crt.
 	// +required
 	SecretRef LocalRef `json:"secretRef"`
 
-	// caSecretRef names a Secret whose ca.crt is trusted in place of the one beside
-	// the certificate. It can hold two authorities while one replaces the other.
+	// caSecretRef names a Secret whose ca.crt is trusted instead of the ca.crt
+	// in the certificate's Secret. It can contain two CAs during a CA rotation.
 	// +optional
 	CASecretRef LocalRef `json:"caSecretRef,omitzero"`
 }
 
-// BootstrapWithExistingCluster is the cluster that is joined, the source.
+// BootstrapWithExistingCluster describes the existing etcd cluster to join,
+// also called the source.
 type BootstrapWithExistingCluster struct {
-	// members lists the source's members, 1 to 10. Their order means nothing.
-	// The list is frozen until every member of this Etcd has joined.
+	// members lists the 1 to 10 members of the existing cluster, in any order.
+	// The list cannot be changed until every member of this Etcd has joined.
 	// +required
 	// +listType=atomic
 	// +kubebuilder:validation:MinItems=1
 	// +kubebuilder:validation:MaxItems=10
 	Members []BootstrapMember `json:"members"`
-	// clientEndpoints are the source's client URLs, 1 to 10, e.g.
+	// clientEndpoints lists 1 to 10 client URLs of the existing cluster, such as
 	// https://etcd-0.example.com:2379.
 	// +required
 	// +listType=atomic
@@ -118,15 +127,15 @@ type BootstrapWithExistingCluster struct {
 	ClientEndpoints []URL `json:"clientEndpoints"`
 }
 
-// BootstrapMember is one member of the source cluster.
+// BootstrapMember is a member of the existing cluster.
 type BootstrapMember struct {
-	// name is the member's etcd name.
+	// name is the member's name in etcd.
 	// +required
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=253
 	// +kubebuilder:validation:Pattern=`^[a-z0-9]([-a-z0-9]*[a-z0-9])?$`
 	Name string `json:"name"`
-	// peerURLs are the member's peer URLs, 1 to 5, e.g.
+	// peerURLs lists the member's 1 to 5 peer URLs, such as
 	// https://etcd-0.example.com:2380.
 	// +required
 	// +listType=atomic

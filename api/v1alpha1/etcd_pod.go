@@ -4,10 +4,11 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 )
 
-// PodSettings is what the members' pods have beyond etcd. A change is rolled out
-// one pod at a time, each only while the cluster keeps its quorum.
+// PodSettings configures the scheduling, resources and metadata of the
+// member pods. A change triggers a rolling update, which restarts one pod at
+// a time and only while the cluster keeps quorum.
 type PodSettings struct {
-	// labels are added to the pods; the controller's own labels win.
+	// labels are added to the pods. The controller's own labels take precedence.
 	// +optional
 	// +kubebuilder:validation:MaxProperties=32
 	Labels map[string]LabelValue `json:"labels,omitempty"`
@@ -15,53 +16,56 @@ type PodSettings struct {
 	// +optional
 	// +kubebuilder:validation:MaxProperties=32
 	Annotations map[string]AnnotationValue `json:"annotations,omitempty"`
-	// resources are the etcd container's requests and limits. It has none when they
-	// are left out: a limit that is too low ends etcd when it is busiest. A namespace
-	// with a quota on limits needs them, here or by a LimitRange.
+	// resources are the requests and limits of the etcd container. There is no
+	// default, because a limit that is too low kills etcd under load. If the
+	// namespace has a ResourceQuota on limits, set them here or with a
+	// LimitRange.
 	// +optional
 	Resources *PodResources `json:"resources,omitempty"`
-	// agentResources are the requests and limits of the small containers beside etcd.
-	// What is left out of them is 10m and 32Mi requested, 500m and 256Mi at most.
+	// agentResources are the requests and limits of the agent containers that
+	// run next to etcd. Requests default to 10m CPU and 32Mi of memory, and
+	// limits to 500m CPU and 256Mi of memory.
 	// +optional
 	AgentResources *PodResources `json:"agentResources,omitempty"`
-	// nodeSelector is the set of labels that a node must have.
+	// nodeSelector restricts the pods to nodes that have these labels.
 	// +optional
 	// +kubebuilder:validation:MaxProperties=32
 	NodeSelector map[string]LabelValue `json:"nodeSelector,omitempty"`
-	// tolerations are the taints that the pods put up with, at most 16.
+	// tolerations are the tolerations of the member pods, at most 16.
 	// +optional
 	// +listType=atomic
 	// +kubebuilder:validation:MaxItems=16
 	Tolerations []Toleration `json:"tolerations,omitempty"`
-	// spread says how members are kept apart: Node (at most one member a node)
-	// or Zone (that, and as evenly over zones as nodes allow; where nodes have no
-	// zone it is the same as Node); Node when it is left out.
+	// spread is how members are distributed. Node places them on different
+	// nodes. Zone also spreads them across zones as evenly as possible, and
+	// behaves like Node if the nodes have no zone. Defaults to Node.
 	// +optional
 	// +kubebuilder:default=Node
 	Spread Spread `json:"spread,omitempty"`
-	// antiAffinity says whether members may share a node. With Required, the
-	// default, each member needs a node of its own. With Preferred, members share a
-	// node if no other one fits, and the loss of that node can cost the quorum. Use
-	// Preferred only for development, such as on a cluster with a single node.
+	// antiAffinity controls whether members can share a node. With Required,
+	// each member needs its own node. With Preferred, members share a node if no
+	// other node fits, so losing that node can break quorum. Use Preferred only
+	// for development, such as on a single-node cluster. Defaults to Required.
 	// +optional
 	AntiAffinity AntiAffinity `json:"antiAffinity,omitempty"`
-	// priorityClassName is the pods' priority class.
+	// priorityClassName is the PriorityClass of the pods.
 	// +optional
 	// +kubebuilder:validation:MaxLength=253
 	PriorityClassName string `json:"priorityClassName,omitempty"`
-	// serviceAccountName is what the pods run as; one made by the controller,
-	// without any rights, when it is left out.
+	// serviceAccountName is the ServiceAccount that the pods run as. By default,
+	// the controller creates one that has no permissions.
 	// +optional
 	// +kubebuilder:validation:MaxLength=253
 	ServiceAccountName string `json:"serviceAccountName,omitempty"`
-	// imagePullSecrets are the Secrets that images are pulled with, at most 8.
+	// imagePullSecrets names the Secrets used to pull the pods' images, at most
+	// 8.
 	// +optional
 	// +listType=map
 	// +listMapKey=name
 	// +kubebuilder:validation:MaxItems=8
 	ImagePullSecrets []LocalRef `json:"imagePullSecrets,omitempty"`
-	// terminationGracePeriodSeconds is how long etcd may take to stop, in
-	// seconds; 1 to 600, 30 when it is left out.
+	// terminationGracePeriodSeconds is how long etcd has to shut down, from 1 to
+	// 600 seconds. Defaults to 30.
 	// +optional
 	// +kubebuilder:default=30
 	// +kubebuilder:validation:Minimum=1
@@ -77,23 +81,24 @@ type LabelValue string
 // +kubebuilder:validation:MaxLength=4096
 type AnnotationValue string
 
-// Spread is how members are kept apart.
+// Spread is how members are distributed across nodes and zones.
 // +kubebuilder:validation:Enum=Node;Zone
 type Spread string
 
 const (
-	// SpreadNode keeps members on different nodes.
+	// SpreadNode places members on different nodes.
 	SpreadNode Spread = "Node"
-	// SpreadZone keeps them on different nodes, and as evenly over zones as can be.
+	// SpreadZone places members on different nodes, and spreads them across zones as evenly as
+	// possible.
 	SpreadZone Spread = "Zone"
 )
 
-// AntiAffinity says whether members may share a node.
+// AntiAffinity controls whether members can share a node.
 // +kubebuilder:validation:Enum=Required;Preferred
 type AntiAffinity string
 
 const (
-	// AntiAffinityRequired gives each member a node of its own.
+	// AntiAffinityRequired gives each member its own node.
 	AntiAffinityRequired AntiAffinity = "Required"
 	// AntiAffinityPreferred lets members share a node if no other node fits.
 	AntiAffinityPreferred AntiAffinity = "Preferred"
@@ -101,49 +106,50 @@ const (
 
 // PodResources are a container's requests and limits.
 type PodResources struct {
-	// requests are what is set aside for the container.
+	// requests are the resources reserved for the container.
 	// +optional
 	Requests *ComputeResources `json:"requests,omitempty"`
-	// limits are what the container may use at most.
+	// limits are the maximum resources that the container can use.
 	// +optional
 	Limits *ComputeResources `json:"limits,omitempty"`
 }
 
-// ComputeResources are amounts of processor and memory.
+// ComputeResources are amounts of CPU and memory.
 type ComputeResources struct {
-	// cpu is in cores, e.g. 500m or 2.
+	// cpu is a number of cores, such as 500m or 2.
 	// +optional
 	// +kubebuilder:validation:XIntOrString
 	// +kubebuilder:validation:MaxLength=32
 	CPU *resource.Quantity `json:"cpu,omitempty"`
-	// memory is in bytes, e.g. 512Mi.
+	// memory is a number of bytes, such as 512Mi.
 	// +optional
 	// +kubebuilder:validation:XIntOrString
 	// +kubebuilder:validation:MaxLength=32
 	Memory *resource.Quantity `json:"memory,omitempty"`
 }
 
-// Toleration is a taint that the pods put up with; its fields mean what they do
-// in a pod.
+// Toleration allows the pods to run on nodes with a matching taint. Its
+// fields have the same meaning as in a Pod.
 type Toleration struct {
-	// key is the taint's key; all keys when it is empty, with operator Exists.
+	// key is the taint key to match. An empty key with the operator Exists
+	// matches all keys.
 	// +optional
 	// +kubebuilder:validation:MaxLength=316
 	Key string `json:"key,omitempty"`
-	// operator is Exists or Equal; Equal when it is left out.
+	// operator is Exists or Equal. Defaults to Equal.
 	// +optional
 	// +kubebuilder:validation:Enum=Exists;Equal
 	Operator string `json:"operator,omitempty"`
-	// value is the taint's value for Equal.
+	// value is the taint value to match if the operator is Equal.
 	// +optional
 	// +kubebuilder:validation:MaxLength=63
 	Value string `json:"value,omitempty"`
-	// effect is the taint's effect; every effect when it is left out.
+	// effect is the taint effect to match. If unset, all effects match.
 	// +optional
 	// +kubebuilder:validation:Enum=NoSchedule;PreferNoSchedule;NoExecute
 	Effect string `json:"effect,omitempty"`
-	// tolerationSeconds is how long a NoExecute taint is put up with, in seconds;
-	// for ever when it is left out.
+	// tolerationSeconds is how many seconds a NoExecute taint is tolerated. If
+	// unset, it is tolerated forever.
 	// +optional
 	// +kubebuilder:validation:Minimum=0
 	TolerationSeconds *int64 `json:"tolerationSeconds,omitempty"`

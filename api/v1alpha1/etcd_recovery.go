@@ -2,53 +2,56 @@ package v1alpha1
 
 import metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-// RestoreFrom is a snapshot that an EtcdBackup of any namespace or cluster took.
+// RestoreFrom identifies a snapshot taken by an EtcdBackup in any namespace
+// or Kubernetes cluster.
 type RestoreFrom struct {
-	// objectStore is where the snapshot is kept.
+	// objectStore is where the snapshot is stored.
 	// +required
 	ObjectStore ObjectStore `json:"objectStore"`
 
-	// identityRef names a Secret whose key identity holds the backup's identity.
+	// identityRef names the Secret that contains the backup's age identity under
+	// the key "identity".
 	// +required
 	IdentityRef LocalRef `json:"identityRef"`
 
-	// snapshot is the snapshot's name, as quorate backup list shows it.
+	// snapshot is the name of the snapshot, as shown by `quorate backup list`.
 	// +required
 	Snapshot SnapshotName `json:"snapshot"`
 }
 
-// DiskState is what a member's agent finds on its volume.
+// DiskState is the state of a member's volume, as reported by its agent.
 // +kubebuilder:validation:Enum=Log;Empty;Damaged;Unknown
 type DiskState string
 
 const (
-	// DiskLog means that the volume has a readable log of this cluster.
+	// DiskLog means that the volume has a readable Raft log of this cluster.
 	DiskLog DiskState = "Log"
-	// DiskEmpty means that the volume has no log.
+	// DiskEmpty means that the volume has no Raft log.
 	DiskEmpty DiskState = "Empty"
-	// DiskDamaged means that the log cannot be read.
+	// DiskDamaged means that the Raft log cannot be read.
 	DiskDamaged DiskState = "Damaged"
-	// DiskUnknown means that the agent does not say. The volume may be whole.
+	// DiskUnknown means that the agent did not report a state. The volume may be intact.
 	DiskUnknown DiskState = "Unknown"
 )
 
-// MemberDisk is what one member has on its volume.
+// MemberDisk describes the data on a member's volume.
 type MemberDisk struct {
 	// name is the member's name.
 	// +required
 	// +kubebuilder:validation:MaxLength=63
 	Name string `json:"name"`
 
-	// state is Log, Empty, Damaged or Unknown.
+	// state is Log (a readable Raft log), Empty (no log), Damaged (an unreadable
+	// log) or Unknown (not reported).
 	// +required
 	State DiskState `json:"state"`
 
-	// term is the raft term of the log's last entry.
+	// term is the Raft term of the last log entry.
 	// +optional
 	// +kubebuilder:validation:Minimum=0
 	Term int64 `json:"term,omitempty"`
 
-	// index is the raft index of the log's last entry.
+	// index is the Raft index of the last log entry.
 	// +optional
 	// +kubebuilder:validation:Minimum=0
 	Index int64 `json:"index,omitempty"`
@@ -66,34 +69,37 @@ type RetainedVolume struct {
 	// +kubebuilder:validation:MaxLength=253
 	Volume string `json:"volume"`
 
-	// reclaimPolicy is the policy that the volume had before. The volume gets it back
-	// once it has a new PVC, or once its data is no longer needed.
+	// reclaimPolicy is the volume's original reclaim policy. It is restored once
+	// the volume has a new PVC, or once its data is no longer needed.
 	// +required
 	// +kubebuilder:validation:MaxLength=16
 	ReclaimPolicy string `json:"reclaimPolicy"`
 }
 
-// RecoveryStep is a step on the way to a new cluster.
+// RecoveryStep is a step of a restore or a quorum recovery.
 // +kubebuilder:validation:Enum=Stopping;Seeding;Rejoining
 type RecoveryStep string
 
 const (
-	// RecoveryStopping waits until no member runs.
+	// RecoveryStopping waits until all members have stopped.
 	RecoveryStopping RecoveryStep = "Stopping"
-	// RecoverySeeding builds the new cluster's data beside the old data of one member.
+	// RecoverySeeding builds the new cluster's data on one member's volume, next to the old
+	// data.
 	RecoverySeeding RecoveryStep = "Seeding"
-	// RecoveryRejoining starts that member and lets the others join. There is no way back.
+	// RecoveryRejoining starts the initial member and lets the others join. It cannot be
+	// canceled.
 	RecoveryRejoining RecoveryStep = "Rejoining"
 )
 
-// Recovery is the state of an EtcdOperation or of restoreFrom.
+// Recovery is the progress of an EtcdOperation or of spec.etcd.restoreFrom.
 type Recovery struct {
-	// operation names the EtcdOperation; empty for restoreFrom.
+	// operation names the EtcdOperation. It is empty for restoreFrom.
 	// +optional
 	// +kubebuilder:validation:MaxLength=253
 	Operation string `json:"operation,omitempty"`
 
-	// token is the new cluster's initial token: the UID of the operation, if any.
+	// token is the initial cluster token of the new cluster. For an
+	// EtcdOperation, it is the operation's UID.
 	// +required
 	// +kubebuilder:validation:MaxLength=63
 	Token string `json:"token"`
@@ -102,15 +108,16 @@ type Recovery struct {
 	// +required
 	Step RecoveryStep `json:"step"`
 
-	// since is when the step began.
+	// since is when the step started.
 	// +required
 	Since metav1.Time `json:"since"`
 
-	// founder is the member on whose volume the new cluster begins.
+	// founder is the initial member, on whose volume the new cluster is created.
 	// +required
 	Founder MemberDisk `json:"founder"`
 
-	// abandoned are the silent members that the operation gives up, at most 9.
+	// abandoned lists the unreachable members whose pods and PVCs the operation
+	// deletes, at most 9.
 	// +optional
 	// +listType=atomic
 	// +kubebuilder:validation:MaxItems=9
@@ -118,22 +125,24 @@ type Recovery struct {
 	Abandoned []string `json:"abandoned,omitempty"`
 }
 
-// Lineage is what remains of restores and recoveries.
+// Lineage records past restores and quorum recoveries.
 type Lineage struct {
-	// replaced are the clusters that this Etcd had before, the last 16 at most. A
-	// member that finds one on its volume puts it aside and joins anew.
+	// replaced lists this Etcd's previous cluster IDs, at most the last 16. A
+	// member that finds data of such a cluster on its volume moves the data
+	// aside and rejoins.
 	// +optional
 	// +listType=atomic
 	// +kubebuilder:validation:MaxItems=16
 	Replaced []HexID `json:"replaced,omitempty"`
 
-	// revision is the one that the present cluster began with.
+	// revision is the etcd revision at which the current cluster started.
 	// +required
 	// +kubebuilder:validation:Minimum=0
 	Revision int64 `json:"revision"`
 
-	// completedOperations has a hash of the name and spec of the last 32 operations
-	// that replaced the cluster. An operation with such a hash does not run again.
+	// completedOperations lists hashes of the name and spec of the last 32
+	// operations that replaced the cluster. An operation with a listed hash does
+	// not run again.
 	// +optional
 	// +listType=atomic
 	// +kubebuilder:validation:MaxItems=32

@@ -9,16 +9,16 @@ const (
 	CompactionNever    = "Never"
 )
 
-// AutoCompaction says how much of the history of keys etcd keeps.
+// AutoCompaction configures how much key history etcd keeps.
 type AutoCompaction struct {
-	// mode is Periodic, Revision or Never. With Never the controller does not
-	// compact either when the database is full.
+	// mode is Periodic, Revision or Never. With Never, the controller does not
+	// compact the history even if the database is full.
 	// +required
 	// +kubebuilder:validation:Enum=Periodic;Revision;Never
 	Mode string `json:"mode"`
 
-	// retention is a time with its unit for Periodic, such as 30m or 1h, and a
-	// number of revisions for Revision, such as "10000". Never has none.
+	// retention is a duration for Periodic, such as 30m or 1h, or a number of
+	// revisions for Revision, such as "10000". It must be unset for Never.
 	// +optional
 	// +kubebuilder:validation:MaxLength=16
 	Retention string `json:"retention,omitempty"`
@@ -30,28 +30,30 @@ const (
 	ResizeReplace = "Replace"
 )
 
-// EtcdSpace says how full an Etcd is. size and inUse are rounded up to MiB, and
-// follow changes of more than a twentieth.
+// EtcdSpace reports the space usage of an Etcd. size and inUse are rounded
+// up to MiB, and are updated when they change by more than 5%.
 type EtcdSpace struct {
-	// size is that of the largest member's database file, which the quota counts.
+	// size is the size of the largest database file of any member. The quota
+	// applies to this size.
 	// +optional
 	// +kubebuilder:validation:XIntOrString
 	// +kubebuilder:validation:MaxLength=32
 	Size *resource.Quantity `json:"size,omitempty"`
 
-	// inUse is the part of that file which defragmenting would not free.
+	// inUse is the part of the database file that defragmentation would not
+	// free.
 	// +optional
 	// +kubebuilder:validation:XIntOrString
 	// +kubebuilder:validation:MaxLength=32
 	InUse *resource.Quantity `json:"inUse,omitempty"`
 
-	// quota is the size at which etcd takes no more writes.
+	// quota is the database size at which etcd rejects writes.
 	// +optional
 	// +kubebuilder:validation:XIntOrString
 	// +kubebuilder:validation:MaxLength=32
 	Quota *resource.Quantity `json:"quota,omitempty"`
 
-	// volume is the capacity of the smallest member's volume.
+	// volume is the capacity of the smallest member volume.
 	// +optional
 	// +kubebuilder:validation:XIntOrString
 	// +kubebuilder:validation:MaxLength=32

@@ -5,9 +5,9 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// Etcd is an etcd cluster that runs as a StatefulSet. Its size is changed by
-// spec.replicas alone, with `kubectl scale` or an edit; the controller adds and
-// removes the members one by one, and only while the cluster keeps its quorum.
+// Etcd is an etcd cluster that runs as a StatefulSet. To resize it, edit
+// spec.replicas or use `kubectl scale`. The controller adds and removes
+// members one at a time, and only while the cluster keeps quorum.
 //
 // +kubebuilder:object:root=true
 // +kubebuilder:resource:path=etcds,singular=etcd,shortName=qe,categories=quorate,scope=Namespaced
@@ -31,77 +31,84 @@ type Etcd struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata,omitempty"`
 
-	// spec is what is asked for.
+	// spec is the desired state of the cluster.
 	// +required
 	Spec EtcdSpec `json:"spec"`
-	// status is what is so; the controller writes it, nobody else.
+	// status is the observed state of the cluster. Read-only.
 	// +optional
 	Status EtcdStatus `json:"status,omitzero"`
 }
 
-// EtcdSpec is what is asked of an etcd cluster.
+// EtcdSpec is the desired state of an Etcd.
 type EtcdSpec struct {
-	// replicas is the number of members that this Etcd runs, 0 to 9. It has no
-	// default: leaving it out must never resize a cluster. Odd sizes are meant:
-	// an even one tolerates no more failures than the next smaller odd one. 0
-	// hibernates the cluster: nothing runs, volumes and membership are kept, and
-	// it wakes only at the size it had.
+	// replicas is the number of members, from 0 to 9. It has no default, so that
+	// omitting it can never resize a cluster. Use an odd number: an even number
+	// tolerates no more failures than the odd number below it. Setting it to 0
+	// hibernates the cluster: all pods stop, and the PVCs and the membership are
+	// kept. A hibernated cluster can resume only at its previous size.
 	// +required
 	// +kubebuilder:validation:Minimum=0
 	// +kubebuilder:validation:Maximum=9
 	Replicas *int32 `json:"replicas,omitempty"`
-	// storage is the volume of each member.
+	// storage configures the persistent volume of each member.
 	// +optional
 	// +kubebuilder:default={}
 	Storage StorageSpec `json:"storage,omitzero"`
-	// etcd is how etcd itself is set up. Everything in it has a default.
+	// etcd configures etcd itself. All of its fields are optional.
 	// +optional
 	Etcd *EtcdConfig `json:"etcd,omitempty"`
-	// progressDeadlineSeconds is how long a membership change may go without
-	// progress before the condition Stalled says what holds it up, in seconds;
-	// 30 to 86400, 600 when it is left out. Nothing is given up at the deadline.
+	// progressDeadlineSeconds is how long the controller waits for progress,
+	// from 30 to 86400 seconds. Defaults to 600. After the deadline, a
+	// membership change keeps retrying and the Stalled condition reports the
+	// cause. The deadline also ends other waits. Hibernation, a scale-in or a
+	// version change proceeds without its snapshot, unless the EtcdBackup sets
+	// holdChanges. A deleted Etcd that shares an unreachable cluster leaves its
+	// members in that cluster's member list. An EtcdOperation is paused if its
+	// safety snapshot is still missing or its seed pod is still Pending.
 	// +optional
 	// +kubebuilder:default=600
 	// +kubebuilder:validation:Minimum=30
 	// +kubebuilder:validation:Maximum=86400
 	ProgressDeadlineSeconds *int32 `json:"progressDeadlineSeconds,omitempty"`
-	// pod is what the members' pods have beyond etcd.
+	// pod configures the scheduling, resources and metadata of the member pods.
 	// +optional
 	Pod *PodSettings `json:"pod,omitempty"`
-	// deletionProtection refuses requests to delete this Etcd while it is true. It
-	// does not prevent or delay the deletion of the Etcd's namespace, which deletes
-	// the Etcd and its PVCs.
+	// deletionProtection rejects requests to delete this Etcd while it is true.
+	// It does not prevent or delay the deletion of the Etcd's namespace, which
+	// deletes the Etcd and its PVCs.
 	// +optional
 	DeletionProtection bool `json:"deletionProtection,omitempty"`
 }
 
-// StorageSpec is a member's volume.
+// StorageSpec configures the persistent volume of each member.
 type StorageSpec struct {
-	// size is the capacity that each member's volume asks for, e.g. 8Gi; 8Gi
-	// when it is left out. A larger one grows the volumes; they never shrink.
+	// size is the capacity that each member's PVC requests. Defaults to 8Gi.
+	// Increasing it expands the volumes. Volumes cannot shrink.
 	// +optional
 	// +kubebuilder:default="8Gi"
 	// +kubebuilder:validation:XIntOrString
 	// +kubebuilder:validation:MaxLength=32
 	Size *resource.Quantity `json:"size,omitempty"`
-	// class is the StorageClass; the cluster's default one when it is left out.
-	// A change is for volumes that are made later.
+	// class is the StorageClass of the PVCs. Defaults to the cluster's default
+	// StorageClass. A change applies only to volumes that are created later.
 	// +optional
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=253
 	Class *string `json:"class,omitempty"`
-	// onResize says what happens to volumes whose class cannot grow them: Keep,
-	// also when it is left out, or Replace, which gives one member after the other
-	// a new volume. Replace needs three members.
+	// onResize controls what happens when size increases and the StorageClass
+	// cannot expand volumes. Keep leaves the volumes as they are. Replace gives
+	// the members new volumes one at a time, and requires at least three
+	// members. Defaults to Keep.
 	// +optional
 	// +kubebuilder:validation:Enum=Keep;Replace
 	OnResize string `json:"onResize,omitempty"`
 
-	// adoptClusterID makes an Etcd take over the volumes of one that was deleted, with
-	// all that is on them: its members belong to the etcd cluster of this ID and form no
-	// new one. By setting it a person vouches for the volumes. It is set at creation,
-	// with the name, the namespace and the replicas that the Etcd had; status of an Etcd
-	// that finds such volumes names the ID.
+	// adoptClusterID makes this Etcd adopt the PVCs and data of a deleted Etcd.
+	// The members resume the etcd cluster with this ID instead of forming a new
+	// one. Set it only if you are sure that the PVCs are the right ones. It must
+	// be set at creation, with the same name, namespace and replicas as the
+	// deleted Etcd. An Etcd that finds such PVCs reports their cluster ID in its
+	// status.
 	// +optional
 	AdoptClusterID HexID `json:"adoptClusterID,omitempty"`
 }

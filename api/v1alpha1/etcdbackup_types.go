@@ -5,9 +5,9 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 )
 
-// EtcdBackup takes snapshots of an Etcd on a schedule and before risky changes,
-// verifies and encrypts them, and keeps them in an object store. A snapshot is
-// listed only once it is whole.
+// EtcdBackup takes snapshots of an Etcd on a schedule and before risky
+// changes. It verifies and encrypts them, and stores them in an object
+// store. A snapshot is listed only once it is complete.
 //
 // +kubebuilder:object:root=true
 // +kubebuilder:resource:path=etcdbackups,singular=etcdbackup,shortName=qeb,categories=quorate,scope=Namespaced
@@ -22,49 +22,51 @@ type EtcdBackup struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata,omitempty"`
 
-	// spec is what is asked for.
+	// spec is the desired state of the backup.
 	// +required
 	Spec EtcdBackupSpec `json:"spec"`
 
-	// status lists the snapshots. Only the controller writes it.
+	// status is the observed state of the backup, including its snapshots.
+	// Read-only.
 	// +optional
 	Status TalosEtcdBackupStatus `json:"status,omitzero"`
 }
 
-// EtcdBackupSpec is what is asked of a backup.
+// EtcdBackupSpec is the desired state of an EtcdBackup.
 type EtcdBackupSpec struct {
-	// etcdRef names the Etcd that is backed up.
+	// etcdRef names the Etcd to back up. Immutable.
 	// +required
 	EtcdRef LocalRef `json:"etcdRef"`
 
-	// schedule says when snapshots are taken: five cron fields in UTC, or one of
-	// @hourly, @daily and @weekly.
+	// schedule is when snapshots are taken: a five-field cron expression in UTC,
+	// or @hourly, @daily or @weekly.
 	// +required
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=100
 	// +kubebuilder:validation:Pattern=`^(@hourly|@daily|@weekly|[^\s@]+(\s+[^\s]+){4})$`
 	Schedule string `json:"schedule"`
 
-	// retention is the number of snapshots that are kept, the newest first; 1 to
-	// 500, 48 when it is left out.
+	// retention is the number of snapshots to keep, from 1 to 500. The oldest
+	// are deleted first. Defaults to 48.
 	// +optional
 	// +kubebuilder:default=48
 	// +kubebuilder:validation:Minimum=1
 	// +kubebuilder:validation:Maximum=500
 	Retention int32 `json:"retention,omitempty"`
 
-	// objectStore is where snapshots are kept.
+	// objectStore is where snapshots are stored.
 	// +required
 	ObjectStore ObjectStore `json:"objectStore"`
 
-	// identityRef names a Secret whose key identity holds what age-keygen writes.
-	// Its first identity encrypts and signs; further ones open older snapshots.
-	// Keep a copy outside the cluster, since no snapshot is restored without it.
+	// identityRef names the Secret that contains the output of age-keygen under
+	// the key "identity". The first identity encrypts and signs new snapshots,
+	// and any others decrypt older ones. Keep a copy outside the cluster:
+	// snapshots cannot be restored without it.
 	// +required
 	IdentityRef LocalRef `json:"identityRef"`
 
-	// recipients are further public keys of age that snapshots are encrypted to, at
-	// most 10. Their owners can decrypt a snapshot with age itself.
+	// recipients lists additional age public keys that snapshots are encrypted
+	// to, at most 10. Their owners can decrypt a snapshot with the age tool.
 	// +optional
 	// +listType=atomic
 	// +kubebuilder:validation:MaxItems=10
@@ -72,14 +74,15 @@ type EtcdBackupSpec struct {
 	// +kubebuilder:validation:items:Pattern=`^age1[a-z0-9]{58}$`
 	Recipients []string `json:"recipients,omitempty"`
 
-	// holdChanges makes sleep, a change of version and a scale-in wait until their
-	// snapshot is proved. When it is false or left out, they go on with a warning
-	// if the snapshot fails.
+	// holdChanges makes hibernation, version changes and scale-ins wait until
+	// their snapshot is verified. If false, they proceed with a warning event
+	// when the snapshot fails or exceeds the Etcd's progressDeadlineSeconds.
+	// Defaults to false.
 	// +optional
 	HoldChanges bool `json:"holdChanges,omitempty"`
 }
 
-// KeyIdentity is the key of the Secret that an identityRef names.
+// KeyIdentity is the key of the age identity in the Secret named by identityRef.
 const KeyIdentity = "identity"
 
 // EtcdBackupList is a list of EtcdBackup.
@@ -118,14 +121,15 @@ func (b *TalosEtcdBackup) BackupSpec() TalosEtcdBackupSpec { return b.Spec }
 // BackupStatus implements Backup.
 func (b *TalosEtcdBackup) BackupStatus() *TalosEtcdBackupStatus { return &b.Status }
 
-// SnapshotRequest asks an Etcd's backups for a snapshot before a change.
+// SnapshotRequest asks an Etcd's EtcdBackups for a snapshot before a change.
 type SnapshotRequest struct {
-	// before names the change, such as sleep.
+	// before names the pending change. The value "sleep" means hibernation.
 	// +required
 	// +kubebuilder:validation:MaxLength=1024
 	Before string `json:"before"`
 
-	// since is when it was asked for. A snapshot of a later second answers it.
+	// since is when the snapshot was requested. Any snapshot taken in a later
+	// second satisfies the request.
 	// +required
 	Since metav1.Time `json:"since"`
 
@@ -134,7 +138,7 @@ type SnapshotRequest struct {
 	// +kubebuilder:validation:MaxLength=253
 	UndoOf string `json:"undoOf,omitempty"`
 
-	// done is true once the change does not wait any more.
+	// done is true once the change no longer waits for the snapshot.
 	// +optional
 	Done bool `json:"done,omitempty"`
 }

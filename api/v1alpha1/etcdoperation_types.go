@@ -2,10 +2,10 @@ package v1alpha1
 
 import metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-// EtcdOperation replaces the cluster of an Etcd by a new one, which is made from a
-// snapshot or from the member that survived a lost quorum. Its spec never changes.
-// Creating one needs the verb override on the Etcd. Deleting it before the step
-// Rejoining calls it off.
+// EtcdOperation replaces an Etcd's cluster with a new one, either by
+// restoring a snapshot or by recovering from a surviving member after quorum
+// is lost. Its spec is immutable. Creating one requires the RBAC verb
+// "override" on the Etcd. Deleting it before the Rejoining step cancels it.
 //
 // +kubebuilder:object:root=true
 // +kubebuilder:resource:path=etcdoperations,singular=etcdoperation,shortName=qeo,categories=quorate,scope=Namespaced
@@ -20,11 +20,11 @@ type EtcdOperation struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata,omitempty"`
 
-	// spec is the order. It never changes.
+	// spec is the requested operation. Immutable.
 	// +required
 	Spec EtcdOperationSpec `json:"spec"`
 
-	// status is how far the work is. Only the controller writes it.
+	// status is the progress of the operation. Read-only.
 	// +optional
 	Status EtcdOperationStatus `json:"status,omitzero"`
 }
@@ -35,36 +35,38 @@ const (
 	OperationRecoverQuorum = "recover-quorum"
 )
 
-// EtcdOperationSpec is the order.
+// EtcdOperationSpec is the requested operation.
 type EtcdOperationSpec struct {
-	// kind is restore, which loses all that was written after the snapshot, or
-	// recover-quorum, which keeps all that the best surviving member has.
+	// kind is restore or recover-quorum. restore discards all writes made after
+	// the snapshot. recover-quorum keeps all data of the most up-to-date
+	// surviving member.
 	// +required
 	// +kubebuilder:validation:Enum=restore;recover-quorum
 	Kind string `json:"kind"`
 
-	// etcdRef names the Etcd that is worked on.
+	// etcdRef names the Etcd to restore or recover.
 	// +required
 	EtcdRef LocalRef `json:"etcdRef"`
 
-	// confirm repeats the Etcd's name, so that nobody replaces the wrong one.
+	// confirm must repeat the Etcd's name, to guard against replacing the wrong
+	// cluster.
 	// +required
 	// +kubebuilder:validation:MaxLength=253
 	Confirm string `json:"confirm"`
 
-	// clusterID is the Etcd's status.clusterID, which names the cluster that this
-	// operation replaces. The operation is paused if the Etcd has another cluster,
-	// so it cannot run twice, even if a GitOps or backup tool creates it again.
+	// clusterID is the ID of the cluster to replace, from the Etcd's
+	// status.clusterID. The operation is paused if the Etcd has a different ID,
+	// so it cannot run twice, even if a GitOps or backup tool recreates it.
 	// +optional
 	ClusterID HexID `json:"clusterID,omitempty"`
 
-	// restore says what is restored. Only the kind restore has it.
+	// restore selects the snapshot to restore. Set it only if kind is restore.
 	// +optional
 	Restore *SnapshotChoice `json:"restore,omitempty"`
 
-	// without names members that are lost for good, at most 9. If such a member
-	// does not answer, its pod is deleted by force and its volume is deleted, so
-	// its node must be off.
+	// without lists members that are permanently lost, at most 9. If such a
+	// member is unreachable, its pod is force-deleted and its PVC is deleted, so
+	// make sure that its node is powered off.
 	// +optional
 	// +listType=atomic
 	// +kubebuilder:validation:MaxItems=9
@@ -77,45 +79,48 @@ type EtcdOperationSpec struct {
 // +kubebuilder:validation:Pattern=`^etcd-[0-9]{8}T[0-9]{6}Z\.snapshot\.age$`
 type SnapshotName string
 
-// SnapshotChoice is the snapshot that an Etcd goes back to.
+// SnapshotChoice selects the snapshot to restore.
 type SnapshotChoice struct {
 	// backupRef names an EtcdBackup of the same Etcd.
 	// +required
 	BackupRef LocalRef `json:"backupRef"`
 
-	// snapshot is the name of one of the backup's status.snapshots.
+	// snapshot is the name of a snapshot in the backup's status.snapshots.
 	// +required
 	Snapshot SnapshotName `json:"snapshot"`
 
-	// withoutUndo restores without a snapshot of what is thrown away. Set it if no
-	// member can give one. False when it is left out.
+	// withoutUndo skips the safety snapshot of the current data, so the restore
+	// cannot be undone. Set it if no member can provide a snapshot. Defaults to
+	// false.
 	// +optional
 	WithoutUndo bool `json:"withoutUndo,omitempty"`
 }
 
-// EtcdOperationStatus is how far the work is.
+// EtcdOperationStatus is the progress of an EtcdOperation.
 type EtcdOperationStatus struct {
-	// observedGeneration is the metadata.generation that the status is about.
+	// observedGeneration is the metadata.generation that this status reflects.
 	// +optional
 	// +kubebuilder:validation:Minimum=0
 	ObservedGeneration int64 `json:"observedGeneration,omitempty"`
 
 	// phase is Pending, Running, Paused or Completed. A paused operation has not
-	// replaced the cluster and never goes on; order a new one.
+	// replaced the cluster and cannot be resumed. Create a new one instead.
 	// +optional
 	Phase OperationPhase `json:"phase,omitempty"`
 
-	// step is Stopping, Seeding or Rejoining; empty while nothing is changed.
+	// step is Stopping, Seeding or Rejoining. It is empty before the first step,
+	// while nothing has been changed, and after completion.
 	// +optional
 	Step RecoveryStep `json:"step,omitempty"`
 
-	// message says what it waits for, why it is paused, or how it ended.
+	// message reports what the operation is waiting for, why it is paused, or
+	// its result.
 	// +optional
 	// +kubebuilder:validation:MaxLength=4096
 	Message string `json:"message,omitempty"`
 
-	// conditions say how the operation is. Ready: it is completed. Reconciling
-	// and Stalled: present only while they are True.
+	// conditions describe the state of the operation. Ready: the operation has
+	// completed. Reconciling and Stalled are present only while True.
 	// +optional
 	// +listType=map
 	// +listMapKey=type

@@ -1,10 +1,10 @@
-// Package v1alpha1 holds Quorate's API: etcd clusters run as a StatefulSet
+// Package v1alpha1 contains Quorate's API: etcd clusters that run as a StatefulSet
 // (Etcd, EtcdBackup, EtcdOperation), and the etcd of Talos Linux control planes
 // (TalosCluster, TalosMachine, TalosEtcdBackup, TalosOperation).
 //
-// The comments on kinds and fields are what `kubectl explain` prints. Validation
-// that compares fields or versions of an object is not written here: it lives in
-// the rule files and is generated into the CRDs from there.
+// The comments on kinds and fields are also shown by `kubectl explain`.
+// Validation that compares fields, or the old and new versions of an object, is
+// defined by the admission rules and generated into the CRDs.
 //
 // +kubebuilder:object:generate=true
 // +groupName=quorate.dev

@@ -2,43 +2,46 @@ package v1alpha1
 
 // Annotations.
 const (
-	// AnnotationAllowDelete, set to "true" on a TalosMachine, says that its
-	// deletion is meant. Without it DELETE is refused.
+	// AnnotationAllowDelete must be set to "true" on a TalosMachine before it can be deleted.
 	AnnotationAllowDelete = "quorate.dev/allow-delete"
-	// AnnotationSkipProtection, set to "true" on a pod, a PVC or another object of an Etcd, turns
-	// the admission rules off for that object. It also works while the webhook is down.
+	// AnnotationSkipProtection disables the admission rules for a pod, a PVC or another object
+	// of an Etcd when it is set to "true" on that object. It also works while the webhook is
+	// down.
 	AnnotationSkipProtection = "quorate.dev/skip-protection"
-	// AnnotationReconcileRequested asks for one more reconcile; a TalosMachine
-	// echoes its value in status.observedReconcileRequest.
+	// AnnotationReconcileRequested requests a reconcile of a TalosMachine. The controller
+	// copies its value to status.observedReconcileRequest.
 	AnnotationReconcileRequested = "quorate.dev/reconcile-requested"
-	// AnnotationBackupRequested asks for a snapshot now; a backup echoes its
-	// value in status.observedBackupRequest once it is taken and proved.
+	// AnnotationBackupRequested requests an immediate snapshot from a backup. The controller
+	// copies its value to status.observedBackupRequest once the snapshot is taken and
+	// verified.
 	AnnotationBackupRequested = "quorate.dev/backup-requested"
-	// AnnotationHeldByRestore is on what a restore brought back with unfinished work:
-	// a TalosMachine that is being deleted, an Etcd. Nothing that cannot be undone is
-	// done for it before a person takes it away. Its value is the restore's epoch.
+	// AnnotationHeldByRestore marks an object that a restore brought back with unfinished
+	// work: an Etcd, or a TalosMachine that is being deleted. The controller does nothing
+	// irreversible for the object until a user removes the annotation. Its value is the
+	// restore epoch.
 	AnnotationHeldByRestore = "quorate.dev/held-by-restore"
-	// AnnotationRelease, with the epoch that holds a TalosOperation, asks its
-	// controller to let it go on; with any value if it is paused.
+	// AnnotationRelease resumes a TalosOperation. For a held operation, its value must be the
+	// epoch of the restore that holds it. For a paused operation, any value works.
 	AnnotationRelease = "quorate.dev/release"
-	// AnnotationRequestedBy on a TalosOperation is the user name of who ordered it. The
-	// gate lets nobody give another name than their own.
+	// AnnotationRequestedBy is the name of the user who created a TalosOperation. The
+	// admission webhook accepts only the requester's own name.
 	AnnotationRequestedBy = "quorate.dev/requested-by"
-	// AnnotationResumes on a TalosOperation is the number of the restore from whose marker the
-	// controller made it again. Such an operation ends that restore, and begins none.
+	// AnnotationResumes is set on a TalosOperation that the controller recreated from a
+	// restore marker. Its value is the restore epoch. Such an operation finishes that restore,
+	// and never starts a new one.
 	AnnotationResumes = "quorate.dev/resumes"
 )
 
 // Finalizers.
 const (
-	// FinalizerEtcd keeps an Etcd until its members have left safely.
+	// FinalizerEtcd keeps an Etcd until its members have safely left the cluster.
 	FinalizerEtcd = "quorate.dev/etcd"
-	// FinalizerMachine keeps a TalosMachine until its etcd member is gone.
+	// FinalizerMachine keeps a TalosMachine until its etcd member has been removed.
 	FinalizerMachine = "quorate.dev/machine"
-	// FinalizerEtcdRestore keeps a TalosOperation while its restore is at work.
+	// FinalizerEtcdRestore keeps a TalosOperation while its restore is in progress.
 	FinalizerEtcdRestore = "quorate.dev/etcd-restore"
 )
 
-// VerbOverride is the verb on talosclusters and etcds that a requester needs to create an
-// operation that destroys state, such as an etcd restore.
+// VerbOverride is the RBAC verb on talosclusters and etcds that a user needs to create a
+// destructive operation, such as an etcd restore.
 const VerbOverride = "override"

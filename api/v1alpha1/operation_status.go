@@ -4,33 +4,34 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// LastOperationType is what a reconcile set out to do.
+// LastOperationType is the purpose of a reconcile.
 // +kubebuilder:validation:Enum=Create;Reconcile;Delete
 type LastOperationType string
 
-// What a reconcile sets out to do.
+// The values of LastOperationType.
 const (
 	OperationCreate    LastOperationType = "Create"
 	OperationReconcile LastOperationType = "Reconcile"
 	OperationDelete    LastOperationType = "Delete"
 )
 
-// LastOperationState is how a reconcile ended.
+// LastOperationState is the result of a reconcile.
 // +kubebuilder:validation:Enum=Processing;Succeeded;Error;Requeue
 type LastOperationState string
 
 const (
-	// StateProcessing: the reconcile has not ended yet.
+	// StateProcessing means that the reconcile has not finished yet.
 	StateProcessing LastOperationState = "Processing"
-	// StateSucceeded: nothing is left to do.
+	// StateSucceeded means that there is nothing left to do.
 	StateSucceeded LastOperationState = "Succeeded"
-	// StateError: it failed, lastErrors say why; it is tried again.
+	// StateError means that the reconcile failed and will be retried. See status.lastErrors
+	// for the cause.
 	StateError LastOperationState = "Error"
-	// StateRequeue: a step was taken and more are to come.
+	// StateRequeue means that the reconcile made progress and more steps remain.
 	StateRequeue LastOperationState = "Requeue"
 )
 
-// LastOperation is the last reconcile.
+// LastOperation describes the last reconcile.
 type LastOperation struct {
 	// type is Create, Reconcile or Delete.
 	// +required
@@ -38,30 +39,31 @@ type LastOperation struct {
 	// state is Processing, Succeeded, Error or Requeue.
 	// +required
 	State LastOperationState `json:"state"`
-	// description says in a sentence what was done or what is waited for.
+	// description reports what the controller did or is waiting for.
 	// +optional
 	// +kubebuilder:validation:MaxLength=4096
 	Description string `json:"description,omitempty"`
-	// runID finds this reconcile in the controller's log.
+	// runID identifies this reconcile in the controller's log.
 	// +optional
 	// +kubebuilder:validation:MaxLength=63
 	RunID string `json:"runID,omitempty"`
-	// lastUpdateTime is when this entry was written.
+	// lastUpdateTime is when this entry was last updated.
 	// +required
 	LastUpdateTime metav1.Time `json:"lastUpdateTime"`
 }
 
-// LastError is a failure that stands in the way.
+// LastError is an error that blocks progress.
 type LastError struct {
-	// code tells the failure apart from others, e.g.
+	// code identifies the type of error, such as
 	// ERR_QUORUM_UNSAFE_MEMBER_REMOVAL.
 	// +required
 	Code ErrorCode `json:"code"`
-	// description says what was seen, with names, and what to do.
+	// description explains what is wrong and how to resolve it.
 	// +required
 	// +kubebuilder:validation:MaxLength=4096
 	Description string `json:"description"`
-	// observedAt is when the failure was last seen.
+	// observedAt is when the error was last observed. It is refreshed
+	// periodically, not on every reconcile.
 	// +required
 	ObservedAt metav1.Time `json:"observedAt"`
 }

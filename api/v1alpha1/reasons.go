@@ -3,273 +3,313 @@ package v1alpha1
 // Reasons of the condition ScaleOperationInProgress. The first three come with
 // status True, the last with False.
 const (
-	// ReasonScalingIn: members beyond spec.replicas are being removed.
+	// ReasonScalingIn means that members beyond spec.replicas are being removed.
 	ReasonScalingIn = "ScalingIn"
-	// ReasonScalingOut: members are being added, or are joining a source cluster.
+	// ReasonScalingOut means that members are being added, or are joining an existing cluster.
 	ReasonScalingOut = "ScalingOut"
-	// ReasonBootstrapMembersRemoval: source members are being removed.
+	// ReasonBootstrapMembersRemoval means that members of the existing cluster are being
+	// removed at the end of a migration.
 	ReasonBootstrapMembersRemoval = "BootstrapMembersRemoval"
-	// ReasonNoScaleOperation: no membership change is on its way.
+	// ReasonNoScaleOperation means that no membership change is in progress.
 	ReasonNoScaleOperation = "NoScaleOperation"
 )
 
 // Reasons of the condition Quorate.
 const (
-	// ReasonQuorate: enough voters are healthy.
+	// ReasonQuorate means that enough voting members are healthy.
 	ReasonQuorate = "Quorate"
-	// ReasonNoQuorum: too few voters are healthy, or none answers.
+	// ReasonNoQuorum means that too few voting members are healthy, or that none responds.
 	ReasonNoQuorum = "NoQuorum"
-	// ReasonNamesUnanswered: DNS gives no answer, so whether there is a quorum is not known.
+	// ReasonNamesUnanswered means that DNS lookups of the members get no answer, so it is
+	// unknown whether the cluster has quorum.
 	ReasonNamesUnanswered = "NamesUnanswered"
-	// ReasonHibernated: spec.replicas is 0, and nothing runs.
+	// ReasonHibernated means that spec.replicas is 0 and no member is running.
 	ReasonHibernated = "Hibernated"
 )
 
 // Reasons of the condition Ready of an Etcd, besides those of Quorate.
 const (
-	// ReasonAsAsked: every member is a healthy voter and runs what spec asks for.
+	// ReasonAsAsked means that every member is a healthy voting member and matches the spec.
 	ReasonAsAsked = "AsAsked"
-	// ReasonMemberUnhealthy: a member is missing, ill or not a voter yet.
+	// ReasonMemberUnhealthy means that a member is missing, unhealthy or not yet a voting
+	// member.
 	ReasonMemberUnhealthy = "MemberUnhealthy"
-	// ReasonAlarmRaised: etcd refuses writes, or all requests, for a member's alarm.
+	// ReasonAlarmRaised means that etcd rejects writes, or all requests, because a member has
+	// raised an alarm.
 	ReasonAlarmRaised = "AlarmRaised"
-	// ReasonRollingOut: pods are being restarted for a changed template.
+	// ReasonRollingOut means that a rolling update of the pods is in progress.
 	ReasonRollingOut = "RollingOut"
-	// ReasonDecommissioned: every member of this Etcd was removed from a cluster that
-	// lives on elsewhere.
+	// ReasonDecommissioned means that all members of this Etcd were removed from a cluster
+	// that continues to run elsewhere.
 	ReasonDecommissioned = "Decommissioned"
-	// ReasonLeftoverMembers: own members beyond spec.replicas are in the live list.
+	// ReasonLeftoverMembers means that etcd still lists members of this Etcd beyond
+	// spec.replicas.
 	ReasonLeftoverMembers = "LeftoverMembers"
-	// ReasonBlocked: an error of lastErrors stands in the way.
+	// ReasonBlocked means that an error in status.lastErrors blocks progress.
 	ReasonBlocked = "Blocked"
 )
 
 // Reasons of the condition BootstrappedWithExistingCluster.
 const (
-	// ReasonJoining: members have yet to become voters of the source's cluster.
+	// ReasonJoining means that some members are not yet voting members of the existing
+	// cluster.
 	ReasonJoining = "Joining"
-	// ReasonJoined: all are voters of it.
+	// ReasonJoined means that all members are voting members of the existing cluster.
 	ReasonJoined = "Joined"
 )
 
 // Reasons of the conditions Reconciling and Stalled of an Etcd.
 const (
-	// ReasonInProgress: work is being done.
+	// ReasonInProgress means that the controller is working on a change.
 	ReasonInProgress = "InProgress"
-	// ReasonDeadlineExceeded: a change made no progress for progressDeadlineSeconds.
+	// ReasonDeadlineExceeded means that a change made no progress for
+	// spec.progressDeadlineSeconds.
 	ReasonDeadlineExceeded = "ProgressDeadlineExceeded"
-	// ReasonUnschedulable means that the pod of a new member finds no node.
+	// ReasonUnschedulable means that the pod of a new member cannot be scheduled.
 	ReasonUnschedulable = "Unschedulable"
 )
 
 // Reasons of the conditions Reconciling and Stalled of every kind whose destructive steps
-// wait for a restore, and of Removal.
+// wait for a restore. They are also reasons of the condition Removal.
 const (
-	// ReasonRestoreInProgress: a restore is on its way, or may be; the work goes on by
-	// itself after it.
+	// ReasonRestoreInProgress means that a restore is, or may be, in progress. Work continues
+	// automatically afterwards.
 	ReasonRestoreInProgress = "RestoreInProgress"
-	// ReasonHeldByRestore: a restore brought the work back; a person has to release it.
+	// ReasonHeldByRestore means that a restore brought back unfinished work, which a user must
+	// release.
 	ReasonHeldByRestore = "HeldByRestore"
 )
 
-// Reasons of the condition Removal of a TalosMachine: True while the removal goes on,
-// False while something stands in its way.
+// Reasons of the condition Removal of a TalosMachine. The condition is True while the
+// removal is proceeding, and False while it is blocked.
 const (
-	// ReasonRemovalRefused: a check does not allow it now; looked at again.
+	// ReasonRemovalRefused means that a safety check currently fails. The controller keeps
+	// checking.
 	ReasonRemovalRefused = "RemovalRefused"
-	// ReasonRemovalApproved: every check passed, the removal goes on.
+	// ReasonRemovalApproved means that all safety checks passed and the removal is proceeding.
 	ReasonRemovalApproved = "RemovalApproved"
-	// ReasonEvacuating: storage is being moved off the node.
+	// ReasonEvacuating means that storage is being moved off the node.
 	ReasonEvacuating = "Evacuating"
-	// ReasonDraining: pods are being evicted from the node.
+	// ReasonDraining means that pods are being evicted from the node.
 	ReasonDraining = "Draining"
-	// ReasonLockHeld: another change of the cluster is on its way.
+	// ReasonLockHeld means that another change to the cluster is in progress.
 	ReasonLockHeld = "LockHeld"
-	// ReasonRemovingEtcdMember: the machine leaves etcd, or is removed from it.
+	// ReasonRemovingEtcdMember means that the machine is leaving etcd, or is being removed
+	// from it.
 	ReasonRemovingEtcdMember = "RemovingEtcdMember"
-	// ReasonEtcdMemberRemovalFailed: neither the machine nor a survivor could
-	// remove the etcd member; the finalizer is held.
+	// ReasonEtcdMemberRemovalFailed means that neither the machine nor another control plane
+	// node could remove the etcd member. The finalizer stays in place.
 	ReasonEtcdMemberRemovalFailed = "EtcdMemberRemovalFailed"
-	// ReasonNodeNameUnresolved: the machine's Node could not be told; retried.
+	// ReasonNodeNameUnresolved means that the machine's Node could not be identified. The
+	// controller retries.
 	ReasonNodeNameUnresolved = "NodeNameUnresolved"
 )
 
 // Reasons of the condition Ready of a TalosMachine, besides ReasonAsAsked.
 const (
-	// ReasonNotApproved: no person has let the machine in.
+	// ReasonNotApproved means that spec.approved is false.
 	ReasonNotApproved = "NotApproved"
-	// ReasonClusterNotFound: spec.clusterRef names no TalosCluster.
+	// ReasonClusterNotFound means that the TalosCluster named by spec.clusterRef does not
+	// exist.
 	ReasonClusterNotFound = "ClusterNotFound"
-	// ReasonBundleUnusable: the Secret with the Talos secrets is missing or broken.
+	// ReasonBundleUnusable means that the Secret with the Talos secrets bundle is missing or
+	// invalid.
 	ReasonBundleUnusable = "SecretsBundleUnusable"
-	// ReasonMachineUnreachable: the machine API does not answer, or refuses.
+	// ReasonMachineUnreachable means that the Talos machine API is unreachable or rejects
+	// requests.
 	ReasonMachineUnreachable = "MachineUnreachable"
-	// ReasonOtherCluster: what answers belongs to another cluster.
+	// ReasonOtherCluster means that the responding machine or etcd belongs to a different
+	// cluster.
 	ReasonOtherCluster = "OtherCluster"
-	// ReasonNodeNotReady: the machine's Node is missing or not Ready.
+	// ReasonNodeNotReady means that the machine's Node is missing or not Ready.
 	ReasonNodeNotReady = "NodeNotReady"
 )
 
-// ReasonConfigurationStaged is the reason of the condition RebootRequired of a
-// TalosMachine: it has stored another configuration than the one it runs with.
+// ReasonConfigurationStaged is the reason of a TalosMachine's RebootRequired condition.
+// The machine's stored configuration differs from the one that it is running.
 const ReasonConfigurationStaged = "ConfigurationStaged"
 
 // Reasons of the condition Ready of a TalosCluster, besides ReasonAsAsked,
 // ReasonNoQuorum, ReasonMemberUnhealthy, ReasonBundleUnusable and ReasonOtherCluster.
 const (
-	// ReasonUnknownMember: a member is listed that no approved machine explains.
+	// ReasonUnknownMember means that etcd lists a member that belongs to no approved
+	// TalosMachine.
 	ReasonUnknownMember = "UnknownEtcdMember"
-	// ReasonCountDiffers: there are more or fewer approved control planes than asked for.
+	// ReasonCountDiffers means that the number of approved control plane nodes differs from
+	// spec.controlPlane.count.
 	ReasonCountDiffers = "ControlPlaneCountDiffers"
 )
 
 // Reasons of the conditions Ready and Stalled of a TalosEtcdBackup, besides
 // ReasonClusterNotFound, ReasonBundleUnusable and ReasonRestoreInProgress.
 const (
-	// ReasonSnapshotProved: the newest snapshot was read back, decrypted and opened.
+	// ReasonSnapshotProved means that the newest snapshot was verified: downloaded, decrypted
+	// and opened.
 	ReasonSnapshotProved = "SnapshotProved"
-	// ReasonNoSnapshot: none is in the store yet, and the first is not due.
+	// ReasonNoSnapshot means that the object store has no snapshot yet, and the first one is
+	// not due.
 	ReasonNoSnapshot = "NoSnapshot"
-	// ReasonSnapshotFailed: no control plane gave a snapshot, or it could not be looked
-	// at.
+	// ReasonSnapshotFailed means that no member provided a snapshot, or that the snapshot
+	// could not be checked.
 	ReasonSnapshotFailed = "SnapshotFailed"
-	// ReasonSnapshotDamaged: what was read back is not a snapshot that can be restored.
+	// ReasonSnapshotDamaged means that the downloaded snapshot cannot be restored.
 	ReasonSnapshotDamaged = "SnapshotDamaged"
-	// ReasonStoreUnusable: the object store's settings are wrong, or it refuses them.
+	// ReasonStoreUnusable means that the object store settings are invalid, or that the store
+	// rejects them.
 	ReasonStoreUnusable = "ObjectStoreUnusable"
-	// ReasonStoreUnreachable: the object store does not answer.
+	// ReasonStoreUnreachable means that the object store does not respond.
 	ReasonStoreUnreachable = "ObjectStoreUnreachable"
-	// ReasonScheduleUnusable: spec.schedule is no time that ever comes.
+	// ReasonScheduleUnusable means that spec.schedule is invalid or never fires.
 	ReasonScheduleUnusable = "ScheduleUnusable"
-	// ReasonChangedInStore and ReasonRemovedFromStore: somebody else wrote to the object
-	// store. The events of the same conditions have the conditions' names.
+	// ReasonChangedInStore and ReasonRemovedFromStore mean that something other than the
+	// controller modified the object store. The corresponding events use the condition type as
+	// their reason.
 	ReasonChangedInStore   = "ChangedInStore"
 	ReasonRemovedFromStore = "RemovedFromStore"
 )
 
 // Reasons of events of an Etcd.
 const (
-	// EventScaleOperationStarted and EventScaleOperationEnded frame a change.
+	// EventScaleOperationStarted and EventScaleOperationEnded mark the start and the end of a
+	// membership change.
 	EventScaleOperationStarted = "ScaleOperationStarted"
 	EventScaleOperationEnded   = "ScaleOperationEnded"
-	// EventMemberRemoved: etcd has removed a member that the controller asked for.
+	// EventMemberRemoved means that etcd removed a member at the controller's request.
 	EventMemberRemoved = "MemberRemoved"
-	// EventRemovalWithheld: a removal would have cost the quorum.
+	// EventRemovalWithheld means that a member was not removed because the cluster would have
+	// lost quorum.
 	EventRemovalWithheld = "RemovalWithheld"
-	// EventLeaderMoved: leadership was moved off a member that goes or restarts.
+	// EventLeaderMoved means that leadership was moved away from a member that is about to be
+	// removed or restarted.
 	EventLeaderMoved = "LeaderMoved"
-	// EventMemberReplaced: a member's volume and pod are deleted so that it joins afresh.
+	// EventMemberReplaced means that a member's PVC and pod are deleted so that it rejoins
+	// with an empty volume.
 	EventMemberReplaced = "MemberReplaced"
-	// EventImageChanged: pods are restarted for another image, which spec or the manager brings.
+	// EventImageChanged means that the pods are restarted with a new image, after a change of
+	// the spec or an upgrade of the operator.
 	EventImageChanged = "ImageChanged"
-	// EventPodRestarted: a pod is deleted for a changed template.
+	// EventPodRestarted means that a pod is deleted as part of a rolling update.
 	EventPodRestarted = "PodRestarted"
-	// EventBlocked and EventUnblocked: an error of lastErrors came or went.
+	// EventBlocked and EventUnblocked mean that an error was added to, or cleared from,
+	// status.lastErrors.
 	EventBlocked   = "Blocked"
 	EventUnblocked = "Unblocked"
-	// EventQuorumLost and EventQuorate: the condition Quorate changed.
+	// EventQuorumLost and EventQuorate mean that the Quorate condition changed.
 	EventQuorumLost = "QuorumLost"
 	EventQuorate    = "Quorate"
-	// EventMembersAbandoned warns that a deleted Etcd left members in a shared cluster
-	// that did not answer.
+	// EventMembersAbandoned warns that a deleted Etcd left its members in the member list of a
+	// shared cluster that was unreachable.
 	EventMembersAbandoned = "MembersAbandoned"
 )
 
-// Reasons of events of a TalosMachine and a TalosCluster; both have EventMemberRemoved
-// too, and TalosCluster EventQuorumLost and EventQuorate.
+// Reasons of events of a TalosMachine and a TalosCluster. Both kinds also use
+// EventMemberRemoved, and a TalosCluster uses EventQuorumLost and EventQuorate.
 const (
-	// EventRemovalApproved and EventRemovalRefused: the checks of a deletion.
+	// EventRemovalApproved and EventRemovalRefused report the result of the safety checks for
+	// a deletion.
 	EventRemovalApproved = "RemovalApproved"
 	EventRemovalRefused  = "RemovalRefused"
-	// EventNodeDrained: the pods of a machine that goes are gone.
+	// EventNodeDrained means that the Node of a deleted machine has been drained.
 	EventNodeDrained = "NodeDrained"
-	// EventEtcdMemberRemovalFailed: nobody could remove the machine's member.
+	// EventEtcdMemberRemovalFailed means that the machine's etcd member could not be removed.
 	EventEtcdMemberRemovalFailed = "EtcdMemberRemovalFailed"
-	// EventMemberRejoined warns that a removed machine is in etcd again.
+	// EventMemberRejoined warns that a removed machine has rejoined etcd.
 	EventMemberRejoined = "MemberRejoined"
-	// EventNodeStillHasClusterCredentials warns that a removed machine keeps the
-	// cluster's keys until it is reset.
+	// EventNodeStillHasClusterCredentials warns that a removed machine keeps the cluster's
+	// credentials until it is reset.
 	EventNodeStillHasClusterCredentials = "NodeStillHasClusterCredentials"
-	// EventMachineStays: one of two TalosMachines for the same machine was let go, and
-	// nothing was done to the machine.
+	// EventMachineStays means that one of two TalosMachines for the same machine was deleted,
+	// and that the machine itself was not changed.
 	EventMachineStays = "MachineStays"
-	// EventUnknownEtcdMember warns of an etcd member that no TalosMachine explains.
+	// EventUnknownEtcdMember warns of an etcd member that belongs to no TalosMachine.
 	EventUnknownEtcdMember = "UnknownEtcdMember"
 )
 
 // Reasons of events of a TalosEtcdBackup.
 const (
-	// EventBackupProved and EventBackupFailed: the condition Ready changed.
+	// EventBackupProved and EventBackupFailed mean that the Ready condition changed.
 	EventBackupProved = "BackupProved"
 	EventBackupFailed = "BackupFailed"
 )
 
-// ConditionDeletion of a TalosOperation is present once it is deleted and cannot go yet;
-// its message says why.
+// ConditionDeletion is present on a deleted TalosOperation that cannot be removed yet. Its
+// message says why.
 const ConditionDeletion = "Deletion"
 
 // Reasons of conditions and events of a TalosOperation that restores etcd, besides its
-// steps. Those of events are told at the TalosCluster too.
+// steps. The events are also recorded on the TalosCluster.
 const (
-	// ReasonPreparing: nothing is changed yet.
+	// ReasonPreparing means that the restore has not changed anything yet.
 	ReasonPreparing = "Preparing"
-	// ReasonRestoreStarted warns that etcd is about to be wiped, and who ordered it.
+	// ReasonRestoreStarted warns that etcd is about to be wiped, and names the user who
+	// requested the restore.
 	ReasonRestoreStarted = "RestoreStarted"
-	// ReasonRestoreDoubtful warns of what preparing could not find out, and a person has to
-	// see to.
+	// ReasonRestoreDoubtful warns of something that the preparation could not determine, and
+	// that a user must check.
 	ReasonRestoreDoubtful = "RestoreDoubtful"
-	// ReasonRestoreWaits: the restore waits for what is outside of it, such as the store.
+	// ReasonRestoreWaits means that the restore is waiting for something external, such as the
+	// object store.
 	ReasonRestoreWaits = "RestoreWaits"
-	// ReasonRestorePaused: a failure has stopped it.
+	// ReasonRestorePaused means that a failure stopped the restore.
 	ReasonRestorePaused = "RestorePaused"
-	// ReasonRestoreResumed: a person has it go on.
+	// ReasonRestoreResumed means that a user resumed the restore.
 	ReasonRestoreResumed = "RestoreResumed"
-	// ReasonRestoreRecreated: the rewind took the operation, and it was made again.
+	// ReasonRestoreRecreated means that the controller recreated the operation, because the
+	// restored etcd did not contain it.
 	ReasonRestoreRecreated = "RestoreRecreated"
-	// ReasonRestoreGivenUp: it was deleted before its end.
+	// ReasonRestoreGivenUp means that the operation was deleted before it completed.
 	ReasonRestoreGivenUp = "RestoreGivenUp"
-	// ReasonRestored: it is over, and every machine is Ready.
+	// ReasonRestored means that the restore has completed and every machine is Ready.
 	ReasonRestored = "Restored"
-	// ReasonStaleData: a machine had data of the old etcd and was wiped again.
+	// ReasonStaleData means that a machine still had data of the old etcd cluster and was
+	// wiped again.
 	ReasonStaleData = "StaleData"
-	// ReasonReleased: a person has let go on what was held.
+	// ReasonReleased means that a user released held work.
 	ReasonReleased = "Released"
-	// ReasonDeletionWaits: it is deleted while its cluster has no etcd.
+	// ReasonDeletionWaits means that the operation was deleted while its cluster has no
+	// running etcd, so the deletion has to wait.
 	ReasonDeletionWaits = "DeletionWaits"
-	// ReasonNewerMarker warns of a restore that a newer Quorate began.
+	// ReasonNewerMarker warns of a restore that was started by a newer version of Quorate.
 	ReasonNewerMarker = "NewerMarker"
-	// ReasonMarkerUnproved warns of a marker that is not obeyed.
+	// ReasonMarkerUnproved warns of a restore marker that the controller does not trust and
+	// ignores.
 	ReasonMarkerUnproved = "MarkerUnproved"
 )
 
 // Reasons and events of the backups and the recovery of an Etcd.
 const (
-	// ReasonVolumesLost means that the quorum cannot come back without an EtcdOperation.
+	// ReasonVolumesLost means that the cluster cannot regain quorum without an EtcdOperation.
 	ReasonVolumesLost = "VolumesLost"
-	// ReasonTakingSnapshot means that a snapshot is being taken, or that a change waits for one.
+	// ReasonTakingSnapshot means that a snapshot is being taken, or that a change is waiting
+	// for one.
 	ReasonTakingSnapshot = "TakingSnapshot"
-	// ReasonIdentityUnusable means that the Secret of identityRef or a recipient is no key of age.
+	// ReasonIdentityUnusable means that the Secret named by identityRef, or a recipient, is
+	// not a valid age key.
 	ReasonIdentityUnusable = "IdentityUnusable"
-	// EventVolumeRetained means that the volume of a deleted PVC is kept, or has got a new PVC.
+	// EventVolumeRetained means that the volume of a deleted PVC was retained, or was bound to
+	// a new PVC.
 	EventVolumeRetained = "VolumeRetained"
-	// EventSnapshotSkipped means that a change goes on although its snapshot failed.
+	// EventSnapshotSkipped means that a change proceeds although its snapshot failed.
 	EventSnapshotSkipped = "SnapshotSkipped"
 )
 
-// Events of the upkeep of an Etcd.
+// Reasons of maintenance events of an Etcd.
 const (
-	// EventCompacted means that the history was dropped because the database was full.
+	// EventCompacted means that the key history was compacted because the database was full.
 	EventCompacted = "Compacted"
-	// EventDefragmented means that a member's database file was made smaller.
+	// EventDefragmented means that a member's database file was defragmented.
 	EventDefragmented = "Defragmented"
-	// EventAlarmDisarmed means that etcd takes writes again after NOSPACE.
+	// EventAlarmDisarmed means that the NOSPACE alarm was disarmed and etcd accepts writes
+	// again.
 	EventAlarmDisarmed = "AlarmDisarmed"
-	// EventUpkeepFailed means that etcd refused one of these, or did not answer.
+	// EventUpkeepFailed means that etcd rejected a maintenance request, or did not respond to
+	// it.
 	EventUpkeepFailed = "UpkeepFailed"
-	// EventQuotaAhead means that the quota is reached within a day at the present rate.
+	// EventQuotaAhead means that the database will reach its quota within a day at the current
+	// growth rate.
 	EventQuotaAhead = "QuotaAhead"
-	// EventVolumeGrows means that a member's claim asks for more.
+	// EventVolumeGrows means that a member's PVC is being expanded.
 	EventVolumeGrows = "VolumeGrows"
-	// EventDowngrade means that etcd's own downgrade has begun or ended.
+	// EventDowngrade means that an etcd downgrade has started or finished.
 	EventDowngrade = "Downgrade"
 )

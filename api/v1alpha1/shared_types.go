@@ -4,9 +4,9 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// LocalRef names an object in the same namespace.
+// LocalRef refers to an object in the same namespace.
 type LocalRef struct {
-	// name is the object's metadata.name.
+	// name is the name of the referenced object.
 	// +required
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=253
@@ -21,32 +21,32 @@ type LocalRef struct {
 // +kubebuilder:validation:Pattern=`^[1-9a-f][0-9a-f]*$`
 type HexID string
 
-// URL is an http or https address with host and port and no path.
+// URL is an HTTP or HTTPS URL with a host and a port, and no path.
 // +kubebuilder:validation:MinLength=1
 // +kubebuilder:validation:MaxLength=300
 // +kubebuilder:validation:Pattern=`^https?://[^/\s]+:[0-9]{1,5}$`
 type URL string
 
-// Release is a release of etcd: three numbers, such as 3.6.14, without a leading v.
+// Release is an etcd version without a leading v, such as 3.6.14.
 // +kubebuilder:validation:MaxLength=16
 // +kubebuilder:validation:Pattern=`^[0-9]+\.[0-9]+\.[0-9]+$`
 type Release string
 
-// MemberRole is how a member takes part in raft.
+// MemberRole is a member's role in Raft.
 // +kubebuilder:validation:Enum=voter;learner
 type MemberRole string
 
 const (
 	// RoleVoter counts towards quorum.
 	RoleVoter MemberRole = "voter"
-	// RoleLearner receives the log and has no vote.
+	// RoleLearner receives the log but does not vote.
 	RoleLearner MemberRole = "learner"
 )
 
-// EtcdMember is one member of an etcd cluster as the live member list had it.
+// EtcdMember is an entry of etcd's member list.
 type EtcdMember struct {
-	// name is the member's name; the empty text for a member that was added and
-	// has not started yet.
+	// name is the member's name. It is empty for a member that was added but has
+	// not started yet.
 	// +required
 	// +kubebuilder:validation:MaxLength=253
 	Name string `json:"name"`
@@ -59,63 +59,66 @@ type EtcdMember struct {
 	// started is true once the member has published its client URLs.
 	// +required
 	Started bool `json:"started"`
-	// leader is true for the member that led when the list was read.
+	// leader is true if the member was the leader when the list was read.
 	// +required
 	Leader bool `json:"leader"`
-	// healthy is true when the member answered, saw a leader and is not named by
-	// a CORRUPT alarm.
+	// healthy is true if the member responded, had a leader and has no CORRUPT
+	// alarm.
 	// +required
 	Healthy bool `json:"healthy"`
-	// version is the release that the member runs, as it said when it last answered.
+	// version is the etcd version that the member last reported.
 	// +optional
 	Version Release `json:"version,omitempty"`
-	// databaseSize is the size of the member's database in bytes when it last answered.
-	// It follows changes of more than a MiB and a twentieth alone.
+	// databaseSize is the database size in bytes that the member last reported.
+	// It is updated only when it changes by more than both 1 MiB and 5%.
 	// +optional
 	// +kubebuilder:validation:Minimum=0
 	DatabaseSize int64 `json:"databaseSize,omitempty"`
-	// unhealthySince is when the member was first seen not to be healthy; absent while
-	// it is.
+	// unhealthySince is when the member was first observed to be unhealthy. It
+	// is unset while the member is healthy.
 	// +optional
 	UnhealthySince metav1.Time `json:"unhealthySince,omitzero"`
 }
 
-// RemovalState is how far the removal of a member has come.
+// RemovalState is the progress of a member's removal.
 // +kubebuilder:validation:Enum=intended;confirmed
 type RemovalState string
 
 const (
-	// RemovalIntended is written before etcd is asked to remove the member.
+	// RemovalIntended is recorded before etcd is asked to remove the member.
 	RemovalIntended RemovalState = "intended"
-	// RemovalConfirmed is written after a linearizable member list lacked it.
+	// RemovalConfirmed is recorded once a linearizable member list no longer contains the
+	// member.
 	RemovalConfirmed RemovalState = "confirmed"
 )
 
-// RemovedMember is one entry of the ledger of removed members. A member in the
-// ledger never joins again with its old data. Entries match by id and clusterID,
-// never by name, and are pruned when the member's disk is gone.
+// RemovedMember is an entry in the ledger of removed members. A member in
+// the ledger can never rejoin with its old data. Entries are matched by id
+// and clusterID, never by name, and are pruned once the member's volume is
+// gone.
 type RemovedMember struct {
-	// id is the member ID that was removed.
+	// id is the ID of the removed member.
 	// +required
 	ID HexID `json:"id"`
-	// name is what the member was called, for people only.
+	// name is the member's name, for information only.
 	// +optional
 	// +kubebuilder:validation:MaxLength=253
 	Name string `json:"name,omitempty"`
-	// clusterID is the etcd cluster that the member was removed from.
+	// clusterID is the ID of the etcd cluster that the member was removed from.
 	// +required
 	ClusterID HexID `json:"clusterID"`
-	// peerURLs are where the member was, at most 5. A Talos node that reboots joins
-	// again by itself, with a new ID at the same place: that is how it is known.
-	// Etcd leaves them out.
+	// peerURLs are the member's peer URLs, at most 5. They identify a Talos node
+	// that rejoins with a new member ID after a reboot. They are not set for an
+	// Etcd.
 	// +optional
 	// +listType=atomic
 	// +kubebuilder:validation:MaxItems=5
 	PeerURLs []URL `json:"peerURLs,omitempty"`
-	// state is intended or confirmed.
+	// state is intended until etcd's member list shows that the member is gone,
+	// and then confirmed.
 	// +required
 	State RemovalState `json:"state"`
-	// at is when the entry took its present state.
+	// at is when the entry reached its current state.
 	// +required
 	At metav1.Time `json:"at"`
 }

@@ -4,8 +4,9 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// TalosCluster is a Kubernetes cluster on Talos Linux, seen from its etcd: how
-// many control planes it shall have, and how its etcd is.
+// TalosCluster represents the etcd of a Kubernetes cluster that runs on
+// Talos Linux. It declares the number of control plane nodes and reports the
+// health of etcd.
 //
 // +kubebuilder:object:root=true
 // +kubebuilder:resource:path=talosclusters,singular=taloscluster,shortName=tc,categories=quorate,scope=Namespaced
@@ -21,92 +22,96 @@ type TalosCluster struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata,omitempty"`
 
-	// spec is what is asked for.
+	// spec is the desired state of the cluster.
 	// +required
 	Spec TalosClusterSpec `json:"spec"`
-	// status is what is so; the controller writes it, nobody else.
+	// status is the observed state of the cluster. Read-only.
 	// +optional
 	Status TalosClusterStatus `json:"status,omitzero"`
 }
 
-// TalosClusterSpec is what is asked of a Talos cluster.
+// TalosClusterSpec is the desired state of a TalosCluster.
 type TalosClusterSpec struct {
-	// endpoint is the URL of the cluster's Kubernetes API, e.g.
+	// endpoint is the URL of the cluster's Kubernetes API, such as
 	// https://k8s.example.com:6443.
 	// +required
 	Endpoint URL `json:"endpoint"`
-	// controlPlane is the set of machines that run etcd.
+	// controlPlane describes the control plane nodes, which run etcd.
 	// +required
 	ControlPlane ControlPlaneSpec `json:"controlPlane"`
-	// secretsBundleRef names the Secret that holds the Talos secrets bundle as
-	// YAML under the key bundle.
+	// secretsBundleRef names the Secret that contains the Talos secrets bundle,
+	// as YAML, under the key "bundle".
 	// +required
 	SecretsBundleRef LocalRef `json:"secretsBundleRef"`
 }
 
-// ControlPlaneSpec is the set of machines that run etcd.
+// ControlPlaneSpec describes the control plane nodes, which run etcd.
 type ControlPlaneSpec struct {
-	// count is the number of control planes: 1, 3 or 5. An even number tolerates
-	// no more failures than the next smaller odd one. A control plane is removed
-	// by lowering the count first, one legal step at a time.
+	// count is the number of control plane nodes: 1, 3 or 5. An even number
+	// tolerates no more failures than the odd number below it. To shrink the
+	// control plane, lower the count first, from 5 to 3 or from 3 to 1, and then
+	// delete the TalosMachines.
 	// +required
 	// +kubebuilder:validation:Minimum=1
 	// +kubebuilder:validation:Maximum=5
 	Count int32 `json:"count"`
 }
 
-// TalosClusterStatus is what is so. The controller writes it, nobody else.
+// TalosClusterStatus is the observed state of a TalosCluster. Only the
+// controller writes it.
 type TalosClusterStatus struct {
-	// observedGeneration is the metadata.generation that the status is about.
+	// observedGeneration is the metadata.generation that this status reflects.
 	// +optional
 	// +kubebuilder:validation:Minimum=0
 	ObservedGeneration int64 `json:"observedGeneration,omitempty"`
-	// conditions say how the cluster is. Quorate: enough voters are healthy to
-	// commit writes. Ready: it is as its spec asks. Reconciling and Stalled:
-	// present only while they are True.
+	// conditions describe the state of the cluster. Quorate: enough voting
+	// members are healthy to commit writes. Ready: the cluster matches its spec.
+	// Reconciling and Stalled are present only while True.
 	// +optional
 	// +listType=map
 	// +listMapKey=type
 	// +kubebuilder:validation:MaxItems=16
 	Conditions []metav1.Condition `json:"conditions,omitempty"`
-	// lock is who changes the cluster just now; absent when nobody does.
+	// lock identifies the change in progress, if any.
 	// +optional
 	Lock *ClusterLock `json:"lock,omitempty"`
-	// members are the members of the cluster's etcd as the live member list had
-	// them. At most 16.
+	// members lists the members in etcd's member list, at most 16.
 	// +optional
 	// +listType=map
 	// +listMapKey=id
 	// +kubebuilder:validation:MaxItems=16
 	Members []EtcdMember `json:"members,omitempty"`
-	// clusterID is etcd's own cluster ID.
+	// clusterID is the etcd cluster ID.
 	// +optional
 	ClusterID HexID `json:"clusterID,omitempty"`
-	// talosClusterID is the ID of the Talos cluster that this object stands for, as its
-	// secrets bundle had it when its etcd first answered. A bundle of another cluster is
-	// refused from then on.
+	// talosClusterID is the Talos cluster ID, read from the secrets bundle when
+	// etcd first responded. After that, a bundle of a different cluster is
+	// rejected.
 	// +optional
 	// +kubebuilder:validation:MaxLength=253
 	TalosClusterID string `json:"talosClusterID,omitempty"`
-	// removedMembers is the ledger of members that were removed, at most 64. One
-	// that joins again with its old data is removed again.
+	// removedMembers is the ledger of removed members, at most 64. A removed
+	// member that rejoins with its old data is removed again.
 	// +optional
 	// +listType=map
 	// +listMapKey=clusterID
 	// +listMapKey=id
 	// +kubebuilder:validation:MaxItems=64
 	RemovedMembers []RemovedMember `json:"removedMembers,omitempty"`
-	// restoreEpoch counts the restores that the cluster has come through.
-	// Unfinished work of an earlier epoch is held until a person releases it.
+	// restoreEpoch identifies the cluster's latest restore by its start time, in
+	// Unix milliseconds. Unfinished work from before that restore is held until
+	// a user releases it.
 	// +optional
 	// +kubebuilder:validation:Minimum=0
 	RestoreEpoch int64 `json:"restoreEpoch,omitempty"`
-	// restoreMarker is the marker with which a restore last paused or ended. An
-	// earlier one that somebody puts back into the object store is not obeyed.
+	// restoreMarker identifies the restore marker that was written when a
+	// restore last paused or ended. An older marker that is put back into the
+	// object store is ignored.
 	// +optional
 	RestoreMarker *RestoreMarker `json:"restoreMarker,omitempty"`
-	// completedOperations has a hash of the name and spec of the last 32 operations
-	// that replaced the cluster. An operation with such a hash does not run again.
+	// completedOperations lists hashes of the name and spec of the last 32
+	// operations that replaced the cluster. An operation with a listed hash does
+	// not run again.
 	// +optional
 	// +listType=atomic
 	// +kubebuilder:validation:MaxItems=32
@@ -114,34 +119,36 @@ type TalosClusterStatus struct {
 	CompletedOperations []string `json:"completedOperations,omitempty"`
 }
 
-// RestoreMarker identifies one write of a restore's marker.
+// RestoreMarker identifies one version of a restore marker, the object that
+// records a restore's progress in the object store.
 type RestoreMarker struct {
-	// epoch is the number of the restore.
+	// epoch identifies the restore by its start time, in Unix milliseconds.
 	// +required
 	// +kubebuilder:validation:Minimum=0
 	Epoch int64 `json:"epoch"`
-	// sequence rises with each write of the marker.
+	// sequence increases each time the marker is written.
 	// +required
 	// +kubebuilder:validation:Minimum=0
 	Sequence int64 `json:"sequence"`
-	// ended is true if the restore was completed or given up.
+	// ended is true if the restore was completed or abandoned.
 	// +optional
 	Ended bool `json:"ended,omitempty"`
 }
 
-// ClusterLock is who changes the cluster just now. One change runs at a time.
+// ClusterLock identifies the change in progress. Only one change runs at a
+// time.
 type ClusterLock struct {
-	// holder is the stable identity that holds the lock; after a restart the
-	// same holder takes its own lock again.
+	// holder is the stable identity of the lock's holder, which reacquires the
+	// lock after a restart.
 	// +required
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=316
 	Holder string `json:"holder"`
-	// operation is what the lock is held for, e.g. "remove talosmachine cp-2".
+	// operation describes the change, such as "remove talosmachine cp-2".
 	// +required
 	// +kubebuilder:validation:MaxLength=316
 	Operation string `json:"operation"`
-	// acquiredAt is when the lock was taken.
+	// acquiredAt is when the lock was acquired.
 	// +required
 	AcquiredAt metav1.Time `json:"acquiredAt"`
 }

@@ -4,9 +4,9 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// TalosEtcdBackup takes snapshots of a TalosCluster's etcd on a schedule,
-// verifies and encrypts them, and keeps them in an object store. A snapshot is
-// listed only once it is whole.
+// TalosEtcdBackup takes snapshots of a TalosCluster's etcd on a schedule. It
+// verifies and encrypts them, and stores them in an object store. A snapshot
+// is listed only once it is complete.
 //
 // +kubebuilder:object:root=true
 // +kubebuilder:resource:path=talosetcdbackups,singular=talosetcdbackup,shortName=teb,categories=quorate,scope=Namespaced
@@ -21,112 +21,117 @@ type TalosEtcdBackup struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata,omitempty"`
 
-	// spec is what is asked for.
+	// spec is the desired state of the backup.
 	// +required
 	Spec TalosEtcdBackupSpec `json:"spec"`
-	// status is what is so; the controller writes it, nobody else.
+	// status is the observed state of the backup, including its snapshots.
+	// Read-only.
 	// +optional
 	Status TalosEtcdBackupStatus `json:"status,omitzero"`
 }
 
-// TalosEtcdBackupSpec is what is asked of a backup.
+// TalosEtcdBackupSpec is the desired state of a TalosEtcdBackup.
 type TalosEtcdBackupSpec struct {
-	// clusterRef names the TalosCluster that is backed up.
+	// clusterRef names the TalosCluster to back up. Immutable.
 	// +required
 	ClusterRef LocalRef `json:"clusterRef"`
-	// schedule says when snapshots are taken: five cron fields in UTC, or one of
-	// @hourly, @daily and @weekly.
+	// schedule is when snapshots are taken: a five-field cron expression in UTC,
+	// or @hourly, @daily or @weekly.
 	// +required
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=100
 	// +kubebuilder:validation:Pattern=`^(@hourly|@daily|@weekly|[^\s@]+(\s+[^\s]+){4})$`
 	Schedule string `json:"schedule"`
-	// retention is the number of snapshots that are kept, the newest first; 1 to
-	// 500, 48 when it is left out.
+	// retention is the number of snapshots to keep, from 1 to 500. The oldest
+	// are deleted first. Defaults to 48.
 	// +optional
 	// +kubebuilder:default=48
 	// +kubebuilder:validation:Minimum=1
 	// +kubebuilder:validation:Maximum=500
 	Retention int32 `json:"retention,omitempty"`
-	// objectStore is where snapshots are kept.
+	// objectStore is where snapshots are stored.
 	// +required
 	ObjectStore ObjectStore `json:"objectStore"`
 }
 
-// DefaultRegion is that of a store whose region is left out.
+// DefaultRegion is the region of an object store that sets none.
 const DefaultRegion = "us-east-1"
 
-// ObjectStore is a bucket that speaks the S3 protocol.
+// ObjectStore is a bucket in an S3-compatible object store.
 type ObjectStore struct {
-	// endpoint is the store's URL; AWS's own of the region when it is left out.
+	// endpoint is the URL of the object store. Defaults to the AWS S3 endpoint
+	// of the region.
 	// +optional
 	// +kubebuilder:validation:MaxLength=300
 	// +kubebuilder:validation:Pattern=`^https?://[-A-Za-z0-9._:\[\]]+(/[-A-Za-z0-9._~%/]*)?$`
 	Endpoint string `json:"endpoint,omitempty"`
-	// region is the store's region; us-east-1 when it is left out.
+	// region is the region of the object store. Defaults to us-east-1.
 	// +optional
 	// +kubebuilder:default="us-east-1"
 	// +kubebuilder:validation:MaxLength=63
 	// +kubebuilder:validation:Pattern=`^[-A-Za-z0-9._]*$`
 	Region string `json:"region,omitempty"`
-	// bucket is the bucket's name.
+	// bucket is the name of the bucket.
 	// +required
 	// +kubebuilder:validation:MinLength=3
 	// +kubebuilder:validation:MaxLength=63
 	// +kubebuilder:validation:Pattern=`^[A-Za-z0-9][-A-Za-z0-9._:]*$`
 	Bucket string `json:"bucket"`
-	// prefix is the folder within the bucket, without a slash at either end; the
-	// bucket's root when it is left out.
+	// prefix is the path within the bucket, without a leading or trailing slash.
+	// Defaults to the root of the bucket.
 	// +optional
 	// +kubebuilder:validation:MaxLength=253
 	// +kubebuilder:validation:Pattern=`^[^/\s\x00-\x1f\x7f]+(/[^/\s\x00-\x1f\x7f]+)*$`
 	Prefix string `json:"prefix,omitempty"`
-	// hostStyle names the bucket in the host (bucket.endpoint) and not in the path, for
-	// a store that takes nothing else. AWS's own endpoints need no such word.
+	// hostStyle selects virtual-hosted-style URLs (bucket.endpoint) instead of
+	// path-style URLs, for stores that require them. It is not needed if
+	// endpoint is unset, as for AWS S3.
 	// +optional
 	HostStyle bool `json:"hostStyle,omitempty"`
 	// credentialsRef names a Secret with the keys accessKeyID and
-	// secretAccessKey, with sessionToken where they are temporary, and with ca.crt where
-	// the store's certificate is signed by a CA that the system does not trust:
-	// certificates in PEM. Without it the manager uses its own cloud identity, if its
-	// flag --cloud-identity lists this namespace and bucket.
+	// secretAccessKey. Add sessionToken for temporary credentials, and ca.crt
+	// (PEM) if the store's certificate is signed by a private CA. If unset, the
+	// manager uses its own cloud identity, provided that its --cloud-identity
+	// flag lists this namespace and bucket.
 	// +optional
 	CredentialsRef LocalRef `json:"credentialsRef,omitzero"`
 }
 
-// TalosEtcdBackupStatus is what is so. The controller writes it, nobody else.
+// TalosEtcdBackupStatus is the observed state of an EtcdBackup or a
+// TalosEtcdBackup. Only the controller writes it.
 type TalosEtcdBackupStatus struct {
-	// observedGeneration is the metadata.generation that the status is about.
+	// observedGeneration is the metadata.generation that this status reflects.
 	// +optional
 	// +kubebuilder:validation:Minimum=0
 	ObservedGeneration int64 `json:"observedGeneration,omitempty"`
-	// conditions say how the backup is. Ready: the last snapshot was taken and
-	// proved. Reconciling and Stalled: present only while they are True.
+	// conditions describe the state of the backup. Ready: the last snapshot was
+	// taken and verified. Reconciling and Stalled are present only while True.
 	// +optional
 	// +listType=map
 	// +listMapKey=type
 	// +kubebuilder:validation:MaxItems=16
 	Conditions []metav1.Condition `json:"conditions,omitempty"`
-	// observedBackupRequest is the value of the annotation
-	// quorate.dev/backup-requested that a snapshot was last taken for.
+	// observedBackupRequest is the last value of the
+	// quorate.dev/backup-requested annotation for which a snapshot was taken.
 	// +optional
 	// +kubebuilder:validation:MaxLength=253
 	ObservedBackupRequest string `json:"observedBackupRequest,omitempty"`
-	// snapshots are those in the store, newest first, at most 500; refreshed
-	// after each backup and each pruning.
+	// snapshots lists the snapshots in the object store, newest first, at most
+	// 500. It is refreshed after each backup and each pruning.
 	// +optional
 	// +listType=atomic
 	// +kubebuilder:validation:MaxItems=500
 	Snapshots []Snapshot `json:"snapshots,omitempty"`
-	// signedSince is when a signed snapshot was first seen in the store. From then on
-	// a snapshot without a signature counts only if it is among snapshots already.
+	// signedSince is when a signed snapshot was first seen in the object store.
+	// After that, an unsigned snapshot is accepted only if it is already listed
+	// in snapshots.
 	// +optional
 	SignedSince *metav1.Time `json:"signedSince,omitempty"`
 }
 
-// Snapshot is one snapshot in the object store.
+// Snapshot describes a snapshot in the object store.
 type Snapshot struct {
-	// name is the object's name without the prefix, e.g.
+	// name is the object's name without the prefix, such as
 	// etcd-20300102T150405Z.snapshot.age.
 	// +required
 	// +kubebuilder:validation:MinLength=1
@@ -139,30 +144,31 @@ type Snapshot struct {
 	// +required
 	// +kubebuilder:validation:Minimum=0
 	Size int64 `json:"size"`
-	// revision is etcd's revision at the snapshot.
+	// revision is the etcd revision of the snapshot.
 	// +optional
 	// +kubebuilder:validation:Minimum=0
 	Revision int64 `json:"revision,omitempty"`
-	// verified is when the snapshot was last read back from the store, decrypted, and
-	// opened.
+	// verified is when the snapshot was last downloaded, decrypted and opened.
 	// +optional
 	Verified *metav1.Time `json:"verified,omitempty"`
-	// undoOf names the restore that this snapshot leads back from: it was taken just
-	// before.
+	// undoOf is set on the safety snapshot taken before a restore, and names
+	// that restore's operation.
 	// +optional
 	// +kubebuilder:validation:MaxLength=253
 	UndoOf string `json:"undoOf,omitempty"`
-	// withoutQuorum says that etcd had no quorum when the snapshot was taken: it has what
-	// one member had, and may lack what etcd had acknowledged last.
+	// withoutQuorum is true if etcd had no quorum when the snapshot was taken.
+	// The snapshot has one member's data, and may lack the last acknowledged
+	// writes.
 	// +optional
 	WithoutQuorum bool `json:"withoutQuorum,omitempty"`
-	// signed says that what is written beside the snapshot has a signature that only
-	// a holder of the cluster's secrets can make. Older versions did not sign.
+	// signed is true if the snapshot's metadata is signed with a key derived
+	// from the secrets bundle or the backup's identity. Older versions of
+	// Quorate did not sign snapshots.
 	// +optional
 	Signed bool `json:"signed,omitempty"`
-	// metadataSum is the SHA-256 of what is written beside a snapshot without a
-	// signature, as it was first seen: sha256: and 64 hexadecimal digits. If it
-	// changes, the snapshot does not count any more.
+	// metadataSum is the checksum of an unsigned snapshot's metadata when it was
+	// first seen: "sha256:" followed by 64 hexadecimal digits. If the metadata
+	// changes, the snapshot is no longer accepted.
 	// +optional
 	// +kubebuilder:validation:MaxLength=71
 	MetadataSum string `json:"metadataSum,omitempty"`

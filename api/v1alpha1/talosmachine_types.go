@@ -4,9 +4,10 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// TalosMachine is one machine of a TalosCluster. Deleting it removes its etcd
-// member first; DELETE wants the annotation quorate.dev/allow-delete: "true" and
-// is refused where the cluster would lose its quorum or fall below its count.
+// TalosMachine is a machine of a TalosCluster. Deleting it removes its etcd
+// member first. Deletion requires the annotation
+// quorate.dev/allow-delete=true, and is rejected if the cluster would lose
+// quorum or have fewer control plane nodes than it declares.
 //
 // +kubebuilder:object:root=true
 // +kubebuilder:resource:path=talosmachines,singular=talosmachine,shortName=tm,categories=quorate,scope=Namespaced
@@ -24,69 +25,73 @@ type TalosMachine struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata,omitempty"`
 
-	// spec is what is asked for.
+	// spec is the desired state of the machine.
 	// +required
 	Spec TalosMachineSpec `json:"spec"`
-	// status is what is so; the controller writes it, nobody else.
+	// status is the observed state of the machine. Read-only.
 	// +optional
 	Status TalosMachineStatus `json:"status,omitzero"`
 }
 
-// MachineRole is what a machine does in its cluster.
+// MachineRole is a machine's role in its cluster.
 // +kubebuilder:validation:Enum=controlplane;worker
 type MachineRole string
 
 const (
-	// MachineControlPlane runs etcd and the Kubernetes API.
+	// MachineControlPlane runs etcd and the Kubernetes API server.
 	MachineControlPlane MachineRole = "controlplane"
-	// MachineWorker runs neither.
+	// MachineWorker runs neither etcd nor the Kubernetes API server.
 	MachineWorker MachineRole = "worker"
 )
 
-// TalosMachineSpec is what is asked of a machine.
+// TalosMachineSpec is the desired state of a TalosMachine.
 type TalosMachineSpec struct {
-	// clusterRef names the TalosCluster. It never changes.
+	// clusterRef names the machine's TalosCluster. Immutable.
 	// +required
 	ClusterRef LocalRef `json:"clusterRef"`
-	// role is controlplane or worker. It never changes.
+	// role is controlplane or worker. Immutable.
 	// +required
 	Role MachineRole `json:"role"`
-	// hostname is the machine's host name; what Talos reports when it is left out.
+	// hostname is the machine's hostname. Defaults to the hostname that Talos
+	// reports.
 	// +optional
 	// +kubebuilder:validation:MaxLength=253
 	// +kubebuilder:validation:Pattern=`^[A-Za-z0-9]([-.A-Za-z0-9]*[A-Za-z0-9])?$`
 	Hostname string `json:"hostname,omitempty"`
-	// endpoint is the host name or IP address of the machine API, with a port
-	// where it is not 50000, e.g. 192.0.2.11. The address that was observed last
-	// is tried first.
+	// endpoint is the hostname or IP address of the Talos machine API, such as
+	// 192.0.2.11. Add a port if it is not 50000. The controller tries
+	// status.address first.
 	// +required
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=300
 	// +kubebuilder:validation:Pattern=`^[-A-Za-z0-9._:\[\]]+$`
 	Endpoint string `json:"endpoint"`
-	// approved is true once a person let the machine in. Only approved control
-	// planes count and act for the cluster; false when it is left out.
+	// approved accepts the machine as part of the cluster. Only approved control
+	// plane nodes are counted and used to manage etcd. Defaults to false.
 	// +optional
 	// +kubebuilder:default=false
 	Approved bool `json:"approved"`
 }
 
-// TalosMachineStatus is what is so. The controller writes it, nobody else.
+// TalosMachineStatus is the observed state of a TalosMachine. Only the
+// controller writes it.
 type TalosMachineStatus struct {
-	// observedGeneration is the metadata.generation that the status is about.
+	// observedGeneration is the metadata.generation that this status reflects.
 	// +optional
 	// +kubebuilder:validation:Minimum=0
 	ObservedGeneration int64 `json:"observedGeneration,omitempty"`
-	// conditions say how the machine is. Ready: its API answers, its Node is
-	// Ready and, for a control plane, its etcd member is healthy. Removal: how
-	// far a deletion has come. RebootRequired: a person has to reboot it.
-	// Reconciling and Stalled: present only while they are True.
+	// conditions describe the state of the machine. Ready: its Talos API
+	// responds, its Node is Ready and, on a control plane node, its etcd member
+	// is healthy. Removal: the progress of a deletion. RebootRequired: the
+	// machine needs a manual reboot. Reconciling and Stalled are present only
+	// while True.
 	// +optional
 	// +listType=map
 	// +listMapKey=type
 	// +kubebuilder:validation:MaxItems=16
 	Conditions []metav1.Condition `json:"conditions,omitempty"`
-	// address is where the machine API answered last: host or IP address.
+	// address is the hostname or IP address at which the Talos machine API last
+	// responded.
 	// +optional
 	// +kubebuilder:validation:MaxLength=300
 	Address string `json:"address,omitempty"`
@@ -94,24 +99,24 @@ type TalosMachineStatus struct {
 	// +optional
 	// +kubebuilder:validation:MaxLength=253
 	NodeName string `json:"nodeName,omitempty"`
-	// nodeSystemUUID is status.nodeInfo.systemUUID of that Node, recorded when it was
-	// proved to be this machine. By it the Node is known later, when the machine may
-	// not answer any more.
+	// nodeSystemUUID is the Node's status.nodeInfo.systemUUID, recorded when the
+	// Node was identified as this machine. It identifies the Node if the machine
+	// later becomes unreachable.
 	// +optional
 	// +kubebuilder:validation:MaxLength=253
 	NodeSystemUUID string `json:"nodeSystemUUID,omitempty"`
-	// etcdMember is the machine's etcd member, recorded while it was healthy.
-	// Workers have none.
+	// etcdMember is the machine's etcd member, recorded while it was healthy. It
+	// is not set for workers.
 	// +optional
 	EtcdMember *MachineEtcdMember `json:"etcdMember,omitempty"`
-	// observedReconcileRequest is the value of the annotation
-	// quorate.dev/reconcile-requested that the last whole reconcile saw.
+	// observedReconcileRequest is the value of the
+	// quorate.dev/reconcile-requested annotation at the last complete reconcile.
 	// +optional
 	// +kubebuilder:validation:MaxLength=253
 	ObservedReconcileRequest string `json:"observedReconcileRequest,omitempty"`
 }
 
-// MachineEtcdMember is the etcd member of a control plane.
+// MachineEtcdMember is the etcd member of a control plane node.
 type MachineEtcdMember struct {
 	// id is the member ID.
 	// +required

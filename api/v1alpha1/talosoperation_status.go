@@ -4,42 +4,45 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// OperationPhase is how far an operation is.
+// OperationPhase is the lifecycle phase of an operation.
 // +kubebuilder:validation:Enum=Pending;Running;Paused;Held;Completed
 type OperationPhase string
 
 const (
-	// PhasePending: accepted, nothing done yet.
+	// PhasePending means that the operation was accepted and has not started.
 	PhasePending OperationPhase = "Pending"
-	// PhaseRunning: at work.
+	// PhaseRunning means that the operation is in progress.
 	PhaseRunning OperationPhase = "Running"
-	// PhasePaused: stopped by a failure; failureReason says which and what next.
+	// PhasePaused means that a failure stopped the operation. The status gives the cause and
+	// what to do.
 	PhasePaused OperationPhase = "Paused"
-	// PhaseHeld: brought back by a restore; it waits for a person to release it.
+	// PhaseHeld means that a restore brought the operation back unfinished, and that a user
+	// must release it.
 	PhaseHeld OperationPhase = "Held"
-	// PhaseCompleted: done. The only phase in which an operation is finished.
+	// PhaseCompleted means that the operation succeeded. In any other phase, a TalosOperation
+	// counts as unfinished.
 	PhaseCompleted OperationPhase = "Completed"
 )
 
-// TalosOperationStatus is how far the work is. The controller writes it, nobody
-// else.
+// TalosOperationStatus is the progress of a TalosOperation. Only the
+// controller writes it.
 type TalosOperationStatus struct {
-	// observedGeneration is the metadata.generation that the status is about.
+	// observedGeneration is the metadata.generation that this status reflects.
 	// +optional
 	// +kubebuilder:validation:Minimum=0
 	ObservedGeneration int64 `json:"observedGeneration,omitempty"`
 	// phase is Pending, Running, Paused, Held or Completed.
 	// +optional
 	Phase OperationPhase `json:"phase,omitempty"`
-	// failureReason says why the work is paused and how it goes on.
+	// failureReason explains why the operation is paused and how to continue.
 	// +optional
 	// +kubebuilder:validation:MaxLength=4096
 	FailureReason string `json:"failureReason,omitempty"`
-	// etcdRestore is the state of an etcd-restore.
+	// etcdRestore is the progress of an etcd-restore operation.
 	// +optional
 	EtcdRestore *EtcdRestoreStatus `json:"etcdRestore,omitempty"`
-	// conditions say how the operation is. Ready: it is completed. Reconciling
-	// and Stalled: present only while they are True.
+	// conditions describe the state of the operation. Ready: the operation has
+	// completed. Reconciling and Stalled are present only while True.
 	// +optional
 	// +listType=map
 	// +listMapKey=type
@@ -52,38 +55,38 @@ type TalosOperationStatus struct {
 type RestoreStep string
 
 const (
-	// StepWiping: the data of every control plane is erased. No way back.
+	// StepWiping erases the etcd data of every control plane node. It cannot be undone.
 	StepWiping RestoreStep = "Wiping"
-	// StepRecovering: one control plane starts etcd from the snapshot.
+	// StepRecovering starts etcd from the snapshot on one control plane node.
 	StepRecovering RestoreStep = "Recovering"
-	// StepRejoining: the other control planes join it.
+	// StepRejoining waits for the other control plane nodes to join.
 	StepRejoining RestoreStep = "Rejoining"
-	// StepReconciling: every machine reconciles against the restored state.
+	// StepReconciling reconciles every machine against the restored state.
 	StepReconciling RestoreStep = "Reconciling"
 )
 
-// EtcdRestoreStatus is the state of an etcd restore.
+// EtcdRestoreStatus is the progress of an etcd restore.
 type EtcdRestoreStatus struct {
-	// step is Wiping, Recovering, Rejoining or Reconciling; empty before the
-	// first of them, while nothing has been changed.
+	// step is Wiping, Recovering, Rejoining or Reconciling. It is empty before
+	// the first step, while nothing has been changed.
 	// +optional
 	Step RestoreStep `json:"step,omitempty"`
-	// target is the TalosMachine that etcd is recovered on.
+	// target names the TalosMachine on which etcd is started from the snapshot.
 	// +optional
 	// +kubebuilder:validation:MaxLength=253
 	Target string `json:"target,omitempty"`
 	// snapshotTime is when the snapshot was taken.
 	// +optional
 	SnapshotTime *metav1.Time `json:"snapshotTime,omitempty"`
-	// requestedAt is when the restore was ordered.
+	// requestedAt is when the restore was requested.
 	// +optional
 	RequestedAt *metav1.Time `json:"requestedAt,omitempty"`
-	// reconcileRequest is the value that every machine must echo in its
-	// status.observedReconcileRequest before the restore is done.
+	// reconcileRequest is the value that every machine must report in
+	// status.observedReconcileRequest before the restore completes.
 	// +optional
 	// +kubebuilder:validation:MaxLength=253
 	ReconcileRequest string `json:"reconcileRequest,omitempty"`
-	// message says what is done or waited for, by name.
+	// message reports what the restore is doing or waiting for.
 	// +optional
 	// +kubebuilder:validation:MaxLength=4096
 	Message string `json:"message,omitempty"`

@@ -4,10 +4,10 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// TalosOperation is one piece of work on a TalosCluster that a person orders,
-// such as restoring its etcd from a snapshot. Its spec never changes. Creating
-// one that destroys state needs the verb override on the TalosCluster, and only
-// one operation of a cluster can be unfinished at a time.
+// TalosOperation is a one-time operation on a TalosCluster, such as
+// restoring its etcd from a snapshot. Its spec is immutable. Creating a
+// destructive operation requires the RBAC verb "override" on the
+// TalosCluster. A cluster can have only one unfinished operation at a time.
 //
 // +kubebuilder:object:root=true
 // +kubebuilder:resource:path=talosoperations,singular=talosoperation,shortName=top,categories=quorate,scope=Namespaced
@@ -24,10 +24,10 @@ type TalosOperation struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata,omitempty"`
 
-	// spec is the order. It never changes.
+	// spec is the requested operation. Immutable.
 	// +required
 	Spec TalosOperationSpec `json:"spec"`
-	// status is how far the work is; the controller writes it, nobody else.
+	// status is the progress of the operation. Read-only.
 	// +optional
 	Status TalosOperationStatus `json:"status,omitzero"`
 }
@@ -35,57 +35,59 @@ type TalosOperation struct {
 // OperationEtcdRestore is the kind that restores a cluster's etcd from a snapshot.
 const OperationEtcdRestore = "etcd-restore"
 
-// TalosOperationSpec is the order.
+// TalosOperationSpec is the requested operation.
 type TalosOperationSpec struct {
-	// kind is what is done: etcd-restore.
+	// kind is the type of operation. The only supported value is etcd-restore.
 	// +required
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=63
 	// +kubebuilder:validation:Pattern=`^[a-z0-9]([-a-z0-9]*[a-z0-9])?$`
 	Kind string `json:"kind"`
-	// clusterRef names the TalosCluster that is worked on.
+	// clusterRef names the TalosCluster to operate on.
 	// +required
 	ClusterRef LocalRef `json:"clusterRef"`
-	// etcdRestore says what is restored. The kind etcd-restore wants it, no
-	// other kind has it.
+	// etcdRestore configures the restore. It is required if kind is
+	// etcd-restore, and not allowed otherwise.
 	// +optional
 	EtcdRestore *EtcdRestoreSpec `json:"etcdRestore,omitempty"`
 }
 
-// EtcdRestoreSpec is what is restored. Everything written to the cluster's etcd
-// after the snapshot is lost, and the Kubernetes API is away meanwhile.
+// EtcdRestoreSpec configures an etcd restore. All writes made after the
+// snapshot are lost, and the Kubernetes API is unavailable during the
+// restore.
 type EtcdRestoreSpec struct {
-	// backupRef names the TalosEtcdBackup that has the snapshot; it must be one
-	// of the same cluster.
+	// backupRef names the TalosEtcdBackup that has the snapshot. It must belong
+	// to the same cluster.
 	// +required
 	BackupRef LocalRef `json:"backupRef"`
-	// snapshot is the name of one of the backup's status.snapshots, of the form
-	// etcd-<time>.snapshot.age, e.g. etcd-20300102T150405Z.snapshot.age.
+	// snapshot is the name of a snapshot in the backup's status.snapshots, such
+	// as etcd-20300102T150405Z.snapshot.age.
 	// +required
 	// +kubebuilder:validation:MaxLength=253
 	Snapshot string `json:"snapshot"`
-	// confirm repeats the cluster's name, so that nobody restores the wrong one.
+	// confirm must repeat the cluster's name, to guard against restoring the
+	// wrong cluster.
 	// +required
 	// +kubebuilder:validation:MaxLength=253
 	Confirm string `json:"confirm"`
-	// reason is kept for older clients and not used.
+	// reason is ignored. It exists for compatibility with older clients.
 	// +optional
 	// +kubebuilder:validation:MaxLength=1024
 	Reason string `json:"reason,omitempty"`
-	// withoutUndo restores without a snapshot of the etcd that is thrown away.
-	// One is taken before anything is changed, and a restore that cannot take it
-	// is refused; set this where the live etcd can no longer give one. False when
-	// it is left out.
+	// withoutUndo skips the safety snapshot of the current data. Normally that
+	// snapshot is taken before anything is changed, and the restore is refused
+	// if it fails. Set withoutUndo if etcd can no longer provide a snapshot.
+	// Defaults to false.
 	// +optional
 	WithoutUndo bool `json:"withoutUndo,omitempty"`
-	// allowUnconditionalStore lets the restore run with an object store that
-	// ignores conditional writes. Such a store cannot keep two restores of one
-	// cluster apart: be sure that no other one runs. False when it is left out.
+	// allowUnconditionalStore allows an object store that ignores conditional
+	// writes. Such a store cannot prevent concurrent restores of a cluster, so
+	// make sure that no other restore is running. Defaults to false.
 	// +optional
 	AllowUnconditionalStore bool `json:"allowUnconditionalStore,omitempty"`
-	// allowUnsignedSnapshot lets a snapshot be restored although nothing shows that
-	// the cluster's own controller took it. Whoever can write to the object store may
-	// have put it there: be sure where it comes from. False when it is left out.
+	// allowUnsignedSnapshot allows restoring a snapshot that has no valid
+	// signature. Anyone with write access to the object store could have put it
+	// there, so check where it came from. Defaults to false.
 	// +optional
 	AllowUnsignedSnapshot bool `json:"allowUnsignedSnapshot,omitempty"`
 }
