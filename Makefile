@@ -43,42 +43,42 @@ ALL_GO    := git ls-files -co --exclude-standard '*.go'
 CONDITION := manifests/chart/files/condition.cel
 GENERATED := api/v1alpha1/zz_generated.deepcopy.go manifests/crd manifests/policy manifests/components $(CONDITION)
 
-##@ To see it
+##@ Demos (a demo fails if a result is not as expected)
 
 .PHONY: demo
-demo: control-plane ## Refusals at a real API server, then etcd members that scale; fails if a result differs
+demo: control-plane ## Show admission refusals on a real API server, then scale a real etcd cluster
 	@$(call demo,demo)
 
 .PHONY: demo-talos
-demo-talos: control-plane ## Talos machines with real etcds: one is deleted, leaves etcd and is replaced; fails if an answer differs
+demo-talos: control-plane ## Replace a control plane node of a simulated Talos cluster with real etcd members
 	@$(call demo,demo-talos)
 
 .PHONY: demo-nodes
-demo-nodes: control-plane ## Installed as people do on real nodes with containers (Linux, root): grown, shrunk, a node lost and healed
+demo-nodes: control-plane ## Install on real nodes, scale an Etcd, and survive a node failure (Linux, root)
 	@$(call demo,demo-nodes)
 
 .PHONY: demo-recovery
-demo-recovery: control-plane ## On real nodes too: two of three volumes are destroyed, and one command brings the quorum back
+demo-recovery: control-plane ## Destroy two of three volumes on real nodes, and recover quorum with one command (Linux, root)
 	@$(call demo,demo-nodes) -recovery
 
 .PHONY: demo-restore
-demo-restore: tools ## A cluster restored by the controller in it: the API goes away and comes back; fails if an answer differs
+demo-restore: tools ## Restore a simulated Talos cluster from a snapshot, with Quorate running inside it
 	@$(call demo,demo-restore)
 
 .PHONY: up
-up: control-plane ## A local cluster with Quorate's controllers, kept running: apply an Etcd and write a key
+up: control-plane ## Run a local cluster with Quorate until interrupted, and print commands to try
 	@$(call demo,up)
 
-##@ To build it
+##@ Build
 
 .PHONY: build
-build: ## bin/quorate, bin/quorate-guard and its reader, static and reproducible
+build: ## Build bin/quorate, bin/quorate-guard and bin/quorate-guard-reader (static, reproducible)
 	go build -ldflags '-s -w -X main.version=$(VERSION)' -o bin/quorate ./cmd/quorate
 	go build -ldflags '-s -w' -o bin/ ./cmd/quorate-guard ./cmd/quorate-guard-reader
 	@ln -sf quorate bin/kubectl-quorate
 
 .PHONY: tools
-tools: control-plane ## Install what the tests run: a control plane, etcd 3.5 to 3.7, an object store and Helm
+tools: control-plane ## Install the test tools: a control plane, etcd 3.5 to 3.7, an object store and Helm
 	@$(TOOLS) --etcd all >/dev/null
 	@$(TOOLS) --etcd all --wrapped >/dev/null
 	@$(TOOLS) --s3 >/dev/null
@@ -94,15 +94,15 @@ tools-nodes: tools
 	@$(TOOLS) --nodes >/dev/null
 
 .PHONY: image
-image: ## The image and the manifests for this machine's kind of processor, in bin/release
+image: ## Build the image and the manifests for this machine's architecture into bin/release
 	go -C release run . --version '$(VERSION)' --out '$(CURDIR)/bin/release' --platforms linux/$$(go env GOARCH)
 
 .PHONY: release
-release: ## All that somebody installs, in bin/release: images, archives of the CLI, chart, krew manifest, checksums
+release: ## Build all release artifacts into bin/release: images, CLI archives, chart, krew manifest and checksums
 	go -C release run . --version '$(VERSION)' --out '$(CURDIR)/bin/release'
 
 .PHONY: generate
-generate: ## Deep copies, CRDs and policies from the Go types and the rule files; what kubectl installs from the chart
+generate: ## Generate deep copy functions, CRDs and policies, and render the chart into manifests/
 	@mkdir -p $(OUT)/api/v1alpha1
 	@rm -rf $(OUT)/bin/crd-base
 	go tool controller-gen object paths=./api/v1alpha1 output:object:dir=$(OUT)/api/v1alpha1
@@ -113,26 +113,26 @@ generate: ## Deep copies, CRDs and policies from the Go types and the rule files
 	manifests/render.sh $(OUT)
 
 .PHONY: screenshots
-screenshots: tools ## The console's pages in bin/screenshots, and those that docs/console.md shows (needs chromium and npm)
+screenshots: tools ## Capture the console's pages into bin/screenshots, and update those in the docs (needs chromium and npm)
 	@mkdir -p bin/screenshots docs/console
 	cd test && QUORATE_BROWSER=require QUORATE_SCREENSHOTS='$(CURDIR)/bin/screenshots' $(GO_TEST) -count=1 -timeout 30m \
 		-run '^Test(Pages|Changes|Console)$$' ./suites/console ./suites/talosrestore
 	cd bin/screenshots && cp clusters.png cluster.png scale.png plan.png operation.png ../../docs/console
 
-##@ To test it (test/README.md explains the tiers)
+##@ Test (test/README.md explains the tiers)
 
 .PHONY: test
-test: tools test-policy ## The quick tier: unit tests, rules, admission and a smoke test of each main flow; no root, no browser
+test: tools test-policy ## Run the quick tier: unit, rule and admission tests, and a smoke test of each main flow (no root or browser)
 	@$(RUN_TESTS) quick
 
 .PHONY: test-ci
-test-ci: tools-nodes ## The end-to-end tests that CI runs after make test, real nodes among them (Linux, root)
+test-ci: tools-nodes ## Run the end-to-end tests that CI runs after make test, including those on real nodes (Linux, root)
 	@$(RUN_TESTS) ci
 
 .PHONY: test-all
 test-all: export QUORATE_NODES ?= require
 test-all: export QUORATE_BROWSER ?= require
-test-all: tools ## Every test, which takes hours; SLICE=N or SLICE='N M' runs only those slices
+test-all: tools ## Run every test, which takes hours; SLICE=N or SLICE='N M' runs only those slices
 	@$(RUN_TESTS) all $(SLICE)
 
 .PHONY: test-slices
@@ -144,28 +144,28 @@ test-rotation: tools
 	@$(RUN_TESTS) rotate $$(git rev-list --count HEAD)
 
 .PHONY: test-suite
-test-suite: tools ## All tiers of some packages, except tests with a slice of their own: SUITE=test/suites/etcd
+test-suite: tools ## Run all tiers of some packages, except tests that have their own slice: SUITE=test/suites/etcd
 	@$(RUN_TESTS) suite $(SUITE)
 
-##@ To run a part of the tests
+##@ Individual test suites
 
 .PHONY: test-unit
-test-unit: ## The product's own module, without a cluster
+test-unit: ## Run the main module's unit tests, without a cluster
 	$(GO_TEST) -short -timeout 30m ./...
 
 .PHONY: test-policy
-test-policy: build ## The rules' own cases, with coverage and mutation
+test-policy: build ## Run the admission rules' test cases, with coverage and mutation testing
 	bin/quorate policy test --coverage --mutate ./cel/rules/...
 
 .PHONY: test-parity
-test-parity: ## 200,000 generated pairs of objects, judged alike by CRD rules, webhook and policies
+test-parity: ## Check that the CRD rules, the webhook and the policies agree on 200,000 generated updates
 	$(GO_TEST) -timeout 30m ./cel/parity
 
 # Go would spend most of its time on shortening inputs that are new, not wrong.
 FUZZ := go test -run '^$$' -fuzztime $(FUZZTIME) -fuzzminimizetime 1x -fuzz
 
 .PHONY: test-fuzz
-test-fuzz: ## Hostile admission reviews, FUZZTIME (12000x) twice: the envelope, and the rules behind it
+test-fuzz: ## Fuzz the webhook's request handling and its rules, each for FUZZTIME (default 12000x)
 	@echo '== fuzz: hostile admission reviews, $(FUZZTIME) twice'
 	$(FUZZ) '^FuzzHandler$$' ./webhooks
 	$(FUZZ) '^FuzzProduct$$' ./webhooks
@@ -173,43 +173,43 @@ test-fuzz: ## Hostile admission reviews, FUZZTIME (12000x) twice: the envelope, 
 # Without root or a package that nodes need, these tests say what is missing and pass.
 # With QUORATE_NODES=require they fail.
 .PHONY: test-nodes
-test-nodes: ## What people do, on real nodes: containerd, kubelet, kube-proxy, DNS (Linux, root)
+test-nodes: ## Test common tasks on real nodes with containerd, kubelet, kube-proxy and DNS (Linux, root)
 	cd test && go test -count=1 -v -timeout 60m ./suites/realnodes
 
 .PHONY: test-upgrade
-test-upgrade: ## On real nodes too, and longer: from each released version to this one, from kubectl to Helm, and docs/install.md line by line
+test-upgrade: ## Test upgrades from each release, the move from kubectl to Helm, and the installation guide on real nodes
 	cd test && QUORATE_NODES=require $(GO_TEST) -count=1 -tags upgrade -timeout 90m -run 'Upgrade|Helm|Manual' ./suites/realnodes
 
 # `make soak SOAK_FOR=10m QUORATE_CHAOS_SEED=1` repeats a run, and for how long.
 SOAK_FOR ?= 1h
 
 .PHONY: soak
-soak: tools ## An Etcd walked at random for SOAK_FOR (1h) while members, manager and API server are killed
+soak: tools ## Change an Etcd at random for SOAK_FOR (default 1h) while killing members, the manager and the API server
 	@echo '== soak: chaos for $(SOAK_FOR)'
 	cd test && QUORATE_CHAOS_FOR=$(SOAK_FOR) go test -count=1 -v -timeout 0 -run '^TestChaos$$' ./suites/chaos
 
 .PHONY: test-oldest test-newest
 test-oldest: export QUORATE_TEST_KUBERNETES := $(OLDEST)
 test-newest: export QUORATE_TEST_KUBERNETES := $(NEWEST)
-test-oldest: ## Admission and the smoke tests on the oldest supported Kubernetes
-test-newest: ## The same on the newest supported Kubernetes, which may have to be compiled
+test-oldest: ## Run the admission and smoke tests on the oldest supported Kubernetes version
+test-newest: ## Run the same tests on the newest supported Kubernetes version, which may need to be compiled
 test-oldest test-newest: tools
 	cd test && $(GO_TEST) -count=1 -timeout 30m ./harness/cluster ./suites/admission ./suites/parity
 	@$(RUN_TESTS) quick test/suites/etcd test/suites/talosmachine test/suites/talosrestore
 
 .PHONY: test-crash
-test-crash: tools ## The crash matrix: controllers die before and after each of their calls, as an Etcd shrinks, is upgraded or recovered, a Talos machine leaves and a cluster is restored
+test-crash: tools ## Crash the controllers before and after each call during scale-ins, upgrades, recoveries, machine removals and restores
 	@echo '== crash: the controllers die at each of their calls'
 	cd test && go test -count=1 -v -tags crash -p 1 -parallel 4 -timeout 120m -run CrashMatrix ./suites/etcd ./suites/talosmachine
 	@echo '== crash: managers, pods, nodes and the store, in the middle of live restores'
 	cd test && go test -count=1 -v -tags crash -timeout 120m -run CrashMatrix ./suites/talosrestore
 
 .PHONY: test-upkeep
-test-upkeep: ## On real nodes: etcd from 3.5 to 3.7 and one back, defragmenting and growing volumes, with the pauses of a writer
+test-upkeep: ## Test etcd upgrades from 3.5 to 3.7, a downgrade, defragmentation and volume expansion on real nodes, and measure write pauses
 	cd test && QUORATE_NODES=require go test -count=1 -v -tags upgrade -timeout 40m -run Upkeep ./suites/realnodes
 
 .PHONY: test-outages
-test-outages: tools test-disk-sets ## No recovery in 100 short outages, nor in 10 on real nodes; the right survivor out of 1,000 sets of disks
+test-outages: tools test-disk-sets ## Check that short outages need no recovery (100, plus 10 on real nodes), and the choice of survivor in 1,000 disk sets
 	cd test && QUORATE_NODES=require go test -count=1 -v -tags crash -p 1 -parallel 10 -timeout 60m -run ShortOutages ./suites/etcd ./suites/realnodes
 
 .PHONY: test-disk-sets
@@ -217,35 +217,35 @@ test-disk-sets:
 	QUORATE_DISK_SETS=1000 $(GO_TEST) -count=1 -timeout 30m ./internal/seed
 
 .PHONY: test-race
-test-race: ## The product's own module under the race detector (needs a C compiler)
+test-race: ## Run the main module's tests with the race detector (needs a C compiler)
 	CGO_ENABLED=1 go test -race ./...
 
 .PHONY: bench
 bench: export QUORATE_TEST_KUBERNETES ?= $(NEWEST)
-bench: ## Measure against what others offer; writes bin/bench.json (ONLY=regexp runs a part)
+bench: ## Run the benchmarks against alternatives and write bin/bench.json; ONLY=regexp runs a subset
 	cd test/benchmarks/runner && ONLY='$(ONLY)' go run .
 
-##@ To hold it to its word
+##@ Checks
 
 .PHONY: checklist
-checklist: ## Each behaviour of docs/behaviours.md with its tests and their tiers
+checklist: ## List each behaviour in docs/development/behaviours.md with its tests and their tiers
 	@$(call command,checklist)
 
 .PHONY: mutants
 mutants: export GOGC := 400
-mutants: ## Test COUNT (20) random mutants of guard, webhooks and reconcilers; SEED=N repeats a draw
+mutants: ## Test COUNT (default 20) random mutants of guard, webhooks and reconcilers; SEED=N repeats a selection
 	@$(call command,mutants) -count '$(or $(COUNT),20)' -seed '$(or $(SEED),0)'
 
 # Not a part of verify, which asks no other host. VULNDB may name a mirror or a folder (file://).
 VULNDB ?= https://vuln.go.dev
 
 .PHONY: vulnerabilities
-vulnerabilities: build ## The programs against Go's database of known vulnerabilities
+vulnerabilities: build ## Scan the binaries against the Go vulnerability database
 	@for program in quorate quorate-guard quorate-guard-reader; do \
 		go run golang.org/x/vuln/cmd/govulncheck@v1.10.0 -db '$(VULNDB)' -mode binary bin/$$program || exit 1; done
 
 .PHONY: verify
-verify: verify-generated verify-format verify-modules verify-paths verify-vet verify-lint verify-api ## Generated files, format, modules, vet, lint, and that what others import still fits
+verify: verify-generated verify-format verify-modules verify-paths verify-vet verify-lint verify-api ## Check generated files, formatting, modules, vet, lint and Go API compatibility
 
 .PHONY: verify-generated
 # The underscore hides the folder from the ./... of tests that run meanwhile.
@@ -286,14 +286,14 @@ verify-lint:
 verify-api:
 	@test/lint/api
 
-##@ Otherwise
+##@ Other
 
 .PHONY: clean
-clean: ## Remove what was built, but for the control plane
+clean: ## Remove build output, except the control plane
 	rm -rf bin/quorate bin/quorate-guard bin/quorate-guard-reader bin/kubectl-quorate bin/crd-base bin/_verify bin/ci bin/cmd bin/test-results bin/bench.json
 
 .PHONY: help
-help: ## This list
+help: ## Show this list
 	@awk 'BEGIN { FS = ":.*## " } \
 		/^##@ / { printf "\n%s\n", substr($$0, 5) } \
 		/^[a-z0-9-]+:.*## / { printf "  make %-15s %s\n", $$1, $$2 }' $(firstword $(MAKEFILE_LIST))

@@ -1,8 +1,9 @@
 apiVersion: v2
 name: quorate
-description: Keeps etcd clusters quorate while people change them
+description: A Kubernetes operator that runs etcd clusters and rejects changes that would break quorum
 type: application
-# Both are set when the chart is packaged; the image's tag follows appVersion.
+# version and appVersion are set when the chart is packaged. The image tag defaults to
+# appVersion.
 version: 0.0.0
 appVersion: latest
 kubeVersion: ">=1.34.0-0"

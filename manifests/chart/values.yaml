@@ -1,77 +1,87 @@
-# The defaults install on any cluster. docs/install.md tells when to change which.
+# The defaults work on any cluster. See docs/operate/install.md for when to change them.
 
-# The image of the manager, in which the members' agent is too.
+# The manager image. It also contains the agent that runs in each member pod.
 image:
-  # Such as registry.example.com/team; empty for a name that the nodes resolve by themselves.
+  # The registry, such as registry.example.com/team. If empty, the image name has no
+  # registry prefix.
   registry: ""
   repository: quorate
-  # Empty for the chart's appVersion. A digest is written as sha256:…, and wins.
+  # The image tag. Defaults to the chart's appVersion.
   tag: ""
+  # The image digest, written as sha256:HEX. It takes precedence over the tag.
   digest: ""
   pullPolicy: IfNotPresent
 
-# Secrets of the manager's namespace to pull its image with: [{name: registry}]. Members run
-# in other namespaces, and have their own in the Etcd's spec.pod.imagePullSecrets.
+# Secrets in the manager's namespace for pulling its image, such as [{name: registry}].
+# Member pods run in other namespaces and use the Etcd's spec.pod.imagePullSecrets.
 imagePullSecrets: []
 
-# The image with etcd in it; {version} stands for the release, such as 3.6.14. Empty for
-# that of the etcd project.
+# The etcd image. {version} is replaced with the etcd version, such as 3.6.14. Defaults to
+# the etcd project's image.
 etcdImage: ""
 
-# Both serve; one of them runs the controllers.
+# The number of manager replicas. All of them serve the admission webhook, and the leader
+# also runs the controllers.
 replicas: 2
 
 webhook:
-  # Where the manager listens for the API server. Firewalls between control plane and nodes
-  # mostly let 10250 through: it is the kubelet's, on the node's own address.
+  # The port of the admission webhook. The default is the kubelet's port number, which most
+  # firewalls between the control plane and the nodes already allow. It does not conflict
+  # with the kubelet, which listens on the node's address.
   port: 10250
-  # A Secret of the manager's namespace whose ca.crt signs the client certificates of the API
-  # servers. The webhook then answers nobody else: docs/trust.md says how to set it up, which
-  # comes first.
+  # A Secret in the manager's namespace whose ca.crt signs the API servers' client
+  # certificates. If set, the webhook rejects all other clients. Configure the API servers
+  # first, as described in docs/operate/security.md.
   clientCASecret: ""
 
-# What happens to a change to an Etcd's pods, PVCs, StatefulSet, Services, ConfigMap or
-# PodDisruptionBudget that would cost the quorum or data: Deny, Warn or Off.
+# How to handle a change to an Etcd's pods, PVCs, StatefulSet, Services, ConfigMap or
+# PodDisruptionBudget that would break quorum or lose data: Deny, Warn or Off.
 componentProtection: Deny
 
-# Empty for none. Classes whose names begin with system- get a ResourceQuota, without which
-# some clusters refuse them outside of kube-system.
+# The PriorityClass of the manager pods, or empty for none. For a system-* class the chart
+# also creates a ResourceQuota, which some clusters require outside kube-system.
 priorityClassName: system-cluster-critical
 
+# The resources of the manager container.
 resources:
   requests: {cpu: 50m, memory: 96Mi}
-  # More than all reviews at once can take up (webhooks/inflight.go). Garbage is collected
-  # before it is reached: the manager is told 86 % of it.
+  # The limit covers the maximum number of concurrent admission requests. The chart sets
+  # GOMEMLIMIT to 86% of it, so that garbage is collected before the limit is reached.
   limits: {memory: 512Mi}
 
+# The scheduling settings and additional metadata of the manager pods.
 nodeSelector: {}
 tolerations: []
 affinity: {}
 podLabels: {}
 podAnnotations: {}
-# For a cloud identity, such as eks.amazonaws.com/role-arn; docs/backup.md says who may use it.
+# Annotations of the manager's ServiceAccount, such as eks.amazonaws.com/role-arn for a
+# cloud identity. See docs/operate/backup-stores.md for which backups can use that identity.
 serviceAccountAnnotations: {}
 
-# Further flags of the manager, such as --learner-grace=5m.
+# Additional manager flags, such as --learner-grace=5m. See docs/reference/cli.md.
 extraArgs: []
 
 metrics:
-  # A Service in front of the metrics of both replicas.
+  # Create a Service for the metrics of all manager replicas.
   service: false
-  # A ServiceMonitor, for the Prometheus operator, with the Service.
+  # Create a ServiceMonitor for the Prometheus Operator. This also creates the Service.
   serviceMonitor: false
-  # Labels by which a Prometheus finds its ServiceMonitors and rules.
+  # Labels of the ServiceMonitor and the PrometheusRule, to match the selectors of your
+  # Prometheus.
   serviceMonitorLabels: {}
-  # A PrometheusRule with files/alerts.yaml.
+  # Create a PrometheusRule with the alerts in files/alerts.yaml.
   alerts: false
-  # A ConfigMap with files/dashboard.json, for Grafana's sidecar.
+  # Create a ConfigMap with files/dashboard.json for Grafana's dashboard sidecar.
   dashboard: false
 
 networkPolicy:
-  # Off, as some networks (Cilium's among them) take no range of addresses for the API server
-  # and the nodes, which the manager must reach: there, write a policy of your own.
+  # Create a NetworkPolicy for the manager. It is off by default because some network
+  # plugins, including Cilium, do not match the API server and the nodes by CIDR, and the
+  # manager must reach both. With such a plugin, write your own policy.
   enabled: false
-  # Where the manager may not connect to.
+  # CIDRs that the manager must not connect to. Defaults to link-local and cloud metadata
+  # addresses.
   except:
     ipv4: [169.254.0.0/16, 100.100.100.200/32, 168.63.129.16/32, 192.0.0.192/32]
     ipv6: ["fe80::/10", "fd00:ec2::/32", "fd20:ce::254/128"]

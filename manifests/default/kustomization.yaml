@@ -1,7 +1,7 @@
-# Everything: kubectl apply -k manifests/default
+# Installs all of Quorate: kubectl apply -k manifests/default
 #
-# kubectl delete -k takes it out again and leaves the clusters running: the deletion of the
-# CRDs is refused. docs/install.md has more.
+# kubectl delete -k uninstalls Quorate. The deletion of the CRDs is refused, so etcd
+# clusters keep running. See docs/operate/install.md.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

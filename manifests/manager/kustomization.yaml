@@ -5,8 +5,8 @@ resources:
 - resourcequota.yaml
 - deployment.yaml
 - poddisruptionbudget.yaml
-# Where the image is: kustomize edit set image quorate=REGISTRY/quorate:TAG
-# The members' agent follows it.
+# To use another image: kustomize edit set image quorate=REGISTRY/quorate:TAG
+# The members' agent uses the same image.
 images:
 - name: quorate
   newTag: latest

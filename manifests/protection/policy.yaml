@@ -1,10 +1,10 @@
-# Deleting a definition deletes every object of its kind, past admission: each Etcd would
-# stop. Deleting the manager's namespace does so with whatever people keep in it. So both take
-# a word more, and an uninstall leaves them.
+# Deleting a CRD deletes all its objects without admission checks, which would stop every
+# Etcd. Deleting the manager's namespace does the same to the objects in it. Both deletions
+# therefore require an annotation, and an uninstall keeps the CRDs and the namespace.
 #
-# This needs no manager. No policy can refuse its own deletion, so a finalizer keeps this one
-# and its binding when `kubectl delete -k` deletes them after its attempt on the definitions:
-# they refuse the next attempt too.
+# This policy works without the manager. A policy cannot refuse its own deletion, so a
+# finalizer keeps it and its binding after `kubectl delete -k`. They then refuse later
+# attempts too.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -27,7 +27,7 @@ spec:
       operations: [DELETE]
       resources: [namespaces]
       scope: Cluster
-  # Not by resourceNames: a request that deletes a collection names none.
+  # resourceNames would miss deletecollection requests, which have no name.
   matchConditions:
   - name: ours
     expression: |-
@@ -36,12 +36,12 @@ spec:
         : dyn(oldObject).spec.group == 'quorate.dev'
   validations:
   - expression: dyn(oldObject).metadata.?annotations[?'quorate.dev/allow-delete'].orValue('') == 'true'
-    message: 'Deleting this is refused: every Etcd would be deleted with it. Annotate it with quorate.dev/allow-delete=true if that is what you want. (delete-wants-annotation)'
+    message: 'Deleting this object is refused: every Etcd would be deleted with it. To delete it anyway, annotate it with quorate.dev/allow-delete=true. (delete-wants-annotation)'
     messageExpression: |-
       request.resource.resource == 'namespaces'
-        ? 'Deleting namespace %s is refused: each Etcd and each Talos machine in it would be deleted too, with no manager left to end them in order. An uninstall leaves the namespace. To delete it with all that is in it, first: kubectl annotate namespace %s quorate.dev/allow-delete=true (delete-wants-annotation)'.format([
+        ? 'Deleting namespace %s is refused: every Etcd and TalosMachine in it would be deleted too, with no manager left to remove them safely. Uninstalling Quorate keeps the namespace. To delete it and everything in it, first run: kubectl annotate namespace %s quorate.dev/allow-delete=true (delete-wants-annotation)'.format([
           oldObject.metadata.name, oldObject.metadata.name])
-        : 'Deleting definition %s is refused: every %s of this cluster would be deleted with it%s. An uninstall leaves the definition, and they run on. To end them all, first: kubectl annotate crd %s quorate.dev/allow-delete=true (delete-wants-annotation)'.format([
+        : 'Deleting CRD %s is refused: every %s in this cluster would be deleted with it%s. Uninstalling Quorate keeps the CRD and its objects. To delete them all, first run: kubectl annotate crd %s quorate.dev/allow-delete=true (delete-wants-annotation)'.format([
           oldObject.metadata.name, dyn(oldObject).spec.names.kind, dyn(oldObject).spec.names.kind == 'Etcd' ? ', and its members would stop' : '', oldObject.metadata.name])
     reason: Forbidden
 ---

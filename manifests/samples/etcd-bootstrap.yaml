@@ -1,9 +1,9 @@
-# An etcd cluster that moves here from elsewhere without a pause.
+# Migrates an existing etcd cluster to Quorate without downtime. See docs/etcd/migrate.md.
 #
-# The new members join the cluster that runs already, the source, and both serve the
-# same data. Once the condition BootstrappedWithExistingCluster is True, take the
-# source's members off the list, or drop bootstrapWithExistingCluster as a whole: the
-# controller then removes them one by one, and the cluster lives here alone.
+# The new members join the existing cluster and serve the same data. Once the
+# BootstrappedWithExistingCluster condition is True, remove the old members from the list,
+# or remove bootstrapWithExistingCluster entirely. The controller then removes the old
+# members from etcd one at a time, until only the new members remain.
 #
 #   kubectl apply -f etcd-bootstrap.yaml
 #   kubectl wait etcd/orders-moved --for=condition=BootstrappedWithExistingCluster --timeout=15m
@@ -16,17 +16,18 @@ metadata:
 spec:
   replicas: 3
   etcd:
-    # The source's release, or the next minor above it.
+    # The existing cluster's version, or the next minor version.
     version: 3.6.16
     clientTLS:
-      # Both clusters trust the same certificate authority.
+      # The old and the new members must trust the same CA.
       serverSecretRef: {name: orders-etcd-server}
       clientSecretRef: {name: orders-etcd-client}
     peerTLS:
       secretRef: {name: orders-etcd-peer}
-    # Set now or never: an Etcd that has data of its own cannot join another cluster.
+    # Can be added only at creation: an Etcd that has its own data cannot join another
+    # cluster.
     bootstrapWithExistingCluster:
-      # Every member of the source, as `etcdctl member list` prints names and peer URLs.
+      # The name and peer URLs of every existing member, from `etcdctl member list`.
       members:
       - name: orders-0
         peerURLs: ["https://orders-0.old.example.com:2380"]
@@ -34,7 +35,7 @@ spec:
         peerURLs: ["https://orders-1.old.example.com:2380"]
       - name: orders-2
         peerURLs: ["https://orders-2.old.example.com:2380"]
-      # Where the source answers clients. One that answers is enough.
+      # The existing cluster's client URLs. At least one must be reachable.
       clientEndpoints:
       - https://orders-0.old.example.com:2379
       - https://orders-1.old.example.com:2379

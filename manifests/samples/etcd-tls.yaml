@@ -1,10 +1,10 @@
-# An etcd cluster for production: TLS for clients and between members, resources, and
-# members spread over zones where nodes have them. The certificates are cert-manager's
-# (https://cert-manager.io), which must be installed.
+# An etcd cluster for production, with client and peer TLS, resource requests, and members
+# spread across zones. It requires cert-manager (https://cert-manager.io). See
+# docs/etcd/tls.md.
 #
 #   kubectl apply -n default -f etcd-tls.yaml
 #
-# In another namespace, or under another name, change the certificates' names with it.
+# If you change the namespace or the name, update the certificates' dnsNames to match.
 apiVersion: quorate.dev/v1alpha1
 kind: Etcd
 metadata:
@@ -15,22 +15,25 @@ spec:
     size: 8Gi
   etcd:
     version: 3.6.16
-    # etcd stops accepting writes at this size. Keep it well below the volume's.
+    # etcd rejects writes at this database size. Keep it well below the volume size.
     quotaBackendBytes: 4294967296 # 4 GiB
-    # Secrets with tls.crt, tls.key and ca.crt. Renewed ones are used without a restart.
+    # Each Secret contains tls.crt, tls.key and ca.crt. Renewed certificates are used
+    # without a restart.
     clientTLS:
       serverSecretRef: {name: orders-etcd-server}
       clientSecretRef: {name: orders-etcd-client}
     peerTLS:
       secretRef: {name: orders-etcd-peer}
   pod:
-    # Members never share a node; with Zone they are spread over zones as well.
+    # Each member runs on its own node. Zone also spreads the members across zones.
     spread: Zone
     resources:
       requests: {cpu: 500m, memory: 1Gi}
       limits: {memory: 2Gi}
 ---
-# What members serve clients with. The members' own names are for the controller.
+# The server certificate. Clients connect to the Service names, and the controller connects
+# to individual members by the wildcard names. Add localhost only if your own clients use
+# that name, for example through kubectl port-forward.
 apiVersion: cert-manager.io/v1
 kind: Certificate
 metadata:
@@ -43,26 +46,25 @@ spec:
   - orders.default.svc.cluster.local
   - "*.orders-peer.default.svc"
   - "*.orders-peer.default.svc.cluster.local"
-  - localhost
-  ipAddresses: [127.0.0.1]
   usages: [digital signature, key encipherment, server auth, client auth]
   issuerRef: {name: orders-etcd}
 ---
-# What the controller and the agents show to members. Give your own clients one like it.
+# The client certificate of the controller and the agents. Issue a similar one for each of
+# your applications.
 apiVersion: cert-manager.io/v1
 kind: Certificate
 metadata:
   name: orders-etcd-client
 spec:
   secretName: orders-etcd-client
-  # With etcd's own authentication on, this is a user with the role root.
+  # If etcd authentication is enabled, this must be an etcd user with the root role.
   commonName: root
   usages: [digital signature, key encipherment, client auth]
   issuerRef: {name: orders-etcd}
 ---
-# What members show to each other. Both names are needed: members call each other by the
-# first, and check who calls by a reverse look-up, which gives the second. It ends in the
-# cluster's domain, cluster.local unless yours has another.
+# The peer certificate. Both names are required. Members connect to each other by the first
+# name, and verify incoming connections with a reverse DNS lookup, which returns the second.
+# Replace cluster.local if your cluster uses another domain.
 apiVersion: cert-manager.io/v1
 kind: Certificate
 metadata:
@@ -76,7 +78,7 @@ spec:
   usages: [digital signature, key encipherment, server auth, client auth]
   issuerRef: {name: orders-etcd}
 ---
-# An authority for this cluster alone. Whoever has a certificate of it is let in.
+# A dedicated CA for this cluster. Any client with a certificate from this CA can connect.
 apiVersion: cert-manager.io/v1
 kind: Issuer
 metadata:

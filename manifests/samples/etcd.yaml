@@ -1,21 +1,20 @@
-# An etcd cluster of three members. Three tolerate the failure of one.
+# A three-member etcd cluster, which tolerates the failure of one member.
 #
 #   kubectl apply -f etcd.yaml
-#   kubectl get etcd orders            is it quorate, and what is it doing?
+#   kubectl get etcd orders            # show quorum and progress
 #   kubectl scale etcd orders --replicas=5
-#   kubectl explain etcd.spec          every field, its unit and its default
+#   kubectl explain etcd.spec          # describe every field
 #
-# It runs on any cluster with three nodes and a default StorageClass. Its clients speak
-# plain HTTP to http://orders.default.svc:2379: good for a first try, while etcd-tls.yaml
-# is the one to keep.
+# It requires a default StorageClass and one node per member. Clients connect over plain
+# HTTP to http://orders.default.svc:2379. For production, start from etcd-tls.yaml.
 apiVersion: quorate.dev/v1alpha1
 kind: Etcd
 metadata:
   name: orders
 spec:
-  # An odd number: 3 tolerate one failure, 5 tolerate two. 4 tolerate no more than 3.
-  # 0 stops all members and keeps their data; later it wakes at the size it had.
+  # Use an odd number: 3 members tolerate one failure, 5 tolerate two, and 4 only one.
+  # 0 hibernates the cluster and keeps its data. It can resume only at its previous size.
   replicas: 3
-  # One volume for each member. Leave class out for the cluster's default StorageClass.
+  # Each member gets its own PVC. Set class to use a StorageClass other than the default.
   storage:
     size: 8Gi

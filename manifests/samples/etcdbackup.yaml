@@ -1,4 +1,8 @@
-# Snapshots of the Etcd orders. Its two Secrets are made by:
+# Takes hourly snapshots of the Etcd "orders". See docs/etcd/backup.md.
+#
+# Create the two Secrets first. Keep a copy of identity.txt outside the cluster, because
+# snapshots cannot be restored without it.
+#
 #   age-keygen -o identity.txt
 #   kubectl create secret generic orders-identity --from-file=identity=identity.txt
 #   kubectl create secret generic store --from-literal=accessKeyID=... --from-literal=secretAccessKey=...

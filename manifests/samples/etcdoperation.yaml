@@ -1,4 +1,7 @@
-# Puts the Etcd orders back to a snapshot. quorate restore --etcd orders shows a plan first.
+# CAUTION: this restores the Etcd "orders" from a snapshot. All writes made after the
+# snapshot are lost. See docs/etcd/restore.md.
+#
+# `quorate restore etcd` shows a plan first, and then creates the same object.
 apiVersion: quorate.dev/v1alpha1
 kind: EtcdOperation
 metadata:
@@ -7,7 +10,7 @@ spec:
   kind: restore
   etcdRef: {name: orders}
   confirm: orders
-  # The cluster that is replaced, so that the operation cannot run twice. Get it with:
+  # The ID of the cluster to replace, which prevents the operation from running twice:
   #   kubectl get etcd orders -o jsonpath='{.status.clusterID}'
   clusterID: "cdf818194e3a8c32"
   restore:

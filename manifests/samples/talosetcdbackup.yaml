@@ -1,6 +1,7 @@
-# A snapshot of the cluster's etcd every hour, kept for two days. Snapshots are checked,
-# encrypted with a key that is derived from the cluster's secrets bundle, and proved by
-# restoring them. Keep the bundle somewhere else as well: without it nobody can read them.
+# Takes an hourly snapshot of the cluster's etcd and keeps it for two days. Each snapshot is
+# encrypted with a key derived from the cluster's secrets bundle, and verified with a test
+# restore. Keep a copy of the bundle outside the cluster, because snapshots cannot be
+# decrypted without it. See docs/talos/backup.md.
 #
 #   kubectl apply -f talosetcdbackup.yaml
 #   kubectl get talosetcdbackup factory-hourly -o jsonpath='{.status.snapshots[0].name}'
@@ -11,12 +12,12 @@ metadata:
 spec:
   clusterRef:
     name: factory
-  # Five cron fields in UTC, or @hourly, @daily, @weekly.
+  # A five-field cron expression in UTC, or @hourly, @daily or @weekly.
   schedule: "5 * * * *"
-  # How many snapshots are kept. The oldest go first.
+  # The number of snapshots to keep. The oldest are deleted first.
   retention: 48
   objectStore:
-    # Any store that speaks S3. It must not run in the cluster that it is the backup of.
+    # Any S3-compatible object store. It must not run in the cluster that it backs up.
     endpoint: https://s3.example.com
     region: eu-central-1
     bucket: example-etcd-backups

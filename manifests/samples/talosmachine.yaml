@@ -1,7 +1,9 @@
-# One control plane of the cluster in taloscluster.yaml. Each machine has its own.
+# A control plane node of the cluster in taloscluster.yaml. Create one TalosMachine for each
+# machine.
 #
-# Deleting a control plane removes its etcd member first, and only where the cluster
-# keeps its quorum and its declared count. It must be meant:
+# Deleting a control plane TalosMachine removes its etcd member first. The deletion is
+# allowed only if the cluster keeps quorum and its declared number of control plane nodes,
+# and must be confirmed with an annotation:
 #
 #   kubectl annotate talosmachine factory-cp-1 quorate.dev/allow-delete=true
 #   kubectl delete talosmachine factory-cp-1
@@ -10,13 +12,13 @@ kind: TalosMachine
 metadata:
   name: factory-cp-1
 spec:
-  # Cluster and role never change. Make a new machine instead.
+  # clusterRef and role are immutable. To change them, create a new TalosMachine.
   clusterRef:
     name: factory
   role: controlplane # or worker
-  # The machine's own host name. Leave it out to take what Talos reports.
+  # Optional. Defaults to the hostname that Talos reports.
   hostname: factory-cp-1
-  # Where the Talos machine API answers; port 50000 unless another is given.
+  # The address of the Talos machine API. The port defaults to 50000.
   endpoint: 192.0.2.11
-  # A machine counts, and acts for the cluster, only once somebody let it in.
+  # Only approved machines are counted and used to manage etcd.
   approved: true

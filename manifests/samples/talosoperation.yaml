@@ -1,24 +1,25 @@
-# CAUTION: this puts the cluster's etcd back to a snapshot. Everything that was written
-# since then is lost, and the Kubernetes API is away while it runs.
+# CAUTION: this restores the cluster's etcd from a snapshot. All writes made after the
+# snapshot are lost, and the Kubernetes API is unavailable during the restore. See
+# docs/talos/restore.md.
 #
-# Whoever creates it needs the verb override on the TalosCluster:
+# Creating it requires the RBAC verb "override" on the TalosCluster:
 #
 #   kubectl auth can-i override talosclusters.quorate.dev/factory
 #
-# `quorate restore --live` shows the plan first and then creates the same object.
+# `quorate restore talos` shows a plan first, and then creates the same object.
 apiVersion: quorate.dev/v1alpha1
 kind: TalosOperation
 metadata:
-  # Another name each time: an operation is never changed and never run twice.
+  # Use a new name for each restore. An operation is immutable and runs only once.
   name: factory-restore-20300102
 spec:
   kind: etcd-restore
   clusterRef:
     name: factory
   etcdRestore:
-    # A TalosEtcdBackup of this very cluster, and one of its status.snapshots.
+    # A TalosEtcdBackup of the same cluster, and a snapshot from its status.snapshots.
     backupRef:
       name: factory-hourly
     snapshot: etcd-20300102T150405Z.snapshot.age
-    # The cluster's name once more, so that nobody restores the wrong one.
+    # Repeat the cluster's name, to guard against restoring the wrong cluster.
     confirm: factory

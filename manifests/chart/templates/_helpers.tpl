@@ -4,7 +4,7 @@
 {{- if $i.digest }}@{{ $i.digest }}{{ else }}:{{ $i.tag | default .Chart.AppVersion }}{{ end }}
 {{- end }}
 
-{{/* 86 % of the limit of memory, if that is written in Mi or Gi; else nothing. */}}
+{{/* 86% of the memory limit if it is given in Mi or Gi, and otherwise empty. */}}
 {{- define "quorate.softMemoryLimit" -}}
 {{- $limit := dig "limits" "memory" "" .Values.resources | toString -}}
 {{- $unit := regexFind "(Mi|Gi)$" $limit -}}

@@ -1,8 +1,8 @@
 {{- /*
-Objects that are no templates: they are written elsewhere in the repository, and are the
-same as `kubectl apply -k` installs. The definitions stay when the release is uninstalled,
-since every object of theirs would end with them, and so does what protects them. The policies
-leave out the controller by its user name, which the release's namespace is a part of.
+These objects are not templates. They come from elsewhere in the repository, and are the
+same ones that `kubectl apply -k` installs. The CRDs and the policy that protects them are
+kept on uninstall, because deleting a CRD deletes all its objects. The policies exempt the
+controller by its user name, which contains the release's namespace.
 */ -}}
 {{- $header := "(?s)^#.*?\n---\n" }}
 {{- range $_, $crd := .Files.Glob "files/crd/*.yaml" }}

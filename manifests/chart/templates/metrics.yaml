@@ -8,7 +8,7 @@ metadata:
     app.kubernetes.io/name: quorate
     app.kubernetes.io/component: metrics
 spec:
-  # Also of a replica that is not ready, which is when its metrics matter.
+  # Include unready replicas, whose metrics matter most.
   publishNotReadyAddresses: true
   selector:
     app.kubernetes.io/name: quorate
@@ -38,7 +38,7 @@ spec:
       app.kubernetes.io/component: metrics
   endpoints:
   - port: metrics
-    # The label namespace is that of the Etcd, not of the manager.
+    # Keep the metrics' namespace label, which is the Etcd's namespace, not the manager's.
     honorLabels: true
 {{- end }}
 {{- if .Values.metrics.alerts }}

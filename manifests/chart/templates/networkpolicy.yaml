@@ -1,6 +1,6 @@
 {{- if .Values.networkPolicy.enabled }}
-# The manager connects to servers that users name: it has no business with metadata and
-# link-local addresses.
+# The manager connects to servers that users specify, so it is blocked from cloud metadata
+# and link-local addresses.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -15,7 +15,7 @@ spec:
       app.kubernetes.io/component: manager
   policyTypes: [Ingress, Egress]
   ingress:
-  # From anywhere: the API server has no address that all clusters know.
+  # Any source is allowed, because the API server's address differs between clusters.
   - ports:
     - {port: webhook}
     - {port: probes}
