@@ -26,7 +26,7 @@ import (
 	"github.com/quorate/quorate/test/harness/world/script"
 )
 
-var recovery = flag.Bool("recovery", false, "show the way back from a lost quorum")
+var recovery = flag.Bool("recovery", false, "demonstrate recovery from a lost quorum")
 
 func main() {
 	flag.Parse()
@@ -41,14 +41,14 @@ func main() {
 
 var (
 	// errWrong says that the demonstration went through and showed something else.
-	errWrong = errors.New("not every answer is as expected: see the lines with ✗")
+	errWrong = errors.New("some steps had unexpected results: see the lines marked ✗")
 	// errMissing says that this machine cannot run nodes.
 	errMissing = errors.New("this machine lacks")
 )
 
 func run(ctx context.Context) (err error) {
 	if missing := realnode.Missing(); missing != "" {
-		return fmt.Errorf("%w %s (make demo needs nothing)", errMissing, missing)
+		return fmt.Errorf("%w %s (make demo has no such requirements)", errMissing, missing)
 	}
 	began := time.Now()
 	c, err := realnode.Start(ctx, realnode.Options{Nodes: 5})
@@ -66,7 +66,7 @@ func run(ctx context.Context) (err error) {
 	}
 	kept, err := os.Create(filepath.Join(c.Root(), "bin", name))
 	if err != nil {
-		return fmt.Errorf("keep the transcript: %w", err)
+		return fmt.Errorf("create the transcript file: %w", err)
 	}
 	defer func() { err = errors.Join(err, kept.Close()) }()
 	return play(ctx, c, version, began, []*script.Transcript{{To: os.Stdout, Colours: script.Colourful(os.Stdout)}, {To: kept}})

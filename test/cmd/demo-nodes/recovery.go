@@ -16,20 +16,20 @@ import (
 const longestOutage = 5 * time.Minute
 
 func (s *stage) recovery() []script.Section {
-	const command = "kubectl quorate restore --etcd orders --recover-quorum --override --follow"
+	const command = "kubectl quorate restore etcd orders --recover-quorum --override --follow"
 	return []script.Section{
 		{
-			Title: "Two of three volumes are destroyed", Line: "There is no backup. Nothing starts by itself.",
+			Title: "Two of three volumes are destroyed", Line: "There is no backup, and Quorate never starts a recovery automatically.",
 			Steps: []script.Step{
-				{Name: "what is the matter", Before: []script.Action{s.writes(), s.volumesFail()}, Command: "kubectl get etcd orders", Want: says("False", "VolumesLost")},
+				{Name: "the status reports the lost volumes", Before: []script.Action{s.writes(), s.volumesFail()}, Command: "kubectl get etcd orders", Want: says("False", "VolumesLost")},
 				{
-					Name: "the way out", Command: "kubectl get etcd orders -o jsonpath={.status.lastErrors[0].description}",
+					Name: "the error shows the recovery command", Command: "kubectl get etcd orders -o jsonpath={.status.lastErrors[0].description}",
 					Want: says("orders-0, orders-2 is lost", "--recover-quorum"),
 				},
 			},
 		},
 		{
-			Title: "The way back", Line: "One command, its plan, the typed name.",
+			Title: "Recover quorum", Line: "One command prints a plan, asks you to type the Etcd's name, and recovers the cluster.",
 			Steps: []script.Step{
 				{Name: "recover", Command: command, Input: "y\norders\n", Want: says("orders-1  a log up to term", "completed")},
 				{Name: "three healthy members", Before: []script.Action{s.healthy(3), s.writesAgain(), s.complete()}, Command: "kubectl get etcd orders", Want: says(quorate(3))},
@@ -40,14 +40,14 @@ func (s *stage) recovery() []script.Section {
 
 // volumesFail takes one member after the other, so each acknowledged write has reached the survivor.
 func (s *stage) volumesFail() script.Action {
-	return happening{"the nodes of orders-0 and orders-2 lose their power, and come back with empty volumes", func(ctx context.Context) error {
+	return happening{"the nodes of orders-0 and orders-2 lose power, and come back with empty volumes", func(ctx context.Context) error {
 		if err := s.moreWrites(ctx); err != nil {
 			return err
 		}
 		if err := s.etcd.DestroyVolumes(ctx, "orders-0", "orders-2"); err != nil {
 			return err
 		}
-		return s.until(ctx, "the status to tell it", func(e *v1alpha1.Etcd) bool {
+		return s.until(ctx, "the status to report the lost volumes", func(e *v1alpha1.Etcd) bool {
 			return guard.PlanRecovery(e, v1alpha1.EtcdOperationSpec{Kind: v1alpha1.OperationRecoverQuorum}).Blocked == ""
 		})
 	}}
@@ -59,14 +59,14 @@ func (s *stage) moreWrites(ctx context.Context) error {
 }
 
 func (s *stage) writesAgain() script.Action {
-	return happening{"the application, which nobody has restarted, writes again", func(ctx context.Context) error {
+	return happening{"the application resumes writing without a restart", func(ctx context.Context) error {
 		if err := s.moreWrites(ctx); err != nil {
 			return err
 		}
 		outage := s.writer.LongestPause()
-		fmt.Printf("  It could not write for %s, and has %d keys now.\n", outage.Round(time.Second), s.writer.Acknowledged())
+		fmt.Printf("  Writes were unavailable for %s. The application has written %d keys.\n", outage.Round(time.Second), s.writer.Acknowledged())
 		if outage > longestOutage {
-			return fmt.Errorf("that is more than %s", longestOutage)
+			return fmt.Errorf("the outage lasted longer than %s", longestOutage)
 		}
 		return nil
 	}}

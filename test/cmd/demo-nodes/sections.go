@@ -12,45 +12,45 @@ import (
 func (s *stage) sections(version string) []script.Section {
 	sections := []script.Section{
 		{
-			Title: "Install", Line: "A cluster of five nodes, and one command.",
+			Title: "Install", Line: "One command installs Quorate on a five-node cluster.",
 			Steps: []script.Step{
 				{Name: "install", Command: "kubectl apply -k " + folder, Want: says("deployment.apps/quorate-manager created")},
-				{Name: "it runs", Command: "kubectl -n quorate-system rollout status deployment/quorate-manager", Want: says("successfully rolled out")},
+				{Name: "the manager is running", Command: "kubectl -n quorate-system rollout status deployment/quorate-manager", Want: says("successfully rolled out")},
 			},
 		},
 		{
-			Title: "A first Etcd", Line: "No certificates, no zones, no other setting.",
+			Title: "A first Etcd", Line: "A minimal Etcd needs no certificates, zones or other settings.",
 			Steps: []script.Step{
 				{Name: "create", Command: "kubectl apply -f -", Input: manifest(version, 3), Want: says("orders created")},
 				{
-					Name: "three members in containers, each on a node of its own", Before: []script.Action{s.healthy(3)},
+					Name: "three members, each on its own node", Before: []script.Action{s.healthy(3)},
 					Command: "kubectl get pods -o wide", Want: says("orders-0", "orders-1", "orders-2"),
 				},
 			},
 		},
 		{
-			Title: "More members, and fewer", Line: "An edit of a number. What would cross a change on its way is refused.",
+			Title: "Scale out and in", Line: "Change spec.replicas to resize the cluster. A change that conflicts with one in progress is refused.",
 			Steps: []script.Step{
-				{Name: "grow", Before: []script.Action{s.writes()}, Command: "kubectl scale etcd orders --replicas=5", Want: says("scaled")},
+				{Name: "scale out", Before: []script.Action{s.writes()}, Command: "kubectl scale etcd orders --replicas=5", Want: says("scaled")},
 				{
-					Name: "not back before they have joined", Before: []script.Action{s.changing()},
+					Name: "scale in while members are joining", Before: []script.Action{s.changing()},
 					Command: "kubectl scale etcd orders --replicas=3", Want: refused("scale-in-blocked"),
 				},
 				{Name: "five members", Before: []script.Action{s.healthy(5)}, Command: "kubectl get etcd orders", Want: says(quorate(5))},
-				{Name: "shrink", Command: "kubectl scale etcd orders --replicas=3", Want: says("scaled")},
+				{Name: "scale in", Command: "kubectl scale etcd orders --replicas=3", Want: says("scaled")},
 				{
-					Name: "not up again before they have left", Before: []script.Action{s.changing()},
+					Name: "scale out while members are leaving", Before: []script.Action{s.changing()},
 					Command: "kubectl apply -f -", Input: manifest(version, 5), Want: refused("scale-out-blocked"),
 				},
-				{Name: "two volumes are gone", Before: []script.Action{s.healthy(3)}, Command: "kubectl get pvc", Want: says("data-orders-0", "data-orders-2")},
+				{Name: "the removed members' PVCs are deleted", Before: []script.Action{s.healthy(3)}, Command: "kubectl get pvc", Want: says("data-orders-0", "data-orders-2")},
 			},
 		},
 		{
-			Title: "A node is lost", Line: "Two of three members are a quorum.",
+			Title: "A node fails", Line: "The cluster keeps quorum with two of three members.",
 			Steps: []script.Step{
-				{Name: "the status says what is wrong", Before: []script.Action{s.powerFails()}, Command: "kubectl get etcd orders", Want: says(quorate(3), "False")},
+				{Name: "the status reports the failure", Before: []script.Action{s.powerFails()}, Command: "kubectl get etcd orders", Want: says(quorate(3), "False")},
 				{
-					Name: "healed", Before: []script.Action{s.powerReturns(), s.healthy(3), s.complete()},
+					Name: "the cluster has recovered", Before: []script.Action{s.powerReturns(), s.healthy(3), s.complete()},
 					Command: "kubectl get etcd orders", Want: says(quorate(3)),
 				},
 			},

@@ -65,13 +65,13 @@ func (h happening) Do(ctx context.Context, _ script.Stage) error {
 func (h happening) String() string { return h.what }
 
 func (s *stage) healthy(replicas int) script.Action {
-	return happening{fmt.Sprintf("until %d members are healthy voters", replicas), func(ctx context.Context) error {
+	return happening{fmt.Sprintf("wait until %d members are healthy voters", replicas), func(ctx context.Context) error {
 		return s.etcd.WaitSettled(ctx, replicas)
 	}}
 }
 
 func (s *stage) writes() script.Action {
-	return happening{"an application begins to write, and does not stop before the end", func(ctx context.Context) (err error) {
+	return happening{"an application starts writing, and continues until the end of the demo", func(ctx context.Context) (err error) {
 		s.writer, err = s.etcd.Write(context.WithoutCancel(ctx))
 		return err
 	}}
@@ -79,7 +79,7 @@ func (s *stage) writes() script.Action {
 
 // changing waits until the controller has recorded what it is about to do: from then on the gate knows.
 func (s *stage) changing() script.Action {
-	return happening{"the controller is at work", func(ctx context.Context) error {
+	return happening{"the controller starts the membership change", func(ctx context.Context) error {
 		return s.until(ctx, "the change to be recorded", func(e *v1alpha1.Etcd) bool {
 			return meta.IsStatusConditionTrue(e.Status.Conditions, v1alpha1.ConditionScaleOperationInProgress)
 		})
@@ -97,7 +97,7 @@ func (s *stage) until(ctx context.Context, what string, check func(*v1alpha1.Etc
 }
 
 func (s *stage) powerFails() script.Action {
-	return happening{"the node of orders-0 loses its power", func(ctx context.Context) error {
+	return happening{"the node of orders-0 loses power", func(ctx context.Context) error {
 		pod := &corev1.Pod{}
 		if err := s.cluster.Client.Get(ctx, client.ObjectKey{Namespace: s.etcd.Namespace, Name: "orders-0"}, pod); err != nil {
 			return err
@@ -106,19 +106,19 @@ func (s *stage) powerFails() script.Action {
 		if err := s.cluster.Kill(s.node); err != nil {
 			return err
 		}
-		return s.until(ctx, "the status to tell it", func(e *v1alpha1.Etcd) bool {
+		return s.until(ctx, "the status to report the failure", func(e *v1alpha1.Etcd) bool {
 			return meta.IsStatusConditionFalse(e.Status.Conditions, v1alpha1.ConditionReady)
 		})
 	}}
 }
 
 func (s *stage) powerReturns() script.Action {
-	return happening{"the power is back", func(context.Context) error { return s.cluster.PowerOn(s.node) }}
+	return happening{"the node is powered on again", func(context.Context) error { return s.cluster.PowerOn(s.node) }}
 }
 
 // complete ends the writing and wants every acknowledged key.
 func (s *stage) complete() script.Action {
-	return happening{"every key that was acknowledged since is still there", func(ctx context.Context) error {
+	return happening{"check that every acknowledged key is still there", func(ctx context.Context) error {
 		if err := s.writer.Stop(); err != nil {
 			return err
 		}

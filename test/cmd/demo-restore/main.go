@@ -37,16 +37,16 @@ func main() {
 }
 
 // errWrong says that the demonstration went through and showed something else.
-var errWrong = errors.New("not every answer is as expected: see the lines with ✗")
+var errWrong = errors.New("some steps had unexpected results: see the lines marked ✗")
 
 func run(ctx context.Context) (err error) {
 	began := time.Now()
 	dir, err := os.MkdirTemp("", "quorate-demo-restore-")
 	if err != nil {
-		return fmt.Errorf("make a folder: %w", err)
+		return fmt.Errorf("create a directory: %w", err)
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
-	fmt.Fprintln(os.Stderr, "starting three control planes and a worker, and an object store …")
+	fmt.Fprintln(os.Stderr, "starting three control plane nodes, a worker and an object store …")
 	objects, err := store(ctx, dir)
 	if err != nil {
 		return err
@@ -67,7 +67,7 @@ func store(ctx context.Context, dir string) (*s3.Server, error) {
 	}
 	at := filepath.Join(dir, "store")
 	if err := os.Mkdir(at, 0o700); err != nil {
-		return nil, fmt.Errorf("make a folder: %w", err)
+		return nil, fmt.Errorf("create a directory: %w", err)
 	}
 	return s3.Start(ctx, binary, at)
 }
@@ -105,7 +105,7 @@ func newPerformance(ctx context.Context, w *restoreworld.World, dir string) (*pe
 	}
 	kept, err := os.Create(filepath.Join(root, "bin", "demo-restore.txt"))
 	if err != nil {
-		return nil, nil, fmt.Errorf("keep the transcript: %w", err)
+		return nil, nil, fmt.Errorf("create the transcript file: %w", err)
 	}
 	return &performance{
 		to: io.MultiWriter(os.Stdout, kept), home: dir, kubeconfig: kubeconfig,

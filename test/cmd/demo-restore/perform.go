@@ -131,7 +131,7 @@ func (s step) problems(answer string, code int) (out []string) {
 	}
 	for _, want := range s.says {
 		if !strings.Contains(answer, want) {
-			out = append(out, fmt.Sprintf("it does not say %q", want))
+			out = append(out, fmt.Sprintf("the output does not contain %q", want))
 		}
 	}
 	return out

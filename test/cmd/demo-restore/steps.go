@@ -29,26 +29,26 @@ const in = " -n " + restoreworld.Namespace
 
 func steps(objects *s3.Server) []step {
 	return []step{
-		{title: "A cluster that holds its own Quorate", name: "three control planes and a worker, all Ready",
+		{title: "A Talos cluster with Quorate running inside it", name: "three control plane nodes and a worker, all Ready",
 			command: "kubectl get talosmachines -o wide" + in, says: []string{"cp-1", "cp-2", "cp-3", "worker-1"}},
-		{name: "something of a user's", command: "kubectl create configmap menu --from-literal=today=soup -n " + restoreworld.Users, says: []string{"created"}},
+		{name: "create a ConfigMap", command: "kubectl create configmap menu --from-literal=today=soup -n " + restoreworld.Users, says: []string{"created"}},
 
-		{title: "A backup", name: "where snapshots are kept", command: "kubectl apply -f -", input: backup(objects), says: []string{"talosetcdbackup.quorate.dev/nightly created"}},
-		{name: "a snapshot is taken, read back and opened", command: "quorate backup now nightly" + in},
-		{name: "it is listed once it is proved", command: "quorate backup list" + in, says: []string{"etcd-", "nightly"}},
+		{title: "Take a backup", name: "configure the object store", command: "kubectl apply -f -", input: backup(objects), says: []string{"talosetcdbackup.quorate.dev/nightly created"}},
+		{name: "take and verify a snapshot", command: "quorate backup now nightly" + in},
+		{name: "the verified snapshot is listed", command: "quorate backup list" + in, says: []string{"etcd-", "nightly"}},
 
-		{title: "What comes after it", name: "something new", command: "kubectl create configmap later --from-literal=a=b -n " + restoreworld.Users, says: []string{"created"}},
-		{name: "and a mistake", command: "kubectl delete configmap menu -n " + restoreworld.Users, says: []string{"deleted"}},
+		{title: "Make changes after the snapshot", name: "create a second ConfigMap", command: "kubectl create configmap later --from-literal=a=b -n " + restoreworld.Users, says: []string{"created"}},
+		{name: "delete the first ConfigMap by mistake", command: "kubectl delete configmap menu -n " + restoreworld.Users, says: []string{"deleted"}},
 
-		{title: "The restore", name: "not without saying that the loss is meant", command: "quorate restore --live" + in, code: 1, says: []string{"--override"}},
-		{name: "not with the wrong name", command: "quorate restore --live --override --yes --confirm quay" + in, code: 1, says: []string{"nothing was changed"}},
-		{name: "the plan, the order, and the restore to its end", command: "quorate restore --live --override --yes --confirm " + restoreworld.Cluster + " --follow" + in,
+		{title: "Restore the snapshot", name: "refused without --override", command: "quorate restore talos" + in, code: 1, says: []string{"--override"}},
+		{name: "refused with the wrong cluster name", command: "quorate restore talos --override --yes --confirm quay" + in, code: 1, says: []string{"nothing was changed"}},
+		{name: "show the plan, start the restore and follow it to completion", command: "quorate restore talos --override --yes --confirm " + restoreworld.Cluster + " --follow" + in,
 			says: []string{"menu", "later", "Completed"}},
 
-		{title: "What is there now", name: "what was deleted by mistake", command: "kubectl get configmap menu -o yaml -n " + restoreworld.Users, says: []string{"today: soup"}, settles: true},
-		{name: "what came later is gone", command: "kubectl get configmap later -n " + restoreworld.Users, code: 1, says: []string{"NotFound"}},
-		{name: "the operation, made again after the rewind took it", command: "quorate operation list" + in, says: []string{"Completed"}},
-		{name: "every machine", command: "kubectl wait --for=condition=Ready talosmachines --all --timeout=120s" + in, says: []string{"cp-1", "cp-2", "cp-3", "worker-1"}},
-		{name: "and the way back", command: "quorate backup list" + in, says: []string{"etcd-"}},
+		{title: "Check the result", name: "the deleted ConfigMap is back", command: "kubectl get configmap menu -o yaml -n " + restoreworld.Users, says: []string{"today: soup"}, settles: true},
+		{name: "the ConfigMap created after the snapshot is gone", command: "kubectl get configmap later -n " + restoreworld.Users, code: 1, says: []string{"NotFound"}},
+		{name: "the operation was recreated in the restored cluster", command: "quorate operation list" + in, says: []string{"Completed"}},
+		{name: "every machine is Ready", command: "kubectl wait --for=condition=Ready talosmachines --all --timeout=120s" + in, says: []string{"cp-1", "cp-2", "cp-3", "worker-1"}},
+		{name: "the safety snapshot can undo the restore", command: "quorate backup list" + in, says: []string{"etcd-"}},
 	}
 }

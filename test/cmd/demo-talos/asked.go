@@ -25,13 +25,13 @@ func (a asked) play(_ context.Context, s *show) (problems []string, _ error) {
 	var text strings.Builder
 	for _, c := range calls {
 		got = append(got, c.Node+" "+c.Method)
-		fmt.Fprintf(&text, "  %-6s %-20s member %x, answered after %s\n", c.Node, c.Method, c.MemberID, c.Ended.Sub(c.Began).Round(10*time.Millisecond))
+		fmt.Fprintf(&text, "  %-6s %-20s member %x, responded after %s\n", c.Node, c.Method, c.MemberID, c.Ended.Sub(c.Began).Round(10*time.Millisecond))
 	}
 	if !slices.Equal(got, a.want) {
-		problems = []string{fmt.Sprintf("they were asked %q", got)}
+		problems = []string{fmt.Sprintf("the machines received the calls %q", got)}
 	}
 	for _, t := range s.transcripts {
-		t.Found("what the machines were asked that takes a member out", text.String(), a.name, strings.Join(a.want, ", "), problems)
+		t.Found("Talos API calls that removed an etcd member", text.String(), a.name, strings.Join(a.want, ", "), problems)
 	}
 	return problems, nil
 }

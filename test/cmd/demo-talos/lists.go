@@ -35,9 +35,9 @@ func (r rejoins) play(ctx context.Context, s *show) ([]string, error) {
 		return nil, err
 	}
 	url := s.fleet.Talos.Node(r.machine).PeerURL()
-	return s.list(ctx, "it joins by itself", "etcd lists "+r.machine+" again", func(members []talosfleet.Member) error {
+	return s.list(ctx, "the machine rejoins etcd automatically", "etcd lists "+r.machine+" again", func(members []talosfleet.Member) error {
 		if !slices.ContainsFunc(members, func(m talosfleet.Member) bool { return slices.Contains(m.PeerURLs, url) }) {
-			return fmt.Errorf("%w: nobody is at %s", errNotYet, url)
+			return fmt.Errorf("%w: no member has the peer URL %s", errNotYet, url)
 		}
 		return nil
 	}), nil
@@ -47,7 +47,7 @@ func (r rejoins) play(ctx context.Context, s *show) ([]string, error) {
 func (s *show) list(ctx context.Context, name, want string, check func([]talosfleet.Member) error) (problems []string) {
 	var members []talosfleet.Member
 	var by string
-	err := cluster.Until(ctx, "etcd's list", func(ctx context.Context) (err error) {
+	err := cluster.Until(ctx, "etcd's member list", func(ctx context.Context) (err error) {
 		if members, by, err = s.fleet.Members(ctx); err != nil {
 			return err
 		}
@@ -57,7 +57,7 @@ func (s *show) list(ctx context.Context, name, want string, check func([]talosfl
 		problems = []string{err.Error()}
 	}
 	for _, t := range s.transcripts {
-		t.Found("etcd's own member list, by "+by, table(members), name, want, problems)
+		t.Found("etcd's member list, read from "+by, table(members), name, want, problems)
 	}
 	return problems
 }

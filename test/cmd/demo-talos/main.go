@@ -42,7 +42,7 @@ const (
 )
 
 // errWrong says that the demonstration went through and showed something else.
-var errWrong = errors.New("not every answer is as expected: see the lines with ✗")
+var errWrong = errors.New("some steps had unexpected results: see the lines marked ✗")
 
 func run(ctx context.Context) (err error) {
 	began := time.Now()
@@ -62,7 +62,7 @@ func run(ctx context.Context) (err error) {
 	defer func() { err = errors.Join(err, f.Stop()) }()
 	kept, err := os.Create(filepath.Join(w.Root, "bin", "demo-talos.txt"))
 	if err != nil {
-		return fmt.Errorf("keep the transcript: %w", err)
+		return fmt.Errorf("create the transcript file: %w", err)
 	}
 	defer func() { err = errors.Join(err, kept.Close()) }()
 	s := newShow(w, f, &script.Transcript{To: &whole{to: os.Stdout}, Colours: script.Colourful(os.Stdout)}, &script.Transcript{To: &whole{to: kept}})

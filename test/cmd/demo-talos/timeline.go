@@ -33,7 +33,7 @@ func (s *show) follow(ctx context.Context) (end func(), err error) {
 		w, err := s.fleet.Client.Watch(ctx, list, client.InNamespace(namespace))
 		if err != nil {
 			end()
-			return nil, fmt.Errorf("follow the conditions: %w", err)
+			return nil, fmt.Errorf("watch the conditions: %w", err)
 		}
 		following.Go(func() { t.read(ctx, w) })
 	}
@@ -46,7 +46,7 @@ func (t *timeline) read(ctx context.Context, w watch.Interface) {
 		t.note(event)
 	}
 	if ctx.Err() == nil {
-		t.say(clusterName, "the API server ended the watch: what follows is not told any more")
+		t.say(clusterName, "the API server closed the watch, so later changes are not shown")
 	}
 }
 
@@ -56,7 +56,7 @@ func (t *timeline) note(event watch.Event) {
 	switch o := event.Object.(type) {
 	case *v1alpha1.TalosMachine:
 		if event.Type == watch.Deleted {
-			t.say(o.Name, "is gone")
+			t.say(o.Name, "was deleted")
 			t.forget(o.Name)
 			return
 		}

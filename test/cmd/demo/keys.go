@@ -46,7 +46,7 @@ func (k *keys) check(ctx context.Context) error {
 			return fmt.Errorf("read: %w", err)
 		}
 		if r.Count != int64(k.acknowledged) {
-			return fmt.Errorf("%w: %d of %d are there", errLost, r.Count, k.acknowledged)
+			return fmt.Errorf("%w: found %d of %d", errLost, r.Count, k.acknowledged)
 		}
 		return nil
 	})

@@ -30,7 +30,7 @@ func main() {
 }
 
 // errWrong says that the demonstration went through and showed something else.
-var errWrong = errors.New("not every answer is as expected: see the lines with ✗")
+var errWrong = errors.New("some steps had unexpected results: see the lines marked ✗")
 
 func run(ctx context.Context) (err error) {
 	began := time.Now()
@@ -41,7 +41,7 @@ func run(ctx context.Context) (err error) {
 	defer func() { err = errors.Join(err, w.Stop()) }()
 	kept, err := os.Create(filepath.Join(w.Root, "bin", "demo.txt"))
 	if err != nil {
-		return fmt.Errorf("keep the transcript: %w", err)
+		return fmt.Errorf("create the transcript file: %w", err)
 	}
 	defer func() { err = errors.Join(err, kept.Close()) }()
 	transcripts := []*script.Transcript{{To: os.Stdout, Colours: script.Colourful(os.Stdout)}, {To: kept}}

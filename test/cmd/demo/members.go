@@ -53,7 +53,7 @@ func playMembers(ctx context.Context, w *world.World, tellers []*script.Transcri
 		return m.result, err
 	}
 	defer func() { _ = controllers.Stop() }() // a second error would hide the first
-	m.say("\nNow the members themselves: real etcd in pods, and the controllers that follow the spec.")
+	m.say("\nNext, the controllers run a real etcd cluster and reconcile it with its spec.")
 	m.began = time.Now()
 	for _, s := range m.scenes() {
 		if err := m.play(ctx, s); err != nil {
@@ -91,7 +91,7 @@ func (m *members) play(ctx context.Context, s scene) error {
 	defer cancel()
 	m.say("\n" + s.title)
 	if s.command != "" {
-		m.say("operator$ " + s.command)
+		m.say("alice$ " + s.command)
 	}
 	began := time.Now()
 	err := s.do(ctx)

@@ -26,26 +26,26 @@ spec:
 // of a removal that would have cost the quorum.
 func (m *members) scenes() []scene {
 	return []scene{
-		{"Three members form a cluster.", "kubectl apply -f etcd.yaml", "three healthy voters", func(ctx context.Context) error {
+		{"Create a cluster with three members.", "kubectl apply -f etcd.yaml", "three healthy voters", func(ctx context.Context) error {
 			return errors.Join(m.kubectl(ctx, manifest, "apply", "-f", "-"), m.settled(ctx, 3))
 		}},
-		{"Somebody writes to it.", "", "1,000 keys are acknowledged", func(ctx context.Context) error { return m.keys.write(ctx, 1000) }},
-		{"Two more.", "kubectl scale etcd main --replicas=5", "five healthy voters", func(ctx context.Context) error {
+		{"A client writes to the cluster.", "", "1,000 keys are acknowledged", func(ctx context.Context) error { return m.keys.write(ctx, 1000) }},
+		{"Scale out to five members.", "kubectl scale etcd main --replicas=5", "five healthy voters", func(ctx context.Context) error {
 			return errors.Join(m.scale(ctx, 5), m.settled(ctx, 5))
 		}},
-		{"And two fewer. Nobody runs etcdctl.", "kubectl scale etcd main --replicas=3", "three healthy voters, and the volumes of main-3 and main-4 are gone", func(ctx context.Context) error {
+		{"Scale in to three members. No etcdctl commands are needed.", "kubectl scale etcd main --replicas=3", "three healthy voters, and the PVCs of main-3 and main-4 are deleted", func(ctx context.Context) error {
 			return errors.Join(m.scale(ctx, 3), m.settled(ctx, 3), m.volumes(ctx, 3))
 		}},
-		{"Member main-0 is down, and somebody wants one member: a removal would cost the quorum.", "kubectl scale etcd main --replicas=1", "the removal is withheld, and the status says why", func(ctx context.Context) error {
+		{"Scale in to one member while main-0 is down. Removing a member now would break quorum.", "kubectl scale etcd main --replicas=1", "the removal is blocked, and the status explains why", func(ctx context.Context) error {
 			return errors.Join(m.down(ctx, "main-0"), m.scale(ctx, 1), m.withheld(ctx))
 		}},
-		{"Going back to three is refused meanwhile: a member may be half removed.", "kubectl scale etcd main --replicas=3", "refused by scale-out-blocked", m.refused},
-		{"main-0 is back, and the removal goes on by itself.", "", "one healthy voter", func(ctx context.Context) error {
+		{"Scaling back to three is refused during the scale-in, because a member may be partly removed.", "kubectl scale etcd main --replicas=3", "refused by scale-out-blocked", m.refused},
+		{"main-0 recovers, and the scale-in continues automatically.", "", "one healthy voter", func(ctx context.Context) error {
 			m.world.Nodes.HoldPod(nil)
 			return m.settled(ctx, 1)
 		}},
-		{"Is everything still there?", "", "every acknowledged key is still there", m.keys.check},
-		{"How does it look?", "kubectl get etcd main", "it is quorate, and nothing is on its way", m.look},
+		{"Check that no data was lost.", "", "every acknowledged key is still there", m.keys.check},
+		{"Show the final status.", "kubectl get etcd main", "the cluster has quorum, and no change is in progress", m.look},
 	}
 }
 
@@ -97,7 +97,7 @@ func (m *members) settled(ctx context.Context, replicas int) error {
 func (m *members) volumes(ctx context.Context, want int) error {
 	claims, err := m.client.CoreV1().PersistentVolumeClaims(plantNamespace).List(ctx, metav1.ListOptions{})
 	if err == nil && len(claims.Items) != want {
-		err = fmt.Errorf("%d volumes, want %d: %w", len(claims.Items), want, errNotYet)
+		err = fmt.Errorf("%d PVCs, want %d: %w", len(claims.Items), want, errNotYet)
 	}
 	return err
 }

@@ -15,7 +15,7 @@ import (
 func (m *members) timeline(ctx context.Context) error {
 	list, err := m.client.EventsV1().Events(plantNamespace).List(ctx, metav1.ListOptions{})
 	if err != nil {
-		return fmt.Errorf("read what happened: %w", err)
+		return fmt.Errorf("list events: %w", err)
 	}
 	slices.SortStableFunc(list.Items, func(a, b eventsv1.Event) int {
 		return cmp.Compare(a.EventTime.UnixMicro(), b.EventTime.UnixMicro())

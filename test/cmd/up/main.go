@@ -77,8 +77,8 @@ func up(ctx context.Context, use func(exports string, w *world.World)) (err erro
 		return err
 	}
 	use(fmt.Sprintf(`export PATH=%s:"$PATH"
-export KUBECONFIG=%s # may edit Quorate's resources
-export ADMIN=%s # may do everything: kubectl --kubeconfig "$ADMIN" get pods
+export KUBECONFIG=%s # can edit Quorate's resources
+export ADMIN=%s # cluster admin: kubectl --kubeconfig "$ADMIN" get pods
 export %s=%s # lets etcdctl and quorate resolve the names of Services
 `,
 		quote(strings.Join([]string{w.Assets(), filepath.Dir(w.Binary), etcdctl}, ":")),

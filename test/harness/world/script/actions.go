@@ -66,13 +66,13 @@ func (e Enforces) Do(ctx context.Context, stage Stage) error { return stage.Enfo
 // String tells it.
 func (e Enforces) String() string {
 	if len(e) == 0 {
-		return "all three layers are switched off"
+		return "all three enforcement layers are disabled"
 	}
 	var names []string
 	for _, layer := range e {
 		names = append(names, layerNames[layer])
 	}
-	return "now on: " + strings.Join(names, ", ")
+	return "enabled layers: " + strings.Join(names, ", ")
 }
 
 var layerNames = map[cel.Layer]string{
@@ -97,4 +97,4 @@ type Starts struct{}
 func (Starts) Do(ctx context.Context, stage Stage) error { return stage.StartManagers(ctx) }
 
 // String tells it.
-func (Starts) String() string { return "the manager is started again" }
+func (Starts) String() string { return "the manager is restarted" }

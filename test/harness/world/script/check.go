@@ -17,14 +17,14 @@ func (w Want) Problems(r cluster.Result) []string {
 	answer := r.Stdout + r.Stderr
 	var problems []string
 	if refused := r.Code != 0; refused != w.Refused {
-		problems = append(problems, fmt.Sprintf("kubectl ended with exit code %d", r.Code))
+		problems = append(problems, fmt.Sprintf("kubectl exited with code %d", r.Code))
 	}
 	if got, want := RulesIn(answer), slices.Sorted(slices.Values(w.Rules)); !slices.Equal(got, want) {
-		problems = append(problems, fmt.Sprintf("the answer names the rules %v, not %v", got, want))
+		problems = append(problems, fmt.Sprintf("the output names the rules %v, want %v", got, want))
 	}
 	for _, says := range w.Says {
 		if !strings.Contains(answer, says) {
-			problems = append(problems, fmt.Sprintf("the answer does not say %q", says))
+			problems = append(problems, fmt.Sprintf("the output does not contain %q", says))
 		}
 	}
 	// A rule that fails prints its static message too, and would pass for a refusal.

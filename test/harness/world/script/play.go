@@ -95,7 +95,7 @@ func (p *Player) answer(ctx context.Context, s Step) (answer cluster.Result, err
 }
 
 // errWrong says that an answer is not what it must be.
-var errWrong = errors.New("wrong answer")
+var errWrong = errors.New("unexpected output")
 
 func asError(problems []string) error {
 	if len(problems) == 0 {

@@ -37,12 +37,12 @@ func TestProblems(t *testing.T) {
 		wrong  []string
 	}{
 		"as expected":        {want, cluster.Result{Stderr: text, Code: 1}, nil},
-		"let through":        {want, cluster.Result{Stdout: "etcd/main scaled"}, []string{"kubectl ended with exit code 0", "the answer names the rules [], not [scale-out-blocked]", `the answer does not say "Wait."`}},
-		"by another rule":    {refused("scale-in-blocked"), cluster.Result{Stderr: text, Code: 1}, []string{"the answer names the rules [scale-out-blocked], not [scale-in-blocked]"}},
-		"by one rule more":   {want, cluster.Result{Stderr: text + " No. (status-is-ours)", Code: 1}, []string{"the answer names the rules [scale-out-blocked status-is-ours], not [scale-out-blocked]"}},
-		"without a way out":  {refused("scale-out-blocked", "Go home."), cluster.Result{Stderr: text, Code: 1}, []string{`the answer does not say "Go home."`}},
+		"let through":        {want, cluster.Result{Stdout: "etcd/main scaled"}, []string{"kubectl exited with code 0", "the output names the rules [], want [scale-out-blocked]", `the output does not contain "Wait."`}},
+		"by another rule":    {refused("scale-in-blocked"), cluster.Result{Stderr: text, Code: 1}, []string{"the output names the rules [scale-out-blocked], want [scale-in-blocked]"}},
+		"by one rule more":   {want, cluster.Result{Stderr: text + " No. (status-is-ours)", Code: 1}, []string{"the output names the rules [scale-out-blocked status-is-ours], want [scale-out-blocked]"}},
+		"without a way out":  {refused("scale-out-blocked", "Go home."), cluster.Result{Stderr: text, Code: 1}, []string{`the output does not contain "Go home."`}},
 		"by a rule's error":  {want, cluster.Result{Stderr: "no such key: status evaluating rule: " + text, Code: 1}, []string{"a rule could not be evaluated"}},
-		"refused by mistake": {allowed(), cluster.Result{Stderr: text, Code: 1}, []string{"kubectl ended with exit code 1", "the answer names the rules [scale-out-blocked], not []"}},
+		"refused by mistake": {allowed(), cluster.Result{Stderr: text, Code: 1}, []string{"kubectl exited with code 1", "the output names the rules [scale-out-blocked], want []"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if got := c.want.Problems(c.result); !slices.Equal(got, c.wrong) {
@@ -127,7 +127,7 @@ a: b
 EOF
 done
 ✗ bad: expected: refused
-  kubectl ended with exit code 0
+  kubectl exited with code 0
 `
 	if out.String() != told {
 		t.Errorf("told:\n%s\nwant:\n%s", out.String(), told)

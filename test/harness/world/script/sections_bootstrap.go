@@ -34,58 +34,58 @@ var (
 )
 
 var bootstrap = Section{
-	Title: "Moving in from another cluster",
-	Line:  "Taking a name off the bootstrap list removes that member of the old cluster, so it waits for its turn.",
+	Title: "Migrating from an existing cluster",
+	Line:  "Removing an entry from the bootstrap list removes that member from etcd, so it is refused during another membership change.",
 	Steps: []Step{
-		{Name: "join a source", Command: "kubectl apply -f -", Input: movedEtcd, Want: allowed("etcd.quorate.dev/moved created")},
+		{Name: "join an existing cluster", Command: "kubectl apply -f -", Input: movedEtcd, Want: allowed("etcd.quorate.dev/moved created")},
 		{
-			Name:    "bootstrap member removed",
-			Before:  []Action{joiningSource.records("etcd/moved", "ScaleOperationInProgress is True, ScalingOut; three source members are joined")},
+			Name:    "remove a bootstrap member while joining",
+			Before:  []Action{joiningSource.records("etcd/moved", "ScaleOperationInProgress is True, ScalingOut; joining three existing members")},
 			Command: patchMoved + `'[{"op":"remove","path":"` + listPath + `/members/2"}]'`,
 			Want:    refused("bootstrap-removal-blocked", "Removing bootstrap member source-2 is refused", "ScalingOut is in progress", waitForEnd),
 		},
 		{
-			Name:    "pointed at another cluster while joining",
+			Name:    "change the endpoints while joining",
 			Command: patchMoved + `'[{"op":"replace","path":"` + listPath + `/clientEndpoints","value":["https://elsewhere.example.com:2379"]}]'`,
 			Want: refused("bootstrap-frozen-until-joined", "https://elsewhere.example.com:2379 could be another cluster",
 				"Keep one of the old ones (https://source-0.old.example.com:2379 is the first)"),
 		},
 		{
-			Name: "bootstrap list unset", Command: patchMoved + `'[{"op":"remove","path":"` + listPath + `"}]'`,
+			Name: "unset the bootstrap list while joining", Command: patchMoved + `'[{"op":"remove","path":"` + listPath + `"}]'`,
 			Want: refused("bootstrap-unset-blocked", "ScalingOut is in progress", waitForEnd),
 		},
 		{
-			Name: "spec.etcd around it removed", Command: patchMoved + `'[{"op":"remove","path":"/spec/etcd"}]'`,
+			Name: "remove spec.etcd while joining", Command: patchMoved + `'[{"op":"remove","path":"/spec/etcd"}]'`,
 			Want: refused("bootstrap-unset-blocked", "ScalingOut is in progress", waitForEnd),
 		},
 		{
-			Name:    "bootstrap list reordered",
+			Name:    "reorder the bootstrap list",
 			Command: patchMoved + `'[{"op":"move","from":"` + listPath + `/members/2","path":"` + listPath + `/members/0"}]'`,
 			Want:    allowed("patched"),
 		},
 		{
-			Name:    "a stalled join put to sleep",
-			Before:  []Action{stuckJoining.records("etcd/moved", "Stalled is True besides")},
+			Name:    "hibernate during a stalled join",
+			Before:  []Action{stuckJoining.records("etcd/moved", "Stalled is also True")},
 			Command: "kubectl scale etcd/moved --replicas=0",
 			Want:    refused("shared-not-to-zero", "Scaling from 3 to 0 is refused", waitForEnd, giveUpJoin),
 		},
-		{Name: "a stalled join is given up", Command: "kubectl scale etcd/moved --replicas=1 --dry-run=server", Want: allowed("scaled")},
+		{Name: "scale in during a stalled join", Command: "kubectl scale etcd/moved --replicas=1 --dry-run=server", Want: allowed("scaled")},
 		{
 			Name:    "two changes in one update",
-			Before:  []Action{sharing.records("etcd/moved", "all have joined, no operation")},
+			Before:  []Action{sharing.records("etcd/moved", "all members have joined, no operation in progress")},
 			Command: patchMoved + `'[{"op":"remove","path":"` + listPath + `/members/0"},{"op":"replace","path":"/spec/replicas","value":5}]'`,
 			Want:    refused("one-change-at-a-time", "Changing replicas from 3 to 5 and removing bootstrap member source-2", "two operations with no order between them", "Send one, wait until condition ScaleOperationInProgress is False"),
 		},
 		{
-			Name: "half of a shared cluster put to sleep", Command: "kubectl scale etcd/moved --replicas=0",
+			Name: "hibernate during a migration", Command: "kubectl scale etcd/moved --replicas=0",
 			Want: refused("shared-not-to-zero", "source members are recorded as joined (3, source-0 the first)", "Unset bootstrapWithExistingCluster"),
 		},
 		{
-			Name: "bootstrap member removed at rest", Command: patchMoved + `'[{"op":"remove","path":"` + listPath + `/members/0"}]'`,
+			Name: "remove a bootstrap member after joining", Command: patchMoved + `'[{"op":"remove","path":"` + listPath + `/members/0"}]'`,
 			Want: allowed("patched"),
 		},
 		{
-			Name:    "bootstrap member put back",
+			Name:    "re-add a bootstrap member during its removal",
 			Before:  []Action{leavingSource.records("etcd/moved", "ScaleOperationInProgress is True, BootstrapMembersRemoval of source-2")},
 			Command: patchMoved + `'[{"op":"add","path":"` + listPath + `/members/-","value":{"name":"source-2","peerURLs":["https://source-2.old.example.com:2380"]}}]'`,
 			Want:    refused("bootstrap-readd-blocked", "Putting back bootstrap member source-2 is refused", "BootstrapMembersRemoval is in progress", waitForEnd),

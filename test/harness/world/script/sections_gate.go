@@ -10,22 +10,22 @@ const pretend = `kubectl patch etcd/main --subresource=status --type=merge -p '{
 var mainLeaving = Busy(v1alpha1.ScaleIn, 5, 3).records("etcd/main", "ScaleOperationInProgress is True, ScalingIn from 5 to 3")
 
 var status = Section{
-	Title: "Who writes the status",
-	Line:  "The rules go by what the controller has recorded, so nobody else records it, an administrator neither.",
+	Title: "Protecting the status",
+	Line:  "The rules depend on status fields that the controller records, so not even an administrator can write those fields.",
 	Steps: []Step{
 		{
-			Name: "a stranger writes the status", Before: []Action{mainLeaving}, As: Admin, Command: pretend,
+			Name: "an administrator writes protected status fields", Before: []Action{mainLeaving}, As: Admin, Command: pretend,
 			Want: refused("status-is-ours", "Writing condition ScaleOperationInProgress, BootstrappedWithExistingCluster or Stalled", "the controller alone records them", "Change spec instead, and the controller follows"),
 		},
 		{
-			Name: "a stranger writes the rest of it", As: Admin,
+			Name: "an administrator writes other status fields", As: Admin,
 			Command: `kubectl patch etcd/main --subresource=status --type=merge -p '{"status":{"selector":"app=etcd"}}'`,
 			Want:    allowed("patched"),
 		},
 		{Name: "the controller writes the status", As: Controller, Command: pretend, Want: allowed("patched")},
 		{Name: "the controller writes the object", As: Controller, Command: "kubectl annotate etcd/main example.com/seen=yes", Want: allowed("annotated")},
-		{Name: "the controller writes the scale", As: Controller, Command: "kubectl scale etcd/main --replicas=5", Want: allowed("scaled")},
-		{Name: "back to 3", Command: "kubectl scale etcd/main --replicas=3", Want: allowed("scaled")},
+		{Name: "the controller writes the scale subresource", As: Controller, Command: "kubectl scale etcd/main --replicas=5", Want: allowed("scaled")},
+		{Name: "scale back to 3", Command: "kubectl scale etcd/main --replicas=3", Want: allowed("scaled")},
 	},
 }
 
@@ -36,17 +36,17 @@ const (
 )
 
 var layers = Section{
-	Title: "Three layers, one verdict",
-	Line:  "The same rule stands in the CRD, in the webhook and in a policy. Each refuses by itself, in the same words; kubectl prints the first two alike.",
+	Title: "Three enforcement layers",
+	Line:  "The CRD, the admission webhook and a ValidatingAdmissionPolicy enforce the same rule independently, with the same message. kubectl prints the first two identically.",
 	Steps: []Step{
-		{Name: "no layer at all", Before: []Action{mainLeaving, Enforces{}}, Command: toFive + " --dry-run=server", Want: allowed("patched")},
-		{Name: "the CRD alone", Before: []Action{Enforces{cel.LayerCRD}}, Command: toFive, Want: refused("scale-out-blocked", invalidText, waitForEnd)},
-		{Name: "the webhook alone", Before: []Action{Enforces{cel.LayerWebhook}}, Command: toFive, Want: refused("scale-out-blocked", invalidText, waitForEnd)},
-		{Name: "the webhook alone on scale", Command: "kubectl scale etcd/main --replicas=5", Want: refused("scale-out-blocked", "from 3 to 5 replicas", waitForEnd)},
-		{Name: "the policy alone", Before: []Action{Enforces{cel.LayerVAP}}, Command: toFive, Want: refused("scale-out-blocked", policyText, waitForEnd)},
-		{Name: "a policy cannot see behind scale", Command: "kubectl scale etcd/main --replicas=5 --dry-run=server", Want: allowed("scaled")},
+		{Name: "all layers disabled", Before: []Action{mainLeaving, Enforces{}}, Command: toFive + " --dry-run=server", Want: allowed("patched")},
+		{Name: "only the CRD", Before: []Action{Enforces{cel.LayerCRD}}, Command: toFive, Want: refused("scale-out-blocked", invalidText, waitForEnd)},
+		{Name: "only the webhook", Before: []Action{Enforces{cel.LayerWebhook}}, Command: toFive, Want: refused("scale-out-blocked", invalidText, waitForEnd)},
+		{Name: "only the webhook, through the scale subresource", Command: "kubectl scale etcd/main --replicas=5", Want: refused("scale-out-blocked", "from 3 to 5 replicas", waitForEnd)},
+		{Name: "only the policy", Before: []Action{Enforces{cel.LayerVAP}}, Command: toFive, Want: refused("scale-out-blocked", policyText, waitForEnd)},
+		{Name: "a policy cannot check the scale subresource", Command: "kubectl scale etcd/main --replicas=5 --dry-run=server", Want: allowed("scaled")},
 		{
-			Name: "all three again", Before: []Action{Enforces{cel.LayerCRD, cel.LayerWebhook, cel.LayerVAP}},
+			Name: "all layers enabled", Before: []Action{Enforces{cel.LayerCRD, cel.LayerWebhook, cel.LayerVAP}},
 			Command: toFive, Want: refused("scale-out-blocked", invalidText, waitForEnd),
 		},
 	},
@@ -55,8 +55,8 @@ var layers = Section{
 const toOne = `kubectl patch etcd/main --type=merge -p '{"spec":{"replicas":1}}' --dry-run=server`
 
 var closed = Section{
-	Title: "The gate is gone",
-	Line:  "Without the webhook nobody changes what it guards, but for the controller; and nothing else is held up.",
+	Title: "The admission webhook is down",
+	Line:  "While the webhook is down, only the controller can change the protected fields. Other changes are not affected.",
 	Steps: []Step{
 		{
 			Name: "a user's change", Before: []Action{Stops{}}, Command: toOne,
@@ -64,7 +64,7 @@ var closed = Section{
 		},
 		{Name: "the controller's change", As: Controller, Command: toOne, Want: allowed("patched")},
 		{Name: "a label, which no rule reads", Command: "kubectl label etcd/main team=storage", Want: allowed("labeled")},
-		{Name: "somebody else's objects", As: Admin, Command: "kubectl create configmap not-ours", Want: allowed("created")},
-		{Name: "the gate is back", Before: []Action{Starts{}}, Command: toOne, Want: allowed("patched")},
+		{Name: "an unrelated object", As: Admin, Command: "kubectl create configmap not-ours", Want: allowed("created")},
+		{Name: "the webhook is back", Before: []Action{Starts{}}, Command: toOne, Want: allowed("patched")},
 	},
 }

@@ -43,9 +43,9 @@ var (
 
 var restore = Section{
 	Title: "Restoring a cluster",
-	Line:  "A restore loses all that came after its snapshot: it is named twice, and it takes a right of its own.",
+	Line:  "A restore discards all writes made after its snapshot, so it requires a confirmation of the cluster's name and a separate RBAC permission.",
 	Steps: []Step{
-		{Name: "a backup", Command: "kubectl apply -f -", Input: hourlyBackup, Want: allowed("created")},
+		{Name: "create a backup", Command: "kubectl apply -f -", Input: hourlyBackup, Want: allowed("created")},
 		{
 			Name: "confirm names another cluster", Before: []Action{hasSnapshot},
 			Command: "kubectl create -f -", Input: restoreOf("rewind", "factory-hourly", "foundry"),
@@ -57,12 +57,12 @@ var restore = Section{
 				"Ask an administrator to grant it, for instance with the ClusterRole quorate-override"),
 		},
 		{
-			Name: "the verb is granted", As: Admin,
+			Name: "grant the override verb", As: Admin,
 			Command: "kubectl create rolebinding alice-may-restore --clusterrole=quorate-override --user=alice@example.com",
 			Want:    allowed("created"),
 		},
 		{
-			Name: "a backup that is not there", Command: "kubectl create -f -", Input: restoreOf("rewind", "factory-daily", "factory"),
+			Name: "a backup that does not exist", Command: "kubectl create -f -", Input: restoreOf("rewind", "factory-daily", "factory"),
 			Want:    refused("restore-backup-of-cluster", "there is no TalosEtcdBackup factory-daily for cluster factory", "Name a backup whose spec.clusterRef is the cluster to restore"),
 			Settles: true,
 		},
@@ -71,33 +71,33 @@ var restore = Section{
 			Want: allowed("talosoperation.quorate.dev/rewind created"),
 		},
 		{
-			Name: "another one meanwhile", Command: "kubectl create -f -", Input: restoreOf("rewind-again", "factory-hourly", "factory"),
+			Name: "a second operation at the same time", Command: "kubectl create -f -", Input: restoreOf("rewind-again", "factory-hourly", "factory"),
 			Want: refused("one-operation-at-a-time", "rewind is unfinished", "Wait until its phase is Completed, or delete it"),
 		},
 		{
-			Name:    "its order changed",
+			Name:    "change the operation's spec",
 			Command: `kubectl patch talosoperation/rewind --type=merge -p '{"spec":{"etcdRestore":{"snapshot":"etcd-20300102T160405Z.snapshot.age"}}}'`,
 			Want:    refused("operation-immutable", "it may be running already", "Delete it and create a new one"),
 		},
 		{
-			Name: "the count lowered meanwhile", Command: setCount(3),
+			Name: "lower the count during the restore", Command: setCount(3),
 			Want: refused("count-not-during-operation", "from 5 to 3 is refused", "operation rewind is unfinished", "Wait until its phase is Completed"),
 		},
 		{
-			Name: "the controller's finalizer", As: Controller,
+			Name: "the controller adds its finalizer", As: Controller,
 			Command: `kubectl patch talosoperation/rewind --type=merge -p '{"metadata":{"finalizers":["quorate.dev/etcd-restore"]}}'`,
 			Want:    allowed("patched"),
 		},
 		{
-			Name: "its finalizer torn off", Before: []Action{wiping},
+			Name: "remove the finalizer during the restore", Before: []Action{wiping},
 			Command: `kubectl patch talosoperation/rewind --type=merge -p '{"metadata":{"finalizers":[]}}'`,
 			Want:    refused("operation-finalizer-held", "while the restore is Wiping or Recovering", "quorate restore --recover-cluster"),
 		},
 		{
-			Name: "called completed by a stranger", As: Admin,
+			Name: "an administrator marks the operation completed", As: Admin,
 			Command: `kubectl patch talosoperation/rewind --subresource=status --type=merge -p '{"status":{"phase":"Completed"}}'`,
 			Want:    refused("operation-status-is-ours", "Writing phase, etcdRestore or a StaleWipeSent condition of rewind", "Let the operation end"),
 		},
-		{Name: "the count lowered afterwards", Before: []Action{restored}, Command: setCount(3), Want: allowed("patched")},
+		{Name: "lower the count after the restore", Before: []Action{restored}, Command: setCount(3), Want: allowed("patched")},
 	},
 }
