@@ -12,7 +12,7 @@ defaults:
 cases:
 - name: both
   expect: deny
-  message: 'Setting both storage.adoptClusterID and bootstrapWithExistingCluster is refused: the members belong to the cluster of their volumes, or they join another one. Leave one of the two out. (adopt-or-bootstrap)'
+  message: 'Setting both storage.adoptClusterID and bootstrapWithExistingCluster is refused: the members can either resume the cluster stored on their PVCs or join an existing cluster. Remove one of the two fields. (adopt-or-bootstrap)'
 - name: volumes alone
   patch: {spec: {etcd: {bootstrapWithExistingCluster: null}}}
   expect: allow

@@ -3,7 +3,7 @@ defaults:
   old:
     spec: {replicas: 3, storage: {size: 8Gi, adoptClusterID: cdf818194e3a8c32}}
     status: {clusterID: cdf818194e3a8c32}
-  message: 'Setting storage.adoptClusterID on an existing Etcd is refused: its cluster is known already. Delete this Etcd, which keeps its volumes, and create it anew with this ID. (adopt-set-at-creation)'
+  message: 'Setting storage.adoptClusterID on an existing Etcd is refused: the field can be set only at creation. Delete this Etcd, which keeps its PVCs, and recreate it with this ID. (adopt-set-at-creation)'
 cases:
 - name: set later
   old: {spec: {storage: {adoptClusterID: null}}}

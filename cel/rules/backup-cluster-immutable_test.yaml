@@ -5,7 +5,7 @@ cases:
 - name: another cluster
   patch: {spec: {clusterRef: {name: test}}}
   expect: deny
-  message: 'Moving a backup to another cluster is refused: snapshots of two clusters would lie side by side under one name. Create a TalosEtcdBackup for the other cluster. (backup-cluster-immutable)'
+  message: 'Changing spec.clusterRef of a backup is refused: snapshots of two clusters would be stored under the same name. Create a separate TalosEtcdBackup for the other cluster. (backup-cluster-immutable)'
 - name: another retention
   patch: {spec: {retention: 30}}
   expect: allow

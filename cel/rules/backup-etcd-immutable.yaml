@@ -1,11 +1,11 @@
 id: backup-etcd-immutable
-doc: A backup stays with its Etcd.
+doc: spec.etcdRef of an EtcdBackup is immutable.
 resource: etcdbackups
 path: spec
 expression: |
   self.etcdRef.name == oldSelf.etcdRef.name
 message: >-
-  Moving a backup to another Etcd is refused: snapshots of two Etcds would lie side by side under one name. Create an EtcdBackup for the other one. (backup-etcd-immutable)
+  Changing spec.etcdRef of a backup is refused: snapshots of two Etcds would be stored under the same name. Create a separate EtcdBackup for the other Etcd. (backup-etcd-immutable)
 reason: FieldValueForbidden
 fieldPath: .etcdRef
 layers: [crd, webhook, vap]

@@ -2,7 +2,7 @@ rule: backup-etcd-immutable
 defaults:
   old: {spec: {etcdRef: {name: orders}, schedule: '@hourly', identityRef: {name: key}, objectStore: {bucket: backups}}}
   message: >-
-    Moving a backup to another Etcd is refused: snapshots of two Etcds would lie side by side under one name. Create an EtcdBackup for the other one. (backup-etcd-immutable)
+    Changing spec.etcdRef of a backup is refused: snapshots of two Etcds would be stored under the same name. Create a separate EtcdBackup for the other Etcd. (backup-etcd-immutable)
 cases:
 - name: another Etcd
   patch: {spec: {etcdRef: {name: stock}}}

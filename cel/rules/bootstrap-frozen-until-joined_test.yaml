@@ -14,23 +14,23 @@ defaults:
       - {type: Ready, status: 'True', reason: Quorate}
       - {type: BootstrappedWithExistingCluster, status: 'False', reason: Joining}
   patch: {spec: {etcd: {bootstrapWithExistingCluster: {members: [{name: src-0, peerURLs: ['https://src-0.example.com:2380']}, {name: src-1, peerURLs: ['https://src-1.example.com:2380']}, {name: src-2, peerURLs: ['https://src-2.example.com:2380']}]}}}}
-  message: 'Adding or changing bootstrap member src-2 is refused while this Etcd is still joining. Wait until condition BootstrappedWithExistingCluster is True, then change it again. (bootstrap-frozen-until-joined)'
+  message: 'Adding or changing bootstrap member src-2 is refused while this Etcd is still joining. Wait until condition BootstrappedWithExistingCluster is True, then try again. (bootstrap-frozen-until-joined)'
 cases:
 - name: a member added while joining
   expect: deny
 - name: a URL changed while joining
   patch: {spec: {etcd: {bootstrapWithExistingCluster: {members: [{name: src-0, peerURLs: ['https://src-0.example.com:2380']}, {name: src-1, peerURLs: ['https://moved.example.com:2380']}]}}}}
   expect: deny
-  message: 'Adding or changing bootstrap member src-1 is refused while this Etcd is still joining. Wait until condition BootstrappedWithExistingCluster is True, then change it again. (bootstrap-frozen-until-joined)'
+  message: 'Adding or changing bootstrap member src-1 is refused while this Etcd is still joining. Wait until condition BootstrappedWithExistingCluster is True, then try again. (bootstrap-frozen-until-joined)'
 - name: the source's endpoints exchanged for others while joining
   patch: {spec: {etcd: {bootstrapWithExistingCluster: {clientEndpoints: ['https://other.example.com:2379', 'https://another.example.com:2379'], members: [{name: src-0, peerURLs: ['https://src-0.example.com:2380']}, {name: src-1, peerURLs: ['https://src-1.example.com:2380']}]}}}}
   expect: deny
-  message: 'Replacing every client endpoint is refused while this Etcd is still joining: https://other.example.com:2379 could be another cluster. Keep one of the old ones (https://source.example.com:2379 is the first), or wait until condition BootstrappedWithExistingCluster is True. (bootstrap-frozen-until-joined)'
+  message: 'Replacing all client endpoints is refused while this Etcd is still joining: https://other.example.com:2379 could belong to a different cluster. Keep one of the current endpoints, such as https://source.example.com:2379, or wait until condition BootstrappedWithExistingCluster is True. (bootstrap-frozen-until-joined)'
 - name: two endpoints exchanged for others while joining
   old: {spec: {etcd: {bootstrapWithExistingCluster: {clientEndpoints: ['https://src-1.example.com:2379', 'https://src-0.example.com:2379']}}}}
   patch: {spec: {etcd: {bootstrapWithExistingCluster: {clientEndpoints: ['https://other.example.com:2379'], members: [{name: src-0, peerURLs: ['https://src-0.example.com:2380']}, {name: src-1, peerURLs: ['https://src-1.example.com:2380']}]}}}}
   expect: deny
-  message: 'Replacing every client endpoint is refused while this Etcd is still joining: https://other.example.com:2379 could be another cluster. Keep one of the old ones (https://src-1.example.com:2379 is the first), or wait until condition BootstrappedWithExistingCluster is True. (bootstrap-frozen-until-joined)'
+  message: 'Replacing all client endpoints is refused while this Etcd is still joining: https://other.example.com:2379 could belong to a different cluster. Keep one of the current endpoints, such as https://src-1.example.com:2379, or wait until condition BootstrappedWithExistingCluster is True. (bootstrap-frozen-until-joined)'
 - name: endpoints and a member changed while joining
   patch: {spec: {etcd: {bootstrapWithExistingCluster: {clientEndpoints: ['https://other.example.com:2379'], members: [{name: src-0, peerURLs: ['https://src-0.example.com:2380']}, {name: src-2, peerURLs: ['https://src-2.example.com:2380']}]}}}}
   expect: deny
@@ -80,12 +80,12 @@ cases:
   old: {spec: {etcd: {bootstrapWithExistingCluster: null}}}
   patch: {spec: {etcd: {bootstrapWithExistingCluster: {clientEndpoints: ['https://source.example.com:2379']}}}}
   expect: {verdict: deny, rule: bootstrap-set-at-creation}
-  message: 'Setting bootstrapWithExistingCluster on an existing Etcd is refused: it has members and data of its own. Create a new Etcd with this list instead. (bootstrap-set-at-creation)'
+  message: 'Setting bootstrapWithExistingCluster on an existing Etcd is refused: it already has its own members and data. Create a new Etcd with this field instead. (bootstrap-set-at-creation)'
 - name: a list where there was no spec.etcd is another rule's business
   old: {spec: {etcd: null}}
   patch: {spec: {etcd: {bootstrapWithExistingCluster: {clientEndpoints: ['https://source.example.com:2379']}}}}
   expect: {verdict: deny, rule: bootstrap-set-at-creation}
-  message: 'Setting bootstrapWithExistingCluster on an existing Etcd is refused: it has members and data of its own. Create a new Etcd with this list instead. (bootstrap-set-at-creation)'
+  message: 'Setting bootstrapWithExistingCluster on an existing Etcd is refused: it already has its own members and data. Create a new Etcd with this field instead. (bootstrap-set-at-creation)'
 - name: an Etcd without status
   old: {status: null}
   expect: allow

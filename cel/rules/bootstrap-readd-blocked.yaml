@@ -1,5 +1,5 @@
 id: bootstrap-readd-blocked
-doc: A bootstrap member that is being removed may not be put back before its removal has ended.
+doc: A bootstrap member cannot be added back to the list while it is being removed.
 resource: etcds
 # Being removed: recorded in status as joined, and already gone from the list.
 expression: |
@@ -13,9 +13,9 @@ expression: |
       && !(has(oldSelf.spec.etcd) && has(oldSelf.spec.etcd.bootstrapWithExistingCluster)
         && oldSelf.spec.etcd.bootstrapWithExistingCluster.members.exists(o, o.name == j.name))))
 message: >-
-  Putting back a bootstrap member is refused while BootstrapMembersRemoval is in progress. Wait until condition ScaleOperationInProgress is False; a removed member joins again only as a new one. (bootstrap-readd-blocked)
+  Adding back a bootstrap member is refused while BootstrapMembersRemoval is in progress. Wait until condition ScaleOperationInProgress is False. A removed member can rejoin only as a new member. (bootstrap-readd-blocked)
 messageExpression: |
-  'Putting back bootstrap member %s is refused: BootstrapMembersRemoval is in progress. Wait until condition ScaleOperationInProgress is False; a removed member joins again only as a new one. (bootstrap-readd-blocked)'.format([
+  'Adding back bootstrap member %s is refused: BootstrapMembersRemoval is in progress. Wait until condition ScaleOperationInProgress is False. A removed member can rejoin only as a new member. (bootstrap-readd-blocked)'.format([
     oldSelf.status.bootstrapWithExistingClusterMembers.filter(j,
       self.spec.etcd.bootstrapWithExistingCluster.members.exists(m, m.name == j.name)
       && !(has(oldSelf.spec.etcd) && has(oldSelf.spec.etcd.bootstrapWithExistingCluster)

@@ -16,7 +16,7 @@ defaults:
       - {name: src-0, peerURLs: ['https://src-0.example.com:2380']}
       - {name: src-1, peerURLs: ['https://src-1.example.com:2380']}
   patch: {spec: {etcd: {bootstrapWithExistingCluster: {members: [{name: src-0, peerURLs: ['https://src-0.example.com:2380']}, {name: src-1, peerURLs: ['https://src-1.example.com:2380']}]}}}}
-  message: 'Putting back bootstrap member src-1 is refused: BootstrapMembersRemoval is in progress. Wait until condition ScaleOperationInProgress is False; a removed member joins again only as a new one. (bootstrap-readd-blocked)'
+  message: 'Adding back bootstrap member src-1 is refused: BootstrapMembersRemoval is in progress. Wait until condition ScaleOperationInProgress is False. A removed member can rejoin only as a new member. (bootstrap-readd-blocked)'
 cases:
 - name: a member put back while it is being removed
   expect: deny
@@ -24,12 +24,12 @@ cases:
   old: {spec: {etcd: {bootstrapWithExistingCluster: null}}}
   patch: {spec: {etcd: {bootstrapWithExistingCluster: {clientEndpoints: ['https://source.example.com:2379']}}}}
   expect: deny
-  message: 'Putting back bootstrap member src-0 is refused: BootstrapMembersRemoval is in progress. Wait until condition ScaleOperationInProgress is False; a removed member joins again only as a new one. (bootstrap-readd-blocked)'
+  message: 'Adding back bootstrap member src-0 is refused: BootstrapMembersRemoval is in progress. Wait until condition ScaleOperationInProgress is False. A removed member can rejoin only as a new member. (bootstrap-readd-blocked)'
 - name: the list put back after spec.etcd was unset
   old: {spec: {etcd: null}}
   patch: {spec: {etcd: {bootstrapWithExistingCluster: {clientEndpoints: ['https://source.example.com:2379']}}}}
   expect: deny
-  message: 'Putting back bootstrap member src-0 is refused: BootstrapMembersRemoval is in progress. Wait until condition ScaleOperationInProgress is False; a removed member joins again only as a new one. (bootstrap-readd-blocked)'
+  message: 'Adding back bootstrap member src-0 is refused: BootstrapMembersRemoval is in progress. Wait until condition ScaleOperationInProgress is False. A removed member can rejoin only as a new member. (bootstrap-readd-blocked)'
 - name: one member put back after the list was unset
   old: {spec: {etcd: {bootstrapWithExistingCluster: null}}}
   patch: {spec: {etcd: {bootstrapWithExistingCluster: {clientEndpoints: ['https://source.example.com:2379'], members: [{name: src-1, peerURLs: ['https://src-1.example.com:2380']}]}}}}

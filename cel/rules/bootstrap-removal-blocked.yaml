@@ -1,5 +1,5 @@
 id: bootstrap-removal-blocked
-doc: A bootstrap member's name may not leave the list while the cluster is scaling.
+doc: Bootstrap members cannot be removed from the list while the cluster is scaling.
 resource: etcds
 # Names are compared, not lists: reordering, adding or a changed URL removes nobody.
 expression: |
@@ -18,7 +18,7 @@ messageExpression: |
       !self.spec.etcd.bootstrapWithExistingCluster.members.exists(m, m.name == o.name))[0].name,
     oldSelf.status.conditions.filter(c, c.type == 'ScaleOperationInProgress')[0].reason,
     has(oldSelf.status.scaleOperation) && oldSelf.status.scaleOperation.type == 'ScalingOut' && oldSelf.status.scaleOperation.from == 0
-    ? '; a join that is Stalled ends with fewer replicas above 0, or with the deletion of this Etcd' : ''])
+    ? '. If the join is Stalled, you can reduce spec.replicas (but not to 0) or delete this Etcd' : ''])
 reason: FieldValueForbidden
 fieldPath: .spec.etcd
 layers: [crd, webhook, vap]

@@ -22,11 +22,11 @@ cases:
 - name: a member removed while joining
   old: {status: {scaleOperation: {type: ScalingOut, generation: 1, from: 0, to: 3, startedAt: '2026-01-31T02:00:00Z'}}}
   expect: deny
-  message: 'Removing bootstrap member src-1 is refused: ScalingOut is in progress. Wait until condition ScaleOperationInProgress is False, then remove it again; a join that is Stalled ends with fewer replicas above 0, or with the deletion of this Etcd. (bootstrap-removal-blocked)'
+  message: 'Removing bootstrap member src-1 is refused: ScalingOut is in progress. Wait until condition ScaleOperationInProgress is False, then remove it again. If the join is Stalled, you can reduce spec.replicas (but not to 0) or delete this Etcd. (bootstrap-removal-blocked)'
 - name: a member removed while a join is stalled
   old: {status: {scaleOperation: {type: ScalingOut, generation: 1, from: 0, to: 3, startedAt: '2026-01-31T02:00:00Z'}, conditions: [{type: Stalled, status: 'True', reason: SourceSilent}, {type: BootstrappedWithExistingCluster, status: 'False', reason: Joining}, {type: ScaleOperationInProgress, status: 'True', reason: ScalingOut}]}}
   expect: deny
-  message: 'Removing bootstrap member src-1 is refused: ScalingOut is in progress. Wait until condition ScaleOperationInProgress is False, then remove it again; a join that is Stalled ends with fewer replicas above 0, or with the deletion of this Etcd. (bootstrap-removal-blocked)'
+  message: 'Removing bootstrap member src-1 is refused: ScalingOut is in progress. Wait until condition ScaleOperationInProgress is False, then remove it again. If the join is Stalled, you can reduce spec.replicas (but not to 0) or delete this Etcd. (bootstrap-removal-blocked)'
 - name: a member removed while scaling out from a size above 0
   old: {status: {scaleOperation: {type: ScalingOut, generation: 1, from: 1, to: 3, startedAt: '2026-01-31T02:00:00Z'}}}
   expect: deny
@@ -82,12 +82,12 @@ cases:
   old: {spec: {etcd: {bootstrapWithExistingCluster: null}}}
   patch: {spec: {etcd: {bootstrapWithExistingCluster: {clientEndpoints: ['https://source.example.com:2379']}}}}
   expect: {verdict: deny, rule: bootstrap-set-at-creation}
-  message: 'Setting bootstrapWithExistingCluster on an existing Etcd is refused: it has members and data of its own. Create a new Etcd with this list instead. (bootstrap-set-at-creation)'
+  message: 'Setting bootstrapWithExistingCluster on an existing Etcd is refused: it already has its own members and data. Create a new Etcd with this field instead. (bootstrap-set-at-creation)'
 - name: a list set where there was no spec.etcd
   old: {spec: {etcd: null}}
   patch: {spec: {etcd: {bootstrapWithExistingCluster: {clientEndpoints: ['https://source.example.com:2379']}}}}
   expect: {verdict: deny, rule: bootstrap-set-at-creation}
-  message: 'Setting bootstrapWithExistingCluster on an existing Etcd is refused: it has members and data of its own. Create a new Etcd with this list instead. (bootstrap-set-at-creation)'
+  message: 'Setting bootstrapWithExistingCluster on an existing Etcd is refused: it already has its own members and data. Create a new Etcd with this field instead. (bootstrap-set-at-creation)'
 - name: an Etcd without status
   old: {status: null}
   expect: allow

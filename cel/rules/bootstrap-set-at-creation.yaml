@@ -1,5 +1,5 @@
 id: bootstrap-set-at-creation
-doc: bootstrapWithExistingCluster is set when the Etcd is created; later only a removal that has not begun can be taken back.
+doc: bootstrapWithExistingCluster can be set only when the Etcd is created, or set again for members whose removal has not started.
 resource: etcds
 # Members still recorded as joined may return: that takes back an unset before anything was removed.
 expression: |
@@ -9,7 +9,7 @@ expression: |
       has(oldSelf.status) && has(oldSelf.status.bootstrapWithExistingClusterMembers)
       && oldSelf.status.bootstrapWithExistingClusterMembers.exists(j, j.name == m.name)))
 message: >-
-  Setting bootstrapWithExistingCluster on an existing Etcd is refused: it has members and data of its own. Create a new Etcd with this list instead. (bootstrap-set-at-creation)
+  Setting bootstrapWithExistingCluster on an existing Etcd is refused: it already has its own members and data. Create a new Etcd with this field instead. (bootstrap-set-at-creation)
 reason: FieldValueForbidden
 fieldPath: .spec.etcd
 layers: [crd, webhook, vap]

@@ -13,7 +13,7 @@ defaults:
         bootstrapWithExistingCluster:
           clientEndpoints: ['https://source.example.com:2379']
           members: [{name: src-7, peerURLs: ['https://src-7.example.com:2380']}]
-  message: 'Setting bootstrapWithExistingCluster on an existing Etcd is refused: it has members and data of its own. Create a new Etcd with this list instead. (bootstrap-set-at-creation)'
+  message: 'Setting bootstrapWithExistingCluster on an existing Etcd is refused: it already has its own members and data. Create a new Etcd with this field instead. (bootstrap-set-at-creation)'
 cases:
 - name: set later
   expect: deny

@@ -1,5 +1,5 @@
 id: bootstrap-unset-blocked
-doc: bootstrapWithExistingCluster, or spec.etcd around it, may not be unset while the cluster is scaling.
+doc: bootstrapWithExistingCluster, or all of spec.etcd, cannot be unset while the cluster is scaling.
 resource: etcds
 # A stalled join is no exception: unsetting removes the source's members, which are its quorum until this Etcd's
 # members have joined. Its exits are a smaller size (scale-in-blocked) and the deletion of the Etcd.
@@ -15,7 +15,7 @@ messageExpression: |
   'Unsetting bootstrapWithExistingCluster is refused: %s is in progress. Wait until condition ScaleOperationInProgress is False, then unset it again%s. (bootstrap-unset-blocked)'.format([
     oldSelf.status.conditions.filter(c, c.type == 'ScaleOperationInProgress')[0].reason,
     has(oldSelf.status.scaleOperation) && oldSelf.status.scaleOperation.type == 'ScalingOut' && oldSelf.status.scaleOperation.from == 0
-    ? '; a join that is Stalled ends with fewer replicas above 0, or with the deletion of this Etcd' : ''])
+    ? '. If the join is Stalled, you can reduce spec.replicas (but not to 0) or delete this Etcd' : ''])
 reason: FieldValueForbidden
 fieldPath: .spec.etcd
 layers: [crd, webhook, vap]

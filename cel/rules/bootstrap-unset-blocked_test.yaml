@@ -20,11 +20,11 @@ cases:
 - name: unset while joining
   old: {status: {scaleOperation: {type: ScalingOut, generation: 1, from: 0, to: 3, startedAt: '2026-01-31T02:00:00Z'}}}
   expect: deny
-  message: 'Unsetting bootstrapWithExistingCluster is refused: ScalingOut is in progress. Wait until condition ScaleOperationInProgress is False, then unset it again; a join that is Stalled ends with fewer replicas above 0, or with the deletion of this Etcd. (bootstrap-unset-blocked)'
+  message: 'Unsetting bootstrapWithExistingCluster is refused: ScalingOut is in progress. Wait until condition ScaleOperationInProgress is False, then unset it again. If the join is Stalled, you can reduce spec.replicas (but not to 0) or delete this Etcd. (bootstrap-unset-blocked)'
 - name: unset while a join is stalled
   old: {status: {scaleOperation: {type: ScalingOut, generation: 1, from: 0, to: 3, startedAt: '2026-01-31T02:00:00Z'}, conditions: [{type: Stalled, status: 'True', reason: SourceSilent}, {type: BootstrappedWithExistingCluster, status: 'False', reason: Joining}, {type: ScaleOperationInProgress, status: 'True', reason: ScalingOut}]}}
   expect: deny
-  message: 'Unsetting bootstrapWithExistingCluster is refused: ScalingOut is in progress. Wait until condition ScaleOperationInProgress is False, then unset it again; a join that is Stalled ends with fewer replicas above 0, or with the deletion of this Etcd. (bootstrap-unset-blocked)'
+  message: 'Unsetting bootstrapWithExistingCluster is refused: ScalingOut is in progress. Wait until condition ScaleOperationInProgress is False, then unset it again. If the join is Stalled, you can reduce spec.replicas (but not to 0) or delete this Etcd. (bootstrap-unset-blocked)'
 - name: unset while scaling out from a size above 0
   old: {status: {scaleOperation: {type: ScalingOut, generation: 1, from: 1, to: 3, startedAt: '2026-01-31T02:00:00Z'}}}
   expect: deny

@@ -1,5 +1,5 @@
 id: cluster-status-is-ours
-doc: The parts of a TalosCluster's status that the gate and the guard rely on are written by the controller alone.
+doc: Only the controller can write the TalosCluster status fields that admission and the quorum checks rely on.
 resource: talosclusters
 subresources: [status]
 operations: [UPDATE]
@@ -12,9 +12,9 @@ expression: |
   && self.?status.?restoreEpoch == oldSelf.?status.?restoreEpoch
   && self.?status.?restoreMarker == oldSelf.?status.?restoreMarker
 message: >-
-  Writing members, lock, clusterID, talosClusterID, removedMembers, restoreEpoch or restoreMarker is refused: the controller alone records them. Heal or change the cluster instead, and the controller follows. (cluster-status-is-ours)
+  Writing members, lock, clusterID, talosClusterID, removedMembers, restoreEpoch or restoreMarker is refused: only the controller can write these status fields. Repair or change the cluster instead, and the controller will update the status. (cluster-status-is-ours)
 messageExpression: |
-  'Writing members, lock, clusterID, talosClusterID, removedMembers, restoreEpoch or restoreMarker of %s as %s is refused: the controller alone records them. Heal or change the cluster instead, and the controller follows. (cluster-status-is-ours)'.format([
+  'Writing members, lock, clusterID, talosClusterID, removedMembers, restoreEpoch or restoreMarker of %s as %s is refused: only the controller can write these status fields. Repair or change the cluster instead, and the controller will update the status. (cluster-status-is-ours)'.format([
     request.name, request.userInfo.username])
 reason: FieldValueForbidden
 fieldPath: .status

@@ -8,7 +8,7 @@ defaults:
     status:
       conditions: [{type: Quorate, status: 'True', reason: Quorate}]
       members: [{id: a1, name: cp-1, role: voter, started: true, healthy: true}, {id: a2, name: cp-2, role: voter, started: true, healthy: false}]
-  message: 'Writing members, lock, clusterID, talosClusterID, removedMembers, restoreEpoch or restoreMarker of prod as alice@example.com is refused: the controller alone records them. Heal or change the cluster instead, and the controller follows. (cluster-status-is-ours)'
+  message: 'Writing members, lock, clusterID, talosClusterID, removedMembers, restoreEpoch or restoreMarker of prod as alice@example.com is refused: only the controller can write these status fields. Repair or change the cluster instead, and the controller will update the status. (cluster-status-is-ours)'
 cases:
 - name: an ill member called healthy
   patch: {status: {members: [{id: a1, name: cp-1, role: voter, started: true, healthy: true}, {id: a2, name: cp-2, role: voter, started: true, healthy: true}]}}
@@ -66,4 +66,4 @@ cases:
   user: {name: 'system:serviceaccount:default:quorate-controller', groups: ['system:serviceaccounts']}
   patch: {status: {members: [{id: a1, name: cp-1, role: voter, started: true, healthy: true}, {id: a2, name: cp-2, role: voter, started: true, healthy: true}]}}
   expect: deny
-  message: 'Writing members, lock, clusterID, talosClusterID, removedMembers, restoreEpoch or restoreMarker of prod as system:serviceaccount:default:quorate-controller is refused: the controller alone records them. Heal or change the cluster instead, and the controller follows. (cluster-status-is-ours)'
+  message: 'Writing members, lock, clusterID, talosClusterID, removedMembers, restoreEpoch or restoreMarker of prod as system:serviceaccount:default:quorate-controller is refused: only the controller can write these status fields. Repair or change the cluster instead, and the controller will update the status. (cluster-status-is-ours)'

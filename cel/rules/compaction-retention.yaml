@@ -1,5 +1,5 @@
 id: compaction-retention
-doc: The retention of autoCompaction has the form of its mode.
+doc: spec.etcd.autoCompaction.retention must have the format that its mode requires.
 resource: etcds
 path: spec.etcd.autoCompaction
 expression: |
@@ -7,7 +7,7 @@ expression: |
   : self.mode == 'Periodic' && self.retention.matches('^[1-9][0-9]{0,5}[smh]$')
     || self.mode == 'Revision' && self.retention.matches('^[1-9][0-9]*$')
 message: >-
-  This retention is refused: etcd would read it as something else. Give Periodic a time such as 30m or 1h, Revision a number, and Never none. (compaction-retention)
+  This retention is refused: it does not match the compaction mode. Use a duration such as 30m or 1h for mode Periodic, a number of revisions for mode Revision, and no retention for mode Never. (compaction-retention)
 reason: FieldValueInvalid
 fieldPath: .retention
 layers: [crd, webhook, vap]

@@ -2,7 +2,7 @@ rule: compaction-retention
 defaults:
   operation: CREATE
   message: >-
-    This retention is refused: etcd would read it as something else. Give Periodic a time such as 30m or 1h, Revision a number, and Never none. (compaction-retention)
+    This retention is refused: it does not match the compaction mode. Use a duration such as 30m or 1h for mode Periodic, a number of revisions for mode Revision, and no retention for mode Never. (compaction-retention)
 cases:
 - name: a time
   new: {spec: {replicas: 3, etcd: {autoCompaction: {mode: Periodic, retention: 30m}}}}

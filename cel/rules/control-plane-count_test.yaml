@@ -10,13 +10,13 @@ cases:
 - name: two
   patch: {spec: {controlPlane: {count: 2}}}
   expect: deny
-  message: 'A control plane of 2 is refused: an even number of etcd members survives no more failures than one fewer does, and two need both. Choose 1, 3 or 5. (control-plane-count)'
+  message: 'A control plane count of 2 is refused: an even number of etcd members tolerates no more failures than one member fewer, and a cluster of 2 needs both for quorum. Choose 1, 3 or 5. (control-plane-count)'
 - name: three
   expect: allow
 - name: four
   patch: {spec: {controlPlane: {count: 4}}}
   expect: deny
-  message: 'A control plane of 4 is refused: an even number of etcd members survives no more failures than one fewer does, and two need both. Choose 1, 3 or 5. (control-plane-count)'
+  message: 'A control plane count of 4 is refused: an even number of etcd members tolerates no more failures than one member fewer, and a cluster of 2 needs both for quorum. Choose 1, 3 or 5. (control-plane-count)'
 - name: five
   patch: {spec: {controlPlane: {count: 5}}}
   expect: allow

@@ -3,7 +3,7 @@ defaults:
   old: {metadata: {name: prod}, spec: {controlPlane: {count: 3}}}
   patch: {spec: {controlPlane: {count: 1}}}
   live: {operations: [{metadata: {name: done}, spec: {clusterRef: {name: prod}}, status: {phase: Completed}}, {metadata: {name: rewind}, spec: {clusterRef: {name: prod}}, status: {phase: Running}}]}
-  message: 'Lowering the control plane from 3 to 1 is refused: operation rewind is unfinished. Wait until its phase is Completed, then lower the count. (count-not-during-operation)'
+  message: 'Lowering the control plane count from 3 to 1 is refused: operation rewind has not completed. Wait until its phase is Completed, then lower the count. (count-not-during-operation)'
 cases:
 - name: lowered during an operation
   expect: deny

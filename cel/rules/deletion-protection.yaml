@@ -1,5 +1,5 @@
 id: deletion-protection
-doc: An Etcd with spec.deletionProtection is deleted only with its namespace.
+doc: An Etcd with spec.deletionProtection cannot be deleted, except by deleting its namespace.
 resource: etcds
 operations: [DELETE]
 # The webhook is not asked about deletions of Etcds, so that they work while the manager is down.

@@ -5,7 +5,7 @@ defaults:
     spec: {replicas: 3}
     status: {conditions: [{type: Ready, status: 'False', reason: ScalingIn}, {type: ScaleOperationInProgress, status: 'True', reason: ScalingIn}]}
   patch: {metadata: {finalizers: []}}
-  message: 'Removing the finalizer quorate.dev/etcd is refused while members are changing: a member half removed would stay behind. Wait until condition ScaleOperationInProgress is False; the controller removes it when the Etcd is deleted. (etcd-finalizer-held)'
+  message: 'Removing the finalizer quorate.dev/etcd is refused while a membership change is in progress: a partly removed member would be left behind. Wait until condition ScaleOperationInProgress is False. The controller removes the finalizer when the Etcd is deleted. (etcd-finalizer-held)'
 cases:
 - name: removed while scaling in
   expect: deny

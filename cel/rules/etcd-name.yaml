@@ -1,5 +1,5 @@
 id: etcd-name
-doc: An Etcd has a name that its pods and Services can bear.
+doc: An Etcd's name must be valid as part of the names and labels of its pods and Services.
 resource: etcds
 operations: [CREATE]
 # Services are named after it, which want a letter first and no dot, and the longest thing is the pods' label
@@ -7,10 +7,10 @@ operations: [CREATE]
 expression: |
   [?self.metadata.?name].filter(name, !name.matches('^[a-z][-a-z0-9]{0,50}[a-z0-9]$|^[a-z]$')).size() == 0
 message: >-
-  An Etcd of this name is refused: it could have no pods. Choose at most 52 lower-case letters, digits and dashes that begin with a letter. (etcd-name)
+  This name is refused: Kubernetes could not create the pods of this Etcd. Use at most 52 lowercase letters, digits and dashes, starting with a letter. (etcd-name)
 messageExpression: |
-  'The name %s is refused%s: this Etcd could have no pods. Choose at most 52 lower-case letters, digits and dashes that begin with a letter. (etcd-name)'.format([
-    self.metadata.name, self.metadata.name.size() > 52 ? ', which is %d characters long'.format([self.metadata.name.size()]) : ''])
+  'The name %s%s is refused: Kubernetes could not create the pods of this Etcd. Use at most 52 lowercase letters, digits and dashes, starting with a letter. (etcd-name)'.format([
+    self.metadata.name, self.metadata.name.size() > 52 ? ' (%d characters)'.format([self.metadata.name.size()]) : ''])
 reason: FieldValueInvalid
 fieldPath: .metadata.name
 layers: [webhook, vap]

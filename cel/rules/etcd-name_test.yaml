@@ -14,15 +14,15 @@ cases:
 - name: one character more
   patch: {metadata: {name: an-etcd-whose-name-is-fifty-two-characters-long-12345}}
   expect: deny
-  message: 'The name an-etcd-whose-name-is-fifty-two-characters-long-12345 is refused, which is 53 characters long: this Etcd could have no pods. Choose at most 52 lower-case letters, digits and dashes that begin with a letter. (etcd-name)'
+  message: 'The name an-etcd-whose-name-is-fifty-two-characters-long-12345 (53 characters) is refused: Kubernetes could not create the pods of this Etcd. Use at most 52 lowercase letters, digits and dashes, starting with a letter. (etcd-name)'
 - name: a dot
   patch: {metadata: {name: orders.example}}
   expect: deny
-  message: 'The name orders.example is refused: this Etcd could have no pods. Choose at most 52 lower-case letters, digits and dashes that begin with a letter. (etcd-name)'
+  message: 'The name orders.example is refused: Kubernetes could not create the pods of this Etcd. Use at most 52 lowercase letters, digits and dashes, starting with a letter. (etcd-name)'
 - name: a digit first
   patch: {metadata: {name: 2-orders}}
   expect: deny
-  message: 'The name 2-orders is refused: this Etcd could have no pods. Choose at most 52 lower-case letters, digits and dashes that begin with a letter. (etcd-name)'
+  message: 'The name 2-orders is refused: Kubernetes could not create the pods of this Etcd. Use at most 52 lowercase letters, digits and dashes, starting with a letter. (etcd-name)'
 - name: one that exists stays editable
   operation: UPDATE
   old: {metadata: {name: 2-orders}, spec: {replicas: 1}}

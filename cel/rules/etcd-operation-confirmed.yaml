@@ -1,11 +1,11 @@
 id: etcd-operation-confirmed
-doc: An EtcdOperation repeats the name of its Etcd.
+doc: spec.confirm of an EtcdOperation must match the name of its Etcd.
 resource: etcdoperations
 path: spec
 expression: |
   self.confirm == self.etcdRef.name
 message: >-
-  An operation without the Etcd's name is refused: confirm must repeat spec.etcdRef.name, since writes may be lost. Set confirm to the Etcd's name. (etcd-operation-confirmed)
+  An unconfirmed operation is refused: it can lose writes, so spec.confirm must match spec.etcdRef.name. Set spec.confirm to the name of the Etcd. (etcd-operation-confirmed)
 reason: FieldValueInvalid
 fieldPath: .confirm
 layers: [crd, webhook, vap]

@@ -5,7 +5,7 @@ defaults:
   allow: [{verb: override, resource: etcds, name: orders}]
   live: {etcd: {status: {conditions: [{type: Quorate, status: 'False'}]}}}
   message: >-
-    An operation without the Etcd's name is refused: confirm must repeat spec.etcdRef.name, since writes may be lost. Set confirm to the Etcd's name. (etcd-operation-confirmed)
+    An unconfirmed operation is refused: it can lose writes, so spec.confirm must match spec.etcdRef.name. Set spec.confirm to the name of the Etcd. (etcd-operation-confirmed)
 cases:
 - name: the name
   expect: allow

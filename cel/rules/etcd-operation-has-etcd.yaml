@@ -1,5 +1,5 @@
 id: etcd-operation-has-etcd
-doc: An EtcdOperation names an Etcd that exists.
+doc: An EtcdOperation must refer to an existing Etcd.
 resource: etcdoperations
 operations: [CREATE]
 live:

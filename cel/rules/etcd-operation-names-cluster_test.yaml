@@ -8,7 +8,7 @@ cases:
 - name: without an ID
   warnings:
   - >-
-    spec.clusterID is not set, so this operation could replace a later cluster if a GitOps or backup tool creates it again. Set it to status.clusterID of the Etcd. (etcd-operation-names-cluster)
+    spec.clusterID is not set, so this operation could overwrite a newer cluster if a GitOps or backup tool recreates it. Set it to status.clusterID of the Etcd. (etcd-operation-names-cluster)
 - name: with an ID
   new: {spec: {clusterID: c1}}
   warnings: []

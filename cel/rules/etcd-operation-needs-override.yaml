@@ -1,5 +1,5 @@
 id: etcd-operation-needs-override
-doc: An EtcdOperation is created by someone who holds the verb override on the Etcd.
+doc: Creating an EtcdOperation requires the RBAC verb override on the Etcd.
 resource: etcdoperations
 operations: [CREATE]
 expression: |

@@ -1,11 +1,11 @@
 id: etcd-operation-payload
-doc: Kind restore comes with spec.restore, and nothing else does.
+doc: An EtcdOperation must set spec.restore if its kind is restore, and must not set it otherwise.
 resource: etcdoperations
 path: spec
 expression: |
   (self.kind == 'restore') == has(self.restore)
 message: >-
-  A payload of another kind, or none, is refused: spec.restore belongs to kind restore and to no other. Give the operation the payload of its kind. (etcd-operation-payload)
+  This operation is refused: spec.restore is required for kind restore and not allowed for other kinds. Add or remove spec.restore to match spec.kind. (etcd-operation-payload)
 reason: FieldValueInvalid
 fieldPath: .restore
 layers: [crd, webhook, vap]

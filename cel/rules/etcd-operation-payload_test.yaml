@@ -5,7 +5,7 @@ defaults:
   allow: [{verb: override, resource: etcds, name: orders}]
   live: {etcd: {status: {conditions: [{type: Quorate, status: 'False'}]}}}
   message: >-
-    A payload of another kind, or none, is refused: spec.restore belongs to kind restore and to no other. Give the operation the payload of its kind. (etcd-operation-payload)
+    This operation is refused: spec.restore is required for kind restore and not allowed for other kinds. Add or remove spec.restore to match spec.kind. (etcd-operation-payload)
 cases:
 - name: a recovery
   expect: allow

@@ -1,12 +1,12 @@
 id: etcd-operation-status-is-ours
-doc: An EtcdOperation's phase is written by the controller alone.
+doc: Only the controller can write status.phase of an EtcdOperation.
 resource: etcdoperations
 subresources: [status]
 operations: [UPDATE]
 expression: |
   self.?status.?phase == oldSelf.?status.?phase
 message: >-
-  Writing the phase is refused: an operation that has ended would run again. Create a new operation, or delete one that must not run. (etcd-operation-status-is-ours)
+  Writing status.phase is refused: a finished operation could run again. Create a new operation, or delete this one if it must not run. (etcd-operation-status-is-ours)
 reason: FieldValueForbidden
 fieldPath: .status
 layers: [webhook, vap]

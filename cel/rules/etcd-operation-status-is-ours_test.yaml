@@ -3,7 +3,7 @@ defaults:
   subresource: status
   old: {spec: {kind: recover-quorum, etcdRef: {name: orders}, confirm: orders}, status: {phase: Completed}}
   message: >-
-    Writing the phase is refused: an operation that has ended would run again. Create a new operation, or delete one that must not run. (etcd-operation-status-is-ours)
+    Writing status.phase is refused: a finished operation could run again. Create a new operation, or delete this one if it must not run. (etcd-operation-status-is-ours)
 cases:
 - name: begun again
   patch: {status: {phase: Pending}}

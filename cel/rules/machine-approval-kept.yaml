@@ -1,5 +1,5 @@
 id: machine-approval-kept
-doc: The approval of a control plane is not taken back.
+doc: The approval of a control plane node cannot be revoked.
 resource: talosmachines
 operations: [UPDATE]
 # Only approved control planes are counted, so an approval taken back would let the next deletion take a voter.
@@ -7,9 +7,9 @@ operations: [UPDATE]
 expression: |
   !(oldSelf.spec.role == 'controlplane' && oldSelf.spec.approved && !self.spec.approved)
 message: >-
-  Taking back the approval of a control plane is refused: its etcd member would go on voting uncounted. Set approved to true; to take the machine out, delete this TalosMachine, after a replacement is approved where one is needed. (machine-approval-kept)
+  Revoking the approval of a control plane node is refused: its etcd member would keep voting, but Quorate would no longer count it. Keep spec.approved set to true. To remove the machine, approve a replacement if one is needed, then delete this TalosMachine. (machine-approval-kept)
 messageExpression: |
-  'Taking back the approval of control plane %s is refused: its etcd member would go on voting uncounted. Leave approved at true (left out means false); to take the machine out, delete this TalosMachine, after a replacement is approved where one is needed. (machine-approval-kept)'.format([
+  'Revoking the approval of control plane node %s is refused: its etcd member would keep voting, but Quorate would no longer count it. Keep spec.approved set to true (it defaults to false). To remove the machine, approve a replacement if one is needed, then delete this TalosMachine. (machine-approval-kept)'.format([
     oldSelf.metadata.name])
 reason: FieldValueForbidden
 fieldPath: .spec.approved

@@ -3,7 +3,7 @@ rule: machine-approval-kept
 defaults:
   old: {metadata: {name: cp-1}, spec: {clusterRef: {name: prod}, role: controlplane, endpoint: cp-1.example.com, approved: true}, status: {etcdMember: {id: a1}}}
   patch: {spec: {approved: false}}
-  message: 'Taking back the approval of control plane cp-1 is refused: its etcd member would go on voting uncounted. Leave approved at true (left out means false); to take the machine out, delete this TalosMachine, after a replacement is approved where one is needed. (machine-approval-kept)'
+  message: 'Revoking the approval of control plane node cp-1 is refused: its etcd member would keep voting, but Quorate would no longer count it. Keep spec.approved set to true (it defaults to false). To remove the machine, approve a replacement if one is needed, then delete this TalosMachine. (machine-approval-kept)'
 cases:
 - name: the approval taken back
   expect: deny

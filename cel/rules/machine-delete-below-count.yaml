@@ -1,5 +1,5 @@
 id: machine-delete-below-count
-doc: A control plane is not deleted where fewer than spec.controlPlane.count would remain; a TalosCluster that is gone or being deleted releases its machines on purpose.
+doc: A control plane node cannot be deleted if fewer than spec.controlPlane.count would remain, unless its TalosCluster is deleted or being deleted.
 resource: talosmachines
 operations: [DELETE]
 live:
@@ -25,16 +25,16 @@ expression: |
       oldSelf.?status.?etcdMember.?id.orValue(oldSelf.metadata) in remaining
       || remaining.distinct().size() >= live.cluster.spec.controlPlane.count)[0]
 message: >-
-  Deleting a control plane below the declared count is refused. Approve a replacement control plane first, or lower spec.controlPlane.count (to 1, 3 or 5) if you mean to shrink the cluster. (machine-delete-below-count)
+  Deleting this control plane node is refused: fewer than spec.controlPlane.count would remain. Approve a replacement control plane node first, or lower spec.controlPlane.count (to 1, 3 or 5) to shrink the cluster. (machine-delete-below-count)
 messageExpression: |
   [live.machines.filter(m, m.metadata.name != oldSelf.metadata.name
     && m.spec.clusterRef.name == oldSelf.spec.clusterRef.name
     && m.spec.role == 'controlplane'
     && m.spec.approved
     && !has(m.metadata.deletionTimestamp)).map(m, m.?status.?etcdMember.?id.orValue(m.metadata))].map(remaining,
-      'Deleting machine %s is refused: %d approved control planes would remain%s, and cluster %s declares %d. Approve a replacement control plane first, or lower spec.controlPlane.count (to 1, 3 or 5) if you mean to shrink the cluster. (machine-delete-below-count)'.format([
+      'Deleting machine %s is refused: %d approved control plane nodes would remain%s, and cluster %s requires %d. Approve a replacement control plane node first, or lower spec.controlPlane.count (to 1, 3 or 5) to shrink the cluster. (machine-delete-below-count)'.format([
         oldSelf.metadata.name, remaining.distinct().size(),
-        remaining.distinct().size() < remaining.size() ? ', since several TalosMachines stand for one of them' : '',
+        remaining.distinct().size() < remaining.size() ? ' (TalosMachines with the same etcd member count as one)' : '',
         oldSelf.spec.clusterRef.name, live.cluster.spec.controlPlane.count]))[0]
 reason: FieldValueForbidden
 fieldPath: .spec.role

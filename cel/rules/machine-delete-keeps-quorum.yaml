@@ -1,5 +1,5 @@
 id: machine-delete-keeps-quorum
-doc: A control plane is not deleted where, by the cluster's last report, etcd would lose its quorum; a TalosCluster that is gone or being deleted releases its machines on purpose.
+doc: A control plane node cannot be deleted if, according to the TalosCluster's status, etcd would lose quorum, unless the TalosCluster is deleted or being deleted.
 resource: talosmachines
 operations: [DELETE]
 live:
@@ -27,9 +27,9 @@ expression: |
     && live.cluster.status.members.filter(m, m.role == 'voter' && m.healthy && m.id != oldSelf.status.etcdMember.id).size()
       >= (live.cluster.status.members.filter(m, m.role == 'voter').size() - 1) / 2 + 1)
 message: >-
-  Deleting this control plane is refused: by the cluster's last report etcd would lose its quorum. Heal the unhealthy members first; status.members of the TalosCluster names them. (machine-delete-keeps-quorum)
+  Deleting this control plane node is refused: according to the last reported status, etcd would lose quorum. Repair the unhealthy members first. They are listed in status.members of the TalosCluster. (machine-delete-keeps-quorum)
 messageExpression: |
-  'Deleting machine %s is refused: %d of %d etcd voters are healthy, and without it %d of %d would be. Heal or add voters first%s, then delete again. (machine-delete-keeps-quorum)'.format([
+  'Deleting machine %s is refused: %d of %d etcd voters are healthy, and without it %d of %d would be. Repair or add voters first%s, then delete again. (machine-delete-keeps-quorum)'.format([
     oldSelf.metadata.name,
     live.cluster.status.members.filter(m, m.role == 'voter' && m.healthy).size(),
     live.cluster.status.members.filter(m, m.role == 'voter').size(),

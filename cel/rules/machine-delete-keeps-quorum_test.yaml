@@ -17,7 +17,7 @@ defaults:
         - {id: a3, name: cp-3, role: voter, healthy: false}
     machines:
     - {metadata: {name: cp-9}, spec: {clusterRef: {name: prod}, role: controlplane, approved: true}}
-  message: 'Deleting machine cp-1 is refused: 2 of 3 etcd voters are healthy, and without it 1 of 2 would be. Heal or add voters first (unhealthy: cp-3), then delete again. (machine-delete-keeps-quorum)'
+  message: 'Deleting machine cp-1 is refused: 2 of 3 etcd voters are healthy, and without it 1 of 2 would be. Repair or add voters first (unhealthy: cp-3), then delete again. (machine-delete-keeps-quorum)'
 cases:
 - name: a healthy one of three while another is ill
   expect: deny
@@ -34,26 +34,26 @@ cases:
   old: {status: {etcdMember: {id: a2}}}
   live: {cluster: {status: {members: [{id: a1, name: cp-1, role: voter, healthy: true}, {id: a2, name: cp-2, role: voter, healthy: false}]}}}
   expect: deny
-  message: 'Deleting machine cp-1 is refused: 1 of 2 etcd voters are healthy, and without it 1 of 1 would be. Heal or add voters first (unhealthy: cp-2), then delete again. (machine-delete-keeps-quorum)'
+  message: 'Deleting machine cp-1 is refused: 1 of 2 etcd voters are healthy, and without it 1 of 1 would be. Repair or add voters first (unhealthy: cp-2), then delete again. (machine-delete-keeps-quorum)'
 - name: a healthy learner does not help to vote
   old: {status: {etcdMember: {id: a2}}}
   live: {cluster: {status: {members: [{id: a1, name: cp-1, role: voter, healthy: true}, {id: a2, name: cp-2, role: voter, healthy: false}, {id: a3, name: cp-3, role: learner, healthy: true}]}}}
   expect: deny
-  message: 'Deleting machine cp-1 is refused: 1 of 2 etcd voters are healthy, and without it 1 of 1 would be. Heal or add voters first (unhealthy: cp-2), then delete again. (machine-delete-keeps-quorum)'
+  message: 'Deleting machine cp-1 is refused: 1 of 2 etcd voters are healthy, and without it 1 of 1 would be. Repair or add voters first (unhealthy: cp-2), then delete again. (machine-delete-keeps-quorum)'
 - name: four voters of which two are ill
   old: {status: {etcdMember: {id: a4}}}
   live: {cluster: {status: {members: [{id: a1, name: cp-1, role: voter, healthy: true}, {id: a2, name: cp-2, role: voter, healthy: true}, {id: a3, role: voter, healthy: false}, {id: a4, name: cp-4, role: voter, healthy: false}]}}}
   expect: deny
-  message: 'Deleting machine cp-1 is refused: 2 of 4 etcd voters are healthy, and without it 2 of 3 would be. Heal or add voters first (unhealthy: a3, cp-4), then delete again. (machine-delete-keeps-quorum)'
+  message: 'Deleting machine cp-1 is refused: 2 of 4 etcd voters are healthy, and without it 2 of 3 would be. Repair or add voters first (unhealthy: a3, cp-4), then delete again. (machine-delete-keeps-quorum)'
 - name: four voters of which two are ill, one of them never started
   old: {status: {etcdMember: {id: a4}}}
   live: {cluster: {status: {members: [{id: a1, name: cp-1, role: voter, healthy: true}, {id: a2, name: cp-2, role: voter, healthy: true}, {id: a3, name: '', role: voter, healthy: false}, {id: a4, name: cp-4, role: voter, healthy: false}]}}}
   expect: deny
-  message: 'Deleting machine cp-1 is refused: 2 of 4 etcd voters are healthy, and without it 2 of 3 would be. Heal or add voters first (unhealthy: a3, cp-4), then delete again. (machine-delete-keeps-quorum)'
+  message: 'Deleting machine cp-1 is refused: 2 of 4 etcd voters are healthy, and without it 2 of 3 would be. Repair or add voters first (unhealthy: a3, cp-4), then delete again. (machine-delete-keeps-quorum)'
 - name: the only voter beside learners
   live: {cluster: {status: {members: [{id: a1, name: cp-1, role: voter, healthy: true}, {id: a2, name: cp-2, role: learner, healthy: true}]}}}
   expect: deny
-  message: 'Deleting machine cp-1 is refused: 1 of 1 etcd voters are healthy, and without it 0 of 0 would be. Heal or add voters first, then delete again. (machine-delete-keeps-quorum)'
+  message: 'Deleting machine cp-1 is refused: 1 of 1 etcd voters are healthy, and without it 0 of 0 would be. Repair or add voters first, then delete again. (machine-delete-keeps-quorum)'
 - name: the ill one of three
   old: {status: {etcdMember: {id: a3}}}
   expect: allow
@@ -69,7 +69,7 @@ cases:
 - name: a healthy one of five while two are ill
   live: {cluster: {status: {members: [{id: a1, name: cp-1, role: voter, healthy: true}, {id: a2, name: cp-2, role: voter, healthy: true}, {id: a3, name: cp-3, role: voter, healthy: true}, {id: a4, name: cp-4, role: voter, healthy: false}, {id: a5, name: cp-5, role: voter, healthy: false}]}}}
   expect: deny
-  message: 'Deleting machine cp-1 is refused: 3 of 5 etcd voters are healthy, and without it 2 of 4 would be. Heal or add voters first (unhealthy: cp-4, cp-5), then delete again. (machine-delete-keeps-quorum)'
+  message: 'Deleting machine cp-1 is refused: 3 of 5 etcd voters are healthy, and without it 2 of 4 would be. Repair or add voters first (unhealthy: cp-4, cp-5), then delete again. (machine-delete-keeps-quorum)'
 - name: a learner's machine
   live: {cluster: {status: {members: [{id: a1, name: cp-1, role: learner, healthy: true}, {id: a2, name: cp-2, role: voter, healthy: true}, {id: a3, name: cp-3, role: voter, healthy: false}]}}}
   expect: allow

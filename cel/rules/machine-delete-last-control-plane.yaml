@@ -1,5 +1,5 @@
 id: machine-delete-last-control-plane
-doc: A control plane is not deleted where no approved one would remain; a TalosCluster that is gone or being deleted releases its machines on purpose.
+doc: The last approved control plane node cannot be deleted, unless its TalosCluster is deleted or being deleted.
 resource: talosmachines
 operations: [DELETE]
 live:
@@ -20,9 +20,9 @@ expression: |
     && m.spec.approved
     && !has(m.metadata.deletionTimestamp))
 message: >-
-  Deleting the last control plane is refused: the cluster and its etcd would be gone. Approve another control plane first, or delete the TalosCluster if the whole cluster is to go. (machine-delete-last-control-plane)
+  Deleting the last control plane node is refused: the cluster and its etcd data would be lost. Approve another control plane node first, or delete the TalosCluster to remove the entire cluster. (machine-delete-last-control-plane)
 messageExpression: |
-  'Deleting machine %s is refused: no other approved control plane of cluster %s would remain, and its etcd would be gone. Approve another control plane first, or delete the TalosCluster if the whole cluster is to go. (machine-delete-last-control-plane)'.format([
+  'Deleting machine %s is refused: cluster %s has no other approved control plane node, so its etcd data would be lost. Approve another control plane node first, or delete the TalosCluster to remove the entire cluster. (machine-delete-last-control-plane)'.format([
     oldSelf.metadata.name, oldSelf.spec.clusterRef.name])
 reason: FieldValueForbidden
 fieldPath: .metadata.name

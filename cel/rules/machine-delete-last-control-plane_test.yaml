@@ -7,7 +7,7 @@ defaults:
     cluster: {metadata: {name: prod}, spec: {controlPlane: {count: 1}}}
     machines:
     - {metadata: {name: cp-1}, spec: {clusterRef: {name: prod}, role: controlplane, approved: true}}
-  message: 'Deleting machine cp-1 is refused: no other approved control plane of cluster prod would remain, and its etcd would be gone. Approve another control plane first, or delete the TalosCluster if the whole cluster is to go. (machine-delete-last-control-plane)'
+  message: 'Deleting machine cp-1 is refused: cluster prod has no other approved control plane node, so its etcd data would be lost. Approve another control plane node first, or delete the TalosCluster to remove the entire cluster. (machine-delete-last-control-plane)'
 cases:
 - name: the only one
   expect: {verdict: deny, also: [machine-delete-below-count]}

@@ -1,5 +1,5 @@
 id: machine-delete-wants-annotation
-doc: A TalosMachine is deleted only when it carries quorate.dev/allow-delete=true, or when its TalosCluster is gone or being deleted, so that nothing is done to its node.
+doc: Deleting a TalosMachine requires the annotation quorate.dev/allow-delete=true, unless its TalosCluster is deleted or being deleted, in which case the node is left untouched.
 resource: talosmachines
 operations: [DELETE]
 live:
@@ -15,7 +15,7 @@ expression: |
 message: >-
   Deleting a TalosMachine is refused without the annotation quorate.dev/allow-delete=true: it drains the node and removes its etcd member. Set the annotation, then delete again. (machine-delete-wants-annotation)
 messageExpression: |
-  'Deleting machine %s is refused: it would drain the node and, on a control plane, remove its etcd member. If that is what you mean, run kubectl annotate talosmachine %s quorate.dev/allow-delete=true and delete again. (machine-delete-wants-annotation)'.format([
+  'Deleting machine %s is refused: it would drain the node and, on a control plane node, remove its etcd member. To confirm, run kubectl annotate talosmachine %s quorate.dev/allow-delete=true and delete again. (machine-delete-wants-annotation)'.format([
     oldSelf.metadata.name, oldSelf.metadata.name])
 reason: FieldValueForbidden
 fieldPath: .metadata.annotations

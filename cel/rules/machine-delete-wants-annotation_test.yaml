@@ -4,7 +4,7 @@ defaults:
   operation: DELETE
   old: {metadata: {name: w-1}, spec: {clusterRef: {name: prod}, role: worker, endpoint: w-1.example.com, approved: true}}
   live: {cluster: {metadata: {name: prod}, spec: {controlPlane: {count: 3}}}}
-  message: 'Deleting machine w-1 is refused: it would drain the node and, on a control plane, remove its etcd member. If that is what you mean, run kubectl annotate talosmachine w-1 quorate.dev/allow-delete=true and delete again. (machine-delete-wants-annotation)'
+  message: 'Deleting machine w-1 is refused: it would drain the node and, on a control plane node, remove its etcd member. To confirm, run kubectl annotate talosmachine w-1 quorate.dev/allow-delete=true and delete again. (machine-delete-wants-annotation)'
 cases:
 - name: without annotations
   expect: deny

@@ -1,11 +1,11 @@
 id: machine-role-immutable
-doc: A machine's role does not change.
+doc: spec.role of a TalosMachine is immutable.
 resource: talosmachines
 path: spec
 expression: |
   self.role == oldSelf.role
 message: >-
-  Changing a machine's role is refused: a control plane has an etcd member and a worker has none. Delete this TalosMachine and create one of the other role. (machine-role-immutable)
+  Changing a machine's role is refused: a control plane node runs an etcd member and a worker does not. Delete this TalosMachine and create one with the new role. (machine-role-immutable)
 reason: FieldValueForbidden
 fieldPath: .role
 layers: [crd, webhook, vap]

@@ -1,5 +1,5 @@
 id: machine-status-is-ours
-doc: The parts of a TalosMachine's status that the gate and the guard rely on are written by the controller alone.
+doc: Only the controller can write the TalosMachine status fields that admission and the quorum checks rely on.
 resource: talosmachines
 subresources: [status]
 operations: [UPDATE]
@@ -11,9 +11,9 @@ expression: |
   && self.?status.?nodeName == oldSelf.?status.?nodeName
   && self.?status.?observedReconcileRequest == oldSelf.?status.?observedReconcileRequest
 message: >-
-  Writing condition Ready or Removal, or etcdMember, address, nodeName or observedReconcileRequest is refused: the controller alone records them. Change spec or the machine itself instead, and the controller follows. (machine-status-is-ours)
+  Writing condition Ready or Removal, or etcdMember, address, nodeName or observedReconcileRequest is refused: only the controller can write these status fields. Change the spec or the machine itself instead, and the controller will update the status. (machine-status-is-ours)
 messageExpression: |
-  'Writing condition Ready or Removal, or etcdMember, address, nodeName or observedReconcileRequest of %s as %s is refused: the controller alone records them. Change spec or the machine itself instead, and the controller follows. (machine-status-is-ours)'.format([
+  'Writing condition Ready or Removal, or etcdMember, address, nodeName or observedReconcileRequest of %s as %s is refused: only the controller can write these status fields. Change the spec or the machine itself instead, and the controller will update the status. (machine-status-is-ours)'.format([
     request.name, request.userInfo.username])
 reason: FieldValueForbidden
 fieldPath: .status

@@ -10,7 +10,7 @@ defaults:
       nodeName: cp-1
       etcdMember: {id: a1}
       conditions: [{type: Ready, status: 'False', reason: Leaving}, {type: Removal, status: 'True', reason: RemovalApproved}]
-  message: 'Writing condition Ready or Removal, or etcdMember, address, nodeName or observedReconcileRequest of cp-1 as alice@example.com is refused: the controller alone records them. Change spec or the machine itself instead, and the controller follows. (machine-status-is-ours)'
+  message: 'Writing condition Ready or Removal, or etcdMember, address, nodeName or observedReconcileRequest of cp-1 as alice@example.com is refused: only the controller can write these status fields. Change the spec or the machine itself instead, and the controller will update the status. (machine-status-is-ours)'
 cases:
 - name: the member taken away
   patch: {status: {etcdMember: null}}
@@ -73,4 +73,4 @@ cases:
   user: {name: 'system:serviceaccount:default:quorate-controller', groups: ['system:serviceaccounts']}
   patch: {status: {etcdMember: null}}
   expect: deny
-  message: 'Writing condition Ready or Removal, or etcdMember, address, nodeName or observedReconcileRequest of cp-1 as system:serviceaccount:default:quorate-controller is refused: the controller alone records them. Change spec or the machine itself instead, and the controller follows. (machine-status-is-ours)'
+  message: 'Writing condition Ready or Removal, or etcdMember, address, nodeName or observedReconcileRequest of cp-1 as system:serviceaccount:default:quorate-controller is refused: only the controller can write these status fields. Change the spec or the machine itself instead, and the controller will update the status. (machine-status-is-ours)'

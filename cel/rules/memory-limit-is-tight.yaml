@@ -1,5 +1,5 @@
 id: memory-limit-is-tight
-doc: A small memory limit for etcd gets a warning.
+doc: Warns when etcd's memory limit is below 128Mi.
 resource: etcds
 path: spec.pod.resources.limits
 action: warn

@@ -1,5 +1,5 @@
 id: memory-limit-too-low
-doc: A memory limit is large enough for a container to start.
+doc: The memory limits of etcd and its agent must be at least 16Mi.
 resource: etcds
 path: spec.pod
 # A value that does not change is not judged, so that stored objects stay editable.

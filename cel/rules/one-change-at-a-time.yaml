@@ -1,5 +1,5 @@
 id: one-change-at-a-time
-doc: A replica change and the removal of bootstrap members may not come in one update.
+doc: One update cannot both change spec.replicas and remove bootstrap members.
 resource: etcds
 expression: |
   !(self.spec.replicas != oldSelf.spec.replicas
@@ -8,9 +8,9 @@ expression: |
       && oldSelf.spec.etcd.bootstrapWithExistingCluster.members.all(o,
         self.spec.etcd.bootstrapWithExistingCluster.members.exists(m, m.name == o.name))))
 message: >-
-  Changing replicas and removing bootstrap members in one update is refused: they are two operations with no order between them. Send one, wait until condition ScaleOperationInProgress is False, then send the other. (one-change-at-a-time)
+  Changing replicas and removing bootstrap members in one update is refused: these operations must run one at a time. Apply one change, wait until condition ScaleOperationInProgress is False, then apply the other. (one-change-at-a-time)
 messageExpression: |
-  'Changing replicas from %d to %d and removing %s in one update is refused: they are two operations with no order between them. Send one, wait until condition ScaleOperationInProgress is False, then send the other. (one-change-at-a-time)'.format([
+  'Changing replicas from %d to %d and removing %s in one update is refused: these operations must run one at a time. Apply one change, wait until condition ScaleOperationInProgress is False, then apply the other. (one-change-at-a-time)'.format([
     oldSelf.spec.replicas, self.spec.replicas,
     has(self.spec.etcd) && has(self.spec.etcd.bootstrapWithExistingCluster)
     ? 'bootstrap member %s'.format([oldSelf.spec.etcd.bootstrapWithExistingCluster.members.filter(o,

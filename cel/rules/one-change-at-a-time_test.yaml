@@ -10,7 +10,7 @@ defaults:
           members:
           - {name: src-0, peerURLs: ['https://src-0.example.com:2380']}
           - {name: src-1, peerURLs: ['https://src-1.example.com:2380']}
-  message: 'Changing replicas from 5 to 3 and removing bootstrap member src-1 in one update is refused: they are two operations with no order between them. Send one, wait until condition ScaleOperationInProgress is False, then send the other. (one-change-at-a-time)'
+  message: 'Changing replicas from 5 to 3 and removing bootstrap member src-1 in one update is refused: these operations must run one at a time. Apply one change, wait until condition ScaleOperationInProgress is False, then apply the other. (one-change-at-a-time)'
 cases:
 - name: fewer replicas and a member removed
   patch: {spec: {replicas: 3, etcd: {bootstrapWithExistingCluster: {members: [{name: src-0, peerURLs: ['https://src-0.example.com:2380']}]}}}}
@@ -18,15 +18,15 @@ cases:
 - name: more replicas and a member exchanged
   patch: {spec: {replicas: 7, etcd: {bootstrapWithExistingCluster: {members: [{name: src-0, peerURLs: ['https://src-0.example.com:2380']}, {name: src-7, peerURLs: ['https://src-7.example.com:2380']}]}}}}
   expect: deny
-  message: 'Changing replicas from 5 to 7 and removing bootstrap member src-1 in one update is refused: they are two operations with no order between them. Send one, wait until condition ScaleOperationInProgress is False, then send the other. (one-change-at-a-time)'
+  message: 'Changing replicas from 5 to 7 and removing bootstrap member src-1 in one update is refused: these operations must run one at a time. Apply one change, wait until condition ScaleOperationInProgress is False, then apply the other. (one-change-at-a-time)'
 - name: fewer replicas and the list unset
   patch: {spec: {replicas: 3, etcd: {bootstrapWithExistingCluster: null}}}
   expect: deny
-  message: 'Changing replicas from 5 to 3 and removing all bootstrap members in one update is refused: they are two operations with no order between them. Send one, wait until condition ScaleOperationInProgress is False, then send the other. (one-change-at-a-time)'
+  message: 'Changing replicas from 5 to 3 and removing all bootstrap members in one update is refused: these operations must run one at a time. Apply one change, wait until condition ScaleOperationInProgress is False, then apply the other. (one-change-at-a-time)'
 - name: fewer replicas and spec.etcd unset
   patch: {spec: {replicas: 3, etcd: null}}
   expect: deny
-  message: 'Changing replicas from 5 to 3 and removing all bootstrap members in one update is refused: they are two operations with no order between them. Send one, wait until condition ScaleOperationInProgress is False, then send the other. (one-change-at-a-time)'
+  message: 'Changing replicas from 5 to 3 and removing all bootstrap members in one update is refused: these operations must run one at a time. Apply one change, wait until condition ScaleOperationInProgress is False, then apply the other. (one-change-at-a-time)'
 - name: fewer replicas alone
   patch: {spec: {replicas: 3}}
   expect: allow

@@ -1,5 +1,5 @@
 id: one-operation-at-a-time
-doc: A cluster has one unfinished operation at most.
+doc: A TalosOperation cannot be created while another one on the same cluster is not completed.
 resource: talosoperations
 operations: [CREATE]
 live:
@@ -9,9 +9,9 @@ expression: |
   !live.operations.exists(o, o.spec.clusterRef.name == self.spec.clusterRef.name
     && o.?status.?phase != optional.of('Completed'))
 message: >-
-  A second operation is refused while another of this cluster is unfinished. Wait until its phase is Completed, or delete it if it must not run. (one-operation-at-a-time)
+  A second operation is refused while another operation on this cluster has not completed. Wait until its phase is Completed, or delete it if it must not run. (one-operation-at-a-time)
 messageExpression: |
-  'A second operation on cluster %s is refused: %s is unfinished. Wait until its phase is Completed, or delete it if it must not run. (one-operation-at-a-time)'.format([
+  'A second operation on cluster %s is refused: operation %s has not completed. Wait until its phase is Completed, or delete it if it must not run. (one-operation-at-a-time)'.format([
     self.spec.clusterRef.name,
     live.operations.filter(o, o.spec.clusterRef.name == self.spec.clusterRef.name
       && o.?status.?phase != optional.of('Completed'))[0].metadata.name])

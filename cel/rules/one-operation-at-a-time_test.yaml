@@ -4,7 +4,7 @@ defaults:
   new: {spec: {kind: etcd-restore, clusterRef: {name: prod}, etcdRestore: {backupRef: {name: nightly}, snapshot: etcd-20260131T020000Z.snapshot.age, confirm: prod}}}
   live: {backup: {spec: {clusterRef: {name: prod}}}}
   allow: [{verb: override, resource: talosclusters}]
-  message: 'A second operation on cluster prod is refused: first is unfinished. Wait until its phase is Completed, or delete it if it must not run. (one-operation-at-a-time)'
+  message: 'A second operation on cluster prod is refused: operation first has not completed. Wait until its phase is Completed, or delete it if it must not run. (one-operation-at-a-time)'
 cases:
 - name: the first
   expect: allow

@@ -6,7 +6,7 @@ defaults:
     spec: {kind: etcd-restore, clusterRef: {name: prod}, etcdRestore: {backupRef: {name: nightly}, snapshot: etcd-20260131T020000Z.snapshot.age, confirm: prod}}
     status: {phase: Running, etcdRestore: {step: Wiping}}
   patch: {metadata: {finalizers: []}}
-  message: 'Removing the finalizer quorate.dev/etcd-restore is refused while the restore is Wiping or Recovering: the cluster has no etcd until it ends. Let it end, or finish it with quorate restore --recover-cluster. (operation-finalizer-held)'
+  message: 'Removing the finalizer quorate.dev/etcd-restore is refused while the restore is in step Wiping or Recovering: the cluster has no working etcd until the restore finishes. Wait for it to finish, or complete it with quorate restore talos-offline. (operation-finalizer-held)'
 cases:
 - name: removed while wiping
   expect: deny

@@ -11,4 +11,4 @@ cases:
 - name: an unknown kind
   new: {spec: {kind: etcd-defrag, clusterRef: {name: prod}}}
   expect: deny
-  message: 'Running an operation of this kind is refused: this version runs etcd-restore alone. Set kind to etcd-restore, or upgrade Quorate. (operation-kind-known)'
+  message: 'An operation of this kind is refused: this version of Quorate supports only etcd-restore. Set spec.kind to etcd-restore, or upgrade Quorate. (operation-kind-known)'

@@ -1,11 +1,11 @@
 id: operation-payload-matches-kind
-doc: Kind etcd-restore comes with spec.etcdRestore, and nothing else does.
+doc: A TalosOperation must set spec.etcdRestore if its kind is etcd-restore, and must not set it otherwise.
 resource: talosoperations
 path: spec
 expression: |
   (self.kind == 'etcd-restore') == has(self.etcdRestore)
 message: >-
-  A payload of another kind, or none, is refused: etcdRestore belongs to kind etcd-restore and to no other. Give the operation the payload of its kind. (operation-payload-matches-kind)
+  This operation is refused: spec.etcdRestore is required for kind etcd-restore and not allowed for other kinds. Add or remove spec.etcdRestore to match spec.kind. (operation-payload-matches-kind)
 reason: FieldValueInvalid
 fieldPath: .etcdRestore
 layers: [crd, webhook, vap]

@@ -11,12 +11,12 @@ cases:
 - name: a restore without its payload
   patch: {spec: {etcdRestore: null}}
   expect: deny
-  message: 'A payload of another kind, or none, is refused: etcdRestore belongs to kind etcd-restore and to no other. Give the operation the payload of its kind. (operation-payload-matches-kind)'
+  message: 'This operation is refused: spec.etcdRestore is required for kind etcd-restore and not allowed for other kinds. Add or remove spec.etcdRestore to match spec.kind. (operation-payload-matches-kind)'
 - name: the payload under another kind
   patch: {spec: {kind: etcd-defrag}}
   expect: {verdict: deny, also: [operation-kind-known]}
-  message: 'A payload of another kind, or none, is refused: etcdRestore belongs to kind etcd-restore and to no other. Give the operation the payload of its kind. (operation-payload-matches-kind)'
+  message: 'This operation is refused: spec.etcdRestore is required for kind etcd-restore and not allowed for other kinds. Add or remove spec.etcdRestore to match spec.kind. (operation-payload-matches-kind)'
 - name: another kind without the payload
   patch: {spec: {kind: etcd-defrag, etcdRestore: null}}
   expect: {verdict: deny, rule: operation-kind-known}
-  message: 'Running an operation of this kind is refused: this version runs etcd-restore alone. Set kind to etcd-restore, or upgrade Quorate. (operation-kind-known)'
+  message: 'An operation of this kind is refused: this version of Quorate supports only etcd-restore. Set spec.kind to etcd-restore, or upgrade Quorate. (operation-kind-known)'

@@ -17,11 +17,11 @@ cases:
 - name: in somebody else's name
   patch: {metadata: {annotations: {quorate.dev/requested-by: bob@example.com}}}
   expect: deny
-  message: 'Ordering an operation in the name of bob@example.com is refused: you are alice@example.com. Leave the annotation quorate.dev/requested-by out, or give your own name there. (operation-requester-is-you)'
+  message: 'Requesting an operation on behalf of bob@example.com is refused: you are alice@example.com. Remove the annotation quorate.dev/requested-by, or set it to your own user name. (operation-requester-is-you)'
 - name: in nobody's name
   patch: {metadata: {annotations: {quorate.dev/requested-by: ''}}}
   expect: deny
-  message: 'Ordering an operation in the name of  is refused: you are alice@example.com. Leave the annotation quorate.dev/requested-by out, or give your own name there. (operation-requester-is-you)'
+  message: 'Requesting an operation on behalf of  is refused: you are alice@example.com. Remove the annotation quorate.dev/requested-by, or set it to your own user name. (operation-requester-is-you)'
 - name: the controller, which creates the operation anew after the rewind
   controller: true
   fires: false

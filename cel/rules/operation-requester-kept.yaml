@@ -1,12 +1,12 @@
 id: operation-requester-kept
-doc: Who ordered an operation, and whether the controller made it again from a marker, does not change once it exists.
+doc: The annotations quorate.dev/requested-by and quorate.dev/resumes of a TalosOperation are immutable.
 resource: talosoperations
 operations: [UPDATE]
 expression: |
   self.metadata.?annotations[?'quorate.dev/requested-by'] == oldSelf.metadata.?annotations[?'quorate.dev/requested-by']
   && self.metadata.?annotations[?'quorate.dev/resumes'] == oldSelf.metadata.?annotations[?'quorate.dev/resumes']
 message: >-
-  Changing who ordered an operation is refused: the annotations quorate.dev/requested-by and quorate.dev/resumes are kept as they were given. Leave them as they are. (operation-requester-kept)
+  Changing the annotation quorate.dev/requested-by or quorate.dev/resumes is refused: they record who requested the operation and whether it resumes an earlier one. Leave them unchanged. (operation-requester-kept)
 reason: FieldValueForbidden
 fieldPath: .metadata.annotations
 layers: [webhook, vap]

@@ -3,7 +3,7 @@ defaults:
   old:
     metadata: {annotations: {quorate.dev/requested-by: bob@example.com}}
     spec: {kind: etcd-restore, clusterRef: {name: prod}, etcdRestore: {backupRef: {name: nightly}, snapshot: etcd-20260131T020000Z.snapshot.age, confirm: prod}}
-  message: 'Changing who ordered an operation is refused: the annotations quorate.dev/requested-by and quorate.dev/resumes are kept as they were given. Leave them as they are. (operation-requester-kept)'
+  message: 'Changing the annotation quorate.dev/requested-by or quorate.dev/resumes is refused: they record who requested the operation and whether it resumes an earlier one. Leave them unchanged. (operation-requester-kept)'
 cases:
 - name: to one's own name
   patch: {metadata: {annotations: {quorate.dev/requested-by: alice@example.com}}}

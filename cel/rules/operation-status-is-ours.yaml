@@ -1,5 +1,5 @@
 id: operation-status-is-ours
-doc: The parts of a TalosOperation's status that the gate and a restore rely on are written by the controller alone.
+doc: Only the controller can write the TalosOperation status fields that admission and the restore rely on.
 resource: talosoperations
 subresources: [status]
 operations: [UPDATE]
@@ -9,9 +9,9 @@ expression: |
   && self.?status.?conditions.orValue([]).filter(c, c.type.startsWith('StaleWipeSent-'))
     == oldSelf.?status.?conditions.orValue([]).filter(c, c.type.startsWith('StaleWipeSent-'))
 message: >-
-  Writing phase, etcdRestore or a StaleWipeSent condition is refused: the controller alone records them. Let the operation end, or delete it if it must not run. (operation-status-is-ours)
+  Writing phase, etcdRestore or a StaleWipeSent condition is refused: only the controller can write these status fields. Wait for the operation to finish, or delete it if it must not run. (operation-status-is-ours)
 messageExpression: |
-  'Writing phase, etcdRestore or a StaleWipeSent condition of %s as %s is refused: the controller alone records them. Let the operation end, or delete it if it must not run. (operation-status-is-ours)'.format([
+  'Writing phase, etcdRestore or a StaleWipeSent condition of %s as %s is refused: only the controller can write these status fields. Wait for the operation to finish, or delete it if it must not run. (operation-status-is-ours)'.format([
     request.name, request.userInfo.username])
 reason: FieldValueForbidden
 fieldPath: .status

@@ -9,7 +9,7 @@ defaults:
       phase: Running
       etcdRestore: {step: Wiping, target: cp-1}
       conditions: [{type: StaleWipeSent-cp-2, status: 'True', reason: Sent}]
-  message: 'Writing phase, etcdRestore or a StaleWipeSent condition of rewind as alice@example.com is refused: the controller alone records them. Let the operation end, or delete it if it must not run. (operation-status-is-ours)'
+  message: 'Writing phase, etcdRestore or a StaleWipeSent condition of rewind as alice@example.com is refused: only the controller can write these status fields. Wait for the operation to finish, or delete it if it must not run. (operation-status-is-ours)'
 cases:
 - name: called completed
   patch: {status: {phase: Completed}}
@@ -78,4 +78,4 @@ cases:
   user: {name: 'system:serviceaccount:default:quorate-controller', groups: ['system:serviceaccounts']}
   patch: {status: {phase: Completed}}
   expect: deny
-  message: 'Writing phase, etcdRestore or a StaleWipeSent condition of rewind as system:serviceaccount:default:quorate-controller is refused: the controller alone records them. Let the operation end, or delete it if it must not run. (operation-status-is-ours)'
+  message: 'Writing phase, etcdRestore or a StaleWipeSent condition of rewind as system:serviceaccount:default:quorate-controller is refused: only the controller can write these status fields. Wait for the operation to finish, or delete it if it must not run. (operation-status-is-ours)'

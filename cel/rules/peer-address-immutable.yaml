@@ -1,5 +1,5 @@
 id: peer-address-immutable
-doc: Once the cluster has formed, the peer port stays, and peerTLS stays on or off.
+doc: After the cluster has formed, peerPort cannot be changed and peerTLS cannot be enabled or disabled.
 resource: etcds
 # Both are part of every member's peer URL, which the cluster's own list has. The API server fills in 2380 where spec.etcd is set.
 expression: |
@@ -9,7 +9,7 @@ expression: |
       || (has(oldSelf.spec.etcd) && has(oldSelf.spec.etcd.peerTLS))
         != (has(self.spec.etcd) && has(self.spec.etcd.peerTLS))))
 message: >-
-  Changing peerPort, or switching peerTLS on or off, is refused: the cluster lists its members by peer URLs that have both in them. Create a new Etcd with the new address that joins this cluster by bootstrapWithExistingCluster instead. (peer-address-immutable)
+  Changing peerPort, or enabling or disabling peerTLS, is refused: both are part of the peer URL under which each member is registered. Instead, create a new Etcd with the new settings that joins this cluster through bootstrapWithExistingCluster. (peer-address-immutable)
 reason: FieldValueForbidden
 fieldPath: .spec.etcd
 layers: [crd, webhook, vap]

@@ -3,7 +3,7 @@ defaults:
   old:
     spec: {replicas: 3, etcd: {peerPort: 12380, peerTLS: {secretRef: {name: peers}}}}
     status: {clusterID: cdf818194e3a8c32}
-  message: 'Changing peerPort, or switching peerTLS on or off, is refused: the cluster lists its members by peer URLs that have both in them. Create a new Etcd with the new address that joins this cluster by bootstrapWithExistingCluster instead. (peer-address-immutable)'
+  message: 'Changing peerPort, or enabling or disabling peerTLS, is refused: both are part of the peer URL under which each member is registered. Instead, create a new Etcd with the new settings that joins this cluster through bootstrapWithExistingCluster. (peer-address-immutable)'
 cases:
 - name: another port
   patch: {spec: {etcd: {peerPort: 12381}}}

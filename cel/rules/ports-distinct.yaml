@@ -1,5 +1,5 @@
 id: ports-distinct
-doc: The two ports of etcd and that of its agent differ.
+doc: clientPort, peerPort and the agent's port 8081 must all be different.
 resource: etcds
 path: spec.etcd
 # A value that does not change is not judged, so that stored objects stay editable.

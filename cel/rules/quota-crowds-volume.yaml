@@ -1,5 +1,5 @@
 id: quota-crowds-volume
-doc: A quota above 40% of the volume gets a warning.
+doc: Warns when the database quota is more than 40% of spec.storage.size.
 resource: etcds
 path: spec
 action: warn

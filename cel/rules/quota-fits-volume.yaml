@@ -1,5 +1,5 @@
 id: quota-fits-volume
-doc: The quota is not larger than the volume.
+doc: The database quota must not exceed spec.storage.size.
 resource: etcds
 path: spec
 # A value that does not change is not judged, so that stored objects stay editable.

@@ -2,7 +2,7 @@ rule: quota-in-range
 defaults:
   old: {spec: {replicas: 3, storage: {size: 64Gi}}}
   message: >-
-    This quota is refused: it must be between 64Mi and 16Gi, and quotaBackendBytes must not be set beside it. Set only quota, such as 4Gi. (quota-in-range)
+    This quota is refused: it must be between 64Mi and 16Gi, and cannot be set together with quotaBackendBytes. Set only quota, for example to 4Gi. (quota-in-range)
 cases:
 - {name: the least, patch: {spec: {etcd: {quota: 64Mi}}}, expect: allow}
 - {name: the most, patch: {spec: {etcd: {quota: 16Gi}}}, expect: allow}

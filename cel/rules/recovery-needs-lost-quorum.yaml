@@ -1,5 +1,5 @@
 id: recovery-needs-lost-quorum
-doc: A quorum is recovered only where there is none.
+doc: An EtcdOperation of kind recover-quorum cannot be created while the Etcd has quorum.
 resource: etcdoperations
 operations: [CREATE]
 live:
@@ -10,7 +10,7 @@ expression: |
   self.spec.kind != 'recover-quorum'
   || !live.etcd.?status.?conditions.orValue([]).exists(c, c.type == 'Quorate' && c.status == 'True')
 message: >-
-  Recovering the quorum is refused: the Etcd has one, and replaces lost members by itself. Use kind restore to go back to a snapshot. (recovery-needs-lost-quorum)
+  Recovering quorum is refused: the Etcd has quorum, and replaces lost members automatically. To roll back to a snapshot, use kind restore. (recovery-needs-lost-quorum)
 reason: FieldValueForbidden
 fieldPath: .spec.kind
 layers: [webhook]

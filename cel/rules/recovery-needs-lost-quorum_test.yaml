@@ -5,7 +5,7 @@ defaults:
   allow: [{verb: override, resource: etcds, name: orders}]
   live: {etcd: {status: {conditions: [{type: Quorate, status: 'False'}]}}}
   message: >-
-    Recovering the quorum is refused: the Etcd has one, and replaces lost members by itself. Use kind restore to go back to a snapshot. (recovery-needs-lost-quorum)
+    Recovering quorum is refused: the Etcd has quorum, and replaces lost members automatically. To roll back to a snapshot, use kind restore. (recovery-needs-lost-quorum)
 cases:
 - name: without a quorum
   live: {etcd: {status: {conditions: [{type: Stalled, status: 'True'}, {type: Quorate, status: 'False'}]}}}

@@ -1,5 +1,5 @@
 id: recovery-status-is-ours
-doc: What an Etcd's status says of recoveries, snapshots and upkeep is written by the controller alone.
+doc: Only the controller can write the Etcd status fields about recoveries, snapshots and maintenance.
 resource: etcds
 subresources: [status]
 operations: [UPDATE]
@@ -11,7 +11,7 @@ expression: |
   && self.?status.?downgrade == oldSelf.?status.?downgrade
   && self.?status.?autoCompaction == oldSelf.?status.?autoCompaction
 message: >-
-  Writing recovery, lineage, disks, snapshotRequest, downgrade or autoCompaction is refused: the controller alone records them. Change spec, or create or delete an EtcdOperation. (recovery-status-is-ours)
+  Writing recovery, lineage, disks, snapshotRequest, downgrade or autoCompaction is refused: only the controller can write these status fields. Change the spec, or create or delete an EtcdOperation. (recovery-status-is-ours)
 reason: FieldValueForbidden
 fieldPath: .status
 layers: [webhook, vap]

@@ -1,5 +1,5 @@
 id: release-needs-override
-doc: A TalosOperation that is held or paused is let go on by someone who holds the verb override on the TalosCluster.
+doc: Releasing a held or paused TalosOperation requires the RBAC verb override on the TalosCluster.
 resource: talosoperations
 operations: [UPDATE]
 # An operation is released where its release names what holds it, so a change of either releases it. An annotation
@@ -11,7 +11,7 @@ expression: |
 message: >-
   Releasing an operation is refused without the verb override on the TalosCluster: it would restore the cluster. Ask an administrator to grant it, for instance with the ClusterRole quorate-override. (release-needs-override)
 messageExpression: |
-  'Releasing operation %s is refused: it would restore cluster %s, and %s does not hold the verb override on talosclusters.quorate.dev %s. Ask an administrator to grant it, for instance with the ClusterRole quorate-override. (release-needs-override)'.format([
+  'Releasing operation %s is refused: it would restore cluster %s, and %s does not have the verb override on talosclusters.quorate.dev %s. Ask an administrator to grant it, for instance with the ClusterRole quorate-override. (release-needs-override)'.format([
     oldSelf.metadata.name, oldSelf.spec.clusterRef.name, request.userInfo.username, oldSelf.spec.clusterRef.name])
 reason: FieldValueForbidden
 fieldPath: .metadata.annotations

@@ -4,7 +4,7 @@ defaults:
     metadata: {name: rewind, annotations: {quorate.dev/held-by-restore: '7', quorate.dev/release: '5'}}
     spec: {kind: etcd-restore, clusterRef: {name: prod}, etcdRestore: {backupRef: {name: nightly}, snapshot: etcd-20260131T020000Z.snapshot.age, confirm: prod}}
     status: {phase: Held}
-  message: 'Releasing operation rewind is refused: it would restore cluster prod, and alice@example.com does not hold the verb override on talosclusters.quorate.dev prod. Ask an administrator to grant it, for instance with the ClusterRole quorate-override. (release-needs-override)'
+  message: 'Releasing operation rewind is refused: it would restore cluster prod, and alice@example.com does not have the verb override on talosclusters.quorate.dev prod. Ask an administrator to grant it, for instance with the ClusterRole quorate-override. (release-needs-override)'
 cases:
 - name: by somebody without the verb
   patch: {metadata: {annotations: {quorate.dev/release: '7'}}}

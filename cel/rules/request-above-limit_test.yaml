@@ -2,7 +2,7 @@ rule: request-above-limit
 defaults:
   old: {spec: {replicas: 3}}
   message: >-
-    A request above its limit is refused: Kubernetes would not create the pods. Lower the request or raise the limit, in resources or agentResources. (request-above-limit)
+    A resource request above its limit is refused: Kubernetes would not create the pods. Lower the request or raise the limit in resources or agentResources. (request-above-limit)
 cases:
 - {name: memory, patch: {spec: {pod: {resources: {requests: {memory: 2Gi}, limits: {memory: 1Gi}}}}}, expect: deny}
 - {name: the agent's CPU, patch: {spec: {pod: {agentResources: {requests: {cpu: 1}, limits: {cpu: 500m}}}}}, expect: deny}

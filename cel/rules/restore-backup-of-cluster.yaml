@@ -1,5 +1,5 @@
 id: restore-backup-of-cluster
-doc: A restore takes a backup of the very cluster that it rewinds.
+doc: A restore must use a TalosEtcdBackup of the cluster that it restores.
 resource: talosoperations
 operations: [CREATE]
 live:
@@ -11,9 +11,9 @@ expression: |
   !has(self.spec.etcdRestore)
   || (live.backup != null && live.backup.spec.clusterRef.name == self.spec.clusterRef.name)
 message: >-
-  Restoring from this backup is refused: there is no TalosEtcdBackup of that name for this cluster. Name a backup whose spec.clusterRef is the cluster to restore. (restore-backup-of-cluster)
+  Restoring from this backup is refused: there is no TalosEtcdBackup of that name for this cluster. Use a backup whose spec.clusterRef is the cluster to restore. (restore-backup-of-cluster)
 messageExpression: |
-  'Restoring from backup %s is refused: there is no TalosEtcdBackup %s for cluster %s in namespace %s. Name a backup whose spec.clusterRef is the cluster to restore. (restore-backup-of-cluster)'.format([
+  'Restoring from backup %s is refused: there is no TalosEtcdBackup %s for cluster %s in namespace %s. Use a backup whose spec.clusterRef is the cluster to restore. (restore-backup-of-cluster)'.format([
     self.spec.etcdRestore.backupRef.name, self.spec.etcdRestore.backupRef.name, self.spec.clusterRef.name, request.namespace])
 reason: FieldValueInvalid
 fieldPath: .spec.etcdRestore.backupRef

@@ -5,7 +5,7 @@ defaults:
   new: {spec: {kind: etcd-restore, clusterRef: {name: prod}, etcdRestore: {backupRef: {name: nightly}, snapshot: etcd-20260131T020000Z.snapshot.age, confirm: prod}}}
   live: {backup: {spec: {clusterRef: {name: prod}}}}
   allow: [{verb: override, resource: talosclusters}]
-  message: 'Restoring from backup nightly is refused: there is no TalosEtcdBackup nightly for cluster prod in namespace default. Name a backup whose spec.clusterRef is the cluster to restore. (restore-backup-of-cluster)'
+  message: 'Restoring from backup nightly is refused: there is no TalosEtcdBackup nightly for cluster prod in namespace default. Use a backup whose spec.clusterRef is the cluster to restore. (restore-backup-of-cluster)'
 cases:
 - name: a backup of this cluster
   expect: allow
@@ -24,4 +24,4 @@ cases:
   patch: {spec: {etcdRestore: null}}
   live: {backup: null}
   expect: {verdict: deny, rule: operation-payload-matches-kind}
-  message: 'A payload of another kind, or none, is refused: etcdRestore belongs to kind etcd-restore and to no other. Give the operation the payload of its kind. (operation-payload-matches-kind)'
+  message: 'This operation is refused: spec.etcdRestore is required for kind etcd-restore and not allowed for other kinds. Add or remove spec.etcdRestore to match spec.kind. (operation-payload-matches-kind)'

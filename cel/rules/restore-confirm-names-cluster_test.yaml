@@ -11,12 +11,12 @@ cases:
 - name: another name
   patch: {spec: {etcdRestore: {confirm: test}}}
   expect: deny
-  message: 'Restoring with confirm test is refused: the cluster that would be rewound is prod, and all that came after the snapshot would be lost. Set confirm to prod if that is the one you mean. (restore-confirm-names-cluster)'
+  message: 'Restoring with confirm test is refused: the cluster to be restored is prod, and all writes after the snapshot would be lost. Set confirm to prod if that is the right cluster. (restore-confirm-names-cluster)'
 - name: the name in capitals
   patch: {spec: {etcdRestore: {confirm: PROD}}}
   expect: deny
-  message: 'Restoring with confirm PROD is refused: the cluster that would be rewound is prod, and all that came after the snapshot would be lost. Set confirm to prod if that is the one you mean. (restore-confirm-names-cluster)'
+  message: 'Restoring with confirm PROD is refused: the cluster to be restored is prod, and all writes after the snapshot would be lost. Set confirm to prod if that is the right cluster. (restore-confirm-names-cluster)'
 - name: without a payload it is another rule's business
   patch: {spec: {etcdRestore: null}}
   expect: {verdict: deny, rule: operation-payload-matches-kind}
-  message: 'A payload of another kind, or none, is refused: etcdRestore belongs to kind etcd-restore and to no other. Give the operation the payload of its kind. (operation-payload-matches-kind)'
+  message: 'This operation is refused: spec.etcdRestore is required for kind etcd-restore and not allowed for other kinds. Add or remove spec.etcdRestore to match spec.kind. (operation-payload-matches-kind)'

@@ -1,12 +1,12 @@
 id: restore-from-alone
-doc: An Etcd that begins with a snapshot neither adopts volumes nor joins a cluster.
+doc: restoreFrom cannot be combined with adoptClusterID or bootstrapWithExistingCluster.
 resource: etcds
 path: spec
 expression: |
   !self.?etcd.?restoreFrom.hasValue()
   || !has(self.etcd.bootstrapWithExistingCluster) && !self.?storage.?adoptClusterID.hasValue()
 message: >-
-  Setting restoreFrom beside storage.adoptClusterID or bootstrapWithExistingCluster is refused: an Etcd gets its keys from one place. Leave one of them out. (restore-from-alone)
+  Setting restoreFrom together with storage.adoptClusterID or bootstrapWithExistingCluster is refused: an Etcd can get its initial data from only one source. Set only one of these fields. (restore-from-alone)
 reason: FieldValueForbidden
 fieldPath: .etcd
 layers: [crd, webhook, vap]

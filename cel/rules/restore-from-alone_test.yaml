@@ -3,7 +3,7 @@ defaults:
   operation: CREATE
   new: {spec: {replicas: 3, etcd: {restoreFrom: {objectStore: {bucket: backups}, identityRef: {name: key}, snapshot: etcd-20260131T020000Z.snapshot.age}}}}
   message: >-
-    Setting restoreFrom beside storage.adoptClusterID or bootstrapWithExistingCluster is refused: an Etcd gets its keys from one place. Leave one of them out. (restore-from-alone)
+    Setting restoreFrom together with storage.adoptClusterID or bootstrapWithExistingCluster is refused: an Etcd can get its initial data from only one source. Set only one of these fields. (restore-from-alone)
 cases:
 - name: a snapshot alone
   expect: allow

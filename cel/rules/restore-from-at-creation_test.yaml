@@ -2,7 +2,7 @@ rule: restore-from-at-creation
 defaults:
   old: {spec: {replicas: 3, etcd: {restoreFrom: {objectStore: {bucket: backups}, identityRef: {name: key}, snapshot: etcd-20260131T020000Z.snapshot.age}}}, status: {clusterID: a1}}
   message: >-
-    Setting restoreFrom on an existing Etcd is refused: it would have no effect. Restore this Etcd with quorate restore --etcd, or create another one. (restore-from-at-creation)
+    Setting restoreFrom on an existing Etcd is refused: it would have no effect. Restore this Etcd with quorate restore etcd, or create a new Etcd. (restore-from-at-creation)
 cases:
 - name: left as it is
   patch: {spec: {replicas: 5}}

@@ -1,5 +1,5 @@
 id: restore-needs-override
-doc: A restore is created by someone who holds the verb override on the TalosCluster.
+doc: Creating a TalosOperation of kind etcd-restore requires the RBAC verb override on the TalosCluster.
 resource: talosoperations
 operations: [CREATE]
 # The controller is exempt: after the rewind it creates the operation anew.
@@ -9,7 +9,7 @@ expression: |
 message: >-
   Restoring is refused without the verb override on the TalosCluster. Ask an administrator to grant it, for instance with the ClusterRole quorate-override. (restore-needs-override)
 messageExpression: |
-  'Restoring cluster %s is refused: %s does not hold the verb override on talosclusters.quorate.dev %s. Ask an administrator to grant it, for instance with the ClusterRole quorate-override. (restore-needs-override)'.format([
+  'Restoring cluster %s is refused: %s does not have the verb override on talosclusters.quorate.dev %s. Ask an administrator to grant it, for instance with the ClusterRole quorate-override. (restore-needs-override)'.format([
     self.spec.clusterRef.name, request.userInfo.username, self.spec.clusterRef.name])
 reason: FieldValueForbidden
 fieldPath: .spec.clusterRef

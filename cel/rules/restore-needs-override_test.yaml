@@ -4,7 +4,7 @@ defaults:
   operation: CREATE
   new: {spec: {kind: etcd-restore, clusterRef: {name: prod}, etcdRestore: {backupRef: {name: nightly}, snapshot: etcd-20260131T020000Z.snapshot.age, confirm: prod}}}
   live: {backup: {spec: {clusterRef: {name: prod}}}}
-  message: 'Restoring cluster prod is refused: alice@example.com does not hold the verb override on talosclusters.quorate.dev prod. Ask an administrator to grant it, for instance with the ClusterRole quorate-override. (restore-needs-override)'
+  message: 'Restoring cluster prod is refused: alice@example.com does not have the verb override on talosclusters.quorate.dev prod. Ask an administrator to grant it, for instance with the ClusterRole quorate-override. (restore-needs-override)'
 cases:
 - name: by somebody without the verb
   expect: deny
@@ -36,4 +36,4 @@ cases:
 - name: another kind is another rule's business
   patch: {spec: {kind: etcd-defrag, etcdRestore: null}}
   expect: {verdict: deny, rule: operation-kind-known}
-  message: 'Running an operation of this kind is refused: this version runs etcd-restore alone. Set kind to etcd-restore, or upgrade Quorate. (operation-kind-known)'
+  message: 'An operation of this kind is refused: this version of Quorate supports only etcd-restore. Set spec.kind to etcd-restore, or upgrade Quorate. (operation-kind-known)'

@@ -5,7 +5,7 @@ defaults:
   new: {spec: {kind: etcd-restore, clusterRef: {name: prod}, etcdRestore: {backupRef: {name: nightly}, snapshot: etcd-20260131T020000Z.snapshot.age, confirm: prod}}}
   live: {backup: {spec: {clusterRef: {name: prod}}}}
   allow: [{verb: override, resource: talosclusters, name: prod}]
-  message: 'Restoring from an object of this name is refused: snapshots are named etcd-<time>.snapshot.age, for instance etcd-20260131T020000Z.snapshot.age. Take a name from status.snapshots of the TalosEtcdBackup. (restore-snapshot-name)'
+  message: 'This snapshot name is refused: snapshots are named etcd-<time>.snapshot.age, for example etcd-20260131T020000Z.snapshot.age. Use a name from status.snapshots of the TalosEtcdBackup. (restore-snapshot-name)'
 cases:
 - name: a snapshot's name
   expect: allow
@@ -27,4 +27,4 @@ cases:
 - name: without a payload it is another rule's business
   patch: {spec: {etcdRestore: null}}
   expect: {verdict: deny, rule: operation-payload-matches-kind}
-  message: 'A payload of another kind, or none, is refused: etcdRestore belongs to kind etcd-restore and to no other. Give the operation the payload of its kind. (operation-payload-matches-kind)'
+  message: 'This operation is refused: spec.etcdRestore is required for kind etcd-restore and not allowed for other kinds. Add or remove spec.etcdRestore to match spec.kind. (operation-payload-matches-kind)'

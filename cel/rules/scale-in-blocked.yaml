@@ -1,5 +1,5 @@
 id: scale-in-blocked
-doc: Fewer replicas are refused while members are joining or bootstrap members are being removed; a stalled scale-out may be given up.
+doc: An Etcd cannot be scaled in while members are joining or bootstrap members are being removed, except to cancel a stalled scale-out.
 resource: etcds
 # The one exit: a scale-out that is Stalled goes back to exactly the size it began at. A creation or a join
 # began at 0, which is no size to run at: there any smaller one will do, an ordinary removal that the guard proves.
@@ -19,8 +19,8 @@ messageExpression: |
     oldSelf.spec.replicas, self.spec.replicas,
     oldSelf.status.conditions.filter(c, c.type == 'ScaleOperationInProgress')[0].reason,
     !has(oldSelf.status.scaleOperation) || oldSelf.status.scaleOperation.type != 'ScalingOut' ? ''
-    : oldSelf.status.scaleOperation.from == 0 ? '; a creation or a join that is Stalled can be given up by any smaller size above 0'
-    : '; a scale-out that is Stalled can be given up by going back to exactly %d'.format([oldSelf.status.scaleOperation.from])])
+    : oldSelf.status.scaleOperation.from == 0 ? '. If the creation or join is Stalled, you can scale in to any size above 0'
+    : '. If the scale-out is Stalled, you can cancel it by scaling back to exactly %d'.format([oldSelf.status.scaleOperation.from])])
 reason: FieldValueForbidden
 fieldPath: .spec.replicas
 layers: [crd, webhook, vap]

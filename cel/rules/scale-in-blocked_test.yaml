@@ -9,7 +9,7 @@ defaults:
       - {type: ScaleOperationInProgress, status: 'True', reason: ScalingOut}
       scaleOperation: {type: ScalingOut, generation: 2, from: 3, to: 5, startedAt: '2026-01-31T02:00:00Z'}
   patch: {spec: {replicas: 3}}
-  message: 'Scaling in from 5 to 3 replicas is refused: ScalingOut is in progress. Wait until condition ScaleOperationInProgress is False, then scale in again; a scale-out that is Stalled can be given up by going back to exactly 3. (scale-in-blocked)'
+  message: 'Scaling in from 5 to 3 replicas is refused: ScalingOut is in progress. Wait until condition ScaleOperationInProgress is False, then scale in again. If the scale-out is Stalled, you can cancel it by scaling back to exactly 3. (scale-in-blocked)'
 cases:
 - name: fewer while scaling out
   expect: deny
@@ -23,7 +23,7 @@ cases:
 - name: to a single member while scaling out
   patch: {spec: {replicas: 1}}
   expect: deny
-  message: 'Scaling in from 5 to 1 replicas is refused: ScalingOut is in progress. Wait until condition ScaleOperationInProgress is False, then scale in again; a scale-out that is Stalled can be given up by going back to exactly 3. (scale-in-blocked)'
+  message: 'Scaling in from 5 to 1 replicas is refused: ScalingOut is in progress. Wait until condition ScaleOperationInProgress is False, then scale in again. If the scale-out is Stalled, you can cancel it by scaling back to exactly 3. (scale-in-blocked)'
 - name: a stalled scale-out is given up
   old: {status: {conditions: [{type: Ready, status: 'False', reason: Joining}, {type: Stalled, status: 'True', reason: Unschedulable}, {type: ScaleOperationInProgress, status: 'True', reason: ScalingOut}]}}
   expect: allow
@@ -35,12 +35,12 @@ cases:
   old: {status: {conditions: [{type: Stalled, status: 'True', reason: Unschedulable}, {type: ScaleOperationInProgress, status: 'True', reason: ScalingOut}]}}
   patch: {spec: {replicas: 4}}
   expect: deny
-  message: 'Scaling in from 5 to 4 replicas is refused: ScalingOut is in progress. Wait until condition ScaleOperationInProgress is False, then scale in again; a scale-out that is Stalled can be given up by going back to exactly 3. (scale-in-blocked)'
+  message: 'Scaling in from 5 to 4 replicas is refused: ScalingOut is in progress. Wait until condition ScaleOperationInProgress is False, then scale in again. If the scale-out is Stalled, you can cancel it by scaling back to exactly 3. (scale-in-blocked)'
 - name: a stalled scale-out does not go below where it began
   old: {status: {conditions: [{type: Stalled, status: 'True', reason: Unschedulable}, {type: ScaleOperationInProgress, status: 'True', reason: ScalingOut}]}}
   patch: {spec: {replicas: 2}}
   expect: deny
-  message: 'Scaling in from 5 to 2 replicas is refused: ScalingOut is in progress. Wait until condition ScaleOperationInProgress is False, then scale in again; a scale-out that is Stalled can be given up by going back to exactly 3. (scale-in-blocked)'
+  message: 'Scaling in from 5 to 2 replicas is refused: ScalingOut is in progress. Wait until condition ScaleOperationInProgress is False, then scale in again. If the scale-out is Stalled, you can cancel it by scaling back to exactly 3. (scale-in-blocked)'
 - name: a scale-out that is no longer stalled
   old: {status: {conditions: [{type: Stalled, status: 'False', reason: Progressing}, {type: ScaleOperationInProgress, status: 'True', reason: ScalingOut}]}}
   expect: deny
@@ -63,16 +63,16 @@ cases:
 - name: a join that is not stalled
   old: {status: {scaleOperation: {from: 0}}}
   expect: deny
-  message: 'Scaling in from 5 to 3 replicas is refused: ScalingOut is in progress. Wait until condition ScaleOperationInProgress is False, then scale in again; a creation or a join that is Stalled can be given up by any smaller size above 0. (scale-in-blocked)'
+  message: 'Scaling in from 5 to 3 replicas is refused: ScalingOut is in progress. Wait until condition ScaleOperationInProgress is False, then scale in again. If the creation or join is Stalled, you can scale in to any size above 0. (scale-in-blocked)'
 - name: a join that is not known to be stalled
   old: {status: {scaleOperation: {from: 0}, conditions: [{type: Stalled, status: Unknown, reason: Unschedulable}, {type: ScaleOperationInProgress, status: 'True', reason: ScalingOut}]}}
   patch: {spec: {replicas: 1}}
   expect: deny
-  message: 'Scaling in from 5 to 1 replicas is refused: ScalingOut is in progress. Wait until condition ScaleOperationInProgress is False, then scale in again; a creation or a join that is Stalled can be given up by any smaller size above 0. (scale-in-blocked)'
+  message: 'Scaling in from 5 to 1 replicas is refused: ScalingOut is in progress. Wait until condition ScaleOperationInProgress is False, then scale in again. If the creation or join is Stalled, you can scale in to any size above 0. (scale-in-blocked)'
 - name: a stalled scale-out from a single member goes back to it alone
   old: {status: {scaleOperation: {from: 1}, conditions: [{type: Stalled, status: 'True', reason: Unschedulable}, {type: ScaleOperationInProgress, status: 'True', reason: ScalingOut}]}}
   expect: deny
-  message: 'Scaling in from 5 to 3 replicas is refused: ScalingOut is in progress. Wait until condition ScaleOperationInProgress is False, then scale in again; a scale-out that is Stalled can be given up by going back to exactly 1. (scale-in-blocked)'
+  message: 'Scaling in from 5 to 3 replicas is refused: ScalingOut is in progress. Wait until condition ScaleOperationInProgress is False, then scale in again. If the scale-out is Stalled, you can cancel it by scaling back to exactly 1. (scale-in-blocked)'
 - name: a stalled bootstrap removal has no such exit
   old: {status: {scaleOperation: {type: BootstrapMembersRemoval, from: 0}, conditions: [{type: Stalled, status: 'True', reason: QuorumUnsafe}, {type: ScaleOperationInProgress, status: 'True', reason: BootstrapMembersRemoval}]}}
   expect: deny

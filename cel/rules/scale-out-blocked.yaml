@@ -1,5 +1,5 @@
 id: scale-out-blocked
-doc: More replicas are refused while members are being removed.
+doc: An Etcd cannot be scaled out while members are being removed.
 resource: etcds
 # The persisted status decides (oldSelf): a status sent along with the change lifts nothing.
 # Both sizes above 0: waking and hibernating are judged by rules of their own.

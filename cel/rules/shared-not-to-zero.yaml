@@ -1,24 +1,24 @@
 id: shared-not-to-zero
-doc: An Etcd that shares its cluster with source members is not hibernated.
+doc: An Etcd cannot be hibernated while members of the existing cluster that it joined are still part of the cluster.
 resource: etcds
 expression: |
   !(self.spec.replicas == 0 && oldSelf.spec.replicas > 0
     && has(oldSelf.status) && has(oldSelf.status.bootstrapWithExistingClusterMembers)
     && oldSelf.status.bootstrapWithExistingClusterMembers.size() > 0)
 message: >-
-  Scaling to 0 is refused while source members are recorded as joined: half of a shared cluster would stop, and its quorum with it. Unset bootstrapWithExistingCluster once condition ScaleOperationInProgress is False, wait until the source members are removed, then scale to 0. (shared-not-to-zero)
+  Scaling to 0 is refused while the cluster still has bootstrap members: stopping the members of this Etcd could cause the shared cluster to lose quorum. Unset bootstrapWithExistingCluster once condition ScaleOperationInProgress is False, wait until the bootstrap members are removed, then scale to 0. (shared-not-to-zero)
 messageExpression: |
-  'Scaling from %d to 0 is refused while source members are recorded as joined (%d, %s the first): half of a shared cluster would stop, and its quorum with it. %s, then scale to 0%s. (shared-not-to-zero)'.format([
+  'Scaling from %d to 0 is refused while the cluster still has bootstrap members (%d, including %s): stopping the members of this Etcd could cause the shared cluster to lose quorum. %s, then scale to 0%s. (shared-not-to-zero)'.format([
     oldSelf.spec.replicas,
     oldSelf.status.bootstrapWithExistingClusterMembers.size(), oldSelf.status.bootstrapWithExistingClusterMembers[0].name,
     !(has(oldSelf.spec.etcd) && has(oldSelf.spec.etcd.bootstrapWithExistingCluster))
-    ? 'bootstrapWithExistingCluster is unset already: wait until they are removed and condition ScaleOperationInProgress is False'
+    ? 'bootstrapWithExistingCluster is already unset: wait until the bootstrap members are removed and condition ScaleOperationInProgress is False'
     : has(oldSelf.status.conditions) && oldSelf.status.conditions.exists(c, c.type == 'ScaleOperationInProgress'
         && c.status == 'True' && c.reason in ['ScalingIn', 'ScalingOut'])
     ? 'Wait until condition ScaleOperationInProgress is False, unset bootstrapWithExistingCluster, wait again'
     : 'Unset bootstrapWithExistingCluster, wait until condition ScaleOperationInProgress is False',
     has(oldSelf.status.scaleOperation) && oldSelf.status.scaleOperation.type == 'ScalingOut' && oldSelf.status.scaleOperation.from == 0
-    ? '; a join that is Stalled ends with fewer replicas above 0, or with the deletion of this Etcd' : ''])
+    ? '. If the join is Stalled, you can reduce spec.replicas (but not to 0) or delete this Etcd' : ''])
 reason: FieldValueForbidden
 fieldPath: .spec.replicas
 layers: [crd, webhook, vap]

@@ -9,7 +9,7 @@ defaults:
           members: [{name: src-0, peerURLs: ['https://src-0.example.com:2380']}]
     status: {bootstrapWithExistingClusterMembers: [{name: src-0, peerURLs: ['https://src-0.example.com:2380']}]}
   patch: {spec: {replicas: 0}}
-  message: 'Scaling from 3 to 0 is refused while source members are recorded as joined (1, src-0 the first): half of a shared cluster would stop, and its quorum with it. Unset bootstrapWithExistingCluster, wait until condition ScaleOperationInProgress is False, then scale to 0. (shared-not-to-zero)'
+  message: 'Scaling from 3 to 0 is refused while the cluster still has bootstrap members (1, including src-0): stopping the members of this Etcd could cause the shared cluster to lose quorum. Unset bootstrapWithExistingCluster, wait until condition ScaleOperationInProgress is False, then scale to 0. (shared-not-to-zero)'
 cases:
 - name: to zero while shared
   expect: deny
@@ -19,27 +19,27 @@ cases:
 - name: a single member to zero while shared
   old: {spec: {replicas: 1}}
   expect: deny
-  message: 'Scaling from 1 to 0 is refused while source members are recorded as joined (1, src-0 the first): half of a shared cluster would stop, and its quorum with it. Unset bootstrapWithExistingCluster, wait until condition ScaleOperationInProgress is False, then scale to 0. (shared-not-to-zero)'
+  message: 'Scaling from 1 to 0 is refused while the cluster still has bootstrap members (1, including src-0): stopping the members of this Etcd could cause the shared cluster to lose quorum. Unset bootstrapWithExistingCluster, wait until condition ScaleOperationInProgress is False, then scale to 0. (shared-not-to-zero)'
 - name: to zero while shared with two, whose list was unset already
   old: {spec: {etcd: {bootstrapWithExistingCluster: null}}, status: {conditions: [{type: ScaleOperationInProgress, status: 'True', reason: BootstrapMembersRemoval}], bootstrapWithExistingClusterMembers: [{name: src-0, peerURLs: ['https://src-0.example.com:2380']}, {name: src-1, peerURLs: ['https://src-1.example.com:2380']}]}}
   expect: deny
-  message: 'Scaling from 3 to 0 is refused while source members are recorded as joined (2, src-0 the first): half of a shared cluster would stop, and its quorum with it. bootstrapWithExistingCluster is unset already: wait until they are removed and condition ScaleOperationInProgress is False, then scale to 0. (shared-not-to-zero)'
+  message: 'Scaling from 3 to 0 is refused while the cluster still has bootstrap members (2, including src-0): stopping the members of this Etcd could cause the shared cluster to lose quorum. bootstrapWithExistingCluster is already unset: wait until the bootstrap members are removed and condition ScaleOperationInProgress is False, then scale to 0. (shared-not-to-zero)'
 - name: to zero after spec.etcd was unset
   old: {spec: {etcd: null}}
   expect: deny
-  message: 'Scaling from 3 to 0 is refused while source members are recorded as joined (1, src-0 the first): half of a shared cluster would stop, and its quorum with it. bootstrapWithExistingCluster is unset already: wait until they are removed and condition ScaleOperationInProgress is False, then scale to 0. (shared-not-to-zero)'
+  message: 'Scaling from 3 to 0 is refused while the cluster still has bootstrap members (1, including src-0): stopping the members of this Etcd could cause the shared cluster to lose quorum. bootstrapWithExistingCluster is already unset: wait until the bootstrap members are removed and condition ScaleOperationInProgress is False, then scale to 0. (shared-not-to-zero)'
 - name: to zero while scaling in
   old: {status: {conditions: [{type: Ready, status: 'True', reason: Quorate}, {type: ScaleOperationInProgress, status: 'True', reason: ScalingIn}]}}
   expect: deny
-  message: 'Scaling from 3 to 0 is refused while source members are recorded as joined (1, src-0 the first): half of a shared cluster would stop, and its quorum with it. Wait until condition ScaleOperationInProgress is False, unset bootstrapWithExistingCluster, wait again, then scale to 0. (shared-not-to-zero)'
+  message: 'Scaling from 3 to 0 is refused while the cluster still has bootstrap members (1, including src-0): stopping the members of this Etcd could cause the shared cluster to lose quorum. Wait until condition ScaleOperationInProgress is False, unset bootstrapWithExistingCluster, wait again, then scale to 0. (shared-not-to-zero)'
 - name: to zero while scaling out
   old: {status: {scaleOperation: {type: ScalingOut, generation: 1, from: 1, to: 3, startedAt: '2026-01-31T02:00:00Z'}, conditions: [{type: ScaleOperationInProgress, status: 'True', reason: ScalingOut}]}}
   expect: deny
-  message: 'Scaling from 3 to 0 is refused while source members are recorded as joined (1, src-0 the first): half of a shared cluster would stop, and its quorum with it. Wait until condition ScaleOperationInProgress is False, unset bootstrapWithExistingCluster, wait again, then scale to 0. (shared-not-to-zero)'
+  message: 'Scaling from 3 to 0 is refused while the cluster still has bootstrap members (1, including src-0): stopping the members of this Etcd could cause the shared cluster to lose quorum. Wait until condition ScaleOperationInProgress is False, unset bootstrapWithExistingCluster, wait again, then scale to 0. (shared-not-to-zero)'
 - name: to zero while a join is stalled
   old: {status: {scaleOperation: {type: ScalingOut, generation: 1, from: 0, to: 3, startedAt: '2026-01-31T02:00:00Z'}, conditions: [{type: Stalled, status: 'True', reason: SourceSilent}, {type: ScaleOperationInProgress, status: 'True', reason: ScalingOut}]}}
   expect: deny
-  message: 'Scaling from 3 to 0 is refused while source members are recorded as joined (1, src-0 the first): half of a shared cluster would stop, and its quorum with it. Wait until condition ScaleOperationInProgress is False, unset bootstrapWithExistingCluster, wait again, then scale to 0; a join that is Stalled ends with fewer replicas above 0, or with the deletion of this Etcd. (shared-not-to-zero)'
+  message: 'Scaling from 3 to 0 is refused while the cluster still has bootstrap members (1, including src-0): stopping the members of this Etcd could cause the shared cluster to lose quorum. Wait until condition ScaleOperationInProgress is False, unset bootstrapWithExistingCluster, wait again, then scale to 0. If the join is Stalled, you can reduce spec.replicas (but not to 0) or delete this Etcd. (shared-not-to-zero)'
 - name: to zero while source members are being removed
   old: {status: {scaleOperation: {type: BootstrapMembersRemoval, generation: 1, from: 0, to: 3, startedAt: '2026-01-31T02:00:00Z'}, conditions: [{type: ScaleOperationInProgress, status: 'True', reason: BootstrapMembersRemoval}]}}
   expect: deny

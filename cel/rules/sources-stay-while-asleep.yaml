@@ -1,5 +1,5 @@
 id: sources-stay-while-asleep
-doc: No source member is removed while the Etcd has no member of its own.
+doc: Bootstrap members cannot be removed while the Etcd is hibernated.
 resource: etcds
 # A name that is gone from the list already is being removed, or was: other changes go on.
 expression: |
@@ -11,7 +11,7 @@ expression: |
       && !(has(self.spec.etcd) && has(self.spec.etcd.bootstrapWithExistingCluster)
         && self.spec.etcd.bootstrapWithExistingCluster.members.exists(m, m.name == j.name))))
 message: >-
-  Removing source members is refused while this Etcd sleeps: it has no member of its own that would keep the data. Set replicas above 0, wait until condition Ready is True, then remove them again. (sources-stay-while-asleep)
+  Removing bootstrap members is refused while this Etcd is hibernated: it has no running member to keep the data. Set spec.replicas above 0, wait until condition Ready is True, then remove them again. (sources-stay-while-asleep)
 reason: FieldValueForbidden
 fieldPath: .spec.etcd
 layers: [crd, webhook, vap]

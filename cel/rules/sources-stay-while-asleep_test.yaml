@@ -8,7 +8,7 @@ defaults:
           clientEndpoints: ['https://source.example.com:2379']
           members: [{name: src-0, peerURLs: ['https://src-0.example.com:2380']}, {name: src-1, peerURLs: ['https://src-1.example.com:2380']}]
     status: {bootstrapWithExistingClusterMembers: [{name: src-0, peerURLs: ['https://src-0.example.com:2380']}, {name: src-1, peerURLs: ['https://src-1.example.com:2380']}]}
-  message: 'Removing source members is refused while this Etcd sleeps: it has no member of its own that would keep the data. Set replicas above 0, wait until condition Ready is True, then remove them again. (sources-stay-while-asleep)'
+  message: 'Removing bootstrap members is refused while this Etcd is hibernated: it has no running member to keep the data. Set spec.replicas above 0, wait until condition Ready is True, then remove them again. (sources-stay-while-asleep)'
 cases:
 - name: one source member less
   patch: {spec: {etcd: {bootstrapWithExistingCluster: {members: [{name: src-0, peerURLs: ['https://src-0.example.com:2380']}]}}}}

@@ -1,5 +1,5 @@
 id: status-is-ours
-doc: The parts of an Etcd's status that the gate and the guard rely on are written by the controller alone.
+doc: Only the controller can write the Etcd status fields that admission and the quorum checks rely on.
 resource: etcds
 subresources: [status]
 operations: [UPDATE]
@@ -15,9 +15,9 @@ expression: |
   && self.?status.?bootstrapWithExistingClusterMembers == oldSelf.?status.?bootstrapWithExistingClusterMembers
   && self.?status.?hibernatedReplicas == oldSelf.?status.?hibernatedReplicas
 message: >-
-  Writing condition ScaleOperationInProgress, BootstrappedWithExistingCluster or Stalled, or scaleOperation, members, removedMembers, clusterID, version, clusterVersion, bootstrapWithExistingClusterMembers or hibernatedReplicas is refused: the controller alone records them. Change spec instead, and the controller follows. (status-is-ours)
+  Writing condition ScaleOperationInProgress, BootstrappedWithExistingCluster or Stalled, or scaleOperation, members, removedMembers, clusterID, version, clusterVersion, bootstrapWithExistingClusterMembers or hibernatedReplicas is refused: only the controller can write these status fields. Change the spec instead, and the controller will update the status. (status-is-ours)
 messageExpression: |
-  'Writing condition ScaleOperationInProgress, BootstrappedWithExistingCluster or Stalled, or scaleOperation, members, removedMembers, clusterID, version, clusterVersion, bootstrapWithExistingClusterMembers or hibernatedReplicas as %s is refused: the controller alone records them. Change spec instead, and the controller follows. (status-is-ours)'.format([
+  'Writing condition ScaleOperationInProgress, BootstrappedWithExistingCluster or Stalled, or scaleOperation, members, removedMembers, clusterID, version, clusterVersion, bootstrapWithExistingClusterMembers or hibernatedReplicas as %s is refused: only the controller can write these status fields. Change the spec instead, and the controller will update the status. (status-is-ours)'.format([
     request.userInfo.username])
 reason: FieldValueForbidden
 fieldPath: .status

@@ -9,7 +9,7 @@ defaults:
       conditions:
       - {type: Ready, status: 'True', reason: Quorate}
       - {type: ScaleOperationInProgress, status: 'True', reason: ScalingIn}
-  message: 'Writing condition ScaleOperationInProgress, BootstrappedWithExistingCluster or Stalled, or scaleOperation, members, removedMembers, clusterID, version, clusterVersion, bootstrapWithExistingClusterMembers or hibernatedReplicas as alice@example.com is refused: the controller alone records them. Change spec instead, and the controller follows. (status-is-ours)'
+  message: 'Writing condition ScaleOperationInProgress, BootstrappedWithExistingCluster or Stalled, or scaleOperation, members, removedMembers, clusterID, version, clusterVersion, bootstrapWithExistingClusterMembers or hibernatedReplicas as alice@example.com is refused: only the controller can write these status fields. Change the spec instead, and the controller will update the status. (status-is-ours)'
 cases:
 - name: the condition lifted
   patch: {status: {conditions: [{type: Ready, status: 'True', reason: Quorate}]}}
@@ -85,4 +85,4 @@ cases:
   user: {name: 'system:serviceaccount:default:quorate-controller', groups: ['system:serviceaccounts']}
   patch: {status: {clusterID: cdf818194e3a8c32}}
   expect: deny
-  message: 'Writing condition ScaleOperationInProgress, BootstrappedWithExistingCluster or Stalled, or scaleOperation, members, removedMembers, clusterID, version, clusterVersion, bootstrapWithExistingClusterMembers or hibernatedReplicas as system:serviceaccount:default:quorate-controller is refused: the controller alone records them. Change spec instead, and the controller follows. (status-is-ours)'
+  message: 'Writing condition ScaleOperationInProgress, BootstrappedWithExistingCluster or Stalled, or scaleOperation, members, removedMembers, clusterID, version, clusterVersion, bootstrapWithExistingClusterMembers or hibernatedReplicas as system:serviceaccount:default:quorate-controller is refused: only the controller can write these status fields. Change the spec instead, and the controller will update the status. (status-is-ours)'

@@ -2,7 +2,7 @@ rule: storage-too-small
 defaults:
   old: {spec: {replicas: 3}}
   message: >-
-    A storage.size below 128Mi is refused: etcd needs that much for its empty log. Check the unit, and give at least 1Gi. (storage-too-small)
+    A storage.size below 128Mi is refused: etcd needs that much for an empty write-ahead log. Check the unit, and use at least 1Gi. (storage-too-small)
 cases:
 - {name: no unit, operation: CREATE, patch: {spec: {storage: {size: 8}}}, expect: deny}
 - {name: the least, operation: CREATE, patch: {spec: {storage: {size: 128Mi}}}, expect: allow}

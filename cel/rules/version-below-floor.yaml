@@ -1,5 +1,5 @@
 id: version-below-floor
-doc: Before the next minor of etcd, every member has run a patch that is fit for it.
+doc: Before a minor version upgrade, every member must run at least etcd 3.5.26 (for 3.6) or 3.6.11 (for 3.7).
 resource: etcds
 # Below 3.5.26 removed members come back and learners become voters on the way to 3.6 (etcd 19557, 20793). For 3.7
 # etcd's own guide asks for 3.6.11.
@@ -11,10 +11,10 @@ expression: |
       && (asked.matches('^v?3[.]6[.]|:v?3[.]6') && m.version.matches('^3[.]5[.](1?[0-9]|2[0-5])$')
         || asked.matches('^v?3[.]7[.]|:v?3[.]7') && m.version.matches('^3[.]6[.]([0-9]|10)$'))))
 message: >-
-  This minor of etcd is refused: every member must have run 3.5.26 or a later 3.5 before 3.6, and 3.6.11 or a later 3.6 before 3.7. Set that first. (version-below-floor)
+  Upgrading to this minor version of etcd is refused: every member must run 3.5.26 or a later 3.5 before 3.6, and 3.6.11 or a later 3.6 before 3.7. Upgrade to that patch version first. (version-below-floor)
 messageExpression: |
   [?self.spec.?etcd.?version.or(self.spec.?etcd.?image)].map(asked, asked.find('^v?3[.][0-9.]+$|:v?3[.][0-9]+([.][0-9]+)?').find('3.*'))
-    .map(asked, 'Going to etcd %s is refused: a member runs %s, from which that is not safe. Set %s first, and go on once condition Ready is True. (version-below-floor)'.format(
+    .map(asked, 'Upgrading to etcd %s is refused: a member runs %s, and upgrading from that version is not safe. Upgrade to %s first, and continue once condition Ready is True. (version-below-floor)'.format(
       asked.startsWith('3.6')
       ? [asked, oldSelf.status.members.filter(m, has(m.version) && m.version.matches('^3[.]5[.](1?[0-9]|2[0-5])$'))[0].version, '3.5.26 or a later 3.5']
       : [asked, oldSelf.status.members.filter(m, has(m.version) && m.version.matches('^3[.]6[.]([0-9]|10)$'))[0].version, '3.6.11 or a later 3.6']))[0]

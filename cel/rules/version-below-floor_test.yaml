@@ -5,7 +5,7 @@ defaults:
     status:
       clusterVersion: 3.5.0
       members: [{name: main-0, id: a1, role: voter, started: true, leader: true, healthy: true, version: 3.5.25}, {name: main-1, id: a2, role: voter, started: true, leader: false, healthy: true, version: 3.5.35}]
-  message: 'Going to etcd 3.6.16 is refused: a member runs 3.5.25, from which that is not safe. Set 3.5.26 or a later 3.5 first, and go on once condition Ready is True. (version-below-floor)'
+  message: 'Upgrading to etcd 3.6.16 is refused: a member runs 3.5.25, and upgrading from that version is not safe. Upgrade to 3.5.26 or a later 3.5 first, and continue once condition Ready is True. (version-below-floor)'
 cases:
 - name: to 3.6 from a patch that is too old
   patch: {spec: {etcd: {version: 3.6.16}}}
@@ -14,7 +14,7 @@ cases:
   old: {status: {members: [{name: main-0, id: a1, role: voter, started: true, leader: true, healthy: true, version: 3.5.4}]}}
   patch: {spec: {etcd: {version: 3.6.16}}}
   expect: deny
-  message: 'Going to etcd 3.6.16 is refused: a member runs 3.5.4, from which that is not safe. Set 3.5.26 or a later 3.5 first, and go on once condition Ready is True. (version-below-floor)'
+  message: 'Upgrading to etcd 3.6.16 is refused: a member runs 3.5.4, and upgrading from that version is not safe. Upgrade to 3.5.26 or a later 3.5 first, and continue once condition Ready is True. (version-below-floor)'
 - name: to 3.6 by an image
   patch: {spec: {etcd: {version: null, image: 'registry.example.com/etcd:v3.6.16'}}}
   expect: deny
@@ -30,7 +30,7 @@ cases:
   old: {spec: {etcd: {version: 3.6.10}}, status: {clusterVersion: 3.6.0, members: [{name: main-0, id: a1, role: voter, started: true, leader: true, healthy: true, version: 3.6.10}]}}
   patch: {spec: {etcd: {version: 3.7.3}}}
   expect: deny
-  message: 'Going to etcd 3.7.3 is refused: a member runs 3.6.10, from which that is not safe. Set 3.6.11 or a later 3.6 first, and go on once condition Ready is True. (version-below-floor)'
+  message: 'Upgrading to etcd 3.7.3 is refused: a member runs 3.6.10, and upgrading from that version is not safe. Upgrade to 3.6.11 or a later 3.6 first, and continue once condition Ready is True. (version-below-floor)'
 - name: to 3.6 from the first patch that will do
   old: {status: {members: [{name: main-0, id: a1, role: voter, started: true, leader: true, healthy: true, version: 3.5.26}]}}
   patch: {spec: {etcd: {version: 3.6.16}}}
@@ -88,7 +88,7 @@ cases:
   old: {spec: {etcd: {version: 3.6.10}}, status: {clusterVersion: 3.6.0, members: [{name: main-0, id: a1, role: voter, started: true, leader: true, healthy: true, version: 3.6.10}]}}
   patch: {spec: {etcd: {version: null, image: 'registry.example.com/etcd:3.7.3-0'}}}
   expect: deny
-  message: 'Going to etcd 3.7.3 is refused: a member runs 3.6.10, from which that is not safe. Set 3.6.11 or a later 3.6 first, and go on once condition Ready is True. (version-below-floor)'
+  message: 'Upgrading to etcd 3.7.3 is refused: a member runs 3.6.10, and upgrading from that version is not safe. Upgrade to 3.6.11 or a later 3.6 first, and continue once condition Ready is True. (version-below-floor)'
 - name: a version with a leading v
   patch: {spec: {etcd: {version: v3.6.16}}}
   expect: deny

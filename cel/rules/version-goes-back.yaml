@@ -1,5 +1,5 @@
 id: version-goes-back
-doc: etcd goes back by one minor at a time.
+doc: etcd can be downgraded by only one minor version at a time.
 resource: etcds
 # The controller takes it one minor below the cluster version, by etcd's own downgrade.
 expression: |
@@ -9,9 +9,9 @@ expression: |
     || asked.findAll('^v?3[.][0-9]+[.][0-9]+$|:v?3[.][0-9]{1,3}').all(release,
       int(release.split('.')[1]) >= int(oldSelf.status.clusterVersion.split('.')[1]) - 1))
 message: >-
-  Going back by two minors of etcd is refused: its downgrade takes one at a time. Set a release of the minor before status.clusterVersion first. (version-goes-back)
+  Downgrading etcd by more than one minor version is refused: etcd supports only one at a time. First downgrade to the minor version just below status.clusterVersion. (version-goes-back)
 messageExpression: |
-  'Going back to etcd %s is refused: every member has run %s, and etcd goes back one minor at a time. Set a release of 3.%d first. (version-goes-back)'.format([
+  'Downgrading to etcd %s is refused: the cluster version is %s, and etcd can be downgraded by only one minor version at a time. Downgrade to 3.%d first. (version-goes-back)'.format([
     [?self.spec.?etcd.?version.or(self.spec.?etcd.?image)].map(asked, asked.find('^v?3[.][0-9.]+$|:v?3[.][0-9]+([.][0-9]+)?').find('3.*'))[0],
     oldSelf.status.clusterVersion.find('^3[.][0-9]+'), int(oldSelf.status.clusterVersion.split('.')[1]) - 1])
 reason: FieldValueForbidden

@@ -3,7 +3,7 @@ defaults:
   old:
     spec: {replicas: 3, etcd: {version: 3.7.3}}
     status: {clusterVersion: 3.7.0}
-  message: 'Going back to etcd 3.5.35 is refused: every member has run 3.7, and etcd goes back one minor at a time. Set a release of 3.6 first. (version-goes-back)'
+  message: 'Downgrading to etcd 3.5.35 is refused: the cluster version is 3.7, and etcd can be downgraded by only one minor version at a time. Downgrade to 3.6 first. (version-goes-back)'
 cases:
 - name: two minors back
   patch: {spec: {etcd: {version: 3.5.35}}}

@@ -1,5 +1,5 @@
 id: version-matches-image
-doc: A version beside an image is the release that is in the image.
+doc: If spec.etcd.version and spec.etcd.image are both set, the version must match the etcd version in the image.
 resource: etcds
 # The image wins over the version. Of one that stays, the members know what is in it; of a new one its tag does.
 expression: |
@@ -11,9 +11,9 @@ expression: |
       || oldSelf.status.members.exists(m, self.spec.etcd.version.find('3.*') in [?m.?version])
     : self.spec.etcd.image.find(':v?3[.][0-9]+[.][0-9]+').find('3.*') in ['', self.spec.etcd.version.find('3.*')])
 message: >-
-  This version is refused: spec.etcd.image wins over it and has another release in it. Set version to that one, or leave it out. (version-matches-image)
+  This version is refused: spec.etcd.image takes precedence and contains a different etcd version. Set spec.etcd.version to the version in the image, or remove it. (version-matches-image)
 messageExpression: |
-  'Version %s is refused: spec.etcd.image wins over it and has %s in it. Set version to %s, or leave it out; for another release change image. (version-matches-image)'.format([
+  'Version %s is refused: spec.etcd.image takes precedence and contains etcd %s. Set spec.etcd.version to %s, or remove it. To run a different version, change the image. (version-matches-image)'.format([
     self.spec.etcd.version,
     self.spec.etcd.image in [?oldSelf.spec.?etcd.?image] ? oldSelf.status.members.filter(m, has(m.version))[0].version
     : self.spec.etcd.image.find(':v?3[.][0-9]+[.][0-9]+').find('3.*'),

@@ -3,7 +3,7 @@ defaults:
   old:
     spec: {replicas: 1, etcd: {version: 3.6.14, image: 'registry.example.com/etcd:v3.6.14'}}
     status: {members: [{name: main-0, id: a1, role: voter, started: true, leader: true, healthy: true, version: 3.6.14}]}
-  message: 'Version 3.6.16 is refused: spec.etcd.image wins over it and has 3.6.14 in it. Set version to 3.6.14, or leave it out; for another release change image. (version-matches-image)'
+  message: 'Version 3.6.16 is refused: spec.etcd.image takes precedence and contains etcd 3.6.14. Set spec.etcd.version to 3.6.14, or remove it. To run a different version, change the image. (version-matches-image)'
 cases:
 - name: another version beside the image that runs
   patch: {spec: {etcd: {version: 3.6.16}}}
@@ -15,7 +15,7 @@ cases:
 - name: another image beside the version that stays
   patch: {spec: {etcd: {image: 'registry.example.com/etcd:v3.6.16'}}}
   expect: deny
-  message: 'Version 3.6.14 is refused: spec.etcd.image wins over it and has 3.6.16 in it. Set version to 3.6.16, or leave it out; for another release change image. (version-matches-image)'
+  message: 'Version 3.6.14 is refused: spec.etcd.image takes precedence and contains etcd 3.6.16. Set spec.etcd.version to 3.6.16, or remove it. To run a different version, change the image. (version-matches-image)'
 - name: an image that disagrees where there was no spec.etcd
   old: {spec: {etcd: null}}
   patch: {spec: {etcd: {version: 3.6.16, image: 'registry.example.com/etcd:3.6.14-0'}}}

@@ -5,7 +5,7 @@ defaults:
     status:
       clusterVersion: 3.5.0
       members: [{name: main-0, id: a1, role: voter, started: true, leader: true, healthy: true, version: 3.5.35}]
-  message: 'Going from etcd 3.5 to 3.7.3 is refused: etcd goes up one minor at a time. Set 3.6.11 or a later 3.6 first, and go on once condition Ready is True and status.clusterVersion has followed. (version-skips-a-minor)'
+  message: 'Upgrading from etcd 3.5 to 3.7.3 is refused: etcd can be upgraded by only one minor version at a time. Upgrade to 3.6.11 or a later 3.6 first, and continue once condition Ready is True and status.clusterVersion is up to date. (version-skips-a-minor)'
 cases:
 - name: two minors up
   patch: {spec: {etcd: {version: 3.7.3}}}
@@ -14,7 +14,7 @@ cases:
   old: {status: {members: [{name: main-0, id: a1, role: voter, started: true, leader: true, healthy: true, version: 3.5.25}]}}
   patch: {spec: {etcd: {version: 3.7.3}}}
   expect: deny
-  message: 'Going from etcd 3.5 to 3.7.3 is refused: etcd goes up one minor at a time. Set 3.5.26 or a later 3.5 first, and go on once condition Ready is True and status.clusterVersion has followed. (version-skips-a-minor)'
+  message: 'Upgrading from etcd 3.5 to 3.7.3 is refused: etcd can be upgraded by only one minor version at a time. Upgrade to 3.5.26 or a later 3.5 first, and continue once condition Ready is True and status.clusterVersion is up to date. (version-skips-a-minor)'
 - name: two minors up in a hurry, while the cluster is on its way to the first
   old: {spec: {etcd: {version: 3.6.16}}}
   patch: {spec: {etcd: {version: 3.7.3}}}
@@ -41,7 +41,7 @@ cases:
   old: {status: {clusterVersion: 3.10.0, members: null}}
   patch: {spec: {etcd: {version: null, image: 'registry.example.com/etcd:v3.12.1'}}}
   expect: deny
-  message: 'Going from etcd 3.10 to 3.12.1 is refused: etcd goes up one minor at a time. Set 3.11.0 or later first, and go on once condition Ready is True and status.clusterVersion has followed. (version-skips-a-minor)'
+  message: 'Upgrading from etcd 3.10 to 3.12.1 is refused: etcd can be upgraded by only one minor version at a time. Upgrade to 3.11.0 or later first, and continue once condition Ready is True and status.clusterVersion is up to date. (version-skips-a-minor)'
 - name: one minor up
   patch: {spec: {etcd: {version: 3.6.16}}}
   expect: allow

@@ -2,7 +2,7 @@ rule: budget-not-weakened
 defaults:
   old: {spec: {minAvailable: 2, unhealthyPodEvictionPolicy: IfHealthyBudget, selector: {matchLabels: {app: etcd}}}}
   message: >-
-    Weakening an Etcd's PodDisruptionBudget is refused: evictions could cost the quorum. To allow more evictions, heal the unhealthy members or raise spec.replicas of the Etcd. (budget-not-weakened)
+    Weakening an Etcd's PodDisruptionBudget is refused: evictions could cause a loss of quorum. To allow more evictions, repair the unhealthy members or increase spec.replicas of the Etcd. (budget-not-weakened)
 cases:
 - {name: fewer available, patch: {spec: {minAvailable: 1}}, expect: deny}
 - {name: more available, patch: {spec: {minAvailable: 3}}, expect: allow}

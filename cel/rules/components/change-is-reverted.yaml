@@ -1,5 +1,5 @@
 id: change-is-reverted
-doc: A harmless change that the controller reverts gets a warning.
+doc: Warns about a harmless change to an Etcd's StatefulSet, Service or PodDisruptionBudget that the controller will revert.
 resources: [apps/v1/statefulsets, v1/services, policy/v1/poddisruptionbudgets]
 operations: [UPDATE, DELETE]
 action: warn
@@ -7,7 +7,7 @@ expression: |
   !oldSelf.metadata.?ownerReferences.orValue([]).exists(owner, owner.kind == 'Etcd')
   || self.?spec == oldSelf.?spec
 message: >-
-  An Etcd manages this object, and Quorate restores every field that it sets. For a lasting change, edit spec.pod, spec.etcd or spec.storage of the Etcd. (change-is-reverted)
+  This object is managed by an Etcd, and Quorate reverts changes to the fields that it sets. To make a permanent change, edit spec.pod, spec.etcd or spec.storage of the Etcd. (change-is-reverted)
 reason: FieldValueInvalid
 fieldPath: .spec
 layers: [webhook]

@@ -4,7 +4,7 @@ defaults:
   expect: allow
   warnings:
   - >-
-    An Etcd manages this object, and Quorate restores every field that it sets. For a lasting change, edit spec.pod, spec.etcd or spec.storage of the Etcd. (change-is-reverted)
+    This object is managed by an Etcd, and Quorate reverts changes to the fields that it sets. To make a permanent change, edit spec.pod, spec.etcd or spec.storage of the Etcd. (change-is-reverted)
 cases:
 - {name: the StatefulSet's spec, patch: {spec: {revisionHistoryLimit: 9}}}
 - {name: the StatefulSet without its pods, operation: DELETE, options: {propagationPolicy: Orphan}}
@@ -16,4 +16,4 @@ cases:
   warnings: []
   expect: {verdict: deny, rule: statefulset-spec}
   message: >-
-    Changing replicas, ordinals, updateStrategy or persistentVolumeClaimRetentionPolicy of an Etcd's StatefulSet is refused: Kubernetes would stop members or delete their PVCs without a check of the quorum. Change spec.replicas of the Etcd instead. (statefulset-spec)
+    Changing replicas, ordinals, updateStrategy or persistentVolumeClaimRetentionPolicy of an Etcd's StatefulSet is refused: Kubernetes would stop members or delete their PVCs without a quorum check. Change spec.replicas of the Etcd instead. (statefulset-spec)

@@ -2,7 +2,7 @@ rule: configmap-data
 defaults:
   old: {data: {guard.yaml: 'replicas: 3'}}
   message: >-
-    Changing the data of an Etcd's ConfigMap, or making it immutable, is refused: it decides whether a member starts, joins or founds a new cluster. Change spec.etcd of the Etcd instead. (configmap-data)
+    Changing the data of an Etcd's ConfigMap, or making it immutable, is refused: the ConfigMap determines whether a member starts, joins the cluster or creates a new one. Change spec.etcd of the Etcd instead. (configmap-data)
 cases:
 - {name: other data, patch: {data: {guard.yaml: 'replicas: 1'}}, expect: deny}
 - {name: immutable, patch: {immutable: true}, expect: deny}

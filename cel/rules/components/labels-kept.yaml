@@ -1,5 +1,5 @@
 id: labels-kept
-doc: An Etcd's objects keep the labels and the owner that identify them.
+doc: The labels and the owner reference that identify an Etcd's objects cannot be changed or removed.
 resources: [v1/pods, v1/persistentvolumeclaims, apps/v1/statefulsets, v1/services, v1/configmaps, policy/v1/poddisruptionbudgets]
 operations: [UPDATE]
 expression: |
@@ -8,7 +8,7 @@ expression: |
   && oldSelf.metadata.?ownerReferences.orValue([]).all(owner,
     owner.kind != 'Etcd' || self.metadata.?ownerReferences.orValue([]).exists(kept, kept.uid == owner.uid))
 message: >-
-  Changing the labels app.kubernetes.io/name, instance or managed-by, or removing the Etcd as owner, is refused: Quorate would no longer manage or protect this object. Other labels can be added, for pods in spec.pod.labels of the Etcd. (labels-kept)
+  Changing the labels app.kubernetes.io/name, instance or managed-by, or removing the Etcd as owner, is refused: Quorate would no longer manage or protect this object. You can add other labels; for pods, use spec.pod.labels of the Etcd. (labels-kept)
 reason: FieldValueForbidden
 fieldPath: .metadata
 layers: [webhook, vap]

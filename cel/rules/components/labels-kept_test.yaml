@@ -5,7 +5,7 @@ defaults:
       labels: {app.kubernetes.io/name: etcd, app.kubernetes.io/instance: orders, app.kubernetes.io/managed-by: quorate}
     spec: {containers: []}
   message: >-
-    Changing the labels app.kubernetes.io/name, instance or managed-by, or removing the Etcd as owner, is refused: Quorate would no longer manage or protect this object. Other labels can be added, for pods in spec.pod.labels of the Etcd. (labels-kept)
+    Changing the labels app.kubernetes.io/name, instance or managed-by, or removing the Etcd as owner, is refused: Quorate would no longer manage or protect this object. You can add other labels; for pods, use spec.pod.labels of the Etcd. (labels-kept)
 cases:
 - {name: a label of one's own, patch: {metadata: {labels: {team: shop}}}, expect: allow}
 - {name: name is removed, patch: {metadata: {labels: {app.kubernetes.io/name: null}}}, expect: deny}

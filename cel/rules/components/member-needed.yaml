@@ -1,5 +1,5 @@
 id: member-needed
-doc: A voter's pod or PVC is deleted only if the other voters keep the quorum and the data.
+doc: A voting member's pod or PVC can be deleted only if the other voting members keep quorum and the data.
 resources: [v1/pods, v1/persistentvolumeclaims]
 operations: [DELETE]
 live:
@@ -43,12 +43,12 @@ expression: |
         ).size() >= (isRestart && live.etcd.spec.replicas <= 2 ? others.size() : voters.size() / 2 + 1)
     )[0])[0])[0]
 message: >-
-  Deleting this is refused: the Etcd would lose its quorum or data. Wait until the Etcd is Ready, and delete one member at a time. (member-needed)
+  Deleting this pod or PVC is refused: the Etcd would lose quorum or data. Wait until the Etcd is Ready, and delete one member at a time. (member-needed)
 messageExpression: |
   (oldSelf.kind != 'Pod'
-    ? 'Deleting PVC %s is refused: Etcd %s could lose data, because its other voters are not a quorum without this one. A volume can be replaced in a Ready Etcd of three or more members, one at a time. To delete all data, delete the Etcd first.'
+    ? 'Deleting PVC %s is refused: Etcd %s could lose data, because its other voters do not form a quorum without this member. You can replace one PVC at a time in a Ready Etcd with three or more members. To delete all data, delete the Etcd first.'
     : live.pvcs.exists(c, c.metadata.name == 'data-' + oldSelf.metadata.name && has(c.metadata.deletionTimestamp))
-    ? 'Deleting pod %s is refused: its Terminating PVC would be deleted with it, and Etcd %s still needs that data. The status of the Etcd says what happens next.'
+    ? 'Deleting pod %s is refused: its Terminating PVC would be deleted with it, and Etcd %s still needs that data. See the status of the Etcd for the next step.'
     : 'Deleting pod %s is refused: Etcd %s would lose its quorum, because other voters are unhealthy or being deleted. Wait until the Etcd is Ready, and delete one pod at a time. To stop all members, set spec.replicas of the Etcd to 0.'
   ).format([oldSelf.metadata.name, live.etcd.metadata.name]) + ' (member-needed)'
 reason: FieldValueForbidden

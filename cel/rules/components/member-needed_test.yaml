@@ -26,11 +26,11 @@ x-pvc: &pvc
   resource: v1/persistentvolumeclaims
   old: {metadata: {name: data-orders-0}, status: {phase: Bound, conditions: null}}
   message: >-
-    Deleting PVC data-orders-0 is refused: Etcd orders could lose data, because its other voters are not a quorum without this one. A volume can be replaced in a Ready Etcd of three or more members, one at a time. To delete all data, delete the Etcd first. (member-needed)
+    Deleting PVC data-orders-0 is refused: Etcd orders could lose data, because its other voters do not form a quorum without this member. You can replace one PVC at a time in a Ready Etcd with three or more members. To delete all data, delete the Etcd first. (member-needed)
 x-last-copy: &last-copy
   expect: deny
   message: >-
-    Deleting pod orders-0 is refused: its Terminating PVC would be deleted with it, and Etcd orders still needs that data. The status of the Etcd says what happens next. (member-needed)
+    Deleting pod orders-0 is refused: its Terminating PVC would be deleted with it, and Etcd orders still needs that data. See the status of the Etcd for the next step. (member-needed)
 defaults:
   operation: DELETE
   old: {metadata: {name: orders-0, labels: {app.kubernetes.io/instance: orders}}, status: *up}

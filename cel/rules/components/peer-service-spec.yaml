@@ -1,5 +1,5 @@
 id: peer-service-spec
-doc: The headless Service keeps publishing the name of every member.
+doc: An Etcd's headless peer Service must keep publishing the DNS name of every member.
 resource: v1/services
 operations: [UPDATE]
 expression: |
@@ -8,7 +8,7 @@ expression: |
     && self.spec.?publishNotReadyAddresses == oldSelf.spec.?publishNotReadyAddresses
     && self.spec.type == oldSelf.spec.type
 message: >-
-  Changing the selector, the type or publishNotReadyAddresses of an Etcd's peer Service is refused: the members could no longer find each other, which costs the quorum. To expose etcd in another way, create a Service of your own. (peer-service-spec)
+  Changing the selector, the type or publishNotReadyAddresses of an Etcd's peer Service is refused: the members could no longer reach each other and would lose quorum. To expose etcd in another way, create a separate Service. (peer-service-spec)
 reason: FieldValueForbidden
 fieldPath: .spec
 layers: [webhook, vap]

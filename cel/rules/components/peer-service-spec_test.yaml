@@ -2,7 +2,7 @@ rule: peer-service-spec
 defaults:
   old: {spec: {clusterIP: None, type: ClusterIP, publishNotReadyAddresses: true, selector: {app: etcd}}}
   message: >-
-    Changing the selector, the type or publishNotReadyAddresses of an Etcd's peer Service is refused: the members could no longer find each other, which costs the quorum. To expose etcd in another way, create a Service of your own. (peer-service-spec)
+    Changing the selector, the type or publishNotReadyAddresses of an Etcd's peer Service is refused: the members could no longer reach each other and would lose quorum. To expose etcd in another way, create a separate Service. (peer-service-spec)
 cases:
 - {name: another selector, patch: {spec: {selector: {app: other}}}, expect: deny}
 - {name: only ready pods, patch: {spec: {publishNotReadyAddresses: null}}, expect: deny}

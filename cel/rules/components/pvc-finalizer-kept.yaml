@@ -1,5 +1,5 @@
 id: pvc-finalizer-kept
-doc: A member's PVC keeps the finalizer that protects it while a pod uses it.
+doc: The kubernetes.io/pvc-protection finalizer cannot be removed from a member's PVC.
 resource: v1/persistentvolumeclaims
 operations: [UPDATE]
 expression: |

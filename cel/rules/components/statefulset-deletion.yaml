@@ -1,5 +1,5 @@
 id: statefulset-deletion
-doc: An Etcd's StatefulSet is not deleted together with its pods.
+doc: An Etcd's StatefulSet cannot be deleted together with its pods.
 resource: apps/v1/statefulsets
 operations: [DELETE]
 expression: |

@@ -1,5 +1,5 @@
 id: statefulset-scale
-doc: An Etcd's StatefulSet is not scaled directly.
+doc: An Etcd's StatefulSet cannot be scaled directly.
 resource: apps/v1/statefulsets
 operations: [UPDATE]
 subresources: [scale]
@@ -8,9 +8,9 @@ expression: |
   self.spec.replicas == oldSelf.spec.replicas
   || 'true' in [?oldSelf.metadata.?annotations[?'quorate.dev/skip-protection']]
 message: >-
-  Scaling the StatefulSet of an Etcd is refused: pods would stop or start while etcd's membership stays the same, which can cost the quorum. Change spec.replicas of the Etcd instead. (statefulset-scale)
+  Scaling the StatefulSet of an Etcd is refused: pods would stop or start while etcd's membership stays the same, which can cause a loss of quorum. Change spec.replicas of the Etcd instead. (statefulset-scale)
 messageExpression: |
-  'Scaling the StatefulSet of an Etcd is refused: pods would stop or start while etcd\'s membership stays the same, which can cost the quorum. Change spec.replicas of the Etcd instead: kubectl scale -n %s etcd/%s --replicas=%d (statefulset-scale)'.format([
+  'Scaling the StatefulSet of an Etcd is refused: pods would stop or start while etcd\'s membership stays the same, which can cause a loss of quorum. Change spec.replicas of the Etcd instead: kubectl scale -n %s etcd/%s --replicas=%d (statefulset-scale)'.format([
     oldSelf.metadata.namespace, oldSelf.metadata.name, self.spec.replicas])
 reason: FieldValueForbidden
 fieldPath: .spec.replicas

@@ -4,7 +4,7 @@ defaults:
   old: {metadata: {name: orders, namespace: shop}, spec: {replicas: 3}}
   patch: {spec: {replicas: 1}}
   message: >-
-    Scaling the StatefulSet of an Etcd is refused: pods would stop or start while etcd's membership stays the same, which can cost the quorum. Change spec.replicas of the Etcd instead: kubectl scale -n shop etcd/orders --replicas=1 (statefulset-scale)
+    Scaling the StatefulSet of an Etcd is refused: pods would stop or start while etcd's membership stays the same, which can cause a loss of quorum. Change spec.replicas of the Etcd instead: kubectl scale -n shop etcd/orders --replicas=1 (statefulset-scale)
 cases:
 - {name: to one, expect: deny}
 - {name: to the same size, patch: {spec: {replicas: 3}}, expect: allow}

@@ -1,5 +1,5 @@
 id: statefulset-spec
-doc: The fields by which a StatefulSet stops pods or deletes PVCs are the controller's.
+doc: Only the controller can change the StatefulSet fields that stop pods or delete PVCs.
 resource: apps/v1/statefulsets
 operations: [UPDATE]
 expression: |
@@ -8,7 +8,7 @@ expression: |
   && self.spec.?updateStrategy == oldSelf.spec.?updateStrategy
   && self.spec.?persistentVolumeClaimRetentionPolicy == oldSelf.spec.?persistentVolumeClaimRetentionPolicy
 message: >-
-  Changing replicas, ordinals, updateStrategy or persistentVolumeClaimRetentionPolicy of an Etcd's StatefulSet is refused: Kubernetes would stop members or delete their PVCs without a check of the quorum. Change spec.replicas of the Etcd instead. (statefulset-spec)
+  Changing replicas, ordinals, updateStrategy or persistentVolumeClaimRetentionPolicy of an Etcd's StatefulSet is refused: Kubernetes would stop members or delete their PVCs without a quorum check. Change spec.replicas of the Etcd instead. (statefulset-spec)
 reason: FieldValueForbidden
 fieldPath: .spec
 layers: [webhook, vap]

@@ -2,7 +2,7 @@ rule: statefulset-spec
 defaults:
   old: {spec: {replicas: 3, updateStrategy: {type: OnDelete}, persistentVolumeClaimRetentionPolicy: {whenScaled: Retain}}}
   message: >-
-    Changing replicas, ordinals, updateStrategy or persistentVolumeClaimRetentionPolicy of an Etcd's StatefulSet is refused: Kubernetes would stop members or delete their PVCs without a check of the quorum. Change spec.replicas of the Etcd instead. (statefulset-spec)
+    Changing replicas, ordinals, updateStrategy or persistentVolumeClaimRetentionPolicy of an Etcd's StatefulSet is refused: Kubernetes would stop members or delete their PVCs without a quorum check. Change spec.replicas of the Etcd instead. (statefulset-spec)
 cases:
 - {name: fewer replicas, patch: {spec: {replicas: 1}}, expect: deny}
 - {name: more replicas, patch: {spec: {replicas: 4}}, expect: deny}
