@@ -35,31 +35,31 @@ func TestValidate(t *testing.T) {
 		"root path":          {aRule(func(r *Rule) { r.Path = "" }), ""},
 		"update alone":       {aRule(func(r *Rule) { r.Operations = []Operation{Update} }), ""},
 		"deep field":         {aRule(func(r *Rule) { r.FieldPath = ".a.b-c" }), ""},
-		"id form":            {aRule(func(r *Rule) { r.ID = "B_rule" }), lines(`rules/b-rule.yaml: id "B_rule": want lower-case words joined by dashes`, `rules/b-rule.yaml: id "B_rule": want the file's name, "b-rule"`, `rules/b-rule.yaml: message: want it to end with " (B_rule)"`, `rules/b-rule.yaml: messageExpression: want "(B_rule)" at the end of its text`)},
-		"no doc":             {aRule(func(r *Rule) { r.Doc = " " }), `rules/b-rule.yaml: doc: want one line that says what is refused`},
-		"two lines of doc":   {aRule(func(r *Rule) { r.Doc = "a\nb" }), `rules/b-rule.yaml: doc: want one line that says what is refused`},
-		"resource form":      {aRule(func(r *Rule) { r.Resource = "Etcd" }), `rules/b-rule.yaml: resource "Etcd": want the plural name in lower case`},
-		"path form":          {aRule(func(r *Rule) { r.Path = ".spec" }), `rules/b-rule.yaml: path ".spec": want property names joined by dots`},
-		"no expression":      {aRule(func(r *Rule) { r.Expression = "\n" }), `rules/b-rule.yaml: expression: want a CEL expression`},
-		"message without id": {aRule(func(r *Rule) { r.Message = "spec is refused" }), `rules/b-rule.yaml: message: want it to end with " (b-rule)"`},
-		"message of id only": {aRule(func(r *Rule) { r.Message = " (b-rule)" }), `rules/b-rule.yaml: message: want it to begin with what was refused`},
-		"message of spaces":  {aRule(func(r *Rule) { r.Message = "  x (b-rule)" }), `rules/b-rule.yaml: message: want it to begin with what was refused`},
-		"message of lines":   {aRule(func(r *Rule) { r.Message = "a\nb (b-rule)" }), `rules/b-rule.yaml: message: want one line`},
-		"no expression id":   {aRule(func(r *Rule) { r.MessageExpression = "'x'" }), `rules/b-rule.yaml: messageExpression: want "(b-rule)" at the end of its text`},
-		"unknown reason":     {aRule(func(r *Rule) { r.Reason = "FieldValueDuplicate" }), `rules/b-rule.yaml: reason "FieldValueDuplicate": want one of FieldValueInvalid, FieldValueForbidden, FieldValueRequired`},
-		"field without dot":  {aRule(func(r *Rule) { r.FieldPath = "replicas" }), `rules/b-rule.yaml: fieldPath "replicas": want property names, each after a dot`},
-		"no layer":           {aRule(func(r *Rule) { r.Layers = nil }), `rules/b-rule.yaml: layers: want at least one of crd, webhook, vap`},
-		"unknown layer":      {aRule(func(r *Rule) { r.Layers = []Layer{"webhook", "map"} }), `rules/b-rule.yaml: layers [webhook map]: want crd, webhook or vap, each once`},
-		"layer twice":        {aRule(func(r *Rule) { r.Layers = []Layer{"vap", "vap"} }), `rules/b-rule.yaml: layers [vap vap]: want crd, webhook or vap, each once`},
-		"no binding":         {aRule(func(r *Rule) { r.Binds = "" }), `rules/b-rule.yaml: binds "": want everyone or all-but-controller`},
-		"crd but controller": {aRule(func(r *Rule) { r.Binds = BindsAllButController }), `rules/b-rule.yaml: binds: the crd layer binds everyone`},
-		"crd on status":      {aRule(func(r *Rule) { r.Subresources = []string{Status} }), `rules/b-rule.yaml: subresources: the crd layer cannot choose them`},
+		"id form":            {aRule(func(r *Rule) { r.ID = "B_rule" }), lines(`rules/b-rule.yaml: id "B_rule": must be lowercase words separated by dashes`, `rules/b-rule.yaml: id "B_rule": must match the file name "b-rule"`, `rules/b-rule.yaml: message: must end with " (B_rule)"`, `rules/b-rule.yaml: messageExpression: the message must end with "(B_rule)"`)},
+		"no doc":             {aRule(func(r *Rule) { r.Doc = " " }), `rules/b-rule.yaml: doc: must be one line that describes the rule`},
+		"two lines of doc":   {aRule(func(r *Rule) { r.Doc = "a\nb" }), `rules/b-rule.yaml: doc: must be one line that describes the rule`},
+		"resource form":      {aRule(func(r *Rule) { r.Resource = "Etcd" }), `rules/b-rule.yaml: resource "Etcd": must be a lowercase plural resource name`},
+		"path form":          {aRule(func(r *Rule) { r.Path = ".spec" }), `rules/b-rule.yaml: path ".spec": must be property names separated by dots`},
+		"no expression":      {aRule(func(r *Rule) { r.Expression = "\n" }), `rules/b-rule.yaml: expression: a CEL expression is required`},
+		"message without id": {aRule(func(r *Rule) { r.Message = "spec is refused" }), `rules/b-rule.yaml: message: must end with " (b-rule)"`},
+		"message of id only": {aRule(func(r *Rule) { r.Message = " (b-rule)" }), `rules/b-rule.yaml: message: must start with text that says what was refused`},
+		"message of spaces":  {aRule(func(r *Rule) { r.Message = "  x (b-rule)" }), `rules/b-rule.yaml: message: must start with text that says what was refused`},
+		"message of lines":   {aRule(func(r *Rule) { r.Message = "a\nb (b-rule)" }), `rules/b-rule.yaml: message: must be a single line`},
+		"no expression id":   {aRule(func(r *Rule) { r.MessageExpression = "'x'" }), `rules/b-rule.yaml: messageExpression: the message must end with "(b-rule)"`},
+		"unknown reason":     {aRule(func(r *Rule) { r.Reason = "FieldValueDuplicate" }), `rules/b-rule.yaml: reason "FieldValueDuplicate": must be one of FieldValueInvalid, FieldValueForbidden, FieldValueRequired`},
+		"field without dot":  {aRule(func(r *Rule) { r.FieldPath = "replicas" }), `rules/b-rule.yaml: fieldPath "replicas": must be a path such as .spec.replicas`},
+		"no layer":           {aRule(func(r *Rule) { r.Layers = nil }), `rules/b-rule.yaml: layers: must include at least one of crd, webhook, vap`},
+		"unknown layer":      {aRule(func(r *Rule) { r.Layers = []Layer{"webhook", "map"} }), `rules/b-rule.yaml: layers [webhook map]: must be crd, webhook or vap, without duplicates`},
+		"layer twice":        {aRule(func(r *Rule) { r.Layers = []Layer{"vap", "vap"} }), `rules/b-rule.yaml: layers [vap vap]: must be crd, webhook or vap, without duplicates`},
+		"no binding":         {aRule(func(r *Rule) { r.Binds = "" }), `rules/b-rule.yaml: binds "": must be everyone or all-but-controller`},
+		"crd but controller": {aRule(func(r *Rule) { r.Binds = BindsAllButController }), `rules/b-rule.yaml: binds: must be everyone, because the crd layer cannot exempt the controller`},
+		"crd on status":      {aRule(func(r *Rule) { r.Subresources = []string{Status} }), `rules/b-rule.yaml: subresources: cannot be set for a rule in the crd layer`},
 		"crd on delete":      {aRule(func(r *Rule) { r.Operations = []Operation{Update, Delete} }), `rules/b-rule.yaml: operations [UPDATE DELETE]: the crd layer runs on UPDATE, and on CREATE unless the rule mentions oldSelf`},
 		"crd on create":      {aRule(func(r *Rule) { r.Operations = []Operation{Create} }), `rules/b-rule.yaml: operations [CREATE]: the crd layer runs on UPDATE, and on CREATE unless the rule mentions oldSelf`},
-		"live with vap":      {aGateRule(func(r *Rule) { r.Layers = append(r.Layers, LayerVAP) }), `rules/b-rule.yaml: live: only the webhook reads the live world, so it must be the only layer`},
-		"unknown operation":  {aGateRule(func(r *Rule) { r.Operations = []Operation{"CONNECT"} }), `rules/b-rule.yaml: operations [CONNECT]: want CREATE, UPDATE or DELETE, each once`},
-		"unknown subres":     {aGateRule(func(r *Rule) { r.Subresources = []string{"log"} }), `rules/b-rule.yaml: subresources ["log"]: want "", status or scale, each once`},
-		"live of no name":    {aGateRule(func(r *Rule) { r.Live = map[string]LiveRead{"a-b": {}} }), lines(`rules/b-rule.yaml: live.a-b: want a CEL identifier`, `rules/b-rule.yaml: live.a-b.resource "": want the plural name in lower case`)},
+		"live with vap":      {aGateRule(func(r *Rule) { r.Layers = append(r.Layers, LayerVAP) }), `rules/b-rule.yaml: live: only the webhook can read live objects, so it must be the only layer`},
+		"unknown operation":  {aGateRule(func(r *Rule) { r.Operations = []Operation{"CONNECT"} }), `rules/b-rule.yaml: operations [CONNECT]: must be CREATE, UPDATE or DELETE, without duplicates`},
+		"unknown subres":     {aGateRule(func(r *Rule) { r.Subresources = []string{"log"} }), `rules/b-rule.yaml: subresources ["log"]: must be "", status or scale, without duplicates`},
+		"live of no name":    {aGateRule(func(r *Rule) { r.Live = map[string]LiveRead{"a-b": {}} }), lines(`rules/b-rule.yaml: live.a-b: must be a CEL identifier`, `rules/b-rule.yaml: live.a-b.resource "": must be a lowercase plural resource name`)},
 	} {
 		t.Run(name, func(t *testing.T) {
 			wantText(t, errorText((&Catalogue{Rules: []*Rule{tc.rule}}).Validate()), tc.want)
@@ -80,8 +80,8 @@ func TestValidateAcrossRules(t *testing.T) {
 	twin := aGateRule(func(r *Rule) { r.File = "more/b-rule.yaml" })
 	c := &Catalogue{Rules: []*Rule{first, again, other, twin}}
 	wantText(t, errorText(c.Validate()), lines(
-		`more/b-rule.yaml: id "b-rule" is taken by rules/b-rule.yaml`,
-		`rules/c-rule.yaml: live.peers reads something else in rules/b-rule.yaml`))
+		`more/b-rule.yaml: id "b-rule" is already used by rules/b-rule.yaml`,
+		`rules/c-rule.yaml: live.peers is defined differently in rules/b-rule.yaml`))
 }
 
 func TestWithExpressionCopiesOneRule(t *testing.T) {

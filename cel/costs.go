@@ -46,11 +46,11 @@ func (c *crdCheck) cost(schema *apiextensions.JSONSchemaProps, v apiextensions.V
 	if cost <= validation.StaticEstimatedCostLimit {
 		return
 	}
-	way := "lower maxItems and maxLength of what it reads"
+	way := "lower maxItems and maxLength of the fields that it reads"
 	if missing := unbounded(schema, "self", words.FindAllString(v.Rule+" "+v.MessageExpression, -1)); len(missing) > 0 {
-		way = "set in the CRD: " + strings.Join(missing, ", ")
+		way = "set these limits in the CRD: " + strings.Join(missing, ", ")
 	}
-	c.problems = append(c.problems, &costError{idIn(v.Message), fmt.Sprintf("%s: estimated cost of its %s is %d, at most %d (%.3g times what an API server takes); shorten it, or %s",
+	c.problems = append(c.problems, &costError{idIn(v.Message), fmt.Sprintf("%s: estimated cost of its %s is %d, limit is %d (exceeded by a factor of %.3g); simplify it, or %s",
 		named(v), what, cost, validation.StaticEstimatedCostLimit, float64(cost)/validation.StaticEstimatedCostLimit, way)})
 }
 

@@ -37,7 +37,7 @@ func compileExpression(env *celgo.Env, expression string, want ...*celgo.Type) (
 }
 
 // ErrExpressionType says that an expression gives another type than its place wants.
-var ErrExpressionType = errors.New("wrong type of expression")
+var ErrExpressionType = errors.New("expression has the wrong type")
 
 func referencesOldSelf(checked *celgo.Ast) bool {
 	for _, reference := range checked.NativeRep().ReferenceMap() {
@@ -60,7 +60,7 @@ func (c *nodeCompiler) env(optional bool) (*celgo.Env, error) {
 
 func (c *nodeCompiler) newEnv(optional bool) (*celgo.Env, error) {
 	if c.declType == nil {
-		return nil, fmt.Errorf("compile rules at %q: CEL cannot see this node", c.path)
+		return nil, fmt.Errorf("compile rules at %q: this schema node is not accessible to CEL", c.path)
 	}
 	self := c.declType.MaybeAssignTypeName("selfType")
 	oldSelf := self.CelType()
@@ -76,7 +76,7 @@ func (c *nodeCompiler) newEnv(optional bool) (*celgo.Env, error) {
 		DeclTypes: []*apiservercel.DeclType{self},
 	})
 	if err != nil {
-		return nil, fmt.Errorf("make environment of %q: %w", c.path, err)
+		return nil, fmt.Errorf("create CEL environment for %q: %w", c.path, err)
 	}
 	return set.StoredExpressionsEnv(), nil
 }

@@ -95,7 +95,7 @@ func (rules *resourceRules) vars(r *Request, version string) *gateVars {
 }
 
 // ErrBadRequest says that a request is not one that rules can be judged on.
-var ErrBadRequest = errors.New("the request cannot be judged")
+var ErrBadRequest = errors.New("the request cannot be evaluated")
 
 // complete checks that the objects are there which the operation has. Rules over
 // a missing one would be skipped, that is, allow.

@@ -59,8 +59,8 @@ func TestWithRuleRefuses(t *testing.T) {
 	}{
 		"an unknown rule":       {widgetRule("big", "spec", "true"), "unknown rule: big"},
 		"a typo":                {widgetRule("small", "spec", "self.sise < 5"), "version v1: compile rule small at \"spec\": ERROR: <input>:1:5: undefined field 'sise'\n | self.sise < 5\n | ....^"},
-		"another type":          {widgetRule("small", "spec", "self.size"), `version v1: compile rule small at "spec": wrong type of expression: want bool, got int`},
-		"a message's type":      {func() *Rule { r := widgetRule("small", "spec", "true"); r.MessageExpression = "1"; return r }(), `version v1: compile rule small at "spec": messageExpression: wrong type of expression: want string, got int`},
+		"another type":          {widgetRule("small", "spec", "self.size"), `version v1: compile rule small at "spec": expression has the wrong type: want bool, got int`},
+		"a message's type":      {func() *Rule { r := widgetRule("small", "spec", "true"); r.MessageExpression = "1"; return r }(), `version v1: compile rule small at "spec": messageExpression: expression has the wrong type: want string, got int`},
 		"a field that is not":   {func() *Rule { r := widgetRule("small", "spec", "true"); r.FieldPath = ".sise"; return r }(), `version v1: compile rule small at "spec": fieldPath .sise: does not refer to a valid field`},
 		"a gate rule's typo":    {webhookRule("gate", "spec", "sself", nil), "compile rule gate: ERROR: <input>:1:1: undeclared reference to 'sself' (in container '')\n | sself\n | ^"},
 		"a mutant of no result": {webhookRule("gate", "spec", "", nil), "compile rule gate: ERROR: <input>:1:0: Syntax error: mismatched input '<EOF>' expecting {'[', '{', '(', '.', '-', '!', 'true', 'false', 'null', NUM_FLOAT, NUM_INT, NUM_UINT, STRING, BYTES, IDENTIFIER}"},
@@ -168,5 +168,5 @@ func TestActivationsAreThoseOfTheVerdict(t *testing.T) {
 	_, err := e.Activations("none", update)
 	wantText(t, errorText(err), "unknown rule: none")
 	_, err = e.Activations("part", &Request{Resource: "widgets", Operation: Create})
-	wantText(t, errorText(err), "the request cannot be judged: CREATE without object")
+	wantText(t, errorText(err), "the request cannot be evaluated: CREATE without object")
 }

@@ -9,7 +9,7 @@ import (
 )
 
 // ErrNotGenerated says that a CRD does not hold a rule as the catalogue has it.
-var ErrNotGenerated = errors.New("the CRD does not hold the rule as its file has it; generate the CRDs again")
+var ErrNotGenerated = errors.New("the rule in the CRD differs from the rule file; regenerate the CRDs")
 
 // New compiles an engine. The rules of the CRD layer are taken from the CRDs,
 // which must hold them as the catalogue does (ErrNotGenerated); foreign rules in

@@ -65,7 +65,7 @@ func (n *Explanation) reasons() []*Explanation {
 func sameOutcome(a, b ref.Val) bool { return a == b || types.IsError(a) && types.IsError(b) }
 
 // notJudged is the value of a rule that the request does not lead to.
-const notJudged = "not judged"
+const notJudged = "not applicable"
 
 // Explain evaluates a rule on a request part by part, apart from the verdict
 // programs. A rule that is judged at several places gets a child for each; one
@@ -92,7 +92,7 @@ func (e *Engine) Explain(ctx context.Context, ruleID string, r *Request) (*Expla
 	case 1:
 		return out.Children[0], nil
 	}
-	out.Value = fmt.Sprintf("judged at %d places", len(out.Children))
+	out.Value = fmt.Sprintf("evaluated at %d locations", len(out.Children))
 	return out, nil
 }
 
@@ -103,7 +103,7 @@ func (e *Engine) newExplainer(ctx context.Context, id string) (*explainer, error
 	}
 	env, err = env.Extend(celgo.EnableMacroCallTracking())
 	if err != nil {
-		return nil, fmt.Errorf("make environment: %w", err)
+		return nil, fmt.Errorf("create CEL environment: %w", err)
 	}
 	checked, issues := env.Compile(e.expression(id))
 	if issues.Err() != nil {

@@ -150,7 +150,7 @@ func TestExplain(t *testing.T) {
 				`  self.?phase.orValue("x") == "x" => `,
 			}},
 		"a rule that is not judged": {
-			widgetRule("r", "status", "self.phase == 'x'"), "", "spec: {}", []string{`self.phase == "x" => not judged`}},
+			widgetRule("r", "status", "self.phase == 'x'"), "", "spec: {}", []string{`self.phase == "x" => not applicable`}},
 		"a long value is cut": {
 			widgetRule("r", "spec", "self.name == 'x'"), "", "spec: {name: " + strings.Repeat("é", 150) + "}", []string{
 				`spec: self.name == "x" => false *`,
@@ -179,7 +179,7 @@ func TestExplainAtSeveralPlaces(t *testing.T) {
 		t.Fatal(err)
 	}
 	wantText(t, outline(x, ""), lines(
-		`self.size > 1 => judged at 2 places`,
+		`self.size > 1 => evaluated at 2 locations`,
 		`  spec.parts[0]: self.size > 1 => false *`,
 		`    self.size => 1`,
 		`  spec.parts[1]: self.size > 1 => true *`,
@@ -189,5 +189,5 @@ func TestExplainAtSeveralPlaces(t *testing.T) {
 	_, err = e.Explain(context.Background(), "none", r)
 	wantText(t, errorText(err), "explain rule none: unknown rule: none")
 	_, err = e.Explain(context.Background(), "part", &Request{Resource: "widgets", Operation: Create})
-	wantText(t, errorText(err), "explain rule part: the request cannot be judged: CREATE without object")
+	wantText(t, errorText(err), "explain rule part: the request cannot be evaluated: CREATE without object")
 }

@@ -62,7 +62,7 @@ func newGateEnv(variables ...celgo.EnvOption) (*celgo.Env, error) {
 		DeclTypes:         []*apiservercel.DeclType{request},
 	}, environment.StrictCostOpt)
 	if err != nil {
-		return nil, fmt.Errorf("make environment of gate rules: %w", err)
+		return nil, fmt.Errorf("create CEL environment for webhook rules: %w", err)
 	}
 	return set.StoredExpressionsEnv(), nil
 }
@@ -139,7 +139,7 @@ func compileReads(r *Rule) ([]gateRead, error) {
 
 // ErrUndeclaredLive says that an expression uses a live variable that its rule
 // does not read.
-var ErrUndeclaredLive = errors.New("not among the rule's live reads")
+var ErrUndeclaredLive = errors.New("not declared in the rule's live field")
 
 func (r *Rule) undeclared(checked *celgo.Ast) error {
 	var problems []error

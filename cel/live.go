@@ -19,7 +19,7 @@ type LiveTarget struct {
 
 // ErrNoName says that a live read's name expression gives no name, which would
 // read as a wish for the whole list.
-var ErrNoName = errors.New("the expression gives no name")
+var ErrNoName = errors.New("the expression does not return a name")
 
 // LiveReads gives what the rules that are judged on the request read, by live
 // variable. A name that cannot be told is an error: the rule must not be judged
@@ -31,7 +31,7 @@ func (e *Engine) LiveReads(r *Request) (targets map[string]LiveTarget, err error
 	}
 	defer func() {
 		if p := recover(); p != nil {
-			targets, err = nil, fmt.Errorf("tell what to read live: the engine failed: %v", p)
+			targets, err = nil, fmt.Errorf("resolve live objects: the engine failed: %v", p)
 		}
 	}()
 	if err := r.complete(); err != nil {
@@ -52,7 +52,7 @@ func (e *Engine) LiveReads(r *Request) (targets map[string]LiveTarget, err error
 				continue
 			}
 			if targets[read.variable], err = read.target(vars.at(g.path)); err != nil {
-				return nil, fmt.Errorf("rule %s: tell what live.%s is: %w", g.rule.ID, read.variable, err)
+				return nil, fmt.Errorf("rule %s: resolve live.%s: %w", g.rule.ID, read.variable, err)
 			}
 		}
 	}

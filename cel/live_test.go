@@ -43,11 +43,11 @@ func TestLiveReads(t *testing.T) {
 		"of a delete":          {r: del, want: map[string]LiveTarget{"old": {Resource: "clusters", Namespace: "ns", Name: "before"}}},
 		"none for status":      {r: status},
 		"none elsewhere":       {r: &Request{Resource: "gadgets"}},
-		"an absent name":       {r: update("{size: 1}"), err: "rule one: tell what live.cluster is: no such key: name"},
-		"an empty name":        {r: update("{name: ''}"), err: "rule one: tell what live.cluster is: the expression gives no name: "},
-		"a name that is a 1":   {r: update("{name: 1}"), err: "rule one: tell what live.cluster is: the expression gives no name: 1"},
-		"half a request":       {r: &Request{Resource: "widgets", Operation: Update}, err: "the request cannot be judged: UPDATE without object"},
-		"a stranger's version": {r: stranger, err: `the request cannot be judged: no rules for apiVersion "other.com/v1"`},
+		"an absent name":       {r: update("{size: 1}"), err: "rule one: resolve live.cluster: no such key: name"},
+		"an empty name":        {r: update("{name: ''}"), err: "rule one: resolve live.cluster: the expression does not return a name: "},
+		"a name that is a 1":   {r: update("{name: 1}"), err: "rule one: resolve live.cluster: the expression does not return a name: 1"},
+		"half a request":       {r: &Request{Resource: "widgets", Operation: Update}, err: "the request cannot be evaluated: UPDATE without object"},
+		"a stranger's version": {r: stranger, err: `the request cannot be evaluated: no rules for apiVersion "other.com/v1"`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			got, err := e.LiveReads(tc.r)

@@ -27,7 +27,7 @@ var ErrNoRules = errors.New("no rule files")
 func Load(fsys fs.FS, dir string) (*Catalogue, error) {
 	files, err := yamlfile.List(fsys, dir)
 	if err != nil {
-		return nil, fmt.Errorf("list rule folder %s: %w", dir, err)
+		return nil, fmt.Errorf("list rule directory %s: %w", dir, err)
 	}
 	catalogue := &Catalogue{Group: DefaultGroup}
 	problems := []error{catalogue.loadSettings(fsys, yamlfile.SettingsOf(fsys, dir))}
@@ -73,7 +73,7 @@ func (c *Catalogue) loadSettings(fsys fs.FS, file string) error {
 		fields, isMap := match.(map[string]any)
 		c.Match = &Match{}
 		if !isMap || runtime.DefaultUnstructuredConverter.FromUnstructuredWithValidation(fields, c.Match, true) != nil {
-			return &SourceError{File: file, Problem: "match: want labels, a map of strings, and conditions, a list of {name, expression}"}
+			return &SourceError{File: file, Problem: "match: may contain only labels (a map of strings) and conditions (a list of {name, expression})"}
 		}
 	}
 	group, isText := settings["group"].(string)
@@ -81,7 +81,7 @@ func (c *Catalogue) loadSettings(fsys fs.FS, file string) error {
 	case settings["group"] == nil:
 		return nil
 	case !isText || group == "":
-		return &SourceError{File: file, Problem: "group: want an API group's name"}
+		return &SourceError{File: file, Problem: "group: must be the name of an API group"}
 	}
 	c.Group = group
 	return nil

@@ -85,35 +85,35 @@ func TestLoadRefusesWithPositions(t *testing.T) {
 				"live:\n  peers: {resource: etcds, nam: x}\nbinds: {}\n"},
 			want: lines(
 				`rules/b-rule.yaml:2:1: unknown field "mesage"`,
-				`rules/b-rule.yaml:3:1: field "id" is there twice`,
-				`rules/b-rule.yaml:4:9: layers: want a list, got a string`,
-				`rules/b-rule.yaml:5:12: fieldPath: want a string, got an integer`,
+				`rules/b-rule.yaml:3:1: duplicate field "id"`,
+				`rules/b-rule.yaml:4:9: layers: must be a list, got a string`,
+				`rules/b-rule.yaml:5:12: fieldPath: must be a string, got an integer`,
 				`rules/b-rule.yaml:7:28: unknown field "live.peers.nam"`,
-				`rules/b-rule.yaml:8:8: binds: want a string, got a mapping`),
+				`rules/b-rule.yaml:8:8: binds: must be a string, got a mapping`),
 		},
 		"problems of several files": {
 			files: map[string]string{"a.yaml": "x: 1", "b.yaml": "- 1"},
 			want: lines(
 				`rules/a.yaml:1:1: unknown field "x"`,
-				`rules/b.yaml:1:1: the document: want a mapping, got a list`),
+				`rules/b.yaml:1:1: the document: must be a mapping, got a list`),
 		},
 		"a key that is no string": {
 			files: map[string]string{"a.yaml": "id: a\n? [1]\n: x\n"},
-			want:  `rules/a.yaml:2:3: the document: a field's name must be a string`,
+			want:  `rules/a.yaml:2:3: the document: field names must be strings`,
 		},
 		"a null list entry": {
 			files: map[string]string{"a.yaml": "layers:\n- crd\n-\n"},
-			want:  `rules/a.yaml:3:2: layers[1]: want a string, got null`,
+			want:  `rules/a.yaml:3:2: layers[1]: must be a string, got null`,
 		},
 		"empty file":         {map[string]string{"a.yaml": ""}, "rules/a.yaml:1:1: the file is empty"},
 		"comments alone":     {map[string]string{"a.yaml": "# nothing\n"}, "rules/a.yaml:1:1: the file is empty"},
 		"empty document":     {map[string]string{"a.yaml": "---\n"}, "rules/a.yaml:1:1: the file is empty"},
-		"two documents":      {map[string]string{"a.yaml": "id: a\n---\nid: b\n"}, "rules/a.yaml:3:1: a second document; one file holds one"},
+		"two documents":      {map[string]string{"a.yaml": "id: a\n---\nid: b\n"}, "rules/a.yaml:3:1: found a second YAML document; the file must contain only one"},
 		"broken second":      {map[string]string{"a.yaml": "id: a\n---\n  x: [\n"}, "rules/a.yaml:3:3: did not find expected node content"},
-		"broken first line":  {map[string]string{"a.yaml": "\tid: a"}, "rules/a.yaml:1:2: the line is indented by a tab; YAML wants spaces"},
+		"broken first line":  {map[string]string{"a.yaml": "\tid: a"}, "rules/a.yaml:1:2: the line is indented with a tab; YAML requires spaces"},
 		"broken later line":  {map[string]string{"a.yaml": "id: a\ndoc: x\n  y: z: u\n"}, "rules/a.yaml:3:3: mapping values are not allowed in this context"},
-		"group of no name":   {map[string]string{"a.yaml": goodRule, "policy.yaml": "group: 1"}, "rules/policy.yaml: group: want an API group's name"},
-		"broken policy file": {map[string]string{"a.yaml": goodRule, "policy.yaml": "a: 1\na: 2\n"}, `rules/policy.yaml:2:1: field "a" is there twice`},
+		"group of no name":   {map[string]string{"a.yaml": goodRule, "policy.yaml": "group: 1"}, "rules/policy.yaml: group: must be the name of an API group"},
+		"broken policy file": {map[string]string{"a.yaml": goodRule, "policy.yaml": "a: 1\na: 2\n"}, `rules/policy.yaml:2:1: duplicate field "a"`},
 		"no rules":           {map[string]string{"a_test.yaml": "x"}, "load rules from rules: no rule files"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -128,7 +128,7 @@ func TestLoadRefusesWithPositions(t *testing.T) {
 
 func TestLoadNamesTheMissingFolder(t *testing.T) {
 	_, err := Load(fstest.MapFS{}, "rules")
-	wantText(t, errorText(err), "list rule folder rules: open rules: file does not exist")
+	wantText(t, errorText(err), "list rule directory rules: open rules: file does not exist")
 }
 
 func TestLoadErrorsCarryTheirPlace(t *testing.T) {
@@ -159,8 +159,8 @@ func TestDecodeStrictGivesWhatJSONWould(t *testing.T) {
 	}
 	err = DecodeStrict("f.yaml", []byte("any: {b: !!binary aGk=, []: {}}\nshare: x\nflag: 99\n"), &out)
 	wantText(t, errorText(err), lines(
-		`f.yaml:1:10: any.b: binary data has no JSON form`,
-		`f.yaml:1:25: any: a field's name must be a string`,
-		`f.yaml:2:8: share: want a number, got a string`,
-		`f.yaml:3:7: flag: want a boolean, got an integer`))
+		`f.yaml:1:10: any.b: binary data cannot be represented in JSON`,
+		`f.yaml:1:25: any: field names must be strings`,
+		`f.yaml:2:8: share: must be a number, got a string`,
+		`f.yaml:3:7: flag: must be a boolean, got an integer`))
 }

@@ -75,7 +75,7 @@ func checkCRD(crd *apiextensionsv1.CustomResourceDefinition, env *environment.En
 		check := crdCheck{env: env}
 		check.node(internal, validation.RootCELContext(internal))
 		if check.total > validation.StaticEstimatedCRDCostLimit {
-			check.problems = append(check.problems, &costError{text: fmt.Sprintf("all rules of %s: estimated cost %d, at most %d", crd.Name, check.total, validation.StaticEstimatedCRDCostLimit)})
+			check.problems = append(check.problems, &costError{text: fmt.Sprintf("all rules of %s: estimated cost is %d, limit is %d", crd.Name, check.total, validation.StaticEstimatedCRDCostLimit)})
 		}
 		problems = append(problems, check.problems...)
 	}

@@ -86,7 +86,7 @@ func TestCheckMinorsHoldsTheCostLimits(t *testing.T) {
 	got := errorText(checkWidgets(t, widgetRule("costly", "spec", pairs)))
 	for _, want := range []string{
 		"layer crd, compatibility version 1.33: rule costly: estimated cost of its expression is ",
-		", at most 10000000 (6.63 times what an API server takes); shorten it, or lower maxItems and maxLength of what it reads",
+		", limit is 10000000 (exceeded by a factor of 6.63); simplify it, or lower maxItems and maxLength of the fields that it reads",
 		"validate CRD widgets.example.com: spec.validation.openAPIV3Schema.properties[spec].x-kubernetes-validations[0].rule: Forbidden: estimated rule cost exceeds budget",
 	} {
 		if !strings.Contains(got, want) {
@@ -141,5 +141,5 @@ func TestCheckMinorsValidatesTheCRDWhole(t *testing.T) {
 	stray := widgetRule("stray", "spec.none", "true")
 	wantText(t, errorText(checkWidgets(t, stray)), `inject rule stray: no such schema node: path "spec.none" in version v1 of widgets`)
 	wantText(t, errorText(checkWidgets(t, gate(widgetRule("live", "", "live.x == 1")))),
-		"write rule live as a policy: variable live: not possible in a ValidatingAdmissionPolicy")
+		"write rule live as a policy: variable live: not supported in a ValidatingAdmissionPolicy")
 }

@@ -15,7 +15,7 @@ import (
 
 // ErrNotForPolicy says that a rule asks for what no ValidatingAdmissionPolicy can
 // do: read the live world, or see the parent behind a scale request.
-var ErrNotForPolicy = errors.New("not possible in a ValidatingAdmissionPolicy")
+var ErrNotForPolicy = errors.New("not supported in a ValidatingAdmissionPolicy")
 
 const (
 	policyPrefix    = "quorate-"
@@ -39,7 +39,7 @@ func Policies(c *Catalogue, controller string) ([]*admissionregistrationv1.Valid
 		}
 		clause, err := newClause(r)
 		if err == nil && clause.exempt && controller == "" {
-			err = errors.New("leaves out the controller, whose user name is not given")
+			err = errors.New("the rule exempts the controller, but no controller user name is set")
 		}
 		if err != nil {
 			problems = append(problems, fmt.Errorf("write rule %s as a policy: %w", r.ID, err))
@@ -53,7 +53,7 @@ func Policies(c *Catalogue, controller string) ([]*admissionregistrationv1.Valid
 				drafts[name] = &draft{name: name, resource: gvr, limits: c.Match}
 			}
 			if drafts[name].resource != gvr {
-				problems = append(problems, fmt.Errorf("write rule %s as a policy: a built-in and a custom resource are both called %s; keep their rules in two folders", r.ID, gvr.Resource))
+				problems = append(problems, fmt.Errorf("write rule %s as a policy: a built-in and a custom resource are both called %s; put their rules in separate directories", r.ID, gvr.Resource))
 			}
 			drafts[name].clauses = append(drafts[name].clauses, clause)
 		}

@@ -124,15 +124,15 @@ func TestPoliciesRefuseWhatTheyCannotDo(t *testing.T) {
 		is   error
 	}{
 		{"live", gate(widgetRule("r", "", "live.x == null")),
-			"write rule r as a policy: variable live: not possible in a ValidatingAdmissionPolicy", ErrNotForPolicy},
+			"write rule r as a policy: variable live: not supported in a ValidatingAdmissionPolicy", ErrNotForPolicy},
 		{"live in the message", change(gate(widgetRule("r", "", "true")), func(r *Rule) { r.MessageExpression = "live.x + '(r)'" }),
-			"write rule r as a policy: variable live: not possible in a ValidatingAdmissionPolicy", ErrNotForPolicy},
+			"write rule r as a policy: variable live: not supported in a ValidatingAdmissionPolicy", ErrNotForPolicy},
 		{"scale", change(gate(widgetRule("r", "", "true")), func(r *Rule) { r.Subresources = []string{Main, Scale} }),
-			"write rule r as a policy: subresource scale: not possible in a ValidatingAdmissionPolicy", ErrNotForPolicy},
+			"write rule r as a policy: subresource scale: not supported in a ValidatingAdmissionPolicy", ErrNotForPolicy},
 		{"oldSelf in the message alone", change(widgetRule("r", "spec", "self.size > 0"), func(r *Rule) { r.MessageExpression = "oldSelf.name + '(r)'" }),
-			"write rule r as a policy: messageExpression mentions oldSelf, the expression does not: a CRD binds it only for rules that do", nil},
+			"write rule r as a policy: messageExpression uses oldSelf but expression does not: a CRD provides oldSelf only if expression uses it", nil},
 		{"path", widgetRule("r", "spec.with-dash", "true"),
-			`write rule r as a policy: path "spec.with-dash": "with-dash" is no identifier, as a policy's variable needs it`, nil},
+			`write rule r as a policy: path "spec.with-dash": "with-dash" is not a CEL identifier, which a policy variable requires`, nil},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			_, _, err := Policies(widgetRules(c.rule), widgetController)
@@ -145,5 +145,5 @@ func TestPoliciesRefuseWhatTheyCannotDo(t *testing.T) {
 	exempt := gate(widgetRule("r", "", "true"))
 	exempt.Binds = BindsAllButController
 	_, _, err := Policies(widgetRules(exempt), "")
-	wantText(t, errorText(err), "write rule r as a policy: leaves out the controller, whose user name is not given")
+	wantText(t, errorText(err), "write rule r as a policy: the rule exempts the controller, but no controller user name is set")
 }

@@ -55,7 +55,7 @@ func newClause(r *Rule) (clause, error) {
 	case c.transition:
 		c.operations = []Operation{Update}
 	case r.In(LayerCRD) && inMessage:
-		return clause{}, errors.New("messageExpression mentions oldSelf, the expression does not: a CRD binds it only for rules that do")
+		return clause{}, errors.New("messageExpression uses oldSelf but expression does not: a CRD provides oldSelf only if expression uses it")
 	case r.In(LayerCRD):
 		c.operations = []Operation{Create, Update}
 	}
@@ -187,7 +187,7 @@ func nodeOf(path string) (nodeNames, error) {
 	node := nodeNames{path: steps(path)}
 	for _, step := range node.path {
 		if !identForm.MatchString(step) {
-			return node, fmt.Errorf("path %q: %q is no identifier, as a policy's variable needs it", path, step)
+			return node, fmt.Errorf("path %q: %q is not a CEL identifier, which a policy variable requires", path, step)
 		}
 	}
 	return node, nil

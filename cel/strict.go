@@ -51,7 +51,7 @@ func singleDocument(file string, data []byte) (*yaml.Node, error) {
 	case len(all) == 0:
 		return nil, &SourceError{File: file, Line: 1, Column: 1, Problem: "the file is empty"}
 	case len(all) > 1:
-		return nil, (*SourceError)(yamlfile.At(file, all[1], "a second document; one file holds one"))
+		return nil, (*SourceError)(yamlfile.At(file, all[1], "found a second YAML document; the file must contain only one"))
 	}
 	return all[0], nil
 }
@@ -117,7 +117,7 @@ func (d *strictDecoder) decodeMap(n *yaml.Node, v reflect.Value, at string) {
 
 func (d *strictDecoder) decodeSlice(n *yaml.Node, v reflect.Value, at string) {
 	if n.Kind != yaml.SequenceNode {
-		d.problem(n, "%s: want a list, got %s", at, kindOf(n))
+		d.problem(n, "%s: must be a list, got %s", at, kindOf(n))
 		return
 	}
 	v.Set(reflect.MakeSlice(v.Type(), len(n.Content), len(n.Content)))
@@ -130,7 +130,7 @@ func (d *strictDecoder) decodeSlice(n *yaml.Node, v reflect.Value, at string) {
 // was not there before.
 func (d *strictDecoder) eachField(n *yaml.Node, at string, visit func(key, value *yaml.Node)) {
 	if n.Kind != yaml.MappingNode {
-		d.problem(n, "%s: want a mapping, got %s", orDocument(at), kindOf(n))
+		d.problem(n, "%s: must be a mapping, got %s", orDocument(at), kindOf(n))
 		return
 	}
 	seen := make(map[string]bool, len(n.Content)/2)
@@ -138,9 +138,9 @@ func (d *strictDecoder) eachField(n *yaml.Node, at string, visit func(key, value
 		key := n.Content[i]
 		switch {
 		case key.Kind != yaml.ScalarNode:
-			d.problem(key, "%s: a field's name must be a string", orDocument(at))
+			d.problem(key, "%s: field names must be strings", orDocument(at))
 		case seen[key.Value]:
-			d.problem(key, "field %q is there twice", join(at, key.Value))
+			d.problem(key, "duplicate field %q", join(at, key.Value))
 		default:
 			seen[key.Value] = true
 			visit(key, n.Content[i+1])

@@ -21,11 +21,11 @@ func (d *strictDecoder) decodeScalar(n *yaml.Node, v reflect.Value, at string) {
 	want := scalarTags[v.Kind()]
 	got := n.ShortTag()
 	if n.Kind != yaml.ScalarNode || got != want && !(want == "!!float" && got == "!!int") {
-		d.problem(n, "%s: want %s, got %s", orDocument(at), tagNames[want], kindOf(n))
+		d.problem(n, "%s: must be %s, got %s", orDocument(at), tagNames[want], kindOf(n))
 		return
 	}
 	if err := n.Decode(v.Addr().Interface()); err != nil {
-		d.problem(n, "%s: %q does not fit", orDocument(at), n.Value)
+		d.problem(n, "%s: %q is invalid or out of range", orDocument(at), n.Value)
 	}
 }
 
@@ -62,11 +62,11 @@ func (d *strictDecoder) jsonScalar(n *yaml.Node, at string) any {
 	case "!!float":
 		value = new(float64)
 	default:
-		d.problem(n, "%s: %s has no JSON form", orDocument(at), kindOf(n))
+		d.problem(n, "%s: %s cannot be represented in JSON", orDocument(at), kindOf(n))
 		return nil
 	}
 	if err := n.Decode(value); err != nil {
-		d.problem(n, "%s: %q does not fit", orDocument(at), n.Value)
+		d.problem(n, "%s: %q is invalid or out of range", orDocument(at), n.Value)
 		return nil
 	}
 	return reflect.ValueOf(value).Elem().Interface()

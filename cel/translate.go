@@ -145,7 +145,7 @@ func rename(expression, self, oldSelf string) (string, error) {
 func (u use) renamable(to string) error {
 	root, _, _ := strings.Cut(to, ".")
 	if to != "" && u.free() && slices.Contains(u.scope, root) {
-		return fmt.Errorf("translate expression: %s at character %d stands where %s is bound by a macro; give that variable another name",
+		return fmt.Errorf("translate expression: %s at character %d is inside a macro that binds %s; rename the macro's variable",
 			u.name, u.offset+1, root)
 	}
 	if name, dotted := strings.CutPrefix(u.name, "."); dotted && (name == selfVar || name == oldSelfVar) {

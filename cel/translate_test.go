@@ -41,9 +41,9 @@ func TestRename(t *testing.T) {
 func TestRenameRefusesWhatWouldChangeTheMeaning(t *testing.T) {
 	for _, c := range []struct{ name, expression, want string }{
 		{"captured", "self.l.exists(object, object == self.x)",
-			"translate expression: self at character 33 stands where object is bound by a macro; give that variable another name"},
+			"translate expression: self at character 33 is inside a macro that binds object; rename the macro's variable"},
 		{"captured by the variables", "self.l.exists(variables, oldSelf.x)",
-			"translate expression: oldSelf at character 26 stands where variables is bound by a macro; give that variable another name"},
+			"translate expression: oldSelf at character 26 is inside a macro that binds variables; rename the macro's variable"},
 		{"leading dot", "self.a == .oldSelf.a",
 			"translate expression: write oldSelf at character 12 without its leading dot"},
 	} {

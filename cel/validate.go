@@ -33,7 +33,7 @@ func (c *Catalogue) Validate() error {
 		}
 		if first, ok := seen[r.ID]; ok {
 			problems = append(problems, &SourceError{File: r.File,
-				Problem: fmt.Sprintf("id %q is taken by %s", r.ID, first.File)})
+				Problem: fmt.Sprintf("id %q is already used by %s", r.ID, first.File)})
 			continue
 		}
 		seen[r.ID] = r
@@ -56,7 +56,7 @@ func (c *Catalogue) liveProblems() []error {
 					first[key] = r
 				} else if other.Live[name] != r.Live[name] {
 					problems = append(problems, &SourceError{File: r.File,
-						Problem: fmt.Sprintf("live.%s reads something else in %s", name, other.File)})
+						Problem: fmt.Sprintf("live.%s is defined differently in %s", name, other.File)})
 				}
 			}
 		}
@@ -79,10 +79,10 @@ func (c *checks) want(ok bool, format string, args ...any) {
 
 func (c *checks) wantResource(field, name string) {
 	if strings.Contains(name, "/") {
-		c.want(isBuiltIn(name), "%s %q: want one of the built-in resources %s", field, name, strings.Join(builtInNames(), ", "))
+		c.want(isBuiltIn(name), "%s %q: must be one of the built-in resources %s", field, name, strings.Join(builtInNames(), ", "))
 		return
 	}
-	c.want(idForm.MatchString(name), "%s %q: want the plural name in lower case", field, name)
+	c.want(idForm.MatchString(name), "%s %q: must be a lowercase plural resource name", field, name)
 }
 
 func builtInNames() []string { return slices.Sorted(maps.Keys(builtIns)) }
@@ -90,17 +90,17 @@ func builtInNames() []string { return slices.Sorted(maps.Keys(builtIns)) }
 func (r *Rule) nameProblems() []string {
 	var c checks
 	name := yamlfile.Stem(path.Base(r.File))
-	c.want(idForm.MatchString(r.ID), "id %q: want lower-case words joined by dashes", r.ID)
-	c.want(r.File == "" || r.ID == name, "id %q: want the file's name, %q", r.ID, name)
-	c.want(strings.TrimSpace(r.Doc) != "" && oneLine(r.Doc), "doc: want one line that says what is refused")
+	c.want(idForm.MatchString(r.ID), "id %q: must be lowercase words separated by dashes", r.ID)
+	c.want(r.File == "" || r.ID == name, "id %q: must match the file name %q", r.ID, name)
+	c.want(strings.TrimSpace(r.Doc) != "" && oneLine(r.Doc), "doc: must be one line that describes the rule")
 	if len(r.Resources) == 0 {
 		c.wantResource("resource", r.Resource)
 	} else {
-		c.want(r.Resource == "", "resources: want either resource or resources")
-		c.want(known(r.Resources, builtInNames()...), "resources %q: want built-in resources, each once: %s", r.Resources, strings.Join(builtInNames(), ", "))
+		c.want(r.Resource == "", "resources: cannot be set together with resource")
+		c.want(known(r.Resources, builtInNames()...), "resources %q: must be built-in resources, without duplicates: %s", r.Resources, strings.Join(builtInNames(), ", "))
 	}
-	c.want(r.Path == "" || pathForm.MatchString(r.Path), "path %q: want property names joined by dots", r.Path)
-	c.want(strings.TrimSpace(r.Expression) != "", "expression: want a CEL expression")
+	c.want(r.Path == "" || pathForm.MatchString(r.Path), "path %q: must be property names separated by dots", r.Path)
+	c.want(strings.TrimSpace(r.Expression) != "", "expression: a CEL expression is required")
 	return c
 }
 
@@ -108,16 +108,16 @@ func (r *Rule) textProblems() []string {
 	var c checks
 	suffix := "(" + r.ID + ")"
 	said := strings.TrimSuffix(r.Message, " "+suffix)
-	c.want(said != r.Message, "message: want it to end with %q", " "+suffix)
+	c.want(said != r.Message, "message: must end with %q", " "+suffix)
 	c.want(strings.TrimSpace(said) == said && said != "" && !strings.HasPrefix(said, "("),
-		"message: want it to begin with what was refused")
-	c.want(oneLine(r.Message), "message: want one line")
-	c.want(len(r.Message) <= maxMessage, "message: %d bytes, at most %d", len(r.Message), maxMessage)
+		"message: must start with text that says what was refused")
+	c.want(oneLine(r.Message), "message: must be a single line")
+	c.want(len(r.Message) <= maxMessage, "message: is %d bytes long, limit is %d", len(r.Message), maxMessage)
 	c.want(r.MessageExpression == "" || strings.Contains(r.MessageExpression, suffix),
-		"messageExpression: want %q at the end of its text", suffix)
-	c.want(slices.Contains(reasons, r.Reason), "reason %q: want one of %s", r.Reason, strings.Join(reasons, ", "))
+		"messageExpression: the message must end with %q", suffix)
+	c.want(slices.Contains(reasons, r.Reason), "reason %q: must be one of %s", r.Reason, strings.Join(reasons, ", "))
 	c.want(strings.HasPrefix(r.FieldPath, ".") && pathForm.MatchString(strings.TrimPrefix(r.FieldPath, ".")),
-		"fieldPath %q: want property names, each after a dot", r.FieldPath)
+		"fieldPath %q: must be a path such as .spec.replicas", r.FieldPath)
 	return c
 }
 
@@ -127,35 +127,35 @@ var reasons = []string{"FieldValueInvalid", "FieldValueForbidden", "FieldValueRe
 
 func (r *Rule) layerProblems() []string {
 	var c checks
-	c.want(len(r.Layers) > 0, "layers: want at least one of crd, webhook, vap")
-	c.want(known(r.Layers, LayerCRD, LayerWebhook, LayerVAP), "layers %v: want crd, webhook or vap, each once", r.Layers)
+	c.want(len(r.Layers) > 0, "layers: must include at least one of crd, webhook, vap")
+	c.want(known(r.Layers, LayerCRD, LayerWebhook, LayerVAP), "layers %v: must be crd, webhook or vap, without duplicates", r.Layers)
 	c.want(r.Binds == BindsEveryone || r.Binds == BindsAllButController,
-		"binds %q: want %s or %s", r.Binds, BindsEveryone, BindsAllButController)
-	c.want(slices.Contains([]Action{"", ActionDeny, ActionWarn}, r.Action), "action %q: want %s or %s", r.Action, ActionDeny, ActionWarn)
+		"binds %q: must be %s or %s", r.Binds, BindsEveryone, BindsAllButController)
+	c.want(slices.Contains([]Action{"", ActionDeny, ActionWarn}, r.Action), "action %q: must be %s or %s", r.Action, ActionDeny, ActionWarn)
 	c.want(r.Action != ActionWarn || slices.Equal(r.Layers, []Layer{LayerWebhook}),
-		"action: only the webhook gives warnings, so it must be the only layer")
+		"action: only the webhook can return warnings, so it must be the only layer")
 	if r.In(LayerCRD) {
 		c.want(!isBuiltIn(r.AppliesTo()[0]), "layers: a built-in resource has no CRD")
-		c.want(r.Binds != BindsAllButController, "binds: the crd layer binds everyone")
-		c.want(len(r.Subresources) == 0, "subresources: the crd layer cannot choose them")
+		c.want(r.Binds != BindsAllButController, "binds: must be everyone, because the crd layer cannot exempt the controller")
+		c.want(len(r.Subresources) == 0, "subresources: cannot be set for a rule in the crd layer")
 		c.want(slices.Contains(r.RunsOn(), Update) && !slices.Contains(r.RunsOn(), Delete),
 			"operations %v: the crd layer runs on UPDATE, and on CREATE unless the rule mentions oldSelf", r.Operations)
 	}
 	c.want(len(r.Live) == 0 || slices.Equal(r.Layers, []Layer{LayerWebhook}),
-		"live: only the webhook reads the live world, so it must be the only layer")
+		"live: only the webhook can read live objects, so it must be the only layer")
 	return c
 }
 
 func (r *Rule) scopeProblems() []string {
 	var c checks
 	c.want(known(r.Operations, Create, Update, Delete),
-		"operations %v: want CREATE, UPDATE or DELETE, each once", r.Operations)
+		"operations %v: must be CREATE, UPDATE or DELETE, without duplicates", r.Operations)
 	c.want(known(r.Subresources, Main, Status, Scale),
-		"subresources %q: want \"\", status or scale, each once", r.Subresources)
+		"subresources %q: must be \"\", status or scale, without duplicates", r.Subresources)
 	for _, name := range slices.Sorted(maps.Keys(r.Live)) {
-		c.want(identForm.MatchString(name), "live.%s: want a CEL identifier", name)
+		c.want(identForm.MatchString(name), "live.%s: must be a CEL identifier", name)
 		c.wantResource("live."+name+".resource", r.Live[name].Resource)
-		c.want(r.Live[name].Name == "" || r.Live[name].Selector == "", "live.%s: want either name or selector", name)
+		c.want(r.Live[name].Name == "" || r.Live[name].Selector == "", "live.%s: name and selector cannot both be set", name)
 	}
 	return c
 }

@@ -66,11 +66,11 @@ func (k *Keeper) take(ctx context.Context, step Step, v view) error {
 	defer cancel()
 	err := k.write(ctx, step, v)
 	if v.raced(err) {
-		k.Log.V(1).Info("another replica was faster", "step", step, "cause", err.Error())
+		k.Log.V(1).Info("another replica updated the CA first", "step", step, "cause", err.Error())
 		return nil
 	}
 	if err == nil {
-		k.Log.Info("certificate authority changed", "step", step)
+		k.Log.Info("webhook CA updated", "step", step)
 	}
 	return err
 }

@@ -204,7 +204,7 @@ func ParseCA(certPEM, keyPEM []byte) (*CA, error) {
 		return nil, fmt.Errorf("%w: read key pair: %w", ErrCA, err)
 	}
 	if !pair.Leaf.IsCA {
-		return nil, fmt.Errorf("%w: %s may not sign", ErrCA, pair.Leaf.Subject.CommonName)
+		return nil, fmt.Errorf("%w: %s is not allowed to sign certificates", ErrCA, pair.Leaf.Subject.CommonName)
 	}
 	return &CA{Cert: pair.Leaf, CertPEM: certPEM, KeyPEM: keyPEM, key: pair.PrivateKey}, nil
 }

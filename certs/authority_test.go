@@ -79,7 +79,7 @@ func TestUnusableParts(t *testing.T) {
 		t.Fatalf("encode the leaf's key: %v", err)
 	}
 	_, err = ParseCA(encodeBundle([]*x509.Certificate{leaf.Leaf}), pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key}))
-	if want := "unusable certificate authority: gate.example.com may not sign"; !errors.Is(err, ErrCA) || err.Error() != want {
+	if want := "unusable certificate authority: gate.example.com is not allowed to sign certificates"; !errors.Is(err, ErrCA) || err.Error() != want {
 		t.Errorf("a leaf as CA: error = %v, want %s", err, want)
 	}
 	if _, err := ParseCA(one.CertPEM, []byte("garbage")); !errors.Is(err, ErrCA) {

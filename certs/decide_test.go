@@ -117,10 +117,10 @@ func TestPolicyValidate(t *testing.T) {
 		want   string
 	}{
 		{"default", func(*Policy) {}, ""},
-		{"zero", func(p *Policy) { p.Grace = 0 }, "certificate policy: grace must be above zero"},
+		{"zero", func(p *Policy) { p.Grace = 0 }, "certificate policy: grace must be greater than zero"},
 		{"skew", func(p *Policy) { p.CallTimeout = p.Skew }, "certificate policy: skew must be at least twice the call timeout"},
-		{"poll", func(p *Policy) { p.Poll = 30 * 60 * 1e9; p.LeafLifetime = 3 * 59 * 60 * 1e9 }, "certificate policy: a third of the leaf lifetime must hold two polls"},
-		{"lifetimes", func(p *Policy) { p.CALifetime = 3 * p.LeafLifetime }, "certificate policy: a third of the CA lifetime must hold the leaf lifetime, the grace and twice the skew"},
+		{"poll", func(p *Policy) { p.Poll = 30 * 60 * 1e9; p.LeafLifetime = 3 * 59 * 60 * 1e9 }, "certificate policy: leaf lifetime must be at least six times the poll interval"},
+		{"lifetimes", func(p *Policy) { p.CALifetime = 3 * p.LeafLifetime }, "certificate policy: CA lifetime must be at least three times the sum of the leaf lifetime, the grace period and twice the skew"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			p := DefaultPolicy()

@@ -61,11 +61,11 @@ type Keeper struct {
 // What is returned before the first look at the API server.
 var (
 	ErrNoLeaf  = errors.New("no serving certificate yet")
-	ErrNoRoots = errors.New("the webhook configuration was not read yet")
+	ErrNoRoots = errors.New("the webhook configuration has not been read yet")
 )
 
 // ErrRaced ends a pass in which others were always faster; the next one goes on.
-var ErrRaced = errors.New("other replicas changed the authority meanwhile")
+var ErrRaced = errors.New("other replicas changed the CA concurrently")
 
 // New checks the options.
 func New(o Options) (*Keeper, error) {
@@ -113,7 +113,7 @@ func (k *Keeper) Run(ctx context.Context) error {
 			retry = k.newRetry()
 		case ctx.Err() == nil:
 			pause = retry.Step()
-			k.Log.Error(err, "keep certificates", "again", pause.String())
+			k.Log.Error(err, "failed to reconcile the webhook certificates", "again", pause.String())
 		}
 		select {
 		case <-ctx.Done():
@@ -146,7 +146,7 @@ func (k *Keeper) Sync(ctx context.Context) error {
 			return nil
 		}
 		if err := k.take(ctx, step, v); err != nil {
-			return fmt.Errorf("%s authority: %w", step, err)
+			return fmt.Errorf("CA rotation step %s: %w", step, err)
 		}
 	}
 	return ErrRaced

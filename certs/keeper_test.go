@@ -140,7 +140,7 @@ func TestSyncErrors(t *testing.T) {
 		want string
 	}{
 		{"read", failing{get: errors.New("no route")}, "read secret ca: no route"},
-		{"create without a namespace", failing{get: gone, create: gone}, `begin authority: secrets "namespace" not found`},
+		{"create without a namespace", failing{get: gone, create: gone}, `CA rotation step begin: secrets "namespace" not found`},
 		{"always slower than others", failing{get: gone, create: apierrors.NewAlreadyExists(secretsResource, "ca")}, ErrRaced.Error()},
 	} {
 		t.Run(c.name, func(t *testing.T) {

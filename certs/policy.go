@@ -59,12 +59,12 @@ func (p Policy) Validate() error {
 		{"CA lifetime", p.CALifetime}, {"leaf lifetime", p.LeafLifetime}, {"grace", p.Grace},
 		{"skew", p.Skew}, {"poll interval", p.Poll}, {"call timeout", p.CallTimeout},
 	} {
-		refuse(d.value <= 0, d.name+" must be above zero")
+		refuse(d.value <= 0, d.name+" must be greater than zero")
 	}
 	refuse(p.Skew < 2*p.CallTimeout, "skew must be at least twice the call timeout")
-	refuse(p.LeafLifetime/3 < 2*p.Poll, "a third of the leaf lifetime must hold two polls")
+	refuse(p.LeafLifetime/3 < 2*p.Poll, "leaf lifetime must be at least six times the poll interval")
 	refuse(p.CALifetime/3 < p.LeafLifetime+p.Grace+2*p.Skew,
-		"a third of the CA lifetime must hold the leaf lifetime, the grace and twice the skew")
+		"CA lifetime must be at least three times the sum of the leaf lifetime, the grace period and twice the skew")
 	return errors.Join(errs...)
 }
 

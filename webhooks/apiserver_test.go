@@ -59,7 +59,7 @@ func TestAllowedThroughTheAPIServer(t *testing.T) {
 	if err := server.Validate(ctx, etcdChange(), server.objects); err != nil {
 		t.Fatal(err)
 	}
-	if want := []string{"spec.replicas: 4 members survive the loss of 1, no more than 3 would: use 3 or 5"}; !reflect.DeepEqual(warnings.texts, want) {
+	if want := []string{"spec.replicas: 4 members have a failure tolerance of 1, the same as 3: use 3 or 5"}; !reflect.DeepEqual(warnings.texts, want) {
 		t.Errorf("warned %q, want %q", warnings.texts, want)
 	}
 	// A size of zero is not on the wire.
@@ -95,13 +95,13 @@ func TestTextsThroughTheAPIServer(t *testing.T) {
 			f.world.get = func(context.Context, string, string, string) (map[string]any, bool, error) {
 				return nil, false, errors.New("connection refused")
 			}
-		}, scaleChange(3, 5), plain{503, "ServiceUnavailable", prefix + `could not read etcds "a" in namespace "ns": connection refused; nothing was changed, retry (live-read)`}},
+		}, scaleChange(3, 5), plain{503, "ServiceUnavailable", prefix + `could not read etcds "a" in namespace "ns": connection refused; nothing was changed, try again (live-read)`}},
 		{"the parent is gone", func(*fixture) {}, scaleChange(3, 5),
-			plain{404, "NotFound", prefix + `scaling etcds "a" is refused, since there is no such object in namespace "ns" any more (parent-not-found)`}},
+			plain{404, "NotFound", prefix + `scaling etcds "a" is refused because the object no longer exists in namespace "ns" (parent-not-found)`}},
 		{"an unknown subresource", func(*fixture) {}, change(&unstructured.Unstructured{Object: object(4)}, &unstructured.Unstructured{Object: object(3)}, schema.GroupVersionKind{Group: "quorate.dev", Version: "v1alpha1", Kind: "Etcd"}, "finalize"),
-			plain{400, "BadRequest", prefix + `subresource "finalize" of etcds.quorate.dev is refused, since no rule knows it: use a release of Quorate that does (unknown-subresource)`}},
+			plain{400, "BadRequest", prefix + `subresource "finalize" of etcds.quorate.dev is refused because this Quorate version does not support it: use a version that does (unknown-subresource)`}},
 		{"a crash", func(f *fixture) { f.judge.verdict = func(*cel.Request) cel.Verdict { panic("planted") } }, etcdChange(),
-			plain{500, "InternalError", prefix + "the gate crashed over this request, which is refused; nothing was changed: see the manager's log (gate-crashed)"}},
+			plain{500, "InternalError", prefix + "the admission webhook hit an internal error and refused the request; nothing was changed, see the manager's log (gate-crashed)"}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			f := newFixture(t)
@@ -122,7 +122,7 @@ func TestNoReviewThroughTheAPIServer(t *testing.T) {
 	f.spoil = func(r *http.Request) { r.Header.Set("Content-Type", "text/plain") }
 	server := newAPIServer(t, f)
 	err := server.Validate(t.Context(), etcdChange(), server.objects)
-	want := `Internal error occurred: failed calling webhook "gate.quorate.dev": failed to call webhook: content type "text/plain" is not read here: send application/json (bad-review)`
+	want := `Internal error occurred: failed calling webhook "gate.quorate.dev": failed to call webhook: content type "text/plain" is not supported: send application/json (bad-review)`
 	if err == nil || err.Error() != want {
 		t.Errorf("got\n%v, want\n%s", err, want)
 	}

@@ -61,7 +61,7 @@ func (a *access) Authorize(_ context.Context, attrs authorizer.Attributes) (auth
 	}
 	a.answers[key] = got
 	if got.err != nil {
-		a.failures = append(a.failures, fmt.Sprintf("could not ask whether %q may %s: %s; nothing was changed, retry", key.user, key, a.budget.cause(got.err)))
+		a.failures = append(a.failures, fmt.Sprintf("could not check whether %q may %s: %s; nothing was changed, try again", key.user, key, a.budget.cause(got.err)))
 	}
 	return got.decision, got.reason, got.err
 }

@@ -70,7 +70,7 @@ func decode(body []byte) (*review, error) {
 	}
 	switch {
 	case r.Kind != reviewKind || r.APIVersion != reviewVersion:
-		return nil, fmt.Errorf("%w: it says apiVersion %q and kind %q", errNoReview, r.APIVersion, r.Kind)
+		return nil, fmt.Errorf("%w: got apiVersion %q and kind %q", errNoReview, r.APIVersion, r.Kind)
 	case r.Request == nil:
 		return nil, errNoRequest
 	case r.Request.UID == "":

@@ -39,7 +39,7 @@ type Options struct {
 }
 
 // ErrIncomplete marks options that a gate cannot work with.
-var ErrIncomplete = errors.New("incomplete gate options")
+var ErrIncomplete = errors.New("incomplete webhook options")
 
 // Gate judges admission reviews. It is safe for concurrent use, keeps nothing
 // between two requests, and bounds those that are under way.
@@ -126,7 +126,7 @@ func (g *Gate) complete(ctx context.Context, b budget, r *cel.Request, res resou
 	}
 	targets, err := g.judge.LiveReads(r)
 	if err != nil {
-		return refuseBroken(liveRead, "what to read for this request could not be worked out: %v", err)
+		return refuseBroken(liveRead, "could not determine which objects to read for this request: %v", err)
 	}
 	r.Live, err = g.readLive(ctx, b, targets)
 	return err

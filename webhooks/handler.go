@@ -52,7 +52,7 @@ func (g *Gate) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	buffer.Reset()
 	if err := json.NewEncoder(buffer).Encode(answer); err != nil {
 		// Cannot be: every answer is a struct of strings and numbers.
-		http.Error(w, text(gateCrashed, "the answer could not be encoded: %v", err), http.StatusInternalServerError)
+		http.Error(w, text(gateCrashed, "the response could not be encoded: %v", err), http.StatusInternalServerError)
 		return
 	}
 	w.Header().Set("Content-Type", "application/json")
@@ -92,8 +92,8 @@ func (g *Gate) answer(w http.ResponseWriter, r *http.Request, buffer *bytes.Buff
 
 // crashed answers after a panic, in kind if the request was known by then.
 func (g *Gate) crashed(request *reviewRequest, p any) (int, any) {
-	g.log.Error(fmt.Errorf("panic: %v", p), "the gate crashed", "stack", string(debug.Stack()))
-	const what = "the gate crashed over this request, which is refused; nothing was changed: see the manager's log"
+	g.log.Error(fmt.Errorf("panic: %v", p), "admission webhook panicked", "stack", string(debug.Stack()))
+	const what = "the admission webhook hit an internal error and refused the request; nothing was changed, see the manager's log"
 	if request == nil {
 		return g.reject(refuseBroken(gateCrashed, what))
 	}
@@ -104,7 +104,7 @@ func (g *Gate) crashed(request *reviewRequest, p any) (int, any) {
 func (g *Gate) reject(err error) (int, *metav1.Status) {
 	no := asRefusal(err)
 	g.metrics.decided(no.id, cel.RuleError, other, other)
-	g.log.Info("no review", "code", no.code, "message", no.message)
+	g.log.Info("invalid admission request", "code", no.code, "message", no.message)
 	return int(no.code), no.status()
 }
 
@@ -112,10 +112,10 @@ func (g *Gate) reject(err error) (int, *metav1.Status) {
 func accept(w http.ResponseWriter, r *http.Request, body *bytes.Buffer) error {
 	if r.Method != http.MethodPost {
 		w.Header().Set("Allow", http.MethodPost)
-		return refuseAs(http.StatusMethodNotAllowed, metav1.StatusReasonMethodNotAllowed, "%s is not answered here: POST an AdmissionReview", r.Method)
+		return refuseAs(http.StatusMethodNotAllowed, metav1.StatusReasonMethodNotAllowed, "%s is not supported: POST an AdmissionReview", r.Method)
 	}
 	if ct := r.Header.Get("Content-Type"); !isJSON(ct) {
-		return refuseAs(http.StatusUnsupportedMediaType, metav1.StatusReasonUnsupportedMediaType, "content type %q is not read here: send application/json", ct)
+		return refuseAs(http.StatusUnsupportedMediaType, metav1.StatusReasonUnsupportedMediaType, "content type %q is not supported: send application/json", ct)
 	}
 	if r.ContentLength > MaxBody {
 		return tooLarge(r.Body)
@@ -135,7 +135,7 @@ func accept(w http.ResponseWriter, r *http.Request, body *bytes.Buffer) error {
 
 func tooLarge(rest io.Reader) error {
 	_, _ = io.CopyN(io.Discard, rest, discarded)
-	return refuseAs(http.StatusRequestEntityTooLarge, metav1.StatusReasonRequestEntityTooLarge, "the body is larger than %d bytes, the most that is read here: make the object smaller", MaxBody)
+	return refuseAs(http.StatusRequestEntityTooLarge, metav1.StatusReasonRequestEntityTooLarge, "the body exceeds the limit of %d bytes: make the object smaller", MaxBody)
 }
 
 func isJSON(contentType string) bool {

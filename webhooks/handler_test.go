@@ -38,22 +38,22 @@ func TestNoReview(t *testing.T) {
 		body                      io.Reader
 		want                      plain
 	}{
-		{"GET", "GET", "application/json", nil, plain{405, "MethodNotAllowed", "GET is not answered here: POST an AdmissionReview" + tail}},
-		{"PUT", "PUT", "application/json", strings.NewReader(reviewOf(nil)), plain{405, "MethodNotAllowed", "PUT is not answered here: POST an AdmissionReview" + tail}},
-		{"no content type", "POST", "", strings.NewReader(reviewOf(nil)), plain{415, "UnsupportedMediaType", `content type "" is not read here: send application/json` + tail}},
-		{"another content type", "POST", "application/yaml", strings.NewReader("a: b"), plain{415, "UnsupportedMediaType", `content type "application/yaml" is not read here: send application/json` + tail}},
-		{"a lookalike content type", "POST", "application/json-patch+json", strings.NewReader("[]"), plain{415, "UnsupportedMediaType", `content type "application/json-patch+json" is not read here: send application/json` + tail}},
-		{"announced as too large", "POST", "application/json", strings.NewReader(strings.Repeat(" ", MaxBody+1)), plain{413, "RequestEntityTooLarge", "the body is larger than 7340032 bytes, the most that is read here: make the object smaller" + tail}},
-		{"too large without saying so", "POST", "application/json", io.MultiReader(strings.NewReader(strings.Repeat(" ", MaxBody)), strings.NewReader(" ")), plain{413, "RequestEntityTooLarge", "the body is larger than 7340032 bytes, the most that is read here: make the object smaller" + tail}},
+		{"GET", "GET", "application/json", nil, plain{405, "MethodNotAllowed", "GET is not supported: POST an AdmissionReview" + tail}},
+		{"PUT", "PUT", "application/json", strings.NewReader(reviewOf(nil)), plain{405, "MethodNotAllowed", "PUT is not supported: POST an AdmissionReview" + tail}},
+		{"no content type", "POST", "", strings.NewReader(reviewOf(nil)), plain{415, "UnsupportedMediaType", `content type "" is not supported: send application/json` + tail}},
+		{"another content type", "POST", "application/yaml", strings.NewReader("a: b"), plain{415, "UnsupportedMediaType", `content type "application/yaml" is not supported: send application/json` + tail}},
+		{"a lookalike content type", "POST", "application/json-patch+json", strings.NewReader("[]"), plain{415, "UnsupportedMediaType", `content type "application/json-patch+json" is not supported: send application/json` + tail}},
+		{"announced as too large", "POST", "application/json", strings.NewReader(strings.Repeat(" ", MaxBody+1)), plain{413, "RequestEntityTooLarge", "the body exceeds the limit of 7340032 bytes: make the object smaller" + tail}},
+		{"too large without saying so", "POST", "application/json", io.MultiReader(strings.NewReader(strings.Repeat(" ", MaxBody)), strings.NewReader(" ")), plain{413, "RequestEntityTooLarge", "the body exceeds the limit of 7340032 bytes: make the object smaller" + tail}},
 		{"a body that breaks off", "POST", "application/json", io.MultiReader(strings.NewReader("{"), brokenReader{}), plain{400, "BadRequest", "the body could not be read: connection reset" + tail}},
 		{"empty", "POST", "application/json", strings.NewReader(""), plain{400, "BadRequest", "the body is not valid JSON: unexpected end of JSON input" + tail}},
 		{"no JSON", "POST", "application/json", strings.NewReader("kind: Pod"), plain{400, "BadRequest", "the body is not valid JSON: invalid character 'k' looking for beginning of value" + tail}},
 		{"two documents", "POST", "application/json", strings.NewReader(reviewOf(nil) + "{}"), plain{400, "BadRequest", "the body is not valid JSON: invalid character '{' after top-level value" + tail}},
 		{"nested 10,000 deep", "POST", "application/json", strings.NewReader(nested), plain{400, "BadRequest", "the body is not valid JSON: invalid character '{' exceeded max depth" + tail}},
-		{"null", "POST", "application/json", strings.NewReader("null"), plain{400, "BadRequest", `the body is not an AdmissionReview of admission.k8s.io/v1: it says apiVersion "" and kind ""` + tail}},
-		{"a list", "POST", "application/json", strings.NewReader("[]"), plain{400, "BadRequest", `the body is not an AdmissionReview of admission.k8s.io/v1: it says apiVersion "" and kind ""` + tail}},
-		{"another kind", "POST", "application/json", strings.NewReader(etcd(3)), plain{400, "BadRequest", `the body is not an AdmissionReview of admission.k8s.io/v1: it says apiVersion "quorate.dev/v1alpha1" and kind "Etcd"` + tail}},
-		{"an older review", "POST", "application/json", strings.NewReader(`{"apiVersion":"admission.k8s.io/v1beta1","kind":"AdmissionReview","request":{"uid":"u-1"}}`), plain{400, "BadRequest", `the body is not an AdmissionReview of admission.k8s.io/v1: it says apiVersion "admission.k8s.io/v1beta1" and kind "AdmissionReview"` + tail}},
+		{"null", "POST", "application/json", strings.NewReader("null"), plain{400, "BadRequest", `the body is not an AdmissionReview of admission.k8s.io/v1: got apiVersion "" and kind ""` + tail}},
+		{"a list", "POST", "application/json", strings.NewReader("[]"), plain{400, "BadRequest", `the body is not an AdmissionReview of admission.k8s.io/v1: got apiVersion "" and kind ""` + tail}},
+		{"another kind", "POST", "application/json", strings.NewReader(etcd(3)), plain{400, "BadRequest", `the body is not an AdmissionReview of admission.k8s.io/v1: got apiVersion "quorate.dev/v1alpha1" and kind "Etcd"` + tail}},
+		{"an older review", "POST", "application/json", strings.NewReader(`{"apiVersion":"admission.k8s.io/v1beta1","kind":"AdmissionReview","request":{"uid":"u-1"}}`), plain{400, "BadRequest", `the body is not an AdmissionReview of admission.k8s.io/v1: got apiVersion "admission.k8s.io/v1beta1" and kind "AdmissionReview"` + tail}},
 		{"a key in other case", "POST", "application/json", strings.NewReader(`{"apiVersion":"admission.k8s.io/v1","kind":"AdmissionReview","Request":{"uid":"u-1"}}`), plain{400, "BadRequest", "the AdmissionReview has no request" + tail}},
 		{"no request", "POST", "application/json", strings.NewReader(`{"apiVersion":"admission.k8s.io/v1","kind":"AdmissionReview"}`), plain{400, "BadRequest", "the AdmissionReview has no request" + tail}},
 		{"null request", "POST", "application/json", strings.NewReader(`{"apiVersion":"admission.k8s.io/v1","kind":"AdmissionReview","request":null}`), plain{400, "BadRequest", "the AdmissionReview has no request" + tail}},
@@ -149,7 +149,7 @@ func TestCrash(t *testing.T) {
 	f := newFixture(t)
 	f.judge.verdict = func(*cel.Request) cel.Verdict { panic("planted") }
 	response := f.ask(t, reviewOf(nil))
-	want := plain{500, "InternalError", "the gate crashed over this request, which is refused; nothing was changed: see the manager's log (gate-crashed)"}
+	want := plain{500, "InternalError", "the admission webhook hit an internal error and refused the request; nothing was changed, see the manager's log (gate-crashed)"}
 	if got := plainOf(response.Result); response.Allowed || got != want {
 		t.Errorf("allowed=%t with\n%+v, want\n%+v", response.Allowed, got, want)
 	}
@@ -182,7 +182,7 @@ func TestIncompleteOptions(t *testing.T) {
 	} {
 		f := newFixture(t)
 		leaveOut(&f.options)
-		if _, err := New(f.options); !errors.Is(err, ErrIncomplete) || err.Error() != "incomplete gate options: no "+name {
+		if _, err := New(f.options); !errors.Is(err, ErrIncomplete) || err.Error() != "incomplete webhook options: no "+name {
 			t.Errorf("without %s: %v", name, err)
 		}
 	}

@@ -84,7 +84,7 @@ func (f *inflight) enter(ctx context.Context, p *place, in *semaphore.Weighted, 
 		ctx, cancel := context.WithTimeout(ctx, f.wait)
 		defer cancel()
 		if err := in.Acquire(ctx, size); err != nil {
-			return refuseForNow(gateBusy, "the gate is busy with other reviews, and this one is refused after waiting for %s; nothing was changed, retry", f.wait)
+			return refuseForNow(gateBusy, "the admission webhook is overloaded and refused the request after waiting for %s; nothing was changed, try again", f.wait)
 		}
 	}
 	p.in, p.size = in, size
@@ -98,7 +98,7 @@ func checkValues(body []byte) error {
 		values += bytes.Count(body, []byte{mark})
 	}
 	if values > maxValues {
-		return refuseAs(http.StatusRequestEntityTooLarge, metav1.StatusReasonRequestEntityTooLarge, "the body holds more than %d values, the most that is read here: make the object smaller", maxValues)
+		return refuseAs(http.StatusRequestEntityTooLarge, metav1.StatusReasonRequestEntityTooLarge, "the body exceeds the limit of %d values: make the object smaller", maxValues)
 	}
 	return nil
 }

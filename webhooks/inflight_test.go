@@ -70,7 +70,7 @@ func TestBusyGateRefuses(t *testing.T) {
 			for range tt.room {
 				soon(t, "a review to be judged", j.entered)
 			}
-			const refused = "the gate is busy with other reviews, and this one is refused after waiting for 10ms; nothing was changed, retry (gate-busy)"
+			const refused = "the admission webhook is overloaded and refused the request after waiting for 10ms; nothing was changed, try again (gate-busy)"
 			for range 3 {
 				checkCode(t, "one too many", g, tt.body, http.StatusServiceUnavailable, refused)
 			}
@@ -136,7 +136,7 @@ func worst(values int) map[string][]byte {
 func TestTooManyValues(t *testing.T) {
 	f := newFixture(t)
 	for name, body := range worst(maxValues + 2) {
-		checkCode(t, name, f.gate(t), body, http.StatusRequestEntityTooLarge, "the body holds more than 300000 values, the most that is read here: make the object smaller (bad-review)")
+		checkCode(t, name, f.gate(t), body, http.StatusRequestEntityTooLarge, "the body exceeds the limit of 300000 values: make the object smaller (bad-review)")
 	}
 }
 

@@ -71,15 +71,15 @@ func unread(b budget, failed ...failedRead) error {
 func wayOut(failed []failedRead) string {
 	for _, f := range failed {
 		if errors.Is(f.err, kube.ErrTooMany) {
-			return fmt.Sprintf("and a retry will not help: delete %s that are not needed any more, such as completed operations, and try again then", f.target.Resource)
+			return fmt.Sprintf("and retrying will not help until you delete %s that are no longer needed, such as completed operations", f.target.Resource)
 		}
 	}
-	return "retry"
+	return "try again"
 }
 
 func described(t cel.LiveTarget) string {
 	if t.Name == "" {
-		return fmt.Sprintf("the %s of namespace %q", t.Resource, t.Namespace)
+		return fmt.Sprintf("the %s in namespace %q", t.Resource, t.Namespace)
 	}
 	return fmt.Sprintf("%s %q in namespace %q", t.Resource, t.Name, t.Namespace)
 }
@@ -107,7 +107,7 @@ func (b budget) bound(ctx context.Context) (context.Context, context.CancelFunc)
 // cause puts an error of the API server's client into words.
 func (b budget) cause(err error) string {
 	if errors.Is(err, context.DeadlineExceeded) {
-		return fmt.Sprintf("no answer from the API server within %s", b.limit)
+		return fmt.Sprintf("no response from the API server within %s", b.limit)
 	}
 	return err.Error()
 }

@@ -82,24 +82,24 @@ func TestLiveReadsThatFail(t *testing.T) {
 			world{get: func(context.Context, string, string, string) (map[string]any, bool, error) {
 				return nil, false, errors.New("connection refused")
 			}},
-			plain{503, "ServiceUnavailable", `could not read talosclusters "c" in namespace "ns": connection refused; nothing was changed, retry (live-read)`}},
+			plain{503, "ServiceUnavailable", `could not read talosclusters "c" in namespace "ns": connection refused; nothing was changed, try again (live-read)`}},
 		{"two", map[string]cel.LiveTarget{"machines": machines, "cluster": cluster}, nil,
 			world{get: func(context.Context, string, string, string) (map[string]any, bool, error) {
 				return nil, false, errors.New("connection refused")
 			}, list: func(context.Context, string, string) ([]any, error) { return nil, errors.New("forbidden") }},
-			plain{503, "ServiceUnavailable", `could not read talosclusters "c" in namespace "ns": connection refused; could not read the talosmachines of namespace "ns": forbidden; nothing was changed, retry (live-read)`}},
+			plain{503, "ServiceUnavailable", `could not read talosclusters "c" in namespace "ns": connection refused; could not read the talosmachines in namespace "ns": forbidden; nothing was changed, try again (live-read)`}},
 		{"more than fit", map[string]cel.LiveTarget{"operations": {Resource: "talosoperations", Namespace: "ns"}}, nil,
 			world{list: func(context.Context, string, string) ([]any, error) {
 				return nil, fmt.Errorf("list: %w: more than 10000", kube.ErrTooMany)
 			}},
-			plain{503, "ServiceUnavailable", `could not read the talosoperations of namespace "ns": list: too many objects: more than 10000; nothing was changed, and a retry will not help: delete talosoperations that are not needed any more, such as completed operations, and try again then (live-read)`}},
+			plain{503, "ServiceUnavailable", `could not read the talosoperations in namespace "ns": list: too many objects: more than 10000; nothing was changed, and retrying will not help until you delete talosoperations that are no longer needed, such as completed operations (live-read)`}},
 		{"in time", map[string]cel.LiveTarget{"cluster": cluster}, nil, world{get: waiting},
-			plain{503, "ServiceUnavailable", `could not read talosclusters "c" in namespace "ns": no answer from the API server within 20ms; nothing was changed, retry (live-read)`}},
+			plain{503, "ServiceUnavailable", `could not read talosclusters "c" in namespace "ns": no response from the API server within 20ms; nothing was changed, try again (live-read)`}},
 		{"by a crash", map[string]cel.LiveTarget{"machines": machines}, nil,
 			world{list: func(context.Context, string, string) ([]any, error) { panic("planted") }},
-			plain{503, "ServiceUnavailable", `could not read the talosmachines of namespace "ns": the reader crashed: planted; nothing was changed, retry (live-read)`}},
+			plain{503, "ServiceUnavailable", `could not read the talosmachines in namespace "ns": the reader crashed: planted; nothing was changed, try again (live-read)`}},
 		{"before they begin", nil, errors.New("no such key: spec"), world{},
-			plain{500, "InternalError", "what to read for this request could not be worked out: no such key: spec (live-read)"}},
+			plain{500, "InternalError", "could not determine which objects to read for this request: no such key: spec (live-read)"}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			f := newFixture(t)

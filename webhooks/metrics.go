@@ -36,24 +36,24 @@ func NewMetrics(registerer prometheus.Registerer) (*Metrics, error) {
 	m := &Metrics{
 		decisions: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "quorate_admission_decisions_total",
-			Help: "Admission decisions. A refused request counts once for each rule that refused it, an allowed one once with rule none.",
+			Help: "Number of admission decisions. A refused request is counted once for each rule that refused it. An allowed request is counted once, with rule set to none.",
 		}, []string{"rule", "verdict", "operation", "resource"}),
 		evaluation: prometheus.NewHistogram(prometheus.HistogramOpts{
 			Name:    "quorate_admission_evaluation_seconds",
-			Help:    "Time to evaluate the rules for one request, live reads not included.",
+			Help:    "Time taken to evaluate the rules for one request, excluding reads from the API server.",
 			Buckets: evaluationBuckets,
 		}),
 		exemptions: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "quorate_admission_exemptions_total",
-			Help: "Requests judged as the controller's own, without the rules that bind all but the controller. The match condition leaves the controller out before: above 0, that condition is gone from the webhook configuration.",
+			Help: "Number of requests from the controller that reached the webhook and were exempted from all-but-controller rules. A value above 0 means that the webhook configuration lacks the match condition that excludes the controller.",
 		}),
 		expiry: prometheus.NewGaugeVec(prometheus.GaugeOpts{
 			Name: "quorate_certificate_expiry_timestamp_seconds",
-			Help: "When a certificate that is in use expires, in seconds since 1970.",
+			Help: "Expiry time of a certificate in use, in seconds since the Unix epoch.",
 		}, []string{"certificate"}),
 		drift: prometheus.NewGaugeVec(prometheus.GaugeOpts{
 			Name: "quorate_rule_drift",
-			Help: "1 where the rules of the installed CRD differ from those of this release, else 0.",
+			Help: "1 if the rules in the installed CRD differ from those of this Quorate version, otherwise 0.",
 		}, []string{"crd"}),
 	}
 	for _, c := range []prometheus.Collector{m.decisions, m.evaluation, m.exemptions, m.expiry, m.drift} {

@@ -22,7 +22,7 @@ func TestDecisionsAreCounted(t *testing.T) {
 	f.ask(t, reviewOf(fields{"operation": `"OP-17"`}))
 	f.post(t, "no JSON")
 	want := `
-# HELP quorate_admission_decisions_total Admission decisions. A refused request counts once for each rule that refused it, an allowed one once with rule none.
+# HELP quorate_admission_decisions_total Number of admission decisions. A refused request is counted once for each rule that refused it. An allowed request is counted once, with rule set to none.
 # TYPE quorate_admission_decisions_total counter
 quorate_admission_decisions_total{operation="CREATE",resource="etcds",rule="none",verdict="allow"} 1
 quorate_admission_decisions_total{operation="UPDATE",resource="etcds",rule="b",verdict="error"} 1
@@ -43,7 +43,7 @@ func TestExemptionsAreCounted(t *testing.T) {
 	f.ask(t, reviewOf(nil))
 	f.ask(t, reviewOf(fields{"userInfo": `{"username":"` + controller + `"}`}))
 	want := `
-# HELP quorate_admission_exemptions_total Requests judged as the controller's own, without the rules that bind all but the controller. The match condition leaves the controller out before: above 0, that condition is gone from the webhook configuration.
+# HELP quorate_admission_exemptions_total Number of requests from the controller that reached the webhook and were exempted from all-but-controller rules. A value above 0 means that the webhook configuration lacks the match condition that excludes the controller.
 # TYPE quorate_admission_exemptions_total counter
 quorate_admission_exemptions_total 1
 `
@@ -85,10 +85,10 @@ func TestCertificatesAndDrift(t *testing.T) {
 	m.SetRuleDrift("talosclusters.quorate.dev", true)
 	m.SetRuleDrift("talosclusters.quorate.dev", false)
 	want := `
-# HELP quorate_certificate_expiry_timestamp_seconds When a certificate that is in use expires, in seconds since 1970.
+# HELP quorate_certificate_expiry_timestamp_seconds Expiry time of a certificate in use, in seconds since the Unix epoch.
 # TYPE quorate_certificate_expiry_timestamp_seconds gauge
 quorate_certificate_expiry_timestamp_seconds{certificate="serving"} 1.8e+09
-# HELP quorate_rule_drift 1 where the rules of the installed CRD differ from those of this release, else 0.
+# HELP quorate_rule_drift 1 if the rules in the installed CRD differ from those of this Quorate version, otherwise 0.
 # TYPE quorate_rule_drift gauge
 quorate_rule_drift{crd="etcds.quorate.dev"} 1
 quorate_rule_drift{crd="talosclusters.quorate.dev"} 0

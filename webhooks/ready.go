@@ -48,10 +48,10 @@ func (s *Server) handshake(ctx context.Context, address string) error {
 	dialer := tls.Dialer{Config: &tls.Config{ServerName: s.o.ServerName, RootCAs: roots, MinVersion: tls.VersionTLS12}}
 	conn, err := dialer.DialContext(ctx, "tcp", address)
 	if err != nil {
-		return fmt.Errorf("shake hands with the webhook as %s: %w", s.o.ServerName, err)
+		return fmt.Errorf("TLS handshake with the webhook as %s: %w", s.o.ServerName, err)
 	}
 	if err := conn.Close(); err != nil {
-		return fmt.Errorf("close the handshake with the webhook: %w", err)
+		return fmt.Errorf("close the connection to the webhook: %w", err)
 	}
 	return nil
 }

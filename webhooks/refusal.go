@@ -76,7 +76,7 @@ func refuseAs(code int32, reason metav1.StatusReason, format string, args ...any
 func asRefusal(err error) *refusal {
 	var no *refusal
 	if !errors.As(err, &no) {
-		errors.As(refuseBroken(gateCrashed, "the request could not be judged: %v", err), &no)
+		errors.As(refuseBroken(gateCrashed, "the request could not be evaluated: %v", err), &no)
 	}
 	return no
 }

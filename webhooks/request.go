@@ -26,7 +26,7 @@ func newRequest(r *reviewRequest, known Resources) (*cel.Request, resource, erro
 	var options map[string]any
 	if cel.Operation(r.Operation) == cel.Delete && len(r.Options) > 0 {
 		if err := json.UnmarshalCaseSensitivePreserveInts(r.Options, &options); err != nil {
-			return nil, res, refuse(badReview, "the options of the deletion cannot be read: %v", err)
+			return nil, res, refuse(badReview, "the DeleteOptions cannot be decoded: %v", err)
 		}
 	}
 	return &cel.Request{
@@ -48,15 +48,15 @@ func recognise(r *reviewRequest, known Resources) (resource, error) {
 	res, ok := known[gr]
 	switch {
 	case !ok:
-		return res, refuse(unknownResource, "%s is no resource that this gate judges, so it is refused: take it out of the rules of the webhook configuration", gr)
+		return res, refuse(unknownResource, "%s is refused because this webhook does not handle that resource: remove it from the rules of the webhook configuration", gr)
 	case r.Resource.Version != res.kind.Version:
-		return res, refuse(unknownVersion, "%s in version %q is refused, since its rules are written for %q: use that version, or the release of Quorate that serves yours", gr, r.Resource.Version, res.kind.Version)
+		return res, refuse(unknownVersion, "%s in version %q is refused because the rules are written for %q: use that API version, or a Quorate version that supports yours", gr, r.Resource.Version, res.kind.Version)
 	case !res.serves(r.SubResource):
-		return res, refuse(unknownSubresource, "subresource %q of %s is refused, since no rule knows it: use a release of Quorate that does", r.SubResource, gr)
+		return res, refuse(unknownSubresource, "subresource %q of %s is refused because this Quorate version does not support it: use a version that does", r.SubResource, gr)
 	case !judged(r.Operation, r.SubResource):
-		return res, refuse(unknownOperation, "operation %q on %s is refused, since no rule knows it there: take it out of the rules of the webhook configuration", r.Operation, slashed(gr.String(), r.SubResource))
+		return res, refuse(unknownOperation, "operation %q on %s is refused because this webhook does not handle that operation: remove it from the rules of the webhook configuration", r.Operation, slashed(gr.String(), r.SubResource))
 	case r.Namespace == "":
-		return res, refuse(badObject, "a request for %s without a namespace is refused: its objects live in namespaces", gr)
+		return res, refuse(badObject, "a request for %s without a namespace is refused: the resource is namespaced", gr)
 	}
 	return res, nil
 }
@@ -86,16 +86,16 @@ func checkShape(r *reviewRequest, res resource) error {
 func checkObject(field string, object map[string]any, wanted bool, r *reviewRequest, res resource) error {
 	switch {
 	case wanted && object == nil:
-		return refuse(badObject, "%s of %s is refused, since its %s is null: send it whole", r.Operation, r.Resource.Resource, field)
+		return refuse(badObject, "%s of %s is refused because its %s is null: send the complete object", r.Operation, r.Resource.Resource, field)
 	case !wanted && object != nil:
-		return refuse(badObject, "%s of %s is refused, since it has an %s, which this operation cannot have", r.Operation, r.Resource.Resource, field)
+		return refuse(badObject, "%s of %s is refused because it has an %s, which is not allowed for this operation", r.Operation, r.Resource.Resource, field)
 	case !wanted:
 		return nil
 	}
 	version, _ := object["apiVersion"].(string)
 	kind, _ := object["kind"].(string)
 	if want := expectedKind(r.SubResource, res); !want.matches(version, kind) {
-		return refuse(badObject, "%s of %s is refused, since its %s is %q of %q and not %s", r.Operation, slashed(r.Resource.Resource, r.SubResource), field, kind, version, want)
+		return refuse(badObject, "%s of %s is refused because its %s is %q of %q instead of %s", r.Operation, slashed(r.Resource.Resource, r.SubResource), field, kind, version, want)
 	}
 	return nil
 }

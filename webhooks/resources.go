@@ -13,7 +13,7 @@ import (
 )
 
 // ErrUnusableCRD marks a definition that the gate cannot work with.
-var ErrUnusableCRD = errors.New("unusable custom resource definition")
+var ErrUnusableCRD = errors.New("unusable CRD")
 
 // resource is what the gate must know of a kind to recognise its objects.
 type resource struct {

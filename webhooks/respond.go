@@ -118,11 +118,11 @@ func unevaluated(s *metav1.Status, findings []cel.Finding) *metav1.Status {
 		}
 	}
 	if len(failed) == 0 {
-		failed = []string{text(gateCrashed, "the rules gave no verdict")}
+		failed = []string{text(gateCrashed, "the rules returned no verdict")}
 	}
 	s.Message = strings.Join(failed, "; ")
 	if len(denied) > 0 {
-		s.Message += "; besides, refused: " + strings.Join(denied, "; ")
+		s.Message += "; also refused: " + strings.Join(denied, "; ")
 	}
 	return s
 }

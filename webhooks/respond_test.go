@@ -77,7 +77,7 @@ func TestRuleError(t *testing.T) {
 	}
 	f.judge.verdict = denying(blocked, failed)
 	response = f.ask(t, reviewOf(nil))
-	want := plain{500, "InternalError", "rule wake-at-recorded-size could not be evaluated: no such key: status; besides, refused: spec.replicas: Forbidden: " + blockedText}
+	want := plain{500, "InternalError", "rule wake-at-recorded-size could not be evaluated: no such key: status; also refused: spec.replicas: Forbidden: " + blockedText}
 	if got := plainOf(response.Result); response.Allowed || got != want {
 		t.Errorf("allowed=%t with\n%+v, want\n%+v", response.Allowed, got, want)
 	}

@@ -28,7 +28,7 @@ func (g *Gate) readParents(ctx context.Context, b budget, r *cel.Request, res re
 	case err != nil:
 		return unread(b, failedRead{cel.LiveTarget{Resource: r.Resource, Namespace: r.Namespace, Name: r.Name}, err})
 	case !found:
-		return refuseMissing(parentNotFound, "scaling %s %q is refused, since there is no such object in namespace %q any more", r.Resource, r.Name, r.Namespace)
+		return refuseMissing(parentNotFound, "scaling %s %q is refused because the object no longer exists in namespace %q", r.Resource, r.Name, r.Namespace)
 	}
 	scaled, err := scaleTo(parent, res.replicas, replicas)
 	if err != nil {
@@ -42,7 +42,7 @@ func (g *Gate) readParents(ctx context.Context, b budget, r *cel.Request, res re
 func replicasOf(scale map[string]any) (int64, error) {
 	replicas, _, err := unstructured.NestedInt64(scale, "spec", "replicas")
 	if err != nil {
-		return 0, refuse(badObject, "a Scale is refused, since its spec.replicas is not a whole number")
+		return 0, refuse(badObject, "the scale request is refused because spec.replicas is not an integer")
 	}
 	return replicas, nil
 }
@@ -51,7 +51,7 @@ func replicasOf(scale map[string]any) (int64, error) {
 func scaleTo(parent map[string]any, path []string, replicas int64) (map[string]any, error) {
 	scaled := runtime.DeepCopyJSON(parent)
 	if err := unstructured.SetNestedField(scaled, replicas, path...); err != nil {
-		return nil, refuseBroken(badObject, "a Scale is refused, since its size could not be set on a copy of the object: %v", err)
+		return nil, refuseBroken(badObject, "the scale request is refused because the replicas could not be set on a copy of the object: %v", err)
 	}
 	return scaled, nil
 }

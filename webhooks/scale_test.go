@@ -65,17 +65,17 @@ func TestScaleRefused(t *testing.T) {
 		want       plain
 	}{
 		{"the parent is gone", `{"replicas":5}`, func(context.Context, string, string, string) (map[string]any, bool, error) { return nil, false, nil },
-			plain{404, "NotFound", `scaling etcds "a" is refused, since there is no such object in namespace "ns" any more (parent-not-found)`}},
+			plain{404, "NotFound", `scaling etcds "a" is refused because the object no longer exists in namespace "ns" (parent-not-found)`}},
 		{"the parent cannot be read", `{"replicas":5}`, func(context.Context, string, string, string) (map[string]any, bool, error) {
 			return nil, false, errors.New("connection refused")
-		}, plain{503, "ServiceUnavailable", `could not read etcds "a" in namespace "ns": connection refused; nothing was changed, retry (live-read)`}},
+		}, plain{503, "ServiceUnavailable", `could not read etcds "a" in namespace "ns": connection refused; nothing was changed, try again (live-read)`}},
 		{"a size in words", `{"replicas":"five"}`, nil,
-			plain{400, "BadRequest", "a Scale is refused, since its spec.replicas is not a whole number (bad-object)"}},
+			plain{400, "BadRequest", "the scale request is refused because spec.replicas is not an integer (bad-object)"}},
 		{"half a member", `{"replicas":2.5}`, nil,
-			plain{400, "BadRequest", "a Scale is refused, since its spec.replicas is not a whole number (bad-object)"}},
+			plain{400, "BadRequest", "the scale request is refused because spec.replicas is not an integer (bad-object)"}},
 		{"a parent without a spec to set", `{"replicas":5}`, func(context.Context, string, string, string) (map[string]any, bool, error) {
 			return map[string]any{"spec": "none"}, true, nil
-		}, plain{500, "InternalError", "a Scale is refused, since its size could not be set on a copy of the object: value cannot be set because .spec is not a map[string]interface{} (bad-object)"}},
+		}, plain{500, "InternalError", "the scale request is refused because the replicas could not be set on a copy of the object: value cannot be set because .spec is not a map[string]interface{} (bad-object)"}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			f := newFixture(t)

@@ -47,8 +47,8 @@ const (
 
 // Why the server is not ready.
 var (
-	ErrNotServing = errors.New("the webhook does not serve yet")
-	ErrDraining   = errors.New("the webhook drains before it stops")
+	ErrNotServing = errors.New("the webhook is not serving yet")
+	ErrDraining   = errors.New("the webhook is shutting down")
 )
 
 // ServerOptions are what a Server is made of.
@@ -137,7 +137,7 @@ func (s *Server) toClients(gate http.Handler) http.Handler {
 			gate.ServeHTTP(w, r)
 			return
 		}
-		http.Error(w, "the gate answers nobody without a client certificate: see that every API server shows one, by its AdmissionConfiguration", http.StatusForbidden)
+		http.Error(w, "the admission webhook requires a client certificate: configure one in the AdmissionConfiguration of every API server", http.StatusForbidden)
 	})
 }
 
@@ -161,7 +161,7 @@ func (s *Server) Start(ctx context.Context) error {
 	go func() { ended <- s.http.ServeTLS(listener, "", "") }()
 	address, ok := listener.Addr().(*net.TCPAddr)
 	if !ok {
-		return errors.Join(fmt.Errorf("serve admission reviews: %s is no TCP address", listener.Addr()), s.http.Close())
+		return errors.Join(fmt.Errorf("serve admission reviews: %s is not a TCP address", listener.Addr()), s.http.Close())
 	}
 	s.address.Store(address)
 	select {

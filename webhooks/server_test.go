@@ -63,7 +63,7 @@ func TestAnswersItsClientsAlone(t *testing.T) {
 		want  string
 	}{
 		{"an API server", clients.sign(t, "kube-apiserver"), "answered"},
-		{"a pod", nil, "the gate answers nobody without a client certificate"},
+		{"a pod", nil, "the admission webhook requires a client certificate"},
 		{"a pod with a certificate of its own", newAuthority(t).sign(t, "kube-apiserver"), ""},
 	} {
 		c := r.client(t, false, 0)
@@ -133,7 +133,7 @@ func TestReady(t *testing.T) {
 		t.Errorf("while serving: %v", err)
 	}
 	r.cert.Store(nil)
-	if err := r.ready(); err == nil || !strings.HasPrefix(err.Error(), "shake hands with the webhook as "+serviceName+": ") {
+	if err := r.ready(); err == nil || !strings.HasPrefix(err.Error(), "TLS handshake with the webhook as "+serviceName+": ") {
 		t.Errorf("without a certificate: %v", err)
 	}
 	other := newAuthority(t)
@@ -182,7 +182,7 @@ func TestReadyByEitherLoopback(t *testing.T) {
 	if err := r.anyHandshake(t.Context(), []string{gone.Addr().String(), own.String()}); err != nil {
 		t.Errorf("the first address fails, the second answers: %v", err)
 	}
-	if err := r.anyHandshake(t.Context(), []string{gone.Addr().String(), gone.Addr().String()}); err == nil || strings.Count(err.Error(), "shake hands with the webhook as "+serviceName+": ") != 2 {
+	if err := r.anyHandshake(t.Context(), []string{gone.Addr().String(), gone.Addr().String()}); err == nil || strings.Count(err.Error(), "TLS handshake with the webhook as "+serviceName+": ") != 2 {
 		t.Errorf("both fail: %v", err)
 	}
 }

@@ -20,9 +20,9 @@ func TestVersionAdvice(t *testing.T) {
 	}
 	runs := func(version string) any { return map[string]any{"name": "main-0", "version": version} }
 	const (
-		guide   = "spec.etcd.version: a member runs 3.5.31; etcd's guide asks for 3.5.32 or later before 3.6"
-		unnamed = "spec.etcd.version: the image's tag names no release; give it here, so that a wrong one is refused"
-		wins    = "spec.etcd.version: the image wins over it, and its tag says 3.6.16"
+		guide   = "spec.etcd.version: a member runs 3.5.31; etcd's upgrade guide recommends 3.5.32 or later before 3.6"
+		unnamed = "spec.etcd.version: the image tag has no etcd version; set this field so that unsafe upgrades can be refused"
+		wins    = "spec.etcd.version: spec.etcd.image takes precedence, and its tag is for version 3.6.16"
 	)
 	for _, tt := range []struct {
 		name     string

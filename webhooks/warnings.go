@@ -36,7 +36,7 @@ func sizeAdvice(r *cel.Request) []string {
 	}
 	var texts []string
 	if size%2 == 0 {
-		texts = append(texts, fmt.Sprintf("spec.replicas: %d members survive the loss of %d, no more than %d would: use %d or %d", size, tolerated(size), size-1, size-1, size+1))
+		texts = append(texts, fmt.Sprintf("spec.replicas: %d members have a failure tolerance of %d, the same as %d: use %d or %d", size, tolerated(size), size-1, size-1, size+1))
 	}
 	if size > largestAdvised {
 		texts = append(texts, fmt.Sprintf("spec.replicas: with %d members each write waits for %d of them: use %d or fewer", size, quorum(size), largestAdvised))
@@ -69,16 +69,16 @@ func versionAdvice(r *cel.Request) []string {
 	var texts []string
 	switch {
 	case image != "" && version == "" && !tagged.Known():
-		texts = append(texts, "spec.etcd.version: the image's tag names no release; give it here, so that a wrong one is refused")
+		texts = append(texts, "spec.etcd.version: the image tag has no etcd version; set this field so that unsafe upgrades can be refused")
 	case version != "" && tagged.Known() && tagged != guard.ReleaseOf(version):
-		texts = append(texts, fmt.Sprintf("spec.etcd.version: the image wins over it, and its tag says %s", tagged))
+		texts = append(texts, fmt.Sprintf("spec.etcd.version: spec.etcd.image takes precedence, and its tag is for version %s", tagged))
 	}
 	next := guard.ReleaseOf(version)
 	if !next.Known() {
 		next = tagged
 	}
 	if oldest := oldestMember(r.OldObject); next.Minor == advisedFloor.Minor+1 && oldest.Known() && oldest.Compare(advisedFloor) < 0 {
-		texts = append(texts, fmt.Sprintf("spec.etcd.version: a member runs %s; etcd's guide asks for %s or later before 3.%d", oldest, advisedFloor, next.Minor))
+		texts = append(texts, fmt.Sprintf("spec.etcd.version: a member runs %s; etcd's upgrade guide recommends %s or later before 3.%d", oldest, advisedFloor, next.Minor))
 	}
 	return texts
 }

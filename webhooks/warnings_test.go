@@ -12,9 +12,9 @@ import (
 
 func TestAdvice(t *testing.T) {
 	const (
-		two   = "spec.replicas: 2 members survive the loss of 0, no more than 1 would: use 1 or 3"
-		four  = "spec.replicas: 4 members survive the loss of 1, no more than 3 would: use 3 or 5"
-		eight = "spec.replicas: 8 members survive the loss of 3, no more than 7 would: use 7 or 9"
+		two   = "spec.replicas: 2 members have a failure tolerance of 0, the same as 1: use 1 or 3"
+		four  = "spec.replicas: 4 members have a failure tolerance of 1, the same as 3: use 3 or 5"
+		eight = "spec.replicas: 8 members have a failure tolerance of 3, the same as 7: use 7 or 9"
 		slow8 = "spec.replicas: with 8 members each write waits for 5 of them: use 7 or fewer"
 		slow9 = "spec.replicas: with 9 members each write waits for 5 of them: use 7 or fewer"
 	)
@@ -55,7 +55,7 @@ func TestAdvice(t *testing.T) {
 
 // Warnings reach the user, on scale requests too, and not with a refusal.
 func TestWarnings(t *testing.T) {
-	const four = "spec.replicas: 4 members survive the loss of 1, no more than 3 would: use 3 or 5"
+	const four = "spec.replicas: 4 members have a failure tolerance of 1, the same as 3: use 3 or 5"
 	f := newFixture(t)
 	f.lives(3, "7")
 	ratcheted := "spec.etcd: Forbidden: as before (r)"

@@ -16,15 +16,17 @@ var causes = []struct {
 	cause string
 }{
 	{regexp.MustCompile(`^\s*(- +)?([\w./-]+: +)?\{\{`), Template},
-	{regexp.MustCompile("^```"), "the line is a fence of Markdown; remove it"},
-	{regexp.MustCompile(`^ *(- *)?([\w./-]+:)?\x{a0}`), "the line has a no-break space where YAML wants a plain one; type it anew"},
-	{regexp.MustCompile(`^ *\t+ *[\w-]`), "the line is indented by a tab; YAML wants spaces"},
+	{regexp.MustCompile("^(```|~~~)"), "the line is a Markdown code fence; remove it"},
+	{regexp.MustCompile(`^ *(- *)?([\w./-]+:)?\x{a0}`), "the line has a non-breaking space; replace it with a regular space"},
+	{regexp.MustCompile(`^ *\t+ *[\w-]`), "the line is indented with a tab; YAML requires spaces"},
 }
 
 // Cause returns the likely cause why a parser has refused a text, and its line from 1. The line
 // is 0 if it knows none. The cause quotes nothing of the text, which may be secret.
 func Cause(text string) (line int, cause string) {
-	for i, line := range strings.Split(text, "\n") {
+	// A fence copied from a list item is indented. Only on the first line is that certain to be
+	// a fence: further down, it may be part of a block scalar.
+	for i, line := range strings.Split(strings.TrimLeft(text, " "), "\n") {
 		for _, c := range causes {
 			if c.line.MatchString(line) {
 				return i + 1, c.cause

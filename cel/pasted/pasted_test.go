@@ -9,9 +9,12 @@ import (
 func TestExplain(t *testing.T) {
 	refused := errors.New("refused")
 	for text, want := range map[string]string{
-		"```yaml\na: b":         "line 1: the line is a fence",
-		"a:\n  b:\u00a0c":       "line 2: the line has a no-break space",
-		"a:\n\tb: c":            "line 2: the line is indented by a tab",
+		"```yaml\na: b":         "line 1: the line is a Markdown code fence",
+		"a:\n  b:\u00a0c":       "line 2: the line has a non-breaking space",
+		"~~~yaml\na: b":         "line 1: the line is a Markdown code fence",
+		"  ```yaml\n  a: b":     "line 1: the line is a Markdown code fence",
+		"a: |\n  ```\n b: [":    "refused",
+		"a:\n\tb: c":            "line 2: the line is indented with a tab",
 		"a: b\n{{- end }}":      "line 2: the file is a Helm template",
 		"a: 5\u00a0GiB {{ x }}": "refused",
 		"{\n\t\"a\": ":          "refused",

@@ -89,7 +89,7 @@ func uses(c *cel.Catalogue, layer cel.Layer) bool {
 func (b *bench) prepare(rule *cel.Rule, c *Case) (*trial, error) {
 	resource := cmp.Or(c.Resource, rule.AppliesTo()[0])
 	if !slices.Contains(rule.AppliesTo(), resource) {
-		return nil, c.source.errorf(c.source.at("resource"), "resource: rule %s is for %s", rule.ID, strings.Join(rule.AppliesTo(), ", "))
+		return nil, c.source.errorf(c.source.at("resource"), "resource: rule %s applies only to %s", rule.ID, strings.Join(rule.AppliesTo(), ", "))
 	}
 	k, err := b.folder.kind(resource)
 	if err != nil {
@@ -112,7 +112,7 @@ func expectsOnly(rule *cel.Rule, c *Case) error {
 	for _, layer := range layers {
 		if _, ok := c.Expect.Layers[layer]; ok && !rule.In(layer) {
 			problems = append(problems, c.source.errorf(c.source.at("expect", string(layer)),
-				"expect.%s: rule %s is not enforced there", layer, rule.ID))
+				"expect.%s: rule %s is not enforced in that layer", layer, rule.ID))
 		}
 	}
 	return errors.Join(problems...)
@@ -124,7 +124,7 @@ func (b *bench) controller(c *Case) (authenticationv1.UserInfo, error) {
 	name := b.folder.Policy.Controller
 	if name == "" {
 		return authenticationv1.UserInfo{}, c.source.errorf(c.source.at("controller"),
-			"controller: %s names no controller", b.folder.source.file)
+			"controller: %s does not set the controller's user name", b.folder.source.file)
 	}
 	user := authenticationv1.UserInfo{Username: name}
 	if namespace, _, err := serviceaccount.SplitUsername(name); err == nil {
@@ -179,9 +179,9 @@ func (b *bench) ask(ctx context.Context, layer cel.Layer, t *trial) cel.Verdict 
 func vacuity(meant, fired bool) string {
 	switch {
 	case meant && !fired:
-		return "the rule never fired: it is not evaluated on this request; change the request, or say fires: false"
+		return "the rule was not evaluated for this request; change the request, or set fires: false"
 	case !meant && fired:
-		return "the case says fires: false, but the rule was evaluated"
+		return "the case sets fires: false, but the rule was evaluated"
 	}
 	return ""
 }

@@ -81,14 +81,14 @@ func TestMistakesWithBuiltInKinds(t *testing.T) {
 	for _, c := range []struct{ before, after, want string }{
 		{"spec: {replicas: 1}", "spec: {replica: 1}", `old: unknown field "spec.replica"`},
 		{"spec: {replicas: 1}", "spec: {replicas: many}", "old: unrecognized type: int32"},
-		{"name: set, resource: apps/v1/statefulsets", "name: set, resource: v1/services", "resource: rule team-kept is for v1/pods, apps/v1/statefulsets"},
-		{"resource: apps/v1/statefulsets\n", "resource: apps/v1/sets\n", `resource "apps/v1/sets": want one of the built-in resources apps/v1/statefulsets, `},
-		{"resources: [v1/pods,", "resources: [widgets,", "want built-in resources, each once"},
-		{"resources:", "resource: v1/pods\nresources:", "want either resource or resources"},
+		{"name: set, resource: apps/v1/statefulsets", "name: set, resource: v1/services", "resource: rule team-kept applies only to v1/pods, apps/v1/statefulsets"},
+		{"resource: apps/v1/statefulsets\n", "resource: apps/v1/sets\n", `resource "apps/v1/sets": must be one of the built-in resources apps/v1/statefulsets, `},
+		{"resources: [v1/pods,", "resources: [widgets,", "must be built-in resources, without duplicates"},
+		{"resources:", "resource: v1/pods\nresources:", "resources: cannot be set together with resource"},
 		{"layers: [webhook, vap]", "layers: [crd]", "a built-in resource has no CRD"},
-		{"layers: [webhook]", "layers: [vap]", "only the webhook gives warnings"},
-		{"action: warn", "action: audit", `action "audit": want deny or warn`},
-		{"action: warn", `live: {pods: {resource: v1/pods, name: "'a'", selector: "'b'"}}`, "want either name or selector"},
+		{"layers: [webhook]", "layers: [vap]", "only the webhook can return warnings"},
+		{"action: warn", "action: audit", `action "audit": must be deny or warn`},
+		{"action: warn", `live: {pods: {resource: v1/pods, name: "'a'", selector: "'b'"}}`, "name and selector cannot both be set"},
 	} {
 		if got := fmt.Sprint(runBuiltInFolder(t, c.before, c.after).Problems); !strings.Contains(got, c.want) {
 			t.Errorf("with %q: got %s, want %s", c.after, got, c.want)

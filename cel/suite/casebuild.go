@@ -87,7 +87,7 @@ func checkCase(c *Case) error {
 	}
 	if !slices.Contains([]string{cel.Main, cel.Status, cel.Scale}, c.Subresource) {
 		problems = append(problems, c.source.errorf(c.source.at("subresource"),
-			"subresource: %q is unknown; want status or scale", c.Subresource))
+			"subresource: %q is unknown; must be status or scale", c.Subresource))
 	}
 	if problem := operationProblem(c); problem != "" {
 		problems = append(problems, c.source.errorf(c.source.at("operation"), "%s", problem))
@@ -95,7 +95,7 @@ func checkCase(c *Case) error {
 		c.Operation = operationOf(c)
 	}
 	if _, user := child(c.source.own, "user"); user != nil && c.Controller {
-		problems = append(problems, c.source.errorf(c.source.at("user"), "user: controller: true already says who asks"))
+		problems = append(problems, c.source.errorf(c.source.at("user"), "user: cannot be set together with controller: true"))
 	}
 	return errors.Join(problems...)
 }
@@ -106,7 +106,7 @@ func operationProblem(c *Case) string {
 	case "":
 		switch {
 		case c.Old != nil && !changed:
-			return "operation: old alone is no request; add new or patch, or say operation: DELETE"
+			return "operation: the case has only old; add new or patch, or set operation: DELETE"
 		case c.Old == nil && c.New == nil:
 			return "old: the case has no object"
 		}
@@ -123,7 +123,7 @@ func operationProblem(c *Case) string {
 			return "operation: DELETE needs old"
 		}
 	default:
-		return fmt.Sprintf("operation: %q is unknown; want CREATE, UPDATE or DELETE", c.Operation)
+		return fmt.Sprintf("operation: %q is unknown; must be CREATE, UPDATE or DELETE", c.Operation)
 	}
 	return ""
 }

@@ -108,7 +108,7 @@ func checkFile(form fileForm, src source) error {
 	if form.Defaults != nil {
 		for _, field := range []string{"name", "doc", "fires"} {
 			if _, value := child(defaultsNode(src), field); value != nil {
-				problems = append(problems, src.errorf(src.at("defaults", field), "defaults.%s: belongs to a case", field))
+				problems = append(problems, src.errorf(src.at("defaults", field), "defaults.%s: can be set only in a case", field))
 			}
 		}
 	}
@@ -120,7 +120,7 @@ func uniqueNames(cases []*Case) error {
 	seen := map[string]bool{}
 	for _, c := range cases {
 		if c.Name != "" && seen[c.Name] {
-			problems = append(problems, c.source.errorf(c.source.at("name"), "name: %q is there twice", c.Name))
+			problems = append(problems, c.source.errorf(c.source.at("name"), "name: duplicate case name %q", c.Name))
 		}
 		seen[c.Name] = true
 	}

@@ -11,7 +11,7 @@ import (
 // compare lists how a layer's verdict differs from what is expected of it.
 func compare(want LayerExpect, got cel.Verdict) []string {
 	if want.Verdict == "" {
-		return []string{"the case says nothing of this layer"}
+		return []string{"the case has no expected verdict for this layer"}
 	}
 	if want.Verdict == cel.Allow || want.Verdict == Skip || got.Outcome == Skip || len(got.Findings) == 0 {
 		if want.Verdict == got.Outcome {
@@ -45,11 +45,11 @@ func compareOthers(want LayerExpect, got cel.Verdict) []string {
 		case at >= 0:
 			missing = slices.Delete(missing, at, at+1)
 		default:
-			failures = append(failures, "not expected: "+describeFinding(f))
+			failures = append(failures, "unexpected: "+describeFinding(f))
 		}
 	}
 	for _, rule := range missing {
-		failures = append(failures, fmt.Sprintf("expected an objection by %s too", rule))
+		failures = append(failures, fmt.Sprintf("expected rule %s to refuse the request too", rule))
 	}
 	return failures
 }

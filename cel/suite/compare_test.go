@@ -30,7 +30,7 @@ func TestCompare(t *testing.T) {
 		"failed as expected":      {LayerExpect{Verdict: cel.RuleError, Rule: "a", Message: "no such key: x"}, failed, nil},
 		"skipped as expected":     {LayerExpect{Verdict: Skip}, cel.Verdict{Outcome: Skip}, nil},
 		"also denied":             {LayerExpect{Verdict: cel.Deny, Rule: "a", Message: "no (a)", Also: []string{"b"}}, denied("b", "a"), nil},
-		"nothing said":            {LayerExpect{}, denied(), []string{"the case says nothing of this layer"}},
+		"nothing said":            {LayerExpect{}, denied(), []string{"the case has no expected verdict for this layer"}},
 		"denied, not allowed":     {LayerExpect{Verdict: cel.Allow}, denied("a"), []string{"expected allow, got deny by a: no (a)"}},
 		"allowed, not denied":     {deny, denied(), []string{"expected deny by a, got allow"}},
 		"failed, not denied":      {deny, failed, []string{"expected deny by a, got error by a: no such key: x"}},
@@ -38,9 +38,9 @@ func TestCompare(t *testing.T) {
 		"allowed, not skipped":    {LayerExpect{Verdict: Skip}, denied(), []string{"expected skip, got allow"}},
 		"another rule":            {deny, denied("b", "c"), []string{"expected deny by a, got deny by b: no (b); deny by c: no (c)"}},
 		"another message":         {LayerExpect{Verdict: cel.Deny, Rule: "a", Message: "m"}, denied("a"), []string{"the message differs\nwant: m\ngot:  no (a)"}},
-		"a further rule":          {deny, denied("a", "b"), []string{"not expected: deny by b: no (b)"}},
-		"a further rule missing":  {LayerExpect{Verdict: cel.Deny, Rule: "a", Message: "no (a)", Also: []string{"b"}}, denied("a"), []string{"expected an objection by b too"}},
-		"one of several expected": {LayerExpect{Verdict: cel.Deny, Rule: "a", Message: "no (a)", Also: []string{"b", "c"}}, denied("a", "c", "d"), []string{"not expected: deny by d: no (d)", "expected an objection by b too"}},
+		"a further rule":          {deny, denied("a", "b"), []string{"unexpected: deny by b: no (b)"}},
+		"a further rule missing":  {LayerExpect{Verdict: cel.Deny, Rule: "a", Message: "no (a)", Also: []string{"b"}}, denied("a"), []string{"expected rule b to refuse the request too"}},
+		"one of several expected": {LayerExpect{Verdict: cel.Deny, Rule: "a", Message: "no (a)", Also: []string{"b", "c"}}, denied("a", "c", "d"), []string{"unexpected: deny by d: no (d)", "expected rule b to refuse the request too"}},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {

@@ -79,10 +79,10 @@ func readCRDFile(fsys fs.FS, file string) ([]*apiextensionsv1.CustomResourceDefi
 
 func decodeCRD(file string, n *yaml.Node) (*apiextensionsv1.CustomResourceDefinition, *yamlfile.Problem) {
 	if key := yamlfile.Twice(n); key != nil {
-		return nil, yamlfile.At(file, key, "field %q is there twice; keep one", key.Value)
+		return nil, yamlfile.At(file, key, "duplicate field %q; remove one", key.Value)
 	}
 	if is, want := yamlfile.Field(n, "apiVersion"), apiextensionsv1.SchemeGroupVersion.String(); !is.IsZero() && is.Value != want {
-		return nil, yamlfile.At(file, is, "the CRD is of %s, which no supported Kubernetes serves; write it for %s, with a schema in each of spec.versions", is.Value, want)
+		return nil, yamlfile.At(file, is, "the CRD uses %s, which no supported Kubernetes version serves; convert it to %s, with a schema in each of spec.versions", is.Value, want)
 	}
 	// By way of kubectl's own library, so that each value means what it does to kubectl.
 	crd := &apiextensionsv1.CustomResourceDefinition{}
@@ -95,7 +95,7 @@ func decodeCRD(file string, n *yaml.Node) (*apiextensionsv1.CustomResourceDefini
 		return nil, yamlfile.At(file, n, "the CRD cannot be read: %v", err)
 	}
 	if scope := crd.Spec.Scope; scope != apiextensionsv1.NamespaceScoped && scope != apiextensionsv1.ClusterScoped {
-		return nil, yamlfile.At(file, n, "spec.scope of the CRD is %q; want Namespaced or Cluster", scope)
+		return nil, yamlfile.At(file, n, "spec.scope of the CRD is %q; must be Namespaced or Cluster", scope)
 	}
 	return crd, nil
 }

@@ -18,11 +18,11 @@ func (r *runner) checkEquivalents() {
 		key := Equivalent{Rule: e.Rule, Mutant: e.Mutant}
 		switch _, ok := r.folder.Catalogue.Rule(e.Rule); {
 		case !ok:
-			r.equivalentProblem(i, fmt.Sprintf("the folder has no rule %q", e.Rule))
+			r.equivalentProblem(i, fmt.Sprintf("the directory has no rule %q", e.Rule))
 		case strings.TrimSpace(e.Proof) == "":
 			r.equivalentProblem(i, fmt.Sprintf("mutant %q of rule %s has no proof", e.Mutant, e.Rule))
 		case seen[key]:
-			r.equivalentProblem(i, fmt.Sprintf("mutant %q of rule %s is there twice", e.Mutant, e.Rule))
+			r.equivalentProblem(i, fmt.Sprintf("mutant %q of rule %s is listed twice", e.Mutant, e.Rule))
 		}
 		seen[key] = true
 	}
@@ -47,7 +47,7 @@ func (r *runner) applyProofs(m *RuleMutation) {
 		case at < 0:
 			r.equivalentProblem(i, fmt.Sprintf("rule %s has no mutant %q", e.Rule, e.Mutant))
 		case m.Mutants[at].State == Killed:
-			r.equivalentProblem(i, fmt.Sprintf("mutant %q of rule %s is killed by %q; take the entry out",
+			r.equivalentProblem(i, fmt.Sprintf("mutant %q of rule %s is killed by %q; remove the entry",
 				e.Mutant, e.Rule, m.Mutants[at].KilledBy))
 		case m.Mutants[at].State == Survived:
 			m.Mutants[at].State, m.Mutants[at].Proof = Proved, e.Proof

@@ -27,7 +27,7 @@ func TestEquivalents(t *testing.T) {
 		},
 		"killed by now": {
 			"- {rule: no-shrink, mutant: \"constant 'Busy' -> 'Busy~'\", proof: p}\n",
-			"ERROR  widgets/policy.yaml:3:3: mutant \"constant 'Busy' -> 'Busy~'\" of rule no-shrink is killed by \"fewer while busy\"; take the entry out\n",
+			"ERROR  widgets/policy.yaml:3:3: mutant \"constant 'Busy' -> 'Busy~'\" of rule no-shrink is killed by \"fewer while busy\"; remove the entry\n",
 		},
 		"of no mutant": {
 			"- {rule: no-shrink, mutant: drop-has has(self.spec), proof: p}\n",
@@ -35,11 +35,11 @@ func TestEquivalents(t *testing.T) {
 		},
 		"of no rule": {
 			"- {rule: gone, mutant: m, proof: p}\n",
-			"ERROR  widgets/policy.yaml:3:3: the folder has no rule \"gone\"\n",
+			"ERROR  widgets/policy.yaml:3:3: the directory has no rule \"gone\"\n",
 		},
 		"twice": {
 			strings.Repeat("- {rule: paint-approved, mutant: 'drop-operand live.palette != null', proof: p}\n", 2),
-			"ERROR  widgets/policy.yaml:4:3: mutant \"drop-operand live.palette != null\" of rule paint-approved is there twice\n",
+			"ERROR  widgets/policy.yaml:4:3: mutant \"drop-operand live.palette != null\" of rule paint-approved is listed twice\n",
 		},
 	}
 	for name, test := range tests {
@@ -79,7 +79,7 @@ func TestOnlySomeCases(t *testing.T) {
 	same(t, printed(t, report, "table"), "ok     no-shrink  3 cases\n3 passed, 0 failed\n")
 
 	none := runSample(t, nil, Options{Only: regexp.MustCompile("nothing is called that")})
-	same(t, printed(t, none, "table"), "ERROR  no case was judged\n1 error\n0 passed, 0 failed\n")
+	same(t, printed(t, none, "table"), "ERROR  no test case was run\n1 error\n0 passed, 0 failed\n")
 }
 
 func TestOneFileOfAFolder(t *testing.T) {

@@ -77,7 +77,7 @@ func (r *expectReader) fields(fields map[string]any, common bool, path []string)
 func (r *expectReader) verdict(value any, path []string) cel.Outcome {
 	verdict := cel.Outcome(text(value))
 	if !slices.Contains(verdicts, verdict) {
-		r.problem(path, "%s: %v is no verdict; want allow, deny, error or skip", joined(path), value)
+		r.problem(path, "%s: %v is not a verdict; must be allow, deny, error or skip", joined(path), value)
 	}
 	return verdict
 }
@@ -85,7 +85,7 @@ func (r *expectReader) verdict(value any, path []string) cel.Outcome {
 func (r *expectReader) text(value any, path []string) string {
 	s, ok := value.(string)
 	if !ok {
-		r.problem(path, "%s: want a string", joined(path))
+		r.problem(path, "%s: must be a string", joined(path))
 	}
 	return s
 }
@@ -93,7 +93,7 @@ func (r *expectReader) text(value any, path []string) string {
 func (r *expectReader) texts(value any, path []string) []string {
 	list, ok := value.([]any)
 	if !ok {
-		r.problem(path, "%s: want a list", joined(path))
+		r.problem(path, "%s: must be a list", joined(path))
 	}
 	out := []string{}
 	for _, item := range list {
@@ -107,13 +107,13 @@ func (r *expectReader) texts(value any, path []string) []string {
 func (r *expectReader) requireMessages(e Expect) {
 	objects := func(l LayerExpect) bool { return l.Verdict == cel.Deny || l.Verdict == cel.RuleError }
 	if objects(e.Common) && e.Common.Message == "" {
-		r.problem([]string{"expect"}, "message: %s needs the exact text", e.Common.Verdict)
+		r.problem([]string{"expect"}, "message: the exact message is required for verdict %s", e.Common.Verdict)
 		return
 	}
 	for _, layer := range layers {
 		own, ok := e.Layers[layer]
 		if whole := own.over(e.Common); ok && objects(whole) && whole.Message == "" {
-			r.problem([]string{"expect", string(layer)}, "message: %s needs the exact text", whole.Verdict)
+			r.problem([]string{"expect", string(layer)}, "message: the exact message is required for verdict %s", whole.Verdict)
 		}
 	}
 }

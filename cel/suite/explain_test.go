@@ -42,8 +42,8 @@ func TestExplainObjects(t *testing.T) {
 		value         string
 	}{
 		"update":   {before, after, cel.Update, "true"},
-		"creation": {nil, after, cel.Create, "not judged"},
-		"deletion": {before, nil, cel.Delete, "not judged"},
+		"creation": {nil, after, cel.Create, "not applicable"},
+		"deletion": {before, nil, cel.Delete, "not applicable"},
 	}
 	folder := sampleFolder(t)
 	for name, test := range tests {

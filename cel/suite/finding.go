@@ -23,13 +23,13 @@ const (
 
 // findingKinds explains each kind in the order of a report.
 var findingKinds = []struct{ kind, meaning string }{
-	{KindFile, "A file of the suite cannot be used."},
+	{KindFile, "A file in the test suite is invalid or unreadable."},
 	{KindUnknownRule, "A case file names a rule that does not exist."},
-	{KindNoCase, "A rule has no case."},
-	{KindEquivalent, "An entry of policy.yaml's equivalents is wrong or out of date."},
-	{kindCase, "A case got another verdict than it expects, or its rule never fired."},
+	{KindNoCase, "A rule has no test case."},
+	{KindEquivalent, "An equivalent mutant listed in policy.yaml is invalid or out of date."},
+	{kindCase, "A test case got an unexpected verdict, or its rule was not evaluated."},
 	{kindCoverage, "A condition of a rule was never true or never false."},
-	{kindMutant, "A changed rule passed every case."},
+	{kindMutant, "A mutated rule passed every test case."},
 }
 
 func (r *Report) findings() []finding {

@@ -78,7 +78,7 @@ func (f *Folder) loadCases(fsys fs.FS) error {
 		}
 		if _, ok := f.Catalogue.Rule(file.Rule); !ok {
 			f.Problems = append(f.Problems, Problem{At: file.At, Kind: KindUnknownRule, Rule: file.Rule,
-				Message: fmt.Sprintf("rule: the folder has no rule %q", file.Rule)})
+				Message: fmt.Sprintf("rule: the directory has no rule %q", file.Rule)})
 			continue
 		}
 		f.Files = append(f.Files, file)

@@ -17,7 +17,7 @@ func (b *bench) live(c *Case, r *cel.Request) (map[string]any, error) {
 	for _, name := range slices.Sorted(maps.Keys(c.Live)) {
 		if _, ok := reads[name]; !ok {
 			problems = append(problems, c.source.errorf(c.source.at("live", name),
-				"live.%s: no rule of %s reads that", name, r.Resource))
+				"live.%s: no rule for %s declares this variable", name, r.Resource))
 		}
 	}
 	targets, _ := b.engine.LiveReads(r) // what cannot be named ends its rule in an error
@@ -52,7 +52,7 @@ func (b *bench) liveValue(c *Case, name string, read cel.LiveRead, objectName st
 	}
 	object, ok := c.Live[name].(map[string]any)
 	if c.Live[name] != nil && !ok {
-		return nil, c.source.errorf(c.source.at("live", name), "live.%s: want an object", name)
+		return nil, c.source.errorf(c.source.at("live", name), "live.%s: must be an object", name)
 	}
 	if object == nil {
 		return nil, nil
@@ -64,14 +64,14 @@ func (b *bench) liveValue(c *Case, name string, read cel.LiveRead, objectName st
 func (b *bench) liveList(c *Case, k *kind, name string) (any, error) {
 	items, ok := c.Live[name].([]any)
 	if c.Live[name] != nil && !ok {
-		return nil, c.source.errorf(c.source.at("live", name), "live.%s: want a list", name)
+		return nil, c.source.errorf(c.source.at("live", name), "live.%s: must be a list", name)
 	}
 	list := make([]any, 0, len(items))
 	var problems []error
 	for i, item := range items {
 		object, ok := item.(map[string]any)
 		if !ok {
-			problems = append(problems, c.source.errorf(c.source.at("live", name, fmt.Sprint(i)), "live.%s[%d]: want an object", name, i))
+			problems = append(problems, c.source.errorf(c.source.at("live", name, fmt.Sprint(i)), "live.%s[%d]: must be an object", name, i))
 			continue
 		}
 		object = k.complete(object, liveName("", i), c.Raw)

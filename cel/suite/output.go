@@ -48,7 +48,7 @@ func (r *Report) Write(w io.Writer, format string, style Style) error {
 	case "github":
 		return writeGitHub(w, r)
 	}
-	return fmt.Errorf("%w: %q; want one of %v", ErrFormat, format, Formats)
+	return fmt.Errorf("%w: %q; must be one of %v", ErrFormat, format, Formats)
 }
 
 func writeJSON(w io.Writer, value any) error {

@@ -13,7 +13,7 @@ func everyKind() *Report {
 	at := func(file string, line, column int) Position { return Position{File: file, Line: line, Column: column} }
 	r := &Report{
 		Problems: []Problem{
-			{Kind: KindNoCase, Rule: "lonely", At: at("p/lonely.yaml", 1, 1), Message: "rule lonely has no case; add p/lonely_test.yaml"},
+			{Kind: KindNoCase, Rule: "lonely", At: at("p/lonely.yaml", 1, 1), Message: "rule lonely has no test case; add p/lonely_test.yaml"},
 			{Kind: KindFile, At: Position{File: "p/CRD, old: 100%.yaml"}, Message: "two\nlines"},
 		},
 		Cases: []CaseResult{
@@ -38,7 +38,7 @@ func everyKind() *Report {
 }
 
 func TestTable(t *testing.T) {
-	same(t, printed(t, everyKind(), "table"), `ERROR  p/lonely.yaml:1:1: rule lonely has no case; add p/lonely_test.yaml
+	same(t, printed(t, everyKind(), "table"), `ERROR  p/lonely.yaml:1:1: rule lonely has no test case; add p/lonely_test.yaml
 ERROR  p/CRD, old: 100%.yaml: two
 lines
 FAIL   a  1 of 2 cases failed
@@ -54,7 +54,7 @@ MUTANT a  1 of 4 mutants survived
       self.x == [1 -> 2]
   p/a.yaml:4:13: equivalent: constant 1 -> 0
       proof: It is so.
-coverage: 50.0%, 1 of 2 sides of 1 condition
+coverage: 50.0%, 1 of 2 outcomes of 1 condition
 mutation: 66.7%, 1 of 3 mutants killed, 1 survived, 1 equivalent; 1 invalid
 2 errors
 1 passed, 1 failed
@@ -80,13 +80,13 @@ func TestVerboseColoredTable(t *testing.T) {
 		"\x1b[32mMUTANT\x1b[0m a  0 of 2 mutants survived\n"+
 		"  p/a.yaml:4:3: killed by \"passes\": compare self.x == 1 -> !=\n"+
 		"  p/a.yaml:4:3: invalid: negate x\n"+
-		"coverage: 100.0%, 2 of 2 sides of 1 condition\n"+
+		"coverage: 100.0%, 2 of 2 outcomes of 1 condition\n"+
 		"mutation: 100.0%, 1 of 1 mutant killed, 0 survived, 0 equivalent; 1 invalid\n"+
 		"1 passed, 0 failed\n")
 }
 
 func TestGitHub(t *testing.T) {
-	same(t, printed(t, everyKind(), "github"), `::error file=p/lonely.yaml,line=1,col=1,title=no-case lonely::rule lonely has no case; add p/lonely_test.yaml
+	same(t, printed(t, everyKind(), "github"), `::error file=p/lonely.yaml,line=1,col=1,title=no-case lonely::rule lonely has no test case; add p/lonely_test.yaml
 ::error file=p/CRD%2C old%3A 100%25.yaml,title=file::two%0Alines
 ::error file=p/a_test.yaml,line=7,col=3,title=case a::fails <twice>: the rule never fired%0Acrd: the message differs%0Awant: x%0Agot:  y
 ::error file=p/a.yaml,line=4,col=3,title=coverage a::never false: self.x == 1
@@ -101,7 +101,7 @@ func TestJUnit(t *testing.T) {
 <testsuites name="quorate policy test" tests="6" failures="3" errors="2">
   <testsuite name="suite" tests="2" failures="0" errors="2">
     <testcase name="no-case" classname="lonely" file="p/lonely.yaml" line="1">
-      <error message="rule lonely has no case; add p/lonely_test.yaml">p/lonely.yaml:1:1: rule lonely has no case; add p/lonely_test.yaml</error>
+      <error message="rule lonely has no test case; add p/lonely_test.yaml">p/lonely.yaml:1:1: rule lonely has no test case; add p/lonely_test.yaml</error>
     </testcase>
     <testcase name="file" classname="suite" file="p/CRD, old: 100%.yaml">
       <error message="two">p/CRD, old: 100%.yaml: two&#xA;lines</error>

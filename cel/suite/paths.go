@@ -29,7 +29,7 @@ type Target struct {
 }
 
 // ErrNoFolder says that a path leads to no rules.
-var ErrNoFolder = errors.New("no rules there")
+var ErrNoFolder = errors.New("no rules found")
 
 // Find expands paths as Go does: a folder, a case file or rule file, or DIR/... for
 // the folders with cases below it. Without a path it searches "./...". Below
@@ -77,7 +77,7 @@ func addFile(fsys fs.FS, p string, found map[string]*Target) error {
 		p = caseFileOf(fsys, p)
 	}
 	if _, err := fs.Stat(fsys, p); err != nil {
-		return fmt.Errorf("find the cases of the rule: %w", err)
+		return fmt.Errorf("find the rule's test cases: %w", err)
 	}
 	dir := path.Dir(p)
 	switch t, ok := found[dir]; {
@@ -107,7 +107,7 @@ func findBelow(fsys fs.FS, root, pattern string, found map[string]*Target) error
 		return fmt.Errorf("search %s: %w", pattern, err)
 	}
 	if count == 0 {
-		return fmt.Errorf("%w: %s has no %s and no *%s beside its rule", ErrNoFolder, pattern, cel.PolicyFile, caseSuffix)
+		return fmt.Errorf("%w: %s has no %s and no *%s next to a rule file", ErrNoFolder, pattern, cel.PolicyFile, caseSuffix)
 	}
 	return nil
 }

@@ -35,11 +35,11 @@ func TestFind(t *testing.T) {
 		"a file, then its all":     {[]string{"a/two.yaml", "a"}, "[{a []}]"},
 		"all, then a file":         {[]string{"a", "a/two.yaml"}, "[{a []}]"},
 		"overlapping":              {[]string{"./...", "a/..."}, "[{a []} {a/deep/er []}]"},
-		"nothing below":            {[]string{"charts/..."}, "no rules there: charts/... has no policy.yaml and no *_test.yaml beside its rule"},
+		"nothing below":            {[]string{"charts/..."}, "no rules found: charts/... has no policy.yaml and no *_test.yaml next to a rule file"},
 		"no such folder":           {[]string{"b"}, "find rules: open b: file does not exist"},
 		"no such folder to walk":   {[]string{"b/..."}, "search b/...: open b: file does not exist"},
-		"policy.yaml":              {[]string{"a/policy.yaml"}, "no rules there: a/policy.yaml is neither a case file nor a rule file"},
-		"a rule without cases":     {[]string{"a/bare.yaml"}, "find the cases of the rule: open a/bare_test.yaml: file does not exist"},
+		"policy.yaml":              {[]string{"a/policy.yaml"}, "no rules found: a/policy.yaml is neither a case file nor a rule file"},
+		"a rule without cases":     {[]string{"a/bare.yaml"}, "find the rule's test cases: open a/bare_test.yaml: file does not exist"},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {

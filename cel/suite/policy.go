@@ -62,7 +62,7 @@ func readPolicy(fsys fs.FS, dir string) (Policy, source, error) {
 		policy.CRDs = defaultCRDs
 	}
 	if policy.Version != "" && policy.Version != policyVersion {
-		return policy, src, src.errorf(src.at("version"), "version: %q is unknown; want %s", policy.Version, policyVersion)
+		return policy, src, src.errorf(src.at("version"), "version: %q is unknown; must be %s", policy.Version, policyVersion)
 	}
 	return policy, src, nil
 }

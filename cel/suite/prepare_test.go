@@ -9,11 +9,11 @@ func TestPrepareProblems(t *testing.T) {
 	tests := map[string]struct{ body, want string }{
 		"an unknown live name": {
 			"  new: {spec: {}}\n  live: {pallet: {}}\n",
-			"f.yaml:6:10: live.pallet: no rule of widgets reads that",
+			"f.yaml:6:10: live.pallet: no rule for widgets declares this variable",
 		},
 		"a live list for an object": {
 			"  new: {spec: {}}\n  live: {palette: []}\n",
-			"f.yaml:6:10: live.palette: want an object",
+			"f.yaml:6:10: live.palette: must be an object",
 		},
 		"an unknown field of a live object": {
 			"  new: {spec: {}}\n  live: {palette: {spec: {tag: a}}}\n",
@@ -21,7 +21,7 @@ func TestPrepareProblems(t *testing.T) {
 		},
 		"a layer that does not enforce the rule": {
 			"  new: {spec: {}}\n  expect: {verdict: allow, vap: deny, message: m}\n",
-			"f.yaml:6:28: expect.vap: rule paint-approved is not enforced there",
+			"f.yaml:6:28: expect.vap: rule paint-approved is not enforced in that layer",
 		},
 	}
 	bench, err := newBench(sampleFolder(t))
@@ -51,7 +51,7 @@ func TestControllerWithoutName(t *testing.T) {
 	report := runSample(t, map[string]string{
 		"policy.yaml": edited(t, "policy.yaml", "controller: system:serviceaccount:shop:widget-controller\n", ""),
 	}, Options{})
-	want := "ERROR  widgets/no-shrink_test.yaml:55:3: controller: widgets/policy.yaml names no controller\n"
+	want := "ERROR  widgets/no-shrink_test.yaml:55:3: controller: widgets/policy.yaml does not set the controller's user name\n"
 	if got := printed(t, report, "table"); !strings.HasPrefix(got, want) {
 		t.Errorf("got\n%s\nwant first\n%s", got, want)
 	}

@@ -84,7 +84,7 @@ func (k *kind) settle(c *Case, before map[string]any, after *map[string]any) (er
 	case before != nil:
 		*after, err = k.keep(c, before, *after)
 	case k.hasStatus:
-		err = c.refuseField("status", "a created object has no status; say raw: true to judge it all the same")
+		err = c.refuseField("status", "the API server drops status on CREATE; set raw: true to test it anyway")
 		delete(*after, "status")
 	}
 	return err
@@ -95,17 +95,17 @@ func (k *kind) settle(c *Case, before map[string]any, after *map[string]any) (er
 func (k *kind) keep(c *Case, before, after map[string]any) (map[string]any, error) {
 	switch c.Subresource {
 	case cel.Status:
-		return k.keepAllBut(c, before, after, "status", "an update of status changes nothing else; say raw: true to judge it all the same")
+		return k.keepAllBut(c, before, after, "status", "a status update cannot change other fields; set raw: true to test it anyway")
 	case cel.Scale:
 		if len(k.replicasPath) == 0 {
 			return after, c.source.errorf(c.source.at("subresource"), "subresource: %s has no scale subresource", k.name)
 		}
-		return k.keepAllBut(c, before, after, k.replicasPath[0], "a scale request changes the replicas alone; say raw: true to judge it all the same")
+		return k.keepAllBut(c, before, after, k.replicasPath[0], "a scale request can change only the replicas; set raw: true to test it anyway")
 	}
 	if !k.hasStatus || reflect.DeepEqual(before["status"], after["status"]) {
 		return after, nil
 	}
-	err := c.refuseField("status", "an update of the object keeps its status; say subresource: status, or raw: true")
+	err := c.refuseField("status", "an update of the object cannot change its status; set subresource: status, or raw: true")
 	delete(after, "status")
 	if status, ok := before["status"]; ok {
 		after["status"] = runtime.DeepCopyJSONValue(status)

@@ -116,19 +116,19 @@ func TestRequestProblems(t *testing.T) {
 	tests := map[string]struct{ body, want string }{
 		"status in an update": {
 			"  old: {spec: {}}\n  patch: {spec: {}, status: {phase: Idle}}\n",
-			"f.yaml:6:21: patch.status: an update of the object keeps its status; say subresource: status, or raw: true",
+			"f.yaml:6:21: patch.status: an update of the object cannot change its status; set subresource: status, or raw: true",
 		},
 		"status in a creation": {
 			"  new: {spec: {}, status: {phase: Idle}}\n",
-			"f.yaml:5:19: new.status: a created object has no status; say raw: true to judge it all the same",
+			"f.yaml:5:19: new.status: the API server drops status on CREATE; set raw: true to test it anyway",
 		},
 		"spec in an update of status": {
 			"  subresource: status\n  old: {spec: {}}\n  patch: {spec: {color: red}, status: {}}\n",
-			"f.yaml:7:11: patch.spec: an update of status changes nothing else; say raw: true to judge it all the same",
+			"f.yaml:7:11: patch.spec: a status update cannot change other fields; set raw: true to test it anyway",
 		},
 		"a color in a scale request": {
 			"  subresource: scale\n  old: {spec: {}}\n  patch: {spec: {color: red}}\n",
-			"f.yaml:7:11: patch.spec: a scale request changes the replicas alone; say raw: true to judge it all the same",
+			"f.yaml:7:11: patch.spec: a scale request can change only the replicas; set raw: true to test it anyway",
 		},
 		"an unknown field": {
 			"  old: {spec: {}}\n  patch: {spec: {colour: red}}\n",

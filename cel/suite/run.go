@@ -31,11 +31,11 @@ func Run(ctx context.Context, fsys fs.FS, targets []Target, o Options) (*Report,
 	for _, target := range targets {
 		r := runner{fsys: fsys, target: target, options: o, report: report}
 		if err := r.run(ctx); err != nil {
-			return nil, fmt.Errorf("judge %s: %w", target.Dir, err)
+			return nil, fmt.Errorf("test %s: %w", target.Dir, err)
 		}
 	}
 	if len(report.Cases) == 0 && len(report.Problems) == 0 {
-		report.Problems = append(report.Problems, Problem{Kind: KindNoCase, Message: "no case was judged"})
+		report.Problems = append(report.Problems, Problem{Kind: KindNoCase, Message: "no test case was run"})
 	}
 	report.summarize()
 	return report, nil
@@ -53,7 +53,7 @@ type runner struct {
 }
 
 func (r *runner) run(ctx context.Context) error {
-	r.options.Progress("compile the rules of %s", r.target.Dir)
+	r.options.Progress("compiling the rules in %s", r.target.Dir)
 	var err error
 	if r.folder, err = LoadFolder(r.fsys, r.target.Dir); err != nil {
 		r.problems(r.target.Dir, err)
@@ -145,7 +145,7 @@ func (r *runner) filesOf(rule *cel.Rule) []*File {
 	if !has && !unreadable && r.target.Files == nil {
 		r.report.Problems = append(r.report.Problems, Problem{
 			Kind: KindNoCase, Rule: rule.ID, At: Position{File: rule.File, Line: 1, Column: 1},
-			Message: fmt.Sprintf("rule %s has no case; add %s", rule.ID, caseFileOf(r.fsys, rule.File)),
+			Message: fmt.Sprintf("rule %s has no test case; add %s", rule.ID, caseFileOf(r.fsys, rule.File)),
 		})
 	}
 	return files
@@ -159,7 +159,7 @@ func (r *runner) measure(ctx context.Context, w *watcher, trials []*trial) error
 	if !r.options.Mutate {
 		return nil
 	}
-	r.options.Progress("mutate %s", w.rule.ID)
+	r.options.Progress("mutating %s", w.rule.ID)
 	mutation, err := r.bench.mutate(ctx, w, place, trials)
 	if err != nil {
 		return err

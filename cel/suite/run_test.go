@@ -11,7 +11,7 @@ func TestSampleIsComplete(t *testing.T) {
 	report := runSample(t, nil, Options{Coverage: true, Mutate: true})
 	same(t, printed(t, report, "table"), `ok     no-shrink  13 cases
 ok     paint-approved  7 cases
-coverage: 100.0%, 22 of 22 sides of 11 conditions
+coverage: 100.0%, 22 of 22 outcomes of 11 conditions
 mutation: 100.0%, 47 of 47 mutants killed, 0 survived, 0 equivalent; 0 invalid
 20 passed, 0 failed
 `)
@@ -52,11 +52,11 @@ func TestPlantedFaults(t *testing.T) {
 		"a rule that never fired": {
 			map[string]string{"no-shrink_test.yaml": head + "- name: x\n  new: {spec: {replicas: 3}}\n  expect: allow\n"},
 			"  FAIL  widgets/no-shrink_test.yaml:3:3: x  (crd allow, webhook allow, vap allow)\n" +
-				"      the rule never fired: it is not evaluated on this request; change the request, or say fires: false\n",
+				"      the rule was not evaluated for this request; change the request, or set fires: false\n",
 		},
 		"a rule that fired all the same": {
 			map[string]string{"no-shrink_test.yaml": head + "- name: x\n  old: {spec: {replicas: 3}}\n  patch: {}\n  fires: false\n  expect: allow\n"},
-			"      the case says fires: false, but the rule was evaluated\n",
+			"      the case sets fires: false, but the rule was evaluated\n",
 		},
 		"a difference between layers that is not stated": {
 			map[string]string{"no-shrink_test.yaml": edited(t, "no-shrink_test.yaml", "{verdict: deny, webhook: allow}", "deny")},
@@ -65,7 +65,7 @@ func TestPlantedFaults(t *testing.T) {
 		},
 		"a layer that the case says nothing of": {
 			map[string]string{"no-shrink_test.yaml": edited(t, "no-shrink_test.yaml", "{verdict: deny, webhook: allow}", "{crd: deny, webhook: allow}")},
-			"      vap: the case says nothing of this layer\n",
+			"      vap: the case has no expected verdict for this layer\n",
 		},
 		"an objection by another rule": {
 			map[string]string{"no-shrink_test.yaml": edited(t, "no-shrink_test.yaml", "{metadata: {labels: {seen: 'yes'}}}", "{spec: {color: blue}}")},
@@ -73,15 +73,15 @@ func TestPlantedFaults(t *testing.T) {
 		},
 		"a further objection": {
 			map[string]string{"no-shrink_test.yaml": edited(t, "no-shrink_test.yaml", "{spec: {replicas: 1}}", "{spec: {replicas: 1, color: blue}}")},
-			"      webhook: not expected: deny by paint-approved: this color needs the paint verb and an entry in the palette; ask its owner (paint-approved)\n",
+			"      webhook: unexpected: deny by paint-approved: this color needs the paint verb and an entry in the palette; ask its owner (paint-approved)\n",
 		},
 		"a rule without a case": {
 			map[string]string{"no-shrink_test.yaml": ""},
-			"ERROR  widgets/no-shrink.yaml:1:1: rule no-shrink has no case; add widgets/no-shrink_test.yaml\n",
+			"ERROR  widgets/no-shrink.yaml:1:1: rule no-shrink has no test case; add widgets/no-shrink_test.yaml\n",
 		},
 		"a case file without its rule": {
 			map[string]string{"gone_test.yaml": "# of another time\nrule: gone\ncases: [{name: x, new: {}, expect: allow}]\n"},
-			"ERROR  widgets/gone_test.yaml:2:1: rule: the folder has no rule \"gone\"\n",
+			"ERROR  widgets/gone_test.yaml:2:1: rule: the directory has no rule \"gone\"\n",
 		},
 		"an unknown field of a case": {
 			map[string]string{"no-shrink_test.yaml": head + "- name: x\n  old: {}\n  pacth: {}\n  expect: allow\n"},
@@ -128,7 +128,7 @@ COVER  paint-approved  5 conditions, 90.0% covered
 MUTANT paint-approved  1 of 20 mutants survived
   widgets/paint-approved.yaml:7:3: survived: drop-operand live.palette != null
       …name).check('paint').allowed()[ && live.palette != null -> ] && live.palette.spec.tags.exi…
-coverage: 95.5%, 21 of 22 sides of 11 conditions
+coverage: 95.5%, 21 of 22 outcomes of 11 conditions
 mutation: 97.9%, 46 of 47 mutants killed, 1 survived, 0 equivalent; 0 invalid
 19 passed, 0 failed
 `)

@@ -25,7 +25,7 @@ func TestSARIF(t *testing.T) {
             {
               "id": "file",
               "shortDescription": {
-                "text": "A file of the suite cannot be used."
+                "text": "A file in the test suite is invalid or unreadable."
               }
             },
             {
@@ -37,19 +37,19 @@ func TestSARIF(t *testing.T) {
             {
               "id": "no-case",
               "shortDescription": {
-                "text": "A rule has no case."
+                "text": "A rule has no test case."
               }
             },
             {
               "id": "equivalent",
               "shortDescription": {
-                "text": "An entry of policy.yaml's equivalents is wrong or out of date."
+                "text": "An equivalent mutant listed in policy.yaml is invalid or out of date."
               }
             },
             {
               "id": "case",
               "shortDescription": {
-                "text": "A case got another verdict than it expects, or its rule never fired."
+                "text": "A test case got an unexpected verdict, or its rule was not evaluated."
               }
             },
             {
@@ -61,7 +61,7 @@ func TestSARIF(t *testing.T) {
             {
               "id": "mutant",
               "shortDescription": {
-                "text": "A changed rule passed every case."
+                "text": "A mutated rule passed every test case."
               }
             }
           ]
@@ -73,7 +73,7 @@ func TestSARIF(t *testing.T) {
           "ruleIndex": 2,
           "level": "error",
           "message": {
-            "text": "lonely: rule lonely has no case; add p/lonely_test.yaml"
+            "text": "lonely: rule lonely has no test case; add p/lonely_test.yaml"
           },
           "locations": [
             {
@@ -142,7 +142,7 @@ func TestData(t *testing.T) {
 
 func TestUnknownFormat(t *testing.T) {
 	err := everyKind().Write(&bytes.Buffer{}, "tap", Style{})
-	if !errors.Is(err, ErrFormat) || err.Error() != `unknown output format: "tap"; want one of [table json yaml junit sarif github]` {
+	if !errors.Is(err, ErrFormat) || err.Error() != `unknown output format: "tap"; must be one of [table json yaml junit sarif github]` {
 		t.Errorf("got %v", err)
 	}
 }

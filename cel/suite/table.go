@@ -149,7 +149,7 @@ func (t table) mark(good bool, text string) string {
 // totals end with one line that test tooling knows.
 func (t table) totals(s Summary) {
 	if c := s.Coverage; c != nil {
-		t.line("coverage: %.1f%%, %d of %d sides of %s", c.Percent, c.Reached, c.Sides, plural(c.Sides/2, "condition"))
+		t.line("coverage: %.1f%%, %d of %d outcomes of %s", c.Percent, c.Reached, c.Sides, plural(c.Sides/2, "condition"))
 	}
 	if m := s.Mutation; m != nil {
 		t.line("mutation: %.1f%%, %d of %s killed, %d survived, %d equivalent; %d invalid",

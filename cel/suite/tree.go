@@ -42,7 +42,7 @@ var macroless = sync.OnceValues(func() (*parser.Parser, error) {
 func parseTree(expression string) (*tree, error) {
 	p, err := macroless()
 	if err != nil {
-		return nil, fmt.Errorf("make parser: %w", err)
+		return nil, fmt.Errorf("create parser: %w", err)
 	}
 	parsed, issues := p.Parse(common.NewTextSource(expression))
 	if len(issues.GetErrors()) > 0 {

@@ -67,20 +67,20 @@ func TestPolicyTestExitCodes(t *testing.T) {
 		code int
 		last string // last line on stderr
 	}{
-		"all well":              {[]string{widgets, "--coverage", "--mutate"}, 0, "mutate paint-approved"},
+		"all well":              {[]string{widgets, "--coverage", "--mutate"}, 0, "mutating paint-approved"},
 		"below a folder":        {[]string{filepath.Join(failing, "..", "...")}, 1, "quorate: 6 cases failed, 0 errors in the suite"},
 		"a failing case":        {[]string{failing}, 1, "quorate: 6 cases failed, 0 errors in the suite"},
 		"coverage":              {[]string{gaps, "--coverage"}, 3, "quorate: coverage is 95.5%, below 100.0%"},
-		"coverage low enough":   {[]string{gaps, "--coverage", "--min-coverage", "95"}, 0, "compile the rules of " + gaps},
+		"coverage low enough":   {[]string{gaps, "--coverage", "--min-coverage", "95"}, 0, "compiling the rules in " + gaps},
 		"mutation":              {[]string{gaps, "--mutate"}, 3, "quorate: mutation is 97.9%, below 100.0%"},
-		"mutation low enough":   {[]string{gaps, "--mutate", "--min-mutation", "97"}, 0, "mutate paint-approved"},
+		"mutation low enough":   {[]string{gaps, "--mutate", "--min-mutation", "97"}, 0, "mutating paint-approved"},
 		"too many equivalents":  {[]string{proved, "--mutate"}, 3, "quorate: 1 of 47 mutants are declared equivalent, more than 2%"},
-		"equivalents of a file": {[]string{filepath.Join(proved, "paint-approved.yaml"), "--mutate"}, 0, "mutate paint-approved"},
+		"equivalents of a file": {[]string{filepath.Join(proved, "paint-approved.yaml"), "--mutate"}, 0, "mutating paint-approved"},
 		"no such path":          {[]string{"nowhere"}, 2, "quorate: find rules: open nowhere: no such file or directory"},
 		"unknown flag":          {[]string{"--covrage"}, 2, "quorate: unknown flag: --covrage"},
 		"unknown output":        {[]string{widgets, "-o", "tap"}, 2, `quorate: unknown output "tap"; want one of table, json, yaml, junit, sarif, github`},
 		"a wrong expression":    {[]string{widgets, "--run", "("}, 2, "quorate: --run: error parsing regexp: missing closing ): `(`"},
-		"a part with coverage":  {[]string{widgets, "--run", "x", "--coverage"}, 2, "quorate: --run leaves cases out, so --coverage and --mutate would mislead; name a rule's file instead"},
+		"a part with coverage":  {[]string{widgets, "--run", "x", "--coverage"}, 2, "quorate: --run cannot be used with --coverage or --mutate, which need all cases of a rule; pass the rule's file instead"},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -101,7 +101,7 @@ func TestPolicyTestOutput(t *testing.T) {
 		"  ok  ../../cel/suite/testdata/widgets/no-shrink_test.yaml:23:3: fewer while idle  (crd allow, webhook allow, vap allow)\n" +
 		"  ok  ../../cel/suite/testdata/widgets/no-shrink_test.yaml:54:3: fewer while busy by the controller  (crd deny, webhook allow, vap deny)\n" +
 		"3 passed, 0 failed\n"
-	if got.stdout != want || got.stderr != "compile the rules of ../../cel/suite/testdata/widgets\n" {
+	if got.stdout != want || got.stderr != "compiling the rules in ../../cel/suite/testdata/widgets\n" {
 		t.Errorf("got\n%s\n%s", got.stdout, got.stderr)
 	}
 	beginnings := map[string]string{

@@ -12,9 +12,9 @@ const explainedRule = `no-shrink
 Fewer replicas while the widget is busy.
 
 Resource  widgets.example.com
-Judged    CREATE,UPDATE of object,status,scale
+Runs on   CREATE,UPDATE of object,status,scale
 Binds     everyone
-Answers   FieldValueForbidden at spec.replicas
+Result    FieldValueForbidden at spec.replicas
 
 Allowed when
   !has(self.spec.replicas) || !has(oldSelf.spec.replicas)
@@ -26,9 +26,9 @@ Message
   replicas cannot be lowered while the widget is busy; wait for status.phase Idle (no-shrink)
 
 Layers
-  crd      yes  answers before the other layers; binds the controller too; is not asked on DELETE; skips a rule over oldSelf on CREATE
+  crd      yes  runs before the other layers; also applies to the controller; does not run on DELETE; skips rules that use oldSelf on CREATE
   webhook  yes  is not called for the controller
-  vap      yes  does not see the object behind a scale request; binds the controller too
+  vap      yes  cannot see the parent object of a scale request; also applies to the controller
 `
 
 const explainedCase = `
@@ -72,9 +72,9 @@ func TestPolicyExplainGateRule(t *testing.T) {
 	got := quorate("policy", "explain", "paint-approved", "--rules", widgets)
 	want := `
 Layers
-  crd      no   does not see who asks, the live world
-  webhook  yes  is not called for the controller; reads live.palette before it judges: the widgets named by 'palette'
-  vap      no   cannot read the live world
+  crd      no   cannot see the requesting user or other objects
+  webhook  yes  is not called for the controller; reads live.palette first: the widgets named by 'palette'
+  vap      no   cannot read other objects
 `
 	if !strings.HasSuffix(got.stdout, want) {
 		t.Errorf("got\n%s%s", got.stdout, got.stderr)
@@ -129,12 +129,12 @@ func TestPolicyExplainUsage(t *testing.T) {
 		code int
 		want string
 	}{
-		"nothing named":     {nil, 2, "name a rule, or a case with -f and --case"},
-		"no such rule":      {[]string{"gone"}, 2, `no such rule: "gone"; quorate policy rules lists them`},
-		"a file alone":      {[]string{"-f", cases}, 2, "-f and --case go together"},
-		"a case alone":      {[]string{"no-shrink", "--case", "x"}, 2, "-f and --case go together"},
+		"nothing named":     {nil, 2, "specify a rule, or a test case with -f and --case"},
+		"no such rule":      {[]string{"gone"}, 2, `no such rule: "gone"; run quorate policy rules to list the rules`},
+		"a file alone":      {[]string{"-f", cases}, 2, "-f and --case must be used together"},
+		"a case alone":      {[]string{"no-shrink", "--case", "x"}, 2, "-f and --case must be used together"},
 		"no such case":      {[]string{"-f", cases, "--case", "x"}, 1, `no such case: "x" in ` + cases},
-		"two requests":      {[]string{"-f", cases, "--case", "x", "--old", "y"}, 2, "a case has objects of its own; leave --old and --new out"},
+		"two requests":      {[]string{"-f", cases, "--case", "x", "--old", "y"}, 2, "--old and --new cannot be used with -f: the test case defines the objects"},
 		"no such object":    {[]string{"no-shrink", "--old", "gone.yaml"}, 1, "read object: open gone.yaml: no such file or directory"},
 		"two rules":         {[]string{"a", "b"}, 2, "accepts at most 1 arg(s), received 2"},
 		"an unknown output": {[]string{"no-shrink", "-o", "xml"}, 2, `unknown output "xml"; want one of table, json, yaml`},

@@ -123,7 +123,7 @@ func TestPolicyGenerateUsage(t *testing.T) {
 		want string
 	}{
 		"no rules":   {[]string{"--crds", "a", "--crd-out", "b", "--vap-out", "c"}, 2, "quorate: accepts 1 arg(s), received 0\n"},
-		"no folders": {[]string{"--crds", "a", widgets}, 2, "quorate: --crds, --crd-out and --vap-out are all needed\n"},
+		"no folders": {[]string{"--crds", "a", widgets}, 2, "quorate: --vap-out is required, and rules in the crd layer also require both --crds and --crd-out\n"},
 		"no CRDs":    {[]string{"--crds", "nowhere", "--crd-out", "b", "--vap-out", "c", widgets}, 1, "quorate: no CRD matches [*.yaml *.yml *.json] from nowhere\n"},
 	}
 	for name, test := range tests {

@@ -33,21 +33,22 @@ type whyOptions struct {
 	output      string
 }
 
-const whyHelp = `Ask a live API server what each of its layers says of a change, without making it.
+const whyHelp = `Show whether each admission layer of a cluster allows a change, without making
+the change.
 
-The change is what kubectl apply would do with the object: create it, or change
-the live one. It is sent as a dry run, so the first answer is the server's own. A
-server stops at the first layer that refuses; what the layers behind it would say
-of Quorate's own kinds is computed here, by the rules of this version over the
-live object and with your rights, and marked "computed".
+The change is the one that kubectl apply would make: the object is created, or the
+existing object is updated. It is sent to the API server as a dry run. The API
+server stops at the first layer that refuses the change. For Quorate's own kinds,
+the verdicts of the remaining layers are computed locally and marked "computed".
+They use the rules of this Quorate version, the live object and your permissions.
 
-Exit codes: 0 allowed, 1 refused or no answer, 2 usage.`
+Exit codes: 0 allowed, 1 refused or the check failed, 2 usage error.`
 
 func newWhyCommand() *cobra.Command {
 	o := whyOptions{flags: cli.NewConfigFlags()}
 	cmd := &cobra.Command{
 		Use:   "why -f OBJECT",
-		Short: "Tell which layer allows or refuses a change, and why",
+		Short: "Show which admission layer allows or refuses a change, and why",
 		Long:  whyHelp,
 		Example: `  quorate why -f etcd.yaml
   quorate why -f etcd.yaml --subresource scale --replicas 5
@@ -57,11 +58,11 @@ func newWhyCommand() *cobra.Command {
 		RunE: func(cmd *cobra.Command, _ []string) error { return runWhy(cmd, o) },
 	}
 	flags := cmd.Flags()
-	flags.StringSliceVarP(&o.files, "filename", "f", nil, "file, folder or URL with the object, - for standard input; several documents are asked about one by one")
-	flags.BoolVar(&o.delete, "delete", false, "ask about deleting the object")
-	flags.BoolVar(&o.replace, "replace", false, "send the object whole, as kubectl replace does")
-	flags.StringVar(&o.subresource, "subresource", "", "ask about a change of this subresource: status or scale")
-	flags.Int32Var(&o.replicas, "replicas", 0, "the size to scale to, with --subresource scale")
+	flags.StringSliceVarP(&o.files, "filename", "f", nil, "file, directory or URL with the object, or - for standard input; each document is checked separately")
+	flags.BoolVar(&o.delete, "delete", false, "check the deletion of the object")
+	flags.BoolVar(&o.replace, "replace", false, "replace the entire object, as kubectl replace does")
+	flags.StringVar(&o.subresource, "subresource", "", "check a change to this subresource: status or scale")
+	flags.Int32Var(&o.replicas, "replicas", 0, "number of replicas to scale to, with --subresource scale")
 	cli.AddOutputFlag(cmd, &o.output, cli.ListFormats)
 	o.flags.AddFlags(flags)
 	return cmd
@@ -94,8 +95,8 @@ func runWhy(cmd *cobra.Command, o whyOptions) error {
 }
 
 var (
-	errRefused = errors.New("the API server refuses it")
-	errNoFile  = errors.New("which object? Give its file with -f, or - for standard input")
+	errRefused = errors.New("the API server refuses the change")
+	errNoFile  = errors.New("no object given: specify a file with -f, or -f - for standard input")
 )
 
 // check finds contradictions before anything is asked of a server.
@@ -134,7 +135,7 @@ func (o whyOptions) asks(cmd *cobra.Command) ([]why.Ask, error) {
 		return nil, fmt.Errorf("read the objects: %w", unparsed(files, err))
 	}
 	if len(infos) == 0 {
-		return nil, fmt.Errorf("there is no object in %s", strings.Join(o.files, ", "))
+		return nil, fmt.Errorf("no objects found in %s", strings.Join(o.files, ", "))
 	}
 	asks := make([]why.Ask, 0, len(infos))
 	for _, info := range infos {

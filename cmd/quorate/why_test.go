@@ -102,7 +102,7 @@ crd      deny     server    scale-out-blocked  spec.replicas: ` + refusedText + 
 vap      deny     computed  scale-out-blocked  spec.replicas: ` + refusedText + `
 webhook  deny     computed  scale-out-blocked  spec.replicas: ` + refusedText + `
 `
-	if code != cli.ExitFailed || out != want || errs != "quorate: the API server refuses it\n" {
+	if code != cli.ExitFailed || out != want || errs != "quorate: the API server refuses the change\n" {
 		t.Errorf("exit %d, stderr %q, got\n%s\nwant\n%s", code, errs, out, want)
 	}
 }
@@ -129,10 +129,10 @@ func TestWhyUsage(t *testing.T) {
 		args []string
 		want string
 	}{
-		{[]string{"why"}, "which object? Give its file with -f, or - for standard input"},
+		{[]string{"why"}, "no object given: specify a file with -f, or -f - for standard input"},
 		{[]string{"why", "-f", "x", "-o", "xml"}, `unknown output "xml"; want one of table, json, yaml`},
-		{[]string{"why", "-f", "x", "--replicas", "3"}, "contradictory question: a number of replicas needs the subresource scale"},
-		{[]string{"why", "-f", "x", "--delete", "--subresource", "status"}, "contradictory question: a delete has no subresource and replaces nothing"},
+		{[]string{"why", "-f", "x", "--replicas", "3"}, "invalid options: --replicas requires --subresource scale"},
+		{[]string{"why", "-f", "x", "--delete", "--subresource", "status"}, "invalid options: --delete cannot be used with --subresource or --replace"},
 		{[]string{"why", "-f", "x", "y"}, `unknown command "y" for "quorate why"`},
 		{[]string{"why", "--nothing"}, "unknown flag: --nothing"},
 		{[]string{"doctor", "-o", "xml"}, `unknown output "xml"; want one of table, json, yaml`},
@@ -162,7 +162,7 @@ func TestWithoutServer(t *testing.T) {
 
 // An empty file, as a failed export leaves it, is not one that the gate lets pass.
 func TestWhyOfFilesAsSaved(t *testing.T) {
-	for text, says := range map[string]string{"": "there is no object in", "spec:\n\treplicas: 3\n": "line 2: the line is indented by a tab"} {
+	for text, says := range map[string]string{"": "no objects found in", "spec:\n\treplicas: 3\n": "line 2: the line is indented with a tab"} {
 		file := filepath.Join(t.TempDir(), "etcd.yaml")
 		check(t, os.WriteFile(file, []byte(text), 0o600))
 		var out strings.Builder

@@ -49,7 +49,7 @@ func LoadMatches(controller string) (Matches, error) {
 	matches := Matches{}
 	for name, subresource := range subresources {
 		if matches[name], err = cel.BuiltInWebhookMatch(catalogue, subresource, controller); err != nil {
-			return nil, fmt.Errorf("write the match of webhook %s: %w", name, err)
+			return nil, fmt.Errorf("build the match conditions of webhook %s: %w", name, err)
 		}
 	}
 	return matches, nil

@@ -43,7 +43,7 @@ type Ask struct {
 }
 
 // ErrAsk marks a question that contradicts itself.
-var ErrAsk = errors.New("contradictory question")
+var ErrAsk = errors.New("invalid options")
 
 // Validate tells whether the parts of the question fit together.
 func (a Ask) Validate() error {
@@ -53,12 +53,12 @@ func (a Ask) Validate() error {
 		why    string
 	}{
 		{a.Subresource != cel.Main && a.Subresource != cel.Status && !scales,
-			fmt.Sprintf("subresource %q: want status or scale", a.Subresource)},
-		{scales && a.Replicas == nil, "subresource scale needs a number of replicas"},
-		{!scales && a.Replicas != nil, "a number of replicas needs the subresource scale"},
-		{a.Replicas != nil && *a.Replicas < 0, "a number of replicas is not negative"},
-		{a.Delete && (a.Subresource != cel.Main || a.Replace), "a delete has no subresource and replaces nothing"},
-		{a.Replace && a.Subresource != cel.Main, "only the object itself is replaced"},
+			fmt.Sprintf("subresource %q: must be status or scale", a.Subresource)},
+		{scales && a.Replicas == nil, "--subresource scale requires --replicas"},
+		{!scales && a.Replicas != nil, "--replicas requires --subresource scale"},
+		{a.Replicas != nil && *a.Replicas < 0, "--replicas must not be negative"},
+		{a.Delete && (a.Subresource != cel.Main || a.Replace), "--delete cannot be used with --subresource or --replace"},
+		{a.Replace && a.Subresource != cel.Main, "--replace cannot be used with --subresource"},
 	} {
 		if rule.broken {
 			return fmt.Errorf("%w: %s", ErrAsk, rule.why)

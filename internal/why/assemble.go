@@ -78,7 +78,7 @@ func passedServer(layer Layer, computed []Row) Row {
 	row := Row{Layer: layer, Verdict: Allow, Source: FromServer}
 	for _, c := range computed {
 		if c.Verdict == Deny || c.Verdict == Error {
-			row.Message = fmt.Sprintf("passed, though this version's rule %s refuses it: %s Is the layer installed? See quorate doctor.", c.Rule, c.Message)
+			row.Message = fmt.Sprintf("allowed, although rule %s of this Quorate version refuses it: %s Run quorate doctor to check that the layer is installed.", c.Rule, c.Message)
 			break
 		}
 	}
@@ -93,7 +93,7 @@ func behind(layer Layer, refusals, computed []Row) []Row {
 		return []Row{{Layer: layer, Verdict: NotReached, Source: FromServer}}
 	}
 	if wrong && slices.ContainsFunc(computed, func(r Row) bool { return r.Verdict == Error }) {
-		return []Row{{Layer: layer, Verdict: NotReached, Source: FromServer, Message: "to be judged once the schema accepts the object"}}
+		return []Row{{Layer: layer, Verdict: NotReached, Source: FromServer, Message: "cannot be evaluated until the object passes schema validation"}}
 	}
 	return computed
 }

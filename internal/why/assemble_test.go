@@ -41,9 +41,9 @@ webhook allow server`},
 		{"allowed, though this version would not", nil, denied, `
 rbac allow server
 schema allow server
-crd allow server passed, though this version's rule r refuses it: No. (r) Is the layer installed? See quorate doctor.
-vap allow server passed, though this version's rule r refuses it: No. (r) Is the layer installed? See quorate doctor.
-webhook allow server passed, though this version's rule r refuses it: No. (r) Is the layer installed? See quorate doctor.`},
+crd allow server allowed, although rule r of this Quorate version refuses it: No. (r) Run quorate doctor to check that the layer is installed.
+vap allow server allowed, although rule r of this Quorate version refuses it: No. (r) Run quorate doctor to check that the layer is installed.
+webhook allow server allowed, although rule r of this Quorate version refuses it: No. (r) Run quorate doctor to check that the layer is installed.`},
 		{"a kind of others", nil, nil, `
 rbac allow server
 schema allow server
@@ -81,7 +81,7 @@ webhook allow computed`},
 		{"a policy of others leaves ours open", server(LayerVAP, Deny, "other"), denied, `
 rbac allow server
 schema allow server
-crd allow server passed, though this version's rule r refuses it: No. (r) Is the layer installed? See quorate doctor.
+crd allow server allowed, although rule r of this Quorate version refuses it: No. (r) Run quorate doctor to check that the layer is installed.
 vap deny server other
 vap deny computed r No. (r)
 webhook deny computed r No. (r)`},
@@ -94,8 +94,8 @@ webhook deny server gate.quorate.dev`},
 		{"our webhook cannot be asked", server(LayerWebhook, Error, "gate.quorate.dev"), denied, `
 rbac allow server
 schema allow server
-crd allow server passed, though this version's rule r refuses it: No. (r) Is the layer installed? See quorate doctor.
-vap allow server passed, though this version's rule r refuses it: No. (r) Is the layer installed? See quorate doctor.
+crd allow server allowed, although rule r of this Quorate version refuses it: No. (r) Run quorate doctor to check that the layer is installed.
+vap allow server allowed, although rule r of this Quorate version refuses it: No. (r) Run quorate doctor to check that the layer is installed.
 webhook error server gate.quorate.dev
 webhook deny computed r No. (r)`},
 		{"a webhook of others may come first", server(LayerWebhook, Deny, "x.example.com"), allowed, `
@@ -108,7 +108,7 @@ webhook allow computed`},
 		{"a rule fails over a wrong schema", server(LayerSchema, Deny, ""), failed, `
 rbac allow server
 schema deny server
-crd not reached server to be judged once the schema accepts the object
+crd not reached server cannot be evaluated until the object passes schema validation
 vap deny computed r No. (r)
 webhook allow computed`},
 		{"the namespace is gone", server(LayerAdmission, Deny, ""), allowed, `

@@ -51,7 +51,7 @@ func TestNoVerdict(t *testing.T) {
 	object := quorate(t, "kind: Etcd\nmetadata: {name: a}")
 	s := &server{user: "alice", answers: []error{context.DeadlineExceeded}}
 	_, err := Run(context.Background(), Config{Server: s, Asks: []Ask{{Target: targetOf(object), Object: object}}})
-	if !errors.Is(err, context.DeadlineExceeded) || err.Error() != "ask about etcds.quorate.dev/a: context deadline exceeded" {
+	if !errors.Is(err, context.DeadlineExceeded) || err.Error() != "check etcds.quorate.dev/a: context deadline exceeded" {
 		t.Errorf("got %v", err)
 	}
 	_, err = Run(context.Background(), Config{Server: s, Asks: []Ask{{Target: targetOf(object), Object: object, Subresource: "exec"}}})

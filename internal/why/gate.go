@@ -55,7 +55,7 @@ func (g *Gate) judges(resource schema.GroupVersionResource) bool {
 // compute gives each layer's verdict on the request, by layer.
 func (g *Gate) compute(ctx context.Context, r *cel.Request, live Live) map[Layer][]Row {
 	if r.User.Username == "" {
-		const why = "who asks is not known"
+		const why = "the requesting user is unknown"
 		return map[Layer][]Row{LayerCRD: g.crd(ctx, r), LayerVAP: unknown(LayerVAP, why), LayerWebhook: unknown(LayerWebhook, why)}
 	}
 	return map[Layer][]Row{
@@ -67,14 +67,14 @@ func (g *Gate) compute(ctx context.Context, r *cel.Request, live Live) map[Layer
 
 func (g *Gate) crd(ctx context.Context, r *cel.Request) []Row {
 	if r.Operation == cel.Delete {
-		return passed(LayerCRD, "not asked: CRD rules do not run on DELETE")
+		return passed(LayerCRD, "skipped: CRD rules do not run on DELETE")
 	}
 	return rowsOf(LayerCRD, g.CRD.Judge(ctx, r))
 }
 
 func (g *Gate) vap(ctx context.Context, r *cel.Request) []Row {
 	if r.Subresource == cel.Scale {
-		return passed(LayerVAP, "not asked: a policy does not see the object behind a scale request")
+		return passed(LayerVAP, "skipped: a policy cannot see the parent object of a scale request")
 	}
 	return rowsOf(LayerVAP, g.VAP.Judge(ctx, r))
 }
@@ -82,9 +82,9 @@ func (g *Gate) vap(ctx context.Context, r *cel.Request) []Row {
 func (g *Gate) webhook(ctx context.Context, r *cel.Request, live Live) []Row {
 	switch {
 	case g.Controller != "" && r.User.Username == g.Controller:
-		return passed(LayerWebhook, "not asked: the controller is exempt")
+		return passed(LayerWebhook, "skipped: the controller is exempt")
 	case !g.Webhook.Handles(r.Resource, r.Operation, r.Subresource):
-		return passed(LayerWebhook, "not asked: it has no rule for this request")
+		return passed(LayerWebhook, "skipped: the webhook has no rule for this request")
 	}
 	values, err := g.read(ctx, r, live)
 	if err != nil {
@@ -100,7 +100,7 @@ func (g *Gate) webhook(ctx context.Context, r *cel.Request, live Live) []Row {
 func (g *Gate) read(ctx context.Context, r *cel.Request, live Live) (map[string]any, error) {
 	targets, err := g.Webhook.LiveReads(r)
 	if err != nil {
-		return nil, fmt.Errorf("find out what the rules read: %w", err)
+		return nil, fmt.Errorf("resolve the live objects that the rules read: %w", err)
 	}
 	values := make(map[string]any, len(targets))
 	var failed []error
@@ -160,7 +160,7 @@ func NewGate(c *cel.Catalogue, crds []*apiextensionsv1.CustomResourceDefinition,
 	}
 	policies, _, err := cel.Policies(c, controller)
 	if err != nil {
-		return nil, fmt.Errorf("write the policies: %w", err)
+		return nil, fmt.Errorf("generate the policies: %w", err)
 	}
 	inVAP, err := cel.NewVAPLayer(c, policies)
 	if err != nil {

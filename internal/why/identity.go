@@ -11,7 +11,7 @@ import (
 
 // ErrOtherUser ends a rule that asks about somebody else's rights: people may
 // review their own alone.
-var ErrOtherUser = errors.New("only the requester's own rights can be reviewed")
+var ErrOtherUser = errors.New("only the requesting user's own permissions can be checked")
 
 // Reviews answers what the requester may do.
 type Reviews interface {
@@ -32,7 +32,7 @@ func (s selfAuthorizer) Authorize(ctx context.Context, a authorizer.Attributes) 
 	status, err := s.reviews.Review(ctx, reviewOf(a))
 	switch {
 	case err != nil:
-		return authorizer.DecisionNoOpinion, "", fmt.Errorf("review the requester's rights: %w", err)
+		return authorizer.DecisionNoOpinion, "", fmt.Errorf("check the requesting user's permissions: %w", err)
 	case status.Allowed:
 		return authorizer.DecisionAllow, status.Reason, nil
 	case status.Denied:

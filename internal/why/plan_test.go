@@ -168,12 +168,12 @@ func TestAskValidate(t *testing.T) {
 		{Ask{}, ""},
 		{Ask{Delete: true}, ""},
 		{Ask{Subresource: cel.Scale, Replicas: three}, ""},
-		{Ask{Subresource: "exec"}, `contradictory question: subresource "exec": want status or scale`},
-		{Ask{Subresource: cel.Scale}, "contradictory question: subresource scale needs a number of replicas"},
-		{Ask{Replicas: three}, "contradictory question: a number of replicas needs the subresource scale"},
-		{Ask{Subresource: cel.Scale, Replicas: less}, "contradictory question: a number of replicas is not negative"},
-		{Ask{Delete: true, Subresource: cel.Status}, "contradictory question: a delete has no subresource and replaces nothing"},
-		{Ask{Replace: true, Subresource: cel.Status}, "contradictory question: only the object itself is replaced"},
+		{Ask{Subresource: "exec"}, `invalid options: subresource "exec": must be status or scale`},
+		{Ask{Subresource: cel.Scale}, "invalid options: --subresource scale requires --replicas"},
+		{Ask{Replicas: three}, "invalid options: --replicas requires --subresource scale"},
+		{Ask{Subresource: cel.Scale, Replicas: less}, "invalid options: --replicas must not be negative"},
+		{Ask{Delete: true, Subresource: cel.Status}, "invalid options: --delete cannot be used with --subresource or --replace"},
+		{Ask{Replace: true, Subresource: cel.Status}, "invalid options: --replace cannot be used with --subresource"},
 	} {
 		err := tc.ask.Validate()
 		if got := text(err); got != tc.want || err != nil && !errors.Is(err, ErrAsk) {

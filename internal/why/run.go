@@ -60,7 +60,7 @@ func Run(ctx context.Context, c Config) (Report, error) {
 		}
 		one, err := c.answer(ctx, ask, user)
 		if err != nil {
-			return report, fmt.Errorf("ask about %s: %w", ask.Target, err)
+			return report, fmt.Errorf("check %s: %w", ask.Target, err)
 		}
 		if note != "" {
 			one.Notes = append(one.Notes, note)
@@ -75,7 +75,7 @@ func (c Config) whoami(ctx context.Context) (authenticationv1.UserInfo, string) 
 	defer cancel()
 	user, err := c.Server.Whoami(ctx)
 	if err != nil {
-		return user, fmt.Sprintf("policies and webhook cannot be computed, since the server did not say who asks: %v", err)
+		return user, fmt.Sprintf("cannot compute the policy and webhook verdicts, because the API server did not identify the user: %v", err)
 	}
 	return user, ""
 }

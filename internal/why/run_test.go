@@ -21,7 +21,7 @@ metadata: {name: o, namespace: data}
 spec: {kind: etcd-restore, clusterRef: {name: c}, etcdRestore: {backupRef: {name: b}, snapshot: etcd-20260101T000000Z.snapshot.age, confirm: c}}
 `
 	backup := map[string]map[string]any{"talosetcdbackups/b": quorate(t, "kind: TalosEtcdBackup\nmetadata: {name: b}\nspec: {clusterRef: {name: c}}").Object}
-	noOverride := "Restoring cluster c is refused: alice does not hold the verb override on talosclusters.quorate.dev c. Ask an administrator to grant it, for instance with the ClusterRole quorate-override. (restore-needs-override)"
+	noOverride := "Restoring cluster c is refused: alice does not have the verb override on talosclusters.quorate.dev c. Ask an administrator to grant it, for instance with the ClusterRole quorate-override. (restore-needs-override)"
 	forbidden := apierrors.NewForbidden(schema.GroupResource{Group: "quorate.dev", Resource: "talosoperations"}, "o",
 		errors.New(`User "alice" cannot create resource "talosoperations" in API group "quorate.dev" in the namespace "data"`))
 	for _, tc := range []struct {
@@ -46,16 +46,16 @@ webhook deny computed scale-out-blocked ` + noScaleOut},
 rbac allow server
 schema allow server
 crd deny server scale-out-blocked ` + noScaleOut + `
-vap allow computed not asked: a policy does not see the object behind a scale request
+vap allow computed skipped: a policy cannot see the parent object of a scale request
 webhook deny computed scale-out-blocked ` + noScaleOut},
 		{name: "allowed, though no layer seems to be installed", server: server{user: "alice", live: quorate(t, scalingIn)},
 			object: "kind: Etcd\nmetadata: {name: a}\nspec: {replicas: 5}",
 			want: `etcds.quorate.dev/a UPDATE by alice: allow
 rbac allow server
 schema allow server
-crd allow server passed, though this version's rule scale-out-blocked refuses it: ` + noScaleOut + ` Is the layer installed? See quorate doctor.
-vap allow server passed, though this version's rule scale-out-blocked refuses it: ` + noScaleOut + ` Is the layer installed? See quorate doctor.
-webhook allow server passed, though this version's rule scale-out-blocked refuses it: ` + noScaleOut + ` Is the layer installed? See quorate doctor.`},
+crd allow server allowed, although rule scale-out-blocked of this Quorate version refuses it: ` + noScaleOut + ` Run quorate doctor to check that the layer is installed.
+vap allow server allowed, although rule scale-out-blocked of this Quorate version refuses it: ` + noScaleOut + ` Run quorate doctor to check that the layer is installed.
+webhook allow server allowed, although rule scale-out-blocked of this Quorate version refuses it: ` + noScaleOut + ` Run quorate doctor to check that the layer is installed.`},
 		{name: "allowed by all", server: server{user: "alice", live: quorate(t, scalingIn)},
 			object: "kind: Etcd\nmetadata: {name: a}\nspec: {replicas: 1}",
 			want: `etcds.quorate.dev/a UPDATE by alice: allow
@@ -91,15 +91,15 @@ rbac deny server User "alice" cannot create resource "talosoperations" in API gr
 schema not reached server
 crd allow computed
 vap allow computed
-webhook allow computed not asked: the controller is exempt`},
+webhook allow computed skipped: the controller is exempt`},
 		{name: "a deletion", server: server{user: "alice", live: quorate(t, scalingIn), answers: []error{forbidden}}, ask: Ask{Delete: true},
 			object: "kind: Etcd\nmetadata: {name: a}",
 			want: `etcds.quorate.dev/a DELETE by alice: deny
 rbac deny server User "alice" cannot create resource "talosoperations" in API group "quorate.dev" in the namespace "data"
 schema not reached server
-crd allow computed not asked: CRD rules do not run on DELETE
+crd allow computed skipped: CRD rules do not run on DELETE
 vap allow computed
-webhook allow computed not asked: it has no rule for this request`},
+webhook allow computed skipped: the webhook has no rule for this request`},
 		{name: "scaling what is not there", server: server{user: "alice", answers: []error{apierrors.NewNotFound(schema.GroupResource{Group: "quorate.dev", Resource: "etcds"}, "a")}},
 			ask: Ask{Subresource: cel.Scale, Replicas: ptr.To[int32](5)}, object: "kind: Etcd\nmetadata: {name: a}",
 			want: `etcds.quorate.dev/a UPDATE scale by alice: deny
@@ -120,8 +120,8 @@ webhook not reached server`},
 rbac allow server
 schema allow server
 crd deny server scale-out-blocked ` + noScaleOut + `
-vap unknown computed who asks is not known
-webhook unknown computed who asks is not known`, notes: "policies and webhook cannot be computed, since the server did not say who asks: no idea"},
+vap unknown computed the requesting user is unknown
+webhook unknown computed the requesting user is unknown`, notes: "cannot compute the policy and webhook verdicts, because the API server did not identify the user: no idea"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			gate, err := theGate()

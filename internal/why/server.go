@@ -34,15 +34,15 @@ func NewAPI(config *rest.Config) (*API, error) {
 	config.WarningHandlerWithContext = collector{}
 	objects, err := dynamic.NewForConfig(config)
 	if err != nil {
-		return nil, fmt.Errorf("make a client of objects: %w", err)
+		return nil, fmt.Errorf("create dynamic client: %w", err)
 	}
 	who, err := authenticationclient.NewForConfig(config)
 	if err != nil {
-		return nil, fmt.Errorf("make a client of identities: %w", err)
+		return nil, fmt.Errorf("create authentication client: %w", err)
 	}
 	may, err := authorizationclient.NewForConfig(config)
 	if err != nil {
-		return nil, fmt.Errorf("make a client of access reviews: %w", err)
+		return nil, fmt.Errorf("create authorization client: %w", err)
 	}
 	return &API{objects: objects, who: who.SelfSubjectReviews(), may: may.SelfSubjectAccessReviews()}, nil
 }
@@ -99,7 +99,7 @@ func deleteOptions(dryRun []string, version string) metav1.DeleteOptions {
 func (s *API) Whoami(ctx context.Context) (authenticationv1.UserInfo, error) {
 	review, err := s.who.Create(ctx, &authenticationv1.SelfSubjectReview{}, metav1.CreateOptions{})
 	if err != nil {
-		return authenticationv1.UserInfo{}, fmt.Errorf("review the own identity: %w", err)
+		return authenticationv1.UserInfo{}, fmt.Errorf("create SelfSubjectReview: %w", err)
 	}
 	return review.Status.UserInfo, nil
 }
@@ -108,7 +108,7 @@ func (s *API) Whoami(ctx context.Context) (authenticationv1.UserInfo, error) {
 func (s *API) Review(ctx context.Context, spec authorizationv1.SelfSubjectAccessReviewSpec) (authorizationv1.SubjectAccessReviewStatus, error) {
 	review, err := s.may.Create(ctx, &authorizationv1.SelfSubjectAccessReview{Spec: spec}, metav1.CreateOptions{})
 	if err != nil {
-		return authorizationv1.SubjectAccessReviewStatus{}, fmt.Errorf("review the own rights: %w", err)
+		return authorizationv1.SubjectAccessReviewStatus{}, fmt.Errorf("create SelfSubjectAccessReview: %w", err)
 	}
 	return review.Status, nil
 }

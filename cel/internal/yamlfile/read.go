@@ -55,7 +55,7 @@ func Documents(file string, data []byte) (all []*yaml.Node, _ *Problem) {
 	text := Text(data)
 	lines := strings.Split(text, "\n")
 	if i := slices.IndexFunc(lines, func(line string) bool { return !utf8.ValidString(line) }); i >= 0 {
-		return nil, atLine(file, lines, i+1, "the line has characters of a legacy code page; save the file as UTF-8")
+		return nil, atLine(file, lines, i+1, "the line is not valid UTF-8; save the file as UTF-8")
 	}
 	for decoder := yaml.NewDecoder(strings.NewReader(text)); ; {
 		var doc yaml.Node

@@ -25,9 +25,9 @@ func (r *resolver) resolve(n *yaml.Node) *yaml.Node {
 	switch {
 	case r.problem != nil:
 	case r.left < 0:
-		r.problem = At(r.file, n, "the aliases of the document repeat more than %d values", maxRepeated)
+		r.problem = At(r.file, n, "YAML aliases expand to more than %d values", maxRepeated)
 	case n.Kind == yaml.AliasNode && slices.Contains(r.within, n.Alias):
-		r.problem = At(r.file, n, "the alias *%s is a part of what it names", n.Value)
+		r.problem = At(r.file, n, "the alias *%s refers to a value that contains it", n.Value)
 	case n.Kind == yaml.AliasNode:
 		return r.resolve(n.Alias)
 	case n.Kind == yaml.MappingNode && n.Style == yaml.FlowStyle && len(n.Content) > 0 && n.Content[0].Kind == yaml.MappingNode:
@@ -68,7 +68,7 @@ func (r *resolver) merge(n *yaml.Node) {
 	n.Content = own
 	for _, other := range others {
 		if other.Kind != yaml.MappingNode {
-			r.problem = At(r.file, other, "the merge key << wants a mapping, or a list of them")
+			r.problem = At(r.file, other, "the merge key << requires a mapping or a list of mappings")
 			return
 		}
 		before := *n // a field that other has twice is kept twice, and refused as any other

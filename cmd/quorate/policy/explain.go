@@ -25,19 +25,21 @@ type explainOptions struct {
 	groups             []string
 }
 
-const explainHelp = `Explain a rule: what it refuses, its expression and texts, the layers that enforce
-it and how they differ.
+const explainHelp = `Describe a rule: its purpose, expression and messages, the layers that enforce
+it, and how those layers differ.
 
-With a request it also tells every layer's verdict and which parts of the
-expression decided: lines marked with * . The request is a case of a case file
-(-f FILE --case NAME; RULE may be left out) or made of objects (--old FILE
---new FILE; one alone is a deletion or a creation).`
+If you also give a request, the command shows the verdict of each layer and marks
+the parts of the expression that decided it with an asterisk (*). Give the request
+in one of two ways:
+
+  -f FILE --case NAME     a test case; RULE is then optional
+  --old FILE --new FILE   an update; --old alone is a deletion, --new alone a creation`
 
 func newExplainCommand() *cobra.Command {
 	var o explainOptions
 	cmd := &cobra.Command{
 		Use:   "explain [RULE]",
-		Short: "Explain a rule, and how it judges a request",
+		Short: "Describe a rule and show how it evaluates a request",
 		Long:  explainHelp,
 		Example: `  quorate policy explain scale-out-blocked
   quorate policy explain -f cel/rules/scale-out-blocked_test.yaml --case "refused while scaling in"
@@ -49,13 +51,13 @@ func newExplainCommand() *cobra.Command {
 		ValidArgsFunction: completeRules(&o.rules),
 	}
 	flags := cmd.Flags()
-	flags.StringVarP(&o.caseFile, "filename", "f", "", "case file that holds the request")
-	flags.StringVar(&o.caseName, "case", "", "name of the case in the case file")
-	flags.StringVar(&o.before, "old", "", "file with the object before")
-	flags.StringVar(&o.after, "new", "", "file with the object after")
-	flags.StringVar(&o.subresource, "subresource", "", "subresource that is changed: status or scale")
-	flags.StringVar(&o.user, "user", suite.DefaultUser.Username, "who asks")
-	flags.StringSliceVar(&o.groups, "group", suite.DefaultUser.Groups, "groups of who asks")
+	flags.StringVarP(&o.caseFile, "filename", "f", "", "test case file that contains the request")
+	flags.StringVar(&o.caseName, "case", "", "name of the test case in that file")
+	flags.StringVar(&o.before, "old", "", "file with the object before the change")
+	flags.StringVar(&o.after, "new", "", "file with the object after the change")
+	flags.StringVar(&o.subresource, "subresource", "", "subresource that the request changes: status or scale")
+	flags.StringVar(&o.user, "user", suite.DefaultUser.Username, "user name of the request")
+	flags.StringSliceVar(&o.groups, "group", suite.DefaultUser.Groups, "groups of the requesting user")
 	addRulesFlag(cmd, &o.rules)
 	cli.AddOutputFlag(cmd, &o.output, cli.ListFormats)
 	return cmd
@@ -82,7 +84,7 @@ func runExplain(ctx context.Context, w io.Writer, args []string, o explainOption
 	}
 	rule, ok := catalogue.Rule(id)
 	if !ok {
-		return cli.UsageError(fmt.Errorf("no such rule: %q; quorate policy rules lists them", id))
+		return cli.UsageError(fmt.Errorf("no such rule: %q; run quorate policy rules to list the rules", id))
 	}
 	told := explanation{Rule: *rule, Layers: notesOf(rule)}
 	if request != nil {
@@ -99,11 +101,11 @@ func runExplain(ctx context.Context, w io.Writer, args []string, o explainOption
 func (o explainOptions) check(args []string) error {
 	switch {
 	case len(args) == 0 && o.caseFile == "":
-		return cli.UsageError(errors.New("name a rule, or a case with -f and --case"))
+		return cli.UsageError(errors.New("specify a rule, or a test case with -f and --case"))
 	case (o.caseFile == "") != (o.caseName == ""):
-		return cli.UsageError(errors.New("-f and --case go together"))
+		return cli.UsageError(errors.New("-f and --case must be used together"))
 	case o.caseFile != "" && (o.before != "" || o.after != ""):
-		return cli.UsageError(errors.New("a case has objects of its own; leave --old and --new out"))
+		return cli.UsageError(errors.New("--old and --new cannot be used with -f: the test case defines the objects"))
 	}
 	return cli.CheckOutput(o.output, cli.ListFormats)
 }

@@ -30,19 +30,19 @@ type generateOptions struct {
 	crds, crdOut, vapOut, conditionOut string
 }
 
-var errFolders = cli.UsageError(errors.New("--crds, --crd-out and --vap-out are all needed"))
+var errFolders = cli.UsageError(errors.New("--vap-out is required, and rules in the crd layer also require both --crds and --crd-out"))
 
 func newGenerateCommand() *cobra.Command {
 	var o generateOptions
 	cmd := &cobra.Command{
 		Use:   "generate --crds DIR --crd-out DIR --vap-out DIR RULESDIR",
-		Short: "Write rules into CRDs and ValidatingAdmissionPolicies",
-		Long: `Write the rules of a folder into copies of the CRDs and into
-ValidatingAdmissionPolicies with their bindings, each folder with a
-kustomization.yaml. The same rules give the same bytes. Files that an earlier run
-wrote and this one does not are removed; other files are left alone.
+		Short: "Generate CRDs and ValidatingAdmissionPolicies from rules",
+		Long: `Generate manifests from a directory of rules: copies of the CRDs with the rules
+added, and ValidatingAdmissionPolicies with their bindings. Each output directory
+gets a kustomization.yaml. The output is reproducible. Files from an earlier run
+that are no longer generated are removed; other files are not touched.
 
-If no rule has the layer crd, --crds and --crd-out can be left out.`,
+If no rule uses the crd layer, you can omit --crds and --crd-out.`,
 		Args: cli.UsageArgs(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if (o.crds == "") != (o.crdOut == "") || o.vapOut == "" {
@@ -51,10 +51,10 @@ If no rule has the layer crd, --crds and --crd-out can be left out.`,
 			return runGenerate(cmd.ErrOrStderr(), args[0], o)
 		},
 	}
-	cmd.Flags().StringVar(&o.crds, "crds", "", "folder of CRDs to write the rules into")
-	cmd.Flags().StringVar(&o.crdOut, "crd-out", "", "folder for the CRDs with rules")
-	cmd.Flags().StringVar(&o.vapOut, "vap-out", "", "folder for the policies and bindings")
-	cmd.Flags().StringVar(&o.conditionOut, "condition-out", "", "file for a match condition that spares the webhook updates which no rule reads")
+	cmd.Flags().StringVar(&o.crds, "crds", "", "directory of input CRDs")
+	cmd.Flags().StringVar(&o.crdOut, "crd-out", "", "output directory for the CRDs with the rules added")
+	cmd.Flags().StringVar(&o.vapOut, "vap-out", "", "output directory for the policies and their bindings")
+	cmd.Flags().StringVar(&o.conditionOut, "condition-out", "", "output file for a webhook match condition that skips updates which change no field that a rule reads")
 	for _, name := range []string{"crds", "crd-out", "vap-out"} {
 		_ = cmd.MarkFlagDirname(name)
 	}
@@ -103,7 +103,7 @@ func writeCondition(file string, c *cel.Catalogue) error {
 		return err
 	}
 	if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
-		return fmt.Errorf("make the folder for the match condition: %w", err)
+		return fmt.Errorf("create the directory for the match condition: %w", err)
 	}
 	return os.WriteFile(file, []byte(condition+"\n"), 0o644)
 }
@@ -201,7 +201,7 @@ func writeGenerated(progress io.Writer, dir string, files map[string][]byte) err
 		return nil
 	}
 	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return fmt.Errorf("make the folder for generated files: %w", err)
+		return fmt.Errorf("create the directory for generated files: %w", err)
 	}
 	for _, name := range slices.Sorted(maps.Keys(files)) {
 		file := filepath.Join(dir, name)
@@ -244,6 +244,6 @@ func removeStale(progress io.Writer, dir string, files map[string][]byte) error 
 // tellPassedOver names the files of a folder that somebody may take for rules that count.
 func tellPassedOver(w io.Writer, dir string) {
 	for _, file := range suite.PassedOver(suite.HostFS{}, dir) {
-		fmt.Fprintf(w, "%s is passed over: it is no rule, no file of cases and not the folder's settings, in YAML or JSON.\n", file)
+		fmt.Fprintf(w, "%s was skipped: it is not a rule, test case or policy settings file in YAML or JSON.\n", file)
 	}
 }

@@ -26,15 +26,15 @@ func notesOf(r *cel.Rule) []layerNotes {
 
 func crdNotes(r *cel.Rule) []string {
 	if !r.In(cel.LayerCRD) {
-		return []string{"does not see " + strings.Join(beyondCRD(r), ", ")}
+		return []string{"cannot see " + strings.Join(beyondCRD(r), " or ")}
 	}
 	notes := []string{
-		"answers before the other layers",
-		"binds the controller too",
-		"is not asked on DELETE",
+		"runs before the other layers",
+		"also applies to the controller",
+		"does not run on DELETE",
 	}
 	if strings.Contains(r.Expression, "oldSelf") {
-		return append(notes, "skips a rule over oldSelf on CREATE")
+		return append(notes, "skips rules that use oldSelf on CREATE")
 	}
 	return notes
 }
@@ -43,34 +43,34 @@ func crdNotes(r *cel.Rule) []string {
 func beyondCRD(r *cel.Rule) []string {
 	var needs []string
 	if slices.Contains(r.RunsOn(), cel.Delete) {
-		needs = append(needs, "DELETE")
+		needs = append(needs, "DELETE requests")
 	}
 	if r.Binds == cel.BindsAllButController || strings.Contains(r.Expression, "request.") || strings.Contains(r.Expression, "authorizer.") {
-		needs = append(needs, "who asks")
+		needs = append(needs, "the requesting user")
 	}
 	if len(r.Live) > 0 {
-		needs = append(needs, "the live world")
+		needs = append(needs, "other objects")
 	}
 	if len(needs) == 0 {
-		needs = append(needs, "what the rule is about")
+		needs = append(needs, "what this rule checks")
 	}
 	return needs
 }
 
 func webhookNotes(r *cel.Rule) []string {
 	if !r.In(cel.LayerWebhook) {
-		return []string{"does not judge this rule"}
+		return []string{"does not enforce this rule"}
 	}
 	notes := []string{"is not called for the controller"}
 	for _, name := range slices.Sorted(maps.Keys(r.Live)) {
 		read := r.Live[name]
-		what := "all " + read.Resource + " of the namespace"
+		what := "all " + read.Resource + " in the namespace"
 		if read.Name != "" {
 			what = fmt.Sprintf("the %s named by %s", read.Resource, read.Name)
 		} else if read.Selector != "" {
 			what = fmt.Sprintf("the %s selected by %s", read.Resource, strings.TrimSpace(read.Selector))
 		}
-		notes = append(notes, fmt.Sprintf("reads live.%s before it judges: %s", name, what))
+		notes = append(notes, fmt.Sprintf("reads live.%s first: %s", name, what))
 	}
 	return notes
 }
@@ -78,16 +78,16 @@ func webhookNotes(r *cel.Rule) []string {
 func vapNotes(r *cel.Rule) []string {
 	if !r.In(cel.LayerVAP) {
 		if len(r.Live) > 0 {
-			return []string{"cannot read the live world"}
+			return []string{"cannot read other objects"}
 		}
 		return []string{"has no policy for this rule"}
 	}
 	var notes []string
 	if slices.Contains(r.RunsFor(), cel.Scale) {
-		notes = append(notes, "does not see the object behind a scale request")
+		notes = append(notes, "cannot see the parent object of a scale request")
 	}
 	if r.Binds == cel.BindsAllButController {
-		return append(notes, "leaves the controller out by its exact user name")
+		return append(notes, "exempts the controller by its exact user name")
 	}
-	return append(notes, "binds the controller too")
+	return append(notes, "also applies to the controller")
 }

@@ -19,7 +19,7 @@ import (
 func NewCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "policy",
-		Short: "Test, list, explain and generate policy rules",
+		Short: "Test, list and explain admission rules, and generate manifests from them",
 		Args:  cli.UsageArgs(cobra.NoArgs),
 		RunE:  cli.ShowHelp,
 	}
@@ -65,7 +65,7 @@ func loadListedRules(dir string) (*cel.Catalogue, error) {
 }
 
 func addRulesFlag(cmd *cobra.Command, dir *string) {
-	cmd.Flags().StringVar(dir, "rules", EmbeddedRules, "folder of rules; default: the rules that this binary carries")
+	cmd.Flags().StringVar(dir, "rules", EmbeddedRules, "directory of rules (default: the built-in rules)")
 }
 
 // colorful follows https://no-color.org.

@@ -34,20 +34,20 @@ func printExplanation(w io.Writer, group string, told explanation) error {
 		resource += "." + group
 	}
 	if r.Path != "" {
-		resource += ", node " + r.Path
+		resource += ", path " + r.Path
 	}
 	p.line("Resource  %s", resource)
-	p.line("Judged    %s", judgedOn(r))
+	p.line("Runs on   %s", judgedOn(r))
 	p.line("Binds     %s", r.Binds)
 	if r.Action == cel.ActionWarn {
-		p.line("Answers   with a warning")
+		p.line("Result    a warning")
 	} else {
-		p.line("Answers   %s at %s", r.Reason, strings.TrimPrefix(r.Path+r.FieldPath, "."))
+		p.line("Result    %s at %s", r.Reason, strings.TrimPrefix(r.Path+r.FieldPath, "."))
 	}
 	p.block("Allowed when", r.Expression)
 	p.block("Message", r.Message)
 	if r.MessageExpression != "" {
-		p.block("Message, where it can be told better", r.MessageExpression)
+		p.block("Message expression (takes precedence over the message)", r.MessageExpression)
 	}
 	p.layers(told.Layers)
 	if told.Explained != nil {

@@ -16,7 +16,7 @@ func newRulesCommand() *cobra.Command {
 	var dir, output string
 	cmd := &cobra.Command{
 		Use:   "rules",
-		Short: "List the rules, where they are enforced and whom they bind",
+		Short: "List the rules, the layers that enforce them and the users they apply to",
 		Args:  cli.UsageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := cli.CheckOutput(output, cli.ListFormats); err != nil {

@@ -25,25 +25,26 @@ type testOptions struct {
 	minMutation      float64
 }
 
-const testHelp = `Judge the cases beside policy rules in every layer that enforces the rule.
+const testHelp = `Run the test cases of admission rules in every layer that enforces the rule: the
+CRD, the webhook and the ValidatingAdmissionPolicy. No cluster is needed.
 
-A path is a folder of rules, a case file, a rule file, or DIR/... for every such
-folder below DIR; without a path it is ./... . A folder holds RULE.yaml with its
-cases in RULE_test.yaml, and policy.yaml, which names the API group, the CRDs and
-the controller's user.
+PATH is a directory of rules, a test case file, a rule file, or DIR/... for every
+rule directory below DIR. The default is ./... . A rule directory contains each
+rule in RULE.yaml, its test cases in RULE_test.yaml, and policy.yaml, which sets
+the API group, the CRDs and the controller's user name.
 
---coverage lists every condition that was never true or never false over all
-cases. --mutate changes the rules, one change at a time, and lists the changes
-that no case notices.
+--coverage lists every condition that was never true or never false in any test
+case. --mutate makes one small change to a rule at a time, and lists the changes
+that no test case detects.
 
-Exit codes: 0 all is well, 1 a case failed or the suite has an error, 2 usage,
-3 coverage or mutation is below its threshold.`
+Exit codes: 0 success, 1 a test case failed or the suite has an error, 2 usage
+error, 3 coverage or the mutation score is below its threshold.`
 
 func newTestCommand() *cobra.Command {
 	var o testOptions
 	cmd := &cobra.Command{
 		Use:   "test [PATH...]",
-		Short: "Judge the cases of policy rules in every layer",
+		Short: "Run the test cases of rules in every layer",
 		Long:  testHelp,
 		Example: `  quorate policy test ./cel/rules/...
   quorate policy test --coverage --mutate policies/no-shrink.yaml
@@ -53,12 +54,12 @@ func newTestCommand() *cobra.Command {
 		},
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&o.only, "run", "", "judge only cases whose RULE/NAME matches this regular expression")
+	flags.StringVar(&o.only, "run", "", "run only the cases whose RULE/NAME matches this regular expression")
 	flags.BoolVar(&o.coverage, "coverage", false, "list conditions that were never true or never false")
-	flags.BoolVar(&o.mutate, "mutate", false, "change the rules and list the changes that no case notices")
-	flags.BoolVarP(&o.verbose, "verbose", "v", false, "list what passed, too")
-	flags.Float64Var(&o.minCoverage, "min-coverage", 100, "percentage of condition sides that must be reached")
-	flags.Float64Var(&o.minMutation, "min-mutation", 100, "percentage of mutants that must be killed or proved equivalent")
+	flags.BoolVar(&o.mutate, "mutate", false, "mutate the rules and list the mutants that no test case detects")
+	flags.BoolVarP(&o.verbose, "verbose", "v", false, "also list what passed")
+	flags.Float64Var(&o.minCoverage, "min-coverage", 100, "minimum percentage of condition outcomes (true and false) that the cases must cover")
+	flags.Float64Var(&o.minMutation, "min-mutation", 100, "minimum percentage of mutants that must be killed or declared equivalent")
 	cli.AddOutputFlag(cmd, &o.output, suite.Formats)
 	return cmd
 }
@@ -99,7 +100,7 @@ func (o testOptions) options() (suite.Options, error) {
 		return options, nil
 	}
 	if o.coverage || o.mutate {
-		return options, cli.UsageError(errors.New("--run leaves cases out, so --coverage and --mutate would mislead; name a rule's file instead"))
+		return options, cli.UsageError(errors.New("--run cannot be used with --coverage or --mutate, which need all cases of a rule; pass the rule's file instead"))
 	}
 	only, err := regexp.Compile(o.only)
 	if err != nil {
