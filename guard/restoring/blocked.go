@@ -143,23 +143,24 @@ func (p Prospect) confirm() []Block {
 		return nil
 	}
 	return blockIf(*p.Confirm != p.Cluster, BlockedConfirm,
-		"The name given is %q, and the cluster that would be rewound is %s. Give %s if that is the one you mean.", *p.Confirm, p.Cluster, p.Cluster)
+		"The confirmation %q does not match the name of the cluster to restore, %s. To restore this cluster, confirm with %s.", *p.Confirm, p.Cluster, p.Cluster)
 }
 
 func (p Prospect) source() []Block {
 	out := blockIf(p.BackupOf != p.Cluster, BlockedOtherCluster,
-		"Backup %s is of cluster %s, and %s would be restored. Name a backup whose spec.clusterRef is %s.", p.Backup, p.BackupOf, p.Cluster, p.Cluster)
+		"Backup %s belongs to cluster %s, not to cluster %s. Choose a backup whose spec.clusterRef is %s.", p.Backup, p.BackupOf, p.Cluster, p.Cluster)
 	return append(out, blockIf(!p.Listed, BlockedNotListed,
-		"Backup %s has no whole snapshot %s. Choose one of those that quorate backup list shows.", p.Backup, p.Snapshot)...)
+		"Backup %s has no complete snapshot named %s. Choose a snapshot from the output of quorate backup list.", p.Backup, p.Snapshot)...)
 }
 
 func (p Prospect) damaged() []Block {
-	return blockIf(p.Damaged != "", BlockedDamaged, "The snapshot cannot be restored: %s. Choose another one.", p.Damaged)
+	return blockIf(p.Damaged != "", BlockedDamaged, "The snapshot cannot be restored: %s. Choose another snapshot.", p.Damaged)
 }
 
 func (p Prospect) unproved() []Block {
 	return blockIf(p.Unproved != "" && !p.AllowUnproved, BlockedUnproved,
-		"What is written beside snapshot %s cannot be believed: %s. Choose one of those that quorate backup list shows; or, if you know where this one comes from, name it with --snapshot and --allow-unsigned.", p.Snapshot, p.Unproved)
+		"The metadata of snapshot %s cannot be trusted: %s. Choose a snapshot from the output of quorate backup list. "+
+			"If you know where this snapshot came from, you can select it with --snapshot and --allow-unsigned.", p.Snapshot, p.Unproved)
 }
 
 func (p Prospect) authorities() (out []Block) {
@@ -167,18 +168,21 @@ func (p Prospect) authorities() (out []Block) {
 		{"etcd", p.Now.Etcd, p.Then.Etcd}, {"Kubernetes", p.Now.Kubernetes, p.Then.Kubernetes}, {"Talos", p.Now.OS, p.Then.OS},
 	} {
 		out = append(out, blockIf(a.now != "" && a.then != "" && a.now != a.then, BlockedAuthority,
-			"The %s CA is %s now and was %s at the snapshot: what is restored would not match the nodes' certificates. Choose a snapshot from after the change of the CA.", a.name, a.now, a.then)...)
+			"The %s CA has changed since the snapshot (now %s, previously %s), so the restored data would not match the nodes' certificates. "+
+				"Choose a snapshot taken after the CA changed.", a.name, a.now, a.then)...)
 	}
 	return append(out, blockIf(p.KeyNow != "" && p.KeyThen != "" && p.KeyNow != p.KeyThen, BlockedKey,
-		"The snapshot is encrypted to the key %s, and the secrets bundle of the cluster gives %s: nobody could decrypt it. Choose a snapshot from after the change of the bundle.", p.KeyThen, p.KeyNow)...)
+		"The snapshot cannot be decrypted: it is encrypted with key %s, but the key of the cluster's secrets bundle is %s. "+
+			"Choose a snapshot taken after the secrets bundle changed.", p.KeyThen, p.KeyNow)...)
 }
 
 // program refuses what this version could not go on with after the rewind.
 func (p Prospect) program() []Block {
 	out := blockIf(newerRelease(p.TakenBy, p.Quorate), BlockedNewer,
-		"The snapshot was taken by Quorate %s, and this is %s: its objects may say what this version does not understand. Upgrade Quorate first.", p.TakenBy, p.Quorate)
+		"The snapshot was taken by Quorate %s and may contain objects that this version (%s) does not understand. Upgrade Quorate first.", p.TakenBy, p.Quorate)
 	return append(out, blockIf(len(p.MissingCRDs) > 0 && !p.WithoutKubernetes, BlockedCRDs,
-		"The snapshot lacks CRDs of this version: %s. The controller could not start after the rewind. Choose a later snapshot, or first install the version of Quorate that took this one.", strings.Join(p.MissingCRDs, ", "))...)
+		"The snapshot lacks CRDs that this version of Quorate requires: %s. The controller would not start after the restore. "+
+			"Choose a later snapshot, or first install the Quorate version that took this snapshot.", strings.Join(p.MissingCRDs, ", "))...)
 }
 
 // newerRelease compares releases; what is none, such as a build of a working tree, is not newer.
@@ -193,32 +197,34 @@ func newerRelease(then, now string) bool {
 
 func (p Prospect) planes() []Block {
 	out := blockIf(len(p.ControlPlanes) == 0, BlockedNoControlPlane,
-		"No TalosMachine of cluster %s is an approved control plane: there is nothing to restore on. Approve the cluster's control planes (spec.approved) first.", p.Cluster)
+		"Cluster %s has no approved control plane node to restore on. Set spec.approved on its control plane TalosMachines first.", p.Cluster)
 	for _, t := range p.Twins {
 		out = append(out, blockIf(true, BlockedTwins,
-			"Control planes %s and %s are one machine (%s), which would be wiped for each of them. %s", t.Machine, t.Other, t.Proof, p.leaveOneOut())...)
+			"Control plane nodes %s and %s are the same machine (%s), which would be wiped twice. %s", t.Machine, t.Other, t.Proof, p.leaveOneOut())...)
 	}
 	only := len(p.ControlPlanes) == 1 && p.Own != "" && slices.Contains(p.ControlPlanes, p.Own)
 	return append(out, blockIf(only, BlockedOnlyControlPlane,
-		"%s is the only control plane, and the controller runs on it: its wipe would end the controller before etcd is recovered. Restore from another machine: %s", p.Own, p.Recovery.Command())...)
+		"The controller runs on %s, the only control plane node. Wiping that node would stop the controller before etcd is recovered. Restore from another machine: %s", p.Own, p.Recovery.Command())...)
 }
 
 func (p Prospect) leaveOneOut() string {
 	if p.WithoutKubernetes {
-		return "Name it once."
+		return "Specify the machine only once."
 	}
-	return "Delete one of the two TalosMachines: the machine stays as it is."
+	return "Delete one of the two TalosMachines; this does not affect the machine."
 }
 
 func (p Prospect) unfound() []Block {
 	return blockIf(p.Unfound && len(p.ControlPlanes) > 1, BlockedUnfound,
-		"The cluster's endpoint leads to %s alone, where the controller runs, and without cluster discovery the other control planes look for etcd there once they are wiped: none would join. Have the controller run on another machine, or restore from one: %s", p.Own, p.Recovery.Command())
+		"The cluster endpoint points only to %s, where the controller runs, and cluster discovery is not available. "+
+			"After being wiped, the other control plane nodes would contact only that node and could not join etcd. "+
+			"Move the controller to another machine, or restore from another machine: %s", p.Own, p.Recovery.Command())
 }
 
 func (p Prospect) silent() (out []Block) {
 	for _, s := range p.Silent {
 		out = append(out, blockIf(true, BlockedSilent,
-			"Control plane %s cannot be restored as it is: %s. Heal it, or take it out of the cluster first.", s.Machine, s.Why)...)
+			"Control plane node %s is not ready for a restore: %s. Fix the node, or remove it from the cluster first.", s.Machine, s.Why)...)
 	}
 	return out
 }
@@ -226,24 +232,26 @@ func (p Prospect) silent() (out []Block) {
 func (p Prospect) others() (out []Block) {
 	for _, o := range p.Unfinished {
 		out = append(out, blockIf(true, BlockedOperation,
-			"Operation %s of cluster %s is unfinished (%s). Wait until its phase is Completed, or delete it if it must not run.", o.Name, p.Cluster, cmp.Or(o.Phase, v1alpha1.PhasePending))...)
+			"Operation %s of cluster %s has not finished (%s). Wait until its phase is Completed, or delete it if it should not run.", o.Name, p.Cluster, cmp.Or(o.Phase, v1alpha1.PhasePending))...)
 	}
 	if m := p.Marker; m != nil && m.Unproved != "" {
-		out = append(out, blockIf(true, BlockedMarker, "No restore can begin in the store of backup %s: %s.", p.Backup, m.Unproved)...)
+		out = append(out, blockIf(true, BlockedMarker, "Cannot start a restore with the object store of backup %s: %s.", p.Backup, m.Unproved)...)
 	} else if m != nil {
 		finish := p.Recovery
 		finish.Snapshot = m.Snapshot // beside its marker, no other one is taken
 		out = append(out, blockIf(true, BlockedMarker,
-			"The store of backup %s has the marker of another restore: operation %s, at %s. Let that one end, or finish it: %s", p.Backup, m.Operation, m.Step, finish.Command())...)
+			"The object store of backup %s contains the marker of another restore (operation %s, step %s). Wait for that restore to complete, or finish it with: %s", p.Backup, m.Operation, m.Step, finish.Command())...)
 	}
 	return out
 }
 
 func (p Prospect) objectStore() []Block {
 	out := blockIf(p.Unconditional && !p.AllowUnconditional && !p.WithoutKubernetes, BlockedUnconditional,
-		"The store of backup %s ignores conditional writes, as Google Cloud Storage does, so it cannot keep two restores apart. Use a store that honours them, or set allowUnconditionalStore (--allow-unconditional-store) and be sure that no other restore runs.", p.Backup)
+		"The object store of backup %s ignores conditional writes (as Google Cloud Storage does), so it cannot prevent concurrent restores. "+
+			"Use a store that supports conditional writes, or set allowUnconditionalStore (--allow-unconditional-store) and make sure that no other restore is running.", p.Backup)
 	return append(out, blockIf(p.StoreAt != "", BlockedStoreInCluster,
-		"The store of backup %s seems to run in this cluster (%s), and would be away just when it is needed. Copy its snapshots to a place outside and restore from there: %s", p.Backup, p.StoreAt, p.Recovery.Command())...)
+		"The object store of backup %s appears to run in this cluster (%s) and would be unavailable during the restore. "+
+			"Copy the snapshots to a store outside the cluster and restore from there: %s", p.Backup, p.StoreAt, p.Recovery.Command())...)
 }
 
 // Twins are pairs of control planes that are one machine, with the proof: they have one
@@ -267,7 +275,7 @@ type Twin struct{ Machine, Other, Proof string }
 func (n Node) twinOf(o Node) string {
 	switch {
 	case n.Host() != "" && n.Host() == o.Host():
-		return "both are at " + n.Host()
+		return "both have the address " + n.Host()
 	case n.BootID != "" && n.BootID == o.BootID:
 		return "both have the boot ID " + n.BootID
 	case n.MemberID != 0 && n.MemberID == o.MemberID:
@@ -305,7 +313,7 @@ type Recovery struct {
 
 // Command is the command line.
 func (r Recovery) Command() string {
-	args := []string{"quorate", "restore", "--recover-cluster", "--bundle", "BUNDLE.yaml", "--store", cmp.Or(r.Store, "s3://BUCKET/PREFIX")}
+	args := []string{"quorate", "restore", "talos-offline", "--bundle", "BUNDLE.yaml", "--store", cmp.Or(r.Store, "s3://BUCKET/PREFIX")}
 	if r.Endpoint != "" {
 		args = append(args, "--s3-endpoint", r.Endpoint)
 	}

@@ -12,7 +12,7 @@ import (
 )
 
 // ErrLeaveOut: the machines that were named cannot be left out.
-var ErrLeaveOut = errors.New("it cannot be done without")
+var ErrLeaveOut = errors.New("cannot exclude the machine")
 
 // LeaveOut has the restore do without machines from here on: they are neither wiped nor
 // waited for. Each is named by its machine, its Node or its address, with or without a
@@ -26,13 +26,13 @@ func (s State) LeaveOut(names []string, now time.Time) (State, error) {
 		case len(found) == 0 && len(Named(s.LeftOut, name)) > 0:
 			continue
 		case len(found) > 1:
-			return s, fmt.Errorf("%w: %s may be any of %d machines. The restore is about %s", ErrLeaveOut, name, len(found), s.names())
+			return s, fmt.Errorf("%w: %s matches %d machines. The machines in this restore are %s", ErrLeaveOut, name, len(found), s.names())
 		case len(found) == 0:
-			return s, fmt.Errorf("%w: nobody knows a machine %s. The restore is about %s", ErrLeaveOut, name, s.names())
+			return s, fmt.Errorf("%w: machine %s not found. The machines in this restore are %s", ErrLeaveOut, name, s.names())
 		case !s.Nodes[found[0]].ControlPlane():
-			return s, fmt.Errorf("%w: %s is a worker, which has no etcd. It is waited for a few minutes at most", ErrLeaveOut, name)
+			return s, fmt.Errorf("%w: %s is a worker and does not run etcd. The restore waits only a few minutes for a worker", ErrLeaveOut, name)
 		case len(s.targetFirst()) == 1:
-			return s, fmt.Errorf("%w: %s is the last control plane, and etcd has to be recovered on one", ErrLeaveOut, name)
+			return s, fmt.Errorf("%w: %s is the last control plane node, and one is required to recover etcd", ErrLeaveOut, name)
 		}
 		s = s.without(found[0], now)
 	}
@@ -107,7 +107,7 @@ func (t *turn) again() {
 	t.LeftOutAt, t.OwnWipeAt, t.OwnDone = nil, nil, false
 	t.BootstrapAt, t.UploadBoot = nil, ""
 	t.Step, t.confirm = v1alpha1.StepWiping, true
-	t.wait("the etcd that was recovered has no quorum without what was left out; it is recovered again on " + t.Target)
+	t.wait("the recovered etcd has no quorum without the excluded nodes; recovering etcd again on " + t.Target)
 }
 
 // leftMembers keeps which of the machines that were left out are members of the recovered
@@ -120,7 +120,7 @@ func (t *turn) leftMembers(etcd *Etcd) {
 		n.MemberID = 0
 		for _, m := range t.membersOf(etcd.Members, *n) {
 			n.MemberID = m.ID
-			t.wait(fmt.Sprintf("%s was left out and is member %016x of the recovered etcd still: where it keeps others from joining, remove it (%s)",
+			t.wait(fmt.Sprintf("%s is excluded but is still member %016x of the recovered etcd: if it prevents other nodes from joining, remove it (%s)",
 				n.Machine, m.ID, RemoveCommand(t.node(t.Target).Host(), m.ID)))
 		}
 	}
@@ -130,13 +130,14 @@ func (t *turn) leftMembers(etcd *Etcd) {
 // to do. through is the address of a control plane that stays.
 func LeftOutText(left []Node, through string) (out []string) {
 	for _, n := range left {
-		text := fmt.Sprintf("%s (%s) is left out: it must be off, and stay off until it is wiped. Its disk has the etcd from before the restore: if it started, it would serve that old data, or vote for it. "+
-			"To have it back, start it cut off from the others and wipe it: %s; or install it anew. Then it joins by itself.", n.Machine, n.Address, n.wipeCommand())
+		text := fmt.Sprintf("%s (%s) is excluded from the restore and must stay powered off until it is wiped. "+
+			"Its disk holds etcd data from before the restore, which it would serve or vote for if it started. "+
+			"To bring the node back, either reinstall it, or start it isolated from the other nodes and wipe it: %s. The node then rejoins automatically.", n.Machine, n.Address, n.wipeCommand())
 		if n.BootID == "" {
-			text += " It was not asked for its volumes: name ETCD too, if it has one of that name."
+			text += " Its volumes could not be listed: if it has an ETCD volume, add ETCD to the labels to wipe."
 		}
 		if n.MemberID != 0 {
-			text += fmt.Sprintf(" It is a member of the recovered etcd still: remove it, by deleting its TalosMachine once the API answers, or now: %s.", RemoveCommand(through, n.MemberID))
+			text += fmt.Sprintf(" It is still a member of the recovered etcd. To remove the member, delete its TalosMachine once the Kubernetes API is available, or run: %s.", RemoveCommand(through, n.MemberID))
 		}
 		out = append(out, text)
 	}
@@ -154,7 +155,7 @@ func (t *turn) offForGood() string {
 	if len(mute) == 0 {
 		return ""
 	}
-	return fmt.Sprintf(" What is off for good, and stays off, is left out with %s, given to the command.", strings.Join(mute, " "))
+	return fmt.Sprintf(" To exclude a node that is permanently powered off, add %s to the command.", strings.Join(mute, " "))
 }
 
 func (n Node) wipeCommand() string {

@@ -110,10 +110,10 @@ func (t *turn) enter(step v1alpha1.RestoreStep) {
 	switch step {
 	case v1alpha1.StepRecovering:
 		t.RecoverSince, t.BootstrapAt, t.BootstrapOK, t.UploadBoot = &t.now, nil, false, ""
-		t.wait("no control plane has etcd data any more; " + t.Target + " gets the snapshot")
+		t.wait("all control plane nodes are wiped; " + t.Target + " receives the snapshot next")
 	case v1alpha1.StepRejoining:
 		t.RejoinSince = &t.now
-		t.wait("etcd is recovered; the other control planes join it")
+		t.wait("etcd is recovered; waiting for the other control plane nodes to join")
 	}
 }
 
@@ -124,9 +124,9 @@ func Overdue(s State, note string, now time.Time, l Limits) string {
 	before := s.Step == v1alpha1.StepWiping || s.Step == v1alpha1.StepRecovering
 	switch {
 	case before && took > l.Recover:
-		return fmt.Sprintf("etcd was not recovered within %s. Last: %s.", l.Recover, note)
+		return fmt.Sprintf("etcd was not recovered within %s. Last status: %s.", l.Recover, note)
 	case took > l.All:
-		return fmt.Sprintf("The restore was not over within %s. Last: %s.", l.All, note)
+		return fmt.Sprintf("The restore did not complete within %s. Last status: %s.", l.All, note)
 	}
 	return ""
 }
@@ -157,8 +157,8 @@ func (t *turn) note() string {
 }
 
 var verbs = map[Kind]string{
-	ActLeave: "taking out of etcd", ActReset: "wiping", ActUpload: "bringing the snapshot to", ActBootstrap: "recovering etcd on",
-	ActKubelet: "restarting the kubelet of", ActRemove: "removing a learner that never started from the etcd on", ActAlarms: "asking for the alarms of etcd on",
+	ActLeave: "removing the etcd member of", ActReset: "wiping", ActUpload: "uploading the snapshot to", ActBootstrap: "recovering etcd on",
+	ActKubelet: "restarting the kubelet on", ActRemove: "removing an unstarted etcd learner through", ActAlarms: "checking etcd alarms on",
 }
 
 func because(why string) string {

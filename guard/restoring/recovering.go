@@ -35,14 +35,14 @@ func (t *turn) awaitRecovery(target *Node, seen Seen) {
 	}
 	switch {
 	case seen.Mute != "":
-		t.wait(t.Target + ", which is to recover etcd, does not answer: " + seen.Mute)
+		t.wait(t.Target + ", the recovery target, is unreachable: " + seen.Mute)
 	case seen.Unread != "":
-		t.wait(t.Target + " does not say whether it has etcd data: " + seen.Unread)
+		t.wait(t.Target + " cannot be checked for etcd data: " + seen.Unread)
 	case t.BootstrapOK && seen.BootID == t.BootstrapBoot && seen.Service.preparing():
 		t.PreparingAt = &t.now
-		t.wait(fmt.Sprintf("%s prepares the recovery of etcd (%s)", t.Target, strings.TrimSuffix(seen.Service.State+": "+seen.Service.Says, ": ")))
+		t.wait(fmt.Sprintf("%s is preparing to recover etcd (%s)", t.Target, strings.TrimSuffix(seen.Service.State+": "+seen.Service.Says, ": ")))
 	case seen.Data && since < t.l.Grace:
-		t.wait("etcd on " + t.Target + " has data and has yet to prove that it is recovered" + ill(seen))
+		t.wait("etcd on " + t.Target + " has data, but its recovery is not verified yet" + ill(seen))
 	case seen.serves():
 		t.unasked(seen)
 	case seen.Data && seen.unwitnessed():
@@ -54,7 +54,7 @@ func (t *turn) awaitRecovery(target *Node, seen Seen) {
 	case !t.BootstrapOK && since >= t.l.Doubt:
 		t.BootstrapAt = nil
 	default:
-		t.wait(t.Target + " recovers etcd from the snapshot")
+		t.wait(t.Target + " is recovering etcd from the snapshot")
 	}
 }
 
@@ -63,18 +63,18 @@ func (t *turn) awaitRecovery(target *Node, seen Seen) {
 // etcd that cannot be reached may be the recovered one.
 func (t *turn) anew(target *Node, seen Seen) {
 	if t.TargetWipes >= t.l.TargetWipes {
-		t.Failure = fmt.Sprintf("%s has etcd data and no recovered etcd%s, also after it was wiped again %d times.", t.Target, ill(seen), t.TargetWipes)
+		t.Failure = fmt.Sprintf("%s has etcd data but is not running the recovered etcd%s, even after %d more wipes.", t.Target, ill(seen), t.TargetWipes)
 		return
 	}
 	t.TargetWipes++
 	t.BootstrapAt, t.UploadBoot = nil, ""
-	t.resetAgain(target, "it has data and no recovered etcd"+ill(seen))
+	t.resetAgain(target, "it has data but is not running the recovered etcd"+ill(seen))
 }
 
 func ill(seen Seen) string {
 	switch {
 	case seen.Etcd != nil:
-		return fmt.Sprintf(" (it answers at revision %d)", seen.Etcd.Revision)
+		return fmt.Sprintf(" (etcd responds at revision %d)", seen.Etcd.Revision)
 	case seen.Ill == "":
 		return ""
 	case seen.Service != nil:

@@ -40,7 +40,7 @@ func (t *turn) rejoining() {
 		return
 	}
 	t.Done = true
-	t.wait("etcd is recovered and every control plane has joined it")
+	t.wait("etcd is recovered and all control plane nodes have joined")
 }
 
 // unproven waits for the recovered etcd. If no control plane has data, there is none; if a
@@ -53,7 +53,7 @@ func (t *turn) unproven() {
 	for _, n := range t.targetFirst() {
 		seen := t.seen.Nodes[n.Machine]
 		if seen.Mute != "" || seen.Unread != "" || seen.Data {
-			t.wait("the recovered etcd on " + t.Target + " does not answer" + ill(t.seen.Nodes[t.Target]) + t.unreached())
+			t.wait("the recovered etcd on " + t.Target + " is not responding" + ill(t.seen.Nodes[t.Target]) + t.unreached())
 			return
 		}
 	}
@@ -69,13 +69,13 @@ func (t *turn) join(n *Node, listed []guard.Member) bool {
 	case voter(members), t.spared(*n):
 		return true
 	case seen.Mute != "":
-		t.wait(n.Machine + " does not answer, as one that reboots: " + seen.Mute)
+		t.wait(n.Machine + " is unreachable, possibly rebooting: " + seen.Mute)
 	case seen.Unread != "":
-		t.wait(n.Machine + " does not say whether it has etcd data: " + seen.Unread)
+		t.wait(n.Machine + " cannot be checked for etcd data: " + seen.Unread)
 	case len(members) > 0:
 		t.learns(n, seen, members[0].ID)
 	case seen.Data:
-		t.stale(n, seen, t.l.Stale, "it has data of the old etcd and is no member")
+		t.stale(n, seen, t.l.Stale, "it has stale etcd data and is not a member")
 	default:
 		t.late(n, seen)
 	}
@@ -98,19 +98,19 @@ func (t *turn) learns(n *Node, seen Seen, as uint64) {
 		n.ListedAt, n.ListedID = &t.now, as
 	}
 	if t.now.Sub(*n.ListedAt) < t.l.Learner {
-		t.wait(n.Machine + " joins etcd and is no voter yet")
+		t.wait(n.Machine + " is joining etcd and is not a voter yet")
 		return
 	}
-	t.stale(n, seen, t.l.Learner, "it is no voter after "+t.l.Learner.String())
+	t.stale(n, seen, t.l.Learner, "it is still not a voter after "+t.l.Learner.String())
 }
 
 // late wipes a node once it must have given up.
 func (t *turn) late(n *Node, seen Seen) {
 	if t.now.Sub(*t.RejoinSince) < t.l.Join {
-		t.wait(n.Machine + " is to join etcd by itself")
+		t.wait(n.Machine + " has not joined etcd yet")
 		return
 	}
-	t.stale(n, seen, t.l.Join, "it has not joined within "+t.l.Join.String())
+	t.stale(n, seen, t.l.Join, "it did not join within "+t.l.Join.String())
 }
 
 func (t *turn) stale(n *Node, seen Seen, rate time.Duration, why string) {
@@ -163,8 +163,8 @@ func (t *turn) agentsDone() bool {
 		}
 	}
 	if len(late) > 0 && t.AgentWarning == "" {
-		t.AgentWarning = "The kubelet of " + strings.Join(late, ", ") + " could not be restarted within " + t.l.Agents.String() +
-			": restart it, as it may hold what was before the restore."
+		t.AgentWarning = "The kubelet on " + strings.Join(late, ", ") + " could not be restarted within " + t.l.Agents.String() +
+			". Restart it manually, because it may have cached state from before the restore."
 	}
 	return true
 }
@@ -186,7 +186,7 @@ func (t *turn) removeUnstarted(on Node, listed []guard.Member) {
 	if t.now.Sub(*t.UnstartedAt) < t.l.Start || t.starts(*m) {
 		return
 	}
-	t.ask(ActRemove, on.Machine, fmt.Sprintf("member %016x at %s, which keeps others from joining", m.ID, strings.Join(m.PeerURLs, ", ")))
+	t.ask(ActRemove, on.Machine, fmt.Sprintf("member %016x at %s, which prevents other nodes from joining", m.ID, strings.Join(m.PeerURLs, ", ")))
 	t.acts[len(t.acts)-1].Member = m.ID
 }
 
@@ -214,9 +214,9 @@ func (t *turn) unreached() string {
 	if !seen.serves() {
 		return ""
 	}
-	text := fmt.Sprintf("; see that port 2379 of %s is reached from where the restore runs", t.Target)
+	text := fmt.Sprintf("; make sure that port 2379 on %s is reachable from where the restore runs", t.Target)
 	if m := unstarted(seen.Service.Members); m != nil {
-		text += fmt.Sprintf(", or if a control plane does not join, remove the learner that never started: %s", RemoveCommand(t.node(t.Target).Host(), m.ID))
+		text += fmt.Sprintf(", or, if a control plane node does not join, remove the unstarted learner: %s", RemoveCommand(t.node(t.Target).Host(), m.ID))
 	}
 	return text
 }

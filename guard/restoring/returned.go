@@ -32,17 +32,24 @@ func (p Prospect) returned() []Block {
 		return nil
 	}
 	out := blockIf(r.Absent, BlockedBackupAbsent,
-		"The snapshot has no TalosEtcdBackup %s of cluster %s in namespace %s: after the rewind the controllers would find neither it nor the marker of this restore, and would not end it. Choose a snapshot from after it was made. Else restore without Kubernetes, and make it as it is now once the API answers: %s",
+		"The snapshot does not contain TalosEtcdBackup %s of cluster %s in namespace %s. "+
+			"Without it, the controllers could not find the restore marker and complete the restore. "+
+			"Choose a snapshot taken after the TalosEtcdBackup was created. Alternatively, restore offline and recreate the TalosEtcdBackup with its "+
+			"current spec once the Kubernetes API is available: %s",
 		p.Backup, p.Cluster, p.Namespace, p.Recovery.Command())
 	if r.Absent || r.Store == nil {
 		return out
 	}
 	changed := p.Store.changed(*r.Store)
 	out = blockIf(len(changed) > 0, BlockedOtherStore,
-		"In the snapshot backup %s points to another store: %s. After the rewind the controllers would look for the marker of this restore there, and would not end it. Choose a snapshot from after the change, or set spec.objectStore to what it was, if that leads to the same objects. Else restore without Kubernetes, and set spec.objectStore to what it is now once the API answers: %s",
+		"In the snapshot, backup %s points to a different object store: %s. The controllers would search that store for the restore marker and could not "+
+			"complete the restore. Choose a snapshot taken after the change, or revert spec.objectStore if the previous settings reach the same objects. "+
+			"Alternatively, restore offline and set spec.objectStore to its current value once the Kubernetes API is available: %s",
 		p.Backup, strings.Join(changed, ", "), p.Recovery.Command())
 	return append(out, blockIf(r.NoSecret, BlockedNoCredentials,
-		"The snapshot has no Secret %s/%s, by which backup %s reaches its store there: after the rewind the controllers could not look for the marker of this restore, and would not end it. Choose a snapshot from after it was made. Else restore without Kubernetes, and make it once the API answers: %s",
+		"The snapshot does not contain Secret %s/%s, which holds the object store credentials of backup %s in the snapshot. "+
+			"Without it, the controllers could not find the restore marker and complete the restore. "+
+			"Choose a snapshot taken after the Secret was created. Alternatively, restore offline and create the Secret once the Kubernetes API is available: %s",
 		p.Namespace, r.Secret, p.Backup, p.Recovery.Command())...)
 }
 
@@ -53,7 +60,7 @@ func (s StoreSettings) changed(then StoreSettings) (out []string) {
 		{"endpoint", now.Endpoint, was.Endpoint}, {"region", now.Region, was.Region}, {"bucket", now.Bucket, was.Bucket}, {"prefix", now.Prefix, was.Prefix},
 	} {
 		if c.now != c.was {
-			out = append(out, fmt.Sprintf("its %s is %s now and was %s then", c.name, cmp.Or(c.now, "left out"), cmp.Or(c.was, "left out")))
+			out = append(out, fmt.Sprintf("the %s is %s now and was %s in the snapshot", c.name, cmp.Or(c.now, "unset"), cmp.Or(c.was, "unset")))
 		}
 	}
 	return out
@@ -70,13 +77,15 @@ func (s StoreSettings) effective() StoreSettings {
 // way; whoever agrees to the restore has to know them.
 func Doubts(p Prospect) (out []string) {
 	if p.Unproved != "" && p.AllowUnproved {
-		out = append(out, fmt.Sprintf("Nothing but your word says that snapshot %s is one of this cluster and of its time: %s. What it holds becomes the cluster.", p.Snapshot, p.Unproved))
+		out = append(out, fmt.Sprintf("The origin and time of snapshot %s cannot be verified: %s. Its contents will replace the state of the cluster.", p.Snapshot, p.Unproved))
 	}
 	if r := p.Returned; r != nil && !r.Absent && r.Store == nil {
-		out = append(out, fmt.Sprintf("What the snapshot says of backup %s could not be read, as where objects are encrypted at rest. The controllers look for the marker of this restore where it points to: if spec.objectStore was changed since, set it to what it is now once the API answers.", p.Backup))
+		out = append(out, fmt.Sprintf("The spec of backup %s in the snapshot could not be read, possibly because objects are encrypted at rest. "+
+			"The controllers use that spec to find the restore marker. If spec.objectStore has changed since the snapshot, set it to its current value "+
+			"once the Kubernetes API is available.", p.Backup))
 	}
 	if p.WithoutKubernetes && p.Unconditional {
-		out = append(out, "The object store ignores conditional writes: nothing but you keeps a second restore of this cluster from running at the same time.")
+		out = append(out, "The object store ignores conditional writes. You must make sure that no other restore of this cluster runs at the same time.")
 	}
 	if text := InstallText(p.MissingCRDs); p.WithoutKubernetes && text != "" {
 		out = append(out, text)
@@ -90,7 +99,8 @@ func InstallText(missing []string) string {
 	if len(missing) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("The snapshot lacks CRDs of this version: %s. The controllers do not start without them: install this version of Quorate again once the API answers.", strings.Join(missing, ", "))
+	return fmt.Sprintf("The snapshot lacks CRDs that this version of Quorate requires: %s. The controllers cannot start without them. "+
+		"Reinstall this version of Quorate once the Kubernetes API is available.", strings.Join(missing, ", "))
 }
 
 // ReturnedBackup is one of the backups of a snapshot.
@@ -116,14 +126,14 @@ func Afterwards(at StoreSettings, cluster, namespace string, backups []ReturnedB
 			if len(missing) == 0 {
 				return ""
 			}
-			why = append(why, fmt.Sprintf("Of backup %s in the snapshot %s.", b.Name, strings.Join(missing, ", ")))
+			why = append(why, fmt.Sprintf("For backup %s, %s.", b.Name, strings.Join(missing, ", ")))
 		}
 	}
 	if unread {
-		return fmt.Sprintf("Whether a TalosEtcdBackup of cluster %s in the snapshot leads to the marker of this restore could not be read. %s", cluster, mendText)
+		return fmt.Sprintf("Could not determine whether a TalosEtcdBackup of cluster %s in the snapshot points to the restore marker. %s", cluster, mendText)
 	}
 	if len(why) == 0 {
-		why = []string{fmt.Sprintf("The snapshot has no TalosEtcdBackup of cluster %s in namespace %s.", cluster, namespace)}
+		why = []string{fmt.Sprintf("The snapshot contains no TalosEtcdBackup of cluster %s in namespace %s.", cluster, namespace)}
 	}
 	return strings.Join(why, " ") + " " + mendText
 }
@@ -132,9 +142,11 @@ func Afterwards(at StoreSettings, cluster, namespace string, backups []ReturnedB
 func (b ReturnedBackup) missing(at StoreSettings, namespace string) []string {
 	out := at.changed(*b.Store)
 	if b.NoSecret {
-		out = append(out, fmt.Sprintf("the Secret %s/%s is missing", namespace, b.Secret))
+		out = append(out, fmt.Sprintf("Secret %s/%s is missing from the snapshot", namespace, b.Secret))
 	}
 	return out
 }
 
-const mendText = "Once the API answers, see AT ONCE that one leads here, with its Secret: until then the controllers do not know of the restore, do not hold what comes back unfinished, such as the deletion of a machine, and restart no kubelet."
+const mendText = "As soon as the Kubernetes API is available, make sure that a TalosEtcdBackup points to this object store and that its Secret exists. " +
+	"Until then, the controllers are unaware of the restore: they do not restart kubelets, and they do not hold unfinished work from the " +
+	"snapshot, such as a machine deletion."

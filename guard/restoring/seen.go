@@ -161,23 +161,24 @@ func (s Seen) unwitnessed() bool { return s.Etcd == nil && s.Service == nil }
 
 func (s Service) String() string {
 	if !s.Healthy {
-		return strings.TrimSuffix(fmt.Sprintf("its machine API says that etcd is %s: %s", s.State, s.Says), ": ")
+		return strings.TrimSuffix(fmt.Sprintf("the Talos API reports etcd as %s: %s", s.State, s.Says), ": ")
 	}
 	var names []string
 	for _, m := range s.Members {
-		names = append(names, cmp.Or(m.Name, "one without a name yet"))
+		names = append(names, cmp.Or(m.Name, "an unnamed member"))
 	}
-	return fmt.Sprintf("its machine API says that etcd is %s and healthy, with the members %s", s.State, strings.Join(names, ", "))
+	return fmt.Sprintf("the Talos API reports etcd as %s and healthy, with members %s", s.State, strings.Join(names, ", "))
 }
 
 // unasked gives up where the target runs a healthy etcd that nobody can ask whether it is
 // the recovered one. Whatever it is, it is not wiped.
 func (t *turn) unasked(seen Seen) {
-	t.Failure = fmt.Sprintf("The etcd on %s cannot be asked whether it is the recovered one%s. It is not wiped for that: see that port 2379 of %s is reached from where the restore runs, or run the command where it is.",
+	t.Failure = fmt.Sprintf("Cannot verify that %s is running the recovered etcd%s. The node will not be wiped for this reason. "+
+		"Make sure that port 2379 on %s is reachable from where the restore runs, or run the command from a machine that can reach it.",
 		t.Target, ill(seen), t.Target)
 }
 
 // unwitnessed waits for a word on the target's etcd.
 func (t *turn) unwitnessed(seen Seen) {
-	t.wait(t.Target + " has etcd data, and neither its etcd nor its machine API says how etcd is" + ill(seen))
+	t.wait(t.Target + " has etcd data, but neither etcd nor the Talos API reports the state of etcd" + ill(seen))
 }

@@ -42,16 +42,16 @@ func (t *turn) wipe(n *Node) bool {
 	same := asked && n.BootID == seen.BootID
 	switch {
 	case seen.Mute != "":
-		t.wait(n.Machine + " does not answer, as one that reboots: " + seen.Mute)
+		t.wait(n.Machine + " is unreachable, possibly rebooting: " + seen.Mute)
 	case seen.Unread != "" && asked:
-		t.wait(n.Machine + " does not say whether it has etcd data: " + seen.Unread)
+		t.wait(n.Machine + " cannot be checked for etcd data: " + seen.Unread)
 	case !seen.Data && seen.Unread == "":
 		if same && t.now.Sub(*n.ResetAt) < t.l.Repeat {
-			t.wait(n.Machine + " is being wiped and has yet to reboot")
+			t.wait(n.Machine + " is being wiped and has not rebooted yet")
 			return false
 		}
 		if !asked && n.LeftAt != nil && n.BootID == seen.BootID {
-			t.reset(n, "it has left etcd, and joins none before it reboots")
+			t.reset(n, "it has left etcd and must reboot before it can rejoin")
 			return false
 		}
 		return true
@@ -66,7 +66,7 @@ func (t *turn) wipe(n *Node) bool {
 	case t.due(*n):
 		t.reset(n, "it has not rebooted since "+clock(*n.ResetAt))
 	default:
-		t.wait(fmt.Sprintf("%s was asked to wipe at %s and still has etcd data", n.Machine, clock(*n.ResetAt)))
+		t.wait(fmt.Sprintf("%s still has etcd data after the wipe requested at %s", n.Machine, clock(*n.ResetAt)))
 	}
 	return false
 }
@@ -88,7 +88,7 @@ func (t *turn) due(n Node) bool {
 // recovered etcd.
 func (t *turn) reset(n *Node, why string) {
 	if t.spared(*n) {
-		t.wait(n.Machine + " runs the recovered etcd and is not wiped")
+		t.wait(n.Machine + " is running the recovered etcd and will not be wiped")
 		return
 	}
 	n.BootID, n.ResetAt, n.Answered = t.seen.Nodes[n.Machine].BootID, &t.now, false
@@ -109,22 +109,22 @@ func (t *turn) ownLeft() bool {
 		if seen.Etcd == nil || !seen.Etcd.listsItself() {
 			return true
 		}
-		t.leave(own, "it serves the old etcd")
+		t.leave(own, "it is still serving the old etcd")
 		return false
 	}
 	switch {
 	case seen.Mute != "":
-		t.wait(own.Machine + ", where this controller runs, does not answer: " + seen.Mute)
+		t.wait(own.Machine + ", where the controller runs, is unreachable: " + seen.Mute)
 	case seen.Unread == "" && !seen.Data, t.seen.Old != nil && len(t.membersOf(t.seen.Old, *own)) == 0:
 		if own.LeftAt == nil {
 			own.LeftAt, own.BootID = &t.now, seen.BootID
 		}
 		return true
 	default:
-		t.leave(own, "this controller runs there")
+		t.leave(own, "the controller runs on this node")
 	}
 	if t.now.Sub(t.Since) > t.l.Leave {
-		t.Failure = fmt.Sprintf("%s, where this controller runs, could not leave etcd within %s, and nothing was wiped.", own.Machine, t.l.Leave)
+		t.Failure = fmt.Sprintf("%s, where the controller runs, could not leave etcd within %s. No node was wiped.", own.Machine, t.l.Leave)
 	}
 	return false
 }
@@ -162,16 +162,16 @@ func (t *turn) ownJoined(listed []guard.Member) bool {
 		t.OwnDone = true
 		return true
 	case seen.Mute != "":
-		t.wait(own.Machine + " does not answer, as one that reboots: " + seen.Mute)
+		t.wait(own.Machine + " is unreachable, possibly rebooting: " + seen.Mute)
 	case len(members) > 0:
 		t.learns(own, seen, members[0].ID)
 	case !asked && !seen.Data && own.BootID != seen.BootID && t.now.Sub(*t.RejoinSince) < t.l.Join:
-		t.wait(own.Machine + " has rebooted since it left and is to join etcd by itself")
+		t.wait(own.Machine + " has rebooted since leaving etcd and has not rejoined yet")
 	case !asked:
 		t.OwnWipeAt = &t.now
-		t.reset(own, "the others have joined, and it is the last")
+		t.reset(own, "all other nodes have joined")
 	case t.now.Sub(*t.OwnWipeAt) < t.l.Repeat, !same && !seen.Data && t.now.Sub(*t.OwnWipeAt) < t.l.Join:
-		t.wait(own.Machine + " was wiped at " + clock(*t.OwnWipeAt) + " and is to reboot and to join etcd")
+		t.wait(own.Machine + " was wiped at " + clock(*t.OwnWipeAt) + " and has not rejoined etcd yet")
 	default:
 		why := "it has not joined since " + clock(*t.OwnWipeAt)
 		t.OwnWipeAt = &t.now

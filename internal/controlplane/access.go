@@ -68,7 +68,7 @@ func UnfinishedOf(ctx context.Context, from client.Reader, namespace, cluster st
 func (a *Access) Dial(b *talos.Bundle, m *v1alpha1.TalosMachine, role talos.Role) (*talos.Node, error) {
 	node, err := talos.NewNode(b, talos.Options{Address: APIAddress(m), Role: role, Timeouts: a.timeouts})
 	if err != nil {
-		return nil, fmt.Errorf("reach TalosMachine %s: %w", m.Name, err)
+		return nil, fmt.Errorf("connect to TalosMachine %s: %w", m.Name, err)
 	}
 	return node, nil
 }
@@ -88,7 +88,7 @@ func (a *Access) Snapshotter(b *talos.Bundle, m *v1alpha1.TalosMachine) (*talos.
 func (a *Access) restorer(b *talos.Bundle, m *v1alpha1.TalosMachine, role talos.Role) (*talos.Restorer, error) {
 	node, err := talos.NewRestorer(b, talos.Options{Address: APIAddress(m), Role: role, Timeouts: a.timeouts})
 	if err != nil {
-		return nil, fmt.Errorf("reach TalosMachine %s: %w", m.Name, err)
+		return nil, fmt.Errorf("connect to TalosMachine %s: %w", m.Name, err)
 	}
 	return node, nil
 }

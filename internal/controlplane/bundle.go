@@ -26,7 +26,7 @@ type kept struct {
 
 // ErrForeignBundle: the secrets bundle is of another Talos cluster than the one that the
 // TalosCluster stands for. It is a talos.ErrBundle too.
-var ErrForeignBundle = fmt.Errorf("%w: it is of another Talos cluster", talos.ErrBundle)
+var ErrForeignBundle = fmt.Errorf("%w: it belongs to a different Talos cluster", talos.ErrBundle)
 
 // Bundle is the cluster's secrets bundle. It fails with talos.ErrBundle if the Secret
 // is missing or holds no usable one, and with ErrForeignBundle; an error of the API server
@@ -60,7 +60,7 @@ func (a *Access) isOf(ctx context.Context, cluster *v1alpha1.TalosCluster, id st
 	case "":
 		return a.isFree(ctx, cluster, id)
 	}
-	return fmt.Errorf("%w, %s, and TalosCluster %s stands for %s; put the bundle of that one there, or make another TalosCluster for the other",
+	return fmt.Errorf("%w (%s), but TalosCluster %s manages %s; put the original secrets bundle back, or create a separate TalosCluster for the other cluster",
 		ErrForeignBundle, id, cluster.Name, cluster.Status.TalosClusterID)
 }
 
@@ -72,7 +72,7 @@ func (a *Access) isFree(ctx context.Context, cluster *v1alpha1.TalosCluster, id 
 	}
 	for _, other := range list.Items {
 		if other.Name != cluster.Name && other.Status.TalosClusterID == id {
-			return fmt.Errorf("%w, %s, which TalosCluster %s stands for; use that one, or delete it first", ErrForeignBundle, id, other.Name)
+			return fmt.Errorf("%w (%s), which TalosCluster %s already manages; use that TalosCluster, or delete it first", ErrForeignBundle, id, other.Name)
 		}
 	}
 	return nil
@@ -127,12 +127,12 @@ func bundleSecret(ctx context.Context, live client.Reader, name types.Namespaced
 	secret := &corev1.Secret{}
 	switch err := live.Get(ctx, name, secret); {
 	case apierrors.IsNotFound(err):
-		return nil, fmt.Errorf("Secret %s: %w: there is no such Secret; create it with the output of talosctl gen secrets under the key %s", name, talos.ErrBundle, bundleKey)
+		return nil, fmt.Errorf("Secret %s: %w: the Secret does not exist; create it with the output of talosctl gen secrets under the key %s", name, talos.ErrBundle, bundleKey)
 	case err != nil:
 		return nil, fmt.Errorf("get Secret %s: %w", name, err)
 	}
 	if _, ok := secret.Data[bundleKey]; !ok {
-		return nil, fmt.Errorf("Secret %s: %w: it has no key %s; put the output of talosctl gen secrets there", name, talos.ErrBundle, bundleKey)
+		return nil, fmt.Errorf("Secret %s: %w: the key %s is missing; store the output of talosctl gen secrets under that key", name, talos.ErrBundle, bundleKey)
 	}
 	return secret, nil
 }

@@ -27,7 +27,7 @@ import (
 )
 
 // ErrNotTLS: spec.endpoint of a TalosCluster is to be reached without TLS.
-var ErrNotTLS = errors.New("it does not begin with https://")
+var ErrNotTLS = errors.New("the endpoint must begin with https://")
 
 // Kubernetes is the Kubernetes API of a TalosCluster.
 type Kubernetes struct {
@@ -58,7 +58,7 @@ func NewElsewhere(own *rest.Config, scheme *runtime.Scheme) (*Elsewhere, error) 
 	if len(here) == 0 && own.CAFile != "" {
 		var err error
 		if here, err = os.ReadFile(own.CAFile); err != nil {
-			return nil, fmt.Errorf("read the authority of the Kubernetes API: %w", err)
+			return nil, fmt.Errorf("read the CA of the Kubernetes API: %w", err)
 		}
 	}
 	return &Elsewhere{here: here, scheme: scheme, made: map[string]reached{}}, nil
@@ -116,7 +116,7 @@ func (e *Elsewhere) Kubernetes(b *talos.Bundle, cluster *v1alpha1.TalosCluster) 
 	}
 	api, err := e.reach(b, endpoint)
 	if err != nil {
-		return nil, fmt.Errorf("reach the Kubernetes API of TalosCluster %s at %s: %w", cluster.Name, endpoint, err)
+		return nil, fmt.Errorf("connect to the Kubernetes API of TalosCluster %s at %s: %w", cluster.Name, endpoint, err)
 	}
 	e.made[endpoint] = reached{b, api}
 	return api, nil

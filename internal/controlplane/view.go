@@ -13,7 +13,7 @@ import (
 
 // ErrNoControlPlane: no machine of the cluster is an approved control plane, and so
 // nobody can be asked.
-var ErrNoControlPlane = errors.New("no TalosMachine is an approved control plane")
+var ErrNoControlPlane = errors.New("the cluster has no approved control plane TalosMachine")
 
 // ErrOtherCluster: another etcd cluster answers than the recorded one.
 var ErrOtherCluster = etcd.ErrOtherCluster
@@ -42,7 +42,7 @@ func (a *Access) View(ctx context.Context, b *talos.Bundle, machines []v1alpha1.
 	if clusterID != "" {
 		id, err := strconv.ParseUint(string(clusterID), 16, 64)
 		if err != nil {
-			return nil, fmt.Errorf("read the recorded cluster ID: %w", err)
+			return nil, fmt.Errorf("parse the recorded cluster ID: %w", err)
 		}
 		o.ClusterID = id
 	}

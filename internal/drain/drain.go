@@ -69,14 +69,14 @@ func gone(err error) bool {
 func (d *Drainer) cordon(ctx context.Context, name string) (*corev1.Node, error) {
 	node, err := d.Client.CoreV1().Nodes().Get(ctx, name, metav1.GetOptions{})
 	if err != nil {
-		return nil, fmt.Errorf("get it: %w", err)
+		return nil, fmt.Errorf("get the Node: %w", err)
 	}
 	if node.Spec.Unschedulable {
 		return node, nil
 	}
 	patch := []byte(`{"spec":{"unschedulable":true}}`)
 	if _, err := d.Client.CoreV1().Nodes().Patch(ctx, name, types.StrategicMergePatchType, patch, metav1.PatchOptions{}); err != nil {
-		return nil, fmt.Errorf("cordon it: %w", err)
+		return nil, fmt.Errorf("cordon the Node: %w", err)
 	}
 	return node, nil
 }
@@ -89,7 +89,7 @@ func (d *Drainer) pods(ctx context.Context, node *corev1.Node) ([]corev1.Pod, er
 	for {
 		page, err := d.Client.CoreV1().Pods(metav1.NamespaceAll).List(ctx, options)
 		if err != nil {
-			return nil, fmt.Errorf("list its pods: %w", err)
+			return nil, fmt.Errorf("list the Node's pods: %w", err)
 		}
 		for _, pod := range page.Items {
 			stays, err := d.stays(ctx, node, &pod)

@@ -89,7 +89,7 @@ func judge(err error) answer {
 	case errors.As(err, &status):
 		return answer{blocked: text(err, status.Status())}
 	case errors.Is(err, context.DeadlineExceeded):
-		return answer{blocked: fmt.Sprintf("the API server did not evict it within %s", evictTimeout)}
+		return answer{blocked: fmt.Sprintf("the eviction timed out after %s", evictTimeout)}
 	}
 	return answer{err: err}
 }

@@ -51,7 +51,7 @@ func (h *Held) check(ctx context.Context) error {
 	now, is := h.locks.Clock.Now(), read(lease, h.locks.duration())
 	switch {
 	case is.tooLittle(now):
-		return fmt.Errorf("%w: it expires at %s, and less than a third of its %s is left; take it again",
+		return fmt.Errorf("%w: it expires at %s, with less than a third of its %s duration left; acquire it again",
 			ErrLost, is.expires().UTC().Format(time.RFC3339), is.duration)
 	case is.renewable(now):
 		return h.renew(ctx, lease, now)
@@ -63,7 +63,7 @@ func (h *Held) renew(ctx context.Context, lease *coordinationv1.Lease, now time.
 	lease.Spec.RenewTime = &metav1.MicroTime{Time: now}
 	err := h.locks.write(ctx, lease, true)
 	if apierrors.IsConflict(err) || apierrors.IsNotFound(err) {
-		return fmt.Errorf("%w: somebody else changed it at the same moment: %w", ErrLost, err)
+		return fmt.Errorf("%w: the Lease was modified concurrently: %w", ErrLost, err)
 	}
 	return err
 }
@@ -77,11 +77,11 @@ func (h *Held) own(ctx context.Context) (*coordinationv1.Lease, error) {
 	is := read(lease, h.locks.duration())
 	switch {
 	case !found:
-		return nil, fmt.Errorf("%w: Lease %s/%s is gone", ErrLost, lease.Namespace, lease.Name)
+		return nil, fmt.Errorf("%w: Lease %s/%s no longer exists", ErrLost, lease.Namespace, lease.Name)
 	case lease.UID != h.uid:
-		return nil, fmt.Errorf("%w: Lease %s/%s was deleted and made again", ErrLost, lease.Namespace, lease.Name)
+		return nil, fmt.Errorf("%w: Lease %s/%s was deleted and recreated", ErrLost, lease.Namespace, lease.Name)
 	case !is.held(h.is.holder, h.is.operation) || is.fence != h.is.fence:
-		return nil, fmt.Errorf("%w: it was %s, and is %s", ErrLost, h.is, is)
+		return nil, fmt.Errorf("%w: it was %s, and is now %s", ErrLost, h.is, is)
 	}
 	return lease, nil
 }

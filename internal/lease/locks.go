@@ -18,7 +18,7 @@ var (
 	// ErrHeld: somebody else holds the lock, or the same process for something else.
 	ErrHeld = errors.New("the lock is held")
 	// ErrLost: the hold is over, or too near its end to act under it.
-	ErrLost = errors.New("the lock is lost")
+	ErrLost = errors.New("the lock was lost")
 )
 
 // DefaultDuration is how long a lock outlives a holder that does not renew it.
@@ -47,7 +47,7 @@ type Locks struct {
 func (l *Locks) Take(ctx context.Context, cluster types.NamespacedName, operation string) (*Held, error) {
 	held, err := l.take(ctx, cluster, operation)
 	if err != nil {
-		return nil, fmt.Errorf("take the lock of cluster %s for %q: %w", cluster, operation, err)
+		return nil, fmt.Errorf("acquire the lock of cluster %s for %q: %w", cluster, operation, err)
 	}
 	return held, nil
 }
@@ -75,16 +75,16 @@ func (l *Locks) lostRace(ctx context.Context, cluster types.NamespacedName, err 
 	}
 	lease, _, err := l.get(ctx, cluster)
 	if err != nil {
-		return fmt.Errorf("%w: somebody else changed it at the same moment: %w", ErrHeld, err)
+		return fmt.Errorf("%w: the Lease was modified concurrently: %w", ErrHeld, err)
 	}
 	return heldError(read(lease, l.duration()))
 }
 
 func heldError(r record) error {
 	if r.holder == "" {
-		return fmt.Errorf("%w: somebody else changed it at the same moment; try again", ErrHeld)
+		return fmt.Errorf("%w: the Lease was modified concurrently; try again", ErrHeld)
 	}
-	return fmt.Errorf("%w by %s for %q; unless it is renewed it expires at %s", ErrHeld,
+	return fmt.Errorf("%w by %s for %q and expires at %s unless it is renewed", ErrHeld,
 		r.holder, r.operation, r.expires().UTC().Format(time.RFC3339))
 }
 

@@ -38,7 +38,7 @@ type Folder struct {
 func OpenFolder(dir, keysDir string) (*Folder, error) {
 	for _, d := range []string{dir, keysDir} {
 		if err := disk.Private(d); err != nil {
-			return nil, fmt.Errorf("open the restore's folder: %w", err)
+			return nil, fmt.Errorf("open the restore directory: %w", err)
 		}
 	}
 	return &Folder{dir: dir, keys: keysDir, sync: (*os.File).Sync}, nil
@@ -51,7 +51,7 @@ func (f *Folder) Identity() (string, error) {
 		return string(data), nil
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return "", fmt.Errorf("read the identity of the restore's folder: %w", err)
+		return "", fmt.Errorf("read the identity in the restore directory: %w", err)
 	}
 	id := "restore-" + rand.Text()
 	return id, f.replace(f.dir, fileIdentity, []byte(id))
@@ -64,7 +64,7 @@ func (f *Folder) Marker() (*Marker, error) {
 		return nil, ErrNoMarker
 	}
 	if err != nil {
-		return nil, fmt.Errorf("read the marker in the restore's folder: %w", err)
+		return nil, fmt.Errorf("read the marker in the restore directory: %w", err)
 	}
 	return Decode(data)
 }
@@ -135,7 +135,7 @@ func (f *Folder) PutKey(name string, data []byte) error { return f.replace(f.key
 func (f *Folder) Key(name string) ([]byte, error) {
 	data, err := os.ReadFile(filepath.Join(f.keys, filepath.Base(name)))
 	if err != nil {
-		return nil, fmt.Errorf("read a key of the restore: %w", err)
+		return nil, fmt.Errorf("read a key in the restore directory: %w", err)
 	}
 	return data, nil
 }
@@ -144,7 +144,7 @@ func (f *Folder) Key(name string) ([]byte, error) {
 // Erase that was cut is erased by the next one.
 func (f *Folder) Erase() error {
 	if err := errors.Join(f.empty(f.keys), f.empty(f.dir)); err != nil {
-		return fmt.Errorf("erase the restore's folder: %w", err)
+		return fmt.Errorf("erase the restore directory: %w", err)
 	}
 	return nil
 }
@@ -157,7 +157,7 @@ func (f *Folder) replace(dir, name string, data []byte) error {
 func (f *Folder) copy(dir, name string, r io.Reader) error {
 	name = filepath.Base(name)
 	if err := f.write(dir, name, r); err != nil {
-		return fmt.Errorf("write %s in the restore's folder: %w", name, err)
+		return fmt.Errorf("write %s in the restore directory: %w", name, err)
 	}
 	return nil
 }

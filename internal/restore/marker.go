@@ -204,11 +204,11 @@ func (p Pinned) Object() string { return cmp.Or(p.Name, PinnedName) }
 
 var (
 	// ErrNewerMarker means that a later version of Quorate wrote the marker. It is left alone.
-	ErrNewerMarker = errors.New("the marker is of a newer Quorate")
+	ErrNewerMarker = errors.New("the restore marker was written by a newer version of Quorate")
 	// ErrMarker means that the marker cannot be read.
-	ErrMarker = errors.New("the marker of the restore cannot be read")
+	ErrMarker = errors.New("the restore marker cannot be read")
 	// ErrNoMarker means that there is no marker.
-	ErrNoMarker = errors.New("there is no marker of a restore")
+	ErrNoMarker = errors.New("no restore marker found")
 )
 
 // Encode writes the marker as the folder has it, without a signature.
@@ -217,7 +217,7 @@ func (m *Marker) Encode() ([]byte, error) { return encode(m) }
 func encode(marker any) ([]byte, error) {
 	data, err := json.MarshalIndent(marker, "", "  ")
 	if err != nil {
-		return nil, fmt.Errorf("write the marker of the restore: %w", err)
+		return nil, fmt.Errorf("encode the restore marker: %w", err)
 	}
 	return append(data, '\n'), nil
 }
@@ -241,7 +241,7 @@ func Decode(data []byte) (*Marker, error) {
 }
 
 func newer(schema int, version string) error {
-	return fmt.Errorf("%w: it has schema %d, written by %s, and this version knows schema %d; let that version finish the restore",
+	return fmt.Errorf("%w: it has schema %d (written by %s), but this version supports schema %d; use the newer version to finish the restore",
 		ErrNewerMarker, schema, cmp.Or(version, "a later version"), Schema)
 }
 
@@ -253,13 +253,13 @@ func (m *Marker) check() error {
 	case m.Schema < 1 || m.Cluster == "":
 		return fmt.Errorf("%w: schema or cluster is missing", ErrMarker)
 	case !slices.Contains(Steps, m.Step):
-		return fmt.Errorf("%w: %q is no step", ErrMarker, m.Step)
+		return fmt.Errorf("%w: unknown step %q", ErrMarker, m.Step)
 	case m.Node(m.Target) == nil:
-		return fmt.Errorf("%w: the target %q is not among its nodes", ErrMarker, m.Target)
+		return fmt.Errorf("%w: the target %q is not one of its nodes", ErrMarker, m.Target)
 	case !IsPinned(m.Pinned.Object()):
-		return fmt.Errorf("%w: %q is not the name of a restore's copy", ErrMarker, m.Pinned.Name)
+		return fmt.Errorf("%w: %q is not a valid name for a snapshot copy", ErrMarker, m.Pinned.Name)
 	case m.Pinned.Floor < 1:
-		return fmt.Errorf("%w: it says no revision that only the recovered etcd has", ErrMarker)
+		return fmt.Errorf("%w: the minimum revision of the recovered etcd is missing", ErrMarker)
 	}
 	if m.Since.IsZero() {
 		m.Since = m.StartedAt

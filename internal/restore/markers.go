@@ -73,9 +73,9 @@ func (s Markers) Create(ctx context.Context, m *Marker) (store.Version, error) {
 
 var (
 	// ErrOther means that another restore's marker is there.
-	ErrOther = errors.New("another restore has begun")
+	ErrOther = errors.New("another restore has already started")
 	// ErrUnsure means that it is open whether the marker was written.
-	ErrUnsure = errors.New("it is open whether the restore has begun")
+	ErrUnsure = errors.New("it is unknown whether the restore has started")
 )
 
 // Begin creates the marker of a restore and returns it. If the write fails it reads the store,
@@ -140,13 +140,13 @@ const signedAs = "marker"
 
 var (
 	// ErrNoKey says that there is no key to check a signature with.
-	ErrNoKey = errors.New("its signature cannot be checked without the TalosCluster and its secrets bundle")
+	ErrNoKey = errors.New("its signature cannot be verified without the TalosCluster and its secrets bundle")
 	// ErrOtherCluster says that the marker names another TalosCluster.
-	ErrOtherCluster = errors.New("it names another TalosCluster")
+	ErrOtherCluster = errors.New("it belongs to a different TalosCluster")
 	// ErrOutdated says that somebody has put an earlier marker back.
-	ErrOutdated = errors.New("it is older than the marker that the TalosCluster's status records")
+	ErrOutdated = errors.New("it is older than the marker recorded in the TalosCluster's status")
 	// ErrEnded says that the marker is the last one of a restore that has ended.
-	ErrEnded = errors.New("its restore has ended")
+	ErrEnded = errors.New("its restore has already ended")
 )
 
 // UnprovedError is the error for a marker that can be read and must not be obeyed.
@@ -160,15 +160,15 @@ func (e *UnprovedError) Unwrap() error { return e.Why }
 
 // Error repeats nothing of the marker, whose author is not known.
 func (e *UnprovedError) Error() string {
-	way := "Delete it there, and find out who writes to the store"
+	way := "Delete the marker, and find out who has write access to the store"
 	switch {
 	case errors.Is(e.Why, ErrNoKey):
-		way = "Put them back"
+		way = "Recreate the TalosCluster or its secrets bundle"
 	case e.Adoptable():
-		way = "If an older Quorate began this restore, or you copied it from another store, take it over with quorate restore --recover-cluster --adopt-marker. " +
-			"Else delete it there, and find out who writes to the store"
+		way = "If an older version of Quorate started this restore, or you copied the marker from another store, take over the restore with quorate restore " +
+			"talos-offline --adopt-marker. Otherwise, delete the marker and find out who has write access to the store"
 	}
-	return fmt.Sprintf("the marker %s in the object store is not obeyed, since %s. %s", MarkerName, e.Why, way)
+	return fmt.Sprintf("the restore marker %s in the object store is not trusted because %s. %s", MarkerName, e.Why, way)
 }
 
 // Adoptable reports whether a signature is all that the marker lacks.

@@ -137,15 +137,15 @@ func (m *Marker) AddControlPlanes(ctx context.Context, nodes Nodes, endpoints []
 			err = hasEtcd(ctx, nodes, address)
 		}
 		if err != nil {
-			return fmt.Errorf("ask node %s: %w", address, err)
+			return fmt.Errorf("query node %s: %w", address, err)
 		}
 		if m.Node(n.Machine) != nil {
-			return fmt.Errorf("node %s: %s is another endpoint of it; give each control plane once", address, m.Node(n.Machine).Address)
+			return fmt.Errorf("node %s: %s is another endpoint of the same node; specify each control plane node only once", address, m.Node(n.Machine).Address)
 		}
 		m.Nodes = append(m.Nodes, n)
 	}
 	if len(m.Nodes) == 0 {
-		return errors.New("no control plane is given; name the machine API of each of them with --node-endpoint")
+		return errors.New("no control plane nodes specified; pass the Talos API address of each with --node-endpoint")
 	}
 	m.Target = restoring.FirstFound(m.Nodes).Machine
 	return nil
@@ -159,7 +159,7 @@ func hasEtcd(ctx context.Context, nodes Nodes, address string) error {
 		return err
 	}
 	if _, err := client.Members(ctx); errors.Is(err, talos.ErrNotControlPlane) {
-		return fmt.Errorf("it is no control plane: %w", err)
+		return fmt.Errorf("not a control plane node: %w", err)
 	}
 	return nil
 }

@@ -161,7 +161,7 @@ func (n node) Members(ctx context.Context) ([]guard.Member, error) {
 func (n node) EtcdService(ctx context.Context) (restoring.Service, error) {
 	s, err := n.Restorer.EtcdService(ctx)
 	if errors.Is(err, talos.ErrNotFound) {
-		return restoring.Service{State: "not there"}, nil
+		return restoring.Service{State: "absent"}, nil
 	}
 	is := restoring.Service{State: s.State, Says: cmp.Or(s.Event, s.Health), Healthy: s.Healthy}
 	if err != nil || !s.Healthy {

@@ -29,7 +29,7 @@ type Bundle struct {
 // fails with ErrBundle, which names the field and never a value.
 func LoadBundle(data []byte) (*Bundle, error) {
 	if len(bytes.TrimSpace(data)) == 0 {
-		return nil, fmt.Errorf("%w: it is empty", ErrBundle)
+		return nil, fmt.Errorf("%w: the bundle is empty", ErrBundle)
 	}
 	var file bundleFile
 	if err := yaml.Unmarshal(data, &file); err != nil {
@@ -59,9 +59,9 @@ func rootsOf(crt []byte) *x509.CertPool {
 // unreadable leaves out what a type error quotes: it may be part of a key.
 func unreadable(err error) error {
 	if _, ok := errors.AsType[*yaml.TypeError](err); ok {
-		return fmt.Errorf("%w: it is not built as talosctl gen secrets builds it", ErrBundle)
+		return fmt.Errorf("%w: the structure does not match the output of talosctl gen secrets", ErrBundle)
 	}
-	return fmt.Errorf("%w: it is no YAML: %w", ErrBundle, err)
+	return fmt.Errorf("%w: invalid YAML: %w", ErrBundle, err)
 }
 
 // ClusterID is the ID of the Talos cluster, which is not the one of its etcd.

@@ -37,7 +37,7 @@ func (f bundleFile) check() error {
 
 func (a authority) check(field, of string) error {
 	if a == (authority{}) {
-		return fmt.Errorf("%s, the authority of %s, is missing", field, of)
+		return fmt.Errorf("%s (the %s CA) is missing", field, of)
 	}
 	crt, err := decode(field+".crt", a.Crt)
 	if err != nil {
@@ -49,10 +49,10 @@ func (a authority) check(field, of string) error {
 	}
 	pair, err := tls.X509KeyPair(crt, key)
 	if err != nil {
-		return fmt.Errorf("%s.crt and %s.key are no pair: %w", field, field, err)
+		return fmt.Errorf("%s.crt and %s.key are not a valid key pair: %w", field, field, err)
 	}
 	if !pair.Leaf.IsCA {
-		return fmt.Errorf("%s.crt is no certificate of an authority", field)
+		return fmt.Errorf("%s.crt is not a CA certificate", field)
 	}
 	return nil
 }
@@ -63,7 +63,7 @@ func decode(field, value string) ([]byte, error) {
 	}
 	decoded, err := base64.StdEncoding.DecodeString(value)
 	if err != nil {
-		return nil, fmt.Errorf("%s is not base64: %w", field, err)
+		return nil, fmt.Errorf("%s is not valid base64: %w", field, err)
 	}
 	return decoded, nil
 }

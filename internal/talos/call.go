@@ -39,13 +39,13 @@ func (c *client) begin(ctx context.Context, limit time.Duration, doing string) *
 }
 
 // errOver is the cause of a call that its own maker ended.
-var errOver = errors.New("the call is over")
+var errOver = errors.New("the call has ended")
 
 // end lets go of all that the call holds here and at the node.
 func (c *call) end() { c.cancel(errOver) }
 
 // errStalled is the cause of a stream whose next step took too long.
-var errStalled = errors.New("the stream stalls")
+var errStalled = errors.New("the stream stalled")
 
 // step bounds one step of a stream: a machine that lost its power is silent, and the
 // kernel repeats what it has sent for a quarter of an hour.

@@ -45,7 +45,7 @@ func (b *Bundle) certificate(r Role) (*tls.Certificate, error) {
 	}
 	c, err := b.issue(r, now)
 	if err != nil {
-		return nil, fmt.Errorf("make a client certificate for %s: %w", r, err)
+		return nil, fmt.Errorf("issue a client certificate for %s: %w", r, err)
 	}
 	b.issued[r] = c
 	return c, nil

@@ -56,14 +56,30 @@ func (s seen) kind() error {
 func (s seen) cause(limit time.Duration) error {
 	switch {
 	case s.said():
-		return s.err
+		return statusError{s.err}
 	case s.fault != nil:
 		return dial.Fault(s.fault)
 	case status.Code(s.err) == codes.DeadlineExceeded:
-		return fmt.Errorf("silent for %s: %w", limit, context.DeadlineExceeded)
+		return fmt.Errorf("timed out after %s: %w", limit, context.DeadlineExceeded)
 	}
-	return s.err
+	return statusError{s.err}
 }
+
+// statusError prints a gRPC status as its message alone. These errors end up in conditions
+// and events, and the kind of the failure already says what the status code means.
+type statusError struct{ err error }
+
+// Error implements error.
+func (e statusError) Error() string {
+	s := status.Convert(e.err)
+	if s.Message() == "" {
+		return s.Code().String()
+	}
+	return s.Message()
+}
+
+// Unwrap keeps the status available to errors.Is and status.Code.
+func (e statusError) Unwrap() error { return e.err }
 
 // answerKind judges a status of the server. Talos sets these codes alone; all else
 // is Unknown with a text.

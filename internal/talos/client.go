@@ -30,7 +30,7 @@ var errNoAddress = errors.New("the node has no address")
 // newClient connects when it is first used, and leads to the methods alone.
 func newClient(b *Bundle, o Options, methods map[string]bool) (*client, error) {
 	if o.Address == "" {
-		return nil, fmt.Errorf("make a Talos client: %w", errNoAddress)
+		return nil, fmt.Errorf("create a Talos client: %w", errNoAddress)
 	}
 	if _, err := b.certificate(o.Role); err != nil {
 		return nil, err
@@ -38,7 +38,7 @@ func newClient(b *Bundle, o Options, methods map[string]bool) (*client, error) {
 	c := &client{address: hostPort(o.Address), bundle: b, timeouts: o.Timeouts.filled(), witness: &witness{}}
 	conn, err := grpc.NewClient("dns:///"+c.address, c.dialOptions(o.Role)...)
 	if err != nil {
-		return nil, fmt.Errorf("make a Talos client of %s: %w", c.address, err)
+		return nil, fmt.Errorf("create a Talos client for %s: %w", c.address, err)
 	}
 	behind := door{conn, methods}
 	c.conn, c.machine, c.state = conn, machine.NewMachineServiceClient(behind), cosi.NewStateClient(behind)
@@ -80,7 +80,7 @@ func (c *client) Address() string { return c.address }
 // Close ends the connection and the calls on it.
 func (c *client) Close() error {
 	if err := c.conn.Close(); err != nil {
-		return fmt.Errorf("close the Talos client of %s: %w", c.address, err)
+		return fmt.Errorf("close the Talos client for %s: %w", c.address, err)
 	}
 	return nil
 }

@@ -19,7 +19,7 @@ import (
 // mounted its disk yet is ErrNotReady. Where etcd has a partition of its own, that is
 // mounted once its service starts, and before then the answer is false.
 func (r *Restorer) HasEtcdData(ctx context.Context) (bool, error) {
-	const doing = "look for etcd's data"
+	const doing = "check for etcd data"
 	_, has, err := r.find(ctx, doing, path.Join(constants.EtcdDataPath, "member"))
 	if has || err != nil {
 		return has, err
@@ -27,7 +27,7 @@ func (r *Restorer) HasEtcdData(ctx context.Context) (bool, error) {
 	lib := path.Dir(constants.EtcdDataPath)
 	_, mounted, err := r.find(ctx, doing, lib)
 	if err == nil && !mounted {
-		err = r.explain(doing, ErrNotReady, fmt.Errorf("there is no %s yet", lib))
+		err = r.explain(doing, ErrNotReady, fmt.Errorf("%s does not exist yet", lib))
 	}
 	return false, err
 }

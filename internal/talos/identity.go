@@ -22,14 +22,14 @@ type Identity struct {
 // Identity is what the node says of itself. What the node does not know yet is left out.
 func (n *Node) Identity(ctx context.Context) (Identity, error) {
 	var out Identity
-	system, err := get(ctx, n.client, "read the UUID of the machine", hardware.NewSystemInformation(hardware.SystemInformationID))
+	system, err := get(ctx, n.client, "read the machine UUID", hardware.NewSystemInformation(hardware.SystemInformationID))
 	switch {
 	case err == nil:
 		out.SystemUUID = strings.ToLower(system.TypedSpec().UUID)
 	case !errors.Is(err, ErrNotFound):
 		return Identity{}, err
 	}
-	ips, err := get(ctx, n.client, "read the addresses of the Node", k8s.NewNodeIP(k8s.NamespaceName, k8s.KubeletID))
+	ips, err := get(ctx, n.client, "read the Node addresses", k8s.NewNodeIP(k8s.NamespaceName, k8s.KubeletID))
 	switch {
 	case err == nil:
 		for _, address := range ips.TypedSpec().Addresses {

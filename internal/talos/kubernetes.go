@@ -26,11 +26,11 @@ const kubernetesUser = "quorate"
 func (b *Bundle) kubernetes() (*tls.Certificate, error) {
 	ca := b.secrets.Certs.K8s
 	if ca == nil {
-		return nil, fmt.Errorf("%w: certs.k8s, the authority of Kubernetes, is missing", ErrBundle)
+		return nil, fmt.Errorf("%w: certs.k8s (the Kubernetes CA) is missing", ErrBundle)
 	}
 	pair, err := tls.X509KeyPair(ca.Crt, ca.Key)
 	if err != nil {
-		return nil, fmt.Errorf("%w: certs.k8s.crt and certs.k8s.key are no pair: %w", ErrBundle, err)
+		return nil, fmt.Errorf("%w: certs.k8s.crt and certs.k8s.key are not a valid key pair: %w", ErrBundle, err)
 	}
 	return &pair, nil
 }
@@ -72,11 +72,11 @@ func (b *Bundle) issueForKubernetes(now time.Time) (*tls.Certificate, error) {
 	}
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
-		return nil, fmt.Errorf("make a key: %w", err)
+		return nil, fmt.Errorf("generate a key: %w", err)
 	}
 	serial, err := rand.Int(rand.Reader, new(big.Int).Lsh(big.NewInt(1), 127))
 	if err != nil {
-		return nil, fmt.Errorf("make a serial number: %w", err)
+		return nil, fmt.Errorf("generate a serial number: %w", err)
 	}
 	template := &x509.Certificate{
 		SerialNumber: serial,
@@ -86,11 +86,11 @@ func (b *Bundle) issueForKubernetes(now time.Time) (*tls.Certificate, error) {
 	}
 	der, err := x509.CreateCertificate(rand.Reader, template, authority.Leaf, key.Public(), authority.PrivateKey)
 	if err != nil {
-		return nil, fmt.Errorf("sign it: %w", err)
+		return nil, fmt.Errorf("sign the certificate: %w", err)
 	}
 	leaf, err := x509.ParseCertificate(der)
 	if err != nil {
-		return nil, fmt.Errorf("read it back: %w", err)
+		return nil, fmt.Errorf("parse the certificate: %w", err)
 	}
 	return &tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key, Leaf: leaf}, nil
 }

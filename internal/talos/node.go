@@ -66,7 +66,7 @@ func (c *client) explain(doing string, kind, cause error) error {
 // hostname of the one that got it; "" if it did not lead. Talos takes the first other
 // member, even a learner, and then fails; it fails too if there is no other.
 func (c *client) ForfeitLeadership(ctx context.Context) (to string, err error) {
-	return ask(ctx, c, c.timeouts.Forfeit, "forfeit the leadership of etcd", func(ctx context.Context) (string, error) {
+	return ask(ctx, c, c.timeouts.Forfeit, "forfeit etcd leadership", func(ctx context.Context) (string, error) {
 		answer, err := c.machine.EtcdForfeitLeadership(ctx, &machine.EtcdForfeitLeadershipRequest{})
 		if err != nil {
 			return "", err

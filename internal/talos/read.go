@@ -46,14 +46,14 @@ func (c *client) BootID(ctx context.Context) (string, error) {
 			return "", err
 		}
 		if !bootID.MatchString(id) {
-			return "", fmt.Errorf("%q is no boot ID", id)
+			return "", fmt.Errorf("%q is not a valid boot ID", id)
 		}
 		return strings.TrimSpace(id), nil
 	})
 }
 
 // errEndless is of an answer that goes on beyond all that a node has to say.
-var errEndless = errors.New("the answer does not end")
+var errEndless = errors.New("the response is too large")
 
 // drain reads a file that fits one answer.
 func drain(stream machine.MachineService_ReadClient) (string, error) {

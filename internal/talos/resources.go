@@ -27,7 +27,7 @@ func (c *client) Hostname(ctx context.Context) (name, domain string, err error) 
 
 // NodeName is the name of the node's Node in Kubernetes.
 func (c *client) NodeName(ctx context.Context) (string, error) {
-	name, err := get(ctx, c, "read the name of the Node", k8s.NewNodename(k8s.NamespaceName, k8s.NodenameID))
+	name, err := get(ctx, c, "read the Node name", k8s.NewNodename(k8s.NamespaceName, k8s.NodenameID))
 	if err != nil {
 		return "", err
 	}
@@ -37,7 +37,7 @@ func (c *client) NodeName(ctx context.Context) (string, error) {
 // MemberID is the ID of the node's own etcd member. It is ErrNotFound while that is
 // not healthy, so that its absence says nothing of membership.
 func (c *client) MemberID(ctx context.Context) (uint64, error) {
-	const doing = "read the ID of the node's own member"
+	const doing = "read the node's etcd member ID"
 	member, err := get(ctx, c, doing, etcd.NewMember(etcd.NamespaceName, etcd.LocalMemberID))
 	if err != nil {
 		return 0, err
@@ -61,7 +61,7 @@ func (c *client) JoinsAt(ctx context.Context) ([]string, error) {
 }
 
 func (c *client) endpoints(ctx context.Context, id resource.ID) (addresses []string, _ error) {
-	found, err := get(ctx, c, "read where the node looks for etcd", k8s.NewEndpoint(k8s.ControlPlaneNamespaceName, id))
+	found, err := get(ctx, c, "read the node's control plane endpoints", k8s.NewEndpoint(k8s.ControlPlaneNamespaceName, id))
 	if errors.Is(err, ErrNotFound) {
 		return nil, nil
 	}
@@ -81,13 +81,13 @@ func (c *client) VerifyCluster(ctx context.Context) error {
 	info, err := get(ctx, c, doing, cluster.NewInfo())
 	// Talos 1.13 gives an empty ID then, and 1.14 no resource.
 	if errors.Is(err, ErrNotFound) || err == nil && info.TypedSpec().ClusterID == "" {
-		return c.explain(doing, ErrNoCluster, errors.New("it has no cluster ID"))
+		return c.explain(doing, ErrNoCluster, errors.New("the node has no cluster ID"))
 	}
 	if err != nil {
 		return err
 	}
 	if got, want := info.TypedSpec().ClusterID, c.bundle.ClusterID(); got != want {
-		return c.explain(doing, ErrOtherCluster, fmt.Errorf("it is %s, and the bundle's is %s", got, want))
+		return c.explain(doing, ErrOtherCluster, fmt.Errorf("the node's cluster ID is %s, but the secrets bundle's is %s", got, want))
 	}
 	return nil
 }
@@ -115,7 +115,7 @@ func decoded[R resource.Resource](sent *cosi.Resource) (found R, err error) {
 	}
 	found, ok := read.(R)
 	if !ok {
-		return found, fmt.Errorf("%s is a %T", read.Metadata(), read)
+		return found, fmt.Errorf("%s has unexpected type %T", read.Metadata(), read)
 	}
 	return found, nil
 }

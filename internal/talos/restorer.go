@@ -60,7 +60,7 @@ func (r *Restorer) Reset(ctx context.Context, volumes []string) error {
 // does not mean that it was recovered. It returns before the node restores: a reboot in
 // between loses the request, and only etcd itself shows a success.
 func (r *Restorer) Bootstrap(ctx context.Context) error {
-	_, err := ask(ctx, r.client, r.timeouts.Bootstrap, "found etcd from the snapshot", func(ctx context.Context) (*machine.Bootstrap, error) {
+	_, err := ask(ctx, r.client, r.timeouts.Bootstrap, "bootstrap etcd from the snapshot", func(ctx context.Context) (*machine.Bootstrap, error) {
 		answer, err := r.machine.Bootstrap(ctx, &machine.BootstrapRequest{RecoverEtcd: true})
 		if err != nil {
 			return nil, err
@@ -94,7 +94,7 @@ func (r *Restorer) RestartKubelet(ctx context.Context) error {
 	if is.State == "Running" || is.State == "" || ctx.Err() != nil {
 		return err
 	}
-	return r.explain("restart the kubelet", ErrFailed, fmt.Errorf("its service is %s: %s", is.State, is.Event))
+	return r.explain("restart the kubelet", ErrFailed, fmt.Errorf("the service is %s: %s", is.State, is.Event))
 }
 
 // kubeletPoll is the time between two looks at a kubelet that starts.

@@ -70,7 +70,7 @@ func (r *Restorer) service(ctx context.Context, id string) (Service, error) {
 	}
 	i := slices.IndexFunc(all, func(s *machine.ServiceInfo) bool { return s.GetId() == id })
 	if i < 0 {
-		return Service{}, r.explain(doing, ErrNotFound, fmt.Errorf("it has %d other services", len(all)))
+		return Service{}, r.explain(doing, ErrNotFound, fmt.Errorf("the node lists %d other services", len(all)))
 	}
 	return serviceOf(all[i]), nil
 }

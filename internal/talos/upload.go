@@ -33,9 +33,9 @@ func (r *Restorer) Recover(ctx context.Context, snapshot io.Reader) error {
 	case err != nil:
 		return err
 	case !there:
-		return r.explain(doing, ErrFailed, fmt.Errorf("%d bytes are sent, and it has no file", sent))
+		return r.explain(doing, ErrFailed, fmt.Errorf("sent %d bytes, but the file does not exist on the node", sent))
 	case info.GetSize() != sent:
-		return r.explain(doing, ErrFailed, fmt.Errorf("%d bytes are sent, and it has %d", sent, info.GetSize()))
+		return r.explain(doing, ErrFailed, fmt.Errorf("sent %d bytes, but the node has %d", sent, info.GetSize()))
 	}
 	return nil
 }
@@ -56,12 +56,12 @@ func (r *Restorer) upload(one *call, snapshot io.Reader) (sent int64, err error)
 			return sent, r.uploaded(one, stream)
 		}
 		if err != nil {
-			return 0, one.wrap(fmt.Errorf("read it: %w", err))
+			return 0, one.wrap(fmt.Errorf("read the snapshot: %w", err))
 		}
 	}
 }
 
-var errEarly = errors.New("it took a part for the whole")
+var errEarly = errors.New("the node ended the upload before it was complete")
 
 // early is why the node ended the stream before its end: a success is none.
 func (r *Restorer) early(one *call, stream machine.MachineService_EtcdRecoverClient) error {

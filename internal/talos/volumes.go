@@ -44,7 +44,7 @@ func (r *Restorer) Volumes(ctx context.Context) ([]string, error) {
 
 // joins fails for a control plane of the type that bootstraps etcd by itself.
 func (r *Restorer) joins(ctx context.Context) error {
-	const doing = "read the type of the machine"
+	const doing = "read the machine type"
 	found, err := get(ctx, r.client, doing, config.NewMachineType())
 	switch {
 	case errors.Is(err, ErrNotFound): // it has no configuration yet

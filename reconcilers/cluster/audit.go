@@ -31,7 +31,7 @@ func (c *clusterCycle) sift(context.Context) error {
 			continue
 		}
 		c.unknown = append(c.unknown, m)
-		c.warnOnce(v1alpha1.EventUnknownEtcdMember, fmt.Sprintf("No approved TalosMachine explains etcd member %s.", where(m)), &s.told)
+		c.warnOnce(v1alpha1.EventUnknownEtcdMember, fmt.Sprintf("etcd member %s does not match any approved TalosMachine.", where(m)), &s.told)
 	}
 	return nil
 }

@@ -25,13 +25,13 @@ func NewMetrics(registry prometheus.Registerer) (*Metrics, error) {
 		return prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: name, Help: help}, append(of[:2:2], labels...))
 	}
 	m := &Metrics{
-		members: gauge("quorate_taloscluster_members", "Members of the live list by role: voter, learner, unstarted.", "role"),
-		margin:  gauge("quorate_taloscluster_quorum_margin", "Healthy voters more than the quorum needs; below 0, how many are missing."),
-		unknown: gauge("quorate_taloscluster_unknown_members", "Members that no approved TalosMachine explains, for longer than the grace."),
+		members: gauge("quorate_taloscluster_members", "Number of etcd members by role: voter, learner or unstarted.", "role"),
+		margin:  gauge("quorate_taloscluster_quorum_margin", "Number of healthy voters beyond what quorum requires. A negative value is the number of voters missing for quorum."),
+		unknown: gauge("quorate_taloscluster_unknown_members", "Number of etcd members that have not matched any approved TalosMachine for longer than the grace period."),
 	}
 	for _, collector := range []prometheus.Collector{m.members, m.margin, m.unknown} {
 		if err := registry.Register(collector); err != nil {
-			return nil, fmt.Errorf("register the metrics of TalosClusters: %w", err)
+			return nil, fmt.Errorf("register the TalosCluster metrics: %w", err)
 		}
 	}
 	return m, nil

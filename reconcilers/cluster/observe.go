@@ -37,7 +37,7 @@ func (c *clusterCycle) readMembers(ctx context.Context) (err error) {
 	}
 	if c.view, c.viewErr = c.Plane.View(ctx, c.bundle, c.machines, c.cluster.Status.ClusterID); c.viewErr != nil {
 		c.view = nil
-		c.log.V(1).Info("no member list", "why", c.viewErr.Error())
+		c.log.V(1).Info("failed to list the etcd members", "why", c.viewErr.Error())
 		return c.excuse(ctx)
 	}
 	if c.cluster.Status.ClusterID == "" {
@@ -81,7 +81,7 @@ func (c *clusterCycle) ledger(ctx context.Context) error {
 	for i := range after {
 		if after[i].State != before[i].State {
 			changed = true
-			c.Inform(v1alpha1.EventMemberRemoved, fmt.Sprintf("Etcd member %s is no member any more.", nameOf(after[i])))
+			c.Inform(v1alpha1.EventMemberRemoved, fmt.Sprintf("Removed etcd member %s.", nameOf(after[i])))
 		}
 	}
 	if !changed {

@@ -56,7 +56,7 @@ func verdict(f facts) (ready bool, reason, message string) {
 	all = append(all, doubled(f)...)
 	all = append(all, miscounted(f)...)
 	if len(all) == 0 {
-		return true, v1alpha1.ReasonAsAsked, fmt.Sprintf("Control planes approved: %d. All members of their etcd are healthy voters.", f.approved)
+		return true, v1alpha1.ReasonAsAsked, fmt.Sprintf("Approved control plane nodes: %d. All etcd members are healthy voters.", f.approved)
 	}
 	var texts []string
 	for _, t := range all {
@@ -72,13 +72,13 @@ func unseen(err error, restoring string) []trouble {
 	case errors.Is(err, controlplane.ErrNoControlPlane):
 		return nil
 	case errors.Is(err, talos.ErrBundle):
-		return []trouble{{v1alpha1.ReasonBundleUnusable, "No control plane can be asked: " + text + "."}}
+		return []trouble{{v1alpha1.ReasonBundleUnusable, "Cannot connect to the control plane nodes: " + text + "."}}
 	case errors.Is(err, controlplane.ErrOtherCluster) && restoring != "":
-		return []trouble{{v1alpha1.ReasonOtherCluster, "Another etcd cluster answers than the recorded one, as expected during a restore. Leave endpoints and secrets bundle as they are. " + restoring}}
+		return []trouble{{v1alpha1.ReasonOtherCluster, "The responding etcd cluster does not match status.clusterID, which is expected during a restore. Do not change the endpoints or the secrets bundle. " + restoring}}
 	case errors.Is(err, controlplane.ErrOtherCluster):
-		return []trouble{{v1alpha1.ReasonOtherCluster, "Another etcd cluster answers than the recorded one, and nothing is changed: " + text + ". Correct spec.endpoint of the TalosMachines, or the secrets bundle."}}
+		return []trouble{{v1alpha1.ReasonOtherCluster, "The responding etcd cluster does not match status.clusterID, so Quorate makes no changes: " + text + ". Correct spec.endpoint of the TalosMachines, or the secrets bundle."}}
 	}
-	return []trouble{{v1alpha1.ReasonNoQuorum, "The etcd cluster gives no member list: " + text + "."}}
+	return []trouble{{v1alpha1.ReasonNoQuorum, "Cannot list the etcd members: " + text + "."}}
 }
 
 func quorumless(f facts) []trouble {
@@ -98,7 +98,7 @@ func unhealthy(f facts) []trouble {
 		case !m.Started:
 			ill = append(ill, m.Label()+" has not started")
 		case !m.Healthy:
-			ill = append(ill, m.Label()+" is ill: "+or(f.complaints[m.ID], "it does not answer"))
+			ill = append(ill, m.Label()+" is unhealthy: "+or(f.complaints[m.ID], "it is not responding"))
 		case m.Learner:
 			ill = append(ill, m.Label()+" is still a learner")
 		}
@@ -119,33 +119,33 @@ func strangers(f facts) (out []trouble) {
 
 func (s stranger) text() string {
 	if !s.rejoined {
-		return fmt.Sprintf("No approved TalosMachine explains etcd member %s: approve the one of its node, or reset the node.", where(s.Member))
+		return fmt.Sprintf("etcd member %s does not match any approved TalosMachine. Approve the TalosMachine of its node, or reset the node.", where(s.Member))
 	}
-	text := fmt.Sprintf("Etcd member %s was removed before, has joined again, and is removed again", where(s.Member))
+	text := fmt.Sprintf("etcd member %s rejoined after it was removed, and Quorate will remove it again", where(s.Member))
 	if s.hindered != "" {
-		text += " as soon as nothing stands in the way: " + s.hindered
+		text += " once this is resolved: " + s.hindered
 	}
-	return text + ". Reset its node or power it off, else it joins once more."
+	return text + ". Reset or power off its node to prevent it from rejoining."
 }
 
 // doubled says which TalosMachine to delete before a count does, which may mean any.
 func doubled(f facts) (out []trouble) {
 	for _, pair := range f.twins {
-		out = append(out, trouble{v1alpha1.ReasonCountDiffers, fmt.Sprintf("TalosMachines %s and %s stand for the same machine. Delete one of them: the machine stays as it is.", pair[0], pair[1])})
+		out = append(out, trouble{v1alpha1.ReasonCountDiffers, fmt.Sprintf("TalosMachines %s and %s refer to the same machine. Delete one of them; this does not affect the machine.", pair[0], pair[1])})
 	}
 	return out
 }
 
 func miscounted(f facts) []trouble {
-	const seen = "Control planes approved: %d, asked for by spec.controlPlane.count: %d. "
+	const seen = "Approved control plane nodes: %d, but spec.controlPlane.count is %d. "
 	var out string
 	switch {
 	case f.approved == f.count:
 		return nil
 	case f.approved < f.count:
-		out = "Approve another TalosMachine, or lower the count (to 1, 3 or 5) if you mean to shrink the cluster."
+		out = "Approve another TalosMachine, or lower the count (to 1, 3 or 5) to shrink the cluster."
 	default:
-		out = "Delete a TalosMachine that is not needed, or raise the count (to 1, 3 or 5) if you mean to grow the cluster."
+		out = "Delete a TalosMachine that is not needed, or raise the count (to 1, 3 or 5) to grow the cluster."
 	}
 	return []trouble{{v1alpha1.ReasonCountDiffers, fmt.Sprintf(seen, f.approved, f.count) + out}}
 }

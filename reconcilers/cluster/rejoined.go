@@ -83,7 +83,7 @@ func (c *clusterCycle) awaited(m guard.Member) bool {
 func (c *clusterCycle) announce(rejoined []guard.Member) {
 	seen, _ := c.seen.of(c.cluster, c.audit.Unknown, c.Clock.Now())
 	for _, m := range rejoined {
-		c.warnOnce(v1alpha1.EventMemberRejoined, fmt.Sprintf("Etcd member %s was removed before, has joined again, and is removed again. Reset its node or power it off, else it joins once more.", where(m)), &seen[m.ID].rejoined)
+		c.warnOnce(v1alpha1.EventMemberRejoined, fmt.Sprintf("etcd member %s rejoined after it was removed, and Quorate will remove it again. Reset or power off its node to prevent it from rejoining.", where(m)), &seen[m.ID].rejoined)
 	}
 }
 
@@ -115,7 +115,7 @@ func (c *clusterCycle) intend(ctx context.Context, target guard.Member) (bool, e
 	s := &c.cluster.Status
 	ledger, ok := guard.Ledger(s.RemovedMembers).IntendAt(target, v1alpha1.HexID(hexOf(target.ID)), s.ClusterID, c.Clock.Now())
 	if !ok {
-		c.hinder(target, "the ledger of removed members is full, and none of its entries is confirmed")
+		c.hinder(target, "status.removedMembers is full, and none of its entries is confirmed")
 		return false, nil
 	}
 	s.RemovedMembers = ledger

@@ -17,7 +17,7 @@ import (
 )
 
 // errNotListed: a control plane does not list the member any more.
-var errNotListed = errors.New("the member is not listed any more")
+var errNotListed = errors.New("the member is no longer listed")
 
 // askTimeout bounds the questions to one control plane: one that is well answers at
 // once, and the next may be.
@@ -42,12 +42,12 @@ func (c *clusterCycle) removeBySurvivor(ctx context.Context, hold Hold, target g
 			c.AgainWithin(soonest)
 			return
 		case asked:
-			c.hinder(target, fmt.Sprintf("it was asked of TalosMachine %s: %s", m.Name, conditions.OneLine(err)))
+			c.hinder(target, fmt.Sprintf("the removal through TalosMachine %s failed: %s", m.Name, conditions.OneLine(err)))
 			return
 		}
 		silent = append(silent, fmt.Sprintf("TalosMachine %s: %s", m.Name, conditions.OneLine(err)))
 	}
-	c.hinder(target, "no approved control plane removes it: "+strings.Join(silent, "; "))
+	c.hinder(target, "no approved control plane node can remove the member: "+strings.Join(silent, "; "))
 }
 
 // survivors are whom to ask: those with a healthy member first.

@@ -37,14 +37,14 @@ func (c *machineCycle) approve(ctx context.Context) error {
 		return nil
 	}
 	c.mine().approved = true
-	c.onward(v1alpha1.ReasonRemovalApproved, "Every check has passed: the machine may go.")
+	c.onward(v1alpha1.ReasonRemovalApproved, "All checks passed. The machine can be removed.")
 	return c.WriteStatus(ctx)
 }
 
 // unseen is why there is no member list. What the machine's own API says of us may tell
 // more than an etcd that cuts the connection.
 func (c *machineCycle) unseen(ctx context.Context) string {
-	text := fmt.Sprintf("The etcd cluster gives no member list: %s", conditions.OneLine(c.viewErr))
+	text := fmt.Sprintf("Cannot list the etcd members: %s", conditions.OneLine(c.viewErr))
 	node, err := c.Dial(c.bundle, c.machine, talos.Reader)
 	if err == nil {
 		ctx, cancel := context.WithTimeout(ctx, probeTimeout)
@@ -53,7 +53,7 @@ func (c *machineCycle) unseen(ctx context.Context) string {
 		_ = node.Close() // nothing is written through it
 	}
 	if err != nil {
-		text += "; asked by its own API, the machine: " + conditions.OneLine(err)
+		text += "; the machine's Talos API also failed: " + conditions.OneLine(err)
 	}
 	return text + "."
 }
@@ -97,11 +97,12 @@ func (c *machineCycle) refusal(ctx context.Context) (string, error) {
 	}
 	target, removal, listed := c.target()
 	if listed && !c.self().Has(target) {
-		return fmt.Sprintf("Etcd member %s at %s has the machine's name, and nothing proves that it is this machine's. If it is, set spec.endpoint to that IP address; if not, set spec.hostname to this machine's own name.",
+		return fmt.Sprintf("etcd member %s at %s has the machine's name, but cannot be identified as this machine. "+
+			"If it is this machine, set spec.endpoint to that IP address. Otherwise, set spec.hostname to this machine's actual hostname.",
 			target.Label(), strings.Join(target.PeerURLs, ", ")), nil
 	}
 	if listed && !removal.Safe {
-		return fmt.Sprintf("Removing etcd member %s of machine %s is refused: %s.", target.Label(), c.machine.Name, removal.Why), nil
+		return fmt.Sprintf("Cannot remove etcd member %s of machine %s: %s.", target.Label(), c.machine.Name, removal.Why), nil
 	}
 	return "", nil
 }
@@ -118,7 +119,7 @@ func refusalOf(v cel.Verdict) string {
 func (c *machineCycle) judge(ctx context.Context) (cel.Verdict, error) {
 	object, err := runtime.DefaultUnstructuredConverter.ToUnstructured(c.machine)
 	if err != nil {
-		return cel.Verdict{}, fmt.Errorf("put the machine before the rules: %w", err)
+		return cel.Verdict{}, fmt.Errorf("evaluate the admission rules for the machine: %w", err)
 	}
 	object["apiVersion"], object["kind"] = v1alpha1.GroupVersion.String(), "TalosMachine"
 	request := &cel.Request{
@@ -127,11 +128,11 @@ func (c *machineCycle) judge(ctx context.Context) (cel.Verdict, error) {
 	}
 	targets, err := c.Judge.LiveReads(request)
 	if err != nil {
-		return cel.Verdict{}, fmt.Errorf("put the machine before the rules: %w", err)
+		return cel.Verdict{}, fmt.Errorf("evaluate the admission rules for the machine: %w", err)
 	}
 	for name, target := range targets {
 		if request.Live[name], err = kube.Read(ctx, c.Objects, target); err != nil {
-			return cel.Verdict{}, fmt.Errorf("read %s for the rules: %w", target.Resource, err)
+			return cel.Verdict{}, fmt.Errorf("read %s for the admission rules: %w", target.Resource, err)
 		}
 	}
 	if c.view != nil {

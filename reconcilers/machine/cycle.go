@@ -79,7 +79,7 @@ func (c *machineCycle) findCluster(ctx context.Context) error {
 func (c *machineCycle) survey(ctx context.Context) error {
 	c.bundle, c.bundleErr = c.Plane.Bundle(ctx, c.cluster)
 	if c.controlPlane() && c.bundleErr != nil {
-		return c.fail(ctx, fmt.Sprintf("The secrets bundle cannot be used, and without it nobody can be asked to remove the etcd member: %s.", conditions.OneLine(c.bundleErr)))
+		return c.fail(ctx, fmt.Sprintf("Cannot remove the etcd member without a usable secrets bundle: %s.", conditions.OneLine(c.bundleErr)))
 	}
 	return c.readMembers(ctx)
 }

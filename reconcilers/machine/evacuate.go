@@ -29,7 +29,7 @@ func Holds(_ context.Context, m *v1alpha1.TalosMachine, _ []storagev1.VolumeAtta
 	if len(holds) == 0 {
 		return "", nil
 	}
-	return "annotation " + strings.Join(holds, ", ") + " to be taken away", nil
+	return "annotation " + strings.Join(holds, ", ") + " to be removed", nil
 }
 
 // evacuate lets storage be moved off the node before pods are: once the member is
@@ -53,7 +53,7 @@ func (c *machineCycle) evacuate(ctx context.Context) error {
 	if waits == "" {
 		return nil
 	}
-	c.onward(v1alpha1.ReasonEvacuating, fmt.Sprintf("Storage is being moved off Node %s (%s): waits for %s.", c.node, volumes(attached), waits))
+	c.onward(v1alpha1.ReasonEvacuating, fmt.Sprintf("Storage is being moved off Node %s (%s). Waiting for %s.", c.node, volumes(attached), waits))
 	return c.over(ctx, blocked)
 }
 
@@ -97,9 +97,9 @@ func (c *machineCycle) drain(ctx context.Context) error {
 const mostNamed = 5
 
 func drainText(node string, p drain.Progress) string {
-	text := fmt.Sprintf("Node %s is being drained, pods left: %d (%s).", node, len(p.Left), some(p.Left))
+	text := fmt.Sprintf("Draining Node %s. Pods remaining: %d (%s).", node, len(p.Left), some(p.Left))
 	if len(p.Blocked) > 0 {
-		text += " Not evicted: " + some(p.Blocked) + "."
+		text += " Eviction is blocked for: " + some(p.Blocked) + "."
 	}
 	return text
 }

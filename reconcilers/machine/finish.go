@@ -29,7 +29,7 @@ func (c *machineCycle) release(ctx context.Context) error {
 	case refusal != "":
 		return c.stuck(ctx, v1alpha1.ReasonRemovalRefused, refusal)
 	}
-	return c.end(ctx, c.credentials(fmt.Sprintf("Machine %s was let go with TalosCluster %s; its node and its etcd were left as they are", c.machine.Name, c.machine.Spec.ClusterRef.Name)))
+	return c.end(ctx, c.credentials(fmt.Sprintf("Machine %s was released together with TalosCluster %s, without changes to its node or etcd", c.machine.Name, c.machine.Spec.ClusterRef.Name)))
 }
 
 // finish is the end of a removal.
@@ -37,10 +37,10 @@ func (c *machineCycle) finish(ctx context.Context) error {
 	if twin := c.twin(); twin != "" {
 		return c.end(ctx, lastWord{
 			"machine-of", corev1.EventTypeNormal, v1alpha1.EventMachineStays,
-			fmt.Sprintf("TalosMachine %s was let go, and its machine stays as it is: TalosMachine %s stands for it too.", c.machine.Name, twin),
+			fmt.Sprintf("TalosMachine %s was released without changes to its machine, because TalosMachine %s refers to the same machine.", c.machine.Name, twin),
 		})
 	}
-	what := fmt.Sprintf("Machine %s (Node %s) was drained and let go", c.machine.Name, c.node)
+	what := fmt.Sprintf("Machine %s (Node %s) was drained and released", c.machine.Name, c.node)
 	if c.controlPlane() {
 		what = fmt.Sprintf("Machine %s (Node %s) was removed from etcd", c.machine.Name, c.node)
 	}
@@ -67,7 +67,7 @@ type lastWord struct{ name, kind, reason, text string }
 func (c *machineCycle) credentials(what string) lastWord {
 	return lastWord{
 		"credentials-of", corev1.EventTypeWarning, v1alpha1.EventNodeStillHasClusterCredentials,
-		what + ", and still holds the cluster's credentials" + c.boots() + ". Reset the node or power it off before it is used for anything else.",
+		what + ". The machine still holds the cluster's credentials" + c.boots() + ". Reset the node or power it off before it is used for anything else.",
 	}
 }
 
@@ -84,7 +84,7 @@ func (c *machineCycle) end(ctx context.Context, word lastWord) error {
 	if err := c.RemoveFinalizer(ctx, v1alpha1.FinalizerMachine); err != nil {
 		return err
 	}
-	c.log.Info("the machine is let go")
+	c.log.Info("released the machine")
 	c.work.forget(c.machine.UID)
 	return cycle.ErrOver
 }
@@ -92,7 +92,7 @@ func (c *machineCycle) end(ctx context.Context, word lastWord) error {
 // boots is what a control plane does that nobody resets.
 func (c *machineCycle) boots() string {
 	if c.controlPlane() {
-		return ", and joins etcd again by itself when it boots"
+		return " and will rejoin etcd automatically when it boots"
 	}
 	return ""
 }
@@ -120,10 +120,10 @@ func (c *machineCycle) say(ctx context.Context, word lastWord) error {
 	case apierrors.IsAlreadyExists(err):
 		return nil
 	case apierrors.HasStatusCause(err, corev1.NamespaceTerminatingCause), apierrors.IsNotFound(err):
-		c.log.Info("the namespace takes no event any more", "reason", word.reason, "text", word.text)
+		c.log.Info("cannot record an event in a namespace that is being deleted", "reason", word.reason, "text", word.text)
 		return nil
 	case err != nil:
-		return fmt.Errorf("write the last event: %w", err)
+		return fmt.Errorf("record the final event: %w", err)
 	}
 	return nil
 }

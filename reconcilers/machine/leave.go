@@ -56,7 +56,7 @@ func (l *leave) end(err error) {
 }
 
 // errSilent ends the leaving of a machine that does not answer any more.
-var errSilent = errors.New("it stopped answering while it was leaving")
+var errSilent = errors.New("it stopped responding while leaving")
 
 // answered notes a sign of life, or its absence. It ends the leaving after too long.
 func (l *leave) answered(alive bool) {

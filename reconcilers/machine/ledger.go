@@ -12,14 +12,14 @@ import (
 )
 
 // errLedgerFull: nothing can be written down any more.
-var errLedgerFull = errors.New("the ledger of removed members is full, and none of its entries is confirmed")
+var errLedgerFull = errors.New("status.removedMembers of the TalosCluster is full, and none of its entries is confirmed")
 
 // intend writes the removal into the cluster's ledger before anything is asked for.
 func (c *machineCycle) intend(ctx context.Context, target guard.Member) error {
 	status := c.cluster.Status
 	ledger, ok := guard.Ledger(status.RemovedMembers).IntendAt(target, v1alpha1.HexID(hexOf(target.ID)), status.ClusterID, c.Clock.Now())
 	if !ok {
-		return c.fail(ctx, fmt.Sprintf("The member is not removed, since its removal cannot be recorded: %s.", errLedgerFull))
+		return c.fail(ctx, fmt.Sprintf("Cannot remove the etcd member because the removal cannot be recorded: %s.", errLedgerFull))
 	}
 	return c.writeLedger(ctx, ledger)
 }
@@ -34,7 +34,7 @@ func (c *machineCycle) left(ctx context.Context) error {
 	after := before.Confirm(c.cluster.Status.ClusterID, listed, c.Clock.Now())
 	for i := range after {
 		if after[i].State != before[i].State {
-			c.Inform(v1alpha1.EventMemberRemoved, fmt.Sprintf("Member %s is no member of etcd any more.", after[i].Name))
+			c.Inform(v1alpha1.EventMemberRemoved, fmt.Sprintf("Removed etcd member %s.", after[i].Name))
 		}
 	}
 	if err := c.writeLedger(ctx, after); err != nil {
@@ -55,14 +55,14 @@ func (c *machineCycle) leftBehind(ctx context.Context) error {
 	ended, err, _ := l.state()
 	if ended {
 		if err != nil {
-			c.log.Info("the machine has left etcd, and did not say so", "why", err.Error())
+			c.log.Info("the machine left etcd, but the request returned an error", "why", err.Error())
 		}
 		return nil
 	}
 	p := c.probe(ctx)
 	defer p.close()
 	l.answered(p.alive)
-	c.onward(v1alpha1.ReasonRemovingEtcdMember, "The member has left etcd; the machine stops it and deletes its data.")
+	c.onward(v1alpha1.ReasonRemovingEtcdMember, "The member has left the cluster. The machine is stopping etcd and deleting its data.")
 	return c.over(ctx, soonest)
 }
 
@@ -72,7 +72,7 @@ func (c *machineCycle) writeLedger(ctx context.Context, ledger guard.Ledger) err
 		return nil
 	}
 	if err := cycle.PatchStatus(ctx, c.Client, c.cluster, func(o *v1alpha1.TalosCluster) { o.Status.RemovedMembers = ledger }); err != nil {
-		return fmt.Errorf("write the ledger: %w", err)
+		return fmt.Errorf("update status.removedMembers: %w", err)
 	}
 	return nil
 }

@@ -23,7 +23,7 @@ func (c *machineCycle) member(ctx context.Context) error {
 		return c.left(ctx)
 	}
 	if c.cluster.Status.ClusterID == "" {
-		c.onward(v1alpha1.ReasonRemovingEtcdMember, fmt.Sprintf("The removal waits until TalosCluster %s has recorded the ID of its etcd, under which it will be recorded.", c.cluster.Name))
+		c.onward(v1alpha1.ReasonRemovingEtcdMember, fmt.Sprintf("Waiting for TalosCluster %s to set status.clusterID, which is required to record the removal.", c.cluster.Name))
 		return c.over(ctx, busy)
 	}
 	probe := c.probe(ctx) // before the lock: a machine that does not answer holds up no other
@@ -57,7 +57,7 @@ func (c *machineCycle) lock(ctx context.Context) error {
 	}
 	hold, err := c.Lock(ctx, c.clusterKey(), "remove talosmachine "+c.machine.Name)
 	if errors.Is(err, lease.ErrHeld) {
-		c.onward(v1alpha1.ReasonLockHeld, fmt.Sprintf("Another change of the cluster is on its way: %s.", conditions.OneLine(err)))
+		c.onward(v1alpha1.ReasonLockHeld, fmt.Sprintf("Another change to the cluster is in progress: %s.", conditions.OneLine(err)))
 		return c.over(ctx, busy)
 	}
 	if err != nil {
@@ -104,7 +104,7 @@ func (c *machineCycle) act(ctx context.Context, target guard.Member, p *probe) e
 			c.onward(v1alpha1.ReasonRemovingEtcdMember, fmt.Sprintf("%s is leaving etcd.", target.Label()))
 			return c.over(ctx, busy)
 		case err == nil && since < lateView:
-			return c.waits(ctx, fmt.Sprintf("%s says that it has left etcd; the member list still has it.", target.Label()))
+			return c.waits(ctx, fmt.Sprintf("%s reports that it has left etcd, but it is still in the member list.", target.Label()))
 		case since < leaveAgain || p.fault != nil:
 			return c.bySurvivor(ctx, target, leaveFault(err))
 		}
@@ -114,14 +114,14 @@ func (c *machineCycle) act(ctx context.Context, target guard.Member, p *probe) e
 	case p.fault == nil:
 		return c.leave(ctx, target, p)
 	case p.stranger && !c.provedDead(target):
-		return c.fail(ctx, fmt.Sprintf("What answers at %s is not proved to be this machine, and is not asked to leave etcd: %s. Correct spec.endpoint, or the secrets bundle.", p.address, conditions.OneLine(p.fault)))
+		return c.fail(ctx, fmt.Sprintf("The host at %s cannot be identified as this machine, so Quorate does not ask it to leave etcd: %s. Correct spec.endpoint, or the secrets bundle.", p.address, conditions.OneLine(p.fault)))
 	}
 	return c.bySurvivor(ctx, target, p.fault)
 }
 
 func leaveFault(err error) error {
 	if err == nil {
-		return errors.New("it says that it has left, and the member list still has it")
+		return errors.New("it reports that it has left, but it is still in the member list")
 	}
 	return err
 }
@@ -136,9 +136,9 @@ func (c *machineCycle) provedDead(target guard.Member) bool {
 func (c *machineCycle) leave(ctx context.Context, target guard.Member, p *probe) error {
 	if target.Leader {
 		if to, err := p.node.ForfeitLeadership(ctx); err != nil {
-			c.log.Info("leadership was not handed over; an election will follow", "member", target.Label(), "why", err.Error())
+			c.log.Info("failed to transfer leadership; an election will follow", "member", target.Label(), "why", err.Error())
 		} else {
-			c.log.Info("leadership was handed over", "from", target.Label(), "to", to)
+			c.log.Info("transferred leadership", "from", target.Label(), "to", to)
 		}
 	}
 	if err := c.mine().hold.Check(ctx); err != nil {
@@ -149,9 +149,9 @@ func (c *machineCycle) leave(ctx context.Context, target guard.Member, p *probe)
 	case err != nil:
 		return c.bySurvivor(ctx, target, err)
 	case !listed:
-		return c.waits(ctx, fmt.Sprintf("%s has left etcd, by its own list.", target.Label()))
+		return c.waits(ctx, fmt.Sprintf("%s has left etcd, according to its own member list.", target.Label()))
 	}
-	c.log.Info("leaves etcd", "member", target.Label(), "id", hexOf(target.ID))
+	c.log.Info("asking the member to leave etcd", "member", target.Label(), "id", hexOf(target.ID))
 	c.mine().leave = begin(p.detach(), c.Clock)
 	return c.waits(ctx, fmt.Sprintf("%s is leaving etcd.", target.Label()))
 }
@@ -179,7 +179,7 @@ func (c *machineCycle) waits(ctx context.Context, text string) error {
 // lost ends a cycle whose lock is gone: nothing may be done any more.
 func (c *machineCycle) lost(ctx context.Context, why error) error {
 	c.mine().hold = nil
-	c.onward(v1alpha1.ReasonLockHeld, fmt.Sprintf("The cluster's lock was lost, and nothing is done without it: %s.", conditions.OneLine(why)))
+	c.onward(v1alpha1.ReasonLockHeld, fmt.Sprintf("Waiting to reacquire the cluster's lock: %s.", conditions.OneLine(why)))
 	return c.over(ctx, busy)
 }
 

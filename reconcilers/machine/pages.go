@@ -41,5 +41,5 @@ func pick[T any, P interface {
 			return picked, err
 		}
 	}
-	return nil, fmt.Errorf("%w: the list does not end", dial.ErrTooLong)
+	return nil, fmt.Errorf("%w: the list has too many items", dial.ErrTooLong)
 }

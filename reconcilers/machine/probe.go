@@ -50,10 +50,10 @@ func (c *machineCycle) canLeave(ctx context.Context, node Node) error {
 	}
 	id, err := node.MemberID(ctx)
 	if err != nil {
-		return fmt.Errorf("its own etcd is not healthy: %w", err)
+		return fmt.Errorf("etcd on the machine is unhealthy: %w", err)
 	}
 	if target, _, listed := c.target(); listed && target.ID != id {
-		return fmt.Errorf("its own etcd member is %x, and %x is to go", id, target.ID)
+		return fmt.Errorf("the machine runs etcd member %x, but the member to remove is %x", id, target.ID)
 	}
 	return nil
 }

@@ -122,7 +122,7 @@ func (r *Reconciler) Setup(m ctrl.Manager) error {
 func (r *Reconciler) machinesOf(ctx context.Context, cluster client.Object) (out []reconcile.Request) {
 	var list v1alpha1.TalosMachineList
 	if err := r.Client.List(ctx, &list, client.InNamespace(cluster.GetNamespace())); err != nil {
-		r.Log.Error(err, "list the machines of a cluster", "cluster", cluster.GetName())
+		r.Log.Error(err, "failed to list the machines of a cluster", "cluster", cluster.GetName())
 		return nil
 	}
 	for _, m := range list.Items {

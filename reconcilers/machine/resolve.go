@@ -26,11 +26,11 @@ func (c *machineCycle) resolve(ctx context.Context) error {
 	found, err := c.search(ctx, &own, c.staying())
 	switch {
 	case err != nil && c.elsewhere:
-		return c.unresolved(ctx, fmt.Sprintf("the Kubernetes API of TalosCluster %s cannot be asked: %s. Correct spec.endpoint of the TalosCluster, or its secrets bundle.", c.cluster.Name, conditions.OneLine(err)))
+		return c.unresolved(ctx, fmt.Sprintf("the Kubernetes API of TalosCluster %s cannot be queried: %s. Correct spec.endpoint of the TalosCluster, or its secrets bundle.", c.cluster.Name, conditions.OneLine(err)))
 	case err != nil:
 		return err
 	case found.node == nil && c.unknown != nil:
-		return c.unresolved(ctx, fmt.Sprintf("only the secrets bundle tells which cluster it is in, and that cannot be used: %s.", conditions.OneLine(c.unknown)))
+		return c.unresolved(ctx, fmt.Sprintf("a usable secrets bundle is required to determine its cluster: %s.", conditions.OneLine(c.unknown)))
 	case found.doubt != "":
 		return c.unresolved(ctx, found.doubt)
 	case found.node != nil:
@@ -126,7 +126,7 @@ func (c *machineCycle) ownWords(ctx context.Context, t *traits) {
 		err = c.introduce(ctx, node, t)
 	}
 	if err != nil {
-		c.log.V(1).Info("the machine does not say who it is", "why", err.Error())
+		c.log.V(1).Info("failed to read the machine's identity", "why", err.Error())
 	}
 }
 
@@ -140,7 +140,7 @@ func (c *machineCycle) introduce(ctx context.Context, node Node, t *traits) erro
 	if n, ok := node.(identified); ok {
 		who, err := n.Identity(ctx)
 		if err != nil {
-			c.log.V(1).Info("the machine says its name alone", "why", err.Error())
+			c.log.V(1).Info("the machine reported only its Node name", "why", err.Error())
 		}
 		t.systemUUID, t.addresses = who.SystemUUID, who.Addresses
 	}
@@ -148,5 +148,5 @@ func (c *machineCycle) introduce(ctx context.Context, node Node, t *traits) erro
 }
 
 func (c *machineCycle) unresolved(ctx context.Context, why string) error {
-	return c.stuck(ctx, v1alpha1.ReasonNodeNameUnresolved, "The machine's Node cannot be told: "+why)
+	return c.stuck(ctx, v1alpha1.ReasonNodeNameUnresolved, "Cannot identify the machine's Node: "+why)
 }

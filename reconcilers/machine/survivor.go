@@ -16,7 +16,7 @@ import (
 )
 
 // errNotListed: a control plane that stays does not list the member any more.
-var errNotListed = errors.New("the member is not listed any more")
+var errNotListed = errors.New("the member is no longer listed")
 
 // bySurvivor has a control plane that stays remove the member by its ID. One call that
 // reaches etcd is all there is in a cycle: what became of it, the next list tells.
@@ -26,17 +26,17 @@ func (c *machineCycle) bySurvivor(ctx context.Context, target guard.Member, why 
 		asked, err := c.removeThrough(ctx, m, target.ID)
 		switch {
 		case errors.Is(err, errNotListed):
-			return c.waits(ctx, fmt.Sprintf("%s is not listed any more, by %s.", target.Label(), m.Name))
+			return c.waits(ctx, fmt.Sprintf("%s is no longer in the member list of %s.", target.Label(), m.Name))
 		case asked && err == nil:
 			c.mine().refused = 0
-			c.log.Info("removed by one that stays", "member", target.Label(), "id", hexOf(target.ID), "through", m.Name, "since", why.Error())
-			return c.waits(ctx, fmt.Sprintf("%s was removed through %s, since it did not leave by itself: %s.", target.Label(), m.Name, conditions.OneLine(why)))
+			c.log.Info("removed the member through another control plane node", "member", target.Label(), "id", hexOf(target.ID), "through", m.Name, "since", why.Error())
+			return c.waits(ctx, fmt.Sprintf("%s was removed through %s because it did not leave by itself: %s.", target.Label(), m.Name, conditions.OneLine(why)))
 		case asked:
-			return c.refused(ctx, fmt.Sprintf("%s was asked to remove %s, which did not leave by itself (%s), and failed: %s.", m.Name, target.Label(), conditions.OneLine(why), conditions.OneLine(err)))
+			return c.refused(ctx, fmt.Sprintf("%s failed to remove %s, which did not leave by itself (%s): %s.", m.Name, target.Label(), conditions.OneLine(why), conditions.OneLine(err)))
 		}
 		silent = append(silent, fmt.Sprintf("%s: %s", m.Name, conditions.OneLine(err)))
 	}
-	return c.fail(ctx, fmt.Sprintf("%s does not leave by itself (%s), and no approved control plane that stays can remove it (%s). Bring one of them back.",
+	return c.fail(ctx, fmt.Sprintf("%s cannot leave by itself (%s), and no remaining approved control plane node can remove it (%s). Bring one of these nodes back online.",
 		target.Label(), conditions.OneLine(why), noneOr(silent)))
 }
 
@@ -51,7 +51,7 @@ func (c *machineCycle) refused(ctx context.Context, text string) error {
 	if w.refused++; w.refused > mostRefusals {
 		return c.fail(ctx, text)
 	}
-	c.log.Info("looks again", "why", text)
+	c.log.Info("retrying the member removal", "why", text)
 	c.onward(v1alpha1.ReasonRemovingEtcdMember, text)
 	return c.over(ctx, 2*busy)
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strconv"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
@@ -15,6 +14,7 @@ import (
 	"github.com/quorate/quorate/internal/conditions"
 	"github.com/quorate/quorate/internal/controlplane"
 	"github.com/quorate/quorate/internal/drain"
+	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/talos"
 )
 
@@ -43,9 +43,9 @@ func (c *machineCycle) visit(ctx context.Context) error {
 
 func (c *machineCycle) wellMessage() string {
 	if c.controlPlane() {
-		return "The machine API answers, the Node is Ready, and the etcd member is a healthy voter."
+		return "The Talos API is reachable, the Node is Ready, and the etcd member is a healthy voter."
 	}
-	return "The machine API answers, and the Node is Ready."
+	return "The Talos API is reachable, and the Node is Ready."
 }
 
 // firstProblem returns why the machine is not Ready, or empty strings if it is.
@@ -53,9 +53,9 @@ func (c *machineCycle) firstProblem(ctx context.Context) (reason, message string
 	var err error
 	switch {
 	case !c.machine.Spec.Approved:
-		return v1alpha1.ReasonNotApproved, "Nobody has let the machine in yet: set spec.approved to true."
+		return v1alpha1.ReasonNotApproved, "The machine is not approved. Set spec.approved to true."
 	case c.cluster == nil:
-		return v1alpha1.ReasonClusterNotFound, fmt.Sprintf("There is no TalosCluster %s in this namespace. Create it, or delete this TalosMachine.", c.machine.Spec.ClusterRef.Name)
+		return v1alpha1.ReasonClusterNotFound, fmt.Sprintf("TalosCluster %s does not exist in this namespace. Create it, or delete this TalosMachine.", c.machine.Spec.ClusterRef.Name)
 	}
 	if c.bundle, err = c.Plane.Bundle(ctx, c.cluster); err != nil {
 		return v1alpha1.ReasonBundleUnusable, conditions.Sentence(err)
@@ -115,7 +115,7 @@ func visitReason(err error) string {
 func (c *machineCycle) recordMember(ctx context.Context, node Node) (reason, message string) {
 	id, err := node.MemberID(ctx)
 	if errors.Is(err, talos.ErrNotFound) {
-		return v1alpha1.ReasonMemberUnhealthy, "Its etcd is not healthy, or has not joined yet: Talos shows no member of it."
+		return v1alpha1.ReasonMemberUnhealthy, "Talos reports no etcd member on this machine. etcd is unhealthy or has not joined the cluster yet."
 	}
 	if err != nil {
 		return v1alpha1.ReasonMemberUnhealthy, conditions.Sentence(err)
@@ -130,18 +130,18 @@ func (c *machineCycle) recordMember(ctx context.Context, node Node) (reason, mes
 		}
 		c.machine.Status.EtcdMember = recordOf(m)
 		if m.Learner {
-			return v1alpha1.ReasonMemberUnhealthy, "Its etcd member is still a learner: it receives the log and has no vote yet."
+			return v1alpha1.ReasonMemberUnhealthy, "The machine's etcd member is still a learner: it replicates the log but cannot vote yet."
 		}
 		return "", ""
 	}
-	return v1alpha1.ReasonMemberUnhealthy, fmt.Sprintf("Its etcd says that it is member %x, and the member list has no such member.", id)
+	return v1alpha1.ReasonMemberUnhealthy, fmt.Sprintf("The machine reports etcd member ID %x, which is not in the member list.", id)
 }
 
 // maxPeerURLs is what the API allows.
 const maxPeerURLs = 5
 
 func recordOf(m talos.Member) *v1alpha1.MachineEtcdMember {
-	out := &v1alpha1.MachineEtcdMember{ID: v1alpha1.HexID(strconv.FormatUint(m.ID, 16))}
+	out := &v1alpha1.MachineEtcdMember{ID: etcd.FormatID(m.ID)}
 	for _, u := range m.PeerURLs[:min(len(m.PeerURLs), maxPeerURLs)] {
 		out.PeerURLs = append(out.PeerURLs, v1alpha1.URL(u))
 	}
@@ -162,12 +162,12 @@ func (c *machineCycle) recordNode(ctx context.Context, self traits) string {
 	err := c.kubernetes.Reader.Get(ctx, types.NamespacedName{Name: self.reported}, node)
 	switch {
 	case apierrors.IsNotFound(err):
-		return fmt.Sprintf("There is no Node %s, as the machine calls itself.", self.reported)
+		return fmt.Sprintf("The machine reports the Node name %s, but no such Node exists.", self.reported)
 	case err != nil:
 		return conditions.Sentence(err)
 	case !self.proves(node):
 		s.NodeSystemUUID = ""
-		return fmt.Sprintf("Node %s has the machine's name and is not this machine: the Node has %s, and the machine is at %s.", node.Name, addressesOf(node), self.whereabouts())
+		return fmt.Sprintf("Node %s has the machine's name but is a different machine: the Node has %s, and the machine is at %s.", node.Name, addressesOf(node), self.whereabouts())
 	}
 	s.NodeSystemUUID = strings.ToLower(node.Status.NodeInfo.SystemUUID)
 	if !drain.NodeReady(node) {
@@ -194,8 +194,8 @@ const maxRequest = 253
 
 // stagedMessage is what RebootRequired says. Talos tells apart what it stored and what it
 // runs with, and not why they differ.
-const stagedMessage = "It has stored another machine configuration than the one it runs with: one that is staged until it reboots, or one that is only being tried. " +
-	"Reboot it, or apply the configuration that is wanted; nothing reboots it by itself."
+const stagedMessage = "The stored machine configuration differs from the running one, because a configuration was applied in staged or try mode. " +
+	"Reboot the machine, or apply the intended configuration. Quorate does not reboot the machine."
 
 // recordReboot records whether the machine wants a reboot. One that does not say keeps
 // what was recorded.
@@ -209,7 +209,7 @@ func (c *machineCycle) recordReboot(ctx context.Context, at *v1alpha1.TalosMachi
 			return
 		}
 	}
-	c.log.V(1).Info("it is not known whether the machine wants a reboot", "why", err.Error())
+	c.log.V(1).Info("failed to check whether the machine requires a reboot", "why", err.Error())
 }
 
 func (c *machineCycle) rebootRequired(staged bool) {

@@ -92,7 +92,7 @@ func nodeOf(nodes []corev1.Node, t traits, others []traits) whose {
 		}
 		return whose{node: proved[0]}
 	}
-	return whose{doubt: fmt.Sprintf("Nodes %s and %s are both at %s. Set spec.endpoint to an IP address that is the machine's alone.", proved[0].Name, proved[1].Name, t.whereabouts())}
+	return whose{doubt: fmt.Sprintf("Nodes %s and %s are both at %s. Set spec.endpoint to an IP address that only this machine has.", proved[0].Name, proved[1].Name, t.whereabouts())}
 }
 
 func holderOf(n *corev1.Node, others []traits) string {
@@ -110,13 +110,15 @@ func (t traits) doubt(nodes []corev1.Node, others []traits) string {
 	}
 	name := t.name()
 	if name == "" {
-		return fmt.Sprintf("the machine does not say what its Node is called, and no Node has the address %s. Set spec.endpoint to an IP address that its Node has; if the Node is gone, set spec.hostname to the name that it had.", t.whereabouts())
+		return fmt.Sprintf("the machine does not report its Node name, and no Node has the address %s. Set spec.endpoint to an IP address of its Node. "+
+			"If the Node no longer exists, set spec.hostname to its former name.", t.whereabouts())
 	}
 	i := slices.IndexFunc(nodes, func(n corev1.Node) bool { return sameName(n.Name, name) })
 	if i < 0 || holderOf(&nodes[i], others) != "" {
 		return ""
 	}
-	return fmt.Sprintf("Node %s has its name, and nothing proves that it is this machine: the Node has %s, and the machine is at %s. If it is this machine, set spec.endpoint to the Node's IP address; if not, set spec.hostname to the name that this machine's own Node had.",
+	return fmt.Sprintf("Node %s has the machine's name, but may be a different machine: the Node has %s, and the machine is at %s. "+
+		"If it is this machine, set spec.endpoint to the Node's IP address. Otherwise, set spec.hostname to the former name of this machine's Node.",
 		nodes[i].Name, addressesOf(&nodes[i]), t.whereabouts())
 }
 

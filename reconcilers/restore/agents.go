@@ -76,9 +76,9 @@ func renew(hosts []host, since time.Time) (out renewal) {
 func (h host) kubelet(since time.Time) string {
 	switch {
 	case !h.found:
-		return fmt.Sprintf("Node %s, which the API server does not have", h.name)
+		return fmt.Sprintf("Node %s to register", h.name)
 	case !h.beat.After(since):
-		return fmt.Sprintf("a heartbeat of Node %s from after %s, when its kubelet was restarted", h.name, conditions.Time(since))
+		return fmt.Sprintf("a heartbeat from Node %s after its kubelet restart at %s", h.name, conditions.Time(since))
 	case !h.ready:
 		return fmt.Sprintf("Node %s to be Ready", h.name)
 	}
@@ -94,13 +94,13 @@ func (h host) renew(since time.Time) (out []corev1.Pod, waits []string) {
 				if a.DeletionTimestamp.IsZero() {
 					out = append(out, a)
 				}
-				waits = append(waits, fmt.Sprintf("pod %s of Node %s to go", a.Name, h.name))
+				waits = append(waits, fmt.Sprintf("pod %s on Node %s to terminate", a.Name, h.name))
 			case conditions.IsPodReady(&a):
 				fresh = true
 			}
 		}
 		if !fresh {
-			waits = append(waits, fmt.Sprintf("a new pod of %s on Node %s to be Ready", set, h.name))
+			waits = append(waits, fmt.Sprintf("a new %s pod on Node %s to be Ready", set, h.name))
 		}
 	}
 	return out, waits
@@ -221,8 +221,8 @@ func (c *restoreCycle) renewAgents(ctx context.Context) error {
 		return err
 	}
 	if hosting != gate.Here {
-		c.marker.AgentWarning = strings.TrimSpace(fmt.Sprintf("%s Nothing proves that the controller runs in the restored cluster, so it replaced no pod: "+
-			"restart kube-proxy and the network's agent on %s, which may hold what was before the restore.", c.marker.AgentWarning, conditions.List(c.unwiped(), 5)))
+		c.marker.AgentWarning = strings.TrimSpace(fmt.Sprintf("%s No pods were replaced, because Quorate cannot confirm that the controller runs in the "+
+			"restored cluster. Restart kube-proxy and the CNI agent on %s, because they may have cached state from before the restore.", c.marker.AgentWarning, conditions.List(c.unwiped(), 5)))
 		return nil // saved with the next step
 	}
 	list, err := hosts(ctx, c.Live, c.unwiped())
@@ -234,7 +234,7 @@ func (c *restoreCycle) renewAgents(ctx context.Context) error {
 		return nil
 	}
 	if since := c.agentsSince(); c.Clock.Now().Sub(since) >= c.Limits.agents() {
-		c.marker.AgentWarning = fmt.Sprintf("Not all of the nodes that were not wiped have let go of the old state within %s: the restore still waited for %s. Restart what is named there.",
+		c.marker.AgentWarning = fmt.Sprintf("Some nodes that were not wiped may still have cached state from before the restore. After %s, the restore was still waiting for %s. Restart the affected kubelets or pods.",
 			c.Limits.agents(), conditions.List(todo.waits, 5))
 		return nil // saved with the next step
 	}
@@ -244,7 +244,7 @@ func (c *restoreCycle) renewAgents(ctx context.Context) error {
 		if client.IgnoreNotFound(err) != nil {
 			return fmt.Errorf("replace pod %s/%s: %w", p.Namespace, p.Name, err)
 		}
-		c.log.Info("deleted a pod that is older than the rewind", "pod", p.Namespace+"/"+p.Name, "node", p.Spec.NodeName)
+		c.log.Info("deleted a pod that predates the restore", "pod", p.Namespace+"/"+p.Name, "node", p.Spec.NodeName)
 	}
 	c.setProgress(reasonAgents, fmt.Sprintf("%s: waiting for %s.", c.marker.Step, conditions.List(todo.waits, 5)))
 	return c.endCycle(ctx, busy)

@@ -64,7 +64,7 @@ func (c *restoreCycle) find(ctx context.Context) (err error) {
 		return err
 	}
 	if c.backup == nil {
-		c.storeErr = fmt.Errorf("there is no TalosEtcdBackup %s", key)
+		c.storeErr = fmt.Errorf("TalosEtcdBackup %s does not exist", key)
 		return nil
 	}
 	if err := c.findMarker(ctx); err != nil {
@@ -197,7 +197,7 @@ func (c *restoreCycle) recordMarker(ctx context.Context, ended bool) error {
 		return nil
 	}
 	if err := cycle.PatchStatus(ctx, c.Client, c.cluster, func(o *v1alpha1.TalosCluster) { o.Status.RestoreMarker = &is }); err != nil {
-		return fmt.Errorf("record the restore's marker in the cluster's status: %w", err)
+		return fmt.Errorf("record the restore marker in the cluster's status: %w", err)
 	}
 	return nil
 }
@@ -288,7 +288,7 @@ func (c *restoreCycle) copyWipesToStatus() {
 		if n.StaleWipeAt == nil {
 			continue
 		}
-		at := "It had data of the old etcd and was wiped again at " + conditions.Time(*n.StaleWipeAt) + "."
+		at := "The node had stale etcd data and was wiped again at " + conditions.Time(*n.StaleWipeAt) + "."
 		c.SetCondition(v1alpha1.ConditionStaleWipeSentPrefix+n.Machine, true, v1alpha1.ReasonStaleData, at)
 	}
 }

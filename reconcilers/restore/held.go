@@ -35,7 +35,7 @@ func (c *restoreCycle) stayHeld(ctx context.Context) error {
 func (c *restoreCycle) release(ctx context.Context) error {
 	c.op.Status.Phase, c.op.Status.FailureReason, c.op.Status.EtcdRestore = v1alpha1.PhasePending, "", nil
 	c.RemoveConditions(v1alpha1.ConditionStalled)
-	c.Inform(v1alpha1.ReasonReleased, "A person has let this operation go on.")
+	c.Inform(v1alpha1.ReasonReleased, "A user released this operation.")
 	if err := c.writeStatus(ctx); err != nil {
 		return err
 	}
@@ -74,7 +74,7 @@ func (c *restoreCycle) holdReturned(ctx context.Context) error {
 		held = append(held, fmt.Sprintf("%s (%s)", r.name, r.why))
 	}
 	if len(held) > 0 {
-		c.Warn(v1alpha1.ReasonHeldByRestore, fmt.Sprintf("Held until a person lets it go on (quorate operation list, quorate operation release): %s.", conditions.List(held, 8)))
+		c.Warn(v1alpha1.ReasonHeldByRestore, fmt.Sprintf("Objects with unfinished work are on hold until you release them (see quorate operation list and quorate operation release): %s.", conditions.List(held, 8)))
 	}
 	return c.recordEpoch(ctx)
 }
@@ -92,7 +92,7 @@ func (c *restoreCycle) listReturned(ctx context.Context, hosting gate.Hosting) (
 	}
 	for _, o := range operations {
 		if o.Name != c.op.Name && unfinishedOperation(&o) {
-			all = append(all, returned{&o, "TalosOperation " + o.Name, "it was unfinished at the snapshot"})
+			all = append(all, returned{&o, "TalosOperation " + o.Name, "unfinished in the snapshot"})
 		}
 	}
 	machines, err := c.machines(ctx)
@@ -144,7 +144,7 @@ func unfinishedMachine(m *v1alpha1.TalosMachine) string {
 	if m.DeletionTimestamp.IsZero() {
 		return ""
 	}
-	return "it is being deleted, as it was at the snapshot"
+	return "being deleted in the snapshot"
 }
 
 // unfinishedEtcd tells why an Etcd that came back is held. before is its size when the
@@ -152,11 +152,11 @@ func unfinishedMachine(m *v1alpha1.TalosMachine) string {
 func unfinishedEtcd(e *v1alpha1.Etcd, before int32, known bool) string {
 	switch {
 	case !e.DeletionTimestamp.IsZero():
-		return "it is being deleted, as it was at the snapshot"
+		return "being deleted in the snapshot"
 	case meta.IsStatusConditionTrue(e.Status.Conditions, v1alpha1.ConditionScaleOperationInProgress):
-		return "a membership change is on its way, as it was at the snapshot"
+		return "membership change in progress in the snapshot"
 	case known && sizeOf(e) != before:
-		return fmt.Sprintf("it asks for %d members, as it did at the snapshot, and for %d when the restore began", sizeOf(e), before)
+		return fmt.Sprintf("%d members requested in the snapshot, but %d when the restore started", sizeOf(e), before)
 	}
 	return ""
 }

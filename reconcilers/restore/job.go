@@ -19,7 +19,7 @@ func (c *restoreCycle) followJob(ctx context.Context) error {
 	c.copyMarkerToStatus()
 	state, known := c.Jobs.State(c.clusterKey())
 	if c.cluster == nil && !state.Running { // a job that runs needs none
-		return c.pause(ctx, fmt.Sprintf("There is no TalosCluster %s any more, whose nodes the restore goes on with. %s", c.clusterKey(), c.wayOut()))
+		return c.pause(ctx, fmt.Sprintf("The restore cannot continue because TalosCluster %s no longer exists. %s", c.clusterKey(), c.wayOut()))
 	}
 	if err := c.AddFinalizer(ctx, v1alpha1.FinalizerEtcdRestore); err != nil {
 		return err
@@ -31,7 +31,7 @@ func (c *restoreCycle) followJob(ctx context.Context) error {
 	}
 	if !state.Running {
 		if err := c.Jobs.Start(ctx, c.cluster, c.backup, c.marker); err != nil {
-			c.setStalled(v1alpha1.ReasonRestoreWaits, fmt.Sprintf("The restore cannot go on: %s. It is tried again. %s", conditions.OneLine(err), c.wayOut()))
+			c.setStalled(v1alpha1.ReasonRestoreWaits, fmt.Sprintf("The restore cannot continue: %s. Quorate keeps retrying. %s", conditions.OneLine(err), c.wayOut()))
 			return c.endCycle(ctx, blocked)
 		}
 	}
@@ -45,7 +45,7 @@ func (c *restoreCycle) jobMessage(state JobState) string {
 	if state.Running && state.Progress.Note != "" {
 		note = state.Progress.Note
 	}
-	return fmt.Sprintf("%s: %s.", c.marker.Step, cmp.Or(note, "the job begins")) + leftOutNote(c.marker)
+	return fmt.Sprintf("%s: %s.", c.marker.Step, cmp.Or(note, "starting the restore job")) + leftOutNote(c.marker)
 }
 
 // jobEnded says how this process's job ended, where the marker does not say it. over is
@@ -55,7 +55,7 @@ func (c *restoreCycle) jobEnded(ctx context.Context, state JobState) (over bool,
 	switch {
 	// The owner may have given up its hold since this process's job has seen it.
 	case state.Err == nil && r.Outcome == running.Lost && r.Retry.After(now) && c.marker.Owner.Expires.After(now):
-		c.setProgress(v1alpha1.ReasonRestoreWaits, fmt.Sprintf("%s: another process is at work: %s.", c.marker.Step, r.Why))
+		c.setProgress(v1alpha1.ReasonRestoreWaits, fmt.Sprintf("%s: another process is running the restore: %s.", c.marker.Step, r.Why))
 		return true, c.endCycle(ctx, busy)
 	case state.Err == nil && r.Outcome == running.Paused && r.Marker.Fence >= c.marker.Fence && r.Marker.Sequence > c.marker.Sequence:
 		// The store was away when it gave up: a release goes by what the store has.
@@ -84,8 +84,8 @@ func (c *restoreCycle) retry(ctx context.Context) error {
 		return err
 	}
 	c.copyMarkerToStatus()
-	c.setProgress(string(c.marker.Step), "A person has released the restore, and it goes on.")
-	c.Inform(v1alpha1.ReasonRestoreResumed, "The restore goes on, as a person asked.")
+	c.setProgress(string(c.marker.Step), "A user released the restore, which is now resuming.")
+	c.Inform(v1alpha1.ReasonRestoreResumed, "Resumed the restore at a user's request.")
 	if err := c.writeStatus(ctx); err != nil {
 		return err
 	}
@@ -103,15 +103,15 @@ func (c *restoreCycle) wayOut() string {
 	if c.ours() {
 		way.Snapshot, way.Nodes = c.marker.Snapshot.Name, c.marker.Endpoints()
 	}
-	return "To finish it without Kubernetes: " + way.Command()
+	return "To finish the restore without Kubernetes, run: " + way.Command()
 }
 
 // awaitStore waits for the store: whether a restore is on its way cannot be told
 // without it.
 func (c *restoreCycle) awaitStore(ctx context.Context) error {
-	message := fmt.Sprintf("The object store has to answer first, since only its marker tells how far the restore is: %s. It is asked again.", conditions.OneLine(c.storeErr))
+	message := fmt.Sprintf("Waiting for the object store, which holds the restore marker with the progress of the restore: %s. Quorate keeps retrying.", conditions.OneLine(c.storeErr))
 	if state, ok := c.Jobs.State(c.clusterKey()); ok && state.Running && state.Progress.Note != "" {
-		message = fmt.Sprintf("%s: %s. The object store does not answer meanwhile: %s.", state.Progress.Step, state.Progress.Note, conditions.OneLine(c.storeErr))
+		message = fmt.Sprintf("%s: %s. The object store is not responding: %s.", state.Progress.Step, state.Progress.Note, conditions.OneLine(c.storeErr))
 	}
 	c.setProgress(v1alpha1.ReasonRestoreWaits, message)
 	return c.endCycle(ctx, blocked)
@@ -121,25 +121,25 @@ func (c *restoreCycle) awaitStore(ctx context.Context) error {
 func (c *restoreCycle) pauseWithoutMarker(ctx context.Context) error {
 	if state, _ := c.Jobs.State(c.clusterKey()); state.Running && errors.Is(c.markerErr, restore.ErrNoKey) {
 		// The job has the key in its folder, and goes on.
-		c.setProgress(v1alpha1.ReasonRestoreWaits, fmt.Sprintf("The restore goes on, but cannot be ended without TalosCluster %s and its secrets bundle. Put them back.", c.clusterKey()))
+		c.setProgress(v1alpha1.ReasonRestoreWaits, fmt.Sprintf("The restore continues, but cannot complete without TalosCluster %s and its secrets bundle. Recreate whichever is missing.", c.clusterKey()))
 		return c.endCycle(ctx, busy)
 	}
-	seen := "the marker of the restore is gone from the object store"
+	seen := "the restore marker is missing from the object store"
 	switch {
 	case c.markerErr != nil:
 		seen = conditions.OneLine(c.markerErr)
 	case c.marker != nil:
-		seen = "the object store has the marker of another restore, " + OperationName(c.marker)
+		seen = "the object store contains the marker of another restore, " + OperationName(c.marker)
 	case c.storeErr != nil:
 		seen = conditions.OneLine(c.storeErr)
 	}
-	return c.pause(ctx, fmt.Sprintf("The restore cannot go on: %s. %s", seen, c.wayOut()))
+	return c.pause(ctx, fmt.Sprintf("The restore cannot continue: %s. %s", seen, c.wayOut()))
 }
 
 // awaitOtherRestore waits for the restore that is on its way: what it brought back is held at
 // its end.
 func (c *restoreCycle) awaitOtherRestore(ctx context.Context) error {
-	c.setProgress(v1alpha1.ReasonRestoreWaits, fmt.Sprintf("Restore %s is on its way. This operation is older, and is held when that one is over.", OperationName(c.marker)))
+	c.setProgress(v1alpha1.ReasonRestoreWaits, fmt.Sprintf("Restore %s is in progress. This operation is older and will be put on hold when that restore completes.", OperationName(c.marker)))
 	return c.endCycle(ctx, blocked)
 }
 
@@ -147,7 +147,7 @@ func (c *restoreCycle) awaitOtherRestore(ctx context.Context) error {
 func (c *restoreCycle) delayDeletion(ctx context.Context) error {
 	c.copyMarkerToStatus()
 	step := c.marker.Step
-	c.warnOnce(v1alpha1.ReasonDeletionWaits, fmt.Sprintf("The operation is deleted while it is %s: the cluster has no etcd until it ends, so it goes on, and is gone after that.", step))
+	c.warnOnce(v1alpha1.ReasonDeletionWaits, fmt.Sprintf("The operation was deleted during step %s, when the cluster has no working etcd. The restore continues, and the operation is deleted afterwards.", step))
 	return c.followJob(ctx)
 }
 
@@ -167,7 +167,7 @@ func (c *restoreCycle) giveUp(ctx context.Context) error {
 		return err
 	}
 	if err := c.recordClusterID(ctx); errors.Is(err, cycle.ErrOver) {
-		c.Warn(v1alpha1.ReasonRestoreGivenUp, "The restore is given up before anybody could say which etcd was recovered: the cluster's status names the one of before.")
+		c.Warn(v1alpha1.ReasonRestoreGivenUp, "The restore was abandoned before the ID of the recovered etcd could be read. status.clusterID of the TalosCluster still refers to the previous etcd cluster.")
 	} else if err != nil {
 		return err
 	}
@@ -178,7 +178,7 @@ func (c *restoreCycle) giveUp(ctx context.Context) error {
 	if err := c.removeMarker(ctx); err != nil {
 		return err
 	}
-	c.Inform(v1alpha1.ReasonRestoreGivenUp, fmt.Sprintf("The restore was deleted while it was %s; its marker and its copy of the snapshot are removed.", c.marker.Step))
+	c.Inform(v1alpha1.ReasonRestoreGivenUp, fmt.Sprintf("The operation was deleted during step %s. Removed the restore marker and the copy of the snapshot.", c.marker.Step))
 	return c.allowDeletion(ctx)
 }
 
@@ -202,5 +202,5 @@ func leftOutNote(m *restore.Marker) string {
 	if len(list) == 0 {
 		return ""
 	}
-	return fmt.Sprintf(" Left out, and to stay off until it is wiped: %s.", conditions.List(list, 5))
+	return fmt.Sprintf(" Excluded nodes, which must stay powered off until they are wiped: %s.", conditions.List(list, 5))
 }

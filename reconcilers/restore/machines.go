@@ -36,16 +36,16 @@ func echoes(machines []v1alpha1.TalosMachine, request string, known map[string]b
 
 func machineWait(m *v1alpha1.TalosMachine, request string) string {
 	if m.Status.ObservedReconcileRequest != request {
-		return fmt.Sprintf("TalosMachine %s, which has not reconciled since", m.Name)
+		return fmt.Sprintf("TalosMachine %s, which has not been reconciled since the restore", m.Name)
 	}
 	ready := meta.FindStatusCondition(m.Status.Conditions, v1alpha1.ConditionReady)
 	switch {
 	case ready == nil:
-		return fmt.Sprintf("TalosMachine %s, which has not said how it is", m.Name)
+		return fmt.Sprintf("TalosMachine %s, which has no Ready condition yet", m.Name)
 	case ready.Status != "True":
 		return fmt.Sprintf("TalosMachine %s, which is not Ready: %s", m.Name, ready.Message)
 	case needsReboot(m):
-		return fmt.Sprintf("TalosMachine %s, which wants a reboot (RebootRequired)", m.Name)
+		return fmt.Sprintf("TalosMachine %s, which requires a reboot (RebootRequired)", m.Name)
 	}
 	return ""
 }
@@ -56,7 +56,7 @@ func returnedNote(m *v1alpha1.TalosMachine, known map[string]bool) string {
 	if known[m.Name] || known[m.Status.NodeName] || known[m.Spec.Hostname] || !controlplane.Approved(m) {
 		return ""
 	}
-	return " (it was no control plane of the cluster when the restore began, and came back with the snapshot: delete it again, or install it anew)"
+	return " (this TalosMachine came back with the snapshot and was not a control plane node when the restore started: delete it again, or reinstall the machine)"
 }
 
 func needsReboot(m *v1alpha1.TalosMachine) bool {
@@ -84,7 +84,7 @@ func isOf(m *v1alpha1.TalosMachine, n restore.Node) bool {
 func leftOut(m *restore.Marker) []string {
 	said := m.LeftOutText()
 	if len(said) > 0 {
-		said = append(said, "The TalosMachine of one that is gone for good is to be deleted: kubectl annotate talosmachine NAME "+v1alpha1.AnnotationAllowDelete+"=true, then kubectl delete talosmachine NAME.")
+		said = append(said, "If a machine is permanently gone, delete its TalosMachine: kubectl annotate talosmachine NAME "+v1alpha1.AnnotationAllowDelete+"=true, then kubectl delete talosmachine NAME.")
 	}
 	return said
 }
@@ -111,7 +111,7 @@ func (c *restoreCycle) addWorkers(ctx context.Context) error {
 	if err := c.saveMarker(ctx); err != nil {
 		return err
 	}
-	c.setProgress(string(m.Step), fmt.Sprintf("%s: the kubelets of %d workers are to be restarted, of which the command that restored etcd knew nothing.", m.Step, len(found)))
+	c.setProgress(string(m.Step), fmt.Sprintf("%s: restarting the kubelets of %d workers that the offline restore did not cover.", m.Step, len(found)))
 	return c.endCycle(ctx, soonest)
 }
 
@@ -178,7 +178,7 @@ func (c *restoreCycle) awaitMachines(ctx context.Context) error {
 	}
 	message := fmt.Sprintf("%s: waiting for %s.", c.marker.Step, conditions.List(waits, 5))
 	if len(reboot) > 0 {
-		message += fmt.Sprintf(" A person has to reboot %s, whose condition RebootRequired says why; the restore reboots nothing for that.", conditions.List(reboot, 5))
+		message += fmt.Sprintf(" Reboot %s manually (see the RebootRequired condition); the restore does not perform this reboot.", conditions.List(reboot, 5))
 	}
 	c.setProgress(string(c.marker.Step), message+leftOutNote(c.marker))
 	return c.endCycle(ctx, busy)

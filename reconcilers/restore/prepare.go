@@ -30,13 +30,13 @@ func (c *restoreCycle) prepare(ctx context.Context) error {
 	}
 	if state, ok := c.Jobs.State(c.clusterKey()); ok && state.Running {
 		c.op.Status.Phase = v1alpha1.PhasePending
-		c.setProgress(v1alpha1.ReasonRestoreWaits, "Nothing is changed yet: another restore of the cluster is at work in this process.")
+		c.setProgress(v1alpha1.ReasonRestoreWaits, "Nothing has been changed yet: another restore of the cluster is running in this process.")
 		return c.endCycle(ctx, busy)
 	}
 	hold, err := c.Lock(ctx, c.clusterKey(), c.lockFor())
 	if errors.Is(err, lease.ErrHeld) {
 		c.op.Status.Phase = v1alpha1.PhasePending
-		c.setProgress(v1alpha1.ReasonRestoreWaits, fmt.Sprintf("Nothing is changed yet: %s.", conditions.OneLine(err)))
+		c.setProgress(v1alpha1.ReasonRestoreWaits, fmt.Sprintf("Nothing has been changed yet: %s.", conditions.OneLine(err)))
 		return c.endCycle(ctx, busy)
 	}
 	if err != nil {
@@ -50,9 +50,9 @@ func (c *restoreCycle) prepare(ctx context.Context) error {
 func (c *restoreCycle) missing() string {
 	switch {
 	case c.cluster == nil:
-		return fmt.Sprintf("There is no TalosCluster %s.", c.clusterKey())
+		return fmt.Sprintf("TalosCluster %s does not exist.", c.clusterKey())
 	case c.backup == nil:
-		return fmt.Sprintf("There is no TalosEtcdBackup %s/%s.", c.op.Namespace, c.op.Spec.EtcdRestore.BackupRef.Name)
+		return fmt.Sprintf("TalosEtcdBackup %s/%s does not exist.", c.op.Namespace, c.op.Spec.EtcdRestore.BackupRef.Name)
 	}
 	return fmt.Sprintf("The object store of backup %s cannot be used: %s.", c.backup.Name, conditions.OneLine(c.storeErr))
 }
@@ -60,7 +60,7 @@ func (c *restoreCycle) missing() string {
 // pauseUnchanged pauses before anything was changed. Why comes last, since it may end with the
 // command that does it all the same.
 func (c *restoreCycle) pauseUnchanged(ctx context.Context, why string) error {
-	return c.pause(ctx, "Nothing was changed. When what is named here is mended, delete this operation and order the restore again. "+why)
+	return c.pause(ctx, "Nothing was changed. Fix the following problem, then delete this operation and request the restore again. "+why)
 }
 
 func (c *restoreCycle) prepareUnder(ctx context.Context, hold Hold) error {
@@ -68,7 +68,7 @@ func (c *restoreCycle) prepareUnder(ctx context.Context, hold Hold) error {
 		return err
 	}
 	c.op.Status.Phase = v1alpha1.PhaseRunning
-	c.setProgress(v1alpha1.ReasonPreparing, "Nothing is changed yet: the restore is being prepared.")
+	c.setProgress(v1alpha1.ReasonPreparing, "Nothing has been changed yet: preparing the restore.")
 	if err := c.writeStatus(ctx); err != nil {
 		return err
 	}
@@ -82,11 +82,11 @@ func (c *restoreCycle) prepareUnder(ctx context.Context, hold Hold) error {
 	c.Jobs.Begun(c.clusterKey())
 	c.marker = m
 	c.copyMarkerToStatus()
-	requester := cmp.Or(m.Operation.Requester, "somebody who is not recorded; see the audit log of the API server")
-	c.Warn(v1alpha1.ReasonRestoreStarted, fmt.Sprintf("etcd of cluster %s is restored from snapshot %s of %s, as ordered by %s: all that was written since is lost, and the Kubernetes API is away meanwhile. %s",
+	requester := cmp.Or(m.Operation.Requester, "an unknown user (see the API server's audit log)")
+	c.Warn(v1alpha1.ReasonRestoreStarted, fmt.Sprintf("Restoring etcd of cluster %s from snapshot %s, taken %s, as requested by %s. All later writes will be lost, and the Kubernetes API is unavailable during the restore. %s",
 		c.op.Spec.ClusterRef.Name, m.Snapshot.Name, conditions.Time(m.Snapshot.Time), requester, c.wayOut()))
 	// The next cycle starts the job from the marker, as it would if this one ended early.
-	c.setProgress(string(m.Step), fmt.Sprintf("%s: the job begins.", m.Step))
+	c.setProgress(string(m.Step), fmt.Sprintf("%s: starting the restore job.", m.Step))
 	return c.endCycle(ctx, soonest)
 }
 
@@ -114,9 +114,9 @@ func sentence(err error) string {
 // nothing.
 func (c *restoreCycle) progressWriter(ctx context.Context) func(string) {
 	return func(what string) {
-		c.setProgress(v1alpha1.ReasonPreparing, "Nothing is changed yet: "+what+".")
+		c.setProgress(v1alpha1.ReasonPreparing, "Nothing has been changed yet: "+what+".")
 		if err := c.writeStatus(ctx); err != nil {
-			c.log.Info("the status could not be written", "why", err.Error())
+			c.log.Info("failed to update the status", "why", err.Error())
 		}
 	}
 }

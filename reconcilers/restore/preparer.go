@@ -128,8 +128,8 @@ func (w *preparation) checkCluster(ctx context.Context) error {
 		says string
 		do   func(context.Context) error
 	}{
-		{"what is asked for is compared with the cluster", w.read},
-		{"every control plane is asked", w.describeMachines},
+		{"validating the request against the cluster", w.read},
+		{"checking the control plane nodes", w.describeMachines},
 	} {
 		if err := w.check(ctx); err != nil {
 			return err
@@ -200,7 +200,7 @@ func (w *preparation) Undo(ctx context.Context) (string, error) {
 	}
 	name, err := w.Preparer.Undo(ctx, w.Order)
 	if err != nil {
-		return "", fmt.Errorf("take a snapshot that leads back (set withoutUndo to do without): %w", err)
+		return "", fmt.Errorf("take a safety snapshot (set withoutUndo to skip it): %w", err)
 	}
 	return name, nil
 }

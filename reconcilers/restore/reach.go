@@ -35,7 +35,7 @@ func (c *restoreCycle) rewoundHere(ctx context.Context) (gate.Hosting, error) {
 	// A copy of the cluster has the same secrets.
 	var list v1alpha1.TalosOperationList
 	if err := c.Live.List(ctx, &list, client.InNamespace(c.op.Namespace), client.Limit(1)); err != nil {
-		return gate.Unproven, fmt.Errorf("ask the API server for its revision: %w", err)
+		return gate.Unproven, fmt.Errorf("read the API server's revision: %w", err)
 	}
 	if gate.Below(list.ResourceVersion, c.marker.Pinned.Floor) {
 		return gate.Elsewhere, nil
@@ -66,7 +66,7 @@ func (w *preparation) storeAt(ctx context.Context) (string, error) {
 	}
 	at, err := w.StoreAt(ctx, w.Backup.Spec.ObjectStore.Endpoint)
 	if at != "" && w.hosting != gate.Here {
-		at = "by its address"
+		at = "judging by its address"
 	}
 	return at, err
 }
@@ -127,14 +127,14 @@ func holderOf(addresses []string, services []corev1.Service, nodes []corev1.Node
 	for _, s := range services {
 		for _, a := range serviceAddresses(&s) {
 			if slices.Contains(addresses, a) {
-				return fmt.Sprintf("Service %s/%s has its address %s", s.Namespace, s.Name, a)
+				return fmt.Sprintf("Service %s/%s has the store's address %s", s.Namespace, s.Name, a)
 			}
 		}
 	}
 	for _, n := range nodes {
 		for _, a := range n.Status.Addresses {
 			if slices.Contains(addresses, a.Address) {
-				return fmt.Sprintf("Node %s has its address %s", n.Name, a.Address)
+				return fmt.Sprintf("Node %s has the store's address %s", n.Name, a.Address)
 			}
 		}
 	}

@@ -111,7 +111,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, request reconcile.Request) (
 		return c.Result(err)
 	}
 	chosen := choose(c.facts())
-	c.log.V(1).Info("looked at", "way", string(chosen))
+	c.log.V(1).Info("selected the next step", "way", string(chosen))
 	return c.Result(cycle.Run(ctx, c, cycle.Step[*restoreCycle]{Name: string(chosen), Do: steps[chosen]}))
 }
 

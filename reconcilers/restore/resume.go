@@ -100,7 +100,7 @@ func (r *Resume) scanStore(ctx context.Context, b *v1alpha1.TalosEtcdBackup) err
 		return nil // it is looked at again, since a person may take the restore over
 	}
 	if err != nil {
-		return fmt.Errorf("look for a restore beside backup %s/%s: %w", b.Namespace, b.Name, err)
+		return fmt.Errorf("check backup %s/%s for a restore marker: %w", b.Namespace, b.Name, err)
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -115,7 +115,7 @@ func (r *Resume) logUnusable(b *v1alpha1.TalosEtcdBackup, err error) {
 	defer r.mu.Unlock()
 	if r.broken[b.UID] != err.Error() {
 		r.broken[b.UID] = err.Error()
-		r.Log.Error(err, "a backup's store cannot be used, and is passed over until that is mended", "backup", b.Namespace+"/"+b.Name)
+		r.Log.Error(err, "skipping a backup until its object store settings are fixed", "backup", b.Namespace+"/"+b.Name)
 	}
 }
 
@@ -158,7 +158,7 @@ func (r *Resume) warnOnce(b *v1alpha1.TalosEtcdBackup, err error) {
 		r.told = map[types.NamespacedName]bool{}
 	}
 	r.told[key] = true
-	r.Log.Error(err, "a restore is left alone", "backup", key.String())
+	r.Log.Error(err, "ignoring a restore marker", "backup", key.String())
 	reason := v1alpha1.ReasonNewerMarker
 	if errors.As(err, new(*restore.UnprovedError)) {
 		reason = v1alpha1.ReasonMarkerUnproved
@@ -174,7 +174,7 @@ const rewindPoll = time.Minute
 // mended, until the context ends.
 func (r *Resume) Start(ctx context.Context) error {
 	for r.repeatPasses(ctx) && r.awaitRewind(ctx) {
-		r.Log.Info("the API server's etcd was rewound: restores are looked for")
+		r.Log.Info("the API server's etcd was restored; checking for restore markers")
 	}
 	return nil
 }
@@ -189,7 +189,7 @@ func (r *Resume) repeatPasses(ctx context.Context) bool {
 		if err == nil || ctx.Err() != nil {
 			return ctx.Err() == nil
 		}
-		r.Log.Error(err, "restores are looked for again")
+		r.Log.Error(err, "failed to check for restore markers; retrying")
 		if pause.For(ctx, backoff.Step()) != nil {
 			return false
 		}
@@ -217,7 +217,7 @@ func (r *Resume) lookLater(ctx context.Context, backups []v1alpha1.TalosEtcdBack
 	ctx, cancel := context.WithTimeout(ctx, passTimeout)
 	defer cancel()
 	if err := r.scanStores(ctx, r.unscanned(backups)); err != nil {
-		r.Log.Error(err, "restores are looked for again in a minute")
+		r.Log.Error(err, "failed to check for restore markers; retrying in a minute")
 	}
 }
 
@@ -280,16 +280,16 @@ func (r *Resume) rewound(ctx context.Context, f found) error {
 	defer stop()
 	answer, err := r.Recovered(bounded, f.markers.Cluster, m)
 	if err := recovered(answer, err, m); err != nil {
-		r.Log.Info("the operation of a restore is gone, and it is not proved that etcd is rewound: the job goes on at its step", "step", m.Step, "why", err.Error())
+		r.Log.Info("the restore's operation is missing, but the recovery of etcd is not verified; the job continues at its current step", "step", m.Step, "why", err.Error())
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
 	defer cancel()
 	m.Step = v1alpha1.StepRejoining
 	if _, err := f.markers.Save(ctx, m, f.version); err != nil {
-		return fmt.Errorf("move the marker to %s: %w", m.Step, err)
+		return fmt.Errorf("advance the restore marker to %s: %w", m.Step, err)
 	}
-	r.Log.Info("the rewind has happened: the marker of the restore is moved", "step", m.Step, "operation", OperationName(m))
+	r.Log.Info("etcd was restored; advanced the restore marker", "step", m.Step, "operation", OperationName(m))
 	return nil
 }
 
@@ -299,7 +299,7 @@ const proofTimeout = 30 * time.Second
 // recovered fails unless an answer of etcd is the recovered one's.
 func recovered(answer restore.Probe, err error, m *restore.Marker) error {
 	if err == nil && !m.Reached(answer) {
-		return fmt.Errorf("it is at revision %d, and the recovered etcd is at %d at least", answer.Revision, m.Pinned.Floor)
+		return fmt.Errorf("etcd is at revision %d, but the recovered etcd must be at revision %d or later", answer.Revision, m.Pinned.Floor)
 	}
 	return err
 }
@@ -336,11 +336,11 @@ func (r *Resume) recreate(ctx context.Context, f found) error {
 		op.Annotations[v1alpha1.AnnotationRequestedBy] = m.Operation.Requester
 	}
 	if err := r.Client.Create(ctx, op); err != nil && !apierrors.IsAlreadyExists(err) {
-		return fmt.Errorf("make operation %s again: %w", op.Name, err)
+		return fmt.Errorf("recreate operation %s: %w", op.Name, err)
 	}
-	r.Log.Info("made the operation of a restore again", "operation", op.Namespace+"/"+op.Name, "step", m.Step)
+	r.Log.Info("recreated the operation of a restore", "operation", op.Namespace+"/"+op.Name, "step", m.Step)
 	r.Events.Eventf(op, nil, corev1.EventTypeNormal, v1alpha1.ReasonRestoreRecreated, "Restore", "%s",
-		"The rewind took this operation, and it was made again from the marker beside the backups.")
+		"Recreated this operation from the restore marker in the object store, because restoring etcd removed it.")
 	return nil
 }
 

@@ -143,7 +143,7 @@ func (w *preparation) describeControlPlane(ctx context.Context, api Node, n *res
 	}
 	found, err := w.Probe(ctx, w.bundle, n.Address)
 	if err != nil {
-		return 0, fmt.Errorf("ask its etcd: %w", err)
+		return 0, fmt.Errorf("query etcd on the node: %w", err)
 	}
 	n.MemberID, n.PeerURLs = found.MemberID, found.PeerURLs()
 	return found.Revision, nil

@@ -5,13 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/guard/shell"
 	"github.com/quorate/quorate/internal/conditions"
+	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/lease"
 	"github.com/quorate/quorate/reconcilers/cycle"
 )
@@ -47,7 +47,7 @@ func (c *restoreCycle) pauseIfOverdue(ctx context.Context) error {
 	if c.Clock.Since(c.marker.Since) <= c.Limits.all() {
 		return nil
 	}
-	c.marker.Failure = fmt.Sprintf("The restore was not over within %s. Last: %s etcd is recovered; heal what is named, and have the restore go on: %s.",
+	c.marker.Failure = fmt.Sprintf("The restore did not complete within %s. Last status: %s etcd is recovered. Fix the problem, then resume the restore: %s.",
 		c.Limits.all(), c.restoring().Message, shell.Command("quorate", "operation", "release", "talosoperation/"+c.op.Name, "-n", c.op.Namespace))
 	if err := c.saveMarker(ctx); err != nil {
 		return err
@@ -64,10 +64,10 @@ func (c *restoreCycle) recordClusterID(ctx context.Context) error {
 	}
 	found, err := c.Recovered(ctx, c.cluster, c.marker)
 	if err = recovered(found, err, c.marker); err != nil {
-		c.setProgress(v1alpha1.ReasonRestoreWaits, fmt.Sprintf("%s: the etcd of %s has to say which cluster it is: %s.", c.marker.Step, c.marker.Target, conditions.OneLine(err)))
+		c.setProgress(v1alpha1.ReasonRestoreWaits, fmt.Sprintf("%s: waiting for etcd on %s to report its cluster ID: %s.", c.marker.Step, c.marker.Target, conditions.OneLine(err)))
 		return c.endCycle(ctx, busy)
 	}
-	id := v1alpha1.HexID(strconv.FormatUint(found.ClusterID, 16))
+	id := etcd.FormatID(found.ClusterID)
 	if c.cluster.Status.ClusterID == id {
 		return nil
 	}
@@ -140,15 +140,15 @@ func (c *restoreCycle) complete(ctx context.Context) error {
 // summary returns what people should know once the restore is over.
 func (c *restoreCycle) summary(ctx context.Context) string {
 	m := c.marker
-	said := []string{fmt.Sprintf("etcd is as it was at %s.", conditions.Time(m.Snapshot.Time))}
+	said := []string{fmt.Sprintf("Restored etcd to its state at %s.", conditions.Time(m.Snapshot.Time))}
 	if m.Pinned.Undo != "" {
-		said = append(said, fmt.Sprintf("What it was before the restore is in snapshot %s.", m.Pinned.Undo))
+		said = append(said, fmt.Sprintf("The state before the restore is saved in snapshot %s.", m.Pinned.Undo))
 	}
 	if m.ExtraWipes > 0 {
-		said = append(said, fmt.Sprintf("%d wipes were needed beyond the first of each node.", m.ExtraWipes))
+		said = append(said, fmt.Sprintf("Additional wipes beyond the first of each node: %d.", m.ExtraWipes))
 	}
 	if strangers := c.unknownControlPlanes(ctx); len(strangers) > 0 {
-		said = append(said, fmt.Sprintf("Control planes that were added since the snapshot are unknown to Quorate until their TalosMachines are created and approved again: %s.", conditions.List(strangers, 5)))
+		said = append(said, fmt.Sprintf("Control plane nodes that were added after the snapshot are unknown to Quorate until you recreate and approve their TalosMachines: %s.", conditions.List(strangers, 5)))
 	}
 	said = append(said, leftOut(m)...)
 	for _, more := range []string{m.Alarms, m.AgentWarning} {

@@ -91,7 +91,7 @@ func (g *Gate) Wait(ctx context.Context, namespace, cluster string) (why string,
 	}
 	g.queryAll(ctx, backups)
 	if err := ctx.Err(); err != nil {
-		return "", fmt.Errorf("ask the stores of backups for the marker of a restore: %w", err)
+		return "", fmt.Errorf("check the backup stores for a restore marker: %w", err)
 	}
 	if why, err = g.running(ctx, act); why != "" || err != nil {
 		return why, err // a restore has begun meanwhile
@@ -107,13 +107,13 @@ func clusterOf(b *v1alpha1.TalosEtcdBackup) types.NamespacedName {
 func (g *Gate) backups(ctx context.Context) ([]v1alpha1.TalosEtcdBackup, error) {
 	var list v1alpha1.TalosEtcdBackupList
 	if err := g.live.List(ctx, &list); err != nil {
-		return nil, fmt.Errorf("list the backups, whose stores tell of restores: %w", err)
+		return nil, fmt.Errorf("list the backups to check for restores: %w", err)
 	}
 	slices.SortFunc(list.Items, func(a, b v1alpha1.TalosEtcdBackup) int {
 		return strings.Compare(client.ObjectKeyFromObject(&a).String(), client.ObjectKeyFromObject(&b).String())
 	})
 	if g.line.Rewound(list.ResourceVersion) {
-		g.log.Info("the API server's etcd was rewound: all stores are asked anew", "revision", list.ResourceVersion)
+		g.log.Info("the API server's etcd was restored; checking all backup stores again", "revision", list.ResourceVersion)
 		g.forget()
 	}
 	g.prune(list.Items)
@@ -170,14 +170,15 @@ func restoring(what ...string) string {
 	if text == "" {
 		return ""
 	}
-	return "A restore is on its way, and nothing that cannot be undone is done before its end: " + text +
-		". See quorate operation list; a restore that does not go on is finished by quorate restore --recover-cluster."
+	return "A restore is in progress, so irreversible actions are paused until it completes: " + text +
+		". See quorate operation list. If the restore is stuck, finish it with quorate restore talos-offline."
 }
 
 // What somebody in another namespace reads of a restore that rewinds this API server.
 const (
-	restoringHere = "A restore of the cluster that this API server belongs to is on its way, and nothing that cannot be undone is done before its end. Its administrators see how far it is."
-	unsureHere    = "Nothing that cannot be undone is done before it is known that no restore of the cluster that this API server belongs to is on its way. Its administrators see what that waits for."
+	restoringHere = "The cluster that hosts this API server is being restored, so irreversible actions are paused until the restore completes. " +
+		"Ask the cluster's administrators about its progress."
+	unsureHere = "Irreversible actions are paused until Quorate confirms that the cluster that hosts this API server is not being restored. Ask the cluster's administrators for details."
 )
 
 func saidIf(is bool, text string) string {

@@ -78,6 +78,7 @@ func HeldText(kind string, o metav1.Object) string {
 	if !held {
 		return ""
 	}
-	return fmt.Sprintf("Restore %s brought this %s back with work that was under way when the snapshot was taken, and nothing of it that cannot be undone is done. See that it is still wanted, then let it go on: %s",
+	return fmt.Sprintf("The restore with epoch %s brought back this %s with work that was in progress when the snapshot was taken. "+
+		"Its irreversible actions are on hold. If you still want that work to continue, run: %s",
 		epoch, kind, shell.Command("quorate", "operation", "release", strings.ToLower(kind)+"/"+o.GetName(), "-n", o.GetNamespace()))
 }

@@ -111,7 +111,7 @@ func (g *Gate) query(ctx context.Context, q question) {
 	defer g.mu.Unlock()
 	q.asking = false
 	q.record(found, err, g.clock.Now())
-	g.log.Info("asked a store for the marker of a restore", "backup", q.backup.Namespace+"/"+q.backup.Name, "found", found, "error", fmt.Sprint(err))
+	g.log.Info("checked a backup store for a restore marker", "backup", q.backup.Namespace+"/"+q.backup.Name, "found", found, "error", fmt.Sprint(err))
 }
 
 // record keeps an answer, and when to ask again.
@@ -166,7 +166,7 @@ func (g *Gate) answers(backups []v1alpha1.TalosEtcdBackup, namespace string) str
 	}
 	unsure := ""
 	if len(silent) > 0 {
-		unsure = "Nothing that cannot be undone is done before it is known that no restore is on its way. " + strings.Join(silent, " ")
+		unsure = "Irreversible actions are paused until Quorate confirms that no restore is in progress. " + strings.Join(silent, " ")
 	}
 	return sentences(unsure, restoring(found...), saidIf(foundHere, restoringHere), saidIf(silentHere && !foundHere, unsureHere))
 }
@@ -176,23 +176,23 @@ func (g *Gate) answers(backups []v1alpha1.TalosEtcdBackup, namespace string) str
 func (g *Gate) answer(b *v1alpha1.TalosEtcdBackup) (found, silent string) {
 	switch a := g.stores[b.UID]; {
 	case a == nil:
-		return "", storeText(b) + " is to be asked."
+		return "", storeText(b) + " has not been checked yet."
 	case a.err != nil:
 		return "", a.silence(b)
 	case a.found != "":
 		return a.found, ""
 	case !a.answered:
-		return "", storeText(b) + " is being asked just now."
+		return "", storeText(b) + " is being checked."
 	}
 	return "", ""
 }
 
 // silence says that a store does not tell, and the way out.
 func (a *storeState) silence(b *v1alpha1.TalosEtcdBackup) string {
-	text := fmt.Sprintf("%s does not tell: %s. It is asked again; make it answer, or delete the TalosEtcdBackup if the store is gone for good.",
+	text := fmt.Sprintf("%s cannot be checked: %s. Quorate keeps retrying. Fix access to the store, or delete the TalosEtcdBackup if the store no longer exists.",
 		storeText(b), conditions.OneLine(a.err))
 	if a.found != "" {
-		text += " When it last answered it had the marker of a restore: " + a.found + "."
+		text += " At the last successful check, it contained a restore marker: " + a.found + "."
 	}
 	return text
 }
@@ -203,7 +203,7 @@ func storeText(b *v1alpha1.TalosEtcdBackup) string {
 	s := b.Spec.ObjectStore
 	where := "bucket " + s.Bucket + " at " + cmp.Or(s.Endpoint, "AWS, region "+s.Region)
 	if s.Prefix != "" {
-		where += ", folder " + s.Prefix
+		where += ", prefix " + s.Prefix
 	}
 	return fmt.Sprintf("The store of TalosEtcdBackup %s/%s (%s)", b.Namespace, b.Name, where)
 }

@@ -17,7 +17,7 @@ const (
 )
 
 // errUnsorted means that keys did not come in order, and a comparison would be wrong.
-var errUnsorted = errors.New("the keys are not in order")
+var errUnsorted = errors.New("the keys are not sorted")
 
 // Differences are the objects that a restore changes.
 type Differences struct {
@@ -74,9 +74,9 @@ func (t *Tally) add(o object) {
 // compare merges two sorted streams of keys in constant memory. revision is the snapshot's; if
 // that is not known, nothing counts as changed.
 func compare(ctx context.Context, now iter.Seq2[etcd.Key, error], then iter.Seq2[string, error], revision int64) (*Differences, error) {
-	a, stopA := newCursor(now, "as they are now")
+	a, stopA := newCursor(now, "in etcd")
 	defer stopA()
-	b, stopB := newCursor(writtenAt(revision, then), "of the snapshot")
+	b, stopB := newCursor(writtenAt(revision, then), "in the snapshot")
 	defer stopB()
 	var d Differences
 	a.advance()

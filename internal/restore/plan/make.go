@@ -63,7 +63,7 @@ type Beyond interface {
 }
 
 // ErrNotWhole means that nothing is recorded beside the snapshot, so that it is not whole.
-var ErrNotWhole = errors.New("the store has no such snapshot that is whole")
+var ErrNotWhole = errors.New("the object store has no complete snapshot with this name")
 
 // Open reaches what lies behind the Secrets of a cluster and one of its backups.
 type Open func(ctx context.Context, cluster *v1alpha1.TalosCluster, backup *v1alpha1.TalosEtcdBackup, machines []v1alpha1.TalosMachine) (Beyond, error)
@@ -86,7 +86,7 @@ func Make(ctx context.Context, kube client.Reader, open Open, r Request, now tim
 	}
 	beyond, err := f.open(ctx, open)
 	if err != nil {
-		f.missing("The snapshot and etcd could not be looked at", err)
+		f.missing("Could not inspect the snapshot and etcd", err)
 	}
 	if beyond != nil {
 		defer func() { _ = beyond.Close() }() // nothing was written
@@ -145,7 +145,7 @@ func (f *facts) readOperations(ctx context.Context, kube client.Reader) error {
 func (f *facts) readOwn(ctx context.Context, kube client.Reader, beyond Beyond) {
 	name, err := ControllerNode(ctx, kube, f.request.Installation, f.cluster.Namespace)
 	if err != nil {
-		f.missing("Where this controller runs could not be found out", err)
+		f.missing("Could not determine where the controller runs", err)
 	}
 	if name == "" {
 		return
@@ -170,11 +170,11 @@ func (f *facts) readBeyond(ctx context.Context, beyond Beyond) {
 			f.missing(failed, err)
 		}
 	}
-	read("What is recorded beside the snapshot could not be read", func(ctx context.Context) error { return f.readMeta(ctx, beyond) })
-	read("The CAs and the key of the backups could not be compared", into(&f.secrets, beyond.Secrets))
-	read("Whether another restore has begun could not be read", into(&f.marker, beyond.Marker))
-	read("etcd's revision and alarms could not be read", func(ctx context.Context) error { return f.readEtcd(ctx, beyond) })
-	read("Where wiped control planes look for etcd could not be asked", into(&f.joinsAt, beyond.JoinsAt))
+	read("Could not read the snapshot's metadata", func(ctx context.Context) error { return f.readMeta(ctx, beyond) })
+	read("Could not compare the CAs and the backup encryption key", into(&f.secrets, beyond.Secrets))
+	read("Could not check whether another restore has started", into(&f.marker, beyond.Marker))
+	read("Could not read the etcd revision and alarms", func(ctx context.Context) error { return f.readEtcd(ctx, beyond) })
+	read("Could not determine which endpoints wiped control plane nodes use to join etcd", into(&f.joinsAt, beyond.JoinsAt))
 	if f.then == nil {
 		return
 	}
@@ -182,10 +182,10 @@ func (f *facts) readBeyond(ctx context.Context, beyond Beyond) {
 		f.damaged = err.Error()
 		return
 	} else if err != nil {
-		f.missing("What the controllers will find after the rewind could not be read in the snapshot", err)
+		f.missing("Could not check the snapshot for the objects that the controllers need after the restore", err)
 	}
 	if err := f.compare(ctx, beyond); err != nil {
-		f.missing("Objects of now and of the snapshot could not be compared", err)
+		f.missing("Could not compare the current objects with the snapshot", err)
 	}
 }
 
@@ -253,7 +253,7 @@ func (f *facts) compare(ctx context.Context, beyond Beyond) (err error) {
 	defer cancel()
 	f.differences, err = compare(ctx, beyond.KeysNow(ctx, registry), beyond.KeysThen(ctx, f.snapshot.Name, registry), f.snapshot.Revision)
 	if err == nil && f.lost().Revisions >= restore.RevisionBump {
-		f.unknown = append(f.unknown, "A restore lies between the snapshot and now: objects that it set back are not counted as changed.")
+		f.unknown = append(f.unknown, "The cluster has been restored since this snapshot was taken. Objects reverted by that restore are not counted as changed.")
 	}
 	return err
 }

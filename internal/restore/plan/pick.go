@@ -22,7 +22,7 @@ import (
 
 // ErrChoice means that what is to be restored was not said, and is not the only one of its kind; or
 // there is nothing of the name.
-var ErrChoice = errors.New("what is to be restored is open")
+var ErrChoice = errors.New("cannot determine what to restore")
 
 // choice is an ErrChoice that says no more than what to choose.
 type choice string
@@ -42,7 +42,7 @@ func pickCluster(ctx context.Context, kube client.Reader, namespace, name string
 		return nil, fmt.Errorf("list the TalosClusters in %s: %w", namespace, err)
 	}
 	if len(list.Items) == 0 {
-		return nil, choicef("there is no TalosCluster in namespace %s; name another namespace with -n", namespace)
+		return nil, choicef("no TalosCluster found in namespace %s; select another namespace with -n", namespace)
 	}
 	var names []string
 	for _, c := range list.Items {
@@ -68,7 +68,7 @@ func pickBackup(ctx context.Context, kube client.Reader, cluster *v1alpha1.Talos
 	for _, b := range ours {
 		names = append(names, b.Name)
 	}
-	if err := only(names, "TalosEtcdBackup", "of cluster "+cluster.Name, "--backup"); err != nil {
+	if err := only(names, "TalosEtcdBackup", "for cluster "+cluster.Name, "--backup"); err != nil {
 		return nil, err
 	}
 	return &ours[0], nil
@@ -79,7 +79,7 @@ func pickBackup(ctx context.Context, kube client.Reader, cluster *v1alpha1.Talos
 func pickSnapshot(b *v1alpha1.TalosEtcdBackup, name string) (s v1alpha1.Snapshot, listed bool, err error) {
 	if name == "" {
 		if len(b.Status.Snapshots) == 0 {
-			return s, false, choicef("TalosEtcdBackup %s has no snapshot yet; take one with %s", b.Name, shell.Command("quorate", "backup", "now", b.Name, "-n", b.Namespace))
+			return s, false, choicef("TalosEtcdBackup %s has no snapshots yet; take one with %s", b.Name, shell.Command("quorate", "backup", "now", b.Name, "-n", b.Namespace))
 		}
 		return defaults(b)[0], true, nil
 	}
@@ -90,7 +90,7 @@ func pickSnapshot(b *v1alpha1.TalosEtcdBackup, name string) (s v1alpha1.Snapshot
 	}
 	taken, ok := snapshot.ParseName(name)
 	if !ok {
-		return s, false, choicef("%q is no snapshot's name; they are like etcd-20300102T150405Z.snapshot.age", name)
+		return s, false, choicef("%q is not a valid snapshot name; expected a name such as etcd-20300102T150405Z.snapshot.age", name)
 	}
 	return v1alpha1.Snapshot{Name: name, Time: metav1.NewTime(taken)}, false, nil
 }
@@ -112,7 +112,7 @@ func defaults(b *v1alpha1.TalosEtcdBackup) []v1alpha1.Snapshot {
 func named[O client.Object](ctx context.Context, kube client.Reader, namespace, name, kind string, into O) (O, error) {
 	err := kube.Get(ctx, types.NamespacedName{Namespace: namespace, Name: name}, into)
 	if apierrors.IsNotFound(err) {
-		return into, choicef("there is no %s %s in namespace %s", kind, name, namespace)
+		return into, choicef("%s %s not found in namespace %s", kind, name, namespace)
 	}
 	if err != nil {
 		return into, fmt.Errorf("get %s %s: %w", kind, name, err)
@@ -125,10 +125,10 @@ func only(names []string, kind, where, flag string) error {
 	case 1:
 		return nil
 	case 0:
-		return choicef("there is no %s %s", kind, where)
+		return choicef("no %s found %s", kind, where)
 	}
 	slices.Sort(names)
-	return choicef("there is more than one %s %s: %s; name one with %s", kind, where, strings.Join(names, ", "), flag)
+	return choicef("found more than one %s %s: %s; select one with %s", kind, where, strings.Join(names, ", "), flag)
 }
 
 // managerLabels are those of the manager's Deployment.
@@ -160,7 +160,7 @@ func leader(ctx context.Context, kube client.Reader, pods []corev1.Pod) (string,
 	var election coordinationv1.Lease
 	err := kube.Get(ctx, types.NamespacedName{Namespace: pods[0].Namespace, Name: lease.Election}, &election)
 	if err != nil && !apierrors.IsNotFound(err) {
-		return "", fmt.Errorf("get Lease %s, which says which replica runs the controllers: %w", lease.Election, err)
+		return "", fmt.Errorf("get Lease %s to find the leading manager replica: %w", lease.Election, err)
 	}
 	holder := ""
 	if election.Spec.HolderIdentity != nil {

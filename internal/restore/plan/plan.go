@@ -83,27 +83,27 @@ func (f *facts) steps() []string {
 	say := func(format string, args ...any) { out = append(out, fmt.Sprintf(format, args...)) }
 	planes, own, target := f.controlPlanes(), f.ownPlane(), f.target()
 	if f.request.WithoutUndo {
-		say("Take no snapshot of etcd as it is now: this restore cannot be undone")
+		say("Skip the safety snapshot: this restore cannot be undone")
 	} else {
-		say("Take a snapshot of etcd as it is now, by which this restore can be undone")
+		say("Take a safety snapshot of the current etcd data, so that this restore can be undone")
 	}
-	say("Check snapshot %s of backup %s, and keep a sealed copy of it beside the backups", f.snapshot.Name, f.backup.Name)
+	say("Verify snapshot %s of backup %s, and store an encrypted copy in the object store", f.snapshot.Name, f.backup.Name)
 	if len(planes) == 0 {
 		return out
 	}
 	if own != "" {
-		say("Let %s (where this controller runs) leave etcd", own)
+		say("Remove %s (where the controller runs) from etcd", own)
 	}
 	say("Wipe etcd data on %s", wiped(planes, own))
-	say("Recover etcd on %s from the snapshot; the Kubernetes API is away from the wipe until then", target)
+	say("Recover etcd on %s from the snapshot; the Kubernetes API is unavailable from the wipe until this step completes", target)
 	if others := slices.DeleteFunc(slices.Clone(planes), func(p string) bool { return p == target }); len(others) > 0 {
 		say("Wait until %s %s rejoined etcd", english.WordSeries(others, "and"), english.PluralWord(len(others), "has", "have"))
 	}
 	if workers := f.workers(); len(workers) > 0 {
-		say("Restart the kubelet of %s, and replace the pods of kube-proxy and of the network there", english.WordSeries(workers, "and"))
+		say("Restart the kubelet on %s, and replace the kube-proxy and CNI pods there", english.WordSeries(workers, "and"))
 	}
-	say("Have every machine reconcile against the restored state, and wait until each is Ready: %s", english.WordSeries(f.approved(), "and"))
-	say("Delete the sealed copy")
+	say("Reconcile every machine against the restored state, and wait until each is Ready: %s", english.WordSeries(f.approved(), "and"))
+	say("Delete the encrypted copy")
 	return out
 }
 
@@ -115,9 +115,9 @@ func wiped(planes []string, own string) string {
 	}
 	others := slices.DeleteFunc(slices.Clone(planes), func(p string) bool { return p == own })
 	if len(others) == 0 {
-		return own + " (where this controller runs)"
+		return own + " (where the controller runs)"
 	}
-	return fmt.Sprintf("%s, then %s (where this controller runs) once the others have rejoined", strings.Join(others, ", "), own)
+	return fmt.Sprintf("%s, then %s (where the controller runs) once the others have rejoined", strings.Join(others, ", "), own)
 }
 
 // span is a time in the two largest of its units.
@@ -140,38 +140,39 @@ func (f *facts) warnings(p *Plan) []string {
 	var out []string
 	say := func(format string, args ...any) { out = append(out, fmt.Sprintf(format, args...)) }
 	if f.gone != "" {
-		say("The newest snapshot that backup %s lists, %s, is not in the store any more, or what is beside it was changed: %s is the newest one that is as it was.", f.backup.Name, f.gone, f.snapshot.Name)
+		say("The newest snapshot listed by backup %s, %s, is no longer in the object store, or its metadata was modified. Using %s, the newest intact snapshot.", f.backup.Name, f.gone, f.snapshot.Name)
 	}
 	if all := f.backup.Status.Snapshots; f.snapshot.UndoOf != "" {
-		say("This snapshot has what restore %s threw away: restoring it undoes that restore.", f.snapshot.UndoOf)
+		say("This is the safety snapshot taken before restore %s. Restoring it undoes that restore.", f.snapshot.UndoOf)
 	} else if f.request.Snapshot == "" && all[0].UndoOf != "" {
-		say("The newest snapshot, %s, is passed over: it has what restore %s threw away. Name it with --snapshot to undo that restore.", all[0].Name, all[0].UndoOf)
+		say("The newest snapshot, %s, is skipped because it is the safety snapshot taken before restore %s. To undo that restore, select it with --snapshot.", all[0].Name, all[0].UndoOf)
 	}
 	if f.then != nil && !f.then.Signed && f.then.Unproved == "" {
 		say(snapshot.UnsignedWarning)
 	}
-	say("Everything that was written after %s is lost%s, Quorate's own objects and Secrets among it.", p.Lost.Since.Format(time.RFC3339), f.extent(p.Lost))
-	say("The Kubernetes API is unavailable from the wipe until etcd is recovered, some minutes at least. Pods of workers go on; nothing is scheduled meanwhile.")
-	say("Machines reconcile against the restored state: what was changed in their objects since is undone. Check each of them afterwards.")
-	say("Every control plane reboots, and what its ephemeral partition holds is erased: images, logs, and the volumes of pods there.")
+	say("All writes after %s will be lost%s, including Quorate's own objects and Secrets.", p.Lost.Since.Format(time.RFC3339), f.extent(p.Lost))
+	say("The Kubernetes API will be unavailable for at least several minutes, from the wipe until etcd is recovered. Pods on workers keep running, but no new pods are scheduled.")
+	say("Machines are reconciled against the restored state, so changes made to their objects since the snapshot are reverted. Check each machine afterwards.")
+	say("Every control plane node reboots and its ephemeral partition is erased, including images, logs and pod volumes.")
 	for _, name := range p.Nodes.Removed {
-		say("%s was a member of etcd at the snapshot and is no control plane now: its TalosMachine comes back, and its member does not. Delete that TalosMachine once the restore is done.", name)
+		say("%s was an etcd member when the snapshot was taken but is no longer a control plane node. "+
+			"Its TalosMachine will be restored, but its etcd member will not. Delete that TalosMachine after the restore.", name)
 	}
 	for _, name := range p.Nodes.Added {
-		say("%s has become a control plane since the snapshot: it joins the restored etcd, and is a stranger to Quorate until its TalosMachine is created and approved again.", name)
+		say("%s became a control plane node after the snapshot was taken. It will join the restored etcd, but is unknown to Quorate until you recreate and approve its TalosMachine.", name)
 	}
 	for _, alarm := range p.Alarms {
-		say("etcd has an alarm now: %s. If the snapshot has it too, it is back after the restore.", alarm)
+		say("etcd has an active alarm: %s. If the snapshot contains the same alarm, it will still be active after the restore.", alarm)
 	}
 	out = append(out, restoring.Doubts(f.prospect())...)
 	if f.own != nil && f.ownPlane() == "" {
-		say("This controller runs on %s, which is not wiped.", f.own.Name)
+		say("The controller runs on %s, which will not be wiped.", f.own.Name)
 	}
 	if f.request.WithoutUndo {
-		say("No snapshot is taken of what is thrown away: there is no way back.")
+		say("No safety snapshot will be taken, so this restore cannot be undone.")
 	}
 	if f.request.AllowUnconditionalStore {
-		say("A store that ignores conditional writes is let pass: nothing but you keeps a second restore of this cluster from running at the same time.")
+		say("An object store that ignores conditional writes is allowed. You must make sure that no other restore of this cluster runs at the same time.")
 	}
 	return out
 }
@@ -181,9 +182,9 @@ func (f *facts) extent(l Lost) string {
 	since := span(time.Duration(l.Seconds) * time.Second)
 	switch {
 	case l.Revisions >= restore.RevisionBump:
-		return fmt.Sprintf(" (%s; a restore in between keeps the changes from being counted)", since)
+		return fmt.Sprintf(" (%s; the changes cannot be counted because the cluster has been restored since)", since)
 	case l.Revisions > 0:
-		return fmt.Sprintf(" (%s, %d %s of etcd)", since, l.Revisions, english.PluralWord(int(l.Revisions), "revision", "revisions"))
+		return fmt.Sprintf(" (%s, %d etcd %s)", since, l.Revisions, english.PluralWord(int(l.Revisions), "revision", "revisions"))
 	}
 	return " (" + since + ")"
 }

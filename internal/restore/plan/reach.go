@@ -207,15 +207,15 @@ func (r *Reach) Marker(ctx context.Context) (*restoring.OtherMarker, error) {
 	case errors.Is(err, restore.ErrNoMarker), errors.Is(err, restore.ErrEnded):
 		return nil, nil
 	case errors.Is(err, restore.ErrNoKey):
-		return &restoring.OtherMarker{Operation: "unknown", Step: "a step that cannot be checked without the secrets bundle"}, nil
+		return &restoring.OtherMarker{Operation: "unknown", Step: "unknown because the secrets bundle is unavailable"}, nil
 	case errors.As(err, new(*restore.UnprovedError)):
 		return &restoring.OtherMarker{Unproved: err.Error()}, nil
 	case restore.Unusable(err):
-		return &restoring.OtherMarker{Operation: "unknown", Step: "a step that this version cannot read"}, nil
+		return &restoring.OtherMarker{Operation: "unknown", Step: "unknown because this version cannot read the marker"}, nil
 	case err != nil:
 		return nil, err
 	}
-	return &restoring.OtherMarker{Operation: cmp.Or(m.Operation.Name, "ordered by command line"), Snapshot: m.Snapshot.Name, Step: m.Step}, nil
+	return &restoring.OtherMarker{Operation: cmp.Or(m.Operation.Name, "started from the command line"), Snapshot: m.Snapshot.Name, Step: m.Step}, nil
 }
 
 // KeysNow implements Beyond.

@@ -20,19 +20,19 @@ const maxLines = 20
 // WriteText prints the plan for a person.
 func (p *Plan) WriteText(w io.Writer) error {
 	t := text{bufio.NewWriter(w), cmp.Or(screen.Width(w), math.MaxInt) - 1}
-	t.line("Restore of etcd of cluster %s/%s from backup %s", p.Namespace, p.Cluster, p.Backup)
+	t.line("Restore plan for etcd of cluster %s/%s from backup %s", p.Namespace, p.Cluster, p.Backup)
 	t.line("Snapshot %s, taken %s%s", p.Snapshot, p.SnapshotTime.Format(time.RFC3339), revision(p.SnapshotRevision))
 	t.differences(p.Objects)
-	t.listed("What to know", p.Warnings)
-	t.numbered("What happens", p.Steps)
-	t.listed("What is not known", p.Unknown)
+	t.listed("Warnings", p.Warnings)
+	t.numbered("Steps", p.Steps)
+	t.listed("Incomplete checks", p.Unknown)
 	if len(p.Blocked) > 0 {
-		t.line("\nWhat stands in the way")
+		t.line("\nBlocking problems")
 		for _, b := range p.Blocked {
 			t.line("  - %s (%s)", b.Message, b.Reason)
 		}
 	}
-	t.line("\nIf it stops after the wipe has begun, this goes on, from any machine that reaches the nodes:")
+	t.line("\nIf the restore stops after the wipe has started, resume it from any machine that can reach the nodes:")
 	fmt.Fprintf(t, "  %s\n", p.RecoverCommand) // in one piece, to be copied
 	return t.Flush()
 }
@@ -77,11 +77,11 @@ func (t text) differences(d *Differences) {
 	if d == nil {
 		return
 	}
-	t.tally("Exist now and not in the snapshot: they are lost", d.Vanish)
+	t.tally("Created since the snapshot (will be lost)", d.Vanish)
 	if d.Changed.Objects > 0 {
-		t.tally("Changed since the snapshot: their changes are lost", d.Changed)
+		t.tally("Changed since the snapshot (will be reverted)", d.Changed)
 	}
-	t.tally("Exist in the snapshot and not now: they come back", d.Return)
+	t.tally("Deleted since the snapshot (will be restored)", d.Return)
 }
 
 func (t text) tally(heading string, y Tally) {

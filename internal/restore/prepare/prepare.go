@@ -93,14 +93,14 @@ type step struct {
 
 var (
 	looks = []step{
-		{"the object store is tried", (*Preparation).probeStore},
-		{"the snapshot is read and checked", (*Preparation).fetch},
-		{"the snapshot is looked into", (*Preparation).inspect},
+		{"checking the object store", (*Preparation).probeStore},
+		{"downloading and verifying the snapshot", (*Preparation).fetch},
+		{"inspecting the snapshot", (*Preparation).inspect},
 	}
 	begins = []step{
-		{"a snapshot of etcd as it is now is taken", (*Preparation).takeUndo},
-		{"the snapshot gets a later revision, so that nobody takes old for new", (*Preparation).reseal},
-		{"a copy of it is stored beside the backups", (*Preparation).pin},
+		{"taking a safety snapshot of etcd", (*Preparation).takeUndo},
+		{"raising the snapshot's revision to invalidate client caches", (*Preparation).reseal},
+		{"storing a copy of the snapshot in the object store", (*Preparation).pin},
 		{"", (*Preparation).mark},
 	}
 )
@@ -146,14 +146,14 @@ func (p *Preparation) cleanUp(ctx context.Context) {
 	defer cancel()
 	if p.pinning != "" {
 		if err := p.Store.Delete(ctx, p.pinning); err != nil {
-			p.Log.Error(err, "the copy of the snapshot stays in the object store for a day", "name", p.pinning)
+			p.Log.Error(err, "failed to delete the snapshot copy; it remains in the object store for a day", "name", p.pinning)
 		}
 	}
 	if !p.staging {
 		return // it may be the folder of another restore
 	}
 	if err := p.Folder.Erase(); err != nil {
-		p.Log.Error(err, "the folder of the restore could not be erased")
+		p.Log.Error(err, "failed to erase the restore directory")
 	}
 }
 
@@ -171,10 +171,10 @@ func (p *Preparation) copyPlain(ctx context.Context, file *os.File) error {
 	}
 	to, err := disk.Sparing(file, info.Size, snapshot.MaxSize)
 	if err != nil {
-		return fmt.Errorf("keep %s in the folder of the restore: %w", name, err)
+		return fmt.Errorf("store %s in the restore directory: %w", name, err)
 	}
 	if _, err := io.Copy(to, plain); err != nil {
-		return fmt.Errorf("read and check %s: %w", name, err)
+		return fmt.Errorf("read and verify %s: %w", name, err)
 	}
 	return nil
 }
@@ -199,7 +199,7 @@ func (p *Preparation) fetch(ctx context.Context) (err error) {
 	p.staging = true
 	f, err := os.OpenFile(p.originalPath(), os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
 	if err != nil {
-		return fmt.Errorf("write the snapshot into the folder of the restore: %w", err)
+		return fmt.Errorf("write the snapshot to the restore directory: %w", err)
 	}
 	defer func() { err = errors.Join(err, f.Close()) }()
 	return p.copyPlain(ctx, f)
@@ -213,7 +213,7 @@ func (p *Preparation) inspect(ctx context.Context) (err error) {
 	}
 	// A person may have let a snapshot pass of which nothing is described.
 	if p.Meta.PlainSum != "" && p.Found.Sum != p.Meta.PlainSum {
-		return fmt.Errorf("%s is another snapshot than the one that is described beside it: its sum is %s, and %s is written there", p.Meta.Name, p.Found.Sum, p.Meta.PlainSum)
+		return fmt.Errorf("%s does not match its metadata: its checksum is %s, expected %s", p.Meta.Name, p.Found.Sum, p.Meta.PlainSum)
 	}
 	p.inspected = true
 	is := p.prospect()
@@ -249,7 +249,7 @@ func (p *Preparation) reseal(ctx context.Context) error {
 		return err
 	}
 	if err := os.Remove(p.originalPath()); err != nil {
-		return fmt.Errorf("remove the snapshot as it was taken: %w", err)
+		return fmt.Errorf("remove the downloaded snapshot: %w", err)
 	}
 	return nil
 }
@@ -265,7 +265,7 @@ func (p *Preparation) pin(ctx context.Context) error {
 	}
 	f, err := p.Folder.Snapshot()
 	if err != nil {
-		return fmt.Errorf("read the snapshot in the folder of the restore: %w", err)
+		return fmt.Errorf("read the snapshot in the restore directory: %w", err)
 	}
 	p.pinning = restore.NewPinnedName()
 	sealed, _, err := stored.Put(ctx, p.Store, p.pinning, f, p.Key) // which closes f

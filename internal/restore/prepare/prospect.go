@@ -129,7 +129,7 @@ func AuthoritiesOf(f snapshot.Fingerprints) restoring.Authorities {
 
 // ErrBlocked means that a person has to see to what stands in the way. The text is of whole
 // sentences, of which the last may end with a command.
-var ErrBlocked = errors.New("the restore is refused")
+var ErrBlocked = errors.New("the restore is blocked")
 
 // blockedError says all that stands in the way.
 type blockedError struct{ blocks []restoring.Block }

@@ -44,7 +44,7 @@ func (r *Recovery) begin(ctx context.Context, p *Plan, identity string) error {
 	p.prepared.Orderer, p.prepared.Store, p.prepared.Identity, p.prepared.Epoch = order{r, p}, r.Store, identity, r.Now().UnixMilli()
 	_, err := p.prepared.Begin(ctx)
 	if errors.Is(err, restore.ErrUnsure) {
-		return fmt.Errorf("%w. Give the command again: it goes on if it has", err)
+		return fmt.Errorf("%w. Run the command again: if the restore has started, it resumes", err)
 	}
 	return err
 }
@@ -112,7 +112,7 @@ func (r *Recovery) leadsHere(meta snapshot.Meta, found snapshot.Inspection) stri
 func (r *Recovery) Furthest(ctx context.Context) (revision int64, _ error) {
 	for info, err := range r.Store.List(ctx, "etcd-") {
 		if err != nil {
-			return 0, fmt.Errorf("look how far etcd has come, by the snapshots in the store: %w", err)
+			return 0, fmt.Errorf("list the snapshots in the store to find the latest etcd revision: %w", err)
 		}
 		if _, ok := snapshot.ParseName(info.Name); !ok {
 			continue
@@ -162,7 +162,7 @@ func (r *Recovery) undo(ctx context.Context, p *Plan, restoration string) (strin
 		return "", nil
 	}
 	if err != nil {
-		return "", fmt.Errorf("take a snapshot that leads back (give --without-undo to do without): %w", err)
+		return "", fmt.Errorf("take a safety snapshot (use --without-undo to skip it): %w", err)
 	}
 	return meta.Name, nil
 }

@@ -81,7 +81,7 @@ func (r *Recovery) aliveByMachineAPI(ctx context.Context, seen sight) *restore.P
 func (s sight) warnings(nodes []restore.Node) (out []string) {
 	for _, n := range nodes {
 		if why := s.mute[n.Address]; why != "" {
-			out = append(out, fmt.Sprintf("%s does not answer, and all have to: %s. One that is off for good, and stays off, is left out with --without %s.", n.Address, why, n.Address))
+			out = append(out, fmt.Sprintf("%s is unreachable, but the restore requires every node: %s. If the node is permanently powered off, exclude it with --without %s.", n.Address, why, n.Address))
 		}
 	}
 	return out
@@ -121,11 +121,11 @@ func (r *Recovery) portWarning(ctx context.Context, target, address string, prob
 	}
 	ctx, cancel := context.WithTimeout(ctx, portTimeout)
 	defer cancel()
-	const wants = "Port 2379 has to be reached from here: without it nothing proves that etcd is recovered, and the restore pauses."
+	const wants = "Port 2379 must be reachable from this machine. Otherwise the recovery of etcd cannot be verified, and the restore pauses."
 	if r.service(ctx, address).Healthy {
-		return []string{fmt.Sprintf("The etcd of %s runs healthy by its machine API, and cannot be reached from here: %s. %s", target, probed, wants)}
+		return []string{fmt.Sprintf("The Talos API reports etcd on %s as healthy, but etcd is unreachable from this machine: %s. %s", target, probed, wants)}
 	}
-	return []string{fmt.Sprintf("The etcd of %s cannot be reached from here, as long as it is down in any case: %s. %s", target, probed, wants)}
+	return []string{fmt.Sprintf("etcd on %s is unreachable from this machine, which is expected while etcd is down: %s. %s", target, probed, wants)}
 }
 
 // service is what the machine API says of a node's etcd; nothing if it does not answer.

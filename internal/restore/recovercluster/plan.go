@@ -19,7 +19,8 @@ import (
 // planNew looks at the nodes as they are before anything is begun.
 func (r *Recovery) planNew(ctx context.Context) (*Plan, error) {
 	if r.Snapshot == "" || len(r.Endpoints) == 0 {
-		return nil, fmt.Errorf("%w: the store has no marker. Name a snapshot with --snapshot, and the machine API of each control plane with --node-endpoint", ErrIncomplete)
+		return nil, fmt.Errorf("%w: the object store has no restore marker. To start a restore, specify a snapshot with --snapshot and the Talos API address "+
+			"of each control plane node with --node-endpoint", ErrIncomplete)
 	}
 	meta, err := r.meta(ctx, r.Snapshot)
 	if err != nil && !errors.Is(err, snapshot.ErrUnproved) {
@@ -65,12 +66,12 @@ func (p *Plan) leaveOut(names []string, seen sight) error {
 		known := nodesOf(members(seen.alive, p.meta))
 		i := restoring.Named(known, name)
 		if len(i) != 1 {
-			return fmt.Errorf("%w: nobody knows a machine %s. The endpoints are %s; the members are %s", restoring.ErrLeaveOut, name, named(p.nodes), named(known))
+			return fmt.Errorf("%w: machine %s not found. The endpoints are %s; the members are %s", restoring.ErrLeaveOut, name, named(p.nodes), named(known))
 		}
 		p.left = append(p.left, known[i[0]])
 	}
 	if len(p.nodes) == 0 {
-		return fmt.Errorf("%w: no endpoint is left, and etcd has to be recovered on one", restoring.ErrLeaveOut)
+		return fmt.Errorf("%w: no endpoint would remain, and one is required to recover etcd", restoring.ErrLeaveOut)
 	}
 	return nil
 }
@@ -80,13 +81,13 @@ func (p *Plan) leaveOut(names []string, seen sight) error {
 func (p *Plan) compare() error {
 	if p.alive == nil {
 		for _, n := range nodesOf(restoring.Unclaimed(slices.Concat(p.nodes, p.left), members(nil, p.meta))) {
-			p.Warnings = append(p.Warnings, fmt.Sprintf("%s was a member of etcd at the snapshot, and no --node-endpoint stands for it. If it is a control plane still, name it, or leave it out.", named([]restore.Node{n})))
+			p.Warnings = append(p.Warnings, fmt.Sprintf("%s was an etcd member when the snapshot was taken, but matches no --node-endpoint. If it is still a control plane node, add its endpoint or exclude it with --without.", named([]restore.Node{n})))
 		}
 		return nil
 	}
 	var texts []string
 	for _, n := range nodesOf(restoring.Unclaimed(slices.Concat(p.nodes, p.left), p.alive.Members)) {
-		texts = append(texts, fmt.Sprintf("%s is a member of etcd, and no --node-endpoint stands for it: with its data the old etcd would go on. Name its machine API, or leave it out with --without %s.", named([]restore.Node{n}), n.Machine))
+		texts = append(texts, fmt.Sprintf("%s is an etcd member but matches no --node-endpoint, so it would keep running the old etcd. Add its Talos API address, or exclude it with --without %s.", named([]restore.Node{n}), n.Machine))
 	}
 	if len(texts) > 0 {
 		return fmt.Errorf("%w: %s", ErrBlocked, strings.Join(texts, " "))
@@ -110,9 +111,9 @@ func (p *Plan) describeSteps(withoutUndo bool) {
 	switch {
 	case withoutUndo:
 	case p.alive != nil:
-		p.Steps = append(p.Steps, "Take a snapshot of etcd as it is, which leads back")
+		p.Steps = append(p.Steps, "Take a safety snapshot of the current etcd data")
 	default:
-		p.Steps = append(p.Steps, "Take a snapshot that leads back, of the member that is the furthest, if one still gives it: etcd has no quorum")
+		p.Steps = append(p.Steps, "Take a safety snapshot from the most up-to-date member that still responds, if any (etcd has no quorum)")
 	}
 	if p.alive != nil {
 		p.Alive = &Alive{Revision: p.alive.Revision, Lost: max(0, p.alive.Revision-p.prepared.Found.Revision)}
@@ -121,34 +122,34 @@ func (p *Plan) describeSteps(withoutUndo bool) {
 		}
 	}
 	p.Steps = append(p.Steps,
-		fmt.Sprintf("Check snapshot %s, and keep a sealed copy of it beside the backups", p.meta.Name),
-		"Wipe etcd data on "+strings.Join(restore.Addresses(p.nodes), ", ")+", all at once; each reboots",
+		fmt.Sprintf("Verify snapshot %s, and store an encrypted copy in the object store", p.meta.Name),
+		"Wipe etcd data on "+strings.Join(restore.Addresses(p.nodes), ", ")+" in parallel; each node reboots",
 		fmt.Sprintf("Recover etcd on %s from the snapshot", restoring.FirstFound(p.nodes).Address),
-		"Wait until the others have rejoined etcd",
-		"Leave the marker in the store: the controller finishes what needs Kubernetes",
+		"Wait until the other nodes have rejoined etcd",
+		"Leave the restore marker in the object store, so that the controller completes the steps that need Kubernetes",
 	)
 }
 
 // WriteText prints the plan for a person.
 func (p *Plan) WriteText(w io.Writer) error {
 	var b strings.Builder
-	fmt.Fprintf(&b, "Recovery of etcd of cluster %s from snapshot %s, taken %s\n", p.Cluster, p.Snapshot, p.SnapshotTime.Format(time.RFC3339))
+	fmt.Fprintf(&b, "Offline restore plan for etcd of cluster %s from snapshot %s, taken %s\n", p.Cluster, p.Snapshot, p.SnapshotTime.Format(time.RFC3339))
 	if p.GoesOn {
-		fmt.Fprintf(&b, "A restore is on its way, at %s; %s may act until %s. Be sure that it does not: only one may.\n", p.Step, p.Owner, p.Until.Format(time.RFC3339))
+		fmt.Fprintf(&b, "A restore is in progress at step %s, owned by %s until %s. Make sure that this process has stopped: only one process may run the restore.\n", p.Step, p.Owner, p.Until.Format(time.RFC3339))
 	}
 	if a := p.Alive; a != nil {
-		fmt.Fprintf(&b, "Its etcd LIVES: a quorum of its members %s answers, %s. If its API answers too, quorate restore --live is the way.\n", strings.Join(a.Members, ", "), a.lost())
+		fmt.Fprintf(&b, "WARNING: etcd is still running. A quorum of its members (%s) responds, %s. If the Kubernetes API is also available, use quorate restore talos instead.\n", strings.Join(a.Members, ", "), a.lost())
 	}
 	if p.Failure != "" {
-		fmt.Fprintf(&b, "It stopped: %s\n", p.Failure)
+		fmt.Fprintf(&b, "The restore stopped: %s\n", p.Failure)
 	}
-	b.WriteString("\nWhat happens\n")
+	b.WriteString("\nSteps\n")
 	for i, s := range p.Steps {
 		fmt.Fprintf(&b, "  %d. %s\n", i+1, s)
 	}
-	list(&b, "Left out", p.LeftOut)
-	list(&b, "Mind", p.Warnings)
-	b.WriteString("\nEverything that was written after the snapshot is lost.\n")
+	list(&b, "Excluded nodes", p.LeftOut)
+	list(&b, "Warnings", p.Warnings)
+	b.WriteString("\nAll writes after the snapshot will be lost.\n")
 	_, err := io.WriteString(w, b.String())
 	return err
 }
@@ -164,7 +165,7 @@ func list(b *strings.Builder, head string, texts []string) {
 
 func (a *Alive) lost() string {
 	if a.Revision == 0 {
-		return "at a revision that cannot be asked from here. That is thrown away, with all that it has had since the snapshot"
+		return "but its revision cannot be read from this machine. Its data will be discarded, including all writes since the snapshot"
 	}
-	return fmt.Sprintf("at revision %d. That is thrown away, with all that its %d revisions since the snapshot brought", a.Revision, a.Lost)
+	return fmt.Sprintf("at revision %d. Its data will be discarded, including the %d revisions since the snapshot", a.Revision, a.Lost)
 }

@@ -62,11 +62,11 @@ type Recovery struct {
 
 var (
 	// ErrIncomplete means that the store has no marker, and the snapshot or the nodes were not given.
-	ErrIncomplete = errors.New("there is no restore to go on with")
+	ErrIncomplete = errors.New("there is no restore to resume")
 	// ErrOther means that the store has the marker of another restore.
-	ErrOther = errors.New("another restore is on its way")
+	ErrOther = errors.New("another restore is in progress")
 	// ErrBlocked means that the snapshot cannot be restored on this cluster.
-	ErrBlocked = errors.New("the restore cannot begin")
+	ErrBlocked = errors.New("the restore cannot start")
 )
 
 // Plan is what a run would do.
@@ -140,7 +140,7 @@ func (r *Recovery) Prepare(ctx context.Context) (*Plan, error) {
 	p.epoch, p.Warnings = m.Epoch, r.checkPort(ctx, shown.Target, shown.Node(shown.Target).Address)
 	if unproved != nil {
 		p.adopted, p.version = m, version
-		p.Warnings = append(p.Warnings, fmt.Sprintf("Nothing shows who wrote the marker: %s. By going on you vouch for all that this plan says, the nodes that are wiped above all.", unproved.Why))
+		p.Warnings = append(p.Warnings, fmt.Sprintf("The origin of the restore marker cannot be verified: %s. Continue only if you trust this entire plan, especially the list of nodes to wipe.", unproved.Why))
 	}
 	return p, nil
 }
@@ -149,7 +149,7 @@ func (r *Recovery) markers() restore.Markers { return restore.Markers{Store: r.S
 
 // other names the restore that is on its way.
 func other(m *restore.Marker) error {
-	return fmt.Errorf("%w: %s, at %s. Leave --snapshot out to go on with that one", ErrOther, m.Snapshot.Name, m.Step)
+	return fmt.Errorf("%w: snapshot %s, step %s. Omit --snapshot to resume that restore", ErrOther, m.Snapshot.Name, m.Step)
 }
 
 // planOn has m do without what is to be left out, as the job will.
@@ -160,13 +160,13 @@ func planOn(m *restore.Marker, without []string, now time.Time) (*Plan, error) {
 	if err := m.LeaveOut(without, now); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrBlocked, err)
 	}
-	p.Steps = []string{fmt.Sprintf("Take the restore over from %s, which may not act any more from then on", m.Owner.Name())}
+	p.Steps = []string{fmt.Sprintf("Take over the restore from %s, which can then no longer act on it", m.Owner.Name())}
 	if left := m.LeftOut[len(before):]; len(left) > 0 {
-		p.Steps = append(p.Steps, fmt.Sprintf("Do without %s from here on: nothing is asked of it any more", named(left)))
+		p.Steps = append(p.Steps, fmt.Sprintf("Exclude %s from the rest of the restore", named(left)))
 	}
 	p.Steps = append(p.Steps,
-		fmt.Sprintf("Go on at %s, on %s; etcd is recovered on %s", m.Step, named(m.Nodes), m.Target),
-		"Leave the marker in the store: the controller finishes what needs Kubernetes",
+		fmt.Sprintf("Resume at step %s on %s; the recovery target is %s", m.Step, named(m.Nodes), m.Target),
+		"Leave the restore marker in the object store, so that the controller completes the steps that need Kubernetes",
 	)
 	p.LeftOut = m.LeftOutText()
 	return p, nil
@@ -185,7 +185,7 @@ func (r *Recovery) meta(ctx context.Context, name string) (snapshot.Meta, error)
 	r.beside.Store, r.beside.Key = r.Store, r.Key
 	m, err := r.beside.Meta(ctx, name)
 	if errors.Is(err, store.ErrNotFound) {
-		return m, fmt.Errorf("%w: the store has no whole snapshot %s", ErrBlocked, name)
+		return m, fmt.Errorf("%w: the object store has no complete snapshot named %s", ErrBlocked, name)
 	}
 	return m, err
 }
@@ -205,7 +205,7 @@ func (r *Recovery) Run(ctx context.Context, p *Plan) (running.Result, error) {
 	}
 	if p.adopted != nil {
 		if _, err := r.markers().Save(ctx, p.adopted, p.version); err != nil {
-			return running.Result{}, fmt.Errorf("%w; nothing was changed on the nodes. If an older Quorate is still at work, let it end or stop it", err)
+			return running.Result{}, fmt.Errorf("%w; nothing was changed on the nodes. If an older version of Quorate is still running the restore, wait for it to finish or stop it", err)
 		}
 	}
 	job := &running.Job{

@@ -15,9 +15,9 @@ import (
 
 var (
 	// errRebooted means that the node is not in the boot any more that was decided about.
-	errRebooted = errors.New("it has rebooted since it was looked at")
+	errRebooted = errors.New("the node has rebooted since it was last checked")
 	// errSkipped means that nothing was asked.
-	errSkipped = errors.New("not asked")
+	errSkipped = errors.New("skipped")
 )
 
 // carryOut runs the acts of a decision in parallel, and reverts the state of those it skipped.
@@ -116,7 +116,7 @@ func (r *run) call(ctx context.Context, client restore.NodeClient, a restoring.A
 		// It fails where the member is the only one, or does not lead and nobody does; what
 		// counts is that it leaves.
 		if err := client.ForfeitLeadership(ctx); err != nil {
-			r.Log.Info("the own node keeps the leadership", "why", err.Error())
+			r.Log.Info("failed to transfer etcd leadership away from the controller's node", "why", err.Error())
 		}
 		r.leaving = r.Clock.Now().Add(talos.LeaveNeeds)
 		err := client.Leave(ctx)
@@ -134,7 +134,7 @@ func (r *run) call(ctx context.Context, client restore.NodeClient, a restoring.A
 		return client.RestartKubelet(ctx)
 	case restoring.ActRemove:
 		if err := r.Etcd.RemoveUnstarted(ctx, n.Address, a.Member); err != nil {
-			return fmt.Errorf("%w; by hand it is %s", err, restoring.RemoveCommand(n.Host(), a.Member))
+			return fmt.Errorf("%w; to remove it manually, run %s", err, restoring.RemoveCommand(n.Host(), a.Member))
 		}
 		return nil
 	}
@@ -149,9 +149,9 @@ func (r *run) alarms(ctx context.Context, client restore.NodeClient) error {
 	slices.Sort(alarms)
 	switch alarms = slices.Compact(alarms); {
 	case err != nil:
-		r.marker.Alarms = "The alarms of etcd could not be read after the recovery: " + err.Error()
+		r.marker.Alarms = "The etcd alarms could not be read after the recovery: " + err.Error()
 	case len(alarms) > 0:
-		r.marker.Alarms = "The alarms of the snapshot are back: " + strings.Join(alarms, ", ") + ". See to their cause and disarm them."
+		r.marker.Alarms = "The snapshot contained etcd alarms, which are active again: " + strings.Join(alarms, ", ") + ". Fix their cause, then disarm them."
 	}
 	return nil
 }
@@ -159,7 +159,7 @@ func (r *run) alarms(ctx context.Context, client restore.NodeClient) error {
 func (r *run) journal(a restoring.Act, state string, err error) {
 	e := restore.Entry{At: r.Clock.Now(), Act: string(a.Kind), Node: a.Node, Why: a.Why, State: state, Error: errText(err)}
 	if err := r.Desk.Write(e); err != nil {
-		r.Log.Info("the journal of the restore misses a line", "act", a.Kind, "node", a.Node, "why", err.Error())
+		r.Log.Info("failed to write an entry to the restore journal", "act", a.Kind, "node", a.Node, "why", err.Error())
 	}
 }
 
@@ -188,7 +188,7 @@ func (r *run) recordAnswer(before restoring.State, a restoring.Act, err error) s
 	if err == nil {
 		return ""
 	}
-	return fmt.Sprintf("%s of %s failed: %s", a.Kind, a.Node, err)
+	return fmt.Sprintf("%s on %s failed: %s", a.Kind, a.Node, err)
 }
 
 func (r *run) bootstrapped(err error) {

@@ -36,7 +36,7 @@ func (j *Jobs) Left() map[types.NamespacedName]*restore.Marker {
 func (j *Jobs) clusters() (out []types.NamespacedName) {
 	entries, err := os.ReadDir(j.o.Dir)
 	if err != nil {
-		j.o.Log.Error(err, "the folder of restores cannot be read")
+		j.o.Log.Error(err, "failed to read the restore directory")
 	}
 	for _, e := range entries {
 		if namespace, name, ok := strings.Cut(e.Name(), "_"); ok && e.IsDir() {
@@ -57,7 +57,7 @@ func (j *Jobs) Folder(cluster types.NamespacedName) (*restore.Folder, error) {
 func (j *Jobs) Resume() {
 	for _, cluster := range j.clusters() {
 		if err := j.resume(cluster); err != nil {
-			j.o.Log.Error(err, "a restore that this folder has begun is not gone on with", "cluster", cluster.String())
+			j.o.Log.Error(err, "failed to resume a restore from the restore directory", "cluster", cluster.String())
 		}
 	}
 }
@@ -78,14 +78,14 @@ func (j *Jobs) resume(cluster types.NamespacedName) error {
 	if err != nil {
 		return err
 	}
-	j.o.Log.Info("a restore goes on from its folder", "cluster", cluster.String())
+	j.o.Log.Info("resuming a restore from the restore directory", "cluster", cluster.String())
 	return j.run(cluster, folder, a, m)
 }
 
 func keepKeys(f *restore.Folder, a Access) error {
 	settings, err := json.Marshal(a.Store)
 	if err != nil {
-		return fmt.Errorf("keep the settings of the object store: %w", err)
+		return fmt.Errorf("save the object store settings: %w", err)
 	}
 	if err := f.PutKey(keyBundle, a.Bundle); err != nil {
 		return err
@@ -102,7 +102,7 @@ func keptKeys(f *restore.Folder) (a Access, err error) {
 		return a, err
 	}
 	if err := json.Unmarshal(settings, &a.Store); err != nil {
-		return a, fmt.Errorf("read the settings of the object store: %w", err)
+		return a, fmt.Errorf("read the object store settings: %w", err)
 	}
 	return a, nil
 }
@@ -128,7 +128,7 @@ func (j *Jobs) Bundle(cluster types.NamespacedName) (*talos.Bundle, error) {
 const eraseTimeout = 30 * time.Second
 
 // errLastCopy means that what is in the folder may be all that is left of the snapshot.
-var errLastCopy = errors.New("neither the object store nor etcd shows that the snapshot is anywhere else")
+var errLastCopy = errors.New("cannot confirm that the object store or etcd has another copy of the snapshot")
 
 // eraseIfLost erases the folder of a restore that is not this process's any more: the snapshot
 // is there in plain, and so are keys. It stays only while it may be the last copy.

@@ -34,7 +34,7 @@ type hold struct {
 }
 
 // errWait means that nothing may be done before the store answers.
-var errWait = errors.New("nothing is done before the object store answers")
+var errWait = errors.New("waiting for the object store to respond")
 
 // held reports whether this process may act by the local clock alone.
 func (h *hold) held() bool {
@@ -61,7 +61,7 @@ func (h *hold) renew(ctx context.Context) (longer bool, err error) {
 	case h.held():
 		return false, nil
 	}
-	return false, fmt.Errorf("%w, as this process's hold of the restore is over at %s: %w", errWait, conditions.Time(until), err)
+	return false, fmt.Errorf("%w, because this process's ownership of the restore expires at %s: %w", errWait, conditions.Time(until), err)
 }
 
 // extend makes the hold long enough for an act that must not be interrupted.
@@ -76,7 +76,7 @@ func (h *hold) extend(ctx context.Context, needs time.Duration) error {
 		if errors.Is(err, errLost) {
 			return err
 		}
-		return fmt.Errorf("%w, as what is next may take %s: %w", errWait, needs, err)
+		return fmt.Errorf("%w, because the next action may take %s: %w", errWait, needs, err)
 	}
 	return nil
 }
@@ -92,7 +92,7 @@ func (h *hold) check(ctx context.Context) error {
 		}
 	}
 	if !h.held() {
-		return fmt.Errorf("%w, as this process's hold of the restore is over at %s", errWait, conditions.Time(h.marker.Owner.Expires))
+		return fmt.Errorf("%w, because this process's ownership of the restore expires at %s", errWait, conditions.Time(h.marker.Owner.Expires))
 	}
 	return nil
 }
@@ -130,12 +130,12 @@ func (h *hold) release(ctx context.Context) {
 	}
 	h.marker.Owner.Expires = now
 	if err := h.push(context.WithoutCancel(ctx)); err != nil {
-		h.job.Log.Info("the hold of the restore ends by itself", "why", err.Error())
+		h.job.Log.Info("failed to release ownership of the restore; it will expire", "why", err.Error())
 	}
 }
 
 func lostTo(is *restore.Marker) error {
-	return fmt.Errorf("%w: %s has it until %s", errLost, is.Owner.Name(), conditions.Time(is.Owner.Expires))
+	return fmt.Errorf("%w: %s owns it until %s", errLost, is.Owner.Name(), conditions.Time(is.Owner.Expires))
 }
 
 func (h *hold) load(ctx context.Context) (*restore.Marker, store.Version, error) {
@@ -206,7 +206,7 @@ func (r *run) save(ctx context.Context, must bool) error {
 		return away
 	}
 	if must && folder != nil && away != nil {
-		return fmt.Errorf("nothing is done before the marker can be saved: %w", errors.Join(folder, away))
+		return fmt.Errorf("waiting until the restore marker can be saved: %w", errors.Join(folder, away))
 	}
 	if away == nil || folder == nil {
 		r.saved = text
@@ -217,7 +217,7 @@ func (r *run) save(ctx context.Context, must bool) error {
 // updateFolder has the folder follow what the store has already.
 func (r *run) updateFolder() {
 	if err := r.Desk.SaveMarker(r.marker); err != nil {
-		r.Log.Info("the restore's folder is behind the object store", "why", err.Error())
+		r.Log.Info("failed to update the marker in the restore directory", "why", err.Error())
 	}
 }
 
@@ -248,7 +248,7 @@ func (r *run) begin(ctx context.Context) (Result, error) {
 		if !errors.Is(err, errAgain) || local == nil && errors.Is(err, errAway) {
 			return result, err
 		}
-		r.Log.Info("the restore waits for the object store", "why", err.Error())
+		r.Log.Info("the restore is waiting for the object store", "why", err.Error())
 		if r.Report != nil && local != nil {
 			r.Report(Progress{r.Clock.Now(), local.Step, err.Error(), local.ExtraWipes})
 		}
@@ -261,9 +261,9 @@ func (r *run) begin(ctx context.Context) (Result, error) {
 
 var (
 	// errAgain means that another try may help.
-	errAgain = errors.New("it is not known whose the restore is")
+	errAgain = errors.New("cannot determine the owner of the restore")
 	// errAway comes with errAgain while the store does not answer.
-	errAway = errors.New("the object store does not answer")
+	errAway = errors.New("the object store is not responding")
 )
 
 // readFolder reads identity and marker of the folder. What is damaged there is passed
@@ -273,7 +273,7 @@ func (r *run) readFolder() (*restore.Marker, error) {
 	if id, err := r.Desk.Identity(); err == nil {
 		r.identity = id
 	} else {
-		r.Log.Error(err, "the restore's folder cannot be used", "identity", r.identity)
+		r.Log.Error(err, "the restore directory is unusable", "identity", r.identity)
 	}
 	m, err := r.Desk.Marker()
 	switch {
@@ -282,7 +282,7 @@ func (r *run) readFolder() (*restore.Marker, error) {
 	case errors.Is(err, restore.ErrNewerMarker):
 		return nil, err
 	case !errors.Is(err, restore.ErrNoMarker):
-		r.Log.Error(err, "the marker in the restore's folder is passed over")
+		r.Log.Error(err, "ignoring the marker in the restore directory")
 	}
 	return nil, nil
 }
@@ -293,14 +293,14 @@ func (r *run) acquire(ctx context.Context, local *restore.Marker) (Result, error
 	is, version, err := r.load(ctx)
 	switch {
 	case errors.Is(err, restore.ErrNoMarker) && local != nil:
-		return Result{Outcome: Lost, Marker: *local, Why: "The restore is over: " + err.Error() + " in the object store any more."}, nil
+		return Result{Outcome: Lost, Marker: *local, Why: "The restore has ended: " + err.Error() + " in the object store."}, nil
 	case errors.Is(err, restore.ErrNoMarker), restore.Unusable(err), ctx.Err() != nil:
 		return Result{}, errors.Join(err, ctx.Err())
 	case err != nil:
 		return r.continueWithoutStore(local, err)
 	}
 	if is.Epoch != r.Epoch {
-		return Result{Outcome: Lost, Marker: *cmp.Or(local, is), Why: "The restore is over: the object store has the marker of another one."}, nil
+		return Result{Outcome: Lost, Marker: *cmp.Or(local, is), Why: "The restore has ended: the object store contains the marker of a different restore."}, nil
 	}
 	m := is
 	if is.Owner.Identity == r.identity {
@@ -328,11 +328,11 @@ func (r *run) continueWithoutStore(local *restore.Marker, err error) (Result, er
 }
 
 func (r *run) takeOver(m *restore.Marker) {
-	why := "its hold was over"
+	why := "the previous ownership had expired"
 	if r.Ordered {
-		why = "a person ordered it"
+		why = "a user requested it"
 	}
-	m.TakenOver = fmt.Sprintf("%s took it over from %s at %s, as %s", r.identity, m.Owner.Identity, conditions.Time(r.Clock.Now()), why)
+	m.TakenOver = fmt.Sprintf("%s took over from %s at %s because %s", r.identity, m.Owner.Identity, conditions.Time(r.Clock.Now()), why)
 	m.Fence++
 	m.Owner.Identity = r.identity
 	if now := r.Clock.Now(); m.AgentsSince != nil && !m.Done {
@@ -357,7 +357,7 @@ func (r *run) claim(ctx context.Context, m *restore.Marker, sequence int64, vers
 	m.Sequence = max(m.Sequence, sequence) + 1
 	r.marker, r.version = m, version
 	if err := r.put(ctx); isConflict(err) {
-		return Result{}, fmt.Errorf("%w: somebody else wrote the marker at the same moment: %w", errAgain, err)
+		return Result{}, fmt.Errorf("%w: the marker was modified concurrently: %w", errAgain, err)
 	} else if err != nil {
 		return Result{}, fmt.Errorf("%w: %w: %w", errAgain, errAway, err)
 	}

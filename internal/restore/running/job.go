@@ -154,11 +154,11 @@ const (
 )
 
 // errLost means that the restore is another process's, or over.
-var errLost = errors.New("the restore is not this process's any more")
+var errLost = errors.New("this process no longer owns the restore")
 
 // ErrEnding is the cause that ends the context of a job whose process was told to end. The
 // job gives its hold up then, so that nobody waits for a process that is gone.
-var ErrEnding = errors.New("this process is told to end")
+var ErrEnding = errors.New("this process is shutting down")
 
 // run is one run of a job.
 type run struct {
@@ -179,7 +179,7 @@ type run struct {
 func (r *run) runOrPause(ctx context.Context) (result Result, err error) {
 	defer func() {
 		if p := recover(); p != nil {
-			r.Log.Error(fmt.Errorf("%v", p), "the job of the restore panicked", "stack", string(debug.Stack()))
+			r.Log.Error(fmt.Errorf("%v", p), "the restore job panicked", "stack", string(debug.Stack()))
 			result, err = r.panicked(ctx, p)
 		}
 	}()
@@ -191,14 +191,14 @@ func (r *run) runOrPause(ctx context.Context) (result Result, err error) {
 
 func (r *run) panicked(ctx context.Context, p any) (result Result, err error) {
 	if !r.begun {
-		return Result{}, fmt.Errorf("begin the job of the restore: it panicked: %v", p)
+		return Result{}, fmt.Errorf("start the restore job: panic: %v", p)
 	}
 	defer func() { // the folder or the store may be what panics
 		if again := recover(); again != nil {
 			result, err = r.result(Paused, r.marker.Failure), nil
 		}
 	}()
-	r.marker.Failure = failure(r.marker, fmt.Sprintf("The job of the restore panicked: %v.", p))
+	r.marker.Failure = failure(r.marker, fmt.Sprintf("The restore job panicked: %v.", p))
 	return r.end(ctx)
 }
 
@@ -328,7 +328,7 @@ func failure(m *restore.Marker, what string) string {
 		return ""
 	}
 	way := restoring.Recovery{Snapshot: m.Snapshot.Name, Nodes: m.Endpoints()}
-	return what + " See to the cause, then go on from here with: " + way.Command()
+	return what + " Fix the cause, then resume the restore with: " + way.Command()
 }
 
 // reportNote keeps and reports what is done or waited for.

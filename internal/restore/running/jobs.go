@@ -90,7 +90,7 @@ func New(o Options) (*Jobs, error) {
 	}
 	// The folder of keys may be a volume of the pod's own, which is never its user's.
 	if err := errors.Join(disk.Private(o.Dir), os.MkdirAll(o.KeysDir, 0o700)); err != nil {
-		return nil, fmt.Errorf("make the folder of restores: %w", err)
+		return nil, fmt.Errorf("create the restore directory: %w", err)
 	}
 	ctx, stop := context.WithCancelCause(context.Background())
 	return &Jobs{o: o, ctx: ctx, stop: stop, of: map[types.NamespacedName]*running{}}, nil
@@ -110,7 +110,7 @@ func (j *Jobs) Start(cluster types.NamespacedName, a Access, m *restore.Marker) 
 }
 
 // errStopped means that this process is on its way out.
-var errStopped = errors.New("no job is started any more: the process ends")
+var errStopped = errors.New("cannot start a restore job: the process is shutting down")
 
 func (j *Jobs) run(cluster types.NamespacedName, folder *restore.Folder, a Access, m *restore.Marker) error {
 	j.mu.Lock()
@@ -134,14 +134,14 @@ func (j *Jobs) run(cluster types.NamespacedName, folder *restore.Folder, a Acces
 		defer cancel()
 		result, err := job.Run(ctx)
 		if kept := j.eraseIfLost(world, folder, result); kept != nil {
-			j.o.Log.Error(kept, "the folder of a restore that is not this process's any more stays, with the snapshot in plain", "cluster", cluster.String())
+			j.o.Log.Error(kept, "keeping the directory of a restore that this process no longer owns; it contains the unencrypted snapshot", "cluster", cluster.String())
 		}
 		err = errors.Join(err, world.Close())
 		j.mu.Lock()
 		r.result, r.err = result, err
 		close(r.done)
 		j.mu.Unlock()
-		j.o.Log.Info("the job of a restore has ended", "cluster", cluster.String(), "outcome", result.Outcome, "why", result.Why, "error", errText(err))
+		j.o.Log.Info("the restore job has ended", "cluster", cluster.String(), "outcome", result.Outcome, "why", result.Why, "error", errText(err))
 		j.changed(cluster, false)
 	}()
 	return nil

@@ -26,9 +26,9 @@ const (
 
 var (
 	// errSum means that what was read is not the snapshot that was pinned.
-	errSum = errors.New("it is not what was pinned")
+	errSum = errors.New("checksum mismatch")
 	// errDamaged means that no intact copy is left.
-	errDamaged = errors.New("the pinned snapshot is damaged")
+	errDamaged = errors.New("the restore's copy of the snapshot is damaged")
 )
 
 // needsSnapshot reports whether a decision needs a verified snapshot at hand.
@@ -57,9 +57,9 @@ func (r *run) stage(ctx context.Context) error {
 	case errors.Is(err, errSum):
 		return fmt.Errorf("%w: %s in the object store: %w", errDamaged, r.marker.Pinned.Object(), err)
 	case err != nil:
-		return fmt.Errorf("nothing is done before the snapshot is at hand: %w", errors.Join(folderErr, err))
+		return fmt.Errorf("waiting until the snapshot is available: %w", errors.Join(folderErr, err))
 	case folderErr != nil:
-		r.Log.Info("the snapshot stays in the object store alone", "why", folderErr.Error())
+		r.Log.Info("failed to store the snapshot locally; using the copy in the object store", "why", folderErr.Error())
 		r.source = inStore
 	default:
 		r.source = inFolder
@@ -135,7 +135,7 @@ func (c *checked) Read(p []byte) (int, error) {
 		return n, err
 	}
 	if got := hex.EncodeToString(c.sum.Sum(nil)); got != c.want.PlainSum {
-		return n, fmt.Errorf("%w: %d bytes have the SHA-256 %s, and %s was pinned", errSum, c.size, got, c.want.PlainSum)
+		return n, fmt.Errorf("%w: read %d bytes with SHA-256 %s, expected %s", errSum, c.size, got, c.want.PlainSum)
 	}
 	return n, err
 }
