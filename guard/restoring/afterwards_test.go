@@ -11,8 +11,8 @@ func TestAfterwards(t *testing.T) {
 	there := here
 	there.Bucket = "old"
 	leads := ReturnedBackup{"nightly", Returned{Store: &here, Secret: "keys"}}
-	const none = "The snapshot has no TalosEtcdBackup of cluster prod in namespace default. " + mendText
-	const unread = "Whether a TalosEtcdBackup of cluster prod in the snapshot leads to the marker of this restore could not be read. " + mendText
+	const none = "The snapshot contains no TalosEtcdBackup of cluster prod in namespace default. " + mendText
+	const unread = "Could not determine whether a TalosEtcdBackup of cluster prod in the snapshot points to the restore marker. " + mendText
 	for _, tt := range []struct {
 		name    string
 		backups []ReturnedBackup
@@ -24,9 +24,9 @@ func TestAfterwards(t *testing.T) {
 		{"none", nil, false, none},
 		{"of another cluster", []ReturnedBackup{{"nightly", Returned{Absent: true}}}, false, none},
 		{"another bucket", []ReturnedBackup{{"nightly", Returned{Store: &there, Secret: "keys"}}}, false,
-			"Of backup nightly in the snapshot its bucket is backups now and was old then. " + mendText},
+			"For backup nightly, the bucket is backups now and was old in the snapshot. " + mendText},
 		{"without its Secret", []ReturnedBackup{{"nightly", Returned{Store: &here, Secret: "keys", NoSecret: true}}}, false,
-			"Of backup nightly in the snapshot the Secret default/keys is missing. " + mendText},
+			"For backup nightly, Secret default/keys is missing from the snapshot. " + mendText},
 		{"unreadable", []ReturnedBackup{{"nightly", Returned{}}}, false, unread},
 		{"another bucket, and an unreadable one", []ReturnedBackup{{"hourly", Returned{Store: &there}}, {"nightly", Returned{}}}, false, unread},
 		{"perhaps left out", nil, true, unread},

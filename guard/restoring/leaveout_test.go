@@ -12,7 +12,7 @@ import (
 //
 // covers: C-41
 func TestLeaveOut(t *testing.T) {
-	const all = "The restore is about cp-a (192.0.2.1), cp-b (192.0.2.2), cp-c (192.0.2.3), worker-0 (192.0.2.9)"
+	const all = "The machines in this restore are cp-a (192.0.2.1), cp-b (192.0.2.2), cp-c (192.0.2.3), worker-0 (192.0.2.9)"
 	for _, tt := range []struct {
 		names  []string
 		left   int
@@ -26,10 +26,10 @@ func TestLeaveOut(t *testing.T) {
 		{[]string{"cp-c", "192.0.2.3"}, 1, "cp-a", ""},
 		{[]string{"cp-a"}, 1, "cp-b", ""},
 		{[]string{"cp-a", "cp-b"}, 2, "cp-c", ""},
-		{[]string{"cp-a", "cp-b", "cp-c"}, 2, "cp-c", "it cannot be done without: cp-c is the last control plane, and etcd has to be recovered on one"},
-		{[]string{"cp-x"}, 0, "cp-a", "it cannot be done without: nobody knows a machine cp-x. " + all},
-		{[]string{""}, 0, "cp-a", "it cannot be done without: nobody knows a machine . " + all},
-		{[]string{"worker-0"}, 0, "cp-a", "it cannot be done without: worker-0 is a worker, which has no etcd. It is waited for a few minutes at most"},
+		{[]string{"cp-a", "cp-b", "cp-c"}, 2, "cp-c", "cannot exclude the machine: cp-c is the last control plane node, and one is required to recover etcd"},
+		{[]string{"cp-x"}, 0, "cp-a", "cannot exclude the machine: machine cp-x not found. " + all},
+		{[]string{""}, 0, "cp-a", "cannot exclude the machine: machine  not found. " + all},
+		{[]string{"worker-0"}, 0, "cp-a", "cannot exclude the machine: worker-0 is a worker and does not run etcd. The restore waits only a few minutes for a worker"},
 	} {
 		s := started(v1alpha1.StepRecovering)
 		s.BootstrapAt, s.UploadBoot, s.Nodes[2].MemberID = before(time.Minute), "2", 7
@@ -94,7 +94,7 @@ func TestWithout(t *testing.T) {
 	seen = empties()
 	seen["cp-a"] = Seen{BootID: "2", Data: true, Etcd: etcdOf(1000, "cp-a", "cp-b", "cp-c")}
 	d := Next(leave(v1alpha1.StepRejoining, "cp-c"), Observation{Nodes: seen}, noon, Limits{})
-	want := "cp-c was left out and is member 0000000000000003 of the recovered etcd still: where it keeps others from joining, remove it (talosctl -n 192.0.2.1 etcd remove-member 0000000000000003); etcd is recovered and every control plane has joined it"
+	want := "cp-c is excluded but is still member 0000000000000003 of the recovered etcd: if it prevents other nodes from joining, remove it (talosctl -n 192.0.2.1 etcd remove-member 0000000000000003); etcd is recovered and all control plane nodes have joined"
 	if !d.State.Done || d.Note != want || d.State.LeftOut[0].MemberID != 3 || d.State.LeftOutAt != nil {
 		t.Errorf("at Rejoining: got %t, %q, %+v; want %q", d.State.Done, d.Note, d.State.LeftOut, want)
 	}
@@ -113,11 +113,11 @@ func TestForsaken(t *testing.T) {
 		step v1alpha1.RestoreStep
 		want string
 	}{
-		{"at once", time.Minute, map[string]Seen{"cp-b": stuck, "cp-c": {BootID: "2"}}, v1alpha1.StepRejoining, "the recovered etcd on cp-b does not answer: no leader; its machine API says that etcd is Running"},
+		{"at once", time.Minute, map[string]Seen{"cp-b": stuck, "cp-c": {BootID: "2"}}, v1alpha1.StepRejoining, "the recovered etcd on cp-b is not responding: no leader; the Talos API reports etcd as Running"},
 		{"after a while", 5 * time.Minute, map[string]Seen{"cp-b": stuck, "cp-c": {BootID: "2"}}, v1alpha1.StepWiping,
-			"the etcd that was recovered has no quorum without what was left out; it is recovered again on cp-b"},
-		{"one does not answer", 5 * time.Minute, map[string]Seen{"cp-b": stuck, "cp-c": {Mute: "refused"}}, v1alpha1.StepRejoining, "the recovered etcd on cp-b does not answer: no leader; its machine API says that etcd is Running"},
-		{"it lives", 5 * time.Minute, map[string]Seen{"cp-b": {BootID: "2", Data: true, Etcd: etcdOf(1000, "cp-b")}, "cp-c": {BootID: "2"}}, v1alpha1.StepRejoining, "cp-c is to join etcd by itself"},
+			"the recovered etcd has no quorum without the excluded nodes; recovering etcd again on cp-b"},
+		{"one does not answer", 5 * time.Minute, map[string]Seen{"cp-b": stuck, "cp-c": {Mute: "refused"}}, v1alpha1.StepRejoining, "the recovered etcd on cp-b is not responding: no leader; the Talos API reports etcd as Running"},
+		{"it lives", 5 * time.Minute, map[string]Seen{"cp-b": {BootID: "2", Data: true, Etcd: etcdOf(1000, "cp-b")}, "cp-c": {BootID: "2"}}, v1alpha1.StepRejoining, "cp-c has not joined etcd yet"},
 	} {
 		s, err := started(v1alpha1.StepRejoining).LeaveOut([]string{"cp-a"}, noon.Add(-tt.ago))
 		if err != nil {
@@ -137,7 +137,7 @@ func TestForsaken(t *testing.T) {
 func TestOverdueNamesTheMute(t *testing.T) {
 	s, seen := started(v1alpha1.StepWiping), empties()
 	s.Since, seen["cp-c"] = noon.Add(-2*time.Hour), Seen{Mute: "refused"}
-	want := "etcd was not recovered within 1h0m0s. Last: cp-c does not answer, as one that reboots: refused. What is off for good, and stays off, is left out with --without cp-c, given to the command."
+	want := "etcd was not recovered within 1h0m0s. Last status: cp-c is unreachable, possibly rebooting: refused. To exclude a node that is permanently powered off, add --without cp-c to the command."
 	if d := Next(s, Observation{Nodes: seen}, noon, Limits{}); d.State.Failure != want {
 		t.Errorf("got  %q\nwant %q", d.State.Failure, want)
 	}
@@ -145,9 +145,11 @@ func TestOverdueNamesTheMute(t *testing.T) {
 
 func TestLeftOutText(t *testing.T) {
 	left := []Node{{Machine: "cp-c", Address: "192.0.2.3:50000", BootID: "1", Volumes: []string{"ETCD"}, MemberID: 0x1a}}
-	want := "cp-c (192.0.2.3:50000) is left out: it must be off, and stay off until it is wiped. Its disk has the etcd from before the restore: if it started, it would serve that old data, or vote for it. " +
-		"To have it back, start it cut off from the others and wipe it: talosctl -n 192.0.2.3 reset --graceful=false --reboot --system-labels-to-wipe EPHEMERAL,ETCD; or install it anew. Then it joins by itself. " +
-		"It is a member of the recovered etcd still: remove it, by deleting its TalosMachine once the API answers, or now: talosctl -n 192.0.2.1 etcd remove-member 000000000000001a."
+	want := "cp-c (192.0.2.3:50000) is excluded from the restore and must stay powered off until it is wiped. " +
+		"Its disk holds etcd data from before the restore, which it would serve or vote for if it started. " +
+		"To bring the node back, either reinstall it, or start it isolated from the other nodes and wipe it: talosctl -n 192.0.2.3 reset --graceful=false " +
+		"--reboot --system-labels-to-wipe EPHEMERAL,ETCD. The node then rejoins automatically. It is still a member of the recovered etcd. " +
+		"To remove the member, delete its TalosMachine once the Kubernetes API is available, or run: talosctl -n 192.0.2.1 etcd remove-member 000000000000001a."
 	if got := LeftOutText(left, "192.0.2.1"); len(got) != 1 || got[0] != want {
 		t.Errorf("got  %q\nwant %q", got, want)
 	}

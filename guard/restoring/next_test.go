@@ -58,11 +58,11 @@ func TestNext(t *testing.T) {
 		want     string
 	}{
 		{"all are empty", wiping, func(*State, map[string]Seen) {}, recovering,
-			"no control plane has etcd data any more; cp-a gets the snapshot"},
+			"all control plane nodes are wiped; cp-a receives the snapshot next"},
 		{"not rebooted", wiping, func(_ *State, seen map[string]Seen) { seen["cp-b"] = Seen{BootID: "1"} }, wiping,
-			"cp-b is being wiped and has yet to reboot"},
+			"cp-b is being wiped and has not rebooted yet"},
 		{"data, not rebooted", wiping, func(_ *State, seen map[string]Seen) { seen["cp-b"] = Seen{BootID: "1", Data: true} }, wiping,
-			"cp-b was asked to wipe at 11:59:00 and still has etcd data"},
+			"cp-b still has etcd data after the wipe requested at 11:59:00"},
 		{"data, not answered", wiping, func(s *State, seen map[string]Seen) {
 			s.Nodes[1].Answered = false
 			seen["cp-b"] = Seen{BootID: "1", Data: true}
@@ -71,16 +71,16 @@ func TestNext(t *testing.T) {
 			"wiping cp-b (it has rebooted and has etcd data again)"},
 		{"mute and unread", wiping, func(_ *State, seen map[string]Seen) {
 			seen["cp-b"], seen["cp-c"] = Seen{Mute: "refused"}, Seen{BootID: "2", Unread: "I/O error"}
-		}, wiping, "cp-b does not answer, as one that reboots: refused; cp-c does not say whether it has etcd data: I/O error"},
+		}, wiping, "cp-b is unreachable, possibly rebooting: refused; cp-c cannot be checked for etcd data: I/O error"},
 		{"recovered already", wiping, func(_ *State, seen map[string]Seen) {
 			seen["cp-a"] = Seen{BootID: "2", Data: true, Etcd: etcdOf(1000, "cp-a")}
-		}, rejoining, "etcd is recovered; the other control planes join it"},
+		}, rejoining, "etcd is recovered; waiting for the other control plane nodes to join"},
 		{"an etcd below the floor", wiping, func(_ *State, seen map[string]Seen) {
 			seen["cp-a"] = Seen{BootID: "2", Data: true, Etcd: etcdOf(999, "cp-a")}
 		}, wiping, "wiping cp-a (it has rebooted and has etcd data again)"},
-		{"bring", recovering, func(*State, map[string]Seen) {}, recovering, "bringing the snapshot to cp-a"},
+		{"bring", recovering, func(*State, map[string]Seen) {}, recovering, "uploading the snapshot to cp-a"},
 		{"brought", recovering, func(s *State, _ map[string]Seen) { s.UploadBoot = "2" }, recovering, "recovering etcd on cp-a"},
-		{"brought before a reboot", recovering, func(s *State, _ map[string]Seen) { s.UploadBoot = "1" }, recovering, "bringing the snapshot to cp-a"},
+		{"brought before a reboot", recovering, func(s *State, _ map[string]Seen) { s.UploadBoot = "1" }, recovering, "uploading the snapshot to cp-a"},
 		{"another has data before the request", recovering, func(s *State, seen map[string]Seen) {
 			s.UploadBoot = "2"
 			seen["cp-c"] = Seen{BootID: "2", Data: true}
@@ -88,92 +88,92 @@ func TestNext(t *testing.T) {
 		{"data is no proof", recovering, func(s *State, seen map[string]Seen) {
 			s.BootstrapAt, s.BootstrapBoot = before(time.Minute), "2"
 			seen["cp-a"] = Seen{BootID: "2", Data: true, Ill: "no leader"}
-		}, recovering, "etcd on cp-a has data and has yet to prove that it is recovered: no leader"},
+		}, recovering, "etcd on cp-a has data, but its recovery is not verified yet: no leader"},
 		{"a request lost by a reboot", recovering, func(s *State, _ map[string]Seen) {
 			s.BootstrapAt, s.BootstrapBoot, s.UploadBoot, s.BootstrapOK = before(time.Second), "1", "1", true
-		}, recovering, "bringing the snapshot to cp-a"},
+		}, recovering, "uploading the snapshot to cp-a"},
 		{"an image that is pulled for long", recovering, func(s *State, seen map[string]Seen) {
 			s.BootstrapAt, s.BootstrapBoot, s.UploadBoot, s.BootstrapOK = before(19*time.Minute), "2", "2", true
 			seen["cp-a"] = Seen{BootID: "2", Service: &Service{State: "Preparing", Says: "Running pre state"}}
-		}, recovering, "cp-a prepares the recovery of etcd (Preparing: Running pre state)"},
+		}, recovering, "cp-a is preparing to recover etcd (Preparing: Running pre state)"},
 		{"a database that is copied for long", recovering, func(s *State, seen map[string]Seen) {
 			s.BootstrapAt, s.BootstrapBoot, s.UploadBoot, s.BootstrapOK = before(19*time.Minute), "2", "2", true
 			seen["cp-a"] = Seen{BootID: "2", Data: true, Ill: "refused", Service: &Service{State: "Preparing"}}
-		}, recovering, "cp-a prepares the recovery of etcd (Preparing)"},
+		}, recovering, "cp-a is preparing to recover etcd (Preparing)"},
 		{"etcd has just begun after a long preparation", recovering, func(s *State, seen map[string]Seen) {
 			s.BootstrapAt, s.PreparingAt, s.BootstrapBoot, s.BootstrapOK = before(19*time.Minute), before(time.Minute), "2", true
 			seen["cp-a"] = Seen{BootID: "2", Data: true, Ill: "no leader", Service: &Service{State: "Running"}}
-		}, recovering, "etcd on cp-a has data and has yet to prove that it is recovered: no leader; its machine API says that etcd is Running"},
+		}, recovering, "etcd on cp-a has data, but its recovery is not verified yet: no leader; the Talos API reports etcd as Running"},
 		{"no proof after the grace", recovering, func(s *State, seen map[string]Seen) {
 			s.BootstrapAt, s.BootstrapBoot = before(5*time.Minute), "2"
 			seen["cp-a"] = Seen{BootID: "2", Data: true, Etcd: etcdOf(12, "cp-a")}
-		}, recovering, "wiping cp-a (it has data and no recovered etcd (it answers at revision 12)); cp-a was asked to wipe at 12:00:00 and still has etcd data"},
+		}, recovering, "wiping cp-a (it has data but is not running the recovered etcd (etcd responds at revision 12)); cp-a still has etcd data after the wipe requested at 12:00:00"},
 		{"they join", rejoining, func(_ *State, seen map[string]Seen) {
 			e := etcdOf(1000, "cp-a", "cp-b")
 			e.Members[1].Learner = true
 			seen["cp-a"] = Seen{BootID: "2", Data: true, Etcd: e}
-		}, rejoining, "cp-b joins etcd and is no voter yet; cp-c is to join etcd by itself"},
+		}, rejoining, "cp-b is joining etcd and is not a voter yet; cp-c has not joined etcd yet"},
 		{"stale", rejoining, func(_ *State, seen map[string]Seen) {
 			seen["cp-a"] = Seen{BootID: "2", Data: true, Etcd: etcdOf(1000, "cp-a", "cp-b")}
 			seen["cp-c"] = Seen{BootID: "2", Data: true}
-		}, rejoining, "wiping cp-c (it has data of the old etcd and is no member)"},
+		}, rejoining, "wiping cp-c (it has stale etcd data and is not a member)"},
 		{"a second name for the recovered one", rejoining, func(s *State, seen map[string]Seen) {
 			s.Nodes[1].Address = s.Nodes[0].Address
 			seen["cp-a"] = Seen{BootID: "2", Data: true, Etcd: etcdOf(1000, "cp-a", "cp-c")}
 			seen["cp-b"] = Seen{BootID: "2", Data: true}
-		}, rejoining, "restarting the kubelet of worker-0"},
+		}, rejoining, "restarting the kubelet on worker-0"},
 		{"a second name for one that has joined", rejoining, func(s *State, seen map[string]Seen) {
 			s.Nodes[1].Address = s.Nodes[2].Address
 			seen["cp-a"] = Seen{BootID: "2", Data: true, Etcd: etcdOf(1000, "cp-a", "cp-c")}
 			seen["cp-b"], seen["cp-c"] = Seen{BootID: "2", Data: true}, Seen{BootID: "2", Data: true, Ill: "no leader"}
-		}, rejoining, "restarting the kubelet of worker-0"},
+		}, rejoining, "restarting the kubelet on worker-0"},
 		{"one that proves the recovery by another name", rejoining, func(s *State, seen map[string]Seen) {
 			seen["cp-a"] = Seen{BootID: "2", Data: true, Etcd: etcdOf(1000, "cp-a", "cp-c")}
 			seen["cp-b"] = seen["cp-a"]
-		}, rejoining, "restarting the kubelet of worker-0"},
+		}, rejoining, "restarting the kubelet on worker-0"},
 		{"the own one, by a second name", rejoining, func(s *State, seen map[string]Seen) {
 			s.Own, s.AgentsSince, s.Nodes[2].Address = "cp-c", before(time.Hour), s.Nodes[0].Address
 			seen["cp-a"] = Seen{BootID: "2", Data: true, Etcd: etcdOf(1000, "cp-a", "cp-b")}
 			seen["cp-c"] = Seen{BootID: "2", Data: true}
-		}, rejoining, "asking for the alarms of etcd on cp-a"},
+		}, rejoining, "checking etcd alarms on cp-a"},
 		{"stale, wiped lately", rejoining, func(s *State, seen map[string]Seen) {
 			s.Nodes[2].StaleWipeAt = before(9 * time.Minute)
 			seen["cp-a"] = Seen{BootID: "2", Data: true, Etcd: etcdOf(1000, "cp-a", "cp-b")}
 			seen["cp-c"] = Seen{BootID: "3", Data: true}
-		}, rejoining, "cp-c was wiped again at 11:51:00: it has data of the old etcd and is no member"},
+		}, rejoining, "cp-c was wiped again at 11:51:00: it has stale etcd data and is not a member"},
 		{"nothing is left of it", rejoining, func(*State, map[string]Seen) {}, recovering,
-			"no control plane has etcd data any more; cp-a gets the snapshot"},
+			"all control plane nodes are wiped; cp-a receives the snapshot next"},
 		{"it does not answer", rejoining, func(_ *State, seen map[string]Seen) { seen["cp-a"] = Seen{BootID: "2", Data: true, Ill: "no leader"} }, rejoining,
-			"the recovered etcd on cp-a does not answer: no leader"},
+			"the recovered etcd on cp-a is not responding: no leader"},
 		{"a learner that never started", rejoining, func(s *State, seen map[string]Seen) {
 			s.Unstarted, s.UnstartedAt, s.Nodes[1].ListedAt, s.Nodes[1].ListedID = 2, before(2*time.Minute), before(2*time.Minute), 2
 			seen["cp-a"] = Seen{BootID: "2", Data: true, Etcd: besideUnstarted()}
-		}, rejoining, "removing a learner that never started from the etcd on cp-a (member 0000000000000002 at https://192.0.2.2:2380, which keeps others from joining); cp-b joins etcd and is no voter yet; cp-c is to join etcd by itself"},
+		}, rejoining, "removing an unstarted etcd learner through cp-a (member 0000000000000002 at https://192.0.2.2:2380, which prevents other nodes from joining); cp-b is joining etcd and is not a voter yet; cp-c has not joined etcd yet"},
 		{"a learner whose node is off", rejoining, func(s *State, seen map[string]Seen) {
 			s.Unstarted, s.UnstartedAt = 2, before(2*time.Minute)
 			seen["cp-a"], seen["cp-b"] = Seen{BootID: "2", Data: true, Etcd: besideUnstarted()}, Seen{Mute: "refused"}
-		}, rejoining, "removing a learner that never started from the etcd on cp-a (member 0000000000000002 at https://192.0.2.2:2380, which keeps others from joining); cp-b does not answer, as one that reboots: refused; cp-c is to join etcd by itself"},
+		}, rejoining, "removing an unstarted etcd learner through cp-a (member 0000000000000002 at https://192.0.2.2:2380, which prevents other nodes from joining); cp-b is unreachable, possibly rebooting: refused; cp-c has not joined etcd yet"},
 		{"a learner that starts", rejoining, func(s *State, seen map[string]Seen) {
 			s.Unstarted, s.UnstartedAt = 2, before(2*time.Minute)
 			seen["cp-a"], seen["cp-b"] = Seen{BootID: "2", Data: true, Etcd: besideUnstarted()}, Seen{BootID: "2", Data: true}
-		}, rejoining, "cp-b joins etcd and is no voter yet; cp-c is to join etcd by itself"},
+		}, rejoining, "cp-b is joining etcd and is not a voter yet; cp-c has not joined etcd yet"},
 		{"another learner than the one of before", rejoining, func(s *State, seen map[string]Seen) {
 			s.Unstarted, s.UnstartedAt, s.Nodes[1].ListedAt, s.Nodes[1].ListedID = 9, before(time.Hour), before(time.Hour), 9
 			seen["cp-a"] = Seen{BootID: "2", Data: true, Etcd: besideUnstarted()}
-		}, rejoining, "cp-b joins etcd and is no voter yet; cp-c is to join etcd by itself"},
+		}, rejoining, "cp-b is joining etcd and is not a voter yet; cp-c has not joined etcd yet"},
 		{"its port is shut", rejoining, func(_ *State, seen map[string]Seen) {
 			e := besideUnstarted()
 			seen["cp-a"] = Seen{BootID: "2", Data: true, Ill: "refused", Service: &Service{State: "Running", Healthy: true, MemberID: 1, Members: e.Members}}
-		}, rejoining, "the recovered etcd on cp-a does not answer: refused; its machine API says that etcd is Running and healthy, with the members cp-a, one without a name yet; see that port 2379 of cp-a is reached from where the restore runs, or if a control plane does not join, remove the learner that never started: talosctl -n 192.0.2.1 etcd remove-member 0000000000000002"},
+		}, rejoining, "the recovered etcd on cp-a is not responding: refused; the Talos API reports etcd as Running and healthy, with members cp-a, an unnamed member; make sure that port 2379 on cp-a is reachable from where the restore runs, or, if a control plane node does not join, remove the unstarted learner: talosctl -n 192.0.2.1 etcd remove-member 0000000000000002"},
 		{"own last", rejoining, func(s *State, seen map[string]Seen) {
 			s.Own, s.AgentsSince, s.Nodes[2].BootID, s.Nodes[2].ResetAt = "cp-c", before(time.Second), "2", nil
 			seen["cp-a"] = Seen{BootID: "2", Data: true, Etcd: etcdOf(1000, "cp-a", "cp-b")}
-		}, rejoining, "wiping cp-c (the others have joined, and it is the last)"},
+		}, rejoining, "wiping cp-c (all other nodes have joined)"},
 		{"own trusted", rejoining, func(s *State, seen map[string]Seen) {
 			s.Own, s.AgentsSince, s.OwnWipeAt = "cp-c", before(time.Second), before(9*time.Minute)
 			seen["cp-a"] = Seen{BootID: "2", Data: true, Etcd: etcdOf(1000, "cp-a", "cp-b")}
 			seen["cp-c"] = Seen{BootID: "1"}
-		}, rejoining, "cp-c was wiped at 11:51:00 and is to reboot and to join etcd"},
+		}, rejoining, "cp-c was wiped at 11:51:00 and has not rejoined etcd yet"},
 		{"own asked again", rejoining, func(s *State, seen map[string]Seen) {
 			s.Own, s.AgentsSince, s.OwnWipeAt = "cp-c", before(time.Second), before(10*time.Minute)
 			seen["cp-a"] = Seen{BootID: "2", Data: true, Etcd: etcdOf(1000, "cp-a", "cp-b")}
@@ -209,12 +209,12 @@ func TestOwnLeaves(t *testing.T) {
 		old   []guard.Member
 		want  string
 	}{
-		{"a member", false, Seen{BootID: "1", Data: true}, member, "taking out of etcd cp-c (this controller runs there)"},
+		{"a member", false, Seen{BootID: "1", Data: true}, member, "removing the etcd member of cp-c (the controller runs on this node)"},
 		{"gone from the list", false, Seen{BootID: "1", Data: true}, []guard.Member{{ID: 1, Name: "cp-a"}}, "wiping cp-a; wiping cp-b"},
 		{"without data", false, Seen{BootID: "1"}, nil, "wiping cp-a; wiping cp-b"},
-		{"mute", false, Seen{Mute: "refused"}, nil, "cp-c, where this controller runs, does not answer: refused"},
+		{"mute", false, Seen{Mute: "refused"}, nil, "cp-c, where the controller runs, is unreachable: refused"},
 		{"back, and dead", true, Seen{BootID: "2", Data: true}, nil, "wiping cp-a (it has rebooted and has etcd data again); wiping cp-b (it has rebooted and has etcd data again)"},
-		{"back, and alive", true, Seen{BootID: "2", Data: true, Etcd: etcdOf(12, "cp-c")}, nil, "taking out of etcd cp-c (it serves the old etcd)"},
+		{"back, and alive", true, Seen{BootID: "2", Data: true, Etcd: etcdOf(12, "cp-c")}, nil, "removing the etcd member of cp-c (it is still serving the old etcd)"},
 	} {
 		s := started(v1alpha1.StepWiping)
 		s.Own = "cp-c"

@@ -6,18 +6,23 @@ import (
 )
 
 const (
-	absent = "SnapshotWithoutBackup: The snapshot has no TalosEtcdBackup nightly of cluster prod in namespace default: after the rewind the controllers would find neither it nor the marker of this restore, and would not end it. " +
-		"Choose a snapshot from after it was made. Else restore without Kubernetes, and make it as it is now once the API answers: " + recoverCommand
-	noSecret = "SnapshotWithoutCredentials: The snapshot has no Secret default/keys, by which backup nightly reaches its store there: after the rewind the controllers could not look for the marker of this restore, and would not end it. " +
-		"Choose a snapshot from after it was made. Else restore without Kubernetes, and make it once the API answers: " + recoverCommand
-	unread = "What the snapshot says of backup nightly could not be read, as where objects are encrypted at rest. " +
-		"The controllers look for the marker of this restore where it points to: if spec.objectStore was changed since, set it to what it is now once the API answers."
+	absent = "SnapshotWithoutBackup: The snapshot does not contain TalosEtcdBackup nightly of cluster prod in namespace default. " +
+		"Without it, the controllers could not find the restore marker and complete the restore. " +
+		"Choose a snapshot taken after the TalosEtcdBackup was created. " +
+		"Alternatively, restore offline and recreate the TalosEtcdBackup with its current spec once the Kubernetes API is available: " + recoverCommand
+	noSecret = "SnapshotWithoutCredentials: The snapshot does not contain Secret default/keys, which holds the object store credentials of backup nightly in the " +
+		"snapshot. Without it, the controllers could not find the restore marker and complete the restore. " +
+		"Choose a snapshot taken after the Secret was created. Alternatively, restore offline and create the Secret once the Kubernetes API is available: " + recoverCommand
+	unread = "The spec of backup nightly in the snapshot could not be read, possibly because objects are encrypted at rest. " +
+		"The controllers use that spec to find the restore marker. If spec.objectStore has changed since the snapshot, set it to its current value once the " +
+		"Kubernetes API is available."
 )
 
 // another is what is said of a store that differs in these settings.
 func another(changed string) string {
-	return "BackupInAnotherStore: In the snapshot backup nightly points to another store: " + changed + ". After the rewind the controllers would look for the marker of this restore there, and would not end it. " +
-		"Choose a snapshot from after the change, or set spec.objectStore to what it was, if that leads to the same objects. Else restore without Kubernetes, and set spec.objectStore to what it is now once the API answers: " + recoverCommand
+	return "BackupInAnotherStore: In the snapshot, backup nightly points to a different object store: " + changed + ". The controllers would search that store for the restore marker and could not complete the restore. " +
+		"Choose a snapshot taken after the change, or revert spec.objectStore if the previous settings reach the same objects. " +
+		"Alternatively, restore offline and set spec.objectStore to its current value once the Kubernetes API is available: " + recoverCommand
 }
 
 // What the rewind brings back has to lead to the marker. What cannot be read is a doubt,
@@ -41,18 +46,18 @@ func TestReturned(t *testing.T) {
 		{"the same", at(func(*StoreSettings) {}), nil, nil},
 		{"the region left out", at(func(s *StoreSettings) { s.Region = "" }), nil, nil},
 		{"a slash behind the endpoint", at(func(s *StoreSettings) { s.Endpoint += "/" }), nil, nil},
-		{"another bucket", at(func(s *StoreSettings) { s.Bucket = "old" }), []string{another("its bucket is backups now and was old then")}, nil},
+		{"another bucket", at(func(s *StoreSettings) { s.Bucket = "old" }), []string{another("the bucket is backups now and was old in the snapshot")}, nil},
 		{"another endpoint", at(func(s *StoreSettings) { s.Endpoint = "http://s3.example.com" }),
-			[]string{another("its endpoint is https://s3.example.com now and was http://s3.example.com then")}, nil},
-		{"another region", at(func(s *StoreSettings) { s.Region = "eu-1" }), []string{another("its region is us-east-1 now and was eu-1 then")}, nil},
-		{"no prefix", at(func(s *StoreSettings) { s.Prefix = "" }), []string{another("its prefix is prod now and was left out then")}, nil},
+			[]string{another("the endpoint is https://s3.example.com now and was http://s3.example.com in the snapshot")}, nil},
+		{"another region", at(func(s *StoreSettings) { s.Region = "eu-1" }), []string{another("the region is us-east-1 now and was eu-1 in the snapshot")}, nil},
+		{"no prefix", at(func(s *StoreSettings) { s.Prefix = "" }), []string{another("the prefix is prod now and was unset in the snapshot")}, nil},
 		{"all of it", at(func(s *StoreSettings) { *s = StoreSettings{Region: "eu-1", Bucket: "old"} }),
-			[]string{another("its endpoint is https://s3.example.com now and was left out then, its region is us-east-1 now and was eu-1 then, its bucket is backups now and was old then, its prefix is prod now and was left out then")}, nil},
-		{"not there", &Returned{Absent: true}, []string{absent}, nil},
+			[]string{another("the endpoint is https://s3.example.com now and was unset in the snapshot, the region is us-east-1 now and was eu-1 in the snapshot, the bucket is backups now and was old in the snapshot, the prefix is prod now and was unset in the snapshot")}, nil},
+		{"absent", &Returned{Absent: true}, []string{absent}, nil},
 		{"unreadable", &Returned{}, nil, []string{unread}},
 		{"without its Secret", &Returned{Store: &here, Secret: "keys", NoSecret: true}, []string{noSecret}, nil},
 		{"another bucket, without its Secret", &Returned{Store: &StoreSettings{Endpoint: here.Endpoint, Bucket: "old", Prefix: "prod"}, Secret: "keys", NoSecret: true},
-			[]string{another("its bucket is backups now and was old then"), noSecret}, nil},
+			[]string{another("the bucket is backups now and was old in the snapshot"), noSecret}, nil},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			p := possibleProspect()

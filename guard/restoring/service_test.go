@@ -16,27 +16,27 @@ func TestSecondWitness(t *testing.T) {
 	const refused = "dial 192.0.2.1:2379: connection refused"
 	member := []guard.Member{{ID: 1, Name: "cp-a", Started: true}}
 	healthy := &Service{State: "Running", Healthy: true, MemberID: 1, Members: member}
-	const says = "; its machine API says that etcd is Running and healthy, with the members cp-a"
-	const left = "The etcd on cp-a cannot be asked whether it is the recovered one: " + refused + says +
-		". It is not wiped for that: see that port 2379 of cp-a is reached from where the restore runs, or run the command where it is."
+	const says = "; the Talos API reports etcd as Running and healthy, with members cp-a"
+	const left = "Cannot verify that cp-a is running the recovered etcd: " + refused + says +
+		". The node will not be wiped for this reason. Make sure that port 2379 on cp-a is reachable from where the restore runs, or run the command from a machine that can reach it."
 	for _, tt := range []struct {
 		name          string
 		seen          Seen
 		ago           time.Duration // since the request to recover; 0 for none
 		failure, note string
 	}{
-		{"healthy, in its time", Seen{Service: healthy}, time.Minute, "", "etcd on cp-a has data and has yet to prove that it is recovered: " + refused + says},
+		{"healthy, in its time", Seen{Service: healthy}, time.Minute, "", "etcd on cp-a has data, but its recovery is not verified yet: " + refused + says},
 		{"healthy", Seen{Service: healthy}, 5 * time.Minute, left, ""},
 		{"healthy, and the request is not known any more", Seen{Service: healthy}, 0, left, ""},
 		{"of another member", Seen{Service: &Service{State: "Running", Healthy: true, MemberID: 2, Members: member}}, 5 * time.Minute, "",
-			"wiping cp-a (it has data and no recovered etcd: " + refused + says + "); cp-a was asked to wipe at 12:00:00 and still has etcd data"},
+			"wiping cp-a (it has data but is not running the recovered etcd: " + refused + says + "); cp-a still has etcd data after the wipe requested at 12:00:00"},
 		{"failed", Seen{Service: &Service{State: "Failed", Says: "hash mismatch"}}, 5 * time.Minute, "",
-			"wiping cp-a (it has data and no recovered etcd: " + refused + "; its machine API says that etcd is Failed: hash mismatch); cp-a was asked to wipe at 12:00:00 and still has etcd data"},
-		{"not there", Seen{Service: &Service{State: "not there"}}, 0, "", "wiping cp-a (it has rebooted and has etcd data again)"},
-		{"nobody says", Seen{Unheard: "timeout"}, 5 * time.Minute, "", "cp-a has etcd data, and neither its etcd nor its machine API says how etcd is: " + refused + "; timeout"},
-		{"nobody says, and the request is not known any more", Seen{Unheard: "timeout"}, 0, "", "cp-a has etcd data, and neither its etcd nor its machine API says how etcd is: " + refused + "; timeout"},
+			"wiping cp-a (it has data but is not running the recovered etcd: " + refused + "; the Talos API reports etcd as Failed: hash mismatch); cp-a still has etcd data after the wipe requested at 12:00:00"},
+		{"not there", Seen{Service: &Service{State: "absent"}}, 0, "", "wiping cp-a (it has rebooted and has etcd data again)"},
+		{"nobody says", Seen{Unheard: "timeout"}, 5 * time.Minute, "", "cp-a has etcd data, but neither etcd nor the Talos API reports the state of etcd: " + refused + "; timeout"},
+		{"nobody says, and the request is not known any more", Seen{Unheard: "timeout"}, 0, "", "cp-a has etcd data, but neither etcd nor the Talos API reports the state of etcd: " + refused + "; timeout"},
 		{"etcd itself says that it is an old one", Seen{Etcd: etcdOf(12, "cp-a")}, 5 * time.Minute, "",
-			"wiping cp-a (it has data and no recovered etcd (it answers at revision 12)); cp-a was asked to wipe at 12:00:00 and still has etcd data"},
+			"wiping cp-a (it has data but is not running the recovered etcd (etcd responds at revision 12)); cp-a still has etcd data after the wipe requested at 12:00:00"},
 	} {
 		s, seen := started(v1alpha1.StepRecovering), empties()
 		if tt.ago > 0 {

@@ -40,7 +40,7 @@ func TestAddresses(t *testing.T) {
 
 func TestDialNowhere(t *testing.T) {
 	_, err := New(nil, talos.Timeouts{}).Dial(loaded(t), machine("cp-1", "", nil), talos.Reader)
-	if err == nil || err.Error() != "reach TalosMachine cp-1: make a Talos client: the node has no address" {
+	if err == nil || err.Error() != "connect to TalosMachine cp-1: create a Talos client: the node has no address" {
 		t.Errorf("got %v", err)
 	}
 }

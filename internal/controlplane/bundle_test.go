@@ -12,16 +12,16 @@ import (
 
 // covers: B-13
 func TestUnusableBundles(t *testing.T) {
-	const secret = "Secret default/quay-talos: the secrets bundle cannot be used: "
+	const secret = "Secret default/quay-talos: the secrets bundle is unusable: "
 	cases := []struct {
 		name    string
 		objects []client.Object
 		want    string
 	}{
-		{"no Secret", nil, secret + "there is no such Secret; create it with the output of talosctl gen secrets under the key bundle"},
-		{"no key", []client.Object{theSecret("1", map[string][]byte{"talos": realBundle(t)})}, secret + "it has no key bundle; put the output of talosctl gen secrets there"},
-		{"nothing in it", []client.Object{theSecret("1", map[string][]byte{"bundle": nil})}, secret + "it is empty"},
-		{"no YAML", []client.Object{theSecret("1", map[string][]byte{"bundle": []byte("certs: [")})}, secret + "it is no YAML: yaml: line 1: did not find expected node content"},
+		{"no Secret", nil, secret + "the Secret does not exist; create it with the output of talosctl gen secrets under the key bundle"},
+		{"no key", []client.Object{theSecret("1", map[string][]byte{"talos": realBundle(t)})}, secret + "the key bundle is missing; store the output of talosctl gen secrets under that key"},
+		{"nothing in it", []client.Object{theSecret("1", map[string][]byte{"bundle": nil})}, secret + "the bundle is empty"},
+		{"no YAML", []client.Object{theSecret("1", map[string][]byte{"bundle": []byte("certs: [")})}, secret + "invalid YAML: yaml: line 1: did not find expected node content"},
 		{"another file", []client.Object{theSecret("1", map[string][]byte{"bundle": []byte("context: quay\n")})}, secret + "cluster.id is missing"},
 	}
 	for _, c := range cases {

@@ -19,7 +19,7 @@ func TestBundleOfAnotherCluster(t *testing.T) {
 		other.Namespace, other.Name, other.Status.TalosClusterID = namespace, "pier", id
 		return other
 	}
-	const secret = "Secret default/quay-talos: the secrets bundle cannot be used: it is of another Talos cluster, "
+	const secret = "Secret default/quay-talos: the secrets bundle is unusable: it belongs to a different Talos cluster ("
 	for _, c := range []struct {
 		name, pinned string
 		beside       client.Object
@@ -27,8 +27,8 @@ func TestBundleOfAnotherCluster(t *testing.T) {
 	}{
 		{"not known yet", "", beside("default", "another"), ""},
 		{"the same", own, beside("default", own), ""},
-		{"another", "another", beside("default", ""), secret + own + ", and TalosCluster quay stands for another; put the bundle of that one there, or make another TalosCluster for the other"},
-		{"that of an object beside it", "", beside("default", own), secret + own + ", which TalosCluster pier stands for; use that one, or delete it first"},
+		{"another", "another", beside("default", ""), secret + own + "), but TalosCluster quay manages another; put the original secrets bundle back, or create a separate TalosCluster for the other cluster"},
+		{"that of an object beside it", "", beside("default", own), secret + own + "), which TalosCluster pier already manages; use that TalosCluster, or delete it first"},
 		{"that of an object elsewhere", "", beside("other", own), ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {

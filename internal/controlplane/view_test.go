@@ -143,7 +143,7 @@ func TestViewOfOneAndOfNone(t *testing.T) {
 		t.Errorf("got %+v, %v; asked %q", view, err, p.asked)
 	}
 	_, err = a.View(t.Context(), loaded(t), five()[3:], "")
-	if !errors.Is(err, ErrNoControlPlane) || err.Error() != "no TalosMachine is an approved control plane" {
+	if !errors.Is(err, ErrNoControlPlane) || err.Error() != "the cluster has no approved control plane TalosMachine" {
 		t.Errorf("got %v", err)
 	}
 }

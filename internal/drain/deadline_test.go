@@ -80,15 +80,15 @@ func TestNothingHoldsAStepUp(t *testing.T) {
 	}{
 		"get": {
 			hangs: "GET /api/v1/nodes/cp-2", took: stepTimeout,
-			want: `drain Node cp-2: get it: Get "http://cluster.example.com/api/v1/nodes/cp-2": context deadline exceeded`,
+			want: `drain Node cp-2: get the Node: Get "http://cluster.example.com/api/v1/nodes/cp-2": context deadline exceeded`,
 		},
 		"cordon": {
 			hangs: "PATCH /api/v1/nodes/cp-2", took: stepTimeout,
-			want: `drain Node cp-2: cordon it: Patch "http://cluster.example.com/api/v1/nodes/cp-2": context deadline exceeded`,
+			want: `drain Node cp-2: cordon the Node: Patch "http://cluster.example.com/api/v1/nodes/cp-2": context deadline exceeded`,
 		},
 		"list": {
 			hangs: "/pods", took: stepTimeout,
-			want: `drain Node cp-2: list its pods: Get "http://cluster.example.com/api/v1/pods?` +
+			want: `drain Node cp-2: list the Node's pods: Get "http://cluster.example.com/api/v1/pods?` +
 				`fieldSelector=spec.nodeName%3Dcp-2&limit=500": context deadline exceeded`,
 		},
 		"one eviction": {hangs: "/p00/eviction", eviction: evicted, took: evictTimeout, blocked: 1},
@@ -120,7 +120,7 @@ func TestNothingHoldsAStepUp(t *testing.T) {
 					t.Errorf("%d blocked after %s, want %d after %s", len(p.Blocked), took, c.blocked, c.took)
 				}
 				for _, b := range p.Blocked {
-					if !strings.HasSuffix(b, ": the API server did not evict it within 5s") {
+					if !strings.HasSuffix(b, ": the eviction timed out after 5s") {
 						t.Errorf("blocked = %q", b)
 					}
 				}

@@ -90,10 +90,10 @@ func TestErrorsOfTheAPIServerAreNamed(t *testing.T) {
 		err            error
 		want           string
 	}{
-		"404 of a proxy": {"get", "nodes", notServed, "drain Node cp-2: get it: the server could not find the requested resource (get pods b)"},
-		"get":            {"get", "nodes", errDown, "drain Node cp-2: get it: connection refused"},
-		"cordon":         {"patch", "nodes", errDown, "drain Node cp-2: cordon it: connection refused"},
-		"list":           {"list", "pods", errDown, "drain Node cp-2: list its pods: connection refused"},
+		"404 of a proxy": {"get", "nodes", notServed, "drain Node cp-2: get the Node: the server could not find the requested resource (get pods b)"},
+		"get":            {"get", "nodes", errDown, "drain Node cp-2: get the Node: connection refused"},
+		"cordon":         {"patch", "nodes", errDown, "drain Node cp-2: cordon the Node: connection refused"},
+		"list":           {"list", "pods", errDown, "drain Node cp-2: list the Node's pods: connection refused"},
 		"DaemonSets":     {"get", "daemonsets", errDown, "drain Node cp-2: get the DaemonSet of Pod web/daemon: connection refused"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -50,9 +50,9 @@ func TestErrorsOfTheAPIServerAreNamed(t *testing.T) {
 		gone bool
 		want string
 	}{
-		"take, get":       {"get", takeIt, false, "take" + of + "get Lease media/quorate-prod: connection refused"},
-		"take, create":    {"create", takeIt, true, "take" + of + "create Lease media/quorate-prod: connection refused"},
-		"take, update":    {"update", takeIt, false, "take" + of + "update Lease media/quorate-prod: connection refused"},
+		"take, get":       {"get", takeIt, false, "acquire" + of + "get Lease media/quorate-prod: connection refused"},
+		"take, create":    {"create", takeIt, true, "acquire" + of + "create Lease media/quorate-prod: connection refused"},
+		"take, update":    {"update", takeIt, false, "acquire" + of + "update Lease media/quorate-prod: connection refused"},
 		"check, get":      {"get", check, false, "check" + of + "get Lease media/quorate-prod: connection refused"},
 		"check, update":   {"update", check, false, "check" + of + "update Lease media/quorate-prod: connection refused"},
 		"release, get":    {"get", release, false, "release" + of + "get Lease media/quorate-prod: connection refused"},
@@ -107,8 +107,8 @@ func TestARaceWhoseWinnerIsNotKnownIsHeld(t *testing.T) {
 		},
 	})
 	_, err := l.Take(t.Context(), prod, removeCP2)
-	says(t, err, `take the lock of cluster media/prod for "remove talosmachine cp-2": the lock is held: `+
-		`somebody else changed it at the same moment: get Lease media/quorate-prod: connection refused`, ErrHeld)
+	says(t, err, `acquire the lock of cluster media/prod for "remove talosmachine cp-2": the lock is held: `+
+		`the Lease was modified concurrently: get Lease media/quorate-prod: connection refused`, ErrHeld)
 }
 
 func TestEveryCallHasADeadlineOfAThird(t *testing.T) {

@@ -8,8 +8,8 @@ import (
 )
 
 func TestCheckRenewsInTimeAndRefusesTooLittle(t *testing.T) {
-	const tooLittle = `check the lock of cluster media/prod for "remove talosmachine cp-2": the lock is lost: ` +
-		`it expires at 2026-03-01T12:00:30Z, and less than a third of its 30s is left; take it again`
+	const tooLittle = `check the lock of cluster media/prod for "remove talosmachine cp-2": the lock was lost: ` +
+		`it expires at 2026-03-01T12:00:30Z, with less than a third of its 30s duration left; acquire it again`
 	for name, c := range map[string]struct {
 		after   time.Duration
 		renewed time.Duration
@@ -54,8 +54,8 @@ func TestARenewedHoldOutlastsItsFirstTime(t *testing.T) {
 		}
 	}
 	_, err := w.process("other").Take(t.Context(), prod, removeCP3)
-	says(t, err, `take the lock of cluster media/prod for "remove talosmachine cp-3": the lock is held by quorate `+
-		`for "remove talosmachine cp-2"; unless it is renewed it expires at 2026-03-01T12:02:15Z`, ErrHeld)
+	says(t, err, `acquire the lock of cluster media/prod for "remove talosmachine cp-3": the lock is held by quorate `+
+		`for "remove talosmachine cp-2" and expires at 2026-03-01T12:02:15Z unless it is renewed`, ErrHeld)
 }
 
 func TestAnotherDurationIsHeldToTheEnd(t *testing.T) {
@@ -68,12 +68,12 @@ func TestAnotherDurationIsHeldToTheEnd(t *testing.T) {
 		t.Errorf("Check = %v", err)
 	}
 	_, err := w.process("other").Take(t.Context(), prod, removeCP3)
-	says(t, err, `take the lock of cluster media/prod for "remove talosmachine cp-3": the lock is held by quorate `+
-		`for "remove talosmachine cp-2"; unless it is renewed it expires at 2026-03-01T12:02:00Z`, ErrHeld)
+	says(t, err, `acquire the lock of cluster media/prod for "remove talosmachine cp-3": the lock is held by quorate `+
+		`for "remove talosmachine cp-2" and expires at 2026-03-01T12:02:00Z unless it is renewed`, ErrHeld)
 }
 
 func TestALostHoldIsFoundLost(t *testing.T) {
-	const check = `check the lock of cluster media/prod for "remove talosmachine cp-2": the lock is lost: `
+	const check = `check the lock of cluster media/prod for "remove talosmachine cp-2": the lock was lost: `
 	for name, c := range map[string]struct {
 		lose func(*testing.T, *world)
 		want string
@@ -84,29 +84,29 @@ func TestALostHoldIsFoundLost(t *testing.T) {
 				take(t, w.process("other"), removeCP3)
 			},
 			want: `it was held by quorate for "remove talosmachine cp-2", fence 5, ` +
-				`and is held by other for "remove talosmachine cp-3", fence 6`,
+				`and is now held by other for "remove talosmachine cp-3", fence 6`,
 		},
 		"written by hand with the same fence": {
 			lose: func(t *testing.T, w *world) {
 				w.change(t, func(l *coordinationv1.Lease) { l.Spec.HolderIdentity = new("other") })
 			},
 			want: `it was held by quorate for "remove talosmachine cp-2", fence 5, ` +
-				`and is held by other for "remove talosmachine cp-2", fence 5`,
+				`and is now held by other for "remove talosmachine cp-2", fence 5`,
 		},
 		"given back": {
 			lose: func(t *testing.T, w *world) { w.change(t, vacate) },
-			want: `it was held by quorate for "remove talosmachine cp-2", fence 5, and is free, fence 5`,
+			want: `it was held by quorate for "remove talosmachine cp-2", fence 5, and is now free, fence 5`,
 		},
 		"rewound by a restore": {
 			lose: func(t *testing.T, w *world) {
 				w.change(t, func(l *coordinationv1.Lease) { l.Spec.LeaseTransitions = new(int32(3)) })
 			},
 			want: `it was held by quorate for "remove talosmachine cp-2", fence 5, ` +
-				`and is held by quorate for "remove talosmachine cp-2", fence 3`,
+				`and is now held by quorate for "remove talosmachine cp-2", fence 3`,
 		},
 		"deleted": {
 			lose: func(t *testing.T, w *world) { w.remove(t) },
-			want: `Lease media/quorate-prod is gone`,
+			want: `Lease media/quorate-prod no longer exists`,
 		},
 		"deleted and made again": {
 			lose: func(t *testing.T, w *world) {
@@ -117,7 +117,7 @@ func TestALostHoldIsFoundLost(t *testing.T) {
 					t.Fatal(err)
 				}
 			},
-			want: `Lease media/quorate-prod was deleted and made again`,
+			want: `Lease media/quorate-prod was deleted and recreated`,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -52,9 +52,9 @@ func TestOfTwoAtOnceExactlyOneWins(t *testing.T) {
 			if errs[winner] != nil {
 				t.Fatalf("nobody won: %v; %v", errs[0], errs[1])
 			}
-			says(t, errs[1-winner], fmt.Sprintf(`take the lock of cluster media/prod for "remove talosmachine cp-2": `+
-				`the lock is held by %s for "remove talosmachine cp-2"; `+
-				`unless it is renewed it expires at 2026-03-01T12:01:00Z`, names[winner]), ErrHeld)
+			says(t, errs[1-winner], fmt.Sprintf(`acquire the lock of cluster media/prod for "remove talosmachine cp-2": `+
+				`the lock is held by %s for "remove talosmachine cp-2" `+
+				`and expires at 2026-03-01T12:01:00Z unless it is renewed`, names[winner]), ErrHeld)
 			if err := holds[winner].Check(t.Context()); err != nil {
 				t.Errorf("the winner's Check = %v", err)
 			}
@@ -92,15 +92,15 @@ func TestWhatChangesBeforeTheWriteIsNotOverwritten(t *testing.T) {
 				_, err := l.Take(t.Context(), prod, removeCP2)
 				return err
 			},
-			want: `take the lock of cluster media/prod for "remove talosmachine cp-2": the lock is held: ` +
-				`somebody else changed it at the same moment; try again`,
+			want: `acquire the lock of cluster media/prod for "remove talosmachine cp-2": the lock is held: ` +
+				`the Lease was modified concurrently; try again`,
 			is: ErrHeld,
 		},
 		"renewing": {
 			change: lose,
 			act:    func(t *testing.T, _ *Locks, h *Held) error { return h.Check(t.Context()) },
-			want: `check the lock of cluster media/prod for "remove talosmachine cp-2": the lock is lost: ` +
-				`somebody else changed it at the same moment: ` + conflict,
+			want: `check the lock of cluster media/prod for "remove talosmachine cp-2": the lock was lost: ` +
+				`the Lease was modified concurrently: ` + conflict,
 			is: ErrLost,
 		},
 		"giving back": {

@@ -8,8 +8,8 @@ func TestAReleasedLockIsFreeAtOnceAndItsFenceGoesOn(t *testing.T) {
 	if err := first.Release(t.Context()); err != nil {
 		t.Fatalf("Release = %v", err)
 	}
-	says(t, first.Check(t.Context()), `check the lock of cluster media/prod for "remove talosmachine cp-2": the lock is lost: `+
-		`it was held by quorate for "remove talosmachine cp-2", fence 1, and is free, fence 1`, ErrLost)
+	says(t, first.Check(t.Context()), `check the lock of cluster media/prod for "remove talosmachine cp-2": the lock was lost: `+
+		`it was held by quorate for "remove talosmachine cp-2", fence 1, and is now free, fence 1`, ErrLost)
 	if err := first.Release(t.Context()); err != nil {
 		t.Errorf("the second Release = %v", err)
 	}

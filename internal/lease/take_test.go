@@ -36,29 +36,29 @@ func TestTake(t *testing.T) {
 	}{
 		"held by another": {
 			lease: held("other", removeCP3), change: empty, after: 29 * time.Second,
-			want: `take the lock of cluster media/prod for "remove talosmachine cp-2": the lock is held by other ` +
-				`for "remove talosmachine cp-3"; unless it is renewed it expires at 2026-03-01T12:00:30Z`,
+			want: `acquire the lock of cluster media/prod for "remove talosmachine cp-2": the lock is held by other ` +
+				`for "remove talosmachine cp-3" and expires at 2026-03-01T12:00:30Z unless it is renewed`,
 		},
 		"held by another for the same": {
 			lease: held("other", removeCP2), change: empty,
-			want: `take the lock of cluster media/prod for "remove talosmachine cp-2": the lock is held by other ` +
-				`for "remove talosmachine cp-2"; unless it is renewed it expires at 2026-03-01T12:00:30Z`,
+			want: `acquire the lock of cluster media/prod for "remove talosmachine cp-2": the lock is held by other ` +
+				`for "remove talosmachine cp-2" and expires at 2026-03-01T12:00:30Z unless it is renewed`,
 		},
 		"held by itself for something else": {
 			lease: held("quorate", removeCP3), change: empty, after: 29 * time.Second,
-			want: `take the lock of cluster media/prod for "remove talosmachine cp-2": the lock is held by quorate ` +
-				`for "remove talosmachine cp-3"; unless it is renewed it expires at 2026-03-01T12:00:30Z`,
+			want: `acquire the lock of cluster media/prod for "remove talosmachine cp-2": the lock is held by quorate ` +
+				`for "remove talosmachine cp-3" and expires at 2026-03-01T12:00:30Z unless it is renewed`,
 		},
 		"held longer than usual": {
 			lease: held("other", removeCP3), after: time.Minute,
 			change: func(l *coordinationv1.Lease) { l.Spec.LeaseDurationSeconds = new(int32(61)) },
-			want: `take the lock of cluster media/prod for "remove talosmachine cp-2": the lock is held by other ` +
-				`for "remove talosmachine cp-3"; unless it is renewed it expires at 2026-03-01T12:01:01Z`,
+			want: `acquire the lock of cluster media/prod for "remove talosmachine cp-2": the lock is held by other ` +
+				`for "remove talosmachine cp-3" and expires at 2026-03-01T12:01:01Z unless it is renewed`,
 		},
 		"held without a renewal": {
 			lease: held("other", removeCP3), change: func(l *coordinationv1.Lease) { l.Spec.RenewTime = nil },
-			want: `take the lock of cluster media/prod for "remove talosmachine cp-2": the lock is held by other ` +
-				`for "remove talosmachine cp-3"; unless it is renewed it expires at 2026-03-01T12:00:30Z`,
+			want: `acquire the lock of cluster media/prod for "remove talosmachine cp-2": the lock is held by other ` +
+				`for "remove talosmachine cp-3" and expires at 2026-03-01T12:00:30Z unless it is renewed`,
 		},
 		"expired": {
 			lease: held("other", removeCP3), change: empty, after: 30 * time.Second,
@@ -106,9 +106,9 @@ func TestAKilledManagerTakesItsOwnLockAgainAtOnce(t *testing.T) {
 		t.Errorf("fence %d after %d, acquired at %s; want a higher one, and %s",
 			again.Fence(), old.Fence(), again.AcquiredAt(), start)
 	}
-	says(t, old.Check(t.Context()), `check the lock of cluster media/prod for "remove talosmachine cp-2": the lock is lost: `+
+	says(t, old.Check(t.Context()), `check the lock of cluster media/prod for "remove talosmachine cp-2": the lock was lost: `+
 		`it was held by quorate for "remove talosmachine cp-2", fence 1, `+
-		`and is held by quorate for "remove talosmachine cp-2", fence 2`, ErrLost)
+		`and is now held by quorate for "remove talosmachine cp-2", fence 2`, ErrLost)
 	if err := old.Release(t.Context()); err != nil {
 		t.Errorf("Release of the lost hold = %v", err)
 	}

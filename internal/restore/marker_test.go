@@ -120,15 +120,15 @@ func TestDecode(t *testing.T) {
 		text       string
 	}{
 		{"newer", `{"schema":3,"quorate":"v9","nodes":"in another form"}`, ErrNewerMarker,
-			"the marker is of a newer Quorate: it has schema 3, written by a later version, and this version knows schema 2; let that version finish the restore"},
+			"the restore marker was written by a newer version of Quorate: it has schema 3 (written by a later version), but this version supports schema 2; use the newer version to finish the restore"},
 		{"newer, the same form", `{"schema":3,"quorate":"v9"}`, ErrNewerMarker,
-			"the marker is of a newer Quorate: it has schema 3, written by v9, and this version knows schema 2; let that version finish the restore"},
-		{"no JSON", `{`, ErrMarker, "the marker of the restore cannot be read: unexpected end of JSON input"},
-		{"empty", `{}`, ErrMarker, "the marker of the restore cannot be read: schema or cluster is missing"},
-		{"no step", strings.Replace(older, "Wiping", "Waiting", 1), ErrMarker, `the marker of the restore cannot be read: "Waiting" is no step`},
-		{"no target", strings.Replace(older, `"target":"cp-a"`, `"target":"cp-x"`, 1), ErrMarker, `the marker of the restore cannot be read: the target "cp-x" is not among its nodes`},
-		{"a backup as its copy", strings.Replace(older, `"floor":1`, `"floor":1,"name":"etcd-20300102T150405Z.snapshot.age"`, 1), ErrMarker, `the marker of the restore cannot be read: "etcd-20300102T150405Z.snapshot.age" is not the name of a restore's copy`},
-		{"no floor", strings.Replace(older, `"floor":1`, `"floor":0`, 1), ErrMarker, "the marker of the restore cannot be read: it says no revision that only the recovered etcd has"},
+			"the restore marker was written by a newer version of Quorate: it has schema 3 (written by v9), but this version supports schema 2; use the newer version to finish the restore"},
+		{"no JSON", `{`, ErrMarker, "the restore marker cannot be read: unexpected end of JSON input"},
+		{"empty", `{}`, ErrMarker, "the restore marker cannot be read: schema or cluster is missing"},
+		{"no step", strings.Replace(older, "Wiping", "Waiting", 1), ErrMarker, `the restore marker cannot be read: unknown step "Waiting"`},
+		{"no target", strings.Replace(older, `"target":"cp-a"`, `"target":"cp-x"`, 1), ErrMarker, `the restore marker cannot be read: the target "cp-x" is not one of its nodes`},
+		{"a backup as its copy", strings.Replace(older, `"floor":1`, `"floor":1,"name":"etcd-20300102T150405Z.snapshot.age"`, 1), ErrMarker, `the restore marker cannot be read: "etcd-20300102T150405Z.snapshot.age" is not a valid name for a snapshot copy`},
+		{"no floor", strings.Replace(older, `"floor":1`, `"floor":0`, 1), ErrMarker, "the restore marker cannot be read: the minimum revision of the recovered etcd is missing"},
 	} {
 		if _, err := Decode([]byte(tt.data)); !errors.Is(err, tt.want) || err.Error() != tt.text {
 			t.Errorf("%s: got %v, want %s", tt.name, err, tt.text)

@@ -58,29 +58,29 @@ func TestBadBundles(t *testing.T) {
 		data []byte
 		want string
 	}{
-		{"nothing", nil, "it is empty"},
-		{"white space", []byte(" \n"), "it is empty"},
-		{"no YAML", []byte("certs: [\n"), "it is no YAML: yaml: line 1: did not find expected node content"},
-		{"a text", []byte("c2VjcmV0"), "it is not built as talosctl gen secrets builds it"},
-		{"another structure", edited(t, "c2VjcmV0", "certs", "os"), "it is not built as talosctl gen secrets builds it"},
-		{"another structure elsewhere", edited(t, "c2VjcmV0", "certs", "k8s"), "it is not built as talosctl gen secrets builds it"},
+		{"nothing", nil, "the bundle is empty"},
+		{"white space", []byte(" \n"), "the bundle is empty"},
+		{"no YAML", []byte("certs: [\n"), "invalid YAML: yaml: line 1: did not find expected node content"},
+		{"a text", []byte("c2VjcmV0"), "the structure does not match the output of talosctl gen secrets"},
+		{"another structure", edited(t, "c2VjcmV0", "certs", "os"), "the structure does not match the output of talosctl gen secrets"},
+		{"another structure elsewhere", edited(t, "c2VjcmV0", "certs", "k8s"), "the structure does not match the output of talosctl gen secrets"},
 		{"no cluster", edited(t, nil, "cluster"), "cluster.id is missing"},
 		{"no cluster ID", edited(t, nil, "cluster", "id"), "cluster.id is missing"},
-		{"no certificates", edited(t, nil, "certs"), "certs.os, the authority of Talos, is missing"},
-		{"no Talos", edited(t, nil, "certs", "os"), "certs.os, the authority of Talos, is missing"},
-		{"no etcd", edited(t, nil, "certs", "etcd"), "certs.etcd, the authority of etcd, is missing"},
+		{"no certificates", edited(t, nil, "certs"), "certs.os (the Talos CA) is missing"},
+		{"no Talos", edited(t, nil, "certs", "os"), "certs.os (the Talos CA) is missing"},
+		{"no etcd", edited(t, nil, "certs", "etcd"), "certs.etcd (the etcd CA) is missing"},
 		{"no certificate", edited(t, nil, "certs", "os", "crt"), "certs.os.crt is missing"},
 		{"no key", edited(t, nil, "certs", "etcd", "key"), "certs.etcd.key is missing"},
-		{"a key that was taken out", edited(t, "******", "certs", "os", "key"), "certs.os.key is not base64: illegal base64 data at input byte 0"},
-		{"no PEM", edited(t, "c2VjcmV0", "certs", "os", "crt"), "certs.os.crt and certs.os.key are no pair: tls: failed to find any PEM data in certificate input"},
-		{"of two authorities", edited(t, otherCrt, "certs", "os", "crt"), "certs.os.crt and certs.os.key are no pair: tls: private key does not match public key"},
-		{"no authority", withLeaf(t), "certs.os.crt is no certificate of an authority"},
-		{"broken elsewhere", edited(t, map[string]any{"crt": "?", "key": "?"}, "certs", "k8s"), "it is no YAML: illegal base64 data at input byte 0"},
+		{"a key that was taken out", edited(t, "******", "certs", "os", "key"), "certs.os.key is not valid base64: illegal base64 data at input byte 0"},
+		{"no PEM", edited(t, "c2VjcmV0", "certs", "os", "crt"), "certs.os.crt and certs.os.key are not a valid key pair: tls: failed to find any PEM data in certificate input"},
+		{"of two authorities", edited(t, otherCrt, "certs", "os", "crt"), "certs.os.crt and certs.os.key are not a valid key pair: tls: private key does not match public key"},
+		{"no authority", withLeaf(t), "certs.os.crt is not a CA certificate"},
+		{"broken elsewhere", edited(t, map[string]any{"crt": "?", "key": "?"}, "certs", "k8s"), "invalid YAML: illegal base64 data at input byte 0"},
 	}
 	for _, c := range cases {
 		t.Run(c.name, func(t *testing.T) {
 			_, err := LoadBundle(c.data)
-			want := "the secrets bundle cannot be used: " + c.want
+			want := "the secrets bundle is unusable: " + c.want
 			if !errors.Is(err, ErrBundle) || err.Error() != want {
 				t.Errorf("got  %v\nwant %s", err, want)
 			}

@@ -64,7 +64,7 @@ func TestClientOutlivesItsCertificate(t *testing.T) {
 }
 
 func TestNodeWithoutAddress(t *testing.T) {
-	if _, err := NewNode(loadBundle(t), Options{}); err == nil || err.Error() != "make a Talos client: the node has no address" {
+	if _, err := NewNode(loadBundle(t), Options{}); err == nil || err.Error() != "create a Talos client: the node has no address" {
 		t.Errorf("got %v", err)
 	}
 }

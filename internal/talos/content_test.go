@@ -23,14 +23,14 @@ func TestAnswersWithoutContent(t *testing.T) {
 		change func(proto.Message)
 		text   string
 	}{
-		{"no message", proto.Reset, "the answer is empty"},
+		{"no message", proto.Reset, "the response is empty"},
 		{"no members", func(m proto.Message) {
 			if list, ok := m.(*machine.EtcdMemberListResponse); ok {
 				list.Messages[0].Members = nil
 				return
 			}
 			proto.Reset(m)
-		}, "the answer is empty"},
+		}, "the response is empty"},
 		{"error of a proxy", blameNode, "the node is away"},
 	}
 	for _, c := range cases {
@@ -41,7 +41,7 @@ func TestAnswersWithoutContent(t *testing.T) {
 				continue
 			}
 			_, err := call(t.Context())
-			if !errors.Is(err, ErrFailed) || !strings.Contains(err.Error(), ": "+c.text+"; see the node's logs") {
+			if !errors.Is(err, ErrFailed) || !strings.Contains(err.Error(), ": "+c.text+"; check the node's logs") {
 				t.Errorf("%s of %s: got %v", c.name, method, err)
 			}
 		}
@@ -87,7 +87,7 @@ func blameNode(m proto.Message) {
 func TestHalfABootIDIsNone(t *testing.T) {
 	failure{name: "half", server: func(s *server) { s.halfway = func(context.Context) error { return io.EOF } },
 		options: Options{Role: Admin}, call: func(n *Node) func(context.Context) (any, error) { return any1(n.BootID) }, kind: ErrFailed,
-		message: `read the boot ID at NODE: the node answers with an error: "6c4b2d6e-0b7c-" is no boot ID; see the node's logs`}.run(t)
+		message: `read the boot ID at NODE: the node returned an error: "6c4b2d6e-0b7c-" is not a valid boot ID; check the node's logs`}.run(t)
 }
 
 // A resource without its content is none.

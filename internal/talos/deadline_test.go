@@ -123,7 +123,7 @@ func TestLeaveWantsTime(t *testing.T) {
 	short, cancel := context.WithTimeout(t.Context(), LeaveNeeds-time.Second)
 	defer cancel()
 	err := n.Leave(short)
-	want := "leave the etcd cluster at " + s.address + ": the deadline is too short: the node may need 8m0s; give the call more time"
+	want := "leave the etcd cluster at " + s.address + ": the deadline is too short: the node may need 8m0s; allow more time for the call"
 	if !errors.Is(err, ErrShortDeadline) || err.Error() != want {
 		t.Errorf("got %v\nwant %s", err, want)
 	}

@@ -31,14 +31,14 @@ func TestRefused(t *testing.T) {
 	}
 	// Leave has the longest limit, and a dead node is told from its first dial.
 	n := newNode(t, loadBundle(t), Options{Address: address, Role: Admin})
-	checkFailure(t, n.Leave(t.Context()), ErrUnreachable, leaving+"no answer from the node: dial tcp NODE: connect: connection refused"+checkNet, address)
+	checkFailure(t, n.Leave(t.Context()), ErrUnreachable, leaving+"the node is unreachable: dial tcp NODE: connect: connection refused"+checkNet, address)
 }
 
 // covers: B-10
 func TestSilentHandshake(t *testing.T) {
 	l := listen(t)
 	n := newNode(t, loadBundle(t), Options{Address: l.Addr().String(), Role: Admin, Timeouts: Timeouts{Dial: 100 * time.Millisecond}})
-	checkFailure(t, n.Leave(t.Context()), ErrUnreachable, leaving+"no answer from the node: TLS handshake: context deadline exceeded"+checkNet, l.Addr().String())
+	checkFailure(t, n.Leave(t.Context()), ErrUnreachable, leaving+"the node is unreachable: TLS handshake: context deadline exceeded"+checkNet, l.Addr().String())
 }
 
 // The limit of a dial is the option's, and not one of gRPC.
@@ -46,7 +46,7 @@ func TestPatientDial(t *testing.T) {
 	l := listen(t)
 	n := newNode(t, loadBundle(t), Options{Address: l.Addr().String(), Timeouts: Timeouts{Dial: time.Minute, Read: time.Second}})
 	_, err := n.Version(t.Context())
-	checkFailure(t, err, ErrUnreachable, version+"no answer from the node: silent for 1s: context deadline exceeded"+checkNet, l.Addr().String())
+	checkFailure(t, err, ErrUnreachable, version+"the node is unreachable: timed out after 1s: context deadline exceeded"+checkNet, l.Addr().String())
 }
 
 // A node that comes back is reached by the same client.

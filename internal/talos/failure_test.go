@@ -87,10 +87,10 @@ func answerOf(err error) func(*server) {
 const (
 	version  = "read the Talos version at NODE: "
 	leaving  = "leave the etcd cluster at NODE: "
-	wrongCA  = "; check the address and that the secrets bundle is this cluster's; a machine that was reset serves a certificate of its own"
-	clocks   = "; compare the clocks of the node and of this process"
-	checkNet = "; check that the machine is on and that its port is open from here"
-	logs     = "; see the node's logs"
+	wrongCA  = "; check the address and that the secrets bundle belongs to this cluster; a machine that was reset serves a self-signed certificate"
+	clocks   = "; check that the clocks of the node and of this host are in sync"
+	checkNet = "; check that the machine is powered on and that its Talos API port is reachable"
+	logs     = "; check the node's logs"
 )
 
 func TestServersOfNoUse(t *testing.T) {
@@ -98,32 +98,32 @@ func TestServersOfNoUse(t *testing.T) {
 	own, other := authorityOf(t, b), otherAuthority(t)
 	cases := []failure{
 		{name: "node of another cluster", server: servedBy(t, other, nil), kind: ErrWrongCA,
-			message: version + `the certificates are of another authority: TLS handshake: tls: failed to verify certificate: x509: certificate signed by unknown authority (possibly because of "x509: Ed25519 verification failure" while trying to verify candidate authority certificate "talos")` + wrongCA},
+			message: version + `the certificate is signed by an untrusted CA: TLS handshake: tls: failed to verify certificate: x509: certificate signed by unknown authority (possibly because of "x509: Ed25519 verification failure" while trying to verify candidate authority certificate "talos")` + wrongCA},
 		{name: "node that does not trust this bundle", server: func(s *server) { s.config.ClientCAs = pool(other) }, kind: ErrWrongCA,
-			message: version + "the certificates are of another authority: TLS handshake: remote error: tls: unknown certificate authority" + wrongCA},
+			message: version + "the certificate is signed by an untrusted CA: TLS handshake: remote error: tls: unknown certificate authority" + wrongCA},
 		{name: "the same by TLS 1.2", server: func(s *server) { s.config.ClientCAs, s.config.MaxVersion = pool(other), tls.VersionTLS12 }, kind: ErrWrongCA,
-			message: version + "the certificates are of another authority: TLS handshake: remote error: tls: unknown certificate authority" + wrongCA},
+			message: version + "the certificate is signed by an untrusted CA: TLS handshake: remote error: tls: unknown certificate authority" + wrongCA},
 		{name: "expired certificate of the node", kind: ErrExpired,
 			server:  servedBy(t, own, func(c *x509.Certificate) { c.NotAfter = time.Now().Add(-time.Minute) }),
-			message: version + "a certificate is not valid at this time: TLS handshake: tls: failed to verify certificate: x509: certificate has expired or is not yet valid: current time TIME is after TIME" + clocks},
+			message: version + "a certificate has expired or is not yet valid: TLS handshake: tls: failed to verify certificate: x509: certificate has expired or is not yet valid: current time TIME is after TIME" + clocks},
 		{name: "expired certificate of the client", kind: ErrExpired,
 			bundle:  func(b *Bundle) { b.secrets.Clock = secrets.NewFixedClock(time.Now().Add(-24 * time.Hour)) },
-			message: version + "a certificate is not valid at this time: TLS handshake: remote error: tls: expired certificate" + clocks},
+			message: version + "a certificate has expired or is not yet valid: TLS handshake: remote error: tls: expired certificate" + clocks},
 		{name: "clock of the node behind", kind: ErrExpired,
 			server:  func(s *server) { s.config.Time = func() time.Time { return time.Now().Add(-clockSkew - time.Minute) } },
-			message: version + "a certificate is not valid at this time: TLS handshake: remote error: tls: expired certificate" + clocks},
+			message: version + "a certificate has expired or is not yet valid: TLS handshake: remote error: tls: expired certificate" + clocks},
 		{name: "certificate of another address", kind: ErrWrongCertificate,
 			server:  servedBy(t, own, func(c *x509.Certificate) { c.IPAddresses = []net.IP{net.IPv4(10, 5, 0, 1)} }),
-			message: version + "a certificate is refused: TLS handshake: tls: failed to verify certificate: x509: certificate is valid for 10.5.0.1, not 127.0.0.1; reach the node by an address that its certificate names"},
+			message: version + "a certificate was rejected: TLS handshake: tls: failed to verify certificate: x509: certificate is valid for 10.5.0.1, not 127.0.0.1; use an address that is listed in the node's certificate"},
 		{name: "certificate of a client", kind: ErrWrongCertificate,
 			server:  servedBy(t, own, func(c *x509.Certificate) { c.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth} }),
-			message: version + "a certificate is refused: TLS handshake: tls: failed to verify certificate: x509: certificate specifies an incompatible key usage; reach the node by an address that its certificate names"},
+			message: version + "a certificate was rejected: TLS handshake: tls: failed to verify certificate: x509: certificate specifies an incompatible key usage; use an address that is listed in the node's certificate"},
 		{name: "no Talos cluster", kind: ErrNoCluster,
 			server: func(s *server) { s.rename(t, "") }, call: func(n *Node) func(context.Context) (any, error) { return any0(n.VerifyCluster) },
-			message: "read the ID of the Talos cluster at NODE: the node does not say which cluster it is of: it has no cluster ID; " + waysOut[ErrNoCluster]},
+			message: "read the ID of the Talos cluster at NODE: the node does not report which cluster it belongs to: the node has no cluster ID; " + waysOut[ErrNoCluster]},
 		{name: "another Talos cluster of the same authority", kind: ErrOtherCluster,
 			server: func(s *server) { s.rename(t, "another") }, call: func(n *Node) func(context.Context) (any, error) { return any0(n.VerifyCluster) },
-			message: "read the ID of the Talos cluster at NODE: the node is of another cluster: it is another, and the bundle's is " + b.ClusterID() + "; check the address and that the secrets bundle is this cluster's"},
+			message: "read the ID of the Talos cluster at NODE: the node belongs to a different cluster: the node's cluster ID is another, but the secrets bundle's is " + b.ClusterID() + "; check the address and that the secrets bundle belongs to this cluster"},
 	}
 	for _, c := range cases {
 		t.Run(c.name, c.run)
@@ -146,21 +146,21 @@ func TestAnswers(t *testing.T) {
 	leave := func(n *Node) func(context.Context) (any, error) { return any0(n.Leave) }
 	cases := []failure{
 		{name: "role", call: leave, kind: ErrDenied,
-			message: leaving + "the node denies it: rpc error: code = PermissionDenied desc = not authorized; use a bundle of this cluster and a role that may do it"},
+			message: leaving + "permission denied by the node: not authorized; use this cluster's secrets bundle and a role that permits the call"},
 		{name: "worker", server: answerOf(status.Error(codes.Unimplemented, "etcd leave is only available on control plane nodes")),
 			options: Options{Role: Admin}, call: leave, kind: ErrNotControlPlane,
-			message: leaving + "the node is no control plane: rpc error: code = Unimplemented desc = etcd leave is only available on control plane nodes; ask a control plane"},
+			message: leaving + "the node is not a control plane node: etcd leave is only available on control plane nodes; use a control plane node"},
 		{name: "text alone", server: answerOf(errors.New("failed to leave cluster: etcdserver: unhealthy cluster")),
 			options: Options{Role: Admin}, call: leave, kind: ErrFailed,
-			message: leaving + "the node answers with an error: rpc error: code = Unknown desc = failed to leave cluster: etcdserver: unhealthy cluster" + logs},
+			message: leaving + "the node returned an error: failed to leave cluster: etcdserver: unhealthy cluster" + logs},
 		{name: "etcd of the node away", server: answerOf(status.Error(codes.Unavailable, "etcdserver: no leader")), kind: ErrFailed,
-			message: version + "the node answers with an error: rpc error: code = Unavailable desc = etcdserver: no leader" + logs},
+			message: version + "the node returned an error: etcdserver: no leader" + logs},
 		{name: "etcd of the node silent", server: answerOf(context.DeadlineExceeded), kind: ErrLate,
-			message: version + "the node ran out of time: rpc error: code = DeadlineExceeded desc = context deadline exceeded; ask again, and see the node's console if it stays so"},
+			message: version + "the request timed out on the node: context deadline exceeded; retry, and check the node's console if the error persists"},
 		{name: "member without an ID", kind: ErrNotFound, server: func(s *server) {
 			_ = s.state.Destroy(context.Background(), etcd.NewMember(etcd.NamespaceName, etcd.LocalMemberID).Metadata())
 		}, call: func(n *Node) func(context.Context) (any, error) { return any1(n.MemberID) },
-			message: "read the ID of the node's own member at NODE: the node has no such thing: rpc error: code = NotFound desc = resource EtcdMembers.etcd.talos.dev(etcd/local@undefined) doesn't exist; it is there once the service that owns it is healthy"},
+			message: "read the node's etcd member ID at NODE: not found on the node: resource EtcdMembers.etcd.talos.dev(etcd/local@undefined) doesn't exist; wait until the service that provides it is healthy"},
 	}
 	for _, c := range cases {
 		t.Run(c.name, c.run)
@@ -171,12 +171,12 @@ func TestNoAnswer(t *testing.T) {
 	var cut, half *server
 	cases := []failure{
 		{name: "silent", server: func(s *server) { s.before = silence }, options: Options{Timeouts: Timeouts{Read: 200 * time.Millisecond}}, kind: ErrUnreachable,
-			message: version + "no answer from the node: silent for 200ms: context deadline exceeded" + checkNet},
+			message: version + "the node is unreachable: timed out after 200ms: context deadline exceeded" + checkNet},
 		{name: "cut before the answer", server: func(s *server) { cut = s; s.before = func(ctx context.Context) error { return cut.cut(ctx) } }, kind: ErrUnreachable,
-			message: version + "no answer from the node: rpc error: code = Unavailable desc = error reading from server: CUT" + checkNet},
+			message: version + "the node is unreachable: error reading from server: CUT" + checkNet},
 		{name: "cut in the middle of a stream", server: func(s *server) { half = s; s.halfway = func(ctx context.Context) error { return half.cut(ctx) } },
 			options: Options{Role: Admin}, call: func(n *Node) func(context.Context) (any, error) { return any1(n.BootID) }, kind: ErrUnreachable,
-			message: "read the boot ID at NODE: no answer from the node: rpc error: code = Unavailable desc = error reading from server: CUT" + checkNet},
+			message: "read the boot ID at NODE: the node is unreachable: error reading from server: CUT" + checkNet},
 	}
 	for _, c := range cases {
 		t.Run(c.name, c.run)

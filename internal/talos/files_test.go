@@ -10,7 +10,7 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-const looking = "look for etcd's data at NODE: "
+const looking = "check for etcd data at NODE: "
 
 func dataOf(r *Restorer) func(context.Context) (any, error) { return any1(r.HasEtcdData) }
 
@@ -44,17 +44,17 @@ func TestWhetherThereIsDataCannotBeTold(t *testing.T) {
 	listing := func(err error) func(*server) { return func(s *server) { s.played.listing = err } }
 	for _, c := range []failure{
 		{name: "disk not mounted", server: havingPaths(nil), restore: dataOf, kind: ErrNotReady,
-			message: looking + "the node is not ready for it yet: there is no /var/lib yet; wait for the node to boot, and see its console if it does not"},
+			message: looking + "the node is not ready yet: /var/lib does not exist yet; wait for the node to boot, and check its console if it does not"},
 		{name: "ill disk", server: listing(errors.New("lstat /var/lib/etcd/member: input/output error")), restore: dataOf, kind: ErrFailed,
-			message: looking + "the node answers with an error: rpc error: code = Unknown desc = lstat /var/lib/etcd/member: input/output error" + logs},
+			message: looking + "the node returned an error: lstat /var/lib/etcd/member: input/output error" + logs},
 		{name: "ill disk told in the entry", server: havingPaths(map[string]string{"/var/lib/etcd/member": "input/output error"}), restore: dataOf, kind: ErrFailed,
-			message: looking + "the node answers with an error: input/output error" + logs},
+			message: looking + "the node returned an error: input/output error" + logs},
 		{name: "something else is missing", server: listing(errors.New("open /run/machined.sock: no such file or directory")), restore: dataOf, kind: ErrFailed,
-			message: looking + "the node answers with an error: rpc error: code = Unknown desc = open /run/machined.sock: no such file or directory" + logs},
+			message: looking + "the node returned an error: open /run/machined.sock: no such file or directory" + logs},
 		{name: "another code", server: listing(status.Error(codes.Unavailable, "lstat /var/lib/etcd/member: no such file or directory")), restore: dataOf, kind: ErrFailed,
-			message: looking + "the node answers with an error: rpc error: code = Unavailable desc = lstat /var/lib/etcd/member: no such file or directory" + logs},
+			message: looking + "the node returned an error: lstat /var/lib/etcd/member: no such file or directory" + logs},
 		{name: "empty", server: listing(io.EOF), restore: dataOf, kind: ErrFailed,
-			message: looking + "the node answers with an error: the answer is empty" + logs},
+			message: looking + "the node returned an error: the response is empty" + logs},
 	} {
 		t.Run(c.name, c.run)
 	}

@@ -138,7 +138,7 @@ func TestKubeletThatDoesNotStart(t *testing.T) {
 	s := newServer(t, b, nil)
 	s.played.services[0].State = "Failed"
 	err := newRestorer(t, b, Options{Address: s.address}).RestartKubelet(t.Context())
-	if !errors.Is(err, ErrFailed) || !strings.Contains(err.Error(), "its service is Failed") {
+	if !errors.Is(err, ErrFailed) || !strings.Contains(err.Error(), "the service is Failed") {
 		t.Errorf("got %v", err)
 	}
 }
@@ -146,18 +146,18 @@ func TestKubeletThatDoesNotStart(t *testing.T) {
 // A node that is booting is waited for, and one that has data is asked what they are:
 // neither is a failure.
 func TestAnswersToABootstrap(t *testing.T) {
-	const founding = "found etcd from the snapshot at NODE: "
+	const founding = "bootstrap etcd from the snapshot at NODE: "
 	bootstrap := func(r *Restorer) func(context.Context) (any, error) { return any0(r.Bootstrap) }
 	for _, c := range []failure{
 		{name: "no time yet", server: answerOf(status.Error(codes.FailedPrecondition, "time is not in sync yet")), restore: bootstrap, kind: ErrNotReady,
-			message: founding + "the node is not ready for it yet: rpc error: code = FailedPrecondition desc = time is not in sync yet; wait for the node to boot, and see its console if it does not"},
+			message: founding + "the node is not ready yet: time is not in sync yet; wait for the node to boot, and check its console if it does not"},
 		{name: "data", server: answerOf(status.Error(codes.AlreadyExists, "etcd data directory is not empty")), restore: bootstrap, kind: ErrHasData,
-			message: founding + "the node has etcd data already: rpc error: code = AlreadyExists desc = etcd data directory is not empty; ask its etcd whether it is the recovered one, and wipe the node if it is not"},
+			message: founding + "the node already has etcd data: etcd data directory is not empty; check whether the node is running the recovered etcd, and wipe it if not"},
 		{name: "role", options: Options{Role: Operator}, restore: bootstrap, kind: ErrDenied,
-			message: founding + "the node denies it: rpc error: code = PermissionDenied desc = not authorized; use a bundle of this cluster and a role that may do it"},
+			message: founding + "permission denied by the node: not authorized; use this cluster's secrets bundle and a role that permits the call"},
 		{name: "no etcd service", server: func(s *server) { s.played.services = s.played.services[:1] }, kind: ErrNotFound,
 			restore: func(r *Restorer) func(context.Context) (any, error) { return any1(r.EtcdService) },
-			message: "read the state of the etcd service at NODE: the node has no such thing: it has 1 other services; it is there once the service that owns it is healthy"},
+			message: "read the state of the etcd service at NODE: not found on the node: the node lists 1 other services; wait until the service that provides it is healthy"},
 	} {
 		t.Run(c.name, c.run)
 	}

@@ -55,24 +55,24 @@ func TestSnapshotsThatFail(t *testing.T) {
 		{name: "no quorum", server: func(s *server) {
 			s.played.parts, s.played.partsEnd = nil, errors.New("failed reading etcd snapshot: no leader")
 		}, restore: snapshotOf, kind: ErrFailed,
-			message: reading + "the node answers with an error: rpc error: code = Unknown desc = failed reading etcd snapshot: no leader" + logs},
+			message: reading + "the node returned an error: failed reading etcd snapshot: no leader" + logs},
 		{name: "worker", server: answerOf(status.Error(codes.Unimplemented, "etcd snapshot is only available on control plane nodes")), restore: snapshotOf, kind: ErrNotControlPlane,
-			message: reading + "the node is no control plane: rpc error: code = Unimplemented desc = etcd snapshot is only available on control plane nodes; ask a control plane"},
+			message: reading + "the node is not a control plane node: etcd snapshot is only available on control plane nodes; use a control plane node"},
 		{name: "empty", server: func(s *server) { s.played.parts = nil }, restore: snapshotOf, kind: ErrFailed,
-			message: reading + "the node answers with an error: the answer is empty" + logs},
+			message: reading + "the node returned an error: the response is empty" + logs},
 		{name: "an error in the middle", server: func(s *server) { s.played.partsEnd = errors.New("the disk is ill") }, restore: snapshotOf, kind: ErrFailed,
-			message: reading + "the node answers with an error: rpc error: code = Unknown desc = the disk is ill" + logs},
+			message: reading + "the node returned an error: the disk is ill" + logs},
 		{name: "an error of a proxy", restore: snapshotOf, kind: ErrFailed,
 			server: func(s *server) {
 				s.played.parts = append(s.played.parts, &common.Data{Metadata: &common.Metadata{Error: "the node is away"}})
 			},
-			message: reading + "the node answers with an error: the node is away" + logs},
+			message: reading + "the node returned an error: the node is away" + logs},
 		{name: "cut", server: func(s *server) { half = s; s.before = func(ctx context.Context) error { return half.cut(ctx) } }, restore: snapshotOf, kind: ErrUnreachable,
-			message: reading + "no answer from the node: rpc error: code = Unavailable desc = error reading from server: CUT" + checkNet},
+			message: reading + "the node is unreachable: error reading from server: CUT" + checkNet},
 		{name: "stalls", server: func(s *server) { s.played.held = true }, options: Options{Timeouts: Timeouts{Stall: 200 * time.Millisecond}}, restore: snapshotOf, kind: ErrUnreachable,
-			message: reading + "no answer from the node: silent for 200ms: context deadline exceeded" + checkNet},
+			message: reading + "the node is unreachable: timed out after 200ms: context deadline exceeded" + checkNet},
 		{name: "lasts too long", server: func(s *server) { s.played.held = true }, options: Options{Timeouts: Timeouts{Transfer: 200 * time.Millisecond}}, restore: snapshotOf, kind: ErrUnreachable,
-			message: reading + "no answer from the node: silent for 200ms: context deadline exceeded" + checkNet},
+			message: reading + "the node is unreachable: timed out after 200ms: context deadline exceeded" + checkNet},
 	} {
 		t.Run(c.name, c.run)
 	}

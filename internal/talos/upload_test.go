@@ -67,7 +67,7 @@ func TestUploadOfABrokenReader(t *testing.T) {
 	s := newServer(t, b, nil)
 	r := newRestorer(t, b, Options{Address: s.address})
 	err := r.Recover(t.Context(), io.MultiReader(strings.NewReader("half a snap"), iotest.ErrReader(errSource)))
-	if want := "upload the snapshot at " + s.address + ": read it: the store is away"; !errors.Is(err, errSource) || err.Error() != want {
+	if want := "upload the snapshot at " + s.address + ": read the snapshot: the store is away"; !errors.Is(err, errSource) || err.Error() != want {
 		t.Errorf("got  %v\nwant %s", err, want)
 	}
 	for _, kind := range kinds() {
@@ -100,27 +100,27 @@ func TestUploadsThatFail(t *testing.T) {
 	short := Options{Timeouts: Timeouts{Stall: 200 * time.Millisecond}}
 	for _, c := range []failure{
 		{name: "refused in the middle", server: func(s *server) { s.played.refuse = notYet }, restore: endlessOf, kind: ErrNotReady,
-			message: uploading + "the node is not ready for it yet: rpc error: code = FailedPrecondition desc = etcd service is not ready for recovery yet; wait for the node to boot, and see its console if it does not"},
+			message: uploading + "the node is not ready yet: etcd service is not ready for recovery yet; wait for the node to boot, and check its console if it does not"},
 		{name: "refused at once", server: answerOf(notYet), restore: endlessOf, kind: ErrNotReady,
-			message: uploading + "the node is not ready for it yet: rpc error: code = FailedPrecondition desc = etcd service is not ready for recovery yet; wait for the node to boot, and see its console if it does not"},
+			message: uploading + "the node is not ready yet: etcd service is not ready for recovery yet; wait for the node to boot, and check its console if it does not"},
 		{name: "role", options: Options{Role: Operator}, restore: endlessOf, kind: ErrDenied,
-			message: uploading + "the node denies it: rpc error: code = PermissionDenied desc = not authorized; use a bundle of this cluster and a role that may do it"},
+			message: uploading + "permission denied by the node: not authorized; use this cluster's secrets bundle and a role that permits the call"},
 		{name: "node that reads no more", server: func(s *server) { s.played.deaf = true }, options: short, restore: endlessOf, kind: ErrUnreachable,
-			message: uploading + "no answer from the node: silent for 200ms: context deadline exceeded" + checkNet},
+			message: uploading + "the node is unreachable: timed out after 200ms: context deadline exceeded" + checkNet},
 		{name: "node that does not say that it has all", server: func(s *server) { s.played.deaf = true }, options: short, kind: ErrUnreachable,
 			restore: func(r *Restorer) func(context.Context) (any, error) { return recoverOf(r, "small") },
-			message: uploading + "no answer from the node: silent for 200ms: context deadline exceeded" + checkNet},
+			message: uploading + "the node is unreachable: timed out after 200ms: context deadline exceeded" + checkNet},
 		{name: "node that takes a part for the whole", server: func(s *server) { s.played.curt = true }, restore: endlessOf, kind: ErrFailed,
-			message: uploading + "the node answers with an error: it took a part for the whole" + logs},
+			message: uploading + "the node returned an error: the node ended the upload before it was complete" + logs},
 		{name: "bytes that are lost", server: func(s *server) { s.played.lose = 2 }, kind: ErrFailed,
 			restore: func(r *Restorer) func(context.Context) (any, error) { return recoverOf(r, "a snapshot") },
-			message: uploading + "the node answers with an error: 10 bytes are sent, and it has 8" + logs},
+			message: uploading + "the node returned an error: sent 10 bytes, but the node has 8" + logs},
 		{name: "file that is gone", kind: ErrFailed,
 			server: func(s *server) {
 				s.played.listing = errors.New("lstat /var/lib/etcd.snapshot: no such file or directory")
 			},
 			restore: func(r *Restorer) func(context.Context) (any, error) { return recoverOf(r, "a snapshot") },
-			message: uploading + "the node answers with an error: 10 bytes are sent, and it has no file" + logs},
+			message: uploading + "the node returned an error: sent 10 bytes, but the file does not exist on the node" + logs},
 	} {
 		t.Run(c.name, c.run)
 	}

@@ -87,13 +87,13 @@ func TestVolumesThatAreNotThereYet(t *testing.T) {
 	waiting := volumeOf("ETCD", block.VolumeTypePartition, "")
 	for _, c := range []failure{
 		{name: "partition without a place", server: havingVolumes(waiting), restore: volumesOf, kind: ErrNotReady,
-			message: "list the volumes at NODE: the node is not ready for it yet: ETCD is waiting; wait for the node to boot, and see its console if it does not"},
+			message: "list the volumes at NODE: the node is not ready yet: ETCD is waiting; wait for the node to boot, and check its console if it does not"},
 		{name: "EPHEMERAL without a place", server: func(s *server) { s.played.volumes[0].TypedSpec().Location = "" }, restore: volumesOf, kind: ErrNotReady,
-			message: "list the volumes at NODE: the node is not ready for it yet: EPHEMERAL is waiting; wait for the node to boot, and see its console if it does not"},
+			message: "list the volumes at NODE: the node is not ready yet: EPHEMERAL is waiting; wait for the node to boot, and check its console if it does not"},
 		{name: "no volumes", server: func(s *server) { s.played.volumes = nil }, restore: volumesOf, kind: ErrFailed,
-			message: "list the volumes at NODE: the node answers with an error: the answer is empty" + logs},
+			message: "list the volumes at NODE: the node returned an error: the response is empty" + logs},
 		{name: "no EPHEMERAL", server: func(s *server) { s.played.volumes = s.played.volumes[1:] }, restore: volumesOf, kind: ErrFailed,
-			message: "list the volumes at NODE: the node answers with an error: the answer is empty" + logs},
+			message: "list the volumes at NODE: the node returned an error: the response is empty" + logs},
 	} {
 		t.Run(c.name, c.run)
 	}

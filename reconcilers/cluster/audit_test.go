@@ -8,10 +8,10 @@ import (
 )
 
 const (
-	asAsked   = "True AsAsked: Control planes approved: 3. All members of their etcd are healthy voters."
+	asAsked   = "True AsAsked: Approved control plane nodes: 3. All etcd members are healthy voters."
 	isQuorate = "Normal Quorate: 4 of 4 voters healthy, quorum 3."
-	stranger5 = "False UnknownEtcdMember: No approved TalosMachine explains etcd member cp-5 at https://192.0.2.5:2380: approve the one of its node, or reset the node."
-	tellOf5   = "Warning UnknownEtcdMember: No approved TalosMachine explains etcd member cp-5 at https://192.0.2.5:2380."
+	stranger5 = "False UnknownEtcdMember: etcd member cp-5 at https://192.0.2.5:2380 does not match any approved TalosMachine. Approve the TalosMachine of its node, or reset the node."
+	tellOf5   = "Warning UnknownEtcdMember: etcd member cp-5 at https://192.0.2.5:2380 does not match any approved TalosMachine."
 )
 
 // A member that no machine explains is told of once, when its grace is over, and is
@@ -64,7 +64,7 @@ func TestUnknownMemberIsExplained(t *testing.T) {
 	m.Spec.Approved = true
 	w.put(m)
 	w.reconcile()
-	w.says("Ready", "False ControlPlaneCountDiffers: Control planes approved: 4, asked for by spec.controlPlane.count: 3. Delete a TalosMachine that is not needed, or raise the count (to 1, 3 or 5) if you mean to grow the cluster.")
+	w.says("Ready", "False ControlPlaneCountDiffers: Approved control plane nodes: 4, but spec.controlPlane.count is 3. Delete a TalosMachine that is not needed, or raise the count (to 1, 3 or 5) to grow the cluster.")
 	m.Spec.Approved = false
 	w.put(m)
 	w.took()
@@ -104,7 +104,7 @@ func TestUnknownMemberOverARestart(t *testing.T) {
 	w.says("Ready", stranger5)
 	w.after(DefaultGrace)
 	w.reconcile()
-	w.tells("Warning UnknownEtcdMember: No approved TalosMachine explains etcd member cp-6 at https://192.0.2.6:2380.")
+	w.tells("Warning UnknownEtcdMember: etcd member cp-6 at https://192.0.2.6:2380 does not match any approved TalosMachine.")
 }
 
 // What is within its grace at a restart has a whole one after it.

@@ -28,7 +28,7 @@ func TestApprovedReplacement(t *testing.T) {
 			for range 3 {
 				w.reconcile()
 				w.after(DefaultGrace)
-				w.says("Ready", "False ControlPlaneCountDiffers: Control planes approved: 4, asked for by spec.controlPlane.count: 3. Delete a TalosMachine that is not needed, or raise the count (to 1, 3 or 5) if you mean to grow the cluster.")
+				w.says("Ready", "False ControlPlaneCountDiffers: Approved control plane nodes: 4, but spec.controlPlane.count is 3. Delete a TalosMachine that is not needed, or raise the count (to 1, 3 or 5) to grow the cluster.")
 			}
 			if len(w.removals) > 0 || w.ledgerText() != first {
 				t.Errorf("removals %x, ledger %s", w.removals, w.ledgerText())
@@ -47,7 +47,7 @@ func TestReplacementThatWaitsForApproval(t *testing.T) {
 	for range 3 {
 		w.reconcile()
 		w.after(DefaultGrace)
-		w.says("Ready", "False UnknownEtcdMember: No approved TalosMachine explains etcd member cp-4 at https://192.0.2.4:2380: approve the one of its node, or reset the node.")
+		w.says("Ready", "False UnknownEtcdMember: etcd member cp-4 at https://192.0.2.4:2380 does not match any approved TalosMachine. Approve the TalosMachine of its node, or reset the node.")
 	}
 	w.tells(tellOf4)
 	if len(w.removals) > 0 || w.ledgerText() != first {
@@ -114,8 +114,8 @@ func TestSurvivors(t *testing.T) {
 			w.broken["members cp-"+n] = silence
 		}
 		w.reconcile()
-		const text = ": list the etcd members: no answer from the node"
-		w.says("Ready", rejoined4+asSoonAsNot+"no approved control plane removes it: TalosMachine cp-1"+text+"; TalosMachine cp-2"+text+"; TalosMachine cp-3"+text+once)
+		const text = ": list the etcd members: the node is unreachable"
+		w.says("Ready", rejoined4+asSoonAsNot+"no approved control plane node can remove the member: TalosMachine cp-1"+text+"; TalosMachine cp-2"+text+"; TalosMachine cp-3"+text+once)
 		if len(w.removals) > 0 {
 			t.Errorf("removals %x", w.removals)
 		}
@@ -136,7 +136,7 @@ func TestSurvivors(t *testing.T) {
 		w := rejoin(t)
 		w.broken["remove cp-1"] = errors.New("remove the etcd member: cut")
 		w.reconcile()
-		w.says("Ready", rejoined4+asSoonAsNot+"it was asked of TalosMachine cp-1: remove the etcd member: cut"+once)
+		w.says("Ready", rejoined4+asSoonAsNot+"the removal through TalosMachine cp-1 failed: remove the etcd member: cut"+once)
 		if slices.Contains(w.calls, "remove cp-2") {
 			t.Error("another one was asked before the list was read again")
 		}
@@ -170,7 +170,7 @@ func TestLedgerIsFull(t *testing.T) {
 	}
 	ready := w.cluster().Status.Conditions
 	if !slices.ContainsFunc(ready, func(c metav1.Condition) bool {
-		return strings.Contains(c.Message, "the ledger of removed members is full, and none of its entries is confirmed")
+		return strings.Contains(c.Message, "status.removedMembers is full, and none of its entries is confirmed")
 	}) {
 		t.Errorf("got %+v", ready)
 	}

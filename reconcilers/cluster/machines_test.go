@@ -17,7 +17,7 @@ func TestNobodyIsApproved(t *testing.T) {
 	}
 	w.reconcile()
 	w.says("Quorate", "Unknown ControlPlaneCountDiffers: "+controlplane.ErrNoControlPlane.Error()+".")
-	w.says("Ready", "False ControlPlaneCountDiffers: Control planes approved: 0, asked for by spec.controlPlane.count: 3. Approve another TalosMachine, or lower the count (to 1, 3 or 5) if you mean to shrink the cluster.")
+	w.says("Ready", "False ControlPlaneCountDiffers: Approved control plane nodes: 0, but spec.controlPlane.count is 3. Approve another TalosMachine, or lower the count (to 1, 3 or 5) to shrink the cluster.")
 	if id := w.cluster().Status.ClusterID; id != "" {
 		t.Errorf("recorded %s", id)
 	}
@@ -35,10 +35,10 @@ func TestMachineIsBeingDeleted(t *testing.T) {
 	w.reconcile()
 	w.after(2 * DefaultGrace)
 	w.reconcile()
-	w.says("Ready", "False ControlPlaneCountDiffers: Control planes approved: 2, asked for by spec.controlPlane.count: 3. Approve another TalosMachine, or lower the count (to 1, 3 or 5) if you mean to shrink the cluster.")
+	w.says("Ready", "False ControlPlaneCountDiffers: Approved control plane nodes: 2, but spec.controlPlane.count is 3. Approve another TalosMachine, or lower the count (to 1, 3 or 5) to shrink the cluster.")
 	w.members = w.members[:2]
 	w.reconcile()
-	w.says("Ready", "False ControlPlaneCountDiffers: Control planes approved: 2, asked for by spec.controlPlane.count: 3. Approve another TalosMachine, or lower the count (to 1, 3 or 5) if you mean to shrink the cluster.")
+	w.says("Ready", "False ControlPlaneCountDiffers: Approved control plane nodes: 2, but spec.controlPlane.count is 3. Approve another TalosMachine, or lower the count (to 1, 3 or 5) to shrink the cluster.")
 }
 
 func TestMachineHasNoMember(t *testing.T) {

@@ -36,7 +36,7 @@ func TestMetrics(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := NewMetrics(registry); err == nil || !strings.HasPrefix(err.Error(), "register the metrics of TalosClusters: ") {
+	if _, err := NewMetrics(registry); err == nil || !strings.HasPrefix(err.Error(), "register the TalosCluster metrics: ") {
 		t.Errorf("registered twice: %v", err)
 	}
 	w := newWorld(t)

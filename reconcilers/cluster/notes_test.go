@@ -32,7 +32,7 @@ func TestEventsOfOneCycle(t *testing.T) {
 			w.removed(5)
 			w.removed(6)
 			strangers(w)
-		}, []string{"cp-5 at https://192.0.2.5:2380 was removed before", "cp-6 at https://192.0.2.6:2380 was removed before"}},
+		}, []string{"cp-5 at https://192.0.2.5:2380 rejoined after it was removed", "cp-6 at https://192.0.2.6:2380 rejoined after it was removed"}},
 		{v1alpha1.EventMemberRemoved, func(w *world) {
 			w.removed(5)
 			w.removed(6)
@@ -41,7 +41,7 @@ func TestEventsOfOneCycle(t *testing.T) {
 					c.Status.RemovedMembers[i].State = v1alpha1.RemovalIntended
 				}
 			})
-		}, []string{"cp-5 is no member any more", "cp-6 is no member any more"}},
+		}, []string{"Removed etcd member cp-5", "Removed etcd member cp-6"}},
 	} {
 		t.Run(test.reason, func(t *testing.T) {
 			w := newWorld(t)

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/internal/controlplane"
@@ -37,7 +39,12 @@ func (c *clusterCycle) readMembers(ctx context.Context) (err error) {
 	}
 	if c.view, c.viewErr = c.Plane.View(ctx, c.bundle, c.machines, c.cluster.Status.ClusterID); c.viewErr != nil {
 		c.view = nil
-		c.log.V(1).Info("failed to list the etcd members", "why", c.viewErr.Error())
+		// The status shows only a diagnosis. Log the error once without --verbose, too.
+		log := c.log
+		if before := c.Condition(v1alpha1.ConditionQuorate); before != nil && before.Status != metav1.ConditionTrue {
+			log = log.V(1)
+		}
+		log.Info("failed to list the etcd members", "why", c.viewErr.Error())
 		return c.excuse(ctx)
 	}
 	if c.cluster.Status.ClusterID == "" {

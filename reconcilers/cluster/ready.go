@@ -78,7 +78,7 @@ func unseen(err error, restoring string) []trouble {
 	case errors.Is(err, controlplane.ErrOtherCluster):
 		return []trouble{{v1alpha1.ReasonOtherCluster, "The responding etcd cluster does not match status.clusterID, so Quorate makes no changes: " + text + ". Correct spec.endpoint of the TalosMachines, or the secrets bundle."}}
 	}
-	return []trouble{{v1alpha1.ReasonNoQuorum, "Cannot list the etcd members: " + text + "."}}
+	return []trouble{{v1alpha1.ReasonNoQuorum, controlplane.DiagnoseView(err)}}
 }
 
 func quorumless(f facts) []trouble {

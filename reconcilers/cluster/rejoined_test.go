@@ -7,16 +7,16 @@ import (
 )
 
 const (
-	tellOf4     = "Warning UnknownEtcdMember: No approved TalosMachine explains etcd member cp-4 at https://192.0.2.4:2380."
-	warnOf4     = "Warning MemberRejoined: Etcd member cp-4 at https://192.0.2.4:2380 was removed before, has joined again, and is removed again. Reset its node or power it off, else it joins once more."
-	goneIs4     = "Normal MemberRemoved: Etcd member cp-4 is no member any more."
+	tellOf4     = "Warning UnknownEtcdMember: etcd member cp-4 at https://192.0.2.4:2380 does not match any approved TalosMachine."
+	warnOf4     = "Warning MemberRejoined: etcd member cp-4 at https://192.0.2.4:2380 rejoined after it was removed, and Quorate will remove it again. Reset or power off its node to prevent it from rejoining."
+	goneIs4     = "Normal MemberRemoved: Removed etcd member cp-4."
 	first       = "cp-4 4@c1 confirmed [https://192.0.2.4:2380]"
 	intended    = first + ", cp-4 e4@c1 intended [https://192.0.2.4:2380]"
 	confirmed   = first + ", cp-4 e4@c1 confirmed [https://192.0.2.4:2380]"
-	rejoined4   = "False UnknownEtcdMember: Etcd member cp-4 at https://192.0.2.4:2380 was removed before, has joined again, and is removed again"
-	once        = ". Reset its node or power it off, else it joins once more."
+	rejoined4   = "False UnknownEtcdMember: etcd member cp-4 at https://192.0.2.4:2380 rejoined after it was removed, and Quorate will remove it again"
+	once        = ". Reset or power off its node to prevent it from rejoining."
 	operation4  = "remove rejoined member e4"
-	asSoonAsNot = " as soon as nothing stands in the way: "
+	asSoonAsNot = " once this is resolved: "
 )
 
 // rejoin has machine 4, which was removed, in etcd again for the whole grace.

@@ -69,5 +69,5 @@ func TestRecoveredEtcdIsNobodysMistake(t *testing.T) {
 	w := rejoin(t)
 	w.r.Gate, w.id = &gates{w: w, why: []string{restoreText}}, 0xd2
 	w.reconcile()
-	w.says("Ready", "False OtherCluster: Another etcd cluster answers than the recorded one, as expected during a restore. Leave endpoints and secrets bundle as they are. "+restoreText)
+	w.says("Ready", "False OtherCluster: The responding etcd cluster does not match status.clusterID, which is expected during a restore. Do not change the endpoints or the secrets bundle. "+restoreText)
 }

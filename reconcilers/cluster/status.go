@@ -88,7 +88,7 @@ func quorum(seen bool, members []guard.Member, err error) (is metav1.ConditionSt
 	case errors.Is(err, controlplane.ErrNoControlPlane):
 		return metav1.ConditionUnknown, v1alpha1.ReasonCountDiffers, text
 	}
-	return metav1.ConditionFalse, v1alpha1.ReasonNoQuorum, text
+	return metav1.ConditionFalse, v1alpha1.ReasonNoQuorum, controlplane.DiagnoseView(err)
 }
 
 func (c *clusterCycle) members() []guard.Member {

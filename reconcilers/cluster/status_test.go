@@ -28,7 +28,7 @@ func TestHealthyCluster(t *testing.T) {
 		t.Errorf("looked at again after %s", result.RequeueAfter)
 	}
 	w.says("Quorate", "True Quorate: 3 of 3 voters healthy, quorum 2.")
-	w.says("Ready", "True AsAsked: Control planes approved: 3. All members of their etcd are healthy voters.")
+	w.says("Ready", "True AsAsked: Approved control plane nodes: 3. All etcd members are healthy voters.")
 	w.tells("Normal Quorate: 3 of 3 voters healthy, quorum 2.")
 	s := w.cluster().Status
 	if s.ClusterID != "c1" || s.ObservedGeneration != 4 || s.Lock != nil {
@@ -71,9 +71,9 @@ func TestQuorumIsLostAndComesBack(t *testing.T) {
 			t.Errorf("looked at again after %s", result.RequeueAfter)
 		}
 	}
-	w.says("Quorate", "False NoQuorum: list the members of etcd: context deadline exceeded.")
-	w.says("Ready", "False NoQuorum: The etcd cluster gives no member list: list the members of etcd: context deadline exceeded.")
-	w.tells("Warning QuorumLost: list the members of etcd: context deadline exceeded.")
+	w.says("Quorate", "False NoQuorum: Cannot list the etcd members: list the members of etcd: context deadline exceeded.")
+	w.says("Ready", "False NoQuorum: Cannot list the etcd members: list the members of etcd: context deadline exceeded.")
+	w.tells("Warning QuorumLost: Cannot list the etcd members: list the members of etcd: context deadline exceeded.")
 	for _, m := range w.cluster().Status.Members {
 		if m.Healthy || m.Leader {
 			t.Errorf("%+v", m)
@@ -91,8 +91,8 @@ func TestBundleIsUnusable(t *testing.T) {
 	w.took()
 	w.bundleErr = errBundle
 	w.reconcile()
-	w.says("Quorate", "Unknown SecretsBundleUnusable: Secret default/quay-talos: the secrets bundle cannot be used: it is empty.")
-	w.says("Ready", "False SecretsBundleUnusable: No control plane can be asked: Secret default/quay-talos: the secrets bundle cannot be used: it is empty.")
+	w.says("Quorate", "Unknown SecretsBundleUnusable: Secret default/quay-talos: the secrets bundle is unusable: the bundle is empty.")
+	w.says("Ready", "False SecretsBundleUnusable: Cannot connect to the control plane nodes: Secret default/quay-talos: the secrets bundle is unusable: the bundle is empty.")
 	w.tells()
 	w.bundleErr = errors.New("the API server is away")
 	if _, err := w.try(); err == nil || err.Error() != "observe: the API server is away" {
@@ -111,7 +111,7 @@ func TestOtherCluster(t *testing.T) {
 		w.after(2 * DefaultGrace)
 		w.reconcile()
 	}
-	w.says("Ready", "False OtherCluster: Another etcd cluster answers than the recorded one, and nothing is changed: list: another cluster answers: d2, and not c1. Correct spec.endpoint of the TalosMachines, or the secrets bundle.")
+	w.says("Ready", "False OtherCluster: The responding etcd cluster does not match status.clusterID, so Quorate makes no changes: list: another cluster answers: d2, and not c1. Correct spec.endpoint of the TalosMachines, or the secrets bundle.")
 	if s := w.cluster().Status; s.ClusterID != "c1" || len(s.RemovedMembers) != 1 || len(w.removals) != 0 {
 		t.Errorf("got %+v, removals %x", s, w.removals)
 	}
@@ -171,7 +171,7 @@ func TestRemovalIsConfirmed(t *testing.T) {
 	if got := w.ledgerText(); got != "cp-4 4@c1 confirmed [https://192.0.2.4:2380]" {
 		t.Errorf("ledger %s", got)
 	}
-	w.tells("Normal MemberRemoved: Etcd member cp-4 is no member any more.")
+	w.tells("Normal MemberRemoved: Removed etcd member cp-4.")
 }
 
 // The Talos cluster that the object stands for is recorded once its etcd has answered: a

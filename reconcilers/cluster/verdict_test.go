@@ -14,7 +14,7 @@ import (
 )
 
 var (
-	errBundle = fmt.Errorf("Secret default/quay-talos: %w: it is empty", talos.ErrBundle)
+	errBundle = fmt.Errorf("Secret default/quay-talos: %w: the bundle is empty", talos.ErrBundle)
 	errOther  = fmt.Errorf("list the members of etcd at [https://192.0.2.1:2379]: %w: b, and not a", controlplane.ErrOtherCluster)
 	errList   = errors.New("list the members of etcd at\n[https://192.0.2.1:2379]: context deadline exceeded")
 )
@@ -53,43 +53,43 @@ func recorded(name string, id v1alpha1.HexID) *v1alpha1.TalosMachine {
 
 func TestVerdict(t *testing.T) {
 	three := voters(3)
-	const fewer = " Approve another TalosMachine, or lower the count (to 1, 3 or 5) if you mean to shrink the cluster."
+	const fewer = " Approve another TalosMachine, or lower the count (to 1, 3 or 5) to shrink the cluster."
 	cases := []struct {
 		name         string
 		facts        facts
 		reason, text string
 	}{
 		{"as asked", facts{members: three, approved: 3, count: 3},
-			"AsAsked", "Control planes approved: 3. All members of their etcd are healthy voters."},
+			"AsAsked", "Approved control plane nodes: 3. All etcd members are healthy voters."},
 		{"two objects for one machine", facts{members: three, approved: 3, count: 3, twins: controlplane.Twins([]*v1alpha1.TalosMachine{
 			recorded("cp-2", "a2"), recorded("cp-3", "a3"), recorded("cp-3-old", "a3"), recorded("cp-4", ""), recorded("cp-5", ""),
-		})}, "ControlPlaneCountDiffers", "TalosMachines cp-3 and cp-3-old stand for the same machine. Delete one of them: the machine stays as it is."},
+		})}, "ControlPlaneCountDiffers", "TalosMachines cp-3 and cp-3-old refer to the same machine. Delete one of them; this does not affect the machine."},
 		{"no bundle", facts{err: errBundle, approved: 3, count: 3},
-			"SecretsBundleUnusable", "No control plane can be asked: Secret default/quay-talos: the secrets bundle cannot be used: it is empty."},
+			"SecretsBundleUnusable", "Cannot connect to the control plane nodes: Secret default/quay-talos: the secrets bundle is unusable: the bundle is empty."},
 		{"another cluster", facts{err: errOther, approved: 3, count: 3},
-			"OtherCluster", "Another etcd cluster answers than the recorded one, and nothing is changed: list the members of etcd at [https://192.0.2.1:2379]: another cluster answers: b, and not a. Correct spec.endpoint of the TalosMachines, or the secrets bundle."},
+			"OtherCluster", "The responding etcd cluster does not match status.clusterID, so Quorate makes no changes: list the members of etcd at [https://192.0.2.1:2379]: another cluster answers: b, and not a. Correct spec.endpoint of the TalosMachines, or the secrets bundle."},
 		{"no list", facts{err: errList, approved: 3, count: 3},
-			"NoQuorum", "The etcd cluster gives no member list: list the members of etcd at [https://192.0.2.1:2379]: context deadline exceeded."},
+			"NoQuorum", "Cannot list the etcd members: list the members of etcd at [https://192.0.2.1:2379]: context deadline exceeded."},
 		{"nobody is approved", facts{err: controlplane.ErrNoControlPlane, count: 3},
-			"ControlPlaneCountDiffers", "Control planes approved: 0, asked for by spec.controlPlane.count: 3." + fewer},
+			"ControlPlaneCountDiffers", "Approved control plane nodes: 0, but spec.controlPlane.count is 3." + fewer},
 		{"no quorum in the list", facts{members: []guard.Member{three[0], but(three[1], ill), but(three[2], ill)}, complaints: map[uint64]string{2: "connection refused"}, approved: 3, count: 3},
-			"NoQuorum", "The etcd cluster has no quorum: 1 of 3 voters healthy, quorum 2. cp-2 is ill: connection refused; cp-3 is ill: it does not answer."},
+			"NoQuorum", "The etcd cluster has no quorum: 1 of 3 voters healthy, quorum 2. cp-2 is unhealthy: connection refused; cp-3 is unhealthy: it is not responding."},
 		{"one is ill, one has not started, one learns", facts{members: append(voters(3), but(voter(4), unstarted), but(voter(5), learner), but(voter(6), ill)), approved: 5, count: 5},
-			"MemberUnhealthy", "cp-5 is still a learner; cp-6 is ill: it does not answer; https://192.0.2.4:2380 has not started."},
+			"MemberUnhealthy", "cp-5 is still a learner; cp-6 is unhealthy: it is not responding; https://192.0.2.4:2380 has not started."},
 		{"one has no member", facts{members: three[:2], without: []string{"cp-3"}, approved: 3, count: 3},
 			"MemberUnhealthy", "TalosMachine cp-3 has no etcd member."},
 		{"a stranger", facts{members: voters(4), unknown: []stranger{{Member: voter(4)}}, approved: 3, count: 3},
-			"UnknownEtcdMember", "No approved TalosMachine explains etcd member cp-4 at https://192.0.2.4:2380: approve the one of its node, or reset the node."},
+			"UnknownEtcdMember", "etcd member cp-4 at https://192.0.2.4:2380 does not match any approved TalosMachine. Approve the TalosMachine of its node, or reset the node."},
 		{"rejoined", facts{members: voters(4), unknown: []stranger{{Member: voter(4), rejoined: true}}, approved: 3, count: 3},
-			"UnknownEtcdMember", "Etcd member cp-4 at https://192.0.2.4:2380 was removed before, has joined again, and is removed again. Reset its node or power it off, else it joins once more."},
+			"UnknownEtcdMember", "etcd member cp-4 at https://192.0.2.4:2380 rejoined after it was removed, and Quorate will remove it again. Reset or power off its node to prevent it from rejoining."},
 		{"rejoined and withheld, and a stranger that is ill", facts{
 			members: append(voters(4), but(voter(5), ill)), approved: 3, count: 3,
 			unknown: []stranger{{Member: voter(4), rejoined: true, hindered: "the lock is held"}, {Member: but(voter(5), unstarted)}}},
-			"MemberUnhealthy", "cp-5 is ill: it does not answer. Etcd member cp-4 at https://192.0.2.4:2380 was removed before, has joined again, and is removed again as soon as nothing stands in the way: the lock is held. Reset its node or power it off, else it joins once more. No approved TalosMachine explains etcd member https://192.0.2.5:2380: approve the one of its node, or reset the node."},
+			"MemberUnhealthy", "cp-5 is unhealthy: it is not responding. etcd member cp-4 at https://192.0.2.4:2380 rejoined after it was removed, and Quorate will remove it again once this is resolved: the lock is held. Reset or power off its node to prevent it from rejoining. etcd member https://192.0.2.5:2380 does not match any approved TalosMachine. Approve the TalosMachine of its node, or reset the node."},
 		{"too few", facts{members: voters(2), approved: 2, count: 3},
-			"ControlPlaneCountDiffers", "Control planes approved: 2, asked for by spec.controlPlane.count: 3." + fewer},
+			"ControlPlaneCountDiffers", "Approved control plane nodes: 2, but spec.controlPlane.count is 3." + fewer},
 		{"too many", facts{members: voters(4), approved: 4, count: 3},
-			"ControlPlaneCountDiffers", "Control planes approved: 4, asked for by spec.controlPlane.count: 3. Delete a TalosMachine that is not needed, or raise the count (to 1, 3 or 5) if you mean to grow the cluster."},
+			"ControlPlaneCountDiffers", "Approved control plane nodes: 4, but spec.controlPlane.count is 3. Delete a TalosMachine that is not needed, or raise the count (to 1, 3 or 5) to grow the cluster."},
 	}
 	for _, c := range cases {
 		t.Run(c.name, func(t *testing.T) {
@@ -114,10 +114,10 @@ func TestQuorum(t *testing.T) {
 		{"all", true, three, nil, "True", "Quorate", "3 of 3 voters healthy, quorum 2."},
 		{"enough", true, []guard.Member{three[0], three[1], but(three[2], ill)}, nil, "True", "Quorate", "2 of 3 voters healthy, quorum 2."},
 		{"too few", true, []guard.Member{three[0], but(three[1], ill), but(three[2], ill)}, nil, "False", "NoQuorum", "1 of 3 voters healthy, quorum 2."},
-		{"no list", false, nil, errList, "False", "NoQuorum", "list the members of etcd at [https://192.0.2.1:2379]: context deadline exceeded."},
-		{"no bundle", false, nil, errBundle, "Unknown", "SecretsBundleUnusable", "Secret default/quay-talos: the secrets bundle cannot be used: it is empty."},
+		{"no list", false, nil, errList, "False", "NoQuorum", "Cannot list the etcd members: list the members of etcd at [https://192.0.2.1:2379]: context deadline exceeded."},
+		{"no bundle", false, nil, errBundle, "Unknown", "SecretsBundleUnusable", "Secret default/quay-talos: the secrets bundle is unusable: the bundle is empty."},
 		{"another cluster", false, nil, errOther, "Unknown", "OtherCluster", "list the members of etcd at [https://192.0.2.1:2379]: another cluster answers: b, and not a."},
-		{"nobody to ask", false, nil, controlplane.ErrNoControlPlane, "Unknown", "ControlPlaneCountDiffers", "no TalosMachine is an approved control plane."},
+		{"nobody to ask", false, nil, controlplane.ErrNoControlPlane, "Unknown", "ControlPlaneCountDiffers", "the cluster has no approved control plane TalosMachine."},
 	}
 	for _, c := range cases {
 		t.Run(c.name, func(t *testing.T) {

@@ -30,7 +30,7 @@ func TestLockIsHeldByAnother(t *testing.T) {
 	for range 2 {
 		w.reconcile()
 	}
-	w.says("Ready", rejoined4+asSoonAsNot+`take the lock of cluster default/quay for "remove rejoined member e4": the lock is held by other for "remove talosmachine cp-2"; unless it is renewed it expires at 2026-03-01T12:02:30Z`+once)
+	w.says("Ready", rejoined4+asSoonAsNot+`acquire the lock of cluster default/quay for "remove rejoined member e4": the lock is held by other for "remove talosmachine cp-2" and expires at 2026-03-01T12:02:30Z unless it is renewed`+once)
 	w.tells(tellOf4, warnOf4)
 	if len(w.removals) > 0 || w.ledgerText() != first {
 		t.Errorf("removals %x, ledger %s", w.removals, w.ledgerText())
@@ -52,7 +52,7 @@ func TestLockIsLost(t *testing.T) {
 	if len(w.removals) > 0 || w.ledgerText() != intended {
 		t.Errorf("removals %x, ledger %s", w.removals, w.ledgerText())
 	}
-	w.says("Ready", rejoined4+asSoonAsNot+`it was asked of TalosMachine cp-1: check the lock of cluster default/quay for "remove rejoined member e4": the lock is lost: it was held by quorate-controllers for "remove rejoined member e4", fence 1, and is held by other for "remove talosmachine cp-2", fence 2`+once)
+	w.says("Ready", rejoined4+asSoonAsNot+`the removal through TalosMachine cp-1 failed: check the lock of cluster default/quay for "remove rejoined member e4": the lock was lost: it was held by quorate-controllers for "remove rejoined member e4", fence 1, and is now held by other for "remove talosmachine cp-2", fence 2`+once)
 	w.after(lease.DefaultDuration)
 	w.settle()
 }
@@ -65,9 +65,9 @@ func TestWithheldForQuorum(t *testing.T) {
 	w.join(0xe7, 7) // a fifth, which is explained
 	w.put(machine(7))
 	w.reconcile()
-	w.says("Ready", "False MemberUnhealthy: cp-2 is ill: it does not answer; cp-3 is ill: it does not answer. "+
+	w.says("Ready", "False MemberUnhealthy: cp-2 is unhealthy: it is not responding; cp-3 is unhealthy: it is not responding. "+
 		strings.TrimPrefix(rejoined4, "False UnknownEtcdMember: ")+asSoonAsNot+"without cp-4 the cluster would have no quorum: 2 of 4 voters healthy, quorum 3; heal cp-2, cp-3"+once+
-		" Control planes approved: 4, asked for by spec.controlPlane.count: 3. Delete a TalosMachine that is not needed, or raise the count (to 1, 3 or 5) if you mean to grow the cluster.")
+		" Approved control plane nodes: 4, but spec.controlPlane.count is 3. Delete a TalosMachine that is not needed, or raise the count (to 1, 3 or 5) to grow the cluster.")
 	w.tells(tellOf4, warnOf4)
 	if len(w.removals) > 0 || w.ledgerText() != first || slices.Contains(w.calls, "lock "+operation4) {
 		t.Errorf("removals %x, ledger %s, calls %q", w.removals, w.ledgerText(), w.calls)
@@ -93,5 +93,5 @@ func TestOtherClusterUnderTheLock(t *testing.T) {
 	if len(w.removals) > 0 || w.ledgerText() != first {
 		t.Errorf("removals %x, ledger %s", w.removals, w.ledgerText())
 	}
-	w.says("Ready", "False OtherCluster: Another etcd cluster answers than the recorded one, and nothing is changed: list: another cluster answers: d2, and not c1. Correct spec.endpoint of the TalosMachines, or the secrets bundle.")
+	w.says("Ready", "False OtherCluster: The responding etcd cluster does not match status.clusterID, so Quorate makes no changes: list: another cluster answers: d2, and not c1. Correct spec.endpoint of the TalosMachines, or the secrets bundle.")
 }

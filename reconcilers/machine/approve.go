@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/cel"
 	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/internal/conditions"
+	"github.com/quorate/quorate/internal/controlplane"
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/internal/talos"
 )
@@ -44,7 +45,8 @@ func (c *machineCycle) approve(ctx context.Context) error {
 // unseen is why there is no member list. What the machine's own API says of us may tell
 // more than an etcd that cuts the connection.
 func (c *machineCycle) unseen(ctx context.Context) string {
-	text := fmt.Sprintf("Cannot list the etcd members: %s", conditions.OneLine(c.viewErr))
+	c.log.V(1).Info("failed to list the etcd members", "why", c.viewErr.Error())
+	text := controlplane.DiagnoseView(c.viewErr)
 	node, err := c.Dial(c.bundle, c.machine, talos.Reader)
 	if err == nil {
 		ctx, cancel := context.WithTimeout(ctx, probeTimeout)
@@ -53,9 +55,9 @@ func (c *machineCycle) unseen(ctx context.Context) string {
 		_ = node.Close() // nothing is written through it
 	}
 	if err != nil {
-		text += "; the machine's Talos API also failed: " + conditions.OneLine(err)
+		text += " The machine's Talos API also failed: " + conditions.Sentence(err)
 	}
-	return text + "."
+	return text
 }
 
 // underway are the reasons of Removal that come after the checks.

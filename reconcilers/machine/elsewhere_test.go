@@ -65,17 +65,17 @@ func TestNodeOfAnotherClusterIsServedThere(t *testing.T) {
 // Where the other cluster's API does not answer, or nobody can tell which cluster the
 // machine is of, nothing is drained, and the condition says what to do.
 func TestNodeThatCannotBeReached(t *testing.T) {
-	unreachable := errors.New("reach the Kubernetes API of TalosCluster quay at http://192.0.2.5:6443: it does not begin with https://")
+	unreachable := errors.New("connect to the Kubernetes API of TalosCluster quay at http://192.0.2.5:6443: the endpoint must begin with https://")
 	for name, c := range map[string]struct {
 		bundle error
 		reach  error
 		uuid   string
 		want   string // "" if the machine goes on
 	}{
-		"no way to the API":                 {reach: unreachable, want: "The machine's Node cannot be told: " + unreachable.Error() + "."},
-		"no secrets":                        {bundle: talos.ErrBundle, want: "The machine's Node cannot be told: only the secrets bundle tells which cluster it is in, and that cannot be used: the secrets bundle cannot be used."},
+		"no way to the API":                 {reach: unreachable, want: "Cannot identify the machine's Node: " + unreachable.Error() + "."},
+		"no secrets":                        {bundle: talos.ErrBundle, want: "Cannot identify the machine's Node: a usable secrets bundle is required to determine its cluster: the secrets bundle is unusable."},
 		"no secrets, and the Node is known": {bundle: talos.ErrBundle, uuid: "uuid-of-w-1"},
-		"no secrets, and it is another":     {bundle: talos.ErrBundle, uuid: "uuid-of-old", want: "only the secrets bundle tells"},
+		"no secrets, and it is another":     {bundle: talos.ErrBundle, uuid: "uuid-of-old", want: "a usable secrets bundle is required to determine its cluster"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := deleted(machineOf("w-1", v1alpha1.MachineWorker, 9))
@@ -86,7 +86,7 @@ func TestNodeThatCannotBeReached(t *testing.T) {
 			r.Elsewhere = func(*talos.Bundle, *v1alpha1.TalosCluster) (*Kubernetes, error) { return nil, c.reach }
 			got := p.goes(t, r, "w-1")
 			if c.want == "" {
-				says(t, got, metav1.ConditionTrue, v1alpha1.ReasonDraining, "Node w-1 is being drained")
+				says(t, got, metav1.ConditionTrue, v1alpha1.ReasonDraining, "Draining Node w-1")
 				return
 			}
 			says(t, got, metav1.ConditionFalse, v1alpha1.ReasonNodeNameUnresolved, c.want)

@@ -13,9 +13,9 @@ import (
 func TestEventsOfOneCycle(t *testing.T) {
 	recorder := events.NewFakeRecorder(8)
 	c := (&Reconciler{Events: recorder}).newCycle(&v1alpha1.TalosMachine{})
-	c.Inform(v1alpha1.EventMemberRemoved, "Member cp-4 is no member of etcd any more.")
+	c.Inform(v1alpha1.EventMemberRemoved, "Removed etcd member cp-4.")
 	c.Inform(v1alpha1.EventNodeDrained, "Node cp-4 is drained.")
-	c.Inform(v1alpha1.EventMemberRemoved, "Member cp-5 is no member of etcd any more.")
+	c.Inform(v1alpha1.EventMemberRemoved, "Removed etcd member cp-5.")
 	c.SendEvents()
 	close(recorder.Events)
 	var got []string
@@ -23,7 +23,7 @@ func TestEventsOfOneCycle(t *testing.T) {
 		got = append(got, e)
 	}
 	want := []string{
-		"Normal MemberRemoved Member cp-4 is no member of etcd any more. Member cp-5 is no member of etcd any more.",
+		"Normal MemberRemoved Removed etcd member cp-4. Removed etcd member cp-5.",
 		"Normal NodeDrained Node cp-4 is drained.",
 	}
 	if !slices.Equal(got, want) {

@@ -17,7 +17,7 @@ import (
 // covers: B-12
 func TestNodeIsProved(t *testing.T) {
 	const full, here, there = "cp-1.example.com", "192.0.2.1", "198.51.100.1"
-	const doubt = " has its name, and nothing proves that it is this machine: the Node has the address 198.51.100.1, and the machine is at 192.0.2.1. If it is this machine, set spec.endpoint to the Node's IP address; if not, set spec.hostname to the name that this machine's own Node had."
+	const doubt = " has the machine's name, but may be a different machine: the Node has the address 198.51.100.1, and the machine is at 192.0.2.1. If it is this machine, set spec.endpoint to the Node's IP address. Otherwise, set spec.hostname to the former name of this machine's Node."
 	for name, c := range map[string]struct {
 		hostname, recorded, uuid string            // uuid is what the recorded Node said
 		reports                  string            // what the machine says; it is silent if this is empty
@@ -38,8 +38,8 @@ func TestNodeIsProved(t *testing.T) {
 		"silent, by a short spec.hostname alone":  {hostname: "cp-1", nodes: map[string]string{full: there}, refused: "Node " + full + doubt},
 		"silent, by an old record of a name only": {recorded: "cp-1", nodes: map[string]string{"cp-1": there}, refused: "Node cp-1" + doubt},
 		"silent, spec.hostname says another":      {hostname: "cp-7", recorded: "cp-1", nodes: map[string]string{"cp-1": there}, want: "cp-7", nodeless: true},
-		"silent, two at the address":              {nodes: map[string]string{"rack-7": here, "rack-8": here}, refused: "Nodes rack-7 and rack-8 are both at 192.0.2.1. Set spec.endpoint to an IP address that is the machine's alone."},
-		"silent, and nothing tells":               {nodes: map[string]string{"rack-8": there}, refused: "the machine does not say what its Node is called, and no Node has the address 192.0.2.1. Set spec.endpoint to an IP address that its Node has; if the Node is gone, set spec.hostname to the name that it had."},
+		"silent, two at the address":              {nodes: map[string]string{"rack-7": here, "rack-8": here}, refused: "Nodes rack-7 and rack-8 are both at 192.0.2.1. Set spec.endpoint to an IP address that only this machine has."},
+		"silent, and nothing tells":               {nodes: map[string]string{"rack-8": there}, refused: "the machine does not report its Node name, and no Node has the address 192.0.2.1. Set spec.endpoint to an IP address of its Node. If the Node no longer exists, set spec.hostname to its former name."},
 	} {
 		t.Run(name, func(t *testing.T) {
 			m := deleted(machineOf("cp-1", v1alpha1.MachineControlPlane, 1))
@@ -55,7 +55,7 @@ func TestNodeIsProved(t *testing.T) {
 				}
 				return
 			}
-			says(t, cy.Condition(v1alpha1.ConditionRemoval), metav1.ConditionFalse, v1alpha1.ReasonNodeNameUnresolved, "The machine's Node cannot be told: "+c.refused)
+			says(t, cy.Condition(v1alpha1.ConditionRemoval), metav1.ConditionFalse, v1alpha1.ReasonNodeNameUnresolved, "Cannot identify the machine's Node: "+c.refused)
 		})
 	}
 }

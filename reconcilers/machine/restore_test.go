@@ -142,8 +142,8 @@ func TestHeldMachine(t *testing.T) {
 				p.annotate(t, way.goes, v1alpha1.AnnotationHeldByRestore, "7")
 				for range 5 {
 					says(t, p.goes(t, r, way.goes), metav1.ConditionFalse, v1alpha1.ReasonHeldByRestore,
-						"Restore 7 brought this TalosMachine back with work that was under way when the snapshot was taken, and nothing of it that cannot be undone is done. "+
-							"See that it is still wanted, then let it go on: quorate operation release talosmachine/"+way.goes+" -n default")
+						"The restore with epoch 7 brought back this TalosMachine with work that was in progress when the snapshot was taken. "+
+							"Its irreversible actions are on hold. If you still want that work to continue, run: quorate operation release talosmachine/"+way.goes+" -n default")
 				}
 				if i := slices.IndexFunc(m.calls, destructive); i >= 0 {
 					t.Errorf("%s, though it is held", m.calls[i])

@@ -51,9 +51,9 @@ func TestSurvivorFails(t *testing.T) {
 		p.silent["cp-4"], p.members[3].Healthy, p.refusals, p.looks = true, false, mostRefusals+1, 0
 		r := p.reconciler(immortal())
 		for range mostRefusals {
-			says(t, p.goes(t, r, "cp-4"), metav1.ConditionTrue, v1alpha1.ReasonRemovingEtcdMember, "cp-1 was asked to remove cp-4, which did not leave by itself (")
+			says(t, p.goes(t, r, "cp-4"), metav1.ConditionTrue, v1alpha1.ReasonRemovingEtcdMember, "cp-1 failed to remove cp-4, which did not leave by itself (")
 		}
-		says(t, p.goes(t, r, "cp-4"), metav1.ConditionFalse, v1alpha1.ReasonEtcdMemberRemovalFailed, "and failed: ")
+		says(t, p.goes(t, r, "cp-4"), metav1.ConditionFalse, v1alpha1.ReasonEtcdMemberRemovalFailed, "cp-1 failed to remove cp-4, which did not leave by itself (")
 		if r.work.get("cp-4").hold != nil {
 			t.Error("the lock is held")
 		}
@@ -68,7 +68,7 @@ func TestStrangerAtTheAddress(t *testing.T) {
 	for _, healthy := range []bool{true, false} {
 		synctest.Test(t, func(t *testing.T) {
 			p := newPlayed(t, engine, controlPlanes(4)...)
-			p.foreign["cp-4"] = errors.Join(talos.ErrOtherCluster, errors.New("it is b, and the bundle's is a"))
+			p.foreign["cp-4"] = errors.Join(talos.ErrOtherCluster, errors.New("the node's cluster ID is b, but the secrets bundle's is a"))
 			p.members[3].Healthy, p.looks = healthy, 0
 			r := p.reconciler(immortal())
 			got := p.goes(t, r, "cp-4")
@@ -76,7 +76,7 @@ func TestStrangerAtTheAddress(t *testing.T) {
 				says(t, got, metav1.ConditionTrue, v1alpha1.ReasonRemovingEtcdMember, "cp-4 was removed through cp-1")
 				return
 			}
-			says(t, got, metav1.ConditionFalse, v1alpha1.ReasonEtcdMemberRemovalFailed, "What answers at 192.0.2.4 is not proved to be this machine, and is not asked to leave etcd: ")
+			says(t, got, metav1.ConditionFalse, v1alpha1.ReasonEtcdMemberRemovalFailed, "The host at 192.0.2.4 cannot be identified as this machine, so Quorate does not ask it to leave etcd: ")
 			if len(p.sent) > 0 {
 				t.Errorf("asked for: %v", p.sent)
 			}
@@ -96,7 +96,7 @@ func TestNoSurvivorAnswers(t *testing.T) {
 		}
 		p.looks = 0
 		r := p.reconciler(immortal())
-		says(t, p.goes(t, r, "cp-4"), metav1.ConditionFalse, v1alpha1.ReasonEtcdMemberRemovalFailed, "no approved control plane that stays can remove it (cp-1: ")
+		says(t, p.goes(t, r, "cp-4"), metav1.ConditionFalse, v1alpha1.ReasonEtcdMemberRemovalFailed, "no remaining approved control plane node can remove it (cp-1: ")
 		m := &v1alpha1.TalosMachine{}
 		if err := p.api.Get(t.Context(), types.NamespacedName{Namespace: "default", Name: "cp-4"}, m); err != nil || !slices.Contains(m.Finalizers, v1alpha1.FinalizerMachine) {
 			t.Errorf("finalizers %v (%v)", m.Finalizers, err)
@@ -126,6 +126,6 @@ func TestNoMemberList(t *testing.T) {
 		p.report(t, false)
 		p.viewErr, p.foreign["cp-3"] = errors.New("context deadline exceeded"), talos.ErrWrongCA
 		says(t, p.goes(t, p.reconciler(immortal()), "cp-3"), metav1.ConditionFalse, v1alpha1.ReasonEtcdMemberRemovalFailed,
-			"The etcd cluster gives no member list: context deadline exceeded; asked by its own API, the machine: "+talos.ErrWrongCA.Error()+".")
+			"Cannot list the etcd members: context deadline exceeded. The machine's Talos API also failed: "+talos.ErrWrongCA.Error()+".")
 	})
 }

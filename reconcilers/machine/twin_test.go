@@ -57,7 +57,7 @@ func TestOneOfTwoForTheSameMachineIsDeleted(t *testing.T) {
 					t.Errorf("the machine that stays was touched: %v\n%s", p.sent, strings.Join(m.calls, "\n"))
 				}
 				var told eventsv1.EventList
-				want := "TalosMachine " + goes.Name + " was let go, and its machine stays as it is: TalosMachine " + stays.Name + " stands for it too."
+				want := "TalosMachine " + goes.Name + " was released without changes to its machine, because TalosMachine " + stays.Name + " refers to the same machine."
 				if err := p.api.List(t.Context(), &told); err != nil || len(told.Items) != 1 || told.Items[0].Reason != v1alpha1.EventMachineStays || told.Items[0].Note != want {
 					t.Errorf("events %+v (%v), want %q", told.Items, err, want)
 				}

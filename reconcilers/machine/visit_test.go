@@ -66,15 +66,15 @@ func TestVisitNotReady(t *testing.T) {
 		reason  string
 		text    string
 	}{
-		"not approved": {func(m *v1alpha1.TalosMachine) { m.Spec.Approved = false }, nil, v1alpha1.ReasonNotApproved, "set spec.approved to true"},
-		"no cluster":   {func(m *v1alpha1.TalosMachine) { m.Spec.ClusterRef.Name = "pier" }, nil, v1alpha1.ReasonClusterNotFound, "There is no TalosCluster pier"},
+		"not approved": {func(m *v1alpha1.TalosMachine) { m.Spec.Approved = false }, nil, v1alpha1.ReasonNotApproved, "Set spec.approved to true"},
+		"no cluster":   {func(m *v1alpha1.TalosMachine) { m.Spec.ClusterRef.Name = "pier" }, nil, v1alpha1.ReasonClusterNotFound, "TalosCluster pier does not exist"},
 		"silent":       {nothing, func(_ *testing.T, p *played) { p.silent["cp-1"] = true }, v1alpha1.ReasonMachineUnreachable, "silent for 5s"},
 		"another cluster": {nothing, func(_ *testing.T, p *played) {
-			p.foreign["cp-1"] = errors.Join(talos.ErrOtherCluster, errors.New("it is b, and the bundle's is a"))
-		}, v1alpha1.ReasonOtherCluster, "it is b, and the bundle's is a"},
-		"etcd is ill": {nothing, func(_ *testing.T, p *played) { p.members = nil }, v1alpha1.ReasonMemberUnhealthy, "Its etcd is not healthy, or has not joined yet"},
+			p.foreign["cp-1"] = errors.Join(talos.ErrOtherCluster, errors.New("the node's cluster ID is b, but the secrets bundle's is a"))
+		}, v1alpha1.ReasonOtherCluster, "the node's cluster ID is b, but the secrets bundle's is a"},
+		"etcd is ill": {nothing, func(_ *testing.T, p *played) { p.members = nil }, v1alpha1.ReasonMemberUnhealthy, "etcd is unhealthy or has not joined the cluster yet"},
 		"a learner":   {nothing, func(_ *testing.T, p *played) { p.members[0].Learner = true }, v1alpha1.ReasonMemberUnhealthy, "is still a learner"},
-		"no Node":     {nothing, func(t *testing.T, p *played) { p.nodes(t, nil) }, v1alpha1.ReasonNodeNotReady, "There is no Node cp-1"},
+		"no Node":     {nothing, func(t *testing.T, p *played) { p.nodes(t, nil) }, v1alpha1.ReasonNodeNotReady, "The machine reports the Node name cp-1, but no such Node exists"},
 		"Node is ill": {nothing, func(t *testing.T, p *played) {
 			node := nodeAt("cp-1", "192.0.2.1")
 			node.Status.Conditions = nil
@@ -85,7 +85,7 @@ func TestVisitNotReady(t *testing.T) {
 		"Node is another machine": {nothing, func(t *testing.T, p *played) {
 			p.nodes(t, map[string]string{"cp-1": "198.51.100.1"})
 			p.uuids = map[string]string{"cp-1": "another"}
-		}, v1alpha1.ReasonNodeNotReady, "Node cp-1 has the machine's name and is not this machine: the Node has the address 198.51.100.1, and the machine is at 192.0.2.1."},
+		}, v1alpha1.ReasonNodeNotReady, "Node cp-1 has the machine's name but is a different machine: the Node has the address 198.51.100.1, and the machine is at 192.0.2.1."},
 	} {
 		t.Run(name, func(t *testing.T) {
 			p := fresh(t, c.machine)

@@ -116,7 +116,7 @@ func TestOtherMarker(t *testing.T) {
 		want  string
 	}{
 		{"a younger order", func(m *restore.Marker) { m.Operation.Name = "other"; m.StartedAt = taken }, ""},
-		{"an older order", func(m *restore.Marker) { m.Operation.Name = "other" }, "Restore other is on its way. This operation is older, and is held when that one is over."},
+		{"an older order", func(m *restore.Marker) { m.Operation.Name = "other" }, "Restore other is in progress. This operation is older and will be put on hold when that restore completes."},
 	} {
 		w := newWorld(t)
 		w.marker(order())
@@ -155,7 +155,7 @@ func TestMarkerBesideAnotherBackup(t *testing.T) {
 		return empty, nil
 	}
 	w.look()
-	if got, want := w.op().Status.EtcdRestore.Message, "Restore other is on its way. This operation is older, and is held when that one is over."; got != want {
+	if got, want := w.op().Status.EtcdRestore.Message, "Restore other is in progress. This operation is older and will be put on hold when that restore completes."; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

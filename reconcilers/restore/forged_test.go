@@ -65,7 +65,7 @@ func TestUnsignedMarker(t *testing.T) {
 		t.Errorf("%d jobs, %s: %s", w.jobs.starts, o.Status.Phase, o.Status.FailureReason)
 	}
 	w.lost()
-	w.unmoved("since it is not signed")
+	w.unmoved("because it is not signed")
 	w.plant(signed)
 	w.resume.lookLater(t.Context(), []v1alpha1.TalosEtcdBackup{*nightly()})
 	w.look()
@@ -86,7 +86,7 @@ func TestMarkerOfAnotherCluster(t *testing.T) {
 			w.look()
 			w.lost()
 			w.edit(edit)
-			w.unmoved("it names another TalosCluster")
+			w.unmoved("it belongs to a different TalosCluster")
 		})
 	}
 }
@@ -123,7 +123,7 @@ func TestOperationMadeAgainBeginsNothing(t *testing.T) {
 	w.must(w.resume.Pass(t.Context()))
 	w.must(w.at.Delete(t.Context(), restore.MarkerName))
 	w.look()
-	if o := w.op(); slices.Contains(w.calls, "prepare") || !strings.Contains(o.Status.FailureReason, "the marker of the restore is gone") {
+	if o := w.op(); slices.Contains(w.calls, "prepare") || !strings.Contains(o.Status.FailureReason, "the restore marker is missing") {
 		t.Errorf("it did %q, and says %q", w.calls, o.Status.FailureReason)
 	}
 }

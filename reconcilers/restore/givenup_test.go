@@ -18,7 +18,7 @@ func TestHoldThatIsGivenUp(t *testing.T) {
 	w.edit(func(m *restore.Marker) { m.Owner = restore.Owner{Identity: "another", Expires: until} })
 	w.jobs.known, w.jobs.state.Result = true, running.Result{Outcome: running.Lost, Why: "another has it", Retry: until}
 	w.look()
-	if said := w.op().Status.EtcdRestore.Message; w.jobs.starts != 0 || !strings.Contains(said, "another process is at work: another has it") {
+	if said := w.op().Status.EtcdRestore.Message; w.jobs.starts != 0 || !strings.Contains(said, "another process is running the restore: another has it") {
 		t.Errorf("while another process holds it: %d starts, %q", w.jobs.starts, said)
 	}
 	w.edit(func(m *restore.Marker) { m.Owner.Expires = w.clock.Now().Add(-time.Second) })

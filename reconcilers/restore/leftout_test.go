@@ -23,12 +23,12 @@ func TestLeftOutIsNotWaitedFor(t *testing.T) {
 		m.LeftOut, m.Nodes = m.Nodes[2:], m.Nodes[:2]
 	})
 	w.look()
-	const off = " Left out, and to stay off until it is wiped: cp-3."
+	const off = " Excluded nodes, which must stay powered off until they are wiped: cp-3."
 	if got := w.op().Status.EtcdRestore.Message; !strings.HasSuffix(got, off) {
 		t.Errorf("while the job is at work: %q, want %q at its end", got, off)
 	}
 	change(w, client.ObjectKey{Namespace: "default", Name: "cp-3"}, &v1alpha1.TalosMachine{}, true, func(m *v1alpha1.TalosMachine) {
-		m.Status.Conditions = []metav1.Condition{{Type: v1alpha1.ConditionReady, Status: metav1.ConditionFalse, Message: "It does not answer."}}
+		m.Status.Conditions = []metav1.Condition{{Type: v1alpha1.ConditionReady, Status: metav1.ConditionFalse, Message: "It is not responding."}}
 	})
 	w.edit(func(m *restore.Marker) { m.Step, m.Done = v1alpha1.StepRejoining, true })
 	w.look()
@@ -38,7 +38,7 @@ func TestLeftOutIsNotWaitedFor(t *testing.T) {
 	w.echo()
 	w.look()
 	o := w.op()
-	if got := o.Status.EtcdRestore.Message; o.Status.Phase != v1alpha1.PhaseCompleted || !strings.Contains(got, "cp-3 (192.0.2.3) is left out: it must be off, and stay off until it is wiped.") ||
+	if got := o.Status.EtcdRestore.Message; o.Status.Phase != v1alpha1.PhaseCompleted || !strings.Contains(got, "cp-3 (192.0.2.3) is excluded from the restore and must stay powered off until it is wiped.") ||
 		!strings.Contains(got, "kubectl delete talosmachine NAME") {
 		t.Errorf("at the end: %s, %q", o.Status.Phase, got)
 	}

@@ -37,15 +37,15 @@ func TestEchoes(t *testing.T) {
 		waits, reboot []string
 	}{
 		{"well", restored("cp-1", "r-1", ready), nil, nil},
-		{"has not looked", restored("cp-1", "", ready), []string{"TalosMachine cp-1, which has not reconciled since"}, nil},
-		{"echoes an older request", restored("cp-1", "r-0", ready), []string{"TalosMachine cp-1, which has not reconciled since"}, nil},
-		{"has said nothing", restored("cp-1", "r-1"), []string{"TalosMachine cp-1, which has not said how it is"}, nil},
+		{"has not looked", restored("cp-1", "", ready), []string{"TalosMachine cp-1, which has not been reconciled since the restore"}, nil},
+		{"echoes an older request", restored("cp-1", "r-0", ready), []string{"TalosMachine cp-1, which has not been reconciled since the restore"}, nil},
+		{"has said nothing", restored("cp-1", "r-1"), []string{"TalosMachine cp-1, which has no Ready condition yet"}, nil},
 		{"ill", restored("cp-1", "r-1", ill), []string{"TalosMachine cp-1, which is not Ready: Its etcd member is ill."}, nil},
-		{"wants a reboot", restored("cp-1", "r-1", ready, reboot), []string{"TalosMachine cp-1, which wants a reboot (RebootRequired)"}, []string{"cp-1"}},
+		{"wants a reboot", restored("cp-1", "r-1", ready, reboot), []string{"TalosMachine cp-1, which requires a reboot (RebootRequired)"}, []string{"cp-1"}},
 		{"ill and wants a reboot", restored("cp-1", "r-1", ill, reboot), []string{"TalosMachine cp-1, which is not Ready: Its etcd member is ill."}, []string{"cp-1"}},
 		{"a stranger", stranger, nil, nil},
 		{"being deleted, and held", going, nil, nil},
-		{"removed since the snapshot", returned, []string{"TalosMachine cp-4, which has not reconciled since (it was no control plane of the cluster when the restore began, and came back with the snapshot: delete it again, or install it anew)"}, nil},
+		{"removed since the snapshot", returned, []string{"TalosMachine cp-4, which has not been reconciled since the restore (this TalosMachine came back with the snapshot and was not a control plane node when the restore started: delete it again, or reinstall the machine)"}, nil},
 	} {
 		waits, reboot := echoes([]v1alpha1.TalosMachine{c.machine}, "r-1", map[string]bool{"cp-1": true})
 		if !slices.Equal(waits, c.waits) || !slices.Equal(reboot, c.reboot) {
@@ -71,8 +71,8 @@ func TestStaying(t *testing.T) {
 		t.Errorf("got %q of nobody", got)
 	}
 	m.LeftOut = left[:1]
-	if got := leftOut(m); len(got) != 2 || !strings.HasPrefix(got[0], "cp-1 (192.0.2.1) is left out: it must be off") ||
-		got[1] != "The TalosMachine of one that is gone for good is to be deleted: kubectl annotate talosmachine NAME quorate.dev/allow-delete=true, then kubectl delete talosmachine NAME." {
+	if got := leftOut(m); len(got) != 2 || !strings.HasPrefix(got[0], "cp-1 (192.0.2.1) is excluded from the restore and must stay powered off") ||
+		got[1] != "If a machine is permanently gone, delete its TalosMachine: kubectl annotate talosmachine NAME quorate.dev/allow-delete=true, then kubectl delete talosmachine NAME." {
 		t.Errorf("got %q", got)
 	}
 }

@@ -93,7 +93,7 @@ func (b *bench) pinnedIs(m *restore.Marker, database string) {
 	}
 }
 
-const recoverLine = "quorate restore --recover-cluster --bundle BUNDLE.yaml --store s3:// --snapshot " + shot + " --node-endpoint 192.0.2.1 --node-endpoint 192.0.2.2 --node-endpoint 192.0.2.3"
+const recoverLine = "quorate restore talos-offline --bundle BUNDLE.yaml --store s3:// --snapshot " + shot + " --node-endpoint 192.0.2.1 --node-endpoint 192.0.2.2 --node-endpoint 192.0.2.3"
 
 // Whatever cannot work is refused before anything is touched, with its own sentence, and
 // nothing is left behind.
@@ -106,49 +106,49 @@ func TestRefused(t *testing.T) {
 		want  string
 	}{
 		{"confirm wrong", func(b *bench) { b.order.Operation.Spec.EtcdRestore.Confirm = "wharf" },
-			`The name given is "wharf", and the cluster that would be rewound is quay. Give quay if that is the one you mean.`},
+			`The confirmation "wharf" does not match the name of the cluster to restore, quay. To restore this cluster, confirm with quay.`},
 		{"backup of another cluster", func(b *bench) { b.order.Backup.Spec.ClusterRef.Name = "wharf" },
-			"Backup nightly is of cluster wharf, and quay would be restored. Name a backup whose spec.clusterRef is quay."},
+			"Backup nightly belongs to cluster wharf, not to cluster quay. Choose a backup whose spec.clusterRef is quay."},
 		{"not listed", func(b *bench) { b.meta.Name = "" },
-			"Backup nightly has no whole snapshot " + shot + ". Choose one of those that quorate backup list shows."},
+			"Backup nightly has no complete snapshot named " + shot + ". Choose a snapshot from the output of quorate backup list."},
 		{"without the signature that it should have", signedSince,
-			"What is written beside snapshot " + shot + " cannot be believed: nothing shows who wrote it: it is not signed. "},
+			"The metadata of snapshot " + shot + " cannot be trusted: nothing shows who wrote it: it is not signed. "},
 		{"marker of another restore", func(b *bench) {
 			b.order.Marker = &restore.Marker{Operation: restore.Operation{Name: "other"}, Snapshot: restore.Snapshot{Name: "the-other-one"}, State: restoring.State{Step: v1alpha1.StepRecovering}}
-		}, "The store of backup nightly has the marker of another restore: operation other, at Recovering. Let that one end, or finish it: " + strings.Replace(recoverLine, shot, "the-other-one", 1)},
+		}, "The object store of backup nightly contains the marker of another restore (operation other, step Recovering). Wait for that restore to complete, or finish it with: " + strings.Replace(recoverLine, shot, "the-other-one", 1)},
 		{"changed CA", func(b *bench) { b.meta.Authorities.Etcd = "sha256:older" },
-			"The etcd CA is sha256:e now and was sha256:older at the snapshot: what is restored would not match the nodes' certificates. Choose a snapshot from after the change of the CA."},
+			"The etcd CA has changed since the snapshot (now sha256:e, previously sha256:older), so the restored data would not match the nodes' certificates. Choose a snapshot taken after the CA changed."},
 		{"newer Quorate", func(b *bench) { b.meta.Quorate = "v1.3.0" },
-			"The snapshot was taken by Quorate v1.3.0, and this is v1.2.0: its objects may say what this version does not understand. Upgrade Quorate first."},
-		{"node silent", func(b *bench) { b.nodes["cp-2"].err = errors.New("no answer from the node") },
-			"Control plane cp-2 cannot be restored as it is: no answer from the node. Heal it, or take it out of the cluster first."},
+			"The snapshot was taken by Quorate v1.3.0 and may contain objects that this version (v1.2.0) does not understand. Upgrade Quorate first."},
+		{"node silent", func(b *bench) { b.nodes["cp-2"].err = errors.New("the node is unreachable") },
+			"Control plane node cp-2 is not ready for a restore: the node is unreachable. Fix the node, or remove it from the cluster first."},
 		{"data unreadable", func(b *bench) { b.nodes["cp-3"].unread = errors.New("permission denied") },
-			"Control plane cp-3 cannot be restored as it is: permission denied. Heal it, or take it out of the cluster first."},
+			"Control plane node cp-3 is not ready for a restore: permission denied. Fix the node, or remove it from the cluster first."},
 		{"a node of another cluster", func(b *bench) { b.nodes["cp-3"].other = errors.New("it is of another Talos cluster") },
-			"Control plane cp-3 cannot be restored as it is: it is of another Talos cluster. Heal it, or take it out of the cluster first."},
+			"Control plane node cp-3 is not ready for a restore: it is of another Talos cluster. Fix the node, or remove it from the cluster first."},
 		{"etcd silent", func(b *bench) { b.nodes["cp-1"].etcdErr = errors.New("no quorum") },
-			"Control plane cp-1 cannot be restored as it is: ask its etcd: no quorum. Heal it, or take it out of the cluster first."},
+			"Control plane node cp-1 is not ready for a restore: query etcd on the node: no quorum. Fix the node, or remove it from the cluster first."},
 		{"store in this cluster", func(b *bench) {
 			b.p.StoreAt = func(context.Context, string) (string, error) { return "Service storage/objects", nil }
-		}, "The store of backup nightly seems to run in this cluster (Service storage/objects), and would be away just when it is needed. Copy its snapshots to a place outside and restore from there: " + recoverLine},
+		}, "The object store of backup nightly appears to run in this cluster (Service storage/objects) and would be unavailable during the restore. Copy the snapshots to a store outside the cluster and restore from there: " + recoverLine},
 		{"store ignores conditions", func(b *bench) { b.order.Store = unconditional{b.at} },
-			"The store of backup nightly ignores conditional writes, as Google Cloud Storage does, so it cannot keep two restores apart. Use a store that honours them, or set allowUnconditionalStore (--allow-unconditional-store) and be sure that no other restore runs."},
-		{"cut", func(b *bench) { b.store(shot, b.sealed([]byte("a database"))[:200]) }, "read and check " + shot + ": decrypt the snapshot: the snapshot is damaged"},
+			"The object store of backup nightly ignores conditional writes (as Google Cloud Storage does), so it cannot prevent concurrent restores. Use a store that supports conditional writes, or set allowUnconditionalStore (--allow-unconditional-store) and make sure that no other restore is running."},
+		{"cut", func(b *bench) { b.store(shot, b.sealed([]byte("a database"))[:200]) }, "read and verify " + shot + ": decrypt the snapshot: the snapshot is damaged"},
 		{"empty", func(b *bench) { b.store(shot, nil) }, "decrypt " + shot + ": "},
 		{"damaged inside", func(b *bench) { b.worker.err = fmt.Errorf("%w: the child died", snapshot.ErrDamaged) }, "the snapshot is damaged: the child died"},
 		{"without a definition", func(b *bench) { b.worker.inspection.CRDs = b.worker.inspection.CRDs[1:] },
-			"The snapshot lacks CRDs of this version: etcds.quorate.dev. The controller could not start after the rewind. Choose a later snapshot, or first install the version of Quorate that took this one."},
+			"The snapshot lacks CRDs that this version of Quorate requires: etcds.quorate.dev. The controller would not start after the restore. Choose a later snapshot, or first install the Quorate version that took this snapshot."},
 		{"its backup in another store", func(b *bench) { b.worker.inspection.Backups[0].Spec.Bucket = "old" },
-			"In the snapshot backup nightly points to another store: its bucket is left out now and was old then. After the rewind the controllers would look for the marker of this restore there, and would not end it. "},
+			"In the snapshot, backup nightly points to a different object store: the bucket is unset now and was old in the snapshot. The controllers would search that store for the restore marker and could not complete the restore. "},
 		{"without its backup", func(b *bench) { b.worker.inspection.Backups[0].Namespace = "other" },
-			"The snapshot has no TalosEtcdBackup nightly of cluster quay in namespace default: "},
+			"The snapshot does not contain TalosEtcdBackup nightly of cluster quay in namespace default. "},
 		{"without its credentials", func(b *bench) { b.worker.inspection.Backups[0].Spec.HasSecret = false },
-			"The snapshot has no Secret default/keys, by which backup nightly reaches its store there: "},
+			"The snapshot does not contain Secret default/keys, which holds the object store credentials of backup nightly in the snapshot. "},
 		{"another one under its name", func(b *bench) { b.worker.inspection.Sum = "sha256:other" },
-			shot + " is another snapshot than the one that is described beside it: its sum is sha256:other, and sha256:" + strings.Repeat("b", 64) + " is written there"},
+			shot + " does not match its metadata: its checksum is sha256:other, expected sha256:" + strings.Repeat("b", 64)},
 		{"no way back", func(b *bench) { b.undo = errors.New("nobody gives one") },
-			"take a snapshot that leads back (set withoutUndo to do without): nobody gives one"},
-		{"lock lost", func(b *bench) { b.broken["lock"] = errors.New("the lock is lost") }, "the lock is lost"},
+			"take a safety snapshot (set withoutUndo to skip it): nobody gives one"},
+		{"lock lost", func(b *bench) { b.broken["lock"] = errors.New("the lock was lost") }, "the lock was lost"},
 		{"bundle broken", func(b *bench) { b.broken["bundle"] = talos.ErrBundle }, talos.ErrBundle.Error()},
 		{"another order before it", func(b *bench) {
 			first := order()
@@ -157,7 +157,7 @@ func TestRefused(t *testing.T) {
 			if err := b.api.Create(b.t.Context(), first); err != nil {
 				b.t.Fatal(err)
 			}
-		}, "Operation first of cluster quay is unfinished (Pending). Wait until its phase is Completed, or delete it if it must not run."},
+		}, "Operation first of cluster quay has not finished (Pending). Wait until its phase is Completed, or delete it if it should not run."},
 	} {
 		b := newBench(t)
 		c.spoil(b)
@@ -194,7 +194,7 @@ func TestUnreadableBackup(t *testing.T) {
 	if m, err := b.prepare(); err != nil || m == nil {
 		t.Fatalf("marker %v, %v", m, err)
 	}
-	const want = "What the snapshot says of backup nightly could not be read"
+	const want = "The spec of backup nightly in the snapshot could not be read"
 	if got := b.told("TalosOperation", "Warning", v1alpha1.ReasonRestoreDoubtful); !strings.Contains(got, want) {
 		t.Errorf("got %q, want %q; all: %q", got, want, b.events)
 	}
@@ -265,7 +265,7 @@ func TestOnlyControlPlane(t *testing.T) {
 	b.remove(plane(2))
 	b.remove(plane(3))
 	_, err := b.prepare()
-	want := "cp-1 is the only control plane, and the controller runs on it: its wipe would end the controller before etcd is recovered. Restore from another machine: " +
+	want := "The controller runs on cp-1, the only control plane node. Wiping that node would stop the controller before etcd is recovered. Restore from another machine: " +
 		strings.TrimSuffix(recoverLine, " --node-endpoint 192.0.2.2 --node-endpoint 192.0.2.3")
 	if err == nil || err.Error() != want {
 		t.Errorf("got %v\nwant %s", err, want)

@@ -61,7 +61,7 @@ func TestRestoreStaysInItsNamespace(t *testing.T) {
 			if replaced := slices.Contains(w.calls, "delete *v1.Pod"); !slices.Equal(held, tt.held) || replaced != tt.replaces {
 				t.Errorf("Etcds are held in %q, a pod was replaced: %t; want %q, %t", held, replaced, tt.held, tt.replaces)
 			}
-			if s := w.op().Status; s.Phase != v1alpha1.PhaseCompleted || strings.Contains(s.EtcdRestore.Message, "restart kube-proxy") == tt.replaces {
+			if s := w.op().Status; s.Phase != v1alpha1.PhaseCompleted || strings.Contains(s.EtcdRestore.Message, "Restart kube-proxy") == tt.replaces {
 				t.Errorf("%s: %s", s.Phase, s.EtcdRestore.Message)
 			}
 		})

@@ -43,8 +43,8 @@ func TestMachineWantsAReboot(t *testing.T) {
 	w.look()
 	w.echo()
 	w.look()
-	waits := "Reconciling: waiting for TalosMachine cp-2, which wants a reboot (RebootRequired). " +
-		"A person has to reboot cp-2, whose condition RebootRequired says why; the restore reboots nothing for that."
+	waits := "Reconciling: waiting for TalosMachine cp-2, which requires a reboot (RebootRequired). " +
+		"Reboot cp-2 manually (see the RebootRequired condition); the restore does not perform this reboot."
 	if got := w.op().Status.EtcdRestore.Message; got != waits {
 		t.Errorf("it waits with %q, want %q", got, waits)
 	}
@@ -56,7 +56,7 @@ func TestMachineWantsAReboot(t *testing.T) {
 	w.clock.SetTime(start.Add(150*time.Minute + time.Second))
 	w.look()
 	o := w.op()
-	if o.Status.Phase != v1alpha1.PhasePaused || !strings.HasPrefix(o.Status.FailureReason, "The restore was not over within 2h30m0s. Last: "+waits) {
+	if o.Status.Phase != v1alpha1.PhasePaused || !strings.HasPrefix(o.Status.FailureReason, "The restore did not complete within 2h30m0s. Last status: "+waits) {
 		t.Errorf("%s: %q", o.Status.Phase, o.Status.FailureReason)
 	}
 	w.release()

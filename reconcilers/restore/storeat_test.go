@@ -30,10 +30,10 @@ func TestStoreAt(t *testing.T) {
 		"https://far.example.com:443": "",
 		"http://objects.storage.svc":  "Service storage/objects",
 		"http://objects.storage.svc.cluster.local:9000": "Service storage/objects",
-		"http://10.96.0.7:9000":                         "Service storage/objects has its address 10.96.0.7",
-		"http://192.0.2.70":                             "Service storage/objects has its address 192.0.2.70",
-		"https://objects.example.com":                   "Service storage/objects has its address 192.0.2.71",
-		"http://192.0.2.21:30900":                       "Node worker-1 has its address 192.0.2.21",
+		"http://10.96.0.7:9000":                         "Service storage/objects has the store's address 10.96.0.7",
+		"http://192.0.2.70":                             "Service storage/objects has the store's address 192.0.2.70",
+		"https://objects.example.com":                   "Service storage/objects has the store's address 192.0.2.71",
+		"http://192.0.2.21:30900":                       "Node worker-1 has the store's address 192.0.2.21",
 		"http://203.0.113.9":                            "",
 	} {
 		if got, err := storeAt(t.Context(), endpoint); err != nil || got != want {

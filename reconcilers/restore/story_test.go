@@ -28,15 +28,15 @@ func TestStory(t *testing.T) {
 	if !w.jobs.begun {
 		t.Error("the gate is open between marker and job")
 	}
-	if got := w.told("TalosCluster", "Warning", v1alpha1.ReasonRestoreStarted); !strings.Contains(got, "as ordered by alice@example.com") {
+	if got := w.told("TalosCluster", "Warning", v1alpha1.ReasonRestoreStarted); !strings.Contains(got, "as requested by alice@example.com") {
 		t.Errorf("the cluster's event does not name who ordered it: %q", got)
-	} else if want := "To finish it without Kubernetes: quorate restore --recover-cluster"; !strings.Contains(got, want) || !strings.Contains(got, " --snapshot "+shot) {
+	} else if want := "To finish the restore without Kubernetes, run: quorate restore talos-offline"; !strings.Contains(got, want) || !strings.Contains(got, " --snapshot "+shot) {
 		t.Errorf("the cluster's event does not tell what is left without an API: %q", got)
 	}
 	w.look()
-	w.jobs.state.Progress = running.Progress{Step: v1alpha1.StepWiping, Note: "cp-2 does not answer, as one that reboots"}
+	w.jobs.state.Progress = running.Progress{Step: v1alpha1.StepWiping, Note: "cp-2 is unreachable, possibly rebooting"}
 	w.look()
-	if got := w.op().Status.EtcdRestore.Message; w.jobs.starts != 1 || got != "Wiping: cp-2 does not answer, as one that reboots." {
+	if got := w.op().Status.EtcdRestore.Message; w.jobs.starts != 1 || got != "Wiping: cp-2 is unreachable, possibly rebooting." {
 		t.Errorf("%d jobs were started, and the message is %q", w.jobs.starts, got)
 	}
 
@@ -60,7 +60,7 @@ func TestStory(t *testing.T) {
 	w.look()
 	o = w.op()
 	if s := o.Status.EtcdRestore; s.Step != v1alpha1.StepReconciling || s.ReconcileRequest != fmt.Sprintf("restore-%d", start.UnixMilli()) ||
-		s.Message != "Reconciling: waiting for TalosMachine cp-1, which has not reconciled since, TalosMachine cp-2, which has not reconciled since, TalosMachine cp-3, which has not reconciled since." {
+		s.Message != "Reconciling: waiting for TalosMachine cp-1, which has not been reconciled since the restore, TalosMachine cp-2, which has not been reconciled since the restore, TalosMachine cp-3, which has not been reconciled since the restore." {
 		t.Fatalf("while machines reconcile: %+v", s)
 	}
 	w.echo()
@@ -72,7 +72,7 @@ func TestStory(t *testing.T) {
 func (w *world) ended() {
 	w.t.Helper()
 	o := w.op()
-	want := "etcd is as it was at 2030-01-02T12:00:00Z. What it was before the restore is in snapshot etcd-20300102T145900Z.snapshot.age."
+	want := "Restored etcd to its state at 2030-01-02T12:00:00Z. The state before the restore is saved in snapshot etcd-20300102T145900Z.snapshot.age."
 	if o.Status.Phase != v1alpha1.PhaseCompleted || o.Status.EtcdRestore.Message != want || len(o.Finalizers) > 0 {
 		w.t.Errorf("phase %s (%s), finalizers %q, message %q; want it Completed, with %q", o.Status.Phase, o.Status.FailureReason, o.Finalizers, o.Status.EtcdRestore.Message, want)
 	}
@@ -115,7 +115,7 @@ func TestJobGivesUp(t *testing.T) {
 	w.jobs.state.Running = false
 	w.look()
 	o := w.op()
-	want := "etcd was not recovered within 1h0m0s. To finish it without Kubernetes: quorate restore --recover-cluster --bundle BUNDLE.yaml --store s3://backups/quay --snapshot " + shot +
+	want := "etcd was not recovered within 1h0m0s. To finish the restore without Kubernetes, run: quorate restore talos-offline --bundle BUNDLE.yaml --store s3://backups/quay --snapshot " + shot +
 		" --node-endpoint 192.0.2.1 --node-endpoint 192.0.2.2 --node-endpoint 192.0.2.3"
 	if o.Status.Phase != v1alpha1.PhasePaused || o.Status.FailureReason != want {
 		t.Fatalf("%s: %q, want Paused: %q", o.Status.Phase, o.Status.FailureReason, want)
@@ -143,8 +143,8 @@ func TestOnlyTheRecoveredEtcdIsAdopted(t *testing.T) {
 	w.edit(func(m *restore.Marker) { m.Step, m.Done = v1alpha1.StepRejoining, true })
 	w.revision = 900
 	for want, err := range map[string]error{
-		"Rejoining: the etcd of cp-1 has to say which cluster it is: it is at revision 900, and the recovered etcd is at 2000000000 at least.": nil,
-		"Rejoining: the etcd of cp-1 has to say which cluster it is: no answer.":                                                               errors.New("no answer"),
+		"Rejoining: waiting for etcd on cp-1 to report its cluster ID: etcd is at revision 900, but the recovered etcd must be at revision 2000000000 or later.": nil,
+		"Rejoining: waiting for etcd on cp-1 to report its cluster ID: no answer.":                                                                               errors.New("no answer"),
 	} {
 		w.broken["etcd"] = err
 		w.look()

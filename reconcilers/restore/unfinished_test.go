@@ -23,11 +23,11 @@ func TestUnfinishedEtcd(t *testing.T) {
 		{"settled", v1alpha1.Etcd{Spec: v1alpha1.EtcdSpec{Replicas: ptr.To[int32](3)}}, 3, true, ""},
 		{"unknown then", v1alpha1.Etcd{Spec: v1alpha1.EtcdSpec{Replicas: ptr.To[int32](3)}}, 0, false, ""},
 		{"of another size", v1alpha1.Etcd{Spec: v1alpha1.EtcdSpec{Replicas: ptr.To[int32](3)}}, 5, true,
-			"it asks for 3 members, as it did at the snapshot, and for 5 when the restore began"},
+			"3 members requested in the snapshot, but 5 when the restore started"},
 		{"in a change", v1alpha1.Etcd{Spec: v1alpha1.EtcdSpec{Replicas: ptr.To[int32](3)}, Status: busy}, 3, true,
-			"a membership change is on its way, as it was at the snapshot"},
+			"membership change in progress in the snapshot"},
 		{"being deleted", v1alpha1.Etcd{ObjectMeta: metav1.ObjectMeta{DeletionTimestamp: &now}}, 1, true,
-			"it is being deleted, as it was at the snapshot"},
+			"being deleted in the snapshot"},
 	} {
 		if got := unfinishedEtcd(&c.etcd, c.before, c.known); got != c.want {
 			t.Errorf("%s: %q, want %q", c.label, got, c.want)
@@ -38,7 +38,7 @@ func TestUnfinishedEtcd(t *testing.T) {
 func TestUnfinishedMachineAndOperation(t *testing.T) {
 	now := metav1.NewTime(time.Unix(1900000000, 0))
 	going := v1alpha1.TalosMachine{ObjectMeta: metav1.ObjectMeta{DeletionTimestamp: &now}}
-	if got := unfinishedMachine(&going); got != "it is being deleted, as it was at the snapshot" {
+	if got := unfinishedMachine(&going); got != "being deleted in the snapshot" {
 		t.Errorf("a machine that is deleted: %q", got)
 	}
 	if got := unfinishedMachine(&v1alpha1.TalosMachine{}); got != "" {

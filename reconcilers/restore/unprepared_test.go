@@ -10,7 +10,7 @@ import (
 	"github.com/quorate/quorate/internal/store"
 )
 
-const unchanged = "Nothing was changed. When what is named here is mended, delete this operation and order the restore again. "
+const unchanged = "Nothing was changed. Fix the following problem, then delete this operation and request the restore again. "
 
 // Whatever preparing fails with has changed nothing, and the pause says so.
 //
@@ -41,8 +41,8 @@ func TestNothingToPrepareWith(t *testing.T) {
 		spoil func(w *world)
 		want  string
 	}{
-		{"no cluster", func(w *world) { w.remove(quay()) }, "There is no TalosCluster default/quay."},
-		{"no backup", func(w *world) { w.remove(nightly()) }, "There is no TalosEtcdBackup default/nightly."},
+		{"no cluster", func(w *world) { w.remove(quay()) }, "TalosCluster default/quay does not exist."},
+		{"no backup", func(w *world) { w.remove(nightly()) }, "TalosEtcdBackup default/nightly does not exist."},
 		{"a store with wrong settings", func(w *world) { w.broken["store"] = fmt.Errorf("%w: there is no Secret nightly-s3", store.ErrSettings) },
 			"The object store of backup nightly cannot be used: settings of the object store: there is no Secret nightly-s3."},
 	} {

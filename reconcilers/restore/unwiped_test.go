@@ -56,10 +56,10 @@ func (w *world) beat(at time.Time) {
 // covers: C-21
 func TestWorkerLetsGoOfTheOldState(t *testing.T) {
 	w := afterwards(t)
-	w.says("Rejoining: waiting for a heartbeat of Node worker-1 from after 2030-01-02T15:01:00Z, when its kubelet was restarted.")
+	w.says("Rejoining: waiting for a heartbeat from Node worker-1 after its kubelet restart at 2030-01-02T15:01:00Z.")
 	w.beat(start.Add(90 * time.Second))
-	w.says("Rejoining: waiting for pod kube-proxy-old of Node worker-1 to go, a new pod of kube-proxy on Node worker-1 to be Ready.")
-	w.says("Rejoining: waiting for a new pod of kube-proxy on Node worker-1 to be Ready.")
+	w.says("Rejoining: waiting for pod kube-proxy-old on Node worker-1 to terminate, a new kube-proxy pod on Node worker-1 to be Ready.")
+	w.says("Rejoining: waiting for a new kube-proxy pod on Node worker-1 to be Ready.")
 	_, fresh := proxies("kube-proxy-new", start.Add(100*time.Second))
 	if err := w.api.Create(t.Context(), fresh); err != nil {
 		t.Fatal(err)
@@ -87,7 +87,7 @@ func TestWorkerTakesTooLong(t *testing.T) {
 	w.look()
 	w.clock.SetTime(start.Add(13 * time.Minute))
 	w.look()
-	want := "Not all of the nodes that were not wiped have let go of the old state within 10m0s: the restore still waited for a heartbeat of Node worker-1 from after 2030-01-02T15:01:00Z, when its kubelet was restarted. Restart what is named there."
+	want := "Some nodes that were not wiped may still have cached state from before the restore. After 10m0s, the restore was still waiting for a heartbeat from Node worker-1 after its kubelet restart at 2030-01-02T15:01:00Z. Restart the affected kubelets or pods."
 	if m := w.loaded(); m.Step != v1alpha1.StepReconciling || m.AgentWarning != want {
 		t.Fatalf("at %s, warning %q", m.Step, m.AgentWarning)
 	}
@@ -108,7 +108,7 @@ func TestStaleWipeIsShown(t *testing.T) {
 	w.restart()
 	w.look()
 	c := meta.FindStatusCondition(w.op().Status.Conditions, "StaleWipeSent-cp-2")
-	if want := "It had data of the old etcd and was wiped again at 2030-01-02T15:01:00Z."; c == nil || c.Message != want {
+	if want := "The node had stale etcd data and was wiped again at 2030-01-02T15:01:00Z."; c == nil || c.Message != want {
 		t.Errorf("condition %+v, want the message %q", c, want)
 	}
 }

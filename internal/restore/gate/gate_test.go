@@ -17,11 +17,11 @@ import (
 
 const (
 	rewind     = "TalosOperation plant/rewind restores TalosCluster factory from etcd-20300102T150405Z.snapshot.age (Rejoining)"
-	restoring1 = "A restore is on its way, and nothing that cannot be undone is done before its end: " + rewind +
-		". See quorate operation list; a restore that does not go on is finished by quorate restore --recover-cluster."
-	unsure  = "Nothing that cannot be undone is done before it is known that no restore is on its way. "
-	nightly = "The store of TalosEtcdBackup plant/nightly (bucket backups at https://s3.example.com, folder nightly)"
-	silence = unsure + nightly + " does not tell: ask s3.example.com: connection refused. It is asked again; make it answer, or delete the TalosEtcdBackup if the store is gone for good."
+	restoring1 = "A restore is in progress, so irreversible actions are paused until it completes: " + rewind +
+		". See quorate operation list. If the restore is stuck, finish it with quorate restore talos-offline."
+	unsure  = "Irreversible actions are paused until Quorate confirms that no restore is in progress. "
+	nightly = "The store of TalosEtcdBackup plant/nightly (bucket backups at https://s3.example.com, prefix nightly)"
+	silence = unsure + nightly + " cannot be checked: ask s3.example.com: connection refused. Quorate keeps retrying. Fix access to the store, or delete the TalosEtcdBackup if the store no longer exists."
 )
 
 var errAway = errors.New("ask s3.example.com: connection refused")
@@ -158,7 +158,7 @@ func TestSilentWithMarker(t *testing.T) {
 	w.waits("factory", restoring1)
 	w.fault["nightly"] = errAway
 	w.after(markedPause)
-	w.waits("factory", silence+" When it last answered it had the marker of a restore: "+rewind+".")
+	w.waits("factory", silence+" At the last successful check, it contained a restore marker: "+rewind+".")
 }
 
 // A backup that is made or changed later in the term is asked before the gate opens
@@ -216,7 +216,7 @@ func TestOneQuestionAtATime(t *testing.T) {
 			first <- why
 		}()
 		synctest.Wait()
-		w.waits("factory", unsure+nightly+" is being asked just now.")
+		w.waits("factory", unsure+nightly+" is being checked.")
 		w.gate.Close("plant", "factory", rewind)
 		close(w.hang)
 		if why := <-first; why != restoring1 {
@@ -232,13 +232,13 @@ func TestDeadline(t *testing.T) {
 		w := newWorld(t, backup("nightly", "factory"))
 		w.hang = make(chan struct{})
 		began := time.Now()
-		w.waits("factory", unsure+nightly+" is being asked just now.")
+		w.waits("factory", unsure+nightly+" is being checked.")
 		if took := time.Since(began); took != patience {
 			t.Errorf("it took %s", took)
 		}
 		<-time.After(askTimeout - patience)
 		synctest.Wait()
-		w.waits("factory", unsure+nightly+" does not tell: context deadline exceeded. It is asked again; make it answer, or delete the TalosEtcdBackup if the store is gone for good.")
+		w.waits("factory", unsure+nightly+" cannot be checked: context deadline exceeded. Quorate keeps retrying. Fix access to the store, or delete the TalosEtcdBackup if the store no longer exists.")
 	})
 }
 

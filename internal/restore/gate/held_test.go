@@ -19,7 +19,7 @@ func TestHoldAndRelease(t *testing.T) {
 	if epoch, held := Held(m); epoch != "7" || !held {
 		t.Errorf("held is %q, %t", epoch, held)
 	}
-	want := "Restore 7 brought this TalosMachine back with work that was under way when the snapshot was taken, and nothing of it that cannot be undone is done. See that it is still wanted, then let it go on: quorate operation release talosmachine/cp-3 -n plant"
+	want := "The restore with epoch 7 brought back this TalosMachine with work that was in progress when the snapshot was taken. Its irreversible actions are on hold. If you still want that work to continue, run: quorate operation release talosmachine/cp-3 -n plant"
 	if got := HeldText("TalosMachine", m); got != want {
 		t.Errorf("got  %q\nwant %q", got, want)
 	}

@@ -74,12 +74,13 @@ func TestOnlyControlPlane(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	const want = "cp-b is the only control plane, and the controller runs on it: its wipe would end the controller before etcd is recovered. Restore from another machine: " +
-		"quorate restore --recover-cluster --bundle BUNDLE.yaml --store s3://backups/prod --s3-endpoint https://s3.example.com --snapshot etcd-20300102T150405Z.snapshot.age --node-endpoint 192.0.2.12"
+	const want = "The controller runs on cp-b, the only control plane node. Wiping that node would stop the controller before etcd is recovered. " +
+		"Restore from another machine: quorate restore talos-offline --bundle BUNDLE.yaml --store s3://backups/prod --s3-endpoint https://s3.example.com " +
+		"--snapshot etcd-20300102T150405Z.snapshot.age --node-endpoint 192.0.2.12"
 	if len(p.Blocked) != 1 || p.Blocked[0] != (restoring.Block{Reason: restoring.BlockedOnlyControlPlane, Message: want}) {
 		t.Errorf("got %+v", p.Blocked)
 	}
-	if got := p.Steps[3]; got != "Wipe etcd data on cp-b (where this controller runs)" {
+	if got := p.Steps[3]; got != "Wipe etcd data on cp-b (where the controller runs)" {
 		t.Errorf("got %s", got)
 	}
 }
@@ -103,8 +104,8 @@ func TestControllerOn(t *testing.T) {
 		target  string
 	}{
 		{"outside", nil, nil, "Wipe etcd data on cp-a, cp-b, cp-c", "cp-a"},
-		{"the target by name", []client.Object{managerPod("default", "m", "n-a"), nodeAt("n-a", "192.0.2.11")}, nil, "Wipe etcd data on cp-b, cp-c, then cp-a (where this controller runs) once the others have rejoined", "cp-b"},
-		{"as Talos reports", []client.Object{managerPod("default", "m", "n-c")}, map[string]string{"cp-c": "n-c"}, "Wipe etcd data on cp-a, cp-b, then cp-c (where this controller runs) once the others have rejoined", "cp-a"},
+		{"the target by name", []client.Object{managerPod("default", "m", "n-a"), nodeAt("n-a", "192.0.2.11")}, nil, "Wipe etcd data on cp-b, cp-c, then cp-a (where the controller runs) once the others have rejoined", "cp-b"},
+		{"as Talos reports", []client.Object{managerPod("default", "m", "n-c")}, map[string]string{"cp-c": "n-c"}, "Wipe etcd data on cp-a, cp-b, then cp-c (where the controller runs) once the others have rejoined", "cp-a"},
 		{"on a worker", []client.Object{managerPod("default", "m", "n-w"), nodeAt("n-w", "192.0.2.21")}, nil, "Wipe etcd data on cp-a, cp-b, cp-c", "cp-a"},
 		{"on a control plane that is not approved", []client.Object{managerPod("default", "m", "n-x"), nodeAt("n-x", "192.0.2.19")}, nil, "Wipe etcd data on cp-a, cp-b, cp-c", "cp-a"},
 	} {

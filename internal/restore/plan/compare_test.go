@@ -96,9 +96,9 @@ func TestCompareFails(t *testing.T) {
 		now, then iter.Seq2[string, error]
 		want      string
 	}{
-		{listed("/registry/b", "/registry/a"), listed(), "list the objects as they are now: the keys are not in order: /registry/a after /registry/b"},
-		{listed(), listed("/registry/a", "/registry/a"), "list the objects of the snapshot: the keys are not in order: /registry/a after /registry/a"},
-		{listed("/registry/a"), broken, "list the objects of the snapshot: the store is away"},
+		{listed("/registry/b", "/registry/a"), listed(), "list the objects in etcd: the keys are not sorted: /registry/a after /registry/b"},
+		{listed(), listed("/registry/a", "/registry/a"), "list the objects in the snapshot: the keys are not sorted: /registry/a after /registry/a"},
+		{listed("/registry/a"), broken, "list the objects in the snapshot: the store is away"},
 	} {
 		if d, err := compareNames(t.Context(), tt.now, tt.then); d != nil || err == nil || err.Error() != tt.want {
 			t.Errorf("got %v, %v; want %s", d, err, tt.want)

@@ -14,37 +14,37 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 )
 
-const wholePlan = `Restore of etcd of cluster default/prod from backup nightly
+const wholePlan = `Restore plan for etcd of cluster default/prod from backup nightly
 Snapshot etcd-20300102T150405Z.snapshot.age, taken 2030-01-02T15:04:05Z, at revision 4000
 
-Exist now and not in the snapshot: they are lost: 1 object
+Created since the snapshot (will be lost): 1 object
   1 pods in shop: late
 
-Exist in the snapshot and not now: they come back: 1 object
+Deleted since the snapshot (will be restored): 1 object
   1 configmaps in shop: lost
 
-What to know
-  - Everything that was written after 2030-01-02T15:04:05Z is lost (2h3m, 1234 revisions of etcd), Quorate's own objects and Secrets among it.
-  - The Kubernetes API is unavailable from the wipe until etcd is recovered, some minutes at least. Pods of workers go on; nothing is scheduled meanwhile.
-  - Machines reconcile against the restored state: what was changed in their objects since is undone. Check each of them afterwards.
-  - Every control plane reboots, and what its ephemeral partition holds is erased: images, logs, and the volumes of pods there.
-  - cp-d was a member of etcd at the snapshot and is no control plane now: its TalosMachine comes back, and its member does not. Delete that TalosMachine once the restore is done.
-  - cp-c has become a control plane since the snapshot: it joins the restored etcd, and is a stranger to Quorate until its TalosMachine is created and approved again.
-  - etcd has an alarm now: NOSPACE on cp-a. If the snapshot has it too, it is back after the restore.
+Warnings
+  - All writes after 2030-01-02T15:04:05Z will be lost (2h3m, 1234 etcd revisions), including Quorate's own objects and Secrets.
+  - The Kubernetes API will be unavailable for at least several minutes, from the wipe until etcd is recovered. Pods on workers keep running, but no new pods are scheduled.
+  - Machines are reconciled against the restored state, so changes made to their objects since the snapshot are reverted. Check each machine afterwards.
+  - Every control plane node reboots and its ephemeral partition is erased, including images, logs and pod volumes.
+  - cp-d was an etcd member when the snapshot was taken but is no longer a control plane node. Its TalosMachine will be restored, but its etcd member will not. Delete that TalosMachine after the restore.
+  - cp-c became a control plane node after the snapshot was taken. It will join the restored etcd, but is unknown to Quorate until you recreate and approve its TalosMachine.
+  - etcd has an active alarm: NOSPACE on cp-a. If the snapshot contains the same alarm, it will still be active after the restore.
 
-What happens
-  1. Take a snapshot of etcd as it is now, by which this restore can be undone
-  2. Check snapshot etcd-20300102T150405Z.snapshot.age of backup nightly, and keep a sealed copy of it beside the backups
-  3. Let cp-b (where this controller runs) leave etcd
-  4. Wipe etcd data on cp-a, cp-c, then cp-b (where this controller runs) once the others have rejoined
-  5. Recover etcd on cp-a from the snapshot; the Kubernetes API is away from the wipe until then
+Steps
+  1. Take a safety snapshot of the current etcd data, so that this restore can be undone
+  2. Verify snapshot etcd-20300102T150405Z.snapshot.age of backup nightly, and store an encrypted copy in the object store
+  3. Remove cp-b (where the controller runs) from etcd
+  4. Wipe etcd data on cp-a, cp-c, then cp-b (where the controller runs) once the others have rejoined
+  5. Recover etcd on cp-a from the snapshot; the Kubernetes API is unavailable from the wipe until this step completes
   6. Wait until cp-b and cp-c have rejoined etcd
-  7. Restart the kubelet of worker-1, and replace the pods of kube-proxy and of the network there
-  8. Have every machine reconcile against the restored state, and wait until each is Ready: cp-a, cp-b, cp-c and worker-1
-  9. Delete the sealed copy
+  7. Restart the kubelet on worker-1, and replace the kube-proxy and CNI pods there
+  8. Reconcile every machine against the restored state, and wait until each is Ready: cp-a, cp-b, cp-c and worker-1
+  9. Delete the encrypted copy
 
-If it stops after the wipe has begun, this goes on, from any machine that reaches the nodes:
-  quorate restore --recover-cluster --bundle BUNDLE.yaml --store s3://backups/prod --s3-endpoint https://s3.example.com --snapshot etcd-20300102T150405Z.snapshot.age --node-endpoint 192.0.2.11 --node-endpoint 192.0.2.12 --node-endpoint 192.0.2.13
+If the restore stops after the wipe has started, resume it from any machine that can reach the nodes:
+  quorate restore talos-offline --bundle BUNDLE.yaml --store s3://backups/prod --s3-endpoint https://s3.example.com --snapshot etcd-20300102T150405Z.snapshot.age --node-endpoint 192.0.2.11 --node-endpoint 192.0.2.12 --node-endpoint 192.0.2.13
 `
 
 // covers: C-24, C-38
@@ -85,13 +85,13 @@ func TestUnknown(t *testing.T) {
 	}{
 		{"nothing beyond is asked", nil, nil},
 		{"all is denied", &beyond{fails: map[string]error{"then": denied, "secrets": denied, "marker": denied, "now": denied}}, []string{
-			"What is recorded beside the snapshot could not be read: get Secret default/keys: you may not read it.",
-			"The CAs and the key of the backups could not be compared: get Secret default/keys: you may not read it.",
-			"Whether another restore has begun could not be read: get Secret default/keys: you may not read it.",
-			"etcd's revision and alarms could not be read: get Secret default/keys: you may not read it."}},
+			"Could not read the snapshot's metadata: get Secret default/keys: you may not read it.",
+			"Could not compare the CAs and the backup encryption key: get Secret default/keys: you may not read it.",
+			"Could not check whether another restore has started: get Secret default/keys: you may not read it.",
+			"Could not read the etcd revision and alarms: get Secret default/keys: you may not read it."}},
 		{"the snapshot", &beyond{then: Then{Time: taken}, fails: map[string]error{"keys then": denied, "found": denied}},
-			[]string{"What the controllers will find after the rewind could not be read in the snapshot: get Secret default/keys: you may not read it.",
-				"Objects of now and of the snapshot could not be compared: list the objects of the snapshot: get Secret default/keys: you may not read it."}},
+			[]string{"Could not check the snapshot for the objects that the controllers need after the restore: get Secret default/keys: you may not read it.",
+				"Could not compare the current objects with the snapshot: list the objects in the snapshot: get Secret default/keys: you may not read it."}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			p, err := planned(t, tt.b, Request{}, world()...)
@@ -104,7 +104,7 @@ func TestUnknown(t *testing.T) {
 		return nil, denied
 	}
 	p, err := Make(t.Context(), apiServer(t, nil, world()...), closedDoor, Request{Namespace: "default"}, later)
-	if err != nil || !slices.Equal(p.Unknown, []string{"The snapshot and etcd could not be looked at: get Secret default/keys: you may not read it."}) {
+	if err != nil || !slices.Equal(p.Unknown, []string{"Could not inspect the snapshot and etcd: get Secret default/keys: you may not read it."}) {
 		t.Errorf("%v, %v", p, err)
 	}
 }
@@ -128,7 +128,7 @@ func TestDeafServer(t *testing.T) {
 		return nil
 	}
 	p, err := Make(t.Context(), apiServer(t, pods, world()...), nil, Request{Namespace: "default"}, later)
-	if err != nil || !slices.Equal(p.Unknown, []string{"Where this controller runs could not be found out: list the manager's pods: you may not list pods."}) {
+	if err != nil || !slices.Equal(p.Unknown, []string{"Could not determine where the controller runs: list the manager's pods: you may not list pods."}) {
 		t.Errorf("%v, %+v", err, p)
 	}
 }

@@ -22,14 +22,14 @@ func TestChoice(t *testing.T) {
 		objects []client.Object
 		want    string
 	}{
-		{"no cluster", Request{}, nil, open + "there is no TalosCluster in namespace default; name another namespace with -n"},
-		{"two clusters", Request{}, append(world(), cluster), open + "there is more than one TalosCluster in namespace default: pier, prod; name one with --cluster"},
-		{"another cluster", Request{Cluster: "quay"}, world(), open + "there is no TalosCluster quay in namespace default"},
-		{"no backup", Request{Cluster: "pier"}, append(world(), cluster), open + "there is no TalosEtcdBackup of cluster pier"},
-		{"two backups", Request{}, append(world(), empty), open + "there is more than one TalosEtcdBackup of cluster prod: empty, nightly; name one with --backup"},
-		{"another backup", Request{Backup: "hourly"}, world(), open + "there is no TalosEtcdBackup hourly in namespace default"},
-		{"no snapshot yet", Request{Backup: "empty"}, append(world(), empty), open + "TalosEtcdBackup empty has no snapshot yet; take one with quorate backup now empty -n default"},
-		{"no snapshot's name", Request{Snapshot: "yesterday"}, world(), open + `"yesterday" is no snapshot's name; they are like etcd-20300102T150405Z.snapshot.age`},
+		{"no cluster", Request{}, nil, open + "no TalosCluster found in namespace default; select another namespace with -n"},
+		{"two clusters", Request{}, append(world(), cluster), open + "found more than one TalosCluster in namespace default: pier, prod; select one with --cluster"},
+		{"another cluster", Request{Cluster: "quay"}, world(), open + "TalosCluster quay not found in namespace default"},
+		{"no backup", Request{Cluster: "pier"}, append(world(), cluster), open + "no TalosEtcdBackup found for cluster pier"},
+		{"two backups", Request{}, append(world(), empty), open + "found more than one TalosEtcdBackup for cluster prod: empty, nightly; select one with --backup"},
+		{"another backup", Request{Backup: "hourly"}, world(), open + "TalosEtcdBackup hourly not found in namespace default"},
+		{"no snapshot yet", Request{Backup: "empty"}, append(world(), empty), open + "TalosEtcdBackup empty has no snapshots yet; take one with quorate backup now empty -n default"},
+		{"no snapshot's name", Request{Snapshot: "yesterday"}, world(), open + `"yesterday" is not a valid snapshot name; expected a name such as etcd-20300102T150405Z.snapshot.age`},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			if _, err := planned(t, nil, tt.request, tt.objects...); !errors.Is(err, ErrChoice) || err.Error() != tt.want {
@@ -65,7 +65,7 @@ func TestNewestIsGone(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		told := slices.Contains(p.Warnings, "The newest snapshot that backup nightly lists, "+newest+", is not in the store any more, or what is beside it was changed: "+older+" is the newest one that is as it was.")
+		told := slices.Contains(p.Warnings, "The newest snapshot listed by backup nightly, "+newest+", is no longer in the object store, or its metadata was modified. Using "+older+", the newest intact snapshot.")
 		if p.Snapshot != tt.want || len(p.Blocked) > 0 != tt.blocked || told != (tt.want == older) {
 			t.Errorf("%s: got %s, blocked by %v, warned %t", tt.name, p.Snapshot, p.Blocked, told)
 		}
@@ -81,7 +81,7 @@ func TestUndoSnapshotIsNoDefault(t *testing.T) {
 			b.Status.Snapshots = append([]v1alpha1.Snapshot{{Name: undo, UndoOf: "first"}}, b.Status.Snapshots...)
 		}
 	}
-	for named, says := range map[string]string{"": "is passed over: it has what restore first threw away", undo: "restoring it undoes that restore"} {
+	for named, says := range map[string]string{"": "is skipped because it is the safety snapshot taken before restore first", undo: "Restoring it undoes that restore"} {
 		p, err := planned(t, known(), Request{Snapshot: named}, all...)
 		if err != nil || (p.Snapshot == undo) != (named == undo) || !strings.Contains(p.Warnings[0], says) {
 			t.Errorf("named %q: %+v, %v", named, p, err)

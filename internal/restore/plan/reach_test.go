@@ -168,9 +168,9 @@ var errDenied = errors.New("you may not read it")
 func TestReachMarker(t *testing.T) {
 	for _, tt := range []struct{ name, data, operation, step string }{
 		{"of an operation", `{"schema":1,"cluster":"prod","step":"Wiping","target":"cp-a","pinned":{"floor":1},"nodes":[{"machine":"cp-a"}],"operation":{"name":"first"}}`, "first", "Wiping"},
-		{"by command line", `{"schema":1,"cluster":"prod","step":"Rejoining","target":"cp-a","pinned":{"floor":1},"nodes":[{"machine":"cp-a"}]}`, "ordered by command line", "Rejoining"},
-		{"of a newer Quorate", `{"schema":99}`, "unknown", "a step that this version cannot read"},
-		{"broken", `{`, "unknown", "a step that this version cannot read"},
+		{"by command line", `{"schema":1,"cluster":"prod","step":"Rejoining","target":"cp-a","pinned":{"floor":1},"nodes":[{"machine":"cp-a"}]}`, "started from the command line", "Rejoining"},
+		{"of a newer Quorate", `{"schema":99}`, "unknown", "unknown because this version cannot read the marker"},
+		{"broken", `{`, "unknown", "unknown because this version cannot read the marker"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			r := reached(t)
@@ -198,7 +198,7 @@ func TestReachMarker(t *testing.T) {
 func TestReacher(t *testing.T) {
 	cluster := &v1alpha1.TalosCluster{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "prod"}, Spec: v1alpha1.TalosClusterSpec{SecretsBundleRef: v1alpha1.LocalRef{Name: "bundle"}}}
 	backup := &v1alpha1.TalosEtcdBackup{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "nightly"}, Spec: v1alpha1.TalosEtcdBackupSpec{ObjectStore: v1alpha1.ObjectStore{Bucket: "backups", CredentialsRef: v1alpha1.LocalRef{Name: "keys"}}}}
-	if _, err := Reacher(apiServer(t, nil))(t.Context(), cluster, backup, nil); err == nil || !strings.Contains(err.Error(), "there is no Secret default/keys") || !strings.Contains(err.Error(), "Secret default/bundle: the secrets bundle cannot be used: there is no such Secret") {
+	if _, err := Reacher(apiServer(t, nil))(t.Context(), cluster, backup, nil); err == nil || !strings.Contains(err.Error(), "there is no Secret default/keys") || !strings.Contains(err.Error(), "Secret default/bundle: the secrets bundle is unusable: the Secret does not exist") {
 		t.Errorf("got %v", err)
 	}
 	data, err := bundleYAML()

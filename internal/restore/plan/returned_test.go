@@ -15,7 +15,7 @@ func TestUnreadableBackup(t *testing.T) {
 		t.Fatalf("%v, blocked %v", err, p.Blocked)
 	}
 	told := func(w string) bool {
-		return strings.HasPrefix(w, "What the snapshot says of backup nightly could not be read")
+		return strings.HasPrefix(w, "The spec of backup nightly in the snapshot could not be read")
 	}
 	if !slices.ContainsFunc(p.Warnings, told) {
 		t.Errorf("got %q", p.Warnings)

@@ -22,9 +22,9 @@ func TestCutText(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, want := range []string{
-		"Exist now and not in the snapshot: they are lost: 210 objects\n  7 pods in n00: p0, p1, p2, p3, p4 and 2 more\n",
+		"Created since the snapshot (will be lost): 210 objects\n  7 pods in n00: p0, p1, p2, p3, p4 and 2 more\n",
 		"  7 pods in n19: p0, p1, p2, p3, p4 and 2 more\n  and 70 objects in 10 more groups\n",
-		"Exist in the snapshot and not now: they come back: 0 objects\n",
+		"Deleted since the snapshot (will be restored): 0 objects\n",
 	} {
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("no %q in\n%s", want, out.String())
@@ -38,9 +38,9 @@ func TestExtent(t *testing.T) {
 		want string
 	}{
 		{Lost{Seconds: 59}, " (59s)"},
-		{Lost{Seconds: 61, Revisions: 1}, " (1m1s, 1 revision of etcd)"},
-		{Lost{Seconds: 3600 * 49, Revisions: 7}, " (2d1h, 7 revisions of etcd)"},
-		{Lost{Seconds: 7200, Revisions: restore.RevisionBump + 3}, " (2h0m; a restore in between keeps the changes from being counted)"},
+		{Lost{Seconds: 61, Revisions: 1}, " (1m1s, 1 etcd revision)"},
+		{Lost{Seconds: 3600 * 49, Revisions: 7}, " (2d1h, 7 etcd revisions)"},
+		{Lost{Seconds: 7200, Revisions: restore.RevisionBump + 3}, " (2h0m; the changes cannot be counted because the cluster has been restored since)"},
 	} {
 		if got := (&facts{}).extent(tt.lost); got != tt.want {
 			t.Errorf("%+v: got %q, want %q", tt.lost, got, tt.want)

@@ -39,8 +39,8 @@ func TestAlive(t *testing.T) {
 	var text strings.Builder
 	must(t, plan.WriteText(&text))
 	for _, want := range []string{
-		"Its etcd LIVES: a quorum of its members node-192.0.2.11, node-192.0.2.12, node-192.0.2.13 answers, at revision 50. That is thrown away, with all that its 39 revisions since the snapshot brought. If its API answers too, quorate restore --live is the way.\n",
-		"  1. Take a snapshot of etcd as it is, which leads back\n  2. Check snapshot",
+		"WARNING: etcd is still running. A quorum of its members (node-192.0.2.11, node-192.0.2.12, node-192.0.2.13) responds, at revision 50. Its data will be discarded, including the 39 revisions since the snapshot. If the Kubernetes API is also available, use quorate restore talos instead.\n",
+		"  1. Take a safety snapshot of the current etcd data\n  2. Verify snapshot",
 	} {
 		if !strings.Contains(text.String(), want) {
 			t.Errorf("the plan does not say %q:\n%s", want, text.String())
@@ -72,7 +72,7 @@ func TestNoUndo(t *testing.T) {
 	plan, err := r.Prepare(t.Context())
 	must(t, err)
 	_, err = r.Run(t.Context(), plan)
-	const want = "take a snapshot that leads back (give --without-undo to do without): node-192.0.2.11: it gives none; node-192.0.2.12: it gives none; node-192.0.2.13: it gives none; nothing was changed on the nodes"
+	const want = "take a safety snapshot (use --without-undo to skip it): node-192.0.2.11: it gives none; node-192.0.2.12: it gives none; node-192.0.2.13: it gives none; nothing was changed on the nodes"
 	if err == nil || err.Error() != want || len(n.asked) != 0 {
 		t.Errorf("got %v, asked %v; want %s", err, n.asked, want)
 	}
@@ -81,7 +81,7 @@ func TestNoUndo(t *testing.T) {
 	}
 	r.WithoutUndo = true
 	plan, err = r.Prepare(t.Context())
-	if err != nil || strings.Contains(plan.Steps[0], "leads back") {
+	if err != nil || strings.Contains(plan.Steps[0], "safety snapshot") {
 		t.Errorf("got %v, %+v", err, plan)
 	}
 	if name, err := r.undo(t.Context(), plan, "x"); err != nil || name != "" {
@@ -115,7 +115,7 @@ func TestUndoWithoutQuorum(t *testing.T) {
 func TestForgottenMember(t *testing.T) {
 	r, _ := alive(t, 50)
 	r.Endpoints = r.Endpoints[:2]
-	const want = "the restore cannot begin: node-192.0.2.13 (192.0.2.13) is a member of etcd, and no --node-endpoint stands for it: with its data the old etcd would go on. Name its machine API, or leave it out with --without node-192.0.2.13."
+	const want = "the restore cannot start: node-192.0.2.13 (192.0.2.13) is an etcd member but matches no --node-endpoint, so it would keep running the old etcd. Add its Talos API address, or exclude it with --without node-192.0.2.13."
 	if _, err := r.Prepare(t.Context()); !errors.Is(err, ErrBlocked) || err.Error() != want {
 		t.Errorf("got  %v\nwant %s", err, want)
 	}
@@ -132,8 +132,8 @@ func TestForgottenMember(t *testing.T) {
 		t.Errorf("%v, %+v", err, plan)
 	}
 	for name, want := range map[string]string{
-		"cp-x":       "the restore cannot begin: it cannot be done without: nobody knows a machine cp-x. The endpoints are node-192.0.2.11 (192.0.2.11), node-192.0.2.12 (192.0.2.12); the members are node-192.0.2.11 (192.0.2.11), node-192.0.2.12 (192.0.2.12), node-192.0.2.13 (192.0.2.13)",
-		"192.0.2.12": "the restore cannot begin: it cannot be done without: no endpoint is left, and etcd has to be recovered on one",
+		"cp-x":       "the restore cannot start: cannot exclude the machine: machine cp-x not found. The endpoints are node-192.0.2.11 (192.0.2.11), node-192.0.2.12 (192.0.2.12); the members are node-192.0.2.11 (192.0.2.11), node-192.0.2.12 (192.0.2.12), node-192.0.2.13 (192.0.2.13)",
+		"192.0.2.12": "the restore cannot start: cannot exclude the machine: no endpoint would remain, and one is required to recover etcd",
 	} {
 		r.Without = []string{name}
 		if name == "192.0.2.12" {
@@ -159,7 +159,7 @@ func TestAliveOutOfReach(t *testing.T) {
 	}
 	var text strings.Builder
 	must(t, plan.WriteText(&text))
-	if want := "node-192.0.2.13 answers, at a revision that cannot be asked from here. That is thrown away, with all that it has had since the snapshot. If"; !strings.Contains(text.String(), want) {
+	if want := "node-192.0.2.13) responds, but its revision cannot be read from this machine. Its data will be discarded, including all writes since the snapshot. If"; !strings.Contains(text.String(), want) {
 		t.Errorf("the plan does not say %q:\n%s", want, text.String())
 	}
 	if name, err := r.undo(t.Context(), plan, "x"); err != nil || name == "" {
@@ -187,7 +187,7 @@ func TestLeftOutFromTheBegin(t *testing.T) {
 	_, err = r.Store.Replace(t.Context(), snapshot.MetaName(taken), data, version)
 	must(t, err)
 	plan, err := r.Prepare(t.Context())
-	const want = "node-x (192.0.2.99) was a member of etcd at the snapshot, and no --node-endpoint stands for it. If it is a control plane still, name it, or leave it out."
+	const want = "node-x (192.0.2.99) was an etcd member when the snapshot was taken, but matches no --node-endpoint. If it is still a control plane node, add its endpoint or exclude it with --without."
 	if err != nil || !slices.Equal(plan.Warnings, []string{want, withoutCRDs}) {
 		t.Errorf("got %v, %q", err, plan.Warnings)
 	}

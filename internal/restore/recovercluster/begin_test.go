@@ -59,7 +59,7 @@ func TestTwoBegin(t *testing.T) {
 			begin()
 		}
 		err = r.begin(t.Context(), plan, "the second")
-		if !errors.Is(err, ErrOther) || !strings.Contains(err.Error(), "Leave --snapshot out to go on with that one") || len(n.asked) != 0 {
+		if !errors.Is(err, ErrOther) || !strings.Contains(err.Error(), "Omit --snapshot to resume that restore") || len(n.asked) != 0 {
 			t.Errorf("late %t: got %v, asked %v", late, err, n.asked)
 		}
 		m, _, err := first.markers().Load(t.Context())
@@ -120,7 +120,7 @@ func TestNoCopyStays(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	_, err = r.Run(ctx, plan)
-	if want := "ask node 192.0.2.12: it does not answer; nothing was changed on the nodes"; err == nil || err.Error() != want || len(r.copies(t)) != 0 {
+	if want := "query node 192.0.2.12: it is not responding; nothing was changed on the nodes"; err == nil || err.Error() != want || len(r.copies(t)) != 0 {
 		t.Errorf("got %v, and the store has %q; want %s", err, r.copies(t), want)
 	}
 }
@@ -164,11 +164,11 @@ func TestBeginsWithWhatIsDescribed(t *testing.T) {
 	must(t, err)
 	whole := r.Store
 	r.Store = unlisted{whole}
-	if _, err := r.Run(t.Context(), plan); !errors.Is(err, store.ErrUnreachable) || !strings.Contains(err.Error(), "look how far etcd has come") {
+	if _, err := r.Run(t.Context(), plan); !errors.Is(err, store.ErrUnreachable) || !strings.Contains(err.Error(), "find the latest etcd revision") {
 		t.Errorf("without a list: got %v", err)
 	}
 	r.Store = otherwise{whole, r.Key}
-	if _, err := r.Prepare(t.Context()); !errors.Is(err, ErrBlocked) || !strings.Contains(err.Error(), "is another snapshot than the one that is described beside it") {
+	if _, err := r.Prepare(t.Context()); !errors.Is(err, ErrBlocked) || !strings.Contains(err.Error(), "does not match its metadata") {
 		t.Errorf("another snapshot: got %v", err)
 	}
 	if left := r.copies(t); len(left) != 0 || len(n.asked) != 0 {
@@ -184,7 +184,7 @@ func TestBackupThatLeadsHere(t *testing.T) {
 		return snapshot.Inspection{Backups: []snapshot.Backup{{Namespace: namespace, Name: "nightly", Spec: &snapshot.BackupSpec{Cluster: "prod", Bucket: "backups", HasSecret: true}}}}
 	}
 	r := &Recovery{At: &restoring.StoreSettings{Bucket: "backups"}}
-	if here, elsewhere := r.leadsHere(meta, found("default")), r.leadsHere(meta, found("other")); here != "" || !strings.HasPrefix(elsewhere, "The snapshot has no TalosEtcdBackup") {
+	if here, elsewhere := r.leadsHere(meta, found("default")), r.leadsHere(meta, found("other")); here != "" || !strings.HasPrefix(elsewhere, "The snapshot contains no TalosEtcdBackup") {
 		t.Errorf("in its namespace: %q, in another: %q", here, elsewhere)
 	}
 	r.At = nil
@@ -205,7 +205,7 @@ func TestStoreWithoutConditions(t *testing.T) {
 	r.Store = unconditional{r.Store}
 	plan, err := r.Prepare(t.Context())
 	must(t, err)
-	const want = "The object store ignores conditional writes: nothing but you keeps a second restore of this cluster from running at the same time."
+	const want = "The object store ignores conditional writes. You must make sure that no other restore of this cluster runs at the same time."
 	if !slices.Contains(plan.Warnings, want) {
 		t.Errorf("the plan warns of %q, want %q", plan.Warnings, want)
 	}

@@ -9,15 +9,15 @@ import (
 //
 // covers: C-38
 func TestPort(t *testing.T) {
-	const wants = " Port 2379 has to be reached from here: without it nothing proves that etcd is recovered, and the restore pauses."
+	const wants = " Port 2379 must be reachable from this machine. Otherwise the recovery of etcd cannot be verified, and the restore pauses."
 	r, n := world(t)
 	for _, tt := range []struct {
 		shut, up bool
 		want     []string
 	}{
 		{false, false, nil},
-		{true, false, []string{"The etcd of node-192.0.2.11 cannot be reached from here, as long as it is down in any case: dial: etcd cannot be reached." + wants}},
-		{true, true, []string{"The etcd of node-192.0.2.11 runs healthy by its machine API, and cannot be reached from here: dial: etcd cannot be reached." + wants}},
+		{true, false, []string{"etcd on node-192.0.2.11 is unreachable from this machine, which is expected while etcd is down: dial: etcd cannot be reached." + wants}},
+		{true, true, []string{"The Talos API reports etcd on node-192.0.2.11 as healthy, but etcd is unreachable from this machine: dial: etcd cannot be reached." + wants}},
 	} {
 		n.shut["192.0.2.11"], n.up["192.0.2.11"] = tt.shut, tt.up
 		plan, err := r.Prepare(t.Context())

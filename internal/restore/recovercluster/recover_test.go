@@ -18,8 +18,9 @@ import (
 )
 
 // withoutCRDs is said of the snapshot of a world, which has none.
-const withoutCRDs = "The snapshot lacks CRDs of this version: etcds.quorate.dev, talosclusters.quorate.dev, talosetcdbackups.quorate.dev, talosmachines.quorate.dev, talosoperations.quorate.dev. " +
-	"The controllers do not start without them: install this version of Quorate again once the API answers."
+const withoutCRDs = "The snapshot lacks CRDs that this version of Quorate requires: etcds.quorate.dev, talosclusters.quorate.dev, talosetcdbackups.quorate.dev, " +
+	"talosmachines.quorate.dev, talosoperations.quorate.dev. The controllers cannot start without them. " +
+	"Reinstall this version of Quorate once the Kubernetes API is available."
 
 // From bundle and store alone: staged, pinned, wiped, recovered; the marker stays.
 //
@@ -33,20 +34,20 @@ func TestRecover(t *testing.T) {
 	must(t, err)
 	var text strings.Builder
 	must(t, plan.WriteText(&text))
-	const want = `Recovery of etcd of cluster prod from snapshot etcd-20300102T150405Z.snapshot.age, taken 2030-01-02T15:04:05Z
+	const want = `Offline restore plan for etcd of cluster prod from snapshot etcd-20300102T150405Z.snapshot.age, taken 2030-01-02T15:04:05Z
 
-What happens
-  1. Take a snapshot that leads back, of the member that is the furthest, if one still gives it: etcd has no quorum
-  2. Check snapshot etcd-20300102T150405Z.snapshot.age, and keep a sealed copy of it beside the backups
-  3. Wipe etcd data on 192.0.2.11, 192.0.2.12, 192.0.2.13, all at once; each reboots
+Steps
+  1. Take a safety snapshot from the most up-to-date member that still responds, if any (etcd has no quorum)
+  2. Verify snapshot etcd-20300102T150405Z.snapshot.age, and store an encrypted copy in the object store
+  3. Wipe etcd data on 192.0.2.11, 192.0.2.12, 192.0.2.13 in parallel; each node reboots
   4. Recover etcd on 192.0.2.11 from the snapshot
-  5. Wait until the others have rejoined etcd
-  6. Leave the marker in the store: the controller finishes what needs Kubernetes
+  5. Wait until the other nodes have rejoined etcd
+  6. Leave the restore marker in the object store, so that the controller completes the steps that need Kubernetes
 
-Mind
+Warnings
   - ` + withoutCRDs + `
 
-Everything that was written after the snapshot is lost.
+All writes after the snapshot will be lost.
 `
 	if text.String() != want {
 		t.Errorf("got\n%s\nwant\n%s", text.String(), want)
@@ -106,7 +107,7 @@ func TestGoesOn(t *testing.T) {
 		t.Fatalf("%v, %+v", err, plan)
 	}
 	result, err := again.Run(ctx, plan)
-	if err != nil || result.Outcome != running.Done || !strings.Contains(result.Marker.TakenOver, "a person ordered it") {
+	if err != nil || result.Outcome != running.Done || !strings.Contains(result.Marker.TakenOver, "a user requested it") {
 		t.Fatalf("%v, %+v", err, result)
 	}
 	if slices.ContainsFunc(n.asked, func(a string) bool { return strings.HasPrefix(a, "reset") }) {
@@ -126,11 +127,11 @@ func TestRefused(t *testing.T) {
 		is     error
 		want   string
 	}{
-		{"no snapshot", func(r *Recovery) { r.Snapshot = "" }, ErrIncomplete, "there is no restore to go on with: the store has no marker. Name a snapshot with --snapshot, and the machine API of each control plane with --node-endpoint"},
-		{"no nodes", func(r *Recovery) { r.Endpoints = nil }, ErrIncomplete, "there is no restore to go on with: the store has no marker. Name a snapshot with --snapshot, and the machine API of each control plane with --node-endpoint"},
-		{"not whole", func(r *Recovery) { r.Snapshot = "etcd-20300101T000000Z.snapshot.age" }, ErrBlocked, "the restore cannot begin: the store has no whole snapshot etcd-20300101T000000Z.snapshot.age"},
+		{"no snapshot", func(r *Recovery) { r.Snapshot = "" }, ErrIncomplete, "there is no restore to resume: the object store has no restore marker. To start a restore, specify a snapshot with --snapshot and the Talos API address of each control plane node with --node-endpoint"},
+		{"no nodes", func(r *Recovery) { r.Endpoints = nil }, ErrIncomplete, "there is no restore to resume: the object store has no restore marker. To start a restore, specify a snapshot with --snapshot and the Talos API address of each control plane node with --node-endpoint"},
+		{"not whole", func(r *Recovery) { r.Snapshot = "etcd-20300101T000000Z.snapshot.age" }, ErrBlocked, "the restore cannot start: the object store has no complete snapshot named etcd-20300101T000000Z.snapshot.age"},
 		{"a CA", func(r *Recovery) { r.Authorities.Etcd = "sha256:e2" }, ErrBlocked, ""},
-		{"a newer Quorate", func(r *Recovery) { r.Quorate = "v0.9.0" }, ErrBlocked, "the restore cannot begin: The snapshot was taken by Quorate v1.0.0, and this is v0.9.0: its objects may say what this version does not understand. Upgrade Quorate first."},
+		{"a newer Quorate", func(r *Recovery) { r.Quorate = "v0.9.0" }, ErrBlocked, "the restore cannot start: The snapshot was taken by Quorate v1.0.0 and may contain objects that this version (v0.9.0) does not understand. Upgrade Quorate first."},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			r, n := world(t)
@@ -168,7 +169,7 @@ func TestAdoptMarker(t *testing.T) {
 	r.AdoptMarker = true
 	plan, err = r.Prepare(ctx)
 	must(t, err)
-	if !strings.Contains(strings.Join(plan.Warnings, " "), "you vouch for") {
+	if !strings.Contains(strings.Join(plan.Warnings, " "), "Continue only if you trust this entire plan") {
 		t.Errorf("the plan warns of %q", plan.Warnings)
 	}
 	unsign()

@@ -29,10 +29,10 @@ func TestGoesOnWithout(t *testing.T) {
 	var text strings.Builder
 	must(t, plan.WriteText(&text))
 	for _, want := range []string{
-		"  2. Do without node-192.0.2.11 (192.0.2.11) from here on: nothing is asked of it any more\n",
-		"  3. Go on at Wiping, on node-192.0.2.12 (192.0.2.12), node-192.0.2.13 (192.0.2.13); etcd is recovered on node-192.0.2.12\n",
-		"\nLeft out\n  - node-192.0.2.11 (192.0.2.11) is left out: it must be off, and stay off until it is wiped.",
-		"talosctl -n 192.0.2.11 reset --graceful=false --reboot --system-labels-to-wipe EPHEMERAL,ETCD;",
+		"  2. Exclude node-192.0.2.11 (192.0.2.11) from the rest of the restore\n",
+		"  3. Resume at step Wiping on node-192.0.2.12 (192.0.2.12), node-192.0.2.13 (192.0.2.13); the recovery target is node-192.0.2.12\n",
+		"\nExcluded nodes\n  - node-192.0.2.11 (192.0.2.11) is excluded from the restore and must stay powered off until it is wiped.",
+		"talosctl -n 192.0.2.11 reset --graceful=false --reboot --system-labels-to-wipe EPHEMERAL,ETCD. ",
 	} {
 		if !strings.Contains(text.String(), want) {
 			t.Errorf("the plan does not say %q:\n%s", want, text.String())

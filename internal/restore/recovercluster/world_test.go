@@ -162,7 +162,7 @@ func (n nodeAt) BootID(context.Context) (string, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.mute[n.at] {
-		return "", errors.New("it does not answer")
+		return "", errors.New("it is not responding")
 	}
 	return fmt.Sprintf("%s boot %d", n.at, n.boots[n.at]), nil
 }

@@ -84,14 +84,14 @@ func TestOwnedByAnother(t *testing.T) {
 		if err != nil || result.Outcome != Lost || !result.Retry.Equal(p.began.Add(restore.DefaultHold)) || len(p.w.node("cp-a").name) == 0 {
 			t.Errorf("got %+v, %v; want Lost until the hold ends", result, err)
 		}
-		want := "the restore is not this process's any more: process-0 has it until " + conditions.Time(result.Retry)
+		want := "this process no longer owns the restore: process-0 owns it until " + conditions.Time(result.Retry)
 		if result.Why != want {
 			t.Errorf("got %q, want %q", result.Why, want)
 		}
 		<-time.After(time.Until(result.Retry))
 		p.result, err = job.Run(context.Background())
 		p.check(t)
-		want = "process-1 took it over from process-0 at " + conditions.Time(result.Retry) + ", as its hold was over"
+		want = "process-1 took over from process-0 at " + conditions.Time(result.Retry) + " because the previous ownership had expired"
 		if err != nil || p.result.Marker.Fence != 2 || p.result.Marker.TakenOver != want {
 			t.Errorf("got fence %d, %q, %v; want 2, %q", p.result.Marker.Fence, p.result.Marker.TakenOver, err, want)
 		}
@@ -165,7 +165,7 @@ func TestStoreAwayPastTheHold(t *testing.T) {
 			t.Errorf("%s of %s after %s, want none past the hold while the store is away", e.Act, e.Node, at)
 		}
 	}
-	says(t, "the notes", strings.Join(p.notes, "\n"), "nothing is done before the object store answers, as this process's hold of the restore is over at ")
+	says(t, "the notes", strings.Join(p.notes, "\n"), "waiting for the object store to respond, because this process's ownership of the restore expires at ")
 }
 
 // A folder that cannot be written is done without, as long as the store answers.

@@ -30,7 +30,7 @@ func TestPanic(t *testing.T) {
 		if err != nil || result.Outcome != Paused {
 			t.Fatalf("got %s, %v; want Paused", result.Outcome, err)
 		}
-		says(t, "a panic", result.Why, "The job of the restore panicked: index out of range. ", "quorate restore --recover-cluster")
+		says(t, "a panic", result.Why, "The restore job panicked: index out of range. ", "quorate restore talos-offline")
 		m, err := restore.Decode(p.w.store.objects[restore.MarkerName].data)
 		if err != nil || m.Failure != result.Why {
 			t.Errorf("the store has %q, %v; want %q", m.Failure, err, result.Why)
@@ -99,7 +99,7 @@ func TestAlarms(t *testing.T) {
 	p.prepare = func(w *world, _ *restore.Marker) { w.alarms = []string{"NOSPACE", "NOSPACE"} }
 	p.run(t)
 	p.check(t)
-	if want := "The alarms of the snapshot are back: NOSPACE. See to their cause and disarm them."; p.result.Marker.Alarms != want {
+	if want := "The snapshot contained etcd alarms, which are active again: NOSPACE. Fix their cause, then disarm them."; p.result.Marker.Alarms != want {
 		t.Errorf("got %q, want %q", p.result.Marker.Alarms, want)
 	}
 }
@@ -109,7 +109,7 @@ func TestKubelet(t *testing.T) {
 	p := newPlay()
 	p.prepare = func(w *world, _ *restore.Marker) { w.node("worker-0").silent = true }
 	p.run(t)
-	want := "The kubelet of worker-0 could not be restarted within 10m0s: restart it, as it may hold what was before the restore."
+	want := "The kubelet on worker-0 could not be restarted within 10m0s. Restart it manually, because it may have cached state from before the restore."
 	if p.result.Outcome != Done || p.result.Marker.AgentWarning != want {
 		t.Errorf("got %s, %q; want Done, %q", p.result.Outcome, p.result.Marker.AgentWarning, want)
 	}
@@ -126,7 +126,7 @@ func TestDamagedSnapshot(t *testing.T) {
 		w.store.put(restore.PinnedName, []byte("sealed:something else"))
 	}
 	p.run(t)
-	says(t, "a damaged snapshot", string(p.result.Outcome)+" "+p.result.Why, "Paused", "the pinned snapshot is damaged", "quorate restore --recover-cluster")
+	says(t, "a damaged snapshot", string(p.result.Outcome)+" "+p.result.Why, "Paused", "the restore's copy of the snapshot is damaged", "quorate restore talos-offline")
 	if p.w.wipes > 0 || len(p.journaled()) > 0 {
 		t.Errorf("%d wipes, %q; want none", p.w.wipes, p.journaled())
 	}

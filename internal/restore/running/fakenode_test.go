@@ -186,7 +186,7 @@ func (f far) RestartKubelet(context.Context) error {
 	return f.call("RestartKubelet", func() error { f.n.kubelets++; return nil })
 }
 
-var errNoQuorum = errors.New("etcd does not answer")
+var errNoQuorum = errors.New("etcd is not responding")
 
 func (p *process) Probe(_ context.Context, address string) (answer restore.Probe, err error) {
 	n := p.w.node(address)

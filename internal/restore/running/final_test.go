@@ -37,7 +37,7 @@ func TestFinalAnswers(t *testing.T) {
 		{talos.ErrDenied, true}, {talos.ErrWrongCA, true}, {talos.ErrWrongCertificate, true}, {talos.ErrExpired, true},
 		{talos.ErrNotControlPlane, true}, {talos.ErrNotFound, true}, {talos.ErrOtherCluster, true}, {talos.ErrBundle, true}, {talos.ErrClosedDoor, true},
 		{talos.ErrNotReady, false}, {talos.ErrLate, false}, {talos.ErrUnreachable, false}, {talos.ErrShortDeadline, false}, {talos.ErrHasData, false},
-		{talos.ErrFailed, false}, {errors.New("read it: the store is away"), false},
+		{talos.ErrFailed, false}, {errors.New("read the snapshot: the store is away"), false},
 	} {
 		for _, a := range acts {
 			p, asked := answering(t, a.call, 0, c.says)
@@ -48,7 +48,7 @@ func TestFinalAnswers(t *testing.T) {
 				}
 				continue
 			}
-			want := "cp-a cannot recover etcd (" + a.act + "): " + a.call + " at 192.0.2.1: " + c.says.Error() + ". See to the cause, then go on from here with: quorate restore --recover-cluster "
+			want := "cp-a cannot recover etcd (" + a.act + "): " + a.call + " at 192.0.2.1: " + c.says.Error() + ". Fix the cause, then resume the restore with: quorate restore talos-offline "
 			says(t, a.call+" answered "+c.says.Error(), string(p.result.Outcome)+" "+p.result.Why, "Paused "+want)
 			if asked != 1 {
 				t.Errorf("%s answered %q: it was asked %d times, want once", a.call, c.says, asked)

@@ -118,9 +118,9 @@ func TestOwnCannotLeave(t *testing.T) {
 	if p.result.Outcome != Paused || p.w.wipes != 0 {
 		t.Errorf("got %s after %d wipes, want Paused after none", p.result.Outcome, p.w.wipes)
 	}
-	want := "cp-a, where this controller runs, could not leave etcd within 20m0s, and nothing was wiped. " +
-		"See to the cause, then go on from here with: quorate restore --recover-cluster --bundle BUNDLE.yaml --store s3://BUCKET/PREFIX " +
-		"--snapshot etcd-20300102T150405Z.snapshot.age --node-endpoint 192.0.2.1 --node-endpoint 192.0.2.2 --node-endpoint 192.0.2.3"
+	want := "cp-a, where the controller runs, could not leave etcd within 20m0s. No node was wiped. " +
+		"Fix the cause, then resume the restore with: quorate restore talos-offline --bundle BUNDLE.yaml --store s3://BUCKET/PREFIX --snapshot " +
+		"etcd-20300102T150405Z.snapshot.age --node-endpoint 192.0.2.1 --node-endpoint 192.0.2.2 --node-endpoint 192.0.2.3"
 	if p.result.Why != want {
 		t.Errorf("got %q, want %q", p.result.Why, want)
 	}
@@ -142,7 +142,7 @@ func TestMismatch(t *testing.T) {
 	p.prepare = func(w *world, _ *restore.Marker) { w.mismatch = 100 }
 	p.run(t)
 	says(t, "a target that never recovers", string(p.result.Outcome)+" "+p.result.Why, "Paused",
-		"cp-a has etcd data and no recovered etcd: etcd does not answer; its machine API says that etcd is Failed: hash mismatch, also after it was wiped again 3 times. ", "quorate restore --recover-cluster")
+		"cp-a has etcd data but is not running the recovered etcd: etcd is not responding; the Talos API reports etcd as Failed: hash mismatch, even after 3 more wipes. ", "quorate restore talos-offline")
 }
 
 // covers: C-13, C-33, C-34
@@ -151,7 +151,7 @@ func TestNodeThatDoesNotWipe(t *testing.T) {
 	p.prepare = func(w *world, _ *restore.Marker) { w.node("cp-b").deaf = true }
 	p.run(t)
 	says(t, "a node that is asked in vain", string(p.result.Outcome)+" "+p.result.Why, "Paused",
-		"etcd was not recovered within 1h0m0s. Last: ", "cp-b", "quorate restore --recover-cluster")
+		"etcd was not recovered within 1h0m0s. Last status: ", "cp-b", "quorate restore talos-offline")
 	var at []time.Duration
 	for _, e := range p.desk.journal {
 		if e.Act == "reset" && e.Node == "cp-b" && e.State == restore.Asking {
@@ -169,7 +169,7 @@ func TestSilentNode(t *testing.T) {
 	p := newPlay()
 	p.prepare = func(w *world, _ *restore.Marker) { w.node("cp-c").silent = true }
 	p.run(t)
-	says(t, "a silent node", string(p.result.Outcome)+" "+p.result.Why, "Paused", "etcd was not recovered within 1h0m0s. Last: cp-c does not answer")
+	says(t, "a silent node", string(p.result.Outcome)+" "+p.result.Why, "Paused", "etcd was not recovered within 1h0m0s. Last status: cp-c is unreachable")
 }
 
 // A node that is silent after the recovery holds the restore up to the second limit.
@@ -185,7 +185,7 @@ func TestSilentLater(t *testing.T) {
 	}
 	p.run(t)
 	says(t, "silent after the recovery", string(p.result.Outcome)+" "+p.result.Why, "Paused",
-		"The restore was not over within 2h30m0s. Last: cp-c does not answer, as one that reboots", "quorate restore --recover-cluster")
+		"The restore did not complete within 2h30m0s. Last status: cp-c is unreachable, possibly rebooting", "quorate restore talos-offline")
 	if took := p.w.at.Sub(p.began); took < 150*time.Minute || took > 152*time.Minute {
 		t.Errorf("it took %s", took)
 	}
@@ -198,7 +198,7 @@ func TestRebootBeforeAct(t *testing.T) {
 	p.fault = fault{"cp-b/BootID#3", "boot:cp-b"}
 	p.run(t)
 	p.check(t)
-	says(t, "the notes", strings.Join(p.notes, "\n"), "reset of cp-b failed: not asked: it has rebooted since it was looked at")
+	says(t, "the notes", strings.Join(p.notes, "\n"), "reset on cp-b failed: skipped: the node has rebooted since it was last checked")
 	for _, e := range p.desk.journal {
 		if e.Act == "reset" && e.Node == "cp-b" && e.At.Equal(p.began) {
 			t.Errorf("cp-b was asked to wipe in another boot than the one that was seen: %+v", e)

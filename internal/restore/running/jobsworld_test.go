@@ -58,7 +58,7 @@ type node struct {
 	by string
 }
 
-var errNoAnswer = errors.New("no answer from the node")
+var errNoAnswer = errors.New("the node is unreachable")
 
 func (n node) Node(string) (restore.NodeClient, error) { return n, nil }
 

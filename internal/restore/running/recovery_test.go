@@ -47,9 +47,9 @@ func TestAddControlPlanes(t *testing.T) {
 			endpoints []string
 			want      string
 		}{
-			{nil, "no control plane is given; name the machine API of each of them with --node-endpoint"},
-			{[]string{"192.0.2.1", "cp-a"}, "node cp-a: 192.0.2.1 is another endpoint of it; give each control plane once"},
-			{[]string{"192.0.2.99"}, "ask node 192.0.2.99: no node has the address 192.0.2.99"},
+			{nil, "no control plane nodes specified; pass the Talos API address of each with --node-endpoint"},
+			{[]string{"192.0.2.1", "cp-a"}, "node cp-a: 192.0.2.1 is another endpoint of the same node; specify each control plane node only once"},
+			{[]string{"192.0.2.99"}, "query node 192.0.2.99: no node has the address 192.0.2.99"},
 		} {
 			if err := new(restore.Marker).AddControlPlanes(context.Background(), job.Nodes, tt.endpoints); err == nil || err.Error() != tt.want {
 				t.Errorf("got %v, want %s", err, tt.want)

@@ -25,8 +25,8 @@ func TestPortThatIsShut(t *testing.T) {
 		if err != nil || first.Outcome != Paused || p.w.wipes != 3 {
 			t.Errorf("got %s, %v after %d wipes; want Paused after 3", first.Outcome, err, p.w.wipes)
 		}
-		says(t, "a shut port", first.Why, "The etcd on cp-a cannot be asked whether it is the recovered one: dial 192.0.2.1:2379: etcd cannot be reached: connection refused; "+
-			"its machine API says that etcd is Running and healthy, with the members cp-a", "see that port 2379 of cp-a is reached", "quorate restore --recover-cluster")
+		says(t, "a shut port", first.Why, "Cannot verify that cp-a is running the recovered etcd: dial 192.0.2.1:2379: etcd cannot be reached: connection refused; the Talos API reports etcd as "+
+			"Running and healthy, with members cp-a", "Make sure that port 2379 on cp-a is reachable", "quorate restore talos-offline")
 		for _, n := range p.w.nodes {
 			n.shut = false
 		}

@@ -31,7 +31,7 @@ func TestLearnerThatCannotBeRemoved(t *testing.T) {
 	p.prepare = func(w *world, _ *restore.Marker) { w.node("cp-b").falters = 1 }
 	p.run(t)
 	p.check(t)
-	const want = "remove-learner of cp-a failed: remove: context deadline exceeded; by hand it is talosctl -n 192.0.2.1 etcd remove-member "
+	const want = "remove-learner on cp-a failed: remove: context deadline exceeded; to remove it manually, run talosctl -n 192.0.2.1 etcd remove-member "
 	if notes := strings.Join(p.notes, "\n"); !strings.Contains(notes, want) {
 		t.Errorf("no note says %q:\n%s", want, notes)
 	}

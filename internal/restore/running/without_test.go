@@ -37,7 +37,7 @@ func TestWithoutAMachine(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			p.begin()
 			first, err := p.second("process-0", false).Run(context.Background())
-			if err != nil || first.Outcome != Paused || !strings.Contains(first.Why, "--without "+tt.gone+",") {
+			if err != nil || first.Outcome != Paused || !strings.Contains(first.Why, "--without "+tt.gone+" to the command.") {
 				t.Errorf("%s: got %s (%s), %v; want Paused, with the way out", tt.name, first.Outcome, first.Why, err)
 			}
 			asked := p.calls.count[tt.gone+"/BootID"]

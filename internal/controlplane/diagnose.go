@@ -1,0 +1,30 @@
+package controlplane
+
+import (
+	"context"
+	"errors"
+
+	"google.golang.org/grpc/status"
+
+	"github.com/quorate/quorate/internal/conditions"
+	netdial "github.com/quorate/quorate/internal/dial"
+	"github.com/quorate/quorate/internal/etcd"
+)
+
+// DiagnoseView explains a failure of [Access.View] in complete sentences, for a condition
+// or an event. It replaces transport errors with their likely cause, so the caller should
+// log err itself.
+func DiagnoseView(err error) string {
+	_, isStatus := status.FromError(err)
+	switch {
+	case errors.Is(err, netdial.ErrForbidden), errors.Is(err, netdial.ErrTooLong), errors.Is(err, netdial.ErrNames):
+		// The manager's own limits stopped the call, and the error says which one did.
+	case errors.Is(err, etcd.ErrUnreached):
+		return "etcd is unreachable on the control plane nodes. " +
+			"Check that the nodes are running, that port 2379 is reachable, and that the secrets bundle belongs to this cluster."
+	case errors.Is(err, context.DeadlineExceeded), isStatus:
+		return "etcd did not return its member list, most likely because it has lost quorum. " +
+			"Check that most of the control plane nodes are running and can reach each other."
+	}
+	return "Cannot list the etcd members: " + conditions.Sentence(err)
+}
