@@ -13,20 +13,20 @@ import (
 // +kubebuilder:resource:path=etcds,singular=etcd,shortName=qe,categories=quorate,scope=Namespaced
 // +kubebuilder:subresource:status
 // +kubebuilder:subresource:scale:specpath=.spec.replicas,statuspath=.status.replicas,selectorpath=.status.selector
-// +kubebuilder:printcolumn:name="Desired",type=integer,JSONPath=`.spec.replicas`,description="Members asked for"
-// +kubebuilder:printcolumn:name="Current",type=integer,JSONPath=`.status.replicas`,description="Members that the StatefulSet runs"
+// +kubebuilder:printcolumn:name="Desired",type=integer,JSONPath=`.spec.replicas`,description="The desired number of members"
+// +kubebuilder:printcolumn:name="Current",type=integer,JSONPath=`.status.replicas`,description="The replica count of the StatefulSet"
 // +kubebuilder:printcolumn:name="Quorate",type=string,JSONPath=`.status.conditions[?(@.type=="Quorate")].status`,description="Whether enough voters are healthy to commit writes"
-// +kubebuilder:printcolumn:name="Operation",type=string,JSONPath=`.status.conditions[?(@.type=="ScaleOperationInProgress")].reason`,description="The membership change on its way"
-// +kubebuilder:printcolumn:name="State",type=string,JSONPath=`.status.lastOperation.state`,description="How the last reconcile ended"
-// +kubebuilder:printcolumn:name="Ready",type=string,JSONPath=`.status.conditions[?(@.type=="Ready")].status`,description="Whether the cluster is as its spec asks"
-// +kubebuilder:printcolumn:name="Waiting For",type=string,priority=1,JSONPath=`.status.conditions[?(@.type=="Stalled")].message`,description="What must be healed before the work can go on"
-// +kubebuilder:printcolumn:name="Cluster ID",type=string,priority=1,JSONPath=`.status.clusterID`,description="etcd's own cluster ID"
+// +kubebuilder:printcolumn:name="Operation",type=string,JSONPath=`.status.conditions[?(@.type=="ScaleOperationInProgress")].reason`,description="The membership change in progress"
+// +kubebuilder:printcolumn:name="State",type=string,JSONPath=`.status.lastOperation.state`,description="The result of the last reconcile"
+// +kubebuilder:printcolumn:name="Ready",type=string,JSONPath=`.status.conditions[?(@.type=="Ready")].status`,description="Whether the cluster matches its spec"
+// +kubebuilder:printcolumn:name="Waiting For",type=string,priority=1,JSONPath=`.status.conditions[?(@.type=="Stalled")].message`,description="The problem that blocks progress"
+// +kubebuilder:printcolumn:name="Cluster ID",type=string,priority=1,JSONPath=`.status.clusterID`,description="The etcd cluster ID"
 // +kubebuilder:printcolumn:name="Age",type=date,JSONPath=`.metadata.creationTimestamp`
-// +kubebuilder:printcolumn:name="Reason",type=string,JSONPath=`.status.conditions[?(@.type=="Ready")].reason`,description="Why it is ready or not"
-// +kubebuilder:printcolumn:name="Size",type=string,JSONPath=`.status.space.size`,description="The largest database file"
-// +kubebuilder:printcolumn:name="Quota",type=string,JSONPath=`.status.space.quota`,description="The size at which etcd takes no more writes"
-// +kubebuilder:printcolumn:name="In Use",type=string,priority=1,JSONPath=`.status.space.inUse`,description="What defragmenting would not free"
-// +kubebuilder:printcolumn:name="Version",type=string,priority=1,JSONPath=`.status.version`,description="The release of etcd"
+// +kubebuilder:printcolumn:name="Reason",type=string,JSONPath=`.status.conditions[?(@.type=="Ready")].reason`,description="The reason of the Ready condition"
+// +kubebuilder:printcolumn:name="Size",type=string,JSONPath=`.status.space.size`,description="The size of the largest database file"
+// +kubebuilder:printcolumn:name="Quota",type=string,JSONPath=`.status.space.quota`,description="The database size at which etcd rejects writes"
+// +kubebuilder:printcolumn:name="In Use",type=string,priority=1,JSONPath=`.status.space.inUse`,description="The part of the database that defragmentation would not free"
+// +kubebuilder:printcolumn:name="Version",type=string,priority=1,JSONPath=`.status.version`,description="The etcd version"
 type Etcd struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata,omitempty"`

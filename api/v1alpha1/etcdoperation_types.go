@@ -10,11 +10,11 @@ import metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 // +kubebuilder:object:root=true
 // +kubebuilder:resource:path=etcdoperations,singular=etcdoperation,shortName=qeo,categories=quorate,scope=Namespaced
 // +kubebuilder:subresource:status
-// +kubebuilder:printcolumn:name="Etcd",type=string,JSONPath=`.spec.etcdRef.name`,description="The Etcd that is worked on"
-// +kubebuilder:printcolumn:name="Kind",type=string,JSONPath=`.spec.kind`,description="What is done"
-// +kubebuilder:printcolumn:name="Phase",type=string,JSONPath=`.status.phase`,description="How far the work is"
-// +kubebuilder:printcolumn:name="Step",type=string,JSONPath=`.status.step`,description="The step that it is at"
-// +kubebuilder:printcolumn:name="Message",type=string,priority=1,JSONPath=`.status.message`,description="What it waits for, or why it is paused"
+// +kubebuilder:printcolumn:name="Etcd",type=string,JSONPath=`.spec.etcdRef.name`,description="The target Etcd"
+// +kubebuilder:printcolumn:name="Kind",type=string,JSONPath=`.spec.kind`,description="The type of operation"
+// +kubebuilder:printcolumn:name="Phase",type=string,JSONPath=`.status.phase`,description="The phase of the operation"
+// +kubebuilder:printcolumn:name="Step",type=string,JSONPath=`.status.step`,description="The current step"
+// +kubebuilder:printcolumn:name="Message",type=string,priority=1,JSONPath=`.status.message`,description="What the operation is waiting for, or why it is paused"
 // +kubebuilder:printcolumn:name="Age",type=date,JSONPath=`.metadata.creationTimestamp`
 type EtcdOperation struct {
 	metav1.TypeMeta   `json:",inline"`

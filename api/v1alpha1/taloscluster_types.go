@@ -11,11 +11,11 @@ import (
 // +kubebuilder:object:root=true
 // +kubebuilder:resource:path=talosclusters,singular=taloscluster,shortName=tc,categories=quorate,scope=Namespaced
 // +kubebuilder:subresource:status
-// +kubebuilder:printcolumn:name="Control Planes",type=integer,JSONPath=`.spec.controlPlane.count`,description="Control planes asked for"
+// +kubebuilder:printcolumn:name="Control Planes",type=integer,JSONPath=`.spec.controlPlane.count`,description="The desired number of control plane nodes"
 // +kubebuilder:printcolumn:name="Quorate",type=string,JSONPath=`.status.conditions[?(@.type=="Quorate")].status`,description="Whether enough voters are healthy to commit writes"
-// +kubebuilder:printcolumn:name="Operation",type=string,JSONPath=`.status.lock.operation`,description="What holds the cluster's lock"
-// +kubebuilder:printcolumn:name="Ready",type=string,JSONPath=`.status.conditions[?(@.type=="Ready")].status`,description="Whether the cluster is as its spec asks"
-// +kubebuilder:printcolumn:name="Waiting For",type=string,priority=1,JSONPath=`.status.conditions[?(@.type=="Stalled")].message`,description="What must be healed before the work can go on"
+// +kubebuilder:printcolumn:name="Operation",type=string,JSONPath=`.status.lock.operation`,description="The change in progress"
+// +kubebuilder:printcolumn:name="Ready",type=string,JSONPath=`.status.conditions[?(@.type=="Ready")].status`,description="Whether the cluster matches its spec"
+// +kubebuilder:printcolumn:name="Waiting For",type=string,priority=1,JSONPath=`.status.conditions[?(@.type=="Stalled")].message`,description="The problem that blocks progress"
 // +kubebuilder:printcolumn:name="Endpoint",type=string,priority=1,JSONPath=`.spec.endpoint`,description="The cluster's Kubernetes API"
 // +kubebuilder:printcolumn:name="Age",type=date,JSONPath=`.metadata.creationTimestamp`
 type TalosCluster struct {

@@ -14,11 +14,11 @@ import (
 // +kubebuilder:subresource:status
 // +kubebuilder:printcolumn:name="Cluster",type=string,JSONPath=`.spec.clusterRef.name`,description="The machine's TalosCluster"
 // +kubebuilder:printcolumn:name="Role",type=string,JSONPath=`.spec.role`,description="controlplane or worker"
-// +kubebuilder:printcolumn:name="Approved",type=boolean,JSONPath=`.spec.approved`,description="Whether a person let the machine in"
-// +kubebuilder:printcolumn:name="Ready",type=string,JSONPath=`.status.conditions[?(@.type=="Ready")].status`,description="Whether machine API, Node and etcd member are well"
-// +kubebuilder:printcolumn:name="Removal",type=string,JSONPath=`.status.conditions[?(@.type=="Removal")].reason`,description="How far a deletion has come"
+// +kubebuilder:printcolumn:name="Approved",type=boolean,JSONPath=`.spec.approved`,description="Whether the machine is approved"
+// +kubebuilder:printcolumn:name="Ready",type=string,JSONPath=`.status.conditions[?(@.type=="Ready")].status`,description="Whether the Talos API, the Node and the etcd member are healthy"
+// +kubebuilder:printcolumn:name="Removal",type=string,JSONPath=`.status.conditions[?(@.type=="Removal")].reason`,description="The progress of a deletion"
 // +kubebuilder:printcolumn:name="Node",type=string,JSONPath=`.status.nodeName`,description="The machine's Node"
-// +kubebuilder:printcolumn:name="Address",type=string,priority=1,JSONPath=`.status.address`,description="Where the machine API answered last"
+// +kubebuilder:printcolumn:name="Address",type=string,priority=1,JSONPath=`.status.address`,description="The address at which the Talos API last responded"
 // +kubebuilder:printcolumn:name="Member",type=string,priority=1,JSONPath=`.status.etcdMember.id`,description="The machine's etcd member ID"
 // +kubebuilder:printcolumn:name="Age",type=date,JSONPath=`.metadata.creationTimestamp`
 type TalosMachine struct {

@@ -12,13 +12,13 @@ import (
 // +kubebuilder:object:root=true
 // +kubebuilder:resource:path=talosoperations,singular=talosoperation,shortName=top,categories=quorate,scope=Namespaced
 // +kubebuilder:subresource:status
-// +kubebuilder:printcolumn:name="Cluster",type=string,JSONPath=`.spec.clusterRef.name`,description="The TalosCluster that is worked on"
-// +kubebuilder:printcolumn:name="Kind",type=string,JSONPath=`.spec.kind`,description="What is done"
-// +kubebuilder:printcolumn:name="Phase",type=string,JSONPath=`.status.phase`,description="How far the work is"
-// +kubebuilder:printcolumn:name="Step",type=string,JSONPath=`.status.etcdRestore.step`,description="The step that a restore is at"
+// +kubebuilder:printcolumn:name="Cluster",type=string,JSONPath=`.spec.clusterRef.name`,description="The target TalosCluster"
+// +kubebuilder:printcolumn:name="Kind",type=string,JSONPath=`.spec.kind`,description="The type of operation"
+// +kubebuilder:printcolumn:name="Phase",type=string,JSONPath=`.status.phase`,description="The phase of the operation"
+// +kubebuilder:printcolumn:name="Step",type=string,JSONPath=`.status.etcdRestore.step`,description="The current step of a restore"
 // +kubebuilder:printcolumn:name="Snapshot",type=string,priority=1,JSONPath=`.spec.etcdRestore.snapshot`,description="The snapshot that is restored"
-// +kubebuilder:printcolumn:name="Message",type=string,priority=1,JSONPath=`.status.etcdRestore.message`,description="What a restore waits for"
-// +kubebuilder:printcolumn:name="Failure",type=string,priority=1,JSONPath=`.status.failureReason`,description="Why the work is paused"
+// +kubebuilder:printcolumn:name="Message",type=string,priority=1,JSONPath=`.status.etcdRestore.message`,description="What a restore is doing or waiting for"
+// +kubebuilder:printcolumn:name="Failure",type=string,priority=1,JSONPath=`.status.failureReason`,description="Why the operation is paused"
 // +kubebuilder:printcolumn:name="Age",type=date,JSONPath=`.metadata.creationTimestamp`
 type TalosOperation struct {
 	metav1.TypeMeta   `json:",inline"`
