@@ -177,7 +177,7 @@ func TestManifests(t *testing.T) {
 // Whoever copies a command from the manual finds the archive that it names.
 func TestManualNamesTheArchives(t *testing.T) {
 	made := []string{imageFile(""), imageFile("amd64"), imageFile("arm64")}
-	for _, page := range []string{"README.md", "docs/release.md", "docs/install.md"} {
+	for _, page := range []string{"README.md", "docs/development/release.md", "docs/operate/install.md"} {
 		text, err := os.ReadFile(filepath.Join("..", page))
 		if err != nil {
 			t.Fatal(err)

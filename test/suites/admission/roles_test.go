@@ -17,10 +17,10 @@ import (
 	"github.com/quorate/quorate/test/harness/world"
 )
 
-// tableOfRoles is that of docs/trust.md: its head, and a row for each act.
+// tableOfRoles is that of docs/operate/security.md: its head, and a row for each act.
 func tableOfRoles(t *testing.T) (rows [][]string) {
 	t.Helper()
-	page, err := os.ReadFile(filepath.Join(shared.Root, "docs", "trust.md"))
+	page, err := os.ReadFile(filepath.Join(shared.Root, "docs", "operate", "security.md"))
 	must(t, err)
 	_, section, _ := strings.Cut(string(page), "\n## Roles\n")
 	section, _, _ = strings.Cut(section, "\n## ")
@@ -74,10 +74,10 @@ func actsIn(t *testing.T, ns string) map[string]func(client.Client) error {
 		"scale an Etcd":                                patch(etcd(ns, "orders", 3), `{"spec":{"replicas":5}}`),
 		"change a TalosCluster":                        patch(plant, `{"spec":{"endpoint":"https://other.example.com:6443"}}`),
 		"delete a TalosMachine, which drains its Node": func(c client.Client) error { return c.Delete(ctx, worker, dry) },
-		"send backups to another store":                patch(backup("plant"), `{"spec":{"objectStore":{"bucket":"mine"}}}`),
-		"order a restore of that cluster":              func(c client.Client) error { return c.Create(ctx, restore("plant"), dry) },
-		"order a restore of the one beside it":         func(c client.Client) error { return c.Create(ctx, restore("other"), dry) },
-		"release a restore that is paused or held":     patch(earlier, `{"metadata":{"annotations":{"quorate.dev/release":"now"}}}`),
+		"send Talos backups to another store":          patch(backup("plant"), `{"spec":{"objectStore":{"bucket":"mine"}}}`),
+		"restore that TalosCluster":                    func(c client.Client) error { return c.Create(ctx, restore("plant"), dry) },
+		"restore another TalosCluster":                 func(c client.Client) error { return c.Create(ctx, restore("other"), dry) },
+		"release a paused or held restore":             patch(earlier, `{"metadata":{"annotations":{"quorate.dev/release":"now"}}}`),
 		"delete a TalosOperation":                      func(c client.Client) error { return c.Delete(ctx, earlier, dry) },
 		"write a status": func(c client.Client) error {
 			return c.Status().Patch(ctx, backup("plant"), merge(`{"status":{"signedSince":null}}`), dry)
@@ -85,7 +85,7 @@ func actsIn(t *testing.T, ns string) map[string]func(client.Client) error {
 	}
 }
 
-// Each role can do what the page on trust says in its namespace, and nothing in another. What a
+// Each role can do what the page on security says in its namespace, and nothing in another. What a
 // bucket's writer can do without any role is tried on nodes, in package restoreworld.
 func TestRolesAreAsThePageSays(t *testing.T) {
 	table, ns := tableOfRoles(t), namespace(t)
@@ -127,7 +127,7 @@ func holderOf(t *testing.T, role, name, ns string) client.Client {
 		kubectl(t, world.Admin, ns, "", "create", "rolebinding", role, "--role="+role, "--user="+name)
 		role = "quorate-etcd-editor"
 	}
-	if role != "bucket's writer" {
+	if role != "bucket access only" {
 		kubectl(t, world.Admin, ns, "", "create", "rolebinding", name, "--clusterrole="+role, "--user="+name)
 	}
 	return as(t, name)

@@ -14,9 +14,9 @@ import (
 	"github.com/quorate/quorate/test/harness/cluster"
 )
 
-// manual are the commands of docs/install.md, as somebody types them who follows it.
+// manual are the commands of docs/operate/install.md, as somebody types them who follows it.
 type manual struct {
-	// blocks are the lines of each block of commands, by the heading above it.
+	// blocks are the lines of each sh code block, by the heading above it.
 	blocks map[string][][]string
 	// path has the programs that the page takes for granted.
 	path string
@@ -24,24 +24,26 @@ type manual struct {
 
 func readManual(t *testing.T) *manual {
 	t.Helper()
-	text, err := os.ReadFile(filepath.Join(shared.Root(), "docs", "install.md"))
+	text, err := os.ReadFile(filepath.Join(shared.Root(), "docs", "operate", "install.md"))
 	must(t, err)
 	helm, err := shared.Helm(within(t, buildTimeout))
 	must(t, err)
 	m := &manual{blocks: map[string][][]string{}, path: strings.Join([]string{helm, shared.Assets(), os.Getenv("PATH")}, ":")}
-	heading, inside := "", false
+	var heading, fence string // fence is the line that opened the current code block.
 	for line := range strings.Lines(string(text)) {
-		command, indented := strings.CutPrefix(line, "    ")
-		switch title, is := strings.CutPrefix(line, "#"); {
-		case is:
-			heading = strings.TrimSpace(strings.TrimLeft(title, "#"))
-		case indented && !inside:
-			m.blocks[heading] = append(m.blocks[heading], nil)
-		}
-		inside = indented
-		if indented {
+		line = strings.TrimSpace(line)
+		switch {
+		case fence == "" && strings.HasPrefix(line, "#"):
+			heading = strings.TrimLeft(line, "# ")
+		case fence == "" && strings.HasPrefix(line, "```"):
+			if fence = line; fence == "```sh" {
+				m.blocks[heading] = append(m.blocks[heading], nil)
+			}
+		case line == "```":
+			fence = ""
+		case fence == "```sh":
 			last := &m.blocks[heading][len(m.blocks[heading])-1]
-			*last = append(*last, strings.TrimSpace(command))
+			*last = append(*last, line)
 		}
 	}
 	return m
@@ -59,7 +61,7 @@ func (m *manual) line(t *testing.T, heading, begin string) string {
 		}
 	}
 	if len(found) != 1 {
-		t.Fatalf("docs/install.md has %d lines that begin with %q under %q, want one: %q", len(found), begin, heading, found)
+		t.Fatalf("docs/operate/install.md has %d lines that begin with %q under %q, want one: %q", len(found), begin, heading, found)
 	}
 	return found[0]
 }
@@ -89,15 +91,18 @@ func (m *manual) follow(t *testing.T, lines ...string) {
 	}
 }
 
-// Whoever types what docs/install.md has installs Quorate either way, takes it out and keeps
+// Whoever types what docs/operate/install.md has installs Quorate either way, takes it out and keeps
 // every cluster, and ends everything.
 func TestManualOfInstallation(t *testing.T) {
-	const install, out, end = "Install, set up, take out", "Take it out, and leave the clusters running", "End everything"
+	const (
+		image, install = "Build the image", "Install Quorate"
+		out, end       = "Uninstall without losing data", "Remove Quorate and all its resources"
+	)
 	m := readManual(t)
 	removeQuorate(t)
 
-	load := m.line(t, install, "kind load image-archive ")
-	m.follow(t, m.line(t, install, "make image"))
+	load := m.line(t, image, "kind load image-archive ")
+	m.follow(t, m.line(t, image, "make image"))
 	must(t, shared.LoadArchive(within(t, limit), filepath.Join(shared.Root(), strings.Fields(load)[3])))
 
 	rollout, doctor := m.line(t, install, "kubectl -n quorate-system rollout"), m.line(t, install, "make build")
