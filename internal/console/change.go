@@ -41,6 +41,9 @@ type question struct {
 	Back      link   `json:"-"`
 }
 
+// HasError reports whether the top of the dialog already shows a reason for a refusal.
+func (q *question) HasError(reason string) bool { return slices.Contains(q.Errors, reason) }
+
 type choice struct {
 	Value  string `json:"choice"`
 	Effect string `json:"effect"`
@@ -103,8 +106,8 @@ func (q *question) try(ctx context.Context, kube client.Client) {
 }
 
 var (
-	errChanged  = errors.New("it has changed since it was shown, so nothing was sent; read it once more")
-	errNoChoice = errors.New("that is none of the choices")
+	errChanged  = errors.New("the object changed after this page was loaded, so nothing was submitted; review it again")
+	errNoChoice = errors.New("invalid choice")
 )
 
 // answer sends the change that a form chooses. A failure comes with its HTTP status.

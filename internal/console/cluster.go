@@ -29,6 +29,8 @@ type details struct {
 	Events     []entry
 	Unknown    []string
 	Doubt      doubt
+	// Warnings are the problems that neither the heading nor Needs show.
+	Warnings []need
 	// Doing tells more of what is on its way, and Running leads to it.
 	Doing, Running string
 	// Recovering is set while an Etcd gets a new cluster.
@@ -60,6 +62,8 @@ type backup struct {
 	Newest []v1alpha1.Snapshot
 	// Waits says what a snapshot that was asked for waits for, or why the last one failed.
 	Waits string
+	// failure is the message of the condition Ready while the backup fails.
+	failure string
 }
 
 // maxRecent is how many snapshots and restores a cluster's page lists.
@@ -78,7 +82,7 @@ func (s *server) talosCluster(r *http.Request) (*page, error) {
 	}
 	d := detailsOf(summarizeTalos(f), c.Status.Conditions, c.Status.Members)
 	d.Unknown, d.Ledger = unknown, c.Status.RemovedMembers
-	d.Facts = []fact{{"Kubernetes API", string(c.Spec.Endpoint)}, {"Control planes asked for", fmt.Sprint(c.Spec.ControlPlane.Count)}, {"Lock", lock}}
+	d.Facts = []fact{{"Kubernetes API", string(c.Spec.Endpoint)}, {"Desired control plane nodes", fmt.Sprint(c.Spec.ControlPlane.Count)}, {"Lock", lock}}
 	objects := []client.Object{c}
 	for _, m := range f.machines {
 		objects, d.Machines = append(objects, &m), append(d.Machines, machine{&m, machineState(&m), controlplane.Address(&m)})
@@ -110,6 +114,7 @@ func (s *server) clusterPage(ctx context.Context, d *details, objects ...client.
 		d.Unknown = append(d.Unknown, err.Error()+".")
 	}
 	d.Doubt = s.doubt(ctx)
+	d.showProblemsOnce()
 	return &page{
 		Template: "cluster", Body: d, Title: d.Name + ": " + strings.ToLower(d.State.Word), Trail: []link{{Text: d.Name}},
 		Live: true, data: operate.AsData(objects[0]),
@@ -144,13 +149,13 @@ func memberState(c *summary, m v1alpha1.EtcdMember) state {
 	case c.State.Tone == off:
 		return c.State
 	case c.Count.Healthy == 0:
-		return state{off, "Not known"} // without a quorum etcd lists nobody, so nobody was asked
+		return state{off, "Unknown"} // without a quorum etcd lists nobody, so nobody was asked
 	case !m.Started:
-		return state{busy, "Starts"}
+		return state{busy, "Starting"}
 	case !m.Healthy:
-		return state{bad, "Not healthy"}
+		return state{bad, "Unhealthy"}
 	case m.Role == v1alpha1.RoleLearner:
-		return state{busy, "Catches up"}
+		return state{busy, "Catching up"}
 	}
 	return state{well, "Healthy"}
 }
@@ -168,11 +173,11 @@ func machineState(m *v1alpha1.TalosMachine) state {
 	case !m.Spec.Approved:
 		return state{off, "Not approved"}
 	case ready == nil:
-		return state{off, "Not known"}
+		return state{off, "Unknown"}
 	case ready.Reason == v1alpha1.ReasonMachineUnreachable:
-		return state{bad, "Silent"}
+		return state{bad, "Unreachable"}
 	case meta.IsStatusConditionTrue(conditions, v1alpha1.ConditionRebootRequired):
-		return state{edgy, "Needs a reboot"}
+		return state{edgy, "Reboot required"}
 	case ready.Status != metav1.ConditionTrue:
 		return state{edgy, spaced(ready.Reason)}
 	}
@@ -181,10 +186,15 @@ func machineState(m *v1alpha1.TalosMachine) state {
 
 func backupOf(b v1alpha1.Backup) backup {
 	out := backup{Object: b, Newest: b.BackupStatus().Snapshots[:min(len(b.BackupStatus().Snapshots), maxRecent)]}
+	ready := meta.FindStatusCondition(b.BackupStatus().Conditions, v1alpha1.ConditionReady)
+	notReady := ready != nil && ready.Status != metav1.ConditionTrue
+	if notReady && ready.Reason != v1alpha1.ReasonNoSnapshot {
+		out.failure = ready.Message
+	}
 	if asked := b.GetAnnotations()[v1alpha1.AnnotationBackupRequested]; asked != "" && asked != b.BackupStatus().ObservedBackupRequest {
-		out.Waits = "A snapshot is asked for. " + operate.BackupWaits(b)
-	} else if c := meta.FindStatusCondition(b.BackupStatus().Conditions, v1alpha1.ConditionReady); c != nil && c.Status != metav1.ConditionTrue {
-		out.Waits = c.Message
+		out.Waits = "A snapshot has been requested. " + operate.BackupWaits(b)
+	} else if notReady {
+		out.Waits = ready.Message
 	}
 	return out
 }

@@ -35,7 +35,7 @@ func (s *server) clusters(r *http.Request) (*page, error) {
 		err = in.read(ctx, s.kube, namespace, lists...)
 	}
 	if len(in.denied) == len(lists) {
-		err = fmt.Errorf("%w. Start the console with -n and a namespace of yours", in.denied[&in.etcds])
+		err = fmt.Errorf("%w. Start the console with -n and a namespace that you can access", in.denied[&in.etcds])
 	}
 	if err != nil {
 		return nil, err

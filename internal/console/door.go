@@ -75,16 +75,16 @@ func (d *door) guard(next http.Handler) http.Handler {
 		known := slices.ContainsFunc(r.CookiesNamed(cookieName), func(c *http.Cookie) bool { return same(c.Value, d.secret) })
 		switch token := r.URL.Query().Get("token"); {
 		case !slices.Contains(d.hosts, r.Host):
-			http.Error(w, "The console answers as "+strings.Join(d.hosts, " and ")+" alone.", http.StatusMisdirectedRequest)
+			http.Error(w, "The console only accepts requests for "+strings.Join(d.hosts, " and ")+".", http.StatusMisdirectedRequest)
 		case d.foreign(r):
-			http.Error(w, "The console takes no request from another site. Paste its link into the address bar.", http.StatusForbidden)
+			http.Error(w, "The console does not accept requests from other sites. Paste its link into the address bar.", http.StatusForbidden)
 		case token != "" && (d.redeem(token) || known):
 			http.SetCookie(w, &http.Cookie{Name: cookieName, Value: d.secret, Path: d.prefix + "/", HttpOnly: true, SameSite: http.SameSiteStrictMode})
 			http.Redirect(w, r, d.prefix+"/", http.StatusSeeOther)
 		case token != "":
-			http.Error(w, "This link is used up. Open the last one that quorate console has printed. If you did not use this one yourself, end the console and start it again.", http.StatusForbidden)
+			http.Error(w, "This link has already been used. Open the latest link that quorate console printed. If you did not use this link yourself, restart the console.", http.StatusForbidden)
 		case !known:
-			http.Error(w, "Open the last link that quorate console has printed.", http.StatusForbidden)
+			http.Error(w, "Open the latest link that quorate console printed.", http.StatusForbidden)
 		default:
 			next.ServeHTTP(w, r)
 		}

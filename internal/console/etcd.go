@@ -25,7 +25,7 @@ func (s *server) etcd(r *http.Request) (*page, error) {
 		return nil, err
 	}
 	d := detailsOf(summarizeEtcd(e, &in), e.Status.Conditions, e.Status.Members)
-	d.Ledger, d.Facts = e.Status.RemovedMembers, []fact{{"Members asked for", fmt.Sprint(ptr.Deref(e.Spec.Replicas, 0))}}
+	d.Ledger, d.Facts = e.Status.RemovedMembers, []fact{{"Desired members", fmt.Sprint(ptr.Deref(e.Spec.Replicas, 0))}}
 	if space := e.Status.Space; space.Size != nil && space.InUse != nil && space.Quota != nil {
 		d.Facts = append(d.Facts, fact{"Database", fmt.Sprintf("%s of %s, %s in use", space.Size, space.Quota, space.InUse)})
 	}

@@ -64,7 +64,7 @@ func (s *server) operation(r *http.Request) (*page, error) {
 	p.Needs = append(p.Needs, left...)
 	op, known := seen.present()
 	if !known && wantsData(r) {
-		return nil, requestError{http.StatusServiceUnavailable, "Neither an API server nor the store says how the operation is. Ask again."}
+		return nil, requestError{http.StatusServiceUnavailable, "The operation's status is not available from any API server or from the object store. Try again."}
 	}
 	return &page{
 		Template: "operation", Body: p, Title: p.Headline, Trail: []link{clusterLink(op.Namespace, op.Spec.ClusterRef.Name), {Text: "Restore"}},
@@ -83,7 +83,7 @@ func (s *server) aftermath(ctx context.Context, op *v1alpha1.TalosOperation) (_ 
 		found, err = operate.Find(ctx, s.kube, op.Namespace)
 	}
 	if err != nil {
-		left = append(left, need{state: state{off, "What it holds is not known"}, Text: "The command quorate operation list shows it."})
+		left = append(left, need{state: state{off, "Cannot list the objects that the restore holds"}, Text: "Run quorate operation list to see them."})
 	}
 	for _, h := range found.Held {
 		if h.Cluster == "" || h.Cluster == cluster.Name && h.Namespace == cluster.Namespace {
@@ -93,8 +93,8 @@ func (s *server) aftermath(ctx context.Context, op *v1alpha1.TalosOperation) (_ 
 	for _, undo := range operate.Snapshots(operate.Backups(f.backups)...) {
 		if undo.UndoOf == op.Name {
 			return f.machines, append(left, need{
-				state: state{off, "See that all is as you want it"}, Act: link{"Restore from backup…", pathOf(f.cluster) + "/restore"},
-				Text: "If this was a mistake, the snapshot of " + clock(undo.Time.Time) + " leads back to before the restore.",
+				state: state{off, "Check the restored cluster"}, Act: link{"Restore from backup…", pathOf(f.cluster) + "/restore"},
+				Text: "To undo this restore, restore the safety snapshot taken at " + clock(undo.Time.Time) + ".",
 			})
 		}
 	}
@@ -129,11 +129,11 @@ func progressOf(s *sight) *progress {
 	p := &progress{
 		Headline: "Restoring " + cluster + " to " + clock(taken), State: phaseOf(op), Message: operate.Message(op),
 		Outage: s.outage(), Steps: stepsOf(op, s.since["Step"].At), Nodes: s.nodeStates(), Log: s.log, Recover: s.recover,
-		Facts: []fact{{"Snapshot", spec.Snapshot}, {"Backup", spec.BackupRef.Name}, {"Ordered", ordered}, {"Operation", op.Name}},
+		Facts: []fact{{"Snapshot", spec.Snapshot}, {"Backup", spec.BackupRef.Name}, {"Requested", ordered}, {"Operation", op.Name}},
 	}
 	slices.Reverse(p.Log)
 	if s.marker != nil && s.marker.Pinned.Undo != "" {
-		p.Facts = append(p.Facts, fact{"Way back", s.marker.Pinned.Undo})
+		p.Facts = append(p.Facts, fact{"Safety snapshot", s.marker.Pinned.Undo})
 	}
 	switch op.Status.Phase {
 	case v1alpha1.PhaseCompleted:
@@ -143,18 +143,18 @@ func progressOf(s *sight) *progress {
 	case v1alpha1.PhasePaused:
 		p.Headline, p.Stuck = "The restore of "+cluster+" has stopped", true
 		if operate.Step(op) == "" {
-			p.Headline, p.Recover = "The restore of "+cluster+" has not begun", ""
-			p.Needs = []need{{state: state{edgy, "Delete it before you order another one"}, Text: shell.Command("kubectl", "delete", "talosoperation", op.Name, "-n", op.Namespace)}}
+			p.Headline, p.Recover = "The restore of "+cluster+" has not started", ""
+			p.Needs = []need{{state: state{edgy, "Delete this operation before you request another restore"}, Text: shell.Command("kubectl", "delete", "talosoperation", op.Name, "-n", op.Namespace)}}
 		}
 	}
 	if _, err := operate.Release(op); err == nil && s.apiErr == nil {
-		p.Needs = append(p.Needs, need{state: state{edgy, "It goes on only when you release it"}, Act: link{"Release it…", pathOf(op) + "/release"}})
+		p.Needs = append(p.Needs, need{state: state{edgy, "The restore continues only after you release it"}, Act: link{"Release the restore…", pathOf(op) + "/release"}})
 	}
 	if !known {
-		p.State, p.Message, p.Steps, p.Nodes = state{off, "How far it is cannot be seen just now"}, "", nil, nil
+		p.State, p.Message, p.Steps, p.Nodes = state{off, "Progress is currently unknown"}, "", nil, nil
 	}
 	if s.blind && !operate.Over(op) {
-		p.Unknown = []string{"Without the API, steps and machines are seen only by somebody who may read the Secrets of the backup and the cluster."}
+		p.Unknown = []string{"To show steps and machines while the API server is down, the console needs permission to read the Secrets of the backup and the cluster."}
 	}
 	return p
 }
@@ -164,7 +164,7 @@ func stepsOf(op *v1alpha1.TalosOperation, since time.Time) (out []step) {
 	all := append([]v1alpha1.RestoreStep{preparing}, restore.Steps...)
 	at := slices.Index(all, v1alpha1.RestoreStep(stepOf(op)))
 	for i, name := range all {
-		s := step{Name: string(name), Text: "To come"}
+		s := step{Name: string(name), Text: "Pending"}
 		switch {
 		case i < at || op.Status.Phase == v1alpha1.PhaseCompleted:
 			s.Class, s.Text = "past", "Done"
@@ -172,9 +172,9 @@ func stepsOf(op *v1alpha1.TalosOperation, since time.Time) (out []step) {
 		case operate.Over(op):
 			s.Current, s.Class, s.Text = true, "stuck", "Stopped"
 		case since.IsZero():
-			s.Current, s.Text = true, "Now"
+			s.Current, s.Text = true, "In progress"
 		default:
-			s.Current, s.Text = true, "Now, for "+span(now().Sub(since))
+			s.Current, s.Text = true, "In progress for "+span(now().Sub(since))
 		}
 		out = append(out, s)
 	}

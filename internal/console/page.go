@@ -90,7 +90,7 @@ func (s *server) serve(v view) http.Handler {
 			s.stream(w, r, v)
 			return
 		}
-		p, err := v(r)
+		p, err := s.load(r, v)
 		if err != nil {
 			p = s.troublePage(r, err)
 		}
@@ -118,6 +118,8 @@ type trouble struct {
 	state
 	Texts []string
 	Links []link
+	// Offers are what the user can do while the API server is unreachable.
+	Offers []offer
 
 	status int
 }
@@ -125,7 +127,7 @@ type trouble struct {
 // passing reports whether the world may well be as it was seen last.
 func (t trouble) passing() bool { return t.status == http.StatusServiceUnavailable }
 
-var errSlow = errors.New("it takes long to answer")
+var errSlow = errors.New("the request timed out")
 
 func (s *server) troubleOf(err error) trouble {
 	if e, ok := errors.AsType[requestError](err); ok {
@@ -133,16 +135,13 @@ func (s *server) troubleOf(err error) trouble {
 	}
 	silent := operate.Unanswered(err) || errors.Is(err, errSlow) || errors.Is(err, context.DeadlineExceeded)
 	if restores := s.outages(silent); len(restores) > 0 {
-		return trouble{state{busy, "The API is away for a restore"}, nil, restores, http.StatusServiceUnavailable}
+		return trouble{state: state{busy, "The Kubernetes API server is unavailable during a restore"}, Links: restores, status: http.StatusServiceUnavailable}
 	}
 	if silent {
-		return trouble{state{edgy, "The Kubernetes API does not answer"}, []string{
-			s.Config.Host + ": " + operate.Innermost(err).Error() + ".",
-			"If a restore is on its way, that is expected. To restore without an API, use quorate restore --recover-cluster.",
-		}, nil, http.StatusServiceUnavailable}
+		return s.unreachable(err)
 	}
 	status := statusOf(err)
-	return trouble{state{edgy, http.StatusText(status)}, operate.Reasons(err), nil, status}
+	return trouble{state: state{edgy, http.StatusText(status)}, Texts: operate.Reasons(err), status: status}
 }
 
 // statusOf passes on the API server's code.
@@ -160,5 +159,6 @@ type failure struct {
 
 func (s *server) troublePage(r *http.Request, err error) *page {
 	t := s.troubleOf(err)
-	return &page{Template: "trouble", Body: t, Title: t.Word, Live: r.Method == http.MethodGet, data: failure{operate.Reasons(err)}, status: t.status}
+	live := r.Method == http.MethodGet
+	return &page{Template: "trouble", Body: t, Title: t.Word, Live: live, Moving: live && t.passing(), data: failure{operate.Reasons(err)}, status: t.status}
 }

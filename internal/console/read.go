@@ -51,7 +51,7 @@ func (in *inventory) read(ctx context.Context, kube client.Reader, namespace str
 		case apierrors.IsNotFound(err) && (lists[i] == &in.etcdBackups || lists[i] == &in.etcdOperations):
 			// An older installation has neither kind.
 		case apierrors.IsNotFound(err):
-			return fmt.Errorf("%w. See with quorate doctor whether Quorate is installed in this cluster", err)
+			return fmt.Errorf("%w. Run quorate doctor to check whether Quorate is installed in this cluster", err)
 		case err != nil:
 			return err
 		}
@@ -62,7 +62,7 @@ func (in *inventory) read(ctx context.Context, kube client.Reader, namespace str
 // unknown says what could not be read, and why.
 func (in *inventory) unknown() (out []string) {
 	for _, err := range in.denied {
-		out = append(out, err.Error()+". The ClusterRole quorate-viewer may.")
+		out = append(out, err.Error()+". The ClusterRole quorate-viewer grants this permission.")
 	}
 	slices.Sort(out)
 	return out

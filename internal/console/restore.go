@@ -156,7 +156,7 @@ func (v review) Tallies() []tally {
 	if d == nil {
 		return nil
 	}
-	return []tally{{d.Vanish.Cut(), "vanish", "made"}, {d.Changed.Cut(), "change back", "written"}, {d.Return.Cut(), "return", "deleted"}}
+	return []tally{{d.Vanish.Cut(), "will be deleted", "created"}, {d.Changed.Cut(), "will be reverted", "modified"}, {d.Return.Cut(), "will be recreated", "deleted"}}
 }
 
 // Changes is how many writes are lost; 0 if that cannot be said.
@@ -179,7 +179,7 @@ func (s *server) planOf(r *http.Request) (*planning, error) {
 			return p, nil
 		}
 	}
-	return nil, requestError{http.StatusNotFound, "This plan is not kept any more. Open the cluster, and choose the snapshot again."}
+	return nil, requestError{http.StatusNotFound, "This plan has expired. Open the cluster and choose the snapshot again."}
 }
 
 // review finds what stands in the way of a plan now.
@@ -197,12 +197,12 @@ func (s *server) review(r *http.Request, p *planning) (review, error) {
 		stands(spaced(string(b.Reason)), b.Message)
 	}
 	if now().Sub(p.ended) > planLasts {
-		stands("This plan is too old", "More would be lost by now than it says. Go back, and have it made again.")
+		stands("This plan is out of date", "More changes would now be lost than the plan shows. Go back and create a new plan.")
 	}
 	if err := operate.MayOverride(r.Context(), s.kube, p.plan.Namespace, p.plan.Cluster); operate.Unanswered(err) {
 		return v, err
 	} else if err != nil {
-		stands("You may not restore this cluster", err.Error()+".")
+		stands("You are not allowed to restore this cluster", err.Error()+".")
 	}
 	return v, nil
 }
@@ -269,7 +269,7 @@ func (s *server) create(p *planning, name string) error {
 		return err
 	}
 	if err := operate.Order(s.ctx, s.kube, op); operate.Unanswered(err) {
-		return fmt.Errorf("%w. It may have been taken all the same: look at the cluster's page", err)
+		return fmt.Errorf("%w. The operation may still have been created: check the cluster's page", err)
 	} else if err != nil {
 		return err
 	}

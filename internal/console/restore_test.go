@@ -19,7 +19,7 @@ func TestOldPlanIsNotOrdered(t *testing.T) {
 	close(p.done)
 	s.plans = append(s.plans, p)
 	got, err := s.order(httptest.NewRequest(http.MethodPost, "/", nil))
-	if err != nil || p.ordered != nil || !strings.Contains(fmt.Sprint(got.data), "More would be lost") {
+	if err != nil || p.ordered != nil || !strings.Contains(fmt.Sprint(got.data), "More changes would now be lost") {
 		t.Errorf("got %+v, %v", got, err)
 	}
 }

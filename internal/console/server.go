@@ -44,6 +44,8 @@ type server struct {
 	kube  client.Client
 	door  *door
 	pages map[string]*template.Template
+	// ping fails if the API server does not respond. If it is nil, slow pages are waited for.
+	ping func(context.Context) error
 
 	// ctx bounds work that outlasts its request, and work waits for it.
 	ctx  context.Context
@@ -62,12 +64,17 @@ func Serve(ctx context.Context, port int, o Options) error {
 	if err != nil {
 		return err
 	}
+	ping, err := newPing(o.Config)
+	if err != nil {
+		return err
+	}
 	listener, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: port})
 	if err != nil {
 		return fmt.Errorf("%w. Choose another port with --port", err)
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	s := newServer(ctx, kube, listener.Addr().(*net.TCPAddr).Port, o)
+	s.ping = ping
 	defer s.work.Wait() // a plan erases its decrypted snapshot
 	defer cancel()
 	web := &http.Server{Handler: s.handler(), ReadHeaderTimeout: 10 * time.Second, BaseContext: func(net.Listener) context.Context { return ctx }}
@@ -104,7 +111,7 @@ func (s *server) handler() http.Handler {
 		"POST /plans/{id}/order":                 s.order,
 
 		"/": func(*http.Request) (*page, error) {
-			return nil, requestError{http.StatusNotFound, "There is no such page."}
+			return nil, requestError{http.StatusNotFound, "Page not found."}
 		},
 	} {
 		mux.Handle(pattern, s.serve(v))

@@ -105,7 +105,7 @@ func (s *sight) outage() *need {
 		return nil
 	case !s.silent() && fresh(s.apiAt):
 	case operate.Over(op) || s.unmarked() && lasted > startingFor:
-		return &need{state: state{edgy, "The API does not answer."}, Since: s.apiAt}
+		return &need{state: state{edgy, "The API server is unreachable."}, Since: s.apiAt}
 	case lasted >= operate.UsualOutage:
 		return &need{state: state{edgy, operate.Away(lasted, "")}, Since: s.apiAt}
 	default:
@@ -115,13 +115,13 @@ func (s *sight) outage() *need {
 	case s.apiErr == nil || operate.Over(op):
 		return nil
 	case apierrors.IsNotFound(s.apiErr) && lasted >= operate.MissingLimit:
-		return &need{state: state{edgy, "The API is back, and nobody has resumed the restore."}, Text: "See what the manager's log says.", Since: s.deniedAt}
+		return &need{state: state{edgy, "The API server is back, but the restore has not resumed."}, Text: "Check the manager's log.", Since: s.deniedAt}
 	case apierrors.IsNotFound(s.apiErr):
 		return &need{state: state{busy, operate.Rewound}, Since: s.deniedAt}
 	case lasted < startingFor:
-		return &need{state: state{busy, "The API is starting. Nothing to do."}, Since: s.deniedAt}
+		return &need{state: state{busy, "The API server is starting. No action is needed."}, Since: s.deniedAt}
 	}
-	return &need{state: state{edgy, "The API does not let you in."}, Text: "It answers, and " + operate.Refusal(s.apiErr, op.Name), Since: s.deniedAt}
+	return &need{state: state{edgy, "The API server denies access."}, Text: "The API server responds, but " + operate.Refusal(s.apiErr, op.Name), Since: s.deniedAt}
 }
 
 // record notes what has changed. Of what is seen for the first time nobody knows since when it is so.
@@ -136,9 +136,9 @@ func (s *sight) record() {
 		}
 	}
 	if s.silent() {
-		note("API", "The API is away")
+		note("API", "The API server is unreachable")
 	} else {
-		note("API", "The API is back")
+		note("API", "The API server is reachable again")
 	}
 	if op, known := s.present(); operate.Over(op) {
 		note("Step", operate.Phase(op))
@@ -164,7 +164,7 @@ func (s *sight) nodeStates() (out []node) {
 	if step := operate.Step(op); s.completed() || s.apiErr == nil && (step == "" || step == string(v1alpha1.StepReconciling)) {
 		for _, each := range s.machines {
 			if step != "" && !s.completed() && each.Spec.Approved && each.Status.ObservedReconcileRequest != op.Status.EtcdRestore.ReconcileRequest {
-				add(each.Name, state{busy, "Reconciles"}, "") // its conditions are those of the snapshot
+				add(each.Name, state{busy, "Reconciling"}, "") // its conditions are those of the snapshot
 			} else {
 				add(each.Name, machineState(&each), "")
 			}
@@ -184,10 +184,10 @@ func (s *sight) nodeStates() (out []node) {
 		}
 	}
 	for _, n := range m.LeftOut {
-		add(n.Machine, state{edgy, "Left out"}, "Has to stay off until it is wiped")
+		add(n.Machine, state{edgy, "Excluded"}, "Must stay powered off until it is wiped")
 	}
 	if name := count(workers, "worker", "workers"); restarted < workers {
-		add(name, state{off, "Not wiped"}, "Kubelets restart")
+		add(name, state{off, "Not wiped"}, "Restart the kubelets")
 	} else if workers > 0 {
 		add(name, state{well, "Kubelets restarted"}, "")
 	}
@@ -197,33 +197,33 @@ func (s *sight) nodeStates() (out []node) {
 // planeState says how a control plane is, and what comes next for it. seen is nil for one that
 // cannot be asked from here.
 func planeState(m *restore.Marker, n restore.Node, seen *restoring.Seen) (_ state, next string) {
-	target, own, wipe := n.Machine == m.Target, n.Machine == m.Own, "Is wiped, and reboots"
-	if next = "Joins " + m.Target; target {
-		next = "Starts etcd from the snapshot"
+	target, own, wipe := n.Machine == m.Target, n.Machine == m.Own, "Wipe and reboot"
+	if next = "Join " + m.Target; target {
+		next = "Start etcd from the snapshot"
 	}
 	if own {
-		wipe = "Is wiped last: Quorate runs here"
+		wipe = "Wipe last, because Quorate runs on this node"
 	}
 	asked := n.ResetAt != nil || own && m.OwnWipeAt != nil
 	switch {
 	case seen != nil && seen.Mute != "" && (m.Failure != "" || !asked):
-		return state{bad, "Silent"}, "Has to answer"
+		return state{bad, "Unreachable"}, "Must become reachable"
 	case m.Done, target && m.Step == v1alpha1.StepRejoining, seen != nil && seen.Etcd != nil && seen.Etcd.Revision >= m.Pinned.Floor:
-		return state{well, "Has the restored etcd"}, ""
+		return state{well, "Restored"}, ""
 	case !asked && n.LeftAt != nil:
-		return state{off, "Out of etcd"}, wipe
+		return state{off, "Left etcd"}, wipe
 	case !asked:
-		return state{off, "To come"}, wipe
+		return state{off, "Pending"}, wipe
 	case target && m.BootstrapAt != nil:
-		return state{busy, "Starts etcd"}, "Brings the API back"
+		return state{busy, "Starting etcd"}, "Start the API server"
 	case target && m.Step == v1alpha1.StepRecovering:
-		return state{busy, "Gets the snapshot"}, next
+		return state{busy, "Receiving the snapshot"}, next
 	case seen != nil && seen.Mute != "":
-		return state{busy, "Reboots"}, next
+		return state{busy, "Rebooting"}, next
 	case seen == nil && (own || m.Step == v1alpha1.StepWiping), seen != nil && (seen.BootID == n.BootID || seen.Data && m.Step == v1alpha1.StepWiping):
 		return state{busy, "Being wiped"}, next
 	case m.Step == v1alpha1.StepRejoining:
-		return state{busy, "Joins"}, ""
+		return state{busy, "Joining"}, ""
 	}
 	return state{off, "Wiped"}, next
 }

@@ -100,13 +100,13 @@ func summarize(o client.Object, conditions []metav1.Condition, members []v1alpha
 	c.learners = len(members) - c.Count.Voters
 	switch {
 	case quorate.Reason == v1alpha1.ReasonHibernated:
-		c.State = state{off, "Asleep"}
+		c.State = state{off, "Hibernated"}
 	case c.Quorate == metav1.ConditionUnknown:
-		c.State = state{off, "Not known"}
+		c.State = state{off, "Unknown"}
 	case c.Quorate == metav1.ConditionFalse:
 		c.State = state{bad, "Not quorate"}
 	case c.Count.Margin() == 0 && c.Count.Voters > 1:
-		c.State = state{edgy, "Quorate, no spare"}
+		c.State = state{edgy, "Quorate, at risk"}
 	default:
 		c.State = state{well, "Quorate"}
 	}
@@ -121,11 +121,11 @@ func summarize(o client.Object, conditions []metav1.Condition, members []v1alpha
 
 // calls are the conditions that call for a person while they are True.
 var calls = map[string]string{
-	v1alpha1.ConditionStalled:           "does not go on by itself",
+	v1alpha1.ConditionStalled:           "is stalled",
 	v1alpha1.ConditionRebootRequired:    "needs a reboot",
-	v1alpha1.ConditionSnapshotsUnproved: "has snapshots for which nobody vouches",
+	v1alpha1.ConditionSnapshotsUnproved: "has untrusted snapshots",
 	v1alpha1.ConditionSnapshotsVanished: "has lost snapshots",
-	v1alpha1.ConditionMarkerUnproved:    "has a marker that is not obeyed",
+	v1alpha1.ConditionMarkerUnproved:    "has an untrusted restore marker",
 }
 
 func needsOf(o client.Object, conditions []metav1.Condition) (out []need) {
@@ -142,7 +142,7 @@ func needsOf(o client.Object, conditions []metav1.Condition) (out []need) {
 }
 
 func held(name, path, then string) need {
-	return need{state: state{edgy, name + " is held by a restore"}, Text: "Once it is released: " + then, Act: link{"Release " + name + "…", path + "/release"}}
+	return need{state: state{edgy, name + " is held by a restore"}, Text: "After release: " + then, Act: link{"Release " + name + "…", path + "/release"}}
 }
 
 func summarizeEtcd(e *v1alpha1.Etcd, in *inventory) *summary {
@@ -151,13 +151,13 @@ func summarizeEtcd(e *v1alpha1.Etcd, in *inventory) *summary {
 	switch op, ready := e.Status.ScaleOperation, meta.FindStatusCondition(e.Status.Conditions, v1alpha1.ConditionReady); {
 	case c.OnItsWay != "":
 	case e.Status.Recovery != nil:
-		c.OnItsWay = "A restore: " + strings.ToLower(string(e.Status.Recovery.Step))
+		c.OnItsWay = "Restoring: " + strings.ToLower(string(e.Status.Recovery.Step))
 	case op != nil && op.Type == v1alpha1.RemoveBootstrapMembers:
-		c.OnItsWay = "Removing the source's members"
+		c.OnItsWay = "Removing the existing cluster's members"
 	case op != nil:
 		c.OnItsWay = fmt.Sprintf("%s from %d to %d", spaced(string(op.Type)), op.From, op.To)
 	case ready != nil && ready.Reason == v1alpha1.ReasonRollingOut:
-		c.OnItsWay = "Restarting its members"
+		c.OnItsWay = "Rolling update"
 	case ready != nil && ready.Reason == v1alpha1.ReasonDecommissioned:
 		c.State, c.Why = state{off, "Decommissioned"}, ready.Message
 	}
@@ -173,7 +173,7 @@ func summarizeTalos(f family) *summary {
 		m := &f.machines[i]
 		c.Needs = append(c.Needs, needsOf(m, m.Status.Conditions)...)
 		if !m.DeletionTimestamp.IsZero() {
-			c.OnItsWay = m.Name + " leaves: " + strings.ToLower(machineState(m).Word)
+			c.OnItsWay = m.Name + " is being removed: " + strings.ToLower(machineState(m).Word)
 		}
 	}
 	for i := range f.operations {
@@ -183,7 +183,7 @@ func summarizeTalos(f family) *summary {
 			c.Needs = append(c.Needs, n)
 		}
 		if !operate.Over(op) {
-			c.OnItsWay = "A restore: " + stepOf(op)
+			c.OnItsWay = "Restoring: " + stepOf(op)
 		}
 	}
 	c.backedUpBy(operate.Backups(f.backups), f.backupsDenied)
@@ -192,7 +192,7 @@ func summarizeTalos(f family) *summary {
 
 func (c *summary) backedUpBy(backups []v1alpha1.Backup, denied bool) {
 	if denied {
-		c.NoBackup = "Not known"
+		c.NoBackup = "Unknown"
 	}
 	for _, b := range backups {
 		c.Needs = append(c.Needs, needsOf(b, b.BackupStatus().Conditions)...)

@@ -126,20 +126,20 @@ func TestPageIsRightWithinFiveSeconds(t *testing.T) {
 			{api: begins.api, store: wiping, says: `busy">Wiping`},
 			{api: errSlow, store: wiping, says: "The API is away, as expected"},
 			{api: errSlow, store: recovering, says: `busy">Recovering`},
-			{api: errSlow, store: errSlow, says: "cannot be seen just now"},
-			{api: denied, store: rejoining, says: "The API is starting"},
+			{api: errSlow, store: errSlow, says: "Progress is currently unknown"},
+			{api: denied, store: rejoining, says: "The API server is starting"},
 			{api: missing, store: rejoining, says: "the rewind took this operation"},
 			{api: v1alpha1.StepReconciling, store: errSlow, says: `busy">Reconciling`},
 			{api: v1alpha1.PhaseCompleted, store: restore.ErrNoMarker, says: "is restored to"},
 		},
 		"it stops, and is finished by hand": {
 			{api: io.EOF, store: wiping, lasts: operate.UsualOutage, says: "for longer than a restore takes", alarms: true},
-			{api: io.EOF, store: v1alpha1.PhasePaused, says: "<h2>How to go on without the API", alarms: true},
+			{api: io.EOF, store: v1alpha1.PhasePaused, says: "<h2>How to continue without the API", alarms: true},
 			{api: missing, store: rejoining, says: `busy">Rejoining`},
 		},
-		"nobody resumes it":       {{api: missing, store: rejoining, lasts: operate.MissingLimit, says: "nobody has resumed", alarms: true}},
+		"nobody resumes it":       {{api: missing, store: rejoining, lasts: operate.MissingLimit, says: "the restore has not resumed", alarms: true}},
 		"the rewind took a token": {{api: denied, store: rejoining, lasts: startingFor, says: "Log in anew", alarms: true}},
-		"another outage":          {{api: io.EOF, store: restore.ErrNoMarker, lasts: startingFor, says: "The API does not answer", alarms: true}},
+		"another outage":          {{api: io.EOF, store: restore.ErrNoMarker, lasts: startingFor, says: "The API server is unreachable", alarms: true}},
 	} {
 		for offset := time.Duration(0); offset < 6*time.Second; offset += 330 * time.Millisecond {
 			if course[0].lasts > 0 && offset > 0 {
@@ -179,7 +179,7 @@ func TestOldPageStaysAndSaysSo(t *testing.T) {
 			t.Errorf("a fresh page says %s", got)
 		}
 		hangs.Store(true)
-		if notice, content := shown.soon("notice"), shown.soon("content"); !strings.Contains(notice, "does not answer") || !strings.Contains(content, "No clusters yet") {
+		if notice, content := shown.soon("notice"), shown.soon("content"); !strings.Contains(notice, "The Kubernetes API server is unreachable") || !strings.Contains(content, "No clusters yet") {
 			t.Errorf("got %s above %s", notice, content)
 		}
 	})
@@ -215,16 +215,16 @@ func TestPlaneState(t *testing.T) {
 		seen *restoring.Seen
 		want string
 	}{
-		{restoring.State{Step: v1alpha1.StepWiping}, restore.Node{Machine: "cp-2", LeftAt: at}, nil, "Out of etcd"},
+		{restoring.State{Step: v1alpha1.StepWiping}, restore.Node{Machine: "cp-2", LeftAt: at}, nil, "Left etcd"},
 		{restoring.State{Step: v1alpha1.StepWiping}, wiped, nil, "Being wiped"},
-		{restoring.State{Step: v1alpha1.StepWiping}, wiped, mute, "Reboots"},
-		{restoring.State{Step: v1alpha1.StepWiping, Failure: "too late"}, wiped, mute, "Silent"},
+		{restoring.State{Step: v1alpha1.StepWiping}, wiped, mute, "Rebooting"},
+		{restoring.State{Step: v1alpha1.StepWiping, Failure: "too late"}, wiped, mute, "Unreachable"},
 		{restoring.State{Step: v1alpha1.StepWiping}, wiped, &restoring.Seen{BootID: "new"}, "Wiped"},
 		{restoring.State{Step: v1alpha1.StepWiping}, wiped, &restoring.Seen{BootID: "new", Data: true, Etcd: &restoring.Etcd{Revision: 99}}, "Being wiped"},
 		{restoring.State{Step: v1alpha1.StepRecovering}, wiped, nil, "Wiped"},
-		{restoring.State{Step: v1alpha1.StepRecovering, Target: "cp-3", BootstrapAt: at}, wiped, nil, "Starts etcd"},
-		{restoring.State{Step: v1alpha1.StepRejoining}, wiped, &restoring.Seen{BootID: "new", Data: true}, "Joins"},
-		{restoring.State{Step: v1alpha1.StepRejoining}, wiped, &restoring.Seen{Etcd: &restoring.Etcd{Revision: 100}}, "Has the restored etcd"},
+		{restoring.State{Step: v1alpha1.StepRecovering, Target: "cp-3", BootstrapAt: at}, wiped, nil, "Starting etcd"},
+		{restoring.State{Step: v1alpha1.StepRejoining}, wiped, &restoring.Seen{BootID: "new", Data: true}, "Joining"},
+		{restoring.State{Step: v1alpha1.StepRejoining}, wiped, &restoring.Seen{Etcd: &restoring.Etcd{Revision: 100}}, "Restored"},
 	} {
 		if got, _ := planeState(&restore.Marker{State: c.State, Pinned: restore.Pinned{Floor: 100}}, c.node, c.seen); got.Word != c.want {
 			t.Errorf("at %s, seen %+v: got %q, want %q", c.Step, c.seen, got.Word, c.want)

@@ -22,7 +22,7 @@ import (
 const connectFor = 1500 * time.Millisecond
 
 // ErrSilent: nothing answers at an address, not even with a refusal.
-var ErrSilent = errors.New("nobody answers")
+var ErrSilent = errors.New("no response")
 
 // Dialer opens the connections of one client. The zero value is ready for use.
 type Dialer struct {
@@ -124,7 +124,7 @@ func Bounds(window int32) []grpc.DialOption {
 }
 
 // ErrTooLong says that an answer is longer than anything that was asked for.
-var ErrTooLong = errors.New("the answer is too long")
+var ErrTooLong = errors.New("the response is too large")
 
 // Bounded is a body that fails with ErrTooLong after so many bytes.
 func Bounded(body io.ReadCloser, most int64) io.ReadCloser { return &bounded{body, most, most} }
@@ -145,5 +145,5 @@ func (b *bounded) Read(p []byte) (int, error) {
 		return n, err
 	}
 	n, b.left = int(b.left), 0
-	return n, fmt.Errorf("%w: it has more than %d bytes", ErrTooLong, b.most)
+	return n, fmt.Errorf("%w: more than %d bytes", ErrTooLong, b.most)
 }

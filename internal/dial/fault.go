@@ -29,13 +29,21 @@ func (f fault) Error() string {
 		}
 	}
 	if errors.As(f.error, new(*tls.CertificateVerificationError)) || errors.As(f.error, new(x509.UnknownAuthorityError)) {
-		return "its certificate is not accepted"
+		return "the server's certificate is not trusted"
 	}
-	return "the manager's log has more with --verbose"
+	return "details are in the manager's log (with --verbose)"
 }
 
 // Unwrap has errors.Is and errors.As find what it was.
 func (f fault) Unwrap() error { return f.error }
+
+// Detail returns the text that [Fault] hides in err, or else the text of err. It is for the log only.
+func Detail(err error) string {
+	if f, ok := errors.AsType[fault](err); ok {
+		return f.error.Error()
+	}
+	return err.Error()
+}
 
 // Said is what a server gave as its reason; nothing where the process is restricted.
 func Said(text string) string {

@@ -24,12 +24,15 @@ func TestFaultsAreCoarse(t *testing.T) {
 	if one.Error() != other.Error() || strings.Contains(one.Error(), "10.0.0.1") || !errors.Is(one, syscall.ECONNREFUSED) || Said("reason") != "" {
 		t.Errorf("got %q and %q", one, other)
 	}
+	if got := Detail(fmt.Errorf("list objects: %w", one)); got != refused.Error() {
+		t.Errorf("the detail for the log is %q", got)
+	}
 	if again := Fault(fmt.Errorf("list the members: %w", one)); len(details) != 2 || again.Error() != "list the members: "+one.Error() {
 		t.Errorf("got %q; the log has %v", again, details)
 	}
 	for err, want := range map[error]string{
 		fmt.Errorf("connect: %w", ErrForbidden):                                                 ErrForbidden.Error(),
-		&tls.CertificateVerificationError{Err: errors.New("it is for db.internal.example.com")}: "its certificate is not accepted",
+		&tls.CertificateVerificationError{Err: errors.New("it is for db.internal.example.com")}: "the server's certificate is not trusted",
 	} {
 		if got := Fault(err); got.Error() != want {
 			t.Errorf("got %q, want %q", got, want)

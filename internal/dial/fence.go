@@ -11,7 +11,7 @@ import (
 )
 
 // ErrForbidden says that an address is closed to this process by [Restrict].
-var ErrForbidden = errors.New("this manager opens no connection to loopback, link-local and metadata addresses that a user names (its flag --allow-addresses lists exceptions)")
+var ErrForbidden = errors.New("the manager does not connect to user-supplied loopback, link-local or metadata addresses (list exceptions in its --allow-addresses flag)")
 
 // metadata are the addresses outside of the link-local ranges at which clouds hand out
 // credentials to whatever runs on a machine.

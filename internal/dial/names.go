@@ -15,7 +15,7 @@ import (
 
 // ErrNames: DNS gives no answer, so that nobody can be asked. It says nothing of the
 // cluster.
-var ErrNames = errors.New("DNS gives no answer")
+var ErrNames = errors.New("DNS is not responding")
 
 // How long DNS may take; in all that is less than a member has for its answer. A question
 // may be lost where one of several servers is gone, and the next one may reach another.
@@ -105,7 +105,7 @@ func (r *resolver) lookup(ctx context.Context, host string, known []netip.Addr, 
 			return found, nil
 		case errors.As(err, &wrong) && wrong.IsNotFound:
 			r.remember(host, nil, nil)
-			return nil, fmt.Errorf("look up %s: there is no such name", host)
+			return nil, fmt.Errorf("look up %s: no such host", host)
 		case len(before) > 0:
 			return before, nil
 		case ctx.Err() != nil || limit >= lastAnswer:

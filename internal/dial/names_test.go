@@ -103,7 +103,7 @@ func TestLookupLearns(t *testing.T) {
 	s.addresses = nil
 	var wrong *net.DNSError
 	if got, err := r.lookup(t.Context(), "other.example.com", nil, false); err == nil || errors.Is(err, ErrNames) || errors.As(err, &wrong) {
-		t.Errorf("got %v, %v; want that there is no such name", got, err)
+		t.Errorf("got %v, %v; want that no such host", got, err)
 	}
 	if _, err := r.lookup(t.Context(), member, nil, false); err == nil || len(r.answers[member]) > 0 {
 		t.Errorf("%v; %v are remembered for a name that is gone", err, r.answers[member])

@@ -80,7 +80,7 @@ func CheckWeight(ctx context.Context, text []byte) error {
 		weight = sum.Add(weight)
 	}
 	if weight > MaxWeight {
-		return fmt.Errorf("%w: it would take more than %d MiB of memory", ErrTooLong, MaxWeight>>20)
+		return fmt.Errorf("%w: decoding it would need more than %d MiB of memory", ErrTooLong, MaxWeight>>20)
 	}
 	return nil
 }

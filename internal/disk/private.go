@@ -7,7 +7,7 @@ import (
 )
 
 // ErrShared: a folder for secrets is another user's, or others could write into it.
-var ErrShared = errors.New("it is not this user's alone")
+var ErrShared = errors.New("it is not private to the current user")
 
 // Private makes a folder for this user alone. One that is there already is used only if it is
 // this user's, and nobody else can have put anything into it: what a process finds in its
@@ -37,5 +37,5 @@ func Private(dir string) error {
 }
 
 func shared(dir string) error {
-	return fmt.Errorf("folder %s cannot be used: %w; remove it, or name another one", dir, ErrShared)
+	return fmt.Errorf("directory %s cannot be used: %w; remove it or choose another directory", dir, ErrShared)
 }

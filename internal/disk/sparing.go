@@ -14,16 +14,16 @@ const spared = 64 << 20
 
 var (
 	// ErrFull: the disk has no room for the file.
-	ErrFull = errors.New("there is no room for it")
+	ErrFull = errors.New("not enough disk space")
 	// ErrLarge: more is written than was said.
-	ErrLarge = errors.New("it is larger than it may be")
+	ErrLarge = errors.New("size limit exceeded")
 )
 
 // Sparing writes to a file that takes at most so many bytes, and leaves some of its disk free.
 // It fails at once with ErrFull if least, which is known to come, does not fit.
 func Sparing(file *os.File, least, most int64) (io.Writer, error) {
 	if least > most {
-		return nil, fmt.Errorf("%w: it has %d MiB, and may have %d", ErrLarge, least>>20, most>>20)
+		return nil, fmt.Errorf("%w: %d MiB, and the limit is %d MiB", ErrLarge, least>>20, most>>20)
 	}
 	s := &sparing{file: file, dir: filepath.Dir(file.Name()), left: most, most: most}
 	return s, s.room(least)
@@ -37,7 +37,7 @@ type sparing struct {
 
 func (s *sparing) Write(p []byte) (int, error) {
 	if s.left -= int64(len(p)); s.left < 0 {
-		return 0, fmt.Errorf("%w: it has more than %d MiB", ErrLarge, s.most>>20)
+		return 0, fmt.Errorf("%w: more than %d MiB", ErrLarge, s.most>>20)
 	}
 	if err := s.room(int64(len(p))); err != nil {
 		return 0, err
@@ -48,7 +48,7 @@ func (s *sparing) Write(p []byte) (int, error) {
 func (s *sparing) room(more int64) error {
 	free, err := Free(s.dir)
 	if err != nil {
-		return fmt.Errorf("ask for the room in %s: %w", s.dir, err)
+		return fmt.Errorf("check the free space in %s: %w", s.dir, err)
 	}
 	return fits(s.dir, more, free)
 }
@@ -57,5 +57,5 @@ func fits(dir string, more int64, free uint64) error {
 	if free >= spared+uint64(more) {
 		return nil
 	}
-	return fmt.Errorf("%w: %s has %d MiB free, of which %d stay so, and it needs %d; make room", ErrFull, dir, free>>20, spared>>20, (more+1<<20-1)>>20)
+	return fmt.Errorf("%w: %s has %d MiB free, of which %d MiB are reserved, and %d MiB are needed; free up disk space", ErrFull, dir, free>>20, spared>>20, (more+1<<20-1)>>20)
 }

@@ -81,7 +81,7 @@ func TestSparing(t *testing.T) {
 		t.Errorf("more than it may have: %v", err)
 	}
 	must(t, fits("/scratch", 1<<20, spared+1<<20))
-	const want = "there is no room for it: /scratch has 64 MiB free, of which 64 stay so, and it needs 1; make room"
+	const want = "not enough disk space: /scratch has 64 MiB free, of which 64 MiB are reserved, and 1 MiB are needed; free up disk space"
 	if err := fits("/scratch", 100, spared+99); err == nil || err.Error() != want {
 		t.Errorf("got %v, want %s", err, want)
 	}

@@ -34,16 +34,16 @@ type authority struct {
 
 func readBundle(data []byte) (*bundle, error) {
 	if len(bytes.TrimSpace(data)) == 0 {
-		return nil, fmt.Errorf("%w: it is empty", ErrBundle)
+		return nil, fmt.Errorf("%w: the bundle is empty", ErrBundle)
 	}
 	read := &bundle{}
 	err := yaml.Unmarshal(data, read)
 	if _, ok := errors.AsType[*yaml.TypeError](err); ok {
 		// What a type error quotes may be part of a key.
-		return nil, fmt.Errorf("%w: it is not built as talosctl gen secrets builds it", ErrBundle)
+		return nil, fmt.Errorf("%w: the bundle is not in the format of talosctl gen secrets", ErrBundle)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("%w: it is no YAML", ErrBundle)
+		return nil, fmt.Errorf("%w: the bundle is not valid YAML", ErrBundle)
 	}
 	return read, nil
 }
@@ -52,7 +52,7 @@ func readBundle(data []byte) (*bundle, error) {
 var (
 	errMissing       = errors.New("is missing")
 	errNoBase64      = errors.New("is not base64")
-	errNoCertificate = errors.New("is no certificate in PEM")
+	errNoCertificate = errors.New("is not a PEM certificate")
 )
 
 // Fingerprints are those of a cluster's authorities: the SHA-256 of the certificate's

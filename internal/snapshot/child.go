@@ -14,7 +14,7 @@ import (
 )
 
 // errOverdue is why a context of a piece of work ends by itself.
-var errOverdue = errors.New("the time for it is over")
+var errOverdue = errors.New("time limit exceeded")
 
 // child is a process that does one piece of work.
 type child struct {
@@ -33,7 +33,7 @@ func start(ctx context.Context, command []string, job Job) (*child, error) {
 	if len(command) == 0 {
 		self, err := os.Executable()
 		if err != nil {
-			return nil, fmt.Errorf("find this program: %w", err)
+			return nil, fmt.Errorf("find the Quorate executable: %w", err)
 		}
 		command = []string{self, Role}
 	}
@@ -72,12 +72,12 @@ func (c *child) death() error {
 	state := c.cmd.ProcessState
 	words := c.words.crash()
 	if !c.opened {
-		return fmt.Errorf("%w: the child ended before it began: %v: %s", ErrWorker, state, words)
+		return fmt.Errorf("%w: the worker process exited before opening the snapshot: %v: %s", ErrWorker, state, words)
 	}
 	if !stoppedFromOutside(state) {
-		return fmt.Errorf("%w: the child that opened it died: %v: %s", ErrDamaged, state, words)
+		return fmt.Errorf("%w: the worker process crashed while reading it: %v: %s", ErrDamaged, state, words)
 	}
-	return fmt.Errorf("%w: the child was stopped from outside: %v; see whether it had too little memory", ErrWorker, state)
+	return fmt.Errorf("%w: the worker process was killed: %v; check whether it ran out of memory", ErrWorker, state)
 }
 
 // maxHead bounds what is kept of a child's words, in bytes.
@@ -95,7 +95,7 @@ func (h *head) Write(p []byte) (int, error) {
 func (h *head) crash() string {
 	line, _, _ := strings.Cut(strings.TrimSpace(h.String()), "\n")
 	if line == "" {
-		return "it said nothing"
+		return "no output"
 	}
 	return short(line)
 }

@@ -120,14 +120,14 @@ func TestDamagedWithin(t *testing.T) {
 		want  error
 		text  string
 	}{
-		{"empty", nil, ErrTruncated, "the snapshot is cut off: it is empty"},
-		{"a byte", whole[:1], ErrTruncated, "the snapshot is cut off: its 1 bytes are no database with a sum behind it"},
-		{"a sum alone", whole[:32], ErrTruncated, "the snapshot is cut off: its 32 bytes are no database with a sum behind it"},
-		{"without its sum", whole[:64<<10], ErrTruncated, "the snapshot is cut off: its 65536 bytes are no database with a sum behind it"},
-		{"cut", whole[:len(whole)-1], ErrTruncated, "the snapshot is cut off: its 65567 bytes are no database with a sum behind it"},
-		{"cut where a sum could be", whole[:4096+32], ErrChecksum, "the sum at the end of the snapshot is not that of the database before it: 4128 bytes"},
-		{"a bit", flip, ErrChecksum, "the sum at the end of the snapshot is not that of the database before it: 65568 bytes"},
-		{"more behind it", append(bytes.Clone(whole), whole[:512]...), ErrChecksum, "the sum at the end of the snapshot is not that of the database before it: 66080 bytes"},
+		{"empty", nil, ErrTruncated, "the snapshot is truncated: no data"},
+		{"a byte", whole[:1], ErrTruncated, "the snapshot is truncated: 1 bytes are not a database followed by a checksum"},
+		{"a sum alone", whole[:32], ErrTruncated, "the snapshot is truncated: 32 bytes are not a database followed by a checksum"},
+		{"without its sum", whole[:64<<10], ErrTruncated, "the snapshot is truncated: 65536 bytes are not a database followed by a checksum"},
+		{"cut", whole[:len(whole)-1], ErrTruncated, "the snapshot is truncated: 65567 bytes are not a database followed by a checksum"},
+		{"cut where a sum could be", whole[:4096+32], ErrChecksum, "the snapshot's checksum does not match its database: 4128 bytes"},
+		{"a bit", flip, ErrChecksum, "the snapshot's checksum does not match its database: 65568 bytes"},
+		{"more behind it", append(bytes.Clone(whole), whole[:512]...), ErrChecksum, "the snapshot's checksum does not match its database: 66080 bytes"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			object, text := encrypted(t, tt.plain, k.recipient), "read the snapshot: "+tt.text

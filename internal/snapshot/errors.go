@@ -8,23 +8,23 @@ var (
 	// field, never a value.
 	ErrBundle = errors.New("the secrets bundle cannot be used")
 	// ErrKey: the object is encrypted to another key than those that are at hand.
-	ErrKey = errors.New("the snapshot is encrypted to another key")
+	ErrKey = errors.New("the snapshot is encrypted with a different key")
 	// ErrWorkFactor: the passphrase is hardened by more work than is allowed here.
-	ErrWorkFactor = errors.New("the passphrase needs more work than is allowed")
+	ErrWorkFactor = errors.New("the passphrase's work factor is too high")
 	// ErrDamaged: what is there is no snapshot, or is not as it was written.
 	ErrDamaged = errors.New("the snapshot is damaged")
 	// ErrTruncated: it is cut. It is also ErrDamaged.
-	ErrTruncated = damage("the snapshot is cut off")
+	ErrTruncated = damage("the snapshot is truncated")
 	// ErrChecksum: the SHA-256 at its end is not that of the database before it. It
 	// is also ErrDamaged.
-	ErrChecksum = damage("the sum at the end of the snapshot is not that of the database before it")
+	ErrChecksum = damage("the snapshot's checksum does not match its database")
 	// ErrMeta: the object beside a snapshot cannot be read.
-	ErrMeta = errors.New("what is written beside the snapshot cannot be read")
+	ErrMeta = errors.New("the snapshot's metadata cannot be read")
 	// ErrNewerMeta: it was written by a newer Quorate, and is left alone.
-	ErrNewerMeta = errors.New("what is written beside the snapshot is of a newer Quorate")
+	ErrNewerMeta = errors.New("the snapshot's metadata was written by a newer version of Quorate")
 	// ErrWorker: the child could not do its work, which says nothing of the
 	// snapshot: it did not start, was killed from outside, or took too long.
-	ErrWorker = errors.New("the snapshot could not be looked at")
+	ErrWorker = errors.New("the snapshot could not be inspected")
 )
 
 // damaged is a kind of damage.

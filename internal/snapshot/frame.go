@@ -34,7 +34,7 @@ type Failure struct {
 // WriteFrame writes one.
 func WriteFrame(w io.Writer, kind FrameKind, data []byte) error {
 	if len(data) > MaxFrame {
-		return fmt.Errorf("write a frame: it has %d bytes, and at most %d are read", len(data), MaxFrame)
+		return fmt.Errorf("write a frame: %d bytes exceed the limit of %d", len(data), MaxFrame)
 	}
 	head := append([]byte{byte(kind)}, binary.BigEndian.AppendUint32(nil, uint32(len(data)))...)
 	if _, err := w.Write(head); err != nil {
@@ -48,9 +48,9 @@ func WriteFrame(w io.Writer, kind FrameKind, data []byte) error {
 
 var (
 	// errEnded: the child wrote no more before the end of its answer.
-	errEnded = errors.New("its answer has no end")
+	errEnded = errors.New("the worker's response is incomplete")
 	// errGarbled: it wrote what is no answer.
-	errGarbled = fmt.Errorf("%w: the child wrote what is no answer", ErrWorker)
+	errGarbled = fmt.Errorf("%w: the worker process sent an invalid response", ErrWorker)
 )
 
 // readFrame reads the next one. Whoever reads trusts the child no more than its file.

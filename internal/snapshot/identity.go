@@ -11,7 +11,7 @@ import (
 )
 
 // ErrIdentity means that an identity or a recipient is no key of age.
-var ErrIdentity = errors.New("the key of the snapshots cannot be used")
+var ErrIdentity = errors.New("invalid age identity")
 
 // maxIdentities bounds the keys that are tried on each snapshot.
 const maxIdentities = 16
@@ -22,7 +22,7 @@ func ParseKey(file []byte, recipients ...string) (*Key, error) {
 	// PowerShell redirects into UTF-16.
 	text, _, err := transform.String(unicode.BOMOverride(unicode.UTF8.NewDecoder()), string(file))
 	if err != nil {
-		return nil, fmt.Errorf("%w: it is no text", ErrIdentity)
+		return nil, fmt.Errorf("%w: the identity is not a text file", ErrIdentity)
 	}
 	var first *Key
 	next, count := &first, 0
@@ -32,7 +32,7 @@ func ParseKey(file []byte, recipients ...string) (*Key, error) {
 		}
 		identity, err := age.ParseX25519Identity(line)
 		if err != nil {
-			return nil, fmt.Errorf("%w: line %d is neither a comment nor a whole identity that begins with AGE-SECRET-KEY-1", ErrIdentity, n+1)
+			return nil, fmt.Errorf("%w: line %d is neither a comment nor a complete identity that begins with AGE-SECRET-KEY-1", ErrIdentity, n+1)
 		}
 		if *next, err = keyOfIdentity(identity); err != nil {
 			return nil, err
@@ -40,12 +40,12 @@ func ParseKey(file []byte, recipients ...string) (*Key, error) {
 		next, count = &(*next).earlier, count+1
 	}
 	if count == 0 || count > maxIdentities {
-		return nil, fmt.Errorf("%w: it has %d identities, and needs 1 to %d; age-keygen makes one", ErrIdentity, count, maxIdentities)
+		return nil, fmt.Errorf("%w: found %d identities, expected 1 to %d; create one with age-keygen", ErrIdentity, count, maxIdentities)
 	}
 	for i, text := range recipients {
 		recipient, err := age.ParseX25519Recipient(text)
 		if err != nil {
-			return nil, fmt.Errorf("%w: spec.recipients[%d] is mistyped", ErrIdentity, i)
+			return nil, fmt.Errorf("%w: spec.recipients[%d] is not a valid age recipient", ErrIdentity, i)
 		}
 		first.others = append(first.others, recipient)
 	}

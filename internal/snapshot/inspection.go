@@ -92,7 +92,7 @@ func (f Failure) Err() error {
 			return &told{kind: k.err, text: short(f.Text)}
 		}
 	}
-	return fmt.Errorf("%w: the child failed in a way that is not known here", ErrWorker)
+	return fmt.Errorf("%w: the worker process reported an unknown kind of failure", ErrWorker)
 }
 
 // told is an error of another process.

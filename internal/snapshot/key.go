@@ -76,11 +76,11 @@ func (b *bundle) key(encryptionSecret string) (*Key, error) {
 func keyOf(secret []byte) (*Key, error) {
 	scalar, err := hkdf.Key(sha256.New, secret, nil, purpose, 32)
 	if err != nil {
-		return nil, fmt.Errorf("derive the key of the snapshots: %w", err)
+		return nil, fmt.Errorf("derive the snapshot encryption key: %w", err)
 	}
 	identity, err := age.ParseX25519Identity(bech32("age-secret-key-", scalar))
 	if err != nil {
-		return nil, fmt.Errorf("%w: no key follows from it", ErrBundle)
+		return nil, fmt.Errorf("%w: no key can be derived from the bundle", ErrBundle)
 	}
 	return keyOfIdentity(identity)
 }
@@ -88,7 +88,7 @@ func keyOf(secret []byte) (*Key, error) {
 func keyOfIdentity(identity *age.X25519Identity) (*Key, error) {
 	mac, err := hkdf.Key(sha256.New, []byte(identity.String()), nil, signing, sha256.Size)
 	if err != nil {
-		return nil, fmt.Errorf("derive the key of signatures: %w", err)
+		return nil, fmt.Errorf("derive the signing key: %w", err)
 	}
 	return &Key{identity: identity, recipient: identity.Recipient(), signing: mac}, nil
 }
@@ -125,7 +125,7 @@ func (h *hardened) Unwrap(stanzas []*age.Stanza) ([]byte, error) {
 		}
 		factor, err := strconv.Atoi(s.Args[1])
 		if err == nil && factor > h.most {
-			return nil, fmt.Errorf("%w: work factor %d, and at most %d is; encrypt it with less, or allow more", ErrWorkFactor, factor, h.most)
+			return nil, fmt.Errorf("%w: work factor %d exceeds %d; encrypt with a lower work factor or raise the limit", ErrWorkFactor, factor, h.most)
 		}
 	}
 	h.identity.SetMaxWorkFactor(h.most)

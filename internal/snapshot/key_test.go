@@ -51,9 +51,9 @@ func TestEachFieldMakesAnotherKey(t *testing.T) {
 
 func TestBadBundles(t *testing.T) {
 	for _, tt := range []struct{ name, data, want string }{
-		{"nothing", " \n", "it is empty"},
-		{"no YAML", "cluster: [\n", "it is no YAML"},
-		{"a text", "c2VjcmV0", "it is not built as talosctl gen secrets builds it"},
+		{"nothing", " \n", "the bundle is empty"},
+		{"no YAML", "cluster: [\n", "the bundle is not valid YAML"},
+		{"a text", "c2VjcmV0", "the bundle is not in the format of talosctl gen secrets"},
 		{"no cluster ID", strings.Replace(bundleText, "id: aWQ=,", "", 1), "cluster.id is missing"},
 		{"no secret", strings.Replace(bundleText, ", secret: c2VjcmV0", "", 1), "cluster.secret is missing"},
 		{"no secret of secretbox", strings.Replace(bundleText, "secretbox", "other", 1), "secrets.secretboxencryptionsecret is missing"},
@@ -82,11 +82,11 @@ func TestAnotherKey(t *testing.T) {
 	object, _ := sealed(t, summedOf(t, 4096), keyFor(t))
 	other, err := DeriveKey([]byte(bundleText))
 	must(t, err)
-	want := "open the snapshot: the snapshot is encrypted to another key"
+	want := "open the snapshot: the snapshot is encrypted with a different key"
 	if _, err := Verify(bytes.NewReader(object), other); !errors.Is(err, ErrKey) || err.Error() != want {
 		t.Errorf("got %v, want %s", err, want)
 	}
-	want = "the snapshot is encrypted to another key: there is neither a key nor a passphrase"
+	want = "the snapshot is encrypted with a different key: no key or passphrase was given"
 	if _, err := Open(bytes.NewReader(object), nil); !errors.Is(err, ErrKey) || err.Error() != want {
 		t.Errorf("got %v, want %s", err, want)
 	}
@@ -114,10 +114,10 @@ func TestPassphrases(t *testing.T) {
 	}{
 		{"low", 10, Keyring{Passphrases: []string{"correct"}}, nil, ""},
 		{"one of two, and a key", 10, Keyring{Key: keyFor(t), Passphrases: []string{"other", "correct"}}, nil, ""},
-		{"wrong", 10, Keyring{Passphrases: []string{"other"}}, ErrKey, "open the snapshot: the snapshot is encrypted to another key"},
-		{"no passphrase", 10, Keyring{Key: keyFor(t)}, ErrKey, "open the snapshot: the snapshot is encrypted to another key"},
-		{"an empty one", 10, Keyring{Passphrases: []string{""}}, ErrKey, "the snapshot is encrypted to another key: a passphrase is empty"},
-		{"more work", 11, Keyring{Passphrases: []string{"correct"}}, ErrWorkFactor, "open the snapshot: the passphrase needs more work than is allowed: work factor 11, and at most 10 is; encrypt it with less, or allow more"},
+		{"wrong", 10, Keyring{Passphrases: []string{"other"}}, ErrKey, "open the snapshot: the snapshot is encrypted with a different key"},
+		{"no passphrase", 10, Keyring{Key: keyFor(t)}, ErrKey, "open the snapshot: the snapshot is encrypted with a different key"},
+		{"an empty one", 10, Keyring{Passphrases: []string{""}}, ErrKey, "the snapshot is encrypted with a different key: a passphrase is empty"},
+		{"more work", 11, Keyring{Passphrases: []string{"correct"}}, ErrWorkFactor, "open the snapshot: the passphrase's work factor is too high: work factor 11 exceeds 10; encrypt with a lower work factor or raise the limit"},
 		{"more work allowed", 11, Keyring{Passphrases: []string{"correct"}, WorkFactor: 11}, nil, ""},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -168,7 +168,7 @@ func TestAuthorities(t *testing.T) {
 		crt  any
 		want string
 	}{
-		{"", "certs.k8s.crt is missing"}, {"?", "certs.k8s.crt is not base64"}, {"c2VjcmV0", "certs.k8s.crt is no certificate in PEM"},
+		{"", "certs.k8s.crt is missing"}, {"?", "certs.k8s.crt is not base64"}, {"c2VjcmV0", "certs.k8s.crt is not a PEM certificate"},
 	} {
 		_, err := Authorities(changedBundle(t, func(certs map[string]any) { certs["k8s"] = map[string]any{"crt": tt.crt} }))
 		if want := "the secrets bundle cannot be used: " + tt.want; !errors.Is(err, ErrBundle) || err.Error() != want {

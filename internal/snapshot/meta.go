@@ -85,7 +85,7 @@ func (m Meta) Encode() ([]byte, error) {
 	m.Schema = MetaSchema
 	data, err := json.MarshalIndent(m, "", "  ")
 	if err != nil {
-		return nil, fmt.Errorf("write what is beside snapshot %s: %w", m.Name, err)
+		return nil, fmt.Errorf("encode the metadata of snapshot %s: %w", m.Name, err)
 	}
 	return append(data, '\n'), nil
 }
@@ -103,7 +103,7 @@ func (m Meta) Sign(k *Key) ([]byte, error) {
 		return nil, err
 	}
 	if m.Signature, err = k.Signature(data, metaKind, m.Name); err != nil {
-		return nil, fmt.Errorf("sign what is beside snapshot %s: %w", m.Name, err)
+		return nil, fmt.Errorf("sign the metadata of snapshot %s: %w", m.Name, err)
 	}
 	return m.Encode()
 }
@@ -118,16 +118,16 @@ func (k *Key) CheckMeta(data []byte, name string) error {
 // not know are ignored.
 func DecodeMeta(data []byte) (Meta, error) {
 	if len(data) > maxMeta {
-		return Meta{}, fmt.Errorf("%w: it has %d bytes, and at most %d are read", ErrMeta, len(data), maxMeta)
+		return Meta{}, fmt.Errorf("%w: %d bytes exceed the limit of %d", ErrMeta, len(data), maxMeta)
 	}
 	var version struct {
 		Schema int `json:"schema"`
 	}
 	if err := json.Unmarshal(data, &version); err != nil {
-		return Meta{}, fmt.Errorf("%w: it is no JSON: %w", ErrMeta, err)
+		return Meta{}, fmt.Errorf("%w: invalid JSON: %w", ErrMeta, err)
 	}
 	if version.Schema > MetaSchema {
-		return Meta{}, fmt.Errorf("%w: schema %d, and this version reads up to %d; use the newer one", ErrNewerMeta, version.Schema, MetaSchema)
+		return Meta{}, fmt.Errorf("%w: schema %d, but this version supports up to %d; upgrade Quorate", ErrNewerMeta, version.Schema, MetaSchema)
 	}
 	var m Meta
 	if err := json.Unmarshal(data, &m); err != nil {
@@ -140,11 +140,11 @@ func (m Meta) check() error {
 	_, named := ParseName(m.Name)
 	switch {
 	case m.Schema < 1:
-		return fmt.Errorf("%w: it has no schema", ErrMeta)
+		return fmt.Errorf("%w: the schema field is missing", ErrMeta)
 	case !named:
-		return fmt.Errorf("%w: %q is no name of a snapshot", ErrMeta, m.Name)
+		return fmt.Errorf("%w: %q is not a valid snapshot name", ErrMeta, m.Name)
 	case m.Sum == "" || m.PlainSum == "" || m.Size <= 0 || m.PlainSize <= 0:
-		return fmt.Errorf("%w: the sums or sizes of %s are missing", ErrMeta, m.Name)
+		return fmt.Errorf("%w: the checksums or sizes of %s are missing", ErrMeta, m.Name)
 	}
 	return nil
 }

@@ -96,12 +96,12 @@ func TestBadMeta(t *testing.T) {
 		kind       error
 		want       string
 	}{
-		{"no JSON", "{", ErrMeta, "what is written beside the snapshot cannot be read: it is no JSON: unexpected end of JSON input"},
-		{"newer", `{"schema": 2, "size": "of another kind"}`, ErrNewerMeta, "what is written beside the snapshot is of a newer Quorate: schema 2, and this version reads up to 1; use the newer one"},
-		{"no schema", `{"name": "etcd-20300102T140405Z.snapshot.age",` + rest + `}`, ErrMeta, "what is written beside the snapshot cannot be read: it has no schema"},
-		{"no name", `{"schema": 1, "name": "../x",` + rest + `}`, ErrMeta, `what is written beside the snapshot cannot be read: "../x" is no name of a snapshot`},
-		{"no sums", `{"schema": 1, "name": "etcd-20300102T140405Z.snapshot.age"}`, ErrMeta, "what is written beside the snapshot cannot be read: the sums or sizes of etcd-20300102T140405Z.snapshot.age are missing"},
-		{"large", strings.Repeat(" ", maxMeta+1), ErrMeta, "what is written beside the snapshot cannot be read: it has 1048577 bytes, and at most 1048576 are read"},
+		{"no JSON", "{", ErrMeta, "the snapshot's metadata cannot be read: invalid JSON: unexpected end of JSON input"},
+		{"newer", `{"schema": 2, "size": "of another kind"}`, ErrNewerMeta, "the snapshot's metadata was written by a newer version of Quorate: schema 2, but this version supports up to 1; upgrade Quorate"},
+		{"no schema", `{"name": "etcd-20300102T140405Z.snapshot.age",` + rest + `}`, ErrMeta, "the snapshot's metadata cannot be read: the schema field is missing"},
+		{"no name", `{"schema": 1, "name": "../x",` + rest + `}`, ErrMeta, `the snapshot's metadata cannot be read: "../x" is not a valid snapshot name`},
+		{"no sums", `{"schema": 1, "name": "etcd-20300102T140405Z.snapshot.age"}`, ErrMeta, "the snapshot's metadata cannot be read: the checksums or sizes of etcd-20300102T140405Z.snapshot.age are missing"},
+		{"large", strings.Repeat(" ", maxMeta+1), ErrMeta, "the snapshot's metadata cannot be read: 1048577 bytes exceed the limit of 1048576"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			_, err := DecodeMeta([]byte(tt.data))

@@ -67,7 +67,7 @@ func (k Keyring) identities() (all []age.Identity, err error) {
 		all = append(all, &hardened{identity: identity, most: k.most()})
 	}
 	if len(all) == 0 {
-		return nil, fmt.Errorf("%w: there is neither a key nor a passphrase", ErrKey)
+		return nil, fmt.Errorf("%w: no key or passphrase was given", ErrKey)
 	}
 	return all, nil
 }

@@ -15,11 +15,11 @@ const horizon = 5 * 366 * 24 * time.Hour
 func Due(schedule string, after time.Time) (time.Time, error) {
 	s, err := cron.ParseStandard("CRON_TZ=UTC " + schedule)
 	if err != nil {
-		return time.Time{}, fmt.Errorf("spec.schedule %q is no schedule: %w", schedule, err)
+		return time.Time{}, fmt.Errorf("spec.schedule %q is not a valid schedule: %w", schedule, err)
 	}
 	at := s.Next(after.UTC())
 	if at.IsZero() || at.Sub(after) > horizon {
-		return time.Time{}, fmt.Errorf("spec.schedule %q never comes", schedule)
+		return time.Time{}, fmt.Errorf("spec.schedule %q never matches a date", schedule)
 	}
 	return at, nil
 }

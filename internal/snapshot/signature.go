@@ -28,7 +28,7 @@ var (
 	ErrUnsigned = errors.New("it is not signed")
 	// ErrSignature: the object was signed with other secrets, as something else or for
 	// another place, or was changed afterwards.
-	ErrSignature = errors.New("its signature does not fit")
+	ErrSignature = errors.New("its signature is invalid")
 )
 
 // Signature signs an object of JSON, so that whoever reads it back from a store can tell
@@ -68,7 +68,7 @@ func withoutSignature(object []byte) (signed []byte, signature string, err error
 	var fields map[string]json.RawMessage
 	repeated, err := strictjson.UnmarshalStrict(object, &fields, strictjson.DisallowDuplicateFields)
 	if err != nil {
-		return nil, "", fmt.Errorf("read what is signed: %w", err)
+		return nil, "", fmt.Errorf("parse the signed object: %w", err)
 	}
 	if len(repeated) > 0 {
 		return nil, "", ErrSignature
@@ -78,7 +78,7 @@ func withoutSignature(object []byte) (signed []byte, signature string, err error
 	}
 	delete(fields, signatureField)
 	if signed, err = json.Marshal(fields); err != nil {
-		return nil, "", fmt.Errorf("read what is signed: %w", err)
+		return nil, "", fmt.Errorf("parse the signed object: %w", err)
 	}
 	return signed, signature, nil
 }
@@ -95,10 +95,10 @@ func (k *Key) sign(object []byte, about []string) string {
 
 // ErrUnproved: nothing shows that a holder of the cluster's secrets wrote what is beside a
 // snapshot. It comes with ErrUnsigned or ErrSignature.
-var ErrUnproved = errors.New("nothing shows who wrote it")
+var ErrUnproved = errors.New("the snapshot's origin cannot be verified")
 
 // UnsignedWarning is what a plan says of a snapshot that is believed without a signature.
-const UnsignedWarning = "What is written beside the snapshot is not signed, as it is of an older Quorate: whoever could write to the object store since may have changed it."
+const UnsignedWarning = "The snapshot's metadata is not signed because an older version of Quorate wrote it. Anyone with write access to the object store could have changed it."
 
 // Known is what is remembered of the snapshots in a store at a place that whoever writes to
 // the store does not reach: the status of a TalosEtcdBackup. The zero value is for a reader

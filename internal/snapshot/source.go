@@ -34,7 +34,7 @@ func (s *sourced) explainHeader(err error) error {
 	if _, ok := errors.AsType[*age.NoIdentityMatchError](err); ok {
 		return fmt.Errorf("open the snapshot: %w", ErrKey)
 	}
-	return fmt.Errorf("open the snapshot: %w: it has no header of age, or not as it was written", ErrDamaged)
+	return fmt.Errorf("open the snapshot: %w: the age header is missing or was modified", ErrDamaged)
 }
 
 // decrypted is a plaintext whose errors are of a kind.
@@ -53,5 +53,5 @@ func (d *decrypted) Read(p []byte) (int, error) {
 	case errors.Is(err, io.ErrUnexpectedEOF):
 		return n, fmt.Errorf("decrypt the snapshot: %w", ErrTruncated)
 	}
-	return n, fmt.Errorf("decrypt the snapshot: %w: a part is not as it was written", ErrDamaged)
+	return n, fmt.Errorf("decrypt the snapshot: %w: a chunk failed authentication", ErrDamaged)
 }

@@ -37,7 +37,7 @@ func Spill(dir string, size int64, fill func(io.Writer) error) (path string, era
 	_ = disk.Sweep(dir, spillPrefix) // what cannot be removed takes room, and that is looked at
 	file, err := disk.Temp(dir, spillPrefix)
 	if err != nil {
-		return "", nil, fmt.Errorf("%w: make a file for the snapshot: %w", ErrWorker, err)
+		return "", nil, fmt.Errorf("%w: create a temporary file for the snapshot: %w", ErrWorker, err)
 	}
 	s := &spill{file: file}
 	if s.to, err = disk.Sparing(file, size, MaxSize); err != nil {
@@ -59,7 +59,7 @@ type spill struct {
 func (s *spill) Write(p []byte) (int, error) {
 	s.size += int64(len(p))
 	if all := spilled.Add(int64(len(p))); all > maxSpilled {
-		return 0, fmt.Errorf("%w: the snapshots that are looked at just now have more than %d MiB together", ErrWorker, maxSpilled>>20)
+		return 0, fmt.Errorf("%w: the snapshots being inspected exceed %d MiB in total", ErrWorker, maxSpilled>>20)
 	}
 	n, err := s.to.Write(p)
 	return n, blamed(err)

@@ -41,9 +41,9 @@ func (t *trailer) Write(p []byte) (int, error) {
 func (t *trailer) check() error {
 	switch {
 	case t.size == 0:
-		return fmt.Errorf("%w: it is empty", ErrTruncated)
+		return fmt.Errorf("%w: no data", ErrTruncated)
 	case t.size%page != sha256.Size || t.size == sha256.Size:
-		return fmt.Errorf("%w: its %d bytes are no database with a sum behind it", ErrTruncated, t.size)
+		return fmt.Errorf("%w: %d bytes are not a database followed by a checksum", ErrTruncated, t.size)
 	case [sha256.Size]byte(t.sum.Sum(nil)) != t.tail:
 		return fmt.Errorf("%w: %d bytes", ErrChecksum, t.size)
 	}

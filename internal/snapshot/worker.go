@@ -50,7 +50,7 @@ func (w *Worker) Reseal(ctx context.Context, in, out string, bump int64) (made R
 	}
 	defer func() {
 		if gone := os.RemoveAll(scratch); gone != nil && err == nil {
-			err = fmt.Errorf("reseal the snapshot: erase what it was made in: %w", gone)
+			err = fmt.Errorf("reseal the snapshot: remove the scratch directory: %w", gone)
 		}
 	}()
 	if err := w.ask(ctx, Job{Do: JobReseal, Path: in, Scratch: scratch, Out: out, Bump: bump}, &made); err != nil {
@@ -62,10 +62,10 @@ func (w *Worker) Reseal(ctx context.Context, in, out string, bump int64) (made R
 // fresh is an empty folder, whatever an earlier process left there.
 func fresh(dir string) error {
 	if err := os.RemoveAll(dir); err != nil {
-		return fmt.Errorf("erase what an earlier one left: %w", err)
+		return fmt.Errorf("remove the previous scratch directory: %w", err)
 	}
 	if err := os.Mkdir(dir, 0o700); err != nil {
-		return fmt.Errorf("make a folder for it: %w", err)
+		return fmt.Errorf("create the scratch directory: %w", err)
 	}
 	return nil
 }
@@ -95,7 +95,7 @@ type Usage struct {
 // Largest returns the three prefixes that take the most, the largest first.
 func (w *Worker) Largest(ctx context.Context, path string) (largest []Usage, _ error) {
 	if err := w.ask(ctx, Job{Do: JobUsage, Path: path}, &largest); err != nil {
-		return nil, fmt.Errorf("sum up the keys of the snapshot: %w", err)
+		return nil, fmt.Errorf("summarize the keys of the snapshot: %w", err)
 	}
 	return largest, nil
 }
@@ -113,7 +113,7 @@ func (w *Worker) ask(ctx context.Context, job Job, into any) error {
 		return err
 	}
 	if err := json.Unmarshal(result, into); err != nil {
-		return fmt.Errorf("%w: read the child's answer: %w", ErrWorker, err)
+		return fmt.Errorf("%w: read the worker's response: %w", ErrWorker, err)
 	}
 	return nil
 }
@@ -125,7 +125,7 @@ func (w *Worker) run(ctx context.Context, job Job, take func(FrameKind, []byte) 
 	defer cancel()
 	c, err := start(limited, w.Command, job)
 	if err != nil {
-		return fmt.Errorf("%w: start the child: %w", ErrWorker, err)
+		return fmt.Errorf("%w: start the worker process: %w", ErrWorker, err)
 	}
 	err = read(c, take)
 	died := errors.Is(err, errEnded)
@@ -136,7 +136,7 @@ func (w *Worker) run(ctx context.Context, job Job, take func(FrameKind, []byte) 
 	case ctx.Err() != nil:
 		return ctx.Err()
 	case errors.Is(context.Cause(limited), errOverdue):
-		return fmt.Errorf("%w: the child was not done within %v", ErrWorker, job.Limits.Time)
+		return fmt.Errorf("%w: the worker process did not finish within %v", ErrWorker, job.Limits.Time)
 	}
 	return c.death()
 }

@@ -31,19 +31,19 @@ func TestDeathOfAChild(t *testing.T) {
 		kind error
 		want string
 	}{
-		{"dies-first", ErrWorker, "the snapshot could not be looked at: the child ended before it began: exit status 1: no room"},
-		{"panics", ErrDamaged, "the snapshot is damaged: the child that opened it died: exit status 2: panic: page 7 is of no kind"},
-		{"panics-behind", ErrDamaged, "the snapshot is damaged: the child that opened it died: exit status 2: panic: page 7 is of no kind"},
-		{"exits", ErrDamaged, "the snapshot is damaged: the child that opened it died: exit status 1: failed to commit"},
-		{"exits-well", ErrDamaged, "the snapshot is damaged: the child that opened it died: exit status 0: it said nothing"},
-		{"is-killed", ErrWorker, "the snapshot could not be looked at: the child was stopped from outside: signal: killed; see whether it had too little memory"},
-		{"garbles", ErrWorker, "the snapshot could not be looked at: the child wrote what is no answer"},
-		{"promises-much", ErrWorker, "the snapshot could not be looked at: the child wrote what is no answer"},
-		{"answers-otherwise", ErrWorker, "the snapshot could not be looked at: read the child's answer: invalid character 'o' in literal null (expecting 'u')"},
-		{"fails-otherwise", ErrWorker, "the snapshot could not be looked at: the child wrote what is no answer"},
-		{"fails-unknown", ErrWorker, "the snapshot could not be looked at: the child failed in a way that is not known here"},
+		{"dies-first", ErrWorker, "the snapshot could not be inspected: the worker process exited before opening the snapshot: exit status 1: no room"},
+		{"panics", ErrDamaged, "the snapshot is damaged: the worker process crashed while reading it: exit status 2: panic: page 7 is of no kind"},
+		{"panics-behind", ErrDamaged, "the snapshot is damaged: the worker process crashed while reading it: exit status 2: panic: page 7 is of no kind"},
+		{"exits", ErrDamaged, "the snapshot is damaged: the worker process crashed while reading it: exit status 1: failed to commit"},
+		{"exits-well", ErrDamaged, "the snapshot is damaged: the worker process crashed while reading it: exit status 0: no output"},
+		{"is-killed", ErrWorker, "the snapshot could not be inspected: the worker process was killed: signal: killed; check whether it ran out of memory"},
+		{"garbles", ErrWorker, "the snapshot could not be inspected: the worker process sent an invalid response"},
+		{"promises-much", ErrWorker, "the snapshot could not be inspected: the worker process sent an invalid response"},
+		{"answers-otherwise", ErrWorker, "the snapshot could not be inspected: read the worker's response: invalid character 'o' in literal null (expecting 'u')"},
+		{"fails-otherwise", ErrWorker, "the snapshot could not be inspected: the worker process sent an invalid response"},
+		{"fails-unknown", ErrWorker, "the snapshot could not be inspected: the worker process reported an unknown kind of failure"},
 		{"fails", ErrChecksum, "the sum is another"},
-		{"talks", ErrDamaged, "the snapshot is damaged: the child that opened it died: exit status 1: " + words + "  …"},
+		{"talks", ErrDamaged, "the snapshot is damaged: the worker process crashed while reading it: exit status 1: " + words + "  …"},
 	} {
 		t.Run(tt.role, func(t *testing.T) {
 			_, err := playing(t, tt.role).Inspect(t.Context(), "x")
@@ -70,7 +70,7 @@ func TestAChildThatHangs(t *testing.T) {
 	for _, role := range []string{"hangs", "hangs-without-a-way"} {
 		w := playing(t, role)
 		w.Limits.Time = 300 * time.Millisecond
-		want := "inspect the snapshot: the snapshot could not be looked at: the child was not done within 300ms"
+		want := "inspect the snapshot: the snapshot could not be inspected: the worker process did not finish within 300ms"
 		if _, err := w.Inspect(t.Context(), "x"); !errors.Is(err, ErrWorker) || err.Error() != want {
 			t.Errorf("%s: got %v, want %s", role, err, want)
 		}

@@ -66,7 +66,7 @@ func (lends Lender) BackupOptions(ctx context.Context, reader client.Reader, b v
 	err := reader.Get(ctx, name, secret)
 	switch {
 	case apierrors.IsNotFound(err):
-		return Options{}, fmt.Errorf("%w: there is no Secret %s; create it with the keys %s and %s", ErrSettings, name, KeyAccessKeyID, KeySecretAccessKey)
+		return Options{}, fmt.Errorf("%w: Secret %s not found; create it with the keys %s and %s", ErrSettings, name, KeyAccessKeyID, KeySecretAccessKey)
 	case err != nil:
 		return Options{}, fmt.Errorf("get Secret %s: %w", name, err)
 	}
@@ -78,9 +78,9 @@ func (lends Lender) BackupOptions(ctx context.Context, reader client.Reader, b v
 		*field.into = strings.TrimSpace(strings.TrimPrefix(string(secret.Data[field.key]), "\ufeff"))
 		switch {
 		case *field.into == "" && field.key != KeySessionToken:
-			return Options{}, fmt.Errorf("%w: Secret %s has no key %s; put the store's credentials there", ErrSettings, name, field.key)
+			return Options{}, fmt.Errorf("%w: Secret %s has no key %s; add the store's credentials to the Secret", ErrSettings, name, field.key)
 		case strings.ContainsFunc(*field.into, unicode.IsControl):
-			return Options{}, fmt.Errorf("%w: the key %s of Secret %s has several lines, or is in UTF-16; put the value alone there, in UTF-8", ErrSettings, field.key, name)
+			return Options{}, fmt.Errorf("%w: the key %s of Secret %s has multiple lines or is UTF-16; store only the value, in UTF-8", ErrSettings, field.key, name)
 		}
 	}
 	o.CA = secret.Data[KeyCA]

@@ -22,13 +22,13 @@ func TestFromBackup(t *testing.T) {
 		data map[string][]byte
 		want string
 	}{
-		{"no Secret", nil, "settings of the object store: there is no Secret factory/keys; create it with the keys accessKeyID and secretAccessKey"},
-		{"no ID", map[string][]byte{"secretAccessKey": []byte("x")}, "settings of the object store: Secret factory/keys has no key accessKeyID; put the store's credentials there"},
-		{"no key", map[string][]byte{"accessKeyID": []byte("x"), "secretAccessKey": {}}, "settings of the object store: Secret factory/keys has no key secretAccessKey; put the store's credentials there"},
+		{"no Secret", nil, "invalid object store settings: Secret factory/keys not found; create it with the keys accessKeyID and secretAccessKey"},
+		{"no ID", map[string][]byte{"secretAccessKey": []byte("x")}, "invalid object store settings: Secret factory/keys has no key accessKeyID; add the store's credentials to the Secret"},
+		{"no key", map[string][]byte{"accessKeyID": []byte("x"), "secretAccessKey": {}}, "invalid object store settings: Secret factory/keys has no key secretAccessKey; add the store's credentials to the Secret"},
 		{"no certificate", map[string][]byte{"accessKeyID": []byte("x"), "secretAccessKey": []byte("y"), "ca.crt": []byte("z")},
-			"backup factory/hourly: settings of the object store: the CA is no certificate in PEM"},
+			"backup factory/hourly: invalid object store settings: the CA is not a PEM certificate"},
 		{"UTF-16", map[string][]byte{"accessKeyID": []byte("\xff\xfex\x00"), "secretAccessKey": []byte("y")},
-			"settings of the object store: the key accessKeyID of Secret factory/keys has several lines, or is in UTF-16; put the value alone there, in UTF-8"},
+			"invalid object store settings: the key accessKeyID of Secret factory/keys has multiple lines or is UTF-16; store only the value, in UTF-8"},
 		{"all", map[string][]byte{"accessKeyID": []byte("x"), "secretAccessKey": []byte("y")}, ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {

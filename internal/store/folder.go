@@ -29,7 +29,7 @@ type folder struct{ dir string }
 // NewFolder makes a store of a folder, which is created if it is missing.
 func NewFolder(dir string) (Store, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return nil, fmt.Errorf("make the store's folder: %w", classifyFile(err))
+		return nil, fmt.Errorf("create the store's directory: %w", classifyFile(err))
 	}
 	return &folder{dir: dir}, nil
 }
@@ -37,7 +37,7 @@ func NewFolder(dir string) (Store, error) {
 func (f *folder) Sweep(_ context.Context, before time.Time) error {
 	entries, err := os.ReadDir(f.dir)
 	if err != nil {
-		return fmt.Errorf("sweep: %w", classifyFile(f.missing(err)))
+		return fmt.Errorf("remove incomplete uploads: %w", classifyFile(f.missing(err)))
 	}
 	var errs []error
 	for _, e := range entries {
@@ -47,7 +47,7 @@ func (f *folder) Sweep(_ context.Context, before time.Time) error {
 		}
 	}
 	if err := errors.Join(errs...); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("sweep: %w", classifyFile(err))
+		return fmt.Errorf("remove incomplete uploads: %w", classifyFile(err))
 	}
 	return nil
 }
@@ -97,7 +97,7 @@ func (f *folder) missing(err error) error {
 		return err
 	}
 	if _, gone := os.Stat(f.dir); errors.Is(gone, fs.ErrNotExist) {
-		return fmt.Errorf("%w: the folder %s is gone", ErrSettings, f.dir)
+		return fmt.Errorf("%w: directory %s no longer exists", ErrSettings, f.dir)
 	}
 	return err
 }

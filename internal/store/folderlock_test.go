@@ -30,7 +30,7 @@ func TestFolderWaitsForTheLock(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Millisecond)
 	defer cancel()
 	_, err = s.Create(ctx, "a", []byte("x"))
-	if want := "create object a: unreachable: another process writes to it: context deadline exceeded"; err == nil || err.Error() != want {
+	if want := "create object a: unreachable: another process holds the store's lock: context deadline exceeded"; err == nil || err.Error() != want {
 		t.Errorf("said %v, want %s", err, want)
 	}
 	if !errors.Is(err, store.ErrUnreachable) {

@@ -112,7 +112,7 @@ func (f *folder) locked(ctx context.Context, do func() error) error {
 	for pause := lockFirst; ; pause = min(2*pause, lockMost) {
 		locked, err := disk.TryLock(file)
 		if err != nil {
-			return fmt.Errorf("lock the store's folder: %w", err)
+			return fmt.Errorf("lock the store's directory: %w", err)
 		}
 		if locked {
 			return do()
@@ -120,7 +120,7 @@ func (f *folder) locked(ctx context.Context, do func() error) error {
 		select {
 		case <-time.After(pause):
 		case <-ctx.Done():
-			return fmt.Errorf("%w: another process writes to it: %w", ErrUnreachable, ctx.Err())
+			return fmt.Errorf("%w: another process holds the store's lock: %w", ErrUnreachable, ctx.Err())
 		}
 	}
 }

@@ -26,7 +26,7 @@ type Lender func(v1alpha1.Backup) error
 // person's credentials go to AWS alone.
 var Personal Lender = func(b v1alpha1.Backup) error {
 	if b.BackupSpec().ObjectStore.Endpoint != "" {
-		return fmt.Errorf("backup %s names no Secret, and your own credentials are sent to no other endpoint than AWS's", b.GetName())
+		return fmt.Errorf("backup %s has no credentials Secret, and your own credentials are only sent to AWS endpoints", b.GetName())
 	}
 	return nil
 }
@@ -54,7 +54,7 @@ func Lends(list []string) (Lender, error) {
 }
 
 func notLent(b v1alpha1.Backup) error {
-	return fmt.Errorf("spec.objectStore.credentialsRef names no Secret, and the manager's flag --cloud-identity does not list this bucket and prefix for namespace %s; name a Secret, or ask the manager's administrator", b.GetNamespace())
+	return fmt.Errorf("spec.objectStore.credentialsRef is not set, and the manager's --cloud-identity flag does not list this bucket and prefix for namespace %s; reference a Secret, or ask the administrator to extend the flag", b.GetNamespace())
 }
 
 func parseLoan(entry string) (l loan, ok bool) {
@@ -87,7 +87,7 @@ var identities sync.Map
 type noIdentity struct{ why error }
 
 func (e noIdentity) Error() string {
-	return fmt.Sprintf("no Secret is named, and this process gets no credentials from its environment, a web identity or its instance: %v", e.why)
+	return fmt.Sprintf("no credentials Secret is set, and no credentials were found in the environment, a web identity or the instance metadata: %v", e.why)
 }
 
 func (o Options) credentials() aws.CredentialsProvider {

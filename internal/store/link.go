@@ -25,11 +25,11 @@ type Link struct {
 func LinkTo(ctx context.Context, s Store, name string, valid time.Duration) (Link, error) {
 	b, ok := s.(*bucket)
 	if !ok {
-		return Link{}, fmt.Errorf("%w: %s gives no links", ErrSettings, s.Place())
+		return Link{}, fmt.Errorf("%w: %s does not support presigned URLs", ErrSettings, s.Place())
 	}
 	signed, err := s3.NewPresignClient(b.api).PresignGetObject(ctx, &s3.GetObjectInput{Bucket: &b.bucket, Key: b.key(name)}, s3.WithPresignExpires(valid))
 	if err != nil {
-		return Link{}, fmt.Errorf("sign a link to %s: %w", name, b.classify(err))
+		return Link{}, fmt.Errorf("presign a URL for %s: %w", name, b.classify(err))
 	}
 	return Link{signed.URL, b.options.CA}, nil
 }
@@ -43,7 +43,7 @@ func (l Link) Open(ctx context.Context) (io.ReadCloser, error) {
 	client.objects = true
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, l.URL, nil)
 	if err != nil {
-		return nil, fmt.Errorf("%w: the link is no URL", ErrSettings)
+		return nil, fmt.Errorf("%w: the presigned URL is invalid", ErrSettings)
 	}
 	answer, err := client.Do(request)
 	if failed, ok := errors.AsType[*url.Error](err); ok {

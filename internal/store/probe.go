@@ -26,14 +26,14 @@ func probe(ctx context.Context, s Store) (err error) {
 		return fmt.Errorf("probe for conditional writes: %w", err)
 	}
 	_, err = s.Create(ctx, name, []byte("again"))
-	if err := held(err, ErrExists, "created over an object that exists"); err != nil {
+	if err := held(err, ErrExists, "overwrote an existing object"); err != nil {
 		return err
 	}
 	if _, err := s.Replace(ctx, name, []byte("second"), stale); err != nil {
 		return fmt.Errorf("probe for conditional writes: %w", err)
 	}
 	_, err = s.Replace(ctx, name, []byte("third"), stale)
-	return held(err, ErrChanged, "replaced an object by a version that was gone")
+	return held(err, ErrChanged, "accepted a write for an outdated version")
 }
 
 func held(err, want error, otherwise string) error {

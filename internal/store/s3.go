@@ -129,7 +129,7 @@ func (o Options) withDefaults() Options {
 func (o Options) check() error {
 	switch {
 	case o.Bucket == "":
-		return fmt.Errorf("%w: no bucket is named", ErrSettings)
+		return fmt.Errorf("%w: no bucket is set", ErrSettings)
 	case !o.CloudIdentity && (o.AccessKeyID == "" || o.SecretAccessKey == ""):
 		return fmt.Errorf("%w: access key ID or secret access key is empty", ErrSettings)
 	case o.Endpoint == "":
@@ -137,7 +137,7 @@ func (o Options) check() error {
 	}
 	u, err := url.Parse(o.Endpoint)
 	if err != nil || (u.Scheme != "http" && u.Scheme != "https") || u.Host == "" {
-		return fmt.Errorf("%w: endpoint %s is no URL that begins with http:// or https://", ErrSettings, o.Endpoint)
+		return fmt.Errorf("%w: endpoint %s is not a URL that begins with http:// or https://", ErrSettings, o.Endpoint)
 	}
 	return nil
 }
@@ -147,7 +147,7 @@ func (o Options) client() (*patient, error) {
 	if len(o.CA) > 0 {
 		roots = x509.NewCertPool()
 		if !roots.AppendCertsFromPEM(o.CA) {
-			return nil, fmt.Errorf("%w: the CA is no certificate in PEM", ErrSettings)
+			return nil, fmt.Errorf("%w: the CA is not a PEM certificate", ErrSettings)
 		}
 	}
 	return &patient{timeout: o.Timeout, client: &http.Client{

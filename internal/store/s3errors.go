@@ -39,7 +39,7 @@ var outOfDate = []string{"ExpiredToken", "InvalidToken", "TokenRefreshRequired"}
 
 // errCondition says that a write was refused on its condition; what it means depends on
 // the condition.
-var errCondition = errors.New("the condition does not hold")
+var errCondition = errors.New("precondition failed")
 
 // classify says what an error is to a caller, and keeps it.
 func (b *bucket) classify(err error) error {
@@ -47,12 +47,12 @@ func (b *bucket) classify(err error) error {
 		return nil
 	}
 	if none, ok := errors.AsType[noIdentity](err); ok {
-		return fmt.Errorf("%w: %w", ErrDenied, none)
+		return explain(ErrDenied, "%w", none)
 	}
 	var said smithy.APIError
 	if errors.As(err, &said) {
 		if region := regionOf(err, said); region != "" && region != b.options.Region {
-			return fmt.Errorf("%w: the bucket %s is in region %s, not in %s; set spec.objectStore.region (--s3-region) to %[3]s", ErrSettings, b.bucket, region, b.options.Region)
+			return explain(ErrSettings, "bucket %s is in region %s, not in %s; set spec.objectStore.region (--s3-region) to %[2]s", b.bucket, region, b.options.Region)
 		}
 		return b.answered(said, statusOf(err))
 	}
@@ -97,32 +97,32 @@ func (b *bucket) answered(said smithy.APIError, status int) error {
 	}
 	switch code := said.ErrorCode(); {
 	case code == codeNoBucket:
-		return fmt.Errorf("%w: there is no bucket %s", ErrSettings, b.bucket)
+		return explain(ErrSettings, "bucket %s does not exist; create it or correct the bucket name", b.bucket)
 	case slices.Contains(hostStyleAlone, code):
-		return fmt.Errorf("%w: the store wants the bucket named in the host (%s); set spec.objectStore.hostStyle (--s3-host-style)", ErrSettings, code)
+		return explain(ErrSettings, "the store requires virtual-hosted-style URLs (%s); set spec.objectStore.hostStyle (--s3-host-style)", code)
 	case slices.Contains(outOfDate, code):
-		return fmt.Errorf("%w: the session token has expired or is not that of the access key (%s); renew both", ErrDenied, code)
+		return explain(ErrDenied, "the session token has expired or does not belong to the access key (%s); renew both", code)
 	case isMisplaced(said, status):
-		return fmt.Errorf("%w: the bucket %s is not served there: %s; see to endpoint, region and hostStyle of spec.objectStore", ErrSettings, b.bucket, text)
+		return explain(ErrSettings, "bucket %s is not served by this endpoint (%s); check endpoint, region and hostStyle in spec.objectStore", b.bucket, text)
 	case status == http.StatusUnauthorized || status == http.StatusForbidden:
-		return fmt.Errorf("%w: %s", ErrDenied, text)
+		return explain(ErrDenied, "%s", text)
 	case slices.Contains(absent, code):
 		return fmt.Errorf("%w (%s)", ErrNotFound, text)
 	case status == http.StatusNotFound:
-		return fmt.Errorf("%w: the store answers %d %s", ErrSettings, status, text)
+		return explain(ErrSettings, "the store responded with HTTP %d %s", status, text)
 	case status == http.StatusPreconditionFailed || code == codeConflict:
 		return fmt.Errorf("%w (%s)", errCondition, text)
 	case code == codeNotImplemented:
-		return fmt.Errorf("%w: the store cannot do that: %w", ErrRefused, dial.Fault(said))
+		return explain(ErrRefused, "the store does not implement this request: %w", dial.Fault(said))
 	case status >= 500 || status == http.StatusTooManyRequests || status == http.StatusRequestTimeout:
-		return fmt.Errorf("%w: it answers %d %s", ErrUnreachable, status, text)
+		return explain(ErrUnreachable, "the store responded with HTTP %d %s", status, text)
 	}
 	// Fault either leaves the store's words to the log, or has them with their code.
 	detail := dial.Fault(said)
 	if !strings.Contains(detail.Error(), said.ErrorCode()) {
 		detail = fmt.Errorf("%s: %w", said.ErrorCode(), detail)
 	}
-	return fmt.Errorf("%w: the store answers %d, %w", ErrRefused, status, detail)
+	return explain(ErrRefused, "the store responded with HTTP %d, %w", status, detail)
 }
 
 // unanswered judges what kept the store from answering.
@@ -133,9 +133,9 @@ func (b *bucket) unanswered(err error) error {
 	case errors.Is(err, context.Canceled):
 		return err
 	case errors.As(err, &authority), errors.As(err, &wrong):
-		return fmt.Errorf("%w: its certificate is not trusted (give the CA that signed it): %w", ErrUnreachable, dial.Fault(innermost(err)))
+		return explained{fmt.Errorf("%w: the store's certificate is not trusted (provide the CA that signed it): %w", ErrUnreachable, dial.Fault(innermost(err))), causeCertificate}
 	}
-	return fmt.Errorf("%w: %w", ErrUnreachable, dial.Fault(innermost(err)))
+	return explained{fmt.Errorf("%w: %w", ErrUnreachable, dial.Fault(innermost(err))), networkCause(err)}
 }
 
 // innermost drops what the client puts around an error of the network: numbers of

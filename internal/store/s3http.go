@@ -11,7 +11,7 @@ import (
 )
 
 // errSilent ends a request whose answer does not come, or does not go on.
-var errSilent = errors.New("the store is silent")
+var errSilent = errors.New("timed out waiting for the store")
 
 // slowest is what either side is allowed to be as slow as, in bytes a second.
 const slowest = 64 << 10

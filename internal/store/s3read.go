@@ -57,10 +57,10 @@ const (
 )
 
 // errNoLength: without a length nobody could tell a whole object from an endless one.
-var errNoLength = errors.New("the store does not say how long it is")
+var errNoLength = errors.New("the store did not report the object's size")
 
 // errEndless: a store gives one page after the other.
-var errEndless = fmt.Errorf("%w: the list has more than %d objects", ErrSettings, pageSize*maxPages)
+var errEndless = fmt.Errorf("%w: the listing has more than %d objects", ErrSettings, pageSize*maxPages)
 
 func (b *bucket) List(ctx context.Context, prefix string) iter.Seq2[Info, error] {
 	pages := s3.NewListObjectsV2Paginator(b.api, &s3.ListObjectsV2Input{
@@ -164,7 +164,7 @@ func (d *download) resume(why error) error {
 		return changed(d.bucket.classify(err), ErrChanged)
 	}
 	if got := d.read + aws.ToInt64(out.ContentLength); got != d.info.Size {
-		return errors.Join(fmt.Errorf("%w: it ends at byte %d now", ErrChanged, got), out.Body.Close())
+		return errors.Join(fmt.Errorf("%w: the object now ends at byte %d", ErrChanged, got), out.Body.Close())
 	}
 	d.body = out.Body
 	return nil

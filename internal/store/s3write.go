@@ -95,7 +95,7 @@ func (u *upload) run(ctx context.Context, r io.Reader) (info Info, err error) {
 		Bucket: &b.bucket, Key: b.key(u.name), Metadata: map[string]string{metaPut: u.nonce},
 	})
 	if err != nil {
-		return Info{}, fmt.Errorf("begin: %w", b.classify(err))
+		return Info{}, fmt.Errorf("start the upload: %w", b.classify(err))
 	}
 	u.id = out.UploadId
 	if err := u.send(ctx, r); err != nil {
@@ -120,7 +120,7 @@ func (u *upload) send(ctx context.Context, r io.Reader) error {
 func (u *upload) part(ctx context.Context, content []byte) error {
 	number := int32(len(u.parts) + 1)
 	if number > maxParts {
-		return fmt.Errorf("it has more than %d bytes", int64(partSize)*maxParts)
+		return fmt.Errorf("the object exceeds the limit of %d bytes", int64(partSize)*maxParts)
 	}
 	b := u.bucket
 	out, err := b.api.UploadPart(ctx, &s3.UploadPartInput{
@@ -145,14 +145,14 @@ func (u *upload) complete(ctx context.Context) (Info, error) {
 		return info, nil
 	}
 	if err == nil {
-		return Info{}, fmt.Errorf("complete: it is not there: %w", seenError(seen))
+		return Info{}, fmt.Errorf("complete the upload: the uploaded object is missing: %w", seenError(seen))
 	}
-	return Info{}, errors.Join(fmt.Errorf("complete: %w", b.classify(err)), u.abort(ctx))
+	return Info{}, errors.Join(fmt.Errorf("complete the upload: %w", b.classify(err)), u.abort(ctx))
 }
 
 func seenError(err error) error {
 	if err == nil {
-		return fmt.Errorf("%w: another one is", ErrChanged)
+		return fmt.Errorf("%w: another writer replaced the object", ErrChanged)
 	}
 	return err
 }
@@ -189,7 +189,7 @@ func (b *bucket) Sweep(ctx context.Context, before time.Time) error {
 		}
 	}
 	if err := errors.Join(errs...); err != nil {
-		return fmt.Errorf("sweep: %w", err)
+		return fmt.Errorf("remove incomplete uploads: %w", err)
 	}
 	return nil
 }

@@ -15,22 +15,22 @@ var (
 	// missing is none: ErrSettings, so that nobody takes it for an empty one.
 	ErrNotFound = errors.New("not found")
 	// ErrExists says that an object of that name exists already.
-	ErrExists = errors.New("exists already")
+	ErrExists = errors.New("already exists")
 	// ErrChanged says that the object is not as it was when its version was read.
 	ErrChanged = errors.New("changed since it was read")
 	// ErrDenied says that the store refuses these credentials.
-	ErrDenied = errors.New("denied")
+	ErrDenied = errors.New("access denied")
 	// ErrRefused says that the store refuses a request for a reason that is none of the others.
-	ErrRefused = errors.New("refused")
+	ErrRefused = errors.New("request rejected")
 	// ErrUnreachable says that the store did not answer, or not in time. What was asked
 	// for may have been done all the same.
 	ErrUnreachable = errors.New("unreachable")
 	// ErrUnconditional says that the store ignores the condition of a write.
-	ErrUnconditional = errors.New("the store ignores conditions on writes")
+	ErrUnconditional = errors.New("the store does not support conditional writes")
 	// ErrSettings says that the settings of a store cannot be used as they are.
-	ErrSettings = errors.New("settings of the object store")
+	ErrSettings = errors.New("invalid object store settings")
 	// ErrName says that a name cannot be an object's.
-	ErrName = errors.New("not an object's name")
+	ErrName = errors.New("invalid object name")
 )
 
 // Version stands for an object's content as it was read; opaque. Equal content may have
@@ -101,7 +101,7 @@ func ReadSmall(ctx context.Context, s Store, name string) ([]byte, Version, erro
 	defer r.Close()
 	data, err := io.ReadAll(io.LimitReader(r, MaxSmall+1))
 	if err == nil && len(data) > MaxSmall {
-		err = fmt.Errorf("it has more than %d bytes", MaxSmall)
+		err = fmt.Errorf("the object exceeds the limit of %d bytes", MaxSmall)
 	}
 	if err != nil {
 		return nil, "", fmt.Errorf("read object %s: %w", name, err)
@@ -112,14 +112,14 @@ func ReadSmall(ctx context.Context, s Store, name string) ([]byte, Version, erro
 // checkName lets names pass that are one in every store: neither folders nor hidden.
 func checkName(name string) error {
 	if name == "" || len(name) > 200 || strings.HasPrefix(name, ".") || strings.ContainsAny(name, "/\\\x00") {
-		return fmt.Errorf("%w: %q (one name without slashes that does not begin with a dot, of 1 to 200 characters)", ErrName, name)
+		return fmt.Errorf("%w: %q (must have 1 to 200 characters, contain no slash and not begin with a dot)", ErrName, name)
 	}
 	return nil
 }
 
 func checkSmall(name string, data []byte) error {
 	if len(data) > MaxSmall {
-		return fmt.Errorf("write object %s on condition: it has %d bytes, and at most %d can be", name, len(data), MaxSmall)
+		return fmt.Errorf("conditionally write object %s: %d bytes exceed the limit of %d", name, len(data), MaxSmall)
 	}
 	return nil
 }

@@ -8,7 +8,6 @@ import (
 	"github.com/quorate/quorate/internal/conditions"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/stored"
-	"github.com/quorate/quorate/internal/store"
 )
 
 // snapshot takes one if it is due, and says so first: it may take minutes.
@@ -22,7 +21,7 @@ func (c *backupCycle) snapshot(ctx context.Context) error {
 	}
 	if now := c.Clock.Now(); c.seen.has(snapshot.SnapshotName(now)) {
 		if c.seen.crowded(now) {
-			return c.stop(trouble{v1alpha1.ReasonStoreUnusable, "No snapshot can be taken: the store has objects by the names of all that could be taken within the next minute. Somebody else put them there: remove them.", true})
+			return c.stop(trouble{v1alpha1.ReasonStoreUnusable, "Cannot take a snapshot: every snapshot name for the next minute is taken by an object that Quorate did not write. Delete these objects from the store.", true})
 		}
 		c.AgainWithin(soonest) // names tell seconds apart
 		return nil
@@ -67,15 +66,18 @@ func (c *backupCycle) failedOrNil(err error) error {
 
 // notTaken notes why; nothing is pruned for want of a newer one.
 func (c *backupCycle) notTaken(err error) error {
-	if t, ok := judge(err); ok {
+	if t, ok := c.judge(err); ok {
 		return c.stop(t)
 	}
-	return c.stop(trouble{v1alpha1.ReasonSnapshotFailed, "No snapshot could be taken: " + conditions.Sentence(err), false})
+	return c.stop(trouble{v1alpha1.ReasonSnapshotFailed, "Failed to take a snapshot: " + conditions.Sentence(err), false})
 }
 
 // judge is what an error means to whoever reads the status; false for one of the API
 // server.
-func judge(err error) (trouble, bool) {
+func (c *backupCycle) judge(err error) (trouble, bool) {
+	if t, ok := c.diagnoseStore("", err); ok {
+		return t, true
+	}
 	for _, known := range judgements {
 		if errors.Is(err, known.is) {
 			return trouble{known.reason, known.begins + conditions.Sentence(err) + known.way, known.stalls}, true
@@ -90,14 +92,10 @@ var judgements = []struct {
 	begins, way string
 	stalls      bool
 }{
-	{store.ErrSettings, v1alpha1.ReasonStoreUnusable, "The object store cannot be used: ", "", true},
-	{store.ErrDenied, v1alpha1.ReasonStoreUnusable, "The object store refuses the credentials: ", " Correct them in the Secret of spec.objectStore.credentialsRef, or what they are allowed.", true},
-	{store.ErrRefused, v1alpha1.ReasonStoreUnusable, "The object store cannot be used: ", " See to spec.objectStore, and to the bucket's own settings.", true},
-	{store.ErrUnreachable, v1alpha1.ReasonStoreUnreachable, "The object store does not answer: ", " It is asked again.", false},
-	{errBundle, v1alpha1.ReasonBundleUnusable, "No snapshot can be encrypted: ", "", true},
-	{snapshot.ErrIdentity, v1alpha1.ReasonIdentityUnusable, "No snapshot can be encrypted: ", "", true},
-	{snapshot.ErrDamaged, v1alpha1.ReasonSnapshotDamaged, "A snapshot is no good and is not listed: ", " Another one is taken.", false},
-	{errNobody, v1alpha1.ReasonSnapshotFailed, "No snapshot could be taken: ", "", true},
+	{errBundle, v1alpha1.ReasonBundleUnusable, "Cannot encrypt snapshots: ", "", true},
+	{snapshot.ErrIdentity, v1alpha1.ReasonIdentityUnusable, "Cannot encrypt snapshots: ", "", true},
+	{snapshot.ErrDamaged, v1alpha1.ReasonSnapshotDamaged, "A snapshot failed verification and is not listed: ", " Quorate will take another snapshot.", false},
+	{errNobody, v1alpha1.ReasonSnapshotFailed, "Failed to take a snapshot: ", "", true},
 }
 
 // takeSnapshot stores a snapshot of the first member that gives one of now, and proves it.

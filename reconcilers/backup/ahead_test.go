@@ -34,7 +34,7 @@ func TestClockThatWasAhead(t *testing.T) {
 	if got, want := testutil.ToFloat64(metrics.talos.newest), float64(w.clock.Now().Unix()); got != want {
 		t.Errorf("the newest is of %v, want %v", got, want)
 	}
-	if got := w.backup().Status.Conditions[0].Message; !strings.Contains(got, fmt.Sprintf("The newest, %s,", one)) {
+	if got := w.backup().Status.Conditions[0].Message; !strings.Contains(got, fmt.Sprintf("The latest, %s,", one)) {
 		t.Errorf("told is %q", got)
 	}
 	w.to(12, 55) // a little behind is none of that

@@ -82,7 +82,7 @@ func markerText(doubt error) string {
 	if doubt == nil {
 		return ""
 	}
-	return "Snapshots are taken, but none is removed and no restore can begin: " + conditions.OneLine(doubt) + "."
+	return "Snapshots are still taken, but none are deleted and no restore can start: " + conditions.OneLine(doubt) + "."
 }
 
 func unprovedText(all []Unproved, kind string) string {
@@ -93,20 +93,20 @@ func unprovedText(all []Unproved, kind string) string {
 	for _, u := range slices.Backward(all) {
 		names = append(names, u.Name)
 	}
-	last, otherwise := all[len(all)-1], "restore one that you know by its name, with --allow-unsigned"
+	last, otherwise := all[len(all)-1], "restore a snapshot that you trust by name with --allow-unsigned"
 	if kind == etcdKind {
-		otherwise = "add the identity that they were taken with to the Secret, below the present one"
+		otherwise = "add the age identity that they were taken with to the Secret, below the current identity"
 	}
-	return fmt.Sprintf("Nobody vouches for %s in the store: of %s, %s. They are neither listed nor counted, and left alone. "+
-		"Find out who writes to the store, and remove them there; or %s.", some(names), last.Name, conditions.OneLine(last.Why), otherwise)
+	return fmt.Sprintf("The store contains untrusted %s, which Quorate does not list, count or delete (%s: %s). "+
+		"Check who has write access to the store and delete them, or %s.", some(names), last.Name, conditions.OneLine(last.Why), otherwise)
 }
 
 func vanishedText(names []string, left *Entry) string {
-	newest := "none was left"
+	newest := "no snapshot remains"
 	if left != nil {
-		newest = "the newest that was left is " + left.Name
+		newest = "the latest remaining snapshot is " + left.Name
 	}
-	return fmt.Sprintf("The store has lost %s, which this controller did not remove; %s. Find out who did.", some(names), newest)
+	return fmt.Sprintf("The store has lost %s, which Quorate did not delete; %s. Check the bucket's lifecycle rules and who has write access.", some(names), newest)
 }
 
 // some names the first few and counts the others.

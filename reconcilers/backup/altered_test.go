@@ -88,8 +88,8 @@ func TestOldSnapshotPassedOffAsANewOne(t *testing.T) {
 	w.to(12, 40)
 	w.reconcile()
 	w.lists(noon)
-	const text = "Nobody vouches for snapshots " + forged + " in the store: of " + forged + ", nothing shows who wrote it: its signature does not fit. They are neither listed nor counted, and left alone. " +
-		"Find out who writes to the store, and remove them there; or restore one that you know by its name, with --allow-unsigned."
+	const text = "The store contains untrusted snapshots " + forged + ", which Quorate does not list, count or delete (" + forged + ": the snapshot's origin cannot be verified: its signature is invalid). " +
+		"Check who has write access to the store and delete them, or restore a snapshot that you trust by name with --allow-unsigned."
 	w.is(v1alpha1.ConditionSnapshotsUnproved, metav1.ConditionTrue, v1alpha1.ReasonChangedInStore, text)
 	if got := w.took(); !slices.Equal(got, []string{"Warning SnapshotsUnproved: " + text}) {
 		t.Errorf("told %q", got)
@@ -147,7 +147,7 @@ func TestSnapshotsOfAnOlderVersion(t *testing.T) {
 	w.to(14, 30)
 	w.reconcile()
 	w.lists("etcd-20300102T143000Z.snapshot.age", noon)
-	if c := meta.FindStatusCondition(w.backup().Status.Conditions, v1alpha1.ConditionSnapshotsUnproved); c == nil || !strings.Contains(c.Message, two+", "+one+", "+added+" in the store") {
+	if c := meta.FindStatusCondition(w.backup().Status.Conditions, v1alpha1.ConditionSnapshotsUnproved); c == nil || !strings.Contains(c.Message, two+", "+one+", "+added+", which Quorate does not list") {
 		t.Errorf("got %+v", c)
 	}
 }
@@ -175,7 +175,7 @@ func TestSnapshotsVanish(t *testing.T) {
 	w.unstore(metaOf(two))
 	w.to(14, 20)
 	w.reconcile()
-	const text = "The store has lost snapshots " + two + ", which this controller did not remove; the newest that was left is " + one + ". Find out who did."
+	const text = "The store has lost snapshots " + two + ", which Quorate did not delete; the latest remaining snapshot is " + one + ". Check the bucket's lifecycle rules and who has write access."
 	w.is(v1alpha1.ConditionSnapshotsVanished, metav1.ConditionTrue, v1alpha1.ReasonRemovedFromStore, text)
 	told := w.took()
 	if !slices.Contains(told, "Warning SnapshotsVanished: "+text) {

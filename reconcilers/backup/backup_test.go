@@ -46,7 +46,7 @@ func (w *world) stores(names ...string) {
 
 func metaOf(name string) string { return snapshot.MetaName(name) }
 
-const waiting = "No snapshot is in the store yet. The next is due at 2030-01-02T12:00:00Z."
+const waiting = "The store has no snapshots yet. The next snapshot is due at 2030-01-02T12:00:00Z."
 
 // A snapshot is taken when it is due and not before, proved, and listed with all that is
 // known of it.
@@ -71,10 +71,10 @@ func TestScheduled(t *testing.T) {
 		t.Errorf("listed: %+v", got)
 	}
 	w.is("Ready", metav1.ConditionTrue, v1alpha1.ReasonSnapshotProved,
-		"Snapshots: 1. The newest, "+noon+", has 12 keys at revision 100 and members cp-1, cp-2; it was read back and opened. The next is due at 2030-01-02T12:00:00Z.")
+		"Snapshots: 1. The latest, "+noon+", has 12 keys at revision 100 and members cp-1, cp-2; it is verified. The next snapshot is due at 2030-01-02T12:00:00Z.")
 	w.is("Reconciling", "", "", "")
 	w.is("Stalled", "", "", "")
-	if got := w.took(); len(got) != 1 || !strings.HasPrefix(got[0], "Normal BackupProved: Snapshots: 1. The newest, "+noon) {
+	if got := w.took(); len(got) != 1 || !strings.HasPrefix(got[0], "Normal BackupProved: Snapshots: 1. The latest, "+noon) {
 		t.Errorf("events: %q", got)
 	}
 	w.to(12, 59)
@@ -196,14 +196,14 @@ func TestControlPlanesThatFail(t *testing.T) {
 			for n := range 3 {
 				w.broken[fmt.Sprintf("stream cp-%d", n+1)] = refused
 			}
-		}, nil, v1alpha1.ReasonSnapshotFailed, "No snapshot could be taken: TalosMachine cp-1: connection refused; TalosMachine cp-2: connection refused; TalosMachine cp-3: connection refused."},
+		}, nil, v1alpha1.ReasonSnapshotFailed, "Failed to take a snapshot: TalosMachine cp-1: connection refused; TalosMachine cp-2: connection refused; TalosMachine cp-3: connection refused."},
 		{"it cannot be opened", func(w *world) { w.broken["inspect"] = fmt.Errorf("%w: bolt panicked", snapshot.ErrDamaged) }, []string{"cp-1", "cp-2", "cp-3"}, v1alpha1.ReasonSnapshotDamaged,
-			"A snapshot is no good and is not listed: TalosMachine cp-1: read " + noon + " back: the snapshot is damaged: bolt panicked; TalosMachine cp-2: read " + noon +
-				" back: the snapshot is damaged: bolt panicked; TalosMachine cp-3: read " + noon + " back: the snapshot is damaged: bolt panicked. Another one is taken."},
+			"A snapshot failed verification and is not listed: TalosMachine cp-1: read " + noon + " back: the snapshot is damaged: bolt panicked; TalosMachine cp-2: read " + noon +
+				" back: the snapshot is damaged: bolt panicked; TalosMachine cp-3: read " + noon + " back: the snapshot is damaged: bolt panicked. Quorate will take another snapshot."},
 		{"it could not be looked at", func(w *world) { w.broken["inspect"] = fmt.Errorf("%w: no room", snapshot.ErrWorker) }, []string{"cp-1"}, v1alpha1.ReasonSnapshotFailed,
-			"No snapshot could be taken: TalosMachine cp-1: read " + noon + " back: the snapshot could not be looked at: no room."},
+			"Failed to take a snapshot: TalosMachine cp-1: read " + noon + " back: the snapshot could not be inspected: no room."},
 		{"the store is away", func(w *world) { w.broken["put"] = fmt.Errorf("%w: timeout", store.ErrUnreachable) }, []string{"cp-1"}, v1alpha1.ReasonStoreUnreachable,
-			"The object store does not answer: TalosMachine cp-1: unreachable: timeout. It is asked again."},
+			"Cannot reach bucket backups at https://s3.example.com: TalosMachine cp-1: unreachable: timeout. Quorate retries automatically."},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			w := newWorld(t)

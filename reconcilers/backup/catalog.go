@@ -111,8 +111,8 @@ func (o owner) judge(data []byte, name string, signedBefore bool) (b beside) {
 
 // Why nobody vouches for a snapshot, besides what package snapshot says.
 var (
-	errOther   = errors.New("what is beside it describes another snapshot")
-	errResized = errors.New("it has another size than is written beside it")
+	errOther   = errors.New("the metadata describes a different snapshot")
+	errResized = errors.New("the snapshot's size does not match its metadata")
 )
 
 // arrange sorts objects by what they are: pure. metas are by the snapshot's name.

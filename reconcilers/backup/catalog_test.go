@@ -148,7 +148,7 @@ func TestUndo(t *testing.T) {
 		t.Errorf("listed: %+v", got)
 	}
 	w.broken["settings"] = fmt.Errorf("%w: no Secret", store.ErrSettings)
-	if _, err := w.r.Undo(t.Context(), w.backup(), "rewind"); err == nil || err.Error() != "The object store cannot be used: settings of the object store: no Secret." {
+	if _, err := w.r.Undo(t.Context(), w.backup(), "rewind"); err == nil || err.Error() != "Cannot use bucket backups at https://s3.example.com: invalid object store settings: no Secret. Quorate retries automatically." {
 		t.Errorf("without a store: %v", err)
 	}
 }

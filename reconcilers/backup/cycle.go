@@ -115,7 +115,7 @@ func (c *backupCycle) stop(t trouble) error {
 
 // failed notes an error that has a reason, and gives back one that has none.
 func (c *backupCycle) failed(err error) error {
-	if t, ok := judge(err); ok {
+	if t, ok := c.judge(err); ok {
 		return c.stop(t)
 	}
 	return err
@@ -154,7 +154,7 @@ func (c *backupCycle) due(context.Context) error {
 	}
 	at, err := snapshot.Due(c.backup.BackupSpec().Schedule, after)
 	if err != nil {
-		return c.stop(trouble{v1alpha1.ReasonScheduleUnusable, conditions.Sentence(err) + " Correct it: five cron fields in UTC, or @hourly, @daily, @weekly.", true})
+		return c.stop(trouble{v1alpha1.ReasonScheduleUnusable, conditions.Sentence(err) + " Use five cron fields (in UTC), @hourly, @daily or @weekly.", true})
 	}
 	c.dueAt = at
 	switch asked := conditions.Cut(c.backup.GetAnnotations()[v1alpha1.AnnotationBackupRequested], maxRequest); {

@@ -43,7 +43,7 @@ func (c *etcdSubject) observe(ctx context.Context) (err error) {
 
 func (c *etcdSubject) available(context.Context) error {
 	if c.etcd == nil {
-		return c.stop(trouble{v1alpha1.ReasonClusterNotFound, fmt.Sprintf("There is no Etcd %s to back up: create it, or delete this backup.", c.object.Spec.EtcdRef.Name), true})
+		return c.stop(trouble{v1alpha1.ReasonClusterNotFound, fmt.Sprintf("Etcd %s does not exist. Create it, or delete this backup.", c.object.Spec.EtcdRef.Name), true})
 	}
 	t := unavailable(c.etcd)
 	if t.reason == "" {
@@ -57,9 +57,9 @@ func (c *etcdSubject) available(context.Context) error {
 func unavailable(e *v1alpha1.Etcd) trouble {
 	switch s := e.Status; {
 	case s.Recovery != nil && s.Recovery.Step != v1alpha1.RecoveryRejoining:
-		return trouble{reason: v1alpha1.ReasonRestoreInProgress, text: "The Etcd is being restored: no snapshot is taken and none removed before it runs again."}
+		return trouble{reason: v1alpha1.ReasonRestoreInProgress, text: "The Etcd is being restored. No snapshots are taken or deleted until it is running again."}
 	case s.ClusterID == "" || s.Replicas == 0 || len(s.Members) == 0:
-		return trouble{reason: v1alpha1.ReasonHibernated, text: "The Etcd does not run; the next one is taken once it does."}
+		return trouble{reason: v1alpha1.ReasonHibernated, text: "The Etcd is not running. Snapshots resume when it starts."}
 	}
 	return trouble{}
 }

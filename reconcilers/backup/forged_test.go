@@ -169,7 +169,7 @@ func TestUnprovedTextIsShort(t *testing.T) {
 	for n := range 1000 {
 		all = append(all, Unproved{snapshot.SnapshotName(start.Add(time.Duration(n) * time.Hour)), errOther})
 	}
-	if text := unprovedText(all, talosKind); !strings.Contains(text, fmt.Sprintf(" and %d more in the store", 1000-maxNamed)) || len(text) > 700 {
+	if text := unprovedText(all, talosKind); !strings.Contains(text, fmt.Sprintf(" and %d more, which Quorate does not list", 1000-maxNamed)) || len(text) > 700 {
 		t.Errorf("got %s", text)
 	}
 }

@@ -109,9 +109,9 @@ func TestBackupWithoutQuorum(t *testing.T) {
 	w.reconcile()
 	w.lists(noon)
 	w.stores(noon, metaOf(noon))
-	const alone = ": its data may be old: the member has no leader, as one that is cut off from the others"
+	const alone = ": the member's data may be stale: it has no leader and may be partitioned from the other members"
 	w.is("Ready", metav1.ConditionFalse, v1alpha1.ReasonSnapshotFailed,
-		"No snapshot could be taken: TalosMachine cp-1"+alone+"; TalosMachine cp-2"+alone+"; TalosMachine cp-3"+alone+".")
+		"Failed to take a snapshot: TalosMachine cp-1"+alone+"; TalosMachine cp-2"+alone+"; TalosMachine cp-3"+alone+".")
 }
 
 // The way back from a restore is taken without a quorum too, of the member that has the most,

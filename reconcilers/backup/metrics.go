@@ -53,23 +53,23 @@ func newKindMetrics(registry prometheus.Registerer, kind string) (*kindMetrics, 
 		return prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "quorate_" + kind + "_" + name, Help: help}, of)
 	}
 	m := &kindMetrics{
-		snapshots: gauge("snapshots", "Whole snapshots in the store."),
-		newest:    gauge("newest_timestamp_seconds", "When the newest whole snapshot was taken, in Unix time; 0 if there is none."),
-		size:      gauge("newest_bytes", "The size of the newest whole snapshot's object."),
-		lasted:    gauge("last_duration_seconds", "How long the last attempt took, with reading back."),
+		snapshots: gauge("snapshots", "Number of complete snapshots in the store."),
+		newest:    gauge("newest_timestamp_seconds", "Unix time at which the latest complete snapshot was taken, or 0 if there is none."),
+		size:      gauge("newest_bytes", "Stored size of the latest complete snapshot, in bytes."),
+		lasted:    gauge("last_duration_seconds", "Duration of the last snapshot attempt in seconds, including verification."),
 		attempts: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "quorate_" + kind + "_attempts_total", Help: "Attempts to take a snapshot by result: proved, failed.",
+			Name: "quorate_" + kind + "_attempts_total", Help: "Number of snapshot attempts by result: proved (taken and verified) or failed.",
 		}, append(of[:2:2], "result")),
-		unproved: gauge("unproved_snapshots", "Snapshots in the store for which nobody vouches: not signed, or changed."),
-		failing:  gauge("failing", "1 while something keeps snapshots from being taken or removed, else 0."),
-		markers:  gauge("unproved_markers", "1 while the store has a restore's marker that is not obeyed, else 0."),
+		unproved: gauge("unproved_snapshots", "Number of snapshots in the store that are untrusted because they are unsigned or were modified."),
+		failing:  gauge("failing", "1 if snapshots cannot be taken or deleted, otherwise 0."),
+		markers:  gauge("unproved_markers", "1 if the store contains a restore marker that is ignored because it cannot be verified, otherwise 0."),
 		vanished: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "quorate_" + kind + "_vanished_snapshots_total", Help: "Snapshots that were gone from the store and that the controller did not remove.",
+			Name: "quorate_" + kind + "_vanished_snapshots_total", Help: "Number of snapshots that disappeared from the store without being deleted by Quorate.",
 		}, of),
 	}
 	for _, collector := range []prometheus.Collector{m.snapshots, m.newest, m.size, m.lasted, m.attempts, m.unproved, m.markers, m.failing, m.vanished} {
 		if err := registry.Register(collector); err != nil {
-			return nil, fmt.Errorf("register the metrics of backups: %w", err)
+			return nil, fmt.Errorf("register the backup metrics: %w", err)
 		}
 	}
 	return m, nil

@@ -3,7 +3,6 @@ package backup
 import (
 	"context"
 	"errors"
-	"fmt"
 	"time"
 
 	"k8s.io/apimachinery/pkg/types"
@@ -30,7 +29,7 @@ func (c *backupCycle) prune(ctx context.Context) error {
 		return err
 	}
 	if err != nil {
-		return c.stuck(c.notPruned(c.backup.GetUID(), unpruned(err)))
+		return c.stuck(c.notPruned(c.backup.GetUID(), c.diagnosePrune(err)))
 	}
 	c.pruned(c.backup.GetUID())
 	c.sweep(ctx)
@@ -82,13 +81,13 @@ func (c *backupCycle) sweep(ctx context.Context) {
 		return
 	}
 	if err := s.Sweep(ctx, c.Clock.Now().Add(-leftoverAge)); err != nil {
-		c.log.Error(err, "could not remove what is left of uploads that were broken off: they take room in the bucket; the credentials may need s3:ListBucketMultipartUploads and s3:AbortMultipartUpload")
+		c.log.Error(err, "could not remove incomplete uploads, which use space in the bucket; the credentials may need s3:ListBucketMultipartUploads and s3:AbortMultipartUpload")
 	}
 }
 
 // removeLeftover removes it as it was seen: another one may be written by that name.
 func (c *backupCycle) removeLeftover(ctx context.Context, o store.Info) error {
-	c.log.Info("removing what is not whole", "name", o.Name, "since", o.Modified.UTC().Format(time.RFC3339))
+	c.log.Info("removing an incomplete snapshot object", "name", o.Name, "since", o.Modified.UTC().Format(time.RFC3339))
 	err := c.store.Remove(ctx, o.Name, o.Version)
 	if errors.Is(err, store.ErrChanged) {
 		return nil
@@ -113,13 +112,12 @@ func (c *backupCycle) stuck(s stuck) error {
 	return cycle.ErrOver
 }
 
-// unpruned is what an error of removing means.
-func unpruned(err error) trouble {
-	err = fmt.Errorf("remove old snapshots: %w", err)
-	if t, ok := judge(err); ok {
+// diagnosePrune explains why old snapshots could not be deleted.
+func (c *backupCycle) diagnosePrune(err error) trouble {
+	if t, ok := c.diagnoseStore("delete old snapshots from", err); ok {
 		return t
 	}
-	return trouble{v1alpha1.ReasonStoreUnusable, "Snapshots are taken, and old ones could not be removed: " + conditions.Sentence(err) + " It is tried again.", false}
+	return trouble{v1alpha1.ReasonStoreUnusable, "Snapshots are taken, but old ones cannot be deleted: " + conditions.Sentence(err) + " " + retrying, false}
 }
 
 func (r *Reconciler) stuckAt(of types.UID) stuck {

@@ -56,9 +56,9 @@ func TestWhatCannotBeRemoved(t *testing.T) {
 		kind         string
 	}{
 		{"refused", fmt.Errorf("%w: AccessDenied", store.ErrDenied), v1alpha1.ReasonStoreUnusable,
-			"The object store refuses the credentials: remove old snapshots: denied: AccessDenied denied: AccessDenied denied: AccessDenied. Correct them in the Secret of spec.objectStore.credentialsRef, or what they are allowed.", "Stalled"},
+			"Cannot delete old snapshots from bucket backups at https://s3.example.com: access denied: AccessDenied access denied: AccessDenied access denied: AccessDenied. Check the credentials (spec.objectStore.credentialsRef) and their permissions; Quorate retries automatically.", "Stalled"},
 		{"locked", errors.New("locked"), v1alpha1.ReasonStoreUnusable,
-			"Snapshots are taken, and old ones could not be removed: remove old snapshots: locked locked locked. It is tried again.", "Reconciling"},
+			"Snapshots are taken, but old ones cannot be deleted: locked locked locked. Quorate retries automatically.", "Reconciling"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			w := full(t)

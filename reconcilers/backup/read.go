@@ -44,7 +44,7 @@ const (
 	entryWeight = 1 << 10
 )
 
-var errCrowded = fmt.Errorf("%w: it has more snapshots, or longer descriptions of them, than fit into %d MiB; give this backup a prefix of its own", store.ErrSettings, maxCatalog>>20)
+var errCrowded = fmt.Errorf("%w: the snapshot metadata under this prefix exceeds %d MiB; give this backup its own prefix", store.ErrSettings, maxCatalog>>20)
 
 // cached gives what is remembered of a backup, if it was judged for the same owner. keep
 // replaces it.
@@ -142,7 +142,7 @@ func read(ctx context.Context, s store.Store, of owner, known map[string]beside)
 // maxBeside bounds the object beside a snapshot, in bytes. Ours have some thousand.
 const maxBeside = 64 << 10
 
-var errLarge = fmt.Errorf("%w: it takes more than %d bytes", snapshot.ErrMeta, maxBeside)
+var errLarge = fmt.Errorf("%w: larger than %d bytes", snapshot.ErrMeta, maxBeside)
 
 func readBeside(ctx context.Context, s store.Store, of owner, info store.Info, known beside, signedBefore bool) (beside, error) {
 	if known.object.Version == info.Version && info.Version != "" {
@@ -153,7 +153,7 @@ func readBeside(ctx context.Context, s store.Store, of owner, info store.Info, k
 	}
 	data, _, err := store.ReadSmall(ctx, s, info.Name)
 	if err != nil {
-		return beside{}, fmt.Errorf("read what is beside a snapshot: %w", err)
+		return beside{}, fmt.Errorf("read snapshot metadata: %w", err)
 	}
 	weight := dial.Weight(data)
 	if weight > maxBeside {

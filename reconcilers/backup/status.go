@@ -54,7 +54,7 @@ func (c *backupCycle) verdict() {
 	case c.waits(c.backup.GetUID()).failures > 0 && ready != nil && ready.Status == is:
 		// It is said why, and the next attempt is to come.
 	case c.seen == nil || len(c.seen.Whole) == 0:
-		c.SetConditionStatus(v1alpha1.ConditionReady, is, v1alpha1.ReasonNoSnapshot, "No snapshot is in the store yet."+c.nextText())
+		c.SetConditionStatus(v1alpha1.ConditionReady, is, v1alpha1.ReasonNoSnapshot, "The store has no snapshots yet."+c.nextText())
 	default:
 		c.SetCondition(v1alpha1.ConditionReady, true, v1alpha1.ReasonSnapshotProved, c.newest()+c.nextText())
 	}
@@ -69,14 +69,14 @@ func (c *backupCycle) newest() string {
 	for _, m := range e.Members {
 		members = append(members, m.Name)
 	}
-	text := fmt.Sprintf("Snapshots: %d. The newest, %s, has %d keys at revision %d and members %s", len(c.seen.Whole), e.Name, e.Keys, e.Revision, strings.Join(members, ", "))
+	text := fmt.Sprintf("Snapshots: %d. The latest, %s, has %d keys at revision %d and members %s", len(c.seen.Whole), e.Name, e.Keys, e.Revision, strings.Join(members, ", "))
 	if e.Verified == nil {
-		return text + "; it was never read back."
+		return text + "; it has not been verified."
 	}
 	if e.WithoutQuorum() {
-		return text + "; it was read back and opened. Etcd had no quorum when it was taken, so it may lack the last writes."
+		return text + "; it is verified. It was taken without quorum and may lack the most recent writes."
 	}
-	return text + "; it was read back and opened."
+	return text + "; it is verified."
 }
 
 func (c *backupCycle) nextText() string {
@@ -86,7 +86,7 @@ func (c *backupCycle) nextText() string {
 	if c.dueAt.IsZero() {
 		return ""
 	}
-	return " The next is due at " + c.dueAt.UTC().Format(time.RFC3339) + "."
+	return " The next snapshot is due at " + c.dueAt.UTC().Format(time.RFC3339) + "."
 }
 
 // abnormal sets Reconciling and Stalled, which are there only while they are True.

@@ -41,7 +41,7 @@ func (c *talosSubject) observe(ctx context.Context) error {
 	err := c.Live.Get(ctx, name, c.cluster)
 	switch {
 	case apierrors.IsNotFound(err):
-		return c.stop(trouble{v1alpha1.ReasonClusterNotFound, fmt.Sprintf("There is no TalosCluster %s to back up: create it, or delete this backup.", name.Name), true})
+		return c.stop(trouble{v1alpha1.ReasonClusterNotFound, fmt.Sprintf("TalosCluster %s does not exist. Create it, or delete this backup.", name.Name), true})
 	case err != nil:
 		return fmt.Errorf("get TalosCluster %s: %w", name, err)
 	}
@@ -66,7 +66,7 @@ func (c *talosSubject) available(ctx context.Context) error {
 	switch {
 	case err == nil:
 		return c.stop(trouble{v1alpha1.ReasonRestoreInProgress,
-			fmt.Sprintf("A restore is on its way, as its marker %s beside the snapshots says: no snapshot is taken and none removed before its end.", restore.MarkerName), false})
+			fmt.Sprintf("A restore is in progress (the store contains its marker %s). No snapshots are taken or deleted until the restore ends.", restore.MarkerName), false})
 	case errors.Is(err, restore.ErrNoMarker), errors.Is(err, restore.ErrEnded):
 		return nil
 	case restore.Unusable(err):
@@ -78,7 +78,7 @@ func (c *talosSubject) available(ctx context.Context) error {
 }
 
 // errNobody says that there is no control plane to ask.
-var errNobody = errors.New("no TalosMachine is an approved control plane that stays: approve one")
+var errNobody = errors.New("every control plane TalosMachine is missing, unapproved or being deleted; set spec.approved on at least one")
 
 // sources are the control planes that stay.
 func (c *talosSubject) sources(_ context.Context, meta *snapshot.Meta) (out []stored.Source, _ error) {

@@ -29,26 +29,26 @@ func TestStalls(t *testing.T) {
 		{"no cluster", func(w *world) {
 			w.remove(&v1alpha1.TalosCluster{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "quay"}})
 		},
-			v1alpha1.ReasonClusterNotFound, "There is no TalosCluster quay to back up: create it, or delete this backup."},
+			v1alpha1.ReasonClusterNotFound, "TalosCluster quay does not exist. Create it, or delete this backup."},
 		{"no bundle", func(w *world) {
 			w.remove(&corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "quay-secrets"}})
 		},
-			v1alpha1.ReasonBundleUnusable, "No snapshot can be encrypted: Secret default/quay-secrets: the secrets bundle cannot be used: there is no such Secret; create it with the output of talosctl gen secrets under the key bundle."},
+			v1alpha1.ReasonBundleUnusable, "Cannot encrypt snapshots: Secret default/quay-secrets: the secrets bundle cannot be used: there is no such Secret; create it with the output of talosctl gen secrets under the key bundle."},
 		{"no credentials", func(w *world) { w.broken["settings"] = fmt.Errorf("%w: there is no Secret", store.ErrSettings) },
-			v1alpha1.ReasonStoreUnusable, "The object store cannot be used: settings of the object store: there is no Secret."},
+			v1alpha1.ReasonStoreUnusable, "Cannot use bucket backups at https://s3.example.com: invalid object store settings: there is no Secret. Quorate retries automatically."},
 		{"refused", func(w *world) { w.broken["list"] = fmt.Errorf("list objects: %w: AccessDenied", store.ErrDenied) },
-			v1alpha1.ReasonStoreUnusable, "The object store refuses the credentials: list objects: denied: AccessDenied. Correct them in the Secret of spec.objectStore.credentialsRef, or what they are allowed."},
+			v1alpha1.ReasonStoreUnusable, "Cannot use bucket backups at https://s3.example.com: list objects: access denied: AccessDenied. Check the credentials (spec.objectStore.credentialsRef) and their permissions; Quorate retries automatically."},
 		{"refused without a known reason", func(w *world) { w.broken["list"] = fmt.Errorf("list objects: %w", store.ErrRefused) },
-			v1alpha1.ReasonStoreUnusable, "The object store cannot be used: list objects: refused. See to spec.objectStore, and to the bucket's own settings."},
+			v1alpha1.ReasonStoreUnusable, "Cannot use bucket backups at https://s3.example.com: list objects: request rejected. Check spec.objectStore and the bucket's settings; Quorate retries automatically."},
 		{"no control plane", func(w *world) {
 			for n := range 3 {
 				w.remove(&v1alpha1.TalosMachine{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: fmt.Sprintf("cp-%d", n+1)}})
 			}
-		}, v1alpha1.ReasonSnapshotFailed, "No snapshot could be taken: no TalosMachine is an approved control plane that stays: approve one."},
-		{"a day that never comes", func(w *world) { w.reschedule("0 0 30 2 *") },
-			v1alpha1.ReasonScheduleUnusable, `spec.schedule "0 0 30 2 *" never comes. Correct it: five cron fields in UTC, or @hourly, @daily, @weekly.`},
+		}, v1alpha1.ReasonSnapshotFailed, "Failed to take a snapshot: every control plane TalosMachine is missing, unapproved or being deleted; set spec.approved on at least one."},
+		{"a day that never matches a date", func(w *world) { w.reschedule("0 0 30 2 *") },
+			v1alpha1.ReasonScheduleUnusable, `spec.schedule "0 0 30 2 *" never matches a date. Use five cron fields (in UTC), @hourly, @daily or @weekly.`},
 		{"a schedule that is none", func(w *world) { w.reschedule("0 0 99 2 *") },
-			v1alpha1.ReasonScheduleUnusable, `spec.schedule "0 0 99 2 *" is no schedule: end of range (99) above maximum (31): 99. Correct it: five cron fields in UTC, or @hourly, @daily, @weekly.`},
+			v1alpha1.ReasonScheduleUnusable, `spec.schedule "0 0 99 2 *" is not a valid schedule: end of range (99) above maximum (31): 99. Use five cron fields (in UTC), @hourly, @daily or @weekly.`},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			w := newWorld(t)
@@ -101,7 +101,7 @@ func TestRestoreHoldsBackups(t *testing.T) {
 	w.lists(noon)
 	w.stores("etcd-20300101T000000Z.snapshot.age", noon, metaOf(noon), "etcd-restore-1a2b.snapshot.age", "etcd-restore.marker.json", "etcd-restore.snapshot.age")
 	w.is("Reconciling", metav1.ConditionTrue, v1alpha1.ReasonRestoreInProgress,
-		"A restore is on its way, as its marker etcd-restore.marker.json beside the snapshots says: no snapshot is taken and none removed before its end.")
+		"A restore is in progress (the store contains its marker etcd-restore.marker.json). No snapshots are taken or deleted until the restore ends.")
 	w.unstore("etcd-restore.marker.json")
 	w.reconcile()
 	w.lists("etcd-20300105T113000Z.snapshot.age")

@@ -48,7 +48,7 @@ func (r *Reconciler) turn(ctx context.Context, cluster types.NamespacedName) (fr
 			return free, nil
 		}
 		if err := pause.For(ctx, turnPause); err != nil {
-			return nil, fmt.Errorf("wait for a backup of TalosCluster %s that is at work: %w", cluster.Name, err)
+			return nil, fmt.Errorf("wait for the running backup of TalosCluster %s: %w", cluster.Name, err)
 		}
 	}
 }

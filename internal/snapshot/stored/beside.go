@@ -35,7 +35,7 @@ func KeyOf(ctx context.Context, live client.Reader, b *v1alpha1.EtcdBackup) (*sn
 	}
 	file, ok := secret.Data[v1alpha1.KeyIdentity]
 	if !ok {
-		return nil, fmt.Errorf("%w: there is no Secret %s with the key %s; put the file of age-keygen there", snapshot.ErrIdentity, name, v1alpha1.KeyIdentity)
+		return nil, fmt.Errorf("%w: Secret %s is missing or has no key %s; store the output of age-keygen under that key", snapshot.ErrIdentity, name, v1alpha1.KeyIdentity)
 	}
 	key, err := snapshot.ParseKey(file, b.Spec.Recipients...)
 	if err != nil {

@@ -11,7 +11,7 @@ import (
 
 // ErrBehind: a snapshot lacks what etcd had acknowledged before it was taken, or nobody can
 // tell that it does not.
-var ErrBehind = errors.New("its data may be old")
+var ErrBehind = errors.New("the member's data may be stale")
 
 // Standing is a member's place in its cluster, by the member's own word. A member that is
 // cut off from the others gives it too.
@@ -27,9 +27,9 @@ type Standing struct {
 func (s Standing) doubt() error {
 	switch {
 	case s.Learner:
-		return fmt.Errorf("%w: the member is a learner, which may still lack a part of it", ErrBehind)
+		return fmt.Errorf("%w: it is a learner and may not have caught up", ErrBehind)
 	case s.Leader == 0:
-		return fmt.Errorf("%w: the member has no leader, as one that is cut off from the others", ErrBehind)
+		return fmt.Errorf("%w: it has no leader and may be partitioned from the other members", ErrBehind)
 	}
 	return nil
 }
@@ -50,16 +50,16 @@ type Quorum struct {
 func (q Quorum) doubt(found snapshot.Meta, last int64) error {
 	// An etcd that has never had a key is at revision 1, and its database has none.
 	if q.Revision > 1 && found.Revision < q.Revision {
-		return fmt.Errorf("%w: it ends at revision %d, and etcd was at %d before it was taken", ErrBehind, found.Revision, q.Revision)
+		return fmt.Errorf("%w: the snapshot ends at revision %d, but etcd had already reached %d", ErrBehind, found.Revision, q.Revision)
 	}
 	if q.Revision == 0 && found.Revision < last {
-		return fmt.Errorf("%w: it ends at revision %d, and the snapshot before it at %d; if etcd was set back by hand, let port 2379 of the control planes be reached from here, which tells", ErrBehind, found.Revision, last)
+		return fmt.Errorf("%w: the snapshot ends at revision %d, but the previous snapshot ends at %d; if etcd was restored manually, allow Quorate to reach port 2379 of the control plane nodes so that it can check the current revision", ErrBehind, found.Revision, last)
 	}
 	// Members that were removed may be listed still: etcd 3.5 has left some in its database.
 	for _, id := range q.Members {
 		text := strconv.FormatUint(id, 16)
 		if !slices.ContainsFunc(found.Members, func(m snapshot.Member) bool { return m.ID == text }) {
-			return fmt.Errorf("%w: it does not know member %s, which etcd had before it was taken", ErrBehind, text)
+			return fmt.Errorf("%w: the snapshot lacks member %s, which had already joined the cluster", ErrBehind, text)
 		}
 	}
 	return nil

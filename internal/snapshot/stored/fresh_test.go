@@ -20,9 +20,9 @@ func TestQuorumDoubts(t *testing.T) {
 		{"as far as the quorum", Quorum{Revision: 477, Members: []uint64{0xa1, 0xa2, 0xa3}}, 0, ""},
 		{"with a member that is gone", Quorum{Revision: 470, Members: []uint64{0xa1, 0xa2}}, 0, ""},
 		{"of an etcd that was set back", Quorum{Revision: 470}, 9000, ""},
-		{"older than the quorum", Quorum{Revision: 478}, 0, "its data may be old: it ends at revision 477, and etcd was at 478 before it was taken"},
-		{"older than the last", Quorum{}, 478, "its data may be old: it ends at revision 477, and the snapshot before it at 478; if etcd was set back by hand, let port 2379 of the control planes be reached from here, which tells"},
-		{"without a member", Quorum{Revision: 470, Members: []uint64{0xa1, 0xb4}}, 0, "its data may be old: it does not know member b4, which etcd had before it was taken"},
+		{"older than the quorum", Quorum{Revision: 478}, 0, "the member's data may be stale: the snapshot ends at revision 477, but etcd had already reached 478"},
+		{"older than the last", Quorum{}, 478, "the member's data may be stale: the snapshot ends at revision 477, but the previous snapshot ends at 478; if etcd was restored manually, allow Quorate to reach port 2379 of the control plane nodes so that it can check the current revision"},
+		{"without a member", Quorum{Revision: 470, Members: []uint64{0xa1, 0xb4}}, 0, "the member's data may be stale: the snapshot lacks member b4, which had already joined the cluster"},
 	} {
 		err := c.quorum.doubt(found, c.last)
 		if (err == nil) != (c.want == "") || err != nil && (err.Error() != c.want || !errors.Is(err, ErrBehind)) {

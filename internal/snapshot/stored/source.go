@@ -36,7 +36,7 @@ func (s Source) before(ctx context.Context) (Quorum, error) {
 	}
 	quorum, err := s.Quorum(ctx)
 	if err != nil {
-		return Quorum{}, fmt.Errorf("%w: no quorum answers by the member: %w", ErrBehind, err)
+		return Quorum{}, fmt.Errorf("%w: a linearizable read through it failed: %w", ErrBehind, err)
 	}
 	return quorum, nil
 }

@@ -103,7 +103,7 @@ func (t Taking) prove(ctx context.Context, meta snapshot.Meta, sealed snapshot.S
 		return meta, fmt.Errorf("read %s back: %w", meta.Name, err)
 	}
 	if found.Sum != sealed.PlainSum {
-		return meta, fmt.Errorf("read %s back: %w: it is another one than was stored", meta.Name, snapshot.ErrDamaged)
+		return meta, fmt.Errorf("read %s back: %w: the content differs from the upload", meta.Name, snapshot.ErrDamaged)
 	}
 	meta.Size, meta.PlainSize, meta.Sum, meta.PlainSum = sealed.Size, sealed.PlainSize, sealed.Sum, sealed.PlainSum
 	meta.Revision, meta.Keys, meta.Members, meta.ClusterVersion = found.Revision, found.Keys, found.Members, found.ClusterVersion
@@ -139,7 +139,7 @@ func (t Taking) stream(ctx context.Context, s Source, name string) (sealed snaps
 	defer func() { _ = file.Close() }() // nothing was written to it
 	info, err := t.Store.Put(ctx, name, file)
 	if err == nil && info.Size != sealed.Size {
-		err = fmt.Errorf("%w: %d bytes were stored of %d", snapshot.ErrDamaged, info.Size, sealed.Size)
+		err = fmt.Errorf("%w: %d of %d bytes were stored", snapshot.ErrDamaged, info.Size, sealed.Size)
 	}
 	return sealed, err
 }
@@ -162,7 +162,7 @@ type Putter interface {
 }
 
 // errFull ends the sealing when the store has given up.
-var errFull = errors.New("the store takes no more")
+var errFull = errors.New("the object store stopped accepting data")
 
 // Put encrypts a snapshot in plain to a key and stores it. If either end fails, the other
 // one is let go, and nothing is stored. It closes plain, so that a stream from which

@@ -91,9 +91,9 @@ func TestNoDatabases(t *testing.T) {
 		kind   error
 		want   string
 	}{
-		{"empty", nil, false, snapshot.ErrTruncated, "read the snapshot: the snapshot is cut off: it is empty"},
-		{"without its sum", db, false, snapshot.ErrTruncated, fmt.Sprintf("read the snapshot: the snapshot is cut off: its %d bytes are no database with a sum behind it", len(db))},
-		{"another sum", append(bytes.Clone(db), make([]byte, 32)...), false, snapshot.ErrChecksum, fmt.Sprintf("read the snapshot: the sum at the end of the snapshot is not that of the database before it: %d bytes", len(whole))},
+		{"empty", nil, false, snapshot.ErrTruncated, "read the snapshot: the snapshot is truncated: no data"},
+		{"without its sum", db, false, snapshot.ErrTruncated, fmt.Sprintf("read the snapshot: the snapshot is truncated: %d bytes are not a database followed by a checksum", len(db))},
+		{"another sum", append(bytes.Clone(db), make([]byte, 32)...), false, snapshot.ErrChecksum, fmt.Sprintf("read the snapshot: the snapshot's checksum does not match its database: %d bytes", len(whole))},
 		{"a page of zeros", make([]byte, pageSize), true, snapshot.ErrDamaged, "the snapshot is damaged: open the database: file size too small 4128"},
 		{"another file", bytes.Repeat([]byte("text"), pageSize), true, snapshot.ErrDamaged, "the snapshot is damaged: open the database: invalid database"},
 	} {

@@ -40,7 +40,7 @@ func readingKeys(path string, use func(tx *bolt.Tx, keys *bolt.Bucket) error) er
 	return reading(path, func(tx *bolt.Tx) error {
 		keys := tx.Bucket(keyBucket)
 		if keys == nil {
-			return fmt.Errorf("%w: it is no database of etcd", snapshot.ErrDamaged)
+			return fmt.Errorf("%w: not an etcd database", snapshot.ErrDamaged)
 		}
 		return use(tx, keys)
 	})
@@ -70,7 +70,7 @@ func structure(tx *bolt.Tx) error {
 	for name, _ := c.First(); name != nil; name, _ = c.Next() {
 		b := tx.Bucket(name)
 		if b == nil || (last != nil && bytes.Compare(last, name) >= 0) {
-			return fmt.Errorf("%w: its list of buckets", snapshot.ErrDamaged)
+			return fmt.Errorf("%w: the list of buckets is invalid", snapshot.ErrDamaged)
 		}
 		last = append(last[:0], name...)
 		if bytes.Equal(name, keyBucket) {

@@ -60,7 +60,7 @@ func members(tx *bolt.Tx) (all []snapshot.Member, err error) {
 			Learner  bool     `json:"isLearner"`
 		}
 		if err := json.Unmarshal(v, &m); err != nil {
-			return fmt.Errorf("%w: what it has of a member: %w", snapshot.ErrDamaged, err)
+			return fmt.Errorf("%w: decode a member record: %w", snapshot.ErrDamaged, err)
 		}
 		all = append(all, snapshot.Member{ID: string(id), Name: m.Name, PeerURLs: m.PeerURLs, Learner: m.Learner})
 		return nil

@@ -28,8 +28,8 @@ func limit(l snapshot.Limits, path string) error {
 	}{
 		{"cores", unix.RLIMIT_CORE, 0},
 		{"memory", unix.RLIMIT_DATA, uint64(l.Memory)},
-		{"processor time", unix.RLIMIT_CPU, uint64(l.Time.Seconds()) + 1},
-		{"the size of files", unix.RLIMIT_FSIZE, uint64(2*info.Size() + room)},
+		{"CPU time", unix.RLIMIT_CPU, uint64(l.Time.Seconds()) + 1},
+		{"file size", unix.RLIMIT_FSIZE, uint64(2*info.Size() + room)},
 		{"open files", unix.RLIMIT_NOFILE, 64},
 	} {
 		if err := unix.Setrlimit(r.kind, &unix.Rlimit{Cur: r.most, Max: r.most}); err != nil {

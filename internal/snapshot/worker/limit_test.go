@@ -50,7 +50,7 @@ func TestLimitOfMemory(t *testing.T) {
 		t.Fatalf("got %v", err)
 	}
 	// Go's runtime says so, or falls over the mapping that it did not get.
-	if text := err.Error(); !strings.Contains(text, "memory") && !strings.Contains(text, "the child that opened it died: ") {
+	if text := err.Error(); !strings.Contains(text, "memory") && !strings.Contains(text, "the worker process crashed while reading it: ") {
 		t.Errorf("got %v, want how the child died", err)
 	}
 }
@@ -58,8 +58,8 @@ func TestLimitOfMemory(t *testing.T) {
 // A person who starts it is told that it is not for people.
 func TestNoJob(t *testing.T) {
 	for _, tt := range []struct{ job, want string }{
-		{"", "the snapshot could not be looked at: this command is started by others of its kind, and reads its job from them: EOF"},
-		{"{\n", "the snapshot could not be looked at: read the job: unexpected end of JSON input"},
+		{"", "the snapshot could not be inspected: this internal command reads its job from the Quorate process that starts it: EOF"},
+		{"{\n", "the snapshot could not be inspected: read the job: unexpected end of JSON input"},
 	} {
 		_, err := work(strings.NewReader(tt.job), nil)
 		if !errors.Is(err, snapshot.ErrWorker) || err.Error() != tt.want {
@@ -74,9 +74,9 @@ func TestBumps(t *testing.T) {
 		bump int64
 		want string
 	}{
-		{0, "reseal the snapshot: the snapshot could not be looked at: revision 9 cannot be raised by 0"},
-		{-1, "reseal the snapshot: the snapshot could not be looked at: revision 9 cannot be raised by -1"},
-		{math.MaxInt64, "reseal the snapshot: the snapshot could not be looked at: revision 9 cannot be raised by 9223372036854775807"},
+		{0, "reseal the snapshot: the snapshot could not be inspected: revision 9 cannot be raised by 0"},
+		{-1, "reseal the snapshot: the snapshot could not be inspected: revision 9 cannot be raised by -1"},
+		{math.MaxInt64, "reseal the snapshot: the snapshot could not be inspected: revision 9 cannot be raised by 9223372036854775807"},
 	} {
 		_, err := (&snapshot.Worker{}).Reseal(t.Context(), path, filepath.Join(t.TempDir(), "out"), tt.bump)
 		if !errors.Is(err, snapshot.ErrWorker) || err.Error() != tt.want {

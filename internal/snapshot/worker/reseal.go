@@ -47,18 +47,18 @@ func reseal(job snapshot.Job) (snapshot.Resealed, error) {
 	made := datadir.ToBackendFileName(data)
 	size, sum, err := seal(made)
 	if err != nil {
-		return snapshot.Resealed{}, fmt.Errorf("%w: write the sum: %w", snapshot.ErrWorker, err)
+		return snapshot.Resealed{}, fmt.Errorf("%w: write the checksum: %w", snapshot.ErrWorker, err)
 	}
 	after, err := inspect(made, size, sum)
 	if err != nil {
 		return snapshot.Resealed{}, err
 	}
 	if want := before.Revision + job.Bump; after.Revision != want || after.Keys != before.Keys || after.Compacted != want {
-		return snapshot.Resealed{}, fmt.Errorf("%w: restored, it has %d keys at revision %d, compacted at %d, and not %d at %d", snapshot.ErrDamaged,
+		return snapshot.Resealed{}, fmt.Errorf("%w: the restored database has %d keys at revision %d, compacted at %d; expected %d keys at revision %d", snapshot.ErrDamaged,
 			after.Keys, after.Revision, after.Compacted, before.Keys, want)
 	}
 	if err := disk.Replace(made, job.Out); err != nil {
-		return snapshot.Resealed{}, fmt.Errorf("%w: put the result in its place: %w", snapshot.ErrWorker, err)
+		return snapshot.Resealed{}, fmt.Errorf("%w: move the result into place: %w", snapshot.ErrWorker, err)
 	}
 	return snapshot.Resealed{Revision: after.Revision, Before: before.Revision, Keys: after.Keys, Size: size, Sum: sum}, nil
 }
@@ -89,10 +89,10 @@ func (f Founder) Restore(path, dataDir string, floor, bump int64) (revision int6
 		RevisionBump: uint64(revision - last), MarkCompacted: true,
 	})
 	if err != nil {
-		return 0, fmt.Errorf("restore it: %w", err)
+		return 0, fmt.Errorf("restore the database: %w", err)
 	}
 	if err := dropAlarms(datadir.ToBackendFileName(dataDir)); err != nil {
-		return 0, fmt.Errorf("take the alarms out: %w", err)
+		return 0, fmt.Errorf("clear the alarms: %w", err)
 	}
 	return revision, nil
 }

@@ -26,18 +26,18 @@ type change struct {
 
 func changeOf(k, v []byte) (change, error) {
 	if (len(k) != revisionSize && len(k) != tombstoneSize) || k[8] != '_' || (len(k) == tombstoneSize && k[revisionSize] != 't') {
-		return change{}, fmt.Errorf("%w: %x is no revision", snapshot.ErrDamaged, k)
+		return change{}, fmt.Errorf("%w: %x is not a valid revision", snapshot.ErrDamaged, k)
 	}
 	c := change{main: int64(binary.BigEndian.Uint64(k)), deletes: len(k) == tombstoneSize}
 	if c.main < 0 {
-		return change{}, fmt.Errorf("%w: %x is no revision", snapshot.ErrDamaged, k)
+		return change{}, fmt.Errorf("%w: %x is not a valid revision", snapshot.ErrDamaged, k)
 	}
 	fields, err := fieldsOf(v)
 	if err != nil {
 		return change{}, fmt.Errorf("%w: revision %d: %w", snapshot.ErrDamaged, c.main, err)
 	}
 	if len(v) > 0 && !c.deletes && fields.revision != uint64(c.main) {
-		return change{}, fmt.Errorf("%w: revision %d says that it is %d", snapshot.ErrDamaged, c.main, fields.revision)
+		return change{}, fmt.Errorf("%w: the record at revision %d claims revision %d", snapshot.ErrDamaged, c.main, fields.revision)
 	}
 	c.name = fields.name
 	return c, nil
@@ -79,7 +79,7 @@ func fieldsOf(v []byte) (f fields, err error) {
 		v = v[n:]
 	}
 	if len(f.name) > snapshot.MaxFrame {
-		return fields{}, fmt.Errorf("a key of %d bytes", len(f.name))
+		return fields{}, fmt.Errorf("invalid key length of %d bytes", len(f.name))
 	}
 	return f, nil
 }

@@ -22,7 +22,7 @@ func roomFor(path, dir string) error {
 	}
 	free, err := disk.Free(dir)
 	if err != nil {
-		return fmt.Errorf("%w: ask for the room in %s: %w", snapshot.ErrWorker, dir, err)
+		return fmt.Errorf("%w: check the free space in %s: %w", snapshot.ErrWorker, dir, err)
 	}
 	return fits(uint64(info.Size())+logSize, free)
 }
@@ -31,7 +31,7 @@ func fits(needed, free uint64) error {
 	if needed <= free {
 		return nil
 	}
-	return fmt.Errorf("%w: a restored copy of it needs %d MiB, and its disk has %d MiB left; make room", snapshot.ErrWorker, needed>>20, free>>20)
+	return fmt.Errorf("%w: a restored copy needs %d MiB, but the disk has only %d MiB free; free up disk space", snapshot.ErrWorker, needed>>20, free>>20)
 }
 
 // blamed is whose fault an error of a restore is: what the system refuses is none of the

@@ -14,7 +14,7 @@ func TestRoom(t *testing.T) {
 	if err := fits(100<<20, 100<<20); err != nil {
 		t.Error(err)
 	}
-	want := "the snapshot could not be looked at: a restored copy of it needs 100 MiB, and its disk has 99 MiB left; make room"
+	want := "the snapshot could not be inspected: a restored copy needs 100 MiB, but the disk has only 99 MiB free; free up disk space"
 	if err := fits(100<<20, 99<<20); !errors.Is(err, snapshot.ErrWorker) || err.Error() != want {
 		t.Errorf("got %v, want %s", err, want)
 	}

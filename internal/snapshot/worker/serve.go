@@ -44,7 +44,7 @@ func Serve(stdin io.Reader, stdout io.Writer) int {
 func send(out *bufio.Writer, kind snapshot.FrameKind, what any) error {
 	data, err := json.Marshal(what)
 	if err != nil {
-		return fmt.Errorf("write the answer: %w", err)
+		return fmt.Errorf("write the response: %w", err)
 	}
 	if err := snapshot.WriteFrame(out, kind, data); err != nil {
 		return err
@@ -56,7 +56,7 @@ func work(stdin io.Reader, out *bufio.Writer) (any, error) {
 	in := bufio.NewReader(io.LimitReader(stdin, maxJob))
 	line, err := in.ReadBytes('\n')
 	if err != nil {
-		return nil, fmt.Errorf("%w: this command is started by others of its kind, and reads its job from them: %w", snapshot.ErrWorker, err)
+		return nil, fmt.Errorf("%w: this internal command reads its job from the Quorate process that starts it: %w", snapshot.ErrWorker, err)
 	}
 	var job snapshot.Job
 	if err := json.Unmarshal(line, &job); err != nil {
@@ -86,12 +86,12 @@ func do(job snapshot.Job, out *bufio.Writer) (result any, err error) {
 		return nil, err
 	}
 	if err := out.Flush(); err != nil {
-		return nil, fmt.Errorf("write the answer: %w", err)
+		return nil, fmt.Errorf("write the response: %w", err)
 	}
 	debug.SetPanicOnFault(true) // a page that the file does not have
 	defer func() {
 		if p := recover(); p != nil {
-			result, err = nil, fmt.Errorf("%w: reading it failed with: %v", snapshot.ErrDamaged, p)
+			result, err = nil, fmt.Errorf("%w: panic while reading the database: %v", snapshot.ErrDamaged, p)
 		}
 	}()
 	switch job.Do {
@@ -104,7 +104,7 @@ func do(job snapshot.Job, out *bufio.Writer) (result any, err error) {
 	case snapshot.JobKeys:
 		return nil, keys(job.Path, job.Prefix, out)
 	}
-	return nil, fmt.Errorf("%w: there is no job %q", snapshot.ErrWorker, job.Do)
+	return nil, fmt.Errorf("%w: unknown job %q", snapshot.ErrWorker, job.Do)
 }
 
 // checked is the size and the sum of a file whose own sum is right.

@@ -1,0 +1,133 @@
+package console
+
+import (
+	"slices"
+	"strings"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+)
+
+// showProblemsOnce moves each problem to the top of a cluster's page. Controllers report one
+// problem in several conditions, in status.lastErrors and in events. The conditions stay listed,
+// and refer to the first place that shows the message.
+func (d *details) showProblemsOnce() {
+	var shown messages
+	switch {
+	case d.Down():
+		shown.add(quote(d.Name+" is not quorate"), d.Why)
+	case d.MayFail == nil:
+		shown.add(quote(d.State.Word), d.Why)
+	}
+	for i := range d.Needs {
+		n := &d.Needs[i]
+		n.Text = shown.add(quote(n.Word), n.Text)
+	}
+	if d.OnItsWay != "" {
+		d.Doing = shown.add(quote(d.OnItsWay), d.Doing)
+	}
+	// A hibernated or decommissioned cluster is not ready on purpose.
+	stopped := d.State.Tone == off && d.Quorate == metav1.ConditionFalse
+	raise := func(n need) {
+		if _, repeats := shown.shorten(n.Text); !repeats && n.Text != "" && !stopped {
+			shown.add("the warning "+quote(n.Word), n.Text)
+			d.Warnings = append(d.Warnings, n)
+		}
+	}
+	for _, c := range d.Conditions {
+		if c.Tone <= edgy && c.state != d.State { // the heading already shows the quorum
+			raise(c)
+		}
+	}
+	for _, b := range d.Backups {
+		raise(need{state: state{edgy, "Backup " + b.Object.GetName() + " is failing"}, Text: b.failure})
+	}
+	for i := range d.Conditions {
+		c := &d.Conditions[i]
+		c.Text = shown.add(quote(c.Word), c.Text)
+	}
+	for i := range d.Backups {
+		d.Backups[i].Waits, _ = shown.shorten(d.Backups[i].Waits)
+	}
+	for i := range d.Restores {
+		d.Restores[i].Text, _ = shown.shorten(d.Restores[i].Text)
+	}
+	var events []entry
+	for _, e := range d.Events {
+		if e.Warning {
+			if shown.containing(e.Text) != nil {
+				continue
+			}
+			e.Text = shown.add("the event at "+clock(e.At), e.Text)
+		}
+		events = append(events, e)
+	}
+	d.Events = events
+}
+
+func quote(heading string) string { return "“" + heading + "”" }
+
+// messages are the texts that a page shows so far.
+type messages []message
+
+// message is a normalized text, and the name by which other places refer to it.
+type message struct{ label, text string }
+
+// add records a text, and returns it without the parts that are already shown.
+func (m *messages) add(label, text string) string {
+	short, _ := m.shorten(text)
+	if text = normalize(text); text != "" && m.containing(text) == nil {
+		*m = append(*m, message{label, text})
+	}
+	return short
+}
+
+// containing returns the first message that says all that text says, or nil.
+func (m *messages) containing(text string) *message {
+	text = normalize(text)
+	if i := slices.IndexFunc(*m, func(shown message) bool { return indexClause(shown.text, text) >= 0 }); i >= 0 {
+		return &(*m)[i]
+	}
+	return nil
+}
+
+// shorten replaces the part of a text that is already shown with a reference to it.
+func (m *messages) shorten(text string) (_ string, repeats bool) {
+	if shown := m.containing(text); shown != nil {
+		return "See " + shown.label + " above.", true
+	}
+	normal := normalize(text)
+	for _, shown := range *m {
+		// The first sentence states the problem. The advice after it may differ between conditions.
+		first, _, _ := strings.Cut(shown.text, ". ")
+		for _, part := range []string{shown.text, first} {
+			i := indexClause(normal, part)
+			if i < 0 {
+				continue
+			}
+			see := "see "
+			if i == 0 || normal[i-2] == '.' {
+				see = "See "
+			}
+			return normal[:i] + see + shown.label + " above" + normal[i+len(part):] + ".", true
+		}
+	}
+	return text, false
+}
+
+func normalize(text string) string {
+	return strings.TrimSuffix(strings.Join(strings.Fields(text), " "), ".")
+}
+
+// indexClause returns where part occurs in text as whole clauses, or -1. It ignores case, because
+// a message is capitalized only where it begins a sentence.
+func indexClause(text, part string) int {
+	isBreak := func(i int) bool {
+		return i >= 0 && i+1 < len(text) && text[i+1] == ' ' && strings.IndexByte(".:;", text[i]) >= 0
+	}
+	for start, end := 0, len(part); part != "" && end <= len(text); start, end = start+1, end+1 {
+		if (start == 0 || isBreak(start-2)) && (end == len(text) || isBreak(end)) && strings.EqualFold(text[start:end], part) {
+			return start
+		}
+	}
+	return -1
+}

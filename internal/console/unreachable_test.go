@@ -1,0 +1,107 @@
+package console
+
+import (
+	"bufio"
+	"context"
+	"io"
+	"net/http"
+	"net/http/cookiejar"
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"time"
+
+	"k8s.io/client-go/rest"
+)
+
+// startConsole serves a console for an API server, and returns a function that gets its first page.
+func startConsole(t *testing.T, apiServer string) func(accept string) *http.Response {
+	links, ended := make(chan string, 2), make(chan error, 1)
+	go func() {
+		ended <- Serve(t.Context(), 0, Options{Config: &rest.Config{Host: apiServer}, Invite: func(link string) { links <- link }})
+	}()
+	var link string
+	select {
+	case link = <-links:
+		t.Cleanup(func() { must(t, <-ended) })
+	case err := <-ended:
+		t.Fatalf("the console does not start: %v", err)
+	}
+	jar, err := cookiejar.New(nil)
+	must(t, err)
+	browser := &http.Client{Jar: jar, Timeout: time.Minute}
+	return func(accept string) *http.Response {
+		r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, link, nil)
+		must(t, err)
+		r.Header.Set("Accept", accept)
+		response, err := browser.Do(r)
+		must(t, err)
+		return response
+	}
+}
+
+func wantOutagePage(t *testing.T, get func(string) *http.Response, cause string) {
+	t.Helper()
+	began, response := time.Now(), get("text/html")
+	defer response.Body.Close()
+	html, err := io.ReadAll(response.Body)
+	must(t, err)
+	if took := time.Since(began); response.StatusCode != http.StatusServiceUnavailable || took >= readTimeout {
+		t.Errorf("got %s after %s", response.Status, took)
+	}
+	for _, want := range []string{
+		"<h1>The Kubernetes API server is unreachable</h1>", cause, "quorate operation watch", "--server", "quorate restore talos-offline",
+		"data-live", `http-equiv="refresh"`,
+	} {
+		if !strings.Contains(string(html), want) {
+			t.Errorf("the page lacks %q:\n%s", want, html)
+		}
+	}
+}
+
+func TestStartsWhileTheAPIServerRefusesConnections(t *testing.T) {
+	api := httptest.NewServer(http.NotFoundHandler())
+	api.Close()
+	wantOutagePage(t, startConsole(t, api.URL), "refused")
+}
+
+func TestStartsWhileTheAPIServerIsDownAndRecovers(t *testing.T) {
+	for cause, fail := range map[string]func(up context.Context, r *http.Request){
+		"the request timed out": func(up context.Context, r *http.Request) {
+			select {
+			case <-up.Done():
+			case <-r.Context().Done():
+			}
+		},
+		"the connection was closed without a response": func(context.Context, *http.Request) {},
+	} {
+		t.Run(cause, func(t *testing.T) {
+			t.Parallel()
+			up, comeBack := context.WithCancel(t.Context())
+			defer comeBack()
+			api := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				if up.Err() == nil {
+					fail(up, r)
+					panic(http.ErrAbortHandler)
+				}
+				w.Header().Set("Content-Type", "application/json")
+				_, _ = io.WriteString(w, "{}")
+			}))
+			t.Cleanup(api.Close)
+			get := startConsole(t, api.URL)
+			wantOutagePage(t, get, cause)
+
+			stream := get("text/event-stream")
+			defer stream.Body.Close()
+			for updates := bufio.NewScanner(stream.Body); updates.Scan(); {
+				if strings.Contains(updates.Text(), "The Kubernetes API server is unreachable") {
+					comeBack()
+				}
+				if strings.Contains(updates.Text(), "No clusters yet") {
+					return
+				}
+			}
+			t.Error("the page did not recover")
+		})
+	}
+}

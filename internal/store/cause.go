@@ -1,0 +1,61 @@
+package store
+
+import (
+	"errors"
+	"fmt"
+	"net"
+
+	"github.com/quorate/quorate/internal/dial"
+)
+
+// Causes of a request that got no response.
+const (
+	causeDNS         = "the host name cannot be resolved; check spec.objectStore.endpoint and the cluster's DNS"
+	causeTimeout     = "the request timed out; check that the store is running and that no firewall or NetworkPolicy blocks the manager"
+	causeConnection  = "the connection was refused, or closed without a valid response; check that the store is running and that spec.objectStore.endpoint has the right scheme and port"
+	causeCertificate = "the store's TLS certificate is not trusted; check that it is valid for this host, and add its CA to the credentials Secret as " + KeyCA
+)
+
+// Cause returns the likely cause of a failed request to a bucket, with the remedy if one is known.
+// The text is meant for a status and contains no transport error. It is empty for other errors.
+func Cause(err error) string {
+	e, _ := errors.AsType[explained](err)
+	return e.cause
+}
+
+// explained is an error with the text that Cause returns for it.
+type explained struct {
+	error
+	cause string
+}
+
+// Unwrap returns the error without its cause.
+func (e explained) Unwrap() error { return e.error }
+
+// explain returns an error of the given kind whose message is also fit to be its cause.
+func explain(kind error, format string, args ...any) error {
+	detail := fmt.Errorf(format, args...)
+	err := fmt.Errorf("%w: %w", kind, detail)
+	if errors.Is(kind, ErrDenied) {
+		return explained{err, err.Error()} // the store's error code alone does not say "denied"
+	}
+	return explained{err, detail.Error()}
+}
+
+// networkCause classifies a transport error. A closed port and a port that speaks another protocol
+// share one cause on purpose: otherwise anyone who may create a backup could use its status to
+// find out which ports are open to the manager. See dial.Fault.
+func networkCause(err error) string {
+	for _, kind := range []error{dial.ErrForbidden, dial.ErrTooLong} {
+		if errors.Is(err, kind) {
+			return kind.Error()
+		}
+	}
+	if _, ok := errors.AsType[*net.DNSError](err); ok {
+		return causeDNS
+	}
+	if failed, ok := errors.AsType[net.Error](err); ok && failed.Timeout() || errors.Is(err, errSilent) {
+		return causeTimeout
+	}
+	return causeConnection
+}

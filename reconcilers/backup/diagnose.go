@@ -1,0 +1,54 @@
+package backup
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/conditions"
+	"github.com/quorate/quorate/internal/dial"
+	"github.com/quorate/quorate/internal/store"
+)
+
+const retrying = "Quorate retries automatically."
+
+// maxLogged bounds an error in the log, in bytes. The store chooses part of its text.
+const maxLogged = 2 << 10
+
+// storeFailures say how each kind of object store error is reported.
+var storeFailures = []struct {
+	kind                   error
+	reason, action, remedy string
+	stalls                 bool
+}{
+	{store.ErrSettings, v1alpha1.ReasonStoreUnusable, "use", "", true},
+	{store.ErrDenied, v1alpha1.ReasonStoreUnusable, "use", "Check the credentials (spec.objectStore.credentialsRef) and their permissions; ", true},
+	{store.ErrRefused, v1alpha1.ReasonStoreUnusable, "use", "Check spec.objectStore and the bucket's settings; ", true},
+	{store.ErrUnreachable, v1alpha1.ReasonStoreUnreachable, "reach", "", false},
+}
+
+// diagnoseStore explains an error of the object store for the status, and logs the error itself.
+// It returns false for any other error. action completes "Cannot ... bucket", and may be empty.
+func (c *backupCycle) diagnoseStore(action string, err error) (trouble, bool) {
+	for _, f := range storeFailures {
+		if !errors.Is(err, f.kind) {
+			continue
+		}
+		where := describeBucket(c.backup.BackupSpec().ObjectStore)
+		c.log.Info("cannot use the object store", "store", where, "error", conditions.Cut(dial.Detail(err), maxLogged))
+		cause := err
+		if text := store.Cause(err); text != "" {
+			cause = errors.New(text)
+		}
+		return trouble{f.reason, fmt.Sprintf("Cannot %s %s: %s %s%s", cmp.Or(action, f.action), where, conditions.Sentence(cause), f.remedy, retrying), f.stalls}, true
+	}
+	return trouble{}, false
+}
+
+func describeBucket(s v1alpha1.ObjectStore) string {
+	if s.Endpoint == "" {
+		return fmt.Sprintf("bucket %s in AWS region %s", s.Bucket, cmp.Or(s.Region, v1alpha1.DefaultRegion))
+	}
+	return fmt.Sprintf("bucket %s at %s", s.Bucket, s.Endpoint)
+}
