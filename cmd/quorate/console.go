@@ -13,14 +13,15 @@ import (
 	"github.com/quorate/quorate/internal/doctor"
 )
 
-const consoleHelp = `Show all clusters in the browser: are they quorate, what needs you, their backups.
-Order a restore there, and watch it while the Kubernetes API is away.
+const consoleHelp = `Open a web console that shows the quorum, problems and backups of every cluster. You can
+start a restore in the console, and follow it while the Kubernetes API is down.
 
-The console runs on this machine, answers on loopback alone, and does everything with
-your kubeconfig. It lists all namespaces unless you give -n.
+The console runs on this machine, listens only on the loopback interface, and uses the
+credentials in your kubeconfig. It shows all namespaces unless you pass -n.
 
-Each line on standard output is a link that lets one browser or program in. Once it is
-used, the next one is printed. Ctrl-C ends the console; a restore goes on without it.`
+Each line on standard output is a single-use login link for one browser or program. When
+a link has been used, the next one is printed. Press Ctrl-C to stop the console. A
+restore that is in progress continues without it.`
 
 func newConsoleCommand() *cobra.Command {
 	var (
@@ -31,7 +32,7 @@ func newConsoleCommand() *cobra.Command {
 	flags := cli.NewConfigFlags()
 	cmd := &cobra.Command{
 		Use:   "console",
-		Short: "See the clusters, order a restore and watch it, in the browser",
+		Short: "View clusters, and start and follow restores, in a browser",
 		Long:  consoleHelp,
 		Example: `  quorate console
   ssh -L 8417:127.0.0.1:8417 -t bastion.example.com quorate console --port 8417 --no-browser`,
@@ -42,7 +43,7 @@ func newConsoleCommand() *cobra.Command {
 			}
 			loader := flags.ToRawKubeConfigLoader()
 			if o.Home, _, err = loader.Namespace(); err != nil {
-				return fmt.Errorf("find the namespace: %w", err)
+				return fmt.Errorf("determine the namespace: %w", err)
 			}
 			raw, _ := loader.RawConfig() // it was read just now
 			o.Context, o.Namespace = cmp.Or(*flags.Context, raw.CurrentContext), *flags.Namespace
@@ -50,16 +51,16 @@ func newConsoleCommand() *cobra.Command {
 			return console.Serve(cmd.Context(), int(port), o)
 		},
 	}
-	cmd.Flags().Uint16Var(&port, "port", 0, "port on 127.0.0.1; default: any free one")
-	cmd.Flags().BoolVar(&noBrowser, "no-browser", false, "print the link, and open no browser")
-	cmd.Flags().StringVar(&o.Installation, "installation", doctor.DefaultNames().Namespace, "namespace that Quorate is installed in")
+	cmd.Flags().Uint16Var(&port, "port", 0, "Port to listen on at 127.0.0.1. Defaults to a free port.")
+	cmd.Flags().BoolVar(&noBrowser, "no-browser", false, "Print the login link without opening a browser.")
+	cmd.Flags().StringVar(&o.Installation, "installation", doctor.DefaultNames().Namespace, "Namespace that Quorate is installed in.")
 	flags.AddFlags(cmd.Flags())
 	return cmd
 }
 
 // inviter prints each link to the console, and may open the first one.
 func inviter(cmd *cobra.Command, open bool) func(link string) {
-	says := "The console runs until Ctrl-C. This link lets one browser in:"
+	says := "The console is running. Press Ctrl-C to stop it. Log in with this single-use link:"
 	return func(link string) {
 		fmt.Fprintln(cmd.ErrOrStderr(), says)
 		fmt.Fprintln(cmd.OutOrStdout(), link)
@@ -67,10 +68,10 @@ func inviter(cmd *cobra.Command, open bool) func(link string) {
 			browser.Stdout, browser.Stderr = nil, nil
 			go func() { // some openers end only with the browser
 				if err := browser.OpenURL(link); err != nil {
-					fmt.Fprintf(cmd.ErrOrStderr(), "No browser could be opened (%v). Open the link yourself.\n", err)
+					fmt.Fprintf(cmd.ErrOrStderr(), "Could not open a browser (%v). Open the link manually.\n", err)
 				}
 			}()
 		}
-		says, open = "That link is used. This one lets another browser in:", false
+		says, open = "The link has been used. To log in from another browser, use this link:", false
 	}
 }

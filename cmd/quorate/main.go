@@ -48,7 +48,7 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 func newRootCommand() *cobra.Command {
 	root := &cobra.Command{
 		Use:           "quorate",
-		Short:         "Keep an etcd cluster quorate while people change it",
+		Short:         "Operate etcd clusters on Kubernetes and Talos without losing quorum",
 		SilenceUsage:  true,
 		SilenceErrors: true,
 		Args:          cli.UsageArgs(cobra.NoArgs),
@@ -90,13 +90,13 @@ func buildVersion(linked string, read func() (*debug.BuildInfo, bool)) string {
 func newSnapshotWorkerCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:    snapshot.Role,
-		Short:  "Open a snapshot on behalf of another quorate process",
+		Short:  "Inspect a snapshot for another quorate process",
 		Hidden: true,
 		Args:   cli.UsageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			// Standard input and output themselves: they are pipes of the parent's.
 			if code := worker.Serve(os.Stdin, os.Stdout); code != cli.ExitOK {
-				return &cli.ExitError{Code: code, Err: fmt.Errorf("answer the process that asked: exit code %d", code)}
+				return &cli.ExitError{Code: code, Err: fmt.Errorf("respond to the parent process: exit code %d", code)}
 			}
 			return nil
 		},

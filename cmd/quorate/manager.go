@@ -22,17 +22,21 @@ import (
 	"github.com/quorate/quorate/internal/operate"
 )
 
-const managerHelp = `Run one replica: the webhook, its certificates, the controllers, probes and metrics.
-Every replica serves; one at a time runs the controllers. It stops on SIGTERM after it has drained.
+const managerHelp = `Run one replica of the Quorate manager: the controllers and the admission webhook, with
+the webhook's certificates, health probes and metrics.
 
-In a pod it finds the API server by itself, and its namespace, name, ServiceAccount
-and Node in POD_NAMESPACE, POD_NAME, POD_SERVICE_ACCOUNT and NODE_NAME.`
+Every replica serves the webhook. Only the elected leader runs the controllers. On
+SIGTERM, the manager drains its connections and exits.
+
+In a pod, the manager uses the in-cluster configuration, and reads its namespace, pod
+name, ServiceAccount and Node from POD_NAMESPACE, POD_NAME, POD_SERVICE_ACCOUNT and
+NODE_NAME.`
 
 func newManagerCommand() *cobra.Command {
 	o, kubeconfig, verbose := manager.Defaults(), "", false
 	cmd := &cobra.Command{
 		Use:   "manager",
-		Short: "Run the gate",
+		Short: "Run the controllers and the admission webhook",
 		Long:  managerHelp,
 		Args:  cli.UsageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -46,46 +50,46 @@ func newManagerCommand() *cobra.Command {
 		},
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&kubeconfig, "kubeconfig", "", "path of a kubeconfig; the pod's own account when empty")
-	flags.BoolVar(&verbose, "verbose", false, "log details")
+	flags.StringVar(&kubeconfig, "kubeconfig", "", "Path to a kubeconfig file. If empty, the in-cluster configuration is used.")
+	flags.BoolVar(&verbose, "verbose", false, "Enable debug logging.")
 	managerFlags(flags, &o)
 	return cmd
 }
 
 func managerFlags(flags *pflag.FlagSet, o *manager.Options) {
-	flags.StringVar(&o.Namespace, "namespace", fromEnv("POD_NAMESPACE", o.Namespace), "namespace of the controller")
-	flags.StringVar(&o.ServiceAccount, "service-account", fromEnv("POD_SERVICE_ACCOUNT", o.ServiceAccount), "ServiceAccount of the controller, whom the gate leaves out")
-	flags.StringVar(&o.Service, "service-name", o.Service, "Service in front of the webhook")
-	flags.StringVar(&o.Configuration, "webhook-config-name", o.Configuration, "ValidatingWebhookConfiguration whose CA bundle is kept")
-	flags.StringVar(&o.Secret, "certificate-secret", o.Secret, "Secret with the certificate authority")
-	flags.StringVar(&o.WebhookAddress, "webhook-bind-address", fromEnv("QUORATE_WEBHOOK_ADDRESS", o.WebhookAddress), "host:port of the webhook")
-	flags.StringVar(&o.WebhookClientCA, "webhook-client-ca", o.WebhookClientCA, "file with the authorities that sign the API servers' client certificates, without which the webhook then answers nobody; default: it answers everybody")
-	flags.StringVar(&o.HealthAddress, "health-bind-address", o.HealthAddress, "host:port of /healthz and /readyz")
-	flags.StringVar(&o.MetricsAddress, "metrics-bind-address", o.MetricsAddress, "host:port of /metrics")
-	flags.StringSliceVar(&o.DNSNames, "dns-names", nil, "further DNS names of the serving certificate")
-	flags.IPSliceVar(&o.IPs, "ip-addresses", []net.IP{}, "IP addresses of the serving certificate")
-	flags.DurationVar(&o.DrainDelay, "drain-delay", o.DrainDelay, "how long to serve on after the order to stop; 0 stops at once")
-	flags.StringVar(&o.AgentImage, "agent-image", fromEnv("QUORATE_IMAGE", o.AgentImage), "image with quorate-guard in it, for members' pods; default: that of the manager's own pod, or "+manager.DefaultAgentImage+" outside of one")
-	flags.StringVar(&o.EtcdImage, "etcd-image", fromEnv("QUORATE_ETCD_IMAGE", o.EtcdImage), "image with etcd in it; {version} stands for the release")
-	flags.DurationVar(&o.LearnerGrace, "learner-grace", o.LearnerGrace, "how long a new member whose pod cannot run may hold up the others that are to join")
-	flags.DurationVar(&o.UnknownMemberGrace, "unknown-member-grace", o.UnknownMemberGrace, "how long an etcd member that no TalosMachine explains may be listed before it is told of, or removed once more if it was removed before")
-	flags.StringVar(&o.RestoreDir, "restore-dir", o.RestoreDir, "folder for the journals and snapshots of live restores; it must outlive the container")
-	flags.StringVar(&o.RestoreKeysDir, "restore-keys-dir", o.RestoreKeysDir, "folder for the keys of live restores; in memory, and it must outlive the container")
-	flags.DurationVar(&o.RestoreHold, "restore-hold", o.RestoreHold, "how long a process may go on with a live restore without renewing its hold of it, at least 30s; as long may another one wait for a process that is gone")
-	flags.StringVar(&o.PodName, "pod-name", fromEnv("POD_NAME", o.PodName), "pod that this replica runs in, whose image the members' agent is taken from; empty outside of the cluster")
-	flags.StringVar(&o.NodeName, "node-name", fromEnv("NODE_NAME", o.NodeName), "Node that this replica runs on; empty outside of the cluster")
-	flags.StringArrayVar(&o.CloudIdentity, "cloud-identity", nil, "let the backups of a namespace that name no Secret use the manager's own credentials in a bucket: NAMESPACE=s3://BUCKET/PREFIX, once for each; default: none")
-	flags.StringSliceVar(&o.AllowAddresses, "allow-addresses", nil, "loopback, link-local and metadata addresses, as CIDRs, at which the controllers may reach servers that users name; default: none")
-	flags.BoolVar(&o.GateOnly, "gate-only", false, "run the gate without the controllers")
+	flags.StringVar(&o.Namespace, "namespace", fromEnv("POD_NAMESPACE", o.Namespace), "Namespace that the manager runs in.")
+	flags.StringVar(&o.ServiceAccount, "service-account", fromEnv("POD_SERVICE_ACCOUNT", o.ServiceAccount), "The controller's ServiceAccount, which is exempt from the admission webhook.")
+	flags.StringVar(&o.Service, "service-name", o.Service, "Name of the webhook's Service.")
+	flags.StringVar(&o.Configuration, "webhook-config-name", o.Configuration, "Name of the ValidatingWebhookConfiguration whose CA bundle the manager maintains.")
+	flags.StringVar(&o.Secret, "certificate-secret", o.Secret, "Name of the Secret that stores the webhook's CA.")
+	flags.StringVar(&o.WebhookAddress, "webhook-bind-address", fromEnv("QUORATE_WEBHOOK_ADDRESS", o.WebhookAddress), "Address (host:port) that the webhook listens on.")
+	flags.StringVar(&o.WebhookClientCA, "webhook-client-ca", o.WebhookClientCA, "Path to the CA bundle that signs the API servers' client certificates. If set, the webhook requires a client certificate. By default it accepts any client.")
+	flags.StringVar(&o.HealthAddress, "health-bind-address", o.HealthAddress, "Address (host:port) that serves /healthz and /readyz.")
+	flags.StringVar(&o.MetricsAddress, "metrics-bind-address", o.MetricsAddress, "Address (host:port) that serves /metrics.")
+	flags.StringSliceVar(&o.DNSNames, "dns-names", nil, "Additional DNS names for the webhook's serving certificate.")
+	flags.IPSliceVar(&o.IPs, "ip-addresses", []net.IP{}, "IP addresses for the webhook's serving certificate.")
+	flags.DurationVar(&o.DrainDelay, "drain-delay", o.DrainDelay, "How long to keep serving after SIGTERM. 0 stops immediately.")
+	flags.StringVar(&o.AgentImage, "agent-image", fromEnv("QUORATE_IMAGE", o.AgentImage), "Image that provides the quorate-guard agent in member pods. Defaults to the image of the manager's pod, or to "+manager.DefaultAgentImage+" outside a pod.")
+	flags.StringVar(&o.EtcdImage, "etcd-image", fromEnv("QUORATE_ETCD_IMAGE", o.EtcdImage), "Image that provides etcd. {version} is replaced with the etcd version.")
+	flags.DurationVar(&o.LearnerGrace, "learner-grace", o.LearnerGrace, "How long a learner whose pod cannot run may block other members from joining before it is removed.")
+	flags.DurationVar(&o.UnknownMemberGrace, "unknown-member-grace", o.UnknownMemberGrace, "How long an etcd member without a matching TalosMachine is tolerated before it is reported, or removed again if Quorate removed it before.")
+	flags.StringVar(&o.RestoreDir, "restore-dir", o.RestoreDir, "Directory for the journals and snapshots of Talos restores. It must survive container restarts.")
+	flags.StringVar(&o.RestoreKeysDir, "restore-keys-dir", o.RestoreKeysDir, "Directory for the keys of Talos restores. It must be in memory and survive container restarts.")
+	flags.DurationVar(&o.RestoreHold, "restore-hold", o.RestoreHold, "Lease duration of a running Talos restore (at least 30s). Another replica can take over when the lease expires.")
+	flags.StringVar(&o.PodName, "pod-name", fromEnv("POD_NAME", o.PodName), "Name of this replica's pod, whose image is the default for --agent-image. Leave empty outside the cluster.")
+	flags.StringVar(&o.NodeName, "node-name", fromEnv("NODE_NAME", o.NodeName), "Name of the Node that this replica runs on. Leave empty outside the cluster.")
+	flags.StringArrayVar(&o.CloudIdentity, "cloud-identity", nil, "Allow backups without a credentials Secret to use the manager's cloud identity, for one namespace and bucket: NAMESPACE=s3://BUCKET/PREFIX. Can be repeated.")
+	flags.StringSliceVar(&o.AllowAddresses, "allow-addresses", nil, "CIDRs of loopback, link-local or metadata addresses that the controllers may connect to when a resource specifies them. By default all such addresses are blocked.")
+	flags.BoolVar(&o.GateOnly, "gate-only", false, "Run only the admission webhook, without the controllers.")
 	certificateFlags(flags, &o.Certificates)
 }
 
 func certificateFlags(flags *pflag.FlagSet, p *certs.Policy) {
-	flags.DurationVar(&p.CALifetime, "certificate-ca-lifetime", p.CALifetime, "how long an authority is valid; it is replaced after two thirds of it")
-	flags.DurationVar(&p.LeafLifetime, "certificate-leaf-lifetime", p.LeafLifetime, "how long a serving certificate is valid; it is renewed after two thirds of it")
-	flags.DurationVar(&p.Skew, "certificate-skew", p.Skew, "how far clocks may differ, at least twice the time limit of a call (10s)")
-	flags.DurationVar(&p.Grace, "certificate-grace", p.Grace, "how long a new authority is trusted before a leaf of it is served")
-	flags.DurationVar(&p.Poll, "certificate-poll", p.Poll, "how often the authority and the webhook configuration are read")
+	flags.DurationVar(&p.CALifetime, "certificate-ca-lifetime", p.CALifetime, "Lifetime of the webhook's CA. The CA is rotated after two thirds of its lifetime.")
+	flags.DurationVar(&p.LeafLifetime, "certificate-leaf-lifetime", p.LeafLifetime, "Lifetime of the webhook's serving certificate. The certificate is renewed after two thirds of its lifetime.")
+	flags.DurationVar(&p.Skew, "certificate-skew", p.Skew, "Tolerated clock skew. Must be at least twice the timeout of an API call (10s).")
+	flags.DurationVar(&p.Grace, "certificate-grace", p.Grace, "How long a new CA must be in the CA bundle before the webhook serves a certificate signed by it.")
+	flags.DurationVar(&p.Poll, "certificate-poll", p.Poll, "How often to read the CA Secret and the webhook configuration.")
 }
 
 func fromEnv(name, otherwise string) string {

@@ -10,10 +10,10 @@ import (
 func newManagerCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:                "manager",
-		Short:              "Run the gate (on Linux, in a cluster)",
+		Short:              "Run the controllers and the admission webhook (not available on Windows)",
 		DisableFlagParsing: true,
 		RunE: func(*cobra.Command, []string) error {
-			return errors.New("the manager does not run on Windows: install its image into a cluster")
+			return errors.New("the manager does not run on Windows: deploy its image to a Kubernetes cluster")
 		},
 	}
 }

@@ -39,15 +39,15 @@ func checkAnswer(ctx context.Context, c Config) []Finding {
 func (c Config) judgeWarnings(me string, warnings []string) Finding {
 	switch {
 	case slices.Contains(warnings, c.Probe.Warning):
-		return Finding{State: OK, Seen: "the webhook was asked about a dry run and answered"}
+		return Finding{State: OK, Seen: "the webhook responded to a dry-run request"}
 	case me == c.Names.Controller():
-		return Finding{Unknown, "the webhook is not asked about changes by the controller, which you are",
-			"Run this as somebody else, or with --as."}
+		return Finding{Unknown, "you are authenticated as the controller, which is exempt from the webhook",
+			"Run this command as another user, for example with --as."}
 	case len(warnings) > 0:
-		return Finding{Warning, fmt.Sprintf("a dry run was answered with other words than this version's webhook uses: %q", warnings),
-			"Compare the manager's version with this program's: quorate version."}
+		return Finding{Warning, fmt.Sprintf("a dry-run request returned warnings that differ from those of this version's webhook: %q", warnings),
+			"Compare the manager's version with the output of quorate version."}
 	}
-	return Finding{Failed, "a dry run was allowed without a word of the webhook, so it is not asked", reinstall}
+	return Finding{Failed, "a dry-run request was admitted without the expected warning, so the API server is not calling the webhook", reinstall}
 }
 
 // judgeRefusal reads why the probe was refused. Only a refusal by other than the
@@ -55,7 +55,7 @@ func (c Config) judgeWarnings(me string, warnings []string) Finding {
 func (c Config) judgeRefusal(err error) Finding {
 	answer := apierrors.APIStatus(nil)
 	if !errors.As(err, &answer) {
-		return c.unread("the webhook's answer", "create "+c.Probe.Target.Resource.GroupResource().String(), err)
+		return c.unread("the webhook's response", "create "+c.Probe.Target.Resource.GroupResource().String(), err)
 	}
 	if s := answer.Status(); apierrors.IsNotFound(err) && (s.Details == nil || s.Details.Kind != "namespaces") {
 		return Finding{Failed, fmt.Sprintf("the API server does not serve %s", c.Probe.Target.Resource.GroupResource()), reinstall}
@@ -63,15 +63,15 @@ func (c Config) judgeRefusal(err error) Finding {
 	r := why.Classify(answer.Status())[0]
 	switch {
 	case r.Layer == why.LayerWebhook && r.By == why.WebhookName && r.Verdict == why.Error:
-		return Finding{Failed, fmt.Sprintf("the API server cannot get a verdict from the webhook: %s", r.Message),
-			"Look at the checks manager, webhook-endpoints and serving-certificate. To change something all the same, delete the ValidatingWebhookConfiguration " + c.Names.Webhook + "."}
+		return Finding{Failed, fmt.Sprintf("the API server failed to call the webhook: %s", r.Message),
+			"See the manager, webhook-endpoints and serving-certificate checks. To make a change while the webhook is down, delete the ValidatingWebhookConfiguration " + c.Names.Webhook + "."}
 	case r.Layer == why.LayerWebhook && r.By == why.WebhookName:
-		return Finding{Warning, fmt.Sprintf("the webhook answers, but refuses what this version's allows: %s", r.Message),
-			"Compare the manager's version with this program's: quorate version."}
+		return Finding{Warning, fmt.Sprintf("the webhook responds, but refuses a request that this version allows: %s", r.Message),
+			"Compare the manager's version with the output of quorate version."}
 	case r.Layer == why.LayerRBAC:
-		return Finding{Unknown, "you may not ask: " + r.Message,
-			fmt.Sprintf("Ask for the permission to create %s in %s, or let somebody run this who has it.", c.Probe.Target.Resource.GroupResource(), c.Probe.Target.Namespace)}
+		return Finding{Unknown, "you are not allowed to send the dry-run request: " + r.Message,
+			fmt.Sprintf("Ask for permission to create %s in %s, or run this command as a user who has it.", c.Probe.Target.Resource.GroupResource(), c.Probe.Target.Namespace)}
 	}
-	return Finding{Unknown, fmt.Sprintf("the dry run was refused before the webhook was asked, by layer %s: %s", r.Layer, r.Message),
-		"Look at that layer, then run this again."}
+	return Finding{Unknown, fmt.Sprintf("the dry-run request was refused by the %s layer before it reached the webhook: %s", r.Layer, r.Message),
+		"Resolve that refusal, then run this command again."}
 }

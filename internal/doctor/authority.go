@@ -23,8 +23,8 @@ func checkAuthority(ctx context.Context, c Config) []Finding {
 	}
 	findings := judgeBundles(configuration, c.Now())
 	name := c.Names.Namespace + "/" + c.Names.CASecret
-	missing := Finding{Failed, fmt.Sprintf("there is no Secret %s, so no certificate can be signed", name),
-		"The manager makes one when it runs: look at the check manager."}
+	missing := Finding{Failed, fmt.Sprintf("Secret %s is missing, so no certificate can be signed", name),
+		"A running manager creates the Secret. See the manager check."}
 	secret, problem := one(ctx, c, "the Secret "+name, fmt.Sprintf("get secrets %s in %s", c.Names.CASecret, c.Names.Namespace), missing,
 		func(ctx context.Context) (*corev1.Secret, error) {
 			return c.Kube.CoreV1().Secrets(c.Names.Namespace).Get(ctx, c.Names.CASecret, metav1.GetOptions{})
@@ -49,11 +49,11 @@ func judgeBundles(w *admissionregistrationv1.ValidatingWebhookConfiguration, now
 		if now.Before(last) {
 			continue
 		}
-		seen := fmt.Sprintf("%s trusts no certificate authority", e.Name)
+		seen := fmt.Sprintf("%s has no CA in its caBundle", e.Name)
 		if !last.IsZero() {
-			seen = fmt.Sprintf("%s trusts no certificate authority that is still valid; the last expired %s", e.Name, date(last))
+			seen = fmt.Sprintf("%s has no valid CA in its caBundle; the last one expired %s", e.Name, date(last))
 		}
-		findings = append(findings, Finding{Failed, seen, "The manager puts the bundle there when it runs: look at the check manager."})
+		findings = append(findings, Finding{Failed, seen, "A running manager sets the caBundle. See the manager check."})
 	}
 	return findings
 }
@@ -64,28 +64,28 @@ func judgeBundles(w *admissionregistrationv1.ValidatingWebhookConfiguration, now
 func JudgeAuthority(s *corev1.Secret, w *admissionregistrationv1.ValidatingWebhookConfiguration, now time.Time) []Finding {
 	authority := certs.AuthorityOf(s, now)
 	if authority.Current == nil {
-		return []Finding{{Failed, fmt.Sprintf("Secret %s/%s holds no certificate authority that could sign now", s.Namespace, s.Name),
-			"The manager replaces it when it runs: look at the check manager."}}
+		return []Finding{{Failed, fmt.Sprintf("Secret %s/%s contains no CA that can currently sign certificates", s.Namespace, s.Name),
+			"A running manager replaces the CA. See the manager check."}}
 	}
 	findings := judgeTrust(authority, certs.LiveOf(w).Trusted())
-	findings = append(findings, judgeLife("the certificate authority", authority.Current.Cert, authority.Next != nil, now))
+	findings = append(findings, judgeLife("the CA", authority.Current.Cert, authority.Next != nil, now))
 	return findings
 }
 
 func judgeTrust(a certs.Authority, trusted []*x509.Certificate) []Finding {
-	const waits = "The manager puts it there when it runs: look at the check manager."
+	const waits = "A running manager adds the CA to the caBundle. See the manager check."
 	switch {
 	case !has(trusted, a.Current.Cert):
-		return []Finding{{Failed, "the webhook configuration does not trust the certificate authority that signs, so the API server refuses its certificates", waits}}
+		return []Finding{{Failed, "the webhook configuration does not trust the current CA, so the API server rejects the webhook's certificates", waits}}
 	case a.Next != nil && !has(trusted, a.Next.Cert):
-		return []Finding{{Warning, "the next certificate authority is not in the webhook configuration yet", waits}}
+		return []Finding{{Warning, "the next CA is not in the webhook configuration yet", waits}}
 	}
 	for _, previous := range a.Previous {
 		if !has(trusted, previous) {
-			return []Finding{{Warning, "the webhook configuration does not trust the previous certificate authority any more, whose certificates may still be served", waits}}
+			return []Finding{{Warning, "the webhook configuration no longer trusts the previous CA, whose certificates may still be in use", waits}}
 		}
 	}
-	return []Finding{{State: OK, Seen: "the webhook configuration trusts the certificate authority that signs"}}
+	return []Finding{{State: OK, Seen: "the webhook configuration trusts the current CA"}}
 }
 
 // overdue is the share of a lifetime that may be left before a renewal is late.
@@ -95,14 +95,14 @@ const overdue = 4
 // judgeLife gives the days that are left.
 func judgeLife(what string, c *x509.Certificate, succeeded bool, now time.Time) Finding {
 	left, life := c.NotAfter.Sub(now), c.NotAfter.Sub(c.NotBefore)
-	seen := fmt.Sprintf("%s is valid until %s, for %s more", what, date(c.NotAfter), days(left))
+	seen := fmt.Sprintf("%s is valid until %s (%s left)", what, date(c.NotAfter), days(left))
 	switch {
 	case left <= 0:
-		return Finding{Failed, fmt.Sprintf("%s expired %s", what, date(c.NotAfter)), "The manager renews it when it runs: look at the check manager."}
+		return Finding{Failed, fmt.Sprintf("%s expired %s", what, date(c.NotAfter)), "A running manager renews the certificate. See the manager check."}
 	case now.Before(c.NotBefore):
-		return Finding{Failed, fmt.Sprintf("%s is valid only from %s", what, date(c.NotBefore)), "Compare the clocks of this machine and of the manager's nodes."}
+		return Finding{Failed, fmt.Sprintf("%s is not valid before %s", what, date(c.NotBefore)), "Compare the clocks of this machine and of the manager's nodes."}
 	case left < life/overdue && !succeeded:
-		return Finding{Warning, seen + ", and its renewal is overdue", "The manager renews it when it runs: look at the check manager and at its logs."}
+		return Finding{Warning, seen + ", and its renewal is overdue", "A running manager renews the certificate. See the manager check and the manager's logs."}
 	}
 	return Finding{State: OK, Seen: seen}
 }

@@ -47,8 +47,8 @@ func TestJudgeAuthority(t *testing.T) {
 	year := found(t, noon.Add(-100*day), noon.Add(265*day))
 	old := found(t, noon.Add(-300*day), noon.Add(65*day))
 	expired := found(t, noon.Add(-400*day), noon.Add(-35*day))
-	const trusts = "the webhook configuration trusts the certificate authority that signs"
-	const waits = "The manager puts it there when it runs: look at the check manager."
+	const trusts = "the webhook configuration trusts the current CA"
+	const waits = "A running manager adds the CA to the caBundle. See the manager check."
 	for _, tc := range []struct {
 		name      string
 		authority certs.Authority
@@ -56,27 +56,27 @@ func TestJudgeAuthority(t *testing.T) {
 		want      []Finding
 	}{
 		{"good", certs.Authority{Current: year}, []*certs.CA{year}, []Finding{{State: OK, Seen: trusts},
-			{State: OK, Seen: "the certificate authority is valid until 2026-11-21 12:00 UTC, for 265 days more"}}},
+			{State: OK, Seen: "the CA is valid until 2026-11-21 12:00 UTC (265 days left)"}}},
 		{"not trusted", certs.Authority{Current: year}, []*certs.CA{old}, []Finding{
-			{Failed, "the webhook configuration does not trust the certificate authority that signs, so the API server refuses its certificates", waits},
-			{State: OK, Seen: "the certificate authority is valid until 2026-11-21 12:00 UTC, for 265 days more"}}},
+			{Failed, "the webhook configuration does not trust the current CA, so the API server rejects the webhook's certificates", waits},
+			{State: OK, Seen: "the CA is valid until 2026-11-21 12:00 UTC (265 days left)"}}},
 		{"renewal overdue", certs.Authority{Current: old}, []*certs.CA{old}, []Finding{{State: OK, Seen: trusts},
-			{Warning, "the certificate authority is valid until 2026-05-05 12:00 UTC, for 65 days more, and its renewal is overdue",
-				"The manager renews it when it runs: look at the check manager and at its logs."}}},
+			{Warning, "the CA is valid until 2026-05-05 12:00 UTC (65 days left), and its renewal is overdue",
+				"A running manager renews the certificate. See the manager check and the manager's logs."}}},
 		{"being renewed", certs.Authority{Current: old, Next: year}, []*certs.CA{old, year}, []Finding{{State: OK, Seen: trusts},
-			{State: OK, Seen: "the certificate authority is valid until 2026-05-05 12:00 UTC, for 65 days more"}}},
+			{State: OK, Seen: "the CA is valid until 2026-05-05 12:00 UTC (65 days left)"}}},
 		{"next not published", certs.Authority{Current: old, Next: year}, []*certs.CA{old}, []Finding{
-			{Warning, "the next certificate authority is not in the webhook configuration yet", waits},
-			{State: OK, Seen: "the certificate authority is valid until 2026-05-05 12:00 UTC, for 65 days more"}}},
+			{Warning, "the next CA is not in the webhook configuration yet", waits},
+			{State: OK, Seen: "the CA is valid until 2026-05-05 12:00 UTC (65 days left)"}}},
 		{"previous taken out too early", certs.Authority{Current: year, Previous: []*x509.Certificate{old.Cert}}, []*certs.CA{year}, []Finding{
-			{Warning, "the webhook configuration does not trust the previous certificate authority any more, whose certificates may still be served", waits},
-			{State: OK, Seen: "the certificate authority is valid until 2026-11-21 12:00 UTC, for 265 days more"}}},
+			{Warning, "the webhook configuration no longer trusts the previous CA, whose certificates may still be in use", waits},
+			{State: OK, Seen: "the CA is valid until 2026-11-21 12:00 UTC (265 days left)"}}},
 		{"expired", certs.Authority{Current: expired}, []*certs.CA{expired}, []Finding{
-			{Failed, "Secret quorate-system/quorate-webhook-ca holds no certificate authority that could sign now",
-				"The manager replaces it when it runs: look at the check manager."}}},
+			{Failed, "Secret quorate-system/quorate-webhook-ca contains no CA that can currently sign certificates",
+				"A running manager replaces the CA. See the manager check."}}},
 		{"empty", certs.Authority{}, nil, []Finding{
-			{Failed, "Secret quorate-system/quorate-webhook-ca holds no certificate authority that could sign now",
-				"The manager replaces it when it runs: look at the check manager."}}},
+			{Failed, "Secret quorate-system/quorate-webhook-ca contains no CA that can currently sign certificates",
+				"A running manager replaces the CA. See the manager check."}}},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			got := JudgeAuthority(secretOf(tc.authority), trusting(tc.trusted...), noon)
@@ -88,7 +88,7 @@ func TestJudgeAuthority(t *testing.T) {
 }
 
 func TestJudgeBundles(t *testing.T) {
-	const way = "The manager puts the bundle there when it runs: look at the check manager."
+	const way = "A running manager sets the caBundle. See the manager check."
 	expired := found(t, noon.Add(-400*day), noon.Add(-35*day))
 	for _, tc := range []struct {
 		name    string
@@ -96,8 +96,8 @@ func TestJudgeBundles(t *testing.T) {
 		want    []Finding
 	}{
 		{"one that is valid suffices", []*certs.CA{expired, found(t, noon.Add(-day), noon.Add(day))}, nil},
-		{"expired", []*certs.CA{expired}, []Finding{{Failed, "gate.quorate.dev trusts no certificate authority that is still valid; the last expired 2026-01-25 12:00 UTC", way}}},
-		{"none", nil, []Finding{{Failed, "gate.quorate.dev trusts no certificate authority", way}}},
+		{"expired", []*certs.CA{expired}, []Finding{{Failed, "gate.quorate.dev has no valid CA in its caBundle; the last one expired 2026-01-25 12:00 UTC", way}}},
+		{"none", nil, []Finding{{Failed, "gate.quorate.dev has no CA in its caBundle", way}}},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			if got := judgeBundles(trusting(tc.trusted...), noon); !reflect.DeepEqual(got, tc.want) {
@@ -111,7 +111,7 @@ func TestJudgeLeaf(t *testing.T) {
 	ca, stranger := found(t, noon.Add(-100*day), noon.Add(265*day)), found(t, noon.Add(-100*day), noon.Add(265*day))
 	const where, what = "10.1.2.3:9443", "the certificate served at 10.1.2.3:9443"
 	const name = "quorate-webhook.quorate-system.svc"
-	const refused = "Look at the check certificate-authority; the manager serves a new one within seconds of it."
+	const refused = "See the certificate-authority check. The manager serves a new certificate within seconds after the CA is fixed."
 	sign := func(ca *certs.CA, from, to time.Time, name string) []*x509.Certificate {
 		leaf, err := certs.SignLeaf(ca, certs.Names{DNS: []string{name}}, from, to)
 		if err != nil {
@@ -125,19 +125,19 @@ func TestJudgeLeaf(t *testing.T) {
 		want   Finding
 	}{
 		{"good", sign(ca, noon.Add(-day), noon.Add(6*day), name),
-			Finding{State: OK, Seen: what + " is valid until 2026-03-07 12:00 UTC, for 6 days more"}},
+			Finding{State: OK, Seen: what + " is valid until 2026-03-07 12:00 UTC (6 days left)"}},
 		{"overdue", sign(ca, noon.Add(-6*day), noon.Add(day), name),
-			Finding{Warning, what + " is valid until 2026-03-02 12:00 UTC, for 1 day more, and its renewal is overdue", "The manager renews it when it runs: look at the check manager and at its logs."}},
+			Finding{Warning, what + " is valid until 2026-03-02 12:00 UTC (1 day left), and its renewal is overdue", "A running manager renews the certificate. See the manager check and the manager's logs."}},
 		{"nearly gone", sign(ca, noon.Add(-6*day), noon.Add(5*time.Hour), name),
-			Finding{Warning, what + " is valid until 2026-03-01 17:00 UTC, for 5 hours more, and its renewal is overdue", "The manager renews it when it runs: look at the check manager and at its logs."}},
+			Finding{Warning, what + " is valid until 2026-03-01 17:00 UTC (5 hours left), and its renewal is overdue", "A running manager renews the certificate. See the manager check and the manager's logs."}},
 		{"expired", sign(ca, noon.Add(-8*day), noon.Add(-day), name),
-			Finding{Failed, what + " expired 2026-02-28 12:00 UTC", "The manager renews it when it runs: look at the check manager."}},
+			Finding{Failed, what + " expired 2026-02-28 12:00 UTC", "A running manager renews the certificate. See the manager check."}},
 		{"from the future", sign(ca, noon.Add(day), noon.Add(8*day), name),
-			Finding{Failed, what + " is valid only from 2026-03-02 12:00 UTC", "Compare the clocks of this machine and of the manager's nodes."}},
+			Finding{Failed, what + " is not valid before 2026-03-02 12:00 UTC", "Compare the clocks of this machine and of the manager's nodes."}},
 		{"signed by others", sign(stranger, noon.Add(-day), noon.Add(6*day), name),
-			Finding{Failed, what + " is refused by the API server: x509: certificate signed by unknown authority", refused}},
+			Finding{Failed, what + " is not trusted by the API server: x509: certificate signed by unknown authority", refused}},
 		{"for another name", sign(ca, noon.Add(-day), noon.Add(6*day), "other.svc"),
-			Finding{Failed, what + " is refused by the API server: x509: certificate is valid for other.svc, not " + name, refused}},
+			Finding{Failed, what + " is not trusted by the API server: x509: certificate is valid for other.svc, not " + name, refused}},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			got := JudgeLeaf(tc.served, []*x509.Certificate{ca.Cert}, where, name, noon)

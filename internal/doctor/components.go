@@ -15,13 +15,13 @@ func checkComponents(ctx context.Context, c Config) []Finding {
 	configuration, problem := c.configuration(ctx)
 	switch {
 	case problem != nil && problem.State == Failed:
-		return []Finding{{Unknown, "there is no webhook configuration", "Look at the check webhook-configuration."}}
+		return []Finding{{Unknown, "the webhook configuration is missing", "See the webhook-configuration check."}}
 	case problem != nil:
 		return []Finding{*problem}
 	}
 	matches, err := components.LoadMatches(c.Names.Controller())
 	if err != nil {
-		return []Finding{{Unknown, err.Error(), "This quorate was built wrongly: use another."}}
+		return []Finding{{Unknown, err.Error(), "This quorate binary is faulty. Use a different build."}}
 	}
 	return []Finding{judgeComponents(configuration.Webhooks, matches)}
 }
@@ -36,7 +36,7 @@ func judgeComponents(webhooks []admissionregistrationv1.ValidatingWebhook, match
 		return Finding{Warning, fmt.Sprintf("webhook %s does not have the rules of this version yet", webhooks[outdated[0]].Name),
 			"The manager adds the rules once all of its pods have the same template. Wait for its rollout to finish."}
 	case ptr.Deref(webhooks[i].FailurePolicy, admissionregistrationv1.Fail) != admissionregistrationv1.Fail:
-		return Finding{Warning, "component protection is set to Warn: deletions that cost the quorum or data are admitted", deny}
+		return Finding{Warning, "component protection is set to Warn: deletions that would lose quorum or data are admitted", deny}
 	}
-	return Finding{State: OK, Seen: "changes to an Etcd's pods, PVCs and other objects are refused if they would cost the quorum or data"}
+	return Finding{State: OK, Seen: "changes to an Etcd's pods, PVCs and other objects are refused if they would lose quorum or data"}
 }

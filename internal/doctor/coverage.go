@@ -40,11 +40,11 @@ func judgeCoverage(entries []admissionregistrationv1.ValidatingWebhook, e Expect
 	}
 	var findings []Finding
 	if len(open) > 0 {
-		findings = append(findings, Finding{Failed, "the webhook has rules for requests that it is not asked about: " + strings.Join(open, ", "), reinstall})
+		findings = append(findings, Finding{Failed, "the webhook has rules for requests that its configuration does not match: " + strings.Join(open, ", "), reinstall})
 	}
 	if len(needless) > 0 {
 		findings = append(findings, Finding{Warning,
-			"the webhook is asked about DELETE of " + strings.Join(needless, ", ") + " without a rule for it, so a dead webhook holds namespaces that have any", reinstall})
+			"the webhook is called for DELETE of " + strings.Join(needless, ", ") + " but has no rule for it, so namespaces with these resources cannot be deleted while the webhook is down", reinstall})
 	}
 	return append(findings, judgeReach(entries, e.Group)...)
 }
@@ -59,7 +59,7 @@ func judgeReach(entries []admissionregistrationv1.ValidatingWebhook, group strin
 				continue
 			}
 			findings = append(findings, Finding{Failed,
-				fmt.Sprintf("%s is asked about kinds of others (API groups %q): a dead webhook would stop them", e.Name, r.APIGroups), reinstall})
+				fmt.Sprintf("%s is called for resources that are not Quorate's (API groups %q): changes to them would be refused while the webhook is down", e.Name, r.APIGroups), reinstall})
 		}
 	}
 	return findings

@@ -34,7 +34,7 @@ func checkCRDs(ctx context.Context, c Config) []Finding {
 	return summed(findings, fmt.Sprintf("the %d CRDs have the rules and the schema of this version", len(c.Expected.CRDs)))
 }
 
-const updateCRDs = "Install the CRDs of this version: kubectl apply -k manifests/crd. If the live ones are newer, use a newer quorate."
+const updateCRDs = "Install the CRDs of this version: kubectl apply -k manifests/crd. If the installed ones are newer, upgrade the quorate CLI."
 
 // JudgeCRD compares a live CRD with this version's: is it served, and are its
 // rules and its schema the same. Descriptions do not count.
@@ -61,7 +61,7 @@ func judgeEstablished(live *apiextensionsv1.CustomResourceDefinition) []Finding 
 		}
 	}
 	return []Finding{{Failed, fmt.Sprintf("CRD %s is not established, so its kind is not served", live.Name),
-		fmt.Sprintf("Look at its conditions: %s.", shell.Command("kubectl", "describe", "crd", live.Name))}}
+		fmt.Sprintf("Check its conditions: %s.", shell.Command("kubectl", "describe", "crd", live.Name))}}
 }
 
 func judgeVersion(name string, want, live apiextensionsv1.CustomResourceDefinitionVersion) []Finding {
@@ -76,7 +76,7 @@ func judgeVersion(name string, want, live apiextensionsv1.CustomResourceDefiniti
 	add(Failed, "has rules that differ from this version's", changes(rules.changed))
 	add(Warning, "has rules that this version does not know", rules.foreign)
 	schema := compare(keywords(want), keywords(live))
-	add(Warning, "has another schema than this version, at", slices.Concat(schema.missing, schema.foreign, slices.Sorted(maps.Keys(schema.changed))))
+	add(Warning, "has a schema that differs from this version's at", slices.Concat(schema.missing, schema.foreign, slices.Sorted(maps.Keys(schema.changed))))
 	return findings
 }
 

@@ -77,17 +77,17 @@ func TestJudgeCRD(t *testing.T) {
 				s.Properties["replicas"] = replicas
 				s.Properties["more"] = apiextensionsv1.JSONSchemaProps{Type: "string"}
 			})
-		}, []Finding{{Warning, "CRD etcds.quorate.dev has another schema than this version, at: spec.more type, spec.replicas maximum", updateCRDs}}},
+		}, []Finding{{Warning, "CRD etcds.quorate.dev has a schema that differs from this version's at: spec.more type, spec.replicas maximum", updateCRDs}}},
 		{"no status", func(_, live *apiextensionsv1.CustomResourceDefinition) {
 			live.Spec.Versions[0].Subresources.Status = nil
 		},
-			[]Finding{{Warning, "CRD etcds.quorate.dev has another schema than this version, at: subresources", updateCRDs}}},
+			[]Finding{{Warning, "CRD etcds.quorate.dev has a schema that differs from this version's at: subresources", updateCRDs}}},
 		{"not served", func(_, live *apiextensionsv1.CustomResourceDefinition) { live.Spec.Versions[0].Served = false },
 			[]Finding{{Failed, "CRD etcds.quorate.dev does not serve version v1alpha1", updateCRDs}}},
 		{"another version", func(_, live *apiextensionsv1.CustomResourceDefinition) { live.Spec.Versions[0].Name = "v1" },
 			[]Finding{{Failed, "CRD etcds.quorate.dev does not serve version v1alpha1", updateCRDs}}},
 		{"not established", func(_, live *apiextensionsv1.CustomResourceDefinition) { live.Status.Conditions = nil },
-			[]Finding{{Failed, "CRD etcds.quorate.dev is not established, so its kind is not served", "Look at its conditions: kubectl describe crd etcds.quorate.dev."}}},
+			[]Finding{{Failed, "CRD etcds.quorate.dev is not established, so its kind is not served", "Check its conditions: kubectl describe crd etcds.quorate.dev."}}},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			want, live := installed(t, "etcds.quorate.dev")

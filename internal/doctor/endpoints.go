@@ -64,7 +64,7 @@ func checkEndpoints(ctx context.Context, c Config) []Finding {
 	var findings []Finding
 	for _, d := range doors(configuration) {
 		if d.url != "" {
-			findings = append(findings, Finding{State: OK, Seen: fmt.Sprintf("the webhook is called at %s, which no Service stands for", d.url)})
+			findings = append(findings, Finding{State: OK, Seen: fmt.Sprintf("the webhook is called at %s, not through a Service", d.url)})
 			continue
 		}
 		addresses, problem := c.endpoints(ctx, d)
@@ -116,11 +116,11 @@ func portOf(slice discoveryv1.EndpointSlice) string {
 func judgeEndpoints(d door, addresses []string) Finding {
 	switch len(addresses) {
 	case 0:
-		return Finding{Failed, fmt.Sprintf("%s has no ready endpoint, so every gated change is refused", d),
-			fmt.Sprintf("Look at the manager's pods: %s.", shell.Command("kubectl", "-n", d.namespace, "get", "pods"))}
+		return Finding{Failed, fmt.Sprintf("%s has no ready endpoint, so every change that needs the admission webhook is refused", d),
+			fmt.Sprintf("Check the manager's pods: %s.", shell.Command("kubectl", "-n", d.namespace, "get", "pods"))}
 	case 1:
-		return Finding{Warning, fmt.Sprintf("%s has one ready endpoint, and none when that pod goes", d),
-			fmt.Sprintf("Look at the manager's other pods: %s.", shell.Command("kubectl", "-n", d.namespace, "get", "pods"))}
+		return Finding{Warning, fmt.Sprintf("%s has only one ready endpoint, so the webhook is down if that pod stops", d),
+			fmt.Sprintf("Check the manager's other pods: %s.", shell.Command("kubectl", "-n", d.namespace, "get", "pods"))}
 	}
 	return Finding{State: OK, Seen: fmt.Sprintf("%s has %d ready endpoints", d, len(addresses))}
 }

@@ -22,10 +22,10 @@ func TestWebhookAtAnAddress(t *testing.T) {
 		t.Fatal(err)
 	}
 	r := c.examine(t)
-	if got := r.check(t, "webhook-endpoints").Findings[0].Seen; got != "the webhook is called at "+address+", which no Service stands for" {
+	if got := r.check(t, "webhook-endpoints").Findings[0].Seen; got != "the webhook is called at "+address+", not through a Service" {
 		t.Errorf("endpoints: %q", got)
 	}
-	want := "the certificate served at quorate-webhook.quorate-system.svc:443 is valid until 2026-03-07 12:00 UTC, for 6 days more"
+	want := "the certificate served at quorate-webhook.quorate-system.svc:443 is valid until 2026-03-07 12:00 UTC (6 days left)"
 	if got := r.check(t, "serving-certificate"); got.State != OK || got.Findings[0].Seen != want {
 		t.Errorf("leaf: %+v, want %q", got, want)
 	}
@@ -36,7 +36,7 @@ func TestWebhookAddressGiven(t *testing.T) {
 	c := healthy(t)
 	c.config.Addresses = []string{"127.0.0.1:9443"}
 	c.react("endpointslices", "list", errors.New("not needed"))
-	want := "the certificate served at 127.0.0.1:9443 is valid until 2026-03-07 12:00 UTC, for 6 days more"
+	want := "the certificate served at 127.0.0.1:9443 is valid until 2026-03-07 12:00 UTC (6 days left)"
 	if got := c.examine(t).check(t, "serving-certificate"); got.State != OK || got.Findings[0].Seen != want {
 		t.Errorf("got %+v, want %q", got, want)
 	}

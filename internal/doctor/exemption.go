@@ -28,14 +28,14 @@ func judgeExemption(ctx context.Context, e admissionregistrationv1.ValidatingWeb
 			return []Finding{{Failed, fmt.Sprintf("%s has match conditions that fail for %s: %v", e.Name, describe(u), err), reinstall}}
 		case called && u.GetName() == controller:
 			findings = append(findings, Finding{Failed,
-				fmt.Sprintf("%s does not leave out %s, so a dead webhook stops the controller too", e.Name, controller), reinstall})
+				fmt.Sprintf("%s does not exempt %s, so the controller is blocked while the webhook is down", e.Name, controller), reinstall})
 		case !called && u.GetName() != controller:
-			findings = append(findings, Finding{Failed, fmt.Sprintf("%s is not asked about changes by %s", e.Name, describe(u)), reinstall})
+			findings = append(findings, Finding{Failed, fmt.Sprintf("%s is not called for changes by %s", e.Name, describe(u)), reinstall})
 		}
 	}
 	if len(findings) == 0 && !plainly(e.MatchConditions) {
 		findings = append(findings, Finding{Warning,
-			fmt.Sprintf("%s has match conditions that look at more than the user, so who is left out cannot be told for sure", e.Name), reinstall})
+			fmt.Sprintf("%s has match conditions that depend on more than the user name, so the exempt users cannot be determined", e.Name), reinstall})
 	}
 	return findings
 }
@@ -97,7 +97,7 @@ func strangers(controller string) []user.Info {
 }
 
 func describe(u user.Info) string {
-	return fmt.Sprintf("%s of %s", u.GetName(), strings.Join(u.GetGroups(), ", "))
+	return fmt.Sprintf("%s in groups %s", u.GetName(), strings.Join(u.GetGroups(), ", "))
 }
 
 // plainly reports whether the conditions look at the user name alone: then the

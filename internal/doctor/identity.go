@@ -66,7 +66,7 @@ func JudgeIdentity(r RBAC, n Names) []Finding {
 	}
 	slices.SortStableFunc(findings, func(a, b Finding) int { return cmp.Compare(severity[b.State], severity[a.State]) })
 	if len(findings) == 0 {
-		return []Finding{{State: OK, Seen: fmt.Sprintf("by RBAC nobody but %d of Kubernetes' own may act as %s", len(own), n.Controller())}}
+		return []Finding{{State: OK, Seen: fmt.Sprintf("RBAC allows only built-in Kubernetes subjects (%d) to act as %s", len(own), n.Controller())}}
 	}
 	return findings
 }
@@ -92,7 +92,7 @@ func subjectName(s rbacv1.Subject) string {
 
 func judgeSubject(name string, grants []Grant, all int) Finding {
 	f := Finding{State: Warning, Seen: fmt.Sprintf("%s may %s", name, describeGrants(grants, all)),
-		WayOut: "Whoever acts as the controller goes past the webhook and the policies. If that is not meant, take it out of the binding."}
+		WayOut: "Anyone who can act as the controller bypasses the admission webhook and policies. If this is not intended, remove the subject from the binding."}
 	if slices.Contains(everybody, grants[0].Subject.Name) {
 		f.State = Failed
 	}

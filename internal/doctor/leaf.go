@@ -34,12 +34,12 @@ func (Dialer) Leaf(ctx context.Context, address, serverName string) ([]*x509.Cer
 	dialer := tls.Dialer{Config: &tls.Config{ServerName: serverName, InsecureSkipVerify: true, MinVersion: tls.VersionTLS12}}
 	conn, err := dialer.DialContext(ctx, "tcp", address)
 	if err != nil {
-		return nil, fmt.Errorf("shake hands with %s: %w", address, err)
+		return nil, fmt.Errorf("TLS handshake with %s: %w", address, err)
 	}
 	defer conn.Close()
 	served := conn.(*tls.Conn).ConnectionState().PeerCertificates
 	if len(served) == 0 {
-		return nil, fmt.Errorf("shake hands with %s: %w", address, ErrNoCertificate)
+		return nil, fmt.Errorf("TLS handshake with %s: %w", address, ErrNoCertificate)
 	}
 	return served, nil
 }
@@ -60,7 +60,7 @@ func checkLeaves(ctx context.Context, c Config) []Finding {
 		}
 	}
 	if len(findings) == 0 {
-		return []Finding{{Unknown, "there is no ready endpoint whose certificate could be seen", "Look at the check webhook-endpoints."}}
+		return []Finding{{Unknown, "the webhook has no ready endpoint, so its certificate cannot be checked", "See the webhook-endpoints check."}}
 	}
 	return findings
 }
@@ -75,7 +75,7 @@ func (c Config) addresses(ctx context.Context, d door) ([]string, *Finding) {
 	}
 	u, err := url.Parse(d.url)
 	if err != nil {
-		return nil, &Finding{Failed, fmt.Sprintf("the webhook's address %q is none: %v", d.url, err), reinstall}
+		return nil, &Finding{Failed, fmt.Sprintf("the webhook's URL %q is invalid: %v", d.url, err), reinstall}
 	}
 	port := u.Port()
 	if port == "" {
@@ -100,8 +100,8 @@ func (c Config) checkLeaf(ctx context.Context, d door, address string, trusted [
 		return c.Leaves.Leaf(ctx, address, d.serverName())
 	})
 	if err != nil {
-		return Finding{Unknown, fmt.Sprintf("the webhook at %s cannot be reached from here: %v", address, err),
-			fmt.Sprintf("Make a way: %s, and beside it: quorate doctor --webhook-address 127.0.0.1:9443.",
+		return Finding{Unknown, fmt.Sprintf("the webhook at %s is unreachable from this machine: %v", address, err),
+			fmt.Sprintf("Run %s, and in another terminal: quorate doctor --webhook-address 127.0.0.1:9443.",
 				shell.Command("kubectl", "-n", c.Names.Namespace, "port-forward", "deploy/"+c.Names.Deployment, "9443:webhook"))}
 	}
 	return JudgeLeaf(served, trusted, address, d.serverName(), c.Now())
@@ -123,8 +123,8 @@ func JudgeLeaf(served, trusted []*x509.Certificate, address, serverName string, 
 	}
 	_, err := served[0].Verify(x509.VerifyOptions{Roots: roots, Intermediates: between, DNSName: serverName, CurrentTime: now})
 	if err != nil {
-		return Finding{Failed, fmt.Sprintf("%s is refused by the API server: %v", what, err),
-			"Look at the check certificate-authority; the manager serves a new one within seconds of it."}
+		return Finding{Failed, fmt.Sprintf("%s is not trusted by the API server: %v", what, err),
+			"See the certificate-authority check. The manager serves a new certificate within seconds after the CA is fixed."}
 	}
 	return life
 }

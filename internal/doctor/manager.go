@@ -17,7 +17,7 @@ const wantedReplicas = 2
 
 func checkManager(ctx context.Context, c Config) []Finding {
 	name := c.Names.Namespace + "/" + c.Names.Deployment
-	missing := Finding{Failed, fmt.Sprintf("there is no Deployment %s", name), "Install the manifests: kubectl apply -k manifests/default."}
+	missing := Finding{Failed, fmt.Sprintf("Deployment %s is missing", name), "Install the manifests: kubectl apply -k manifests/default."}
 	deployment, problem := one(ctx, c, "the Deployment "+name, "get deployments.apps in "+c.Names.Namespace, missing,
 		func(ctx context.Context) (*appsv1.Deployment, error) {
 			return c.Kube.AppsV1().Deployments(c.Names.Namespace).Get(ctx, c.Names.Deployment, metav1.GetOptions{})
@@ -44,13 +44,13 @@ func judgeReplicas(d *appsv1.Deployment) Finding {
 	seen := fmt.Sprintf("%d of %d replicas are ready", ready, asked)
 	switch {
 	case ready == 0:
-		return Finding{Failed, seen + ", so every gated change is refused",
-			fmt.Sprintf("Look at the pods: %s; then at their logs.", shell.Command("kubectl", "-n", d.Namespace, "describe", "pods"))}
+		return Finding{Failed, seen + ", so every change that needs the admission webhook is refused",
+			fmt.Sprintf("Check the pods and their logs: %s.", shell.Command("kubectl", "-n", d.Namespace, "describe", "pods"))}
 	case asked < wantedReplicas:
-		return Finding{Warning, seen + ", and one replica is down whenever its node is drained",
-			fmt.Sprintf("Run at least %d: %s.", wantedReplicas, shell.Command("kubectl", "-n", d.Namespace, "scale", "deployment", d.Name, fmt.Sprintf("--replicas=%d", wantedReplicas)))}
+		return Finding{Warning, seen + "; with a single replica, the webhook is down whenever its Node is drained",
+			fmt.Sprintf("Run at least %d replicas: %s.", wantedReplicas, shell.Command("kubectl", "-n", d.Namespace, "scale", "deployment", d.Name, fmt.Sprintf("--replicas=%d", wantedReplicas)))}
 	case ready < asked:
-		return Finding{Warning, seen, fmt.Sprintf("Look at the pods that are not: %s.", shell.Command("kubectl", "-n", d.Namespace, "get", "pods"))}
+		return Finding{Warning, seen, fmt.Sprintf("Check the pods that are not ready: %s.", shell.Command("kubectl", "-n", d.Namespace, "get", "pods"))}
 	}
 	return Finding{State: OK, Seen: seen}
 }
@@ -65,8 +65,8 @@ func judgeBudgets(d *appsv1.Deployment, budgets []policyv1.PodDisruptionBudget) 
 		if b.Spec.MinAvailable == nil && b.Spec.MaxUnavailable == nil {
 			continue
 		}
-		return Finding{State: OK, Seen: fmt.Sprintf("PodDisruptionBudget %s keeps an eviction from taking all of them", b.Name)}
+		return Finding{State: OK, Seen: fmt.Sprintf("PodDisruptionBudget %s prevents all replicas from being evicted at once", b.Name)}
 	}
-	return Finding{Warning, "no PodDisruptionBudget covers the manager's pods, so a drain may take all of them at once",
-		"Install the one of the manifests: kubectl apply -k manifests/default."}
+	return Finding{Warning, "no PodDisruptionBudget covers the manager's pods, so a drain can evict all of them at once",
+		"Install the PDB from the manifests: kubectl apply -k manifests/default."}
 }

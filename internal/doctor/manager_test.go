@@ -19,10 +19,10 @@ func TestJudgeVersion(t *testing.T) {
 		{"v1.34.0", OK, "Kubernetes v1.34.0 is supported"},
 		{"v1.37.2-eks-123", OK, "Kubernetes v1.37.2-eks-123 is supported"},
 		{"v1.33.9", Failed, "Kubernetes v1.33.9 is older than 1.34"},
-		{"v1.38.0", Warning, "Kubernetes v1.38.0 is newer than 1.37, the last that this version was tested with"},
-		{"v2.34.0", Warning, "Kubernetes v2.34.0 is newer than 1.37, the last that this version was tested with"},
-		{"v0.0.0-master+$Format:%H$", Unknown, `the server calls itself "v0.0.0-master+$Format:%H$", which names no release`},
-		{"", Unknown, `the server calls itself "", which names no release`},
+		{"v1.38.0", Warning, "Kubernetes v1.38.0 is newer than 1.37, the latest version that this Quorate was tested with"},
+		{"v2.34.0", Warning, "Kubernetes v2.34.0 is newer than 1.37, the latest version that this Quorate was tested with"},
+		{"v0.0.0-master+$Format:%H$", Unknown, `the API server reports "v0.0.0-master+$Format:%H$", which is not a recognized version`},
+		{"", Unknown, `the API server reports "", which is not a recognized version`},
 	} {
 		if got := JudgeVersion(tc.version, []int{34, 35, 36, 37}); got.State != tc.state || got.Seen != tc.seen {
 			t.Errorf("%q: got %s %q, want %s %q", tc.version, got.State, got.Seen, tc.state, tc.seen)
@@ -37,9 +37,9 @@ func TestJudgeReplicas(t *testing.T) {
 		seen               string
 	}{
 		{"good", "readyReplicas: 2", "replicas: 2", OK, "2 of 2 replicas are ready"},
-		{"none", "{}", "replicas: 2", Failed, "0 of 2 replicas are ready, so every gated change is refused"},
+		{"none", "{}", "replicas: 2", Failed, "0 of 2 replicas are ready, so every change that needs the admission webhook is refused"},
 		{"one down", "readyReplicas: 1", "replicas: 2", Warning, "1 of 2 replicas are ready"},
-		{"only one wanted", "readyReplicas: 1", "{}", Warning, "1 of 1 replicas are ready, and one replica is down whenever its node is drained"},
+		{"only one wanted", "readyReplicas: 1", "{}", Warning, "1 of 1 replicas are ready; with a single replica, the webhook is down whenever its Node is drained"},
 	} {
 		d := decode[appsv1.Deployment](t, "metadata: {name: m, namespace: n}\nspec: {"+strings.Trim(tc.spec, "{}")+"}\nstatus: {"+strings.Trim(tc.status, "{}")+"}")
 		if got := judgeReplicas(d); got.State != tc.state || got.Seen != tc.seen {
@@ -79,8 +79,8 @@ func TestEndpoints(t *testing.T) {
 		state     State
 		seen      string
 	}{
-		{nil, Failed, "Service quorate-system/quorate-webhook has no ready endpoint, so every gated change is refused"},
-		{[]string{"a"}, Warning, "Service quorate-system/quorate-webhook has one ready endpoint, and none when that pod goes"},
+		{nil, Failed, "Service quorate-system/quorate-webhook has no ready endpoint, so every change that needs the admission webhook is refused"},
+		{[]string{"a"}, Warning, "Service quorate-system/quorate-webhook has only one ready endpoint, so the webhook is down if that pod stops"},
 		{[]string{"a", "b"}, OK, "Service quorate-system/quorate-webhook has 2 ready endpoints"},
 	} {
 		if got := judgeEndpoints(d, tc.addresses); got.State != tc.state || got.Seen != tc.seen {

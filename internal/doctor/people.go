@@ -15,7 +15,7 @@ func reaching() []Power {
 	change := []string{"create", "update", "patch", "delete"}
 	return []Power{
 		{What: "restore clusters", by: []rbacv1.PolicyRule{allow("quorate.dev", []string{"etcds", "talosclusters"}, []string{"override"})}},
-		{What: "have Nodes drained and backups taken", by: []rbacv1.PolicyRule{
+		{What: "trigger Node drains and backups", by: []rbacv1.PolicyRule{
 			allow("quorate.dev", []string{"talosclusters", "talosmachines", "talosetcdbackups"}, change)}},
 	}
 }
@@ -48,20 +48,20 @@ func JudgePeople(r RBAC, n Names) []Finding {
 	for _, p := range reaching() {
 		for _, role := range r.ClusterRoles {
 			if slices.Contains(forNamespaces, role.Name) && slices.ContainsFunc(role.Rules, p.grantedBy) {
-				findings = append(findings, Finding{Failed, fmt.Sprintf("everybody with the ClusterRole %s in a namespace may %s from there", role.Name, p.What),
-					"Take the label rbac.authorization.k8s.io/aggregate-to-" + role.Name + " off the ClusterRole that gives it, and bind that to those who should."})
+				findings = append(findings, Finding{Failed, fmt.Sprintf("anyone with the ClusterRole %s in a namespace may %s from that namespace", role.Name, p.What),
+					"Remove the label rbac.authorization.k8s.io/aggregate-to-" + role.Name + " from the ClusterRole that grants this permission, and bind that ClusterRole only to the users who need it."})
 			}
 		}
 		names := r.holders(p, n)
-		text := "nobody but administrators"
+		text := "only administrators"
 		if len(names) > 0 {
 			text = some(names)
 		}
 		state, wayOut := OK, ""
-		if slices.ContainsFunc(everybody, func(group string) bool { return slices.Contains(names, "Group "+group+" everywhere") }) {
-			state, wayOut = Failed, "Take the group out of the binding."
+		if slices.ContainsFunc(everybody, func(group string) bool { return slices.Contains(names, "Group "+group+" in all namespaces") }) {
+			state, wayOut = Failed, "Remove the group from the binding."
 		}
-		holders = append(holders, Finding{state, fmt.Sprintf("by RBAC %s may %s", text, p.What), wayOut})
+		holders = append(holders, Finding{state, fmt.Sprintf("RBAC allows %s to %s", text, p.What), wayOut})
 	}
 	return append(findings, holders...)
 }
@@ -72,7 +72,7 @@ func (r RBAC) holders(p Power, n Names) (names []string) {
 		if !slices.ContainsFunc(r.rules(b.role, b.namespace), p.grantedBy) {
 			continue
 		}
-		where := " everywhere"
+		where := " in all namespaces"
 		if b.namespace != "" {
 			where = " in " + b.namespace
 		}

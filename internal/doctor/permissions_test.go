@@ -50,8 +50,8 @@ func TestSecretOutOfReach(t *testing.T) {
 	c := healthy(t)
 	c.react("secrets", "get", apierrors.NewForbidden(schema.GroupResource{}, "x", nil))
 	check := c.examine(t).check(t, "certificate-authority")
-	want := []Finding{{Unknown, "the Secret quorate-system/quorate-webhook-ca may not be read by you",
-		"Ask for the permission to get secrets quorate-webhook-ca in quorate-system, or let somebody run this who has it."}}
+	want := []Finding{{Unknown, "you are not allowed to read the Secret quorate-system/quorate-webhook-ca",
+		"Ask for permission to get secrets quorate-webhook-ca in quorate-system, or run this command as a user who has it."}}
 	if check.State != Unknown || !slices.Equal(check.Findings, want) {
 		t.Errorf("got %+v\nwant %+v", check.Findings, want)
 	}

@@ -12,7 +12,7 @@ import (
 	"github.com/quorate/quorate/manifests"
 )
 
-const updatePolicies = "Install the policies of this version: kubectl apply -k manifests/policy. If the live ones are newer, use a newer quorate."
+const updatePolicies = "Install the policies of this version: kubectl apply -k manifests/policy. If the installed ones are newer, upgrade the quorate CLI."
 
 func checkPolicies(ctx context.Context, c Config) []Finding {
 	policies, err := read(ctx, c, func(ctx context.Context) (*admissionregistrationv1.ValidatingAdmissionPolicyList, error) {
@@ -45,10 +45,10 @@ func judgePolicies(e Expected, policies []admissionregistrationv1.ValidatingAdmi
 		findings = append(findings, JudgePolicy(want, &policies[i])...)
 	}
 	if absent > 0 && absent == len(e.Policies) {
-		return []Finding{{Warning, "the policies are not installed: CRD rules and webhook judge alone", updatePolicies}}
+		return []Finding{{Warning, "the admission policies are not installed, so only the CRD rules and the webhook validate changes", updatePolicies}}
 	}
 	findings = append(findings, judgeBindings(e.Bindings, bindings)...)
-	return summed(findings, fmt.Sprintf("the %d policies and their bindings are those of this version", len(e.Policies)))
+	return summed(findings, fmt.Sprintf("the %d policies and their bindings match this version", len(e.Policies)))
 }
 
 func judgeBindings(wanted []*admissionregistrationv1.ValidatingAdmissionPolicyBinding, live []admissionregistrationv1.ValidatingAdmissionPolicyBinding) []Finding {
@@ -128,12 +128,12 @@ func orStandard[T any](value *T, standard T) *T {
 func checkProtection(ctx context.Context, c Config) []Finding {
 	policy, binding, err := manifests.LoadProtection()
 	if err != nil {
-		return []Finding{{Unknown, err.Error(), "This quorate was built wrongly: use another."}}
+		return []Finding{{Unknown, err.Error(), "This quorate binary is faulty. Use a different build."}}
 	}
 	name := policy.Name
 	const wayOut = "Install it: kubectl apply -k manifests/protection, or helm upgrade."
 	missing := func(what string) Finding {
-		return Finding{Failed, fmt.Sprintf("%s %s is missing, so deleting a CRD may end every Etcd unasked", what, name), wayOut}
+		return Finding{Failed, fmt.Sprintf("%s %s is missing, so nothing prevents deleting a CRD, which can delete every Etcd", what, name), wayOut}
 	}
 	admission := c.Kube.AdmissionregistrationV1()
 	live, problem := one(ctx, c, "policy "+name, "get validatingadmissionpolicies.admissionregistration.k8s.io", missing("policy"),
@@ -154,5 +154,5 @@ func checkProtection(ctx context.Context, c Config) []Finding {
 	if len(parts) > 0 {
 		return []Finding{{Failed, fmt.Sprintf("policy %s or its binding differs from this version's in %s", name, list(parts)), wayOut}}
 	}
-	return []Finding{{State: OK, Seen: "deleting a CRD, and every object of its kind with it, is refused without an annotation"}}
+	return []Finding{{State: OK, Seen: "deleting a CRD, which deletes every object of its kind, is refused unless the CRD is annotated to allow it"}}
 }

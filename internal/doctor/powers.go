@@ -43,20 +43,20 @@ func powers(n Names) []Power {
 func directPowers(n Names) []Power {
 	change := []string{"create", "update", "patch"}
 	return []Power{
-		{What: "impersonate it", Direct: true, by: []rbacv1.PolicyRule{
+		{What: "impersonate the controller", Direct: true, by: []rbacv1.PolicyRule{
 			allow("", []string{"serviceaccounts"}, []string{"impersonate"}, n.ServiceAccount),
 			allow("authentication.k8s.io", []string{"serviceaccounts"}, []string{"impersonate:serviceaccount"}, n.ServiceAccount)}},
-		{What: "create tokens for it", Direct: true, by: []rbacv1.PolicyRule{
+		{What: "create tokens for the controller", Direct: true, by: []rbacv1.PolicyRule{
 			allow("", []string{"serviceaccounts/token"}, []string{"create"}, n.ServiceAccount)}},
-		{What: "create token Secrets for it", Direct: true, by: []rbacv1.PolicyRule{
+		{What: "create token Secrets for the controller", Direct: true, by: []rbacv1.PolicyRule{
 			allow("", []string{"secrets"}, []string{"create"})}},
-		{What: "run pods as it", Direct: true, by: []rbacv1.PolicyRule{
+		{What: "run pods as the controller", Direct: true, by: []rbacv1.PolicyRule{
 			allow("", []string{"pods"}, []string{"create"}),
 			allow("", []string{"replicationcontrollers"}, change),
 			allow("apps", []string{"deployments", "statefulsets", "daemonsets", "replicasets"}, change),
 			allow("apps", []string{"deployments"}, change, n.Deployment),
 			allow("batch", []string{"jobs", "cronjobs"}, change)}},
-		{What: "enter its pods", Direct: true, by: []rbacv1.PolicyRule{
+		{What: "exec into the controller's pods", Direct: true, by: []rbacv1.PolicyRule{
 			allow("", []string{"pods/exec", "pods/attach"}, []string{"create", "get"}),
 			allow("", []string{"pods/ephemeralcontainers"}, []string{"update", "patch"})}},
 	}
@@ -64,20 +64,20 @@ func directPowers(n Names) []Power {
 
 func indirectPowers() []Power {
 	return []Power{
-		{What: "impersonate users or groups who may", clusterWide: true, by: []rbacv1.PolicyRule{
+		{What: "impersonate privileged users or groups", clusterWide: true, by: []rbacv1.PolicyRule{
 			allow("", []string{"users", "groups"}, []string{"impersonate"}),
 			allow("", []string{"groups"}, []string{"impersonate"}, "system:masters"),
 			allow("authentication.k8s.io", []string{"users", "groups"}, []string{"impersonate:user-info"})}},
-		{What: "give itself any cluster role", clusterWide: true, by: []rbacv1.PolicyRule{
+		{What: "grant itself any ClusterRole", clusterWide: true, by: []rbacv1.PolicyRule{
 			allow("rbac.authorization.k8s.io", []string{"clusterroles"}, []string{"escalate", "bind"}),
 			allow("rbac.authorization.k8s.io", []string{"clusterroles"}, []string{"escalate", "bind"}, "cluster-admin")}},
-		{What: "give itself any role there", by: []rbacv1.PolicyRule{
+		{What: "grant itself any Role in the controller's namespace", by: []rbacv1.PolicyRule{
 			allow("rbac.authorization.k8s.io", []string{"roles"}, []string{"escalate", "bind"})}},
-		{What: "approve client certificates in its name", clusterWide: true, by: []rbacv1.PolicyRule{
+		{What: "approve client certificates for the controller's user name", clusterWide: true, by: []rbacv1.PolicyRule{
 			allow("certificates.k8s.io", []string{"signers"}, []string{"approve"}, "kubernetes.io/kube-apiserver-client")}},
-		{What: "enter its pods through the kubelet", clusterWide: true, by: []rbacv1.PolicyRule{
+		{What: "exec into the controller's pods through the kubelet", clusterWide: true, by: []rbacv1.PolicyRule{
 			allow("", []string{"nodes/proxy"}, []string{"create", "get"})}},
-		{What: "read the key of the webhook's certificate authority", by: []rbacv1.PolicyRule{
+		{What: "read the private key of the webhook's CA", by: []rbacv1.PolicyRule{
 			allow("", []string{"secrets"}, []string{"get", "list", "watch"})}},
 	}
 }

@@ -38,12 +38,12 @@ var questions = []question{
 func Run(ctx context.Context, c Config) (Report, error) {
 	c = c.withDefaults()
 	if _, err := c.version(ctx); err != nil && !apierrors.IsForbidden(err) {
-		return Report{}, fmt.Errorf("ask the API server for its version: %w", err)
+		return Report{}, fmt.Errorf("get the API server's version: %w", err)
 	}
 	var r Report
 	for _, q := range questions {
 		if err := ctx.Err(); err != nil {
-			return r, fmt.Errorf("examine %s: %w", q.name, err)
+			return r, fmt.Errorf("run check %s: %w", q.name, err)
 		}
 		r.Checks = append(r.Checks, checkOf(q.name, q.ask(ctx, c)))
 	}
@@ -75,14 +75,14 @@ func (c Config) unread(what, permission string, err error) Finding {
 	f := Finding{State: Unknown}
 	switch {
 	case apierrors.IsForbidden(err) || apierrors.IsUnauthorized(err):
-		f.Seen = fmt.Sprintf("%s may not be read by you", what)
-		f.WayOut = fmt.Sprintf("Ask for the permission to %s, or let somebody run this who has it.", permission)
+		f.Seen = fmt.Sprintf("you are not allowed to read %s", what)
+		f.WayOut = fmt.Sprintf("Ask for permission to %s, or run this command as a user who has it.", permission)
 	case errors.Is(err, context.DeadlineExceeded) || apierrors.IsTimeout(err) || apierrors.IsServerTimeout(err):
-		f.Seen = fmt.Sprintf("%s could not be read: no answer within %s", what, c.Timeout)
-		f.WayOut = "Look at the API server's health, then run this again."
+		f.Seen = fmt.Sprintf("%s could not be read: no response within %s", what, c.Timeout)
+		f.WayOut = "Check the health of the API server, then run this command again."
 	default:
 		f.Seen = fmt.Sprintf("%s could not be read: %v", what, err)
-		f.WayOut = "Look at the error, then run this again."
+		f.WayOut = "Fix the error, then run this command again."
 	}
 	return f
 }

@@ -38,10 +38,10 @@ func TestFaults(t *testing.T) {
 	}{
 		{"no webhook", "webhook-configuration", func(c *clinic) error {
 			return c.kube.AdmissionregistrationV1().ValidatingWebhookConfigurations().Delete(ctx, "quorate-gate", metav1.DeleteOptions{})
-		}, Failed, "there is no ValidatingWebhookConfiguration quorate-gate, so the webhook is never asked"},
+		}, Failed, "ValidatingWebhookConfiguration quorate-gate is missing, so the webhook is never called"},
 		{"no webhook, nowhere to look", "webhook-endpoints", func(c *clinic) error {
 			return c.kube.AdmissionregistrationV1().ValidatingWebhookConfigurations().Delete(ctx, "quorate-gate", metav1.DeleteOptions{})
-		}, Unknown, "there is no webhook configuration that says where to look"},
+		}, Unknown, "the webhook configuration is missing, so this check cannot run"},
 		{"no CRD", "crds", func(c *clinic) error {
 			return c.extensions.ApiextensionsV1().CustomResourceDefinitions().Delete(ctx, "etcds.quorate.dev", metav1.DeleteOptions{})
 		}, Failed, "CRD etcds.quorate.dev is missing"},
@@ -68,13 +68,13 @@ func TestFaults(t *testing.T) {
 				}
 			}
 			return nil
-		}, Warning, "the policies are not installed: CRD rules and webhook judge alone"},
+		}, Warning, "the admission policies are not installed, so only the CRD rules and the webhook validate changes"},
 		{"nothing protects the CRDs", "crd-protection", func(c *clinic) error {
 			return c.kube.AdmissionregistrationV1().ValidatingAdmissionPolicies().Delete(ctx, "quorate-protection", metav1.DeleteOptions{})
-		}, Failed, "policy quorate-protection is missing, so deleting a CRD may end every Etcd unasked"},
+		}, Failed, "policy quorate-protection is missing, so nothing prevents deleting a CRD, which can delete every Etcd"},
 		{"a protection that is not bound", "crd-protection", func(c *clinic) error {
 			return c.kube.AdmissionregistrationV1().ValidatingAdmissionPolicyBindings().Delete(ctx, "quorate-protection", metav1.DeleteOptions{})
-		}, Failed, "policy binding quorate-protection is missing, so deleting a CRD may end every Etcd unasked"},
+		}, Failed, "policy binding quorate-protection is missing, so nothing prevents deleting a CRD, which can delete every Etcd"},
 		{"a protection that lets all through", "crd-protection", func(c *clinic) error {
 			api := c.kube.AdmissionregistrationV1().ValidatingAdmissionPolicies()
 			p, err := api.Get(ctx, "quorate-protection", metav1.GetOptions{})
@@ -87,49 +87,49 @@ func TestFaults(t *testing.T) {
 		}, Failed, "policy quorate-protection or its binding differs from this version's in validations"},
 		{"no Deployment", "manager", func(c *clinic) error {
 			return c.kube.AppsV1().Deployments(namespace).Delete(ctx, "quorate-manager", metav1.DeleteOptions{})
-		}, Failed, "there is no Deployment quorate-system/quorate-manager"},
+		}, Failed, "Deployment quorate-system/quorate-manager is missing"},
 		{"no budget", "manager", func(c *clinic) error {
 			return c.kube.PolicyV1().PodDisruptionBudgets(namespace).Delete(ctx, "quorate-manager", metav1.DeleteOptions{})
-		}, Warning, "no PodDisruptionBudget covers the manager's pods, so a drain may take all of them at once"},
+		}, Warning, "no PodDisruptionBudget covers the manager's pods, so a drain can evict all of them at once"},
 		{"no endpoints", "webhook-endpoints", func(c *clinic) error {
 			return c.kube.DiscoveryV1().EndpointSlices(namespace).Delete(ctx, "quorate-webhook-1", metav1.DeleteOptions{})
-		}, Failed, "Service quorate-system/quorate-webhook has no ready endpoint, so every gated change is refused"},
+		}, Failed, "Service quorate-system/quorate-webhook has no ready endpoint, so every change that needs the admission webhook is refused"},
 		{"no endpoints, no leaf", "serving-certificate", func(c *clinic) error {
 			return c.kube.DiscoveryV1().EndpointSlices(namespace).Delete(ctx, "quorate-webhook-1", metav1.DeleteOptions{})
-		}, Unknown, "there is no ready endpoint whose certificate could be seen"},
+		}, Unknown, "the webhook has no ready endpoint, so its certificate cannot be checked"},
 		{"out of reach", "serving-certificate", func(c *clinic) error { c.config.Leaves = leaves{err: errors.New("no route")}; return nil },
-			Unknown, "the webhook at 10.1.2.3:9443 cannot be reached from here: no route"},
+			Unknown, "the webhook at 10.1.2.3:9443 is unreachable from this machine: no route"},
 		{"no Secret", "certificate-authority", func(c *clinic) error {
 			return c.kube.CoreV1().Secrets(namespace).Delete(ctx, "quorate-webhook-ca", metav1.DeleteOptions{})
-		}, Failed, "there is no Secret quorate-system/quorate-webhook-ca, so no certificate can be signed"},
+		}, Failed, "Secret quorate-system/quorate-webhook-ca is missing, so no certificate can be signed"},
 		{"silence", "webhook-answers", func(c *clinic) error { c.config.Prober = prober{}; return nil },
-			Failed, "a dry run was allowed without a word of the webhook, so it is not asked"},
+			Failed, "a dry-run request was admitted without the expected warning, so the API server is not calling the webhook"},
 		{"silence for the controller", "webhook-answers", func(c *clinic) error { c.config.Prober = prober{user: DefaultNames().Controller()}; return nil },
-			Unknown, "the webhook is not asked about changes by the controller, which you are"},
+			Unknown, "you are authenticated as the controller, which is exempt from the webhook"},
 		{"other words", "webhook-answers", func(c *clinic) error { c.config.Prober = prober{warnings: []string{"even"}}; return nil },
-			Warning, `a dry run was answered with other words than this version's webhook uses: ["even"]`},
+			Warning, `a dry-run request returned warnings that differ from those of this version's webhook: ["even"]`},
 		{"a dead webhook", "webhook-answers", func(c *clinic) error {
 			c.config.Prober = prober{err: status(500, metav1.StatusReasonInternalError, `Internal error occurred: failed calling webhook "gate.quorate.dev": failed to call webhook: connection refused`)}
 			return nil
-		}, Failed, "the API server cannot get a verdict from the webhook: failed to call webhook: connection refused"},
+		}, Failed, "the API server failed to call the webhook: failed to call webhook: connection refused"},
 		{"a webhook that refuses the probe", "webhook-answers", func(c *clinic) error {
 			c.config.Prober = prober{err: status(403, metav1.StatusReasonForbidden, `admission webhook "gate.quorate.dev" denied the request: No. (newer-rule)`)}
 			return nil
-		}, Warning, "the webhook answers, but refuses what this version's allows: No. (newer-rule)"},
+		}, Warning, "the webhook responds, but refuses a request that this version allows: No. (newer-rule)"},
 		{"no right to ask", "webhook-answers", func(c *clinic) error {
 			c.config.Prober = prober{err: status(403, metav1.StatusReasonForbidden, `etcds.quorate.dev is forbidden: User "alice" cannot create resource "etcds" in API group "quorate.dev" in the namespace "quorate-system"`)}
 			return nil
-		}, Unknown, `you may not ask: User "alice" cannot create resource "etcds" in API group "quorate.dev" in the namespace "quorate-system"`},
+		}, Unknown, `you are not allowed to send the dry-run request: User "alice" cannot create resource "etcds" in API group "quorate.dev" in the namespace "quorate-system"`},
 		{"a quota before the webhook", "webhook-answers", func(c *clinic) error {
 			c.config.Prober = prober{err: status(403, metav1.StatusReasonForbidden, `etcds.quorate.dev "x" is forbidden: exceeded quota: few, requested: count/etcds.quorate.dev=1`)}
 			return nil
-		}, Unknown, "the dry run was refused before the webhook was asked, by layer quota: exceeded quota: few, requested: count/etcds.quorate.dev=1"},
+		}, Unknown, "the dry-run request was refused by the quota layer before it reached the webhook: exceeded quota: few, requested: count/etcds.quorate.dev=1"},
 		{"a kind that is not served", "webhook-answers", func(c *clinic) error {
 			c.config.Prober = prober{err: status(404, metav1.StatusReasonNotFound, "the server could not find the requested resource")}
 			return nil
 		}, Failed, "the API server does not serve etcds.quorate.dev"},
 		{"no answer at all", "webhook-answers", func(c *clinic) error { c.config.Prober = prober{err: context.DeadlineExceeded}; return nil },
-			Unknown, "the webhook's answer could not be read: no answer within 5s"},
+			Unknown, "the webhook's response could not be read: no response within 5s"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			c := healthy(t)

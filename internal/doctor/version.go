@@ -13,8 +13,8 @@ func JudgeVersion(gitVersion string, minors []int) Finding {
 	first, last := slices.Min(minors), slices.Max(minors)
 	v, err := version.ParseGeneric(gitVersion)
 	if err != nil || v.Major() == 0 {
-		return Finding{Unknown, fmt.Sprintf("the server calls itself %q, which names no release", gitVersion),
-			fmt.Sprintf("Make sure that it is one of Kubernetes 1.%d to 1.%d.", first, last)}
+		return Finding{Unknown, fmt.Sprintf("the API server reports %q, which is not a recognized version", gitVersion),
+			fmt.Sprintf("Make sure that the cluster runs Kubernetes 1.%d to 1.%d.", first, last)}
 	}
 	minor := int(v.Minor())
 	if v.Major() == 1 && slices.Contains(minors, minor) {
@@ -24,6 +24,6 @@ func JudgeVersion(gitVersion string, minors []int) Finding {
 		return Finding{Failed, fmt.Sprintf("Kubernetes %s is older than 1.%d", gitVersion, first),
 			fmt.Sprintf("Upgrade Kubernetes to at least 1.%d: rules may not compile on this server.", first)}
 	}
-	return Finding{Warning, fmt.Sprintf("Kubernetes %s is newer than 1.%d, the last that this version was tested with", gitVersion, last),
-		"Look for a newer Quorate."}
+	return Finding{Warning, fmt.Sprintf("Kubernetes %s is newer than 1.%d, the latest version that this Quorate was tested with", gitVersion, last),
+		"Check for a newer version of Quorate."}
 }

@@ -30,7 +30,7 @@ func (c Config) webhook(ctx context.Context) (*admissionregistrationv1.Validatin
 
 func (c Config) configuration(ctx context.Context) (*admissionregistrationv1.ValidatingWebhookConfiguration, *Finding) {
 	name := c.Names.Webhook
-	missing := Finding{Failed, fmt.Sprintf("there is no ValidatingWebhookConfiguration %s, so the webhook is never asked", name), reinstall}
+	missing := Finding{Failed, fmt.Sprintf("ValidatingWebhookConfiguration %s is missing, so the webhook is never called", name), reinstall}
 	return one(ctx, c, "the ValidatingWebhookConfiguration "+name, "get validatingwebhookconfigurations.admissionregistration.k8s.io", missing,
 		func(ctx context.Context) (*admissionregistrationv1.ValidatingWebhookConfiguration, error) {
 			return c.Kube.AdmissionregistrationV1().ValidatingWebhookConfigurations().Get(ctx, name, metav1.GetOptions{})
@@ -42,7 +42,7 @@ func (c Config) configuration(ctx context.Context) (*admissionregistrationv1.Val
 func (c Config) installed(ctx context.Context) (*admissionregistrationv1.ValidatingWebhookConfiguration, *Finding) {
 	configuration, problem := c.webhook(ctx)
 	if problem != nil && problem.State == Failed {
-		problem = &Finding{Unknown, "there is no webhook configuration that says where to look", "Look at the check webhook-configuration."}
+		problem = &Finding{Unknown, "the webhook configuration is missing, so this check cannot run", "See the webhook-configuration check."}
 	}
 	return configuration, problem
 }
@@ -59,7 +59,7 @@ func checkWebhook(ctx context.Context, c Config) []Finding {
 // entry's settings, who is left out, and what is covered.
 func JudgeWebhook(ctx context.Context, w *admissionregistrationv1.ValidatingWebhookConfiguration, controller string, e Expected) []Finding {
 	if len(w.Webhooks) == 0 {
-		return []Finding{{Failed, fmt.Sprintf("ValidatingWebhookConfiguration %s has no entry", w.Name), reinstall}}
+		return []Finding{{Failed, fmt.Sprintf("ValidatingWebhookConfiguration %s has no webhooks", w.Name), reinstall}}
 	}
 	var findings []Finding
 	for _, entry := range w.Webhooks {
@@ -73,7 +73,7 @@ func JudgeWebhook(ctx context.Context, w *admissionregistrationv1.ValidatingWebh
 	}
 	findings = append(findings, judgeCoverage(w.Webhooks, e)...)
 	if len(findings) == 0 {
-		return []Finding{{State: OK, Seen: fmt.Sprintf("%s is fail-closed, waits at most %d s, covers every rule and leaves out %s alone", w.Name, longest(w.Webhooks), controller)}}
+		return []Finding{{State: OK, Seen: fmt.Sprintf("%s fails closed, times out after %d s, covers every rule and exempts only %s", w.Name, longest(w.Webhooks), controller)}}
 	}
 	return findings
 }
@@ -103,12 +103,12 @@ func judgeSettings(e admissionregistrationv1.ValidatingWebhook) []Finding {
 	}
 	policy, equivalent := e.FailurePolicy, e.MatchPolicy
 	add(policy != nil && *policy != admissionregistrationv1.Fail, Failed,
-		"has another failurePolicy than Fail: whoever stops the manager opens the gate")
-	add(timeoutOf(e) > maxTimeout, Warning, "waits %d s for an answer, want at most %d", timeoutOf(e), maxTimeout)
+		"does not have failurePolicy Fail, so anyone who can stop the manager can bypass the webhook")
+	add(timeoutOf(e) > maxTimeout, Warning, "has timeoutSeconds %d, expected at most %d", timeoutOf(e), maxTimeout)
 	add(equivalent != nil && *equivalent != admissionregistrationv1.Equivalent, Failed,
-		"has another matchPolicy than Equivalent: another API version goes past it")
+		"does not have matchPolicy Equivalent, so requests for another API version bypass the webhook")
 	add(e.SideEffects == nil || *e.SideEffects != admissionregistrationv1.SideEffectClassNone, Warning,
-		"does not say that it has no side effects, so a dry run is refused")
+		"does not declare sideEffects None, so dry-run requests are refused")
 	add(!slices.Contains(e.AdmissionReviewVersions, "v1"), Failed, "does not accept AdmissionReview v1")
 	return findings
 }
@@ -121,7 +121,7 @@ func judgeSelectors(e admissionregistrationv1.ValidatingWebhook) []Finding {
 	}{{"namespaceSelector", e.NamespaceSelector}, {"objectSelector", e.ObjectSelector}} {
 		if s.selector != nil && len(s.selector.MatchLabels)+len(s.selector.MatchExpressions) > 0 {
 			findings = append(findings, Finding{Failed,
-				fmt.Sprintf("%s has a %s: whoever may set labels goes past it", e.Name, s.name), reinstall})
+				fmt.Sprintf("%s sets %s, so anyone who can set labels can bypass the webhook", e.Name, s.name), reinstall})
 		}
 	}
 	return findings

@@ -69,7 +69,7 @@ func TestJudgeWebhook(t *testing.T) {
 		return all
 	}
 	warning := func(seen string) []Finding { return []Finding{{Warning, seen, reinstall}} }
-	good := []Finding{{State: OK, Seen: "quorate-gate is fail-closed, waits at most 5 s, covers every rule and leaves out " + controller + " alone"}}
+	good := []Finding{{State: OK, Seen: "quorate-gate fails closed, times out after 5 s, covers every rule and exempts only " + controller}}
 	for _, tc := range []struct {
 		name   string
 		change func(*admissionregistrationv1.ValidatingWebhook)
@@ -79,60 +79,60 @@ func TestJudgeWebhook(t *testing.T) {
 		{"fail-open", func(w *admissionregistrationv1.ValidatingWebhook) {
 			ignore := admissionregistrationv1.Ignore
 			w.FailurePolicy = &ignore
-		}, failed("gate.quorate.dev has another failurePolicy than Fail: whoever stops the manager opens the gate")},
+		}, failed("gate.quorate.dev does not have failurePolicy Fail, so anyone who can stop the manager can bypass the webhook")},
 		{"no timeout", func(w *admissionregistrationv1.ValidatingWebhook) { w.TimeoutSeconds = nil },
-			warning("gate.quorate.dev waits 10 s for an answer, want at most 5")},
+			warning("gate.quorate.dev has timeoutSeconds 10, expected at most 5")},
 		{"exact versions", func(w *admissionregistrationv1.ValidatingWebhook) {
 			exact := admissionregistrationv1.Exact
 			w.MatchPolicy = &exact
-		}, failed("gate.quorate.dev has another matchPolicy than Equivalent: another API version goes past it")},
+		}, failed("gate.quorate.dev does not have matchPolicy Equivalent, so requests for another API version bypass the webhook")},
 		{"side effects", func(w *admissionregistrationv1.ValidatingWebhook) { w.SideEffects = nil },
-			warning("gate.quorate.dev does not say that it has no side effects, so a dry run is refused")},
+			warning("gate.quorate.dev does not declare sideEffects None, so dry-run requests are refused")},
 		{"old reviews", func(w *admissionregistrationv1.ValidatingWebhook) { w.AdmissionReviewVersions = []string{"v1beta1"} },
 			failed("gate.quorate.dev does not accept AdmissionReview v1")},
 		{"namespaces left out", func(w *admissionregistrationv1.ValidatingWebhook) {
 			w.NamespaceSelector = decode[admissionregistrationv1.ValidatingWebhook](t, "namespaceSelector: {matchExpressions: [{key: gate, operator: NotIn, values: [off]}]}").NamespaceSelector
-		}, failed("gate.quorate.dev has a namespaceSelector: whoever may set labels goes past it")},
+		}, failed("gate.quorate.dev sets namespaceSelector, so anyone who can set labels can bypass the webhook")},
 		{"objects chosen", func(w *admissionregistrationv1.ValidatingWebhook) {
 			w.ObjectSelector = decode[admissionregistrationv1.ValidatingWebhook](t, "objectSelector: {matchLabels: {gate: on-it}}").ObjectSelector
-		}, failed("gate.quorate.dev has a objectSelector: whoever may set labels goes past it")},
+		}, failed("gate.quorate.dev sets objectSelector, so anyone who can set labels can bypass the webhook")},
 		{"the controller in another spelling", condition(`!("` + controller + `" == request.userInfo.username)`), good},
 		{"nobody left out", func(w *admissionregistrationv1.ValidatingWebhook) { w.MatchConditions = nil },
-			failed("gate.quorate.dev does not leave out " + controller + ", so a dead webhook stops the controller too")},
+			failed("gate.quorate.dev does not exempt " + controller + ", so the controller is blocked while the webhook is down")},
 		{"a prefix", condition("!request.userInfo.username.startsWith('" + controller + "')"),
-			failed("gate.quorate.dev is not asked about changes by " + controller + "-2 of system:serviceaccounts, system:serviceaccounts:quorate-system, system:authenticated")},
+			failed("gate.quorate.dev is not called for changes by " + controller + "-2 in groups system:serviceaccounts, system:serviceaccounts:quorate-system, system:authenticated")},
 		{"a suffix", condition("!request.userInfo.username.endsWith(':quorate-controller')"),
-			failed("gate.quorate.dev is not asked about changes by system:serviceaccount:other:quorate-controller of system:serviceaccounts, system:serviceaccounts:quorate-system, system:authenticated",
-				"gate.quorate.dev is not asked about changes by x"+controller+" of system:authenticated")},
+			failed("gate.quorate.dev is not called for changes by system:serviceaccount:other:quorate-controller in groups system:serviceaccounts, system:serviceaccounts:quorate-system, system:authenticated",
+				"gate.quorate.dev is not called for changes by x"+controller+" in groups system:authenticated")},
 		{"administrators too", condition("request.userInfo.username != '" + controller + "' && !('system:masters' in request.userInfo.groups)"),
-			failed("gate.quorate.dev is not asked about changes by kubernetes-admin of system:masters, system:authenticated")},
+			failed("gate.quorate.dev is not called for changes by kubernetes-admin in groups system:masters, system:authenticated")},
 		{"a condition that fails", condition("request.userInfo.nothing == 1"),
-			failed("gate.quorate.dev has match conditions that fail for " + controller + " of system:authenticated: compilation error: compilation failed: ERROR: <input>:1:17: undefined field 'nothing'\n | request.userInfo.nothing == 1\n | ................^")},
+			failed("gate.quorate.dev has match conditions that fail for " + controller + " in groups system:authenticated: compilation error: compilation failed: ERROR: <input>:1:17: undefined field 'nothing'\n | request.userInfo.nothing == 1\n | ................^")},
 		{"more than the user", condition("request.userInfo.username != '" + controller + "' && !has(object.metadata.labels)"),
-			warning("gate.quorate.dev has match conditions that look at more than the user, so who is left out cannot be told for sure")},
+			warning("gate.quorate.dev has match conditions that depend on more than the user name, so the exempt users cannot be determined")},
 		{"the condition of this version", func(w *admissionregistrationv1.ValidatingWebhook) {
 			w.MatchConditions = append(w.MatchConditions, admissionregistrationv1.MatchCondition{Name: "x", Expression: "object\n!= oldObject"})
 		}, good},
 		{"the condition of another version", func(w *admissionregistrationv1.ValidatingWebhook) {
 			w.MatchConditions = append(w.MatchConditions, admissionregistrationv1.MatchCondition{Name: "x", Expression: "object.?spec != oldObject.?spec"})
-		}, warning("gate.quorate.dev has match conditions that look at more than the user, so who is left out cannot be told for sure")},
+		}, warning("gate.quorate.dev has match conditions that depend on more than the user name, so the exempt users cannot be determined")},
 		{"scale forgotten", func(w *admissionregistrationv1.ValidatingWebhook) {
 			w.Rules[0].Resources = []string{"etcds", "etcds/status", "talosmachines"}
 		},
-			failed("the webhook has rules for requests that it is not asked about: UPDATE of etcds/scale")},
+			failed("the webhook has rules for requests that its configuration does not match: UPDATE of etcds/scale")},
 		{"all subresources by a wildcard", func(w *admissionregistrationv1.ValidatingWebhook) {
 			w.Rules[0].Resources = []string{"etcds", "etcds/*", "talosmachines"}
 		}, good},
 		{"deletion forgotten", func(w *admissionregistrationv1.ValidatingWebhook) { w.Rules = w.Rules[:1] },
-			failed("the webhook has rules for requests that it is not asked about: DELETE of talosmachines")},
+			failed("the webhook has rules for requests that its configuration does not match: DELETE of talosmachines")},
 		{"deletion without a rule", func(w *admissionregistrationv1.ValidatingWebhook) {
 			w.Rules[1].Resources = []string{"talosmachines", "etcds"}
 		},
-			warning("the webhook is asked about DELETE of etcds without a rule for it, so a dead webhook holds namespaces that have any")},
+			warning("the webhook is called for DELETE of etcds but has no rule for it, so namespaces with these resources cannot be deleted while the webhook is down")},
 		{"kinds of others", func(w *admissionregistrationv1.ValidatingWebhook) {
 			w.Rules[1].APIGroups = []string{"quorate.dev", ""}
 			w.Rules[1].Resources = []string{"talosmachines", "pods"}
-		}, failed(`gate.quorate.dev is asked about kinds of others (API groups ["quorate.dev" ""]): a dead webhook would stop them`)},
+		}, failed(`gate.quorate.dev is called for resources that are not Quorate's (API groups ["quorate.dev" ""]): changes to them would be refused while the webhook is down`)},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			w := decode[admissionregistrationv1.ValidatingWebhookConfiguration](t, gate)
@@ -146,7 +146,7 @@ func TestJudgeWebhook(t *testing.T) {
 
 func TestWebhookWithoutEntries(t *testing.T) {
 	w := decode[admissionregistrationv1.ValidatingWebhookConfiguration](t, "metadata: {name: quorate-gate}")
-	want := []Finding{{Failed, "ValidatingWebhookConfiguration quorate-gate has no entry", reinstall}}
+	want := []Finding{{Failed, "ValidatingWebhookConfiguration quorate-gate has no webhooks", reinstall}}
 	if got := JudgeWebhook(context.Background(), w, "x", expectedScopes(t)); !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, want %+v", got, want)
 	}

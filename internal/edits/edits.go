@@ -220,7 +220,7 @@ func Number(t testing.TB, variable string, otherwise int) int {
 	}
 	n, err := strconv.Atoi(text)
 	if err != nil || n < 1 {
-		t.Fatalf("%s=%q is no number above 0", variable, text)
+		t.Fatalf("%s=%q is not a positive number", variable, text)
 	}
 	return n
 }

@@ -20,7 +20,7 @@ type Access struct {
 func NewAccess(config *rest.Config) (*Access, error) {
 	client, err := authorizationclient.NewForConfig(unthrottled(config))
 	if err != nil {
-		return nil, fmt.Errorf("make an access reviewer: %w", err)
+		return nil, fmt.Errorf("create the SubjectAccessReview client: %w", err)
 	}
 	return &Access{client: client.SubjectAccessReviews()}, nil
 }

@@ -89,10 +89,10 @@ func TestDeadlines(t *testing.T) {
 
 func TestUnusableConfig(t *testing.T) {
 	bad := &rest.Config{Host: "https://127.0.0.1:1", TLSClientConfig: rest.TLSClientConfig{Insecure: true, CAData: []byte("x")}}
-	if _, err := NewLive(bad, version); err == nil || !strings.HasPrefix(err.Error(), "make a live reader: ") {
+	if _, err := NewLive(bad, version); err == nil || !strings.HasPrefix(err.Error(), "create the API reader: ") {
 		t.Errorf("live: %v", err)
 	}
-	if _, err := NewAccess(bad); err == nil || !strings.HasPrefix(err.Error(), "make an access reviewer: ") {
+	if _, err := NewAccess(bad); err == nil || !strings.HasPrefix(err.Error(), "create the SubjectAccessReview client: ") {
 		t.Errorf("access: %v", err)
 	}
 }

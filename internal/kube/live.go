@@ -36,7 +36,7 @@ type Live struct {
 func NewLive(config *rest.Config, version schema.GroupVersion) (*Live, error) {
 	client, err := dynamic.NewForConfig(unthrottled(config))
 	if err != nil {
-		return nil, fmt.Errorf("make a live reader: %w", err)
+		return nil, fmt.Errorf("create the API reader: %w", err)
 	}
 	return &Live{client: client, version: version}, nil
 }

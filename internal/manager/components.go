@@ -52,7 +52,7 @@ func (i *installation) activate(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("add the rules to webhook configuration %s: %w", live.Name, err)
 	}
-	i.log.Info("the webhooks for components are active")
+	i.log.Info("activated the component webhooks")
 	return nil
 }
 

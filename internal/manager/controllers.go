@@ -90,7 +90,7 @@ func (c *controllers) run(ctx context.Context) error {
 		if errors.Is(err, errControllers) {
 			return err
 		}
-		log.Info("the controllers have stopped, and start again", "why", fmt.Sprint(err))
+		log.Info("the controllers stopped; restarting them", "why", fmt.Sprint(err))
 		select {
 		case <-ctx.Done():
 			return nil
@@ -151,7 +151,7 @@ func (c *controllers) readsRecoveryKinds(ctx context.Context, live client.Reader
 	}
 	err := cmp.Or(live.List(ctx, &v1alpha1.EtcdBackupList{}, client.Limit(1)), live.List(ctx, &v1alpha1.EtcdOperationList{}, client.Limit(1)))
 	if meta.IsNoMatchError(err) || apierrors.IsNotFound(err) || apierrors.IsForbidden(err) {
-		c.options.Log.Error(err, "Etcds are neither backed up nor restored: apply the manifests of this version, and restart the manager")
+		c.options.Log.Error(err, "Etcd backups and restores are disabled because EtcdBackups or EtcdOperations cannot be listed: apply the manifests of this version and restart the manager")
 		return false, nil
 	}
 	return err == nil, err
@@ -239,7 +239,7 @@ func (c *controllers) talosMachines(m term) error {
 	}
 	client, err := kubernetes.NewForConfigAndClient(m.GetConfig(), m.GetHTTPClient())
 	if err != nil {
-		return fmt.Errorf("make a client for drains: %w", err)
+		return fmt.Errorf("create the client for Node drains: %w", err)
 	}
 	machines := &machine.Reconciler{
 		Client: m.GetClient(), Live: m.GetAPIReader(), Events: m.GetEventRecorder("quorate"), Clock: clock.RealClock{},

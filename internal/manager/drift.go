@@ -62,7 +62,7 @@ func (d *driftWatch) run(ctx context.Context) error {
 func (d *driftWatch) look(ctx context.Context) {
 	for _, want := range d.want {
 		if err := d.compare(ctx, want); err != nil && ctx.Err() == nil {
-			d.log.Error(err, "look for drift", "crd", want.Name)
+			d.log.Error(err, "check the CRD for drift", "crd", want.Name)
 		}
 	}
 }
@@ -80,7 +80,7 @@ func (d *driftWatch) compare(ctx context.Context, want *apiextensionsv1.CustomRe
 		d.told[want.Name] = seen != ""
 		return nil
 	}
-	d.log.Info("the live CRD differs from this version's", "crd", want.Name, "seen", seen)
+	d.log.Info("the installed CRD differs from the CRD of this version", "crd", want.Name, "seen", seen)
 	if err := d.tell(ctx, live, seen); err != nil {
 		return err // told at the next look
 	}
@@ -114,7 +114,7 @@ func (d *driftWatch) tell(ctx context.Context, live *apiextensionsv1.CustomResou
 		ReportingController: "quorate.dev/manager", ReportingInstance: host,
 	}
 	if _, err := d.client.EventsV1().Events(event.Namespace).Create(ctx, event, metav1.CreateOptions{}); err != nil {
-		return fmt.Errorf("tell of drift in an event: %w", err)
+		return fmt.Errorf("create the RuleDrift event: %w", err)
 	}
 	return nil
 }

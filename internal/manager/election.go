@@ -35,13 +35,13 @@ type leaderLock struct {
 func newLeaderLock(config *rest.Config, namespace string) (*leaderLock, error) {
 	host, err := os.Hostname()
 	if err != nil {
-		return nil, fmt.Errorf("name this replica: %w", err)
+		return nil, fmt.Errorf("get the hostname for leader election: %w", err)
 	}
 	config = rest.AddUserAgent(config, "leader-election")
 	config.Timeout = electionTimeout
 	client, err := kubernetes.NewForConfig(config)
 	if err != nil {
-		return nil, fmt.Errorf("make a client for the lease: %w", err)
+		return nil, fmt.Errorf("create the leader election client: %w", err)
 	}
 	return leaderLockOf(client, namespace, host+"_"+string(uuid.NewUUID()))
 }
@@ -53,7 +53,7 @@ func leaderLockOf(client kubernetes.Interface, namespace, identity string) (*lea
 		Identity: identity, EventRecorder: events.NewRecorder(clientgoscheme.Scheme, corev1.EventSource{Component: identity}),
 	})
 	if err != nil {
-		return nil, fmt.Errorf("make the lock of the controllers: %w", err)
+		return nil, fmt.Errorf("create the leader election lock: %w", err)
 	}
 	return &leaderLock{lock, events}, nil
 }
@@ -65,7 +65,7 @@ func (s *leaderLock) hold(ctx context.Context, log logr.Logger, term func(contex
 		return err
 	}
 	if err := s.release(ctx); err != nil {
-		log.Info("the next replica waits until the lease of the controllers expires", "why", err.Error())
+		log.Info("could not release the leader lease; the next leader must wait until it expires", "why", err.Error())
 	}
 	return nil
 }
@@ -76,7 +76,7 @@ func (s *leaderLock) release(ctx context.Context) error {
 	defer cancel()
 	held, _, err := s.Get(ctx)
 	if err != nil {
-		return fmt.Errorf("read the lease of the controllers: %w", err)
+		return fmt.Errorf("read the leader lease: %w", err)
 	}
 	if held.HolderIdentity != s.Identity() {
 		return nil
@@ -84,7 +84,7 @@ func (s *leaderLock) release(ctx context.Context) error {
 	now := metav1.Now()
 	free := resourcelock.LeaderElectionRecord{LeaderTransitions: held.LeaderTransitions, LeaseDurationSeconds: 1, AcquireTime: now, RenewTime: now}
 	if err := s.Update(ctx, free); err != nil {
-		return fmt.Errorf("give back the lease of the controllers: %w", err)
+		return fmt.Errorf("release the leader lease: %w", err)
 	}
 	return nil
 }

@@ -104,9 +104,9 @@ func markText(m *restore.Marker, err error) (string, error) {
 	case err != nil:
 		return "", err
 	}
-	by := "a restore from the command line"
+	by := "the quorate CLI"
 	if m.Operation.Name != "" {
 		by = fmt.Sprintf("TalosOperation %s/%s", m.Operation.Namespace, m.Operation.Name)
 	}
-	return fmt.Sprintf("%s restores TalosCluster %s from %s (%s)", by, m.Cluster, m.Snapshot.Name, m.Step), nil
+	return fmt.Sprintf("%s is restoring TalosCluster %s from %s (%s)", by, m.Cluster, m.Snapshot.Name, m.Step), nil
 }

@@ -29,14 +29,14 @@ func exemptingPolicies(identity string) ([]string, error) {
 	catalogue.Group = v1alpha1.Group
 	policies, _, err := cel.Policies(catalogue, identity)
 	if err != nil {
-		return nil, fmt.Errorf("write the policies: %w", err)
+		return nil, fmt.Errorf("generate the policies: %w", err)
 	}
 	if catalogue, err = components.Load(); err != nil {
 		return nil, err
 	}
 	more, _, err := cel.Policies(catalogue, identity)
 	if err != nil {
-		return nil, fmt.Errorf("write the policies for components: %w", err)
+		return nil, fmt.Errorf("generate the component policies: %w", err)
 	}
 	var names []string
 	for _, p := range append(policies, more...) {
@@ -126,8 +126,8 @@ func (i *installation) write(what string, changes []change, patch func([]byte) e
 		err = patch(body)
 	}
 	if err != nil {
-		return fmt.Errorf("leave out %s in %s: %w", i.identity, what, err)
+		return fmt.Errorf("exempt %s in %s: %w", i.identity, what, err)
 	}
-	i.log.Info("the controller is left out by its own user name", "in", what, "user", i.identity)
+	i.log.Info("updated the controller's exemption to its user name", "in", what, "user", i.identity)
 	return nil
 }

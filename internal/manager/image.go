@@ -38,12 +38,12 @@ func agentImage(ctx context.Context, live client.Reader, o Options) (string, err
 	defer cancel()
 	pod := &corev1.Pod{}
 	if err := live.Get(ctx, client.ObjectKey{Namespace: o.Namespace, Name: o.PodName}, pod); err != nil {
-		return "", fmt.Errorf("read the image of the members' agent from the manager's own pod %s/%s (--agent-image names another): %w", o.Namespace, o.PodName, err)
+		return "", fmt.Errorf("read the agent image from the manager's pod %s/%s (set --agent-image to skip this lookup): %w", o.Namespace, o.PodName, err)
 	}
 	return imageOf(pod)
 }
 
-var errNoManagerContainer = errors.New("no container is called " + managerContainer + ": name the image of the members' agent with --agent-image")
+var errNoManagerContainer = errors.New("no container is named " + managerContainer + ": set the agent image with --agent-image")
 
 // imageOf is the image of the manager's container. A pod may have others, which a service
 // mesh adds for example.

@@ -28,7 +28,7 @@ func TestAgentImage(t *testing.T) {
 		{"of a container that was renamed", "", "quorate-manager-x", podWith(corev1.Container{Name: "quorate", Image: own}), own, ""},
 		{"as told", "mirror.example.com/quorate:1", "quorate-manager-x", podWith(manager), "mirror.example.com/quorate:1", ""},
 		{"outside of a pod", "", "", podWith(manager), "quorate:latest", ""},
-		{"not to be told apart", "", "quorate-manager-x", podWith(mesh, mesh), "", "no container is called manager"},
+		{"not to be told apart", "", "quorate-manager-x", podWith(mesh, mesh), "", "no container is named manager"},
 		{"of a pod that is gone", "", "quorate-manager-y", podWith(manager), "", `pods "quorate-manager-y" not found`},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -72,7 +72,7 @@ func (i *installation) run(ctx context.Context) {
 		})
 	}
 	repeat("protect the CRDs", installationInterval, i.protect)
-	repeat("leave out the controller", installationInterval, i.exempt)
+	repeat("exempt the controller from admission", installationInterval, i.exempt)
 	repeat("activate the component webhooks", activationInterval, i.activate)
 	tasks.Wait()
 }
@@ -111,14 +111,14 @@ func renew[T metav1.Object](ctx context.Context, api api[T], shipped T) error {
 		_, err = api.Patch(ctx, name, types.MergePatchType, let, metav1.PatchOptions{FieldManager: fieldManager})
 	}
 	if err != nil && !apierrors.IsNotFound(err) {
-		return fmt.Errorf("renew %s: %w", name, err)
+		return fmt.Errorf("recreate %s: %w", name, err)
 	}
 	body, err := json.Marshal(shipped)
 	if err == nil {
 		_, err = api.Patch(ctx, name, types.ApplyPatchType, body, metav1.PatchOptions{FieldManager: fieldManager, Force: new(true)})
 	}
 	if err != nil {
-		return fmt.Errorf("renew %s: %w", name, err)
+		return fmt.Errorf("recreate %s: %w", name, err)
 	}
 	return nil
 }

@@ -33,7 +33,7 @@ func Run(ctx context.Context, o Options) error {
 		return err
 	}
 	dial.Restrict(allowed, func(err error) {
-		o.Log.WithName("outside").V(1).Info("a server that a user names fails", "why", err.Error())
+		o.Log.WithName("outside").V(1).Info("request to a user-specified server failed", "why", err.Error())
 	})
 	r, err := newReplica(o)
 	if err != nil {
@@ -65,11 +65,11 @@ type outside struct {
 func newReplica(o Options) (*replica, error) {
 	client, err := kubernetes.NewForConfig(o.Config)
 	if err != nil {
-		return nil, fmt.Errorf("make a client: %w", err)
+		return nil, fmt.Errorf("create the Kubernetes client: %w", err)
 	}
 	extensions, err := apiextensionsclient.NewForConfig(o.Config)
 	if err != nil {
-		return nil, fmt.Errorf("make a client for definitions: %w", err)
+		return nil, fmt.Errorf("create the CRD client: %w", err)
 	}
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
@@ -160,11 +160,11 @@ func clientAuthorities(file string) (*x509.CertPool, error) {
 	}
 	content, err := os.ReadFile(file)
 	if err != nil {
-		return nil, fmt.Errorf("read the authorities of the webhook's clients: %w", err)
+		return nil, fmt.Errorf("read the webhook's client CA bundle: %w", err)
 	}
 	pool := x509.NewCertPool()
 	if !pool.AppendCertsFromPEM(content) {
-		return nil, fmt.Errorf("%w: no certificate in %s, which is to have the authorities of the webhook's clients", ErrOptions, file)
+		return nil, fmt.Errorf("%w: --webhook-client-ca: %s contains no certificate", ErrOptions, file)
 	}
 	return pool, nil
 }

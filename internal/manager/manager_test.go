@@ -167,7 +167,7 @@ func TestRunRefusesOptions(t *testing.T) {
 		t.Errorf("error = %v, want the poll interval refused", err)
 	}
 	o.Namespace = ""
-	if err := Run(t.Context(), o); err == nil || err.Error() != "manager options: no namespace" {
+	if err := Run(t.Context(), o); err == nil || err.Error() != "invalid manager options: --namespace must not be empty" {
 		t.Errorf("error = %v, want the namespace missing", err)
 	}
 }

@@ -88,7 +88,7 @@ type Options struct {
 const MinRestoreHold = 30 * time.Second
 
 // ErrOptions marks options that a manager cannot run with.
-var ErrOptions = errors.New("manager options")
+var ErrOptions = errors.New("invalid manager options")
 
 // Defaults are the options of a replica in its own Deployment.
 func Defaults() Options {
@@ -117,27 +117,27 @@ func ownFolder() string {
 // Validate names the first option that is missing.
 func (o Options) Validate() error {
 	for _, required := range []struct{ name, value string }{
-		{"namespace", o.Namespace}, {"service account", o.ServiceAccount}, {"service", o.Service},
-		{"webhook configuration", o.Configuration}, {"certificate secret", o.Secret},
-		{"webhook address", o.WebhookAddress}, {"health address", o.HealthAddress}, {"metrics address", o.MetricsAddress},
-		{"etcd image", o.EtcdImage},
-		{"folder for restores", o.RestoreDir}, {"folder for the keys of restores", o.RestoreKeysDir},
+		{"--namespace", o.Namespace}, {"--service-account", o.ServiceAccount}, {"--service-name", o.Service},
+		{"--webhook-config-name", o.Configuration}, {"--certificate-secret", o.Secret},
+		{"--webhook-bind-address", o.WebhookAddress}, {"--health-bind-address", o.HealthAddress}, {"--metrics-bind-address", o.MetricsAddress},
+		{"--etcd-image", o.EtcdImage},
+		{"--restore-dir", o.RestoreDir}, {"--restore-keys-dir", o.RestoreKeysDir},
 	} {
 		if required.value == "" {
-			return fmt.Errorf("%w: no %s", ErrOptions, required.name)
+			return fmt.Errorf("%w: %s must not be empty", ErrOptions, required.name)
 		}
 	}
 	if o.LearnerGrace <= 0 {
-		return fmt.Errorf("%w: learner grace %s is not above zero", ErrOptions, o.LearnerGrace)
+		return fmt.Errorf("%w: --learner-grace must be positive, got %s", ErrOptions, o.LearnerGrace)
 	}
 	if o.UnknownMemberGrace <= 0 {
-		return fmt.Errorf("%w: unknown member grace %s is not above zero", ErrOptions, o.UnknownMemberGrace)
+		return fmt.Errorf("%w: --unknown-member-grace must be positive, got %s", ErrOptions, o.UnknownMemberGrace)
 	}
 	if o.RestoreHold < MinRestoreHold {
-		return fmt.Errorf("%w: restore hold %s is below %s", ErrOptions, o.RestoreHold, MinRestoreHold)
+		return fmt.Errorf("%w: --restore-hold must be at least %s, got %s", ErrOptions, MinRestoreHold, o.RestoreHold)
 	}
 	if o.DrainDelay < 0 {
-		return fmt.Errorf("%w: drain delay %s is below zero", ErrOptions, o.DrainDelay)
+		return fmt.Errorf("%w: --drain-delay must not be negative, got %s", ErrOptions, o.DrainDelay)
 	}
 	_, err := o.allowed()
 	return err
@@ -147,7 +147,7 @@ func (o Options) allowed() (out []netip.Prefix, _ error) {
 	for _, text := range o.AllowAddresses {
 		prefix, err := netip.ParsePrefix(text)
 		if err != nil {
-			return nil, fmt.Errorf("%w: allowed addresses: %w", ErrOptions, err)
+			return nil, fmt.Errorf("%w: --allow-addresses: %w", ErrOptions, err)
 		}
 		out = append(out, prefix)
 	}

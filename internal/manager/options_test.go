@@ -14,20 +14,20 @@ func TestOptionsValidate(t *testing.T) {
 		want   string
 	}{
 		{"defaults", func(*Options) {}, ""},
-		{"namespace", func(o *Options) { o.Namespace = "" }, "manager options: no namespace"},
-		{"service account", func(o *Options) { o.ServiceAccount = "" }, "manager options: no service account"},
-		{"service", func(o *Options) { o.Service = "" }, "manager options: no service"},
-		{"configuration", func(o *Options) { o.Configuration = "" }, "manager options: no webhook configuration"},
-		{"secret", func(o *Options) { o.Secret = "" }, "manager options: no certificate secret"},
-		{"webhook", func(o *Options) { o.WebhookAddress = "" }, "manager options: no webhook address"},
-		{"health", func(o *Options) { o.HealthAddress = "" }, "manager options: no health address"},
-		{"metrics", func(o *Options) { o.MetricsAddress = "" }, "manager options: no metrics address"},
-		{"learner", func(o *Options) { o.LearnerGrace = 0 }, "manager options: learner grace 0s is not above zero"},
-		{"unknown member", func(o *Options) { o.UnknownMemberGrace = 0 }, "manager options: unknown member grace 0s is not above zero"},
-		{"restore hold", func(o *Options) { o.RestoreHold = time.Second }, "manager options: restore hold 1s is below 30s"},
-		{"drain", func(o *Options) { o.DrainDelay = -time.Second }, "manager options: drain delay -1s is below zero"},
+		{"namespace", func(o *Options) { o.Namespace = "" }, "invalid manager options: --namespace must not be empty"},
+		{"service account", func(o *Options) { o.ServiceAccount = "" }, "invalid manager options: --service-account must not be empty"},
+		{"service", func(o *Options) { o.Service = "" }, "invalid manager options: --service-name must not be empty"},
+		{"configuration", func(o *Options) { o.Configuration = "" }, "invalid manager options: --webhook-config-name must not be empty"},
+		{"secret", func(o *Options) { o.Secret = "" }, "invalid manager options: --certificate-secret must not be empty"},
+		{"webhook", func(o *Options) { o.WebhookAddress = "" }, "invalid manager options: --webhook-bind-address must not be empty"},
+		{"health", func(o *Options) { o.HealthAddress = "" }, "invalid manager options: --health-bind-address must not be empty"},
+		{"metrics", func(o *Options) { o.MetricsAddress = "" }, "invalid manager options: --metrics-bind-address must not be empty"},
+		{"learner", func(o *Options) { o.LearnerGrace = 0 }, "invalid manager options: --learner-grace must be positive, got 0s"},
+		{"unknown member", func(o *Options) { o.UnknownMemberGrace = 0 }, "invalid manager options: --unknown-member-grace must be positive, got 0s"},
+		{"restore hold", func(o *Options) { o.RestoreHold = time.Second }, "invalid manager options: --restore-hold must be at least 30s, got 1s"},
+		{"drain", func(o *Options) { o.DrainDelay = -time.Second }, "invalid manager options: --drain-delay must not be negative, got -1s"},
 		{"allowed addresses", func(o *Options) { o.AllowAddresses = []string{"169.254.20.10/32", "fe80::/10"} }, ""},
-		{"an allowed address that is no CIDR", func(o *Options) { o.AllowAddresses = []string{"127.0.0.1"} }, `manager options: allowed addresses: netip.ParsePrefix("127.0.0.1"): no '/'`},
+		{"an allowed address that is no CIDR", func(o *Options) { o.AllowAddresses = []string{"127.0.0.1"} }, `invalid manager options: --allow-addresses: netip.ParsePrefix("127.0.0.1"): no '/'`},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			o := Defaults()

@@ -56,11 +56,11 @@ func newRestores(o Options) (*restores, error) {
 }
 
 // whileRestoring is what the gate says of a job of this process.
-const whileRestoring = "this controller restores the cluster's etcd"
+const whileRestoring = "this manager is restoring the cluster's etcd"
 
 // whileLeft is what the gate says of a folder with a marker that no job is at work on.
 func whileLeft(m *marker.Marker) string {
-	return fmt.Sprintf("the folder of this controller has the marker of a restore of TalosCluster %s from %s (%s) that did not end here; if it is over, delete the controller's pod, which takes the folder with it",
+	return fmt.Sprintf("this manager's restore directory has the marker of an unfinished restore of TalosCluster %s from %s (%s); if that restore has ended, delete the manager's pod to clear the directory",
 		m.Cluster, m.Snapshot.Name, m.Step)
 }
 

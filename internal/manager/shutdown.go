@@ -51,7 +51,7 @@ func (s *shutdownDelayer) won() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.end != nil {
-		s.log.Info("the lease of the controllers is taken again, and the process stays")
+		s.log.Info("reacquired the leader lease; shutdown canceled")
 		s.end()
 		s.end = nil
 	}
@@ -66,7 +66,7 @@ func (s *shutdownDelayer) lost(process context.Context) {
 	if s.end != nil {
 		return
 	}
-	s.log.Info("the lease of the controllers is lost while this process restores a cluster: it stays for the restore, serves webhook and probes, and ends after that", "limit", maxShutdownDelay.String())
+	s.log.Info("lost the leader lease during a restore; serving the webhook and probes until the restore ends, then exiting", "limit", maxShutdownDelay.String())
 	var ctx context.Context
 	ctx, s.end = context.WithTimeout(process, maxShutdownDelay)
 	go s.wait(ctx)
@@ -80,14 +80,14 @@ func (s *shutdownDelayer) wait(ctx context.Context) {
 		case <-tick.C:
 		case <-ctx.Done():
 			if errors.Is(ctx.Err(), context.DeadlineExceeded) {
-				s.log.Info("this process ends: it has lost the lease, and the restore is not over within its limit; the next process goes on with it from the folder", "limit", maxShutdownDelay.String())
+				s.log.Info("exiting: the leader lease was lost and the restore did not finish within the time limit; the next process resumes it from the restore directory", "limit", maxShutdownDelay.String())
 				s.leave()
 			}
 			return
 		}
 	}
 	if ctx.Err() == nil {
-		s.log.Info("this process ends: it has lost the lease, and its restore is over; the next process competes for the lease")
+		s.log.Info("exiting: the leader lease was lost and the restore has ended; the next process rejoins leader election")
 		s.leave()
 	}
 }

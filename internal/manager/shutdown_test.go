@@ -58,19 +58,19 @@ func TestStaysForTheRestore(t *testing.T) {
 			s.loses(t)
 			<-time.After(30*time.Minute + 500*time.Millisecond)
 			s.restores.Store(false)
-		}, 30*time.Minute + time.Second, "it has lost the lease, and its restore is over"},
-		{"it does not", func(t *testing.T, s *staying) { s.loses(t) }, 70 * time.Minute, "the restore is not over within its limit"},
+		}, 30*time.Minute + time.Second, "the leader lease was lost and the restore has ended"},
+		{"it does not", func(t *testing.T, s *staying) { s.loses(t) }, 70 * time.Minute, "the restore did not finish within the time limit"},
 		{"the lease is lost twice, and the time counts from the first", func(t *testing.T, s *staying) {
 			s.loses(t)
 			<-time.After(time.Hour)
 			s.lost(t.Context())
-		}, 70 * time.Minute, "the restore is not over within its limit"},
+		}, 70 * time.Minute, "the restore did not finish within the time limit"},
 		{"no restore", func(t *testing.T, s *staying) { s.restores.Store(false); s.loses(t) }, 0, ""},
 		{"the lease is taken again", func(t *testing.T, s *staying) {
 			s.loses(t)
 			<-time.After(time.Hour)
 			s.won()
-		}, 0, "the lease of the controllers is taken again"},
+		}, 0, "reacquired the leader lease"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			s := newStaying()

@@ -46,7 +46,7 @@ func Snapshots(backups ...v1alpha1.Backup) []Snapshot {
 func TakeBackup(b v1alpha1.Backup, now time.Time) (_ Change, request string) {
 	asked, request := b.DeepCopyObject().(client.Object), now.UTC().Format(time.RFC3339Nano)
 	asked.SetAnnotations(labels.Merge(b.GetAnnotations(), labels.Set{v1alpha1.AnnotationBackupRequested: request}))
-	effect := fmt.Sprintf("Backup %s takes a snapshot of cluster %s, and proves it. It keeps the newest %d, so the oldest one may be deleted.", b.GetName(), b.BackupSpec().ClusterRef.Name, b.BackupSpec().Retention)
+	effect := fmt.Sprintf("Backup %s takes a snapshot of cluster %s and verifies it. The backup keeps the newest %d snapshots, so the oldest may be deleted.", b.GetName(), b.BackupSpec().ClusterRef.Name, b.BackupSpec().Retention)
 	return patchOf(effect, asked, client.MergeFrom(b)), request
 }
 

@@ -48,16 +48,16 @@ func patchOf(effect string, changed client.Object, patch client.Patch) Change {
 // Scale sets the number of an Etcd's members, as kubectl scale does.
 func Scale(e *v1alpha1.Etcd, to int32) Change {
 	from := ptr.Deref(e.Spec.Replicas, 0)
-	effect := fmt.Sprintf("It grows from %d to %d members. They join one at a time.", from, to)
+	effect := fmt.Sprintf("The Etcd scales out from %d to %d members. New members join one at a time.", from, to)
 	switch {
 	case to == from:
 		effect = "Nothing changes."
 	case to == 0:
-		effect = "It sleeps: all members stop, and clients get no answer. The volumes stay."
+		effect = "The Etcd hibernates: all members stop, and clients cannot connect. The PVCs are kept."
 	case from == 0:
-		effect = "It wakes: its members start from their volumes."
+		effect = "The Etcd resumes from hibernation: its members start from their PVCs."
 	case to < from:
-		effect = fmt.Sprintf("It shrinks from %d members to %d. They are removed one at a time, with their volumes.", from, to)
+		effect = fmt.Sprintf("The Etcd scales in from %d to %d members. Members are removed one at a time, with their PVCs.", from, to)
 	}
 	return Change{effect, func(ctx context.Context, kube client.Client, _ bool) error {
 		patch := client.RawPatch(types.MergePatchType, fmt.Appendf(nil, `{"spec":{"replicas":%d}}`, to))
@@ -88,7 +88,7 @@ func DeleteMachine(m *v1alpha1.TalosMachine) Change {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), RequestTimeout)
 		defer cancel()
 		if undone := client.IgnoreNotFound(kube.Patch(ctx, m.DeepCopy(), client.MergeFrom(meant))); undone != nil {
-			return fmt.Errorf("%s The annotation %s stays on the machine: %w", strings.Join(Reasons(err), " "), v1alpha1.AnnotationAllowDelete, undone)
+			return fmt.Errorf("%s The annotation %s could not be removed from the TalosMachine: %w", strings.Join(Reasons(err), " "), v1alpha1.AnnotationAllowDelete, undone)
 		}
 		return err
 	}}

@@ -57,7 +57,7 @@ func NewClient(config *rest.Config) (client.Client, error) {
 	}
 	kube, err := client.New(config, client.Options{Scheme: scheme, Mapper: mapper})
 	if err != nil {
-		return nil, fmt.Errorf("make a client: %w", err)
+		return nil, fmt.Errorf("create the Kubernetes client: %w", err)
 	}
 	return kube, nil
 }

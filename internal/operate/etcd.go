@@ -58,27 +58,27 @@ func PlanEtcd(ctx context.Context, kube client.Reader, e *v1alpha1.Etcd, r EtcdR
 	if p.RecoveryPlan = guard.PlanRecovery(e, p.Order); p.Blocked != "" {
 		return p, nil
 	}
-	source := "all that is in its log"
+	source := "that member's Raft log"
 	if r.RecoverQuorum {
-		p.Lost = []string{fmt.Sprintf("Nothing that %s has is lost. A write that had reached only the lost members is, even if etcd acknowledged it.", p.Founder.Name)}
+		p.Lost = []string{fmt.Sprintf("All data on %s is kept. Writes that reached only the lost members are lost, even if etcd acknowledged them.", p.Founder.Name)}
 	} else {
 		b, s, err := chooseSnapshot(ctx, kube, e, r)
 		if err != nil {
 			return nil, err
 		}
-		source = fmt.Sprintf("%s of EtcdBackup %s. Only the identity in Secret %s opens it: without that, no snapshot of this backup can be restored", s.Name, b.Name, b.Spec.IdentityRef.Name)
+		source = fmt.Sprintf("%s of EtcdBackup %s. Decrypting the snapshot requires the identity in Secret %s; no snapshot of this backup can be restored without it", s.Name, b.Name, b.Spec.IdentityRef.Name)
 		p.restores(b, s, r.WithoutUndo)
 	}
 	if len(p.Abandoned) > 0 {
-		p.Lost = append(p.Lost, fmt.Sprintf("The volumes of %s are deleted unseen. Their nodes must be off, or they could go on as a second cluster.", strings.Join(p.Abandoned, ", ")))
+		p.Lost = append(p.Lost, fmt.Sprintf("The PVCs of %s are deleted without being inspected. Their nodes must be powered off, or these members could keep running as a second cluster.", strings.Join(p.Abandoned, ", ")))
 	}
-	stop := "All members stop."
+	stop := "All members are stopped."
 	if len(p.Silent) > 0 {
-		stop += fmt.Sprintf(" Not healthy now: %s. If such a pod does not end, the operation is called off.", strings.Join(p.Silent, ", "))
+		stop += fmt.Sprintf(" Currently unhealthy: %s. If the pod of an unhealthy member does not terminate, the operation is aborted.", strings.Join(p.Silent, ", "))
 	}
 	p.Steps = append(p.Steps, stop,
-		fmt.Sprintf("A new cluster is built on the volume of %s, from %s. If that fails, the members start again as they were.", p.Founder.Name, source),
-		p.Founder.Name+" starts under a new cluster ID and takes writes, and the others join it. Watches end as compacted, so clients list again.")
+		fmt.Sprintf("A new cluster is built on the volume of %s, from %s. If this step fails, the members restart with their existing data.", p.Founder.Name, source),
+		p.Founder.Name+" starts with a new cluster ID and accepts writes, and the other members join it. Watches fail with a compaction error, so clients list again.")
 	return p, nil
 }
 
@@ -104,14 +104,14 @@ func withoutEndedOperation(ctx context.Context, kube client.Reader, e *v1alpha1.
 
 func (p *EtcdPlan) restores(b *v1alpha1.EtcdBackup, s v1alpha1.Snapshot, withoutUndo bool) {
 	p.Order.Restore = &v1alpha1.SnapshotChoice{BackupRef: v1alpha1.LocalRef{Name: b.Name}, Snapshot: v1alpha1.SnapshotName(s.Name), WithoutUndo: withoutUndo}
-	p.Lost = []string{fmt.Sprintf("All that was written after %s (revision %d) is lost. Users and roles are those of then.", s.Time.UTC().Format(time.RFC3339), s.Revision)}
+	p.Lost = []string{fmt.Sprintf("All writes after %s (revision %d) are lost. etcd users and roles also revert to the snapshot.", s.Time.UTC().Format(time.RFC3339), s.Revision)}
 	if s.WithoutQuorum {
-		p.Lost = append(p.Lost, "The snapshot was taken without a quorum, so it may lack the last writes before it.")
+		p.Lost = append(p.Lost, "The snapshot was taken without quorum, so it may lack the latest writes from before that time.")
 	}
 	if withoutUndo {
-		p.Lost = append(p.Lost, "No snapshot is taken of what is thrown away.")
+		p.Lost = append(p.Lost, "No safety snapshot of the current data is taken.")
 	} else {
-		p.Steps = []string{"A snapshot is taken of what is thrown away. If no member gives one, nothing is changed."}
+		p.Steps = []string{"A safety snapshot of the current data is taken. If no member can provide one, nothing is changed."}
 	}
 }
 
@@ -138,13 +138,13 @@ func DiskText(d v1alpha1.MemberDisk) string {
 	case d.State == v1alpha1.DiskEmpty:
 		return "no data"
 	case d.State == v1alpha1.DiskDamaged:
-		return "a log that cannot be read"
+		return "unreadable Raft log"
 	case d.State == v1alpha1.DiskUnknown:
-		return "not known"
+		return "unknown"
 	case d.Index == 0:
-		return "whole"
+		return "intact"
 	}
-	return fmt.Sprintf("a log up to term %d, index %d", d.Term, d.Index)
+	return fmt.Sprintf("Raft log up to term %d, index %d", d.Term, d.Index)
 }
 
 // planWidth is that of a plan's text, in characters.
@@ -164,7 +164,7 @@ func (p *EtcdPlan) WriteText(w io.Writer) error {
 		}
 	}
 	if p.Blocked != "" {
-		section("It cannot begin", p.Blocked)
+		section("Blocked", p.Blocked)
 	} else {
 		section("What is lost", p.Lost...)
 		section("What happens", p.Steps...)
@@ -201,7 +201,7 @@ func FollowEtcd(ctx context.Context, kube client.Reader, op *v1alpha1.EtcdOperat
 		case apierrors.IsNotFound(err), time.Since(answered) > RefusedLimit:
 			return fmt.Errorf("follow operation %s: %w", op.Name, err)
 		case ctx.Err() == nil:
-			show("The operation cannot be read: " + Innermost(err).Error())
+			show("Cannot read the operation: " + Innermost(err).Error())
 		}
 		if op.Status.Phase == v1alpha1.PhasePaused {
 			return fmt.Errorf("the operation is paused: %s", op.Status.Message)
@@ -210,7 +210,7 @@ func FollowEtcd(ctx context.Context, kube client.Reader, op *v1alpha1.EtcdOperat
 			return nil
 		}
 		if err := pause.For(ctx, time.Second); err != nil {
-			return fmt.Errorf("stop following operation %s, which goes on: %w", op.Name, err)
+			return fmt.Errorf("stopped watching operation %s, which continues to run: %w", op.Name, err)
 		}
 	}
 }

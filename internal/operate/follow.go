@@ -57,8 +57,8 @@ type Follower struct {
 
 // The errors of a Follower that has waited long enough.
 var (
-	ErrUnresumed = errors.New("nobody has resumed the restore")
-	ErrSilence   = errors.New("no API server answers")
+	ErrUnresumed = errors.New("the controller has not resumed the restore")
+	ErrSilence   = errors.New("no API server has responded")
 )
 
 // Follow returns the operation as it was when it went on by itself no more.
@@ -74,7 +74,7 @@ func (f *Follower) Follow(ctx context.Context, op *v1alpha1.TalosOperation) (*v1
 			err = f.Wait(ctx, f.pause)
 		}
 		if ctx.Err() != nil || err != nil {
-			return nil, fmt.Errorf("stop following operation %s, which goes on: %w. To see it again: %s", f.op.Name, cmp.Or(ctx.Err(), err), WatchCommand(f.op))
+			return nil, fmt.Errorf("stopped watching operation %s, which continues to run: %w. To watch it again, run: %s", f.op.Name, cmp.Or(ctx.Err(), err), WatchCommand(f.op))
 		}
 	}
 }
@@ -129,7 +129,7 @@ func (f *Follower) heard(ctx context.Context, op *v1alpha1.TalosOperation, err e
 
 func (f *Follower) answered() {
 	if !f.silent.IsZero() {
-		f.say("API server %s answered", f.Ring[f.at].URL)
+		f.say("API server %s responded", f.Ring[f.at].URL)
 	}
 	f.silent, f.pause = time.Time{}, AskEvery
 }
@@ -145,7 +145,7 @@ func (f *Follower) missing(ctx context.Context) error {
 		f.gone = f.Now()
 	}
 	if f.Now().Sub(f.gone) >= MissingLimit {
-		return fmt.Errorf("%w: the API answers, and has had no operation %s for %s. See what the manager says (kubectl -n quorate-system logs deploy/quorate-manager); what it cannot finish, this does: %s", ErrUnresumed, f.op.Name, MissingLimit, f.Recover)
+		return fmt.Errorf("%w: the Kubernetes API is available, but operation %s has been missing for %s. Check the manager's logs (kubectl -n quorate-system logs deploy/quorate-manager). If the manager cannot finish the restore, run: %s", ErrUnresumed, f.op.Name, MissingLimit, f.Recover)
 	}
 	f.showStored(ctx, Rewound)
 	return nil
@@ -157,7 +157,7 @@ func (f *Follower) denied(err error) error {
 	f.gone = time.Time{}
 	if f.refused.IsZero() {
 		f.refused = f.Now()
-		f.say("API server %s answers, and %s", f.Ring[f.at].URL, Refusal(err, f.op.Name))
+		f.say("API server %s responds, but %s", f.Ring[f.at].URL, Refusal(err, f.op.Name))
 	}
 	if f.Now().Sub(f.refused) >= RefusedLimit {
 		return refusedError("API server "+f.Ring[f.at].URL, f.op.Name, err)
@@ -171,7 +171,7 @@ func (f *Follower) unanswered(ctx context.Context, err error) error {
 	f.gone = time.Time{}
 	if f.silent.IsZero() {
 		f.silent = f.Now()
-		f.say("API server %s does not answer: %s", f.Ring[f.at].URL, screen.Line(Innermost(err).Error()))
+		f.say("API server %s is unavailable: %s", f.Ring[f.at].URL, screen.Line(Innermost(err).Error()))
 		for i, s := range f.Ring {
 			if i != f.at {
 				f.say("trying API server %s", s.URL)
@@ -179,7 +179,7 @@ func (f *Follower) unanswered(ctx context.Context, err error) error {
 		}
 	}
 	if f.Now().Sub(f.silent) >= f.Patience {
-		return fmt.Errorf("%w since %s (%w). Go on without one: %s", ErrSilence, f.silent.UTC().Format(time.RFC3339), err, f.Recover)
+		return fmt.Errorf("%w since %s (%w). To continue without the Kubernetes API, run: %s", ErrSilence, f.silent.UTC().Format(time.RFC3339), err, f.Recover)
 	}
 	if f.pause = AskEvery; f.Now().Sub(f.silent) >= UsualOutage {
 		f.pause = AskRarely

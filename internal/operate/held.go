@@ -80,9 +80,9 @@ func (f *Findings) add(kind, cluster string, o client.Object) {
 }
 
 var (
-	errNotHeld  = errors.New("no restore holds it, nor is it paused, so there is nothing to release")
-	errUnbegun  = errors.New("it was paused before it changed anything, and does not go on. Delete it, and order it again once what it names is mended")
-	errReleased = errors.New("it was released before, and its controller has not followed yet")
+	errNotHeld  = errors.New("the object is neither held nor paused, so there is nothing to release")
+	errUnbegun  = errors.New("the operation was paused before it changed anything and cannot be resumed. Fix the problem reported in its status, then delete the operation and create it again")
+	errReleased = errors.New("the operation is already released, and the controller has not resumed it yet")
 )
 
 // Release lets go what a restore holds, or an operation that is paused. It is sent on condition
@@ -94,11 +94,11 @@ func Release(o client.Object) (Change, error) {
 		return Change{}, fmt.Errorf("%s: %w", named, err)
 	}
 	number, held := gate.Held(o)
-	waits := fmt.Sprintf("Restore %s holds %s.", number, named)
+	waits := fmt.Sprintf("%s is held after a restore (epoch %s).", named, number)
 	if !held {
 		waits = named + " is paused: " + Message(o.(*v1alpha1.TalosOperation))
 	}
-	return patchOf(screen.Line(waits+" Once it is released: "+Afterwards(o)), released, client.MergeFromWithOptions(o, client.MergeFromWithOptimisticLock{})), nil
+	return patchOf(screen.Line(waits+" When released: "+Afterwards(o)), released, client.MergeFromWithOptions(o, client.MergeFromWithOptimisticLock{})), nil
 }
 
 // releasable releases the object in memory, or says why there is nothing to release.

@@ -23,10 +23,10 @@ func MayOverride(ctx context.Context, kube client.Writer, namespace, cluster str
 		}},
 	}
 	if err := kube.Create(ctx, review); err != nil {
-		return fmt.Errorf("ask whether you may restore cluster %s: %w", cluster, err)
+		return fmt.Errorf("check your permission to restore cluster %s: %w", cluster, err)
 	}
 	if !review.Status.Allowed {
-		return fmt.Errorf("restoring cluster %s is refused: you do not hold the verb override on talosclusters.quorate.dev %s in namespace %s. Ask an administrator to grant it, for instance with the ClusterRole quorate-override", cluster, cluster, namespace)
+		return fmt.Errorf("restoring cluster %s is refused: you do not have the RBAC verb override on talosclusters.quorate.dev %s in namespace %s. Ask an administrator to grant it, for example with the ClusterRole quorate-override", cluster, cluster, namespace)
 	}
 	return nil
 }
@@ -50,7 +50,7 @@ type Restored struct {
 // Unblocked fails if anything stands in a plan's way.
 func Unblocked(p *plan.Plan) error {
 	if n := len(p.Blocked); n > 0 {
-		return fmt.Errorf("the restore cannot begin, for the reasons that the plan ends with (%d)", n)
+		return fmt.Errorf("the restore is blocked; see the reasons at the end of the plan (%d)", n)
 	}
 	return nil
 }
@@ -58,7 +58,7 @@ func Unblocked(p *plan.Plan) error {
 // Confirm fails unless a person has typed the name of what is at stake, such as a cluster.
 func Confirm(what, name, typed string) error {
 	if typed != name {
-		return fmt.Errorf("the name given is %q, and the %s is %s; nothing was changed", typed, what, name)
+		return fmt.Errorf("%q does not match the %s name %q; nothing was changed", typed, what, name)
 	}
 	return nil
 }

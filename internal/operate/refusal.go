@@ -21,18 +21,18 @@ const RefusedLimit = 5 * time.Minute
 // out; empty if that is not what it answers. The rewind takes tokens and roles with it that
 // were made after the snapshot.
 func Refusal(err error, operation string) string {
-	again := "then follow it again: " + shell.Command("quorate", "operation", "watch", operation)
+	again := "then run: " + shell.Command("quorate", "operation", "watch", operation)
 	switch {
 	case apierrors.IsUnauthorized(err):
-		return "it does not take the credentials (401): a token that was made after the snapshot is not known any more. Log in anew, or use a client certificate, " + again
+		return "it rejects your credentials (401). Tokens created after the snapshot are no longer valid. Log in again or use a client certificate, " + again
 	case apierrors.IsForbidden(err):
-		return "it lets you not read the operation (403): a role that was given after the snapshot is gone. Have it given again, " + again
+		return "it does not allow you to read the operation (403). Roles granted after the snapshot no longer exist. Ask an administrator to grant yours again, " + again
 	}
 	return ""
 }
 
 func refusedError(url, operation string, err error) error {
-	return fmt.Errorf("%s answers, and for %s %s (%w)", url, RefusedLimit, Refusal(err, operation), err)
+	return fmt.Errorf("%s has refused requests for %s: %s (%w)", url, RefusedLimit, Refusal(err, operation), err)
 }
 
 // Unanswered reports whether no API server has answered, or one without its etcd.
@@ -47,7 +47,7 @@ func WithoutAPI(err error) error {
 	if !Unanswered(err) {
 		return err
 	}
-	return fmt.Errorf("%w. If a restore is on its way, wait for it with quorate operation watch NAME. To restore without an API, use quorate restore --recover-cluster", err)
+	return fmt.Errorf("%w. If a restore is in progress, follow it with quorate operation watch NAME. To restore a Talos cluster without the Kubernetes API, use quorate restore talos-offline", err)
 }
 
 // Innermost is an error without the request that met it.

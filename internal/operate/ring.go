@@ -86,7 +86,7 @@ func NewRing(config *rest.Config, hosts []string) (servers Ring, why string, err
 	}
 	urls, why := ringURLs(original, hosts)
 	if config.Insecure {
-		urls, why = urls[:1], "insecure-skip-tls-verify is set, so that any other host could take your credentials"
+		urls, why = urls[:1], "insecure-skip-tls-verify is set, so an unverified host could capture your credentials"
 	}
 	for i, u := range urls {
 		c := rest.CopyConfig(config)
@@ -117,7 +117,7 @@ func operationGetter(config *rest.Config) (func(context.Context, types.Namespace
 	config.NegotiatedSerializer = serializer.NewCodecFactory(scheme).WithoutConversion()
 	api, err := rest.RESTClientFor(config)
 	if err != nil {
-		return nil, fmt.Errorf("make a client: %w", err)
+		return nil, fmt.Errorf("create the Kubernetes client: %w", err)
 	}
 	return func(ctx context.Context, name types.NamespacedName) (*v1alpha1.TalosOperation, error) {
 		o := &v1alpha1.TalosOperation{}
@@ -130,9 +130,9 @@ func ringURLs(original *url.URL, hosts []string) (urls []string, why string) {
 	urls = []string{strings.TrimSuffix(original.String(), "/")}
 	switch {
 	case original.Scheme != "https":
-		return urls, "the kubeconfig's server is not reached by TLS, so that no other one could prove what it is"
+		return urls, "the kubeconfig's server does not use TLS, so other API servers cannot be authenticated"
 	case strings.Trim(original.Path, "/") != "":
-		return urls, "the kubeconfig's server is behind the path " + original.Path + ", which the control planes do not have"
+		return urls, "the kubeconfig's server URL has the path " + original.Path + ", which the control plane nodes do not serve"
 	}
 	port := original.Port()
 	if port == "" {
@@ -145,7 +145,7 @@ func ringURLs(original *url.URL, hosts []string) (urls []string, why string) {
 		}
 	}
 	if len(urls) == 1 {
-		why = "there is no other control plane whose address is known"
+		why = "no other control plane node has a known address"
 	}
 	return urls, why
 }

@@ -32,9 +32,9 @@ func TestRingURLs(t *testing.T) {
 		{"https://k8s.example.com", []string{"192.0.2.11"}, []string{"https://k8s.example.com", "https://192.0.2.11:6443"}, ""},
 		{"https://192.0.2.11:6443/", []string{"192.0.2.11", "192.0.2.12", "192.0.2.12", ""}, []string{"https://192.0.2.11:6443", "https://192.0.2.12:6443"}, ""},
 		{"https://k8s.example.com:6443", []string{"2001:db8::11"}, []string{"https://k8s.example.com:6443", "https://[2001:db8::11]:6443"}, ""},
-		{"https://192.0.2.11:6443", []string{"192.0.2.11"}, []string{"https://192.0.2.11:6443"}, "there is no other control plane whose address is known"},
-		{"http://127.0.0.1:8080", []string{"192.0.2.11"}, []string{"http://127.0.0.1:8080"}, "the kubeconfig's server is not reached by TLS, so that no other one could prove what it is"},
-		{"https://proxy.example.com/k8s/prod", []string{"192.0.2.11"}, []string{"https://proxy.example.com/k8s/prod"}, "the kubeconfig's server is behind the path /k8s/prod, which the control planes do not have"},
+		{"https://192.0.2.11:6443", []string{"192.0.2.11"}, []string{"https://192.0.2.11:6443"}, "no other control plane node has a known address"},
+		{"http://127.0.0.1:8080", []string{"192.0.2.11"}, []string{"http://127.0.0.1:8080"}, "the kubeconfig's server does not use TLS, so other API servers cannot be authenticated"},
+		{"https://proxy.example.com/k8s/prod", []string{"192.0.2.11"}, []string{"https://proxy.example.com/k8s/prod"}, "the kubeconfig's server URL has the path /k8s/prod, which the control plane nodes do not serve"},
 	} {
 		original, err := url.Parse(tt.original)
 		if err != nil {

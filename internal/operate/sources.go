@@ -49,7 +49,7 @@ func Gather(ctx context.Context, config *rest.Config, kube client.Reader, op *v1
 		access := controlplane.New(kube, talos.Timeouts{})
 		machines, err := access.Machines(ctx, op.Namespace, op.Spec.ClusterRef.Name)
 		if err != nil && !apierrors.IsForbidden(err) {
-			return s, fmt.Errorf("find the control planes, whose API servers may have to be asked: %w", err)
+			return s, fmt.Errorf("list the control plane nodes to use as fallback API servers: %w", err)
 		}
 		for i := range machines {
 			if m := &machines[i]; controlplane.Approved(m) {
@@ -98,7 +98,7 @@ func (s Sources) stored(ctx context.Context) (m *restore.Marker) {
 func ByMarker(op *v1alpha1.TalosOperation, m *restore.Marker) *v1alpha1.TalosOperation {
 	op = op.DeepCopy()
 	op.Status = v1alpha1.TalosOperationStatus{Phase: v1alpha1.PhaseRunning, EtcdRestore: &v1alpha1.EtcdRestoreStatus{
-		Step: m.Step, Target: m.Target, ReconcileRequest: m.ReconcileRequest, Message: cmp.Or(m.LastNote, "the job begins") + ".",
+		Step: m.Step, Target: m.Target, ReconcileRequest: m.ReconcileRequest, Message: cmp.Or(m.LastNote, "the restore is starting") + ".",
 		SnapshotTime: new(metav1.NewTime(m.Snapshot.Time)), RequestedAt: new(metav1.NewTime(m.RequestedAt)),
 	}}
 	if m.Failure != "" {
@@ -118,7 +118,7 @@ func UnderWay(ctx context.Context, kube client.Reader, namespace string) string 
 	for _, b := range backups.Items {
 		c := meta.FindStatusCondition(b.Status.Conditions, v1alpha1.ConditionReconciling)
 		if c != nil && c.Reason == v1alpha1.ReasonRestoreInProgress || namespace != "" && (Sources{Marker: markerOf(ctx, kube, &b)}).stored(ctx) != nil {
-			return fmt.Sprintf("TalosEtcdBackup %s/%s shows a restore of TalosCluster %s on its way. The rewind takes its operation, and the controller makes that anew within %s.",
+			return fmt.Sprintf("TalosEtcdBackup %s/%s reports that a restore of TalosCluster %s is in progress. Its TalosOperation is not in the restored snapshot; the controller recreates it within %s.",
 				b.Namespace, b.Name, b.Spec.ClusterRef.Name, MissingLimit)
 		}
 	}

@@ -15,7 +15,7 @@ import (
 )
 
 // Rewound is said while the API answers, and does not have the operation of a restore yet.
-const Rewound = "The API is back, and the rewind took this operation: waiting for the restore to resume. Nothing to do."
+const Rewound = "The Kubernetes API is back. Waiting for the controller to recreate this operation, which is not in the restored snapshot. No action is needed."
 
 // UsualOutage has room for machines that take long to reboot and to pull their images.
 const UsualOutage = 20 * time.Minute
@@ -23,9 +23,9 @@ const UsualOutage = 20 * time.Minute
 // Away words an outage of the API in a restore. sofar is put into the first sentence.
 func Away(lasted time.Duration, sofar string) string {
 	if lasted >= UsualOutage {
-		return "The API is away for longer than a restore takes as a rule" + sofar + ". Look at the consoles of the control planes."
+		return "The Kubernetes API has been down for longer than a restore usually takes" + sofar + ". Check the consoles of the control plane nodes."
 	}
-	return "The API is away, as expected while etcd is wiped and recovered" + sofar + ". Nothing to do."
+	return "The Kubernetes API is down, as expected while etcd is restored" + sofar + ". No action is needed."
 }
 
 // Over reports whether an operation goes on by itself no more.
@@ -62,9 +62,9 @@ func Step(op *v1alpha1.TalosOperation) string {
 func Message(op *v1alpha1.TalosOperation) string {
 	switch {
 	case gate.Released(op):
-		return "It was released, and its controller has not followed yet."
+		return "The operation was released. Waiting for the controller to resume it."
 	case op.Status.Phase == v1alpha1.PhaseHeld:
-		return "Once it is released: " + Afterwards(op)
+		return "When released: " + Afterwards(op)
 	case op.Status.Phase == v1alpha1.PhasePaused:
 		return op.Status.FailureReason
 	case op.Status.EtcdRestore != nil:
@@ -89,20 +89,20 @@ func Afterwards(o client.Object) string {
 func operationAfterwards(op *v1alpha1.TalosOperation) string {
 	r := op.Spec.EtcdRestore
 	if op.Status.Phase == v1alpha1.PhasePaused && Step(op) != "" {
-		return fmt.Sprintf("the operation goes on at %s.", Step(op))
+		return fmt.Sprintf("the operation resumes at step %s.", Step(op))
 	}
 	if r == nil {
 		return fmt.Sprintf("the operation %s runs on TalosCluster %s.", op.Spec.Kind, op.Spec.ClusterRef.Name)
 	}
-	return fmt.Sprintf("the etcd of TalosCluster %s is restored from %s of TalosEtcdBackup %s; everything written since that snapshot is lost, and the Kubernetes API is away meanwhile.",
+	return fmt.Sprintf("the etcd of TalosCluster %s is restored from %s of TalosEtcdBackup %s; all writes after that snapshot are lost, and the Kubernetes API is down during the restore.",
 		op.Spec.ClusterRef.Name, r.Snapshot, r.BackupRef.Name)
 }
 
 func machineAfterwards(m *v1alpha1.TalosMachine) string {
 	if m.DeletionTimestamp.IsZero() {
-		return "nothing: it is not being deleted."
+		return "nothing happens, because the TalosMachine is not being deleted."
 	}
-	return "its deletion goes on: " + deletionOf(m)
+	return "the deletion continues: " + deletionOf(m)
 }
 
 // deletionOf says what the deletion of a machine does.
@@ -115,25 +115,25 @@ func deletionOf(m *v1alpha1.TalosMachine) string {
 		}
 		text += " is removed from TalosCluster " + m.Spec.ClusterRef.Name
 	}
-	return text + ", and the TalosMachine is gone."
+	return text + ", and the TalosMachine is deleted."
 }
 
 // etcdAfterwards compares what spec asks for with what was last seen.
 func etcdAfterwards(e *v1alpha1.Etcd) string {
 	if !e.DeletionTimestamp.IsZero() {
-		return "its deletion goes on: its members leave a cluster that others share, and its pods are gone; its volumes stay."
+		return "the deletion continues: the Etcd's members leave any shared cluster and its pods are deleted; its PVCs are kept."
 	}
 	if r := e.Status.Recovery; r != nil && r.Operation != "" {
-		return fmt.Sprintf("EtcdOperation %s goes on at %s and replaces its cluster, unless you delete that operation first.", r.Operation, r.Step)
+		return fmt.Sprintf("EtcdOperation %s resumes at step %s and replaces the etcd cluster, unless you delete that operation first.", r.Operation, r.Step)
 	}
 	asked, own := int(ptr.Deref(e.Spec.Replicas, 0)), ownMembers(e)
 	switch {
 	case asked == 0:
-		return "its pods are gone, since spec.replicas is 0; its volumes stay."
+		return "the Etcd hibernates, because spec.replicas is 0: its pods are deleted and its PVCs are kept."
 	case len(own) > asked:
-		return fmt.Sprintf("members beyond spec.replicas %d are removed with their volumes (%s).", asked, strings.Join(own[asked:], ", "))
+		return fmt.Sprintf("members beyond spec.replicas %d are removed with their PVCs (%s).", asked, strings.Join(own[asked:], ", "))
 	}
-	return fmt.Sprintf("its controller makes it what spec asks for (%d members), and may remove, replace or restart members for that.", asked)
+	return fmt.Sprintf("the controller reconciles the Etcd to its spec (%d members), and may remove, replace or restart members.", asked)
 }
 
 // ownMembers are the names of the Etcd's own members that were last listed, in order.

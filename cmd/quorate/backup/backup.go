@@ -37,11 +37,12 @@ func newOptions() *options {
 	return &options{flags: cli.NewConfigFlags(), inspector: &snapshot.Worker{}, now: time.Now}
 }
 
-const backupHelp = `List the snapshots of an Etcd or a Talos cluster, take one now, and prove them.
+const backupHelp = `List, create and verify the snapshots of an Etcd or a Talos cluster.
 
-An EtcdBackup or a TalosEtcdBackup takes them on its schedule. Each is encrypted, read
-back from the object store and opened before it is listed. Where both kinds have a name,
-give KIND/NAME.`
+An EtcdBackup or a TalosEtcdBackup takes snapshots on a schedule. Each snapshot is
+encrypted, uploaded, read back from the object store and verified before it is listed.
+
+If an EtcdBackup and a TalosEtcdBackup have the same name, use KIND/NAME.`
 
 // NewCommand returns quorate backup.
 func NewCommand() *cobra.Command {
@@ -52,7 +53,7 @@ func newBackupCommandOf(o *options) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "backup",
 		Aliases: []string{"backups"},
-		Short:   "List, take and prove snapshots of etcd",
+		Short:   "List, create and verify etcd snapshots",
 		Long:    backupHelp,
 		Args:    cli.UsageArgs(cobra.NoArgs),
 		RunE:    cli.ShowHelp,
@@ -74,7 +75,7 @@ func (o *options) connect() (namespace string, err error) {
 	}
 	namespace, _, err = o.flags.ToRawKubeConfigLoader().Namespace()
 	if err != nil {
-		return "", fmt.Errorf("find the namespace: %w", err)
+		return "", fmt.Errorf("determine the namespace: %w", err)
 	}
 	if o.client != nil {
 		return namespace, nil
@@ -90,7 +91,7 @@ func (o *options) connect() (namespace string, err error) {
 		}
 	}
 	if o.client, err = client.NewWithWatch(config, client.Options{Scheme: scheme}); err != nil {
-		return "", fmt.Errorf("make a client: %w", err)
+		return "", fmt.Errorf("create the Kubernetes client: %w", err)
 	}
 	o.stores = store.Personal.Stores(o.client)
 	return namespace, nil
@@ -109,7 +110,7 @@ func (o *options) get(ctx context.Context, namespace, arg string) (v1alpha1.Back
 	case "talosetcdbackup", "talosetcdbackups", "teb":
 		b = &v1alpha1.TalosEtcdBackup{}
 	default:
-		return nil, cli.UsageError(fmt.Errorf("%q: want NAME, etcdbackup/NAME or talosetcdbackup/NAME; the namespace goes after -n", arg))
+		return nil, cli.UsageError(fmt.Errorf("%q: expected NAME, etcdbackup/NAME or talosetcdbackup/NAME; use -n for the namespace", arg))
 	}
 	ctx, cancel := context.WithTimeout(ctx, operate.RequestTimeout)
 	defer cancel()
@@ -126,7 +127,7 @@ func (o *options) getEither(ctx context.Context, namespace, name string) (v1alph
 	}
 	switch etcd, missing := o.get(ctx, namespace, "etcdbackup/"+name); {
 	case err == nil && missing == nil:
-		return nil, cli.UsageError(fmt.Errorf("two backups have that name: give etcdbackup/%s or talosetcdbackup/%[1]s", name))
+		return nil, cli.UsageError(fmt.Errorf("the name is ambiguous: use etcdbackup/%s or talosetcdbackup/%[1]s", name))
 	case missing == nil:
 		return etcd, nil
 	case err != nil:

@@ -176,11 +176,11 @@ func TestBackupList(t *testing.T) {
   undoOf: rewind
 `, "", "list", "hourly", "-o", "yaml")
 	w.gives(1, "", "get talosetcdbackup/weekly in factory: talosetcdbackups.quorate.dev \"weekly\" not found; get etcdbackup/weekly in factory: etcdbackups.quorate.dev \"weekly\" not found\n", "list", "weekly")
-	w.gives(2, "", "a name and --all-namespaces exclude each other\n", "list", "hourly", "-A")
-	w.gives(2, "", "unknown output \"xml\"; want one of table, json, yaml\n", "list", "-o", "xml")
+	w.gives(2, "", "a backup name cannot be combined with --all-namespaces\n", "list", "hourly", "-A")
+	w.gives(2, "", "unknown output format \"xml\"; must be one of table, json, yaml\n", "list", "-o", "xml")
 	check(t, w.api.DeleteAllOf(t.Context(), &v1alpha1.TalosEtcdBackup{}, client.InNamespace("factory")))
-	w.gives(0, "", "There is no EtcdBackup and no TalosEtcdBackup in any namespace.\n", "list", "-A")
-	w.gives(0, "", "There is no EtcdBackup and no TalosEtcdBackup in namespace factory. Try -n or -A.\n", "list")
+	w.gives(0, "", "No EtcdBackup or TalosEtcdBackup found in any namespace.\n", "list", "-A")
+	w.gives(0, "", "No EtcdBackup or TalosEtcdBackup found in namespace factory. Try -n or -A.\n", "list")
 	w.gives(0, "[]\n", "", "list", "-o", "json")
 }
 
@@ -190,7 +190,7 @@ func TestListTellsOfNoQuorum(t *testing.T) {
 	check(t, writeSnapshots(&out, []operate.Snapshot{{Namespace: "factory", Backup: "hourly", Cluster: "mill", Snapshot: v1alpha1.Snapshot{
 		Name: threeOClock, Time: metav1.NewTime(backupNow), UndoOf: "rewind", WithoutQuorum: true,
 	}}}, backupNow))
-	if want := "rewind (etcd had no quorum: it may lack the last writes)  no\n"; !strings.HasSuffix(out.String(), want) {
+	if want := "rewind (taken without quorum: may lack the latest writes)  no\n"; !strings.HasSuffix(out.String(), want) {
 		t.Errorf("got %q, want it to end with %q", out.String(), want)
 	}
 }
@@ -198,19 +198,19 @@ func TestListTellsOfNoQuorum(t *testing.T) {
 func TestBackupNow(t *testing.T) {
 	w := newBackupWorld(t)
 	w.gives(0, snapshotTable, "", "now", "hourly")
-	w.gives(0, "", "Asked for a snapshot of cluster mill.\n", "now", "hourly", "--wait=false")
+	w.gives(0, "", "Requested a snapshot of cluster mill.\n", "now", "hourly", "--wait=false")
 	w.gives(2, "", "accepts 1 arg(s), received 0\n", "now")
 	w.taken = false
-	w.gives(1, "", "The object store refuses the credentials.\nthe snapshot was not taken in time; it is still asked for\n", "now", "hourly", "--timeout", "20ms")
+	w.gives(1, "", "The object store refuses the credentials.\ntimed out waiting for the snapshot; it remains requested\n", "now", "hourly", "--timeout", "20ms")
 	synctest.Test(t, func(t *testing.T) {
 		w.t = t
-		w.gives(1, "", "The object store refuses the credentials.\nno snapshot is taken before that is mended; it stays asked for\n", "now", "hourly")
+		w.gives(1, "", "The object store refuses the credentials.\nthe backup is stalled; the snapshot remains requested and will be taken once the problem is fixed\n", "now", "hourly")
 	})
 }
 
 func TestBackupVerify(t *testing.T) {
 	w := newBackupWorld(t)
-	w.gives(1, "", "the store has no whole snapshot of the cluster\n", "verify", "hourly")
+	w.gives(1, "", "the store has no complete snapshot of the cluster\n", "verify", "hourly")
 	w.stores(twoOClock, 60, func(m *snapshot.Meta) { m.Revision = 61 })
 	w.stores(threeOClock, 70, func(*snapshot.Meta) {})
 	size := func(name string) int64 {
@@ -226,16 +226,16 @@ etcd-20300102T150000Z.snapshot.age  yes   70        12    cp-1,cp-2  -
 	w.stores("etcd-20300102T160000Z.snapshot.age", 80, func(m *snapshot.Meta) { m.TalosClusterID = "lost" })
 	w.gives(1, `SNAPSHOT                            GOOD  REVISION  KEYS  MEMBERS    MESSAGE
 etcd-20300102T150000Z.snapshot.age  yes   70        12    cp-1,cp-2  -
-etcd-20300102T140000Z.snapshot.age  no    -         -     -          the snapshot is damaged: it is another one than is written beside it
+etcd-20300102T140000Z.snapshot.age  no    -         -     -          the snapshot is damaged: its checksum or revision does not match its metadata
 `, reading+fmt.Sprintf("Reading %s, %d bytes.\n", twoOClock, size(twoOClock))+"a snapshot cannot be restored\n", "verify", "hourly", "--all")
-	w.gives(1, "", "the store has no whole snapshot of the cluster by the name etcd-20300102T130000Z.snapshot.age; quorate backup list hourly shows those that it has\n",
+	w.gives(1, "", "the store has no complete snapshot of the cluster named etcd-20300102T130000Z.snapshot.age; to list the snapshots, run: quorate backup list hourly\n",
 		"verify", "hourly", strings.Replace(twoOClock, "14", "13", 1))
-	w.gives(2, "", "a snapshot and --all exclude each other\n", "verify", "hourly", twoOClock, "--all")
+	w.gives(2, "", "a snapshot name cannot be combined with --all\n", "verify", "hourly", twoOClock, "--all")
 	b := &v1alpha1.TalosEtcdBackup{}
 	check(t, w.api.Get(t.Context(), client.ObjectKey{Namespace: "factory", Name: "hourly"}, b))
 	b.Status.SignedSince = &b.Status.Snapshots[0].Time
 	b.Status.Conditions = append(b.Status.Conditions, metav1.Condition{Type: v1alpha1.ConditionSnapshotsUnproved, Status: metav1.ConditionTrue, Message: "Nobody vouches for it."})
 	check(t, w.api.Update(t.Context(), b))
-	w.gives(1, "", "what is written beside snapshot etcd-20300102T150000Z.snapshot.age cannot be believed: nothing shows who wrote it: it is not signed\n", "verify", "hourly", threeOClock)
+	w.gives(1, "", "the metadata of snapshot etcd-20300102T150000Z.snapshot.age cannot be trusted: nothing shows who wrote it: it is not signed\n", "verify", "hourly", threeOClock)
 	w.gives(0, snapshotTable+secondRow, "factory/hourly: Nobody vouches for it.\n", "list")
 }

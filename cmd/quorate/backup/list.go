@@ -23,20 +23,20 @@ func newListCommand(o *options) *cobra.Command {
 	all := false
 	cmd := &cobra.Command{
 		Use:   "list [BACKUP]",
-		Short: "List whole snapshots, the newest first",
+		Short: "List complete snapshots, newest first",
 		Example: `  quorate backup list -n factory
   quorate backup list hourly -n factory -o json | jq -r '.[0].name'`,
 		Args: cli.UsageArgs(cobra.MaximumNArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error { return o.list(cmd, args, all) },
 	}
-	cmd.Flags().BoolVarP(&all, "all-namespaces", "A", false, "list those of all namespaces")
+	cmd.Flags().BoolVarP(&all, "all-namespaces", "A", false, "List across all namespaces.")
 	o.addFlags(cmd)
 	return cmd
 }
 
 func (o *options) list(cmd *cobra.Command, args []string, all bool) error {
 	if all && len(args) > 0 {
-		return cli.UsageError(fmt.Errorf("a name and --all-namespaces exclude each other"))
+		return cli.UsageError(fmt.Errorf("a backup name cannot be combined with --all-namespaces"))
 	}
 	namespace, err := o.connect()
 	if err != nil {
@@ -58,11 +58,11 @@ func (o *options) list(cmd *cobra.Command, args []string, all bool) error {
 		if all {
 			where = "any namespace."
 		}
-		fmt.Fprintln(cmd.ErrOrStderr(), "There is no EtcdBackup and no TalosEtcdBackup in "+where)
+		fmt.Fprintln(cmd.ErrOrStderr(), "No EtcdBackup or TalosEtcdBackup found in "+where)
 		return nil
 	}
 	if len(found) == 0 {
-		fmt.Fprintln(cmd.ErrOrStderr(), "No snapshots. kubectl describe etcdbackups,talosetcdbackups says what they wait for.")
+		fmt.Fprintln(cmd.ErrOrStderr(), "No snapshots found. To see why, run: kubectl describe etcdbackups,talosetcdbackups")
 		return nil
 	}
 	return writeSnapshots(cmd.OutOrStdout(), found, o.now())
@@ -113,7 +113,7 @@ func writeSnapshots(w io.Writer, found []operate.Snapshot, now time.Time) error 
 		}
 		undoOf := cmp.Or(s.UndoOf, "-")
 		if s.WithoutQuorum {
-			undoOf += " (etcd had no quorum: it may lack the last writes)"
+			undoOf += " (taken without quorum: may lack the latest writes)"
 		}
 		signed := "yes"
 		if !s.Signed {

@@ -22,30 +22,33 @@ const lookEvery = time.Second
 // seen yet that the cause is mended.
 const stalledLooks = 15
 
-var errStalled = errors.New("no snapshot is taken before that is mended; it stays asked for")
+var errStalled = errors.New("the backup is stalled; the snapshot remains requested and will be taken once the problem is fixed")
 
-var errNotTaken = errors.New("the snapshot was not taken in time; it is still asked for")
+var errNotTaken = errors.New("timed out waiting for the snapshot; it remains requested")
 
 func newNowCommand(o *options) *cobra.Command {
 	wait, timeout := true, 15*time.Minute
 	cmd := &cobra.Command{
 		Use:   "now BACKUP",
-		Short: "Take a snapshot now, and wait until it is proved",
-		Long: `Take a snapshot now, and wait until it is proved.
+		Short: "Take a snapshot now and wait until it is verified",
+		Long: `Request a snapshot now, and wait until it is verified.
 
-The controller takes it, as it takes those of the schedule. What it waits for is told
-on standard error.
+The controller takes the snapshot in the same way as a scheduled one. Progress is
+printed to standard error.
 
-Exit codes: 0 taken and proved, or asked for with --wait=false; 1 not in time, or a
-person has to help; 2 usage.`,
+Exit codes:
+
+  0  the snapshot was taken and verified or, with --wait=false, requested
+  1  the timeout expired, or the backup is stalled and needs your attention
+  2  usage error`,
 		Example: `  quorate backup now hourly -n factory`,
 		Args:    cli.UsageArgs(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return o.takeNow(cmd, args[0], wait, timeout)
 		},
 	}
-	cmd.Flags().BoolVar(&wait, "wait", wait, "wait until it is proved")
-	cmd.Flags().DurationVar(&timeout, "timeout", timeout, "how long to wait")
+	cmd.Flags().BoolVar(&wait, "wait", wait, "Wait until the snapshot is verified.")
+	cmd.Flags().DurationVar(&timeout, "timeout", timeout, "How long to wait for the snapshot.")
 	o.addFlags(cmd)
 	return cmd
 }
@@ -61,10 +64,10 @@ func (o *options) takeNow(cmd *cobra.Command, name string, wait bool, timeout ti
 	}
 	take, asked := operate.TakeBackup(b, o.now())
 	if err := take.Send(cmd.Context(), o.client); err != nil {
-		return fmt.Errorf("ask for a snapshot: %w", err)
+		return fmt.Errorf("request a snapshot: %w", err)
 	}
 	if !wait {
-		fmt.Fprintf(cmd.ErrOrStderr(), "Asked for a snapshot of cluster %s.\n", b.BackupSpec().ClusterRef.Name)
+		fmt.Fprintf(cmd.ErrOrStderr(), "Requested a snapshot of cluster %s.\n", b.BackupSpec().ClusterRef.Name)
 		return nil
 	}
 	b, err = o.await(cmd.Context(), cmd.ErrOrStderr(), b, asked, timeout)
@@ -109,7 +112,7 @@ func (o *options) await(ctx context.Context, progress io.Writer, b v1alpha1.Back
 		case <-over:
 			return nil, errNotTaken
 		case <-ctx.Done():
-			return nil, errors.New("interrupted; the snapshot is still asked for")
+			return nil, errors.New("interrupted; the snapshot remains requested")
 		}
 	}
 }

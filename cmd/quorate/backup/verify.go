@@ -24,7 +24,7 @@ import (
 
 var (
 	errUnproved   = errors.New("a snapshot cannot be restored")
-	errNoSnapshot = errors.New("the store has no whole snapshot of the cluster")
+	errNoSnapshot = errors.New("the store has no complete snapshot of the cluster")
 )
 
 // proof is what came of looking at one snapshot.
@@ -46,28 +46,33 @@ func newVerifyCommand(o *options) *cobra.Command {
 	var v verifyOptions
 	cmd := &cobra.Command{
 		Use:   "verify BACKUP [SNAPSHOT]",
-		Short: "Read a snapshot from the store, decrypt it and open it",
-		Long: `Read a snapshot from the store, decrypt it and open it, here and now.
+		Short: "Verify that a snapshot can be restored",
+		Long: `Download a snapshot from the object store, decrypt it and open it on this machine, to
+verify that it can be restored. Without SNAPSHOT, the newest snapshot is verified.
 
-It is the newest if none is named. You need to be allowed to get the backup, any
-TalosCluster that it names, and the Secrets of both. The snapshot lies in plain in a temporary file
-while it is opened, and is gone afterwards.
+You need permission to get the backup, the TalosCluster that it references, if any, and
+the Secrets of both. The decrypted snapshot is written to a temporary file, which is
+deleted afterwards.
 
-Exit codes: 0 all can be restored, 1 one cannot or none was found, 2 usage.`,
+Exit codes:
+
+  0  every checked snapshot can be restored
+  1  a snapshot cannot be restored, or no snapshot was found
+  2  usage error`,
 		Example: `  quorate backup verify hourly -n factory
   quorate backup verify hourly etcd-20300102T150405Z.snapshot.age -n factory -o json`,
 		Args: cli.UsageArgs(cobra.RangeArgs(1, 2)),
 		RunE: func(cmd *cobra.Command, args []string) error { return o.verify(cmd, args, v) },
 	}
-	cmd.Flags().BoolVar(&v.all, "all", false, "every snapshot, the newest first")
-	cmd.Flags().StringVar(&v.scratch, "scratch", "", "folder for the temporary file; default: the system's")
+	cmd.Flags().BoolVar(&v.all, "all", false, "Verify every snapshot, newest first.")
+	cmd.Flags().StringVar(&v.scratch, "scratch", "", "Directory for the decrypted snapshot. Defaults to the system's temporary directory.")
 	o.addFlags(cmd)
 	return cmd
 }
 
 func (o *options) verify(cmd *cobra.Command, args []string, v verifyOptions) error {
 	if v.all && len(args) > 1 {
-		return cli.UsageError(errors.New("a snapshot and --all exclude each other"))
+		return cli.UsageError(errors.New("a snapshot name cannot be combined with --all"))
 	}
 	namespace, err := o.connect()
 	if err != nil {
@@ -132,7 +137,7 @@ func chosen(ctx context.Context, s store.Store, b v1alpha1.Backup, keys backup.K
 	unproved := slices.IndexFunc(seen.Unproved, func(u backup.Unproved) bool { return slices.Contains(names, u.Name) })
 	switch {
 	case unproved >= 0:
-		return nil, fmt.Errorf("what is written beside snapshot %s cannot be believed: %w", names[0], seen.Unproved[unproved].Why)
+		return nil, fmt.Errorf("the metadata of snapshot %s cannot be trusted: %w", names[0], seen.Unproved[unproved].Why)
 	case len(seen.Whole) == 0:
 		return nil, errNoSnapshot
 	case all:
@@ -142,7 +147,7 @@ func chosen(ctx context.Context, s store.Store, b v1alpha1.Backup, keys backup.K
 	}
 	i := slices.IndexFunc(seen.Whole, func(e backup.Entry) bool { return e.Name == names[0] })
 	if i < 0 {
-		return nil, fmt.Errorf("%w by the name %s; %s shows those that it has", errNoSnapshot, names[0], shell.Command("quorate", "backup", "list", b.GetName()))
+		return nil, fmt.Errorf("%w named %s; to list the snapshots, run: %s", errNoSnapshot, names[0], shell.Command("quorate", "backup", "list", b.GetName()))
 	}
 	return seen.Whole[i : i+1], nil
 }
@@ -152,7 +157,7 @@ func (o *options) prove(ctx context.Context, s store.Store, key *snapshot.Key, s
 	found, err := stored.Prove(ctx, s, key, o.inspector, scratch, e.Name)
 	// Older versions wrote a lower revision where the last one was compacted.
 	if err == nil && (found.Sum != e.PlainSum || found.Revision != max(e.Revision, found.Compacted)) {
-		err = fmt.Errorf("%w: it is another one than is written beside it", snapshot.ErrDamaged)
+		err = fmt.Errorf("%w: its checksum or revision does not match its metadata", snapshot.ErrDamaged)
 	}
 	if err != nil {
 		return proof{Snapshot: e.Name, Message: err.Error()}

@@ -76,7 +76,7 @@ func NewConfigFlags() *genericclioptions.ConfigFlags {
 func RESTConfig(flags *genericclioptions.ConfigFlags) (*rest.Config, error) {
 	config, err := flags.ToRESTConfig()
 	if err != nil {
-		return nil, fmt.Errorf("find the cluster: %w", err)
+		return nil, fmt.Errorf("load the kubeconfig: %w", err)
 	}
 	return config, nil
 }

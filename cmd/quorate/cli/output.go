@@ -39,7 +39,7 @@ func PrintData(w io.Writer, value any, output string) error {
 // AddOutputFlag adds -o with the formats that the command knows, the first one
 // being the default.
 func AddOutputFlag(cmd *cobra.Command, output *string, formats []string) {
-	cmd.Flags().StringVarP(output, "output", "o", formats[0], "one of "+strings.Join(formats, ", "))
+	cmd.Flags().StringVarP(output, "output", "o", formats[0], "Output format. One of: "+strings.Join(formats, ", ")+".")
 	_ = cmd.RegisterFlagCompletionFunc("output", cobra.FixedCompletions(formats, cobra.ShellCompDirectiveNoFileComp))
 }
 
@@ -48,7 +48,7 @@ func CheckOutput(output string, formats []string) error {
 	if slices.Contains(formats, output) {
 		return nil
 	}
-	return UsageError(fmt.Errorf("unknown output %q; want one of %s", output, strings.Join(formats, ", ")))
+	return UsageError(fmt.Errorf("unknown output format %q; must be one of %s", output, strings.Join(formats, ", ")))
 }
 
 // IsTerminal reports whether a person sees what is written.

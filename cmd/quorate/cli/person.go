@@ -24,14 +24,14 @@ func NewPerson(in io.Reader, err io.Writer) *Person { return &Person{bufio.NewRe
 var (
 	errDeclined = errors.New("declined; nothing was changed")
 	ErrStopped  = errors.New("interrupted; nothing was changed")
-	errUnasked  = errors.New("nobody answered; nothing was changed")
+	errUnasked  = errors.New("no answer on standard input; nothing was changed")
 )
 
 // Agree asks a question that only y or yes answers in the affirmative.
 func (p *Person) Agree(question string) error {
 	answer, err := p.prompt(question + " [y/N] ")
 	if errors.Is(err, errUnasked) {
-		return fmt.Errorf("%w. Give --yes to skip the question", err)
+		return fmt.Errorf("%w. Use --yes to skip the prompt", err)
 	}
 	if err != nil {
 		return err
@@ -49,7 +49,7 @@ func (p *Person) Confirm(name, given, question string) error {
 		var err error
 		typed, err = p.prompt(question)
 		if errors.Is(err, errUnasked) {
-			return fmt.Errorf("%w. Give the name with --confirm", err)
+			return fmt.Errorf("%w. Use --confirm to pass the name", err)
 		}
 		if err != nil {
 			return err
@@ -61,7 +61,7 @@ func (p *Person) Confirm(name, given, question string) error {
 // prompt gives one line. An end without a line is nobody's answer.
 func (p *Person) prompt(question string) (string, error) {
 	if _, err := fmt.Fprint(p.Out, question); err != nil {
-		return "", fmt.Errorf("ask: %w", err)
+		return "", fmt.Errorf("print the prompt: %w", err)
 	}
 	line, err := p.in.ReadString('\n')
 	if errors.Is(err, ErrStopped) {

@@ -41,17 +41,22 @@ type options struct {
 	output    string
 }
 
-const doctorHelp = `Examine an installation of Quorate; nothing is changed.
+const doctorHelp = `Check an installation of Quorate. The command changes nothing. It reports:
 
-Is the webhook fail-closed, covering every rule, and answering? How long are its
-certificates good for? Are the live CRDs and policies those of this version? Who
-may impersonate the controller, create its tokens, or act as it in other ways? Who may
-restore clusters, and have Nodes drained?
+  - whether the admission webhook fails closed, covers every rule and responds
+  - when the webhook's certificates expire
+  - whether the installed CRDs and admission policies match this version
+  - who can impersonate the controller, create tokens for the controller or otherwise act as it
+  - who can restore clusters or cause Nodes to be drained
 
-What you may not read is reported as unknown, with the permission that is missing.
+If you lack a permission that a check needs, the check is reported as unknown, together
+with the missing permission.
 
-Exit codes: 0 nothing has failed, 1 a check has failed or the server does not
-answer, 2 usage.`
+Exit codes:
+
+  0  no check failed
+  1  a check failed, or the API server is unreachable
+  2  usage error`
 
 // NewCommand returns quorate doctor.
 func NewCommand() *cobra.Command {
@@ -59,7 +64,7 @@ func NewCommand() *cobra.Command {
 	o.flags.Namespace = nil
 	cmd := &cobra.Command{
 		Use:   "doctor",
-		Short: "Examine an installation: webhook, certificates, drift, who may act as the controller",
+		Short: "Check an installation's webhook, certificates, CRDs, policies and RBAC",
 		Long:  doctorHelp,
 		Example: `  quorate doctor
   quorate doctor -o json | jq '.checks[] | select(.state != "ok")'
@@ -68,15 +73,15 @@ func NewCommand() *cobra.Command {
 		RunE: func(cmd *cobra.Command, _ []string) error { return runDoctor(cmd, o) },
 	}
 	flags := cmd.Flags()
-	flags.StringVarP(&o.names.Namespace, "namespace", "n", o.names.Namespace, "namespace that Quorate is installed in")
-	flags.DurationVar(&o.timeout, "timeout", 5*time.Second, "deadline of each call")
-	flags.StringSliceVar(&o.addresses, "webhook-address", nil, "host:port at which to look at the webhook's certificate; default: what the webhook configuration names")
+	flags.StringVarP(&o.names.Namespace, "namespace", "n", o.names.Namespace, "Namespace that Quorate is installed in.")
+	flags.DurationVar(&o.timeout, "timeout", 5*time.Second, "Timeout for each request.")
+	flags.StringSliceVar(&o.addresses, "webhook-address", nil, "Address (host:port) at which to check the webhook's certificate. Defaults to the endpoints of the webhook configuration.")
 	cli.AddOutputFlag(cmd, &o.output, cli.ListFormats)
 	o.flags.AddFlags(flags)
 	return cmd
 }
 
-var errUnwell = errors.New("at least one check has failed")
+var errUnwell = errors.New("at least one check failed")
 
 func runDoctor(cmd *cobra.Command, o options) error {
 	if err := cli.CheckOutput(o.output, cli.ListFormats); err != nil {
@@ -108,11 +113,11 @@ func doctorConfig(cmd *cobra.Command, o options) (doctor.Config, error) {
 	}
 	kube, err := kubernetes.NewForConfig(config)
 	if err != nil {
-		return doctor.Config{}, fmt.Errorf("make a client: %w", err)
+		return doctor.Config{}, fmt.Errorf("create the Kubernetes client: %w", err)
 	}
 	extensions, err := apiextensionsclient.NewForConfig(config)
 	if err != nil {
-		return doctor.Config{}, fmt.Errorf("make a client of CRDs: %w", err)
+		return doctor.Config{}, fmt.Errorf("create the CRD client: %w", err)
 	}
 	prober, err := why.NewAPI(config)
 	if err != nil {
@@ -143,11 +148,11 @@ func thisVersion(ctx context.Context, names doctor.Names) (doctor.Expected, doct
 	}
 	policies, bindings, err := cel.Policies(catalogue, names.Controller())
 	if err != nil {
-		return doctor.Expected{}, doctor.Probe{}, fmt.Errorf("write the policies: %w", err)
+		return doctor.Expected{}, doctor.Probe{}, fmt.Errorf("generate the policies: %w", err)
 	}
 	condition, err := cel.WebhookCondition(catalogue)
 	if err != nil {
-		return doctor.Expected{}, doctor.Probe{}, fmt.Errorf("write the webhook's match condition: %w", err)
+		return doctor.Expected{}, doctor.Probe{}, fmt.Errorf("generate the webhook's match condition: %w", err)
 	}
 	probe, err := newProbe(ctx, engine, crds, names)
 	return doctor.Expected{Group: catalogue.Group, CRDs: crds, Policies: policies, Bindings: bindings,
@@ -163,7 +168,7 @@ func newProbe(ctx context.Context, engine *cel.Engine, crds []*apiextensionsv1.C
 	}}
 	warnings, err := warningsOf(ctx, engine, crds, names.Controller(), object)
 	if err != nil {
-		return doctor.Probe{}, fmt.Errorf("ask this version's own gate about the probe: %w", err)
+		return doctor.Probe{}, fmt.Errorf("evaluate the probe with the built-in webhook: %w", err)
 	}
 	if len(warnings) == 0 {
 		return doctor.Probe{}, errSilentGate
@@ -173,8 +178,8 @@ func newProbe(ctx context.Context, engine *cel.Engine, crds []*apiextensionsv1.C
 }
 
 var (
-	errSilentGate = errors.New("this version's own gate has no word for the probe")
-	errNoWorld    = errors.New("the probe needs nothing of the live world")
+	errSilentGate = errors.New("the built-in webhook returned no warning for the probe")
+	errNoWorld    = errors.New("the probe must not read from the API server")
 )
 
 // noWorld stands for the API server where a gate needs to ask it nothing.
@@ -224,14 +229,14 @@ func postReview(ctx context.Context, handler http.Handler, object *unstructured.
 	}
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, "/gate", bytes.NewReader(body))
 	if err != nil {
-		return nil, fmt.Errorf("make the request: %w", err)
+		return nil, fmt.Errorf("build the request: %w", err)
 	}
 	request.Header.Set("Content-Type", "application/json")
 	answer := &kept{header: http.Header{}}
 	handler.ServeHTTP(answer, request)
 	var review admissionv1.AdmissionReview
 	if err := json.Unmarshal(answer.body.Bytes(), &review); err != nil || review.Response == nil {
-		return nil, fmt.Errorf("read the gate's answer %q: %w", answer.body.String(), errors.Join(err, errSilentGate))
+		return nil, fmt.Errorf("decode the webhook's response %q: %w", answer.body.String(), errors.Join(err, errSilentGate))
 	}
 	return review.Response.Warnings, nil
 }

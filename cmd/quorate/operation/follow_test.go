@@ -96,7 +96,7 @@ func play(t *testing.T, turn func(p *played, elapsed time.Duration)) *played {
 	}
 	now := func() time.Time { return p.clock }
 	p.progress = NewProgress(&p.out, now)
-	p.Follower = &operate.Follower{Sources: operate.Sources{Ring: servers, Recover: "quorate restore --recover-cluster"}, Display: p.progress, Patience: operate.SilenceLimit, Now: now,
+	p.Follower = &operate.Follower{Sources: operate.Sources{Ring: servers, Recover: "quorate restore talos-offline"}, Display: p.progress, Patience: operate.SilenceLimit, Now: now,
 		Wait: func(ctx context.Context, d time.Duration) error {
 			p.clock = p.clock.Add(d)
 			if p.clock.Sub(p.began) > 5*time.Hour {
@@ -116,8 +116,8 @@ func (p *played) follow(ctx context.Context) (*v1alpha1.TalosOperation, error) {
 func (p *played) text() string {
 	lines := strings.Split(strings.ReplaceAll(p.out.String(), ":"+p.port, ""), "\n")
 	for i, l := range lines {
-		if before, _, ok := strings.Cut(l, " does not answer: "); ok {
-			l = before + " does not answer"
+		if before, _, ok := strings.Cut(l, " is unavailable: "); ok {
+			l = before + " is unavailable"
 		}
 		if len(l) > 9 && l[2] == ':' {
 			l = l[9:]
@@ -154,16 +154,16 @@ func TestFollowFailsOver(t *testing.T) {
 	}
 	got := p.text()
 	for _, want := range []string{
-		"Running Wiping: cp-a is rebooting\nAPI server https://127.0.0.1 does not answer\ntrying API server https://127.0.0.2\ntrying API server https://127.0.0.3\nThe API is away, as expected while etcd is wiped and recovered. Nothing to do.\n",
-		"Nothing to do.\nAPI server https://127.0.0.3 answered\n",
-		"waiting for the restore to resume. Nothing to do.\n",
+		"Running Wiping: cp-a is rebooting\nAPI server https://127.0.0.1 is unavailable\ntrying API server https://127.0.0.2\ntrying API server https://127.0.0.3\nThe Kubernetes API is down, as expected while etcd is restored. No action is needed.\n",
+		"No action is needed.\nAPI server https://127.0.0.3 responded\n",
+		"which is not in the restored snapshot. No action is needed.\n",
 		"Running Rejoining: cp-b has not rejoined\n",
 	} {
 		if !strings.Contains(got, want) {
 			t.Errorf("no\n%s\nin\n%s", want, got)
 		}
 	}
-	if strings.Contains(got, "127.0.0.2 answered") {
+	if strings.Contains(got, "127.0.0.2 responded") {
 		t.Errorf("a server with another's certificate was believed:\n%s", got)
 	}
 }
@@ -182,7 +182,7 @@ func TestFollowMissing(t *testing.T) {
 	})
 	p.stages[0].set(absent)
 	_, err := p.follow(t.Context())
-	const want = "nobody has resumed the restore: the API answers, and has had no operation rewind for 15m0s. See what the manager says (kubectl -n quorate-system logs deploy/quorate-manager); what it cannot finish, this does: quorate restore --recover-cluster"
+	const want = "the controller has not resumed the restore: the Kubernetes API is available, but operation rewind has been missing for 15m0s. Check the manager's logs (kubectl -n quorate-system logs deploy/quorate-manager). If the manager cannot finish the restore, run: quorate restore talos-offline"
 	if !errors.Is(err, operate.ErrUnresumed) || err.Error() != want {
 		t.Errorf("got  %v\nwant %s", err, want)
 	}
@@ -229,7 +229,7 @@ func TestFollowSilence(t *testing.T) {
 		s.set(away)
 	}
 	_, err := p.follow(t.Context())
-	if !errors.Is(err, operate.ErrSilence) || !strings.HasPrefix(err.Error(), "no API server answers since 2030-01-02T15:00:00Z (") || !strings.HasSuffix(err.Error(), "). Go on without one: quorate restore --recover-cluster") {
+	if !errors.Is(err, operate.ErrSilence) || !strings.HasPrefix(err.Error(), "no API server has responded since 2030-01-02T15:00:00Z (") || !strings.HasSuffix(err.Error(), "). To continue without the Kubernetes API, run: quorate restore talos-offline") {
 		t.Errorf("got %v", err)
 	}
 	if elapsed := p.clock.Sub(p.began); elapsed < operate.SilenceLimit || elapsed > operate.SilenceLimit+time.Minute || asked > int(operate.UsualOutage/operate.AskEvery+operate.SilenceLimit/operate.AskRarely) {
@@ -250,7 +250,7 @@ func TestFollowEnds(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	p = play(t, func(*played, time.Duration) { cancel() })
 	p.stages[0].set(absent)
-	if _, err := p.follow(ctx); !errors.Is(err, context.Canceled) || !strings.HasPrefix(err.Error(), "stop following operation rewind, which goes on: ") {
+	if _, err := p.follow(ctx); !errors.Is(err, context.Canceled) || !strings.HasPrefix(err.Error(), "stopped watching operation rewind, which continues to run: ") {
 		t.Errorf("got %v", err)
 	}
 }

@@ -22,13 +22,13 @@ func newListCommand(o *options) *cobra.Command {
 	all := false
 	cmd := &cobra.Command{
 		Use:   "list",
-		Short: "List operations, and everything that a restore holds",
+		Short: "List operations and the objects that are held after a restore",
 		Example: `  quorate operation list -n factory
   quorate operation list -A -o json | jq -r '.held[] | "\(.kind) \(.name): \(.then)"'`,
 		Args: cli.UsageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error { return o.list(cmd, all) },
 	}
-	cmd.Flags().BoolVarP(&all, "all-namespaces", "A", false, "list those of all namespaces")
+	cmd.Flags().BoolVarP(&all, "all-namespaces", "A", false, "List across all namespaces.")
 	cli.AddOutputFlag(cmd, &o.output, cli.ListFormats)
 	o.addFlags(cmd)
 	return cmd
@@ -62,7 +62,7 @@ func (o *options) list(cmd *cobra.Command, all bool) error {
 	}
 	if len(found.Operations)+len(found.EtcdOperations)+len(found.Held) == 0 {
 		if underWay == "" {
-			fmt.Fprintln(cmd.ErrOrStderr(), "No operations, and nothing is held.")
+			fmt.Fprintln(cmd.ErrOrStderr(), "No operations or held objects found.")
 		}
 		return nil
 	}
@@ -101,7 +101,7 @@ func writeFindings(w io.Writer, f operate.Findings, namespaces bool, now time.Ti
 	}
 	for _, h := range f.Held {
 		if h.Kind != "TalosOperation" {
-			line(h.Namespace, subject{h.Kind, h.Name}.String(), h.Cluster, string(v1alpha1.PhaseHeld), "", age(h.Created), "Once it is released: "+h.Then)
+			line(h.Namespace, subject{h.Kind, h.Name}.String(), h.Cluster, string(v1alpha1.PhaseHeld), "", age(h.Created), "When released: "+h.Then)
 		}
 	}
 	if err := t.Flush(); err != nil {

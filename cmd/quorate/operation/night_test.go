@@ -58,7 +58,7 @@ func TestFollowShowsNothingOld(t *testing.T) {
 	if err != nil || !errors.Is(Ending(op), errPaused) || len(screens) != 3 {
 		t.Fatalf("%v, %v, after the screens %q", err, Ending(op), screens)
 	}
-	if s := screens[1]; strings.Contains(s, "Nothing is changed") || !strings.Contains(s, "The API is away") {
+	if s := screens[1]; strings.Contains(s, "Nothing is changed") || !strings.Contains(s, "The Kubernetes API is down") {
 		t.Errorf("without a marker:\n%s", s)
 	}
 	if s := screens[2]; !strings.Contains(s, "▸ Recovering") || !strings.Contains(s, "recovering etcd on cp-a.") || !strings.Contains(s, "(2s so far)") {
@@ -77,7 +77,7 @@ func TestStepIsNamedOnce(t *testing.T) {
 // Somebody who is woken in the middle of a restore finds no API, or no operation.
 func TestComingInTheMiddleOfARestore(t *testing.T) {
 	refused := &url.Error{Op: "Get", Err: &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED}}
-	if err := operate.WithoutAPI(refused); !strings.Contains(err.Error(), "--recover-cluster") {
+	if err := operate.WithoutAPI(refused); !strings.Contains(err.Error(), "quorate restore talos-offline") {
 		t.Errorf("no way out: %v", err)
 	}
 	for _, first := range []error{errMissing, refused} {
@@ -85,7 +85,7 @@ func TestComingInTheMiddleOfARestore(t *testing.T) {
 			b := &v1alpha1.TalosEtcdBackup{ObjectMeta: objectMeta("nightly", time.Hour)}
 			b.Status.Conditions = []metav1.Condition{{Type: v1alpha1.ConditionReconciling, Reason: v1alpha1.ReasonRestoreInProgress}}
 			w := newOperationWorld(t, b)
-			if _, _, errs := w.run(newListCommand); !strings.Contains(errs, "on its way") || strings.Contains(errs, "No operations") {
+			if _, _, errs := w.run(newListCommand); !strings.Contains(errs, "is in progress") || strings.Contains(errs, "No operations") {
 				t.Errorf("the list says %q", errs)
 			}
 			w.looks(first, at(v1alpha1.PhaseCompleted, v1alpha1.StepReconciling, "Done."))

@@ -31,18 +31,20 @@ func newOptions() *options {
 	return &options{flags: cli.NewConfigFlags(), now: time.Now}
 }
 
-const operationHelp = `Follow EtcdOperations and TalosOperations, and let go what a restore holds.
+const operationHelp = `List and watch EtcdOperations and TalosOperations, and release objects that are held
+after a restore.
 
-A restore rewinds etcd, and brings back what was under way when the snapshot was
-taken: unfinished operations, machines that were being deleted, Etcds at another
-size. None of it runs by itself: it is held until a person releases it.`
+Restoring a Talos cluster brings back work that was in progress when the snapshot was
+taken: unfinished operations, TalosMachines that were being deleted, and Etcds with a
+different size. Quorate holds these objects and does not act on them until you release
+them.`
 
 // NewCommand returns quorate operation.
 func NewCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "operation",
 		Aliases: []string{"operations", "op"},
-		Short:   "Follow operations such as a restore, and release what a restore holds",
+		Short:   "List and watch operations, and release objects that are held after a restore",
 		Long:    operationHelp,
 		Args:    cli.UsageArgs(cobra.NoArgs),
 		RunE:    cli.ShowHelp,
@@ -59,7 +61,7 @@ func (o *options) addFlags(cmd *cobra.Command) { o.flags.AddFlags(cmd.Flags()) }
 func (o *options) connect() (namespace string, err error) {
 	namespace, _, err = o.flags.ToRawKubeConfigLoader().Namespace()
 	if err != nil {
-		return "", fmt.Errorf("find the namespace: %w", err)
+		return "", fmt.Errorf("determine the namespace: %w", err)
 	}
 	if o.client != nil {
 		return namespace, nil
@@ -86,7 +88,7 @@ var subjectKinds = map[string]string{
 	"etcd": "Etcd", "etcds": "Etcd",
 }
 
-var errSubject = errors.New("want NAME of an operation, or KIND/NAME with etcdoperation, talosoperation, talosmachine or etcd")
+var errSubject = errors.New("expected the NAME of an operation, or KIND/NAME where KIND is etcdoperation, talosoperation, talosmachine or etcd")
 
 // subjectOf reads NAME, which is an operation's, or KIND/NAME.
 func subjectOf(arg string) (subject, error) {
@@ -138,7 +140,7 @@ func (o *options) find(ctx context.Context, namespace, arg string) (client.Objec
 	}
 	switch other, missing := o.read(ctx, namespace, subject{"EtcdOperation", arg}); {
 	case err == nil && missing == nil:
-		return nil, cli.UsageError(fmt.Errorf("two operations have that name: give etcdoperation/%s or talosoperation/%[1]s", arg))
+		return nil, cli.UsageError(fmt.Errorf("the name is ambiguous: use etcdoperation/%s or talosoperation/%[1]s", arg))
 	case missing == nil:
 		return other, nil
 	}
@@ -149,7 +151,7 @@ func (o *options) find(ctx context.Context, namespace, arg string) (client.Objec
 func (o *options) operationOf(ctx context.Context, namespace, arg string) (client.Object, error) {
 	found, err := o.find(ctx, namespace, arg)
 	if err == nil && !strings.HasSuffix(operate.KindOf(found), "Operation") {
-		return nil, cli.UsageError(fmt.Errorf("%s is no TalosOperation and no EtcdOperation", subject{operate.KindOf(found), found.GetName()}))
+		return nil, cli.UsageError(fmt.Errorf("%s is not a TalosOperation or an EtcdOperation", subject{operate.KindOf(found), found.GetName()}))
 	}
 	return found, err
 }

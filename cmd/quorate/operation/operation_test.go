@@ -25,9 +25,9 @@ func everything() []client.Object {
 }
 
 const (
-	afterOperation = "the etcd of TalosCluster prod is restored from etcd-20300102T140405Z.snapshot.age of TalosEtcdBackup nightly; everything written since that snapshot is lost, and the Kubernetes API is away meanwhile."
-	afterMachine   = "its deletion goes on: Node rack4 is drained, its etcd member a3 is removed from TalosCluster prod, and the TalosMachine is gone."
-	afterEtcd      = "members beyond spec.replicas 1 are removed with their volumes (orders-1, orders-2)."
+	afterOperation = "the etcd of TalosCluster prod is restored from etcd-20300102T140405Z.snapshot.age of TalosEtcdBackup nightly; all writes after that snapshot are lost, and the Kubernetes API is down during the restore."
+	afterMachine   = "the deletion continues: Node rack4 is drained, its etcd member a3 is removed from TalosCluster prod, and the TalosMachine is deleted."
+	afterEtcd      = "members beyond spec.replicas 1 are removed with their PVCs (orders-1, orders-2)."
 )
 
 // Operations and all that is held are listed with what runs on release.
@@ -35,9 +35,9 @@ func TestOperationList(t *testing.T) {
 	w := newOperationWorld(t, everything()...)
 	w.gives(newListCommand, cli.ExitOK, `OBJECT                 CLUSTER  PHASE    STEP        AGE  MESSAGE
 talosoperation/rewind  prod     Running  Recovering  5m   etcd starts on cp-1.
-talosoperation/older   prod     Held     -           26h  Once it is released: `+afterOperation+`
-talosmachine/cp-3      prod     Held     -           90d  Once it is released: `+afterMachine+`
-etcd/orders            -        Held     -           3h   Once it is released: `+afterEtcd+"\n", "")
+talosoperation/older   prod     Held     -           26h  When released: `+afterOperation+`
+talosmachine/cp-3      prod     Held     -           90d  When released: `+afterMachine+`
+etcd/orders            -        Held     -           3h   When released: `+afterEtcd+"\n", "")
 	code, out, _ := w.run(newListCommand, "-A")
 	if code != cli.ExitOK || !strings.Contains(out, "\nmill       talosoperation/another  prod     Pending  -           5m   -\n") {
 		t.Errorf("in all namespaces: %d\n%s", code, out)
@@ -47,7 +47,7 @@ etcd/orders            -        Held     -           3h   Once it is released: `
 	if err := json.Unmarshal([]byte(out), &found); err != nil || code != cli.ExitOK || len(found.Operations) != 2 || len(found.Held) != 3 || found.Held[2].Epoch != "7" || found.Held[2].Then != afterEtcd {
 		t.Errorf("as data: %d, %v\n%s", code, err, out)
 	}
-	newOperationWorld(t).gives(newListCommand, cli.ExitOK, "", "No operations, and nothing is held.\n")
+	newOperationWorld(t).gives(newListCommand, cli.ExitOK, "", "No operations or held objects found.\n")
 }
 
 func TestOperationGet(t *testing.T) {
@@ -74,20 +74,20 @@ Reconciling  True    InProgress  5m     etcd starts on cp-1.
 	if code != cli.ExitOK || !strings.HasPrefix(out, "apiVersion: quorate.dev/v1alpha1\nkind: TalosOperation\n") {
 		t.Errorf("as data: %d\n%s", code, out)
 	}
-	w.gives(newGetCommand, cli.ExitUsage, "", "etcd/orders is no TalosOperation and no EtcdOperation\n", "etcd/orders")
-	w.gives(newGetCommand, cli.ExitUsage, "", "\"pod/orders-0\": want NAME of an operation, or KIND/NAME with etcdoperation, talosoperation, talosmachine or etcd\n", "pod/orders-0")
+	w.gives(newGetCommand, cli.ExitUsage, "", "etcd/orders is not a TalosOperation or an EtcdOperation\n", "etcd/orders")
+	w.gives(newGetCommand, cli.ExitUsage, "", "\"pod/orders-0\": expected the NAME of an operation, or KIND/NAME where KIND is etcdoperation, talosoperation, talosmachine or etcd\n", "pod/orders-0")
 	w.gives(newGetCommand, cli.ExitFailed, "", "get talosoperation/none in factory: talosoperations.quorate.dev \"none\" not found\n", "none")
 }
 
 // What runs then is said first, and nothing is released without a yes.
 func TestOperationRelease(t *testing.T) {
 	w := newOperationWorld(t, everything()...)
-	const machine = "Restore 7 holds talosmachine/cp-3 in factory. Once it is released: " + afterMachine + "\n"
+	const machine = "talosmachine/cp-3 in factory is held after a restore (epoch 7). When released: " + afterMachine + "\n"
 	for _, answer := range []string{"", "\n", "n\n", "yesterday\n"} {
 		w.stdin = answer
 		end := "declined; nothing was changed\n"
 		if answer == "" {
-			end = "\nnobody answered; nothing was changed. Give --yes to skip the question\n"
+			end = "\nno answer on standard input; nothing was changed. Use --yes to skip the prompt\n"
 		}
 		w.gives(newReleaseCommand, cli.ExitFailed, "", machine+"Release it? [y/N] "+end, "talosmachine/cp-3")
 	}
@@ -96,16 +96,16 @@ func TestOperationRelease(t *testing.T) {
 	}
 	w.stdin = "Y\n"
 	w.gives(newReleaseCommand, cli.ExitOK, "talosmachine/cp-3 released\n", machine+"Release it? [y/N] ", "tm/cp-3")
-	w.gives(newReleaseCommand, cli.ExitFailed, "", "talosmachine/cp-3 in factory: no restore holds it, nor is it paused, so there is nothing to release\n", "machine/cp-3")
-	w.gives(newReleaseCommand, cli.ExitOK, "etcd/orders released\n", "Restore 7 holds etcd/orders in factory. Once it is released: "+afterEtcd+"\n", "etcd/orders", "--yes")
+	w.gives(newReleaseCommand, cli.ExitFailed, "", "talosmachine/cp-3 in factory: the object is neither held nor paused, so there is nothing to release\n", "machine/cp-3")
+	w.gives(newReleaseCommand, cli.ExitOK, "etcd/orders released\n", "etcd/orders in factory is held after a restore (epoch 7). When released: "+afterEtcd+"\n", "etcd/orders", "--yes")
 	if _, held := w.annotations(&v1alpha1.Etcd{}, "orders")[v1alpha1.AnnotationHeldByRestore]; held {
 		t.Error("the Etcd is still held")
 	}
-	w.gives(newReleaseCommand, cli.ExitOK, "talosoperation/older released\n", "Restore 7 holds talosoperation/older in factory. Once it is released: "+afterOperation+"\n", "older", "-y")
+	w.gives(newReleaseCommand, cli.ExitOK, "talosoperation/older released\n", "talosoperation/older in factory is held after a restore (epoch 7). When released: "+afterOperation+"\n", "older", "-y")
 	if got := w.annotations(&v1alpha1.TalosOperation{}, "older"); got[v1alpha1.AnnotationRelease] != "7" || got[v1alpha1.AnnotationHeldByRestore] != "7" {
 		t.Errorf("annotations %v", got)
 	}
-	w.gives(newReleaseCommand, cli.ExitFailed, "", "talosoperation/older in factory: it was released before, and its controller has not followed yet\n", "older", "-y")
+	w.gives(newReleaseCommand, cli.ExitFailed, "", "talosoperation/older in factory: the operation is already released, and the controller has not resumed it yet\n", "older", "-y")
 }
 
 // A paused restore goes on where it stopped, unless it never began.
@@ -117,7 +117,7 @@ func TestPausedOperationRelease(t *testing.T) {
 	running := rewind()
 	running.Name = "running"
 	w := newOperationWorld(t, paused, unbegun, running)
-	const said = "talosoperation/rewind in factory is paused: etcd was not recovered within 1h0m0s. Once it is released: the operation goes on at Recovering.\n"
+	const said = "talosoperation/rewind in factory is paused: etcd was not recovered within 1h0m0s. When released: the operation resumes at step Recovering.\n"
 	w.stdin = "n\n"
 	w.gives(newReleaseCommand, cli.ExitFailed, "", said+"Release it? [y/N] declined; nothing was changed\n", "rewind")
 	if _, asked := w.annotations(&v1alpha1.TalosOperation{}, "rewind")[v1alpha1.AnnotationRelease]; asked {
@@ -127,9 +127,9 @@ func TestPausedOperationRelease(t *testing.T) {
 	if got := w.annotations(&v1alpha1.TalosOperation{}, "rewind"); got[v1alpha1.AnnotationRelease] != "retry" {
 		t.Errorf("annotations %v", got)
 	}
-	w.gives(newReleaseCommand, cli.ExitFailed, "", "talosoperation/rewind in factory: it was released before, and its controller has not followed yet\n", "rewind", "-y")
-	w.gives(newReleaseCommand, cli.ExitFailed, "", "talosoperation/unbegun in factory: it was paused before it changed anything, and does not go on. Delete it, and order it again once what it names is mended\n", "unbegun", "-y")
-	w.gives(newReleaseCommand, cli.ExitFailed, "", "talosoperation/running in factory: no restore holds it, nor is it paused, so there is nothing to release\n", "running", "-y")
+	w.gives(newReleaseCommand, cli.ExitFailed, "", "talosoperation/rewind in factory: the operation is already released, and the controller has not resumed it yet\n", "rewind", "-y")
+	w.gives(newReleaseCommand, cli.ExitFailed, "", "talosoperation/unbegun in factory: the operation was paused before it changed anything and cannot be resumed. Fix the problem reported in its status, then delete the operation and create it again\n", "unbegun", "-y")
+	w.gives(newReleaseCommand, cli.ExitFailed, "", "talosoperation/running in factory: the object is neither held nor paused, so there is nothing to release\n", "running", "-y")
 }
 
 // What runs on release depends on what the object is about.
@@ -147,11 +147,11 @@ func TestAfterwards(t *testing.T) {
 		of   client.Object
 		want string
 	}{
-		{worker, "its deletion goes on: Node cp-3 is drained, and the TalosMachine is gone."},
-		{stays, "nothing: it is not being deleted."},
-		{etcd(func(e *v1alpha1.Etcd) { e.DeletionTimestamp = ptr.To(metav1.NewTime(operationNow)) }), "its deletion goes on: its members leave a cluster that others share, and its pods are gone; its volumes stay."},
-		{etcd(func(e *v1alpha1.Etcd) { e.Spec.Replicas = ptr.To[int32](0) }), "its pods are gone, since spec.replicas is 0; its volumes stay."},
-		{etcd(func(e *v1alpha1.Etcd) { e.Spec.Replicas = ptr.To[int32](3) }), "its controller makes it what spec asks for (3 members), and may remove, replace or restart members for that."},
+		{worker, "the deletion continues: Node cp-3 is drained, and the TalosMachine is deleted."},
+		{stays, "nothing happens, because the TalosMachine is not being deleted."},
+		{etcd(func(e *v1alpha1.Etcd) { e.DeletionTimestamp = ptr.To(metav1.NewTime(operationNow)) }), "the deletion continues: the Etcd's members leave any shared cluster and its pods are deleted; its PVCs are kept."},
+		{etcd(func(e *v1alpha1.Etcd) { e.Spec.Replicas = ptr.To[int32](0) }), "the Etcd hibernates, because spec.replicas is 0: its pods are deleted and its PVCs are kept."},
+		{etcd(func(e *v1alpha1.Etcd) { e.Spec.Replicas = ptr.To[int32](3) }), "the controller reconciles the Etcd to its spec (3 members), and may remove, replace or restart members."},
 	} {
 		if got := operate.Afterwards(c.of); got != c.want {
 			t.Errorf("got  %q\nwant %q", got, c.want)

@@ -49,7 +49,7 @@ func (p *Progress) Show(op *v1alpha1.TalosOperation, aside string) {
 		p.draw(p.block(op, aside))
 		return
 	}
-	p.Stream(strings.TrimSpace(operate.Phase(op)+" "+operate.Step(op)) + ": " + cmp.Or(operate.Message(op), "no word yet") + " " + aside)
+	p.Stream(strings.TrimSpace(operate.Phase(op)+" "+operate.Step(op)) + ": " + cmp.Or(operate.Message(op), "waiting for the controller") + " " + aside)
 }
 
 // Unseen says why an operation cannot be seen, and nothing of how it was: that is over by now.

@@ -29,19 +29,19 @@ func refuses(code int, reason metav1.StatusReason) func(http.ResponseWriter) {
 // covers: C-40
 func TestFollowIsRefused(t *testing.T) {
 	for text, says := range map[string]func(http.ResponseWriter){
-		"it does not take the credentials (401): a token that was made after the snapshot is not known any more. Log in anew, or use a client certificate, then follow it again: quorate operation watch rewind": refuses(http.StatusUnauthorized, metav1.StatusReasonUnauthorized),
-		"it lets you not read the operation (403): a role that was given after the snapshot is gone. Have it given again, then follow it again: quorate operation watch rewind":                                  refuses(http.StatusForbidden, metav1.StatusReasonForbidden),
+		"it rejects your credentials (401). Tokens created after the snapshot are no longer valid. Log in again or use a client certificate, then run: quorate operation watch rewind":             refuses(http.StatusUnauthorized, metav1.StatusReasonUnauthorized),
+		"it does not allow you to read the operation (403). Roles granted after the snapshot no longer exist. Ask an administrator to grant yours again, then run: quorate operation watch rewind": refuses(http.StatusForbidden, metav1.StatusReasonForbidden),
 	} {
 		p := play(t, func(*played, time.Duration) {})
 		p.stages[0].set(says)
 		_, err := p.follow(t.Context())
-		if err == nil || !strings.HasPrefix(strings.ReplaceAll(err.Error(), ":"+p.port, ""), "API server https://127.0.0.1 answers, and for 5m0s "+text) {
+		if err == nil || !strings.HasPrefix(strings.ReplaceAll(err.Error(), ":"+p.port, ""), "API server https://127.0.0.1 has refused requests for 5m0s: "+text) {
 			t.Errorf("got %v\nwant %s", err, text)
 		}
 		if elapsed := p.clock.Sub(p.began); elapsed < operate.RefusedLimit || elapsed > operate.RefusedLimit+10*time.Second {
 			t.Errorf("it gave up after %s", elapsed)
 		}
-		if got := p.text(); strings.Count(got, "API server https://127.0.0.1 answers, and "+text) != 1 || strings.Contains(got, "trying") || strings.Contains(got, "does not answer") {
+		if got := p.text(); strings.Count(got, "API server https://127.0.0.1 responds, but "+text) != 1 || strings.Contains(got, "trying") || strings.Contains(got, "is unavailable") {
 			t.Errorf("it says\n%s", got)
 		}
 	}

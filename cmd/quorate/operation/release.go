@@ -9,19 +9,24 @@ import (
 	"github.com/quorate/quorate/internal/operate"
 )
 
-const releaseHelp = `Let go what a restore holds, or an operation that is paused, after saying what will
-run then.
+const releaseHelp = `Release an object that is held after a restore, or resume a paused TalosOperation.
 
-An operation is released by its name, a machine and an Etcd by kind and name. What
-runs after that may not be undone; nothing runs before.
+The command prints what will happen and asks for confirmation. Quorate does not act on
+the object before it is released, and what it does afterwards may be irreversible.
 
-Exit codes: 0 released, 1 neither held nor paused, refused or failed, 2 usage.`
+Specify an operation by NAME, and a TalosMachine or an Etcd by KIND/NAME.
+
+Exit codes:
+
+  0  the object was released
+  1  the object is neither held nor paused, or the release was refused or failed
+  2  usage error`
 
 func newReleaseCommand(o *options) *cobra.Command {
 	yes := false
 	cmd := &cobra.Command{
 		Use:   "release [KIND/]NAME",
-		Short: "Let an operation, a machine or an Etcd that a restore holds go on",
+		Short: "Release an object that is held after a restore, or resume a paused operation",
 		Long:  releaseHelp,
 		Example: `  quorate operation release rewind
   quorate operation release talosmachine/cp-3 -n factory
@@ -30,7 +35,7 @@ func newReleaseCommand(o *options) *cobra.Command {
 		ValidArgsFunction: o.complete(true),
 		RunE:              func(cmd *cobra.Command, args []string) error { return o.release(cmd, args[0], yes) },
 	}
-	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "release it without being asked")
+	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "Do not ask for confirmation.")
 	o.addFlags(cmd)
 	return cmd
 }

@@ -19,18 +19,23 @@ import (
 // watchAway is for how long all API servers may be away: as long as a restore may take.
 const watchAway = 150 * time.Minute
 
-const watchHelp = `Follow an operation to its end.
+const watchHelp = `Watch an operation until it ends.
 
-A restore takes the Kubernetes API away, and then the operation itself until its
-controller has made it anew: both are waited for. Progress goes to standard error,
-redrawn in place on a terminal; the operation as it ended goes to standard output.
+During the restore of a Talos cluster, the Kubernetes API is down, and afterwards the
+TalosOperation is missing until the controller recreates it. The command waits through
+both. Progress is printed to standard error, and redrawn in place on a terminal. The
+final state of the operation is printed to standard output.
 
-Exit codes: 0 completed, 1 paused, held, gone or failed, 2 usage.`
+Exit codes:
+
+  0  the operation completed
+  1  the operation is paused, held or missing, or it failed
+  2  usage error`
 
 func newWatchCommand(o *options) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "watch [KIND/]NAME",
-		Short: "Follow an operation to its end",
+		Short: "Watch an operation until it ends",
 		Long:  watchHelp,
 		Example: `  quorate operation watch rewind -n factory
   quorate operation watch rewind -o json 2>/dev/null | jq .status`,
@@ -92,7 +97,7 @@ func Ending(op *v1alpha1.TalosOperation) error {
 	case v1alpha1.PhasePaused:
 		return &cli.ExitError{Code: cli.ExitFailed, Err: fmt.Errorf("%w: %s", errPaused, op.Status.FailureReason)}
 	case v1alpha1.PhaseHeld:
-		return &cli.ExitError{Code: cli.ExitFailed, Err: fmt.Errorf("%w by a restore: see what it would do, and release it with %s", errHeld, shell.Command("quorate", "operation", "release", op.Name, "-n", op.Namespace))}
+		return &cli.ExitError{Code: cli.ExitFailed, Err: fmt.Errorf("%w after a restore: review what it would do, then release it with %s", errHeld, shell.Command("quorate", "operation", "release", op.Name, "-n", op.Namespace))}
 	}
 	return nil
 }

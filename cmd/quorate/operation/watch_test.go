@@ -57,12 +57,12 @@ func TestOperationWatch(t *testing.T) {
 		w.looks(at("", "", ""), at("", "", ""), at(v1alpha1.PhaseRunning, v1alpha1.StepWiping, "cp-2 reboots."), at(v1alpha1.PhaseRunning, v1alpha1.StepWiping, "cp-2 reboots."),
 			errBroken, errBroken, errMissing, at(v1alpha1.PhaseRunning, v1alpha1.StepReconciling, "cp-1 is waited for."), at(v1alpha1.PhaseCompleted, v1alpha1.StepReconciling, "Done."))
 		code, out, errs := w.run(newWatchCommand, "rewind", "-o", "json")
-		want := `15:30:00 Pending: no word yet
+		want := `15:30:00 Pending: waiting for the controller
 15:30:02 Running Wiping: cp-2 reboots.
-API server https://api.example.com does not answer: connection refused
-15:30:06 The API is away, as expected while etcd is wiped and recovered. Nothing to do.
-API server https://api.example.com answered
-15:30:10 The API is back, and the rewind took this operation: waiting for the restore to resume. Nothing to do.
+API server https://api.example.com is unavailable: connection refused
+15:30:06 The Kubernetes API is down, as expected while etcd is restored. No action is needed.
+API server https://api.example.com responded
+15:30:10 The Kubernetes API is back. Waiting for the controller to recreate this operation, which is not in the restored snapshot. No action is needed.
 15:30:12 Running Reconciling: cp-1 is waited for.
 15:30:14 Completed Reconciling: Done.
 `
@@ -81,14 +81,14 @@ func TestOperationWatchEnds(t *testing.T) {
 		want    string
 	}{
 		"paused":  {[]any{paused}, 0, "the operation is paused: cp-2 is silent; nothing was changed."},
-		"held":    {[]any{heldOperation()}, 0, "the operation is held by a restore: see what it would do, and release it with quorate operation release older -n factory"},
+		"held":    {[]any{heldOperation()}, 0, "the operation is held after a restore: review what it would do, then release it with quorate operation release older -n factory"},
 		"missing": {[]any{errMissing}, 0, `get talosoperation/rewind in factory: talosoperations.quorate.dev "rewind" not found`},
-		"gone":    {[]any{rewind(), errMissing}, operate.MissingLimit, "nobody has resumed the restore: the API answers, and has had no operation rewind for 15m0s. See what the manager says (kubectl -n quorate-system logs deploy/quorate-manager); what it cannot finish, this does: quorate restore --recover-cluster"},
-		"away":    {[]any{rewind(), errBroken}, watchAway, "no API server answers since 2000-01-01T00:00:00Z (connection refused). Go on without one: quorate restore --recover-cluster"},
+		"gone":    {[]any{rewind(), errMissing}, operate.MissingLimit, "the controller has not resumed the restore: the Kubernetes API is available, but operation rewind has been missing for 15m0s. Check the manager's logs (kubectl -n quorate-system logs deploy/quorate-manager). If the manager cannot finish the restore, run: quorate restore talos-offline"},
+		"away":    {[]any{rewind(), errBroken}, watchAway, "no API server has responded since 2000-01-01T00:00:00Z (connection refused). To continue without the Kubernetes API, run: quorate restore talos-offline"},
 		"denied": {[]any{rewind(), apierrors.NewForbidden(schema.GroupResource{}, "rewind", errBroken)}, operate.RefusedLimit,
-			`API server https://api.example.com answers, and for 5m0s it lets you not read the operation (403): a role that was given after the snapshot is gone. Have it given again, then follow it again: quorate operation watch rewind (forbidden: connection refused)`},
+			`API server https://api.example.com has refused requests for 5m0s: it does not allow you to read the operation (403). Roles granted after the snapshot no longer exist. Ask an administrator to grant yours again, then run: quorate operation watch rewind (forbidden: connection refused)`},
 		"not known": {[]any{rewind(), apierrors.NewUnauthorized("Unauthorized")}, operate.RefusedLimit,
-			`API server https://api.example.com answers, and for 5m0s it does not take the credentials (401): a token that was made after the snapshot is not known any more. Log in anew, or use a client certificate, then follow it again: quorate operation watch rewind (Unauthorized)`},
+			`API server https://api.example.com has refused requests for 5m0s: it rejects your credentials (401). Tokens created after the snapshot are no longer valid. Log in again or use a client certificate, then run: quorate operation watch rewind (Unauthorized)`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

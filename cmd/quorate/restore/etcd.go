@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/spf13/cobra"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
@@ -15,6 +16,52 @@ import (
 	"github.com/quorate/quorate/cmd/quorate/operation"
 	"github.com/quorate/quorate/internal/operate"
 )
+
+const etcdHelp = `Restore an Etcd from a snapshot of its EtcdBackup. All writes after the snapshot are lost.
+
+With --recover-quorum, no snapshot is used. An Etcd that has lost quorum is rebuilt
+from its most up-to-date surviving member. Use --without for each member whose node
+will stay powered off.
+
+The command prints a plan, asks for confirmation and for the name of the Etcd, and
+creates an EtcdOperation, which the controller carries out. It requires --override
+and the RBAC verb override on the Etcd, unless you only print the plan with --plan.
+
+Exit codes:
+
+  0  the plan was printed, the operation was created or, with --follow, it completed
+  1  the restore was blocked, refused or declined, or it paused or failed
+  2  usage error`
+
+const etcdExample = `  # Show what a restore of the newest snapshot would lose
+  quorate restore etcd orders --plan
+
+  # Restore the newest snapshot and wait until the restore ends
+  quorate restore etcd orders --override --follow
+
+  # Recover from a lost quorum, without two members whose nodes are gone
+  quorate restore etcd orders --recover-quorum --without orders-1 --without orders-2 --override`
+
+func newEtcdCommand(version string) *cobra.Command {
+	o := newOptions(version)
+	cmd := &cobra.Command{
+		Use:     "etcd NAME",
+		Short:   "Restore an Etcd from a snapshot, or recover its quorum",
+		Long:    etcdHelp,
+		Example: etcdExample,
+		Args:    cli.UsageArgs(cobra.ExactArgs(1)),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if o.etcd = args[0]; o.etcd == "" {
+				return cli.UsageError(errors.New("the name of the Etcd must not be empty"))
+			}
+			return runRestore(cmd, *o)
+		},
+	}
+	o.addFlags(cmd, "backup", "recover-quorum", "without", "override", "follow")
+	cmd.Flag("without").Usage = "Name of a member that is permanently lost. Its node must stay powered off. Can be repeated."
+	o.flags.AddFlags(cmd.Flags())
+	return cmd
+}
 
 // etcdResult is the output for programs.
 type etcdResult struct {
@@ -25,11 +72,11 @@ type etcdResult struct {
 func (o options) checkEtcd() error {
 	switch l := o.livePart; {
 	case o.live || o.recover || l.cluster != "" || l.allowUnsigned || l.weakStore:
-		return cli.UsageError(errors.New("--live, --recover-cluster, --cluster, --allow-unsigned and --allow-unconditional-store are for Talos clusters, and not for --etcd"))
+		return cli.UsageError(errors.New("--live, --recover-cluster, --cluster, --allow-unsigned and --allow-unconditional-store apply to Talos clusters and cannot be combined with --etcd"))
 	case o.recoverQuorum && (l.backup != "" || l.snapshot != "" || l.withoutUndo):
-		return cli.UsageError(errors.New("--recover-quorum uses no snapshot; leave --backup, --snapshot and --without-undo out"))
+		return cli.UsageError(errors.New("--recover-quorum does not use a snapshot and cannot be combined with --backup, --snapshot or --without-undo"))
 	case !l.override && !l.planOnly:
-		return errors.New("replacing the cluster of an Etcd is refused without --override, since writes may be lost. Give it if that is what you mean, or --plan to see what would be lost")
+		return errors.New("restoring an Etcd or recovering its quorum requires --override, because writes may be lost. Use --plan to see what would be lost")
 	}
 	return nil
 }
@@ -70,7 +117,7 @@ func runEtcd(ctx context.Context, o options, person *cli.Person, stdout io.Write
 func (o options) readEtcd(ctx context.Context) (client.Client, *v1alpha1.Etcd, error) {
 	namespace, _, err := o.flags.ToRawKubeConfigLoader().Namespace()
 	if err != nil {
-		return nil, nil, fmt.Errorf("find the namespace: %w", err)
+		return nil, nil, fmt.Errorf("determine the namespace: %w", err)
 	}
 	config, err := cli.RESTConfig(o.flags)
 	if err != nil {
@@ -90,7 +137,7 @@ func (o options) readEtcd(ctx context.Context) (client.Client, *v1alpha1.Etcd, e
 // orderEtcd returns the operation as it was last seen, if it was created.
 func orderEtcd(ctx context.Context, kube client.Client, plan *operate.EtcdPlan, l liveOptions, person *cli.Person) (*v1alpha1.EtcdOperation, error) {
 	if plan.Blocked != "" {
-		return nil, errors.New("it cannot begin, for the reason that the plan ends with")
+		return nil, errors.New("the operation is blocked; see the reason at the end of the plan")
 	}
 	if l.planOnly {
 		return nil, nil
@@ -105,14 +152,14 @@ func orderEtcd(ctx context.Context, kube client.Client, plan *operate.EtcdPlan, 
 			return nil, err
 		}
 	}
-	if err := person.Confirm(op.Spec.Confirm, l.confirm, "The Etcd's name, to be sure: "); err != nil {
+	if err := person.Confirm(op.Spec.Confirm, l.confirm, "Type the name of the Etcd to confirm: "); err != nil {
 		return nil, err
 	}
 	if err := create.Send(ctx, kube); err != nil {
 		return nil, fmt.Errorf("create the operation: %w", err)
 	}
 	if !l.follow {
-		fmt.Fprintln(person.Out, "It is ordered. To see how far it is: "+operate.WatchCommand(op))
+		fmt.Fprintln(person.Out, "Operation created. To follow its progress, run: "+operate.WatchCommand(op))
 		return op, nil
 	}
 	return op, operate.FollowEtcd(ctx, kube, op, operation.NewProgress(person.Out, time.Now).Stream)

@@ -24,6 +24,50 @@ import (
 	"github.com/quorate/quorate/internal/restore/plan"
 )
 
+const talosHelp = `Restore the etcd of a Talos cluster whose Kubernetes API is available. All writes after
+the snapshot are lost, and the Kubernetes API is down during the restore.
+
+The command prints a plan: what will be lost, the steps, and anything that blocks the
+restore. It then asks for confirmation and for the name of the cluster, and creates a
+TalosOperation, which the controller carries out. It requires --override and the RBAC
+verb override on the TalosCluster, unless you only print the plan with --plan.
+
+--follow keeps waiting while the Kubernetes API is down, and reconnects through any
+control plane node that responds.
+
+If the Kubernetes API is already down, use quorate restore talos-offline.
+
+Exit codes:
+
+  0  the plan was printed, the operation was created or, with --follow, it completed
+  1  the restore was blocked, refused or declined, or it paused or failed
+  2  usage error`
+
+const talosExample = `  # Show what a restore of the newest snapshot would lose
+  quorate restore talos --plan
+
+  # Restore the newest snapshot and wait until the restore ends
+  quorate restore talos --override --follow
+
+  # Restore a specific snapshot
+  quorate restore talos --cluster prod --backup nightly --snapshot etcd-20300102T150405Z.snapshot.age --override`
+
+func newTalosCommand(version string) *cobra.Command {
+	o := newOptions(version)
+	o.live = true
+	cmd := &cobra.Command{
+		Use:     "talos",
+		Short:   "Restore a Talos cluster whose Kubernetes API is available",
+		Long:    talosHelp,
+		Example: talosExample,
+		Args:    cli.UsageArgs(cobra.NoArgs),
+		RunE:    func(cmd *cobra.Command, _ []string) error { return runRestore(cmd, *o) },
+	}
+	o.addFlags(cmd, "cluster", "backup", "override", "follow", "allow-unsigned", "allow-unconditional-store", "installation")
+	o.flags.AddFlags(cmd.Flags())
+	return cmd
+}
+
 type liveOptions struct {
 	version                   string
 	cluster, backup, snapshot string
@@ -35,23 +79,23 @@ type liveOptions struct {
 }
 
 func (o *liveOptions) addFlags(flags *pflag.FlagSet) {
-	flags.StringVar(&o.cluster, "cluster", "", "TalosCluster to restore; default: the only one of the namespace")
-	flags.StringVar(&o.backup, "backup", "", "backup that has the snapshot; default: the only one of the cluster")
-	flags.StringVar(&o.snapshot, "snapshot", "", "the snapshot's name; default with --live or --etcd: the newest that is not from before a restore")
-	flags.BoolVar(&o.override, "override", false, "say that losing all that came after the snapshot is meant; needs the verb override on the TalosCluster or the Etcd")
-	flags.BoolVar(&o.planOnly, "plan", false, "show the plan and change nothing; needs neither --override nor its verb")
-	flags.BoolVar(&o.follow, "follow", false, "show the restore until it ends")
-	flags.BoolVar(&o.yes, "yes", false, "do not ask whether to go on; the cluster's name is wanted all the same")
-	flags.StringVar(&o.confirm, "confirm", "", "the cluster's name, in place of typing it")
-	flags.BoolVar(&o.withoutUndo, "without-undo", false, "take no snapshot of what is thrown away")
-	flags.BoolVar(&o.weakStore, "allow-unconditional-store", false, "let an object store pass that ignores conditional writes")
-	flags.BoolVar(&o.allowUnsigned, "allow-unsigned", false, "restore the snapshot named with --snapshot although nothing shows that the cluster's own controller took it")
-	flags.StringVar(&o.installation, "installation", doctor.DefaultNames().Namespace, "namespace that Quorate is installed in")
+	flags.StringVar(&o.cluster, "cluster", "", "TalosCluster to restore. Defaults to the only TalosCluster in the namespace.")
+	flags.StringVar(&o.backup, "backup", "", "Name of the backup that has the snapshot. Not needed if the cluster has only one backup.")
+	flags.StringVar(&o.snapshot, "snapshot", "", "Name of the snapshot to restore. Defaults to the newest snapshot, excluding the safety snapshots taken before restores.")
+	flags.BoolVar(&o.override, "override", false, "Confirm that you accept the data loss shown in the plan. Requires the RBAC verb override.")
+	flags.BoolVar(&o.planOnly, "plan", false, "Print the plan and exit without changing anything.")
+	flags.BoolVar(&o.follow, "follow", false, "Show progress until the restore ends.")
+	flags.BoolVar(&o.yes, "yes", false, "Skip the yes/no prompt. You must still type the cluster name or pass --confirm.")
+	flags.StringVar(&o.confirm, "confirm", "", "Name of the cluster, to confirm the restore without typing the name at the prompt.")
+	flags.BoolVar(&o.withoutUndo, "without-undo", false, "Do not take a safety snapshot of the current data before the restore.")
+	flags.BoolVar(&o.weakStore, "allow-unconditional-store", false, "Allow an object store that ignores conditional writes.")
+	flags.BoolVar(&o.allowUnsigned, "allow-unsigned", false, "Restore the snapshot named by --snapshot even if no valid signature shows that this cluster's controller took it.")
+	flags.StringVar(&o.installation, "installation", doctor.DefaultNames().Namespace, "Namespace that Quorate is installed in.")
 }
 
-var errNoOverride = errors.New("restoring a live cluster is refused without --override: everything that was written after the snapshot is lost. Give it if that is what you mean, or --plan to see what would be lost")
+var errNoOverride = errors.New("restoring a running cluster requires --override, because all writes after the snapshot will be lost. Use --plan to see what would be lost")
 
-var errUnsignedUnnamed = errors.New("--allow-unsigned is for one snapshot that you know: name it with --snapshot")
+var errUnsignedUnnamed = errors.New("--allow-unsigned requires --snapshot: name the snapshot that you trust")
 
 // live is one restore of a live cluster.
 type live struct {
@@ -75,7 +119,7 @@ func runLive(cmd *cobra.Command, flags *genericclioptions.ConfigFlags, o liveOpt
 	}
 	namespace, _, err := flags.ToRawKubeConfigLoader().Namespace()
 	if err != nil {
-		return fmt.Errorf("find the namespace: %w", err)
+		return fmt.Errorf("determine the namespace: %w", err)
 	}
 	l := &live{liveOptions: o, person: p, stdout: cmd.OutOrStdout(), output: output, now: time.Now}
 	if l.config, err = cli.RESTConfig(flags); err != nil {
@@ -103,7 +147,7 @@ func (l *live) run(ctx context.Context, namespace string) error {
 // makePlan prints the plan where a person reads: beside the data, if data is wanted.
 func (l *live) makePlan(ctx context.Context, namespace string) (err error) {
 	if cli.IsTerminal(l.person.Out) {
-		fmt.Fprintln(l.person.Out, "Comparing the snapshot with the cluster. Nothing is changed.")
+		fmt.Fprintln(l.person.Out, "Comparing the snapshot with the cluster. This changes nothing.")
 	}
 	l.request = plan.Request{
 		Namespace: namespace, Cluster: l.cluster, Backup: l.backup, Snapshot: l.snapshot,
@@ -147,10 +191,10 @@ func (l *live) order(ctx context.Context) (*v1alpha1.TalosOperation, error) {
 		return nil, err
 	}
 	if f == nil {
-		fmt.Fprintln(l.person.Out, "The restore is ordered. To see how far it is: "+operate.WatchCommand(op))
+		fmt.Fprintln(l.person.Out, "Restore requested. To follow its progress, run: "+operate.WatchCommand(op))
 		return op, nil
 	}
-	f.Display.Say("operation " + op.Name + " is created")
+	f.Display.Say("operation " + op.Name + " created")
 	ended, err := f.Follow(ctx, op)
 	if ended == nil {
 		return op, err
@@ -173,23 +217,23 @@ func (l *live) follower(ctx context.Context, op *v1alpha1.TalosOperation) (*oper
 		urls = append(urls, s.URL)
 	}
 	if sources.Alone != "" {
-		progress.Say("API server " + urls[0] + " is asked alone: " + sources.Alone)
+		progress.Say("Following the restore only through API server " + urls[0] + ": " + sources.Alone)
 	} else {
-		progress.Say("API servers that are asked, all at once while the first does not answer: " + strings.Join(urls, ", "))
+		progress.Say("Following the restore through the first of these API servers, or through any of them while the first is unreachable: " + strings.Join(urls, ", "))
 	}
 	return &operate.Follower{Sources: sources, Display: progress, Patience: operate.SilenceLimit, Now: l.now, Wait: pause.For}, nil
 }
 
 func (l *live) agree() error {
 	if cli.IsTerminal(l.person.Out) { // the plan's beginning has left the screen
-		fmt.Fprintf(l.person.Out, "\nAll that was written in the last %s will be lost.\n", duration.HumanDuration(time.Duration(l.plan.Lost.Seconds)*time.Second))
+		fmt.Fprintf(l.person.Out, "\nAll writes from the last %s will be lost.\n", duration.HumanDuration(time.Duration(l.plan.Lost.Seconds)*time.Second))
 	}
 	if !l.yes {
 		if err := l.person.Agree(fmt.Sprintf("\nRestore etcd of cluster %s?", l.plan.ConfirmName)); err != nil {
 			return err
 		}
 	}
-	return l.person.Confirm(l.plan.ConfirmName, l.confirm, "The cluster's name, to be sure: ")
+	return l.person.Confirm(l.plan.ConfirmName, l.confirm, "Type the cluster name to confirm: ")
 }
 
 func (l *live) printResult(op *v1alpha1.TalosOperation) error {

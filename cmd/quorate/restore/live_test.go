@@ -16,7 +16,7 @@ const question = "\nRestore etcd of cluster prod? [y/N] "
 //
 // covers: C-39
 func TestRestoreLiveAsks(t *testing.T) {
-	const name = "The cluster's name, to be sure: "
+	const name = "Type the cluster name to confirm: "
 	for _, tt := range []struct {
 		name string
 		in   string
@@ -25,14 +25,14 @@ func TestRestoreLiveAsks(t *testing.T) {
 		code int
 		want string
 	}{
-		{"without --override nothing is even read", "y\nprod\n", nil, false, cli.ExitFailed, "quorate: restoring a live cluster is refused without --override: everything that was written after the snapshot is lost. Give it if that is what you mean, or --plan to see what would be lost\n"},
-		{"without the verb", "y\nprod\n", []string{"--override"}, true, cli.ExitFailed, "quorate: restoring cluster prod is refused: you do not hold the verb override on talosclusters.quorate.dev prod in namespace default. Ask an administrator to grant it, for instance with the ClusterRole quorate-override\n"},
+		{"without --override nothing is even read", "y\nprod\n", nil, false, cli.ExitFailed, "quorate: restoring a running cluster requires --override, because all writes after the snapshot will be lost. Use --plan to see what would be lost\n"},
+		{"without the verb", "y\nprod\n", []string{"--override"}, true, cli.ExitFailed, "quorate: restoring cluster prod is refused: you do not have the RBAC verb override on talosclusters.quorate.dev prod in namespace default. Ask an administrator to grant it, for example with the ClusterRole quorate-override\n"},
 		{"no", "n\n", []string{"--override"}, false, cli.ExitFailed, question + "quorate: declined; nothing was changed\n"},
 		{"return is no", "\n", []string{"--override"}, false, cli.ExitFailed, question + "quorate: declined; nothing was changed\n"},
-		{"nobody", "", []string{"--override"}, false, cli.ExitFailed, question + "\nquorate: nobody answered; nothing was changed. Give --yes to skip the question\n"},
-		{"another name", "y\ntest\n", []string{"--override"}, false, cli.ExitFailed, question + name + "quorate: the name given is \"test\", and the cluster is prod; nothing was changed\n"},
-		{"--yes does not skip the name", "", []string{"--override", "--yes"}, false, cli.ExitFailed, name + "\nquorate: nobody answered; nothing was changed. Give the name with --confirm\n"},
-		{"--confirm with another name", "", []string{"--override", "--yes", "--confirm", "test"}, false, cli.ExitFailed, "quorate: the name given is \"test\", and the cluster is prod; nothing was changed\n"},
+		{"nobody", "", []string{"--override"}, false, cli.ExitFailed, question + "\nquorate: no answer on standard input; nothing was changed. Use --yes to skip the prompt\n"},
+		{"another name", "y\ntest\n", []string{"--override"}, false, cli.ExitFailed, question + name + "quorate: \"test\" does not match the cluster name \"prod\"; nothing was changed\n"},
+		{"--yes does not skip the name", "", []string{"--override", "--yes"}, false, cli.ExitFailed, name + "\nquorate: no answer on standard input; nothing was changed. Use --confirm to pass the name\n"},
+		{"--confirm with another name", "", []string{"--override", "--yes", "--confirm", "test"}, false, cli.ExitFailed, "quorate: \"test\" does not match the cluster name \"prod\"; nothing was changed\n"},
 		{"no such cluster", "", []string{"--override", "--backup", "nightly", "--snapshot", "x"}, false, cli.ExitUsage, "quorate: \"x\" is no snapshot's name; they are like etcd-20300102T150405Z.snapshot.age\n"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -89,7 +89,7 @@ func TestRestoreLiveAsData(t *testing.T) {
 	if code != cli.ExitOK || got.Plan.ConfirmName != "prod" || got.Operation.Status.Phase != v1alpha1.PhaseCompleted || got.Operation.Annotations != nil {
 		t.Errorf("exit %d, %s", code, out)
 	}
-	for _, want := range []string{"What happens\n", "API server SERVER is asked alone: the kubeconfig's server is not reached by TLS, so that no other one could prove what it is\n", "operation " + got.Operation.Name + " is created\n"} {
+	for _, want := range []string{"What happens\n", "Following the restore only through API server SERVER: the kubeconfig's server does not use TLS, so other API servers cannot be authenticated\n", "operation " + got.Operation.Name + " created\n"} {
 		if !strings.Contains(errs, want) {
 			t.Errorf("no %q in\n%s", want, errs)
 		}
@@ -100,7 +100,7 @@ func TestRestoreLiveAsData(t *testing.T) {
 func TestRestoreLiveBlocked(t *testing.T) {
 	a := &liveAPI{allowed: true, extra: `{"metadata":{"namespace":"default","name":"first"},"spec":{"kind":"etcd-restore","clusterRef":{"name":"prod"}},"status":{"phase":"Running"}}`}
 	code, out, errs := runLiveCommand(t, a, "y\nprod\n", "--override", "-o", "yaml")
-	if code != cli.ExitFailed || len(a.created) != 0 || !strings.HasSuffix(errs, "quorate: the restore cannot begin, for the reasons that the plan ends with (1)\n") ||
+	if code != cli.ExitFailed || len(a.created) != 0 || !strings.HasSuffix(errs, "quorate: the restore is blocked; see the reasons at the end of the plan (1)\n") ||
 		!strings.Contains(out, "Operation first of cluster prod is unfinished (Running).") || strings.Contains(errs, question) {
 		t.Errorf("exit %d, %s, %s", code, out, errs)
 	}

@@ -25,6 +25,51 @@ import (
 	"github.com/quorate/quorate/internal/store"
 )
 
+const talosOfflineHelp = `Restore the etcd of a Talos cluster without the Kubernetes API. All writes after the
+snapshot are lost.
+
+The command itself wipes the etcd data on the control plane nodes and recovers etcd
+through the Talos API. It needs only the Talos secrets bundle and the backup store.
+It prints a plan, and asks for confirmation and for the name of the cluster first.
+
+If the store has the marker of an unfinished restore, the command resumes that restore.
+Otherwise it starts a new one, which requires --snapshot and --node-endpoint. Use
+--without for each control plane node that will stay powered off.
+
+The credentials of an S3 store are read from AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY
+and, for temporary credentials, AWS_SESSION_TOKEN.
+
+Exit codes:
+
+  0  the plan was printed, or etcd was restored
+  1  the restore was blocked or declined, or it paused or failed
+  2  usage error`
+
+const talosOfflineExample = `  # Restore a cluster that has lost its etcd
+  quorate restore talos-offline --bundle secrets.yaml \
+    --store s3://backups/prod --s3-endpoint https://s3.example.com \
+    --snapshot etcd-20300102T150405Z.snapshot.age \
+    --node-endpoint 192.0.2.11 --node-endpoint 192.0.2.12 --node-endpoint 192.0.2.13
+
+  # Resume an unfinished restore, without a node that does not come back
+  quorate restore talos-offline --bundle secrets.yaml --store s3://backups/prod --without 192.0.2.13`
+
+func newTalosOfflineCommand(version string) *cobra.Command {
+	o := newOptions(version)
+	o.recover = true
+	cmd := &cobra.Command{
+		Use:     "talos-offline",
+		Short:   "Restore a Talos cluster whose Kubernetes API is down, or resume a restore",
+		Long:    talosOfflineHelp,
+		Example: talosOfflineExample,
+		Args:    cli.UsageArgs(cobra.NoArgs),
+		RunE:    func(cmd *cobra.Command, _ []string) error { return runRestore(cmd, *o) },
+	}
+	o.addFlags(cmd, "bundle", "store", "s3-endpoint", "s3-host-style", "s3-region", "s3-ca", "node-endpoint", "without", "adopt-marker", "allow-unsigned")
+	cmd.Flag("snapshot").Usage = "Name of the snapshot to restore. Not needed to resume a restore."
+	return cmd
+}
+
 type recoverOptions struct {
 	version                string
 	bundle, store          string
@@ -34,22 +79,22 @@ type recoverOptions struct {
 }
 
 func (o *recoverOptions) addFlags(flags *pflag.FlagSet) {
-	flags.StringVar(&o.bundle, "bundle", "", "file of the Talos secrets bundle, for --recover-cluster")
-	flags.StringVar(&o.store, "store", "", "where the backups are: s3://bucket/prefix, or a folder, for --recover-cluster")
-	flags.StringVar(&o.endpoint, "s3-endpoint", "", "URL of the object store; default: AWS's own of the region")
-	flags.BoolVar(&o.hostStyle, "s3-host-style", false, "name the bucket in the host of --s3-endpoint, not in the path")
-	flags.StringVar(&o.region, "s3-region", v1alpha1.DefaultRegion, "region of the object store")
-	flags.StringVar(&o.ca, "s3-ca", "", "file of the certificates that the object store's is signed by; default: the system's")
-	flags.StringArrayVar(&o.without, "without", nil, "leave a control plane out that does not come back, by its name or its endpoint, once for each; it must stay off until it is wiped. For --recover-cluster; with --etcd, a member that is lost for good")
-	flags.BoolVar(&o.adoptMarker, "adopt-marker", false, "go on with a restore whose marker is not signed for this store, as one that an older Quorate began; you vouch for its plan. For --recover-cluster")
-	flags.StringArrayVar(&o.nodes, "node-endpoint", nil, "machine API of a control plane, once for each; etcd is recovered on the first. Not needed where a restore goes on")
+	flags.StringVar(&o.bundle, "bundle", "", "Path to the Talos secrets bundle. Required.")
+	flags.StringVar(&o.store, "store", "", "Location of the backups: s3://bucket/prefix or a local directory. Required.")
+	flags.StringVar(&o.endpoint, "s3-endpoint", "", "URL of the object store. Defaults to the AWS S3 endpoint of the region.")
+	flags.BoolVar(&o.hostStyle, "s3-host-style", false, "Use virtual-hosted-style URLs with --s3-endpoint instead of path-style URLs.")
+	flags.StringVar(&o.region, "s3-region", v1alpha1.DefaultRegion, "Region of the object store.")
+	flags.StringVar(&o.ca, "s3-ca", "", "Path to the CA bundle of the object store. Defaults to the system's trusted CAs.")
+	flags.StringArrayVar(&o.without, "without", nil, "Name or endpoint of a control plane node to exclude from the restore. The node must stay powered off until it is wiped. Can be repeated.")
+	flags.BoolVar(&o.adoptMarker, "adopt-marker", false, "Resume a restore whose marker is not signed for this store, such as one started by an older Quorate. Use it only if you trust the printed plan.")
+	flags.StringArrayVar(&o.nodes, "node-endpoint", nil, "Talos API endpoint of a control plane node. Repeat for each node; etcd is recovered on the first. Not needed to resume a restore.")
 }
 
 const s3Scheme = "s3://"
 
 var (
-	errNoBundle = errors.New("which cluster? Give the file of its Talos secrets bundle with --bundle")
-	errNoStore  = errors.New("where are the backups? Give --store s3://bucket/prefix, or a folder")
+	errNoBundle = errors.New("--bundle is required: pass the path to the cluster's Talos secrets bundle")
+	errNoStore  = errors.New("--store is required: pass the location of the backups, as s3://bucket/prefix or a directory")
 )
 
 func (o *recoverOptions) check() error {
@@ -83,7 +128,7 @@ func (o *recoverOptions) open() (store.Store, error) {
 	if o.ca != "" {
 		ca, err := os.ReadFile(o.ca)
 		if err != nil {
-			return nil, fmt.Errorf("read the object store's authorities: %w", err)
+			return nil, fmt.Errorf("read the object store's CA bundle: %w", err)
 		}
 		options.CA = ca
 	}
@@ -93,7 +138,7 @@ func (o *recoverOptions) open() (store.Store, error) {
 // folderAt is a folder that is there: one that was mistyped would be made, and be empty.
 func folderAt(dir string) (store.Store, error) {
 	if is, err := os.Stat(dir); err != nil || !is.IsDir() {
-		return nil, cli.UsageError(fmt.Errorf("there is no folder %s. Give the one that has the backups, or --store %sbucket/prefix", dir, s3Scheme))
+		return nil, cli.UsageError(fmt.Errorf("%s is not a directory. Set --store to the directory that contains the backups, or to %sbucket/prefix", dir, s3Scheme))
 	}
 	return store.NewFolder(dir)
 }
@@ -126,7 +171,7 @@ func (o *recoverOptions) recovery(said liveOptions, p *cli.Person) (r *recovercl
 	}
 	dir, err := os.MkdirTemp("", "quorate-restore-")
 	if err != nil {
-		return nil, nil, fmt.Errorf("make a folder for the snapshot: %w", err)
+		return nil, nil, fmt.Errorf("create a temporary directory for the snapshot: %w", err)
 	}
 	folder, err := restore.OpenFolder(filepath.Join(dir, "job"), filepath.Join(dir, "keys"))
 	if err != nil {
@@ -210,12 +255,12 @@ func recoverCluster(ctx context.Context, r *recovercluster.Recovery, said liveOp
 			return err
 		}
 	}
-	if err := p.Confirm(plan.Cluster, said.confirm, "The cluster's name, to be sure: "); err != nil {
+	if err := p.Confirm(plan.Cluster, said.confirm, "Type the cluster name to confirm: "); err != nil {
 		return err
 	}
 	result, err := r.Run(ctx, plan)
 	if ctx.Err() != nil {
-		return fmt.Errorf("the restore was stopped. If the store has its marker by now, the same command goes on with it: %w", errors.Join(ctx.Err(), err))
+		return fmt.Errorf("the restore was interrupted. If it had already written its marker to the store, run the same command again to resume it: %w", errors.Join(ctx.Err(), err))
 	}
 	if err != nil {
 		return err
@@ -224,7 +269,7 @@ func recoverCluster(ctx context.Context, r *recovercluster.Recovery, said liveOp
 }
 
 // workersText: the command knows no workers, as it asks no Kubernetes.
-const workersText = "Workers were not touched, and their kubelets may hold what was before. The controller restarts them once the API answers; where no controller runs, do so: talosctl -n WORKER service kubelet restart."
+const workersText = "The kubelets on worker nodes may still have state from before the restore. The controller restarts them when the Kubernetes API is back. If no controller is running, restart them yourself: talosctl -n WORKER service kubelet restart."
 
 func tellRecovered(w io.Writer, plan *recovercluster.Plan, result running.Result, output string) error {
 	var err error
@@ -232,12 +277,12 @@ func tellRecovered(w io.Writer, plan *recovercluster.Plan, result running.Result
 	case output != "table":
 		err = cli.PrintData(w, recovered{plan, result.Outcome, result.Why, result.Marker.ExtraWipes, result.Marker.LeftOutText()}, output)
 	case result.Outcome == running.Done:
-		_, err = fmt.Fprintf(w, "etcd of cluster %s is recovered and complete, after %d extra wipes. Once the API answers, the controller does the rest: see quorate operation list.\n", plan.Cluster, result.Marker.ExtraWipes)
+		_, err = fmt.Fprintf(w, "etcd of cluster %s is recovered and its members have rejoined (extra wipes: %d). The controller finishes the restore when the Kubernetes API is back: see quorate operation list.\n", plan.Cluster, result.Marker.ExtraWipes)
 		if _, more := fmt.Fprintln(w, workersText); more != nil {
 			err = errors.Join(err, more)
 		}
 		if undo := result.Marker.Pinned.Undo; undo != "" {
-			_, more := fmt.Fprintf(w, "What it was before is in snapshot %s.\n", undo)
+			_, more := fmt.Fprintf(w, "The data from before the restore is in safety snapshot %s.\n", undo)
 			err = errors.Join(err, more)
 		}
 		texts := result.Marker.LeftOutText()
@@ -252,5 +297,5 @@ func tellRecovered(w io.Writer, plan *recovercluster.Plan, result running.Result
 	if err != nil || result.Outcome == running.Done {
 		return err
 	}
-	return &cli.ExitError{Code: cli.ExitFailed, Err: fmt.Errorf("the restore is not done (%s): %s", strings.ToLower(string(result.Outcome)), result.Why)}
+	return &cli.ExitError{Code: cli.ExitFailed, Err: fmt.Errorf("the restore did not complete (%s): %s", strings.ToLower(string(result.Outcome)), result.Why)}
 }

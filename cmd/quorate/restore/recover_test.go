@@ -41,7 +41,7 @@ var preparingLine = regexp.MustCompile(`(?m)^\d\d:\d\d:\d\d Preparing: .*\n`)
 // covers: C-41
 func TestRestoreRecoverAsks(t *testing.T) {
 	l := newLost(t)
-	const ask, name = "\nRecover etcd of cluster prod? [y/N] ", "The cluster's name, to be sure: "
+	const ask, name = "\nRecover etcd of cluster prod? [y/N] ", "Type the cluster name to confirm: "
 	// Nobody listens there.
 	whole := []string{"--recover-cluster", "--bundle", l.bundle, "--store", l.folder, "--snapshot", lostSnapshot, "--node-endpoint", "127.9.8.7:1", "--node-endpoint", "127.9.8.8:1"}
 	for _, tt := range []struct {
@@ -50,16 +50,16 @@ func TestRestoreRecoverAsks(t *testing.T) {
 		code int
 		want string
 	}{
-		{"", nil, cli.ExitUsage, "quorate: which restore? Give --live for a cluster whose API answers, or --recover-cluster for one without; for an Etcd, give --etcd NAME\n"},
-		{"", []string{"--live", "--recover-cluster"}, cli.ExitUsage, "quorate: which restore? Give --live for a cluster whose API answers, or --recover-cluster for one without; for an Etcd, give --etcd NAME\n"},
-		{"", whole[:1], cli.ExitUsage, "quorate: which cluster? Give the file of its Talos secrets bundle with --bundle\n"},
-		{"", whole[:3], cli.ExitUsage, "quorate: where are the backups? Give --store s3://bucket/prefix, or a folder\n"},
+		{"", nil, cli.ExitUsage, "quorate: specify what to restore: quorate restore etcd NAME for an Etcd, quorate restore talos for a Talos cluster whose Kubernetes API is available, or quorate restore talos-offline if the API is down\n"},
+		{"", []string{"--live", "--recover-cluster"}, cli.ExitUsage, "quorate: specify what to restore: quorate restore etcd NAME for an Etcd, quorate restore talos for a Talos cluster whose Kubernetes API is available, or quorate restore talos-offline if the API is down\n"},
+		{"", whole[:1], cli.ExitUsage, "quorate: --bundle is required: pass the path to the cluster's Talos secrets bundle\n"},
+		{"", whole[:3], cli.ExitUsage, "quorate: --store is required: pass the location of the backups, as s3://bucket/prefix or a directory\n"},
 		{"", whole[:5], cli.ExitUsage, "quorate: there is no restore to go on with: the store has no marker. Name a snapshot with --snapshot, and the machine API of each control plane with --node-endpoint\n"},
-		{"", append(slices.Clone(whole[:4]), l.folder+"s"), cli.ExitUsage, "quorate: there is no folder " + l.folder + "s. Give the one that has the backups, or --store s3://bucket/prefix\n"},
+		{"", append(slices.Clone(whole[:4]), l.folder+"s"), cli.ExitUsage, "quorate: " + l.folder + "s is not a directory. Set --store to the directory that contains the backups, or to s3://bucket/prefix\n"},
 		{"n\n", whole, cli.ExitFailed, ask + "quorate: declined; nothing was changed\n"},
-		{"", whole, cli.ExitFailed, ask + "\nquorate: nobody answered; nothing was changed. Give --yes to skip the question\n"},
-		{"y\ntest\n", whole, cli.ExitFailed, ask + name + "quorate: the name given is \"test\", and the cluster is prod; nothing was changed\n"},
-		{"", append(slices.Clone(whole), "--yes"), cli.ExitFailed, name + "\nquorate: nobody answered; nothing was changed. Give the name with --confirm\n"},
+		{"", whole, cli.ExitFailed, ask + "\nquorate: no answer on standard input; nothing was changed. Use --yes to skip the prompt\n"},
+		{"y\ntest\n", whole, cli.ExitFailed, ask + name + "quorate: \"test\" does not match the cluster name \"prod\"; nothing was changed\n"},
+		{"", append(slices.Clone(whole), "--yes"), cli.ExitFailed, name + "\nquorate: no answer on standard input; nothing was changed. Use --confirm to pass the name\n"},
 	} {
 		code, out, errs := l.run(t, tt.in, tt.args...)
 		errs = preparingLine.ReplaceAllString(errs, "")
@@ -119,10 +119,10 @@ func TestTellRecovered(t *testing.T) {
 	var out bytes.Buffer
 	plan := &recovercluster.Plan{Cluster: "prod"}
 	err := tellRecovered(&out, plan, running.Result{Outcome: running.Paused, Why: "cp-a does not answer."}, "table")
-	if cli.ExitCode(err) != cli.ExitFailed || err.Error() != "the restore is not done (paused): cp-a does not answer." || out.Len() != 0 {
+	if cli.ExitCode(err) != cli.ExitFailed || err.Error() != "the restore did not complete (paused): cp-a does not answer." || out.Len() != 0 {
 		t.Errorf("%v, %s", err, out.String())
 	}
-	const done = "etcd of cluster prod is recovered and complete, after 0 extra wipes. Once the API answers, the controller does the rest: see quorate operation list.\n" + workersText + "\n"
+	const done = "etcd of cluster prod is recovered and its members have rejoined (extra wipes: 0). The controller finishes the restore when the Kubernetes API is back: see quorate operation list.\n" + workersText + "\n"
 	for afterwards, want := range map[string]string{"": done, "See that a backup leads here.": done + "See that a backup leads here.\n"} {
 		out.Reset()
 		plan.Afterwards = afterwards

@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 	"k8s.io/cli-runtime/pkg/genericclioptions"
 
 	"github.com/quorate/quorate/cmd/quorate/cli"
@@ -18,63 +19,73 @@ type options struct {
 	livePart      liveOptions
 	recoverPart   recoverOptions
 	output        string
+
+	// restoreFlags defines the flags of all three kinds of restore. Each subcommand picks its own.
+	restoreFlags *pflag.FlagSet
 }
 
-const restoreHelp = `Restore a cluster's etcd from a snapshot. Everything written after it is lost.
+const restoreHelp = `Restore etcd from a snapshot. All writes after the snapshot are lost.
 
---etcd restores an Etcd from a snapshot of its EtcdBackup. With --recover-quorum it
-needs no snapshot, and goes on with the best member that survived a lost quorum. The
-plan comes first, and the name is typed. A member whose node stays off is given up with
---without.
+Choose the subcommand for what you need to restore:
 
---live restores a Talos cluster whose API answers. The plan comes first: what is lost, what
-happens in which order, what stands in the way. Then it asks, and wants the
-cluster's name typed. The controller does the work; --follow shows it, over the time
-without an API and through whichever control plane answers.
+  etcd NAME       an Etcd resource
+  talos           a Talos cluster whose Kubernetes API is available
+  talos-offline   a Talos cluster whose Kubernetes API is down
 
---recover-cluster needs no Kubernetes: this process wipes and recovers the control
-planes itself, from the secrets bundle and the object store. It goes on with a restore
-that has stopped half-way, and begins one for a cluster that is lost. A control plane
-that stays off is left out with --without. AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and,
-for credentials that last for a time, AWS_SESSION_TOKEN are the store's.
+Each subcommand prints a plan and asks for confirmation before it changes anything.
 
-Exit codes: 0 restored (with --live or --etcd and without --follow: ordered), 1 refused, declined,
-paused or failed, 2 usage.`
+They replace the flags --etcd, --live and --recover-cluster respectively, which still work.`
 
-const restoreExample = `  quorate restore --etcd orders --override --follow
-  quorate restore --etcd orders --recover-quorum --plan
-  quorate restore --live --plan
-  quorate restore --live --override --follow
-  quorate restore --live --cluster prod --backup nightly --snapshot etcd-20300102T150405Z.snapshot.age --override
-  quorate restore --recover-cluster --bundle secrets.yaml --store s3://backups/prod --s3-endpoint https://s3.example.com \
-    --snapshot etcd-20300102T150405Z.snapshot.age --node-endpoint 192.0.2.11 --node-endpoint 192.0.2.12 --node-endpoint 192.0.2.13`
+const restoreExample = `  quorate restore etcd orders --plan
+  quorate restore talos --plan
+  quorate restore talos-offline --bundle secrets.yaml --store s3://backups/prod --plan`
 
 // NewCommand returns quorate restore. version is the program's.
 func NewCommand(version string) *cobra.Command {
-	o := options{flags: cli.NewConfigFlags()}
-	o.livePart.version, o.recoverPart.version = version, version
-	o.flags.ClusterName = nil // --cluster is the TalosCluster
+	o := newOptions(version)
 	cmd := &cobra.Command{
-		Use:     "restore (--etcd NAME | --live | --recover-cluster)",
-		Short:   "Restore a cluster's etcd from a snapshot, with its API or without",
+		Use:     "restore",
+		Short:   "Restore an Etcd or the etcd of a Talos cluster",
 		Long:    restoreHelp,
 		Example: restoreExample,
 		Args:    cli.UsageArgs(cobra.NoArgs),
-		RunE:    func(cmd *cobra.Command, _ []string) error { return runRestore(cmd, o) },
+		RunE:    func(cmd *cobra.Command, _ []string) error { return runRestore(cmd, *o) },
 	}
+	// Scripts and runbooks select the kind of restore with a flag, so the command itself still
+	// accepts the flags of all its subcommands.
 	flags := cmd.Flags()
-	flags.BoolVar(&o.live, "live", false, "restore a cluster whose API answers")
-	flags.BoolVar(&o.recover, "recover-cluster", false, "recover a cluster without its API, or go on with a restore that has stopped")
-	flags.StringVar(&o.etcd, "etcd", "", "Etcd to restore")
-	flags.BoolVar(&o.recoverQuorum, "recover-quorum", false, "with --etcd: go on with what the best surviving member has")
-	o.livePart.addFlags(flags)
-	o.recoverPart.addFlags(flags)
+	flags.StringVar(&o.etcd, "etcd", "", "Same as the etcd subcommand.")
+	flags.BoolVar(&o.live, "live", false, "Same as the talos subcommand.")
+	flags.BoolVar(&o.recover, "recover-cluster", false, "Same as the talos-offline subcommand.")
+	flags.AddFlagSet(o.restoreFlags)
 	cli.AddOutputFlag(cmd, &o.output, cli.ListFormats)
 	o.flags.AddFlags(flags)
+	flags.VisitAll(func(f *pflag.Flag) { f.Hidden = true })
+
+	cmd.AddCommand(newEtcdCommand(version), newTalosCommand(version), newTalosOfflineCommand(version))
 	return cmd
 }
 
-var errWhichRestore = errors.New("which restore? Give --live for a cluster whose API answers, or --recover-cluster for one without; for an Etcd, give --etcd NAME")
+// newOptions returns the options of one command, with every default set.
+func newOptions(version string) *options {
+	o := &options{flags: cli.NewConfigFlags(), restoreFlags: pflag.NewFlagSet("restore", pflag.ContinueOnError)}
+	o.livePart.version, o.recoverPart.version = version, version
+	o.flags.ClusterName = nil // --cluster is the TalosCluster
+	o.restoreFlags.BoolVar(&o.recoverQuorum, "recover-quorum", false, "Rebuild the cluster from the most up-to-date surviving member instead of a snapshot.")
+	o.livePart.addFlags(o.restoreFlags)
+	o.recoverPart.addFlags(o.restoreFlags)
+	return o
+}
+
+// addFlags gives a subcommand the flags that every restore has, and the named ones.
+func (o *options) addFlags(cmd *cobra.Command, names ...string) {
+	for _, name := range append(names, "snapshot", "plan", "yes", "confirm", "without-undo") {
+		cmd.Flags().AddFlag(o.restoreFlags.Lookup(name))
+	}
+	cli.AddOutputFlag(cmd, &o.output, cli.ListFormats)
+}
+
+var errWhichRestore = errors.New("specify what to restore: quorate restore etcd NAME for an Etcd, quorate restore talos for a Talos cluster whose Kubernetes API is available, or quorate restore talos-offline if the API is down")
 
 func runRestore(cmd *cobra.Command, o options) error {
 	if err := cli.CheckOutput(o.output, cli.ListFormats); err != nil {

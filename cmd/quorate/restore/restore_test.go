@@ -1,0 +1,208 @@
+package restore
+
+import (
+	"bytes"
+	"encoding/json"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"path"
+	"path/filepath"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/cmd/quorate/cli"
+)
+
+// outcome is what a command line leaves on the terminal.
+type outcome struct {
+	code           int
+	stdout, stderr string
+}
+
+// execute runs quorate restore with the arguments in line, and then those in more.
+func execute(t *testing.T, stdin, line string, more ...string) outcome {
+	t.Helper()
+	t.Setenv("KUBECONFIG", filepath.Join(t.TempDir(), "none"))
+	root := &cobra.Command{Use: "quorate", SilenceUsage: true, SilenceErrors: true}
+	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return cli.UsageError(err) })
+	root.AddCommand(NewCommand("v9.9.9"))
+	var stdout, stderr bytes.Buffer
+	root.SetArgs(append(strings.Fields("restore "+line), more...))
+	root.SetIn(strings.NewReader(stdin))
+	root.SetOut(&stdout)
+	root.SetErr(&stderr)
+	err := root.ExecuteContext(t.Context())
+	if err != nil {
+		stderr.WriteString(err.Error())
+	}
+	return outcome{cli.ExitCode(err), stdout.String(), preparingLine.ReplaceAllString(stderr.String(), "")}
+}
+
+// serve starts an API server, and returns the flags that lead to it.
+func serve(t *testing.T, api http.Handler) []string {
+	t.Helper()
+	server := httptest.NewServer(api)
+	t.Cleanup(server.Close)
+	return []string{"--server", server.URL, "-n", "default"}
+}
+
+// etcdAPI has a healthy Etcd of one member with a snapshot. It sends the spec of each EtcdOperation
+// that is created to the channel.
+func etcdAPI(name string, created chan<- v1alpha1.EtcdOperationSpec) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		switch path.Base(r.URL.Path) {
+		case name:
+			e := &v1alpha1.Etcd{}
+			e.APIVersion, e.Kind, e.Namespace, e.Name, e.Spec.Replicas = v1alpha1.GroupVersion.String(), "Etcd", "default", name, new(int32(1))
+			e.Status = v1alpha1.EtcdStatus{ClusterID: "c1", Replicas: 1, Members: []v1alpha1.EtcdMember{{Name: name + "-0", Role: v1alpha1.RoleVoter, Healthy: true}}}
+			_ = json.NewEncoder(w).Encode(e)
+		case "etcdbackups":
+			_, _ = io.WriteString(w, `{"kind":"EtcdBackupList","apiVersion":"quorate.dev/v1alpha1","items":[{"metadata":{"name":"nightly"},"spec":{"etcdRef":{"name":"`+name+`"}},
+				"status":{"snapshots":[{"name":"`+lostSnapshot+`","time":"2030-01-02T15:04:05Z"}]}}]}`)
+		case "etcdoperations":
+			var op v1alpha1.EtcdOperation
+			_ = json.NewDecoder(r.Body).Decode(&op)
+			if !r.URL.Query().Has("dryRun") {
+				created <- op.Spec
+			}
+			_ = json.NewEncoder(w).Encode(op)
+		default:
+			http.NotFound(w, r)
+		}
+	}
+}
+
+// The Etcd is named like a subcommand, which the value of --etcd must not select.
+func TestEtcdCreatesTheOperation(t *testing.T) {
+	want := v1alpha1.EtcdOperationSpec{
+		Kind: v1alpha1.OperationRestore, EtcdRef: v1alpha1.LocalRef{Name: "talos"}, Confirm: "talos", ClusterID: "c1",
+		Restore: &v1alpha1.SnapshotChoice{BackupRef: v1alpha1.LocalRef{Name: "nightly"}, Snapshot: lostSnapshot, WithoutUndo: true},
+	}
+	for _, form := range []string{"etcd talos", "--etcd talos"} {
+		created := make(chan v1alpha1.EtcdOperationSpec, 2)
+		got := execute(t, "", form+" --override --yes --confirm talos --backup nightly --without-undo --snapshot "+lostSnapshot, serve(t, etcdAPI("talos", created))...)
+		if got.code != cli.ExitOK || len(created) != 1 {
+			t.Fatalf("%s: %d operations, %+v", form, len(created), got)
+		}
+		if spec := <-created; !reflect.DeepEqual(spec, want) {
+			t.Errorf("%s: created %+v, want %+v", form, spec, want)
+		}
+	}
+}
+
+func TestTalosCreatesTheOperation(t *testing.T) {
+	want := v1alpha1.EtcdRestoreSpec{
+		BackupRef: v1alpha1.LocalRef{Name: "nightly"}, Snapshot: lostSnapshot, Confirm: "prod",
+		WithoutUndo: true, AllowUnconditionalStore: true, AllowUnsignedSnapshot: true,
+	}
+	for _, form := range []string{"talos", "--live"} {
+		api := &liveAPI{allowed: true}
+		got := execute(t, "y\nprod\n", form+" --override --follow --without-undo --allow-unconditional-store --allow-unsigned --snapshot "+lostSnapshot, serve(t, api)...)
+		if got.code != cli.ExitOK || len(api.created) != 1 || !strings.HasSuffix(got.stdout, " completed\n") {
+			t.Fatalf("%s: %d operations, %+v", form, len(api.created), got)
+		}
+		if spec := *api.created[0].Spec.EtcdRestore; spec != want {
+			t.Errorf("%s: created %+v, want %+v", form, spec, want)
+		}
+	}
+}
+
+func TestSubcommandsMatchTheOlderFlags(t *testing.T) {
+	l := newLost(t)
+	etcd, talos := serve(t, etcdAPI("orders", nil)), serve(t, &liveAPI{allowed: true})
+	// Nothing listens on these endpoints.
+	offline := []string{"--bundle", l.bundle, "--store", l.folder, "--snapshot", lostSnapshot, "--node-endpoint", "127.9.8.7:1", "--node-endpoint", "127.9.8.8:1"}
+	older := map[string]string{"etcd orders": "--etcd orders", "talos": "--live", "talos-offline": "--recover-cluster"}
+	for _, tt := range []struct {
+		subcommand, flags string
+		more              []string
+		code              int
+		says              string
+	}{
+		{"etcd orders", "--plan", etcd, cli.ExitOK, "Restore Etcd orders in namespace default"},
+		{"etcd orders", "--plan -o json", etcd, cli.ExitOK, `"title": "Restore Etcd orders"`},
+		{"etcd orders", "--plan --recover-quorum --without orders-0 -o json", etcd, cli.ExitFailed, `"kind": "recover-quorum"`},
+		{"etcd orders", "--plan --recover-quorum --backup nightly", etcd, cli.ExitUsage, "--recover-quorum does not use a snapshot"},
+		{"etcd orders", "", etcd, cli.ExitFailed, "requires --override"},
+		{"talos", "", talos, cli.ExitFailed, "requires --override"},
+		{"talos", "--override --allow-unsigned", talos, cli.ExitUsage, "--allow-unsigned requires --snapshot"},
+		{"talos", "--plan -o xml", talos, cli.ExitUsage, `unknown output format "xml"`},
+		{"talos-offline", "", nil, cli.ExitUsage, "--bundle is required"},
+		{"talos-offline", "--plan", offline, cli.ExitOK, "127.9.8.7:1, 127.9.8.8:1"},
+		{"talos-offline", "--yes --confirm test", offline, cli.ExitFailed, `"test" does not match the cluster name "prod"`},
+	} {
+		got := execute(t, "", tt.subcommand+" "+tt.flags, tt.more...)
+		if got.code != tt.code || !strings.Contains(got.stdout+got.stderr, tt.says) {
+			t.Errorf("%s %s: got %+v, want exit code %d and %q", tt.subcommand, tt.flags, got, tt.code, tt.says)
+		}
+		if old := execute(t, "", older[tt.subcommand]+" "+tt.flags, tt.more...); old != got {
+			t.Errorf("%s %s: got %+v, but %s gives %+v", tt.subcommand, tt.flags, got, older[tt.subcommand], old)
+		}
+	}
+}
+
+func TestSubcommandsHaveOnlyTheirOwnFlags(t *testing.T) {
+	const shared = " snapshot plan yes confirm without-undo output"
+	kubectl := pflag.NewFlagSet("kubectl", pflag.ContinueOnError)
+	newOptions("").flags.AddFlags(kubectl)
+	var connection string
+	kubectl.VisitAll(func(f *pflag.Flag) { connection += " " + f.Name })
+
+	parent := NewCommand("")
+	for line, own := range map[string]string{
+		"etcd orders":   "backup recover-quorum without override follow" + shared + connection,
+		"talos":         "cluster backup override follow allow-unsigned allow-unconditional-store installation" + shared + connection,
+		"talos-offline": "bundle store s3-endpoint s3-host-style s3-region s3-ca node-endpoint without adopt-marker allow-unsigned" + shared,
+	} {
+		cmd, _, err := parent.Find(strings.Fields(line))
+		check(t, err)
+		for name := range strings.FieldsSeq(own) {
+			if f := cmd.Flag(name); f == nil || f.Hidden || parent.Flag(name) == nil {
+				t.Errorf("%s: --%s is missing or hidden, or quorate restore does not accept it", line, name)
+			}
+		}
+		parent.Flags().VisitAll(func(f *pflag.Flag) {
+			if slices.Contains(strings.Fields(own), f.Name) {
+				return
+			}
+			want := outcome{code: cli.ExitUsage, stderr: "unknown flag: --" + f.Name}
+			if got := execute(t, "", line+" --"+f.Name+"=true"); got != want {
+				t.Errorf("%s: got %+v, want %+v", line, got, want)
+			}
+		})
+	}
+}
+
+func TestArguments(t *testing.T) {
+	for _, tt := range []struct {
+		args []string
+		want string
+	}{
+		{[]string{"etcd"}, "accepts 1 arg(s), received 0"},
+		{[]string{"etcd", ""}, "the name of the Etcd must not be empty"},
+		{[]string{"talos", "prod"}, `unknown command "prod" for "quorate restore talos"`},
+		{[]string{"talos-offline", "prod"}, `unknown command "prod" for "quorate restore talos-offline"`},
+		{[]string{"orders"}, `unknown command "orders" for "quorate restore"`},
+	} {
+		if got := execute(t, "", "", tt.args...); got != (outcome{code: cli.ExitUsage, stderr: tt.want}) {
+			t.Errorf("%q: got %+v, want a usage error %q", tt.args, got, tt.want)
+		}
+	}
+}
+
+func TestHelpHidesTheOlderFlags(t *testing.T) {
+	help := execute(t, "", "--help").stdout
+	text, flags, _ := strings.Cut(help, "\nFlags:\n")
+	flags, _, _ = strings.Cut(flags, "\n\n")
+	if strings.TrimSpace(flags) != "-h, --help   help for restore" || !strings.Contains(text, "--etcd, --live and --recover-cluster") {
+		t.Errorf("want no flag but --help, and a line about the older flags:\n%s", help)
+	}
+}
