@@ -41,7 +41,8 @@ GO_TEST   := "$$(go -C '$(CURDIR)/test' tool -n gotestsum)" --
 MODULES   := . release test test/benchmarks/runner test/tools/build
 ALL_GO    := git ls-files -co --exclude-standard '*.go'
 CONDITION := manifests/chart/files/condition.cel
-GENERATED := api/v1alpha1/zz_generated.deepcopy.go manifests/crd manifests/policy manifests/components $(CONDITION)
+REFERENCE := $(patsubst %,docs/reference/%.md,api cli metrics rules)
+GENERATED := api/v1alpha1/zz_generated.deepcopy.go manifests/crd manifests/policy manifests/components $(CONDITION) $(REFERENCE)
 
 ##@ Demos (a demo fails if a result is not as expected)
 
@@ -102,8 +103,8 @@ release: ## Build all release artifacts into bin/release: images, CLI archives, 
 	go -C release run . --version '$(VERSION)' --out '$(CURDIR)/bin/release'
 
 .PHONY: generate
-generate: ## Generate deep copy functions, CRDs and policies, and render the chart into manifests/
-	@mkdir -p $(OUT)/api/v1alpha1
+generate: ## Generate deep copy functions, CRDs, policies and the reference pages, and render the chart into manifests/
+	@mkdir -p $(OUT)/api/v1alpha1 $(OUT)/docs/reference
 	@rm -rf $(OUT)/bin/crd-base
 	go tool controller-gen object paths=./api/v1alpha1 output:object:dir=$(OUT)/api/v1alpha1
 	go tool controller-gen crd paths=./api/v1alpha1 output:crd:dir=$(OUT)/bin/crd-base
@@ -111,13 +112,16 @@ generate: ## Generate deep copy functions, CRDs and policies, and render the cha
 		--condition-out $(OUT)/$(CONDITION) ./cel/rules
 	go run ./cmd/quorate policy generate --vap-out $(OUT)/manifests/components ./cel/rules/components
 	manifests/render.sh $(OUT)
+	go -C test/tools/crd-ref-docs tool crd-ref-docs --log-level error --renderer markdown --source-path '$(CURDIR)/api/v1alpha1' \
+		--output-path '$(abspath $(OUT))/docs/reference/api.md'
+	go test ./cmd/quorate -run '^TestReference$$' -reference-dir '$(abspath $(OUT))/docs/reference'
 
 .PHONY: screenshots
 screenshots: tools ## Capture the console's pages into bin/screenshots, and update those in the docs (needs chromium and npm)
-	@mkdir -p bin/screenshots docs/console
+	@mkdir -p bin/screenshots docs/operate/console
 	cd test && QUORATE_BROWSER=require QUORATE_SCREENSHOTS='$(CURDIR)/bin/screenshots' $(GO_TEST) -count=1 -timeout 30m \
 		-run '^Test(Pages|Changes|Console)$$' ./suites/console ./suites/talosrestore
-	cd bin/screenshots && cp clusters.png cluster.png scale.png plan.png operation.png ../../docs/console
+	cd bin/screenshots && cp clusters.png cluster.png scale.png plan.png operation.png ../../docs/operate/console
 
 ##@ Test (test/README.md explains the tiers)
 

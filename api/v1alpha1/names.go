@@ -8,6 +8,10 @@ const (
 	// of an Etcd when it is set to "true" on that object. It also works while the webhook is
 	// down.
 	AnnotationSkipProtection = "quorate.dev/skip-protection"
+	// AnnotationAcceptMembers on an Etcd is a comma-separated list of member IDs that are known
+	// not to have been removed. Such a member may start without a quorum although its agent
+	// cannot read the database or the WAL to rule out a removal.
+	AnnotationAcceptMembers = "quorate.dev/accept-members"
 	// AnnotationReconcileRequested requests a reconcile of a TalosMachine. The controller
 	// copies its value to status.observedReconcileRequest.
 	AnnotationReconcileRequested = "quorate.dev/reconcile-requested"

@@ -78,7 +78,7 @@ func TestPolicyTestExitCodes(t *testing.T) {
 		"equivalents of a file": {[]string{filepath.Join(proved, "paint-approved.yaml"), "--mutate"}, 0, "mutating paint-approved"},
 		"no such path":          {[]string{"nowhere"}, 2, "quorate: find rules: open nowhere: no such file or directory"},
 		"unknown flag":          {[]string{"--covrage"}, 2, "quorate: unknown flag: --covrage"},
-		"unknown output":        {[]string{widgets, "-o", "tap"}, 2, `quorate: unknown output "tap"; want one of table, json, yaml, junit, sarif, github`},
+		"unknown output":        {[]string{widgets, "-o", "tap"}, 2, `quorate: unknown output format "tap"; must be one of table, json, yaml, junit, sarif, github`},
 		"a wrong expression":    {[]string{widgets, "--run", "("}, 2, "quorate: --run: error parsing regexp: missing closing ): `(`"},
 		"a part with coverage":  {[]string{widgets, "--run", "x", "--coverage"}, 2, "quorate: --run cannot be used with --coverage or --mutate, which need all cases of a rule; pass the rule's file instead"},
 	}
@@ -152,7 +152,7 @@ rules:
 	if got := quorate("policy", "rules", "--rules", widgets, "-o", "yaml"); !strings.HasPrefix(got.stdout, wantYAML) {
 		t.Errorf("got\n%s%s", got.stdout, got.stderr)
 	}
-	if got := quorate("policy", "rules", "-o", "junit"); got.code != 2 || got.stderr != "quorate: unknown output \"junit\"; want one of table, json, yaml\n" {
+	if got := quorate("policy", "rules", "-o", "junit"); got.code != 2 || got.stderr != "quorate: unknown output format \"junit\"; must be one of table, json, yaml\n" {
 		t.Errorf("got %d %s", got.code, got.stderr)
 	}
 	if got := quorate("policy", "rules"); !strings.Contains(got.stdout, "\nscale-out-blocked ") || got.code != 0 {

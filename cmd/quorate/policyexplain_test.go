@@ -137,7 +137,7 @@ func TestPolicyExplainUsage(t *testing.T) {
 		"two requests":      {[]string{"-f", cases, "--case", "x", "--old", "y"}, 2, "--old and --new cannot be used with -f: the test case defines the objects"},
 		"no such object":    {[]string{"no-shrink", "--old", "gone.yaml"}, 1, "read object: open gone.yaml: no such file or directory"},
 		"two rules":         {[]string{"a", "b"}, 2, "accepts at most 1 arg(s), received 2"},
-		"an unknown output": {[]string{"no-shrink", "-o", "xml"}, 2, `unknown output "xml"; want one of table, json, yaml`},
+		"an unknown output": {[]string{"no-shrink", "-o", "xml"}, 2, `unknown output format "xml"; must be one of table, json, yaml`},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {

@@ -34,7 +34,6 @@ var referenceDir = flag.String("reference-dir", "", "write the reference pages t
 // It is a test because only this package can build the command tree, and because the product
 // should not link cobra/doc.
 func TestReference(t *testing.T) {
-	t.Setenv("HOME", "~") // appears in the default of --cache-dir
 	for name, generate := range map[string]func(*testing.T) string{
 		"cli.md": cliReference, "rules.md": rulesReference, "metrics.md": metricsReference,
 	} {
@@ -61,6 +60,12 @@ func noError(t *testing.T, err error) {
 }
 
 func cliReference(t *testing.T) string {
+	// Some defaults are paths in the user's home and cache directories.
+	t.Setenv("HOME", "~")
+	t.Setenv("KUBECACHEDIR", "")
+	cache, err := os.UserCacheDir()
+	noError(t, err)
+
 	connection := pflag.NewFlagSet("connection", pflag.ContinueOnError)
 	cli.NewConfigFlags().AddFlags(connection)
 	page := &strings.Builder{}
@@ -88,7 +93,7 @@ func cliReference(t *testing.T) string {
 	}
 	document(newRootCommand())
 	fmt.Fprintf(page, "## Connection flags\n\n```\n%s```\n", connection.FlagUsages())
-	return page.String()
+	return strings.ReplaceAll(page.String(), cache, "~/.cache")
 }
 
 func rulesReference(t *testing.T) string {

@@ -130,12 +130,12 @@ func TestWhyUsage(t *testing.T) {
 		want string
 	}{
 		{[]string{"why"}, "no object given: specify a file with -f, or -f - for standard input"},
-		{[]string{"why", "-f", "x", "-o", "xml"}, `unknown output "xml"; want one of table, json, yaml`},
+		{[]string{"why", "-f", "x", "-o", "xml"}, `unknown output format "xml"; must be one of table, json, yaml`},
 		{[]string{"why", "-f", "x", "--replicas", "3"}, "invalid options: --replicas requires --subresource scale"},
 		{[]string{"why", "-f", "x", "--delete", "--subresource", "status"}, "invalid options: --delete cannot be used with --subresource or --replace"},
 		{[]string{"why", "-f", "x", "y"}, `unknown command "y" for "quorate why"`},
 		{[]string{"why", "--nothing"}, "unknown flag: --nothing"},
-		{[]string{"doctor", "-o", "xml"}, `unknown output "xml"; want one of table, json, yaml`},
+		{[]string{"doctor", "-o", "xml"}, `unknown output format "xml"; must be one of table, json, yaml`},
 		{[]string{"doctor", "x"}, `unknown command "x" for "quorate doctor"`},
 	} {
 		var out, errs bytes.Buffer
@@ -155,7 +155,7 @@ func TestWithoutServer(t *testing.T) {
 	}
 	var stdout, stderr bytes.Buffer
 	code = run(context.Background(), []string{"doctor", "--server", "http://127.0.0.1:1"}, &stdout, &stderr)
-	if code != cli.ExitFailed || stdout.Len() != 0 || !strings.HasPrefix(stderr.String(), "quorate: ask the API server for its version: ") {
+	if code != cli.ExitFailed || stdout.Len() != 0 || !strings.HasPrefix(stderr.String(), "quorate: get the API server's version: ") {
 		t.Errorf("doctor: exit %d, %q, %q", code, stdout.String(), stderr.String())
 	}
 }

@@ -142,7 +142,7 @@ func needsOf(o client.Object, conditions []metav1.Condition) (out []need) {
 }
 
 func held(name, path, then string) need {
-	return need{state: state{edgy, name + " is held by a restore"}, Text: "After release: " + then, Act: link{"Release " + name + "…", path + "/release"}}
+	return need{state: state{edgy, name + " is held by a restore"}, Text: "When released: " + then, Act: link{"Release " + name + "…", path + "/release"}}
 }
 
 func summarizeEtcd(e *v1alpha1.Etcd, in *inventory) *summary {

@@ -124,21 +124,21 @@ func TestPageIsRightWithinFiveSeconds(t *testing.T) {
 	for name, course := range map[string][]moment{
 		"a whole restore": {
 			{api: begins.api, store: wiping, says: `busy">Wiping`},
-			{api: errSlow, store: wiping, says: "The API is away, as expected"},
+			{api: errSlow, store: wiping, says: "The Kubernetes API is down, as expected"},
 			{api: errSlow, store: recovering, says: `busy">Recovering`},
 			{api: errSlow, store: errSlow, says: "Progress is currently unknown"},
 			{api: denied, store: rejoining, says: "The API server is starting"},
-			{api: missing, store: rejoining, says: "the rewind took this operation"},
+			{api: missing, store: rejoining, says: "Waiting for the controller to recreate this operation"},
 			{api: v1alpha1.StepReconciling, store: errSlow, says: `busy">Reconciling`},
 			{api: v1alpha1.PhaseCompleted, store: restore.ErrNoMarker, says: "is restored to"},
 		},
 		"it stops, and is finished by hand": {
-			{api: io.EOF, store: wiping, lasts: operate.UsualOutage, says: "for longer than a restore takes", alarms: true},
+			{api: io.EOF, store: wiping, lasts: operate.UsualOutage, says: "for longer than a restore usually takes", alarms: true},
 			{api: io.EOF, store: v1alpha1.PhasePaused, says: "<h2>How to continue without the API", alarms: true},
 			{api: missing, store: rejoining, says: `busy">Rejoining`},
 		},
 		"nobody resumes it":       {{api: missing, store: rejoining, lasts: operate.MissingLimit, says: "the restore has not resumed", alarms: true}},
-		"the rewind took a token": {{api: denied, store: rejoining, lasts: startingFor, says: "Log in anew", alarms: true}},
+		"the rewind took a token": {{api: denied, store: rejoining, lasts: startingFor, says: "Log in again", alarms: true}},
 		"another outage":          {{api: io.EOF, store: restore.ErrNoMarker, lasts: startingFor, says: "The API server is unreachable", alarms: true}},
 	} {
 		for offset := time.Duration(0); offset < 6*time.Second; offset += 330 * time.Millisecond {

@@ -10,7 +10,7 @@ import (
 )
 
 // reaching are the rights over Quorate's own objects that reach beyond a namespace, as
-// docs/trust.md has them.
+// docs/operate/security.md has them.
 func reaching() []Power {
 	change := []string{"create", "update", "patch", "delete"}
 	return []Power{

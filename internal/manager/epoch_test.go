@@ -34,7 +34,7 @@ func TestMarkText(t *testing.T) {
 		"none":             {nil, restore.ErrNoMarker, "", nil},
 		"an operation's":   {&ordered, nil, "TalosOperation factory/rewind is restoring TalosCluster prod from etcd-20300102T140405Z.snapshot.age (Rejoining)", nil},
 		"a person's":       {m, nil, "the quorate CLI is restoring TalosCluster prod from etcd-20300102T140405Z.snapshot.age (Rejoining)", nil},
-		"a newer one":      {nil, newer, "the marker is of a newer Quorate: it has schema 9", nil},
+		"a newer one":      {nil, newer, "the restore marker was written by a newer version of Quorate: it has schema 9", nil},
 		"one put back":     {nil, &restore.UnprovedError{Claimed: m, Why: restore.ErrOutdated}, (&restore.UnprovedError{Why: restore.ErrOutdated}).Error(), nil},
 		"an ended one":     {nil, &restore.UnprovedError{Claimed: m, Why: restore.ErrEnded}, "", nil},
 		"a damaged one":    {nil, restore.ErrMarker, "", restore.ErrMarker},

@@ -163,7 +163,7 @@ func TestRunRefusesOptions(t *testing.T) {
 	o := Defaults()
 	o.Config, o.Log = &rest.Config{Host: "https://127.0.0.1:1"}, logr.Discard()
 	o.Certificates.Poll = 0
-	if err := Run(t.Context(), o); err == nil || err.Error() != "certificate policy: poll interval must be above zero" {
+	if err := Run(t.Context(), o); err == nil || err.Error() != "certificate policy: poll interval must be greater than zero" {
 		t.Errorf("error = %v, want the poll interval refused", err)
 	}
 	o.Namespace = ""

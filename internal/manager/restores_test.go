@@ -39,7 +39,7 @@ func TestFolderWithAMarkerClosesTheGate(t *testing.T) {
 	if err := v1alpha1.AddToScheme(scheme); err != nil {
 		t.Fatal(err)
 	}
-	const closed = "A restore is on its way, and nothing that cannot be undone is done before its end: this manager's restore directory has the marker of an unfinished restore of TalosCluster quay from etcd-20300102T140405Z.snapshot.age (Rejoining); if that restore has ended, delete the manager's pod to clear the directory. See quorate operation list; a restore that does not go on is finished by quorate restore --recover-cluster."
+	const closed = "A restore is in progress, so irreversible actions are paused until it completes: this manager's restore directory has the marker of an unfinished restore of TalosCluster quay from etcd-20300102T140405Z.snapshot.age (Rejoining); if that restore has ended, delete the manager's pod to clear the directory. See quorate operation list. If the restore is stuck, finish it with quorate restore talos-offline."
 	var g *gate.Gate
 	waits := func(cluster, want string) {
 		t.Helper()

@@ -33,7 +33,7 @@ func TestStalls(t *testing.T) {
 		{"no bundle", func(w *world) {
 			w.remove(&corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "quay-secrets"}})
 		},
-			v1alpha1.ReasonBundleUnusable, "Cannot encrypt snapshots: Secret default/quay-secrets: the secrets bundle cannot be used: there is no such Secret; create it with the output of talosctl gen secrets under the key bundle."},
+			v1alpha1.ReasonBundleUnusable, "Cannot encrypt snapshots: Secret default/quay-secrets: the secrets bundle is unusable: the Secret does not exist; create it with the output of talosctl gen secrets under the key bundle."},
 		{"no credentials", func(w *world) { w.broken["settings"] = fmt.Errorf("%w: there is no Secret", store.ErrSettings) },
 			v1alpha1.ReasonStoreUnusable, "Cannot use bucket backups at https://s3.example.com: invalid object store settings: there is no Secret. Quorate retries automatically."},
 		{"refused", func(w *world) { w.broken["list"] = fmt.Errorf("list objects: %w: AccessDenied", store.ErrDenied) },
@@ -127,7 +127,7 @@ func (w *world) mark() {
 
 // Whoever writes a marker without the key stops no backup, and is not passed over in silence.
 func TestFalseMarkerStopsNoBackup(t *testing.T) {
-	for marker, says := range map[string]string{unsignedMarker: "it is not signed", "{}": "cannot be read", `{"schema":99}`: "a newer Quorate"} {
+	for marker, says := range map[string]string{unsignedMarker: "it is not signed", "{}": "cannot be read", `{"schema":99}`: "a newer version of Quorate"} {
 		w := newWorld(t, func(b *v1alpha1.TalosEtcdBackup) { b.Spec.Retention = 1 })
 		w.to(12, 0)
 		w.reconcile()

@@ -123,8 +123,8 @@ func TestHeldEtcd(t *testing.T) {
 			})
 			d.cycles(mostCycles)
 			d.says(v1alpha1.ConditionStalled, v1alpha1.ReasonHeldByRestore,
-				"Restore 7 brought this Etcd back with work that was under way when the snapshot was taken, and nothing of it that cannot be undone is done. "+
-					"See that it is still wanted, then let it go on: quorate operation release etcd/main -n plant")
+				"The restore with epoch 7 brought back this Etcd with work that was in progress when the snapshot was taken. Its irreversible actions are on hold. "+
+					"If you still want that work to continue, run: quorate operation release etcd/main -n plant")
 			if len(d.done) > 0 {
 				t.Errorf("done while it is held: %q", d.done)
 			}

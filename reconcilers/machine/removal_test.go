@@ -134,7 +134,7 @@ func TestEtcdItselfIsAsked(t *testing.T) {
 					says(t, got, metav1.ConditionTrue, v1alpha1.ReasonDraining, "")
 					return
 				}
-				says(t, got, metav1.ConditionFalse, v1alpha1.ReasonRemovalRefused, "2 of 3 etcd voters are healthy, and without it 1 of 2 would be. Heal or add voters first (unhealthy: cp-1)")
+				says(t, got, metav1.ConditionFalse, v1alpha1.ReasonRemovalRefused, "2 of 3 etcd voters are healthy, and without it 1 of 2 would be. Repair or add voters first (unhealthy: cp-1)")
 			})
 		})
 	}

@@ -112,7 +112,7 @@ func TestRefused(t *testing.T) {
 		{"not listed", func(b *bench) { b.meta.Name = "" },
 			"Backup nightly has no complete snapshot named " + shot + ". Choose a snapshot from the output of quorate backup list."},
 		{"without the signature that it should have", signedSince,
-			"The metadata of snapshot " + shot + " cannot be trusted: nothing shows who wrote it: it is not signed. "},
+			"The metadata of snapshot " + shot + " cannot be trusted: the snapshot's origin cannot be verified: it is not signed. "},
 		{"marker of another restore", func(b *bench) {
 			b.order.Marker = &restore.Marker{Operation: restore.Operation{Name: "other"}, Snapshot: restore.Snapshot{Name: "the-other-one"}, State: restoring.State{Step: v1alpha1.StepRecovering}}
 		}, "The object store of backup nightly contains the marker of another restore (operation other, step Recovering). Wait for that restore to complete, or finish it with: " + strings.Replace(recoverLine, shot, "the-other-one", 1)},

@@ -44,7 +44,7 @@ func TestNothingToPrepareWith(t *testing.T) {
 		{"no cluster", func(w *world) { w.remove(quay()) }, "TalosCluster default/quay does not exist."},
 		{"no backup", func(w *world) { w.remove(nightly()) }, "TalosEtcdBackup default/nightly does not exist."},
 		{"a store with wrong settings", func(w *world) { w.broken["store"] = fmt.Errorf("%w: there is no Secret nightly-s3", store.ErrSettings) },
-			"The object store of backup nightly cannot be used: settings of the object store: there is no Secret nightly-s3."},
+			"The object store of backup nightly cannot be used: invalid object store settings: there is no Secret nightly-s3."},
 	} {
 		w := newWorld(t)
 		c.spoil(w)

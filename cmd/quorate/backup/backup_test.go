@@ -236,6 +236,6 @@ etcd-20300102T140000Z.snapshot.age  no    -         -     -          the snapsho
 	b.Status.SignedSince = &b.Status.Snapshots[0].Time
 	b.Status.Conditions = append(b.Status.Conditions, metav1.Condition{Type: v1alpha1.ConditionSnapshotsUnproved, Status: metav1.ConditionTrue, Message: "Nobody vouches for it."})
 	check(t, w.api.Update(t.Context(), b))
-	w.gives(1, "", "the metadata of snapshot etcd-20300102T150000Z.snapshot.age cannot be trusted: nothing shows who wrote it: it is not signed\n", "verify", "hourly", threeOClock)
+	w.gives(1, "", "the metadata of snapshot etcd-20300102T150000Z.snapshot.age cannot be trusted: the snapshot's origin cannot be verified: it is not signed\n", "verify", "hourly", threeOClock)
 	w.gives(0, snapshotTable+secondRow, "factory/hourly: Nobody vouches for it.\n", "list")
 }

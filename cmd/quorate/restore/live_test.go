@@ -33,7 +33,7 @@ func TestRestoreLiveAsks(t *testing.T) {
 		{"another name", "y\ntest\n", []string{"--override"}, false, cli.ExitFailed, question + name + "quorate: \"test\" does not match the cluster name \"prod\"; nothing was changed\n"},
 		{"--yes does not skip the name", "", []string{"--override", "--yes"}, false, cli.ExitFailed, name + "\nquorate: no answer on standard input; nothing was changed. Use --confirm to pass the name\n"},
 		{"--confirm with another name", "", []string{"--override", "--yes", "--confirm", "test"}, false, cli.ExitFailed, "quorate: \"test\" does not match the cluster name \"prod\"; nothing was changed\n"},
-		{"no such cluster", "", []string{"--override", "--backup", "nightly", "--snapshot", "x"}, false, cli.ExitUsage, "quorate: \"x\" is no snapshot's name; they are like etcd-20300102T150405Z.snapshot.age\n"},
+		{"no such cluster", "", []string{"--override", "--backup", "nightly", "--snapshot", "x"}, false, cli.ExitUsage, "quorate: \"x\" is not a valid snapshot name; expected a name such as etcd-20300102T150405Z.snapshot.age\n"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			a := &liveAPI{allowed: !tt.deny}
@@ -65,8 +65,8 @@ func TestRestoreLiveOrders(t *testing.T) {
 		t.Errorf("annotations %v", op.Annotations)
 	}
 	for _, want := range []string{
-		"Restore of etcd of cluster default/prod from backup nightly\n", "Wipe etcd data on cp-a, cp-b\n", "12 revisions of etcd",
-		"  - The snapshot and etcd could not be looked at: get Secret default/keys: you may not get Secret keys; get Secret default/bundle: you may not get Secret bundle.\n",
+		"Restore plan for etcd of cluster default/prod from backup nightly\n", "Wipe etcd data on cp-a, cp-b\n", "12 etcd revisions",
+		"  - Could not inspect the snapshot and etcd: get Secret default/keys: you may not get Secret keys; get Secret default/bundle: you may not get Secret bundle.\n",
 		"\ntalosoperation.quorate.dev/" + op.Name + " pending\n",
 	} {
 		if !strings.Contains(out, want) {
@@ -89,7 +89,7 @@ func TestRestoreLiveAsData(t *testing.T) {
 	if code != cli.ExitOK || got.Plan.ConfirmName != "prod" || got.Operation.Status.Phase != v1alpha1.PhaseCompleted || got.Operation.Annotations != nil {
 		t.Errorf("exit %d, %s", code, out)
 	}
-	for _, want := range []string{"What happens\n", "Following the restore only through API server SERVER: the kubeconfig's server does not use TLS, so other API servers cannot be authenticated\n", "operation " + got.Operation.Name + " created\n"} {
+	for _, want := range []string{"Steps\n", "Following the restore only through API server SERVER: the kubeconfig's server does not use TLS, so other API servers cannot be authenticated\n", "operation " + got.Operation.Name + " created\n"} {
 		if !strings.Contains(errs, want) {
 			t.Errorf("no %q in\n%s", want, errs)
 		}
@@ -101,7 +101,7 @@ func TestRestoreLiveBlocked(t *testing.T) {
 	a := &liveAPI{allowed: true, extra: `{"metadata":{"namespace":"default","name":"first"},"spec":{"kind":"etcd-restore","clusterRef":{"name":"prod"}},"status":{"phase":"Running"}}`}
 	code, out, errs := runLiveCommand(t, a, "y\nprod\n", "--override", "-o", "yaml")
 	if code != cli.ExitFailed || len(a.created) != 0 || !strings.HasSuffix(errs, "quorate: the restore is blocked; see the reasons at the end of the plan (1)\n") ||
-		!strings.Contains(out, "Operation first of cluster prod is unfinished (Running).") || strings.Contains(errs, question) {
+		!strings.Contains(out, "Operation first of cluster prod has not finished (Running).") || strings.Contains(errs, question) {
 		t.Errorf("exit %d, %s, %s", code, out, errs)
 	}
 }
@@ -109,7 +109,7 @@ func TestRestoreLiveBlocked(t *testing.T) {
 func TestPlanTakesNoOverride(t *testing.T) {
 	a := &liveAPI{}
 	code, out, errs := runLiveCommand(t, a, "", "--plan", "--yes", "--confirm", "prod")
-	if lost := strings.Index(out, "is lost"); code != cli.ExitOK || len(a.created) > 0 || lost < 0 || lost > strings.Index(out, "What happens") {
+	if lost := strings.Index(out, "All writes after"); code != cli.ExitOK || len(a.created) > 0 || lost < 0 || lost > strings.Index(out, "\nSteps\n") {
 		t.Errorf("exit code %d, %d operations:\n%s%s", code, len(a.created), out, errs)
 	}
 }

@@ -54,7 +54,7 @@ func TestRestoreRecoverAsks(t *testing.T) {
 		{"", []string{"--live", "--recover-cluster"}, cli.ExitUsage, "quorate: specify what to restore: quorate restore etcd NAME for an Etcd, quorate restore talos for a Talos cluster whose Kubernetes API is available, or quorate restore talos-offline if the API is down\n"},
 		{"", whole[:1], cli.ExitUsage, "quorate: --bundle is required: pass the path to the cluster's Talos secrets bundle\n"},
 		{"", whole[:3], cli.ExitUsage, "quorate: --store is required: pass the location of the backups, as s3://bucket/prefix or a directory\n"},
-		{"", whole[:5], cli.ExitUsage, "quorate: there is no restore to go on with: the store has no marker. Name a snapshot with --snapshot, and the machine API of each control plane with --node-endpoint\n"},
+		{"", whole[:5], cli.ExitUsage, "quorate: there is no restore to resume: the object store has no restore marker. To start a restore, specify a snapshot with --snapshot and the Talos API address of each control plane node with --node-endpoint\n"},
 		{"", append(slices.Clone(whole[:4]), l.folder+"s"), cli.ExitUsage, "quorate: " + l.folder + "s is not a directory. Set --store to the directory that contains the backups, or to s3://bucket/prefix\n"},
 		{"n\n", whole, cli.ExitFailed, ask + "quorate: declined; nothing was changed\n"},
 		{"", whole, cli.ExitFailed, ask + "\nquorate: no answer on standard input; nothing was changed. Use --yes to skip the prompt\n"},
@@ -66,7 +66,7 @@ func TestRestoreRecoverAsks(t *testing.T) {
 		if code != tt.code || errs != tt.want {
 			t.Errorf("%q: exit %d, stderr\n%q, want %d\n%q", tt.args, code, errs, tt.code, tt.want)
 		}
-		if planned := strings.Contains(out, "  3. Wipe etcd data on 127.9.8.7:1, 127.9.8.8:1, all at once; each reboots\n"); planned != (tt.code == cli.ExitFailed) {
+		if planned := strings.Contains(out, "  3. Wipe etcd data on 127.9.8.7:1, 127.9.8.8:1 in parallel; each node reboots\n"); planned != (tt.code == cli.ExitFailed) {
 			t.Errorf("%q: stdout %q", tt.args, out)
 		}
 	}
@@ -106,7 +106,7 @@ func TestRestoreRecoverGoesOn(t *testing.T) {
 	if decodeErr := json.Unmarshal(out.Bytes(), &got); err != nil || decodeErr != nil || got.Outcome != running.Done || !got.Plan.GoesOn || got.Plan.Owner != "a controller that died" {
 		t.Fatalf("%v, %v, %s, %s", err, decodeErr, out.String(), errs.String())
 	}
-	if !strings.Contains(errs.String(), "Running Rejoining") || !strings.Contains(errs.String(), "Take the restore over from a controller that died") || len(nodes.wiped) != 0 {
+	if !strings.Contains(errs.String(), "Running Rejoining") || !strings.Contains(errs.String(), "Take over the restore from a controller that died") || len(nodes.wiped) != 0 {
 		t.Errorf("wiped %v, said %s", nodes.wiped, errs.String())
 	}
 	if m, _, err = (restore.Markers{Store: at, Key: key}).Load(t.Context()); err != nil || !m.Done {

@@ -198,7 +198,7 @@ func TestReachMarker(t *testing.T) {
 func TestReacher(t *testing.T) {
 	cluster := &v1alpha1.TalosCluster{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "prod"}, Spec: v1alpha1.TalosClusterSpec{SecretsBundleRef: v1alpha1.LocalRef{Name: "bundle"}}}
 	backup := &v1alpha1.TalosEtcdBackup{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "nightly"}, Spec: v1alpha1.TalosEtcdBackupSpec{ObjectStore: v1alpha1.ObjectStore{Bucket: "backups", CredentialsRef: v1alpha1.LocalRef{Name: "keys"}}}}
-	if _, err := Reacher(apiServer(t, nil))(t.Context(), cluster, backup, nil); err == nil || !strings.Contains(err.Error(), "there is no Secret default/keys") || !strings.Contains(err.Error(), "Secret default/bundle: the secrets bundle is unusable: the Secret does not exist") {
+	if _, err := Reacher(apiServer(t, nil))(t.Context(), cluster, backup, nil); err == nil || !strings.Contains(err.Error(), "Secret default/keys not found") || !strings.Contains(err.Error(), "Secret default/bundle: the secrets bundle is unusable: the Secret does not exist") {
 		t.Errorf("got %v", err)
 	}
 	data, err := bundleYAML()

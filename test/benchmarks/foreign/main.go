@@ -1,6 +1,10 @@
 // Command foreign measures what Quorate's admission costs objects that are not its own. It deletes
 // pods and scales a StatefulSet at two API servers in turn, one with Quorate and one without.
 //
+// Most of the cost is the API server matching each request: the ratios are 1.08 with the manager
+// stopped, about 1.05 without the policies, and 1.01 without the webhooks too. Neither
+// matchPolicy: Exact nor a single match condition for the scale webhook changes them.
+//
 // It prints every latency as JSON, and `make bench` makes ratios of them.
 package main
 

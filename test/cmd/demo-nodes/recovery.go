@@ -31,7 +31,7 @@ func (s *stage) recovery() []script.Section {
 		{
 			Title: "Recover quorum", Line: "One command prints a plan, asks you to type the Etcd's name, and recovers the cluster.",
 			Steps: []script.Step{
-				{Name: "recover", Command: command, Input: "y\norders\n", Want: says("orders-1  a log up to term", "completed")},
+				{Name: "recover", Command: command, Input: "y\norders\n", Want: says("orders-1  Raft log up to term", "completed")},
 				{Name: "three healthy members", Before: []script.Action{s.healthy(3), s.writesAgain(), s.complete()}, Command: "kubectl get etcd orders", Want: says(quorate(3))},
 			},
 		},

@@ -64,8 +64,8 @@ var refusals = scene{
 		types{Name: "add the annotation", Command: annotates, Want: says("cp-3 annotated")},
 		types{
 			Name: "below the declared count", Command: deletes,
-			Want: refused([]string{"machine-delete-below-count"}, "2 approved control planes would remain, and cluster factory declares 3",
-				"Approve a replacement control plane first, or lower spec.controlPlane.count (to 1, 3 or 5)"),
+			Want: refused([]string{"machine-delete-below-count"}, "2 approved control plane nodes would remain, and cluster factory requires 3",
+				"Approve a replacement control plane node first, or lower spec.controlPlane.count (to 1, 3 or 5)"),
 		},
 	},
 }
@@ -83,7 +83,7 @@ func replacement(f *talosfleet.Fleet) scene {
 			types{Name: "cp-4 is a voter", Command: "kubectl wait talosmachine/cp-4 --for=condition=Ready --timeout=60s", Want: says("condition met")},
 			types{
 				Name: "the status reports the extra node", Command: `kubectl get taloscluster factory -o 'jsonpath={.status.conditions[?(@.type=="Ready")].message}'`,
-				Settles: true, Want: says("Control planes approved: 4, asked for by spec.controlPlane.count: 3", "Delete a TalosMachine that is not needed"),
+				Settles: true, Want: says("Approved control plane nodes: 4, but spec.controlPlane.count is 3", "Delete a TalosMachine that is not needed"),
 			},
 			lists{"four members", []string{"cp-1", "cp-2", "cp-3", "cp-4"}},
 		},
@@ -111,7 +111,7 @@ var removal = scene{
 		types{
 			Name: "show the events", As: script.Admin, Settles: true,
 			Command: "kubectl get events --field-selector involvedObject.kind=TalosMachine,involvedObject.name=cp-3 --sort-by=.metadata.creationTimestamp " + eventColumns,
-			Want: says("RemovalApproved", "Node cp-3 is drained", "NodeStillHasClusterCredentials", "cp-3 (Node cp-3) was removed from etcd, and still holds the cluster's credentials",
+			Want: says("RemovalApproved", "Node cp-3 is drained", "NodeStillHasClusterCredentials", "cp-3 (Node cp-3) was removed from etcd. The machine still holds the cluster's credentials",
 				"Reset the node or power it off"),
 		},
 		types{Name: "no pods remain on cp-3", As: script.Admin, Command: "kubectl get pods --field-selector spec.nodeName=cp-3", Want: says("No resources found")},
@@ -131,7 +131,7 @@ func rejoined(f *talosfleet.Fleet) scene {
 			types{
 				Name: "show the events", As: script.Admin, Settles: true,
 				Command: "kubectl get events --field-selector involvedObject.kind=TalosCluster,reason=MemberRejoined " + eventColumns,
-				Want:    says("Warning", "was removed before, has joined again, and is removed again. Reset its node or power it off"),
+				Want:    says("Warning", "rejoined after it was removed, and Quorate will remove it again. Reset or power off its node"),
 			},
 			types{
 				Name: "both removals are recorded", Settles: true,

@@ -192,7 +192,7 @@ func TestRestoreThatFails(t *testing.T) {
 
 	lift := n.Fault(CutStream("EtcdRecover", 1, nil))
 	err = r.Recover(t.Context(), bytes.NewReader(make([]byte, 1<<20)))
-	if !errors.Is(err, product.ErrFailed) || !(strings.Contains(err.Error(), "it took a part for the whole") || strings.Contains(err.Error(), "1048576 bytes are sent, and it has 65536")) {
+	if !errors.Is(err, product.ErrFailed) || !(strings.Contains(err.Error(), "the node ended the upload before it was complete") || strings.Contains(err.Error(), "sent 1048576 bytes, but the node has 65536")) {
 		t.Errorf("an upload that the node took for whole too early: %v", err)
 	}
 	lift()
@@ -237,7 +237,7 @@ func TestSilentNodeAndTheProduct(t *testing.T) {
 	lift := n.Fault(Silent())
 	defer lift()
 	err = r.Recover(within(t, time.Minute), forever{})
-	if !errors.Is(err, product.ErrUnreachable) || !strings.Contains(err.Error(), "silent for "+quick.String()) {
+	if !errors.Is(err, product.ErrUnreachable) || !strings.Contains(err.Error(), "timed out after "+quick.String()) {
 		t.Errorf("got %v", err)
 	}
 }

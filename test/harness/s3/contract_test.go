@@ -22,16 +22,16 @@ func TestSettings(t *testing.T) {
 		is   error
 		want string
 	}{
-		{"no bucket", func(o *store.Options) { o.Bucket = "" }, store.ErrSettings, "settings of the object store: no bucket is named"},
-		{"no key", func(o *store.Options) { o.AccessKeyID = "" }, store.ErrSettings, "settings of the object store: access key ID or secret access key is empty"},
+		{"no bucket", func(o *store.Options) { o.Bucket = "" }, store.ErrSettings, "invalid object store settings: no bucket is set"},
+		{"no key", func(o *store.Options) { o.AccessKeyID = "" }, store.ErrSettings, "invalid object store settings: access key ID or secret access key is empty"},
 		{"an endpoint that is no URL", func(o *store.Options) { o.Endpoint = "s3.example.com" }, store.ErrSettings,
-			"settings of the object store: endpoint s3.example.com is no URL that begins with http:// or https://"},
-		{"a CA that is none", func(o *store.Options) { o.CA = []byte("x") }, store.ErrSettings, "settings of the object store: the CA is no certificate in PEM"},
+			"invalid object store settings: endpoint s3.example.com is not a URL that begins with http:// or https://"},
+		{"a CA that is none", func(o *store.Options) { o.CA = []byte("x") }, store.ErrSettings, "invalid object store settings: the CA is not a PEM certificate"},
 		{"another bucket", func(o *store.Options) { o.Bucket = "elsewhere" }, store.ErrSettings,
-			"stat object a: settings of the object store: there is no bucket elsewhere"},
+			"stat object a: invalid object store settings: bucket elsewhere does not exist; create it or correct the bucket name"},
 		{"an unknown key", func(o *store.Options) { o.AccessKeyID = "nobody" }, store.ErrSettings,
-			"stat object a: settings of the object store: the store answers 404 XAdminUserNotFound: No user exists with the provided access key ID."},
-		{"a wrong key", func(o *store.Options) { o.SecretAccessKey = "wrong" }, store.ErrDenied, "stat object a: denied: SignatureDoesNotMatch: The request signature we calculated does not match the signature you provided. Check your key and signing method."},
+			"stat object a: invalid object store settings: the store responded with HTTP 404 XAdminUserNotFound: No user exists with the provided access key ID."},
+		{"a wrong key", func(o *store.Options) { o.SecretAccessKey = "wrong" }, store.ErrDenied, "stat object a: access denied: SignatureDoesNotMatch: The request signature we calculated does not match the signature you provided. Check your key and signing method."},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			o := good

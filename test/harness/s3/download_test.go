@@ -72,8 +72,8 @@ func TestProbeFindsAStoreThatIgnoresConditions(t *testing.T) {
 	p := proxy(t, false)
 	s := open(t, impatient(p.URL))
 	for _, c := range []struct{ header, want string }{
-		{"If-None-Match", "the store ignores conditions on writes: it created over an object that exists"},
-		{"If-Match", "the store ignores conditions on writes: it replaced an object by a version that was gone"},
+		{"If-None-Match", "the store does not support conditional writes: it overwrote an existing object"},
+		{"If-Match", "the store does not support conditional writes: it accepted a write for an outdated version"},
 	} {
 		p.Set(func(r *http.Request) Fault { return Fault{Unconditional: r.Header.Get(c.header) != ""} })
 		err := s.Probe(t.Context())
@@ -92,7 +92,7 @@ func TestCA(t *testing.T) {
 	p := proxy(t, true)
 	o := impatient(p.URL)
 	_, err := open(t, o).Stat(t.Context(), "a")
-	if !errors.Is(err, store.ErrUnreachable) || !strings.HasPrefix(err.Error(), "stat object a: unreachable: its certificate is not trusted (give the CA that signed it): ") {
+	if !errors.Is(err, store.ErrUnreachable) || !strings.HasPrefix(err.Error(), "stat object a: unreachable: the store's certificate is not trusted (provide the CA that signed it): ") {
 		t.Errorf("without the CA: %v", err)
 	}
 	o.CA = p.CA

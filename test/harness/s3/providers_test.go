@@ -196,7 +196,7 @@ func TestCloudIdentity(t *testing.T) {
 				t.Fatal(err)
 			}
 			if kind == "none" {
-				tells(t, s, store.ErrDenied, "this process gets no credentials")
+				tells(t, s, store.ErrDenied, "no credentials were found in the environment")
 				return
 			}
 			works(t, s)

@@ -56,12 +56,12 @@ func TestDeletionInTwoSteps(t *testing.T) {
 	stranger := controlPlane(ns, "cp-2", false)
 	must(t, alice.Create(t.Context(), stranger))
 
-	refusedBy(t, unapprove(t, world.Alice, voter), []string{"machine-approval-kept"}, "delete this TalosMachine, after a replacement is approved")
+	refusedBy(t, unapprove(t, world.Alice, voter), []string{"machine-approval-kept"}, "approve a replacement if one is needed, then delete this TalosMachine")
 	held := []string{"machine-delete-below-count", "machine-delete-last-control-plane"}
-	refusedBy(t, alice.Delete(t.Context(), voter), held, "0 approved control planes would remain")
+	refusedBy(t, alice.Delete(t.Context(), voter), held, "0 approved control plane nodes would remain")
 
 	must(t, unapprove(t, world.Controller, voter))
-	refusedBy(t, alice.Delete(t.Context(), voter), held, "Approve a replacement control plane first")
+	refusedBy(t, alice.Delete(t.Context(), voter), held, "Approve a replacement control plane node first")
 	refusedBy(t, alice.Delete(t.Context(), stranger), nil)
 }
 

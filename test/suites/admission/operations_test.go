@@ -180,5 +180,5 @@ func TestScaleSubresource(t *testing.T) {
 	asleep := given(t, etcd(ns, "asleep", 0), script.Idle(3))
 	wake := &autoscalingv1.Scale{ObjectMeta: metav1.ObjectMeta{Namespace: ns, Name: asleep.Name}, Spec: autoscalingv1.ScaleSpec{Replicas: 1}}
 	err := as(t, world.Alice).SubResource("scale").Update(t.Context(), asleep, client.WithSubResourceBody(wake))
-	refusedBy(t, err, []string{"wake-at-recorded-size"}, "went to sleep with 3 members")
+	refusedBy(t, err, []string{"wake-at-recorded-size"}, "was hibernated with 3 members")
 }

@@ -55,7 +55,7 @@ func TestStatusIsTheControllers(t *testing.T) {
 			stranger := impersonate(t, user)
 			for what, status := range guarded {
 				err := patchStatus(t, stranger, e, status)
-				refusedBy(t, err, []string{"status-is-ours"}, "Change spec instead, and the controller follows")
+				refusedBy(t, err, []string{"status-is-ours"}, "Change the spec instead, and the controller will update the status")
 				if t.Failed() {
 					t.Fatalf("it was the %s", what)
 				}
@@ -91,7 +91,7 @@ func TestOtherStatusIsTheControllers(t *testing.T) {
 	} {
 		t.Run(c.rule, func(t *testing.T) {
 			must(t, as(t, c.by).Create(t.Context(), c.object))
-			refusedBy(t, patchStatus(t, admin, c.object, c.forged), []string{c.rule}, "the controller alone records them")
+			refusedBy(t, patchStatus(t, admin, c.object, c.forged), []string{c.rule}, "only the controller can write these status fields")
 			must(t, patchStatus(t, admin, c.object, c.plain))
 			must(t, patchStatus(t, controller, c.object, c.forged))
 		})

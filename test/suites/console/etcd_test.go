@@ -26,7 +26,7 @@ func TestRecoveryOfAnEtcd(t *testing.T) {
 	tab.Enter("Open orders")
 	tab.Audit("etcd-down")
 	tab.Enter("Restore etcd-2030")
-	tab.Reads("(revision 700) is lost", "Only the identity in Secret key", "Allowed")
+	tab.Reads("(revision 700) are lost", "requires the identity in Secret key", "Allowed")
 	tab.Enter("Cancel")
 	tab.Enter("Recover the quorum")
 	tab.Reads("Refused", "The quorum can come back")
@@ -35,7 +35,7 @@ func TestRecoveryOfAnEtcd(t *testing.T) {
 	e.Status.Disks[0].State = v1alpha1.DiskEmpty
 	s.reports(e)
 	tab.Enter("Recover the quorum")
-	tab.Reads("orders-1 a log up to term 4, index 812", "Nothing that orders-1 has is lost")
+	tab.Reads("orders-1 Raft log up to term 4, index 812", "All data on orders-1 is kept")
 	tab.Audit("recovery")
 	tab.TabTo("Type the name")
 	tab.Type("orders")

@@ -46,13 +46,13 @@ func TestPages(t *testing.T) {
 			name       string
 			way, reads []string
 		}{
-			{"clusters", nil, []string{"paint-shop is not quorate", "6 clusters: 5 quorate, 1 not quorate", "Quorate, no spare", "Scaling out from 3 to 5", "Late 6 h"}},
-			{"cluster-down", []string{"Open paint-shop"}, []string{"until 2 of 3 voters answer", "quorate restore --recover-cluster", "paint-shop-2 Not healthy since", "paint-shop-2 Silent"}},
-			{"cluster", []string{"factory"}, []string{"1 may still fail", "worker-3 needs a reboot", "worker-3: It needs a reboot.", "factory-0 Healthy Voter, leader 3.6.16 612 MiB"}},
-			{"snapshots", []string{"factory", "Restore from backup"}, []string{"151 MiB 48 213 480", "Show 40 older ones"}},
-			{"plan-blocked", []string{"harbour", "Restore from backup", "See what would happen"}, []string{"Operation unfinished", "could not be looked at"}},
-			{"operation-paused", []string{"harbour", op.Name}, []string{"The restore of harbour has stopped", "Paused at Wiping", "Release it"}},
-			{"etcd", []string{"orders"}, []string{"orders-3 Catches up"}},
+			{"clusters", nil, []string{"paint-shop is not quorate", "6 clusters: 5 quorate, 1 not quorate", "Quorate, at risk", "Scaling out from 3 to 5", "Overdue 6 h"}},
+			{"cluster-down", []string{"Open paint-shop"}, []string{"until 2 of 3 voters respond", "quorate restore --recover-cluster", "paint-shop-2 Unhealthy since", "paint-shop-2 Unreachable"}},
+			{"cluster", []string{"factory"}, []string{"Failures tolerated: 1.", "worker-3 needs a reboot", "worker-3: It needs a reboot.", "factory-0 Healthy Voter, leader 3.6.16 612 MiB"}},
+			{"snapshots", []string{"factory", "Restore from backup"}, []string{"151 MiB 48 213 480", "Show 40 older snapshots"}},
+			{"plan-blocked", []string{"harbour", "Restore from backup", "Review the plan"}, []string{"Operation unfinished", "Could not inspect the snapshot and etcd"}},
+			{"operation-paused", []string{"harbour", op.Name}, []string{"The restore of harbour has stopped", "Paused at Wiping", "Release the restore"}},
+			{"etcd", []string{"orders"}, []string{"orders-3 Catching up"}},
 			{"delete", []string{"factory", "Delete worker-3"}, []string{"Node worker-3 is drained", "Allowed"}},
 		} {
 			tab.Go(c.Base + "/")
@@ -93,7 +93,7 @@ func TestLiveUpdates(t *testing.T) {
 	}
 
 	must(t, c.Signal(syscall.SIGSTOP))
-	tab.Reads("The console does not answer")
+	tab.Reads("The console is not responding")
 	healthy(3)
 	must(t, c.Signal(syscall.SIGCONT))
 	tab.Reads("All 2 clusters are quorate")
@@ -132,17 +132,17 @@ func TestChanges(t *testing.T) {
 	tab.Reads("3 1 Refused Scaling in from 5 to 3 replicas is refused", "(scale-in-blocked)")
 	tab.Audit("scale")
 	tab.Press(input.ArrowUp, input.ArrowUp)
-	tab.Reads("7 3 Allowed It grows from 5 to 7")
+	tab.Reads("7 3 Allowed The Etcd scales out from 5 to 7")
 	unchanged(e)
 	tab.Enter("Scale to 7")
-	tab.Reads("Members asked for 7")
+	tab.Reads("Desired members 7")
 
 	tab.Enter("Release orders")
-	tab.Reads("Restore 7 holds etcd/orders", "Allowed")
+	tab.Reads("etcd/orders in changes is held after a restore (epoch 7)", "Allowed")
 	s.reread(e)
 	s.hold(e, "8")
 	tab.Enter("Release orders")
-	tab.Reads("it has changed since it was shown", "Restore 8 holds")
+	tab.Reads("the object changed after this page was loaded", "is held after a restore (epoch 8)")
 	unchanged(e)
 	tab.Enter("Release orders")
 	if s.reread(e); len(e.Annotations) > 0 {
@@ -151,11 +151,11 @@ func TestChanges(t *testing.T) {
 
 	tab.Enter("Quorate")
 	tab.Enter("factory")
-	tab.Enter("Take one now")
+	tab.Enter("Back up now")
 	tab.Reads("Allowed")
 	unchanged(b)
 	tab.Enter("Take a snapshot")
-	tab.Reads("A snapshot is asked for")
+	tab.Reads("A snapshot has been requested")
 
 	tab.Enter("Delete factory-1")
 	tab.Reads("Refused", "(machine-delete-below-count)")
@@ -174,7 +174,7 @@ func TestChanges(t *testing.T) {
 	}
 
 	tab.Enter(op.Name)
-	tab.Enter("Release it")
+	tab.Enter("Release the restore")
 	tab.Reads("Refused", "(release-needs-override)")
 }
 
@@ -206,7 +206,7 @@ func TestViewerOfOneNamespace(t *testing.T) {
 	must(t, err)
 	tab.Reads("In namespace default, 1 cluster")
 	tab.Enter("orders")
-	tab.Reads("Not known events is forbidden")
+	tab.Reads("Unavailable information events is forbidden")
 	tab.Enter("Scale")
 	tab.Press(input.ArrowUp)
 	tab.Reads("5 2 Refused", `cannot patch resource "etcds/scale"`)
@@ -288,5 +288,5 @@ func TestAnotherServerOnLoopback(t *testing.T) {
 	tab.Go(other.URL)
 	tab.Reads("0 cookies")
 	tab.Enter("Send")
-	tab.Reads("The console takes no request from another site")
+	tab.Reads("The console does not accept requests from other sites")
 }

@@ -18,7 +18,7 @@ func TestEntriesOfAnOlderEtcd(t *testing.T) {
 	must(t, p.setVersion("3.7.3"))
 	p.shows("it would crash on what etcd 3.5 wrote into the log of main-0")
 	p.arrives("3.7.3")
-	p.refuses("3.5.35", "version-goes-back", "Set a release of 3.6 first")
+	p.refuses("3.5.35", "version-goes-back", "Downgrade to 3.6 first")
 
 	v := p.backUp()
 	must(t, p.setVersion("3.6.16"))

@@ -23,7 +23,7 @@ import (
 )
 
 const (
-	restoreLine = "restore --etcd main --override --follow"
+	restoreLine = "restore etcd main --override --follow"
 	recoverLine = restoreLine + " --recover-quorum"
 )
 
@@ -125,7 +125,7 @@ func TestLostQuorum(t *testing.T) {
 			p.surveyed("Empty Log Empty")
 			path := filepath.Join(p.dataDir(1), "member", "snap", "db")
 			must(t, errors.Join(os.Remove(path), os.WriteFile(path, database[:len(database)-sha256.Size], 0o600)))
-			p.quorate(recoverLine, 0, "main-0 no data main-1 a log up to term", "completed")
+			p.quorate(recoverLine, 0, "main-0 no data main-1 Raft log up to term", "completed")
 			if p.oneLineage(3) == old {
 				t.Error("the cluster has its old ID")
 			}
@@ -151,7 +151,7 @@ func TestSilentMembersAreGivenUpByNameAlone(t *testing.T) {
 	op, err := p.order(nil)
 	must(t, err)
 	p.quorate("operation watch "+op.Name, 1, "Paused", "3 of 3 voters")
-	p.quorate("restore --etcd main --override --recover-quorum --without main-0 --without main-1", 0, "main-0, main-1 are deleted unseen")
+	p.quorate("restore --etcd main --override --recover-quorum --without main-0 --without main-1", 0, "main-0, main-1 are deleted without being inspected")
 	p.shows("The new cluster takes writes")
 	up()
 	if p.oneLineage(3) == old {
@@ -194,7 +194,7 @@ func TestRestoreInPlace(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 2*limit)
 		defer cancel()
 		old, watch := p.oneLineage(3), c.Watch(ctx, "/", clientv3.WithPrefix(), clientv3.WithRev(revision+1))
-		p.quorate(restoreLine+flags, 0, "Only the identity in Secret vault", "completed")
+		p.quorate(restoreLine+flags, 0, "requires the identity in Secret vault", "completed")
 		if ended := <-watch; !errors.Is(ended.Err(), rpctypes.ErrCompacted) || p.oneLineage(3) == old {
 			t.Errorf("the watch gives %v, and the cluster was %s", ended.Err(), old)
 		}

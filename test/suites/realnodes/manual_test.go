@@ -116,7 +116,7 @@ func TestManualOfInstallation(t *testing.T) {
 
 	m.follow(t, m.line(t, install, "kubectl apply -k "), rollout, doctor)
 	must(t, e.WaitSettled(within(t, limit), 3))
-	if result := m.types(t, m.line(t, out, "kubectl delete -k ")); result.Code != 1 || !strings.Contains(result.Stderr, "Deleting definition etcds.quorate.dev is refused") {
+	if result := m.types(t, m.line(t, out, "kubectl delete -k ")); result.Code != 1 || !strings.Contains(result.Stderr, "Deleting CRD etcds.quorate.dev is refused") {
 		t.Errorf("kubectl delete -k ends with exit code %d, and has to be refused the definitions", result.Code)
 	}
 	goesOn(t, w, 50)

@@ -59,7 +59,7 @@ func TestMemberThatIsCutOff(t *testing.T) {
 	for _, m := range others {
 		must(t, m.Stop())
 	}
-	if _, err := taking.Take(t.Context(), snapshot.Meta{Name: snapshot.SnapshotName(time.Unix(1, 0))}, from[:1]); err == nil || !strings.Contains(err.Error(), lost.Name+": its data may be old: the member has no leader") {
+	if _, err := taking.Take(t.Context(), snapshot.Meta{Name: snapshot.SnapshotName(time.Unix(1, 0))}, from[:1]); err == nil || !strings.Contains(err.Error(), lost.Name+": the member's data may be stale: it has no leader") {
 		t.Errorf("without a quorum: got %v", err)
 	}
 	taking.WithoutQuorum = true

@@ -18,7 +18,7 @@ import (
 
 // notValid is what a machine says of a certificate, be it the node's, the client's or an
 // authority's, and of a clock.
-const notValid = "a certificate is not valid at this time"
+const notValid = "a certificate has expired or is not yet valid"
 
 // noAct wants no node to have been asked to change anything.
 func (f *fleet) noAct() {
@@ -38,11 +38,11 @@ func TestClockOfANode(t *testing.T) {
 	f := newFleet(t, plan{controlPlanes: 3})
 	n, id := f.talos.Node("cp-3"), f.id("cp-3")
 	restore := n.SetClock(-365 * 24 * time.Hour)
-	f.unready("cp-3", v1alpha1.ReasonMachineUnreachable, notValid, "compare the clocks")
+	f.unready("cp-3", v1alpha1.ReasonMachineUnreachable, notValid, "check that the clocks")
 	restore()
 	f.readyMachine("cp-3")
 	restore = n.SetClock(365 * 24 * time.Hour)
-	f.unready("cp-3", v1alpha1.ReasonMachineUnreachable, notValid, "compare the clocks")
+	f.unready("cp-3", v1alpha1.ReasonMachineUnreachable, notValid, "check that the clocks")
 	f.readyMachine("cp-1")
 	f.count(1)
 	f.delete("cp-3")

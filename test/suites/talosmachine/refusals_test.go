@@ -18,8 +18,8 @@ const pause = 3 * time.Second
 func TestLastControlPlane(t *testing.T) {
 	t.Parallel()
 	f := newFleet(t, plan{controlPlanes: 1})
-	const text = "Deleting machine cp-1 is refused: no other approved control plane of cluster factory would remain, and its etcd would be gone. " +
-		"Approve another control plane first, or delete the TalosCluster if the whole cluster is to go. (machine-delete-last-control-plane)"
+	const text = "Deleting machine cp-1 is refused: cluster factory has no other approved control plane node, so its etcd data would be lost. " +
+		"Approve another control plane node first, or delete the TalosCluster to remove the entire cluster. (machine-delete-last-control-plane)"
 	f.refused(f.tryDelete("cp-1"), text)
 	must(t, f.deleteAs(controller, "cp-1"))
 	f.refusedLater("cp-1", text)
@@ -67,8 +67,8 @@ func (f *fleet) nothingHappens() {
 func TestBelowDeclaredCount(t *testing.T) {
 	t.Parallel()
 	f := newFleet(t, plan{controlPlanes: 3})
-	const text = "Deleting machine cp-3 is refused: 2 approved control planes would remain, and cluster factory declares 3. Approve a replacement control plane first, " +
-		"or lower spec.controlPlane.count (to 1, 3 or 5) if you mean to shrink the cluster. (machine-delete-below-count)"
+	const text = "Deleting machine cp-3 is refused: 2 approved control plane nodes would remain, and cluster factory requires 3. Approve a replacement control plane node first, " +
+		"or lower spec.controlPlane.count (to 1, 3 or 5) to shrink the cluster. (machine-delete-below-count)"
 	f.refused(f.tryDelete("cp-3"), text)
 	must(t, f.deleteAs(controller, "cp-3"))
 	f.refusedLater("cp-3", text)
@@ -94,7 +94,7 @@ func TestCountRaisedWhileDraining(t *testing.T) {
 	f.delete("cp-3")
 	f.removal("cp-3", v1alpha1.ReasonDraining, "web-")
 	f.count(3)
-	f.removal("cp-3", v1alpha1.ReasonRemovalRefused, "2 approved control planes would remain, and cluster factory declares 3")
+	f.removal("cp-3", v1alpha1.ReasonRemovalRefused, "2 approved control plane nodes would remain, and cluster factory requires 3")
 	f.unbudget("web")
 	f.nothingHappens()
 	f.count(1)
@@ -114,7 +114,7 @@ func TestQuorumNotSafeThenHealed(t *testing.T) {
 	f.powerOff("cp-2")
 	f.ill("cp-2")
 	const text = "Deleting machine cp-3 is refused: 2 of 3 etcd voters are healthy, and without it 1 of 2 would be. " +
-		"Heal or add voters first (unhealthy: cp-2), then delete again. (machine-delete-keeps-quorum)"
+		"Repair or add voters first (unhealthy: cp-2), then delete again. (machine-delete-keeps-quorum)"
 	f.refused(f.tryDelete("cp-3"), text)
 	must(t, f.deleteAs(controller, "cp-3"))
 	f.refusedLater("cp-3", "2 of 3", "cp-2")

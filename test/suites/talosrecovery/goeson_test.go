@@ -37,7 +37,7 @@ func TestCommandGoesOn(t *testing.T) {
 		return nil
 	})
 	must(t, s.Away(ctx))
-	command := commandAtTheEnd(t, s.logged(t, "etcd of cluster factory is restored from snapshot "+snapshot))
+	command := commandAtTheEnd(t, s.logged(t, "Restoring etcd of cluster factory from snapshot "+snapshot))
 	worker.PowerOff()
 	lift()
 	m := s.marker(t)
@@ -49,7 +49,7 @@ func TestCommandGoesOn(t *testing.T) {
 	must(t, s.Back(ctx))
 	must(t, worker.Reinstall())
 	must(t, worker.PowerOn())
-	goesOn.ends(0, "A restore is on its way, at Recovering; "+m.Owner.Identity+" may act until ", "etcd of cluster factory is recovered and complete")
+	goesOn.ends(0, "A restore is in progress at step Recovering, owned by "+m.Owner.Identity+" until ", "etcd of cluster factory is recovered and its members have rejoined")
 	s.rewound(t)
 	done, err := s.Completed(ctx, name)
 	must(t, err)

@@ -32,7 +32,7 @@ func TestOnlyControlPlane(t *testing.T) {
 	order := restoreworld.Order("only", restoreworld.Backup, snapshot)
 	must(t, s.Client.Create(ctx, order))
 	refusal := s.paused(t, order)
-	for _, want := range []string{"Nothing was changed. ", "cp-1 is the only control plane, and the controller runs on it", "--snapshot " + snapshot} {
+	for _, want := range []string{"Nothing was changed. ", "The controller runs on cp-1, the only control plane node", "--snapshot " + snapshot} {
 		if !strings.Contains(refusal, want) {
 			t.Errorf("the refusal does not say %q: %s", want, refusal)
 		}
@@ -40,7 +40,7 @@ func TestOnlyControlPlane(t *testing.T) {
 	command := commandAtTheEnd(t, refusal)
 	must(t, s.Client.Delete(ctx, order))
 	s.gone(t, order)
-	plan := s.types(t, yes, "restore", "--live", "--override", "-n", restoreworld.Namespace).ends(1, "(ControllerOnTheOnlyControlPlane)", "the restore cannot begin")
+	plan := s.types(t, yes, "restore", "--live", "--override", "-n", restoreworld.Namespace).ends(1, "(ControllerOnTheOnlyControlPlane)", "the restore is blocked")
 	if other := commandInALine(t, plan); !slices.Equal(command, other) {
 		t.Errorf("the plan ends with %q, the refusal with %q", other, command)
 	}
@@ -50,7 +50,7 @@ func TestOnlyControlPlane(t *testing.T) {
 	s.untouched(t)
 
 	wipes := len(s.Calls("Reset"))
-	s.types(t, yes, command...).ends(0, "Wipe etcd data on ", "etcd of cluster factory is recovered and complete")
+	s.types(t, yes, command...).ends(0, "Wipe etcd data on ", "etcd of cluster factory is recovered and its members have rejoined")
 	m := s.marker(t)
 	if m == nil || !m.Done {
 		t.Fatalf("the marker is %+v, and the controller is to find it", m)

@@ -32,12 +32,12 @@ func TestControllerOutside(t *testing.T) {
 	if m == nil || m.Own != "" || m.Target != "cp-1" || len(m.Nodes) != 3 {
 		t.Fatalf("the marker is %+v, want no own node", m)
 	}
-	s.says(t, "the lease of the controllers is lost while this process restores a cluster")
+	s.says(t, "lost the leader lease during a restore")
 	lift()
 	must(t, s.Back(ctx))
 	s.rewound(t)
 	// It depends on whether the others have rejoined before the lease is free.
-	s.says(t, "this process ends: it has lost the lease, and its restore is over", "the lease of the controllers is taken again, and the process stays")
+	s.says(t, "exiting: the leader lease was lost and the restore has ended", "reacquired the leader lease; shutdown canceled")
 	done, err := s.Completed(ctx, order.Name)
 	must(t, err)
 	if done.UID == order.UID {

@@ -98,7 +98,7 @@ func (m *middle) released(t *testing.T, since int) {
 		t.Helper()
 		m.types(t, "yes\n", "operation", "release", what, "-n", namespace).ends(0, append(says, what+" released")...)
 	}
-	release("talosmachine/cp-3", restoreworld.Namespace, "Once it is released: its deletion goes on: Node cp-3 is drained, its etcd member")
+	release("talosmachine/cp-3", restoreworld.Namespace, "When released: the deletion continues: Node cp-3 is drained, its etcd member")
 	m.gone(t, m.machine)
 	if got := m.removals()[since:]; !slices.Equal(got, []string{"cp-3 EtcdLeaveCluster"}) {
 		t.Errorf("asked: %q, want cp-3 to leave, once", got)
@@ -106,13 +106,13 @@ func (m *middle) released(t *testing.T, since int) {
 	m.at(t, 1)
 	m.lists(t, "talosoperation/unfinished", "etcd/orders")
 
-	release("etcd/orders", restoreworld.Users, "Once it is released: its pods are gone, since spec.replicas is 0; its volumes stay.")
+	release("etcd/orders", restoreworld.Users, "When released: the Etcd hibernates, because spec.replicas is 0: its pods are deleted and its PVCs are kept.")
 	m.at(t, 0)
 	m.lists(t, "talosoperation/unfinished")
 
-	release("talosoperation/unfinished", restoreworld.Namespace, "Once it is released: the etcd of TalosCluster factory is restored from etcd-20300102T150405Z.snapshot.age")
+	release("talosoperation/unfinished", restoreworld.Namespace, "When released: the etcd of TalosCluster factory is restored from etcd-20300102T150405Z.snapshot.age")
 	why := m.paused(t, m.operation)
-	if want := "Backup nightly has no whole snapshot etcd-20300102T150405Z.snapshot.age."; !containsAll(why, "Nothing was changed. ", want) {
+	if want := "Backup nightly has no complete snapshot named etcd-20300102T150405Z.snapshot.age."; !containsAll(why, "Nothing was changed. ", want) {
 		t.Errorf("it was prepared anew, and says %q, want %q", why, want)
 	}
 	m.lists(t)

@@ -80,7 +80,7 @@ func (c *typed) ends(code int, says ...string) string {
 const yes = "yes\nfactory\n"
 
 // theCommand begins the command that does without Kubernetes.
-const theCommand = "quorate restore --recover-cluster "
+const theCommand = "quorate restore talos-offline "
 
 // commandAtTheEnd is the command that a message ends with, as a person copies it: without
 // the program's name.

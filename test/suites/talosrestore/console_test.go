@@ -50,12 +50,12 @@ func TestConsole(t *testing.T) {
 	must(t, err)
 	console := browser.StartConsole(t, shared.Binary(), kubeconfig)
 
-	refused(t, tab, browser.StartConsole(t, shared.Binary(), kubeconfig, "--as", editor(t)), "you do not hold the verb override")
+	refused(t, tab, browser.StartConsole(t, shared.Binary(), kubeconfig, "--as", editor(t)), "you do not have the RBAC verb override")
 	mend := damage(t, taken)
 	refused(t, tab, console, "The snapshot cannot be restored")
 	mend()
 	unmark := markAnotherRestore(t)
-	refused(t, tab, console, "ordered by command line")
+	refused(t, tab, console, "started from the command line")
 	unmark()
 
 	plan := planIn(tab, console)
@@ -63,7 +63,7 @@ func TestConsole(t *testing.T) {
 		tab.Press(input.Tab, input.Enter)
 		tab.Until(fmt.Sprintf(`/configmaps in %s: .*%s/.test(document.activeElement.parentNode.innerText)`, restoreworld.Users, group))
 	}
-	tab.Reads("Nothing stands in the way")
+	tab.Reads("No problems block the restore")
 	tab.Audit("plan")
 	tab.Enter("Continue")
 	tab.Type(restoreworld.Cluster + "x")
@@ -81,7 +81,7 @@ func TestConsole(t *testing.T) {
 	tab.Eval(recordPage)
 	changes := recordWorld(t)
 	must(t, shared.Away(ctx))
-	tab.Reads("The API is away, as expected", "Recovering Now", "cp-1 Gets the snapshot", "cp-3 Wiped", taken)
+	tab.Reads("The Kubernetes API is down, as expected", "Recovering In progress", "cp-1 Receiving the snapshot", "cp-3 Wiped", taken)
 	tab.Audit("operation")
 	var during v1alpha1.TalosOperation
 	if console.Data("/talosoperations/"+restoreworld.Namespace+"/"+ordered.Operation.Name, nil, http.StatusOK, &during); operate.Step(&during) != "Recovering" {
@@ -90,7 +90,7 @@ func TestConsole(t *testing.T) {
 	goOn()
 	done, err := shared.Completed(within(t), ordered.Operation.Name)
 	must(t, err)
-	tab.Reads(restoreworld.Cluster+" is restored to", "The API is back", "cp-3 Ready")
+	tab.Reads(restoreworld.Cluster+" is restored to", "The API server is reachable again", "cp-3 Ready")
 	comparePage(t, tab, changes())
 	tab.Audit("operation-done")
 	if done.UID == ordered.Operation.UID {
@@ -109,7 +109,7 @@ func planIn(tab *browser.Tab, console *browser.Console) string {
 	tab.Go(console.Link())
 	tab.Click(restoreworld.Cluster)
 	tab.Click("Restore from backup…")
-	tab.Click("See what would happen")
+	tab.Click("Review the plan")
 	tab.Reads("of changes would be lost")
 	return strings.TrimPrefix(tab.Eval("location.href"), console.Base)
 }
@@ -118,7 +118,7 @@ func planIn(tab *browser.Tab, console *browser.Console) string {
 func refused(t *testing.T, tab *browser.Tab, console *browser.Console, why string) {
 	t.Helper()
 	plan := planIn(tab, console)
-	tab.Reads("1 thing stands in the way", why)
+	tab.Reads("1 problem blocks the restore", why)
 	tab.Until(`document.querySelector("button").disabled`)
 	var answer struct{ Errors []string }
 	if console.Data(plan+"/order", url.Values{"confirm": {restoreworld.Cluster}}, http.StatusUnprocessableEntity, &answer); !strings.Contains(fmt.Sprint(answer.Errors), why) {
@@ -198,7 +198,7 @@ func holdRecovery(t *testing.T) (goOn func()) {
 const recordPage = `{
 	window.shown = {First: {}, Troubles: {}};
 	const note = () => {
-		const away = document.querySelector("#outage")?.textContent.includes("is away");
+		const away = document.querySelector("#outage")?.textContent.includes("is down");
 		for (const state of [document.querySelector("#state")?.textContent, away ? "away" : shown.First.away && "back"]) shown.First[state] ??= new Date();
 		for (const e of document.querySelectorAll("#trouble, #notice *, main .zone.bad, main .zone.edgy, #state .bad")) shown.Troubles[e.textContent] = true;
 	};

@@ -41,7 +41,7 @@ func forges(t *testing.T, marker []byte, done *v1alpha1.TalosOperation) {
 	for says, forged := range map[string][]byte{
 		"it is older than":           marker,
 		"it is not signed":           unsigned,
-		"its signature does not fit": bytes.Replace(marker, []byte(`"epoch": `), []byte(`"epoch": 1`), 1),
+		"its signature is invalid": bytes.Replace(marker, []byte(`"epoch": `), []byte(`"epoch": 1`), 1),
 	} {
 		_, err := bucket(t).Put(ctx, restore.MarkerName, bytes.NewReader(forged))
 		must(t, err)

@@ -124,7 +124,7 @@ func restoreLive(t *testing.T, name string, p play) *v1alpha1.TalosOperation {
 // extraWipes are those that an operation tells of at its end.
 func extraWipes(o *v1alpha1.TalosOperation) (n int) {
 	for _, sentence := range strings.Split(o.Status.EtcdRestore.Message, ". ") {
-		if _, err := fmt.Sscanf(sentence, "%d wipes were needed", &n); err == nil {
+		if _, err := fmt.Sscanf(sentence, "Additional wipes beyond the first of each node: %d", &n); err == nil {
 			return n
 		}
 	}

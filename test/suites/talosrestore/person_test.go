@@ -14,7 +14,7 @@ import (
 )
 
 // recoverCommand is how the way out begins in the log and in the status.
-const recoverCommand = "quorate restore --recover-cluster "
+const recoverCommand = "quorate restore talos-offline "
 
 // commandIn is the last way out that a text names; empty if it names none.
 func commandIn(text string) string {

@@ -47,8 +47,8 @@ var bootstrap = Section{
 		{
 			Name:    "change the endpoints while joining",
 			Command: patchMoved + `'[{"op":"replace","path":"` + listPath + `/clientEndpoints","value":["https://elsewhere.example.com:2379"]}]'`,
-			Want: refused("bootstrap-frozen-until-joined", "https://elsewhere.example.com:2379 could be another cluster",
-				"Keep one of the old ones (https://source-0.old.example.com:2379 is the first)"),
+			Want: refused("bootstrap-frozen-until-joined", "https://elsewhere.example.com:2379 could belong to a different cluster",
+				"Keep one of the current endpoints, such as https://source-0.old.example.com:2379"),
 		},
 		{
 			Name: "unset the bootstrap list while joining", Command: patchMoved + `'[{"op":"remove","path":"` + listPath + `"}]'`,
@@ -74,11 +74,11 @@ var bootstrap = Section{
 			Name:    "two changes in one update",
 			Before:  []Action{sharing.records("etcd/moved", "all members have joined, no operation in progress")},
 			Command: patchMoved + `'[{"op":"remove","path":"` + listPath + `/members/0"},{"op":"replace","path":"/spec/replicas","value":5}]'`,
-			Want:    refused("one-change-at-a-time", "Changing replicas from 3 to 5 and removing bootstrap member source-2", "two operations with no order between them", "Send one, wait until condition ScaleOperationInProgress is False"),
+			Want:    refused("one-change-at-a-time", "Changing replicas from 3 to 5 and removing bootstrap member source-2", "these operations must run one at a time", "Apply one change, wait until condition ScaleOperationInProgress is False"),
 		},
 		{
 			Name: "hibernate during a migration", Command: "kubectl scale etcd/moved --replicas=0",
-			Want: refused("shared-not-to-zero", "source members are recorded as joined (3, source-0 the first)", "Unset bootstrapWithExistingCluster"),
+			Want: refused("shared-not-to-zero", "still has bootstrap members (3, including source-0)", "Unset bootstrapWithExistingCluster"),
 		},
 		{
 			Name: "remove a bootstrap member after joining", Command: patchMoved + `'[{"op":"remove","path":"` + listPath + `/members/0"}]'`,
@@ -88,7 +88,7 @@ var bootstrap = Section{
 			Name:    "re-add a bootstrap member during its removal",
 			Before:  []Action{leavingSource.records("etcd/moved", "ScaleOperationInProgress is True, BootstrapMembersRemoval of source-2")},
 			Command: patchMoved + `'[{"op":"add","path":"` + listPath + `/members/-","value":{"name":"source-2","peerURLs":["https://source-2.old.example.com:2380"]}}]'`,
-			Want:    refused("bootstrap-readd-blocked", "Putting back bootstrap member source-2 is refused", "BootstrapMembersRemoval is in progress", waitForEnd),
+			Want:    refused("bootstrap-readd-blocked", "Adding back bootstrap member source-2 is refused", "BootstrapMembersRemoval is in progress", waitForEnd),
 		},
 		{
 			Name: "scale out during bootstrap removal", Command: "kubectl scale etcd/moved --replicas=5",

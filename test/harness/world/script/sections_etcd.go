@@ -9,8 +9,8 @@ import (
 // The ways out that several steps must name.
 const (
 	waitForEnd  = "Wait until condition ScaleOperationInProgress is False"
-	giveUpStuck = "a scale-out that is Stalled can be given up by going back to exactly 3"
-	giveUpJoin  = "a join that is Stalled ends with fewer replicas above 0, or with the deletion of this Etcd"
+	giveUpStuck = "If the scale-out is Stalled, you can cancel it by scaling back to exactly 3"
+	giveUpJoin  = "If the join is Stalled, you can reduce spec.replicas (but not to 0) or delete this Etcd"
 )
 
 const mainEtcd = `apiVersion: quorate.dev/v1alpha1
@@ -31,7 +31,7 @@ var beginning = Section{
 		{Name: "revert before anything is recorded", Command: "kubectl scale etcd/main --replicas=5", Want: allowed("scaled")},
 		{
 			Name: "an even size gets a warning", Command: "kubectl scale etcd/main --replicas=4 --dry-run=server",
-			Want: allowed("Warning: spec.replicas: 4 members survive the loss of 1, no more than 3 would: use 3 or 5"),
+			Want: allowed("Warning: spec.replicas: 4 members have a failure tolerance of 1, the same as 3: use 3 or 5"),
 		},
 		{Name: "printer columns", Command: "kubectl get etcd/main", Want: allowed("DESIRED", "QUORATE", "OPERATION")},
 	},
@@ -104,7 +104,7 @@ var hibernation = Section{
 		},
 		{
 			Name: "resume at a different size", Command: "kubectl scale etcd/main --replicas=5",
-			Want: refused("wake-at-recorded-size", "Waking at 5 replicas is refused", "went to sleep with 3 members", "Set replicas to 3"),
+			Want: refused("wake-at-recorded-size", "Resuming with 5 replicas is refused", "was hibernated with 3 members", "Set spec.replicas to 3"),
 		},
 		{Name: "resume at the previous size", Command: "kubectl scale etcd/main --replicas=3", Want: allowed("scaled")},
 	},

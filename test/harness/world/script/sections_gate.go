@@ -15,7 +15,7 @@ var status = Section{
 	Steps: []Step{
 		{
 			Name: "an administrator writes protected status fields", Before: []Action{mainLeaving}, As: Admin, Command: pretend,
-			Want: refused("status-is-ours", "Writing condition ScaleOperationInProgress, BootstrappedWithExistingCluster or Stalled", "the controller alone records them", "Change spec instead, and the controller follows"),
+			Want: refused("status-is-ours", "Writing condition ScaleOperationInProgress, BootstrappedWithExistingCluster or Stalled", "only the controller can write these status fields", "Change the spec instead, and the controller will update the status"),
 		},
 		{
 			Name: "an administrator writes other status fields", As: Admin,

@@ -49,11 +49,11 @@ var restore = Section{
 		{
 			Name: "confirm names another cluster", Before: []Action{hasSnapshot},
 			Command: "kubectl create -f -", Input: restoreOf("rewind", "factory-hourly", "foundry"),
-			Want: refused("restore-confirm-names-cluster", "confirm foundry is refused", "the cluster that would be rewound is factory", "Set confirm to factory"),
+			Want: refused("restore-confirm-names-cluster", "confirm foundry is refused", "the cluster to be restored is factory", "Set confirm to factory"),
 		},
 		{
 			Name: "without the override verb", Command: "kubectl create -f -", Input: restoreOf("rewind", "factory-hourly", "factory"),
-			Want: refused("restore-needs-override", "alice@example.com does not hold the verb override on talosclusters.quorate.dev factory",
+			Want: refused("restore-needs-override", "alice@example.com does not have the verb override on talosclusters.quorate.dev factory",
 				"Ask an administrator to grant it, for instance with the ClusterRole quorate-override"),
 		},
 		{
@@ -63,7 +63,7 @@ var restore = Section{
 		},
 		{
 			Name: "a backup that does not exist", Command: "kubectl create -f -", Input: restoreOf("rewind", "factory-daily", "factory"),
-			Want:    refused("restore-backup-of-cluster", "there is no TalosEtcdBackup factory-daily for cluster factory", "Name a backup whose spec.clusterRef is the cluster to restore"),
+			Want:    refused("restore-backup-of-cluster", "there is no TalosEtcdBackup factory-daily for cluster factory", "Use a backup whose spec.clusterRef is the cluster to restore"),
 			Settles: true,
 		},
 		{
@@ -72,16 +72,16 @@ var restore = Section{
 		},
 		{
 			Name: "a second operation at the same time", Command: "kubectl create -f -", Input: restoreOf("rewind-again", "factory-hourly", "factory"),
-			Want: refused("one-operation-at-a-time", "rewind is unfinished", "Wait until its phase is Completed, or delete it"),
+			Want: refused("one-operation-at-a-time", "rewind has not completed", "Wait until its phase is Completed, or delete it"),
 		},
 		{
 			Name:    "change the operation's spec",
 			Command: `kubectl patch talosoperation/rewind --type=merge -p '{"spec":{"etcdRestore":{"snapshot":"etcd-20300102T160405Z.snapshot.age"}}}'`,
-			Want:    refused("operation-immutable", "it may be running already", "Delete it and create a new one"),
+			Want:    refused("operation-immutable", "it may already be running", "Delete it and create a new one"),
 		},
 		{
 			Name: "lower the count during the restore", Command: setCount(3),
-			Want: refused("count-not-during-operation", "from 5 to 3 is refused", "operation rewind is unfinished", "Wait until its phase is Completed"),
+			Want: refused("count-not-during-operation", "from 5 to 3 is refused", "operation rewind has not completed", "Wait until its phase is Completed"),
 		},
 		{
 			Name: "the controller adds its finalizer", As: Controller,
@@ -91,12 +91,12 @@ var restore = Section{
 		{
 			Name: "remove the finalizer during the restore", Before: []Action{wiping},
 			Command: `kubectl patch talosoperation/rewind --type=merge -p '{"metadata":{"finalizers":[]}}'`,
-			Want:    refused("operation-finalizer-held", "while the restore is Wiping or Recovering", "quorate restore --recover-cluster"),
+			Want:    refused("operation-finalizer-held", "while the restore is in step Wiping or Recovering", "quorate restore talos-offline"),
 		},
 		{
 			Name: "an administrator marks the operation completed", As: Admin,
 			Command: `kubectl patch talosoperation/rewind --subresource=status --type=merge -p '{"status":{"phase":"Completed"}}'`,
-			Want:    refused("operation-status-is-ours", "Writing phase, etcdRestore or a StaleWipeSent condition of rewind", "Let the operation end"),
+			Want:    refused("operation-status-is-ours", "Writing phase, etcdRestore or a StaleWipeSent condition of rewind", "Wait for the operation to finish"),
 		},
 		{Name: "lower the count after the restore", Before: []Action{restored}, Command: setCount(3), Want: allowed("patched")},
 	},

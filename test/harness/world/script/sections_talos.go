@@ -28,12 +28,12 @@ var controlPlane = Section{
 	Steps: []Step{
 		{
 			Name: "a control plane of 2", Command: "kubectl apply -f -", Input: factory(2),
-			Want: refused("control-plane-count", "A control plane of 2 is refused", "Choose 1, 3 or 5"),
+			Want: refused("control-plane-count", "A control plane count of 2 is refused", "Choose 1, 3 or 5"),
 		},
 		{Name: "a control plane of 5", Command: "kubectl apply -f -", Input: factory(5), Want: allowed("created")},
 		{
 			Name: "from 5 to 1", Command: setCount(1),
-			Want: refused("count-one-step-down", "from 5 to 1 at once", "Go from 5 to 3, delete two machines, then go to 1"),
+			Want: refused("count-one-step-down", "from 5 to 1 in one step", "Lower it from 5 to 3, delete two machines, then lower it to 1"),
 		},
 	},
 }
@@ -74,35 +74,35 @@ var machines = Section{
 		{Name: "a worker with the annotation", Command: "kubectl delete talosmachine worker-1", Want: allowed("deleted")},
 		{
 			Name: "below the declared count", Command: "kubectl delete talosmachine cp-3",
-			Want: refused("machine-delete-below-count", "2 approved control planes would remain, and cluster factory declares 3",
-				"Approve a replacement control plane first, or lower spec.controlPlane.count (to 1, 3 or 5)"),
+			Want: refused("machine-delete-below-count", "2 approved control plane nodes would remain, and cluster factory requires 3",
+				"Approve a replacement control plane node first, or lower spec.controlPlane.count (to 1, 3 or 5)"),
 		},
 		{
 			Name: "revoke a machine's approval", Command: `kubectl patch talosmachine/cp-3 --type=merge -p '{"spec":{"approved":false}}'`,
-			Want: refused("machine-approval-kept", "Taking back the approval of control plane cp-3 is refused", "delete this TalosMachine, after a replacement is approved"),
+			Want: refused("machine-approval-kept", "Revoking the approval of control plane node cp-3 is refused", "approve a replacement if one is needed, then delete this TalosMachine"),
 		},
 		{
 			Name: "an administrator clears the machine's etcd member", As: Admin,
 			Command: `kubectl patch talosmachine/cp-3 --subresource=status --type=merge -p '{"status":{"etcdMember":null}}'`,
-			Want:    refused("machine-status-is-ours", "etcdMember, address, nodeName or observedReconcileRequest of cp-3", "Change spec or the machine itself instead"),
+			Want:    refused("machine-status-is-ours", "etcdMember, address, nodeName or observedReconcileRequest of cp-3", "Change the spec or the machine itself instead"),
 		},
 		{Name: "lower the count to 1", Command: setCount(1), Want: allowed("patched")},
 		{
 			Name: "delete a machine that quorum depends on", Before: []Action{cp2Ill}, Command: "kubectl delete talosmachine cp-1",
 			Want: refused("machine-delete-keeps-quorum", "2 of 3 etcd voters are healthy, and without it 1 of 2 would be",
-				"Heal or add voters first (unhealthy: cp-2)"),
+				"Repair or add voters first (unhealthy: cp-2)"),
 		},
 		{
 			Name: "an administrator clears the member list", As: Admin,
 			Command: `kubectl patch taloscluster/factory --subresource=status --type=merge -p '{"status":{"members":[]}}'`,
-			Want:    refused("cluster-status-is-ours", "Writing members, lock, clusterID, talosClusterID, removedMembers, restoreEpoch or restoreMarker of factory", "Heal or change the cluster instead"),
+			Want:    refused("cluster-status-is-ours", "Writing members, lock, clusterID, talosClusterID, removedMembers, restoreEpoch or restoreMarker of factory", "Repair or change the cluster instead"),
 		},
 		{Name: "delete the unhealthy machine", Command: "kubectl delete talosmachine cp-2", Want: allowed("deleted")},
 		{Name: "delete one of two healthy machines", Before: []Action{twoVoters}, Command: "kubectl delete talosmachine cp-3", Want: allowed("deleted")},
 		{
 			Name: "delete the last control plane node", Before: []Action{oneVoter}, Command: "kubectl delete talosmachine cp-1",
-			Want: refused("machine-delete-last-control-plane", "no other approved control plane of cluster factory would remain",
-				"or delete the TalosCluster if the whole cluster is to go").and("machine-delete-below-count", "machine-delete-keeps-quorum"),
+			Want: refused("machine-delete-last-control-plane", "cluster factory has no other approved control plane node",
+				"or delete the TalosCluster to remove the entire cluster").and("machine-delete-below-count", "machine-delete-keeps-quorum"),
 		},
 		{Name: "delete the TalosCluster", Command: "kubectl delete taloscluster factory", Want: allowed("deleted")},
 		{Name: "delete the last machine of the deleted cluster", Command: "kubectl delete talosmachine cp-1", Want: allowed("deleted")},
