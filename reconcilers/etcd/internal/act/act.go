@@ -66,7 +66,7 @@ func (a *Actor) HasActed() bool { return a.taken != nil }
 
 // IsBlocked reports whether irreversible work must wait because Kubernetes is being restored, or
 // because a restore brought this Etcd back and nobody has released it. It reports the wait in the
-// status. Begin calls it. Features call it for irreversible work that is no Action, such as compaction.
+// status. Begin calls it. Features call it for irreversible work that is no Action, such as a downgrade.
 func (a *Actor) IsBlocked(ctx context.Context) (bool, error) {
 	w := state.Wait{Reason: v1alpha1.ReasonHeldByRestore, Text: gate.HeldText("Etcd", a.state.Etcd)}
 	if w.Text == "" && a.clients.Interlock != nil {

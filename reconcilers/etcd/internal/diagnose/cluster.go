@@ -109,7 +109,7 @@ func noQuorum(message string) metav1.Condition {
 }
 
 func quorate(status metav1.ConditionStatus, reason, message string) metav1.Condition {
-	return metav1.Condition{Type: v1alpha1.ConditionQuorate, Status: status, Reason: reason, Message: Sentence(message)}
+	return metav1.Condition{Type: v1alpha1.ConditionQuorate, Status: status, Reason: reason, Message: WithPeriod(message)}
 }
 
 // Alarms describes etcd's alarms with their remedies, or is empty. It needs a View. One member's alarm

@@ -133,8 +133,8 @@ func WithRemedies(text string, remedies []string) string {
 	return strings.Join(append([]string{strings.TrimSuffix(text, ".")}, remedies...), ". ")
 }
 
-// Sentence ends a text with a period.
-func Sentence(text string) string {
+// WithPeriod ends a text with a period.
+func WithPeriod(text string) string {
 	if text == "" || strings.HasSuffix(text, ".") {
 		return text
 	}

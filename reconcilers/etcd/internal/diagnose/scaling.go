@@ -66,7 +66,7 @@ func UnschedulableScaleOut(s *state.Observed) string {
 		giveUp = "lower spec.replicas"
 	}
 	return fmt.Sprintf("Kubernetes cannot schedule %s: %s Add nodes or storage, let members share a node with spec.pod.antiAffinity: Preferred, or %s.",
-		strings.Join(names, ", "), Sentence(cause), giveUp)
+		strings.Join(names, ", "), WithPeriod(cause), giveUp)
 }
 
 // ScaleOperation describes status.scaleOperation, which must be set.

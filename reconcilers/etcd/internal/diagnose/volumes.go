@@ -103,7 +103,7 @@ func whyNotExpanded(pvc *corev1.PersistentVolumeClaim, err error) string {
 	}
 	for _, c := range pvc.Status.Conditions {
 		if c.Status == corev1.ConditionTrue && c.Message != "" {
-			return "They are to grow, and say: " + Sentence(c.Message)
+			return "They are to grow, and say: " + WithPeriod(c.Message)
 		}
 	}
 	return "They are to grow, and wait for their storage driver."

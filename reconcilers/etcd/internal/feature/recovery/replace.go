@@ -227,9 +227,9 @@ func (r *Reconciler) awaitRejoin(ctx context.Context) error {
 	}
 	if !late {
 		r.Out.Failures = slices.DeleteFunc(r.Out.Failures, func(f state.Failure) bool { return f.Code == v1alpha1.ErrListMembers })
-		return r.reportWait(ctx, diagnose.Sentence(text))
+		return r.reportWait(ctx, diagnose.WithPeriod(text))
 	}
-	err := r.reportWait(ctx, diagnose.Sentence(text)+" This takes too long. Heal what is named, or delete the operation to scale the Etcd or to restore it again.")
+	err := r.reportWait(ctx, diagnose.WithPeriod(text)+" This takes too long. Heal what is named, or delete the operation to scale the Etcd or to restore it again.")
 	r.Out.Wait.Reason = v1alpha1.ReasonDeadlineExceeded
 	return err
 }

@@ -64,7 +64,7 @@ func (r *Reconciler) runSeedPod(ctx context.Context) (*seed.Result, error) {
 	if pod != nil && diagnose.PodProblem(s, pod).Text != "" {
 		text += "; " + diagnose.PodProblem(s, pod).Text
 	}
-	return nil, r.reportWait(ctx, diagnose.Sentence(text))
+	return nil, r.reportWait(ctx, diagnose.WithPeriod(text))
 }
 
 func seedToken(s *state.Observed) string {

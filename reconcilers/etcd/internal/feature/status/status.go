@@ -99,7 +99,7 @@ func (r *Reconciler) setLastOperation() {
 	case len(out.Failures) > 0:
 		result, text = v1alpha1.StateError, out.Failures[0].Text
 		if out.Activity != "" { // It may be the cause of the failure.
-			text = diagnose.Sentence(text) + " " + out.Activity
+			text = diagnose.WithPeriod(text) + " " + out.Activity
 		}
 	case out.Activity != "", out.Status.ScaleOperation != nil && s.Replicas() > 0,
 		ready.Status != metav1.ConditionTrue && ready.Reason != v1alpha1.ReasonHibernated && ready.Reason != v1alpha1.ReasonDecommissioned:

@@ -46,7 +46,7 @@ func (r *Reconciler) HoldMinorChange(context.Context) error {
 		why = whyUnhealthy(s)
 	}
 	if why != "" {
-		r.holdRelease(fmt.Sprintf("etcd %s is not rolled out yet: %s", requested, diagnose.Sentence(why)))
+		r.holdRelease(fmt.Sprintf("etcd %s is not rolled out yet: %s", requested, diagnose.WithPeriod(why)))
 	}
 	return nil
 }
