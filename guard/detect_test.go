@@ -113,13 +113,13 @@ func TestMayRestart(t *testing.T) {
 		why     string
 	}{
 		"one of three":            {voters(true, true, true), true, "3 of 3 voters healthy, quorum 2"},
-		"one of three, one ill":   {voters(true, true, false), false, "without a there would be no quorum: 2 of 3 voters healthy, quorum 2; heal c"},
-		"an ill one":              {voters(false, true, true), true, "it takes no part in the quorum"},
-		"the only one":            {voters(true), true, "1 of 1 voters healthy, quorum 1, and so few tolerate no failure"},
-		"one of two":              {voters(true, true), true, "2 of 2 voters healthy, quorum 2, and so few tolerate no failure"},
-		"one of two, one ill":     {voters(true, false), false, "without a there would be no quorum: 1 of 2 voters healthy, quorum 2; heal b"},
-		"one that is not listed":  {voters(), true, "it takes no part in the quorum"},
-		"one of four, none to go": {voters(true, true, true, false), false, "without a there would be no quorum: 3 of 4 voters healthy, quorum 3; heal d"},
+		"one of three, one ill":   {voters(true, true, false), false, "without a there would be no quorum: 2 of 3 voters healthy, quorum 2; repair c first"},
+		"an ill one":              {voters(false, true, true), true, "the member does not count towards the quorum"},
+		"the only one":            {voters(true), true, "1 of 1 voters healthy, quorum 1; a cluster of this size cannot restart without downtime"},
+		"one of two":              {voters(true, true), true, "2 of 2 voters healthy, quorum 2; a cluster of this size cannot restart without downtime"},
+		"one of two, one ill":     {voters(true, false), false, "without a there would be no quorum: 1 of 2 voters healthy, quorum 2; repair b first"},
+		"one that is not listed":  {voters(), true, "the member does not count towards the quorum"},
+		"one of four, none to go": {voters(true, true, true, false), false, "without a there would be no quorum: 3 of 4 voters healthy, quorum 3; repair d first"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if safe, why := MayRestart(tt.members, 1); safe != tt.safe || why != tt.why {

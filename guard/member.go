@@ -35,7 +35,7 @@ func (m Member) Label() string {
 	if len(m.PeerURLs) > 0 {
 		return m.PeerURLs[0]
 	}
-	return "a member without name and peer URLs"
+	return "an unnamed member"
 }
 
 // able tells whether the member can take part in a quorum.

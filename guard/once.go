@@ -14,7 +14,7 @@ const maxCompleted = 32
 
 // AlreadyCompleted says why an operation with a known fingerprint does not run.
 const AlreadyCompleted = "An operation with this name and spec has already completed, and running it again would discard the writes since then. " +
-	"If a GitOps or backup tool created it again, remove it there. To repeat it on purpose, give it another name."
+	"If a GitOps or backup tool recreated it, remove it there. To repeat it on purpose, give it another name."
 
 // Fingerprint identifies an operation by its name and spec. Unlike the UID, it stays the same when
 // a tool creates the operation again. Fingerprints are stored, so a new field of a spec must be

@@ -62,7 +62,7 @@ func MayRemove(members []Member, id uint64) Removal {
 	r := Removal{Before: count(members)}
 	if !listed {
 		r.After, r.Gone = r.Before, true
-		r.Why = "the member is not in the list any more"
+		r.Why = "the member is no longer in the member list"
 		return r
 	}
 	rest := slices.DeleteFunc(slices.Clone(members), func(m Member) bool { return m.ID == id })
@@ -71,7 +71,7 @@ func MayRemove(members []Member, id uint64) Removal {
 	case r.After.Voters == 0:
 		r.Why = fmt.Sprintf("%s is the last voter", target.Label())
 	case !r.Before.Quorate():
-		r.Why = fmt.Sprintf("the cluster has no quorum to agree on it: %s; %s", r.Before, heal(members))
+		r.Why = fmt.Sprintf("the cluster has no quorum to commit the removal: %s; %s", r.Before, heal(members))
 	case !r.After.Quorate():
 		r.Why = fmt.Sprintf("without %s the cluster would have no quorum: %s; %s", target.Label(), r.After, heal(rest))
 	default:
@@ -92,7 +92,7 @@ func heal(members []Member) string {
 	if len(names) == 0 {
 		return "add a member first"
 	}
-	return "heal " + strings.Join(names, ", ")
+	return "repair " + strings.Join(names, ", ") + " first"
 }
 
 // CountOf is a cluster in numbers.
@@ -106,11 +106,11 @@ func MayRestart(members []Member, id uint64) (safe bool, why string) {
 	now := count(members)
 	switch {
 	case !listed || !m.able():
-		return true, "it takes no part in the quorum"
+		return true, "the member does not count towards the quorum"
 	case now.Healthy-1 >= now.Quorum:
 		return true, now.String()
 	case now.Voters <= 2 && now.Healthy == now.Voters:
-		return true, now.String() + ", and so few tolerate no failure"
+		return true, now.String() + "; a cluster of this size cannot restart without downtime"
 	}
 	rest := slices.DeleteFunc(slices.Clone(members), func(o Member) bool { return o.ID == id })
 	return false, fmt.Sprintf("without %s there would be no quorum: %s; %s", m.Label(), now, heal(rest))

@@ -115,13 +115,13 @@ func TestMayRemoveSaysWhy(t *testing.T) {
 		{"a healthy one of three", []Member{up(0), up(1), up(2)}, 2,
 			Removal{Safe: true, Before: Count{3, 2, 3}, After: Count{2, 2, 2}, Why: "3 of 3 voters healthy, quorum 2 now, 2 of 2 voters healthy, quorum 2 without main-2"}},
 		{"a healthy one beside a dead one", []Member{up(0), down(1), up(2)}, 2,
-			Removal{Before: Count{3, 2, 2}, After: Count{2, 2, 1}, Why: "without main-2 the cluster would have no quorum: 1 of 2 voters healthy, quorum 2; heal main-1"}},
+			Removal{Before: Count{3, 2, 2}, After: Count{2, 2, 1}, Why: "without main-2 the cluster would have no quorum: 1 of 2 voters healthy, quorum 2; repair main-1 first"}},
 		{"the dead one of two", []Member{up(0), down(1)}, 1,
-			Removal{Before: Count{2, 2, 1}, After: Count{1, 1, 1}, Why: "the cluster has no quorum to agree on it: 1 of 2 voters healthy, quorum 2; heal main-1"}},
+			Removal{Before: Count{2, 2, 1}, After: Count{1, 1, 1}, Why: "the cluster has no quorum to commit the removal: 1 of 2 voters healthy, quorum 2; repair main-1 first"}},
 		{"beside one that never started", []Member{up(0), up(1), fresh(2)}, 1,
-			Removal{Before: Count{3, 2, 2}, After: Count{2, 2, 1}, Why: "without main-1 the cluster would have no quorum: 1 of 2 voters healthy, quorum 2; heal https://main-2.example.com:2380"}},
+			Removal{Before: Count{3, 2, 2}, After: Count{2, 2, 1}, Why: "without main-1 the cluster would have no quorum: 1 of 2 voters healthy, quorum 2; repair https://main-2.example.com:2380 first"}},
 		{"the last one", []Member{up(0)}, 0, Removal{Before: Count{1, 1, 1}, After: Count{0, 1, 0}, Why: "main-0 is the last voter"}},
-		{"gone", []Member{up(0)}, 7, Removal{Gone: true, Before: Count{1, 1, 1}, After: Count{1, 1, 1}, Why: "the member is not in the list any more"}},
+		{"gone", []Member{up(0)}, 7, Removal{Gone: true, Before: Count{1, 1, 1}, After: Count{1, 1, 1}, Why: "the member is no longer in the member list"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			if got := MayRemove(c.members, c.target); got != c.want {

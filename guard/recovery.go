@@ -43,8 +43,8 @@ func PlanRecovery(e *v1alpha1.Etcd, order v1alpha1.EtcdOperationSpec) RecoveryPl
 		return p
 	}
 	if len(kept) == 0 {
-		p.Blocked = "Every member is given up, and the new cluster needs the volume of one. Annotate the pod and the PVC of one member with " +
-			v1alpha1.AnnotationSkipProtection + "=true, delete both, and do not give that member up."
+		p.Blocked = "All members are excluded, but the new cluster needs the volume of one member. Annotate the pod and the PVC of one member with " +
+			v1alpha1.AnnotationSkipProtection + "=true, delete both, and do not exclude that member."
 		return p
 	}
 	best := slices.MaxFunc(kept, compareDisks)
@@ -90,34 +90,34 @@ func (p RecoveryPlan) unfit(e *v1alpha1.Etcd, order v1alpha1.EtcdOperationSpec) 
 	case !e.DeletionTimestamp.IsZero():
 		return "The Etcd is being deleted."
 	case e.Annotations[v1alpha1.AnnotationHeldByRestore] != "":
-		return "A restore of the Kubernetes cluster holds the Etcd. Release it first."
+		return "The Etcd is on hold after a restore of the Kubernetes cluster. Release the hold first."
 	case s.Recovery != nil && s.Recovery.Operation != "":
-		return fmt.Sprintf("EtcdOperation %s is at work. Wait for its end, or delete it.", s.Recovery.Operation)
+		return fmt.Sprintf("EtcdOperation %s is in progress. Wait for it to finish, or delete it.", s.Recovery.Operation)
 	case s.ClusterID == "":
-		return "The Etcd has never formed a cluster. To begin with a snapshot, create it with spec.etcd.restoreFrom."
+		return "The Etcd has never formed a cluster. To start from a snapshot, create the Etcd with spec.etcd.restoreFrom."
 	case order.ClusterID != "" && order.ClusterID != s.ClusterID:
-		return fmt.Sprintf("It was created for cluster %s (spec.clusterID), but the Etcd has cluster %s now. It may have run already.", order.ClusterID, s.ClusterID)
+		return fmt.Sprintf("The operation was created for cluster %s (spec.clusterID), but the Etcd has cluster %s now. The operation may have run already.", order.ClusterID, s.ClusterID)
 	case ptr.Deref(e.Spec.Replicas, 0) == 0 || len(p.Members) == 0:
-		return "The Etcd sleeps. Wake it first."
+		return "The Etcd is hibernated. Set spec.replicas above 0 first."
 	case len(s.SourceEndpoints) > 0 || slices.ContainsFunc(s.Members, func(m v1alpha1.EtcdMember) bool { return m.Name != "" && p.lacks(m.Name) }):
-		return "The Etcd shares its cluster with members that the controller cannot stop, and they could go on as a second cluster. Create a new Etcd with spec.etcd.restoreFrom."
+		return "The Etcd shares its cluster with members that Quorate cannot stop, and they could continue as a second cluster. Create a new Etcd with spec.etcd.restoreFrom."
 	case stranger >= 0:
-		return fmt.Sprintf("%q is to be given up, and is no member of this Etcd.", order.Without[stranger])
+		return fmt.Sprintf("Cannot exclude %q: it is not a member of this Etcd.", order.Without[stranger])
 	}
 	return ""
 }
 
 func (p RecoveryPlan) unrecoverable(e *v1alpha1.Etcd, order v1alpha1.EtcdOperationSpec, best v1alpha1.MemberDisk) string {
-	const wayOut = "Bring them back; only if they are lost for good, name each with --without (spec.without)."
+	const wayOut = "Bring these members back. Only if they are permanently lost, exclude each with --without (spec.without)."
 	switch left, voters := VotersLeft(e, order.Without); {
 	case meta.IsStatusConditionTrue(e.Status.Conditions, v1alpha1.ConditionQuorate):
-		return "The Etcd has a quorum, and replaces lost members by itself."
+		return "The Etcd has a quorum, and Quorate replaces lost members automatically."
 	case left >= Quorum(voters):
-		return fmt.Sprintf("The quorum can come back without a loss: %d of %d voters have their log or may have it. %s", left, voters, wayOut)
+		return fmt.Sprintf("The cluster can regain its quorum without data loss: %d of %d voters have or may have their data. %s", left, voters, wayOut)
 	case len(p.Silent) > 0:
-		return fmt.Sprintf("Members that do not answer may have newer writes: %s. %s", strings.Join(p.Silent, ", "), wayOut)
+		return fmt.Sprintf("Unreachable members may have newer writes: %s. %s", strings.Join(p.Silent, ", "), wayOut)
 	case best.State != v1alpha1.DiskLog:
-		return "No member has a log left. Restore a snapshot instead."
+		return "No member has any data left. Restore a snapshot instead."
 	}
 	return ""
 }

@@ -31,9 +31,9 @@ func SnapshotFailure(b *v1alpha1.EtcdBackup, waited, deadline time.Duration) str
 	taking := working != nil && working.Reason == v1alpha1.ReasonTakingSnapshot
 	switch {
 	case waited >= noticeWithin && !taking && ready != nil && ready.Status == metav1.ConditionFalse && ready.Reason != v1alpha1.ReasonNoSnapshot:
-		return fmt.Sprintf("EtcdBackup %s says: %s", b.Name, ready.Message)
+		return fmt.Sprintf("EtcdBackup %s is not ready: %s", b.Name, ready.Message)
 	case waited >= deadline:
-		return fmt.Sprintf("EtcdBackup %s has proved none within %s.", b.Name, deadline)
+		return fmt.Sprintf("EtcdBackup %s has not produced a verified snapshot within %s.", b.Name, deadline)
 	}
 	return ""
 }

@@ -11,11 +11,11 @@ import (
 // What a change of etcd's release can be refused for.
 var (
 	// ErrSkipsMinor: etcd goes up one minor at a time.
-	ErrSkipsMinor = errors.New("etcd goes up one minor at a time")
+	ErrSkipsMinor = errors.New("etcd can only be upgraded one minor version at a time")
 	// ErrGoesBack: no member starts with an older minor than the cluster version.
-	ErrGoesBack = errors.New("etcd does not go back to an older minor")
+	ErrGoesBack = errors.New("etcd cannot start with an older minor version")
 	// ErrBelowFloor: a member runs a patch from which the next minor is not safe.
-	ErrBelowFloor = errors.New("a member runs a patch that is too old for the next minor")
+	ErrBelowFloor = errors.New("a member's patch version is too old for the next minor version")
 )
 
 // Release is a release of etcd, such as 3.6.14. The zero value is one that is not known.
@@ -81,14 +81,14 @@ func (r Running) Allows(next Release) error {
 	}
 	switch {
 	case next.Minor > r.Cluster.Minor+1:
-		return fmt.Errorf("%w: from 3.%d the next is 3.%d, and not %s", ErrSkipsMinor, r.Cluster.Minor, r.Cluster.Minor+1, next)
+		return fmt.Errorf("%w: upgrade from 3.%d to 3.%d before %s", ErrSkipsMinor, r.Cluster.Minor, r.Cluster.Minor+1, next)
 	case next.Minor < r.Cluster.Minor:
-		return fmt.Errorf("%w: every member has run 3.%d, so %s would not start on its disk", ErrGoesBack, r.Cluster.Minor, next)
+		return fmt.Errorf("%w: the cluster version is 3.%d, which %s does not support", ErrGoesBack, r.Cluster.Minor, next)
 	}
 	for _, floor := range floors {
 		for _, m := range r.Members {
 			if next.Minor == floor.Minor+1 && m.Minor == floor.Minor && m.Compare(floor) < 0 {
-				return fmt.Errorf("%w: it runs %s, and %s wants %s or a later 3.%d first", ErrBelowFloor, m, next, floor, floor.Minor)
+				return fmt.Errorf("%w: it runs %s, and %s requires %s or a later 3.%d first", ErrBelowFloor, m, next, floor, floor.Minor)
 			}
 		}
 	}

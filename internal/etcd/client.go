@@ -24,7 +24,7 @@ var (
 	// ErrOtherCluster: another cluster answers than the one that was asked for.
 	ErrOtherCluster = errors.New("another cluster answers")
 	// ErrUnhealthy: etcd itself refuses a membership change for the cluster's health.
-	ErrUnhealthy = errors.New("etcd refuses a change while members are ill")
+	ErrUnhealthy = errors.New("etcd rejects membership changes while members are unhealthy")
 )
 
 // Options say how a cluster is reached.
@@ -61,7 +61,7 @@ const (
 )
 
 // ErrTooManyMembers: the list has more members than a cluster can have.
-var ErrTooManyMembers = fmt.Errorf("it lists more than %d members", maxMembers)
+var ErrTooManyMembers = fmt.Errorf("the cluster lists more than %d members", maxMembers)
 
 // Client is a connection to one cluster.
 type Client struct {

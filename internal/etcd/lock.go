@@ -37,7 +37,7 @@ func (c *Client) Lock(ctx context.Context) (unlock func() error, err error) {
 	if errors.Is(err, concurrency.ErrLocked) {
 		return nil, ErrLocked
 	}
-	return nil, errors.Join(fmt.Errorf("take the membership lock: %w", err), closed)
+	return nil, errors.Join(fmt.Errorf("acquire the membership lock: %w", err), closed)
 }
 
 func closeIn(session *concurrency.Session, limit time.Duration) error {
@@ -47,6 +47,6 @@ func closeIn(session *concurrency.Session, limit time.Duration) error {
 	case err := <-done:
 		return err
 	case <-time.After(limit):
-		return fmt.Errorf("give the membership lock back: %w", context.DeadlineExceeded)
+		return fmt.Errorf("release the membership lock: %w", context.DeadlineExceeded)
 	}
 }

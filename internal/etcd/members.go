@@ -72,7 +72,7 @@ func ParseID(id v1alpha1.HexID) (uint64, error) {
 	}
 	n, err := strconv.ParseUint(string(id), 16, 64)
 	if err != nil {
-		return 0, fmt.Errorf("read the ID %q: %w", id, err)
+		return 0, fmt.Errorf("parse ID %q: %w", id, err)
 	}
 	return n, nil
 }

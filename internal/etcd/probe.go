@@ -16,7 +16,7 @@ var (
 	// handshake. It says nothing of the member.
 	ErrUnreached = errors.New("etcd cannot be reached")
 	// ErrEndpoints: a probe is of one endpoint.
-	ErrEndpoints = errors.New("a probe wants one endpoint")
+	ErrEndpoints = errors.New("a probe requires exactly one endpoint")
 	// ErrTwoMembers: what listed the members and what told of itself are not the same.
 	ErrTwoMembers = errors.New("two members answer at one endpoint")
 )
@@ -84,7 +84,7 @@ func (c *Client) probe(ctx context.Context) (ProbeResult, error) {
 	case len(list.Members) > maxMembers:
 		return ProbeResult{}, fmt.Errorf("list the members: %w", ErrTooManyMembers)
 	case list.Header.ClusterId != status.Header.ClusterId || list.Header.MemberId != status.Header.MemberId:
-		return ProbeResult{}, fmt.Errorf("%w: %x of %x, and %x of %x", ErrTwoMembers,
+		return ProbeResult{}, fmt.Errorf("%w: member %x of cluster %x, and member %x of cluster %x", ErrTwoMembers,
 			list.Header.MemberId, list.Header.ClusterId, status.Header.MemberId, status.Header.ClusterId)
 	}
 	return resultOf(status, list.Members), nil

@@ -61,7 +61,7 @@ func (c *Client) Downgrade(ctx context.Context, to string) error {
 	ctx, cancel := context.WithTimeout(ctx, c.options.CallTimeout)
 	defer cancel()
 	if _, err := c.etcd.Downgrade(ctx, clientv3.DowngradeEnable, to); err != nil && !errors.Is(err, rpctypes.ErrDowngradeInProcess) {
-		return fmt.Errorf("begin the downgrade: %w", c.reached(err))
+		return fmt.Errorf("start the downgrade: %w", c.reached(err))
 	}
 	return nil
 }

@@ -34,7 +34,7 @@ func (c *Client) versionAt(ctx context.Context, url string) (string, error) {
 	defer cancel()
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url+"/version", nil)
 	if err != nil {
-		return "", fmt.Errorf("ask for the cluster version: %w", err)
+		return "", fmt.Errorf("request the cluster version: %w", err)
 	}
 	transport := &http.Transport{
 		DialContext:     func(ctx context.Context, _, address string) (net.Conn, error) { return c.dialer.Dial(ctx, address) },
@@ -43,7 +43,7 @@ func (c *Client) versionAt(ctx context.Context, url string) (string, error) {
 	client := &http.Client{Transport: transport, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 	response, err := client.Do(request)
 	if err != nil {
-		return "", fmt.Errorf("ask for the cluster version: %w", err)
+		return "", fmt.Errorf("request the cluster version: %w", err)
 	}
 	defer func() { _ = response.Body.Close() }() // it is only read
 	var answer struct {

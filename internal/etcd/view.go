@@ -46,7 +46,7 @@ func (c *Client) View(ctx context.Context) (*View, error) {
 		return nil, fmt.Errorf("list the members of etcd at %v: %w", c.options.Endpoints, c.explain(err))
 	}
 	if want, got := c.options.ClusterID, list.Header.ClusterId; want != 0 && want != got {
-		return nil, fmt.Errorf("list the members of etcd at %v: %w: %x, and not %x", c.options.Endpoints, ErrOtherCluster, got, want)
+		return nil, fmt.Errorf("list the members of etcd at %v: %w: ID %x, expected %x", c.options.Endpoints, ErrOtherCluster, got, want)
 	}
 	if len(list.Members) > maxMembers {
 		return nil, fmt.Errorf("list the members of etcd at %v: %w", c.options.Endpoints, ErrTooManyMembers)

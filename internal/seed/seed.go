@@ -75,7 +75,7 @@ func (j Job) Run(ctx context.Context, dataDir, identityFile string, log *slog.Lo
 	case j.Survivor != nil:
 		err = j.Survivor.catchUp(ctx, dataDir, database, log)
 	default:
-		err = errors.New("the job names neither a snapshot nor a survivor")
+		err = errors.New("the job specifies neither a snapshot nor a surviving member")
 	}
 	if err != nil {
 		return Result{}, err
@@ -121,7 +121,7 @@ func (s *Snapshot) download(ctx context.Context, identityFile, to string, log *s
 		return err
 	}
 	if fmt.Sprintf("sha256:%x", sum.Sum(nil)) != s.Sum {
-		return fmt.Errorf("%w: it is another one than its metadata describes", snapshot.ErrDamaged)
+		return fmt.Errorf("%w: its checksum does not match its metadata", snapshot.ErrDamaged)
 	}
 	return nil
 }
@@ -140,7 +140,7 @@ func save(path string, from io.Reader, size int64, log *slog.Logger) (err error)
 		return err
 	}
 	if needed := uint64(2*size + logRoom); free < needed {
-		return fmt.Errorf("the volume has %d MiB free and needs %d MiB; enlarge its PersistentVolumeClaim", free>>20, needed>>20)
+		return fmt.Errorf("the volume has %d MiB free and needs %d MiB; expand its PVC", free>>20, needed>>20)
 	}
 	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err != nil {

@@ -34,14 +34,14 @@ import (
 func (s *Survivor) catchUp(ctx context.Context, dataDir, to string, log *slog.Logger) error {
 	found := rejoin.ReadDisk(dataDir)
 	if found.State != rejoin.HasWAL || found.ClusterID != s.ClusterID {
-		return fmt.Errorf("the volume has no readable log of cluster %s any more", s.ClusterID)
+		return fmt.Errorf("the volume no longer has a readable WAL of cluster %s", s.ClusterID)
 	}
 	end, err := rejoin.ReadEnd(ctx, dataDir, found.MemberID, false)
 	if err != nil {
-		return fmt.Errorf("read the log: %w", err)
+		return fmt.Errorf("read the WAL: %w", err)
 	}
 	if end.Term < s.Term || end.Term == s.Term && end.Index < s.Index {
-		return fmt.Errorf("the log ends at term %d, index %d, and it was chosen for term %d, index %d", end.Term, end.Index, s.Term, s.Index)
+		return fmt.Errorf("the WAL ends at term %d, index %d, but the recovery plan expected term %d, index %d", end.Term, end.Index, s.Term, s.Index)
 	}
 	// A member that died while it took in the leader's snapshot has its database under another name.
 	received, err := filepath.Glob(filepath.Join(datadir.ToSnapDir(dataDir), "*.snap.db"))
@@ -83,7 +83,7 @@ func applyLog(ctx context.Context, dataDir string, id rejoin.ID, database string
 	if err != nil {
 		return err
 	}
-	log.Info("applying the end of the log", "after", applied, "entries", len(entries))
+	log.Info("applying the remaining WAL entries", "after", applied, "entries", len(entries))
 
 	cluster := membership.NewCluster(quiet)
 	leases := lease.NewLessor(quiet, db, cluster, lease.LessorConfig{})

@@ -236,7 +236,7 @@ func TestSurvivorDiedWhileItTookInASnapshot(t *testing.T) {
 	must(t, w.Close())
 	writeDatabase(t, datadir.ToBackendFileName(dir), leaders[:1])
 	for want, s := range map[string]Survivor{
-		"only 0 entries lie between them": {oldCluster, 2, 4}, "it was chosen for term 2, index 5": {oldCluster, 2, 5}, "no readable log of cluster c2": {0xc2, 2, 4},
+		"only 0 entries lie between them": {oldCluster, 2, 4}, "the recovery plan expected term 2, index 5": {oldCluster, 2, 5}, "no longer has a readable WAL of cluster c2": {0xc2, 2, 4},
 	} {
 		if _, err := (Job{Founder: founder, Survivor: &s}).Run(t.Context(), dir, "", discard); !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("got %v, want %q", err, want)

@@ -36,7 +36,7 @@ func (f *Frame[T]) Unlock(ctx context.Context, hold Hold) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), unlockTimeout)
 	defer cancel()
 	if err := hold.Release(ctx); err != nil {
-		f.options.Log.Info("the cluster's lock runs out by itself", "why", err.Error())
+		f.options.Log.Info("cannot release the cluster's lock, which will expire", "why", err.Error())
 	}
 }
 

@@ -21,10 +21,10 @@ func TestKeptVolumesAreNamed(t *testing.T) {
 		want        []string
 	}{
 		{"made anew", "", []string{
-			"the volumes that the members found belong to cluster df818194e3a8c32, and this Etcd would form a new one; nothing is changed on them.",
-			"create it anew with spec.storage.adoptClusterID: df818194e3a8c32.", "delete the PersistentVolumeClaims data-main-0, data-main-2 and the pods",
+			"The existing PVCs hold data of cluster df818194e3a8c32, but this Etcd would create a new cluster; Quorate leaves them unchanged.",
+			"recreate it with spec.storage.adoptClusterID: df818194e3a8c32.", "delete the PVCs data-main-0, data-main-2 and their pods.",
 		}},
-		{"with a wrong ID", "8e9e05c52164694d", []string{"belong to cluster df818194e3a8c32, and this Etcd's is 8e9e05c52164694d;"}},
+		{"with a wrong ID", "8e9e05c52164694d", []string{"hold data of cluster df818194e3a8c32, but this Etcd has cluster 8e9e05c52164694d;"}},
 	} {
 		d := newDestroyed(t, func(o *destroyedObjects) {
 			o.etcd.Status.ClusterID, o.etcd.Status.HibernatedReplicas = "", nil

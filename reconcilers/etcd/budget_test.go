@@ -76,5 +76,5 @@ func TestRestartsAskEveryBudget(t *testing.T) {
 }
 
 func waitsForBudget(said *v1alpha1.LastOperation) bool {
-	return said != nil && strings.Contains(said.Description, "Pod main-0 is not restarted for a changed template yet: PodDisruptionBudget ")
+	return said != nil && strings.Contains(said.Description, "The rolling update cannot restart pod main-0 yet: PodDisruptionBudget ")
 }

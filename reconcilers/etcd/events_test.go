@@ -34,7 +34,7 @@ func TestEventsOfOneReason(t *testing.T) {
 	f := (&Reconciler{Events: broadcaster.NewRecorder(scheme, "quorate")}).newFeatures(newDestroyedObjects().etcd)
 	f.out.Inform(v1alpha1.EventPodRestarted, "Pod main-0 is restarted.")
 	f.out.Inform(v1alpha1.EventPodRestarted, "Pod main-1 is restarted.")
-	f.out.Inform(v1alpha1.EventMemberRemoved, "Member main-2 is no member any more.")
+	f.out.Inform(v1alpha1.EventMemberRemoved, "Removed member main-2.")
 	f.out.SendEvents()
 	var notes []string
 	for len(notes) < 2 {

@@ -25,6 +25,7 @@ import (
 	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/internal/conditions"
 	etcdclient "github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/desired"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/feature/rollout"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
 )
@@ -194,8 +195,8 @@ func TestMissingImageCostsOnePod(t *testing.T) {
 	slices.Reverse(f.names)
 	f.rounds(30)
 	f.wants("with the next manager", 8, 1, "agent:1")
-	f.says("north", "it waits until pod east-0 of Etcd plant/east is ready with the new image agent:missing.")
-	f.says("east", "east-0 is waited for: container etcd: ImagePullBackOff.")
+	f.says("north", "waiting for the canary, pod east-0 of Etcd plant/east, to become ready with the new image agent:missing.")
+	f.says("east", "waiting for pod east-0: cannot pull image etcd:"+desired.DefaultRelease+" (ImagePullBackOff).")
 	f.must(f.api.api.Delete(t.Context(), f.pod("west-1")))
 	f.rounds(5)
 	f.wants("after an eviction", 8, 1, "agent:1")
@@ -206,7 +207,7 @@ func TestMissingImageCostsOnePod(t *testing.T) {
 	}
 	f.rounds(20)
 	f.wants("corrected", 9, 0, "agent:2")
-	f.says("north", "Everything is as spec asks.")
+	f.says("north", "The cluster matches the spec.")
 }
 
 func (f *fleet) says(name, text string) {
@@ -236,20 +237,20 @@ func TestNewAgentGoesToFewEtcdsAtATime(t *testing.T) {
 	}
 	f.manager("agent:2")
 	f.rounds(4)
-	f.says("e5", "the manager's new image agent:2 goes to 4 Etcds at a time, now to plant/e0, plant/e1, plant/e2, plant/e3. This one follows")
+	f.says("e5", "the manager's new image agent:2 is rolled out to 4 Etcds at a time, currently plant/e0, plant/e1, plant/e2, plant/e3. This Etcd follows")
 	f.manager("agent:2")
 	for f.running()["agent:2"] < 18 && len(together) < 40 {
 		f.rounds(1)
 	}
 	f.rounds(1)
 	f.wants("in the end", 18, 0, "agent:2")
-	f.says("e5", "Everything is as spec asks.")
+	f.says("e5", "The cluster matches the spec.")
 	if first := slices.IndexFunc(together, func(n int) bool { return n > 1 }); first < 2 || slices.Max(together) != rollout.MaxConcurrent {
 		t.Errorf("Etcds on their way, round by round: %v; want one at first, then %d", together, rollout.MaxConcurrent)
 	}
 	told := 0
 	for recorded := f.r.Events.(*events.FakeRecorder).Events; len(recorded) > 0; {
-		if strings.Contains(<-recorded, "The manager brings agent:2 for the agent beside each member") {
+		if strings.Contains(<-recorded, "Updating the agent image to agent:2, which comes with the manager") {
 			told++
 		}
 	}
@@ -293,7 +294,7 @@ func TestNewFormGoesToFewEtcdsAtATime(t *testing.T) {
 	}
 	f.manager("agent:1")
 	f.rounds(4)
-	f.says("e5", "the manager's new form of the members' pods goes to 4 Etcds at a time, now to plant/e0, plant/e1, plant/e2, plant/e3. This one follows")
+	f.says("e5", "the manager's new pod template is rolled out to 4 Etcds at a time, currently plant/e0, plant/e1, plant/e2, plant/e3. This Etcd follows")
 	for _, name := range f.names {
 		for _, formed := f.inForm(name); formed < 3; _, formed = f.inForm(name) {
 			if f.rounds(1); len(together) > 40 {

@@ -81,7 +81,7 @@ func TestMemberTakenAwayIsLeftAlone(t *testing.T) {
 	for range waits {
 		l.pass()
 	}
-	if now := one[*corev1.Pod](l.apiStore, "main-1").CreationTimestamp; !now.Equal(&before) || !strings.Contains(edits.Says(l.etcd().Status), "it is left alone") {
+	if now := one[*corev1.Pod](l.apiStore, "main-1").CreationTimestamp; !now.Equal(&before) || !strings.Contains(edits.Says(l.etcd().Status), "is not replaced because the cluster is shared") {
 		t.Errorf("the pod of %s was replaced at %s\n%s\n%s", before, now, strings.Join(l.story, "\n"), edits.Says(l.etcd().Status))
 	}
 }

@@ -2,11 +2,12 @@ package etcd
 
 import (
 	"context"
-	"errors"
 	"net/url"
 	"slices"
 	"strings"
 
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 	corev1 "k8s.io/api/core/v1"
 	"sigs.k8s.io/yaml"
 
@@ -255,16 +256,20 @@ type livingEtcd struct {
 	reached bool
 }
 
-var errSilent = errors.New("context deadline exceeded")
+// errSilent is what gRPC returns for a call to a member that has no quorum.
+var errSilent = status.Error(codes.DeadlineExceeded, "context deadline exceeded")
 
 func (e livingEtcd) View(context.Context) (*etcdclient.View, error) {
 	if !e.reached || !e.l.quorate() {
 		return nil, errSilent
 	}
-	v := &etcdclient.View{ClusterID: uint64(e.l.cluster), Members: e.l.members(), ClientURLs: map[uint64][]string{}, ClusterVersion: e.l.version.String()}
+	v := &etcdclient.View{ClusterID: uint64(e.l.cluster), Members: e.l.members(), ClientURLs: map[uint64][]string{}, Complaints: map[uint64]string{}, ClusterVersion: e.l.version.String()}
 	for i, m := range v.Members {
 		v.ClientURLs[m.ID] = []string{"http://" + m.Name}
 		v.Members[i].Name = nameIn(m)
+		if m.Started && !m.Healthy {
+			v.Complaints[m.ID] = errSilent.Error()
+		}
 	}
 	return v, nil
 }

@@ -41,9 +41,9 @@ func TestKnownLives(t *testing.T) {
 		says    string
 		joins   string // the release of the three members whose cluster it joins, if any
 	}{
-		{"more members and larger volumes in one edit", []moment{{0, []edits.Edit{edits.Replicas(1)}, nil}, {settled, []edits.Edit{edits.Replicas(3), edits.Size("2Gi")}, nil}}, "Everything is as spec asks", ""},
+		{"more members and larger volumes in one edit", []moment{{0, []edits.Edit{edits.Replicas(1)}, nil}, {settled, []edits.Edit{edits.Replicas(3), edits.Size("2Gi")}, nil}}, "The cluster matches the spec", ""},
 		{"the class is unset, and members are to go after that", []moment{{0, []edits.Edit{edits.Replicas(3), edits.Class("fast")}, nil}, {settled, []edits.Edit{edits.Class("")}, nil}, {settled, []edits.Edit{edits.Replicas(1)}, nil}}, "", ""},
-		{"larger volumes", []moment{{0, []edits.Edit{edits.Replicas(3)}, nil}, {settled, []edits.Edit{edits.Size("2Gi")}, nil}}, "Everything is as spec asks", ""},
+		{"larger volumes", []moment{{0, []edits.Edit{edits.Replicas(3)}, nil}, {settled, []edits.Edit{edits.Size("2Gi")}, nil}}, "The cluster matches the spec", ""},
 		{"a class that does not exist, corrected before the cluster has formed", []moment{{0, []edits.Edit{edits.Replicas(3), edits.Class(edits.MissingClass)}, nil}, {settled, []edits.Edit{edits.Class("fast")}, nil}}, "", ""},
 		{"a class that does not exist, corrected while members are added", []moment{{0, []edits.Edit{edits.Replicas(1)}, nil}, {settled, []edits.Edit{edits.Replicas(3), edits.Class(edits.MissingClass)}, nil}, {settled, []edits.Edit{edits.Class("")}, nil}}, "", ""},
 		{"a class that does not exist, unset within the second", []moment{{0, []edits.Edit{edits.Replicas(1), edits.Class(edits.MissingClass)}, nil}, {settled, []edits.Edit{edits.Class("")}, func(l *life) {

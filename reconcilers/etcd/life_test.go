@@ -109,7 +109,7 @@ func (l *life) lacking() (out []lacks) {
 	add := func(what string, says ...string) { out = append(out, lacks{what, says}) }
 	excuses := l.excuses()
 	if n == 0 { // it wakes with what it ran
-		excuses = append(excuses, "nothing runs")
+		excuses = append(excuses, "The Etcd is hibernated")
 	}
 	if set == nil || int(*set.Spec.Replicas) != n {
 		add("the StatefulSet has another size", excuses...)
@@ -253,7 +253,7 @@ func (l *life) helped(g *admission) string {
 			return ""
 		}
 		text := edits.Says(l.etcd().Status)
-		if *l.etcd().Spec.Replicas == 0 || strings.Contains(text, "restore") || strings.Contains(text, "have three members first") {
+		if *l.etcd().Spec.Replicas == 0 || strings.Contains(text, "restore") || strings.Contains(text, "scale out to three members first") {
 			return ""
 		}
 		if !l.heed(g) {

@@ -69,6 +69,8 @@ type played struct {
 	member, cluster rejoin.ID
 	founders        int // with how many its cluster was to form
 	stale           bool
+	// full is set if the volume has no space left.
+	full bool
 	// port is the one for clients that etcd was last configured with.
 	port string
 }
@@ -147,6 +149,9 @@ func (l *life) pass() {
 	}
 	if before && !l.quorate() && len(l.members()) > 2 && *l.etcd().Spec.Replicas > 0 {
 		l.broken = "the reconciler has cost the quorum"
+	}
+	if e := l.etcd(); e != nil && strings.Contains(edits.Says(e.Status), "rpc error") {
+		l.broken = "the status shows a raw gRPC error"
 	}
 	l.kubernetes()
 	l.clock.SetTime(l.clock.Now().Add(15 * time.Second))
@@ -289,7 +294,7 @@ func (l *life) up(ordinal int) bool {
 		return false
 	}
 	disk := l.diskOf(ordinal)
-	return disk.member != 0 && !disk.stale && l.starts(releaseIn(pod))
+	return disk.member != 0 && !disk.stale && !disk.full && l.starts(releaseIn(pod))
 }
 
 // starts tells whether a release of etcd starts in the cluster as it is.
@@ -315,11 +320,18 @@ func (l *life) probe(pod *corev1.Pod) {
 	case !diagnose.IsPrepared(pod):
 		state = corev1.ContainerStatus{Name: render.EtcdContainer, State: corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{Reason: "PodInitializing"}}}
 	case pod.Spec.Containers[0].Image == edits.MissingImage:
-		state.State = corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{Reason: "ImagePullBackOff"}}
+		state.State = corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{
+			Reason: "ErrImagePull", Message: "rpc error: code = NotFound desc = failed to pull and unpack image: not found",
+		}}
 	case !runs || l.cluster != 0 && m == nil:
 		state.RestartCount = 4
 		state.State = corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{Reason: "CrashLoopBackOff"}}
 		state.LastTerminationState = corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{ExitCode: 2, Message: "panic: tocommit(9) is out of range [lastIndex(5)]"}}
+		if l.diskOf(ordinal).full {
+			state.LastTerminationState.Terminated = &corev1.ContainerStateTerminated{
+				ExitCode: 1, Message: `{"level":"fatal","msg":"failed to save Raft hard state and entries","error":"write /var/lib/etcd/data/member/wal/0.tmp: no space left on device"}`,
+			}
+		}
 	}
 	setPod(l, pod, func(s *corev1.PodStatus) {
 		s.Phase = corev1.PodRunning

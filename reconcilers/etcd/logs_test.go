@@ -67,11 +67,11 @@ func TestLogsHoldARelease(t *testing.T) {
 			t.Fatal(l.story)
 		}
 		pass()
-		runs(desired.DefaultRelease, "etcd 3.7.3 is not rolled out yet: it would crash on what etcd 3.5 wrote into the log of "+last+
-			" (entry 7, and the last snapshot is of entry 0). Pushing it out has failed, and is tried again: unsupported operation. To call it off, set spec.etcd.version to "+desired.DefaultRelease)
-		answer, why = rejoin.Witness{}, errors.New("nobody answers")
+		runs(desired.DefaultRelease, "Waiting to roll out etcd 3.7.3: it would crash on the etcd 3.5 entries in the WAL of "+last+
+			" (entry 7, and the last snapshot is of entry 0). Flushing them failed: unsupported operation. Quorate will retry. To cancel the upgrade, set spec.etcd.version to "+desired.DefaultRelease)
+		answer, why = rejoin.Witness{}, errors.New("dial tcp 10.244.1.7:8081: connect: connection refused")
 		pass()
-		runs(desired.DefaultRelease, "whether the log of "+last+" has any is not known: nobody answers.")
+		runs(desired.DefaultRelease, "the WAL of "+last+" cannot be checked for them: the connection was refused.")
 		answer, why = clean, nil
 		pass()
 		runs("3.7.3", "")

@@ -154,6 +154,6 @@ func (f *features) leaveAndRemoveFinalizer(ctx context.Context) error {
 	if err := f.out.RemoveFinalizer(ctx, v1alpha1.FinalizerEtcd); err != nil {
 		return err
 	}
-	f.out.Log.Info("the Etcd is gone; its volumes stay")
+	f.out.Log.Info("deleted the Etcd and kept its PVCs")
 	return cycle.ErrOver
 }

@@ -99,43 +99,52 @@ func TestSilentClusterSaysWhy(t *testing.T) {
 		name, id string
 		change   func(*destroyedObjects)
 		message  string
-		errors   []string
+		isError  bool
 	}{
-		{"unscheduled", "", all(unscheduled), "main-0, main-1, main-2: its pod is not scheduled: 0/1 nodes are available: 1 Insufficient memory.", []string{
-			"the cluster cannot form: main-0, main-1, main-2: its pod is not scheduled: 0/1 nodes are available: 1 Insufficient memory. Each member needs a node of its own that fits spec.pod, and a volume that can be made there"}},
+		{"unscheduled", "", all(unscheduled), "The cluster cannot form. main-0, main-1, main-2: pod cannot be scheduled: 0/1 nodes are available: 1 Insufficient memory. " +
+			"Each member needs its own node that matches spec.pod and can provide its volume; add nodes, or change spec.pod or spec.storage.", true},
 		{"unscheduled a moment ago", "", all(func(p *corev1.Pod) {
 			unscheduled(p)
 			p.CreationTimestamp = metav1.NewTime(destroyedAt)
-		}), "main-0, main-1, main-2: its pod is not scheduled: 0/1 nodes are available: 1 Insufficient memory.", nil},
+		}), "The cluster has not formed yet. main-0, main-1, main-2: pod cannot be scheduled: 0/1 nodes are available: 1 Insufficient memory.", false},
 		{"no image", "", all(func(p *corev1.Pod) {
-			p.Status.ContainerStatuses = []corev1.ContainerStatus{{Name: render.EtcdContainer, State: waits("ImagePullBackOff", `Back-off pulling image "etcd:v1"`)}}
-		}), `main-0, main-1, main-2: container etcd: ImagePullBackOff: Back-off pulling image "etcd:v1".`, []string{
-			`the cluster cannot form: main-0, main-1, main-2: container etcd: ImagePullBackOff: Back-off pulling image "etcd:v1". Name an image that the nodes can pull, in spec.etcd.image or the manager's --etcd-image, and spec.pod.imagePullSecrets if it needs them`}},
+			p.Status.ContainerStatuses = []corev1.ContainerStatus{{Name: render.EtcdContainer, Image: "etcd:v1", State: waits("ImagePullBackOff", `Back-off pulling image "etcd:v1"`)}}
+		}), "The cluster cannot form. main-0, main-1, main-2: cannot pull image etcd:v1 (ImagePullBackOff). " +
+			"Check spec.etcd.version, the manager's --etcd-image and spec.pod.imagePullSecrets; the pod's events have the registry's error.", true},
 		{"an agent refuses", "", func(o *destroyedObjects) {
 			o.ended(1, 12, "ErrOtherCluster: the disk is of another cluster")
-		}, "main-1: ErrOtherCluster: the disk is of another cluster.", []string{
-			"the cluster cannot form: main-1: ErrOtherCluster: the disk is of another cluster. The volume may hold what nobody else has. If it is not needed, annotate the pod and its PVC with quorate.dev/skip-protection=true, and delete both"}},
-		{"etcd ends again and again", "c1", all(func(p *corev1.Pod) {
+			o.pods[0].Status.Conditions, o.pods[2].Status.Conditions = nil, nil
+		}, "The cluster cannot form. main-1: ErrOtherCluster: the disk is of another cluster. The volume may hold the only copy of some data. " +
+			"If you do not need the data, annotate the pod and its PVC with quorate.dev/skip-protection=true, and delete both.", true},
+		{"etcd keeps crashing", "c1", all(func(p *corev1.Pod) {
 			p.Status.ContainerStatuses = []corev1.ContainerStatus{{
 				Name: render.EtcdContainer, RestartCount: 4, State: waits("CrashLoopBackOff", "back-off 40s restarting"),
 				LastTerminationState: corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{ExitCode: 1, Message: log}},
 			}}
-		}), "main-0, main-1, main-2: container etcd ends again and again (exit code 1): discovery failed: member count is unequal.", []string{
-			"no member gives a linearizable list: main-0, main-1, main-2: container etcd ends again and again (exit code 1): discovery failed: member count is unequal. See the log of that container. If a quorum has lost its disks, restore the cluster from a backup, or delete the Etcd and make it anew"}},
-		{"nothing is wrong with the pods", "c1", func(*destroyedObjects) {}, "refused.", []string{"no member gives a linearizable list: refused"}},
-		{"it has just begun", "", func(*destroyedObjects) {}, "refused.", nil},
+		}), "No quorum: 0 of 3 members are running. main-0, main-1, main-2: container etcd keeps crashing (exit code 1): discovery failed: member count is unequal. Check the logs of container etcd. " +
+			"If a majority of the members have lost their data, restore the cluster from a backup, or delete and recreate the Etcd.", true},
+		{"the pods are gone", "c1", func(o *destroyedObjects) { o.pods = nil }, "No quorum: 0 of 3 members are running. main-0, main-1, main-2: pod does not exist.", true},
+		{"nothing is wrong with the pods", "c1", func(*destroyedObjects) {}, "Cannot confirm the quorum: no member responds, although 3 of 3 pods are ready. " +
+			"The request for the member list failed (refused). Check the logs of container etcd.", true},
+		{"it has just begun", "", all(func(p *corev1.Pod) {
+			p.CreationTimestamp = metav1.NewTime(destroyedAt)
+			p.Status.ContainerStatuses = []corev1.ContainerStatus{{Name: render.EtcdContainer, State: corev1.ContainerState{Running: &corev1.ContainerStateRunning{}}}}
+		}), "The cluster has not formed yet. Quorate is waiting for the members to start.", false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			f := observedWith(c.change)
 			f.state.Etcd.Status.ClusterID, f.state.ViewErr = v1alpha1.HexID(c.id), errors.New("refused")
 			observe.ReportListError(f.state, f.out)
 			noError(t, f.status.Update(t.Context()))
-			var texts []string
+			var texts, want []string
+			if c.isError {
+				want = []string{c.message}
+			}
 			for _, failure := range f.out.Failures {
 				texts = append(texts, failure.Text)
 			}
-			if got := f.out.Condition(v1alpha1.ConditionQuorate).Message; got != c.message || !slices.Equal(texts, c.errors) {
-				t.Errorf("got %q and errors %q\nwant %q and %q", got, texts, c.message, c.errors)
+			if got := f.out.Condition(v1alpha1.ConditionQuorate).Message; got != c.message || !slices.Equal(texts, want) {
+				t.Errorf("got %q and errors %q\nwant %q and %q", got, texts, c.message, want)
 			}
 		})
 	}
@@ -144,7 +153,7 @@ func TestSilentClusterSaysWhy(t *testing.T) {
 // A source outside of the Kubernetes cluster may not know the names of the new members, and so
 // never sends them its data.
 func TestNewMemberThatTheSourceCannotReach(t *testing.T) {
-	const hint = "main-0 is still a learner; its etcd runs and waits for the source's data: the source's leader must be able to look up and reach http://main-0.main-peer.plant.svc:2380"
+	const hint = "main-0 is still a learner and has received no data: the leader of the existing cluster must be able to resolve and reach http://main-0.main-peer.plant.svc:2380"
 	source := &v1alpha1.EtcdConfig{BootstrapWithExistingCluster: &v1alpha1.BootstrapWithExistingCluster{}}
 	for _, l := range []struct {
 		name  string

@@ -62,9 +62,9 @@ func TestAnEtcdKeepsItsRelease(t *testing.T) {
 func TestALiveClusterKeepsItsImage(t *testing.T) {
 	for _, tt := range []struct{ cluster, member, asked, failure string }{
 		{"3.5.0", "3.5.35", "3.6.16", ""},
-		{"3.5.0", "3.5.35", "3.7.3", "etcd 3.7.3 is not rolled out: etcd goes up one minor at a time: from 3.5 the next is 3.6, and not 3.7.3. Correct spec.etcd.version"},
-		{"3.6.0", "3.6.16", "3.5.35", "etcd 3.5.35 is not rolled out: etcd does not go back to an older minor: every member has run 3.6, so 3.5.35 would not start on its disk. Correct spec.etcd.version"},
-		{"3.6.0", "3.6.10", "3.7.3", "etcd 3.7.3 is not rolled out: a member runs a patch that is too old for the next minor: it runs 3.6.10, and 3.7.3 wants 3.6.11 or a later 3.6 first. Correct spec.etcd.version"},
+		{"3.5.0", "3.5.35", "3.7.3", "Cannot roll out etcd 3.7.3: etcd can only be upgraded one minor version at a time: upgrade from 3.5 to 3.6 before 3.7.3. Correct spec.etcd.version."},
+		{"3.6.0", "3.6.16", "3.5.35", "Cannot roll out etcd 3.5.35: etcd cannot start with an older minor version: the cluster version is 3.6, which 3.5.35 does not support. Correct spec.etcd.version."},
+		{"3.6.0", "3.6.10", "3.7.3", "Cannot roll out etcd 3.7.3: a member's patch version is too old for the next minor version: it runs 3.6.10, and 3.7.3 requires 3.6.11 or a later 3.6 first. Correct spec.etcd.version."},
 	} {
 		e := &v1alpha1.Etcd{Spec: v1alpha1.EtcdSpec{Etcd: &v1alpha1.EtcdConfig{Version: tt.asked}}}
 		e.Status.ClusterVersion = "3.7.0" // an old record

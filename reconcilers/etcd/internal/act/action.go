@@ -13,7 +13,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
-	"github.com/quorate/quorate/internal/conditions"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/diagnose"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/remote"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
 )
@@ -97,7 +97,8 @@ func (a *Action) TransferLeadership(ctx context.Context, leader guard.Member, le
 		return false
 	}
 	if err := a.callEtcd(ctx, view.ClientURLs[leader.ID], func(conn Conn) error { return conn.MoveLeader(ctx, to.ID) }); err != nil {
-		out.Fail(v1alpha1.ErrMoveLeader, fmt.Sprintf("leadership not moved from %s to %s: %s", leader.Label(), to.Label(), conditions.OneLine(err)))
+		out.Log.Info("cannot move leadership", "why", err.Error())
+		out.Fail(v1alpha1.ErrMoveLeader, fmt.Sprintf("Cannot move leadership from %s to %s: %s. Quorate will retry.", leader.Label(), to.Label(), diagnose.CallFailure(err.Error())))
 		out.AgainWithin(state.RequeueWaiting)
 		return true
 	}

@@ -40,7 +40,7 @@ func Params(s *state.Observed, out *state.Outcome) render.Params {
 		if err == nil {
 			return p
 		}
-		out.Fail(v1alpha1.ErrVersion, fmt.Sprintf("etcd %s is not rolled out: %s. Correct %s", p.Release, conditions.OneLine(err), ReleaseField(s)))
+		out.Fail(v1alpha1.ErrVersion, fmt.Sprintf("Cannot roll out etcd %s: %s. Correct %s.", p.Release, conditions.OneLine(err), ReleaseField(s)))
 	}
 	p.EtcdImage, p.Release = image, release
 	return p

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"crypto/tls"
 	"crypto/x509"
+	"errors"
 	"fmt"
 	"net"
 	"slices"
@@ -29,6 +30,18 @@ func PeerCertificate(s *state.Observed, config *tls.Config) string {
 	return certificateProblem(s, config, missing, x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth)
 }
 
+// ExpiredCertificate says when a certificate expired or becomes valid, or is empty. Like
+// ServerCertificate and PeerCertificate, it completes a sentence that begins with "The certificate".
+func ExpiredCertificate(s *state.Observed, config *tls.Config) string {
+	switch cert := config.Certificates[0].Leaf; {
+	case s.Clock.Now().After(cert.NotAfter):
+		return "expired at " + conditions.Time(cert.NotAfter) + ". Renew it"
+	case s.Clock.Now().Before(cert.NotBefore):
+		return "is not valid before " + conditions.Time(cert.NotBefore) + ". Check the clocks of the nodes and of the issuer"
+	}
+	return ""
+}
+
 func memberHosts(s *state.Observed) (hosts []string) {
 	for i := range s.Replicas() {
 		hosts = append(hosts, s.Names.Host(s.Names.Pod(i)))
@@ -44,15 +57,26 @@ func certificateProblem(s *state.Observed, config *tls.Config, missingNames []st
 			intermediates.AddCert(cert)
 		}
 	}
+	if problem := ExpiredCertificate(s, config); problem != "" {
+		return problem
+	}
 	for _, usage := range usages {
 		_, err := pair.Leaf.Verify(x509.VerifyOptions{Roots: config.RootCAs, Intermediates: intermediates, CurrentTime: s.Clock.Now(), KeyUsages: []x509.ExtKeyUsage{usage}})
-		if err != nil {
-			role := map[x509.ExtKeyUsage]string{x509.ExtKeyUsageServerAuth: "server", x509.ExtKeyUsageClientAuth: "client"}[usage]
-			return fmt.Sprintf("etcd rejects the certificate: as that of a %s: %s", role, conditions.OneLine(err))
+		role := map[x509.ExtKeyUsage]string{x509.ExtKeyUsageServerAuth: "server", x509.ExtKeyUsageClientAuth: "client"}[usage]
+		switch invalid, _ := errors.AsType[x509.CertificateInvalidError](err); {
+		case err == nil:
+		case errors.As(err, new(x509.UnknownAuthorityError)):
+			return "is not signed by a CA in ca.crt. Add its CA to ca.crt, or reissue the certificate"
+		case invalid.Reason == x509.Expired: // The error's text has the current time.
+			return "is signed by a CA that has expired or is not valid yet. Renew the CA"
+		case invalid.Reason == x509.IncompatibleUsage:
+			return fmt.Sprintf("is not valid for %[1]s authentication. Reissue it with the usage \"%[1]s auth\"", role)
+		default:
+			return fmt.Sprintf("is not valid as a %s certificate: %s", role, conditions.OneLine(err))
 		}
 	}
 	if len(missingNames) > 0 {
-		return "etcd rejects the certificate of some members: it lacks the DNS names " + strings.Join(missingNames, ", ")
+		return "lacks the DNS names " + strings.Join(missingNames, ", ") + ". Reissue it with these names"
 	}
 	return ""
 }

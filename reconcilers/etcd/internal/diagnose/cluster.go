@@ -16,6 +16,7 @@ import (
 	"github.com/quorate/quorate/internal/agent"
 	"github.com/quorate/quorate/internal/conditions"
 	"github.com/quorate/quorate/internal/dial"
+	etcdclient "github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
 )
@@ -27,18 +28,42 @@ func UnhealthyMembers(s *state.Observed) (out []string) {
 		name := s.Names.Pod(i)
 		switch {
 		case !listed && s.IsMigrationSource():
-			out = append(out, name+" was removed by somebody else, and the cluster has members that are not this Etcd's: it is left alone")
+			out = append(out, name+" was removed outside of this Etcd, and is not replaced because the cluster is shared with other members")
 		case !listed:
 			out = append(out, name+" is not a member"+ProblemSuffix(s, i))
 		case !m.Started:
 			out = append(out, name+" has not started"+ProblemSuffix(s, i)+unreachableFromSource(s, i))
 		case !m.Healthy:
-			out = append(out, name+" is ill: "+cmp.Or(s.View.Complaints[m.ID], "it does not answer")+ProblemSuffix(s, i)+unreachableFromSource(s, i))
+			out = append(out, name+" is unhealthy"+cmp.Or(ProblemSuffix(s, i), afterColon(CallFailure(s.View.Complaints[m.ID])))+unreachableFromSource(s, i))
 		case m.Learner:
 			out = append(out, name+" is still a learner"+unreachableFromSource(s, i))
 		}
 	}
 	return out
+}
+
+// DescribeUnhealthy returns UnhealthyMembers as a message, with the remedies for their pods. It is
+// empty if all members are healthy voters.
+func DescribeUnhealthy(s *state.Observed) string {
+	unhealthy := UnhealthyMembers(s)
+	if len(unhealthy) == 0 {
+		return ""
+	}
+	_, remedies := Problems(s)
+	if s.IsMigrationSource() { // The pod of a member that was migrated away crashes, and that needs no remedy.
+		remedies = nil
+	}
+	return Sentences(strings.Join(unhealthy, "; "), Sentences(remedies...))
+}
+
+// OtherCluster describes a ViewErr that is etcdclient.ErrOtherCluster.
+func OtherCluster(s *state.Observed) string {
+	text := "A different etcd cluster responds at this Etcd's endpoints (" + CallFailure(s.ViewErr.Error()) + "), so Quorate does not change the membership. " +
+		"Make sure that Service " + s.Names.ClientService() + " routes to this Etcd's pods"
+	if s.Names.Settings().BootstrapWithExistingCluster != nil {
+		text += ", and spec.etcd.bootstrapWithExistingCluster.clientEndpoints to the cluster that it joined"
+	}
+	return text + "."
 }
 
 // unreachableFromSource is a hint for a joining member that receives no data. The leader connects to
@@ -48,7 +73,7 @@ func unreachableFromSource(s *state.Observed, ordinal int) string {
 	if s.JoiningSource() == nil || pod == nil || !isEtcdRunning(s, pod) || s.Clock.Since(unreadySince(pod)) < StartTimeout {
 		return ""
 	}
-	return "; its etcd runs and waits for the source's data: the source's leader must be able to look up and reach " + s.Names.PeerURL(pod.Name)
+	return " and has received no data: the leader of the existing cluster must be able to resolve and reach " + s.Names.PeerURL(pod.Name)
 }
 
 // IsDecommissioned reports whether all members of the Etcd have left a cluster that continues elsewhere.
@@ -70,7 +95,7 @@ func WasDecommissioned(s *state.Observed) bool {
 }
 
 // DNSFailure is reported instead of a lost quorum.
-const DNSFailure = "the members' names cannot be looked up (DNS gives no answer); whether etcd has a quorum is not known"
+const DNSFailure = "Cannot confirm the quorum: DNS lookups of the members' names time out. Check the Kubernetes cluster's DNS service."
 
 // Quorum returns the status, reason and message of the Quorate condition. hadQuorum is the last known state.
 func Quorum(s *state.Observed, hadQuorum bool) metav1.Condition {
@@ -80,16 +105,19 @@ func Quorum(s *state.Observed, hadQuorum bool) metav1.Condition {
 	case s.View != nil && s.View.Unasked, errors.Is(s.ViewErr, dial.ErrNames) && s.HasFormed():
 		return quorumWithoutDNS(s, hadQuorum)
 	case s.View != nil:
-		return noQuorum(guard.CountOf(s.View.Members).String())
+		return noQuorum(Sentences("No quorum: "+guard.CountOf(s.View.Members).String(), DescribeUnhealthy(s)))
 	case s.SetReplicas() == 0 && s.Replicas() == 0:
-		return quorate(metav1.ConditionFalse, v1alpha1.ReasonHibernated, "spec.replicas is 0: nothing runs")
+		return quorate(metav1.ConditionFalse, v1alpha1.ReasonHibernated, "The Etcd is hibernated: spec.replicas is 0")
 	case s.Etcd.Status.Recovery != nil:
-		return quorate(metav1.ConditionFalse, v1alpha1.ReasonRestoreInProgress, "The members are stopped for a new cluster, or start it")
+		return quorate(metav1.ConditionFalse, v1alpha1.ReasonRestoreInProgress, "A restore or a quorum recovery is replacing the cluster")
+	case errors.Is(s.ViewErr, etcdclient.ErrOtherCluster):
+		return noQuorum(OtherCluster(s))
+	case IsDecommissioned(s):
+		return noQuorum("All members of this Etcd have been removed from the cluster")
 	case s.ViewErr != nil:
-		problems, _ := Problems(s)
-		return noQuorum(cmp.Or(strings.Join(problems, "; "), conditions.OneLine(s.ViewErr)))
+		return noQuorum(NoMemberList(s))
 	}
-	return noQuorum("no member has started yet")
+	return noQuorum("No member has started yet")
 }
 
 // quorumWithoutDNS relies on readiness: a ready pod has just served a linearizable read, which takes a quorum.
@@ -97,7 +125,7 @@ func quorumWithoutDNS(s *state.Observed, hadQuorum bool) metav1.Condition {
 	switch i := slices.IndexFunc(s.Pods, func(p corev1.Pod) bool { return conditions.IsPodReady(&p) }); {
 	case i >= 0:
 		return quorate(metav1.ConditionTrue, v1alpha1.ReasonQuorate,
-			s.Pods[i].Name+" serves reads that take a quorum; more is not known, since the members' names cannot be looked up (DNS gives no answer)")
+			"Pod "+s.Pods[i].Name+" is ready, which requires a quorum. The members' health is unknown, because DNS lookups of their names time out")
 	case hadQuorum:
 		return quorate(metav1.ConditionUnknown, v1alpha1.ReasonNamesUnanswered, DNSFailure)
 	}
@@ -118,7 +146,7 @@ func Alarms(s *state.Observed) string {
 	var out []string
 	raised := map[string][]string{}
 	for _, id := range slices.Sorted(maps.Keys(s.View.Alarms)) {
-		who := "a member that is gone"
+		who := "a removed member"
 		if i := slices.IndexFunc(s.View.Members, func(m guard.Member) bool { return m.ID == id }); i >= 0 {
 			who = s.View.Members[i].Label()
 		}
@@ -139,24 +167,24 @@ func Alarms(s *state.Observed) string {
 func alarmRemedy(s *state.Observed, alarm string) string {
 	switch alarm {
 	case etcdserverpb.AlarmType_NOSPACE.String():
-		return "the cluster takes no writes. " + noSpaceRemedy(s)
+		return "the database has reached its quota, and the cluster rejects writes. " + noSpaceRemedy(s)
 	case etcdserverpb.AlarmType_CORRUPT.String():
-		return "the cluster answers no requests for keys. Once that member is replaced or removed, disarm the alarm."
+		return "the cluster rejects reads and writes. Replace or remove the corrupt member, then disarm the alarm."
 	}
-	return "see etcd's documentation, and disarm it."
+	return "see the etcd documentation for the cause, then disarm the alarm."
 }
 
 func noSpaceRemedy(s *state.Observed) string {
 	const raiseQuota = "raise spec.etcd.quota (or quotaBackendBytes) together with spec.storage.size. Quorate then restarts the members and disarms the alarm."
 	switch m := s.Memory; {
 	case len(s.ForeignMembers()) > 0:
-		return "It is shared with others, so compact and defragment it yourself, then disarm the alarm."
+		return "The cluster is shared with other members, so compact and defragment it yourself, then disarm the alarm."
 	case m.Failure != "":
 		return m.Failure
 	case m.Contents == "":
-		return "The controller makes room where that helps, once all pods have the present template."
+		return "Quorate will compact and defragment it, if that frees space, once all pods are up to date."
 	case render.Compaction(s.Names).Mode == v1alpha1.CompactionNever:
-		return m.Contents + " Its history is kept, as spec.etcd.autoCompaction asks. Compact it, or " + raiseQuota
+		return m.Contents + " spec.etcd.autoCompaction disables compaction. Compact the history yourself, or " + raiseQuota
 	default:
 		return m.Contents + " Delete keys, or " + raiseQuota
 	}

@@ -116,9 +116,13 @@ func isCrashLooping(s *state.Observed, pod *corev1.Pod, c corev1.ContainerStatus
 // EtcdCrash describes the crash loop of etcd in a pod, or is empty.
 func EtcdCrash(s *state.Observed, pod *corev1.Pod) string {
 	if c := statusOf(pod.Status.ContainerStatuses, render.EtcdContainer); IsPrepared(pod) && isCrashLooping(s, pod, c) {
-		return "etcd ends again and again" + LastExit(c)
+		return describeCrash(c)
 	}
 	return ""
+}
+
+func describeCrash(c corev1.ContainerStatus) string {
+	return "container " + c.Name + " keeps crashing" + LastExit(c)
 }
 
 // LastExit returns the exit code and the last error of a container that has terminated before.

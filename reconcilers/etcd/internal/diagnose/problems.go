@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/agent"
+	"github.com/quorate/quorate/internal/conditions"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
 )
@@ -22,71 +23,132 @@ type Problem struct {
 // PodProblem returns the first problem of a pod.
 func PodProblem(s *state.Observed, pod *corev1.Pod) Problem {
 	if !pod.DeletionTimestamp.IsZero() {
-		return Problem{Text: "its pod is being deleted"}
+		return Problem{Text: "pod is terminating"}
 	}
 	if rejected := Unschedulable(pod); rejected != nil {
-		return Problem{"its pod is not scheduled: " + rejected.Message, "Each member needs a node of its own that fits spec.pod, and a volume that can be made there"}
+		return Problem{"pod cannot be scheduled: " + rejected.Message, "Each member needs its own node that matches spec.pod and can provide its volume; add nodes, or change spec.pod or spec.storage"}
 	}
 	if result := AgentResult(pod); result.Text != "" {
-		return Problem{WithoutIDs(result.Text), agentRemedy(result.Cause)}
+		return Problem{WithoutIDs(result.Text), agentRemedy(s, result.Cause)}
 	}
 	for _, c := range slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses) {
 		if isCrashLooping(s, pod, c) {
-			return Problem{"container " + c.Name + " ends again and again" + LastExit(c), crashRemedy(s, c.Name)}
+			return Problem{describeCrash(c), crashRemedy(s, c)}
+		}
+		// The kubelet alternates between these reasons, and the message must not change with them.
+		if w := c.State.Waiting; w != nil && (w.Reason == "ErrImagePull" || w.Reason == "ImagePullBackOff") {
+			return Problem{"cannot pull image " + imageOf(pod, c) + " (ImagePullBackOff)", imageRemedy(s, c.Name)}
 		}
 		if w := c.State.Waiting; w != nil && w.Reason != "" && w.Reason != "PodInitializing" && w.Reason != "ContainerCreating" {
-			return Problem{strings.TrimSuffix("container "+c.Name+": "+w.Reason+": "+w.Message, ": "), waitingRemedy(c)}
+			return Problem{strings.TrimSuffix("container "+c.Name+": "+w.Reason+": "+w.Message, ": "), waitingRemedy(s, c)}
 		}
 	}
 	first := pod.Status.InitContainerStatuses
 	if pod.Status.Phase == corev1.PodPending && s.Clock.Since(pod.CreationTimestamp.Time) >= transientFor &&
 		len(first) > 0 && first[0].State.Waiting != nil && first[0].RestartCount == 0 {
-		return Problem{"its containers wait for their volumes or their network", "See the pod's events"}
+		return Problem{"containers are waiting for their volumes or network", "Check the pod's events"}
 	}
 	return Problem{}
 }
 
-func crashRemedy(s *state.Observed, container string) string {
-	if container != render.EtcdContainer || !s.HasFormed() {
-		return "See the log of that container"
+// memberProblem is PodProblem for messages about a cluster that has formed. It also recognizes a lost
+// node, whose pods keep the last state that their kubelet reported.
+func memberProblem(s *state.Observed, pod *corev1.Pod) Problem {
+	if s.HasFormed() && isNodeNotReady(pod) {
+		return Problem{"node " + pod.Spec.NodeName + " is not ready", "Bring the nodes back, and their members rejoin automatically"}
 	}
-	return "See the log of that container. If a quorum has lost its disks, restore the cluster from a backup, or delete the Etcd and make it anew"
+	return PodProblem(s, pod)
+}
+
+// isNodeNotReady needs no Node. When a node stops reporting, the node lifecycle controller sets Ready
+// of its pods to False and leaves ContainersReady True. A kubelet does that only for a readiness gate.
+func isNodeNotReady(pod *corev1.Pod) bool {
+	return !conditions.IsPodReady(pod) && len(pod.Spec.ReadinessGates) == 0 && slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
+		return c.Type == corev1.ContainersReady && c.Status == corev1.ConditionTrue
+	})
+}
+
+// imageOf prefers the pod's spec, because a container runtime may report another name.
+func imageOf(pod *corev1.Pod, status corev1.ContainerStatus) string {
+	for _, c := range slices.Concat(pod.Spec.InitContainers, pod.Spec.Containers) {
+		if c.Name == status.Name {
+			return c.Image
+		}
+	}
+	return status.Image
+}
+
+const (
+	fullVolumeRemedy = "The volume is full; increase spec.storage.size"
+	lostDataRemedy   = "If a majority of the members have lost their data, restore the cluster from a backup, or delete and recreate the Etcd"
+)
+
+func crashRemedy(s *state.Observed, c corev1.ContainerStatus) string {
+	logs := "Check the logs of container " + c.Name
+	switch {
+	case c.Name != render.EtcdContainer:
+		return logs
+	case strings.Contains(LastExit(c), "no space left on device"):
+		return fullVolumeRemedy
+	case s.HasFormed() && s.View == nil:
+		return logs + ". " + lostDataRemedy
+	}
+	return logs
+}
+
+// CrashRemedy is for a member whose etcd keeps crashing while the quorum can spare it.
+func CrashRemedy(s *state.Observed, ordinal int) string {
+	if crashRemedy(s, statusOf(s.Pod(ordinal).Status.ContainerStatuses, render.EtcdContainer)) == fullVolumeRemedy {
+		return fullVolumeRemedy + "."
+	}
+	return "If its logs show a damaged disk, replace the member, which the quorum can spare: " + ReplaceCommand(s.Names, ordinal)
 }
 
 // agentRemedy is for when the controller cannot replace the member. The other causes go away by
 // themselves, or their message has the remedy.
-func agentRemedy(cause agent.Cause) string {
+func agentRemedy(s *state.Observed, cause agent.Cause) string {
 	switch cause {
 	case agent.CauseDiskLost:
-		return "What the cluster held was on that volume: restore it from a backup, or delete the Etcd and make it anew"
+		if s.View != nil { // With a quorum, the member is replaced.
+			return ""
+		}
+		return lostDataRemedy
 	case agent.CauseOtherCluster, agent.CauseCopiedVolume, agent.CauseCheckFailed:
-		return "The volume may hold what nobody else has. If it is not needed, annotate the pod and its PVC with " + v1alpha1.AnnotationSkipProtection + "=true, and delete both"
+		return "The volume may hold the only copy of some data. If you do not need the data, annotate the pod and its PVC with " + v1alpha1.AnnotationSkipProtection + "=true, and delete both"
 	case agent.CauseOldEntries:
-		return "Set the release that ran before in spec.etcd, and the member starts again"
+		return "Set spec.etcd.version or spec.etcd.image back to the previous version, so that the member can start"
 	case agent.CauseVolumeNotWritable:
-		return "The pods go on by themselves once they can write their volumes"
+		return "The pods will start once they can write to their volumes"
 	case agent.CauseConfig:
-		return "See the log of container " + render.PrepareContainer
+		return "Check the logs of container " + render.PrepareContainer
 	}
 	return ""
 }
 
-func waitingRemedy(c corev1.ContainerStatus) string {
-	if !strings.Contains(c.State.Waiting.Reason, "Image") {
-		return "See the pod's events"
+func waitingRemedy(s *state.Observed, c corev1.ContainerStatus) string {
+	if strings.Contains(c.State.Waiting.Reason, "Image") {
+		return imageRemedy(s, c.Name)
 	}
-	if c.Name == render.EtcdContainer {
-		return "Name an image that the nodes can pull, in spec.etcd.image or the manager's --etcd-image, and spec.pod.imagePullSecrets if it needs them"
+	return "Check the pod's events"
+}
+
+func imageRemedy(s *state.Observed, container string) string {
+	source := "the manager's --agent-image"
+	switch {
+	case container == render.EtcdContainer && s.Names.Settings().Image != "":
+		source = "spec.etcd.image"
+	case container == render.EtcdContainer:
+		source = "spec.etcd.version, the manager's --etcd-image"
 	}
-	return "Name an image that the nodes can pull, in the manager's --agent-image, and spec.pod.imagePullSecrets if it needs them"
+	return "Check " + source + " and spec.pod.imagePullSecrets; the pod's events have the registry's error"
 }
 
 // ProblemSuffix returns the problem of an ordinal's pod after a colon, or is empty.
 func ProblemSuffix(s *state.Observed, ordinal int) string {
 	if pod := s.Pod(ordinal); pod != nil {
-		return afterColon(PodProblem(s, pod).Text)
+		return afterColon(memberProblem(s, pod).Text)
 	}
-	return ": there is no pod " + s.Names.Pod(ordinal) + afterColon(s.PodCreationFailure)
+	return ": pod does not exist" + afterColon(s.PodCreationFailure)
 }
 
 func afterColon(text string) string {
@@ -105,9 +167,9 @@ func Problems(s *state.Observed) (texts, remedies []string) {
 	var found []Problem
 	pods := map[string][]string{}
 	for i := range s.SetReplicas() {
-		p := Problem{Text: "there is no pod" + afterColon(s.PodCreationFailure)}
+		p := Problem{Text: "pod does not exist" + afterColon(s.PodCreationFailure)}
 		if pod := s.Pod(i); pod != nil {
-			if p = PodProblem(s, pod); s.Clock.Since(pod.CreationTimestamp.Time) < transientFor {
+			if p = memberProblem(s, pod); s.Clock.Since(pod.CreationTimestamp.Time) < transientFor {
 				p.Remedy = ""
 			}
 		}
@@ -126,17 +188,4 @@ func Problems(s *state.Observed) (texts, remedies []string) {
 		}
 	}
 	return texts, remedies
-}
-
-// WithRemedies appends remedies to a text as sentences, without the last period.
-func WithRemedies(text string, remedies []string) string {
-	return strings.Join(append([]string{strings.TrimSuffix(text, ".")}, remedies...), ". ")
-}
-
-// WithPeriod ends a text with a period.
-func WithPeriod(text string) string {
-	if text == "" || strings.HasSuffix(text, ".") {
-		return text
-	}
-	return text + "."
 }

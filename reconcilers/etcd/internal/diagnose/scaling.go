@@ -73,16 +73,16 @@ func UnschedulableScaleOut(s *state.Observed) string {
 func ScaleOperation(s *state.Observed) string {
 	switch op := s.Etcd.Status.ScaleOperation; {
 	case op.Type == v1alpha1.RemoveBootstrapMembers:
-		return "Source members that spec no longer lists are removed."
+		return "Removing the members of the existing cluster that the spec no longer lists."
 	case op.Type == v1alpha1.ScaleIn && op.From == op.To:
-		return fmt.Sprintf("Members beyond %d are left over and are removed.", op.To)
+		return fmt.Sprintf("Removing leftover members to return to %s.", Count(op.To, "member"))
 	case op.From == 0 && s.JoiningSource() != nil:
-		return fmt.Sprintf("%d members join the source's cluster.", op.To)
+		return fmt.Sprintf("Joining the existing cluster with %s.", Count(op.To, "member"))
 	case op.From == 0:
-		return fmt.Sprintf("A cluster of %d members is formed.", op.To)
+		return fmt.Sprintf("Creating a cluster of %s.", Count(op.To, "member"))
 	case op.Type == v1alpha1.ScaleIn:
-		return fmt.Sprintf("Members are removed, from %d to %d.", op.From, op.To)
+		return fmt.Sprintf("Scaling in from %d to %s.", op.From, Count(op.To, "member"))
 	default:
-		return fmt.Sprintf("Members are added, from %d to %d.", op.From, op.To)
+		return fmt.Sprintf("Scaling out from %d to %d members.", op.From, op.To)
 	}
 }

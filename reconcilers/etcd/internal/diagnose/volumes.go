@@ -32,12 +32,12 @@ func LostVolumes(s *state.Observed) string {
 			lost = append(lost, d.Name)
 		}
 	}
-	way, flag := "go on with what survives", "--recover-quorum"
+	way, flag := "recover from the surviving members", "--recover-quorum"
 	if len(lost) == len(disks) {
-		way, flag = "restore it from a backup", "--without-undo"
+		way, flag = "restore from a backup", "--without-undo"
 	}
-	return fmt.Sprintf("The data of %s is lost, so the quorum cannot come back. To %s, with a plan first: %s",
-		strings.Join(lost, ", "), way, shell.Command("quorate", "restore", "--etcd", s.Etcd.Name, "-n", s.Etcd.Namespace, flag, "--override", "--follow"))
+	return fmt.Sprintf("The data of %s is lost, so the cluster cannot regain its quorum. To %s, run this command, which shows its plan first: %s",
+		strings.Join(lost, ", "), way, shell.Command("quorate", "restore", "etcd", s.Etcd.Name, "-n", s.Etcd.Namespace, flag, "--override", "--follow"))
 }
 
 // TerminatingPVCs names the Terminating PVCs of voters, and says what happens next.
@@ -86,10 +86,10 @@ func MismatchedVolumes(s *state.Observed, expansionErrors map[string]error) stri
 		}
 	}
 	for _, why := range slices.Sorted(maps.Keys(smaller)) {
-		texts = append(texts, fmt.Sprintf("Volumes are smaller than the %s of spec.storage: %s. %s", &size, strings.Join(smaller[why], ", "), why))
+		texts = append(texts, fmt.Sprintf("These PVCs are smaller than spec.storage.size (%s): %s. %s", &size, strings.Join(smaller[why], ", "), why))
 	}
 	if len(others) > 0 {
-		texts = append(texts, fmt.Sprintf("Volumes were made for another spec.storage, which new ones follow: %s. %s", strings.Join(others, ", "), howToReplace(s, last)))
+		texts = append(texts, fmt.Sprintf("These PVCs do not match spec.storage, which applies only to new PVCs: %s. %s", strings.Join(others, ", "), howToReplace(s, last)))
 	}
 	return strings.Join(texts, " ")
 }
@@ -97,21 +97,21 @@ func MismatchedVolumes(s *state.Observed, expansionErrors map[string]error) stri
 func whyNotExpanded(pvc *corev1.PersistentVolumeClaim, err error) string {
 	switch {
 	case IsExpansionUnsupported(err):
-		return "Their StorageClass cannot grow them; with three members or more, spec.storage.onResize: Replace gives each a new one."
+		return "Their StorageClass does not support expansion. With three or more members, set spec.storage.onResize to Replace to give each member a new PVC."
 	case err != nil:
-		return "The API server refuses to grow it: " + conditions.Sentence(err)
+		return "The API server rejected the expansion: " + conditions.Sentence(err)
 	}
 	for _, c := range pvc.Status.Conditions {
 		if c.Status == corev1.ConditionTrue && c.Message != "" {
-			return "They are to grow, and say: " + WithPeriod(c.Message)
+			return "Expansion is in progress: " + WithPeriod(c.Message)
 		}
 	}
-	return "They are to grow, and wait for their storage driver."
+	return "Expansion is in progress: waiting for the storage driver."
 }
 
 func howToReplace(s *state.Observed, ordinal int) string {
 	if n := s.Replicas(); guard.Quorum(n) == n {
-		return "To replace one, have three members first: all that the cluster holds may be on it."
+		return "To replace a PVC, scale out to three members first, because it may hold the only copy of the data."
 	}
-	return fmt.Sprintf("To replace one, while the Etcd is Ready and one member at a time: %s.", ReplaceCommand(s.Names, ordinal))
+	return fmt.Sprintf("Replace one member at a time, while the Etcd is Ready: %s.", ReplaceCommand(s.Names, ordinal))
 }

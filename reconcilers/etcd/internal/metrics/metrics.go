@@ -29,29 +29,29 @@ type Metrics struct {
 
 // gaugeHelp has the gauges that an Etcd has while it runs.
 var gaugeHelp = map[string]string{
-	"quorate":               "1 while the Etcd has a quorum, else 0; absent while it sleeps or forms.",
-	"unhealthy_members":     "Listed members that are not healthy.",
-	"blocked":               "1 while the Etcd is Stalled or has lastErrors, else 0.",
-	"needs_recovery":        "1 while so many volumes are lost that the quorum cannot come back, else 0.",
-	"terminating_volumes":   "Voters whose PVC was deleted, and exists only as long as their pod.",
-	"alarms":                "Members that have raised an alarm.",
-	"database_bytes":        "The size of the largest member's database file.",
-	"database_in_use_bytes": "The part of that file which defragmenting would not free.",
-	"quota_bytes":           "The size at which etcd takes no more writes.",
+	"quorate":               "Whether the Etcd has a quorum (1) or not (0). Absent while the Etcd is hibernated, decommissioned or being created.",
+	"unhealthy_members":     "Number of unhealthy members.",
+	"blocked":               "Whether the Etcd is Stalled or has entries in status.lastErrors (1) or not (0).",
+	"needs_recovery":        "Whether the Etcd has lost too many volumes to regain its quorum (1) or not (0).",
+	"terminating_volumes":   "Number of voters whose PVC is Terminating and will be deleted when their pod stops.",
+	"alarms":                "Number of members that have raised an alarm.",
+	"database_bytes":        "Size of the largest database file among the members, in bytes.",
+	"database_in_use_bytes": "Bytes in use in the largest database file. Defragmentation frees the rest.",
+	"quota_bytes":           "Database size at which etcd rejects writes, in bytes.",
 }
 
 // New registers the metrics.
 func New(registry prometheus.Registerer) (*Metrics, error) {
 	of := []string{"namespace", "etcd"}
 	m := &Metrics{
-		members:  prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "quorate_etcd_members", Help: "Members of the live list by role: voter, learner, unstarted."}, append(of, "role")),
-		margin:   prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "quorate_etcd_quorum_margin", Help: "Healthy voters more than the quorum needs; below 0, how many are missing."}, of),
-		refusals: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "quorate_etcd_refusals_total", Help: "Cycles that withheld a membership change, by the code of lastErrors."}, append(of, "code")),
-		removals: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "quorate_etcd_removals_total", Help: "Members whose removal a member list has confirmed."}, of),
-		waits:    prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "quorate_etcd_operation_waiting_seconds", Help: "How long the membership change on its way has made no progress; 0 for none."}, of),
-		seconds:  prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "quorate_etcd_operation_seconds", Help: "How long membership changes took.", Buckets: prometheus.ExponentialBuckets(1, 2, 14)}, []string{"type"}),
+		members:  prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "quorate_etcd_members", Help: "Number of members by role: voter, learner or unstarted."}, append(of, "role")),
+		margin:   prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "quorate_etcd_quorum_margin", Help: "Number of healthy voters minus the quorum size. Negative if the quorum is lost."}, of),
+		refusals: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "quorate_etcd_refusals_total", Help: "Number of reconciles that refused a membership change, by error code."}, append(of, "code")),
+		removals: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "quorate_etcd_removals_total", Help: "Number of confirmed member removals."}, of),
+		waits:    prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "quorate_etcd_operation_waiting_seconds", Help: "Seconds since the current membership change last made progress. 0 if no change is in progress."}, of),
+		seconds:  prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "quorate_etcd_operation_seconds", Help: "Duration of completed membership changes, in seconds.", Buckets: prometheus.ExponentialBuckets(1, 2, 14)}, []string{"type"}),
 		gauges:   map[string]*prometheus.GaugeVec{},
-		restores: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "quorate_etcdoperations_total", Help: "EtcdOperations that have ended, by kind and phase."}, append(of, "kind", "phase")),
+		restores: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "quorate_etcdoperations_total", Help: "Number of finished EtcdOperations, by kind and phase."}, append(of, "kind", "phase")),
 	}
 	all := []prometheus.Collector{m.members, m.margin, m.refusals, m.removals, m.waits, m.seconds, m.restores}
 	for name, help := range gaugeHelp {

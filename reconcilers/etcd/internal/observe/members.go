@@ -1,13 +1,12 @@
 package observe
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
+	"github.com/go-logr/logr"
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/quorate/quorate/api/v1alpha1"
@@ -21,7 +20,7 @@ import (
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
 )
 
-var errDecommissioned = errors.New("every member of this Etcd has left its cluster")
+var errDecommissioned = errors.New("all members of this Etcd have been removed from the cluster")
 
 // ReadMembers reads the member list. Without one no member is removed, but the other steps still run.
 func (o *Observer) ReadMembers(ctx context.Context) error {
@@ -43,9 +42,24 @@ func (o *Observer) ReadMembers(ctx context.Context) error {
 
 // RefreshMembers reads the member list again.
 func (o *Observer) RefreshMembers(ctx context.Context) {
-	if o.State.View, o.State.ViewErr = o.Remote.ListMembers(ctx); o.State.ViewErr != nil {
-		o.Out.Log.V(1).Info("no member list", "why", o.State.ViewErr.Error())
-		ReportListError(o.State, o.Out)
+	s := o.State
+	// A status has only the diagnosis. The errors are logged once when they begin, and then at the verbose level.
+	logWhile := func(condition string) logr.Logger {
+		if s.IsTrue(condition) {
+			return o.Out.Log
+		}
+		return o.Out.Log.V(1)
+	}
+	if s.View, s.ViewErr = o.Remote.ListMembers(ctx); s.ViewErr != nil {
+		logWhile(v1alpha1.ConditionQuorate).Info("cannot list the members", "why", s.ViewErr.Error())
+		o.readCertificates(ctx)
+		ReportListError(s, o.Out)
+		return
+	}
+	for _, m := range s.View.Members {
+		if complaint := s.View.Complaints[m.ID]; complaint != "" {
+			logWhile(v1alpha1.ConditionReady).Info("a member is unhealthy", "member", m.Label(), "why", complaint)
+		}
 	}
 }
 
@@ -54,7 +68,7 @@ func (o *Observer) RefreshMembers(ctx context.Context) {
 func (o *Observer) RefreshMembersAt(ctx context.Context, urls []string) bool {
 	view, err := o.Remote.ListMembersAt(ctx, urls)
 	if err != nil {
-		o.Out.Log.Info("no member list", "urls", urls, "why", err.Error())
+		o.Out.Log.Info("cannot list the members", "urls", urls, "why", err.Error())
 		return false
 	}
 	o.State.View = view
@@ -66,7 +80,7 @@ func (o *Observer) RefreshMembersAt(ctx context.Context, urls []string) bool {
 func (o *Observer) recordClusterID(ctx context.Context) error {
 	s := o.State
 	if expected := uint64(rejoin.FoundingOf(string(s.Etcd.UID), desired.InitialMembers(s)).ClusterID); expected != 0 && expected != s.View.ClusterID {
-		s.View, s.ViewErr = nil, fmt.Errorf("%w: %x, and the founders of this Etcd form %x", etcdclient.ErrOtherCluster, s.View.ClusterID, expected)
+		s.View, s.ViewErr = nil, fmt.Errorf("%w: ID %x, expected %x", etcdclient.ErrOtherCluster, s.View.ClusterID, expected)
 		ReportListError(s, o.Out)
 		return nil
 	}
@@ -78,13 +92,9 @@ func (o *Observer) recordClusterID(ctx context.Context) error {
 func ReportListError(s *state.Observed, out *state.Outcome) {
 	switch {
 	case errors.Is(s.ViewErr, etcdclient.ErrOtherCluster):
-		text := conditions.OneLine(s.ViewErr) + "; nothing is changed. Make the Service " + s.Names.ClientService() + " lead to this Etcd's own pods"
-		if s.Names.Settings().BootstrapWithExistingCluster != nil {
-			text += ", and spec.etcd.bootstrapWithExistingCluster.clientEndpoints to the cluster that it joined"
-		}
-		out.Fail(v1alpha1.ErrOtherCluster, text)
+		out.Fail(v1alpha1.ErrOtherCluster, diagnose.OtherCluster(s))
 	case errors.Is(s.ViewErr, remote.ErrTLS):
-		out.Fail(v1alpha1.ErrReadTLS, conditions.OneLine(s.ViewErr))
+		out.Fail(v1alpha1.ErrReadTLS, conditions.Sentence(s.ViewErr))
 	case diagnose.IsDecommissioned(s):
 		out.AgainWithin(state.ResyncPeriod)
 		return
@@ -98,14 +108,11 @@ func ReportListError(s *state.Observed, out *state.Outcome) {
 
 // whyNoAnswer is empty for a cluster that is still forming, unless a person has to do something.
 func whyNoAnswer(s *state.Observed) string {
-	problems, remedies := diagnose.Problems(s)
-	switch {
+	switch _, remedies := diagnose.Problems(s); {
 	case !s.HasFormed() && len(remedies) == 0:
 		return ""
-	case !s.HasFormed():
-		return diagnose.WithRemedies("the cluster cannot form: "+strings.Join(problems, "; "), remedies)
-	case errors.Is(s.ViewErr, dial.ErrNames):
-		return diagnose.DNSFailure + ". Heal the cluster's DNS"
+	case s.HasFormed() && errors.Is(s.ViewErr, dial.ErrNames):
+		return diagnose.DNSFailure
 	}
-	return diagnose.WithRemedies("no member gives a linearizable list: "+cmp.Or(strings.Join(problems, "; "), conditions.OneLine(s.ViewErr)), remedies)
+	return diagnose.NoMemberList(s)
 }

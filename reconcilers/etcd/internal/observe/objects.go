@@ -26,6 +26,8 @@ type Observer struct {
 	// Cache may be out of date. Live reads from the API server.
 	Cache, Live client.Reader
 	Remote      *remote.Client
+
+	certificatesRead bool
 }
 
 // ReadObjects reads the StatefulSet, the pods and the PVCs. It must run before ReadMembers, so that
@@ -98,7 +100,7 @@ func (o *Observer) readPodCreationFailure(ctx context.Context) {
 		"regarding.kind": "StatefulSet", "regarding.name": s.Set.Name, "reason": "FailedCreate",
 	})
 	if err != nil {
-		o.Out.Log.V(1).Info("no events of the StatefulSet", "why", err.Error())
+		o.Out.Log.V(1).Info("cannot list the StatefulSet's events", "why", err.Error())
 		return
 	}
 	s.PodCreationFailure = latestWarning(list.Items, s.Set, s.Clock.Now().Add(-eventMaxAge))

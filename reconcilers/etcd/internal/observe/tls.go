@@ -75,23 +75,34 @@ func (o *Observer) CheckCertificates(ctx context.Context) error {
 	if s.Replicas() == 0 || diagnose.IsDecommissioned(s) || s.View != nil && len(diagnose.UnhealthyMembers(s)) == 0 {
 		return nil
 	}
+	o.readCertificates(ctx)
+	for _, text := range s.CertificateProblems {
+		o.Out.Fail(v1alpha1.ErrReadTLS, text)
+		o.Out.AgainWithin(state.RequeueWaiting)
+	}
+	return nil
+}
+
+// readCertificates sets CertificateProblems, once in a reconcile.
+func (o *Observer) readCertificates(ctx context.Context) {
+	if o.certificatesRead {
+		return
+	}
+	o.certificatesRead = true
+	s := o.State
 	var unreadable, rejected []string
 	check := func(ref render.TLSSecret, problemOf func(*state.Observed, *tls.Config) string) {
 		if ref.Name == "" {
 			return
 		}
 		if config, err := o.Remote.ReadTLS(ctx, ref); err != nil {
-			unreadable = append(unreadable, conditions.OneLine(err))
+			unreadable = append(unreadable, conditions.Sentence(err))
 		} else if problem := problemOf(s, config); problem != "" {
-			rejected = append(rejected, fmt.Sprintf("%s: Secret %s: %s", ref.Field, ref.Name, problem))
+			rejected = append(rejected, fmt.Sprintf("The certificate in Secret %s (%s) %s.", ref.Name, ref.Field, problem))
 		}
 	}
 	check(render.ServerSecret(s.Names), diagnose.ServerCertificate)
-	check(render.ClientSecret(s.Names), func(*state.Observed, *tls.Config) string { return "" })
+	check(render.ClientSecret(s.Names), diagnose.ExpiredCertificate) // Its ca.crt need not be its own CA.
 	check(render.PeerSecret(s.Names), diagnose.PeerCertificate)
-	for _, text := range slices.Concat(unreadable, rejected) {
-		o.Out.Fail(v1alpha1.ErrReadTLS, text)
-		o.Out.AgainWithin(state.RequeueWaiting)
-	}
-	return nil
+	s.CertificateProblems = slices.Concat(unreadable, rejected)
 }

@@ -120,7 +120,7 @@ func (c *Client) Lock(ctx context.Context) (unlock func() error, err error) {
 }
 
 // ErrTLS marks a TLS Secret that cannot be used.
-var ErrTLS = errors.New("TLS Secret")
+var ErrTLS = errors.New("TLS Secret is unusable")
 
 // clientTLS reads the client certificate for each connection, because Secrets are renewed. It returns
 // nil for plain HTTP. After TLS is switched off, members use it until they are restarted.
@@ -146,7 +146,7 @@ func (c *Client) ReadTLS(ctx context.Context, ref render.TLSSecret) (*tls.Config
 	if ref.CA != "" && secret.Data != nil {
 		ca, name = &corev1.Secret{}, name+" with the ca.crt of Secret "+ref.CA
 		if err := c.Live.Get(ctx, c.State.Names.Key(ref.CA), ca); err != nil {
-			return nil, fmt.Errorf("%w: caSecretRef beside %s: %w", ErrTLS, ref.Field, err)
+			return nil, fmt.Errorf("%w: caSecretRef for %s: %w", ErrTLS, ref.Field, err)
 		}
 	}
 	pair, err := tls.X509KeyPair(secret.Data[corev1.TLSCertKey], secret.Data[corev1.TLSPrivateKeyKey])
@@ -155,7 +155,7 @@ func (c *Client) ReadTLS(ctx context.Context, ref render.TLSSecret) (*tls.Config
 	}
 	roots := x509.NewCertPool()
 	if !roots.AppendCertsFromPEM(ca.Data[corev1.ServiceAccountRootCAKey]) {
-		return nil, fmt.Errorf("%w: %s: Secret %s: ca.crt holds no certificate", ErrTLS, ref.Field, name)
+		return nil, fmt.Errorf("%w: %s: Secret %s: ca.crt contains no certificate", ErrTLS, ref.Field, name)
 	}
 	return &tls.Config{Certificates: []tls.Certificate{pair}, RootCAs: roots, MinVersion: tls.VersionTLS12}, nil
 }

@@ -132,7 +132,7 @@ func TestMembersAreAskedAsTheyWereMade(t *testing.T) {
 			t.Errorf("asked at %v, want %v", got, want)
 		}
 	}
-	if _, err := c.clientTLS(t.Context()); !errors.Is(err, ErrTLS) || !strings.Contains(err.Error(), `pod main-0 still speaks TLS: secrets "client" not found`) {
+	if _, err := c.clientTLS(t.Context()); !errors.Is(err, ErrTLS) || !strings.Contains(err.Error(), `pod main-0 still uses TLS: secrets "client" not found`) {
 		t.Errorf("by the certificate: %v, want that of main-0, which is missing here", err)
 	}
 }

@@ -30,7 +30,7 @@ func ConfigMap(n Names, cluster agent.Cluster, ledger []rejoin.Removal, quota in
 	}
 	content, err := yaml.Marshal(config)
 	if err != nil {
-		return nil, fmt.Errorf("print the agents' configuration: %w", err)
+		return nil, fmt.Errorf("encode the agents' configuration: %w", err)
 	}
 	return &corev1.ConfigMap{
 		TypeMeta:   metav1.TypeMeta{APIVersion: "v1", Kind: "ConfigMap"},

@@ -55,7 +55,7 @@ func agentVariable(set *appsv1.StatefulSet, name string) string {
 // ClientSecretOf returns the Secret with the client certificate that a pod mounts. Name is empty if
 // the pod's member serves plain HTTP.
 func ClientSecretOf(pod *corev1.Pod) TLSSecret {
-	s := TLSSecret{Field: "pod " + pod.Name + " still speaks TLS"}
+	s := TLSSecret{Field: "pod " + pod.Name + " still uses TLS"}
 	for _, v := range pod.Spec.Volumes {
 		switch p := v.Projected; {
 		case v.Name != agentTLSVolume:

@@ -36,6 +36,8 @@ type Observed struct {
 	PodCreationFailure string
 	// TrustedCAs names the CAs in the TLS Secrets.
 	TrustedCAs string
+	// CertificateProblems describes the unusable TLS Secrets. They are checked only while a member is unhealthy.
+	CertificateProblems []string
 	// View is the linearizable member list. It is nil if no member runs, or if ViewErr says why there is none.
 	View    *etcdclient.View
 	ViewErr error

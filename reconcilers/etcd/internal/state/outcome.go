@@ -30,7 +30,7 @@ var (
 	// ErrSkipToStatus is returned by a step after which only the status may be written.
 	ErrSkipToStatus = errors.New("only the status is left to write")
 	// ErrForeign means that an object with one of the Etcd's names belongs to somebody else.
-	ErrForeign = errors.New("it is not controlled by this Etcd: rename the Etcd, or remove that object")
+	ErrForeign = errors.New("the object exists and is not controlled by this Etcd; rename the Etcd or delete the object")
 )
 
 // Outcome collects what the steps of one reconcile report. The Frame has conditions, events, the

@@ -14,7 +14,6 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
-	"github.com/quorate/quorate/internal/conditions"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/act"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/desired"
@@ -64,7 +63,12 @@ func (r *Reconciler) CompactAndDefragment(ctx context.Context) error {
 		return err
 	}
 	if err := r.freeSpace(ctx, action, full); err != nil && !errors.Is(err, errors.ErrUnsupported) {
-		memory.FailedAt, memory.Failure = s.Clock.Now(), fmt.Sprintf("Making room has failed, and is tried again every %s: %s", failureBackoff, conditions.Sentence(err))
+		r.Out.Log.Info("cannot free space in the database", "why", err.Error())
+		what := "Compaction or disarming the alarm"
+		if failed, ok := errors.AsType[defragmentError](err); ok {
+			what = "Defragmenting member " + failed.member
+		}
+		memory.FailedAt, memory.Failure = s.Clock.Now(), fmt.Sprintf("%s failed: %s. Quorate retries every %s.", what, diagnose.CallFailure(err.Error()), failureBackoff)
 		r.Out.Warn(v1alpha1.EventUpkeepFailed, memory.Failure)
 	}
 	return nil
@@ -120,20 +124,28 @@ func (r *Reconciler) compact(ctx context.Context) (dropped bool, err error) {
 		revision, err := m.Compact(ctx)
 		if dropped = revision > 0; dropped {
 			r.State.Memory.CompactedAt = r.State.Clock.Now()
-			r.Out.Warn(v1alpha1.EventCompacted, fmt.Sprintf("The database is full, so the history before revision %d was dropped.", revision))
+			r.Out.Warn(v1alpha1.EventCompacted, fmt.Sprintf("Compacted the history before revision %d, because the database is full.", revision))
 		}
 		return err
 	})
 	return dropped, err
 }
 
+// defragmentError names the member that could not be defragmented.
+type defragmentError struct {
+	error
+	member string
+}
+
+func (e defragmentError) Unwrap() error { return e.error }
+
 func (r *Reconciler) defragment(ctx context.Context, member guard.Member) error {
 	r.Out.AgainWithin(state.RequeueWaiting)
 	began := r.State.Clock.Now()
 	if err := r.Remote.Maintain(ctx, member, func(m remote.Maintainer) error { return m.Defragment(ctx) }); err != nil {
-		return fmt.Errorf("%s: %w", member.Label(), err)
+		return defragmentError{err, member.Label()}
 	}
-	r.Out.Inform(v1alpha1.EventDefragmented, fmt.Sprintf("Member %s was defragmented in %s; %s of %s were in use.",
+	r.Out.Inform(v1alpha1.EventDefragmented, fmt.Sprintf("Defragmented member %s in %s; %s of %s were in use.",
 		member.Label(), r.State.Clock.Since(began).Round(time.Millisecond), formatBytes(member.DatabaseInUse), formatBytes(member.DatabaseSize)))
 	return nil
 }
@@ -146,6 +158,6 @@ func (r *Reconciler) disarm(ctx context.Context) error {
 		}
 	}
 	r.Out.AgainWithin(state.RequeueImmediate)
-	r.Out.Inform(v1alpha1.EventAlarmDisarmed, fmt.Sprintf("etcd takes writes again: its database has %s of %s.", formatBytes(largestMember(s).DatabaseSize), formatBytes(desired.Quota(s))))
+	r.Out.Inform(v1alpha1.EventAlarmDisarmed, fmt.Sprintf("Disarmed the NOSPACE alarm, and etcd accepts writes again. The database uses %s of its %s quota.", formatBytes(largestMember(s).DatabaseSize), formatBytes(desired.Quota(s))))
 	return nil
 }

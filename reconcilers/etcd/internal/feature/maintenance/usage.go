@@ -12,10 +12,10 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
-	"github.com/quorate/quorate/internal/conditions"
 	etcdclient "github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/desired"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/diagnose"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
 )
 
@@ -33,7 +33,7 @@ func (r *Reconciler) RecordSpace(context.Context) error {
 	}
 	r.Out.Metrics.ObserveSpace(s.Etcd, m, quota, len(s.View.Alarms))
 	if left, soon := s.Memory.Growth.Observe(s.Clock.Now(), m.DatabaseInUse, quota); soon {
-		r.Out.Warn(v1alpha1.EventQuotaAhead, fmt.Sprintf("At the present rate the database reaches its quota of %s in %.0f hours. Delete keys, keep less history, or raise the quota and spec.storage.size.", formatBytes(quota), left.Hours()))
+		r.Out.Warn(v1alpha1.EventQuotaAhead, fmt.Sprintf("At the current rate, the database will reach its quota of %s in %.0f hours. Delete keys, keep less history, or raise the quota and spec.storage.size.", formatBytes(quota), left.Hours()))
 	}
 	return nil
 }
@@ -51,13 +51,14 @@ func roundSize(size int64, previous *resource.Quantity) *resource.Quantity {
 func (r *Reconciler) describeContents(ctx context.Context) string {
 	largest, err := r.largestPrefixes(ctx)
 	if err != nil {
-		return "What fills it is not known: " + conditions.Sentence(err)
+		r.Out.Log.Info("cannot analyze the database", "why", err.Error())
+		return "Quorate could not determine which keys use the space: " + diagnose.CallFailure(err.Error()) + "."
 	}
 	var parts []string
 	for _, u := range largest {
 		parts = append(parts, fmt.Sprintf("%s in %d keys under %q", formatBytes(u.Bytes), u.Keys, u.Prefix))
 	}
-	return fmt.Sprintf("Its quota is %s, and it holds %s.", formatBytes(desired.Quota(r.State)), cmp.Or(strings.Join(parts, ", "), "no keys"))
+	return fmt.Sprintf("The quota is %s, and the database holds %s.", formatBytes(desired.Quota(r.State)), cmp.Or(strings.Join(parts, ", "), "no keys"))
 }
 
 // largestPrefixes takes its own snapshot, because a backup may be missing or older than the keys in question.

@@ -36,7 +36,7 @@ func (r *Reconciler) RestartCrashLooping(ctx context.Context) error {
 			return err
 		}
 		r.Out.AgainWithin(state.RequeueWaiting)
-		r.Out.Inform(v1alpha1.EventPodRestarted, fmt.Sprintf("Pod %s is started anew to have its disk looked at: %s.", pod.Name, diagnose.EtcdCrash(s, pod)))
+		r.Out.Inform(v1alpha1.EventPodRestarted, fmt.Sprintf("Restarting pod %s so that its agent checks the disk: %s.", pod.Name, diagnose.EtcdCrash(s, pod)))
 		return action.DeletePod(ctx, pod)
 	}
 	return nil
@@ -62,8 +62,8 @@ func (r *Reconciler) reportCrash(ordinal int) {
 		return
 	}
 	r.Out.Fail(v1alpha1.ErrReplaceMember, fmt.Sprintf(
-		"member %s does not start: %s. If its log blames the disk, replace the member, which the others can do without: %s",
-		s.Names.Pod(ordinal), diagnose.EtcdCrash(s, s.Pod(ordinal)), diagnose.ReplaceCommand(s.Names, ordinal)))
+		"Member %s does not start: %s. %s",
+		s.Names.Pod(ordinal), diagnose.EtcdCrash(s, s.Pod(ordinal)), diagnose.CrashRemedy(s, ordinal)))
 	r.Out.AgainWithin(state.RequeueWaiting)
 }
 
@@ -88,7 +88,7 @@ func (r *Reconciler) RestartPossiblyRemoved(ctx context.Context) error {
 	}
 	r.Out.AgainWithin(state.RequeueWaiting)
 	for _, i := range ordinals {
-		r.Out.Inform(v1alpha1.EventPodRestarted, fmt.Sprintf("Pod %s is restarted: its etcd ends by itself, and its agent is to say why.", s.Names.Pod(i)))
+		r.Out.Inform(v1alpha1.EventPodRestarted, fmt.Sprintf("Restarting pod %s, whose etcd keeps exiting, so that its agent checks whether the member was removed.", s.Names.Pod(i)))
 		if err := action.DeletePod(ctx, s.Pod(i)); err != nil {
 			return err
 		}

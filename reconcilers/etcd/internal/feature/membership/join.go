@@ -36,22 +36,24 @@ func (r *Reconciler) RecordSource(ctx context.Context) error {
 	if source == nil {
 		return nil
 	}
-	r.Out.SetCondition(v1alpha1.ConditionBootstrappedWithExistingCluster, false, v1alpha1.ReasonJoining, "Members have yet to join the source's cluster.")
+	r.Out.SetCondition(v1alpha1.ConditionBootstrappedWithExistingCluster, false, v1alpha1.ReasonJoining, "The members have not joined the existing cluster yet.")
 	if s.HasFormed() {
 		return nil
 	}
 	view, err := r.Remote.ListMembersAt(ctx, render.Strings(source.ClientEndpoints))
 	if err != nil {
-		code := v1alpha1.ErrListMembers
+		r.Out.Log.Info("cannot list the members of the existing cluster", "why", err.Error())
+		code, cause := v1alpha1.ErrListMembers, diagnose.CallFailure(err.Error())
 		if errors.Is(err, remote.ErrTLS) {
-			code = v1alpha1.ErrReadTLS
+			code, cause = v1alpha1.ErrReadTLS, conditions.OneLine(err)
 		}
-		r.Out.Fail(code, "the source does not answer, and nothing is started before it does: "+conditions.OneLine(err))
+		r.Out.Fail(code, fmt.Sprintf("Cannot reach the existing cluster at %s: %s. No pod starts until it responds; check spec.etcd.bootstrapWithExistingCluster.clientEndpoints.",
+			strings.Join(render.Strings(source.ClientEndpoints), ", "), cause))
 		r.Out.AgainWithin(state.RequeueWaiting)
 		return nil
 	}
 	if err := r.matchSourceRelease(view); err != nil {
-		r.Out.Fail(v1alpha1.ErrVersion, "nothing is started: "+conditions.OneLine(err)+". Correct "+desired.ReleaseField(s))
+		r.Out.Fail(v1alpha1.ErrVersion, "Cannot start the members: "+conditions.OneLine(err)+". Correct "+desired.ReleaseField(s)+".")
 		r.Out.AgainWithin(state.RequeueBlocked)
 		return nil
 	}
@@ -76,7 +78,7 @@ func (r *Reconciler) matchSourceRelease(source *etcdclient.View) error {
 		r.Out.Status.Version = v1alpha1.Release(newest.String())
 	}
 	if _, requested := desired.RequestedImage(r.State); running.Allows(requested) != nil {
-		return fmt.Errorf("etcd %s does not fit the source's cluster: %w", requested, running.Allows(requested))
+		return fmt.Errorf("etcd %s is incompatible with the existing cluster: %w", requested, running.Allows(requested))
 	}
 	return nil
 }
@@ -152,12 +154,12 @@ func (r *Reconciler) ReportForeignVolumes(context.Context) error {
 	if len(clusters) == 0 {
 		return nil
 	}
-	own := "this Etcd would form a new one"
+	own := "this Etcd would create a new cluster"
 	if s.HasFormed() {
-		own = fmt.Sprintf("this Etcd's is %s", s.Etcd.Status.ClusterID)
+		own = fmt.Sprintf("this Etcd has cluster %s", s.Etcd.Status.ClusterID)
 	}
 	r.Out.FailFirst(v1alpha1.ErrKeptVolumes, fmt.Sprintf(
-		"the volumes that the members found belong to cluster %s, and %s; nothing is changed on them. To take them over, delete this Etcd, which keeps its volumes, and create it anew with spec.storage.adoptClusterID: %s. If nobody needs them, delete the PersistentVolumeClaims %s and the pods",
+		"The existing PVCs hold data of cluster %s, but %s; Quorate leaves them unchanged. To adopt them, delete this Etcd, which keeps its PVCs, and recreate it with spec.storage.adoptClusterID: %s. If you do not need the data, delete the PVCs %s and their pods.",
 		strings.Join(clusters, " and "), own, clusters[0], strings.Join(pvcs, ", ")))
 	r.Out.AgainWithin(state.RequeueWaiting)
 	return nil

@@ -25,7 +25,7 @@ func (r *Reconciler) Leave(ctx context.Context) (done bool, _ error) {
 	if len(s.ForeignMembers()) == 0 || len(own) == 0 {
 		return true, nil
 	}
-	r.Out.Await(fmt.Sprintf("%d members leave the shared cluster, one by one.", len(own)))
+	r.Out.Await(fmt.Sprintf("Removing this Etcd's members from the shared cluster, one at a time: %d remaining.", len(own)))
 	if err := r.removeNext(ctx, own, true); err != nil || !r.Act.HasActed() || len(own) > 1 {
 		return false, err
 	}
@@ -44,9 +44,9 @@ func (r *Reconciler) mayLeaveUnanswered() bool {
 		return true
 	}
 	if s.Clock.Since(s.Etcd.DeletionTimestamp.Time) < s.ProgressDeadline() {
-		r.Out.Await(fmt.Sprintf("The shared cluster gives no member list, so members cannot leave it safely; they are left in it after %s.", s.ProgressDeadline()))
+		r.Out.Await(fmt.Sprintf("The shared cluster does not respond, so this Etcd's members cannot be removed from it safely. After %s, the deletion continues without removing them.", s.ProgressDeadline()))
 		return false
 	}
-	r.Out.Warn(v1alpha1.EventMembersAbandoned, fmt.Sprintf("The shared cluster has given no member list for %s: this Etcd's members stay in its list. Remove them there; their volumes are kept here.", s.ProgressDeadline()))
+	r.Out.Warn(v1alpha1.EventMembersAbandoned, fmt.Sprintf("The shared cluster has not responded for %s, so this Etcd's members were not removed from it. Remove them yourself; their PVCs are kept.", s.ProgressDeadline()))
 	return true
 }

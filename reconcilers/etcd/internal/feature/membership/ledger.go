@@ -23,7 +23,7 @@ func (r *Reconciler) recordIntent(ctx context.Context, action *act.Action, m gua
 	status := r.Out.Status
 	ledger, ok := guard.Ledger(status.RemovedMembers).Intend(etcdclient.FormatID(m.ID), status.ClusterID, m.Label(), r.State.Clock.Now())
 	if !ok {
-		r.Out.Fail(v1alpha1.ErrLedgerFull, fmt.Sprintf("member %s not removed: 64 removals are recorded that no member list has confirmed; heal the cluster", m.Label()))
+		r.Out.Fail(v1alpha1.ErrLedgerFull, fmt.Sprintf("Cannot remove member %s: status.removedMembers is full with 64 unconfirmed removals. Fix the unhealthy members so that the removals can complete.", m.Label()))
 		r.Out.AgainWithin(state.RequeueBlocked)
 		return false, nil
 	}
@@ -75,9 +75,9 @@ func (r *Reconciler) confirmRemovals(ctx context.Context) error {
 		}
 	}
 	if len(removed) == 1 {
-		r.Out.Inform(v1alpha1.EventMemberRemoved, fmt.Sprintf("Member %s is no member any more.", removed[0]))
+		r.Out.Inform(v1alpha1.EventMemberRemoved, fmt.Sprintf("Removed member %s.", removed[0]))
 	} else if len(removed) > 1 {
-		r.Out.Inform(v1alpha1.EventMemberRemoved, fmt.Sprintf("Members %s are no members any more.", strings.Join(removed, ", ")))
+		r.Out.Inform(v1alpha1.EventMemberRemoved, fmt.Sprintf("Removed members %s.", strings.Join(removed, ", ")))
 	}
 	r.Out.Status.RemovedMembers = after
 	return r.Out.WriteStatus(ctx)

@@ -7,9 +7,9 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
-	"github.com/quorate/quorate/internal/conditions"
 	etcdclient "github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/act"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/diagnose"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
 )
 
@@ -28,17 +28,17 @@ func (r *Reconciler) removeNext(ctx context.Context, candidates []guard.Member, 
 	case !ok:
 		return nil
 	case !verdict.Safe:
-		r.reportUnsafe(next, fmt.Sprintf("removal would break quorum (%s)", verdict.Why))
+		r.reportUnsafe(next, fmt.Sprintf("the removal would break quorum (%s)", verdict.Why))
 		return nil
 	case s.StoppingPod() != "":
-		r.Out.Await(fmt.Sprintf("No member is removed while pod %s ends.", s.StoppingPod()))
+		r.Out.Await(fmt.Sprintf("Waiting for pod %s to terminate before removing a member.", s.StoppingPod()))
 		return nil
 	}
 	action, err := r.Act.Begin(ctx)
 	if action == nil {
 		return err
 	}
-	r.Out.Log.Info("may be removed", "member", next.Label(), "id", etcdclient.FormatID(next.ID), "why", verdict.Why)
+	r.Out.Log.Info("the member can be removed safely", "member", next.Label(), "id", etcdclient.FormatID(next.ID), "why", verdict.Why)
 	if recorded, err := r.recordIntent(ctx, action, next); err != nil || !recorded {
 		return err
 	}
@@ -57,7 +57,7 @@ func (r *Reconciler) removeNext(ctx context.Context, candidates []guard.Member, 
 }
 
 func (r *Reconciler) reportUnsafe(m guard.Member, why string) {
-	r.Out.Fail(v1alpha1.ErrQuorumUnsafeMemberRemoval, fmt.Sprintf("member %s not removed: %s; requeuing until the cluster is healthy", m.Label(), why))
+	r.Out.Fail(v1alpha1.ErrQuorumUnsafeMemberRemoval, fmt.Sprintf("Cannot remove member %s: %s. Quorate retries until the cluster is healthy.", m.Label(), why))
 	r.Out.Metrics.CountRefusal(r.State.Etcd, v1alpha1.ErrQuorumUnsafeMemberRemoval)
 	r.Out.AgainWithin(state.RequeueBlocked)
 }
@@ -70,14 +70,15 @@ func (r *Reconciler) removeMember(ctx context.Context, action *act.Action, leavi
 	}
 	switch err := action.RemoveMember(ctx, urls, m); {
 	case errors.Is(err, etcdclient.ErrUnhealthy) && isRecentlyIntended(r.State, m):
-		r.Out.Await(fmt.Sprintf("Member %s is removed once etcd has seen its members connected for a while.", m.Label()))
+		r.Out.Await(fmt.Sprintf("Waiting to remove member %s: etcd requires its members to have been connected for a few seconds.", m.Label()))
 	case errors.Is(err, etcdclient.ErrUnhealthy):
-		r.reportUnsafe(m, fmt.Sprintf("etcd itself refuses (%s)", conditions.OneLine(err)))
+		r.reportUnsafe(m, fmt.Sprintf("etcd rejected the removal (%s)", diagnose.CallFailure(err.Error())))
 	case err != nil:
-		r.Out.Fail(v1alpha1.ErrRemoveMember, fmt.Sprintf("member %s: %s", m.Label(), conditions.OneLine(err)))
+		r.Out.Log.Info("cannot remove a member", "member", m.Label(), "why", err.Error())
+		r.Out.Fail(v1alpha1.ErrRemoveMember, fmt.Sprintf("Cannot remove member %s: %s. Quorate will retry.", m.Label(), diagnose.CallFailure(err.Error())))
 		r.Out.AgainWithin(state.RequeueWaiting)
 	default:
-		r.Out.Log.Info("removed", "member", m.Label(), "id", etcdclient.FormatID(m.ID))
+		r.Out.Log.Info("removed a member", "member", m.Label(), "id", etcdclient.FormatID(m.ID))
 		r.Out.AgainWithin(state.RequeueImmediate)
 	}
 }
@@ -87,9 +88,10 @@ func (r *Reconciler) removeMember(ctx context.Context, action *act.Action, leavi
 func (r *Reconciler) lockSharedCluster(ctx context.Context) (unlock func()) {
 	release, err := r.Remote.Lock(ctx)
 	if err != nil {
-		text := "the lock of the shared cluster was not to be had: " + conditions.OneLine(err)
+		r.Out.Log.Info("cannot acquire the lock of the shared cluster", "why", err.Error())
+		text := "Cannot acquire the lock of the shared cluster: " + diagnose.CallFailure(err.Error()) + ". Quorate will retry."
 		if errors.Is(err, etcdclient.ErrLocked) {
-			text = "another Etcd that shares this cluster changes its membership just now; it is this one's turn after that"
+			text = "Another Etcd that shares this cluster is changing the membership. Quorate is waiting for its lock."
 		}
 		r.Out.Fail(v1alpha1.ErrLockHeld, text)
 		r.Out.AgainWithin(state.RequeueWaiting)
@@ -97,7 +99,7 @@ func (r *Reconciler) lockSharedCluster(ctx context.Context) (unlock func()) {
 	}
 	return func() {
 		if err := release(); err != nil {
-			r.Out.Log.Info("the lock of the shared cluster was not released, and will expire", "why", err.Error())
+			r.Out.Log.Info("cannot release the lock of the shared cluster, which will expire", "why", err.Error())
 		}
 	}
 }

@@ -37,28 +37,28 @@ func (r *Reconciler) replaceIfLost(ctx context.Context, ordinal int) error {
 	s, pod := r.State, r.State.Pod(ordinal)
 	m, listed := s.Member(ordinal)
 	if pod == nil && listed && m.Learner && s.PodCreationFailure != "" && sinceLastTransition(s) >= r.LearnerGrace {
-		return r.removeLost(ctx, m, "its pod cannot be created, and it keeps others from joining")
+		return r.removeLost(ctx, m, "its pod cannot be created, and it blocks other members from joining")
 	}
 	if pod == nil || !pod.DeletionTimestamp.IsZero() || listed && m.Started && m.Healthy {
 		return nil
 	}
 	switch result := diagnose.AgentResult(pod); {
 	case result.Cause == agent.CausePermanentlyRemoved:
-		return r.replaceVolume(ctx, ordinal, "its disk is that of a removed member")
+		return r.replaceVolume(ctx, ordinal, "its volume belongs to a removed member")
 	case result.Cause == agent.CauseDiskLost && !listed:
-		return r.replaceVolume(ctx, ordinal, "its disk was lost")
+		return r.replaceVolume(ctx, ordinal, "its data was lost")
 	case result.Cause == agent.CauseDiskLost:
 		if isLostMember(result, m) {
-			return r.removeLost(ctx, m, "its disk was lost")
+			return r.removeLost(ctx, m, "its data was lost")
 		}
 	case result.Cause == agent.CauseOtherCluster, result.Cause == agent.CauseCopiedVolume, result.Cause == agent.CauseCheckFailed:
 		r.Out.Fail(v1alpha1.ErrReplaceMember, fmt.Sprintf(
-			"member %s refuses to start, and its volume may hold what nobody else has: %s. If it is not needed, delete PersistentVolumeClaim %s and the pod",
+			"Member %s cannot start: %s. Its volume may hold the only copy of some data. If you do not need the data, delete PVC %s and the pod.",
 			pod.Name, diagnose.WithoutIDs(result.Text), s.Names.PVC(ordinal)))
 	case diagnose.IsPrepared(pod) && !listed:
 		return r.restartRemoved(ctx, ordinal)
 	case listed && m.Learner && s.Clock.Since(pod.CreationTimestamp.Time) >= r.LearnerGrace && !hasEverRun(pod):
-		return r.removeLost(ctx, m, "its pod cannot run, and it keeps others from joining")
+		return r.removeLost(ctx, m, "its pod cannot run, and it blocks other members from joining")
 	}
 	return nil
 }
@@ -88,7 +88,7 @@ func sinceLastTransition(s *state.Observed) time.Duration {
 }
 
 func (r *Reconciler) removeLost(ctx context.Context, m guard.Member, why string) error {
-	r.Out.Log.Info("is to be replaced", "member", m.Label(), "id", etcdclient.FormatID(m.ID), "why", why)
+	r.Out.Log.Info("replacing a member", "member", m.Label(), "id", etcdclient.FormatID(m.ID), "why", why)
 	return r.RemoveNext(ctx, []guard.Member{m})
 }
 
@@ -99,9 +99,9 @@ func (r *Reconciler) restartRemoved(ctx context.Context, ordinal int) error {
 	if action == nil {
 		return err
 	}
-	pod, text := r.State.Pod(ordinal), "Member %s was removed by somebody else; its pod is started anew."
+	pod, text := r.State.Pod(ordinal), "Restarting pod %s, because its member was removed outside of this Etcd."
 	if r.State.HasTerminatingPVC(ordinal) {
-		text = "Member %s gets a new volume: its PVC was deleted."
+		text = "Replacing the volume of member %s: its PVC was deleted."
 	}
 	r.Out.Inform(v1alpha1.EventMemberReplaced, fmt.Sprintf(text, pod.Name))
 	r.Out.AgainWithin(state.RequeueImmediate)
@@ -125,7 +125,7 @@ func (r *Reconciler) replaceVolume(ctx context.Context, ordinal int, why string)
 	if err := action.DeletePVCs(ctx, pvcs...); err != nil {
 		return err
 	}
-	r.Out.Inform(v1alpha1.EventMemberReplaced, fmt.Sprintf("Member %s gets a new volume: %s.", pod.Name, why))
+	r.Out.Inform(v1alpha1.EventMemberReplaced, fmt.Sprintf("Replacing the volume of member %s: %s.", pod.Name, why))
 	return action.DeletePod(ctx, pod)
 }
 
@@ -138,7 +138,7 @@ func (r *Reconciler) ReplaceTerminating(ctx context.Context) error {
 			return err
 		}
 		if slices.ContainsFunc(s.TerminatingVoters(), s.HoldsNeededData) {
-			r.Out.HoldChanges(v1alpha1.ReasonBlocked, "Hibernation waits. "+diagnose.TerminatingPVCs(s))
+			r.Out.HoldChanges(v1alpha1.ReasonBlocked, "Hibernation is blocked. "+diagnose.TerminatingPVCs(s))
 		}
 	}
 	ordinals := s.TerminatingVoters()

@@ -41,7 +41,7 @@ func (r *Reconciler) RecordScaleOperation(ctx context.Context) error {
 	e, before := r.State.Etcd, r.Out.Status.ScaleOperation
 	switch op := guard.Detect(r.State.Recorded()); {
 	case op == nil && before != nil:
-		r.Out.Inform(v1alpha1.EventScaleOperationEnded, fmt.Sprintf("%s from %d to %d members was taken back before anything was done.", before.Type, before.From, before.To))
+		r.Out.Inform(v1alpha1.EventScaleOperationEnded, fmt.Sprintf("%s from %d to %d members was canceled before it started.", before.Type, before.From, before.To))
 		fallthrough
 	case op == nil:
 		r.clearScaleOperation()
@@ -68,7 +68,7 @@ func (r *Reconciler) setScaleOperation(kind v1alpha1.ScaleOperationType, from, t
 
 func (r *Reconciler) clearScaleOperation() {
 	r.Out.Status.ScaleOperation = nil
-	r.Out.SetCondition(v1alpha1.ConditionScaleOperationInProgress, false, v1alpha1.ReasonNoScaleOperation, "No membership change is on its way.")
+	r.Out.SetCondition(v1alpha1.ConditionScaleOperationInProgress, false, v1alpha1.ReasonNoScaleOperation, "No membership change is in progress.")
 }
 
 // ScaleIn takes one step towards removing the next member that the scale operation does not want.
@@ -150,9 +150,9 @@ func (r *Reconciler) FinishScaleOperation(ctx context.Context) error {
 		return nil
 	}
 	if op.Type == v1alpha1.ScaleOut && s.JoiningSource() != nil {
-		r.Out.SetCondition(v1alpha1.ConditionBootstrappedWithExistingCluster, true, v1alpha1.ReasonJoined, "Every member is a voter of the source's cluster.")
+		r.Out.SetCondition(v1alpha1.ConditionBootstrappedWithExistingCluster, true, v1alpha1.ReasonJoined, "All members have joined the existing cluster as voters.")
 	}
-	r.Out.Inform(v1alpha1.EventScaleOperationEnded, fmt.Sprintf("%s from %d to %d members is done.", op.Type, op.From, op.To))
+	r.Out.Inform(v1alpha1.EventScaleOperationEnded, fmt.Sprintf("%s from %d to %d members is complete.", op.Type, op.From, op.To))
 	r.Out.Metrics.ObserveScaleDuration(s.Etcd, s.Clock.Since(op.StartedAt.Time))
 	r.clearScaleOperation()
 	r.Out.RemoveConditions(v1alpha1.ConditionStalled)

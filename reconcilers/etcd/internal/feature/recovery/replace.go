@@ -59,9 +59,9 @@ func (r *Reconciler) ReplaceCluster(ctx context.Context) error {
 	}
 	switch failed, permanent := errors.AsType[permanentError](err); {
 	case permanent && r.operation != nil:
-		err = r.pause(ctx, r.operation, "It is called off: "+conditions.Sentence(failed))
+		err = r.pause(ctx, r.operation, "The operation was aborted: "+conditions.Sentence(failed))
 	case permanent:
-		r.Out.Fail(v1alpha1.ErrRestoreFrom, "the Etcd does not start yet: "+conditions.OneLine(failed)+". It is tried again, and spec.etcd.restoreFrom can be corrected")
+		r.Out.Fail(v1alpha1.ErrRestoreFrom, "Cannot restore the snapshot: "+conditions.OneLine(failed)+". Quorate will retry; correct spec.etcd.restoreFrom if it is wrong.")
 		err = nil
 	}
 	return cmp.Or(err, state.ErrSkipToStatus)
@@ -84,7 +84,7 @@ func (r *Reconciler) stopAndSeed(ctx context.Context) error {
 		return err
 	}
 	if pvc := r.State.AwaitedPVC(); pvc != "" {
-		return r.reportWait(ctx, "The members are stopped. PVC "+pvc+" is created again with its data, once the Terminating one is gone.")
+		return r.reportWait(ctx, "The members have stopped. PVC "+pvc+" will be recreated with its data once the Terminating PVC is gone.")
 	}
 	if recorded := r.Out.Status.Recovery; recorded.Step == v1alpha1.RecoveryStopping {
 		recorded.Step, recorded.Since = v1alpha1.RecoverySeeding, r.State.Now()
@@ -114,7 +114,7 @@ func (r *Reconciler) stopMembers(ctx context.Context) (stopped bool, _ error) {
 		return false, err
 	}
 	if s.Set == nil || s.SetReplicas() > 0 || s.Set.Status.ObservedGeneration != s.Set.Generation {
-		return false, r.reportWait(ctx, "The members are stopped.")
+		return false, r.reportWait(ctx, "Stopping the members.")
 	}
 	if err := r.Observe.RefreshPods(ctx); err != nil {
 		return false, err
@@ -130,11 +130,11 @@ func (r *Reconciler) stopMembers(ctx context.Context) (stopped bool, _ error) {
 		left = append(left, pod.Name)
 		isAbandoned := slices.Contains(s.Etcd.Status.Recovery.Abandoned, pod.Name)
 		if at := pod.DeletionTimestamp; at != nil && s.Clock.Since(at.Time) > stopTimeout && (len(pod.Finalizers) > 0 || !isAbandoned) {
-			return false, permanentError{fmt.Errorf("pod %s does not end, and may still serve the old cluster. Bring node %s back, or turn it off and give the member up with --without (spec.without)", pod.Name, pod.Spec.NodeName)}
+			return false, permanentError{fmt.Errorf("pod %s is stuck terminating, and may still serve the old cluster. Bring node %s back, or power it off and exclude the member with --without (spec.without)", pod.Name, pod.Spec.NodeName)}
 		}
 	}
 	if len(left) > 0 {
-		return false, r.reportWait(ctx, "The members are stopped; still there: "+strings.Join(left, ", ")+".")
+		return false, r.reportWait(ctx, "Waiting for these pods to terminate: "+strings.Join(left, ", ")+".")
 	}
 	return true, nil
 }
@@ -190,7 +190,7 @@ func (r *Reconciler) commit(ctx context.Context, seeded seed.Result) error {
 	status.Lineage = &lineage
 	status.ClusterID, status.Members, status.RemovedMembers = etcdclient.FormatID(uint64(seeded.ClusterID)), nil, nil
 	status.Recovery.Step, status.Recovery.Since = v1alpha1.RecoveryRejoining, r.State.Now()
-	text := fmt.Sprintf("Cluster %s begins on %s at revision %d.", status.ClusterID, status.Recovery.Founder.Name, seeded.Revision)
+	text := fmt.Sprintf("Created cluster %s on %s at revision %d.", status.ClusterID, status.Recovery.Founder.Name, seeded.Revision)
 	r.Out.Inform(v1alpha1.ReasonRestored, text)
 	if err := r.Out.WriteStatus(ctx); err != nil {
 		return err
@@ -209,12 +209,12 @@ func (r *Reconciler) awaitRejoin(ctx context.Context) error {
 	var text string
 	switch unhealthy := diagnose.UnhealthyMembers(s); {
 	case s.Replicas() == 0:
-		return r.Operations.report(ctx, r.operation, v1alpha1.PhaseRunning, status.Recovery.Step, "The Etcd sleeps. The members join when it wakes.")
+		return r.Operations.report(ctx, r.operation, v1alpha1.PhaseRunning, status.Recovery.Step, "The Etcd is hibernated. The members will join when it resumes.")
 	case s.View == nil:
 		founder, _ := s.Names.Ordinal(status.Recovery.Founder.Name)
-		text = status.Recovery.Founder.Name + " starts the new cluster" + diagnose.ProblemSuffix(s, founder)
+		text = "Starting the new cluster on " + status.Recovery.Founder.Name + diagnose.ProblemSuffix(s, founder)
 	case len(unhealthy) > 0:
-		text = fmt.Sprintf("The new cluster takes writes, and %d of %d members have joined", s.Replicas()-len(unhealthy), s.Replicas())
+		text = fmt.Sprintf("The new cluster accepts writes, and %d of %d members have joined", s.Replicas()-len(unhealthy), s.Replicas())
 		if problems, remedies := diagnose.Problems(s); late {
 			text += ": " + strings.Join(unhealthy, "; ")
 		} else if len(remedies) > 0 {
@@ -223,13 +223,13 @@ func (r *Reconciler) awaitRejoin(ctx context.Context) error {
 	default:
 		r.Out.AgainWithin(state.RequeueImmediate)
 		return r.Operations.report(ctx, r.operation, v1alpha1.PhaseCompleted, "",
-			fmt.Sprintf("%d members are healthy voters of cluster %s, which began at revision %d.", s.Replicas(), status.ClusterID, status.Lineage.Revision))
+			fmt.Sprintf("Cluster %s started at revision %d and has %s.", status.ClusterID, status.Lineage.Revision, diagnose.Count(s.Replicas(), "healthy voter")))
 	}
 	if !late {
 		r.Out.Failures = slices.DeleteFunc(r.Out.Failures, func(f state.Failure) bool { return f.Code == v1alpha1.ErrListMembers })
 		return r.reportWait(ctx, diagnose.WithPeriod(text))
 	}
-	err := r.reportWait(ctx, diagnose.WithPeriod(text)+" This takes too long. Heal what is named, or delete the operation to scale the Etcd or to restore it again.")
+	err := r.reportWait(ctx, diagnose.WithPeriod(text)+" The progress deadline has passed. Fix these members, or delete the EtcdOperation so that you can scale or restore the Etcd again.")
 	r.Out.Wait.Reason = v1alpha1.ReasonDeadlineExceeded
 	return err
 }

@@ -60,9 +60,9 @@ func (r *Reconciler) runSeedPod(ctx context.Context) (*seed.Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	text := fmt.Sprintf("Pod %s builds the new cluster on the volume of %s; its log shows how far it is", s.Names.SeedPod(), s.Etcd.Status.Recovery.Founder.Name)
+	text := fmt.Sprintf("Pod %s is building the new cluster on the volume of %s (its logs show the progress)", s.Names.SeedPod(), s.Etcd.Status.Recovery.Founder.Name)
 	if pod != nil && diagnose.PodProblem(s, pod).Text != "" {
-		text += "; " + diagnose.PodProblem(s, pod).Text
+		text += ": " + diagnose.PodProblem(s, pod).Text
 	}
 	return nil, r.reportWait(ctx, diagnose.WithPeriod(text))
 }
@@ -94,7 +94,7 @@ func seedResult(s *state.Observed, pod *corev1.Pod) (*seed.Result, error) {
 			return &result, nil
 		}
 	}
-	return nil, permanentError{fmt.Errorf("pod %s has ended without a result", pod.Name)}
+	return nil, permanentError{fmt.Errorf("pod %s exited without a result", pod.Name)}
 }
 
 // seedFailure returns nil while the pod is worth waiting for.
@@ -110,9 +110,9 @@ func seedFailure(s *state.Observed, pod *corev1.Pod) error {
 	}
 	switch age := s.Clock.Since(pod.CreationTimestamp.Time); {
 	case pod.Status.Phase == corev1.PodFailed:
-		return permanentError{fmt.Errorf("pod %s has failed: %s", pod.Name, cmp.Or(pod.Status.Message, "it was ended from outside"))}
+		return permanentError{fmt.Errorf("pod %s has failed: %s", pod.Name, cmp.Or(pod.Status.Message, "it was terminated externally"))}
 	case age > seedTimeout, age > s.ProgressDeadline() && pod.Status.Phase == corev1.PodPending, pod.DeletionTimestamp != nil && s.Clock.Since(pod.DeletionTimestamp.Time) > stopTimeout:
-		return permanentError{fmt.Errorf("pod %s takes too long: %s", pod.Name, cmp.Or(diagnose.PodProblem(s, pod).Text, "see its events"))}
+		return permanentError{fmt.Errorf("pod %s timed out: %s", pod.Name, cmp.Or(diagnose.PodProblem(s, pod).Text, "check its events"))}
 	}
 	return nil
 }

@@ -46,24 +46,30 @@ func (r *Reconciler) SnapshotBeforeChange(ctx context.Context) error {
 	if request.Done {
 		return nil
 	}
+	if change == beforeHibernation {
+		change = "hibernation"
+	}
 	var skipped []string
 	for _, b := range own {
 		switch why := guard.SnapshotFailure(&b, s.Clock.Since(request.Since.Time), s.ProgressDeadline()); {
 		case guard.Answered(request, b.Status.Snapshots, s.Clock.Now()):
 		case why == "":
-			r.Out.HoldChanges(v1alpha1.ReasonTakingSnapshot, fmt.Sprintf("EtcdBackup %s takes a snapshot before %s.", b.Name, change))
+			r.Out.HoldChanges(v1alpha1.ReasonTakingSnapshot, fmt.Sprintf("Waiting for EtcdBackup %s to take a snapshot before %s.", b.Name, change))
 		case b.Spec.HoldChanges:
-			r.Out.HoldChanges(v1alpha1.ReasonTakingSnapshot, fmt.Sprintf("To go on without it, unset spec.holdChanges of EtcdBackup %s.", b.Name))
-			r.Out.Fail(v1alpha1.ErrSnapshotBefore, fmt.Sprintf("The snapshot before %s is still missing. %s", change, why))
+			r.Out.HoldChanges(v1alpha1.ReasonTakingSnapshot, fmt.Sprintf("The change is waiting for a snapshot. To continue without one, unset spec.holdChanges of EtcdBackup %s.", b.Name))
+			r.Out.Fail(v1alpha1.ErrSnapshotBefore, fmt.Sprintf("The snapshot before %s has not been taken yet. %s", change, why))
 		default:
 			skipped = append(skipped, why)
 		}
 	}
 	if request.Done = !r.Out.ChangesHeld; request.Done && len(skipped) > 0 {
-		r.Out.Warn(v1alpha1.EventSnapshotSkipped, fmt.Sprintf("No snapshot was taken before %s, which goes on. %s", change, strings.Join(skipped, " ")))
+		r.Out.Warn(v1alpha1.EventSnapshotSkipped, fmt.Sprintf("Continuing with %s without a snapshot. %s", change, strings.Join(skipped, " ")))
 	}
 	return r.Out.WriteStatus(ctx)
 }
+
+// beforeHibernation is a stored value of status.snapshotRequest.before.
+const beforeHibernation = "sleep"
 
 // riskyChange names the imminent change that a snapshot should precede, or is empty.
 func riskyChange(s *state.Observed, releaseHeld bool) string {
@@ -74,7 +80,7 @@ func riskyChange(s *state.Observed, releaseHeld bool) string {
 	changes := image != render.EtcdImageOf(s.Set) && (!release.Known() || release != render.ReleaseOf(s.Set))
 	switch op := s.Etcd.Status.ScaleOperation; {
 	case s.Replicas() == 0:
-		return "sleep"
+		return beforeHibernation
 	case changes && !releaseHeld && s.Running().Reaches(release) == nil:
 		// A downgrade gets two snapshots, because only the second can be restored into the older release.
 		if s.Running().Downgrades(release) {
@@ -126,15 +132,15 @@ func (r *Reconciler) verifySnapshot(ctx context.Context) (v verifiedSnapshot, er
 	e, release := r.State.Etcd, desired.Params(r.State, r.Out).Release
 	switch needs := guard.ReleaseOf(v.ClusterVersion); {
 	case errors.Is(err, store.ErrNotFound):
-		return v, fmt.Errorf("there is no whole snapshot %s in %s", name, v.store.Place())
+		return v, fmt.Errorf("snapshot %s is missing or incomplete in %s", name, v.store.Place())
 	case errors.Is(err, snapshot.ErrUnproved):
-		return v, fmt.Errorf("snapshot %s was taken with another identity than that of Secret %s, or its metadata was changed", name, v.backup.Spec.IdentityRef.Name)
+		return v, fmt.Errorf("snapshot %s was not signed with the identity in Secret %s, or its metadata was changed", name, v.backup.Spec.IdentityRef.Name)
 	case err != nil:
 		return v, err
 	case r.operation != nil && (v.Namespace != e.Namespace || v.Cluster != e.Name):
-		return v, fmt.Errorf("snapshot %s is of Etcd %s/%s; create a new Etcd from it with spec.etcd.restoreFrom", name, v.Namespace, v.Cluster)
+		return v, fmt.Errorf("snapshot %s belongs to Etcd %s/%s; create a new Etcd from it with spec.etcd.restoreFrom", name, v.Namespace, v.Cluster)
 	case release.Known() && needs.Minor > release.Minor:
-		return v, fmt.Errorf("snapshot %s is of etcd %s, and %s does not start on it; raise %s", name, needs, release, desired.ReleaseField(r.State))
+		return v, fmt.Errorf("snapshot %s was taken with etcd %s, and etcd %s cannot read it; raise %s", name, needs, release, desired.ReleaseField(r.State))
 	}
 	_, err = v.store.Stat(ctx, v.Name)
 	return v, err
@@ -149,7 +155,7 @@ func (r *Reconciler) snapshotSource(ctx context.Context) (*v1alpha1.EtcdBackup, 
 	choice := r.operation.Spec.Restore
 	b, err := cycle.Get[v1alpha1.EtcdBackup](ctx, r.Live, n.Key(choice.BackupRef.Name))
 	if err == nil && (b == nil || b.Spec.EtcdRef.Name != n.Etcd.Name) {
-		err = fmt.Errorf("there is no EtcdBackup %s of this Etcd", choice.BackupRef.Name)
+		err = fmt.Errorf("this Etcd has no EtcdBackup named %s", choice.BackupRef.Name)
 	}
 	return b, choice.Snapshot, err
 }

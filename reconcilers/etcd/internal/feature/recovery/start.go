@@ -52,7 +52,7 @@ func (r *Reconciler) StartOperation(ctx context.Context) error {
 	s := r.State
 	if !r.Enabled {
 		if s.Etcd.Status.Recovery != nil || startsFromSnapshot(s) {
-			return errors.New("the Etcd is to be restored, and this manager cannot read EtcdBackups and EtcdOperations")
+			return errors.New("cannot restore the Etcd: this manager cannot read EtcdBackups and EtcdOperations")
 		}
 		return nil
 	}
@@ -109,7 +109,7 @@ func (r *Reconciler) resume(ctx context.Context, open []*v1alpha1.EtcdOperation)
 // ends at once, so that it cannot start by itself in a later outage.
 func (r *Reconciler) start(ctx context.Context, op *v1alpha1.EtcdOperation) error {
 	if r.operation != nil {
-		return r.pause(ctx, op, fmt.Sprintf("EtcdOperation %s came first.", r.operation.Name))
+		return r.pause(ctx, op, fmt.Sprintf("EtcdOperation %s is already in progress.", r.operation.Name))
 	}
 	plan := planOperation(r.State, op)
 	if plan.Blocked != "" {
@@ -123,7 +123,7 @@ func (r *Reconciler) start(ctx context.Context, op *v1alpha1.EtcdOperation) erro
 	if !waits && op.Spec.Restore != nil {
 		if waits, err = r.prepareRestore(ctx); err != nil {
 			r.operation = nil
-			return r.pause(ctx, op, "It cannot begin: "+conditions.Sentence(err))
+			return r.pause(ctx, op, "The operation cannot start: "+conditions.Sentence(err))
 		}
 	}
 	if waits {
@@ -133,7 +133,7 @@ func (r *Reconciler) start(ctx context.Context, op *v1alpha1.EtcdOperation) erro
 	r.Out.Status.Recovery = &v1alpha1.Recovery{
 		Operation: op.Name, Token: string(op.UID), Step: v1alpha1.RecoveryStopping, Since: r.State.Now(), Founder: plan.Founder, Abandoned: plan.Abandoned,
 	}
-	r.Out.Inform(v1alpha1.ReasonRestoreStarted, fmt.Sprintf("EtcdOperation %s (%s) stops all members; the new cluster begins on %s.", op.Name, op.Spec.Kind, plan.Founder.Name))
+	r.Out.Inform(v1alpha1.ReasonRestoreStarted, fmt.Sprintf("EtcdOperation %s (%s) is stopping all members. The new cluster will start on %s.", op.Name, op.Spec.Kind, plan.Founder.Name))
 	return r.Out.WriteStatus(ctx)
 }
 
@@ -141,11 +141,13 @@ func (r *Reconciler) start(ctx context.Context, op *v1alpha1.EtcdOperation) erro
 func planOperation(s *state.Observed, op *v1alpha1.EtcdOperation) guard.RecoveryPlan {
 	switch lineage := s.Etcd.Status.Lineage; {
 	case op.Status.Phase == v1alpha1.PhaseRunning, op.CreationTimestamp.Before(&s.Etcd.CreationTimestamp):
-		return guard.RecoveryPlan{Blocked: "It was ordered for an earlier Etcd of this name."}
+		return guard.RecoveryPlan{Blocked: "The operation was created for an earlier Etcd with the same name."}
 	case lineage != nil && slices.Contains(lineage.CompletedOperations, guard.Fingerprint(op.Name, op.Spec)):
 		return guard.RecoveryPlan{Blocked: guard.AlreadyCompleted}
+	case errors.Is(s.ViewErr, etcdclient.ErrOtherCluster):
+		return guard.RecoveryPlan{Blocked: "The operation cannot start. " + diagnose.OtherCluster(s)}
 	case remote.IsMisconfigured(s.ViewErr):
-		return guard.RecoveryPlan{Blocked: "It cannot begin: " + conditions.Sentence(s.ViewErr)}
+		return guard.RecoveryPlan{Blocked: "The operation cannot start: " + conditions.Sentence(s.ViewErr)}
 	}
 	current, quorate := s.Etcd.DeepCopy(), diagnose.Quorum(s, true)
 	if s.View != nil { // A linearizable list takes a quorum.
@@ -168,9 +170,9 @@ func (r *Reconciler) prepareRestore(ctx context.Context) (waits bool, _ error) {
 		return false, nil
 	}
 	if why := guard.SnapshotFailure(chosen.backup, s.Clock.Since(request.Since.Time), s.ProgressDeadline()); why != "" {
-		return false, fmt.Errorf("there is no snapshot of what would be thrown away. %s To restore without one, give --without-undo (spec.restore.withoutUndo)", why)
+		return false, fmt.Errorf("the safety snapshot of the current data failed. %s To restore without it, pass --without-undo (spec.restore.withoutUndo)", why)
 	}
-	r.Out.HoldChanges(v1alpha1.ReasonTakingSnapshot, "A snapshot is taken of what the restore throws away.")
+	r.Out.HoldChanges(v1alpha1.ReasonTakingSnapshot, "Taking a safety snapshot of the current data before the restore.")
 	return true, nil
 }
 
@@ -181,8 +183,8 @@ func (r *Reconciler) startRestoreFrom(ctx context.Context) error {
 		return err
 	}
 	if len(s.PVCs) > 0 {
-		r.Out.Fail(v1alpha1.ErrRestoreFrom, fmt.Sprintf("nothing is restored: %s is a volume of an earlier Etcd, and may be newer than the snapshot. "+
-			"Delete that Etcd's PersistentVolumeClaims, or take spec.etcd.restoreFrom out to see how they are adopted", s.PVCs[0].Name))
+		r.Out.Fail(v1alpha1.ErrRestoreFrom, fmt.Sprintf("Cannot restore: PVC %s belongs to an earlier Etcd, and its data may be newer than the snapshot. "+
+			"Delete the earlier Etcd's PVCs, or remove spec.etcd.restoreFrom, and the status will show how to adopt them.", s.PVCs[0].Name))
 		r.Out.AgainWithin(state.RequeueBlocked)
 		return state.ErrSkipToStatus
 	}
@@ -197,5 +199,5 @@ func (r *Reconciler) startRestoreFrom(ctx context.Context) error {
 func (r *Reconciler) pause(ctx context.Context, op *v1alpha1.EtcdOperation, why string) error {
 	r.Out.AgainWithin(state.RequeueImmediate)
 	r.Out.Warn(v1alpha1.ReasonRestorePaused, fmt.Sprintf("EtcdOperation %s is paused: %s", op.Name, why))
-	return r.Operations.report(ctx, op, v1alpha1.PhasePaused, op.Status.Step, why+" The Etcd keeps the data that it had. This operation does not go on: order a new one.")
+	return r.Operations.report(ctx, op, v1alpha1.PhasePaused, op.Status.Step, why+" The Etcd's data was not replaced. This operation will not resume; create a new one to try again.")
 }

@@ -184,7 +184,7 @@ func (r *Reconciler) createPVCFor(ctx context.Context, volume *corev1.Persistent
 	if err := r.Apply.Client.Create(ctx, pvc); err != nil {
 		return client.IgnoreAlreadyExists(fmt.Errorf("create PVC %s for PersistentVolume %s: %w", pvc.Name, volume.Name, err))
 	}
-	r.Out.Inform(v1alpha1.EventVolumeRetained, fmt.Sprintf("Created PVC %s again, with the data in PersistentVolume %s.", pvc.Name, volume.Name))
+	r.Out.Inform(v1alpha1.EventVolumeRetained, fmt.Sprintf("Recreated PVC %s with the data in PersistentVolume %s.", pvc.Name, volume.Name))
 	return nil
 }
 
@@ -198,7 +198,7 @@ func (r *Reconciler) ReleaseVolumes(ctx context.Context) {
 			err = r.setReclaimPolicy(ctx, volume, retained.ReclaimPolicy)
 		}
 		if err != nil {
-			r.Out.Log.Error(err, "a PersistentVolume stays retained", "volume", retained.Volume)
+			r.Out.Log.Error(err, "cannot restore the reclaim policy of a PersistentVolume", "volume", retained.Volume)
 		}
 	}
 }

@@ -77,9 +77,9 @@ func (c *Canary) Announce(applied *appsv1.StatefulSet) {
 		switch {
 		case old[image], strings.HasPrefix(image, render.TemplateHashPrefix):
 		case image == c.State.AgentImage:
-			c.Out.Inform(v1alpha1.EventImageChanged, "The manager brings "+image+" for the agent beside each member: the pods are restarted one at a time.")
+			c.Out.Inform(v1alpha1.EventImageChanged, "Updating the agent image to "+image+", which comes with the manager. The pods restart one at a time.")
 		default:
-			c.Out.Inform(v1alpha1.EventImageChanged, "The members get "+image+" for etcd: the pods are restarted one at a time.")
+			c.Out.Inform(v1alpha1.EventImageChanged, "Updating the etcd image to "+image+". The pods restart one at a time.")
 		}
 	}
 }
@@ -119,17 +119,17 @@ func newRequest(s *state.Observed, wanted *appsv1.StatefulSet) rolloutRequest {
 func heldMessage(d decision, current *appsv1.StatefulSet, all fleet) string {
 	what := "image " + d.image
 	if strings.HasPrefix(d.image, render.TemplateHashPrefix) || imagesOf(current)[d.image] { // It cannot be waiting for an image that it has.
-		what = "form of the members' pods"
+		what = "pod template"
 	}
 	if !d.verified {
-		return fmt.Sprintf("A changed template is not used yet: it waits until %s of Etcd %s is ready with the new %s. If that is at fault, correct it; if that Etcd is, heal it or scale it to 0.",
+		return fmt.Sprintf("The rolling update is waiting for the canary, %s of Etcd %s, to become ready with the new %s. If the change is faulty, correct it; otherwise fix that Etcd or scale it to 0.",
 			all.canaryPod(d.waitsFor[0]), d.waitsFor[0], what)
 	}
 	var names []string
 	for _, etcd := range d.waitsFor {
 		names = append(names, etcd.String())
 	}
-	return fmt.Sprintf("A changed template is not used yet: the manager's new %s goes to %d Etcds at a time, now to %s. This one follows when all members of one of them are ready with it. If they do not become ready, heal them or scale them to 0.",
+	return fmt.Sprintf("The rolling update is queued: the manager's new %s is rolled out to %d Etcds at a time, currently %s. This Etcd follows when one of them has finished. If they are stuck, fix them or scale them to 0.",
 		what, MaxConcurrent, strings.Join(names, ", "))
 }
 

@@ -22,7 +22,7 @@ import (
 func (r *Reconciler) restartServingPod(ctx context.Context, action *act.Action, outdated []int) error {
 	s := r.State
 	if outdated = slices.DeleteFunc(outdated, s.HoldsNeededData); len(outdated) == 0 {
-		r.Out.Activity = "The rollout waits until the members with Terminating PVCs are replaced."
+		r.Out.Activity = "The rolling update is waiting until the members with Terminating PVCs are replaced."
 		return nil
 	}
 	ordinal := outdated[max(0, slices.IndexFunc(outdated, func(i int) bool {
@@ -31,7 +31,7 @@ func (r *Reconciler) restartServingPod(ctx context.Context, action *act.Action, 
 	}))]
 	m, _ := s.Member(ordinal)
 	if safe, why := guard.MayRestart(s.View.Members, m.ID); !safe {
-		r.Out.Activity = fmt.Sprintf("Pod %s is not restarted for a changed template yet: %s.", s.Names.Pod(ordinal), why)
+		r.Out.Activity = fmt.Sprintf("The rolling update cannot restart pod %s yet: %s.", s.Names.Pod(ordinal), why)
 		return nil
 	}
 	if m.Leader && action.TransferLeadership(ctx, m) {
@@ -55,13 +55,13 @@ func (r *Reconciler) evict(ctx context.Context, action *act.Action, pod *corev1.
 	}
 	if noSpare || len(pdbs) > 1 {
 		if i := slices.IndexFunc(pdbs, allowsNoDisruption); i >= 0 {
-			r.Out.Activity = fmt.Sprintf("Pod %s is not restarted for a changed template yet: PodDisruptionBudget %s lets no pod go. Let it spare one, or delete the pod yourself.", pod.Name, pdbs[i].Name)
+			r.Out.Activity = fmt.Sprintf("The rolling update cannot restart pod %s yet: PodDisruptionBudget %s allows no disruptions. Relax the PDB, or delete the pod yourself.", pod.Name, pdbs[i].Name)
 			return nil
 		}
 		return r.deletePod(ctx, action, pod)
 	}
 	if err := action.EvictPod(ctx, pod); err != nil && !apierrors.IsNotFound(err) && !apierrors.IsConflict(err) {
-		r.Out.Activity = fmt.Sprintf("Pod %s is not restarted for a changed template yet, since it is not evicted: %s", pod.Name, conditions.Sentence(err))
+		r.Out.Activity = fmt.Sprintf("The rolling update cannot restart pod %s yet: the eviction failed: %s", pod.Name, conditions.Sentence(err))
 		return nil
 	}
 	r.announceRestart(pod)
@@ -77,14 +77,14 @@ func (r *Reconciler) deletePod(ctx context.Context, action *act.Action, pod *cor
 }
 
 func (r *Reconciler) announceRestart(pod *corev1.Pod) {
-	r.Out.Inform(v1alpha1.EventPodRestarted, fmt.Sprintf("Pod %s is restarted for a changed template.", pod.Name))
+	r.Out.Inform(v1alpha1.EventPodRestarted, fmt.Sprintf("Restarting pod %s for a rolling update.", pod.Name))
 }
 
 // pdbsCovering returns the PDBs that select any of the pods, whoever owns them.
 func pdbsCovering(ctx context.Context, live client.Reader, namespace string, pods ...corev1.Pod) ([]policyv1.PodDisruptionBudget, error) {
 	var list policyv1.PodDisruptionBudgetList
 	if err := live.List(ctx, &list, client.InNamespace(namespace)); err != nil {
-		return nil, fmt.Errorf("list the disruption budgets: %w", err)
+		return nil, fmt.Errorf("list the PodDisruptionBudgets: %w", err)
 	}
 	return slices.DeleteFunc(list.Items, func(b policyv1.PodDisruptionBudget) bool {
 		selector, err := metav1.LabelSelectorAsSelector(b.Spec.Selector)

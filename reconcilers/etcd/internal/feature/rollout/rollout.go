@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -39,7 +40,7 @@ func (r *Reconciler) RestartOutdatedPod(ctx context.Context) error {
 	}
 	if s.Set.Status.ObservedGeneration != s.Set.Generation {
 		if s.Etcd.Status.ScaleOperation == nil {
-			r.Out.Rolling, r.Out.Activity = true, "The StatefulSet was changed; which pods are of an older template is not known yet."
+			r.Out.Rolling, r.Out.Activity = true, "Waiting for the StatefulSet controller to observe the updated StatefulSet."
 		}
 		return nil
 	}
@@ -131,7 +132,7 @@ func (r *Reconciler) awaitLastPod(name string) {
 	}
 	if restarting || !s.IsTrue(v1alpha1.ConditionReady) {
 		r.Out.Rolling = true
-		r.Out.Await("Pod " + name + " was restarted and is waited for.")
+		r.Out.Await("Waiting for pod " + name + " to become ready.")
 	}
 }
 
@@ -139,10 +140,10 @@ func awaitedMessage(s *state.Observed, name string) string {
 	ordinal, _ := s.Names.Ordinal(name)
 	disk := ""
 	if pod := s.Pod(ordinal); pod != nil && diagnose.EtcdCrash(s, pod) != "" && s.CanSpare(ordinal) {
-		disk = "; if the member's disk is, replace it: " + diagnose.ReplaceCommand(s.Names, ordinal)
+		disk = "; if the member's disk is damaged, replace the member: " + diagnose.ReplaceCommand(s.Names, ordinal)
 	}
-	return fmt.Sprintf("A changed template is rolled out; %s is waited for%s. No other pod gets the template before that one is ready: if the template is at fault, correct it%s.",
-		name, diagnose.ProblemSuffix(s, ordinal), disk)
+	return fmt.Sprintf("The rolling update is waiting for pod %s%s. No other pod is updated until this pod is ready. If the change is faulty, correct it%s.",
+		name, strings.TrimSuffix(diagnose.ProblemSuffix(s, ordinal), "."), disk)
 }
 
 // RecordTrustedCAs sets status.trusted once every member serves with the current CAs.

@@ -3,6 +3,7 @@ package status
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -31,7 +32,7 @@ func (r *Reconciler) setReady() {
 		r.Out.SetCondition(v1alpha1.ConditionReady, false, reason, message)
 		return
 	}
-	text := fmt.Sprintf("%d members are healthy voters. %s", r.State.Replicas(), diagnose.MismatchedVolumes(r.State, r.Out.ExpansionErrors))
+	text := fmt.Sprintf("The cluster has %s. %s", diagnose.Count(r.State.Replicas(), "healthy voter"), diagnose.MismatchedVolumes(r.State, r.Out.ExpansionErrors))
 	r.Out.SetCondition(v1alpha1.ConditionReady, true, v1alpha1.ReasonAsAsked, strings.TrimSpace(text))
 }
 
@@ -44,23 +45,23 @@ func whyNotReady(s *state.Observed, out *state.Outcome) (reason, message string)
 	case lost != "":
 		return v1alpha1.ReasonVolumesLost, lost
 	case n == 0:
-		return v1alpha1.ReasonHibernated, "spec.replicas is 0: nothing runs, volumes and membership are kept."
+		return v1alpha1.ReasonHibernated, "The Etcd is hibernated: spec.replicas is 0. Its PVCs and its membership are kept."
 	case diagnose.IsDecommissioned(s):
-		return v1alpha1.ReasonDecommissioned, "Every member of this Etcd was removed from its cluster, which lives on in other members. This Etcd rests; delete it when its volumes are not needed any more."
+		return v1alpha1.ReasonDecommissioned, "All members of this Etcd have been removed from the cluster, which continues with other members. Delete this Etcd when you no longer need its volumes."
 	case len(out.Failures) > 0:
 		return v1alpha1.ReasonBlocked, withStuckPods(s, out.Failures[0].Text)
 	case s.View == nil:
 		return v1alpha1.ReasonNoQuorum, s.Condition(v1alpha1.ConditionQuorate).Message
 	}
-	switch unhealthy, alarms, leftover := diagnose.UnhealthyMembers(s), diagnose.Alarms(s), s.OwnMembers(n); {
-	case len(unhealthy) > 0:
-		return v1alpha1.ReasonMemberUnhealthy, strings.Join(unhealthy, "; ") + "."
+	switch unhealthy, alarms, leftover := diagnose.DescribeUnhealthy(s), diagnose.Alarms(s), s.OwnMembers(n); {
+	case unhealthy != "":
+		return v1alpha1.ReasonMemberUnhealthy, unhealthy
 	case alarms != "":
 		return v1alpha1.ReasonAlarmRaised, alarms
 	case len(leftover) > 0:
-		return v1alpha1.ReasonLeftoverMembers, fmt.Sprintf("%d own members beyond %d are still listed, %s the first.", len(leftover), n, leftover[0].Label())
+		return v1alpha1.ReasonLeftoverMembers, fmt.Sprintf("The cluster still has %s beyond spec.replicas (%d), starting with %s.", diagnose.Count(len(leftover), "member"), n, leftover[0].Label())
 	case out.Rolling:
-		return v1alpha1.ReasonRollingOut, cmp.Or(out.Activity, "A changed template is rolled out.")
+		return v1alpha1.ReasonRollingOut, cmp.Or(out.Activity, "A rolling update is in progress.")
 	case out.Status.ScaleOperation != nil:
 		return string(out.Status.ScaleOperation.Type), diagnose.ScaleOperation(s)
 	}
@@ -71,10 +72,14 @@ func whyNotReady(s *state.Observed, out *state.Outcome) (reason, message string)
 // failure may be waiting for their members.
 func withStuckPods(s *state.Observed, failure string) string {
 	problems, remedies := diagnose.Problems(s)
-	if len(remedies) == 0 || strings.Contains(failure, problems[0]) {
+	problems = slices.DeleteFunc(problems, func(text string) bool {
+		_, problem, _ := strings.Cut(text, ": ") // It follows the names of the pods.
+		return strings.Contains(failure, problem)
+	})
+	if len(remedies) == 0 || len(problems) == 0 {
 		return failure
 	}
-	return failure + "; " + diagnose.WithRemedies(strings.Join(problems, "; "), remedies) + "."
+	return diagnose.Sentences(failure, strings.Join(problems, "; "), diagnose.Sentences(remedies...))
 }
 
 // setProgress sets Reconciling for work that continues by itself, and Stalled for work that needs a person.
@@ -130,5 +135,5 @@ func progressMessage(s *state.Observed) string {
 			voters++
 		}
 	}
-	return fmt.Sprintf("%s %d voters, %d learners, %d replicas.", diagnose.ScaleOperation(s), voters, learners, s.Etcd.Status.Replicas)
+	return fmt.Sprintf("%s Voters: %d, learners: %d, replicas: %d.", diagnose.ScaleOperation(s), voters, learners, s.Etcd.Status.Replicas)
 }

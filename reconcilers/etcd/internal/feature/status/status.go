@@ -75,11 +75,15 @@ func (r *Reconciler) setLastErrors() {
 	before := r.Out.Status.LastErrors
 	var after []v1alpha1.LastError
 	for _, f := range r.Out.Failures[:min(len(r.Out.Failures), maxErrors)] {
-		next := v1alpha1.LastError{Code: f.Code, Description: conditions.Cut(f.Text, conditions.MaxMessage), ObservedAt: r.State.Now()}
-		if i := slices.IndexFunc(before, func(e v1alpha1.LastError) bool { return e.Code == f.Code }); i < 0 {
+		next := v1alpha1.LastError{Code: f.Code, Description: conditions.Cut(r.Out.Clean(f.Text), conditions.MaxMessage), ObservedAt: r.State.Now()}
+		if !slices.ContainsFunc(before, func(e v1alpha1.LastError) bool { return e.Code == f.Code }) {
 			r.Out.Warn(v1alpha1.EventBlocked, string(f.Code)+": "+f.Text)
-		} else if before[i].Description == next.Description && r.State.Clock.Since(before[i].ObservedAt.Time) < observedInterval {
-			next.ObservedAt = before[i].ObservedAt
+		}
+		// Several failures may have one code, such as those of three expired certificates.
+		for _, e := range before {
+			if e.Code == next.Code && e.Description == next.Description && r.State.Clock.Since(e.ObservedAt.Time) < observedInterval {
+				next.ObservedAt = e.ObservedAt
+			}
 		}
 		after = append(after, next)
 	}
@@ -108,9 +112,9 @@ func (r *Reconciler) setLastOperation() {
 	case ready.Status != metav1.ConditionTrue:
 		text = ready.Message
 	default:
-		text = cmp.Or(diagnose.MismatchedVolumes(s, out.ExpansionErrors), "Everything is as spec asks.")
+		text = cmp.Or(diagnose.MismatchedVolumes(s, out.ExpansionErrors), "The cluster matches the spec.")
 	}
-	text = conditions.Cut(text, conditions.MaxMessage)
+	text = conditions.Cut(out.Clean(text), conditions.MaxMessage)
 	if last := out.Status.LastOperation; last.State != result || last.Description != text {
 		last.State, last.Description, last.RunID, last.LastUpdateTime = result, text, r.RunID, s.Now()
 	}

@@ -99,7 +99,7 @@ func (r *Reconciler) ExpandPVCs(ctx context.Context) error {
 		larger.Spec.Resources.Requests[corev1.ResourceStorage] = size
 		switch err := r.Client.Patch(ctx, larger, cycle.Unchanged(pvc)); {
 		case err == nil:
-			r.Out.Inform(v1alpha1.EventVolumeGrows, fmt.Sprintf("Claim %s grows from %s to %s.", pvc.Name, capacity, &size))
+			r.Out.Inform(v1alpha1.EventVolumeGrows, fmt.Sprintf("Expanding PVC %s from %s to %s.", pvc.Name, capacity, &size))
 		case apierrors.IsConflict(err), apierrors.IsNotFound(err):
 			r.Out.AgainWithin(state.RequeueImmediate)
 		default:
@@ -113,7 +113,7 @@ func (r *Reconciler) ExpandPVCs(ctx context.Context) error {
 		return nil
 	}
 	r.Out.Rolling = true
-	r.Out.Await(fmt.Sprintf("Members are replaced one by one on volumes of %s; %d are left.", &size, len(unexpandable)))
+	r.Out.Await(fmt.Sprintf("Replacing the members one at a time to give them %s volumes: %d remaining.", &size, len(unexpandable)))
 	return r.Remover.RemoveNext(ctx, unexpandable)
 }
 

@@ -10,7 +10,6 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
-	"github.com/quorate/quorate/internal/conditions"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/desired"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/diagnose"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/remote"
@@ -37,7 +36,7 @@ func (r *Reconciler) HoldMinorChange(context.Context) error {
 		// Waiting helps neither a shared cluster nor an image that does not start.
 		isDown := func(p diagnose.PodState) bool { return p.Down }
 		if why != "" && (len(s.ForeignMembers()) > 0 || !s.IsTemplateVerified() && slices.ContainsFunc(diagnose.PodStates(s), isDown)) {
-			r.Out.Fail(v1alpha1.ErrVersion, fmt.Sprintf("etcd %s takes a downgrade, which cannot begin. Correct %s to a release of 3.%d", requested, desired.ReleaseField(s), running.Cluster.Minor))
+			r.Out.Fail(v1alpha1.ErrVersion, fmt.Sprintf("etcd %s requires a downgrade, which cannot start. Correct %s to a 3.%d version.", requested, desired.ReleaseField(s), running.Cluster.Minor))
 		}
 	case requested.Minor == target.Minor:
 		why = whyUnconverted(s, target)
@@ -46,12 +45,12 @@ func (r *Reconciler) HoldMinorChange(context.Context) error {
 		why = whyUnhealthy(s)
 	}
 	if why != "" {
-		r.holdRelease(fmt.Sprintf("etcd %s is not rolled out yet: %s", requested, diagnose.WithPeriod(why)))
+		r.holdRelease(fmt.Sprintf("Waiting to roll out etcd %s: %s", requested, diagnose.WithPeriod(why)))
 	}
 	return nil
 }
 
-const noAnswer = "the members do not answer"
+const noAnswer = "the members do not respond"
 
 func whyUnhealthy(s *state.Observed) string {
 	if s.View == nil {
@@ -63,7 +62,7 @@ func whyUnhealthy(s *state.Observed) string {
 // whyMixed is empty if all members belong to this Etcd and run the given minor release.
 func whyMixed(s *state.Observed, release guard.Release) string {
 	if len(s.ForeignMembers()) > 0 {
-		return "a downgrade is for the whole cluster, which has members that are not this Etcd's"
+		return "a downgrade affects the entire cluster, which is shared with other members"
 	}
 	for _, m := range s.OwnMembers(0) {
 		if guard.ReleaseOf(m.Version).Minor != release.Minor {
@@ -80,7 +79,7 @@ func whyUnconverted(s *state.Observed, target guard.Release) string {
 	}
 	for _, m := range s.View.Members {
 		if m.Started && guard.ReleaseOf(cmp.Or(m.StorageVersion, m.Version)).Minor != target.Minor {
-			return fmt.Sprintf("%s has yet to convert its database to 3.%d", m.Label(), target.Minor)
+			return fmt.Sprintf("%s has not converted its database to 3.%d yet", m.Label(), target.Minor)
 		}
 	}
 	return ""
@@ -104,7 +103,7 @@ func (r *Reconciler) Downgrade(ctx context.Context) error {
 	if !s.Running().Downgrades(requested) || r.Out.ReleaseHeld || r.Out.ChangesHeld {
 		return nil
 	}
-	r.holdRelease(fmt.Sprintf("etcd lowers its cluster version for %s, once every member answers.", requested))
+	r.holdRelease(fmt.Sprintf("Lowering the cluster version for the downgrade to etcd %s. This requires all members to respond.", requested))
 	if blocked, err := r.Act.IsBlocked(ctx); blocked {
 		return err
 	}
@@ -117,16 +116,18 @@ func (r *Reconciler) Downgrade(ctx context.Context) error {
 		return err
 	}
 	if err := r.Remote.Maintain(ctx, s.Leader(), func(m remote.Maintainer) error { return m.Downgrade(ctx, string(target)) }); err != nil {
-		r.Out.Fail(v1alpha1.ErrVersion, fmt.Sprintf("etcd %s is not rolled out: %s. It is tried again. Correct %s to call it off", requested, conditions.OneLine(err), desired.ReleaseField(s)))
+		r.Out.Log.Info("cannot start the downgrade", "why", err.Error())
+		r.Out.Fail(v1alpha1.ErrVersion, fmt.Sprintf("Cannot start the downgrade to etcd %s: %s. Quorate will retry. Correct %s to cancel the downgrade.", requested, diagnose.CallFailure(err.Error()), desired.ReleaseField(s)))
 	}
 	return nil
 }
 
 func (r *Reconciler) endDowngrade(ctx context.Context, target guard.Release) error {
-	r.holdRelease("The downgrade of etcd ends.")
+	r.holdRelease("Ending the etcd downgrade.")
 	err := r.Remote.Maintain(ctx, r.State.Leader(), func(m remote.Maintainer) error { return m.EndDowngrade(ctx) })
 	if err != nil && !errors.Is(err, errors.ErrUnsupported) {
-		r.Out.Fail(v1alpha1.ErrVersion, conditions.OneLine(err)+"; it is tried again")
+		r.Out.Log.Info("cannot end the downgrade", "why", err.Error())
+		r.Out.Fail(v1alpha1.ErrVersion, "Cannot end the downgrade: "+diagnose.CallFailure(err.Error())+". Quorate will retry.")
 		return nil
 	}
 	r.Out.Status.Downgrade = ""

@@ -8,8 +8,8 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/guard/rejoin"
-	"github.com/quorate/quorate/internal/conditions"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/desired"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/diagnose"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/remote"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
@@ -32,16 +32,17 @@ func (r *Reconciler) FlushLegacyWALEntries(ctx context.Context) error {
 		return nil
 	}
 	if s.View == nil {
-		r.holdRelease(fmt.Sprintf("etcd %s is rolled out once the members answer: before that, their logs may have entries that it would crash on.", release))
+		r.holdRelease(fmt.Sprintf("Waiting to roll out etcd %s until the members respond: their WALs may have etcd 3.5 entries, on which it would crash.", release))
 		return nil
 	}
 	for i := range s.SetReplicas() {
 		switch legacy, err := r.Remote.OldEntries(ctx, i); {
 		case err != nil:
-			r.holdRelease(fmt.Sprintf("etcd %s is not rolled out yet: it would crash on entries of etcd 3.5, and whether the log of %s has any is not known: %s", release, s.Names.Pod(i), conditions.Sentence(err)))
+			r.Out.Log.Info("cannot check a WAL for etcd 3.5 entries", "member", s.Names.Pod(i), "why", err.Error())
+			r.holdRelease(fmt.Sprintf("Waiting to roll out etcd %s: it would crash on etcd 3.5 entries, and the WAL of %s cannot be checked for them: %s.", release, s.Names.Pod(i), diagnose.CallFailure(err.Error())))
 			return nil
 		case legacy.Answer == rejoin.Yes:
-			r.padLogs(ctx, fmt.Sprintf("etcd %s is not rolled out yet: it would crash on what etcd 3.5 wrote into the log of %s (%s).", release, s.Names.Pod(i), legacy.Why))
+			r.padLogs(ctx, fmt.Sprintf("Waiting to roll out etcd %s: it would crash on the etcd 3.5 entries in the WAL of %s (%s).", release, s.Names.Pod(i), legacy.Why))
 			return nil
 		}
 	}
@@ -64,12 +65,13 @@ func dropsLegacyEntries(s *state.Observed, image string, release guard.Release) 
 // the same, but would cost a restart of each member.
 func (r *Reconciler) padLogs(ctx context.Context, why string) {
 	s := r.State
-	r.holdRelease(why + " Empty writes push that out of the logs, and then the rollout begins.")
+	r.holdRelease(why + " Quorate is flushing them with empty writes, and then starts the rolling update.")
 	if s.Clock.Since(s.Memory.PaddedAt) < paddingInterval {
 		return
 	}
 	if err := r.Remote.Maintain(ctx, s.Leader(), func(m remote.Maintainer) error { return m.PadLog(ctx, paddingEntries) }); err != nil {
-		r.Out.Fail(v1alpha1.ErrVersion, fmt.Sprintf("%s Pushing it out has failed, and is tried again: %s. To call it off, set spec.etcd.version to %s", why, conditions.OneLine(err), templateRelease(s)))
+		r.Out.Log.Info("cannot flush the etcd 3.5 entries", "why", err.Error())
+		r.Out.Fail(v1alpha1.ErrVersion, fmt.Sprintf("%s Flushing them failed: %s. Quorate will retry. To cancel the upgrade, set spec.etcd.version to %s.", why, diagnose.CallFailure(err.Error()), templateRelease(s)))
 		return
 	}
 	s.Memory.PaddedAt = s.Clock.Now()

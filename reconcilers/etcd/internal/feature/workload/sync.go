@@ -71,7 +71,7 @@ func (r *Reconciler) syncStatefulSet(ctx context.Context) error {
 		return err
 	}
 	if s.Set != nil && s.SetReplicas() != size {
-		r.Out.Log.Info("resize the StatefulSet", "from", s.SetReplicas(), "to", size)
+		r.Out.Log.Info("resizing the StatefulSet", "from", s.SetReplicas(), "to", size)
 	}
 	wanted := render.StatefulSet(desired.Params(s, r.Out), size)
 	held, err := r.Canary.Admit(ctx, wanted)
@@ -110,7 +110,7 @@ func (r *Reconciler) applyValidParts(ctx context.Context, wanted *appsv1.Statefu
 		changed, err = r.Apply.Apply(ctx, partial)
 		return changed, errors.Join(refusal, err)
 	case err != nil:
-		return false, fmt.Errorf("ask whether the StatefulSet can be changed: %w", err)
+		return false, fmt.Errorf("dry-run the update of the StatefulSet: %w", err)
 	case !held && sizeIfRecreated(r.State) == int(*wanted.Spec.Replicas):
 		return false, r.deleteForRecreation(ctx, wanted)
 	}
@@ -131,7 +131,7 @@ func (r *Reconciler) deleteForRecreation(ctx context.Context, wanted *appsv1.Sta
 	probe := wanted.DeepCopy()
 	probe.Name, probe.GenerateName = "", wanted.Name+"-"
 	if err := r.Apply.Client.Create(ctx, probe, client.DryRunAll); err != nil {
-		return fmt.Errorf("make the StatefulSet anew, for other volumes: %w", err)
+		return fmt.Errorf("recreate the StatefulSet with a new PVC template: %w", err)
 	}
 	return r.Act.OrphanStatefulSet(ctx)
 }

@@ -1,0 +1,161 @@
+package diagnose
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/quorate/quorate/guard"
+	"github.com/quorate/quorate/internal/conditions"
+	"github.com/quorate/quorate/internal/dial"
+	etcdclient "github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
+)
+
+// NoMemberList says why no member has returned a member list: what is wrong, the most likely cause,
+// and the remedy. It never quotes s.ViewErr, whose text differs from one attempt to the next.
+func NoMemberList(s *state.Observed) string {
+	c := countVoters(s)
+	problems, remedies := Problems(s)
+	enough := c.running >= guard.Quorum(c.all)
+	var summary, cause string
+	switch {
+	case !s.HasFormed() && len(remedies) > 0:
+		summary = "The cluster cannot form."
+	case !s.HasFormed() && (!enough || c.starting):
+		summary = "The cluster has not formed yet."
+	case !enough && c.running == 1:
+		summary = fmt.Sprintf("No quorum: 1 of %d members is running.", c.all)
+	case !enough:
+		summary = fmt.Sprintf("No quorum: %d of %d members are running.", c.running, c.all)
+	case c.ready >= guard.Quorum(c.all): // A ready pod has had a quorum, so the fault may be on the way to it.
+		summary = fmt.Sprintf("Cannot confirm the quorum: no member responds, although %d of %d pods are ready.", c.ready, c.all)
+	default:
+		summary = fmt.Sprintf("No quorum: etcd is running in %d of %d pods, but serves no requests.", c.running, c.all)
+	}
+	switch {
+	case len(s.CertificateProblems) > 0:
+		cause = s.CertificateProblems[0]
+	case enough:
+		cause = whyRunningMembersFail(s, c)
+	}
+	return Sentences(summary, cause, strings.Join(problems, "; "), Sentences(remedies...))
+}
+
+// voterCount counts the voters by the state of their pods.
+type voterCount struct {
+	all, running, ready int
+	// starting is set if a running pod is so new that it may not have found the others yet.
+	starting bool
+}
+
+// countVoters counts every ordinal as a voter if no member list was ever recorded.
+func countVoters(s *state.Observed) (c voterCount) {
+	var ordinals []int
+	for i := range render.MaxOrdinals {
+		if s.IsVoter(i) {
+			ordinals = append(ordinals, i)
+		}
+	}
+	if len(ordinals) == 0 {
+		for i := range s.Recorded().Size() {
+			ordinals = append(ordinals, i)
+		}
+	}
+	c.all = len(ordinals)
+	for _, i := range ordinals {
+		switch pod := s.Pod(i); {
+		case pod == nil || memberProblem(s, pod).Text != "":
+		case conditions.IsPodReady(pod):
+			c.running, c.ready = c.running+1, c.ready+1
+		case statusOf(pod.Status.ContainerStatuses, render.EtcdContainer).State.Running != nil:
+			c.running, c.starting = c.running+1, c.starting || s.Clock.Since(pod.CreationTimestamp.Time) < StartTimeout
+		}
+	}
+	return c
+}
+
+// whyRunningMembersFail is for a cluster in which enough members run to form a quorum.
+func whyRunningMembersFail(s *state.Observed, c voterCount) string {
+	err, settings := lastAttempt(s.ViewErr), s.Names.Settings()
+	failure := CallFailure(err.Error())
+	isTLS := failure == expiredCertificate || failure == untrustedCA || failure == wrongName || failure == failedHandshake
+	switch outdated := podsWithOtherCAs(s); {
+	case len(outdated) > 0 && (isTLS || c.ready == 0):
+		return fmt.Sprintf("The CA in the TLS Secrets was replaced after %s started, and a running member does not trust a new CA. "+
+			"Delete these pods so that they restart with the new CA, or put the previous certificates back.", strings.Join(outdated, ", "))
+	case isTLS:
+		return fmt.Sprintf("Connections to the members fail because %s. Check the certificates and ca.crt in the Secrets of spec.etcd.clientTLS.", failure)
+	case c.starting:
+		return "Quorate is waiting for the members to start."
+	case errors.Is(err, etcdclient.ErrUnreached):
+		return fmt.Sprintf("The manager cannot connect to the members. Check that their nodes are up and that no NetworkPolicy blocks port %d.", cmp.Or(settings.ClientPort, 2379))
+	case failure == timedOut || failure == "no leader":
+		return fmt.Sprintf("The members most likely cannot reach each other. Check that their nodes are up and that no NetworkPolicy blocks port %d, then check the logs of container etcd.", cmp.Or(settings.PeerPort, 2380))
+	}
+	return fmt.Sprintf("The request for the member list failed (%s). Check the logs of container etcd.", failure)
+}
+
+// lastAttempt returns the last of joined errors. That attempt went to the members themselves. The
+// first went to the client Service, which has no endpoints without a quorum, whatever the cause.
+func lastAttempt(err error) error {
+	if joined, ok := err.(interface{ Unwrap() []error }); ok { //nolint:errorlint // only the outermost join lists the attempts
+		return joined.Unwrap()[len(joined.Unwrap())-1]
+	}
+	return err
+}
+
+// podsWithOtherCAs names the pods that started with other CAs than the TLS Secrets have now. etcd
+// reloads its certificates for each connection, but reads its CAs only once.
+func podsWithOtherCAs(s *state.Observed) (names []string) {
+	for i := range s.SetReplicas() {
+		if pod := s.Pod(i); pod != nil && s.TrustedCAs != "" && cmp.Or(pod.Annotations[render.TrustAnnotation], s.TrustedCAs) != s.TrustedCAs {
+			names = append(names, pod.Name)
+		}
+	}
+	return names
+}
+
+// The results of CallFailure that a diagnosis depends on.
+const (
+	expiredCertificate = "a TLS certificate has expired or is not valid yet"
+	untrustedCA        = "a TLS certificate is signed by an untrusted CA"
+	wrongName          = "a TLS certificate lacks the member's DNS name"
+	failedHandshake    = "the TLS handshake failed"
+	timedOut           = "the request timed out"
+)
+
+// callFailures maps parts of an error's text to its cause. The first match counts.
+var callFailures = []struct {
+	cause string
+	parts []string
+}{
+	{expiredCertificate, []string{"certificate has expired", "expired certificate"}},
+	{untrustedCA, []string{"unknown authority", "unknown certificate authority"}},
+	{wrongName, []string{"certificate is valid for"}},
+	{failedHandshake, []string{"x509: ", "tls: "}},
+	{"the DNS lookup timed out", []string{dial.ErrNames.Error()}},
+	{"the connection was refused", []string{"connection refused"}},
+	{"the connection timed out", []string{dial.ErrSilent.Error(), "i/o timeout"}},
+	{"the connection was closed", []string{"connection reset", "broken pipe", "EOF"}},
+	{timedOut, []string{"deadline exceeded", "DeadlineExceeded", "timed out"}},
+}
+
+// CallFailure reduces the text of a failed call to etcd or to an agent to its cause, without
+// addresses or times. An unknown error is reduced to its innermost part.
+//
+// It reads the text and does not unwrap, for two reasons: gRPC flattens the errors of a connection
+// into text, and what dial.Fault hides must stay out of the status.
+func CallFailure(text string) string {
+	for _, known := range callFailures {
+		for _, part := range known.parts {
+			if strings.Contains(text, part) {
+				return known.cause
+			}
+		}
+	}
+	parts := strings.Split(WithoutRPC(text), ": ")
+	return strings.TrimSuffix(strings.Join(strings.Fields(parts[len(parts)-1]), " "), ".")
+}
