@@ -66,7 +66,7 @@ func TestWithheldForQuorum(t *testing.T) {
 	w.put(machine(7))
 	w.reconcile()
 	w.says("Ready", "False MemberUnhealthy: cp-2 is unhealthy: it is not responding; cp-3 is unhealthy: it is not responding. "+
-		strings.TrimPrefix(rejoined4, "False UnknownEtcdMember: ")+asSoonAsNot+"without cp-4 the cluster would have no quorum: 2 of 4 voters healthy, quorum 3; heal cp-2, cp-3"+once+
+		strings.TrimPrefix(rejoined4, "False UnknownEtcdMember: ")+asSoonAsNot+"without cp-4 the cluster would have no quorum: 2 of 4 voters healthy, quorum 3; repair cp-2, cp-3 first"+once+
 		" Approved control plane nodes: 4, but spec.controlPlane.count is 3. Delete a TalosMachine that is not needed, or raise the count (to 1, 3 or 5) to grow the cluster.")
 	w.tells(tellOf4, warnOf4)
 	if len(w.removals) > 0 || w.ledgerText() != first || slices.Contains(w.calls, "lock "+operation4) {

@@ -3,6 +3,8 @@ package desired
 import (
 	"cmp"
 	"errors"
+	"strings"
+	"unicode"
 
 	corev1 "k8s.io/api/core/v1"
 
@@ -45,7 +47,22 @@ func ConfigMap(s *state.Observed) (*corev1.ConfigMap, error) {
 	if err := errors.Join(errs...); err != nil {
 		return nil, err
 	}
-	return render.ConfigMap(s.Names, cluster, ledger, Quota(s))
+	accepted, _ := AcceptedMembers(s.Etcd) // A typing error must not keep the ledger from the agents.
+	return render.ConfigMap(s.Names, cluster, ledger, accepted, Quota(s))
+}
+
+// AcceptedMembers returns the IDs in v1alpha1.AnnotationAcceptMembers, and the entries that are not IDs.
+func AcceptedMembers(e *v1alpha1.Etcd) (ids []rejoin.ID, invalid []string) {
+	isSeparator := func(r rune) bool { return r == ',' || unicode.IsSpace(r) }
+	for entry := range strings.FieldsFuncSeq(e.Annotations[v1alpha1.AnnotationAcceptMembers], isSeparator) {
+		var id rejoin.ID
+		if err := id.UnmarshalText([]byte(entry)); err != nil || id == 0 {
+			invalid = append(invalid, entry)
+		} else {
+			ids = append(ids, id)
+		}
+	}
+	return ids, invalid
 }
 
 // InitialMembers returns the members that form, or have formed, the cluster. One of them may start

@@ -20,10 +20,10 @@ const ConfigKey = "guard.yaml"
 
 // ConfigMap returns the configuration that all agents of an Etcd read: who belongs to the cluster,
 // and who was removed.
-func ConfigMap(n Names, cluster agent.Cluster, ledger []rejoin.Removal, quota int64) (*corev1.ConfigMap, error) {
+func ConfigMap(n Names, cluster agent.Cluster, ledger []rejoin.Removal, accepted []rejoin.ID, quota int64) (*corev1.ConfigMap, error) {
 	config := &agent.Config{
 		DataDir: dataDir, PeerURLs: []string{n.PeerURL("{name}")}, ClientURLs: []string{n.ClientURL("{name}")},
-		Cluster: cluster, Ledger: ledger, Etcd: etcdOptions(n, quota),
+		Cluster: cluster, Ledger: ledger, Accept: accepted, Etcd: etcdOptions(n, quota),
 	}
 	if n.Settings().ClientTLS != nil {
 		config.TLS = &agent.TLS{CertFile: agentTLSDir + "/tls.crt", KeyFile: agentTLSDir + "/tls.key", CAFile: agentTLSDir + "/ca.crt"}

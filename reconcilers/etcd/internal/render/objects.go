@@ -16,7 +16,8 @@ import (
 const defaultVolumeSize = "8Gi"
 
 // StatefulSet runs the members. Only the controller restarts pods (OnDelete), so that it can check
-// the quorum first, and Kubernetes never deletes a PVC.
+// the quorum first, and Kubernetes never deletes a PVC. Pods start in parallel, because no member
+// becomes ready before a quorum runs.
 func StatefulSet(p Params, replicas int) *appsv1.StatefulSet {
 	template := podTemplate(p)
 	template.Annotations[TemplateHashAnnotation] = TemplateHash()

@@ -10,6 +10,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/act"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/apply"
@@ -54,6 +55,10 @@ func (r *Reconciler) Sync(ctx context.Context) error {
 		if _, err := r.Apply.Apply(ctx, o); r.Out.Tolerate(err) != nil {
 			return err
 		}
+	}
+	if _, invalid := desired.AcceptedMembers(s.Etcd); len(invalid) > 0 {
+		r.Out.Fail(v1alpha1.ErrSyncResource, fmt.Sprintf("The annotation %s contains %.40q, which is not a member ID. List hexadecimal IDs, separated by commas.",
+			v1alpha1.AnnotationAcceptMembers, invalid[0]))
 	}
 	if _, err := r.Apply.ApplyConfigMap(ctx); err != nil {
 		return r.Out.Tolerate(err)
