@@ -1,5 +1,5 @@
-// Package guard holds the decisions behind admission: may this member go, which
-// are to go and in which order, and is the world still as the operation was
-// recorded for. Each is a pure function of what was read immediately before; none
-// knows a client or a clock.
+// Package guard holds the controllers' decisions: whether a member may be removed,
+// which members to remove and in which order, and whether an operation still matches
+// the cluster. Each is a pure function of state that was just read, and uses no client
+// or clock.
 package guard

@@ -44,8 +44,6 @@ type Options struct {
 	Action string
 	// Soonest is the least time between two cycles, and the wait after a conflict.
 	Soonest time.Duration
-	// Clean, if it is set, rewrites the message of each condition and event. The log gets the original.
-	Clean func(string) string
 }
 
 // Frame is the part of a cycle that all reconcilers share. Each embeds it in a type of its own.
@@ -219,17 +217,9 @@ func (f *Frame[T]) SetCondition(kind string, is bool, reason, message string) {
 // SetConditionStatus sets a condition that may be Unknown too.
 func (f *Frame[T]) SetConditionStatus(kind string, is metav1.ConditionStatus, reason, message string) {
 	conditions.Set(f.conditions(), metav1.Condition{
-		Type: kind, Status: is, Reason: reason, Message: f.Clean(message), ObservedGeneration: f.object.GetGeneration(),
+		Type: kind, Status: is, Reason: reason, Message: conditions.WithoutRPC(message), ObservedGeneration: f.object.GetGeneration(),
 		LastTransitionTime: metav1.NewTime(f.options.Clock.Now()).Rfc3339Copy(),
 	})
-}
-
-// Clean applies Options.Clean. Use it for messages in other fields of the status.
-func (f *Frame[T]) Clean(message string) string {
-	if f.options.Clean == nil {
-		return message
-	}
-	return f.options.Clean(message)
 }
 
 // RemoveConditions removes conditions from the status.
@@ -253,7 +243,7 @@ func (f *Frame[T]) Warn(reason, text string) { f.Record(corev1.EventTypeWarning,
 // the recorder counts a second event as a repetition of the first, and drops its text.
 func (f *Frame[T]) Record(eventType, reason, text string) {
 	f.options.Log.Info(text, "reason", reason)
-	text = f.Clean(text)
+	text = conditions.WithoutRPC(text)
 	for i := range f.Pending {
 		if e := &f.Pending[i]; e.Type == eventType && e.Reason == reason {
 			e.Text += " " + text

@@ -13,7 +13,6 @@ import (
 	"github.com/quorate/quorate/reconcilers/cycle"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/act"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/apply"
-	"github.com/quorate/quorate/reconcilers/etcd/internal/diagnose"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/feature/maintenance"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/feature/membership"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/feature/recovery"
@@ -98,7 +97,7 @@ func (r *Reconciler) newOperations() *recovery.Operations {
 }
 
 func (r *Reconciler) frameOptions(log logr.Logger) cycle.Options {
-	return cycle.Options{Client: r.Client, Events: r.Events, Clock: r.Clock, Log: log, Soonest: state.RequeueImmediate, Clean: diagnose.WithoutRPC}
+	return cycle.Options{Client: r.Client, Events: r.Events, Clock: r.Clock, Log: log, Soonest: state.RequeueImmediate}
 }
 
 func (r *Reconciler) collectors() *metrics.Metrics { return cmp.Or(r.Metrics, &Metrics{}).collectors }

@@ -156,6 +156,6 @@ func CallFailure(text string) string {
 			}
 		}
 	}
-	parts := strings.Split(WithoutRPC(text), ": ")
+	parts := strings.Split(conditions.WithoutRPC(text), ": ")
 	return strings.TrimSuffix(strings.Join(strings.Fields(parts[len(parts)-1]), " "), ".")
 }

@@ -19,15 +19,3 @@ func TestCallFailure(t *testing.T) {
 		}
 	}
 }
-
-func TestWithoutRPC(t *testing.T) {
-	for text, want := range map[string]string{
-		"no answer (" + refusedByGRPC + ").":                                  "no answer (dial tcp 10.244.1.7:2379: connect: connection refused).",
-		`resize volume "pv-1": rpc error: code = OutOfRange desc = too large`: `resize volume "pv-1": too large`,
-		"Removed member main-2.":                                              "Removed member main-2.",
-	} {
-		if got := WithoutRPC(text); got != want {
-			t.Errorf("got %q, want %q", got, want)
-		}
-	}
-}

@@ -60,7 +60,7 @@ func (o *Operations) PauseAll(ctx context.Context, etcd client.ObjectKey) error 
 // report writes an operation's status.
 func (o *Operations) report(ctx context.Context, op *v1alpha1.EtcdOperation, phase v1alpha1.OperationPhase, step v1alpha1.RecoveryStep, text string) error {
 	f, s := o.NewFrame(op), &op.Status
-	s.ObservedGeneration, s.Phase, s.Step, s.Message = op.Generation, phase, step, conditions.Cut(f.Clean(text), conditions.MaxMessage)
+	s.ObservedGeneration, s.Phase, s.Step, s.Message = op.Generation, phase, step, conditions.Cut(conditions.WithoutRPC(text), conditions.MaxMessage)
 	reason := v1alpha1.ReasonInProgress
 	switch phase {
 	case v1alpha1.PhaseCompleted:

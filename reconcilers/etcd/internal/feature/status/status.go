@@ -75,7 +75,7 @@ func (r *Reconciler) setLastErrors() {
 	before := r.Out.Status.LastErrors
 	var after []v1alpha1.LastError
 	for _, f := range r.Out.Failures[:min(len(r.Out.Failures), maxErrors)] {
-		next := v1alpha1.LastError{Code: f.Code, Description: conditions.Cut(r.Out.Clean(f.Text), conditions.MaxMessage), ObservedAt: r.State.Now()}
+		next := v1alpha1.LastError{Code: f.Code, Description: conditions.Cut(conditions.WithoutRPC(f.Text), conditions.MaxMessage), ObservedAt: r.State.Now()}
 		if !slices.ContainsFunc(before, func(e v1alpha1.LastError) bool { return e.Code == f.Code }) {
 			r.Out.Warn(v1alpha1.EventBlocked, string(f.Code)+": "+f.Text)
 		}
@@ -114,7 +114,7 @@ func (r *Reconciler) setLastOperation() {
 	default:
 		text = cmp.Or(diagnose.MismatchedVolumes(s, out.ExpansionErrors), "The cluster matches the spec.")
 	}
-	text = conditions.Cut(out.Clean(text), conditions.MaxMessage)
+	text = conditions.Cut(conditions.WithoutRPC(text), conditions.MaxMessage)
 	if last := out.Status.LastOperation; last.State != result || last.Description != text {
 		last.State, last.Description, last.RunID, last.LastUpdateTime = result, text, r.RunID, s.Now()
 	}
