@@ -41,8 +41,8 @@ spec:
       object.?data == oldObject.?data && object.?immutable == oldObject.?immutable
       )
     message: 'Changing the data of an Etcd''s ConfigMap, or making it immutable, is
-      refused: it decides whether a member starts, joins or founds a new cluster.
-      Change spec.etcd of the Etcd instead. (configmap-data)'
+      refused: the ConfigMap determines whether a member starts, joins the cluster
+      or creates a new one. Change spec.etcd of the Etcd instead. (configmap-data)'
     reason: Forbidden
   - expression: |-
       request.operation != 'UPDATE' || (
@@ -53,7 +53,7 @@ spec:
       )
     message: 'Changing the labels app.kubernetes.io/name, instance or managed-by,
       or removing the Etcd as owner, is refused: Quorate would no longer manage or
-      protect this object. Other labels can be added, for pods in spec.pod.labels
+      protect this object. You can add other labels; for pods, use spec.pod.labels
       of the Etcd. (labels-kept)'
     reason: Forbidden
   - expression: |-
@@ -63,11 +63,11 @@ spec:
     message: 'Deleting this object is refused: its Etcd needs it. Delete the Etcd
       instead. (component-deletion)'
     messageExpression: |-
-      'Deleting %s %s is refused: until the controller has created it again, %s. It is deleted together with its Etcd. (component-deletion)'.format([
+      'Deleting %s %s is refused: until the controller recreates it, %s. It is deleted together with its Etcd. (component-deletion)'.format([
         oldObject.kind, oldObject.metadata.name,
         oldObject.kind == 'Service' ? 'members or clients could not reach etcd'
         : oldObject.kind == 'ConfigMap' ? 'no etcd member could start'
-        : 'evictions could cost etcd its quorum'])
+        : 'evictions could cause a loss of quorum'])
     reason: Forbidden
 ---
 apiVersion: admissionregistration.k8s.io/v1

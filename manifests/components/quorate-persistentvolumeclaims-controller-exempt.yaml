@@ -49,7 +49,7 @@ spec:
         owner.kind != 'Etcd' || object.metadata.?ownerReferences.orValue([]).exists(kept, kept.uid == owner.uid))
     message: 'Changing the labels app.kubernetes.io/name, instance or managed-by,
       or removing the Etcd as owner, is refused: Quorate would no longer manage or
-      protect this object. Other labels can be added, for pods in spec.pod.labels
+      protect this object. You can add other labels; for pods, use spec.pod.labels
       of the Etcd. (labels-kept)'
     reason: Forbidden
 ---

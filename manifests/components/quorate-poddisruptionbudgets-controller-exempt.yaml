@@ -44,8 +44,8 @@ spec:
         type(before) != int || type(after) == int && after >= before))
       )
     message: 'Weakening an Etcd''s PodDisruptionBudget is refused: evictions could
-      cost the quorum. To allow more evictions, heal the unhealthy members or raise
-      spec.replicas of the Etcd. (budget-not-weakened)'
+      cause a loss of quorum. To allow more evictions, repair the unhealthy members
+      or increase spec.replicas of the Etcd. (budget-not-weakened)'
     reason: Forbidden
   - expression: |-
       request.operation != 'UPDATE' || (
@@ -56,7 +56,7 @@ spec:
       )
     message: 'Changing the labels app.kubernetes.io/name, instance or managed-by,
       or removing the Etcd as owner, is refused: Quorate would no longer manage or
-      protect this object. Other labels can be added, for pods in spec.pod.labels
+      protect this object. You can add other labels; for pods, use spec.pod.labels
       of the Etcd. (labels-kept)'
     reason: Forbidden
   - expression: |-
@@ -66,11 +66,11 @@ spec:
     message: 'Deleting this object is refused: its Etcd needs it. Delete the Etcd
       instead. (component-deletion)'
     messageExpression: |-
-      'Deleting %s %s is refused: until the controller has created it again, %s. It is deleted together with its Etcd. (component-deletion)'.format([
+      'Deleting %s %s is refused: until the controller recreates it, %s. It is deleted together with its Etcd. (component-deletion)'.format([
         oldObject.kind, oldObject.metadata.name,
         oldObject.kind == 'Service' ? 'members or clients could not reach etcd'
         : oldObject.kind == 'ConfigMap' ? 'no etcd member could start'
-        : 'evictions could cost etcd its quorum'])
+        : 'evictions could cause a loss of quorum'])
     reason: Forbidden
 ---
 apiVersion: admissionregistration.k8s.io/v1

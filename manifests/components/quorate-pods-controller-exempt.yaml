@@ -42,7 +42,7 @@ spec:
         owner.kind != 'Etcd' || object.metadata.?ownerReferences.orValue([]).exists(kept, kept.uid == owner.uid))
     message: 'Changing the labels app.kubernetes.io/name, instance or managed-by,
       or removing the Etcd as owner, is refused: Quorate would no longer manage or
-      protect this object. Other labels can be added, for pods in spec.pod.labels
+      protect this object. You can add other labels; for pods, use spec.pod.labels
       of the Etcd. (labels-kept)'
     reason: Forbidden
   - expression: |-
@@ -50,7 +50,7 @@ spec:
       && object.spec.?initContainers == oldObject.spec.?initContainers
       && object.spec.?activeDeadlineSeconds == oldObject.spec.?activeDeadlineSeconds
     message: 'Changing the images or activeDeadlineSeconds of an etcd member''s pod
-      is refused: the member would stop without a check of the quorum. Set spec.etcd.version
+      is refused: the member would stop without a quorum check. Set spec.etcd.version
       or spec.etcd.image of the Etcd instead. (pod-keeps-running)'
     reason: Forbidden
 ---

@@ -45,7 +45,7 @@ spec:
       )
     message: 'Changing the labels app.kubernetes.io/name, instance or managed-by,
       or removing the Etcd as owner, is refused: Quorate would no longer manage or
-      protect this object. Other labels can be added, for pods in spec.pod.labels
+      protect this object. You can add other labels; for pods, use spec.pod.labels
       of the Etcd. (labels-kept)'
     reason: Forbidden
   - expression: |-
@@ -55,11 +55,11 @@ spec:
     message: 'Deleting this object is refused: its Etcd needs it. Delete the Etcd
       instead. (component-deletion)'
     messageExpression: |-
-      'Deleting %s %s is refused: until the controller has created it again, %s. It is deleted together with its Etcd. (component-deletion)'.format([
+      'Deleting %s %s is refused: until the controller recreates it, %s. It is deleted together with its Etcd. (component-deletion)'.format([
         oldObject.kind, oldObject.metadata.name,
         oldObject.kind == 'Service' ? 'members or clients could not reach etcd'
         : oldObject.kind == 'ConfigMap' ? 'no etcd member could start'
-        : 'evictions could cost etcd its quorum'])
+        : 'evictions could cause a loss of quorum'])
     reason: Forbidden
   - expression: |-
       request.operation != 'UPDATE' || (
@@ -69,9 +69,8 @@ spec:
         && object.spec.type == oldObject.spec.type
       )
     message: 'Changing the selector, the type or publishNotReadyAddresses of an Etcd''s
-      peer Service is refused: the members could no longer find each other, which
-      costs the quorum. To expose etcd in another way, create a Service of your own.
-      (peer-service-spec)'
+      peer Service is refused: the members could no longer reach each other and would
+      lose quorum. To expose etcd in another way, create a separate Service. (peer-service-spec)'
     reason: Forbidden
 ---
 apiVersion: admissionregistration.k8s.io/v1

@@ -55,7 +55,7 @@ spec:
       )
     message: 'Changing replicas, ordinals, updateStrategy or persistentVolumeClaimRetentionPolicy
       of an Etcd''s StatefulSet is refused: Kubernetes would stop members or delete
-      their PVCs without a check of the quorum. Change spec.replicas of the Etcd instead.
+      their PVCs without a quorum check. Change spec.replicas of the Etcd instead.
       (statefulset-spec)'
     reason: Forbidden
   - expression: |-
@@ -67,7 +67,7 @@ spec:
       )
     message: 'Changing the labels app.kubernetes.io/name, instance or managed-by,
       or removing the Etcd as owner, is refused: Quorate would no longer manage or
-      protect this object. Other labels can be added, for pods in spec.pod.labels
+      protect this object. You can add other labels; for pods, use spec.pod.labels
       of the Etcd. (labels-kept)'
     reason: Forbidden
 ---

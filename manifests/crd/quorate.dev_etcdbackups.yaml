@@ -29,15 +29,15 @@ spec:
       jsonPath: .spec.schedule
       name: Schedule
       type: string
-    - description: Whether the last snapshot was taken and proved
+    - description: Whether the last snapshot was taken and verified
       jsonPath: .status.conditions[?(@.type=="Ready")].status
       name: Ready
       type: string
-    - description: How old the newest snapshot is
+    - description: The age of the newest snapshot
       jsonPath: .status.snapshots[0].time
       name: Latest
       type: date
-    - description: What must be healed before the work can go on
+    - description: The problem that blocks progress
       jsonPath: .status.conditions[?(@.type=="Stalled")].message
       name: Waiting For
       priority: 1
@@ -49,9 +49,9 @@ spec:
     schema:
       openAPIV3Schema:
         description: |-
-          EtcdBackup takes snapshots of an Etcd on a schedule and before risky changes,
-          verifies and encrypts them, and keeps them in an object store. A snapshot is
-          listed only once it is whole.
+          EtcdBackup takes snapshots of an Etcd on a schedule and before risky
+          changes. It verifies and encrypts them, and stores them in an object
+          store. A snapshot is listed only once it is complete.
         properties:
           apiVersion:
             description: |-
@@ -71,13 +71,13 @@ spec:
           metadata:
             type: object
           spec:
-            description: spec is what is asked for.
+            description: spec is the desired state of the backup.
             properties:
               etcdRef:
-                description: etcdRef names the Etcd that is backed up.
+                description: etcdRef names the Etcd to back up. Immutable.
                 properties:
                   name:
-                    description: name is the object's metadata.name.
+                    description: name is the name of the referenced object.
                     maxLength: 253
                     minLength: 1
                     pattern: ^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$
@@ -87,18 +87,20 @@ spec:
                 type: object
               holdChanges:
                 description: |-
-                  holdChanges makes sleep, a change of version and a scale-in wait until their
-                  snapshot is proved. When it is false or left out, they go on with a warning
-                  if the snapshot fails.
+                  holdChanges makes hibernation, version changes and scale-ins wait until
+                  their snapshot is verified. If false, they proceed with a warning event
+                  when the snapshot fails or exceeds the Etcd's progressDeadlineSeconds.
+                  Defaults to false.
                 type: boolean
               identityRef:
                 description: |-
-                  identityRef names a Secret whose key identity holds what age-keygen writes.
-                  Its first identity encrypts and signs; further ones open older snapshots.
-                  Keep a copy outside the cluster, since no snapshot is restored without it.
+                  identityRef names the Secret that contains the output of age-keygen under
+                  the key "identity". The first identity encrypts and signs new snapshots,
+                  and any others decrypt older ones. Keep a copy outside the cluster:
+                  snapshots cannot be restored without it.
                 properties:
                   name:
-                    description: name is the object's metadata.name.
+                    description: name is the name of the referenced object.
                     maxLength: 253
                     minLength: 1
                     pattern: ^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$
@@ -107,10 +109,10 @@ spec:
                 - name
                 type: object
               objectStore:
-                description: objectStore is where snapshots are kept.
+                description: objectStore is where snapshots are stored.
                 properties:
                   bucket:
-                    description: bucket is the bucket's name.
+                    description: bucket is the name of the bucket.
                     maxLength: 63
                     minLength: 3
                     pattern: ^[A-Za-z0-9][-A-Za-z0-9._:]*$
@@ -118,13 +120,13 @@ spec:
                   credentialsRef:
                     description: |-
                       credentialsRef names a Secret with the keys accessKeyID and
-                      secretAccessKey, with sessionToken where they are temporary, and with ca.crt where
-                      the store's certificate is signed by a CA that the system does not trust:
-                      certificates in PEM. Without it the manager uses its own cloud identity, if its
-                      flag --cloud-identity lists this namespace and bucket.
+                      secretAccessKey. Add sessionToken for temporary credentials, and ca.crt
+                      (PEM) if the store's certificate is signed by a private CA. If unset, the
+                      manager uses its own cloud identity, provided that its --cloud-identity
+                      flag lists this namespace and bucket.
                     properties:
                       name:
-                        description: name is the object's metadata.name.
+                        description: name is the name of the referenced object.
                         maxLength: 253
                         minLength: 1
                         pattern: ^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$
@@ -133,27 +135,29 @@ spec:
                     - name
                     type: object
                   endpoint:
-                    description: endpoint is the store's URL; AWS's own of the region
-                      when it is left out.
+                    description: |-
+                      endpoint is the URL of the object store. Defaults to the AWS S3 endpoint
+                      of the region.
                     maxLength: 300
                     pattern: ^https?://[-A-Za-z0-9._:\[\]]+(/[-A-Za-z0-9._~%/]*)?$
                     type: string
                   hostStyle:
                     description: |-
-                      hostStyle names the bucket in the host (bucket.endpoint) and not in the path, for
-                      a store that takes nothing else. AWS's own endpoints need no such word.
+                      hostStyle selects virtual-hosted-style URLs (bucket.endpoint) instead of
+                      path-style URLs, for stores that require them. It is not needed if
+                      endpoint is unset, as for AWS S3.
                     type: boolean
                   prefix:
                     description: |-
-                      prefix is the folder within the bucket, without a slash at either end; the
-                      bucket's root when it is left out.
+                      prefix is the path within the bucket, without a leading or trailing slash.
+                      Defaults to the root of the bucket.
                     maxLength: 253
                     pattern: ^[^/\s\x00-\x1f\x7f]+(/[^/\s\x00-\x1f\x7f]+)*$
                     type: string
                   region:
                     default: us-east-1
-                    description: region is the store's region; us-east-1 when it is
-                      left out.
+                    description: region is the region of the object store. Defaults
+                      to us-east-1.
                     maxLength: 63
                     pattern: ^[-A-Za-z0-9._]*$
                     type: string
@@ -162,8 +166,8 @@ spec:
                 type: object
               recipients:
                 description: |-
-                  recipients are further public keys of age that snapshots are encrypted to, at
-                  most 10. Their owners can decrypt a snapshot with age itself.
+                  recipients lists additional age public keys that snapshots are encrypted
+                  to, at most 10. Their owners can decrypt a snapshot with the age tool.
                 items:
                   maxLength: 62
                   pattern: ^age1[a-z0-9]{58}$
@@ -174,16 +178,16 @@ spec:
               retention:
                 default: 48
                 description: |-
-                  retention is the number of snapshots that are kept, the newest first; 1 to
-                  500, 48 when it is left out.
+                  retention is the number of snapshots to keep, from 1 to 500. The oldest
+                  are deleted first. Defaults to 48.
                 format: int32
                 maximum: 500
                 minimum: 1
                 type: integer
               schedule:
                 description: |-
-                  schedule says when snapshots are taken: five cron fields in UTC, or one of
-                  @hourly, @daily and @weekly.
+                  schedule is when snapshots are taken: a five-field cron expression in UTC,
+                  or @hourly, @daily or @weekly.
                 maxLength: 100
                 minLength: 1
                 pattern: ^(@hourly|@daily|@weekly|[^\s@]+(\s+[^\s]+){4})$
@@ -196,18 +200,20 @@ spec:
             type: object
             x-kubernetes-validations:
             - fieldPath: .etcdRef
-              message: 'Moving a backup to another Etcd is refused: snapshots of two
-                Etcds would lie side by side under one name. Create an EtcdBackup
-                for the other one. (backup-etcd-immutable)'
+              message: 'Changing spec.etcdRef of a backup is refused: snapshots of
+                two Etcds would be stored under the same name. Create a separate EtcdBackup
+                for the other Etcd. (backup-etcd-immutable)'
               reason: FieldValueForbidden
               rule: self.etcdRef.name == oldSelf.etcdRef.name
           status:
-            description: status lists the snapshots. Only the controller writes it.
+            description: |-
+              status is the observed state of the backup, including its snapshots.
+              Read-only.
             properties:
               conditions:
                 description: |-
-                  conditions say how the backup is. Ready: the last snapshot was taken and
-                  proved. Reconciling and Stalled: present only while they are True.
+                  conditions describe the state of the backup. Ready: the last snapshot was
+                  taken and verified. Reconciling and Stalled are present only while True.
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.
@@ -269,52 +275,54 @@ spec:
                 x-kubernetes-list-type: map
               observedBackupRequest:
                 description: |-
-                  observedBackupRequest is the value of the annotation
-                  quorate.dev/backup-requested that a snapshot was last taken for.
+                  observedBackupRequest is the last value of the
+                  quorate.dev/backup-requested annotation for which a snapshot was taken.
                 maxLength: 253
                 type: string
               observedGeneration:
-                description: observedGeneration is the metadata.generation that the
-                  status is about.
+                description: observedGeneration is the metadata.generation that this
+                  status reflects.
                 format: int64
                 minimum: 0
                 type: integer
               signedSince:
                 description: |-
-                  signedSince is when a signed snapshot was first seen in the store. From then on
-                  a snapshot without a signature counts only if it is among snapshots already.
+                  signedSince is when a signed snapshot was first seen in the object store.
+                  After that, an unsigned snapshot is accepted only if it is already listed
+                  in snapshots.
                 format: date-time
                 type: string
               snapshots:
                 description: |-
-                  snapshots are those in the store, newest first, at most 500; refreshed
-                  after each backup and each pruning.
+                  snapshots lists the snapshots in the object store, newest first, at most
+                  500. It is refreshed after each backup and each pruning.
                 items:
-                  description: Snapshot is one snapshot in the object store.
+                  description: Snapshot describes a snapshot in the object store.
                   properties:
                     metadataSum:
                       description: |-
-                        metadataSum is the SHA-256 of what is written beside a snapshot without a
-                        signature, as it was first seen: sha256: and 64 hexadecimal digits. If it
-                        changes, the snapshot does not count any more.
+                        metadataSum is the checksum of an unsigned snapshot's metadata when it was
+                        first seen: "sha256:" followed by 64 hexadecimal digits. If the metadata
+                        changes, the snapshot is no longer accepted.
                       maxLength: 71
                       type: string
                     name:
                       description: |-
-                        name is the object's name without the prefix, e.g.
+                        name is the object's name without the prefix, such as
                         etcd-20300102T150405Z.snapshot.age.
                       maxLength: 63
                       minLength: 1
                       type: string
                     revision:
-                      description: revision is etcd's revision at the snapshot.
+                      description: revision is the etcd revision of the snapshot.
                       format: int64
                       minimum: 0
                       type: integer
                     signed:
                       description: |-
-                        signed says that what is written beside the snapshot has a signature that only
-                        a holder of the cluster's secrets can make. Older versions did not sign.
+                        signed is true if the snapshot's metadata is signed with a key derived
+                        from the secrets bundle or the backup's identity. Older versions of
+                        Quorate did not sign snapshots.
                       type: boolean
                     size:
                       description: size is the size of the encrypted object, in bytes.
@@ -327,20 +335,20 @@ spec:
                       type: string
                     undoOf:
                       description: |-
-                        undoOf names the restore that this snapshot leads back from: it was taken just
-                        before.
+                        undoOf is set on the safety snapshot taken before a restore, and names
+                        that restore's operation.
                       maxLength: 253
                       type: string
                     verified:
-                      description: |-
-                        verified is when the snapshot was last read back from the store, decrypted, and
-                        opened.
+                      description: verified is when the snapshot was last downloaded,
+                        decrypted and opened.
                       format: date-time
                       type: string
                     withoutQuorum:
                       description: |-
-                        withoutQuorum says that etcd had no quorum when the snapshot was taken: it has what
-                        one member had, and may lack what etcd had acknowledged last.
+                        withoutQuorum is true if etcd had no quorum when the snapshot was taken.
+                        The snapshot has one member's data, and may lack the last acknowledged
+                        writes.
                       type: boolean
                   required:
                   - name

@@ -21,23 +21,23 @@ spec:
   scope: Namespaced
   versions:
   - additionalPrinterColumns:
-    - description: The Etcd that is worked on
+    - description: The target Etcd
       jsonPath: .spec.etcdRef.name
       name: Etcd
       type: string
-    - description: What is done
+    - description: The type of operation
       jsonPath: .spec.kind
       name: Kind
       type: string
-    - description: How far the work is
+    - description: The phase of the operation
       jsonPath: .status.phase
       name: Phase
       type: string
-    - description: The step that it is at
+    - description: The current step
       jsonPath: .status.step
       name: Step
       type: string
-    - description: What it waits for, or why it is paused
+    - description: What the operation is waiting for, or why it is paused
       jsonPath: .status.message
       name: Message
       priority: 1
@@ -49,10 +49,10 @@ spec:
     schema:
       openAPIV3Schema:
         description: |-
-          EtcdOperation replaces the cluster of an Etcd by a new one, which is made from a
-          snapshot or from the member that survived a lost quorum. Its spec never changes.
-          Creating one needs the verb override on the Etcd. Deleting it before the step
-          Rejoining calls it off.
+          EtcdOperation replaces an Etcd's cluster with a new one, either by
+          restoring a snapshot or by recovering from a surviving member after quorum
+          is lost. Its spec is immutable. Creating one requires the RBAC verb
+          "override" on the Etcd. Deleting it before the Rejoining step cancels it.
         properties:
           apiVersion:
             description: |-
@@ -72,27 +72,28 @@ spec:
           metadata:
             type: object
           spec:
-            description: spec is the order. It never changes.
+            description: spec is the requested operation. Immutable.
             properties:
               clusterID:
                 description: |-
-                  clusterID is the Etcd's status.clusterID, which names the cluster that this
-                  operation replaces. The operation is paused if the Etcd has another cluster,
-                  so it cannot run twice, even if a GitOps or backup tool creates it again.
+                  clusterID is the ID of the cluster to replace, from the Etcd's
+                  status.clusterID. The operation is paused if the Etcd has a different ID,
+                  so it cannot run twice, even if a GitOps or backup tool recreates it.
                 maxLength: 16
                 minLength: 1
                 pattern: ^[1-9a-f][0-9a-f]*$
                 type: string
               confirm:
-                description: confirm repeats the Etcd's name, so that nobody replaces
-                  the wrong one.
+                description: |-
+                  confirm must repeat the Etcd's name, to guard against replacing the wrong
+                  cluster.
                 maxLength: 253
                 type: string
               etcdRef:
-                description: etcdRef names the Etcd that is worked on.
+                description: etcdRef names the Etcd to restore or recover.
                 properties:
                   name:
-                    description: name is the object's metadata.name.
+                    description: name is the name of the referenced object.
                     maxLength: 253
                     minLength: 1
                     pattern: ^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$
@@ -102,21 +103,22 @@ spec:
                 type: object
               kind:
                 description: |-
-                  kind is restore, which loses all that was written after the snapshot, or
-                  recover-quorum, which keeps all that the best surviving member has.
+                  kind is restore or recover-quorum. restore discards all writes made after
+                  the snapshot. recover-quorum keeps all data of the most up-to-date
+                  surviving member.
                 enum:
                 - restore
                 - recover-quorum
                 type: string
               restore:
-                description: restore says what is restored. Only the kind restore
-                  has it.
+                description: restore selects the snapshot to restore. Set it only
+                  if kind is restore.
                 properties:
                   backupRef:
                     description: backupRef names an EtcdBackup of the same Etcd.
                     properties:
                       name:
-                        description: name is the object's metadata.name.
+                        description: name is the name of the referenced object.
                         maxLength: 253
                         minLength: 1
                         pattern: ^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$
@@ -125,14 +127,16 @@ spec:
                     - name
                     type: object
                   snapshot:
-                    description: snapshot is the name of one of the backup's status.snapshots.
+                    description: snapshot is the name of a snapshot in the backup's
+                      status.snapshots.
                     maxLength: 63
                     pattern: ^etcd-[0-9]{8}T[0-9]{6}Z\.snapshot\.age$
                     type: string
                   withoutUndo:
                     description: |-
-                      withoutUndo restores without a snapshot of what is thrown away. Set it if no
-                      member can give one. False when it is left out.
+                      withoutUndo skips the safety snapshot of the current data, so the restore
+                      cannot be undone. Set it if no member can provide a snapshot. Defaults to
+                      false.
                     type: boolean
                 required:
                 - backupRef
@@ -140,9 +144,9 @@ spec:
                 type: object
               without:
                 description: |-
-                  without names members that are lost for good, at most 9. If such a member
-                  does not answer, its pod is deleted by force and its volume is deleted, so
-                  its node must be off.
+                  without lists members that are permanently lost, at most 9. If such a
+                  member is unreachable, its pod is force-deleted and its PVC is deleted, so
+                  make sure that its node is powered off.
                 items:
                   maxLength: 63
                   type: string
@@ -156,25 +160,24 @@ spec:
             type: object
             x-kubernetes-validations:
             - fieldPath: .confirm
-              message: 'An operation without the Etcd''s name is refused: confirm
-                must repeat spec.etcdRef.name, since writes may be lost. Set confirm
-                to the Etcd''s name. (etcd-operation-confirmed)'
+              message: 'An unconfirmed operation is refused: it can lose writes, so
+                spec.confirm must match spec.etcdRef.name. Set spec.confirm to the
+                name of the Etcd. (etcd-operation-confirmed)'
               reason: FieldValueInvalid
               rule: self.confirm == self.etcdRef.name
             - fieldPath: .restore
-              message: 'A payload of another kind, or none, is refused: spec.restore
-                belongs to kind restore and to no other. Give the operation the payload
-                of its kind. (etcd-operation-payload)'
+              message: 'This operation is refused: spec.restore is required for kind
+                restore and not allowed for other kinds. Add or remove spec.restore
+                to match spec.kind. (etcd-operation-payload)'
               reason: FieldValueInvalid
               rule: (self.kind == 'restore') == has(self.restore)
           status:
-            description: status is how far the work is. Only the controller writes
-              it.
+            description: status is the progress of the operation. Read-only.
             properties:
               conditions:
                 description: |-
-                  conditions say how the operation is. Ready: it is completed. Reconciling
-                  and Stalled: present only while they are True.
+                  conditions describe the state of the operation. Ready: the operation has
+                  completed. Reconciling and Stalled are present only while True.
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.
@@ -235,20 +238,21 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               message:
-                description: message says what it waits for, why it is paused, or
-                  how it ended.
+                description: |-
+                  message reports what the operation is waiting for, why it is paused, or
+                  its result.
                 maxLength: 4096
                 type: string
               observedGeneration:
-                description: observedGeneration is the metadata.generation that the
-                  status is about.
+                description: observedGeneration is the metadata.generation that this
+                  status reflects.
                 format: int64
                 minimum: 0
                 type: integer
               phase:
                 description: |-
                   phase is Pending, Running, Paused or Completed. A paused operation has not
-                  replaced the cluster and never goes on; order a new one.
+                  replaced the cluster and cannot be resumed. Create a new one instead.
                 enum:
                 - Pending
                 - Running
@@ -257,8 +261,9 @@ spec:
                 - Completed
                 type: string
               step:
-                description: step is Stopping, Seeding or Rejoining; empty while nothing
-                  is changed.
+                description: |-
+                  step is Stopping, Seeding or Rejoining. It is empty before the first step,
+                  while nothing has been changed, and after completion.
                 enum:
                 - Stopping
                 - Seeding
@@ -270,7 +275,7 @@ spec:
         type: object
         x-kubernetes-validations:
         - fieldPath: .spec
-          message: 'Changing an operation is refused: it may be running already. Delete
+          message: 'Changing an operation is refused: it may already be running. Delete
             it and create a new one. (etcd-operation-immutable)'
           reason: FieldValueForbidden
           rule: self.spec == oldSelf.spec

@@ -21,11 +21,11 @@ spec:
   scope: Namespaced
   versions:
   - additionalPrinterColumns:
-    - description: Members asked for
+    - description: The desired number of members
       jsonPath: .spec.replicas
       name: Desired
       type: integer
-    - description: Members that the StatefulSet runs
+    - description: The replica count of the StatefulSet
       jsonPath: .status.replicas
       name: Current
       type: integer
@@ -33,24 +33,24 @@ spec:
       jsonPath: .status.conditions[?(@.type=="Quorate")].status
       name: Quorate
       type: string
-    - description: The membership change on its way
+    - description: The membership change in progress
       jsonPath: .status.conditions[?(@.type=="ScaleOperationInProgress")].reason
       name: Operation
       type: string
-    - description: How the last reconcile ended
+    - description: The result of the last reconcile
       jsonPath: .status.lastOperation.state
       name: State
       type: string
-    - description: Whether the cluster is as its spec asks
+    - description: Whether the cluster matches its spec
       jsonPath: .status.conditions[?(@.type=="Ready")].status
       name: Ready
       type: string
-    - description: What must be healed before the work can go on
+    - description: The problem that blocks progress
       jsonPath: .status.conditions[?(@.type=="Stalled")].message
       name: Waiting For
       priority: 1
       type: string
-    - description: etcd's own cluster ID
+    - description: The etcd cluster ID
       jsonPath: .status.clusterID
       name: Cluster ID
       priority: 1
@@ -58,24 +58,24 @@ spec:
     - jsonPath: .metadata.creationTimestamp
       name: Age
       type: date
-    - description: Why it is ready or not
+    - description: The reason of the Ready condition
       jsonPath: .status.conditions[?(@.type=="Ready")].reason
       name: Reason
       type: string
-    - description: The largest database file
+    - description: The size of the largest database file
       jsonPath: .status.space.size
       name: Size
       type: string
-    - description: The size at which etcd takes no more writes
+    - description: The database size at which etcd rejects writes
       jsonPath: .status.space.quota
       name: Quota
       type: string
-    - description: What defragmenting would not free
+    - description: The part of the database that defragmentation would not free
       jsonPath: .status.space.inUse
       name: In Use
       priority: 1
       type: string
-    - description: The release of etcd
+    - description: The etcd version
       jsonPath: .status.version
       name: Version
       priority: 1
@@ -84,9 +84,9 @@ spec:
     schema:
       openAPIV3Schema:
         description: |-
-          Etcd is an etcd cluster that runs as a StatefulSet. Its size is changed by
-          spec.replicas alone, with `kubectl scale` or an edit; the controller adds and
-          removes the members one by one, and only while the cluster keeps its quorum.
+          Etcd is an etcd cluster that runs as a StatefulSet. To resize it, edit
+          spec.replicas or use `kubectl scale`. The controller adds and removes
+          members one at a time, and only while the cluster keeps quorum.
         properties:
           apiVersion:
             description: |-
@@ -106,27 +106,26 @@ spec:
           metadata:
             type: object
           spec:
-            description: spec is what is asked for.
+            description: spec is the desired state of the cluster.
             properties:
               deletionProtection:
                 description: |-
-                  deletionProtection refuses requests to delete this Etcd while it is true. It
-                  does not prevent or delay the deletion of the Etcd's namespace, which deletes
-                  the Etcd and its PVCs.
+                  deletionProtection rejects requests to delete this Etcd while it is true.
+                  It does not prevent or delay the deletion of the Etcd's namespace, which
+                  deletes the Etcd and its PVCs.
                 type: boolean
               etcd:
-                description: etcd is how etcd itself is set up. Everything in it has
-                  a default.
+                description: etcd configures etcd itself. All of its fields are optional.
                 properties:
                   autoCompaction:
                     description: |-
-                      autoCompaction says how much history is kept. When it is left out,
-                      status.autoCompaction holds: one hour for a new cluster.
+                      autoCompaction configures how much key history etcd keeps. Defaults to
+                      status.autoCompaction, which is one hour for a new cluster.
                     properties:
                       mode:
                         description: |-
-                          mode is Periodic, Revision or Never. With Never the controller does not
-                          compact either when the database is full.
+                          mode is Periodic, Revision or Never. With Never, the controller does not
+                          compact the history even if the database is full.
                         enum:
                         - Periodic
                         - Revision
@@ -134,8 +133,8 @@ spec:
                         type: string
                       retention:
                         description: |-
-                          retention is a time with its unit for Periodic, such as 30m or 1h, and a
-                          number of revisions for Revision, such as "10000". Never has none.
+                          retention is a duration for Periodic, such as 30m or 1h, or a number of
+                          revisions for Revision, such as "10000". It must be unset for Never.
                         maxLength: 16
                         type: string
                     required:
@@ -143,9 +142,10 @@ spec:
                     type: object
                     x-kubernetes-validations:
                     - fieldPath: .retention
-                      message: 'This retention is refused: etcd would read it as something
-                        else. Give Periodic a time such as 30m or 1h, Revision a number,
-                        and Never none. (compaction-retention)'
+                      message: 'This retention is refused: it does not match the compaction
+                        mode. Use a duration such as 30m or 1h for mode Periodic,
+                        a number of revisions for mode Revision, and no retention
+                        for mode Never. (compaction-retention)'
                       reason: FieldValueInvalid
                       rule: |-
                         !has(self.retention) ? self.mode == 'Never'
@@ -153,18 +153,18 @@ spec:
                           || self.mode == 'Revision' && self.retention.matches('^[1-9][0-9]*$')
                   bootstrapWithExistingCluster:
                     description: |-
-                      bootstrapWithExistingCluster makes this Etcd join a cluster that exists
-                      instead of forming its own. It is set at creation. Taking members off its
-                      list later, or unsetting it, removes those source members from the shared
-                      cluster: that is how a migration ends.
+                      bootstrapWithExistingCluster makes this Etcd join an existing etcd cluster
+                      instead of forming a new one. It can be added only at creation. To finish
+                      the migration, remove entries from its members list or unset it: the
+                      controller then removes those members from the cluster.
                     properties:
                       clientEndpoints:
                         description: |-
-                          clientEndpoints are the source's client URLs, 1 to 10, e.g.
+                          clientEndpoints lists 1 to 10 client URLs of the existing cluster, such as
                           https://etcd-0.example.com:2379.
                         items:
-                          description: URL is an http or https address with host and
-                            port and no path.
+                          description: URL is an HTTP or HTTPS URL with a host and
+                            a port, and no path.
                           maxLength: 300
                           minLength: 1
                           pattern: ^https?://[^/\s]+:[0-9]{1,5}$
@@ -175,25 +175,25 @@ spec:
                         x-kubernetes-list-type: atomic
                       members:
                         description: |-
-                          members lists the source's members, 1 to 10. Their order means nothing.
-                          The list is frozen until every member of this Etcd has joined.
+                          members lists the 1 to 10 members of the existing cluster, in any order.
+                          The list cannot be changed until every member of this Etcd has joined.
                         items:
-                          description: BootstrapMember is one member of the source
+                          description: BootstrapMember is a member of the existing
                             cluster.
                           properties:
                             name:
-                              description: name is the member's etcd name.
+                              description: name is the member's name in etcd.
                               maxLength: 253
                               minLength: 1
                               pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                               type: string
                             peerURLs:
                               description: |-
-                                peerURLs are the member's peer URLs, 1 to 5, e.g.
+                                peerURLs lists the member's 1 to 5 peer URLs, such as
                                 https://etcd-0.example.com:2380.
                               items:
-                                description: URL is an http or https address with
-                                  host and port and no path.
+                                description: URL is an HTTP or HTTPS URL with a host
+                                  and a port, and no path.
                                 maxLength: 300
                                 minLength: 1
                                 pattern: ^https?://[^/\s]+:[0-9]{1,5}$
@@ -216,31 +216,32 @@ spec:
                     type: object
                     x-kubernetes-validations:
                     - fieldPath: .members
-                      message: 'Listing a bootstrap member twice is refused: a removal
-                        could not tell which is meant. Give each member one entry
-                        with all its peer URLs. (bootstrap-names-unique)'
+                      message: 'Listing a bootstrap member twice is refused: members
+                        are identified by name when they are removed. List each member
+                        once, with all of its peer URLs. (bootstrap-names-unique)'
                       reason: FieldValueInvalid
                       rule: self.members.all(m, self.members.exists_one(n, n.name
                         == m.name))
                   clientPort:
                     default: 2379
-                    description: clientPort is the port for clients; 2379 when it
-                      is left out.
+                    description: clientPort is the port for client traffic. Defaults
+                      to 2379.
                     format: int32
                     maximum: 65535
                     minimum: 1
                     type: integer
                   clientTLS:
-                    description: clientTLS secures the client port. Plain HTTP when
-                      it is left out.
+                    description: |-
+                      clientTLS enables TLS on the client port. If unset, clients use plain
+                      HTTP.
                     properties:
                       caSecretRef:
                         description: |-
-                          caSecretRef names a Secret whose ca.crt is trusted in place of the one beside
-                          the certificate. It can hold two authorities while one replaces the other.
+                          caSecretRef names a Secret whose ca.crt is trusted instead of the ca.crt
+                          in the certificates' Secrets. It can contain two CAs during a CA rotation.
                         properties:
                           name:
-                            description: name is the object's metadata.name.
+                            description: name is the name of the referenced object.
                             maxLength: 253
                             minLength: 1
                             pattern: ^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$
@@ -250,11 +251,12 @@ spec:
                         type: object
                       clientSecretRef:
                         description: |-
-                          clientSecretRef names a Secret with tls.crt, tls.key and ca.crt that the
-                          controller shows to the members.
+                          clientSecretRef names the Secret with the client certificate that the
+                          controller and the agents use to connect to etcd. It must contain tls.crt,
+                          tls.key and ca.crt.
                         properties:
                           name:
-                            description: name is the object's metadata.name.
+                            description: name is the name of the referenced object.
                             maxLength: 253
                             minLength: 1
                             pattern: ^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$
@@ -264,11 +266,12 @@ spec:
                         type: object
                       serverSecretRef:
                         description: |-
-                          serverSecretRef names a Secret with tls.crt and tls.key that members serve
-                          with, and with ca.crt that clients' certificates are checked against.
+                          serverSecretRef names the Secret with the members' server certificate
+                          (tls.crt and tls.key) and the CA that verifies client certificates
+                          (ca.crt).
                         properties:
                           name:
-                            description: name is the object's metadata.name.
+                            description: name is the name of the referenced object.
                             maxLength: 253
                             minLength: 1
                             pattern: ^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$
@@ -282,32 +285,34 @@ spec:
                     type: object
                   image:
                     description: |-
-                      image is the full reference of a container image with etcd in it. It wins
-                      over version, which then only says what is in the image and must be right.
+                      image is the full reference of the etcd container image. It takes
+                      precedence over version. If both are set, version must match the etcd
+                      version in the image.
                     maxLength: 512
                     pattern: ^[-A-Za-z0-9._:/@\[\]]*$
                     type: string
                   peerPort:
                     default: 2380
                     description: |-
-                      peerPort is the port between members; 2380 when it is left out. It stays
-                      once the cluster has formed.
+                      peerPort is the port for traffic between members. Defaults to 2380. It
+                      cannot be changed after the cluster has formed.
                     format: int32
                     maximum: 65535
                     minimum: 1
                     type: integer
                   peerTLS:
                     description: |-
-                      peerTLS secures the traffic between members. Plain HTTP when it is left out.
-                      It stays on or off once the cluster has formed; its Secret may change.
+                      peerTLS enables TLS between members. If unset, members use plain HTTP. It
+                      cannot be enabled or disabled after the cluster has formed, but its Secret
+                      can be changed.
                     properties:
                       caSecretRef:
                         description: |-
-                          caSecretRef names a Secret whose ca.crt is trusted in place of the one beside
-                          the certificate. It can hold two authorities while one replaces the other.
+                          caSecretRef names a Secret whose ca.crt is trusted instead of the ca.crt
+                          in the certificate's Secret. It can contain two CAs during a CA rotation.
                         properties:
                           name:
-                            description: name is the object's metadata.name.
+                            description: name is the name of the referenced object.
                             maxLength: 253
                             minLength: 1
                             pattern: ^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$
@@ -317,11 +322,12 @@ spec:
                         type: object
                       secretRef:
                         description: |-
-                          secretRef names a Secret with tls.crt, tls.key and ca.crt that members use
-                          as server and as client towards each other.
+                          secretRef names the Secret with the certificate that members present to
+                          each other, both as server and as client. It must contain tls.crt, tls.key
+                          and ca.crt.
                         properties:
                           name:
-                            description: name is the object's metadata.name.
+                            description: name is the name of the referenced object.
                             maxLength: 253
                             minLength: 1
                             pattern: ^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$
@@ -338,31 +344,34 @@ spec:
                     - type: string
                     description: |-
                       quota is the database size at which etcd raises its NOSPACE alarm and
-                      refuses writes, such as 4Gi. It must be between 64Mi and 16Gi, and should be
-                      at most 40% of storage.size. The default is a quarter of the smallest volume,
-                      at most 8Gi. The default of an existing cluster never falls.
+                      rejects writes, such as 4Gi. It must be between 64Mi and 16Gi, and should
+                      be at most 40% of spec.storage.size. Defaults to a quarter of the smallest
+                      volume, up to 8Gi; the default can be higher for an adopted, migrated or
+                      restored cluster. The default of an existing cluster never decreases.
                     maxLength: 32
                     pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
                     x-kubernetes-int-or-string: true
                   quotaBackendBytes:
-                    description: quotaBackendBytes is quota as a number of bytes.
-                      Set only one of the two.
+                    description: |-
+                      quotaBackendBytes is the quota as a number of bytes. It cannot be set
+                      together with quota.
                     format: int64
                     maximum: 17179869184
                     minimum: 67108864
                     type: integer
                   restoreFrom:
                     description: |-
-                      restoreFrom makes this Etcd begin with the keys of a snapshot, under a new
-                      cluster ID. It is set at creation, and can be corrected until the cluster
-                      has formed. After that it has no effect.
+                      restoreFrom creates this Etcd from a snapshot, with a new cluster ID. It
+                      can be added only at creation, and can be corrected until the cluster has
+                      formed. After that it has no effect.
                     properties:
                       identityRef:
-                        description: identityRef names a Secret whose key identity
-                          holds the backup's identity.
+                        description: |-
+                          identityRef names the Secret that contains the backup's age identity under
+                          the key "identity".
                         properties:
                           name:
-                            description: name is the object's metadata.name.
+                            description: name is the name of the referenced object.
                             maxLength: 253
                             minLength: 1
                             pattern: ^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$
@@ -371,10 +380,10 @@ spec:
                         - name
                         type: object
                       objectStore:
-                        description: objectStore is where the snapshot is kept.
+                        description: objectStore is where the snapshot is stored.
                         properties:
                           bucket:
-                            description: bucket is the bucket's name.
+                            description: bucket is the name of the bucket.
                             maxLength: 63
                             minLength: 3
                             pattern: ^[A-Za-z0-9][-A-Za-z0-9._:]*$
@@ -382,13 +391,13 @@ spec:
                           credentialsRef:
                             description: |-
                               credentialsRef names a Secret with the keys accessKeyID and
-                              secretAccessKey, with sessionToken where they are temporary, and with ca.crt where
-                              the store's certificate is signed by a CA that the system does not trust:
-                              certificates in PEM. Without it the manager uses its own cloud identity, if its
-                              flag --cloud-identity lists this namespace and bucket.
+                              secretAccessKey. Add sessionToken for temporary credentials, and ca.crt
+                              (PEM) if the store's certificate is signed by a private CA. If unset, the
+                              manager uses its own cloud identity, provided that its --cloud-identity
+                              flag lists this namespace and bucket.
                             properties:
                               name:
-                                description: name is the object's metadata.name.
+                                description: name is the name of the referenced object.
                                 maxLength: 253
                                 minLength: 1
                                 pattern: ^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$
@@ -397,27 +406,29 @@ spec:
                             - name
                             type: object
                           endpoint:
-                            description: endpoint is the store's URL; AWS's own of
-                              the region when it is left out.
+                            description: |-
+                              endpoint is the URL of the object store. Defaults to the AWS S3 endpoint
+                              of the region.
                             maxLength: 300
                             pattern: ^https?://[-A-Za-z0-9._:\[\]]+(/[-A-Za-z0-9._~%/]*)?$
                             type: string
                           hostStyle:
                             description: |-
-                              hostStyle names the bucket in the host (bucket.endpoint) and not in the path, for
-                              a store that takes nothing else. AWS's own endpoints need no such word.
+                              hostStyle selects virtual-hosted-style URLs (bucket.endpoint) instead of
+                              path-style URLs, for stores that require them. It is not needed if
+                              endpoint is unset, as for AWS S3.
                             type: boolean
                           prefix:
                             description: |-
-                              prefix is the folder within the bucket, without a slash at either end; the
-                              bucket's root when it is left out.
+                              prefix is the path within the bucket, without a leading or trailing slash.
+                              Defaults to the root of the bucket.
                             maxLength: 253
                             pattern: ^[^/\s\x00-\x1f\x7f]+(/[^/\s\x00-\x1f\x7f]+)*$
                             type: string
                           region:
                             default: us-east-1
-                            description: region is the store's region; us-east-1 when
-                              it is left out.
+                            description: region is the region of the object store.
+                              Defaults to us-east-1.
                             maxLength: 63
                             pattern: ^[-A-Za-z0-9._]*$
                             type: string
@@ -425,8 +436,8 @@ spec:
                         - bucket
                         type: object
                       snapshot:
-                        description: snapshot is the snapshot's name, as quorate backup
-                          list shows it.
+                        description: snapshot is the name of the snapshot, as shown
+                          by `quorate backup list`.
                         maxLength: 63
                         pattern: ^etcd-[0-9]{8}T[0-9]{6}Z\.snapshot\.age$
                         type: string
@@ -437,10 +448,10 @@ spec:
                     type: object
                   version:
                     description: |-
-                      version is the etcd release, from 3.5 to 3.7, such as 3.6.16 or
-                      v3.6.16. It moves one minor at a time. When neither version nor image is
-                      given, status.version runs: at first the one that the controller has for new
-                      clusters.
+                      version is the etcd version, from 3.5 to 3.7, such as 3.6.16 or v3.6.16.
+                      It can change by only one minor version at a time. If neither version nor
+                      image is set, the members run status.version, which starts as the
+                      operator's default for new clusters.
                     maxLength: 16
                     pattern: ^v?3\.[5-7]\.[0-9]+$
                     type: string
@@ -448,29 +459,33 @@ spec:
                 x-kubernetes-validations:
                 - fieldPath: .quota
                   message: 'This quota is refused: it must be between 64Mi and 16Gi,
-                    and quotaBackendBytes must not be set beside it. Set only quota,
-                    such as 4Gi. (quota-in-range)'
+                    and cannot be set together with quotaBackendBytes. Set only quota,
+                    for example to 4Gi. (quota-in-range)'
                   reason: FieldValueInvalid
                   rule: |-
                     !has(self.quota) || !has(self.quotaBackendBytes)
                       && !quantity(string(self.quota)).isLessThan(quantity('64Mi'))
                       && !quantity(string(self.quota)).isGreaterThan(quantity('16Gi'))
               pod:
-                description: pod is what the members' pods have beyond etcd.
+                description: pod configures the scheduling, resources and metadata
+                  of the member pods.
                 properties:
                   agentResources:
                     description: |-
-                      agentResources are the requests and limits of the small containers beside etcd.
-                      What is left out of them is 10m and 32Mi requested, 500m and 256Mi at most.
+                      agentResources are the requests and limits of the agent containers that
+                      run next to etcd. Requests default to 10m CPU and 32Mi of memory, and
+                      limits to 500m CPU and 256Mi of memory.
                     properties:
                       limits:
-                        description: limits are what the container may use at most.
+                        description: limits are the maximum resources that the container
+                          can use.
                         properties:
                           cpu:
                             anyOf:
                             - type: integer
                             - type: string
-                            description: cpu is in cores, e.g. 500m or 2.
+                            description: cpu is a number of cores, such as 500m or
+                              2.
                             maxLength: 32
                             pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
                             x-kubernetes-int-or-string: true
@@ -478,19 +493,20 @@ spec:
                             anyOf:
                             - type: integer
                             - type: string
-                            description: memory is in bytes, e.g. 512Mi.
+                            description: memory is a number of bytes, such as 512Mi.
                             maxLength: 32
                             pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
                             x-kubernetes-int-or-string: true
                         type: object
                       requests:
-                        description: requests are what is set aside for the container.
+                        description: requests are the resources reserved for the container.
                         properties:
                           cpu:
                             anyOf:
                             - type: integer
                             - type: string
-                            description: cpu is in cores, e.g. 500m or 2.
+                            description: cpu is a number of cores, such as 500m or
+                              2.
                             maxLength: 32
                             pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
                             x-kubernetes-int-or-string: true
@@ -498,7 +514,7 @@ spec:
                             anyOf:
                             - type: integer
                             - type: string
-                            description: memory is in bytes, e.g. 512Mi.
+                            description: memory is a number of bytes, such as 512Mi.
                             maxLength: 32
                             pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
                             x-kubernetes-int-or-string: true
@@ -514,22 +530,23 @@ spec:
                     type: object
                   antiAffinity:
                     description: |-
-                      antiAffinity says whether members may share a node. With Required, the
-                      default, each member needs a node of its own. With Preferred, members share a
-                      node if no other one fits, and the loss of that node can cost the quorum. Use
-                      Preferred only for development, such as on a cluster with a single node.
+                      antiAffinity controls whether members can share a node. With Required,
+                      each member needs its own node. With Preferred, members share a node if no
+                      other node fits, so losing that node can break quorum. Use Preferred only
+                      for development, such as on a single-node cluster. Defaults to Required.
                     enum:
                     - Required
                     - Preferred
                     type: string
                   imagePullSecrets:
-                    description: imagePullSecrets are the Secrets that images are
-                      pulled with, at most 8.
+                    description: |-
+                      imagePullSecrets names the Secrets used to pull the pods' images, at most
+                      8.
                     items:
-                      description: LocalRef names an object in the same namespace.
+                      description: LocalRef refers to an object in the same namespace.
                       properties:
                         name:
-                          description: name is the object's metadata.name.
+                          description: name is the name of the referenced object.
                           maxLength: 253
                           minLength: 1
                           pattern: ^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$
@@ -547,8 +564,8 @@ spec:
                       description: LabelValue is the value of a label.
                       maxLength: 63
                       type: string
-                    description: labels are added to the pods; the controller's own
-                      labels win.
+                    description: labels are added to the pods. The controller's own
+                      labels take precedence.
                     maxProperties: 32
                     type: object
                   nodeSelector:
@@ -556,28 +573,31 @@ spec:
                       description: LabelValue is the value of a label.
                       maxLength: 63
                       type: string
-                    description: nodeSelector is the set of labels that a node must
-                      have.
+                    description: nodeSelector restricts the pods to nodes that have
+                      these labels.
                     maxProperties: 32
                     type: object
                   priorityClassName:
-                    description: priorityClassName is the pods' priority class.
+                    description: priorityClassName is the PriorityClass of the pods.
                     maxLength: 253
                     type: string
                   resources:
                     description: |-
-                      resources are the etcd container's requests and limits. It has none when they
-                      are left out: a limit that is too low ends etcd when it is busiest. A namespace
-                      with a quota on limits needs them, here or by a LimitRange.
+                      resources are the requests and limits of the etcd container. There is no
+                      default, because a limit that is too low kills etcd under load. If the
+                      namespace has a ResourceQuota on limits, set them here or with a
+                      LimitRange.
                     properties:
                       limits:
-                        description: limits are what the container may use at most.
+                        description: limits are the maximum resources that the container
+                          can use.
                         properties:
                           cpu:
                             anyOf:
                             - type: integer
                             - type: string
-                            description: cpu is in cores, e.g. 500m or 2.
+                            description: cpu is a number of cores, such as 500m or
+                              2.
                             maxLength: 32
                             pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
                             x-kubernetes-int-or-string: true
@@ -585,19 +605,20 @@ spec:
                             anyOf:
                             - type: integer
                             - type: string
-                            description: memory is in bytes, e.g. 512Mi.
+                            description: memory is a number of bytes, such as 512Mi.
                             maxLength: 32
                             pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
                             x-kubernetes-int-or-string: true
                         type: object
                       requests:
-                        description: requests are what is set aside for the container.
+                        description: requests are the resources reserved for the container.
                         properties:
                           cpu:
                             anyOf:
                             - type: integer
                             - type: string
-                            description: cpu is in cores, e.g. 500m or 2.
+                            description: cpu is a number of cores, such as 500m or
+                              2.
                             maxLength: 32
                             pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
                             x-kubernetes-int-or-string: true
@@ -605,7 +626,7 @@ spec:
                             anyOf:
                             - type: integer
                             - type: string
-                            description: memory is in bytes, e.g. 512Mi.
+                            description: memory is a number of bytes, such as 512Mi.
                             maxLength: 32
                             pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
                             x-kubernetes-int-or-string: true
@@ -613,16 +634,16 @@ spec:
                     type: object
                   serviceAccountName:
                     description: |-
-                      serviceAccountName is what the pods run as; one made by the controller,
-                      without any rights, when it is left out.
+                      serviceAccountName is the ServiceAccount that the pods run as. By default,
+                      the controller creates one that has no permissions.
                     maxLength: 253
                     type: string
                   spread:
                     default: Node
                     description: |-
-                      spread says how members are kept apart: Node (at most one member a node)
-                      or Zone (that, and as evenly over zones as nodes allow; where nodes have no
-                      zone it is the same as Node); Node when it is left out.
+                      spread is how members are distributed. Node places them on different
+                      nodes. Zone also spreads them across zones as evenly as possible, and
+                      behaves like Node if the nodes have no zone. Defaults to Node.
                     enum:
                     - Node
                     - Zone
@@ -630,49 +651,50 @@ spec:
                   terminationGracePeriodSeconds:
                     default: 30
                     description: |-
-                      terminationGracePeriodSeconds is how long etcd may take to stop, in
-                      seconds; 1 to 600, 30 when it is left out.
+                      terminationGracePeriodSeconds is how long etcd has to shut down, from 1 to
+                      600 seconds. Defaults to 30.
                     format: int64
                     maximum: 600
                     minimum: 1
                     type: integer
                   tolerations:
-                    description: tolerations are the taints that the pods put up with,
+                    description: tolerations are the tolerations of the member pods,
                       at most 16.
                     items:
                       description: |-
-                        Toleration is a taint that the pods put up with; its fields mean what they do
-                        in a pod.
+                        Toleration allows the pods to run on nodes with a matching taint. Its
+                        fields have the same meaning as in a Pod.
                       properties:
                         effect:
-                          description: effect is the taint's effect; every effect
-                            when it is left out.
+                          description: effect is the taint effect to match. If unset,
+                            all effects match.
                           enum:
                           - NoSchedule
                           - PreferNoSchedule
                           - NoExecute
                           type: string
                         key:
-                          description: key is the taint's key; all keys when it is
-                            empty, with operator Exists.
+                          description: |-
+                            key is the taint key to match. An empty key with the operator Exists
+                            matches all keys.
                           maxLength: 316
                           type: string
                         operator:
-                          description: operator is Exists or Equal; Equal when it
-                            is left out.
+                          description: operator is Exists or Equal. Defaults to Equal.
                           enum:
                           - Exists
                           - Equal
                           type: string
                         tolerationSeconds:
                           description: |-
-                            tolerationSeconds is how long a NoExecute taint is put up with, in seconds;
-                            for ever when it is left out.
+                            tolerationSeconds is how many seconds a NoExecute taint is tolerated. If
+                            unset, it is tolerated forever.
                           format: int64
                           minimum: 0
                           type: integer
                         value:
-                          description: value is the taint's value for Equal.
+                          description: value is the taint value to match if the operator
+                            is Equal.
                           maxLength: 63
                           type: string
                       type: object
@@ -683,51 +705,58 @@ spec:
               progressDeadlineSeconds:
                 default: 600
                 description: |-
-                  progressDeadlineSeconds is how long a membership change may go without
-                  progress before the condition Stalled says what holds it up, in seconds;
-                  30 to 86400, 600 when it is left out. Nothing is given up at the deadline.
+                  progressDeadlineSeconds is how long the controller waits for progress,
+                  from 30 to 86400 seconds. Defaults to 600. After the deadline, a
+                  membership change keeps retrying and the Stalled condition reports the
+                  cause. The deadline also ends other waits. Hibernation, a scale-in or a
+                  version change proceeds without its snapshot, unless the EtcdBackup sets
+                  holdChanges. A deleted Etcd that shares an unreachable cluster leaves its
+                  members in that cluster's member list. An EtcdOperation is paused if its
+                  safety snapshot is still missing or its seed pod is still Pending.
                 format: int32
                 maximum: 86400
                 minimum: 30
                 type: integer
               replicas:
                 description: |-
-                  replicas is the number of members that this Etcd runs, 0 to 9. It has no
-                  default: leaving it out must never resize a cluster. Odd sizes are meant:
-                  an even one tolerates no more failures than the next smaller odd one. 0
-                  hibernates the cluster: nothing runs, volumes and membership are kept, and
-                  it wakes only at the size it had.
+                  replicas is the number of members, from 0 to 9. It has no default, so that
+                  omitting it can never resize a cluster. Use an odd number: an even number
+                  tolerates no more failures than the odd number below it. Setting it to 0
+                  hibernates the cluster: all pods stop, and the PVCs and the membership are
+                  kept. A hibernated cluster can resume only at its previous size.
                 format: int32
                 maximum: 9
                 minimum: 0
                 type: integer
               storage:
                 default: {}
-                description: storage is the volume of each member.
+                description: storage configures the persistent volume of each member.
                 properties:
                   adoptClusterID:
                     description: |-
-                      adoptClusterID makes an Etcd take over the volumes of one that was deleted, with
-                      all that is on them: its members belong to the etcd cluster of this ID and form no
-                      new one. By setting it a person vouches for the volumes. It is set at creation,
-                      with the name, the namespace and the replicas that the Etcd had; status of an Etcd
-                      that finds such volumes names the ID.
+                      adoptClusterID makes this Etcd adopt the PVCs and data of a deleted Etcd.
+                      The members resume the etcd cluster with this ID instead of forming a new
+                      one. Set it only if you are sure that the PVCs are the right ones. It must
+                      be set at creation, with the same name, namespace and replicas as the
+                      deleted Etcd. An Etcd that finds such PVCs reports their cluster ID in its
+                      status.
                     maxLength: 16
                     minLength: 1
                     pattern: ^[1-9a-f][0-9a-f]*$
                     type: string
                   class:
                     description: |-
-                      class is the StorageClass; the cluster's default one when it is left out.
-                      A change is for volumes that are made later.
+                      class is the StorageClass of the PVCs. Defaults to the cluster's default
+                      StorageClass. A change applies only to volumes that are created later.
                     maxLength: 253
                     minLength: 1
                     type: string
                   onResize:
                     description: |-
-                      onResize says what happens to volumes whose class cannot grow them: Keep,
-                      also when it is left out, or Replace, which gives one member after the other
-                      a new volume. Replace needs three members.
+                      onResize controls what happens when size increases and the StorageClass
+                      cannot expand volumes. Keep leaves the volumes as they are. Replace gives
+                      the members new volumes one at a time, and requires at least three
+                      members. Defaults to Keep.
                     enum:
                     - Keep
                     - Replace
@@ -738,8 +767,8 @@ spec:
                     - type: string
                     default: 8Gi
                     description: |-
-                      size is the capacity that each member's volume asks for, e.g. 8Gi; 8Gi
-                      when it is left out. A larger one grows the volumes; they never shrink.
+                      size is the capacity that each member's PVC requests. Defaults to 8Gi.
+                      Increasing it expands the volumes. Volumes cannot shrink.
                     maxLength: 32
                     pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
                     x-kubernetes-int-or-string: true
@@ -750,32 +779,33 @@ spec:
             x-kubernetes-validations:
             - fieldPath: .storage
               message: 'Setting both storage.adoptClusterID and bootstrapWithExistingCluster
-                is refused: the members belong to the cluster of their volumes, or
-                they join another one. Leave one of the two out. (adopt-or-bootstrap)'
+                is refused: the members can either resume the cluster stored on their
+                PVCs or join an existing cluster. Remove one of the two fields. (adopt-or-bootstrap)'
               reason: FieldValueForbidden
               rule: |-
                 !(has(self.storage) && has(self.storage.adoptClusterID)
                   && has(self.etcd) && has(self.etcd.bootstrapWithExistingCluster))
             - fieldPath: .etcd
-              message: 'Setting restoreFrom beside storage.adoptClusterID or bootstrapWithExistingCluster
-                is refused: an Etcd gets its keys from one place. Leave one of them
-                out. (restore-from-alone)'
+              message: 'Setting restoreFrom together with storage.adoptClusterID or
+                bootstrapWithExistingCluster is refused: an Etcd can get its initial
+                data from only one source. Set only one of these fields. (restore-from-alone)'
               reason: FieldValueForbidden
               rule: |-
                 !self.?etcd.?restoreFrom.hasValue()
                 || !has(self.etcd.bootstrapWithExistingCluster) && !self.?storage.?adoptClusterID.hasValue()
           status:
-            description: status is what is so; the controller writes it, nobody else.
+            description: status is the observed state of the cluster. Read-only.
             properties:
               autoCompaction:
                 description: |-
-                  autoCompaction is what holds where spec has none: the default of the time at
-                  which this Etcd was made. If it is absent too, etcd keeps all history.
+                  autoCompaction is the compaction in effect if the spec sets none. It is
+                  fixed when the Etcd is created. If it is also unset, etcd keeps all
+                  history.
                 properties:
                   mode:
                     description: |-
-                      mode is Periodic, Revision or Never. With Never the controller does not
-                      compact either when the database is full.
+                      mode is Periodic, Revision or Never. With Never, the controller does not
+                      compact the history even if the database is full.
                     enum:
                     - Periodic
                     - Revision
@@ -783,8 +813,8 @@ spec:
                     type: string
                   retention:
                     description: |-
-                      retention is a time with its unit for Periodic, such as 30m or 1h, and a
-                      number of revisions for Revision, such as "10000". Never has none.
+                      retention is a duration for Periodic, such as 30m or 1h, or a number of
+                      revisions for Revision, such as "10000". It must be unset for Never.
                     maxLength: 16
                     type: string
                 required:
@@ -792,25 +822,25 @@ spec:
                 type: object
               bootstrapWithExistingClusterMembers:
                 description: |-
-                  bootstrapWithExistingClusterMembers are the source members that were
-                  joined and are not removed yet. Only these can ever be removed by taking
-                  them off the spec's list.
+                  bootstrapWithExistingClusterMembers lists the members of the existing
+                  cluster that this Etcd joined and has not removed yet. Only these members
+                  can be removed by deleting their entries from the spec.
                 items:
-                  description: BootstrapMember is one member of the source cluster.
+                  description: BootstrapMember is a member of the existing cluster.
                   properties:
                     name:
-                      description: name is the member's etcd name.
+                      description: name is the member's name in etcd.
                       maxLength: 253
                       minLength: 1
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                       type: string
                     peerURLs:
                       description: |-
-                        peerURLs are the member's peer URLs, 1 to 5, e.g.
+                        peerURLs lists the member's 1 to 5 peer URLs, such as
                         https://etcd-0.example.com:2380.
                       items:
-                        description: URL is an http or https address with host and
-                          port and no path.
+                        description: URL is an HTTP or HTTPS URL with a host and a
+                          port, and no path.
                         maxLength: 300
                         minLength: 1
                         pattern: ^https?://[^/\s]+:[0-9]{1,5}$
@@ -830,27 +860,29 @@ spec:
                 x-kubernetes-list-type: map
               clusterID:
                 description: |-
-                  clusterID is etcd's own cluster ID. Once recorded, members join and never
-                  form a cluster again. Only an EtcdOperation changes it.
+                  clusterID is the etcd cluster ID. Once it is recorded, members only join
+                  this cluster and never form a new one. Only an EtcdOperation changes it.
                 maxLength: 16
                 minLength: 1
                 pattern: ^[1-9a-f][0-9a-f]*$
                 type: string
               clusterVersion:
                 description: |-
-                  clusterVersion is etcd's own cluster version, such as 3.6.0. etcd raises it once
-                  every member runs that minor; from then on no member starts with an older one.
+                  clusterVersion is the cluster version reported by etcd, such as 3.6.0.
+                  etcd raises it once every member runs that minor version. After that, no
+                  member can start with an older minor version.
                 maxLength: 16
                 pattern: ^[0-9]+\.[0-9]+\.[0-9]+$
                 type: string
               conditions:
                 description: |-
-                  conditions say how the cluster is. Quorate: enough voters are healthy to
-                  commit writes. Ready: it is as its spec asks. ScaleOperationInProgress: a
-                  membership change is on its way, by its reason ScalingIn, ScalingOut or
-                  BootstrapMembersRemoval; False with NoScaleOperation.
-                  BootstrappedWithExistingCluster: every member has joined the source as a
-                  voter. Reconciling and Stalled: present only while they are True.
+                  conditions describe the state of the cluster. Quorate: enough voting
+                  members are healthy to commit writes. Ready: the cluster matches its spec.
+                  ScaleOperationInProgress: a membership change is in progress, with the
+                  reason ScalingIn, ScalingOut or BootstrapMembersRemoval; otherwise False
+                  with NoScaleOperation. BootstrappedWithExistingCluster: every member has
+                  joined the existing cluster as a voting member. Reconciling and Stalled
+                  are present only while True.
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.
@@ -912,13 +944,13 @@ spec:
                 x-kubernetes-list-type: map
               disks:
                 description: |-
-                  disks say what each member has on its volume; present only while there is no
-                  quorum. At most 9.
+                  disks describes the data on each member's volume, at most 9 entries. It is
+                  present only while the cluster has no quorum.
                 items:
-                  description: MemberDisk is what one member has on its volume.
+                  description: MemberDisk describes the data on a member's volume.
                   properties:
                     index:
-                      description: index is the raft index of the log's last entry.
+                      description: index is the Raft index of the last log entry.
                       format: int64
                       minimum: 0
                       type: integer
@@ -927,7 +959,9 @@ spec:
                       maxLength: 63
                       type: string
                     state:
-                      description: state is Log, Empty, Damaged or Unknown.
+                      description: |-
+                        state is Log (a readable Raft log), Empty (no log), Damaged (an unreadable
+                        log) or Unknown (not reported).
                       enum:
                       - Log
                       - Empty
@@ -935,7 +969,7 @@ spec:
                       - Unknown
                       type: string
                     term:
-                      description: term is the raft term of the log's last entry.
+                      description: term is the Raft term of the last log entry.
                       format: int64
                       minimum: 0
                       type: integer
@@ -948,40 +982,44 @@ spec:
                 x-kubernetes-list-type: atomic
               downgrade:
                 description: |-
-                  downgrade is the cluster version that the controller has asked etcd to go
-                  back to; absent once all members run it.
+                  downgrade is the target cluster version of a downgrade in progress. It is
+                  cleared once all members run that version.
                 maxLength: 16
                 pattern: ^[0-9]+\.[0-9]+\.[0-9]+$
                 type: string
               hibernatedReplicas:
                 description: |-
-                  hibernatedReplicas is the last size above 0. A hibernated cluster wakes at
-                  this size only, since its membership is still that large.
+                  hibernatedReplicas is the last size above 0. A hibernated cluster can
+                  resume only at this size, because its membership is unchanged.
                 format: int32
                 maximum: 9
                 minimum: 1
                 type: integer
               lastErrors:
                 description: |-
-                  lastErrors are the failures that stand in the way, newest first, at most
-                  10. Each stays until it is resolved.
+                  lastErrors lists the errors found by the last reconcile, at most 10. Root
+                  causes (ERR_VOLUMES_LOST and ERR_KEPT_VOLUMES) come first, then the other
+                  errors in the order in which the reconcile found them. An error stays
+                  listed until it is resolved.
                 items:
-                  description: LastError is a failure that stands in the way.
+                  description: LastError is an error that blocks progress.
                   properties:
                     code:
                       description: |-
-                        code tells the failure apart from others, e.g.
+                        code identifies the type of error, such as
                         ERR_QUORUM_UNSAFE_MEMBER_REMOVAL.
                       maxLength: 63
                       pattern: ^ERR_[A-Z0-9]+(_[A-Z0-9]+)*$
                       type: string
                     description:
-                      description: description says what was seen, with names, and
-                        what to do.
+                      description: description explains what is wrong and how to resolve
+                        it.
                       maxLength: 4096
                       type: string
                     observedAt:
-                      description: observedAt is when the failure was last seen.
+                      description: |-
+                        observedAt is when the error was last observed. It is refreshed
+                        periodically, not on every reconcile.
                       format: date-time
                       type: string
                   required:
@@ -993,19 +1031,20 @@ spec:
                 type: array
                 x-kubernetes-list-type: atomic
               lastOperation:
-                description: lastOperation is the last reconcile and how it ended.
+                description: lastOperation describes the last reconcile and its result.
                 properties:
                   description:
-                    description: description says in a sentence what was done or what
-                      is waited for.
+                    description: description reports what the controller did or is
+                      waiting for.
                     maxLength: 4096
                     type: string
                   lastUpdateTime:
-                    description: lastUpdateTime is when this entry was written.
+                    description: lastUpdateTime is when this entry was last updated.
                     format: date-time
                     type: string
                   runID:
-                    description: runID finds this reconcile in the controller's log.
+                    description: runID identifies this reconcile in the controller's
+                      log.
                     maxLength: 63
                     type: string
                   state:
@@ -1029,12 +1068,14 @@ spec:
                 - type
                 type: object
               lineage:
-                description: lineage is present once the Etcd was restored or recovered.
+                description: lineage records past restores and quorum recoveries,
+                  if any.
                 properties:
                   completedOperations:
                     description: |-
-                      completedOperations has a hash of the name and spec of the last 32 operations
-                      that replaced the cluster. An operation with such a hash does not run again.
+                      completedOperations lists hashes of the name and spec of the last 32
+                      operations that replaced the cluster. An operation with a listed hash does
+                      not run again.
                     items:
                       maxLength: 16
                       type: string
@@ -1043,8 +1084,9 @@ spec:
                     x-kubernetes-list-type: atomic
                   replaced:
                     description: |-
-                      replaced are the clusters that this Etcd had before, the last 16 at most. A
-                      member that finds one on its volume puts it aside and joins anew.
+                      replaced lists this Etcd's previous cluster IDs, at most the last 16. A
+                      member that finds data of such a cluster on its volume moves the data
+                      aside and rejoins.
                     items:
                       description: |-
                         HexID is an etcd member or cluster ID: lower-case hexadecimal without 0x and
@@ -1057,8 +1099,8 @@ spec:
                     type: array
                     x-kubernetes-list-type: atomic
                   revision:
-                    description: revision is the one that the present cluster began
-                      with.
+                    description: revision is the etcd revision at which the current
+                      cluster started.
                     format: int64
                     minimum: 0
                     type: integer
@@ -1067,23 +1109,22 @@ spec:
                 type: object
               members:
                 description: |-
-                  members are all members of the etcd cluster, those of a source included,
-                  as the live member list had them. At most 20.
+                  members lists all members in etcd's member list, at most 20. During a
+                  migration it includes the members of the existing cluster.
                 items:
-                  description: EtcdMember is one member of an etcd cluster as the
-                    live member list had it.
+                  description: EtcdMember is an entry of etcd's member list.
                   properties:
                     databaseSize:
                       description: |-
-                        databaseSize is the size of the member's database in bytes when it last answered.
-                        It follows changes of more than a MiB and a twentieth alone.
+                        databaseSize is the database size in bytes that the member last reported.
+                        It is updated only when it changes by more than both 1 MiB and 5%.
                       format: int64
                       minimum: 0
                       type: integer
                     healthy:
                       description: |-
-                        healthy is true when the member answered, saw a leader and is not named by
-                        a CORRUPT alarm.
+                        healthy is true if the member responded, had a leader and has no CORRUPT
+                        alarm.
                       type: boolean
                     id:
                       description: id is the member ID.
@@ -1092,13 +1133,13 @@ spec:
                       pattern: ^[1-9a-f][0-9a-f]*$
                       type: string
                     leader:
-                      description: leader is true for the member that led when the
-                        list was read.
+                      description: leader is true if the member was the leader when
+                        the list was read.
                       type: boolean
                     name:
                       description: |-
-                        name is the member's name; the empty text for a member that was added and
-                        has not started yet.
+                        name is the member's name. It is empty for a member that was added but has
+                        not started yet.
                       maxLength: 253
                       type: string
                     role:
@@ -1114,13 +1155,13 @@ spec:
                       type: boolean
                     unhealthySince:
                       description: |-
-                        unhealthySince is when the member was first seen not to be healthy; absent while
-                        it is.
+                        unhealthySince is when the member was first observed to be unhealthy. It
+                        is unset while the member is healthy.
                       format: date-time
                       type: string
                     version:
-                      description: version is the release that the member runs, as
-                        it said when it last answered.
+                      description: version is the etcd version that the member last
+                        reported.
                       maxLength: 16
                       pattern: ^[0-9]+\.[0-9]+\.[0-9]+$
                       type: string
@@ -1138,18 +1179,19 @@ spec:
                 - id
                 x-kubernetes-list-type: map
               observedGeneration:
-                description: observedGeneration is the metadata.generation that the
-                  status is about.
+                description: observedGeneration is the metadata.generation that this
+                  status reflects.
                 format: int64
                 minimum: 0
                 type: integer
               recovery:
-                description: recovery is the restore or recovery on its way; absent
-                  when there is none.
+                description: recovery is the restore or quorum recovery in progress,
+                  if any.
                 properties:
                   abandoned:
-                    description: abandoned are the silent members that the operation
-                      gives up, at most 9.
+                    description: |-
+                      abandoned lists the unreachable members whose pods and PVCs the operation
+                      deletes, at most 9.
                     items:
                       maxLength: 63
                       type: string
@@ -1157,11 +1199,11 @@ spec:
                     type: array
                     x-kubernetes-list-type: atomic
                   founder:
-                    description: founder is the member on whose volume the new cluster
-                      begins.
+                    description: founder is the initial member, on whose volume the
+                      new cluster is created.
                     properties:
                       index:
-                        description: index is the raft index of the log's last entry.
+                        description: index is the Raft index of the last log entry.
                         format: int64
                         minimum: 0
                         type: integer
@@ -1170,7 +1212,9 @@ spec:
                         maxLength: 63
                         type: string
                       state:
-                        description: state is Log, Empty, Damaged or Unknown.
+                        description: |-
+                          state is Log (a readable Raft log), Empty (no log), Damaged (an unreadable
+                          log) or Unknown (not reported).
                         enum:
                         - Log
                         - Empty
@@ -1178,7 +1222,7 @@ spec:
                         - Unknown
                         type: string
                       term:
-                        description: term is the raft term of the log's last entry.
+                        description: term is the Raft term of the last log entry.
                         format: int64
                         minimum: 0
                         type: integer
@@ -1187,11 +1231,12 @@ spec:
                     - state
                     type: object
                   operation:
-                    description: operation names the EtcdOperation; empty for restoreFrom.
+                    description: operation names the EtcdOperation. It is empty for
+                      restoreFrom.
                     maxLength: 253
                     type: string
                   since:
-                    description: since is when the step began.
+                    description: since is when the step started.
                     format: date-time
                     type: string
                   step:
@@ -1202,8 +1247,9 @@ spec:
                     - Rejoining
                     type: string
                   token:
-                    description: 'token is the new cluster''s initial token: the UID
-                      of the operation, if any.'
+                    description: |-
+                      token is the initial cluster token of the new cluster. For an
+                      EtcdOperation, it is the operation's UID.
                     maxLength: 63
                     type: string
                 required:
@@ -1213,44 +1259,44 @@ spec:
                 - token
                 type: object
               removedMembers:
-                description: removedMembers is the ledger of members that were removed,
-                  at most 64.
+                description: removedMembers is the ledger of removed members, at most
+                  64.
                 items:
                   description: |-
-                    RemovedMember is one entry of the ledger of removed members. A member in the
-                    ledger never joins again with its old data. Entries match by id and clusterID,
-                    never by name, and are pruned when the member's disk is gone.
+                    RemovedMember is an entry in the ledger of removed members. A member in
+                    the ledger can never rejoin with its old data. Entries are matched by id
+                    and clusterID, never by name, and are pruned once the member's volume is
+                    gone.
                   properties:
                     at:
-                      description: at is when the entry took its present state.
+                      description: at is when the entry reached its current state.
                       format: date-time
                       type: string
                     clusterID:
-                      description: clusterID is the etcd cluster that the member was
-                        removed from.
+                      description: clusterID is the ID of the etcd cluster that the
+                        member was removed from.
                       maxLength: 16
                       minLength: 1
                       pattern: ^[1-9a-f][0-9a-f]*$
                       type: string
                     id:
-                      description: id is the member ID that was removed.
+                      description: id is the ID of the removed member.
                       maxLength: 16
                       minLength: 1
                       pattern: ^[1-9a-f][0-9a-f]*$
                       type: string
                     name:
-                      description: name is what the member was called, for people
-                        only.
+                      description: name is the member's name, for information only.
                       maxLength: 253
                       type: string
                     peerURLs:
                       description: |-
-                        peerURLs are where the member was, at most 5. A Talos node that reboots joins
-                        again by itself, with a new ID at the same place: that is how it is known.
-                        Etcd leaves them out.
+                        peerURLs are the member's peer URLs, at most 5. They identify a Talos node
+                        that rejoins with a new member ID after a reboot. They are not set for an
+                        Etcd.
                       items:
-                        description: URL is an http or https address with host and
-                          port and no path.
+                        description: URL is an HTTP or HTTPS URL with a host and a
+                          port, and no path.
                         maxLength: 300
                         minLength: 1
                         pattern: ^https?://[^/\s]+:[0-9]{1,5}$
@@ -1259,7 +1305,9 @@ spec:
                       type: array
                       x-kubernetes-list-type: atomic
                     state:
-                      description: state is intended or confirmed.
+                      description: |-
+                        state is intended until etcd's member list shows that the member is gone,
+                        and then confirmed.
                       enum:
                       - intended
                       - confirmed
@@ -1277,15 +1325,15 @@ spec:
                 - id
                 x-kubernetes-list-type: map
               replicas:
-                description: replicas is the number of members that the StatefulSet
-                  runs.
+                description: replicas is the replica count of the StatefulSet.
                 format: int32
                 minimum: 0
                 type: integer
               retainedVolumes:
                 description: |-
-                  retainedVolumes are the PersistentVolumes that the controller keeps from being
-                  deleted, because their PVCs were deleted while their data is needed. At most 9.
+                  retainedVolumes lists the PersistentVolumes that the controller protects
+                  from deletion, because their PVCs were deleted while their data is still
+                  needed. At most 9.
                 items:
                   description: RetainedVolume is a PersistentVolume whose reclaim
                     policy the controller has set to Retain.
@@ -1297,8 +1345,8 @@ spec:
                       type: string
                     reclaimPolicy:
                       description: |-
-                        reclaimPolicy is the policy that the volume had before. The volume gets it back
-                        once it has a new PVC, or once its data is no longer needed.
+                        reclaimPolicy is the volume's original reclaim policy. It is restored once
+                        the volume has a new PVC, or once its data is no longer needed.
                       maxLength: 16
                       type: string
                     volume:
@@ -1315,21 +1363,22 @@ spec:
                 x-kubernetes-list-type: atomic
               scaleOperation:
                 description: |-
-                  scaleOperation is the membership change on its way, recorded before it
-                  starts; absent when there is none.
+                  scaleOperation is the membership change in progress, if any. It is
+                  recorded before the change starts.
                 properties:
                   from:
                     description: |-
-                      from is the number of members before; 0 for a creation and for a join. A
-                      stalled scale-out may be given up by setting spec.replicas back to exactly
-                      this number, from 0 to any smaller one above 0.
+                      from is the number of members before the change, or 0 while the Etcd is
+                      being created or is joining an existing cluster. To cancel a stalled
+                      scale-out, set spec.replicas back to exactly this number. If from is 0,
+                      lower spec.replicas to any number above 0.
                     format: int32
                     maximum: 9
                     minimum: 0
                     type: integer
                   generation:
-                    description: generation is the metadata.generation that asked
-                      for it.
+                    description: generation is the metadata.generation that requested
+                      the change.
                     format: int64
                     minimum: 0
                     type: integer
@@ -1338,7 +1387,7 @@ spec:
                     format: date-time
                     type: string
                   to:
-                    description: to is the number of members asked for.
+                    description: to is the requested number of members.
                     format: int32
                     maximum: 9
                     minimum: 0
@@ -1358,24 +1407,28 @@ spec:
                 - type
                 type: object
               selector:
-                description: selector is the label selector of the members' pods,
-                  in text form.
+                description: selector is the label selector of the member pods, as
+                  a string.
                 maxLength: 1024
                 type: string
               snapshotRequest:
-                description: snapshotRequest asks the Etcd's backups for a snapshot
-                  before a change.
+                description: |-
+                  snapshotRequest asks this Etcd's EtcdBackups for a snapshot before a
+                  change.
                 properties:
                   before:
-                    description: before names the change, such as sleep.
+                    description: before names the pending change. The value "sleep"
+                      means hibernation.
                     maxLength: 1024
                     type: string
                   done:
-                    description: done is true once the change does not wait any more.
+                    description: done is true once the change no longer waits for
+                      the snapshot.
                     type: boolean
                   since:
-                    description: since is when it was asked for. A snapshot of a later
-                      second answers it.
+                    description: |-
+                      since is when the snapshot was requested. Any snapshot taken in a later
+                      second satisfies the request.
                     format: date-time
                     type: string
                   undoOf:
@@ -1389,10 +1442,11 @@ spec:
                 type: object
               sourceEndpoints:
                 description: |-
-                  sourceEndpoints are the source's client URLs, as spec had them last. The
-                  cluster is asked there too until the source's members are removed.
+                  sourceEndpoints are the existing cluster's client URLs, as last set in the
+                  spec. The controller keeps using them until that cluster's members are
+                  removed.
                 items:
-                  description: URL is an http or https address with host and port
+                  description: URL is an HTTP or HTTPS URL with a host and a port,
                     and no path.
                   maxLength: 300
                   minLength: 1
@@ -1402,14 +1456,16 @@ spec:
                 type: array
                 x-kubernetes-list-type: atomic
               space:
-                description: space says how full the database is.
+                description: space reports the size of the database, its quota and
+                  the volume capacity.
                 properties:
                   inUse:
                     anyOf:
                     - type: integer
                     - type: string
-                    description: inUse is the part of that file which defragmenting
-                      would not free.
+                    description: |-
+                      inUse is the part of the database file that defragmentation would not
+                      free.
                     maxLength: 32
                     pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
                     x-kubernetes-int-or-string: true
@@ -1417,7 +1473,8 @@ spec:
                     anyOf:
                     - type: integer
                     - type: string
-                    description: quota is the size at which etcd takes no more writes.
+                    description: quota is the database size at which etcd rejects
+                      writes.
                     maxLength: 32
                     pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
                     x-kubernetes-int-or-string: true
@@ -1425,8 +1482,9 @@ spec:
                     anyOf:
                     - type: integer
                     - type: string
-                    description: size is that of the largest member's database file,
-                      which the quota counts.
+                    description: |-
+                      size is the size of the largest database file of any member. The quota
+                      applies to this size.
                     maxLength: 32
                     pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
                     x-kubernetes-int-or-string: true
@@ -1434,22 +1492,22 @@ spec:
                     anyOf:
                     - type: integer
                     - type: string
-                    description: volume is the capacity of the smallest member's volume.
+                    description: volume is the capacity of the smallest member volume.
                     maxLength: 32
                     pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
                     x-kubernetes-int-or-string: true
                 type: object
               trusted:
                 description: |-
-                  trusted names the certificate authorities that all running members have read,
-                  each by its common name and the beginning of its SHA-256.
+                  trusted lists the CAs that all running members have loaded, each by its
+                  common name and the start of its SHA-256 fingerprint.
                 maxLength: 4096
                 type: string
               version:
                 description: |-
-                  version is the release of etcd that runs where spec names none: the one that
-                  this Etcd was made with, or the last that spec asked for and all its members ran.
-                  A new manager with another default does not change it.
+                  version is the etcd version that runs if the spec sets none. It is the
+                  version that this Etcd was created with, or the last version from the spec
+                  that all members ran. Upgrading the operator does not change it.
                 maxLength: 16
                 pattern: ^[0-9]+\.[0-9]+\.[0-9]+$
                 type: string
@@ -1460,24 +1518,24 @@ spec:
         x-kubernetes-validations:
         - fieldPath: .spec.storage
           message: 'Setting storage.adoptClusterID on an existing Etcd is refused:
-            its cluster is known already. Delete this Etcd, which keeps its volumes,
-            and create it anew with this ID. (adopt-set-at-creation)'
+            the field can be set only at creation. Delete this Etcd, which keeps its
+            PVCs, and recreate it with this ID. (adopt-set-at-creation)'
           reason: FieldValueForbidden
           rule: |-
             !(has(self.spec.storage) && has(self.spec.storage.adoptClusterID))
             || has(oldSelf.spec.storage) && has(oldSelf.spec.storage.adoptClusterID)
               && self.spec.storage.adoptClusterID == oldSelf.spec.storage.adoptClusterID
         - fieldPath: .spec.etcd
-          message: Changing the bootstrap list, or all of its client endpoints, is
-            refused while this Etcd is still joining. Wait until condition BootstrappedWithExistingCluster
-            is True, then change it again. (bootstrap-frozen-until-joined)
+          message: Adding or changing bootstrap members, or replacing all client endpoints,
+            is refused while this Etcd is still joining. Wait until condition BootstrappedWithExistingCluster
+            is True, then try again. (bootstrap-frozen-until-joined)
           messageExpression: |-
             self.spec.etcd.bootstrapWithExistingCluster.members.exists(m,
               !oldSelf.spec.etcd.bootstrapWithExistingCluster.members.exists(o, o == m))
-            ? 'Adding or changing bootstrap member %s is refused while this Etcd is still joining. Wait until condition BootstrappedWithExistingCluster is True, then change it again. (bootstrap-frozen-until-joined)'.format([
+            ? 'Adding or changing bootstrap member %s is refused while this Etcd is still joining. Wait until condition BootstrappedWithExistingCluster is True, then try again. (bootstrap-frozen-until-joined)'.format([
               self.spec.etcd.bootstrapWithExistingCluster.members.filter(m,
                 !oldSelf.spec.etcd.bootstrapWithExistingCluster.members.exists(o, o == m))[0].name])
-            : 'Replacing every client endpoint is refused while this Etcd is still joining: %s could be another cluster. Keep one of the old ones (%s is the first), or wait until condition BootstrappedWithExistingCluster is True. (bootstrap-frozen-until-joined)'.format([
+            : 'Replacing all client endpoints is refused while this Etcd is still joining: %s could belong to a different cluster. Keep one of the current endpoints, such as %s, or wait until condition BootstrappedWithExistingCluster is True. (bootstrap-frozen-until-joined)'.format([
               self.spec.etcd.bootstrapWithExistingCluster.clientEndpoints[0],
               oldSelf.spec.etcd.bootstrapWithExistingCluster.clientEndpoints[0]])
           reason: FieldValueForbidden
@@ -1491,11 +1549,11 @@ spec:
                 || !oldSelf.spec.etcd.bootstrapWithExistingCluster.clientEndpoints.exists(o,
                   self.spec.etcd.bootstrapWithExistingCluster.clientEndpoints.exists(e, e == o))))
         - fieldPath: .spec.etcd
-          message: Putting back a bootstrap member is refused while BootstrapMembersRemoval
-            is in progress. Wait until condition ScaleOperationInProgress is False;
-            a removed member joins again only as a new one. (bootstrap-readd-blocked)
+          message: Adding back a bootstrap member is refused while BootstrapMembersRemoval
+            is in progress. Wait until condition ScaleOperationInProgress is False.
+            A removed member can rejoin only as a new member. (bootstrap-readd-blocked)
           messageExpression: |-
-            'Putting back bootstrap member %s is refused: BootstrapMembersRemoval is in progress. Wait until condition ScaleOperationInProgress is False; a removed member joins again only as a new one. (bootstrap-readd-blocked)'.format([
+            'Adding back bootstrap member %s is refused: BootstrapMembersRemoval is in progress. Wait until condition ScaleOperationInProgress is False. A removed member can rejoin only as a new member. (bootstrap-readd-blocked)'.format([
               oldSelf.status.bootstrapWithExistingClusterMembers.filter(j,
                 self.spec.etcd.bootstrapWithExistingCluster.members.exists(m, m.name == j.name)
                 && !(has(oldSelf.spec.etcd) && has(oldSelf.spec.etcd.bootstrapWithExistingCluster)
@@ -1521,7 +1579,7 @@ spec:
                 !self.spec.etcd.bootstrapWithExistingCluster.members.exists(m, m.name == o.name))[0].name,
               oldSelf.status.conditions.filter(c, c.type == 'ScaleOperationInProgress')[0].reason,
               has(oldSelf.status.scaleOperation) && oldSelf.status.scaleOperation.type == 'ScalingOut' && oldSelf.status.scaleOperation.from == 0
-              ? '; a join that is Stalled ends with fewer replicas above 0, or with the deletion of this Etcd' : ''])
+              ? '. If the join is Stalled, you can reduce spec.replicas (but not to 0) or delete this Etcd' : ''])
           reason: FieldValueForbidden
           rule: |-
             !(has(oldSelf.spec.etcd) && has(oldSelf.spec.etcd.bootstrapWithExistingCluster)
@@ -1533,8 +1591,8 @@ spec:
                 !self.spec.etcd.bootstrapWithExistingCluster.members.exists(m, m.name == o.name)))
         - fieldPath: .spec.etcd
           message: 'Setting bootstrapWithExistingCluster on an existing Etcd is refused:
-            it has members and data of its own. Create a new Etcd with this list instead.
-            (bootstrap-set-at-creation)'
+            it already has its own members and data. Create a new Etcd with this field
+            instead. (bootstrap-set-at-creation)'
           reason: FieldValueForbidden
           rule: |-
             !(!(has(oldSelf.spec.etcd) && has(oldSelf.spec.etcd.bootstrapWithExistingCluster))
@@ -1550,7 +1608,7 @@ spec:
             'Unsetting bootstrapWithExistingCluster is refused: %s is in progress. Wait until condition ScaleOperationInProgress is False, then unset it again%s. (bootstrap-unset-blocked)'.format([
               oldSelf.status.conditions.filter(c, c.type == 'ScaleOperationInProgress')[0].reason,
               has(oldSelf.status.scaleOperation) && oldSelf.status.scaleOperation.type == 'ScalingOut' && oldSelf.status.scaleOperation.from == 0
-              ? '; a join that is Stalled ends with fewer replicas above 0, or with the deletion of this Etcd' : ''])
+              ? '. If the join is Stalled, you can reduce spec.replicas (but not to 0) or delete this Etcd' : ''])
           reason: FieldValueForbidden
           rule: |-
             !(has(oldSelf.spec.etcd) && has(oldSelf.spec.etcd.bootstrapWithExistingCluster)
@@ -1560,11 +1618,11 @@ spec:
                 && c.status == 'True' && c.reason in ['ScalingIn', 'ScalingOut']))
         - fieldPath: .spec.replicas
           message: 'Changing replicas and removing bootstrap members in one update
-            is refused: they are two operations with no order between them. Send one,
-            wait until condition ScaleOperationInProgress is False, then send the
+            is refused: these operations must run one at a time. Apply one change,
+            wait until condition ScaleOperationInProgress is False, then apply the
             other. (one-change-at-a-time)'
           messageExpression: |-
-            'Changing replicas from %d to %d and removing %s in one update is refused: they are two operations with no order between them. Send one, wait until condition ScaleOperationInProgress is False, then send the other. (one-change-at-a-time)'.format([
+            'Changing replicas from %d to %d and removing %s in one update is refused: these operations must run one at a time. Apply one change, wait until condition ScaleOperationInProgress is False, then apply the other. (one-change-at-a-time)'.format([
               oldSelf.spec.replicas, self.spec.replicas,
               has(self.spec.etcd) && has(self.spec.etcd.bootstrapWithExistingCluster)
               ? 'bootstrap member %s'.format([oldSelf.spec.etcd.bootstrapWithExistingCluster.members.filter(o,
@@ -1578,10 +1636,10 @@ spec:
                 && oldSelf.spec.etcd.bootstrapWithExistingCluster.members.all(o,
                   self.spec.etcd.bootstrapWithExistingCluster.members.exists(m, m.name == o.name))))
         - fieldPath: .spec.etcd
-          message: 'Changing peerPort, or switching peerTLS on or off, is refused:
-            the cluster lists its members by peer URLs that have both in them. Create
-            a new Etcd with the new address that joins this cluster by bootstrapWithExistingCluster
-            instead. (peer-address-immutable)'
+          message: 'Changing peerPort, or enabling or disabling peerTLS, is refused:
+            both are part of the peer URL under which each member is registered. Instead,
+            create a new Etcd with the new settings that joins this cluster through
+            bootstrapWithExistingCluster. (peer-address-immutable)'
           reason: FieldValueForbidden
           rule: |-
             !(has(oldSelf.status) && has(oldSelf.status.clusterID)
@@ -1591,8 +1649,8 @@ spec:
                   != (has(self.spec.etcd) && has(self.spec.etcd.peerTLS))))
         - fieldPath: .spec.etcd
           message: 'Setting restoreFrom on an existing Etcd is refused: it would have
-            no effect. Restore this Etcd with quorate restore --etcd, or create another
-            one. (restore-from-at-creation)'
+            no effect. Restore this Etcd with quorate restore etcd, or create a new
+            Etcd. (restore-from-at-creation)'
           reason: FieldValueForbidden
           rule: |-
             !self.spec.?etcd.?restoreFrom.hasValue()
@@ -1607,8 +1665,8 @@ spec:
               oldSelf.spec.replicas, self.spec.replicas,
               oldSelf.status.conditions.filter(c, c.type == 'ScaleOperationInProgress')[0].reason,
               !has(oldSelf.status.scaleOperation) || oldSelf.status.scaleOperation.type != 'ScalingOut' ? ''
-              : oldSelf.status.scaleOperation.from == 0 ? '; a creation or a join that is Stalled can be given up by any smaller size above 0'
-              : '; a scale-out that is Stalled can be given up by going back to exactly %d'.format([oldSelf.status.scaleOperation.from])])
+              : oldSelf.status.scaleOperation.from == 0 ? '. If the creation or join is Stalled, you can scale in to any size above 0'
+              : '. If the scale-out is Stalled, you can cancel it by scaling back to exactly %d'.format([oldSelf.status.scaleOperation.from])])
           reason: FieldValueForbidden
           rule: |-
             !(self.spec.replicas > 0 && self.spec.replicas < oldSelf.spec.replicas
@@ -1633,31 +1691,32 @@ spec:
               && oldSelf.status.conditions.exists(c, c.type == 'ScaleOperationInProgress'
                 && c.status == 'True' && c.reason in ['ScalingIn', 'BootstrapMembersRemoval']))
         - fieldPath: .spec.replicas
-          message: 'Scaling to 0 is refused while source members are recorded as joined:
-            half of a shared cluster would stop, and its quorum with it. Unset bootstrapWithExistingCluster
-            once condition ScaleOperationInProgress is False, wait until the source
-            members are removed, then scale to 0. (shared-not-to-zero)'
+          message: 'Scaling to 0 is refused while the cluster still has bootstrap
+            members: stopping the members of this Etcd could cause the shared cluster
+            to lose quorum. Unset bootstrapWithExistingCluster once condition ScaleOperationInProgress
+            is False, wait until the bootstrap members are removed, then scale to
+            0. (shared-not-to-zero)'
           messageExpression: |-
-            'Scaling from %d to 0 is refused while source members are recorded as joined (%d, %s the first): half of a shared cluster would stop, and its quorum with it. %s, then scale to 0%s. (shared-not-to-zero)'.format([
+            'Scaling from %d to 0 is refused while the cluster still has bootstrap members (%d, including %s): stopping the members of this Etcd could cause the shared cluster to lose quorum. %s, then scale to 0%s. (shared-not-to-zero)'.format([
               oldSelf.spec.replicas,
               oldSelf.status.bootstrapWithExistingClusterMembers.size(), oldSelf.status.bootstrapWithExistingClusterMembers[0].name,
               !(has(oldSelf.spec.etcd) && has(oldSelf.spec.etcd.bootstrapWithExistingCluster))
-              ? 'bootstrapWithExistingCluster is unset already: wait until they are removed and condition ScaleOperationInProgress is False'
+              ? 'bootstrapWithExistingCluster is already unset: wait until the bootstrap members are removed and condition ScaleOperationInProgress is False'
               : has(oldSelf.status.conditions) && oldSelf.status.conditions.exists(c, c.type == 'ScaleOperationInProgress'
                   && c.status == 'True' && c.reason in ['ScalingIn', 'ScalingOut'])
               ? 'Wait until condition ScaleOperationInProgress is False, unset bootstrapWithExistingCluster, wait again'
               : 'Unset bootstrapWithExistingCluster, wait until condition ScaleOperationInProgress is False',
               has(oldSelf.status.scaleOperation) && oldSelf.status.scaleOperation.type == 'ScalingOut' && oldSelf.status.scaleOperation.from == 0
-              ? '; a join that is Stalled ends with fewer replicas above 0, or with the deletion of this Etcd' : ''])
+              ? '. If the join is Stalled, you can reduce spec.replicas (but not to 0) or delete this Etcd' : ''])
           reason: FieldValueForbidden
           rule: |-
             !(self.spec.replicas == 0 && oldSelf.spec.replicas > 0
               && has(oldSelf.status) && has(oldSelf.status.bootstrapWithExistingClusterMembers)
               && oldSelf.status.bootstrapWithExistingClusterMembers.size() > 0)
         - fieldPath: .spec.etcd
-          message: 'Removing source members is refused while this Etcd sleeps: it
-            has no member of its own that would keep the data. Set replicas above
-            0, wait until condition Ready is True, then remove them again. (sources-stay-while-asleep)'
+          message: 'Removing bootstrap members is refused while this Etcd is hibernated:
+            it has no running member to keep the data. Set spec.replicas above 0,
+            wait until condition Ready is True, then remove them again. (sources-stay-while-asleep)'
           reason: FieldValueForbidden
           rule: |-
             !(oldSelf.spec.replicas == 0
@@ -1668,20 +1727,20 @@ spec:
                 && !(has(self.spec.etcd) && has(self.spec.etcd.bootstrapWithExistingCluster)
                   && self.spec.etcd.bootstrapWithExistingCluster.members.exists(m, m.name == j.name))))
         - fieldPath: .spec.storage.size
-          message: 'A smaller storage.size is refused: volumes do not shrink, and
-            the database may not fit on a new one. Keep the size, or begin a smaller
-            Etcd with a snapshot. (storage-not-smaller)'
+          message: 'Reducing storage.size is refused: PVCs cannot shrink, and the
+            database may not fit on a smaller volume. Keep the current size, or restore
+            a snapshot into a new, smaller Etcd. (storage-not-smaller)'
           reason: FieldValueForbidden
           rule: |-
             [?self.spec.?storage.?size].all(size, [?oldSelf.?status.?space.?volume].all(volume, [?oldSelf.spec.?storage.?size].all(before,
               !quantity(string(size)).isLessThan(quantity(string(volume))) || !quantity(string(size)).isLessThan(quantity(string(before))))))
         - fieldPath: .spec.etcd
-          message: 'This minor of etcd is refused: every member must have run 3.5.26
-            or a later 3.5 before 3.6, and 3.6.11 or a later 3.6 before 3.7. Set that
-            first. (version-below-floor)'
+          message: 'Upgrading to this minor version of etcd is refused: every member
+            must run 3.5.26 or a later 3.5 before 3.6, and 3.6.11 or a later 3.6 before
+            3.7. Upgrade to that patch version first. (version-below-floor)'
           messageExpression: |-
             [?self.spec.?etcd.?version.or(self.spec.?etcd.?image)].map(asked, asked.find('^v?3[.][0-9.]+$|:v?3[.][0-9]+([.][0-9]+)?').find('3.*'))
-              .map(asked, 'Going to etcd %s is refused: a member runs %s, from which that is not safe. Set %s first, and go on once condition Ready is True. (version-below-floor)'.format(
+              .map(asked, 'Upgrading to etcd %s is refused: a member runs %s, and upgrading from that version is not safe. Upgrade to %s first, and continue once condition Ready is True. (version-below-floor)'.format(
                 asked.startsWith('3.6')
                 ? [asked, oldSelf.status.members.filter(m, has(m.version) && m.version.matches('^3[.]5[.](1?[0-9]|2[0-5])$'))[0].version, '3.5.26 or a later 3.5']
                 : [asked, oldSelf.status.members.filter(m, has(m.version) && m.version.matches('^3[.]6[.]([0-9]|10)$'))[0].version, '3.6.11 or a later 3.6']))[0]
@@ -1694,11 +1753,11 @@ spec:
                 && (asked.matches('^v?3[.]6[.]|:v?3[.]6') && m.version.matches('^3[.]5[.](1?[0-9]|2[0-5])$')
                   || asked.matches('^v?3[.]7[.]|:v?3[.]7') && m.version.matches('^3[.]6[.]([0-9]|10)$'))))
         - fieldPath: .spec.etcd
-          message: 'Going back by two minors of etcd is refused: its downgrade takes
-            one at a time. Set a release of the minor before status.clusterVersion
-            first. (version-goes-back)'
+          message: 'Downgrading etcd by more than one minor version is refused: etcd
+            supports only one at a time. First downgrade to the minor version just
+            below status.clusterVersion. (version-goes-back)'
           messageExpression: |-
-            'Going back to etcd %s is refused: every member has run %s, and etcd goes back one minor at a time. Set a release of 3.%d first. (version-goes-back)'.format([
+            'Downgrading to etcd %s is refused: the cluster version is %s, and etcd can be downgraded by only one minor version at a time. Downgrade to 3.%d first. (version-goes-back)'.format([
               [?self.spec.?etcd.?version.or(self.spec.?etcd.?image)].map(asked, asked.find('^v?3[.][0-9.]+$|:v?3[.][0-9]+([.][0-9]+)?').find('3.*'))[0],
               oldSelf.status.clusterVersion.find('^3[.][0-9]+'), int(oldSelf.status.clusterVersion.split('.')[1]) - 1])
           reason: FieldValueForbidden
@@ -1709,10 +1768,11 @@ spec:
               || asked.findAll('^v?3[.][0-9]+[.][0-9]+$|:v?3[.][0-9]{1,3}').all(release,
                 int(release.split('.')[1]) >= int(oldSelf.status.clusterVersion.split('.')[1]) - 1))
         - fieldPath: .spec.etcd
-          message: 'This version is refused: spec.etcd.image wins over it and has
-            another release in it. Set version to that one, or leave it out. (version-matches-image)'
+          message: 'This version is refused: spec.etcd.image takes precedence and
+            contains a different etcd version. Set spec.etcd.version to the version
+            in the image, or remove it. (version-matches-image)'
           messageExpression: |-
-            'Version %s is refused: spec.etcd.image wins over it and has %s in it. Set version to %s, or leave it out; for another release change image. (version-matches-image)'.format([
+            'Version %s is refused: spec.etcd.image takes precedence and contains etcd %s. Set spec.etcd.version to %s, or remove it. To run a different version, change the image. (version-matches-image)'.format([
               self.spec.etcd.version,
               self.spec.etcd.image in [?oldSelf.spec.?etcd.?image] ? oldSelf.status.members.filter(m, has(m.version))[0].version
               : self.spec.etcd.image.find(':v?3[.][0-9]+[.][0-9]+').find('3.*'),
@@ -1728,11 +1788,11 @@ spec:
                 || oldSelf.status.members.exists(m, self.spec.etcd.version.find('3.*') in [?m.?version])
               : self.spec.etcd.image.find(':v?3[.][0-9]+[.][0-9]+').find('3.*') in ['', self.spec.etcd.version.find('3.*')])
         - fieldPath: .spec.etcd
-          message: 'Skipping a minor of etcd is refused: etcd goes up one minor at
-            a time. Set a release of the minor that follows status.clusterVersion
-            first. (version-skips-a-minor)'
+          message: 'Skipping a minor version of etcd is refused: etcd can be upgraded
+            by only one minor version at a time. First upgrade to the minor version
+            just above status.clusterVersion. (version-skips-a-minor)'
           messageExpression: |-
-            'Going from etcd %s to %s is refused: etcd goes up one minor at a time. Set %s first, and go on once condition Ready is True and status.clusterVersion has followed. (version-skips-a-minor)'.format([
+            'Upgrading from etcd %s to %s is refused: etcd can be upgraded by only one minor version at a time. Upgrade to %s first, and continue once condition Ready is True and status.clusterVersion is up to date. (version-skips-a-minor)'.format([
               oldSelf.status.clusterVersion.find('^3[.][0-9]+'),
               [?self.spec.?etcd.?version.or(self.spec.?etcd.?image)].map(asked, asked.find('^v?3[.][0-9.]+$|:v?3[.][0-9]+([.][0-9]+)?').find('3.*'))[0],
               has(oldSelf.status.members) && oldSelf.status.members.exists(m, has(m.version) && m.version.matches('^3[.]5[.](1?[0-9]|2[0-5])$')) ? '3.5.26 or a later 3.5'
@@ -1746,11 +1806,11 @@ spec:
               || asked.findAll('^v?3[.][0-9]+[.][0-9]+$|:v?3[.][0-9]{1,3}').all(release,
                 int(release.split('.')[1]) <= int(oldSelf.status.clusterVersion.split('.')[1]) + 1))
         - fieldPath: .spec.replicas
-          message: 'Waking at another size is refused: members and volumes of the
-            recorded size are what is there. Wake at status.hibernatedReplicas, then
-            scale. (wake-at-recorded-size)'
+          message: 'Resuming with a different number of replicas is refused: the members
+            and PVCs from before hibernation must start first. Set spec.replicas to
+            status.hibernatedReplicas, then scale. (wake-at-recorded-size)'
           messageExpression: |-
-            'Waking at %d replicas is refused: the cluster went to sleep with %d members. Set replicas to %d, wait until condition Ready is True, then scale. (wake-at-recorded-size)'.format([
+            'Resuming with %d replicas is refused: the cluster was hibernated with %d members. Set spec.replicas to %d, wait until condition Ready is True, then scale. (wake-at-recorded-size)'.format([
               self.spec.replicas, oldSelf.status.hibernatedReplicas, oldSelf.status.hibernatedReplicas])
           reason: FieldValueForbidden
           rule: |-

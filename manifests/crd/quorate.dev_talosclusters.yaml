@@ -21,7 +21,7 @@ spec:
   scope: Namespaced
   versions:
   - additionalPrinterColumns:
-    - description: Control planes asked for
+    - description: The desired number of control plane nodes
       jsonPath: .spec.controlPlane.count
       name: Control Planes
       type: integer
@@ -29,15 +29,15 @@ spec:
       jsonPath: .status.conditions[?(@.type=="Quorate")].status
       name: Quorate
       type: string
-    - description: What holds the cluster's lock
+    - description: The change in progress
       jsonPath: .status.lock.operation
       name: Operation
       type: string
-    - description: Whether the cluster is as its spec asks
+    - description: Whether the cluster matches its spec
       jsonPath: .status.conditions[?(@.type=="Ready")].status
       name: Ready
       type: string
-    - description: What must be healed before the work can go on
+    - description: The problem that blocks progress
       jsonPath: .status.conditions[?(@.type=="Stalled")].message
       name: Waiting For
       priority: 1
@@ -54,8 +54,9 @@ spec:
     schema:
       openAPIV3Schema:
         description: |-
-          TalosCluster is a Kubernetes cluster on Talos Linux, seen from its etcd: how
-          many control planes it shall have, and how its etcd is.
+          TalosCluster represents the etcd of a Kubernetes cluster that runs on
+          Talos Linux. It declares the number of control plane nodes and reports the
+          health of etcd.
         properties:
           apiVersion:
             description: |-
@@ -75,16 +76,18 @@ spec:
           metadata:
             type: object
           spec:
-            description: spec is what is asked for.
+            description: spec is the desired state of the cluster.
             properties:
               controlPlane:
-                description: controlPlane is the set of machines that run etcd.
+                description: controlPlane describes the control plane nodes, which
+                  run etcd.
                 properties:
                   count:
                     description: |-
-                      count is the number of control planes: 1, 3 or 5. An even number tolerates
-                      no more failures than the next smaller odd one. A control plane is removed
-                      by lowering the count first, one legal step at a time.
+                      count is the number of control plane nodes: 1, 3 or 5. An even number
+                      tolerates no more failures than the odd number below it. To shrink the
+                      control plane, lower the count first, from 5 to 3 or from 3 to 1, and then
+                      delete the TalosMachines.
                     format: int32
                     maximum: 5
                     minimum: 1
@@ -94,27 +97,28 @@ spec:
                 type: object
                 x-kubernetes-validations:
                 - fieldPath: .count
-                  message: 'A control plane of this size is refused: with 2 or 4 members
-                    etcd survives no more failures than with one fewer, and with 2
-                    it needs both. Choose 1, 3 or 5. (control-plane-count)'
-                  messageExpression: '''A control plane of %d is refused: an even
-                    number of etcd members survives no more failures than one fewer
-                    does, and two need both. Choose 1, 3 or 5. (control-plane-count)''.format([self.count])'
+                  message: 'This control plane count is refused: 2 or 4 etcd members
+                    tolerate no more failures than 1 or 3, and a cluster of 2 needs
+                    both members for quorum. Choose 1, 3 or 5. (control-plane-count)'
+                  messageExpression: '''A control plane count of %d is refused: an
+                    even number of etcd members tolerates no more failures than one
+                    member fewer, and a cluster of 2 needs both for quorum. Choose
+                    1, 3 or 5. (control-plane-count)''.format([self.count])'
                   reason: FieldValueInvalid
                   rule: self.count in [1, 3, 5]
                 - fieldPath: .count
-                  message: 'Lowering the control plane by more than one step is refused:
-                    each step must be quorate before the next. Go from 5 to 3, delete
-                    two machines, then go to 1. (count-one-step-down)'
-                  messageExpression: '''Lowering the control plane from %d to %d at
-                    once is refused: each step must be quorate before the next. Go
-                    from 5 to 3, delete two machines, then go to 1. (count-one-step-down)''.format([oldSelf.count,
-                    self.count])'
+                  message: 'Lowering the control plane count by more than one step
+                    is refused: the cluster must have quorum after each step. Lower
+                    it from 5 to 3, delete two machines, then lower it to 1. (count-one-step-down)'
+                  messageExpression: '''Lowering the control plane count from %d to
+                    %d in one step is refused: the cluster must have quorum after
+                    each step. Lower it from 5 to 3, delete two machines, then lower
+                    it to 1. (count-one-step-down)''.format([oldSelf.count, self.count])'
                   reason: FieldValueForbidden
                   rule: oldSelf.count - self.count <= 2
               endpoint:
                 description: |-
-                  endpoint is the URL of the cluster's Kubernetes API, e.g.
+                  endpoint is the URL of the cluster's Kubernetes API, such as
                   https://k8s.example.com:6443.
                 maxLength: 300
                 minLength: 1
@@ -122,11 +126,11 @@ spec:
                 type: string
               secretsBundleRef:
                 description: |-
-                  secretsBundleRef names the Secret that holds the Talos secrets bundle as
-                  YAML under the key bundle.
+                  secretsBundleRef names the Secret that contains the Talos secrets bundle,
+                  as YAML, under the key "bundle".
                 properties:
                   name:
-                    description: name is the object's metadata.name.
+                    description: name is the name of the referenced object.
                     maxLength: 253
                     minLength: 1
                     pattern: ^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$
@@ -140,18 +144,19 @@ spec:
             - secretsBundleRef
             type: object
           status:
-            description: status is what is so; the controller writes it, nobody else.
+            description: status is the observed state of the cluster. Read-only.
             properties:
               clusterID:
-                description: clusterID is etcd's own cluster ID.
+                description: clusterID is the etcd cluster ID.
                 maxLength: 16
                 minLength: 1
                 pattern: ^[1-9a-f][0-9a-f]*$
                 type: string
               completedOperations:
                 description: |-
-                  completedOperations has a hash of the name and spec of the last 32 operations
-                  that replaced the cluster. An operation with such a hash does not run again.
+                  completedOperations lists hashes of the name and spec of the last 32
+                  operations that replaced the cluster. An operation with a listed hash does
+                  not run again.
                 items:
                   maxLength: 16
                   type: string
@@ -160,9 +165,9 @@ spec:
                 x-kubernetes-list-type: atomic
               conditions:
                 description: |-
-                  conditions say how the cluster is. Quorate: enough voters are healthy to
-                  commit writes. Ready: it is as its spec asks. Reconciling and Stalled:
-                  present only while they are True.
+                  conditions describe the state of the cluster. Quorate: enough voting
+                  members are healthy to commit writes. Ready: the cluster matches its spec.
+                  Reconciling and Stalled are present only while True.
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.
@@ -223,23 +228,22 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               lock:
-                description: lock is who changes the cluster just now; absent when
-                  nobody does.
+                description: lock identifies the change in progress, if any.
                 properties:
                   acquiredAt:
-                    description: acquiredAt is when the lock was taken.
+                    description: acquiredAt is when the lock was acquired.
                     format: date-time
                     type: string
                   holder:
                     description: |-
-                      holder is the stable identity that holds the lock; after a restart the
-                      same holder takes its own lock again.
+                      holder is the stable identity of the lock's holder, which reacquires the
+                      lock after a restart.
                     maxLength: 316
                     minLength: 1
                     type: string
                   operation:
-                    description: operation is what the lock is held for, e.g. "remove
-                      talosmachine cp-2".
+                    description: operation describes the change, such as "remove talosmachine
+                      cp-2".
                     maxLength: 316
                     type: string
                 required:
@@ -248,24 +252,22 @@ spec:
                 - operation
                 type: object
               members:
-                description: |-
-                  members are the members of the cluster's etcd as the live member list had
-                  them. At most 16.
+                description: members lists the members in etcd's member list, at most
+                  16.
                 items:
-                  description: EtcdMember is one member of an etcd cluster as the
-                    live member list had it.
+                  description: EtcdMember is an entry of etcd's member list.
                   properties:
                     databaseSize:
                       description: |-
-                        databaseSize is the size of the member's database in bytes when it last answered.
-                        It follows changes of more than a MiB and a twentieth alone.
+                        databaseSize is the database size in bytes that the member last reported.
+                        It is updated only when it changes by more than both 1 MiB and 5%.
                       format: int64
                       minimum: 0
                       type: integer
                     healthy:
                       description: |-
-                        healthy is true when the member answered, saw a leader and is not named by
-                        a CORRUPT alarm.
+                        healthy is true if the member responded, had a leader and has no CORRUPT
+                        alarm.
                       type: boolean
                     id:
                       description: id is the member ID.
@@ -274,13 +276,13 @@ spec:
                       pattern: ^[1-9a-f][0-9a-f]*$
                       type: string
                     leader:
-                      description: leader is true for the member that led when the
-                        list was read.
+                      description: leader is true if the member was the leader when
+                        the list was read.
                       type: boolean
                     name:
                       description: |-
-                        name is the member's name; the empty text for a member that was added and
-                        has not started yet.
+                        name is the member's name. It is empty for a member that was added but has
+                        not started yet.
                       maxLength: 253
                       type: string
                     role:
@@ -296,13 +298,13 @@ spec:
                       type: boolean
                     unhealthySince:
                       description: |-
-                        unhealthySince is when the member was first seen not to be healthy; absent while
-                        it is.
+                        unhealthySince is when the member was first observed to be unhealthy. It
+                        is unset while the member is healthy.
                       format: date-time
                       type: string
                     version:
-                      description: version is the release that the member runs, as
-                        it said when it last answered.
+                      description: version is the etcd version that the member last
+                        reported.
                       maxLength: 16
                       pattern: ^[0-9]+\.[0-9]+\.[0-9]+$
                       type: string
@@ -320,51 +322,51 @@ spec:
                 - id
                 x-kubernetes-list-type: map
               observedGeneration:
-                description: observedGeneration is the metadata.generation that the
-                  status is about.
+                description: observedGeneration is the metadata.generation that this
+                  status reflects.
                 format: int64
                 minimum: 0
                 type: integer
               removedMembers:
                 description: |-
-                  removedMembers is the ledger of members that were removed, at most 64. One
-                  that joins again with its old data is removed again.
+                  removedMembers is the ledger of removed members, at most 64. A removed
+                  member that rejoins with its old data is removed again.
                 items:
                   description: |-
-                    RemovedMember is one entry of the ledger of removed members. A member in the
-                    ledger never joins again with its old data. Entries match by id and clusterID,
-                    never by name, and are pruned when the member's disk is gone.
+                    RemovedMember is an entry in the ledger of removed members. A member in
+                    the ledger can never rejoin with its old data. Entries are matched by id
+                    and clusterID, never by name, and are pruned once the member's volume is
+                    gone.
                   properties:
                     at:
-                      description: at is when the entry took its present state.
+                      description: at is when the entry reached its current state.
                       format: date-time
                       type: string
                     clusterID:
-                      description: clusterID is the etcd cluster that the member was
-                        removed from.
+                      description: clusterID is the ID of the etcd cluster that the
+                        member was removed from.
                       maxLength: 16
                       minLength: 1
                       pattern: ^[1-9a-f][0-9a-f]*$
                       type: string
                     id:
-                      description: id is the member ID that was removed.
+                      description: id is the ID of the removed member.
                       maxLength: 16
                       minLength: 1
                       pattern: ^[1-9a-f][0-9a-f]*$
                       type: string
                     name:
-                      description: name is what the member was called, for people
-                        only.
+                      description: name is the member's name, for information only.
                       maxLength: 253
                       type: string
                     peerURLs:
                       description: |-
-                        peerURLs are where the member was, at most 5. A Talos node that reboots joins
-                        again by itself, with a new ID at the same place: that is how it is known.
-                        Etcd leaves them out.
+                        peerURLs are the member's peer URLs, at most 5. They identify a Talos node
+                        that rejoins with a new member ID after a reboot. They are not set for an
+                        Etcd.
                       items:
-                        description: URL is an http or https address with host and
-                          port and no path.
+                        description: URL is an HTTP or HTTPS URL with a host and a
+                          port, and no path.
                         maxLength: 300
                         minLength: 1
                         pattern: ^https?://[^/\s]+:[0-9]{1,5}$
@@ -373,7 +375,9 @@ spec:
                       type: array
                       x-kubernetes-list-type: atomic
                     state:
-                      description: state is intended or confirmed.
+                      description: |-
+                        state is intended until etcd's member list shows that the member is gone,
+                        and then confirmed.
                       enum:
                       - intended
                       - confirmed
@@ -392,27 +396,29 @@ spec:
                 x-kubernetes-list-type: map
               restoreEpoch:
                 description: |-
-                  restoreEpoch counts the restores that the cluster has come through.
-                  Unfinished work of an earlier epoch is held until a person releases it.
+                  restoreEpoch identifies the cluster's latest restore by its start time, in
+                  Unix milliseconds. Unfinished work from before that restore is held until
+                  a user releases it.
                 format: int64
                 minimum: 0
                 type: integer
               restoreMarker:
                 description: |-
-                  restoreMarker is the marker with which a restore last paused or ended. An
-                  earlier one that somebody puts back into the object store is not obeyed.
+                  restoreMarker identifies the restore marker that was written when a
+                  restore last paused or ended. An older marker that is put back into the
+                  object store is ignored.
                 properties:
                   ended:
-                    description: ended is true if the restore was completed or given
-                      up.
+                    description: ended is true if the restore was completed or abandoned.
                     type: boolean
                   epoch:
-                    description: epoch is the number of the restore.
+                    description: epoch identifies the restore by its start time, in
+                      Unix milliseconds.
                     format: int64
                     minimum: 0
                     type: integer
                   sequence:
-                    description: sequence rises with each write of the marker.
+                    description: sequence increases each time the marker is written.
                     format: int64
                     minimum: 0
                     type: integer
@@ -422,9 +428,9 @@ spec:
                 type: object
               talosClusterID:
                 description: |-
-                  talosClusterID is the ID of the Talos cluster that this object stands for, as its
-                  secrets bundle had it when its etcd first answered. A bundle of another cluster is
-                  refused from then on.
+                  talosClusterID is the Talos cluster ID, read from the secrets bundle when
+                  etcd first responded. After that, a bundle of a different cluster is
+                  rejected.
                 maxLength: 253
                 type: string
             type: object

@@ -29,15 +29,15 @@ spec:
       jsonPath: .spec.role
       name: Role
       type: string
-    - description: Whether a person let the machine in
+    - description: Whether the machine is approved
       jsonPath: .spec.approved
       name: Approved
       type: boolean
-    - description: Whether machine API, Node and etcd member are well
+    - description: Whether the Talos API, the Node and the etcd member are healthy
       jsonPath: .status.conditions[?(@.type=="Ready")].status
       name: Ready
       type: string
-    - description: How far a deletion has come
+    - description: The progress of a deletion
       jsonPath: .status.conditions[?(@.type=="Removal")].reason
       name: Removal
       type: string
@@ -45,7 +45,7 @@ spec:
       jsonPath: .status.nodeName
       name: Node
       type: string
-    - description: Where the machine API answered last
+    - description: The address at which the Talos API last responded
       jsonPath: .status.address
       name: Address
       priority: 1
@@ -62,9 +62,10 @@ spec:
     schema:
       openAPIV3Schema:
         description: |-
-          TalosMachine is one machine of a TalosCluster. Deleting it removes its etcd
-          member first; DELETE wants the annotation quorate.dev/allow-delete: "true" and
-          is refused where the cluster would lose its quorum or fall below its count.
+          TalosMachine is a machine of a TalosCluster. Deleting it removes its etcd
+          member first. Deletion requires the annotation
+          quorate.dev/allow-delete=true, and is rejected if the cluster would lose
+          quorum or have fewer control plane nodes than it declares.
         properties:
           apiVersion:
             description: |-
@@ -84,19 +85,19 @@ spec:
           metadata:
             type: object
           spec:
-            description: spec is what is asked for.
+            description: spec is the desired state of the machine.
             properties:
               approved:
                 default: false
                 description: |-
-                  approved is true once a person let the machine in. Only approved control
-                  planes count and act for the cluster; false when it is left out.
+                  approved accepts the machine as part of the cluster. Only approved control
+                  plane nodes are counted and used to manage etcd. Defaults to false.
                 type: boolean
               clusterRef:
-                description: clusterRef names the TalosCluster. It never changes.
+                description: clusterRef names the machine's TalosCluster. Immutable.
                 properties:
                   name:
-                    description: name is the object's metadata.name.
+                    description: name is the name of the referenced object.
                     maxLength: 253
                     minLength: 1
                     pattern: ^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$
@@ -106,21 +107,22 @@ spec:
                 type: object
               endpoint:
                 description: |-
-                  endpoint is the host name or IP address of the machine API, with a port
-                  where it is not 50000, e.g. 192.0.2.11. The address that was observed last
-                  is tried first.
+                  endpoint is the hostname or IP address of the Talos machine API, such as
+                  192.0.2.11. Add a port if it is not 50000. The controller tries
+                  status.address first.
                 maxLength: 300
                 minLength: 1
                 pattern: ^[-A-Za-z0-9._:\[\]]+$
                 type: string
               hostname:
-                description: hostname is the machine's host name; what Talos reports
-                  when it is left out.
+                description: |-
+                  hostname is the machine's hostname. Defaults to the hostname that Talos
+                  reports.
                 maxLength: 253
                 pattern: ^[A-Za-z0-9]([-.A-Za-z0-9]*[A-Za-z0-9])?$
                 type: string
               role:
-                description: role is controlplane or worker. It never changes.
+                description: role is controlplane or worker. Immutable.
                 enum:
                 - controlplane
                 - worker
@@ -133,30 +135,32 @@ spec:
             x-kubernetes-validations:
             - fieldPath: .clusterRef
               message: 'Moving a machine to another cluster is refused: its etcd member
-                and its credentials belong to this one. Delete this TalosMachine and
-                create one in the other cluster. (machine-cluster-immutable)'
+                and its credentials belong to the current cluster. Delete this TalosMachine
+                and create one in the other cluster. (machine-cluster-immutable)'
               reason: FieldValueForbidden
               rule: self.clusterRef.name == oldSelf.clusterRef.name
             - fieldPath: .role
-              message: 'Changing a machine''s role is refused: a control plane has
-                an etcd member and a worker has none. Delete this TalosMachine and
-                create one of the other role. (machine-role-immutable)'
+              message: 'Changing a machine''s role is refused: a control plane node
+                runs an etcd member and a worker does not. Delete this TalosMachine
+                and create one with the new role. (machine-role-immutable)'
               reason: FieldValueForbidden
               rule: self.role == oldSelf.role
           status:
-            description: status is what is so; the controller writes it, nobody else.
+            description: status is the observed state of the machine. Read-only.
             properties:
               address:
-                description: 'address is where the machine API answered last: host
-                  or IP address.'
+                description: |-
+                  address is the hostname or IP address at which the Talos machine API last
+                  responded.
                 maxLength: 300
                 type: string
               conditions:
                 description: |-
-                  conditions say how the machine is. Ready: its API answers, its Node is
-                  Ready and, for a control plane, its etcd member is healthy. Removal: how
-                  far a deletion has come. RebootRequired: a person has to reboot it.
-                  Reconciling and Stalled: present only while they are True.
+                  conditions describe the state of the machine. Ready: its Talos API
+                  responds, its Node is Ready and, on a control plane node, its etcd member
+                  is healthy. Removal: the progress of a deletion. RebootRequired: the
+                  machine needs a manual reboot. Reconciling and Stalled are present only
+                  while True.
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.
@@ -218,8 +222,8 @@ spec:
                 x-kubernetes-list-type: map
               etcdMember:
                 description: |-
-                  etcdMember is the machine's etcd member, recorded while it was healthy.
-                  Workers have none.
+                  etcdMember is the machine's etcd member, recorded while it was healthy. It
+                  is not set for workers.
                 properties:
                   id:
                     description: id is the member ID.
@@ -230,7 +234,7 @@ spec:
                   peerURLs:
                     description: peerURLs are the member's peer URLs, at most 5.
                     items:
-                      description: URL is an http or https address with host and port
+                      description: URL is an HTTP or HTTPS URL with a host and a port,
                         and no path.
                       maxLength: 300
                       minLength: 1
@@ -248,21 +252,21 @@ spec:
                 type: string
               nodeSystemUUID:
                 description: |-
-                  nodeSystemUUID is status.nodeInfo.systemUUID of that Node, recorded when it was
-                  proved to be this machine. By it the Node is known later, when the machine may
-                  not answer any more.
+                  nodeSystemUUID is the Node's status.nodeInfo.systemUUID, recorded when the
+                  Node was identified as this machine. It identifies the Node if the machine
+                  later becomes unreachable.
                 maxLength: 253
                 type: string
               observedGeneration:
-                description: observedGeneration is the metadata.generation that the
-                  status is about.
+                description: observedGeneration is the metadata.generation that this
+                  status reflects.
                 format: int64
                 minimum: 0
                 type: integer
               observedReconcileRequest:
                 description: |-
-                  observedReconcileRequest is the value of the annotation
-                  quorate.dev/reconcile-requested that the last whole reconcile saw.
+                  observedReconcileRequest is the value of the
+                  quorate.dev/reconcile-requested annotation at the last complete reconcile.
                 maxLength: 253
                 type: string
             type: object

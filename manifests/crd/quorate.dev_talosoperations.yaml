@@ -21,19 +21,19 @@ spec:
   scope: Namespaced
   versions:
   - additionalPrinterColumns:
-    - description: The TalosCluster that is worked on
+    - description: The target TalosCluster
       jsonPath: .spec.clusterRef.name
       name: Cluster
       type: string
-    - description: What is done
+    - description: The type of operation
       jsonPath: .spec.kind
       name: Kind
       type: string
-    - description: How far the work is
+    - description: The phase of the operation
       jsonPath: .status.phase
       name: Phase
       type: string
-    - description: The step that a restore is at
+    - description: The current step of a restore
       jsonPath: .status.etcdRestore.step
       name: Step
       type: string
@@ -42,12 +42,12 @@ spec:
       name: Snapshot
       priority: 1
       type: string
-    - description: What a restore waits for
+    - description: What a restore is doing or waiting for
       jsonPath: .status.etcdRestore.message
       name: Message
       priority: 1
       type: string
-    - description: Why the work is paused
+    - description: Why the operation is paused
       jsonPath: .status.failureReason
       name: Failure
       priority: 1
@@ -59,10 +59,10 @@ spec:
     schema:
       openAPIV3Schema:
         description: |-
-          TalosOperation is one piece of work on a TalosCluster that a person orders,
-          such as restoring its etcd from a snapshot. Its spec never changes. Creating
-          one that destroys state needs the verb override on the TalosCluster, and only
-          one operation of a cluster can be unfinished at a time.
+          TalosOperation is a one-time operation on a TalosCluster, such as
+          restoring its etcd from a snapshot. Its spec is immutable. Creating a
+          destructive operation requires the RBAC verb "override" on the
+          TalosCluster. A cluster can have only one unfinished operation at a time.
         properties:
           apiVersion:
             description: |-
@@ -82,13 +82,13 @@ spec:
           metadata:
             type: object
           spec:
-            description: spec is the order. It never changes.
+            description: spec is the requested operation. Immutable.
             properties:
               clusterRef:
-                description: clusterRef names the TalosCluster that is worked on.
+                description: clusterRef names the TalosCluster to operate on.
                 properties:
                   name:
-                    description: name is the object's metadata.name.
+                    description: name is the name of the referenced object.
                     maxLength: 253
                     minLength: 1
                     pattern: ^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$
@@ -98,28 +98,28 @@ spec:
                 type: object
               etcdRestore:
                 description: |-
-                  etcdRestore says what is restored. The kind etcd-restore wants it, no
-                  other kind has it.
+                  etcdRestore configures the restore. It is required if kind is
+                  etcd-restore, and not allowed otherwise.
                 properties:
                   allowUnconditionalStore:
                     description: |-
-                      allowUnconditionalStore lets the restore run with an object store that
-                      ignores conditional writes. Such a store cannot keep two restores of one
-                      cluster apart: be sure that no other one runs. False when it is left out.
+                      allowUnconditionalStore allows an object store that ignores conditional
+                      writes. Such a store cannot prevent concurrent restores of a cluster, so
+                      make sure that no other restore is running. Defaults to false.
                     type: boolean
                   allowUnsignedSnapshot:
                     description: |-
-                      allowUnsignedSnapshot lets a snapshot be restored although nothing shows that
-                      the cluster's own controller took it. Whoever can write to the object store may
-                      have put it there: be sure where it comes from. False when it is left out.
+                      allowUnsignedSnapshot allows restoring a snapshot that has no valid
+                      signature. Anyone with write access to the object store could have put it
+                      there, so check where it came from. Defaults to false.
                     type: boolean
                   backupRef:
                     description: |-
-                      backupRef names the TalosEtcdBackup that has the snapshot; it must be one
-                      of the same cluster.
+                      backupRef names the TalosEtcdBackup that has the snapshot. It must belong
+                      to the same cluster.
                     properties:
                       name:
-                        description: name is the object's metadata.name.
+                        description: name is the name of the referenced object.
                         maxLength: 253
                         minLength: 1
                         pattern: ^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$
@@ -128,26 +128,28 @@ spec:
                     - name
                     type: object
                   confirm:
-                    description: confirm repeats the cluster's name, so that nobody
-                      restores the wrong one.
+                    description: |-
+                      confirm must repeat the cluster's name, to guard against restoring the
+                      wrong cluster.
                     maxLength: 253
                     type: string
                   reason:
-                    description: reason is kept for older clients and not used.
+                    description: reason is ignored. It exists for compatibility with
+                      older clients.
                     maxLength: 1024
                     type: string
                   snapshot:
                     description: |-
-                      snapshot is the name of one of the backup's status.snapshots, of the form
-                      etcd-<time>.snapshot.age, e.g. etcd-20300102T150405Z.snapshot.age.
+                      snapshot is the name of a snapshot in the backup's status.snapshots, such
+                      as etcd-20300102T150405Z.snapshot.age.
                     maxLength: 253
                     type: string
                   withoutUndo:
                     description: |-
-                      withoutUndo restores without a snapshot of the etcd that is thrown away.
-                      One is taken before anything is changed, and a restore that cannot take it
-                      is refused; set this where the live etcd can no longer give one. False when
-                      it is left out.
+                      withoutUndo skips the safety snapshot of the current data. Normally that
+                      snapshot is taken before anything is changed, and the restore is refused
+                      if it fails. Set withoutUndo if etcd can no longer provide a snapshot.
+                      Defaults to false.
                     type: boolean
                 required:
                 - backupRef
@@ -155,7 +157,8 @@ spec:
                 - snapshot
                 type: object
               kind:
-                description: 'kind is what is done: etcd-restore.'
+                description: kind is the type of operation. The only supported value
+                  is etcd-restore.
                 maxLength: 63
                 minLength: 1
                 pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
@@ -166,40 +169,39 @@ spec:
             type: object
             x-kubernetes-validations:
             - fieldPath: .kind
-              message: 'Running an operation of this kind is refused: this version
-                runs etcd-restore alone. Set kind to etcd-restore, or upgrade Quorate.
-                (operation-kind-known)'
+              message: 'An operation of this kind is refused: this version of Quorate
+                supports only etcd-restore. Set spec.kind to etcd-restore, or upgrade
+                Quorate. (operation-kind-known)'
               reason: FieldValueInvalid
               rule: self.kind in ['etcd-restore']
             - fieldPath: .etcdRestore
-              message: 'A payload of another kind, or none, is refused: etcdRestore
-                belongs to kind etcd-restore and to no other. Give the operation the
-                payload of its kind. (operation-payload-matches-kind)'
+              message: 'This operation is refused: spec.etcdRestore is required for
+                kind etcd-restore and not allowed for other kinds. Add or remove spec.etcdRestore
+                to match spec.kind. (operation-payload-matches-kind)'
               reason: FieldValueInvalid
               rule: (self.kind == 'etcd-restore') == has(self.etcdRestore)
             - fieldPath: .etcdRestore.confirm
-              message: 'Restoring without the cluster''s name is refused: confirm
-                must repeat spec.clusterRef.name, since a restore loses all that came
-                after its snapshot. Set confirm to the cluster''s name. (restore-confirm-names-cluster)'
+              message: 'An unconfirmed restore is refused: all writes after the snapshot
+                would be lost, so confirm must match spec.clusterRef.name. Set confirm
+                to the name of the cluster. (restore-confirm-names-cluster)'
               messageExpression: |-
-                'Restoring with confirm %s is refused: the cluster that would be rewound is %s, and all that came after the snapshot would be lost. Set confirm to %s if that is the one you mean. (restore-confirm-names-cluster)'.format([
+                'Restoring with confirm %s is refused: the cluster to be restored is %s, and all writes after the snapshot would be lost. Set confirm to %s if that is the right cluster. (restore-confirm-names-cluster)'.format([
                   self.etcdRestore.confirm, self.clusterRef.name, self.clusterRef.name])
               reason: FieldValueInvalid
               rule: '!has(self.etcdRestore) || self.etcdRestore.confirm == self.clusterRef.name'
             - fieldPath: .etcdRestore.snapshot
-              message: 'Restoring from an object of this name is refused: snapshots
-                are named etcd-<time>.snapshot.age, for instance etcd-20260131T020000Z.snapshot.age.
-                Take a name from status.snapshots of the TalosEtcdBackup. (restore-snapshot-name)'
+              message: 'This snapshot name is refused: snapshots are named etcd-<time>.snapshot.age,
+                for example etcd-20260131T020000Z.snapshot.age. Use a name from status.snapshots
+                of the TalosEtcdBackup. (restore-snapshot-name)'
               reason: FieldValueInvalid
               rule: '!has(self.etcdRestore) || self.etcdRestore.snapshot.matches(''^etcd-[0-9]{8}T[0-9]{6}Z[.]snapshot[.]age$'')'
           status:
-            description: status is how far the work is; the controller writes it,
-              nobody else.
+            description: status is the progress of the operation. Read-only.
             properties:
               conditions:
                 description: |-
-                  conditions say how the operation is. Ready: it is completed. Reconciling
-                  and Stalled: present only while they are True.
+                  conditions describe the state of the operation. Ready: the operation has
+                  completed. Reconciling and Stalled are present only while True.
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.
@@ -260,20 +262,21 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               etcdRestore:
-                description: etcdRestore is the state of an etcd-restore.
+                description: etcdRestore is the progress of an etcd-restore operation.
                 properties:
                   message:
-                    description: message says what is done or waited for, by name.
+                    description: message reports what the restore is doing or waiting
+                      for.
                     maxLength: 4096
                     type: string
                   reconcileRequest:
                     description: |-
-                      reconcileRequest is the value that every machine must echo in its
-                      status.observedReconcileRequest before the restore is done.
+                      reconcileRequest is the value that every machine must report in
+                      status.observedReconcileRequest before the restore completes.
                     maxLength: 253
                     type: string
                   requestedAt:
-                    description: requestedAt is when the restore was ordered.
+                    description: requestedAt is when the restore was requested.
                     format: date-time
                     type: string
                   snapshotTime:
@@ -282,8 +285,8 @@ spec:
                     type: string
                   step:
                     description: |-
-                      step is Wiping, Recovering, Rejoining or Reconciling; empty before the
-                      first of them, while nothing has been changed.
+                      step is Wiping, Recovering, Rejoining or Reconciling. It is empty before
+                      the first step, while nothing has been changed.
                     enum:
                     - Wiping
                     - Recovering
@@ -291,19 +294,19 @@ spec:
                     - Reconciling
                     type: string
                   target:
-                    description: target is the TalosMachine that etcd is recovered
-                      on.
+                    description: target names the TalosMachine on which etcd is started
+                      from the snapshot.
                     maxLength: 253
                     type: string
                 type: object
               failureReason:
-                description: failureReason says why the work is paused and how it
-                  goes on.
+                description: failureReason explains why the operation is paused and
+                  how to continue.
                 maxLength: 4096
                 type: string
               observedGeneration:
-                description: observedGeneration is the metadata.generation that the
-                  status is about.
+                description: observedGeneration is the metadata.generation that this
+                  status reflects.
                 format: int64
                 minimum: 0
                 type: integer
@@ -322,7 +325,7 @@ spec:
         type: object
         x-kubernetes-validations:
         - fieldPath: .spec
-          message: 'Changing an operation is refused: it may be running already. Delete
+          message: 'Changing an operation is refused: it may already be running. Delete
             it and create a new one. (operation-immutable)'
           reason: FieldValueForbidden
           rule: self.spec == oldSelf.spec

@@ -1,6 +1,6 @@
 # Written from manifests/chart/templates/manager/deployment.yaml by manifests/render.sh: change it there.
 ---
-# Two replicas, and both serve: the gate needs no leader.
+# Every replica serves the admission webhook, which needs no leader election.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -28,7 +28,7 @@ spec:
     spec:
       serviceAccountName: quorate-controller
       priorityClassName: system-cluster-critical
-      # Longer than the drain delay (15 s) and the last requests (10 s).
+      # Longer than the shutdown delay (15s) plus the time to finish open requests (10s).
       terminationGracePeriodSeconds: 45
       securityContext:
         runAsNonRoot: true
@@ -48,7 +48,7 @@ spec:
       volumes:
       - name: scratch
         emptyDir: {sizeLimit: 20Gi}
-      # The keys of a live restore: in memory, and there for as long as the pod.
+      # Holds the keys of a live restore in memory for the lifetime of the pod.
       - name: restore-keys
         emptyDir: {medium: Memory, sizeLimit: 4Mi}
       containers:
@@ -64,7 +64,7 @@ spec:
           valueFrom:
             fieldRef:
               fieldPath: metadata.namespace
-        # A restore wipes the control plane that it runs on last.
+        # A restore wipes the manager's own control plane node last.
         - name: NODE_NAME
           valueFrom:
             fieldRef:
@@ -73,18 +73,18 @@ spec:
           valueFrom:
             fieldRef:
               fieldPath: spec.serviceAccountName
-        # The next two are settings for members' pods. They have no value unless somebody
-        # sets one: the manager knows a good one, and what is set by hand, with kubectl set
-        # env, outlives the next apply.
-        # The image with quorate-guard in it, if it is to be another than this pod's own.
+        # The next two variables configure the member pods. They have no value by default,
+        # so that a value set with kubectl set env survives the next apply.
+        # QUORATE_IMAGE is the image that contains quorate-guard. Defaults to this pod's
+        # image.
         - name: QUORATE_IMAGE
-        # The image with etcd in it, if it is to be another than that of the etcd project;
-        # {version} stands for the release: registry.example.com/etcd:v{version}
+        # The etcd image, such as registry.example.com/etcd:v{version}. {version} is
+        # replaced with the etcd version. Defaults to the etcd project's image.
         - name: QUORATE_ETCD_IMAGE
-        # Below the limit of memory: garbage is collected before the kernel kills.
+        # Set below the memory limit, so that garbage is collected before an OOM kill.
         - name: GOMEMLIMIT
           value: 440MiB
-        # The members' agent is taken from the image of this pod.
+        # The manager reads its own pod to find the image for the members' agent.
         - name: POD_NAME
           valueFrom:
             fieldRef:
@@ -98,8 +98,8 @@ spec:
           containerPort: 8081
         - name: metrics
           containerPort: 8080
-        # Ready after a TLS handshake with itself under the CA that the API
-        # server has; not ready any more as soon as it drains.
+        # The pod is ready once a TLS handshake with its own webhook succeeds against the CA
+        # that the API server trusts. It becomes unready when shutdown starts.
         readinessProbe:
           httpGet: {path: /readyz, port: probes}
           periodSeconds: 2
@@ -122,8 +122,8 @@ spec:
           capabilities:
             drop: [ALL]
         volumeMounts:
-        # A snapshot of etcd lies here in plain while it is opened, and while a live
-        # restore may need it.
+        # Holds unencrypted etcd snapshots while they are verified, and while a live restore
+        # may need them.
         - name: scratch
           mountPath: /tmp
         - name: restore-keys

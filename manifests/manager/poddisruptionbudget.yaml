@@ -1,6 +1,7 @@
 # Written from manifests/chart/templates/manager/poddisruptionbudget.yaml by manifests/render.sh: change it there.
 ---
-# A drained node must not take the last replica: with none, changes are refused.
+# A node drain must not evict the last replica, because changes are rejected while no
+# replica is running.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
@@ -10,8 +11,7 @@ metadata:
     app.kubernetes.io/name: quorate
 spec:
   minAvailable: 1
-  # A replica that is not ready serves nobody: replicas that crash over and over hold up
-  # no drain.
+  # Unready replicas serve no requests, so crash-looping replicas must not block a drain.
   unhealthyPodEvictionPolicy: AlwaysAllow
   selector:
     matchLabels:

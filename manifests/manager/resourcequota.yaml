@@ -1,7 +1,7 @@
 # Written from manifests/chart/templates/manager/resourcequota.yaml by manifests/render.sh: change it there.
 ---
-# Some clusters, GKE's among them, admit pods of this class outside of kube-system only
-# where a quota counts them. It limits no other pod.
+# Some clusters, including GKE, admit pods of this PriorityClass outside kube-system only if
+# a ResourceQuota covers them. This quota does not limit other pods.
 apiVersion: v1
 kind: ResourceQuota
 metadata:

@@ -25,8 +25,9 @@ spec:
       variables.spec == null || variables.oldSpec == null || (
       variables.spec.etcdRef.name == variables.oldSpec.etcdRef.name
       )
-    message: 'Moving a backup to another Etcd is refused: snapshots of two Etcds would
-      lie side by side under one name. Create an EtcdBackup for the other one. (backup-etcd-immutable)'
+    message: 'Changing spec.etcdRef of a backup is refused: snapshots of two Etcds
+      would be stored under the same name. Create a separate EtcdBackup for the other
+      Etcd. (backup-etcd-immutable)'
     reason: Forbidden
   variables:
   - expression: object.?spec.orValue(null)

@@ -24,8 +24,8 @@ spec:
       scope: '*'
   validations:
   - expression: object.?status.?phase == oldObject.?status.?phase
-    message: 'Writing the phase is refused: an operation that has ended would run
-      again. Create a new operation, or delete one that must not run. (etcd-operation-status-is-ours)'
+    message: 'Writing status.phase is refused: a finished operation could run again.
+      Create a new operation, or delete this one if it must not run. (etcd-operation-status-is-ours)'
     reason: Forbidden
 ---
 apiVersion: admissionregistration.k8s.io/v1

@@ -26,23 +26,22 @@ spec:
       variables.spec == null || (
       variables.spec.confirm == variables.spec.etcdRef.name
       ) ? true : variables.spec == variables.oldSpec
-    message: 'An operation without the Etcd''s name is refused: confirm must repeat
-      spec.etcdRef.name, since writes may be lost. Set confirm to the Etcd''s name.
-      (etcd-operation-confirmed)'
+    message: 'An unconfirmed operation is refused: it can lose writes, so spec.confirm
+      must match spec.etcdRef.name. Set spec.confirm to the name of the Etcd. (etcd-operation-confirmed)'
     reason: Invalid
   - expression: |-
       oldObject == null || (
       object.spec == oldObject.spec
       )
-    message: 'Changing an operation is refused: it may be running already. Delete
+    message: 'Changing an operation is refused: it may already be running. Delete
       it and create a new one. (etcd-operation-immutable)'
     reason: Forbidden
   - expression: |-
       variables.spec == null || (
       (variables.spec.kind == 'restore') == has(variables.spec.restore)
       ) ? true : variables.spec == variables.oldSpec
-    message: 'A payload of another kind, or none, is refused: spec.restore belongs
-      to kind restore and to no other. Give the operation the payload of its kind.
+    message: 'This operation is refused: spec.restore is required for kind restore
+      and not allowed for other kinds. Add or remove spec.restore to match spec.kind.
       (etcd-operation-payload)'
     reason: Invalid
   variables:

@@ -38,9 +38,10 @@ spec:
         && !object.metadata.?finalizers.orValue([]).exists(f, f == 'quorate.dev/etcd')
         && oldObject.?status.?conditions.orValue([]).exists(c, c.type == 'ScaleOperationInProgress' && c.status == 'True'))
       )
-    message: 'Removing the finalizer quorate.dev/etcd is refused while members are
-      changing: a member half removed would stay behind. Wait until condition ScaleOperationInProgress
-      is False; the controller removes it when the Etcd is deleted. (etcd-finalizer-held)'
+    message: 'Removing the finalizer quorate.dev/etcd is refused while a membership
+      change is in progress: a partly removed member would be left behind. Wait until
+      condition ScaleOperationInProgress is False. The controller removes the finalizer
+      when the Etcd is deleted. (etcd-finalizer-held)'
     reason: Forbidden
 ---
 apiVersion: admissionregistration.k8s.io/v1

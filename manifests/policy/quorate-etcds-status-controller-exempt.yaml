@@ -31,8 +31,8 @@ spec:
       && object.?status.?downgrade == oldObject.?status.?downgrade
       && object.?status.?autoCompaction == oldObject.?status.?autoCompaction
     message: 'Writing recovery, lineage, disks, snapshotRequest, downgrade or autoCompaction
-      is refused: the controller alone records them. Change spec, or create or delete
-      an EtcdOperation. (recovery-status-is-ours)'
+      is refused: only the controller can write these status fields. Change the spec,
+      or create or delete an EtcdOperation. (recovery-status-is-ours)'
     reason: Forbidden
   - expression: |-
       object.?status.?conditions.orValue([]).filter(c, c.type in ['ScaleOperationInProgress', 'BootstrappedWithExistingCluster', 'Stalled'])
@@ -48,10 +48,10 @@ spec:
     message: 'Writing condition ScaleOperationInProgress, BootstrappedWithExistingCluster
       or Stalled, or scaleOperation, members, removedMembers, clusterID, version,
       clusterVersion, bootstrapWithExistingClusterMembers or hibernatedReplicas is
-      refused: the controller alone records them. Change spec instead, and the controller
-      follows. (status-is-ours)'
+      refused: only the controller can write these status fields. Change the spec
+      instead, and the controller will update the status. (status-is-ours)'
     messageExpression: |-
-      'Writing condition ScaleOperationInProgress, BootstrappedWithExistingCluster or Stalled, or scaleOperation, members, removedMembers, clusterID, version, clusterVersion, bootstrapWithExistingClusterMembers or hibernatedReplicas as %s is refused: the controller alone records them. Change spec instead, and the controller follows. (status-is-ours)'.format([
+      'Writing condition ScaleOperationInProgress, BootstrappedWithExistingCluster or Stalled, or scaleOperation, members, removedMembers, clusterID, version, clusterVersion, bootstrapWithExistingClusterMembers or hibernatedReplicas as %s is refused: only the controller can write these status fields. Change the spec instead, and the controller will update the status. (status-is-ours)'.format([
         request.userInfo.username])
     reason: Forbidden
 ---

@@ -28,8 +28,8 @@ spec:
         && has(variables.spec.etcd) && has(variables.spec.etcd.bootstrapWithExistingCluster))
       ) ? true : variables.spec == variables.oldSpec
     message: 'Setting both storage.adoptClusterID and bootstrapWithExistingCluster
-      is refused: the members belong to the cluster of their volumes, or they join
-      another one. Leave one of the two out. (adopt-or-bootstrap)'
+      is refused: the members can either resume the cluster stored on their PVCs or
+      join an existing cluster. Remove one of the two fields. (adopt-or-bootstrap)'
     reason: Forbidden
   - expression: |-
       oldObject == null || (
@@ -37,9 +37,9 @@ spec:
       || has(oldObject.spec.storage) && has(oldObject.spec.storage.adoptClusterID)
         && object.spec.storage.adoptClusterID == oldObject.spec.storage.adoptClusterID
       )
-    message: 'Setting storage.adoptClusterID on an existing Etcd is refused: its cluster
-      is known already. Delete this Etcd, which keeps its volumes, and create it anew
-      with this ID. (adopt-set-at-creation)'
+    message: 'Setting storage.adoptClusterID on an existing Etcd is refused: the field
+      can be set only at creation. Delete this Etcd, which keeps its PVCs, and recreate
+      it with this ID. (adopt-set-at-creation)'
     reason: Forbidden
   - expression: |-
       oldObject == null || (
@@ -52,16 +52,16 @@ spec:
           || !oldObject.spec.etcd.bootstrapWithExistingCluster.clientEndpoints.exists(o,
             object.spec.etcd.bootstrapWithExistingCluster.clientEndpoints.exists(e, e == o))))
       )
-    message: Changing the bootstrap list, or all of its client endpoints, is refused
-      while this Etcd is still joining. Wait until condition BootstrappedWithExistingCluster
-      is True, then change it again. (bootstrap-frozen-until-joined)
+    message: Adding or changing bootstrap members, or replacing all client endpoints,
+      is refused while this Etcd is still joining. Wait until condition BootstrappedWithExistingCluster
+      is True, then try again. (bootstrap-frozen-until-joined)
     messageExpression: |-
       object.spec.etcd.bootstrapWithExistingCluster.members.exists(m,
         !oldObject.spec.etcd.bootstrapWithExistingCluster.members.exists(o, o == m))
-      ? 'Adding or changing bootstrap member %s is refused while this Etcd is still joining. Wait until condition BootstrappedWithExistingCluster is True, then change it again. (bootstrap-frozen-until-joined)'.format([
+      ? 'Adding or changing bootstrap member %s is refused while this Etcd is still joining. Wait until condition BootstrappedWithExistingCluster is True, then try again. (bootstrap-frozen-until-joined)'.format([
         object.spec.etcd.bootstrapWithExistingCluster.members.filter(m,
           !oldObject.spec.etcd.bootstrapWithExistingCluster.members.exists(o, o == m))[0].name])
-      : 'Replacing every client endpoint is refused while this Etcd is still joining: %s could be another cluster. Keep one of the old ones (%s is the first), or wait until condition BootstrappedWithExistingCluster is True. (bootstrap-frozen-until-joined)'.format([
+      : 'Replacing all client endpoints is refused while this Etcd is still joining: %s could belong to a different cluster. Keep one of the current endpoints, such as %s, or wait until condition BootstrappedWithExistingCluster is True. (bootstrap-frozen-until-joined)'.format([
         object.spec.etcd.bootstrapWithExistingCluster.clientEndpoints[0],
         oldObject.spec.etcd.bootstrapWithExistingCluster.clientEndpoints[0]])
     reason: Forbidden
@@ -69,8 +69,9 @@ spec:
       variables.specEtcdBootstrapWithExistingCluster == null || (
       variables.specEtcdBootstrapWithExistingCluster.members.all(m, variables.specEtcdBootstrapWithExistingCluster.members.exists_one(n, n.name == m.name))
       ) ? true : variables.specEtcdBootstrapWithExistingCluster == variables.oldSpecEtcdBootstrapWithExistingCluster
-    message: 'Listing a bootstrap member twice is refused: a removal could not tell
-      which is meant. Give each member one entry with all its peer URLs. (bootstrap-names-unique)'
+    message: 'Listing a bootstrap member twice is refused: members are identified
+      by name when they are removed. List each member once, with all of its peer URLs.
+      (bootstrap-names-unique)'
     reason: Invalid
   - expression: |-
       oldObject == null || (
@@ -84,11 +85,11 @@ spec:
           && !(has(oldObject.spec.etcd) && has(oldObject.spec.etcd.bootstrapWithExistingCluster)
             && oldObject.spec.etcd.bootstrapWithExistingCluster.members.exists(o, o.name == j.name))))
       )
-    message: Putting back a bootstrap member is refused while BootstrapMembersRemoval
-      is in progress. Wait until condition ScaleOperationInProgress is False; a removed
-      member joins again only as a new one. (bootstrap-readd-blocked)
+    message: Adding back a bootstrap member is refused while BootstrapMembersRemoval
+      is in progress. Wait until condition ScaleOperationInProgress is False. A removed
+      member can rejoin only as a new member. (bootstrap-readd-blocked)
     messageExpression: |-
-      'Putting back bootstrap member %s is refused: BootstrapMembersRemoval is in progress. Wait until condition ScaleOperationInProgress is False; a removed member joins again only as a new one. (bootstrap-readd-blocked)'.format([
+      'Adding back bootstrap member %s is refused: BootstrapMembersRemoval is in progress. Wait until condition ScaleOperationInProgress is False. A removed member can rejoin only as a new member. (bootstrap-readd-blocked)'.format([
         oldObject.status.bootstrapWithExistingClusterMembers.filter(j,
           object.spec.etcd.bootstrapWithExistingCluster.members.exists(m, m.name == j.name)
           && !(has(oldObject.spec.etcd) && has(oldObject.spec.etcd.bootstrapWithExistingCluster)
@@ -112,7 +113,7 @@ spec:
           !object.spec.etcd.bootstrapWithExistingCluster.members.exists(m, m.name == o.name))[0].name,
         oldObject.status.conditions.filter(c, c.type == 'ScaleOperationInProgress')[0].reason,
         has(oldObject.status.scaleOperation) && oldObject.status.scaleOperation.type == 'ScalingOut' && oldObject.status.scaleOperation.from == 0
-        ? '; a join that is Stalled ends with fewer replicas above 0, or with the deletion of this Etcd' : ''])
+        ? '. If the join is Stalled, you can reduce spec.replicas (but not to 0) or delete this Etcd' : ''])
     reason: Forbidden
   - expression: |-
       oldObject == null || (
@@ -123,7 +124,7 @@ spec:
           && oldObject.status.bootstrapWithExistingClusterMembers.exists(j, j.name == m.name)))
       )
     message: 'Setting bootstrapWithExistingCluster on an existing Etcd is refused:
-      it has members and data of its own. Create a new Etcd with this list instead.
+      it already has its own members and data. Create a new Etcd with this field instead.
       (bootstrap-set-at-creation)'
     reason: Forbidden
   - expression: |-
@@ -141,7 +142,7 @@ spec:
       'Unsetting bootstrapWithExistingCluster is refused: %s is in progress. Wait until condition ScaleOperationInProgress is False, then unset it again%s. (bootstrap-unset-blocked)'.format([
         oldObject.status.conditions.filter(c, c.type == 'ScaleOperationInProgress')[0].reason,
         has(oldObject.status.scaleOperation) && oldObject.status.scaleOperation.type == 'ScalingOut' && oldObject.status.scaleOperation.from == 0
-        ? '; a join that is Stalled ends with fewer replicas above 0, or with the deletion of this Etcd' : ''])
+        ? '. If the join is Stalled, you can reduce spec.replicas (but not to 0) or delete this Etcd' : ''])
     reason: Forbidden
   - expression: |-
       variables.specEtcdAutoCompaction == null || (
@@ -149,18 +150,20 @@ spec:
       : variables.specEtcdAutoCompaction.mode == 'Periodic' && variables.specEtcdAutoCompaction.retention.matches('^[1-9][0-9]{0,5}[smh]$')
         || variables.specEtcdAutoCompaction.mode == 'Revision' && variables.specEtcdAutoCompaction.retention.matches('^[1-9][0-9]*$')
       ) ? true : variables.specEtcdAutoCompaction == variables.oldSpecEtcdAutoCompaction
-    message: 'This retention is refused: etcd would read it as something else. Give
-      Periodic a time such as 30m or 1h, Revision a number, and Never none. (compaction-retention)'
+    message: 'This retention is refused: it does not match the compaction mode. Use
+      a duration such as 30m or 1h for mode Periodic, a number of revisions for mode
+      Revision, and no retention for mode Never. (compaction-retention)'
     reason: Invalid
   - expression: |-
       request.operation != 'CREATE' || request.?subResource.orValue('') != '' || (
       [?object.metadata.?name].filter(name, !name.matches('^[a-z][-a-z0-9]{0,50}[a-z0-9]$|^[a-z]$')).size() == 0
       )
-    message: 'An Etcd of this name is refused: it could have no pods. Choose at most
-      52 lower-case letters, digits and dashes that begin with a letter. (etcd-name)'
+    message: 'This name is refused: Kubernetes could not create the pods of this Etcd.
+      Use at most 52 lowercase letters, digits and dashes, starting with a letter.
+      (etcd-name)'
     messageExpression: |-
-      'The name %s is refused%s: this Etcd could have no pods. Choose at most 52 lower-case letters, digits and dashes that begin with a letter. (etcd-name)'.format([
-        object.metadata.name, object.metadata.name.size() > 52 ? ', which is %d characters long'.format([object.metadata.name.size()]) : ''])
+      'The name %s%s is refused: Kubernetes could not create the pods of this Etcd. Use at most 52 lowercase letters, digits and dashes, starting with a letter. (etcd-name)'.format([
+        object.metadata.name, object.metadata.name.size() > 52 ? ' (%d characters)'.format([object.metadata.name.size()]) : ''])
     reason: Invalid
   - expression: |-
       request.?subResource.orValue('') != '' || (
@@ -180,10 +183,10 @@ spec:
             object.spec.etcd.bootstrapWithExistingCluster.members.exists(m, m.name == o.name))))
       )
     message: 'Changing replicas and removing bootstrap members in one update is refused:
-      they are two operations with no order between them. Send one, wait until condition
-      ScaleOperationInProgress is False, then send the other. (one-change-at-a-time)'
+      these operations must run one at a time. Apply one change, wait until condition
+      ScaleOperationInProgress is False, then apply the other. (one-change-at-a-time)'
     messageExpression: |-
-      'Changing replicas from %d to %d and removing %s in one update is refused: they are two operations with no order between them. Send one, wait until condition ScaleOperationInProgress is False, then send the other. (one-change-at-a-time)'.format([
+      'Changing replicas from %d to %d and removing %s in one update is refused: these operations must run one at a time. Apply one change, wait until condition ScaleOperationInProgress is False, then apply the other. (one-change-at-a-time)'.format([
         oldObject.spec.replicas, object.spec.replicas,
         has(object.spec.etcd) && has(object.spec.etcd.bootstrapWithExistingCluster)
         ? 'bootstrap member %s'.format([oldObject.spec.etcd.bootstrapWithExistingCluster.members.filter(o,
@@ -198,9 +201,9 @@ spec:
           || (has(oldObject.spec.etcd) && has(oldObject.spec.etcd.peerTLS))
             != (has(object.spec.etcd) && has(object.spec.etcd.peerTLS))))
       )
-    message: 'Changing peerPort, or switching peerTLS on or off, is refused: the cluster
-      lists its members by peer URLs that have both in them. Create a new Etcd with
-      the new address that joins this cluster by bootstrapWithExistingCluster instead.
+    message: 'Changing peerPort, or enabling or disabling peerTLS, is refused: both
+      are part of the peer URL under which each member is registered. Instead, create
+      a new Etcd with the new settings that joins this cluster through bootstrapWithExistingCluster.
       (peer-address-immutable)'
     reason: Forbidden
   - expression: |-
@@ -228,8 +231,9 @@ spec:
         && !quantity(string(variables.specEtcd.quota)).isLessThan(quantity('64Mi'))
         && !quantity(string(variables.specEtcd.quota)).isGreaterThan(quantity('16Gi'))
       ) ? true : variables.specEtcd == variables.oldSpecEtcd
-    message: 'This quota is refused: it must be between 64Mi and 16Gi, and quotaBackendBytes
-      must not be set beside it. Set only quota, such as 4Gi. (quota-in-range)'
+    message: 'This quota is refused: it must be between 64Mi and 16Gi, and cannot
+      be set together with quotaBackendBytes. Set only quota, for example to 4Gi.
+      (quota-in-range)'
     reason: Invalid
   - expression: |-
       request.?subResource.orValue('') != '' || (
@@ -237,8 +241,8 @@ spec:
         || ['cpu', 'memory'].all(name, [?variables.specPod[?field].?requests[?name]].all(wanted, [?variables.specPod[?field].?limits[?name]].all(limit,
           !quantity(string(dyn(wanted))).isGreaterThan(quantity(string(dyn(limit))))))))
       )
-    message: 'A request above its limit is refused: Kubernetes would not create the
-      pods. Lower the request or raise the limit, in resources or agentResources.
+    message: 'A resource request above its limit is refused: Kubernetes would not
+      create the pods. Lower the request or raise the limit in resources or agentResources.
       (request-above-limit)'
     reason: Invalid
   - expression: |-
@@ -246,8 +250,9 @@ spec:
       !variables.spec.?etcd.?restoreFrom.hasValue()
       || !has(variables.spec.etcd.bootstrapWithExistingCluster) && !variables.spec.?storage.?adoptClusterID.hasValue()
       ) ? true : variables.spec == variables.oldSpec
-    message: 'Setting restoreFrom beside storage.adoptClusterID or bootstrapWithExistingCluster
-      is refused: an Etcd gets its keys from one place. Leave one of them out. (restore-from-alone)'
+    message: 'Setting restoreFrom together with storage.adoptClusterID or bootstrapWithExistingCluster
+      is refused: an Etcd can get its initial data from only one source. Set only
+      one of these fields. (restore-from-alone)'
     reason: Forbidden
   - expression: |-
       oldObject == null || (
@@ -256,8 +261,7 @@ spec:
         && (!oldObject.?status.?clusterID.hasValue() || object.spec.etcd.restoreFrom == oldObject.spec.etcd.restoreFrom)
       )
     message: 'Setting restoreFrom on an existing Etcd is refused: it would have no
-      effect. Restore this Etcd with quorate restore --etcd, or create another one.
-      (restore-from-at-creation)'
+      effect. Restore this Etcd with quorate restore etcd, or create a new Etcd. (restore-from-at-creation)'
     reason: Forbidden
   - expression: |-
       oldObject == null || (
@@ -278,8 +282,8 @@ spec:
         oldObject.spec.replicas, object.spec.replicas,
         oldObject.status.conditions.filter(c, c.type == 'ScaleOperationInProgress')[0].reason,
         !has(oldObject.status.scaleOperation) || oldObject.status.scaleOperation.type != 'ScalingOut' ? ''
-        : oldObject.status.scaleOperation.from == 0 ? '; a creation or a join that is Stalled can be given up by any smaller size above 0'
-        : '; a scale-out that is Stalled can be given up by going back to exactly %d'.format([oldObject.status.scaleOperation.from])])
+        : oldObject.status.scaleOperation.from == 0 ? '. If the creation or join is Stalled, you can scale in to any size above 0'
+        : '. If the scale-out is Stalled, you can cancel it by scaling back to exactly %d'.format([oldObject.status.scaleOperation.from])])
     reason: Forbidden
   - expression: |-
       oldObject == null || (
@@ -301,22 +305,22 @@ spec:
         && has(oldObject.status) && has(oldObject.status.bootstrapWithExistingClusterMembers)
         && oldObject.status.bootstrapWithExistingClusterMembers.size() > 0)
       )
-    message: 'Scaling to 0 is refused while source members are recorded as joined:
-      half of a shared cluster would stop, and its quorum with it. Unset bootstrapWithExistingCluster
-      once condition ScaleOperationInProgress is False, wait until the source members
-      are removed, then scale to 0. (shared-not-to-zero)'
+    message: 'Scaling to 0 is refused while the cluster still has bootstrap members:
+      stopping the members of this Etcd could cause the shared cluster to lose quorum.
+      Unset bootstrapWithExistingCluster once condition ScaleOperationInProgress is
+      False, wait until the bootstrap members are removed, then scale to 0. (shared-not-to-zero)'
     messageExpression: |-
-      'Scaling from %d to 0 is refused while source members are recorded as joined (%d, %s the first): half of a shared cluster would stop, and its quorum with it. %s, then scale to 0%s. (shared-not-to-zero)'.format([
+      'Scaling from %d to 0 is refused while the cluster still has bootstrap members (%d, including %s): stopping the members of this Etcd could cause the shared cluster to lose quorum. %s, then scale to 0%s. (shared-not-to-zero)'.format([
         oldObject.spec.replicas,
         oldObject.status.bootstrapWithExistingClusterMembers.size(), oldObject.status.bootstrapWithExistingClusterMembers[0].name,
         !(has(oldObject.spec.etcd) && has(oldObject.spec.etcd.bootstrapWithExistingCluster))
-        ? 'bootstrapWithExistingCluster is unset already: wait until they are removed and condition ScaleOperationInProgress is False'
+        ? 'bootstrapWithExistingCluster is already unset: wait until the bootstrap members are removed and condition ScaleOperationInProgress is False'
         : has(oldObject.status.conditions) && oldObject.status.conditions.exists(c, c.type == 'ScaleOperationInProgress'
             && c.status == 'True' && c.reason in ['ScalingIn', 'ScalingOut'])
         ? 'Wait until condition ScaleOperationInProgress is False, unset bootstrapWithExistingCluster, wait again'
         : 'Unset bootstrapWithExistingCluster, wait until condition ScaleOperationInProgress is False',
         has(oldObject.status.scaleOperation) && oldObject.status.scaleOperation.type == 'ScalingOut' && oldObject.status.scaleOperation.from == 0
-        ? '; a join that is Stalled ends with fewer replicas above 0, or with the deletion of this Etcd' : ''])
+        ? '. If the join is Stalled, you can reduce spec.replicas (but not to 0) or delete this Etcd' : ''])
     reason: Forbidden
   - expression: |-
       oldObject == null || (
@@ -328,8 +332,8 @@ spec:
           && !(has(object.spec.etcd) && has(object.spec.etcd.bootstrapWithExistingCluster)
             && object.spec.etcd.bootstrapWithExistingCluster.members.exists(m, m.name == j.name))))
       )
-    message: 'Removing source members is refused while this Etcd sleeps: it has no
-      member of its own that would keep the data. Set replicas above 0, wait until
+    message: 'Removing bootstrap members is refused while this Etcd is hibernated:
+      it has no running member to keep the data. Set spec.replicas above 0, wait until
       condition Ready is True, then remove them again. (sources-stay-while-asleep)'
     reason: Forbidden
   - expression: |-
@@ -337,16 +341,16 @@ spec:
       [?object.spec.?storage.?size].all(size, [?oldObject.?status.?space.?volume].all(volume, [?oldObject.spec.?storage.?size].all(before,
         !quantity(string(size)).isLessThan(quantity(string(volume))) || !quantity(string(size)).isLessThan(quantity(string(before))))))
       )
-    message: 'A smaller storage.size is refused: volumes do not shrink, and the database
-      may not fit on a new one. Keep the size, or begin a smaller Etcd with a snapshot.
-      (storage-not-smaller)'
+    message: 'Reducing storage.size is refused: PVCs cannot shrink, and the database
+      may not fit on a smaller volume. Keep the current size, or restore a snapshot
+      into a new, smaller Etcd. (storage-not-smaller)'
     reason: Forbidden
   - expression: |-
       request.?subResource.orValue('') != '' || (
       [?variables.specStorage.?size].all(size, size in [?variables.oldSpecStorage.?size] || !quantity(string(size)).isLessThan(quantity('128Mi')))
       )
-    message: 'A storage.size below 128Mi is refused: etcd needs that much for its
-      empty log. Check the unit, and give at least 1Gi. (storage-too-small)'
+    message: 'A storage.size below 128Mi is refused: etcd needs that much for an empty
+      write-ahead log. Check the unit, and use at least 1Gi. (storage-too-small)'
     reason: Invalid
   - expression: |-
       oldObject == null || (
@@ -357,12 +361,12 @@ spec:
           && (asked.matches('^v?3[.]6[.]|:v?3[.]6') && m.version.matches('^3[.]5[.](1?[0-9]|2[0-5])$')
             || asked.matches('^v?3[.]7[.]|:v?3[.]7') && m.version.matches('^3[.]6[.]([0-9]|10)$'))))
       )
-    message: 'This minor of etcd is refused: every member must have run 3.5.26 or
-      a later 3.5 before 3.6, and 3.6.11 or a later 3.6 before 3.7. Set that first.
-      (version-below-floor)'
+    message: 'Upgrading to this minor version of etcd is refused: every member must
+      run 3.5.26 or a later 3.5 before 3.6, and 3.6.11 or a later 3.6 before 3.7.
+      Upgrade to that patch version first. (version-below-floor)'
     messageExpression: |-
       [?object.spec.?etcd.?version.or(object.spec.?etcd.?image)].map(asked, asked.find('^v?3[.][0-9.]+$|:v?3[.][0-9]+([.][0-9]+)?').find('3.*'))
-        .map(asked, 'Going to etcd %s is refused: a member runs %s, from which that is not safe. Set %s first, and go on once condition Ready is True. (version-below-floor)'.format(
+        .map(asked, 'Upgrading to etcd %s is refused: a member runs %s, and upgrading from that version is not safe. Upgrade to %s first, and continue once condition Ready is True. (version-below-floor)'.format(
           asked.startsWith('3.6')
           ? [asked, oldObject.status.members.filter(m, has(m.version) && m.version.matches('^3[.]5[.](1?[0-9]|2[0-5])$'))[0].version, '3.5.26 or a later 3.5']
           : [asked, oldObject.status.members.filter(m, has(m.version) && m.version.matches('^3[.]6[.]([0-9]|10)$'))[0].version, '3.6.11 or a later 3.6']))[0]
@@ -375,10 +379,11 @@ spec:
         || asked.findAll('^v?3[.][0-9]+[.][0-9]+$|:v?3[.][0-9]{1,3}').all(release,
           int(release.split('.')[1]) >= int(oldObject.status.clusterVersion.split('.')[1]) - 1))
       )
-    message: 'Going back by two minors of etcd is refused: its downgrade takes one
-      at a time. Set a release of the minor before status.clusterVersion first. (version-goes-back)'
+    message: 'Downgrading etcd by more than one minor version is refused: etcd supports
+      only one at a time. First downgrade to the minor version just below status.clusterVersion.
+      (version-goes-back)'
     messageExpression: |-
-      'Going back to etcd %s is refused: every member has run %s, and etcd goes back one minor at a time. Set a release of 3.%d first. (version-goes-back)'.format([
+      'Downgrading to etcd %s is refused: the cluster version is %s, and etcd can be downgraded by only one minor version at a time. Downgrade to 3.%d first. (version-goes-back)'.format([
         [?object.spec.?etcd.?version.or(object.spec.?etcd.?image)].map(asked, asked.find('^v?3[.][0-9.]+$|:v?3[.][0-9]+([.][0-9]+)?').find('3.*'))[0],
         oldObject.status.clusterVersion.find('^3[.][0-9]+'), int(oldObject.status.clusterVersion.split('.')[1]) - 1])
     reason: Forbidden
@@ -392,10 +397,11 @@ spec:
           || oldObject.status.members.exists(m, object.spec.etcd.version.find('3.*') in [?m.?version])
         : object.spec.etcd.image.find(':v?3[.][0-9]+[.][0-9]+').find('3.*') in ['', object.spec.etcd.version.find('3.*')])
       )
-    message: 'This version is refused: spec.etcd.image wins over it and has another
-      release in it. Set version to that one, or leave it out. (version-matches-image)'
+    message: 'This version is refused: spec.etcd.image takes precedence and contains
+      a different etcd version. Set spec.etcd.version to the version in the image,
+      or remove it. (version-matches-image)'
     messageExpression: |-
-      'Version %s is refused: spec.etcd.image wins over it and has %s in it. Set version to %s, or leave it out; for another release change image. (version-matches-image)'.format([
+      'Version %s is refused: spec.etcd.image takes precedence and contains etcd %s. Set spec.etcd.version to %s, or remove it. To run a different version, change the image. (version-matches-image)'.format([
         object.spec.etcd.version,
         object.spec.etcd.image in [?oldObject.spec.?etcd.?image] ? oldObject.status.members.filter(m, has(m.version))[0].version
         : object.spec.etcd.image.find(':v?3[.][0-9]+[.][0-9]+').find('3.*'),
@@ -410,10 +416,11 @@ spec:
         || asked.findAll('^v?3[.][0-9]+[.][0-9]+$|:v?3[.][0-9]{1,3}').all(release,
           int(release.split('.')[1]) <= int(oldObject.status.clusterVersion.split('.')[1]) + 1))
       )
-    message: 'Skipping a minor of etcd is refused: etcd goes up one minor at a time.
-      Set a release of the minor that follows status.clusterVersion first. (version-skips-a-minor)'
+    message: 'Skipping a minor version of etcd is refused: etcd can be upgraded by
+      only one minor version at a time. First upgrade to the minor version just above
+      status.clusterVersion. (version-skips-a-minor)'
     messageExpression: |-
-      'Going from etcd %s to %s is refused: etcd goes up one minor at a time. Set %s first, and go on once condition Ready is True and status.clusterVersion has followed. (version-skips-a-minor)'.format([
+      'Upgrading from etcd %s to %s is refused: etcd can be upgraded by only one minor version at a time. Upgrade to %s first, and continue once condition Ready is True and status.clusterVersion is up to date. (version-skips-a-minor)'.format([
         oldObject.status.clusterVersion.find('^3[.][0-9]+'),
         [?object.spec.?etcd.?version.or(object.spec.?etcd.?image)].map(asked, asked.find('^v?3[.][0-9.]+$|:v?3[.][0-9]+([.][0-9]+)?').find('3.*'))[0],
         has(oldObject.status.members) && oldObject.status.members.exists(m, has(m.version) && m.version.matches('^3[.]5[.](1?[0-9]|2[0-5])$')) ? '3.5.26 or a later 3.5'
@@ -426,10 +433,11 @@ spec:
         && has(oldObject.status) && has(oldObject.status.hibernatedReplicas)
         && oldObject.status.hibernatedReplicas != object.spec.replicas)
       )
-    message: 'Waking at another size is refused: members and volumes of the recorded
-      size are what is there. Wake at status.hibernatedReplicas, then scale. (wake-at-recorded-size)'
+    message: 'Resuming with a different number of replicas is refused: the members
+      and PVCs from before hibernation must start first. Set spec.replicas to status.hibernatedReplicas,
+      then scale. (wake-at-recorded-size)'
     messageExpression: |-
-      'Waking at %d replicas is refused: the cluster went to sleep with %d members. Set replicas to %d, wait until condition Ready is True, then scale. (wake-at-recorded-size)'.format([
+      'Resuming with %d replicas is refused: the cluster was hibernated with %d members. Set spec.replicas to %d, wait until condition Ready is True, then scale. (wake-at-recorded-size)'.format([
         object.spec.replicas, oldObject.status.hibernatedReplicas, oldObject.status.hibernatedReplicas])
     reason: Forbidden
   variables:

@@ -32,10 +32,11 @@ spec:
       && object.?status.?restoreEpoch == oldObject.?status.?restoreEpoch
       && object.?status.?restoreMarker == oldObject.?status.?restoreMarker
     message: 'Writing members, lock, clusterID, talosClusterID, removedMembers, restoreEpoch
-      or restoreMarker is refused: the controller alone records them. Heal or change
-      the cluster instead, and the controller follows. (cluster-status-is-ours)'
+      or restoreMarker is refused: only the controller can write these status fields.
+      Repair or change the cluster instead, and the controller will update the status.
+      (cluster-status-is-ours)'
     messageExpression: |-
-      'Writing members, lock, clusterID, talosClusterID, removedMembers, restoreEpoch or restoreMarker of %s as %s is refused: the controller alone records them. Heal or change the cluster instead, and the controller follows. (cluster-status-is-ours)'.format([
+      'Writing members, lock, clusterID, talosClusterID, removedMembers, restoreEpoch or restoreMarker of %s as %s is refused: only the controller can write these status fields. Repair or change the cluster instead, and the controller will update the status. (cluster-status-is-ours)'.format([
         request.name, request.userInfo.username])
     reason: Forbidden
 ---

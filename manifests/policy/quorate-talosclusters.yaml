@@ -26,23 +26,23 @@ spec:
       variables.specControlPlane == null || (
       variables.specControlPlane.count in [1, 3, 5]
       ) ? true : variables.specControlPlane == variables.oldSpecControlPlane
-    message: 'A control plane of this size is refused: with 2 or 4 members etcd survives
-      no more failures than with one fewer, and with 2 it needs both. Choose 1, 3
-      or 5. (control-plane-count)'
-    messageExpression: '''A control plane of %d is refused: an even number of etcd
-      members survives no more failures than one fewer does, and two need both. Choose
-      1, 3 or 5. (control-plane-count)''.format([variables.specControlPlane.count])'
+    message: 'This control plane count is refused: 2 or 4 etcd members tolerate no
+      more failures than 1 or 3, and a cluster of 2 needs both members for quorum.
+      Choose 1, 3 or 5. (control-plane-count)'
+    messageExpression: '''A control plane count of %d is refused: an even number of
+      etcd members tolerates no more failures than one member fewer, and a cluster
+      of 2 needs both for quorum. Choose 1, 3 or 5. (control-plane-count)''.format([variables.specControlPlane.count])'
     reason: Invalid
   - expression: |-
       variables.specControlPlane == null || variables.oldSpecControlPlane == null || (
       variables.oldSpecControlPlane.count - variables.specControlPlane.count <= 2
       )
-    message: 'Lowering the control plane by more than one step is refused: each step
-      must be quorate before the next. Go from 5 to 3, delete two machines, then go
-      to 1. (count-one-step-down)'
-    messageExpression: '''Lowering the control plane from %d to %d at once is refused:
-      each step must be quorate before the next. Go from 5 to 3, delete two machines,
-      then go to 1. (count-one-step-down)''.format([variables.oldSpecControlPlane.count,
+    message: 'Lowering the control plane count by more than one step is refused: the
+      cluster must have quorum after each step. Lower it from 5 to 3, delete two machines,
+      then lower it to 1. (count-one-step-down)'
+    messageExpression: '''Lowering the control plane count from %d to %d in one step
+      is refused: the cluster must have quorum after each step. Lower it from 5 to
+      3, delete two machines, then lower it to 1. (count-one-step-down)''.format([variables.oldSpecControlPlane.count,
       variables.specControlPlane.count])'
     reason: Forbidden
   variables:

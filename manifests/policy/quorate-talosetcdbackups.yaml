@@ -25,9 +25,9 @@ spec:
       variables.spec == null || variables.oldSpec == null || (
       variables.spec.clusterRef.name == variables.oldSpec.clusterRef.name
       )
-    message: 'Moving a backup to another cluster is refused: snapshots of two clusters
-      would lie side by side under one name. Create a TalosEtcdBackup for the other
-      cluster. (backup-cluster-immutable)'
+    message: 'Changing spec.clusterRef of a backup is refused: snapshots of two clusters
+      would be stored under the same name. Create a separate TalosEtcdBackup for the
+      other cluster. (backup-cluster-immutable)'
     reason: Forbidden
   variables:
   - expression: object.?spec.orValue(null)

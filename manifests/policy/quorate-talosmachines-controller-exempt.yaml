@@ -25,12 +25,12 @@ spec:
   validations:
   - expression: '!(oldObject.spec.role == ''controlplane'' && oldObject.spec.approved
       && !object.spec.approved)'
-    message: 'Taking back the approval of a control plane is refused: its etcd member
-      would go on voting uncounted. Set approved to true; to take the machine out,
-      delete this TalosMachine, after a replacement is approved where one is needed.
-      (machine-approval-kept)'
+    message: 'Revoking the approval of a control plane node is refused: its etcd member
+      would keep voting, but Quorate would no longer count it. Keep spec.approved
+      set to true. To remove the machine, approve a replacement if one is needed,
+      then delete this TalosMachine. (machine-approval-kept)'
     messageExpression: |-
-      'Taking back the approval of control plane %s is refused: its etcd member would go on voting uncounted. Leave approved at true (left out means false); to take the machine out, delete this TalosMachine, after a replacement is approved where one is needed. (machine-approval-kept)'.format([
+      'Revoking the approval of control plane node %s is refused: its etcd member would keep voting, but Quorate would no longer count it. Keep spec.approved set to true (it defaults to false). To remove the machine, approve a replacement if one is needed, then delete this TalosMachine. (machine-approval-kept)'.format([
         oldObject.metadata.name])
     reason: Forbidden
   - expression: |-
@@ -39,15 +39,15 @@ spec:
         && ((has(oldObject.metadata.deletionTimestamp) && oldObject.?status.?etcdMember.hasValue())
           || oldObject.?status.?conditions.orValue([]).exists(c, c.type == 'Removal'
             && (c.status == 'True' || c.reason == 'EtcdMemberRemovalFailed'))))
-    message: 'Removing the finalizer quorate.dev/machine is refused while the machine''s
-      removal is under way or has failed: its etcd member would stay behind with nobody
-      to ask about it. Follow condition Removal; the controller removes the finalizer
-      when the member is gone. (machine-finalizer-held)'
+    message: 'Removing the finalizer quorate.dev/machine is refused while the removal
+      of the machine is in progress or has failed: its etcd member would be orphaned.
+      Watch condition Removal. The controller removes the finalizer after the member
+      is removed. (machine-finalizer-held)'
     messageExpression: |-
-      'Removing the finalizer quorate.dev/machine from %s is refused: its removal is %s, and its etcd member would stay behind with nobody to ask about it. Follow condition Removal; the controller removes the finalizer when the member is gone. Where that can never happen, make sure that etcd does not list the member, then have somebody who may impersonate the controller remove the finalizer with --as=system:serviceaccount:quorate-system:quorate-controller; deleting the webhook configuration is not enough, for policy quorate-talosmachines-controller-exempt refuses too. (machine-finalizer-held)'.format([
+      'Removing the finalizer quorate.dev/machine from %s is refused: its removal is %s, and its etcd member would be orphaned. Watch condition Removal. The controller removes the finalizer after the member is removed. If the removal can never finish, make sure that etcd does not list the member, then ask a user who can impersonate the controller to remove the finalizer with --as=system:serviceaccount:quorate-system:quorate-controller. Deleting the webhook configuration is not enough, because ValidatingAdmissionPolicy quorate-talosmachines-controller-exempt also refuses the change. (machine-finalizer-held)'.format([
         oldObject.metadata.name,
         oldObject.?status.?conditions.orValue([]).exists(c, c.type == 'Removal')
-        ? 'at ' + oldObject.status.conditions.filter(c, c.type == 'Removal')[0].reason : 'about to begin'])
+        ? 'in state ' + oldObject.status.conditions.filter(c, c.type == 'Removal')[0].reason : 'about to begin'])
     reason: Forbidden
 ---
 apiVersion: admissionregistration.k8s.io/v1

@@ -31,10 +31,11 @@ spec:
       && object.?status.?nodeName == oldObject.?status.?nodeName
       && object.?status.?observedReconcileRequest == oldObject.?status.?observedReconcileRequest
     message: 'Writing condition Ready or Removal, or etcdMember, address, nodeName
-      or observedReconcileRequest is refused: the controller alone records them. Change
-      spec or the machine itself instead, and the controller follows. (machine-status-is-ours)'
+      or observedReconcileRequest is refused: only the controller can write these
+      status fields. Change the spec or the machine itself instead, and the controller
+      will update the status. (machine-status-is-ours)'
     messageExpression: |-
-      'Writing condition Ready or Removal, or etcdMember, address, nodeName or observedReconcileRequest of %s as %s is refused: the controller alone records them. Change spec or the machine itself instead, and the controller follows. (machine-status-is-ours)'.format([
+      'Writing condition Ready or Removal, or etcdMember, address, nodeName or observedReconcileRequest of %s as %s is refused: only the controller can write these status fields. Change the spec or the machine itself instead, and the controller will update the status. (machine-status-is-ours)'.format([
         request.name, request.userInfo.username])
     reason: Forbidden
 ---

@@ -26,16 +26,16 @@ spec:
       variables.spec.clusterRef.name == variables.oldSpec.clusterRef.name
       )
     message: 'Moving a machine to another cluster is refused: its etcd member and
-      its credentials belong to this one. Delete this TalosMachine and create one
-      in the other cluster. (machine-cluster-immutable)'
+      its credentials belong to the current cluster. Delete this TalosMachine and
+      create one in the other cluster. (machine-cluster-immutable)'
     reason: Forbidden
   - expression: |-
       variables.spec == null || variables.oldSpec == null || (
       variables.spec.role == variables.oldSpec.role
       )
-    message: 'Changing a machine''s role is refused: a control plane has an etcd member
-      and a worker has none. Delete this TalosMachine and create one of the other
-      role. (machine-role-immutable)'
+    message: 'Changing a machine''s role is refused: a control plane node runs an
+      etcd member and a worker does not. Delete this TalosMachine and create one with
+      the new role. (machine-role-immutable)'
     reason: Forbidden
   variables:
   - expression: object.?spec.orValue(null)

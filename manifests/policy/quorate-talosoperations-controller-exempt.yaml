@@ -31,17 +31,18 @@ spec:
         && oldObject.?status.?etcdRestore.?step.optMap(s, s in ['Wiping', 'Recovering']).orValue(false))
       )
     message: 'Removing the finalizer quorate.dev/etcd-restore is refused while the
-      restore is Wiping or Recovering: the cluster has no etcd until it ends. Let
-      it end, or finish it with quorate restore --recover-cluster. (operation-finalizer-held)'
+      restore is in step Wiping or Recovering: the cluster has no working etcd until
+      the restore finishes. Wait for it to finish, or complete it with quorate restore
+      talos-offline. (operation-finalizer-held)'
     reason: Forbidden
   - expression: |-
       request.operation != 'UPDATE' || (
       object.metadata.?annotations[?'quorate.dev/requested-by'] == oldObject.metadata.?annotations[?'quorate.dev/requested-by']
       && object.metadata.?annotations[?'quorate.dev/resumes'] == oldObject.metadata.?annotations[?'quorate.dev/resumes']
       )
-    message: 'Changing who ordered an operation is refused: the annotations quorate.dev/requested-by
-      and quorate.dev/resumes are kept as they were given. Leave them as they are.
-      (operation-requester-kept)'
+    message: 'Changing the annotation quorate.dev/requested-by or quorate.dev/resumes
+      is refused: they record who requested the operation and whether it resumes an
+      earlier one. Leave them unchanged. (operation-requester-kept)'
     reason: Forbidden
   - expression: |-
       request.operation != 'UPDATE' || (
@@ -53,7 +54,7 @@ spec:
       it would restore the cluster. Ask an administrator to grant it, for instance
       with the ClusterRole quorate-override. (release-needs-override)'
     messageExpression: |-
-      'Releasing operation %s is refused: it would restore cluster %s, and %s does not hold the verb override on talosclusters.quorate.dev %s. Ask an administrator to grant it, for instance with the ClusterRole quorate-override. (release-needs-override)'.format([
+      'Releasing operation %s is refused: it would restore cluster %s, and %s does not have the verb override on talosclusters.quorate.dev %s. Ask an administrator to grant it, for instance with the ClusterRole quorate-override. (release-needs-override)'.format([
         oldObject.metadata.name, oldObject.spec.clusterRef.name, request.userInfo.username, oldObject.spec.clusterRef.name])
     reason: Forbidden
   - expression: |-
@@ -65,7 +66,7 @@ spec:
       an administrator to grant it, for instance with the ClusterRole quorate-override.
       (restore-needs-override)
     messageExpression: |-
-      'Restoring cluster %s is refused: %s does not hold the verb override on talosclusters.quorate.dev %s. Ask an administrator to grant it, for instance with the ClusterRole quorate-override. (restore-needs-override)'.format([
+      'Restoring cluster %s is refused: %s does not have the verb override on talosclusters.quorate.dev %s. Ask an administrator to grant it, for instance with the ClusterRole quorate-override. (restore-needs-override)'.format([
         object.spec.clusterRef.name, request.userInfo.username, object.spec.clusterRef.name])
     reason: Forbidden
 ---

@@ -29,10 +29,10 @@ spec:
       && object.?status.?conditions.orValue([]).filter(c, c.type.startsWith('StaleWipeSent-'))
         == oldObject.?status.?conditions.orValue([]).filter(c, c.type.startsWith('StaleWipeSent-'))
     message: 'Writing phase, etcdRestore or a StaleWipeSent condition is refused:
-      the controller alone records them. Let the operation end, or delete it if it
-      must not run. (operation-status-is-ours)'
+      only the controller can write these status fields. Wait for the operation to
+      finish, or delete it if it must not run. (operation-status-is-ours)'
     messageExpression: |-
-      'Writing phase, etcdRestore or a StaleWipeSent condition of %s as %s is refused: the controller alone records them. Let the operation end, or delete it if it must not run. (operation-status-is-ours)'.format([
+      'Writing phase, etcdRestore or a StaleWipeSent condition of %s as %s is refused: only the controller can write these status fields. Wait for the operation to finish, or delete it if it must not run. (operation-status-is-ours)'.format([
         request.name, request.userInfo.username])
     reason: Forbidden
 ---

@@ -26,42 +26,42 @@ spec:
       oldObject == null || (
       object.spec == oldObject.spec
       )
-    message: 'Changing an operation is refused: it may be running already. Delete
+    message: 'Changing an operation is refused: it may already be running. Delete
       it and create a new one. (operation-immutable)'
     reason: Forbidden
   - expression: |-
       variables.spec == null || (
       variables.spec.kind in ['etcd-restore']
       ) ? true : variables.spec == variables.oldSpec
-    message: 'Running an operation of this kind is refused: this version runs etcd-restore
-      alone. Set kind to etcd-restore, or upgrade Quorate. (operation-kind-known)'
+    message: 'An operation of this kind is refused: this version of Quorate supports
+      only etcd-restore. Set spec.kind to etcd-restore, or upgrade Quorate. (operation-kind-known)'
     reason: Invalid
   - expression: |-
       variables.spec == null || (
       (variables.spec.kind == 'etcd-restore') == has(variables.spec.etcdRestore)
       ) ? true : variables.spec == variables.oldSpec
-    message: 'A payload of another kind, or none, is refused: etcdRestore belongs
-      to kind etcd-restore and to no other. Give the operation the payload of its
-      kind. (operation-payload-matches-kind)'
+    message: 'This operation is refused: spec.etcdRestore is required for kind etcd-restore
+      and not allowed for other kinds. Add or remove spec.etcdRestore to match spec.kind.
+      (operation-payload-matches-kind)'
     reason: Invalid
   - expression: |-
       variables.spec == null || (
       !has(variables.spec.etcdRestore) || variables.spec.etcdRestore.confirm == variables.spec.clusterRef.name
       ) ? true : variables.spec == variables.oldSpec
-    message: 'Restoring without the cluster''s name is refused: confirm must repeat
-      spec.clusterRef.name, since a restore loses all that came after its snapshot.
-      Set confirm to the cluster''s name. (restore-confirm-names-cluster)'
+    message: 'An unconfirmed restore is refused: all writes after the snapshot would
+      be lost, so confirm must match spec.clusterRef.name. Set confirm to the name
+      of the cluster. (restore-confirm-names-cluster)'
     messageExpression: |-
-      'Restoring with confirm %s is refused: the cluster that would be rewound is %s, and all that came after the snapshot would be lost. Set confirm to %s if that is the one you mean. (restore-confirm-names-cluster)'.format([
+      'Restoring with confirm %s is refused: the cluster to be restored is %s, and all writes after the snapshot would be lost. Set confirm to %s if that is the right cluster. (restore-confirm-names-cluster)'.format([
         variables.spec.etcdRestore.confirm, variables.spec.clusterRef.name, variables.spec.clusterRef.name])
     reason: Invalid
   - expression: |-
       variables.spec == null || (
       !has(variables.spec.etcdRestore) || variables.spec.etcdRestore.snapshot.matches('^etcd-[0-9]{8}T[0-9]{6}Z[.]snapshot[.]age$')
       ) ? true : variables.spec == variables.oldSpec
-    message: 'Restoring from an object of this name is refused: snapshots are named
-      etcd-<time>.snapshot.age, for instance etcd-20260131T020000Z.snapshot.age. Take
-      a name from status.snapshots of the TalosEtcdBackup. (restore-snapshot-name)'
+    message: 'This snapshot name is refused: snapshots are named etcd-<time>.snapshot.age,
+      for example etcd-20260131T020000Z.snapshot.age. Use a name from status.snapshots
+      of the TalosEtcdBackup. (restore-snapshot-name)'
     reason: Invalid
   variables:
   - expression: object.?spec.orValue(null)

@@ -1,7 +1,7 @@
 # Written from manifests/chart/templates/rbac/certificates.yaml by manifests/render.sh: change it there.
 ---
-# The Secret with the webhook's certificate authority. Creation cannot be
-# narrowed to a name, so it is narrowed to the namespace.
+# Access to the Secret that holds the webhook's CA. RBAC cannot restrict create to a name,
+# so it is restricted to the namespace.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:

@@ -1,6 +1,6 @@
 # Written from manifests/chart/templates/rbac/controller.yaml by manifests/render.sh: change it there.
 ---
-# What the controller may do in the whole cluster, each rule with its reason.
+# The controller's cluster-wide permissions.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -8,7 +8,7 @@ metadata:
   labels:
     app.kubernetes.io/name: quorate
 rules:
-# Live reads before a verdict, and the objects that it looks after.
+# Reconcile Quorate's resources, and read their current state during admission.
 - apiGroups: [quorate.dev]
   resources: [etcds, etcdbackups, etcdoperations, talosclusters, talosmachines, talosetcdbackups, talosoperations]
   verbs: [get, list, watch, update, patch]
@@ -18,26 +18,27 @@ rules:
 - apiGroups: [quorate.dev]
   resources: [etcds/scale]
   verbs: [get, update, patch]
-# After a restore's rewind it creates the operation anew.
+# Recreate a TalosOperation that the restored etcd does not contain.
 - apiGroups: [quorate.dev]
   resources: [talosoperations]
   verbs: [create]
-# The override verb is asked for by a review.
+# Check whether a user has the override verb.
 - apiGroups: [authorization.k8s.io]
   resources: [subjectaccessreviews]
   verbs: [create]
-# The CA bundle and the component rules of its own webhook configuration, and no other one's.
+# Set the CA bundle and the component rules in Quorate's own webhook configuration.
 - apiGroups: [admissionregistration.k8s.io]
   resources: [validatingwebhookconfigurations]
   resourceNames: [quorate-gate]
   verbs: [get, patch]
-# What refuses to delete the definitions, where an uninstall that was taken back has left it
-# as being deleted.
+# Recreate the policy that protects the CRDs, if it is still terminating after an uninstall
+# and a reinstall.
 - apiGroups: [admissionregistration.k8s.io]
   resources: [validatingadmissionpolicies, validatingadmissionpolicybindings]
   resourceNames: [quorate-protection]
   verbs: [create, get, patch]
-# Its own user name in the policies that leave it out, where its namespace was changed.
+# Update the controller's user name in the policies that exempt it, if Quorate is installed
+# in another namespace.
 - apiGroups: [admissionregistration.k8s.io]
   resources: [validatingadmissionpolicies]
   resourceNames:
@@ -57,7 +58,7 @@ rules:
   - quorate-services-controller-exempt
   - quorate-statefulsets-controller-exempt
   verbs: [get, patch]
-# Drift between the live definitions and this version's.
+# Detect drift between the installed CRDs and those of this version.
 - apiGroups: [apiextensions.k8s.io]
   resources: [customresourcedefinitions]
   resourceNames:

@@ -1,7 +1,7 @@
 # Written from manifests/chart/templates/rbac/etcd.yaml by manifests/render.sh: change it there.
 ---
-# What the reconciler of Etcds needs beside the Etcds: their objects, in whatever
-# namespace an Etcd is. Names cannot narrow it, since people choose them.
+# Permissions for the objects that belong to an Etcd, in any namespace. They cannot be
+# restricted by name, because users choose the names.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -9,7 +9,7 @@ metadata:
   labels:
     app.kubernetes.io/name: quorate
 rules:
-# The members and what leads to them. Applied on the server, hence patch and create.
+# Manage the members and their supporting objects. Server-side apply needs patch and create.
 - apiGroups: [apps]
   resources: [statefulsets]
   verbs: [get, list, watch, create, patch, delete]
@@ -19,33 +19,32 @@ rules:
 - apiGroups: [policy]
   resources: [poddisruptionbudgets]
   verbs: [get, list, watch, create, patch]
-# Pods are restarted one at a time, and volumes deleted after their member was removed.
-# A restore creates a pod that fills the first member's volume, and that volume.
+# Restart pods one at a time, and delete the PVCs of removed members. A restore creates the
+# first member's PVC and a pod that fills it.
 - apiGroups: [""]
   resources: [pods]
   verbs: [get, list, watch, create, delete]
-# Volumes grow with spec.storage.size.
+# Expand PVCs when spec.storage.size increases.
 - apiGroups: [""]
   resources: [persistentvolumeclaims]
   verbs: [get, list, watch, create, patch, delete]
-# The volume of a deleted PVC is retained while its data is needed, and bound to a new PVC.
+# Retain the volume of a deleted PVC while its data is needed, and bind it to a new PVC.
 - apiGroups: [""]
   resources: [persistentvolumes]
   verbs: [get, patch]
-# A member that serves is evicted, so that the disruption budget has its say.
+# Evict running members, so that PodDisruptionBudgets are respected.
 - apiGroups: [""]
   resources: [pods/eviction]
   verbs: [create]
-# The certificate that an Etcd names for its clients; never listed.
+# Read the TLS Secrets that an Etcd names. Secrets are never listed.
 - apiGroups: [""]
   resources: [secrets]
   verbs: [get]
-# Owner references that block the owner's deletion.
+# Set owner references that block the owner's deletion.
 - apiGroups: [quorate.dev]
   resources: [etcds/finalizers]
   verbs: [update]
-# What happened, told beside the Etcd.
-# Why a StatefulSet gets no pods is told in events alone.
+# Record events on an Etcd, and read the events that explain why a StatefulSet has no pods.
 - apiGroups: [events.k8s.io]
   resources: [events]
   verbs: [list, create, patch]
@@ -65,8 +64,7 @@ subjects:
   name: quorate-controller
   namespace: quorate-system
 ---
-# The lease of the one replica that runs the controllers. Creation cannot be narrowed
-# to a name.
+# The leader election Lease. RBAC cannot restrict create to a name.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
@@ -82,7 +80,7 @@ rules:
 - apiGroups: [coordination.k8s.io]
   resources: [leases]
   verbs: [create]
-# Who holds it is told beside the lease, in the older form of events.
+# Record leader election events, which use the core Events API.
 - apiGroups: [""]
   resources: [events]
   verbs: [create, patch]

@@ -1,8 +1,8 @@
 # Written from manifests/chart/templates/rbac/serviceaccount.yaml by manifests/render.sh: change it there.
 ---
-# The controller's identity. Its exact user name is what the gate leaves out:
-# whoever may impersonate it, or make tokens for it, passes as the controller.
-# `quorate doctor` lists who can.
+# The controller's identity, which is exempt from the admission webhook. Anyone who can
+# impersonate this ServiceAccount or create tokens for it is exempt too. `quorate doctor`
+# lists who can.
 apiVersion: v1
 kind: ServiceAccount
 metadata:

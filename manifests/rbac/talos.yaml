@@ -1,7 +1,6 @@
 # Written from manifests/chart/templates/rbac/talos.yaml by manifests/render.sh: change it there.
 ---
-# What the reconcilers of TalosClusters and TalosMachines need beside these, in whatever
-# namespace they are.
+# Additional permissions for reconciling TalosClusters and TalosMachines in any namespace.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -9,15 +8,15 @@ metadata:
   labels:
     app.kubernetes.io/name: quorate
 rules:
-# The Talos secrets bundle that a TalosCluster names; never listed.
+# Read the secrets bundle that a TalosCluster names. Secrets are never listed.
 - apiGroups: [""]
   resources: [secrets]
   verbs: [get]
-# A node that leaves is found by its name or address, and cordoned.
+# Find a deleted machine's Node by name or address, and cordon it.
 - apiGroups: [""]
   resources: [nodes]
   verbs: [get, list, patch]
-# It is drained as kubectl drain does it.
+# Drain the Node, as kubectl drain does.
 - apiGroups: [""]
   resources: [pods]
   verbs: [get, list]
@@ -27,15 +26,15 @@ rules:
 - apiGroups: [apps]
   resources: [daemonsets]
   verbs: [get]
-# The volumes of the node, for what moves storage off it first.
+# Find the Node's volumes, so that storage can be evacuated first.
 - apiGroups: [storage.k8s.io]
   resources: [volumeattachments]
   verbs: [list]
-# The lock of a cluster, beside it.
+# Hold a TalosCluster's lock, in the same namespace.
 - apiGroups: [coordination.k8s.io]
   resources: [leases]
   verbs: [get, create, update]
-# What happened; the last word about a machine that is gone.
+# Record events, including the final event of a deleted machine.
 - apiGroups: [events.k8s.io]
   resources: [events]
   verbs: [create, patch]

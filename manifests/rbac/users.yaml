@@ -1,7 +1,7 @@
 # Written from manifests/chart/templates/rbac/users.yaml by manifests/render.sh: change it there.
 ---
-# For people: the first three join the built-in roles view, edit and admin. Status is
-# the controller's alone, and so no role for people has it.
+# Roles for users. The first three are aggregated into the built-in view, edit and admin
+# roles. None of them can write status, which only the controller does.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -26,7 +26,7 @@ metadata:
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
 rules:
-# An operation does nothing without the verb override, which is below.
+# An operation also requires the override verb, which is granted below.
 - apiGroups: [quorate.dev]
   resources: [etcds, etcdoperations, talosoperations]
   verbs: [get, list, watch, create, update, patch, delete]
@@ -34,8 +34,8 @@ rules:
   resources: [etcds/scale]
   verbs: [get, update, patch]
 ---
-# An EtcdBackup writes to a bucket with any credentials of its namespace, so this role is
-# for those who may read the Secrets there.
+# An EtcdBackup can use any credentials in its namespace to write to a bucket, so this role
+# is for users who can read the Secrets there.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -49,9 +49,9 @@ rules:
   resources: [etcdbackups]
   verbs: [get, list, watch, create, update, patch, delete]
 ---
-# Not aggregated: a TalosMachine that is deleted has its Node drained, and a backup has
-# every Secret of the cluster in it. Who edits a namespace has no right to either, so an
-# administrator gives this role by hand, best by a RoleBinding.
+# Not aggregated. Deleting a TalosMachine drains its Node, and a backup contains every
+# Secret of the cluster. Namespace editors should have neither permission, so an
+# administrator grants this role explicitly, preferably with a RoleBinding.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -66,8 +66,8 @@ rules:
   resources: [etcds/scale]
   verbs: [get, update, patch]
 ---
-# Not aggregated: a restore loses everything that came after its snapshot, so
-# the right to it is given by hand, best by a RoleBinding.
+# Not aggregated. A restore discards all writes made after its snapshot, so an administrator
+# grants this role explicitly, preferably with a RoleBinding.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:

@@ -20,10 +20,10 @@ spec:
     version: 3.6.16
     clientTLS:
       # The old and the new members must trust the same CA.
-      serverSecretRef: {name: orders-etcd-server}
-      clientSecretRef: {name: orders-etcd-client}
+      serverSecretRef: {name: orders-moved-etcd-server}
+      clientSecretRef: {name: orders-moved-etcd-client}
     peerTLS:
-      secretRef: {name: orders-etcd-peer}
+      secretRef: {name: orders-moved-etcd-peer}
     # Can be added only at creation: an Etcd that has its own data cannot join another
     # cluster.
     bootstrapWithExistingCluster:

@@ -1,10 +1,10 @@
 # Written from manifests/chart/templates/webhook/configuration.yaml by manifests/render.sh: change it there.
 ---
-# The webhooks fail closed, but only for Quorate's own kinds and for the objects that an Etcd
-# is made of. Nobody else's objects wait for them. Deleting this object turns them off.
+# The webhooks fail closed, but match only Quorate's own kinds and the objects that belong
+# to an Etcd. Other objects are not affected. Deleting this object disables the webhooks.
 #
-# DELETE stands only where a rule judges deletions: a dead webhook must not hold
-# a namespace that is being deleted.
+# DELETE is matched only where a rule checks deletions, so that an unavailable webhook does
+# not block the deletion of a namespace.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingWebhookConfiguration
 metadata:
@@ -19,19 +19,19 @@ webhooks:
   sideEffects: None
   timeoutSeconds: 5
   clientConfig:
-    # The manager keeps caBundle.
+    # The manager sets caBundle.
     service:
       name: quorate-webhook
       namespace: quorate-system
       path: /gate
       port: 443
-  # Evaluated in the API server: the controller's own writes go on while the
-  # webhook is down. An exact name, for a prefix or a group would let others pass.
+  # The API server evaluates this condition, so the controller can write while the webhook
+  # is down. The name is exact, because a prefix or a group would exempt other users.
   matchConditions:
   - name: not-the-controller
     expression: request.userInfo.username != 'system:serviceaccount:quorate-system:quorate-controller'
-  # Generated from what the rules read. A change of labels, or of other annotations,
-  # needs no round trip, and passes while the webhook is down.
+  # Generated from the fields that the rules read. A change to labels or to other
+  # annotations skips the webhook, and works while the webhook is down.
   - name: a-rule-could-judge-it
     expression: |-
       request.operation != "UPDATE"
@@ -58,8 +58,9 @@ webhooks:
     scope: Namespaced
     operations: [UPDATE]
     resources: [etcds/status, etcdbackups/status, etcdoperations/status, talosclusters/status, talosmachines/status, talosetcdbackups/status, talosoperations/status, etcds/scale]
-# These two protect the objects that an Etcd is made of. They match no request until the manager
-# adds rules, objectSelector and matchConditions, which it does once no older manager serves.
+# These two webhooks protect the objects that belong to an Etcd. They match no request until
+# the manager adds rules, objectSelector and matchConditions, which it does once no older
+# manager is serving.
 - name: components.quorate.dev
   admissionReviewVersions: [v1]
   failurePolicy: Fail

@@ -19,7 +19,7 @@ import (
 	source "github.com/quorate/quorate/test/harness/product"
 )
 
-// recoveryOf is what quorate restore --recover-cluster does, for a new cluster with a snapshot
+// recoveryOf is what quorate restore talos-offline does, for a new cluster with a snapshot
 // of it in the store.
 func recoveryOf(t *testing.T, o Options) (*Cluster, *recovercluster.Recovery) {
 	t.Helper()

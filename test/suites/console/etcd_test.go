@@ -29,7 +29,7 @@ func TestRecoveryOfAnEtcd(t *testing.T) {
 	tab.Reads("(revision 700) are lost", "requires the identity in Secret key", "Allowed")
 	tab.Enter("Cancel")
 	tab.Enter("Recover the quorum")
-	tab.Reads("Refused", "The quorum can come back")
+	tab.Reads("Refused", "The cluster can regain its quorum")
 	tab.Enter("Cancel")
 
 	e.Status.Disks[0].State = v1alpha1.DiskEmpty

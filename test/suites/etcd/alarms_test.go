@@ -61,7 +61,7 @@ func TestCorruptSurplusGoesFirst(t *testing.T) {
 }
 
 func removed(member string) string {
-	return "MemberRemoved: Member " + member + " is no member any more."
+	return "MemberRemoved: Removed member " + member + "."
 }
 
 // alarm raises an alarm as a member of its own; disarm is what a person does.

@@ -153,9 +153,9 @@ func TestNewEtcdFromASnapshot(t *testing.T) {
 
 	p := &plant{t: t, ns: newNamespace(t), name: "copy", written: source.written}
 	p.create(3, ofRelease("3.6.16"), func(e *v1alpha1.Etcd) { e.Spec.Etcd.RestoreFrom = v.openTo(p, "etcd-20200102T150405Z.snapshot.age") })
-	p.shows("there is no whole snapshot")
+	p.shows("is missing or incomplete in")
 	p.change(`{"etcd":{"restoreFrom":{"snapshot":"` + name + `"}}}`)
-	p.shows("3.6.16 does not start on it")
+	p.shows("etcd 3.6.16 cannot read it")
 	p.change(`{"etcd":{"version":"3.7.3"}}`)
 	p.settled(3)
 	p.kept()
@@ -166,7 +166,7 @@ func TestNewEtcdFromASnapshot(t *testing.T) {
 	// The source is deleted and comes back, first onto its old volume and then empty.
 	source.clear()
 	source.create(1, func(e *v1alpha1.Etcd) { e.Spec.Etcd.RestoreFrom = v.openTo(source, name) })
-	source.shows("data-main-0 is a volume of an earlier Etcd")
+	source.shows("PVC data-main-0 belongs to an earlier Etcd")
 	source.clear()
 	must(t, admin.DeleteAllOf(t.Context(), &corev1.PersistentVolumeClaim{}, client.InNamespace(source.ns)))
 	source.create(1)

@@ -48,7 +48,7 @@ func TestBadTLSSecret(t *testing.T) {
 	p.secret("client", map[string][]byte{corev1.TLSCertKey: []byte("no certificate"), corev1.TLSPrivateKeyKey: good[corev1.TLSPrivateKeyKey]})
 	p.blockedBy(v1alpha1.ErrReadTLS, "Secret client", "tls.crt and tls.key")
 	p.secret("client", map[string][]byte{corev1.TLSCertKey: good[corev1.TLSCertKey], corev1.TLSPrivateKeyKey: good[corev1.TLSPrivateKeyKey]})
-	p.blockedBy(v1alpha1.ErrReadTLS, "Secret client", "ca.crt holds no certificate")
+	p.blockedBy(v1alpha1.ErrReadTLS, "Secret client", "ca.crt contains no certificate")
 	// The agents are unready without it, so the Service leads nowhere.
 	v, err := viewAt(t.Context(), p.tls, p.member(0), p.member(1))
 	must(t, err)
@@ -88,8 +88,8 @@ func TestAnotherClusterAnswers(t *testing.T) {
 	other.put("theirs")
 	undivert := p.divert(other)
 	p.scale(1)
-	p.blockedBy(v1alpha1.ErrOtherCluster, "another cluster answers", string(other.get().Status.ClusterID))
-	p.notReady(v1alpha1.ReasonBlocked, "another cluster answers")
+	p.blockedBy(v1alpha1.ErrOtherCluster, "A different etcd cluster responds", string(other.get().Status.ClusterID))
+	p.notReady(v1alpha1.ReasonBlocked, "A different etcd cluster responds")
 	p.told("Blocked: ERR_OTHER_CLUSTER: ")
 	p.passes(2)
 	if v, err := viewAt(t.Context(), nil, p.member(0)); err != nil || len(v.Members) != 2 {

@@ -43,7 +43,7 @@ func TestMigration(t *testing.T) {
 		t.Errorf("recorded as joined: %v", got)
 	}
 	source.until("the source to leave its removed member alone", func(e *v1alpha1.Etcd) error {
-		if c := condition(e, v1alpha1.ConditionReady); c.Status != metav1.ConditionFalse || c.Reason != v1alpha1.ReasonMemberUnhealthy || !strings.Contains(c.Message, "main-1 was removed by somebody else") {
+		if c := condition(e, v1alpha1.ConditionReady); c.Status != metav1.ConditionFalse || c.Reason != v1alpha1.ReasonMemberUnhealthy || !strings.Contains(c.Message, "main-1 was removed outside of this Etcd") {
 			return errNotYet
 		}
 		return nil
@@ -59,7 +59,7 @@ func TestMigration(t *testing.T) {
 	if got := recorded(moved.get()); len(got) > 0 {
 		t.Errorf("recorded as joined: %v", got)
 	}
-	moved.told("LeaderMoved: Leadership moved from main-2", "MemberRemoved: Member main-2 is no member any more.")
+	moved.told("LeaderMoved: Leadership moved from main-2", "MemberRemoved: Removed member main-2.")
 	rests(t, source, moved)
 	writes.kept()
 	moved.kept()

@@ -16,7 +16,7 @@ func TestEntriesOfAnOlderEtcd(t *testing.T) {
 	must(t, p.setVersion("3.6.16"))
 	p.arrives("3.6.16")
 	must(t, p.setVersion("3.7.3"))
-	p.shows("it would crash on what etcd 3.5 wrote into the log of main-0")
+	p.shows("it would crash on the etcd 3.5 entries in the WAL of main-0")
 	p.arrives("3.7.3")
 	p.refuses("3.5.35", "version-goes-back", "Downgrade to 3.6 first")
 

@@ -176,7 +176,7 @@ func TestShortOutages(t *testing.T) {
 				p.shows("Quorate=False")
 				op, err := p.order(nil)
 				must(t, err)
-				p.quorate("operation watch "+op.Name, 1, "The quorum can come back")
+				p.quorate("operation watch "+op.Name, 1, "The cluster can regain its quorum")
 				heal()
 				if p.oneLineage(3) != id || p.get().Status.Lineage != nil {
 					t.Fatal("the cluster was replaced")

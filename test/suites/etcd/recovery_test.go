@@ -147,12 +147,12 @@ func TestSilentMembersAreGivenUpByNameAlone(t *testing.T) {
 	p.put("before")
 	old, up := p.oneLineage(3), p.crash(0, 1)
 	p.surveyed("Unknown Unknown Log")
-	p.quorate(recoverLine+" --without main-0", 1, "The quorum can come back")
+	p.quorate(recoverLine+" --without main-0", 1, "The cluster can regain its quorum")
 	op, err := p.order(nil)
 	must(t, err)
 	p.quorate("operation watch "+op.Name, 1, "Paused", "3 of 3 voters")
 	p.quorate("restore --etcd main --override --recover-quorum --without main-0 --without main-1", 0, "main-0, main-1 are deleted without being inspected")
-	p.shows("The new cluster takes writes")
+	p.shows("The new cluster accepts writes")
 	up()
 	if p.oneLineage(3) == old {
 		t.Error("the cluster has its old ID")
@@ -215,7 +215,7 @@ func TestRestoreOfAnAlteredSnapshot(t *testing.T) {
 	p.put("kept")
 	old, newer := p.oneLineage(1), v.take()
 	must(t, os.Rename(v.path(older), v.path(newer)))
-	p.quorate(restoreLine+" --without-undo", 1, "another one than its metadata describes", "keeps the data")
+	p.quorate(restoreLine+" --without-undo", 1, "its checksum does not match its metadata", "data was not replaced")
 	if p.oneLineage(1) != old {
 		t.Error("the cluster was replaced")
 	}
@@ -224,7 +224,7 @@ func TestRestoreOfAnAlteredSnapshot(t *testing.T) {
 	must(t, os.Rename(v.path(snapshot.MetaName(older)), v.path(snapshot.MetaName(newer))))
 	op, err := p.order(&v1alpha1.SnapshotChoice{BackupRef: v1alpha1.LocalRef{Name: "yearly"}, Snapshot: v1alpha1.SnapshotName(newer)})
 	must(t, err)
-	p.quorate("operation watch etcdoperation/"+op.Name, 1, "It cannot begin", "its metadata was changed")
+	p.quorate("operation watch etcdoperation/"+op.Name, 1, "The operation cannot start", "its metadata was changed")
 }
 
 func TestRestoreAfterEveryVolumeIsLost(t *testing.T) {
@@ -234,8 +234,8 @@ func TestRestoreAfterEveryVolumeIsLost(t *testing.T) {
 	p.backUp().take()
 	p.destroy(0)
 	p.shows("--without-undo")
-	p.quorate(recoverLine, 1, "No member has a log left")
-	p.quorate(restoreLine, 1, "there is no snapshot of what would be thrown away")
+	p.quorate(recoverLine, 1, "No member has any data left")
+	p.quorate(restoreLine, 1, "the safety snapshot of the current data failed")
 	p.quorate(restoreLine+" --without-undo", 0)
 	p.kept()
 }

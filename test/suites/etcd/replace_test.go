@@ -30,10 +30,10 @@ func TestLostDisk(t *testing.T) {
 	p.settled(3)
 	p.want(3)
 	p.sameBut(old, 1)
-	p.told("MemberRemoved: Member main-1 is no member any more.")
+	p.told("MemberRemoved: Removed member main-1.")
 	// Its agent may join anew, on the disk that is empty, before it gets another one.
 	if p.disks(3)[1] != disks[1] {
-		p.told("MemberReplaced: Member main-1 gets a new volume: its disk was lost.")
+		p.told("MemberReplaced: Replacing the volume of member main-1: its data was lost.")
 	}
 	p.kept()
 }

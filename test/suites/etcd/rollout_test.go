@@ -83,7 +83,7 @@ func TestTemplateIsRolledPastADeadMember(t *testing.T) {
 	p.annotate()
 	p.rolled(2)
 	p.until("the dead one to be waited for", func(e *v1alpha1.Etcd) error {
-		return waitsFor(e, "A changed template is rolled out; main-2 is waited for.")
+		return waitsFor(e, "The rolling update is waiting for pod main-2.")
 	})
 	if got := order(); !slices.Equal(got, []string{"main-2"}) {
 		t.Errorf("restarted: %v, want main-2 alone", got)
@@ -110,7 +110,7 @@ func TestTemplateIsRolledOnTheOnlyMember(t *testing.T) {
 	must(t, admin.Create(t.Context(), other))
 	p.annotate()
 	p.until("the other budget to be named", func(e *v1alpha1.Etcd) error {
-		return waitsFor(e, "Pod main-0 is not restarted for a changed template yet: PodDisruptionBudget other lets no pod go.")
+		return waitsFor(e, "The rolling update cannot restart pod main-0 yet: PodDisruptionBudget other allows no disruptions.")
 	})
 	if got := order(); len(got) > 0 {
 		t.Errorf("restarted: %v against a budget", got)

@@ -59,7 +59,7 @@ func TestSourceRemovalIsWithheld(t *testing.T) {
 	moved := join(t, source, "moved", 1, sourced(source, 0, 1))
 	up := source.down(1)
 	must(t, moved.list(source.listedAs(1)...))
-	moved.blockedBy(v1alpha1.ErrQuorumUnsafeMemberRemoval, "member main-0 not removed: removal would break quorum", "heal main-1")
+	moved.blockedBy(v1alpha1.ErrQuorumUnsafeMemberRemoval, "Cannot remove member main-0: the removal would break quorum", "repair main-1")
 	forbidden(t, moved.list(source.listedAs(0, 1)...), "bootstrap-readd-blocked")
 	forbidden(t, moved.tryScale(3), "scale-out-blocked")
 	if n := len(moved.view().Members); n != 3 {
@@ -119,7 +119,7 @@ func TestBothAreScaledAtOnce(t *testing.T) {
 	moved.lists("main-0", "moved-0", "moved-1", "moved-2")
 	stalls := writes.stalls.Load()
 	for p, end := range map[*plant]string{source: "ScalingIn from 3 to 1", moved: "ScalingOut from 1 to 3"} {
-		story := p.story("ScaleOperationEnded: " + end + " members is done.")
+		story := p.story("ScaleOperationEnded: " + end + " members is complete.")
 		// On a busy machine members answer late and are called ill, while writes go on.
 		if i := slices.IndexFunc(story, func(e string) bool { return strings.HasPrefix(e, v1alpha1.EventQuorumLost) }); i >= 0 && stalls > 0 {
 			t.Errorf("%s: %s, and %d writes stalled", p.name, story[i], stalls)
@@ -171,7 +171,7 @@ func TestDeletionOfTheDead(t *testing.T) {
 	if waited := metav1.Now().Sub(before.Time).Seconds(); waited < 29 {
 		t.Errorf("gone after %.0f s: members of a shared cluster have 30 s to leave it safely", waited)
 	}
-	moved.told("MembersAbandoned: The shared cluster has given no member list for 30s")
+	moved.told("MembersAbandoned: The shared cluster has not responded for 30s")
 
 	alone := newPlant(t, 1)
 	alone.down(0)

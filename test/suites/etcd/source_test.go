@@ -95,8 +95,8 @@ func TestServiceWithoutEndpoints(t *testing.T) {
 // nothing before it answers.
 func (p *plant) awaits(source *plant) {
 	p.t.Helper()
-	p.blockedBy(v1alpha1.ErrListMembers, "the source does not answer, and nothing is started before it does", source.service())
-	p.told("Blocked: ERR_LIST_MEMBERS: the source does not answer")
+	p.blockedBy(v1alpha1.ErrListMembers, "No pod starts until it responds", source.service())
+	p.told("Blocked: ERR_LIST_MEMBERS: Cannot reach the existing cluster")
 	if pods, err := p.pods(p.t.Context()); err != nil || len(pods) > 0 {
 		p.t.Errorf("%d pods (%v), want none", len(pods), err)
 	}

@@ -41,7 +41,7 @@ func (p *plant) fill(key func() string) {
 // fillWithKeys goes on until the status says what fills the database. Defragmenting may free a little first.
 func (p *plant) fillWithKeys(words ...string) {
 	p.t.Helper()
-	words = append(words, "NOSPACE", "Its quota is 64 MiB, and it holds", `keys under "/jobs/results/"`)
+	words = append(words, "NOSPACE", "The quota is 64 MiB, and the database holds", `keys under "/jobs/results/"`)
 	c, n := p.client(), 0
 	for range 5 {
 		p.fill(func() string { n++; return fmt.Sprint("/jobs/results/", n) })

@@ -48,7 +48,7 @@ func TestOtherVolumes(t *testing.T) {
 	if class := set.Spec.VolumeClaimTemplates[0].Spec.StorageClassName; class != nil {
 		t.Errorf("new volumes would be of class %s", *class)
 	}
-	for _, event := range p.story("ScaleOperationEnded: ScalingIn from 3 to 1 members is done.") {
+	for _, event := range p.story("ScaleOperationEnded: ScalingIn from 3 to 1 members is complete.") {
 		if strings.HasPrefix(event, v1alpha1.EventQuorumLost) {
 			t.Error(event)
 		}

@@ -219,7 +219,7 @@ func TestNewClusterSaysWhy(t *testing.T) {
 	housed := []func(){p.unschedulable(0), p.unschedulable(1)}
 	p.create(2, overTLS)
 	p.blockedBy(v1alpha1.ErrReadTLS, "Secret peer", fmt.Sprintf("*.main-peer.%s.svc.cluster.local", p.ns))
-	p.blockedBy(v1alpha1.ErrListMembers, "the cluster cannot form: main-0, main-1: its pod is not scheduled: "+noNode)
+	p.blockedBy(v1alpha1.ErrListMembers, "The cluster cannot form.", "main-0, main-1: pod cannot be scheduled: "+noNode)
 	p.secret("peer", ca.pair(p))
 	for _, house := range housed {
 		house()

@@ -64,7 +64,7 @@ func (p *plant) changesDespite(d death, reign func(*mortal), release string) {
 	case "a node is lost":
 		up := p.crash(2)
 		then = func() {
-			p.shows("main-2 is ill")
+			p.shows("main-2 is unhealthy")
 			p.put("without main-2, towards " + release) // The quorum is kept.
 			up()
 		}

@@ -68,10 +68,10 @@ func TestUpgradeWaitsAndStops(t *testing.T) {
 	p.lead(2)
 	up := p.down(1)
 	must(t, p.setVersion("3.7.3"))
-	p.shows("etcd 3.7.3 is not rolled out yet: main-1 is ill")
+	p.shows("Waiting to roll out etcd 3.7.3: main-1 is unhealthy")
 	disarm := p.alarm(1, etcdserverpb.AlarmType_CORRUPT)
 	up()
-	p.shows("etcd 3.7.3 is not rolled out yet: a member that is gone has raised CORRUPT")
+	p.shows("Waiting to roll out etcd 3.7.3: a removed member has raised CORRUPT")
 	first := client.ObjectKey{Namespace: p.ns, Name: p.pod(0)}
 	p.change(`{"etcd":{"version":"3.6.16"}}`)
 	disarm()
@@ -80,7 +80,7 @@ func TestUpgradeWaitsAndStops(t *testing.T) {
 	p.lead(2)
 	hold(first, true)
 	must(t, p.setVersion("3.7.3"))
-	p.shows("main-0 is waited for")
+	p.shows("The rolling update is waiting for pod main-0")
 	p.put("with two")
 	for _, m := range p.view().Members {
 		if m.Name != p.pod(0) && m.Version != "3.6.16" {

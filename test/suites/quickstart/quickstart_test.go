@@ -114,8 +114,8 @@ func run(t *testing.T, node *realnode.Cluster, command string, wantRefusal bool)
 	return result.Stdout
 }
 
-// variable matches the ages and database sizes in kubectl's tables.
-var variable = regexp.MustCompile(`\b((\d+[ms]){1,2}|[\d.]+Ki)\b`)
+// variable matches the ages in kubectl's tables.
+var variable = regexp.MustCompile(`\b(\d+[ms]){1,2}\b`)
 
 func normalize(output string) string {
 	return variable.ReplaceAllString(strings.Join(strings.Fields(output), " "), "N")

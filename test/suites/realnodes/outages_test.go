@@ -81,7 +81,7 @@ func wantRefusal(t *testing.T, e realnode.Etcd) {
 	must(t, cluster.Until(within(t, limit), "a gate that answers", func(ctx context.Context) error { return shared.Client.Create(ctx, op) }))
 	kubectl(t, "wait", "--for=condition=Stalled", "--timeout=3m", "etcdoperation/"+op.Name)
 	must(t, shared.Client.Get(t.Context(), client.ObjectKeyFromObject(op), op))
-	if op.Status.Step != "" || !strings.Contains(op.Status.Message, "The quorum can come back") {
+	if op.Status.Step != "" || !strings.Contains(op.Status.Message, "The cluster can regain its quorum") {
 		t.Fatalf("it was not refused for the quorum: %+v", op.Status)
 	}
 }

@@ -129,7 +129,7 @@ func TestUpkeepOfVolumes(t *testing.T) {
 	classOf(t, "rigid", false, "8Gi", "16Gi")
 	elastic, rigid := another(t, "elastic", "etcd: {version: 3.7.3}, storage: {class: elastic}"), another(t, "rigid", "etcd: {version: 3.7.3}, storage: {class: rigid}")
 	ids := memberIDs(t, elastic)
-	for e, why := range map[realnode.Etcd]string{elastic: "They are to grow", rigid: "Their StorageClass cannot grow them"} {
+	for e, why := range map[realnode.Etcd]string{elastic: "Expansion is in progress", rigid: "Their StorageClass does not support expansion"} {
 		written(t, e)
 		kubectl(t, "patch", "etcd", e.Name, "--type=merge", "-p", `{"spec":{"storage":{"size":"16Gi"}}}`)
 		reaches(t, e, "observedGeneration=2", "space.quota=2Gi")
