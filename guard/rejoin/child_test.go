@@ -25,7 +25,7 @@ func TestChild(t *testing.T) {
 		{"not removed", "serve", func(t *testing.T, dir string) { newBolt(t, dir, other) }, No, "not among 1 in members_removed"},
 		{"killed by the file", "serve", func(t *testing.T, dir string) { disktest.LoopBolt(t, newBolt(t, dir, me)) }, Unreadable, "the reader crashed: runtime: goroutine stack exceeds 16777216-byte limit"},
 		{"nonsense", "garbage", nil, Unreadable, "the reader's response is invalid: invalid character 'o' in literal null (expecting 'u')"},
-		{"an answer that is none", "maybe", nil, Unreadable, `the reader's response is invalid: it answers "maybe"`},
+		{"an answer that is none", "maybe", nil, Unreadable, `the reader's response is invalid: unknown answer "maybe"`},
 		{"an exit", "silent", nil, Unreadable, "the reader crashed: exit status 3"},
 		{"an endless line", "endless", nil, Unreadable, "the reader's response is invalid: bufio: buffer full"},
 		{"a hang", "hang", nil, Unreadable, "the reader timed out"},

@@ -220,7 +220,7 @@ func planned(t *testing.T, e *v1alpha1.Etcd, logs map[string]history) guard.Reco
 	var text strings.Builder
 	must(t, plan.WriteText(&text))
 	for name, h := range logs {
-		if line := fmt.Sprintf("%s  a log up to term %d, index %d\n", name, h.end()[0], len(h)); plan.Blocked != "" || !strings.Contains(text.String(), line) {
+		if line := fmt.Sprintf("%s  Raft log up to term %d, index %d\n", name, h.end()[0], len(h)); plan.Blocked != "" || !strings.Contains(text.String(), line) {
 			t.Fatalf("the plan is blocked, or lacks %q:\n%s", line, &text)
 		}
 	}

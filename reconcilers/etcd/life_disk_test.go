@@ -38,7 +38,7 @@ func TestDiskEmptiedUnderItsPod(t *testing.T) {
 		l.pass()
 	}
 	errors := l.etcd().Status.LastErrors
-	if len(errors) != 1 || !strings.Contains(errors[0].Description, "this disk is empty and cluster") || !strings.Contains(errors[0].Description, "restore it from a backup") {
+	if len(errors) != 1 || !strings.Contains(errors[0].Description, "this disk is empty and cluster") || !strings.Contains(errors[0].Description, "restore the cluster from a backup") {
 		t.Errorf("%+v", errors)
 	}
 }
