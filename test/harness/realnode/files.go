@@ -30,6 +30,7 @@ func podNetwork(number int) string { return fmt.Sprintf("10.78.%d.0/24", number)
 
 // files writes what the programs read: configuration, certificates, scripts.
 type files struct {
+	nodes     int
 	claim     *claim
 	authority *Authority
 	templates *template.Template
@@ -42,6 +43,7 @@ type values struct {
 	Pods, AllPods              string
 	Sandbox, CoreDNS           string
 	Volumes                    []string
+	DNSReplicas                int
 }
 
 func newFiles(claim *claim, nodes int) (*files, error) {
@@ -53,7 +55,7 @@ func newFiles(claim *claim, nodes int) (*files, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read the templates: %w", err)
 	}
-	f := &files{claim: claim, authority: authority, templates: templates}
+	f := &files{nodes: nodes, claim: claim, authority: authority, templates: templates}
 	folders := []string{planeName, "images"}
 	for number := 1; number <= nodes; number++ {
 		folders = append(folders, nodeName(number)+"/cni")
@@ -73,7 +75,7 @@ func (f *files) values(name string) values {
 	v := values{
 		Dir: filepath.Join(f.claim.dir, name), Cgroup: f.claim.cgroup, Name: name,
 		Plane: planeAddress, Services: services, DNS: dnsAddress, AllPods: allPods,
-		Sandbox: pauseImage, CoreDNS: coreDNSImage,
+		Sandbox: pauseImage, CoreDNS: coreDNSImage, DNSReplicas: min(f.nodes, 2),
 	}
 	for n := range volumes {
 		v.Volumes = append(v.Volumes, fmt.Sprintf("disk-%02d", n))

@@ -39,8 +39,8 @@ func forges(t *testing.T, marker []byte, done *v1alpha1.TalosOperation) {
 	unsigned, err := m.Encode()
 	must(t, err)
 	for says, forged := range map[string][]byte{
-		"it is older than":           marker,
-		"it is not signed":           unsigned,
+		"it is older than":         marker,
+		"it is not signed":         unsigned,
 		"its signature is invalid": bytes.Replace(marker, []byte(`"epoch": `), []byte(`"epoch": 1`), 1),
 	} {
 		_, err := bucket(t).Put(ctx, restore.MarkerName, bytes.NewReader(forged))
