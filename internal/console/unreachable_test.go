@@ -62,7 +62,8 @@ func wantOutagePage(t *testing.T, get func(string) *http.Response, cause string)
 func TestStartsWhileTheAPIServerRefusesConnections(t *testing.T) {
 	api := httptest.NewServer(http.NotFoundHandler())
 	api.Close()
-	wantOutagePage(t, startConsole(t, api.URL), "refused")
+	get := startConsole(t, api.URL)
+	wantOutagePage(t, get, "refused")
 }
 
 func TestStartsWhileTheAPIServerIsDownAndRecovers(t *testing.T) {

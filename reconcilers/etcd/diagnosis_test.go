@@ -53,7 +53,7 @@ func TestBrokenClustersAreDiagnosed(t *testing.T) {
 
 		{"no quorum: members crash", func(l *life) {
 			l.diskOf(1).stale, l.diskOf(2).stale = true, true
-			l.passes(waits)
+			l.passUntilSettled()
 		}, v1alpha1.ReasonBlocked,
 			"No quorum: 1 of 3 members is running. main-1, main-2: container etcd keeps crashing (exit code 2): panic: tocommit(9) is out of range [lastIndex(5)]. " +
 				"Check the logs of container etcd. If a majority of the members have lost their data, restore the cluster from a backup, or delete and recreate the Etcd."},
@@ -79,7 +79,7 @@ func TestBrokenClustersAreDiagnosed(t *testing.T) {
 
 		{"a full disk", func(l *life) {
 			l.diskOf(1).full = true
-			l.passes(waits)
+			l.passUntilSettled()
 		}, v1alpha1.ReasonBlocked,
 			"Member main-1 does not start: container etcd keeps crashing (exit code 1): failed to save Raft hard state and entries: write /var/lib/etcd/data/member/wal/0.tmp: no space left on device. " +
 				"The volume is full; increase spec.storage.size."},
@@ -87,7 +87,7 @@ func TestBrokenClustersAreDiagnosed(t *testing.T) {
 		{"an unschedulable pod", func(l *life) {
 			l.nodes = 2
 			l.mustDelete(one[*corev1.Pod](l.apiStore, "main-2"))
-			l.passes(waits)
+			l.passUntilSettled()
 		}, v1alpha1.ReasonMemberUnhealthy,
 			"main-2 is unhealthy: pod cannot be scheduled: 0/2 nodes are available. " +
 				"Each member needs its own node that matches spec.pod and can provide its volume; add nodes, or change spec.pod or spec.storage."},
@@ -102,7 +102,7 @@ func TestBrokenClustersAreDiagnosed(t *testing.T) {
 
 		{"a wrong image", func(l *life) {
 			l.mustChange(newGate(l.t), edits.Image(edits.MissingImage))
-			l.passes(waits)
+			l.passUntilSettled()
 		}, v1alpha1.ReasonMemberUnhealthy,
 			"main-1 is unhealthy: cannot pull image " + edits.MissingImage + " (ImagePullBackOff). Check spec.etcd.image and spec.pod.imagePullSecrets; the pod's events have the registry's error."},
 	} {
@@ -153,14 +153,14 @@ func healthyLifeWithTLS(t *testing.T) *life {
 	}})
 	l.nodes = 3
 	l.issueCertificates("old", destroyedAt.AddDate(0, 3, 0))
-	if l.passes(waits); !meta.IsStatusConditionTrue(l.etcd().Status.Conditions, v1alpha1.ConditionReady) {
+	if l.passUntilSettled(); !meta.IsStatusConditionTrue(l.etcd().Status.Conditions, v1alpha1.ConditionReady) {
 		l.fatal("the Etcd is not Ready")
 	}
 	return l
 }
 
-func (l *life) passes(n int) {
-	for range n {
+func (l *life) passUntilSettled() {
+	for range waits {
 		l.pass()
 	}
 }
