@@ -14,8 +14,8 @@ import (
 	"k8s.io/client-go/rest"
 )
 
-// startConsole serves a console for an API server, and returns a function that gets its first page.
-func startConsole(t *testing.T, apiServer string) func(accept string) *http.Response {
+// startConsole serves a console for an API server, and returns a client for its first page.
+func startConsole(t *testing.T, apiServer string) consoleClient {
 	links, ended := make(chan string, 2), make(chan error, 1)
 	go func() {
 		ended <- Serve(t.Context(), 0, Options{Config: &rest.Config{Host: apiServer}, Invite: func(link string) { links <- link }})
@@ -29,20 +29,27 @@ func startConsole(t *testing.T, apiServer string) func(accept string) *http.Resp
 	}
 	jar, err := cookiejar.New(nil)
 	must(t, err)
-	browser := &http.Client{Jar: jar, Timeout: time.Minute}
-	return func(accept string) *http.Response {
-		r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, link, nil)
-		must(t, err)
-		r.Header.Set("Accept", accept)
-		response, err := browser.Do(r)
-		must(t, err)
-		return response
-	}
+	return consoleClient{&http.Client{Jar: jar, Timeout: time.Minute}, link}
 }
 
-func wantOutagePage(t *testing.T, get func(string) *http.Response, cause string) {
+type consoleClient struct {
+	browser *http.Client
+	link    string
+}
+
+func (c consoleClient) get(t *testing.T, accept string) *http.Response {
 	t.Helper()
-	began, response := time.Now(), get("text/html")
+	r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, c.link, nil)
+	must(t, err)
+	r.Header.Set("Accept", accept)
+	response, err := c.browser.Do(r)
+	must(t, err)
+	return response
+}
+
+func wantOutagePage(t *testing.T, c consoleClient, cause string) {
+	t.Helper()
+	began, response := time.Now(), c.get(t, "text/html")
 	defer response.Body.Close()
 	html, err := io.ReadAll(response.Body)
 	must(t, err)
@@ -62,8 +69,8 @@ func wantOutagePage(t *testing.T, get func(string) *http.Response, cause string)
 func TestStartsWhileTheAPIServerRefusesConnections(t *testing.T) {
 	api := httptest.NewServer(http.NotFoundHandler())
 	api.Close()
-	get := startConsole(t, api.URL)
-	wantOutagePage(t, get, "refused")
+	c := startConsole(t, api.URL)
+	wantOutagePage(t, c, "refused")
 }
 
 func TestStartsWhileTheAPIServerIsDownAndRecovers(t *testing.T) {
@@ -89,10 +96,10 @@ func TestStartsWhileTheAPIServerIsDownAndRecovers(t *testing.T) {
 				_, _ = io.WriteString(w, "{}")
 			}))
 			t.Cleanup(api.Close)
-			get := startConsole(t, api.URL)
-			wantOutagePage(t, get, cause)
+			c := startConsole(t, api.URL)
+			wantOutagePage(t, c, cause)
 
-			stream := get("text/event-stream")
+			stream := c.get(t, "text/event-stream")
 			defer stream.Body.Close()
 			for updates := bufio.NewScanner(stream.Body); updates.Scan(); {
 				if strings.Contains(updates.Text(), "The Kubernetes API server is unreachable") {
