@@ -24,6 +24,8 @@ const (
 	// ConditionBootstrappedWithExistingCluster is True once every member of the Etcd has
 	// joined the existing cluster as a voting member.
 	ConditionBootstrappedWithExistingCluster = "BootstrappedWithExistingCluster"
+	// ConditionPaused is True while spec.paused stops all changes, and absent otherwise.
+	ConditionPaused = "Paused"
 )
 
 // Condition types of EtcdBackup and TalosEtcdBackup. They are present only while True.

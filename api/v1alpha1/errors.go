@@ -53,4 +53,11 @@ const (
 	ErrRestoreFrom ErrorCode = "ERR_RESTORE_FROM"
 	// ErrSnapshotBefore means that a change is waiting for a snapshot that keeps failing.
 	ErrSnapshotBefore ErrorCode = "ERR_SNAPSHOT_BEFORE"
+	// ErrDataMismatch means that the members' data differs, and that no majority agrees.
+	ErrDataMismatch ErrorCode = "ERR_DATA_MISMATCH"
+	// ErrOrphanedResource means that objects of an earlier Etcd with the same name exist, and
+	// that the controller cannot verify which cluster they belong to.
+	ErrOrphanedResource ErrorCode = "ERR_ORPHANED_RESOURCE"
+	// ErrReconcile means that the last reconcile failed, usually on a request to the API server.
+	ErrReconcile ErrorCode = "ERR_RECONCILE"
 )

@@ -60,6 +60,9 @@ type EtcdConfig struct {
 	// status.autoCompaction, which is one hour for a new cluster.
 	// +optional
 	AutoCompaction *AutoCompaction `json:"autoCompaction,omitempty"`
+	// defragmentation configures when the controller defragments the members.
+	// +optional
+	Defragmentation Defragmentation `json:"defragmentation,omitzero"`
 
 	// bootstrapWithExistingCluster makes this Etcd join an existing etcd cluster
 	// instead of forming a new one. It can be added only at creation. To finish

@@ -17,6 +17,12 @@ type RestoreFrom struct {
 	// snapshot is the name of the snapshot, as shown by `quorate backup list`.
 	// +required
 	Snapshot SnapshotName `json:"snapshot"`
+
+	// allowOutdated restores the snapshot even if the store has newer snapshots
+	// of a later Etcd with this name. Without it, the Etcd waits in that case,
+	// because restoreFrom was probably left over from an earlier restore.
+	// +optional
+	AllowOutdated bool `json:"allowOutdated,omitempty"`
 }
 
 // DiskState is the state of a member's volume, as reported by its agent.
@@ -123,6 +129,11 @@ type Recovery struct {
 	// +kubebuilder:validation:MaxItems=9
 	// +kubebuilder:validation:items:MaxLength=63
 	Abandoned []string `json:"abandoned,omitempty"`
+
+	// clusterVersion is the etcd cluster version of the snapshot that an
+	// EtcdOperation restores.
+	// +optional
+	ClusterVersion Release `json:"clusterVersion,omitempty"`
 }
 
 // Lineage records past restores and quorum recoveries.

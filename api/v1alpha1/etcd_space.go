@@ -24,6 +24,29 @@ type AutoCompaction struct {
 	Retention string `json:"retention,omitempty"`
 }
 
+// The modes of Defragmentation.
+const (
+	DefragmentationAutomatic = "Automatic"
+	DefragmentationNever     = "Never"
+)
+
+// Defragmentation configures when the controller defragments the members.
+type Defragmentation struct {
+	// mode is Automatic or Never. Defaults to Automatic. With Never, the
+	// controller does not defragment even if the database is full.
+	// +optional
+	// +kubebuilder:validation:Enum=Automatic;Never
+	Mode string `json:"mode,omitempty"`
+
+	// window is the time of day, in UTC, in which defragmentation may start,
+	// such as 22:00-04:30. Defaults to any time. A full database is defragmented
+	// at once, because it accepts no writes.
+	// +optional
+	// +kubebuilder:validation:MaxLength=11
+	// +kubebuilder:validation:Pattern=`^([01][0-9]|2[0-3]):[0-5][0-9]-([01][0-9]|2[0-3]):[0-5][0-9]$`
+	Window string `json:"window,omitempty"`
+}
+
 // The values of spec.storage.onResize.
 const (
 	ResizeKeep    = "Keep"

@@ -8,16 +8,17 @@ import (
 // it.
 type EtcdStatus struct {
 	// observedGeneration is the metadata.generation that this status reflects.
+	// A value below 1 means that the controller has not seen the object yet.
 	// +optional
-	// +kubebuilder:validation:Minimum=0
+	// +kubebuilder:validation:Minimum=-1
 	ObservedGeneration int64 `json:"observedGeneration,omitempty"`
 	// conditions describe the state of the cluster. Quorate: enough voting
 	// members are healthy to commit writes. Ready: the cluster matches its spec.
 	// ScaleOperationInProgress: a membership change is in progress, with the
 	// reason ScalingIn, ScalingOut or BootstrapMembersRemoval; otherwise False
 	// with NoScaleOperation. BootstrappedWithExistingCluster: every member has
-	// joined the existing cluster as a voting member. Reconciling and Stalled
-	// are present only while True.
+	// joined the existing cluster as a voting member. Paused, Reconciling and
+	// Stalled are present only while True.
 	// +optional
 	// +listType=map
 	// +listMapKey=type
@@ -130,6 +131,10 @@ type EtcdStatus struct {
 	// lineage records past restores and quorum recoveries, if any.
 	// +optional
 	Lineage *Lineage `json:"lineage,omitempty"`
+
+	// repair reports members with wrong data, and the recent automatic repairs.
+	// +optional
+	Repair RepairStatus `json:"repair,omitzero"`
 
 	// snapshotRequest asks this Etcd's EtcdBackups for a snapshot before a
 	// change.

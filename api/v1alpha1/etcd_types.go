@@ -36,6 +36,7 @@ type Etcd struct {
 	Spec EtcdSpec `json:"spec"`
 	// status is the observed state of the cluster. Read-only.
 	// +optional
+	// +kubebuilder:default={"observedGeneration":-1}
 	Status EtcdStatus `json:"status,omitzero"`
 }
 
@@ -64,7 +65,9 @@ type EtcdSpec struct {
 	// version change proceeds without its snapshot, unless the EtcdBackup sets
 	// holdChanges. A deleted Etcd that shares an unreachable cluster leaves its
 	// members in that cluster's member list. An EtcdOperation is paused if its
-	// safety snapshot is still missing or its seed pod is still Pending.
+	// object store is still unreachable, its safety snapshot has not started or
+	// its seed pod is still Pending. A member that is still unhealthy is
+	// repaired; see autoRepair.
 	// +optional
 	// +kubebuilder:default=600
 	// +kubebuilder:validation:Minimum=30
@@ -78,6 +81,19 @@ type EtcdSpec struct {
 	// deletes the Etcd and its PVCs.
 	// +optional
 	DeletionProtection bool `json:"deletionProtection,omitempty"`
+	// autoRepair lets the controller repair a member that stays unhealthy while
+	// the others have a quorum. It restarts a member that hangs, and replaces a
+	// member whose data is damaged or wrong, or whose Node no longer exists.
+	// Defaults to true. If it is false, the status gives the command instead. A
+	// member whose volume is empty is replaced in either case.
+	// +optional
+	AutoRepair *bool `json:"autoRepair,omitempty"`
+	// paused stops the controller from changing the members and their objects.
+	// The status is still updated, and backups continue. A deletion of the Etcd
+	// or a running EtcdOperation still finishes, and new EtcdOperations are
+	// refused.
+	// +optional
+	Paused bool `json:"paused,omitempty"`
 }
 
 // StorageSpec configures the persistent volume of each member.

@@ -29,6 +29,7 @@ type EtcdBackup struct {
 	// status is the observed state of the backup, including its snapshots.
 	// Read-only.
 	// +optional
+	// +kubebuilder:default={"observedGeneration":-1}
 	Status TalosEtcdBackupStatus `json:"status,omitzero"`
 }
 

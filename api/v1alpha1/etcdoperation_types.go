@@ -26,6 +26,7 @@ type EtcdOperation struct {
 
 	// status is the progress of the operation. Read-only.
 	// +optional
+	// +kubebuilder:default={"observedGeneration":-1}
 	Status EtcdOperationStatus `json:"status,omitzero"`
 }
 
@@ -99,8 +100,9 @@ type SnapshotChoice struct {
 // EtcdOperationStatus is the progress of an EtcdOperation.
 type EtcdOperationStatus struct {
 	// observedGeneration is the metadata.generation that this status reflects.
+	// A value below 1 means that the controller has not seen the object yet.
 	// +optional
-	// +kubebuilder:validation:Minimum=0
+	// +kubebuilder:validation:Minimum=-1
 	ObservedGeneration int64 `json:"observedGeneration,omitempty"`
 
 	// phase is Pending, Running, Paused or Completed. A paused operation has not

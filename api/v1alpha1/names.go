@@ -12,6 +12,9 @@ const (
 	// not to have been removed. Such a member may start without a quorum although its agent
 	// cannot read the database or the WAL to rule out a removal.
 	AnnotationAcceptMembers = "quorate.dev/accept-members"
+	// AnnotationObservedUID is set by the controller on each EtcdOperation, and has the
+	// operation's UID. A copy that a backup tool has recreated has another UID, and never runs.
+	AnnotationObservedUID = "quorate.dev/observed-uid"
 	// AnnotationReconcileRequested requests a reconcile of a TalosMachine. The controller
 	// copies its value to status.observedReconcileRequest.
 	AnnotationReconcileRequested = "quorate.dev/reconcile-requested"

@@ -47,6 +47,9 @@ const (
 	ReasonLeftoverMembers = "LeftoverMembers"
 	// ReasonBlocked means that an error in status.lastErrors blocks progress.
 	ReasonBlocked = "Blocked"
+	// ReasonPaused means that spec.paused stops a change. It is also the reason of the
+	// condition Paused.
+	ReasonPaused = "Paused"
 )
 
 // Reasons of the condition BootstrappedWithExistingCluster.
@@ -200,6 +203,13 @@ const (
 	// EventMembersAbandoned warns that a deleted Etcd left its members in the member list of a
 	// shared cluster that was unreachable.
 	EventMembersAbandoned = "MembersAbandoned"
+	// EventMemberCorrupt warns that a member's data differs from that of a majority.
+	EventMemberCorrupt = "MemberCorrupt"
+	// EventCertificateExpiring warns that a certificate or its CA expires soon, or has expired.
+	EventCertificateExpiring = "CertificateExpiring"
+	// EventAdopted means that the Etcd has taken over the cluster of an earlier Etcd with the
+	// same name.
+	EventAdopted = "Adopted"
 )
 
 // Reasons of events of a TalosMachine and a TalosCluster. Both kinds also use
@@ -286,6 +296,9 @@ const (
 	// ReasonIdentityUnusable means that the Secret named by identityRef, or a recipient, is
 	// not a valid age key.
 	ReasonIdentityUnusable = "IdentityUnusable"
+	// ReasonEtcdNotRunning means that an EtcdBackup takes no snapshots, because its Etcd has no
+	// running cluster although it is not hibernated.
+	ReasonEtcdNotRunning = "EtcdNotRunning"
 	// EventVolumeRetained means that the volume of a deleted PVC was retained, or was bound to
 	// a new PVC.
 	EventVolumeRetained = "VolumeRetained"
@@ -299,8 +312,8 @@ const (
 	EventCompacted = "Compacted"
 	// EventDefragmented means that a member's database file was defragmented.
 	EventDefragmented = "Defragmented"
-	// EventAlarmDisarmed means that the NOSPACE alarm was disarmed and etcd accepts writes
-	// again.
+	// EventAlarmDisarmed means that a NOSPACE or CORRUPT alarm was disarmed and etcd accepts
+	// writes again.
 	EventAlarmDisarmed = "AlarmDisarmed"
 	// EventUpkeepFailed means that etcd rejected a maintenance request, or did not respond to
 	// it.

@@ -101,8 +101,9 @@ type ObjectStore struct {
 // TalosEtcdBackup. Only the controller writes it.
 type TalosEtcdBackupStatus struct {
 	// observedGeneration is the metadata.generation that this status reflects.
+	// A value below 1 means that the controller has not seen the object yet.
 	// +optional
-	// +kubebuilder:validation:Minimum=0
+	// +kubebuilder:validation:Minimum=-1
 	ObservedGeneration int64 `json:"observedGeneration,omitempty"`
 	// conditions describe the state of the backup. Ready: the last snapshot was
 	// taken and verified. Reconciling and Stalled are present only while True.

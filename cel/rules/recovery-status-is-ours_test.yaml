@@ -3,7 +3,7 @@ defaults:
   subresource: status
   old: {spec: {replicas: 3}, status: {replicas: 3}}
   message: >-
-    Writing recovery, lineage, disks, snapshotRequest, downgrade or autoCompaction is refused: only the controller can write these status fields. Change the spec, or create or delete an EtcdOperation. (recovery-status-is-ours)
+    Writing recovery, lineage, disks, snapshotRequest, downgrade, autoCompaction or repair is refused: only the controller can write these status fields. Change the spec, or create or delete an EtcdOperation. (recovery-status-is-ours)
 cases:
 - name: recovery forged
   patch: {status: {recovery: {token: a, step: Stopping, since: '2026-01-31T02:00:00Z', founder: {name: orders-0, state: Log}}}}
@@ -37,4 +37,7 @@ cases:
   expect: deny
 - name: autoCompaction forged
   patch: {status: {autoCompaction: {mode: Never}}}
+  expect: deny
+- name: repair forged
+  patch: {status: {repair: {corruptMembers: [a1]}}}
   expect: deny

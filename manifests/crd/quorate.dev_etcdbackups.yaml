@@ -206,6 +206,8 @@ spec:
               reason: FieldValueForbidden
               rule: self.etcdRef.name == oldSelf.etcdRef.name
           status:
+            default:
+              observedGeneration: -1
             description: |-
               status is the observed state of the backup, including its snapshots.
               Read-only.
@@ -280,10 +282,11 @@ spec:
                 maxLength: 253
                 type: string
               observedGeneration:
-                description: observedGeneration is the metadata.generation that this
-                  status reflects.
+                description: |-
+                  observedGeneration is the metadata.generation that this status reflects.
+                  A value below 1 means that the controller has not seen the object yet.
                 format: int64
-                minimum: 0
+                minimum: -1
                 type: integer
               signedSince:
                 description: |-

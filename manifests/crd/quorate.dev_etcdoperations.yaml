@@ -172,6 +172,8 @@ spec:
               reason: FieldValueInvalid
               rule: (self.kind == 'restore') == has(self.restore)
           status:
+            default:
+              observedGeneration: -1
             description: status is the progress of the operation. Read-only.
             properties:
               conditions:
@@ -244,10 +246,11 @@ spec:
                 maxLength: 4096
                 type: string
               observedGeneration:
-                description: observedGeneration is the metadata.generation that this
-                  status reflects.
+                description: |-
+                  observedGeneration is the metadata.generation that this status reflects.
+                  A value below 1 means that the controller has not seen the object yet.
                 format: int64
-                minimum: 0
+                minimum: -1
                 type: integer
               phase:
                 description: |-

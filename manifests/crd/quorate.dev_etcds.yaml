@@ -108,6 +108,14 @@ spec:
           spec:
             description: spec is the desired state of the cluster.
             properties:
+              autoRepair:
+                description: |-
+                  autoRepair lets the controller repair a member that stays unhealthy while
+                  the others have a quorum. It restarts a member that hangs, and replaces a
+                  member whose data is damaged or wrong, or whose Node no longer exists.
+                  Defaults to true. If it is false, the status gives the command instead. A
+                  member whose volume is empty is replaced in either case.
+                type: boolean
               deletionProtection:
                 description: |-
                   deletionProtection rejects requests to delete this Etcd while it is true.
@@ -283,6 +291,27 @@ spec:
                     - clientSecretRef
                     - serverSecretRef
                     type: object
+                  defragmentation:
+                    description: defragmentation configures when the controller defragments
+                      the members.
+                    properties:
+                      mode:
+                        description: |-
+                          mode is Automatic or Never. Defaults to Automatic. With Never, the
+                          controller does not defragment even if the database is full.
+                        enum:
+                        - Automatic
+                        - Never
+                        type: string
+                      window:
+                        description: |-
+                          window is the time of day, in UTC, in which defragmentation may start,
+                          such as 22:00-04:30. Defaults to any time. A full database is defragmented
+                          at once, because it accepts no writes.
+                        maxLength: 11
+                        pattern: ^([01][0-9]|2[0-3]):[0-5][0-9]-([01][0-9]|2[0-3]):[0-5][0-9]$
+                        type: string
+                    type: object
                   image:
                     description: |-
                       image is the full reference of the etcd container image. It takes
@@ -365,6 +394,12 @@ spec:
                       can be added only at creation, and can be corrected until the cluster has
                       formed. After that it has no effect.
                     properties:
+                      allowOutdated:
+                        description: |-
+                          allowOutdated restores the snapshot even if the store has newer snapshots
+                          of a later Etcd with this name. Without it, the Etcd waits in that case,
+                          because restoreFrom was probably left over from an earlier restore.
+                        type: boolean
                       identityRef:
                         description: |-
                           identityRef names the Secret that contains the backup's age identity under
@@ -466,6 +501,13 @@ spec:
                     !has(self.quota) || !has(self.quotaBackendBytes)
                       && !quantity(string(self.quota)).isLessThan(quantity('64Mi'))
                       && !quantity(string(self.quota)).isGreaterThan(quantity('16Gi'))
+              paused:
+                description: |-
+                  paused stops the controller from changing the members and their objects.
+                  The status is still updated, and backups continue. A deletion of the Etcd
+                  or a running EtcdOperation still finishes, and new EtcdOperations are
+                  refused.
+                type: boolean
               pod:
                 description: pod configures the scheduling, resources and metadata
                   of the member pods.
@@ -712,7 +754,9 @@ spec:
                   version change proceeds without its snapshot, unless the EtcdBackup sets
                   holdChanges. A deleted Etcd that shares an unreachable cluster leaves its
                   members in that cluster's member list. An EtcdOperation is paused if its
-                  safety snapshot is still missing or its seed pod is still Pending.
+                  object store is still unreachable, its safety snapshot has not started or
+                  its seed pod is still Pending. A member that is still unhealthy is
+                  repaired; see autoRepair.
                 format: int32
                 maximum: 86400
                 minimum: 30
@@ -794,6 +838,8 @@ spec:
                 !self.?etcd.?restoreFrom.hasValue()
                 || !has(self.etcd.bootstrapWithExistingCluster) && !self.?storage.?adoptClusterID.hasValue()
           status:
+            default:
+              observedGeneration: -1
             description: status is the observed state of the cluster. Read-only.
             properties:
               autoCompaction:
@@ -881,8 +927,8 @@ spec:
                   ScaleOperationInProgress: a membership change is in progress, with the
                   reason ScalingIn, ScalingOut or BootstrapMembersRemoval; otherwise False
                   with NoScaleOperation. BootstrappedWithExistingCluster: every member has
-                  joined the existing cluster as a voting member. Reconciling and Stalled
-                  are present only while True.
+                  joined the existing cluster as a voting member. Paused, Reconciling and
+                  Stalled are present only while True.
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.
@@ -1179,10 +1225,11 @@ spec:
                 - id
                 x-kubernetes-list-type: map
               observedGeneration:
-                description: observedGeneration is the metadata.generation that this
-                  status reflects.
+                description: |-
+                  observedGeneration is the metadata.generation that this status reflects.
+                  A value below 1 means that the controller has not seen the object yet.
                 format: int64
-                minimum: 0
+                minimum: -1
                 type: integer
               recovery:
                 description: recovery is the restore or quorum recovery in progress,
@@ -1198,6 +1245,13 @@ spec:
                     maxItems: 9
                     type: array
                     x-kubernetes-list-type: atomic
+                  clusterVersion:
+                    description: |-
+                      clusterVersion is the etcd cluster version of the snapshot that an
+                      EtcdOperation restores.
+                    maxLength: 16
+                    pattern: ^[0-9]+\.[0-9]+\.[0-9]+$
+                    type: string
                   founder:
                     description: founder is the initial member, on whose volume the
                       new cluster is created.
@@ -1324,6 +1378,102 @@ spec:
                 - clusterID
                 - id
                 x-kubernetes-list-type: map
+              repair:
+                description: repair reports members with wrong data, and the recent
+                  automatic repairs.
+                properties:
+                  absentNodes:
+                    description: |-
+                      absentNodes lists the members whose volumes are tied to a Node that does
+                      not exist, at most 9.
+                    items:
+                      description: AbsentNode is a member whose volume is tied to
+                        a Node that does not exist.
+                      properties:
+                        id:
+                          description: id is the member's ID.
+                          maxLength: 16
+                          minLength: 1
+                          pattern: ^[1-9a-f][0-9a-f]*$
+                          type: string
+                        since:
+                          description: since is when the controller first found the
+                            Node absent.
+                          format: date-time
+                          type: string
+                      required:
+                      - id
+                      - since
+                      type: object
+                    maxItems: 9
+                    type: array
+                    x-kubernetes-list-type: atomic
+                  corruptMembers:
+                    description: |-
+                      corruptMembers lists the members whose data differs from that of a
+                      majority, at most 9. They count as unhealthy, leave the client Service,
+                      and are never the source of a backup.
+                    items:
+                      description: |-
+                        HexID is an etcd member or cluster ID: lower-case hexadecimal without 0x and
+                        without leading zeros, as etcdctl prints it.
+                      maxLength: 16
+                      minLength: 1
+                      pattern: ^[1-9a-f][0-9a-f]*$
+                      type: string
+                    maxItems: 9
+                    type: array
+                    x-kubernetes-list-type: atomic
+                  dataDisputed:
+                    description: |-
+                      dataDisputed is true if the members' data differs and no majority agrees.
+                      The controller then replaces no member for its data.
+                    type: boolean
+                  history:
+                    description: |-
+                      history lists the recent repairs, oldest first, at most 64. The controller
+                      uses it to limit how often it repairs the same member.
+                    items:
+                      description: MemberRepair is an automatic repair. It is recorded
+                        before it starts.
+                      properties:
+                        action:
+                          description: action is Restart or Replace.
+                          enum:
+                          - Restart
+                          - Replace
+                          type: string
+                        at:
+                          description: at is when the repair was decided.
+                          format: date-time
+                          type: string
+                        id:
+                          description: id is the member's ID before the repair.
+                          maxLength: 16
+                          minLength: 1
+                          pattern: ^[1-9a-f][0-9a-f]*$
+                          type: string
+                        member:
+                          description: member is the member's name.
+                          maxLength: 63
+                          type: string
+                        uid:
+                          description: |-
+                            uid is the UID of the object that the repair deletes: the pod for Restart,
+                            and the PVC for Replace.
+                          maxLength: 63
+                          type: string
+                      required:
+                      - action
+                      - at
+                      - id
+                      - member
+                      - uid
+                      type: object
+                    maxItems: 64
+                    type: array
+                    x-kubernetes-list-type: atomic
+                type: object
               replicas:
                 description: replicas is the replica count of the StatefulSet.
                 format: int32

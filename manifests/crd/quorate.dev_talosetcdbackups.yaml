@@ -245,10 +245,11 @@ spec:
                 maxLength: 253
                 type: string
               observedGeneration:
-                description: observedGeneration is the metadata.generation that this
-                  status reflects.
+                description: |-
+                  observedGeneration is the metadata.generation that this status reflects.
+                  A value below 1 means that the controller has not seen the object yet.
                 format: int64
-                minimum: 0
+                minimum: -1
                 type: integer
               signedSince:
                 description: |-

@@ -30,9 +30,10 @@ spec:
       && object.?status.?snapshotRequest == oldObject.?status.?snapshotRequest
       && object.?status.?downgrade == oldObject.?status.?downgrade
       && object.?status.?autoCompaction == oldObject.?status.?autoCompaction
-    message: 'Writing recovery, lineage, disks, snapshotRequest, downgrade or autoCompaction
-      is refused: only the controller can write these status fields. Change the spec,
-      or create or delete an EtcdOperation. (recovery-status-is-ours)'
+      && object.?status.?repair == oldObject.?status.?repair
+    message: 'Writing recovery, lineage, disks, snapshotRequest, downgrade, autoCompaction
+      or repair is refused: only the controller can write these status fields. Change
+      the spec, or create or delete an EtcdOperation. (recovery-status-is-ours)'
     reason: Forbidden
   - expression: |-
       object.?status.?conditions.orValue([]).filter(c, c.type in ['ScaleOperationInProgress', 'BootstrappedWithExistingCluster', 'Stalled'])
