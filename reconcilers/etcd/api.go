@@ -2,6 +2,7 @@ package etcd
 
 import (
 	"context"
+	"net/http"
 	"slices"
 	"sync"
 	"time"
@@ -13,7 +14,6 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
-	"github.com/quorate/quorate/guard/rejoin"
 	etcdclient "github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/stored"
@@ -63,8 +63,8 @@ type Reconciler struct {
 	// Metrics may be nil.
 	Metrics *Metrics
 
-	// askOldEntries replaces the request to an agent in tests.
-	askOldEntries func(ctx context.Context, address string) (rejoin.Witness, error)
+	// agents replaces the connections to the agents in tests.
+	agents http.RoundTripper
 
 	canaries rollout.Registry
 	// memories has a *state.Memory for each Etcd, by its namespace and name.

@@ -85,7 +85,7 @@ func (r *Reconciler) newObserved(e *v1alpha1.Etcd, memory *state.Memory) *state.
 
 func (r *Reconciler) newRemote(s *state.Observed) *remote.Client {
 	return &remote.Client{
-		State: s, Live: r.Live, AskOldEntries: r.askOldEntries,
+		State: s, Live: r.Live, Agents: r.agents,
 		Dial: func(ctx context.Context, o etcdclient.Options) (remote.Conn, error) { return r.dial(ctx, o) },
 	}
 }

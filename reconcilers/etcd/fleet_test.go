@@ -75,6 +75,7 @@ func (f *fleet) manager(agent string) {
 	api := f.api.client()
 	f.r = &Reconciler{
 		Client: api, Live: api, Events: events.NewFakeRecorder(10000), Clock: f.clock, Log: logr.Discard(), Images: Images{Agent: agent, Etcd: "etcd:{version}"},
+		agents: silentAgents{},
 		Dial: func(_ context.Context, o etcdclient.Options) (Cluster, error) {
 			name, _, _ := strings.Cut(strings.TrimPrefix(o.Endpoints[0], "http://"), ".")
 			return fleetEtcd{destroyedEtcd{f.api}, f, strings.Split(name, "-")[0]}, nil

@@ -2,6 +2,7 @@ package etcd
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"reflect"
@@ -25,6 +26,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/conditions"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
 )
 
 // apiStore is an API server in memory, as far as the reconciler needs one, and fast enough
@@ -35,6 +37,10 @@ type apiStore struct {
 	objects       map[string]client.Object
 	version       int
 	clock         clock.PassiveClock
+	// noExpansion refuses to expand PVCs, which otherwise grow at once.
+	noExpansion bool
+	// quotaErr is the answer to a dry run that creates a PVC.
+	quotaErr error
 }
 
 func keyOf(o client.Object, name string) string { return reflect.TypeOf(o).String() + "/" + name }
@@ -93,7 +99,17 @@ func (s *apiStore) List(_ context.Context, into client.ObjectList, _ ...client.L
 	switch l := into.(type) {
 	case *corev1.PodList:
 		for _, p := range all[*corev1.Pod](s) {
-			l.Items = append(l.Items, *p.DeepCopy())
+			if p.Labels[render.LabelName] == "etcd" {
+				l.Items = append(l.Items, *p.DeepCopy())
+			}
+		}
+	case *corev1.NodeList:
+		for _, n := range all[*corev1.Node](s) {
+			l.Items = append(l.Items, *n.DeepCopy())
+		}
+	case *v1alpha1.EtcdOperationList:
+		for _, op := range all[*v1alpha1.EtcdOperation](s) {
+			l.Items = append(l.Items, *op.DeepCopy())
 		}
 	case *corev1.PersistentVolumeClaimList:
 		for _, p := range all[*corev1.PersistentVolumeClaim](s) {
@@ -125,26 +141,36 @@ func (s *apiStore) Delete(_ context.Context, o client.Object, given ...client.De
 	return nil
 }
 
-// Create only tells whether a StatefulSet would be made.
-func (s *apiStore) Create(_ context.Context, o client.Object, _ ...client.CreateOption) error {
-	return admitSet(o.(*appsv1.StatefulSet), nil)
+// Create stores pods and PVCs. For a StatefulSet it is always a dry run.
+func (s *apiStore) Create(_ context.Context, o client.Object, given ...client.CreateOption) error {
+	if set, ok := o.(*appsv1.StatefulSet); ok {
+		return admitSet(set, nil)
+	}
+	if (&client.CreateOptions{}).ApplyOptions(given).DryRun != nil {
+		return s.quotaErr
+	}
+	if _, exists := s.objects[keyOf(o, o.GetName())]; exists {
+		return apierrors.NewAlreadyExists(schema.GroupResource{}, o.GetName())
+	}
+	put(s, o.DeepCopyObject().(client.Object))
+	return nil
 }
 
-// Patch is for the Etcd's finalizers.
+// Patch changes finalizers, annotations and the size of a PVC.
 func (s *apiStore) Patch(ctx context.Context, o client.Object, _ client.Patch, _ ...client.PatchOption) error {
-	if claim, ok := o.(*corev1.PersistentVolumeClaim); ok { // Every class grows its volumes at once.
-		if _, err := s.current(o); err != nil {
-			return err
-		}
-		claim.Status.Capacity = claim.Spec.Resources.Requests
-		put(s, claim)
-		return nil
-	}
 	have, err := s.current(o)
 	if err != nil {
 		return err
 	}
+	if claim, ok := o.(*corev1.PersistentVolumeClaim); ok {
+		stored := have.(*corev1.PersistentVolumeClaim)
+		if s.noExpansion && !equality.Semantic.DeepEqual(claim.Spec.Resources, stored.Spec.Resources) {
+			return apierrors.NewForbidden(schema.GroupResource{}, o.GetName(), errors.New("the storageclass that provisions the pvc must support resize"))
+		}
+		stored.Spec.Resources, stored.Status.Capacity = *claim.Spec.Resources.DeepCopy(), claim.Spec.Resources.Requests.DeepCopy()
+	}
 	have.SetFinalizers(o.GetFinalizers())
+	have.SetAnnotations(o.GetAnnotations())
 	put(s, have)
 	return s.Get(ctx, client.ObjectKeyFromObject(o), o)
 }
@@ -174,7 +200,7 @@ func (p storedPart) Patch(ctx context.Context, o client.Object, _ client.Patch, 
 	if err != nil {
 		return err
 	}
-	have.(*v1alpha1.Etcd).Status = *o.(*v1alpha1.Etcd).Status.DeepCopy()
+	reflect.ValueOf(have).Elem().FieldByName("Status").Set(reflect.ValueOf(o.DeepCopyObject()).Elem().FieldByName("Status"))
 	put(p.apiStore, have)
 	return p.apiStore.Get(ctx, client.ObjectKeyFromObject(o), o)
 }

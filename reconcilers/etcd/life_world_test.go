@@ -18,6 +18,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/equality"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/types"
 	clocktesting "k8s.io/utils/clock/testing"
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -58,6 +59,10 @@ type life struct {
 	toldAt string
 	// nodes is how many nodes there are, or 0 for enough.
 	nodes int
+	// oldEntries answers for the agent at an address whether its WAL has entries of etcd 3.5.
+	oldEntries func(ctx context.Context, address string) (rejoin.Witness, error)
+	// helperFailure makes the seed pod and the pod that checks the store fail with this message.
+	helperFailure string
 	// story is what happened, for a failure's sake.
 	story []string
 	// broken is a promise that was not kept on the way.
@@ -71,6 +76,14 @@ type played struct {
 	stale           bool
 	// full is set if the volume has no space left.
 	full bool
+	// frozenPod is the UID of a pod in which etcd runs and answers nothing.
+	frozenPod types.UID
+	// damaged makes etcd crash, and the agent finds the damage. wrong changes the hash of the data.
+	damaged, wrong bool
+	// busy is set while etcd defragments or receives a snapshot.
+	busy bool
+	// free is the free space in bytes, or 0 if the agent does not report it.
+	free int64
 	// port is the one for clients that etcd was last configured with.
 	port string
 }
@@ -90,9 +103,9 @@ func newLife(t *testing.T, seed uint64, spec v1alpha1.EtcdSpec) *life {
 	l.names = render.Names{Etcd: e}
 	l.r = &Reconciler{
 		Client: l.apiStore, Live: l.apiStore, Events: l, Clock: l.clock, Log: logr.Discard(), Images: Images{Agent: "agent:1", Etcd: "etcd:{version}"},
-		Dial:          l.dial,
-		askOldEntries: func(context.Context, string) (rejoin.Witness, error) { return rejoin.Witness{Answer: rejoin.No}, nil },
+		Dial: l.dial, agents: l,
 	}
+	l.oldEntries = func(context.Context, string) (rejoin.Witness, error) { return rejoin.Witness{Answer: rejoin.No}, nil }
 	return l
 }
 
@@ -159,7 +172,8 @@ func (l *life) pass() {
 
 // kubernetes makes and ends pods and volumes, and lets the members run.
 func (l *life) kubernetes() {
-	pods := all[*corev1.Pod](l.apiStore)
+	l.runHelperPods()
+	pods := l.memberPods()
 	for _, set := range all[*appsv1.StatefulSet](l.apiStore) {
 		if !set.DeletionTimestamp.IsZero() { // its pods stay
 			delete(l.apiStore.objects, keyOf(set, set.Name))
@@ -188,13 +202,17 @@ func (l *life) kubernetes() {
 		}
 	}
 	l.schedule()
-	for _, pod := range all[*corev1.Pod](l.apiStore) {
+	for _, pod := range l.memberPods() {
 		l.run(pod)
 	}
 	l.form()
-	for _, pod := range all[*corev1.Pod](l.apiStore) {
+	for _, pod := range l.memberPods() {
 		l.probe(pod)
 	}
+}
+
+func (l *life) memberPods() []*corev1.Pod {
+	return slices.DeleteFunc(all[*corev1.Pod](l.apiStore), func(p *corev1.Pod) bool { return p.Labels[render.LabelName] != "etcd" })
 }
 
 func (l *life) ordinal(pod string) int { return int(pod[len(pod)-1] - '0') }
@@ -212,16 +230,7 @@ func (l *life) makePod(set *appsv1.StatefulSet, ordinal int) {
 	if claim == nil {
 		claim = set.Spec.VolumeClaimTemplates[0].DeepCopy()
 		claim.Name, claim.Namespace = l.names.PVC(ordinal), "plant"
-		if claim.Spec.StorageClassName == nil {
-			claim.Spec.StorageClassName = ptr.To(classes[0])
-		}
-		claim.Status.Phase = corev1.ClaimPending
-		if slices.Contains(classes, *claim.Spec.StorageClassName) {
-			claim.Status.Phase, claim.Spec.VolumeName = corev1.ClaimBound, "volume"
-			claim.Status.Capacity = claim.Spec.Resources.Requests
-		}
-		put(l.apiStore, claim)
-		l.disks[string(claim.UID)] = &played{}
+		l.provision(claim)
 	}
 	pod := &corev1.Pod{ObjectMeta: *set.Spec.Template.ObjectMeta.DeepCopy(), Spec: *set.Spec.Template.Spec.DeepCopy()}
 	pod.Name, pod.Namespace, pod.CreationTimestamp = name, "plant", metav1.NewTime(l.clock.Now())
@@ -230,9 +239,23 @@ func (l *life) makePod(set *appsv1.StatefulSet, ordinal int) {
 	put(l.apiStore, pod)
 }
 
+// provision stores a new PVC, and binds it if its StorageClass exists.
+func (l *life) provision(claim *corev1.PersistentVolumeClaim) {
+	if claim.Spec.StorageClassName == nil {
+		claim.Spec.StorageClassName = ptr.To(classes[0])
+	}
+	claim.Status.Phase = corev1.ClaimPending
+	if slices.Contains(classes, *claim.Spec.StorageClassName) {
+		claim.Status.Phase, claim.Spec.VolumeName = corev1.ClaimBound, "volume"
+		claim.Status.Capacity = claim.Spec.Resources.Requests
+	}
+	put(l.apiStore, claim)
+	l.disks[string(claim.UID)] = &played{}
+}
+
 // schedule gives free nodes to pods, to those first that have waited longest.
 func (l *life) schedule() {
-	pods := all[*corev1.Pod](l.apiStore)
+	pods := l.memberPods()
 	slices.SortStableFunc(pods, func(a, b *corev1.Pod) int { return a.CreationTimestamp.Compare(b.CreationTimestamp.Time) })
 	for _, pod := range pods {
 		for n := 0; n < l.nodes && pod.Spec.NodeName == ""; n++ {
@@ -256,7 +279,7 @@ func (l *life) run(pod *corev1.Pod) {
 		})
 		return
 	}
-	if l.nodes > 0 && pod.Spec.NodeName == "" {
+	if l.nodes > 0 && pod.Spec.NodeName == "" || claim.Spec.VolumeName == strandedVolume {
 		setPod(l, pod, func(s *corev1.PodStatus) {
 			s.Conditions = []corev1.PodCondition{{Type: corev1.PodScheduled, Status: corev1.ConditionFalse, Message: fmt.Sprintf("0/%d nodes are available.", l.nodes)}}
 		})
@@ -294,7 +317,7 @@ func (l *life) up(ordinal int) bool {
 		return false
 	}
 	disk := l.diskOf(ordinal)
-	return disk.member != 0 && !disk.stale && !disk.full && l.starts(releaseIn(pod))
+	return disk.member != 0 && !disk.stale && !disk.full && !disk.damaged && disk.frozenPod != pod.UID && l.starts(releaseIn(pod))
 }
 
 // starts tells whether a release of etcd starts in the cluster as it is.
@@ -323,10 +346,14 @@ func (l *life) probe(pod *corev1.Pod) {
 		state.State = corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{
 			Reason: "ErrImagePull", Message: "rpc error: code = NotFound desc = failed to pull and unpack image: not found",
 		}}
+	case l.diskOf(ordinal).frozenPod == pod.UID:
 	case !runs || l.cluster != 0 && m == nil:
 		state.RestartCount = 4
 		state.State = corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{Reason: "CrashLoopBackOff"}}
 		state.LastTerminationState = corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{ExitCode: 2, Message: "panic: tocommit(9) is out of range [lastIndex(5)]"}}
+		if l.diskOf(ordinal).damaged { // The kubelet keeps only the end of a stack trace.
+			state.LastTerminationState.Terminated.Message = "go.etcd.io/bbolt/db.go:1251 +0x1e5"
+		}
 		if l.diskOf(ordinal).full {
 			state.LastTerminationState.Terminated = &corev1.ContainerStateTerminated{
 				ExitCode: 1, Message: `{"level":"fatal","msg":"failed to save Raft hard state and entries","error":"write /var/lib/etcd/data/member/wal/0.tmp: no space left on device"}`,

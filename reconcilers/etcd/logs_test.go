@@ -31,7 +31,7 @@ func TestLogsHoldARelease(t *testing.T) {
 		last := l.names.Pod(int(size) - 1)
 		answer := clean
 		var asked []string
-		l.r.askOldEntries = func(_ context.Context, address string) (rejoin.Witness, error) {
+		l.oldEntries = func(_ context.Context, address string) (rejoin.Witness, error) {
 			asked = append(asked, address)
 			if strings.HasPrefix(address, last+".") {
 				return answer, why
@@ -86,7 +86,7 @@ func TestLogsOfAnEtcdThatSleeps(t *testing.T) {
 	g := newGate(t)
 	l := newLife(t, 1, v1alpha1.EtcdSpec{Replicas: ptr.To[int32](1)})
 	old := rejoin.Witness{Answer: rejoin.Yes}
-	l.r.askOldEntries = func(context.Context, string) (rejoin.Witness, error) { return old, nil }
+	l.oldEntries = func(context.Context, string) (rejoin.Witness, error) { return old, nil }
 	for _, asked := range [][]edits.Edit{{}, {edits.Replicas(0)}, {edits.Version("3.7.3")}, {edits.Replicas(1)}} {
 		if len(asked) > 0 && !l.change(g, asked) {
 			t.Fatal(l.story)
@@ -107,7 +107,7 @@ func TestLogsAreReadyBeforeTheVersionHasRisen(t *testing.T) {
 	l := newLife(t, 1, v1alpha1.EtcdSpec{Replicas: ptr.To[int32](1)})
 	l.version = guard.ReleaseOf("3.6.0")
 	lowers := true
-	l.r.askOldEntries = func(context.Context, string) (rejoin.Witness, error) {
+	l.oldEntries = func(context.Context, string) (rejoin.Witness, error) {
 		if lowers {
 			l.version = guard.ReleaseOf("3.5.0")
 		}

@@ -109,10 +109,10 @@ func (f *features) deletionSteps() []step {
 func (f *features) statusSteps() []step {
 	return []step{
 		{"record versions", f.upgrade.RecordVersions},
-		{"record space", f.maintenance.RecordSpace},
 		{"record CAs", f.rollout.RecordTrustedCAs},
 		{"check certificates", f.observe.CheckCertificates},           // It adds the last failures.
 		{"finish scale operation", f.membership.FinishScaleOperation}, // The same write then says Ready.
+		{"record space", f.maintenance.RecordSpace},                   // Admission needs the volume size by the time the Etcd is Ready.
 		{"update status", f.status.Update},
 		{"write status", f.out.WriteStatus}, // Events are sent only if this succeeds.
 	}

@@ -61,7 +61,7 @@ func newDestroyed(t *testing.T, change func(*destroyedObjects)) *destroyed {
 	d.api = fake.NewClientBuilder().WithScheme(scheme).WithStatusSubresource(&v1alpha1.Etcd{}).WithObjects(o.all()...).Build()
 	api := d.client()
 	d.r = &Reconciler{
-		Client: api, Live: api, Events: events.NewFakeRecorder(1000), Clock: clocktesting.NewFakePassiveClock(destroyedAt), Log: logr.Discard(), Gate: d,
+		Client: api, Live: api, Events: events.NewFakeRecorder(1000), Clock: clocktesting.NewFakePassiveClock(destroyedAt), Log: logr.Discard(), Gate: d, agents: silentAgents{},
 		Dial: func(context.Context, etcdclient.Options) (Cluster, error) { return destroyedEtcd{d}, nil },
 	}
 	return d

@@ -1,6 +1,7 @@
 package etcd
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -8,7 +9,9 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
@@ -177,4 +180,24 @@ func TestNewMemberThatTheSourceCannotReach(t *testing.T) {
 			t.Errorf("%s: %q, want %q", l.name, got, l.want)
 		}
 	}
+}
+
+// staleCache has not seen any pod or PVC yet.
+type staleCache struct{ client.Client }
+
+func (staleCache) List(context.Context, client.ObjectList, ...client.ListOption) error { return nil }
+
+// Admission allows any size while status.space.volume is unset, so the first Ready status must have it.
+func TestVolumeSizeIsRecordedWhenReady(t *testing.T) {
+	l := newLife(t, 1, v1alpha1.EtcdSpec{Replicas: new(int32(3)), Storage: v1alpha1.StorageSpec{Size: new(resource.MustParse("8Gi"))}})
+	l.r.Client = staleCache{l.apiStore}
+	for range waits {
+		if l.pass(); l.isReady() {
+			if got := l.etcd().Status.Space.Volume; got == nil || got.String() != "8Gi" {
+				t.Fatalf("status.space.volume is %v, want 8Gi", got)
+			}
+			return
+		}
+	}
+	l.fatal("the Etcd is not Ready")
 }

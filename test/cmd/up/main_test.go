@@ -20,7 +20,8 @@ func TestExamples(t *testing.T) {
 			cmd.Dir = w.Root
 			// A refusal has a nonzero exit code, so the output decides.
 			if out, err := cmd.CombinedOutput(); !strings.Contains(string(out), e.output) {
-				t.Errorf("%s printed %q (%v), want %q in it%s", e.command, out, err, e.output, w.Logs())
+				objects, _ := exec.CommandContext(ctx, "sh", "-c", exports+`kubectl --kubeconfig "$ADMIN" get etcd,pvc -o yaml`).CombinedOutput()
+				t.Errorf("%s printed %q (%v), want %q in it\n%s%s", e.command, out, err, e.output, objects, w.Logs())
 				return
 			}
 		}

@@ -51,9 +51,6 @@ func (c *Client) Disk(ctx context.Context, ordinal int) v1alpha1.MemberDisk {
 func (c *Client) OldEntries(ctx context.Context, ordinal int) (rejoin.Witness, error) {
 	ctx, cancel := context.WithTimeout(ctx, oldEntriesTimeout)
 	defer cancel()
-	if c.AskOldEntries != nil {
-		return c.AskOldEntries(ctx, c.agentAddress(ordinal))
-	}
 	return agent.AskOldEntries(ctx, c.agentClient(), c.agentAddress(ordinal))
 }
 
@@ -62,6 +59,9 @@ func (c *Client) agentAddress(ordinal int) string {
 }
 
 func (c *Client) agentClient() *http.Client {
+	if c.Agents != nil {
+		return &http.Client{Transport: c.Agents}
+	}
 	dialer := &dial.Dialer{Known: podAddresses(c.State)}
 	return &http.Client{Transport: &http.Transport{
 		DialContext:       func(ctx context.Context, _, address string) (net.Conn, error) { return dialer.Dial(ctx, address) },

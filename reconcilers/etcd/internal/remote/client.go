@@ -10,13 +10,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/http"
 	"net/netip"
 
 	corev1 "k8s.io/api/core/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/guard"
-	"github.com/quorate/quorate/guard/rejoin"
 	etcdclient "github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
@@ -48,8 +48,8 @@ type Client struct {
 	// Live reads the TLS Secrets.
 	Live client.Reader
 	Dial func(context.Context, etcdclient.Options) (Conn, error)
-	// AskOldEntries replaces the HTTP request to an agent in tests.
-	AskOldEntries func(ctx context.Context, address string) (rejoin.Witness, error)
+	// Agents replaces the connections to the agents in tests.
+	Agents http.RoundTripper
 }
 
 // Options returns the options of a connection to the members at these client URLs.

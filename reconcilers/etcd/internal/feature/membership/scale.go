@@ -141,8 +141,8 @@ func (r *Reconciler) FinishScaleOperation(ctx context.Context) error {
 		}
 		return nil
 	}
-	if op.Type == v1alpha1.ScaleIn && guard.Ended(s.Recorded(), s.Progress()) {
-		if err := r.Observe.RefreshPods(ctx); err != nil { // The cache may not have the last pod or PVC yet.
+	if guard.Ended(s.Recorded(), s.Progress()) {
+		if err := r.Observe.RefreshPods(ctx); err != nil { // The cache may not have the latest pods and PVCs yet.
 			return err
 		}
 	}

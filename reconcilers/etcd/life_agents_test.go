@@ -1,0 +1,121 @@
+package etcd
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/meta"
+	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard/rejoin"
+	"github.com/quorate/quorate/internal/edits"
+)
+
+var errNoAgent = errors.New("no agent answers")
+
+type silentAgents struct{}
+
+func (silentAgents) RoundTrip(*http.Request) (*http.Response, error) { return nil, errNoAgent }
+
+// RoundTrip answers for the agents.
+func (l *life) RoundTrip(request *http.Request) (*http.Response, error) {
+	name, _, _ := strings.Cut(request.URL.Host, ".")
+	disk := l.diskOf(l.ordinal(name))
+	var answer map[string]any
+	switch request.URL.Path {
+	case "/old-entries":
+		w, err := l.oldEntries(request.Context(), request.URL.Host)
+		if err != nil {
+			return nil, err
+		}
+		answer = map[string]any{"answer": w.Answer, "why": w.Why}
+	case "/damage":
+		answer = map[string]any{"answer": rejoin.No}
+		if disk.damaged {
+			answer = map[string]any{"answer": rejoin.Yes, "why": "invalid database"}
+		}
+	default:
+		answer = map[string]any{"name": name, "token": l.config().Cluster.Token, "state": rejoin.NoWAL, "busy": disk.busy, "free": disk.free}
+		if disk.member != 0 {
+			answer["state"], answer["clusterID"] = rejoin.HasWAL, disk.cluster
+		}
+	}
+	recorder := httptest.NewRecorder()
+	err := json.NewEncoder(recorder).Encode(answer)
+	return recorder.Result(), err
+}
+
+// passFor lets at least this much time pass.
+func (l *life) passFor(d time.Duration) {
+	l.t.Helper()
+	for end := l.clock.Now().Add(d); l.clock.Now().Before(end); {
+		if l.pass(); l.broken != "" {
+			l.fatal(l.broken)
+		}
+	}
+}
+
+// edit changes the spec without admission.
+func (l *life) edit(change func(*v1alpha1.EtcdSpec)) {
+	e := l.etcd().DeepCopy()
+	if e.Spec.Etcd == nil {
+		e.Spec.Etcd = &v1alpha1.EtcdConfig{ClientPort: 2379, PeerPort: 2380}
+	}
+	change(&e.Spec)
+	e.Generation++
+	put(l.apiStore, e)
+}
+
+func (l *life) isReady() bool {
+	return meta.IsStatusConditionTrue(l.etcd().Status.Conditions, v1alpha1.ConditionReady)
+}
+
+func (l *life) wantReady() {
+	l.t.Helper()
+	if !l.isReady() {
+		l.fatal("the Etcd is not Ready")
+	}
+}
+
+func (l *life) wantStatus(parts ...string) {
+	l.t.Helper()
+	for _, part := range parts {
+		if !strings.Contains(edits.Says(l.etcd().Status), part) {
+			l.fatal(fmt.Sprintf("the status lacks %q", part))
+		}
+	}
+}
+
+// events counts the events that contain a text.
+func (l *life) events(text string) int { return strings.Count(strings.Join(l.story, "\n"), text) }
+
+func (l *life) pod(ordinal int) *corev1.Pod {
+	return one[*corev1.Pod](l.apiStore, l.names.Pod(ordinal))
+}
+
+// unchanged returns a check that these members still have the pods and the PVCs that they have now.
+func (l *life) unchanged(ordinals ...int) (check func()) {
+	uids := func() (out []types.UID) {
+		for _, i := range ordinals {
+			if l.pod(i) != nil && l.claim(i) != nil {
+				out = append(out, l.pod(i).UID, l.claim(i).UID)
+			}
+		}
+		return out
+	}
+	before := uids()
+	return func() {
+		l.t.Helper()
+		if !slices.Equal(uids(), before) {
+			l.fatal(fmt.Sprintf("a pod or a PVC of the members %v was deleted", ordinals))
+		}
+	}
+}
