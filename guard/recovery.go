@@ -93,6 +93,8 @@ func (p RecoveryPlan) unfit(e *v1alpha1.Etcd, order v1alpha1.EtcdOperationSpec) 
 		return "The Etcd is on hold after a restore of the Kubernetes cluster. Release the hold first."
 	case s.Recovery != nil && s.Recovery.Operation != "":
 		return fmt.Sprintf("EtcdOperation %s is in progress. Wait for it to finish, or delete it.", s.Recovery.Operation)
+	case e.Spec.Paused:
+		return "The Etcd is paused. Unset spec.paused first."
 	case s.ClusterID == "":
 		return "The Etcd has never formed a cluster. To start from a snapshot, create the Etcd with spec.etcd.restoreFrom."
 	case order.ClusterID != "" && order.ClusterID != s.ClusterID:

@@ -1,10 +1,13 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
 	"k8s.io/apimachinery/pkg/api/equality"
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/event"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
@@ -55,13 +58,16 @@ func (c *etcdSubject) available(context.Context) error {
 
 // unavailable returns why an Etcd gives no snapshot for now, or the zero value.
 func unavailable(e *v1alpha1.Etcd) trouble {
+	ready := cmp.Or(meta.FindStatusCondition(e.Status.Conditions, v1alpha1.ConditionReady), &metav1.Condition{})
 	switch s := e.Status; {
 	case s.Recovery != nil && s.Recovery.Step != v1alpha1.RecoveryRejoining:
 		return trouble{reason: v1alpha1.ReasonRestoreInProgress, text: "The Etcd is being restored. No snapshots are taken or deleted until it is running again."}
-	case s.ClusterID == "" || s.Replicas == 0 || len(s.Members) == 0:
+	case s.ClusterID != "" && s.Replicas > 0 && len(s.Members) > 0:
+		return trouble{}
+	case s.Recovery != nil || ready.Reason == v1alpha1.ReasonHibernated || ready.Reason == v1alpha1.ReasonRestoreInProgress:
 		return trouble{reason: v1alpha1.ReasonHibernated, text: "The Etcd is not running. Snapshots resume when it starts."}
 	}
-	return trouble{}
+	return trouble{reason: v1alpha1.ReasonEtcdNotRunning, text: fmt.Sprintf("No snapshots are taken, because Etcd %s is not running. Check its Ready condition.", e.Name)}
 }
 
 func (c *etcdSubject) request() *v1alpha1.SnapshotRequest {

@@ -49,6 +49,8 @@ func (c *backupCycle) status(ctx context.Context) error {
 func (c *backupCycle) verdict() {
 	is := metav1.ConditionFalse
 	switch ready := c.Condition(v1alpha1.ConditionReady); {
+	case c.trouble != nil && c.trouble.reason == v1alpha1.ReasonEtcdNotRunning && len(c.seen.Whole) == 0: // Both may be new.
+		c.SetConditionStatus(v1alpha1.ConditionReady, is, v1alpha1.ReasonNoSnapshot, c.trouble.text)
 	case c.trouble != nil && c.trouble.reason != v1alpha1.ReasonRestoreInProgress && c.trouble.reason != v1alpha1.ReasonHibernated:
 		c.SetConditionStatus(v1alpha1.ConditionReady, is, c.trouble.reason, c.trouble.text)
 	case c.waits(c.backup.GetUID()).failures > 0 && ready != nil && ready.Status == is:

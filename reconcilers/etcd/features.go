@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/reconcilers/cycle"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/act"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/apply"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/feature/adoption"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/feature/maintenance"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/feature/membership"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/feature/recovery"
@@ -34,6 +35,7 @@ type features struct {
 	out     *state.Outcome
 	observe *observe.Observer
 
+	adoption    *adoption.Reconciler
 	membership  *membership.Reconciler
 	workload    *workload.Reconciler
 	storage     *storage.Reconciler
@@ -66,6 +68,7 @@ func (r *Reconciler) newFeatures(e *v1alpha1.Etcd) *features {
 	canary := &rollout.Canary{State: s, Out: out, Cache: r.Client, Live: r.Live, Registry: &r.canaries}
 	return &features{
 		state: s, out: out, observe: observer, membership: members,
+		adoption:    &adoption.Reconciler{State: s, Out: out, Remote: etcd, Live: r.Live},
 		workload:    &workload.Reconciler{State: s, Out: out, Observe: observer, Apply: applier, Act: actor, Canary: canary},
 		storage:     &storage.Reconciler{State: s, Out: out, Client: r.Client, Act: actor, Remover: members},
 		rollout:     &rollout.Reconciler{State: s, Out: out, Observe: observer, Act: actor, Live: r.Live},

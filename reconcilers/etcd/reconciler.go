@@ -17,13 +17,17 @@ import (
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
 )
 
-// reconcileTimeout bounds one reconcile, whatever hangs.
-const reconcileTimeout = 2 * time.Minute
+const (
+	// reconcileTimeout bounds one reconcile, whatever hangs.
+	reconcileTimeout = 2 * time.Minute
+	// reportTimeout is the extra time in which a failed reconcile writes its error into the status.
+	reportTimeout = 10 * time.Second
+)
 
 // Reconcile reads one Etcd and does what is due next. Every reconcile starts at the first step, so
 // each step has to recognize work that is already done.
-func (r *Reconciler) Reconcile(ctx context.Context, request reconcile.Request) (reconcile.Result, error) {
-	ctx, cancel := context.WithTimeout(ctx, reconcileTimeout)
+func (r *Reconciler) Reconcile(parent context.Context, request reconcile.Request) (reconcile.Result, error) {
+	ctx, cancel := context.WithTimeout(parent, reconcileTimeout)
 	defer cancel()
 	e, err := cycle.Get[v1alpha1.Etcd](ctx, r.Live, request.NamespacedName)
 	switch {
@@ -33,30 +37,42 @@ func (r *Reconciler) Reconcile(ctx context.Context, request reconcile.Request) (
 		return reconcile.Result{}, r.forget(ctx, request.NamespacedName)
 	}
 	f := r.newFeatures(e)
-	if e.DeletionTimestamp.IsZero() {
-		err = run(ctx, f.steps())
-	} else {
+	switch {
+	case !e.DeletionTimestamp.IsZero():
 		err = run(ctx, f.deletionSteps())
+	case f.state.IsPaused():
+		err = run(ctx, f.pausedSteps())
+	default:
+		err = run(ctx, f.steps())
 	}
 	if err == nil || errors.Is(err, state.ErrSkipToStatus) {
 		err = run(ctx, f.statusSteps())
 		f.out.AgainWithin(state.ResyncPeriod)
 	}
-	return f.out.Result(err)
+	result, err := f.out.Result(err)
+	if err != nil {
+		ctx, cancel := context.WithTimeout(parent, reportTimeout)
+		defer cancel()
+		if err := f.status.ReportError(ctx, err); err != nil {
+			f.out.Log.V(1).Info("cannot report the error in the status", "why", err.Error())
+		}
+	}
+	return result, err
 }
 
 // steps are in order of priority: only one of them gets to take a destructive action.
 func (f *features) steps() []step {
 	return []step{
 		// Record the intent. These steps do not need the Etcd's own members, so an outage does not stop them.
-		{"read objects", f.observe.ReadObjects},                       // Pods are read before the member list.
 		{"begin", f.status.Begin},                                     // Any later write includes lastOperation.
+		{"read objects", f.observe.ReadObjects},                       // Pods are read before the member list.
 		{"add finalizer", f.addFinalizer},                             // No member may exist without it.
+		{"adopt orphans", f.adoption.AdoptOrphans},                    // They have the defaults of the earlier Etcd.
 		{"record defaults", f.upgrade.RecordDefaults},                 // Joining a source may change the default release.
 		{"read CAs", f.observe.ReadTrustedCAs},                        // Every pod template includes them.
 		{"record source", f.membership.RecordSource},                  // A join changes what counts as a scale-out.
 		{"record scale operation", f.membership.RecordScaleOperation}, // Admission must see it before anything is done.
-		{"adopt cluster", f.membership.AdoptCluster},                  // The creation has to be recorded first.
+		{"adopt cluster", f.adoption.AdoptCluster},                    // The creation has to be recorded first.
 
 		// Observe etcd.
 		{"read members", f.observe.ReadMembers},                       // All later decisions use this list.
@@ -82,14 +98,28 @@ func (f *features) steps() []step {
 		{"sync", f.workload.Sync},                                 // It respects all holds above.
 
 		// Repair, then update, then maintain. These steps need the current StatefulSet.
-		{"report foreign volumes", f.membership.ReportForeignVolumes}, // It explains the failures so far.
-		{"restart crash loops", f.membership.RestartCrashLooping},     // A restart may reveal a lost disk.
-		{"replace lost members", f.membership.ReplaceLostMembers},     // The rolling update needs healthy members.
-		{"rolling update", f.rollout.RestartOutdatedPod},              // A new template may be what heals.
-		{"expand PVCs", f.storage.ExpandPVCs},                         // It replaces no member during a rolling update.
-		{"maintain", f.maintenance.CompactAndDefragment},              // It runs only when nothing else does.
-		{"prune ledger", f.membership.PruneLedger},                    // It needs the volumes to be gone.
-		{"update source members", f.membership.UpdateSourceMembers},   // It needs a list that no removal has outdated.
+		{"report foreign volumes", f.adoption.ReportForeignVolumes}, // It explains the failures so far.
+		{"restart crash loops", f.membership.RestartCrashLooping},   // A restart may reveal a lost disk.
+		{"replace lost members", f.membership.ReplaceLostMembers},   // The rolling update needs healthy members.
+		{"rolling update", f.rollout.RestartOutdatedPod},            // A new template may be what heals.
+		{"expand PVCs", f.storage.ExpandPVCs},                       // It replaces no member during a rolling update.
+		{"maintain", f.maintenance.CompactAndDefragment},            // It runs only when nothing else does.
+		{"protect PVCs", f.storage.ProtectPVCs},                     // Nothing later depends on the PVCs' versions.
+		{"prune ledger", f.membership.PruneLedger},                  // It needs the volumes to be gone.
+		{"update source members", f.membership.UpdateSourceMembers}, // It needs a list that no removal has outdated.
+	}
+}
+
+// pausedSteps keep the status of a paused Etcd current, and its data safe.
+func (f *features) pausedSteps() []step {
+	return []step{
+		{"begin", f.status.Begin},
+		{"read objects", f.observe.ReadObjects},
+		{"read CAs", f.observe.ReadTrustedCAs},
+		{"read members", f.observe.ReadMembers},
+		{"record disks", f.recovery.RecordDisks},
+		{"start operation", f.recovery.StartOperation}, // It refuses them, so that none starts by surprise later.
+		{"retain volumes", f.recovery.RetainVolumes},
 	}
 }
 

@@ -5,6 +5,7 @@ package apply
 import (
 	"context"
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"reflect"
 	"slices"
@@ -14,6 +15,8 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/reconcilers/cycle"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/desired"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
 )
@@ -35,8 +38,9 @@ type Applier struct {
 	Live   client.Reader
 }
 
-// Apply applies an object, and reports whether that changed it. It fails with state.ErrForeign if the
-// object belongs to somebody else. An object that nobody has changed since the last call costs no request.
+// Apply applies an object, and reports whether that changed it. It adopts an orphan, and fails with
+// state.ErrForeign if the object belongs to somebody else. An object that nobody has changed since
+// the last call costs no request.
 func (a *Applier) Apply(ctx context.Context, wanted client.Object) (changed bool, _ error) {
 	what := wanted.GetObjectKind().GroupVersionKind().Kind + " " + wanted.GetName()
 	current := reflect.New(reflect.TypeOf(wanted).Elem()).Interface().(client.Object)
@@ -48,7 +52,9 @@ func (a *Applier) Apply(ctx context.Context, wanted client.Object) (changed bool
 		return false, fmt.Errorf("get %s: %w", what, err)
 	}
 	if err == nil && !a.State.Owns(current) {
-		return false, fmt.Errorf("%s: %w", what, state.ErrForeign)
+		if err := a.checkAdoption(ctx, current); err != nil {
+			return false, fmt.Errorf("%s: %w", what, err)
+		}
 	}
 	body, err := toApplyBody(wanted)
 	if err != nil {
@@ -67,6 +73,19 @@ func (a *Applier) Apply(ctx context.Context, wanted client.Object) (changed bool
 	}
 	a.State.Memory.Applied[what] = hash + body.GetResourceVersion()
 	return body.GetResourceVersion() != before, nil
+}
+
+// checkAdoption returns an error unless the Etcd may become the owner of an object. It reads the Etcd
+// again: a deletion that orphans the objects may have begun, and a new owner reference would undo that.
+func (a *Applier) checkAdoption(ctx context.Context, o client.Object) error {
+	if !a.State.IsOrphan(o) {
+		return state.ErrForeign
+	}
+	live, err := cycle.Get[v1alpha1.Etcd](ctx, a.Live, client.ObjectKeyFromObject(a.State.Etcd))
+	if err == nil && (live == nil || live.UID != a.State.Etcd.UID || !live.DeletionTimestamp.IsZero()) {
+		return errors.New("the object is not adopted, because the Etcd is being deleted")
+	}
+	return err
 }
 
 // ApplyConfigMap applies the agents' configuration, and reports whether that changed it.

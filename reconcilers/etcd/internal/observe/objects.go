@@ -3,7 +3,9 @@
 package observe
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -33,7 +35,11 @@ type Observer struct {
 // ReadObjects reads the StatefulSet, the pods and the PVCs. It must run before ReadMembers, so that
 // a pod whose agent has finished is certain to be in the member list.
 func (o *Observer) ReadObjects(ctx context.Context) (err error) {
-	if o.State.Set, err = o.LiveStatefulSet(ctx); err != nil {
+	o.State.Set, err = o.LiveStatefulSet(ctx)
+	switch foreign := errors.Is(err, state.ErrForeign); {
+	case foreign && o.State.Etcd.DeletionTimestamp.IsZero(): // It does not hold up a deletion.
+		return cmp.Or(o.Out.Tolerate(err), state.ErrSkipToStatus)
+	case err != nil && !foreign:
 		return err
 	}
 	if err := ReadPods(ctx, o.Cache, o.State); err != nil {
@@ -67,7 +73,7 @@ func (o *Observer) LiveStatefulSet(ctx context.Context) (*appsv1.StatefulSet, er
 	switch {
 	case set == nil:
 		return nil, err
-	case !o.State.Owns(set):
+	case !o.State.Owns(set) && !o.State.IsOrphan(set):
 		return nil, fmt.Errorf("StatefulSet %s: %w", set.Name, state.ErrForeign)
 	case !set.DeletionTimestamp.IsZero(): // It is created again once it is gone. Until then its size counts.
 		o.Out.AgainWithin(state.RequeueWaiting)

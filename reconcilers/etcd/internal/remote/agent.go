@@ -1,7 +1,9 @@
 package remote
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 	"math"
 	"net"
 	"net/http"
@@ -22,17 +24,26 @@ const (
 	oldEntriesTimeout = 10 * time.Second
 )
 
-// Disk asks the agent of an ordinal what its volume holds.
+// DiskReport returns the report of the agent of an ordinal. It is zero after an error.
+func (c *Client) DiskReport(ctx context.Context, ordinal int) (agent.DiskReport, error) {
+	ctx, cancel := context.WithTimeout(ctx, diskTimeout)
+	defer cancel()
+	report, err := agent.AskDisk(ctx, c.agentClient(), c.agentAddress(ordinal))
+	if name := c.State.Names.Pod(ordinal); err != nil || report.Name != name {
+		return agent.DiskReport{}, cmp.Or(err, fmt.Errorf("another agent responds at the address of %s", name))
+	}
+	return report, nil
+}
+
+// Disk returns what the volume of an ordinal holds of this Etcd's cluster.
 func (c *Client) Disk(ctx context.Context, ordinal int) v1alpha1.MemberDisk {
 	s := c.State
 	d, pod := v1alpha1.MemberDisk{Name: s.Names.Pod(ordinal), State: v1alpha1.DiskUnknown}, s.Pod(ordinal)
 	if pod == nil {
 		return d
 	}
-	ctx, cancel := context.WithTimeout(ctx, diskTimeout)
-	defer cancel()
-	report, err := agent.AskDisk(ctx, c.agentClient(), c.agentAddress(ordinal))
-	answered := err == nil && report.Name == d.Name && report.Token == string(s.Etcd.UID)
+	report, err := c.DiskReport(ctx, ordinal)
+	answered := err == nil && report.Token == string(s.Etcd.UID)
 	if !answered { // The kubelet waits for minutes before it restarts a failed agent.
 		report.State = diagnose.AgentResult(pod).Disk
 	}

@@ -68,6 +68,25 @@ func etcdOptions(n Names, quota int64) map[string]any {
 	return options
 }
 
+// QuotaOf returns the quota in a configuration that was decoded from a ConfigMap.
+func QuotaOf(config *agent.Config) int64 {
+	if quota, set := config.Etcd["quota-backend-bytes"].(float64); set {
+		return int64(quota)
+	}
+	return guard.DefaultQuota
+}
+
+// CompactionOf returns the compaction in a configuration, or nil if etcd keeps all history.
+func CompactionOf(config *agent.Config) *v1alpha1.AutoCompaction {
+	retention, _ := config.Etcd["auto-compaction-retention"].(string)
+	for _, mode := range []string{v1alpha1.CompactionPeriodic, v1alpha1.CompactionRevision} {
+		if config.Etcd["auto-compaction-mode"] == strings.ToLower(mode) {
+			return &v1alpha1.AutoCompaction{Mode: mode, Retention: retention}
+		}
+	}
+	return nil
+}
+
 func transportSecurity(dir string) map[string]any {
 	return map[string]any{
 		"cert-file": dir + "/tls.crt", "key-file": dir + "/tls.key", "trusted-ca-file": dir + "/ca.crt", "client-cert-auth": true,

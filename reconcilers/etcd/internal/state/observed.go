@@ -10,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/utils/clock"
 	"k8s.io/utils/ptr"
 
@@ -78,6 +79,16 @@ func (s *Observed) ProgressDeadline() time.Duration {
 
 // Owns reports whether the Etcd is the controller of an object.
 func (s *Observed) Owns(o metav1.Object) bool { return metav1.IsControlledBy(o, s.Etcd) }
+
+// IsOrphan reports whether an object has this Etcd's labels and no controller.
+func (s *Observed) IsOrphan(o metav1.Object) bool {
+	return metav1.GetControllerOfNoCopy(o) == nil && labels.SelectorFromSet(s.Names.Labels()).Matches(labels.Set(o.GetLabels()))
+}
+
+// IsPaused reports whether spec.paused is in effect. A deletion and a running recovery finish first.
+func (s *Observed) IsPaused() bool {
+	return s.Etcd.Spec.Paused && s.Etcd.DeletionTimestamp.IsZero() && s.Etcd.Status.Recovery == nil
+}
 
 // HasFormed reports whether the Etcd has a cluster, and so something to lose.
 func (s *Observed) HasFormed() bool { return s.Etcd.Status.ClusterID != "" }

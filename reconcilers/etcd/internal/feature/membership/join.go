@@ -1,18 +1,14 @@
 package membership
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
-	corev1 "k8s.io/api/core/v1"
-
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
-	"github.com/quorate/quorate/internal/agent"
 	"github.com/quorate/quorate/internal/conditions"
 	etcdclient "github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/desired"
@@ -122,45 +118,4 @@ func sourcesOf(members ...v1alpha1.BootstrapMember) (out []guard.Source) {
 		out = append(out, guard.Source{Name: m.Name, PeerURLs: render.Strings(m.PeerURLs)})
 	}
 	return out
-}
-
-// AdoptCluster records spec.storage.adoptClusterID before any member starts. Members with a volume of
-// that cluster continue it, the others join, and none forms a new cluster.
-func (r *Reconciler) AdoptCluster(ctx context.Context) error {
-	id := r.State.Etcd.Spec.Storage.AdoptClusterID
-	if id == "" || r.State.HasFormed() {
-		return nil
-	}
-	r.Out.Status.ClusterID = id
-	return r.Out.WriteStatus(ctx)
-}
-
-// ReportForeignVolumes says which cluster the members' volumes belong to, and how to adopt them.
-// They are usually left from a deleted Etcd of the same name.
-func (r *Reconciler) ReportForeignVolumes(context.Context) error {
-	s := r.State
-	if s.View != nil || s.Replicas() == 0 {
-		return nil
-	}
-	var clusters, pvcs []string
-	for i := range s.SetReplicas() {
-		if result := diagnose.AgentResult(cmp.Or(s.Pod(i), &corev1.Pod{})); result.Cause == agent.CauseOtherCluster && result.DiskClusterID != 0 {
-			pvcs = append(pvcs, s.Names.PVC(i))
-			if id := result.DiskClusterID.String(); !slices.Contains(clusters, id) {
-				clusters = append(clusters, id)
-			}
-		}
-	}
-	if len(clusters) == 0 {
-		return nil
-	}
-	own := "this Etcd would create a new cluster"
-	if s.HasFormed() {
-		own = fmt.Sprintf("this Etcd has cluster %s", s.Etcd.Status.ClusterID)
-	}
-	r.Out.FailFirst(v1alpha1.ErrKeptVolumes, fmt.Sprintf(
-		"The existing PVCs hold data of cluster %s, but %s; Quorate leaves them unchanged. To adopt them, delete this Etcd, which keeps its PVCs, and recreate it with spec.storage.adoptClusterID: %s. If you do not need the data, delete the PVCs %s and their pods.",
-		strings.Join(clusters, " and "), own, clusters[0], strings.Join(pvcs, ", ")))
-	r.Out.AgainWithin(state.RequeueWaiting)
-	return nil
 }

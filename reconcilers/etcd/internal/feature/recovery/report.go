@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
@@ -46,6 +47,23 @@ func (o *Operations) list(ctx context.Context, etcd client.ObjectKey, expected b
 	}
 	slices.SortStableFunc(open, func(a, b *v1alpha1.EtcdOperation) int { return a.CreationTimestamp.Compare(b.CreationTimestamp.Time) })
 	return open, completed, nil
+}
+
+// markObserved records an operation's UID in its metadata, which a backup tool keeps, unlike the status.
+func (o *Operations) markObserved(ctx context.Context, op *v1alpha1.EtcdOperation) error {
+	if metav1.HasAnnotation(op.ObjectMeta, v1alpha1.AnnotationObservedUID) {
+		return nil
+	}
+	f := o.NewFrame(op)
+	return f.Patch(ctx, func(op *v1alpha1.EtcdOperation) {
+		metav1.SetMetaDataAnnotation(&op.ObjectMeta, v1alpha1.AnnotationObservedUID, string(op.UID))
+	})
+}
+
+// isCopy reports whether an operation was recreated from one that existed before. Velero's label
+// covers the operations that an older manager has not marked.
+func isCopy(op *v1alpha1.EtcdOperation) bool {
+	return op.Annotations[v1alpha1.AnnotationObservedUID] != string(op.UID) || op.Labels["velero.io/restore-name"] != ""
 }
 
 // PauseAll ends the operations of an Etcd that is gone.

@@ -77,7 +77,7 @@ func (r *Reconciler) StartOperation(ctx context.Context) error {
 			return err
 		}
 	}
-	if s.Etcd.Status.Recovery != nil || !startsFromSnapshot(s) {
+	if s.Etcd.Status.Recovery != nil || !startsFromSnapshot(s) || s.IsPaused() {
 		return nil
 	}
 	return r.startRestoreFrom(ctx)
@@ -108,6 +108,9 @@ func (r *Reconciler) resume(ctx context.Context, open []*v1alpha1.EtcdOperation)
 // start checks an operation against the live cluster, and records its first step. A refused operation
 // ends at once, so that it cannot start by itself in a later outage.
 func (r *Reconciler) start(ctx context.Context, op *v1alpha1.EtcdOperation) error {
+	if err := r.Operations.markObserved(ctx, op); err != nil {
+		return err
+	}
 	if r.operation != nil {
 		return r.pause(ctx, op, fmt.Sprintf("EtcdOperation %s is already in progress.", r.operation.Name))
 	}
@@ -142,6 +145,8 @@ func planOperation(s *state.Observed, op *v1alpha1.EtcdOperation) guard.Recovery
 	switch lineage := s.Etcd.Status.Lineage; {
 	case op.Status.Phase == v1alpha1.PhaseRunning, op.CreationTimestamp.Before(&s.Etcd.CreationTimestamp):
 		return guard.RecoveryPlan{Blocked: "The operation was created for an earlier Etcd with the same name."}
+	case isCopy(op):
+		return guard.RecoveryPlan{Blocked: "The operation is a copy of an earlier one, as a backup tool makes it."}
 	case lineage != nil && slices.Contains(lineage.CompletedOperations, guard.Fingerprint(op.Name, op.Spec)):
 		return guard.RecoveryPlan{Blocked: guard.AlreadyCompleted}
 	case errors.Is(s.ViewErr, etcdclient.ErrOtherCluster):

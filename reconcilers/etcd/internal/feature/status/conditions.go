@@ -13,6 +13,16 @@ import (
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
 )
 
+const pausedMessage = "spec.paused is true, so Quorate applies no changes and repairs no members."
+
+func (r *Reconciler) setPaused() {
+	if r.State.IsPaused() {
+		r.Out.SetCondition(v1alpha1.ConditionPaused, true, v1alpha1.ReasonPaused, pausedMessage)
+	} else {
+		r.Out.RemoveConditions(v1alpha1.ConditionPaused)
+	}
+}
+
 // setQuorate sets the Quorate condition, and sends an event when the quorum is gained or lost.
 func (r *Reconciler) setQuorate() {
 	before := r.State.Condition(v1alpha1.ConditionQuorate)
@@ -44,6 +54,8 @@ func whyNotReady(s *state.Observed, out *state.Outcome) (reason, message string)
 		return out.Wait.Reason, out.Wait.Text
 	case lost != "":
 		return v1alpha1.ReasonVolumesLost, lost
+	case s.IsPaused() && n != s.SetReplicas():
+		return v1alpha1.ReasonPaused, fmt.Sprintf("The Etcd has %d of %d replicas. %s", s.SetReplicas(), n, pausedMessage)
 	case n == 0:
 		return v1alpha1.ReasonHibernated, "The Etcd is hibernated: spec.replicas is 0. Its PVCs and its membership are kept."
 	case diagnose.IsDecommissioned(s):
@@ -96,7 +108,7 @@ func (r *Reconciler) setProgress() {
 		only(v1alpha1.ConditionReconciling, v1alpha1.ConditionStalled, out.Wait.Reason, out.Wait.Text)
 	case lost != "":
 		only(v1alpha1.ConditionStalled, v1alpha1.ConditionReconciling, v1alpha1.ReasonVolumesLost, lost)
-	case out.Status.ScaleOperation == nil || s.Replicas() == 0:
+	case out.Status.ScaleOperation == nil || s.Replicas() == 0 || s.IsPaused():
 		out.RemoveConditions(v1alpha1.ConditionReconciling, v1alpha1.ConditionStalled)
 	default:
 		r.setScaleProgress()

@@ -34,6 +34,11 @@ type Reconciler struct {
 
 // Begin sets the type of status.lastOperation. It is stored with the first thing that a later step writes.
 func (r *Reconciler) Begin(context.Context) error {
+	r.begin()
+	return nil
+}
+
+func (r *Reconciler) begin() {
 	status := r.Out.Status
 	if status.LastOperation == nil {
 		status.LastOperation = &v1alpha1.LastOperation{State: v1alpha1.StateProcessing, RunID: r.RunID, LastUpdateTime: r.State.Now()}
@@ -46,7 +51,6 @@ func (r *Reconciler) Begin(context.Context) error {
 	default:
 		status.LastOperation.Type = v1alpha1.OperationReconcile
 	}
-	return nil
 }
 
 // Update sets the status in memory.
@@ -59,6 +63,7 @@ func (r *Reconciler) Update(context.Context) error {
 	} else if s.Replicas() > 0 {
 		status.Members = etcdclient.Unheard(status.Members, s.Now())
 	}
+	r.setPaused()
 	r.setQuorate()
 	r.setReady()
 	r.setLastErrors()
@@ -111,6 +116,8 @@ func (r *Reconciler) setLastOperation() {
 		out.AgainWithin(state.RequeueWaiting)
 	case ready.Status != metav1.ConditionTrue:
 		text = ready.Message
+	case s.IsPaused():
+		text = pausedMessage
 	default:
 		text = cmp.Or(diagnose.MismatchedVolumes(s, out.ExpansionErrors), "The cluster matches the spec.")
 	}

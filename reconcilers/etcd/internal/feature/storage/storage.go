@@ -8,6 +8,8 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/labels"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
@@ -122,4 +124,31 @@ func canReplaceMember(s *state.Observed) bool {
 	return s.Etcd.Spec.Storage.OnResize == v1alpha1.ResizeReplace && s.Etcd.Status.ScaleOperation == nil && s.Replicas() >= 3 &&
 		diagnose.IsSteady(s) && len(diagnose.UnhealthyMembers(s)) == 0 &&
 		s.Set.Spec.VolumeClaimTemplates[0].Spec.Resources.Requests.Storage().Cmp(render.VolumeSize(s.Etcd)) == 0
+}
+
+// argoCDAnnotations keep Argo CD away from a PVC. If it tracks objects by the label
+// app.kubernetes.io/instance, it takes the PVCs for part of an application with the Etcd's name.
+var argoCDAnnotations = map[string]string{
+	"argocd.argoproj.io/sync-options":    "Prune=false,Delete=false",
+	"argocd.argoproj.io/compare-options": "IgnoreExtraneous",
+}
+
+// ProtectPVCs adds argoCDAnnotations. They are not in the StatefulSet's template, because that is
+// immutable, and would not reach the PVCs that exist.
+func (r *Reconciler) ProtectPVCs(ctx context.Context) error {
+	for i := range r.State.SetReplicas() {
+		pvc, _ := r.State.BoundPVC(i)
+		if pvc == nil || r.Act.HasActed() {
+			continue
+		}
+		protected := pvc.DeepCopy()
+		protected.Annotations = labels.Merge(argoCDAnnotations, pvc.Annotations)
+		if len(protected.Annotations) == len(pvc.Annotations) {
+			continue
+		}
+		if err := r.Client.Patch(ctx, protected, client.MergeFrom(pvc)); err != nil {
+			r.Out.Log.V(1).Info("cannot annotate a PVC", "pvc", pvc.Name, "why", err.Error())
+		}
+	}
+	return nil
 }
