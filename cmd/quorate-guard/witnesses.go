@@ -44,6 +44,13 @@ func (w witnesses) Applied(ctx context.Context, dataDir string) rejoin.Witness {
 	return w.child.Applied(ctx, dataDir)
 }
 
+func (w witnesses) Damaged(ctx context.Context, dataDir string) rejoin.Witness {
+	if w.lost != nil {
+		return unreadable(w.lost)
+	}
+	return w.child.Damaged(ctx, dataDir)
+}
+
 func unreadable(err error) rejoin.Witness {
 	return rejoin.Witness{Answer: rejoin.Unreadable, Why: err.Error()}
 }

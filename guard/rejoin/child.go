@@ -49,6 +49,15 @@ func (c Child) Applied(ctx context.Context, dataDir string) Witness {
 	return c.ask(ctx, tombstone.Request{Ask: tombstone.AskApplied, DataDir: dataDir})
 }
 
+// damageTimeout is the least time for a check that reads the whole database.
+const damageTimeout = 5 * time.Minute
+
+// Damaged is tombstone.Damaged in a child. It is asked once.
+func (c Child) Damaged(ctx context.Context, dataDir string) Witness {
+	c.Timeout = max(c.Timeout, damageTimeout)
+	return c.once(ctx, tombstone.Request{Ask: tombstone.AskDamaged, DataDir: dataDir, Timeout: c.Timeout})
+}
+
 func (c Child) ask(ctx context.Context, r tombstone.Request) Witness {
 	r.Timeout = c.timeout()
 	backoff := firstBackoff

@@ -72,6 +72,10 @@ func TestEtcdConfigOfALearner(t *testing.T) {
 // playedDisk answers for a database.
 type playedDisk struct{ applied rejoin.Answer }
 
+func (playedDisk) Damaged(context.Context, string) rejoin.Witness {
+	return rejoin.Witness{Answer: rejoin.No}
+}
+
 func (d playedDisk) Applied(context.Context, string) rejoin.Witness {
 	return rejoin.Witness{Answer: d.applied}
 }

@@ -12,6 +12,7 @@ import (
 // database has anything in it.
 type Witnesses interface {
 	Applied(ctx context.Context, dataDir string) rejoin.Witness
+	Damaged(ctx context.Context, dataDir string) rejoin.Witness
 	Tombstone(ctx context.Context, dataDir string, id rejoin.ID) rejoin.Witness
 	Log(ctx context.Context, dataDir string, id rejoin.ID) rejoin.Witness
 }

@@ -19,8 +19,8 @@ const oldEntriesPath = "/old-entries"
 // foundFor is how long an answer is given again: whoever asks must not keep the disk busy.
 const foundFor = 20 * time.Second
 
-// oldEntriesAnswer is what is sent.
-type oldEntriesAnswer struct {
+// witnessAnswer is what is sent.
+type witnessAnswer struct {
 	Answer rejoin.Answer `json:"answer"`
 	Why    string        `json:"why"`
 }
@@ -43,12 +43,16 @@ func (a *Agent) oldEntries(ctx context.Context) rejoin.Witness {
 // AskOldEntries asks the agent that serves at host:port whether its member's log has entries
 // that 3.5 wrote: see rejoin.ReadOldEntries. It fails if the agent does not say yes or no.
 func AskOldEntries(ctx context.Context, client *http.Client, address string) (rejoin.Witness, error) {
-	var a oldEntriesAnswer
-	if err := askAgent(ctx, client, address, oldEntriesPath, &a); err != nil {
+	return askWitness(ctx, client, address, oldEntriesPath)
+}
+
+func askWitness(ctx context.Context, client *http.Client, address, path string) (rejoin.Witness, error) {
+	var a witnessAnswer
+	if err := askAgent(ctx, client, address, path, &a); err != nil {
 		return rejoin.Witness{}, err
 	}
 	if a.Answer != rejoin.Yes && a.Answer != rejoin.No {
-		return rejoin.Witness{}, fmt.Errorf("the agent cannot read the log: %s", a.Why)
+		return rejoin.Witness{}, fmt.Errorf("the agent cannot read the volume: %s", a.Why)
 	}
 	return rejoin.Witness(a), nil
 }

@@ -23,6 +23,10 @@ import (
 // innocent are the witnesses of a member that nobody has removed.
 type innocent struct{}
 
+func (innocent) Damaged(context.Context, string) rejoin.Witness {
+	return rejoin.Witness{Answer: rejoin.No}
+}
+
 func (innocent) Applied(context.Context, string) rejoin.Witness {
 	return rejoin.Witness{Answer: rejoin.Yes}
 }

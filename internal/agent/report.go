@@ -31,6 +31,8 @@ type DiskReport struct {
 	ClusterID rejoin.ID        `json:"clusterID,omitempty"`
 	Term      uint64           `json:"term,omitempty"`
 	Index     uint64           `json:"index,omitempty"`
+	// Busy is set while etcd defragments or receives a snapshot.
+	Busy bool `json:"busy,omitempty"`
 }
 
 func (a *Agent) diskHandler(ctx context.Context, running bool) http.Handler {
@@ -40,7 +42,7 @@ func (a *Agent) diskHandler(ctx context.Context, running bool) http.Handler {
 			return DiskReport{}
 		}
 		found := rejoin.ReadDisk(c.DataDir)
-		report := DiskReport{Name: a.Name, Token: c.Cluster.Token, State: found.State, ClusterID: found.ClusterID}
+		report := DiskReport{Name: a.Name, Token: c.Cluster.Token, State: found.State, ClusterID: found.ClusterID, Busy: isBusy(c.DataDir)}
 		if found.State != rejoin.HasWAL {
 			return report
 		}

@@ -26,7 +26,7 @@ const (
 // Serve answers probes at the address, promotes the member, and keeps etcd's
 // configuration true, until the context ends. /readyz answers 200 if the member serves a
 // linearizable read, 503 with the reason if not; /healthz always answers 200. /old-entries is
-// for AskOldEntries, and /disk for AskDisk.
+// for AskOldEntries, /damage for AskDamage, and /disk for AskDisk.
 func (a *Agent) Serve(ctx context.Context, address string) error {
 	if _, _, err := a.load(); err != nil {
 		return err
@@ -65,7 +65,8 @@ func (a *Agent) routes(ctx context.Context) http.Handler {
 			http.Error(w, err.Error(), http.StatusServiceUnavailable)
 		}
 	})
-	mux.Handle("GET "+oldEntriesPath, &cachedAnswer{keep: foundFor, read: func() any { return oldEntriesAnswer(a.oldEntries(ctx)) }})
+	mux.Handle("GET "+oldEntriesPath, &cachedAnswer{keep: foundFor, read: func() any { return witnessAnswer(a.oldEntries(ctx)) }})
+	mux.Handle("GET "+damagePath, &cachedAnswer{keep: damageFor, read: func() any { return witnessAnswer(a.damage(ctx)) }})
 	mux.Handle("GET "+diskPath, a.diskHandler(ctx, true))
 	return mux
 }
@@ -76,6 +77,9 @@ func (a *Agent) Ready(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, readyTimeout)
 	defer cancel()
 	c, id, err := a.started()
+	if err == nil {
+		err = a.checkNotCorrupt(c.DataDir)
+	}
 	if err != nil {
 		return err
 	}

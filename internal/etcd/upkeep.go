@@ -45,11 +45,11 @@ func (c *Client) Defragment(ctx context.Context) error {
 	return nil
 }
 
-// Disarm takes back a member's alarm NOSPACE.
-func (c *Client) Disarm(ctx context.Context, member uint64) error {
+// Disarm takes back an alarm of a member.
+func (c *Client) Disarm(ctx context.Context, member uint64, alarm etcdserverpb.AlarmType) error {
 	ctx, cancel := context.WithTimeout(ctx, c.options.CallTimeout)
 	defer cancel()
-	if _, err := c.etcd.AlarmDisarm(ctx, &clientv3.AlarmMember{MemberID: member, Alarm: etcdserverpb.AlarmType_NOSPACE}); err != nil {
+	if _, err := c.etcd.AlarmDisarm(ctx, &clientv3.AlarmMember{MemberID: member, Alarm: alarm}); err != nil {
 		return fmt.Errorf("disarm the alarm: %w", c.reached(err))
 	}
 	return nil
@@ -87,7 +87,7 @@ func (c *Client) PadLog(ctx context.Context, entries int) error {
 	group.SetLimit(padders)
 	for i := 0; i < entries && ctx.Err() == nil; i++ {
 		group.Go(func() error {
-			_, err := c.etcd.Delete(ctx, "/quorate.dev/no-such-key")
+			_, err := c.etcd.Delete(ctx, probeKey)
 			return err
 		})
 	}

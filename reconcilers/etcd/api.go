@@ -107,7 +107,7 @@ func NewMetrics(registry prometheus.Registerer) (*Metrics, error) {
 }
 
 // Members returns the members of an Etcd as sources of a snapshot: healthy followers first, then the
-// leader, then the unhealthy members.
+// leader, then the unhealthy members. It leaves out members whose data is wrong.
 func (r *Reconciler) Members(ctx context.Context, e *v1alpha1.Etcd) ([]stored.Source, error) {
 	s := r.newObserved(e, nil)
 	if err := observe.ReadPods(ctx, r.Client, s); err != nil {
@@ -122,8 +122,10 @@ func (r *Reconciler) Members(ctx context.Context, e *v1alpha1.Etcd) ([]stored.So
 		name := s.Names.Pod(ordinal)
 		o.Endpoints = []string{s.ClientURL(ordinal)}
 		source := stored.MemberAt("member "+name, o)
-		switch i := slices.IndexFunc(e.Status.Members, func(m v1alpha1.EtcdMember) bool { return m.Name == name && m.Healthy }); {
-		case i < 0:
+		switch i := slices.IndexFunc(e.Status.Members, func(m v1alpha1.EtcdMember) bool { return m.Name == name }); {
+		case i >= 0 && slices.Contains(e.Status.Repair.CorruptMembers, e.Status.Members[i].ID):
+		case i < 0 && len(e.Status.Members) > 0: // A member that was removed for its data may still run.
+		case i < 0 || !e.Status.Members[i].Healthy:
 			unhealthy = append(unhealthy, source)
 		case e.Status.Members[i].Leader:
 			leader = append(leader, source)

@@ -14,9 +14,11 @@ import (
 	"github.com/quorate/quorate/reconcilers/etcd/internal/act"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/apply"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/feature/adoption"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/feature/integrity"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/feature/maintenance"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/feature/membership"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/feature/recovery"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/feature/repair"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/feature/rollout"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/feature/status"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/feature/storage"
@@ -40,6 +42,8 @@ type features struct {
 	workload    *workload.Reconciler
 	storage     *storage.Reconciler
 	rollout     *rollout.Reconciler
+	integrity   *integrity.Reconciler
+	repair      *repair.Reconciler
 	upgrade     *upgrade.Reconciler
 	maintenance *maintenance.Reconciler
 	recovery    *recovery.Reconciler
@@ -72,6 +76,8 @@ func (r *Reconciler) newFeatures(e *v1alpha1.Etcd) *features {
 		workload:    &workload.Reconciler{State: s, Out: out, Observe: observer, Apply: applier, Act: actor, Canary: canary},
 		storage:     &storage.Reconciler{State: s, Out: out, Client: r.Client, Act: actor, Remover: members},
 		rollout:     &rollout.Reconciler{State: s, Out: out, Observe: observer, Act: actor, Live: r.Live},
+		integrity:   &integrity.Reconciler{State: s, Out: out, Observe: observer, Remote: etcd, Act: actor},
+		repair:      &repair.Reconciler{State: s, Out: out, Remote: etcd, Act: actor, Live: r.Live, Remover: members},
 		upgrade:     &upgrade.Reconciler{State: s, Out: out, Observe: observer, Remote: etcd, Act: actor},
 		maintenance: &maintenance.Reconciler{State: s, Out: out, Remote: etcd, Act: actor, Worker: r.Worker},
 		recovery: &recovery.Reconciler{

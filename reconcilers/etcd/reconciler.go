@@ -99,8 +99,11 @@ func (f *features) steps() []step {
 
 		// Repair, then update, then maintain. These steps need the current StatefulSet.
 		{"report foreign volumes", f.adoption.ReportForeignVolumes}, // It explains the failures so far.
+		{"delete replaced volume", f.repair.DeleteReplacedVolume},   // It ends a repair, so it precedes the next one.
 		{"restart crash loops", f.membership.RestartCrashLooping},   // A restart may reveal a lost disk.
 		{"replace lost members", f.membership.ReplaceLostMembers},   // The rolling update needs healthy members.
+		{"compare data", f.integrity.CompareData},                   // A member with wrong data needs a repair.
+		{"repair", f.repair.RepairMember},                           // The rolling update may be waiting for this member.
 		{"rolling update", f.rollout.RestartOutdatedPod},            // A new template may be what heals.
 		{"expand PVCs", f.storage.ExpandPVCs},                       // It replaces no member during a rolling update.
 		{"maintain", f.maintenance.CompactAndDefragment},            // It runs only when nothing else does.
@@ -120,6 +123,7 @@ func (f *features) pausedSteps() []step {
 		{"record disks", f.recovery.RecordDisks},
 		{"start operation", f.recovery.StartOperation}, // It refuses them, so that none starts by surprise later.
 		{"retain volumes", f.recovery.RetainVolumes},
+		{"compare data", f.integrity.CompareData},
 	}
 }
 

@@ -26,6 +26,7 @@ const (
 const (
 	AskTombstone = "tombstone" // see Read
 	AskApplied   = "applied"   // see Applied
+	AskDamaged   = "damaged"   // see Damaged
 )
 
 // Request is one line of JSON on the child's standard input. The answer is a
@@ -69,6 +70,8 @@ func answer(line []byte, out io.Writer) error {
 		w = Read(ctx, r.DataDir, r.ID)
 	case AskApplied:
 		w = Applied(ctx, r.DataDir)
+	case AskDamaged:
+		w = Damaged(ctx, r.DataDir)
 	}
 	if err := json.NewEncoder(out).Encode(w); err != nil {
 		return fmt.Errorf("answer: %w", err)

@@ -48,7 +48,11 @@ func ConfigMap(s *state.Observed) (*corev1.ConfigMap, error) {
 		return nil, err
 	}
 	accepted, _ := AcceptedMembers(s.Etcd) // A typing error must not keep the ledger from the agents.
-	return render.ConfigMap(s.Names, cluster, ledger, accepted, Quota(s))
+	configMap, err := render.ConfigMap(s.Names, cluster, ledger, accepted, Quota(s))
+	if corrupt := status.Repair.CorruptMembers; err == nil && len(corrupt) > 0 {
+		configMap.Data[agent.CorruptMembersFile] = strings.Join(render.Strings(corrupt), ",")
+	}
+	return configMap, err
 }
 
 // AcceptedMembers returns the IDs in v1alpha1.AnnotationAcceptMembers, and the entries that are not IDs.

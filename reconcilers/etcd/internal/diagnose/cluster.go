@@ -33,6 +33,8 @@ func UnhealthyMembers(s *state.Observed) (out []string) {
 			out = append(out, name+" is not a member"+ProblemSuffix(s, i))
 		case !m.Started:
 			out = append(out, name+" has not started"+ProblemSuffix(s, i)+unreachableFromSource(s, i))
+		case s.IsCorrupt(m):
+			out = append(out, name+" is unhealthy: its data differs from that of the majority")
 		case !m.Healthy:
 			out = append(out, name+" is unhealthy"+cmp.Or(ProblemSuffix(s, i), afterColon(CallFailure(s.View.Complaints[m.ID])))+unreachableFromSource(s, i))
 		case m.Learner:
@@ -70,7 +72,7 @@ func OtherCluster(s *state.Observed) string {
 // the member by name, and a source outside Kubernetes may be unable to resolve that name.
 func unreachableFromSource(s *state.Observed, ordinal int) string {
 	pod := s.Pod(ordinal)
-	if s.JoiningSource() == nil || pod == nil || !isEtcdRunning(s, pod) || s.Clock.Since(unreadySince(pod)) < StartTimeout {
+	if s.JoiningSource() == nil || pod == nil || !IsEtcdRunning(s, pod) || s.Clock.Since(unreadySince(pod)) < StartTimeout {
 		return ""
 	}
 	return " and has received no data: the leader of the existing cluster must be able to resolve and reach " + s.Names.PeerURL(pod.Name)
@@ -169,7 +171,10 @@ func alarmRemedy(s *state.Observed, alarm string) string {
 	case etcdserverpb.AlarmType_NOSPACE.String():
 		return "the database has reached its quota, and the cluster rejects writes. " + noSpaceRemedy(s)
 	case etcdserverpb.AlarmType_CORRUPT.String():
-		return "the cluster rejects reads and writes. Replace or remove the corrupt member, then disarm the alarm."
+		if s.IsPaused() || !s.IsAutoRepairOn() || len(s.ForeignMembers()) > 0 {
+			return "the cluster rejects writes. Replace or remove the corrupt member, then disarm the alarm."
+		}
+		return "the cluster rejects writes. Quorate compares the members' data, replaces a member that differs from the majority, and disarms the alarm."
 	}
 	return "see the etcd documentation for the cause, then disarm the alarm."
 }

@@ -91,10 +91,32 @@ func isStable(s *state.Observed, c corev1.ContainerStatus) bool {
 	return c.State.Running != nil && s.Clock.Since(c.State.Running.StartedAt.Time) >= stableAfter
 }
 
-// isEtcdRunning reports whether etcd runs in a pod, and is not merely between two crashes.
-func isEtcdRunning(s *state.Observed, pod *corev1.Pod) bool {
+// IsEtcdRunning reports whether etcd runs in a pod, and is not merely between two crashes.
+func IsEtcdRunning(s *state.Observed, pod *corev1.Pod) bool {
 	c := statusOf(pod.Status.ContainerStatuses, render.EtcdContainer)
 	return c.State.Running != nil && c.RestartCount == 0 || isStable(s, c)
+}
+
+// EtcdProcess identifies the etcd process in a pod. It changes with each restart.
+func EtcdProcess(pod *corev1.Pod) string {
+	return fmt.Sprintf("%s/%d", pod.UID, statusOf(pod.Status.ContainerStatuses, render.EtcdContainer).RestartCount)
+}
+
+// damageSigns are parts of the errors with which etcd exits if its files are intact but do not fit
+// together, as after a lost write or with an old copy of the volume. The agent's check cannot see that.
+var damageSigns = []string{
+	"is out of range [lastIndex(", "failed to recover v3 backend from snapshot", "failed to find database snapshot file", "freepages: failed to get all reachable pages",
+}
+
+// ReportedDamage returns the error with which etcd last exited, if that shows a damaged volume.
+func ReportedDamage(pod *corev1.Pod) string {
+	c := statusOf(pod.Status.ContainerStatuses, render.EtcdContainer)
+	if last := cmp.Or(c.State.Terminated, c.LastTerminationState.Terminated); last != nil && c.State.Running == nil {
+		if text := lastError(strings.Split(last.Message, "\n")); slices.ContainsFunc(damageSigns, func(sign string) bool { return strings.Contains(text, sign) }) {
+			return text
+		}
+	}
+	return ""
 }
 
 // KeepsExiting reports whether etcd in an unready pod has exited often and recently, with any exit code.

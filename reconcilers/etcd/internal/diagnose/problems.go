@@ -68,6 +68,11 @@ func isNodeNotReady(pod *corev1.Pod) bool {
 	})
 }
 
+// IsOnLostNode reports whether a pod's node does not respond: it is not ready, or has failed to stop the pod.
+func IsOnLostNode(s *state.Observed, pod *corev1.Pod) bool {
+	return isNodeNotReady(pod) || pod.DeletionTimestamp != nil && s.Clock.Since(pod.DeletionTimestamp.Time) >= StartTimeout
+}
+
 // imageOf prefers the pod's spec, because a container runtime may report another name.
 func imageOf(pod *corev1.Pod, status corev1.ContainerStatus) string {
 	for _, c := range slices.Concat(pod.Spec.InitContainers, pod.Spec.Containers) {

@@ -49,7 +49,7 @@ func podState(s *state.Observed, ordinal int) PodState {
 	}
 	p := PodState{
 		Name: pod.Name, UpToDate: state.IsUpToDate(pod, s.Set), Ready: conditions.IsPodReady(pod),
-		Running: isEtcdRunning(s, pod), UnreadyFor: s.Clock.Since(unreadySince(pod)),
+		Running: IsEtcdRunning(s, pod), UnreadyFor: s.Clock.Since(unreadySince(pod)),
 	}
 	m, listed := s.Member(ordinal)
 	preparing := prepareStatus(pod).State.Running

@@ -56,7 +56,10 @@ func (o *Observer) RefreshMembers(ctx context.Context) {
 		ReportListError(s, o.Out)
 		return
 	}
-	for _, m := range s.View.Members {
+	for i, m := range s.View.Members {
+		if s.IsCorrupt(m) { // No decision may count on a member with wrong data.
+			s.View.Members[i].Healthy = false
+		}
 		if complaint := s.View.Complaints[m.ID]; complaint != "" {
 			logWhile(v1alpha1.ConditionReady).Info("a member is unhealthy", "member", m.Label(), "why", complaint)
 		}

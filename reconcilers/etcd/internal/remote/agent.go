@@ -20,8 +20,8 @@ import (
 
 const (
 	diskTimeout = 5 * time.Second
-	// An agent that needs longer than oldEntriesTimeout for a large log has the answer ready the next time.
-	oldEntriesTimeout = 10 * time.Second
+	// An agent that needs longer than scanTimeout for a large WAL or database has the answer ready the next time.
+	scanTimeout = 10 * time.Second
 )
 
 // DiskReport returns the report of the agent of an ordinal. It is zero after an error.
@@ -60,9 +60,16 @@ func (c *Client) Disk(ctx context.Context, ordinal int) v1alpha1.MemberDisk {
 
 // OldEntries asks the agent of an ordinal whether its WAL has entries that etcd 3.5 wrote.
 func (c *Client) OldEntries(ctx context.Context, ordinal int) (rejoin.Witness, error) {
-	ctx, cancel := context.WithTimeout(ctx, oldEntriesTimeout)
+	ctx, cancel := context.WithTimeout(ctx, scanTimeout)
 	defer cancel()
 	return agent.AskOldEntries(ctx, c.agentClient(), c.agentAddress(ordinal))
+}
+
+// Damage asks the agent of an ordinal whether its WAL or its database is damaged.
+func (c *Client) Damage(ctx context.Context, ordinal int) (rejoin.Witness, error) {
+	ctx, cancel := context.WithTimeout(ctx, scanTimeout)
+	defer cancel()
+	return agent.AskDamage(ctx, c.agentClient(), c.agentAddress(ordinal))
 }
 
 func (c *Client) agentAddress(ordinal int) string {

@@ -13,6 +13,7 @@ import (
 	"net/http"
 	"net/netip"
 
+	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	corev1 "k8s.io/api/core/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -34,13 +35,23 @@ type Conn interface {
 type Maintainer interface {
 	Compact(context.Context) (revision int64, err error)
 	Defragment(context.Context) error
-	Disarm(ctx context.Context, member uint64) error
+	Disarm(ctx context.Context, member uint64, alarm etcdserverpb.AlarmType) error
 	Downgrade(ctx context.Context, to string) error
 	EndDowngrade(context.Context) error
 	PadLog(ctx context.Context, entries int) error
 }
 
-var _ Maintainer = (*etcdclient.Client)(nil)
+// Comparer has the optional methods of a Conn without which the members' data is never compared.
+type Comparer interface {
+	Revision(context.Context) (int64, error)
+	CompactedRevision(context.Context) (int64, error)
+	Hash(ctx context.Context, revision int64) (hash uint32, compacted int64, err error)
+}
+
+var (
+	_ Maintainer = (*etcdclient.Client)(nil)
+	_ Comparer   = (*etcdclient.Client)(nil)
+)
 
 // Client calls the members of one Etcd.
 type Client struct {
@@ -100,6 +111,24 @@ func (c *Client) Maintain(ctx context.Context, at guard.Member, call func(Mainta
 		return call(m)
 	}
 	return errors.ErrUnsupported
+}
+
+// Compare connects to each of the members, and passes the connections in the same order.
+func (c *Client) Compare(ctx context.Context, members []guard.Member, call func([]Comparer) error) error {
+	var comparers []Comparer
+	for _, m := range members {
+		conn, err := c.connect(ctx, c.State.View.ClientURLs[m.ID])
+		if err != nil {
+			return err
+		}
+		defer Close(conn)
+		comparer, ok := conn.(Comparer)
+		if !ok {
+			return errors.ErrUnsupported
+		}
+		comparers = append(comparers, comparer)
+	}
+	return call(comparers)
 }
 
 // Lock takes the lock in etcd with which Etcds that share a cluster take turns.

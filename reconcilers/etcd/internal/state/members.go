@@ -2,7 +2,9 @@ package state
 
 import (
 	"slices"
+	"time"
 
+	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/quorate/quorate/api/v1alpha1"
@@ -74,6 +76,31 @@ func (s *Observed) IsVoter(ordinal int) bool {
 	return slices.ContainsFunc(s.Etcd.Status.Members, func(m v1alpha1.EtcdMember) bool {
 		return m.Name == s.Names.Pod(ordinal) && m.Role == v1alpha1.RoleVoter
 	})
+}
+
+// IsCorrupt reports whether a majority has contradicted a member's data.
+func (s *Observed) IsCorrupt(m guard.Member) bool {
+	return slices.Contains(s.Etcd.Status.Repair.CorruptMembers, etcdclient.FormatID(m.ID))
+}
+
+// UnhealthySince returns when an unhealthy member was first seen unhealthy, which may be now.
+func (s *Observed) UnhealthySince(m guard.Member) time.Time {
+	for _, known := range s.Etcd.Status.Members {
+		if known.ID == etcdclient.FormatID(m.ID) && !known.UnhealthySince.IsZero() {
+			return known.UnhealthySince.Time
+		}
+	}
+	return s.Clock.Now()
+}
+
+// Alarmed returns the IDs of the members that have raised an alarm, including removed ones. It needs a View.
+func (s *Observed) Alarmed(alarm etcdserverpb.AlarmType) (ids []uint64) {
+	for id, alarms := range s.View.Alarms {
+		if slices.Contains(alarms, alarm.String()) {
+			ids = append(ids, id)
+		}
+	}
+	return ids
 }
 
 // CanSpare reports whether the other members keep the quorum without the member of an ordinal.

@@ -56,6 +56,23 @@ type Memory struct {
 	PaddedAt, CompactedAt, FailedAt, AnalyzedAt time.Time
 	// Failure describes what failed at FailedAt, and Contents what filled the database at AnalyzedAt.
 	Failure, Contents string
+	Comparison        Comparison
+	// HasFreeNode is whether a member could have been scheduled with a new volume at NodesListedAt.
+	NodesListedAt time.Time
+	HasFreeNode   bool
+}
+
+// Comparison describes the last comparison of the members' data.
+type Comparison struct {
+	// At is when it was made, and HashedAt when the hashes were last found identical.
+	At, HashedAt time.Time
+	// Situation identifies the etcd processes that took part, and their alarms.
+	Situation string
+	// Suspected is its finding, if the next comparison has to confirm one.
+	Suspected *guard.DataVerdict
+	// Compaction is the revision of the last compaction. UnhashedCompaction is that revision if the next
+	// comparison is to hash it.
+	Compaction, UnhashedCompaction int64
 }
 
 // Now returns the time with the precision of the API.
@@ -89,6 +106,9 @@ func (s *Observed) IsOrphan(o metav1.Object) bool {
 func (s *Observed) IsPaused() bool {
 	return s.Etcd.Spec.Paused && s.Etcd.DeletionTimestamp.IsZero() && s.Etcd.Status.Recovery == nil
 }
+
+// IsAutoRepairOn returns spec.autoRepair, or its default.
+func (s *Observed) IsAutoRepairOn() bool { return ptr.Deref(s.Etcd.Spec.AutoRepair, true) }
 
 // HasFormed reports whether the Etcd has a cluster, and so something to lose.
 func (s *Observed) HasFormed() bool { return s.Etcd.Status.ClusterID != "" }

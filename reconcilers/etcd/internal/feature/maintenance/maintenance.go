@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/dustin/go-humanize"
@@ -50,7 +49,7 @@ func (r *Reconciler) CompactAndDefragment(ctx context.Context) error {
 	if s.View == nil || r.Act.HasActed() || !diagnose.IsSteady(s) || s.Clock.Since(memory.FailedAt) < failureBackoff {
 		return nil
 	}
-	full := len(fullMembers(s)) > 0
+	full := len(s.Alarmed(etcdserverpb.AlarmType_NOSPACE)) > 0
 	_, worthwhile := guard.NextToDefragment(s.View.Members, desired.Quota(s), full)
 	if memory.Failure = ""; !full {
 		memory.AnalyzedAt, memory.Contents = time.Time{}, ""
@@ -95,16 +94,6 @@ func (r *Reconciler) freeSpace(ctx context.Context, action *act.Action, full boo
 		memory.AnalyzedAt, memory.Contents = s.Clock.Now(), r.describeContents(ctx)
 	}
 	return nil
-}
-
-// fullMembers returns the IDs of the members that have raised NOSPACE.
-func fullMembers(s *state.Observed) (ids []uint64) {
-	for id, alarms := range s.View.Alarms {
-		if slices.Contains(alarms, etcdserverpb.AlarmType_NOSPACE.String()) {
-			ids = append(ids, id)
-		}
-	}
-	return ids
 }
 
 func largestMember(s *state.Observed) (out guard.Member) {
@@ -152,8 +141,8 @@ func (r *Reconciler) defragment(ctx context.Context, member guard.Member) error 
 
 func (r *Reconciler) disarm(ctx context.Context) error {
 	s := r.State
-	for _, id := range fullMembers(s) {
-		if err := r.Remote.Maintain(ctx, s.Leader(), func(m remote.Maintainer) error { return m.Disarm(ctx, id) }); err != nil {
+	for _, id := range s.Alarmed(etcdserverpb.AlarmType_NOSPACE) {
+		if err := r.Remote.Maintain(ctx, s.Leader(), func(m remote.Maintainer) error { return m.Disarm(ctx, id, etcdserverpb.AlarmType_NOSPACE) }); err != nil {
 			return err
 		}
 	}

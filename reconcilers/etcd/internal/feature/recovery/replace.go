@@ -189,6 +189,7 @@ func (r *Reconciler) commit(ctx context.Context, seeded seed.Result) error {
 	lineage.Revision = seeded.Revision
 	status.Lineage = &lineage
 	status.ClusterID, status.Members, status.RemovedMembers = etcdclient.FormatID(uint64(seeded.ClusterID)), nil, nil
+	status.Repair = v1alpha1.RepairStatus{}
 	status.Recovery.Step, status.Recovery.Since = v1alpha1.RecoveryRejoining, r.State.Now()
 	text := fmt.Sprintf("Created cluster %s on %s at revision %d.", status.ClusterID, status.Recovery.Founder.Name, seeded.Revision)
 	r.Out.Inform(v1alpha1.ReasonRestored, text)

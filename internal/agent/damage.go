@@ -1,0 +1,71 @@
+package agent
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/guard/rejoin"
+)
+
+// CorruptMembersFile is beside the configuration file, and lists the IDs of the members whose data is
+// wrong, separated by commas. It is a file of its own because older agents reject unknown fields.
+const CorruptMembersFile = "corrupt-members"
+
+const (
+	damagePath = "/damage"
+	// damageFor is how long an answer is given again. A check reads the whole database.
+	damageFor = time.Minute
+)
+
+var errCorrupt = errors.New("this member's data differs from that of the other members")
+
+// checkNotCorrupt keeps a member with wrong data out of the client Service.
+func (a *Agent) checkNotCorrupt(dataDir string) error {
+	ids, err := os.ReadFile(filepath.Join(filepath.Dir(a.ConfigFile), CorruptMembersFile))
+	if err == nil && slices.Contains(strings.Split(string(ids), ","), rejoin.ReadDisk(dataDir).MemberID.String()) {
+		return errCorrupt
+	}
+	return nil
+}
+
+// damage answers Yes if the WAL or the database is not as etcd writes it.
+func (a *Agent) damage(ctx context.Context) rejoin.Witness {
+	c, _, err := a.load()
+	if err != nil {
+		return rejoin.Witness{Answer: rejoin.Unreadable, Why: err.Error()}
+	}
+	switch found := rejoin.ReadDisk(c.DataDir); found.State {
+	case rejoin.UnreadableWAL:
+		return rejoin.Witness{Answer: rejoin.Yes, Why: found.Why}
+	case rejoin.HasWAL:
+		if _, err := rejoin.ReadEnd(ctx, c.DataDir, found.MemberID, true); err != nil && ctx.Err() == nil {
+			return rejoin.Witness{Answer: rejoin.Yes, Why: err.Error()}
+		}
+	}
+	return a.Witnesses.Damaged(ctx, c.DataDir)
+}
+
+// AskDamage asks the agent at host:port whether its member's files are damaged. It fails if the agent
+// cannot tell, for example because a running etcd has locked the database.
+func AskDamage(ctx context.Context, client *http.Client, address string) (rejoin.Witness, error) {
+	return askWitness(ctx, client, address, damagePath)
+}
+
+// busyWithin is how recently etcd must have written a temporary database to count as busy.
+const busyWithin = time.Minute
+
+// isBusy reports whether etcd is defragmenting (db.tmp*) or receiving a snapshot (tmp*, *.snap.db).
+func isBusy(dataDir string) bool {
+	files, _ := os.ReadDir(filepath.Join(dataDir, "member", "snap")) // Without the directory, nothing is written.
+	return slices.ContainsFunc(files, func(file fs.DirEntry) bool {
+		info, err := file.Info()
+		return err == nil && (strings.Contains(file.Name(), "tmp") || strings.HasSuffix(file.Name(), ".snap.db")) && time.Since(info.ModTime()) < busyWithin
+	})
+}

@@ -1,0 +1,108 @@
+package etcd
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"go.etcd.io/etcd/api/v3/etcdserverpb"
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard/rejoin"
+)
+
+// checkInterval is a little longer than the time between two comparisons.
+const checkInterval = 6 * time.Minute
+
+func TestMemberWithWrongDataIsReplaced(t *testing.T) {
+	for ordinal := range 3 { // One of them is the leader.
+		l := settledLife(t, 3)
+		l.withDatabase()
+		others := l.unchanged((ordinal+1)%3, (ordinal+2)%3)
+		l.diskOf(ordinal).wrong = true
+		l.passFor(checkInterval + 3*time.Minute)
+		l.wantReady()
+		if others(); l.diskOf(ordinal).wrong || l.events("MemberCorrupt") != 1 || len(l.etcd().Status.Repair.CorruptMembers) > 0 {
+			l.fatal("want one warning and a new volume")
+		}
+	}
+}
+
+func TestCorruptMemberIsIsolatedWithoutAutoRepair(t *testing.T) {
+	l := settledLife(t, 3)
+	l.withDatabase()
+	l.edit(func(s *v1alpha1.EtcdSpec) { s.AutoRepair = new(false) })
+	l.diskOf(1).wrong = true
+	check := l.unchanged(0, 1, 2)
+	l.passFor(3 * checkInterval)
+	check()
+	l.wantStatus("its data differs", replaceMain1)
+	if got, want := one[*corev1.ConfigMap](l.apiStore, "main-guard").Data["corrupt-members"], rejoin.ID(l.seat(1).ID).String(); got != want {
+		t.Errorf("the agents take %q out of the Service, want %q", got, want)
+	}
+	sources, err := l.r.Members(t.Context(), l.etcd())
+	if noError(t, err); len(sources) != 2 {
+		t.Errorf("a backup has %d sources, want the two good members", len(sources))
+	}
+}
+
+func TestNothingIsDeletedWithoutAMajority(t *testing.T) {
+	l := settledLife(t, 3)
+	d, check := l.withDatabase(), l.unchanged(0, 1, 2)
+	d.hashes["main-1"], d.hashes["main-2"] = 11, 22
+	l.passFor(3 * checkInterval)
+	check()
+	l.wantStatus("ERR_DATA_MISMATCH", "no majority")
+	clear(d.hashes)
+	l.passFor(checkInterval)
+	l.wantReady()
+}
+
+func TestOneDifferentHashIsNotEnough(t *testing.T) {
+	l := settledLife(t, 3)
+	d, check := l.withDatabase(), l.unchanged(0, 1, 2)
+	d.hashes["main-1"] = 11
+	for i := 0; i < longest && len(d.hashed) == 0; i++ {
+		l.pass()
+	}
+	clear(d.hashes)
+	if l.passFor(checkInterval); len(d.hashed) == 0 || l.events("MemberCorrupt") > 0 {
+		l.fatal("want a comparison, and no warning")
+	}
+	check()
+}
+
+// The alarm may name another member than the one with the wrong data, or nothing may be wrong.
+func TestCorruptAlarmIsDisarmed(t *testing.T) {
+	for _, c := range []struct {
+		alarmed int
+		wrong   bool
+	}{{1, true}, {0, true}, {0, false}} {
+		l := settledLife(t, 3)
+		d, good, volume := l.withDatabase(), l.unchanged(0, 2), l.claim(1).UID
+		l.diskOf(1).wrong, d.alarms[l.seat(c.alarmed).ID] = c.wrong, etcdserverpb.AlarmType_CORRUPT
+		l.passFor(4 * time.Minute)
+		l.wantReady()
+		if good(); len(d.alarms) > 0 || (l.claim(1).UID != volume) != c.wrong {
+			l.fatal(fmt.Sprintf("%+v: want no alarm, and a new volume only for wrong data", c))
+		}
+	}
+}
+
+// Hashing stalls a member, so a large database is compared by the hash that its last compaction has left.
+func TestLargeDatabaseIsHashedOnlyAtCompactions(t *testing.T) {
+	l := settledLife(t, 3)
+	d := l.withDatabase()
+	d.resize(200<<20, 200<<20)
+	l.passFor(checkInterval)
+	d.compacted = 500
+	if l.passFor(time.Hour); !slices.Equal(d.hashed, []int64{500, 500, 500}) {
+		t.Errorf("hashed at %v, want each member once at the compaction", d.hashed)
+	}
+	l.clock.SetTime(l.clock.Now().Add(24 * time.Hour))
+	if l.passFor(time.Hour); len(d.hashed) != 6 || d.hashed[5] != currentRevision {
+		t.Errorf("hashed at %v, want one full comparison after a day without a compaction", d.hashed)
+	}
+}

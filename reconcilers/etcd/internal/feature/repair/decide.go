@@ -1,0 +1,126 @@
+package repair
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+)
+
+// symptom is what ails a member, as far as it decides on the repair.
+type symptom int
+
+const (
+	// other has no automatic repair, such as an image that cannot be pulled.
+	other symptom = iota
+	// unreachable is a ready pod: its agent reads through the member, but the manager cannot.
+	unreachable
+	nodeOff
+	// unschedulable is a pod without a node, whose volume's Node may or may not exist.
+	unschedulable
+	busy
+	hanging
+	crashing
+	corrupt
+)
+
+// facts describe one unhealthy member of a cluster that has a quorum without it.
+type facts struct {
+	name    string
+	symptom symptom
+	// unhealthyFor counts from when the member became unhealthy, the quorum returned, its pod was created
+	// or another repair was decided, whichever came last.
+	unhealthyFor, deadline time.Duration
+	// damage says what is wrong with the member's files, or is empty.
+	damage string
+	// nodeAbsentFor is negative if the volume's Node exists, or the volume is not tied to one.
+	nodeAbsentFor time.Duration
+	hasFreeNode   bool
+	// restarted is set if a repair has restarted the member since it became unhealthy.
+	restarted bool
+	// repeats counts the earlier repairs of this member within repeatWindow deadlines.
+	repeats map[v1alpha1.RepairAction]int
+	enabled bool
+	// command replaces the member by hand.
+	command string
+}
+
+const (
+	// maxRepeats bounds the restarts, and the replacements, of one member within repeatWindow deadlines.
+	// A fault that keeps coming back is not in the member, and needs a person.
+	maxRepeats   = 3
+	repeatWindow = 24
+)
+
+// decision is zero if there is nothing to do and nothing to add to the diagnosis.
+type decision struct {
+	// action is empty if the member is left alone for now.
+	action v1alpha1.RepairAction
+	// text is the reason for the action, or else a message for the status.
+	text string
+	// needsPerson is set if the member will stay unhealthy without one.
+	needsPerson bool
+}
+
+// decide gives up a volume only if its data is shown to be damaged or wrong, or its Node is gone.
+func decide(f facts) decision {
+	late := f.unhealthyFor >= f.deadline
+	wait := func(format string, args ...any) decision { return decision{text: fmt.Sprintf(format, args...)} }
+	switch {
+	case f.symptom == corrupt:
+		return f.act(v1alpha1.RepairReplace, "its data differs from that of the majority")
+	case f.symptom == unreachable:
+		return wait("Pod %s is ready, so only the manager cannot reach it, and Quorate does not repair it. Check the network between them.", f.name)
+	case f.symptom == nodeOff:
+		return decision{needsPerson: late, text: fmt.Sprintf("The node of member %s is not ready, and Quorate waits for it. If it is gone for good, replace the member: %s --force", f.name, f.command)}
+	case f.symptom == unschedulable && f.nodeAbsentFor >= 0:
+		return f.decideAbsentNode()
+	case f.symptom == unschedulable && late:
+		return decision{needsPerson: true, text: fmt.Sprintf("Member %s cannot be scheduled. If no node that can mount its volume will come back, replace the member: %s", f.name, f.command)}
+	case f.symptom == busy:
+		return wait("Member %s is defragmenting or receiving a snapshot, and Quorate waits for it.", f.name)
+	case f.symptom != hanging && f.symptom != crashing:
+		return decision{}
+	case f.damage != "" && late:
+		return f.act(v1alpha1.RepairReplace, "its volume is damaged: "+f.damage)
+	case f.symptom == hanging && !f.restarted && late:
+		return f.act(v1alpha1.RepairRestart, fmt.Sprintf("etcd has not responded for %s", f.deadline))
+	case f.symptom == hanging && late:
+		return decision{needsPerson: true, text: fmt.Sprintf("Member %s is still unhealthy after a restart, and its volume shows no damage. Check its logs and its network, or replace the member: %s", f.name, f.command)}
+	case f.symptom == hanging && !f.restarted && f.enabled:
+		return wait("Quorate will restart pod %s if its member stays unhealthy for %s.", f.name, f.deadline)
+	case f.symptom == crashing && !late && f.enabled:
+		return wait("Quorate will replace member %s if it keeps crashing for %s and its volume is damaged.", f.name, f.deadline)
+	}
+	return decision{}
+}
+
+func (f facts) decideAbsentNode() decision {
+	problem := fmt.Sprintf("The volume of member %s is on a Node that does not exist", f.name)
+	switch {
+	case !f.enabled: // act gives the command.
+	case f.nodeAbsentFor < f.deadline:
+		return decision{text: fmt.Sprintf("%s. Quorate will replace the member once the Node has been absent for %s.", problem, f.deadline)}
+	case !f.hasFreeNode:
+		return decision{needsPerson: true, text: problem + ", and no other node can run it. Add a node, and Quorate replaces the member."}
+	case f.unhealthyFor < f.deadline:
+		return decision{text: problem + ". Quorate repairs one member at a time."}
+	}
+	return f.act(v1alpha1.RepairReplace, "its volume is on a Node that no longer exists")
+}
+
+// act returns the action, or a message if the spec or the limit on repeats forbids it.
+func (f facts) act(action v1alpha1.RepairAction, why string) decision {
+	var obstacle string
+	switch {
+	case !f.enabled:
+		obstacle = "spec.autoRepair is false"
+	case f.repeats[action] >= maxRepeats:
+		obstacle = fmt.Sprintf("it has already done so %d times within %s; check the node and its storage", maxRepeats, repeatWindow*f.deadline)
+	default:
+		return decision{action: action, text: why}
+	}
+	return decision{needsPerson: true, text: fmt.Sprintf("Member %s needs a repair: %s. Quorate does not %s it, because %s. To replace the member, run: %s",
+		f.name, why, strings.ToLower(string(action)), obstacle, f.command)}
+}

@@ -1,0 +1,94 @@
+package repair
+
+import (
+	"context"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/go-logr/logr"
+	corev1 "k8s.io/api/core/v1"
+	corev1helpers "k8s.io/component-helpers/scheduling/corev1"
+	"k8s.io/component-helpers/scheduling/corev1/nodeaffinity"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	etcdclient "github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/reconcilers/cycle"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/diagnose"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
+)
+
+// nodesInterval spaces out the lists of all Nodes, which are not cached.
+const nodesInterval = 15 * time.Second
+
+// recordAbsentNodes keeps status.repair.absentNodes current for these unhealthy members.
+func (r *Reconciler) recordAbsentNodes(ctx context.Context, ordinals []int) error {
+	s, status := r.State, &r.Out.Status.Repair
+	ordinals = slices.DeleteFunc(slices.Clone(ordinals), func(i int) bool { return diagnose.Unschedulable(s.Pod(i)) == nil })
+	if len(ordinals) > 0 && s.Clock.Since(s.Memory.NodesListedAt) < nodesInterval {
+		return nil
+	}
+	var absent []v1alpha1.AbsentNode
+	var nodes *corev1.NodeList
+	for _, i := range ordinals {
+		volume, err := cycle.Get[corev1.PersistentVolume](ctx, r.Live, client.ObjectKey{Name: s.PVC(i).Spec.VolumeName})
+		if err != nil {
+			return err
+		}
+		if volume == nil || !isTiedToNode(volume) {
+			continue
+		}
+		if nodes == nil {
+			nodes = &corev1.NodeList{}
+			if err := r.Live.List(ctx, nodes); err != nil {
+				return fmt.Errorf("list the Nodes: %w", err)
+			}
+		}
+		if slices.ContainsFunc(nodes.Items, func(node corev1.Node) bool { return canMount(&node, volume) }) {
+			continue
+		}
+		m, _ := s.Member(i)
+		entry := v1alpha1.AbsentNode{ID: etcdclient.FormatID(m.ID), Since: s.Now()}
+		if known := slices.IndexFunc(status.AbsentNodes, func(e v1alpha1.AbsentNode) bool { return e.ID == entry.ID }); known >= 0 {
+			entry = status.AbsentNodes[known]
+		}
+		absent = append(absent, entry)
+		s.Memory.HasFreeNode = slices.ContainsFunc(nodes.Items, func(node corev1.Node) bool { return canRun(&node, s.Pod(i), s.Pods) })
+	}
+	if status.AbsentNodes = absent; len(ordinals) > 0 {
+		s.Memory.NodesListedAt = s.Clock.Now()
+	}
+	return nil
+}
+
+// isTiedToNode is false for a network volume, which outlives the nodes of its zone. Drivers of local
+// volumes have their own labels, such as topology.topolvm.io/node and openebs.io/nodename.
+func isTiedToNode(volume *corev1.PersistentVolume) bool {
+	affinity := volume.Spec.NodeAffinity
+	return affinity != nil && affinity.Required != nil && slices.ContainsFunc(affinity.Required.NodeSelectorTerms, func(term corev1.NodeSelectorTerm) bool {
+		return len(term.MatchFields) > 0 || slices.ContainsFunc(term.MatchExpressions, func(e corev1.NodeSelectorRequirement) bool {
+			return slices.Contains([]string{"hostname", "node", "nodename", "nodeid"}, strings.ToLower(path.Base(e.Key)))
+		})
+	})
+}
+
+// canMount is true in case of doubt.
+func canMount(node *corev1.Node, volume *corev1.PersistentVolume) bool {
+	matches, err := corev1helpers.MatchNodeSelectorTerms(node, volume.Spec.NodeAffinity.Required)
+	return matches || err != nil
+}
+
+// canRun reports whether a node could take the pod with a new volume. It does not check free CPU and memory.
+func canRun(node *corev1.Node, pod *corev1.Pod, members []corev1.Pod) bool {
+	ready := slices.ContainsFunc(node.Status.Conditions, func(c corev1.NodeCondition) bool {
+		return c.Type == corev1.NodeReady && c.Status == corev1.ConditionTrue
+	})
+	selected, _ := nodeaffinity.GetRequiredNodeAffinity(pod).Match(node) // An invalid selector matches nothing.
+	_, tainted := corev1helpers.FindMatchingUntoleratedTaint(logr.Discard(), node.Spec.Taints, pod.Spec.Tolerations,
+		func(t *corev1.Taint) bool { return t.Effect != corev1.TaintEffectPreferNoSchedule }, true)
+	taken := render.RequiresOwnNode(pod) && slices.ContainsFunc(members, func(p corev1.Pod) bool { return p.Spec.NodeName == node.Name })
+	return ready && selected && !node.Spec.Unschedulable && !tainted && !taken
+}

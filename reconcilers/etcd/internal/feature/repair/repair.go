@@ -1,0 +1,245 @@
+// Package repair handles a member that stays unhealthy while the others have a quorum: it waits,
+// restarts the member, or replaces it. Each repair is recorded in status.repair.history first.
+package repair
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"go.etcd.io/etcd/api/v3/etcdserverpb"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard"
+	"github.com/quorate/quorate/guard/rejoin"
+	"github.com/quorate/quorate/internal/conditions"
+	etcdclient "github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/act"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/diagnose"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/remote"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
+)
+
+// Remover removes a member from the cluster, if the quorum allows it.
+type Remover interface {
+	RemoveNext(ctx context.Context, candidates []guard.Member) error
+}
+
+// Reconciler has the repair steps for one reconcile.
+type Reconciler struct {
+	State   *state.Observed
+	Out     *state.Outcome
+	Remote  *remote.Client
+	Act     *act.Actor
+	Live    client.Reader
+	Remover Remover
+}
+
+// maxHistory is the most that status.repair.history can hold.
+const maxHistory = 64
+
+// DeleteReplacedVolume deletes the PVC and the pod of a member that a repair has removed. The agent
+// cannot ask for that, since it may be unable to run or to read the volume.
+func (r *Reconciler) DeleteReplacedVolume(ctx context.Context) error {
+	s := r.State
+	for i := range min(s.Replicas(), s.SetReplicas()) {
+		pvc, pod := s.PVC(i), s.Pod(i)
+		if _, listed := s.Member(i); s.View == nil || listed || pvc == nil || !isRecorded(s, pvc.UID) {
+			continue
+		}
+		hasPod := pod != nil && pod.DeletionTimestamp.IsZero()
+		if !pvc.DeletionTimestamp.IsZero() && !hasPod {
+			continue
+		}
+		action, err := r.Act.Begin(ctx)
+		if action == nil {
+			return err
+		}
+		r.Out.AgainWithin(state.RequeueImmediate)
+		if err := action.DeletePVCs(ctx, pvc); err != nil || !hasPod {
+			return err
+		}
+		return action.DeletePod(ctx, pod)
+	}
+	return nil
+}
+
+func isRecorded(s *state.Observed, uid types.UID) bool {
+	return slices.ContainsFunc(s.Etcd.Status.Repair.History, func(e v1alpha1.MemberRepair) bool { return e.UID == string(uid) })
+}
+
+// RepairMember takes the next step for one unhealthy member, and says what happens to the others.
+func (r *Reconciler) RepairMember(ctx context.Context) error {
+	s, status := r.State, &r.Out.Status.Repair
+	status.History = slices.DeleteFunc(status.History, func(e v1alpha1.MemberRepair) bool {
+		return s.Clock.Since(e.At.Time) >= repeatWindow*s.ProgressDeadline()
+	})
+	if s.View == nil || r.Act.HasActed() || r.Out.ChangesHeld || len(s.ForeignMembers()) > 0 {
+		return nil
+	}
+	ordinals := candidates(s)
+	if err := r.recordAbsentNodes(ctx, ordinals); err != nil {
+		return err
+	}
+	for _, i := range ordinals {
+		switch d := decide(r.examine(ctx, i)); {
+		case d.action != "" && !r.Act.HasActed():
+			if err := r.repair(ctx, i, d); err != nil {
+				return err
+			}
+		case d.needsPerson:
+			r.Out.Fail(v1alpha1.ErrReplaceMember, d.text)
+		case d.action == "":
+			r.Out.Activity = cmp.Or(r.Out.Activity, d.text)
+		}
+	}
+	return nil
+}
+
+// candidates returns the ordinals of the unhealthy members that the quorum can spare. It leaves out
+// those that other steps handle: a Terminating PVC, and a pod that the rolling update will restart.
+func candidates(s *state.Observed) (ordinals []int) {
+	for i := range min(s.Replicas(), s.SetReplicas()) {
+		m, listed := s.Member(i)
+		pod := s.Pod(i)
+		if pvc, _ := s.BoundPVC(i); listed && !m.Healthy && pod != nil && pvc != nil && s.CanSpare(i) &&
+			(state.IsUpToDate(pod, s.Set) || s.IsCorrupt(m) || diagnose.IsOnLostNode(s, pod)) {
+			ordinals = append(ordinals, i)
+		}
+	}
+	return ordinals
+}
+
+// examine asks the agent only once its answer matters.
+func (r *Reconciler) examine(ctx context.Context, ordinal int) facts {
+	s, pod := r.State, r.State.Pod(ordinal)
+	f := factsOf(s, ordinal)
+	if f.unhealthyFor < f.deadline || f.symptom != hanging && f.symptom != crashing {
+		return f
+	}
+	if report, _ := r.Remote.DiskReport(ctx, ordinal); report.Busy && f.symptom == hanging { // A frozen agent reports nothing.
+		f.symptom = busy
+		return f
+	}
+	// Until a pod has served with the template, the template may be what makes etcd fail.
+	suspect := !s.IsTemplateVerified() && !diagnose.HasServedSincePrepared(pod)
+	if found, err := r.Remote.Damage(ctx, ordinal); err == nil && found.Answer == rejoin.Yes {
+		f.damage = found.Why
+	} else if suspect {
+		f.symptom = other
+	} else {
+		f.damage = diagnose.ReportedDamage(pod)
+	}
+	return f
+}
+
+func factsOf(s *state.Observed, ordinal int) facts {
+	m, _ := s.Member(ordinal)
+	pod, id, since := s.Pod(ordinal), etcdclient.FormatID(m.ID), s.UnhealthySince(m)
+	f := facts{
+		name: pod.Name, symptom: symptomOf(s, m, pod), deadline: s.ProgressDeadline(), nodeAbsentFor: -1, hasFreeNode: s.Memory.HasFreeNode,
+		repeats: map[v1alpha1.RepairAction]int{}, enabled: s.IsAutoRepairOn(), command: diagnose.ReplaceCommand(s.Names, ordinal),
+	}
+	starts := []time.Time{since, pod.CreationTimestamp.Time}
+	if quorate := s.Condition(v1alpha1.ConditionQuorate); quorate != nil && quorate.Status == metav1.ConditionTrue {
+		starts = append(starts, quorate.LastTransitionTime.Time)
+	} else {
+		starts = append(starts, s.Clock.Now())
+	}
+	for _, e := range s.Etcd.Status.Repair.History {
+		if e.UID == string(pod.UID) || e.UID == string(s.PVC(ordinal).UID) { // This repair has yet to be carried out.
+			continue
+		}
+		starts = append(starts, e.At.Time)
+		if e.Member == pod.Name {
+			f.repeats[e.Action]++
+		}
+		f.restarted = f.restarted || e.ID == id && !e.At.Time.Before(since)
+	}
+	f.unhealthyFor = s.Clock.Since(slices.MaxFunc(starts, time.Time.Compare))
+	for _, absent := range s.Etcd.Status.Repair.AbsentNodes {
+		if absent.ID == id {
+			f.nodeAbsentFor = s.Clock.Since(absent.Since.Time)
+		}
+	}
+	return f
+}
+
+func symptomOf(s *state.Observed, m guard.Member, pod *corev1.Pod) symptom {
+	switch {
+	case s.IsCorrupt(m):
+		return corrupt
+	case diagnose.IsOnLostNode(s, pod):
+		return nodeOff
+	case !pod.DeletionTimestamp.IsZero(), slices.Contains(s.Alarmed(etcdserverpb.AlarmType_CORRUPT), m.ID):
+		return other
+	case conditions.IsPodReady(pod):
+		// A probe takes a while to fail.
+		if s.Clock.Since(s.UnhealthySince(m)) < diagnose.StartTimeout {
+			return other
+		}
+		return unreachable
+	case diagnose.Unschedulable(pod) != nil:
+		return unschedulable
+	case diagnose.EtcdCrash(s, pod) != "":
+		return crashing
+	case diagnose.IsEtcdRunning(s, pod):
+		return hanging
+	}
+	return other
+}
+
+func (r *Reconciler) repair(ctx context.Context, ordinal int, d decision) error {
+	s, status := r.State, &r.Out.Status.Repair
+	m, _ := s.Member(ordinal)
+	pod, uid := s.Pod(ordinal), s.Pod(ordinal).UID
+	if d.action == v1alpha1.RepairReplace {
+		if why := whyNotReplaced(s, m); why != "" {
+			r.Out.Await(fmt.Sprintf("Waiting to replace member %s: %s.", pod.Name, why))
+			return nil
+		}
+		uid = s.PVC(ordinal).UID
+	}
+	action, err := r.Act.Begin(ctx)
+	if action == nil {
+		return err
+	}
+	if !isRecorded(s, uid) {
+		status.History = append(status.History[max(0, len(status.History)+1-maxHistory):], v1alpha1.MemberRepair{
+			Member: pod.Name, ID: etcdclient.FormatID(m.ID), Action: d.action, UID: string(uid), At: s.Now(),
+		})
+		if d.action == v1alpha1.RepairReplace {
+			r.Out.Warn(v1alpha1.EventMemberReplaced, fmt.Sprintf("Replacing member %s and its volume: %s.", pod.Name, d.text))
+		} else {
+			r.Out.Warn(v1alpha1.EventPodRestarted, fmt.Sprintf("Restarting pod %s: %s.", pod.Name, d.text))
+		}
+		if err := r.Out.WriteStatus(ctx); err != nil {
+			return err
+		}
+	}
+	r.Out.Await(fmt.Sprintf("Repairing member %s: %s.", pod.Name, d.text))
+	if d.action == v1alpha1.RepairReplace {
+		return r.Remover.RemoveNext(ctx, []guard.Member{m})
+	}
+	return action.DeletePod(ctx, pod)
+}
+
+// whyNotReplaced is empty if the member can be replaced now. A corrupt member still votes, so it stays
+// while another one joins. A member that is down has to go first, because etcd adds no member meanwhile.
+func whyNotReplaced(s *state.Observed, m guard.Member) string {
+	if s.Etcd.Status.Downgrade != "" {
+		return "etcd accepts no new member during a downgrade"
+	}
+	for i := range min(s.Replicas(), s.SetReplicas()) {
+		if m.Version != "" && s.IsCorrupt(m) && !s.IsVoter(i) && !s.IsTrue(v1alpha1.ConditionStalled) && len(s.Alarmed(etcdserverpb.AlarmType_CORRUPT)) == 0 {
+			return s.Names.Pod(i) + " has to join first"
+		}
+	}
+	return ""
+}
