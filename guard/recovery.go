@@ -125,7 +125,8 @@ func (p RecoveryPlan) unrecoverable(e *v1alpha1.Etcd, order v1alpha1.EtcdOperati
 }
 
 // VotersLeft counts the voters of the last member list, and those of them that are neither given
-// up nor known to have lost their log. Without a list, every member counts as a voter.
+// up nor known to have lost their log. Without a list, every member counts as a voter. So does one that
+// is given up: agents join and promote their members without the controller, so the list may be out of date.
 func VotersLeft(e *v1alpha1.Etcd, givenUp []string) (left, voters int) {
 	var names []string
 	for _, m := range e.Status.Members {
@@ -135,7 +136,7 @@ func VotersLeft(e *v1alpha1.Etcd, givenUp []string) (left, voters int) {
 	}
 	lost := slices.Clone(givenUp)
 	for _, d := range disksOf(e) {
-		if len(e.Status.Members) == 0 {
+		if len(e.Status.Members) == 0 || slices.Contains(givenUp, d.Name) && !slices.Contains(names, d.Name) {
 			names = append(names, d.Name)
 		}
 		if d.State == v1alpha1.DiskEmpty || d.State == v1alpha1.DiskDamaged {

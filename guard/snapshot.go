@@ -27,13 +27,17 @@ const noticeWithin = 15 * time.Second
 // snapshot is worth waiting for.
 func SnapshotFailure(b *v1alpha1.EtcdBackup, waited, deadline time.Duration) string {
 	ready := meta.FindStatusCondition(b.Status.Conditions, v1alpha1.ConditionReady)
-	working := meta.FindStatusCondition(b.Status.Conditions, v1alpha1.ConditionReconciling)
-	taking := working != nil && working.Reason == v1alpha1.ReasonTakingSnapshot
 	switch {
-	case waited >= noticeWithin && !taking && ready != nil && ready.Status == metav1.ConditionFalse && ready.Reason != v1alpha1.ReasonNoSnapshot:
+	case waited >= noticeWithin && !IsTakingSnapshot(b) && ready != nil && ready.Status == metav1.ConditionFalse && ready.Reason != v1alpha1.ReasonNoSnapshot:
 		return fmt.Sprintf("EtcdBackup %s is not ready: %s", b.Name, ready.Message)
 	case waited >= deadline:
 		return fmt.Sprintf("EtcdBackup %s has not produced a verified snapshot within %s.", b.Name, deadline)
 	}
 	return ""
+}
+
+// IsTakingSnapshot reports whether a backup is at work.
+func IsTakingSnapshot(b *v1alpha1.EtcdBackup) bool {
+	working := meta.FindStatusCondition(b.Status.Conditions, v1alpha1.ConditionReconciling)
+	return working != nil && working.Reason == v1alpha1.ReasonTakingSnapshot
 }

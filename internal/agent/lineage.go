@@ -20,8 +20,8 @@ const ReplacedVariable = "QUORATE_REPLACED_CLUSTERS"
 const (
 	// SeedDir is the data directory of a new cluster's founder, until the agent moves it in.
 	SeedDir = "seed"
-	// replacedDir keeps the data of the cluster that was replaced last.
-	replacedDir = "member.replaced"
+	// ReplacedDir keeps the data of the cluster that was replaced last.
+	ReplacedDir = "member.replaced"
 	// clusterFile has the ID of the cluster for which the disk was last cleared.
 	clusterFile = "quorate-cluster"
 )
@@ -51,7 +51,7 @@ func (c *Config) follow(replaced []string) error {
 // retire puts aside the data of a replaced cluster. Data that does not say whose it is counts as
 // that on the first start after a restore.
 func (c *Config) retire(replaced []string) error {
-	mark, member, aside := filepath.Join(c.DataDir, clusterFile), filepath.Join(c.DataDir, "member"), filepath.Join(c.DataDir, replacedDir)
+	mark, member, aside := filepath.Join(c.DataDir, clusterFile), filepath.Join(c.DataDir, "member"), filepath.Join(c.DataDir, ReplacedDir)
 	marked, err := os.ReadFile(mark)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err

@@ -6,11 +6,15 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
+	"math"
 	"net/http"
+	"path/filepath"
 	"sync"
 	"time"
 
 	"github.com/quorate/quorate/guard/rejoin"
+	"github.com/quorate/quorate/internal/disk"
 )
 
 // AddressVariable has the host:port at which prepare says what is on the disk while it waits.
@@ -33,6 +37,9 @@ type DiskReport struct {
 	Index     uint64           `json:"index,omitempty"`
 	// Busy is set while etcd defragments or receives a snapshot.
 	Busy bool `json:"busy,omitempty"`
+	// Free is the volume's free space in bytes, and Reclaimable the size of what a restore may delete.
+	Free        int64 `json:"free,omitempty"`
+	Reclaimable int64 `json:"reclaimable,omitempty"`
 }
 
 func (a *Agent) diskHandler(ctx context.Context, running bool) http.Handler {
@@ -43,6 +50,10 @@ func (a *Agent) diskHandler(ctx context.Context, running bool) http.Handler {
 		}
 		found := rejoin.ReadDisk(c.DataDir)
 		report := DiskReport{Name: a.Name, Token: c.Cluster.Token, State: found.State, ClusterID: found.ClusterID, Busy: isBusy(c.DataDir)}
+		if free, err := disk.Free(filepath.Dir(c.DataDir)); err == nil {
+			report.Free = max(1, int64(min(free, math.MaxInt64))) //nolint:gosec // It is bounded. 0 would mean unknown.
+			report.Reclaimable = sizeOf(filepath.Join(c.DataDir, ReplacedDir)) + sizeOf(filepath.Join(c.DataDir, SeedDir))
+		}
 		if found.State != rejoin.HasWAL {
 			return report
 		}
@@ -58,6 +69,17 @@ func (a *Agent) diskHandler(ctx context.Context, running bool) http.Handler {
 		}
 		return report
 	}}
+}
+
+// sizeOf adds up the files below a directory, as far as they can be read.
+func sizeOf(dir string) (size int64) {
+	_ = filepath.Walk(dir, func(_ string, info fs.FileInfo, err error) error { // The function returns no error.
+		if err == nil && info.Mode().IsRegular() {
+			size += info.Size()
+		}
+		return nil
+	})
+	return size
 }
 
 // ServeDisk answers AskDisk until stop is called, for the time before Serve runs.

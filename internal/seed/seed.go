@@ -12,6 +12,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"time"
 
 	"github.com/quorate/quorate/guard/rejoin"
 	"github.com/quorate/quorate/internal/agent"
@@ -36,6 +37,10 @@ type Job struct {
 	Floor    int64     `json:"floor,omitempty"`
 	Snapshot *Snapshot `json:"snapshot,omitempty"`
 	Survivor *Survivor `json:"survivor,omitempty"`
+	// Access, if it is set, must work with the snapshot.
+	Access *Access `json:"access,omitempty"`
+	// CheckOnly opens the snapshot and builds nothing. It needs no volume.
+	CheckOnly bool `json:"checkOnly,omitempty"`
 }
 
 // Snapshot is one in an object store. Size and Sum are those of its plaintext, from metadata
@@ -62,6 +67,9 @@ type Result struct {
 // Run builds the seed in a member's data directory, in place of any earlier one. identityFile is
 // needed for a snapshot only.
 func (j Job) Run(ctx context.Context, dataDir, identityFile string, log *slog.Logger) (_ Result, err error) {
+	if j.CheckOnly && j.Snapshot != nil {
+		return Result{}, j.Snapshot.read(ctx, identityFile, 0, log, func(io.Reader) error { return nil })
+	}
 	seed := filepath.Join(dataDir, agent.SeedDir)
 	database, built := filepath.Join(seed, "db"), filepath.Join(seed, "built")
 	if err := errors.Join(os.RemoveAll(seed), os.MkdirAll(seed, 0o700)); err != nil {
@@ -71,7 +79,9 @@ func (j Job) Run(ctx context.Context, dataDir, identityFile string, log *slog.Lo
 	switch {
 	case j.Snapshot != nil:
 		log.Info("downloading the snapshot", "bytes", j.Snapshot.Size)
-		err = j.Snapshot.download(ctx, identityFile, database, log)
+		if err = j.Snapshot.download(ctx, identityFile, database, log); err == nil && j.Access != nil {
+			err = j.Access.check(database)
+		}
 	case j.Survivor != nil:
 		err = j.Survivor.catchUp(ctx, dataDir, database, log)
 	default:
@@ -99,6 +109,27 @@ func (j Job) Run(ctx context.Context, dataDir, identityFile string, log *slog.Lo
 }
 
 func (s *Snapshot) download(ctx context.Context, identityFile, to string, log *slog.Logger) error {
+	return s.read(ctx, identityFile, storePatience, log, func(plain io.Reader) error {
+		sum := sha256.New()
+		if err := save(to, io.TeeReader(io.LimitReader(plain, s.Size+1), sum), s.Size, log); err != nil {
+			return err
+		}
+		if fmt.Sprintf("sha256:%x", sum.Sum(nil)) != s.Sum {
+			return fmt.Errorf("%w: its checksum does not match its metadata", snapshot.ErrDamaged)
+		}
+		return nil
+	})
+}
+
+const (
+	// storePatience is how long an unreachable store is retried. The pod's restarts alone would give up
+	// within a minute.
+	storePatience = 3 * time.Minute
+	storeRetry    = 2 * time.Second
+)
+
+// read passes the decrypted snapshot to use.
+func (s *Snapshot) read(ctx context.Context, identityFile string, patience time.Duration, log *slog.Logger, use func(io.Reader) error) error {
 	identity, err := os.ReadFile(identityFile)
 	if err != nil {
 		return err
@@ -108,6 +139,14 @@ func (s *Snapshot) download(ctx context.Context, identityFile, to string, log *s
 		return err
 	}
 	object, err := s.Open(ctx)
+	for end := time.Now().Add(patience); errors.Is(err, store.ErrUnreachable) && time.Now().Before(end); object, err = s.Open(ctx) {
+		log.Info("waiting for the object store", "because", err)
+		select {
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		case <-time.After(storeRetry):
+		}
+	}
 	if err != nil {
 		return fmt.Errorf("download the snapshot: %w", err)
 	}
@@ -116,14 +155,7 @@ func (s *Snapshot) download(ctx context.Context, identityFile, to string, log *s
 	if err != nil {
 		return err
 	}
-	sum := sha256.New()
-	if err := save(to, io.TeeReader(io.LimitReader(plain, s.Size+1), sum), s.Size, log); err != nil {
-		return err
-	}
-	if fmt.Sprintf("sha256:%x", sum.Sum(nil)) != s.Sum {
-		return fmt.Errorf("%w: its checksum does not match its metadata", snapshot.ErrDamaged)
-	}
-	return nil
+	return use(plain)
 }
 
 const (
@@ -133,14 +165,29 @@ const (
 	progressEvery = 256 << 20
 )
 
-// save writes a database of the given size, if there is room for the restored copy too.
-func save(path string, from io.Reader, size int64, log *slog.Logger) (err error) {
-	free, err := disk.Free(filepath.Dir(path))
-	if err != nil {
+// RoomFor returns the free space that restoring a database of this size takes.
+func RoomFor(size int64) int64 { return 2*size + logRoom }
+
+// makeRoom gives up the data that an earlier restore has put aside, if this one does not fit otherwise.
+func makeRoom(dataDir string, needed uint64, log *slog.Logger) error {
+	free, err := disk.Free(dataDir)
+	if err != nil || free >= needed {
 		return err
 	}
-	if needed := uint64(2*size + logRoom); free < needed {
-		return fmt.Errorf("the volume has %d MiB free and needs %d MiB; expand its PVC", free>>20, needed>>20)
+	log.Info("deleting the data that an earlier restore replaced, to make room")
+	if err := os.RemoveAll(filepath.Join(dataDir, agent.ReplacedDir)); err != nil {
+		return err
+	}
+	if free, err = disk.Free(dataDir); err == nil && free < needed {
+		return fmt.Errorf("the volume has %d MiB free and needs %d MiB; increase spec.storage.size", free>>20, needed>>20)
+	}
+	return err
+}
+
+// save writes a database of the given size into the seed directory, if there is room for the restored copy too.
+func save(path string, from io.Reader, size int64, log *slog.Logger) (err error) {
+	if err := makeRoom(filepath.Dir(filepath.Dir(path)), uint64(RoomFor(size)), log); err != nil { //nolint:gosec // A size is not negative.
+		return err
 	}
 	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err != nil {

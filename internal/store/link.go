@@ -54,7 +54,11 @@ func (l Link) Open(ctx context.Context) (io.ReadCloser, error) {
 	}
 	if answer.StatusCode != http.StatusOK {
 		_ = answer.Body.Close() // nothing of it is needed
-		return nil, fmt.Errorf("%w: HTTP status %d", ErrRefused, answer.StatusCode)
+		kind := ErrRefused
+		if answer.StatusCode >= http.StatusInternalServerError || answer.StatusCode == http.StatusTooManyRequests {
+			kind = ErrUnreachable
+		}
+		return nil, fmt.Errorf("%w: HTTP status %d", kind, answer.StatusCode)
 	}
 	return answer.Body, nil
 }

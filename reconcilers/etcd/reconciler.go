@@ -82,6 +82,7 @@ func (f *features) steps() []step {
 		// Recover. While the cluster is being replaced, no later step runs.
 		{"start operation", f.recovery.StartOperation}, // It decides which data is needed.
 		{"retain volumes", f.recovery.RetainVolumes},   // Needed data is safe before pods stop.
+		{"expand PVCs", f.storage.ExpandPVCs},          // A restore may need the room.
 		{"replace cluster", f.recovery.ReplaceCluster}, // Later steps would start the old members.
 
 		// Hold back changes that the cluster is not ready for.
@@ -105,7 +106,7 @@ func (f *features) steps() []step {
 		{"compare data", f.integrity.CompareData},                   // A member with wrong data needs a repair.
 		{"repair", f.repair.RepairMember},                           // The rolling update may be waiting for this member.
 		{"rolling update", f.rollout.RestartOutdatedPod},            // A new template may be what heals.
-		{"expand PVCs", f.storage.ExpandPVCs},                       // It replaces no member during a rolling update.
+		{"replace small volumes", f.storage.ReplaceUnexpandable},    // It waits for a rolling update.
 		{"maintain", f.maintenance.CompactAndDefragment},            // It runs only when nothing else does.
 		{"protect PVCs", f.storage.ProtectPVCs},                     // Nothing later depends on the PVCs' versions.
 		{"prune ledger", f.membership.PruneLedger},                  // It needs the volumes to be gone.

@@ -97,11 +97,11 @@ func (a *Actor) Begin(ctx context.Context) (*Action, error) {
 	return &Action{a}, nil
 }
 
-// DeleteSeedPod deletes the pod that builds a restored cluster. That needs no Action: the pod is not a
-// member, and it has to be gone before members can start, even while Kubernetes is being restored.
-func (a *Actor) DeleteSeedPod(ctx context.Context, pod *corev1.Pod) error {
-	if pod.Name != a.state.Names.SeedPod() {
-		return fmt.Errorf("delete pod %s: it is not the seed pod", pod.Name)
+// DeleteHelperPod deletes the seed pod or the pod that checks the store. That needs no Action: they are
+// not members, and the seed pod has to be gone before members can start, even while Kubernetes is being restored.
+func (a *Actor) DeleteHelperPod(ctx context.Context, pod *corev1.Pod) error {
+	if pod.Name != a.state.Names.SeedPod() && pod.Name != a.state.Names.StoreCheckPod() {
+		return fmt.Errorf("delete pod %s: it is not a pod of a restore", pod.Name)
 	}
 	return a.delete(ctx, pod)
 }

@@ -76,11 +76,11 @@ func (w *world) begin(t *testing.T) *Action {
 func TestOneActionPerReconcile(t *testing.T) {
 	ctx := t.Context()
 	for name, call := range map[string]func(*Action, *state.Observed) error{
-		"DeletePod":        func(a *Action, s *state.Observed) error { return a.DeletePod(ctx, s.Pod(0)) },
-		"EvictPod":         func(a *Action, s *state.Observed) error { return a.EvictPod(ctx, s.Pod(0)) },
-		"DeletePVCs":       func(a *Action, s *state.Observed) error { return a.DeletePVCs(ctx, s.PVC(0)) },
-		"DeleteUnboundPVC": func(a *Action, s *state.Observed) error { return a.DeleteUnboundPVC(ctx, s.PVC(0)) },
-		"RemoveMember":     func(a *Action, s *state.Observed) error { return a.RemoveMember(ctx, nil, s.Leader()) },
+		"DeletePod":          func(a *Action, s *state.Observed) error { return a.DeletePod(ctx, s.Pod(0)) },
+		"EvictPod":           func(a *Action, s *state.Observed) error { return a.EvictPod(ctx, s.Pod(0)) },
+		"DeletePVCs":         func(a *Action, s *state.Observed) error { return a.DeletePVCs(ctx, s.PVC(0)) },
+		"DeleteUnchangedPVC": func(a *Action, s *state.Observed) error { return a.DeleteUnchangedPVC(ctx, s.PVC(0)) },
+		"RemoveMember":       func(a *Action, s *state.Observed) error { return a.RemoveMember(ctx, nil, s.Leader()) },
 		"TransferLeadership": func(a *Action, s *state.Observed) error {
 			if !a.TransferLeadership(ctx, s.Leader()) {
 				return errors.New("no successor")
@@ -127,7 +127,7 @@ func TestNoActionDuringARestore(t *testing.T) {
 	if err := w.OrphanStatefulSet(t.Context()); err != nil || len(w.calls) > 0 {
 		t.Errorf("the StatefulSet was deleted: %v", err)
 	}
-	if err := w.DeleteSeedPod(t.Context(), w.state.Pod(0)); err == nil || len(w.calls) > 0 {
+	if err := w.DeleteHelperPod(t.Context(), w.state.Pod(0)); err == nil || len(w.calls) > 0 {
 		t.Errorf("a member's pod was deleted as the seed pod: %v", err)
 	}
 }

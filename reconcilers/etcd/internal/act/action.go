@@ -76,8 +76,8 @@ func (a *Action) DeletePVCs(ctx context.Context, pvcs ...*corev1.PersistentVolum
 	return nil
 }
 
-// DeleteUnboundPVC deletes a PVC unless it has changed since it was read, because it may be bound by now.
-func (a *Action) DeleteUnboundPVC(ctx context.Context, pvc *corev1.PersistentVolumeClaim) error {
+// DeleteUnchangedPVC deletes a PVC unless it has changed since it was read. An unbound one may be bound by now.
+func (a *Action) DeleteUnchangedPVC(ctx context.Context, pvc *corev1.PersistentVolumeClaim) error {
 	return a.call(func() error {
 		return a.actor.delete(ctx, pvc, client.Preconditions{UID: &pvc.UID, ResourceVersion: &pvc.ResourceVersion})
 	})

@@ -33,7 +33,8 @@ func Params(s *state.Observed, out *state.Outcome) render.Params {
 	if image == p.EtcdImage {
 		return p
 	}
-	if !out.ReleaseHeld && !out.ChangesHeld {
+	// A restored cluster starts with the spec's image, which may be the correction of one that does not start.
+	if !out.ReleaseHeld && (!out.ChangesHeld || s.IsRejoining()) {
 		// Admission has checked this too, but against a status that may have been out of date, or
 		// before a restore of Kubernetes brought an older spec back.
 		err := s.Running().Allows(p.Release)

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"strings"
 
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+
 	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/internal/conditions"
 	"github.com/quorate/quorate/internal/dial"
@@ -22,6 +24,9 @@ func NoMemberList(s *state.Observed) string {
 	enough := c.running >= guard.Quorum(c.all)
 	var summary, cause string
 	switch {
+	case IsAccessDenied(s):
+		return "etcd's authentication is enabled, and it denies Quorate access. Set spec.etcd.clientTLS with a client certificate " +
+			"whose common name is an etcd user with the role root, or disable authentication."
 	case !s.HasFormed() && len(remedies) > 0:
 		summary = "The cluster cannot form."
 	case !s.HasFormed() && (!enough || c.starting):
@@ -42,6 +47,11 @@ func NoMemberList(s *state.Observed) string {
 		cause = whyRunningMembersFail(s, c)
 	}
 	return Sentences(summary, cause, strings.Join(problems, "; "), Sentences(remedies...))
+}
+
+// IsAccessDenied reports whether a member has answered the request for the member list with a refusal.
+func IsAccessDenied(s *state.Observed) bool {
+	return errors.Is(s.ViewErr, rpctypes.ErrUserEmpty) || errors.Is(s.ViewErr, rpctypes.ErrPermissionDenied)
 }
 
 // voterCount counts the voters by the state of their pods.

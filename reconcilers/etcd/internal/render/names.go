@@ -63,6 +63,9 @@ func (n Names) ClientService() string { return n.Etcd.Name }
 func (n Names) ConfigMap() string     { return n.Etcd.Name + "-guard" }
 func (n Names) SeedPod() string       { return n.Etcd.Name + "-seed" }
 
+// StoreCheckPod returns the name of the pod that opens a snapshot before a restore stops the members.
+func (n Names) StoreCheckPod() string { return n.Etcd.Name + "-store" }
+
 // HasOwnServiceAccount reports whether the controller creates the members' ServiceAccount.
 func (n Names) HasOwnServiceAccount() bool { return n.podSettings().ServiceAccountName == "" }
 

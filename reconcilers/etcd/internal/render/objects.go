@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/seed"
+	"github.com/quorate/quorate/internal/store"
 )
 
 const defaultVolumeSize = "8Gi"
@@ -136,5 +137,14 @@ func SeedPod(p Params, job seed.Job, pvc, identity string) *corev1.Pod {
 	pod.Labels[LabelName] = "etcd-seed"
 	pod.Spec.InitContainers, pod.Spec.Containers, pod.Spec.Volumes = nil, []corev1.Container{run}, volumes
 	pod.Spec.RestartPolicy = corev1.RestartPolicyOnFailure
+	return pod
+}
+
+// StoreCheckPod returns a seed pod that only opens the snapshot. It runs beside the members, so it has
+// neither a volume nor their anti-affinity.
+func StoreCheckPod(p Params, link store.Link, identity string) *corev1.Pod {
+	pod := SeedPod(p, seed.Job{Snapshot: &seed.Snapshot{Link: link}, CheckOnly: true}, "", identity)
+	pod.Name, pod.Spec.Affinity = p.StoreCheckPod(), nil
+	pod.Spec.Volumes, pod.Spec.Containers[0].VolumeMounts = pod.Spec.Volumes[1:], pod.Spec.Containers[0].VolumeMounts[1:]
 	return pod
 }

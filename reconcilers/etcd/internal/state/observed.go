@@ -56,7 +56,9 @@ type Memory struct {
 	PaddedAt, CompactedAt, FailedAt, AnalyzedAt time.Time
 	// Failure describes what failed at FailedAt, and Contents what filled the database at AnalyzedAt.
 	Failure, Contents string
-	Comparison        Comparison
+	// OutageSince is when a restore began to wait for the object store or the API server.
+	OutageSince time.Time
+	Comparison  Comparison
 	// HasFreeNode is whether a member could have been scheduled with a new volume at NodesListedAt.
 	NodesListedAt time.Time
 	HasFreeNode   bool

@@ -106,6 +106,11 @@ func (s *Observed) IsReplacingCluster() bool {
 	return r != nil && r.Step != v1alpha1.RecoveryRejoining
 }
 
+// IsRejoining reports whether a restore or a recovery has recorded its new cluster, and waits for the members.
+func (s *Observed) IsRejoining() bool {
+	return s.Etcd.Status.Recovery != nil && !s.IsReplacingCluster()
+}
+
 // DiskState returns what status.disks says about an ordinal.
 func (s *Observed) DiskState(ordinal int) v1alpha1.DiskState {
 	if disks := s.Etcd.Status.Disks; ordinal < len(disks) {

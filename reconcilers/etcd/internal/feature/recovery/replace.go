@@ -34,6 +34,8 @@ const (
 // permanentError is a failure that a retry does not fix, so a person has to look at it.
 type permanentError struct{ error }
 
+func (e permanentError) Unwrap() error { return e.error }
+
 // markRefusal marks a refusal by the API server as permanent, such as that of a ResourceQuota.
 func markRefusal(err error) error {
 	if apierrors.IsForbidden(err) || apierrors.IsInvalid(err) || apierrors.IsBadRequest(err) || errors.Is(err, state.ErrForeign) {
@@ -190,6 +192,12 @@ func (r *Reconciler) commit(ctx context.Context, seeded seed.Result) error {
 	status.Lineage = &lineage
 	status.ClusterID, status.Members, status.RemovedMembers = etcdclient.FormatID(uint64(seeded.ClusterID)), nil, nil
 	status.Repair = v1alpha1.RepairStatus{}
+	if version := guard.ReleaseOf(string(status.Recovery.ClusterVersion)); version.Known() {
+		// The first member starts alone, so it may be more than one minor version ahead of the snapshot.
+		_, requested := desired.RequestedImage(r.State)
+		version.Minor = max(version.Minor, requested.Minor-1)
+		status.ClusterVersion, status.Downgrade = v1alpha1.Release(version.String()), ""
+	}
 	status.Recovery.Step, status.Recovery.Since = v1alpha1.RecoveryRejoining, r.State.Now()
 	text := fmt.Sprintf("Created cluster %s on %s at revision %d.", status.ClusterID, status.Recovery.Founder.Name, seeded.Revision)
 	r.Out.Inform(v1alpha1.ReasonRestored, text)

@@ -41,20 +41,29 @@ const (
 func (r *Reconciler) runSeedPod(ctx context.Context) (*seed.Result, error) {
 	s := r.State
 	pod, err := r.seedPod(ctx)
-	switch {
+	if err == nil {
+		err = r.deleteWrongSeedPVC(ctx, pod)
+	}
+	founder, _ := s.Names.Ordinal(s.Etcd.Status.Recovery.Founder.Name)
+	switch pvc := s.PVC(founder); {
 	case err != nil:
+	case pod == nil && pvc != nil && !pvc.DeletionTimestamp.IsZero():
+		return nil, r.reportWait(ctx, "Waiting for PVC "+pvc.Name+" to be deleted.")
 	case pod == nil:
 		err = r.createSeedPod(ctx)
+		if text := r.outage(err); text != "" {
+			return nil, r.reportWait(ctx, text)
+		}
 	case !s.Owns(pod):
 		err = permanentError{fmt.Errorf("pod %s: %w", pod.Name, state.ErrForeign)}
 	case pod.Annotations[seedAnnotation] != seedToken(s):
-		err = r.Act.DeleteSeedPod(ctx, pod)
+		err = r.Act.DeleteHelperPod(ctx, pod)
 	case pod.Status.Phase == corev1.PodSucceeded:
 		return seedResult(s, pod)
 	default:
 		err = seedFailure(s, pod)
 		if err != nil && r.operation == nil && s.Clock.Since(pod.CreationTimestamp.Time) > seedRetry {
-			err = errors.Join(err, r.Act.DeleteSeedPod(ctx, pod))
+			err = errors.Join(err, r.Act.DeleteHelperPod(ctx, pod))
 		}
 	}
 	if err != nil {
@@ -65,6 +74,28 @@ func (r *Reconciler) runSeedPod(ctx context.Context) (*seed.Result, error) {
 		text += ": " + diagnose.PodProblem(s, pod).Text
 	}
 	return nil, r.reportWait(ctx, diagnose.WithPeriod(text))
+}
+
+// deleteWrongSeedPVC lets a corrected spec.storage take effect. It deletes only a PVC without data: one
+// that was still unbound when the spec changed, or one that was created for spec.etcd.restoreFrom.
+func (r *Reconciler) deleteWrongSeedPVC(ctx context.Context, pod *corev1.Pod) error {
+	s := r.State
+	founder, _ := s.Names.Ordinal(s.Etcd.Status.Recovery.Founder.Name)
+	pvc, wanted := s.PVC(founder), render.PVC(s.Names, founder).Spec
+	if pvc == nil || !pvc.DeletionTimestamp.IsZero() || pod == nil || pod.Annotations[seedAnnotation] == seedToken(s) {
+		return nil
+	}
+	unbound := pvc.Status.Phase == corev1.ClaimPending && pvc.Spec.VolumeName == ""
+	differs := pvc.Spec.Resources.Requests.Storage().Cmp(*wanted.Resources.Requests.Storage()) < 0 ||
+		wanted.StorageClassName != nil && !ptr.Equal(wanted.StorageClassName, pvc.Spec.StorageClassName)
+	if !unbound && (s.HasFormed() || !differs) {
+		return nil
+	}
+	action, err := r.Act.Begin(ctx)
+	if action == nil {
+		return cmp.Or(err, state.ErrSkipToStatus)
+	}
+	return action.DeleteUnchangedPVC(ctx, pvc)
 }
 
 func seedToken(s *state.Observed) string {
@@ -80,7 +111,7 @@ func (r *Reconciler) deleteSeedPod(ctx context.Context) error {
 	if pod == nil || !r.State.Owns(pod) || !pod.DeletionTimestamp.IsZero() {
 		return err
 	}
-	return r.Act.DeleteSeedPod(ctx, pod)
+	return r.Act.DeleteHelperPod(ctx, pod)
 }
 
 func seedResult(s *state.Observed, pod *corev1.Pod) (*seed.Result, error) {
@@ -158,7 +189,31 @@ func (r *Reconciler) seedJob(ctx context.Context) (job seed.Job, identity string
 	for _, listed := range chosen.backup.Status.Snapshots {
 		job.Floor = max(job.Floor, listed.Revision)
 	}
+	if r.operation == nil {
+		newer, err := r.checkNewer(ctx, chosen)
+		if err != nil {
+			return job, "", err
+		}
+		job.Floor = max(job.Floor, newer)
+	} else if job.Access, err = r.access(ctx); err != nil { // A new Etcd can still be given the certificate that it needs.
+		return job, "", err
+	}
+	if quota := desired.Quota(r.State); chosen.PlainSize > quota {
+		r.Out.Warn(v1alpha1.ReasonRestoreDoubtful, fmt.Sprintf("The snapshot (%d MiB) exceeds the quota (%d MiB), so etcd may reject writes. Raise spec.etcd.quota.", chosen.PlainSize>>20, quota>>20))
+	}
 	link, err := store.LinkTo(ctx, chosen.store, chosen.Name, seedTimeout)
 	job.Snapshot = &seed.Snapshot{Link: link, Size: chosen.PlainSize, Sum: chosen.PlainSum}
 	return job, chosen.backup.Spec.IdentityRef.Name, err
+}
+
+// access returns the user as which the controller connects to etcd.
+func (r *Reconciler) access(ctx context.Context) (*seed.Access, error) {
+	if r.State.Names.Settings().ClientTLS == nil {
+		return &seed.Access{}, nil
+	}
+	config, err := r.Remote.ReadTLS(ctx, render.ClientSecret(r.State.Names))
+	if err != nil {
+		return nil, err
+	}
+	return &seed.Access{User: config.Certificates[0].Leaf.Subject.CommonName}, nil
 }

@@ -108,6 +108,7 @@ type verifiedSnapshot struct {
 	snapshot.Meta
 	backup *v1alpha1.EtcdBackup
 	store  store.Store
+	beside *stored.Beside
 }
 
 // storeTimeout leaves the reconcile time to report that a store does not answer.
@@ -128,8 +129,10 @@ func (r *Reconciler) verifySnapshot(ctx context.Context) (v verifiedSnapshot, er
 	if v.store, err = r.OpenStore(ctx, v.backup); err != nil {
 		return v, err
 	}
-	v.Meta, err = (&stored.Beside{Store: v.store, Key: key, Known: stored.KnownOf(v.backup)}).Meta(ctx, string(name))
-	e, release := r.State.Etcd, desired.Params(r.State, r.Out).Release
+	v.beside = &stored.Beside{Store: v.store, Key: key, Known: stored.KnownOf(v.backup)}
+	v.Meta, err = v.beside.Meta(ctx, string(name))
+	e := r.State.Etcd
+	_, release := desired.RequestedImage(r.State) // The new cluster starts with it, whatever the old one ran.
 	switch needs := guard.ReleaseOf(v.ClusterVersion); {
 	case errors.Is(err, store.ErrNotFound):
 		return v, fmt.Errorf("snapshot %s is missing or incomplete in %s", name, v.store.Place())
@@ -142,7 +145,9 @@ func (r *Reconciler) verifySnapshot(ctx context.Context) (v verifiedSnapshot, er
 	case release.Known() && needs.Minor > release.Minor:
 		return v, fmt.Errorf("snapshot %s was taken with etcd %s, and etcd %s cannot read it; raise %s", name, needs, release, desired.ReleaseField(r.State))
 	}
-	_, err = v.store.Stat(ctx, v.Name)
+	if _, err = v.store.Stat(ctx, v.Name); err == nil {
+		r.State.Memory.OutageSince = time.Time{}
+	}
 	return v, err
 }
 

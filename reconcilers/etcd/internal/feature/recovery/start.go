@@ -4,6 +4,7 @@
 package recovery
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -77,8 +78,8 @@ func (r *Reconciler) StartOperation(ctx context.Context) error {
 			return err
 		}
 	}
-	if s.Etcd.Status.Recovery != nil || !startsFromSnapshot(s) || s.IsPaused() {
-		return nil
+	if err := r.deleteStoreCheckPod(ctx); err != nil || s.Etcd.Status.Recovery != nil || !startsFromSnapshot(s) || s.IsPaused() {
+		return err
 	}
 	return r.startRestoreFrom(ctx)
 }
@@ -123,11 +124,16 @@ func (r *Reconciler) start(ctx context.Context, op *v1alpha1.EtcdOperation) erro
 	if err != nil {
 		return err
 	}
+	var chosen verifiedSnapshot
 	if !waits && op.Spec.Restore != nil {
-		if waits, err = r.prepareRestore(ctx); err != nil {
-			r.operation = nil
-			return r.pause(ctx, op, "The operation cannot start: "+conditions.Sentence(err))
-		}
+		chosen, waits, err = r.prepareRestore(ctx, plan.Founder.Name)
+	}
+	if text := r.outage(err); text != "" {
+		waits = true
+		r.Out.HoldChanges(v1alpha1.ReasonRestoreWaits, text)
+	} else if err != nil {
+		r.operation = nil
+		return r.pause(ctx, op, "The operation cannot start: "+conditions.Sentence(err))
 	}
 	if waits {
 		return r.Operations.report(ctx, op, v1alpha1.PhasePending, "", r.Out.Activity)
@@ -135,6 +141,7 @@ func (r *Reconciler) start(ctx context.Context, op *v1alpha1.EtcdOperation) erro
 	r.Out.Status.SnapshotRequest, r.Out.Status.Disks, r.Out.Failures = nil, nil, nil
 	r.Out.Status.Recovery = &v1alpha1.Recovery{
 		Operation: op.Name, Token: string(op.UID), Step: v1alpha1.RecoveryStopping, Since: r.State.Now(), Founder: plan.Founder, Abandoned: plan.Abandoned,
+		ClusterVersion: v1alpha1.Release(guard.ReleaseOf(chosen.ClusterVersion).String()),
 	}
 	r.Out.Inform(v1alpha1.ReasonRestoreStarted, fmt.Sprintf("EtcdOperation %s (%s) is stopping all members. The new cluster will start on %s.", op.Name, op.Spec.Kind, plan.Founder.Name))
 	return r.Out.WriteStatus(ctx)
@@ -162,19 +169,38 @@ func planOperation(s *state.Observed, op *v1alpha1.EtcdOperation) guard.Recovery
 	return guard.PlanRecovery(current, op.Spec)
 }
 
-// prepareRestore checks the snapshot to restore, and waits for a snapshot of the data that will be lost.
-func (r *Reconciler) prepareRestore(ctx context.Context) (waits bool, _ error) {
+// prepareRestore checks what can be checked while the members run, and waits for a snapshot of the data
+// that will be lost. That comes last, so that it lacks as few writes as possible.
+func (r *Reconciler) prepareRestore(ctx context.Context, founder string) (chosen verifiedSnapshot, waits bool, err error) {
 	s := r.State
 	r.Out.ChangesHeld = true
-	chosen, err := r.verifySnapshot(ctx)
-	if err != nil || r.operation.Spec.Restore.WithoutUndo {
-		return false, err
+	if chosen, err = r.verifySnapshot(ctx); err != nil {
+		return chosen, false, err
 	}
-	request := r.requestSnapshot("restore "+string(r.operation.UID), r.operation.Name)
-	if guard.Answered(request, chosen.backup.Status.Snapshots, s.Clock.Now()) {
+	if err := cmp.Or(checkTemplate(s), r.checkRoom(ctx, founder, chosen.PlainSize)); err != nil {
+		return chosen, false, err
+	}
+	if s.View != nil { // Without a quorum, stopping the members costs nothing.
+		if waiting, err := r.checkStoreAccess(ctx, chosen); err != nil {
+			return chosen, false, err
+		} else if waiting != "" {
+			r.Out.HoldChanges(v1alpha1.ReasonPreparing, diagnose.WithPeriod(waiting))
+			return chosen, true, nil
+		}
+	}
+	if !r.operation.Spec.Restore.WithoutUndo {
+		waits, err = r.awaitSafetySnapshot(chosen.backup)
+	}
+	return chosen, waits, err
+}
+
+// awaitSafetySnapshot waits beyond the progress deadline while the backup is at work, as it may be for a large database.
+func (r *Reconciler) awaitSafetySnapshot(b *v1alpha1.EtcdBackup) (waits bool, _ error) {
+	s, request := r.State, r.requestSnapshot("restore "+string(r.operation.UID), r.operation.Name)
+	if guard.Answered(request, b.Status.Snapshots, s.Clock.Now()) {
 		return false, nil
 	}
-	if why := guard.SnapshotFailure(chosen.backup, s.Clock.Since(request.Since.Time), s.ProgressDeadline()); why != "" {
+	if why := guard.SnapshotFailure(b, s.Clock.Since(request.Since.Time), s.ProgressDeadline()); why != "" && !guard.IsTakingSnapshot(b) {
 		return false, fmt.Errorf("the safety snapshot of the current data failed. %s To restore without it, pass --without-undo (spec.restore.withoutUndo)", why)
 	}
 	r.Out.HoldChanges(v1alpha1.ReasonTakingSnapshot, "Taking a safety snapshot of the current data before the restore.")

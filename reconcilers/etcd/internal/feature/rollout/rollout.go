@@ -67,6 +67,13 @@ func (r *Reconciler) RestartOutdatedPod(ctx context.Context) error {
 			next = outdated[i]
 		}
 	}
+	// The first member of a restored cluster may admit nobody until it has client TLS. A pod that is ready
+	// alone is the only voter, so there is no quorum to protect.
+	if ready := slices.DeleteFunc(slices.Clone(states), func(p diagnose.PodState) bool { return !p.Ready }); diagnose.IsAccessDenied(s) && len(ready) == 1 && !ready[0].UpToDate {
+		if ordinal, _ := s.Names.Ordinal(ready[0].Name); !s.HoldsNeededData(ordinal) {
+			next = ordinal
+		}
+	}
 	r.Out.AgainWithin(state.RequeueWaiting)
 	switch {
 	case next >= 0:

@@ -33,6 +33,9 @@ type Reconciler struct {
 	Client  apply.Client
 	Act     *act.Actor
 	Remover Remover
+
+	// unexpandable has the members whose StorageClass refused an expansion in this reconcile.
+	unexpandable []guard.Member
 }
 
 // DeleteStaleUnboundPVCs deletes the unbound PVCs of an earlier StatefulSet, with their pods. They
@@ -48,7 +51,7 @@ func (r *Reconciler) DeleteStaleUnboundPVCs(ctx context.Context) error {
 	}
 	r.Out.AgainWithin(state.RequeueImmediate)
 	for _, i := range ordinals {
-		if err := action.DeleteUnboundPVC(ctx, r.State.PVC(i)); err != nil {
+		if err := action.DeleteUnchangedPVC(ctx, r.State.PVC(i)); err != nil {
 			return err
 		}
 		r.Out.Log.Info("deleted an unbound PVC", "pvc", r.State.Names.PVC(i))
@@ -86,12 +89,10 @@ func isFromTemplate(pvc *corev1.PersistentVolumeClaim, set *appsv1.StatefulSet) 
 	return class == nil || pvc.Spec.StorageClassName == nil || *class == *pvc.Spec.StorageClassName
 }
 
-// ExpandPVCs raises the request of each PVC to spec.storage.size. If the StorageClass cannot expand
-// volumes and spec.storage.onResize is Replace, it replaces the members one at a time.
+// ExpandPVCs raises the request of each PVC to spec.storage.size.
 func (r *Reconciler) ExpandPVCs(ctx context.Context) error {
 	s, size := r.State, render.VolumeSize(r.State.Etcd)
 	r.Out.ExpansionErrors = map[string]error{}
-	var unexpandable []guard.Member
 	for i := range s.Replicas() {
 		pvc, capacity := s.BoundPVC(i)
 		if pvc == nil || capacity.Cmp(size) >= 0 || pvc.Spec.Resources.Requests.Storage().Cmp(size) >= 0 {
@@ -107,10 +108,16 @@ func (r *Reconciler) ExpandPVCs(ctx context.Context) error {
 		default:
 			r.Out.ExpansionErrors[pvc.Name] = err
 			if m, listed := s.Member(i); listed && diagnose.IsExpansionUnsupported(err) {
-				unexpandable = append(unexpandable, m)
+				r.unexpandable = append(r.unexpandable, m)
 			}
 		}
 	}
+	return nil
+}
+
+// ReplaceUnexpandable replaces one member whose volume cannot grow, if spec.storage.onResize is Replace.
+func (r *Reconciler) ReplaceUnexpandable(ctx context.Context) error {
+	s, size, unexpandable := r.State, render.VolumeSize(r.State.Etcd), r.unexpandable
 	if len(unexpandable) == 0 || r.Act.HasActed() || r.Out.Rolling || r.Out.ChangesHeld || !canReplaceMember(s) {
 		return nil
 	}

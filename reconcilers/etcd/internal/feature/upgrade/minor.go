@@ -36,7 +36,11 @@ func (r *Reconciler) HoldMinorChange(context.Context) error {
 		// Waiting helps neither a shared cluster nor an image that does not start.
 		isDown := func(p diagnose.PodState) bool { return p.Down }
 		if why != "" && (len(s.ForeignMembers()) > 0 || !s.IsTemplateVerified() && slices.ContainsFunc(diagnose.PodStates(s), isDown)) {
-			r.Out.Fail(v1alpha1.ErrVersion, fmt.Sprintf("etcd %s requires a downgrade, which cannot start. Correct %s to a 3.%d version.", requested, desired.ReleaseField(s), running.Cluster.Minor))
+			text := fmt.Sprintf("etcd %s requires a downgrade, which cannot start. Correct %s to a 3.%d version", requested, desired.ReleaseField(s), running.Cluster.Minor)
+			if s.View == nil && !s.MayShareCluster() {
+				text += fmt.Sprintf(", or restore a snapshot of etcd 3.%d", requested.Minor)
+			}
+			r.Out.Fail(v1alpha1.ErrVersion, text+".")
 		}
 	case requested.Minor == target.Minor:
 		why = whyUnconverted(s, target)

@@ -28,7 +28,8 @@ const (
 func (r *Reconciler) FlushLegacyWALEntries(ctx context.Context) error {
 	s := r.State
 	image, release := desired.RequestedImage(s)
-	if r.Out.ReleaseHeld || !dropsLegacyEntries(s, image, release) {
+	// A restored cluster has new WALs, and those of a cluster in a downgrade have run on the newer release.
+	if r.Out.ReleaseHeld || s.IsRejoining() || s.Etcd.Status.Downgrade != "" || !dropsLegacyEntries(s, image, release) {
 		return nil
 	}
 	if s.View == nil {

@@ -1,0 +1,158 @@
+package recovery
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/seed"
+	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/internal/store"
+	"github.com/quorate/quorate/reconcilers/cycle"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/desired"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/diagnose"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
+)
+
+// The checks in this file run before a restore stops any member, so that a restore that cannot
+// succeed causes no outage.
+
+// checkTemplate fails while a rolling update has stopped at a pod that does not start. A restore would
+// give the same template to the members that still serve.
+func checkTemplate(s *state.Observed) error {
+	if image, _ := desired.RequestedImage(s); image != render.EtcdImageOf(s.Set) || s.IsTemplateVerified() {
+		return nil
+	}
+	states := diagnose.PodStates(s)
+	failed := slices.IndexFunc(states, func(p diagnose.PodState) bool { return p.UpToDate && p.Down })
+	if failed < 0 || !slices.ContainsFunc(states, func(p diagnose.PodState) bool { return !p.UpToDate && p.Ready }) {
+		return nil
+	}
+	return fmt.Errorf("pod %s does not start with the current spec%s. Correct the spec first, or no member would start after the restore", states[failed].Name, diagnose.ProblemSuffix(s, failed))
+}
+
+// checkRoom fails if the first member's volume is too small. Older agents do not report their room.
+func (r *Reconciler) checkRoom(ctx context.Context, founder string, size int64) error {
+	ordinal, _ := r.State.Names.Ordinal(founder)
+	if r.State.Pod(ordinal) == nil {
+		return nil
+	}
+	report, _ := r.Remote.DiskReport(ctx, ordinal) // The seed pod checks again.
+	if room, needed := report.Free+report.Reclaimable, seed.RoomFor(size); report.Free > 0 && room < needed {
+		return fmt.Errorf("the volume of %s has %d MiB free, and the restore needs %d MiB; increase spec.storage.size", founder, room>>20, needed>>20)
+	}
+	return nil
+}
+
+// checkStoreAccess has a pod open the snapshot as the seed pod will, because the manager may reach a
+// store that the Etcd's namespace cannot. It returns what it waits for. If there is no room for that
+// pod beside the members, the check is skipped.
+func (r *Reconciler) checkStoreAccess(ctx context.Context, chosen verifiedSnapshot) (waiting string, _ error) {
+	s := r.State
+	pod, err := cycle.Get[corev1.Pod](ctx, r.Live, s.Names.Key(s.Names.StoreCheckPod()))
+	waiting = fmt.Sprintf("Pod %s is checking that the object store is reachable from this namespace", s.Names.StoreCheckPod())
+	switch {
+	case err != nil:
+		return "", err
+	case pod == nil:
+		link, err := store.LinkTo(ctx, chosen.store, chosen.Name, seedTimeout)
+		if err != nil {
+			return "", err
+		}
+		pod = render.StoreCheckPod(desired.Params(s, r.Out), link, chosen.backup.Spec.IdentityRef.Name)
+		pod.Annotations[seedAnnotation] = string(r.operation.UID)
+		if err := r.Apply.Client.Create(ctx, pod); apierrors.IsForbidden(err) {
+			return "", nil
+		} else if err != nil {
+			return "", err
+		}
+		return waiting, nil
+	case !s.Owns(pod):
+		return "", nil
+	case pod.Annotations[seedAnnotation] != string(r.operation.UID):
+		return waiting, r.Act.DeleteHelperPod(ctx, pod)
+	case pod.Status.Phase == corev1.PodSucceeded, pod.Status.Phase == corev1.PodFailed, diagnose.Unschedulable(pod) != nil:
+		return "", nil // It is restarted after its own failures, so Failed means that it was evicted.
+	}
+	problem := diagnose.PodProblem(s, pod).Text
+	if s.Clock.Since(pod.CreationTimestamp.Time) >= s.ProgressDeadline() {
+		return "", fmt.Errorf("pod %s cannot read the snapshot: %s", pod.Name, cmp.Or(problem, "check its logs"))
+	}
+	return strings.TrimSuffix(waiting+": "+problem, ": "), nil
+}
+
+// deleteStoreCheckPod cleans up once no operation waits for that pod.
+func (r *Reconciler) deleteStoreCheckPod(ctx context.Context) error {
+	s := r.State
+	pod, err := cycle.Get[corev1.Pod](ctx, r.Apply.Client, s.Names.Key(s.Names.StoreCheckPod()))
+	if pod == nil || !s.Owns(pod) || !pod.DeletionTimestamp.IsZero() || r.operation != nil && s.Etcd.Status.Recovery == nil {
+		return err
+	}
+	return r.Act.DeleteHelperPod(ctx, pod)
+}
+
+// outage returns a message if an error may pass by itself, and has not lasted for the progress deadline.
+func (r *Reconciler) outage(err error) string {
+	s, what := r.State, "the API server"
+	_, isNetwork := errors.AsType[net.Error](err)
+	switch {
+	case errors.Is(err, store.ErrUnreachable):
+		what = "the object store"
+	case !isNetwork && !apierrors.IsInternalError(err) && !apierrors.IsServiceUnavailable(err) && !apierrors.IsTimeout(err) && !apierrors.IsTooManyRequests(err):
+		return ""
+	}
+	if s.Memory.OutageSince = cmp.Or(s.Memory.OutageSince, s.Clock.Now()); s.Clock.Since(s.Memory.OutageSince) >= s.ProgressDeadline() {
+		s.Memory.OutageSince = time.Time{}
+		return ""
+	}
+	r.Out.Log.Info("a restore is waiting", "for", what, "why", err.Error())
+	return fmt.Sprintf("Waiting for %s, which is unreachable. Quorate retries for %s.", what, s.ProgressDeadline())
+}
+
+// maxNewer is how many of the newest snapshots are read to check spec.etcd.restoreFrom.
+const maxNewer = 10
+
+// checkNewer returns the highest revision among newer snapshots of the same cluster or of this Etcd, so
+// that clients never see the revision fall. A newer snapshot of a later Etcd with this name means that
+// spec.etcd.restoreFrom was left in the manifest after an earlier restore.
+func (r *Reconciler) checkNewer(ctx context.Context, chosen verifiedSnapshot) (revision int64, _ error) {
+	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
+	defer cancel()
+	var names []string
+	for info, err := range chosen.store.List(ctx, "etcd-") {
+		if err != nil && !errors.Is(err, store.ErrDenied) { // Credentials that can only read objects are enough for a restore.
+			return 0, err
+		}
+		if name, isMeta := snapshot.OfMeta(info.Name); isMeta && name > chosen.Name {
+			names = append(names[max(0, len(names)+1-maxNewer):], name)
+		}
+	}
+	e, newest := r.State.Etcd, ""
+	for _, name := range slices.Backward(names) {
+		m, err := chosen.beside.Meta(ctx, name)
+		own := m.Namespace == e.Namespace && m.Cluster == e.Name
+		switch {
+		case errors.Is(err, store.ErrUnreachable):
+			return 0, err
+		case err != nil, !own && m.EtcdUID != chosen.EtcdUID:
+		case own && m.EtcdUID != chosen.EtcdUID && !r.State.Names.Settings().RestoreFrom.AllowOutdated:
+			return 0, fmt.Errorf("a later Etcd with this name has taken the newer snapshot %s. Restore that one, or set spec.etcd.restoreFrom.allowOutdated", name)
+		default:
+			revision, newest = max(revision, m.Revision), cmp.Or(newest, name)
+		}
+	}
+	if newest != "" {
+		r.Out.Warn(v1alpha1.ReasonRestoreDoubtful, fmt.Sprintf("The store has a newer snapshot than %s: %s.", chosen.Name, newest))
+	}
+	return revision, nil
+}
