@@ -3,7 +3,10 @@ package guard
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"time"
+
+	"github.com/quorate/quorate/api/v1alpha1"
 )
 
 // Quotas in bytes.
@@ -27,6 +30,36 @@ func QuotaFor(volume int64) int64 { return max(FittingQuota(volume), DefaultQuot
 // Crowded reports whether so little is left below a quota that the alarm would be back at once.
 func Crowded(size, quota int64) bool { return size > quota/10*9 }
 
+// IsSparse reports whether a member's database file is large, and nearly half of it is free.
+func IsSparse(m Member, quota int64) bool {
+	return m.DatabaseSize >= min(100<<20, quota/2) && m.DatabaseInUse <= m.DatabaseSize/100*55
+}
+
+// CompactionCycle returns a little more than the time between two compactions. Space that stays free
+// for that long is not needed for the history. etcd compacts once per retention but at least hourly,
+// and by revision every five minutes, as Kubernetes does.
+func CompactionCycle(c v1alpha1.AutoCompaction) time.Duration {
+	cycle := 5 * time.Minute
+	if c.Mode == v1alpha1.CompactionPeriodic {
+		cycle = time.Hour // etcd reads a plain number as hours.
+		if retention, err := time.ParseDuration(c.Retention); err == nil {
+			cycle = min(retention, time.Hour)
+		}
+	}
+	return cycle + cycle/10
+}
+
+// InWindow reports whether a time lies in a daily window such as 22:00-04:30, in UTC. An empty window,
+// and one that ends when it begins, is the whole day.
+func InWindow(window string, now time.Time) bool {
+	from, to, _ := strings.Cut(window, "-")
+	clock := now.UTC().Format("15:04")
+	if from < to {
+		return from <= clock && clock < to
+	}
+	return from <= clock || clock < to
+}
+
 // NextToDefragment returns the member whose turn it is: followers before the leader, and always
 // in the same order, so that a new manager comes back to a member that is still at work.
 //
@@ -37,9 +70,8 @@ func NextToDefragment(members []Member, quota int64, full bool) (Member, bool) {
 		return Member{}, false
 	}
 	worth := slices.DeleteFunc(slices.Clone(members), func(m Member) bool {
-		sparse := m.DatabaseSize >= min(100<<20, quota/2) && m.DatabaseInUse <= m.DatabaseSize/100*55
 		rescues := full && Crowded(m.DatabaseSize, quota) && !Crowded(m.DatabaseInUse, quota)
-		return !m.Healthy || !sparse && !rescues
+		return !m.Healthy || !IsSparse(m, quota) && !rescues
 	})
 	if len(worth) == 0 {
 		return Member{}, false

@@ -186,6 +186,8 @@ func noSpaceRemedy(s *state.Observed) string {
 		return "The cluster is shared with other members, so compact and defragment it yourself, then disarm the alarm."
 	case m.Failure != "":
 		return m.Failure
+	case s.Names.Settings().Defragmentation.Mode == v1alpha1.DefragmentationNever:
+		return "spec.etcd.defragmentation disables defragmentation. Defragment the members yourself, or " + raiseQuota
 	case m.Contents == "":
 		return "Quorate will compact and defragment it, if that frees space, once all pods are up to date."
 	case render.Compaction(s.Names).Mode == v1alpha1.CompactionNever:

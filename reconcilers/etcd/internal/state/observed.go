@@ -56,6 +56,8 @@ type Memory struct {
 	PaddedAt, CompactedAt, FailedAt, AnalyzedAt time.Time
 	// Failure describes what failed at FailedAt, and Contents what filled the database at AnalyzedAt.
 	Failure, Contents string
+	// SparseSince is since when a database file has been about half empty.
+	SparseSince time.Time
 	// OutageSince is when a restore began to wait for the object store or the API server.
 	OutageSince time.Time
 	Comparison  Comparison

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/dustin/go-humanize"
@@ -51,11 +52,18 @@ func (r *Reconciler) CompactAndDefragment(ctx context.Context) error {
 	}
 	full := len(s.Alarmed(etcdserverpb.AlarmType_NOSPACE)) > 0
 	_, worthwhile := guard.NextToDefragment(s.View.Members, desired.Quota(s), full)
+	if !slices.ContainsFunc(s.View.Members, func(m guard.Member) bool { return guard.IsSparse(m, desired.Quota(s)) }) {
+		memory.SparseSince = time.Time{}
+	} else if memory.SparseSince.IsZero() {
+		memory.SparseSince = s.Clock.Now()
+	}
 	if memory.Failure = ""; !full {
 		memory.AnalyzedAt, memory.Contents = time.Time{}, ""
-		if !worthwhile || s.Etcd.Status.ScaleOperation != nil || r.Out.ChangesHeld || r.Out.Activity != "" {
+		if !worthwhile || !isTimeToDefragment(s) || s.Etcd.Status.ScaleOperation != nil || r.Out.ChangesHeld || r.Out.Activity != "" {
 			return nil
 		}
+	} else if mayBeDefragmenting(s) {
+		return nil
 	}
 	action, err := r.Act.Begin(ctx)
 	if action == nil {
@@ -73,6 +81,29 @@ func (r *Reconciler) CompactAndDefragment(ctx context.Context) error {
 	return nil
 }
 
+func isDefragmentationOn(s *state.Observed) bool {
+	return s.Names.Settings().Defragmentation.Mode != v1alpha1.DefragmentationNever
+}
+
+// isTimeToDefragment is for a database that is not full. Right after a compaction, half of a file can be
+// free only for the history to fill it again.
+func isTimeToDefragment(s *state.Observed) bool {
+	return isDefragmentationOn(s) && guard.InWindow(s.Names.Settings().Defragmentation.Window, s.Clock.Now()) &&
+		s.Clock.Since(s.Memory.SparseSince) >= guard.CompactionCycle(render.Compaction(s.Names))
+}
+
+// mayBeDefragmenting reports whether a member runs and has recently stopped responding, as it does
+// while it defragments. An earlier manager may have asked it to.
+func mayBeDefragmenting(s *state.Observed) bool {
+	for i := range s.SetReplicas() {
+		m, listed := s.Member(i)
+		if listed && m.Started && m.Version == "" && s.Pod(i) != nil && diagnose.IsEtcdRunning(s, s.Pod(i)) && s.Clock.Since(s.UnhealthySince(m)) < s.ProgressDeadline() {
+			return true
+		}
+	}
+	return false
+}
+
 func (r *Reconciler) freeSpace(ctx context.Context, action *act.Action, full bool) error {
 	s, memory, quota := r.State, r.State.Memory, desired.Quota(r.State)
 	crowded := full && guard.Crowded(largestMember(s).DatabaseSize, quota)
@@ -83,7 +114,10 @@ func (r *Reconciler) freeSpace(ctx context.Context, action *act.Action, full boo
 		}
 	}
 	switch next, worthwhile := guard.NextToDefragment(s.View.Members, quota, full); {
-	case worthwhile:
+	case worthwhile && isDefragmentationOn(s):
+		if err := r.checkRoom(ctx, next); err != nil {
+			return err
+		}
 		// A leader that defragments stalls the writes of all members.
 		if !next.Leader || !action.TransferLeadership(ctx, next) {
 			return r.defragment(ctx, next)
@@ -127,6 +161,18 @@ type defragmentError struct {
 }
 
 func (e defragmentError) Unwrap() error { return e.error }
+
+// spareRoom is for the next WAL segment, which etcd may create while it defragments.
+const spareRoom = 64 << 20
+
+// checkRoom fails if the copy that defragmenting writes would fill the volume, which stops the member.
+func (r *Reconciler) checkRoom(ctx context.Context, member guard.Member) error {
+	ordinal, _ := r.State.Names.Ordinal(member.Name)
+	if report, _ := r.Remote.DiskReport(ctx, ordinal); report.Free > 0 && report.Free < member.DatabaseInUse+spareRoom { // Older agents do not report it.
+		return defragmentError{fmt.Errorf("its volume has only %s free; increase spec.storage.size", formatBytes(report.Free)), member.Label()}
+	}
+	return nil
+}
 
 func (r *Reconciler) defragment(ctx context.Context, member guard.Member) error {
 	r.Out.AgainWithin(state.RequeueWaiting)

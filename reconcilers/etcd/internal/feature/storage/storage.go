@@ -2,12 +2,16 @@
 package storage
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"strings"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/resource"
 	"k8s.io/apimachinery/pkg/labels"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -121,9 +125,37 @@ func (r *Reconciler) ReplaceUnexpandable(ctx context.Context) error {
 	if len(unexpandable) == 0 || r.Act.HasActed() || r.Out.Rolling || r.Out.ChangesHeld || !canReplaceMember(s) {
 		return nil
 	}
+	if err := r.checkQuota(ctx, unexpandable); err != nil {
+		for _, m := range unexpandable {
+			ordinal, _ := s.Names.Ordinal(m.Name)
+			r.Out.ExpansionErrors[s.Names.PVC(ordinal)] = err
+		}
+		return nil
+	}
 	r.Out.Rolling = true
 	r.Out.Await(fmt.Sprintf("Replacing the members one at a time to give them %s volumes: %d remaining.", &size, len(unexpandable)))
 	return r.Remover.RemoveNext(ctx, unexpandable)
+}
+
+// checkQuota returns the refusal of a ResourceQuota that has no room for the larger volumes. The API
+// server rejects an expansion for the StorageClass before it looks at quotas, so this takes a dry run
+// with the additional size. A limit on the number of PVCs does not count, because that stays the same.
+func (r *Reconciler) checkQuota(ctx context.Context, members []guard.Member) error {
+	s, additional := r.State, resource.Quantity{Format: resource.BinarySI}
+	for _, m := range members {
+		ordinal, _ := s.Names.Ordinal(m.Name)
+		additional.Add(render.VolumeSize(s.Etcd))
+		additional.Sub(*cmp.Or(s.PVC(ordinal), &corev1.PersistentVolumeClaim{}).Spec.Resources.Requests.Storage())
+	}
+	probe := render.PVC(s.Names, 0)
+	probe.Name, probe.GenerateName, probe.Spec.Resources.Requests[corev1.ResourceStorage] = "", probe.Name+"-", additional
+	if err := r.Client.Create(ctx, probe, client.DryRunAll); apierrors.IsForbidden(err) {
+		// The rest of the message has the generated name, which would change the status each time.
+		if _, quota, found := strings.Cut(err.Error(), "exceeded quota"); found && strings.Contains(quota, string(corev1.ResourceRequestsStorage)) {
+			return errors.New("exceeded quota" + quota)
+		}
+	}
+	return nil
 }
 
 // canReplaceMember reports whether a member can be spared now, and would get a volume of the new size.

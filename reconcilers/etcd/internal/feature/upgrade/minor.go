@@ -8,11 +8,15 @@ import (
 	"slices"
 	"strings"
 
+	corev1 "k8s.io/api/core/v1"
+
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
+	"github.com/quorate/quorate/internal/conditions"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/desired"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/diagnose"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/remote"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
 )
 
@@ -44,14 +48,21 @@ func (r *Reconciler) HoldMinorChange(context.Context) error {
 		}
 	case requested.Minor == target.Minor:
 		why = whyUnconverted(s, target)
-	case requested.Minor > max(current.Minor, running.Cluster.Minor) && !target.Known() && s.IsTemplateVerified():
-		// If no member serves with the current template, another image may be what heals the cluster.
+	case requested.Minor > max(current.Minor, running.Cluster.Minor) && !target.Known() && isImageVerified(s):
+		// If no member serves with the current image, another image may be what heals the cluster.
 		why = whyUnhealthy(s)
 	}
 	if why != "" {
 		r.holdRelease(fmt.Sprintf("Waiting to roll out etcd %s: %s", requested, diagnose.WithPeriod(why)))
 	}
 	return nil
+}
+
+// isImageVerified reports whether a ready pod runs the template's etcd image, whatever else has changed since.
+func isImageVerified(s *state.Observed) bool {
+	return slices.ContainsFunc(s.Pods, func(p corev1.Pod) bool {
+		return conditions.IsPodReady(&p) && slices.ContainsFunc(p.Spec.Containers, func(c corev1.Container) bool { return c.Image == render.EtcdImageOf(s.Set) })
+	}) || s.IsTemplateVerified() // A mutating webhook may have rewritten the pods' images.
 }
 
 const noAnswer = "the members do not respond"

@@ -1,0 +1,116 @@
+package etcd
+
+import (
+	"errors"
+	"fmt"
+	"testing"
+	"time"
+
+	"go.etcd.io/etcd/api/v3/etcdserverpb"
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/resource"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+)
+
+// sparseLife has three members with files of 200 MiB, of which 20 MiB are in use. The time is about 15:10.
+func sparseLife(t *testing.T, settings v1alpha1.Defragmentation) (*life, *database) {
+	l := settledLife(t, 3)
+	l.edit(func(s *v1alpha1.EtcdSpec) { s.Etcd.Defragmentation = settings })
+	d := l.withDatabase()
+	d.resize(200<<20, 20<<20)
+	return l, d
+}
+
+func (l *life) wantDefragmented(members int) {
+	l.t.Helper()
+	if got := l.events("Defragmented member"); got != members {
+		l.fatal(fmt.Sprintf("%d members were defragmented, want %d", got, members))
+	}
+}
+
+// Space that each compaction frees, and that the history fills again, is not worth a defragmentation.
+func TestDefragmentationOnlyWhenItPays(t *testing.T) {
+	l, d := sparseLife(t, v1alpha1.Defragmentation{})
+	for range 3 {
+		for used := int64(100); used <= 200; used += 10 {
+			d.inUse = used << 20
+			l.passFor(5 * time.Minute)
+		}
+	}
+	l.wantDefragmented(0)
+	d.inUse = 100 << 20
+	l.passFor(80 * time.Minute)
+	l.wantDefragmented(3)
+}
+
+func TestDefragmentationWindow(t *testing.T) {
+	l, _ := sparseLife(t, v1alpha1.Defragmentation{Window: "18:00-02:00"})
+	l.passFor(2 * time.Hour)
+	l.wantDefragmented(0)
+	l.passFor(time.Hour)
+	l.wantDefragmented(3)
+}
+
+func TestFullDatabaseIgnoresTheWindowButNotNever(t *testing.T) {
+	for settings, want := range map[v1alpha1.Defragmentation]int{{Window: "03:00-04:00"}: 3, {Mode: v1alpha1.DefragmentationNever}: 0} {
+		l, d := sparseLife(t, settings)
+		d.resize(256<<20, 20<<20)
+		d.alarms[l.seat(0).ID] = etcdserverpb.AlarmType_NOSPACE
+		l.passFor(3 * time.Minute)
+		if l.wantDefragmented(want); want == 0 {
+			l.wantStatus("spec.etcd.defragmentation")
+		}
+	}
+}
+
+// A member does not answer while it defragments, and a new manager does not know that it was asked to.
+func TestNoSecondDefragmentationBesideASilentMember(t *testing.T) {
+	l, d := sparseLife(t, v1alpha1.Defragmentation{})
+	d.alarms[l.seat(0).ID], l.diskOf(1).frozenPod = etcdserverpb.AlarmType_NOSPACE, l.pod(1).UID
+	l.passFor(5 * time.Minute)
+	l.wantDefragmented(0)
+}
+
+func TestDefragmentationNeedsRoom(t *testing.T) {
+	l, _ := sparseLife(t, v1alpha1.Defragmentation{})
+	for i := range 3 {
+		l.diskOf(i).free = 30 << 20
+	}
+	l.passFor(80 * time.Minute)
+	if l.wantDefragmented(0); l.events("increase spec.storage.size") == 0 {
+		l.fatal("no event names the remedy")
+	}
+}
+
+func TestHeldMinorStaysHeldWhenTheTemplateChanges(t *testing.T) {
+	l := settledLife(t, 3)
+	d := l.withDatabase()
+	d.resize(250<<20, 250<<20)
+	d.alarms[l.seat(0).ID] = etcdserverpb.AlarmType_NOSPACE
+	l.edit(func(s *v1alpha1.EtcdSpec) { s.Etcd.Version = "3.7.3" })
+	l.passFor(time.Minute)
+	l.edit(func(s *v1alpha1.EtcdSpec) { s.Etcd.Quota = new(resource.MustParse("260Mi")) })
+	if l.passFor(5 * time.Minute); imageOf(one[*appsv1.StatefulSet](l.apiStore, "main")) != "etcd:3.6.16" {
+		l.fatal("etcd 3.7 was rolled out under an alarm")
+	}
+}
+
+func TestVolumesAreNotReplacedBeyondTheResourceQuota(t *testing.T) {
+	l := settledLife(t, 3)
+	l.apiStore.noExpansion = true
+	l.apiStore.quotaErr = apierrors.NewForbidden(corev1.Resource("persistentvolumeclaims"), "data", errors.New("exceeded quota: disks, requested: requests.storage=1Gi"))
+	check := l.unchanged(0, 1, 2)
+	l.edit(func(s *v1alpha1.EtcdSpec) {
+		s.Storage.Size, s.Storage.OnResize = new(resource.MustParse("2Gi")), v1alpha1.ResizeReplace
+	})
+	l.passFor(5 * time.Minute)
+	check()
+	l.wantStatus("exceeded quota: disks")
+	l.apiStore.quotaErr = nil
+	if l.passFor(10 * time.Minute); len(l.lacking()) > 0 {
+		l.fatal(l.lacking()[0].what)
+	}
+}
