@@ -64,7 +64,7 @@ func TestBrokenClustersAreDiagnosed(t *testing.T) {
 			l.failCalls(handshake("error reading server preface: remote error: tls: unknown certificate authority"))
 		}, v1alpha1.ReasonBlocked,
 			"No quorum: etcd is running in 3 of 3 pods, but serves no requests. The CA in the TLS Secrets was replaced after main-0, main-1, main-2 started, and a running member does not trust a new CA. " +
-				"Delete these pods so that they restart with the new CA, or put the previous certificates back."},
+				"Quorate is restarting these pods."},
 
 		{"no quorum: the members cannot reach each other", func(l *life) {
 			l.setUnready("main-0", "main-1", "main-2")

@@ -29,7 +29,7 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: Etcd {{ $labels.namespace }}/{{ $labels.etcd }} has an unhealthy member.
-      runbook: Check the Ready condition and fix the pod that it names. If the member's node and volume are permanently lost, delete its PVC and its pod so that it rejoins with a new volume.
+      runbook: Check the Ready condition and status.lastOperation. They name the cause, and say whether Quorate will repair the member or which command replaces it.
   - alert: QuorateNearQuota
     expr: max by (namespace, etcd) (quorate_etcd_database_bytes / quorate_etcd_quota_bytes) > 0.8
     for: 10m
@@ -43,7 +43,14 @@ groups:
     labels: {severity: critical}
     annotations:
       summary: Etcd {{ $labels.namespace }}/{{ $labels.etcd }} has raised an alarm and is rejecting writes.
-      runbook: Check the Ready condition. For NOSPACE, it lists the largest key prefixes. Delete keys or increase the quota. For CORRUPT, replace the member that it names, then run etcdctl alarm disarm.
+      runbook: Check the Ready condition. For NOSPACE, it lists the largest key prefixes. Delete keys or increase the quota. For CORRUPT, it says why Quorate has not replaced the corrupt member and disarmed the alarm.
+  - alert: QuorateCertificateExpiring
+    expr: max by (namespace, etcd) (quorate_etcd_expiring_certificates) > 0
+    for: 15m
+    labels: {severity: warning}
+    annotations:
+      summary: Etcd {{ $labels.namespace }}/{{ $labels.etcd }} has a certificate or a CA that expires soon, or has expired.
+      runbook: The Etcd's CertificateExpiring event names the Secret and the date. Renew the certificate, or find out why its issuer has not renewed it.
   - alert: QuorateBlocked
     expr: max by (namespace, etcd) (quorate_etcd_blocked) == 1
     for: 15m

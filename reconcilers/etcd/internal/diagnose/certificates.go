@@ -9,9 +9,13 @@ import (
 	"net"
 	"slices"
 	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
 
 	"github.com/quorate/quorate/internal/conditions"
 	"github.com/quorate/quorate/internal/dial"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
 )
 
@@ -42,6 +46,65 @@ func ExpiredCertificate(s *state.Observed, config *tls.Config) string {
 	return ""
 }
 
+func verify(s *state.Observed, config *tls.Config, usage x509.ExtKeyUsage) (chains [][]*x509.Certificate, _ error) {
+	pair, intermediates := config.Certificates[0], x509.NewCertPool()
+	for _, der := range pair.Certificate[1:] {
+		if cert, err := x509.ParseCertificate(der); err == nil {
+			intermediates.AddCert(cert)
+		}
+	}
+	return pair.Leaf.Verify(x509.VerifyOptions{Roots: config.RootCAs, Intermediates: intermediates, CurrentTime: s.Clock.Now(), KeyUsages: []x509.ExtKeyUsage{usage}})
+}
+
+func byExpiry(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) }
+
+// Chain returns a certificate with the CAs that verify it for the longest time, or alone if none does.
+func Chain(s *state.Observed, config *tls.Config) []*x509.Certificate {
+	chains, err := verify(s, config, x509.ExtKeyUsageAny)
+	if err != nil {
+		return []*x509.Certificate{config.Certificates[0].Leaf}
+	}
+	return slices.MaxFunc(chains, func(a, b []*x509.Certificate) int {
+		return byExpiry(slices.MinFunc(a, byExpiry), slices.MinFunc(b, byExpiry))
+	})
+}
+
+// expiryNotice is how long before its expiry a certificate is reported. A short-lived one is reported in
+// the last quarter of its life, because cert-manager renews it when a third is left.
+const expiryNotice = 21 * 24 * time.Hour
+
+// ExpiringCertificates has a sentence for each TLS Secret whose certificate or CA expires soon, or has
+// expired. first is the earliest expiry of all, and zero without TLS.
+func ExpiringCertificates(s *state.Observed) (warnings []string, first time.Time) {
+	for _, c := range s.Certificates {
+		cert, what, verb := slices.MinFunc(c.Chain, byExpiry), "The certificate", "expires"
+		if first.IsZero() || cert.NotAfter.Before(first) {
+			first = cert.NotAfter
+		}
+		left := cert.NotAfter.Sub(s.Clock.Now())
+		if left > min(expiryNotice, cert.NotAfter.Sub(cert.NotBefore)/4) {
+			continue
+		}
+		if cert != c.Chain[0] {
+			what = "The CA of the certificate"
+		}
+		if left < 0 {
+			verb = "expired"
+		}
+		warnings = append(warnings, fmt.Sprintf("%s in Secret %s (%s) %s at %s.", what, c.Secret.Name, c.Secret.Field, verb, conditions.Time(cert.NotAfter)))
+	}
+	return warnings, first
+}
+
+// DistrustsPeers reports whether a pod's etcd rejects the current peer certificate, because it started
+// with other CAs. etcd reloads its certificate for each connection, but reads its CAs only once. It is
+// false while a Secret is unusable, since a restart would not help then.
+func DistrustsPeers(s *state.Observed, pod *corev1.Pod) bool {
+	trusted := pod.Annotations[render.TrustAnnotation]
+	_, peerCAs, found := strings.Cut(trusted, "peer: ")
+	return found && trusted != s.TrustedCAs && !strings.Contains(peerCAs, s.PeerCA) && len(s.CertificateProblems) == 0
+}
+
 func memberHosts(s *state.Observed) (hosts []string) {
 	for i := range s.Replicas() {
 		hosts = append(hosts, s.Names.Host(s.Names.Pod(i)))
@@ -51,17 +114,11 @@ func memberHosts(s *state.Observed) (hosts []string) {
 
 // certificateProblem verifies a certificate for each usage, as etcd does.
 func certificateProblem(s *state.Observed, config *tls.Config, missingNames []string, usages ...x509.ExtKeyUsage) string {
-	pair, intermediates := config.Certificates[0], x509.NewCertPool()
-	for _, der := range pair.Certificate[1:] {
-		if cert, err := x509.ParseCertificate(der); err == nil {
-			intermediates.AddCert(cert)
-		}
-	}
 	if problem := ExpiredCertificate(s, config); problem != "" {
 		return problem
 	}
 	for _, usage := range usages {
-		_, err := pair.Leaf.Verify(x509.VerifyOptions{Roots: config.RootCAs, Intermediates: intermediates, CurrentTime: s.Clock.Now(), KeyUsages: []x509.ExtKeyUsage{usage}})
+		_, err := verify(s, config, usage)
 		role := map[x509.ExtKeyUsage]string{x509.ExtKeyUsageServerAuth: "server", x509.ExtKeyUsageClientAuth: "client"}[usage]
 		switch invalid, _ := errors.AsType[x509.CertificateInvalidError](err); {
 		case err == nil:

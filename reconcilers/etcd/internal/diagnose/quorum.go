@@ -94,8 +94,11 @@ func whyRunningMembersFail(s *state.Observed, c voterCount) string {
 	isTLS := failure == expiredCertificate || failure == untrustedCA || failure == wrongName || failure == failedHandshake
 	switch outdated := podsWithOtherCAs(s); {
 	case len(outdated) > 0 && (isTLS || c.ready == 0):
-		return fmt.Sprintf("The CA in the TLS Secrets was replaced after %s started, and a running member does not trust a new CA. "+
-			"Delete these pods so that they restart with the new CA, or put the previous certificates back.", strings.Join(outdated, ", "))
+		remedy := "Quorate is restarting these pods."
+		if s.IsPaused() {
+			remedy = "Unset spec.paused so that Quorate restarts these pods, or put the previous certificates back."
+		}
+		return fmt.Sprintf("The CA in the TLS Secrets was replaced after %s started, and a running member does not trust a new CA. %s", strings.Join(outdated, ", "), remedy)
 	case isTLS:
 		return fmt.Sprintf("Connections to the members fail because %s. Check the certificates and ca.crt in the Secrets of spec.etcd.clientTLS.", failure)
 	case c.starting:

@@ -21,7 +21,9 @@ type PodState struct {
 	Running, Down bool
 	// AwaitsPeers is set if the agent waits for other members, which says nothing about the template.
 	AwaitsPeers bool
-	UnreadyFor  time.Duration
+	// DistrustsPeers is set if the member rejects new connections from the others until it restarts.
+	DistrustsPeers bool
+	UnreadyFor     time.Duration
 }
 
 // PodStates returns the state of each ordinal. It leaves out the members that a scale-in has removed,
@@ -55,6 +57,7 @@ func podState(s *state.Observed, ordinal int) PodState {
 	preparing := prepareStatus(pod).State.Running
 	p.AwaitsPeers = !p.Ready && (AgentResult(pod).Cause == agent.CauseWaited || preparing != nil && s.Clock.Since(preparing.StartedAt.Time) >= StartTimeout)
 	p.Serving = p.Ready || listed && !m.Learner && m.Started && m.Healthy || s.HoldsNeededData(ordinal)
+	p.DistrustsPeers = DistrustsPeers(s, pod) && !s.HoldsNeededData(ordinal)
 	p.Down = !p.Serving && !p.Running && (PodProblem(s, pod).Text != "" || p.UnreadyFor >= StartTimeout)
 	return p
 }

@@ -29,15 +29,17 @@ type Metrics struct {
 
 // gaugeHelp has the gauges that an Etcd has while it runs.
 var gaugeHelp = map[string]string{
-	"quorate":               "Whether the Etcd has a quorum (1) or not (0). Absent while the Etcd is hibernated, decommissioned or being created.",
-	"unhealthy_members":     "Number of unhealthy members.",
-	"blocked":               "Whether the Etcd is Stalled or has entries in status.lastErrors (1) or not (0).",
-	"needs_recovery":        "Whether the Etcd has lost too many volumes to regain its quorum (1) or not (0).",
-	"terminating_volumes":   "Number of voters whose PVC is Terminating and will be deleted when their pod stops.",
-	"alarms":                "Number of members that have raised an alarm.",
-	"database_bytes":        "Size of the largest database file among the members, in bytes.",
-	"database_in_use_bytes": "Bytes in use in the largest database file. Defragmentation frees the rest.",
-	"quota_bytes":           "Database size at which etcd rejects writes, in bytes.",
+	"quorate":                              "Whether the Etcd has a quorum (1) or not (0). Absent while the Etcd is hibernated, decommissioned or being created.",
+	"unhealthy_members":                    "Number of unhealthy members.",
+	"blocked":                              "Whether the Etcd is Stalled or has entries in status.lastErrors (1) or not (0).",
+	"needs_recovery":                       "Whether the Etcd has lost too many volumes to regain its quorum (1) or not (0).",
+	"terminating_volumes":                  "Number of voters whose PVC is Terminating and will be deleted when their pod stops.",
+	"alarms":                               "Number of members that have raised an alarm.",
+	"database_bytes":                       "Size of the largest database file among the members, in bytes.",
+	"database_in_use_bytes":                "Bytes in use in the largest database file. Defragmentation frees the rest.",
+	"expiring_certificates":                "Number of TLS Secrets whose certificate or CA has expired, or expires within 21 days or a quarter of its lifetime, whichever is less.",
+	"certificate_expiry_timestamp_seconds": "Unix time at which the first of the Etcd's certificates or their CAs expires. Absent without TLS.",
+	"quota_bytes":                          "Database size at which etcd rejects writes, in bytes.",
 }
 
 // New registers the metrics.
@@ -129,6 +131,18 @@ func (m *Metrics) set(o client.Object, values map[string]int64) {
 // ObserveSpace records the size of the largest database, the quota and the number of alarms.
 func (m *Metrics) ObserveSpace(o client.Object, largest guard.Member, quota int64, alarms int) {
 	m.set(o, map[string]int64{"database_bytes": largest.DatabaseSize, "database_in_use_bytes": largest.DatabaseInUse, "quota_bytes": quota, "alarms": int64(alarms)})
+}
+
+// ObserveCertificates records the first expiry, which is zero without TLS, and how many certificates expire soon.
+func (m *Metrics) ObserveCertificates(o client.Object, first time.Time, expiring int) {
+	values := map[string]int64{"certificate_expiry_timestamp_seconds": first.Unix(), "expiring_certificates": int64(expiring)}
+	if !first.IsZero() {
+		m.set(o, values)
+	} else if m != nil {
+		for name := range values {
+			m.gauges[name].DeleteLabelValues(o.GetNamespace(), o.GetName())
+		}
+	}
 }
 
 // ObserveTerminatingPVCs records how many voters have a Terminating PVC.

@@ -52,7 +52,7 @@ func (o *Observer) RefreshMembers(ctx context.Context) {
 	}
 	if s.View, s.ViewErr = o.Remote.ListMembers(ctx); s.ViewErr != nil {
 		logWhile(v1alpha1.ConditionQuorate).Info("cannot list the members", "why", s.ViewErr.Error())
-		o.readCertificates(ctx)
+		o.ReadCertificates(ctx)
 		ReportListError(s, o.Out)
 		return
 	}

@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -53,12 +54,16 @@ func (o *Observer) ReadTrustedCAs(ctx context.Context) error {
 // maxNamedCAs is how many CAs of one bundle are listed by name.
 const maxNamedCAs = 5
 
+func caName(cert *x509.Certificate) string {
+	return fmt.Sprintf("%.64s (%.4x)", cert.Subject.CommonName, sha256.Sum256(cert.Raw))
+}
+
 // caNames names the certificates of a bundle, regardless of their order and of line endings.
 func caNames(bundle []byte) string {
 	var names []string
 	for block, rest := pem.Decode(bundle); block != nil; block, rest = pem.Decode(rest) {
 		if cert, err := x509.ParseCertificate(block.Bytes); err == nil {
-			names = append(names, fmt.Sprintf("%.64s (%.4x)", cert.Subject.CommonName, sha256.Sum256(cert.Raw)))
+			names = append(names, caName(cert))
 		}
 	}
 	slices.Sort(names)
@@ -68,14 +73,28 @@ func caNames(bundle []byte) string {
 	return strings.Join(names, ", ")
 }
 
-// CheckCertificates reports unusable TLS Secrets while any member is unhealthy or has not started.
-// A pod's status does not mention a missing Secret, and only etcd's log mentions a rejected certificate.
+// expiryReminder is the time between two events about a certificate that expires soon.
+const expiryReminder = 24 * time.Hour
+
+// CheckCertificates warns of certificates that expire soon. It reports unusable TLS Secrets while any
+// member is unhealthy or has not started: a pod's status does not mention a missing Secret, and only
+// etcd's log mentions a rejected certificate.
 func (o *Observer) CheckCertificates(ctx context.Context) error {
 	s := o.State
-	if s.Replicas() == 0 || diagnose.IsDecommissioned(s) || s.View != nil && len(diagnose.UnhealthyMembers(s)) == 0 {
+	if s.Replicas() == 0 || diagnose.IsDecommissioned(s) {
+		o.Out.Metrics.ObserveCertificates(s.Etcd, time.Time{}, 0)
 		return nil
 	}
-	o.readCertificates(ctx)
+	o.ReadCertificates(ctx)
+	warnings, first := diagnose.ExpiringCertificates(s)
+	o.Out.Metrics.ObserveCertificates(s.Etcd, first, len(warnings))
+	if len(warnings) > 0 && s.Clock.Since(s.Memory.ExpiryWarnedAt) >= expiryReminder {
+		s.Memory.ExpiryWarnedAt = s.Clock.Now()
+		o.Out.Warn(v1alpha1.EventCertificateExpiring, strings.Join(warnings, " ")+" Renew it. Members and clients cannot connect with an expired certificate.")
+	}
+	if s.View != nil && len(diagnose.UnhealthyMembers(s)) == 0 {
+		return nil
+	}
 	for _, text := range s.CertificateProblems {
 		o.Out.Fail(v1alpha1.ErrReadTLS, text)
 		o.Out.AgainWithin(state.RequeueWaiting)
@@ -83,8 +102,8 @@ func (o *Observer) CheckCertificates(ctx context.Context) error {
 	return nil
 }
 
-// readCertificates sets CertificateProblems, once in a reconcile.
-func (o *Observer) readCertificates(ctx context.Context) {
+// ReadCertificates sets Certificates, CertificateProblems and PeerCA, once in a reconcile.
+func (o *Observer) ReadCertificates(ctx context.Context) {
 	if o.certificatesRead {
 		return
 	}
@@ -95,10 +114,18 @@ func (o *Observer) readCertificates(ctx context.Context) {
 		if ref.Name == "" {
 			return
 		}
-		if config, err := o.Remote.ReadTLS(ctx, ref); err != nil {
+		config, err := o.Remote.ReadTLS(ctx, ref)
+		if err != nil {
 			unreadable = append(unreadable, conditions.Sentence(err))
-		} else if problem := problemOf(s, config); problem != "" {
+			return
+		}
+		if problem := problemOf(s, config); problem != "" {
 			rejected = append(rejected, fmt.Sprintf("The certificate in Secret %s (%s) %s.", ref.Name, ref.Field, problem))
+		}
+		chain := diagnose.Chain(s, config)
+		s.Certificates = append(s.Certificates, state.Certificate{Secret: ref, Chain: chain})
+		if ref == render.PeerSecret(s.Names) {
+			s.PeerCA = caName(chain[len(chain)-1])
 		}
 	}
 	check(render.ServerSecret(s.Names), diagnose.ServerCertificate)

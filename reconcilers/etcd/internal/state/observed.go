@@ -3,6 +3,7 @@
 package state
 
 import (
+	"crypto/x509"
 	"slices"
 	"time"
 
@@ -37,13 +38,22 @@ type Observed struct {
 	PodCreationFailure string
 	// TrustedCAs names the CAs in the TLS Secrets.
 	TrustedCAs string
-	// CertificateProblems describes the unusable TLS Secrets. They are checked only while a member is unhealthy.
+	// Certificates are those in the TLS Secrets, and CertificateProblems describes the unusable Secrets.
+	Certificates        []Certificate
 	CertificateProblems []string
+	// PeerCA names the CA of the peer certificate, in the form that TrustedCAs has.
+	PeerCA string
 	// View is the linearizable member list. It is nil if no member runs, or if ViewErr says why there is none.
 	View    *etcdclient.View
 	ViewErr error
 	// Memory is kept from one reconcile of this Etcd to the next.
 	Memory *Memory
+}
+
+// Certificate is the certificate in a TLS Secret, followed by the CAs that verify it.
+type Certificate struct {
+	Secret render.TLSSecret
+	Chain  []*x509.Certificate
 }
 
 // Memory only saves requests and spaces out slow work, so a restarted manager can do without it.
@@ -56,6 +66,8 @@ type Memory struct {
 	PaddedAt, CompactedAt, FailedAt, AnalyzedAt time.Time
 	// Failure describes what failed at FailedAt, and Contents what filled the database at AnalyzedAt.
 	Failure, Contents string
+	// ExpiryWarnedAt is when the last event about an expiring certificate was sent.
+	ExpiryWarnedAt time.Time
 	// SparseSince is since when a database file has been about half empty.
 	SparseSince time.Time
 	// OutageSince is when a restore began to wait for the object store or the API server.

@@ -48,10 +48,14 @@ func (r *Reconciler) RestartOutdatedPod(ctx context.Context) error {
 		if err := r.Observe.RefreshPods(ctx); err != nil { // The cache may not show yet that somebody has deleted a pod.
 			return err
 		}
+		r.Observe.ReadCertificates(ctx)
 	}
 	states := diagnose.PodStates(s)
 	outdated := diagnose.Outdated(states)
 	next, awaited := nextToHeal(states, clusterState{formed: s.HasFormed(), quorate: s.View != nil && guard.CountOf(s.View.Members).Quorate()})
+	if next < 0 {
+		next = nextToTrust(states)
+	}
 	if len(outdated) == 0 {
 		r.awaitLastPod(awaited)
 		return nil
@@ -124,6 +128,23 @@ func nextToHeal(states []diagnose.PodState, cluster clusterState) (next int, awa
 		next = slices.IndexFunc(states, canRestart)
 	}
 	return next, awaited
+}
+
+// nextToTrust returns the next pod to restart after the peer CA was replaced in one step, or -1. A
+// restarted member cannot join those that still distrust it, so no pod becomes ready before a quorum has
+// restarted. Members that still serve on old connections therefore stop too, which costs a short outage.
+func nextToTrust(states []diagnose.PodState) int {
+	waited := false
+	for _, p := range states {
+		if p.UpToDate && (p.Ready || !p.Running) {
+			return -1
+		}
+		waited = waited || p.UpToDate && p.UnreadyFor >= diagnose.StartTimeout
+	}
+	if next := slices.IndexFunc(states, func(p diagnose.PodState) bool { return !p.UpToDate && p.DistrustsPeers && !p.Serving }); next >= 0 || !waited {
+		return next
+	}
+	return slices.IndexFunc(states, func(p diagnose.PodState) bool { return !p.UpToDate && p.DistrustsPeers })
 }
 
 // awaitLastPod keeps the Etcd from being Ready before the last restarted pod is. That pod's member may answer earlier.

@@ -60,3 +60,31 @@ func TestNextToHeal(t *testing.T) {
 		}
 	}
 }
+
+func TestNextToTrust(t *testing.T) {
+	var (
+		cutOff   = diagnose.PodState{Running: true, DistrustsPeers: true}
+		serving  = diagnose.PodState{Running: true, Ready: true, Serving: true, DistrustsPeers: true}
+		trusting = diagnose.PodState{Running: true, Ready: true, Serving: true}
+		starting = diagnose.PodState{UpToDate: true}
+		running  = diagnose.PodState{UpToDate: true, Running: true}
+		stuck    = diagnose.PodState{UpToDate: true, Running: true, UnreadyFor: diagnose.StartTimeout}
+		ready    = diagnose.PodState{UpToDate: true, Running: true, Ready: true, Serving: true}
+	)
+	for name, c := range map[string]struct {
+		states []diagnose.PodState
+		want   int
+	}{
+		"nobody serves":                      {[]diagnose.PodState{cutOff, cutOff, cutOff}, 0},
+		"one pod at a time":                  {[]diagnose.PodState{starting, cutOff, cutOff}, -1},
+		"the second pod brings the quorum":   {[]diagnose.PodState{running, serving, cutOff}, 2},
+		"the first pod may still join":       {[]diagnose.PodState{running, serving, serving}, -1},
+		"the first pod cannot join":          {[]diagnose.PodState{stuck, serving, serving}, 1},
+		"the CA is not why it cannot join":   {[]diagnose.PodState{stuck, trusting, trusting}, -1},
+		"a renewed CA that has the same key": {[]diagnose.PodState{ready, serving, serving}, -1},
+	} {
+		if got := nextToTrust(c.states); got != c.want {
+			t.Errorf("%s: %d, want %d", name, got, c.want)
+		}
+	}
+}

@@ -1,0 +1,36 @@
+package etcd
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/prometheus/client_golang/prometheus"
+)
+
+func TestExpiringCertificatesAreReported(t *testing.T) {
+	l := healthyLifeWithTLS(t) // They expire after 90 days.
+	registry := prometheus.NewRegistry()
+	metrics, err := NewMetrics(registry)
+	noError(t, err)
+	l.r.Metrics = metrics
+	for _, c := range []struct {
+		day              int
+		events, expiring int
+	}{{61, 0, 0}, {70, 1, 2}, {70, 1, 2}, {72, 2, 2}} { // cert-manager renews on day 60.
+		l.clock.SetTime(destroyedAt.AddDate(0, 0, c.day))
+		l.reconcileOnly(2)
+		if got := l.events("CertificateExpiring: The certificate in Secret server (spec.etcd.clientTLS.serverSecretRef) expires at 2030-04-02T15:04:05Z."); got != c.events {
+			l.fatal(fmt.Sprintf("day %d: %d events, want %d", c.day, got, c.events))
+		}
+		families, err := registry.Gather()
+		noError(t, err)
+		gauges := map[string]float64{}
+		for _, f := range families {
+			gauges[f.GetName()] = f.GetMetric()[0].GetGauge().GetValue()
+		}
+		if gauges["quorate_etcd_expiring_certificates"] != float64(c.expiring) || gauges["quorate_etcd_certificate_expiry_timestamp_seconds"] != float64(destroyedAt.AddDate(0, 3, 0).Unix()) {
+			t.Errorf("day %d: %v", c.day, gauges)
+		}
+	}
+	l.wantReady()
+}
