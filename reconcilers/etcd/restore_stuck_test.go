@@ -173,7 +173,7 @@ func TestRestoreFromFollowsCorrectedStorage(t *testing.T) {
 func TestStaleRestoreFrom(t *testing.T) {
 	l, b := fromSnapshot(t)
 	newest := b.add(1, func(m *snapshot.Meta) { m.EtcdUID, m.Revision = "second", 4242 })
-	b.add(0, func(m *snapshot.Meta) { m.Cluster, m.Revision = "another", 9999 })
+	b.add(0, func(m *snapshot.Meta) { m.Cluster, m.EtcdUID, m.Revision = "another", "another", 9999 })
 	l.reconcileRestore(2 * time.Minute)
 	l.wantStatus("ERR_RESTORE_FROM", string(newest), "allowOutdated")
 

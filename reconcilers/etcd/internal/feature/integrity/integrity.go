@@ -88,9 +88,9 @@ func comparableVoters(s *state.Observed) (voters []guard.Member) {
 }
 
 // situationOf changes whenever one of these members joins, restarts or raises an alarm, and when a
-// scale operation ends.
+// scale operation ends or the spec changes, either of which may allow an alarm to be disarmed.
 func situationOf(s *state.Observed, voters []guard.Member) string {
-	out := fmt.Sprint(len(s.Alarmed(etcdserverpb.AlarmType_CORRUPT)), s.Etcd.Status.ScaleOperation == nil)
+	out := fmt.Sprint(len(s.Alarmed(etcdserverpb.AlarmType_CORRUPT)), s.Etcd.Status.ScaleOperation == nil, s.Etcd.Generation)
 	for _, m := range voters {
 		out += fmt.Sprintf(" %x", m.ID)
 		if ordinal, own := s.Names.Ordinal(m.Name); own && s.Pod(ordinal) != nil {

@@ -3,6 +3,7 @@
 package rollout
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -160,7 +161,7 @@ func (r *Reconciler) awaitLastPod(name string) {
 	}
 	if restarting || !s.IsTrue(v1alpha1.ConditionReady) {
 		r.Out.Rolling = true
-		r.Out.Await("Waiting for pod " + name + " to become ready.")
+		r.Out.Await(cmp.Or(r.Out.Activity, "Waiting for pod "+name+" to become ready.")) // A repair says more.
 	}
 }
 
