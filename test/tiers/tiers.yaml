@@ -80,7 +80,9 @@ packages:
       - TestLostDiskWithoutQuorum
       - TestLostLearnerMakesWay
       - TestLostQuorum
+      - TestMemberWithLostRevisionsIsReplaced
       - TestMigration
+      - TestNamespaceIsRecreatedWithoutOwners
       - TestRemovalIsWithheldAndHealed
       - TestReplaceTheOnlyVolume
       - TestRestoreInPlace
@@ -89,12 +91,13 @@ packages:
       - TestSnapshotsBeforeChanges
       - TestSurplusPodThatComesBackIsSwept
       - TestTemplateIsRolledOnePodAtATime
-    minutes: 21
+    minutes: 24
     alone:
       TestCrashMatrix: 50
       TestCrashMatrixOfRecoveries: 40
+      TestCrashMatrixOfRepairs: 10
       TestCrashMatrixOfUpgrades: 30
-      TestShortOutages: 20
+      TestShortOutages: 10
 
   - path: test/suites/talosrestore
     default: long
@@ -129,10 +132,11 @@ packages:
   - {path: test/suites/console, default: long, ci: [TestPages], minutes: 2}
   - {path: test/suites/snapshots, default: long, ci: [TestResealedIsAccepted], minutes: 2}
   - {path: test/suites/disks, default: long, minutes: 2}
-  - {path: test/suites/chaos, default: long, minutes: 3}
+  - {path: test/suites/chaos, default: long, minutes: 3, alone: {TestChaosOnRealNodes: 38}}
   - {path: test/suites/hostile, default: long, minutes: 3}
   - {path: test/suites/etcdclient, default: long, minutes: 1}
   - {path: test/suites/released}
+  - {path: test/suites/gitops}
   - {path: test/cmd/up, default: ci}
 
   - {path: test/harness/cluster, default: long, minutes: 2}

@@ -100,6 +100,12 @@ func (e Etcd) Connect(ctx context.Context) (*clientv3.Client, error) {
 
 // DestroyVolumes cuts the power of some members' nodes, erases their volumes, and turns the nodes on again.
 func (e Etcd) DestroyVolumes(ctx context.Context, members ...string) error {
+	return e.HarmVolumes(ctx, os.RemoveAll, members...)
+}
+
+// HarmVolumes cuts the power of some members' nodes, passes their data directories to harm, and turns
+// the nodes on again.
+func (e Etcd) HarmVolumes(ctx context.Context, harm func(dataDir string) error, members ...string) error {
 	var off []string
 	for _, name := range members {
 		pod, claim := &corev1.Pod{}, &corev1.PersistentVolumeClaim{}
@@ -111,7 +117,7 @@ func (e Etcd) DestroyVolumes(ctx context.Context, members ...string) error {
 			return err
 		}
 		off = append(off, pod.Spec.NodeName)
-		if err := os.RemoveAll(filepath.Join(e.Cluster.claim.dir, "volumes", claim.Spec.VolumeName, "data")); err != nil {
+		if err := harm(filepath.Join(e.Cluster.claim.dir, "volumes", claim.Spec.VolumeName, "data")); err != nil {
 			return err
 		}
 	}

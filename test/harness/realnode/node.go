@@ -52,10 +52,38 @@ func (c *Cluster) Exec(ctx context.Context, node string, args ...string) (string
 
 // KillProcess ends a program in a container with SIGKILL, as the kernel does when memory is short.
 func (c *Cluster) KillProcess(ctx context.Context, node, containerID string) error {
+	return c.signal(ctx, node, containerID, "SIGKILL")
+}
+
+// FreezeProcess stops a program in a container with SIGSTOP. Its connections stay open, and it answers nothing.
+func (c *Cluster) FreezeProcess(ctx context.Context, node, containerID string) error {
+	return c.signal(ctx, node, containerID, "SIGSTOP")
+}
+
+func (c *Cluster) signal(ctx context.Context, node, containerID, signal string) error {
 	_, id, found := strings.Cut(containerID, "://") // as a pod's status has it
 	if !found {
 		id = containerID
 	}
-	_, err := c.Exec(ctx, node, "ctr", "-n", "k8s.io", "tasks", "kill", "--signal", "SIGKILL", id)
+	_, err := c.Exec(ctx, node, "ctr", "-n", "k8s.io", "tasks", "kill", "--signal", signal, id)
+	return err
+}
+
+// Partition drops all traffic between a node and the rest of the cluster, until heal is called.
+func (c *Cluster) Partition(ctx context.Context, node string) (heal func(context.Context) error, _ error) {
+	_, err := c.plane.run(ctx, "ip", "link", "set", node, "nomaster")
+	return func(ctx context.Context) error {
+		_, err := c.plane.run(ctx, "ip", "link", "set", node, "master", "switch")
+		return err
+	}, err
+}
+
+// TieVolume makes a PersistentVolume local to one node. Its affinity is immutable, so the other nodes
+// get a label that it excludes.
+func (c *Cluster) TieVolume(ctx context.Context, volume, node string) error {
+	result, err := c.Kubectl(ctx, "", "label", "nodes", "--overwrite", "--selector=kubernetes.io/hostname!="+node, volume+".example.com/node=other")
+	if err == nil && result.Code != 0 {
+		err = fmt.Errorf("label the nodes: %s", result.Stderr)
+	}
 	return err
 }

@@ -32,9 +32,9 @@ const (
 	ledgers = 2
 )
 
-func settings(t *testing.T) (seed uint64, lasts time.Duration) {
+func settings(t *testing.T, usually time.Duration) (seed uint64, lasts time.Duration) {
 	t.Helper()
-	seed, lasts = uint64(time.Now().UnixNano()), defaultFor
+	seed, lasts = uint64(time.Now().UnixNano()), usually
 	var errs [2]error
 	if text := os.Getenv(seedVariable); text != "" {
 		seed, errs[0] = strconv.ParseUint(text, 10, 64)
@@ -43,6 +43,9 @@ func settings(t *testing.T) (seed uint64, lasts time.Duration) {
 		lasts, errs[1] = time.ParseDuration(text)
 	}
 	must(t, errors.Join(errs[:]...))
+	told := fmt.Sprintf("%s=%d %s=%s", seedVariable, seed, forVariable, lasts)
+	fmt.Println(told)
+	t.Log(told)
 	return seed, lasts
 }
 
@@ -61,7 +64,7 @@ type run struct {
 	meter   *meter
 	book    *book
 	walker  *walker
-	killer  *killer
+	watcher *watcher
 	auditor *auditor
 	workers []*worker
 	ledgers []*ledger
@@ -75,10 +78,7 @@ type run struct {
 //
 //
 func TestChaos(t *testing.T) {
-	seed, lasts := settings(t)
-	told := fmt.Sprintf("%s=%d %s=%s", seedVariable, seed, forVariable, lasts)
-	fmt.Println(told)
-	t.Log(told)
+	seed, lasts := settings(t, defaultFor)
 	ctx, cancel := context.WithTimeout(t.Context(), lasts+homeFor+spare)
 	defer cancel()
 	end, err := begin(ctx)
@@ -93,8 +93,11 @@ func TestChaos(t *testing.T) {
 	}()
 	must(t, plant(ctx))
 	r := newRun(t, seed)
+	for _, url := range memberURLs() {
+		r.members[url] = r.client(url)
+	}
 	must(t, r.walker.comeHome(ctx))
-	r.play(ctx, lasts)
+	r.play(ctx, lasts, r.walker.run, (&killer{random: stream(seed, 2), tally: r.tally}).run)
 	r.verify(ctx)
 	r.provesItself(ctx)
 }
@@ -103,7 +106,7 @@ func newRun(t *testing.T, seed uint64) *run {
 	t.Helper()
 	r := &run{t: t, seed: seed, tally: newTally(t), meter: newMeter(), book: newBook(), members: map[string]*clientv3.Client{}}
 	r.walker = &walker{random: stream(seed, 1), tally: r.tally, meter: r.meter}
-	r.killer = &killer{random: stream(seed, 2), tally: r.tally}
+	r.watcher = &watcher{etcd: r.client(serviceURL())}
 	r.etcd = r.client(serviceURL())
 	r.auditor = &auditor{book: r.book, look: lookIn(r.etcd)}
 	for i := range workers {
@@ -118,9 +121,6 @@ func newRun(t *testing.T, seed uint64) *run {
 	for i := range ledgers {
 		r.ledgers = append(r.ledgers, &ledger{name: strconv.Itoa(i), etcd: r.client(memberURLs()...), meter: r.meter, unknown: map[int]bool{}})
 	}
-	for _, url := range memberURLs() {
-		r.members[url] = r.client(url)
-	}
 	return r
 }
 
@@ -133,7 +133,7 @@ func (r *run) client(urls ...string) *clientv3.Client {
 }
 
 // play lets chaos reign for a time, and clients write until the Etcd is well again.
-func (r *run) play(ctx context.Context, lasts time.Duration) {
+func (r *run) play(ctx context.Context, lasts time.Duration, edit func(context.Context), attack func(context.Context) error) {
 	r.t.Helper()
 	*r.meter = *newMeter()
 	writing, hush := context.WithCancel(ctx)
@@ -148,8 +148,9 @@ func (r *run) play(ctx context.Context, lasts time.Duration) {
 	clients.Go(func() { r.meter.watch(writing, r.members) })
 	var verdict error
 	judges.Go(func() { verdict = r.auditor.run(ctx) })
+	go r.watcher.run(within(ctx, r.t, lasts+homeFor+spare))
 
-	r.reign(ctx, lasts)
+	r.reign(ctx, lasts, edit, attack)
 	calm := time.Now()
 	if err := r.walker.comeHome(within(ctx, r.t, homeFor)); err != nil {
 		r.t.Error(err)
@@ -170,14 +171,15 @@ func within(ctx context.Context, t *testing.T, d time.Duration) context.Context 
 	return ctx
 }
 
-func (r *run) reign(ctx context.Context, lasts time.Duration) {
+func (r *run) reign(ctx context.Context, lasts time.Duration, edit func(context.Context), attack func(context.Context) error) {
 	ctx, cancel := context.WithTimeout(ctx, lasts)
 	defer cancel()
 	var both sync.WaitGroup
-	both.Go(func() { r.walker.run(ctx) })
+	both.Go(func() { edit(ctx) })
 	both.Go(func() {
-		if err := r.killer.run(ctx); err != nil {
+		if err := attack(ctx); err != nil {
 			r.t.Error(err)
+			cancel()
 		}
 	})
 	both.Wait()
@@ -195,11 +197,15 @@ func (r *run) verify(ctx context.Context) {
 	if err := r.auditor.check(ctx); err != nil {
 		r.t.Error(err)
 	}
+	if err := r.watcher.check(within(ctx, r.t, homeFor)); err != nil {
+		r.t.Error(err)
+	}
 	if acknowledged == 0 || r.auditor.operations == 0 {
 		r.t.Error("nothing was written")
 	}
 	r.t.Logf("seed %d: %s", r.seed, r.tally)
 	r.t.Logf("%d rounds with %d operations judged; %s; ledger: %d keys acknowledged and looked for", r.auditor.rounds, r.auditor.operations, list(r.book.counts), acknowledged)
+	r.t.Logf("the watcher saw every revision up to %d", r.watcher.last.Load())
 	r.t.Log(r.meter.report())
 }
 
@@ -220,6 +226,9 @@ func (r *run) provesItself(ctx context.Context) {
 	}
 	if err := judge(last, judgeFor); value == "" || !errors.Is(err, errIllegal) {
 		r.t.Errorf("a planted stale read of %q: %v, want %v", value, err, errIllegal)
+	}
+	if skipped := (&watcher{}); skipped.see(firstRevision) != nil || !errors.Is(skipped.see(firstRevision+2), errMissed) {
+		r.t.Errorf("a planted gap in a watch is not reported as %v", errMissed)
 	}
 	l := r.ledgers[0]
 	for n := range l.tried {

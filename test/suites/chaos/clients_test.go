@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"net"
 	"time"
 
 	"github.com/anishathalye/porcupine"
@@ -22,10 +23,13 @@ const (
 	redialAfter = time.Second
 )
 
+// dial connects to a member or to the Service by name. It belongs to the cluster of the running test.
+var dial func(ctx context.Context, address string) (net.Conn, error)
+
 func connect(urls ...string) (*clientv3.Client, error) {
 	c, err := clientv3.New(clientv3.Config{
 		Endpoints: urls, Logger: zap.NewNop(), DialKeepAliveTime: patience, DialKeepAliveTimeout: patience,
-		DialOptions: []grpc.DialOption{grpc.WithConnectParams(grpc.ConnectParams{
+		DialOptions: []grpc.DialOption{grpc.WithContextDialer(dial), grpc.WithConnectParams(grpc.ConnectParams{
 			Backoff:           backoff.Config{BaseDelay: 100 * time.Millisecond, Multiplier: 1.6, Jitter: 0.2, MaxDelay: redialAfter},
 			MinConnectTimeout: patience,
 		})},

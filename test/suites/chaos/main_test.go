@@ -48,7 +48,10 @@ func begin(ctx context.Context) (end func() error, err error) {
 }
 
 func prepare(ctx context.Context) error {
-	net.DefaultResolver = wrap.Resolver(shared.Nodes.DNS()) // members have no other names
+	dialer := &net.Dialer{Resolver: wrap.Resolver(shared.Nodes.DNS())} // members have no other names
+	dial = func(ctx context.Context, address string) (net.Conn, error) {
+		return dialer.DialContext(ctx, "tcp", address)
+	}
 	scheme, err := etcd.Scheme()
 	if err != nil {
 		return err

@@ -15,7 +15,6 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
-	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/test/harness/world"
 )
 
@@ -30,7 +29,7 @@ const (
 
 var mine = []client.ListOption{client.InNamespace(namespace), client.MatchingLabels{"app.kubernetes.io/instance": name}}
 
-func plant(ctx context.Context) error {
+func plant(ctx context.Context, changes ...func(*v1alpha1.EtcdSpec)) error {
 	if err := admin.Create(ctx, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: namespace}}); err != nil {
 		return fmt.Errorf("create the namespace: %w", err)
 	}
@@ -40,6 +39,9 @@ func plant(ctx context.Context) error {
 			Replicas: ptr.To(int32(home)), Storage: v1alpha1.StorageSpec{Size: ptr.To(resource.MustParse("1Gi"))},
 			Etcd: &v1alpha1.EtcdConfig{Version: version},
 		},
+	}
+	for _, change := range changes {
+		change(&e.Spec)
 	}
 	if err := admin.Create(ctx, e); err != nil {
 		return fmt.Errorf("create the Etcd: %w", err)
@@ -78,10 +80,14 @@ func get(ctx context.Context) (*v1alpha1.Etcd, error) {
 
 // scale does what an operator does.
 func scale(ctx context.Context, replicas int) error {
+	return patchSpec(ctx, fmt.Sprintf(`{"replicas":%d}`, replicas))
+}
+
+func patchSpec(ctx context.Context, spec string) error {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	e := &v1alpha1.Etcd{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: name}}
-	patch := fmt.Appendf(nil, `{"spec":{"replicas":%d}}`, replicas)
+	patch := fmt.Appendf(nil, `{"spec":%s}`, spec)
 	return admin.Patch(ctx, e, client.RawPatch("application/merge-patch+json", patch))
 }
 
@@ -114,23 +120,37 @@ func settled(e *v1alpha1.Etcd, replicas int) error {
 	return nil
 }
 
-// exactly wants the live list, pods and volumes to be those of the first ordinals.
-func exactly(ctx context.Context, replicas int) error {
-	c, err := etcd.New(ctx, etcd.Options{Endpoints: []string{serviceURL()}})
+// healthyVoters returns the member IDs by name. It asks etcd itself, and fails unless all members are healthy voters.
+func healthyVoters(ctx context.Context) (map[string]uint64, error) {
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	c, err := connect(serviceURL())
 	if err != nil {
-		return err
+		return nil, err
 	}
 	defer func() { _ = c.Close() }()
-	view, err := c.View(ctx)
+	list, err := c.MemberList(ctx)
+	if err != nil {
+		return nil, err
+	}
+	members := map[string]uint64{}
+	for _, m := range list.Members {
+		if m.IsLearner || len(m.ClientURLs) == 0 {
+			return nil, fmt.Errorf("%w: member %v is no voter", errNotYet, m.PeerURLs)
+		}
+		if status, err := c.Status(ctx, m.ClientURLs[0]); err != nil || status.Leader == 0 || status.Header.MemberId != m.ID {
+			return nil, errors.Join(fmt.Errorf("%w: member %s is unhealthy", errNotYet, m.Name), err)
+		}
+		members[m.Name] = m.ID
+	}
+	return members, nil
+}
+
+// exactly wants the live list, pods and volumes to be those of the first ordinals.
+func exactly(ctx context.Context, replicas int) error {
+	members, err := healthyVoters(ctx)
 	if err != nil {
 		return err
-	}
-	var members []string
-	for _, m := range view.Members {
-		if m.Learner || !m.Started || !m.Healthy {
-			return fmt.Errorf("%w: member %q is no healthy voter: %+v", errNotYet, m.Name, m)
-		}
-		members = append(members, m.Name)
 	}
 	pods, claims := &corev1.PodList{}, &corev1.PersistentVolumeClaimList{}
 	if err := errors.Join(admin.List(ctx, pods, mine...), admin.List(ctx, claims, mine...)); err != nil {

@@ -43,7 +43,7 @@ func TestCorruptSurplusGoesFirst(t *testing.T) {
 	p := newPlant(t, 5)
 	p.put("five")
 	m, _ := p.at(3)
-	disarm := p.alarm(m.ID, etcdserverpb.AlarmType_CORRUPT)
+	p.alarm(m.ID, etcdserverpb.AlarmType_CORRUPT)
 	p.scale(3)
 	p.until("three members to be left", func(e *v1alpha1.Etcd) error {
 		members, err := p.members(p.t.Context())
@@ -52,9 +52,7 @@ func TestCorruptSurplusGoesFirst(t *testing.T) {
 		}
 		return err
 	})
-	p.until("the alarm to be told", func(e *v1alpha1.Etcd) error { return readySays(e, "AlarmRaised", "CORRUPT") })
-	p.told(removed(p.pod(3)), removed(p.pod(4)))
-	disarm()
+	p.told(removed(p.pod(3)), removed(p.pod(4)), "AlarmDisarmed")
 	p.settled(3)
 	p.want(3)
 	p.kept()
@@ -64,18 +62,14 @@ func removed(member string) string {
 	return "MemberRemoved: Removed member " + member + "."
 }
 
-// alarm raises an alarm as a member of its own; disarm is what a person does.
-func (p *plant) alarm(member uint64, kind etcdserverpb.AlarmType) (disarm func()) {
+// alarm raises an alarm in the name of a member.
+func (p *plant) alarm(member uint64, kind etcdserverpb.AlarmType) {
 	p.t.Helper()
-	ask := func(action etcdserverpb.AlarmRequest_AlarmAction) {
-		ctx, cancel := context.WithTimeout(p.t.Context(), limit)
-		defer cancel()
-		connection := p.client(p.member(0)).ActiveConnection()
-		_, err := etcdserverpb.NewMaintenanceClient(connection).Alarm(ctx, &etcdserverpb.AlarmRequest{Action: action, MemberID: member, Alarm: kind})
-		must(p.t, err)
-	}
-	ask(etcdserverpb.AlarmRequest_ACTIVATE)
-	return func() { ask(etcdserverpb.AlarmRequest_DEACTIVATE) }
+	ctx, cancel := context.WithTimeout(p.t.Context(), limit)
+	defer cancel()
+	request := &etcdserverpb.AlarmRequest{Action: etcdserverpb.AlarmRequest_ACTIVATE, MemberID: member, Alarm: kind}
+	_, err := etcdserverpb.NewMaintenanceClient(p.client(p.member(0)).ActiveConnection()).Alarm(ctx, request)
+	must(p.t, err)
 }
 
 // readySays wants the condition Ready to be False for a reason, with texts in it.

@@ -17,6 +17,7 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/quorate/quorate/test/harness/etcdcluster"
 	"github.com/quorate/quorate/test/harness/process"
@@ -129,6 +130,16 @@ func TestAlertsFireAndGoQuiet(t *testing.T) {
 	p.fillWithKeys()
 	s.fires("NearQuota", "Alarm")
 	p.change(`{"etcd":{"quotaBackendBytes":268435456}}`)
+	s.fires()
+
+	secured, ca := &plant{t: t, ns: p.ns, name: "secured"}, newAuthority(t)
+	ca.age = 24 * time.Hour // Its certificates have an hour left.
+	secured.renew(ca)
+	secured.create(1, overTLS)
+	s.fires("CertificateExpiring")
+	secured.told(v1alpha1.EventCertificateExpiring)
+	ca.age = 0
+	secured.renew(ca)
 	s.fires()
 
 	s.cut.Store(true)

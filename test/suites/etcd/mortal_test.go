@@ -10,8 +10,10 @@ import (
 	"slices"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/go-logr/logr"
+	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/utils/clock"
 	ctrl "sigs.k8s.io/controller-runtime"
@@ -121,6 +123,10 @@ func (s mortalStatus) Patch(ctx context.Context, o client.Object, p client.Patch
 	case *v1alpha1.Etcd:
 		if r := o.Status.Recovery; r != nil {
 			what = "record " + string(r.Step)
+		} else if repair := o.Status.Repair; len(repair.History) > 0 && time.Since(repair.History[len(repair.History)-1].At.Time) < 2*time.Second {
+			what = "record a repair"
+		} else if len(repair.CorruptMembers) > 0 {
+			what = "record a corrupt member"
 		}
 	case *v1alpha1.EtcdOperation:
 		what = "report " + cmp.Or(string(o.Status.Step), string(o.Status.Phase))
@@ -148,6 +154,10 @@ func (c mortalCluster) Downgrade(ctx context.Context, to string) error {
 
 func (c mortalCluster) EndDowngrade(ctx context.Context) error {
 	return c.m.call("end the downgrade", func() error { return c.Client.EndDowngrade(ctx) })
+}
+
+func (c mortalCluster) Disarm(ctx context.Context, member uint64, alarm etcdserverpb.AlarmType) error {
+	return c.m.call("disarm", func() error { return c.Client.Disarm(ctx, member, alarm) })
 }
 
 func (c mortalCluster) PadLog(ctx context.Context, entries int) error {

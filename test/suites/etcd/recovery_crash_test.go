@@ -29,6 +29,9 @@ type death struct {
 	meanwhile  string
 }
 
+// Only a restore makes these calls.
+const createStoreCheck, deleteStoreCheck = "create *v1.Pod main-store", "delete *v1.Pod main-store"
+
 func recoveryDeaths() []death {
 	all := []death{
 		{aim: "create *v1.Pod main-seed", after: true, meanwhile: "the seed pod is killed"},
@@ -41,7 +44,7 @@ func recoveryDeaths() []death {
 	for _, d := range []death{
 		{aim: "record Stopping"}, {since: "record Stopping", aim: "apply StatefulSet"}, {aim: "record Seeding"}, {aim: "create *v1.Pod main-seed"},
 		{aim: "report Seeding"}, {aim: "record Rejoining"}, {aim: "delete *v1.Pod main-seed"}, {since: "record Rejoining", aim: "apply ConfigMap"},
-		{since: "record Rejoining", aim: "apply StatefulSet"}, {aim: "report Completed"},
+		{since: "record Rejoining", aim: "apply StatefulSet"}, {aim: "report Completed"}, {aim: createStoreCheck}, {aim: deleteStoreCheck},
 	} {
 		all = append(all, d, death{since: d.since, aim: d.aim, after: true})
 	}
@@ -61,8 +64,8 @@ func TestCrashMatrixOfRecoveries(t *testing.T) {
 					p.settled(3)
 					v := p.backUp()
 					for i, d := range recoveryDeaths() {
-						if i%4 == lane/2 {
-							p.survives(d, reign, v, lane%2 == 0)
+						if restores := lane%2 == 0; i%4 == lane/2 && (restores || d.aim != createStoreCheck && d.aim != deleteStoreCheck) {
+							p.survives(d, reign, v, restores)
 						}
 					}
 				})

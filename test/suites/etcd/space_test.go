@@ -16,6 +16,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/etcd"
 )
 
 func withSmallQuota(e *v1alpha1.Etcd) { e.Spec.Etcd.QuotaBackendBytes = new(int64(64 << 20)) }
@@ -101,6 +102,18 @@ func TestEveryMinorTakesItsSettings(t *testing.T) {
 			p.answered(func(ctx context.Context) error {
 				if _, err := c.Get(ctx, "/", clientv3.WithRev(2)); !errors.Is(err, rpctypes.ErrCompacted) {
 					return errors.Join(errNotYet, err)
+				}
+				return nil
+			})
+			// The comparison of large databases relies on the hash that a compaction leaves in memory. A
+			// computed hash would begin at the revision itself.
+			member, err := etcd.New(t.Context(), etcd.Options{Endpoints: []string{p.member(0)}})
+			must(t, err)
+			defer func() { _ = member.Close() }()
+			p.answered(func(ctx context.Context) error {
+				revision, err := member.CompactedRevision(ctx)
+				if _, from, hashErr := member.Hash(ctx, revision); err != nil || hashErr != nil || revision == 0 || from >= revision {
+					return errors.Join(fmt.Errorf("the hash at %d begins at %d", revision, from), err, hashErr)
 				}
 				return nil
 			})

@@ -9,6 +9,7 @@ import (
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/pem"
+	"errors"
 	"fmt"
 	"math/big"
 	"net"
@@ -30,6 +31,8 @@ type authority struct {
 	cert *x509.Certificate
 	key  *ecdsa.PrivateKey
 	next int64
+	// age is how long ago the certificates that it issues became valid.
+	age time.Duration
 }
 
 func newAuthority(t *testing.T) *authority {
@@ -48,7 +51,7 @@ func (a *authority) issue(template *x509.Certificate) (*x509.Certificate, *ecdsa
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	must(a.t, err)
 	a.next++
-	template.SerialNumber, template.NotBefore = big.NewInt(a.next), time.Now().Add(-time.Minute)
+	template.SerialNumber, template.NotBefore = big.NewInt(a.next), time.Now().Add(-time.Minute-a.age)
 	parent, signer := a.cert, a.key
 	if parent == nil {
 		parent, signer = template, key
@@ -272,5 +275,30 @@ func TestAuthorityIsReplaced(t *testing.T) {
 		if strings.HasPrefix(event, v1alpha1.EventQuorumLost) {
 			t.Error(event)
 		}
+	}
+}
+
+func TestAuthorityIsReplacedInOneStep(t *testing.T) {
+	t.Parallel()
+	for _, secrets := range [][]string{{"server", "client", "peer"}, {"peer"}} {
+		t.Run(strings.Join(secrets, " "), func(t *testing.T) {
+			t.Parallel()
+			p, old, next := &plant{t: t, ns: newNamespace(t), name: "main"}, newAuthority(t), newAuthority(t)
+			p.tls = old.client(p)
+			p.renew(old)
+			p.create(3, overTLS)
+			p.settled(3)
+			p.put("before")
+			p.until("status.trusted", func(e *v1alpha1.Etcd) error { return expect(e.Status.Trusted != "") })
+			before := p.get().Status.Trusted
+			for _, name := range secrets {
+				p.secret(name, next.pair(p))
+			}
+			if len(secrets) > 1 {
+				p.tls = next.client(p)
+			}
+			p.until("the new CA to be trusted", func(e *v1alpha1.Etcd) error { return errors.Join(expect(e.Status.Trusted != before), settledAt(e, 3)) })
+			p.kept()
+		})
 	}
 }

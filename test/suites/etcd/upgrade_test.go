@@ -63,18 +63,18 @@ func (p *plant) statusIDs() (ids []v1alpha1.HexID) {
 // A minor waits for an ill member and for an alarm. A member that does not come back stops it.
 func TestUpgradeWaitsAndStops(t *testing.T) {
 	t.Parallel()
-	p := newPlant(t, 3, ofRelease("3.6.16"))
+	p := newPlant(t, 3, ofRelease("3.6.16"), func(e *v1alpha1.Etcd) { e.Spec.AutoRepair = new(false) }) // The alarm stays.
 	p.runsEverywhere("3.6.16", "3.6.0")
 	p.lead(2)
 	up := p.down(1)
 	must(t, p.setVersion("3.7.3"))
 	p.shows("Waiting to roll out etcd 3.7.3: main-1 is unhealthy")
-	disarm := p.alarm(1, etcdserverpb.AlarmType_CORRUPT)
+	p.alarm(1, etcdserverpb.AlarmType_CORRUPT)
 	up()
 	p.shows("Waiting to roll out etcd 3.7.3: a removed member has raised CORRUPT")
 	first := client.ObjectKey{Namespace: p.ns, Name: p.pod(0)}
 	p.change(`{"etcd":{"version":"3.6.16"}}`)
-	disarm()
+	p.change(`{"autoRepair":true}`)
 	p.settled(3)
 
 	p.lead(2)

@@ -80,7 +80,7 @@ func TestUpkeepOfVersions(t *testing.T) {
 }
 
 func TestUpkeepOfSpace(t *testing.T) {
-	e := another(t, "sparse", "etcd: {version: 3.7.3}")
+	e := another(t, "sparse", "etcd: {version: 3.7.3, autoCompaction: {mode: Periodic, retention: 2m}}") // Space must stay free for that long.
 	c, err := e.Connect(t.Context())
 	must(t, err)
 	defer func() { _ = c.Close() }() // nothing is written by closing it

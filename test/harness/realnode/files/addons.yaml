@@ -94,5 +94,6 @@ spec:
   persistentVolumeReclaimPolicy: Retain
   storageClassName: standard
   local: {path: {{$.Dir}}/volumes/{{.}}}
-  nodeAffinity: {required: {nodeSelectorTerms: [{matchExpressions: [{key: kubernetes.io/hostname, operator: Exists}]}]}}
+  # See Cluster.TieVolume.
+  nodeAffinity: {required: {nodeSelectorTerms: [{matchExpressions: [{key: {{.}}.example.com/node, operator: DoesNotExist}]}]}}
 {{- end}}
