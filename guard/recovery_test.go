@@ -45,6 +45,9 @@ func TestPlanRecovery(t *testing.T) {
 		{disks: "-5-", without: "m-3", want: "not a member of this Etcd"},
 		{disks: "-5-7", change: func(s *v1alpha1.EtcdStatus) { s.Members[3].Role = v1alpha1.RoleLearner }, want: "m-3 []"},
 		{disks: "-5-7", change: func(s *v1alpha1.EtcdStatus) { s.Members[0].Role = v1alpha1.RoleLearner }, want: "can regain its quorum"},
+		// The last member list is from before the others joined.
+		{disks: "5--", change: func(s *v1alpha1.EtcdStatus) { s.Members = s.Members[:1] }, want: "can regain its quorum"},
+		{disks: "5--", without: "m-1 m-2", change: func(s *v1alpha1.EtcdStatus) { s.Members = s.Members[:1] }, want: "m-0 []"},
 		{disks: "-55", change: func(s *v1alpha1.EtcdStatus) { s.Members = nil }, want: "can regain its quorum"},
 		{disks: "-5-", change: func(s *v1alpha1.EtcdStatus) { s.Members[0].Name = "source-0" }, want: "shares its cluster"},
 		{disks: "-5-", change: func(s *v1alpha1.EtcdStatus) { s.Recovery = &v1alpha1.Recovery{Operation: "a"} }, want: "a is in progress"},

@@ -49,3 +49,14 @@ func TestGrowth(t *testing.T) {
 		}
 	}
 }
+
+func TestInWindow(t *testing.T) {
+	at := time.Date(2030, 1, 2, 4, 30, 0, 0, time.FixedZone("", 3600)) // 03:30 UTC
+	for window, want := range map[string]bool{
+		"": true, "03:30-03:31": true, "02:00-03:30": false, "04:00-05:00": false, "22:00-04:00": true, "22:00-03:00": false, "03:00-01:00": true, "12:00-12:00": true,
+	} {
+		if got := guard.InWindow(window, at); got != want {
+			t.Errorf("%q: %t, want %t", window, got, want)
+		}
+	}
+}

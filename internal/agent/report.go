@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"math"
 	"net/http"
 	"path/filepath"
@@ -52,7 +51,7 @@ func (a *Agent) diskHandler(ctx context.Context, running bool) http.Handler {
 		report := DiskReport{Name: a.Name, Token: c.Cluster.Token, State: found.State, ClusterID: found.ClusterID, Busy: isBusy(c.DataDir)}
 		if free, err := disk.Free(filepath.Dir(c.DataDir)); err == nil {
 			report.Free = max(1, int64(min(free, math.MaxInt64))) //nolint:gosec // It is bounded. 0 would mean unknown.
-			report.Reclaimable = sizeOf(filepath.Join(c.DataDir, ReplacedDir)) + sizeOf(filepath.Join(c.DataDir, SeedDir))
+			report.Reclaimable = disk.SizeOf(filepath.Join(c.DataDir, ReplacedDir)) + disk.SizeOf(filepath.Join(c.DataDir, SeedDir))
 		}
 		if found.State != rejoin.HasWAL {
 			return report
@@ -69,17 +68,6 @@ func (a *Agent) diskHandler(ctx context.Context, running bool) http.Handler {
 		}
 		return report
 	}}
-}
-
-// sizeOf adds up the files below a directory, as far as they can be read.
-func sizeOf(dir string) (size int64) {
-	_ = filepath.Walk(dir, func(_ string, info fs.FileInfo, err error) error { // The function returns no error.
-		if err == nil && info.Mode().IsRegular() {
-			size += info.Size()
-		}
-		return nil
-	})
-	return size
 }
 
 // ServeDisk answers AskDisk until stop is called, for the time before Serve runs.

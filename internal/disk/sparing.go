@@ -59,3 +59,14 @@ func fits(dir string, more int64, free uint64) error {
 	}
 	return fmt.Errorf("%w: %s has %d MiB free, of which %d MiB are reserved, and %d MiB are needed; free up disk space", ErrFull, dir, free>>20, spared>>20, (more+1<<20-1)>>20)
 }
+
+// SizeOf adds up the sizes of the files below a directory, as far as they can be read.
+func SizeOf(dir string) (size int64) {
+	_ = filepath.Walk(dir, func(_ string, info os.FileInfo, err error) error { // The function returns no error.
+		if err == nil && info.Mode().IsRegular() {
+			size += info.Size()
+		}
+		return nil
+	})
+	return size
+}

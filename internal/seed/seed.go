@@ -168,25 +168,26 @@ const (
 // RoomFor returns the free space that restoring a database of this size takes.
 func RoomFor(size int64) int64 { return 2*size + logRoom }
 
-// makeRoom gives up the data that an earlier restore has put aside, if this one does not fit otherwise.
-func makeRoom(dataDir string, needed uint64, log *slog.Logger) error {
-	free, err := disk.Free(dataDir)
-	if err != nil || free >= needed {
-		return err
-	}
-	log.Info("deleting the data that an earlier restore replaced, to make room")
-	if err := os.RemoveAll(filepath.Join(dataDir, agent.ReplacedDir)); err != nil {
-		return err
-	}
-	if free, err = disk.Free(dataDir); err == nil && free < needed {
+// makeRoom gives up the data that an earlier restore has put aside, if this one fits only without it.
+func makeRoom(dataDir string, free, needed int64) error {
+	replaced := filepath.Join(dataDir, agent.ReplacedDir)
+	switch {
+	case free >= needed:
+		return nil
+	case free+disk.SizeOf(replaced) < needed:
 		return fmt.Errorf("the volume has %d MiB free and needs %d MiB; increase spec.storage.size", free>>20, needed>>20)
 	}
-	return err
+	return os.RemoveAll(replaced)
 }
 
 // save writes a database of the given size into the seed directory, if there is room for the restored copy too.
 func save(path string, from io.Reader, size int64, log *slog.Logger) (err error) {
-	if err := makeRoom(filepath.Dir(filepath.Dir(path)), uint64(RoomFor(size)), log); err != nil { //nolint:gosec // A size is not negative.
+	dataDir := filepath.Dir(filepath.Dir(path))
+	free, err := disk.Free(dataDir)
+	if err == nil {
+		err = makeRoom(dataDir, int64(free), RoomFor(size)) //nolint:gosec // No volume has 8 EiB.
+	}
+	if err != nil {
 		return err
 	}
 	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)

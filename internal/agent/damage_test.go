@@ -1,0 +1,55 @@
+package agent
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/guard/rejoin"
+)
+
+func writeFile(t *testing.T, path, content string) {
+	t.Helper()
+	if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, []byte(content), 0o600)); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestCorruptMemberIsNotReady(t *testing.T) {
+	a := upgraded(t, false) // Its member's ID is a.
+	dir := filepath.Dir(a.ConfigFile)
+	for ids, want := range map[string]error{"b,a": errCorrupt, "ab,ba": nil} {
+		writeFile(t, filepath.Join(dir, CorruptMembersFile), ids)
+		if err := a.checkNotCorrupt(filepath.Join(dir, "data")); !errors.Is(err, want) {
+			t.Errorf("%s: %v, want %v", ids, err, want)
+		}
+	}
+}
+
+func TestDamagedWAL(t *testing.T) {
+	a := upgraded(t, false)
+	if got := a.damage(t.Context()); got.Answer != rejoin.No {
+		t.Errorf("an intact WAL: %+v", got)
+	}
+	writeFile(t, filepath.Join(filepath.Dir(a.ConfigFile), "data", "member", "wal", "0000000000000000-0000000000000000.wal"), "this is not what etcd writes")
+	if got := a.damage(t.Context()); got.Answer != rejoin.Yes {
+		t.Errorf("an overwritten WAL: %+v", got)
+	}
+}
+
+func TestIsBusy(t *testing.T) {
+	for _, c := range []struct {
+		file string
+		age  time.Duration
+		want bool
+	}{{"db", 0, false}, {"db.tmp.123", 0, true}, {"tmp456", 0, true}, {"00000000000000ff.snap.db", 0, true}, {"db.tmp.123", 2 * busyWithin, false}} {
+		dataDir, at := t.TempDir(), time.Now().Add(-c.age)
+		path := filepath.Join(dataDir, "member", "snap", c.file)
+		writeFile(t, path, "")
+		if err := os.Chtimes(path, at, at); err != nil || isBusy(dataDir) != c.want {
+			t.Errorf("%+v: %t, %v", c, !c.want, err)
+		}
+	}
+}
