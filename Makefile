@@ -202,7 +202,7 @@ test-oldest test-newest: tools
 	@$(RUN_TESTS) quick test/suites/etcd test/suites/talosmachine test/suites/talosrestore
 
 .PHONY: test-crash
-test-crash: tools ## Crash the controllers before and after each call during scale-ins, upgrades, recoveries, machine removals and restores
+test-crash: tools ## Crash the controllers before and after each call during scale-ins, upgrades, repairs, recoveries, machine removals and restores
 	@echo '== crash: the controllers die at each of their calls'
 	cd test && go test -count=1 -v -tags crash -p 1 -parallel 4 -timeout 120m -run CrashMatrix ./suites/etcd ./suites/talosmachine
 	@echo '== crash: managers, pods, nodes and the store, in the middle of live restores'

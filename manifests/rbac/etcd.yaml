@@ -32,6 +32,10 @@ rules:
 - apiGroups: [""]
   resources: [persistentvolumes]
   verbs: [get, patch]
+# Find out whether the Node of a local volume still exists, and whether another one is free.
+- apiGroups: [""]
+  resources: [nodes]
+  verbs: [list]
 # Evict running members, so that PodDisruptionBudgets are respected.
 - apiGroups: [""]
   resources: [pods/eviction]
