@@ -23,7 +23,7 @@ const (
 // restore has finished or after maxShutdownDelay. Its successor continues from the restore's folder.
 // A process that regains the lease does not exit.
 type shutdownDelayer struct {
-	// busy tells whether a restore is on its way here; leave orders the process to end.
+	// busy reports whether a restore is running in this process, and leave makes the process exit.
 	busy  func() bool
 	leave func()
 	log   logr.Logger

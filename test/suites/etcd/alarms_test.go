@@ -52,7 +52,8 @@ func TestCorruptSurplusGoesFirst(t *testing.T) {
 		}
 		return err
 	})
-	p.told(removed(p.pod(3)), removed(p.pod(4)), "AlarmDisarmed")
+	p.told(removed(p.pod(3)), removed(p.pod(4)))
+	p.told(v1alpha1.EventAlarmDisarmed)
 	p.settled(3)
 	p.want(3)
 	p.kept()

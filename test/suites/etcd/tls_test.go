@@ -286,7 +286,7 @@ func TestAuthorityIsReplacedInOneStep(t *testing.T) {
 			p, old, next := &plant{t: t, ns: newNamespace(t), name: "main"}, newAuthority(t), newAuthority(t)
 			p.tls = old.client(p)
 			p.renew(old)
-			p.create(3, overTLS)
+			p.create(3, overTLS, withShortDeadline)
 			p.settled(3)
 			p.put("before")
 			p.until("status.trusted", func(e *v1alpha1.Etcd) error { return expect(e.Status.Trusted != "") })

@@ -87,10 +87,10 @@ func comparableVoters(s *state.Observed) (voters []guard.Member) {
 	return voters
 }
 
-// situationOf changes whenever one of these members joins, restarts or raises an alarm, and when a
-// scale operation ends or the spec changes, either of which may allow an alarm to be disarmed.
+// situationOf changes whenever one of these members joins, restarts or raises an alarm, and when the
+// spec changes, which may allow an alarm to be disarmed.
 func situationOf(s *state.Observed, voters []guard.Member) string {
-	out := fmt.Sprint(len(s.Alarmed(etcdserverpb.AlarmType_CORRUPT)), s.Etcd.Status.ScaleOperation == nil, s.Etcd.Generation)
+	out := fmt.Sprint(len(s.Alarmed(etcdserverpb.AlarmType_CORRUPT)), s.Etcd.Generation)
 	for _, m := range voters {
 		out += fmt.Sprintf(" %x", m.ID)
 		if ordinal, own := s.Names.Ordinal(m.Name); own && s.Pod(ordinal) != nil {
@@ -174,15 +174,15 @@ func (r *Reconciler) record(ctx context.Context, verdict guard.DataVerdict, vote
 }
 
 // disarm clears the CORRUPT alarms of the members that agree with the majority, and of those that were
-// removed. A scale-in goes first, because it removes an alarmed member before the others.
+// removed. A member beyond spec.replicas keeps its alarm, so that the scale-in removes it first.
 func (r *Reconciler) disarm(ctx context.Context, agreeing []guard.Member) {
 	s := r.State
-	if op := s.Etcd.Status.ScaleOperation; s.IsPaused() || !s.IsAutoRepairOn() || op != nil && op.Type == v1alpha1.ScaleIn {
+	if s.IsPaused() || !s.IsAutoRepairOn() {
 		return
 	}
 	for _, id := range s.Alarmed(etcdserverpb.AlarmType_CORRUPT) {
 		is := func(m guard.Member) bool { return m.ID == id }
-		if slices.ContainsFunc(s.View.Members, is) && !slices.ContainsFunc(agreeing, is) {
+		if slices.ContainsFunc(s.View.Members, is) && !slices.ContainsFunc(agreeing, is) || slices.ContainsFunc(s.OwnMembers(s.Replicas()), is) {
 			continue
 		}
 		if err := r.Remote.Maintain(ctx, agreeing[0], func(m remote.Maintainer) error { return m.Disarm(ctx, id, etcdserverpb.AlarmType_CORRUPT) }); err != nil {

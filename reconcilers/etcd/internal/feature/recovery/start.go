@@ -153,7 +153,7 @@ func planOperation(s *state.Observed, op *v1alpha1.EtcdOperation) guard.Recovery
 	case op.Status.Phase == v1alpha1.PhaseRunning, op.CreationTimestamp.Before(&s.Etcd.CreationTimestamp):
 		return guard.RecoveryPlan{Blocked: "The operation was created for an earlier Etcd with the same name."}
 	case isCopy(op):
-		return guard.RecoveryPlan{Blocked: "The operation is a copy of an earlier one, as a backup tool makes it."}
+		return guard.RecoveryPlan{Blocked: "The operation is a copy of an earlier one: it has that one's annotation " + v1alpha1.AnnotationObservedUID + ", or Velero has restored it."}
 	case lineage != nil && slices.Contains(lineage.CompletedOperations, guard.Fingerprint(op.Name, op.Spec)):
 		return guard.RecoveryPlan{Blocked: guard.AlreadyCompleted}
 	case errors.Is(s.ViewErr, etcdclient.ErrOtherCluster):

@@ -84,8 +84,9 @@ func (r *Reconciler) RepairMember(ctx context.Context) error {
 		return nil
 	}
 	ordinals := candidates(s)
-	if err := r.recordAbsentNodes(ctx, ordinals); err != nil {
-		return err
+	if err := r.recordAbsentNodes(ctx, ordinals); err != nil { // The other repairs do not depend on it.
+		status.AbsentNodes = nil
+		r.Out.Fail(v1alpha1.ErrReplaceMember, "Cannot check whether the Node of an unschedulable member exists: "+conditions.Sentence(err))
 	}
 	for _, i := range ordinals {
 		switch d := decide(r.examine(ctx, i)); {
@@ -234,7 +235,7 @@ func (r *Reconciler) repair(ctx context.Context, ordinal int, d decision) error 
 // while another one joins. A member that is down has to go first, because etcd adds no member meanwhile.
 func whyNotReplaced(s *state.Observed, m guard.Member) string {
 	if s.Etcd.Status.Downgrade != "" {
-		return "etcd accepts no new member during a downgrade"
+		return "etcd accepts no new member during a downgrade. To cancel the downgrade, set the previous version again"
 	}
 	for i := range min(s.Replicas(), s.SetReplicas()) {
 		if m.Version != "" && s.IsCorrupt(m) && !s.IsVoter(i) && !s.IsTrue(v1alpha1.ConditionStalled) && len(s.Alarmed(etcdserverpb.AlarmType_CORRUPT)) == 0 {

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -55,7 +56,7 @@ func (r *Reconciler) RestartOutdatedPod(ctx context.Context) error {
 	outdated := diagnose.Outdated(states)
 	next, awaited := nextToHeal(states, clusterState{formed: s.HasFormed(), quorate: s.View != nil && guard.CountOf(s.View.Members).Quorate()})
 	if next < 0 {
-		next = nextToTrust(states)
+		next = nextToTrust(states, s.ProgressDeadline())
 	}
 	if len(outdated) == 0 {
 		r.awaitLastPod(awaited)
@@ -134,13 +135,14 @@ func nextToHeal(states []diagnose.PodState, cluster clusterState) (next int, awa
 // nextToTrust returns the next pod to restart after the peer CA was replaced in one step, or -1. A
 // restarted member cannot join those that still distrust it, so no pod becomes ready before a quorum has
 // restarted. Members that still serve on old connections therefore stop too, which costs a short outage.
-func nextToTrust(states []diagnose.PodState) int {
+// That waits for the deadline: a CA that was renewed with its old key works, and the first pod may just be slow.
+func nextToTrust(states []diagnose.PodState, deadline time.Duration) int {
 	waited := false
 	for _, p := range states {
 		if p.UpToDate && (p.Ready || !p.Running) {
 			return -1
 		}
-		waited = waited || p.UpToDate && p.UnreadyFor >= diagnose.StartTimeout
+		waited = waited || p.UpToDate && p.UnreadyFor >= deadline
 	}
 	if next := slices.IndexFunc(states, func(p diagnose.PodState) bool { return !p.UpToDate && p.DistrustsPeers && !p.Serving }); next >= 0 || !waited {
 		return next

@@ -67,8 +67,8 @@ func TestNextToTrust(t *testing.T) {
 		serving  = diagnose.PodState{Running: true, Ready: true, Serving: true, DistrustsPeers: true}
 		trusting = diagnose.PodState{Running: true, Ready: true, Serving: true}
 		starting = diagnose.PodState{UpToDate: true}
-		running  = diagnose.PodState{UpToDate: true, Running: true}
-		stuck    = diagnose.PodState{UpToDate: true, Running: true, UnreadyFor: diagnose.StartTimeout}
+		running  = diagnose.PodState{UpToDate: true, Running: true, UnreadyFor: diagnose.StartTimeout}
+		stuck    = diagnose.PodState{UpToDate: true, Running: true, UnreadyFor: 10 * diagnose.StartTimeout}
 		ready    = diagnose.PodState{UpToDate: true, Running: true, Ready: true, Serving: true}
 	)
 	for name, c := range map[string]struct {
@@ -83,7 +83,7 @@ func TestNextToTrust(t *testing.T) {
 		"the CA is not why it cannot join":   {[]diagnose.PodState{stuck, trusting, trusting}, -1},
 		"a renewed CA that has the same key": {[]diagnose.PodState{ready, serving, serving}, -1},
 	} {
-		if got := nextToTrust(c.states); got != c.want {
+		if got := nextToTrust(c.states, 10*diagnose.StartTimeout); got != c.want {
 			t.Errorf("%s: %d, want %d", name, got, c.want)
 		}
 	}
