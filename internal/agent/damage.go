@@ -3,7 +3,6 @@ package agent
 import (
 	"context"
 	"errors"
-	"io/fs"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -58,14 +57,15 @@ func AskDamage(ctx context.Context, client *http.Client, address string) (rejoin
 	return askWitness(ctx, client, address, damagePath)
 }
 
-// busyWithin is how recently etcd must have written a temporary database to count as busy.
-const busyWithin = time.Minute
+// busyWithin is how recently etcd must have written a file to count as busy.
+const busyWithin = 20 * time.Second
 
-// isBusy reports whether etcd is defragmenting (db.tmp*) or receiving a snapshot (tmp*, *.snap.db).
+// isBusy reports whether etcd is writing its WAL or a database. It answers no requests while it
+// defragments, receives a snapshot, or replays the leader's log after a start, but it does write.
 func isBusy(dataDir string) bool {
-	files, _ := os.ReadDir(filepath.Join(dataDir, "member", "snap")) // Without the directory, nothing is written.
-	return slices.ContainsFunc(files, func(file fs.DirEntry) bool {
-		info, err := file.Info()
-		return err == nil && (strings.Contains(file.Name(), "tmp") || strings.HasSuffix(file.Name(), ".snap.db")) && time.Since(info.ModTime()) < busyWithin
+	files, _ := filepath.Glob(filepath.Join(dataDir, "member", "*", "*")) // The data directory has no pattern in it.
+	return slices.ContainsFunc(files, func(file string) bool {
+		info, err := os.Stat(file)
+		return err == nil && time.Since(info.ModTime()) < busyWithin
 	})
 }

@@ -44,9 +44,9 @@ func TestIsBusy(t *testing.T) {
 		file string
 		age  time.Duration
 		want bool
-	}{{"db", 0, false}, {"db.tmp.123", 0, true}, {"tmp456", 0, true}, {"00000000000000ff.snap.db", 0, true}, {"db.tmp.123", 2 * busyWithin, false}} {
+	}{{"snap/db", 0, true}, {"snap/db.tmp.123", 0, true}, {"wal/0-0.wal", 0, true}, {"snap/db", 2 * busyWithin, false}} {
 		dataDir, at := t.TempDir(), time.Now().Add(-c.age)
-		path := filepath.Join(dataDir, "member", "snap", c.file)
+		path := filepath.Join(dataDir, "member", c.file)
 		writeFile(t, path, "")
 		if err := os.Chtimes(path, at, at); err != nil || isBusy(dataDir) != c.want {
 			t.Errorf("%+v: %t, %v", c, !c.want, err)

@@ -34,7 +34,7 @@ type DiskReport struct {
 	ClusterID rejoin.ID        `json:"clusterID,omitempty"`
 	Term      uint64           `json:"term,omitempty"`
 	Index     uint64           `json:"index,omitempty"`
-	// Busy is set while etcd defragments or receives a snapshot.
+	// Busy is set while etcd writes to its files.
 	Busy bool `json:"busy,omitempty"`
 	// Free is the volume's free space in bytes, and Reclaimable the size of what a restore may delete.
 	Free        int64 `json:"free,omitempty"`

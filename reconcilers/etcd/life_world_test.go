@@ -80,7 +80,7 @@ type played struct {
 	frozenPod types.UID
 	// damaged makes etcd crash, and the agent finds the damage. wrong changes the hash of the data.
 	damaged, wrong bool
-	// busy is set while etcd defragments or receives a snapshot.
+	// busy is set while etcd writes to the disk.
 	busy bool
 	// free is the free space in bytes, or 0 if the agent does not report it.
 	free int64

@@ -91,10 +91,10 @@ func TestRepairLeavesAlone(t *testing.T) {
 		harm   func(*life)
 		status string
 	}{
-		"a defragmentation or a snapshot transfer": {func(l *life) { l.diskOf(1).frozenPod, l.diskOf(1).busy = l.pod(1).UID, true }, "defragmenting or receiving a snapshot"},
-		"a full volume":              {func(l *life) { l.diskOf(1).full = true }, "increase spec.storage.size"},
-		"a faulty image":             {func(l *life) { l.mustChange(newGate(t), edits.Image(edits.MissingImage)) }, "ImagePullBackOff"},
-		"a cluster without a quorum": {func(l *life) { l.diskOf(0).damaged, l.diskOf(1).damaged = true, true }, "No quorum"},
+		"a catch-up or a defragmentation": {func(l *life) { l.diskOf(1).frozenPod, l.diskOf(1).busy = l.pod(1).UID, true }, "catching up or defragmenting"},
+		"a full volume":                   {func(l *life) { l.diskOf(1).full = true }, "increase spec.storage.size"},
+		"a faulty image":                  {func(l *life) { l.mustChange(newGate(t), edits.Image(edits.MissingImage)) }, "ImagePullBackOff"},
+		"a cluster without a quorum":      {func(l *life) { l.diskOf(0).damaged, l.diskOf(1).damaged = true, true }, "No quorum"},
 		"autoRepair false": {func(l *life) {
 			l.edit(func(s *v1alpha1.EtcdSpec) { s.AutoRepair = new(false) })
 			l.diskOf(1).damaged = true

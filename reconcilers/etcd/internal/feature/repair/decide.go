@@ -79,7 +79,7 @@ func decide(f facts) decision {
 	case f.symptom == unschedulable && late:
 		return decision{needsPerson: true, text: fmt.Sprintf("Member %s cannot be scheduled. If no node that can mount its volume will come back, replace the member: %s", f.name, f.command)}
 	case f.symptom == busy:
-		return wait("Member %s is defragmenting or receiving a snapshot, and Quorate waits for it.", f.name)
+		return wait("Member %s is catching up or defragmenting, and Quorate waits for it.", f.name)
 	case f.symptom != hanging && f.symptom != crashing:
 		return decision{}
 	case f.damage != "" && late:
