@@ -46,7 +46,7 @@ func TestDiskFollowsARestore(t *testing.T) {
 			logOf(t, filepath.Join(config.DataDir, SeedDir), c.seed)
 			for range 2 {
 				err := config.follow([]string{"a"})
-				_, noAside := os.Stat(filepath.Join(config.DataDir, replacedDir, "wal"))
+				_, noAside := os.Stat(filepath.Join(config.DataDir, ReplacedDir, "wal"))
 				_, noSeed := os.Stat(filepath.Join(config.DataDir, SeedDir))
 				if got := rejoin.ReadDisk(config.DataDir).ClusterID; got != c.want || !errors.Is(err, c.err) || (noAside == nil) != c.aside || (noSeed == nil) != (c.err != nil) {
 					t.Errorf("the disk is of %s (%v); aside: %v; seed: %v", got, err, noAside, noSeed)

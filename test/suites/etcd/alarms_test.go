@@ -43,7 +43,7 @@ func TestCorruptSurplusGoesFirst(t *testing.T) {
 	p := newPlant(t, 5)
 	p.put("five")
 	m, _ := p.at(3)
-	p.alarm(m.ID, etcdserverpb.AlarmType_CORRUPT)
+	p.raiseCorrupt(m.ID)
 	p.scale(3)
 	p.until("three members to be left", func(e *v1alpha1.Etcd) error {
 		members, err := p.members(p.t.Context())
@@ -63,12 +63,12 @@ func removed(member string) string {
 	return "MemberRemoved: Removed member " + member + "."
 }
 
-// alarm raises an alarm in the name of a member.
-func (p *plant) alarm(member uint64, kind etcdserverpb.AlarmType) {
+// raiseCorrupt raises the CORRUPT alarm in the name of a member.
+func (p *plant) raiseCorrupt(member uint64) {
 	p.t.Helper()
 	ctx, cancel := context.WithTimeout(p.t.Context(), limit)
 	defer cancel()
-	request := &etcdserverpb.AlarmRequest{Action: etcdserverpb.AlarmRequest_ACTIVATE, MemberID: member, Alarm: kind}
+	request := &etcdserverpb.AlarmRequest{Action: etcdserverpb.AlarmRequest_ACTIVATE, MemberID: member, Alarm: etcdserverpb.AlarmType_CORRUPT}
 	_, err := etcdserverpb.NewMaintenanceClient(p.client(p.member(0)).ActiveConnection()).Alarm(ctx, request)
 	must(p.t, err)
 }

@@ -5,8 +5,6 @@ package etcd
 import (
 	"fmt"
 	"testing"
-
-	"go.etcd.io/etcd/api/v3/etcdserverpb"
 )
 
 // TestCrashMatrixOfRepairs kills the controller before and after each call with which it replaces a
@@ -29,7 +27,7 @@ func TestCrashMatrixOfRepairs(t *testing.T) {
 						victim := &mortal{at: -1, aim: aim, after: after}
 						reign(victim)
 						id := p.editDatabase(1, alterValue)
-						p.alarm(id, etcdserverpb.AlarmType_CORRUPT)
+						p.raiseCorrupt(id)
 						p.diesAt(victim)
 						reign(&mortal{at: -1})
 						p.repaired(id)

@@ -10,7 +10,6 @@ import (
 	"testing"
 
 	"go.etcd.io/bbolt"
-	"go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
@@ -98,7 +97,7 @@ func TestMemberWithAnAlteredValue(t *testing.T) {
 				pods, err := p.pods(t.Context())
 				return errors.Join(err, expect(len(pods) == 3 && pods[1].Status.ContainerStatuses[0].State.Running != nil && !conditions.IsPodReady(&pods[1])))
 			})
-			p.alarm(id, etcdserverpb.AlarmType_CORRUPT)
+			p.raiseCorrupt(id)
 			p.change(`{"autoRepair":true}`)
 			p.repaired(id)
 			p.told(v1alpha1.EventAlarmDisarmed)

@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
@@ -69,7 +68,7 @@ func TestUpgradeWaitsAndStops(t *testing.T) {
 	up := p.down(1)
 	must(t, p.setVersion("3.7.3"))
 	p.shows("Waiting to roll out etcd 3.7.3: main-1 is unhealthy")
-	p.alarm(1, etcdserverpb.AlarmType_CORRUPT)
+	p.raiseCorrupt(1)
 	up()
 	p.shows("Waiting to roll out etcd 3.7.3: a removed member has raised CORRUPT")
 	first := client.ObjectKey{Namespace: p.ns, Name: p.pod(0)}
