@@ -115,7 +115,7 @@ func TestOldEntriesAreTold(t *testing.T) {
 	if got, err := ask(empty); err != nil || got.Answer != rejoin.No {
 		t.Errorf("without a log: %q, %v", got, err)
 	}
-	if got, err := ask(damaged); err == nil || !strings.HasPrefix(err.Error(), "the agent cannot read the log: ") {
+	if got, err := ask(damaged); err == nil || !strings.HasPrefix(err.Error(), "the agent cannot read the volume: ") {
 		t.Errorf("with a damaged log: %q, %v", got, err)
 	}
 	older := httptest.NewServer(http.NotFoundHandler())
