@@ -87,6 +87,7 @@ cases:
   expect: {verdict: deny, rule: bootstrap-set-at-creation}
   message: 'Setting bootstrapWithExistingCluster on an existing Etcd is refused: it already has its own members and data. Create a new Etcd with this field instead. (bootstrap-set-at-creation)'
 - name: an Etcd without status
+  raw: true # An older CRD gives the status no default.
   old: {status: null}
   expect: allow
 - name: a status without conditions

@@ -86,6 +86,7 @@ cases:
   old: {status: {bootstrapWithExistingClusterMembers: null}}
   expect: allow
 - name: an Etcd without status
+  raw: true # An older CRD gives the status no default.
   old: {status: null}
   expect: allow
 - name: a status without conditions

@@ -70,6 +70,7 @@ cases:
   old: {spec: {etcd: null}}
   expect: allow
 - name: an Etcd without status
+  raw: true # An older CRD gives the status no default.
   old: {status: null}
   expect: allow
 - name: a status without conditions

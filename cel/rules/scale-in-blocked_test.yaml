@@ -127,6 +127,7 @@ cases:
   patch: {spec: {replicas: 0}}
   expect: allow
 - name: an Etcd without status
+  raw: true # An older CRD gives the status no default.
   old: {status: null}
   expect: allow
 - name: a status without conditions

@@ -67,6 +67,7 @@ cases:
   old: {spec: {replicas: 0}}
   expect: allow
 - name: the first scale of an Etcd without status
+  raw: true # An older CRD gives the status no default.
   old: {status: null}
   expect: allow
 - name: a status without conditions

@@ -72,5 +72,6 @@ cases:
   old: {status: {bootstrapWithExistingClusterMembers: []}}
   expect: allow
 - name: to zero without status
+  raw: true # An older CRD gives the status no default.
   old: {status: null}
   expect: allow

@@ -38,6 +38,7 @@ cases:
   patch: {spec: {etcd: {bootstrapWithExistingCluster: null}}}
   expect: allow
 - name: without status
+  raw: true # An older CRD gives the status no default.
   old: {status: null}
   patch: {spec: {etcd: {bootstrapWithExistingCluster: null}}}
   expect: allow

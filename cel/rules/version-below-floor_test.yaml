@@ -66,6 +66,7 @@ cases:
   patch: {spec: {etcd: {version: 3.6.16}}}
   expect: allow
 - name: nothing has run yet
+  raw: true # An older CRD gives the status no default.
   old: {status: null}
   patch: {spec: {etcd: {version: 3.6.16}}}
   expect: allow

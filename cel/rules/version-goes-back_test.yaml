@@ -45,6 +45,7 @@ cases:
   patch: {spec: {etcd: {version: 3.5.35}}}
   expect: allow
 - name: nothing has run yet
+  raw: true # An older CRD gives the status no default.
   old: {status: null}
   patch: {spec: {etcd: {version: 3.5.35}}}
   expect: allow

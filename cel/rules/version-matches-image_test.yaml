@@ -50,6 +50,7 @@ cases:
   patch: {spec: {etcd: {version: 3.6.16}}}
   expect: allow
 - name: another version before anything has run
+  raw: true # An older CRD gives the status no default.
   old: {status: null}
   patch: {spec: {etcd: {version: 3.6.16}}}
   expect: allow

@@ -67,6 +67,7 @@ cases:
   patch: {spec: {etcd: {version: 3.7.3}}}
   expect: allow
 - name: nothing has run yet
+  raw: true # An older CRD gives the status no default.
   old: {status: null}
   patch: {spec: {etcd: {version: 3.7.3}}}
   expect: allow

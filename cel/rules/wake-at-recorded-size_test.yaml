@@ -38,6 +38,7 @@ cases:
   patch: {spec: {replicas: 5}}
   expect: allow
 - name: first start of an Etcd that was created with none
+  raw: true # An older CRD gives the status no default.
   old: {status: null}
   patch: {spec: {replicas: 3}}
   expect: allow
