@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -107,15 +108,18 @@ func (c *controllers) once(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("%w: %w", errControllers, err)
 	}
-	config := rest.CopyConfig(c.options.Config)
-	config.Timeout = 0 // it would cut watches; each reconcile has a deadline of its own
-	config.QPS, config.Burst = 100, 200
+	config, watches, err := controllerConfig(c.options.Config)
+	if err != nil {
+		return fmt.Errorf("%w: %w", errControllers, err)
+	}
 	lease, err := newLeaderLock(config, c.options.Namespace)
 	if err != nil {
 		return err
 	}
 	defer lease.events.Shutdown()
-	m, err := ctrl.NewManager(config, c.termOptions(scheme, lease))
+	options := c.termOptions(scheme, lease)
+	options.Cache.HTTPClient = watches
+	m, err := ctrl.NewManager(config, options)
 	if err != nil {
 		return err
 	}
@@ -138,6 +142,18 @@ func (c *controllers) once(ctx context.Context) error {
 		return fmt.Errorf("%w: %w", errControllers, err)
 	}
 	return lease.hold(ctx, c.options.Log.WithName("controllers"), m.Start)
+}
+
+// requestTimeout bounds each request of the controllers to the API server, except those of the cache.
+const requestTimeout = 5 * time.Second
+
+// controllerConfig also returns a client for the cache, whose watches must not time out.
+func controllerConfig(base *rest.Config) (_ *rest.Config, watches *http.Client, err error) {
+	config := rest.CopyConfig(base)
+	config.QPS, config.Burst, config.Timeout, config.UserAgent = 100, 200, 0, cmp.Or(config.UserAgent, rest.DefaultKubernetesUserAgent())
+	watches, err = rest.HTTPClientFor(config)
+	config.Timeout = requestTimeout
+	return config, watches, err
 }
 
 // readsRecoveryKinds reports whether the newer kinds are installed. A live restore may have put the

@@ -37,7 +37,7 @@ func newLeaderLock(config *rest.Config, namespace string) (*leaderLock, error) {
 	if err != nil {
 		return nil, fmt.Errorf("get the hostname for leader election: %w", err)
 	}
-	config = rest.AddUserAgent(config, "leader-election")
+	config = rest.AddUserAgent(rest.CopyConfig(config), "leader-election") // It changes its argument.
 	config.Timeout = electionTimeout
 	client, err := kubernetes.NewForConfig(config)
 	if err != nil {

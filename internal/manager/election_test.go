@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"time"
 
 	"github.com/go-logr/logr"
 	coordinationv1 "k8s.io/api/coordination/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/kubernetes/fake"
+	"k8s.io/client-go/rest"
 
 	"github.com/quorate/quorate/internal/lease"
 )
@@ -59,5 +61,22 @@ func TestATermWaitsForItsReconciles(t *testing.T) {
 	o := (&controllers{}).termOptions(nil, nil)
 	if o.LeaderElectionReleaseOnCancel || o.GracefulShutdownTimeout == nil || *o.GracefulShutdownTimeout >= 0 {
 		t.Errorf("released on cancel: %v, time to end: %v; want false and no limit", o.LeaderElectionReleaseOnCancel, o.GracefulShutdownTimeout)
+	}
+}
+
+// The lease's timeout once leaked into the controllers' configuration, and ended every watch after five seconds.
+func TestWatchesHaveNoTimeout(t *testing.T) {
+	config, watches, err := controllerConfig(&rest.Config{Host: "https://127.0.0.1:1", Timeout: time.Minute})
+	if err != nil {
+		t.Fatal(err)
+	}
+	before := *config
+	lock, err := newLeaderLock(config, "quorate-system")
+	if err != nil {
+		t.Fatal(err)
+	}
+	lock.events.Shutdown()
+	if watches.Timeout != 0 || config.Timeout != requestTimeout || config.UserAgent != before.UserAgent {
+		t.Errorf("watches end after %s, other requests after %s, and the user agent is %q", watches.Timeout, config.Timeout, config.UserAgent)
 	}
 }
