@@ -138,7 +138,8 @@ func (g *Generator) Pair(number uint64) Pair {
 		if m.chance(0.1) {
 			p.Sent["metadata"].(map[string]any)["name"] = pick(m, []string{"2-it", "it.example", strings.Repeat("i", 53)})
 		}
-		p.Request.Object = k.decoded(withPart(p.Sent, nil, "status"))
+		// The API server drops the status after it has filled in the defaults.
+		p.Request.Object = withPart(k.decoded(p.Sent), nil, "status")
 	case cel.Delete:
 		p.Request.OldObject = k.decoded(k.new(m))
 	default:

@@ -83,7 +83,12 @@ func TestObjectsAreAsTheAPIServerHasThem(t *testing.T) {
 			if len(errs) > 0 {
 				t.Fatalf("pair %d, %s %s: %v", p.Number, which, k.name, errs.ToAggregate())
 			}
-			if !reflect.DeepEqual(k.decoded(object), object) {
+			again := k.decoded(object)
+			if p.Request.Operation == cel.Create {
+				// A new object has no status, even if the schema has a default for it.
+				delete(again, "status")
+			}
+			if !reflect.DeepEqual(again, object) {
 				t.Fatalf("pair %d, %s %s would be pruned or defaulted: %v", p.Number, which, k.name, object)
 			}
 		}
