@@ -84,6 +84,8 @@ type Disk struct {
 	Name string
 	// Why says what is wrong with an unreadable WAL.
 	Why string
+	// Inaccessible is set if the operating system failed to read the WAL, which may be intact.
+	Inaccessible bool
 }
 
 // Live is a linearizable member list.

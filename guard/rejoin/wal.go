@@ -25,7 +25,7 @@ func ReadDisk(dataDir string) Disk {
 		return err
 	})
 	if err != nil {
-		return Disk{State: UnreadableWAL, Why: err.Error()}
+		return Disk{State: UnreadableWAL, Why: err.Error(), Inaccessible: witness.IsInaccessible(err)}
 	}
 	return disk
 }

@@ -40,13 +40,11 @@ func (a *Agent) damage(ctx context.Context) rejoin.Witness {
 	if err != nil {
 		return rejoin.Witness{Answer: rejoin.Unreadable, Why: err.Error()}
 	}
-	switch found := rejoin.ReadDisk(c.DataDir); found.State {
-	case rejoin.UnreadableWAL:
+	switch found, _ := readWAL(ctx, c.DataDir, true); {
+	case found.Inaccessible, ctx.Err() != nil:
+		return rejoin.Witness{Answer: rejoin.Unreadable, Why: found.Why}
+	case found.State == rejoin.UnreadableWAL:
 		return rejoin.Witness{Answer: rejoin.Yes, Why: found.Why}
-	case rejoin.HasWAL:
-		if _, err := rejoin.ReadEnd(ctx, c.DataDir, found.MemberID, true); err != nil && ctx.Err() == nil {
-			return rejoin.Witness{Answer: rejoin.Yes, Why: err.Error()}
-		}
 	}
 	return a.Witnesses.Damaged(ctx, c.DataDir)
 }

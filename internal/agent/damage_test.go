@@ -2,6 +2,7 @@ package agent
 
 import (
 	"errors"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"testing"
@@ -50,6 +51,32 @@ func TestIsBusy(t *testing.T) {
 		writeFile(t, path, "")
 		if err := os.Chtimes(path, at, at); err != nil || isBusy(dataDir) != c.want {
 			t.Errorf("%+v: %t, %v", c, !c.want, err)
+		}
+	}
+}
+
+// A wrong owner or a detached volume says nothing about the data. The test uses a link to itself,
+// because root can read a file with any mode.
+func TestInaccessibleWALIsNotDamaged(t *testing.T) {
+	for _, name := range []string{"0000000000000000-0000000000000000.wal", "0000000000000001-0000000000000002.wal"} {
+		a := upgraded(t, false)
+		dataDir := filepath.Join(filepath.Dir(a.ConfigFile), "data")
+		path := filepath.Join(dataDir, "member", "wal", name)
+		if err := errors.Join(os.RemoveAll(path), os.Symlink(name, path)); err != nil {
+			t.Fatal(err)
+		}
+		if got := a.damage(t.Context()); got.Answer != rejoin.Unreadable {
+			t.Errorf("%s: the check for damage answers %+v", name, got)
+		}
+		server := httptest.NewServer(a.diskHandler(t.Context(), false))
+		report, err := AskDisk(t.Context(), server.Client(), server.Listener.Addr().String())
+		server.Close()
+		if err != nil || report.State == rejoin.UnreadableWAL || report.State == rejoin.HasWAL {
+			t.Errorf("%s: the disk report is %+v, %v", name, report, err)
+		}
+		refusal := judgedError{errors.New("refused"), Judgement{Facts: rejoin.Facts{Disk: rejoin.ReadDisk(dataDir)}}}
+		if got := ParseResult(TerminationMessage(refusal)); got.Disk == rejoin.UnreadableWAL {
+			t.Errorf("%s: the termination message says %+v", name, got)
 		}
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/guard/rejoin"
+	"github.com/quorate/quorate/guard/rejoin/witness"
 	"github.com/quorate/quorate/internal/disk"
 )
 
@@ -47,27 +48,46 @@ func (a *Agent) diskHandler(ctx context.Context, running bool) http.Handler {
 		if err != nil {
 			return DiskReport{}
 		}
-		found := rejoin.ReadDisk(c.DataDir)
-		report := DiskReport{Name: a.Name, Token: c.Cluster.Token, State: found.State, ClusterID: found.ClusterID, Busy: isBusy(c.DataDir)}
+		found, end := readWAL(ctx, c.DataDir, running)
+		if ctx.Err() != nil { // The agent ends, which says nothing about the disk.
+			return DiskReport{}
+		}
+		if found.State == rejoin.UnreadableWAL {
+			a.Log.Info("the log cannot be read", "because", found.Why)
+		}
+		report := DiskReport{
+			Name: a.Name, Token: c.Cluster.Token, State: reportedState(found), ClusterID: found.ClusterID,
+			Term: end.Term, Index: end.Index, Busy: isBusy(c.DataDir),
+		}
 		if free, err := disk.Free(filepath.Dir(c.DataDir)); err == nil {
 			report.Free = max(1, int64(min(free, math.MaxInt64))) //nolint:gosec // It is bounded. 0 would mean unknown.
 			report.Reclaimable = disk.SizeOf(filepath.Join(c.DataDir, ReplacedDir)) + disk.SizeOf(filepath.Join(c.DataDir, SeedDir))
 		}
-		if found.State != rejoin.HasWAL {
-			return report
-		}
-		end, err := rejoin.ReadEnd(ctx, c.DataDir, found.MemberID, running)
-		switch {
-		case ctx.Err() != nil: // The agent ends, which says nothing about the disk.
-			return DiskReport{}
-		case err != nil:
-			a.Log.Info("the log cannot be read", "because", err)
-			report.State = rejoin.UnreadableWAL
-		default:
-			report.Term, report.Index = end.Term, end.Index
-		}
 		return report
 	}}
+}
+
+// readWAL reads a disk's identity and the end of its log. An error in either makes it UnreadableWAL.
+func readWAL(ctx context.Context, dataDir string, running bool) (rejoin.Disk, rejoin.Position) {
+	found := rejoin.ReadDisk(dataDir)
+	if found.State != rejoin.HasWAL {
+		return found, rejoin.Position{}
+	}
+	end, err := rejoin.ReadEnd(ctx, dataDir, found.MemberID, running)
+	if err != nil {
+		found.State, found.Why, found.Inaccessible = rejoin.UnreadableWAL, err.Error(), witness.IsInaccessible(err)
+		return found, rejoin.Position{}
+	}
+	return found, end
+}
+
+// reportedState is the state that the controller gets. The controller gives up an UnreadableWAL, so a WAL that
+// is only inaccessible has a state of its own.
+func reportedState(found rejoin.Disk) rejoin.DiskState {
+	if found.Inaccessible {
+		return "inaccessible"
+	}
+	return found.State
 }
 
 // ServeDisk answers AskDisk until stop is called, for the time before Serve runs.

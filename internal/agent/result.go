@@ -56,7 +56,7 @@ func TerminationMessage(err error) string {
 		if i := slices.IndexFunc(j.Facts.Live.Members, j.Facts.Mine); i >= 0 && errors.Is(j.Err, rejoin.ErrDiskLost) && j.By == rejoin.ByList {
 			lost = j.Facts.Live.Members[i].ID
 		}
-		fields = fmt.Sprintf(fieldsFormat, j.Facts.Disk.State, j.Facts.Disk.ClusterID, lost) + fields
+		fields = fmt.Sprintf(fieldsFormat, reportedState(j.Facts.Disk), j.Facts.Disk.ClusterID, lost) + fields
 	}
 	text := Reason(err)
 	return text[:min(len(text), maxMessage-len(fields))] + fields

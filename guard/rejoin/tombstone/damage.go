@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"path/filepath"
-	"syscall"
 
 	"go.etcd.io/bbolt"
 	bolterrors "go.etcd.io/bbolt/errors"
@@ -34,7 +33,7 @@ func Damaged(ctx context.Context, dataDir string) witness.Witness {
 	switch {
 	case err == nil:
 		return witness.Witness{Answer: witness.No}
-	case ctx.Err() != nil, errors.Is(err, bolterrors.ErrTimeout), errors.As(err, new(syscall.Errno)):
+	case ctx.Err() != nil, errors.Is(err, bolterrors.ErrTimeout), witness.IsInaccessible(err):
 		return witness.Witness{Answer: witness.Unreadable, Why: err.Error()}
 	}
 	return witness.Witness{Answer: witness.Yes, Why: err.Error()}

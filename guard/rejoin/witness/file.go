@@ -1,6 +1,7 @@
 package witness
 
 import (
+	"errors"
 	"fmt"
 	"io/fs"
 	"os"
@@ -39,6 +40,10 @@ func OpenRegular(path string) (*os.File, fs.FileInfo, error) {
 	}
 	return file, info, nil
 }
+
+// IsInaccessible reports whether the operating system failed a call, for example for a missing
+// permission or a detached volume. Such an error says nothing about a file's content.
+func IsInaccessible(err error) bool { return errors.As(err, new(syscall.Errno)) }
 
 // Guarded turns a panic of a reader into its error: the readers open files that
 // nobody vouches for.

@@ -52,7 +52,7 @@ func (c *Client) Disk(ctx context.Context, ordinal int) v1alpha1.MemberDisk {
 		d.State = v1alpha1.DiskEmpty
 	case report.State == rejoin.UnreadableWAL:
 		d.State = v1alpha1.DiskDamaged
-	case answered && report.ClusterID.String() == string(s.Etcd.Status.ClusterID):
+	case answered && report.State == rejoin.HasWAL && report.ClusterID.String() == string(s.Etcd.Status.ClusterID):
 		d.State, d.Term, d.Index = v1alpha1.DiskLog, int64(min(report.Term, math.MaxInt64)), int64(min(report.Index, math.MaxInt64))
 	}
 	return d
