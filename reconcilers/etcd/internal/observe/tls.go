@@ -34,8 +34,8 @@ func (o *Observer) ReadTrustedCAs(ctx context.Context) error {
 		if role.ref.Name == "" {
 			continue
 		}
-		secret := &corev1.Secret{}
-		if err := o.Live.Get(ctx, s.Names.Key(cmp.Or(role.ref.CA, role.ref.Name)), secret); client.IgnoreNotFound(err) != nil {
+		secret, err := o.Remote.Secret(ctx, cmp.Or(role.ref.CA, role.ref.Name))
+		if client.IgnoreNotFound(err) != nil {
 			return fmt.Errorf("read the CAs: %w", err)
 		}
 		names := caNames(secret.Data[corev1.ServiceAccountRootCAKey])

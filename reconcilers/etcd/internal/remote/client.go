@@ -12,6 +12,7 @@ import (
 	"io"
 	"net/http"
 	"net/netip"
+	"sync"
 
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	corev1 "k8s.io/api/core/v1"
@@ -53,7 +54,7 @@ var (
 	_ Comparer   = (*etcdclient.Client)(nil)
 )
 
-// Client calls the members of one Etcd.
+// Client calls the members of one Etcd, for one reconcile.
 type Client struct {
 	State *state.Observed
 	// Live reads the TLS Secrets.
@@ -61,6 +62,8 @@ type Client struct {
 	Dial func(context.Context, etcdclient.Options) (Conn, error)
 	// Agents replaces the connections to the agents in tests.
 	Agents http.RoundTripper
+
+	secrets sync.Map // *corev1.Secret by name
 }
 
 // Options returns the options of a connection to the members at these client URLs.
@@ -165,16 +168,30 @@ func (c *Client) clientTLS(ctx context.Context) (*tls.Config, error) {
 	return nil, nil
 }
 
+// Secret returns a Secret of the Etcd's namespace, which is empty on error. The manager does not
+// cache Secrets, so each one is read from the API server once in a reconcile.
+func (c *Client) Secret(ctx context.Context, name string) (*corev1.Secret, error) {
+	if known, ok := c.secrets.Load(name); ok {
+		return known.(*corev1.Secret), nil
+	}
+	secret := &corev1.Secret{}
+	err := c.Live.Get(ctx, c.State.Names.Key(name), secret)
+	if err == nil {
+		c.secrets.Store(name, secret)
+	}
+	return secret, err
+}
+
 // ReadTLS reads a certificate, its key and its CAs. Every error wraps ErrTLS.
 func (c *Client) ReadTLS(ctx context.Context, ref render.TLSSecret) (*tls.Config, error) {
-	secret, name := &corev1.Secret{}, ref.Name
-	if err := c.Live.Get(ctx, c.State.Names.Key(ref.Name), secret); err != nil {
+	secret, err := c.Secret(ctx, ref.Name)
+	if err != nil {
 		return nil, fmt.Errorf("%w: %s: %w", ErrTLS, ref.Field, err)
 	}
-	ca := secret
+	ca, name := secret, ref.Name
 	if ref.CA != "" && secret.Data != nil {
-		ca, name = &corev1.Secret{}, name+" with the ca.crt of Secret "+ref.CA
-		if err := c.Live.Get(ctx, c.State.Names.Key(ref.CA), ca); err != nil {
+		name += " with the ca.crt of Secret " + ref.CA
+		if ca, err = c.Secret(ctx, ref.CA); err != nil {
 			return nil, fmt.Errorf("%w: caSecretRef for %s: %w", ErrTLS, ref.Field, err)
 		}
 	}
