@@ -110,8 +110,9 @@ func (r *Reconciler) compare(ctx context.Context, voters []guard.Member) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	s, last, found := r.State, &r.State.Memory.Comparison, &r.Out.Status.Repair
-	suspected, restarted := last.Suspected, situationOf(s, voters) != last.Situation
-	last.At, last.HashedAt, last.Situation, last.Suspected = s.Clock.Now(), cmp.Or(last.HashedAt, s.Clock.Now()), situationOf(s, voters), nil
+	now, situation := s.Clock.Now(), situationOf(s, voters)
+	suspected, restarted := last.Suspected, situation != last.Situation
+	last.At, last.HashedAt, last.Situation, last.Suspected = now, cmp.Or(last.HashedAt, now), situation, nil
 	full := suspected != nil || hasAlarm(s) || found.DataDisputed || len(found.CorruptMembers) > 0 || s.Clock.Since(last.HashedAt) >= fullInterval ||
 		!slices.ContainsFunc(voters, func(m guard.Member) bool { return m.DatabaseInUse > smallDatabase })
 	var samples []guard.DataSample

@@ -67,18 +67,8 @@ func (r *Reconciler) RestartOutdatedPod(ctx context.Context) error {
 	if action == nil {
 		return err
 	}
-	if !s.HasFormed() && s.IsRelaxingAffinity() {
-		// No pod with the new template could be scheduled beside these, and there is no data yet.
-		if i := slices.IndexFunc(outdated, func(i int) bool { return render.RequiresOwnNode(s.Pod(i)) }); i >= 0 {
-			next = outdated[i]
-		}
-	}
-	// The first member of a restored cluster may admit nobody until it has client TLS. A pod that is ready
-	// alone is the only voter, so there is no quorum to protect.
-	if ready := slices.DeleteFunc(slices.Clone(states), func(p diagnose.PodState) bool { return !p.Ready }); diagnose.IsAccessDenied(s) && len(ready) == 1 && !ready[0].UpToDate {
-		if ordinal, _ := s.Names.Ordinal(ready[0].Name); !s.HoldsNeededData(ordinal) {
-			next = ordinal
-		}
+	if blocking := nextToUnblock(s, states); blocking >= 0 {
+		next = blocking
 	}
 	r.Out.AgainWithin(state.RequeueWaiting)
 	switch {
@@ -130,6 +120,27 @@ func nextToHeal(states []diagnose.PodState, cluster clusterState) (next int, awa
 		next = slices.IndexFunc(states, canRestart)
 	}
 	return next, awaited
+}
+
+// nextToUnblock returns an outdated pod that keeps every updated pod from becoming ready, or -1.
+func nextToUnblock(s *state.Observed, states []diagnose.PodState) int {
+	// The first member of a restored cluster may admit nobody until it has client TLS. A pod that is ready
+	// alone is the only voter, so there is no quorum to protect.
+	ready := slices.DeleteFunc(slices.Clone(states), func(p diagnose.PodState) bool { return !p.Ready })
+	if diagnose.IsAccessDenied(s) && len(ready) == 1 && !ready[0].UpToDate {
+		if ordinal, _ := s.Names.Ordinal(ready[0].Name); !s.HoldsNeededData(ordinal) {
+			return ordinal
+		}
+	}
+	if !s.HasFormed() && s.IsRelaxingAffinity() {
+		// No pod with the new template could be scheduled beside these, and there is no data yet.
+		for _, i := range diagnose.Outdated(states) {
+			if render.RequiresOwnNode(s.Pod(i)) {
+				return i
+			}
+		}
+	}
+	return -1
 }
 
 // nextToTrust returns the next pod to restart after the peer CA was replaced in one step, or -1. A

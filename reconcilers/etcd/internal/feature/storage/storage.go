@@ -37,9 +37,6 @@ type Reconciler struct {
 	Client  apply.Client
 	Act     *act.Actor
 	Remover Remover
-
-	// unexpandable has the members whose StorageClass refused an expansion in this reconcile.
-	unexpandable []guard.Member
 }
 
 // DeleteStaleUnboundPVCs deletes the unbound PVCs of an earlier StatefulSet, with their pods. They
@@ -111,9 +108,6 @@ func (r *Reconciler) ExpandPVCs(ctx context.Context) error {
 			r.Out.AgainWithin(state.RequeueImmediate)
 		default:
 			r.Out.ExpansionErrors[pvc.Name] = err
-			if m, listed := s.Member(i); listed && diagnose.IsExpansionUnsupported(err) {
-				r.unexpandable = append(r.unexpandable, m)
-			}
 		}
 	}
 	return nil
@@ -121,7 +115,13 @@ func (r *Reconciler) ExpandPVCs(ctx context.Context) error {
 
 // ReplaceUnexpandable replaces one member whose volume cannot grow, if spec.storage.onResize is Replace.
 func (r *Reconciler) ReplaceUnexpandable(ctx context.Context) error {
-	s, size, unexpandable := r.State, render.VolumeSize(r.State.Etcd), r.unexpandable
+	s, size := r.State, render.VolumeSize(r.State.Etcd)
+	var unexpandable []guard.Member
+	for i := range s.Replicas() {
+		if m, listed := s.Member(i); listed && diagnose.IsExpansionUnsupported(r.Out.ExpansionErrors[s.Names.PVC(i)]) {
+			unexpandable = append(unexpandable, m)
+		}
+	}
 	if len(unexpandable) == 0 || r.Act.HasActed() || r.Out.Rolling || r.Out.ChangesHeld || !canReplaceMember(s) {
 		return nil
 	}
