@@ -119,6 +119,7 @@ func TestReadDisk(t *testing.T) {
 			must(t, os.Mkdir(dir, 0o700))
 			c.make(t, dir)
 			want := Disk{State: c.want, Why: strings.ReplaceAll(c.why, "DIR", dir)}
+			want.Inaccessible = strings.Contains(c.why, "open DIR")
 			if c.want == HasWAL {
 				want.MemberID, want.ClusterID = me, ours
 			}
