@@ -139,10 +139,10 @@ func (j *Jobs) run(cluster types.NamespacedName, folder *restore.Folder, a Acces
 		err = errors.Join(err, world.Close())
 		j.mu.Lock()
 		r.result, r.err = result, err
+		j.changed(cluster, false) // Under the lock, so that it cannot follow the start of the next job.
 		close(r.done)
 		j.mu.Unlock()
 		j.o.Log.Info("the restore job has ended", "cluster", cluster.String(), "outcome", result.Outcome, "why", result.Why, "error", errText(err))
-		j.changed(cluster, false)
 	}()
 	return nil
 }
