@@ -55,9 +55,24 @@ func newRootCommand() *cobra.Command {
 		RunE:          cli.ShowHelp,
 	}
 	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return cli.UsageError(err) })
-	root.AddCommand(newManagerCommand(), policy.NewCommand(), newWhyCommand(), doctor.NewCommand(), operation.NewCommand(), backup.NewCommand(), restore.NewCommand(buildVersion(version, debug.ReadBuildInfo)), newConsoleCommand(), newVersionCommand(), newSnapshotWorkerCommand())
+	root.AddCommand(newManagerCommand(), policy.NewCommand(), newConsoleCommand(), newVersionCommand(), newSnapshotWorkerCommand())
+	root.AddCommand(withHeartbeat(newWhyCommand(), doctor.NewCommand(), operation.NewCommand(), backup.NewCommand(), restore.NewCommand(buildVersion(version, debug.ReadBuildInfo)))...)
 	root.AddCommand(podCommands()...)
 	return root
+}
+
+// withHeartbeat keeps commands that wait for a cluster from being silent, and their subcommands too.
+func withHeartbeat(commands ...*cobra.Command) []*cobra.Command {
+	for _, command := range commands {
+		withHeartbeat(command.Commands()...)
+		if run := command.RunE; run != nil {
+			command.RunE = func(cmd *cobra.Command, args []string) error {
+				defer screen.Heartbeat(cmd.OutOrStdout(), cmd.ErrOrStderr())()
+				return run(cmd, args)
+			}
+		}
+	}
+	return commands
 }
 
 // version is set when a release is linked; without it, the build's own record.

@@ -14,6 +14,7 @@ import (
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/clientcmd"
 	"k8s.io/klog/v2"
+	ctrllog "sigs.k8s.io/controller-runtime/pkg/log"
 
 	"github.com/quorate/quorate/certs"
 	"github.com/quorate/quorate/cmd/quorate/cli"
@@ -110,7 +111,7 @@ func managerConfig(kubeconfig string) (*rest.Config, error) {
 	return config, nil
 }
 
-// managerLog is the one logger of the process, client-go's lines included.
+// managerLog is the one logger of the process, also for client-go and controller-runtime.
 func managerLog(verbose bool) logr.Logger {
 	level := slog.LevelInfo
 	if verbose {
@@ -118,5 +119,6 @@ func managerLog(verbose bool) logr.Logger {
 	}
 	log := logr.FromSlogHandler(slog.NewJSONHandler(os.Stderr, &slog.HandlerOptions{Level: level}))
 	klog.SetLogger(log)
+	ctrllog.SetLogger(log)
 	return log
 }

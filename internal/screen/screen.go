@@ -23,6 +23,8 @@ type Screen struct {
 	mutex sync.Mutex
 	text  *transform.Writer
 	bare  io.Writer
+	// heartbeat is nil unless Heartbeat was called.
+	heartbeat *heartbeat
 }
 
 // New gives what shows text to whoever reads w.
@@ -33,6 +35,7 @@ func New(w io.Writer) *Screen {
 func (s *Screen) Write(text []byte) (int, error) {
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
+	s.heartbeat.note(!bytes.HasSuffix(text, []byte("\n")))
 	return s.text.Write(text)
 }
 
@@ -40,6 +43,7 @@ func (s *Screen) Write(text []byte) (int, error) {
 // that is to stay exact, and for what the program draws on a terminal.
 func Bare(w io.Writer) io.Writer {
 	if s, is := w.(*Screen); is {
+		s.heartbeat.clear()
 		return s.bare
 	}
 	return w

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/internal/operate"
+	"github.com/quorate/quorate/internal/screen"
 )
 
 // Person is who is asked, on the standard error.
@@ -64,6 +65,7 @@ func (p *Person) prompt(question string) (string, error) {
 		return "", fmt.Errorf("print the prompt: %w", err)
 	}
 	line, err := p.in.ReadString('\n')
+	screen.Answered(p.Out)
 	if errors.Is(err, ErrStopped) {
 		_, _ = fmt.Fprintln(p.Out)
 		return "", err
