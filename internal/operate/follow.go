@@ -111,6 +111,9 @@ func (f *Follower) showStored(ctx context.Context, aside string) {
 // heard takes one answer in, or its absence. It fails when that has lasted too long.
 func (f *Follower) heard(ctx context.Context, op *v1alpha1.TalosOperation, err error) error {
 	switch {
+	case err == nil && op.Status.Phase == "" && op.Annotations[v1alpha1.AnnotationResumes] != "":
+		f.answered() // The controller has recreated the operation, and has yet to write its status.
+		return f.missing(ctx)
 	case err == nil:
 		f.answered()
 		f.gone, f.refused, f.op = time.Time{}, time.Time{}, op
