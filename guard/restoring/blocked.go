@@ -33,6 +33,7 @@ const (
 	BlockedTwins            Reason = "TwoControlPlanesOfOneMachine"
 	BlockedOnlyControlPlane Reason = "ControllerOnTheOnlyControlPlane"
 	BlockedUnfound          Reason = "ClusterEndpointAtTheController"
+	BlockedDeadEndpoint     Reason = "ClusterEndpointUnreachable"
 	BlockedSilent           Reason = "ControlPlaneSilent"
 	BlockedOperation        Reason = "OperationUnfinished"
 	BlockedMarker           Reason = "MarkerOfAnotherRestore"
@@ -103,7 +104,9 @@ type Prospect struct {
 	Twins []Twin
 	// Unfound: after their wipe the other control planes would look for etcd at the own one alone.
 	Unfound bool
-	Silent  []Silent
+	// DeadEndpoint is the cluster endpoint, as host:port, if wiped nodes need it and it leads nowhere.
+	DeadEndpoint string
+	Silent       []Silent
 	// Unfinished are other operations of the cluster, Marker is another one's.
 	Unfinished []Unfinished
 	Marker     *OtherMarker
@@ -124,7 +127,7 @@ type Prospect struct {
 func Blocked(p Prospect) []Block {
 	var out []Block
 	for _, check := range []func() []Block{
-		p.confirm, p.source, p.damaged, p.unproved, p.authorities, p.program, p.returned, p.planes, p.unfound, p.silent, p.others, p.objectStore,
+		p.confirm, p.source, p.damaged, p.unproved, p.authorities, p.program, p.returned, p.planes, p.unfound, p.deadEndpoint, p.silent, p.others, p.objectStore,
 	} {
 		out = append(out, check()...)
 	}

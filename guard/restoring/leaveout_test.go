@@ -137,6 +137,7 @@ func TestForsaken(t *testing.T) {
 func TestOverdueNamesTheMute(t *testing.T) {
 	s, seen := started(v1alpha1.StepWiping), empties()
 	s.Since, seen["cp-c"] = noon.Add(-2*time.Hour), Seen{Mute: "refused"}
+	s.Nodes[2].ResetAt = &s.Since
 	want := "etcd was not recovered within 1h0m0s. Last status: cp-c is unreachable, possibly rebooting: refused. To exclude a node that is permanently powered off, add --without cp-c to the command."
 	if d := Next(s, Observation{Nodes: seen}, noon, Limits{}); d.State.Failure != want {
 		t.Errorf("got  %q\nwant %q", d.State.Failure, want)

@@ -71,7 +71,7 @@ func TestNext(t *testing.T) {
 			"wiping cp-b (it has rebooted and has etcd data again)"},
 		{"mute and unread", wiping, func(_ *State, seen map[string]Seen) {
 			seen["cp-b"], seen["cp-c"] = Seen{Mute: "refused"}, Seen{BootID: "2", Unread: "I/O error"}
-		}, wiping, "cp-b is unreachable, possibly rebooting: refused; cp-c cannot be checked for etcd data: I/O error"},
+		}, wiping, "cp-b is rebooting after its wipe; cp-c cannot be checked for etcd data: I/O error"},
 		{"recovered already", wiping, func(_ *State, seen map[string]Seen) {
 			seen["cp-a"] = Seen{BootID: "2", Data: true, Etcd: etcdOf(1000, "cp-a")}
 		}, rejoining, "etcd is recovered; waiting for the other control plane nodes to join"},
@@ -152,7 +152,7 @@ func TestNext(t *testing.T) {
 		{"a learner whose node is off", rejoining, func(s *State, seen map[string]Seen) {
 			s.Unstarted, s.UnstartedAt = 2, before(2*time.Minute)
 			seen["cp-a"], seen["cp-b"] = Seen{BootID: "2", Data: true, Etcd: besideUnstarted()}, Seen{Mute: "refused"}
-		}, rejoining, "removing an unstarted etcd learner through cp-a (member 0000000000000002 at https://192.0.2.2:2380, which prevents other nodes from joining); cp-b is unreachable, possibly rebooting: refused; cp-c has not joined etcd yet"},
+		}, rejoining, "removing an unstarted etcd learner through cp-a (member 0000000000000002 at https://192.0.2.2:2380, which prevents other nodes from joining); cp-b is rebooting after its wipe; cp-c has not joined etcd yet"},
 		{"a learner that starts", rejoining, func(s *State, seen map[string]Seen) {
 			s.Unstarted, s.UnstartedAt = 2, before(2*time.Minute)
 			seen["cp-a"], seen["cp-b"] = Seen{BootID: "2", Data: true, Etcd: besideUnstarted()}, Seen{BootID: "2", Data: true}

@@ -69,7 +69,7 @@ func (t *turn) join(n *Node, listed []guard.Member) bool {
 	case voter(members), t.spared(*n):
 		return true
 	case seen.Mute != "":
-		t.wait(n.Machine + " is unreachable, possibly rebooting: " + seen.Mute)
+		t.awaitBoot(n, seen)
 	case seen.Unread != "":
 		t.wait(n.Machine + " cannot be checked for etcd data: " + seen.Unread)
 	case len(members) > 0:
@@ -104,13 +104,18 @@ func (t *turn) learns(n *Node, seen Seen, as uint64) {
 	t.stale(n, seen, t.l.Learner, "it is still not a voter after "+t.l.Learner.String())
 }
 
-// late wipes a node once it must have given up.
+// late waits for a node without data, and reboots it once it has given up, or must have.
 func (t *turn) late(n *Node, seen Seen) {
-	if t.now.Sub(*t.RejoinSince) < t.l.Join {
+	switch {
+	case seen.Service.hasGivenUp():
+		t.stale(n, seen, t.l.Stale, "it has stopped trying to join etcd, and "+seen.Service.String())
+	case t.now.Sub(*t.RejoinSince) >= t.l.Join:
+		t.stale(n, seen, t.l.Join, "it did not join within "+t.l.Join.String())
+	case len(n.JoinsAt) > 0 && !slices.ContainsFunc(n.JoinsAt, t.node(t.Target).IsAt):
+		t.wait(n.Machine + " has not joined etcd yet, and needs the cluster endpoint " + strings.Join(n.JoinsAt, ", ") + " to find it")
+	default:
 		t.wait(n.Machine + " has not joined etcd yet")
-		return
 	}
-	t.stale(n, seen, t.l.Join, "it did not join within "+t.l.Join.String())
 }
 
 func (t *turn) stale(n *Node, seen Seen, rate time.Duration, why string) {
@@ -121,7 +126,7 @@ func (t *turn) stale(n *Node, seen Seen, rate time.Duration, why string) {
 	}
 	n.StaleWipeAt = &t.now
 	n.ListedAt = nil
-	if again {
+	if again || n.ResetAt == nil {
 		t.reset(n, why)
 		return
 	}

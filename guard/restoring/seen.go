@@ -22,8 +22,8 @@ type Seen struct {
 	// there was none.
 	Etcd *Etcd
 	Ill  string
-	// Service is what the machine API says of etcd where that gave no answer, or where it
-	// is being recovered; nil, and
+	// Service is what the machine API says of etcd where that gave no answer, where it
+	// is being recovered, or where it has yet to join; nil, and
 	// Unheard says why, where it was not asked or did not say.
 	Service *Service
 	Unheard string
@@ -149,6 +149,11 @@ type Service struct {
 // preparing tells whether Talos has yet to start etcd: nothing has failed, and nothing runs.
 func (s *Service) preparing() bool {
 	return s != nil && (s.State == "Preparing" || s.State == "Waiting")
+}
+
+// hasGivenUp reports whether the service stays down until the node reboots. Talos tries to join for 30 minutes.
+func (s *Service) hasGivenUp() bool {
+	return s != nil && (s.State == "Failed" || s.State == "Finished")
 }
 
 // serves tells whether the node runs a healthy etcd, as a voter of what it lists.

@@ -46,6 +46,8 @@ type Node struct {
 	// JoinsAt are the addresses at which the node looks for etcd once it is wiped; none if it
 	// knows every control plane.
 	JoinsAt []string `json:"joinsAt,omitempty"`
+	// EndpointPort is the port of the cluster endpoint at JoinsAt. It is only known before the restore starts.
+	EndpointPort int `json:"-"`
 	// LeftAt is when the own node was asked to leave etcd, or was seen to have left, in
 	// the boot BootID. Its etcd stays stopped until it reboots.
 	LeftAt *time.Time `json:"leftAt,omitempty"`

@@ -42,7 +42,7 @@ func (t *turn) wipe(n *Node) bool {
 	same := asked && n.BootID == seen.BootID
 	switch {
 	case seen.Mute != "":
-		t.wait(n.Machine + " is unreachable, possibly rebooting: " + seen.Mute)
+		t.awaitBoot(n, seen)
 	case seen.Unread != "" && asked:
 		t.wait(n.Machine + " cannot be checked for etcd data: " + seen.Unread)
 	case !seen.Data && seen.Unread == "":
@@ -69,6 +69,17 @@ func (t *turn) wipe(n *Node) bool {
 		t.wait(fmt.Sprintf("%s still has etcd data after the wipe requested at %s", n.Machine, clock(*n.ResetAt)))
 	}
 	return false
+}
+
+// rebootTime is how long a wiped node may be unreachable before its error is reported.
+const rebootTime = 5 * time.Minute
+
+func (t *turn) awaitBoot(n *Node, seen Seen) {
+	if n.ResetAt != nil && t.now.Sub(*n.ResetAt) < rebootTime {
+		t.wait(n.Machine + " is rebooting after its wipe")
+		return
+	}
+	t.wait(n.Machine + " is unreachable, possibly rebooting: " + seen.Mute)
 }
 
 // guarded tells whether a node's data may be that of the recovered etcd: the target's,
@@ -162,15 +173,15 @@ func (t *turn) ownJoined(listed []guard.Member) bool {
 		t.OwnDone = true
 		return true
 	case seen.Mute != "":
-		t.wait(own.Machine + " is unreachable, possibly rebooting: " + seen.Mute)
+		t.awaitBoot(own, seen)
 	case len(members) > 0:
 		t.learns(own, seen, members[0].ID)
-	case !asked && !seen.Data && own.BootID != seen.BootID && t.now.Sub(*t.RejoinSince) < t.l.Join:
+	case !asked && !seen.Data && own.BootID != seen.BootID && !seen.Service.hasGivenUp() && t.now.Sub(*t.RejoinSince) < t.l.Join:
 		t.wait(own.Machine + " has rebooted since leaving etcd and has not rejoined yet")
 	case !asked:
 		t.OwnWipeAt = &t.now
 		t.reset(own, "all other nodes have joined")
-	case t.now.Sub(*t.OwnWipeAt) < t.l.Repeat, !same && !seen.Data && t.now.Sub(*t.OwnWipeAt) < t.l.Join:
+	case t.now.Sub(*t.OwnWipeAt) < t.l.Repeat, !same && !seen.Data && !seen.Service.hasGivenUp() && t.now.Sub(*t.OwnWipeAt) < t.l.Join:
 		t.wait(own.Machine + " was wiped at " + clock(*t.OwnWipeAt) + " and has not rejoined etcd yet")
 	default:
 		why := "it has not joined since " + clock(*t.OwnWipeAt)
@@ -218,7 +229,7 @@ func lookedAt(nodes []Node) (out []Node) {
 		addresses = append(addresses, n.JoinsAt...)
 	}
 	for _, n := range nodes {
-		if n.ControlPlane() && slices.Contains(addresses, n.Host()) {
+		if n.ControlPlane() && slices.ContainsFunc(addresses, n.IsAt) {
 			out = append(out, n)
 		}
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/guard/restoring"
-	"github.com/quorate/quorate/internal/talos"
+	"github.com/quorate/quorate/internal/parallel"
 )
 
 // Nodes gives the clients of nodes; safe for many at once.
@@ -77,7 +77,7 @@ type Describer interface {
 	BootID(ctx context.Context) (string, error)
 	// HasEtcdData reports whether there is a member's folder in etcd's data directory.
 	HasEtcdData(ctx context.Context) (bool, error)
-	// Volumes are those that are wiped with EPHEMERAL.
+	// Volumes are those that are wiped with EPHEMERAL. It fails for a node that must not be wiped, such as a worker.
 	Volumes(ctx context.Context) ([]string, error)
 }
 
@@ -85,6 +85,7 @@ type Describer interface {
 type Finder interface {
 	// JoinsAt are addresses; none where it knows every control plane.
 	JoinsAt(ctx context.Context) ([]string, error)
+	EndpointPort(ctx context.Context) (int, error)
 }
 
 // Describe adds to a control plane what a restore has to know before it wipes it. What does
@@ -105,7 +106,9 @@ func Describe(ctx context.Context, api Describer, n *Node) error {
 		return err
 	}
 	if f, ok := api.(Finder); ok {
-		n.JoinsAt, err = f.JoinsAt(ctx)
+		if n.JoinsAt, err = f.JoinsAt(ctx); len(n.JoinsAt) > 0 {
+			n.EndpointPort, err = f.EndpointPort(ctx)
+		}
 	}
 	return err
 }
@@ -131,13 +134,12 @@ func CommandName(epoch int64) string { return fmt.Sprintf("etcd-restore-%d", epo
 // etcd be recovered on the first that the others find. It asks every one what a restore has
 // to know of it; one that does not answer is an error.
 func (m *Marker) AddControlPlanes(ctx context.Context, nodes Nodes, endpoints []string) error {
-	for _, address := range endpoints {
-		n, err := DescribeAt(ctx, nodes, address)
-		if err == nil {
-			err = hasEtcd(ctx, nodes, address)
-		}
-		if err != nil {
-			return fmt.Errorf("query node %s: %w", address, err)
+	described, errs := make([]Node, len(endpoints)), make([]error, len(endpoints))
+	parallel.For(len(endpoints), func(i int) { described[i], errs[i] = DescribeAt(ctx, nodes, endpoints[i]) })
+	for i, address := range endpoints {
+		n := described[i]
+		if errs[i] != nil {
+			return fmt.Errorf("query node %s: %w", address, errs[i])
 		}
 		if m.Node(n.Machine) != nil {
 			return fmt.Errorf("node %s: %s is another endpoint of the same node; specify each control plane node only once", address, m.Node(n.Machine).Address)
@@ -148,19 +150,6 @@ func (m *Marker) AddControlPlanes(ctx context.Context, nodes Nodes, endpoints []
 		return errors.New("no control plane nodes specified; pass the Talos API address of each with --node-endpoint")
 	}
 	m.Target = restoring.FirstFound(m.Nodes).Machine
-	return nil
-}
-
-// hasEtcd fails for a worker, which must not be wiped for etcd's sake. That etcd does not
-// answer says nothing.
-func hasEtcd(ctx context.Context, nodes Nodes, address string) error {
-	client, err := nodes.Node(address)
-	if err != nil {
-		return err
-	}
-	if _, err := client.Members(ctx); errors.Is(err, talos.ErrNotControlPlane) {
-		return fmt.Errorf("not a control plane node: %w", err)
-	}
 	return nil
 }
 

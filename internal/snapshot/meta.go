@@ -42,6 +42,8 @@ type Meta struct {
 	Verified *Verified `json:"verified,omitempty"`
 	// UndoOf is the restore that this one leads back from.
 	UndoOf string `json:"undoOf,omitempty"`
+	// Request is the value of the backup-requested annotation that the snapshot answers, if any.
+	Request string `json:"request,omitempty"`
 	// Quorum is what etcd said before the snapshot was taken; nil in what older versions
 	// wrote, which did not ask.
 	Quorum *Quorum `json:"quorum,omitempty"`

@@ -24,6 +24,8 @@ type call struct {
 	limit    time.Duration
 	start    time.Time
 	answered atomic.Bool
+	// report is the last answer that watchEtcd got.
+	report atomic.Pointer[serviceReport]
 }
 
 // begin starts the time of a call. Whoever begins one ends it.
@@ -70,6 +72,9 @@ func (c *call) fail(err error) error {
 		return c.wrap(c.caller.Err())
 	case c.client.conn.GetState() == connectivity.Shutdown, errors.Is(context.Cause(c.ctx), errOver) && status.Code(err) == codes.Canceled:
 		return c.wrap(net.ErrClosed)
+	}
+	if cause := c.etcdFailure(s, limit); cause != nil {
+		return c.client.explain(c.doing, ErrEtcdDown, cause)
 	}
 	return c.client.explain(c.doing, s.kind(), s.cause(limit))
 }

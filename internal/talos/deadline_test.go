@@ -17,6 +17,7 @@ func everyCall(n *Node) map[string]func(context.Context) (any, error) {
 		cosi.State_Get_FullMethodName:                               any1(n.NodeName),
 		machine.MachineService_Version_FullMethodName:               any1(n.Version),
 		machine.MachineService_Read_FullMethodName:                  any1(n.BootID),
+		machine.MachineService_ServiceList_FullMethodName:           func(ctx context.Context) (any, error) { return n.service(ctx, etcdService) },
 		machine.MachineService_EtcdMemberList_FullMethodName:        any1(n.Members),
 		machine.MachineService_EtcdStatus_FullMethodName:            any1(n.EtcdStatus),
 		machine.MachineService_EtcdForfeitLeadership_FullMethodName: any1(n.ForfeitLeadership),
@@ -38,6 +39,7 @@ var limits = map[string]limit{
 	cosi.State_Get_FullMethodName:                               {15 * time.Second, readLimit},
 	machine.MachineService_Version_FullMethodName:               {15 * time.Second, readLimit},
 	machine.MachineService_Read_FullMethodName:                  {15 * time.Second, readLimit},
+	machine.MachineService_ServiceList_FullMethodName:           {15 * time.Second, readLimit},
 	machine.MachineService_EtcdMemberList_FullMethodName:        {15 * time.Second, readLimit},
 	machine.MachineService_EtcdStatus_FullMethodName:            {15 * time.Second, readLimit},
 	machine.MachineService_EtcdForfeitLeadership_FullMethodName: {30 * time.Second, func(t *Timeouts) *time.Duration { return &t.Forfeit }},
@@ -49,7 +51,6 @@ var limits = map[string]limit{
 var restoreLimits = map[string]limit{
 	cosi.State_List_FullMethodName:                       {15 * time.Second, readLimit},
 	machine.MachineService_List_FullMethodName:           {15 * time.Second, readLimit},
-	machine.MachineService_ServiceList_FullMethodName:    {15 * time.Second, readLimit},
 	machine.MachineService_EtcdAlarmList_FullMethodName:  {15 * time.Second, readLimit},
 	machine.MachineService_ServiceRestart_FullMethodName: {2 * time.Minute, func(t *Timeouts) *time.Duration { return &t.Restart }},
 	machine.MachineService_Bootstrap_FullMethodName:      {time.Minute, func(t *Timeouts) *time.Duration { return &t.Bootstrap }},

@@ -12,6 +12,9 @@ var (
 	// ErrUnreachable: the node did not answer: refused, silent, or cut before the
 	// answer. Whether the call took effect is open.
 	ErrUnreachable = errors.New("the node is unreachable")
+	// ErrEtcdDown means that the node responds, but the etcd that it passed the call on to does not.
+	// Whether the call took effect is open.
+	ErrEtcdDown = errors.New("the node is running, but etcd does not respond")
 	// ErrDenied: the node answers, and the client's role is not enough.
 	ErrDenied = errors.New("permission denied by the node")
 	// ErrWrongCA: one side's certificate is not signed by what the other trusts.
@@ -35,6 +38,8 @@ var (
 	ErrHasData = errors.New("the node already has etcd data")
 	// ErrFounds: with an empty disk the node founds an etcd of its own, and never joins one.
 	ErrFounds = errors.New("the node would bootstrap a separate etcd cluster")
+	// ErrNoPartition means that the node keeps its data in a directory, which Talos cannot wipe.
+	ErrNoPartition = errors.New("the node has no EPHEMERAL partition to wipe")
 	// ErrFailed: the node answers with an error that Talos gives no code of its own.
 	ErrFailed = errors.New("the node returned an error")
 	// ErrOtherCluster: the node names another Talos cluster than the bundle's.
@@ -52,6 +57,8 @@ var (
 // waysOut say what to do about each.
 var waysOut = map[error]string{
 	ErrUnreachable:      "check that the machine is powered on and that its Talos API port is reachable",
+	ErrEtcdDown:         "check that etcd has a quorum, and read its log with talosctl logs etcd",
+	ErrNoPartition:      "Talos in a container cannot be restored by Quorate; recreate its containers and use talosctl bootstrap --recover-from",
 	ErrDenied:           "use this cluster's secrets bundle and a role that permits the call",
 	ErrWrongCA:          "check the address and that the secrets bundle belongs to this cluster; a machine that was reset serves a self-signed certificate",
 	ErrExpired:          "check that the clocks of the node and of this host are in sync",

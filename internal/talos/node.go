@@ -30,7 +30,7 @@ func NewNode(b *Bundle, o Options) (*Node, error) {
 // is removed. The machine of a removed member keeps its data. After an error it is
 // open whether it happened: list the members.
 func (n *Node) RemoveMember(ctx context.Context, id uint64) error {
-	_, err := ask(ctx, n.client, n.timeouts.Remove, fmt.Sprintf("remove the etcd member %016x", id),
+	_, err := askEtcd(ctx, n.client, anyMember, n.timeouts.Remove, fmt.Sprintf("remove the etcd member %016x", id),
 		func(ctx context.Context) (*machine.EtcdRemoveMemberByID, error) {
 			answer, err := n.machine.EtcdRemoveMemberByID(ctx, &machine.EtcdRemoveMemberByIDRequest{MemberId: id})
 			if err != nil {
@@ -46,7 +46,11 @@ func (n *Node) RemoveMember(ctx context.Context, id uint64) error {
 
 // ask makes one call under its limit, and says what was wrong.
 func ask[T any](ctx context.Context, c *client, limit time.Duration, doing string, do func(context.Context) (T, error)) (T, error) {
-	one := c.begin(ctx, limit, doing)
+	return finish(c.begin(ctx, limit, doing), do)
+}
+
+// finish makes a call that has begun, and ends it.
+func finish[T any](one *call, do func(context.Context) (T, error)) (T, error) {
 	defer one.end()
 	answer, err := do(one.ctx)
 	if err != nil {
@@ -66,7 +70,7 @@ func (c *client) explain(doing string, kind, cause error) error {
 // hostname of the one that got it; "" if it did not lead. Talos takes the first other
 // member, even a learner, and then fails; it fails too if there is no other.
 func (c *client) ForfeitLeadership(ctx context.Context) (to string, err error) {
-	return ask(ctx, c, c.timeouts.Forfeit, "forfeit etcd leadership", func(ctx context.Context) (string, error) {
+	return askEtcd(ctx, c, ownMember, c.timeouts.Forfeit, "forfeit etcd leadership", func(ctx context.Context) (string, error) {
 		answer, err := c.machine.EtcdForfeitLeadership(ctx, &machine.EtcdForfeitLeadershipRequest{})
 		if err != nil {
 			return "", err

@@ -46,8 +46,8 @@ type Timeouts struct {
 const (
 	// DefaultDial is for a node in the same site.
 	DefaultDial = 5 * time.Second
-	// DefaultRead is longer than etcd's own limit (7 s) and Talos' dial to it (5 s),
-	// so that the node says what was wrong.
+	// DefaultRead is longer than etcd's own limit (7 s), so that a running etcd says what
+	// was wrong.
 	DefaultRead = 15 * time.Second
 	// DefaultForfeit has room for an election. The node would wait 3 min for its own
 	// member ID, which it lacks only while it is ill, and then it does not lead.

@@ -49,31 +49,6 @@ func (c *client) MemberID(ctx context.Context) (uint64, error) {
 	return id, nil
 }
 
-// JoinsAt are the addresses at which the node looks for etcd once its disk is empty, where it
-// knows no others: those of the cluster's endpoint, without cluster discovery. None where
-// discovery tells of the control planes.
-func (c *client) JoinsAt(ctx context.Context) ([]string, error) {
-	found, err := c.endpoints(ctx, k8s.ControlPlaneDiscoveredEndpointsID)
-	if err != nil || len(found) > 0 {
-		return nil, err
-	}
-	return c.endpoints(ctx, k8s.ControlPlaneKubernetesEndpointsID)
-}
-
-func (c *client) endpoints(ctx context.Context, id resource.ID) (addresses []string, _ error) {
-	found, err := get(ctx, c, "read the node's control plane endpoints", k8s.NewEndpoint(k8s.ControlPlaneNamespaceName, id))
-	if errors.Is(err, ErrNotFound) {
-		return nil, nil
-	}
-	if err != nil {
-		return nil, err
-	}
-	for _, a := range found.TypedSpec().Addresses {
-		addresses = append(addresses, a.String())
-	}
-	return addresses, nil
-}
-
 // VerifyCluster fails with ErrOtherCluster if the node names another Talos cluster
 // than the bundle's, and with ErrNoCluster if it names none.
 func (c *client) VerifyCluster(ctx context.Context) error {

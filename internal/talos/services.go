@@ -2,8 +2,11 @@ package talos
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"slices"
+	"strconv"
+	"strings"
 
 	"github.com/siderolabs/talos/pkg/machinery/api/machine"
 	"google.golang.org/grpc"
@@ -22,7 +25,7 @@ type Alarm struct {
 
 // Alarms are those of the whole cluster, as the node's own member knows them.
 func (r *Restorer) Alarms(ctx context.Context) ([]Alarm, error) {
-	return ask(ctx, r.client, r.timeouts.Read, "list the alarms of etcd", func(ctx context.Context) ([]Alarm, error) {
+	return askEtcd(ctx, r.client, ownMember, r.timeouts.Read, "list the alarms of etcd", func(ctx context.Context) ([]Alarm, error) {
 		answer, err := r.machine.EtcdAlarmList(ctx, &emptypb.Empty{})
 		if err != nil {
 			return nil, err
@@ -55,10 +58,10 @@ func (r *Restorer) EtcdService(ctx context.Context) (Service, error) {
 	return r.service(ctx, etcdService)
 }
 
-func (r *Restorer) service(ctx context.Context, id string) (Service, error) {
+func (c *client) service(ctx context.Context, id string) (Service, error) {
 	doing := "read the state of the " + id + " service"
-	all, err := ask(ctx, r.client, r.timeouts.Read, doing, func(ctx context.Context) ([]*machine.ServiceInfo, error) {
-		answer, err := r.machine.ServiceList(ctx, &emptypb.Empty{}, grpc.MaxCallRecvMsgSize(maxServices))
+	all, err := ask(ctx, c, c.timeouts.Read, doing, func(ctx context.Context) ([]*machine.ServiceInfo, error) {
+		answer, err := c.machine.ServiceList(ctx, &emptypb.Empty{}, grpc.MaxCallRecvMsgSize(maxServices))
 		if err != nil {
 			return nil, err
 		}
@@ -70,7 +73,7 @@ func (r *Restorer) service(ctx context.Context, id string) (Service, error) {
 	}
 	i := slices.IndexFunc(all, func(s *machine.ServiceInfo) bool { return s.GetId() == id })
 	if i < 0 {
-		return Service{}, r.explain(doing, ErrNotFound, fmt.Errorf("the node lists %d other services", len(all)))
+		return Service{}, c.explain(doing, ErrNotFound, fmt.Errorf("the node lists %d other services", len(all)))
 	}
 	return serviceOf(all[i]), nil
 }
@@ -78,7 +81,24 @@ func (r *Restorer) service(ctx context.Context, id string) (Service, error) {
 func serviceOf(s *machine.ServiceInfo) Service {
 	is := Service{State: s.GetState(), Healthy: s.GetHealth().GetHealthy() && !s.GetHealth().GetUnknown(), Health: s.GetHealth().GetLastMessage()}
 	if events := s.GetEvents().GetEvents(); len(events) > 0 {
-		is.Event = events[len(events)-1].GetMsg()
+		is.Event = withoutRawLog(events[len(events)-1].GetMsg())
 	}
 	return is
+}
+
+// withoutRawLog shortens the event of a crashed service. Talos quotes the last log line in it, which for etcd
+// is JSON with a stack trace.
+func withoutRawLog(event string) string {
+	event, quoted, _ := strings.Cut(event, " (last log ")
+	line, _ := strconv.Unquote(strings.TrimSuffix(quoted, ")")) // It is empty without a log line.
+	var entry struct{ Msg, Error string }
+	if json.Unmarshal([]byte(line), &entry) != nil {
+		entry.Msg = line
+	}
+	for _, part := range []string{entry.Msg, entry.Error} {
+		if part != "" {
+			event += fmt.Sprintf(": %.200s", part)
+		}
+	}
+	return event
 }

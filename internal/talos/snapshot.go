@@ -16,6 +16,7 @@ import (
 // the whole stream; Close ends it at once and is always due.
 func (r *Restorer) Snapshot(ctx context.Context) (io.ReadCloser, error) {
 	one := r.begin(ctx, r.timeouts.Transfer, "read a snapshot of etcd")
+	defer one.watchEtcd(ownMember)() // until the first part
 	stream, err := r.machine.EtcdSnapshot(one.ctx, &machine.EtcdSnapshotRequest{}, grpc.MaxCallRecvMsgSize(maxPart))
 	if err != nil {
 		defer one.end()

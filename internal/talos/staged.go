@@ -11,38 +11,36 @@ import (
 	"google.golang.org/grpc"
 )
 
-// ConfigStaged tells whether the node has stored another machine configuration than the
-// one it runs with, so that it takes a reboot to get there. Talos has it so after one was
-// applied in the mode "staged", and for the minute in which one is only tried
-// (resources/config/machine_config.go). A node that has stored none since it booted runs
-// with what it has on disk. It needs Admin, since there are secrets in it; they are
-// compared as they come, and not kept.
+// ConfigStaged reports whether the node's stored machine configuration differs from the running one, as
+// after one was applied in staged mode, and while one is applied in try mode. It needs Admin, because
+// configurations have secrets. They are compared and not kept.
 func (c *client) ConfigStaged(ctx context.Context) (bool, error) {
-	const doing = "compare the stored machine configuration with the running one"
-	stored, err := c.configuration(ctx, doing, config.PersistentID)
-	if errors.Is(err, ErrNotFound) {
+	stored, storedErr := c.configuration(ctx, config.PersistentID)
+	if storedErr != nil && !errors.Is(storedErr, ErrNotFound) {
+		return false, storedErr
+	}
+	running, err := c.configuration(ctx, config.ActiveID)
+	switch {
+	case storedErr != nil && errors.Is(err, ErrNotFound):
 		return false, nil
-	}
-	if err != nil {
+	case err != nil:
 		return false, err
+	case storedErr != nil:
+		// A node that booted from its disk does not publish the stored configuration. The running one starts at
+		// version 1, and only a try and its rollback change it without publishing one.
+		version, err := resource.ParseVersion(running.GetMetadata().GetVersion())
+		return err == nil && version.Value() > 0 && version.Value()%2 == 0, nil
 	}
-	running, err := c.configuration(ctx, doing, config.ActiveID)
-	if err != nil {
-		return false, err
-	}
-	return !bytes.Equal(stored, running), nil
+	return !bytes.Equal(stored.GetSpec().GetProtoSpec(), running.GetSpec().GetProtoSpec()), nil
 }
 
-func (c *client) configuration(ctx context.Context, doing string, id resource.ID) ([]byte, error) {
-	return ask(ctx, c, c.timeouts.Read, doing, func(ctx context.Context) ([]byte, error) {
+func (c *client) configuration(ctx context.Context, id resource.ID) (*cosi.Resource, error) {
+	return ask(ctx, c, c.timeouts.Read, "compare the stored machine configuration with the running one", func(ctx context.Context) (*cosi.Resource, error) {
 		answer, err := c.state.Get(ctx, &cosi.GetRequest{Namespace: config.NamespaceName, Type: config.MachineConfigType, Id: id, Options: &cosi.GetOptions{}},
 			grpc.MaxCallRecvMsgSize(maxConfiguration))
-		if err != nil {
-			return nil, err
+		if err == nil && len(answer.GetResource().GetSpec().GetProtoSpec()) == 0 {
+			err = errEmpty
 		}
-		if spec := answer.GetResource().GetSpec().GetProtoSpec(); len(spec) > 0 {
-			return spec, nil
-		}
-		return nil, errEmpty
+		return answer.GetResource(), err
 	})
 }

@@ -24,8 +24,8 @@ var ErrVolume = errors.New("a restore does not wipe this volume")
 
 // Volumes are those besides EPHEMERAL that a restore has to wipe, sorted: the
 // promotable ones that are partitions here. It is ErrNotReady while one of those, or
-// EPHEMERAL itself, is not located on a disk yet: a reset would fail on it. It is ErrFounds
-// where nothing must be wiped.
+// EPHEMERAL itself, is not located on a disk yet: a reset would fail on it. An error for
+// which [CannotBeWiped] is true does not pass with time.
 func (r *Restorer) Volumes(ctx context.Context) ([]string, error) {
 	const doing = "list the volumes"
 	if err := r.joins(ctx); err != nil {
@@ -36,13 +36,25 @@ func (r *Restorer) Volumes(ctx context.Context) ([]string, error) {
 		return nil, err
 	}
 	found, err := apart(all)
+	if err != nil && slices.ContainsFunc(all, isInContainer) {
+		return nil, r.explain(doing, ErrNoPartition, errors.New("EPHEMERAL is a directory"))
+	}
 	if err != nil {
 		return nil, r.explain(doing, ErrNotReady, err)
 	}
 	return found, nil
 }
 
-// joins fails for a control plane of the type that bootstraps etcd by itself.
+// CannotBeWiped reports whether an error of [Restorer.Volumes] rules the node out of any restore.
+func CannotBeWiped(err error) bool {
+	return errors.Is(err, ErrFounds) || errors.Is(err, ErrNotControlPlane) || errors.Is(err, ErrNoPartition)
+}
+
+func isInContainer(v *block.VolumeStatus) bool {
+	return v.Metadata().ID() == constants.EphemeralPartitionLabel && v.TypedSpec().Phase == block.VolumePhaseReady && v.TypedSpec().Location == ""
+}
+
+// joins fails for a node that would not join etcd after a wipe.
 func (r *Restorer) joins(ctx context.Context) error {
 	const doing = "read the machine type"
 	found, err := get(ctx, r.client, doing, config.NewMachineType())
@@ -51,6 +63,8 @@ func (r *Restorer) joins(ctx context.Context) error {
 		return nil
 	case err != nil:
 		return err
+	case found.MachineType() == machine.TypeWorker:
+		return r.explain(doing, ErrNotControlPlane, errors.New("machine.type is worker"))
 	case found.MachineType() == machine.TypeInit:
 		return r.explain(doing, ErrFounds, errors.New("machine.type is init"))
 	}

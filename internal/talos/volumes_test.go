@@ -11,6 +11,7 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/resources/block"
 	"github.com/siderolabs/talos/pkg/machinery/resources/config"
 	"github.com/siderolabs/talos/pkg/machinery/resources/k8s"
+	"github.com/siderolabs/talos/pkg/machinery/resources/network"
 )
 
 func volumesOf(r *Restorer) func(context.Context) (any, error) { return any1(r.Volumes) }
@@ -69,14 +70,16 @@ func TestVolumesOfAFounder(t *testing.T) {
 // Only a node that knows no control plane by discovery looks for etcd at the endpoint alone.
 func TestJoinsAt(t *testing.T) {
 	b := loadBundle(t)
-	for discovered, want := range map[string][]string{"192.0.2.11": nil, "": {"192.0.2.12"}} {
+	for discovered, want := range map[string][]string{"192.0.2.11": nil, "": {"192.0.2.12"}, "192.0.2.13": {"192.0.2.12"}} {
 		s := newServer(t, b, havingVolumes())
 		found, endpoint := k8s.NewEndpoint(k8s.ControlPlaneNamespaceName, k8s.ControlPlaneDiscoveredEndpointsID), k8s.NewEndpoint(k8s.ControlPlaneNamespaceName, k8s.ControlPlaneKubernetesEndpointsID)
 		if discovered != "" {
 			found.TypedSpec().Addresses = []netip.Addr{netip.MustParseAddr(discovered)}
 		}
 		endpoint.TypedSpec().Addresses = []netip.Addr{netip.MustParseAddr("192.0.2.12")}
-		s.create(t, found, endpoint)
+		own := network.NewNodeAddress(network.NamespaceName, network.NodeAddressCurrentID)
+		own.TypedSpec().Addresses = []netip.Prefix{netip.MustParsePrefix("192.0.2.13/24")}
+		s.create(t, found, endpoint, own)
 		if got, err := newRestorer(t, b, Options{Address: s.address}).JoinsAt(t.Context()); err != nil || !slices.Equal(got, want) {
 			t.Errorf("discovered %q: got %q, %v, want %q", discovered, got, err, want)
 		}
@@ -90,6 +93,11 @@ func TestVolumesThatAreNotThereYet(t *testing.T) {
 			message: "list the volumes at NODE: the node is not ready yet: ETCD is waiting; wait for the node to boot, and check its console if it does not"},
 		{name: "EPHEMERAL without a place", server: func(s *server) { s.played.volumes[0].TypedSpec().Location = "" }, restore: volumesOf, kind: ErrNotReady,
 			message: "list the volumes at NODE: the node is not ready yet: EPHEMERAL is waiting; wait for the node to boot, and check its console if it does not"},
+		{name: "a container", restore: volumesOf, kind: ErrNoPartition,
+			server: func(s *server) {
+				*s.played.volumes[0].TypedSpec() = block.VolumeStatusSpec{Type: block.VolumeTypeDirectory, Phase: block.VolumePhaseReady}
+			},
+			message: "list the volumes at NODE: the node has no EPHEMERAL partition to wipe: EPHEMERAL is a directory; " + waysOut[ErrNoPartition]},
 		{name: "no volumes", server: func(s *server) { s.played.volumes = nil }, restore: volumesOf, kind: ErrFailed,
 			message: "list the volumes at NODE: the node returned an error: the response is empty" + logs},
 		{name: "no EPHEMERAL", server: func(s *server) { s.played.volumes = s.played.volumes[1:] }, restore: volumesOf, kind: ErrFailed,

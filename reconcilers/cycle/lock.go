@@ -2,6 +2,7 @@ package cycle
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"k8s.io/apimachinery/pkg/types"
@@ -26,6 +27,31 @@ func LockBy[H Hold](l *lease.Locks) func(context.Context, types.NamespacedName, 
 		}
 		return Hold(held).(H), nil
 	}
+}
+
+// keepEvery is how often the lock is checked while something takes its time.
+const keepEvery = 5 * time.Second
+
+// KeepLock renews the lock, and ends the context when it is lost.
+func KeepLock(ctx context.Context, hold Hold) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		tick := time.NewTicker(keepEvery)
+		defer tick.Stop()
+		for {
+			select {
+			case <-ctx.Done():
+				return
+			case <-tick.C:
+			}
+			if err := hold.Check(ctx); errors.Is(err, lease.ErrLost) {
+				cancel(err)
+			}
+		}
+	}()
+	return ctx, func() { cancel(context.Canceled); <-done }
 }
 
 // unlockTimeout is short, since the lock also expires by itself.

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
@@ -14,6 +13,7 @@ import (
 	"github.com/quorate/quorate/internal/lease"
 	"github.com/quorate/quorate/internal/restore"
 	"github.com/quorate/quorate/internal/restore/prepare"
+	"github.com/quorate/quorate/reconcilers/cycle"
 )
 
 // prepare gets everything ready under the cluster's lock, writes the marker, and has the
@@ -72,7 +72,7 @@ func (c *restoreCycle) prepareUnder(ctx context.Context, hold Hold) error {
 	if err := c.writeStatus(ctx); err != nil {
 		return err
 	}
-	ctx, stop := keepLock(ctx, hold)
+	ctx, stop := cycle.KeepLock(ctx, hold)
 	defer stop()
 	order := Order{Operation: c.op, Cluster: c.cluster, Backup: c.backup, Store: c.store, Marker: c.marker}
 	m, err := c.Preparing.Prepare(ctx, order, hold.Check, c.progressWriter(ctx))
@@ -119,31 +119,6 @@ func (c *restoreCycle) progressWriter(ctx context.Context) func(string) {
 			c.log.Info("failed to update the status", "why", err.Error())
 		}
 	}
-}
-
-// keepEvery is how often the lock is checked while something takes its time.
-const keepEvery = 5 * time.Second
-
-// keepLock renews the lock, and ends the context when it is lost.
-func keepLock(ctx context.Context, hold Hold) (context.Context, context.CancelFunc) {
-	ctx, cancel := context.WithCancelCause(ctx)
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		tick := time.NewTicker(keepEvery)
-		defer tick.Stop()
-		for {
-			select {
-			case <-ctx.Done():
-				return
-			case <-tick.C:
-			}
-			if err := hold.Check(ctx); errors.Is(err, lease.ErrLost) {
-				cancel(err)
-			}
-		}
-	}()
-	return ctx, func() { cancel(context.Canceled); <-done }
 }
 
 func (c *restoreCycle) lockFor() string { return "restore etcd by talosoperation " + c.op.Name }

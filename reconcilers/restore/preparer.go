@@ -177,7 +177,7 @@ func (w *preparation) Prospect() restoring.Prospect {
 	p.Listed, p.TakenBy = w.meta.Name != "", w.meta.Quorate
 	p.Unproved, p.AllowUnproved = w.unproved, ask.AllowUnsignedSnapshot
 	p.Own, p.Unfound, p.Silent = w.seen.own, restoring.Unfound(w.seen.nodes, w.seen.own), w.seen.silent
-	p.Twins = restoring.Twins(w.seen.nodes)
+	p.Twins, p.DeadEndpoint = restoring.Twins(w.seen.nodes), w.seen.deadEndpoint
 	if w.secrets.Key != nil {
 		p.KeyNow = w.secrets.Key.FingerprintFor(p.KeyThen)
 	}

@@ -33,6 +33,8 @@ type sight struct {
 	silent []restoring.Silent
 	// own is the control plane that this process runs on.
 	own string
+	// deadEndpoint is that of restore.DeadEndpoint.
+	deadEndpoint string
 }
 
 // read compares what is asked for with what there is: no machine is asked.
@@ -109,6 +111,9 @@ func (w *preparation) describeMachines(ctx context.Context) error {
 		}
 	}
 	w.live = slices.Max(append(revisions, 0))
+	if len(w.seen.silent) == 0 { // A silent node may be the endpoint.
+		w.seen.deadEndpoint = restore.DeadEndpoint(ctx, w.seen.nodes)
+	}
 	w.findOwn(ctx)
 	return nil
 }

@@ -44,7 +44,9 @@ func TestBlockedPlans(t *testing.T) {
 		{"no credentials then", Request{}, func(b *beyond) { b.found.Backups[0].Spec.HasSecret = false }, nil, []restoring.Reason{restoring.BlockedNoCredentials}},
 		{"no definition then", Request{}, func(b *beyond) { b.found.CRDs = b.found.CRDs[1:] }, nil, []restoring.Reason{restoring.BlockedCRDs}},
 		{"nobody could look", Request{}, func(b *beyond) { b.found, b.fails = snapshot.Inspection{}, map[string]error{"found": ErrNotWhole} }, nil, nil},
-		{"the endpoint at the controller", Request{}, func(b *beyond) { b.joinsAt = []string{"192.0.2.12"} }, nil, []restoring.Reason{restoring.BlockedUnfound}},
+		{"the endpoint at the controller", Request{}, func(b *beyond) { b.survey.JoinsAt = []string{"192.0.2.12"} }, nil, []restoring.Reason{restoring.BlockedUnfound}},
+		{"a dead endpoint", Request{}, func(b *beyond) { b.survey.DeadEndpoint = "192.0.2.14:6443" }, nil, []restoring.Reason{restoring.BlockedDeadEndpoint}},
+		{"a container", Request{}, func(b *beyond) { b.survey.Unfit = []restoring.Silent{{Machine: "cp-a"}} }, nil, []restoring.Reason{restoring.BlockedSilent}},
 		{"a marker", Request{}, func(b *beyond) { b.marker = &restoring.OtherMarker{Operation: "first", Step: v1alpha1.StepWiping} }, nil, []restoring.Reason{restoring.BlockedMarker}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {

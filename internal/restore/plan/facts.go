@@ -43,6 +43,16 @@ type Now struct {
 	Alarms   []string
 }
 
+// Survey is what the control plane nodes say about being wiped.
+type Survey struct {
+	// JoinsAt are the addresses at which wiped nodes look for etcd, unless they discover each other.
+	JoinsAt []string
+	// DeadEndpoint is that of restore.DeadEndpoint.
+	DeadEndpoint string
+	// Unfit are the nodes that can never be wiped.
+	Unfit []restoring.Silent
+}
+
 // facts is all that a plan is made of.
 type facts struct {
 	request  Request
@@ -61,7 +71,7 @@ type facts struct {
 	then        *Then
 	secrets     Secrets
 	alarms      []string
-	joinsAt     []string // where control planes look for etcd once they are wiped
+	survey      Survey
 	marker      *restoring.OtherMarker
 	found       *snapshot.Inspection // what is in the snapshot; nil if nobody could look
 	differences *Differences
@@ -88,7 +98,7 @@ func (f *facts) prospect() restoring.Prospect {
 		p.KeyNow = f.secrets.EarliestKey
 	}
 	p.Own, p.Unfound, p.Unfinished, p.Marker = f.ownPlane(), restoring.Unfound(f.planes(), f.ownPlane()), f.unfinished, f.marker
-	p.Twins, p.Damaged = restoring.Twins(f.planes()), f.damaged
+	p.Twins, p.Damaged, p.DeadEndpoint, p.Silent = restoring.Twins(f.planes()), f.damaged, f.survey.DeadEndpoint, f.survey.Unfit
 	if t := f.then; t != nil {
 		p.Then, p.KeyThen, p.TakenBy = t.Authorities, t.KeyFingerprint, t.Quorate
 		p.Unproved, p.AllowUnproved = t.Unproved, f.request.AllowUnsigned
@@ -149,7 +159,7 @@ func (f *facts) target() string {
 // planes are the approved control planes as a restore will see them.
 func (f *facts) planes() (out []restoring.Node) {
 	for _, m := range controlplane.Among(f.machines) {
-		out = append(out, restoring.Node{Machine: m.Name, Address: controlplane.Address(m), Role: m.Spec.Role, JoinsAt: f.joinsAt})
+		out = append(out, restoring.Node{Machine: m.Name, Address: controlplane.Address(m), Role: m.Spec.Role, PeerURLs: controlplane.Describe(m).PeerURLs, JoinsAt: f.survey.JoinsAt})
 	}
 	return out
 }

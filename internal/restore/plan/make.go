@@ -47,9 +47,8 @@ type Beyond interface {
 	Marker(ctx context.Context) (*restoring.OtherMarker, error)
 	// Now asks the cluster's etcd.
 	Now(ctx context.Context) (Now, error)
-	// JoinsAt are the addresses at which control planes look for etcd once they are wiped;
-	// none where they know each other.
-	JoinsAt(ctx context.Context) ([]string, error)
+	// Survey asks the control plane nodes. After an error it has what the other nodes said.
+	Survey(ctx context.Context) (Survey, error)
 	// Found is what is in a snapshot.
 	Found(ctx context.Context, name string) (snapshot.Inspection, error)
 	// KeysThen and KeysNow are the keys below a prefix, sorted, of the snapshot and of
@@ -174,7 +173,7 @@ func (f *facts) readBeyond(ctx context.Context, beyond Beyond) {
 	read("Could not compare the CAs and the backup encryption key", into(&f.secrets, beyond.Secrets))
 	read("Could not check whether another restore has started", into(&f.marker, beyond.Marker))
 	read("Could not read the etcd revision and alarms", func(ctx context.Context) error { return f.readEtcd(ctx, beyond) })
-	read("Could not determine which endpoints wiped control plane nodes use to join etcd", into(&f.joinsAt, beyond.JoinsAt))
+	read("Could not check that the control plane nodes can be wiped and can rejoin etcd", into(&f.survey, beyond.Survey))
 	if f.then == nil {
 		return
 	}

@@ -31,7 +31,7 @@ type beyond struct {
 	then      Then
 	found     snapshot.Inspection
 	now       Now
-	joinsAt   []string
+	survey    Survey
 	marker    *restoring.OtherMarker
 	keysThen  []string
 	keysNow   []string
@@ -66,8 +66,8 @@ func (b *beyond) Marker(ctx context.Context) (*restoring.OtherMarker, error) {
 	return b.marker, b.asked(ctx, "marker")
 }
 func (b *beyond) Now(ctx context.Context) (Now, error) { return b.now, b.asked(ctx, "now") }
-func (b *beyond) JoinsAt(ctx context.Context) ([]string, error) {
-	return b.joinsAt, b.asked(ctx, "joins at")
+func (b *beyond) Survey(ctx context.Context) (Survey, error) {
+	return b.survey, b.asked(ctx, "joins at")
 }
 func (b *beyond) Found(ctx context.Context, _ string) (snapshot.Inspection, error) {
 	return b.found, b.asked(ctx, "found")

@@ -16,6 +16,7 @@ import (
 	"github.com/quorate/quorate/guard/restoring"
 	"github.com/quorate/quorate/internal/controlplane"
 	"github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/parallel"
 	"github.com/quorate/quorate/internal/restore"
 	"github.com/quorate/quorate/internal/restore/prepare"
 	"github.com/quorate/quorate/internal/snapshot"
@@ -109,20 +110,35 @@ func (r *Reach) Reported(ctx context.Context, m *v1alpha1.TalosMachine) (name st
 	return name
 }
 
-// JoinsAt implements Beyond, by the first control plane that answers.
-func (r *Reach) JoinsAt(ctx context.Context) (addresses []string, _ error) {
+// Survey implements Beyond.
+func (r *Reach) Survey(ctx context.Context) (found Survey, _ error) {
 	if r.bundleErr != nil {
-		return nil, r.bundleErr
+		return found, r.bundleErr
 	}
-	var errs []error
-	for _, m := range controlplane.Among(r.machines) {
-		err := r.withNode(ctx, m, func(node *talos.Node) (err error) { addresses, err = node.JoinsAt(ctx); return err })
-		if err == nil {
-			return addresses, nil
+	machines := controlplane.Among(r.machines)
+	nodes, errs := make([]restore.Node, len(machines)), make([]error, len(machines))
+	parallel.For(len(machines), func(i int) { nodes[i], errs[i] = r.describe(ctx, machines[i]) })
+	for i, n := range nodes {
+		found.JoinsAt = append(found.JoinsAt, n.JoinsAt...)
+		if talos.CannotBeWiped(errs[i]) {
+			found.Unfit, errs[i] = append(found.Unfit, restoring.Silent{Machine: n.Machine, Why: errs[i].Error()}), nil
 		}
-		errs = append(errs, err)
 	}
-	return nil, errors.Join(errs...)
+	found.DeadEndpoint = restore.DeadEndpoint(ctx, nodes)
+	return found, cmp.Or(errs...)
+}
+
+func (r *Reach) describe(ctx context.Context, m *v1alpha1.TalosMachine) (restore.Node, error) {
+	n := restore.Node{Machine: m.Name, Address: controlplane.Address(m), Role: m.Spec.Role, PeerURLs: controlplane.Describe(m).PeerURLs}
+	api, err := r.access.Restorer(r.bundle.Bundle, m)
+	if err != nil {
+		return n, err
+	}
+	defer func() { _ = api.Close() }()
+	if err = api.VerifyCluster(ctx); err == nil {
+		err = restore.Describe(ctx, api, &n)
+	}
+	return n, err
 }
 
 // withNode asks a machine that proves to be one of this cluster.

@@ -6,21 +6,20 @@ import (
 	"fmt"
 	"io"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/go-logr/logr"
 
 	"github.com/quorate/quorate/guard/restoring"
+	"github.com/quorate/quorate/internal/parallel"
 	"github.com/quorate/quorate/internal/restore"
 	"github.com/quorate/quorate/internal/restore/prepare"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/stored"
 	"github.com/quorate/quorate/internal/store"
 )
-
-// askTimeout bounds asking one node how far its etcd is.
-const askTimeout = 10 * time.Second
 
 // order is a person's at the command line, of what package prepare does.
 type order struct {
@@ -121,14 +120,16 @@ func (r *Recovery) Furthest(ctx context.Context) (revision int64, _ error) {
 			revision = max(revision, meta.Revision)
 		}
 	}
-	for _, endpoint := range r.Endpoints {
-		bounded, cancel := context.WithTimeout(ctx, askTimeout)
-		if found, err := r.Etcd.Probe(bounded, endpoint); err == nil {
-			revision = max(revision, found.Revision)
+	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
+	defer cancel()
+	live := parallel.Map(r.Endpoints, func(endpoint string) int64 {
+		found, err := r.Etcd.Probe(ctx, endpoint)
+		if err != nil {
+			return 0
 		}
-		cancel()
-	}
-	return revision, nil
+		return found.Revision
+	})
+	return slices.Max(append(live, revision)), nil
 }
 
 // Members ask the member of etcd on the node at an address for a snapshot, and for what shows

@@ -1,6 +1,7 @@
 package recovercluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -40,12 +41,12 @@ func (r *Recovery) planNew(ctx context.Context) (*Plan, error) {
 	if err := p.leaveOut(r.Without, seen); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrBlocked, err)
 	}
-	if err := p.compare(); err != nil {
+	if err := cmp.Or(seen.checkWipeable(p.nodes), p.compare(), p.checkEndpoint(restore.DeadEndpoint(ctx, p.nodes))); err != nil {
 		return nil, err
 	}
 	target := restoring.FirstFound(p.nodes)
 	p.LeftOut = restoring.LeftOutText(p.left, target.Address)
-	p.Warnings = slices.Concat(p.Warnings, seen.warnings(p.nodes), r.portWarning(ctx, target.Machine, target.Address, seen.silent[target.Address]))
+	p.Warnings = slices.Concat(p.Warnings, seen.warnings(p.nodes), portWarning(target.Machine, seen.silent[target.Address], seen.services[target.Address]))
 	p.prepared = r.preparation(p)
 	if err := p.prepared.Look(ctx); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrBlocked, err)
@@ -95,6 +96,22 @@ func (p *Plan) compare() error {
 	return nil
 }
 
+// checkEndpoint refuses a dead cluster endpoint that is known to be a former node. Any other one gives a
+// warning, because a virtual IP or a load balancer may only be down while the API is.
+func (p *Plan) checkEndpoint(dead string) error {
+	if dead == "" {
+		return nil
+	}
+	host := restore.Node{Address: dead}.Host()
+	if slices.ContainsFunc(slices.Concat(p.left, nodesOf(restoring.Unclaimed(p.nodes, members(nil, p.meta)))), func(n restore.Node) bool { return n.IsAt(host) }) {
+		return fmt.Errorf("%w: the cluster endpoint %s is a node that is not part of this restore, and cluster discovery is not available. After being wiped, the nodes could not find etcd. %s",
+			ErrBlocked, dead, restoring.ChangeEndpoint)
+	}
+	p.Warnings = append(p.Warnings, fmt.Sprintf("The wiped nodes need the cluster endpoint %s to find etcd, and it does not accept connections. "+
+		"That is expected of a virtual IP or a load balancer while the API is down. Otherwise, stop here. %s", dead, restoring.ChangeEndpoint))
+	return nil
+}
+
 // members are those of etcd as it is, or at the snapshot if it does not answer.
 func members(alive *restore.Probe, meta snapshot.Meta) (out []guard.Member) {
 	if alive != nil {
@@ -123,7 +140,7 @@ func (p *Plan) describeSteps(withoutUndo bool) {
 	}
 	p.Steps = append(p.Steps,
 		fmt.Sprintf("Verify snapshot %s, and store an encrypted copy in the object store", p.meta.Name),
-		"Wipe etcd data on "+strings.Join(restore.Addresses(p.nodes), ", ")+" in parallel; each node reboots",
+		"Wipe etcd data on "+strings.Join(restore.Addresses(p.nodes), ", ")+" in parallel; each node that has data reboots",
 		fmt.Sprintf("Recover etcd on %s from the snapshot", restoring.FirstFound(p.nodes).Address),
 		"Wait until the other nodes have rejoined etcd",
 		"Leave the restore marker in the object store, so that the controller completes the steps that need Kubernetes",

@@ -39,7 +39,7 @@ func TestRecover(t *testing.T) {
 Steps
   1. Take a safety snapshot from the most up-to-date member that still responds, if any (etcd has no quorum)
   2. Verify snapshot etcd-20300102T150405Z.snapshot.age, and store an encrypted copy in the object store
-  3. Wipe etcd data on 192.0.2.11, 192.0.2.12, 192.0.2.13 in parallel; each node reboots
+  3. Wipe etcd data on 192.0.2.11, 192.0.2.12, 192.0.2.13 in parallel; each node that has data reboots
   4. Recover etcd on 192.0.2.11 from the snapshot
   5. Wait until the other nodes have rejoined etcd
   6. Leave the restore marker in the object store, so that the controller completes the steps that need Kubernetes

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/guard/restoring"
+	"github.com/quorate/quorate/internal/parallel"
 	"github.com/quorate/quorate/internal/restore"
 	"github.com/quorate/quorate/internal/talos"
 )
@@ -38,7 +39,7 @@ func (r *run) carryOut(ctx context.Context, before restoring.State, d restoring.
 			results[i] = r.extend(ctx, talos.LeaveNeeds+leaveSlack)
 		}
 	}
-	inParallel(len(d.Acts), func(i int) {
+	parallel.For(len(d.Acts), func(i int) {
 		if results[i] != nil {
 			results[i] = fmt.Errorf("%w: %w", errSkipped, results[i])
 			return

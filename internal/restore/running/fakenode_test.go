@@ -71,6 +71,9 @@ func (f far) EtcdService(context.Context) (is restoring.Service, err error) {
 	err = f.call("EtcdService", func() error {
 		m := f.n.member()
 		is = restoring.Service{State: "Failed", Says: "hash mismatch"}
+		if f.n.data == nil && !f.n.junk && !f.n.idle && slices.ContainsFunc(f.p.w.nodes, func(o *machine) bool { return o.data != nil }) {
+			is = restoring.Service{State: "Preparing"}
+		}
 		if m != nil && !f.n.idle {
 			is = restoring.Service{State: "Running", Healthy: f.p.w.alive(f.n.data), MemberID: m.id, Members: f.p.w.listed(f.n.data)}
 		}

@@ -1,27 +1,28 @@
 package running
 
 import (
-	"cmp"
 	"context"
-	"sync"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard/restoring"
+	"github.com/quorate/quorate/internal/parallel"
 	"github.com/quorate/quorate/internal/restore"
 )
 
 // observe asks all control planes at once: first for boot and data, then the etcd of those
 // that have data, and where that does not answer and may be the recovered one, the
-// machine API in its place. A target that recovers etcd is asked there before it has data.
+// machine API in its place. A target that recovers etcd, and a node that has to join, are asked there
+// before they have data.
 func (r *run) observe(ctx context.Context) restoring.Observation {
 	ctx, cancel := context.WithTimeout(ctx, observeTimeout)
 	defer cancel()
 	nodes := r.marker.ControlPlanes()
 	seen := make([]restoring.Seen, len(nodes))
-	inParallel(len(nodes), func(i int) { seen[i] = ReadNode(ctx, r.Nodes, nodes[i].Address) })
-	inParallel(len(nodes), func(i int) {
+	parallel.For(len(nodes), func(i int) { seen[i] = ReadNode(ctx, r.Nodes, nodes[i].Address) })
+	parallel.For(len(nodes), func(i int) {
 		recovers := r.marker.BootstrapAt != nil && r.marker.Step == v1alpha1.StepRecovering && nodes[i].Machine == r.marker.Target
-		if !seen[i].Data && (!recovers || seen[i].Mute != "") {
+		joins := r.marker.Step == v1alpha1.StepRejoining
+		if !seen[i].Data && (!recovers && !joins || seen[i].Mute != "") {
 			return
 		}
 		if seen[i].Data {
@@ -94,21 +95,5 @@ func (r *run) readOldMembers(ctx context.Context, nodes []restore.Node, all *res
 		if err == nil {
 			return
 		}
-	}
-}
-
-// inParallel runs f for each index in parallel, and passes a panic on to the caller.
-func inParallel(n int, f func(i int)) {
-	var running sync.WaitGroup
-	panics := make([]any, n)
-	for i := range n {
-		running.Go(func() {
-			defer func() { panics[i] = recover() }()
-			f(i)
-		})
-	}
-	running.Wait()
-	if p := cmp.Or(panics...); p != nil {
-		panic(p)
 	}
 }

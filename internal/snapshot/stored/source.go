@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/parallel"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/internal/talos"
@@ -41,17 +42,30 @@ func (s Source) before(ctx context.Context) (Quorum, error) {
 	return quorum, nil
 }
 
-// furthestFirst sorts members by what they have applied. One that does not say so may give
-// a snapshot all the same.
-func furthestFirst(ctx context.Context, from []Source) []Source {
-	applied := map[string]uint64{}
-	for _, s := range from {
-		if is, err := s.Standing(ctx); err == nil {
-			applied[s.Name] = is.Applied
+// responding asks all members at once, and leaves out those that are down: each would cost several timeouts.
+// A member that fails in another way may still give a snapshot.
+func responding(ctx context.Context, from []Source) (up []Source, standings map[string]Standing, _ error) {
+	found, errs := make([]Standing, len(from)), make([]error, len(from))
+	parallel.For(len(from), func(i int) { found[i], errs[i] = from[i].Standing(ctx) })
+	standings = map[string]Standing{}
+	var failed failures
+	for i, s := range from {
+		if errors.Is(errs[i], talos.ErrEtcdDown) || errors.Is(errs[i], talos.ErrUnreachable) {
+			failed = append(failed, fmt.Errorf("%s: %w", s.Name, errs[i]))
+			continue
 		}
+		up, standings[s.Name] = append(up, s), found[i]
 	}
+	if len(up) == 0 {
+		return nil, nil, failed
+	}
+	return up, standings, nil
+}
+
+// furthestFirst sorts members by what they have applied.
+func furthestFirst(from []Source, standings map[string]Standing) []Source {
 	from = slices.Clone(from)
-	slices.SortStableFunc(from, func(a, b Source) int { return cmp.Compare(applied[b.Name], applied[a.Name]) })
+	slices.SortStableFunc(from, func(a, b Source) int { return cmp.Compare(standings[b.Name].Applied, standings[a.Name].Applied) })
 	return from
 }
 

@@ -41,6 +41,13 @@ type Taking struct {
 // back and opens it, and says so beside it last of all. meta is what is known before: its
 // name, its time, and whose it is.
 func (t Taking) Take(ctx context.Context, meta snapshot.Meta, from []Source) (snapshot.Meta, error) {
+	var standings map[string]Standing
+	if t.WithoutQuorum {
+		var err error
+		if from, standings, err = responding(ctx, from); err != nil {
+			return meta, err
+		}
+	}
 	answered := false
 	taken, err := each(ctx, from, func(s Source) (snapshot.Meta, error) {
 		quorum, err := s.before(ctx)
@@ -53,7 +60,7 @@ func (t Taking) Take(ctx context.Context, meta snapshot.Meta, from []Source) (sn
 	if err == nil || answered || !t.WithoutQuorum || ctx.Err() != nil {
 		return taken, err
 	}
-	return each(ctx, furthestFirst(ctx, from), func(s Source) (snapshot.Meta, error) { return t.lone(ctx, meta, s) })
+	return each(ctx, furthestFirst(from, standings), func(s Source) (snapshot.Meta, error) { return t.lone(ctx, meta, s) })
 }
 
 // fresh stores a source's snapshot if it has all that a quorum had acknowledged before.
@@ -80,7 +87,7 @@ func (t Taking) fresh(ctx context.Context, meta snapshot.Meta, s Source, quorum 
 	if err := quorum.doubt(meta, lastOf(t.Earlier, meta.EtcdClusterID)); err != nil {
 		return meta, err
 	}
-	return meta, t.describe(ctx, meta)
+	return t.describe(ctx, meta)
 }
 
 // lone stores the snapshot of a member without a quorum.
@@ -93,7 +100,7 @@ func (t Taking) lone(ctx context.Context, meta snapshot.Meta, s Source) (snapsho
 	if meta, err = t.prove(ctx, meta, sealed); err != nil {
 		return meta, err
 	}
-	return meta, t.describe(ctx, meta)
+	return t.describe(ctx, meta)
 }
 
 // prove reads what was stored back, opens it, and notes what is in it.
@@ -111,14 +118,16 @@ func (t Taking) prove(ctx context.Context, meta snapshot.Meta, sealed snapshot.S
 	return meta, nil
 }
 
-// describe says beside a snapshot what is known of it. From then on it is whole.
-func (t Taking) describe(ctx context.Context, meta snapshot.Meta) error {
+// describe stores a snapshot's metadata, which makes it complete, and returns that with its signature.
+func (t Taking) describe(ctx context.Context, meta snapshot.Meta) (snapshot.Meta, error) {
 	data, err := meta.Sign(t.Key)
 	if err != nil {
-		return err
+		return meta, err
 	}
-	_, err = t.Store.Put(ctx, snapshot.MetaName(meta.Name), bytes.NewReader(data))
-	return err
+	if _, err := t.Store.Put(ctx, snapshot.MetaName(meta.Name), bytes.NewReader(data)); err != nil {
+		return meta, err
+	}
+	return snapshot.DecodeMeta(data)
 }
 
 // stream has a source's snapshot on this disk, encrypted, before it stores it. As long as a

@@ -137,12 +137,8 @@ func TestRecoverRefusesAFounder(t *testing.T) {
 	for _, n := range c.ControlPlanes() {
 		before = append(before, n.BootID())
 	}
-	ctx := within(t, recoverLimit)
-	plan, err := r.Prepare(ctx)
-	must(t, err)
-	result, err := r.Run(ctx, plan)
-	if !errors.Is(err, product.ErrFounds) {
-		t.Errorf("got %s (%s), %v; want %v", result.Outcome, result.Why, err, product.ErrFounds)
+	if _, err := r.Prepare(within(t, recoverLimit)); !errors.Is(err, product.ErrFounds) {
+		t.Errorf("got %v, want %v", err, product.ErrFounds)
 	}
 	for _, n := range c.ControlPlanes() {
 		after = append(after, n.BootID())
