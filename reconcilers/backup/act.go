@@ -51,7 +51,6 @@ func (c *backupCycle) taken(ctx context.Context, meta snapshot.Meta) error {
 	c.seen.add(Entry{Meta: meta})
 	c.remember()
 	if c.requested != "" {
-		c.answered(c.backup.GetUID(), c.requested)
 		c.backup.BackupStatus().ObservedBackupRequest = c.requested
 	}
 	return c.WriteStatus(ctx)
@@ -105,7 +104,7 @@ func (c *backupCycle) takeSnapshot(ctx context.Context) (snapshot.Meta, error) {
 	now := c.Clock.Now().UTC()
 	meta := snapshot.Meta{
 		Name: snapshot.SnapshotName(now), Time: now.Truncate(1e9), Namespace: c.backup.GetNamespace(), Cluster: c.backup.BackupSpec().ClusterRef.Name,
-		KeyFingerprint: c.keys.Key.Fingerprint(), Quorate: c.Version, UndoOf: c.undoOf,
+		KeyFingerprint: c.keys.Key.Fingerprint(), Quorate: c.Version, UndoOf: c.undoOf, Request: c.requested,
 	}
 	from, err := c.subject.sources(ctx, &meta)
 	if err != nil {

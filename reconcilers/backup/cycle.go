@@ -2,6 +2,7 @@ package backup
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/go-logr/logr"
@@ -128,6 +129,7 @@ func (c *backupCycle) catalog(ctx context.Context) error {
 		return c.failed(err)
 	}
 	c.compare()
+	c.recallAnswer()
 	return c.subject.available(ctx)
 }
 
@@ -145,6 +147,22 @@ func (c *backupCycle) readCatalog(ctx context.Context) error {
 // maxRequest is what the API takes of an echo, in bytes.
 const maxRequest = 253
 
+func (c *backupCycle) request() string {
+	return conditions.Cut(c.backup.GetAnnotations()[v1alpha1.AnnotationBackupRequested], maxRequest)
+}
+
+// recallAnswer finds the snapshot for a request that the status does not know to be answered. That status was
+// never written, or a restore has reverted it: a requested snapshot contains its own open request.
+func (c *backupCycle) recallAnswer() {
+	status, asked := c.backup.BackupStatus(), c.request()
+	if asked != "" && slices.ContainsFunc(c.seen.Whole, func(e Entry) bool {
+		listed := slices.ContainsFunc(status.Snapshots, func(s v1alpha1.Snapshot) bool { return s.Name == e.Name })
+		return e.Request == asked && !listed && !e.Time.Before(c.backup.GetCreationTimestamp().Time)
+	}) {
+		status.ObservedBackupRequest = asked
+	}
+}
+
 // due decides whether a snapshot is to be taken now.
 func (c *backupCycle) due(context.Context) error {
 	now := c.Clock.Now()
@@ -157,11 +175,7 @@ func (c *backupCycle) due(context.Context) error {
 		return c.stop(trouble{v1alpha1.ReasonScheduleUnusable, conditions.Sentence(err) + " Use five cron fields (in UTC), @hourly, @daily or @weekly.", true})
 	}
 	c.dueAt = at
-	switch asked := conditions.Cut(c.backup.GetAnnotations()[v1alpha1.AnnotationBackupRequested], maxRequest); {
-	case asked == c.backup.BackupStatus().ObservedBackupRequest:
-	case asked == c.answer(c.backup.GetUID()): // it could not be said then
-		c.backup.BackupStatus().ObservedBackupRequest = asked
-	default:
+	if asked := c.request(); asked != c.backup.BackupStatus().ObservedBackupRequest {
 		c.requested = asked
 	}
 	c.wanted = c.requested != "" || !at.After(now)
@@ -194,21 +208,6 @@ func (r *Reconciler) tried(of types.UID, now time.Time, err error) {
 		r.patience = map[types.UID]patience{}
 	}
 	r.patience[of] = patience{r.patience[of].failures + 1, now}
-}
-
-func (r *Reconciler) answer(of types.UID) string {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.answers[of]
-}
-
-func (r *Reconciler) answered(of types.UID, request string) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.answers == nil {
-		r.answers = map[types.UID]string{}
-	}
-	r.answers[of] = request
 }
 
 // firstPause is the wait after an attempt that failed; it doubles up to lastPause.

@@ -18,6 +18,7 @@ type Metrics struct{ etcd, talos *kindMetrics }
 type kindMetrics struct {
 	snapshots *prometheus.GaugeVec
 	newest    *prometheus.GaugeVec
+	due       *prometheus.GaugeVec
 	size      *prometheus.GaugeVec
 	lasted    *prometheus.GaugeVec
 	attempts  *prometheus.CounterVec
@@ -55,6 +56,7 @@ func newKindMetrics(registry prometheus.Registerer, kind string) (*kindMetrics, 
 	m := &kindMetrics{
 		snapshots: gauge("snapshots", "Number of complete snapshots in the store."),
 		newest:    gauge("newest_timestamp_seconds", "Unix time at which the latest complete snapshot was taken, or 0 if there is none."),
+		due:       gauge("due_timestamp_seconds", "Unix time at which the next scheduled snapshot is due. It is absent while the Etcd is hibernated."),
 		size:      gauge("newest_bytes", "Stored size of the latest complete snapshot, in bytes."),
 		lasted:    gauge("last_duration_seconds", "Duration of the last snapshot attempt in seconds, including verification."),
 		attempts: prometheus.NewCounterVec(prometheus.CounterOpts{
@@ -67,7 +69,7 @@ func newKindMetrics(registry prometheus.Registerer, kind string) (*kindMetrics, 
 			Name: "quorate_" + kind + "_vanished_snapshots_total", Help: "Number of snapshots that disappeared from the store without being deleted by Quorate.",
 		}, of),
 	}
-	for _, collector := range []prometheus.Collector{m.snapshots, m.newest, m.size, m.lasted, m.attempts, m.unproved, m.markers, m.failing, m.vanished} {
+	for _, collector := range []prometheus.Collector{m.snapshots, m.newest, m.due, m.size, m.lasted, m.attempts, m.unproved, m.markers, m.failing, m.vanished} {
 		if err := registry.Register(collector); err != nil {
 			return nil, fmt.Errorf("register the backup metrics: %w", err)
 		}
@@ -88,6 +90,17 @@ func (m *Metrics) observe(b v1alpha1.Backup, seen *Catalog, now time.Time) {
 	m.of(b).newest.WithLabelValues(b.GetNamespace(), b.GetName()).Set(at)
 	m.of(b).size.WithLabelValues(b.GetNamespace(), b.GetName()).Set(size)
 	m.of(b).unproved.WithLabelValues(b.GetNamespace(), b.GetName()).Set(float64(len(seen.Unproved)))
+}
+
+// scheduled records when the next snapshot is due. A reconcile that ended before it knew keeps the last value.
+func (m *Metrics) scheduled(b v1alpha1.Backup, due time.Time, hibernated bool) {
+	switch {
+	case m == nil:
+	case hibernated:
+		m.of(b).due.DeleteLabelValues(b.GetNamespace(), b.GetName())
+	case !due.IsZero():
+		m.of(b).due.WithLabelValues(b.GetNamespace(), b.GetName()).Set(float64(due.Unix()))
+	}
 }
 
 // marker takes whether the store has a marker that is not obeyed.
@@ -140,7 +153,7 @@ func (m *Metrics) forget(b v1alpha1.Backup, name types.NamespacedName) {
 		return
 	}
 	k, of := m.of(b), prometheus.Labels{"namespace": name.Namespace, kindOf(b): name.Name}
-	for _, g := range []*prometheus.GaugeVec{k.snapshots, k.newest, k.size, k.lasted, k.unproved, k.markers, k.failing} {
+	for _, g := range []*prometheus.GaugeVec{k.snapshots, k.newest, k.due, k.size, k.lasted, k.unproved, k.markers, k.failing} {
 		g.DeletePartialMatch(of)
 	}
 	k.attempts.DeletePartialMatch(of)

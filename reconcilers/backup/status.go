@@ -29,6 +29,7 @@ func (c *backupCycle) status(ctx context.Context) error {
 	altered := slices.Clone(s.Conditions)
 	c.verdict()
 	c.Metrics.judged(c.backup, c.Condition(v1alpha1.ConditionReady))
+	c.Metrics.scheduled(c.backup, c.dueAt, c.trouble != nil && c.trouble.reason == v1alpha1.ReasonHibernated)
 	c.abnormal()
 	c.altered()
 	c.AgainWithin(usual)
