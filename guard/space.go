@@ -30,6 +30,16 @@ func QuotaFor(volume int64) int64 { return max(FittingQuota(volume), DefaultQuot
 // Crowded reports whether so little is left below a quota that the alarm would be back at once.
 func Crowded(size, quota int64) bool { return size > quota/10*9 }
 
+// Largest returns the member with the largest database file, or the zero Member if none has reported one.
+func Largest(members []Member) (out Member) {
+	for _, m := range members {
+		if m.DatabaseSize > out.DatabaseSize {
+			out = m
+		}
+	}
+	return out
+}
+
 // IsSparse reports whether a member's database file is large, and nearly half of it is free.
 func IsSparse(m Member, quota int64) bool {
 	return m.DatabaseSize >= min(100<<20, quota/2) && m.DatabaseInUse <= m.DatabaseSize/100*55

@@ -22,6 +22,9 @@ const (
 	// copies its value to status.observedBackupRequest once the snapshot is taken and
 	// verified.
 	AnnotationBackupRequested = "quorate.dev/backup-requested"
+	// AnnotationDefragmentRequested on a TalosCluster requests a defragmentation of its etcd. The
+	// controller copies its value to status.defragmentation.observedRequest when it starts.
+	AnnotationDefragmentRequested = "quorate.dev/defragment-requested"
 	// AnnotationHeldByRestore marks an object that a restore brought back with unfinished
 	// work: an Etcd, or a TalosMachine that is being deleted. The controller does nothing
 	// irreversible for the object until a user removes the annotation. Its value is the

@@ -162,7 +162,7 @@ const (
 	ReasonStoreUnusable = "ObjectStoreUnusable"
 	// ReasonStoreUnreachable means that the object store does not respond.
 	ReasonStoreUnreachable = "ObjectStoreUnreachable"
-	// ReasonScheduleUnusable means that spec.schedule is invalid or never fires.
+	// ReasonScheduleUnusable means that a schedule in the spec is invalid or never fires.
 	ReasonScheduleUnusable = "ScheduleUnusable"
 	// ReasonChangedInStore and ReasonRemovedFromStore mean that something other than the
 	// controller modified the object store. The corresponding events use the condition type as

@@ -1,6 +1,7 @@
 package v1alpha1
 
 import (
+	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
@@ -43,6 +44,68 @@ type TalosClusterSpec struct {
 	// as YAML, under the key "bundle".
 	// +required
 	SecretsBundleRef LocalRef `json:"secretsBundleRef"`
+	// defragmentation returns unused space in etcd's database files to the
+	// disks. It is off by default.
+	// +optional
+	Defragmentation DefragmentationSchedule `json:"defragmentation,omitzero"`
+}
+
+// DefragmentationSchedule says when the etcd of a TalosCluster is
+// defragmented.
+type DefragmentationSchedule struct {
+	// schedule is a five-field cron expression in UTC, or @hourly, @daily or
+	// @weekly. With a schedule, a full database is also defragmented at once.
+	// +optional
+	// +kubebuilder:validation:MaxLength=100
+	// +kubebuilder:validation:Pattern=`^(@hourly|@daily|@weekly|[^\s@]+(\s+[^\s]+){4})$`
+	Schedule string `json:"schedule,omitempty"`
+}
+
+// DefragmentationStatus describes the latest defragmentation of a
+// TalosCluster's etcd.
+type DefragmentationStatus struct {
+	// observedRequest is the value that the quorate.dev/defragment-requested
+	// annotation had when the defragmentation started.
+	// +optional
+	// +kubebuilder:validation:MaxLength=253
+	ObservedRequest string `json:"observedRequest,omitempty"`
+	// startedAt is when the defragmentation started.
+	// +optional
+	StartedAt metav1.Time `json:"startedAt,omitzero"`
+	// endedAt is when it completed or failed. It is unset while it runs.
+	// +optional
+	EndedAt metav1.Time `json:"endedAt,omitzero"`
+	// members lists the IDs of the members whose defragmentation has started, in
+	// order.
+	// +optional
+	// +listType=atomic
+	// +kubebuilder:validation:MaxItems=50
+	Members []HexID `json:"members,omitempty"`
+	// failure is why the defragmentation stopped early.
+	// +optional
+	// +kubebuilder:validation:MaxLength=1024
+	Failure string `json:"failure,omitempty"`
+	// waiting is why a due or running defragmentation does not proceed.
+	// +optional
+	// +kubebuilder:validation:MaxLength=32768
+	Waiting string `json:"waiting,omitempty"`
+	// nextAt is when the schedule is next due.
+	// +optional
+	NextAt metav1.Time `json:"nextAt,omitzero"`
+}
+
+// DatabaseSpace is the size of an etcd database. The sizes are rounded up to
+// MiB, and are updated when they change by more than 5%.
+type DatabaseSpace struct {
+	// size is the size of the largest database file of any member. etcd's quota
+	// applies to this size.
+	// +optional
+	// +kubebuilder:validation:XIntOrString
+	Size *resource.Quantity `json:"size,omitempty"`
+	// inUse is the part of that file that defragmentation cannot free.
+	// +optional
+	// +kubebuilder:validation:XIntOrString
+	InUse *resource.Quantity `json:"inUse,omitempty"`
 }
 
 // ControlPlaneSpec describes the control plane nodes, which run etcd.
@@ -81,6 +144,19 @@ type TalosClusterStatus struct {
 	// +listMapKey=id
 	// +kubebuilder:validation:MaxItems=16
 	Members []EtcdMember `json:"members,omitempty"`
+	// alarms lists etcd's active alarms: NOSPACE and CORRUPT. etcd rejects
+	// writes while it has one.
+	// +optional
+	// +listType=set
+	// +kubebuilder:validation:MaxItems=8
+	// +kubebuilder:validation:items:MaxLength=32
+	Alarms []string `json:"alarms,omitempty"`
+	// space is the size of etcd's database.
+	// +optional
+	Space DatabaseSpace `json:"space,omitzero"`
+	// defragmentation describes the latest defragmentation.
+	// +optional
+	Defragmentation DefragmentationStatus `json:"defragmentation,omitzero"`
 	// clusterID is the etcd cluster ID.
 	// +optional
 	ClusterID HexID `json:"clusterID,omitempty"`

@@ -95,6 +95,12 @@ type TalosMachineStatus struct {
 	// +optional
 	// +kubebuilder:validation:MaxLength=300
 	Address string `json:"address,omitempty"`
+	// clusterEndpoint is the IP address to which a control plane node resolves
+	// its cluster endpoint. It is unset if there are several, or if the node
+	// does not respond.
+	// +optional
+	// +kubebuilder:validation:MaxLength=64
+	ClusterEndpoint string `json:"clusterEndpoint,omitempty"`
 	// nodeName is the name of the machine's Node.
 	// +optional
 	// +kubebuilder:validation:MaxLength=253

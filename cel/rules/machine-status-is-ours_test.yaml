@@ -10,7 +10,7 @@ defaults:
       nodeName: cp-1
       etcdMember: {id: a1}
       conditions: [{type: Ready, status: 'False', reason: Leaving}, {type: Removal, status: 'True', reason: RemovalApproved}]
-  message: 'Writing condition Ready or Removal, or etcdMember, address, nodeName or observedReconcileRequest of cp-1 as alice@example.com is refused: only the controller can write these status fields. Change the spec or the machine itself instead, and the controller will update the status. (machine-status-is-ours)'
+  message: 'Writing condition Ready or Removal, or etcdMember, address, clusterEndpoint, nodeName or observedReconcileRequest of cp-1 as alice@example.com is refused: only the controller can write these status fields. Change the spec or the machine itself instead, and the controller will update the status. (machine-status-is-ours)'
 cases:
 - name: the member taken away
   patch: {status: {etcdMember: null}}
@@ -54,6 +54,9 @@ cases:
   old: {status: {conditions: [{type: example.com/Checked, status: 'True', reason: Checked}, {type: Ready, status: 'False', reason: Leaving}]}}
   patch: {status: {conditions: [{type: Ready, status: 'False', reason: Leaving}]}}
   expect: allow
+- name: the cluster endpoint written
+  patch: {status: {clusterEndpoint: 192.0.2.10}}
+  expect: deny
 - name: another field written
   patch: {status: {observedGeneration: 2}}
   expect: allow
@@ -73,4 +76,4 @@ cases:
   user: {name: 'system:serviceaccount:default:quorate-controller', groups: ['system:serviceaccounts']}
   patch: {status: {etcdMember: null}}
   expect: deny
-  message: 'Writing condition Ready or Removal, or etcdMember, address, nodeName or observedReconcileRequest of cp-1 as system:serviceaccount:default:quorate-controller is refused: only the controller can write these status fields. Change the spec or the machine itself instead, and the controller will update the status. (machine-status-is-ours)'
+  message: 'Writing condition Ready or Removal, or etcdMember, address, clusterEndpoint, nodeName or observedReconcileRequest of cp-1 as system:serviceaccount:default:quorate-controller is refused: only the controller can write these status fields. Change the spec or the machine itself instead, and the controller will update the status. (machine-status-is-ours)'

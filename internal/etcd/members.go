@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/quorate/quorate/api/v1alpha1"
@@ -60,6 +61,15 @@ func Unheard(before []v1alpha1.EtcdMember, now metav1.Time) []v1alpha1.EtcdMembe
 		members[i].Healthy, members[i].Leader = false, false
 	}
 	return Continued(members, before, now)
+}
+
+// RoundSize rounds up to MiB, and keeps the previous size if it is within 5%, so that not every reconcile writes the status.
+func RoundSize(size int64, previous *resource.Quantity) *resource.Quantity {
+	size = (size + 1<<20 - 1) >> 20 << 20
+	if previous != nil && max(size-previous.Value(), previous.Value()-size) <= previous.Value()/20 {
+		return previous
+	}
+	return resource.NewQuantity(size, resource.BinarySI)
 }
 
 // FormatID returns a member or cluster ID as the API has it.

@@ -116,6 +116,19 @@ spec:
                     it to 1. (count-one-step-down)''.format([oldSelf.count, self.count])'
                   reason: FieldValueForbidden
                   rule: oldSelf.count - self.count <= 2
+              defragmentation:
+                description: |-
+                  defragmentation returns unused space in etcd's database files to the
+                  disks. It is off by default.
+                properties:
+                  schedule:
+                    description: |-
+                      schedule is a five-field cron expression in UTC, or @hourly, @daily or
+                      @weekly. With a schedule, a full database is also defragmented at once.
+                    maxLength: 100
+                    pattern: ^(@hourly|@daily|@weekly|[^\s@]+(\s+[^\s]+){4})$
+                    type: string
+                type: object
               endpoint:
                 description: |-
                   endpoint is the URL of the cluster's Kubernetes API, such as
@@ -146,6 +159,16 @@ spec:
           status:
             description: status is the observed state of the cluster. Read-only.
             properties:
+              alarms:
+                description: |-
+                  alarms lists etcd's active alarms: NOSPACE and CORRUPT. etcd rejects
+                  writes while it has one.
+                items:
+                  maxLength: 32
+                  type: string
+                maxItems: 8
+                type: array
+                x-kubernetes-list-type: set
               clusterID:
                 description: clusterID is the etcd cluster ID.
                 maxLength: 16
@@ -227,6 +250,53 @@ spec:
                 x-kubernetes-list-map-keys:
                 - type
                 x-kubernetes-list-type: map
+              defragmentation:
+                description: defragmentation describes the latest defragmentation.
+                properties:
+                  endedAt:
+                    description: endedAt is when it completed or failed. It is unset
+                      while it runs.
+                    format: date-time
+                    type: string
+                  failure:
+                    description: failure is why the defragmentation stopped early.
+                    maxLength: 1024
+                    type: string
+                  members:
+                    description: |-
+                      members lists the IDs of the members whose defragmentation has started, in
+                      order.
+                    items:
+                      description: |-
+                        HexID is an etcd member or cluster ID: lower-case hexadecimal without 0x and
+                        without leading zeros, as etcdctl prints it.
+                      maxLength: 16
+                      minLength: 1
+                      pattern: ^[1-9a-f][0-9a-f]*$
+                      type: string
+                    maxItems: 50
+                    type: array
+                    x-kubernetes-list-type: atomic
+                  nextAt:
+                    description: nextAt is when the schedule is next due.
+                    format: date-time
+                    type: string
+                  observedRequest:
+                    description: |-
+                      observedRequest is the value that the quorate.dev/defragment-requested
+                      annotation had when the defragmentation started.
+                    maxLength: 253
+                    type: string
+                  startedAt:
+                    description: startedAt is when the defragmentation started.
+                    format: date-time
+                    type: string
+                  waiting:
+                    description: waiting is why a due or running defragmentation does
+                      not proceed.
+                    maxLength: 32768
+                    type: string
+                type: object
               lock:
                 description: lock identifies the change in progress, if any.
                 properties:
@@ -425,6 +495,27 @@ spec:
                 required:
                 - epoch
                 - sequence
+                type: object
+              space:
+                description: space is the size of etcd's database.
+                properties:
+                  inUse:
+                    anyOf:
+                    - type: integer
+                    - type: string
+                    description: inUse is the part of that file that defragmentation
+                      cannot free.
+                    pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
+                    x-kubernetes-int-or-string: true
+                  size:
+                    anyOf:
+                    - type: integer
+                    - type: string
+                    description: |-
+                      size is the size of the largest database file of any member. etcd's quota
+                      applies to this size.
+                    pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
+                    x-kubernetes-int-or-string: true
                 type: object
               talosClusterID:
                 description: |-

@@ -154,6 +154,13 @@ spec:
                   responded.
                 maxLength: 300
                 type: string
+              clusterEndpoint:
+                description: |-
+                  clusterEndpoint is the IP address to which a control plane node resolves
+                  its cluster endpoint. It is unset if there are several, or if the node
+                  does not respond.
+                maxLength: 64
+                type: string
               conditions:
                 description: |-
                   conditions describe the state of the machine. Ready: its Talos API

@@ -35,6 +35,9 @@ type clusterCycle struct {
 	hindered map[uint64]string
 	// waiting says which restore is waited for.
 	waiting string
+	// defragmenting is set if the next step of a defragmentation may run now.
+	defragmenting   bool
+	invalidSchedule error
 	// unsent are the flags of warnOnce.
 	unsent []*bool
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/quorate/quorate/api/v1alpha1"
@@ -16,6 +17,9 @@ type Metrics struct {
 	members *prometheus.GaugeVec
 	margin  *prometheus.GaugeVec
 	unknown *prometheus.GaugeVec
+	quorate *prometheus.GaugeVec
+	alarms  *prometheus.GaugeVec
+	size    *prometheus.GaugeVec
 }
 
 // NewMetrics registers them.
@@ -28,8 +32,11 @@ func NewMetrics(registry prometheus.Registerer) (*Metrics, error) {
 		members: gauge("quorate_taloscluster_members", "Number of etcd members by role: voter, learner or unstarted.", "role"),
 		margin:  gauge("quorate_taloscluster_quorum_margin", "Number of healthy voters beyond what quorum requires. A negative value is the number of voters missing for quorum."),
 		unknown: gauge("quorate_taloscluster_unknown_members", "Number of etcd members that have not matched any approved TalosMachine for longer than the grace period."),
+		quorate: gauge("quorate_taloscluster_quorate", "1 if etcd has a quorum, 0 if it has none or does not respond. It is absent if Quorate cannot ask, for example without a secrets bundle."),
+		alarms:  gauge("quorate_taloscluster_alarms", "Number of active etcd alarms (NOSPACE and CORRUPT)."),
+		size:    gauge("quorate_taloscluster_database_bytes", "Size of the largest database file of any etcd member, in bytes."),
 	}
-	for _, collector := range []prometheus.Collector{m.members, m.margin, m.unknown} {
+	for _, collector := range m.all() {
 		if err := registry.Register(collector); err != nil {
 			return nil, fmt.Errorf("register the TalosCluster metrics: %w", err)
 		}
@@ -37,11 +44,28 @@ func NewMetrics(registry prometheus.Registerer) (*Metrics, error) {
 	return m, nil
 }
 
-// observe takes what the live list says; without one, the last figures stay.
+func (m *Metrics) all() []*prometheus.GaugeVec {
+	return []*prometheus.GaugeVec{m.members, m.margin, m.unknown, m.quorate, m.alarms, m.size}
+}
+
+// observe takes what the live list says. Without one, all figures but that of the quorum stay.
 func (m *Metrics) observe(c *v1alpha1.TalosCluster, view *etcd.View, unknown int) {
-	if m == nil || view == nil {
+	if m == nil {
 		return
 	}
+	switch {
+	case meta.IsStatusConditionTrue(c.Status.Conditions, v1alpha1.ConditionQuorate):
+		m.quorate.WithLabelValues(c.Namespace, c.Name).Set(1)
+	case meta.IsStatusConditionFalse(c.Status.Conditions, v1alpha1.ConditionQuorate):
+		m.quorate.WithLabelValues(c.Namespace, c.Name).Set(0)
+	default:
+		m.quorate.DeleteLabelValues(c.Namespace, c.Name)
+	}
+	if view == nil {
+		return
+	}
+	m.alarms.WithLabelValues(c.Namespace, c.Name).Set(float64(len(c.Status.Alarms)))
+	m.size.WithLabelValues(c.Namespace, c.Name).Set(float64(guard.Largest(view.Members).DatabaseSize))
 	roles := map[string]float64{"voter": 0, "learner": 0, "unstarted": 0}
 	for _, member := range view.Members {
 		roles[roleOf(member)]++
@@ -69,7 +93,7 @@ func (m *Metrics) forget(cluster types.NamespacedName) {
 		return
 	}
 	of := prometheus.Labels{"namespace": cluster.Namespace, "taloscluster": cluster.Name}
-	m.members.DeletePartialMatch(of)
-	m.margin.DeletePartialMatch(of)
-	m.unknown.DeletePartialMatch(of)
+	for _, gauge := range m.all() {
+		gauge.DeletePartialMatch(of)
+	}
 }

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -46,12 +47,18 @@ func TestMetrics(t *testing.T) {
 	w.after(DefaultGrace)
 	w.reconcile()
 	want := []string{
+		"alarms{default,quay} 0", "database_bytes{default,quay} 0",
 		"members{default,learner,quay} 1", "members{default,unstarted,quay} 1", "members{default,voter,quay} 2",
-		"quorum_margin{default,quay} 0", "unknown_members{default,quay} 1",
+		"quorate{default,quay} 1", "quorum_margin{default,quay} 0", "unknown_members{default,quay} 1",
 	}
 	// Prometheus sorts labels by their names: namespace, role, taloscluster.
 	if got := figures(t, registry); !slices.Equal(got, want) {
 		t.Errorf("got  %q\nwant %q", got, want)
+	}
+	w.viewErr = errors.New("no member responds")
+	w.reconcile()
+	if got := figures(t, registry); !slices.Contains(got, "quorate{default,quay} 0") {
+		t.Errorf("without a quorum: %q", got)
 	}
 	if err := w.api.Delete(t.Context(), w.cluster()); err != nil {
 		t.Fatal(err)

@@ -19,6 +19,9 @@ type facts struct {
 	err        error
 	members    []guard.Member
 	complaints map[uint64]string
+	alarms     []string
+	// invalidSchedule is what is wrong with spec.defragmentation.schedule.
+	invalidSchedule error
 	// restoring tells of a restore that is on its way, or may be.
 	restoring string
 	// without are the approved control planes that stay and have no member.
@@ -50,11 +53,15 @@ func verdict(f facts) (ready bool, reason, message string) {
 		all = append(all, unseen(f.err, f.restoring)...)
 	} else {
 		all = append(all, quorumless(f)...)
+		all = append(all, alarms(f)...)
 		all = append(all, unhealthy(f)...)
 		all = append(all, strangers(f)...)
 	}
 	all = append(all, doubled(f)...)
 	all = append(all, miscounted(f)...)
+	if f.invalidSchedule != nil {
+		all = append(all, trouble{v1alpha1.ReasonScheduleUnusable, f.invalidSchedule.Error() + "."})
+	}
 	if len(all) == 0 {
 		return true, v1alpha1.ReasonAsAsked, fmt.Sprintf("Approved control plane nodes: %d. All etcd members are healthy voters.", f.approved)
 	}

@@ -1,7 +1,7 @@
 // Package cluster follows a TalosCluster: it reports its etcd and who holds its lock,
 // confirms removals in the ledger, tells of etcd members that no machine explains, and
 // removes again what the ledger knows as removed. It removes nothing else, and reaches
-// no call that wipes a machine.
+// no call that wipes a machine. It also defragments etcd on request or on a schedule.
 package cluster
 
 import (
@@ -20,6 +20,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/reconcilers/cycle"
 )
 
@@ -34,6 +35,8 @@ type Reconciler struct {
 	// Plane reaches control planes, Dial a node of one.
 	Plane Plane
 	Dial  Dial
+	// Maintain connects to one etcd member. If it is nil, a real client is used.
+	Maintain func(context.Context, etcd.Options) (Maintainer, error)
 	// Lock takes a cluster's lock.
 	Lock Lock
 	// Home is the namespace of the manager, which has a Lease of its own there.
@@ -67,12 +70,16 @@ var steps = []cycle.Step[*clusterCycle]{
 	{Name: "ledger", Do: (*clusterCycle).ledger},
 	{Name: "audit", Do: (*clusterCycle).sift},
 	{Name: "rejoined", Do: (*clusterCycle).rejoined},
+	{Name: "record database", Do: (*clusterCycle).recordDatabase},
+	{Name: "plan defragmentation", Do: (*clusterCycle).planDefragmentation},
 	{Name: "status", Do: (*clusterCycle).status},
 }
 
 // Reconcile looks at one cluster and does what is due next.
 func (r *Reconciler) Reconcile(ctx context.Context, request reconcile.Request) (reconcile.Result, error) {
-	ctx, cancel := context.WithTimeout(ctx, cycleTimeout)
+	long, cancel := context.WithTimeout(ctx, cycleTimeout+defragmentTimeout)
+	defer cancel()
+	ctx, cancel = context.WithTimeout(ctx, cycleTimeout)
 	defer cancel()
 	cluster, err := cycle.Get[v1alpha1.TalosCluster](ctx, r.Live, request.NamespacedName)
 	switch {
@@ -85,7 +92,10 @@ func (r *Reconciler) Reconcile(ctx context.Context, request reconcile.Request) (
 		return reconcile.Result{}, nil // its machines go on their own
 	}
 	c := r.newCycle(cluster)
-	return c.Result(cycle.Run(ctx, c, steps...))
+	if err := cycle.Run(ctx, c, steps...); err != nil {
+		return c.Result(err)
+	}
+	return c.Result(cycle.Run(long, c, cycle.Step[*clusterCycle]{Name: "defragment", Do: (*clusterCycle).defragment}))
 }
 
 func (r *Reconciler) grace() time.Duration {

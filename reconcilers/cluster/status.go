@@ -118,6 +118,7 @@ func (c *clusterCycle) facts() facts {
 	stay := c.staying()
 	twins := controlplane.Twins(stay)
 	f := facts{err: c.viewErr, restoring: c.waiting, members: c.members(), approved: len(stay) - len(twins), count: int(c.cluster.Spec.ControlPlane.Count), twins: twins}
+	f.alarms, f.invalidSchedule = c.cluster.Status.Alarms, c.invalidSchedule
 	if c.view != nil {
 		f.complaints = c.view.Complaints
 	}

@@ -40,6 +40,7 @@ type world struct {
 	// id is etcd's cluster ID, members its list.
 	id      uint64
 	members []guard.Member
+	alarms  map[uint64][]string
 	// bundleErr and viewErr stand for what cannot be read, and broken for what a call
 	// of that name answers.
 	bundleErr, viewErr error
@@ -108,7 +109,7 @@ func (w *world) restart() {
 	locks := &lease.Locks{Live: reader, Client: reader, Clock: w.clock, Identity: "quorate-controllers"}
 	w.r = &Reconciler{
 		Client: reader, Live: reader, Events: recorder{w}, Clock: w.clock, Log: testr.New(w.t),
-		Plane: plane{w}, Dial: w.dial, Lock: w.lock(LockBy(locks)),
+		Plane: plane{w}, Dial: w.dial, Maintain: w.maintain, Lock: w.lock(LockBy(locks)),
 	}
 }
 

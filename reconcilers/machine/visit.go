@@ -30,6 +30,7 @@ func (c *machineCycle) finalizer(ctx context.Context) error {
 // visit asks the machine who it is, and records what it says. A machine that does not
 // answer keeps what was recorded.
 func (c *machineCycle) visit(ctx context.Context) error {
+	c.machine.Status.ClusterEndpoint = "" // An old value of a dead machine would block deletions for ever.
 	reason, message := c.firstProblem(ctx)
 	if reason == "" {
 		c.SetCondition(v1alpha1.ConditionReady, true, v1alpha1.ReasonAsAsked, c.wellMessage())
@@ -100,7 +101,24 @@ func (c *machineCycle) identifyAt(ctx context.Context, at *v1alpha1.TalosMachine
 	if !c.controlPlane() {
 		return "", ""
 	}
+	c.recordEndpoint(ctx, node)
 	return c.recordMember(ctx, node)
+}
+
+// endpointResolver is an optional part of Node, which cannot grow because other programs implement it.
+type endpointResolver interface {
+	EndpointAddresses(context.Context) ([]string, error)
+}
+
+var _ endpointResolver = (*talos.Node)(nil)
+
+// recordEndpoint records the cluster endpoint for the rule machine-delete-is-endpoint.
+func (c *machineCycle) recordEndpoint(ctx context.Context, node Node) {
+	if resolver, ok := node.(endpointResolver); ok {
+		if addresses, err := resolver.EndpointAddresses(ctx); err == nil && len(addresses) == 1 {
+			c.machine.Status.ClusterEndpoint = addresses[0]
+		}
+	}
 }
 
 func visitReason(err error) string {

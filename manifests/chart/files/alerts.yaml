@@ -65,6 +65,27 @@ groups:
     annotations:
       summary: Backup {{ $labels.namespace }}/{{ $labels.etcdbackup }}{{ $labels.talosetcdbackup }} is failing.
       runbook: Check the backup's Ready condition, fix the object store or the Secret that it names, and run quorate backup now.
+  - alert: QuorateBackupLate
+    expr: time() - max by (namespace, etcdbackup, talosetcdbackup) (quorate_etcdbackup_due_timestamp_seconds or quorate_talosetcdbackup_due_timestamp_seconds) > 3600
+    for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: Backup {{ $labels.namespace }}/{{ $labels.etcdbackup }}{{ $labels.talosetcdbackup }} is more than an hour behind its schedule.
+      runbook: Check the backup's Ready and Reconciling conditions. A paused restore, a slow object store or a lost quorum delays snapshots.
+  - alert: QuorateTalosNoQuorum
+    expr: max by (namespace, taloscluster) (quorate_taloscluster_quorate) == 0
+    for: 2m
+    labels: {severity: critical}
+    annotations:
+      summary: The etcd of TalosCluster {{ $labels.namespace }}/{{ $labels.taloscluster }} has lost quorum or is unreachable.
+      runbook: Check the Quorate condition of the TalosCluster, and bring back the control plane nodes. If their disks are lost, use quorate restore talos-offline.
+  - alert: QuorateTalosAlarm
+    expr: max by (namespace, taloscluster) (quorate_taloscluster_alarms) > 0
+    for: 3m
+    labels: {severity: critical}
+    annotations:
+      summary: The etcd of TalosCluster {{ $labels.namespace }}/{{ $labels.taloscluster }} has raised an alarm and is rejecting writes.
+      runbook: Check the Ready condition of the TalosCluster. It names the alarm, and says how to clear it.
   - alert: QuorateManagerDown
     expr: absent(quorate_rule_drift)
     for: 5m

@@ -146,6 +146,11 @@ func TestAlertsFireAndGoQuiet(t *testing.T) {
 	s.fires("ManagerDown")
 	s.cut.Store(false)
 	s.fires()
+	// The other alerts need a Talos cluster or an hour, so promtool evaluates them on recorded series.
+	if out, err := exec.CommandContext(t.Context(), filepath.Join(filepath.Dir(binary), "promtool"), "test", "rules", "testdata/alerts.yaml").CombinedOutput(); err != nil {
+		t.Errorf("promtool: %v\n%s", err, out)
+	}
+	s.fired["BackupLate"], s.fired["TalosNoQuorum"], s.fired["TalosAlarm"] = true, true, true
 	if all := bytes.Count(s.rules, []byte("- alert:")); len(s.fired) != all {
 		t.Errorf("of %d alerts, these have fired: %v", all, s.fired)
 	}

@@ -130,14 +130,7 @@ func (r *Reconciler) freeSpace(ctx context.Context, action *act.Action, full boo
 	return nil
 }
 
-func largestMember(s *state.Observed) (out guard.Member) {
-	for _, m := range s.View.Members {
-		if m.DatabaseSize > out.DatabaseSize {
-			out = m
-		}
-	}
-	return out
-}
+func largestMember(s *state.Observed) guard.Member { return guard.Largest(s.View.Members) }
 
 func formatBytes(n int64) string { return humanize.IBytes(uint64(n)) }
 

@@ -27,7 +27,7 @@ func (r *Reconciler) RecordSpace(context.Context) error {
 		return nil
 	}
 	m := largestMember(s)
-	space.Size, space.InUse = roundSize(m.DatabaseSize, space.Size), roundSize(m.DatabaseInUse, space.InUse)
+	space.Size, space.InUse = etcdclient.RoundSize(m.DatabaseSize, space.Size), etcdclient.RoundSize(m.DatabaseInUse, space.InUse)
 	if guard.Crowded(m.DatabaseSize, quota) {
 		r.Out.AgainWithin(state.RequeueBlocked) // Alarms cannot be watched.
 	}
@@ -36,15 +36,6 @@ func (r *Reconciler) RecordSpace(context.Context) error {
 		r.Out.Warn(v1alpha1.EventQuotaAhead, fmt.Sprintf("At the current rate, the database will reach its quota of %s in %.0f hours. Delete keys, keep less history, or raise the quota and spec.storage.size.", formatBytes(quota), left.Hours()))
 	}
 	return nil
-}
-
-// roundSize keeps the previous size if it is within 5%, so that not every reconcile writes the status.
-func roundSize(size int64, previous *resource.Quantity) *resource.Quantity {
-	size = (size + 1<<20 - 1) >> 20 << 20
-	if previous != nil && max(size-previous.Value(), previous.Value()-size) <= previous.Value()/20 {
-		return previous
-	}
-	return resource.NewQuantity(size, resource.BinarySI)
 }
 
 // describeContents says in a sentence which key prefixes take the most space.

@@ -1,0 +1,225 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/dustin/go-humanize"
+	"go.etcd.io/etcd/api/v3/etcdserverpb"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard"
+	"github.com/quorate/quorate/internal/conditions"
+	"github.com/quorate/quorate/internal/controlplane"
+	"github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/lease"
+	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/reconcilers/cycle"
+)
+
+// Maintainer is a connection to one etcd member.
+type Maintainer interface {
+	Compact(context.Context) (revision int64, err error)
+	Defragment(context.Context) error
+	Disarm(ctx context.Context, member uint64, alarm etcdserverpb.AlarmType) error
+	MoveLeader(ctx context.Context, to uint64) error
+	Close() error
+}
+
+const (
+	// defragmentTimeout has room for a compaction and the defragmentation of one member.
+	defragmentTimeout = 3 * time.Minute
+	// fullBackoff keeps a database that is full of live keys from being defragmented without end.
+	fullBackoff = 30 * time.Minute
+	// maxRequest is the length of status.defragmentation.observedRequest.
+	maxRequest = 253
+)
+
+func isRunning(d v1alpha1.DefragmentationStatus) bool {
+	return !d.StartedAt.IsZero() && d.EndedAt.IsZero()
+}
+
+func requestOf(cluster *v1alpha1.TalosCluster) string {
+	return conditions.Cut(cluster.Annotations[v1alpha1.AnnotationDefragmentRequested], maxRequest)
+}
+
+// isDefragmentationDue reports whether a defragmentation is running or should start. A schedule also
+// permits one as soon as the database is full.
+func isDefragmentationDue(cluster *v1alpha1.TalosCluster, now time.Time) (bool, error) {
+	last, schedule := cluster.Status.Defragmentation, cluster.Spec.Defragmentation.Schedule
+	if request := requestOf(cluster); isRunning(last) || request != "" && request != last.ObservedRequest {
+		return true, nil
+	}
+	if schedule == "" {
+		return false, nil
+	}
+	if _, err := snapshot.Due(schedule, now); err != nil {
+		return false, fmt.Errorf("spec.defragmentation.schedule %q is invalid or never matches a date", schedule)
+	}
+	full := slices.Contains(cluster.Status.Alarms, etcdserverpb.AlarmType_NOSPACE.String())
+	return !last.NextAt.IsZero() && !last.NextAt.After(now) || full && now.Sub(last.EndedAt.Time) >= fullBackoff, nil
+}
+
+// nextToDefragment returns the followers that are not done, and then the leader.
+func nextToDefragment(members []guard.Member, done []v1alpha1.HexID) (guard.Member, bool) {
+	left := slices.DeleteFunc(slices.Clone(members), func(m guard.Member) bool { return slices.Contains(done, etcd.FormatID(m.ID)) })
+	if len(left) == 0 {
+		return guard.Member{}, false
+	}
+	slices.SortFunc(left, func(a, b guard.Member) int { return cmp.Compare(a.ID, b.ID) })
+	return left[max(0, slices.IndexFunc(left, func(m guard.Member) bool { return !m.Leader }))], true
+}
+
+// planDefragmentation records when the schedule is next due, and why a due defragmentation waits.
+func (c *clusterCycle) planDefragmentation(ctx context.Context) error {
+	status, now := &c.cluster.Status.Defragmentation, c.Clock.Now()
+	due, invalid := isDefragmentationDue(c.cluster, now)
+	if !due {
+		next, _ := snapshot.Due(c.cluster.Spec.Defragmentation.Schedule, now) // It is zero without a valid schedule.
+		status.NextAt, status.Waiting, c.invalidSchedule = metav1.NewTime(next), "", invalid
+		return nil
+	}
+	var err error
+	status.Waiting, err = c.whyNotDefragment(ctx)
+	c.defragmenting = err == nil && status.Waiting == ""
+	c.AgainWithin(unwell)
+	return err
+}
+
+// whyNotDefragment insists on a complete cluster, because a member serves nothing while it is defragmented.
+func (c *clusterCycle) whyNotDefragment(ctx context.Context) (string, error) {
+	switch {
+	case c.view == nil || slices.ContainsFunc(c.view.Members, func(m guard.Member) bool { return !m.Healthy || m.Learner }):
+		return "Waiting until every etcd member is a healthy voter.", nil
+	case len(c.audit.Unknown) > 0:
+		return "Waiting until every etcd member has an approved TalosMachine.", nil
+	case c.Gate == nil:
+		return "", nil
+	}
+	return c.Gate.Wait(ctx, c.cluster.Namespace, c.cluster.Name)
+}
+
+// defragment takes one step under the cluster's lock, so that no member is removed meanwhile.
+func (c *clusterCycle) defragment(ctx context.Context) error {
+	if !c.defragmenting {
+		return nil
+	}
+	hold, err := c.Lock(ctx, c.key(), "defragment etcd")
+	if errors.Is(err, lease.ErrHeld) {
+		return nil // status.lock shows the holder.
+	}
+	if err != nil {
+		return err
+	}
+	defer c.Unlock(ctx, hold)
+	ctx, stop := cycle.KeepLock(ctx, hold)
+	defer stop()
+	if err := c.lookAgain(ctx); err != nil {
+		return err
+	}
+	c.defragmenting = false
+	if err := c.planDefragmentation(ctx); err != nil || !c.defragmenting {
+		return err
+	}
+	c.AgainWithin(soonest)
+	status := &c.cluster.Status.Defragmentation
+	if !isRunning(*status) {
+		*status = v1alpha1.DefragmentationStatus{ObservedRequest: requestOf(c.cluster), StartedAt: metav1.NewTime(c.Clock.Now())}
+	}
+	member, found := nextToDefragment(c.view.Members, status.Members)
+	if !found {
+		return c.endDefragmentation(ctx, c.disarm(ctx))
+	}
+	// The record comes first. The call can stall this manager's API server and cost the manager its
+	// leadership, and the next manager must not repeat that for ever.
+	first := len(status.Members) == 0
+	status.Members = append(status.Members, etcd.FormatID(member.ID))
+	if err := c.writeStatus(ctx); err != nil {
+		return err
+	}
+	if err := c.defragmentMember(ctx, member, first); err != nil {
+		return c.endDefragmentation(ctx, fmt.Errorf("member %s: %w", member.Label(), err))
+	}
+	return nil
+}
+
+func (c *clusterCycle) defragmentMember(ctx context.Context, member guard.Member, first bool) error {
+	conn, err := c.connect(ctx, member)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = conn.Close() }()
+	// The API server compacts with a write, which a full database rejects.
+	if first && len(alarmed(c.view, etcdserverpb.AlarmType_NOSPACE)) > 0 {
+		revision, err := conn.Compact(ctx)
+		if err != nil {
+			return err
+		}
+		if revision > 0 {
+			c.Warn(v1alpha1.EventCompacted, fmt.Sprintf("Compacted the history before revision %d, because the database is full.", revision))
+		}
+	}
+	// A leader that defragments stalls the writes of all members.
+	if heir := slices.IndexFunc(c.view.Members, func(m guard.Member) bool { return !m.Leader }); member.Leader && heir >= 0 {
+		if err := conn.MoveLeader(ctx, c.view.Members[heir].ID); err != nil {
+			return err
+		}
+	}
+	began := c.Clock.Now()
+	if err := conn.Defragment(ctx); err != nil {
+		return err
+	}
+	c.Inform(v1alpha1.EventDefragmented, fmt.Sprintf("Defragmented member %s in %s. Its database had %s.",
+		member.Label(), c.Clock.Since(began).Round(time.Millisecond), humanize.IBytes(uint64(member.DatabaseSize))))
+	return c.writeStatus(ctx)
+}
+
+// disarm takes back NOSPACE. etcd raises it again with the next write if the database is still too large.
+func (c *clusterCycle) disarm(ctx context.Context) error {
+	full := alarmed(c.view, etcdserverpb.AlarmType_NOSPACE)
+	if len(full) == 0 {
+		return nil
+	}
+	conn, err := c.connect(ctx, c.view.Members[0])
+	if err != nil {
+		return err
+	}
+	defer func() { _ = conn.Close() }()
+	for _, id := range full {
+		if err := conn.Disarm(ctx, id, etcdserverpb.AlarmType_NOSPACE); err != nil {
+			return err
+		}
+	}
+	c.Inform(v1alpha1.EventAlarmDisarmed, "Disarmed the NOSPACE alarm.")
+	return nil
+}
+
+// endDefragmentation does not retry after a failure: the next request or scheduled time does.
+func (c *clusterCycle) endDefragmentation(ctx context.Context, failure error) error {
+	status := &c.cluster.Status.Defragmentation
+	status.EndedAt = metav1.NewTime(c.Clock.Now())
+	if failure != nil {
+		status.Failure = conditions.Cut("Defragmentation stopped: "+conditions.OneLine(failure)+".", conditions.MaxNote)
+		c.Warn(v1alpha1.EventUpkeepFailed, status.Failure)
+	}
+	return c.writeStatus(ctx)
+}
+
+// connect uses the address of the member's TalosMachine, not one that etcd has published.
+func (c *clusterCycle) connect(ctx context.Context, member guard.Member) (Maintainer, error) {
+	for _, m := range controlplane.Among(c.machines) {
+		if controlplane.Describe(m).Has(member) {
+			options := controlplane.MemberOptions(c.bundle, m)
+			if c.Maintain != nil {
+				return c.Maintain(ctx, options)
+			}
+			return etcd.New(ctx, options)
+		}
+	}
+	return nil, errors.New("no TalosMachine has the member's address")
+}

@@ -1,0 +1,22 @@
+# A test for promtool. Each series is healthy for ten minutes, then unhealthy until minute 100.
+rule_files: [../../../../manifests/chart/files/alerts.yaml]
+evaluation_interval: 1m
+tests:
+- interval: 1m
+  input_series:
+  - {series: quorate_rule_drift, values: 0x120}
+  - {series: 'quorate_taloscluster_quorate{namespace="factory", taloscluster="quay"}', values: 1x9 0x89 1x20}
+  - {series: 'quorate_taloscluster_alarms{namespace="factory", taloscluster="quay"}', values: 0x9 1x89 0x20}
+  - {series: 'quorate_talosetcdbackup_due_timestamp_seconds{namespace="factory", talosetcdbackup="hourly"}', values: 600x99 7800x20}
+  - {series: 'quorate_etcdbackup_due_timestamp_seconds{namespace="shop", etcdbackup="hourly"}', values: 600x99 7800x20}
+  promql_expr_test:
+  - {expr: ALERTS, eval_time: 9m, exp_samples: []}
+  - expr: count by (alertname) (ALERTS{alertstate="firing"})
+    eval_time: 60m
+    exp_samples:
+    - {labels: '{alertname="QuorateTalosNoQuorum"}', value: 1}
+    - {labels: '{alertname="QuorateTalosAlarm"}', value: 1}
+  - expr: count(ALERTS{alertstate="firing", alertname="QuorateBackupLate"})
+    eval_time: 80m
+    exp_samples: [{labels: '{}', value: 2}]
+  - {expr: ALERTS, eval_time: 110m, exp_samples: []}
