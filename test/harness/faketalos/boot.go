@@ -29,6 +29,7 @@ type boot struct {
 	ready     *parts
 	founding  sync.Mutex
 	etcd      atomic.Pointer[etcdService] // nil on a worker
+	rollback  atomic.Pointer[time.Timer]  // of a configuration that is only tried
 	pods      *pods
 	prism     *prism   // nil without Kubernetes
 	proxy     *proxy   // as prism
@@ -65,6 +66,8 @@ func (n *Node) start() (*boot, error) {
 		b.proxy = &proxy{node: n}
 		b.kubelet = &kubelet{boot: b}
 	}
+	b.resolveEndpoint()
+	go b.followEndpoints()
 	b.startServices(serve)
 	return b, nil
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -22,12 +23,14 @@ type Cluster struct {
 	network   etcdcluster.Network
 	etcd      etcdcluster.Release
 	apiserver string // the program
+	balancer  net.Listener
 	mu        sync.Mutex
 	nodes     []*Node
+	endpoint  string // as Options.Endpoint
 }
 
-// etcdMinor is the etcd that the nodes run.
-const etcdMinor = "3.7"
+// etcdMinor is the etcd that Talos 1.13 ships.
+const etcdMinor = "3.6"
 
 // Start installs the nodes, boots them, bootstraps etcd on the first control plane, or on
 // that of Options.Endpoint, and waits until every control plane is a voter and, with Kubernetes, its API server
@@ -46,7 +49,7 @@ func Start(ctx context.Context, options Options) (*Cluster, error) {
 
 // New installs the nodes and leaves them switched off.
 func New(ctx context.Context, options Options) (*Cluster, error) {
-	c := &Cluster{options: options.withDefaults(), Dir: options.Dir}
+	c := &Cluster{options: options.withDefaults(), Dir: options.Dir, endpoint: options.Endpoint}
 	if err := c.prepare(ctx); err != nil {
 		return nil, errors.Join(fmt.Errorf("make the Talos nodes: %w", err), c.Stop())
 	}
@@ -75,6 +78,9 @@ func (c *Cluster) prepare(ctx context.Context) (err error) {
 		if c.Dir, err = os.MkdirTemp("", "quorate-talos-"); err != nil {
 			return fmt.Errorf("make a folder: %w", err)
 		}
+	}
+	if err := c.startBalancer(); err != nil {
+		return err
 	}
 	return c.addNodes()
 }
@@ -151,6 +157,9 @@ func (c *Cluster) Stop() error {
 	for _, n := range c.Nodes() {
 		n.destroy()
 		errs = append(errs, n.complaints())
+	}
+	if c.balancer != nil {
+		_ = c.balancer.Close() // Stop may be called twice.
 	}
 	if c.options.Dir == "" && c.Dir != "" {
 		errs = append(errs, os.RemoveAll(c.Dir))

@@ -9,6 +9,7 @@ import (
 	"github.com/cosi-project/runtime/pkg/state"
 	"github.com/cosi-project/runtime/pkg/state/impl/inmem"
 	"github.com/cosi-project/runtime/pkg/state/impl/namespaced"
+	"github.com/siderolabs/talos/pkg/machinery/resources/config"
 	"github.com/siderolabs/talos/pkg/machinery/resources/etcd"
 	"github.com/siderolabs/talos/pkg/machinery/resources/k8s"
 	"github.com/siderolabs/talos/pkg/machinery/resources/network"
@@ -20,7 +21,12 @@ func newResources() state.State { return state.WrapCore(namespaced.NewState(inme
 
 // readOnly is what the API shows of the resources: nobody writes through it.
 func readOnly(resources state.State) state.CoreState {
-	return state.Filter(resources, func(_ context.Context, access state.Access) error {
+	return state.Filter(resources, func(ctx context.Context, access state.Access) error {
+		if access.ResourceType == config.MachineConfigType { // It has secrets, so only administrators read it.
+			if err := authorize(ctx, "ApplyConfiguration"); err != nil {
+				return err
+			}
+		}
 		if access.Verb.Readonly() {
 			return nil
 		}
@@ -31,9 +37,6 @@ func readOnly(resources state.State) state.CoreState {
 // describe creates the resources that a boot has from its start.
 func (b *boot) describe(ctx context.Context) error {
 	resources := []resource.Resource{b.node.hostname(), b.node.nodename(), b.node.info(), b.node.system(), b.node.nodeIP(), b.node.machineType()}
-	if !b.node.worker {
-		resources = append(resources, b.node.discovered(), b.node.clusterEndpoint())
-	}
 	for _, v := range b.node.disk.volumes() {
 		resources = append(resources, v)
 	}
@@ -41,6 +44,9 @@ func (b *boot) describe(ctx context.Context) error {
 		if err := b.resources.Create(ctx, r); err != nil {
 			return fmt.Errorf("create the resource %s: %w", r.Metadata().ID(), err)
 		}
+	}
+	if err := b.loadConfig(ctx); err != nil {
+		return err
 	}
 	return b.readMeta(ctx)
 }

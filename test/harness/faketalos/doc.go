@@ -1,6 +1,7 @@
 // Package faketalos runs Talos nodes for tests: the machine API of Talos 1.13.9, mutual TLS
 // under a real secrets bundle, in front of a real etcd process on each control plane.
-// It behaves as the Talos source does, quicker where Timing says so.
+// It behaves as the Talos source does, quicker where Timing says so. Package taloscontract
+// checks it against the same expectations as real Talos.
 //
 // A node has a disk (EPHEMERAL, STATE, META as folders, and with Options.Volumes ETCD, CRI,
 // KUBELET, LOG) that outlives its boots, and a boot: /var, CRI and the clock's sync come
@@ -26,7 +27,7 @@
 // /system/state alone), ServiceList, ServiceStop (refused), ServiceRestart (the kubelet
 // alone), Events, Bootstrap, EtcdRecover, EtcdMemberList, EtcdLeaveCluster,
 // EtcdRemoveMemberByID, EtcdForfeitLeadership, EtcdStatus, EtcdAlarmList,
-// EtcdAlarmDisarm, EtcdDefragment, EtcdSnapshot, MetaWrite, MetaDelete, Reboot,
+// EtcdAlarmDisarm, EtcdDefragment, EtcdSnapshot, ApplyConfiguration (without a reboot), MetaWrite, MetaDelete, Reboot,
 // Shutdown, Reset, and COSI's Get, List and Watch. Every other call answers
 // Unimplemented.
 //

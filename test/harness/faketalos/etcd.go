@@ -3,6 +3,7 @@ package faketalos
 import (
 	"context"
 	"errors"
+	"fmt"
 	"sync"
 	"syscall"
 
@@ -64,7 +65,7 @@ func (e *etcdService) serve(ctx context.Context, s *service, start start) error 
 			return err
 		}
 	case <-server.Ended():
-		s.set(stateWaiting, "Error running Containerd(etcd), going to restart forever: task \"etcd\" failed: exit code 1")
+		s.set(stateWaiting, fmt.Sprintf("Error running Containerd(etcd), going to restart forever: task \"etcd\" failed: exit code 1 (last log %q)", lastLine(e.boot.node.EtcdLogTail())))
 		_ = pause(ctx, e.boot.node.Timing().RestartEvery) // a stop ends the wait, and then the loop
 	}
 	return nil
@@ -95,6 +96,8 @@ func (e *etcdService) flags(s start) []string {
 		"--listen-client-urls=" + client, "--advertise-client-urls=" + client,
 		"--client-cert-auth=true", "--cert-file=" + n.pki.cert, "--key-file=" + n.pki.key, "--trusted-ca-file=" + n.pki.ca,
 		"--peer-client-cert-auth=true", "--peer-cert-file=" + n.pki.cert, "--peer-key-file=" + n.pki.key, "--peer-trusted-ca-file=" + n.pki.ca,
+		"--experimental-initial-corrupt-check=true", "--experimental-compact-hash-check-enabled=true", "--experimental-watch-progress-notify-interval=5s",
+		fmt.Sprint("--quota-backend-bytes=", n.cluster.options.Quota),
 		// A power failure kills the process here, and what it wrote survives that without a sync.
 		"--unsafe-no-fsync",
 	}

@@ -33,18 +33,7 @@ func (b *boot) localEndpoint() string { return b.node.etcdAddress(etcdClientPort
 
 // clusterClient talks to the etcd of all control planes in some order.
 func (b *boot) clusterClient(ctx context.Context) (*clientv3.Client, error) {
-	endpoints := b.node.cluster.etcdEndpoints()
+	endpoints := b.etcdEndpoints(ctx)
 	rand.Shuffle(len(endpoints), func(i, j int) { endpoints[i], endpoints[j] = endpoints[j], endpoints[i] })
 	return b.etcdClient(ctx, endpoints...)
-}
-
-// etcdEndpoints are all control planes', as Talos discovers them, or that of the cluster's
-// endpoint: it does not matter whether etcd runs there.
-func (c *Cluster) etcdEndpoints() (out []string) {
-	for _, n := range c.ControlPlanes() {
-		if c.endpointLeadsTo(n) {
-			out = append(out, n.etcdAddress(etcdClientPort))
-		}
-	}
-	return out
 }

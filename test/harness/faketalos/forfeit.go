@@ -30,13 +30,17 @@ func (a *api) EtcdForfeitLeadership(ctx context.Context, _ *machine.EtcdForfeitL
 }
 
 func (b *boot) forfeit(ctx context.Context, own uint64) (heir string, err error) {
-	// Only the leader itself can move the leadership, so it is asked for all of it.
 	client, err := b.localClient(ctx)
 	if err != nil {
 		return "", err
 	}
 	defer client.Close()
-	list, err := client.MemberList(ctx)
+	anyMember, err := b.clusterClient(ctx)
+	if err != nil {
+		return "", err
+	}
+	defer anyMember.Close()
+	list, err := anyMember.MemberList(ctx)
 	if err != nil {
 		return "", fmt.Errorf("failed to list etcd members: %w", err)
 	}

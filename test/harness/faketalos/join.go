@@ -136,12 +136,13 @@ func initialCluster(members []*etcdserverpb.Member, own uint64, name string) str
 func (e *etcdService) promote(ctx context.Context, learner uint64) {
 	ctx, cancel := context.WithTimeout(ctx, e.boot.node.Timing().PromotePatience)
 	defer cancel()
-	for pause(ctx, e.boot.node.Timing().PromoteEvery) == nil {
-		for _, endpoint := range e.boot.node.cluster.etcdEndpoints() {
+	for ctx.Err() == nil {
+		for _, endpoint := range e.boot.etcdEndpoints(ctx) {
 			if e.tryPromote(ctx, endpoint, learner) == nil {
 				return
 			}
 		}
+		_ = pause(ctx, e.boot.node.Timing().PromoteEvery) // The loop checks the context.
 	}
 }
 

@@ -38,6 +38,10 @@ const (
 
 // run is the service: it runs from the start, and has an API server when one is there.
 func (k *kubelet) run(ctx context.Context, s *service) error {
+	if k.current() != nil {
+		s.set(statePreparing, "Running pre state")
+		_ = pause(ctx, k.boot.node.Timing().KubeletRestart) // A stop ends the wait, and then the service.
+	}
 	s.set(stateRunning, "Started task kubelet")
 	s.setHealth(true, "Health check successful")
 	for k.begin(ctx) != nil {

@@ -39,9 +39,12 @@ type Options struct {
 	// Programs run in the pods of the kubelets. Nil is /bin/sh alone.
 	Programs fakenode.Programs
 
-	// Endpoint is the control plane that the cluster's endpoint leads to, without cluster
-	// discovery: a node finds the etcd of the others there alone. Empty: it knows them all.
+	// Endpoint turns cluster discovery off, and is where the cluster endpoint leads: to the
+	// control plane of that name, or to a Balancer. If it is empty, the nodes discover each other.
 	Endpoint string
+
+	// Quota is etcd's quota-backend-bytes. 0 is etcd's default.
+	Quota int64
 
 	// Founder is a control plane whose machine.type is init: on an empty disk it founds an
 	// etcd of its own. Only cp-1 forms one cluster with the others then.
@@ -84,9 +87,14 @@ type Timing struct {
 	CRI             time.Duration // between that and the service cri: seconds
 	SyncWait        time.Duration // that a Bootstrap waits for the clock to be in sync: 5 s
 	PodGrace        time.Duration // for a static pod to end before it is killed: 30 s
+	KubeletRestart  time.Duration // between the answer to a restart of the kubelet and its running: seconds
 	Skew            time.Duration // between the answer to a Reset and its start: small, and different on each node
 	Reboot          time.Duration // how long the machine API is away: a minute and more on hardware
 }
+
+// TalosTiming has Talos' own intervals where the quick defaults hide something: the reported health
+// is up to 20 seconds old, and an API server that has lost its etcd accepts connections for half a minute.
+var TalosTiming = Timing{JoinEvery: 3 * time.Second, HealthEvery: 20 * time.Second, HealthTimeout: 15 * time.Second, RestartEvery: 5 * time.Second, PodGrace: 30 * time.Second}
 
 func (t Timing) withDefaults() Timing {
 	for value, quick := range map[*time.Duration]time.Duration{
@@ -94,7 +102,7 @@ func (t Timing) withDefaults() Timing {
 		&t.PromoteEvery: 200 * time.Millisecond, &t.PromotePatience: 10 * time.Minute,
 		&t.HealthEvery: 300 * time.Millisecond, &t.HealthTimeout: 2 * time.Second, &t.RestartEvery: 300 * time.Millisecond,
 		&t.LeaveWait: 3 * time.Minute, &t.LeaveEvery: 300 * time.Millisecond, &t.LeavePatience: 5 * time.Minute,
-		&t.SyncWait: 300 * time.Millisecond, &t.PodGrace: 3 * time.Second, &t.Skew: 50 * time.Millisecond, &t.Reboot: 300 * time.Millisecond,
+		&t.SyncWait: 300 * time.Millisecond, &t.PodGrace: 3 * time.Second, &t.KubeletRestart: 200 * time.Millisecond, &t.Skew: 50 * time.Millisecond, &t.Reboot: 300 * time.Millisecond,
 	} {
 		if *value == 0 {
 			*value = quick

@@ -9,7 +9,6 @@ import (
 	"slices"
 
 	"github.com/siderolabs/talos/pkg/machinery/api/machine"
-	"github.com/siderolabs/talos/pkg/machinery/constants"
 )
 
 // Reset validates, answers with an actor ID and runs behind the answer. Whatever goes
@@ -39,11 +38,10 @@ func (d disk) toWipe(in *machine.ResetRequest) (labels []string, err error) {
 		return nil, errors.New("reset failed: invalid input, wipe mode USER_DISKS doesn't support SystemPartitionsToWipe parameter")
 	}
 	for _, partition := range in.SystemPartitionsToWipe {
-		device, err := d.wipable(in, partition.Label)
-		if err != nil {
+		if err := d.wipable(partition.Label); err != nil {
 			return nil, err
 		}
-		if partition.Wipe && device {
+		if partition.Wipe {
 			labels = append(labels, partition.Label)
 		}
 	}
@@ -56,23 +54,15 @@ func (d disk) toWipe(in *machine.ResetRequest) (labels []string, err error) {
 	return labels, nil
 }
 
-// wipable tells whether a volume that a Reset names has a device to wipe. A directory has
-// none: it goes with the volume that it lives on, which has to be named beside it. (Talos
-// 1.13 refuses it even so, and 1.14 does not.)
-func (d disk) wipable(in *machine.ResetRequest, label string) (device bool, err error) {
-	if slices.Contains(d.partitions(), label) {
-		return true, nil
+// wipable fails for a volume that has no device, such as a directory.
+func (d disk) wipable(label string) error {
+	switch {
+	case slices.Contains(d.partitions(), label):
+		return nil
+	case isPromotable(label):
+		return fmt.Errorf("failed to reset: volume %q is not located", label)
 	}
-	if !isPromotable(label) {
-		return false, fmt.Errorf("failed to get volume status with label %q: resource VolumeStatuses.block.talos.dev(runtime/%s@undefined) doesn't exist", label, label)
-	}
-	with := func(s *machine.ResetPartitionSpec) bool {
-		return s.Label == constants.EphemeralPartitionLabel && s.Wipe
-	}
-	if !slices.ContainsFunc(in.SystemPartitionsToWipe, with) {
-		return false, fmt.Errorf("failed to reset: volume %q is not located", label)
-	}
-	return false, nil
+	return fmt.Errorf("failed to get volume status with label %q: resource VolumeStatuses.block.talos.dev(runtime/%s@undefined) doesn't exist", label, label)
 }
 
 // reset leaves etcd if it is graceful, stops everything, wipes, and reboots or stays

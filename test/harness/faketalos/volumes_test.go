@@ -112,19 +112,18 @@ func TestResetOfEverything(t *testing.T) {
 	})
 }
 
-// TestResetOfDirectories: a volume that is a folder of EPHEMERAL is refused unless that is
-// wiped with it, and nothing is wiped.
+// TestResetOfDirectories: a volume that is a folder of EPHEMERAL is refused, and nothing is
+// wiped.
 func TestResetOfDirectories(t *testing.T) {
 	n := shared.Node("worker-1")
 	before := n.BootID()
-	for _, labels := range [][]string{{VolumeETCD}, {VolumeKubelet, "STATE"}} {
+	for _, labels := range [][]string{{VolumeETCD}, {VolumeKubelet, "STATE"}, {VolumeETCD, "EPHEMERAL"}} {
 		err := admin(t, n).ResetGeneric(within(t, 10*time.Second), reset(labels...))
 		answers(t, err, codes.Unknown, fmt.Sprintf("failed to reset: volume %q is not located", labels[0]))
 	}
 	if n.BootID() != before {
 		t.Error("a refused reset has rebooted the machine")
 	}
-	wipe(t, n, VolumeETCD, "EPHEMERAL", VolumeLog)
 }
 
 // TestWiped: by name, by what is a partition, and by what lives where.
@@ -134,7 +133,7 @@ func TestWiped(t *testing.T) {
 		{nil, []string{"EPHEMERAL", "STATE", "META", "ETCD"}},
 		{[]string{"EPHEMERAL"}, []string{"EPHEMERAL"}},
 		{[]string{"ETCD"}, []string{"ETCD"}},
-		{[]string{"EPHEMERAL", "ETCD", "CRI", "KUBELET", "LOG"}, []string{"EPHEMERAL", "ETCD"}},
+		{[]string{"EPHEMERAL", "ETCD"}, []string{"EPHEMERAL", "ETCD"}},
 	} {
 		if got, err := d.toWipe(reset(c.named...)); err != nil || !slices.Equal(got, c.want) {
 			t.Errorf("%q wipes %q, want %q: %v", c.named, got, c.want, err)

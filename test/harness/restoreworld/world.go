@@ -29,7 +29,8 @@ type Options struct {
 	ManagerFlags []string
 	// Binary is the manager's program. Empty builds it from this tree.
 	Binary string
-	// Volumes, WithoutKubePrism and Timing are those of package faketalos.
+	// Endpoint, Volumes, WithoutKubePrism and Timing are those of package faketalos.
+	Endpoint         string
 	Volumes          []string
 	WithoutKubePrism bool
 	Timing           sim.Timing
@@ -127,7 +128,7 @@ func (w *World) build(ctx context.Context) (err error) {
 func (w *World) boot(ctx context.Context) (err error) {
 	w.Talos, err = sim.Start(ctx, sim.Options{
 		ControlPlanes: w.options.ControlPlanes, Workers: w.options.Workers, Kubernetes: true, Programs: w.programs,
-		Volumes: w.options.Volumes, WithoutKubePrism: w.options.WithoutKubePrism, Timing: w.options.Timing, Progress: w.options.Progress,
+		Endpoint: w.options.Endpoint, Volumes: w.options.Volumes, WithoutKubePrism: w.options.WithoutKubePrism, Timing: w.options.Timing, Progress: w.options.Progress,
 	})
 	if err != nil {
 		return err
