@@ -180,6 +180,10 @@ test-fuzz: ## Fuzz the webhook's request handling and its rules, each for FUZZTI
 test-nodes: ## Test common tasks on real nodes with containerd, kubelet, kube-proxy and DNS (Linux, root)
 	cd test && go test -count=1 -v -timeout 60m ./suites/realnodes
 
+.PHONY: test-talos
+test-talos: ## Test removals, backups and restores on real Talos nodes (Linux, root; the first run compiles Talos)
+	cd test && QUORATE_NODES=require go test -count=1 -v -timeout 120m ./suites/realtalos
+
 .PHONY: test-upgrade
 test-upgrade: ## Test upgrades from each release, the move from kubectl to Helm, and the installation guide on real nodes
 	cd test && QUORATE_NODES=require $(GO_TEST) -count=1 -tags upgrade -timeout 90m -run 'Upgrade|Helm|Manual' ./suites/realnodes
@@ -269,7 +273,7 @@ verify-format:
 
 .PHONY: verify-modules
 verify-modules:
-	@for module in $(MODULES) $(patsubst %/go.mod,%,$(wildcard test/tools/*/go.mod test/lint/*/go.mod)); do (cd $$module && go mod tidy -diff) || { \
+	@for module in $(MODULES) $(patsubst %/go.mod,%,$(filter-out test/tools/talos/%,$(wildcard test/tools/*/go.mod test/lint/*/go.mod))); do (cd $$module && go mod tidy -diff) || { \
 		echo "verify: go.mod or go.sum of $$module is not tidy" >&2; exit 1; }; done
 
 # A path of one person's machine means nothing on another.

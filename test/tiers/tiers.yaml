@@ -37,6 +37,8 @@ packages:
       TestUpkeepOfVersions: 10
       TestUpkeepOfVolumes: 5
 
+  - {path: test/suites/realtalos, default: long, alone: {TestWithoutDiscovery: 40, TestWithDiscovery: 30}}
+
   - path: test/suites/admission
     ci: [TestAnotherNamespace, TestChart, TestChartValues, TestCommandsAcrossLayers, TestDemo, TestRollingRestartAndRotation]
 
@@ -62,8 +64,10 @@ packages:
     default: long
     # These test the product's Talos client. The others test the simulator.
     ci:
+      - TestContract
       - TestCutSnapshotByTheProduct
       - TestRecoverPastUnstartedLearners
+      - TestRecoverRebootsNodesThatGaveUp
       - TestRestoreByTheProduct
       - TestSilentNodeAndTheProduct
     minutes: 9
@@ -113,7 +117,7 @@ packages:
 
   - path: test/suites/talosrecovery
     default: long
-    ci: [TestCommandGoesOn]
+    ci: [TestCommandGoesOn, TestEndpointNodeCannotBeDeleted, TestRestoreRefusesADeadEndpoint]
     minutes: 6
 
   - path: test/suites/agent

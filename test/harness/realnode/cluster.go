@@ -131,7 +131,7 @@ func (c *Cluster) startPlane(ctx context.Context) (err error) {
 	if c.Kubeconfig, err = c.files.kubeconfig(c.claim.dir, "admin", "https://"+c.door.Addr().String()); err != nil {
 		return err
 	}
-	if err := c.makeClient(); err != nil {
+	if c.Config, c.Client, err = newClient(c.Kubeconfig, 0); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
@@ -153,19 +153,21 @@ func (c *Cluster) startPlane(ctx context.Context) (err error) {
 	return c.Apply(ctx, addons)
 }
 
-func (c *Cluster) makeClient() (err error) {
-	if c.Config, err = clientcmd.BuildConfigFromFlags("", c.Kubeconfig); err != nil {
-		return fmt.Errorf("read the administrator's kubeconfig: %w", err)
+func newClient(kubeconfig string, timeout time.Duration) (*rest.Config, client.Client, error) {
+	config, err := clientcmd.BuildConfigFromFlags("", kubeconfig)
+	if err != nil {
+		return nil, nil, fmt.Errorf("read the administrator's kubeconfig: %w", err)
 	}
-	c.Config.QPS = -1 // tests wait for the server, not for themselves
+	config.QPS, config.Timeout = -1, timeout // tests wait for the server, not for themselves
 	kinds := runtime.NewScheme()
 	if err := errors.Join(scheme.AddToScheme(kinds), v1alpha1.AddToScheme(kinds)); err != nil {
-		return fmt.Errorf("list the kinds of objects: %w", err)
+		return nil, nil, fmt.Errorf("list the kinds of objects: %w", err)
 	}
-	if c.Client, err = client.New(c.Config, client.Options{Scheme: kinds}); err != nil {
-		return fmt.Errorf("make the administrator's client: %w", err)
+	c, err := client.New(config, client.Options{Scheme: kinds})
+	if err != nil {
+		return nil, nil, fmt.Errorf("make the administrator's client: %w", err)
 	}
-	return nil
+	return config, c, nil
 }
 
 func (c *Cluster) startNodes(context.Context) error {
@@ -251,7 +253,16 @@ func (c *Cluster) Logs() string {
 	if c.claim == nil {
 		return ""
 	}
-	paths, _ := filepath.Glob(filepath.Join(c.claim.dir, "*", "*.log")) // the pattern is right
+	return lastLines(c.claim.dir, 8, "*/*.log")
+}
+
+// lastLines returns the ends of the files below dir that match the patterns.
+func lastLines(dir string, count int, patterns ...string) string {
+	var paths []string
+	for _, pattern := range patterns {
+		found, _ := filepath.Glob(filepath.Join(dir, pattern)) // the pattern is right
+		paths = append(paths, found...)
+	}
 	var text strings.Builder
 	for _, path := range paths {
 		content, err := os.ReadFile(path)
@@ -259,8 +270,8 @@ func (c *Cluster) Logs() string {
 			continue
 		}
 		lines := strings.Split(strings.TrimSpace(string(content)), "\n")
-		name, _ := strings.CutPrefix(path, c.claim.dir+"/")
-		fmt.Fprintf(&text, "\n--- %s\n%s", name, strings.Join(lines[max(0, len(lines)-8):], "\n"))
+		name, _ := strings.CutPrefix(path, dir+"/")
+		fmt.Fprintf(&text, "\n--- %s\n%s", name, strings.Join(lines[max(0, len(lines)-count):], "\n"))
 	}
 	return text.String()
 }

@@ -31,6 +31,8 @@ type Etcd struct {
 	TLS             *tls.Config // nil for plain HTTP
 	// WritesEvery is the pace of a Writer; 0 is a hundred writes a second.
 	WritesEvery time.Duration
+
+	direct *clientv3.Config // set for an etcd that has no Service
 }
 
 // Get reads the object.
@@ -80,6 +82,9 @@ func Describe(e *v1alpha1.Etcd) string {
 
 // Connect makes a client that goes through the Etcd's Service, as an application does.
 func (e Etcd) Connect(ctx context.Context) (*clientv3.Client, error) {
+	if e.direct != nil {
+		return clientv3.New(*e.direct)
+	}
 	service := &corev1.Service{}
 	if err := e.Cluster.Client.Get(ctx, client.ObjectKey{Namespace: e.Namespace, Name: e.Name}, service); err != nil {
 		return nil, fmt.Errorf("find the Service of %s: %w", e.Name, err)

@@ -21,6 +21,9 @@ type machine struct {
 	name string
 	dir  string // its disk: what is left when it has no power
 
+	// confine, if set, changes how the first process starts.
+	confine func(*syscall.SysProcAttr)
+
 	cmd   *exec.Cmd
 	ended chan struct{} // closed when the first process has ended
 }
@@ -41,6 +44,9 @@ func (m *machine) powerOn(script string, env []string, connect func(pid int) err
 		Setsid:       true,
 		Cloneflags:   syscall.CLONE_NEWUTS | syscall.CLONE_NEWIPC | syscall.CLONE_NEWPID | syscall.CLONE_NEWNET,
 		Unshareflags: syscall.CLONE_NEWNS, // which keeps the mounts to itself
+	}
+	if m.confine != nil {
+		m.confine(cmd.SysProcAttr)
 	}
 	power, err := cmd.StdinPipe()
 	if err != nil {

@@ -93,21 +93,20 @@ func (m *machine) forward(address string) (net.Listener, error) {
 	if err != nil {
 		return nil, fmt.Errorf("listen for %s: %w", address, err)
 	}
-	go func() {
-		for {
-			conn, err := listener.Accept()
-			if err != nil {
-				return
-			}
-			go m.serve(conn, address)
-		}
-	}()
+	go relay(listener, func() (net.Conn, error) { return m.dial(context.Background(), address) })
 	return listener, nil
 }
 
-func (m *machine) serve(near net.Conn, address string) {
+// relay joins each connection to one that dial makes, until the listener is closed.
+func relay(listener net.Listener, dial func() (net.Conn, error)) {
+	for conn, err := listener.Accept(); err == nil; conn, err = listener.Accept() {
+		go join(conn, dial)
+	}
+}
+
+func join(near net.Conn, dial func() (net.Conn, error)) {
 	defer func() { _ = near.Close() }() // all that was sent is sent
-	far, err := m.dial(context.Background(), address)
+	far, err := dial()
 	if err != nil {
 		return // the caller sees a closed connection
 	}

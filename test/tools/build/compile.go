@@ -88,6 +88,11 @@ func (t target) compile(ctx context.Context, dir, stamp string, step *step) (err
 			return err
 		}
 	}
+	if t.prepare != nil {
+		if err := t.prepare(ctx); err != nil {
+			return err
+		}
+	}
 	if err := t.goBuild(ctx, fresh, step); err != nil {
 		return err
 	}

@@ -55,7 +55,7 @@ var errUsage = errors.New("usage")
 type request struct {
 	root, minor, etcd, command          string
 	store, nodes, helm, linter, wrapped bool
-	pin                                 bool
+	talos, pin                          bool
 }
 
 func parse(args []string, stderr io.Writer) (request, error) {
@@ -66,6 +66,7 @@ func parse(args []string, stderr io.Writer) (request, error) {
 	flags.StringVar(&r.etcd, "etcd", "", "etcd `minor`, such as 3.5, or all, in place of a control plane")
 	flags.BoolVar(&r.store, "s3", false, "an object store, in place of a control plane")
 	flags.BoolVar(&r.nodes, "nodes", false, "what a real node runs, in place of a control plane")
+	flags.BoolVar(&r.talos, "talos", false, "the first process of a Talos node, in place of a control plane")
 	flags.BoolVar(&r.helm, "helm", false, "Helm, in place of a control plane")
 	flags.BoolVar(&r.linter, "linter", false, "golangci-lint, in place of a control plane")
 	flags.StringVar(&r.command, "command", "", "the command with this `name` in test/cmd, in place of a control plane")
@@ -76,7 +77,7 @@ func parse(args []string, stderr io.Writer) (request, error) {
 		return r, errUsage
 	}
 	asked := 0
-	for _, one := range []bool{r.minor != "" || r.nodes, r.etcd != "" || r.wrapped, r.store, r.helm, r.linter, r.command != "", r.pin} {
+	for _, one := range []bool{r.minor != "" || r.nodes, r.etcd != "" || r.wrapped, r.store, r.talos, r.helm, r.linter, r.command != "", r.pin} {
 		if one {
 			asked++
 		}
@@ -91,7 +92,7 @@ func parse(args []string, stderr io.Writer) (request, error) {
 
 // controlPlane tells whether nothing else was asked for.
 func (r request) controlPlane() bool {
-	return r.etcd == "" && r.command == "" && !r.store && !r.nodes && !r.helm && !r.linter && !r.wrapped && !r.pin
+	return r.etcd == "" && r.command == "" && !r.store && !r.nodes && !r.talos && !r.helm && !r.linter && !r.wrapped && !r.pin
 }
 
 func run(ctx context.Context, args []string, stdout, stderr io.Writer) error {
@@ -145,6 +146,8 @@ func (r request) plans(root string) ([]*plan, error) {
 		err = errors.New("build the programs of a node: they run on Linux alone")
 	case r.nodes:
 		p, err = nodesPlan(root, r.minor)
+	case r.talos:
+		p, err = talosPlan(root)
 	case r.helm:
 		p, err = helmPlan(root)
 	case r.linter:

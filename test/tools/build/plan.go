@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
@@ -26,6 +27,8 @@ type target struct {
 
 	wrapper   *wrapper // nil for a program as it is
 	unstamped bool     // it is built each time
+	// prepare, if set, runs before the program is compiled.
+	prepare func(context.Context) error
 }
 
 // plan is all that one Kubernetes minor needs, and the folder it goes to.
