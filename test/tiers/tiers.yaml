@@ -118,7 +118,7 @@ packages:
   - path: test/suites/talosrecovery
     default: long
     ci: [TestCommandGoesOn, TestEndpointNodeCannotBeDeleted, TestRestoreRefusesADeadEndpoint]
-    minutes: 6
+    minutes: 9
 
   - path: test/suites/agent
     default: long

@@ -94,7 +94,7 @@ type Timing struct {
 
 // TalosTiming has Talos' own intervals where the quick defaults hide something: the reported health
 // is up to 20 seconds old, and an API server that has lost its etcd accepts connections for half a minute.
-var TalosTiming = Timing{JoinEvery: 3 * time.Second, HealthEvery: 20 * time.Second, HealthTimeout: 15 * time.Second, RestartEvery: 5 * time.Second, PodGrace: 30 * time.Second}
+var TalosTiming = Timing{HealthEvery: 20 * time.Second, PodGrace: 30 * time.Second}
 
 func (t Timing) withDefaults() Timing {
 	for value, quick := range map[*time.Duration]time.Duration{

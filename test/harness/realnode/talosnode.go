@@ -3,6 +3,7 @@
 package realnode
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -63,6 +64,11 @@ func (n *TalosNode) PowerOff() error {
 
 // Wipe empties EPHEMERAL of a node that is off. The node keeps its configuration.
 func (n *TalosNode) Wipe() error { return os.RemoveAll(filepath.Join(n.machine.dir, "ephemeral")) }
+
+// DamageEtcd overwrites the database of a node that is off, so that its etcd crashes at every start.
+func (n *TalosNode) DamageEtcd() error {
+	return os.WriteFile(filepath.Join(n.machine.dir, "ephemeral/var/lib/etcd/member/snap/db"), bytes.Repeat([]byte("damaged "), 1<<14), 0o600)
+}
 
 func (n *TalosNode) log() string { return filepath.Join(n.machine.dir, "init.log") }
 

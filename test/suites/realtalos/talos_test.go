@@ -40,7 +40,7 @@ func TestWithoutDiscovery(t *testing.T) {
 		{"live restore", f.restore},
 		{"recovery of two lost disks", f.recoverTwoDisks},
 		{"contract", f.contract},
-		{"plan with three dead members", f.planWithoutEtcd},
+		{"recovery of three dead members", f.recoverThreeDeadMembers},
 	} {
 		if !t.Run(step.name, step.run) {
 			return
@@ -227,10 +227,10 @@ func (f *factory) offline(snapshot string) string {
 	return args
 }
 
-// loseDisks restarts nodes without their data, and waits until they respond.
-func (f *factory) loseDisks(t *testing.T, nodes ...*realnode.TalosNode) {
+// restartAfter harms nodes while they are off, and waits until they respond again.
+func (f *factory) restartAfter(t *testing.T, harm func(*realnode.TalosNode) error, nodes ...*realnode.TalosNode) {
 	for _, n := range nodes {
-		must(t, errors.Join(n.PowerOff(), n.Wipe()))
+		must(t, errors.Join(n.PowerOff(), harm(n)))
 	}
 	for _, n := range nodes {
 		must(t, n.PowerOn())
@@ -243,7 +243,7 @@ func (f *factory) loseDisks(t *testing.T, nodes ...*realnode.TalosNode) {
 
 func (f *factory) recoverTwoDisks(t *testing.T) {
 	f.aroundRestore(t, func(snapshot string) {
-		f.loseDisks(t, f.Nodes[1], f.Nodes[2])
+		f.restartAfter(t, (*realnode.TalosNode).Wipe, f.Nodes[1], f.Nodes[2])
 		began := time.Now()
 		f.quorate(t, f.offline(snapshot)+" --yes --confirm factory")
 		until(t, "the controller to complete the recovery", func(ctx context.Context) error {
@@ -260,10 +260,11 @@ func (f *factory) recoverTwoDisks(t *testing.T) {
 	})
 }
 
-func (f *factory) planWithoutEtcd(t *testing.T) {
+func (f *factory) recoverThreeDeadMembers(t *testing.T) {
 	snapshot := f.snapshots(t)[0].Name
-	f.loseDisks(t, f.Nodes[:3]...)
+	f.restartAfter(t, (*realnode.TalosNode).DamageEtcd, f.Nodes[:3]...)
 	if said := f.quorate(t, f.offline(snapshot)+" --plan"); !strings.Contains(said, "Recover etcd on "+f.Nodes[0].Address) || strings.Contains(said, "powered on") {
 		t.Error("the plan does not recover etcd on n1, or takes a running node for one that is off")
 	}
+	f.quorate(t, f.offline(snapshot)+" --yes --confirm factory")
 }

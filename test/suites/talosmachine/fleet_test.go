@@ -55,6 +55,7 @@ type plan struct {
 	// like its machines are none of it.
 	elsewhere bool
 	timing    faketalos.Timing
+	quota     int64
 }
 
 // newFleet makes a fleet and waits until every machine is as asked.
@@ -110,7 +111,7 @@ func (f *fleet) boot() {
 	defer cancel()
 	options := faketalos.Options{
 		ControlPlanes: f.plan.controlPlanes, Workers: f.plan.workers, Domain: f.ns + ".example.com", Timing: f.plan.timing,
-		Kubernetes: f.plan.elsewhere,
+		Kubernetes: f.plan.elsewhere, Quota: f.plan.quota,
 	}
 	if !f.plan.elsewhere {
 		options.KubernetesAuthority = shared.Authority()
