@@ -24,7 +24,6 @@ func TestRecoverRebootsNodesThatGaveUp(t *testing.T) {
 		until(t, n.Name+" to give up", func() bool { return n.Service("etcd") == stateFailed })
 		n.SetTiming(func(t *Timing) { t.JoinPatience = 30 * time.Minute })
 	}
-	r.Limits.All = 90 * time.Second
 	if m := recovers(t, c, r); m.Nodes[1].Resets != 1 || m.Nodes[2].Resets != 1 {
 		t.Errorf("want one reset of each node that gave up, got %+v", m.Nodes)
 	}
