@@ -17,11 +17,11 @@ expression: |
   || [live.machines.filter(m, m.metadata.name != oldSelf.metadata.name
     && m.spec.clusterRef.name == oldSelf.spec.clusterRef.name
     && m.spec.approved
-    && !has(m.metadata.deletionTimestamp))].all(others,
+    && !has(m.metadata.deletionTimestamp))].map(others,
       others.exists(m, m.?status.?etcdMember.?id == optional.of(oldSelf.status.etcdMember.id))
       || !others.exists(m, [?m.?status.?clusterEndpoint].exists(endpoint,
         oldSelf.status.?address == optional.of(endpoint)
-        || oldSelf.status.etcdMember.?peerURLs.orValue([]).exists(peer, url(peer).getHostname() == endpoint))))
+        || oldSelf.status.etcdMember.?peerURLs.orValue([]).exists(peer, url(peer).getHostname() == endpoint))))[0]
 message: >-
   Deleting this control plane node is refused: it is the cluster endpoint of other nodes, which need it to reach the Kubernetes API and to join etcd. First point cluster.controlPlane.endpoint to another node, a virtual IP or a load balancer in the Talos configuration of every node. (machine-delete-is-endpoint)
 reason: FieldValueForbidden

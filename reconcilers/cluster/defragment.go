@@ -142,6 +142,9 @@ func (c *clusterCycle) defragment(ctx context.Context) error {
 	if err := c.writeStatus(ctx); err != nil {
 		return err
 	}
+	if len(status.Members) == 0 {
+		return errors.New("the API server dropped status.defragmentation: apply the CRDs of this version")
+	}
 	if err := c.defragmentMember(ctx, member, first); err != nil {
 		return c.endDefragmentation(ctx, fmt.Errorf("member %s: %w", member.Label(), err))
 	}

@@ -11,6 +11,8 @@ import (
 
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	"k8s.io/apimachinery/pkg/api/meta"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/etcd"
@@ -171,5 +173,21 @@ func TestDefragmentationSurvivesRestarts(t *testing.T) {
 		if distinct := slices.Compact(slices.Sorted(slices.Values(calls))); len(distinct) != len(calls) || w.cluster().Status.Defragmentation.EndedAt.IsZero() {
 			t.Fatalf("killed at call %d: %q, and the status is %+v", call, calls, w.cluster().Status.Defragmentation)
 		}
+	}
+}
+
+// With an older CRD nothing is recorded, and the same member would be defragmented for ever.
+func TestNoDefragmentationWithoutARecord(t *testing.T) {
+	w := newWorld(t)
+	w.api = interceptor.NewClient(w.api, interceptor.Funcs{
+		SubResourcePatch: func(ctx context.Context, c client.Client, sub string, o client.Object, p client.Patch, opts ...client.SubResourcePatchOption) error {
+			o.(*v1alpha1.TalosCluster).Status.Defragmentation = v1alpha1.DefragmentationStatus{}
+			return c.SubResource(sub).Patch(ctx, o, p, opts...)
+		},
+	})
+	w.restart()
+	w.configure("", "1")
+	if _, err := w.try(); err == nil || slices.Contains(w.calls, "etcd: defragment 2") {
+		t.Errorf("got %v after the calls %q", err, w.calls)
 	}
 }
