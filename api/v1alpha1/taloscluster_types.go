@@ -147,7 +147,7 @@ type TalosClusterStatus struct {
 	// alarms lists etcd's active alarms: NOSPACE and CORRUPT. etcd rejects
 	// writes while it has one.
 	// +optional
-	// +listType=set
+	// +listType=atomic
 	// +kubebuilder:validation:MaxItems=8
 	// +kubebuilder:validation:items:MaxLength=32
 	Alarms []string `json:"alarms,omitempty"`

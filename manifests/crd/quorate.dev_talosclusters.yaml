@@ -168,7 +168,7 @@ spec:
                   type: string
                 maxItems: 8
                 type: array
-                x-kubernetes-list-type: set
+                x-kubernetes-list-type: atomic
               clusterID:
                 description: clusterID is the etcd cluster ID.
                 maxLength: 16
