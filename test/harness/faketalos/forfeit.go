@@ -39,7 +39,7 @@ func (b *boot) forfeit(ctx context.Context, own uint64) (heir string, err error)
 	if err != nil {
 		return "", err
 	}
-	defer anyMember.Close()
+	defer func() { _ = anyMember.Close() }()
 	list, err := anyMember.MemberList(ctx)
 	if err != nil {
 		return "", fmt.Errorf("failed to list etcd members: %w", err)
