@@ -101,10 +101,12 @@ type DatabaseSpace struct {
 	// applies to this size.
 	// +optional
 	// +kubebuilder:validation:XIntOrString
+	// +kubebuilder:validation:MaxLength=32
 	Size *resource.Quantity `json:"size,omitempty"`
 	// inUse is the part of that file that defragmentation cannot free.
 	// +optional
 	// +kubebuilder:validation:XIntOrString
+	// +kubebuilder:validation:MaxLength=32
 	InUse *resource.Quantity `json:"inUse,omitempty"`
 }
 

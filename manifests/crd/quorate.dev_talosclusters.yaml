@@ -505,6 +505,7 @@ spec:
                     - type: string
                     description: inUse is the part of that file that defragmentation
                       cannot free.
+                    maxLength: 32
                     pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
                     x-kubernetes-int-or-string: true
                   size:
@@ -514,6 +515,7 @@ spec:
                     description: |-
                       size is the size of the largest database file of any member. etcd's quota
                       applies to this size.
+                    maxLength: 32
                     pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
                     x-kubernetes-int-or-string: true
                 type: object
