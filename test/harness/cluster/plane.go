@@ -3,6 +3,8 @@ package cluster
 import (
 	"context"
 	"fmt"
+	"net"
+	"net/url"
 	"os"
 	"path/filepath"
 	"strings"
@@ -11,6 +13,8 @@ import (
 
 	"k8s.io/client-go/kubernetes"
 	"sigs.k8s.io/controller-runtime/pkg/envtest"
+
+	"github.com/quorate/quorate/test/harness/process"
 )
 
 // processTimeout bounds the start and the end of one process. Three seconds
@@ -50,7 +54,12 @@ func (c *Cluster) etcd() (*envtest.Etcd, error) {
 	if err != nil {
 		return nil, err
 	}
+	address, err := process.ReserveAddress()
+	if err != nil {
+		return nil, err
+	}
 	return &envtest.Etcd{
+		URL:  &url.URL{Scheme: "http", Host: address},
 		Path: path, DataDir: filepath.Join(c.Dir, "etcd"), Out: log, Err: log,
 		StartTimeout: processTimeout, StopTimeout: processTimeout,
 	}, nil
@@ -68,6 +77,13 @@ func (c *Cluster) apiServer(options Options) (*envtest.APIServer, error) {
 	server := &envtest.APIServer{
 		Path: path, CertDir: filepath.Join(c.Dir, "certs"), Out: log, Err: log,
 		StartTimeout: processTimeout, StopTimeout: processTimeout,
+	}
+	address, err := process.ReserveAddress()
+	if err != nil {
+		return nil, err
+	}
+	if server.Address, server.Port, err = net.SplitHostPort(address); err != nil {
+		return nil, err
 	}
 	if err := c.authorize(server); err != nil {
 		return nil, err

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"os"
 	"path/filepath"
 
@@ -21,6 +20,7 @@ import (
 
 	"github.com/quorate/quorate/manifests"
 	"github.com/quorate/quorate/test/harness/cluster"
+	"github.com/quorate/quorate/test/harness/process"
 	"github.com/quorate/quorate/test/harness/product"
 )
 
@@ -116,7 +116,7 @@ func (w *World) gate(ctx context.Context, from string) error {
 	if err := yaml.UnmarshalStrict(content, c); err != nil {
 		return fmt.Errorf("read the webhook configuration: %w", err)
 	}
-	if w.webhook, err = freeAddress(); err != nil {
+	if w.webhook, err = process.ReserveAddress(); err != nil {
 		return err
 	}
 	for i := range c.Webhooks {
@@ -127,14 +127,6 @@ func (w *World) gate(ctx context.Context, from string) error {
 		return fmt.Errorf("install the webhook configuration: %w", err)
 	}
 	return nil
-}
-
-func freeAddress() (string, error) {
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		return "", fmt.Errorf("find a free port: %w", err)
-	}
-	return listener.Addr().String(), listener.Close()
 }
 
 // apply creates the objects of a file.

@@ -39,7 +39,7 @@ func (w *World) startOutside(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	if o.probes, err = freeAddress(); err != nil {
+	if o.probes, err = process.ReserveAddress(); err != nil {
 		return err
 	}
 	jobs := filepath.Join(w.Talos.Dir, "manager")

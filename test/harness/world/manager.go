@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -28,26 +27,13 @@ type Manager struct {
 	log     string
 }
 
-// freeAddress is one that nobody listens at just now.
-func freeAddress() (string, error) {
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		return "", fmt.Errorf("find a free port: %w", err)
-	}
-	address := listener.Addr().String()
-	if err := listener.Close(); err != nil {
-		return "", fmt.Errorf("find a free port: %w", err)
-	}
-	return address, nil
-}
-
 // StartManager starts one replica more, with flags besides those of the world's
 // options, and waits until it is ready. It is not among the webhook's backends
 // before SetManagers says so.
 func (w *World) StartManager(ctx context.Context, name string, flags ...string) (*Manager, error) {
 	m := &Manager{Name: name, log: filepath.Join(w.Dir, "logs", name+".log")}
 	for _, address := range []*string{&m.Webhook, &m.Probes, &m.Metrics} {
-		free, err := freeAddress()
+		free, err := process.ReserveAddress()
 		if err != nil {
 			return nil, err
 		}
