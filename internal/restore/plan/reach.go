@@ -124,8 +124,11 @@ func (r *Reach) Survey(ctx context.Context) (found Survey, _ error) {
 			found.Unfit, errs[i] = append(found.Unfit, restoring.Silent{Machine: n.Machine, Why: errs[i].Error()}), nil
 		}
 	}
+	if err := cmp.Or(errs...); err != nil || len(found.Unfit) > 0 {
+		return found, err // As in the controller, the endpoint is checked only if every node was described.
+	}
 	found.DeadEndpoint = restore.DeadEndpoint(ctx, nodes)
-	return found, cmp.Or(errs...)
+	return found, nil
 }
 
 func (r *Reach) describe(ctx context.Context, m *v1alpha1.TalosMachine) (restore.Node, error) {

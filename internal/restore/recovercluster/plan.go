@@ -41,7 +41,10 @@ func (r *Recovery) planNew(ctx context.Context) (*Plan, error) {
 	if err := p.leaveOut(r.Without, seen); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrBlocked, err)
 	}
-	if err := cmp.Or(seen.checkWipeable(p.nodes), p.compare(), p.checkEndpoint(restore.DeadEndpoint(ctx, p.nodes))); err != nil {
+	if err := cmp.Or(seen.checkWipeable(p.nodes), p.compare()); err != nil {
+		return nil, err
+	}
+	if err := p.checkEndpoint(restore.DeadEndpoint(ctx, p.nodes)); err != nil {
 		return nil, err
 	}
 	target := restoring.FirstFound(p.nodes)
