@@ -79,15 +79,20 @@ func NextToDefragment(members []Member, quota int64, full bool) (Member, bool) {
 	if all := count(members); !full && (all.Margin() < 1 || all.Healthy < len(members)) {
 		return Member{}, false
 	}
-	worth := slices.DeleteFunc(slices.Clone(members), func(m Member) bool {
+	return FirstWithLeaderLast(members, func(m Member) bool {
 		rescues := full && Crowded(m.DatabaseSize, quota) && !Crowded(m.DatabaseInUse, quota)
-		return !m.Healthy || !IsSparse(m, quota) && !rescues
+		return m.Healthy && (IsSparse(m, quota) || rescues)
 	})
-	if len(worth) == 0 {
+}
+
+// FirstWithLeaderLast returns the matching follower with the lowest ID, or else the leader if it matches.
+func FirstWithLeaderLast(members []Member, matches func(Member) bool) (Member, bool) {
+	found := slices.DeleteFunc(slices.Clone(members), func(m Member) bool { return !matches(m) })
+	if len(found) == 0 {
 		return Member{}, false
 	}
-	slices.SortFunc(worth, func(a, b Member) int { return cmp.Compare(a.ID, b.ID) })
-	return worth[max(0, slices.IndexFunc(worth, func(m Member) bool { return !m.Leader }))], true
+	slices.SortFunc(found, func(a, b Member) int { return cmp.Compare(a.ID, b.ID) })
+	return found[max(0, slices.IndexFunc(found, func(m Member) bool { return !m.Leader }))], true
 }
 
 // growthWindow is longer than the usual retention, so that each window has a compaction in it.

@@ -40,7 +40,7 @@ func OutsideEndpoints(nodes []Node) (out [][]string) {
 	return out
 }
 
-// ChangeEndpoint is the way out of a cluster endpoint that leads nowhere.
+// ChangeEndpoint tells the user how to fix an unreachable cluster endpoint.
 const ChangeEndpoint = "Point cluster.controlPlane.endpoint to a control plane node in the Talos configuration of every node, or enable cluster discovery."
 
 func (p Prospect) deadEndpoint() []Block {

@@ -27,6 +27,11 @@ func Cut(text string, most int) string {
 	return strings.ToValidUTF8(text[:most], "")
 }
 
+// Request returns an annotation that requests work, shortened to the length of the status fields that record it.
+func Request(object metav1.Object, annotation string) string {
+	return Cut(object.GetAnnotations()[annotation], 253)
+}
+
 // OneLine is an error's text in one line, without a full stop.
 func OneLine(err error) string {
 	return strings.TrimSuffix(strings.Join(strings.Fields(err.Error()), " "), ".")

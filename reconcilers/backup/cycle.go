@@ -144,11 +144,8 @@ func (c *backupCycle) readCatalog(ctx context.Context) error {
 	return nil
 }
 
-// maxRequest is what the API takes of an echo, in bytes.
-const maxRequest = 253
-
 func (c *backupCycle) request() string {
-	return conditions.Cut(c.backup.GetAnnotations()[v1alpha1.AnnotationBackupRequested], maxRequest)
+	return conditions.Request(c.backup, v1alpha1.AnnotationBackupRequested)
 }
 
 // recallAnswer finds the snapshot for a request that the status does not know to be answered. That status was

@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -36,8 +35,6 @@ const (
 	defragmentTimeout = 3 * time.Minute
 	// fullBackoff keeps a database that is full of live keys from being defragmented without end.
 	fullBackoff = 30 * time.Minute
-	// maxRequest is the length of status.defragmentation.observedRequest.
-	maxRequest = 253
 )
 
 func isRunning(d v1alpha1.DefragmentationStatus) bool {
@@ -45,7 +42,7 @@ func isRunning(d v1alpha1.DefragmentationStatus) bool {
 }
 
 func requestOf(cluster *v1alpha1.TalosCluster) string {
-	return conditions.Cut(cluster.Annotations[v1alpha1.AnnotationDefragmentRequested], maxRequest)
+	return conditions.Request(cluster, v1alpha1.AnnotationDefragmentRequested)
 }
 
 // isDefragmentationDue reports whether a defragmentation is running or should start. A schedule also
@@ -67,12 +64,7 @@ func isDefragmentationDue(cluster *v1alpha1.TalosCluster, now time.Time) (bool, 
 
 // nextToDefragment returns the followers that are not done, and then the leader.
 func nextToDefragment(members []guard.Member, done []v1alpha1.HexID) (guard.Member, bool) {
-	left := slices.DeleteFunc(slices.Clone(members), func(m guard.Member) bool { return slices.Contains(done, etcd.FormatID(m.ID)) })
-	if len(left) == 0 {
-		return guard.Member{}, false
-	}
-	slices.SortFunc(left, func(a, b guard.Member) int { return cmp.Compare(a.ID, b.ID) })
-	return left[max(0, slices.IndexFunc(left, func(m guard.Member) bool { return !m.Leader }))], true
+	return guard.FirstWithLeaderLast(members, func(m guard.Member) bool { return !slices.Contains(done, etcd.FormatID(m.ID)) })
 }
 
 // planDefragmentation records when the schedule is next due, and why a due defragmentation waits.

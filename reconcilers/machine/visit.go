@@ -204,11 +204,8 @@ func (c *machineCycle) status(ctx context.Context) error {
 // echo says which request to look was followed. It comes with the last write of a
 // cycle, so that one that was cut short has followed none.
 func (c *machineCycle) echo() {
-	c.machine.Status.ObservedReconcileRequest = conditions.Cut(c.machine.Annotations[v1alpha1.AnnotationReconcileRequested], maxRequest)
+	c.machine.Status.ObservedReconcileRequest = conditions.Request(c.machine, v1alpha1.AnnotationReconcileRequested)
 }
-
-// maxRequest is what status.observedReconcileRequest may have.
-const maxRequest = 253
 
 // stagedMessage is what RebootRequired says. Talos tells apart what it stored and what it
 // runs with, and not why they differ.
