@@ -33,8 +33,10 @@ linters:
     - wastedassign
   exclusions:
     rules:
-      - {linters: [forbidigo], path-except: ^reconcilers/etcd/}
-      - {linters: [forbidigo], path: '^reconcilers/etcd/internal/act/|_test\.go$'}
+      - {linters: [forbidigo], text: destructive calls, path-except: ^reconcilers/etcd/}
+      - {linters: [forbidigo], text: destructive calls, path: ^reconcilers/etcd/internal/act/}
+      - {linters: [forbidigo], text: NewHTTPClient, path: '^(test|release)/|^internal/dial/http\.go$'}
+      - {linters: [forbidigo], path: '_test\.go$'}
   settings:
     depguard:
       rules:
@@ -48,6 +50,8 @@ linters:
       forbid:
         - pattern: \.(Delete|DeleteAllOf|DeleteCollection|SubResource|Evict(V1)?|Remove|MemberRemove|MoveLeader)$
           msg: destructive calls of the Etcd controller go through internal/act
+        - pattern: ^http\.(Client|Transport|DefaultClient|DefaultTransport|Get|Head|Post|PostForm)$
+          msg: dial.NewHTTPClient limits headers and follows no redirect
     errcheck:
       # Nothing is lost, and nobody could be told.
       exclude-functions:

@@ -120,7 +120,7 @@ func TestOldEntriesAreTold(t *testing.T) {
 	}
 	older := httptest.NewServer(http.NotFoundHandler())
 	defer older.Close()
-	if got, err := AskOldEntries(t.Context(), older.Client(), older.Listener.Addr().String()); err == nil || !strings.HasSuffix(err.Error(), "returned 404 Not Found: its member has not started, or the agent is an older version") {
+	if got, err := AskOldEntries(t.Context(), older.Client(), older.Listener.Addr().String()); err == nil || !strings.HasSuffix(err.Error(), "returned HTTP status 404: its member has not started, or the agent is an older version") {
 		t.Errorf("an agent that does not know the question: %q, %v", got, err)
 	}
 }

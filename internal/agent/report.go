@@ -144,7 +144,7 @@ func askAgent(ctx context.Context, client *http.Client, address, path string, an
 	}
 	defer response.Body.Close()
 	if response.StatusCode != http.StatusOK {
-		return fmt.Errorf("the agent at %s returned %s: its member has not started, or the agent is an older version", address, response.Status)
+		return fmt.Errorf("the agent at %s returned HTTP status %d: its member has not started, or the agent is an older version", address, response.StatusCode)
 	}
 	if err := json.NewDecoder(io.LimitReader(response.Body, longestAnswer)).Decode(answer); err != nil {
 		return fmt.Errorf("read the agent's response: %w", err)

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"os"
 	"strings"
@@ -132,11 +131,8 @@ func (e *Elsewhere) reach(b *talos.Bundle, endpoint string) (*Kubernetes, error)
 	}
 	// Not by the fields of rest.Config: client-go keeps a connection for each certificate
 	// for ever, and these last for an hour.
-	web := &http.Client{Timeout: kubernetesTimeout, Transport: bounded{&http.Transport{
-		DialContext:     netdial.Fenced(net.Dialer{Timeout: kubernetesTimeout}).DialContext,
-		TLSClientConfig: config, ForceAttemptHTTP2: true, TLSHandshakeTimeout: kubernetesTimeout, IdleConnTimeout: time.Minute,
-		MaxResponseHeaderBytes: netdial.MaxHeader,
-	}}}
+	web := netdial.NewHTTPClient(netdial.HTTPOptions{TLS: config, ConnectTimeout: kubernetesTimeout, IdleTimeout: time.Minute})
+	web.Timeout, web.Transport = kubernetesTimeout, bounded{web.Transport}
 	to := &rest.Config{Host: endpoint, UserAgent: "quorate", ContentConfig: rest.ContentConfig{ContentType: runtime.ContentTypeJSON, AcceptContentTypes: runtime.ContentTypeJSON}}
 	reader, err := client.New(to, client.Options{HTTPClient: web, Scheme: e.scheme, Mapper: nodesAlone()})
 	if err != nil {

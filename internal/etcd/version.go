@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 
 	"github.com/quorate/quorate/internal/dial"
@@ -36,11 +35,7 @@ func (c *Client) versionAt(ctx context.Context, url string) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("request the cluster version: %w", err)
 	}
-	transport := &http.Transport{
-		DialContext:     func(ctx context.Context, _, address string) (net.Conn, error) { return c.dialer.Dial(ctx, address) },
-		TLSClientConfig: c.options.TLS.Clone(), DisableKeepAlives: true, MaxResponseHeaderBytes: dial.MaxHeader,
-	}
-	client := &http.Client{Transport: transport, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
+	client := dial.NewHTTPClient(dial.HTTPOptions{Dialer: c.dialer, TLS: c.options.TLS})
 	response, err := client.Do(request)
 	if err != nil {
 		return "", fmt.Errorf("request the cluster version: %w", err)

@@ -6,7 +6,6 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
-	"net"
 	"net/http"
 	"net/url"
 	"strings"
@@ -150,16 +149,9 @@ func (o Options) client() (*patient, error) {
 			return nil, fmt.Errorf("%w: the CA is not a PEM certificate", ErrSettings)
 		}
 	}
-	return &patient{timeout: o.Timeout, client: &http.Client{
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-		Transport: &http.Transport{
-			Proxy:               proxy,
-			DialContext:         dial.Fenced(net.Dialer{Timeout: min(dialTimeout, o.Timeout)}).DialContext,
-			TLSClientConfig:     &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12},
-			TLSHandshakeTimeout: min(dialTimeout, o.Timeout),
-			IdleConnTimeout:     idleTimeout, MaxIdleConnsPerHost: 4, ForceAttemptHTTP2: true, DisableCompression: true, MaxResponseHeaderBytes: dial.MaxHeader,
-		},
-	}}, nil
+	return &patient{timeout: o.Timeout, client: dial.NewHTTPClient(dial.HTTPOptions{
+		TLS: &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12}, Proxy: proxy, ConnectTimeout: min(dialTimeout, o.Timeout), IdleTimeout: idleTimeout,
+	})}, nil
 }
 
 // proxy is that of the environment. It would connect to any address.

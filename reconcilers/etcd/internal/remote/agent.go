@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"math"
 	"net"
-	"net/http"
 	"strconv"
 	"time"
 
@@ -76,13 +75,10 @@ func (c *Client) agentAddress(ordinal int) string {
 	return net.JoinHostPort(c.State.Names.Host(c.State.Names.Pod(ordinal)), strconv.Itoa(render.AgentPort))
 }
 
-func (c *Client) agentClient() *http.Client {
+func (c *Client) agentClient() *dial.HTTPClient {
+	client := dial.NewHTTPClient(dial.HTTPOptions{Dialer: &dial.Dialer{Known: podAddresses(c.State)}})
 	if c.Agents != nil {
-		return &http.Client{Transport: c.Agents}
+		client.Transport = c.Agents
 	}
-	dialer := &dial.Dialer{Known: podAddresses(c.State)}
-	return &http.Client{Transport: &http.Transport{
-		DialContext:       func(ctx context.Context, _, address string) (net.Conn, error) { return dialer.Dial(ctx, address) },
-		DisableKeepAlives: true,
-	}}
+	return client
 }
