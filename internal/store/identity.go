@@ -13,6 +13,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/config"
 	"github.com/aws/aws-sdk-go-v2/credentials"
 	"github.com/aws/smithy-go/logging"
+	"k8s.io/apimachinery/pkg/util/validation"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/dial"
@@ -97,19 +98,30 @@ func (o Options) credentials() aws.CredentialsProvider {
 	return aws.CredentialsProviderFunc(func(ctx context.Context) (aws.Credentials, error) {
 		ctx, cancel := context.WithTimeout(ctx, o.Timeout)
 		defer cancel()
-		found, err := cloudIdentity(ctx, o.Region)
+		region := identityRegion(o.Region)
+		found, err := cloudIdentity(ctx, region)
 		if err != nil {
-			identities.Delete(o.Region) // the provider may be waiting for an answer that never comes
+			identities.Delete(region) // the provider may be waiting for an answer that never comes
 			return found, noIdentity{dial.Fault(err)}
 		}
 		return found, nil
 	})
 }
 
+// identityRegion returns a backup's region if it is a single DNS label. The region becomes part of the
+// host that receives this process's web identity token.
+func identityRegion(region string) string {
+	if len(validation.IsDNS1123Label(region)) > 0 {
+		return "us-east-1"
+	}
+	return region
+}
+
+// cloudIdentity uses the region only if the process has none of its own.
 func cloudIdentity(ctx context.Context, region string) (aws.Credentials, error) {
 	provider, ok := identities.Load(region)
 	if !ok {
-		c, err := config.LoadDefaultConfig(ctx, config.WithRegion(region), config.WithLogger(logging.Nop{}),
+		c, err := config.LoadDefaultConfig(ctx, config.WithDefaultRegion(region), config.WithLogger(logging.Nop{}),
 			config.WithCredentialsCacheOptions(func(o *aws.CredentialsCacheOptions) { o.ExpiryWindow = renewBefore }))
 		if err != nil {
 			return aws.Credentials{}, err
