@@ -53,6 +53,9 @@ func (s *sparing) room(more int64) error {
 	return fits(s.dir, more, free)
 }
 
+// HasRoom reports whether Sparing could write so many more bytes into a directory.
+func HasRoom(dir string, more int64) bool { return (&sparing{dir: dir}).room(more) == nil }
+
 func fits(dir string, more int64, free uint64) error {
 	if free >= spared+uint64(more) {
 		return nil

@@ -1,7 +1,6 @@
 package snapshot
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -84,16 +83,16 @@ func (c *child) death() error {
 const maxHead = 8 << 10
 
 // head keeps the beginning of what is written to it: a crash begins with its reason.
-type head struct{ bytes.Buffer }
+type head struct{ kept []byte }
 
 func (h *head) Write(p []byte) (int, error) {
-	h.Buffer.Write(p[:min(len(p), maxHead-h.Len())])
+	h.kept = append(h.kept, p[:min(len(p), maxHead-len(h.kept))]...)
 	return len(p), nil
 }
 
 // crash is its first line, which is the reason of a Go program.
 func (h *head) crash() string {
-	line, _, _ := strings.Cut(strings.TrimSpace(h.String()), "\n")
+	line, _, _ := strings.Cut(strings.TrimSpace(string(h.kept)), "\n")
 	if line == "" {
 		return "no output"
 	}

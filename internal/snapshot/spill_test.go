@@ -27,7 +27,7 @@ func TestSpillLeavesNothing(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, spillPrefix+"dead"), []byte("plain"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	path, erase, err := Spill(dir, 5, func(w io.Writer) error {
+	path, erase, err := Spill(t.Context(), dir, 5, func(w io.Writer) error {
 		_, err := io.WriteString(w, "plain")
 		return err
 	})
@@ -37,7 +37,7 @@ func TestSpillLeavesNothing(t *testing.T) {
 	if content, err := os.ReadFile(path); err != nil || string(content) != "plain" {
 		t.Errorf("%s has %q, %v", path, content, err)
 	}
-	if _, other, err := Spill(dir, 0, func(io.Writer) error { return nil }); err != nil || other() != nil {
+	if _, other, err := Spill(t.Context(), dir, 0, func(io.Writer) error { return nil }); err != nil || other() != nil {
 		t.Errorf("a second one: %v", err)
 	}
 	left := files(t, dir)
@@ -50,39 +50,29 @@ func TestSpillLeavesNothing(t *testing.T) {
 	if err := erase(); err != nil {
 		t.Error(err)
 	}
-	if left := files(t, dir); len(left) > 0 || spilled.Load() != 0 {
-		t.Errorf("afterwards there is %v, and %d bytes are counted", left, spilled.Load())
+	if left := files(t, dir); len(left) > 0 {
+		t.Errorf("afterwards there is %v", left)
 	}
 }
 
 func TestSpillFails(t *testing.T) {
 	dir := t.TempDir()
-	if _, _, err := Spill(dir, 0, func(io.Writer) error { return ErrChecksum }); !errors.Is(err, ErrChecksum) || err.Error() != ErrChecksum.Error() {
+	if _, _, err := Spill(t.Context(), dir, 0, func(io.Writer) error { return ErrChecksum }); !errors.Is(err, ErrChecksum) || err.Error() != ErrChecksum.Error() {
 		t.Errorf("what filling fails with is %v", err)
 	}
 	if left := files(t, dir); len(left) > 0 {
 		t.Errorf("it leaves %v", left)
 	}
-	if _, _, err := Spill(dir+"/none", 0, func(io.Writer) error { return nil }); !errors.Is(err, ErrWorker) {
+	if _, _, err := Spill(t.Context(), dir+"/none", 0, func(io.Writer) error { return nil }); !errors.Is(err, ErrWorker) {
 		t.Errorf("without a folder: %v", err)
 	}
 }
 
-// A snapshot is bounded, and so are all that are there at once.
 func TestSpillIsBounded(t *testing.T) {
 	dir := t.TempDir()
 	none := func(io.Writer) error { return errors.New("nothing is to be written") }
-	if _, _, err := Spill(dir, MaxSize+1, none); !errors.Is(err, disk.ErrLarge) || errors.Is(err, ErrWorker) {
+	if _, _, err := Spill(t.Context(), dir, MaxSize+1, none); !errors.Is(err, disk.ErrLarge) || errors.Is(err, ErrWorker) {
 		t.Errorf("too large: %v", err)
-	}
-	spilled.Store(maxSpilled - 4)
-	defer spilled.Store(0)
-	_, _, err := Spill(dir, 0, func(w io.Writer) error {
-		_, err := io.WriteString(w, "plain")
-		return err
-	})
-	if !errors.Is(err, ErrWorker) || spilled.Load() != maxSpilled-4 {
-		t.Errorf("beside others: %v, and %d bytes are counted", err, spilled.Load())
 	}
 	if left := files(t, dir); len(left) > 0 {
 		t.Errorf("it leaves %v", left)

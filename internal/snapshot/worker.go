@@ -120,6 +120,11 @@ func (w *Worker) ask(ctx context.Context, job Job, into any) error {
 
 // run has a child do a job, and hands over its frames until take wants no more.
 func (w *Worker) run(ctx context.Context, job Job, take func(FrameKind, []byte) bool) error {
+	release, err := shareOf(ctx).awaitChild(ctx)
+	if err != nil {
+		return err
+	}
+	defer release()
 	job.Limits = w.Limits.orDefaults()
 	limited, cancel := context.WithTimeoutCause(ctx, job.Limits.Time, errOverdue)
 	defer cancel()

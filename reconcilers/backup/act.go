@@ -114,5 +114,16 @@ func (c *backupCycle) takeSnapshot(ctx context.Context) (snapshot.Meta, error) {
 		Store: c.store, Key: c.keys.Key, Inspector: c.Inspector, Scratch: c.Scratch, Now: c.Clock.Now,
 		Earlier: c.seen.earlier(now), WithoutQuorum: c.undoOf != "",
 	}
-	return taking.Take(ctx, meta, from)
+	pool := snapshot.Etcds
+	if kindOf(c.backup) == talosKind {
+		if pool = snapshot.Talos; c.undoOf != "" {
+			return taking.Take(ctx, meta, from) // A restore waits for no backup.
+		}
+	}
+	ctx, done := snapshot.WithShare(ctx, pool, c.backup.GetNamespace())
+	defer done()
+	if meta, err = taking.Take(ctx, meta, from); err != nil && errors.Is(context.Cause(ctx), snapshot.ErrRestoreNeedsRoom) {
+		err = snapshot.ErrRestoreNeedsRoom
+	}
+	return meta, err
 }

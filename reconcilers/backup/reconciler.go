@@ -49,6 +49,8 @@ type Reconciler struct {
 	Inspector stored.Inspector
 	// Etcds reaches what EtcdBackups need. If it is nil, only TalosEtcdBackups are followed.
 	Etcds Etcds
+	// WithoutTalos leaves TalosEtcdBackups alone.
+	WithoutTalos bool
 	// Scratch is a folder with room for a snapshot in plain for each cluster, which is
 	// there while it is opened; empty for the system's.
 	Scratch string
@@ -149,17 +151,22 @@ func (t *turns) tryLock(cluster turn) func() {
 }
 
 // The workers are few, since each may have a snapshot in plain in the scratch folder.
-var workers = cycle.Workers{All: 6, PerNamespace: 4, FirstRetry: time.Second, LastRetry: time.Minute}
+var workers = cycle.Workers{All: 6, PerNamespace: 2, FirstRetry: time.Second, LastRetry: time.Minute}
 
 // Setup lets the manager run the reconciler. Its own writes of the status do not wake
 // it.
 func (r *Reconciler) Setup(m ctrl.Manager) error {
 	edited := builder.WithPredicates(predicate.Or(predicate.GenerationChangedPredicate{}, predicate.AnnotationChangedPredicate{}))
-	b := ctrl.NewControllerManagedBy(m).Named(talosKind).For(&v1alpha1.TalosEtcdBackup{}, edited)
-	if err := workers.Complete(b, r, "TalosEtcdBackups"); err != nil || r.Etcds == nil {
-		return err
+	if !r.WithoutTalos {
+		b := ctrl.NewControllerManagedBy(m).Named(talosKind).For(&v1alpha1.TalosEtcdBackup{}, edited)
+		if err := workers.Complete(b, r, "TalosEtcdBackups"); err != nil {
+			return err
+		}
 	}
-	b = ctrl.NewControllerManagedBy(m).Named(etcdKind).For(&v1alpha1.EtcdBackup{}, edited).
+	if r.Etcds == nil {
+		return nil
+	}
+	b := ctrl.NewControllerManagedBy(m).Named(etcdKind).For(&v1alpha1.EtcdBackup{}, edited).
 		Watches(&v1alpha1.Etcd{}, handler.EnqueueRequestsFromMapFunc(r.backupsOf), builder.WithPredicates(predicate.Funcs{UpdateFunc: concernsBackups}))
 	return workers.Complete(b, reconcile.Func(func(ctx context.Context, request reconcile.Request) (reconcile.Result, error) {
 		return r.reconcile(ctx, request, &v1alpha1.EtcdBackup{})

@@ -3,6 +3,7 @@ package restore
 import (
 	"context"
 	"fmt"
+	"path/filepath"
 	"strings"
 	"time"
 
@@ -92,6 +93,8 @@ func (p *Preparer) Prepare(ctx context.Context, o Order, check func(context.Cont
 	if err := w.checkCluster(ctx); err != nil {
 		return nil, err
 	}
+	// The snapshot, its resealed copy and that copy's scratch files exist at the same time.
+	defer snapshot.MakeRoom(ctx, filepath.Dir(folder.SnapshotPath()), 3*min(w.meta.PlainSize, snapshot.MaxSize))()
 	all := prepare.Preparation{
 		Orderer: w, Store: o.Store, Key: w.secrets.Key, Folder: folder, Worker: p.Worker, Log: p.Log, Now: p.Clock.Now,
 		Meta: w.meta, Version: p.Version, Hold: p.Hold,

@@ -86,15 +86,25 @@ func StoreAt(live client.Reader, resolve func(ctx context.Context, host string) 
 		if s := serviceName(at.Hostname()); s != "" {
 			return "Service " + s, nil
 		}
-		var services corev1.ServiceList
-		if err := live.List(ctx, &services); err != nil {
-			return "", fmt.Errorf("list the Services: %w", err)
+		found := addresses(ctx, at.Hostname(), resolve)
+		// Every namespace can make its Services large, so only a few are in memory at a time.
+		for next := ""; ; {
+			var services corev1.ServiceList
+			if err := live.List(ctx, &services, client.Limit(50), client.Continue(next)); err != nil {
+				return "", fmt.Errorf("list the Services: %w", err)
+			}
+			if holder := holderOf(found, services.Items, nil); holder != "" {
+				return holder, nil
+			}
+			if next = services.Continue; next == "" {
+				break
+			}
 		}
 		var nodes corev1.NodeList
 		if err := live.List(ctx, &nodes); err != nil {
 			return "", fmt.Errorf("list the Nodes: %w", err)
 		}
-		return holderOf(addresses(ctx, at.Hostname(), resolve), services.Items, nodes.Items), nil
+		return holderOf(found, nil, nodes.Items), nil
 	}
 }
 

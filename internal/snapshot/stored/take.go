@@ -133,7 +133,7 @@ func (t Taking) describe(ctx context.Context, meta snapshot.Meta) (snapshot.Meta
 // stream has a source's snapshot on this disk, encrypted, before it stores it. As long as a
 // snapshot is read, etcd keeps all that it has, and its database grows by what is written.
 func (t Taking) stream(ctx context.Context, s Source, name string) (sealed snapshot.Sealed, err error) {
-	path, erase, err := snapshot.Spill(t.Scratch, 0, func(w io.Writer) (err error) {
+	path, erase, err := snapshot.Spill(ctx, t.Scratch, 0, func(w io.Writer) (err error) {
 		sealed, err = t.receive(ctx, s, w)
 		return err
 	})
@@ -217,7 +217,7 @@ func Plain(ctx context.Context, s store.Store, key *snapshot.Key, scratch, name 
 		return "", nil, err
 	}
 	// Encryption adds to a snapshot, so that it is smaller than its object.
-	return snapshot.Spill(scratch, info.Size, func(w io.Writer) error {
+	return snapshot.Spill(ctx, scratch, info.Size, func(w io.Writer) error {
 		_, err := io.Copy(w, plain)
 		return err
 	})

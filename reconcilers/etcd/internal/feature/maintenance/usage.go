@@ -40,6 +40,9 @@ func (r *Reconciler) RecordSpace(context.Context) error {
 
 // describeContents says in a sentence which key prefixes take the most space.
 func (r *Reconciler) describeContents(ctx context.Context) string {
+	if r.Worker == nil {
+		return fmt.Sprintf("The quota is %s.", formatBytes(desired.Quota(r.State)))
+	}
 	largest, err := r.largestPrefixes(ctx)
 	if err != nil {
 		r.Out.Log.Info("cannot analyze the database", "why", err.Error())
@@ -54,11 +57,10 @@ func (r *Reconciler) describeContents(ctx context.Context) string {
 
 // largestPrefixes takes its own snapshot, because a backup may be missing or older than the keys in question.
 func (r *Reconciler) largestPrefixes(ctx context.Context) (_ []snapshot.Usage, err error) {
-	if r.Worker == nil {
-		return nil, errors.ErrUnsupported
-	}
 	ctx, cancel := context.WithTimeout(ctx, analyzeTimeout)
 	defer cancel()
+	ctx, done := snapshot.WithShare(ctx, snapshot.Etcds, r.State.Etcd.Namespace)
+	defer done()
 	m := largestMember(r.State)
 	o, err := r.Remote.Options(ctx, r.State.View.ClientURLs[m.ID]...)
 	if err != nil {
@@ -69,7 +71,7 @@ func (r *Reconciler) largestPrefixes(ctx context.Context) (_ []snapshot.Usage, e
 		return nil, err
 	}
 	defer stream.Close()
-	path, erase, err := snapshot.Spill("", m.DatabaseSize, func(w io.Writer) error {
+	path, erase, err := snapshot.Spill(ctx, "", m.DatabaseSize, func(w io.Writer) error {
 		_, err := io.Copy(w, stream)
 		return err
 	})

@@ -1,0 +1,157 @@
+package snapshot
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+
+	"golang.org/x/sync/semaphore"
+
+	"github.com/quorate/quorate/internal/disk"
+)
+
+// Pool is the scratch space and the worker processes that one kind of cluster may use in the manager.
+// A namespace gets at most half of a pool's space, and one of its processes.
+type Pool struct {
+	children *semaphore.Weighted
+
+	// The fields below are guarded by sharing.
+	bytes      int64
+	namespaces map[string]*usage
+}
+
+// Etcds and Talos have separate pools, so that no editor of a namespace can hold up the backups of a control plane.
+var (
+	Etcds = &Pool{children: semaphore.NewWeighted(2), namespaces: map[string]*usage{}}
+	Talos = &Pool{children: semaphore.NewWeighted(1), namespaces: map[string]*usage{}}
+)
+
+// poolSize is in bytes. The chart's scratch volume has room for both pools.
+const poolSize = 2 * MaxSize
+
+// ErrRestoreNeedsRoom is the cause of a share's context that MakeRoom has canceled.
+var ErrRestoreNeedsRoom = errors.New("a Talos restore needs the manager's disk space")
+
+var (
+	sharing sync.Mutex
+	// restoreRoom is the free disk space that Etcds must leave for restores, in bytes.
+	restoreRoom int64
+)
+
+// usage is what one namespace has of a pool.
+type usage struct {
+	bytes  int64
+	child  *semaphore.Weighted
+	shares []*share
+}
+
+// share is one piece of work. A nil share has no limits.
+type share struct {
+	pool   *Pool
+	usage  *usage
+	cancel context.CancelCauseFunc
+	ended  chan struct{}
+}
+
+type shareKey struct{}
+
+// WithShare limits the files of Spill and the processes of a Worker under the returned context to
+// a namespace's share of a pool. Call done after the files have been erased.
+func WithShare(ctx context.Context, pool *Pool, namespace string) (_ context.Context, done func()) {
+	sharing.Lock()
+	defer sharing.Unlock()
+	if pool.namespaces[namespace] == nil {
+		pool.namespaces[namespace] = &usage{child: semaphore.NewWeighted(1)}
+	}
+	ctx, cancel := context.WithCancelCause(ctx)
+	s := &share{pool: pool, usage: pool.namespaces[namespace], cancel: cancel, ended: make(chan struct{})}
+	s.usage.shares = append(s.usage.shares, s)
+	return context.WithValue(ctx, shareKey{}, s), func() {
+		sharing.Lock()
+		defer sharing.Unlock()
+		cancel(nil)
+		close(s.ended)
+		if s.usage.shares = slices.DeleteFunc(s.usage.shares, func(other *share) bool { return other == s }); len(s.usage.shares) == 0 {
+			delete(pool.namespaces, namespace)
+		}
+	}
+}
+
+func shareOf(ctx context.Context) *share {
+	s, _ := ctx.Value(shareKey{}).(*share)
+	return s
+}
+
+// awaitChild waits until the share may start a process. A namespace queues for the pool with one
+// piece of work at a time, so the namespaces take turns.
+func (s *share) awaitChild(ctx context.Context) (release func(), _ error) {
+	if s == nil {
+		return func() {}, nil
+	}
+	if err := s.usage.child.Acquire(ctx, 1); err != nil {
+		return nil, err
+	}
+	if err := s.pool.children.Acquire(ctx, 1); err != nil {
+		s.usage.child.Release(1)
+		return nil, err
+	}
+	return func() { s.pool.children.Release(1); s.usage.child.Release(1) }, nil
+}
+
+// takeDisk counts more bytes in dir towards the share.
+func (s *share) takeDisk(dir string, bytes int64) error {
+	if s == nil {
+		return nil
+	}
+	sharing.Lock()
+	defer sharing.Unlock()
+	switch {
+	case s.usage.bytes+bytes > poolSize/2:
+		return fmt.Errorf("the snapshots of this namespace need more than its %d GiB of the manager's scratch space at the same time", poolSize/2>>30)
+	case s.pool.bytes+bytes > poolSize:
+		return fmt.Errorf("the snapshots of other namespaces are using the manager's %d GiB of scratch space", poolSize>>30)
+	case s.pool == Etcds && restoreRoom > 0 && !disk.HasRoom(dir, restoreRoom+bytes):
+		return ErrRestoreNeedsRoom
+	}
+	s.usage.bytes += bytes
+	s.pool.bytes += bytes
+	return nil
+}
+
+func (s *share) returnDisk(bytes int64) {
+	if s != nil {
+		sharing.Lock()
+		defer sharing.Unlock()
+		s.usage.bytes -= bytes
+		s.pool.bytes -= bytes
+	}
+}
+
+// MakeRoom keeps the snapshots of Etcds from using the last bytes of dir's disk, until release is
+// called. If they already do, it cancels them and waits until their files are erased.
+func MakeRoom(ctx context.Context, dir string, bytes int64) (release func()) {
+	var canceled []*share
+	sharing.Lock()
+	if restoreRoom += bytes; !disk.HasRoom(dir, restoreRoom) {
+		for _, u := range Etcds.namespaces {
+			canceled = append(canceled, u.shares...)
+		}
+	}
+	sharing.Unlock()
+	for _, s := range canceled {
+		s.cancel(ErrRestoreNeedsRoom)
+	}
+	for _, s := range canceled {
+		select {
+		case <-s.ended:
+		case <-ctx.Done():
+		}
+	}
+	return func() {
+		sharing.Lock()
+		defer sharing.Unlock()
+		restoreRoom -= bytes
+	}
+}
