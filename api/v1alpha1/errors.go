@@ -58,6 +58,9 @@ const (
 	// ErrOrphanedResource means that objects of an earlier Etcd with the same name exist, and
 	// that the controller cannot verify which cluster they belong to.
 	ErrOrphanedResource ErrorCode = "ERR_ORPHANED_RESOURCE"
+	// ErrJoinNotAllowed means that the existing cluster belongs to an Etcd in another namespace,
+	// whose annotation quorate.dev/allow-join-from does not list this namespace.
+	ErrJoinNotAllowed ErrorCode = "ERR_JOIN_NOT_ALLOWED"
 	// ErrReconcile means that the last reconcile failed, usually on a request to the API server.
 	ErrReconcile ErrorCode = "ERR_RECONCILE"
 )

@@ -18,6 +18,14 @@ type RestoreFrom struct {
 	// +required
 	Snapshot SnapshotName `json:"snapshot"`
 
+	// sourceEtcd is the Etcd that the snapshot must have been taken from, as
+	// NAMESPACE/NAME. Set it if several Etcds share an identity, so that nobody
+	// who can write to the bucket can substitute another Etcd's snapshot.
+	// +optional
+	// +kubebuilder:validation:MaxLength=127
+	// +kubebuilder:validation:Pattern=`^[a-z0-9-]+/[a-z0-9-]+$`
+	SourceEtcd string `json:"sourceEtcd,omitempty"`
+
 	// allowOutdated restores the snapshot even if the store has newer snapshots
 	// of a later Etcd with this name. Without it, the Etcd waits in that case,
 	// because restoreFrom was probably left over from an earlier restore.

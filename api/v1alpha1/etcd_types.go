@@ -94,6 +94,35 @@ type EtcdSpec struct {
 	// refused.
 	// +optional
 	Paused bool `json:"paused,omitempty"`
+	// networkPolicy creates a NetworkPolicy that admits only the members, the
+	// manager and the listed clients to the member pods. Removing the field
+	// deletes the NetworkPolicy.
+	// +optional
+	NetworkPolicy *NetworkPolicy `json:"networkPolicy,omitempty"`
+}
+
+// NetworkPolicy restricts who can connect to the members. It requires a network
+// plugin that enforces NetworkPolicies.
+type NetworkPolicy struct {
+	// clients lists the pods that can connect to the client port.
+	// +optional
+	// +listType=atomic
+	// +kubebuilder:validation:MaxItems=32
+	Clients []NetworkClient `json:"clients,omitempty"`
+}
+
+// NetworkClient selects pods in one namespace.
+type NetworkClient struct {
+	// namespace is the namespace of the pods. Defaults to the Etcd's namespace.
+	// +optional
+	// +kubebuilder:validation:MaxLength=63
+	// +kubebuilder:validation:Pattern=`^[a-z0-9]([-a-z0-9]*[a-z0-9])?$`
+	Namespace string `json:"namespace,omitempty"`
+	// podLabels are labels that the pods must have. If it is empty, all pods of
+	// the namespace are selected.
+	// +optional
+	// +kubebuilder:validation:MaxProperties=8
+	PodLabels map[string]LabelValue `json:"podLabels,omitempty"`
 }
 
 // StorageSpec configures the persistent volume of each member.

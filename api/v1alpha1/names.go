@@ -12,6 +12,9 @@ const (
 	// not to have been removed. Such a member may start without a quorum although its agent
 	// cannot read the database or the WAL to rule out a removal.
 	AnnotationAcceptMembers = "quorate.dev/accept-members"
+	// AnnotationAllowJoinFrom on an Etcd is a comma-separated list of the other namespaces whose
+	// Etcds may join its cluster with bootstrapWithExistingCluster.
+	AnnotationAllowJoinFrom = "quorate.dev/allow-join-from"
 	// AnnotationObservedUID is set by the controller on each EtcdOperation, and has the
 	// operation's UID. A copy that a backup tool has recreated has another UID, and never runs.
 	AnnotationObservedUID = "quorate.dev/observed-uid"

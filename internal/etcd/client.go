@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/connectivity"
 
+	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/internal/dial"
 )
 
@@ -42,6 +43,9 @@ type Options struct {
 	// ClusterVersion has a view say etcd's own cluster version, which takes the leader a
 	// connection more.
 	ClusterVersion bool
+	// Locate returns the client URLs at which a member may be called, given those that it has
+	// published. If Locate is nil, the published URLs are trusted.
+	Locate func(m guard.Member, published []string) []string
 }
 
 // DefaultCallTimeout is longer than etcd's own limit (7 s), so that etcd says what

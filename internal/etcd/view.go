@@ -20,7 +20,7 @@ import (
 type View struct {
 	ClusterID uint64
 	Members   []guard.Member
-	// ClientURLs are those that each member has published, by its ID.
+	// ClientURLs has the URL at which each member has answered, by its ID.
 	ClientURLs map[uint64][]string
 	// Alarms are the names of the alarms that etcd attributes to each member.
 	Alarms map[uint64][]string
@@ -28,6 +28,8 @@ type View struct {
 	Complaints map[uint64]string
 	// Unasked is set if members count as ill whose names alone could not be looked up.
 	Unasked bool
+	// Unlocated names the members that count as unhealthy because Options.Locate has no URL for them.
+	Unlocated []string
 	// ClusterVersion is etcd's own, such as 3.6.0, as the leader has it; empty if it did
 	// not say, or was not asked.
 	ClusterVersion string
@@ -66,25 +68,33 @@ func (c *Client) View(ctx context.Context) (*View, error) {
 // examine asks all members at once.
 func (c *Client) examine(ctx context.Context, v *View, listed []*etcdserverpb.Member) []guard.Member {
 	members := make([]guard.Member, len(listed))
-	complaints, unasked := make([]string, len(listed)), make([]bool, len(listed))
+	complaints, unasked, answeredAt := make([]string, len(listed)), make([]bool, len(listed)), make([][]string, len(listed))
 	var asked sync.WaitGroup
 	var version atomic.Value // of the leader; two may think that they lead
 	for i, m := range listed {
-		v.ClientURLs[m.ID] = m.ClientURLs
 		members[i] = guard.Member{ID: m.ID, Name: m.Name, PeerURLs: m.PeerURLs, Learner: m.IsLearner, Started: len(m.ClientURLs) > 0}
 		if !members[i].Started {
 			continue
 		}
+		urls := m.ClientURLs
+		if c.options.Locate != nil {
+			urls = c.options.Locate(members[i], urls)
+		}
+		if len(urls) == 0 {
+			v.Unlocated, complaints[i] = append(v.Unlocated, members[i].Label()), "its address is unknown"
+			continue
+		}
 		corrupt := slices.Contains(v.Alarms[m.ID], etcdserverpb.AlarmType_CORRUPT.String())
 		asked.Go(func() {
-			status, err := c.status(ctx, m)
+			status, url, err := c.status(ctx, v.ClusterID, urls)
 			members[i].Healthy, complaints[i] = health(status, err, corrupt)
 			if err == nil {
+				answeredAt[i] = []string{url}
 				members[i].Version, members[i].DatabaseSize = status.Version, max(0, status.DbSize)
 				members[i].DatabaseInUse, members[i].StorageVersion = max(0, status.DbSizeInUse), status.StorageVersion
 			}
 			if members[i].Leader = err == nil && status.Leader == m.ID; members[i].Leader && c.options.ClusterVersion {
-				version.Store(c.clusterVersion(ctx, m.ClientURLs))
+				version.Store(c.clusterVersion(ctx, answeredAt[i]))
 			}
 			unasked[i] = errors.Is(err, dial.ErrNames)
 		})
@@ -93,6 +103,7 @@ func (c *Client) examine(ctx context.Context, v *View, listed []*etcdserverpb.Me
 	v.ClusterVersion, _ = version.Load().(string)
 	v.Unasked = slices.Contains(unasked, true)
 	for i, text := range complaints {
+		v.ClientURLs[members[i].ID] = answeredAt[i]
 		if text != "" {
 			v.Complaints[members[i].ID] = text
 		}
@@ -114,18 +125,19 @@ func health(status *etcdserverpb.StatusResponse, err error, corrupt bool) (bool,
 	return true, ""
 }
 
-// status asks a member by its own client URLs.
-func (c *Client) status(ctx context.Context, m *etcdserverpb.Member) (*etcdserverpb.StatusResponse, error) {
+// status returns the first answer from a member of the cluster, and the URL that gave it.
+func (c *Client) status(ctx context.Context, clusterID uint64, urls []string) (status *etcdserverpb.StatusResponse, url string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
-	var status *etcdserverpb.StatusResponse
-	var err error
-	for _, url := range m.ClientURLs {
-		if status, err = c.ask(ctx, url); err == nil {
-			return status, nil
+	for _, url := range urls {
+		if status, err = c.ask(ctx, url); err == nil && status.GetHeader().GetClusterId() != clusterID {
+			err = ErrOtherCluster
+		}
+		if err == nil {
+			return status, url, nil
 		}
 	}
-	return nil, err
+	return nil, "", err
 }
 
 func (c *Client) ask(ctx context.Context, url string) (*etcdserverpb.StatusResponse, error) {

@@ -476,6 +476,14 @@ spec:
                         maxLength: 63
                         pattern: ^etcd-[0-9]{8}T[0-9]{6}Z\.snapshot\.age$
                         type: string
+                      sourceEtcd:
+                        description: |-
+                          sourceEtcd is the Etcd that the snapshot must have been taken from, as
+                          NAMESPACE/NAME. Set it if several Etcds share an identity, so that nobody
+                          who can write to the bucket can substitute another Etcd's snapshot.
+                        maxLength: 127
+                        pattern: ^[a-z0-9-]+/[a-z0-9-]+$
+                        type: string
                     required:
                     - identityRef
                     - objectStore
@@ -501,6 +509,39 @@ spec:
                     !has(self.quota) || !has(self.quotaBackendBytes)
                       && !quantity(string(self.quota)).isLessThan(quantity('64Mi'))
                       && !quantity(string(self.quota)).isGreaterThan(quantity('16Gi'))
+              networkPolicy:
+                description: |-
+                  networkPolicy creates a NetworkPolicy that admits only the members, the
+                  manager and the listed clients to the member pods. Removing the field
+                  deletes the NetworkPolicy.
+                properties:
+                  clients:
+                    description: clients lists the pods that can connect to the client
+                      port.
+                    items:
+                      description: NetworkClient selects pods in one namespace.
+                      properties:
+                        namespace:
+                          description: namespace is the namespace of the pods. Defaults
+                            to the Etcd's namespace.
+                          maxLength: 63
+                          pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                          type: string
+                        podLabels:
+                          additionalProperties:
+                            description: LabelValue is the value of a label.
+                            maxLength: 63
+                            type: string
+                          description: |-
+                            podLabels are labels that the pods must have. If it is empty, all pods of
+                            the namespace are selected.
+                          maxProperties: 8
+                          type: object
+                      type: object
+                    maxItems: 32
+                    type: array
+                    x-kubernetes-list-type: atomic
+                type: object
               paused:
                 description: |-
                   paused stops the controller from changing the members and their objects.

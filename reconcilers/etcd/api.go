@@ -62,6 +62,9 @@ type Reconciler struct {
 	Worker *snapshot.Worker
 	// Metrics may be nil.
 	Metrics *Metrics
+	// ManagerNamespace has the manager's pods, which an Etcd's NetworkPolicy admits. If it is empty, the
+	// policy admits no manager.
+	ManagerNamespace string
 
 	// agents replaces the connections to the agents in tests.
 	agents http.RoundTripper
@@ -110,7 +113,7 @@ func NewMetrics(registry prometheus.Registerer) (*Metrics, error) {
 // leader, then the unhealthy members. It leaves out members whose data is wrong.
 func (r *Reconciler) Members(ctx context.Context, e *v1alpha1.Etcd) ([]stored.Source, error) {
 	s := r.newObserved(e, nil)
-	if err := observe.ReadPods(ctx, r.Client, s); err != nil {
+	if err := observe.ReadPods(ctx, r.cache(), s); err != nil {
 		return nil, err
 	}
 	o, err := r.newRemote(s).Options(ctx)

@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/reconcilers/cycle"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/act"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/apply"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/cached"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/feature/adoption"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/feature/integrity"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/feature/maintenance"
@@ -59,7 +60,7 @@ func (r *Reconciler) newFeatures(e *v1alpha1.Etcd) *features {
 	out := &state.Outcome{Frame: cycle.New(e, r.frameOptions(log)), Status: &e.Status, Log: log, Metrics: r.collectors()}
 
 	etcd := r.newRemote(s)
-	observer := &observe.Observer{State: s, Out: out, Cache: r.Client, Live: r.Live, Remote: etcd}
+	observer := &observe.Observer{State: s, Out: out, Cache: r.cache(), Live: r.Live, Remote: etcd}
 	applier := &apply.Applier{State: s, Client: r.Client, Live: r.Live}
 	actor := act.New(s, out, act.Clients{
 		Kubernetes: r.Client, Remote: etcd, Interlock: r.Gate,
@@ -73,7 +74,7 @@ func (r *Reconciler) newFeatures(e *v1alpha1.Etcd) *features {
 	return &features{
 		state: s, out: out, observe: observer, membership: members,
 		adoption:    &adoption.Reconciler{State: s, Out: out, Remote: etcd, Live: r.Live},
-		workload:    &workload.Reconciler{State: s, Out: out, Observe: observer, Apply: applier, Act: actor, Canary: canary},
+		workload:    &workload.Reconciler{State: s, Out: out, Observe: observer, Apply: applier, Act: actor, Canary: canary, ManagerNamespace: r.ManagerNamespace},
 		storage:     &storage.Reconciler{State: s, Out: out, Client: r.Client, Act: actor, Remover: members},
 		rollout:     &rollout.Reconciler{State: s, Out: out, Observe: observer, Act: actor, Live: r.Live},
 		integrity:   &integrity.Reconciler{State: s, Out: out, Observe: observer, Remote: etcd, Act: actor},
@@ -88,13 +89,15 @@ func (r *Reconciler) newFeatures(e *v1alpha1.Etcd) *features {
 	}
 }
 
+func (r *Reconciler) cache() client.Reader { return cached.Reader{Reader: r.Client, Live: r.Live} }
+
 func (r *Reconciler) newObserved(e *v1alpha1.Etcd, memory *state.Memory) *state.Observed {
 	return &state.Observed{Etcd: e, Names: render.Names{Etcd: e}, Clock: r.Clock, AgentImage: r.Images.Agent, EtcdImage: r.Images.Etcd, Memory: memory}
 }
 
 func (r *Reconciler) newRemote(s *state.Observed) *remote.Client {
 	return &remote.Client{
-		State: s, Live: r.Live, Agents: r.agents,
+		State: s, Live: r.Live, Cache: r.Client, Agents: r.agents,
 		Dial: func(ctx context.Context, o etcdclient.Options) (remote.Conn, error) { return r.dial(ctx, o) },
 	}
 }

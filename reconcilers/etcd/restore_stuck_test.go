@@ -170,6 +170,18 @@ func TestRestoreFromFollowsCorrectedStorage(t *testing.T) {
 	}
 }
 
+func TestRestoreFromChecksTheSourceEtcd(t *testing.T) {
+	l, _ := fromSnapshot(t)
+	l.edit(func(s *v1alpha1.EtcdSpec) { s.Etcd.RestoreFrom.SourceEtcd = "shop/other" })
+	l.reconcileRestore(2 * time.Minute)
+	l.wantStatus("ERR_RESTORE_FROM", "sourceEtcd")
+	l.edit(func(s *v1alpha1.EtcdSpec) {
+		s.Etcd.RestoreFrom.SourceEtcd = one[*v1alpha1.Etcd](l.apiStore, "main").Namespace + "/main"
+	})
+	l.reconcileRestore(restoreTakes)
+	l.wantReady()
+}
+
 func TestStaleRestoreFrom(t *testing.T) {
 	l, b := fromSnapshot(t)
 	newest := b.add(1, func(m *snapshot.Meta) { m.EtcdUID, m.Revision = "second", 4242 })

@@ -22,6 +22,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/reconcilers/cycle"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/cached"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
 )
 
@@ -48,6 +49,14 @@ func CacheOptions() cache.Options {
 			&corev1.ServiceAccount{}: ours, &appsv1.StatefulSet{}: ours, &policyv1.PodDisruptionBudget{}: ours,
 		},
 	}
+}
+
+// BoundedCacheOptions are CacheOptions that also limit the size of each cached object. The cache
+// then has only what Quorate's reconcilers read, so it is no use to other controllers.
+func BoundedCacheOptions() cache.Options {
+	options := CacheOptions()
+	options.DefaultTransform, options.NewInformer = cached.Trim, cached.NewInformer
+	return options
 }
 
 // The workers are many, since they wait for etcd most of the time.

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
@@ -27,8 +28,21 @@ func (p *plant) peer(ordinal int) string {
 	return fmt.Sprintf("http://%s.%s-peer.%s.svc:2380", p.pod(ordinal), p.name, p.ns)
 }
 
+func (p *plant) allowJoinFrom(namespace string) {
+	patch := fmt.Appendf(nil, `{"metadata":{"annotations":{%q:%q}}}`, v1alpha1.AnnotationAllowJoinFrom, namespace)
+	must(p.t, admin.Patch(p.t.Context(), p.get(), client.RawPatch(types.MergePatchType, patch)))
+}
+
 // sourced makes an Etcd join the cluster of another, with those of its members listed.
 func sourced(source *plant, ordinals ...int) func(*v1alpha1.Etcd) {
+	return func(e *v1alpha1.Etcd) {
+		source.allowJoinFrom(e.Namespace)
+		naming(source, ordinals...)(e)
+	}
+}
+
+// naming is sourced without the source's consent.
+func naming(source *plant, ordinals ...int) func(*v1alpha1.Etcd) {
 	return func(e *v1alpha1.Etcd) {
 		e.Spec.Etcd.BootstrapWithExistingCluster = &v1alpha1.BootstrapWithExistingCluster{
 			Members: source.listedAs(ordinals...), ClientEndpoints: []v1alpha1.URL{v1alpha1.URL(source.service())},

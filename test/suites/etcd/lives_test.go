@@ -85,6 +85,7 @@ func (l *life) begin() {
 	if l.rand.IntN(8) == 0 {
 		release := edits.Releases[l.rand.IntN(len(edits.Releases))]
 		source := newPlant(l.t, 1, func(e *v1alpha1.Etcd) { e.Spec.Etcd.Version = release })
+		source.allowJoinFrom(l.ns)
 		l.source = &v1alpha1.BootstrapWithExistingCluster{Members: source.listedAs(0), ClientEndpoints: []v1alpha1.URL{v1alpha1.URL(source.service())}}
 		l.name, e.Name = "moved", "moved"
 		edits.Apply(&e.Spec, []edits.Edit{edits.Sources(l.source, l.source.Members...)})

@@ -16,9 +16,10 @@ func TestSourceIsUnreachable(t *testing.T) {
 	t.Parallel()
 	source := &plant{t: t, ns: newNamespace(t), name: "main"}
 	moved := &plant{t: t, ns: newNamespace(t), name: "moved"}
-	moved.create(1, sourced(source, 0))
+	moved.create(1, naming(source, 0))
 	moved.awaits(source)
 	source.create(1)
+	source.allowJoinFrom(moved.ns)
 	source.shares(1) // moved may be in its list before all is well
 	source.put("source")
 	moved.joins(source)

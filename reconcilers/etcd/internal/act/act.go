@@ -16,6 +16,7 @@ import (
 	"fmt"
 
 	corev1 "k8s.io/api/core/v1"
+	networkingv1 "k8s.io/api/networking/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -104,6 +105,11 @@ func (a *Actor) DeleteHelperPod(ctx context.Context, pod *corev1.Pod) error {
 		return fmt.Errorf("delete pod %s: it is not a pod of a restore", pod.Name)
 	}
 	return a.delete(ctx, pod)
+}
+
+// DeleteNetworkPolicy needs no Action, because it stops no member and loses no data.
+func (a *Actor) DeleteNetworkPolicy(ctx context.Context, policy *networkingv1.NetworkPolicy) error {
+	return a.delete(ctx, policy)
 }
 
 // OrphanStatefulSet deletes the StatefulSet, unless IsBlocked. That needs no Action, because the pods

@@ -10,6 +10,7 @@ import (
 	"reflect"
 	"slices"
 
+	networkingv1 "k8s.io/api/networking/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
@@ -44,7 +45,11 @@ type Applier struct {
 func (a *Applier) Apply(ctx context.Context, wanted client.Object) (changed bool, _ error) {
 	what := wanted.GetObjectKind().GroupVersionKind().Kind + " " + wanted.GetName()
 	current := reflect.New(reflect.TypeOf(wanted).Elem()).Interface().(client.Object)
-	err := a.Client.Get(ctx, client.ObjectKeyFromObject(wanted), current)
+	var from client.Reader = a.Client
+	if _, uncached := wanted.(*networkingv1.NetworkPolicy); uncached { // Few Etcds have one, and a watch would need more permissions.
+		from = a.Live
+	}
+	err := from.Get(ctx, client.ObjectKeyFromObject(wanted), current)
 	if apierrors.IsNotFound(err) { // The cache has only objects with our labels.
 		err = a.Live.Get(ctx, client.ObjectKeyFromObject(wanted), current)
 	}

@@ -104,6 +104,9 @@ func Quorum(s *state.Observed, hadQuorum bool) metav1.Condition {
 	switch {
 	case s.View != nil && guard.CountOf(s.View.Members).Quorate():
 		return quorate(metav1.ConditionTrue, v1alpha1.ReasonQuorate, guard.CountOf(s.View.Members).String())
+	case s.View != nil && len(s.View.Unlocated) > 0: // The member list was linearizable.
+		return quorate(metav1.ConditionTrue, v1alpha1.ReasonQuorate, "The cluster has a quorum. The health of "+conditions.List(s.View.Unlocated, 5)+
+			" is unknown, because Quorate connects only to hosts that spec.etcd.bootstrapWithExistingCluster names. Changes that need these members for the quorum wait")
 	case s.View != nil && s.View.Unasked, errors.Is(s.ViewErr, dial.ErrNames) && s.HasFormed():
 		return quorumWithoutDNS(s, hadQuorum)
 	case s.View != nil:

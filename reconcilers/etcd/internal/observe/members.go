@@ -30,6 +30,9 @@ func (o *Observer) ReadMembers(ctx context.Context) error {
 	if s.SetReplicas() == 0 && !orphaned {
 		return nil
 	}
+	if s.JoiningSource() != nil && !s.HasFormed() { // Its cluster ID comes from the source, once that allows the join.
+		return nil
+	}
 	if diagnose.WasDecommissioned(s) && !slices.ContainsFunc(s.Pods, func(p corev1.Pod) bool { return conditions.IsPodReady(&p) }) {
 		s.ViewErr = errDecommissioned
 		return nil

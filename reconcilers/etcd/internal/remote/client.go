@@ -57,9 +57,9 @@ var (
 // Client calls the members of one Etcd, for one reconcile.
 type Client struct {
 	State *state.Observed
-	// Live reads the TLS Secrets.
-	Live client.Reader
-	Dial func(context.Context, etcdclient.Options) (Conn, error)
+	// Live reads the TLS Secrets, and Cache the other Etcds.
+	Live, Cache client.Reader
+	Dial        func(context.Context, etcdclient.Options) (Conn, error)
 	// Agents replaces the connections to the agents in tests.
 	Agents http.RoundTripper
 
@@ -68,7 +68,7 @@ type Client struct {
 
 // Options returns the options of a connection to the members at these client URLs.
 func (c *Client) Options(ctx context.Context, urls ...string) (o etcdclient.Options, err error) {
-	o = etcdclient.Options{Endpoints: urls, Hosts: podAddresses(c.State), ClusterVersion: true}
+	o = etcdclient.Options{Endpoints: urls, Hosts: podAddresses(c.State), ClusterVersion: true, Locate: c.locator(ctx)}
 	if o.TLS, err = c.clientTLS(ctx); err != nil {
 		return o, err
 	}

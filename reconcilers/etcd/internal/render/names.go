@@ -61,6 +61,7 @@ func (n Names) StatefulSet() string   { return n.Etcd.Name }
 func (n Names) PeerService() string   { return n.Etcd.Name + "-peer" }
 func (n Names) ClientService() string { return n.Etcd.Name }
 func (n Names) ConfigMap() string     { return n.Etcd.Name + "-guard" }
+func (n Names) NetworkPolicy() string { return n.Etcd.Name + "-members" }
 func (n Names) SeedPod() string       { return n.Etcd.Name + "-seed" }
 
 // StoreCheckPod returns the name of the pod that opens a snapshot before a restore stops the members.

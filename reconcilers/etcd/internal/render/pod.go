@@ -43,6 +43,9 @@ const (
 	TemplateHashPrefix = "template:"
 )
 
+// CanaryAnnotation is an annotation of the StatefulSet. Package rollout describes it.
+const CanaryAnnotation = "quorate.dev/tries"
+
 const (
 	clientPortName = "client"
 	peerPortName   = "peer"

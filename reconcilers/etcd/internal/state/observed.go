@@ -76,6 +76,8 @@ type Memory struct {
 	// HasFreeNode is whether a member could have been scheduled with a new volume at NodesListedAt.
 	NodesListedAt time.Time
 	HasFreeNode   bool
+	// HasNoNetworkPolicy is set once the Etcd is known to own none.
+	HasNoNetworkPolicy bool
 }
 
 // Comparison describes the last comparison of the members' data.

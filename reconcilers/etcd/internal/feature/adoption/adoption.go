@@ -60,6 +60,15 @@ func (r *Reconciler) AdoptOrphans(ctx context.Context) error {
 		}
 		id = v1alpha1.HexID(config.Cluster.ID.String())
 	}
+	if s.HasSource() { // Anybody in the namespace can write a ConfigMap with the ID of somebody else's cluster.
+		if refusal, err := r.Remote.WhyNotJoin(ctx, id, nil); err != nil {
+			return err
+		} else if refusal != "" {
+			r.Out.Fail(v1alpha1.ErrJoinNotAllowed, refusal)
+			r.Out.AgainWithin(state.RequeueBlocked)
+			return state.ErrSkipToStatus
+		}
+	}
 	r.Out.Status.ClusterID = id
 	recoverStatus(r.Out.Status, config, templateOf(s))
 	r.Out.Inform(v1alpha1.EventAdopted, fmt.Sprintf("Adopted cluster %s and the objects of an earlier Etcd with this name.", id))

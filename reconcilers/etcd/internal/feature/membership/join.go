@@ -48,6 +48,13 @@ func (r *Reconciler) RecordSource(ctx context.Context) error {
 		r.Out.AgainWithin(state.RequeueWaiting)
 		return nil
 	}
+	if refusal, err := r.Remote.WhyNotJoin(ctx, etcdclient.FormatID(view.ClusterID), view.Members); err != nil {
+		return err
+	} else if refusal != "" {
+		r.Out.Fail(v1alpha1.ErrJoinNotAllowed, refusal)
+		r.Out.AgainWithin(state.RequeueBlocked)
+		return nil
+	}
 	if err := r.matchSourceRelease(view); err != nil {
 		r.Out.Fail(v1alpha1.ErrVersion, "Cannot start the members: "+conditions.OneLine(err)+". Correct "+desired.ReleaseField(s)+".")
 		r.Out.AgainWithin(state.RequeueBlocked)

@@ -142,6 +142,8 @@ func (r *Reconciler) verifySnapshot(ctx context.Context) (v verifiedSnapshot, er
 		return v, err
 	case r.operation != nil && (v.Namespace != e.Namespace || v.Cluster != e.Name):
 		return v, fmt.Errorf("snapshot %s belongs to Etcd %s/%s; create a new Etcd from it with spec.etcd.restoreFrom", name, v.Namespace, v.Cluster)
+	case r.operation == nil && !slices.Contains([]string{"", v.Namespace + "/" + v.Cluster}, r.State.Names.Settings().RestoreFrom.SourceEtcd):
+		return v, fmt.Errorf("snapshot %s belongs to Etcd %s/%s, and not to the Etcd in spec.etcd.restoreFrom.sourceEtcd", name, v.Namespace, v.Cluster)
 	case release.Known() && needs.Minor > release.Minor:
 		return v, fmt.Errorf("snapshot %s was taken with etcd %s, and etcd %s cannot read it; raise %s", name, needs, release, desired.ReleaseField(r.State))
 	}

@@ -20,7 +20,7 @@ import (
 
 // CanaryAnnotation on a StatefulSet lists the changes that its Etcd is a canary for, so that a
 // restarted manager knows them.
-const CanaryAnnotation = "quorate.dev/tries"
+const CanaryAnnotation = render.CanaryAnnotation
 
 // Canary coordinates the template of one Etcd with all other Etcds.
 type Canary struct {

@@ -7,11 +7,13 @@ import (
 	"fmt"
 
 	appsv1 "k8s.io/api/apps/v1"
+	networkingv1 "k8s.io/api/networking/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
+	"github.com/quorate/quorate/reconcilers/cycle"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/act"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/apply"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/desired"
@@ -38,6 +40,8 @@ type Reconciler struct {
 	Apply   *apply.Applier
 	Act     *act.Actor
 	Canary  Canary
+	// ManagerNamespace is where the pods run that a NetworkPolicy admits as the manager.
+	ManagerNamespace string
 }
 
 // Sync applies all objects. A blocked removal holds back only the size, because a change of resources
@@ -56,6 +60,9 @@ func (r *Reconciler) Sync(ctx context.Context) error {
 			return err
 		}
 	}
+	if err := r.Out.Tolerate(r.syncNetworkPolicy(ctx)); err != nil {
+		return err
+	}
 	if _, invalid := desired.AcceptedMembers(s.Etcd); len(invalid) > 0 {
 		r.Out.Fail(v1alpha1.ErrSyncResource, fmt.Sprintf("The annotation %s contains %.40q, which is not a member ID. List hexadecimal IDs, separated by commas.",
 			v1alpha1.AnnotationAcceptMembers, invalid[0]))
@@ -64,6 +71,28 @@ func (r *Reconciler) Sync(ctx context.Context) error {
 		return r.Out.Tolerate(err)
 	}
 	return r.Out.Tolerate(r.syncStatefulSet(ctx))
+}
+
+// syncNetworkPolicy looks for a policy to delete only once in a process, and after it has applied one.
+func (r *Reconciler) syncNetworkPolicy(ctx context.Context) error {
+	s := r.State
+	if s.Etcd.Spec.NetworkPolicy != nil {
+		s.Memory.HasNoNetworkPolicy = false
+		_, err := r.Apply.Apply(ctx, render.NetworkPolicy(s.Names, r.ManagerNamespace))
+		return err
+	}
+	if s.Memory.HasNoNetworkPolicy {
+		return nil
+	}
+	policy, err := cycle.Get[networkingv1.NetworkPolicy](ctx, r.Apply.Live, s.Names.Key(s.Names.NetworkPolicy()))
+	switch {
+	case apierrors.IsForbidden(err): // The roles of an older release do not allow creating one either.
+		err = nil
+	case policy != nil && s.Owns(policy):
+		err = r.Act.DeleteNetworkPolicy(ctx, policy)
+	}
+	s.Memory.HasNoNetworkPolicy = err == nil
+	return err
 }
 
 func (r *Reconciler) syncStatefulSet(ctx context.Context) error {

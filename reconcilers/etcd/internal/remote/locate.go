@@ -1,0 +1,133 @@
+package remote
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"net/url"
+	"slices"
+	"strings"
+	"sync"
+	"unicode"
+
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard"
+	"github.com/quorate/quorate/guard/shell"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
+)
+
+// Whoever edits an Etcd chooses its image, and so the client URLs in its member list. They could lead
+// the manager to the etcd of another namespace. This file decides where a member is called instead.
+
+// etcdsOf returns the Etcds that have recorded a cluster ID, or have one of the members and are about
+// to record it. They are the cache's own objects, and must not be changed.
+func (c *Client) etcdsOf(ctx context.Context, cluster v1alpha1.HexID, members []guard.Member) (out []*v1alpha1.Etcd, _ error) {
+	var all v1alpha1.EtcdList
+	if err := c.Cache.List(ctx, &all, client.UnsafeDisableDeepCopy); err != nil {
+		return nil, fmt.Errorf("list the Etcds: %w", err)
+	}
+	for i := range all.Items {
+		e := &all.Items[i]
+		if id := e.Status.ClusterID; id != "" && id == cluster || id == "" && len(guard.OwnMembers(members, render.Names{Etcd: e}.Slots(render.MaxOrdinals))) > 0 {
+			out = append(out, e)
+		}
+	}
+	return out, nil
+}
+
+// WhyNotJoin returns a message if a cluster belongs to an Etcd of another namespace that has not
+// allowed this Etcd to join. It goes by the cluster, because any DNS name or IP address may lead there.
+func (c *Client) WhyNotJoin(ctx context.Context, cluster v1alpha1.HexID, members []guard.Member) (string, error) {
+	owners, err := c.etcdsOf(ctx, cluster, members)
+	namespace := c.State.Etcd.Namespace
+	for _, owner := range owners {
+		allowed := strings.FieldsFunc(owner.Annotations[v1alpha1.AnnotationAllowJoinFrom], func(r rune) bool { return r == ',' || unicode.IsSpace(r) })
+		if owner.Namespace != namespace && !slices.Contains(allowed, namespace) {
+			return "The existing cluster belongs to an Etcd in another namespace, which has not allowed the join. No pod starts until its owner runs: " +
+				shell.Command("kubectl", "-n", owner.Namespace, "annotate", "etcd", owner.Name, v1alpha1.AnnotationAllowJoinFrom+"="+namespace), nil
+		}
+	}
+	return "", err
+}
+
+func (c *Client) locator(ctx context.Context) func(guard.Member, []string) []string {
+	sharing := sync.OnceValue(func() []*v1alpha1.Etcd {
+		etcds, _ := c.etcdsOf(ctx, c.State.Etcd.Status.ClusterID, nil) // After an error their members count as unhealthy, which is safe.
+		return etcds
+	})
+	return func(m guard.Member, published []string) []string {
+		if ordinal, own := ordinalOf(c.State.Names, m); own {
+			return []string{c.State.ClientURL(ordinal)}
+		}
+		return locateForeign(c.State, sharing(), m, published)
+	}
+}
+
+func ordinalOf(n render.Names, m guard.Member) (int, bool) {
+	for i, slot := range n.Slots(render.MaxOrdinals) {
+		if len(guard.OwnMembers([]guard.Member{m}, []guard.Own{slot})) > 0 {
+			return i, true
+		}
+	}
+	return 0, false
+}
+
+// locateForeign returns the client URLs of a member of a shared cluster that does not belong to this
+// Etcd. sharing are the Etcds with the same cluster ID.
+func locateForeign(s *state.Observed, sharing []*v1alpha1.Etcd, m guard.Member, published []string) []string {
+	named := hostsOf(sourceURLs(s.Etcd))
+	for _, other := range sharing {
+		n := render.Names{Etcd: other}
+		// The other Etcd has agreed to the calls by joining this one, or to the join by which this one got the ID.
+		if ordinal, own := ordinalOf(n, m); own && (s.HasSource() || hasJoined(other, s.Names)) {
+			named = append(named, n.Host(n.Pod(ordinal)))
+		}
+	}
+	urls := slices.DeleteFunc(slices.Clone(published), func(u string) bool { return !slices.Contains(named, hostOf(u)) })
+	if len(urls) > 0 {
+		return urls
+	}
+	// A member may publish another name than that of its peer URL, which is the one that the spec has.
+	for _, host := range hostsOf(m.PeerURLs) {
+		if at, err := url.Parse(published[0]); err == nil && hostOf(published[0]) != "" && slices.Contains(named, host) {
+			urls = append(urls, at.Scheme+"://"+net.JoinHostPort(host, at.Port()))
+		}
+	}
+	return urls
+}
+
+// sourceURLs returns the client and peer URLs that an Etcd's spec names, or has named, for its source.
+func sourceURLs(e *v1alpha1.Etcd) []string {
+	urls, members := render.Strings(e.Status.SourceEndpoints), e.Status.BootstrapWithExistingClusterMembers
+	if spec := (render.Names{Etcd: e}).Settings().BootstrapWithExistingCluster; spec != nil {
+		urls, members = append(urls, render.Strings(spec.ClientEndpoints)...), slices.Concat(members, spec.Members)
+	}
+	for _, m := range members {
+		urls = append(urls, render.Strings(m.PeerURLs)...)
+	}
+	return urls
+}
+
+func hasJoined(e *v1alpha1.Etcd, source render.Names) bool {
+	return slices.ContainsFunc(sourceURLs(e), func(u string) bool { _, own := source.Ordinal(u); return own })
+}
+
+func hostsOf(urls []string) (hosts []string) {
+	for _, u := range urls {
+		if host := hostOf(u); host != "" {
+			hosts = append(hosts, host)
+		}
+	}
+	return hosts
+}
+
+// hostOf is empty unless the URL is one of HTTP. The etcd client also accepts Unix sockets.
+func hostOf(text string) string {
+	if u, err := url.Parse(text); err == nil && (u.Scheme == "http" || u.Scheme == "https") {
+		return u.Hostname()
+	}
+	return ""
+}
