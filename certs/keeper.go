@@ -46,6 +46,9 @@ type Options struct {
 	Log   logr.Logger
 	// OnExpiry is told when "serving" and "ca" expire, after each look; may be nil.
 	OnExpiry func(name string, notAfter time.Time)
+	// ReadOnly makes the Keeper sign its serving certificate and write nothing. Another Keeper
+	// must maintain the Secret and the configuration.
+	ReadOnly bool
 }
 
 // Keeper keeps one replica's serving certificate and, together with the other
@@ -66,6 +69,9 @@ var (
 
 // ErrRaced ends a pass in which others were always faster; the next one goes on.
 var ErrRaced = errors.New("other replicas changed the CA concurrently")
+
+// ErrAwaiting is the result of a read-only Sync while another Keeper has yet to create or publish the CA.
+var ErrAwaiting = errors.New("waiting for the manager to publish the CA")
 
 // New checks the options.
 func New(o Options) (*Keeper, error) {
@@ -111,6 +117,8 @@ func (k *Keeper) Run(ctx context.Context) error {
 		switch err := k.Sync(ctx); {
 		case err == nil:
 			retry = k.newRetry()
+		case errors.Is(err, ErrAwaiting):
+			pause = min(pause, time.Second)
 		case ctx.Err() == nil:
 			pause = retry.Step()
 			k.Log.Error(err, "failed to reconcile the webhook certificates", "again", pause.String())
@@ -142,7 +150,10 @@ func (k *Keeper) Sync(ctx context.Context) error {
 			return err
 		}
 		step := Decide(v.authority, v.live, v.now, k.Policy)
-		if step == Rest {
+		switch {
+		case k.ReadOnly && (step == Begin || step == Publish):
+			return ErrAwaiting
+		case k.ReadOnly, step == Rest:
 			return nil
 		}
 		if err := k.take(ctx, step, v); err != nil {

@@ -2,6 +2,7 @@ package certs
 
 import (
 	"context"
+	"crypto/x509"
 	"errors"
 	"net"
 	"testing"
@@ -172,4 +173,21 @@ func keyPair() map[string][]byte {
 		panic(err)
 	}
 	return map[string][]byte{corev1.TLSCertKey: made.CertPEM, corev1.TLSPrivateKeyKey: made.KeyPEM}
+}
+
+func TestReadOnlyKeeperWaitsForAnother(t *testing.T) {
+	clock, w := clocktesting.NewFakeClock(start), newWorld(1, 0)
+	reader := keeperIn(t, w, clock, func(o *Options) { o.ReadOnly = true })
+	if err := reader.Sync(t.Context()); !errors.Is(err, ErrAwaiting) || reader.held() != nil {
+		t.Fatalf("alone: got %v and the certificate %v", err, reader.held())
+	}
+	sync1(t, keeperIn(t, w, clock))
+	sync1(t, reader)
+	roots, err := reader.Roots()
+	if err == nil {
+		_, err = reader.held().Verify(x509.VerifyOptions{Roots: roots, CurrentTime: clock.Now()})
+	}
+	if err != nil {
+		t.Error(err)
+	}
 }

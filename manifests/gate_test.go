@@ -106,7 +106,7 @@ func TestTheWebhookFailsClosedForOwnObjectsAlone(t *testing.T) {
 
 // The identity is written in five places, and is the same in all.
 func TestOneIdentity(t *testing.T) {
-	account := only[*corev1.ServiceAccount](t)
+	account := named[*corev1.ServiceAccount](t, "quorate-controller")
 	o := manager.Defaults()
 	if account.Namespace != o.Namespace || account.Name != o.ServiceAccount {
 		t.Errorf("ServiceAccount %s/%s, want the manager's %s/%s", account.Namespace, account.Name, o.Namespace, o.ServiceAccount)

@@ -113,6 +113,20 @@ func only[T runtime.Object](t *testing.T) T {
 	return found[0]
 }
 
+// named returns the installed object of the type with this name.
+func named[T interface {
+	runtime.Object
+	GetName() string
+}](t *testing.T, name string) T {
+	t.Helper()
+	found := all[T](t)
+	i := slices.IndexFunc(found, func(o T) bool { return o.GetName() == name })
+	if i < 0 {
+		t.Fatalf("no %T is named %s", *new(T), name)
+	}
+	return found[i]
+}
+
 func TestKustomizationsListEveryFile(t *testing.T) {
 	var want []string
 	for _, dir := range installed {

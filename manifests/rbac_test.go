@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
-	corev1 "k8s.io/api/core/v1"
 	rbacv1 "k8s.io/api/rbac/v1"
 )
 
@@ -57,12 +56,23 @@ func allBindings(t *testing.T) []binding {
 	return out
 }
 
-func TestOnlyTheControllerIsBound(t *testing.T) {
-	account := only[*corev1.ServiceAccount](t)
-	want := "ServiceAccount " + account.Namespace + "/" + account.Name
+func TestOnlyOwnAccountsAreBound(t *testing.T) {
 	for _, b := range allBindings(t) {
+		want := "ServiceAccount quorate-system/quorate-controller"
+		if strings.Contains(b.role, "quorate-webhook") {
+			want = "ServiceAccount quorate-system/quorate-webhook"
+		}
 		if b.user != want {
 			t.Errorf("%s is bound to %s, want %s alone", b.role, b.user, want)
+		}
+	}
+}
+
+func TestWebhookOnlyReads(t *testing.T) {
+	for _, r := range slices.Concat(rules(t)["quorate-webhook"], rules(t)["quorate-system/quorate-webhook-ca"]) {
+		writes := slices.ContainsFunc(r.Verbs, func(verb string) bool { return verb != "get" && verb != "list" })
+		if writes && !slices.Equal(r.Resources, []string{"subjectaccessreviews"}) || slices.Contains(r.Resources, "secrets") && len(r.ResourceNames) != 1 {
+			t.Errorf("the webhook may %v %v %v", r.Verbs, r.Resources, r.ResourceNames)
 		}
 	}
 }
@@ -105,7 +115,8 @@ func TestForeignObjectsAreNamed(t *testing.T) {
 			if slices.Equal(r.APIGroups, []string{"quorate.dev"}) || slices.Equal(r.Verbs, []string{"create"}) || slices.Equal(r.Resources, []string{"events"}) {
 				continue
 			}
-			if len(r.ResourceNames) == 0 {
+			readsOwnPods := role == "quorate-system/quorate-leader" && slices.Equal(r.Resources, []string{"pods"}) && slices.Equal(r.Verbs, []string{"get", "list"})
+			if len(r.ResourceNames) == 0 && !readsOwnPods {
 				t.Errorf("%s may %v any of %v", role, r.Verbs, r.Resources)
 			}
 		}
@@ -119,7 +130,7 @@ func TestRightsOverMembers(t *testing.T) {
 		"statefulsets": "get list watch create patch delete", "services": "get list watch create patch", "configmaps": "get list watch create patch",
 		"serviceaccounts": "get list watch create patch", "poddisruptionbudgets": "get list watch create patch", "pods": "get list watch create delete",
 		"pods/eviction": "create", "persistentvolumeclaims": "get list watch create patch delete", "secrets": "get", "etcds/finalizers": "update", "events": "list create patch",
-		"persistentvolumes": "get patch", "nodes": "list",
+		"persistentvolumes": "get patch", "nodes": "list", "networkpolicies": "get create patch delete",
 	}
 	got := map[string]string{}
 	for _, r := range rules(t)["quorate-etcd"] {

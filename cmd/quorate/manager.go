@@ -26,8 +26,9 @@ import (
 const managerHelp = `Run one replica of the Quorate manager: the controllers and the admission webhook, with
 the webhook's certificates, health probes and metrics.
 
-Every replica serves the webhook. Only the elected leader runs the controllers. On
-SIGTERM, the manager drains its connections and exits.
+Only the elected leader runs the controllers. The manifests use --role to run the
+webhook in a Deployment of its own. On SIGTERM, the webhook drains its connections
+and exits.
 
 In a pod, the manager uses the in-cluster configuration, and reads its namespace, pod
 name, ServiceAccount and Node from POD_NAMESPACE, POD_NAME, POD_SERVICE_ACCOUNT and
@@ -44,6 +45,11 @@ func newManagerCommand() *cobra.Command {
 			config, err := managerConfig(kubeconfig)
 			if err != nil {
 				return err
+			}
+			// An overlay for an older release may still give the manager's pods the webhook's address and
+			// port. The Service then sends reviews to them.
+			if o.Role == manager.RoleControllers && os.Getenv("QUORATE_WEBHOOK_ADDRESS") != "" {
+				o.Role = manager.RoleAll
 			}
 			o.Config, o.Log = config, managerLog(verbose)
 			o.Version = buildVersion(version, debug.ReadBuildInfo)
@@ -82,6 +88,11 @@ func managerFlags(flags *pflag.FlagSet, o *manager.Options) {
 	flags.StringArrayVar(&o.CloudIdentity, "cloud-identity", nil, "Allow backups without a credentials Secret to use the manager's cloud identity, for one namespace and bucket: NAMESPACE=s3://BUCKET/PREFIX. Can be repeated.")
 	flags.StringSliceVar(&o.AllowAddresses, "allow-addresses", nil, "CIDRs of loopback, link-local or metadata addresses that the controllers may connect to when a resource specifies them. By default all such addresses are blocked.")
 	flags.BoolVar(&o.GateOnly, "gate-only", false, "Run only the admission webhook, without the controllers.")
+	flags.StringVar(&o.Role, "role", fromEnv("QUORATE_ROLE", manager.RoleAll), "What this process runs: all, controllers or webhook. A webhook process only reads from the API server, and relies on the controllers' process to maintain its CA.")
+	flags.StringSliceVar(&o.WatchNamespaces, "watch-namespaces", nil, "Namespaces whose objects the controllers reconcile. Defaults to all namespaces.")
+	flags.BoolVar(&o.DisableEtcd, "disable-etcd", false, "Do not run the controllers for Etcds and their backups and operations.")
+	flags.BoolVar(&o.DisableTalos, "disable-talos", false, "Do not run the controllers for Talos clusters, machines, backups and operations.")
+	flags.BoolVar(&o.HideKeyPrefixes, "hide-key-prefixes", false, "Do not report the largest key prefixes of a full database in the Etcd's status.")
 	certificateFlags(flags, &o.Certificates)
 }
 
@@ -108,6 +119,7 @@ func managerConfig(kubeconfig string) (*rest.Config, error) {
 	}
 	config.Timeout = operate.RequestTimeout
 	kube.LeaveHanging(config)
+	kube.BoundNamespaceReads(config)
 	return config, nil
 }
 

@@ -3,6 +3,7 @@ package doctor
 import (
 	"context"
 	"crypto/x509"
+	"errors"
 	"slices"
 	"sync"
 	"testing"
@@ -49,7 +50,13 @@ type leaves struct {
 	err    error
 }
 
-func (l leaves) Leaf(context.Context, string, string) ([]*x509.Certificate, error) {
+// tunnel is the local end of every port-forward.
+const tunnel = "127.0.0.1:9443"
+
+func (l leaves) Leaf(_ context.Context, address, _ string) ([]*x509.Certificate, error) {
+	if address != tunnel {
+		return nil, errors.New("the doctor connected to " + address + " directly")
+	}
 	return l.served, l.err
 }
 
@@ -69,7 +76,7 @@ spec: {minAvailable: 1, selector: {matchLabels: {app: quorate}}}
 const endpoints = `
 metadata: {name: quorate-webhook-1, namespace: quorate-system, labels: {kubernetes.io/service-name: quorate-webhook}}
 ports: [{port: 9443}]
-endpoints: [{addresses: [10.1.2.3], conditions: {ready: true}}, {addresses: [10.1.2.4]}, {addresses: [10.1.2.5], conditions: {ready: false}}]
+endpoints: [{addresses: [10.1.2.3], conditions: {ready: true}, targetRef: {name: webhook-a}}, {addresses: [10.1.2.4], targetRef: {name: webhook-b}}, {addresses: [10.1.2.5], conditions: {ready: false}}]
 `
 
 // clinic is an installation in which all is well.
@@ -121,7 +128,8 @@ func healthy(t *testing.T) *clinic {
 	expected.Policies, expected.Bindings, expected.Minors = policies, bindings, cel.SupportedMinors
 	c.config = Config{Kube: c.kube, Extensions: c.extensions, Names: DefaultNames(), Expected: expected, Now: func() time.Time { return noon },
 		Prober: prober{warnings: []string{"by others", advice}}, Leaves: leaves{served: []*x509.Certificate{leaf.Leaf}},
-		Probe: Probe{Warning: advice, Target: why.Target{Namespace: "quorate-system", Resource: schema.GroupVersionResource{Group: "quorate.dev", Version: "v1alpha1", Resource: "etcds"}}}}
+		Forward: func(context.Context, string, string, string) (string, error) { return tunnel, nil },
+		Probe:   Probe{Warning: advice, Target: why.Target{Namespace: "quorate-system", Resource: schema.GroupVersionResource{Group: "quorate.dev", Version: "v1alpha1", Resource: "etcds"}}}}
 	return c
 }
 

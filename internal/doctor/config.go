@@ -17,6 +17,8 @@ import (
 // Names are those of the installation's objects.
 type Names struct {
 	Namespace, ServiceAccount, Deployment string
+	// WebhookDeployment does not exist if the manager serves the webhook.
+	WebhookDeployment string
 	// Webhook is the ValidatingWebhookConfiguration's name, CASecret that of the
 	// Secret with the certificate authority.
 	Webhook, CASecret string
@@ -25,7 +27,7 @@ type Names struct {
 // DefaultNames are those of the manifests.
 func DefaultNames() Names {
 	return Names{
-		Namespace: "quorate-system", ServiceAccount: "quorate-controller", Deployment: "quorate-manager",
+		Namespace: "quorate-system", ServiceAccount: "quorate-controller", Deployment: "quorate-manager", WebhookDeployment: "quorate-webhook",
 		Webhook: "quorate-gate", CASecret: "quorate-webhook-ca",
 	}
 }
@@ -61,6 +63,9 @@ type Config struct {
 	Extensions apiextensionsclient.Interface
 	Prober     Prober
 	Leaves     LeafReader
+	// Forward opens a tunnel through the API server to a port of a pod, and returns its local address.
+	// The tunnel closes when the context ends.
+	Forward func(ctx context.Context, namespace, pod, port string) (address string, err error)
 	// Addresses are where the webhook can be reached from here, as host:port, in
 	// place of what the configuration names.
 	Addresses []string

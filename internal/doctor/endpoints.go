@@ -3,15 +3,17 @@ package doctor
 import (
 	"context"
 	"fmt"
-	"maps"
 	"net"
 	"net/url"
 	"slices"
 	"strconv"
+	"strings"
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
+	corev1 "k8s.io/api/core/v1"
 	discoveryv1 "k8s.io/api/discovery/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/utils/ptr"
 
 	"github.com/quorate/quorate/guard/shell"
 )
@@ -77,8 +79,10 @@ func checkEndpoints(ctx context.Context, c Config) []Finding {
 	return findings
 }
 
-// endpoints lists the ready addresses behind a Service, as host:port.
-func (c Config) endpoints(ctx context.Context, d door) ([]string, *Finding) {
+// endpoint is a ready address behind a Service, as host:port. pod is empty unless the address is a pod's.
+type endpoint struct{ address, pod, port string }
+
+func (c Config) endpoints(ctx context.Context, d door) ([]endpoint, *Finding) {
 	slices, err := read(ctx, c, func(ctx context.Context) (*discoveryv1.EndpointSliceList, error) {
 		return c.Kube.DiscoveryV1().EndpointSlices(d.namespace).List(ctx,
 			metav1.ListOptions{LabelSelector: discoveryv1.LabelServiceName + "=" + d.service})
@@ -87,40 +91,36 @@ func (c Config) endpoints(ctx context.Context, d door) ([]string, *Finding) {
 		f := c.unread("the endpoints of "+d.String(), "list endpointslices.discovery.k8s.io in "+d.namespace, err)
 		return nil, &f
 	}
-	return readyAddresses(slices.Items), nil
+	return readyEndpoints(slices.Items), nil
 }
 
-func readyAddresses(all []discoveryv1.EndpointSlice) []string {
-	ready := map[string]bool{}
+func readyEndpoints(all []discoveryv1.EndpointSlice) (out []endpoint) {
 	for _, slice := range all {
+		// The Service also selects the manager's pods. They have no webhook port, and get a slice without ports.
+		if len(slice.Ports) == 0 || slice.Ports[0].Port == nil {
+			continue
+		}
+		port := strconv.Itoa(int(*slice.Ports[0].Port))
 		for _, e := range slice.Endpoints {
-			if e.Conditions.Ready != nil && !*e.Conditions.Ready {
-				continue
-			}
 			for _, host := range e.Addresses {
-				ready[net.JoinHostPort(host, portOf(slice))] = true
+				if ptr.Deref(e.Conditions.Ready, true) {
+					out = append(out, endpoint{net.JoinHostPort(host, port), ptr.Deref(e.TargetRef, corev1.ObjectReference{}).Name, port})
+				}
 			}
 		}
 	}
-	return slices.Sorted(maps.Keys(ready))
+	slices.SortFunc(out, func(a, b endpoint) int { return strings.Compare(a.address, b.address) })
+	return slices.Compact(out)
 }
 
-// portOf is the slice's only port; our Service has one.
-func portOf(slice discoveryv1.EndpointSlice) string {
-	if len(slice.Ports) == 0 || slice.Ports[0].Port == nil {
-		return "443"
-	}
-	return strconv.Itoa(int(*slice.Ports[0].Port))
-}
-
-func judgeEndpoints(d door, addresses []string) Finding {
+func judgeEndpoints(d door, addresses []endpoint) Finding {
 	switch len(addresses) {
 	case 0:
 		return Finding{Failed, fmt.Sprintf("%s has no ready endpoint, so every change that needs the admission webhook is refused", d),
-			fmt.Sprintf("Check the manager's pods: %s.", shell.Command("kubectl", "-n", d.namespace, "get", "pods"))}
+			fmt.Sprintf("Check the webhook's pods: %s.", shell.Command("kubectl", "-n", d.namespace, "get", "pods"))}
 	case 1:
 		return Finding{Warning, fmt.Sprintf("%s has only one ready endpoint, so the webhook is down if that pod stops", d),
-			fmt.Sprintf("Check the manager's other pods: %s.", shell.Command("kubectl", "-n", d.namespace, "get", "pods"))}
+			fmt.Sprintf("Check the webhook's other pods: %s.", shell.Command("kubectl", "-n", d.namespace, "get", "pods"))}
 	}
 	return Finding{State: OK, Seen: fmt.Sprintf("%s has %d ready endpoints", d, len(addresses))}
 }

@@ -25,8 +25,8 @@ func TestWebhookAtAnAddress(t *testing.T) {
 	if got := r.check(t, "webhook-endpoints").Findings[0].Seen; got != "the webhook is called at "+address+", not through a Service" {
 		t.Errorf("endpoints: %q", got)
 	}
-	want := "the certificate served at quorate-webhook.quorate-system.svc:443 is valid until 2026-03-07 12:00 UTC (6 days left)"
-	if got := r.check(t, "serving-certificate"); got.State != OK || got.Findings[0].Seen != want {
+	want := "the webhook at " + address + " is not a pod, so it cannot be reached through the API server"
+	if got := r.check(t, "serving-certificate"); got.State != Unknown || got.Findings[0].Seen != want {
 		t.Errorf("leaf: %+v, want %q", got, want)
 	}
 }

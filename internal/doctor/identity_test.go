@@ -44,7 +44,9 @@ func TestWhoMay(t *testing.T) {
 		rbac string
 		want []string // WHAT (PATH)
 	}{
-		{"nobody", grant("User", "alice", `{apiGroups: [quorate.dev], resources: ["*"], verbs: ["*"]}`), nil},
+		{"nobody", grant("User", "alice", `{apiGroups: [example.com], resources: ["*"], verbs: ["*"]}`), nil},
+		{"edit Etcds", grant("User", "alice", `{apiGroups: [quorate.dev], resources: [etcds], verbs: [create]}`),
+			[]string{"read the private key of the webhook's CA (" + cluster + ")"}},
 		{"impersonate the ServiceAccount", grant("User", "alice", `{apiGroups: [""], resources: [serviceaccounts], verbs: [impersonate]}`),
 			[]string{"impersonate the controller (" + cluster + ")"}},
 		{"impersonate it by name", grant("User", "alice", `{apiGroups: [""], resources: [serviceaccounts], verbs: [impersonate], resourceNames: [x, quorate-controller]}`),
@@ -158,7 +160,7 @@ func TestEveryPowerCanBeGranted(t *testing.T) {
 		if !p.grantedBy(everything) {
 			t.Errorf("%s: not granted by a rule that grants everything", p.What)
 		}
-		if p.grantedBy(rbacv1.PolicyRule{APIGroups: []string{"quorate.dev"}, Resources: []string{"*"}, Verbs: []string{"*"}}) {
+		if p.grantedBy(rbacv1.PolicyRule{APIGroups: []string{"example.com"}, Resources: []string{"*"}, Verbs: []string{"*"}}) {
 			t.Errorf("%s: granted by a rule about another API group", p.What)
 		}
 	}

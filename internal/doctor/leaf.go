@@ -6,13 +6,9 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
-	"net"
-	"net/url"
 	"time"
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
-
-	"github.com/quorate/quorate/guard/shell"
 )
 
 // LeafReader fetches what a server serves.
@@ -51,12 +47,27 @@ func checkLeaves(ctx context.Context, c Config) []Finding {
 	}
 	var findings []Finding
 	for _, d := range doors(configuration) {
-		addresses, problem := c.addresses(ctx, d)
+		trusted := bundleOf(configuration, d)
+		for _, address := range c.Addresses {
+			findings = append(findings, c.checkLeaf(ctx, d, endpoint{address: address}, trusted))
+		}
+		if len(c.Addresses) > 0 {
+			continue
+		}
+		if d.url != "" {
+			findings = append(findings, notAPod(d.url))
+			continue
+		}
+		endpoints, problem := c.endpoints(ctx, d)
 		if problem != nil {
 			findings = append(findings, *problem)
 		}
-		for _, address := range addresses {
-			findings = append(findings, c.checkLeaf(ctx, d, address, bundleOf(configuration, d)))
+		for _, e := range endpoints {
+			if e.pod == "" {
+				findings = append(findings, notAPod(e.address))
+			} else {
+				findings = append(findings, c.checkLeaf(ctx, d, e, trusted))
+			}
 		}
 	}
 	if len(findings) == 0 {
@@ -65,23 +76,10 @@ func checkLeaves(ctx context.Context, c Config) []Finding {
 	return findings
 }
 
-// addresses are where the webhook listens, as host:port.
-func (c Config) addresses(ctx context.Context, d door) ([]string, *Finding) {
-	if len(c.Addresses) > 0 {
-		return c.Addresses, nil
-	}
-	if d.url == "" {
-		return c.endpoints(ctx, d)
-	}
-	u, err := url.Parse(d.url)
-	if err != nil {
-		return nil, &Finding{Failed, fmt.Sprintf("the webhook's URL %q is invalid: %v", d.url, err), reinstall}
-	}
-	port := u.Port()
-	if port == "" {
-		port = "443"
-	}
-	return []string{net.JoinHostPort(u.Hostname(), port)}, nil
+// notAPod is for an address that the cluster names. From this machine, it may lead to something else.
+func notAPod(address string) Finding {
+	return Finding{Unknown, fmt.Sprintf("the webhook at %s is not a pod, so it cannot be reached through the API server", address),
+		"If this machine can reach the webhook, pass its address with --webhook-address."}
 }
 
 // bundleOf gives what the API server trusts behind a door.
@@ -95,16 +93,25 @@ func bundleOf(w *admissionregistrationv1.ValidatingWebhookConfiguration, d door)
 	return nil
 }
 
-func (c Config) checkLeaf(ctx context.Context, d door, address string, trusted []*x509.Certificate) Finding {
-	served, err := read(ctx, c, func(ctx context.Context) ([]*x509.Certificate, error) {
+// checkLeaf connects to a pod only through the API server.
+func (c Config) checkLeaf(ctx context.Context, d door, e endpoint, trusted []*x509.Certificate) Finding {
+	served, err := read(ctx, c, func(ctx context.Context) (_ []*x509.Certificate, err error) {
+		address := e.address
+		if e.pod != "" {
+			if address, err = c.Forward(ctx, d.namespace, e.pod, e.port); err != nil {
+				return nil, err
+			}
+		}
 		return c.Leaves.Leaf(ctx, address, d.serverName())
 	})
-	if err != nil {
-		return Finding{Unknown, fmt.Sprintf("the webhook at %s is unreachable from this machine: %v", address, err),
-			fmt.Sprintf("Run %s, and in another terminal: quorate doctor --webhook-address 127.0.0.1:9443.",
-				shell.Command("kubectl", "-n", c.Names.Namespace, "port-forward", "deploy/"+c.Names.Deployment, "9443:webhook"))}
+	switch {
+	case err == nil:
+		return JudgeLeaf(served, trusted, e.address, d.serverName(), c.Now())
+	case e.pod == "":
+		return Finding{Unknown, fmt.Sprintf("the webhook at %s is unreachable from this machine: %v", e.address, err), "Check the value of --webhook-address."}
 	}
-	return JudgeLeaf(served, trusted, address, d.serverName(), c.Now())
+	return Finding{Unknown, fmt.Sprintf("the port-forward to pod %s failed: %v", e.pod, err),
+		fmt.Sprintf("Make sure that you may create pods/portforward in %s, and that the pod's Node is ready.", d.namespace)}
 }
 
 // JudgeLeaf verifies what is served at an address as the API server would.

@@ -6,8 +6,10 @@ import (
 
 	appsv1 "k8s.io/api/apps/v1"
 	policyv1 "k8s.io/api/policy/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/utils/ptr"
 
 	"github.com/quorate/quorate/guard/shell"
 )
@@ -25,14 +27,37 @@ func checkManager(ctx context.Context, c Config) []Finding {
 	if problem != nil {
 		return []Finding{*problem}
 	}
-	findings := []Finding{judgeReplicas(deployment)}
+	findings, serving := []Finding{judgeReplicas(deployment)}, deployment
+	switch webhook, err := read(ctx, c, func(ctx context.Context) (*appsv1.Deployment, error) {
+		return c.Kube.AppsV1().Deployments(c.Names.Namespace).Get(ctx, c.Names.WebhookDeployment, metav1.GetOptions{})
+	}); {
+	case err == nil:
+		findings, serving = []Finding{judgeControllers(deployment), judgeReplicas(webhook)}, webhook
+		findings[1].Seen = "webhook: " + findings[1].Seen
+	case !apierrors.IsNotFound(err):
+		findings = append(findings, c.unread("the webhook's Deployment", "get deployments.apps in "+c.Names.Namespace, err))
+	}
 	budgets, err := read(ctx, c, func(ctx context.Context) (*policyv1.PodDisruptionBudgetList, error) {
 		return c.Kube.PolicyV1().PodDisruptionBudgets(c.Names.Namespace).List(ctx, metav1.ListOptions{})
 	})
 	if err != nil {
 		return append(findings, c.unread("the PodDisruptionBudgets of "+c.Names.Namespace, "list poddisruptionbudgets.policy in "+c.Names.Namespace, err))
 	}
-	return append(findings, judgeBudgets(deployment, budgets.Items))
+	return append(findings, judgeBudgets(serving, budgets.Items))
+}
+
+// judgeControllers is for a manager that does not serve the webhook, and so needs only one replica.
+func judgeControllers(d *appsv1.Deployment) Finding {
+	ready, asked := d.Status.ReadyReplicas, ptr.Deref(d.Spec.Replicas, 1)
+	seen := fmt.Sprintf("controllers: %d of %d replicas are ready", ready, asked)
+	wayOut := fmt.Sprintf("Check the pods and their logs: %s.", shell.Command("kubectl", "-n", d.Namespace, "describe", "pods"))
+	switch {
+	case ready == 0:
+		return Finding{Failed, seen + ", so clusters may not be repaired or backed up", wayOut}
+	case ready < asked:
+		return Finding{Warning, seen, wayOut}
+	}
+	return Finding{State: OK, Seen: seen}
 }
 
 func judgeReplicas(d *appsv1.Deployment) Finding {

@@ -70,18 +70,20 @@ func TestJudgeBudgets(t *testing.T) {
 
 func TestEndpoints(t *testing.T) {
 	slice := decode[discoveryv1.EndpointSlice](t, endpoints)
-	if got, want := readyAddresses([]discoveryv1.EndpointSlice{*slice, *slice}), []string{"10.1.2.3:9443", "10.1.2.4:9443"}; !slices.Equal(got, want) {
+	managers := decode[discoveryv1.EndpointSlice](t, "endpoints: [{addresses: [10.1.2.9]}]")
+	want := []endpoint{{"10.1.2.3:9443", "webhook-a", "9443"}, {"10.1.2.4:9443", "webhook-b", "9443"}}
+	if got := readyEndpoints([]discoveryv1.EndpointSlice{*slice, *managers, *slice}); !slices.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}
 	d := door{namespace: "quorate-system", service: "quorate-webhook"}
 	for _, tc := range []struct {
-		addresses []string
+		addresses []endpoint
 		state     State
 		seen      string
 	}{
 		{nil, Failed, "Service quorate-system/quorate-webhook has no ready endpoint, so every change that needs the admission webhook is refused"},
-		{[]string{"a"}, Warning, "Service quorate-system/quorate-webhook has only one ready endpoint, so the webhook is down if that pod stops"},
-		{[]string{"a", "b"}, OK, "Service quorate-system/quorate-webhook has 2 ready endpoints"},
+		{want[:1], Warning, "Service quorate-system/quorate-webhook has only one ready endpoint, so the webhook is down if that pod stops"},
+		{want, OK, "Service quorate-system/quorate-webhook has 2 ready endpoints"},
 	} {
 		if got := judgeEndpoints(d, tc.addresses); got.State != tc.state || got.Seen != tc.seen {
 			t.Errorf("got %+v, want %s %q", got, tc.state, tc.seen)

@@ -78,6 +78,8 @@ func indirectPowers() []Power {
 		{What: "exec into the controller's pods through the kubelet", clusterWide: true, by: []rbacv1.PolicyRule{
 			allow("", []string{"nodes/proxy"}, []string{"create", "get"})}},
 		{What: "read the private key of the webhook's CA", by: []rbacv1.PolicyRule{
-			allow("", []string{"secrets"}, []string{"get", "list", "watch"})}},
+			allow("", []string{"secrets"}, []string{"get", "list", "watch"}),
+			// An Etcd runs any image, and mounts tls.key from any Secret of its namespace.
+			allow("quorate.dev", []string{"etcds"}, []string{"create", "update", "patch"})}},
 	}
 }

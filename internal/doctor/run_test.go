@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
+	appsv1 "k8s.io/api/apps/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
@@ -98,7 +99,11 @@ func TestFaults(t *testing.T) {
 			return c.kube.DiscoveryV1().EndpointSlices(namespace).Delete(ctx, "quorate-webhook-1", metav1.DeleteOptions{})
 		}, Unknown, "the webhook has no ready endpoint, so its certificate cannot be checked"},
 		{"out of reach", "serving-certificate", func(c *clinic) error { c.config.Leaves = leaves{err: errors.New("no route")}; return nil },
-			Unknown, "the webhook at 10.1.2.3:9443 is unreachable from this machine: no route"},
+			Unknown, "the port-forward to pod webhook-a failed: no route"},
+		{"no webhook replica", "manager", func(c *clinic) error {
+			_, err := c.kube.AppsV1().Deployments(namespace).Create(ctx, decode[appsv1.Deployment](t, "{metadata: {name: quorate-webhook}, spec: {replicas: 2}}"), metav1.CreateOptions{})
+			return err
+		}, Failed, "webhook: 0 of 2 replicas are ready, so every change that needs the admission webhook is refused"},
 		{"no Secret", "certificate-authority", func(c *clinic) error {
 			return c.kube.CoreV1().Secrets(namespace).Delete(ctx, "quorate-webhook-ca", metav1.DeleteOptions{})
 		}, Failed, "Secret quorate-system/quorate-webhook-ca is missing, so no certificate can be signed"},

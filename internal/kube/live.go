@@ -81,6 +81,8 @@ func (l *Live) Select(ctx context.Context, resource, namespace, selector string)
 		switch {
 		case options.Continue == "" && len(items) <= maxItems:
 			return items, nil
+		case selector != "": // A selector is for the few objects of one Etcd, and their labels can be forged.
+			return nil, fmt.Errorf("list %s in %s: %w: more than %d", resource, namespace, ErrTooMany, pageSize)
 		case len(items) >= maxItems:
 			return nil, fmt.Errorf("list %s in %s: %w: more than %d", resource, namespace, ErrTooMany, maxItems)
 		}

@@ -16,7 +16,8 @@ import (
 const (
 	// activationInterval is short because the components are unprotected until activate has run.
 	activationInterval = 5 * time.Second
-	managerPods        = "app.kubernetes.io/name=quorate,app.kubernetes.io/component=manager"
+	ownPods            = "app.kubernetes.io/name=quorate"
+	componentLabel     = "app.kubernetes.io/component"
 )
 
 // activate makes the API server call the component webhooks. Package components explains why the
@@ -31,7 +32,7 @@ func (i *installation) activate(ctx context.Context) error {
 	if len(outdated) == 0 {
 		return nil
 	}
-	pods, err := i.client.CoreV1().Pods(i.namespace).List(ctx, metav1.ListOptions{LabelSelector: managerPods})
+	pods, err := i.client.CoreV1().Pods(i.namespace).List(ctx, metav1.ListOptions{LabelSelector: ownPods})
 	if err != nil {
 		return fmt.Errorf("list the manager's pods: %w", err)
 	}
@@ -56,13 +57,19 @@ func (i *installation) activate(ctx context.Context) error {
 	return nil
 }
 
-// isRollingOut reports whether pods of two templates may answer reviews. A Terminating pod counts,
-// because it serves open connections until it has drained.
+// isRollingOut reports whether the manager or the webhook has pods of two templates. An older manager
+// serves the webhook itself. A Terminating pod counts, because it serves open connections until it has drained.
 func isRollingOut(pods []corev1.Pod) bool {
 	pods = slices.DeleteFunc(slices.Clone(pods), func(p corev1.Pod) bool {
 		return p.Status.Phase == corev1.PodFailed || p.Status.Phase == corev1.PodSucceeded
 	})
-	return slices.ContainsFunc(pods, func(p corev1.Pod) bool {
-		return p.Labels[appsv1.DefaultDeploymentUniqueLabelKey] != pods[0].Labels[appsv1.DefaultDeploymentUniqueLabelKey]
-	})
+	templates := map[string]string{}
+	for _, p := range pods {
+		component, template := p.Labels[componentLabel], p.Labels[appsv1.DefaultDeploymentUniqueLabelKey]
+		if other, seen := templates[component]; seen && other != template {
+			return true
+		}
+		templates[component] = template
+	}
+	return false
 }

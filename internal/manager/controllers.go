@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -130,10 +131,17 @@ func (c *controllers) once(ctx context.Context) error {
 	if t.agentImage, err = agentImage(ctx, m.GetAPIReader(), c.options); err != nil {
 		return err
 	}
-	if t.recovery, err = c.readsRecoveryKinds(ctx, m.GetAPIReader()); err != nil {
+	if t.recovery, err = c.readsRecoveryKinds(ctx, t.live); err != nil {
 		return err
 	}
-	for _, setup := range []func(term) error{c.etcds, c.snapshots, c.talosClusters, c.talosOperations} {
+	setups := []func(term) error{c.snapshots}
+	if !c.options.DisableEtcd {
+		setups = slices.Insert(setups, 0, c.etcds)
+	}
+	if !c.options.DisableTalos {
+		setups = append(setups, c.talosClusters, c.talosOperations)
+	}
+	for _, setup := range setups {
 		if err := setup(t); err != nil {
 			return fmt.Errorf("%w: %w", errControllers, err)
 		}
@@ -176,7 +184,7 @@ func (c *controllers) readsRecoveryKinds(ctx context.Context, live client.Reader
 // termOptions let a term end only once its last reconcile has, however long that takes.
 func (c *controllers) termOptions(scheme *runtime.Scheme, lease resourcelock.Interface) manager.Options {
 	return manager.Options{
-		Scheme: scheme, Logger: c.options.Log.WithName("controllers"), Cache: etcd.CacheOptions(),
+		Scheme: scheme, Logger: c.options.Log.WithName("controllers"), Cache: cacheOptions(c.options),
 		Metrics: server.Options{BindAddress: "0"}, HealthProbeBindAddress: "0",
 		LeaderElection: true, LeaderElectionResourceLockInterface: lease, GracefulShutdownTimeout: new(time.Duration(-1)),
 	}
@@ -186,6 +194,8 @@ func (c *controllers) termOptions(scheme *runtime.Scheme, lease resourcelock.Int
 // read of secrets bundles, and the locks, are for all that follows Talos clusters.
 type term struct {
 	ctrl.Manager
+	// live reads from the API server, within the manager's scope.
+	live  client.Reader
 	gate  *gate.Gate
 	plane *controlplane.Access
 	// elsewhere are the Kubernetes APIs of other clusters than this API server's.
@@ -202,20 +212,23 @@ func (c *controllers) newTerm(m ctrl.Manager) (term, error) {
 	if err != nil {
 		return term{}, err
 	}
-	live := m.GetAPIReader()
+	live := scopedReader{m.GetAPIReader(), c.options}
 	plane := controlplane.New(live, talos.Timeouts{})
 	return term{
-		Manager: m, gate: c.newEpochGate(live, plane, elsewhere), plane: plane, elsewhere: elsewhere,
+		Manager: m, live: live, gate: c.newEpochGate(live, plane, elsewhere), plane: plane, elsewhere: elsewhere,
 		locks: &lease.Locks{Live: live, Client: m.GetClient(), Clock: clock.RealClock{}, Identity: c.options.Identity(), Home: c.options.Namespace},
 	}, nil
 }
 
 func (c *controllers) etcds(m term) error {
 	c.members = &etcd.Reconciler{
-		Recovery: m.recovery, Lend: c.restores.lends, Worker: &snapshot.Worker{},
-		Client: m.GetClient(), Live: m.GetAPIReader(), Events: m.GetEventRecorder("quorate"), Clock: clock.RealClock{},
+		Recovery: m.recovery, Lend: c.restores.lends, ManagerNamespace: c.options.Namespace,
+		Client: m.GetClient(), Live: m.live, Events: m.GetEventRecorder("quorate"), Clock: clock.RealClock{},
 		Log: c.options.Log.WithName("etcd"), Metrics: c.metrics,
 		Images: etcd.Images{Agent: m.agentImage, Etcd: c.options.EtcdImage}, LearnerGrace: c.options.LearnerGrace, Gate: m.gate,
+	}
+	if !c.options.HideKeyPrefixes {
+		c.members.Worker = &snapshot.Worker{}
 	}
 	return c.members.Setup(m.Manager)
 }
@@ -225,11 +238,11 @@ func (c *controllers) etcds(m term) error {
 // another role.
 func (c *controllers) snapshots(m term) error {
 	c.backups = &backup.Reconciler{
-		Client: m.GetClient(), Live: m.GetAPIReader(), Events: m.GetEventRecorder("quorate"), Clock: clock.RealClock{},
-		Log: c.options.Log.WithName("backup"), Plane: m.plane, Source: backup.SourceBy(m.plane), Etcd: backup.EtcdBy(m.plane), Stores: c.restores.lends.Stores(m.GetAPIReader()),
-		Inspector: &snapshot.Worker{}, Version: c.options.Version, Metrics: c.backupMetrics,
+		Client: m.GetClient(), Live: m.live, Events: m.GetEventRecorder("quorate"), Clock: clock.RealClock{},
+		Log: c.options.Log.WithName("backup"), Plane: m.plane, Source: backup.SourceBy(m.plane), Etcd: backup.EtcdBy(m.plane), Stores: c.restores.lends.Stores(m.live),
+		Inspector: &snapshot.Worker{}, Version: c.options.Version, Metrics: c.backupMetrics, WithoutTalos: c.options.DisableTalos,
 	}
-	if m.recovery {
+	if m.recovery && !c.options.DisableEtcd {
 		c.backups.Etcds = c.members
 	}
 	return c.backups.Setup(m.Manager)
@@ -238,7 +251,7 @@ func (c *controllers) snapshots(m term) error {
 // talosClusters sets up what follows TalosClusters and TalosMachines.
 func (c *controllers) talosClusters(m term) error {
 	clusters := &cluster.Reconciler{
-		Client: m.GetClient(), Live: m.GetAPIReader(), Events: m.GetEventRecorder("quorate"), Clock: clock.RealClock{},
+		Client: m.GetClient(), Live: m.live, Events: m.GetEventRecorder("quorate"), Clock: clock.RealClock{},
 		Log: c.options.Log.WithName("taloscluster"), Plane: m.plane, Dial: cluster.DialBy(m.plane), Lock: cluster.LockBy(m.locks), Home: m.locks.Home,
 		Grace: c.options.UnknownMemberGrace, Metrics: c.clusterMetrics, Gate: m.gate,
 	}
@@ -258,7 +271,7 @@ func (c *controllers) talosMachines(m term) error {
 		return fmt.Errorf("create the client for Node drains: %w", err)
 	}
 	machines := &machine.Reconciler{
-		Client: m.GetClient(), Live: m.GetAPIReader(), Events: m.GetEventRecorder("quorate"), Clock: clock.RealClock{},
+		Client: m.GetClient(), Live: m.live, Events: m.GetEventRecorder("quorate"), Clock: clock.RealClock{},
 		Log: c.options.Log.WithName("talosmachine"), Plane: m.plane, Dial: machine.DialBy(m.plane), Lock: machine.LockBy(m.locks),
 		Judge: c.engine, Objects: objects, Drainer: &drain.Drainer{Client: client}, Elsewhere: machine.ElsewhereBy(m.elsewhere), Gate: m.gate,
 	}

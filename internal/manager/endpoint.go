@@ -6,10 +6,17 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/kubernetes"
+
+	"github.com/quorate/quorate/internal/conditions"
 )
 
 // Limits of the plain endpoints; a probe or a scrape is small and short.
@@ -37,6 +44,26 @@ func healthEndpoint(address string, ready func(*http.Request) error) *endpoint {
 		_, _ = fmt.Fprintln(w, "ok")
 	})
 	return &endpoint{name: "probes", address: address, handler: mux}
+}
+
+// onceWebhookIsReady is the readiness of a manager without a webhook. An older manager serves the
+// webhook itself, and a rolling update must keep it until the webhook's own pods can take over.
+func onceWebhookIsReady(client kubernetes.Interface, namespace string) func(*http.Request) error {
+	var wasReady atomic.Bool
+	return func(r *http.Request) error {
+		if wasReady.Load() {
+			return nil
+		}
+		pods, err := client.CoreV1().Pods(namespace).List(r.Context(), metav1.ListOptions{LabelSelector: ownPods + "," + componentLabel + "=webhook"})
+		if err != nil {
+			return fmt.Errorf("list the webhook's pods: %w", err)
+		}
+		if !slices.ContainsFunc(pods.Items, func(p corev1.Pod) bool { return conditions.IsPodReady(&p) && p.DeletionTimestamp == nil }) {
+			return errors.New("no pod of the webhook's Deployment is ready")
+		}
+		wasReady.Store(true)
+		return nil
+	}
 }
 
 func metricsEndpoint(address string, registry *prometheus.Registry) *endpoint {

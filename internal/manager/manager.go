@@ -1,6 +1,6 @@
 // Package manager runs one replica: the webhook, its certificates, the check for
-// drift, the controllers, and the endpoints for probes and metrics. Every replica
-// serves the webhook; the one that holds the lease runs the controllers.
+// drift, the controllers, and the endpoints for probes and metrics. Options.Role selects
+// the webhook, the controllers or both. Only the replica that holds the lease reconciles.
 package manager
 
 import (
@@ -9,6 +9,7 @@ import (
 	"crypto/x509"
 	"fmt"
 	"os"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
@@ -42,7 +43,8 @@ func Run(ctx context.Context, o Options) error {
 	return r.run(ctx)
 }
 
-// replica is what runs in one process.
+// replica is what runs in one process. server is nil in RoleControllers, and drift, kept, work and
+// jobs are nil in RoleWebhook.
 type replica struct {
 	keeper *certs.Keeper
 	server *webhooks.Server
@@ -90,35 +92,33 @@ func assemble(o Options, out outside) (*replica, error) {
 	if err != nil {
 		return nil, err
 	}
-	g, err := newGate(o, engine, crds, metrics)
-	if err != nil {
+	r := &replica{keeper: keeper, scrape: metricsEndpoint(o.MetricsAddress, out.registry)}
+	if o.Role == RoleControllers {
+		r.health = healthEndpoint(o.HealthAddress, onceWebhookIsReady(out.client, o.Namespace))
+	} else {
+		g, err := newGate(o, engine, crds, metrics)
+		if err != nil {
+			return nil, err
+		}
+		if r.server, err = newServer(o, out, keeper, g); err != nil {
+			return nil, err
+		}
+		r.health = healthEndpoint(o.HealthAddress, r.server.Ready)
+	}
+	if o.Role == RoleWebhook {
+		return r, nil
+	}
+	if r.drift, err = newDriftWatch(o, out.client, out.extensions, metrics); err != nil {
 		return nil, err
 	}
-	server, err := newServer(o, out, keeper, g)
-	if err != nil {
+	if r.kept, err = newInstallation(o, out.client); err != nil {
 		return nil, err
 	}
-	drift, err := newDriftWatch(o, out.client, out.extensions, metrics)
-	if err != nil {
+	if r.jobs, err = newRestores(o); err != nil {
 		return nil, err
 	}
-	kept, err := newInstallation(o, out.client)
-	if err != nil {
-		return nil, err
-	}
-	jobs, err := newRestores(o)
-	if err != nil {
-		return nil, err
-	}
-	work, err := newControllers(o, engine, out.registry, jobs)
-	if err != nil {
-		return nil, err
-	}
-	return &replica{
-		keeper: keeper, server: server, drift: drift, kept: kept, work: work, jobs: jobs,
-		health: healthEndpoint(o.HealthAddress, server.Ready),
-		scrape: metricsEndpoint(o.MetricsAddress, out.registry),
-	}, nil
+	r.work, err = newControllers(o, engine, out.registry, r.jobs)
+	return r, err
 }
 
 func newKeeper(o Options, out outside, metrics *webhooks.Metrics) (*certs.Keeper, error) {
@@ -131,7 +131,12 @@ func newKeeper(o Options, out outside, metrics *webhooks.Metrics) (*certs.Keeper
 		Policy:            o.Certificates,
 		Clock:             out.clock,
 		Log:               o.Log.WithName("certs"),
-		OnExpiry:          metrics.SetCertificateExpiry,
+		ReadOnly:          o.Role == RoleWebhook,
+		OnExpiry: func(name string, at time.Time) {
+			if o.Role != RoleControllers || name == "ca" { // An alert takes the serving certificate for a running webhook.
+				metrics.SetCertificateExpiry(name, at)
+			}
+		},
 	})
 }
 
@@ -172,38 +177,32 @@ func clientAuthorities(file string) (*x509.CertPool, error) {
 // run keeps everything else going until the webhook has drained: probes must say
 // that it drains, and a leaf may fall due meanwhile.
 func (r *replica) run(ctx context.Context) error {
-	ctx, r.work.delayer.leave = context.WithCancel(ctx)
-	defer r.work.delayer.leave()
+	ctx, leave := context.WithCancel(ctx)
+	defer leave()
 	others, stop := context.WithCancel(context.WithoutCancel(ctx))
 	defer stop()
 	group, others := errgroup.WithContext(others)
-	// First: a restore goes on from its folder before anybody asks the API server, which
-	// may be away for want of it.
-	group.Go(func() error {
-		working, end := whileBoth(ctx, others)
-		defer end()
-		return r.jobs.run(working)
-	})
+	working, end := whileBoth(ctx, others)
+	defer end()
+	if r.work != nil {
+		r.work.delayer.leave = leave
+		// First: a restore goes on from its folder before anybody asks the API server, which
+		// may be away for want of it.
+		group.Go(func() error { return r.jobs.run(working) })
+		group.Go(func() error { return r.drift.run(others) })
+		group.Go(func() error { r.kept.run(working); return nil })
+		group.Go(func() error { return r.work.run(working) })
+	}
 	group.Go(func() error { return r.keeper.Run(others) })
-	group.Go(func() error { return r.drift.run(others) })
-	group.Go(func() error {
-		working, end := whileBoth(ctx, others)
-		defer end()
-		r.kept.run(working)
-		return nil
-	})
-	group.Go(func() error {
-		working, end := whileBoth(ctx, others)
-		defer end()
-		return r.work.run(working)
-	})
 	group.Go(func() error { return r.health.serve(others) })
 	group.Go(func() error { return r.scrape.serve(others) })
 	group.Go(func() error {
 		defer stop()
-		serving, end := whileBoth(ctx, others)
-		defer end()
-		return r.server.Start(serving)
+		if r.server == nil {
+			<-working.Done()
+			return nil
+		}
+		return r.server.Start(working)
 	})
 	return group.Wait()
 }

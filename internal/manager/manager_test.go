@@ -22,7 +22,8 @@ import (
 	"github.com/quorate/quorate/webhooks"
 )
 
-// freeAddress is one on this host that nobody listens at.
+// freeAddress is one on this host that nobody listens at. An open connection keeps the kernel from
+// assigning its port again.
 func freeAddress(t *testing.T) string {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -30,6 +31,15 @@ func freeAddress(t *testing.T) string {
 		t.Fatalf("find a free port: %v", err)
 	}
 	defer func() { _ = l.Close() }()
+	client, err := net.Dial("tcp", l.Addr().String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	server, err := l.Accept()
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _, _ = server.Close(), client.Close() })
 	return l.Addr().String()
 }
 

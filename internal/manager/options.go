@@ -7,9 +7,11 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/go-logr/logr"
+	"k8s.io/apimachinery/pkg/util/validation"
 	"k8s.io/client-go/rest"
 
 	"github.com/quorate/quorate/certs"
@@ -26,6 +28,14 @@ const (
 	DefaultService        = "quorate-webhook"
 	DefaultConfiguration  = "quorate-gate"
 	DefaultSecret         = "quorate-webhook-ca"
+)
+
+// The values of Options.Role.
+const (
+	RoleAll         = "all"
+	RoleControllers = "controllers"
+	// RoleWebhook writes nothing to the API server. A process with another role maintains its CA.
+	RoleWebhook = "webhook"
 )
 
 // Options are what one replica is started with.
@@ -79,6 +89,15 @@ type Options struct {
 	CloudIdentity []string
 	// GateOnly leaves the controllers out.
 	GateOnly bool
+	// Role is RoleWebhook or RoleControllers for a process that runs only that part. RoleAll, or
+	// an empty string, runs both.
+	Role string
+	// WatchNamespaces confines the controllers. If it is empty, they serve all namespaces.
+	WatchNamespaces []string
+	// DisableEtcd and DisableTalos leave out the controllers of those kinds.
+	DisableEtcd, DisableTalos bool
+	// HideKeyPrefixes keeps the largest key prefixes of a full database out of the status.
+	HideKeyPrefixes bool
 	// Certificates holds the lifetimes.
 	Certificates certs.Policy
 	Log          logr.Logger
@@ -125,6 +144,14 @@ func (o Options) Validate() error {
 	} {
 		if required.value == "" {
 			return fmt.Errorf("%w: %s must not be empty", ErrOptions, required.name)
+		}
+	}
+	if !slices.Contains([]string{"", RoleAll, RoleControllers, RoleWebhook}, o.Role) {
+		return fmt.Errorf("%w: --role must be %s, %s or %s, got %q", ErrOptions, RoleAll, RoleControllers, RoleWebhook, o.Role)
+	}
+	for _, namespace := range o.WatchNamespaces {
+		if len(validation.IsDNS1123Label(namespace)) > 0 {
+			return fmt.Errorf("%w: --watch-namespaces: %q is not the name of a namespace", ErrOptions, namespace)
 		}
 	}
 	if o.LearnerGrace <= 0 {

@@ -156,7 +156,7 @@ func (a access) End(ctx context.Context, cluster types.NamespacedName) error {
 // talosOperations sets up what carries out TalosOperations.
 func (c *controllers) talosOperations(m term) error {
 	c.restores.term(m.gate)
-	live, log := m.GetAPIReader(), c.options.Log.WithName("talosoperation")
+	live, log := m.live, c.options.Log.WithName("talosoperation")
 	stores := c.restores.lends.Stores(live)
 	hosts := hosting{live, m.plane, m.elsewhere, c.restores.jobs}
 	r := &restore.Reconciler{

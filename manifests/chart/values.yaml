@@ -20,11 +20,29 @@ imagePullSecrets: []
 # the etcd project's image.
 etcdImage: ""
 
-# The number of manager replicas. All of them serve the admission webhook, and the leader
-# also runs the controllers.
+# The number of replicas of the manager, and of the admission webhook. One manager is the
+# leader and runs the controllers.
 replicas: 2
 
+# The namespaces that the manager serves, or empty for all. The manager gets a Role in each of
+# them instead of cluster-wide access to Secrets and pods. The namespaces must exist.
+watchNamespaces: []
+
+# Set one of these to false to remove its controllers and their permissions.
+controllers:
+  etcd: true
+  talos: true
+
+# Let the built-in edit and admin roles manage Etcds and their backups.
+aggregateToEdit: true
+
+# Report the largest key prefixes in the status of an Etcd whose database is full. Everyone who
+# can view the Etcd sees them.
+reportKeyPrefixes: true
+
 webhook:
+  # Run the webhook in its own Deployment. If false, the manager's pods serve it.
+  separate: true
   # The port of the admission webhook. The default is the kubelet's port number, which most
   # firewalls between the control plane and the nodes already allow. It does not conflict
   # with the kubelet, which listens on the node's address.
@@ -42,14 +60,14 @@ componentProtection: Deny
 # also creates a ResourceQuota, which some clusters require outside kube-system.
 priorityClassName: system-cluster-critical
 
-# The resources of the manager container.
+# The resources of the manager container, and of the webhook container.
 resources:
   requests: {cpu: 50m, memory: 96Mi}
   # The limit covers the maximum number of concurrent admission requests. The chart sets
   # GOMEMLIMIT to 86% of it, so that garbage is collected before the limit is reached.
   limits: {memory: 512Mi}
 
-# The scheduling settings and additional metadata of the manager pods.
+# The scheduling settings and additional metadata of the manager and webhook pods.
 nodeSelector: {}
 tolerations: []
 affinity: {}
@@ -59,7 +77,8 @@ podAnnotations: {}
 # cloud identity. See docs/operate/backup-stores.md for which backups can use that identity.
 serviceAccountAnnotations: {}
 
-# Additional manager flags, such as --learner-grace=5m. See docs/reference/cli.md.
+# Additional flags of the manager and the webhook, such as --learner-grace=5m.
+# See docs/reference/cli.md.
 extraArgs: []
 
 metrics:

@@ -1,6 +1,6 @@
 # Written from manifests/chart/templates/manager/deployment.yaml by manifests/render.sh: change it there.
 ---
-# Every replica serves the admission webhook, which needs no leader election.
+# The controllers. One replica is the leader, and the others stand by.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -26,7 +26,6 @@ spec:
         app.kubernetes.io/name: quorate
         app.kubernetes.io/component: manager
     spec:
-      serviceAccountName: quorate-controller
       priorityClassName: system-cluster-critical
       # Longer than the shutdown delay (15s) plus the time to finish open requests (10s).
       terminationGracePeriodSeconds: 45
@@ -45,9 +44,11 @@ spec:
             app.kubernetes.io/name: quorate
             app.kubernetes.io/component: manager
         matchLabelKeys: [pod-template-hash]
+      serviceAccountName: quorate-controller
       volumes:
+      # 20Gi each for the snapshots of Etcds and of Talos clusters, and three copies for a restore.
       - name: scratch
-        emptyDir: {sizeLimit: 20Gi}
+        emptyDir: {sizeLimit: 72Gi}
       # Holds the keys of a live restore in memory for the lifetime of the pod.
       - name: restore-keys
         emptyDir: {medium: Memory, sizeLimit: 4Mi}
@@ -55,6 +56,27 @@ spec:
       - name: manager
         image: quorate:latest
         imagePullPolicy: IfNotPresent
+        readinessProbe:
+          httpGet: {path: /readyz, port: probes}
+          periodSeconds: 2
+          failureThreshold: 1
+          timeoutSeconds: 3
+        livenessProbe:
+          httpGet: {path: /healthz, port: probes}
+          periodSeconds: 10
+          failureThreshold: 6
+          timeoutSeconds: 3
+        resources:
+          limits:
+            memory: 512Mi
+          requests:
+            cpu: 50m
+            memory: 96Mi
+        securityContext:
+          allowPrivilegeEscalation: false
+          readOnlyRootFilesystem: true
+          capabilities:
+            drop: [ALL]
         args:
         - manager
         - --restore-dir=/tmp/restores
@@ -89,38 +111,15 @@ spec:
           valueFrom:
             fieldRef:
               fieldPath: metadata.name
-        - name: QUORATE_WEBHOOK_ADDRESS
-          value: ":10250"
+        # A new pod is not ready before a pod of the webhook is, so this Deployment's rollout
+        # status covers both.
+        - name: QUORATE_ROLE
+          value: controllers
         ports:
-        - name: webhook
-          containerPort: 10250
         - name: probes
           containerPort: 8081
         - name: metrics
           containerPort: 8080
-        # The pod is ready once a TLS handshake with its own webhook succeeds against the CA
-        # that the API server trusts. It becomes unready when shutdown starts.
-        readinessProbe:
-          httpGet: {path: /readyz, port: probes}
-          periodSeconds: 2
-          failureThreshold: 1
-          timeoutSeconds: 3
-        livenessProbe:
-          httpGet: {path: /healthz, port: probes}
-          periodSeconds: 10
-          failureThreshold: 6
-          timeoutSeconds: 3
-        resources:
-          limits:
-            memory: 512Mi
-          requests:
-            cpu: 50m
-            memory: 96Mi
-        securityContext:
-          allowPrivilegeEscalation: false
-          readOnlyRootFilesystem: true
-          capabilities:
-            drop: [ALL]
         volumeMounts:
         # Holds unencrypted etcd snapshots while they are verified, and while a live restore
         # may need them.

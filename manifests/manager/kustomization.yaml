@@ -4,6 +4,7 @@ resources:
 - namespace.yaml
 - resourcequota.yaml
 - deployment.yaml
+- webhook.yaml
 - poddisruptionbudget.yaml
 # To use another image: kustomize edit set image quorate=REGISTRY/quorate:TAG
 # The members' agent uses the same image.

@@ -1,7 +1,6 @@
 # Written from manifests/chart/templates/manager/poddisruptionbudget.yaml by manifests/render.sh: change it there.
 ---
-# A node drain must not evict the last replica, because changes are rejected while no
-# replica is running.
+# A node drain must not evict the last replica.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
@@ -17,3 +16,20 @@ spec:
     matchLabels:
       app.kubernetes.io/name: quorate
       app.kubernetes.io/component: manager
+---
+# A node drain must not evict the last replica.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: quorate-webhook
+  namespace: quorate-system
+  labels:
+    app.kubernetes.io/name: quorate
+spec:
+  minAvailable: 1
+  # Unready replicas serve no requests, so crash-looping replicas must not block a drain.
+  unhealthyPodEvictionPolicy: AlwaysAllow
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: quorate
+      app.kubernetes.io/component: webhook

@@ -1,6 +1,6 @@
 # Written from manifests/chart/templates/rbac/controller.yaml by manifests/render.sh: change it there.
 ---
-# The controller's cluster-wide permissions.
+# The controller's permissions for Quorate's own resources and installation.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -8,21 +8,25 @@ metadata:
   labels:
     app.kubernetes.io/name: quorate
 rules:
-# Reconcile Quorate's resources, and read their current state during admission.
+# Reconcile Etcds, with their backups and operations.
 - apiGroups: [quorate.dev]
-  resources: [etcds, etcdbackups, etcdoperations, talosclusters, talosmachines, talosetcdbackups, talosoperations]
+  resources: [etcds, etcdbackups, etcdoperations]
   verbs: [get, list, watch, update, patch]
 - apiGroups: [quorate.dev]
-  resources: [etcds/status, etcdbackups/status, etcdoperations/status, talosclusters/status, talosmachines/status, talosetcdbackups/status, talosoperations/status]
+  resources: [etcds/status, etcdbackups/status, etcdoperations/status, etcds/scale]
   verbs: [get, update, patch]
+# Reconcile Talos clusters, with their machines, backups and operations.
 - apiGroups: [quorate.dev]
-  resources: [etcds/scale]
+  resources: [talosclusters, talosmachines, talosetcdbackups, talosoperations]
+  verbs: [get, list, watch, update, patch]
+- apiGroups: [quorate.dev]
+  resources: [talosclusters/status, talosmachines/status, talosetcdbackups/status, talosoperations/status]
   verbs: [get, update, patch]
 # Recreate a TalosOperation that the restored etcd does not contain.
 - apiGroups: [quorate.dev]
   resources: [talosoperations]
   verbs: [create]
-# Check whether a user has the override verb.
+# Check whether a user has the override verb, if the manager serves the webhook.
 - apiGroups: [authorization.k8s.io]
   resources: [subjectaccessreviews]
   verbs: [create]
@@ -70,6 +74,10 @@ rules:
   - talosetcdbackups.quorate.dev
   - talosoperations.quorate.dev
   verbs: [get]
+# Report that drift. Events about a CRD belong to the default namespace.
+- apiGroups: [events.k8s.io]
+  resources: [events]
+  verbs: [create]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
@@ -81,6 +89,47 @@ roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
   name: quorate-controller
+subjects:
+- kind: ServiceAccount
+  name: quorate-controller
+  namespace: quorate-system
+---
+# The leader election Lease. RBAC cannot restrict create to a name.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: quorate-leader
+  namespace: quorate-system
+  labels:
+    app.kubernetes.io/name: quorate
+rules:
+- apiGroups: [coordination.k8s.io]
+  resources: [leases]
+  resourceNames: [quorate-controllers]
+  verbs: [get, update]
+- apiGroups: [coordination.k8s.io]
+  resources: [leases]
+  verbs: [create]
+# Find the manager's own image, and the state of the webhook's pods.
+- apiGroups: [""]
+  resources: [pods]
+  verbs: [get, list]
+# Record leader election events, which use the core Events API.
+- apiGroups: [""]
+  resources: [events]
+  verbs: [create, patch]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: quorate-leader
+  namespace: quorate-system
+  labels:
+    app.kubernetes.io/name: quorate
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: Role
+  name: quorate-leader
 subjects:
 - kind: ServiceAccount
   name: quorate-controller

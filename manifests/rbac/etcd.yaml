@@ -1,7 +1,6 @@
 # Written from manifests/chart/templates/rbac/etcd.yaml by manifests/render.sh: change it there.
 ---
-# Permissions for the objects that belong to an Etcd, in any namespace. They cannot be
-# restricted by name, because users choose the names.
+# The objects that belong to an Etcd. Users choose their names, so the rules cannot list any.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -28,14 +27,6 @@ rules:
 - apiGroups: [""]
   resources: [persistentvolumeclaims]
   verbs: [get, list, watch, create, patch, delete]
-# Retain the volume of a deleted PVC while its data is needed, and bind it to a new PVC.
-- apiGroups: [""]
-  resources: [persistentvolumes]
-  verbs: [get, patch]
-# Find out whether the Node of a local volume still exists, and whether another one is free.
-- apiGroups: [""]
-  resources: [nodes]
-  verbs: [list]
 # Evict running members, so that PodDisruptionBudgets are respected.
 - apiGroups: [""]
   resources: [pods/eviction]
@@ -52,6 +43,18 @@ rules:
 - apiGroups: [events.k8s.io]
   resources: [events]
   verbs: [list, create, patch]
+# Manage the NetworkPolicy of an Etcd that asks for one.
+- apiGroups: [networking.k8s.io]
+  resources: [networkpolicies]
+  verbs: [get, create, patch, delete]
+# Retain the volume of a deleted PVC while its data is needed, and bind it to a new PVC.
+- apiGroups: [""]
+  resources: [persistentvolumes]
+  verbs: [get, patch]
+# Find out whether the Node of a local volume still exists, and whether another one is free.
+- apiGroups: [""]
+  resources: [nodes]
+  verbs: [list]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
@@ -63,43 +66,6 @@ roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
   name: quorate-etcd
-subjects:
-- kind: ServiceAccount
-  name: quorate-controller
-  namespace: quorate-system
----
-# The leader election Lease. RBAC cannot restrict create to a name.
-apiVersion: rbac.authorization.k8s.io/v1
-kind: Role
-metadata:
-  name: quorate-leader
-  namespace: quorate-system
-  labels:
-    app.kubernetes.io/name: quorate
-rules:
-- apiGroups: [coordination.k8s.io]
-  resources: [leases]
-  resourceNames: [quorate-controllers]
-  verbs: [get, update]
-- apiGroups: [coordination.k8s.io]
-  resources: [leases]
-  verbs: [create]
-# Record leader election events, which use the core Events API.
-- apiGroups: [""]
-  resources: [events]
-  verbs: [create, patch]
----
-apiVersion: rbac.authorization.k8s.io/v1
-kind: RoleBinding
-metadata:
-  name: quorate-leader
-  namespace: quorate-system
-  labels:
-    app.kubernetes.io/name: quorate
-roleRef:
-  apiGroup: rbac.authorization.k8s.io
-  kind: Role
-  name: quorate-leader
 subjects:
 - kind: ServiceAccount
   name: quorate-controller

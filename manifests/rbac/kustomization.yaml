@@ -6,4 +6,5 @@ resources:
 - etcd.yaml
 - talos.yaml
 - certificates.yaml
+- webhook.yaml
 - users.yaml

@@ -1,6 +1,6 @@
 # Written from manifests/chart/templates/rbac/talos.yaml by manifests/render.sh: change it there.
 ---
-# Additional permissions for reconciling TalosClusters and TalosMachines in any namespace.
+# Additional permissions for reconciling TalosClusters and TalosMachines.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -12,6 +12,14 @@ rules:
 - apiGroups: [""]
   resources: [secrets]
   verbs: [get]
+# Hold a TalosCluster's lock, in the same namespace.
+- apiGroups: [coordination.k8s.io]
+  resources: [leases]
+  verbs: [get, create, update]
+# Record events, including the final event of a deleted machine.
+- apiGroups: [events.k8s.io]
+  resources: [events]
+  verbs: [create, patch]
 # Find a deleted machine's Node by name or address, and cordon it.
 - apiGroups: [""]
   resources: [nodes]
@@ -30,14 +38,6 @@ rules:
 - apiGroups: [storage.k8s.io]
   resources: [volumeattachments]
   verbs: [list]
-# Hold a TalosCluster's lock, in the same namespace.
-- apiGroups: [coordination.k8s.io]
-  resources: [leases]
-  verbs: [get, create, update]
-# Record events, including the final event of a deleted machine.
-- apiGroups: [events.k8s.io]
-  resources: [events]
-  verbs: [create, patch]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding

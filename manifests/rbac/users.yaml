@@ -34,8 +34,8 @@ rules:
   resources: [etcds/scale]
   verbs: [get, update, patch]
 ---
-# An EtcdBackup can use any credentials in its namespace to write to a bucket, so this role
-# is for users who can read the Secrets there.
+# An EtcdBackup can use any credentials in its namespace, and can encrypt the data of any Etcd
+# there to a key of its author's. This role is for users who can read the Secrets there.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:

@@ -113,7 +113,7 @@ packages:
       TestCrashMatrixOfReplacedPods: 20
       TestCrashMatrixOfSkew: 20
 
-  - {path: test/suites/quickstart, default: ci}
+  - {path: test/suites/quickstart, default: ci, long: [TestQuickStartWithConfinedManager], minutes: 3}
 
   - path: test/suites/talosrecovery
     default: long
@@ -137,7 +137,7 @@ packages:
   - {path: test/suites/snapshots, default: long, ci: [TestResealedIsAccepted], minutes: 2}
   - {path: test/suites/disks, default: long, minutes: 2}
   - {path: test/suites/chaos, default: long, minutes: 3, alone: {TestChaosOnRealNodes: 38}}
-  - {path: test/suites/hostile, default: long, minutes: 3}
+  - {path: test/suites/hostile, default: long, minutes: 3, alone: {TestLargeForeignObjects: 20}}
   - {path: test/suites/etcdclient, default: long, minutes: 1}
   - {path: test/suites/released}
   - {path: test/suites/gitops}

@@ -41,7 +41,8 @@ type options struct {
 	output    string
 }
 
-const doctorHelp = `Check an installation of Quorate. The command changes nothing. It reports:
+const doctorHelp = `Check an installation of Quorate. The command changes nothing, and connects only to the
+API server. It reports:
 
   - whether the admission webhook fails closed, covers every rule and responds
   - when the webhook's certificates expire
@@ -67,15 +68,14 @@ func NewCommand() *cobra.Command {
 		Short: "Check an installation's webhook, certificates, CRDs, policies and RBAC",
 		Long:  doctorHelp,
 		Example: `  quorate doctor
-  quorate doctor -o json | jq '.checks[] | select(.state != "ok")'
-  quorate doctor --webhook-address 127.0.0.1:9443   # with kubectl port-forward to a manager`,
+  quorate doctor -o json | jq '.checks[] | select(.state != "ok")'`,
 		Args: cli.UsageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error { return runDoctor(cmd, o) },
 	}
 	flags := cmd.Flags()
 	flags.StringVarP(&o.names.Namespace, "namespace", "n", o.names.Namespace, "Namespace that Quorate is installed in.")
 	flags.DurationVar(&o.timeout, "timeout", 5*time.Second, "Timeout for each request.")
-	flags.StringSliceVar(&o.addresses, "webhook-address", nil, "Address (host:port) at which to check the webhook's certificate. Defaults to the endpoints of the webhook configuration.")
+	flags.StringSliceVar(&o.addresses, "webhook-address", nil, "Address (host:port) at which to check the webhook's certificate. By default, the webhook's pods are reached through a port-forward.")
 	cli.AddOutputFlag(cmd, &o.output, cli.ListFormats)
 	o.flags.AddFlags(flags)
 	return cmd
@@ -127,7 +127,7 @@ func doctorConfig(cmd *cobra.Command, o options) (doctor.Config, error) {
 	if err != nil {
 		return doctor.Config{}, err
 	}
-	return doctor.Config{Kube: kube, Extensions: extensions, Prober: prober, Names: o.names,
+	return doctor.Config{Kube: kube, Extensions: extensions, Prober: prober, Forward: doctor.PortForward(config, kube), Names: o.names,
 		Addresses: o.addresses, Expected: expected, Probe: probe, Timeout: o.timeout}, nil
 }
 

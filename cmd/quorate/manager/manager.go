@@ -18,6 +18,13 @@ const (
 	DefaultEtcdImage      = manager.DefaultEtcdImage
 )
 
+// The values of Options.Role.
+const (
+	RoleAll         = manager.RoleAll
+	RoleControllers = manager.RoleControllers
+	RoleWebhook     = manager.RoleWebhook
+)
+
 // MinRestoreHold is the lowest Options.RestoreHold.
 const MinRestoreHold = manager.MinRestoreHold
 

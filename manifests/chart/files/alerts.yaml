@@ -72,6 +72,27 @@ groups:
     annotations:
       summary: Backup {{ $labels.namespace }}/{{ $labels.etcdbackup }}{{ $labels.talosetcdbackup }} is more than an hour behind its schedule.
       runbook: Check the backup's Ready and Reconciling conditions. A paused restore, a slow object store or a lost quorum delays snapshots.
+  - alert: QuorateSnapshotsUnverified
+    expr: max by (namespace, etcdbackup, talosetcdbackup) (quorate_etcdbackup_unproved_snapshots or quorate_talosetcdbackup_unproved_snapshots) > 0
+    for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: The store of backup {{ $labels.namespace }}/{{ $labels.etcdbackup }}{{ $labels.talosetcdbackup }} has snapshots that are unsigned or were modified.
+      runbook: Run quorate backup list. Quorate does not restore these snapshots. Find out who else writes to the bucket, and delete them.
+  - alert: QuorateSnapshotsVanished
+    expr: sum by (namespace, etcdbackup, talosetcdbackup) (increase(quorate_etcdbackup_vanished_snapshots_total[1h]) or increase(quorate_talosetcdbackup_vanished_snapshots_total[1h])) > 0
+    for: 1m
+    labels: {severity: warning}
+    annotations:
+      summary: Snapshots of backup {{ $labels.namespace }}/{{ $labels.etcdbackup }}{{ $labels.talosetcdbackup }} have disappeared, and Quorate did not delete them.
+      runbook: The backup's events name the snapshots. Check the bucket's lifecycle rules and its access log, and run quorate backup now.
+  - alert: QuorateRestoreMarkerUnverified
+    expr: max by (namespace, talosetcdbackup) (quorate_talosetcdbackup_unproved_markers) > 0
+    for: 1m
+    labels: {severity: critical}
+    annotations:
+      summary: The store of backup {{ $labels.namespace }}/{{ $labels.talosetcdbackup }} has a restore marker that may be forged.
+      runbook: Check the backup's MarkerUnproved event. Restores and member removals wait until you delete or adopt the marker. Find out who wrote it.
   - alert: QuorateTalosNoQuorum
     expr: max by (namespace, taloscluster) (quorate_taloscluster_quorate) == 0
     for: 2m
@@ -92,4 +113,11 @@ groups:
     labels: {severity: critical}
     annotations:
       summary: Prometheus is not scraping any Quorate manager, so no other Quorate alert can fire.
-      runbook: Run quorate doctor and check the manager pods. While the manager is down, etcd clusters keep running, but they are not repaired or backed up, and changes to them are rejected.
+      runbook: Run quorate doctor and check the manager pods. While the manager is down, etcd clusters keep running, but they are not repaired or backed up.
+  - alert: QuorateWebhookDown
+    expr: absent(quorate_certificate_expiry_timestamp_seconds{certificate="serving"})
+    for: 5m
+    labels: {severity: critical}
+    annotations:
+      summary: Prometheus is not scraping any Quorate webhook that has a serving certificate.
+      runbook: Run quorate doctor and check the webhook pods. While the webhook is down, etcd clusters keep running, but changes to them are rejected.

@@ -13,3 +13,132 @@
 {{- div (mul $mebibytes 86) 100 }}MiB
 {{- end }}
 {{- end }}
+
+{{/* Non-empty unless a value is false. A release that reuses its values lacks the newer defaults. */}}
+{{- define "quorate.isOn" -}}
+{{- if ne (toString .) "false" }}true{{ end }}
+{{- end }}
+
+{{/* The pod settings that the manager and the webhook share. It takes the root and a component. */}}
+{{- define "quorate.podTemplate" -}}
+{{- $component := index . 1 }}
+{{- with index . 0 -}}
+metadata:
+  labels:
+    app.kubernetes.io/name: quorate
+    app.kubernetes.io/component: {{ $component }}
+    {{- with .Values.podLabels }}
+    {{- toYaml . | nindent 4 }}
+    {{- end }}
+  {{- with .Values.podAnnotations }}
+  annotations:
+    {{- toYaml . | nindent 4 }}
+  {{- end }}
+spec:
+  {{- with .Values.priorityClassName }}
+  priorityClassName: {{ . }}
+  {{- end }}
+  # Longer than the shutdown delay (15s) plus the time to finish open requests (10s).
+  terminationGracePeriodSeconds: 45
+  {{- with .Values.imagePullSecrets }}
+  imagePullSecrets:
+    {{- toYaml . | nindent 4 }}
+  {{- end }}
+  {{- with .Values.nodeSelector }}
+  nodeSelector:
+    {{- toYaml . | nindent 4 }}
+  {{- end }}
+  {{- with .Values.tolerations }}
+  tolerations:
+    {{- toYaml . | nindent 4 }}
+  {{- end }}
+  {{- with .Values.affinity }}
+  affinity:
+    {{- toYaml . | nindent 4 }}
+  {{- end }}
+  securityContext:
+    runAsNonRoot: true
+    runAsUser: 65532
+    runAsGroup: 65532
+    seccompProfile:
+      type: RuntimeDefault
+  topologySpreadConstraints:
+  - maxSkew: 1
+    topologyKey: kubernetes.io/hostname
+    whenUnsatisfiable: ScheduleAnyway
+    labelSelector:
+      matchLabels:
+        app.kubernetes.io/name: quorate
+        app.kubernetes.io/component: {{ $component }}
+    matchLabelKeys: [pod-template-hash]
+{{- end }}
+{{- end }}
+
+{{/* The container settings that the manager and the webhook share. */}}
+{{- define "quorate.container" -}}
+image: {{ include "quorate.image" . }}
+imagePullPolicy: {{ .Values.image.pullPolicy }}
+readinessProbe:
+  httpGet: {path: /readyz, port: probes}
+  periodSeconds: 2
+  failureThreshold: 1
+  timeoutSeconds: 3
+livenessProbe:
+  httpGet: {path: /healthz, port: probes}
+  periodSeconds: 10
+  failureThreshold: 6
+  timeoutSeconds: 3
+resources:
+  {{- toYaml .Values.resources | nindent 2 }}
+securityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities:
+    drop: [ALL]
+{{- end }}
+
+{{/*
+A role and its binding. It takes a dict of root, name, purpose, account, and the rules as text: "cluster" for
+those that always apply to the whole cluster, and "namespaced" for those that watchNamespaces confines.
+*/}}
+{{- define "quorate.grant" -}}
+{{- $namespaces := .root.Values.watchNamespaces | default list | uniq }}
+{{- $rules := dict "" (print (ternary .namespaced "" (empty $namespaces)) .cluster) }}
+{{- range $namespaces }}{{ $_ := set $rules . $.namespaced }}{{ end }}
+{{- range $namespace, $text := $rules }}
+{{- if trim $text }}
+{{- $kind := ternary "ClusterRole" "Role" (empty $namespace) }}
+---
+# {{ $.purpose }}
+apiVersion: rbac.authorization.k8s.io/v1
+kind: {{ $kind }}
+metadata:
+  name: {{ $.name }}
+  {{- with $namespace }}
+  namespace: {{ quote . }}
+  {{- end }}
+  labels:
+    app.kubernetes.io/name: quorate
+rules:
+{{ trim $text }}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: {{ $kind }}Binding
+metadata:
+  name: {{ $.name }}
+  {{- with $namespace }}
+  namespace: {{ quote . }}
+  {{- end }}
+  labels:
+    app.kubernetes.io/name: quorate
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: {{ $kind }}
+  name: {{ $.name }}
+subjects:
+- kind: ServiceAccount
+  name: {{ $.account }}
+  namespace: {{ $.root.Release.Namespace }}
+{{- end }}
+{{- end }}
+{{- end }}

@@ -12,7 +12,6 @@ spec:
   publishNotReadyAddresses: true
   selector:
     app.kubernetes.io/name: quorate
-    app.kubernetes.io/component: manager
   ports:
   - name: metrics
     port: 8080

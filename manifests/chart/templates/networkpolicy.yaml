@@ -12,7 +12,6 @@ spec:
   podSelector:
     matchLabels:
       app.kubernetes.io/name: quorate
-      app.kubernetes.io/component: manager
   policyTypes: [Ingress, Egress]
   ingress:
   # Any source is allowed, because the API server's address differs between clusters.

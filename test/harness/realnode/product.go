@@ -79,9 +79,12 @@ func (c *Cluster) ManagerImage(ctx context.Context, folder string) (string, erro
 	return "", fmt.Errorf("kubectl kustomize %s: no image: %s: %w", folder, result.Stderr, cluster.ErrRefused)
 }
 
-// WaitManager waits until every replica of the manager is new and ready, and the old ones are gone.
+// WaitManager waits until every replica of the manager and the webhook is new and ready, and the old ones are gone.
 func (c *Cluster) WaitManager(ctx context.Context) error {
 	return cluster.UntilStable(ctx, "the manager", func(ctx context.Context) error {
+		if err := c.Deployed(ctx, "quorate-system", "quorate-webhook"); client.IgnoreNotFound(err) != nil { // Older releases have none.
+			return err
+		}
 		return c.Deployed(ctx, "quorate-system", "quorate-manager")
 	})
 }

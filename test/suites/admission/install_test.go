@@ -75,7 +75,7 @@ func TestInstall(t *testing.T) {
 	admin := clientOf(t, c.AdminConfig())
 	until(t, "the manager's pods", func(ctx context.Context) error {
 		pods := &corev1.PodList{}
-		if err := admin.List(ctx, pods, client.InNamespace(world.Namespace)); err != nil || len(pods.Items) == 2 {
+		if err := admin.List(ctx, pods, client.InNamespace(world.Namespace)); err != nil || len(pods.Items) == 4 {
 			return err
 		}
 		d := &appsv1.Deployment{}
@@ -236,6 +236,8 @@ func TestChartValues(t *testing.T) {
 		{"podAnnotations.team=etcd", []string{"+annotations:", "+team: etcd"}},
 		{"serviceAccountAnnotations.role=backups", []string{"+annotations:", "+role: backups"}},
 		{"extraArgs[0]=--learner-grace=5m", []string{"+--learner-grace=5m"}},
+		{"reportKeyPrefixes=false", []string{"+--hide-key-prefixes"}},
+		{"aggregateToEdit=false", []string{`-rbac.authorization.k8s.io/aggregate-to-admin: "true"`, `-rbac.authorization.k8s.io/aggregate-to-edit: "true"`}},
 		{"metrics.service=true", []string{"+Service quorate-metrics"}},
 		{"metrics.serviceMonitor=true", []string{"+Service quorate-metrics", "+ServiceMonitor quorate"}},
 		{"networkPolicy.enabled=true", []string{"+NetworkPolicy quorate-manager"}},
@@ -269,7 +271,7 @@ func changes(before, after map[string]string) (out []string) {
 		}
 		others := lines(b)
 		for _, line := range lines(a) {
-			if !slices.Contains(others, line) {
+			if !slices.Contains(others, line) && !slices.Contains(out, sign+line) { // Both Deployments share most values.
 				out = append(out, sign+line)
 			}
 		}

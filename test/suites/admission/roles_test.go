@@ -69,9 +69,17 @@ func actsIn(t *testing.T, ns string) map[string]func(client.Client) error {
 		"read Etcds and operations": func(c client.Client) error {
 			return c.List(ctx, &v1alpha1.TalosOperationList{}, client.InNamespace(ns))
 		},
-		"read a secrets bundle":                        func(c client.Client) error { return c.Get(ctx, key(bundle), &corev1.Secret{}) },
-		"create an Etcd":                               func(c client.Client) error { return c.Create(ctx, etcd(ns, "new", 3), dry) },
-		"scale an Etcd":                                patch(etcd(ns, "orders", 3), `{"spec":{"replicas":5}}`),
+		"read a secrets bundle":                         func(c client.Client) error { return c.Get(ctx, key(bundle), &corev1.Secret{}) },
+		"create an Etcd":                                func(c client.Client) error { return c.Create(ctx, etcd(ns, "new", 3), dry) },
+		"scale an Etcd":                                 patch(etcd(ns, "orders", 3), `{"spec":{"replicas":5}}`),
+		"run any image on an Etcd's volumes":            patch(etcd(ns, "orders", 3), `{"spec":{"etcd":{"image":"registry.example.com/mine:latest"}}}`),
+		"run it as any ServiceAccount, with any labels": patch(etcd(ns, "orders", 3), `{"spec":{"pod":{"serviceAccountName":"payments","labels":{"app":"payments"}}}}`),
+		"read an Etcd's keys through a backup": func(c client.Client) error {
+			return c.Create(ctx, &v1alpha1.EtcdBackup{ObjectMeta: named("copy"), Spec: v1alpha1.EtcdBackupSpec{
+				EtcdRef: v1alpha1.LocalRef{Name: "orders"}, Schedule: "@daily", IdentityRef: v1alpha1.LocalRef{Name: "identity"}, ObjectStore: backup("plant").Spec.ObjectStore,
+			}}, dry)
+		},
+		"allow another namespace to join an Etcd":      patch(etcd(ns, "orders", 3), `{"metadata":{"annotations":{"quorate.dev/allow-join-from":"other"}}}`),
 		"change a TalosCluster":                        patch(plant, `{"spec":{"endpoint":"https://other.example.com:6443"}}`),
 		"delete a TalosMachine, which drains its Node": func(c client.Client) error { return c.Delete(ctx, worker, dry) },
 		"send Talos backups to another store":          patch(backup("plant"), `{"spec":{"objectStore":{"bucket":"mine"}}}`),

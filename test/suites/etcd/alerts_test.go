@@ -143,14 +143,16 @@ func TestAlertsFireAndGoQuiet(t *testing.T) {
 	s.fires()
 
 	s.cut.Store(true)
-	s.fires("ManagerDown")
+	s.fires("ManagerDown", "WebhookDown")
 	s.cut.Store(false)
 	s.fires()
 	// The other alerts need a Talos cluster or an hour, so promtool evaluates them on recorded series.
 	if out, err := exec.CommandContext(t.Context(), filepath.Join(filepath.Dir(binary), "promtool"), "test", "rules", "testdata/alerts.yaml").CombinedOutput(); err != nil {
 		t.Errorf("promtool: %v\n%s", err, out)
 	}
-	s.fired["BackupLate"], s.fired["TalosNoQuorum"], s.fired["TalosAlarm"] = true, true, true
+	for _, name := range []string{"BackupLate", "TalosNoQuorum", "TalosAlarm", "SnapshotsUnverified", "SnapshotsVanished", "RestoreMarkerUnverified"} {
+		s.fired[name] = true
+	}
 	if all := bytes.Count(s.rules, []byte("- alert:")); len(s.fired) != all {
 		t.Errorf("of %d alerts, these have fired: %v", all, s.fired)
 	}

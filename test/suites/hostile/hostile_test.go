@@ -1,4 +1,5 @@
-// Package hostile runs the manager beside tenants whose servers answer without an end.
+// Package hostile runs the manager beside tenants with endless servers and huge objects, and the
+// webhook beside a manager that keeps dying.
 package hostile
 
 import (
@@ -101,18 +102,21 @@ func (t tenant) joins(name string, source *server) {
 }
 
 // peak is the most memory that a process has had, in bytes.
-func peak(t *testing.T, pid int) (bytes int) {
+func peak(t *testing.T, pid int) int { return memory(t, pid, "VmHWM:") }
+
+// memory returns a field of a process's status, in bytes.
+func memory(t *testing.T, pid int, field string) (bytes int) {
 	t.Helper()
 	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
 	must(t, err)
-	_, rest, _ := strings.Cut(string(status), "VmHWM:")
+	_, rest, _ := strings.Cut(string(status), field)
 	_, err = fmt.Sscan(rest, &bytes)
 	must(t, err)
 	return bytes << 10
 }
 
-// The gate fails closed and runs in the controllers' process: a manager that is killed for its
-// memory refuses everybody's changes.
+// A manager that is killed for its memory stops everybody's backups. If it also serves the webhook,
+// as here, everybody's changes are refused.
 func TestEndlessServers(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("it reads the manager's memory from /proc")

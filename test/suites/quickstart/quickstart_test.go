@@ -25,6 +25,37 @@ const commandTimeout = 10 * time.Minute
 // TestQuickStart runs each sh block of the page, and compares what it prints with the text block
 // that follows. The test's node stands in for kind.
 func TestQuickStart(t *testing.T) {
+	quickStart(t, func(_ *realnode.Cluster, command string) string { return command })
+}
+
+// A manager that is confined to one namespace, without the Talos controllers, does the same.
+func TestQuickStartWithConfinedManager(t *testing.T) {
+	node := quickStart(t, func(node *realnode.Cluster, command string) string {
+		if !strings.Contains(command, "install.yaml") {
+			return command
+		}
+		helm, err := node.Helm(t.Context())
+		must(t, err)
+		return helm + `/helm install quorate manifests/chart -n quorate-system --create-namespace --set 'watchNamespaces={default},controllers.talos=false' ` +
+			`--set-string image.tag="$(sed -n 's/.*image: quorate://p' bin/release/install.yaml | head -n 1)"`
+	})
+	for _, c := range []struct {
+		question string
+		allowed  bool
+	}{
+		{"get secrets -n default", true}, {"create pods -n default", true},
+		{"get secrets -n kube-system", false}, {"create pods -n kube-system", false}, {"create statefulsets -n kube-system", false},
+		{"get secrets -A", false}, {"create pods -A", false}, {"get secrets -n quorate-system", false}, {"create pods -n quorate-system", false},
+		{"patch nodes", false}, {"list talosclusters -n default", false},
+	} {
+		run(t, node, "kubectl auth can-i --as=system:serviceaccount:quorate-system:quorate-controller "+c.question, !c.allowed)
+	}
+	if logs := run(t, node, "kubectl -n quorate-system logs -l app.kubernetes.io/component=manager --tail=-1", false); strings.Contains(logs, "is forbidden: User") {
+		t.Error("the manager made a request that its roles do not allow")
+	}
+}
+
+func quickStart(t *testing.T, rewrite func(node *realnode.Cluster, command string) string) *realnode.Cluster {
 	if missing := realnode.Missing(); missing != "" {
 		if realnode.Required() {
 			t.Fatal("this machine lacks", missing)
@@ -53,7 +84,7 @@ func TestQuickStart(t *testing.T) {
 		case "sh":
 			command, printed = block.Text, ""
 			for _, line := range commands(block.Text) {
-				printed += run(t, node, line, strings.Contains(line, "statefulset"))
+				printed += run(t, node, rewrite(node, line), strings.Contains(line, "statefulset"))
 			}
 		case "text":
 			compared++
@@ -67,6 +98,7 @@ func TestQuickStart(t *testing.T) {
 	if compared == 0 {
 		t.Error("the page shows no output")
 	}
+	return node
 }
 
 func must(t *testing.T, err error) {

@@ -5,6 +5,7 @@ package realnodes
 import (
 	"maps"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
@@ -34,6 +35,9 @@ func TestInstall(t *testing.T) {
 	t.Log("quorate doctor:\n" + result.Stdout + result.Stderr)
 	if result.Code != 0 {
 		t.Errorf("quorate doctor ends with exit code %d", result.Code)
+	}
+	if served := strings.Count(result.Stdout, "the certificate served at"); served != 2 {
+		t.Errorf("quorate doctor read %d certificates through port-forwards, want 2", served)
 	}
 	before := []map[types.UID]int32{starts(t, "quorate-system"), starts(t, e.Namespace)}
 	install(t)

@@ -40,9 +40,9 @@ func TestShortOutages(t *testing.T) {
 }
 
 func outage(t *testing.T, e realnode.Etcd, round int) (lasts time.Duration, heal func()) {
-	// A manager must be left to refuse anything.
+	// A webhook must be left to refuse anything.
 	var hit []*corev1.Pod
-	manager := pods(t, "quorate-system", nil)[0].Spec.NodeName
+	manager := pods(t, "quorate-system", map[string]string{"app.kubernetes.io/component": "webhook"})[0].Spec.NodeName
 	for i := range 3 {
 		if pod := member(t, e, (round+i)%3); pod.Spec.NodeName != manager && len(hit) < 2 {
 			hit = append(hit, pod)

@@ -274,7 +274,7 @@ func TestNobodyElseWaitsForTheManager(t *testing.T) {
 	refused(t, e, "delete etcd main", "deletion-protection")
 	kubectlInput(t, foreignObjects, "-n", e.Namespace, "apply", "-f", "-")
 	scaleManager := func(replicas string) {
-		kubectlLater(t, "-n", "quorate-system", "scale", "deployment/quorate-manager", "--replicas="+replicas)
+		kubectlLater(t, "-n", "quorate-system", "scale", "deployment/quorate-manager", "deployment/quorate-webhook", "--replicas="+replicas)
 	}
 	t.Cleanup(func() { scaleManager("2") })
 	scaleManager("0")

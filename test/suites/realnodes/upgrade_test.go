@@ -90,8 +90,8 @@ func upgradeFrom(t *testing.T, released string) {
 	goesOn(t, w, 100)
 }
 
-// probeSafeRequests repeats dry runs of requests that are always safe, until stop is called. The old
-// manager's webhook would refuse each of them, since it does not know their resources.
+// probeSafeRequests repeats dry runs of requests that are always safe, until stop is called. Scaling the
+// Etcd needs a webhook at every moment. The old manager's would refuse the others, since it does not know their resources.
 func probeSafeRequests(t *testing.T, e realnode.Etcd) (stop func()) {
 	kubectlInput(t, `apiVersion: v1
 kind: PersistentVolumeClaim
@@ -104,7 +104,7 @@ spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}`, "-
 	sent := 0
 	probing.Go(func() {
 		wait.UntilWithContext(ctx, func(ctx context.Context) {
-			for _, line := range []string{"delete pvc data-earlier-0", "scale statefulset main --replicas=3", "label pod main-0 team=shop", `patch statefulset main -p {"spec":{"minReadySeconds":1}}`} {
+			for _, line := range []string{"delete pvc data-earlier-0", "scale statefulset main --replicas=3", "scale etcd main --replicas=5", "label pod main-0 team=shop", `patch statefulset main -p {"spec":{"minReadySeconds":1}}`} {
 				result, err := shared.Kubectl(ctx, "", append(strings.Fields(line), "-n", e.Namespace, "--dry-run=server")...)
 				if sent++; err == nil && result.Code != 0 && !strings.Contains(result.Stderr, "NotFound") {
 					t.Errorf("kubectl %s: %s", line, result.Stderr)

@@ -134,11 +134,12 @@ func (f *factory) quorate(t *testing.T, args string) string {
 }
 
 // kustomization is the default installation for a cluster without a scheduler, a pod network and kube-proxy.
-// The load balancer takes the place of the kubernetes Service.
+// The load balancer takes the place of the kubernetes Service, and the manager serves the webhook.
 const kustomization = `
 resources: [%s]
 patches:
 - patch: '{apiVersion: v1, kind: Namespace, metadata: {name: quorate-system, labels: {pod-security.kubernetes.io/enforce: privileged}}}'
+- patch: '{apiVersion: apps/v1, kind: Deployment, metadata: {name: quorate-webhook, namespace: quorate-system}, spec: {replicas: 0}}'
 - patch: |
     apiVersion: apps/v1
     kind: Deployment
@@ -155,7 +156,7 @@ patches:
             - {name: KUBERNETES_SERVICE_HOST, value: %s}
             - {name: KUBERNETES_SERVICE_PORT, value: "6443"}
             - {name: QUORATE_WEBHOOK_ADDRESS, value: ":9443"}
-            ports: [{containerPort: 10250, $patch: delete}, {name: webhook, containerPort: 9443}]
+            ports: [{name: webhook, containerPort: 9443}]
 `
 
 func object(kind, name, spec string) string {

@@ -1,4 +1,6 @@
-# Every replica serves the admission webhook, which needs no leader election.
+{{- $separate := include "quorate.isOn" .Values.webhook.separate }}
+{{- $clientCA := ternary .Values.webhook.clientCASecret "" (empty $separate) -}}
+# The controllers. One replica is the leader, and the others stand by.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -19,62 +21,16 @@ spec:
       maxUnavailable: 0
       maxSurge: 1
   template:
-    metadata:
-      labels:
-        app.kubernetes.io/name: quorate
-        app.kubernetes.io/component: manager
-        {{- with .Values.podLabels }}
-        {{- toYaml . | nindent 8 }}
-        {{- end }}
-      {{- with .Values.podAnnotations }}
-      annotations:
-        {{- toYaml . | nindent 8 }}
-      {{- end }}
-    spec:
+    {{- include "quorate.podTemplate" (list . "manager") | nindent 4 }}
       serviceAccountName: quorate-controller
-      {{- with .Values.priorityClassName }}
-      priorityClassName: {{ . }}
-      {{- end }}
-      # Longer than the shutdown delay (15s) plus the time to finish open requests (10s).
-      terminationGracePeriodSeconds: 45
-      {{- with .Values.imagePullSecrets }}
-      imagePullSecrets:
-        {{- toYaml . | nindent 8 }}
-      {{- end }}
-      {{- with .Values.nodeSelector }}
-      nodeSelector:
-        {{- toYaml . | nindent 8 }}
-      {{- end }}
-      {{- with .Values.tolerations }}
-      tolerations:
-        {{- toYaml . | nindent 8 }}
-      {{- end }}
-      {{- with .Values.affinity }}
-      affinity:
-        {{- toYaml . | nindent 8 }}
-      {{- end }}
-      securityContext:
-        runAsNonRoot: true
-        runAsUser: 65532
-        runAsGroup: 65532
-        seccompProfile:
-          type: RuntimeDefault
-      topologySpreadConstraints:
-      - maxSkew: 1
-        topologyKey: kubernetes.io/hostname
-        whenUnsatisfiable: ScheduleAnyway
-        labelSelector:
-          matchLabels:
-            app.kubernetes.io/name: quorate
-            app.kubernetes.io/component: manager
-        matchLabelKeys: [pod-template-hash]
       volumes:
+      # 20Gi each for the snapshots of Etcds and of Talos clusters, and three copies for a restore.
       - name: scratch
-        emptyDir: {sizeLimit: 20Gi}
+        emptyDir: {sizeLimit: 72Gi}
       # Holds the keys of a live restore in memory for the lifetime of the pod.
       - name: restore-keys
         emptyDir: {medium: Memory, sizeLimit: 4Mi}
-      {{- with .Values.webhook.clientCASecret }}
+      {{- with $clientCA }}
       - name: webhook-clients
         secret:
           secretName: {{ . }}
@@ -82,14 +38,24 @@ spec:
       {{- end }}
       containers:
       - name: manager
-        image: {{ include "quorate.image" . }}
-        imagePullPolicy: {{ .Values.image.pullPolicy }}
+        {{- include "quorate.container" . | nindent 8 }}
         args:
         - manager
         - --restore-dir=/tmp/restores
         - --restore-keys-dir=/var/run/quorate/restore-keys
-        {{- if .Values.webhook.clientCASecret }}
+        {{- if $clientCA }}
         - --webhook-client-ca=/etc/quorate/webhook-clients/ca.crt
+        {{- end }}
+        {{- with .Values.watchNamespaces }}
+        - --watch-namespaces={{ join "," (uniq .) }}
+        {{- end }}
+        {{- range $kind := list "etcd" "talos" }}
+        {{- if not (include "quorate.isOn" (dig "controllers" $kind true $.Values.AsMap)) }}
+        - --disable-{{ $kind }}
+        {{- end }}
+        {{- end }}
+        {{- if not (include "quorate.isOn" .Values.reportKeyPrefixes) }}
+        - --hide-key-prefixes
         {{- end }}
         {{- with .Values.extraArgs }}
         {{- toYaml . | nindent 8 }}
@@ -129,34 +95,23 @@ spec:
           valueFrom:
             fieldRef:
               fieldPath: metadata.name
+        {{- if $separate }}
+        # A new pod is not ready before a pod of the webhook is, so this Deployment's rollout
+        # status covers both.
+        - name: QUORATE_ROLE
+          value: controllers
+        ports:
+        {{- else }}
         - name: QUORATE_WEBHOOK_ADDRESS
           value: ":{{ .Values.webhook.port }}"
         ports:
         - name: webhook
           containerPort: {{ .Values.webhook.port }}
+        {{- end }}
         - name: probes
           containerPort: 8081
         - name: metrics
           containerPort: 8080
-        # The pod is ready once a TLS handshake with its own webhook succeeds against the CA
-        # that the API server trusts. It becomes unready when shutdown starts.
-        readinessProbe:
-          httpGet: {path: /readyz, port: probes}
-          periodSeconds: 2
-          failureThreshold: 1
-          timeoutSeconds: 3
-        livenessProbe:
-          httpGet: {path: /healthz, port: probes}
-          periodSeconds: 10
-          failureThreshold: 6
-          timeoutSeconds: 3
-        resources:
-          {{- toYaml .Values.resources | nindent 10 }}
-        securityContext:
-          allowPrivilegeEscalation: false
-          readOnlyRootFilesystem: true
-          capabilities:
-            drop: [ALL]
         volumeMounts:
         # Holds unencrypted etcd snapshots while they are verified, and while a live restore
         # may need them.
@@ -164,7 +119,7 @@ spec:
           mountPath: /tmp
         - name: restore-keys
           mountPath: /var/run/quorate/restore-keys
-        {{- if .Values.webhook.clientCASecret }}
+        {{- if $clientCA }}
         - name: webhook-clients
           mountPath: /etc/quorate/webhook-clients
           readOnly: true

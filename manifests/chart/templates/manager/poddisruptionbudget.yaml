@@ -1,10 +1,11 @@
-# A node drain must not evict the last replica, because changes are rejected while no
-# replica is running.
+{{- range ternary (list "manager") (list "manager" "webhook") (empty (include "quorate.isOn" .Values.webhook.separate)) }}
+---
+# A node drain must not evict the last replica.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
-  name: quorate-manager
-  namespace: {{ .Release.Namespace }}
+  name: quorate-{{ . }}
+  namespace: {{ $.Release.Namespace }}
   labels:
     app.kubernetes.io/name: quorate
 spec:
@@ -14,4 +15,5 @@ spec:
   selector:
     matchLabels:
       app.kubernetes.io/name: quorate
-      app.kubernetes.io/component: manager
+      app.kubernetes.io/component: {{ . }}
+{{- end }}

@@ -1,26 +1,29 @@
-# The controller's cluster-wide permissions.
-apiVersion: rbac.authorization.k8s.io/v1
-kind: ClusterRole
-metadata:
-  name: quorate-controller
-  labels:
-    app.kubernetes.io/name: quorate
-rules:
-# Reconcile Quorate's resources, and read their current state during admission.
+{{- define "quorate.controller.namespaced" }}
+{{- if include "quorate.isOn" (dig "controllers" "etcd" true .Values.AsMap) }}
+# Reconcile Etcds, with their backups and operations.
 - apiGroups: [quorate.dev]
-  resources: [etcds, etcdbackups, etcdoperations, talosclusters, talosmachines, talosetcdbackups, talosoperations]
+  resources: [etcds, etcdbackups, etcdoperations]
   verbs: [get, list, watch, update, patch]
 - apiGroups: [quorate.dev]
-  resources: [etcds/status, etcdbackups/status, etcdoperations/status, talosclusters/status, talosmachines/status, talosetcdbackups/status, talosoperations/status]
+  resources: [etcds/status, etcdbackups/status, etcdoperations/status, etcds/scale]
   verbs: [get, update, patch]
+{{- end }}
+{{- if include "quorate.isOn" (dig "controllers" "talos" true .Values.AsMap) }}
+# Reconcile Talos clusters, with their machines, backups and operations.
 - apiGroups: [quorate.dev]
-  resources: [etcds/scale]
+  resources: [talosclusters, talosmachines, talosetcdbackups, talosoperations]
+  verbs: [get, list, watch, update, patch]
+- apiGroups: [quorate.dev]
+  resources: [talosclusters/status, talosmachines/status, talosetcdbackups/status, talosoperations/status]
   verbs: [get, update, patch]
 # Recreate a TalosOperation that the restored etcd does not contain.
 - apiGroups: [quorate.dev]
   resources: [talosoperations]
   verbs: [create]
-# Check whether a user has the override verb.
+{{- end }}
+{{- end }}
+{{- define "quorate.controller.cluster" }}
+# Check whether a user has the override verb, if the manager serves the webhook.
 - apiGroups: [authorization.k8s.io]
   resources: [subjectaccessreviews]
   verbs: [create]
@@ -68,17 +71,50 @@ rules:
   - talosetcdbackups.quorate.dev
   - talosoperations.quorate.dev
   verbs: [get]
+# Report that drift. Events about a CRD belong to the default namespace.
+- apiGroups: [events.k8s.io]
+  resources: [events]
+  verbs: [create]
+{{- end }}
+{{- $purpose := "The controller's permissions for Quorate's own resources and installation." }}
+{{- include "quorate.grant" (dict "root" . "purpose" $purpose "name" "quorate-controller" "account" "quorate-controller" "namespaced" (include "quorate.controller.namespaced" .) "cluster" (include "quorate.controller.cluster" .)) }}
+---
+# The leader election Lease. RBAC cannot restrict create to a name.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: quorate-leader
+  namespace: {{ .Release.Namespace }}
+  labels:
+    app.kubernetes.io/name: quorate
+rules:
+- apiGroups: [coordination.k8s.io]
+  resources: [leases]
+  resourceNames: [quorate-controllers]
+  verbs: [get, update]
+- apiGroups: [coordination.k8s.io]
+  resources: [leases]
+  verbs: [create]
+# Find the manager's own image, and the state of the webhook's pods.
+- apiGroups: [""]
+  resources: [pods]
+  verbs: [get, list]
+# Record leader election events, which use the core Events API.
+- apiGroups: [""]
+  resources: [events]
+  verbs: [create, patch]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
-kind: ClusterRoleBinding
+kind: RoleBinding
 metadata:
-  name: quorate-controller
+  name: quorate-leader
+  namespace: {{ .Release.Namespace }}
   labels:
     app.kubernetes.io/name: quorate
 roleRef:
   apiGroup: rbac.authorization.k8s.io
-  kind: ClusterRole
-  name: quorate-controller
+  kind: Role
+  name: quorate-leader
 subjects:
 - kind: ServiceAccount
   name: quorate-controller

@@ -1,12 +1,4 @@
-# Permissions for the objects that belong to an Etcd, in any namespace. They cannot be
-# restricted by name, because users choose the names.
-apiVersion: rbac.authorization.k8s.io/v1
-kind: ClusterRole
-metadata:
-  name: quorate-etcd
-  labels:
-    app.kubernetes.io/name: quorate
-rules:
+{{- define "quorate.etcd.namespaced" }}
 # Manage the members and their supporting objects. Server-side apply needs patch and create.
 - apiGroups: [apps]
   resources: [statefulsets]
@@ -26,14 +18,6 @@ rules:
 - apiGroups: [""]
   resources: [persistentvolumeclaims]
   verbs: [get, list, watch, create, patch, delete]
-# Retain the volume of a deleted PVC while its data is needed, and bind it to a new PVC.
-- apiGroups: [""]
-  resources: [persistentvolumes]
-  verbs: [get, patch]
-# Find out whether the Node of a local volume still exists, and whether another one is free.
-- apiGroups: [""]
-  resources: [nodes]
-  verbs: [list]
 # Evict running members, so that PodDisruptionBudgets are respected.
 - apiGroups: [""]
   resources: [pods/eviction]
@@ -50,55 +34,22 @@ rules:
 - apiGroups: [events.k8s.io]
   resources: [events]
   verbs: [list, create, patch]
----
-apiVersion: rbac.authorization.k8s.io/v1
-kind: ClusterRoleBinding
-metadata:
-  name: quorate-etcd
-  labels:
-    app.kubernetes.io/name: quorate
-roleRef:
-  apiGroup: rbac.authorization.k8s.io
-  kind: ClusterRole
-  name: quorate-etcd
-subjects:
-- kind: ServiceAccount
-  name: quorate-controller
-  namespace: {{ .Release.Namespace }}
----
-# The leader election Lease. RBAC cannot restrict create to a name.
-apiVersion: rbac.authorization.k8s.io/v1
-kind: Role
-metadata:
-  name: quorate-leader
-  namespace: {{ .Release.Namespace }}
-  labels:
-    app.kubernetes.io/name: quorate
-rules:
-- apiGroups: [coordination.k8s.io]
-  resources: [leases]
-  resourceNames: [quorate-controllers]
-  verbs: [get, update]
-- apiGroups: [coordination.k8s.io]
-  resources: [leases]
-  verbs: [create]
-# Record leader election events, which use the core Events API.
+# Manage the NetworkPolicy of an Etcd that asks for one.
+- apiGroups: [networking.k8s.io]
+  resources: [networkpolicies]
+  verbs: [get, create, patch, delete]
+{{- end }}
+{{- define "quorate.etcd.cluster" }}
+# Retain the volume of a deleted PVC while its data is needed, and bind it to a new PVC.
 - apiGroups: [""]
-  resources: [events]
-  verbs: [create, patch]
----
-apiVersion: rbac.authorization.k8s.io/v1
-kind: RoleBinding
-metadata:
-  name: quorate-leader
-  namespace: {{ .Release.Namespace }}
-  labels:
-    app.kubernetes.io/name: quorate
-roleRef:
-  apiGroup: rbac.authorization.k8s.io
-  kind: Role
-  name: quorate-leader
-subjects:
-- kind: ServiceAccount
-  name: quorate-controller
-  namespace: {{ .Release.Namespace }}
+  resources: [persistentvolumes]
+  verbs: [get, patch]
+# Find out whether the Node of a local volume still exists, and whether another one is free.
+- apiGroups: [""]
+  resources: [nodes]
+  verbs: [list]
+{{- end }}
+{{- if include "quorate.isOn" (dig "controllers" "etcd" true .Values.AsMap) }}
+{{- $purpose := "The objects that belong to an Etcd. Users choose their names, so the rules cannot list any." }}
+{{- include "quorate.grant" (dict "root" . "purpose" $purpose "name" "quorate-etcd" "account" "quorate-controller" "namespaced" (include "quorate.etcd.namespaced" .) "cluster" (include "quorate.etcd.cluster" .)) }}
+{{- end }}

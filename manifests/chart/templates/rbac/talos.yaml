@@ -1,15 +1,18 @@
-# Additional permissions for reconciling TalosClusters and TalosMachines in any namespace.
-apiVersion: rbac.authorization.k8s.io/v1
-kind: ClusterRole
-metadata:
-  name: quorate-talos
-  labels:
-    app.kubernetes.io/name: quorate
-rules:
+{{- define "quorate.talos.namespaced" }}
 # Read the secrets bundle that a TalosCluster names. Secrets are never listed.
 - apiGroups: [""]
   resources: [secrets]
   verbs: [get]
+# Hold a TalosCluster's lock, in the same namespace.
+- apiGroups: [coordination.k8s.io]
+  resources: [leases]
+  verbs: [get, create, update]
+# Record events, including the final event of a deleted machine.
+- apiGroups: [events.k8s.io]
+  resources: [events]
+  verbs: [create, patch]
+{{- end }}
+{{- define "quorate.talos.cluster" }}
 # Find a deleted machine's Node by name or address, and cordon it.
 - apiGroups: [""]
   resources: [nodes]
@@ -28,26 +31,18 @@ rules:
 - apiGroups: [storage.k8s.io]
   resources: [volumeattachments]
   verbs: [list]
-# Hold a TalosCluster's lock, in the same namespace.
-- apiGroups: [coordination.k8s.io]
-  resources: [leases]
-  verbs: [get, create, update]
-# Record events, including the final event of a deleted machine.
-- apiGroups: [events.k8s.io]
-  resources: [events]
-  verbs: [create, patch]
----
-apiVersion: rbac.authorization.k8s.io/v1
-kind: ClusterRoleBinding
-metadata:
-  name: quorate-talos
-  labels:
-    app.kubernetes.io/name: quorate
-roleRef:
-  apiGroup: rbac.authorization.k8s.io
-  kind: ClusterRole
-  name: quorate-talos
-subjects:
-- kind: ServiceAccount
-  name: quorate-controller
-  namespace: {{ .Release.Namespace }}
+{{- if or .Values.watchNamespaces (not (include "quorate.isOn" (dig "controllers" "etcd" true .Values.AsMap))) }}
+# A restore checks that its object store is no Service of the cluster, and replaces the pods
+# of the network plugin. Otherwise the role quorate-etcd grants both.
+- apiGroups: [""]
+  resources: [services]
+  verbs: [list]
+- apiGroups: [""]
+  resources: [pods]
+  verbs: [delete]
+{{- end }}
+{{- end }}
+{{- if include "quorate.isOn" (dig "controllers" "talos" true .Values.AsMap) }}
+{{- $purpose := "Additional permissions for reconciling TalosClusters and TalosMachines." }}
+{{- include "quorate.grant" (dict "root" . "purpose" $purpose "name" "quorate-talos" "account" "quorate-controller" "namespaced" (include "quorate.talos.namespaced" .) "cluster" (include "quorate.talos.cluster" .)) }}
+{{- end }}

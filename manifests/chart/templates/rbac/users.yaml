@@ -21,8 +21,10 @@ metadata:
   name: quorate-etcd-editor
   labels:
     app.kubernetes.io/name: quorate
+    {{- if include "quorate.isOn" .Values.aggregateToEdit }}
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
+    {{- end }}
 rules:
 # An operation also requires the override verb, which is granted below.
 - apiGroups: [quorate.dev]
@@ -32,16 +34,18 @@ rules:
   resources: [etcds/scale]
   verbs: [get, update, patch]
 ---
-# An EtcdBackup can use any credentials in its namespace to write to a bucket, so this role
-# is for users who can read the Secrets there.
+# An EtcdBackup can use any credentials in its namespace, and can encrypt the data of any Etcd
+# there to a key of its author's. This role is for users who can read the Secrets there.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
   name: quorate-backup-editor
   labels:
     app.kubernetes.io/name: quorate
+    {{- if include "quorate.isOn" .Values.aggregateToEdit }}
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
+    {{- end }}
 rules:
 - apiGroups: [quorate.dev]
   resources: [etcdbackups]

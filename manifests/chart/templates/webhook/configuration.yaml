@@ -61,6 +61,11 @@ webhooks:
   matchPolicy: Equivalent
   sideEffects: None
   timeoutSeconds: 5
+  {{- with $.Values.watchNamespaces }}
+  namespaceSelector:
+    matchExpressions:
+    - {key: kubernetes.io/metadata.name, operator: In, values: {{ toJson . }}}
+  {{- end }}
   clientConfig:
     service:
       name: quorate-webhook

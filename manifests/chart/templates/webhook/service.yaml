@@ -6,9 +6,10 @@ metadata:
   labels:
     app.kubernetes.io/name: quorate
 spec:
+  # Only pods with a port named webhook get traffic. During an upgrade, those include the pods
+  # of an older manager.
   selector:
     app.kubernetes.io/name: quorate
-    app.kubernetes.io/component: manager
   ports:
   - name: webhook
     port: 443

@@ -5,6 +5,10 @@ tests:
 - interval: 1m
   input_series:
   - {series: quorate_rule_drift, values: 0x120}
+  - {series: 'quorate_certificate_expiry_timestamp_seconds{certificate="serving"}', values: 1x120}
+  - {series: 'quorate_etcdbackup_unproved_snapshots{namespace="shop", etcdbackup="hourly"}', values: 0x9 1x89 0x20}
+  - {series: 'quorate_etcdbackup_vanished_snapshots_total{namespace="shop", etcdbackup="hourly"}', values: 0x19 2x100}
+  - {series: 'quorate_talosetcdbackup_unproved_markers{namespace="factory", talosetcdbackup="hourly"}', values: 0x9 1x89 0x20}
   - {series: 'quorate_taloscluster_quorate{namespace="factory", taloscluster="quay"}', values: 1x9 0x89 1x20}
   - {series: 'quorate_taloscluster_alarms{namespace="factory", taloscluster="quay"}', values: 0x9 1x89 0x20}
   - {series: 'quorate_talosetcdbackup_due_timestamp_seconds{namespace="factory", talosetcdbackup="hourly"}', values: 600x99 7800x20}
@@ -16,6 +20,9 @@ tests:
     exp_samples:
     - {labels: '{alertname="QuorateTalosNoQuorum"}', value: 1}
     - {labels: '{alertname="QuorateTalosAlarm"}', value: 1}
+    - {labels: '{alertname="QuorateSnapshotsUnverified"}', value: 1}
+    - {labels: '{alertname="QuorateSnapshotsVanished"}', value: 1}
+    - {labels: '{alertname="QuorateRestoreMarkerUnverified"}', value: 1}
   - expr: count(ALERTS{alertstate="firing", alertname="QuorateBackupLate"})
     eval_time: 80m
     exp_samples: [{labels: '{}', value: 2}]

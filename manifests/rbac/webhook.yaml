@@ -1,0 +1,83 @@
+# Written from manifests/chart/templates/rbac/webhook.yaml by manifests/render.sh: change it there.
+---
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: quorate-webhook
+  namespace: quorate-system
+  labels:
+    app.kubernetes.io/name: quorate
+---
+# The webhook changes nothing. It signs its serving certificate with a CA that the manager maintains.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: quorate-webhook
+  labels:
+    app.kubernetes.io/name: quorate
+rules:
+# Check whether an Etcd can spare a pod or a PVC.
+- apiGroups: [""]
+  resources: [pods, persistentvolumeclaims]
+  verbs: [list]
+# A request to scale a StatefulSet does not contain the StatefulSet.
+- apiGroups: [apps]
+  resources: [statefulsets]
+  verbs: [get]
+# Read the current state during admission.
+- apiGroups: [quorate.dev]
+  resources: [etcds, etcdbackups, etcdoperations, talosclusters, talosmachines, talosetcdbackups, talosoperations]
+  verbs: [get, list]
+# Check whether a user has the override verb. A review is not stored.
+- apiGroups: [authorization.k8s.io]
+  resources: [subjectaccessreviews]
+  verbs: [create]
+# Read which CAs the API server trusts.
+- apiGroups: [admissionregistration.k8s.io]
+  resources: [validatingwebhookconfigurations]
+  resourceNames: [quorate-gate]
+  verbs: [get]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: quorate-webhook
+  labels:
+    app.kubernetes.io/name: quorate
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: ClusterRole
+  name: quorate-webhook
+subjects:
+- kind: ServiceAccount
+  name: quorate-webhook
+  namespace: quorate-system
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: quorate-webhook-ca
+  namespace: quorate-system
+  labels:
+    app.kubernetes.io/name: quorate
+rules:
+- apiGroups: [""]
+  resources: [secrets]
+  resourceNames: [quorate-webhook-ca]
+  verbs: [get]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: quorate-webhook-ca
+  namespace: quorate-system
+  labels:
+    app.kubernetes.io/name: quorate
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: Role
+  name: quorate-webhook-ca
+subjects:
+- kind: ServiceAccount
+  name: quorate-webhook
+  namespace: quorate-system
