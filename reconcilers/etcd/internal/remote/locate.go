@@ -78,11 +78,11 @@ func ordinalOf(n render.Names, m guard.Member) (int, bool) {
 // locateForeign returns the client URLs of a member of a shared cluster that does not belong to this
 // Etcd. sharing are the Etcds with the same cluster ID.
 func locateForeign(s *state.Observed, sharing []*v1alpha1.Etcd, m guard.Member, published []string) []string {
-	named := hostsOf(sourceURLs(s.Etcd))
+	named, isJoiner := hostsOf(sourceURLs(s.Etcd)), s.HasSource() || s.IsTrue(v1alpha1.ConditionBootstrappedWithExistingCluster)
 	for _, other := range sharing {
 		n := render.Names{Etcd: other}
 		// The other Etcd has agreed to the calls by joining this one, or to the join by which this one got the ID.
-		if ordinal, own := ordinalOf(n, m); own && (s.HasSource() || hasJoined(other, s.Names)) {
+		if ordinal, own := ordinalOf(n, m); own && (isJoiner || hasJoined(other, s.Names)) {
 			named = append(named, n.Host(n.Pod(ordinal)))
 		}
 	}
@@ -111,8 +111,14 @@ func sourceURLs(e *v1alpha1.Etcd) []string {
 	return urls
 }
 
+// hasJoined reports whether an Etcd names the Service or a pod of another one as its source.
 func hasJoined(e *v1alpha1.Etcd, source render.Names) bool {
-	return slices.ContainsFunc(sourceURLs(e), func(u string) bool { _, own := source.Ordinal(u); return own })
+	return slices.ContainsFunc(hostsOf(sourceURLs(e)), func(host string) bool {
+		short, _, _ := strings.Cut(host+".", ".svc.") // The host may have the cluster's domain, or end with the namespace.
+		host = strings.TrimSuffix(short, ".") + ".svc"
+		pod, _, _ := strings.Cut(host, ".")
+		return host == source.ServiceHost() || host == source.Host(pod)
+	})
 }
 
 func hostsOf(urls []string) (hosts []string) {

@@ -134,6 +134,8 @@ func TestWhereMembersAreCalled(t *testing.T) {
 		"a Unix socket":                  {joining(etcdIn("tenant", "a"), oldPeer), nil, oldPeer, "unix://old.example.com:2379", ""},
 		"an unlisted member of a source": {joining(etcdIn("tenant", "a"), oldPeer), etcdIn("shop", "a"), shopPeer, shopClient, shopClient},
 		"an Etcd that has joined":        {etcdIn("tenant", "a"), joining(etcdIn("shop", "a"), ownPeer), shopPeer, shopClient, shopClient},
+		"one that joined by the Service": {etcdIn("tenant", "a"), joining(etcdIn("shop", "a"), "http://main.tenant.svc.cluster.local:2379"), shopPeer, shopClient, shopClient},
+		"one that joined a similar name": {etcdIn("tenant", "a"), joining(etcdIn("shop", "a"), "http://main.tenant.example.com:2379"), shopPeer, shopClient, ""},
 		"an Etcd whose ID was adopted":   {etcdIn("tenant", "a"), joining(etcdIn("shop", "a"), oldPeer), shopPeer, shopClient, ""},
 		"an Etcd of another cluster":     {joining(etcdIn("tenant", "a"), oldPeer), etcdIn("shop", "b"), shopPeer, shopClient, ""},
 	} {

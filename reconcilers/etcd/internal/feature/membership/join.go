@@ -22,10 +22,11 @@ import (
 // members from joining any other cluster.
 func (r *Reconciler) RecordSource(ctx context.Context) error {
 	s, status := r.State, r.Out.Status
-	// The endpoints stay in the status, because the spec may drop them while the source still has the quorum.
+	// The endpoints stay in the status while the cluster is shared. The spec may drop them while the
+	// source still has the quorum, or has members that the spec never listed.
 	if spec := s.Names.Settings().BootstrapWithExistingCluster; spec != nil {
 		status.SourceEndpoints = slices.Clone(spec.ClientEndpoints)
-	} else if !s.HasSource() {
+	} else if !s.MayShareCluster() {
 		status.SourceEndpoints = nil
 	}
 	source := s.JoiningSource()
