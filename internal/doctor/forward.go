@@ -6,6 +6,7 @@ import (
 	"io"
 	"net/http"
 
+	"github.com/go-logr/logr"
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/portforward"
@@ -33,7 +34,8 @@ func PortForward(config *rest.Config, kube kubernetes.Interface) func(ctx contex
 			return httpstream.IsUpgradeFailure(err) || httpstream.IsHTTPSProxyError(err)
 		})
 		ready, ended := make(chan struct{}), make(chan error, 1)
-		forwarder, err := portforward.NewOnAddressesForStreamingWithContext(ctx, dialer, []string{"127.0.0.1"}, []string{":" + port}, ready, io.Discard, io.Discard)
+		quiet := logr.NewContext(ctx, logr.Discard()) // The forwarder logs the end of each connection as an error.
+		forwarder, err := portforward.NewOnAddressesForStreamingWithContext(quiet, dialer, []string{"127.0.0.1"}, []string{":" + port}, ready, io.Discard, io.Discard)
 		if err != nil {
 			return "", err
 		}
