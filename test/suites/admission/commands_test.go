@@ -84,8 +84,9 @@ func checks(t *testing.T, actor string) (states map[string]string, seen string, 
 }
 
 // here is what doctor finds in every world of ours: its managers are processes,
-// so there is no Deployment and no endpoint in the API.
-var here = map[string]string{"manager": "failed", "webhook-endpoints": "failed", "serving-certificate": "unknown"}
+// so there is no Deployment and no endpoint in the API. Alice may edit Etcds in Quorate's
+// own namespace too, which exposes the webhook's CA.
+var here = map[string]string{"controller-identity": "warning", "manager": "failed", "webhook-endpoints": "failed", "serving-certificate": "unknown"}
 
 // otherwise lists the checks that are not ok and not as in every world of ours.
 func otherwise(states map[string]string) map[string]string {
@@ -102,6 +103,9 @@ func TestDoctor(t *testing.T) {
 	states, seen, code := checks(t, world.Admin)
 	if bad := otherwise(states); len(bad) > 0 || len(states) < 10 || code != 1 {
 		t.Errorf("not in order: %v, exit code %d: %s", bad, code, seen)
+	}
+	if want := world.AliceUser + " may read the private key"; strings.Count(seen, "bypasses the admission webhook") != 1 || !strings.Contains(seen, want) {
+		t.Errorf("want one warning about the controller's identity, that %s: %s", want, seen)
 	}
 	states, seen, _ = checks(t, world.Alice)
 	for _, name := range []string{"crds", "policies", "webhook-configuration", "controller-identity"} {
