@@ -220,7 +220,7 @@ func (c *Cluster) WaitReady(ctx context.Context, node string) error {
 	}
 	return cluster.UntilStable(ctx, "node "+node, func(ctx context.Context) error {
 		if err := m.alive(); err != nil {
-			return err
+			return fmt.Errorf("%w%s", err, lastLines(m.dir, 4, "*.log"))
 		}
 		n := &corev1.Node{}
 		if err := c.Client.Get(ctx, client.ObjectKey{Name: node}, n); err != nil {

@@ -55,5 +55,6 @@ done <images
 : >images
 kubelet --config=kubelet.yaml --kubeconfig=kubelet.kubeconfig --hostname-override={{.Name}} \
   --node-ip={{.Address}} >kubelet.log 2>&1 &
-kube-proxy --config=kube-proxy.yaml >kube-proxy.log 2>&1 &
+# kube-proxy exits when its Node is deleted or gets other addresses, and relies on a DaemonSet to start it again.
+while :; do kube-proxy --config=kube-proxy.yaml || sleep 1; done >kube-proxy.log 2>&1 &
 wait -n   # without one of them it is no node
