@@ -36,6 +36,7 @@ linters:
       - {linters: [forbidigo], text: destructive calls, path-except: ^reconcilers/etcd/}
       - {linters: [forbidigo], text: destructive calls, path: ^reconcilers/etcd/internal/act/}
       - {linters: [forbidigo], text: NewHTTPClient, path: '^(test|release)/|^internal/dial/http\.go$'}
+      - {linters: [forbidigo], text: NewHTTPClient, source: '^\s*func .*\*http\.Client\b[^{]*\{$'} # a signature builds no client
       - {linters: [forbidigo], path: '_test\.go$'}
   settings:
     depguard:

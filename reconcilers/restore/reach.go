@@ -81,7 +81,7 @@ func StoreAt(live client.Reader, resolve func(ctx context.Context, host string) 
 	return func(ctx context.Context, endpoint string) (string, error) {
 		at, err := url.Parse(endpoint)
 		if err != nil || at.Hostname() == "" {
-			return "", nil // the store's own address, such as AWS's
+			return "", nil //nolint:nilerr // Without an endpoint, the store has its own address, such as AWS's.
 		}
 		if s := serviceName(at.Hostname()); s != "" {
 			return "Service " + s, nil
