@@ -26,6 +26,10 @@ for name in vm/overcommit_memory kernel/panic kernel/panic_on_oops; do
   mount --bind "$file" /proc/sys/$name
 done
 
+# A real machine loses its cgroups with the power. The kubelet spends six seconds on each one that is
+# left of a container, and exits if it has not registered its Node within half a minute.
+find /sys/fs/cgroup/{,*/}{{.Cgroup}}/{{.Name}}/kubepods -depth -type d -delete 2>/dev/null || :
+
 # A cgroup in every tree of version 1, whose cpuset is empty until it is filled, or in the
 # one of version 2, which has to hand its controllers down.
 if [ -e /sys/fs/cgroup/cgroup.controllers ]; then
@@ -55,6 +59,5 @@ done <images
 : >images
 kubelet --config=kubelet.yaml --kubeconfig=kubelet.kubeconfig --hostname-override={{.Name}} \
   --node-ip={{.Address}} >kubelet.log 2>&1 &
-# kube-proxy exits when its Node is deleted or gets other addresses, and relies on a DaemonSet to start it again.
-while :; do kube-proxy --config=kube-proxy.yaml || sleep 1; done >kube-proxy.log 2>&1 &
+kube-proxy --config=kube-proxy.yaml >kube-proxy.log 2>&1 &
 wait -n   # without one of them it is no node
