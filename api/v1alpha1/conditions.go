@@ -39,6 +39,8 @@ const (
 	// ConditionSnapshotsVanished means that listed snapshots have disappeared from the object
 	// store, and that the controller did not delete them. The condition stays for one day.
 	ConditionSnapshotsVanished = "SnapshotsVanished"
+	// ConditionScratchSpaceLow means that the snapshots will soon be too large for the manager's disk.
+	ConditionScratchSpaceLow = "ScratchSpaceLow"
 )
 
 // Condition types of TalosMachine and TalosOperation.

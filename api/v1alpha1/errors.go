@@ -51,6 +51,8 @@ const (
 	ErrVolumeTerminating ErrorCode = "ERR_VOLUME_TERMINATING"
 	// ErrRestoreFrom means that the snapshot of spec.etcd.restoreFrom cannot be restored.
 	ErrRestoreFrom ErrorCode = "ERR_RESTORE_FROM"
+	// ErrResumeWrites means that etcd still rejects writes after a restore was aborted.
+	ErrResumeWrites ErrorCode = "ERR_RESUME_WRITES"
 	// ErrSnapshotBefore means that a change is waiting for a snapshot that keeps failing.
 	ErrSnapshotBefore ErrorCode = "ERR_SNAPSHOT_BEFORE"
 	// ErrDataMismatch means that the members' data differs, and that no majority agrees.

@@ -164,6 +164,8 @@ const (
 	ReasonStoreUnreachable = "ObjectStoreUnreachable"
 	// ReasonScheduleUnusable means that a schedule in the spec is invalid or never fires.
 	ReasonScheduleUnusable = "ScheduleUnusable"
+	// ReasonDatabaseGrowing is the reason of ConditionScratchSpaceLow.
+	ReasonDatabaseGrowing = "DatabaseGrowing"
 	// ReasonChangedInStore and ReasonRemovedFromStore mean that something other than the
 	// controller modified the object store. The corresponding events use the condition type as
 	// their reason.

@@ -9,6 +9,7 @@ import (
 	"os/signal"
 	"runtime/debug"
 	"syscall"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -18,6 +19,7 @@ import (
 	"github.com/quorate/quorate/cmd/quorate/operation"
 	"github.com/quorate/quorate/cmd/quorate/policy"
 	"github.com/quorate/quorate/cmd/quorate/restore"
+	"github.com/quorate/quorate/internal/progress"
 	"github.com/quorate/quorate/internal/screen"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/worker"
@@ -68,6 +70,7 @@ func withHeartbeat(commands ...*cobra.Command) []*cobra.Command {
 		if run := command.RunE; run != nil {
 			command.RunE = func(cmd *cobra.Command, args []string) error {
 				defer screen.Heartbeat(cmd.OutOrStdout(), cmd.ErrOrStderr())()
+				cmd.SetContext(progress.WithReports(cmd.Context(), time.Second, func(r progress.Report) { screen.Describe(cmd.ErrOrStderr(), r.String()) }))
 				return run(cmd, args)
 			}
 		}

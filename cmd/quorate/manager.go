@@ -11,6 +11,7 @@ import (
 	"github.com/go-logr/logr"
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+	"k8s.io/apimachinery/pkg/api/resource"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/clientcmd"
 	"k8s.io/klog/v2"
@@ -93,7 +94,23 @@ func managerFlags(flags *pflag.FlagSet, o *manager.Options) {
 	flags.BoolVar(&o.DisableEtcd, "disable-etcd", false, "Do not run the controllers for Etcds and their backups and operations.")
 	flags.BoolVar(&o.DisableTalos, "disable-talos", false, "Do not run the controllers for Talos clusters, machines, backups and operations.")
 	flags.BoolVar(&o.HideKeyPrefixes, "hide-key-prefixes", false, "Do not report the largest key prefixes of a full database in the Etcd's status.")
+	flags.Var((*byteSize)(&o.ScratchSize), "scratch-size", "Size of the volume for temporary files. The largest snapshot that the manager can handle is a seventh of it.")
+	flags.IntVar(&o.KeepFreePercent, "keep-free-percent", o.KeepFreePercent, "Percentage of the node's disk that backups leave free, plus 1Gi, so that the kubelet evicts no pods. 0 turns the check off.")
 	certificateFlags(flags, &o.Certificates)
+}
+
+// byteSize is a flag that takes a Kubernetes quantity.
+type byteSize int64
+
+func (b *byteSize) String() string {
+	return resource.NewQuantity(int64(*b), resource.BinarySI).String()
+}
+func (b *byteSize) Type() string { return "quantity" }
+
+func (b *byteSize) Set(text string) error {
+	q, err := resource.ParseQuantity(text)
+	*b = byteSize(q.Value())
+	return err
 }
 
 func certificateFlags(flags *pflag.FlagSet, p *certs.Policy) {

@@ -125,6 +125,7 @@ var calls = map[string]string{
 	v1alpha1.ConditionRebootRequired:    "needs a reboot",
 	v1alpha1.ConditionSnapshotsUnproved: "has untrusted snapshots",
 	v1alpha1.ConditionSnapshotsVanished: "has lost snapshots",
+	v1alpha1.ConditionScratchSpaceLow:   "is outgrowing the manager's disk",
 	v1alpha1.ConditionMarkerUnproved:    "has an untrusted restore marker",
 }
 

@@ -2,13 +2,12 @@ package disk
 
 import "golang.org/x/sys/windows"
 
-// Free gives the bytes that this user can still write below a folder.
-func Free(dir string) (uint64, error) {
+// Space returns the bytes that this user can still write below a directory, and the size of its file system.
+func Space(dir string) (free, total uint64, _ error) {
 	name, err := windows.UTF16PtrFromString(dir)
 	if err != nil {
-		return 0, err
+		return 0, 0, err
 	}
-	var free uint64
-	err = windows.GetDiskFreeSpaceEx(name, &free, nil, nil)
-	return free, err
+	err = windows.GetDiskFreeSpaceEx(name, &free, &total, nil)
+	return free, total, err
 }

@@ -53,6 +53,12 @@ func (s *sparing) room(more int64) error {
 	return fits(s.dir, more, free)
 }
 
+// Free returns the bytes that this user can still write below a directory.
+func Free(dir string) (uint64, error) {
+	free, _, err := Space(dir)
+	return free, err
+}
+
 // HasRoom reports whether Sparing could write so many more bytes into a directory.
 func HasRoom(dir string, more int64) bool { return (&sparing{dir: dir}).room(more) == nil }
 

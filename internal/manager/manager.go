@@ -20,6 +20,7 @@ import (
 
 	"github.com/quorate/quorate/certs"
 	"github.com/quorate/quorate/internal/dial"
+	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/webhooks"
 )
 
@@ -36,6 +37,7 @@ func Run(ctx context.Context, o Options) error {
 	dial.Restrict(allowed, func(err error) {
 		o.Log.WithName("outside").V(1).Info("request to a user-specified server failed", "why", err.Error())
 	})
+	snapshot.LimitScratch(snapshot.Scratch{Size: o.ScratchSize, KeepFreePercent: o.KeepFreePercent})
 	r, err := newReplica(o)
 	if err != nil {
 		return err

@@ -98,6 +98,10 @@ type Options struct {
 	DisableEtcd, DisableTalos bool
 	// HideKeyPrefixes keeps the largest key prefixes of a full database out of the status.
 	HideKeyPrefixes bool
+	// ScratchSize is the size of the volume for temporary files, in bytes. 0 is no limit.
+	ScratchSize int64
+	// KeepFreePercent is how much of the node's disk the backups of large databases leave free.
+	KeepFreePercent int
 	// Certificates holds the lifetimes.
 	Certificates certs.Policy
 	Log          logr.Logger
@@ -118,8 +122,8 @@ func Defaults() Options {
 		EtcdImage: DefaultEtcdImage, LearnerGrace: etcd.DefaultLearnerGrace,
 		UnknownMemberGrace: cluster.DefaultGrace,
 		RestoreDir:         filepath.Join(ownFolder(), "restores"), RestoreKeysDir: filepath.Join(ownFolder(), "restore-keys"),
-		RestoreHold: restore.DefaultHold,
-		DrainDelay:  webhooks.DefaultDrainDelay, Certificates: certs.DefaultPolicy(),
+		RestoreHold: restore.DefaultHold, ScratchSize: 120 << 30, KeepFreePercent: 15,
+		DrainDelay: webhooks.DefaultDrainDelay, Certificates: certs.DefaultPolicy(),
 	}
 }
 
@@ -162,6 +166,12 @@ func (o Options) Validate() error {
 	}
 	if o.RestoreHold < MinRestoreHold {
 		return fmt.Errorf("%w: --restore-hold must be at least %s, got %s", ErrOptions, MinRestoreHold, o.RestoreHold)
+	}
+	if o.ScratchSize < 0 {
+		return fmt.Errorf("%w: --scratch-size must not be negative, got %d", ErrOptions, o.ScratchSize)
+	}
+	if o.KeepFreePercent < 0 || o.KeepFreePercent > 99 {
+		return fmt.Errorf("%w: --keep-free-percent must be between 0 and 99, got %d", ErrOptions, o.KeepFreePercent)
 	}
 	if o.DrainDelay < 0 {
 		return fmt.Errorf("%w: --drain-delay must not be negative, got %s", ErrOptions, o.DrainDelay)

@@ -8,12 +8,12 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"math"
 	"os"
 	"path/filepath"
 	"time"
 
 	"github.com/quorate/quorate/internal/disk"
-	"github.com/quorate/quorate/internal/snapshot"
 )
 
 // Names in the folder.
@@ -170,7 +170,7 @@ func (f *Folder) write(dir, name string, r io.Reader) error {
 	defer os.Remove(file.Name()) // a success has moved it away
 	var to io.Writer = file
 	if name == fileSnapshot { // all else is small, and keys may lie on a small disk of their own
-		to, err = disk.Sparing(file, 0, snapshot.MaxSize)
+		to, err = disk.Sparing(file, 0, math.MaxInt64) // The reader ends at the size in the marker.
 	}
 	if err == nil {
 		_, err = io.Copy(to, r)

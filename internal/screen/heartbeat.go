@@ -18,6 +18,9 @@ type heartbeat struct {
 	prompting bool
 	// erase removes a beat from a terminal. It is nil while none is shown.
 	erase func()
+	// doing is the latest description of the work, given at describedAt.
+	doing       string
+	describedAt time.Time
 }
 
 // Heartbeat reports on stderr that a command is still working whenever it has printed nothing for a few
@@ -59,6 +62,9 @@ func (h *heartbeat) beat(w io.Writer, inPlace bool, began time.Time) {
 		return
 	}
 	text := fmt.Sprintf("Still working after %s.", time.Since(began).Round(time.Second))
+	if time.Since(h.describedAt) < maxSilence {
+		text = "Quorate is " + h.doing + "."
+	}
 	if !inPlace {
 		h.last = time.Now()
 		fmt.Fprintln(w, h.last.Format(time.TimeOnly), text)
@@ -88,5 +94,14 @@ func (h *heartbeat) clear() { h.note(false) }
 func Answered(w io.Writer) {
 	if s, is := w.(*Screen); is {
 		s.heartbeat.clear()
+	}
+}
+
+// Describe makes the heartbeat behind w say what the command is doing, such as "copying: 1 GiB of 2 GiB".
+func Describe(w io.Writer, doing string) {
+	if s, is := w.(*Screen); is && s.heartbeat != nil {
+		s.heartbeat.mu.Lock()
+		defer s.heartbeat.mu.Unlock()
+		s.heartbeat.doing, s.heartbeat.describedAt = doing, time.Now()
 	}
 }

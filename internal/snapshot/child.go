@@ -3,7 +3,6 @@ package snapshot
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -11,9 +10,6 @@ import (
 	"strings"
 	"time"
 )
-
-// errOverdue is why a context of a piece of work ends by itself.
-var errOverdue = errors.New("time limit exceeded")
 
 // child is a process that does one piece of work.
 type child struct {

@@ -12,14 +12,19 @@ import (
 type FrameKind byte
 
 // An answer is frames: FrameOpened before the database is opened, any number of
-// FrameKey, and at its end FrameDone or FrameFailed. An answer without an end is of a
+// FrameKey and FrameProgress, and at its end FrameDone or FrameFailed. An answer without an end is of a
 // child that died.
 const (
 	FrameOpened FrameKind = 'o'
 	FrameKey    FrameKind = 'k'
 	FrameDone   FrameKind = 'd' // the result in JSON
 	FrameFailed FrameKind = 'f' // Failure in JSON
+	// FrameProgress says that the child has read another ProgressUnit bytes.
+	FrameProgress FrameKind = 'p'
 )
+
+// ProgressUnit is in bytes.
+const ProgressUnit = 4 << 20
 
 // MaxFrame bounds what a frame holds, in bytes: etcd takes no key that is larger than a
 // request, which is 1.5 MiB.

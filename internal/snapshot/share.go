@@ -28,9 +28,6 @@ var (
 	Talos = &Pool{children: semaphore.NewWeighted(1), namespaces: map[string]*usage{}}
 )
 
-// poolSize is in bytes. The chart's scratch volume has room for both pools.
-const poolSize = 2 * MaxSize
-
 // ErrRestoreNeedsRoom is the cause of a share's context that MakeRoom has canceled.
 var ErrRestoreNeedsRoom = errors.New("a Talos restore needs the manager's disk space")
 
@@ -107,13 +104,17 @@ func (s *share) takeDisk(dir string, bytes int64) error {
 	}
 	sharing.Lock()
 	defer sharing.Unlock()
-	switch {
-	case s.usage.bytes+bytes > poolSize/2:
-		return fmt.Errorf("the snapshots of this namespace need more than its %d GiB of the manager's scratch space at the same time", poolSize/2>>30)
-	case s.pool.bytes+bytes > poolSize:
-		return fmt.Errorf("the snapshots of other namespaces are using the manager's %d GiB of scratch space", poolSize>>30)
+	switch most := scratch.maxSize(); {
+	case s.usage.bytes+bytes > most:
+		return fmt.Errorf("the snapshots of this namespace need more than its %s of the manager's scratch space at the same time", formatBytes(most))
+	case s.pool.bytes+bytes > 2*most:
+		return fmt.Errorf("the snapshots of other namespaces are using the manager's %s of scratch space", formatBytes(2*most))
 	case s.pool == Etcds && restoreRoom > 0 && !disk.HasRoom(dir, restoreRoom+bytes):
 		return ErrRestoreNeedsRoom
+	}
+	if room := scratch.roomOnNode(dir); bytes > room || room < 0 {
+		return fmt.Errorf("%w: the snapshot needs %s more, which would leave the manager's node less than %d%% of its disk and make the kubelet evict pods; "+
+			"free up disk space, or move the manager to a node with a larger disk", disk.ErrFull, formatBytes(max(1, bytes-room)), scratch.KeepFreePercent)
 	}
 	s.usage.bytes += bytes
 	s.pool.bytes += bytes

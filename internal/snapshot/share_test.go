@@ -31,13 +31,14 @@ func spillByte(ctx context.Context, dir string) error {
 // fill counts all that a share may have, without writing it.
 func fill(ctx context.Context, t *testing.T, dir string) {
 	t.Helper()
-	if err := shareOf(ctx).takeDisk(dir, MaxSize); err != nil {
+	if err := shareOf(ctx).takeDisk(dir, 10*gib); err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { shareOf(ctx).returnDisk(MaxSize) })
+	t.Cleanup(func() { shareOf(ctx).returnDisk(10 * gib) })
 }
 
 func TestNamespaceCannotTakeAllScratchSpace(t *testing.T) {
+	limitScratch(t, 90*gib)
 	dir := t.TempDir()
 	want := func(pool *Pool, namespace, text string) {
 		t.Helper()

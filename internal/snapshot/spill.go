@@ -1,22 +1,21 @@
 package snapshot
 
 import (
+	"bufio"
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"os"
 	"path/filepath"
 
 	"github.com/quorate/quorate/internal/disk"
 )
 
-// spillPrefix begins the names of the files that Spill makes.
-const spillPrefix = "quorate-spill-"
-
-// MaxSize is the size limit of one snapshot, in bytes. etcd advises against databases above 8 GiB.
-const MaxSize = 10 << 30
+// SpillPrefix begins the names of the files that Spill makes.
+const SpillPrefix = "quorate-spill-"
 
 // Spill has fill write a snapshot, in plain or not, into a file of dir, the system's folder for
 // temporary files if that is empty, until erase removes it. size is about what it has, for
@@ -26,19 +25,23 @@ const MaxSize = 10 << 30
 // for a disk that has no room for it. The file counts towards the share in ctx; see WithShare.
 func Spill(ctx context.Context, dir string, size int64, fill func(io.Writer) error) (path string, erase func() error, err error) {
 	dir = cmp.Or(dir, os.TempDir())
-	_ = disk.Sweep(dir, spillPrefix) // what cannot be removed takes room, and that is looked at
-	file, err := disk.Temp(dir, spillPrefix)
+	_ = disk.Sweep(dir, SpillPrefix) // what cannot be removed takes room, and that is looked at
+	file, err := disk.Temp(dir, SpillPrefix)
 	if err != nil {
 		return "", nil, fmt.Errorf("%w: create a temporary file for the snapshot: %w", ErrWorker, err)
 	}
 	s := &spill{file: file, share: shareOf(ctx)}
-	if s.to, err = disk.Sparing(file, size, MaxSize); err == nil {
-		err = s.reserve(size)
+	if err = s.reserve(size); err == nil {
+		s.to, err = disk.Sparing(file, size, math.MaxInt64)
 	}
 	if err != nil {
 		return "", nil, errors.Join(blamed(err), s.erase())
 	}
-	if err := fill(s); err != nil {
+	buffered := bufio.NewWriterSize(s, 1<<20) // Each write checks the free space.
+	if err = fill(buffered); err == nil {
+		err = buffered.Flush()
+	}
+	if err != nil {
 		return "", nil, errors.Join(err, s.erase())
 	}
 	return file.Name(), s.erase, nil
@@ -63,6 +66,9 @@ func (s *spill) Write(p []byte) (int, error) {
 
 // reserve makes the file count with at least this size.
 func (s *spill) reserve(size int64) error {
+	if err := CheckSize(size); err != nil {
+		return err
+	}
 	more := max(0, size-s.reserved)
 	if err := s.share.takeDisk(filepath.Dir(s.file.Name()), more); err != nil {
 		return err
@@ -76,7 +82,7 @@ func blamed(err error) error {
 	if err == nil || errors.Is(err, disk.ErrLarge) {
 		return err
 	}
-	return fmt.Errorf("%w: %w", ErrWorker, err)
+	return &told{kind: errors.Join(ErrWorker, err), text: err.Error()}
 }
 
 func (s *spill) erase() error {

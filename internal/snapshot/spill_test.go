@@ -24,7 +24,7 @@ func files(t *testing.T, dir string) []os.DirEntry {
 // user alone. Nothing is left of it, nor of what a process that was killed had there.
 func TestSpillLeavesNothing(t *testing.T) {
 	dir := t.TempDir()
-	if err := os.WriteFile(filepath.Join(dir, spillPrefix+"dead"), []byte("plain"), 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(dir, SpillPrefix+"dead"), []byte("plain"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	path, erase, err := Spill(t.Context(), dir, 5, func(w io.Writer) error {
@@ -69,9 +69,10 @@ func TestSpillFails(t *testing.T) {
 }
 
 func TestSpillIsBounded(t *testing.T) {
+	limitScratch(t, 90*gib)
 	dir := t.TempDir()
 	none := func(io.Writer) error { return errors.New("nothing is to be written") }
-	if _, _, err := Spill(t.Context(), dir, MaxSize+1, none); !errors.Is(err, disk.ErrLarge) || errors.Is(err, ErrWorker) {
+	if _, _, err := Spill(t.Context(), dir, 10*gib+1, none); !errors.Is(err, disk.ErrLarge) || errors.Is(err, ErrWorker) {
 		t.Errorf("too large: %v", err)
 	}
 	if left := files(t, dir); len(left) > 0 {

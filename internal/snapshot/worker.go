@@ -10,6 +10,8 @@ import (
 	"os"
 	"path/filepath"
 	"time"
+
+	"github.com/quorate/quorate/internal/progress"
 )
 
 // Worker has snapshots in plain opened by a child process, one for each piece of work.
@@ -126,13 +128,30 @@ func (w *Worker) run(ctx context.Context, job Job, take func(FrameKind, []byte) 
 	}
 	defer release()
 	job.Limits = w.Limits.orDefaults()
-	limited, cancel := context.WithTimeoutCause(ctx, job.Limits.Time, errOverdue)
+	var size int64
+	if info, err := os.Stat(job.Path); err == nil { // The child reports a missing file.
+		size = info.Size()
+	}
+	step, passes := "checking the snapshot", int64(2) // One pass for the checksum, and one for the keys.
+	if job.Do == JobReseal {
+		// etcd's restore reports no progress, and keeps a record of each page in memory.
+		step, passes = "raising the snapshot's revision", 3
+		job.Limits.Time, job.Limits.Memory = job.Limits.Time*time.Duration(1+size>>30), job.Limits.Memory+size/64
+	}
+	limited, cancel := progress.WithTimeout(ctx, job.Limits.Time)
 	defer cancel()
 	c, err := start(limited, w.Command, job)
 	if err != nil {
 		return fmt.Errorf("%w: start the worker process: %w", ErrWorker, err)
 	}
-	err = read(c, take)
+	meter := progress.Start(limited, step, size)
+	err = read(c, func(kind FrameKind, data []byte) bool {
+		if kind != FrameProgress {
+			return take(kind, data)
+		}
+		meter.Add(ProgressUnit / passes)
+		return true
+	})
 	died := errors.Is(err, errEnded)
 	c.end(!died)
 	switch {
@@ -140,8 +159,8 @@ func (w *Worker) run(ctx context.Context, job Job, take func(FrameKind, []byte) 
 		return err
 	case ctx.Err() != nil:
 		return ctx.Err()
-	case errors.Is(context.Cause(limited), errOverdue):
-		return fmt.Errorf("%w: the worker process did not finish within %v", ErrWorker, job.Limits.Time)
+	case errors.Is(context.Cause(limited), progress.ErrStalled):
+		return fmt.Errorf("%w: the worker process made no progress for %v", ErrWorker, job.Limits.Time)
 	}
 	return c.death()
 }
@@ -166,7 +185,7 @@ func read(c *child, take func(FrameKind, []byte) bool) error {
 		case FrameDone:
 			take(kind, data)
 			return nil
-		case FrameKey:
+		case FrameKey, FrameProgress:
 			if !take(kind, data) {
 				return nil
 			}
@@ -206,12 +225,11 @@ type Limits struct {
 	// Memory is the most that it may ask the system for, in bytes; what it uses is far
 	// less. 0 is DefaultMemory.
 	Memory int64 `json:"memory"`
-	// Time is the most that one piece of work may take; 0 is DefaultTime.
+	// Time is how long it may make no progress; 0 is DefaultTime.
 	Time time.Duration `json:"time"`
 }
 
-// What a child may use unless it is told otherwise. A snapshot of 8 GiB on a slow disk
-// takes minutes.
+// What a child may use unless it is told otherwise.
 const (
 	DefaultMemory = 256 << 20
 	DefaultTime   = 15 * time.Minute

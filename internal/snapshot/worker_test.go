@@ -70,7 +70,7 @@ func TestAChildThatHangs(t *testing.T) {
 	for _, role := range []string{"hangs", "hangs-without-a-way"} {
 		w := playing(t, role)
 		w.Limits.Time = 300 * time.Millisecond
-		want := "inspect the snapshot: the snapshot could not be inspected: the worker process did not finish within 300ms"
+		want := "inspect the snapshot: the snapshot could not be inspected: the worker process made no progress for 300ms"
 		if _, err := w.Inspect(t.Context(), "x"); !errors.Is(err, ErrWorker) || err.Error() != want {
 			t.Errorf("%s: got %v, want %s", role, err, want)
 		}

@@ -69,8 +69,8 @@ const (
 	DefaultBootstrap = time.Minute
 	// DefaultRestart has room for the end of a kubelet that is killed after 30 s.
 	DefaultRestart = 2 * time.Minute
-	// DefaultTransfer is 8 GiB, the most that etcd recommends, at 2.3 MiB/s.
-	DefaultTransfer = time.Hour
+	// DefaultTransfer is only a last resort, since Stall ends a transfer that makes no progress.
+	DefaultTransfer = 72 * time.Hour
 	// DefaultStall has room for a disk that writes back what it was sent.
 	DefaultStall = time.Minute
 )

@@ -67,6 +67,14 @@ resources:
   # GOMEMLIMIT to 86% of it, so that garbage is collected before the limit is reached.
   limits: {memory: 512Mi}
 
+# The manager's emptyDir volume for snapshots that are being verified or restored.
+scratch:
+  # The volume's size limit, which reserves nothing. The largest snapshot is a seventh of it.
+  size: 120Gi
+  # The manager's request for ephemeral storage. Raise it to the size of your largest database,
+  # so that the manager runs on a node that has room for it.
+  request: 1Gi
+
 # The scheduling settings and additional metadata of the manager and webhook pods.
 nodeSelector: {}
 tolerations: []

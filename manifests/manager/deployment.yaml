@@ -46,9 +46,10 @@ spec:
         matchLabelKeys: [pod-template-hash]
       serviceAccountName: quorate-controller
       volumes:
-      # 20Gi each for the snapshots of Etcds and of Talos clusters, and three copies for a restore.
+      # Room for two snapshots each of Etcds and of Talos clusters, and for three copies in a restore.
       - name: scratch
-        emptyDir: {sizeLimit: 72Gi}
+        emptyDir:
+          sizeLimit: 120Gi
       # Holds the keys of a live restore in memory for the lifetime of the pod.
       - name: restore-keys
         emptyDir: {medium: Memory, sizeLimit: 4Mi}
@@ -66,17 +67,18 @@ spec:
           periodSeconds: 10
           failureThreshold: 6
           timeoutSeconds: 3
-        resources:
-          limits:
-            memory: 512Mi
-          requests:
-            cpu: 50m
-            memory: 96Mi
         securityContext:
           allowPrivilegeEscalation: false
           readOnlyRootFilesystem: true
           capabilities:
             drop: [ALL]
+        resources:
+          limits:
+            memory: 512Mi
+          requests:
+            cpu: 50m
+            ephemeral-storage: 1Gi
+            memory: 96Mi
         args:
         - manager
         - --restore-dir=/tmp/restores

@@ -62,17 +62,17 @@ spec:
           periodSeconds: 10
           failureThreshold: 6
           timeoutSeconds: 3
+        securityContext:
+          allowPrivilegeEscalation: false
+          readOnlyRootFilesystem: true
+          capabilities:
+            drop: [ALL]
         resources:
           limits:
             memory: 512Mi
           requests:
             cpu: 50m
             memory: 96Mi
-        securityContext:
-          allowPrivilegeEscalation: false
-          readOnlyRootFilesystem: true
-          capabilities:
-            drop: [ALL]
         args:
         - manager
         env:

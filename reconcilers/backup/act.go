@@ -6,6 +6,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/conditions"
+	"github.com/quorate/quorate/internal/progress"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/stored"
 )
@@ -31,7 +32,7 @@ func (c *backupCycle) snapshot(ctx context.Context) error {
 		return err
 	}
 	began := c.Clock.Now()
-	meta, err := c.takeSnapshot(ctx)
+	meta, err := c.takeSnapshot(progress.WithReports(ctx, progress.Interval, c.progressWriter(ctx)))
 	c.tried(c.backup.GetUID(), c.Clock.Now(), err)
 	c.Metrics.took(c.backup, c.Clock.Since(began), err)
 	if err != nil {
@@ -43,6 +44,17 @@ func (c *backupCycle) snapshot(ctx context.Context) error {
 		return err
 	}
 	return c.failedOrNil(c.readCatalog(ctx))
+}
+
+// progressWriter returns a function that adds the progress to the announcement of a snapshot.
+func (c *backupCycle) progressWriter(ctx context.Context) func(progress.Report) {
+	announced := *c.Condition(v1alpha1.ConditionReconciling)
+	return func(r progress.Report) {
+		c.SetCondition(announced.Type, true, announced.Reason, announced.Message+" Quorate is "+r.String()+".")
+		if err := c.WriteStatus(ctx); err != nil {
+			c.log.V(1).Info("cannot report the progress", "why", err.Error())
+		}
+	}
 }
 
 // taken says at once that a snapshot was taken, and which request it answers: whatever
@@ -114,6 +126,8 @@ func (c *backupCycle) takeSnapshot(ctx context.Context) (snapshot.Meta, error) {
 		Store: c.store, Key: c.keys.Key, Inspector: c.Inspector, Scratch: c.Scratch, Now: c.Clock.Now,
 		Earlier: c.seen.earlier(now), WithoutQuorum: c.undoOf != "",
 	}
+	ctx, cancel := progress.WithTimeout(ctx, takeTimeout)
+	defer cancel()
 	pool := snapshot.Etcds
 	if kindOf(c.backup) == talosKind {
 		if pool = snapshot.Talos; c.undoOf != "" {
@@ -125,5 +139,5 @@ func (c *backupCycle) takeSnapshot(ctx context.Context) (snapshot.Meta, error) {
 	if meta, err = taking.Take(ctx, meta, from); err != nil && errors.Is(context.Cause(ctx), snapshot.ErrRestoreNeedsRoom) {
 		err = snapshot.ErrRestoreNeedsRoom
 	}
-	return meta, err
+	return meta, progress.Explain(ctx, err)
 }

@@ -28,6 +28,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/progress"
 	"github.com/quorate/quorate/internal/snapshot/stored"
 	"github.com/quorate/quorate/reconcilers/cycle"
 )
@@ -72,9 +73,10 @@ const (
 	soonest = time.Second      // somebody wrote, or another one of the cluster is at work
 	unwell  = 30 * time.Second // something stands in the way
 	usual   = 30 * time.Minute // the store has no watch
-	// takeTimeout bounds one reconcile, whatever hangs: a snapshot of some gigabytes goes
-	// twice over a slow line.
-	takeTimeout = 2 * time.Hour
+	// reconcileTimeout and takeTimeout bound the time without progress. A snapshot may have to wait for
+	// those of other namespaces before it is verified.
+	reconcileTimeout = time.Hour
+	takeTimeout      = 30 * time.Minute
 )
 
 var steps = []cycle.Step[*backupCycle]{
@@ -92,7 +94,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, request reconcile.Request) (
 
 // reconcile reads the backup into b, which is empty.
 func (r *Reconciler) reconcile(ctx context.Context, request reconcile.Request, b v1alpha1.Backup) (reconcile.Result, error) {
-	ctx, cancel := context.WithTimeout(ctx, takeTimeout)
+	ctx, cancel := progress.WithTimeout(ctx, reconcileTimeout)
 	defer cancel()
 	err := r.Live.Get(ctx, request.NamespacedName, b)
 	switch {

@@ -1,8 +1,10 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 	"time"
@@ -12,6 +14,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/talos"
 )
 
@@ -32,6 +35,7 @@ func (c *backupCycle) status(ctx context.Context) error {
 	c.Metrics.scheduled(c.backup, c.dueAt, c.trouble != nil && c.trouble.reason == v1alpha1.ReasonHibernated)
 	c.abnormal()
 	c.altered()
+	c.warnOfLowSpace()
 	c.AgainWithin(usual)
 	if !c.dueAt.IsZero() && c.trouble == nil && c.waits(c.backup.GetUID()).failures == 0 {
 		c.AgainWithin(c.dueAt.Sub(c.Clock.Now()))
@@ -109,6 +113,22 @@ func (c *backupCycle) abnormal() {
 		c.SetCondition(v1alpha1.ConditionReconciling, true, v1alpha1.ReasonInProgress, "The next attempt is at "+until.UTC().Format(time.RFC3339)+".")
 	}
 	meta.RemoveStatusCondition(all, v1alpha1.ConditionStalled)
+}
+
+// warnOfLowSpace warns before a growing database loses its backups.
+func (c *backupCycle) warnOfLowSpace() {
+	if c.seen == nil || len(c.seen.Whole) == 0 {
+		return
+	}
+	text := snapshot.RoomWarning(cmp.Or(c.Scratch, os.TempDir()), c.seen.Whole[0].PlainSize)
+	if text == "" {
+		meta.RemoveStatusCondition(&c.backup.BackupStatus().Conditions, v1alpha1.ConditionScratchSpaceLow)
+		return
+	}
+	if c.Condition(v1alpha1.ConditionScratchSpaceLow) == nil {
+		c.Warn(v1alpha1.ConditionScratchSpaceLow, text)
+	}
+	c.SetCondition(v1alpha1.ConditionScratchSpaceLow, true, v1alpha1.ReasonDatabaseGrowing, text)
 }
 
 // recordReady records an event for a change of Ready.

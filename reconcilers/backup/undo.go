@@ -10,6 +10,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/pause"
+	"github.com/quorate/quorate/internal/progress"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/reconcilers/cycle"
 )
@@ -21,7 +22,7 @@ const turnPause = time.Second
 // Undo takes a snapshot that leads back from a restore, and proves it as any other; it
 // gives its name. It waits for a backup that is at work.
 func (r *Reconciler) Undo(ctx context.Context, b *v1alpha1.TalosEtcdBackup, restore string) (string, error) {
-	ctx, cancel := context.WithTimeout(ctx, takeTimeout)
+	ctx, cancel := progress.WithTimeout(ctx, reconcileTimeout)
 	defer cancel()
 	free, err := r.turn(ctx, types.NamespacedName{Namespace: b.Namespace, Name: b.Spec.ClusterRef.Name})
 	if err != nil {

@@ -17,6 +17,7 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard/restoring"
 	"github.com/quorate/quorate/internal/conditions"
+	"github.com/quorate/quorate/internal/progress"
 	"github.com/quorate/quorate/internal/restore"
 	"github.com/quorate/quorate/internal/restore/gate"
 	"github.com/quorate/quorate/internal/restore/prepare"
@@ -93,8 +94,12 @@ func (p *Preparer) Prepare(ctx context.Context, o Order, check func(context.Cont
 	if err := w.checkCluster(ctx); err != nil {
 		return nil, err
 	}
+	if err := snapshot.CheckSize(w.meta.PlainSize); err != nil {
+		return nil, err
+	}
+	ctx = progress.WithReports(ctx, progress.Interval, func(r progress.Report) { say(r.String()) })
 	// The snapshot, its resealed copy and that copy's scratch files exist at the same time.
-	defer snapshot.MakeRoom(ctx, filepath.Dir(folder.SnapshotPath()), 3*min(w.meta.PlainSize, snapshot.MaxSize))()
+	defer snapshot.MakeRoom(ctx, filepath.Dir(folder.SnapshotPath()), 3*w.meta.PlainSize)()
 	all := prepare.Preparation{
 		Orderer: w, Store: o.Store, Key: w.secrets.Key, Folder: folder, Worker: p.Worker, Log: p.Log, Now: p.Clock.Now,
 		Meta: w.meta, Version: p.Version, Hold: p.Hold,

@@ -25,6 +25,7 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard/restoring"
 	"github.com/quorate/quorate/internal/lease"
+	"github.com/quorate/quorate/internal/progress"
 	"github.com/quorate/quorate/internal/restore"
 	"github.com/quorate/quorate/internal/restore/gate"
 	"github.com/quorate/quorate/internal/restore/running"
@@ -73,8 +74,7 @@ const (
 	soonest = 200 * time.Millisecond // somebody wrote meanwhile
 	busy    = 2 * time.Second        // something is on its way
 	blocked = 10 * time.Second       // something stands in the way
-	// cycleTimeout bounds one reconcile; preparing reads, checks and writes a whole
-	// snapshot several times.
+	// cycleTimeout bounds a reconcile that makes no progress. Preparing includes a step that reports none.
 	cycleTimeout = 45 * time.Minute
 )
 
@@ -100,7 +100,7 @@ var steps = map[way]func(*restoreCycle, context.Context) error{
 
 // Reconcile looks at one operation and does what is due next.
 func (r *Reconciler) Reconcile(ctx context.Context, request reconcile.Request) (reconcile.Result, error) {
-	ctx, cancel := context.WithTimeout(ctx, cycleTimeout)
+	ctx, cancel := progress.WithTimeout(ctx, cycleTimeout)
 	defer cancel()
 	op, err := cycle.Get[v1alpha1.TalosOperation](ctx, r.Live, request.NamespacedName)
 	if op == nil || op.Spec.Kind != v1alpha1.OperationEtcdRestore || op.Spec.EtcdRestore == nil {

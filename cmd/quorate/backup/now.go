@@ -48,7 +48,7 @@ Exit codes:
 		},
 	}
 	cmd.Flags().BoolVar(&wait, "wait", wait, "Wait until the snapshot is verified.")
-	cmd.Flags().DurationVar(&timeout, "timeout", timeout, "How long to wait for the snapshot.")
+	cmd.Flags().DurationVar(&timeout, "timeout", timeout, "How long to wait for the snapshot. Unless this flag is given, the time starts again whenever the backup reports progress.")
 	o.addFlags(cmd)
 	return cmd
 }
@@ -70,7 +70,7 @@ func (o *options) takeNow(cmd *cobra.Command, name string, wait bool, timeout ti
 		fmt.Fprintf(cmd.ErrOrStderr(), "Requested a snapshot of cluster %s.\n", b.BackupSpec().ClusterRef.Name)
 		return nil
 	}
-	b, err = o.await(cmd.Context(), cmd.ErrOrStderr(), b, asked, timeout)
+	b, err = o.await(cmd.Context(), cmd.ErrOrStderr(), b, asked, timeout, !cmd.Flags().Changed("timeout"))
 	if err != nil {
 		return err
 	}
@@ -85,7 +85,7 @@ func (o *options) takeNow(cmd *cobra.Command, name string, wait bool, timeout ti
 }
 
 // await looks until the request is echoed, and tells what it waits for when that changes.
-func (o *options) await(ctx context.Context, progress io.Writer, b v1alpha1.Backup, asked string, timeout time.Duration) (v1alpha1.Backup, error) {
+func (o *options) await(ctx context.Context, progress io.Writer, b v1alpha1.Backup, asked string, timeout time.Duration, extend bool) (v1alpha1.Backup, error) {
 	// Not the context's deadline: the client would refuse the last request in words of its own.
 	told, stalled, over := "", 0, time.After(timeout)
 	every := time.NewTicker(lookEvery)
@@ -100,7 +100,9 @@ func (o *options) await(ctx context.Context, progress io.Writer, b v1alpha1.Back
 		}
 		if text := operate.BackupWaits(now); err == nil && text != told {
 			fmt.Fprintln(progress, text)
-			told = text
+			if told = text; extend {
+				over = time.After(timeout)
+			}
 		}
 		if stalled++; err != nil || !isStalled(now) {
 			stalled = 0

@@ -18,6 +18,7 @@ import (
 	"github.com/quorate/quorate/guard/restoring"
 	"github.com/quorate/quorate/internal/controlplane"
 	"github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/progress"
 	"github.com/quorate/quorate/internal/restore"
 	"github.com/quorate/quorate/internal/restore/prepare"
 	"github.com/quorate/quorate/internal/snapshot"
@@ -67,7 +68,7 @@ var ErrNotWhole = errors.New("the object store has no complete snapshot with thi
 // Open reaches what lies behind the Secrets of a cluster and one of its backups.
 type Open func(ctx context.Context, cluster *v1alpha1.TalosCluster, backup *v1alpha1.TalosEtcdBackup, machines []v1alpha1.TalosMachine) (Beyond, error)
 
-// Bounds of one question beyond the API server, and of one that takes the whole snapshot.
+// Bounds of one question beyond the API server, and of the time without progress while a snapshot is read.
 const (
 	readTimeout    = 30 * time.Second
 	compareTimeout = 10 * time.Minute
@@ -238,17 +239,17 @@ func (f *facts) readEtcd(ctx context.Context, beyond Beyond) error {
 }
 
 func (f *facts) inspect(ctx context.Context, beyond Beyond) error {
-	ctx, cancel := context.WithTimeout(ctx, compareTimeout)
+	ctx, cancel := progress.WithTimeout(ctx, compareTimeout)
 	defer cancel()
 	found, err := beyond.Found(ctx, f.snapshot.Name)
 	if err == nil {
 		f.found = &found
 	}
-	return err
+	return progress.Explain(ctx, err)
 }
 
 func (f *facts) compare(ctx context.Context, beyond Beyond) (err error) {
-	ctx, cancel := context.WithTimeout(ctx, compareTimeout)
+	ctx, cancel := progress.WithTimeout(ctx, compareTimeout)
 	defer cancel()
 	f.differences, err = compare(ctx, beyond.KeysNow(ctx, registry), beyond.KeysThen(ctx, f.snapshot.Name, registry), f.snapshot.Revision)
 	if err == nil && f.lost().Revisions >= restore.RevisionBump {

@@ -19,6 +19,7 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard/restoring"
 	"github.com/quorate/quorate/internal/disk"
+	"github.com/quorate/quorate/internal/progress"
 	"github.com/quorate/quorate/internal/restore"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/stored"
@@ -165,11 +166,11 @@ func (p *Preparation) copyPlain(ctx context.Context, file *os.File) error {
 		return fmt.Errorf("read %s: %w", name, err)
 	}
 	defer func() { _ = sealed.Close() }() // nothing was written to it
-	plain, err := snapshot.Open(sealed, p.Key)
+	plain, err := snapshot.Open(progress.Reader(ctx, "downloading and verifying the snapshot", info.Size, sealed), p.Key)
 	if err != nil {
 		return fmt.Errorf("decrypt %s: %w", name, err)
 	}
-	to, err := disk.Sparing(file, info.Size, snapshot.MaxSize)
+	to, err := disk.Sparing(file, info.Size, info.Size) // Encryption only adds to a snapshot.
 	if err != nil {
 		return fmt.Errorf("store %s in the restore directory: %w", name, err)
 	}
@@ -268,7 +269,11 @@ func (p *Preparation) pin(ctx context.Context) error {
 		return fmt.Errorf("read the snapshot in the restore directory: %w", err)
 	}
 	p.pinning = restore.NewPinnedName()
-	sealed, _, err := stored.Put(ctx, p.Store, p.pinning, f, p.Key) // which closes f
+	measured := struct {
+		io.Reader
+		io.Closer
+	}{progress.Reader(ctx, "storing a copy of the snapshot", p.resealed.Size, f), f}
+	sealed, _, err := stored.Put(ctx, p.Store, p.pinning, measured, p.Key) // which closes f
 	if err != nil {
 		return fmt.Errorf("store a copy of the snapshot: %w", err)
 	}

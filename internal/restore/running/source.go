@@ -12,6 +12,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard/restoring"
+	"github.com/quorate/quorate/internal/progress"
 	"github.com/quorate/quorate/internal/restore"
 )
 
@@ -112,7 +113,10 @@ func (r *run) open(ctx context.Context, from source) (io.ReadCloser, error) {
 // upload brings the verified snapshot to the target. It is checked once more on its
 // way: if it changed, the stream is broken off, and the node keeps nothing.
 func (r *run) upload(ctx context.Context, client restore.NodeClient) error {
-	err := r.read(ctx, r.source, func(from io.Reader) error { return client.Recover(ctx, &holding{ctx: ctx, run: r, r: from}) })
+	ctx = progress.WithReports(ctx, progress.Interval, func(p progress.Report) { r.reportNote(p.String()) })
+	err := r.read(ctx, r.source, func(from io.Reader) error {
+		return client.Recover(ctx, &holding{ctx: ctx, run: r, r: progress.Reader(ctx, "uploading the snapshot to the node", r.marker.Pinned.PlainSize, from)})
+	})
 	if err != nil {
 		r.source = nowhere // The next try verifies again, and takes the other copy if this one is bad.
 	}
@@ -131,7 +135,7 @@ func (c *checked) Read(p []byte) (int, error) {
 	n, err := c.r.Read(p)
 	c.sum.Write(p[:n])
 	c.size += int64(n)
-	if !errors.Is(err, io.EOF) {
+	if tooLong := c.want.PlainSize > 0 && c.size > c.want.PlainSize; !tooLong && !errors.Is(err, io.EOF) {
 		return n, err
 	}
 	if got := hex.EncodeToString(c.sum.Sum(nil)); got != c.want.PlainSum {

@@ -21,6 +21,8 @@ type Standing struct {
 	Learner bool
 	// Applied is the index in raft's log up to which the member has applied it.
 	Applied uint64
+	// Size is that of the member's database, in bytes.
+	Size int64
 }
 
 // doubt is why a snapshot of the member may be old; nil if nothing speaks for it.

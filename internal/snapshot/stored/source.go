@@ -24,10 +24,13 @@ type Source struct {
 	// Standing and Quorum ask the member for what shows whether its snapshot is of now.
 	Standing func(context.Context) (Standing, error)
 	Quorum   func(context.Context) (Quorum, error)
+
+	// size is Standing.Size, once it is known.
+	size int64
 }
 
 // before is what a quorum says by a member of which a snapshot would be of now.
-func (s Source) before(ctx context.Context) (Quorum, error) {
+func (s *Source) before(ctx context.Context) (Quorum, error) {
 	is, err := s.Standing(ctx)
 	if err != nil {
 		return Quorum{}, err
@@ -35,6 +38,7 @@ func (s Source) before(ctx context.Context) (Quorum, error) {
 	if err := is.doubt(); err != nil {
 		return Quorum{}, err
 	}
+	s.size = is.Size
 	quorum, err := s.Quorum(ctx)
 	if err != nil {
 		return Quorum{}, fmt.Errorf("%w: a linearizable read through it failed: %w", ErrBehind, err)
@@ -54,6 +58,7 @@ func responding(ctx context.Context, from []Source) (up []Source, standings map[
 			failed = append(failed, fmt.Errorf("%s: %w", s.Name, errs[i]))
 			continue
 		}
+		s.size = found[i].Size
 		up, standings[s.Name] = append(up, s), found[i]
 	}
 	if len(up) == 0 {
@@ -106,7 +111,7 @@ func (f failures) Unwrap() []error { return f }
 // StandingOf asks the machine API of a Talos node for the standing of its member.
 func StandingOf(ctx context.Context, node *talos.Restorer) (Standing, error) {
 	is, err := node.EtcdStatus(ctx)
-	return Standing{Leader: is.Leader, Learner: is.Learner, Applied: is.Applied}, err
+	return Standing{Leader: is.Leader, Learner: is.Learner, Applied: is.Applied, Size: is.DBSize}, err
 }
 
 // QuorumBy reads through the member of a Talos node, which is at the one endpoint of o. Where
@@ -142,7 +147,7 @@ func MemberAt(name string, o etcd.Options) Source {
 		Open: func(ctx context.Context) (io.ReadCloser, error) { return etcd.Snapshot(ctx, o) },
 		Standing: func(ctx context.Context) (Standing, error) {
 			is, err := etcd.MemberStatus(ctx, o)
-			return Standing{Leader: is.GetLeader(), Learner: is.GetIsLearner(), Applied: is.GetRaftAppliedIndex()}, err
+			return Standing{Leader: is.GetLeader(), Learner: is.GetIsLearner(), Applied: is.GetRaftAppliedIndex(), Size: is.GetDbSize()}, err
 		},
 		Quorum: func(ctx context.Context) (Quorum, error) {
 			found, err := etcd.Probe(ctx, o)

@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/quorate/quorate/internal/progress"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/store"
 )
@@ -133,7 +134,7 @@ func (t Taking) describe(ctx context.Context, meta snapshot.Meta) (snapshot.Meta
 // stream has a source's snapshot on this disk, encrypted, before it stores it. As long as a
 // snapshot is read, etcd keeps all that it has, and its database grows by what is written.
 func (t Taking) stream(ctx context.Context, s Source, name string) (sealed snapshot.Sealed, err error) {
-	path, erase, err := snapshot.Spill(ctx, t.Scratch, 0, func(w io.Writer) (err error) {
+	path, erase, err := snapshot.Spill(ctx, t.Scratch, s.size, func(w io.Writer) (err error) {
 		sealed, err = t.receive(ctx, s, w)
 		return err
 	})
@@ -146,7 +147,7 @@ func (t Taking) stream(ctx context.Context, s Source, name string) (sealed snaps
 		return sealed, fmt.Errorf("%w: open the encrypted snapshot: %w", snapshot.ErrWorker, err)
 	}
 	defer func() { _ = file.Close() }() // nothing was written to it
-	info, err := t.Store.Put(ctx, name, file)
+	info, err := t.Store.Put(ctx, name, progress.Reader(ctx, "uploading the snapshot", sealed.Size, file))
 	if err == nil && info.Size != sealed.Size {
 		err = fmt.Errorf("%w: %d of %d bytes were stored", snapshot.ErrDamaged, info.Size, sealed.Size)
 	}
@@ -162,7 +163,7 @@ func (t Taking) receive(ctx context.Context, s Source, to io.Writer) (snapshot.S
 		return snapshot.Sealed{}, err
 	}
 	defer func() { _ = plain.Close() }() // it was read to its end, or given up
-	return snapshot.Seal(to, plain, t.Key)
+	return snapshot.Seal(to, progress.Reader(ctx, "reading the snapshot from "+s.Name, s.size, plain), t.Key)
 }
 
 // Putter is what is needed of a store.
@@ -205,14 +206,15 @@ func Prove(ctx context.Context, s store.Store, key *snapshot.Key, in Inspector, 
 	return in.Inspect(ctx, path)
 }
 
-// Plain decrypts a snapshot of the store into a file, as snapshot.Spill has it.
+// Plain decrypts a snapshot of the store into a file, as snapshot.Spill has it. The file's checksum is
+// left to the worker, which checks it before it opens anything.
 func Plain(ctx context.Context, s store.Store, key *snapshot.Key, scratch, name string) (path string, erase func() error, err error) {
 	object, info, err := s.Get(ctx, name)
 	if err != nil {
 		return "", nil, err
 	}
 	defer func() { _ = object.Close() }() // it was read to its end, or given up
-	plain, err := snapshot.Open(object, key)
+	plain, err := snapshot.Keyring{Key: key}.Decrypt(progress.Reader(ctx, "downloading the snapshot", info.Size, object))
 	if err != nil {
 		return "", nil, err
 	}

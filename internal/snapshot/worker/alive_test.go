@@ -2,6 +2,7 @@ package worker
 
 import (
 	"fmt"
+	"io"
 	"maps"
 	"math/rand/v2"
 	"slices"
@@ -33,8 +34,9 @@ func TestAliveInBatches(t *testing.T) {
 		for _, prefix := range []string{"", "/1/"} {
 			got, last := map[string]int64{}, ""
 			must(t, reading(path, func(tx *bolt.Tx) error {
-				return alive(tx.Bucket(keyBucket), prefix, most, func(name string, revision []byte) error {
-					c, err := changeOf(revision, nil)
+				return alive(tx.Bucket(keyBucket), prefix, most, io.Discard, func(k liveKey) error {
+					name := k.name
+					c, err := changeOf(k.revision, nil)
 					if name <= last {
 						t.Errorf("%q comes after %q", name, last)
 					}

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 
@@ -14,7 +15,7 @@ import (
 )
 
 // inspect reads what is in a database.
-func inspect(path string, size int64, sum string) (snapshot.Inspection, error) {
+func inspect(path string, size int64, sum string, progress io.Writer) (snapshot.Inspection, error) {
 	found := snapshot.Inspection{Size: size, Sum: sum}
 	err := readingKeys(path, func(tx *bolt.Tx, b *bolt.Bucket) error {
 		if err := structure(tx); err != nil {
@@ -34,10 +35,10 @@ func inspect(path string, size int64, sum string) (snapshot.Inspection, error) {
 			found.ClusterVersion = fmt.Sprintf("%.16s", cluster.Get([]byte("clusterVersion")))
 		}
 		kept := backups{into: &found, secrets: map[string][]*snapshot.BackupSpec{}}
-		return alive(b, "", batchSize, func(name string, revision []byte) error {
+		return alive(b, "", sortMemory, progress, func(k liveKey) error {
 			found.Keys++
-			kept.see(b, name, revision)
-			if crd, ours := crdOf(b, name, revision); ours {
+			kept.see(b, k.name, k.revision)
+			if crd, ours := crdOf(b, k.name, k.revision); ours {
 				found.CRDs = append(found.CRDs, crd)
 			}
 			return nil
@@ -70,10 +71,10 @@ func members(tx *bolt.Tx) (all []snapshot.Member, err error) {
 }
 
 // keys writes those that are alive as frames.
-func keys(path, prefix string, out *bufio.Writer) error {
+func keys(path, prefix string, out *bufio.Writer, progress io.Writer) error {
 	return readingKeys(path, func(_ *bolt.Tx, b *bolt.Bucket) error {
-		return alive(b, prefix, batchSize, func(name string, _ []byte) error {
-			return snapshot.WriteFrame(out, snapshot.FrameKey, []byte(name))
+		return alive(b, prefix, sortMemory, progress, func(k liveKey) error {
+			return snapshot.WriteFrame(out, snapshot.FrameKey, []byte(k.name))
 		})
 	})
 }

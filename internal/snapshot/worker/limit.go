@@ -8,6 +8,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/quorate/quorate/internal/progress"
 	"github.com/quorate/quorate/internal/snapshot"
 )
 
@@ -28,7 +29,7 @@ func limit(l snapshot.Limits, path string) error {
 	}{
 		{"cores", unix.RLIMIT_CORE, 0},
 		{"memory", unix.RLIMIT_DATA, uint64(l.Memory)},
-		{"CPU time", unix.RLIMIT_CPU, uint64(l.Time.Seconds()) + 1},
+		{"CPU time", unix.RLIMIT_CPU, uint64(l.Time.Seconds()) + 1 + uint64(info.Size()/progress.MinRate)},
 		{"file size", unix.RLIMIT_FSIZE, uint64(2*info.Size() + room)},
 		{"open files", unix.RLIMIT_NOFILE, 64},
 	} {

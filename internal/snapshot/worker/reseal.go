@@ -28,8 +28,8 @@ const (
 
 // reseal restores into the scratch folder, with a bump of the revision and a mark of a
 // compaction, and makes a snapshot of the database that this gives.
-func reseal(job snapshot.Job) (snapshot.Resealed, error) {
-	before, err := inspect(job.Path, 0, "")
+func reseal(job snapshot.Job, progress io.Writer) (snapshot.Resealed, error) {
+	before, err := inspect(job.Path, 0, "", progress)
 	if err != nil {
 		return snapshot.Resealed{}, err
 	}
@@ -49,7 +49,7 @@ func reseal(job snapshot.Job) (snapshot.Resealed, error) {
 	if err != nil {
 		return snapshot.Resealed{}, fmt.Errorf("%w: write the checksum: %w", snapshot.ErrWorker, err)
 	}
-	after, err := inspect(made, size, sum)
+	after, err := inspect(made, size, sum, progress)
 	if err != nil {
 		return snapshot.Resealed{}, err
 	}

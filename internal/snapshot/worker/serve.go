@@ -78,7 +78,8 @@ func endWith(stdin io.Reader) {
 // do does it. What panics here is recovered, so that the parent is told of it in order;
 // what panics in a goroutine of bolt's is not.
 func do(job snapshot.Job, out *bufio.Writer) (result any, err error) {
-	size, sum, err := checked(job.Path)
+	progress := &ticker{out: out}
+	size, sum, err := checked(job.Path, progress)
 	if err != nil {
 		return nil, err
 	}
@@ -96,23 +97,38 @@ func do(job snapshot.Job, out *bufio.Writer) (result any, err error) {
 	}()
 	switch job.Do {
 	case snapshot.JobInspect:
-		return inspect(job.Path, size, sum)
+		return inspect(job.Path, size, sum, progress)
 	case snapshot.JobReseal:
-		return reseal(job)
+		return reseal(job, progress)
 	case snapshot.JobUsage:
-		return largest(job.Path)
+		return largest(job.Path, progress)
 	case snapshot.JobKeys:
-		return nil, keys(job.Path, job.Prefix, out)
+		return nil, keys(job.Path, job.Prefix, out, progress)
 	}
 	return nil, fmt.Errorf("%w: unknown job %q", snapshot.ErrWorker, job.Do)
 }
 
 // checked is the size and the sum of a file whose own sum is right.
-func checked(path string) (int64, string, error) {
+func checked(path string, progress io.Writer) (int64, string, error) {
 	file, err := os.Open(path)
 	if err != nil {
 		return 0, "", fmt.Errorf("%w: %w", snapshot.ErrWorker, err)
 	}
-	size, sum, err := snapshot.Check(file)
+	size, sum, err := snapshot.Check(io.TeeReader(file, progress))
 	return size, sum, errors.Join(err, file.Close())
+}
+
+// ticker sends the parent a FrameProgress for every ProgressUnit bytes that are written to it.
+type ticker struct {
+	out     *bufio.Writer
+	pending int
+}
+
+func (t *ticker) Write(p []byte) (int, error) {
+	for t.pending += len(p); t.pending >= snapshot.ProgressUnit; t.pending -= snapshot.ProgressUnit {
+		if err := errors.Join(snapshot.WriteFrame(t.out, snapshot.FrameProgress, nil), t.out.Flush()); err != nil {
+			return 0, err
+		}
+	}
+	return len(p), nil
 }

@@ -2,6 +2,7 @@ package worker
 
 import (
 	"cmp"
+	"io"
 	"maps"
 	"regexp"
 	"slices"
@@ -18,11 +19,11 @@ var folders = regexp.MustCompile(`^(/?[^/:]{1,64}[/:])?([^/:]{1,64}[/:])?`)
 // maxPrefixes bounds the memory. Further prefixes count towards the one above them.
 const maxPrefixes = 10_000
 
-func largest(path string) ([]snapshot.Usage, error) {
+func largest(path string, progress io.Writer) ([]snapshot.Usage, error) {
 	sums := map[string]snapshot.Usage{}
 	err := readingKeys(path, func(_ *bolt.Tx, b *bolt.Bucket) error {
-		return alive(b, "", batchSize, func(name string, revision []byte) error {
-			parts := folders.FindStringSubmatch(name)
+		return alive(b, "", sortMemory, progress, func(k liveKey) error {
+			parts := folders.FindStringSubmatch(k.name)
 			prefix := parts[0]
 			for i, above := range []string{parts[1], ""} {
 				if _, known := sums[prefix]; !known && len(sums) >= (i+1)*maxPrefixes {
@@ -30,7 +31,7 @@ func largest(path string) ([]snapshot.Usage, error) {
 				}
 			}
 			sum := sums[prefix]
-			sums[prefix] = snapshot.Usage{Prefix: prefix, Keys: sum.Keys + 1, Bytes: sum.Bytes + int64(len(b.Get(revision)))}
+			sums[prefix] = snapshot.Usage{Prefix: prefix, Keys: sum.Keys + 1, Bytes: sum.Bytes + k.size}
 			return nil
 		})
 	})

@@ -88,8 +88,6 @@ livenessProbe:
   periodSeconds: 10
   failureThreshold: 6
   timeoutSeconds: 3
-resources:
-  {{- toYaml .Values.resources | nindent 2 }}
 securityContext:
   allowPrivilegeEscalation: false
   readOnlyRootFilesystem: true

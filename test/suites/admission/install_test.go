@@ -237,6 +237,7 @@ func TestChartValues(t *testing.T) {
 		{"serviceAccountAnnotations.role=backups", []string{"+annotations:", "+role: backups"}},
 		{"extraArgs[0]=--learner-grace=5m", []string{"+--learner-grace=5m"}},
 		{"reportKeyPrefixes=false", []string{"+--hide-key-prefixes"}},
+		{"scratch.size=70Gi,scratch.request=4Gi", []string{"-ephemeral-storage: 1Gi", "-sizeLimit: 120Gi", "+--scratch-size=70Gi", "+ephemeral-storage: 4Gi", "+sizeLimit: 70Gi"}},
 		{"aggregateToEdit=false", []string{`-rbac.authorization.k8s.io/aggregate-to-admin: "true"`, `-rbac.authorization.k8s.io/aggregate-to-edit: "true"`}},
 		{"metrics.service=true", []string{"+Service quorate-metrics"}},
 		{"metrics.serviceMonitor=true", []string{"+Service quorate-metrics", "+ServiceMonitor quorate"}},

@@ -1,4 +1,5 @@
 {{- $separate := include "quorate.isOn" .Values.webhook.separate }}
+{{- $scratch := merge (dict) (dig "scratch" (dict) .Values.AsMap) (dict "size" "120Gi" "request" "1Gi") }}
 {{- $clientCA := ternary .Values.webhook.clientCASecret "" (empty $separate) -}}
 # The controllers. One replica is the leader, and the others stand by.
 apiVersion: apps/v1
@@ -24,9 +25,10 @@ spec:
     {{- include "quorate.podTemplate" (list . "manager") | nindent 4 }}
       serviceAccountName: quorate-controller
       volumes:
-      # 20Gi each for the snapshots of Etcds and of Talos clusters, and three copies for a restore.
+      # Room for two snapshots each of Etcds and of Talos clusters, and for three copies in a restore.
       - name: scratch
-        emptyDir: {sizeLimit: 72Gi}
+        emptyDir:
+          sizeLimit: {{ $scratch.size }}
       # Holds the keys of a live restore in memory for the lifetime of the pod.
       - name: restore-keys
         emptyDir: {medium: Memory, sizeLimit: 4Mi}
@@ -39,6 +41,8 @@ spec:
       containers:
       - name: manager
         {{- include "quorate.container" . | nindent 8 }}
+        resources:
+          {{- merge (deepCopy (.Values.resources | default dict)) (dict "requests" (dict "ephemeral-storage" $scratch.request)) | toYaml | nindent 10 }}
         args:
         - manager
         - --restore-dir=/tmp/restores
@@ -56,6 +60,9 @@ spec:
         {{- end }}
         {{- if not (include "quorate.isOn" .Values.reportKeyPrefixes) }}
         - --hide-key-prefixes
+        {{- end }}
+        {{- if ne (toString $scratch.size) "120Gi" }}
+        - --scratch-size={{ $scratch.size }}
         {{- end }}
         {{- with .Values.extraArgs }}
         {{- toYaml . | nindent 8 }}

@@ -35,6 +35,8 @@ spec:
       # that the API server trusts. It becomes unready when shutdown starts.
       - name: webhook
         {{- include "quorate.container" . | nindent 8 }}
+        resources:
+          {{- toYaml .Values.resources | nindent 10 }}
         args:
         - manager
         {{- if .Values.webhook.clientCASecret }}
