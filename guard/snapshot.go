@@ -30,7 +30,7 @@ func SnapshotFailure(b *v1alpha1.EtcdBackup, waited, deadline time.Duration) str
 	switch {
 	case waited >= noticeWithin && !IsTakingSnapshot(b) && ready != nil && ready.Status == metav1.ConditionFalse && ready.Reason != v1alpha1.ReasonNoSnapshot:
 		return fmt.Sprintf("EtcdBackup %s is not ready: %s", b.Name, ready.Message)
-	case waited >= deadline:
+	case waited >= deadline && !IsTakingSnapshot(b): // The backup gives up by itself if it makes no progress.
 		return fmt.Sprintf("EtcdBackup %s has not produced a verified snapshot within %s.", b.Name, deadline)
 	}
 	return ""

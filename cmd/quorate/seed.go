@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/quorate/quorate/cmd/quorate/cli"
+	"github.com/quorate/quorate/internal/agent"
 	"github.com/quorate/quorate/internal/seed"
 )
 
@@ -26,7 +27,12 @@ func podCommands() []*cobra.Command {
 			if err := json.Unmarshal([]byte(os.Getenv(seed.JobVariable)), &job); err != nil {
 				return fmt.Errorf("read %s: %w", seed.JobVariable, err)
 			}
-			result, err := job.Run(cmd.Context(), args[0], args[1], slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), nil)))
+			ctx, stop := cmd.Context(), func() {}
+			if address := os.Getenv(agent.AddressVariable); address != "" {
+				ctx, stop = agent.ServeProgress(ctx, address)
+			}
+			defer stop()
+			result, err := job.Run(ctx, args[0], args[1], slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), nil)))
 			if err != nil {
 				return err
 			}

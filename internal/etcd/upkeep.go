@@ -12,8 +12,8 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// upkeepTimeout bounds the calls that go through the whole database. Defragmenting 8 GB takes some
-// 40 seconds. etcd goes on with its work after the deadline.
+// upkeepTimeout bounds the calls that go through the whole database.
+// etcd goes on with its work after the deadline.
 const upkeepTimeout = 75 * time.Second
 
 // Compact drops all history, and returns the revision that is left; 0 if there was none to drop.
@@ -36,9 +36,8 @@ func (c *Client) Compact(ctx context.Context) (int64, error) {
 }
 
 // Defragment rewrites the database of the member at the client's endpoints, which serves nothing meanwhile.
+// The caller sets the deadline, because it knows the size. etcd continues after that deadline.
 func (c *Client) Defragment(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, upkeepTimeout)
-	defer cancel()
 	if _, err := etcdserverpb.NewMaintenanceClient(c.etcd.ActiveConnection()).Defragment(ctx, &etcdserverpb.DefragmentRequest{}); err != nil {
 		return fmt.Errorf("defragment: %w", c.reached(err))
 	}
@@ -53,6 +52,26 @@ func (c *Client) Disarm(ctx context.Context, member uint64, alarm etcdserverpb.A
 		return fmt.Errorf("disarm the alarm: %w", c.reached(err))
 	}
 	return nil
+}
+
+// freezeID is the member ID of the alarm that Freeze raises. It spells "quorate", and no member has it.
+const freezeID = 0x71756f72617465
+
+// Freeze makes the cluster reject all writes until Thaw, while it still serves reads and snapshots. It
+// raises CORRUPT, because NOSPACE would let deletions through.
+func (c *Client) Freeze(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, c.options.CallTimeout)
+	defer cancel()
+	request := &etcdserverpb.AlarmRequest{Action: etcdserverpb.AlarmRequest_ACTIVATE, MemberID: freezeID, Alarm: etcdserverpb.AlarmType_CORRUPT}
+	if _, err := etcdserverpb.NewMaintenanceClient(c.etcd.ActiveConnection()).Alarm(ctx, request); err != nil {
+		return fmt.Errorf("stop the writes: %w", c.reached(err))
+	}
+	return nil
+}
+
+// Thaw undoes Freeze.
+func (c *Client) Thaw(ctx context.Context) error {
+	return c.Disarm(ctx, freezeID, etcdserverpb.AlarmType_CORRUPT)
 }
 
 // Downgrade lets etcd lower its cluster version, which it validates first. It returns before

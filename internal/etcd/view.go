@@ -24,6 +24,8 @@ type View struct {
 	ClientURLs map[uint64][]string
 	// Alarms are the names of the alarms that etcd attributes to each member.
 	Alarms map[uint64][]string
+	// Frozen is set between Freeze and Thaw. That alarm is not among Alarms.
+	Frozen bool
 	// Complaints say why a started member is not healthy, by its ID.
 	Complaints map[uint64]string
 	// Unasked is set if members count as ill whose names alone could not be looked up.
@@ -59,7 +61,11 @@ func (c *Client) View(ctx context.Context) (*View, error) {
 	}
 	v := &View{ClusterID: list.Header.ClusterId, ClientURLs: map[uint64][]string{}, Alarms: map[uint64][]string{}, Complaints: map[uint64]string{}}
 	for _, a := range alarms.Alarms {
-		v.Alarms[a.MemberID] = append(v.Alarms[a.MemberID], a.Alarm.String())
+		if a.MemberID == freezeID {
+			v.Frozen = true
+		} else {
+			v.Alarms[a.MemberID] = append(v.Alarms[a.MemberID], a.Alarm.String())
+		}
 	}
 	v.Members = c.examine(ctx, v, list.Members)
 	return v, nil

@@ -17,6 +17,7 @@ import (
 	"github.com/quorate/quorate/guard/rejoin"
 	"github.com/quorate/quorate/internal/agent"
 	"github.com/quorate/quorate/internal/disk"
+	"github.com/quorate/quorate/internal/progress"
 	"github.com/quorate/quorate/internal/restore"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/worker"
@@ -70,6 +71,7 @@ func (j Job) Run(ctx context.Context, dataDir, identityFile string, log *slog.Lo
 	if j.CheckOnly && j.Snapshot != nil {
 		return Result{}, j.Snapshot.read(ctx, identityFile, 0, log, func(io.Reader) error { return nil })
 	}
+	ctx = progress.WithReports(ctx, progress.Interval, func(r progress.Report) { log.Info(r.String()) })
 	seed := filepath.Join(dataDir, agent.SeedDir)
 	database, built := filepath.Join(seed, "db"), filepath.Join(seed, "built")
 	if err := errors.Join(os.RemoveAll(seed), os.MkdirAll(seed, 0o700)); err != nil {
@@ -109,16 +111,18 @@ func (j Job) Run(ctx context.Context, dataDir, identityFile string, log *slog.Lo
 }
 
 func (s *Snapshot) download(ctx context.Context, identityFile, to string, log *slog.Logger) error {
-	return s.read(ctx, identityFile, storePatience, log, func(plain io.Reader) error {
+	ctx, cancel := progress.WithTimeout(ctx, 2*storePatience)
+	defer cancel()
+	return progress.Explain(ctx, s.read(ctx, identityFile, storePatience, log, func(plain io.Reader) error {
 		sum := sha256.New()
-		if err := save(to, io.TeeReader(io.LimitReader(plain, s.Size+1), sum), s.Size, log); err != nil {
+		if err := save(to, progress.Reader(ctx, "downloading the snapshot", s.Size, io.TeeReader(io.LimitReader(plain, s.Size+1), sum)), s.Size); err != nil {
 			return err
 		}
 		if fmt.Sprintf("sha256:%x", sum.Sum(nil)) != s.Sum {
 			return fmt.Errorf("%w: its checksum does not match its metadata", snapshot.ErrDamaged)
 		}
 		return nil
-	})
+	}))
 }
 
 const (
@@ -151,19 +155,15 @@ func (s *Snapshot) read(ctx context.Context, identityFile string, patience time.
 		return fmt.Errorf("download the snapshot: %w", err)
 	}
 	defer object.Close()
-	plain, err := snapshot.Open(object, key)
+	plain, err := snapshot.Keyring{Key: key}.Decrypt(object) // The checksum in the metadata covers the one in the snapshot.
 	if err != nil {
 		return err
 	}
 	return use(plain)
 }
 
-const (
-	// logRoom is for the two segments that etcd allocates for a new log, in bytes.
-	logRoom = 128 << 20
-	// progressEvery is the number of bytes between two lines of progress.
-	progressEvery = 256 << 20
-)
+// logRoom is for the two segments that etcd allocates for a new log, in bytes.
+const logRoom = 128 << 20
 
 // RoomFor returns the free space that restoring a database of this size takes.
 func RoomFor(size int64) int64 { return 2*size + logRoom }
@@ -181,7 +181,7 @@ func makeRoom(dataDir string, free, needed int64) error {
 }
 
 // save writes a database of the given size into the seed directory, if there is room for the restored copy too.
-func save(path string, from io.Reader, size int64, log *slog.Logger) (err error) {
+func save(path string, from io.Reader, size int64) (err error) {
 	dataDir := filepath.Dir(filepath.Dir(path))
 	free, err := disk.Free(dataDir)
 	if err == nil {
@@ -195,10 +195,6 @@ func save(path string, from io.Reader, size int64, log *slog.Logger) (err error)
 		return err
 	}
 	defer func() { err = errors.Join(err, file.Close()) }()
-	for done := int64(progressEvery); ; done += progressEvery {
-		if n, err := io.Copy(file, io.LimitReader(from, progressEvery)); err != nil || n < progressEvery {
-			return err
-		}
-		log.Info("copying the database", "bytes", done, "of", size)
-	}
+	_, err = io.CopyBuffer(struct{ io.Writer }{file}, from, make([]byte, 1<<20))
+	return err
 }

@@ -24,6 +24,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/quorate/quorate/guard/rejoin"
+	"github.com/quorate/quorate/internal/progress"
 )
 
 // catchUp copies the survivor's database and applies the rest of its log to the copy, committed
@@ -50,7 +51,7 @@ func (s *Survivor) catchUp(ctx context.Context, dataDir, to string, log *slog.Lo
 	}
 	var failed error
 	for _, database := range append([]string{datadir.ToBackendFileName(dataDir)}, received...) {
-		if err := copyFile(database, to, log); err != nil {
+		if err := copyFile(ctx, database, to); err != nil {
 			return err
 		}
 		if err = applyLog(ctx, dataDir, found.MemberID, to, log); err == nil {
@@ -61,7 +62,7 @@ func (s *Survivor) catchUp(ctx context.Context, dataDir, to string, log *slog.Lo
 	return failed
 }
 
-func copyFile(from, to string, log *slog.Logger) error {
+func copyFile(ctx context.Context, from, to string) error {
 	file, err := os.Open(from)
 	if err != nil {
 		return err
@@ -71,7 +72,7 @@ func copyFile(from, to string, log *slog.Logger) error {
 	if err != nil {
 		return err
 	}
-	return save(to, file, info.Size(), log)
+	return save(to, progress.Reader(ctx, "copying the database", info.Size(), file), info.Size())
 }
 
 func applyLog(ctx context.Context, dataDir string, id rejoin.ID, database string, log *slog.Logger) (err error) {

@@ -31,7 +31,7 @@ type Maintainer interface {
 }
 
 const (
-	// defragmentTimeout has room for a compaction and the defragmentation of one member.
+	// defragmentTimeout has room for a compaction and the defragmentation of one member, per started GiB.
 	defragmentTimeout = 3 * time.Minute
 	// fullBackoff keeps a database that is full of live keys from being defragmented without end.
 	fullBackoff = 30 * time.Minute
@@ -101,6 +101,8 @@ func (c *clusterCycle) defragment(ctx context.Context) error {
 	if !c.defragmenting {
 		return nil
 	}
+	ctx, cancel := context.WithTimeout(ctx, cycleTimeout+defragmentTimeout*time.Duration(1+guard.Largest(c.view.Members).DatabaseSize>>30))
+	defer cancel()
 	hold, err := c.Lock(ctx, c.key(), "defragment etcd")
 	if errors.Is(err, lease.ErrHeld) {
 		return nil // status.lock shows the holder.

@@ -77,9 +77,8 @@ var steps = []cycle.Step[*clusterCycle]{
 
 // Reconcile looks at one cluster and does what is due next.
 func (r *Reconciler) Reconcile(ctx context.Context, request reconcile.Request) (reconcile.Result, error) {
-	long, cancel := context.WithTimeout(ctx, cycleTimeout+defragmentTimeout)
-	defer cancel()
-	ctx, cancel = context.WithTimeout(ctx, cycleTimeout)
+	long := ctx // The deadline of a defragmentation depends on the database.
+	ctx, cancel := context.WithTimeout(ctx, cycleTimeout)
 	defer cancel()
 	cluster, err := cycle.Get[v1alpha1.TalosCluster](ctx, r.Live, request.NamespacedName)
 	switch {

@@ -71,16 +71,17 @@ func (r *Reconciler) newFeatures(e *v1alpha1.Etcd) *features {
 		LearnerGrace: cmp.Or(r.LearnerGrace, DefaultLearnerGrace),
 	}
 	canary := &rollout.Canary{State: s, Out: out, Cache: r.Client, Live: r.Live, Registry: &r.canaries}
+	restarter := &rollout.Reconciler{State: s, Out: out, Observe: observer, Act: actor, Live: r.Live}
 	return &features{
 		state: s, out: out, observe: observer, membership: members,
 		adoption:    &adoption.Reconciler{State: s, Out: out, Remote: etcd, Live: r.Live},
 		workload:    &workload.Reconciler{State: s, Out: out, Observe: observer, Apply: applier, Act: actor, Canary: canary, ManagerNamespace: r.ManagerNamespace},
 		storage:     &storage.Reconciler{State: s, Out: out, Client: r.Client, Act: actor, Remover: members},
-		rollout:     &rollout.Reconciler{State: s, Out: out, Observe: observer, Act: actor, Live: r.Live},
+		rollout:     restarter,
 		integrity:   &integrity.Reconciler{State: s, Out: out, Observe: observer, Remote: etcd, Act: actor},
 		repair:      &repair.Reconciler{State: s, Out: out, Remote: etcd, Act: actor, Live: r.Live, Remover: members},
 		upgrade:     &upgrade.Reconciler{State: s, Out: out, Observe: observer, Remote: etcd, Act: actor},
-		maintenance: &maintenance.Reconciler{State: s, Out: out, Remote: etcd, Act: actor, Worker: r.Worker},
+		maintenance: &maintenance.Reconciler{State: s, Out: out, Remote: etcd, Apply: applier, Act: actor, Evictor: restarter, Worker: r.Worker},
 		recovery: &recovery.Reconciler{
 			State: s, Out: out, Observe: observer, Remote: etcd, Apply: applier, Act: actor, Live: r.Live,
 			Operations: r.newOperations(), OpenStore: r.Store, Enabled: r.Recovery,

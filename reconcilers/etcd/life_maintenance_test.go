@@ -6,7 +6,9 @@ import (
 	"strings"
 
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
+	"k8s.io/apimachinery/pkg/types"
 
+	"github.com/quorate/quorate/guard"
 	etcdclient "github.com/quorate/quorate/internal/etcd"
 )
 
@@ -23,13 +25,19 @@ type database struct {
 	hashed    []int64
 	// hashes replaces the hash of some members, by name.
 	hashes map[string]uint32
+	// pods has the pod in which each member was last seen, and online counts the calls of Defragment.
+	pods   map[uint64]types.UID
+	online int
+	// ignoresOptions is set for an etcd that does not defragment at its start.
+	ignoresOptions bool
+	frozen         bool
 }
 
 // currentRevision is the revision of all members.
 const currentRevision = 1000
 
 func (l *life) withDatabase() *database {
-	d := &database{l: l, size: map[uint64]int64{}, inUse: 1 << 20, alarms: map[uint64]etcdserverpb.AlarmType{}, hashes: map[string]uint32{}}
+	d := &database{l: l, size: map[uint64]int64{}, inUse: 1 << 20, alarms: map[uint64]etcdserverpb.AlarmType{}, hashes: map[string]uint32{}, pods: map[uint64]types.UID{}}
 	l.r.Dial = func(ctx context.Context, o etcdclient.Options) (Cluster, error) {
 		conn, err := l.dial(ctx, o)
 		return databaseConn{Cluster: conn, d: d, member: strings.TrimPrefix(o.Endpoints[0], "http://")}, err
@@ -44,6 +52,18 @@ func (d *database) resize(size, inUse int64) {
 	d.inUse = inUse
 }
 
+// start defragments a member in a new pod, if its configuration says so.
+func (d *database) start(m guard.Member) {
+	pod := d.l.pod(d.l.ordinal(m.Name))
+	if pod == nil || d.pods[m.ID] == pod.UID {
+		return
+	}
+	d.pods[m.ID] = pod.UID
+	if mib, set := d.l.config().Etcd["bootstrap-defrag-threshold-megabytes"].(float64); set && !d.ignoresOptions && d.size[m.ID]-d.inUse >= int64(mib)<<20 {
+		delete(d.size, m.ID)
+	}
+}
+
 type databaseConn struct {
 	Cluster
 	d      *database
@@ -55,12 +75,13 @@ func (c databaseConn) View(ctx context.Context) (*etcdclient.View, error) {
 	if err != nil {
 		return nil, err
 	}
-	v.Alarms = map[uint64][]string{}
+	v.Alarms, v.Frozen = map[uint64][]string{}, c.d.frozen
 	for id, alarm := range c.d.alarms {
 		v.Alarms[id] = []string{alarm.String()}
 	}
 	for i, m := range v.Members {
 		if m.Healthy {
+			c.d.start(m)
 			v.Members[i].DatabaseSize, v.Members[i].DatabaseInUse = max(c.d.size[m.ID], c.d.inUse), c.d.inUse
 		}
 		v.Members[i].Healthy = m.Healthy && c.d.alarms[m.ID] != etcdserverpb.AlarmType_CORRUPT
@@ -81,6 +102,7 @@ func (c databaseConn) Hash(_ context.Context, revision int64) (hash uint32, comp
 }
 
 func (c databaseConn) Defragment(context.Context) error {
+	c.d.online++
 	delete(c.d.size, c.d.l.seat(c.d.l.ordinal(c.member)).ID)
 	return nil
 }
@@ -96,3 +118,6 @@ func (databaseConn) Compact(context.Context) (int64, error)  { return 0, nil }
 func (databaseConn) Downgrade(context.Context, string) error { return errors.ErrUnsupported }
 func (databaseConn) EndDowngrade(context.Context) error      { return nil }
 func (databaseConn) PadLog(context.Context, int) error       { return nil }
+
+func (c databaseConn) Freeze(context.Context) error { c.d.frozen = true; return nil }
+func (c databaseConn) Thaw(context.Context) error   { c.d.frozen = false; return nil }

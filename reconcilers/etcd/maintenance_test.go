@@ -74,6 +74,33 @@ func TestNoSecondDefragmentationBesideASilentMember(t *testing.T) {
 	l.wantDefragmented(0)
 }
 
+// Clients stay connected to a member that defragments while it runs, and wait for it.
+func TestLargeDatabaseIsDefragmentedByARestart(t *testing.T) {
+	for name, c := range map[string]struct {
+		inUse            int64
+		ignoresOptions   bool
+		restarts, online int
+	}{
+		"large":              {inUse: 60 << 20, restarts: 3},
+		"small":              {inUse: 5 << 20, online: 3},
+		"restart has no use": {inUse: 60 << 20, ignoresOptions: true, restarts: 1, online: 3},
+	} {
+		t.Run(name, func(t *testing.T) {
+			l, d := sparseLife(t, v1alpha1.Defragmentation{})
+			d.inUse, d.ignoresOptions = c.inUse, c.ignoresOptions
+			l.passFor(80 * time.Minute)
+			l.wantDefragmented(3)
+			l.wantReady()
+			if restarts := l.events("to defragment its database."); restarts != c.restarts || d.online != c.online {
+				l.fatal(fmt.Sprintf("%d restarts and %d calls, want %d and %d", restarts, d.online, c.restarts, c.online))
+			}
+			if _, set := l.config().Etcd["bootstrap-defrag-threshold-megabytes"]; set {
+				l.fatal("every member would still defragment at its start")
+			}
+		})
+	}
+}
+
 func TestDefragmentationNeedsRoom(t *testing.T) {
 	l, _ := sparseLife(t, v1alpha1.Defragmentation{})
 	for i := range 3 {

@@ -81,6 +81,7 @@ func (f *features) steps() []step {
 
 		// Recover. While the cluster is being replaced, no later step runs.
 		{"start operation", f.recovery.StartOperation}, // It decides which data is needed.
+		{"resume writes", f.recovery.ResumeWrites},     // That also decides whether they stay stopped.
 		{"retain volumes", f.recovery.RetainVolumes},   // Needed data is safe before pods stop.
 		{"expand PVCs", f.storage.ExpandPVCs},          // A restore may need the room.
 		{"replace cluster", f.recovery.ReplaceCluster}, // Later steps would start the old members.
@@ -123,6 +124,7 @@ func (f *features) pausedSteps() []step {
 		{"read members", f.observe.ReadMembers},
 		{"record disks", f.recovery.RecordDisks},
 		{"start operation", f.recovery.StartOperation}, // It refuses them, so that none starts by surprise later.
+		{"resume writes", f.recovery.ResumeWrites},
 		{"retain volumes", f.recovery.RetainVolumes},
 		{"compare data", f.integrity.CompareData},
 	}

@@ -92,6 +92,7 @@ packages:
       - TestRestoreInPlace
       - TestRestoreOfAnAlteredSnapshot
       - TestRevertedInTheWindow
+      - TestSafetySnapshotHasEveryAcknowledgedWrite
       - TestSnapshotsBeforeChanges
       - TestSurplusPodThatComesBackIsSwept
       - TestTemplateIsRolledOnePodAtATime

@@ -6,11 +6,14 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/internal/etcd"
@@ -192,5 +195,32 @@ func testStrangers(t *testing.T, v *etcd.View, members []*etcdcluster.Member) {
 	must(t, members[1].Kill())
 	if _, err := client(t, etcd.Options{}, members[0]).View(t.Context()); err == nil || !strings.Contains(err.Error(), "list the members of etcd at") {
 		t.Errorf("without a quorum: %v", err)
+	}
+}
+
+func TestFreeze(t *testing.T) {
+	for _, minor := range []string{"3.5", "3.6", "3.7"} {
+		t.Run(minor, func(t *testing.T) {
+			c, members := formed(t, minor)
+			e := client(t, etcd.Options{}, members...)
+			kv, err := c.Client(t.Context())
+			must(t, err)
+			defer kv.Close()
+			_, err = kv.Put(t.Context(), "key", "value")
+			must(t, errors.Join(err, e.Freeze(t.Context())))
+			seen(t, e, "a frozen and healthy cluster", func(v *etcd.View) bool { return v.Frozen && len(v.Alarms) == 0 && count(v, healthy) == 3 })
+			for _, write := range []clientv3.Op{clientv3.OpPut("key", "other"), clientv3.OpDelete("key"), clientv3.OpTxn(nil, []clientv3.Op{clientv3.OpDelete("key")}, nil)} {
+				if _, err := kv.Do(t.Context(), write); !errors.Is(err, rpctypes.ErrCorrupt) {
+					t.Errorf("a write got %v", err)
+				}
+			}
+			if read, err := kv.Get(t.Context(), "key"); err != nil || read.Count != 1 {
+				t.Errorf("a read got %v, %v", read, err)
+			}
+			must(t, c.Snapshot(t.Context(), members[0], filepath.Join(t.TempDir(), "snapshot")))
+			must(t, e.Thaw(t.Context()))
+			_, err = kv.Put(t.Context(), "key", "other")
+			must(t, err)
+		})
 	}
 }

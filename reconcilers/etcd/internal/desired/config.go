@@ -9,6 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/guard/rejoin"
 	"github.com/quorate/quorate/internal/agent"
 	etcdclient "github.com/quorate/quorate/internal/etcd"
@@ -48,7 +49,11 @@ func ConfigMap(s *state.Observed) (*corev1.ConfigMap, error) {
 		return nil, err
 	}
 	accepted, _ := AcceptedMembers(s.Etcd) // A typing error must not keep the ledger from the agents.
-	configMap, err := render.ConfigMap(s.Names, cluster, ledger, accepted, Quota(s))
+	var defragment *guard.Member
+	if s.View != nil && s.Memory.Defragmenting != nil { // Without a quorum, members must start as fast as they can.
+		defragment = &s.Memory.Defragmenting.Member
+	}
+	configMap, err := render.ConfigMap(s.Names, cluster, ledger, accepted, Quota(s), defragment)
 	if corrupt := status.Repair.CorruptMembers; err == nil && len(corrupt) > 0 {
 		configMap.Data[agent.CorruptMembersFile] = strings.Join(render.Strings(corrupt), ",")
 	}

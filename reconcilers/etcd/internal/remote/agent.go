@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
+
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard/rejoin"
 	"github.com/quorate/quorate/internal/agent"
@@ -32,6 +34,21 @@ func (c *Client) DiskReport(ctx context.Context, ordinal int) (agent.DiskReport,
 		return agent.DiskReport{}, cmp.Or(err, fmt.Errorf("another agent responds at the address of %s", name))
 	}
 	return report, nil
+}
+
+// SeedProgress describes the transfer that a seed pod is making, if it takes long. The pod may be nil.
+func (c *Client) SeedProgress(ctx context.Context, pod *corev1.Pod) string {
+	if pod == nil || pod.Status.PodIP == "" || pod.Status.Phase != corev1.PodRunning {
+		return ""
+	}
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	report, _ := agent.AskProgress(ctx, c.agentClient(), net.JoinHostPort(pod.Status.PodIP, strconv.Itoa(render.AgentPort)))
+	// The last report is up to a second old. Once nothing is left, the pod has gone on to a step without reports.
+	if report.Elapsed < 2*time.Second || float64(report.Total-report.Done) < float64(report.Done)/report.Elapsed.Seconds() {
+		return ""
+	}
+	return fmt.Sprintf("%.100s", report)
 }
 
 // Disk returns what the volume of an ordinal holds of this Etcd's cluster.

@@ -42,6 +42,12 @@ type Maintainer interface {
 	PadLog(ctx context.Context, entries int) error
 }
 
+// Freezer has the optional methods of a Conn without which writes continue during a safety snapshot.
+type Freezer interface {
+	Freeze(context.Context) error
+	Thaw(context.Context) error
+}
+
 // Comparer has the optional methods of a Conn without which the members' data is never compared.
 type Comparer interface {
 	Revision(context.Context) (int64, error)
@@ -51,6 +57,7 @@ type Comparer interface {
 
 var (
 	_ Maintainer = (*etcdclient.Client)(nil)
+	_ Freezer    = (*etcdclient.Client)(nil)
 	_ Comparer   = (*etcdclient.Client)(nil)
 )
 
@@ -105,12 +112,27 @@ func Close(conn io.Closer) { _ = conn.Close() }
 
 // Maintain makes a maintenance call at one member.
 func (c *Client) Maintain(ctx context.Context, at guard.Member, call func(Maintainer) error) error {
-	conn, err := c.connect(ctx, c.State.View.ClientURLs[at.ID])
+	return callOptional(ctx, c, c.State.View.ClientURLs[at.ID], call)
+}
+
+// SetFrozen makes the cluster reject or accept writes.
+func (c *Client) SetFrozen(ctx context.Context, frozen bool) error {
+	return callOptional(ctx, c, c.State.VoterURLs(), func(f Freezer) error {
+		if frozen {
+			return f.Freeze(ctx)
+		}
+		return f.Thaw(ctx)
+	})
+}
+
+// callOptional returns errors.ErrUnsupported if the connection lacks the methods.
+func callOptional[Methods any](ctx context.Context, c *Client, urls []string, call func(Methods) error) error {
+	conn, err := c.connect(ctx, urls)
 	if err != nil {
 		return err
 	}
 	defer Close(conn)
-	if m, ok := conn.(Maintainer); ok {
+	if m, ok := conn.(Methods); ok {
 		return call(m)
 	}
 	return errors.ErrUnsupported

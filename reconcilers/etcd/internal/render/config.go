@@ -19,11 +19,19 @@ import (
 const ConfigKey = "guard.yaml"
 
 // ConfigMap returns the configuration that all agents of an Etcd read: who belongs to the cluster,
-// and who was removed.
-func ConfigMap(n Names, cluster agent.Cluster, ledger []rejoin.Removal, accepted []rejoin.ID, quota int64) (*corev1.ConfigMap, error) {
+// and who was removed. If defragment is set, that member defragments its database when it starts.
+func ConfigMap(n Names, cluster agent.Cluster, ledger []rejoin.Removal, accepted []rejoin.ID, quota int64, defragment *guard.Member) (*corev1.ConfigMap, error) {
 	config := &agent.Config{
 		DataDir: dataDir, PeerURLs: []string{n.PeerURL("{name}")}, ClientURLs: []string{n.ClientURL("{name}")},
 		Cluster: cluster, Ledger: ledger, Accept: accepted, Etcd: etcdOptions(n, quota),
+	}
+	if defragment != nil {
+		option := "bootstrap-defrag-threshold-megabytes"
+		if guard.ReleaseOf(defragment.Version).Minor == 5 {
+			option = "experimental-" + option
+		}
+		// Any member that starts meanwhile follows the option, unless it has much less to gain.
+		config.Etcd[option] = max(1, (defragment.DatabaseSize-defragment.DatabaseInUse)/2>>20)
 	}
 	if n.Settings().ClientTLS != nil {
 		config.TLS = &agent.TLS{CertFile: agentTLSDir + "/tls.crt", KeyFile: agentTLSDir + "/tls.key", CAFile: agentTLSDir + "/ca.crt"}

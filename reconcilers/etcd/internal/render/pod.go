@@ -135,13 +135,15 @@ func agentContainer(p Params, name, verb, flag string) corev1.Container {
 	return out
 }
 
+var agentAddress = corev1.EnvVar{Name: agent.AddressVariable, Value: fmt.Sprintf("0.0.0.0:%d", AgentPort)}
+
 // prepareContainer gets the release from the same template as etcd's image, so the two never differ.
 func prepareContainer(p Params) corev1.Container {
 	out := agentContainer(p, PrepareContainer, "prepare", "--termination-message="+corev1.TerminationMessagePathDefault)
 	if p.Release.Known() {
 		out.Env = append(out.Env, corev1.EnvVar{Name: agent.ReleaseVariable, Value: p.Release.String()})
 	}
-	out.Env = append(out.Env, corev1.EnvVar{Name: agent.AddressVariable, Value: fmt.Sprintf("0.0.0.0:%d", AgentPort)})
+	out.Env = append(out.Env, agentAddress)
 	if replaced := Strings(ptr.Deref(p.Etcd.Status.Lineage, v1alpha1.Lineage{}).Replaced); len(replaced) > 0 {
 		out.Env = append(out.Env, corev1.EnvVar{Name: agent.ReplacedVariable, Value: strings.Join(replaced, ",")})
 	}

@@ -12,6 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/utils/clock"
 	"k8s.io/utils/ptr"
 
@@ -70,6 +71,13 @@ type Memory struct {
 	ExpiryWarnedAt time.Time
 	// SparseSince is since when a database file has been about half empty.
 	SparseSince time.Time
+	// Defragmenting is set while a member restarts to defragment, and DefragmentedAt is when that last ended.
+	Defragmenting  *Defragmentation
+	DefragmentedAt time.Time
+	// DefragmentsOnline is set once a restart has not made a database smaller.
+	DefragmentsOnline bool
+	// Analysis delivers the next Contents. It is nil unless the database is being analyzed.
+	Analysis <-chan string
 	// OutageSince is when a restore began to wait for the object store or the API server.
 	OutageSince time.Time
 	Comparison  Comparison
@@ -78,6 +86,13 @@ type Memory struct {
 	HasFreeNode   bool
 	// HasNoNetworkPolicy is set once the Etcd is known to own none.
 	HasNoNetworkPolicy bool
+}
+
+// Defragmentation describes a member as it was when its pod was evicted.
+type Defragmentation struct {
+	guard.Member
+	Pod   types.UID
+	Since time.Time
 }
 
 // Comparison describes the last comparison of the members' data.

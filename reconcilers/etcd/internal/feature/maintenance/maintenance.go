@@ -16,6 +16,7 @@ import (
 	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/act"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/apply"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/desired"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/diagnose"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/remote"
@@ -28,16 +29,18 @@ const (
 	failureBackoff = 3 * time.Minute
 	// freedWithin is how long the members may take to free what a compaction has dropped.
 	freedWithin = 15 * time.Second
-	// analyzeInterval and analyzeTimeout are for finding out what fills the database.
-	analyzeInterval, analyzeTimeout = 30 * time.Minute, 75 * time.Second
+	// analyzeInterval is the time between two analyses of what fills the database.
+	analyzeInterval = 30 * time.Minute
 )
 
 // Reconciler has the maintenance steps for one reconcile.
 type Reconciler struct {
-	State  *state.Observed
-	Out    *state.Outcome
-	Remote *remote.Client
-	Act    *act.Actor
+	State   *state.Observed
+	Out     *state.Outcome
+	Remote  *remote.Client
+	Apply   *apply.Applier
+	Act     *act.Actor
+	Evictor Evictor
 	// Worker analyzes a full database. It may be nil.
 	Worker *snapshot.Worker
 }
@@ -46,6 +49,10 @@ type Reconciler struct {
 // defragmented and disarmed, in that order, or the alarm would return with the next write.
 func (r *Reconciler) CompactAndDefragment(ctx context.Context) error {
 	s, memory := r.State, r.State.Memory
+	if memory.Defragmenting != nil {
+		r.awaitDefragmentation()
+		return nil
+	}
 	// A pod with an older template may have another quota.
 	if s.View == nil || r.Act.HasActed() || !diagnose.IsSteady(s) || s.Clock.Since(memory.FailedAt) < failureBackoff {
 		return nil
@@ -58,7 +65,7 @@ func (r *Reconciler) CompactAndDefragment(ctx context.Context) error {
 		memory.SparseSince = s.Clock.Now()
 	}
 	if memory.Failure = ""; !full {
-		memory.AnalyzedAt, memory.Contents = time.Time{}, ""
+		memory.AnalyzedAt, memory.Contents, memory.Analysis = time.Time{}, "", nil
 		if !worthwhile || !isTimeToDefragment(s) || s.Etcd.Status.ScaleOperation != nil || r.Out.ChangesHeld || r.Out.Activity != "" {
 			return nil
 		}
@@ -120,12 +127,15 @@ func (r *Reconciler) freeSpace(ctx context.Context, action *act.Action, full boo
 		}
 		// A leader that defragments stalls the writes of all members.
 		if !next.Leader || !action.TransferLeadership(ctx, next) {
-			return r.defragment(ctx, next)
+			return r.defragment(ctx, action, next, full)
 		}
 	case !crowded:
 		return r.disarm(ctx)
+	case memory.Analysis != nil:
+		r.collectAnalysis(ctx, 0)
 	case s.Clock.Since(memory.CompactedAt) >= freedWithin && s.Clock.Since(memory.AnalyzedAt) >= analyzeInterval:
-		memory.AnalyzedAt, memory.Contents = s.Clock.Now(), r.describeContents(ctx)
+		memory.AnalyzedAt, memory.Analysis = s.Clock.Now(), r.startAnalysis(ctx)
+		r.collectAnalysis(ctx, quickAnalysis)
 	}
 	return nil
 }
@@ -145,37 +155,6 @@ func (r *Reconciler) compact(ctx context.Context) (dropped bool, err error) {
 		return err
 	})
 	return dropped, err
-}
-
-// defragmentError names the member that could not be defragmented.
-type defragmentError struct {
-	error
-	member string
-}
-
-func (e defragmentError) Unwrap() error { return e.error }
-
-// spareRoom is for the next WAL segment, which etcd may create while it defragments.
-const spareRoom = 64 << 20
-
-// checkRoom fails if the copy that defragmenting writes would fill the volume, which stops the member.
-func (r *Reconciler) checkRoom(ctx context.Context, member guard.Member) error {
-	ordinal, _ := r.State.Names.Ordinal(member.Name)
-	if report, _ := r.Remote.DiskReport(ctx, ordinal); report.Free > 0 && report.Free < member.DatabaseInUse+spareRoom { // Older agents do not report it.
-		return defragmentError{fmt.Errorf("its volume has only %s free; increase spec.storage.size", formatBytes(report.Free)), member.Label()}
-	}
-	return nil
-}
-
-func (r *Reconciler) defragment(ctx context.Context, member guard.Member) error {
-	r.Out.AgainWithin(state.RequeueWaiting)
-	began := r.State.Clock.Now()
-	if err := r.Remote.Maintain(ctx, member, func(m remote.Maintainer) error { return m.Defragment(ctx) }); err != nil {
-		return defragmentError{err, member.Label()}
-	}
-	r.Out.Inform(v1alpha1.EventDefragmented, fmt.Sprintf("Defragmented member %s in %s; %s of %s were in use.",
-		member.Label(), r.State.Clock.Since(began).Round(time.Millisecond), formatBytes(member.DatabaseInUse), formatBytes(member.DatabaseSize)))
-	return nil
 }
 
 func (r *Reconciler) disarm(ctx context.Context) error {

@@ -7,12 +7,14 @@ import (
 	"fmt"
 	"io"
 	"strings"
+	"time"
 
 	"k8s.io/apimachinery/pkg/api/resource"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
 	etcdclient "github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/progress"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/desired"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/diagnose"
@@ -38,46 +40,74 @@ func (r *Reconciler) RecordSpace(context.Context) error {
 	return nil
 }
 
-// describeContents says in a sentence which key prefixes take the most space.
-func (r *Reconciler) describeContents(ctx context.Context) string {
-	if r.Worker == nil {
-		return fmt.Sprintf("The quota is %s.", formatBytes(desired.Quota(r.State)))
+const (
+	// quickAnalysis is how long a reconcile waits for an analysis that it has started.
+	quickAnalysis = 10 * time.Second
+	// analyzeTimeout bounds the time without progress.
+	analyzeTimeout = 10 * time.Minute
+)
+
+// startAnalysis finds out which key prefixes take the most space, and delivers a sentence. That may
+// outlast the reconcile, so the goroutine uses nothing of its state.
+func (r *Reconciler) startAnalysis(ctx context.Context) <-chan string {
+	s, worker, result := r.State, r.Worker, make(chan string, 1)
+	quota, namespace, m, log := formatBytes(desired.Quota(s)), s.Etcd.Namespace, largestMember(s), r.Out.Log
+	if worker == nil {
+		result <- fmt.Sprintf("The quota is %s.", quota)
+		return result
 	}
-	largest, err := r.largestPrefixes(ctx)
-	if err != nil {
-		r.Out.Log.Info("cannot analyze the database", "why", err.Error())
-		return "Quorate could not determine which keys use the space: " + diagnose.CallFailure(err.Error()) + "."
+	o, err := r.Remote.Options(ctx, s.View.ClientURLs[m.ID]...)
+	o.Locate = nil
+	go func() {
+		ctx, done := snapshot.WithShare(context.WithoutCancel(ctx), snapshot.Etcds, namespace)
+		defer done()
+		var largest []snapshot.Usage
+		if err == nil {
+			largest, err = largestPrefixes(ctx, worker, o, m.DatabaseSize)
+		}
+		if err != nil {
+			log.Info("cannot analyze the database", "why", err.Error())
+			result <- "Quorate could not determine which keys use the space: " + diagnose.CallFailure(err.Error()) + "."
+			return
+		}
+		var parts []string
+		for _, u := range largest {
+			parts = append(parts, fmt.Sprintf("%s in %d keys under %q", formatBytes(u.Bytes), u.Keys, u.Prefix))
+		}
+		result <- fmt.Sprintf("The quota is %s, and the database holds %s.", quota, cmp.Or(strings.Join(parts, ", "), "no keys"))
+	}()
+	return result
+}
+
+// collectAnalysis records the result of the analysis, if it arrives in time.
+func (r *Reconciler) collectAnalysis(ctx context.Context, within time.Duration) {
+	ctx, cancel := context.WithTimeout(ctx, max(within, time.Millisecond))
+	defer cancel()
+	memory := r.State.Memory
+	select {
+	case memory.Contents = <-memory.Analysis:
+		memory.Analysis = nil
+	case <-ctx.Done():
+		memory.Contents = cmp.Or(memory.Contents, "Quorate is finding out which keys use the space.")
 	}
-	var parts []string
-	for _, u := range largest {
-		parts = append(parts, fmt.Sprintf("%s in %d keys under %q", formatBytes(u.Bytes), u.Keys, u.Prefix))
-	}
-	return fmt.Sprintf("The quota is %s, and the database holds %s.", formatBytes(desired.Quota(r.State)), cmp.Or(strings.Join(parts, ", "), "no keys"))
 }
 
 // largestPrefixes takes its own snapshot, because a backup may be missing or older than the keys in question.
-func (r *Reconciler) largestPrefixes(ctx context.Context) (_ []snapshot.Usage, err error) {
-	ctx, cancel := context.WithTimeout(ctx, analyzeTimeout)
+func largestPrefixes(ctx context.Context, worker *snapshot.Worker, o etcdclient.Options, size int64) (_ []snapshot.Usage, err error) {
+	ctx, cancel := progress.WithTimeout(ctx, analyzeTimeout)
 	defer cancel()
-	ctx, done := snapshot.WithShare(ctx, snapshot.Etcds, r.State.Etcd.Namespace)
-	defer done()
-	m := largestMember(r.State)
-	o, err := r.Remote.Options(ctx, r.State.View.ClientURLs[m.ID]...)
-	if err != nil {
-		return nil, err
-	}
-	stream, err := etcdclient.Snapshot(ctx, o)
-	if err != nil {
-		return nil, err
-	}
-	defer stream.Close()
-	path, erase, err := snapshot.Spill(ctx, "", m.DatabaseSize, func(w io.Writer) error {
-		_, err := io.Copy(w, stream)
+	path, erase, err := snapshot.Spill(ctx, "", size, func(w io.Writer) error {
+		stream, err := etcdclient.Snapshot(ctx, o)
+		if err != nil {
+			return err
+		}
+		defer stream.Close()
+		_, err = io.Copy(w, progress.Reader(ctx, "reading the database", size, stream))
 		return err
 	})
 	if err != nil {
-		return nil, err
+		return nil, progress.Explain(ctx, err)
 	}
 	defer func() { err = errors.Join(err, erase()) }()
-	return r.Worker.Largest(ctx, path)
+	return worker.Largest(ctx, path)
 }

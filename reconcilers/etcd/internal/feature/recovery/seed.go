@@ -31,7 +31,7 @@ const (
 	seedAnnotation = "quorate.dev/seed"
 	// seedAttempts is how often the pod's container may fail.
 	seedAttempts = 3
-	// seedTimeout bounds the pod and its link to the snapshot.
+	// seedTimeout bounds the pod's link to the snapshot, and the pod itself for each started GiB of the quota.
 	seedTimeout = 2 * time.Hour
 	// seedRetry is how long a failed pod of spec.etcd.restoreFrom stays, so that its log can be read.
 	seedRetry = 5 * time.Minute
@@ -72,6 +72,8 @@ func (r *Reconciler) runSeedPod(ctx context.Context) (*seed.Result, error) {
 	text := fmt.Sprintf("Pod %s is building the new cluster on the volume of %s (its logs show the progress)", s.Names.SeedPod(), s.Etcd.Status.Recovery.Founder.Name)
 	if pod != nil && diagnose.PodProblem(s, pod).Text != "" {
 		text += ": " + diagnose.PodProblem(s, pod).Text
+	} else if doing := r.Remote.SeedProgress(ctx, pod); doing != "" {
+		text += ". It is " + doing
 	}
 	return nil, r.reportWait(ctx, diagnose.WithPeriod(text))
 }
@@ -142,7 +144,7 @@ func seedFailure(s *state.Observed, pod *corev1.Pod) error {
 	switch age := s.Clock.Since(pod.CreationTimestamp.Time); {
 	case pod.Status.Phase == corev1.PodFailed:
 		return permanentError{fmt.Errorf("pod %s has failed: %s", pod.Name, cmp.Or(pod.Status.Message, "it was terminated externally"))}
-	case age > seedTimeout, age > s.ProgressDeadline() && pod.Status.Phase == corev1.PodPending, pod.DeletionTimestamp != nil && s.Clock.Since(pod.DeletionTimestamp.Time) > stopTimeout:
+	case age > seedTimeout*time.Duration(1+(desired.Quota(s)-1)>>30), age > s.ProgressDeadline() && pod.Status.Phase == corev1.PodPending, pod.DeletionTimestamp != nil && s.Clock.Since(pod.DeletionTimestamp.Time) > stopTimeout:
 		return permanentError{fmt.Errorf("pod %s timed out: %s", pod.Name, cmp.Or(diagnose.PodProblem(s, pod).Text, "check its events"))}
 	}
 	return nil

@@ -45,6 +45,8 @@ type Reconciler struct {
 	operation *v1alpha1.EtcdOperation
 	// retentionErr is why a volume whose data is needed could not be retained.
 	retentionErr error
+	// keepsFrozen is set if this reconcile waits for a safety snapshot.
+	keepsFrozen bool
 }
 
 // StartOperation starts what an EtcdOperation or spec.etcd.restoreFrom asks for, and ends what is no
@@ -170,7 +172,7 @@ func planOperation(s *state.Observed, op *v1alpha1.EtcdOperation) guard.Recovery
 }
 
 // prepareRestore checks what can be checked while the members run, and waits for a snapshot of the data
-// that will be lost. That comes last, so that it lacks as few writes as possible.
+// that will be lost. That comes last, because it stops the writes.
 func (r *Reconciler) prepareRestore(ctx context.Context, founder string) (chosen verifiedSnapshot, waits bool, err error) {
 	s := r.State
 	r.Out.ChangesHeld = true
@@ -189,22 +191,9 @@ func (r *Reconciler) prepareRestore(ctx context.Context, founder string) (chosen
 		}
 	}
 	if !r.operation.Spec.Restore.WithoutUndo {
-		waits, err = r.awaitSafetySnapshot(chosen.backup)
+		waits, err = r.awaitSafetySnapshot(ctx, chosen.backup)
 	}
 	return chosen, waits, err
-}
-
-// awaitSafetySnapshot waits beyond the progress deadline while the backup is at work, as it may be for a large database.
-func (r *Reconciler) awaitSafetySnapshot(b *v1alpha1.EtcdBackup) (waits bool, _ error) {
-	s, request := r.State, r.requestSnapshot("restore "+string(r.operation.UID), r.operation.Name)
-	if guard.Answered(request, b.Status.Snapshots, s.Clock.Now()) {
-		return false, nil
-	}
-	if why := guard.SnapshotFailure(b, s.Clock.Since(request.Since.Time), s.ProgressDeadline()); why != "" && !guard.IsTakingSnapshot(b) {
-		return false, fmt.Errorf("the safety snapshot of the current data failed. %s To restore without it, pass --without-undo (spec.restore.withoutUndo)", why)
-	}
-	r.Out.HoldChanges(v1alpha1.ReasonTakingSnapshot, "Taking a safety snapshot of the current data before the restore.")
-	return true, nil
 }
 
 // startRestoreFrom records the first step, unless PVCs of an earlier Etcd exist.

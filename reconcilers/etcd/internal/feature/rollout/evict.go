@@ -37,16 +37,23 @@ func (r *Reconciler) restartServingPod(ctx context.Context, action *act.Action, 
 	if m.Leader && action.TransferLeadership(ctx, m) {
 		return nil
 	}
-	return r.evict(ctx, action, s.Pod(ordinal))
+	refusal, err := r.Evict(ctx, action, s.Pod(ordinal))
+	if refusal != "" {
+		r.Out.Activity = fmt.Sprintf("The rolling update cannot restart pod %s yet: %s", s.Names.Pod(ordinal), refusal)
+	} else if err == nil {
+		r.announceRestart(s.Pod(ordinal))
+	}
+	return err
 }
 
-// evict restarts a pod so that every PDB is respected. An eviction cannot work in two cases: the Etcd's
-// own PDB never allows one with one or two members, and the API server evicts no pod that two PDBs
-// cover. The pod is then deleted, once the PDBs that count allow a disruption.
-func (r *Reconciler) evict(ctx context.Context, action *act.Action, pod *corev1.Pod) error {
+// Evict restarts a pod so that every PDB is respected, or returns the end of a sentence on why not.
+// An eviction cannot work in two cases: the Etcd's own PDB never allows one with one or two members,
+// and the API server evicts no pod that two PDBs cover.
+// The pod is then deleted, once the PDBs that count allow a disruption.
+func (r *Reconciler) Evict(ctx context.Context, action *act.Action, pod *corev1.Pod) (refusal string, _ error) {
 	pdbs, err := pdbsCovering(ctx, r.Live, pod.Namespace, *pod)
 	if err != nil {
-		return err
+		return "", err
 	}
 	size := r.State.SetReplicas()
 	noSpare := guard.Quorum(size) == size
@@ -55,17 +62,14 @@ func (r *Reconciler) evict(ctx context.Context, action *act.Action, pod *corev1.
 	}
 	if noSpare || len(pdbs) > 1 {
 		if i := slices.IndexFunc(pdbs, allowsNoDisruption); i >= 0 {
-			r.Out.Activity = fmt.Sprintf("The rolling update cannot restart pod %s yet: PodDisruptionBudget %s allows no disruptions. Relax the PDB, or delete the pod yourself.", pod.Name, pdbs[i].Name)
-			return nil
+			return fmt.Sprintf("PodDisruptionBudget %s allows no disruptions. Relax the PDB, or delete the pod yourself.", pdbs[i].Name), nil
 		}
-		return r.deletePod(ctx, action, pod)
+		return "", action.DeletePod(ctx, pod)
 	}
 	if err := action.EvictPod(ctx, pod); err != nil && !apierrors.IsNotFound(err) && !apierrors.IsConflict(err) {
-		r.Out.Activity = fmt.Sprintf("The rolling update cannot restart pod %s yet: the eviction failed: %s", pod.Name, conditions.Sentence(err))
-		return nil
+		return "the eviction failed: " + conditions.Sentence(err), nil
 	}
-	r.announceRestart(pod)
-	return nil
+	return "", nil
 }
 
 func (r *Reconciler) deletePod(ctx context.Context, action *act.Action, pod *corev1.Pod) error {

@@ -1,0 +1,129 @@
+package maintenance
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard"
+	"github.com/quorate/quorate/internal/conditions"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/act"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/remote"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
+)
+
+// A member serves nothing while it defragments, and its clients stay connected even if it leaves the
+// Service. A member that shuts down sends its clients to the others. So a member with a large database
+// is restarted, and etcd defragments before it serves again.
+
+// Evictor restarts a pod as a rolling update does.
+type Evictor interface {
+	Evict(context.Context, *act.Action, *corev1.Pod) (refusal string, _ error)
+}
+
+const (
+	// spareRoom is for the next WAL segment, which etcd may create while it defragments.
+	spareRoom = 64 << 20
+	// onlineTimeout leaves the reconcile time to write the status.
+	onlineTimeout = 75 * time.Second
+	// pdbDelay is how long a PDB may take to count a pod that has become ready.
+	pdbDelay = 30 * time.Second
+)
+
+// isQuick reports whether a running member would defragment in about a tenth of a second.
+func isQuick(m guard.Member) bool { return m.DatabaseInUse <= 16<<20 && m.DatabaseSize <= 256<<20 }
+
+// defragmentError names the member that could not be defragmented.
+type defragmentError struct {
+	error
+	member string
+}
+
+func (e defragmentError) Unwrap() error { return e.error }
+
+// checkRoom fails if the copy that defragmenting writes would fill the volume, which stops the member.
+func (r *Reconciler) checkRoom(ctx context.Context, member guard.Member) error {
+	ordinal, _ := r.State.Names.Ordinal(member.Name)
+	if report, _ := r.Remote.DiskReport(ctx, ordinal); report.Free > 0 && report.Free < member.DatabaseInUse+spareRoom { // Older agents do not report it.
+		return defragmentError{fmt.Errorf("its volume has only %s free; increase spec.storage.size", formatBytes(report.Free)), member.Label()}
+	}
+	return nil
+}
+
+func (r *Reconciler) defragment(ctx context.Context, action *act.Action, m guard.Member, full bool) error {
+	s := r.State
+	r.Out.AgainWithin(state.RequeueWaiting)
+	ordinal, _ := s.Names.Ordinal(m.Name)
+	pod := s.Pod(ordinal)
+	if isQuick(m) || s.Memory.DefragmentsOnline || pod == nil || guard.CountOf(s.View.Members).Margin() < 1 || s.HoldsNeededData(ordinal) {
+		return r.defragmentOnline(ctx, m)
+	}
+	switch refusal, err := r.Evictor.Evict(ctx, action, pod); {
+	case err != nil:
+		return defragmentError{err, m.Label()}
+	case refusal == "":
+	case s.Clock.Since(s.Memory.DefragmentedAt) < pdbDelay:
+		return nil
+	case full:
+		return r.defragmentOnline(ctx, m)
+	default:
+		return defragmentError{errors.New(strings.TrimSuffix(refusal, ".")), m.Label()}
+	}
+	// A manager that forgets this only causes another restart.
+	s.Memory.Defragmenting = &state.Defragmentation{Member: m, Pod: pod.UID, Since: s.Clock.Now()}
+	r.Out.Inform(v1alpha1.EventPodRestarted, fmt.Sprintf("Restarting pod %s to defragment its database.", pod.Name))
+	r.awaitDefragmentation()
+	if _, err := r.Apply.ApplyConfigMap(ctx); err != nil { // The next reconcile applies it too.
+		r.Out.Log.Info("cannot update the agents' configuration", "why", err.Error())
+	}
+	return nil
+}
+
+// awaitDefragmentation follows the member that has been restarted. A member that does not return is left to the repair.
+func (r *Reconciler) awaitDefragmentation() {
+	s, before := r.State, r.State.Memory.Defragmenting
+	ordinal, _ := s.Names.Ordinal(before.Name)
+	pod := s.Pod(ordinal)
+	m, _ := s.Member(ordinal)
+	switch {
+	case ordinal >= s.Replicas(), s.View != nil && m.ID != before.ID:
+	case m.Healthy && pod != nil && pod.UID != before.Pod && conditions.IsPodReady(pod):
+		if s.Memory.DefragmentsOnline = m.DatabaseSize >= before.DatabaseSize; !s.Memory.DefragmentsOnline {
+			r.reportDefragmented(before.Member, before.Since)
+		}
+	case s.Clock.Since(before.Since) < s.ProgressDeadline():
+		if r.Out.Activity == "" {
+			r.Out.Rolling = true
+			r.Out.Activity = fmt.Sprintf("Pod %s is restarting to defragment its database of %s.", before.Name, formatBytes(before.DatabaseSize))
+		}
+		r.Out.AgainWithin(state.RequeueWaiting)
+		return
+	}
+	s.Memory.Defragmenting, s.Memory.DefragmentedAt = nil, s.Clock.Now()
+	r.Out.AgainWithin(state.RequeueImmediate)
+}
+
+func (r *Reconciler) defragmentOnline(ctx context.Context, member guard.Member) error {
+	ctx, cancel := context.WithTimeout(ctx, onlineTimeout)
+	defer cancel()
+	began := r.State.Clock.Now()
+	switch err := r.Remote.Maintain(ctx, member, func(m remote.Maintainer) error { return m.Defragment(ctx) }); {
+	case err == nil:
+		r.reportDefragmented(member, began)
+	case ctx.Err() != nil:
+		r.State.Memory.FailedAt, r.State.Memory.Failure = r.State.Clock.Now(), fmt.Sprintf("Member %s is still defragmenting.", member.Label())
+	default:
+		return defragmentError{err, member.Label()}
+	}
+	return nil
+}
+
+func (r *Reconciler) reportDefragmented(m guard.Member, began time.Time) {
+	r.Out.Inform(v1alpha1.EventDefragmented, fmt.Sprintf("Defragmented member %s in %s; %s of %s were in use.",
+		m.Label(), r.State.Clock.Since(began).Round(time.Millisecond), formatBytes(m.DatabaseInUse), formatBytes(m.DatabaseSize)))
+}
