@@ -23,6 +23,9 @@ type group struct {
 	run  func(ctx context.Context) ([]Row, error)
 }
 
+// onRequest is the group that runs only if ONLY selects it. It needs root and 40 GiB of disk.
+const onRequest = "large"
+
 func groups() []group {
 	return []group{
 		{"engine", engineRows},
@@ -35,6 +38,7 @@ func groups() []group {
 		{"shrink", shrinkRows},
 		{"sealing", sealingRows},
 		{"outage", outageRows},
+		{onRequest, largeRows},
 	}
 }
 
@@ -55,7 +59,7 @@ func run(ctx context.Context, only string) error {
 	}
 	var rows []Row
 	for _, g := range groups() {
-		if !pattern.MatchString(g.name) {
+		if !pattern.MatchString(g.name) || g.name == onRequest && only == "" {
 			continue
 		}
 		fmt.Fprintf(os.Stderr, "measuring %s …\n", g.name)

@@ -4,6 +4,7 @@ package realnode
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"path/filepath"
 	"strings"
@@ -103,4 +104,23 @@ func (c *Cluster) WaitProtection(ctx context.Context) error {
 		}
 		return nil
 	})
+}
+
+// InstallDefaults builds Quorate, applies manifests/default, and waits until it protects Etcds.
+func (c *Cluster) InstallDefaults(ctx context.Context) error {
+	manifests := filepath.Join(c.Root(), "manifests", "default")
+	image, err := c.ManagerImage(ctx, manifests)
+	if err != nil {
+		return err
+	}
+	if _, err := c.LoadProduct(ctx, c.Root(), image); err != nil {
+		return err
+	}
+	if result, err := c.Kubectl(ctx, "", "apply", "-k", manifests); err != nil || result.Code != 0 {
+		return errors.Join(err, fmt.Errorf("apply %s: %s", manifests, result.Stderr))
+	}
+	if err := c.WaitManager(ctx); err != nil {
+		return err
+	}
+	return c.WaitProtection(ctx)
 }

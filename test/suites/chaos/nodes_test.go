@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
-	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
@@ -59,21 +58,12 @@ func startNodes(t *testing.T) (nodes *realnode.Cluster, versions []string) {
 	nodes, err := realnode.Start(ctx, realnode.Options{Nodes: largest})
 	must(t, err)
 	t.Cleanup(func() { must(t, nodes.Stop()) })
-	manifests := filepath.Join(nodes.Root(), "manifests", "default")
-	image, err := nodes.ManagerImage(ctx, manifests)
-	must(t, err)
-	_, err = nodes.LoadProduct(ctx, nodes.Root(), image)
-	must(t, err)
 	for _, minor := range []string{"3.5", "3.6", "3.7"} {
 		version, err := nodes.LoadEtcd(ctx, minor)
 		must(t, err)
 		versions = append(versions, version)
 	}
-	if result, err := nodes.Kubectl(ctx, "", "apply", "-k", manifests); err != nil || result.Code != 0 {
-		t.Fatal(err, result.Stderr)
-	}
-	must(t, nodes.WaitManager(ctx))
-	must(t, nodes.WaitProtection(ctx))
+	must(t, nodes.InstallDefaults(ctx))
 	admin = nodes.Client
 	dial = func(ctx context.Context, address string) (net.Conn, error) { // This machine cannot resolve the cluster's names.
 		host, port, _ := strings.Cut(address, ":")

@@ -4,7 +4,6 @@ package realnodes
 
 import (
 	"context"
-	"os"
 	"strings"
 	"testing"
 	"time"
@@ -13,45 +12,20 @@ import (
 
 	"github.com/quorate/quorate/test/harness/cluster"
 	"github.com/quorate/quorate/test/harness/realnode"
-	"github.com/quorate/quorate/test/harness/s3"
 )
 
-// objectStore runs in a pod, and has one bucket.
-const objectStore = `apiVersion: v1
-kind: Pod
-metadata: {name: store, labels: {app: store}}
-spec:
-  containers:
-  - name: store
-    image: registry.example.com/store:v1
-    args: [--access, id, --secret, secret, --port, ":7070", posix, /buckets]
-    readinessProbe: {tcpSocket: {port: 7070}, periodSeconds: 1}
-    volumeMounts: [{name: bucket, mountPath: /buckets/backups}]
-  volumes: [{name: bucket, emptyDir: {}}]
----
-apiVersion: v1
-kind: Service
-metadata: {name: store}
-spec: {selector: {app: store}, ports: [{port: 7070}]}
-`
-
 // store is where backUp puts its snapshots, as fields of a spec.
-const store = `identityRef: {name: vault}, objectStore: {endpoint: "http://store.default.svc:7070", bucket: backups, credentialsRef: {name: vault}}`
+const store = realnode.StoreFields
 
 // backUp starts an object store, and returns the name of a snapshot of orders in it.
 func backUp(t *testing.T) string {
 	t.Helper()
-	binary, err := s3.Binary(t.Context(), os.Stderr)
-	must(t, err)
-	must(t, shared.LoadImage(t.Context(), realnode.Image{Name: "registry.example.com/store:v1", Entrypoint: "/versitygw", Files: []string{binary}}))
 	identity, err := age.GenerateX25519Identity()
 	must(t, err)
 	t.Cleanup(func() {
 		kubectlLater(t, "delete", "--ignore-not-found", "etcdbackup/weekly", "pod/store", "service/store", "secret/vault")
 	})
-	kubectlInput(t, objectStore, "apply", "-f", "-")
-	kubectl(t, "create", "secret", "generic", "vault", "--from-literal=accessKeyID=id", "--from-literal=secretAccessKey=secret", "--from-literal=identity="+identity.String())
-	kubectl(t, "wait", "--for=condition=Ready", "--timeout=2m", "pod/store")
+	must(t, shared.StartStore(t.Context(), identity.String()))
 	kubectlInput(t, `apiVersion: quorate.dev/v1alpha1
 kind: EtcdBackup
 metadata: {name: weekly, annotations: {quorate.dev/backup-requested: first}}

@@ -1,0 +1,61 @@
+//go:build linux
+
+package realnode
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"os"
+
+	"github.com/quorate/quorate/test/harness/s3"
+)
+
+// objectStore takes the access key, the secret key and an age identity.
+const objectStore = `apiVersion: v1
+kind: Pod
+metadata: {name: store, labels: {app: store}}
+spec:
+  containers:
+  - name: store
+    image: registry.example.com/store:v1
+    args: [--access, %[1]s, --secret, %[2]s, --port, ":7070", posix, /buckets]
+    readinessProbe: {tcpSocket: {port: 7070}, periodSeconds: 1}
+    volumeMounts: [{name: bucket, mountPath: /buckets/backups}]
+  volumes: [{name: bucket, emptyDir: {}}]
+---
+apiVersion: v1
+kind: Service
+metadata: {name: store}
+spec: {selector: {app: store}, ports: [{port: 7070}]}
+---
+apiVersion: v1
+kind: Secret
+metadata: {name: vault}
+stringData: {accessKeyID: %[1]s, secretAccessKey: %[2]s, identity: %[3]s}
+`
+
+// StoreFields are the fields of a spec that refer to the store of StartStore.
+const StoreFields = `identityRef: {name: vault}, objectStore: {endpoint: "http://store.default.svc:7070", bucket: backups, credentialsRef: {name: vault}}`
+
+// StartStore runs an object store with one bucket, as pod and Service "store" with the Secret "vault".
+func (c *Cluster) StartStore(ctx context.Context, identity string) error {
+	binary, err := s3.Binary(ctx, os.Stderr)
+	if err != nil {
+		return err
+	}
+	if err := c.LoadImage(ctx, Image{Name: "registry.example.com/store:v1", Entrypoint: "/versitygw", Files: []string{binary}}); err != nil {
+		return err
+	}
+	if err := c.Apply(ctx, fmt.Sprintf(objectStore, s3.AccessKeyID, s3.SecretAccessKey, identity)); err != nil {
+		return err
+	}
+	result, err := c.Kubectl(ctx, "", "wait", "--for=condition=Ready", "--timeout=2m", "pod/store")
+	if err == nil && result.Code != 0 {
+		err = fmt.Errorf("wait for the object store: %s", result.Stderr)
+	}
+	return err
+}
+
+// Forward listens on this machine's loopback, and passes connections to an address in the cluster.
+func (c *Cluster) Forward(address string) (net.Listener, error) { return c.nodes[0].forward(address) }
