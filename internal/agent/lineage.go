@@ -38,7 +38,7 @@ func (c *Config) follow(replaced []string) error {
 		}
 	}
 	seed := filepath.Join(c.DataDir, SeedDir)
-	if found := rejoin.ReadDisk(seed); found.State == rejoin.HasWAL && found.ClusterID == c.Cluster.ID {
+	if c.hasSeed() {
 		// The renaming fails if other data is in the way.
 		if err := disk.Replace(filepath.Join(seed, "member"), filepath.Join(c.DataDir, "member")); err != nil {
 			return fmt.Errorf("move the restored data into place: %w", err)
@@ -46,6 +46,12 @@ func (c *Config) follow(replaced []string) error {
 	}
 	// Any other seed is of an operation that was called off.
 	return os.RemoveAll(seed)
+}
+
+// hasSeed reports whether the first data of the configured cluster waits to be moved into place.
+func (c *Config) hasSeed() bool {
+	found := rejoin.ReadDisk(filepath.Join(c.DataDir, SeedDir))
+	return found.State == rejoin.HasWAL && found.ClusterID == c.Cluster.ID
 }
 
 // retire puts aside the data of a replaced cluster. Data that does not say whose it is counts as

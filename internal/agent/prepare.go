@@ -90,13 +90,17 @@ func (a *Agent) try(ctx context.Context) (done bool, err error) {
 	if err == nil {
 		err = c.checkRoom()
 	}
-	if err == nil {
-		err = c.follow(a.Replaced)
-	}
 	if err != nil {
 		return false, err
 	}
-	j, err := a.judge(ctx, c, id)
+	judge := *a
+	if c.hasSeed() { // The new cluster has never run, so waiting for its answer would only prolong the outage.
+		judge.ListTimeout = min(a.ListTimeout, askEvery)
+	}
+	if err := c.follow(a.Replaced); err != nil {
+		return false, err
+	}
+	j, err := judge.judge(ctx, c, id)
 	if err != nil {
 		return false, err
 	}

@@ -20,10 +20,11 @@ const serviceTimeout = time.Second
 
 // ListMembers returns a linearizable member list. It asks the client Service first. Because readiness
 // may lag, it then asks the members by name, and the source, which may be all that is left of a
-// shared cluster. A cluster that last had no quorum is asked in all these ways at once.
+// shared cluster. A cluster that last had no quorum is asked in all these ways at once, and so is one
+// that is scaling in, because its Service still leads to members that have just been removed.
 func (c *Client) ListMembers(ctx context.Context) (*etcdclient.View, error) {
 	stagger := serviceTimeout
-	if !c.State.IsTrue(v1alpha1.ConditionQuorate) {
+	if op := c.State.Etcd.Status.ScaleOperation; !c.State.IsTrue(v1alpha1.ConditionQuorate) || op != nil && op.Type == v1alpha1.ScaleIn {
 		stagger = 0
 	}
 	return c.firstView(ctx, stagger, append([][]string{{c.State.Names.ServiceURL()}}, memberURLs(c.State)...))

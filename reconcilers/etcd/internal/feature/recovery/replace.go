@@ -109,6 +109,9 @@ func (r *Reconciler) stopMembers(ctx context.Context) (stopped bool, _ error) {
 	if s.Set != nil {
 		wanted.Spec.VolumeClaimTemplates = s.Set.Spec.VolumeClaimTemplates
 	}
+	if s.SetReplicas() > 0 && r.Apply.DryRun(ctx, wanted) == nil {
+		r.stopPodsQuickly(ctx)
+	}
 	if _, err := r.Apply.Apply(ctx, wanted); err != nil {
 		return false, markRefusal(err)
 	}
@@ -139,6 +142,20 @@ func (r *Reconciler) stopMembers(ctx context.Context) (stopped bool, _ error) {
 		return false, r.reportWait(ctx, "Waiting for these pods to terminate: "+strings.Join(left, ", ")+".")
 	}
 	return true, nil
+}
+
+// stopPodsQuickly deletes the members' pods with a short grace period, before the StatefulSet controller
+// does so with the usual one. That period lets clients and the leadership move to other members, and none is left.
+func (r *Reconciler) stopPodsQuickly(ctx context.Context) {
+	s := r.State
+	action, _ := r.Act.Begin(ctx) // Without it, the members only stop more slowly.
+	for i := range s.SetReplicas() {
+		if pod := s.Pod(i); action != nil && pod != nil && pod.DeletionTimestamp.IsZero() {
+			if err := action.DeletePod(ctx, pod, client.GracePeriodSeconds(1)); err != nil {
+				r.Out.Log.Info("cannot shorten the grace period", "pod", pod.Name, "why", err.Error())
+			}
+		}
+	}
 }
 
 // abandoned returns the pods or the PVCs of the members that the operation gives up.
