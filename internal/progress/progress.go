@@ -71,12 +71,16 @@ func WithReports(ctx context.Context, interval time.Duration, report func(Report
 // server could occupy a worker forever by sending a byte now and then.
 const MinRate = 64 << 10
 
+// maxDuration ends a stream that never does. It is enough for 16 GiB at MinRate.
+const maxDuration = 73 * time.Hour
+
 // ErrStalled is the cause of a context that WithTimeout has canceled.
 var ErrStalled = errors.New("too little progress")
 
 // WithTimeout is like context.WithTimeout, except that every MinRate bytes that are measured under the
 // returned context postpone its end by a second, to at most patience from now.
 func WithTimeout(ctx context.Context, patience time.Duration) (context.Context, context.CancelFunc) {
+	ctx, release := context.WithTimeout(ctx, maxDuration)
 	ctx, cancel := context.WithCancelCause(ctx)
 	var mutex sync.Mutex
 	end := time.Now().Add(patience)
@@ -87,7 +91,7 @@ func WithTimeout(ctx context.Context, patience time.Duration) (context.Context, 
 		left := min(patience, time.Until(end)+time.Duration(more)*(time.Second/MinRate))
 		end = time.Now().Add(left)
 		timer.Reset(left)
-	}), func() { timer.Stop(); cancel(nil) }
+	}), func() { timer.Stop(); cancel(nil); release() }
 }
 
 // Explain replaces the error of work that failed because its context stalled.

@@ -55,8 +55,8 @@ var restoreLimits = map[string]limit{
 	machine.MachineService_ServiceRestart_FullMethodName: {2 * time.Minute, func(t *Timeouts) *time.Duration { return &t.Restart }},
 	machine.MachineService_Bootstrap_FullMethodName:      {time.Minute, func(t *Timeouts) *time.Duration { return &t.Bootstrap }},
 	machine.MachineService_Reset_FullMethodName:          {30 * time.Second, func(t *Timeouts) *time.Duration { return &t.Reset }},
-	machine.MachineService_EtcdSnapshot_FullMethodName:   {time.Hour, transferLimit},
-	machine.MachineService_EtcdRecover_FullMethodName:    {time.Hour, transferLimit},
+	machine.MachineService_EtcdSnapshot_FullMethodName:   {72 * time.Hour, transferLimit},
+	machine.MachineService_EtcdRecover_FullMethodName:    {72 * time.Hour, transferLimit},
 }
 
 func readLimit(t *Timeouts) *time.Duration { return &t.Read }

@@ -279,6 +279,8 @@ spec:
     env:
     - name: QUORATE_SEED
       value: '{"name":"main-1","peerURL":"http://main-1.main-peer.plant.svc:2380","token":"recover","survivor":{"clusterID":"c1","term":2,"index":40}}'
+    - name: QUORATE_BIND_ADDRESS
+      value: 0.0.0.0:8081
     image: quorate:1
     imagePullPolicy: IfNotPresent
     name: seed
