@@ -54,6 +54,10 @@ func newManagerCommand() *cobra.Command {
 			}
 			o.Config, o.Log = config, managerLog(verbose)
 			o.Version = buildVersion(version, debug.ReadBuildInfo)
+			// Decoding large objects makes much garbage, and the controllers have CPU time to spare.
+			if o.Role != manager.RoleWebhook && !o.GateOnly && os.Getenv("GOGC") == "" {
+				debug.SetGCPercent(50)
+			}
 			return manager.Run(cmd.Context(), o)
 		},
 	}
