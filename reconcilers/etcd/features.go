@@ -81,7 +81,7 @@ func (r *Reconciler) newFeatures(e *v1alpha1.Etcd) *features {
 		integrity:   &integrity.Reconciler{State: s, Out: out, Observe: observer, Remote: etcd, Act: actor},
 		repair:      &repair.Reconciler{State: s, Out: out, Remote: etcd, Act: actor, Live: r.Live, Remover: members},
 		upgrade:     &upgrade.Reconciler{State: s, Out: out, Observe: observer, Remote: etcd, Act: actor},
-		maintenance: &maintenance.Reconciler{State: s, Out: out, Remote: etcd, Apply: applier, Act: actor, Evictor: restarter, Worker: r.Worker},
+		maintenance: &maintenance.Reconciler{State: s, Out: out, Remote: etcd, Apply: applier, Act: actor, Restarter: restarter, Worker: r.Worker},
 		recovery: &recovery.Reconciler{
 			State: s, Out: out, Observe: observer, Remote: etcd, Apply: applier, Act: actor, Live: r.Live,
 			Operations: r.newOperations(), OpenStore: r.Store, Enabled: r.Recovery,

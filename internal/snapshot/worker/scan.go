@@ -46,7 +46,7 @@ func scan(keys *bolt.Bucket, memory int, progress io.Writer, use func(k, v []byt
 	if err != nil {
 		return fmt.Errorf("%w: %w", snapshot.ErrWorker, err)
 	}
-	defer file.Close()
+	defer func() { _ = file.Close() }() // It is only read.
 	t := &tree{file: file, pageSize: int64(db.Info().PageSize), size: keys.Tx().Size()}
 	t.leaves = &sorter{dir: filepath.Dir(db.Path()), memory: memory, compare: bytes.Compare}
 	defer t.leaves.close()

@@ -33,7 +33,7 @@ func (b *bench) defragmentation(ctx context.Context, mib int) (err error) {
 	if err != nil {
 		return err
 	}
-	defer c.Close()
+	defer func() { _ = c.Close() }() // Every call has been answered.
 	deleted, err := c.Delete(ctx, keyPrefix, clientv3.WithRange(keyPrefix+"a")) // Ten sixteenths.
 	if err == nil {
 		_, err = c.Compact(ctx, deleted.Header.Revision, clientv3.WithCompactPhysical())
@@ -83,11 +83,11 @@ func (b *bench) recovery(ctx context.Context, _ int) (err error) {
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
+	limited, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
 	ended := make(chan error, 1)
-	go func() { ended <- b.operate(ctx, v1alpha1.OperationRecoverQuorum, nil) }()
-	seconds, err := timed(ctx, func(ctx context.Context) error { return cluster.UntilStable(ctx, "a write", b.writeOnce) })
+	go func() { ended <- b.operate(limited, v1alpha1.OperationRecoverQuorum, nil) }()
+	seconds, err := timed(limited, func(ctx context.Context) error { return cluster.UntilStable(ctx, "a write", b.writeOnce) })
 	b.add(measurement{Name: name, Unit: "s", Value: seconds, Baseline: 30, Goal: 1})
 	return errors.Join(err, <-ended)
 }
@@ -99,7 +99,7 @@ func (b *bench) writeOnce(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	defer c.Close()
+	defer func() { _ = c.Close() }() // Every call has been answered.
 	_, err = c.Put(ctx, "first", "write")
 	return err
 }

@@ -88,7 +88,7 @@ func (s *script) backUp(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	defer file.Close()
+	defer func() { _ = file.Close() }() // It is only read.
 	if _, err := s.product.store.Put(ctx, "saved.age", file); err != nil {
 		return err
 	}

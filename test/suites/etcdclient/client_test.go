@@ -205,7 +205,7 @@ func TestFreeze(t *testing.T) {
 			e := client(t, etcd.Options{}, members...)
 			kv, err := c.Client(t.Context())
 			must(t, err)
-			defer kv.Close()
+			t.Cleanup(func() { _ = kv.Close() })
 			_, err = kv.Put(t.Context(), "key", "value")
 			must(t, errors.Join(err, e.Freeze(t.Context())))
 			seen(t, e, "a frozen and healthy cluster", func(v *etcd.View) bool { return v.Frozen && len(v.Alarms) == 0 && count(v, healthy) == 3 })

@@ -21,9 +21,9 @@ import (
 // Service. A member that shuts down sends its clients to the others. So a member with a large database
 // is restarted, and etcd defragments before it serves again.
 
-// Evictor restarts a pod as a rolling update does.
-type Evictor interface {
-	Evict(context.Context, *act.Action, *corev1.Pod) (refusal string, _ error)
+// Restarter restarts a pod as a rolling update does.
+type Restarter interface {
+	Restart(context.Context, *act.Action, *corev1.Pod) (refusal string, _ error)
 }
 
 const (
@@ -63,7 +63,7 @@ func (r *Reconciler) defragment(ctx context.Context, action *act.Action, m guard
 	if isQuick(m) || s.Memory.DefragmentsOnline || pod == nil || guard.CountOf(s.View.Members).Margin() < 1 || s.HoldsNeededData(ordinal) {
 		return r.defragmentOnline(ctx, m)
 	}
-	switch refusal, err := r.Evictor.Evict(ctx, action, pod); {
+	switch refusal, err := r.Restarter.Restart(ctx, action, pod); {
 	case err != nil:
 		return defragmentError{err, m.Label()}
 	case refusal == "":
@@ -97,11 +97,8 @@ func (r *Reconciler) awaitDefragmentation() {
 			r.reportDefragmented(before.Member, before.Since)
 		}
 	case s.Clock.Since(before.Since) < s.ProgressDeadline():
-		if r.Out.Activity == "" {
-			r.Out.Rolling = true
-			r.Out.Activity = fmt.Sprintf("Pod %s is restarting to defragment its database of %s.", before.Name, formatBytes(before.DatabaseSize))
-		}
-		r.Out.AgainWithin(state.RequeueWaiting)
+		r.Out.Rolling = true
+		r.Out.Await(strings.TrimSpace(fmt.Sprintf("Pod %s is restarting to defragment its database of %s. %s", before.Name, formatBytes(before.DatabaseSize), r.Out.Activity)))
 		return
 	}
 	s.Memory.Defragmenting, s.Memory.DefragmentedAt = nil, s.Clock.Now()

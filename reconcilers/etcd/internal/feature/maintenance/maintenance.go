@@ -35,12 +35,12 @@ const (
 
 // Reconciler has the maintenance steps for one reconcile.
 type Reconciler struct {
-	State   *state.Observed
-	Out     *state.Outcome
-	Remote  *remote.Client
-	Apply   *apply.Applier
-	Act     *act.Actor
-	Evictor Evictor
+	State     *state.Observed
+	Out       *state.Outcome
+	Remote    *remote.Client
+	Apply     *apply.Applier
+	Act       *act.Actor
+	Restarter Restarter
 	// Worker analyzes a full database. It may be nil.
 	Worker *snapshot.Worker
 }

@@ -37,7 +37,7 @@ func (r *Reconciler) restartServingPod(ctx context.Context, action *act.Action, 
 	if m.Leader && action.TransferLeadership(ctx, m) {
 		return nil
 	}
-	refusal, err := r.Evict(ctx, action, s.Pod(ordinal))
+	refusal, err := r.Restart(ctx, action, s.Pod(ordinal))
 	if refusal != "" {
 		r.Out.Activity = fmt.Sprintf("The rolling update cannot restart pod %s yet: %s", s.Names.Pod(ordinal), refusal)
 	} else if err == nil {
@@ -46,11 +46,10 @@ func (r *Reconciler) restartServingPod(ctx context.Context, action *act.Action, 
 	return err
 }
 
-// Evict restarts a pod so that every PDB is respected, or returns the end of a sentence on why not.
-// An eviction cannot work in two cases: the Etcd's own PDB never allows one with one or two members,
-// and the API server evicts no pod that two PDBs cover.
-// The pod is then deleted, once the PDBs that count allow a disruption.
-func (r *Reconciler) Evict(ctx context.Context, action *act.Action, pod *corev1.Pod) (refusal string, _ error) {
+// Restart evicts a pod so that every PDB is respected, or returns the end of a sentence on why not. An
+// eviction cannot work in two cases: the Etcd's own PDB never allows one with one or two members, and the
+// API server evicts no pod that two PDBs cover. The pod is then deleted, once the PDBs that count allow a disruption.
+func (r *Reconciler) Restart(ctx context.Context, action *act.Action, pod *corev1.Pod) (refusal string, _ error) {
 	pdbs, err := pdbsCovering(ctx, r.Live, pod.Namespace, *pod)
 	if err != nil {
 		return "", err
