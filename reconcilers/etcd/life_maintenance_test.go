@@ -31,6 +31,7 @@ type database struct {
 	// ignoresOptions is set for an etcd that does not defragment at its start.
 	ignoresOptions bool
 	frozen         bool
+	freezeErr      error
 }
 
 // currentRevision is the revision of all members.
@@ -119,5 +120,9 @@ func (databaseConn) Downgrade(context.Context, string) error { return errors.Err
 func (databaseConn) EndDowngrade(context.Context) error      { return nil }
 func (databaseConn) PadLog(context.Context, int) error       { return nil }
 
-func (c databaseConn) Freeze(context.Context) error { c.d.frozen = true; return nil }
-func (c databaseConn) Thaw(context.Context) error   { c.d.frozen = false; return nil }
+func (c databaseConn) Freeze(context.Context) error {
+	c.d.frozen = c.d.freezeErr == nil
+	return c.d.freezeErr
+}
+
+func (c databaseConn) Thaw(context.Context) error { c.d.frozen = false; return nil }

@@ -1,6 +1,7 @@
 package etcd
 
 import (
+	"errors"
 	"testing"
 	"time"
 
@@ -56,4 +57,13 @@ func TestSafetySnapshotIsRepeatedAfterWritesWerePossible(t *testing.T) {
 	if answer(); op.Status.Phase != v1alpha1.PhaseRunning || !d.frozen {
 		l.fatal("the members do not stop while etcd rejects writes")
 	}
+}
+
+func TestRestoreRetriesToStopTheWrites(t *testing.T) {
+	l, d, op, _ := awaitingSafetySnapshot(t)
+	d.frozen, d.freezeErr, op.CreationTimestamp = false, errors.New("leader changed"), metav1.NewTime(l.clock.Now())
+	l.passFor(time.Minute)
+	l.wantPhase(op, v1alpha1.PhasePending, "Waiting for etcd to stop its writes")
+	l.passFor(10 * time.Minute)
+	l.wantPhase(op, v1alpha1.PhasePaused, "etcd did not stop its writes")
 }

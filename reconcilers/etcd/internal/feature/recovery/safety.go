@@ -34,9 +34,14 @@ func (r *Reconciler) awaitSafetySnapshot(ctx context.Context, b *v1alpha1.EtcdBa
 				return false, err
 			}
 		}
-		if err := r.Remote.SetFrozen(ctx, true); err == nil {
+		switch err := r.Remote.SetFrozen(ctx, true); {
+		case err == nil:
 			before, s.View.Frozen = beforeFrozen, true
-		} else if !errors.Is(err, errors.ErrUnsupported) {
+		case errors.Is(err, errors.ErrUnsupported):
+		case s.Clock.Since(r.operation.CreationTimestamp.Time) < s.ProgressDeadline(): // An election is enough to fail the call.
+			r.Out.HoldChanges(v1alpha1.ReasonTakingSnapshot, "Waiting for etcd to stop its writes for the safety snapshot: "+diagnose.CallFailure(err.Error())+".")
+			return true, nil
+		default:
 			return false, fmt.Errorf("etcd did not stop its writes for the safety snapshot: %s. %s", diagnose.CallFailure(err.Error()), withoutSafetySnapshot)
 		}
 	}
