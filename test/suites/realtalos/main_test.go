@@ -152,6 +152,7 @@ patches:
           hostNetwork: true
           containers:
           - name: manager
+            resources: {requests: {ephemeral-storage: "0"}} # These kubelets report none.
             env:
             - {name: KUBERNETES_SERVICE_HOST, value: %s}
             - {name: KUBERNETES_SERVICE_PORT, value: "6443"}
