@@ -33,7 +33,7 @@ func (b *bench) defragmentation(ctx context.Context, mib int) (err error) {
 	if err != nil {
 		return err
 	}
-	defer func() { _ = c.Close() }() // Every call has been answered.
+	defer func() { _ = c.Close() }()                                            // Every call has been answered.
 	deleted, err := c.Delete(ctx, keyPrefix, clientv3.WithRange(keyPrefix+"a")) // Ten sixteenths.
 	if err == nil {
 		_, err = c.Compact(ctx, deleted.Header.Revision, clientv3.WithCompactPhysical())
