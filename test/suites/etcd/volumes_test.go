@@ -9,6 +9,7 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/util/retry"
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -24,11 +25,14 @@ func (p *plant) holdClaim(ordinal int) (free func()) {
 	p.t.Helper()
 	claim := &corev1.PersistentVolumeClaim{ObjectMeta: metav1.ObjectMeta{Namespace: p.ns, Name: p.claim(ordinal)}}
 	change := func(ctx context.Context, to func([]string) []string) error {
-		if err := admin.Get(ctx, client.ObjectKeyFromObject(claim), claim); err != nil {
-			return client.IgnoreNotFound(err)
-		}
-		claim.Finalizers = to(claim.Finalizers)
-		return admin.Update(ctx, claim)
+		// The controller annotates a new PVC at about the time that its Etcd becomes Ready.
+		return retry.RetryOnConflict(retry.DefaultBackoff, func() error {
+			if err := admin.Get(ctx, client.ObjectKeyFromObject(claim), claim); err != nil {
+				return client.IgnoreNotFound(err)
+			}
+			claim.Finalizers = to(claim.Finalizers)
+			return admin.Update(ctx, claim)
+		})
 	}
 	freed := func(ctx context.Context) error {
 		return change(ctx, func(f []string) []string {
