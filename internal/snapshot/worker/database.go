@@ -19,6 +19,7 @@ var (
 	membersBucket = []byte("members")
 	alarmBucket   = []byte("alarm")
 	clusterBucket = []byte("cluster")
+	downgradeName = []byte("downgrade")
 	scheduledName = []byte("scheduledCompactRev")
 	finishedName  = []byte("finishedCompactRev")
 )

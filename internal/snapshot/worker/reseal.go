@@ -75,7 +75,9 @@ type Founder struct {
 // that is higher, and all before that counts as compacted.
 func (f Founder) Restore(path, dataDir string, floor, bump int64) (revision int64, err error) {
 	var last int64
+	var alarmed bool
 	err = readingKeys(path, func(tx *bolt.Tx, keys *bolt.Bucket) (err error) {
+		alarmed = hasAlarms(tx)
 		last, err = lastChange(keys)
 		revision = max(last, compacted(tx), floor) + bump
 		return err
@@ -91,10 +93,22 @@ func (f Founder) Restore(path, dataDir string, floor, bump int64) (revision int6
 	if err != nil {
 		return 0, fmt.Errorf("restore the database: %w", err)
 	}
+	if !alarmed { // Opening a database for writing reads all of its pages.
+		return revision, nil
+	}
 	if err := dropAlarms(datadir.ToBackendFileName(dataDir)); err != nil {
 		return 0, fmt.Errorf("clear the alarms: %w", err)
 	}
 	return revision, nil
+}
+
+// hasAlarms reports whether dropAlarms would change the database.
+func hasAlarms(tx *bolt.Tx) bool {
+	if cluster := tx.Bucket(clusterBucket); cluster != nil && cluster.Get(downgradeName) != nil {
+		return true
+	}
+	alarms := tx.Bucket(alarmBucket)
+	return alarms != nil && alarms.Stats().KeyN > 0
 }
 
 // dropAlarms takes out what members had raised that are gone. Whoever recovers would have
@@ -107,7 +121,7 @@ func dropAlarms(path string) error {
 	}
 	err = db.Update(func(tx *bolt.Tx) error {
 		if cluster := tx.Bucket(clusterBucket); cluster != nil {
-			if err := cluster.Delete([]byte("downgrade")); err != nil {
+			if err := cluster.Delete(downgradeName); err != nil {
 				return err
 			}
 		}
