@@ -130,12 +130,13 @@ func (c *backupCycle) takeSnapshot(ctx context.Context) (snapshot.Meta, error) {
 	defer cancel()
 	pool := snapshot.Etcds
 	if kindOf(c.backup) == talosKind {
-		if pool = snapshot.Talos; c.undoOf != "" {
-			return taking.Take(ctx, meta, from) // A restore waits for no backup.
-		}
+		pool = snapshot.Talos
 	}
-	ctx, done := snapshot.WithShare(ctx, pool, c.backup.GetNamespace())
-	defer done()
+	if pool != snapshot.Talos || c.undoOf == "" { // The restore of a control plane waits for no backup.
+		var done func()
+		ctx, done = snapshot.WithShare(ctx, pool, c.backup.GetNamespace())
+		defer done()
+	}
 	if meta, err = taking.Take(ctx, meta, from); err != nil && errors.Is(context.Cause(ctx), snapshot.ErrRestoreNeedsRoom) {
 		err = snapshot.ErrRestoreNeedsRoom
 	}
