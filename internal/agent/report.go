@@ -6,22 +6,26 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"math"
 	"net/http"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/quorate/quorate/guard/rejoin"
 	"github.com/quorate/quorate/guard/rejoin/witness"
 	"github.com/quorate/quorate/internal/disk"
+	"github.com/quorate/quorate/internal/progress"
 )
 
 // AddressVariable has the host:port at which prepare says what is on the disk while it waits.
 const AddressVariable = "QUORATE_BIND_ADDRESS"
 
 const (
-	diskPath = "/disk"
+	diskPath     = "/disk"
+	progressPath = "/progress"
 	// diskFor is how long the answer about a disk is given again.
 	diskFor = 5 * time.Second
 )
@@ -92,15 +96,35 @@ func reportedState(found rejoin.Disk) rejoin.DiskState {
 
 // ServeDisk answers AskDisk until stop is called, for the time before Serve runs.
 func (a *Agent) ServeDisk(ctx context.Context, address string) (stop func()) {
+	return serveOne(address, diskPath, a.diskHandler(ctx, false), a.Log)
+}
+
+// ServeProgress answers AskProgress with the progress under the returned context, until stop is called.
+func ServeProgress(ctx context.Context, address string, log *slog.Logger) (_ context.Context, stop func()) {
+	var latest atomic.Pointer[progress.Report]
+	stop = serveOne(address, progressPath, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		_ = json.NewEncoder(w).Encode(latest.Load()) // The client may have gone.
+	}), log)
+	return progress.WithReports(ctx, time.Second, func(r progress.Report) { latest.Store(&r) }), stop
+}
+
+// serveOne serves a report for the controller in the background. The pod's own work does not depend on it.
+func serveOne(address, path string, handler http.Handler, log *slog.Logger) (stop func()) {
 	mux := http.NewServeMux()
-	mux.Handle("GET "+diskPath, a.diskHandler(ctx, false))
+	mux.Handle("GET "+path, handler)
 	server := &http.Server{Addr: address, Handler: mux, ReadHeaderTimeout: headerTimeout}
 	go func() {
 		if err := server.ListenAndServe(); !errors.Is(err, http.ErrServerClosed) {
-			a.Log.Info("cannot serve the disk report to the controller", "because", err)
+			log.Info("cannot serve a report to the controller", "path", path, "because", err)
 		}
 	}()
-	return func() { _ = server.Close() } // whoever asks just now asks again
+	return func() { _ = server.Close() } // The controller repeats a request that this interrupts.
+}
+
+// AskProgress returns the latest report of the pod at host:port, which is zero before the first.
+func AskProgress(ctx context.Context, client *http.Client, address string) (report progress.Report, err error) {
+	err = askAgent(ctx, client, address, progressPath, &report)
+	return report, err
 }
 
 // AskDisk asks the agent at host:port what is on its member's disk.

@@ -35,7 +35,7 @@ func (r Report) String() string {
 	return fmt.Sprintf("%s: %s of %s, about %s left", r.Step, done, humanize.IBytes(uint64(r.Total)), max(time.Second, left.Round(time.Second)))
 }
 
-// observer is told that more bytes are done.
+// observer is called when more bytes are done.
 type observer func(r Report, more int64)
 
 type observersKey struct{}

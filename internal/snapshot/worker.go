@@ -229,7 +229,7 @@ type Limits struct {
 	Time time.Duration `json:"time"`
 }
 
-// What a child may use unless it is told otherwise.
+// The default limits of a child process.
 const (
 	DefaultMemory = 256 << 20
 	DefaultTime   = 15 * time.Minute
