@@ -17,7 +17,7 @@ import (
 // How soon an Etcd is reconciled again.
 const (
 	// RequeueImmediate is for a step that is done, when the next one is due.
-	RequeueImmediate = 200 * time.Millisecond
+	RequeueImmediate = 50 * time.Millisecond
 	// RequeueWaiting is for waiting on etcd or on Kubernetes.
 	RequeueWaiting = 2 * time.Second
 	// RequeueBlocked is for a refusal.
