@@ -37,7 +37,7 @@ func newOptions() *options {
 	return &options{flags: cli.NewConfigFlags(), inspector: &snapshot.Worker{}, now: time.Now}
 }
 
-const backupHelp = `List, create and verify the snapshots of an Etcd or a Talos cluster.
+const backupHelp = `List, create, import and verify the snapshots of an Etcd or a Talos cluster.
 
 An EtcdBackup or a TalosEtcdBackup takes snapshots on a schedule. Each snapshot is
 encrypted, uploaded, read back from the object store and verified before it is listed.
@@ -53,12 +53,12 @@ func newBackupCommandOf(o *options) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "backup",
 		Aliases: []string{"backups"},
-		Short:   "List, create and verify etcd snapshots",
+		Short:   "List, create, import and verify etcd snapshots",
 		Long:    backupHelp,
 		Args:    cli.UsageArgs(cobra.NoArgs),
 		RunE:    cli.ShowHelp,
 	}
-	cmd.AddCommand(newListCommand(o), newNowCommand(o), newVerifyCommand(o))
+	cmd.AddCommand(newListCommand(o), newNowCommand(o), newVerifyCommand(o), newImportCommand(o))
 	return cmd
 }
 

@@ -94,6 +94,11 @@ func (t Taking) fresh(ctx context.Context, meta snapshot.Meta, s Source, quorum 
 // lone stores the snapshot of a member without a quorum.
 func (t Taking) lone(ctx context.Context, meta snapshot.Meta, s Source) (snapshot.Meta, error) {
 	meta.Quorum = &snapshot.Quorum{}
+	return t.store(ctx, meta, s)
+}
+
+// store uploads and verifies a snapshot without asking whether it is current.
+func (t Taking) store(ctx context.Context, meta snapshot.Meta, s Source) (snapshot.Meta, error) {
 	sealed, err := t.stream(ctx, s, meta.Name)
 	if err != nil {
 		return meta, err
