@@ -9,7 +9,6 @@ import (
 	"crypto/x509/pkix"
 	"errors"
 	"fmt"
-	"math/big"
 	"net"
 	"time"
 )
@@ -31,14 +30,22 @@ func SignLeaf(ca *CA, n Names, from, to time.Time) (*tls.Certificate, error) {
 	if len(n.DNS) == 0 {
 		return nil, ErrNames
 	}
+	return sign(ca, &x509.Certificate{
+		Subject: pkix.Name{CommonName: n.DNS[0]}, DNSNames: n.DNS, IPAddresses: n.IPs, NotBefore: from, NotAfter: to,
+		KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth},
+	})
+}
+
+// sign completes a template with a new key and a random serial number. Without a CA, the certificate signs itself.
+func sign(ca *CA, template *x509.Certificate) (*tls.Certificate, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
-		return nil, fmt.Errorf("generate leaf key: %w", err)
+		return nil, fmt.Errorf("generate a key: %w", err)
 	}
-	template, err := leafTemplate(n, from, earlier(to, ca.Cert.NotAfter))
-	if err != nil {
-		return nil, err
+	if ca == nil {
+		ca = &CA{Cert: template, key: key}
 	}
+	template.BasicConstraintsValid, template.NotAfter = true, earlier(template.NotAfter, ca.Cert.NotAfter)
 	der, err := x509.CreateCertificate(rand.Reader, template, ca.Cert, key.Public(), ca.key)
 	if err != nil {
 		return nil, fmt.Errorf("sign leaf: %w", err)
@@ -48,24 +55,6 @@ func SignLeaf(ca *CA, n Names, from, to time.Time) (*tls.Certificate, error) {
 		return nil, fmt.Errorf("read signed leaf: %w", err)
 	}
 	return &tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key, Leaf: leaf}, nil
-}
-
-func leafTemplate(n Names, from, to time.Time) (*x509.Certificate, error) {
-	serial, err := rand.Int(rand.Reader, new(big.Int).Lsh(big.NewInt(1), 127))
-	if err != nil {
-		return nil, fmt.Errorf("generate serial number: %w", err)
-	}
-	return &x509.Certificate{
-		SerialNumber:          serial.Add(serial, big.NewInt(1)),
-		Subject:               pkix.Name{CommonName: n.DNS[0]},
-		DNSNames:              n.DNS,
-		IPAddresses:           n.IPs,
-		NotBefore:             from,
-		NotAfter:              to,
-		KeyUsage:              x509.KeyUsageDigitalSignature,
-		ExtKeyUsage:           []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth},
-		BasicConstraintsValid: true,
-	}, nil
 }
 
 func earlier(a, b time.Time) time.Time {

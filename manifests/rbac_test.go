@@ -128,7 +128,7 @@ func TestForeignObjectsAreNamed(t *testing.T) {
 func TestRightsOverMembers(t *testing.T) {
 	want := map[string]string{
 		"statefulsets": "get list watch create patch delete", "services": "get list watch create patch", "configmaps": "get list watch create patch",
-		"serviceaccounts": "get list watch create patch", "poddisruptionbudgets": "get list watch create patch", "pods": "get list watch create delete",
+		"serviceaccounts": "get list watch create patch", "poddisruptionbudgets": "get list watch create patch delete", "pods": "get list watch create delete",
 		"pods/eviction": "create", "persistentvolumeclaims": "get list watch create patch delete", "secrets": "get", "etcds/finalizers": "update", "events": "list create patch",
 		"persistentvolumes": "get patch", "nodes": "list", "networkpolicies": "get create patch delete",
 	}
@@ -227,7 +227,7 @@ func TestRightsOverPoliciesThatLeaveOutTheController(t *testing.T) {
 	var want []string
 	for _, p := range all[*admissionregistrationv1.ValidatingAdmissionPolicy](t) {
 		if slices.ContainsFunc(p.Spec.MatchConditions, func(c admissionregistrationv1.MatchCondition) bool {
-			return strings.Contains(c.Expression, "quorate-controller")
+			return strings.Contains(c.Expression, "quorate-system:quorate-controller")
 		}) {
 			want = append(want, p.Name)
 		}

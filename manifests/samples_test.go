@@ -16,6 +16,7 @@ import (
 // samples are the files a newcomer starts from, with the kind of each.
 var samples = map[string]string{
 	"etcd.yaml":            "Etcd",
+	"etcd-production.yaml": "Etcd",
 	"etcd-tls.yaml":        "Etcd",
 	"etcd-bootstrap.yaml":  "Etcd",
 	"etcdbackup.yaml":      "EtcdBackup",

@@ -63,6 +63,12 @@ const (
 	// ErrJoinNotAllowed means that the existing cluster belongs to an Etcd in another namespace,
 	// whose annotation quorate.dev/allow-join-from does not list this namespace.
 	ErrJoinNotAllowed ErrorCode = "ERR_JOIN_NOT_ALLOWED"
+	// ErrAuthentication means that spec.etcd.auth cannot be put into effect.
+	ErrAuthentication ErrorCode = "ERR_AUTHENTICATION"
+	// ErrOptions means that spec.etcd.options are invalid, or that a member has crashed with them.
+	ErrOptions ErrorCode = "ERR_OPTIONS"
+	// ErrWriteSecret means that a Secret for spec.etcd.tls or spec.etcd.auth could not be written.
+	ErrWriteSecret ErrorCode = "ERR_WRITE_SECRET" //nolint:gosec // It is no credential.
 	// ErrReconcile means that the last reconcile failed, usually on a request to the API server.
 	ErrReconcile ErrorCode = "ERR_RECONCILE"
 )

@@ -32,13 +32,39 @@ type EtcdConfig struct {
 	// +kubebuilder:validation:Minimum=1
 	// +kubebuilder:validation:Maximum=65535
 	PeerPort int32 `json:"peerPort,omitempty"`
-	// clientTLS enables TLS on the client port. If unset, clients use plain
-	// HTTP.
+	// metricsPort makes each member serve etcd's own metrics at this port, such
+	// as 2381, over plain HTTP and without authentication.
+	// +optional
+	// +kubebuilder:validation:Minimum=1024
+	// +kubebuilder:validation:Maximum=65535
+	MetricsPort int32 `json:"metricsPort,omitempty"`
+	// auth enables etcd's authentication, with a password for the user root.
+	// +optional
+	Auth *Auth `json:"auth,omitempty"`
+	// tls enables TLS with certificates that the controller issues and renews.
+	// An empty object is enough. Clients mount the Secret NAME-client-tls. It
+	// cannot be set together with clientTLS.
+	// +optional
+	TLS *ManagedTLS `json:"tls,omitempty"`
+	// clientCertificates controls whether clients of an Etcd with tls or
+	// clientTLS need a certificate. With Ignored, only the members present one.
+	// Defaults to Required.
+	// +optional
+	// +kubebuilder:validation:Enum=Required;Ignored
+	ClientCertificates string `json:"clientCertificates,omitempty"`
+	// options sets etcd's own options by their names, such as max-txn-ops or
+	// log-level. Quote true and false. A change starts a rolling update, which is
+	// undone if the first member crashes.
+	// +optional
+	// +kubebuilder:validation:MaxProperties=32
+	Options map[string]OptionValue `json:"options,omitempty"`
+	// clientTLS enables TLS on the client port, with your own certificates.
+	// Without clientTLS or tls, clients use plain HTTP.
 	// +optional
 	ClientTLS *ClientTLS `json:"clientTLS,omitempty"`
-	// peerTLS enables TLS between members. If unset, members use plain HTTP. It
-	// cannot be enabled or disabled after the cluster has formed, but its Secret
-	// can be changed.
+	// peerTLS enables TLS between members, with your own certificates. It cannot
+	// be enabled or disabled after the cluster has formed, but its Secret can be
+	// changed.
 	// +optional
 	PeerTLS *PeerTLS `json:"peerTLS,omitempty"`
 	// quota is the database size at which etcd raises its NOSPACE alarm and
@@ -87,7 +113,8 @@ type ClientTLS struct {
 	ServerSecretRef LocalRef `json:"serverSecretRef"`
 	// clientSecretRef names the Secret with the client certificate that the
 	// controller and the agents use to connect to etcd. It must contain tls.crt,
-	// tls.key and ca.crt.
+	// tls.key and ca.crt. If clientCertificates is Ignored, it can be the
+	// server's Secret.
 	// +required
 	ClientSecretRef LocalRef `json:"clientSecretRef"`
 

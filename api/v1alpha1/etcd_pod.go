@@ -48,6 +48,18 @@ type PodSettings struct {
 	// for development, such as on a single-node cluster. Defaults to Required.
 	// +optional
 	AntiAffinity AntiAffinity `json:"antiAffinity,omitempty"`
+	// nodeAffinity restricts the pods to nodes, or prefers some nodes.
+	// +optional
+	NodeAffinity *NodeAffinity `json:"nodeAffinity,omitempty"`
+	// topologySpreadConstraints spread the members over zones, racks or other
+	// domains. One for the zone replaces that of spread. At most 4.
+	// +optional
+	// +listType=atomic
+	// +kubebuilder:validation:MaxItems=4
+	TopologySpreadConstraints []TopologySpreadConstraint `json:"topologySpreadConstraints,omitempty"`
+	// securityContext sets the user and the groups of the pods.
+	// +optional
+	SecurityContext *SecurityContext `json:"securityContext,omitempty"`
 	// priorityClassName is the PriorityClass of the pods.
 	// +optional
 	// +kubebuilder:validation:MaxLength=253
@@ -71,6 +83,29 @@ type PodSettings struct {
 	// +kubebuilder:validation:Minimum=1
 	// +kubebuilder:validation:Maximum=600
 	TerminationGracePeriodSeconds *int64 `json:"terminationGracePeriodSeconds,omitempty"`
+}
+
+// SecurityContext sets the IDs of the member pods, which never run as root.
+type SecurityContext struct {
+	// runAsUser is the user ID. Defaults to 65532.
+	// +optional
+	// +kubebuilder:validation:Minimum=1
+	// +kubebuilder:validation:Maximum=2147483647
+	RunAsUser *int64 `json:"runAsUser,omitempty"`
+	// runAsGroup is the group ID. Defaults to the user ID.
+	// +optional
+	// +kubebuilder:validation:Minimum=0
+	// +kubebuilder:validation:Maximum=2147483647
+	RunAsGroup *int64 `json:"runAsGroup,omitempty"`
+	// fsGroup is the group that owns the volumes. Defaults to the user ID.
+	// +optional
+	// +kubebuilder:validation:Minimum=0
+	// +kubebuilder:validation:Maximum=2147483647
+	FSGroup *int64 `json:"fsGroup,omitempty"`
+	// assignedByPlatform turns off the defaults of the other fields, so that a
+	// platform such as OpenShift can assign the IDs.
+	// +optional
+	AssignedByPlatform bool `json:"assignedByPlatform,omitempty"`
 }
 
 // LabelValue is the value of a label.

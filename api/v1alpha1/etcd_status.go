@@ -109,6 +109,15 @@ type EtcdStatus struct {
 	// +kubebuilder:validation:MaxLength=4096
 	Trusted string `json:"trusted,omitempty"`
 
+	// authenticationEnabled is true once the controller has found or made etcd's
+	// authentication enabled for spec.etcd.auth.
+	// +optional
+	AuthenticationEnabled bool `json:"authenticationEnabled,omitempty"`
+
+	// options reports how far spec.etcd.options have been rolled out.
+	// +optional
+	Options OptionsStatus `json:"options,omitzero"`
+
 	// disks describes the data on each member's volume, at most 9 entries. It is
 	// present only while the cluster has no quorum.
 	// +optional

@@ -99,6 +99,51 @@ type EtcdSpec struct {
 	// deletes the NetworkPolicy.
 	// +optional
 	NetworkPolicy *NetworkPolicy `json:"networkPolicy,omitempty"`
+	// service configures the client Service.
+	// +optional
+	Service *ServiceSettings `json:"service,omitempty"`
+	// podDisruptionBudget controls whether the Etcd has a PodDisruptionBudget.
+	// UnlessSingleMember lets the node of an Etcd with one member drain, which
+	// makes that Etcd unavailable meanwhile. With Disabled, evictions can break
+	// the quorum. Defaults to Enabled.
+	// +optional
+	// +kubebuilder:validation:Enum=Enabled;UnlessSingleMember;Disabled
+	PodDisruptionBudget string `json:"podDisruptionBudget,omitempty"`
+}
+
+// The values of EtcdSpec.PodDisruptionBudget.
+const (
+	BudgetEnabled            = "Enabled"
+	BudgetUnlessSingleMember = "UnlessSingleMember"
+	BudgetDisabled           = "Disabled"
+)
+
+// ExtraMetadata is added to an object that the controller creates.
+type ExtraMetadata struct {
+	// labels are added to the object. The controller's own labels take precedence.
+	// +optional
+	// +kubebuilder:validation:MaxProperties=32
+	Labels map[string]LabelValue `json:"labels,omitempty"`
+	// annotations are added to the object.
+	// +optional
+	// +kubebuilder:validation:MaxProperties=32
+	Annotations map[string]AnnotationValue `json:"annotations,omitempty"`
+}
+
+// ServiceSettings configures the client Service.
+type ServiceSettings struct {
+	ExtraMetadata `json:",inline"`
+	// type is ClusterIP, NodePort or LoadBalancer. Defaults to ClusterIP.
+	// +optional
+	// +kubebuilder:validation:Enum=ClusterIP;NodePort;LoadBalancer
+	Type string `json:"type,omitempty"`
+	// loadBalancerSourceRanges lists the CIDRs that a load balancer admits. At
+	// most 16.
+	// +optional
+	// +listType=atomic
+	// +kubebuilder:validation:MaxItems=16
+	// +kubebuilder:validation:items:MaxLength=49
+	LoadBalancerSourceRanges []string `json:"loadBalancerSourceRanges,omitempty"`
 }
 
 // NetworkPolicy restricts who can connect to the members. It requires a network
@@ -109,6 +154,11 @@ type NetworkPolicy struct {
 	// +listType=atomic
 	// +kubebuilder:validation:MaxItems=32
 	Clients []NetworkClient `json:"clients,omitempty"`
+	// metricsClients lists the pods that can connect to spec.etcd.metricsPort.
+	// +optional
+	// +listType=atomic
+	// +kubebuilder:validation:MaxItems=8
+	MetricsClients []NetworkClient `json:"metricsClients,omitempty"`
 }
 
 // NetworkClient selects pods in one namespace.
@@ -147,6 +197,10 @@ type StorageSpec struct {
 	// +optional
 	// +kubebuilder:validation:Enum=Keep;Replace
 	OnResize string `json:"onResize,omitempty"`
+	// pvcMetadata is added to new and existing PVCs. A key that is removed here
+	// stays on the existing PVCs.
+	// +optional
+	PVCMetadata *ExtraMetadata `json:"pvcMetadata,omitempty"`
 
 	// adoptClusterID makes this Etcd adopt the PVCs and data of a deleted Etcd.
 	// The members resume the etcd cluster with this ID instead of forming a new

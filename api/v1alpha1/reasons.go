@@ -323,6 +323,10 @@ const (
 	// EventQuotaAhead means that the database will reach its quota within a day at the current
 	// growth rate.
 	EventQuotaAhead = "QuotaAhead"
+	// EventAuthentication means that authentication was enabled or disabled, or that the root password was changed.
+	EventAuthentication = "Authentication"
+	// EventCARotation means that the rotation of a CA of spec.etcd.tls has taken a step.
+	EventCARotation = "CARotation"
 	// EventVolumeGrows means that a member's PVC is being expanded.
 	EventVolumeGrows = "VolumeGrows"
 	// EventDowngrade means that an etcd downgrade has started or finished.

@@ -77,6 +77,8 @@ var hints = map[string][]any{
 	"spec.etcd.quota":                    {"1Gi", "4Gi"},
 	"spec.pod.resources.requests.memory": {"8Gi"},
 
+	"spec.etcd.metricsPort": {int64(2381), int64(2381), int64(8081)},
+
 	"spec.etcdRef.name": {"prod", "staging"},
 	"spec.confirm":      {"prod", "prod", "staging"},
 
@@ -98,6 +100,7 @@ var sources = []any{"src-0", "src-1", "src-2", "src-3"}
 var presence = map[string]float64{
 	"status": 0.95, "status.conditions": 0.9,
 	"spec.etcd": 0.85, "spec.etcd.bootstrapWithExistingCluster": 0.75, "spec.pod": 0.1, "spec.etcd.restoreFrom": 0.05,
+	"spec.etcd.options": 0.05, "spec.etcd.tls": 0.15, "spec.service": 0.05, "status.authenticationEnabled": 0.1,
 	"spec.etcd.autoCompaction": 0.05, "status.space": 0.6, "status.space.volume": 0.8,
 	"status.bootstrapWithExistingClusterMembers": 0.6, "status.scaleOperation": 0.6, "status.hibernatedReplicas": 0.7,
 	"spec.etcd.quota": 0.1, "spec.pod.resources": 0.8, "spec.pod.resources.requests": 0.8, "spec.pod.resources.limits": 0.8,

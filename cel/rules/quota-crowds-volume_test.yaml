@@ -8,7 +8,7 @@ defaults:
 cases:
 - {name: too large, patch: {spec: {etcd: {quota: 3Gi}}}}
 - {name: too many bytes, patch: {spec: {etcd: {quotaBackendBytes: 4294967296}}}}
-- {name: at creation, operation: CREATE, patch: {spec: {etcd: {quota: 3Gi}}}}
+- {name: at creation, operation: CREATE, patch: {spec: {etcd: {quota: 3Gi, tls: {}}}}}
 - {name: the largest that passes, patch: {spec: {etcd: {quota: 2Gi}}}, warnings: []}
 - {name: the default, patch: {spec: {replicas: 5}}, warnings: []}
 - {name: together with a larger volume, patch: {spec: {etcd: {quota: 3Gi}, storage: {size: 40Gi}}}, warnings: []}

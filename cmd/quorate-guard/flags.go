@@ -1,7 +1,10 @@
 package main
 
 import (
+	"cmp"
+	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"log/slog"
 	"os"
@@ -43,8 +46,12 @@ func (c *common) agent(stderr io.Writer) (*agent.Agent, error) {
 	if c.listTimeout <= 0 {
 		return nil, usage(errTimeout)
 	}
-	return &agent.Agent{
+	a := &agent.Agent{
 		ConfigFile: c.config, Name: c.name, Release: c.release, Witnesses: newWitnesses(), ListTimeout: c.listTimeout,
-		Log: slog.New(slog.NewTextHandler(stderr, nil)),
-	}, nil
+		LoginDir: os.Getenv(agent.LoginVariable), Log: slog.New(slog.NewTextHandler(stderr, nil)),
+	}
+	if err := json.Unmarshal([]byte(cmp.Or(os.Getenv(agent.OptionsVariable), "null")), &a.Options); err != nil {
+		return nil, usage(fmt.Errorf("read %s: %w", agent.OptionsVariable, err))
+	}
+	return a, nil
 }

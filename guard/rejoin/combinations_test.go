@@ -30,7 +30,7 @@ func TestJudgeKeepsItsPromises(t *testing.T) {
 		promise(v.Action == StartAsFounder && f.Applied.Answer != No, "a founder that may have run is started over")
 		promise(known && lets && f.Self.cluster() != 0 && f.Self.cluster() != f.Disk.ClusterID, "another cluster's disk is let in")
 		promise(known && !f.Live.Answered && lets && f.ofAnother() != "", "another member's disk is let in")
-		promise(f.Live.Denied && lets, "a member is let in that may not ask")
+		promise(f.Live.Denied && lets && f.Disk.State != HasWAL, "a member without a WAL is let in although it has no access")
 		promise(v.Action == StartAsFounder && f.Self.ClusterID != 0 && !f.Live.Answered, "a second cluster is formed")
 		promise(f.Disk.State == UnreadableWAL && lets && !f.Live.Answered, "an unreadable WAL is let in")
 		promise(f.Disk.State != NoWAL && (v.Action == Join || v.Action == StartAsListed || v.Action == StartAsFounder), "a WAL is started over")

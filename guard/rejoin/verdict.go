@@ -87,8 +87,8 @@ func (f Facts) belongs() Verdict {
 		f.Live = Live{Why: fmt.Sprintf("another cluster, %s, responds at its address", f.Live.ClusterID)}
 	}
 	switch {
-	case f.Live.Denied:
-		return mayPass(refuse(ErrMembershipCheckFailed, ByList, "the cluster denies access to this member's certificate (%s): its common name must be an etcd user with the role root", f.Live.Why))
+	case f.Live.Denied && f.Disk.State != HasWAL: // A member with a WAL needs no access, and its disk decides.
+		return mayPass(refuse(ErrMembershipCheckFailed, ByList, "etcd's authentication denies this member's agent access (%s): set spec.etcd.auth, or use a client certificate whose common name is an etcd user with the role root", f.Live.Why))
 	case f.Disk.State == HasWAL && f.Live.Answered:
 		return f.member()
 	case f.Disk.State == HasWAL:

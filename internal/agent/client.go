@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"path/filepath"
 	"time"
 
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -19,23 +20,35 @@ import (
 
 	"github.com/quorate/quorate/guard/rejoin"
 	"github.com/quorate/quorate/internal/dial"
+	"github.com/quorate/quorate/internal/login"
 )
 
 // connect makes a client that gives up early: whoever calls it asks again, and
 // elsewhere.
 func (c *Config) connect(ctx context.Context, endpoint string) (*clientv3.Client, error) {
-	return c.connectBy(ctx, endpoint, (&dial.Dialer{}).Dial)
+	return c.connectBy(ctx, endpoint, (&dial.Dialer{}).Dial, c.credentials())
+}
+
+// credentials reads the files for each connection, because the password changes. The password's file is
+// missing while its Secret is, and the token key is then usually enough.
+func (c *Config) credentials() *login.Credentials {
+	if c.loginDir == "" {
+		return nil
+	}
+	password, _ := os.ReadFile(filepath.Join(c.loginDir, login.PasswordFile))
+	key, _ := os.ReadFile(filepath.Join(c.loginDir, login.TokenKeyFile))
+	return &login.Credentials{Password: string(password), TokenKey: key}
 }
 
 // connectBy verifies the certificate by the endpoint's host, wherever the connection leads.
-func (c *Config) connectBy(ctx context.Context, endpoint string, dial func(context.Context, string) (net.Conn, error)) (*clientv3.Client, error) {
+func (c *Config) connectBy(ctx context.Context, endpoint string, dial func(context.Context, string) (net.Conn, error), as *login.Credentials) (*clientv3.Client, error) {
 	t, err := c.TLS.config()
 	if err != nil {
 		return nil, err
 	}
 	client, err := clientv3.New(clientv3.Config{
 		Context: ctx, Endpoints: []string{endpoint}, TLS: t, MaxUnaryRetries: 1, Logger: zap.NewNop(),
-		DialOptions: []grpc.DialOption{grpc.WithContextDialer(dial)},
+		DialOptions: append(as.DialOptions(), grpc.WithContextDialer(dial)),
 	})
 	if err != nil {
 		return nil, fmt.Errorf("connect to %s: %w", endpoint, err)

@@ -33,7 +33,19 @@ type Config struct {
 	TLS *TLS `json:"tls,omitempty"`
 	// Etcd holds further options of etcd's own configuration file.
 	Etcd map[string]any `json:"etcd,omitempty"`
+
+	// loginDir is Agent.LoginDir.
+	loginDir string
 }
+
+// Settings that come from the pod and not from the shared configuration, so that a change reaches a
+// member only when its pod is replaced.
+const (
+	// OptionsVariable has further options of etcd as a JSON object.
+	OptionsVariable = "QUORATE_ETCD_OPTIONS"
+	// LoginVariable names the directory with the files of package login.
+	LoginVariable = "QUORATE_LOGIN_DIR"
+)
 
 // Cluster says where members belong.
 type Cluster struct {

@@ -7,10 +7,10 @@ import (
 	"strings"
 	"time"
 
-	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/quorate/quorate/guard/rejoin"
+	"github.com/quorate/quorate/internal/login"
 )
 
 // DefaultListTimeout is how long a cluster may take to answer with its members. A
@@ -121,7 +121,7 @@ func (c *Config) askOnce(ctx context.Context, endpoint string) (rejoin.Live, err
 		live := liveOf(response)
 		live.Endpoint = endpoint
 		return live, nil
-	case errors.Is(err, rpctypes.ErrPermissionDenied), errors.Is(err, rpctypes.ErrUserEmpty), errors.Is(err, rpctypes.ErrInvalidAuthToken):
+	case login.IsDenied(err):
 		return rejoin.Live{}, fmt.Errorf("%w by %s: %s", errDenied, endpoint, why(err))
 	}
 	return rejoin.Live{}, fmt.Errorf("%s: %s", endpoint, why(err))

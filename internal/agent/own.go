@@ -86,9 +86,6 @@ func (a *Agent) asStarted(c *Config, id *Identity) error {
 		return nil
 	}
 	id.ClientURLs = strings.Split(started.Advertise, ",")
-	if c.Etcd == nil {
-		c.Etcd = map[string]any{}
-	}
 	for _, option := range []string{"listen-client-urls", "client-transport-security"} {
 		delete(c.Etcd, option)
 		if value, ok := options[option]; ok {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"time"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -24,6 +25,9 @@ type Agent struct {
 	Release string
 	// Replaced are the cluster IDs of ReplacedVariable.
 	Replaced []string
+	// Options and LoginDir are the values of OptionsVariable and LoginVariable.
+	Options  map[string]any
+	LoginDir string
 	// EtcdConfig is where etcd's configuration is written.
 	EtcdConfig  string
 	Witnesses   Witnesses
@@ -155,6 +159,10 @@ func (a *Agent) load() (*Config, Identity, error) {
 	if err != nil {
 		return nil, Identity{}, err
 	}
+	if c.loginDir = a.LoginDir; c.Etcd == nil {
+		c.Etcd = map[string]any{}
+	}
+	maps.Copy(c.Etcd, a.Options)
 	id, err := c.Identify(a.Name)
 	if err != nil {
 		return nil, Identity{}, err

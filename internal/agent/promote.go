@@ -4,8 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
+	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
@@ -81,12 +84,41 @@ func (a *Agent) promote(ctx context.Context) (done bool, err error) {
 }
 
 func (c *Config) promote(ctx context.Context, live rejoin.Live, id rejoin.ID, timeout time.Duration) error {
-	err := c.through(ctx, live, timeout, func(ctx context.Context, cluster clientv3.Cluster) error {
+	promote := func(ctx context.Context, cluster clientv3.Cluster) error {
 		_, err := cluster.MemberPromote(ctx, uint64(id))
 		return err
-	})
+	}
+	// A follower forwards the request to the leader without the caller's certificate, and with a token that
+	// only the follower may know. With authentication, only the leader itself accepts it for certain.
+	err := c.callLeader(ctx, live, promote)
+	if err != nil && !errors.Is(err, rpctypes.ErrMemberLearnerNotReady) && !errors.Is(err, rpctypes.ErrMemberNotLearner) {
+		err = c.through(ctx, live, timeout, promote)
+	}
 	if err == nil || errors.Is(err, rpctypes.ErrMemberNotLearner) {
 		return errPromoted // the next look sees the voter
 	}
 	return fmt.Errorf("promote member %s: %w", id, err)
+}
+
+var errNoLeader = errors.New("the leader is unknown")
+
+func (c *Config) callLeader(ctx context.Context, live rejoin.Live, call func(context.Context, clientv3.Cluster) error) error {
+	ctx, cancel := context.WithTimeout(ctx, askFor)
+	defer cancel()
+	client, err := c.connect(ctx, live.Endpoint)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = client.Close() }() // Nothing is written through it.
+	status, err := etcdserverpb.NewMaintenanceClient(client.ActiveConnection()).Status(ctx, &etcdserverpb.StatusRequest{})
+	if err != nil {
+		return err
+	}
+	leader, listed := live.ByID(rejoin.ID(status.GetLeader()))
+	if !listed || !leader.Started() {
+		return errNoLeader
+	}
+	// A member may also publish the URL of a Service, which leads to any member.
+	url := leader.ClientURLs[max(0, slices.IndexFunc(leader.ClientURLs, func(u string) bool { return strings.Contains(u, "//"+leader.Name+".") }))]
+	return c.callAt(ctx, url, call)
 }

@@ -86,7 +86,7 @@ func (a *Agent) Ready(ctx context.Context) error {
 	own := c.ownAddress(id, a.beside)
 	client, err := c.connectBy(ctx, id.ClientURLs[0], func(ctx context.Context, advertised string) (net.Conn, error) {
 		return (&dial.Dialer{}).Dial(ctx, cmp.Or(own, advertised))
-	})
+	}, nil)
 	if err != nil {
 		return err
 	}

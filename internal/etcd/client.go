@@ -18,6 +18,7 @@ import (
 
 	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/internal/dial"
+	"github.com/quorate/quorate/internal/login"
 )
 
 // What a caller branches on.
@@ -34,6 +35,8 @@ type Options struct {
 	Endpoints []string
 	// TLS is nil for plain HTTP.
 	TLS *tls.Config
+	// Login is nil unless the Etcd has spec.etcd.auth.
+	Login *login.Credentials
 	// ClusterID is the recorded one; 0 accepts any.
 	ClusterID uint64
 	// CallTimeout bounds each call; 0 is DefaultCallTimeout.
@@ -85,7 +88,7 @@ func open(ctx context.Context, o Options, lost func()) (*Client, error) {
 	dialer := &dial.Dialer{Known: o.Hosts, Lost: lost}
 	client, err := clientv3.New(clientv3.Config{
 		Context: ctx, Endpoints: o.Endpoints, TLS: o.TLS, MaxUnaryRetries: 2, Logger: zap.NewNop(), MaxCallRecvMsgSize: maxAnswer,
-		DialOptions: append(dial.Bounds(window), grpc.WithContextDialer(dialer.Dial), grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(maxAnswer))),
+		DialOptions: append(slices.Concat(dial.Bounds(window), o.Login.DialOptions()), grpc.WithContextDialer(dialer.Dial), grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(maxAnswer))),
 	})
 	if err != nil {
 		return nil, fmt.Errorf("connect to etcd at %v: %w", o.Endpoints, err)

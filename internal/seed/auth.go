@@ -39,6 +39,6 @@ func (a *Access) check(database string) (err error) {
 			proto.Unmarshal(get(schema.AuthUsers, []byte(a.User)), user) == nil && slices.Contains(user.Roles, "root") {
 			return nil
 		}
-		return errors.New("the snapshot has authentication enabled; set spec.etcd.clientTLS with a client certificate whose common name is one of its users with the role root")
+		return errors.New("the snapshot has authentication enabled; set spec.etcd.auth, or set spec.etcd.clientTLS with a client certificate whose common name is one of its users with the role root")
 	})
 }

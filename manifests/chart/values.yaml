@@ -33,6 +33,10 @@ controllers:
   etcd: true
   talos: true
 
+# Let the manager write the Secrets that spec.etcd.tls and spec.etcd.auth need. An admission
+# policy limits it to Secrets of its own type.
+manageSecrets: true
+
 # Let the built-in edit and admin roles manage Etcds and their backups.
 aggregateToEdit: true
 
@@ -75,6 +79,12 @@ scratch:
   # so that the manager runs on a node that has room for it.
   request: 1Gi
 
+# The user of the manager and webhook pods. runAsGroup defaults to the same ID. On OpenShift,
+# set assignedByPlatform, which leaves both IDs unset.
+securityContext:
+  runAsUser: 65532
+  assignedByPlatform: false
+
 # The scheduling settings and additional metadata of the manager and webhook pods.
 nodeSelector: {}
 tolerations: []
@@ -94,8 +104,10 @@ metrics:
   service: false
   # Create a ServiceMonitor for the Prometheus Operator. This also creates the Service.
   serviceMonitor: false
-  # Labels of the ServiceMonitor and the PrometheusRule, to match the selectors of your
-  # Prometheus.
+  # Create a PodMonitor for etcd's own metrics, from every Etcd that has spec.etcd.metricsPort.
+  podMonitor: false
+  # Labels of the ServiceMonitor, the PodMonitor and the PrometheusRule, to match the selectors
+  # of your Prometheus.
   serviceMonitorLabels: {}
   # Create a PrometheusRule with the alerts in files/alerts.yaml.
   alerts: false

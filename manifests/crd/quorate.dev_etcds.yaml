@@ -125,6 +125,33 @@ spec:
               etcd:
                 description: etcd configures etcd itself. All of its fields are optional.
                 properties:
+                  auth:
+                    description: auth enables etcd's authentication, with a password
+                      for the user root.
+                    properties:
+                      disabled:
+                        description: |-
+                          disabled turns authentication off, and keeps the users and roles. It must
+                          have taken effect before auth can be removed.
+                        type: boolean
+                      rootPasswordSecretRef:
+                        description: |-
+                          rootPasswordSecretRef names the Secret with the password of the etcd user
+                          root, under the key etcd-root-password. The controller creates that user,
+                          and changes its password when the Secret changes.
+                        properties:
+                          name:
+                            description: name is the name of the referenced object.
+                            maxLength: 253
+                            minLength: 1
+                            pattern: ^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$
+                            type: string
+                        required:
+                        - name
+                        type: object
+                    required:
+                    - rootPasswordSecretRef
+                    type: object
                   autoCompaction:
                     description: |-
                       autoCompaction configures how much key history etcd keeps. Defaults to
@@ -230,6 +257,15 @@ spec:
                       reason: FieldValueInvalid
                       rule: self.members.all(m, self.members.exists_one(n, n.name
                         == m.name))
+                  clientCertificates:
+                    description: |-
+                      clientCertificates controls whether clients of an Etcd with tls or
+                      clientTLS need a certificate. With Ignored, only the members present one.
+                      Defaults to Required.
+                    enum:
+                    - Required
+                    - Ignored
+                    type: string
                   clientPort:
                     default: 2379
                     description: clientPort is the port for client traffic. Defaults
@@ -240,8 +276,8 @@ spec:
                     type: integer
                   clientTLS:
                     description: |-
-                      clientTLS enables TLS on the client port. If unset, clients use plain
-                      HTTP.
+                      clientTLS enables TLS on the client port, with your own certificates.
+                      Without clientTLS or tls, clients use plain HTTP.
                     properties:
                       caSecretRef:
                         description: |-
@@ -261,7 +297,8 @@ spec:
                         description: |-
                           clientSecretRef names the Secret with the client certificate that the
                           controller and the agents use to connect to etcd. It must contain tls.crt,
-                          tls.key and ca.crt.
+                          tls.key and ca.crt. If clientCertificates is Ignored, it can be the
+                          server's Secret.
                         properties:
                           name:
                             description: name is the name of the referenced object.
@@ -320,6 +357,26 @@ spec:
                     maxLength: 512
                     pattern: ^[-A-Za-z0-9._:/@\[\]]*$
                     type: string
+                  metricsPort:
+                    description: |-
+                      metricsPort makes each member serve etcd's own metrics at this port, such
+                      as 2381, over plain HTTP and without authentication.
+                    format: int32
+                    maximum: 65535
+                    minimum: 1024
+                    type: integer
+                  options:
+                    additionalProperties:
+                      description: OptionValue is the value of an etcd option, written
+                        as a string or as an integer.
+                      maxLength: 1024
+                      x-kubernetes-int-or-string: true
+                    description: |-
+                      options sets etcd's own options by their names, such as max-txn-ops or
+                      log-level. Quote true and false. A change starts a rolling update, which is
+                      undone if the first member crashes.
+                    maxProperties: 32
+                    type: object
                   peerPort:
                     default: 2380
                     description: |-
@@ -331,9 +388,9 @@ spec:
                     type: integer
                   peerTLS:
                     description: |-
-                      peerTLS enables TLS between members. If unset, members use plain HTTP. It
-                      cannot be enabled or disabled after the cluster has formed, but its Secret
-                      can be changed.
+                      peerTLS enables TLS between members, with your own certificates. It cannot
+                      be enabled or disabled after the cluster has formed, but its Secret can be
+                      changed.
                     properties:
                       caSecretRef:
                         description: |-
@@ -489,6 +546,41 @@ spec:
                     - objectStore
                     - snapshot
                     type: object
+                  tls:
+                    description: |-
+                      tls enables TLS with certificates that the controller issues and renews.
+                      An empty object is enough. Clients mount the Secret NAME-client-tls. It
+                      cannot be set together with clientTLS.
+                    properties:
+                      dnsNames:
+                        description: |-
+                          dnsNames are added to the server certificate, which always has the names of
+                          the Services. At most 16.
+                        items:
+                          description: DNSName is a host name in lower case, which
+                            may begin with a wildcard.
+                          maxLength: 253
+                          pattern: ^(\*\.)?[a-z0-9]([-.a-z0-9]*[a-z0-9])?$
+                          type: string
+                        maxItems: 16
+                        type: array
+                        x-kubernetes-list-type: atomic
+                      overlapSeconds:
+                        description: |-
+                          overlapSeconds is how long clients have to reload their Secret in each of
+                          the two phases of a CA rotation, from 120 seconds to 90 days. Defaults to
+                          one day.
+                        format: int32
+                        maximum: 7776000
+                        minimum: 120
+                        type: integer
+                      peers:
+                        description: |-
+                          peers controls whether members use TLS between each other. Defaults to
+                          true. Set it to false for a cluster that has formed without peer TLS, or
+                          that joins one. It is ignored if peerTLS is set.
+                        type: boolean
+                    type: object
                   version:
                     description: |-
                       version is the etcd version, from 3.5 to 3.7, such as 3.6.16 or v3.6.16.
@@ -500,6 +592,12 @@ spec:
                     type: string
                 type: object
                 x-kubernetes-validations:
+                - fieldPath: .metricsPort
+                  message: 'This metricsPort is refused: etcd or its agent already
+                    listens on it. Use another port, such as 2381. (metrics-port-distinct)'
+                  reason: FieldValueInvalid
+                  rule: '!has(self.metricsPort) || self.metricsPort != self.clientPort
+                    && self.metricsPort != self.peerPort && self.metricsPort != 8081'
                 - fieldPath: .quota
                   message: 'This quota is refused: it must be between 64Mi and 16Gi,
                     and cannot be set together with quotaBackendBytes. Set only quota,
@@ -509,6 +607,12 @@ spec:
                     !has(self.quota) || !has(self.quotaBackendBytes)
                       && !quantity(string(self.quota)).isLessThan(quantity('64Mi'))
                       && !quantity(string(self.quota)).isGreaterThan(quantity('16Gi'))
+                - fieldPath: .tls
+                  message: 'Setting both tls and clientTLS is refused: the client
+                    port has one certificate. Use tls to let Quorate issue it, or
+                    clientTLS for your own. (tls-or-client-tls)'
+                  reason: FieldValueForbidden
+                  rule: '!(has(self.tls) && has(self.clientTLS))'
               networkPolicy:
                 description: |-
                   networkPolicy creates a NetworkPolicy that admits only the members, the
@@ -539,6 +643,32 @@ spec:
                           type: object
                       type: object
                     maxItems: 32
+                    type: array
+                    x-kubernetes-list-type: atomic
+                  metricsClients:
+                    description: metricsClients lists the pods that can connect to
+                      spec.etcd.metricsPort.
+                    items:
+                      description: NetworkClient selects pods in one namespace.
+                      properties:
+                        namespace:
+                          description: namespace is the namespace of the pods. Defaults
+                            to the Etcd's namespace.
+                          maxLength: 63
+                          pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                          type: string
+                        podLabels:
+                          additionalProperties:
+                            description: LabelValue is the value of a label.
+                            maxLength: 63
+                            type: string
+                          description: |-
+                            podLabels are labels that the pods must have. If it is empty, all pods of
+                            the namespace are selected.
+                          maxProperties: 8
+                          type: object
+                      type: object
+                    maxItems: 8
                     type: array
                     x-kubernetes-list-type: atomic
                 type: object
@@ -651,6 +781,141 @@ spec:
                       labels take precedence.
                     maxProperties: 32
                     type: object
+                  nodeAffinity:
+                    description: nodeAffinity restricts the pods to nodes, or prefers
+                      some nodes.
+                    properties:
+                      preferredDuringSchedulingIgnoredDuringExecution:
+                        description: |-
+                          preferredDuringSchedulingIgnoredDuringExecution ranks the nodes. At most 8
+                          terms.
+                        items:
+                          description: PreferredNodes adds a weight to the nodes that
+                            match a term.
+                          properties:
+                            preference:
+                              description: preference selects the nodes.
+                              properties:
+                                matchExpressions:
+                                  description: matchExpressions lists 1 to 8 requirements
+                                    on the nodes' labels.
+                                  items:
+                                    description: NodeRequirement is a requirement
+                                      on one label of a node.
+                                    properties:
+                                      key:
+                                        description: key is the label.
+                                        maxLength: 316
+                                        type: string
+                                      operator:
+                                        description: operator is In, NotIn, Exists,
+                                          DoesNotExist, Gt or Lt.
+                                        enum:
+                                        - In
+                                        - NotIn
+                                        - Exists
+                                        - DoesNotExist
+                                        - Gt
+                                        - Lt
+                                        type: string
+                                      values:
+                                        description: values are what the operator
+                                          compares the label with. At most 32.
+                                        items:
+                                          description: LabelValue is the value of
+                                            a label.
+                                          maxLength: 63
+                                          type: string
+                                        maxItems: 32
+                                        type: array
+                                        x-kubernetes-list-type: atomic
+                                    required:
+                                    - key
+                                    - operator
+                                    type: object
+                                  maxItems: 8
+                                  minItems: 1
+                                  type: array
+                                  x-kubernetes-list-type: atomic
+                              required:
+                              - matchExpressions
+                              type: object
+                            weight:
+                              description: weight is from 1 to 100.
+                              format: int32
+                              maximum: 100
+                              minimum: 1
+                              type: integer
+                          required:
+                          - preference
+                          - weight
+                          type: object
+                        maxItems: 8
+                        type: array
+                        x-kubernetes-list-type: atomic
+                      requiredDuringSchedulingIgnoredDuringExecution:
+                        description: |-
+                          requiredDuringSchedulingIgnoredDuringExecution selects the nodes that can
+                          run a member.
+                        properties:
+                          nodeSelectorTerms:
+                            description: nodeSelectorTerms lists 1 to 8 terms.
+                            items:
+                              description: NodeSelectorTerm selects the nodes that
+                                match all of its expressions.
+                              properties:
+                                matchExpressions:
+                                  description: matchExpressions lists 1 to 8 requirements
+                                    on the nodes' labels.
+                                  items:
+                                    description: NodeRequirement is a requirement
+                                      on one label of a node.
+                                    properties:
+                                      key:
+                                        description: key is the label.
+                                        maxLength: 316
+                                        type: string
+                                      operator:
+                                        description: operator is In, NotIn, Exists,
+                                          DoesNotExist, Gt or Lt.
+                                        enum:
+                                        - In
+                                        - NotIn
+                                        - Exists
+                                        - DoesNotExist
+                                        - Gt
+                                        - Lt
+                                        type: string
+                                      values:
+                                        description: values are what the operator
+                                          compares the label with. At most 32.
+                                        items:
+                                          description: LabelValue is the value of
+                                            a label.
+                                          maxLength: 63
+                                          type: string
+                                        maxItems: 32
+                                        type: array
+                                        x-kubernetes-list-type: atomic
+                                    required:
+                                    - key
+                                    - operator
+                                    type: object
+                                  maxItems: 8
+                                  minItems: 1
+                                  type: array
+                                  x-kubernetes-list-type: atomic
+                              required:
+                              - matchExpressions
+                              type: object
+                            maxItems: 8
+                            minItems: 1
+                            type: array
+                            x-kubernetes-list-type: atomic
+                        required:
+                        - nodeSelectorTerms
+                        type: object
+                    type: object
                   nodeSelector:
                     additionalProperties:
                       description: LabelValue is the value of a label.
@@ -714,6 +979,36 @@ spec:
                             pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
                             x-kubernetes-int-or-string: true
                         type: object
+                    type: object
+                  securityContext:
+                    description: securityContext sets the user and the groups of the
+                      pods.
+                    properties:
+                      assignedByPlatform:
+                        description: |-
+                          assignedByPlatform turns off the defaults of the other fields, so that a
+                          platform such as OpenShift can assign the IDs.
+                        type: boolean
+                      fsGroup:
+                        description: fsGroup is the group that owns the volumes. Defaults
+                          to the user ID.
+                        format: int64
+                        maximum: 2147483647
+                        minimum: 0
+                        type: integer
+                      runAsGroup:
+                        description: runAsGroup is the group ID. Defaults to the user
+                          ID.
+                        format: int64
+                        maximum: 2147483647
+                        minimum: 0
+                        type: integer
+                      runAsUser:
+                        description: runAsUser is the user ID. Defaults to 65532.
+                        format: int64
+                        maximum: 2147483647
+                        minimum: 1
+                        type: integer
                     type: object
                   serviceAccountName:
                     description: |-
@@ -784,7 +1079,58 @@ spec:
                     maxItems: 16
                     type: array
                     x-kubernetes-list-type: atomic
+                  topologySpreadConstraints:
+                    description: |-
+                      topologySpreadConstraints spread the members over zones, racks or other
+                      domains. One for the zone replaces that of spread. At most 4.
+                    items:
+                      description: |-
+                        TopologySpreadConstraint spreads the members as in a Pod. The controller adds
+                        the selector of the members.
+                      properties:
+                        maxSkew:
+                          description: maxSkew is the largest difference in members
+                            between two domains.
+                          format: int32
+                          minimum: 1
+                          type: integer
+                        minDomains:
+                          description: minDomains is the least number of domains.
+                            It requires DoNotSchedule.
+                          format: int32
+                          minimum: 1
+                          type: integer
+                        topologyKey:
+                          description: topologyKey is the node label whose values
+                            are the domains.
+                          maxLength: 316
+                          type: string
+                        whenUnsatisfiable:
+                          description: whenUnsatisfiable is DoNotSchedule or ScheduleAnyway.
+                          enum:
+                          - DoNotSchedule
+                          - ScheduleAnyway
+                          type: string
+                      required:
+                      - maxSkew
+                      - topologyKey
+                      - whenUnsatisfiable
+                      type: object
+                    maxItems: 4
+                    type: array
+                    x-kubernetes-list-type: atomic
                 type: object
+              podDisruptionBudget:
+                description: |-
+                  podDisruptionBudget controls whether the Etcd has a PodDisruptionBudget.
+                  UnlessSingleMember lets the node of an Etcd with one member drain, which
+                  makes that Etcd unavailable meanwhile. With Disabled, evictions can break
+                  the quorum. Defaults to Enabled.
+                enum:
+                - Enabled
+                - UnlessSingleMember
+                - Disabled
+                type: string
               progressDeadlineSeconds:
                 default: 600
                 description: |-
@@ -813,6 +1159,45 @@ spec:
                 maximum: 9
                 minimum: 0
                 type: integer
+              service:
+                description: service configures the client Service.
+                properties:
+                  annotations:
+                    additionalProperties:
+                      description: AnnotationValue is the value of an annotation.
+                      maxLength: 4096
+                      type: string
+                    description: annotations are added to the object.
+                    maxProperties: 32
+                    type: object
+                  labels:
+                    additionalProperties:
+                      description: LabelValue is the value of a label.
+                      maxLength: 63
+                      type: string
+                    description: labels are added to the object. The controller's
+                      own labels take precedence.
+                    maxProperties: 32
+                    type: object
+                  loadBalancerSourceRanges:
+                    description: |-
+                      loadBalancerSourceRanges lists the CIDRs that a load balancer admits. At
+                      most 16.
+                    items:
+                      maxLength: 49
+                      type: string
+                    maxItems: 16
+                    type: array
+                    x-kubernetes-list-type: atomic
+                  type:
+                    description: type is ClusterIP, NodePort or LoadBalancer. Defaults
+                      to ClusterIP.
+                    enum:
+                    - ClusterIP
+                    - NodePort
+                    - LoadBalancer
+                    type: string
+                type: object
               storage:
                 default: {}
                 description: storage configures the persistent volume of each member.
@@ -846,6 +1231,29 @@ spec:
                     - Keep
                     - Replace
                     type: string
+                  pvcMetadata:
+                    description: |-
+                      pvcMetadata is added to new and existing PVCs. A key that is removed here
+                      stays on the existing PVCs.
+                    properties:
+                      annotations:
+                        additionalProperties:
+                          description: AnnotationValue is the value of an annotation.
+                          maxLength: 4096
+                          type: string
+                        description: annotations are added to the object.
+                        maxProperties: 32
+                        type: object
+                      labels:
+                        additionalProperties:
+                          description: LabelValue is the value of a label.
+                          maxLength: 63
+                          type: string
+                        description: labels are added to the object. The controller's
+                          own labels take precedence.
+                        maxProperties: 32
+                        type: object
+                    type: object
                   size:
                     anyOf:
                     - type: integer
@@ -883,6 +1291,11 @@ spec:
               observedGeneration: -1
             description: status is the observed state of the cluster. Read-only.
             properties:
+              authenticationEnabled:
+                description: |-
+                  authenticationEnabled is true once the controller has found or made etcd's
+                  authentication enabled for spec.etcd.auth.
+                type: boolean
               autoCompaction:
                 description: |-
                   autoCompaction is the compaction in effect if the spec sets none. It is
@@ -1272,6 +1685,31 @@ spec:
                 format: int64
                 minimum: -1
                 type: integer
+              options:
+                description: options reports how far spec.etcd.options have been rolled
+                  out.
+                properties:
+                  message:
+                    description: message describes that crash.
+                    maxLength: 1024
+                    type: string
+                  rejected:
+                    description: |-
+                      rejected is a hash of the spec's options if a member has crashed with them.
+                      The members then run with the verified options.
+                    maxLength: 16
+                    type: string
+                  verified:
+                    additionalProperties:
+                      description: OptionValue is the value of an etcd option, written
+                        as a string or as an integer.
+                      maxLength: 1024
+                      x-kubernetes-int-or-string: true
+                    description: verified are the last options with which a member
+                      has become ready.
+                    maxProperties: 32
+                    type: object
+                type: object
               recovery:
                 description: recovery is the restore or quorum recovery in progress,
                   if any.
@@ -1717,6 +2155,12 @@ spec:
             || has(oldSelf.spec.storage) && has(oldSelf.spec.storage.adoptClusterID)
               && self.spec.storage.adoptClusterID == oldSelf.spec.storage.adoptClusterID
         - fieldPath: .spec.etcd
+          message: 'Removing spec.etcd.auth is refused: authentication is enabled,
+            and Quorate would lose its access. To turn authentication off, set auth.disabled
+            to true and wait for condition Ready first. (auth-disabled-first)'
+          reason: FieldValueForbidden
+          rule: self.spec.?etcd.?auth.hasValue() || !oldSelf.?status.?authenticationEnabled.orValue(false)
+        - fieldPath: .spec.etcd
           message: Adding or changing bootstrap members, or replacing all client endpoints,
             is refused while this Etcd is still joining. Wait until condition BootstrappedWithExistingCluster
             is True, then try again. (bootstrap-frozen-until-joined)
@@ -1807,6 +2251,15 @@ spec:
               && has(oldSelf.status) && has(oldSelf.status.conditions)
               && oldSelf.status.conditions.exists(c, c.type == 'ScaleOperationInProgress'
                 && c.status == 'True' && c.reason in ['ScalingIn', 'ScalingOut']))
+        - fieldPath: .spec.etcd
+          message: 'Switching between tls and clientTLS is refused: the running members
+            would not trust the new CA, and Quorate could not restart them safely.
+            Turn client TLS off first, and wait for condition Ready. (client-tls-issuer-kept)'
+          reason: FieldValueForbidden
+          rule: |-
+            !oldSelf.?status.?clusterID.hasValue()
+            || !(oldSelf.spec.?etcd.?tls.hasValue() && self.spec.?etcd.?clientTLS.hasValue()
+              || oldSelf.spec.?etcd.?clientTLS.hasValue() && self.spec.?etcd.?tls.hasValue())
         - fieldPath: .spec.replicas
           message: 'Changing replicas and removing bootstrap members in one update
             is refused: these operations must run one at a time. Apply one change,
@@ -1838,6 +2291,16 @@ spec:
                   != (has(self.spec.etcd) ? self.spec.etcd.peerPort : 2380)
                 || (has(oldSelf.spec.etcd) && has(oldSelf.spec.etcd.peerTLS))
                   != (has(self.spec.etcd) && has(self.spec.etcd.peerTLS))))
+        - fieldPath: .spec.etcd
+          message: 'This change of spec.etcd.tls is refused: it would change how the
+            members connect to each other. To add TLS to a cluster that has no peer
+            TLS, set tls.peers to false. Otherwise, keep tls and peerTLS as they are.
+            (peer-tls-issuer-immutable)'
+          reason: FieldValueForbidden
+          rule: |-
+            !oldSelf.?status.?clusterID.hasValue()
+            || (oldSelf.spec.?etcd.?tls.hasValue() && !has(oldSelf.spec.etcd.peerTLS) && oldSelf.spec.etcd.tls.?peers.orValue(true))
+              == (self.spec.?etcd.?tls.hasValue() && !has(self.spec.etcd.peerTLS) && self.spec.etcd.tls.?peers.orValue(true))
         - fieldPath: .spec.etcd
           message: 'Setting restoreFrom on an existing Etcd is refused: it would have
             no effect. Restore this Etcd with quorate restore etcd, or create a new

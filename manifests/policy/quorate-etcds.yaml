@@ -43,6 +43,14 @@ spec:
     reason: Forbidden
   - expression: |-
       oldObject == null || (
+      object.spec.?etcd.?auth.hasValue() || !oldObject.?status.?authenticationEnabled.orValue(false)
+      )
+    message: 'Removing spec.etcd.auth is refused: authentication is enabled, and Quorate
+      would lose its access. To turn authentication off, set auth.disabled to true
+      and wait for condition Ready first. (auth-disabled-first)'
+    reason: Forbidden
+  - expression: |-
+      oldObject == null || (
       !(has(oldObject.spec.etcd) && has(oldObject.spec.etcd.bootstrapWithExistingCluster)
         && has(object.spec.etcd) && has(object.spec.etcd.bootstrapWithExistingCluster)
         && has(oldObject.status) && has(oldObject.status.conditions)
@@ -145,6 +153,16 @@ spec:
         ? '. If the join is Stalled, you can reduce spec.replicas (but not to 0) or delete this Etcd' : ''])
     reason: Forbidden
   - expression: |-
+      oldObject == null || (
+      !oldObject.?status.?clusterID.hasValue()
+      || !(oldObject.spec.?etcd.?tls.hasValue() && object.spec.?etcd.?clientTLS.hasValue()
+        || oldObject.spec.?etcd.?clientTLS.hasValue() && object.spec.?etcd.?tls.hasValue())
+      )
+    message: 'Switching between tls and clientTLS is refused: the running members
+      would not trust the new CA, and Quorate could not restart them safely. Turn
+      client TLS off first, and wait for condition Ready. (client-tls-issuer-kept)'
+    reason: Forbidden
+  - expression: |-
       variables.specEtcdAutoCompaction == null || (
       !has(variables.specEtcdAutoCompaction.retention) ? variables.specEtcdAutoCompaction.mode == 'Never'
       : variables.specEtcdAutoCompaction.mode == 'Periodic' && variables.specEtcdAutoCompaction.retention.matches('^[1-9][0-9]{0,5}[smh]$')
@@ -175,6 +193,13 @@ spec:
       512m is half a byte. (memory-limit-too-low)'
     reason: Invalid
   - expression: |-
+      variables.specEtcd == null || (
+      !has(variables.specEtcd.metricsPort) || variables.specEtcd.metricsPort != variables.specEtcd.clientPort && variables.specEtcd.metricsPort != variables.specEtcd.peerPort && variables.specEtcd.metricsPort != 8081
+      ) ? true : variables.specEtcd == variables.oldSpecEtcd
+    message: 'This metricsPort is refused: etcd or its agent already listens on it.
+      Use another port, such as 2381. (metrics-port-distinct)'
+    reason: Invalid
+  - expression: |-
       oldObject == null || (
       !(object.spec.replicas != oldObject.spec.replicas
         && has(oldObject.spec.etcd) && has(oldObject.spec.etcd.bootstrapWithExistingCluster)
@@ -194,6 +219,33 @@ spec:
         : 'all bootstrap members'])
     reason: Forbidden
   - expression: |-
+      request.?subResource.orValue('') != '' || (
+      !has(variables.specEtcd.options) || variables.specEtcd.options.all(name, name.matches(
+        '^(backend-batch-interval|backend-batch-limit|backend-bbolt-freelist-type|bcrypt-cost|cipher-suites|compaction-batch-limit|compaction-sleep-interval|election-timeout|enable-grpc-gateway|enable-pprof|grpc-keepalive-interval|grpc-keepalive-min-time|grpc-keepalive-timeout|heartbeat-interval|initial-election-tick-advance|log-level|max-concurrent-streams|max-request-bytes|max-txn-ops|metrics|snapshot-count|tls-min-version|warning-apply-duration|watch-progress-notify-interval)$'))
+      )
+    message: 'An option is refused: Quorate sets it, it can lose data, or it is not
+      a supported etcd option. Use a name from docs/etcd/options.md. (option-supported)'
+    messageExpression: |-
+      [variables.specEtcd.options.filter(name, !name.matches(
+        '^(backend-batch-interval|backend-batch-limit|backend-bbolt-freelist-type|bcrypt-cost|cipher-suites|compaction-batch-limit|compaction-sleep-interval|election-timeout|enable-grpc-gateway|enable-pprof|grpc-keepalive-interval|grpc-keepalive-min-time|grpc-keepalive-timeout|heartbeat-interval|initial-election-tick-advance|log-level|max-concurrent-streams|max-request-bytes|max-txn-ops|metrics|snapshot-count|tls-min-version|warning-apply-duration|watch-progress-notify-interval)$')).sort()[0]].map(name,
+        'The option %s %s (option-supported)'.format([name, name.matches(
+          '^(name|data-dir|wal-dir|config-file|quota-backend-bytes|max-(wals|snapshots|learners)|force-new-cluster|unsafe-no-fsync|strict-reconfig-check|pre-vote|feature-gates|(experimental-)?bootstrap-defrag-.*|(listen|advertise|initial-advertise|initial-cluster|discovery|auto-compaction|auth-token|peer|client)(-.*)?|(cert|key|trusted-ca)-file|auto-tls)$')
+          ? 'is refused: Quorate sets it from the spec, or it can lose data. Remove it, and use the field of spec.etcd if there is one.'
+          : 'is refused: etcd has no such option, or Quorate does not support it. Use a name from docs/etcd/options.md, without leading dashes and without experimental-.']))[0]
+    reason: Invalid
+  - expression: |-
+      request.?subResource.orValue('') != '' || (
+      !has(variables.specEtcd.options) || variables.specEtcd.options.all(name, !name.matches(
+        '^(backend-batch-interval|backend-batch-limit|backend-bbolt-freelist-type|bcrypt-cost|cipher-suites|compaction-batch-limit|compaction-sleep-interval|election-timeout|enable-grpc-gateway|enable-pprof|grpc-keepalive-interval|grpc-keepalive-min-time|grpc-keepalive-timeout|heartbeat-interval|initial-election-tick-advance|log-level|max-concurrent-streams|max-request-bytes|max-txn-ops|metrics|snapshot-count|tls-min-version|warning-apply-duration|watch-progress-notify-interval)$')
+        || (name + '=' + string(variables.specEtcd.options[name])).matches(
+        '^((backend-batch-limit|bcrypt-cost|compaction-batch-limit|election-timeout|heartbeat-interval|max-concurrent-streams|max-request-bytes|max-txn-ops|snapshot-count)=[0-9]+|(backend-batch-interval|compaction-sleep-interval|grpc-keepalive-interval|grpc-keepalive-min-time|grpc-keepalive-timeout|warning-apply-duration|watch-progress-notify-interval)=([0-9.]+(ms|s|m|h))+|(enable-grpc-gateway|enable-pprof|initial-election-tick-advance)=(true|false)|backend-bbolt-freelist-type=(array|map)|cipher-suites=[A-Z0-9_, ]+|log-level=(debug|info|warn|error)|metrics=(basic|extensive)|tls-min-version=TLS1[.][23])$'))
+      )
+    message: 'A value in spec.etcd.options is refused: it does not have the format
+      of its option. Use plain integers for sizes and for heartbeat-interval and election-timeout
+      (milliseconds), and durations such as 5s for other times. See docs/etcd/options.md.
+      (option-value)'
+    reason: Invalid
+  - expression: |-
       oldObject == null || (
       !(has(oldObject.status) && has(oldObject.status.clusterID)
         && ((has(oldObject.spec.etcd) ? oldObject.spec.etcd.peerPort : 2380)
@@ -205,6 +257,16 @@ spec:
       are part of the peer URL under which each member is registered. Instead, create
       a new Etcd with the new settings that joins this cluster through bootstrapWithExistingCluster.
       (peer-address-immutable)'
+    reason: Forbidden
+  - expression: |-
+      oldObject == null || (
+      !oldObject.?status.?clusterID.hasValue()
+      || (oldObject.spec.?etcd.?tls.hasValue() && !has(oldObject.spec.etcd.peerTLS) && oldObject.spec.etcd.tls.?peers.orValue(true))
+        == (object.spec.?etcd.?tls.hasValue() && !has(object.spec.etcd.peerTLS) && object.spec.etcd.tls.?peers.orValue(true))
+      )
+    message: 'This change of spec.etcd.tls is refused: it would change how the members
+      connect to each other. To add TLS to a cluster that has no peer TLS, set tls.peers
+      to false. Otherwise, keep tls and peerTLS as they are. (peer-tls-issuer-immutable)'
     reason: Forbidden
   - expression: |-
       request.?subResource.orValue('') != '' || (
@@ -352,6 +414,13 @@ spec:
     message: 'A storage.size below 128Mi is refused: etcd needs that much for an empty
       write-ahead log. Check the unit, and use at least 1Gi. (storage-too-small)'
     reason: Invalid
+  - expression: |-
+      variables.specEtcd == null || (
+      !(has(variables.specEtcd.tls) && has(variables.specEtcd.clientTLS))
+      ) ? true : variables.specEtcd == variables.oldSpecEtcd
+    message: 'Setting both tls and clientTLS is refused: the client port has one certificate.
+      Use tls to let Quorate issue it, or clientTLS for your own. (tls-or-client-tls)'
+    reason: Forbidden
   - expression: |-
       oldObject == null || (
       !has(oldObject.status) || !has(oldObject.status.members)

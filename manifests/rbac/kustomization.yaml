@@ -4,6 +4,7 @@ resources:
 - serviceaccount.yaml
 - controller.yaml
 - etcd.yaml
+- secrets.yaml
 - talos.yaml
 - certificates.yaml
 - webhook.yaml

@@ -1,6 +1,5 @@
-# An etcd cluster for production, with client and peer TLS, resource requests, and members
-# spread across zones. It requires cert-manager (https://cert-manager.io). See
-# docs/etcd/tls.md.
+# An etcd cluster with your own client and peer certificates. It requires cert-manager
+# (https://cert-manager.io). See docs/etcd/tls.md.
 #
 #   kubectl apply -n default -f etcd-tls.yaml
 #

@@ -6,7 +6,7 @@
 #   kubectl explain etcd.spec          # describe every field
 #
 # It requires a default StorageClass and one node per member. Clients connect over plain
-# HTTP to http://orders.default.svc:2379. For production, start from etcd-tls.yaml.
+# HTTP to http://orders.default.svc:2379. For production, start from etcd-production.yaml.
 apiVersion: quorate.dev/v1alpha1
 kind: Etcd
 metadata:

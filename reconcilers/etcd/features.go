@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/reconcilers/etcd/internal/act"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/apply"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/cached"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/feature/access"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/feature/adoption"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/feature/integrity"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/feature/maintenance"
@@ -38,6 +39,7 @@ type features struct {
 	out     *state.Outcome
 	observe *observe.Observer
 
+	access      *access.Reconciler
 	adoption    *adoption.Reconciler
 	membership  *membership.Reconciler
 	workload    *workload.Reconciler
@@ -74,6 +76,7 @@ func (r *Reconciler) newFeatures(e *v1alpha1.Etcd) *features {
 	restarter := &rollout.Reconciler{State: s, Out: out, Observe: observer, Act: actor, Live: r.Live}
 	return &features{
 		state: s, out: out, observe: observer, membership: members,
+		access:      &access.Reconciler{State: s, Out: out, Remote: etcd, Client: r.Client},
 		adoption:    &adoption.Reconciler{State: s, Out: out, Remote: etcd, Live: r.Live},
 		workload:    &workload.Reconciler{State: s, Out: out, Observe: observer, Apply: applier, Act: actor, Canary: canary, ManagerNamespace: r.ManagerNamespace},
 		storage:     &storage.Reconciler{State: s, Out: out, Client: r.Client, Act: actor, Remover: members},

@@ -63,7 +63,9 @@ func renderedFor(t *testing.T, input string) string {
 	if e.Status.Recovery != nil {
 		op.Spec.EtcdRef.Name, op.Spec.Kind = e.Name, v1alpha1.OperationRecoverQuorum
 	}
-	d.api = fake.NewClientBuilder().WithScheme(d.api.Scheme()).WithStatusSubresource(e, op).WithObjects(e, op).WithObjects(caSecrets(t)...).Build()
+	// The controller would generate a random key.
+	tokenKey := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: "plant", Name: "main-quorate-token-key"}, Data: map[string][]byte{"token-key": []byte("fixed")}}
+	d.api = fake.NewClientBuilder().WithScheme(d.api.Scheme()).WithStatusSubresource(e, op).WithObjects(e, op, tokenKey).WithObjects(caSecrets(t)...).Build()
 
 	sent := map[string]string{}
 	record := func(key string, object any) {

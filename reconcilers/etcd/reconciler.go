@@ -69,6 +69,8 @@ func (f *features) steps() []step {
 		{"add finalizer", f.addFinalizer},                             // No member may exist without it.
 		{"adopt orphans", f.adoption.AdoptOrphans},                    // They have the defaults of the earlier Etcd.
 		{"record defaults", f.upgrade.RecordDefaults},                 // Joining a source may change the default release.
+		{"write Secrets", f.access.WriteSecrets},                      // Every connection and every pod needs them.
+		{"verify options", f.rollout.VerifyOptions},                   // Every pod template depends on the result.
 		{"read CAs", f.observe.ReadTrustedCAs},                        // Every pod template includes them.
 		{"record source", f.membership.RecordSource},                  // A join changes what counts as a scale-out.
 		{"record scale operation", f.membership.RecordScaleOperation}, // Admission must see it before anything is done.
@@ -97,6 +99,7 @@ func (f *features) steps() []step {
 		{"replace terminating", f.membership.ReplaceTerminating},  // The PDB must count the member that leaves.
 		{"free nodes", f.workload.FreeNodesForVoters},             // Sync then removes the preempted ordinals.
 		{"delete unbound PVCs", f.storage.DeleteStaleUnboundPVCs}, // Timestamps cannot tell them from a new StatefulSet's.
+		{"sync authentication", f.access.SyncAuthentication},      // A new or restored cluster is open until then.
 		{"sync", f.workload.Sync},                                 // It respects all holds above.
 
 		// Repair, then update, then maintain. These steps need the current StatefulSet.

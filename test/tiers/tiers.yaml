@@ -24,8 +24,12 @@ packages:
       - TestANodeLosesPower
       - TestAnEtcdBeginsWithASnapshot
       - TestUninstallAndInstallAgain
-    minutes: 21
+    minutes: 23
     alone:
+      TestHighUserIDs: 4
+      TestMigrationFromBitnami: 6
+      TestPasswordAndCAAreRotated: 10
+      TestSecuredEtcdIsUpgradedScaledRestoredAndRecovered: 10
       TestRandomCommands: 12
       TestRandomCommandsWithoutProtection: 5
       TestHelmInstallsTheSame: 5

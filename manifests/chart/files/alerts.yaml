@@ -107,6 +107,20 @@ groups:
     annotations:
       summary: The etcd of TalosCluster {{ $labels.namespace }}/{{ $labels.taloscluster }} has raised an alarm and is rejecting writes.
       runbook: Check the Ready condition of the TalosCluster. It names the alarm, and says how to clear it.
+  - alert: QuorateSlowDisk
+    expr: histogram_quantile(0.99, sum by (namespace, etcd, pod, le) (rate(etcd_disk_wal_fsync_duration_seconds_bucket{etcd!=""}[5m]))) > 0.25
+    for: 10m
+    labels: {severity: warning}
+    annotations:
+      summary: Member {{ $labels.namespace }}/{{ $labels.pod }} needs {{ $value | humanizeDuration }} for the slowest 1% of its log writes.
+      runbook: Move the Etcd to a faster StorageClass, or move other disk load off the node. Until then, raising heartbeat-interval and election-timeout in spec.etcd.options avoids elections.
+  - alert: QuorateFrequentElections
+    expr: max by (namespace, etcd) (increase(etcd_server_leader_changes_seen_total{etcd!=""}[15m])) > 4
+    for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: Etcd {{ $labels.namespace }}/{{ $labels.etcd }} has changed its leader more than four times in 15 minutes.
+      runbook: Check the members' disk latency, their CPU limits and the network between their nodes. If the latency is expected, raise heartbeat-interval and election-timeout in spec.etcd.options.
   - alert: QuorateManagerDown
     expr: absent(quorate_rule_drift)
     for: 5m

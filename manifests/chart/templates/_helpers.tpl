@@ -58,8 +58,12 @@ spec:
   {{- end }}
   securityContext:
     runAsNonRoot: true
-    runAsUser: 65532
-    runAsGroup: 65532
+    {{- $ids := .Values.securityContext | default dict }}
+    {{- if not $ids.assignedByPlatform }}
+    {{- $user := $ids.runAsUser | default 65532 | int64 }}
+    runAsUser: {{ $user }}
+    runAsGroup: {{ dig "runAsGroup" $user $ids | int64 }}
+    {{- end }}
     seccompProfile:
       type: RuntimeDefault
   topologySpreadConstraints:

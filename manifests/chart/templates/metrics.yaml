@@ -40,6 +40,36 @@ spec:
     # Keep the metrics' namespace label, which is the Etcd's namespace, not the manager's.
     honorLabels: true
 {{- end }}
+{{- if .Values.metrics.podMonitor }}
+---
+apiVersion: monitoring.coreos.com/v1
+kind: PodMonitor
+metadata:
+  name: quorate-etcd
+  namespace: {{ .Release.Namespace }}
+  labels:
+    app.kubernetes.io/name: quorate
+    {{- with .Values.metrics.serviceMonitorLabels }}
+    {{- toYaml . | nindent 4 }}
+    {{- end }}
+spec:
+  namespaceSelector:
+    {{- with .Values.watchNamespaces }}
+    matchNames: {{ toJson . }}
+    {{- else }}
+    any: true
+    {{- end }}
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: etcd
+      app.kubernetes.io/managed-by: quorate
+  podMetricsEndpoints:
+  - port: metrics
+    # The alerts and the dashboard tell these members from other etcds by this label.
+    relabelings:
+    - sourceLabels: [__meta_kubernetes_pod_label_app_kubernetes_io_instance]
+      targetLabel: etcd
+{{- end }}
 {{- if .Values.metrics.alerts }}
 ---
 apiVersion: monitoring.coreos.com/v1

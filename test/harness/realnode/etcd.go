@@ -29,6 +29,10 @@ type Etcd struct {
 	Cluster         *Cluster
 	Namespace, Name string
 	TLS             *tls.Config // nil for plain HTTP
+	// Password is that of root, if authentication is enabled.
+	Password string
+	// Reload, if it is set, gives a Writer the current credentials after a failure, and for its Check.
+	Reload func(context.Context) (Etcd, error)
 	// WritesEvery is the pace of a Writer; 0 is a hundred writes a second.
 	WritesEvery time.Duration
 
@@ -93,7 +97,12 @@ func (e Etcd) Connect(ctx context.Context) (*clientv3.Client, error) {
 	dial := func(ctx context.Context, _ string) (net.Conn, error) { // this machine does not know the Service's name
 		return e.Cluster.Dial(ctx, net.JoinHostPort(service.Spec.ClusterIP, port))
 	}
+	user := ""
+	if e.Password != "" {
+		user = "root"
+	}
 	c, err := clientv3.New(clientv3.Config{
+		Username: user, Password: e.Password, DialTimeout: e.loginTimeout(), MaxCallSendMsgSize: 16 << 20,
 		Endpoints: []string{net.JoinHostPort(e.Name+"."+e.Namespace+".svc", port)}, TLS: e.TLS, Logger: zap.NewNop(),
 		DialOptions: []grpc.DialOption{grpc.WithContextDialer(dial)},
 	})
@@ -101,6 +110,14 @@ func (e Etcd) Connect(ctx context.Context) (*clientv3.Client, error) {
 		return nil, fmt.Errorf("connect to %s: %w", e.Name, err)
 	}
 	return c, nil
+}
+
+// loginTimeout is 0 without a password, because a client then connects lazily.
+func (e Etcd) loginTimeout() time.Duration {
+	if e.Password == "" {
+		return 0
+	}
+	return putTimeout
 }
 
 // DestroyVolumes cuts the power of some members' nodes, erases their volumes, and turns the nodes on again.

@@ -66,9 +66,31 @@ func (w *Writer) run(ctx context.Context) {
 			w.acked.Add(1)
 		} else {
 			w.last.Store(err.Error())
+			w.reconnect(ctx)
 		}
 		stop()
 	}
+}
+
+// reconnect keeps the old client unless there are credentials to reload, and they work.
+func (w *Writer) reconnect(ctx context.Context) {
+	if w.Etcd.Reload == nil {
+		return
+	}
+	if c, err := w.connect(ctx); err == nil {
+		_ = w.client.Close() // Its last call has failed.
+		w.client = c
+	}
+}
+
+func (w *Writer) connect(ctx context.Context) (_ *clientv3.Client, err error) {
+	e := w.Etcd
+	if e.Reload != nil {
+		if e, err = e.Reload(ctx); err != nil {
+			return nil, err
+		}
+	}
+	return e.Connect(ctx)
 }
 
 // Acknowledged is how many keys are written by now.
@@ -93,7 +115,7 @@ func (w *Writer) Stop() error {
 // Check wants every acknowledged key to be there. It connects anew, so that it may come after
 // anything that happened to the Etcd.
 func (w *Writer) Check(ctx context.Context) error {
-	c, err := w.Etcd.Connect(ctx)
+	c, err := w.connect(ctx)
 	if err != nil {
 		return err
 	}

@@ -54,7 +54,7 @@ func TestSamples(t *testing.T) {
 	ns := namespace(t)
 	files, err := filepath.Glob(filepath.Join(shared.Root, "manifests", "samples", "*.yaml"))
 	must(t, err)
-	order := []string{"etcd.yaml", "etcdbackup.yaml", "etcdoperation.yaml", "etcd-bootstrap.yaml", "taloscluster.yaml", "talosmachine.yaml", "talosetcdbackup.yaml", "talosoperation.yaml"}
+	order := []string{"etcd-production.yaml", "etcd.yaml", "etcdbackup.yaml", "etcdoperation.yaml", "etcd-bootstrap.yaml", "taloscluster.yaml", "talosmachine.yaml", "talosetcdbackup.yaml", "talosoperation.yaml"}
 	for _, file := range files {
 		if filepath.Base(file) == "etcd-tls.yaml" {
 			continue // it has kinds of cert-manager, which is not here
@@ -68,7 +68,12 @@ func TestSamples(t *testing.T) {
 		must(t, err)
 		// A restore takes the verb override, which administrators have.
 		r := tryKubectl(t, world.Admin, ns, string(manifest), "apply", "-f", "-")
-		if r.Code != 0 || strings.Contains(r.Stderr, "Warning") {
+		// The first sample is for production. The other Etcds are minimal, and are warned that they have no TLS.
+		unexpected := strings.Count(r.Stderr, "Warning")
+		if name != order[0] {
+			unexpected -= strings.Count(r.Stderr, "(no-tls)")
+		}
+		if r.Code != 0 || unexpected > 0 {
 			t.Errorf("%s: exit code %d: %s", name, r.Code, r.Stderr)
 		}
 	}

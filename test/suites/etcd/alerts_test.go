@@ -102,7 +102,9 @@ func TestAlertsFireAndGoQuiet(t *testing.T) {
 	}
 	must(t, json.Unmarshal(p.chartFile("dashboard.json"), &dashboard))
 	for _, panel := range dashboard.Panels {
-		s.finds(strings.ReplaceAll(panel.Targets[0].Expr, "$namespace", p.ns), 1)
+		if query := panel.Targets[0].Expr; !strings.Contains(query, "(etcd_") { // The suite realnodes checks etcd's own metrics.
+			s.finds(strings.ReplaceAll(query, "$namespace", p.ns), 1)
+		}
 	}
 	s.fires()
 
@@ -150,7 +152,7 @@ func TestAlertsFireAndGoQuiet(t *testing.T) {
 	if out, err := exec.CommandContext(t.Context(), filepath.Join(filepath.Dir(binary), "promtool"), "test", "rules", "testdata/alerts.yaml").CombinedOutput(); err != nil {
 		t.Errorf("promtool: %v\n%s", err, out)
 	}
-	for _, name := range []string{"BackupLate", "TalosNoQuorum", "TalosAlarm", "SnapshotsUnverified", "SnapshotsVanished", "RestoreMarkerUnverified"} {
+	for _, name := range []string{"BackupLate", "TalosNoQuorum", "TalosAlarm", "SnapshotsUnverified", "SnapshotsVanished", "RestoreMarkerUnverified", "SlowDisk", "FrequentElections"} {
 		s.fired[name] = true
 	}
 	if all := bytes.Count(s.rules, []byte("- alert:")); len(s.fired) != all {

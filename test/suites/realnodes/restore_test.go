@@ -8,8 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"filippo.io/age"
-
 	"github.com/quorate/quorate/test/harness/cluster"
 	"github.com/quorate/quorate/test/harness/realnode"
 )
@@ -20,12 +18,8 @@ const store = realnode.StoreFields
 // backUp starts an object store, and returns the name of a snapshot of orders in it.
 func backUp(t *testing.T) string {
 	t.Helper()
-	identity, err := age.GenerateX25519Identity()
-	must(t, err)
-	t.Cleanup(func() {
-		kubectlLater(t, "delete", "--ignore-not-found", "etcdbackup/weekly", "pod/store", "service/store", "secret/vault")
-	})
-	must(t, shared.StartStore(t.Context(), identity.String()))
+	startStore(t)
+	t.Cleanup(func() { kubectlLater(t, "delete", "--ignore-not-found", "etcdbackup/weekly") })
 	kubectlInput(t, `apiVersion: quorate.dev/v1alpha1
 kind: EtcdBackup
 metadata: {name: weekly, annotations: {quorate.dev/backup-requested: first}}

@@ -8,7 +8,7 @@
   verbs: [get, list, watch, create, patch]
 - apiGroups: [policy]
   resources: [poddisruptionbudgets]
-  verbs: [get, list, watch, create, patch]
+  verbs: [get, list, watch, create, patch, delete]
 # Restart pods one at a time, and delete the PVCs of removed members. A restore creates the
 # first member's PVC and a pod that fills it.
 - apiGroups: [""]

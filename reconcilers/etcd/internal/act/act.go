@@ -17,6 +17,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	networkingv1 "k8s.io/api/networking/v1"
+	policyv1 "k8s.io/api/policy/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -110,6 +111,11 @@ func (a *Actor) DeleteHelperPod(ctx context.Context, pod *corev1.Pod) error {
 // DeleteNetworkPolicy needs no Action, because it stops no member and loses no data.
 func (a *Actor) DeleteNetworkPolicy(ctx context.Context, policy *networkingv1.NetworkPolicy) error {
 	return a.delete(ctx, policy)
+}
+
+// DeletePDB needs no Action, because it stops no member itself.
+func (a *Actor) DeletePDB(ctx context.Context, pdb *policyv1.PodDisruptionBudget) error {
+	return a.delete(ctx, pdb)
 }
 
 // OrphanStatefulSet deletes the StatefulSet, unless IsBlocked. That needs no Action, because the pods

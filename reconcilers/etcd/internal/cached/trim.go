@@ -57,7 +57,10 @@ func Trim(in any) (any, error) {
 			return &corev1.PersistentVolumeClaim{ObjectMeta: marked(identity(o))}, nil
 		}
 	case *v1alpha1.Etcd:
-		o.Spec.Pod, o.Spec.NetworkPolicy = nil, nil
+		o.Spec.Pod, o.Spec.NetworkPolicy, o.Spec.Service, o.Spec.Storage.PVCMetadata = nil, nil, nil, nil
+		if o.Status.Options.Verified = nil; o.Spec.Etcd != nil {
+			o.Spec.Etcd.Options = nil
+		}
 		trimMetadata(o)
 	case metav1.Object: // The CRDs limit the spec and the status of Quorate's other kinds.
 		trimMetadata(o)

@@ -23,7 +23,7 @@ const DefaultRelease = "3.6.16"
 
 // Params returns the inputs of the pod template. It reports a requested release that the cluster cannot run.
 func Params(s *state.Observed, out *state.Outcome) render.Params {
-	p := render.Params{Names: s.Names, AgentImage: s.AgentImage, Quota: Quota(s), TrustedCAs: s.TrustedCAs}
+	p := render.Params{Names: s.Names, AgentImage: s.AgentImage, Quota: Quota(s), TrustedCAs: s.TrustedCAs, Options: options(s)}
 	p.EtcdImage, p.Release = RequestedImage(s)
 	image, release := render.EtcdImageOf(s.Set), render.ReleaseOf(s.Set)
 	if image == "" {
@@ -45,6 +45,15 @@ func Params(s *state.Observed, out *state.Outcome) render.Params {
 	}
 	p.EtcdImage, p.Release = image, release
 	return p
+}
+
+// options returns the spec's options, or the last verified ones if those of the spec do not work.
+func options(s *state.Observed) render.Options {
+	wanted, status := render.Options(s.Names.Settings().Options), s.Etcd.Status.Options
+	if wanted.Check() != nil || status.Rejected != "" && status.Rejected == wanted.Hash() {
+		return status.Verified
+	}
+	return wanted
 }
 
 // RequestedImage returns the etcd image that the spec asks for, and its release if that is known.
@@ -97,6 +106,12 @@ func Quota(s *state.Observed) int64 {
 		return min(guard.QuotaFor(size), max(size/2, guard.FittingQuota(size)))
 	}
 	return guard.FittingQuota(size)
+}
+
+// WantsPDB reports whether the spec asks for a PodDisruptionBudget at the cluster's current size.
+func WantsPDB(s *state.Observed) bool {
+	mode := s.Etcd.Spec.PodDisruptionBudget
+	return mode != v1alpha1.BudgetDisabled && (mode != v1alpha1.BudgetUnlessSingleMember || max(s.Recorded().Size(), s.Replicas()) > 1)
 }
 
 // PDB keeps a quorum of the requested size available.

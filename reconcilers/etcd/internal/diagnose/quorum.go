@@ -6,12 +6,12 @@ import (
 	"fmt"
 	"strings"
 
-	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
-
+	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/internal/conditions"
 	"github.com/quorate/quorate/internal/dial"
 	etcdclient "github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/login"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
 )
@@ -25,8 +25,7 @@ func NoMemberList(s *state.Observed) string {
 	var summary, cause string
 	switch {
 	case IsAccessDenied(s):
-		return "etcd's authentication is enabled, and it denies Quorate access. Set spec.etcd.clientTLS with a client certificate " +
-			"whose common name is an etcd user with the role root, or disable authentication."
+		return AccessDenied(s)
 	case !s.HasFormed() && len(remedies) > 0:
 		summary = "The cluster cannot form."
 	case !s.HasFormed() && (!enough || c.starting):
@@ -51,7 +50,16 @@ func NoMemberList(s *state.Observed) string {
 
 // IsAccessDenied reports whether a member has answered the request for the member list with a refusal.
 func IsAccessDenied(s *state.Observed) bool {
-	return errors.Is(s.ViewErr, rpctypes.ErrUserEmpty) || errors.Is(s.ViewErr, rpctypes.ErrPermissionDenied)
+	return login.IsDenied(s.ViewErr)
+}
+
+// AccessDenied says what to set when etcd's authentication rejects the controller.
+func AccessDenied(s *state.Observed) string {
+	if auth := s.Names.Settings().Auth; auth != nil {
+		return fmt.Sprintf("etcd rejects the root password in Secret %s. Store the password that root has now under the key %s.", auth.RootPasswordSecretRef.Name, v1alpha1.KeyRootPassword)
+	}
+	return "etcd's authentication is enabled, and it denies Quorate access. Set spec.etcd.auth.rootPasswordSecretRef, or set spec.etcd.clientTLS " +
+		"with a client certificate whose common name is an etcd user with the role root."
 }
 
 // voterCount counts the voters by the state of their pods.

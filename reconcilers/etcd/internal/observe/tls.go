@@ -54,7 +54,8 @@ func (o *Observer) ReadTrustedCAs(ctx context.Context) error {
 // maxNamedCAs is how many CAs of one bundle are listed by name.
 const maxNamedCAs = 5
 
-func caName(cert *x509.Certificate) string {
+// CAName is how status.trusted lists a CA.
+func CAName(cert *x509.Certificate) string {
 	return fmt.Sprintf("%.64s (%.4x)", cert.Subject.CommonName, sha256.Sum256(cert.Raw))
 }
 
@@ -63,7 +64,7 @@ func caNames(bundle []byte) string {
 	var names []string
 	for block, rest := pem.Decode(bundle); block != nil; block, rest = pem.Decode(rest) {
 		if cert, err := x509.ParseCertificate(block.Bytes); err == nil {
-			names = append(names, caName(cert))
+			names = append(names, CAName(cert))
 		}
 	}
 	slices.Sort(names)
@@ -125,7 +126,7 @@ func (o *Observer) ReadCertificates(ctx context.Context) {
 		chain := diagnose.Chain(s, config)
 		s.Certificates = append(s.Certificates, state.Certificate{Secret: ref, Chain: chain})
 		if ref == render.PeerSecret(s.Names) {
-			s.PeerCA = caName(chain[len(chain)-1])
+			s.PeerCA = CAName(chain[len(chain)-1])
 		}
 	}
 	check(render.ServerSecret(s.Names), diagnose.ServerCertificate)

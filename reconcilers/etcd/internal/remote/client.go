@@ -5,10 +5,7 @@ package remote
 import (
 	"cmp"
 	"context"
-	"crypto/tls"
-	"crypto/x509"
 	"errors"
-	"fmt"
 	"io"
 	"net/http"
 	"net/netip"
@@ -55,10 +52,18 @@ type Comparer interface {
 	Hash(ctx context.Context, revision int64) (hash uint32, compacted int64, err error)
 }
 
+// Authenticator has the optional methods of a Conn without which spec.etcd.auth has no effect.
+type Authenticator interface {
+	CheckAuth(ctx context.Context, password string) (etcdclient.AuthState, error)
+	EnableAuth(ctx context.Context, password string) error
+	DisableAuth(context.Context) error
+}
+
 var (
-	_ Maintainer = (*etcdclient.Client)(nil)
-	_ Freezer    = (*etcdclient.Client)(nil)
-	_ Comparer   = (*etcdclient.Client)(nil)
+	_ Authenticator = (*etcdclient.Client)(nil)
+	_ Maintainer    = (*etcdclient.Client)(nil)
+	_ Freezer       = (*etcdclient.Client)(nil)
+	_ Comparer      = (*etcdclient.Client)(nil)
 )
 
 // Client calls the members of one Etcd, for one reconcile.
@@ -77,6 +82,9 @@ type Client struct {
 func (c *Client) Options(ctx context.Context, urls ...string) (o etcdclient.Options, err error) {
 	o = etcdclient.Options{Endpoints: urls, Hosts: podAddresses(c.State), ClusterVersion: true, Locate: c.locator(ctx)}
 	if o.TLS, err = c.clientTLS(ctx); err != nil {
+		return o, err
+	}
+	if o.Login, err = c.Credentials(ctx); err != nil {
 		return o, err
 	}
 	o.ClusterID, err = etcdclient.ParseID(c.State.Etcd.Status.ClusterID)
@@ -125,6 +133,11 @@ func (c *Client) SetFrozen(ctx context.Context, frozen bool) error {
 	})
 }
 
+// Authenticate makes calls about etcd's authentication at a voter.
+func (c *Client) Authenticate(ctx context.Context, call func(Authenticator) error) error {
+	return callOptional(ctx, c, c.State.VoterURLs(), call)
+}
+
 // callOptional returns errors.ErrUnsupported if the connection lacks the methods.
 func callOptional[Methods any](ctx context.Context, c *Client, urls []string, call func(Methods) error) error {
 	conn, err := c.connect(ctx, urls)
@@ -171,59 +184,4 @@ func (c *Client) Lock(ctx context.Context) (unlock func() error, err error) {
 		defer Close(conn)
 		return release()
 	}, nil
-}
-
-// ErrTLS marks a TLS Secret that cannot be used.
-var ErrTLS = errors.New("TLS Secret is unusable")
-
-// clientTLS reads the client certificate for each connection, because Secrets are renewed. It returns
-// nil for plain HTTP. After TLS is switched off, members use it until they are restarted.
-func (c *Client) clientTLS(ctx context.Context) (*tls.Config, error) {
-	if c.State.Names.Settings().ClientTLS != nil {
-		return c.ReadTLS(ctx, render.ClientSecret(c.State.Names))
-	}
-	for i := range c.State.Pods {
-		if secret := render.ClientSecretOf(&c.State.Pods[i]); secret.Name != "" {
-			return c.ReadTLS(ctx, secret)
-		}
-	}
-	return nil, nil
-}
-
-// Secret returns a Secret of the Etcd's namespace, which is empty on error. The manager does not
-// cache Secrets, so each one is read from the API server once in a reconcile.
-func (c *Client) Secret(ctx context.Context, name string) (*corev1.Secret, error) {
-	if known, ok := c.secrets.Load(name); ok {
-		return known.(*corev1.Secret), nil
-	}
-	secret := &corev1.Secret{}
-	err := c.Live.Get(ctx, c.State.Names.Key(name), secret)
-	if err == nil {
-		c.secrets.Store(name, secret)
-	}
-	return secret, err
-}
-
-// ReadTLS reads a certificate, its key and its CAs. Every error wraps ErrTLS.
-func (c *Client) ReadTLS(ctx context.Context, ref render.TLSSecret) (*tls.Config, error) {
-	secret, err := c.Secret(ctx, ref.Name)
-	if err != nil {
-		return nil, fmt.Errorf("%w: %s: %w", ErrTLS, ref.Field, err)
-	}
-	ca, name := secret, ref.Name
-	if ref.CA != "" && secret.Data != nil {
-		name += " with the ca.crt of Secret " + ref.CA
-		if ca, err = c.Secret(ctx, ref.CA); err != nil {
-			return nil, fmt.Errorf("%w: caSecretRef for %s: %w", ErrTLS, ref.Field, err)
-		}
-	}
-	pair, err := tls.X509KeyPair(secret.Data[corev1.TLSCertKey], secret.Data[corev1.TLSPrivateKeyKey])
-	if err != nil {
-		return nil, fmt.Errorf("%w: %s: Secret %s: tls.crt and tls.key: %w", ErrTLS, ref.Field, name, err)
-	}
-	roots := x509.NewCertPool()
-	if !roots.AppendCertsFromPEM(ca.Data[corev1.ServiceAccountRootCAKey]) {
-		return nil, fmt.Errorf("%w: %s: Secret %s: ca.crt contains no certificate", ErrTLS, ref.Field, name)
-	}
-	return &tls.Config{Certificates: []tls.Certificate{pair}, RootCAs: roots, MinVersion: tls.VersionTLS12}, nil
 }

@@ -68,7 +68,12 @@ func etcdOptions(n Names, quota int64) map[string]any {
 		options["auto-compaction-mode"], options["auto-compaction-retention"] = strings.ToLower(a.Mode), a.Retention
 	}
 	if n.Settings().ClientTLS != nil {
-		options["client-transport-security"] = transportSecurity(clientTLSDir)
+		security := transportSecurity(clientTLSDir)
+		if n.Settings().ClientCertificates == v1alpha1.ClientCertificatesIgnored {
+			delete(security, "client-cert-auth")
+			delete(security, "trusted-ca-file") // It alone makes etcd require certificates.
+		}
+		options["client-transport-security"] = security
 	}
 	if n.Settings().PeerTLS != nil {
 		options["peer-transport-security"] = transportSecurity(peerTLSDir)

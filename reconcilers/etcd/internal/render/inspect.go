@@ -88,3 +88,8 @@ func RequiresOwnNode(pod *corev1.Pod) bool {
 		return term.LabelSelector != nil && term.LabelSelector.MatchLabels[LabelManagedBy] == ManagedBy
 	})
 }
+
+// CanLogIn reports whether a pod was created with spec.etcd.auth.
+func CanLogIn(pod *corev1.Pod) bool {
+	return slices.ContainsFunc(pod.Spec.Volumes, func(v corev1.Volume) bool { return v.Name == loginVolume })
+}

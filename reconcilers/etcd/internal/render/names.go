@@ -90,10 +90,30 @@ func (n Names) Ordinal(member string) (ordinal int, own bool) {
 	return 0, false
 }
 
-// Settings returns spec.etcd, or an empty one. The version has no leading v.
+// The Secrets that the controller writes. ClientsSecret is for applications.
+func (n Names) TokenKeySecret() string { return n.Etcd.Name + "-quorate-token-key" }
+func (n Names) ClientCASecret() string { return n.Etcd.Name + "-quorate-client-ca" }
+func (n Names) PeerCASecret() string   { return n.Etcd.Name + "-quorate-peer-ca" }
+func (n Names) ClientsSecret() string  { return n.Etcd.Name + "-client-tls" }
+
+// HasManagedPeerTLS reports whether the controller issues the peer certificate.
+func (n Names) HasManagedPeerTLS() bool {
+	e := n.Etcd.Spec.Etcd
+	return e != nil && e.TLS != nil && e.PeerTLS == nil && ptr.Deref(e.TLS.Peers, true)
+}
+
+// Settings returns spec.etcd, or an empty one. The version has no leading v. With spec.etcd.tls,
+// clientTLS and peerTLS name the Secrets that the controller writes.
 func (n Names) Settings() v1alpha1.EtcdConfig {
 	settings := ptr.Deref(n.Etcd.Spec.Etcd, v1alpha1.EtcdConfig{})
 	settings.Version = strings.TrimPrefix(settings.Version, "v")
+	own := func(role string) v1alpha1.LocalRef { return v1alpha1.LocalRef{Name: n.Etcd.Name + "-quorate-" + role} }
+	if settings.TLS != nil {
+		settings.ClientTLS = &v1alpha1.ClientTLS{ServerSecretRef: own("server"), ClientSecretRef: own("root")}
+	}
+	if n.HasManagedPeerTLS() {
+		settings.PeerTLS = &v1alpha1.PeerTLS{SecretRef: own("peer")}
+	}
 	return settings
 }
 

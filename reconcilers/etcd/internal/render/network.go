@@ -7,6 +7,8 @@ import (
 	networkingv1 "k8s.io/api/networking/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
+
+	"github.com/quorate/quorate/api/v1alpha1"
 )
 
 // NetworkPolicy admits the members to all ports, the manager to the client and agent ports, and the
@@ -20,15 +22,19 @@ func NetworkPolicy(n Names, managerNamespace string) *networkingv1.NetworkPolicy
 			Ports: []networkingv1.NetworkPolicyPort{{Port: &clientPort}, {Port: &agentPort}},
 		})
 	}
-	for _, c := range n.Etcd.Spec.NetworkPolicy.Clients {
-		labels := map[string]string{}
-		for key, value := range c.PodLabels {
-			labels[key] = string(value)
+	admit := func(clients []v1alpha1.NetworkClient, port intstr.IntOrString) {
+		for _, c := range clients {
+			labels := map[string]string{}
+			for key, value := range c.PodLabels {
+				labels[key] = string(value)
+			}
+			rules = append(rules, networkingv1.NetworkPolicyIngressRule{
+				From: podsIn(cmp.Or(c.Namespace, n.Etcd.Namespace), labels), Ports: []networkingv1.NetworkPolicyPort{{Port: &port}},
+			})
 		}
-		rules = append(rules, networkingv1.NetworkPolicyIngressRule{
-			From: podsIn(cmp.Or(c.Namespace, n.Etcd.Namespace), labels), Ports: []networkingv1.NetworkPolicyPort{{Port: &clientPort}},
-		})
 	}
+	admit(n.Etcd.Spec.NetworkPolicy.Clients, clientPort)
+	admit(n.Etcd.Spec.NetworkPolicy.MetricsClients, intstr.FromString(metricsPortName))
 	return &networkingv1.NetworkPolicy{
 		TypeMeta:   metav1.TypeMeta{APIVersion: "networking.k8s.io/v1", Kind: "NetworkPolicy"},
 		ObjectMeta: n.Meta(n.NetworkPolicy()),

@@ -1,6 +1,8 @@
 package render
 
 import (
+	"strings"
+
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
@@ -48,7 +50,7 @@ func VolumeSize(e *v1alpha1.Etcd) resource.Quantity {
 }
 
 func pvcTemplate(n Names) corev1.PersistentVolumeClaim {
-	return corev1.PersistentVolumeClaim{
+	pvc := corev1.PersistentVolumeClaim{
 		TypeMeta:   metav1.TypeMeta{APIVersion: "v1", Kind: "PersistentVolumeClaim"},
 		ObjectMeta: metav1.ObjectMeta{Name: DataVolume, Labels: n.Labels()},
 		Spec: corev1.PersistentVolumeClaimSpec{
@@ -56,6 +58,23 @@ func pvcTemplate(n Names) corev1.PersistentVolumeClaim {
 			StorageClassName: n.Etcd.Spec.Storage.Class,
 			Resources:        corev1.VolumeResourceRequirements{Requests: corev1.ResourceList{corev1.ResourceStorage: VolumeSize(n.Etcd)}},
 		},
+	}
+	AddMetadata(&pvc.ObjectMeta, n, ptr.Deref(n.Etcd.Spec.Storage.PVCMetadata, v1alpha1.ExtraMetadata{}))
+	return pvc
+}
+
+// AddMetadata adds labels and annotations from the spec. The controller's own labels take precedence, and
+// its annotations cannot be set: one of them would turn off the object's protection.
+func AddMetadata(to *metav1.ObjectMeta, n Names, extra v1alpha1.ExtraMetadata) {
+	for key, value := range extra.Labels {
+		if _, own := n.Labels()[key]; !own {
+			metav1.SetMetaDataLabel(to, key, string(value))
+		}
+	}
+	for key, value := range extra.Annotations {
+		if !strings.HasPrefix(key, v1alpha1.Group+"/") {
+			metav1.SetMetaDataAnnotation(to, key, string(value))
+		}
 	}
 }
 
@@ -76,7 +95,12 @@ func PeerService(n Names) *corev1.Service {
 
 // ClientService leads to the ready members, which are those that serve linearizable reads.
 func ClientService(n Names) *corev1.Service {
-	return service(n, n.ClientService(), clientPortName, n.clientPort())
+	s := service(n, n.ClientService(), clientPortName, n.clientPort())
+	if settings := n.Etcd.Spec.Service; settings != nil {
+		AddMetadata(&s.ObjectMeta, n, settings.ExtraMetadata)
+		s.Spec.Type, s.Spec.LoadBalancerSourceRanges = corev1.ServiceType(settings.Type), settings.LoadBalancerSourceRanges
+	}
+	return s
 }
 
 func service(n Names, name, port string, number int32) *corev1.Service {

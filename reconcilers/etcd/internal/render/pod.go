@@ -1,6 +1,7 @@
 package render
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
@@ -34,6 +35,8 @@ const (
 	// OptionsAnnotation has a hash of etcd's options. The number of replicas is not one of
 	// them, so scaling restarts no pod.
 	OptionsAnnotation = "quorate.dev/options"
+	// SpecOptionsAnnotation has the Hash of the options from spec.etcd.options that a pod runs with.
+	SpecOptionsAnnotation = "quorate.dev/spec-options"
 	// TrustAnnotation names the CAs that the members trust. etcd reloads certificates for each
 	// connection, but reads CAs only when it starts.
 	TrustAnnotation = "quorate.dev/trusted"
@@ -47,8 +50,11 @@ const (
 const CanaryAnnotation = "quorate.dev/tries"
 
 const (
-	clientPortName = "client"
-	peerPortName   = "peer"
+	clientPortName  = "client"
+	peerPortName    = "peer"
+	metricsPortName = "metrics"
+
+	defaultUser int64 = 65532
 
 	defaultGracePeriod = 30
 	// preStopSeconds is how long etcd keeps serving in a deleted pod. Without that delay, a client
@@ -65,6 +71,8 @@ type Params struct {
 	Quota   int64
 	// TrustedCAs is the value of TrustAnnotation.
 	TrustedCAs string
+	// Options have passed Options.Check.
+	Options Options
 }
 
 // TemplateHash changes when a new manager renders pods differently, even with the same images. Such
@@ -97,22 +105,34 @@ func podTemplate(p Params) corev1.PodTemplateSpec {
 			ServiceAccountName:           p.serviceAccount(),
 			AutomountServiceAccountToken: new(false),
 			EnableServiceLinks:           new(false),
-			SecurityContext: &corev1.PodSecurityContext{
-				RunAsNonRoot: new(true), RunAsUser: new(int64(65532)), RunAsGroup: new(int64(65532)), FSGroup: new(int64(65532)),
-				FSGroupChangePolicy: new(corev1.FSGroupChangeOnRootMismatch),
-				SeccompProfile:      &corev1.SeccompProfile{Type: corev1.SeccompProfileTypeRuntimeDefault},
-			},
-			InitContainers: []corev1.Container{prepareContainer(p), guardContainer(p)},
-			Containers:     []corev1.Container{etcdContainer(p)},
-			Volumes:        volumes(p.Names),
+			SecurityContext:              securityContext(p.podSettings()),
+			InitContainers:               []corev1.Container{prepareContainer(p), guardContainer(p)},
+			Containers:                   []corev1.Container{etcdContainer(p)},
+			Volumes:                      volumes(p.Names),
 		},
 	}
 	if p.TrustedCAs != "" {
 		t.Annotations[TrustAnnotation] = p.TrustedCAs
 	}
+	if len(p.Options) > 0 {
+		t.Annotations[SpecOptionsAnnotation] = p.Options.Hash()
+	}
 	addPodSettings(&t, p.Names)
 	addPlacement(&t.Spec, p.Names)
 	return t
+}
+
+func securityContext(s v1alpha1.PodSettings) *corev1.PodSecurityContext {
+	ids := ptr.Deref(s.SecurityContext, v1alpha1.SecurityContext{})
+	if !ids.AssignedByPlatform {
+		user := cmp.Or(ids.RunAsUser, new(defaultUser))
+		ids.RunAsUser, ids.RunAsGroup, ids.FSGroup = user, cmp.Or(ids.RunAsGroup, user), cmp.Or(ids.FSGroup, user)
+	}
+	return &corev1.PodSecurityContext{
+		RunAsNonRoot: new(true), RunAsUser: ids.RunAsUser, RunAsGroup: ids.RunAsGroup, FSGroup: ids.FSGroup,
+		FSGroupChangePolicy: new(corev1.FSGroupChangeOnRootMismatch),
+		SeccompProfile:      &corev1.SeccompProfile{Type: corev1.SeccompProfileTypeRuntimeDefault},
+	}
 }
 
 func container(name, image string, command ...string) corev1.Container {
@@ -132,6 +152,12 @@ func container(name, image string, command ...string) corev1.Container {
 func agentContainer(p Params, name, verb, flag string) corev1.Container {
 	out := container(name, p.AgentImage, "/quorate-guard", verb, "--config="+configDir+"/"+ConfigKey, "--etcd-config="+etcdConfigFile, flag)
 	out.VolumeMounts, out.Resources = mounts(p.Names, true), agentResources(p.podSettings())
+	if options := podOptions(p); len(options) > 0 {
+		out.Env = append(out.Env, corev1.EnvVar{Name: agent.OptionsVariable, Value: string(mustJSON(options))})
+	}
+	if p.Settings().Auth != nil {
+		out.Env = append(out.Env, corev1.EnvVar{Name: agent.LoginVariable, Value: loginDir})
+	}
 	return out
 }
 
@@ -165,6 +191,9 @@ func etcdContainer(p Params) corev1.Container {
 	out := container(EtcdContainer, p.EtcdImage, "etcd", "--config-file="+etcdConfigFile)
 	out.VolumeMounts, out.Resources = mounts(p.Names, false), etcdResources(p.podSettings())
 	out.Ports = []corev1.ContainerPort{{Name: clientPortName, ContainerPort: p.clientPort()}, {Name: peerPortName, ContainerPort: p.peerPort()}}
+	if port := p.Settings().MetricsPort; port != 0 {
+		out.Ports = append(out.Ports, corev1.ContainerPort{Name: metricsPortName, ContainerPort: port})
+	}
 	return out
 }
 
@@ -200,26 +229,4 @@ func addPodSettings(t *corev1.PodTemplateSpec, n Names) {
 	if delay := min(preStopSeconds, *t.Spec.TerminationGracePeriodSeconds/2); delay > 0 {
 		t.Spec.Containers[0].Lifecycle = &corev1.Lifecycle{PreStop: &corev1.LifecycleHandler{Sleep: &corev1.SleepAction{Seconds: delay}}}
 	}
-}
-
-// addPlacement keeps members on separate nodes, and spreads them over zones if the spec asks for
-// that. Zones are only a preference: a Pending member would be worse than two in one zone.
-func addPlacement(spec *corev1.PodSpec, n Names) {
-	term := corev1.PodAffinityTerm{LabelSelector: n.Selector(), TopologyKey: corev1.LabelHostname}
-	apart := &corev1.PodAntiAffinity{RequiredDuringSchedulingIgnoredDuringExecution: []corev1.PodAffinityTerm{term}}
-	if PrefersAntiAffinity(n.Etcd) {
-		apart = &corev1.PodAntiAffinity{PreferredDuringSchedulingIgnoredDuringExecution: []corev1.WeightedPodAffinityTerm{{Weight: 100, PodAffinityTerm: term}}}
-	}
-	spec.Affinity = &corev1.Affinity{PodAntiAffinity: apart}
-	if n.podSettings().Spread == v1alpha1.SpreadZone {
-		spec.TopologySpreadConstraints = []corev1.TopologySpreadConstraint{{
-			MaxSkew: 1, TopologyKey: corev1.LabelTopologyZone, WhenUnsatisfiable: corev1.ScheduleAnyway, LabelSelector: n.Selector(),
-			NodeTaintsPolicy: new(corev1.NodeInclusionPolicyHonor), // Ignore zones that have only tainted nodes.
-		}}
-	}
-}
-
-// PrefersAntiAffinity reports whether the spec lets members share a node.
-func PrefersAntiAffinity(e *v1alpha1.Etcd) bool {
-	return e.Spec.Pod != nil && e.Spec.Pod.AntiAffinity == v1alpha1.AntiAffinityPreferred
 }

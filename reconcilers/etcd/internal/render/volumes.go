@@ -5,6 +5,7 @@ import (
 	"k8s.io/utils/ptr"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/login"
 )
 
 // DataVolume names the StatefulSet's PVC template.
@@ -14,6 +15,7 @@ const (
 	configVolume   = "config"
 	runVolume      = "run"
 	agentTLSVolume = "agent-tls"
+	loginVolume    = "login"
 
 	configDir      = "/etc/quorate"
 	identityDir    = "/etc/quorate-identity"
@@ -24,6 +26,8 @@ const (
 	clientTLSDir   = "/etc/etcd/client-tls"
 	agentTLSDir    = "/etc/etcd/agent-tls"
 	peerTLSDir     = "/etc/etcd/peer-tls"
+	loginDir       = "/etc/etcd/login"
+	tokenKeyDir    = "/etc/etcd/token-key" //nolint:gosec // It is a path.
 
 	secretMode int32 = 0o440
 )
@@ -68,9 +72,9 @@ func (s TLSSecret) source() corev1.VolumeSource {
 	}}}
 }
 
-// secretVolume is a TLS Secret, and which containers mount it.
+// secretVolume is a volume of Secrets, and which containers mount it.
 type secretVolume struct {
-	secret      TLSSecret
+	source      corev1.VolumeSource
 	name, dir   string
 	agent, etcd bool
 }
@@ -79,13 +83,31 @@ func secretVolumes(n Names) (out []secretVolume) {
 	if n.Settings().ClientTLS != nil {
 		out = append(out,
 			// The agent falls back to etcd's server certificate once the spec names no client certificate.
-			secretVolume{name: "client-tls", secret: ServerSecret(n), dir: clientTLSDir, agent: true, etcd: true},
-			secretVolume{name: agentTLSVolume, secret: ClientSecret(n), dir: agentTLSDir, agent: true})
+			secretVolume{name: "client-tls", source: ServerSecret(n).source(), dir: clientTLSDir, agent: true, etcd: true},
+			secretVolume{name: agentTLSVolume, source: ClientSecret(n).source(), dir: agentTLSDir, agent: true})
 	}
 	if n.Settings().PeerTLS != nil {
-		out = append(out, secretVolume{name: "peer-tls", secret: PeerSecret(n), dir: peerTLSDir, etcd: true})
+		out = append(out, secretVolume{name: "peer-tls", source: PeerSecret(n).source(), dir: peerTLSDir, etcd: true})
+	}
+	if auth := n.Settings().Auth; auth != nil {
+		key := projection(n.TokenKeySecret(), login.TokenKeyFile, login.TokenKeyFile)
+		password := projection(auth.RootPasswordSecretRef.Name, v1alpha1.KeyRootPassword, login.PasswordFile)
+		password.Secret.Optional = new(true) // A deleted or mistyped Secret must not keep members from starting.
+		out = append(out,
+			secretVolume{name: "token-key", source: projected(key), dir: tokenKeyDir, etcd: true},
+			secretVolume{name: loginVolume, source: projected(key, password), dir: loginDir, agent: true})
 	}
 	return out
+}
+
+func projection(secret, key, file string) corev1.VolumeProjection {
+	return corev1.VolumeProjection{Secret: &corev1.SecretProjection{
+		LocalObjectReference: corev1.LocalObjectReference{Name: secret}, Items: []corev1.KeyToPath{{Key: key, Path: file}},
+	}}
+}
+
+func projected(sources ...corev1.VolumeProjection) corev1.VolumeSource {
+	return corev1.VolumeSource{Projected: &corev1.ProjectedVolumeSource{DefaultMode: new(secretMode), Sources: sources}}
 }
 
 func volumes(n Names) []corev1.Volume {
@@ -96,7 +118,7 @@ func volumes(n Names) []corev1.Volume {
 		{Name: runVolume, VolumeSource: corev1.VolumeSource{EmptyDir: &corev1.EmptyDirVolumeSource{}}},
 	}
 	for _, v := range secretVolumes(n) {
-		out = append(out, corev1.Volume{Name: v.name, VolumeSource: v.secret.source()})
+		out = append(out, corev1.Volume{Name: v.name, VolumeSource: v.source})
 	}
 	return out
 }

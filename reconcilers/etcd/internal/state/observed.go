@@ -86,6 +86,9 @@ type Memory struct {
 	HasFreeNode   bool
 	// HasNoNetworkPolicy is set once the Etcd is known to own none.
 	HasNoNetworkPolicy bool
+	// AuthChecked identifies the cluster and the settings that were found to match at AuthCheckedAt.
+	AuthChecked   string
+	AuthCheckedAt time.Time
 }
 
 // Defragmentation describes a member as it was when its pod was evicted.

@@ -58,6 +58,8 @@ type Outcome struct {
 	ChangesHeld bool
 	// ReleaseHeld makes later steps keep the etcd release, because the cluster is not ready for another one.
 	ReleaseHeld bool
+	// SecretMissing keeps the rolling update from restarting a pod that serves, because it would not start again.
+	SecretMissing bool
 }
 
 // Failure is an entry of status.lastErrors.

@@ -13,6 +13,10 @@ tests:
   - {series: 'quorate_taloscluster_alarms{namespace="factory", taloscluster="quay"}', values: 0x9 1x89 0x20}
   - {series: 'quorate_talosetcdbackup_due_timestamp_seconds{namespace="factory", talosetcdbackup="hourly"}', values: 600x99 7800x20}
   - {series: 'quorate_etcdbackup_due_timestamp_seconds{namespace="shop", etcdbackup="hourly"}', values: 600x99 7800x20}
+  - {series: 'etcd_server_leader_changes_seen_total{namespace="shop", etcd="orders"}', values: 0x9 1+1x80 81x30}
+  - {series: 'etcd_disk_wal_fsync_duration_seconds_bucket{namespace="shop", etcd="orders", pod="orders-0", le="0.1"}', values: 0+10x9 90x89 100+10x20}
+  - {series: 'etcd_disk_wal_fsync_duration_seconds_bucket{namespace="shop", etcd="orders", pod="orders-0", le="1"}', values: 0+10x120}
+  - {series: 'etcd_disk_wal_fsync_duration_seconds_bucket{namespace="shop", etcd="orders", pod="orders-0", le="+Inf"}', values: 0+10x120}
   promql_expr_test:
   - {expr: ALERTS, eval_time: 9m, exp_samples: []}
   - expr: count by (alertname) (ALERTS{alertstate="firing"})
@@ -20,6 +24,8 @@ tests:
     exp_samples:
     - {labels: '{alertname="QuorateTalosNoQuorum"}', value: 1}
     - {labels: '{alertname="QuorateTalosAlarm"}', value: 1}
+    - {labels: '{alertname="QuorateSlowDisk"}', value: 1}
+    - {labels: '{alertname="QuorateFrequentElections"}', value: 1}
     - {labels: '{alertname="QuorateSnapshotsUnverified"}', value: 1}
     - {labels: '{alertname="QuorateSnapshotsVanished"}', value: 1}
     - {labels: '{alertname="QuorateRestoreMarkerUnverified"}', value: 1}

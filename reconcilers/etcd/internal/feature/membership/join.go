@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/internal/conditions"
 	etcdclient "github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/login"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/desired"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/diagnose"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/remote"
@@ -40,13 +41,16 @@ func (r *Reconciler) RecordSource(ctx context.Context) error {
 	view, err := r.Remote.ListMembersAt(ctx, render.Strings(source.ClientEndpoints))
 	if err != nil {
 		r.Out.Log.Info("cannot list the members of the existing cluster", "why", err.Error())
+		if r.Out.AgainWithin(state.RequeueWaiting); login.IsDenied(err) {
+			r.Out.Fail(v1alpha1.ErrAuthentication, "Cannot join the existing cluster. "+diagnose.AccessDenied(s))
+			return nil
+		}
 		code, cause := v1alpha1.ErrListMembers, diagnose.CallFailure(err.Error())
 		if errors.Is(err, remote.ErrTLS) {
 			code, cause = v1alpha1.ErrReadTLS, conditions.OneLine(err)
 		}
 		r.Out.Fail(code, fmt.Sprintf("Cannot reach the existing cluster at %s: %s. No pod starts until it responds; check spec.etcd.bootstrapWithExistingCluster.clientEndpoints.",
 			strings.Join(render.Strings(source.ClientEndpoints), ", "), cause))
-		r.Out.AgainWithin(state.RequeueWaiting)
 		return nil
 	}
 	if refusal, err := r.Remote.WhyNotJoin(ctx, etcdclient.FormatID(view.ClusterID), view.Members); err != nil {

@@ -208,9 +208,13 @@ func (r *Reconciler) seedJob(ctx context.Context) (job seed.Job, identity string
 	return job, chosen.backup.Spec.IdentityRef.Name, err
 }
 
-// access returns the user as which the controller connects to etcd.
+// access returns the user as which the controller connects to etcd. It returns nil with spec.etcd.auth,
+// whose tokens work whatever password the snapshot has.
 func (r *Reconciler) access(ctx context.Context) (*seed.Access, error) {
-	if r.State.Names.Settings().ClientTLS == nil {
+	switch settings := r.State.Names.Settings(); {
+	case settings.Auth != nil:
+		return nil, nil
+	case settings.ClientTLS == nil, settings.ClientCertificates == v1alpha1.ClientCertificatesIgnored:
 		return &seed.Access{}, nil
 	}
 	config, err := r.Remote.ReadTLS(ctx, render.ClientSecret(r.State.Names))

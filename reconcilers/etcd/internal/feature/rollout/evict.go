@@ -21,6 +21,10 @@ import (
 // restartServingPod restarts one of the outdated pods, the leader's last.
 func (r *Reconciler) restartServingPod(ctx context.Context, action *act.Action, outdated []int) error {
 	s := r.State
+	if r.Out.SecretMissing {
+		r.Out.Activity = "The rolling update is waiting for a Secret that the new pods need."
+		return nil
+	}
 	if outdated = slices.DeleteFunc(outdated, s.HoldsNeededData); len(outdated) == 0 {
 		r.Out.Activity = "The rolling update is waiting until the members with Terminating PVCs are replaced."
 		return nil

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"strings"
 
 	appsv1 "k8s.io/api/apps/v1"
@@ -13,6 +14,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/resource"
 	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
@@ -173,7 +175,7 @@ var argoCDAnnotations = map[string]string{
 }
 
 // ProtectPVCs adds argoCDAnnotations. They are not in the StatefulSet's template, because that is
-// immutable, and would not reach the PVCs that exist.
+// immutable, and would not reach the PVCs that exist. It also brings spec.storage.pvcMetadata to those.
 func (r *Reconciler) ProtectPVCs(ctx context.Context) error {
 	for i := range r.State.SetReplicas() {
 		pvc, _ := r.State.BoundPVC(i)
@@ -182,7 +184,8 @@ func (r *Reconciler) ProtectPVCs(ctx context.Context) error {
 		}
 		protected := pvc.DeepCopy()
 		protected.Annotations = labels.Merge(argoCDAnnotations, pvc.Annotations)
-		if len(protected.Annotations) == len(pvc.Annotations) {
+		render.AddMetadata(&protected.ObjectMeta, r.State.Names, ptr.Deref(r.State.Etcd.Spec.Storage.PVCMetadata, v1alpha1.ExtraMetadata{}))
+		if maps.Equal(protected.Annotations, pvc.Annotations) && maps.Equal(protected.Labels, pvc.Labels) {
 			continue
 		}
 		if err := r.Client.Patch(ctx, protected, client.MergeFrom(pvc)); err != nil {

@@ -8,6 +8,7 @@ import (
 
 	appsv1 "k8s.io/api/apps/v1"
 	networkingv1 "k8s.io/api/networking/v1"
+	policyv1 "k8s.io/api/policy/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -51,7 +52,12 @@ func (r *Reconciler) Sync(ctx context.Context) error {
 	if s.JoiningSource() != nil && !s.HasFormed() { // No pod may start before the source has answered once.
 		return nil
 	}
-	objects := []client.Object{render.PeerService(s.Names), render.ClientService(s.Names), desired.PDB(s)}
+	objects := []client.Object{render.PeerService(s.Names), render.ClientService(s.Names)}
+	if desired.WantsPDB(s) {
+		objects = append(objects, desired.PDB(s))
+	} else if err := r.Out.Tolerate(r.deletePDB(ctx)); err != nil {
+		return err
+	}
 	if s.Names.HasOwnServiceAccount() {
 		objects = append(objects, render.ServiceAccount(s.Names))
 	}
@@ -71,6 +77,14 @@ func (r *Reconciler) Sync(ctx context.Context) error {
 		return r.Out.Tolerate(err)
 	}
 	return r.Out.Tolerate(r.syncStatefulSet(ctx))
+}
+
+func (r *Reconciler) deletePDB(ctx context.Context) error {
+	pdb, err := cycle.Get[policyv1.PodDisruptionBudget](ctx, r.Apply.Client, client.ObjectKeyFromObject(r.State.Etcd))
+	if pdb == nil || !r.State.Owns(pdb) {
+		return err
+	}
+	return r.Act.DeletePDB(ctx, pdb)
 }
 
 // syncNetworkPolicy looks for a policy to delete only once in a process, and after it has applied one.

@@ -1,0 +1,28 @@
+rule: option-supported
+defaults:
+  old: {spec: {replicas: 3, etcd: {}}}
+cases:
+- name: supported options
+  patch: {spec: {etcd: {options: {max-txn-ops: 512, log-level: debug}}}}
+  expect: allow
+- name: an option that Quorate sets
+  patch: {spec: {etcd: {options: {log-level: debug, listen-client-urls: x}}}}
+  expect: deny
+  message: >-
+    The option listen-client-urls is refused: Quorate sets it from the spec, or it can lose data. Remove it, and use the field of spec.etcd if there is one. (option-supported)
+- name: an option that can lose data
+  patch: {spec: {etcd: {options: {unsafe-no-fsync: "true"}}}}
+  expect: deny
+  message: >-
+    The option unsafe-no-fsync is refused: Quorate sets it from the spec, or it can lose data. Remove it, and use the field of spec.etcd if there is one. (option-supported)
+- name: a misspelled option
+  patch: {spec: {etcd: {options: {max-txn-op: 512, snapshot-counts: 5}}}}
+  expect: deny
+  message: >-
+    The option max-txn-op is refused: etcd has no such option, or Quorate does not support it. Use a name from docs/etcd/options.md, without leading dashes and without experimental-. (option-supported)
+- name: an option written as a flag
+  patch: {spec: {etcd: {options: {--max-txn-ops: 512}}}}
+  expect: deny
+  message: >-
+    The option --max-txn-ops is refused: etcd has no such option, or Quorate does not support it. Use a name from docs/etcd/options.md, without leading dashes and without experimental-. (option-supported)
+- {name: no options, patch: {spec: {replicas: 5}}, expect: allow}

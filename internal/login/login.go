@@ -1,0 +1,162 @@
+// Package login authenticates gRPC connections to etcd as the user root.
+//
+// The members of an Etcd with spec.etcd.auth verify tokens with a key that Quorate has created, so Quorate
+// signs its own tokens. A login with the password would need a quorum, would cost etcd a bcrypt hash for
+// each connection, and would fail while the password is being changed. The password is only for members
+// that do not have the key: those of a migration's source, and those that have not restarted yet.
+package login
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/golang-jwt/jwt/v5"
+	"go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/metadata"
+)
+
+// User is the name of etcd's administrator, and of its role.
+const User = "root"
+
+// The names of the credentials' files in a pod. TokenKeyFile is also the key in its Secret.
+const (
+	PasswordFile = "password"
+	TokenKeyFile = "token-key"
+)
+
+// tokenLifetime also has to cover the difference between the clocks of two nodes.
+const tokenLifetime = 10 * time.Minute
+
+// TokenOption returns the value of etcd's option auth-token for a key in this directory.
+func TokenOption(dir string) string {
+	return fmt.Sprintf("jwt,sign-method=HS256,priv-key=%s/%s,ttl=%s", dir, TokenKeyFile, tokenLifetime)
+}
+
+// CheckPassword rejects a password that etcd cannot store, or that clients would read in different ways.
+func CheckPassword(password string) error {
+	switch {
+	case password == "":
+		return errors.New("it is missing or empty")
+	case strings.ContainsAny(password, "\r\n"):
+		return errors.New("it contains a line break; use --from-literal or printf instead of echo")
+	case strings.ContainsAny(password, "\x00\ufeff") || strings.ToValidUTF8(password, "") != password:
+		return errors.New("it is not plain UTF-8 text, or begins with a byte order mark")
+	case len(password) > 72:
+		return errors.New("it is longer than 72 bytes, which is the limit of etcd's password hash")
+	}
+	return nil
+}
+
+// IsDenied reports whether etcd has rejected the caller's identity.
+func IsDenied(err error) bool {
+	return isAny(err, rpctypes.ErrUserEmpty, rpctypes.ErrPermissionDenied, rpctypes.ErrInvalidAuthToken, rpctypes.ErrAuthFailed, rpctypes.ErrUserNotFound)
+}
+
+func isAny(err error, targets ...error) bool {
+	for _, target := range targets {
+		if errors.Is(rpctypes.Error(err), target) {
+			return true
+		}
+	}
+	return false
+}
+
+// Credentials are those of root. Either field may be empty.
+type Credentials struct {
+	Password string
+	TokenKey []byte
+}
+
+// oneMember keeps a connection at one member, because another one may not accept its token.
+const oneMember = `{"loadBalancingConfig": [{"pick_first": {"shuffleAddressList": true}}]}`
+
+// DialOptions returns the options for one connection. Nil Credentials give none. etcd ignores the
+// tokens while its authentication is disabled.
+func (c *Credentials) DialOptions() []grpc.DialOption {
+	if c == nil {
+		return nil
+	}
+	s := &session{Credentials: *c, revision: 1}
+	return []grpc.DialOption{
+		grpc.WithChainUnaryInterceptor(s.call), grpc.WithChainStreamInterceptor(s.stream),
+		grpc.WithDisableServiceConfig(), grpc.WithDefaultServiceConfig(oneMember),
+	}
+}
+
+type session struct {
+	Credentials
+
+	mutex sync.Mutex
+	// revision is that of etcd's users and roles. Only requests for keys need the current one.
+	revision uint64
+	// issued is the result of a login, which takes the place of signed tokens. It is empty after a failed one.
+	issued *string
+}
+
+func (s *session) withToken(ctx context.Context) context.Context {
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	var token string
+	if s.issued != nil {
+		token = *s.issued
+	} else if len(s.TokenKey) > 0 {
+		claims := jwt.MapClaims{"username": User, "revision": s.revision, "exp": time.Now().Add(tokenLifetime).Unix()}
+		token, _ = jwt.NewWithClaims(jwt.SigningMethodHS256, claims).SignedString(s.TokenKey) // Any key works with HMAC.
+	}
+	if token == "" {
+		return ctx
+	}
+	return metadata.AppendToOutgoingContext(ctx, rpctypes.TokenFieldNameGRPC, token)
+}
+
+// stream uses the token that the connection's earlier calls have settled on.
+func (s *session) stream(ctx context.Context, desc *grpc.StreamDesc, cc *grpc.ClientConn, method string, open grpc.Streamer, opts ...grpc.CallOption) (grpc.ClientStream, error) {
+	return open(s.withToken(ctx), desc, cc, method, opts...)
+}
+
+// call repeats a request once with a better token. etcd has not applied a request whose token it rejects.
+func (s *session) call(ctx context.Context, method string, request, reply any, cc *grpc.ClientConn, invoke grpc.UnaryInvoker, opts ...grpc.CallOption) error {
+	if method == etcdserverpb.Auth_Authenticate_FullMethodName {
+		return invoke(ctx, method, request, reply, cc, opts...)
+	}
+	err := invoke(s.withToken(ctx), method, request, reply, cc, opts...)
+	if !isAny(err, rpctypes.ErrAuthOldRevision, rpctypes.ErrInvalidAuthToken, rpctypes.ErrUserEmpty) {
+		return err
+	}
+	s.mutex.Lock()
+	signed := s.issued == nil
+	s.mutex.Unlock()
+	var failed error
+	if signed && isAny(err, rpctypes.ErrAuthOldRevision) {
+		failed = s.readRevision(ctx, cc)
+	} else {
+		failed = s.logIn(ctx, cc)
+	}
+	// After a failed login, a client certificate may still be enough.
+	if err = invoke(s.withToken(ctx), method, request, reply, cc, opts...); failed != nil && IsDenied(err) {
+		return failed
+	}
+	return err
+}
+
+func (s *session) readRevision(ctx context.Context, cc *grpc.ClientConn) error {
+	status, err := etcdserverpb.NewAuthClient(cc).AuthStatus(ctx, &etcdserverpb.AuthStatusRequest{})
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	s.revision = max(s.revision, status.GetAuthRevision())
+	return err
+}
+
+func (s *session) logIn(ctx context.Context, cc *grpc.ClientConn) error {
+	response, err := etcdserverpb.NewAuthClient(cc).Authenticate(ctx, &etcdserverpb.AuthenticateRequest{Name: User, Password: s.Password})
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	s.issued = new(response.GetToken())
+	return err
+}

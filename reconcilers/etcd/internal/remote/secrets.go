@@ -1,0 +1,88 @@
+package remote
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+
+	corev1 "k8s.io/api/core/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/login"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
+)
+
+// ErrTLS marks a TLS Secret that cannot be used.
+var ErrTLS = errors.New("TLS Secret is unusable")
+
+// clientTLS reads the client certificate for each connection, because Secrets are renewed. It returns
+// nil for plain HTTP. After TLS is switched off, members use it until they are restarted.
+func (c *Client) clientTLS(ctx context.Context) (*tls.Config, error) {
+	if c.State.Names.Settings().ClientTLS != nil {
+		return c.ReadTLS(ctx, render.ClientSecret(c.State.Names))
+	}
+	for i := range c.State.Pods {
+		if secret := render.ClientSecretOf(&c.State.Pods[i]); secret.Name != "" {
+			return c.ReadTLS(ctx, secret)
+		}
+	}
+	return nil, nil
+}
+
+// Secret returns a Secret of the Etcd's namespace, which is empty on error. The manager does not
+// cache Secrets, so each one is read from the API server once in a reconcile.
+func (c *Client) Secret(ctx context.Context, name string) (*corev1.Secret, error) {
+	if known, ok := c.secrets.Load(name); ok {
+		return known.(*corev1.Secret), nil
+	}
+	secret := &corev1.Secret{}
+	err := c.Live.Get(ctx, c.State.Names.Key(name), secret)
+	if err == nil {
+		c.secrets.Store(name, secret)
+	}
+	return secret, err
+}
+
+// ReadTLS reads a certificate, its key and its CAs. Every error wraps ErrTLS.
+func (c *Client) ReadTLS(ctx context.Context, ref render.TLSSecret) (*tls.Config, error) {
+	secret, err := c.Secret(ctx, ref.Name)
+	if err != nil {
+		return nil, fmt.Errorf("%w: %s: %w", ErrTLS, ref.Field, err)
+	}
+	ca, name := secret, ref.Name
+	if ref.CA != "" && secret.Data != nil {
+		name += " with the ca.crt of Secret " + ref.CA
+		if ca, err = c.Secret(ctx, ref.CA); err != nil {
+			return nil, fmt.Errorf("%w: caSecretRef for %s: %w", ErrTLS, ref.Field, err)
+		}
+	}
+	pair, err := tls.X509KeyPair(secret.Data[corev1.TLSCertKey], secret.Data[corev1.TLSPrivateKeyKey])
+	if err != nil {
+		return nil, fmt.Errorf("%w: %s: Secret %s: tls.crt and tls.key: %w", ErrTLS, ref.Field, name, err)
+	}
+	roots := x509.NewCertPool()
+	if !roots.AppendCertsFromPEM(ca.Data[corev1.ServiceAccountRootCAKey]) {
+		return nil, fmt.Errorf("%w: %s: Secret %s: ca.crt contains no certificate", ErrTLS, ref.Field, name)
+	}
+	return &tls.Config{Certificates: []tls.Certificate{pair}, RootCAs: roots, MinVersion: tls.VersionTLS12}, nil
+}
+
+// Remember makes Secret return a Secret that this reconcile has written.
+func (c *Client) Remember(secret *corev1.Secret) { c.secrets.Store(secret.Name, secret) }
+
+// Credentials returns nil without spec.etcd.auth. A missing Secret is no error, because the other one may be enough.
+func (c *Client) Credentials(ctx context.Context) (*login.Credentials, error) {
+	auth := c.State.Names.Settings().Auth
+	if auth == nil {
+		return nil, nil
+	}
+	password, passwordErr := c.Secret(ctx, auth.RootPasswordSecretRef.Name)
+	key, keyErr := c.Secret(ctx, c.State.Names.TokenKeySecret())
+	if err := errors.Join(client.IgnoreNotFound(passwordErr), client.IgnoreNotFound(keyErr)); err != nil {
+		return nil, fmt.Errorf("read the credentials: %w", err)
+	}
+	return &login.Credentials{Password: string(password.Data[v1alpha1.KeyRootPassword]), TokenKey: key.Data[login.TokenKeyFile]}, nil
+}
