@@ -174,7 +174,8 @@ func newProbe(ctx context.Context, engine *cel.Engine, crds []*apiextensionsv1.C
 		return doctor.Probe{}, errSilentGate
 	}
 	target := why.Target{Resource: v1alpha1.GroupVersion.WithResource("etcds"), Namespace: names.Namespace}
-	return doctor.Probe{Target: target, Object: object, Warning: warnings[0]}, nil
+	// The warning about the size follows those of the rules, and every release gives it.
+	return doctor.Probe{Target: target, Object: object, Warning: warnings[len(warnings)-1]}, nil
 }
 
 var (

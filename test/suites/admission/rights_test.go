@@ -43,11 +43,11 @@ var granted = map[string]string{
 	"services.":                         "create get list patch watch",
 	"configmaps.":                       "create get list patch watch",
 	"serviceaccounts.":                  "create get list patch watch",
-	"poddisruptionbudgets.policy":       "create get list patch watch",
+	"poddisruptionbudgets.policy":       "create delete get list patch watch",
 	"pods.":                             "create delete get list watch",
 	"persistentvolumeclaims.":           "create delete get list patch watch",
 	"persistentvolumes.":                "get patch",
-	"secrets.":                          "get",
+	"secrets.":                          "create get patch",
 	"networkpolicies.networking.k8s.io": "create delete get patch",
 	"etcds/finalizers.quorate.dev":      "update",
 	"events.events.k8s.io":              "create list patch",
@@ -90,7 +90,7 @@ var granted = map[string]string{
 
 // grantedAtHome is what it may do besides in its own namespace.
 var grantedAtHome = map[string]string{
-	"secrets.":                    "create get",
+	"secrets.":                    "create get patch",
 	"secrets./quorate-webhook-ca": "get update",
 	"events.":                     "create patch",
 	"leases.coordination.k8s.io/quorate-controllers": "get update",
