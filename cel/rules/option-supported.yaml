@@ -2,8 +2,9 @@ id: option-supported
 doc: spec.etcd.options can have only supported etcd options, and none that Quorate sets or that can lose data.
 resource: etcds
 path: spec.etcd
+# Options that do not change are not judged, so that other updates need no webhook.
 expression: |
-  !has(self.options) || self.options.all(name, name.matches(
+  self.?options == oldSelf.?options || !has(self.options) || self.options.all(name, name.matches(
     '^(backend-batch-interval|backend-batch-limit|backend-bbolt-freelist-type|bcrypt-cost|cipher-suites|compaction-batch-limit|compaction-sleep-interval|election-timeout|enable-grpc-gateway|enable-pprof|grpc-keepalive-interval|grpc-keepalive-min-time|grpc-keepalive-timeout|heartbeat-interval|initial-election-tick-advance|log-level|max-concurrent-streams|max-request-bytes|max-txn-ops|metrics|snapshot-count|tls-min-version|warning-apply-duration|watch-progress-notify-interval)$'))
 message: >-
   An option is refused: Quorate sets it, it can lose data, or it is not a supported etcd option. Use a name from docs/etcd/options.md. (option-supported)

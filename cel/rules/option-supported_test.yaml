@@ -26,3 +26,11 @@ cases:
   message: >-
     The option --max-txn-ops is refused: etcd has no such option, or Quorate does not support it. Use a name from docs/etcd/options.md, without leading dashes and without experimental-. (option-supported)
 - {name: no options, patch: {spec: {replicas: 5}}, expect: allow}
+- name: at creation
+  operation: CREATE
+  patch: {spec: {etcd: {options: {color: red}}}}
+  expect: deny
+  message: >-
+    The option color is refused: etcd has no such option, or Quorate does not support it. Use a name from docs/etcd/options.md, without leading dashes and without experimental-. (option-supported)
+- {name: stored options stay editable, old: {spec: {etcd: {options: {color: red}}}}, patch: {spec: {replicas: 5}}, expect: allow}
+- {name: options removed, old: {spec: {etcd: {options: {color: red}}}}, patch: {spec: {etcd: {options: null}}}, expect: allow}

@@ -22,3 +22,9 @@ cases:
   message: >-
     The option color is refused: etcd has no such option, or Quorate does not support it. Use a name from docs/etcd/options.md, without leading dashes and without experimental-. (option-supported)
 - {name: no options, patch: {spec: {replicas: 5}}, expect: allow}
+- name: at creation
+  operation: CREATE
+  patch: {spec: {etcd: {options: {log-level: verbose}}}}
+  expect: deny
+- {name: stored options stay editable, old: {spec: {etcd: {options: {log-level: verbose}}}}, patch: {spec: {replicas: 5}}, expect: allow}
+- {name: options removed, old: {spec: {etcd: {options: {log-level: verbose}}}}, patch: {spec: {etcd: {options: null}}}, expect: allow}

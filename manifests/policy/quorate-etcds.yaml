@@ -220,7 +220,7 @@ spec:
     reason: Forbidden
   - expression: |-
       request.?subResource.orValue('') != '' || (
-      !has(variables.specEtcd.options) || variables.specEtcd.options.all(name, name.matches(
+      variables.specEtcd.?options == variables.oldSpecEtcd.?options || !has(variables.specEtcd.options) || variables.specEtcd.options.all(name, name.matches(
         '^(backend-batch-interval|backend-batch-limit|backend-bbolt-freelist-type|bcrypt-cost|cipher-suites|compaction-batch-limit|compaction-sleep-interval|election-timeout|enable-grpc-gateway|enable-pprof|grpc-keepalive-interval|grpc-keepalive-min-time|grpc-keepalive-timeout|heartbeat-interval|initial-election-tick-advance|log-level|max-concurrent-streams|max-request-bytes|max-txn-ops|metrics|snapshot-count|tls-min-version|warning-apply-duration|watch-progress-notify-interval)$'))
       )
     message: 'An option is refused: Quorate sets it, it can lose data, or it is not
@@ -235,7 +235,7 @@ spec:
     reason: Invalid
   - expression: |-
       request.?subResource.orValue('') != '' || (
-      !has(variables.specEtcd.options) || variables.specEtcd.options.all(name, !name.matches(
+      variables.specEtcd.?options == variables.oldSpecEtcd.?options || !has(variables.specEtcd.options) || variables.specEtcd.options.all(name, !name.matches(
         '^(backend-batch-interval|backend-batch-limit|backend-bbolt-freelist-type|bcrypt-cost|cipher-suites|compaction-batch-limit|compaction-sleep-interval|election-timeout|enable-grpc-gateway|enable-pprof|grpc-keepalive-interval|grpc-keepalive-min-time|grpc-keepalive-timeout|heartbeat-interval|initial-election-tick-advance|log-level|max-concurrent-streams|max-request-bytes|max-txn-ops|metrics|snapshot-count|tls-min-version|warning-apply-duration|watch-progress-notify-interval)$')
         || (name + '=' + string(variables.specEtcd.options[name])).matches(
         '^((backend-batch-limit|bcrypt-cost|compaction-batch-limit|election-timeout|heartbeat-interval|max-concurrent-streams|max-request-bytes|max-txn-ops|snapshot-count)=[0-9]+|(backend-batch-interval|compaction-sleep-interval|grpc-keepalive-interval|grpc-keepalive-min-time|grpc-keepalive-timeout|warning-apply-duration|watch-progress-notify-interval)=([0-9.]+(ms|s|m|h))+|(enable-grpc-gateway|enable-pprof|initial-election-tick-advance)=(true|false)|backend-bbolt-freelist-type=(array|map)|cipher-suites=[A-Z0-9_, ]+|log-level=(debug|info|warn|error)|metrics=(basic|extensive)|tls-min-version=TLS1[.][23])$'))

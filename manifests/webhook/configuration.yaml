@@ -36,7 +36,6 @@ webhooks:
     expression: |-
       request.operation != "UPDATE"
       || request.?subResource.orValue("") != ""
-      || request.resource.resource == "etcds"
       || object[?"spec"] != oldObject[?"spec"]
       || object[?"metadata"][?"finalizers"] != oldObject[?"metadata"][?"finalizers"]
       || object[?"metadata"][?"annotations"][?"quorate.dev/resumes"] != oldObject[?"metadata"][?"annotations"][?"quorate.dev/resumes"]

@@ -93,7 +93,7 @@ func testColumns(t *testing.T, ns string) {
 			}
 		}
 	}
-	if all := kubectl(t, world.Alice, ns, "", "get", "quorate", "-o", "name"); strings.Count(all, "\n") != 8 {
+	if all := kubectl(t, world.Alice, ns, "", "get", "quorate", "-o", "name"); strings.Count(all, "\n") != 9 {
 		t.Errorf("kubectl get quorate lists:\n%s", all)
 	}
 }
