@@ -24,7 +24,7 @@ packages:
       - TestANodeLosesPower
       - TestAnEtcdBeginsWithASnapshot
       - TestUninstallAndInstallAgain
-    minutes: 23
+    minutes: 27
     alone:
       TestHighUserIDs: 4
       TestMigrationFromBitnami: 6

@@ -33,13 +33,7 @@ func startBitnami(t *testing.T) (old realnode.Etcd, version string) {
 	kubectl(t, "wait", "--for=jsonpath={.status.readyReplicas}=3", "--timeout=3m", "statefulset/shop-etcd")
 	old = realnode.Etcd{Cluster: shared, Namespace: "default", Name: "shop-etcd"}
 	must(t, cluster.UntilStable(within(t, limit), "the Service", func(ctx context.Context) error { return tryWrite(ctx, old) }))
-	c, err := old.Connect(t.Context())
-	must(t, err)
-	old.Password = "kept"
-	_, added := c.UserAdd(t.Context(), "root", old.Password)
-	_, granted := c.UserGrantRole(t.Context(), "root", "root")
-	_, enabled := c.AuthEnable(t.Context())
-	must(t, errors.Join(added, granted, enabled, c.Close()))
+	old.Password = enableByHand(t, old)
 	return old, version
 }
 

@@ -229,3 +229,47 @@ func TestBadOptionTakesOneMemberDown(t *testing.T) {
 	}
 	checkEtcdQueries(t, s.Etcd)
 }
+
+// enableByHand enables authentication as a person does with etcdctl, and returns the root password.
+func enableByHand(t *testing.T, e realnode.Etcd) string {
+	t.Helper()
+	c, err := e.Connect(t.Context())
+	must(t, err)
+	_, added := c.UserAdd(within(t, limit), "root", "kept")
+	_, granted := c.UserGrantRole(within(t, limit), "root", "root")
+	_, enabled := c.AuthEnable(within(t, limit))
+	must(t, errors.Join(added, granted, enabled, c.Close()))
+	return "kept"
+}
+
+func TestAuthenticationEnabledByHand(t *testing.T) {
+	installed(t)
+	s := secured{t, realnode.Etcd{Cluster: shared, Namespace: "default", Name: "manual"}}
+	t.Cleanup(func() { kubectlLater(t, "delete", "--wait=false", "etcd/manual", "secret/manual-root") })
+	kubectlInput(t, manifest(t, s.Name, 2), "apply", "-f", "-")
+	s.settle(2)
+	s.setPassword(enableByHand(t, s.Etcd))
+	kubectl(t, "delete", "pod", "manual-1")
+	kubectl(t, "wait", "--for=create", "--for=condition=Ready", "--timeout=2m", "pod/manual-1")
+	s.await("the diagnosis", func(e *v1alpha1.Etcd) bool {
+		return strings.Contains(realnode.Describe(e), "Quorate=True") && strings.Contains(realnode.Describe(e), "Set spec.etcd.auth.rootPasswordSecretRef")
+	})
+	s.change(`{"etcd": {"auth": {"rootPasswordSecretRef": {"name": "manual-root"}}}}`)
+	s.settle(2)
+	s.change(`{"etcd": {"auth": {"disabled": true}}}`)
+	s.settle(2)
+	must(t, tryWrite(t.Context(), s.Etcd))
+}
+
+// Most of the members that a learner may ask for its promotion are followers.
+func TestScaleOutWithAuthenticationByCertificate(t *testing.T) {
+	installed(t)
+	s := secured{t, realnode.Etcd{Cluster: shared, Namespace: "default", Name: "certified"}}
+	t.Cleanup(func() { kubectlLater(t, "delete", "--wait=false", "etcd/certified", "secret/certified-root") })
+	kubectlInput(t, manifest(t, s.Name, 3, "    tls: {}"), "apply", "-f", "-")
+	s.settle(3)
+	s.setPassword(`""`)
+	enableByHand(t, s.client())
+	s.change(`{"replicas": 5}`)
+	s.settle(5)
+}
