@@ -2,6 +2,7 @@ package manifests_test
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -127,7 +128,12 @@ func TestOneIdentity(t *testing.T) {
 	exempting := 0
 	for _, p := range all[*admissionregistrationv1.ValidatingAdmissionPolicy](t) {
 		for _, c := range p.Spec.MatchConditions {
-			if strings.Contains(c.Expression, "system:serviceaccount:") {
+			// quorate-secrets restricts the controller in any namespace, and exempts nobody.
+			if p.Name == "quorate-secrets" {
+				if !regexp.MustCompile(strings.Split(c.Expression, "'")[1]).MatchString(o.Identity()) {
+					t.Errorf("%s does not apply to %s", c.Expression, o.Identity())
+				}
+			} else if strings.Contains(c.Expression, "system:serviceaccount:") {
 				exempting++
 				if !strings.Contains(c.Expression, "'"+o.Identity()+"'") && !strings.Contains(c.Expression, `"`+o.Identity()+`"`) {
 					t.Errorf("%s: match condition %s, want one for %s", p.Name, c.Expression, o.Identity())

@@ -246,8 +246,8 @@ func TestAuthenticationEnabledByHand(t *testing.T) {
 	installed(t)
 	s := secured{t, realnode.Etcd{Cluster: shared, Namespace: "default", Name: "manual"}}
 	t.Cleanup(func() { kubectlLater(t, "delete", "--wait=false", "etcd/manual", "secret/manual-root") })
-	kubectlInput(t, manifest(t, s.Name, 2), "apply", "-f", "-")
-	s.settle(2)
+	kubectlInput(t, manifest(t, s.Name, 3), "apply", "-f", "-")
+	s.settle(3)
 	s.setPassword(enableByHand(t, s.Etcd))
 	kubectl(t, "delete", "pod", "manual-1")
 	kubectl(t, "wait", "--for=create", "--for=condition=Ready", "--timeout=2m", "pod/manual-1")
@@ -255,9 +255,9 @@ func TestAuthenticationEnabledByHand(t *testing.T) {
 		return strings.Contains(realnode.Describe(e), "Quorate=True") && strings.Contains(realnode.Describe(e), "Set spec.etcd.auth.rootPasswordSecretRef")
 	})
 	s.change(`{"etcd": {"auth": {"rootPasswordSecretRef": {"name": "manual-root"}}}}`)
-	s.settle(2)
+	s.settle(3)
 	s.change(`{"etcd": {"auth": {"disabled": true}}}`)
-	s.settle(2)
+	s.settle(3)
 	must(t, tryWrite(t.Context(), s.Etcd))
 }
 
