@@ -8,3 +8,4 @@ cases:
 - {name: disabled, patch: {spec: {etcd: {auth: {disabled: true}}}}, expect: allow}
 - {name: removed once it is off, old: {status: {authenticationEnabled: null, replicas: 3}}, patch: {spec: {etcd: {auth: null}}}, expect: allow}
 - {name: a status sent along changes nothing, raw: true, patch: {spec: {etcd: {auth: null}}, status: null}, expect: deny}
+- {name: never set, old: {spec: {etcd: {auth: null}}}, patch: {spec: {replicas: 5}}, expect: allow}

@@ -2159,7 +2159,8 @@ spec:
             and Quorate would lose its access. To turn authentication off, set auth.disabled
             to true and wait for condition Ready first. (auth-disabled-first)'
           reason: FieldValueForbidden
-          rule: self.spec.?etcd.?auth.hasValue() || !oldSelf.?status.?authenticationEnabled.orValue(false)
+          rule: self.spec.?etcd.?auth.hasValue() || !oldSelf.spec.?etcd.?auth.hasValue()
+            || !oldSelf.?status.?authenticationEnabled.orValue(false)
         - fieldPath: .spec.etcd
           message: Adding or changing bootstrap members, or replacing all client endpoints,
             is refused while this Etcd is still joining. Wait until condition BootstrappedWithExistingCluster

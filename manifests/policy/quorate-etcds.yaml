@@ -43,7 +43,7 @@ spec:
     reason: Forbidden
   - expression: |-
       oldObject == null || (
-      object.spec.?etcd.?auth.hasValue() || !oldObject.?status.?authenticationEnabled.orValue(false)
+      object.spec.?etcd.?auth.hasValue() || !oldObject.spec.?etcd.?auth.hasValue() || !oldObject.?status.?authenticationEnabled.orValue(false)
       )
     message: 'Removing spec.etcd.auth is refused: authentication is enabled, and Quorate
       would lose its access. To turn authentication off, set auth.disabled to true
