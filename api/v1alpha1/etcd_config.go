@@ -56,8 +56,7 @@ type EtcdConfig struct {
 	// log-level. Quote true and false. A change starts a rolling update, which is
 	// undone if the first member crashes.
 	// +optional
-	// +kubebuilder:validation:MaxProperties=32
-	Options map[string]OptionValue `json:"options,omitempty"`
+	Options *EtcdOptions `json:"options,omitempty"`
 	// clientTLS enables TLS on the client port, with your own certificates.
 	// Without clientTLS or tls, clients use plain HTTP.
 	// +optional

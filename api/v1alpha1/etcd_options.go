@@ -2,6 +2,10 @@ package v1alpha1
 
 import "encoding/json"
 
+// EtcdOptions are at most 32 of etcd's options, by their names.
+// +kubebuilder:validation:MaxProperties=32
+type EtcdOptions map[string]OptionValue
+
 // OptionValue is the value of an etcd option, written as a string or as an integer.
 // +kubebuilder:validation:Type=""
 // +kubebuilder:validation:XIntOrString

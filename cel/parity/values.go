@@ -37,7 +37,7 @@ func (m maker) object(n *node) map[string]any {
 	out := map[string]any{}
 	if n.values != nil {
 		for range m.IntN(3) {
-			out[pick(m, []string{"app", "team", "example.com/zone"})] = m.value(n.values)
+			out[pick(m, []string{"app", "log-level", "example.com/zone"})] = m.value(n.values)
 		}
 		return out
 	}

@@ -32,7 +32,9 @@ type Etcd struct {
 	// Password is that of root, if authentication is enabled.
 	Password string
 	// Reload, if it is set, gives a Writer the current credentials after a failure, and for its Check.
-	Reload func(context.Context) (Etcd, error)
+	Reload interface {
+		Load(context.Context) (Etcd, error)
+	}
 	// WritesEvery is the pace of a Writer; 0 is a hundred writes a second.
 	WritesEvery time.Duration
 

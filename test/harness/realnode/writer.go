@@ -86,7 +86,7 @@ func (w *Writer) reconnect(ctx context.Context) {
 func (w *Writer) connect(ctx context.Context) (_ *clientv3.Client, err error) {
 	e := w.Etcd
 	if e.Reload != nil {
-		if e, err = e.Reload(ctx); err != nil {
+		if e, err = e.Reload.Load(ctx); err != nil {
 			return nil, err
 		}
 	}

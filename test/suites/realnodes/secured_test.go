@@ -55,8 +55,8 @@ func (s secured) change(spec string) {
 	kubectl(s.t, "patch", "etcd", s.Name, "--type=merge", "-p", `{"spec": `+spec+`}`)
 }
 
-// load reads the Secrets as a client does.
-func (s secured) load(ctx context.Context) (realnode.Etcd, error) {
+// Load reads the Secrets as a client does.
+func (s secured) Load(ctx context.Context) (realnode.Etcd, error) {
 	var certificate, password corev1.Secret
 	err := errors.Join(shared.Client.Get(ctx, client.ObjectKey{Namespace: s.Namespace, Name: s.Name + "-client-tls"}, &certificate),
 		shared.Client.Get(ctx, client.ObjectKey{Namespace: s.Namespace, Name: s.Name + "-root"}, &password))
@@ -64,12 +64,12 @@ func (s secured) load(ctx context.Context) (realnode.Etcd, error) {
 	e, roots := s.Etcd, x509.NewCertPool()
 	roots.AppendCertsFromPEM(certificate.Data["ca.crt"])
 	e.TLS, e.Password = &tls.Config{Certificates: []tls.Certificate{pair}, RootCAs: roots, MinVersion: tls.VersionTLS12}, string(password.Data[v1alpha1.KeyRootPassword])
-	e.Reload = s.load
+	e.Reload = s
 	return e, errors.Join(err, invalid)
 }
 
 func (s secured) client() realnode.Etcd {
-	e, err := s.load(s.t.Context())
+	e, err := s.Load(s.t.Context())
 	must(s.t, err)
 	return e
 }

@@ -49,7 +49,7 @@ func Params(s *state.Observed, out *state.Outcome) render.Params {
 
 // options returns the spec's options, or the last verified ones if those of the spec do not work.
 func options(s *state.Observed) render.Options {
-	wanted, status := render.Options(s.Names.Settings().Options), s.Etcd.Status.Options
+	wanted, status := s.Names.Options(), s.Etcd.Status.Options
 	if wanted.Check() != nil || status.Rejected != "" && status.Rejected == wanted.Hash() {
 		return status.Verified
 	}

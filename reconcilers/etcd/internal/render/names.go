@@ -117,6 +117,9 @@ func (n Names) Settings() v1alpha1.EtcdConfig {
 	return settings
 }
 
+// Options returns spec.etcd.options. That is a pointer so that EtcdConfig stays comparable.
+func (n Names) Options() Options { return Options(ptr.Deref(n.Settings().Options, nil)) }
+
 func (n Names) podSettings() v1alpha1.PodSettings {
 	return ptr.Deref(n.Etcd.Spec.Pod, v1alpha1.PodSettings{})
 }

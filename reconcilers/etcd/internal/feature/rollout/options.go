@@ -16,7 +16,7 @@ import (
 // template therefore returns to the verified options, which also heals the first pod.
 func (r *Reconciler) VerifyOptions(ctx context.Context) error {
 	s, status := r.State, &r.Out.Status.Options
-	wanted := render.Options(s.Names.Settings().Options)
+	wanted := s.Names.Options()
 	if err := wanted.Check(); err != nil {
 		r.Out.Fail(v1alpha1.ErrOptions, fmt.Sprintf("spec.etcd.options is not applied: %s. The members keep their options.", err))
 		return nil
