@@ -3,8 +3,8 @@ doc: After the cluster has formed, spec.etcd.tls and clientTLS cannot replace ea
 resource: etcds
 expression: |
   !oldSelf.?status.?clusterID.hasValue()
-  || !(oldSelf.spec.?etcd.?tls.hasValue() && self.spec.?etcd.?clientTLS.hasValue()
-    || oldSelf.spec.?etcd.?clientTLS.hasValue() && self.spec.?etcd.?tls.hasValue())
+  || !(oldSelf.spec.?etcd.?tls.hasValue() && self.spec.?etcd.?clientTLS.hasValue() && !has(self.spec.etcd.tls)
+    || oldSelf.spec.?etcd.?clientTLS.hasValue() && self.spec.?etcd.?tls.hasValue() && !has(self.spec.etcd.clientTLS))
 message: >-
   Switching between tls and clientTLS is refused: the running members would not trust the new CA, and Quorate could not restart them safely. Turn client TLS off first, and wait for condition Ready. (client-tls-issuer-kept)
 reason: FieldValueForbidden

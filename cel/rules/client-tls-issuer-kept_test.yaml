@@ -12,3 +12,15 @@ cases:
 - {name: own turned off, old: {spec: {etcd: {clientTLS: {serverSecretRef: {name: a}, clientSecretRef: {name: b}}}}}, patch: {spec: {etcd: {clientTLS: null}}}, expect: allow}
 - {name: before the cluster has formed, old: {spec: {etcd: {tls: {}}}, status: {clusterID: null, replicas: 3}}, patch: {spec: {etcd: {tls: null, clientTLS: {serverSecretRef: {name: a}, clientSecretRef: {name: b}}}}}, expect: allow}
 - {name: a status sent along changes nothing, raw: true, old: {spec: {etcd: {tls: {peers: false}}}}, patch: {spec: {etcd: {tls: null, clientTLS: {serverSecretRef: {name: a}, clientSecretRef: {name: b}}}}, status: null}, expect: deny}
+- name: own added beside issued
+  old: {spec: {etcd: {tls: {peers: false}}}}
+  patch: {spec: {etcd: {clientTLS: {serverSecretRef: {name: a}, clientSecretRef: {name: b}}}}}
+  expect: {verdict: deny, rule: tls-or-client-tls}
+  message: >-
+    Setting both tls and clientTLS is refused: the client port has one certificate. Use tls to let Quorate issue it, or clientTLS for your own. (tls-or-client-tls)
+- name: issued added beside own
+  old: {spec: {etcd: {clientTLS: {serverSecretRef: {name: a}, clientSecretRef: {name: b}}}}}
+  patch: {spec: {etcd: {tls: {peers: false}}}}
+  expect: {verdict: deny, rule: tls-or-client-tls}
+  message: >-
+    Setting both tls and clientTLS is refused: the client port has one certificate. Use tls to let Quorate issue it, or clientTLS for your own. (tls-or-client-tls)

@@ -2259,8 +2259,8 @@ spec:
           reason: FieldValueForbidden
           rule: |-
             !oldSelf.?status.?clusterID.hasValue()
-            || !(oldSelf.spec.?etcd.?tls.hasValue() && self.spec.?etcd.?clientTLS.hasValue()
-              || oldSelf.spec.?etcd.?clientTLS.hasValue() && self.spec.?etcd.?tls.hasValue())
+            || !(oldSelf.spec.?etcd.?tls.hasValue() && self.spec.?etcd.?clientTLS.hasValue() && !has(self.spec.etcd.tls)
+              || oldSelf.spec.?etcd.?clientTLS.hasValue() && self.spec.?etcd.?tls.hasValue() && !has(self.spec.etcd.clientTLS))
         - fieldPath: .spec.replicas
           message: 'Changing replicas and removing bootstrap members in one update
             is refused: these operations must run one at a time. Apply one change,

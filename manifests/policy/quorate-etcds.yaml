@@ -155,8 +155,8 @@ spec:
   - expression: |-
       oldObject == null || (
       !oldObject.?status.?clusterID.hasValue()
-      || !(oldObject.spec.?etcd.?tls.hasValue() && object.spec.?etcd.?clientTLS.hasValue()
-        || oldObject.spec.?etcd.?clientTLS.hasValue() && object.spec.?etcd.?tls.hasValue())
+      || !(oldObject.spec.?etcd.?tls.hasValue() && object.spec.?etcd.?clientTLS.hasValue() && !has(object.spec.etcd.tls)
+        || oldObject.spec.?etcd.?clientTLS.hasValue() && object.spec.?etcd.?tls.hasValue() && !has(object.spec.etcd.clientTLS))
       )
     message: 'Switching between tls and clientTLS is refused: the running members
       would not trust the new CA, and Quorate could not restart them safely. Turn
