@@ -3,41 +3,76 @@ package cel
 import (
 	"maps"
 	"path"
+	"reflect"
+	"strings"
+	"sync"
 
+	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/client-go/kubernetes"
+	"k8s.io/client-go/kubernetes/scheme"
 )
 
-// BuiltIn is a namespaced resource of Kubernetes itself. Rules can judge it and read it, although
-// it has no CRD.
+// BuiltIn is a resource of Kubernetes itself. Rules can judge a namespaced one and read it,
+// although it has no CRD.
 type BuiltIn struct {
 	Kind schema.GroupVersionKind
 	// HasScale reports whether the scale subresource is served, for the field spec.replicas.
 	HasScale bool
+	// ClusterScoped reports whether the objects have no namespace.
+	ClusterScoped bool
 }
 
-var builtIns = map[string]BuiltIn{
-	"v1/configmaps":                  {Kind: schema.GroupVersionKind{Version: "v1", Kind: "ConfigMap"}},
-	"v1/persistentvolumeclaims":      {Kind: schema.GroupVersionKind{Version: "v1", Kind: "PersistentVolumeClaim"}},
-	"v1/pods":                        {Kind: schema.GroupVersionKind{Version: "v1", Kind: "Pod"}},
-	"v1/services":                    {Kind: schema.GroupVersionKind{Version: "v1", Kind: "Service"}},
-	"apps/v1/statefulsets":           {Kind: schema.GroupVersionKind{Group: "apps", Version: "v1", Kind: "StatefulSet"}, HasScale: true},
-	"policy/v1/poddisruptionbudgets": {Kind: schema.GroupVersionKind{Group: "policy", Version: "v1", Kind: "PodDisruptionBudget"}},
+// builtIns reads the resources from the typed clients. The scheme has neither plurals nor scopes,
+// but a client's method is named by the plural, and takes a namespace unless the kind has none.
+var builtIns = sync.OnceValue(func() map[string]BuiltIn {
+	all := map[string]BuiltIn{}
+	for group := range reflect.TypeFor[kubernetes.Interface]().Methods() {
+		for resource := range group.Type.Out(0).Methods() {
+			if kind, ok := kindOfClient(resource.Type); ok {
+				_, hasScale := resource.Type.Out(0).MethodByName("GetScale")
+				all[kind.GroupVersion().String()+"/"+strings.ToLower(resource.Name)] = BuiltIn{kind, hasScale, resource.Type.NumIn() == 0}
+			}
+		}
+	}
+	return all
+})
+
+// kindOfClient returns the kind that a method such as CoreV1().Pods returns a client for.
+func kindOfClient(method reflect.Type) (kind schema.GroupVersionKind, ok bool) {
+	if method.NumOut() != 1 {
+		return kind, false
+	}
+	get, ok := method.Out(0).MethodByName("Get")
+	if !ok {
+		return kind, false
+	}
+	object, ok := reflect.New(get.Type.Out(0).Elem()).Interface().(runtime.Object)
+	if !ok {
+		return kind, false
+	}
+	kinds, _, err := scheme.Scheme.ObjectKinds(object)
+	if err != nil {
+		return kind, false
+	}
+	return kinds[0], true
 }
 
 // BuiltIns returns the built-in resources by the name that rules use: the API version, a slash
 // and the plural, such as v1/pods. That name cannot collide with a custom resource's plural.
-func BuiltIns() map[string]BuiltIn { return maps.Clone(builtIns) }
+func BuiltIns() map[string]BuiltIn { return maps.Clone(builtIns()) }
 
 // ResolveResource returns the resource that a rule names. A name that is not built in is a plural
 // within the given API version.
 func ResolveResource(name string, custom schema.GroupVersion) schema.GroupVersionResource {
-	if b, ok := builtIns[name]; ok {
+	if b, ok := builtIns()[name]; ok {
 		return b.Kind.GroupVersion().WithResource(path.Base(name))
 	}
 	return custom.WithResource(name)
 }
 
+// isBuiltIn reports whether the name is that of a namespaced built-in resource.
 func isBuiltIn(name string) bool {
-	_, ok := builtIns[name]
-	return ok
+	b, ok := builtIns()[name]
+	return ok && !b.ClusterScoped
 }

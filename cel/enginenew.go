@@ -51,7 +51,7 @@ func (e *Engine) addBuiltInRule(r *Rule) error {
 	}
 	for _, resource := range r.AppliesTo() {
 		if e.resources[resource] == nil {
-			kind := builtIns[resource].Kind
+			kind := builtIns()[resource].Kind
 			e.resources[resource] = &resourceRules{group: kind.Group, kind: kind.Kind, storage: kind.Version}
 		}
 		e.resources[resource].gates = append(e.resources[resource].gates, gate)

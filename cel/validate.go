@@ -79,13 +79,11 @@ func (c *checks) want(ok bool, format string, args ...any) {
 
 func (c *checks) wantResource(field, name string) {
 	if strings.Contains(name, "/") {
-		c.want(isBuiltIn(name), "%s %q: must be one of the built-in resources %s", field, name, strings.Join(builtInNames(), ", "))
+		c.want(isBuiltIn(name), "%s %q: must be a namespaced built-in resource, such as v1/pods or apps/v1/statefulsets", field, name)
 		return
 	}
 	c.want(idForm.MatchString(name), "%s %q: must be a lowercase plural resource name", field, name)
 }
-
-func builtInNames() []string { return slices.Sorted(maps.Keys(builtIns)) }
 
 func (r *Rule) nameProblems() []string {
 	var c checks
@@ -97,7 +95,8 @@ func (r *Rule) nameProblems() []string {
 		c.wantResource("resource", r.Resource)
 	} else {
 		c.want(r.Resource == "", "resources: cannot be set together with resource")
-		c.want(known(r.Resources, builtInNames()...), "resources %q: must be built-in resources, without duplicates: %s", r.Resources, strings.Join(builtInNames(), ", "))
+		c.want(known(r.Resources, r.Resources...) && !slices.ContainsFunc(r.Resources, func(name string) bool { return !isBuiltIn(name) }),
+			"resources %q: must be namespaced built-in resources, such as v1/pods, without duplicates", r.Resources)
 	}
 	c.want(r.Path == "" || pathForm.MatchString(r.Path), "path %q: must be property names separated by dots", r.Path)
 	c.want(strings.TrimSpace(r.Expression) != "", "expression: a CEL expression is required")
