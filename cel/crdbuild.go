@@ -17,6 +17,7 @@ import (
 type treeBuilder struct {
 	tree     *crdTree
 	judged   judgedRules
+	ids      map[string]int
 	problems []error
 }
 
@@ -25,7 +26,7 @@ type judgedRules func(r apiextensionsv1.ValidationRule, path string) bool
 
 // newCRDTree compiles the rules of a schema that are judged.
 func newCRDTree(s *schema.Structural, judged judgedRules) (*crdTree, error) {
-	b := &treeBuilder{tree: &crdTree{schema: newNodeSchema(s)}, judged: judged}
+	b := &treeBuilder{tree: &crdTree{schema: newNodeSchema(s)}, judged: judged, ids: map[string]int{}}
 	b.tree.root = b.node(buildPlace{
 		rules: s, schema: s, values: b.tree.schema, isRoot: true, declType: model.SchemaDeclType(s, true),
 	})
@@ -72,6 +73,7 @@ func (b *treeBuilder) compile(n *crdNode, p buildPlace) []crdRule {
 	if err != nil {
 		b.problems = append(b.problems, err)
 	}
+	setKeys(compiled, b.ids)
 	return compiled
 }
 

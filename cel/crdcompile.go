@@ -81,7 +81,6 @@ func (c *nodeCompiler) compileAll() ([]crdRule, error) {
 			rules = append(rules, rule)
 		}
 	}
-	setKeys(rules)
 	return rules, errors.Join(problems...)
 }
 
@@ -132,10 +131,9 @@ func ruleID(source apiextensionsv1.ValidationRule, path string) string {
 	return foreignID + "." + path
 }
 
-// setKeys tells the rules of a node apart: those that share an ID are numbered
-// from the second one on.
-func setKeys(rules []crdRule) {
-	count := map[string]int{}
+// setKeys tells the rules of a schema apart: those that share an ID are numbered
+// from the second one on. count has the IDs of the nodes before.
+func setKeys(rules []crdRule, count map[string]int) {
 	for i := range rules {
 		rules[i].key = rules[i].id
 		if count[rules[i].id]++; count[rules[i].id] > 1 {

@@ -35,6 +35,24 @@ func (e *Engine) WithRule(r *Rule) (*Engine, error) {
 	return &out, nil
 }
 
+// SchemaRules returns the x-kubernetes-validations in the storage version of a resource, in the
+// order of their evaluation. Only ID, Resource, Path and Expression are set. WithRule, RuleEnv
+// and Activations accept these IDs.
+func (e *Engine) SchemaRules(resource string) []*Rule {
+	rules := e.resources[resource]
+	if rules == nil || rules.trees[rules.storage] == nil {
+		return nil
+	}
+	var all []*Rule
+	tree := rules.trees[rules.storage]
+	for _, n := range tree.nodes() {
+		for _, r := range tree.rules[n.index] {
+			all = append(all, &Rule{ID: r.key, Resource: resource, Path: n.path, Expression: r.source.Rule})
+		}
+	}
+	return all
+}
+
 // rulesWith returns the rules of any resource that has the rule with this ID, or nil.
 func (e *Engine) rulesWith(id string) *resourceRules {
 	for _, rules := range e.resources {
@@ -85,7 +103,12 @@ func (t *crdTree) withRule(r *Rule) (*crdTree, error) {
 	if n == nil {
 		return t, nil
 	}
-	rule, err := n.compiler.compileOne(validationOf(r))
+	source := validationOf(r)
+	if r.Reason == "" { // a rule that is not from a catalogue keeps its own texts
+		source = t.rules[n.index][i].source
+		source.Rule, source.Message = r.Expression, t.rules[n.index][i].fallback()
+	}
+	rule, err := n.compiler.compileOne(source)
 	if err != nil {
 		return nil, err
 	}
@@ -166,7 +189,7 @@ func (e *Engine) evaluations(id string, r *Request) ([]evaluation, error) {
 		if !rules.gates[i].applies(r, false) {
 			return nil, nil
 		}
-		return []evaluation{{rules.vars(r, version).at(rules.gates[i].path), rules.gates[i].rule.Path}}, nil
+		return []evaluation{{rules.vars(r, version).of(rules.gates[i]), rules.gates[i].rule.Path}}, nil
 	}
 	if r.Operation == Delete {
 		return nil, nil

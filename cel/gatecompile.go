@@ -10,6 +10,8 @@ import (
 
 	celgo "github.com/google/cel-go/cel"
 	"github.com/google/cel-go/common/ast"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/util/version"
 	admissioncel "k8s.io/apiserver/pkg/admission/plugin/cel"
 	apiservercel "k8s.io/apiserver/pkg/cel"
@@ -25,6 +27,8 @@ type gateRule struct {
 	program, message celgo.Program
 	field            string
 	reads            []gateRead
+	// namespaces selects where an AdmissionRule applies. It is nil for all namespaces.
+	namespaces labels.Selector
 }
 
 // gateRead is a compiled live read; program is nil where a namespace is listed.
@@ -50,16 +54,21 @@ var (
 )
 
 func newGateEnv(variables ...celgo.EnvOption) (*celgo.Env, error) {
+	return newTypedGateEnv(celgo.DynType, nil, variables...)
+}
+
+// newTypedGateEnv gives self and oldSelf a type. declared are the object types of all variables.
+func newTypedGateEnv(self *celgo.Type, declared []*apiservercel.DeclType, variables ...celgo.EnvOption) (*celgo.Env, error) {
 	request := admissioncel.BuildRequestType()
 	options := append([]celgo.EnvOption{
-		celgo.Variable(selfVar, celgo.DynType),
-		celgo.Variable(oldSelfVar, celgo.DynType),
+		celgo.Variable(selfVar, self),
+		celgo.Variable(oldSelfVar, self),
 		celgo.Variable(admissioncel.RequestVarName, request.CelType()),
 	}, variables...)
 	set, err := baseEnvSet().Extend(environment.VersionedOptions{
 		IntroducedVersion: version.MajorMinor(1, 0),
 		EnvOptions:        options,
-		DeclTypes:         []*apiservercel.DeclType{request},
+		DeclTypes:         append([]*apiservercel.DeclType{request}, declared...),
 	}, environment.StrictCostOpt)
 	if err != nil {
 		return nil, fmt.Errorf("create CEL environment for webhook rules: %w", err)
@@ -68,6 +77,10 @@ func newGateEnv(variables ...celgo.EnvOption) (*celgo.Env, error) {
 }
 
 func (r *Rule) gateEnvs() (expression, message *celgo.Env, err error) {
+	if r.Own != nil {
+		expression, err = ownEnv()
+		return expression, expression, err
+	}
 	if len(r.Live) == 0 {
 		expression, err = gateEnv()
 		message, messageErr := gateNameEnv()
@@ -93,15 +106,25 @@ func compileGateRule(r *Rule) (*gateRule, error) {
 	if err != nil {
 		return nil, err
 	}
+	verdict, text := []*celgo.Type{celgo.BoolType}, []*celgo.Type{celgo.StringType}
+	if r.Own != nil {
+		// RuleChecker knows the types of the object's fields, which are dynamic here.
+		verdict, text = append(verdict, celgo.DynType), append(text, celgo.DynType)
+		if selector := r.Own.NamespaceSelector.LabelSelector(); selector != nil {
+			if g.namespaces, err = metav1.LabelSelectorAsSelector(selector); err != nil {
+				return nil, fmt.Errorf("namespaceSelector: %w", err)
+			}
+		}
+	}
 	var checked *celgo.Ast
-	if g.program, checked, err = compileExpression(env, r.Expression, celgo.BoolType); err != nil {
+	if g.program, checked, err = compileExpression(env, r.Expression, verdict...); err != nil {
 		return nil, err
 	}
 	if err := r.undeclared(checked); err != nil {
 		return nil, err
 	}
 	if strings.TrimSpace(r.MessageExpression) != "" {
-		if g.message, checked, err = compileExpression(messageEnv, r.MessageExpression, celgo.StringType); err != nil {
+		if g.message, checked, err = compileExpression(messageEnv, r.MessageExpression, text...); err != nil {
 			return nil, fmt.Errorf("messageExpression: %w", err)
 		}
 		if err := r.undeclared(checked); err != nil {

@@ -11,6 +11,7 @@ import (
 	"github.com/google/cel-go/interpreter"
 	admissionv1 "k8s.io/api/admission/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	admissioncel "k8s.io/apiserver/pkg/admission/plugin/cel"
@@ -24,9 +25,10 @@ func (r *Rule) covers(op Operation, subresource string) bool {
 	return slices.Contains(r.RunsOn(), op) && slices.Contains(r.RunsFor(), subresource)
 }
 
-// applies leaves out the rules that do not bind the requester.
+// applies leaves out the rules that do not bind the requester, or select other namespaces.
 func (g *gateRule) applies(r *Request, controller bool) bool {
-	return g.rule.covers(r.Operation, r.Subresource) && !(controller && g.rule.Binds == BindsAllButController)
+	return g.rule.covers(r.Operation, r.Subresource) && !(controller && g.rule.Binds == BindsAllButController) &&
+		(g.namespaces == nil || g.namespaces.Matches(labels.Set(r.NamespaceLabels)))
 }
 
 // judgeGates evaluates gate rules in catalogue order, with a request's budget for
@@ -41,13 +43,19 @@ func judgeGates(ctx context.Context, gates []*gateRule, vars *gateVars, controll
 		case ok:
 		case g.rule.Action != ActionWarn:
 			findings = append(findings, f)
-		case f.Outcome == RuleError:
-			warnings = append(warnings, fmt.Sprintf("A rule could not be evaluated: %s (%s)", f.Message, g.rule.ID))
 		default:
-			warnings = append(warnings, f.Message)
+			warnings = append(warnings, warningOf(f, g.rule.ID))
 		}
 	}
 	return findings, warnings
+}
+
+func warningOf(f Finding, id string) string {
+	if f.Outcome == RuleError {
+		// A warning with a line break would be dropped by the API server.
+		return fmt.Sprintf("A rule could not be evaluated: %s (%s)", strings.Join(strings.Fields(f.Message), " "), id)
+	}
+	return f.Message
 }
 
 // judge gives the finding of a rule that does not hold.
@@ -55,7 +63,7 @@ func (g *gateRule) judge(ctx context.Context, vars *gateVars, budget *uint64) (F
 	if err := ctx.Err(); err != nil {
 		return g.failed(err.Error()), false
 	}
-	a := vars.at(g.path)
+	a := vars.of(g)
 	result, cost, err := evaluate(ctx, g.program, a)
 	if !spend(budget, cost) {
 		return g.unfinished(outOfBudget), false
@@ -74,6 +82,9 @@ func (g *gateRule) judge(ctx context.Context, vars *gateVars, budget *uint64) (F
 		}
 		if better, ok := messageText(text); ok && err == nil {
 			message = better
+		}
+		if g.rule.Own != nil {
+			message = withID(message, g.rule.ID)
 		}
 	}
 	return Finding{Rule: g.rule.ID, Outcome: Deny, Message: message, Field: g.field, Reason: g.rule.Reason}, false
@@ -104,6 +115,14 @@ type gateVars struct {
 	kind    schema.GroupVersionKind
 
 	admission, authorizer, live ref.Val
+}
+
+// of binds the variables of a rule.
+func (v *gateVars) of(g *gateRule) interpreter.Activation {
+	if g.rule.Own != nil {
+		return &ownActivation{gateActivation: v.at(nil), rule: g}
+	}
+	return v.at(g.path)
 }
 
 // at binds the variables of the rules at a node.

@@ -1,6 +1,8 @@
 package cel
 
 import (
+	"time"
+
 	authenticationv1 "k8s.io/api/authentication/v1"
 	"k8s.io/apiserver/pkg/authorization/authorizer"
 )
@@ -25,6 +27,17 @@ type Request struct {
 	// Live holds the rules' live reads by variable name; a missing name ends a
 	// rule that uses it in an error.
 	Live map[string]any
+
+	// The remaining fields are read only by AdmissionRules.
+
+	// Now is the variable now. If it is zero, a rule that uses it ends in an error.
+	Now time.Time
+	// NamespaceLabels and Facts are read from Cluster if they are nil.
+	NamespaceLabels map[string]string
+	Facts           *Facts
+	// Cluster also provides the live variables that are missing in Live. If it is nil, each
+	// read fails with ErrNoCluster.
+	Cluster ClusterReader
 }
 
 // Outcome is a verdict's value. There are three: a rule that fails to evaluate
@@ -61,6 +74,8 @@ type Verdict struct {
 	Findings []Finding `json:"findings,omitempty"`
 	// Warnings are hints of an allowed request, e.g. an even cluster size.
 	Warnings []string `json:"warnings,omitempty"`
+	// Audited are the findings of AdmissionRules with the action Audit. They do not affect Outcome.
+	Audited []Finding `json:"audited,omitempty"`
 }
 
 // VerdictOf sums findings up: an error outweighs a denial.

@@ -2,6 +2,8 @@ package cel
 
 import (
 	"slices"
+
+	"github.com/quorate/quorate/api/v1alpha1"
 )
 
 // Layer names a place where a rule is enforced.
@@ -117,6 +119,8 @@ type Rule struct {
 
 	// File is where the rule was read from.
 	File string `json:"-"`
+	// Own is set for a rule that was made from an AdmissionRule. See OwnRule.
+	Own *v1alpha1.AdmissionRuleSpec `json:"-"`
 }
 
 // In reports whether the rule is enforced in the layer.

@@ -38,6 +38,7 @@ func TestKindsHaveTheirNamesAndSubresources(t *testing.T) {
 		got = append(got, strings.Join(line, " "))
 	}
 	want := []string{
+		"AdmissionRule admissionrules.quorate.dev Cluster v1alpha1 qrule status",
 		"EtcdBackup etcdbackups.quorate.dev Namespaced v1alpha1 qeb quorate status",
 		"EtcdOperation etcdoperations.quorate.dev Namespaced v1alpha1 qeo quorate status",
 		"Etcd etcds.quorate.dev Namespaced v1alpha1 qe quorate status .spec.replicas .status.replicas .status.selector",

@@ -52,7 +52,7 @@ func judged(t *testing.T) []string {
 	if err != nil {
 		t.Fatalf("compile the rules: %v", err)
 	}
-	var out []string
+	out := []string{"CREATE admissionrules", "UPDATE admissionrules"} // The webhook compiles these.
 	for _, crd := range crds {
 		for subresource, operations := range served(crd) {
 			for _, operation := range operations {
@@ -98,7 +98,11 @@ func TestTheWebhookFailsClosedForOwnObjectsAlone(t *testing.T) {
 			t.Errorf("%s has a selector: a label would be a way around it", w.Name)
 		}
 		for _, r := range w.Rules {
-			if !slices.Equal(r.APIGroups, []string{v1alpha1.Group}) || *r.Scope != admissionregistrationv1.NamespacedScope {
+			scope := admissionregistrationv1.NamespacedScope
+			if slices.Equal(r.Resources, []string{v1alpha1.ResourceAdmissionRules}) {
+				scope = admissionregistrationv1.ClusterScope
+			}
+			if !slices.Equal(r.APIGroups, []string{v1alpha1.Group}) || *r.Scope != scope {
 				t.Errorf("%s is asked for groups %v in scope %s", w.Name, r.APIGroups, *r.Scope)
 			}
 		}

@@ -68,10 +68,10 @@ func TestOnlyOwnAccountsAreBound(t *testing.T) {
 	}
 }
 
-func TestWebhookOnlyReads(t *testing.T) {
+func TestWebhookWritesOnlyTheStatusOfRules(t *testing.T) {
 	for _, r := range slices.Concat(rules(t)["quorate-webhook"], rules(t)["quorate-system/quorate-webhook-ca"]) {
-		writes := slices.ContainsFunc(r.Verbs, func(verb string) bool { return verb != "get" && verb != "list" })
-		if writes && !slices.Equal(r.Resources, []string{"subjectaccessreviews"}) || slices.Contains(r.Resources, "secrets") && len(r.ResourceNames) != 1 {
+		writes := slices.ContainsFunc(r.Verbs, func(verb string) bool { return verb != "get" && verb != "list" && verb != "watch" })
+		if writes && !slices.Equal(r.Resources, []string{"subjectaccessreviews"}) && !slices.Equal(r.Resources, []string{"admissionrules/status"}) || slices.Contains(r.Resources, "secrets") && len(r.ResourceNames) != 1 {
 			t.Errorf("the webhook may %v %v %v", r.Verbs, r.Resources, r.ResourceNames)
 		}
 	}
@@ -116,7 +116,8 @@ func TestForeignObjectsAreNamed(t *testing.T) {
 				continue
 			}
 			readsOwnPods := role == "quorate-system/quorate-leader" && slices.Equal(r.Resources, []string{"pods"}) && slices.Equal(r.Verbs, []string{"get", "list"})
-			if len(r.ResourceNames) == 0 && !readsOwnPods {
+			readsNamespaces := slices.Equal(r.Resources, []string{"namespaces"}) && slices.Equal(r.Verbs, []string{"get", "list", "watch"})
+			if len(r.ResourceNames) == 0 && !readsOwnPods && !readsNamespaces {
 				t.Errorf("%s may %v any of %v", role, r.Verbs, r.Resources)
 			}
 		}
@@ -175,12 +176,15 @@ func TestSecretsAreNotListed(t *testing.T) {
 // and the override by a role that joins no other.
 func TestRolesForPeople(t *testing.T) {
 	for _, role := range all[*rbacv1.ClusterRole](t) {
-		if role.Name == "quorate-controller" {
+		if role.Name == "quorate-controller" || role.Name == "quorate-webhook" {
 			continue
 		}
 		for _, r := range role.Rules {
 			if slices.ContainsFunc(r.Resources, func(s string) bool { return strings.HasSuffix(s, "/status") }) {
 				t.Errorf("%s has %v on %v: status is the controller's", role.Name, r.Verbs, r.Resources)
+			}
+			if slices.Contains(r.Resources, "admissionrules") && !slices.Equal(r.Verbs, []string{"get", "list", "watch"}) {
+				t.Errorf("%s has %v on admissionrules, which only a cluster administrator may change", role.Name, r.Verbs)
 			}
 			if slices.Contains(r.Verbs, "override") && (role.Name != "quorate-override" || aggregated(role)) {
 				t.Errorf("%s has override; want quorate-override alone, which joins no other role", role.Name)

@@ -23,9 +23,11 @@ type Judge interface {
 	LiveReads(r *cel.Request) (map[string]cel.LiveTarget, error)
 }
 
-// Options are what a Gate is made of. All but Budget and Log are required.
+// Options are what a Gate is made of. All but Own, Budget and Log are required.
 type Options struct {
-	Judge     Judge
+	Judge Judge
+	// Own enforces AdmissionRules. Without it, requests for that kind are refused.
+	Own       OwnRules
 	Resources Resources
 	Live      Live
 	Access    AccessReviewer
@@ -45,6 +47,7 @@ var ErrIncomplete = errors.New("incomplete webhook options")
 // between two requests, and bounds those that are under way.
 type Gate struct {
 	judge      Judge
+	own        OwnRules
 	known      Resources
 	live       Live
 	access     AccessReviewer
@@ -70,7 +73,7 @@ func New(o Options) (*Gate, error) {
 		o.Budget = DefaultBudget
 	}
 	return &Gate{
-		judge: o.Judge, known: o.Resources, live: o.Live, access: o.Access,
+		judge: o.Judge, own: o.Own, known: o.Resources, live: o.Live, access: o.Access,
 		controller: identity(o.Controller), limit: o.Budget, metrics: o.Metrics, log: o.Log,
 		inflight: newInflight(),
 	}, nil
@@ -99,6 +102,9 @@ func (g *Gate) verdict(ctx context.Context, review *reviewRequest) (*admissionv1
 	if err != nil {
 		return nil, err
 	}
+	if res.isRule {
+		return g.checkRule(review, r, res)
+	}
 	b := newBudget(g.limit)
 	if err := g.complete(ctx, b, r, res); err != nil {
 		return nil, err
@@ -107,6 +113,9 @@ func (g *Gate) verdict(ctx context.Context, review *reviewRequest) (*admissionv1
 	verdict := g.judged(ctx, b, r, controller)
 	if verdict.Outcome == cel.Allow {
 		verdict.Warnings = append(slices.Clip(verdict.Warnings), advice(res.kind.GroupKind(), r)...)
+	}
+	if g.own != nil && !controller && res.builtIn == "" {
+		verdict = g.addOwnRules(ctx, b, r, verdict)
 	}
 	g.record(review, r, verdict, controller)
 	response := respondTo(r, res, verdict)
@@ -146,6 +155,11 @@ func (g *Gate) judged(ctx context.Context, b budget, r *cel.Request, controller 
 func (g *Gate) record(review *reviewRequest, r *cel.Request, v cel.Verdict, controller bool) {
 	if controller {
 		g.metrics.exempted()
+	}
+	for _, f := range v.Audited {
+		g.count(f.Rule, audited, review)
+		g.log.Info("request violates an audited rule", "uid", review.UID, "rule", f.Rule, "resource", r.Resource,
+			"namespace", r.Namespace, "name", shownName(r), "user", r.User.Username, "message", f.Message)
 	}
 	if v.Outcome == cel.Allow {
 		g.count(noRule, cel.Allow, review)

@@ -36,7 +36,7 @@ func NewMetrics(registerer prometheus.Registerer) (*Metrics, error) {
 	m := &Metrics{
 		decisions: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "quorate_admission_decisions_total",
-			Help: "Number of admission decisions. A refused request is counted once for each rule that refused it. An allowed request is counted once, with rule set to none.",
+			Help: "Number of admission decisions. A refused request is counted once for each rule that refused it. An allowed request is counted once, with rule set to none, and once with the verdict audit for each AdmissionRule with the action Audit that it violates.",
 		}, []string{"rule", "verdict", "operation", "resource"}),
 		evaluation: prometheus.NewHistogram(prometheus.HistogramOpts{
 			Name:    "quorate_admission_evaluation_seconds",

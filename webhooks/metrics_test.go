@@ -22,7 +22,7 @@ func TestDecisionsAreCounted(t *testing.T) {
 	f.ask(t, reviewOf(fields{"operation": `"OP-17"`}))
 	f.post(t, "no JSON")
 	want := `
-# HELP quorate_admission_decisions_total Number of admission decisions. A refused request is counted once for each rule that refused it. An allowed request is counted once, with rule set to none.
+# HELP quorate_admission_decisions_total Number of admission decisions. A refused request is counted once for each rule that refused it. An allowed request is counted once, with rule set to none, and once with the verdict audit for each AdmissionRule with the action Audit that it violates.
 # TYPE quorate_admission_decisions_total counter
 quorate_admission_decisions_total{operation="CREATE",resource="etcds",rule="none",verdict="allow"} 1
 quorate_admission_decisions_total{operation="UPDATE",resource="etcds",rule="b",verdict="error"} 1

@@ -9,6 +9,7 @@ import (
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
+	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cel"
 )
 
@@ -24,6 +25,8 @@ type resource struct {
 	replicas []string
 	// builtIn is the name that rules have for a built-in resource.
 	builtIn string
+	// isRule is set for AdmissionRule, the only kind without a namespace.
+	isRule bool
 }
 
 // Resources are the kinds that the gate judges.
@@ -61,7 +64,7 @@ func (known Resources) WithBuiltIns(c *cel.Catalogue) Resources {
 }
 
 func resourceOf(crd *apiextensionsv1.CustomResourceDefinition) (resource, error) {
-	if crd.Spec.Scope != apiextensionsv1.NamespaceScoped {
+	if crd.Spec.Scope != apiextensionsv1.NamespaceScoped && !definesRules(crd) {
 		return resource{}, fmt.Errorf("%w: scope %q is not Namespaced", ErrUnusableCRD, crd.Spec.Scope)
 	}
 	for _, v := range crd.Spec.Versions {
@@ -72,8 +75,12 @@ func resourceOf(crd *apiextensionsv1.CustomResourceDefinition) (resource, error)
 	return resource{}, fmt.Errorf("%w: no storage version", ErrUnusableCRD)
 }
 
+func definesRules(crd *apiextensionsv1.CustomResourceDefinition) bool {
+	return crd.Spec.Group == v1alpha1.Group && crd.Spec.Names.Plural == v1alpha1.ResourceAdmissionRules
+}
+
 func versionOf(crd *apiextensionsv1.CustomResourceDefinition, v apiextensionsv1.CustomResourceDefinitionVersion) (resource, error) {
-	r := resource{kind: schema.GroupVersionKind{Group: crd.Spec.Group, Version: v.Name, Kind: crd.Spec.Names.Kind}}
+	r := resource{kind: schema.GroupVersionKind{Group: crd.Spec.Group, Version: v.Name, Kind: crd.Spec.Names.Kind}, isRule: definesRules(crd)}
 	if v.Subresources == nil {
 		return r, nil
 	}

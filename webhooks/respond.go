@@ -19,6 +19,8 @@ const (
 	auditVerdict = "verdict"
 	auditRules   = "rules"
 	auditExempt  = "exempt"
+	// auditViolations lists the rules with the action Audit that an admitted request violates.
+	auditViolations = "violations"
 	// auditOrderedBy is who ordered an operation, which may lose what was written.
 	auditOrderedBy = "ordered-by"
 )
@@ -31,6 +33,9 @@ func respondTo(r *cel.Request, res resource, v cel.Verdict) *admissionv1.Admissi
 		Allowed:          v.Outcome == cel.Allow && len(v.Findings) == 0,
 		Warnings:         v.Warnings,
 		AuditAnnotations: map[string]string{auditVerdict: string(v.Outcome)},
+	}
+	if len(v.Audited) > 0 {
+		response.AuditAnnotations[auditViolations] = strings.Join(rulesOf(v.Audited), ",")
 	}
 	if response.Allowed {
 		return response

@@ -1,6 +1,7 @@
 // Package v1alpha1 contains Quorate's API: etcd clusters that run as a StatefulSet
 // (Etcd, EtcdBackup, EtcdOperation), and the etcd of Talos Linux control planes
-// (TalosCluster, TalosMachine, TalosEtcdBackup, TalosOperation).
+// (TalosCluster, TalosMachine, TalosEtcdBackup, TalosOperation). An AdmissionRule adds a
+// rule of your own to those kinds.
 //
 // The comments on kinds and fields are also shown by `kubectl explain`.
 // Validation that compares fields, or the old and new versions of an object, is
@@ -32,6 +33,7 @@ const (
 	ResourceTalosMachines    = "talosmachines"
 	ResourceTalosEtcdBackups = "talosetcdbackups"
 	ResourceTalosOperations  = "talosoperations"
+	ResourceAdmissionRules   = "admissionrules"
 )
 
 var schemeBuilder = runtime.NewSchemeBuilder(addKnownTypes)
@@ -48,6 +50,7 @@ func addKnownTypes(s *runtime.Scheme) error {
 		&TalosMachine{}, &TalosMachineList{},
 		&TalosEtcdBackup{}, &TalosEtcdBackupList{},
 		&TalosOperation{}, &TalosOperationList{},
+		&AdmissionRule{}, &AdmissionRuleList{},
 	)
 	metav1.AddToGroupVersion(s, GroupVersion)
 	return nil

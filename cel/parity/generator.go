@@ -49,14 +49,14 @@ type kind struct {
 	spec, status               [][]string // see focus
 }
 
-// NewGenerator reads the stored version of each CRD. An error names the schema
+// NewGenerator reads the stored version of each namespaced CRD. An error names the schema
 // node that it cannot make values for. The controller's user name is among the
 // requesters.
 func NewGenerator(crds []*apiextensionsv1.CustomResourceDefinition, controller string, seed uint64) (*Generator, error) {
 	g := &Generator{seed: seed, controller: controller}
 	for _, crd := range crds {
 		for _, version := range crd.Spec.Versions {
-			if !version.Storage {
+			if !version.Storage || crd.Spec.Scope == apiextensionsv1.ClusterScoped {
 				continue
 			}
 			k, err := newKind(crd, version)

@@ -98,9 +98,9 @@ var sources = []any{"src-0", "src-1", "src-2", "src-3"}
 
 // presence is how often an optional property is there; usual is for all others.
 var presence = map[string]float64{
-	"status": 0.95, "status.conditions": 0.9,
+	"status": 0.95, "status.conditions": 0.9, "status.clusterID": 0.7,
 	"spec.etcd": 0.85, "spec.etcd.bootstrapWithExistingCluster": 0.75, "spec.pod": 0.1, "spec.etcd.restoreFrom": 0.05,
-	"spec.etcd.options": 0.05, "spec.etcd.tls": 0.15, "spec.service": 0.05, "status.authenticationEnabled": 0.1,
+	"spec.etcd.options": 0.05, "spec.etcd.tls": 0.25, "spec.service": 0.05, "status.authenticationEnabled": 0.1,
 	"spec.etcd.autoCompaction": 0.05, "status.space": 0.6, "status.space.volume": 0.8,
 	"status.bootstrapWithExistingClusterMembers": 0.6, "status.scaleOperation": 0.6, "status.hibernatedReplicas": 0.7,
 	"spec.etcd.quota": 0.1, "spec.pod.resources": 0.8, "spec.pod.resources.requests": 0.8, "spec.pod.resources.limits": 0.8,

@@ -1,24 +1,30 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
 	"os"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/cli-runtime/pkg/genericclioptions"
 	"k8s.io/cli-runtime/pkg/resource"
+	"k8s.io/client-go/kubernetes"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/cel"
 	"github.com/quorate/quorate/cel/pasted"
 	"github.com/quorate/quorate/cmd/quorate/cli"
 	"github.com/quorate/quorate/cmd/quorate/policy"
 	"github.com/quorate/quorate/internal/doctor"
 	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/internal/ownrules"
 	"github.com/quorate/quorate/internal/why"
 	"github.com/quorate/quorate/manifests"
 )
@@ -40,7 +46,8 @@ The change is the one that kubectl apply would make: the object is created, or t
 existing object is updated. It is sent to the API server as a dry run. The API
 server stops at the first layer that refuses the change. For Quorate's own kinds,
 the verdicts of the remaining layers are computed locally and marked "computed".
-They use the rules of this Quorate version, the live object and your permissions.
+They use the rules of this Quorate version, the cluster's AdmissionRules, the live
+object and your permissions.
 
 Exit codes: 0 allowed, 1 refused or the check failed, 2 usage error.`
 
@@ -175,6 +182,19 @@ func whyConfig(flags *genericclioptions.ConfigFlags) (why.Config, error) {
 	live, err := kube.NewLive(config, v1alpha1.GroupVersion)
 	if err != nil {
 		return why.Config{}, err
+	}
+	client, err := kubernetes.NewForConfig(config)
+	if err != nil {
+		return why.Config{}, fmt.Errorf("create the Kubernetes client: %w", err)
+	}
+	gate.Own = func(ctx context.Context, r *cel.Request) (cel.Verdict, error) {
+		rules, err := ownrules.List(ctx, live)
+		if apierrors.IsNotFound(err) { // The installed version has no AdmissionRules.
+			err = nil
+		}
+		request := *r
+		request.Now, request.Cluster = time.Now(), ownrules.NewReader(ctx, live, ownrules.LabelsFrom(client))
+		return rules.Judge(ctx, &request), err
 	}
 	return why.Config{Server: server, Live: live, Gate: gate}, nil
 }

@@ -39,6 +39,7 @@ func fakeAPI(t *testing.T, patch func(w http.ResponseWriter, body string)) strin
 		"GET /apis":                      `{"kind":"APIGroupList","apiVersion":"v1","groups":[{"name":"quorate.dev","versions":[{"groupVersion":"quorate.dev/v1alpha1","version":"v1alpha1"}],"preferredVersion":{"groupVersion":"quorate.dev/v1alpha1","version":"v1alpha1"}}]}`,
 		"GET /api/v1":                    `{"kind":"APIResourceList","groupVersion":"v1","resources":[]}`,
 		"GET /apis/quorate.dev/v1alpha1": `{"kind":"APIResourceList","groupVersion":"quorate.dev/v1alpha1","resources":[{"name":"etcds","singularName":"etcd","namespaced":true,"kind":"Etcd","verbs":["get","patch"]}]}`,
+		"GET /apis/quorate.dev/v1alpha1/admissionrules":               `{"kind":"AdmissionRuleList","apiVersion":"quorate.dev/v1alpha1","items":[]}`,
 		"GET /apis/quorate.dev/v1alpha1/namespaces/data/etcds/orders": orders,
 		"POST /apis/authentication.k8s.io/v1/selfsubjectreviews":      `{"kind":"SelfSubjectReview","apiVersion":"authentication.k8s.io/v1","status":{"userInfo":{"username":"alice"}}}`,
 	}

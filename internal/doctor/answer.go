@@ -10,6 +10,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
+	"github.com/quorate/quorate/internal/ownrules"
 	"github.com/quorate/quorate/internal/why"
 )
 
@@ -31,7 +32,7 @@ func checkAnswer(ctx context.Context, c Config) []Finding {
 		return c.Prober.DryRun(ctx, c.Probe.Target, why.Attempt{Operation: "CREATE", Create: c.Probe.Object})
 	})
 	if err != nil {
-		return []Finding{c.judgeRefusal(err)}
+		return []Finding{c.judgeRefusal(ctx, err)}
 	}
 	return []Finding{c.judgeWarnings(me.Username, warnings)}
 }
@@ -52,7 +53,7 @@ func (c Config) judgeWarnings(me string, warnings []string) Finding {
 
 // judgeRefusal reads why the probe was refused. Only a refusal by other than the
 // webhook leaves open whether it answers.
-func (c Config) judgeRefusal(err error) Finding {
+func (c Config) judgeRefusal(ctx context.Context, err error) Finding {
 	answer := apierrors.APIStatus(nil)
 	if !errors.As(err, &answer) {
 		return c.unread("the webhook's response", "create "+c.Probe.Target.Resource.GroupResource().String(), err)
@@ -65,6 +66,8 @@ func (c Config) judgeRefusal(err error) Finding {
 	case r.Layer == why.LayerWebhook && r.By == why.WebhookName && r.Verdict == why.Error:
 		return Finding{Failed, fmt.Sprintf("the API server failed to call the webhook: %s", r.Message),
 			"See the manager, webhook-endpoints and serving-certificate checks. To make a change while the webhook is down, delete the ValidatingWebhookConfiguration " + c.Names.Webhook + "."}
+	case r.Layer == why.LayerWebhook && r.By == why.WebhookName && c.isOwnRule(ctx, r.Rule):
+		return Finding{State: OK, Seen: "the webhook responded to a dry-run request, which AdmissionRule " + r.Rule + " refuses"}
 	case r.Layer == why.LayerWebhook && r.By == why.WebhookName:
 		return Finding{Warning, fmt.Sprintf("the webhook responds, but refuses a request that this version allows: %s", r.Message),
 			"Compare the manager's version with the output of quorate version."}
@@ -74,4 +77,15 @@ func (c Config) judgeRefusal(err error) Finding {
 	}
 	return Finding{Unknown, fmt.Sprintf("the dry-run request was refused by the %s layer before it reached the webhook: %s", r.Layer, r.Message),
 		"Resolve that refusal, then run this command again."}
+}
+
+func (c Config) isOwnRule(ctx context.Context, name string) bool {
+	if c.Rules == nil || name == "" {
+		return false
+	}
+	found, err := read(ctx, c, func(ctx context.Context) (bool, error) {
+		_, found, err := c.Rules.Get(ctx, ownrules.Resource.Resource, "", name)
+		return found, err
+	})
+	return err == nil && found
 }

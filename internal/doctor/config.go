@@ -11,6 +11,7 @@ import (
 	"k8s.io/client-go/kubernetes"
 
 	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/internal/why"
 )
 
@@ -59,6 +60,8 @@ type Prober interface {
 
 // Config is an examination's input.
 type Config struct {
+	// Rules reads AdmissionRules. It may be nil.
+	Rules      kube.Reader
 	Kube       kubernetes.Interface
 	Extensions apiextensionsclient.Interface
 	Prober     Prober

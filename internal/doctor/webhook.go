@@ -10,6 +10,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/quorate/quorate/internal/components"
+	"github.com/quorate/quorate/internal/ownrules"
 )
 
 // maxTimeout is the longest that a user waits for a webhook that is down, in
@@ -18,12 +19,12 @@ const maxTimeout = 5
 
 const reinstall = "Install the configuration of this version: kubectl apply -k manifests/default."
 
-// webhook returns the configuration without the component webhooks. Those share the gate's Service
-// and CA, and have a check of their own.
+// webhook returns the configuration without the webhooks whose rules the manager sets. They share the
+// gate's Service and CA. Those for components have a check of their own, and AdmissionRules have a status.
 func (c Config) webhook(ctx context.Context) (*admissionregistrationv1.ValidatingWebhookConfiguration, *Finding) {
 	configuration, problem := c.configuration(ctx)
 	if problem == nil {
-		configuration.Webhooks = slices.DeleteFunc(configuration.Webhooks, components.IsWebhook)
+		configuration.Webhooks = slices.DeleteFunc(slices.DeleteFunc(configuration.Webhooks, components.IsWebhook), ownrules.IsWebhook)
 	}
 	return configuration, problem
 }

@@ -4,10 +4,12 @@
 package manager
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
+	"net/http"
 	"os"
 	"time"
 
@@ -15,11 +17,16 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"golang.org/x/sync/errgroup"
 	apiextensionsclient "k8s.io/apiextensions-apiserver/pkg/client/clientset/clientset"
+	"k8s.io/client-go/dynamic"
 	"k8s.io/client-go/kubernetes"
+	"k8s.io/client-go/rest"
 	"k8s.io/utils/clock"
 
+	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/certs"
 	"github.com/quorate/quorate/internal/dial"
+	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/internal/ownrules"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/webhooks"
 )
@@ -45,11 +52,15 @@ func Run(ctx context.Context, o Options) error {
 	return r.run(ctx)
 }
 
-// replica is what runs in one process. server is nil in RoleControllers, and drift, kept, work and
+// replica is what runs in one process. server is nil in RoleControllers, and drift, kept, audit, work and
 // jobs are nil in RoleWebhook.
 type replica struct {
 	keeper *certs.Keeper
 	server *webhooks.Server
+	rules  *ownrules.Store
+	// name identifies the replica in the status of AdmissionRules.
+	name   string
+	audit  *ownrules.Auditor
 	drift  *driftWatch
 	kept   *installation
 	work   *controllers
@@ -64,6 +75,7 @@ type outside struct {
 	extensions apiextensionsclient.Interface
 	registry   *prometheus.Registry
 	clock      clock.Clock
+	dynamic    dynamic.Interface
 }
 
 func newReplica(o Options) (*replica, error) {
@@ -75,9 +87,16 @@ func newReplica(o Options) (*replica, error) {
 	if err != nil {
 		return nil, fmt.Errorf("create the CRD client: %w", err)
 	}
+	// The default of 5 requests per second would take minutes for the status of 100 AdmissionRules.
+	faster := rest.CopyConfig(o.Config)
+	faster.QPS, faster.Burst = 50, 100
+	rules, err := dynamic.NewForConfig(faster)
+	if err != nil {
+		return nil, fmt.Errorf("create the client for AdmissionRules: %w", err)
+	}
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
-	return assemble(o, outside{client, extensions, registry, clock.RealClock{}})
+	return assemble(o, outside{client, extensions, registry, clock.RealClock{}, rules})
 }
 
 // assemble puts the parts together; nothing runs yet.
@@ -90,26 +109,35 @@ func assemble(o Options, out outside) (*replica, error) {
 	if err != nil {
 		return nil, err
 	}
-	engine, crds, err := newEngine()
+	engine, builtIn, err := newEngine()
 	if err != nil {
 		return nil, err
 	}
-	r := &replica{keeper: keeper, scrape: metricsEndpoint(o.MetricsAddress, out.registry)}
+	live, err := kube.NewLive(o.Config, v1alpha1.GroupVersion)
+	if err != nil {
+		return nil, err
+	}
+	host, _ := os.Hostname() // It is needed only outside a pod.
+	r := &replica{
+		keeper: keeper, scrape: metricsEndpoint(o.MetricsAddress, out.registry), name: cmp.Or(o.PodName, host, "manager"),
+		rules: &ownrules.Store{RuleChecker: builtIn, Client: out.client, Dynamic: out.dynamic, Live: live, Log: o.Log.WithName("admissionrules")},
+	}
 	if o.Role == RoleControllers {
 		r.health = healthEndpoint(o.HealthAddress, onceWebhookIsReady(out.client, o.Namespace))
 	} else {
-		g, err := newGate(o, engine, crds, metrics)
+		g, err := newGate(o, engine, r.rules, metrics)
 		if err != nil {
 			return nil, err
 		}
 		if r.server, err = newServer(o, out, keeper, g); err != nil {
 			return nil, err
 		}
-		r.health = healthEndpoint(o.HealthAddress, r.server.Ready)
+		r.health = healthEndpoint(o.HealthAddress, func(request *http.Request) error { return cmp.Or(r.server.Ready(request), r.rules.Ready()) })
 	}
 	if o.Role == RoleWebhook {
 		return r, nil
 	}
+	r.audit = &ownrules.Auditor{Store: r.rules, Configuration: o.Configuration, Namespace: o.Namespace, WatchNamespaces: o.WatchNamespaces}
 	if r.drift, err = newDriftWatch(o, out.client, out.extensions, metrics); err != nil {
 		return nil, err
 	}
@@ -193,8 +221,13 @@ func (r *replica) run(ctx context.Context) error {
 		group.Go(func() error { return r.jobs.run(working) })
 		group.Go(func() error { return r.drift.run(others) })
 		group.Go(func() error { r.kept.run(working); return nil })
+		group.Go(func() error { r.audit.Run(working); return nil })
 		group.Go(func() error { return r.work.run(working) })
 	}
+	if r.server != nil {
+		group.Go(func() error { r.rules.Report(others, r.name); return nil })
+	}
+	group.Go(func() error { return r.rules.Run(others) })
 	group.Go(func() error { return r.keeper.Run(others) })
 	group.Go(func() error { return r.health.serve(others) })
 	group.Go(func() error { return r.scrape.serve(others) })

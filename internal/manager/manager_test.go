@@ -14,11 +14,15 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	dynamicfake "k8s.io/client-go/dynamic/fake"
 	"k8s.io/client-go/kubernetes/fake"
 	"k8s.io/client-go/rest"
 	"k8s.io/utils/clock"
 	clocktesting "k8s.io/utils/clock/testing"
 
+	"github.com/quorate/quorate/internal/ownrules"
 	"github.com/quorate/quorate/webhooks"
 )
 
@@ -53,7 +57,8 @@ func testReplica(t *testing.T, now clock.Clock, drain time.Duration) (*replica, 
 		ObjectMeta: metav1.ObjectMeta{Name: o.Configuration, ResourceVersion: "1"},
 		Webhooks:   []admissionregistrationv1.ValidatingWebhook{{Name: "gate.quorate.dev"}},
 	})
-	r, err := assemble(o, outside{client, newDriftBench(t).extensions, prometheus.NewRegistry(), now})
+	rules := dynamicfake.NewSimpleDynamicClientWithCustomListKinds(runtime.NewScheme(), map[schema.GroupVersionResource]string{ownrules.Resource: "AdmissionRuleList"})
+	r, err := assemble(o, outside{client, newDriftBench(t).extensions, prometheus.NewRegistry(), now, rules})
 	if err != nil {
 		t.Fatalf("assemble a replica: %v", err)
 	}

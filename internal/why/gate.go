@@ -11,6 +11,7 @@ import (
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
+	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cel"
 	"github.com/quorate/quorate/internal/kube"
 )
@@ -41,6 +42,8 @@ type Gate struct {
 	Shapes map[schema.GroupVersionResource]Shape
 	// Controller is the user name that the webhook leaves out.
 	Controller string
+	// Own returns the verdict of the cluster's AdmissionRules. It may be nil.
+	Own func(context.Context, *cel.Request) (cel.Verdict, error)
 }
 
 // judges reports whether the kind is one of ours.
@@ -80,10 +83,25 @@ func (g *Gate) vap(ctx context.Context, r *cel.Request) []Row {
 }
 
 func (g *Gate) webhook(ctx context.Context, r *cel.Request, live Live) []Row {
-	switch {
-	case g.Controller != "" && r.User.Username == g.Controller:
+	if g.Controller != "" && r.User.Username == g.Controller {
 		return passed(LayerWebhook, "skipped: the controller is exempt")
-	case !g.Webhook.Handles(r.Resource, r.Operation, r.Subresource):
+	}
+	rows := g.builtInRules(ctx, r, live)
+	if g.Own == nil {
+		return rows
+	}
+	own, err := g.Own(ctx, r)
+	if err != nil {
+		return append(rows, unknown(LayerWebhook, "AdmissionRules were not evaluated: "+err.Error())...)
+	}
+	if own.Outcome != cel.Allow {
+		rows = append(slices.DeleteFunc(rows, func(r Row) bool { return r.Verdict == Allow }), rowsOf(LayerWebhook, own)...)
+	}
+	return rows
+}
+
+func (g *Gate) builtInRules(ctx context.Context, r *cel.Request, live Live) []Row {
+	if !g.Webhook.Handles(r.Resource, r.Operation, r.Subresource) {
 		return passed(LayerWebhook, "skipped: the webhook has no rule for this request")
 	}
 	values, err := g.read(ctx, r, live)
@@ -170,5 +188,7 @@ func NewGate(c *cel.Catalogue, crds []*apiextensionsv1.CustomResourceDefinition,
 	if err != nil {
 		return nil, err
 	}
+	// Only the server checks an AdmissionRule.
+	delete(shapes, v1alpha1.GroupVersion.WithResource(v1alpha1.ResourceAdmissionRules))
 	return &Gate{CRD: inCRD, VAP: inVAP, Webhook: engine, Shapes: shapes, Controller: controller}, nil
 }

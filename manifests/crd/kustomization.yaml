@@ -4,6 +4,7 @@
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:
+- quorate.dev_admissionrules.yaml
 - quorate.dev_etcdbackups.yaml
 - quorate.dev_etcdoperations.yaml
 - quorate.dev_etcds.yaml

@@ -16,6 +16,10 @@ rules:
 - apiGroups: [quorate.dev]
   resources: [etcds/scale]
   verbs: [get]
+# This takes effect only in a ClusterRoleBinding. No role here can change an AdmissionRule.
+- apiGroups: [quorate.dev]
+  resources: [admissionrules]
+  verbs: [get, list, watch]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole

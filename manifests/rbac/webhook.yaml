@@ -8,7 +8,7 @@ metadata:
   labels:
     app.kubernetes.io/name: quorate
 ---
-# The webhook changes nothing. It signs its serving certificate with a CA that the manager maintains.
+# The webhook writes only the status of AdmissionRules. It signs its serving certificate with a CA that the manager maintains.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -28,6 +28,16 @@ rules:
 - apiGroups: [quorate.dev]
   resources: [etcds, etcdbackups, etcdoperations, talosclusters, talosmachines, talosetcdbackups, talosoperations]
   verbs: [get, list]
+# Watch the AdmissionRules, report on them, and match their namespace selectors.
+- apiGroups: [quorate.dev]
+  resources: [admissionrules]
+  verbs: [list, watch]
+- apiGroups: [quorate.dev]
+  resources: [admissionrules/status]
+  verbs: [update]
+- apiGroups: [""]
+  resources: [namespaces]
+  verbs: [get, list, watch]
 # Check whether a user has the override verb. A review is not stored.
 - apiGroups: [authorization.k8s.io]
   resources: [subjectaccessreviews]

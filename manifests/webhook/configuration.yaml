@@ -58,6 +58,11 @@ webhooks:
     scope: Namespaced
     operations: [UPDATE]
     resources: [etcds/status, etcdbackups/status, etcdoperations/status, talosclusters/status, talosmachines/status, talosetcdbackups/status, talosoperations/status, etcds/scale]
+  - apiGroups: [quorate.dev]
+    apiVersions: [v1alpha1]
+    scope: Cluster
+    operations: [CREATE, UPDATE]
+    resources: [admissionrules]
 # These two webhooks protect the objects that belong to an Etcd. They match no request until
 # the manager adds rules, objectSelector and matchConditions, which it does once no older
 # manager is serving.
@@ -85,3 +90,32 @@ webhooks:
       namespace: quorate-system
       path: /gate
       port: 443
+# This webhook gets the updates and deletions that the first one skips. It matches no request
+# until an AdmissionRule needs one, and the manager adds rules for that resource.
+- name: own-rules.gate.quorate.dev
+  admissionReviewVersions: [v1]
+  failurePolicy: Fail
+  matchPolicy: Equivalent
+  sideEffects: None
+  timeoutSeconds: 5
+  clientConfig:
+    service:
+      name: quorate-webhook
+      namespace: quorate-system
+      path: /gate
+      port: 443
+  matchConditions:
+  - name: not-the-controller
+    expression: request.userInfo.username != 'system:serviceaccount:quorate-system:quorate-controller'
+  - name: skipped-by-the-first-webhook
+    expression: |-
+      request.operation == "DELETE" || !(
+      request.operation != "UPDATE"
+      || request.?subResource.orValue("") != ""
+      || object[?"spec"] != oldObject[?"spec"]
+      || object[?"metadata"][?"finalizers"] != oldObject[?"metadata"][?"finalizers"]
+      || object[?"metadata"][?"annotations"][?"quorate.dev/resumes"] != oldObject[?"metadata"][?"annotations"][?"quorate.dev/resumes"]
+      || object[?"metadata"][?"annotations"][?"quorate.dev/requested-by"] != oldObject[?"metadata"][?"annotations"][?"quorate.dev/requested-by"]
+      || object[?"metadata"][?"annotations"][?"quorate.dev/release"] != oldObject[?"metadata"][?"annotations"][?"quorate.dev/release"]
+      || object[?"metadata"][?"annotations"][?"quorate.dev/held-by-restore"] != oldObject[?"metadata"][?"annotations"][?"quorate.dev/held-by-restore"]
+      )

@@ -27,6 +27,7 @@ import (
 	"github.com/quorate/quorate/cmd/quorate/cli"
 	"github.com/quorate/quorate/cmd/quorate/policy"
 	"github.com/quorate/quorate/internal/doctor"
+	livekube "github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/internal/why"
 	"github.com/quorate/quorate/manifests"
 	"github.com/quorate/quorate/webhooks"
@@ -127,7 +128,11 @@ func doctorConfig(cmd *cobra.Command, o options) (doctor.Config, error) {
 	if err != nil {
 		return doctor.Config{}, err
 	}
-	return doctor.Config{Kube: kube, Extensions: extensions, Prober: prober, Forward: doctor.PortForward(config, kube), Names: o.names,
+	rules, err := livekube.NewLive(config, v1alpha1.GroupVersion)
+	if err != nil {
+		return doctor.Config{}, err
+	}
+	return doctor.Config{Rules: rules, Kube: kube, Extensions: extensions, Prober: prober, Forward: doctor.PortForward(config, kube), Names: o.names,
 		Addresses: o.addresses, Expected: expected, Probe: probe, Timeout: o.timeout}, nil
 }
 
@@ -154,9 +159,13 @@ func thisVersion(ctx context.Context, names doctor.Names) (doctor.Expected, doct
 	if err != nil {
 		return doctor.Expected{}, doctor.Probe{}, fmt.Errorf("generate the webhook's match condition: %w", err)
 	}
+	handles := func(resource string, operation cel.Operation, subresource string) bool {
+		checksRule := resource == v1alpha1.ResourceAdmissionRules && operation != cel.Delete && subresource == cel.Main
+		return checksRule || engine.Handles(resource, operation, subresource)
+	}
 	probe, err := newProbe(ctx, engine, crds, names)
 	return doctor.Expected{Group: catalogue.Group, CRDs: crds, Policies: policies, Bindings: bindings,
-		Handles: engine.Handles, Condition: condition, Minors: cel.SupportedMinors}, probe, err
+		Handles: handles, Condition: condition, Minors: cel.SupportedMinors}, probe, err
 }
 
 // newProbe makes an Etcd of an even size, which the webhook allows with a warning.

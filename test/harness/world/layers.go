@@ -12,6 +12,7 @@ import (
 	admissionregistration "k8s.io/client-go/kubernetes/typed/admissionregistration/v1"
 
 	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/internal/components"
 	"github.com/quorate/quorate/manifests"
 	"github.com/quorate/quorate/test/harness/cluster"
 )
@@ -83,13 +84,13 @@ func (w *World) removeWebhook(ctx context.Context) error {
 }
 
 func (w *World) awaitComponentWebhooks(ctx context.Context) error {
-	return cluster.Until(ctx, "rules in every webhook", func(ctx context.Context) error {
+	return cluster.Until(ctx, "rules in the component webhooks", func(ctx context.Context) error {
 		found, err := w.configurations().Get(ctx, ConfigurationName, metav1.GetOptions{})
 		if err != nil {
 			return err
 		}
 		for _, webhook := range found.Webhooks {
-			if len(webhook.Rules) == 0 {
+			if components.IsWebhook(webhook) && len(webhook.Rules) == 0 {
 				return fmt.Errorf("%s has none", webhook.Name)
 			}
 		}
@@ -115,11 +116,16 @@ func (w *World) stripRules(ctx context.Context) error {
 		return err
 	}
 	for _, crd := range crds {
-		for i := range crd.Spec.Versions {
-			strip(crd.Spec.Versions[i].Schema.OpenAPIV3Schema)
-		}
+		StripRules(crd)
 	}
 	return w.InstallCRDs(ctx, crds...)
+}
+
+// StripRules removes the x-kubernetes-validations from a CRD.
+func StripRules(crd *apiextensionsv1.CustomResourceDefinition) {
+	for i := range crd.Spec.Versions {
+		strip(crd.Spec.Versions[i].Schema.OpenAPIV3Schema)
+	}
 }
 
 // strip takes the rules out of a schema and all below it.

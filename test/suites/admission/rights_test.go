@@ -37,6 +37,10 @@ var granted = map[string]string{
 	"talosoperations/status.quorate.dev":  "get patch update",
 	"etcds/scale.quorate.dev":             "get patch update",
 
+	"admissionrules.quorate.dev":        "list watch",
+	"admissionrules/status.quorate.dev": "update",
+	"namespaces.":                       "get list watch",
+
 	"subjectaccessreviews.authorization.k8s.io": "create",
 
 	"statefulsets.apps":                 "create delete get list patch watch",
@@ -59,6 +63,7 @@ var granted = map[string]string{
 	"leases.coordination.k8s.io":       "create get update",
 
 	"validatingwebhookconfigurations.admissionregistration.k8s.io/quorate-gate":   "get patch",
+	"customresourcedefinitions.apiextensions.k8s.io/admissionrules.quorate.dev":   "get",
 	"customresourcedefinitions.apiextensions.k8s.io/etcds.quorate.dev":            "get",
 	"customresourcedefinitions.apiextensions.k8s.io/talosclusters.quorate.dev":    "get",
 	"customresourcedefinitions.apiextensions.k8s.io/talosmachines.quorate.dev":    "get",

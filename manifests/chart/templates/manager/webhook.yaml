@@ -48,6 +48,10 @@ spec:
         env:
         - name: QUORATE_ROLE
           value: webhook
+        - name: POD_NAME
+          valueFrom:
+            fieldRef:
+              fieldPath: metadata.name
         - name: POD_NAMESPACE
           valueFrom:
             fieldRef:

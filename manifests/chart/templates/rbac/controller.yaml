@@ -23,11 +23,21 @@
 {{- end }}
 {{- end }}
 {{- define "quorate.controller.cluster" }}
+# Watch the AdmissionRules, report on them, and match their namespace selectors.
+- apiGroups: [quorate.dev]
+  resources: [admissionrules]
+  verbs: [list, watch]
+- apiGroups: [quorate.dev]
+  resources: [admissionrules/status]
+  verbs: [update]
+- apiGroups: [""]
+  resources: [namespaces]
+  verbs: [get, list, watch]
 # Check whether a user has the override verb, if the manager serves the webhook.
 - apiGroups: [authorization.k8s.io]
   resources: [subjectaccessreviews]
   verbs: [create]
-# Set the CA bundle and the component rules in Quorate's own webhook configuration.
+# Set the CA bundle, and the rules for components and AdmissionRules, in Quorate's own webhook configuration.
 - apiGroups: [admissionregistration.k8s.io]
   resources: [validatingwebhookconfigurations]
   resourceNames: [quorate-gate]
@@ -63,6 +73,7 @@
 - apiGroups: [apiextensions.k8s.io]
   resources: [customresourcedefinitions]
   resourceNames:
+  - admissionrules.quorate.dev
   - etcds.quorate.dev
   - etcdbackups.quorate.dev
   - etcdoperations.quorate.dev

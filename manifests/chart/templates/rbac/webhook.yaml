@@ -13,6 +13,16 @@
 - apiGroups: [quorate.dev]
   resources: [etcds, etcdbackups, etcdoperations, talosclusters, talosmachines, talosetcdbackups, talosoperations]
   verbs: [get, list]
+# Watch the AdmissionRules, report on them, and match their namespace selectors.
+- apiGroups: [quorate.dev]
+  resources: [admissionrules]
+  verbs: [list, watch]
+- apiGroups: [quorate.dev]
+  resources: [admissionrules/status]
+  verbs: [update]
+- apiGroups: [""]
+  resources: [namespaces]
+  verbs: [get, list, watch]
 # Check whether a user has the override verb. A review is not stored.
 - apiGroups: [authorization.k8s.io]
   resources: [subjectaccessreviews]
@@ -24,7 +34,7 @@
   verbs: [get]
 {{- end }}
 {{- $separate := include "quorate.isOn" .Values.webhook.separate }}
-{{- $purpose := "The webhook changes nothing. It signs its serving certificate with a CA that the manager maintains." }}
+{{- $purpose := "The webhook writes only the status of AdmissionRules. It signs its serving certificate with a CA that the manager maintains." }}
 {{- include "quorate.grant" (dict "root" . "purpose" $purpose "name" "quorate-webhook" "account" (ternary "quorate-controller" "quorate-webhook" (empty $separate)) "namespaced" (include "quorate.webhook.namespaced" .) "cluster" (include "quorate.webhook.cluster" .)) }}
 {{- if $separate }}
 ---

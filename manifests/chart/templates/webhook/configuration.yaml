@@ -49,6 +49,11 @@ webhooks:
     scope: Namespaced
     operations: [UPDATE]
     resources: [etcds/status, etcdbackups/status, etcdoperations/status, talosclusters/status, talosmachines/status, talosetcdbackups/status, talosoperations/status, etcds/scale]
+  - apiGroups: [quorate.dev]
+    apiVersions: [v1alpha1]
+    scope: Cluster
+    operations: [CREATE, UPDATE]
+    resources: [admissionrules]
 {{- if has .Values.componentProtection (list "Deny" "Warn") }}
 {{- $warn := eq .Values.componentProtection "Warn" }}
 # These two webhooks protect the objects that belong to an Etcd. They match no request until
@@ -74,3 +79,25 @@ webhooks:
       port: 443
 {{- end }}
 {{- end }}
+# This webhook gets the updates and deletions that the first one skips. It matches no request
+# until an AdmissionRule needs one, and the manager adds rules for that resource.
+- name: own-rules.gate.quorate.dev
+  admissionReviewVersions: [v1]
+  failurePolicy: Fail
+  matchPolicy: Equivalent
+  sideEffects: None
+  timeoutSeconds: 5
+  clientConfig:
+    service:
+      name: quorate-webhook
+      namespace: {{ .Release.Namespace }}
+      path: /gate
+      port: 443
+  matchConditions:
+  - name: not-the-controller
+    expression: request.userInfo.username != 'system:serviceaccount:{{ .Release.Namespace }}:quorate-controller'
+  - name: skipped-by-the-first-webhook
+    expression: |-
+      request.operation == "DELETE" || !(
+      {{- .Files.Get "files/condition.cel" | trim | nindent 6 }}
+      )

@@ -1,0 +1,260 @@
+package cel
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	celgo "github.com/google/cel-go/cel"
+	"github.com/google/cel-go/checker"
+	"github.com/google/cel-go/common/ast"
+	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
+	"k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/validation"
+	"k8s.io/apiextensions-apiserver/pkg/apiserver/schema/cel/model"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	apiservercel "k8s.io/apiserver/pkg/cel"
+	"k8s.io/apiserver/pkg/cel/library"
+	"sigs.k8s.io/yaml"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+)
+
+// RuleProblem is a reason to refuse an AdmissionRule.
+type RuleProblem struct {
+	// Field is the path of the field, such as spec.expression.
+	Field string
+	// Line and Column are a position within that field's expression. They count from 1, and are
+	// 0 if the problem has no position.
+	Line, Column int
+	Message      string
+}
+
+// Detail returns the message with the position.
+func (p RuleProblem) Detail() string {
+	if p.Line == 0 {
+		return p.Message
+	}
+	return fmt.Sprintf("line %d, column %d: %s", p.Line, p.Column, p.Message)
+}
+
+// RuleChecker checks AdmissionRules before they are stored. It is safe for concurrent use.
+type RuleChecker struct {
+	// BuiltIn are the rules whose names are taken.
+	BuiltIn *Catalogue
+	// CRDs are Quorate's. Their schemas give the variables their types and sizes.
+	CRDs []*apiextensionsv1.CustomResourceDefinition
+}
+
+// Check returns the problems of a rule that has passed schema validation. It finds unknown fields and
+// wrong types in the expressions, and limits their estimated cost as the API server does for a CRD rule.
+func (c RuleChecker) Check(a *v1alpha1.AdmissionRule) []RuleProblem {
+	r := OwnRule(a)
+	problems := c.checkFields(r)
+	if len(problems) > 0 {
+		return problems
+	}
+	x, err := c.newTypeChecker(r)
+	if err != nil {
+		return []RuleProblem{{Field: "spec.resource", Message: err.Error()}}
+	}
+	problems = x.check("spec.expression", r.Expression, celgo.BoolType)
+	if strings.TrimSpace(r.MessageExpression) != "" {
+		problems = append(problems, x.check("spec.messageExpression", r.MessageExpression, celgo.StringType)...)
+	}
+	for _, name := range slices.Sorted(maps.Keys(r.Live)) {
+		if read := r.Live[name]; read.Name != "" {
+			problems = append(problems, x.check("spec.live."+name+".name", read.Name, celgo.StringType)...)
+		} else if read.Selector != "" {
+			problems = append(problems, x.check("spec.live."+name+".selector", read.Selector, celgo.StringType)...)
+		}
+	}
+	if len(problems) > 0 {
+		return problems
+	}
+	if _, err := compileGateRule(r); err != nil {
+		return []RuleProblem{{Field: "spec", Message: err.Error()}}
+	}
+	return nil
+}
+
+// maxOwnID keeps the name usable as a label value.
+const maxOwnID = 63
+
+func (c RuleChecker) checkFields(r *Rule) (problems []RuleProblem) {
+	want := func(ok bool, field, message string) {
+		if !ok {
+			problems = append(problems, RuleProblem{Field: field, Message: message})
+		}
+	}
+	_, taken := c.BuiltIn.Rule(r.ID)
+	want(idForm.MatchString(r.ID) && len(r.ID) <= maxOwnID, "metadata.name", "must be lowercase words separated by dashes, and at most 63 characters long")
+	want(!taken && r.ID != EngineRule, "metadata.name", "a built-in rule has this name; choose another")
+	want(oneLine(r.Message) && strings.TrimSpace(r.Own.Message) != "", "spec.message", "must be one line of text")
+	want(strings.HasPrefix(r.FieldPath, ".") && pathForm.MatchString(r.FieldPath[1:]), "spec.fieldPath", "must be a path such as .spec.replicas")
+	if _, err := metav1.LabelSelectorAsSelector(r.Own.NamespaceSelector.LabelSelector()); err != nil {
+		want(false, "spec.namespaceSelector", err.Error())
+	}
+	for _, name := range slices.Sorted(maps.Keys(r.Live)) {
+		want(identForm.MatchString(name), "spec.live."+name, "the name must be a CEL identifier")
+		want(r.Live[name].Name == "" || r.Live[name].Selector == "", "spec.live."+name, "name and selector cannot both be set")
+	}
+	// Such a rule would fail on every request, because the object is null.
+	idents, _ := uses(r.Expression)
+	want(!slices.Equal(r.RunsOn(), []Operation{Delete}) || !mentionsFree(idents, selfVar), "spec.expression", "a DELETE request has no self; use oldSelf")
+	want(!slices.Equal(r.RunsOn(), []Operation{Create}) || !mentionsFree(idents, oldSelfVar), "spec.expression", "a CREATE request has no oldSelf; use self")
+	return problems
+}
+
+// typeChecker compiles expressions with the types of the schemas.
+type typeChecker struct {
+	env *celgo.Env
+	// roots are the types of the variables.
+	roots map[string]*apiservercel.DeclType
+}
+
+// Sizes that the cost estimate assumes where Kubernetes has no limit. The runtime limit catches larger ones.
+const (
+	assumedLiveItems = 1000
+	assumedSize      = 256
+)
+
+func (c RuleChecker) newTypeChecker(r *Rule) (*typeChecker, error) {
+	self, err := c.objectType(r.Resource)
+	if err != nil {
+		return nil, err
+	}
+	fields := map[string]*apiservercel.DeclField{}
+	for name, read := range r.Live {
+		t, err := c.objectType(read.Resource)
+		if err != nil {
+			return nil, err
+		}
+		if read.Name == "" {
+			t = apiservercel.NewListType(t, assumedLiveItems)
+		}
+		fields[name] = apiservercel.NewDeclField(name, t, true, nil, nil)
+	}
+	live := apiservercel.NewObjectType(liveType.TypeName(), fields)
+	env, err := newTypedGateEnv(self.CelType(), []*apiservercel.DeclType{self, live, factsType},
+		append(slices.Clone(ownVariables), celgo.Variable(liveVar, live.CelType()))...)
+	return &typeChecker{env, map[string]*apiservercel.DeclType{selfVar: self, oldSelfVar: self, liveVar: live, factsVar: factsType}}, err
+}
+
+// metadataSchema replaces that of a CRD, which has only the name.
+const metadataSchema = `
+type: object
+properties:
+  name: &name {type: string, maxLength: 253}
+  generateName: *name
+  namespace: *name
+  uid: *name
+  resourceVersion: *name
+  creationTimestamp: *name
+  deletionTimestamp: *name
+  generation: {type: integer}
+  labels: {type: object, maxProperties: 256, additionalProperties: *name}
+  annotations: {type: object, maxProperties: 256, additionalProperties: {type: string, maxLength: 4096}}
+  finalizers: {type: array, maxItems: 256, items: *name}
+  ownerReferences:
+    type: array
+    maxItems: 256
+    items: {type: object, properties: {apiVersion: *name, kind: *name, name: *name, uid: *name, controller: {type: boolean}}}
+`
+
+// objectType returns the type of an object as the webhook receives it.
+func (c RuleChecker) objectType(resource string) (*apiservercel.DeclType, error) {
+	crd, ok := findCRD(v1alpha1.Group, resource, c.CRDs)
+	if !ok || crd.Spec.Scope != apiextensionsv1.NamespaceScoped {
+		return nil, fmt.Errorf("%w: %s.%s", ErrNoCRD, resource, v1alpha1.Group)
+	}
+	version := *crd.Spec.Versions[0].DeepCopy()
+	var metadata apiextensionsv1.JSONSchemaProps
+	if err := yaml.Unmarshal([]byte(metadataSchema), &metadata); err != nil {
+		return nil, fmt.Errorf("read the schema of metadata: %w", err)
+	}
+	version.Schema.OpenAPIV3Schema.Properties["metadata"] = metadata
+	eachNode(version.Schema.OpenAPIV3Schema, "", func(_ string, node *apiextensionsv1.JSONSchemaProps) {
+		if node.Type == "string" && node.Format != "" { // The webhook gets a time as a string.
+			node.Format, node.MaxLength = "", new(int64(assumedSize))
+		}
+	})
+	structural, err := structuralOf(version)
+	if err != nil {
+		return nil, err
+	}
+	return model.SchemaDeclType(structural, false).MaybeAssignTypeName(crd.Spec.Names.Kind), nil
+}
+
+func (x *typeChecker) check(field, expression string, want *celgo.Type) (problems []RuleProblem) {
+	checked, issues := x.env.Compile(expression)
+	for _, e := range issues.Errors() {
+		problems = append(problems, RuleProblem{field, max(e.Location.Line(), 1), max(e.Location.Column(), 0) + 1, e.Message})
+	}
+	if len(problems) > 0 {
+		return problems
+	}
+	if got := checked.OutputType(); !got.IsExactType(want) && !got.IsExactType(celgo.DynType) {
+		return []RuleProblem{{field, 1, 1, fmt.Sprintf("the expression must return a %s, but returns %s", want, got)}}
+	}
+	cost, err := x.cost(checked)
+	if err != nil {
+		return []RuleProblem{{Field: field, Message: err.Error()}}
+	}
+	if cost > validation.StaticEstimatedCostLimit {
+		line, column := outermostLoop(checked)
+		return []RuleProblem{{field, line, column, fmt.Sprintf("the estimated cost is %d, and the limit is %d; use fewer nested loops", cost, validation.StaticEstimatedCostLimit)}}
+	}
+	return nil
+}
+
+func (x *typeChecker) cost(checked *celgo.Ast) (uint64, error) {
+	estimate, err := x.env.EstimateCost(checked, &library.CostEstimator{SizeEstimator: x})
+	if err != nil {
+		return 0, fmt.Errorf("estimate the cost: %w", err)
+	}
+	return estimate.Max, nil
+}
+
+// outermostLoop returns the position of the most deeply nested group of loops.
+func outermostLoop(checked *celgo.Ast) (line, column int) {
+	line, column = 1, 1
+	tree, most := checked.NativeRep(), 0
+	loops := func(e ast.NavigableExpr) []ast.NavigableExpr {
+		return ast.MatchDescendants(e, ast.KindMatcher(ast.ComprehensionKind))
+	}
+	for _, loop := range loops(ast.NavigateAST(tree)) {
+		if nested := len(loops(loop)); nested > most {
+			at := tree.SourceInfo().GetStartLocation(loop.ID())
+			line, column, most = at.Line(), at.Column()+1, nested
+		}
+	}
+	return line, column
+}
+
+// EstimateSize implements checker.CostEstimator with the limits of the schema.
+func (x *typeChecker) EstimateSize(node checker.AstNode) *checker.SizeEstimate {
+	var t *apiservercel.DeclType
+	for i, step := range node.Path() {
+		switch {
+		case i == 0:
+			t = x.roots[step]
+		case t == nil:
+		case step == "@keys":
+			t = nil
+		case t.Fields[step] != nil:
+			t = t.Fields[step].Type
+		default: // an item, or a value of a map
+			t = t.ElemType
+		}
+	}
+	if t == nil {
+		return &checker.SizeEstimate{Max: assumedSize}
+	}
+	return &checker.SizeEstimate{Max: uint64(max(t.MaxElements, 0))}
+}
+
+// EstimateCallCost implements checker.CostEstimator. Kubernetes' estimator knows the functions.
+func (*typeChecker) EstimateCallCost(string, string, *checker.AstNode, []checker.AstNode) *checker.CallEstimate {
+	return nil
+}
