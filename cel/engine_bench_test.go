@@ -104,7 +104,7 @@ func byPolicy(ctx context.Context, t testing.TB, c *Catalogue, r *Request) func(
 	if err := x.check(compiler, environment.StoredExpressions); err != nil {
 		t.Fatal(err)
 	}
-	condition := compiler.CompileCondition(x.validations, withAuthorizer, environment.StoredExpressions)
+	condition := compiler.CompileCondition(x.validations, x.withAuthorizer, environment.StoredExpressions)
 	attributes, err := (&vapLayer{group: c.Group}).attributes(r)
 	if err != nil {
 		t.Fatal(err)

@@ -12,12 +12,6 @@ import (
 	"k8s.io/apiserver/pkg/cel/environment"
 )
 
-// Messages do not see the authorizer.
-var (
-	withAuthorizer    = admissioncel.OptionalVariableDeclarations{HasAuthorizer: true}
-	withoutAuthorizer = admissioncel.OptionalVariableDeclarations{}
-)
-
 // compilePolicy puts a policy together from the API server's parts, since its own
 // function for that is not exported. The API server would find an expression
 // that does not compile on evaluation only; here it is an error.
@@ -32,13 +26,13 @@ func compilePolicy(p *admissionregistrationv1.ValidatingAdmissionPolicy, env *en
 	}
 	var matcher matchconditions.Matcher
 	if len(x.conditions) > 0 {
-		filter := compiler.CompileCondition(x.conditions, withAuthorizer, mode)
+		filter := compiler.CompileCondition(x.conditions, x.withAuthorizer, mode)
 		matcher = matchconditions.NewMatcher(filter, p.Spec.FailurePolicy, "policy", "validate", p.Name)
 	}
 	return validating.NewValidator(
-		compiler.CompileCondition(x.validations, withAuthorizer, mode), matcher,
-		compiler.CompileCondition(nil, withAuthorizer, mode),
-		compiler.CompileCondition(x.messages, withoutAuthorizer, mode), p.Spec.FailurePolicy, nil), nil
+		compiler.CompileCondition(x.validations, x.withAuthorizer, mode), matcher,
+		compiler.CompileCondition(x.annotations, x.withAuthorizer, mode),
+		compiler.CompileCondition(x.messages, x.withoutAuthorizer, mode), p.Spec.FailurePolicy, nil), nil
 }
 
 // policyExpressions are a policy's expressions, wrapped as the compiler wants
@@ -46,10 +40,18 @@ func compilePolicy(p *admissionregistrationv1.ValidatingAdmissionPolicy, env *en
 type policyExpressions struct {
 	policy                            *admissionregistrationv1.ValidatingAdmissionPolicy
 	conditions, validations, messages []admissioncel.ExpressionAccessor
+	annotations                       []admissioncel.ExpressionAccessor
+	// Messages do not see the authorizer.
+	withAuthorizer, withoutAuthorizer admissioncel.OptionalVariableDeclarations
 }
 
 func expressionsOf(p *admissionregistrationv1.ValidatingAdmissionPolicy) policyExpressions {
 	x := policyExpressions{policy: p}
+	x.withoutAuthorizer.HasParams = p.Spec.ParamKind != nil
+	x.withAuthorizer = admissioncel.OptionalVariableDeclarations{HasParams: x.withoutAuthorizer.HasParams, HasAuthorizer: true}
+	for _, a := range p.Spec.AuditAnnotations {
+		x.annotations = append(x.annotations, &validating.AuditAnnotationCondition{Key: a.Key, ValueExpression: a.ValueExpression})
+	}
 	for i := range p.Spec.MatchConditions {
 		x.conditions = append(x.conditions, (*matchconditions.MatchCondition)(&p.Spec.MatchConditions[i]))
 	}
@@ -69,20 +71,27 @@ func expressionsOf(p *admissionregistrationv1.ValidatingAdmissionPolicy) policyE
 func (x policyExpressions) check(compiler *admissioncel.CompositedCompiler, mode environment.Type) []error {
 	var problems []error
 	for _, v := range x.policy.Spec.Variables {
-		result := compiler.CompileAndStoreVariable(&validating.Variable{Name: v.Name, Expression: v.Expression}, withAuthorizer, mode)
+		result := compiler.CompileAndStoreVariable(&validating.Variable{Name: v.Name, Expression: v.Expression}, x.withAuthorizer, mode)
 		problems = append(problems, compileProblem("variable "+v.Name, result)...)
 	}
 	for i, condition := range x.conditions {
-		result := compiler.CompileCELExpression(condition, withAuthorizer, mode)
+		result := compiler.CompileCELExpression(condition, x.withAuthorizer, mode)
 		problems = append(problems, compileProblem("matchCondition "+x.policy.Spec.MatchConditions[i].Name, result)...)
 	}
 	for i, v := range x.policy.Spec.Validations {
-		rule := "rule " + idIn(strings.TrimSpace(v.Message))
-		problems = append(problems, compileProblem(rule, compiler.CompileCELExpression(x.validations[i], withAuthorizer, mode))...)
+		rule := fmt.Sprintf("validations[%d]", i)
+		if id := idIn(strings.TrimSpace(v.Message)); id != "" {
+			rule = "rule " + id
+		}
+		problems = append(problems, compileProblem(rule, compiler.CompileCELExpression(x.validations[i], x.withAuthorizer, mode))...)
 		if x.messages[i] != nil {
-			result := compiler.CompileCELExpression(x.messages[i], withoutAuthorizer, mode)
+			result := compiler.CompileCELExpression(x.messages[i], x.withoutAuthorizer, mode)
 			problems = append(problems, compileProblem(rule+": messageExpression", result)...)
 		}
+	}
+	for i, annotation := range x.annotations {
+		result := compiler.CompileCELExpression(annotation, x.withAuthorizer, mode)
+		problems = append(problems, compileProblem("auditAnnotation "+x.policy.Spec.AuditAnnotations[i].Key, result)...)
 	}
 	return problems
 }

@@ -11,3 +11,8 @@ const Components = "components"
 //
 //go:embed *.yaml components/*.yaml
 var FS embed.FS
+
+// Samples holds AdmissionRules for users to adapt, as samples/NAME.yaml and samples/NAME_test.yaml.
+//
+//go:embed samples/*.yaml
+var Samples embed.FS

@@ -33,10 +33,14 @@ type trial struct {
 	c       *Case
 	rule    *cel.Rule
 	request *cel.Request
+	// input is the request as a policy gets it. It is set only for the case of a plain policy, which has no rule.
+	input cel.PolicyInput
 }
 
 // exempt says that the rule does not bind who asks.
-func (t *trial) exempt() bool { return t.c.Controller && t.rule.Binds == cel.BindsAllButController }
+func (t *trial) exempt() bool {
+	return t.c.Controller && t.rule != nil && t.rule.Binds == cel.BindsAllButController
+}
 
 func newBench(f *Folder) (*bench, error) {
 	b := &bench{folder: f, layers: map[cel.Layer]judge{}}
@@ -98,7 +102,7 @@ func (b *bench) prepare(rule *cel.Rule, c *Case) (*trial, error) {
 	request, err := k.request(c, resource)
 	problems := []error{err, expectsOnly(rule, c)}
 	if c.Controller {
-		request.User, err = b.controller(c)
+		request.User, err = b.folder.controller(c)
 		problems = append(problems, err)
 	}
 	request.Authorizer = granted{grants: c.Allow, group: b.folder.Catalogue.Group, namespace: request.Namespace}
@@ -120,11 +124,11 @@ func expectsOnly(rule *cel.Rule, c *Case) error {
 
 // controller gives the identity that policy.yaml names, with the groups that a
 // ServiceAccount's token brings.
-func (b *bench) controller(c *Case) (authenticationv1.UserInfo, error) {
-	name := b.folder.Policy.Controller
+func (f *Folder) controller(c *Case) (authenticationv1.UserInfo, error) {
+	name := f.Policy.Controller
 	if name == "" {
 		return authenticationv1.UserInfo{}, c.source.errorf(c.source.at("controller"),
-			"controller: %s does not set the controller's user name", b.folder.source.file)
+			"controller: %s does not set the controller's user name", f.source.file)
 	}
 	user := authenticationv1.UserInfo{Username: name}
 	if namespace, _, err := serviceaccount.SplitUsername(name); err == nil {
@@ -152,7 +156,7 @@ func (b *bench) judge(ctx context.Context, t *trial, w *watcher) (CaseResult, er
 	fired := false
 	if !t.exempt() {
 		var err error
-		if fired, err = w.watch(ctx, t.request); err != nil {
+		if fired, err = w.run(ctx, t); err != nil {
 			return result, err
 		}
 	}

@@ -1,6 +1,7 @@
 package suite
 
 import (
+	"path"
 	"strings"
 
 	"k8s.io/apimachinery/pkg/runtime"
@@ -14,7 +15,10 @@ import (
 func builtInKinds() map[string]*kind {
 	kinds := map[string]*kind{}
 	for resource, b := range cel.BuiltIns() {
-		k := &kind{apiVersion: b.Kind.GroupVersion().String(), name: b.Kind.Kind, namespaced: true, hasStatus: true, builtIn: &b}
+		k := &kind{
+			apiVersion: b.Kind.GroupVersion().String(), name: b.Kind.Kind, resource: b.Kind.GroupVersion().WithResource(path.Base(resource)),
+			namespaced: !b.ClusterScoped, hasStatus: true, builtIn: &b,
+		}
 		if b.HasScale {
 			k.replicasPath = []string{"spec", "replicas"}
 		}
@@ -29,6 +33,11 @@ func checkBuiltIn(b *cel.BuiltIn, object map[string]any) []fault {
 	if err == nil {
 		err = runtime.DefaultUnstructuredConverter.FromUnstructuredWithValidation(object, typed, true)
 	}
+	return decodeFaults(err)
+}
+
+// decodeFaults converts the error of a strict decoding.
+func decodeFaults(err error) []fault {
 	if err == nil {
 		return nil
 	}
@@ -38,8 +47,8 @@ func checkBuiltIn(b *cel.BuiltIn, object map[string]any) []fault {
 	}
 	var faults []fault
 	for _, e := range unknown.Errors() {
-		path := strings.Trim(strings.TrimPrefix(e.Error(), "unknown field "), `"`)
-		faults = append(faults, fault{splitPath(path), e.Error()})
+		name := strings.Trim(strings.TrimPrefix(e.Error(), "unknown field "), `"`)
+		faults = append(faults, fault{splitPath(name), e.Error()})
 	}
 	return faults
 }

@@ -1,6 +1,8 @@
 package suite
 
 import (
+	"time"
+
 	authenticationv1 "k8s.io/api/authentication/v1"
 
 	"github.com/quorate/quorate/cel"
@@ -15,10 +17,15 @@ type Position struct {
 
 // File is one case file: the cases of one rule.
 type File struct {
-	Path  string
-	Rule  string
-	At    Position // of the rule's name
-	Cases []*Case
+	Path string
+	// Rule is the name of what the cases test: a rule, a CRD or a policy.
+	Rule string
+	// Kind is empty for a rule, and otherwise CustomResourceDefinition or ValidatingAdmissionPolicy.
+	Kind string
+	// Version is the CRD's version. It is empty for the storage version.
+	Version string
+	At      Position // of the rule's name
+	Cases   []*Case
 }
 
 // Case is one request and what is expected of it, defaults merged in.
@@ -38,8 +45,14 @@ type Case struct {
 	DryRun     bool
 	Raw        bool
 	Live       map[string]any
-	Allow      []Grant
-	Expect     Expect
+	// Now, Facts and NamespaceLabels are what an AdmissionRule sees. A policy sees the labels too.
+	Now             time.Time
+	Facts           cel.Facts
+	NamespaceLabels map[string]string
+	// Params replace the folder's parameters of a policy, unless they are nil.
+	Params []map[string]any
+	Allow  []Grant
+	Expect Expect
 	// Warnings is nil where the case says nothing of them.
 	Warnings []string
 	// Fires is false where the rule is not meant to be evaluated.

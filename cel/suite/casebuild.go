@@ -14,7 +14,7 @@ import (
 
 // deep lists the fields that merge onto the defaults; the value says whether
 // null stays in the merged map.
-var deep = map[string]bool{"old": false, "new": false, "live": false, "user": false, "patch": true}
+var deep = map[string]bool{"old": false, "new": false, "live": false, "user": false, "facts": false, "namespaceLabels": false, "patch": true}
 
 func mergeCase(defaults, own map[string]any) map[string]any {
 	merged := maps.Clone(defaults)
@@ -35,7 +35,7 @@ func mergeCase(defaults, own map[string]any) map[string]any {
 	return merged
 }
 
-func buildCase(form caseForm, defaults, own map[string]any, src source, rule string) (*Case, error) {
+func buildCase(form caseForm, defaults, own map[string]any, src source, file *File) (*Case, error) {
 	merged := mergeCase(defaults, own)
 	c := &Case{
 		Name: form.Name, At: src.position(src.own), Fires: form.Fires == nil || *form.Fires, source: src,
@@ -58,8 +58,8 @@ func buildCase(form caseForm, defaults, own map[string]any, src source, rule str
 		setUser(c, user)
 	}
 	var err error
-	c.Expect, err = readExpect(merged["expect"], text(merged["message"]), rule, src)
-	return c, errors.Join(checkCase(c), err)
+	c.Expect, err = readExpect(merged["expect"], text(merged["message"]), file.Rule, src)
+	return c, errors.Join(checkCase(c, file.Kind == policyKind), err, c.readCluster(merged))
 }
 
 // setUser replaces the parts of the default user that the case names.
@@ -80,16 +80,17 @@ func setUser(c *Case, user map[string]any) {
 	}
 }
 
-func checkCase(c *Case) error {
+// checkCase lets the case of a policy have any subresource, and the operation CONNECT.
+func checkCase(c *Case, ofPolicy bool) error {
 	var problems []error
 	if c.Name == "" {
 		problems = append(problems, c.source.errorf(c.At, "name: a case needs a name"))
 	}
-	if !slices.Contains([]string{cel.Main, cel.Status, cel.Scale}, c.Subresource) {
+	if !ofPolicy && !slices.Contains([]string{cel.Main, cel.Status, cel.Scale}, c.Subresource) {
 		problems = append(problems, c.source.errorf(c.source.at("subresource"),
 			"subresource: %q is unknown; must be status or scale", c.Subresource))
 	}
-	if problem := operationProblem(c); problem != "" {
+	if problem := operationProblem(c); problem != "" && !(ofPolicy && c.Operation == connect && c.New != nil) {
 		problems = append(problems, c.source.errorf(c.source.at("operation"), "%s", problem))
 	} else {
 		c.Operation = operationOf(c)
@@ -99,6 +100,9 @@ func checkCase(c *Case) error {
 	}
 	return errors.Join(problems...)
 }
+
+// connect is the operation of kubectl exec, attach and port-forward.
+const connect cel.Operation = "CONNECT"
 
 func operationProblem(c *Case) string {
 	changed := c.New != nil || c.Patch != nil

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"slices"
 
 	"go.yaml.in/yaml/v3"
 	authenticationv1 "k8s.io/api/authentication/v1"
@@ -19,25 +20,29 @@ var DefaultUser = authenticationv1.UserInfo{Username: "alice@example.com", Group
 // types. The values are read a second time, as maps, so that null and absent
 // stay apart.
 type caseForm struct {
-	Name        string          `json:"name"`
-	Doc         string          `json:"doc"`
-	Old         *map[string]any `json:"old"`
-	New         *map[string]any `json:"new"`
-	Patch       *map[string]any `json:"patch"`
-	Operation   string          `json:"operation"`
-	Subresource string          `json:"subresource"`
-	Resource    string          `json:"resource"`
-	Options     *map[string]any `json:"options"`
-	User        *userForm       `json:"user"`
-	Controller  bool            `json:"controller"`
-	DryRun      bool            `json:"dryRun"`
-	Raw         bool            `json:"raw"`
-	Live        *map[string]any `json:"live"`
-	Allow       []Grant         `json:"allow"`
-	Expect      any             `json:"expect"`
-	Message     string          `json:"message"`
-	Warnings    []string        `json:"warnings"`
-	Fires       *bool           `json:"fires"`
+	Name            string            `json:"name"`
+	Doc             string            `json:"doc"`
+	Old             *map[string]any   `json:"old"`
+	New             *map[string]any   `json:"new"`
+	Patch           *map[string]any   `json:"patch"`
+	Operation       string            `json:"operation"`
+	Subresource     string            `json:"subresource"`
+	Resource        string            `json:"resource"`
+	Options         *map[string]any   `json:"options"`
+	User            *userForm         `json:"user"`
+	Controller      bool              `json:"controller"`
+	DryRun          bool              `json:"dryRun"`
+	Raw             bool              `json:"raw"`
+	Live            *map[string]any   `json:"live"`
+	Now             any               `json:"now"`
+	Facts           *factsForm        `json:"facts"`
+	NamespaceLabels *map[string]any   `json:"namespaceLabels"`
+	Params          *[]map[string]any `json:"params"`
+	Allow           []Grant           `json:"allow"`
+	Expect          any               `json:"expect"`
+	Message         string            `json:"message"`
+	Warnings        []string          `json:"warnings"`
+	Fires           *bool             `json:"fires"`
 }
 
 type userForm struct {
@@ -49,6 +54,9 @@ type userForm struct {
 
 type fileForm struct {
 	Rule     string     `json:"rule"`
+	CRD      string     `json:"crd"`
+	Version  string     `json:"version"`
+	Policy   string     `json:"policy"`
 	Defaults *caseForm  `json:"defaults"`
 	Cases    []caseForm `json:"cases"`
 }
@@ -56,6 +64,9 @@ type fileForm struct {
 // looseFile is the second reading of the file.
 type looseFile struct {
 	Rule     string           `json:"rule"`
+	CRD      string           `json:"crd"`
+	Version  string           `json:"version"`
+	Policy   string           `json:"policy"`
 	Defaults map[string]any   `json:"defaults"`
 	Cases    []map[string]any `json:"cases"`
 }
@@ -80,7 +91,12 @@ func parseFile(name string, data []byte) (*File, error) {
 	}
 	root := yamlfile.First(data)
 	whole := source{file: name, own: root}
-	file := &File{Path: name, Rule: form.Rule, At: whole.at("rule")}
+	file := &File{Path: name, Rule: form.Rule, At: whole.at("rule"), Version: form.Version}
+	if form.CRD != "" {
+		file.Rule, file.Kind, file.At = form.CRD, crdKind, whole.at("crd")
+	} else if form.Policy != "" {
+		file.Rule, file.Kind, file.At = form.Policy, policyKind, whole.at("policy")
+	}
 	if err := checkFile(form, whole); err != nil {
 		return nil, err
 	}
@@ -89,7 +105,7 @@ func parseFile(name string, data []byte) (*File, error) {
 	var problems []error
 	for i := range form.Cases {
 		src := source{file: name, own: list.Content[i], defaulted: defaults}
-		c, err := buildCase(form.Cases[i], loose.Defaults, loose.Cases[i], src, form.Rule)
+		c, err := buildCase(form.Cases[i], loose.Defaults, loose.Cases[i], src, file)
 		file.Cases = append(file.Cases, c)
 		problems = append(problems, err)
 	}
@@ -99,8 +115,15 @@ func parseFile(name string, data []byte) (*File, error) {
 
 func checkFile(form fileForm, src source) error {
 	var problems []error
-	if form.Rule == "" {
+	switch len(slices.DeleteFunc([]string{form.Rule, form.CRD, form.Policy}, func(name string) bool { return name == "" })) {
+	case 0:
 		problems = append(problems, src.errorf(src.at("rule"), "rule: the rule's ID is missing"))
+	case 1:
+	default:
+		problems = append(problems, src.errorf(src.at(), "only one of rule, crd and policy can be set"))
+	}
+	if form.Version != "" && form.CRD == "" {
+		problems = append(problems, src.errorf(src.at("version"), "version: can be set only together with crd"))
 	}
 	if len(form.Cases) == 0 {
 		problems = append(problems, src.errorf(src.at("cases"), "cases: the list is empty"))

@@ -16,7 +16,7 @@ import (
 // such as exists have leaves of their own. A literal is none: it has one side.
 func conditions(t *tree) []*node {
 	var found []*node
-	collect(t.root, true, &found)
+	collect(t.root, !t.isValue, &found)
 	return found
 }
 
@@ -66,6 +66,15 @@ func predicateOf(n *node) int {
 		return -1
 	}
 	return arg + 1 // the target comes first
+}
+
+// isCondition reports whether the syntax shows that a part is a boolean.
+func isCondition(n *node) bool {
+	function := n.call()
+	return isLogical(function) || isComparison(function) || isHas(n) || slices.Contains([]string{
+		operators.LogicalNot, operators.In, "all", "exists", "exists_one", "existsOne",
+		"contains", "startsWith", "endsWith", "matches", "hasValue", "allowed",
+	}, function)
 }
 
 func isBool(n *node) bool {
@@ -153,12 +162,12 @@ func (c RuleCoverage) reached() int {
 	return n
 }
 
-func (w *watcher) coverage(place *placer) RuleCoverage {
-	c := RuleCoverage{Rule: w.rule.ID, File: w.rule.File, Conditions: []Condition{}}
+func (w *watcher) coverage() RuleCoverage {
+	c := RuleCoverage{Rule: w.id, File: w.place.file, Conditions: []Condition{}}
 	for i, leaf := range w.leaves {
 		line, column := w.tree.position(leaf.start)
 		c.Conditions = append(c.Conditions, Condition{
-			Source: w.tree.text(leaf), At: place.position(line, column),
+			Source: w.tree.text(leaf), At: w.place.position(line, column),
 			True: w.seen[i].True, False: w.seen[i].False,
 		})
 	}

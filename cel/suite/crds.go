@@ -6,7 +6,6 @@ import (
 	"io/fs"
 	"path"
 	"slices"
-	"strings"
 
 	"go.yaml.in/yaml/v3"
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
@@ -50,29 +49,20 @@ func globFiles(fsys fs.FS, dir, glob string) ([]string, error) {
 	return fs.Glob(fsys, path.Join(dir, glob))
 }
 
-func readCRDFile(fsys fs.FS, file string) ([]*apiextensionsv1.CustomResourceDefinition, error) {
-	data, err := fs.ReadFile(fsys, file)
+func readCRDFile(fsys fs.FS, file string) (crds []*apiextensionsv1.CustomResourceDefinition, _ error) {
+	all, err := readManifests(fsys, file)
 	if err != nil {
-		return nil, fmt.Errorf("read CRD: %w", err)
+		return nil, err
 	}
-	objects, problem := yamlfile.Documents(file, data)
-	if problem != nil {
-		return nil, (*cel.SourceError)(problem)
-	}
-	var crds []*apiextensionsv1.CustomResourceDefinition
-	for i := 0; i < len(objects); i++ {
-		switch o, kind := objects[i], yamlfile.Field(objects[i], "kind").Value; {
-		case o.Kind == yaml.SequenceNode:
-			objects = append(objects, o.Content...)
-		case strings.HasSuffix(kind, "List"):
-			objects = append(objects, yamlfile.Field(o, "items").Content...)
-		case kind == "CustomResourceDefinition":
-			crd, problem := decodeCRD(file, o)
-			if problem != nil {
-				return nil, (*cel.SourceError)(problem)
-			}
-			crds = append(crds, crd)
+	for _, m := range all {
+		if m.kind() != crdKind {
+			continue
 		}
+		crd, problem := decodeCRD(file, m.node)
+		if problem != nil {
+			return nil, (*cel.SourceError)(problem)
+		}
+		crds = append(crds, crd)
 	}
 	return crds, nil
 }
@@ -86,8 +76,7 @@ func decodeCRD(file string, n *yaml.Node) (*apiextensionsv1.CustomResourceDefini
 	}
 	// By way of kubectl's own library, so that each value means what it does to kubectl.
 	crd := &apiextensionsv1.CustomResourceDefinition{}
-	quoteBlocks(n)
-	text, err := yaml.Marshal(n)
+	text, err := yaml.Marshal(withQuotedBlocks(n))
 	if err == nil {
 		err = kubeyaml.Unmarshal(text, crd)
 	}
@@ -98,15 +87,4 @@ func decodeCRD(file string, n *yaml.Node) (*apiextensionsv1.CustomResourceDefini
 		return nil, yamlfile.At(file, n, "spec.scope of the CRD is %q; must be Namespaced or Cluster", scope)
 	}
 	return crd, nil
-}
-
-// quoteBlocks has blocks of text be written in quotes: the library does not write all of them
-// as it has read them.
-func quoteBlocks(n *yaml.Node) {
-	if n.Style&(yaml.LiteralStyle|yaml.FoldedStyle) != 0 {
-		n.Style = yaml.DoubleQuotedStyle
-	}
-	for _, child := range n.Content {
-		quoteBlocks(child)
-	}
 }

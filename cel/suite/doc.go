@@ -58,10 +58,27 @@
 //	             (wrong operation, absent node, creation under a transition rule, the
 //	             controller where the rule does not bind it)
 //
+// # AdmissionRules, CRDs and policies
+//
+// A folder can also hold manifests. A case file names an AdmissionRule with rule, a
+// CRD with crd and optionally version, and a ValidatingAdmissionPolicy with policy.
+// Their cases have these further fields:
+//
+//	namespaceLabels  the labels of the request's namespace
+//	now              the time for an AdmissionRule; default 2030-01-01T12:00:00Z
+//	facts            {voters, healthyVoters, operations, lastVerifiedBackup}; hasQuorum
+//	                 and spareVoters follow from the first two
+//	params           objects that replace the folder's parameters of a policy. Their
+//	                 kind, name and labels default to what the first binding selects
+//
+// The kind in a policy's case is that of its objects, or its resource (apps/v1/deployments),
+// or else the policy's first resource. Such a case can have any subresource, and the
+// operation CONNECT with the options in new.
+//
 // # Defaults
 //
 // The file's defaults hold any of these fields but name, doc and fires. The maps
-// old, new, patch, live and user of a case are merged deeply onto those of the
+// old, new, patch, live, facts, namespaceLabels and user of a case are merged deeply onto those of the
 // defaults, where null removes a field (in patch null is kept: it is the patch's
 // own way to remove); everything else replaces. A whole old: null, new: null or
 // patch: null drops the default.
@@ -118,6 +135,7 @@
 //	version: v1
 //	group: example.com                       # API group of the rules' resources
 //	crds: [crds/*.yaml]                      # relative to this file
+//	manifests: [../deploy/*.yaml]            # further policies, bindings, parameters
 //	controller: system:serviceaccount:shop:widget-controller
 //	match:                                   # limits the generated policies
 //	  labels: {app.kubernetes.io/managed-by: shop}

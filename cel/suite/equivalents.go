@@ -16,8 +16,9 @@ func (r *runner) checkEquivalents() {
 	seen := map[Equivalent]bool{}
 	for i, e := range r.folder.Policy.Equivalent {
 		key := Equivalent{Rule: e.Rule, Mutant: e.Mutant}
-		switch _, ok := r.folder.Catalogue.Rule(e.Rule); {
-		case !ok:
+		name, _, _ := strings.Cut(e.Rule, " ") // The ID of an expression in a manifest continues with its path.
+		switch _, ok := r.folder.rule(name); {
+		case !ok && !slices.ContainsFunc(r.folder.Files, func(f *File) bool { return f.Rule == name }):
 			r.equivalentProblem(i, fmt.Sprintf("the directory has no rule %q", e.Rule))
 		case strings.TrimSpace(e.Proof) == "":
 			r.equivalentProblem(i, fmt.Sprintf("mutant %q of rule %s has no proof", e.Mutant, e.Rule))

@@ -27,7 +27,7 @@ var findingKinds = []struct{ kind, meaning string }{
 	{KindUnknownRule, "A case file names a rule that does not exist."},
 	{KindNoCase, "A rule has no test case."},
 	{KindEquivalent, "An equivalent mutant listed in policy.yaml is invalid or out of date."},
-	{kindCase, "A test case got an unexpected verdict, or its rule was not evaluated."},
+	{kindCase, "A test case got an unexpected verdict, its rule was not evaluated, or a manifest was refused."},
 	{kindCoverage, "A condition of a rule was never true or never false."},
 	{kindMutant, "A mutated rule passed every test case."},
 }

@@ -2,6 +2,7 @@ package suite
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"io/fs"
 	"path"
@@ -10,6 +11,7 @@ import (
 
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 
+	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cel"
 	"github.com/quorate/quorate/cel/internal/yamlfile"
 )
@@ -27,8 +29,10 @@ type Folder struct {
 	// Problems are case files that cannot be used; the others can.
 	Problems []Problem
 
-	kinds  map[string]*kind
-	source source // of policy.yaml
+	kinds   map[string]*kind
+	source  source // of policy.yaml
+	library *library
+	own     []*ownRule
 }
 
 // LoadFolder reads a folder's rules, CRDs and cases. An error means that nothing
@@ -45,14 +49,32 @@ func LoadFolderWith(fsys fs.FS, dir string, crds []*apiextensionsv1.CustomResour
 	if f.Policy, f.source, err = readPolicy(fsys, dir); err != nil {
 		return nil, err
 	}
-	if f.Catalogue, err = cel.Load(fsys, dir); err != nil {
+	if f.library, err = readLibrary(fsys, dir, f.Policy, f.source); err != nil {
 		return nil, err
+	}
+	if f.own, err = f.library.ownRules(fsys); err != nil {
+		return nil, err
+	}
+	f.Catalogue, err = cel.Load(fsys, dir)
+	if err != nil && !errors.Is(err, cel.ErrNoRules) {
+		return nil, err
+	}
+	if crds == nil {
+		if err := f.library.addCRDs(fsys, dir, f.Policy.CRDs); err != nil {
+			return nil, err
+		}
+	}
+	if err != nil {
+		if len(f.library.manifests) == 0 {
+			return nil, err
+		}
+		f.Catalogue = &cel.Catalogue{Group: cel.DefaultGroup}
 	}
 	if err := f.Catalogue.Validate(); err != nil {
 		return nil, err
 	}
 	if crds == nil && needsCRDs(f.Catalogue) {
-		if crds, err = ReadCRDs(fsys, dir, f.Policy.CRDs); err != nil {
+		if crds, err = f.readCRDs(fsys); err != nil {
 			return nil, err
 		}
 	}
@@ -63,6 +85,26 @@ func LoadFolderWith(fsys fs.FS, dir string, crds []*apiextensionsv1.CustomResour
 		return nil, err
 	}
 	return f, f.loadCases(fsys)
+}
+
+// readCRDs returns the CRDs that policy.yaml names. Without any, rules for Quorate's kinds get
+// those in this binary.
+func (f *Folder) readCRDs(fsys fs.FS) ([]*apiextensionsv1.CustomResourceDefinition, error) {
+	crds, err := ReadCRDs(fsys, f.Dir, f.Policy.CRDs)
+	if !errors.Is(err, ErrNoCRDs) || f.Catalogue.Group != cel.DefaultGroup || !slices.Equal(f.Policy.CRDs, defaultCRDs) {
+		return crds, err
+	}
+	for _, r := range f.Catalogue.Rules {
+		if k, _ := f.library.kindOf(v1alpha1.GroupVersion, r.Resource); k == nil && !strings.Contains(r.AppliesTo()[0], "/") {
+			return nil, err
+		}
+	}
+	return quorateCRDs()
+}
+
+// rule finds a rule file's rule or an AdmissionRule.
+func (f *Folder) rule(id string) (*cel.Rule, bool) {
+	return (&cel.Catalogue{Rules: slices.Concat(f.Catalogue.Rules, rulesOf(f.own))}).Rule(id)
 }
 
 func (f *Folder) loadCases(fsys fs.FS) error {
@@ -76,7 +118,12 @@ func (f *Folder) loadCases(fsys fs.FS) error {
 			f.report(name, err)
 			continue
 		}
-		if _, ok := f.Catalogue.Rule(file.Rule); !ok {
+		if _, ok := f.library.find(file.Kind, file.Rule); file.Kind != "" && !ok {
+			f.Problems = append(f.Problems, Problem{At: file.At, Kind: KindUnknownRule, Rule: file.Rule,
+				Message: fmt.Sprintf("the directory has no %s %q; add its file, or name the file under manifests in %s", file.Kind, file.Rule, cel.PolicyFile)})
+			continue
+		}
+		if _, ok := f.rule(file.Rule); file.Kind == "" && !ok {
 			f.Problems = append(f.Problems, Problem{At: file.At, Kind: KindUnknownRule, Rule: file.Rule,
 				Message: fmt.Sprintf("rule: the directory has no rule %q", file.Rule)})
 			continue

@@ -32,6 +32,8 @@ type junitCase struct {
 	Line    int           `xml:"line,attr,omitempty"`
 	Failure *junitFailure `xml:"failure,omitempty"`
 	Error   *junitFailure `xml:"error,omitempty"`
+	Skipped *junitFailure `xml:"skipped,omitempty"`
+	Output  string        `xml:"system-out,omitempty"`
 }
 
 type junitFailure struct {
@@ -47,6 +49,7 @@ func writeJUnit(w io.Writer, r *Report) error {
 	for _, s := range caseSuites(r.Cases) {
 		all.add(s)
 	}
+	all.add(noteSuite(r.Notes))
 	all.add(measureSuite(r, kindCoverage, ruleNames(r.Coverage, func(c RuleCoverage) string { return c.Rule })))
 	all.add(measureSuite(r, kindMutant, ruleNames(r.Mutation, func(m RuleMutation) string { return m.Rule })))
 	data, err := xml.MarshalIndent(all, "", "  ")
@@ -83,6 +86,20 @@ func problemSuite(problems []Problem) junitSuite {
 			Name: p.Kind, Class: cmp.Or(p.Rule, "suite"), File: p.At.File, Line: p.At.Line,
 			Error: &junitFailure{Message: firstLine(p.Message), Text: located(p.At, p.Message)},
 		})
+	}
+	return s
+}
+
+func noteSuite(notes []Problem) junitSuite {
+	s := junitSuite{Name: "notes"}
+	for _, n := range notes {
+		c := junitCase{Name: n.Kind, Class: cmp.Or(n.Rule, "suite"), File: n.At.File, Line: n.At.Line}
+		if n.Kind == KindNotJudged {
+			c.Skipped = &junitFailure{Message: n.Message}
+		} else {
+			c.Output = n.Message
+		}
+		s.Cases = append(s.Cases, c)
 	}
 	return s
 }

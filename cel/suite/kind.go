@@ -10,10 +10,12 @@ import (
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	"k8s.io/apiextensions-apiserver/pkg/apiserver/schema"
 	"k8s.io/apiextensions-apiserver/pkg/apiserver/schema/defaulting"
+	"k8s.io/apiextensions-apiserver/pkg/apiserver/schema/listtype"
 	"k8s.io/apiextensions-apiserver/pkg/apiserver/schema/objectmeta"
 	"k8s.io/apiextensions-apiserver/pkg/apiserver/schema/pruning"
 	"k8s.io/apiextensions-apiserver/pkg/apiserver/validation"
 	"k8s.io/apimachinery/pkg/runtime"
+	runtimeschema "k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 
 	"github.com/quorate/quorate/cel"
@@ -23,12 +25,14 @@ import (
 // an API server does before it judges them.
 type kind struct {
 	apiVersion, name string
+	resource         runtimeschema.GroupVersionResource
 	namespaced       bool
 	hasStatus        bool
 	replicasPath     []string // empty: no scale subresource
 	structural       *schema.Structural
 	validator        validation.SchemaValidator
-	// builtIn is set for a kind that has a Go type in place of structural and validator.
+	// builtIn is set for a kind that has a Go type in place of structural and validator. A kind
+	// whose CRD is not known has none of them.
 	builtIn *cel.BuiltIn
 }
 
@@ -58,6 +62,7 @@ func newKind(crd *apiextensionsv1.CustomResourceDefinition) (*kind, error) {
 	v := crd.Spec.Versions[at]
 	k := &kind{
 		apiVersion: crd.Spec.Group + "/" + v.Name, name: crd.Spec.Names.Kind,
+		resource:   runtimeschema.GroupVersionResource{Group: crd.Spec.Group, Version: v.Name, Resource: crd.Spec.Names.Plural},
 		namespaced: crd.Spec.Scope == apiextensionsv1.NamespaceScoped,
 	}
 	if sub := v.Subresources; sub != nil {
@@ -98,7 +103,8 @@ func (k *kind) complete(object map[string]any, name string, raw bool) map[string
 			setMissing(metadata, "namespace", "default")
 		}
 	}
-	if !raw && k.builtIn == nil {
+	if !raw && k.structural != nil {
+		defaulting.PruneNonNullableNullsWithoutDefaults(object, k.structural)
 		defaulting.Default(object, k.structural)
 	}
 	return object
@@ -122,6 +128,9 @@ func (k *kind) check(object map[string]any, raw bool) []fault {
 	if k.builtIn != nil {
 		return checkBuiltIn(k.builtIn, object)
 	}
+	if k.structural == nil {
+		return nil
+	}
 	var faults []fault
 	for _, path := range k.unknownFields(object) {
 		faults = append(faults, fault{splitPath(path), fmt.Sprintf("unknown field %q", path)})
@@ -133,6 +142,20 @@ func (k *kind) check(object map[string]any, raw bool) []fault {
 		if e.Type != field.ErrorTypeRequired {
 			faults = append(faults, fault{splitPath(e.Field), e.Error()})
 		}
+	}
+	return faults
+}
+
+// checkWhole is check for a complete manifest, which must have the required fields and no duplicate list keys.
+func (k *kind) checkWhole(object map[string]any) []fault {
+	faults := k.check(object, true)
+	if k.structural == nil {
+		return faults
+	}
+	errs := append(validation.ValidateCustomResource(nil, object, k.validator), listtype.ValidateListSetsAndMaps(nil, k.structural, object)...)
+	slices.SortFunc(errs, func(a, b *field.Error) int { return compareText(a.Error(), b.Error()) })
+	for _, e := range errs {
+		faults = append(faults, fault{splitPath(e.Field), e.Error()})
 	}
 	return faults
 }

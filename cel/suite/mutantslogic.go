@@ -98,7 +98,7 @@ const (
 	oldSelfVar = "oldSelf"
 )
 
-var otherSelf = map[string]string{selfVar: oldSelfVar, oldSelfVar: selfVar}
+var otherSelf = map[string]string{selfVar: oldSelfVar, oldSelfVar: selfVar, "object": "oldObject", "oldObject": "object"}
 
 func (m *mutator) ident(n *node) {
 	name := n.expr.AsIdent()

@@ -49,20 +49,24 @@ type Mutant struct {
 // workers is how many mutants are judged at a time.
 const workers = 2
 
-// mutate judges each mutant of a rule by the rule's own cases.
-func (b *bench) mutate(ctx context.Context, w *watcher, place *placer, trials []*trial) (RuleMutation, error) {
-	m := RuleMutation{Rule: w.rule.ID, File: w.rule.File, Mutants: mutantsOf(w.tree, place)}
+// mutate judges each mutant of an expression by its own cases.
+func (w *watcher) mutate(ctx context.Context, trials []*trial) (RuleMutation, error) {
+	m := RuleMutation{Rule: w.id, File: w.place.file, Mutants: mutantsOf(w.tree, w.place)}
 	trials = slices.DeleteFunc(slices.Clone(trials), (*trial).exempt)
-	expected := make([]cel.Outcome, len(trials))
+	original, err := w.replace(w.text)
+	if err != nil {
+		return m, fmt.Errorf("compile %s: %w", w.id, err)
+	}
+	expected := make([]string, len(trials))
 	for i, t := range trials {
-		expected[i] = outcomeOf(b.whole.Judge(ctx, t.request), w.rule.ID)
+		expected[i] = original(ctx, t)
 	}
 	var wait sync.WaitGroup
 	next := make(chan *Mutant)
 	for range workers {
 		wait.Go(func() {
 			for mutant := range next {
-				try(ctx, b.whole, w.rule, mutant, trials, expected)
+				w.try(ctx, mutant, trials, expected)
 			}
 		})
 	}
@@ -74,17 +78,15 @@ func (b *bench) mutate(ctx context.Context, w *watcher, place *placer, trials []
 	return m, ctx.Err()
 }
 
-func try(ctx context.Context, engine *cel.Engine, rule *cel.Rule, m *Mutant, trials []*trial, expected []cel.Outcome) {
-	changed := *rule
-	changed.Expression = m.Expression
-	mutated, err := engine.WithRule(&changed)
+func (w *watcher) try(ctx context.Context, m *Mutant, trials []*trial, expected []string) {
+	mutated, err := w.replace(m.Expression)
 	if err != nil {
 		m.State = Invalid
 		return
 	}
 	m.State = Survived
 	for i, t := range trials {
-		if outcomeOf(mutated.Judge(ctx, t.request), rule.ID) != expected[i] {
+		if mutated(ctx, t) != expected[i] {
 			m.State, m.KilledBy = Killed, t.c.Name
 			return
 		}

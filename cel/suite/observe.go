@@ -14,39 +14,79 @@ import (
 // seen counts how often a condition was true and false.
 type seen struct{ True, False int }
 
-// watcher evaluates one rule for its conditions alone. Its program is not the one
+// expression is a CEL expression whose coverage and mutants are measured: a rule's, or one of those
+// in a CRD or a policy.
+type expression struct {
+	id, text string
+	place    *placer
+	// isVariable is set for a policy's variable, which need not be a boolean.
+	isVariable bool
+	// watch compiles text in the expression's place, with the observer in its environment. The
+	// result evaluates it for a trial, and reports whether the request led to that.
+	watch func(text string, observer celgo.EnvOption) (func(context.Context, *trial) (bool, error), error)
+	// replace compiles text in the expression's place. The result returns what a case can observe.
+	replace func(text string) (func(context.Context, *trial) string, error)
+}
+
+// engineExpression is a rule's expression in an engine. observed reduces a verdict to what a case asserts.
+func engineExpression(r *cel.Rule, engine *cel.Engine, place *placer, observed func(*trial, cel.Verdict) string) *expression {
+	return &expression{
+		id: r.ID, text: r.Expression, place: place,
+		watch: func(text string, observer celgo.EnvOption) (func(context.Context, *trial) (bool, error), error) {
+			program, err := compileWatched(engine, r.ID, text, observer)
+			return func(ctx context.Context, t *trial) (bool, error) {
+				evaluations, err := engine.Activations(r.ID, t.request)
+				if err != nil {
+					return false, fmt.Errorf("evaluate rule %s for its conditions: %w", r.ID, err)
+				}
+				for _, vars := range evaluations {
+					_, _, _ = program.ContextEval(ctx, vars) // the layers judge the value
+				}
+				return len(evaluations) > 0, ctx.Err()
+			}, err
+		},
+		replace: func(text string) (func(context.Context, *trial) string, error) {
+			changed := *r
+			changed.Expression = text
+			mutated, err := engine.WithRule(&changed)
+			return func(ctx context.Context, t *trial) string { return observed(t, mutated.Judge(ctx, t.request)) }, err
+		},
+	}
+}
+
+// watcher evaluates one expression for its conditions alone. Its program is not the one
 // that verdicts come from: watching changes an expression's cost. It serves one
 // goroutine.
 type watcher struct {
-	rule    *cel.Rule
-	engine  *cel.Engine
-	tree    *tree
-	leaves  []*node
-	program celgo.Program
-	seen    []seen
+	*expression
+	tree   *tree
+	leaves []*node
+	seen   []seen
+	// run evaluates the expression wherever a request leads to that, and reports whether
+	// it did at all. An evaluation that ends in an error counts.
+	run func(context.Context, *trial) (bool, error)
 }
 
-// newWatcher compiles the instrumented rule in the environment that the engine
-// compiles it in.
-func newWatcher(r *cel.Rule, engine *cel.Engine) (*watcher, error) {
-	t, err := parseTree(r.Expression)
+func newWatcher(e *expression) (*watcher, error) {
+	t, err := parseTree(e.text)
 	if err != nil {
 		return nil, err
 	}
-	w := &watcher{rule: r, engine: engine, tree: t, leaves: conditions(t)}
+	t.isValue = e.isVariable && !isCondition(t.root)
+	w := &watcher{expression: e, tree: t, leaves: conditions(t)}
 	w.seen = make([]seen, len(w.leaves))
-	env, err := engine.RuleEnv(r.ID)
-	if err != nil {
-		return nil, err
-	}
-	w.program, err = compileWatched(env, instrument(t, w.leaves), w.observe)
+	value := celgo.TypeParamType("T")
+	w.run, err = e.watch(instrument(t, w.leaves), celgo.Function(observer,
+		celgo.Overload(observer+"_int_any", []*celgo.Type{celgo.IntType, value}, value, celgo.BinaryBinding(w.observe))))
 	return w, err
 }
 
-func compileWatched(env *celgo.Env, expression string, observe func(id, value ref.Val) ref.Val) (celgo.Program, error) {
-	t := celgo.TypeParamType("T")
-	env, err := env.Extend(celgo.Function(observer,
-		celgo.Overload(observer+"_int_any", []*celgo.Type{celgo.IntType, t}, t, celgo.BinaryBinding(observe))))
+// compileWatched compiles in the environment that the engine compiles the rule in.
+func compileWatched(engine *cel.Engine, id, expression string, observer celgo.EnvOption) (celgo.Program, error) {
+	env, err := engine.RuleEnv(id)
+	if err == nil {
+		env, err = env.Extend(observer)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("prepare the environment: %w", err)
 	}
@@ -77,17 +117,4 @@ func (w *watcher) observe(id, value ref.Val) ref.Val {
 		w.seen[i].False++
 	}
 	return value
-}
-
-// watch evaluates the rule wherever a request leads to that, and reports whether
-// it did at all. An evaluation that ends in an error counts.
-func (w *watcher) watch(ctx context.Context, r *cel.Request) (bool, error) {
-	evaluations, err := w.engine.Activations(w.rule.ID, r)
-	if err != nil {
-		return false, fmt.Errorf("evaluate rule %s for its conditions: %w", w.rule.ID, err)
-	}
-	for _, vars := range evaluations {
-		_, _, _ = w.program.ContextEval(ctx, vars) // the layers judge the value
-	}
-	return len(evaluations) > 0, ctx.Err()
 }

@@ -66,22 +66,29 @@ func writeJSON(w io.Writer, value any) error {
 func writeGitHub(w io.Writer, r *Report) error {
 	out := bufio.NewWriter(w)
 	for _, f := range r.findings() {
-		var place []string
-		if f.at.File != "" {
-			place = append(place, "file="+escapeProperty(f.at.File))
-		}
-		if f.at.Line > 0 {
-			place = append(place, fmt.Sprintf("line=%d,col=%d", f.at.Line, f.at.Column))
-		}
-		title := f.kind
-		if f.rule != "" {
-			title += " " + f.rule
-		}
-		place = append(place, "title="+escapeProperty(title))
-		fmt.Fprintf(out, "::error %s::%s\n", strings.Join(place, ","), escapeMessage(f.text))
+		fmt.Fprintln(out, workflowCommand("error", f))
+	}
+	for _, n := range r.Notes {
+		fmt.Fprintln(out, workflowCommand(map[string]string{KindWarning: "warning", KindNotJudged: "notice"}[n.Kind], finding{n.Kind, n.Rule, n.At, n.Message}))
 	}
 	fmt.Fprintf(out, "%d passed, %d failed\n", r.Summary.Passed, r.Summary.Failed)
 	return out.Flush()
+}
+
+func workflowCommand(level string, f finding) string {
+	var place []string
+	if f.at.File != "" {
+		place = append(place, "file="+escapeProperty(f.at.File))
+	}
+	if f.at.Line > 0 {
+		place = append(place, fmt.Sprintf("line=%d,col=%d", f.at.Line, f.at.Column))
+	}
+	title := f.kind
+	if f.rule != "" {
+		title += " " + f.rule
+	}
+	place = append(place, "title="+escapeProperty(title))
+	return fmt.Sprintf("::%s %s::%s", level, strings.Join(place, ","), escapeMessage(f.text))
 }
 
 var (

@@ -73,7 +73,7 @@ func addFile(fsys fs.FS, p string, found map[string]*Target) error {
 	switch yamlfile.RoleOf(fsys, p) {
 	case yamlfile.Other, yamlfile.Settings:
 		return fmt.Errorf("%w: %s is neither a case file nor a rule file", ErrNoFolder, p)
-	case yamlfile.Rule:
+	case yamlfile.Rule, yamlfile.Manifest:
 		p = caseFileOf(fsys, p)
 	}
 	if _, err := fs.Stat(fsys, p); err != nil {
@@ -127,7 +127,16 @@ func marksFolder(fsys fs.FS, p string) bool {
 		return false
 	}
 	_, found := yamlfile.Find(fsys, rule, yamlfile.Rule)
-	return found
+	return found || testsManifest(fsys, p, rule)
+}
+
+// testsManifest reports whether a case file is for a CRD, a policy or an AdmissionRule.
+func testsManifest(fsys fs.FS, p, stem string) bool {
+	data, _ := fs.ReadFile(fsys, p) // an unreadable file has no fields
+	root := yamlfile.First(data)
+	has := func(field string) bool { return !yamlfile.Field(root, field).IsZero() }
+	_, beside := yamlfile.Find(fsys, stem, yamlfile.Manifest)
+	return has("cases") && (beside || has("crd") || has("policy"))
 }
 
 func isManifest(fsys fs.FS, p string) bool {

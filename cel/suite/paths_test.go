@@ -60,7 +60,7 @@ func TestHostFSFollowsParents(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if len(targets) != 1 || targets[0].Dir != "testdata/widgets" {
+	if len(targets) != 2 || targets[0].Dir != "testdata/plain" || targets[1].Dir != "testdata/widgets" {
 		t.Errorf("got %v", targets)
 	}
 	crds, err := ReadCRDs(HostFS{}, "testdata/widgets/crds", []string{"../crds/*.yaml"})

@@ -20,12 +20,19 @@ type placer struct {
 }
 
 func newPlacer(fsys fs.FS, r *cel.Rule) *placer {
-	p := &placer{file: r.File}
-	data, err := fs.ReadFile(fsys, r.File)
-	if err != nil {
+	data, _ := fs.ReadFile(fsys, r.File) // without the file, positions are its first line
+	_, node := child(yamlfile.First(data), "expression")
+	return newPlacerAt(fsys, r.File, node)
+}
+
+// newPlacerAt is for the expression that is the value of a node, which may be nil.
+func newPlacerAt(fsys fs.FS, file string, node *yaml.Node) *placer {
+	p := &placer{file: file, node: node}
+	if node == nil || !p.isBlock() {
 		return p
 	}
-	if _, p.node = child(yamlfile.First(data), "expression"); p.node == nil || !p.isBlock() {
+	data, err := fs.ReadFile(fsys, file)
+	if err != nil {
 		return p
 	}
 	lines := strings.Split(yamlfile.Text(data), "\n")

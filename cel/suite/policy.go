@@ -16,6 +16,8 @@ type Policy struct {
 	Group string `json:"group"`
 	// CRDs are globs, relative to the folder.
 	CRDs []string `json:"crds"`
+	// Manifests are globs of further manifests: policies, bindings, parameters and AdmissionRules.
+	Manifests []string `json:"manifests,omitempty"`
 	// Controller is the user name of the rules' own controller.
 	Controller string       `json:"controller"`
 	Equivalent []Equivalent `json:"equivalent"`

@@ -4,8 +4,10 @@ import "github.com/quorate/quorate/cel"
 
 // Report is the outcome of a run, in the order of folders, files and cases.
 type Report struct {
-	Cases    []CaseResult   `json:"cases"`
-	Problems []Problem      `json:"problems,omitempty"`
+	Cases    []CaseResult `json:"cases"`
+	Problems []Problem    `json:"problems,omitempty"`
+	// Notes are the warnings of Check, and the rules that it could not judge. They are no failures.
+	Notes    []Problem      `json:"notes,omitempty"`
 	Coverage []RuleCoverage `json:"coverage,omitempty"`
 	Mutation []RuleMutation `json:"mutation,omitempty"`
 	Summary  Summary        `json:"summary"`
@@ -77,6 +79,10 @@ const (
 	KindNoCase = "no-case"
 	// KindEquivalent is a wrong entry in policy.yaml's list of equivalents.
 	KindEquivalent = "equivalent"
+	// KindWarning is a note: a rule that only warns or audits objects to a manifest.
+	KindWarning = "warning"
+	// KindNotJudged is a note: a rule needs what only a cluster has, or an object has no known rules.
+	KindNotJudged = "not-judged"
 )
 
 // Failed reports whether a case failed or the suite has a problem.

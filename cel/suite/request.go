@@ -9,7 +9,9 @@ import (
 	"reflect"
 	"slices"
 
+	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apiserver/pkg/authorization/authorizer"
 
@@ -36,6 +38,8 @@ func (k *kind) request(c *Case, resource string) (*cel.Request, error) {
 		User: c.User, DryRun: c.DryRun, Options: c.Options, Object: after, OldObject: before,
 	}
 	r.Namespace, r.Name = identity(after, before)
+	r.Now, r.Facts = cmp.Or(c.Now, DefaultNow), &c.Facts
+	r.NamespaceLabels = labels.Merge(labels.Set{corev1.LabelMetadataName: r.Namespace}, c.NamespaceLabels)
 	return r, errors.Join(problems...)
 }
 

@@ -75,11 +75,29 @@ func (r *runner) run(ctx context.Context) error {
 		r.checkEquivalents()
 	}
 	for _, rule := range r.folder.Catalogue.Rules {
-		if err := r.runRule(ctx, rule); err != nil {
+		if err := r.runRule(ctx, r.bench, rule, newPlacer(r.fsys, rule)); err != nil {
 			return err
 		}
 	}
-	return nil
+	for _, own := range r.folder.own {
+		if err := r.runOwnRule(ctx, own); err != nil {
+			return err
+		}
+	}
+	return r.runPlain(ctx)
+}
+
+func (r *runner) runOwnRule(ctx context.Context, own *ownRule) error {
+	alone, err := OwnRuleFolder(own.rule)
+	var b *bench
+	if err == nil {
+		b, err = newBench(alone)
+	}
+	if err != nil {
+		r.problems(own.file, err)
+		return nil
+	}
+	return r.runRule(ctx, b, own.rule, newPlacerAt(r.fsys, own.file, own.field("spec", "expression")))
 }
 
 func (r *runner) selected(file string) bool {
@@ -96,12 +114,12 @@ func (r *runner) problems(file string, err error) {
 	}
 }
 
-func (r *runner) runRule(ctx context.Context, rule *cel.Rule) error {
+func (r *runner) runRule(ctx context.Context, b *bench, rule *cel.Rule, place *placer) error {
 	files := r.filesOf(rule)
 	if len(files) == 0 {
 		return nil
 	}
-	w, err := newWatcher(rule, r.bench.whole)
+	w, err := newWatcher(engineExpression(rule, b.whole, place, func(_ *trial, v cel.Verdict) string { return string(outcomeOf(v, rule.ID)) }))
 	if err != nil {
 		r.problems(rule.File, fmt.Errorf("rule %s: %w", rule.ID, err))
 		return nil
@@ -111,12 +129,12 @@ func (r *runner) runRule(ctx context.Context, rule *cel.Rule) error {
 		if r.options.Only != nil && !r.options.Only.MatchString(rule.ID+"/"+c.Name) {
 			continue
 		}
-		t, err := r.bench.prepare(rule, c)
+		t, err := b.prepare(rule, c)
 		if err != nil {
 			r.problems(c.At.File, err)
 			continue
 		}
-		result, err := r.bench.judge(ctx, t, w)
+		result, err := b.judge(ctx, t, w)
 		if err != nil {
 			return err
 		}
@@ -132,7 +150,7 @@ func (r *runner) filesOf(rule *cel.Rule) []*File {
 	var files []*File
 	has := false
 	for _, f := range r.folder.Files {
-		if f.Rule == rule.ID {
+		if f.Kind == "" && f.Rule == rule.ID {
 			has = true
 			if r.selected(f.Path) {
 				files = append(files, f)
@@ -152,15 +170,14 @@ func (r *runner) filesOf(rule *cel.Rule) []*File {
 }
 
 func (r *runner) measure(ctx context.Context, w *watcher, trials []*trial) error {
-	place := newPlacer(r.fsys, w.rule)
 	if r.options.Coverage {
-		r.report.Coverage = append(r.report.Coverage, w.coverage(place))
+		r.report.Coverage = append(r.report.Coverage, w.coverage())
 	}
 	if !r.options.Mutate {
 		return nil
 	}
-	r.options.Progress("mutating %s", w.rule.ID)
-	mutation, err := r.bench.mutate(ctx, w, place, trials)
+	r.options.Progress("mutating %s", w.id)
+	mutation, err := w.mutate(ctx, trials)
 	if err != nil {
 		return err
 	}

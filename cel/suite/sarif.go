@@ -78,6 +78,17 @@ func newSARIF(r *Report, version string) sarifLog {
 			Message: sarifText{sarifMessage(f)}, Locations: sarifLocations(f.at),
 		})
 	}
+	for _, n := range r.Notes {
+		if _, ok := index[n.Kind]; !ok {
+			index[n.Kind] = len(run.Tool.Driver.Rules)
+			meaning := map[string]string{KindWarning: "A rule warns about a manifest.", KindNotJudged: "A rule or a manifest could not be judged without a cluster."}
+			run.Tool.Driver.Rules = append(run.Tool.Driver.Rules, sarifRule{ID: n.Kind, ShortDescription: sarifText{meaning[n.Kind]}})
+		}
+		run.Results = append(run.Results, sarifResult{
+			RuleID: n.Kind, RuleIndex: index[n.Kind], Level: map[string]string{KindWarning: "warning", KindNotJudged: "note"}[n.Kind],
+			Message: sarifText{n.Message}, Locations: sarifLocations(n.At),
+		})
+	}
 	return sarifLog{
 		Schema:  "https://docs.oasis-open.org/sarif/sarif/v2.1.0/errata01/os/schemas/sarif-schema-2.1.0.json",
 		Version: "2.1.0",

@@ -49,7 +49,7 @@ func TestSARIF(t *testing.T) {
             {
               "id": "case",
               "shortDescription": {
-                "text": "A test case got an unexpected verdict, or its rule was not evaluated."
+                "text": "A test case got an unexpected verdict, its rule was not evaluated, or a manifest was refused."
               }
             },
             {

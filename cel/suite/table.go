@@ -15,6 +15,9 @@ func writeTable(w io.Writer, r *Report, style Style) error {
 		t.line("%s  %s", t.paint(red, "ERROR"), located(p.At, p.Message))
 	}
 	t.cases(r.Cases)
+	for _, n := range r.Notes {
+		t.line("%s   %s", map[string]string{KindWarning: "WARN", KindNotJudged: "SKIP"}[n.Kind], located(n.At, n.Message))
+	}
 	t.coverage(r.Coverage)
 	t.mutation(r.Mutation)
 	t.totals(r.Summary)

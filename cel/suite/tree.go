@@ -29,6 +29,8 @@ type tree struct {
 	layout
 	source []rune
 	root   *node
+	// isValue is set for a policy's variable that is not a condition as a whole.
+	isValue bool
 }
 
 // ErrExpression says that an expression cannot be parsed.

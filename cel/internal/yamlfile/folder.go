@@ -20,6 +20,8 @@ const (
 	Rule
 	Cases
 	Settings
+	// Manifest is a file of Kubernetes objects.
+	Manifest
 )
 
 // CasesSuffix ends the name of a file of cases, before its ending.
@@ -32,20 +34,22 @@ func Stem(file string) string { return strings.TrimSuffix(file, path.Ext(file)) 
 var telling = map[Role][]string{
 	Rule:     {"expression", "layers", "binds"},
 	Cases:    {"rule", "cases"},
-	Settings: {"group", "crds", "controller", "equivalent"},
+	Settings: {"group", "crds", "controller", "equivalent", "manifests"},
 }
 
-// RoleOf tells what a file is. One that ends in .yaml is ours by its name. Other tools keep
+// RoleOf tells what a file is. One that ends in .yaml is ours by its name, unless it is a manifest. Other tools keep
 // their .yml and .json files in the same folders, so those have to look like ours too.
 func RoleOf(fsys fs.FS, file string) Role {
 	role, name := Rule, path.Base(file)
 	switch {
 	case !slices.Contains(Endings, strings.ToLower(path.Ext(name))), strings.HasPrefix(name, "._"): // macOS keeps attributes there
 		return Other
-	case Stem(name) == "policy":
-		role = Settings
 	case strings.HasSuffix(Stem(name), CasesSuffix):
 		role = Cases
+	case isManifest(fsys, file):
+		return Manifest
+	case Stem(name) == "policy":
+		role = Settings
 	}
 	if path.Ext(name) == Endings[0] {
 		return role
@@ -55,6 +59,12 @@ func RoleOf(fsys fs.FS, file string) Role {
 		return Other
 	}
 	return role
+}
+
+func isManifest(fsys fs.FS, file string) bool {
+	data, err := fs.ReadFile(fsys, file)
+	// Searching the text first saves parsing each rule file twice.
+	return err == nil && strings.Contains(Text(data), "apiVersion") && !Field(First(data), "kind").IsZero()
 }
 
 // hasAny reports whether a file has one of these fields, or seems to where it is broken.
@@ -77,7 +87,12 @@ func Find(fsys fs.FS, stem string, role Role) (file string, found bool) {
 
 // SettingsOf returns the name of a folder's settings, which need not be there.
 func SettingsOf(fsys fs.FS, dir string) string {
-	file, _ := Find(fsys, path.Join(dir, "policy"), Settings)
+	stem := path.Join(dir, "policy")
+	file, found := Find(fsys, stem, Settings)
+	// A ValidatingAdmissionPolicy is often saved as policy.yaml.
+	for i := 1; !found && i < len(Endings) && isManifest(fsys, file); i++ {
+		file = stem + Endings[i]
+	}
 	return file
 }
 

@@ -7,12 +7,17 @@ import (
 	"io"
 	"os"
 	"path"
+	"time"
 
 	"github.com/spf13/cobra"
+	"k8s.io/cli-runtime/pkg/genericclioptions"
 
+	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cel"
 	"github.com/quorate/quorate/cel/suite"
 	"github.com/quorate/quorate/cmd/quorate/cli"
+	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/internal/ownrules"
 	"github.com/quorate/quorate/manifests"
 )
 
@@ -23,10 +28,12 @@ type explainOptions struct {
 	subresource        string
 	user               string
 	groups             []string
+	cluster            *genericclioptions.ConfigFlags
 }
 
 const explainHelp = `Describe a rule: its purpose, expression and messages, the layers that enforce
-it, and how those layers differ.
+it, and how those layers differ. A name that is not that of a built-in rule is
+looked up among the cluster's AdmissionRules, unless you set --rules.
 
 If you also give a request, the command shows the verdict of each layer and marks
 the parts of the expression that decided it with an asterisk (*). Give the request
@@ -36,7 +43,7 @@ in one of two ways:
   --old FILE --new FILE   an update; --old alone is a deletion, --new alone a creation`
 
 func newExplainCommand() *cobra.Command {
-	var o explainOptions
+	o := explainOptions{cluster: cli.NewConfigFlags()}
 	cmd := &cobra.Command{
 		Use:   "explain [RULE]",
 		Short: "Describe a rule and show how it evaluates a request",
@@ -58,6 +65,8 @@ func newExplainCommand() *cobra.Command {
 	flags.StringVar(&o.subresource, "subresource", "", "subresource that the request changes: status or scale")
 	flags.StringVar(&o.user, "user", suite.DefaultUser.Username, "user name of the request")
 	flags.StringSliceVar(&o.groups, "group", suite.DefaultUser.Groups, "groups of the requesting user")
+	flags.StringVar(o.cluster.KubeConfig, "kubeconfig", "", "kubeconfig file of the cluster with the AdmissionRule")
+	flags.StringVar(o.cluster.Context, "context", "", "kubeconfig context of that cluster")
 	addRulesFlag(cmd, &o.rules)
 	cli.AddOutputFlag(cmd, &o.output, cli.ListFormats)
 	return cmd
@@ -67,6 +76,8 @@ func newExplainCommand() *cobra.Command {
 type explanation struct {
 	Rule   cel.Rule     `json:"rule"`
 	Layers []layerNotes `json:"layers"`
+	// AdmissionRule is the spec that Rule was made from, if there is one.
+	AdmissionRule *v1alpha1.AdmissionRuleSpec `json:"admissionRule,omitempty"`
 	*suite.Explained
 }
 
@@ -83,10 +94,17 @@ func runExplain(ctx context.Context, w io.Writer, args []string, o explainOption
 		return err
 	}
 	rule, ok := catalogue.Rule(id)
-	if !ok {
-		return cli.UsageError(fmt.Errorf("no such rule: %q; run quorate policy rules to list the rules", id))
+	if !ok && o.rules == EmbeddedRules {
+		rule, err = o.clusterRule(ctx, id)
 	}
-	told := explanation{Rule: *rule, Layers: notesOf(rule)}
+	if rule == nil {
+		unknown := fmt.Errorf("no such rule: %q; run quorate policy rules to list the rules", id)
+		if err != nil {
+			unknown = fmt.Errorf("%w (the cluster's AdmissionRules could not be read: %w)", unknown, err)
+		}
+		return cli.UsageError(unknown)
+	}
+	told := explanation{Rule: *rule, Layers: notesOf(rule), AdmissionRule: rule.Own}
 	if request != nil {
 		if told.Explained, err = explainRequest(ctx, o.rules, rule, request); err != nil {
 			return err
@@ -96,6 +114,29 @@ func runExplain(ctx context.Context, w io.Writer, args []string, o explainOption
 		return cli.PrintData(w, told, o.output)
 	}
 	return printExplanation(w, catalogue.Group, told)
+}
+
+// clusterRule returns nil if no cluster is configured, or the cluster has no such AdmissionRule.
+func (o explainOptions) clusterRule(ctx context.Context, name string) (*cel.Rule, error) {
+	// Without a kubeconfig, the client would try localhost:8080.
+	if raw, err := o.cluster.ToRawKubeConfigLoader().RawConfig(); err != nil || len(raw.Clusters) == 0 {
+		return nil, err
+	}
+	config, err := cli.RESTConfig(o.cluster)
+	if err != nil {
+		return nil, err
+	}
+	live, err := kube.NewLive(config, v1alpha1.GroupVersion)
+	if err != nil {
+		return nil, err
+	}
+	own, err := ownrules.List(ctx, live)
+	for _, compiled := range own {
+		if compiled.Rule.ID == name {
+			return compiled.Rule, nil
+		}
+	}
+	return nil, err
 }
 
 func (o explainOptions) check(args []string) error {
@@ -148,6 +189,7 @@ func (o explainOptions) objects() (*suite.Case, error) {
 	c := suite.ObjectsCase(named, before, after)
 	c.Subresource = o.subresource
 	c.User.Username, c.User.Groups = o.user, o.groups
+	c.Now = time.Now()
 	return c, nil
 }
 
@@ -170,6 +212,13 @@ func readObject(name string) (map[string]any, error) {
 // explainRequest judges by the folder's CRDs, or by those that this binary
 // carries along with its rules.
 func explainRequest(ctx context.Context, dir string, rule *cel.Rule, c *suite.Case) (*suite.Explained, error) {
+	if rule.Own != nil {
+		alone, err := suite.OwnRuleFolder(rule)
+		if err != nil {
+			return nil, err
+		}
+		return alone.Explain(ctx, rule.ID, c)
+	}
 	fsys, folder := ruleSource(dir)
 	if dir != EmbeddedRules {
 		loaded, err := suite.LoadFolder(fsys, folder)

@@ -17,6 +17,9 @@ type layerNotes struct {
 }
 
 func notesOf(r *cel.Rule) []layerNotes {
+	if r.Own != nil {
+		return []layerNotes{{cel.LayerWebhook, true, append(webhookNotes(r), "is the only layer that enforces AdmissionRules")}}
+	}
 	return []layerNotes{
 		{cel.LayerCRD, r.In(cel.LayerCRD), crdNotes(r)},
 		{cel.LayerWebhook, r.In(cel.LayerWebhook), webhookNotes(r)},

@@ -2,6 +2,8 @@
 package policy
 
 import (
+	"cmp"
+	"errors"
 	"io"
 	"io/fs"
 	"os"
@@ -19,11 +21,11 @@ import (
 func NewCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "policy",
-		Short: "Test, list and explain admission rules, and generate manifests from them",
+		Short: "Write, test and explain admission rules, and check manifests against them",
 		Args:  cli.UsageArgs(cobra.NoArgs),
 		RunE:  cli.ShowHelp,
 	}
-	cmd.AddCommand(newTestCommand(), newRulesCommand(), newExplainCommand(), newGenerateCommand())
+	cmd.AddCommand(newInitCommand(), newTestCommand(), newCheckCommand(), newRulesCommand(), newExplainCommand(), newGenerateCommand())
 	return cmd
 }
 
@@ -50,11 +52,21 @@ func LoadRules(dir string) (*cel.Catalogue, error) {
 	return catalogue, catalogue.Validate()
 }
 
-// loadListedRules is LoadRules, but the embedded rules include those for components.
+// loadListedRules is LoadRules, but the embedded rules include those for components, and a
+// folder's include its AdmissionRules.
 func loadListedRules(dir string) (*cel.Catalogue, error) {
 	catalogue, err := LoadRules(dir)
-	if err != nil || dir != EmbeddedRules {
-		return catalogue, err
+	if dir != EmbeddedRules && (err == nil || errors.Is(err, cel.ErrNoRules)) {
+		own, failure := suite.ReadOwnRules(suite.HostFS{}, dir)
+		if failure != nil || len(own) == 0 {
+			return catalogue, cmp.Or(failure, err)
+		}
+		catalogue = cmp.Or(catalogue, &cel.Catalogue{Group: cel.DefaultGroup})
+		catalogue.Rules = append(catalogue.Rules, own...)
+		return catalogue, nil
+	}
+	if err != nil {
+		return nil, err
 	}
 	parts, err := components.Load()
 	if err != nil {

@@ -6,6 +6,9 @@ import (
 	"io"
 	"strings"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cel"
 	"github.com/quorate/quorate/cel/suite"
 	"github.com/quorate/quorate/internal/screen"
@@ -39,9 +42,15 @@ func printExplanation(w io.Writer, group string, told explanation) error {
 	p.line("Resource  %s", resource)
 	p.line("Runs on   %s", judgedOn(r))
 	p.line("Binds     %s", r.Binds)
-	if r.Action == cel.ActionWarn {
+	if r.Own != nil && r.Own.NamespaceSelector != nil {
+		p.line("Only in   namespaces with %s", metav1.FormatLabelSelector(r.Own.NamespaceSelector.LabelSelector()))
+	}
+	switch {
+	case r.Action == cel.ActionWarn, r.Own != nil && r.Own.Action == v1alpha1.RuleWarn:
 		p.line("Result    a warning")
-	} else {
+	case r.Own != nil && r.Own.Action == v1alpha1.RuleAudit:
+		p.line("Result    an entry in the audit log")
+	default:
 		p.line("Result    %s at %s", r.Reason, strings.TrimPrefix(r.Path+r.FieldPath, "."))
 	}
 	p.block("Allowed when", r.Expression)

@@ -1,0 +1,123 @@
+package suite
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+	"k8s.io/apimachinery/pkg/runtime"
+	utiljson "k8s.io/apimachinery/pkg/util/json"
+	kubeyaml "sigs.k8s.io/yaml"
+
+	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/cel/internal/yamlfile"
+)
+
+// manifest is one Kubernetes object in a file.
+type manifest struct {
+	file string
+	node *yaml.Node
+}
+
+func readManifests(fsys fs.FS, file string) ([]manifest, error) {
+	data, err := fs.ReadFile(fsys, file)
+	if err != nil {
+		return nil, fmt.Errorf("read manifest: %w", err)
+	}
+	return parseManifests(file, data)
+}
+
+// parseManifests returns the documents of a file, with the items of each list in its place.
+func parseManifests(file string, data []byte) ([]manifest, error) {
+	documents, problem := yamlfile.Documents(file, data)
+	if problem != nil {
+		return nil, (*cel.SourceError)(problem)
+	}
+	return flattenLists(file, documents), nil
+}
+
+func flattenLists(file string, nodes []*yaml.Node) (all []manifest) {
+	for _, n := range nodes {
+		switch m, items := (manifest{file, n}), yamlfile.Field(n, "items"); {
+		case n.Kind == yaml.SequenceNode:
+			all = append(all, flattenLists(file, n.Content)...)
+		case strings.HasSuffix(m.kind(), "List") && !items.IsZero():
+			all = append(all, flattenLists(file, items.Content)...)
+		default:
+			all = append(all, m)
+		}
+	}
+	return all
+}
+
+func (m manifest) kind() string       { return m.field("kind").Value }
+func (m manifest) apiVersion() string { return m.field("apiVersion").Value }
+func (m manifest) name() string       { return m.field("metadata", "name").Value }
+func (m manifest) source() source     { return source{file: m.file, own: m.node} }
+
+// field returns the value at a path, or an empty node.
+func (m manifest) field(path ...string) *yaml.Node {
+	n := m.node
+	for _, step := range path {
+		if _, n = child(n, step); n == nil {
+			return &yaml.Node{}
+		}
+	}
+	return n
+}
+
+// errorf returns an error at the position of a field.
+func (m manifest) errorf(path []string, format string, args ...any) error {
+	return m.source().errorf(m.source().at(path...), format, args...)
+}
+
+// object decodes with kubectl's library, so that each value means what it does to kubectl.
+func (m manifest) object() (object map[string]any, _ error) {
+	if key := yamlfile.Twice(m.node); key != nil {
+		return nil, (*cel.SourceError)(yamlfile.At(m.file, key, "duplicate field %q; remove one", key.Value))
+	}
+	text, err := yaml.Marshal(withQuotedBlocks(m.node))
+	if err == nil {
+		text, err = kubeyaml.YAMLToJSON(text)
+	}
+	if err == nil {
+		err = utiljson.Unmarshal(text, &object)
+	}
+	if err != nil {
+		return nil, m.errorf(nil, "the manifest cannot be read: %v", err)
+	}
+	return object, nil
+}
+
+// decode fills in a Go type, and refuses unknown fields.
+func (m manifest) decode(into any) error {
+	object, err := m.object()
+	if err != nil {
+		return err
+	}
+	return m.faultsOf(decodeFaults(runtime.DefaultUnstructuredConverter.FromUnstructuredWithValidation(object, into, true)))
+}
+
+func (m manifest) faultsOf(faults []fault) error {
+	var problems []error
+	for _, f := range faults {
+		problems = append(problems, m.errorf(f.path, "%s", f.problem))
+	}
+	return errors.Join(problems...)
+}
+
+// withQuotedBlocks returns a copy in which blocks of text are quoted, because the library does not
+// write every block as it has read it. The original keeps its styles, which positions depend on.
+func withQuotedBlocks(n *yaml.Node) *yaml.Node {
+	quoted := *n
+	if n.Style&(yaml.LiteralStyle|yaml.FoldedStyle) != 0 {
+		quoted.Style = yaml.DoubleQuotedStyle
+	}
+	quoted.Content = nil
+	for _, child := range n.Content {
+		quoted.Content = append(quoted.Content, withQuotedBlocks(child))
+	}
+	return &quoted
+}

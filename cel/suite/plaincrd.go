@@ -1,0 +1,112 @@
+package suite
+
+import (
+	"context"
+	"fmt"
+	"io/fs"
+	"slices"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
+
+	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/cel/internal/yamlfile"
+)
+
+// plainCRD is one version of a CRD. Its verdicts come from the API server's validator, and its
+// coverage and mutants from the engine.
+type plainCRD struct {
+	manifest
+	fsys      fs.FS
+	folder    *Folder
+	of        *kind
+	validator cel.Layered
+	engine    *cel.Engine
+	rules     []*cel.Rule
+}
+
+func newPlainCRD(fsys fs.FS, folder *Folder, m manifest, file *File) (*plainCRD, error) {
+	whole, problem := decodeCRD(m.file, m.node)
+	if problem != nil {
+		return nil, (*cel.SourceError)(problem)
+	}
+	crd := onlyVersion(whole, file.Version)
+	if crd == nil {
+		return nil, m.source().errorf(file.At, "CRD %s has no version %q", m.name(), file.Version)
+	}
+	p := &plainCRD{manifest: m, fsys: fsys, folder: folder}
+	none, crds := &cel.Catalogue{Group: crd.Spec.Group}, []*apiextensionsv1.CustomResourceDefinition{crd}
+	var err error
+	if p.of, err = newKind(crd); err == nil {
+		p.engine, err = cel.New(none, crds)
+	}
+	if err == nil {
+		err = cel.CheckCosts(none, crds)
+	}
+	if err == nil {
+		p.validator, err = cel.NewCRDLayer(none, crds)
+	}
+	if err != nil {
+		return nil, m.errorf(nil, "%v", err)
+	}
+	p.rules = p.engine.SchemaRules(crd.Spec.Names.Plural)
+	return p, nil
+}
+
+func (*plainCRD) layer() cel.Layer { return cel.LayerCRD }
+
+func (p *plainCRD) prepare(c *Case) (*trial, error) {
+	for _, object := range []map[string]any{c.Old, c.New} {
+		if version := text(object["apiVersion"]); version != "" && version != p.of.apiVersion {
+			return nil, c.source.errorf(c.source.inObject([]string{"apiVersion"}, "new"), "apiVersion: this file tests %s; to test another version, set version at its top", p.of.apiVersion)
+		}
+	}
+	return p.folder.newTrial(p.of, c)
+}
+
+func (p *plainCRD) judge(ctx context.Context, t *trial) (cel.Verdict, bool) {
+	return p.validator.Judge(ctx, t.request), slices.ContainsFunc(p.rules, func(r *cel.Rule) bool {
+		evaluations, _ := p.engine.Activations(r.ID, t.request) // prepare has completed the request
+		return len(evaluations) > 0
+	})
+}
+
+func (p *plainCRD) expressions() (all []*expression) {
+	written := map[string][]*yaml.Node{}
+	for _, version := range p.field("spec", "versions").Content {
+		if v := (manifest{p.file, version}); v.field("name").Value == p.of.resource.Version {
+			findRules(v.field("schema", "openAPIV3Schema"), "", written)
+		}
+	}
+	count := map[string]int{}
+	for _, r := range p.rules {
+		var node *yaml.Node
+		if i := slices.IndexFunc(written[r.Path], func(n *yaml.Node) bool { return n.Value == r.Expression }); i >= 0 {
+			node = written[r.Path][i]
+		}
+		e := engineExpression(r, p.engine, newPlacerAt(p.fsys, p.file, node), observedIn(cel.LayerCRD))
+		e.id = fmt.Sprintf("%s %s", p.name(), strings.TrimPrefix(fmt.Sprintf("%s.x-kubernetes-validations[%d]", r.Path, count[r.Path]), "."))
+		count[r.Path]++
+		all = append(all, e)
+	}
+	return all
+}
+
+// findRules collects the expressions in a schema by the path of their node.
+func findRules(schema *yaml.Node, path string, found map[string][]*yaml.Node) {
+	if schema.Kind != yaml.MappingNode {
+		return
+	}
+	for _, validation := range yamlfile.Field(schema, "x-kubernetes-validations").Content {
+		found[path] = append(found[path], yamlfile.Field(validation, "rule"))
+	}
+	for property := range slices.Chunk(yamlfile.Field(schema, "properties").Content, 2) {
+		findRules(property[len(property)-1], strings.TrimPrefix(path+"."+property[0].Value, "."), found)
+	}
+	findRules(yamlfile.Field(schema, "items"), path+"[*]", found)
+	findRules(yamlfile.Field(schema, "additionalProperties"), path+"[*]", found)
+	for _, part := range yamlfile.Field(schema, "allOf").Content {
+		findRules(part, path, found)
+	}
+}

@@ -1,0 +1,231 @@
+package suite
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io/fs"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+
+	celgo "github.com/google/cel-go/cel"
+	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+
+	"github.com/quorate/quorate/cel"
+)
+
+// plainPolicy is a ValidatingAdmissionPolicy with the bindings and parameters of its folder.
+type plainPolicy struct {
+	manifest
+	fsys     fs.FS
+	folder   *Folder
+	policy   *admissionregistrationv1.ValidatingAdmissionPolicy
+	bindings []*admissionregistrationv1.ValidatingAdmissionPolicyBinding
+	objects  []map[string]any
+	bound    *cel.BoundPolicy
+}
+
+func newPlainPolicy(fsys fs.FS, folder *Folder, m manifest) (*plainPolicy, error) {
+	p := &plainPolicy{manifest: m, fsys: fsys, folder: folder, policy: &admissionregistrationv1.ValidatingAdmissionPolicy{}}
+	if err := m.decode(p.policy); err != nil {
+		return nil, err
+	}
+	for _, b := range folder.library.all(bindingKind) {
+		if b.field("spec", "policyName").Value != m.name() {
+			continue
+		}
+		binding := &admissionregistrationv1.ValidatingAdmissionPolicyBinding{}
+		if err := b.decode(binding); err != nil {
+			return nil, err
+		}
+		p.bindings = append(p.bindings, binding)
+	}
+	if len(p.bindings) == 0 { // A library of policies leaves the bindings to its users.
+		p.bindings = append(p.bindings, &admissionregistrationv1.ValidatingAdmissionPolicyBinding{Spec: admissionregistrationv1.ValidatingAdmissionPolicyBindingSpec{
+			ValidationActions: []admissionregistrationv1.ValidationAction{admissionregistrationv1.Deny},
+			ParamRef:          &admissionregistrationv1.ParamRef{Selector: &metav1.LabelSelector{}, ParameterNotFoundAction: new(admissionregistrationv1.DenyAction)},
+		}})
+	}
+	var err error
+	if p.objects, err = folder.library.objects(); err != nil {
+		return nil, err
+	}
+	if p.bound, err = cel.NewBoundPolicy(p.policy, p.bindings); err != nil {
+		return nil, m.errorf(nil, "policy %s: %v", m.name(), err)
+	}
+	return p, nil
+}
+
+func (*plainPolicy) layer() cel.Layer { return cel.LayerVAP }
+
+func (p *plainPolicy) prepare(written *Case) (*trial, error) {
+	k, err := p.kindOf(written)
+	if err != nil {
+		return nil, err
+	}
+	c := *written
+	c.Raw = c.Raw || k.structural == nil // Only the API server knows how it completes such objects.
+	if c.Operation == connect {
+		c.Old = nil
+	}
+	t, err := p.folder.newTrial(k, &c)
+	if err != nil {
+		return nil, err
+	}
+	r := t.request
+	if c.Subresource == cel.Scale && len(k.replicasPath) > 0 {
+		r.Object, r.OldObject = scaleOf(r.Object, k.replicasPath), scaleOf(r.OldObject, k.replicasPath)
+	}
+	if k.resource.GroupResource() == (schema.GroupResource{Resource: "namespaces"}) {
+		r.Namespace = r.Name
+	}
+	t.input = cel.PolicyInput{Request: r, Resource: k.resource, Objects: p.withParams(c.Params)}
+	return t, nil
+}
+
+// kindOf finds the kind of a case's objects. What the objects and the case's resource leave open
+// is taken from the policy's first resource rule.
+func (p *plainPolicy) kindOf(c *Case) (*kind, error) {
+	rule := p.policy.Spec.MatchConstraints.ResourceRules[0]
+	first := func(names []string) string { return append(slices.Clone(names), "*")[0] }
+	version := schema.GroupVersion{Group: first(rule.APIGroups), Version: strings.TrimSuffix(first(rule.APIVersions), "*")}
+	plural, _, _ := strings.Cut(first(rule.Resources), "/")
+	name := cmp.Or(text(c.New["kind"]), text(c.Old["kind"]))
+	objectVersion, _ := schema.ParseGroupVersion(cmp.Or(text(c.New["apiVersion"]), text(c.Old["apiVersion"])))
+	switch {
+	case strings.Contains(c.Resource, "/"):
+		version, _ = schema.ParseGroupVersion(path.Dir(c.Resource))
+	case !objectVersion.Empty():
+		version = objectVersion
+	}
+	if c.Resource != "" {
+		plural = path.Base(c.Resource)
+	}
+	// The object of another subresource, such as an Eviction, is not of the resource's kind.
+	isOther := !slices.Contains([]string{cel.Main, cel.Status, cel.Scale}, c.Subresource) && name != ""
+	lookup := plural
+	if name != "" && c.Resource == "" && !isOther {
+		lookup = name
+	}
+	k, err := p.folder.library.kindOf(version, lookup)
+	if k == nil && err == nil && version.Version == "" {
+		k, err = p.folder.library.kindOf(schema.GroupVersion{Group: version.Group, Version: "v1"}, lookup)
+	}
+	switch {
+	case err != nil:
+		return nil, err
+	case k != nil && isOther && name != k.name:
+		return &kind{apiVersion: k.apiVersion, name: name, resource: k.resource, namespaced: k.namespaced}, nil
+	case k != nil:
+		return k, nil
+	case name == "" || objectVersion.Empty():
+		return nil, c.source.errorf(c.At, "the kind of the object is not known; set its apiVersion and kind, or add its CRD")
+	}
+	k = guessKind(objectVersion.WithKind(name))
+	if c.Resource != "" {
+		k.resource.Resource = plural
+	}
+	return k, nil
+}
+
+// guessKind stands in for a kind whose CRD is not known.
+func guessKind(gvk schema.GroupVersionKind) *kind {
+	resource, _ := meta.UnsafeGuessKindToResource(gvk)
+	return &kind{apiVersion: gvk.GroupVersion().String(), name: gvk.Kind, resource: resource, namespaced: true}
+}
+
+// scaleOf returns the Scale of an object, which is what a policy sees of a scale request.
+func scaleOf(parent map[string]any, replicasPath []string) map[string]any {
+	if parent == nil {
+		return nil
+	}
+	namespace, name := identity(parent, nil)
+	spec := map[string]any{}
+	if replicas, _, _ := unstructured.NestedInt64(parent, replicasPath...); replicas != 0 { // A Scale omits 0.
+		spec["replicas"] = replicas
+	}
+	return map[string]any{"apiVersion": "autoscaling/v1", "kind": "Scale", "metadata": map[string]any{"namespace": namespace, "name": name}, "spec": spec}
+}
+
+// withParams replaces the folder's parameters. A parameter gets the kind that the policy reads, and
+// the name and labels that the first binding looks for, unless it has its own.
+func (p *plainPolicy) withParams(params []map[string]any) []map[string]any {
+	kind := p.policy.Spec.ParamKind
+	if params == nil || kind == nil {
+		return p.objects
+	}
+	objects := slices.DeleteFunc(slices.Clone(p.objects), func(o map[string]any) bool { return o["kind"] == kind.Kind })
+	for _, param := range params {
+		u := unstructured.Unstructured{Object: runtime.DeepCopyJSON(param)}
+		u.SetAPIVersion(cmp.Or(u.GetAPIVersion(), kind.APIVersion))
+		u.SetKind(cmp.Or(u.GetKind(), kind.Kind))
+		if ref := p.bindings[0].Spec.ParamRef; ref != nil {
+			u.SetName(cmp.Or(u.GetName(), ref.Name, sampleName))
+			if ref.Selector != nil && u.GetLabels() == nil {
+				u.SetLabels(ref.Selector.MatchLabels)
+			}
+		}
+		objects = append(objects, u.Object)
+	}
+	return objects
+}
+
+func (p *plainPolicy) judge(ctx context.Context, t *trial) (cel.Verdict, bool) {
+	return p.bound.Judge(ctx, t.input)
+}
+
+type policySpec = admissionregistrationv1.ValidatingAdmissionPolicySpec
+
+func (p *plainPolicy) expressions() (all []*expression) {
+	for i, c := range p.policy.Spec.MatchConditions {
+		all = append(all, p.expression("matchConditions", i, c.Expression, func(s *policySpec, text string) { s.MatchConditions[i].Expression = text }))
+	}
+	for i, v := range p.policy.Spec.Variables {
+		e := p.expression("variables", i, v.Expression, func(s *policySpec, text string) { s.Variables[i].Expression = text })
+		e.isVariable = true
+		all = append(all, e)
+	}
+	for i, v := range p.policy.Spec.Validations {
+		// The validations are independent, so a mutant need not compile the others.
+		all = append(all, p.expression("validations", i, v.Expression, func(s *policySpec, text string) {
+			s.Validations = s.Validations[i : i+1]
+			s.Validations[0].Expression = text
+			s.Validations[0].Message = cmp.Or(v.Message, "failed expression: "+strings.TrimSpace(v.Expression))
+		}))
+	}
+	return all
+}
+
+func (p *plainPolicy) expression(list string, i int, text string, set func(*policySpec, string)) *expression {
+	compile := func(text string, options ...celgo.EnvOption) (*cel.BoundPolicy, error) {
+		changed := p.policy.DeepCopy()
+		set(&changed.Spec, text)
+		return cel.NewBoundPolicy(changed, p.bindings, options...)
+	}
+	return &expression{
+		id: fmt.Sprintf("%s %s[%d]", p.name(), list, i), text: text,
+		place: newPlacerAt(p.fsys, p.file, p.field("spec", list, strconv.Itoa(i), "expression")),
+		watch: func(text string, observer celgo.EnvOption) (func(context.Context, *trial) (bool, error), error) {
+			bound, err := compile(text, observer)
+			return func(ctx context.Context, t *trial) (bool, error) {
+				_, applied := bound.Judge(ctx, t.input)
+				return applied, ctx.Err()
+			}, err
+		},
+		replace: func(text string) (func(context.Context, *trial) string, error) {
+			bound, err := compile(text)
+			return func(ctx context.Context, t *trial) string {
+				// Every case asserts whether the policy applies, through fires.
+				verdict, applied := bound.Judge(ctx, t.input)
+				return fmt.Sprint(observedIn(cel.LayerVAP)(t, verdict), applied)
+			}, err
+		},
+	}
+}
