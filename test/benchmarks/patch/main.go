@@ -35,6 +35,9 @@ func run(ctx context.Context, args []string) error {
 	if len(args) == 1 && args[0] == allowCommand {
 		return allowEverything(os.Stdin, os.Stdout)
 	}
+	if len(args) == 1 && args[0] == ownRulesCommand {
+		return benchOwnRules(ctx, os.Stdout)
+	}
 	return bench(ctx, os.Stdout)
 }
 

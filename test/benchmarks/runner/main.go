@@ -32,6 +32,7 @@ func groups() []group {
 		{"handler", handlerRows},
 		{"tls", tlsRows},
 		{"patch", patchRows},
+		{"own-rules", ownRuleRows},
 		{"foreign", foreignRows},
 		{"rejoin", rejoinRows},
 		{"idle", idleRows},

@@ -20,7 +20,7 @@ const (
 var patchRounds = []struct{ p, size int }{{50, 100}, {99, 500}}
 
 // patchGoals are of the median.
-var patchGoals = map[string]float64{"webhook that allows everything": 1.05, "no webhook, a label": 1.03}
+var patchGoals = map[string]float64{"webhook that allows everything": 1.05, "no webhook, a label": 1.03, "no own rules": 1.05}
 
 // latencies are what test/benchmarks/patch prints of one side.
 type latencies struct {
@@ -35,6 +35,15 @@ func patchRows(ctx context.Context) ([]Row, error) {
 		return nil, err
 	}
 	return append(comparePatches(sides[:4]), comparePatches(sides[4:])...), nil
+}
+
+// ownRuleRows measure the same PATCH with 100 AdmissionRules, of which 5 apply.
+func ownRuleRows(ctx context.Context) ([]Row, error) {
+	sides, err := patched(ctx, "own-rules")
+	if err != nil {
+		return nil, err
+	}
+	return comparePatches(sides), nil
 }
 
 // comparePatches compares the first side with the others, which make the same change.
@@ -65,8 +74,8 @@ func byRound(micros []float64, size, p int) []float64 {
 
 // patched runs the measuring program, which is of another module, and answers
 // its sides, ours first.
-func patched(ctx context.Context) ([]latencies, error) {
-	out, err := runProgram(ctx, "patch", patchTimeout)
+func patched(ctx context.Context, args ...string) ([]latencies, error) {
+	out, err := runProgram(ctx, "patch", patchTimeout, args...)
 	if err != nil {
 		return nil, err
 	}

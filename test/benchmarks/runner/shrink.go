@@ -32,7 +32,7 @@ func shrinkRows(ctx context.Context) ([]Row, error) {
 }
 
 // runProgram builds a program of the test module and answers what it prints.
-func runProgram(ctx context.Context, name string, limit time.Duration) ([]byte, error) {
+func runProgram(ctx context.Context, name string, limit time.Duration, args ...string) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	program, err := filepath.Abs(filepath.Join("..", "..", "..", "bin", "world", name))
@@ -44,7 +44,7 @@ func runProgram(ctx context.Context, name string, limit time.Duration) ([]byte, 
 	if out, err := build.CombinedOutput(); err != nil {
 		return nil, fmt.Errorf("build test/benchmarks/%s: %w: %s", name, err, bytes.TrimSpace(out))
 	}
-	run := exec.CommandContext(ctx, program)
+	run := exec.CommandContext(ctx, program, args...)
 	run.Dir, run.Stderr = "..", os.Stderr
 	run.Cancel, run.WaitDelay = func() error { return run.Process.Signal(os.Interrupt) }, patchGrace
 	out, err := run.Output()

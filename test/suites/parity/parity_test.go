@@ -44,6 +44,7 @@ func TestLayersAgree(t *testing.T) {
 	for _, layer := range world.AllLayers {
 		t.Run(string(layer)+" with itself in process", func(t *testing.T) { h.agreesWithProcess(t, layer) })
 	}
+	t.Run("the policies as plain manifests", h.agreesWithPlainPolicies)
 	t.Run("each rule refused", h.eachRuleRefused)
 	t.Run("nothing was changed", h.nothingChanged)
 	for _, p := range plants {
