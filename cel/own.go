@@ -100,28 +100,32 @@ type OwnRules []*CompiledRule
 // Judge returns the verdict on a request of any user but the controller. Only a rule with the
 // action Deny can refuse it, also by an error. Each rule has a cost budget of its own.
 func (rules OwnRules) Judge(ctx context.Context, r *Request) Verdict {
-	var vars *gateVars
-	var findings, audited []Finding
-	var warnings []string
+	var applying OwnRules
 	for _, rule := range rules {
-		if rule.Rule.Resource != r.Resource || !rule.Rule.covers(r.Operation, r.Subresource) {
-			continue
-		}
-		if vars == nil {
-			vars = newOwnVars(r)
-		}
-		switch f, ok := rule.judge(ctx, vars); {
-		case ok:
-		case rule.Rule.Own.Action == v1alpha1.RuleAudit:
-			audited = append(audited, f)
-		case rule.Rule.Own.Action == v1alpha1.RuleWarn:
-			warnings = append(warnings, warningOf(f, rule.Rule.ID))
-		default:
-			findings = append(findings, f)
+		if rule.Rule.Resource == r.Resource && rule.Rule.covers(r.Operation, r.Subresource) {
+			applying = append(applying, rule)
 		}
 	}
-	v := VerdictOf(findings)
-	v.Warnings, v.Audited = warnings, audited
+	if len(applying) == 0 {
+		return VerdictOf(nil)
+	}
+	vars := newOwnVars(r)
+	violated := func(action v1alpha1.RuleAction) (findings []Finding) {
+		for _, rule := range applying {
+			if rule.Rule.Own.Action == action {
+				if f, ok := rule.judge(ctx, vars); !ok {
+					findings = append(findings, f)
+				}
+			}
+		}
+		return findings
+	}
+	// The rules that deny go first. A slow warning could otherwise use up their time, and so cause a refusal.
+	v := VerdictOf(violated(v1alpha1.RuleDeny))
+	for _, f := range violated(v1alpha1.RuleWarn) {
+		v.Warnings = append(v.Warnings, warningOf(f, f.Rule))
+	}
+	v.Audited = violated(v1alpha1.RuleAudit)
 	return v
 }
 

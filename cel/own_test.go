@@ -1,6 +1,7 @@
 package cel_test
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -136,6 +137,31 @@ func messages(findings []cel.Finding) (all []string) {
 		all = append(all, f.Message)
 	}
 	return all
+}
+
+// slowCluster uses up the time of a request.
+type slowCluster struct {
+	fakeCluster
+	expire func()
+}
+
+func (c *slowCluster) Read(cel.LiveTarget) (any, error) {
+	c.expire()
+	return nil, context.DeadlineExceeded
+}
+
+func TestSlowWarningCausesNoRefusal(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	request := scaleIn(t, nil)
+	request.Cluster = &slowCluster{expire: cancel}
+	v := cel.OwnRules{
+		cel.CompileOwnRule(admissionRule(t, "a", "{action: Warn, expression: facts.lastVerifiedBackup < now}")),
+		cel.CompileOwnRule(admissionRule(t, "b", "expression: 'true'")),
+	}.Judge(ctx, request)
+	if v.Outcome != cel.Allow || len(v.Warnings) != 1 {
+		t.Errorf("got %+v", v)
+	}
 }
 
 func TestRuleOverOldSelfSkipsCreations(t *testing.T) {
