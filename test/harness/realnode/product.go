@@ -12,6 +12,7 @@ import (
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/quorate/quorate/internal/components"
 	"github.com/quorate/quorate/test/harness/cluster"
 	"github.com/quorate/quorate/test/harness/product"
 )
@@ -92,13 +93,13 @@ func (c *Cluster) WaitManager(ctx context.Context) error {
 
 // WaitProtection waits until the manager has activated the webhooks for an Etcd's components.
 func (c *Cluster) WaitProtection(ctx context.Context) error {
-	return cluster.UntilStable(ctx, "rules in every webhook", func(ctx context.Context) error {
+	return cluster.UntilStable(ctx, "rules in the component webhooks", func(ctx context.Context) error {
 		configuration := &admissionregistrationv1.ValidatingWebhookConfiguration{}
 		if err := c.Client.Get(ctx, client.ObjectKey{Name: "quorate-gate"}, configuration); err != nil {
 			return err
 		}
 		for _, webhook := range configuration.Webhooks {
-			if len(webhook.Rules) == 0 {
+			if components.IsWebhook(webhook) && len(webhook.Rules) == 0 {
 				return fmt.Errorf("%s: %w", webhook.Name, errNotYet)
 			}
 		}
