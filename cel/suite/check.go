@@ -85,6 +85,8 @@ const (
 	needsUser      = "the requesting user"
 	needsLive      = "the live state"
 	needsNamespace = "the manifest of the Namespace"
+	needsParams    = "their parameters"
+	needsServer    = "an API server for their match conditions"
 	needsCRD       = "their CRD"
 )
 

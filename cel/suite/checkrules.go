@@ -1,6 +1,7 @@
 package suite
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cel"
@@ -100,6 +102,26 @@ func needs(r *cel.Rule) string {
 	return ""
 }
 
+// needsIn is needs for a rule file. A folder's match conditions are part of its generated policies,
+// which only an API server evaluates.
+func needsIn(c *cel.Catalogue, r *cel.Rule) string {
+	if c.Match != nil && len(c.Match.Conditions) > 0 {
+		return cmp.Or(needs(r), needsServer)
+	}
+	return needs(r)
+}
+
+// hasLabels reports whether an object has the labels of a folder's match.
+func hasLabels(object map[string]any, wanted map[string]string) bool {
+	labels := (&unstructured.Unstructured{Object: object}).GetLabels()
+	for key, want := range wanted {
+		if value, ok := labels[key]; !ok || want != "*" && value != want {
+			return false
+		}
+	}
+	return true
+}
+
 // addCatalogue judges a folder's rule files. crdJudge has the other validations of its CRDs.
 func (c *checker) addCatalogue(f *Folder) error {
 	engine, err := cel.New(f.Catalogue, f.CRDs)
@@ -113,13 +135,16 @@ func (c *checker) addCatalogue(f *Folder) error {
 		} else if k.resource.Group != f.Catalogue.Group {
 			return cel.Verdict{}
 		}
+		if match := f.Catalogue.Match; match != nil && !hasLabels(r.Object, match.Labels) {
+			return cel.Verdict{}
+		}
 		v := engine.Judge(ctx, &named)
 		v.Findings = slices.DeleteFunc(v.Findings, func(found cel.Finding) bool {
 			rule, ok := f.Catalogue.Rule(found.Rule)
-			return ok && needs(rule) != "" || !ok && found.Rule != cel.EngineRule
+			return ok && needsIn(f.Catalogue, rule) != "" || !ok && found.Rule != cel.EngineRule
 		})
 		for _, rule := range f.Catalogue.Rules {
-			if missing := needs(rule); missing != "" && slices.Contains(rule.AppliesTo(), named.Resource) {
+			if missing := needsIn(f.Catalogue, rule); missing != "" && slices.Contains(rule.AppliesTo(), named.Resource) {
 				c.skip(missing, rule.ID)
 				v.Warnings = slices.DeleteFunc(v.Warnings, func(w string) bool { return strings.HasSuffix(w, "("+rule.ID+")") })
 			}
@@ -209,6 +234,8 @@ func (c *checker) policyJudge(p *plainPolicy) manifestJudge {
 		case !covered:
 		case !onCreate:
 			c.skip(needsOld, p.name())
+		case p.policy.Spec.ParamKind != nil && len(c.library.all(p.policy.Spec.ParamKind.Kind)) == 0:
+			c.skip(needsParams, p.name())
 		case mentions("authorizer") || mentions("userInfo"):
 			c.skip(needsUser, p.name())
 		case mentions("namespaceObject") && !hasNamespace && r.Namespace != "",

@@ -169,6 +169,30 @@ func TestCheck(t *testing.T) {
 	}
 }
 
+func TestCheckRefusesOnlyWhatAClusterWould(t *testing.T) {
+	files := plainFolder(t, "kind: ConfigMap\nmetadata", "kind: Secret\nmetadata")
+	files["r/never.yaml"] = &fstest.MapFile{Data: []byte(`{id: never, doc: Never., resource: apps/v1/deployments, expression: "false", message: No. (never),
+  reason: FieldValueInvalid, fieldPath: .spec, layers: [vap], binds: everyone}`)}
+	const input = `{apiVersion: v1, kind: Namespace, metadata: {name: default, labels: {environment: test}}}
+---
+{apiVersion: apps/v1, kind: Deployment, metadata: {name: web, labels: {team: shop}}}`
+	for _, tt := range []struct{ rules, match, want string }{
+		{"p", "{}", "not judged without their parameters: replica-limit\n2 passed"},
+		{"r", "{labels: {team: '*'}}", "No. (never)\n1 passed"},
+		{"r", "{labels: {team: billing}}", "2 passed"},
+		{"r", "{conditions: [{name: a, expression: 'false'}]}", "for their match conditions: never\n2 passed"},
+	} {
+		files["r/policy.yaml"] = &fstest.MapFile{Data: []byte("match: " + tt.match)}
+		report, err := Check(t.Context(), files, []Input{{"in.yaml", []byte(input)}}, CheckOptions{Rules: []string{tt.rules}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := printed(t, report, "table"); !strings.Contains(got, tt.want) {
+			t.Errorf("%s with %s: want %q in:\n%s", tt.rules, tt.match, tt.want, got)
+		}
+	}
+}
+
 func TestNotesAreInEveryFormat(t *testing.T) {
 	report := &Report{Notes: []Problem{{Kind: KindWarning, Message: "a warning"}, {Kind: KindNotJudged, Message: "a skipped rule"}}}
 	for _, format := range Formats {
