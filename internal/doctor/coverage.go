@@ -18,6 +18,7 @@ import (
 type scope struct {
 	group, version, resource, subresource string
 	operation                             cel.Operation
+	clusterScoped                         bool
 }
 
 func (s scope) String() string {
@@ -73,7 +74,7 @@ func scopes(crds []*apiextensionsv1.CustomResourceDefinition) []scope {
 			for _, sub := range subresources(v) {
 				for _, operation := range operations {
 					if sub == cel.Main || operation == cel.Update {
-						all = append(all, scope{crd.Spec.Group, v.Name, crd.Spec.Names.Plural, sub, operation})
+						all = append(all, scope{crd.Spec.Group, v.Name, crd.Spec.Names.Plural, sub, operation, crd.Spec.Scope == apiextensionsv1.ClusterScoped})
 					}
 				}
 			}
@@ -97,7 +98,11 @@ func subresources(v apiextensionsv1.CustomResourceDefinitionVersion) []string {
 
 // covers asks the API server's own matcher.
 func covers(entries []admissionregistrationv1.ValidatingWebhook, s scope) bool {
-	attributes := admission.NewAttributesRecord(nil, nil, schema.GroupVersionKind{Group: s.group, Version: s.version}, "a", "a",
+	namespace := "a"
+	if s.clusterScoped {
+		namespace = ""
+	}
+	attributes := admission.NewAttributesRecord(nil, nil, schema.GroupVersionKind{Group: s.group, Version: s.version}, namespace, "a",
 		schema.GroupVersionResource{Group: s.group, Version: s.version, Resource: s.resource}, s.subresource,
 		admission.Operation(s.operation), nil, false, nil)
 	for _, e := range entries {
