@@ -24,7 +24,7 @@ packages:
       - TestANodeLosesPower
       - TestAnEtcdBeginsWithASnapshot
       - TestUninstallAndInstallAgain
-    minutes: 27
+    minutes: 28
     alone:
       TestHighUserIDs: 4
       TestMigrationFromBitnami: 6

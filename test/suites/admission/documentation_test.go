@@ -77,6 +77,8 @@ func TestSamples(t *testing.T) {
 			t.Errorf("%s: exit code %d: %s", name, r.Code, r.Stderr)
 		}
 	}
+	kubectl(t, world.Admin, ns, "", "apply", "-f", filepath.Join(shared.Root, "cel", "rules", "samples", "production-baseline.yaml"))
+	t.Cleanup(func() { removeRules(t) })
 	testColumns(t, ns)
 }
 

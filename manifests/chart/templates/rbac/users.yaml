@@ -71,6 +71,9 @@ rules:
 - apiGroups: [quorate.dev]
   resources: [etcds/scale]
   verbs: [get, update, patch]
+- apiGroups: [quorate.dev]
+  resources: [admissionrules]
+  verbs: [get, list, watch]
 ---
 # Not aggregated. A restore discards all writes made after its snapshot, so an administrator
 # grants this role explicitly, preferably with a RoleBinding.
