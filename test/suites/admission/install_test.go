@@ -248,8 +248,8 @@ func TestChartValues(t *testing.T) {
 		}
 	}
 	for mode, want := range map[string]string{
-		"Deny": "3 webhooks, 0 that warn, policies: true", "Warn": "3 webhooks, 2 that warn, policies: false",
-		"Off": "1 webhooks, 0 that warn, policies: false", "false": "1 webhooks, 0 that warn, policies: false",
+		"Deny": "4 webhooks, 0 that warn, policies: true", "Warn": "4 webhooks, 2 that warn, policies: false",
+		"Off": "2 webhooks, 0 that warn, policies: false", "false": "2 webhooks, 0 that warn, policies: false",
 	} {
 		all := render("componentProtection=" + mode)
 		webhooks := all["ValidatingWebhookConfiguration quorate-gate"]
