@@ -23,11 +23,10 @@ func TestStrip(t *testing.T) {
 	}
 	for _, crd := range crds {
 		before := fieldsOf(t, crd)
-		for i := range crd.Spec.Versions {
-			strip(crd.Spec.Versions[i].Schema.OpenAPIV3Schema)
-		}
+		StripRules(crd)
 		after := fieldsOf(t, crd)
-		if before["x-kubernetes-validations"] == 0 || after["x-kubernetes-validations"] > 0 {
+		hasRules := crd.Spec.Names.Kind != "AdmissionRule" // Only the webhook checks that kind.
+		if hasRules != (before["x-kubernetes-validations"] > 0) || after["x-kubernetes-validations"] > 0 {
 			t.Errorf("%s: %d lists of rules before, %d after", crd.Name, before["x-kubernetes-validations"], after["x-kubernetes-validations"])
 		}
 		for _, kept := range []string{"maxItems", "maxLength", "x-kubernetes-list-type", "description"} {
