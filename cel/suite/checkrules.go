@@ -144,7 +144,10 @@ func (c *checker) addCatalogue(f *Folder) error {
 			return ok && needsIn(f.Catalogue, rule) != "" || !ok && found.Rule != cel.EngineRule
 		})
 		for _, rule := range f.Catalogue.Rules {
-			if missing := needsIn(f.Catalogue, rule); missing != "" && slices.Contains(rule.AppliesTo(), named.Resource) {
+			if !slices.Contains(rule.AppliesTo(), named.Resource) {
+				continue
+			}
+			if missing := needsIn(f.Catalogue, rule); missing != "" {
 				c.skip(missing, rule.ID)
 				v.Warnings = slices.DeleteFunc(v.Warnings, func(w string) bool { return strings.HasSuffix(w, "("+rule.ID+")") })
 			}
