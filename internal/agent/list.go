@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate/guard/rejoin"
 	"github.com/quorate/quorate/internal/login"
+	"github.com/quorate/quorate/internal/pause"
 )
 
 // DefaultListTimeout is how long a cluster may take to answer with its members. A
@@ -23,17 +24,23 @@ type answer struct {
 	err  error
 }
 
-// list asks every endpoint at once for a linearizable member list. The first one
+// list asks every endpoint for a linearizable member list, the pods last. The first one
 // of the wanted cluster counts; where another cluster answers too, or only that,
 // its list is the answer of last resort. Wanted is 0 if any will do. A cluster that
 // does not let this member ask is not silent: it denies.
 func (c *Config) list(ctx context.Context, timeout time.Duration, wanted rejoin.ID) (rejoin.Live, error) {
 	asking, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	endpoints := c.endpoints()
+	endpoints, headStart := c.endpoints(), min(publishDelay(), timeout/2)
 	answers := make(chan answer, len(endpoints))
 	for _, endpoint := range endpoints {
 		go func() {
+			if c.isPodEndpoint(endpoint) {
+				if err := pause.For(asking, headStart); err != nil {
+					answers <- answer{err: err}
+					return
+				}
+			}
 			live, err := c.ask(asking, endpoint)
 			answers <- answer{live, err}
 		}()

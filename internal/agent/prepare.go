@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
+	"slices"
 	"time"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -40,11 +41,9 @@ type Agent struct {
 	beside string
 }
 
-// The pauses of a wait.
-const (
-	firstPause = time.Second
-	lastPause  = 10 * time.Second
-)
+// retryEvery does not grow during a wait. A member waits for as long as the previous learner copies the
+// database, and a backoff would add to that.
+const retryEvery = time.Second
 
 // errNotYet is an answer of the cluster that changes by itself.
 var errNotYet = errors.New("not yet")
@@ -53,9 +52,9 @@ var errNotYet = errors.New("not yet")
 // is refused, the error is that of its verdict; ErrWaited if what it waits for has
 // not come about.
 func (a *Agent) Prepare(ctx context.Context) error {
-	began, pause := time.Now(), firstPause
+	began := time.Now()
 	for {
-		done, err := a.try(ctx)
+		done, err := a.try(ctx, began)
 		var passing refusal
 		switch {
 		case done:
@@ -66,16 +65,15 @@ func (a *Agent) Prepare(ctx context.Context) error {
 		case !errors.Is(err, errNotYet):
 			return err
 		}
-		if waited := time.Since(began); a.Patience-waited < pause {
+		if waited := time.Since(began); a.Patience-waited < retryEvery {
 			return overdue(waited, err)
 		}
-		a.Log.Info("waiting before the member can start", "for", err, "again", pause)
+		a.Log.Info("waiting before the member can start", "for", err, "again", retryEvery)
 		select {
 		case <-ctx.Done():
 			return context.Cause(ctx)
-		case <-time.After(pause):
+		case <-time.After(retryEvery):
 		}
-		pause = min(2*pause, lastPause)
 	}
 }
 
@@ -89,7 +87,7 @@ func overdue(waited time.Duration, err error) error {
 
 // try looks once. It is done when etcd may start; without an error it is to be
 // called again at once.
-func (a *Agent) try(ctx context.Context) (done bool, err error) {
+func (a *Agent) try(ctx context.Context, began time.Time) (done bool, err error) {
 	c, id, err := a.load()
 	if err == nil {
 		err = c.checkRoom()
@@ -100,6 +98,7 @@ func (a *Agent) try(ctx context.Context) (done bool, err error) {
 	judge := *a
 	if c.hasSeed() { // The new cluster has never run, so waiting for its answer would only prolong the outage.
 		judge.ListTimeout = min(a.ListTimeout, askEvery)
+		c.Cluster.ClientEndpoints = slices.DeleteFunc(c.Cluster.ClientEndpoints, c.isPodEndpoint)
 	}
 	if err := c.follow(a.Replaced); err != nil {
 		return false, err
@@ -113,6 +112,9 @@ func (a *Agent) try(ctx context.Context) (done bool, err error) {
 	case rejoin.Refuse, rejoin.Wait:
 		return false, j.failure()
 	case rejoin.Join:
+		if time.Since(began) < publishDelay() {
+			return false, fmt.Errorf("%w: DNS may not have the name of this pod", errNotYet)
+		}
 		return false, c.join(ctx, id, j.Facts.Live, a.ListTimeout)
 	case rejoin.Start:
 		return true, a.restart(c, id, j.By == rejoin.ByList)

@@ -93,7 +93,9 @@ func (r *resolver) lookup(ctx context.Context, host string, known []netip.Addr, 
 	switch {
 	case proven && len(known) > 0:
 		return known, nil
-	case proven && told: // DNS may still have the address of the pod before
+	// DNS may still have the address of the previous pod. If it has none, a cluster's DNS would cache that
+	// failure, and the other members could not find the new pod.
+	case told && len(known) == 0 && (proven || r.domain() != ""):
 		return nil, fmt.Errorf("connect to %s: its pod has no address: %w", host, ErrSilent)
 	}
 	for limit := firstAnswer; ; limit *= 2 {

@@ -68,6 +68,7 @@ func TestLookup(t *testing.T) {
 		{name: "silence from the beginning", server: server{lost: never}, err: ErrNames, questions: 3, within: 7 * firstAnswer},
 		{name: "the address of the pod", server: server{lost: never}, known: now, told: true, proven: true, want: now},
 		{name: "a pod without an address, and a name that is out of date", server: server{addresses: old}, told: true, proven: true, err: ErrSilent},
+		{name: "a pod without an address, before any name has been found", told: true, err: ErrSilent},
 		{name: "pods' addresses that lead nowhere from here", server: server{addresses: old}, known: now, told: true, want: old, questions: 1},
 	} {
 		t.Run(c.name, func(t *testing.T) {
