@@ -191,6 +191,8 @@ type Pinned struct {
 	Floor int64 `json:"floor"`
 	// Undo is the name of the snapshot of what was thrown away; empty without one.
 	Undo string `json:"undo,omitempty"`
+	// UndoWarning is a sentence that says why that snapshot may lack acknowledged writes.
+	UndoWarning string `json:"undoWarning,omitempty"`
 }
 
 // PinnedOf is a copy as it was encrypted, by its name in the store. Sums are bare here.

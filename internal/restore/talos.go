@@ -102,6 +102,19 @@ func (t *Talos) Quorum(ctx context.Context, address string) (stored.Quorum, erro
 	return stored.QuorumBy(ctx, r, t.member(address))
 }
 
+// SetFrozen implements Members.
+func (t *Talos) SetFrozen(ctx context.Context, address string, frozen bool) error {
+	c, err := etcd.New(ctx, t.member(address))
+	if err != nil {
+		return err
+	}
+	defer func() { _ = c.Close() }() // The call has ended.
+	if frozen {
+		return c.Freeze(ctx)
+	}
+	return c.Thaw(ctx)
+}
+
 // Close ends all connections.
 func (t *Talos) Close() error {
 	t.mu.Lock()

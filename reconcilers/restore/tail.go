@@ -142,7 +142,7 @@ func (c *restoreCycle) summary(ctx context.Context) string {
 	m := c.marker
 	said := []string{fmt.Sprintf("Restored etcd to its state at %s.", conditions.Time(m.Snapshot.Time))}
 	if m.Pinned.Undo != "" {
-		said = append(said, fmt.Sprintf("The state before the restore is saved in snapshot %s.", m.Pinned.Undo))
+		said = append(said, strings.TrimSpace(fmt.Sprintf("The state before the restore is saved in snapshot %s. %s", m.Pinned.Undo, m.Pinned.UndoWarning)))
 	}
 	if m.ExtraWipes > 0 {
 		said = append(said, fmt.Sprintf("Additional wipes beyond the first of each node: %d.", m.ExtraWipes))

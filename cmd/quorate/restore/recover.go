@@ -282,7 +282,7 @@ func tellRecovered(w io.Writer, plan *recovercluster.Plan, result running.Result
 			err = errors.Join(err, more)
 		}
 		if undo := result.Marker.Pinned.Undo; undo != "" {
-			_, more := fmt.Fprintf(w, "The data from before the restore is in safety snapshot %s.\n", undo)
+			_, more := fmt.Fprintln(w, strings.TrimSpace(fmt.Sprintf("The data from before the restore is in safety snapshot %s. %s", undo, result.Marker.Pinned.UndoWarning)))
 			err = errors.Join(err, more)
 		}
 		texts := result.Marker.LeftOutText()

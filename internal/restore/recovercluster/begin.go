@@ -4,11 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"path/filepath"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/go-logr/logr"
 
@@ -17,8 +14,6 @@ import (
 	"github.com/quorate/quorate/internal/restore"
 	"github.com/quorate/quorate/internal/restore/prepare"
 	"github.com/quorate/quorate/internal/snapshot"
-	"github.com/quorate/quorate/internal/snapshot/stored"
-	"github.com/quorate/quorate/internal/store"
 )
 
 // order is a person's at the command line, of what package prepare does.
@@ -132,63 +127,24 @@ func (r *Recovery) Furthest(ctx context.Context) (revision int64, _ error) {
 	return slices.Max(append(live, revision)), nil
 }
 
-// Members ask the member of etcd on the node at an address for a snapshot, and for what shows
-// whether that is of now.
-type Members interface {
-	Snapshot(ctx context.Context, address string) (io.ReadCloser, error)
-	Standing(ctx context.Context, address string) (stored.Standing, error)
-	Quorum(ctx context.Context, address string) (stored.Quorum, error)
-}
-
 // undo takes a snapshot that leads back, and gives its name. If etcd has no quorum, it is of
 // the member that is the furthest, and it is done without if none gives one.
 func (r *Recovery) undo(ctx context.Context, p *Plan, restoration string) (string, error) {
 	if r.WithoutUndo {
 		return "", nil
 	}
-	now, err := r.unusedSecond(ctx)
-	if err != nil {
-		return "", err
-	}
-	meta := snapshot.Meta{
-		Name: snapshot.SnapshotName(now), Time: now, Namespace: p.meta.Namespace, Cluster: p.meta.Cluster, TalosClusterID: r.ClusterID,
-		Authorities:    r.Authorities,
-		KeyFingerprint: r.Key.Fingerprint(), Quorate: r.Quorate, UndoOf: restoration,
-	}
-	taking := stored.Taking{
-		Store: r.Store, Key: r.Key, Inspector: &r.Worker, Scratch: filepath.Dir(r.Folder.SnapshotPath()), Now: r.Now, WithoutQuorum: true,
-	}
-	meta, err = taking.Take(ctx, meta, r.sources(p.nodes))
+	name, err := r.safetySnapshots().Take(ctx, snapshot.Meta{
+		Namespace: p.meta.Namespace, Cluster: p.meta.Cluster, TalosClusterID: r.ClusterID, Authorities: r.Authorities, Quorate: r.Quorate, UndoOf: restoration,
+	}, p.nodes)
 	if err != nil && p.alive == nil && ctx.Err() == nil {
 		return "", nil
 	}
 	if err != nil {
 		return "", fmt.Errorf("take a safety snapshot (use --without-undo to skip it): %w", err)
 	}
-	return meta.Name, nil
+	return name, nil
 }
 
-func (r *Recovery) sources(nodes []restore.Node) (out []stored.Source) {
-	for _, n := range nodes {
-		out = append(out, stored.Source{
-			Name:     n.Machine,
-			Open:     func(ctx context.Context) (io.ReadCloser, error) { return r.Members.Snapshot(ctx, n.Address) },
-			Standing: func(ctx context.Context) (stored.Standing, error) { return r.Members.Standing(ctx, n.Address) },
-			Quorum:   func(ctx context.Context) (stored.Quorum, error) { return r.Members.Quorum(ctx, n.Address) },
-		})
-	}
-	return out
-}
-
-// unusedSecond returns the next second that names no snapshot, since a controller may take one too.
-func (r *Recovery) unusedSecond(ctx context.Context) (time.Time, error) {
-	for at := r.Now().UTC().Truncate(time.Second); ; at = at.Add(time.Second) {
-		_, err := r.Store.Stat(ctx, snapshot.SnapshotName(at))
-		if errors.Is(err, store.ErrNotFound) {
-			return at, nil
-		}
-		if err != nil {
-			return at, err
-		}
-	}
+func (r *Recovery) safetySnapshots() restore.SafetySnapshots {
+	return restore.SafetySnapshots{Members: r.Members, Store: r.Store, Key: r.Key, Inspector: &r.Worker, Folder: r.Folder, Now: r.Now}
 }

@@ -46,7 +46,7 @@ type Recovery struct {
 	// WithoutUndo: no snapshot is taken that leads back.
 	WithoutUndo bool
 	// Members give the snapshot that leads back.
-	Members Members
+	Members restore.Members
 	// ClusterID is the Talos cluster's, of the bundle.
 	ClusterID string
 	// Requester is who runs this, Quorate the version.
@@ -210,6 +210,7 @@ func (r *Recovery) Run(ctx context.Context, p *Plan) (running.Result, error) {
 	}
 	job := &running.Job{
 		Nodes: r.Nodes, Etcd: r.Etcd, Store: r.Store, Key: r.Key, Epoch: p.epoch, Desk: r.Folder, Identity: identity, Process: r.Requester, Ordered: p.GoesOn, Without: r.Without, Log: logr.Discard(), Limits: r.Limits, Report: r.Report,
+		Safety:  r.safetySnapshots(),
 		Decrypt: func(from io.Reader) (io.Reader, error) { return snapshot.Open(from, r.Key) },
 	}
 	return job.Run(ctx)

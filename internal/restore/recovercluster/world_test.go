@@ -145,6 +145,8 @@ func (m membersOf) Quorum(context.Context, string) (stored.Quorum, error) {
 	return stored.Quorum{ClusterID: 9, Revision: 11}, nil
 }
 
+func (membersOf) SetFrozen(context.Context, string, bool) error { return nil }
+
 type nodeAt struct {
 	*nodes
 	at string

@@ -40,6 +40,8 @@ type Job struct {
 	Key *snapshot.Key
 	// Epoch is that of the restore that the job is for. It takes no other one over.
 	Epoch int64
+	// Safety brings the safety snapshot up to date before the first wipe. It may be nil.
+	Safety Safety
 	// Desk is the folder.
 	Desk Desk
 	// Decrypt opens the pinned ciphertext.
@@ -106,6 +108,7 @@ func (j *Job) Run(ctx context.Context) (Result, error) {
 	r := &run{Job: &job, pause: job.Limits.Poll, refusals: map[restoring.Kind]int{}}
 	r.hold = hold{job: &job}
 	result, err := r.runOrPause(ctx)
+	r.resumeWrites(ctx, result)
 	if errors.Is(context.Cause(ctx), ErrEnding) && r.begun {
 		r.release(ctx)
 	}
@@ -129,6 +132,20 @@ func (l Limits) filled() Limits {
 	l.Hold = cmp.Or(l.Hold, restore.DefaultHold)
 	l.Margin = cmp.Or(l.Margin, l.Hold/5)
 	l.Poll, l.Note = cmp.Or(l.Poll, 3*time.Second), cmp.Or(l.Note, 5*time.Second)
+	return l
+}
+
+// bytesPerMinute is how much of a database the slowest node copies and opens.
+const bytesPerMinute = 256 << 20
+
+// forSize extends the limits of the steps that copy or open the whole database. Talos reports no progress for
+// them, and wiping a node that is merely slow would start its work again.
+func (l Limits) forSize(bytes int64) Limits {
+	each := time.Duration(bytes/bytesPerMinute) * time.Minute
+	l.Grace += each
+	l.Learner += each
+	l.Recover += 2 * each // The upload and the recovery.
+	l.All += 8 * each     // Up to six more nodes join, one after the other.
 	return l
 }
 
@@ -169,6 +186,10 @@ type run struct {
 	identity string
 	// source says where the snapshot that was verified is.
 	source source
+	// seen is the last observation.
+	seen restoring.Observation
+	// finalized is set once this run has tried to bring the safety snapshot up to date.
+	finalized bool
 	// refusals count answers without a code in a row.
 	refusals map[restoring.Kind]int
 	pause    time.Duration
@@ -186,6 +207,7 @@ func (r *run) runOrPause(ctx context.Context) (result Result, err error) {
 	if result, err := r.begin(ctx); err != nil || result.Outcome != "" {
 		return result, err
 	}
+	r.Limits = r.Limits.forSize(r.marker.Pinned.PlainSize)
 	return r.loop(ctx)
 }
 
@@ -245,12 +267,18 @@ func (r *run) pass(ctx context.Context) error {
 	return r.carryOut(ctx, before, decision)
 }
 
-// nextDecision decides, and observes a second time if the decision asks for that or the snapshot
-// had to be fetched first.
+// nextDecision decides, and observes a second time if the decision asks for that or a snapshot
+// had to be fetched or taken first.
 func (r *run) nextDecision(ctx context.Context) (restoring.Decision, error) {
 	decision := r.decide(ctx)
 	if needsSnapshot(decision) && r.source == nowhere {
 		if err := r.stage(ctx); err != nil {
+			return decision, err
+		}
+		decision = r.decide(ctx)
+	}
+	if r.needsFinalSnapshot(decision) {
+		if err := r.takeFinalSnapshot(ctx); err != nil {
 			return decision, err
 		}
 		decision = r.decide(ctx)
@@ -264,8 +292,8 @@ func (r *run) nextDecision(ctx context.Context) (restoring.Decision, error) {
 }
 
 func (r *run) decide(ctx context.Context) restoring.Decision {
-	seen := r.observe(ctx)
-	return restoring.Next(r.marker.StateWithFloor(), seen, r.Clock.Now(), r.Limits.Limits)
+	r.seen = r.observe(ctx)
+	return restoring.Next(r.marker.StateWithFloor(), r.seen, r.Clock.Now(), r.Limits.Limits)
 }
 
 // noteObstacle reports what stands in the way, and pauses the restore if it has taken too long.

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"os"
 	"sync"
+	"time"
 
 	"github.com/go-logr/logr"
 	"k8s.io/apimachinery/pkg/types"
@@ -155,11 +156,15 @@ func errText(err error) string {
 }
 
 func (j *Jobs) job(cluster types.NamespacedName, folder *restore.Folder, w *World, m *restore.Marker) *Job {
-	return &Job{
+	job := &Job{
 		Nodes: w.Nodes, Etcd: w.Etcd, Store: w.Store, Key: w.Key, Epoch: m.Epoch, Desk: folder, Decrypt: w.Decrypt, Clock: j.o.Clock, Identity: j.o.Identity, Process: j.o.Process,
 		Log: j.o.Log.WithValues("cluster", cluster.String()), Limits: j.o.Limits, Here: Here(m.Nodes, j.o.NodeName),
 		Report: func(p Progress) { j.report(cluster, p) },
 	}
+	if w.Members != nil {
+		job.Safety = restore.SafetySnapshots{Members: w.Members, Store: w.Store, Key: w.Key, Inspector: &snapshot.Worker{}, Folder: folder, Now: time.Now}
+	}
+	return job
 }
 
 // Here is the control plane whose Node has a name; empty if none has.
@@ -262,6 +267,7 @@ func (j *Jobs) Stop() {
 type World struct {
 	Nodes   restore.Nodes
 	Etcd    restore.Etcd
+	Members restore.Members
 	Store   store.Store
 	Key     *snapshot.Key
 	Decrypt func(io.Reader) (io.Reader, error)
@@ -280,5 +286,5 @@ func Open(a Access) (*World, error) {
 	}
 	reach := &restore.Talos{Bundle: secrets.Bundle}
 	decrypt := func(r io.Reader) (io.Reader, error) { return snapshot.Open(r, secrets.Key) }
-	return &World{Nodes: reach, Etcd: reach, Store: s, Key: secrets.Key, Decrypt: decrypt, Close: reach.Close}, nil
+	return &World{Nodes: reach, Etcd: reach, Members: reach, Store: s, Key: secrets.Key, Decrypt: decrypt, Close: reach.Close}, nil
 }

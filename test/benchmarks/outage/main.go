@@ -1,4 +1,4 @@
-// Command outage measures for how long no API server answers while a cluster is restored
+// Command outage measures for how long no API server accepts writes while a cluster is restored
 // from its own backup: by the product, which verifies, plans and looks twice, and by hand,
 // in a loop that knows everything and asks for the same of the same machines, whose reboots
 // take no time.

@@ -2,47 +2,41 @@ package main
 
 import (
 	"context"
+	"sync/atomic"
 	"time"
-
-	corev1 "k8s.io/api/core/v1"
-	"sigs.k8s.io/controller-runtime/pkg/client"
-
-	"github.com/quorate/quorate/test/harness/restoreworld"
 )
 
 const (
 	// askEvery is short against the time that is measured, askLimit how long one answer may
 	// take: an API server without etcd accepts, and hangs.
-	askEvery = 20 * time.Millisecond
+	askEvery = 50 * time.Millisecond
 	askLimit = time.Second
 )
 
-// listen asks for an object, which an API server reads from etcd, until what it gives back
-// is called: that is the longest time between two answers.
+// listen keeps writing an object, because the product makes the API read-only before it wipes the nodes. The
+// returned function waits for one more write, and returns the longest time between two.
 func (s *subject) listen(ctx context.Context) func() time.Duration {
-	ctx, cancel := context.WithCancel(ctx)
-	longest := make(chan time.Duration)
+	var ended atomic.Bool
+	longest := make(chan time.Duration, 1)
 	go func() {
 		var most time.Duration
-		last := time.Now()
-		for ctx.Err() == nil {
-			if s.answers(ctx) {
-				most, last = max(most, time.Since(last)), time.Now()
+		for last, done := time.Now(), false; !done && ctx.Err() == nil; wait(ctx) {
+			if s.acceptsWrite(ctx) {
+				most, last, done = max(most, time.Since(last)), time.Now(), ended.Load()
 			}
-			wait(ctx)
 		}
 		longest <- most
 	}()
 	return func() time.Duration {
-		cancel()
+		ended.Store(true)
 		return <-longest
 	}
 }
 
-func (s *subject) answers(ctx context.Context) bool {
+func (s *subject) acceptsWrite(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, askLimit)
 	defer cancel()
-	return s.Client.Get(ctx, client.ObjectKey{Name: restoreworld.System}, &corev1.Namespace{}) == nil
+	return s.Write(ctx, "outage", time.Now().String()) == nil
 }
 
 func wait(ctx context.Context) {

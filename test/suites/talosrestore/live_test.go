@@ -29,10 +29,15 @@ import (
 func TestLiveRestore(t *testing.T) {
 	var seen cache.Store
 	var marker []byte
+	var stopWriting func() int64
+	var acknowledged int64
 	done := restoreLive(t, "on-a-worker", play{
-		before: func() { seen = informs(t, "worker-1") },
-		away:   func() { marker = markerAsStored(t) },
+		before: func() { seen, stopWriting = informs(t, "worker-1"), keepWriting(t) },
+		away:   func() { marker, acknowledged = markerAsStored(t), stopWriting() },
 	})
+	if saved := safetySnapshotOf(t, done).Revision; acknowledged == 0 || saved < acknowledged {
+		t.Errorf("the safety snapshot ends at revision %d, and etcd acknowledged revision %d", saved, acknowledged)
+	}
 	t.Logf("%s", done.Status.EtcdRestore.Message)
 	must(t, cluster.Until(within(t), "the informer on worker-1 to see the rewound world", func(context.Context) error {
 		for name, want := range map[string]string{"kept": "before", "deleted-by-mistake": "before", "later": ""} {
