@@ -14,6 +14,8 @@ import (
 	"path/filepath"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/quorate/quorate/guard/rejoin"
 	"github.com/quorate/quorate/internal/agent"
 	"github.com/quorate/quorate/internal/disk"
@@ -162,11 +164,11 @@ func (s *Snapshot) read(ctx context.Context, identityFile string, patience time.
 	return use(plain)
 }
 
-// logRoom is for the two segments that etcd allocates for a new log, in bytes.
-const logRoom = 128 << 20
+// spareRoom is for the two segments that etcd allocates for a new log, and the first growth of the database, in bytes.
+const spareRoom = 160 << 20
 
 // RoomFor returns the free space that restoring a database of this size takes.
-func RoomFor(size int64) int64 { return 2*size + logRoom }
+func RoomFor(size int64) int64 { return size + spareRoom }
 
 // makeRoom gives up the data that an earlier restore has put aside, if this one fits only without it.
 func makeRoom(dataDir string, free, needed int64) error {
@@ -180,7 +182,10 @@ func makeRoom(dataDir string, free, needed int64) error {
 	return os.RemoveAll(replaced)
 }
 
-// save writes a database of the given size into the seed directory, if there is room for the restored copy too.
+// flushEvery is in bytes.
+const flushEvery = 64 << 20
+
+// save writes a database of the given size into the seed directory, if there is room to restore it.
 func save(path string, from io.Reader, size int64) (err error) {
 	dataDir := filepath.Dir(filepath.Dir(path))
 	free, err := disk.Free(dataDir)
@@ -195,6 +200,15 @@ func save(path string, from io.Reader, size int64) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, file.Close()) }()
-	_, err = io.CopyBuffer(struct{ io.Writer }{file}, from, make([]byte, 1<<20))
-	return err
+	// The file must be on disk before etcd starts. Flushing it during the transfer shortens the outage.
+	var flush errgroup.Group
+	flush.SetLimit(1)
+	for err == nil {
+		_, err = io.CopyN(file, from, flushEvery)
+		flush.TryGo(file.Sync)
+	}
+	if err == io.EOF { //nolint:errorlint // A wrapped one means that the transfer was cut off.
+		err = nil
+	}
+	return errors.Join(err, flush.Wait())
 }

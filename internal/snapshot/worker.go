@@ -135,7 +135,7 @@ func (w *Worker) run(ctx context.Context, job Job, take func(FrameKind, []byte) 
 	step, passes := "checking the snapshot", int64(2) // One pass for the checksum, and one for the keys.
 	if job.Do == JobReseal {
 		// etcd's restore reports no progress, and keeps a record of each page in memory.
-		step, passes = "raising the snapshot's revision", 3
+		step, passes = "raising the snapshot's revision", 4
 		job.Limits.Time, job.Limits.Memory = job.Limits.Time*time.Duration(1+size>>30), job.Limits.Memory+size/64
 	}
 	limited, cancel := progress.WithTimeout(ctx, job.Limits.Time)

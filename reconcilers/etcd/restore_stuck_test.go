@@ -80,9 +80,9 @@ func TestRestoreChecksBeforeItStopsMembers(t *testing.T) {
 	}{
 		"no room": {func(l *life) {
 			for i := range 3 {
-				l.diskOf(i).free = 300 << 20
+				l.diskOf(i).free = 250 << 20
 			}
-		}, "has 300 MiB free, and the restore needs 328 MiB; increase spec.storage.size"},
+		}, "has 250 MiB free, and the restore needs 260 MiB; increase spec.storage.size"},
 		"only the manager reaches the store": {func(l *life) { l.helperFailure = "quorate: download the snapshot: unreachable" }, "download the snapshot: unreachable"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -80,7 +80,7 @@ func contentOf(t testing.TB, path string) []byte {
 func alarmsIn(t testing.TB, path string) (n int) {
 	t.Helper()
 	must(t, reading(path, func(tx *bolt.Tx) error {
-		return tx.Bucket(alarmBucket).ForEach(func(_, _ []byte) error { n++; return nil })
+		return tx.Bucket([]byte("alarm")).ForEach(func(_, _ []byte) error { n++; return nil })
 	}))
 	return n
 }
