@@ -5,9 +5,15 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"time"
 
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/encoding"
+	"google.golang.org/grpc/encoding/proto"
+	"google.golang.org/grpc/mem"
+	"google.golang.org/protobuf/encoding/protowire"
 )
 
 // MemberStatus asks the member at the one endpoint of o about itself, which takes no quorum.
@@ -43,12 +49,42 @@ func Snapshot(ctx context.Context, o Options) (io.ReadCloser, error) {
 	r := &snapshotReader{client: c}
 	ctx, r.cancel = context.WithCancel(ctx)
 	if _, err = c.memberStatus(ctx); err == nil {
-		r.stream, err = etcdserverpb.NewMaintenanceClient(c.etcd.ActiveConnection()).Snapshot(ctx, &etcdserverpb.SnapshotRequest{})
+		r.stream, err = etcdserverpb.NewMaintenanceClient(c.etcd.ActiveConnection()).Snapshot(ctx, &etcdserverpb.SnapshotRequest{},
+			grpc.ForceCodecV2(&blobCodec{CodecV2: encoding.GetCodecV2(proto.Name)}))
 	}
 	if err != nil {
 		return nil, errors.Join(err, r.Close())
 	}
 	return r, nil
+}
+
+// blobCodec decodes only the blob of a SnapshotResponse, which is valid until the next one. etcd's messages are
+// slightly larger than 32 KiB, so gRPC's own codec would clear a buffer of 1 MiB and allocate a blob for each.
+type blobCodec struct {
+	encoding.CodecV2
+	buffer []byte
+}
+
+const blobField = 3
+
+func (c *blobCodec) Unmarshal(data mem.BufferSlice, v any) error {
+	response, ok := v.(*etcdserverpb.SnapshotResponse)
+	if !ok {
+		return c.CodecV2.Unmarshal(data, v)
+	}
+	c.buffer = slices.Grow(c.buffer[:0], data.Len())[:data.Len()]
+	data.CopyTo(c.buffer)
+	for rest := c.buffer; len(rest) > 0; {
+		number, kind, length := protowire.ConsumeField(rest)
+		if length < 0 {
+			return protowire.ParseError(length)
+		}
+		if _, _, tag := protowire.ConsumeTag(rest); number == blobField && kind == protowire.BytesType {
+			response.Blob, _ = protowire.ConsumeBytes(rest[tag:])
+		}
+		rest = rest[length:]
+	}
+	return nil
 }
 
 type snapshotReader struct {

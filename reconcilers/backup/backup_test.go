@@ -198,10 +198,10 @@ func TestControlPlanesThatFail(t *testing.T) {
 			}
 		}, nil, v1alpha1.ReasonSnapshotFailed, "Failed to take a snapshot: TalosMachine cp-1: connection refused; TalosMachine cp-2: connection refused; TalosMachine cp-3: connection refused."},
 		{"it cannot be opened", func(w *world) { w.broken["inspect"] = fmt.Errorf("%w: bolt panicked", snapshot.ErrDamaged) }, []string{"cp-1", "cp-2", "cp-3"}, v1alpha1.ReasonSnapshotDamaged,
-			"A snapshot failed verification and is not listed: TalosMachine cp-1: read " + noon + " back: the snapshot is damaged: bolt panicked; TalosMachine cp-2: read " + noon +
-				" back: the snapshot is damaged: bolt panicked; TalosMachine cp-3: read " + noon + " back: the snapshot is damaged: bolt panicked. Quorate will take another snapshot."},
+			"A snapshot failed verification and is not listed: TalosMachine cp-1: verify " + noon + ": the snapshot is damaged: bolt panicked; TalosMachine cp-2: verify " + noon +
+				": the snapshot is damaged: bolt panicked; TalosMachine cp-3: verify " + noon + ": the snapshot is damaged: bolt panicked. Quorate will take another snapshot."},
 		{"it could not be looked at", func(w *world) { w.broken["inspect"] = fmt.Errorf("%w: no room", snapshot.ErrWorker) }, []string{"cp-1"}, v1alpha1.ReasonSnapshotFailed,
-			"Failed to take a snapshot: TalosMachine cp-1: read " + noon + " back: the snapshot could not be inspected: no room."},
+			"Failed to take a snapshot: TalosMachine cp-1: verify " + noon + ": the snapshot could not be inspected: no room."},
 		{"the store is away", func(w *world) { w.broken["put"] = fmt.Errorf("%w: timeout", store.ErrUnreachable) }, []string{"cp-1"}, v1alpha1.ReasonStoreUnreachable,
 			"Cannot reach bucket backups at https://s3.example.com: TalosMachine cp-1: unreachable: timeout. Quorate retries automatically."},
 	} {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/parallel"
+	"github.com/quorate/quorate/internal/progress"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/internal/talos"
@@ -44,6 +45,19 @@ func (s *Source) before(ctx context.Context) (Quorum, error) {
 		return Quorum{}, fmt.Errorf("%w: a linearizable read through it failed: %w", ErrBehind, err)
 	}
 	return quorum, nil
+}
+
+// copyTo writes the member's snapshot to w, and fails if its checksum is wrong.
+func (s *Source) copyTo(ctx context.Context, w io.Writer) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	plain, err := s.Open(ctx)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = plain.Close() }() // It is only read.
+	_, _, err = snapshot.Check(io.TeeReader(progress.Reader(ctx, "reading the snapshot from "+s.Name, s.size, plain), w))
+	return err
 }
 
 // responding asks all members at once, and leaves out those that are down: each would cost several timeouts.

@@ -4,6 +4,7 @@ package stored
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +12,8 @@ import (
 	"os"
 	"strconv"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/quorate/quorate/internal/progress"
 	"github.com/quorate/quorate/internal/snapshot"
@@ -27,7 +30,7 @@ type Taking struct {
 	Store     store.Store
 	Key       *snapshot.Key
 	Inspector Inspector
-	// Scratch is the folder for the snapshot, which is there encrypted and then in plain; empty
+	// Scratch is the folder for the snapshot, which is there unencrypted; empty
 	// for the system's.
 	Scratch string
 	Now     func() time.Time
@@ -70,18 +73,7 @@ func (t Taking) fresh(ctx context.Context, meta snapshot.Meta, s Source, quorum 
 		meta.EtcdClusterID = strconv.FormatUint(quorum.ClusterID, 16)
 	}
 	meta.Quorum = &snapshot.Quorum{Answered: true, Revision: quorum.Revision}
-	sealed, err := t.stream(ctx, s, meta.Name)
-	if err != nil {
-		return meta, err
-	}
-	is, err := s.Standing(ctx) // it may have been cut off meanwhile
-	if err != nil {
-		return meta, err
-	}
-	if err := is.doubt(); err != nil {
-		return meta, err
-	}
-	meta, err = t.prove(ctx, meta, sealed)
+	meta, err := t.transfer(ctx, meta, s)
 	if err != nil {
 		return meta, err
 	}
@@ -99,24 +91,44 @@ func (t Taking) lone(ctx context.Context, meta snapshot.Meta, s Source) (snapsho
 
 // store uploads and verifies a snapshot without asking whether it is current.
 func (t Taking) store(ctx context.Context, meta snapshot.Meta, s Source) (snapshot.Meta, error) {
-	sealed, err := t.stream(ctx, s, meta.Name)
+	meta, err := t.transfer(ctx, meta, s)
 	if err != nil {
-		return meta, err
-	}
-	if meta, err = t.prove(ctx, meta, sealed); err != nil {
 		return meta, err
 	}
 	return t.describe(ctx, meta)
 }
 
-// prove reads what was stored back, opens it, and notes what is in it.
-func (t Taking) prove(ctx context.Context, meta snapshot.Meta, sealed snapshot.Sealed) (snapshot.Meta, error) {
-	found, err := Prove(ctx, t.Store, t.Key, t.Inspector, t.Scratch, meta.Name)
+// transfer stores and verifies a source's snapshot, and adds what it contains to meta. The snapshot goes to
+// the local disk first, because etcd's database grows for as long as a snapshot is being read. The worker inspects
+// that file during the upload, so the download only has to show that the store returns the same bytes.
+func (t Taking) transfer(ctx context.Context, meta snapshot.Meta, s Source) (_ snapshot.Meta, err error) {
+	path, erase, err := snapshot.Spill(ctx, t.Scratch, s.size, func(w io.Writer) error { return s.copyTo(ctx, w) })
 	if err != nil {
-		return meta, fmt.Errorf("read %s back: %w", meta.Name, err)
+		return meta, err
 	}
-	if found.Sum != sealed.PlainSum {
-		return meta, fmt.Errorf("read %s back: %w: the content differs from the upload", meta.Name, snapshot.ErrDamaged)
+	defer func() { err = errors.Join(err, erase()) }()
+	if meta.Fresh() { // The member may have been cut off while it sent the snapshot.
+		is, err := s.Standing(ctx)
+		if err := cmp.Or(err, is.doubt()); err != nil {
+			return meta, err
+		}
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	var found snapshot.Inspection
+	var inspection errgroup.Group
+	inspection.Go(func() (err error) { found, err = t.Inspector.Inspect(ctx, path); return err })
+	sealed, err := t.upload(ctx, meta.Name, path)
+	if err != nil {
+		cancel()
+		_ = inspection.Wait() // The upload's error is the cause.
+		return meta, err
+	}
+	if err = inspection.Wait(); err == nil {
+		err = t.compare(ctx, meta.Name, found.Sum)
+	}
+	if err != nil {
+		return meta, fmt.Errorf("verify %s: %w", meta.Name, err)
 	}
 	meta.Size, meta.PlainSize, meta.Sum, meta.PlainSum = sealed.Size, sealed.PlainSize, sealed.Sum, sealed.PlainSum
 	meta.Revision, meta.Keys, meta.Members, meta.ClusterVersion = found.Revision, found.Keys, found.Members, found.ClusterVersion
@@ -136,39 +148,32 @@ func (t Taking) describe(ctx context.Context, meta snapshot.Meta) (snapshot.Meta
 	return snapshot.DecodeMeta(data)
 }
 
-// stream has a source's snapshot on this disk, encrypted, before it stores it. As long as a
-// snapshot is read, etcd keeps all that it has, and its database grows by what is written.
-func (t Taking) stream(ctx context.Context, s Source, name string) (sealed snapshot.Sealed, err error) {
-	path, erase, err := snapshot.Spill(ctx, t.Scratch, s.size, func(w io.Writer) (err error) {
-		sealed, err = t.receive(ctx, s, w)
-		return err
-	})
-	if err != nil {
-		return sealed, err
-	}
-	defer func() { err = errors.Join(err, erase()) }()
+func (t Taking) upload(ctx context.Context, name, path string) (snapshot.Sealed, error) {
 	file, err := os.Open(path)
 	if err != nil {
-		return sealed, fmt.Errorf("%w: open the encrypted snapshot: %w", snapshot.ErrWorker, err)
+		return snapshot.Sealed{}, fmt.Errorf("%w: %w", snapshot.ErrWorker, err)
 	}
-	defer func() { _ = file.Close() }() // nothing was written to it
-	info, err := t.Store.Put(ctx, name, progress.Reader(ctx, "uploading the snapshot", sealed.Size, file))
+	defer func() { _ = file.Close() }() // It is only read.
+	local, err := file.Stat()
+	if err != nil {
+		return snapshot.Sealed{}, fmt.Errorf("%w: %w", snapshot.ErrWorker, err)
+	}
+	sealed, info, err := Put(ctx, t.Store, name, io.NopCloser(progress.Reader(ctx, "uploading the snapshot", local.Size(), file)), t.Key)
 	if err == nil && info.Size != sealed.Size {
 		err = fmt.Errorf("%w: %d of %d bytes were stored", snapshot.ErrDamaged, info.Size, sealed.Size)
 	}
 	return sealed, err
 }
 
-// receive encrypts what a source sends, and lets go of the source.
-func (t Taking) receive(ctx context.Context, s Source, to io.Writer) (snapshot.Sealed, error) {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	plain, err := s.Open(ctx)
-	if err != nil {
-		return snapshot.Sealed{}, err
-	}
-	defer func() { _ = plain.Close() }() // it was read to its end, or given up
-	return snapshot.Seal(to, progress.Reader(ctx, "reading the snapshot from "+s.Name, s.size, plain), t.Key)
+// compare downloads and decrypts a snapshot, and fails unless it has this checksum.
+func (t Taking) compare(ctx context.Context, name, want string) error {
+	return download(ctx, t.Store, t.Key, name, func(plain io.Reader, _ int64) error {
+		_, sum, err := snapshot.Check(plain)
+		if err == nil && sum != want {
+			err = fmt.Errorf("%w: the content differs from the upload", snapshot.ErrDamaged)
+		}
+		return err
+	})
 }
 
 // Putter is what is needed of a store.
@@ -214,18 +219,26 @@ func Prove(ctx context.Context, s store.Store, key *snapshot.Key, in Inspector, 
 // Plain decrypts a snapshot of the store into a file, as snapshot.Spill has it. The file's checksum is
 // left to the worker, which checks it before it opens anything.
 func Plain(ctx context.Context, s store.Store, key *snapshot.Key, scratch, name string) (path string, erase func() error, err error) {
+	err = download(ctx, s, key, name, func(plain io.Reader, size int64) (err error) {
+		path, erase, err = snapshot.Spill(ctx, scratch, size, func(w io.Writer) error {
+			_, err := io.Copy(w, plain)
+			return err
+		})
+		return err
+	})
+	return path, erase, err
+}
+
+// download passes a decrypted snapshot to use, with the size of its object, which is slightly larger.
+func download(ctx context.Context, s store.Store, key *snapshot.Key, name string, use func(plain io.Reader, size int64) error) error {
 	object, info, err := s.Get(ctx, name)
 	if err != nil {
-		return "", nil, err
+		return err
 	}
 	defer func() { _ = object.Close() }() // it was read to its end, or given up
 	plain, err := snapshot.Keyring{Key: key}.Decrypt(progress.Reader(ctx, "downloading the snapshot", info.Size, object))
 	if err != nil {
-		return "", nil, err
-	}
-	// Encryption adds to a snapshot, so that it is smaller than its object.
-	return snapshot.Spill(ctx, scratch, info.Size, func(w io.Writer) error {
-		_, err := io.Copy(w, plain)
 		return err
-	})
+	}
+	return use(plain, info.Size)
 }

@@ -102,3 +102,27 @@ func TestEtcdIsLetGoBeforeTheStoreIsAsked(t *testing.T) {
 		t.Errorf("%v is left on the disk, %v", left, err)
 	}
 }
+
+// swapping is a store that returns the object "other" for any name.
+type swapping struct{ store.Store }
+
+func (s swapping) Get(ctx context.Context, _ string) (io.ReadCloser, store.Info, error) {
+	return s.Store.Get(ctx, "other")
+}
+
+// The worker inspects the local file, so only the comparison shows what the store has.
+func TestDownloadMustEqualTheInspectedFile(t *testing.T) {
+	filledWith := func(b byte) io.ReadCloser {
+		database := bytes.Repeat([]byte{b}, 4096)
+		sum := sha256.Sum256(database)
+		return io.NopCloser(bytes.NewReader(append(database, sum[:]...)))
+	}
+	taking := Taking{Store: swapping{newStore(t)}, Key: newKey(t), Inspector: found{}, Scratch: t.TempDir(), Now: time.Now}
+	if _, _, err := Put(t.Context(), taking.Store, "other", filledWith(1), taking.Key); err != nil {
+		t.Fatal(err)
+	}
+	source := Source{Open: func(context.Context) (io.ReadCloser, error) { return filledWith(2), nil }}
+	if _, err := taking.store(t.Context(), snapshot.Meta{Name: snapshot.SnapshotName(time.Unix(0, 0))}, source); !errors.Is(err, snapshot.ErrDamaged) {
+		t.Errorf("got %v, want %v", err, snapshot.ErrDamaged)
+	}
+}
