@@ -1,28 +1,26 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
-	"strings"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"github.com/quorate/quorate/test/harness/cluster"
 	"github.com/quorate/quorate/test/harness/etcdcluster"
 )
 
-// gone waits until neither pods nor volumes of the surplus are left: there both ways
-// end.
+// gone waits until the pods and PVCs of the removed members are deleted, which ends both sides. It does not poll
+// with kubectl, which would take a core from the side that works in the background.
 func (s *subject) gone(ctx context.Context) error {
+	api := s.Client().CoreV1().RESTClient()
 	return cluster.Until(ctx, "the surplus to be gone", func(ctx context.Context) error {
-		left, err := s.kubectl(ctx, "get", "pods,pvc", "-o", "name", "--ignore-not-found")
-		if err != nil {
-			return err
-		}
-		for _, surplus := range []string{"main-3", "main-4"} {
-			if strings.Contains(left, surplus) {
-				return fmt.Errorf("%w: %s", errNotYet, strings.Join(strings.Fields(left), " "))
+		for _, object := range []string{"pods/main-3", "pods/main-4", "persistentvolumeclaims/data-main-3", "persistentvolumeclaims/data-main-4"} {
+			if err := api.Get().AbsPath("/api/v1/namespaces/plant", object).Do(ctx).Error(); !apierrors.IsNotFound(err) {
+				return cmp.Or(err, fmt.Errorf("%w: %s exists", errNotYet, object))
 			}
 		}
 		return nil
