@@ -31,6 +31,9 @@ func (r Report) String() string {
 	if r.Done <= 0 || r.Done > r.Total {
 		return r.Step + ": " + done
 	}
+	if r.Elapsed < time.Second { // The first bytes say nothing about the rate.
+		return fmt.Sprintf("%s: %s of %s", r.Step, done, humanize.IBytes(uint64(r.Total)))
+	}
 	left := time.Duration(float64(r.Elapsed) * float64(r.Total-r.Done) / float64(r.Done))
 	return fmt.Sprintf("%s: %s of %s, about %s left", r.Step, done, humanize.IBytes(uint64(r.Total)), max(time.Second, left.Round(time.Second)))
 }

@@ -54,3 +54,10 @@ func TestReports(t *testing.T) {
 		}
 	})
 }
+
+func TestNoEstimateFromTheFirstBytes(t *testing.T) {
+	got := Report{Step: "copying", Done: 4 << 10, Total: 2 << 30, Elapsed: time.Millisecond}.String()
+	if want := "copying: 4.0 KiB of 2.0 GiB"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
