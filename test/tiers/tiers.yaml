@@ -113,7 +113,7 @@ packages:
     default: long
     quick: [TestLiveRestore]
     ci: [TestContainerIsKilled, TestControllerOnAControlPlane]
-    minutes: 12
+    minutes: 17
     alone:
       TestCrashMatrix: 40
       TestCrashMatrixOfReplacedPods: 20

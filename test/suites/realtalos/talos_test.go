@@ -202,7 +202,11 @@ func (f *factory) restore(t *testing.T) {
 	}
 	before := boots()
 	f.aroundRestore(t, func(string) {
-		if said := f.quorate(t, "restore talos -n factory --override --follow --yes --confirm factory"); strings.Contains(said, "powered on") {
+		said := f.quorate(t, "restore talos -n factory --override --follow --yes --confirm factory")
+		if !strings.Contains(said, "is saved in snapshot") || strings.Contains(said, "may lack the last writes") {
+			t.Errorf("want a safety snapshot with all writes, got:\n%s", said)
+		}
+		if strings.Contains(said, "powered on") {
 			t.Error("the command told the user to check a node that was only rebooting")
 		}
 	})

@@ -70,3 +70,13 @@ func TestRestoreIsUndone(t *testing.T) {
 	must(t, shared.Client.Delete(within(t), done))
 	must(t, shared.Ready(within(t)))
 }
+
+// A container that restarts continues from its directory. A lost node takes that directory with it.
+func TestManagerFailsWhileWritesAreStopped(t *testing.T) {
+	for failure, want := range map[kind]outcome{killedBefore: completed, nodeLostBefore: byCommand} {
+		r, end := try(t, point{failure, "EtcdSnapshot", 2})
+		if !r.door.reached() || end != want {
+			t.Errorf("%s: reached: %t; got %q, want %q", r.door.at, r.door.reached(), end, want)
+		}
+	}
+}

@@ -76,6 +76,12 @@ func (r *trial) follow(ctx context.Context) (end outcome) {
 		if client.IgnoreNotFound(err) != nil {
 			return r.orphaned(err)
 		}
+		if s := o.Status.EtcdRestore; s != nil && s.Step == v1alpha1.StepWiping {
+			r.saw(o)
+			if err := r.write(ctx); err != nil { // A read-only API cannot start another manager either.
+				return r.orphaned(err)
+			}
+		}
 		r.alone = time.Time{}
 		if err != nil {
 			return err // the rewind took it
@@ -95,6 +101,12 @@ func (r *trial) get(ctx context.Context, o *v1alpha1.TalosOperation) error {
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
 	return shared.Client.Get(ctx, client.ObjectKeyFromObject(r.order), o)
+}
+
+func (r *trial) write(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
+	defer cancel()
+	return shared.Write(ctx, "probe", time.Now().String())
 }
 
 // saw tells the door of a step. A rewound status says one of before.
