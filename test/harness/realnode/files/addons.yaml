@@ -20,7 +20,7 @@ apiVersion: v1
 kind: ConfigMap
 metadata: {name: coredns, namespace: kube-system}
 data:
-  # As kubeadm has it, its cache of 30 s included, but without forward: there is nobody to ask.
+  # It caches the cluster's own names for 30 s, as many clusters do. There is no server to forward to.
   Corefile: |
     .:53 {
         errors
