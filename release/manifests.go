@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"io/fs"
 	"path"
@@ -42,6 +43,16 @@ func (r release) manifests(repository fs.FS) ([]byte, error) {
 	rendered, err := krusty.MakeKustomizer(krusty.MakeDefaultOptions()).Run(memory, "/release")
 	if err != nil {
 		return nil, fmt.Errorf("render manifests/default: %w", err)
+	}
+	// The Deployments go last. A manager that started during a slow apply would create its missing policy
+	// itself, and a server-side apply would then fail with a conflict.
+	for _, object := range rendered.Resources() {
+		if object.GetKind() != "Deployment" {
+			continue
+		}
+		if err := errors.Join(rendered.Remove(object.CurId()), rendered.Append(object)); err != nil {
+			return nil, fmt.Errorf("order the manifests: %w", err)
+		}
 	}
 	content, err := rendered.AsYaml()
 	if err != nil {

@@ -168,6 +168,9 @@ func TestManifests(t *testing.T) {
 				t.Errorf("the manifests of %s lack %q", each.version, want)
 			}
 		}
+		if _, after, _ := strings.Cut(string(rendered), "\nkind: Deployment\n"); strings.Contains(after, "\nkind: Validating") {
+			t.Error("a Deployment precedes an admission object that the manager also writes")
+		}
 		if strings.Contains(string(rendered), "quorate:latest") {
 			t.Errorf("the manifests of %s name the image quorate:latest somewhere", each.version)
 		}
