@@ -87,11 +87,13 @@ func TestAnotherClusterAnswers(t *testing.T) {
 	p.put("ours")
 	other.put("theirs")
 	undivert := p.divert(other)
+	// The Service follows the pods' readiness with a delay, so the scale-in has to wait for this error.
+	p.blockedBy(v1alpha1.ErrOtherCluster)
 	p.scale(1)
+	p.passes(2)
 	p.blockedBy(v1alpha1.ErrOtherCluster, "A different etcd cluster responds", string(other.get().Status.ClusterID))
 	p.notReady(v1alpha1.ReasonBlocked, "A different etcd cluster responds")
 	p.told("Blocked: ERR_OTHER_CLUSTER: ")
-	p.passes(2)
 	if v, err := viewAt(t.Context(), nil, p.member(0)); err != nil || len(v.Members) != 2 {
 		t.Errorf("%v (%v), want both members", v, err)
 	}

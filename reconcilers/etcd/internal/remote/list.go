@@ -20,14 +20,23 @@ const serviceTimeout = time.Second
 
 // ListMembers returns a linearizable member list. It asks the client Service first. Because readiness
 // may lag, it then asks the members by name, and the source, which may be all that is left of a
-// shared cluster. A cluster that last had no quorum is asked in all these ways at once, and so is one
-// that is scaling in, because its Service still leads to members that have just been removed.
+// shared cluster.
 func (c *Client) ListMembers(ctx context.Context) (*etcdclient.View, error) {
-	stagger := serviceTimeout
-	if op := c.State.Etcd.Status.ScaleOperation; !c.State.IsTrue(v1alpha1.ConditionQuorate) || op != nil && op.Type == v1alpha1.ScaleIn {
-		stagger = 0
+	return c.firstView(ctx, serviceHeadStart(c.State), append([][]string{{c.State.Names.ServiceURL()}}, memberURLs(c.State)...))
+}
+
+// serviceHeadStart returns how long only the Service is asked.
+func serviceHeadStart(s *state.Observed) time.Duration {
+	status := &s.Etcd.Status
+	switch {
+	case slices.ContainsFunc(status.LastErrors, func(e v1alpha1.LastError) bool { return e.Code == v1alpha1.ErrOtherCluster }):
+		return serviceTimeout // A member that answered first would hide the error, and unblock membership changes.
+	case !s.IsTrue(v1alpha1.ConditionQuorate):
+		return 0 // The Service probably has no endpoints.
+	case status.ScaleOperation != nil && status.ScaleOperation.Type == v1alpha1.ScaleIn:
+		return 0 // The Service still leads to members that have just been removed.
 	}
-	return c.firstView(ctx, stagger, append([][]string{{c.State.Names.ServiceURL()}}, memberURLs(c.State)...))
+	return serviceTimeout
 }
 
 // ListMembersAt returns the member list from these client URLs.

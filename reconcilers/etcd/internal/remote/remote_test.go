@@ -64,16 +64,33 @@ func TestListAsksByNameWhereTheServiceDoesNotAnswer(t *testing.T) {
 		"nobody":                             {true, way{takes: atOnce, err: refused}, way{takes: deadline, err: silent}, 0, deadline + atOnce, []error{refused, silent}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) { holdList(t, c.quorate, c.service, c.name, c.want, c.within, c.err) })
+			var status v1alpha1.EtcdStatus
+			if c.quorate {
+				status.Conditions = []metav1.Condition{{Type: v1alpha1.ConditionQuorate, Status: metav1.ConditionTrue}}
+			}
+			synctest.Test(t, func(t *testing.T) { holdList(t, status, c.service, c.name, c.want, c.within, c.err) })
 		})
 	}
 }
 
-func holdList(t *testing.T, quorate bool, service, name way, want uint64, within time.Duration, wrong []error) {
-	e := &v1alpha1.Etcd{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "main"}, Spec: v1alpha1.EtcdSpec{Replicas: ptr.To(int32(1))}}
-	if quorate {
-		e.Status.Conditions = []metav1.Condition{{Type: v1alpha1.ConditionQuorate, Status: metav1.ConditionTrue}}
+// Once the Service has led to another cluster, the Etcd has no quorum on record. Members that answer
+// sooner than the Service must not hide the error, or it would come and go with each reconcile.
+func TestOtherClusterStaysReported(t *testing.T) {
+	status := v1alpha1.EtcdStatus{
+		LastErrors:     []v1alpha1.LastError{{Code: v1alpha1.ErrOtherCluster}},
+		ScaleOperation: &v1alpha1.ScaleOperation{Type: v1alpha1.ScaleIn},
 	}
+	const slow, fast = serviceTimeout / 2, time.Millisecond
+	synctest.Test(t, func(t *testing.T) {
+		members := way{takes: fast, id: 2}
+		holdList(t, status, way{takes: slow, err: etcdclient.ErrOtherCluster}, members, 0, slow, []error{etcdclient.ErrOtherCluster})
+		holdList(t, status, way{takes: time.Minute}, members, 2, serviceTimeout+fast, nil)
+	})
+}
+
+func holdList(t *testing.T, status v1alpha1.EtcdStatus, service, name way, want uint64, within time.Duration, wrong []error) {
+	t.Helper()
+	e := &v1alpha1.Etcd{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "main"}, Spec: v1alpha1.EtcdSpec{Replicas: ptr.To(int32(1))}, Status: status}
 	c := &Client{State: observed(e), Dial: func(_ context.Context, o etcdclient.Options) (Conn, error) {
 		if strings.HasPrefix(o.Endpoints[0], "http://main.ns.svc") {
 			return service, nil
