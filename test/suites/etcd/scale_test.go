@@ -39,15 +39,12 @@ func TestReplaceTheOnlyVolume(t *testing.T) {
 	p.settled(3)
 	before, err := shared.Nodes.DiskPath(p.ns, p.claim(0))
 	must(t, err)
+	old := p.ids()
 	p.deleteClaim(0)
 	p.deletePod(0)
-	p.until("member 0 to be gone from its place", func(e *v1alpha1.Etcd) error {
-		if len(e.Status.RemovedMembers) == 0 {
-			return errNotYet
-		}
-		return nil
-	})
+	p.replaced(0, old[p.pod(0)])
 	p.settled(3)
+	p.sameBut(old, 0)
 	after, err := shared.Nodes.DiskPath(p.ns, p.claim(0))
 	must(t, err)
 	if before == after {
