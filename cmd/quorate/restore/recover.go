@@ -195,6 +195,9 @@ type recovered struct {
 	ExtraWipes int                  `json:"extra_wipes,omitempty"`
 	// LeftOut says of each machine that was left out what a person has to do with it.
 	LeftOut []string `json:"left_out,omitempty"`
+	// SafetySnapshot names the snapshot that undoes the restore. The warning says why it may lack writes.
+	SafetySnapshot        string `json:"safety_snapshot,omitempty"`
+	SafetySnapshotWarning string `json:"safety_snapshot_warning,omitempty"`
 }
 
 // requesterHere is who the marker names.
@@ -275,7 +278,10 @@ func tellRecovered(w io.Writer, plan *recovercluster.Plan, result running.Result
 	var err error
 	switch {
 	case output != "table":
-		err = cli.PrintData(w, recovered{plan, result.Outcome, result.Why, result.Marker.ExtraWipes, result.Marker.LeftOutText()}, output)
+		err = cli.PrintData(w, recovered{
+			Plan: plan, Outcome: result.Outcome, Why: result.Why, ExtraWipes: result.Marker.ExtraWipes, LeftOut: result.Marker.LeftOutText(),
+			SafetySnapshot: result.Marker.Pinned.Undo, SafetySnapshotWarning: result.Marker.Pinned.UndoWarning,
+		}, output)
 	case result.Outcome == running.Done:
 		_, err = fmt.Fprintf(w, "etcd of cluster %s is recovered and its members have rejoined (extra wipes: %d). The controller finishes the restore when the Kubernetes API is back: see quorate operation list.\n", plan.Cluster, result.Marker.ExtraWipes)
 		if _, more := fmt.Fprintln(w, workersText); more != nil {

@@ -131,3 +131,24 @@ func TestTellRecovered(t *testing.T) {
 		}
 	}
 }
+
+// A script has to learn how to undo the restore, and whether that would lose writes, as a person does.
+func TestSafetySnapshotIsInEveryOutput(t *testing.T) {
+	const name, warning = "etcd-20300102T150405Z.snapshot.age", "That snapshot may lack the last writes."
+	result := running.Result{Outcome: running.Done, Marker: restore.Marker{Pinned: restore.Pinned{Undo: name, UndoWarning: warning}}}
+	for output, wanted := range map[string][]string{
+		"table": {"safety snapshot " + name + ". " + warning},
+		"json":  {`"safety_snapshot": "` + name + `"`, `"safety_snapshot_warning": "` + warning + `"`},
+		"yaml":  {"safety_snapshot: " + name, "safety_snapshot_warning: " + warning},
+	} {
+		var out bytes.Buffer
+		if err := tellRecovered(&out, &recovercluster.Plan{Cluster: "prod"}, result, output); err != nil {
+			t.Fatal(err)
+		}
+		for _, want := range wanted {
+			if !strings.Contains(out.String(), want) {
+				t.Errorf("-o %s lacks %q:\n%s", output, want, &out)
+			}
+		}
+	}
+}
