@@ -4,8 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/connectivity"
+
+	"github.com/quorate/quorate/internal/pause"
 )
 
 // What a caller of Probe branches on.
@@ -20,6 +25,8 @@ var (
 	// ErrTwoMembers: what listed the members and what told of itself are not the same.
 	ErrTwoMembers = errors.New("two members answer at one endpoint")
 )
+
+var errShuttingDown = errors.New("the member is shutting down")
 
 // ProbeResult is what one member says of itself and of its cluster.
 type ProbeResult struct {
@@ -61,11 +68,35 @@ func Probe(ctx context.Context, o Options) (ProbeResult, error) {
 	defer func() { _ = c.Close() }() // nothing is written through it
 	ctx, cancel := context.WithTimeout(ctx, c.options.CallTimeout)
 	defer cancel()
+	ctx, giveUp := context.WithCancelCause(ctx)
+	defer giveUp(nil)
+	go func() { giveUp(awaitShutdown(ctx, c.etcd.ActiveConnection())) }()
 	result, err := c.probe(ctx)
+	if err != nil && errors.Is(context.Cause(ctx), errShuttingDown) {
+		result, err = ProbeResult{}, fmt.Errorf("%w: %w", ErrUnreached, errShuttingDown)
+	}
 	if err != nil {
 		err = fmt.Errorf("probe etcd at %s: %w", o.Endpoints[0], err)
 	}
 	return result, err
+}
+
+// drainTime lets a member with a quorum answer the calls that it has already accepted.
+const drainTime = 250 * time.Millisecond
+
+// awaitShutdown returns errShuttingDown once the member accepts no new connections, or the context's error. etcd
+// waits up to 7 s for the calls in flight before it exits, and cannot answer a member list without a quorum. A
+// restore's probes would therefore delay the wipe of the last member, and prolong the outage.
+func awaitShutdown(ctx context.Context, conn *grpc.ClientConn) error {
+	for state := conn.GetState(); state != connectivity.TransientFailure; state = conn.GetState() {
+		if !conn.WaitForStateChange(ctx, state) {
+			return ctx.Err()
+		}
+	}
+	if err := pause.For(ctx, drainTime); err != nil {
+		return err
+	}
+	return errShuttingDown
 }
 
 func (c *Client) probe(ctx context.Context) (ProbeResult, error) {

@@ -1,11 +1,13 @@
 package etcd
 
 import (
+	"context"
 	"errors"
 	"net"
 	"testing"
 	"time"
 
+	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
 )
 
@@ -40,5 +42,31 @@ func TestProbeTellsWhoRefuses(t *testing.T) {
 		if err == nil || errors.Is(err, ErrUnreached) != tt.unreached {
 			t.Errorf("%s: got %v, want an error that is ErrUnreached: %t", tt.name, err, tt.unreached)
 		}
+	}
+}
+
+// withoutQuorum is a member that cannot answer a linearizable request.
+type withoutQuorum struct {
+	etcdserverpb.UnimplementedClusterServer
+	asked chan struct{}
+}
+
+func (w withoutQuorum) MemberList(ctx context.Context, _ *etcdserverpb.MemberListRequest) (*etcdserverpb.MemberListResponse, error) {
+	close(w.asked)
+	<-ctx.Done()
+	return nil, ctx.Err()
+}
+
+func TestProbeDoesNotDelayAShutdown(t *testing.T) {
+	l, server, member := listen(t), grpc.NewServer(), withoutQuorum{asked: make(chan struct{})}
+	etcdserverpb.RegisterClusterServer(server, member)
+	go func() { _ = server.Serve(l) }()
+	t.Cleanup(server.Stop)
+	go func() {
+		<-member.asked
+		server.GracefulStop() // Like etcd, it waits for the calls in flight.
+	}()
+	if _, err := Probe(t.Context(), Options{Endpoints: []string{"http://" + l.Addr().String()}}); !errors.Is(err, errShuttingDown) || !errors.Is(err, ErrUnreached) {
+		t.Errorf("got %v, want the probe to give up before its deadline", err)
 	}
 }
