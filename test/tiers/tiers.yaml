@@ -118,6 +118,7 @@ packages:
       TestCrashMatrix: 40
       TestCrashMatrixOfReplacedPods: 20
       TestCrashMatrixOfSkew: 20
+      TestRestoreOfALargeDatabase: 12
 
   - {path: test/suites/quickstart, default: ci, long: [TestQuickStartWithConfinedManager], minutes: 3}
 
