@@ -103,7 +103,7 @@ func (c *Client) probe(ctx context.Context) (ProbeResult, error) {
 	// The calls of clientv3 wait for a connection until time is up, and do not say why
 	// there is none.
 	conn := c.etcd.ActiveConnection()
-	list, listErr := etcdserverpb.NewClusterClient(conn).MemberList(ctx, &etcdserverpb.MemberListRequest{Linearizable: true})
+	list, listErr := c.listMembers(ctx)
 	status, err := etcdserverpb.NewMaintenanceClient(conn).Status(ctx, &etcdserverpb.StatusRequest{})
 	switch {
 	case err == nil && status.IsLearner:

@@ -45,7 +45,7 @@ const statusTimeout = 3 * time.Second
 func (c *Client) View(ctx context.Context) (*View, error) {
 	ctx, cancel := context.WithTimeout(ctx, c.options.CallTimeout)
 	defer cancel()
-	list, err := etcdserverpb.NewClusterClient(c.etcd.ActiveConnection()).MemberList(ctx, &etcdserverpb.MemberListRequest{Linearizable: true}, waiting)
+	list, err := c.listMembers(ctx, waiting)
 	if err != nil {
 		return nil, fmt.Errorf("list the members of etcd at %v: %w", c.options.Endpoints, c.explain(err))
 	}
