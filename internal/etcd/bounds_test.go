@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
-	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 )
@@ -58,13 +57,8 @@ func TestAnswersAreBounded(t *testing.T) {
 			for i := range tt.h.alarms {
 				tt.h.alarms[i] = &etcdserverpb.AlarmMember{}
 			}
-			l := listen(t)
-			server := grpc.NewServer()
-			etcdserverpb.RegisterClusterServer(server, tt.h)
-			etcdserverpb.RegisterMaintenanceServer(server, tt.h)
-			go func() { _ = server.Serve(l) }()
-			t.Cleanup(server.Stop)
-			o := Options{Endpoints: []string{"http://" + l.Addr().String()}, CallTimeout: 3 * time.Second}
+			_, url := serveMember(t, tt.h)
+			o := Options{Endpoints: []string{url}, CallTimeout: 3 * time.Second}
 			c, err := New(t.Context(), o)
 			if err != nil {
 				t.Fatal(err)

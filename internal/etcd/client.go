@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
@@ -147,6 +148,23 @@ func (c *Client) Via(ctx context.Context, endpoints []string) (*Client, error) {
 	o := c.options
 	o.Endpoints = slices.Clone(endpoints)
 	return New(ctx, o)
+}
+
+// listAttempts bounds how many elections one member list outlasts.
+const listAttempts = 3
+
+// listMembers reads the linearizable member list. etcd fails pending reads when it has elected a new
+// leader. That takes a quorum, so the read is repeated instead of being reported as a lost quorum.
+// clientv3's own retry would also repeat timeouts and refused connections, and hide why they failed.
+func (c *Client) listMembers(ctx context.Context, options ...grpc.CallOption) (list *etcdserverpb.MemberListResponse, err error) {
+	cluster := etcdserverpb.NewClusterClient(c.etcd.ActiveConnection())
+	for range listAttempts {
+		list, err = cluster.MemberList(ctx, &etcdserverpb.MemberListRequest{Linearizable: true}, options...)
+		if !errors.Is(rpctypes.Error(err), rpctypes.ErrLeaderChanged) {
+			break
+		}
+	}
+	return list, err
 }
 
 // Remove removes a member. One that is not there is removed. After a deadline it is

@@ -102,9 +102,8 @@ func awaitShutdown(ctx context.Context, conn *grpc.ClientConn) error {
 func (c *Client) probe(ctx context.Context) (ProbeResult, error) {
 	// The calls of clientv3 wait for a connection until time is up, and do not say why
 	// there is none.
-	conn := c.etcd.ActiveConnection()
 	list, listErr := c.listMembers(ctx)
-	status, err := etcdserverpb.NewMaintenanceClient(conn).Status(ctx, &etcdserverpb.StatusRequest{})
+	status, err := etcdserverpb.NewMaintenanceClient(c.etcd.ActiveConnection()).Status(ctx, &etcdserverpb.StatusRequest{})
 	switch {
 	case err == nil && status.IsLearner:
 		return resultOf(status, nil), ErrLearner
