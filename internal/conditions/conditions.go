@@ -34,7 +34,7 @@ func Request(object metav1.Object, annotation string) string {
 
 // OneLine is an error's text in one line, without a full stop.
 func OneLine(err error) string {
-	return strings.TrimSuffix(strings.Join(strings.Fields(err.Error()), " "), ".")
+	return strings.TrimSuffix(strings.Join(strings.Fields(explainTimeout(err)), " "), ".")
 }
 
 // Sentence is an error's text as a sentence of its own.

@@ -22,6 +22,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	netdial "github.com/quorate/quorate/internal/dial"
+	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/internal/talos"
 )
 
@@ -70,8 +71,8 @@ func (e *Elsewhere) IsHere(b *talos.Bundle) (here, known bool, err error) {
 	return here, here || x509.NewCertPool().AppendCertsFromPEM(e.here), err
 }
 
-// kubernetesTimeout bounds one call of another cluster's API.
-const kubernetesTimeout = 15 * time.Second
+// connectTimeout bounds connecting to another cluster's API server.
+const connectTimeout = 15 * time.Second
 
 // maxKubernetes bounds an answer of another cluster's API, in bytes: the pods of a full Node
 // have less.
@@ -131,8 +132,8 @@ func (e *Elsewhere) reach(b *talos.Bundle, endpoint string) (*Kubernetes, error)
 	}
 	// Not by the fields of rest.Config: client-go keeps a connection for each certificate
 	// for ever, and these last for an hour.
-	web := netdial.NewHTTPClient(netdial.HTTPOptions{TLS: config, ConnectTimeout: kubernetesTimeout, IdleTimeout: time.Minute})
-	web.Timeout, web.Transport = kubernetesTimeout, bounded{web.Transport}
+	web := netdial.NewHTTPClient(netdial.HTTPOptions{TLS: config, ConnectTimeout: connectTimeout, IdleTimeout: time.Minute})
+	web.Timeout, web.Transport = kube.WriteTimeout, bounded{web.Transport}
 	to := &rest.Config{Host: endpoint, UserAgent: "quorate", ContentConfig: rest.ContentConfig{ContentType: runtime.ContentTypeJSON, AcceptContentTypes: runtime.ContentTypeJSON}}
 	reader, err := client.New(to, client.Options{HTTPClient: web, Scheme: e.scheme, Mapper: nodesAlone()})
 	if err != nil {

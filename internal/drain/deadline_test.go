@@ -120,7 +120,7 @@ func TestNothingHoldsAStepUp(t *testing.T) {
 					t.Errorf("%d blocked after %s, want %d after %s", len(p.Blocked), took, c.blocked, c.took)
 				}
 				for _, b := range p.Blocked {
-					if !strings.HasSuffix(b, ": the eviction timed out after 5s") {
+					if !strings.HasSuffix(b, ": the eviction timed out after 35s") {
 						t.Errorf("blocked = %q", b)
 					}
 				}

@@ -13,11 +13,12 @@ import (
 	"k8s.io/client-go/kubernetes"
 
 	"github.com/quorate/quorate/internal/dial"
+	"github.com/quorate/quorate/internal/kube"
 )
 
 const (
-	// stepTimeout bounds one look.
-	stepTimeout = 30 * time.Second
+	// stepTimeout bounds one step: the reads, the cordon and the evictions.
+	stepTimeout = 30*time.Second + 2*kube.WriteTimeout
 	// deadPodGrace is how long beyond its own grace a pod of a dead Node may still be
 	// terminating before nobody waits for it: no kubelet will ever confirm its end.
 	// A deletionTimestamp has the pod's own grace in it.

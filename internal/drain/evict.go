@@ -6,20 +6,20 @@ import (
 	"fmt"
 	"strings"
 	"sync"
-	"time"
 
 	"golang.org/x/sync/errgroup"
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/quorate/quorate/internal/kube"
 )
 
 const (
-	// evictTimeout bounds one eviction. It is shorter than the 10 s after which the
-	// API server, while it has not looked at a changed PodDisruptionBudget yet, lets
-	// client-go ask again and again by itself.
-	evictTimeout = 5 * time.Second
+	// evictTimeout bounds one eviction. That includes the retries that client-go makes every 10 s
+	// while the status of a changed PodDisruptionBudget is outdated.
+	evictTimeout = kube.WriteTimeout
 	// atOnce bounds the evictions that run together, so that slow ones do not starve
 	// the others.
 	atOnce = 16

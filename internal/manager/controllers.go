@@ -128,7 +128,7 @@ func (c *controllers) once(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if t.agentImage, err = agentImage(ctx, m.GetAPIReader(), c.options); err != nil {
+	if t.agentImage, err = agentImage(ctx, t.live, c.options); err != nil {
 		return err
 	}
 	if t.recovery, err = c.readsRecoveryKinds(ctx, t.live); err != nil {
@@ -152,15 +152,22 @@ func (c *controllers) once(ctx context.Context) error {
 	return lease.hold(ctx, c.options.Log.WithName("controllers"), m.Start)
 }
 
-// requestTimeout bounds each request of the controllers to the API server, except those of the cache.
-const requestTimeout = 5 * time.Second
+// readTimeout bounds each uncached read of the controllers. Reads do not wait for admission webhooks.
+const readTimeout = 5 * time.Second
+
+// newLiveReader returns a reader that bypasses the cache.
+func newLiveReader(m ctrl.Manager) (client.Reader, error) {
+	reads := *m.GetHTTPClient()
+	reads.Timeout = readTimeout
+	return client.New(m.GetConfig(), client.Options{HTTPClient: &reads, Scheme: m.GetScheme(), Mapper: m.GetRESTMapper()})
+}
 
 // controllerConfig also returns a client for the cache, whose watches must not time out.
 func controllerConfig(base *rest.Config) (_ *rest.Config, watches *http.Client, err error) {
 	config := rest.CopyConfig(base)
 	config.QPS, config.Burst, config.Timeout, config.UserAgent = 100, 200, 0, cmp.Or(config.UserAgent, rest.DefaultKubernetesUserAgent())
 	watches, err = rest.HTTPClientFor(config)
-	config.Timeout = requestTimeout
+	config.Timeout = kube.WriteTimeout
 	return config, watches, err
 }
 
@@ -212,7 +219,11 @@ func (c *controllers) newTerm(m ctrl.Manager) (term, error) {
 	if err != nil {
 		return term{}, err
 	}
-	live := scopedReader{m.GetAPIReader(), c.options}
+	reader, err := newLiveReader(m)
+	if err != nil {
+		return term{}, fmt.Errorf("create the API reader: %w", err)
+	}
+	live := scopedReader{reader, c.options}
 	plane := controlplane.New(live, talos.Timeouts{})
 	return term{
 		Manager: m, live: live, gate: c.newEpochGate(live, plane, elsewhere), plane: plane, elsewhere: elsewhere,

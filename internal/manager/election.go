@@ -21,7 +21,7 @@ import (
 )
 
 // electionTimeout bounds each call for the lease: half of the time within which its holder
-// must renew it.
+// must renew it. It cannot wait for a slow admission webhook, or every failover would take as long.
 const electionTimeout = 5 * time.Second
 
 // leaderLock is the controllers' lease for one term of one replica. The library would release the

@@ -12,6 +12,7 @@ import (
 	"k8s.io/client-go/kubernetes/fake"
 	"k8s.io/client-go/rest"
 
+	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/internal/lease"
 )
 
@@ -76,7 +77,7 @@ func TestWatchesHaveNoTimeout(t *testing.T) {
 		t.Fatal(err)
 	}
 	lock.events.Shutdown()
-	if watches.Timeout != 0 || config.Timeout != requestTimeout || config.UserAgent != before.UserAgent {
+	if watches.Timeout != 0 || config.Timeout != kube.WriteTimeout || config.UserAgent != before.UserAgent {
 		t.Errorf("watches end after %s, other requests after %s, and the user agent is %q", watches.Timeout, config.Timeout, config.UserAgent)
 	}
 }

@@ -79,7 +79,10 @@ type outside struct {
 }
 
 func newReplica(o Options) (*replica, error) {
-	client, err := kubernetes.NewForConfig(o.Config)
+	// A client's timeout would also end its watches. Every other call of these clients has a deadline.
+	watching := rest.CopyConfig(o.Config)
+	watching.Timeout = 0
+	client, err := kubernetes.NewForConfig(watching)
 	if err != nil {
 		return nil, fmt.Errorf("create the Kubernetes client: %w", err)
 	}
@@ -88,7 +91,7 @@ func newReplica(o Options) (*replica, error) {
 		return nil, fmt.Errorf("create the CRD client: %w", err)
 	}
 	// The default of 5 requests per second would take minutes for the status of 100 AdmissionRules.
-	faster := rest.CopyConfig(o.Config)
+	faster := rest.CopyConfig(watching)
 	faster.QPS, faster.Burst = 50, 100
 	rules, err := dynamic.NewForConfig(faster)
 	if err != nil {
@@ -152,13 +155,15 @@ func assemble(o Options, out outside) (*replica, error) {
 }
 
 func newKeeper(o Options, out outside, metrics *webhooks.Metrics) (*certs.Keeper, error) {
+	policy := o.Certificates
+	policy.CallTimeout = max(policy.CallTimeout, min(kube.WriteTimeout, policy.Skew/2)) // The skew must cover two calls.
 	return certs.New(certs.Options{
 		Secrets:           out.client.CoreV1().Secrets(o.Namespace),
 		Configurations:    out.client.AdmissionregistrationV1().ValidatingWebhookConfigurations(),
 		SecretName:        o.Secret,
 		ConfigurationName: o.Configuration,
 		Names:             o.names(),
-		Policy:            o.Certificates,
+		Policy:            policy,
 		Clock:             out.clock,
 		Log:               o.Log.WithName("certs"),
 		ReadOnly:          o.Role == RoleWebhook,

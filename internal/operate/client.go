@@ -5,7 +5,6 @@ package operate
 
 import (
 	"fmt"
-	"time"
 
 	"github.com/go-logr/logr"
 	authenticationv1 "k8s.io/api/authentication/v1"
@@ -22,10 +21,11 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/log"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/kube"
 )
 
 // RequestTimeout bounds requests for which no shorter deadline is set.
-const RequestTimeout = 30 * time.Second
+const RequestTimeout = kube.WriteTimeout
 
 // NewClient makes a client of the kinds that restores and operations are about. It asks no API server which
 // kinds it has: during a restore none may answer.

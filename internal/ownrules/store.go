@@ -36,7 +36,7 @@ import (
 var Resource = v1alpha1.GroupVersion.WithResource(v1alpha1.ResourceAdmissionRules)
 
 const (
-	// requestTimeout bounds each request to the API server, except for watches.
+	// requestTimeout bounds each request that no admission webhook can delay, except for watches.
 	requestTimeout = 10 * time.Second
 	// retryInterval is how long a loop waits if no rule changes.
 	retryInterval = 5 * time.Second
@@ -281,7 +281,7 @@ func (s *Store) writeStatus(ctx context.Context, rule *v1alpha1.AdmissionRule, s
 	changed.Status = status
 	object, err := runtime.DefaultUnstructuredConverter.ToUnstructured(&changed)
 	if err == nil {
-		ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+		ctx, cancel := context.WithTimeout(ctx, kube.WriteTimeout)
 		defer cancel()
 		_, err = s.Dynamic.Resource(Resource).UpdateStatus(ctx, &unstructured.Unstructured{Object: object}, metav1.UpdateOptions{})
 	}

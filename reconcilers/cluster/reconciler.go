@@ -21,6 +21,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/reconcilers/cycle"
 )
 
@@ -61,8 +62,8 @@ const (
 	soonest = 200 * time.Millisecond // something was asked for, or somebody wrote
 	unwell  = 5 * time.Second        // something is not as it should be
 	usual   = 15 * time.Second       // health has no watch
-	// cycleTimeout bounds one reconcile, whatever hangs.
-	cycleTimeout = 30 * time.Second
+	// cycleTimeout bounds one reconcile, whatever hangs. A reconcile writes the status at most twice.
+	cycleTimeout = 30*time.Second + 2*kube.WriteTimeout
 )
 
 var steps = []cycle.Step[*clusterCycle]{

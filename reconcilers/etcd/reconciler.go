@@ -13,15 +13,17 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/reconcilers/cycle"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
 )
 
 const (
-	// reconcileTimeout bounds one reconcile, whatever hangs.
-	reconcileTimeout = 2 * time.Minute
+	// reconcileTimeout bounds one reconcile, whatever hangs. It has room for the status update, the dry
+	// runs and the writes of one action, even if a slow admission webhook delays each of them.
+	reconcileTimeout = 2*time.Minute + 6*kube.WriteTimeout
 	// reportTimeout is the extra time in which a failed reconcile writes its error into the status.
-	reportTimeout = 10 * time.Second
+	reportTimeout = kube.WriteTimeout
 )
 
 // Reconcile reads one Etcd and does what is due next. Every reconcile starts at the first step, so

@@ -61,7 +61,7 @@ const (
 	blocked = 5 * time.Second        // something stands in the way
 	usual   = 30 * time.Second       // health has no watch
 	// cycleTimeout bounds one reconcile, whatever hangs.
-	cycleTimeout = 2 * time.Minute
+	cycleTimeout = 2*time.Minute + 3*kube.WriteTimeout
 )
 
 // steady is the way of a machine that stays.

@@ -14,6 +14,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/internal/restore/gate"
 )
 
@@ -87,24 +88,26 @@ func StoreAt(live client.Reader, resolve func(ctx context.Context, host string) 
 			return "Service " + s, nil
 		}
 		found := addresses(ctx, at.Hostname(), resolve)
+		var holder string
 		// Every namespace can make its Services large, so only a few are in memory at a time.
-		for next := ""; ; {
-			var services corev1.ServiceList
-			if err := live.List(ctx, &services, client.Limit(50), client.Continue(next)); err != nil {
-				return "", fmt.Errorf("list the Services: %w", err)
-			}
-			if holder := holderOf(found, services.Items, nil); holder != "" {
-				return holder, nil
-			}
-			if next = services.Continue; next == "" {
-				break
-			}
+		err = kube.EachPage(ctx, live, 50, func(services *corev1.ServiceList) bool {
+			holder = holderOf(found, services.Items, nil)
+			return holder == ""
+		})
+		if err != nil {
+			return "", fmt.Errorf("list the Services: %w", err)
 		}
-		var nodes corev1.NodeList
-		if err := live.List(ctx, &nodes); err != nil {
+		if holder != "" {
+			return holder, nil
+		}
+		err = kube.EachPage(ctx, live, kube.NodesPerPage, func(nodes *corev1.NodeList) bool {
+			holder = holderOf(found, nil, nodes.Items)
+			return holder == ""
+		})
+		if err != nil {
 			return "", fmt.Errorf("list the Nodes: %w", err)
 		}
-		return holderOf(found, nil, nodes.Items), nil
+		return holder, nil
 	}
 }
 

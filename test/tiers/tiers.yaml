@@ -101,7 +101,7 @@ packages:
       - TestSnapshotsBeforeChanges
       - TestSurplusPodThatComesBackIsSwept
       - TestTemplateIsRolledOnePodAtATime
-    minutes: 24
+    minutes: 26
     alone:
       TestCrashMatrix: 50
       TestCrashMatrixOfRecoveries: 40

@@ -16,6 +16,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	etcdclient "github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/reconcilers/cycle"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/diagnose"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
@@ -32,7 +33,6 @@ func (r *Reconciler) recordAbsentNodes(ctx context.Context, ordinals []int) erro
 		return nil
 	}
 	var absent []v1alpha1.AbsentNode
-	var nodes *corev1.NodeList
 	for _, i := range ordinals {
 		volume, err := cycle.Get[corev1.PersistentVolume](ctx, r.Live, client.ObjectKey{Name: s.PVC(i).Spec.VolumeName})
 		if err != nil {
@@ -41,13 +41,16 @@ func (r *Reconciler) recordAbsentNodes(ctx context.Context, ordinals []int) erro
 		if volume == nil || !isTiedToNode(volume) {
 			continue
 		}
-		if nodes == nil {
-			nodes = &corev1.NodeList{}
-			if err := r.Live.List(ctx, nodes); err != nil {
-				return fmt.Errorf("list the Nodes: %w", err)
-			}
+		var isPresent, hasFreeNode bool
+		err = kube.EachPage(ctx, r.Live, kube.NodesPerPage, func(nodes *corev1.NodeList) bool {
+			isPresent = slices.ContainsFunc(nodes.Items, func(node corev1.Node) bool { return canMount(&node, volume) })
+			hasFreeNode = hasFreeNode || slices.ContainsFunc(nodes.Items, func(node corev1.Node) bool { return canRun(&node, s.Pod(i), s.Pods) })
+			return !isPresent
+		})
+		if err != nil {
+			return fmt.Errorf("list the Nodes: %w", err)
 		}
-		if slices.ContainsFunc(nodes.Items, func(node corev1.Node) bool { return canMount(&node, volume) }) {
+		if isPresent {
 			continue
 		}
 		m, _ := s.Member(i)
@@ -56,7 +59,7 @@ func (r *Reconciler) recordAbsentNodes(ctx context.Context, ordinals []int) erro
 			entry = status.AbsentNodes[known]
 		}
 		absent = append(absent, entry)
-		s.Memory.HasFreeNode = slices.ContainsFunc(nodes.Items, func(node corev1.Node) bool { return canRun(&node, s.Pod(i), s.Pods) })
+		s.Memory.HasFreeNode = hasFreeNode
 	}
 	if status.AbsentNodes = absent; len(ordinals) > 0 {
 		s.Memory.NodesListedAt = s.Clock.Now()
