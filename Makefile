@@ -28,6 +28,8 @@ NEWEST  := 1.37
 FUZZTIME ?= 12000x
 # `make bench ONLY=regexp` runs a part.
 ONLY ?=
+# `make release PLATFORMS=linux/amd64,darwin/arm64` builds only those.
+PLATFORMS ?=
 # Where `make generate` writes; `make verify` generates elsewhere and compares.
 OUT ?= .
 
@@ -100,7 +102,7 @@ image: ## Build the image and the manifests for this machine's architecture into
 
 .PHONY: release
 release: ## Build all release artifacts into bin/release: images, CLI archives, chart, krew manifest and checksums
-	go -C release run . --version '$(VERSION)' --out '$(CURDIR)/bin/release'
+	go -C release run . --version '$(VERSION)' --out '$(CURDIR)/bin/release' --platforms '$(PLATFORMS)'
 
 .PHONY: generate
 generate: ## Generate deep copy functions, CRDs, policies and the reference pages, and render the chart into manifests/

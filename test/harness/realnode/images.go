@@ -103,13 +103,22 @@ func (c *Cluster) LoadImage(ctx context.Context, image Image) error {
 
 // LoadArchive brings an image to every node that is on, as kind load image-archive does.
 func (c *Cluster) LoadArchive(ctx context.Context, path string) error {
+	return c.importImage(ctx, path)
+}
+
+// LoadArchiveAs also gives the image a name, as if the nodes had pulled it from a registry.
+func (c *Cluster) LoadArchiveAs(ctx context.Context, path, name string) error {
+	return c.importImage(ctx, "--index-name", name, path)
+}
+
+func (c *Cluster) importImage(ctx context.Context, args ...string) error {
 	var all errgroup.Group
 	for _, n := range c.nodes {
 		if n.alive() != nil {
 			continue
 		}
 		all.Go(func() error {
-			_, err := n.run(ctx, "ctr", "-n", "k8s.io", "images", "import", path)
+			_, err := n.run(ctx, append([]string{"ctr", "-n", "k8s.io", "images", "import"}, args...)...)
 			return err
 		})
 	}

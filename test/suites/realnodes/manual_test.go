@@ -6,6 +6,8 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
+	"slices"
 	"strings"
 	"testing"
 
@@ -14,128 +16,164 @@ import (
 	"github.com/quorate/quorate/test/harness/cluster"
 )
 
-// manual are the commands of docs/operate/install.md, as somebody types them who follows it.
-type manual struct {
-	// blocks are the lines of each sh code block, by the heading above it.
-	blocks map[string][][]string
-	// path has the programs that the page takes for granted.
+// pageSection has the code blocks under one heading of a page.
+type pageSection struct {
+	heading string
+	// commands are those of the sh blocks, in order.
+	commands []string
+	// yaml is the text of the yaml blocks.
+	yaml string
+}
+
+// readSections returns the sections of a page in docs/operate that have commands, in order.
+func readSections(t *testing.T, page string) []pageSection {
+	t.Helper()
+	text, err := os.ReadFile(filepath.Join(shared.Root(), "docs", "operate", page))
+	must(t, err)
+	sections := []pageSection{{}}
+	var fence string // The line that opened the current code block.
+	for line := range strings.Lines(strings.ReplaceAll(string(text), "\\\n", "")) {
+		section, trimmed := &sections[len(sections)-1], strings.TrimSpace(line)
+		switch {
+		case fence == "" && strings.HasPrefix(line, "#"):
+			sections = append(sections, pageSection{heading: strings.TrimLeft(trimmed, "# ")})
+		case fence == "" && strings.HasPrefix(trimmed, "```"):
+			fence = trimmed
+		case trimmed == "```":
+			fence = ""
+		case fence == "```sh":
+			section.commands = append(section.commands, trimmed)
+		case fence == "```yaml":
+			section.yaml += line
+		}
+	}
+	return slices.DeleteFunc(sections, func(s pageSection) bool { return len(s.commands) == 0 })
+}
+
+// installer runs the manual's commands in the checkout.
+type installer struct {
+	// bin takes the place of /usr/local/bin.
+	bin string
+	// path has bin, and the programs that the manual takes for granted.
 	path string
 }
 
-func readManual(t *testing.T) *manual {
+func newInstaller(t *testing.T) installer {
 	t.Helper()
-	text, err := os.ReadFile(filepath.Join(shared.Root(), "docs", "operate", "install.md"))
-	must(t, err)
 	helm, err := shared.Helm(within(t, buildTimeout))
 	must(t, err)
-	m := &manual{blocks: map[string][][]string{}, path: strings.Join([]string{helm, shared.Assets(), os.Getenv("PATH")}, ":")}
-	var heading, fence string // fence is the line that opened the current code block.
-	for line := range strings.Lines(string(text)) {
-		line = strings.TrimSpace(line)
-		switch {
-		case fence == "" && strings.HasPrefix(line, "#"):
-			heading = strings.TrimLeft(line, "# ")
-		case fence == "" && strings.HasPrefix(line, "```"):
-			if fence = line; fence == "```sh" {
-				m.blocks[heading] = append(m.blocks[heading], nil)
-			}
-		case line == "```":
-			fence = ""
-		case fence == "```sh":
-			last := &m.blocks[heading][len(m.blocks[heading])-1]
-			*last = append(*last, line)
-		}
-	}
-	return m
+	bin := t.TempDir()
+	return installer{bin: bin, path: strings.Join([]string{bin, helm, shared.Assets(), os.Getenv("PATH")}, ":")}
 }
 
-// line is the one line of a heading's blocks that begins so.
-func (m *manual) line(t *testing.T, heading, begin string) string {
+// try runs a command with access to the cluster. It builds only for the nodes' platform.
+func (i installer) try(t *testing.T, command string) cluster.Result {
 	t.Helper()
-	var found []string
-	for _, block := range m.blocks[heading] {
-		for _, line := range block {
-			if strings.HasPrefix(line, begin) {
-				found = append(found, line)
-			}
-		}
-	}
-	if len(found) != 1 {
-		t.Fatalf("docs/operate/install.md has %d lines that begin with %q under %q, want one: %q", len(found), begin, heading, found)
-	}
-	return found[0]
-}
-
-// types runs a line in the checkout, with the cluster at hand, and answers how it ended.
-func (m *manual) types(t *testing.T, line string) cluster.Result {
-	t.Helper()
-	t.Log("$ " + line)
+	t.Log("$ " + command)
+	command = strings.NewReplacer("sudo ", "", "/usr/local/bin", i.bin).Replace(command)
 	// Go finds what it has built in the folders that it has outside of the cluster's network.
-	const script = `cd "$1" && export PATH="$2" GOCACHE="$3" GOMODCACHE="$4" GOENV="$5" GOPROXY=off && eval "$6"`
+	const script = `cd "$1" && export PATH="$2" PLATFORMS="$3" GOCACHE="$4" GOMODCACHE="$5" GOENV="$6" GOPROXY=off && eval "$7"`
 	folders, err := exec.CommandContext(t.Context(), "go", "env", "GOCACHE", "GOMODCACHE", "GOENV").Output()
 	must(t, err)
-	args := append([]string{"-c", script, "bash", shared.Root(), m.path}, strings.Fields(string(folders))...)
-	result, err := shared.Command(within(t, buildTimeout), "", "bash", append(args, line)...)
+	args := append([]string{"-c", script, "bash", shared.Root(), i.path, "linux/" + runtime.GOARCH}, strings.Fields(string(folders))...)
+	result, err := shared.Command(within(t, buildTimeout), "", "bash", append(args, command)...)
 	must(t, err)
 	t.Log(result.Stdout + result.Stderr)
 	return result
 }
 
-// follow types lines that must succeed.
-func (m *manual) follow(t *testing.T, lines ...string) {
+// run runs commands that must succeed. The nodes can reach no registry, so a push loads the
+// archive onto them under the pushed name.
+func (i installer) run(t *testing.T, commands ...string) {
 	t.Helper()
-	for _, line := range lines {
-		if result := m.types(t, line); result.Code != 0 {
-			t.Fatalf("%s ends with exit code %d", line, result.Code)
+	for _, command := range commands {
+		if push, ok := strings.CutPrefix(command, "skopeo copy --all oci-archive:"); ok {
+			archive, name, _ := strings.Cut(push, " docker://")
+			must(t, shared.LoadArchiveAs(within(t, limit), filepath.Join(shared.Root(), archive), name))
+		} else if result := i.try(t, command); result.Code != 0 {
+			t.Fatalf("%s ends with exit code %d", command, result.Code)
 		}
 	}
 }
 
-// Whoever types what docs/operate/install.md has installs Quorate either way, takes it out and keeps
-// every cluster, and ends everything.
-func TestManualOfInstallation(t *testing.T) {
-	const (
-		image, install = "Build the image", "Install Quorate"
-		out, end       = "Uninstall without losing data", "Remove Quorate and all its resources"
-	)
-	m := readManual(t)
-	removeQuorate(t)
+// except returns the section's commands without those of the tool that the reader has not chosen.
+func (s pageSection) except(prefix string) []string {
+	return slices.DeleteFunc(slices.Clone(s.commands), func(command string) bool { return strings.HasPrefix(command, prefix) })
+}
 
-	load := m.line(t, image, "kind load image-archive ")
-	m.follow(t, m.line(t, image, "make image"))
-	must(t, shared.LoadArchive(within(t, limit), filepath.Join(shared.Root(), strings.Fields(load)[3])))
-
-	rollout, doctor := m.line(t, install, "kubectl -n quorate-system rollout"), m.line(t, install, "make build")
-	m.follow(t, m.line(t, install, "helm install "), rollout, doctor)
-	e := orders(t)
-	w, err := e.Write(t.Context())
-	must(t, err)
-	goesOn(t, w, 50)
-	m.follow(t, m.line(t, out, "helm uninstall "))
-	goesOn(t, w, 50)
-
-	m.follow(t, m.line(t, install, "kubectl apply -k "), rollout, doctor)
-	must(t, e.WaitSettled(within(t, limit), 3))
-	if result := m.types(t, m.line(t, out, "kubectl delete -k ")); result.Code != 1 || !strings.Contains(result.Stderr, "Deleting CRD etcds.quorate.dev is refused") {
-		t.Errorf("kubectl delete -k ends with exit code %d, and has to be refused the definitions", result.Code)
+func wantDeployedImage(t *testing.T, want string) {
+	t.Helper()
+	got := kubectl(t, "-n", "quorate-system", "get", "deployments", "-o", "jsonpath={.items[*].spec.template.spec.containers[*].image}")
+	if !slices.Equal(strings.Fields(got), []string{want, want}) {
+		t.Fatalf("the Deployments have the images %s, want %s twice", got, want)
 	}
-	goesOn(t, w, 50)
-	must(t, w.Stop())
-	must(t, w.Check(within(t, limit)))
+}
 
-	m.follow(t, m.line(t, install, "kubectl apply -k "), rollout)
-	for _, block := range m.blocks[end] {
-		for _, line := range block {
-			if !strings.HasPrefix(line, "helm uninstall ") { // only if Helm installed it
-				m.follow(t, line)
+// The commands of docs/operate/install.md work in the order of the page, once with Helm and once
+// with kustomize. The Helm command of docs/operate/upgrade.md keeps the registry.
+func TestManualOfInstallation(t *testing.T) {
+	page := readSections(t, "install.md")
+	var headings []string
+	for _, s := range page {
+		headings = append(headings, s.heading)
+	}
+	want := []string{"Build the image", "Install the CLI", "Install Quorate", "Uninstall without losing data", "Remove Quorate and all its resources"}
+	if !slices.Equal(headings, want) {
+		t.Fatalf("the page has commands under %q, but the test runs them in the order %q", headings, want)
+	}
+	build, cli, setup, uninstall, remove := page[0], page[1], page[2], page[3], page[4]
+	const pushed, upgraded = "registry.example.com/team/quorate:1.2.3", "registry.example.com/team/quorate:1.2.4"
+
+	i := newInstaller(t)
+	removeQuorate(t)
+	i.run(t, build.commands...)
+	i.run(t, cli.commands...)
+
+	// follow uninstalls Quorate under a client that writes, and installs it again, since the last
+	// section of the page starts with a running manager.
+	follow := func(installation []string, uninstall func(), removal []string) {
+		i.run(t, installation...)
+		wantDeployedImage(t, pushed)
+		e := orders(t)
+		w, err := e.Write(t.Context())
+		must(t, err)
+		goesOn(t, w, 50)
+		uninstall()
+		goesOn(t, w, 50)
+		i.run(t, installation...)
+		must(t, e.WaitSettled(within(t, limit), 3))
+		must(t, w.Stop())
+		must(t, w.Check(within(t, limit)))
+
+		if strings.HasPrefix(installation[0], "helm ") {
+			must(t, shared.LoadArchiveAs(within(t, limit), filepath.Join(shared.Root(), "bin", "release", "quorate-image.tar"), upgraded))
+			i.run(t, readSections(t, "upgrade.md")[0].commands...)
+			wantDeployedImage(t, upgraded)
+			must(t, shared.WaitManager(within(t, limit)))
+		}
+
+		i.run(t, removal...)
+		awaitNamespaceGone(t)
+		if _, err := e.Get(t.Context()); !apierrors.IsNotFound(err) {
+			t.Errorf("the Etcd is not gone: %v", err)
+		}
+		if left := kubectl(t, "get", "crd,validatingadmissionpolicy,validatingwebhookconfiguration,clusterrole", "-o", "name"); strings.Contains(left, "quorate") {
+			t.Errorf("these are left:\n%s", left)
+		}
+		kubectl(t, "delete", "pvc", "--all", "--all-namespaces")
+	}
+
+	follow(setup.except("kubectl apply -k "), func() { i.run(t, uninstall.except("kubectl delete -k ")...) }, remove.commands)
+
+	overlay := filepath.Join(shared.Root(), "overlay")
+	must(t, os.Mkdir(overlay, 0o755))
+	t.Cleanup(func() { must(t, os.RemoveAll(overlay)) })
+	must(t, os.WriteFile(filepath.Join(overlay, "kustomization.yaml"), []byte(setup.yaml), 0o644))
+	follow(setup.except("helm "), func() {
+		for _, command := range uninstall.except("helm ") {
+			if result := i.try(t, command); result.Code != 1 || !strings.Contains(result.Stderr, "Deleting CRD etcds.quorate.dev is refused") {
+				t.Errorf("%s ends with exit code %d, but must be refused for the CRDs", command, result.Code)
 			}
 		}
-	}
-	awaitNamespaceGone(t)
-	if _, err := e.Get(t.Context()); !apierrors.IsNotFound(err) {
-		t.Errorf("the Etcd is not gone: %v", err)
-	}
-	if left := kubectl(t, "get", "crd,validatingadmissionpolicy,validatingwebhookconfiguration,clusterrole", "-o", "name"); strings.Contains(left, "quorate") {
-		t.Errorf("these are left:\n%s", left)
-	}
+	}, remove.except("helm "))
 }
