@@ -84,8 +84,12 @@ func Read(root, path string) (Page, error) {
 
 var notInAnchor = regexp.MustCompile(`[^\pL\pN_ -]`)
 
+func anchorOf(heading string) string {
+	return strings.ReplaceAll(notInAnchor.ReplaceAllString(strings.ToLower(heading), ""), " ", "-")
+}
+
 func (p *Page) addAnchor(heading string) {
-	base := strings.ReplaceAll(notInAnchor.ReplaceAllString(strings.ToLower(heading), ""), " ", "-")
+	base := anchorOf(heading)
 	anchor := base
 	for n := 1; p.Anchors[anchor]; n++ {
 		anchor = fmt.Sprintf("%s-%d", base, n)
