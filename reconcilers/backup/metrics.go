@@ -53,10 +53,14 @@ func newKindMetrics(registry prometheus.Registerer, kind string) (*kindMetrics, 
 	gauge := func(name, help string) *prometheus.GaugeVec {
 		return prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "quorate_" + kind + "_" + name, Help: help}, of)
 	}
+	dueHelp := "Unix time at which the next scheduled snapshot is due."
+	if kind == etcdKind {
+		dueHelp += " It is absent while the Etcd is hibernated."
+	}
 	m := &kindMetrics{
 		snapshots: gauge("snapshots", "Number of complete snapshots in the store."),
 		newest:    gauge("newest_timestamp_seconds", "Unix time at which the latest complete snapshot was taken, or 0 if there is none."),
-		due:       gauge("due_timestamp_seconds", "Unix time at which the next scheduled snapshot is due. It is absent while the Etcd is hibernated."),
+		due:       gauge("due_timestamp_seconds", dueHelp),
 		size:      gauge("newest_bytes", "Stored size of the latest complete snapshot, in bytes."),
 		lasted:    gauge("last_duration_seconds", "Duration of the last snapshot attempt in seconds, including verification."),
 		attempts: prometheus.NewCounterVec(prometheus.CounterOpts{
