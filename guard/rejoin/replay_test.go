@@ -107,23 +107,29 @@ func TestReadOldEntries(t *testing.T) {
 	}
 }
 
-// A record that etcd is just writing is no damage while it runs, and is once it has ended:
-// then the log may hold anything.
+// A record that etcd is just writing is no damage. One that stays broken is, even while etcd may run.
 func TestOldEntriesBesideAWriter(t *testing.T) {
-	dir := t.TempDir()
-	l := newLog(t, dir)
-	l.save(2, add(me), request(2000))
-	l.close()
-	edit(t, l.last(), func(b []byte) []byte {
-		at := framesOf(b)
-		b[at[len(at)-2]+1500] ^= 1
-		return b
-	})
-	if got := ReadOldEntries(t.Context(), dir, me, true); got.Answer != No {
-		t.Errorf("while etcd runs: %q", got)
-	}
-	if got := ReadOldEntries(t.Context(), dir, me, false); got.Answer != Unreadable {
-		t.Errorf("after it has ended: %q", got)
+	for want, change := range map[Answer]func(rest []byte){
+		No:         func(rest []byte) { clear(rest) },
+		Unreadable: func(rest []byte) { rest[0] ^= 1 },
+	} {
+		dir := t.TempDir()
+		l := newLog(t, dir)
+		l.save(2, add(me), request(2000))
+		l.close()
+		var record int
+		edit(t, l.last(), func(b []byte) []byte {
+			at := framesOf(b)
+			record = at[len(at)-2]
+			return b
+		})
+		if isBrokenAt(l.last(), int64(record)) {
+			t.Error("a record that was completed before the second read counts as broken")
+		}
+		edit(t, l.last(), func(b []byte) []byte { change(b[record+500:]); return b })
+		if got := ReadOldEntries(t.Context(), dir, me, true); got.Answer != want {
+			t.Errorf("got %q, want %v", got, want)
+		}
 	}
 }
 

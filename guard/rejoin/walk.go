@@ -15,8 +15,8 @@ import (
 type walk struct {
 	id ID
 	to consumer
-	// written is set if etcd may write the WAL meanwhile. What the newest segment ends
-	// with is then a record on its way, and says nothing of damage.
+	// written is set if etcd may write the WAL meanwhile. A broken record in the newest
+	// segment then counts as damage only if a second read finds it too.
 	written bool
 
 	// crc is the checksum with which the last segment has ended.
@@ -81,15 +81,33 @@ func (w *walk) records(ctx context.Context, s *segment, last bool) error {
 		}
 		at := s.decoder.LastOffset()
 		if err := s.next(&rec); err != nil {
-			if last && w.written {
+			err = s.end(err, last)
+			if err != nil && last && w.written && !isBrokenAt(s.file.Name(), at) {
 				return nil
 			}
-			return s.end(err, last)
+			return err
 		}
 		if err := w.decode(&rec); err != nil {
 			return fmt.Errorf("%s at offset %d: %w", s.file.Name(), at, err)
 		}
 	}
+}
+
+// isBrokenAt reads the newest segment again, and reports whether the record at an offset is still
+// broken. A record that etcd was writing is complete by now, or is the end of the log.
+func isBrokenAt(path string, offset int64) bool {
+	s, err := openSegment(path, longestRecord)
+	if err != nil {
+		return true
+	}
+	defer s.close()
+	var rec walpb.Record
+	for s.decoder.LastOffset() <= offset {
+		if err := s.next(&rec); err != nil {
+			return s.end(err, true) != nil
+		}
+	}
+	return false
 }
 
 func (w *walk) decode(rec *walpb.Record) error {

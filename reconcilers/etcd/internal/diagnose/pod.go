@@ -106,6 +106,7 @@ func EtcdProcess(pod *corev1.Pod) string {
 // together, as after a lost write or with an old copy of the volume. The agent's check cannot see that.
 var damageSigns = []string{
 	"is out of range [lastIndex(", "failed to recover v3 backend from snapshot", "failed to find database snapshot file", "freepages: failed to get all reachable pages",
+	"crc mismatch", // The agent reads only the newest segments of the WAL, and etcd reads all of them.
 }
 
 // ReportedDamage returns the error with which etcd last exited, if that shows a damaged volume.
