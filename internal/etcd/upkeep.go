@@ -44,36 +44,6 @@ func (c *Client) Defragment(ctx context.Context) error {
 	return nil
 }
 
-// Disarm takes back an alarm of a member.
-func (c *Client) Disarm(ctx context.Context, member uint64, alarm etcdserverpb.AlarmType) error {
-	ctx, cancel := context.WithTimeout(ctx, c.options.CallTimeout)
-	defer cancel()
-	if _, err := c.etcd.AlarmDisarm(ctx, &clientv3.AlarmMember{MemberID: member, Alarm: alarm}); err != nil {
-		return fmt.Errorf("disarm the alarm: %w", c.reached(err))
-	}
-	return nil
-}
-
-// freezeID is the member ID of the alarm that Freeze raises. It spells "quorate", and no member has it.
-const freezeID = 0x71756f72617465
-
-// Freeze makes the cluster reject all writes until Thaw, while it still serves reads and snapshots. It
-// raises CORRUPT, because NOSPACE would let deletions through.
-func (c *Client) Freeze(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, c.options.CallTimeout)
-	defer cancel()
-	request := &etcdserverpb.AlarmRequest{Action: etcdserverpb.AlarmRequest_ACTIVATE, MemberID: freezeID, Alarm: etcdserverpb.AlarmType_CORRUPT}
-	if _, err := etcdserverpb.NewMaintenanceClient(c.etcd.ActiveConnection()).Alarm(ctx, request); err != nil {
-		return fmt.Errorf("stop the writes: %w", c.reached(err))
-	}
-	return nil
-}
-
-// Thaw undoes Freeze.
-func (c *Client) Thaw(ctx context.Context) error {
-	return c.Disarm(ctx, freezeID, etcdserverpb.AlarmType_CORRUPT)
-}
-
 // Downgrade lets etcd lower its cluster version, which it validates first. It returns before
 // anything has changed.
 func (c *Client) Downgrade(ctx context.Context, to string) error {

@@ -53,8 +53,8 @@ func (r *Reconciler) CompactAndDefragment(ctx context.Context) error {
 		r.awaitDefragmentation()
 		return nil
 	}
-	// A pod with an older template may have another quota.
-	if s.View == nil || r.Act.HasActed() || !diagnose.IsSteady(s) || s.Clock.Since(memory.FailedAt) < failureBackoff {
+	// A pod with an older template may have another quota. A frozen cluster is taking a safety snapshot.
+	if s.View == nil || s.View.Frozen || r.Act.HasActed() || !diagnose.IsSteady(s) || s.Clock.Since(memory.FailedAt) < failureBackoff {
 		return nil
 	}
 	full := len(s.Alarmed(etcdserverpb.AlarmType_NOSPACE)) > 0

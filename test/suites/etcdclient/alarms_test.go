@@ -1,0 +1,53 @@
+package etcdclient
+
+import (
+	"errors"
+	"fmt"
+	"testing"
+
+	"go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+
+	"github.com/quorate/quorate/internal/etcd"
+)
+
+// A member that restarts enforces every listed alarm. If the others do not, they apply writes that it rejects.
+func TestDisarmingOneAlarmKeepsTheOtherEnforced(t *testing.T) {
+	for _, minor := range []string{"3.5", "3.6", "3.7"} {
+		t.Run(minor, func(t *testing.T) {
+			c, members := formed(t, minor)
+			e := client(t, etcd.Options{}, members...)
+			kv, err := c.Client(t.Context())
+			must(t, err)
+			t.Cleanup(func() { _ = kv.Close() })
+			full := seen(t, e, "healthy members", func(v *etcd.View) bool { return count(v, healthy) == 3 }).Members[:2]
+			fillAndFreeze := func() {
+				for _, m := range full {
+					request := &etcdserverpb.AlarmRequest{Action: etcdserverpb.AlarmRequest_ACTIVATE, MemberID: m.ID, Alarm: etcdserverpb.AlarmType_NOSPACE}
+					_, err := etcdserverpb.NewMaintenanceClient(kv.ActiveConnection()).Alarm(t.Context(), request)
+					must(t, err)
+				}
+				must(t, e.Freeze(t.Context()))
+			}
+
+			fillAndFreeze()
+			must(t, e.Thaw(t.Context()))
+			if _, err := kv.Put(t.Context(), "key", "value"); !errors.Is(err, rpctypes.ErrNoSpace) {
+				t.Errorf("after the thaw of a full cluster, a write got %v", err)
+			}
+			if v, err := e.View(t.Context()); err != nil || v.Frozen || fmt.Sprint(v.Alarms[full[0].ID], v.Alarms[full[1].ID]) != "[NOSPACE] [NOSPACE]" {
+				t.Errorf("after the thaw of a full cluster, the view is %+v, %v", v, err)
+			}
+
+			fillAndFreeze()
+			for _, m := range full {
+				if err := e.Disarm(t.Context(), m.ID, etcdserverpb.AlarmType_NOSPACE); err == nil {
+					t.Error("NOSPACE was disarmed in a frozen cluster")
+				}
+			}
+			if _, err := kv.Put(t.Context(), "key", "value"); !errors.Is(err, rpctypes.ErrCorrupt) {
+				t.Errorf("in a frozen cluster, a write got %v", err)
+			}
+		})
+	}
+}
