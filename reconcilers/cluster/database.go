@@ -20,7 +20,7 @@ func (c *clusterCycle) recordDatabase(context.Context) error {
 	status := &c.cluster.Status
 	status.Alarms = nil
 	for _, alarm := range []etcdserverpb.AlarmType{etcdserverpb.AlarmType_CORRUPT, etcdserverpb.AlarmType_NOSPACE} {
-		if len(alarmed(c.view, alarm)) > 0 {
+		if len(alarmed(c.view, alarm)) > 0 || alarm == etcdserverpb.AlarmType_CORRUPT && c.view.Frozen {
 			status.Alarms = append(status.Alarms, alarm.String())
 		}
 	}
@@ -43,7 +43,10 @@ func alarmed(view *etcd.View, alarm etcdserverpb.AlarmType) (ids []uint64) {
 
 // alarms says what each alarm means, and what to do about it.
 func alarms(f facts) (out []trouble) {
-	if slices.Contains(f.alarms, etcdserverpb.AlarmType_CORRUPT.String()) {
+	if f.onlyFrozen {
+		out = append(out, trouble{v1alpha1.ReasonAlarmRaised, "etcd rejects writes, because a restore has raised the alarm CORRUPT for its safety snapshot. The data is not damaged. " +
+			"If quorate operation list shows no unfinished restore, run talosctl etcd alarm disarm."})
+	} else if slices.Contains(f.alarms, etcdserverpb.AlarmType_CORRUPT.String()) {
 		out = append(out, trouble{v1alpha1.ReasonAlarmRaised, "etcd has raised the alarm CORRUPT and rejects writes. " +
 			"Remove the member that talosctl etcd alarm list names, reset its node, and run talosctl etcd alarm disarm."})
 	}

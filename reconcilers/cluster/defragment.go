@@ -88,6 +88,8 @@ func (c *clusterCycle) whyNotDefragment(ctx context.Context) (string, error) {
 	switch {
 	case c.view == nil || slices.ContainsFunc(c.view.Members, func(m guard.Member) bool { return !m.Healthy || m.Learner }):
 		return "Waiting until every etcd member is a healthy voter.", nil
+	case c.view.Frozen:
+		return "Waiting until etcd accepts the writes that a restore has stopped.", nil
 	case len(c.audit.Unknown) > 0:
 		return "Waiting until every etcd member has an approved TalosMachine.", nil
 	case c.Gate == nil:

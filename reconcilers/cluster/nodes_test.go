@@ -59,7 +59,7 @@ func (p plane) View(ctx context.Context, _ *talos.Bundle, machines []v1alpha1.Ta
 		case clusterID != "" && string(clusterID) != hexOf(p.id):
 			return fmt.Errorf("list: %w: %x, and not %s", controlplane.ErrOtherCluster, p.id, clusterID)
 		}
-		v = &etcd.View{ClusterID: p.id, Members: slices.Clone(p.members), Alarms: maps.Clone(p.alarms), Complaints: maps.Clone(map[uint64]string{})}
+		v = &etcd.View{ClusterID: p.id, Members: slices.Clone(p.members), Alarms: maps.Clone(p.alarms), Frozen: p.frozen, Complaints: maps.Clone(map[uint64]string{})}
 		return nil
 	})
 	return v, err

@@ -20,6 +20,8 @@ type facts struct {
 	members    []guard.Member
 	complaints map[uint64]string
 	alarms     []string
+	// onlyFrozen is set if the only CORRUPT alarm is the one with which a restore stops the writes.
+	onlyFrozen bool
 	// invalidSchedule is what is wrong with spec.defragmentation.schedule.
 	invalidSchedule error
 	// restoring tells of a restore that is on its way, or may be.

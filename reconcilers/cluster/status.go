@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	coordinationv1 "k8s.io/api/coordination/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -121,6 +122,7 @@ func (c *clusterCycle) facts() facts {
 	f.alarms, f.invalidSchedule = c.cluster.Status.Alarms, c.invalidSchedule
 	if c.view != nil {
 		f.complaints = c.view.Complaints
+		f.onlyFrozen = c.view.Frozen && len(alarmed(c.view, etcdserverpb.AlarmType_CORRUPT)) == 0
 	}
 	for _, m := range stay {
 		if slices.ContainsFunc(c.audit.Without, func(w guard.Machine) bool { return w.Name == m.Name }) {

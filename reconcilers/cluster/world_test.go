@@ -41,6 +41,7 @@ type world struct {
 	id      uint64
 	members []guard.Member
 	alarms  map[uint64][]string
+	frozen  bool
 	// bundleErr and viewErr stand for what cannot be read, and broken for what a call
 	// of that name answers.
 	bundleErr, viewErr error
