@@ -43,3 +43,37 @@ func TestCompareData(t *testing.T) {
 		}
 	}
 }
+
+func TestJudgeData(t *testing.T) {
+	type ids = []uint64
+	disputed := func(groups ...ids) guard.DataFinding {
+		return guard.DataFinding{DataVerdict: guard.DataVerdict{Disputed: true}, Groups: groups}
+	}
+	identical := guard.DataVerdict{Identical: true}
+	// Each letter of hashes is a voter's hash, and a dash a voter that does not respond.
+	for name, c := range map[string]struct {
+		hashes string
+		known  guard.DataHistory
+		want   guard.DataFinding
+	}{
+		"all agree":                     {"aaa", guard.DataHistory{}, guard.DataFinding{DataVerdict: identical, Confirmed: ids{0, 1, 2}}},
+		"an independent majority":       {"aab", guard.DataHistory{Independent: ids{0, 1}}, guard.DataFinding{DataVerdict: guard.DataVerdict{Corrupt: ids{2}}, Confirmed: ids{0, 1}}},
+		"a copy makes the majority":     {"aab", guard.DataHistory{Independent: ids{0, 2}}, disputed(ids{0, 1}, ids{2})},
+		"nothing is known":              {"aab", guard.DataHistory{}, disputed(ids{0, 1}, ids{2})},
+		"two copies against two":        {"abbaa", guard.DataHistory{Independent: ids{0, 1, 2}}, disputed(ids{0, 3, 4}, ids{1, 2})},
+		"two and their copies, and one": {"aabaa", guard.DataHistory{Independent: ids{0, 1, 2}}, guard.DataFinding{DataVerdict: guard.DataVerdict{Corrupt: ids{2}}, Confirmed: ids{0, 1, 3, 4}}},
+		"a copy, and one is down":       {"aa-", guard.DataHistory{Independent: ids{0}}, guard.DataFinding{DataVerdict: identical}},
+		"only the corrupt one differs":  {"ab-", guard.DataHistory{Corrupt: ids{1}}, guard.DataFinding{}},
+		"a copy of the corrupt one":     {"abb", guard.DataHistory{Independent: ids{0}, Corrupt: ids{1}}, disputed(ids{0}, ids{2})},
+	} {
+		var samples []guard.DataSample
+		for i := range uint64(len(c.hashes)) {
+			if c.hashes[i] != '-' {
+				samples = append(samples, guard.DataSample{ID: i, Hash: &guard.DataHash{Value: uint32(c.hashes[i])}})
+			}
+		}
+		if got := guard.JudgeData(samples, len(c.hashes), c.known); !reflect.DeepEqual(got, c.want) {
+			t.Errorf("%s: %+v, want %+v", name, got, c.want)
+		}
+	}
+}

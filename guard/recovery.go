@@ -49,12 +49,42 @@ func PlanRecovery(e *v1alpha1.Etcd, order v1alpha1.EtcdOperationSpec) RecoveryPl
 	}
 	best := slices.MaxFunc(kept, compareDisks)
 	if order.Kind == v1alpha1.OperationRecoverQuorum {
-		p.Blocked = p.unrecoverable(e, order, best)
+		if p.Blocked = p.unrecoverable(e, order, best); p.Blocked == "" {
+			best, p.Blocked = survivorOf(e, kept)
+		}
 	}
 	if p.Blocked == "" {
 		p.Founder = best
 	}
 	return p
+}
+
+// survivorOf returns the newest log, unless its data may be wrong. A user then chooses, because a
+// recovery deletes the other copies, and an older log lacks the last writes. At least one disk has a log.
+func survivorOf(e *v1alpha1.Etcd, disks []v1alpha1.MemberDisk) (_ v1alpha1.MemberDisk, blocked string) {
+	found, ids := e.Status.Repair, map[string]v1alpha1.HexID{}
+	for _, m := range e.Status.Members {
+		ids[m.Name] = m.ID
+	}
+	logs := slices.DeleteFunc(slices.Clone(disks), func(d v1alpha1.MemberDisk) bool { return d.State != v1alpha1.DiskLog })
+	slices.SortStableFunc(logs, func(a, b v1alpha1.MemberDisk) int { return compareDisks(b, a) })
+	var choices []string
+	for _, d := range logs {
+		isCorrupt := slices.Contains(found.CorruptMembers, ids[d.Name])
+		isSound := !isCorrupt && !found.DataDisputed
+		if isSound && compareDisks(d, logs[0]) == 0 || slices.Contains(TrustedMembers(e), ids[d.Name]) {
+			return d, ""
+		}
+		note := ""
+		if isCorrupt {
+			note = ", data known to be wrong"
+		}
+		if ids[d.Name] != "" {
+			choices = append(choices, fmt.Sprintf("For %s (log index %d%s), run %q.", d.Name, d.Index, note, TrustCommand(e, ids[d.Name])))
+		}
+	}
+	return v1alpha1.MemberDisk{}, fmt.Sprintf("The members had different data, and that of %s, which has the newest log, may be wrong. "+
+		"Restore a snapshot, or choose the member to recover from and try again. %s", logs[0].Name, strings.Join(choices, " "))
 }
 
 // compareDisks orders logs as raft does in an election. The committed index would be the wrong

@@ -66,3 +66,33 @@ func TestPlanRecovery(t *testing.T) {
 		}
 	}
 }
+
+func TestRecoveryAsksBeforeItUsesDoubtfulData(t *testing.T) {
+	const asks = `may be wrong. Restore a snapshot, or choose the member to recover from and try again. For m-`
+	for name, c := range map[string]struct {
+		disks, trust string
+		disputed     bool
+		want         string
+	}{
+		"the only log is corrupt":    {disks: "-5-", want: `For m-1 (log index 5, data known to be wrong), run "kubectl annotate --overwrite -n shop etcd/m quorate.dev/trust-member=a1".`},
+		"the newest log is corrupt":  {disks: "-7-5-", want: asks + "1"},
+		"a sound log is as new":      {disks: "-5-5-", want: "from m-3"},
+		"a sound log is newer":       {disks: "-5-7-", want: "from m-3"},
+		"the corrupt one is chosen":  {disks: "-5-", trust: "a1", want: "from m-1"},
+		"the older one is chosen":    {disks: "-7-5-", trust: "a3", want: "from m-3"},
+		"a lost one is chosen":       {disks: "-7-5-", trust: "a0", want: asks + "1"},
+		"a dispute":                  {disks: "-5-7-", disputed: true, want: asks + "3"},
+		"a dispute that was decided": {disks: "-5-7-", disputed: true, trust: "a3", want: "from m-3"},
+	} {
+		e := withDisks(c.disks)
+		e.Namespace, e.Name, e.Annotations = "shop", "m", map[string]string{"quorate.dev/trust-member": c.trust}
+		for i := range e.Status.Members {
+			e.Status.Members[i].ID = v1alpha1.HexID(fmt.Sprint("a", i))
+		}
+		e.Status.Repair = v1alpha1.RepairStatus{CorruptMembers: []v1alpha1.HexID{"a1"}, DataDisputed: c.disputed}
+		p := guard.PlanRecovery(e, v1alpha1.EtcdOperationSpec{Kind: v1alpha1.OperationRecoverQuorum})
+		if got := cmp.Or(p.Blocked, "from "+p.Founder.Name); !strings.Contains(got, c.want) {
+			t.Errorf("%s: got %q, want %q", name, got, c.want)
+		}
+	}
+}

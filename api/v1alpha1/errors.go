@@ -55,7 +55,8 @@ const (
 	ErrResumeWrites ErrorCode = "ERR_RESUME_WRITES"
 	// ErrSnapshotBefore means that a change is waiting for a snapshot that keeps failing.
 	ErrSnapshotBefore ErrorCode = "ERR_SNAPSHOT_BEFORE"
-	// ErrDataMismatch means that the members' data differs, and that no majority agrees.
+	// ErrDataMismatch means that the members' data differs, and that a user has to choose the
+	// data to keep.
 	ErrDataMismatch ErrorCode = "ERR_DATA_MISMATCH"
 	// ErrOrphanedResource means that objects of an earlier Etcd with the same name exist, and
 	// that the controller cannot verify which cluster they belong to.

@@ -12,10 +12,38 @@ type RepairStatus struct {
 	// +kubebuilder:validation:MaxItems=9
 	CorruptMembers []HexID `json:"corruptMembers,omitempty"`
 
-	// dataDisputed is true if the members' data differs and no majority agrees.
-	// The controller then replaces no member for its data.
+	// dataDisputed is true if the members' data differs and no majority of
+	// independent members agrees. The controller then adds and replaces no member
+	// until the annotation quorate.dev/trust-member chooses the data to keep.
 	// +optional
 	DataDisputed bool `json:"dataDisputed,omitempty"`
+
+	// disputedSince is when dataDisputed became true.
+	// +optional
+	DisputedSince metav1.Time `json:"disputedSince,omitzero"`
+
+	// dataGroups lists which members have the same data while dataDisputed is
+	// true, at most 9 groups.
+	// +optional
+	// +listType=atomic
+	// +kubebuilder:validation:MaxItems=9
+	DataGroups []DataGroup `json:"dataGroups,omitempty"`
+
+	// independentMembers lists the members that have run without interruption
+	// since a comparison of hashes confirmed their data, at most 9. Any other
+	// member may have received its database from a leader since then, and has no
+	// vote of its own in a comparison.
+	// +optional
+	// +listType=atomic
+	// +kubebuilder:validation:MaxItems=9
+	IndependentMembers []IndependentMember `json:"independentMembers,omitempty"`
+
+	// keptVolumes lists the PersistentVolumes of the members that were replaced
+	// because their data differed, at most 32.
+	// +optional
+	// +listType=atomic
+	// +kubebuilder:validation:MaxItems=32
+	KeptVolumes []KeptVolume `json:"keptVolumes,omitempty"`
 
 	// absentNodes lists the members whose volumes are tied to a Node that does
 	// not exist, at most 9.
@@ -30,6 +58,52 @@ type RepairStatus struct {
 	// +listType=atomic
 	// +kubebuilder:validation:MaxItems=64
 	History []MemberRepair `json:"history,omitempty"`
+}
+
+// DataGroup is a set of members that have the same data.
+type DataGroup struct {
+	// members lists the members' IDs, at most 9.
+	// +required
+	// +listType=atomic
+	// +kubebuilder:validation:MinItems=1
+	// +kubebuilder:validation:MaxItems=9
+	Members []HexID `json:"members"`
+}
+
+// IndependentMember is a member whose database is not a recent copy of another member's.
+type IndependentMember struct {
+	// id is the member's ID.
+	// +required
+	ID HexID `json:"id"`
+
+	// process identifies the etcd process whose data was confirmed, by its pod's
+	// UID and its restart count.
+	// +required
+	// +kubebuilder:validation:MaxLength=63
+	Process string `json:"process"`
+}
+
+// KeptVolume is a PersistentVolume with the data of a member that was replaced.
+type KeptVolume struct {
+	// member is the member's name.
+	// +required
+	// +kubebuilder:validation:MaxLength=63
+	Member string `json:"member"`
+
+	// volume is the name of the PersistentVolume.
+	// +required
+	// +kubebuilder:validation:MaxLength=253
+	Volume string `json:"volume"`
+
+	// claimUID is the UID of the member's PVC. The controller leaves the volume
+	// alone once it is bound to another PVC.
+	// +required
+	// +kubebuilder:validation:MaxLength=63
+	ClaimUID string `json:"claimUID"`
+
+	// until is when the volume gets its original reclaim policy back.
+	// +required
+	Until metav1.Time `json:"until"`
 }
 
 // AbsentNode is a member whose volume is tied to a Node that does not exist.

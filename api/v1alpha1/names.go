@@ -12,6 +12,12 @@ const (
 	// not to have been removed. Such a member may start without a quorum although its agent
 	// cannot read the database or the WAL to rule out a removal.
 	AnnotationAcceptMembers = "quorate.dev/accept-members"
+	// AnnotationTrustMember on an Etcd chooses the member whose data is kept when the members
+	// disagree. The status gives the value, which is valid for one disagreement only.
+	AnnotationTrustMember = "quorate.dev/trust-member"
+	// AnnotationReclaimPolicy is set by the controller on a PersistentVolume that it keeps after a
+	// repair, and has the volume's original reclaim policy.
+	AnnotationReclaimPolicy = "quorate.dev/reclaim-policy"
 	// AnnotationAllowJoinFrom on an Etcd is a comma-separated list of the other namespaces whose
 	// Etcds may join its cluster with bootstrapWithExistingCluster.
 	AnnotationAllowJoinFrom = "quorate.dev/allow-join-from"

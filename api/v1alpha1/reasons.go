@@ -207,6 +207,8 @@ const (
 	EventMembersAbandoned = "MembersAbandoned"
 	// EventMemberCorrupt warns that a member's data differs from that of a majority.
 	EventMemberCorrupt = "MemberCorrupt"
+	// EventComparisonTimedOut warns that the members took too long to hash their data.
+	EventComparisonTimedOut = "ComparisonTimedOut"
 	// EventCertificateExpiring warns that a certificate or its CA expires soon, or has expired.
 	EventCertificateExpiring = "CertificateExpiring"
 	// EventAdopted means that the Etcd has taken over the cluster of an earlier Etcd with the

@@ -162,6 +162,10 @@ type Snapshot struct {
 	// writes.
 	// +optional
 	WithoutQuorum bool `json:"withoutQuorum,omitempty"`
+	// dataDisputed is true if the Etcd's members had different data when the
+	// snapshot was taken. The snapshot has one member's data, which may be wrong.
+	// +optional
+	DataDisputed bool `json:"dataDisputed,omitempty"`
 	// signed is true if the snapshot's metadata is signed with a key derived
 	// from the secrets bundle or the backup's identity. Older versions of
 	// Quorate did not sign snapshots.

@@ -52,6 +52,8 @@ type Self struct {
 	// Accepted is set if a person vouches for the disk's member: a witness that
 	// cannot be read is no obstacle then.
 	Accepted bool
+	// JoinHold is why no member may copy the leader's data now. It is empty if one may.
+	JoinHold string
 }
 
 // cluster is the ID of the cluster that this member belongs to: the recorded one,

@@ -16,6 +16,8 @@ func (f Facts) newcomer() Verdict {
 		return refuse(ErrDiskLost, ByList, "member %s (%s) has run with the peer URLs %v, but this disk has no WAL: the member must be removed and added again", m.ID, orPeers(m), m.PeerURLs)
 	case listed && f.Self.Founder && m.Name == f.Self.Name:
 		return f.found(ByList, fmt.Sprintf("member %s of cluster %s is an initial member that never started", m.ID, f.Live.ClusterID))
+	case f.Self.JoinHold != "":
+		return do(Wait, ByConfiguration, "no member may join now: %s", f.Self.JoinHold)
 	case listed:
 		return do(StartAsListed, ByList, "member %s of cluster %s was added with the peer URLs %v and never started", m.ID, f.Live.ClusterID, m.PeerURLs)
 	case f.Self.ClusterID != 0 || f.Self.Source:

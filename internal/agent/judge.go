@@ -2,7 +2,11 @@ package agent
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
 	"time"
 
 	"github.com/quorate/quorate/guard/rejoin"
@@ -36,6 +40,7 @@ func (a *Agent) judge(ctx context.Context, c *Config, id Identity) (Judgement, e
 	if f.Live, err = c.list(ctx, a.ListTimeout, f.Wanted()); err != nil {
 		return Judgement{}, err
 	}
+	f.Self.JoinHold = a.joinHold()
 	for {
 		v := rejoin.Judge(f)
 		if !c.testify(ctx, a.Witnesses, v.Action, &f) {
@@ -45,6 +50,18 @@ func (a *Agent) judge(ctx context.Context, c *Config, id Identity) (Judgement, e
 			return Judgement{}, fmt.Errorf("check the member: %w", context.Cause(ctx))
 		}
 	}
+}
+
+// JoinHoldFile is beside the configuration file while no member may join, and has the reason. It is
+// a file of its own because older agents reject unknown fields.
+const JoinHoldFile = "join-hold"
+
+func (a *Agent) joinHold() string {
+	reason, err := os.ReadFile(filepath.Join(filepath.Dir(a.ConfigFile), JoinHoldFile))
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err.Error()
+	}
+	return string(reason)
 }
 
 // testify asks the witness that the verdict depends on, if there is one.

@@ -40,9 +40,21 @@ func (c *Client) CompactedRevision(ctx context.Context) (int64, error) {
 	return 0, errors.New("find the last compaction: the watch did not report it")
 }
 
+// HasKeys reports whether any key exists at a revision. etcd walks its whole index for that.
+func (c *Client) HasKeys(ctx context.Context, revision int64) (bool, error) {
+	ctx, cancel := context.WithTimeout(ctx, upkeepTimeout)
+	defer cancel()
+	response, err := c.etcd.Get(ctx, "", clientv3.WithFromKey(), clientv3.WithRev(revision), clientv3.WithCountOnly(), clientv3.WithSerializable())
+	if err != nil {
+		return false, fmt.Errorf("count the keys at revision %d: %w", revision, c.reached(err))
+	}
+	return response.Count > 0, nil
+}
+
 // Hash returns the hash of a member's history up to a revision, and the compaction at which the
 // hashed history begins. The member applies no writes while it reads its database for that. The
-// exception is the revision of a recent compaction, whose hash etcd has kept in memory.
+// exception is the revision of a recent compaction, whose hash etcd has kept in memory. Revision 0
+// stands for the current one, and is never answered from memory.
 func (c *Client) Hash(ctx context.Context, revision int64) (hash uint32, compacted int64, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, upkeepTimeout)
 	defer cancel()

@@ -108,6 +108,9 @@ func (p *EtcdPlan) restores(b *v1alpha1.EtcdBackup, s v1alpha1.Snapshot, without
 	if s.WithoutQuorum {
 		p.Lost = append(p.Lost, "The snapshot was taken without quorum, so it may lack the latest writes from before that time.")
 	}
+	if s.DataDisputed {
+		p.Lost = append(p.Lost, "The members had different data when the snapshot was taken, so its data may be wrong.")
+	}
 	if withoutUndo {
 		p.Lost = append(p.Lost, "No safety snapshot of the current data is taken.")
 	} else {

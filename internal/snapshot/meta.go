@@ -47,6 +47,8 @@ type Meta struct {
 	// Quorum is what etcd said before the snapshot was taken; nil in what older versions
 	// wrote, which did not ask.
 	Quorum *Quorum `json:"quorum,omitempty"`
+	// DataDisputed is set if the Etcd's members had different data, so that the snapshot's may be wrong.
+	DataDisputed bool `json:"dataDisputed,omitempty"`
 	// Signature is that of Sign; empty in what older versions wrote, which did not sign.
 	Signature string `json:"signature,omitempty"`
 }

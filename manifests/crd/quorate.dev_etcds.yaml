@@ -1905,9 +1905,42 @@ spec:
                     x-kubernetes-list-type: atomic
                   dataDisputed:
                     description: |-
-                      dataDisputed is true if the members' data differs and no majority agrees.
-                      The controller then replaces no member for its data.
+                      dataDisputed is true if the members' data differs and no majority of
+                      independent members agrees. The controller then adds and replaces no member
+                      until the annotation quorate.dev/trust-member chooses the data to keep.
                     type: boolean
+                  dataGroups:
+                    description: |-
+                      dataGroups lists which members have the same data while dataDisputed is
+                      true, at most 9 groups.
+                    items:
+                      description: DataGroup is a set of members that have the same
+                        data.
+                      properties:
+                        members:
+                          description: members lists the members' IDs, at most 9.
+                          items:
+                            description: |-
+                              HexID is an etcd member or cluster ID: lower-case hexadecimal without 0x and
+                              without leading zeros, as etcdctl prints it.
+                            maxLength: 16
+                            minLength: 1
+                            pattern: ^[1-9a-f][0-9a-f]*$
+                            type: string
+                          maxItems: 9
+                          minItems: 1
+                          type: array
+                          x-kubernetes-list-type: atomic
+                      required:
+                      - members
+                      type: object
+                    maxItems: 9
+                    type: array
+                    x-kubernetes-list-type: atomic
+                  disputedSince:
+                    description: disputedSince is when dataDisputed became true.
+                    format: date-time
+                    type: string
                   history:
                     description: |-
                       history lists the recent repairs, oldest first, at most 64. The controller
@@ -1950,6 +1983,71 @@ spec:
                       - uid
                       type: object
                     maxItems: 64
+                    type: array
+                    x-kubernetes-list-type: atomic
+                  independentMembers:
+                    description: |-
+                      independentMembers lists the members that have run without interruption
+                      since a comparison of hashes confirmed their data, at most 9. Any other
+                      member may have received its database from a leader since then, and has no
+                      vote of its own in a comparison.
+                    items:
+                      description: IndependentMember is a member whose database is
+                        not a recent copy of another member's.
+                      properties:
+                        id:
+                          description: id is the member's ID.
+                          maxLength: 16
+                          minLength: 1
+                          pattern: ^[1-9a-f][0-9a-f]*$
+                          type: string
+                        process:
+                          description: |-
+                            process identifies the etcd process whose data was confirmed, by its pod's
+                            UID and its restart count.
+                          maxLength: 63
+                          type: string
+                      required:
+                      - id
+                      - process
+                      type: object
+                    maxItems: 9
+                    type: array
+                    x-kubernetes-list-type: atomic
+                  keptVolumes:
+                    description: |-
+                      keptVolumes lists the PersistentVolumes of the members that were replaced
+                      because their data differed, at most 32.
+                    items:
+                      description: KeptVolume is a PersistentVolume with the data
+                        of a member that was replaced.
+                      properties:
+                        claimUID:
+                          description: |-
+                            claimUID is the UID of the member's PVC. The controller leaves the volume
+                            alone once it is bound to another PVC.
+                          maxLength: 63
+                          type: string
+                        member:
+                          description: member is the member's name.
+                          maxLength: 63
+                          type: string
+                        until:
+                          description: until is when the volume gets its original
+                            reclaim policy back.
+                          format: date-time
+                          type: string
+                        volume:
+                          description: volume is the name of the PersistentVolume.
+                          maxLength: 253
+                          type: string
+                      required:
+                      - claimUID
+                      - member
+                      - until
+                      - volume
+                      type: object
+                    maxItems: 32
                     type: array
                     x-kubernetes-list-type: atomic
                 type: object

@@ -265,6 +265,11 @@ spec:
                 items:
                   description: Snapshot describes a snapshot in the object store.
                   properties:
+                    dataDisputed:
+                      description: |-
+                        dataDisputed is true if the Etcd's members had different data when the
+                        snapshot was taken. The snapshot has one member's data, which may be wrong.
+                      type: boolean
                     metadataSum:
                       description: |-
                         metadataSum is the checksum of an unsigned snapshot's metadata when it was

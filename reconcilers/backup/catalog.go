@@ -162,7 +162,7 @@ func (o owner) foreign(m snapshot.Meta) bool {
 // snapshots is status.snapshots.
 func (c Catalog) snapshots() (out []v1alpha1.Snapshot) {
 	for _, e := range c.Whole[:min(len(c.Whole), maxListed)] {
-		s := v1alpha1.Snapshot{Name: e.Name, Time: metav1.NewTime(e.Time), Size: e.Size, Revision: e.Revision, UndoOf: e.UndoOf, WithoutQuorum: e.WithoutQuorum(), Signed: e.Signature != "", MetadataSum: e.MetaSum}
+		s := v1alpha1.Snapshot{Name: e.Name, Time: metav1.NewTime(e.Time), Size: e.Size, Revision: e.Revision, UndoOf: e.UndoOf, WithoutQuorum: e.WithoutQuorum(), DataDisputed: e.DataDisputed, Signed: e.Signature != "", MetadataSum: e.MetaSum}
 		if e.Verified != nil {
 			at := metav1.NewTime(e.Verified.At)
 			s.Verified = &at
@@ -183,6 +183,7 @@ func (c Catalog) surplus(retention int, now time.Time) (out []Entry) {
 	for i, e := range c.Whole {
 		switch {
 		case c.leadsBack(i, now), e.ahead(now):
+		case e.DataDisputed && kept < retention: // Its data may be wrong, so it pushes out no other snapshot.
 		case kept < retention || i == proved || i == fresh:
 			kept++
 		default:

@@ -27,6 +27,10 @@ func TestSurplus(t *testing.T) {
 		e.Quorum = &snapshot.Quorum{Answered: true}
 		return e
 	}
+	disputed := func(e Entry) Entry {
+		e.DataDisputed = true
+		return e
+	}
 	at := func(revision int64, e Entry) Entry {
 		e.Revision = revision
 		return e
@@ -38,6 +42,7 @@ func TestSurplus(t *testing.T) {
 		want      []string
 	}{
 		{"fewer than are kept", []Entry{entry(1, true, "")}, 2, nil},
+		{"disputed ones push out none", []Entry{entry(1, true, ""), disputed(entry(2, true, "")), entry(3, true, ""), disputed(entry(4, true, "")), entry(5, true, "")}, 2, []string{"4", "5"}},
 		{"more", []Entry{entry(1, true, ""), entry(2, true, ""), entry(3, true, ""), entry(4, true, "")}, 2, []string{"3", "4"}},
 		{"the newest proved is old", []Entry{entry(1, false, ""), entry(2, false, ""), entry(3, true, ""), entry(4, true, "")}, 1, []string{"2", "4"}},
 		{"none is proved", []Entry{entry(1, false, ""), entry(2, false, "")}, 1, []string{"2"}},

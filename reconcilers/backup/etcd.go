@@ -83,11 +83,13 @@ func (c *etcdSubject) announce() {
 
 func (c *etcdSubject) sources(ctx context.Context, meta *snapshot.Meta) ([]stored.Source, error) {
 	meta.EtcdUID, meta.EtcdClusterID = string(c.etcd.UID), string(c.etcd.Status.ClusterID)
+	meta.DataDisputed = c.etcd.Status.Repair.DataDisputed
 	return c.Etcds.Members(ctx, c.etcd)
 }
 
 // pinned are the snapshots that unfinished operations name, and those of an earlier Etcd of the
-// same name: one that was deleted by mistake and came back empty must not push them out.
+// same name: one that was deleted by mistake and came back empty must not push them out. While the
+// members have different data, all are pinned, because any may be the last with the right data.
 func (c *etcdSubject) pinned(ctx context.Context) (map[string]bool, error) {
 	var all v1alpha1.EtcdOperationList
 	if err := c.Live.List(ctx, &all, client.InNamespace(c.object.Namespace)); err != nil {
@@ -95,7 +97,7 @@ func (c *etcdSubject) pinned(ctx context.Context) (map[string]bool, error) {
 	}
 	names := map[string]bool{}
 	for _, e := range c.seen.Whole {
-		names[e.Name] = e.EtcdUID != string(c.etcd.UID)
+		names[e.Name] = e.EtcdUID != string(c.etcd.UID) || c.etcd.Status.Repair.DataDisputed
 	}
 	for _, op := range all.Items {
 		if r := op.Spec.Restore; r != nil && r.BackupRef.Name == c.object.Name && op.Status.Phase != v1alpha1.PhaseCompleted {

@@ -1,11 +1,14 @@
 package backup
 
 import (
+	"context"
 	"testing"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/internal/snapshot/stored"
 )
 
 // A backup stays Ready only while its Etcd is stopped on purpose.
@@ -25,6 +28,28 @@ func TestWhyAnEtcdGivesNoSnapshot(t *testing.T) {
 	} {
 		if got := unavailable(&v1alpha1.Etcd{Status: c.status}).reason; got != c.want {
 			t.Errorf("%s: %q, want %q", name, got, c.want)
+		}
+	}
+}
+
+type noMembers struct{ Etcds }
+
+func (noMembers) Members(context.Context, *v1alpha1.Etcd) ([]stored.Source, error) { return nil, nil }
+
+func TestSnapshotsDuringADispute(t *testing.T) {
+	for _, disputed := range []bool{true, false} {
+		w, backup := newWorld(t), &v1alpha1.EtcdBackup{}
+		w.r.Etcds = noMembers{}
+		c := w.r.newCycle(backup).subject.(*etcdSubject)
+		c.etcd = &v1alpha1.Etcd{Status: v1alpha1.EtcdStatus{Repair: v1alpha1.RepairStatus{DataDisputed: disputed}}}
+		taken := snapshot.Meta{Name: "new"}
+		if _, err := c.sources(t.Context(), &taken); err != nil {
+			t.Fatal(err)
+		}
+		c.seen = &Catalog{Whole: []Entry{{Meta: taken}, {Meta: snapshot.Meta{Name: "old"}}}}
+		pinned, err := c.pinned(t.Context())
+		if listed := c.seen.snapshots(); err != nil || pinned["old"] != disputed || listed[0].DataDisputed != disputed || listed[1].DataDisputed {
+			t.Errorf("disputed: %t: pinned %v, listed %+v: %v", disputed, pinned, listed, err)
 		}
 	}
 }

@@ -80,6 +80,9 @@ func (c *backupCycle) newest() string {
 	if e.Verified == nil {
 		return text + "; it has not been verified."
 	}
+	if e.DataDisputed {
+		return text + "; it is verified. The members had different data when it was taken, so its data may be wrong."
+	}
 	if e.WithoutQuorum() {
 		return text + "; it is verified. It was taken without quorum and may lack the most recent writes."
 	}

@@ -82,7 +82,7 @@ func (r *Reconciler) newFeatures(e *v1alpha1.Etcd) *features {
 		storage:     &storage.Reconciler{State: s, Out: out, Client: r.Client, Act: actor, Remover: members},
 		rollout:     restarter,
 		integrity:   &integrity.Reconciler{State: s, Out: out, Observe: observer, Remote: etcd, Act: actor},
-		repair:      &repair.Reconciler{State: s, Out: out, Remote: etcd, Act: actor, Live: r.Live, Remover: members},
+		repair:      &repair.Reconciler{State: s, Out: out, Remote: etcd, Act: actor, Client: r.Client, Live: r.Live, Remover: members},
 		upgrade:     &upgrade.Reconciler{State: s, Out: out, Observe: observer, Remote: etcd, Act: actor},
 		maintenance: &maintenance.Reconciler{State: s, Out: out, Remote: etcd, Apply: applier, Act: actor, Restarter: restarter, Worker: r.Worker},
 		recovery: &recovery.Reconciler{

@@ -1,6 +1,7 @@
 package etcd
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"testing"
@@ -8,6 +9,7 @@ import (
 
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard/rejoin"
@@ -16,10 +18,28 @@ import (
 // checkInterval is a little longer than the time between two comparisons.
 const checkInterval = 6 * time.Minute
 
+// withComparedDatabase is withDatabase after a comparison has found the members identical.
+func (l *life) withComparedDatabase() *database {
+	d := l.withDatabase()
+	l.passFor(checkInterval)
+	return d
+}
+
+// bindVolumes gives each PVC a PersistentVolume that is deleted with it.
+func (l *life) bindVolumes() {
+	for _, claim := range all[*corev1.PersistentVolumeClaim](l.apiStore) {
+		claim.Spec.VolumeName = "volume-" + string(claim.UID)
+		put(l.apiStore, &corev1.PersistentVolume{ObjectMeta: metav1.ObjectMeta{Name: claim.Spec.VolumeName}, Spec: corev1.PersistentVolumeSpec{
+			PersistentVolumeReclaimPolicy: corev1.PersistentVolumeReclaimDelete,
+			ClaimRef:                      &corev1.ObjectReference{Namespace: claim.Namespace, Name: claim.Name, UID: claim.UID},
+		}})
+	}
+}
+
 func TestMemberWithWrongDataIsReplaced(t *testing.T) {
 	for ordinal := range 3 { // One of them is the leader.
 		l := settledLife(t, 3)
-		l.withDatabase()
+		l.withComparedDatabase()
 		others := l.unchanged((ordinal+1)%3, (ordinal+2)%3)
 		l.diskOf(ordinal).wrong = true
 		l.passFor(checkInterval + 3*time.Minute)
@@ -32,7 +52,7 @@ func TestMemberWithWrongDataIsReplaced(t *testing.T) {
 
 func TestCorruptMemberIsIsolatedWithoutAutoRepair(t *testing.T) {
 	l := settledLife(t, 3)
-	l.withDatabase()
+	l.withComparedDatabase()
 	l.edit(func(s *v1alpha1.EtcdSpec) { s.AutoRepair = new(false) })
 	l.diskOf(1).wrong = true
 	check := l.unchanged(0, 1, 2)
@@ -81,7 +101,7 @@ func TestCorruptAlarmIsDisarmed(t *testing.T) {
 		wrong   bool
 	}{{1, true}, {0, true}, {0, false}} {
 		l := settledLife(t, 3)
-		d, good, volume := l.withDatabase(), l.unchanged(0, 2), l.claim(1).UID
+		d, good, volume := l.withComparedDatabase(), l.unchanged(0, 2), l.claim(1).UID
 		l.diskOf(1).wrong, d.alarms[l.seat(c.alarmed).ID] = c.wrong, etcdserverpb.AlarmType_CORRUPT
 		l.passFor(4 * time.Minute)
 		l.wantReady()
@@ -104,5 +124,63 @@ func TestLargeDatabaseIsHashedOnlyAtCompactions(t *testing.T) {
 	l.clock.SetTime(l.clock.Now().Add(24 * time.Hour))
 	if l.passFor(time.Hour); len(d.hashed) != 6 || d.hashed[5] != currentRevision {
 		t.Errorf("hashed at %v, want one full comparison after a day without a compaction", d.hashed)
+	}
+}
+
+// At the revision of a compaction, etcd answers from memory with a hash that begins at the compaction
+// before. A restarted member reads its database, and its hash begins at the last one.
+func TestIdleCompactedClusterIsCompared(t *testing.T) {
+	l := settledLife(t, 3)
+	d := l.withComparedDatabase()
+	d.compacted, d.alarms[l.seat(0).ID] = currentRevision, etcdserverpb.AlarmType_CORRUPT
+	d.hash = func(member string, revision int64) (uint32, int64, error) {
+		if revision == currentRevision && member != "main-0" {
+			return 7, 500, nil
+		}
+		return 8, currentRevision, nil
+	}
+	if l.passFor(checkInterval); len(d.alarms) > 0 || l.events("MemberCorrupt") > 0 {
+		l.fatal("want the alarm disarmed, and no corrupt member")
+	}
+}
+
+func TestSlowHashIsNotRepeated(t *testing.T) {
+	l := settledLife(t, 3)
+	d := l.withComparedDatabase()
+	d.resize(200<<20, 200<<20)
+	d.hash = func(string, int64) (uint32, int64, error) { return 0, 0, context.DeadlineExceeded }
+	for day := 1; day <= 2; day++ {
+		d.hashed = nil
+		l.clock.SetTime(l.clock.Now().Add(24 * time.Hour))
+		if l.passFor(2 * time.Hour); len(d.hashed) != 1 || l.events("ComparisonTimedOut") != day {
+			l.fatal(fmt.Sprintf("day %d: hashed at %v, want one attempt and one warning", day, d.hashed))
+		}
+	}
+}
+
+func TestKnownDifferenceInALargeDatabaseIsHashedHourly(t *testing.T) {
+	l := settledLife(t, 3)
+	d := l.withComparedDatabase()
+	d.hashes["main-1"], d.hashes["main-2"] = 11, 22
+	l.passFor(checkInterval)
+	d.resize(200<<20, 200<<20)
+	d.hashed = nil
+	if l.passFor(90 * time.Minute); len(d.hashed) != 3 {
+		t.Errorf("hashed at %v, want each member once", d.hashed)
+	}
+	l.wantStatus("ERR_DATA_MISMATCH")
+}
+
+// Without a live key, etcd also hashes the revisions that a compaction has yet to delete.
+func TestUnfinishedCompactionIsNoCorruption(t *testing.T) {
+	for isEmpty, warnings := range map[bool]int{true: 0, false: 1} {
+		l := settledLife(t, 3)
+		d := l.withComparedDatabase()
+		l.edit(func(s *v1alpha1.EtcdSpec) { s.AutoRepair = new(false) })
+		d.isEmpty, d.hashes["main-1"] = isEmpty, 11
+		d.hash = func(member string, _ int64) (uint32, int64, error) { return d.hashes[member], 500, nil }
+		if l.passFor(2 * checkInterval); l.events("MemberCorrupt") != warnings || l.isReady() != isEmpty {
+			l.fatal(fmt.Sprintf("empty: %t: want %d warnings", isEmpty, warnings))
+		}
 	}
 }

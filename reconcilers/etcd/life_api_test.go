@@ -156,7 +156,7 @@ func (s *apiStore) Create(_ context.Context, o client.Object, given ...client.Cr
 	return nil
 }
 
-// Patch changes finalizers, annotations and the size of a PVC.
+// Patch changes finalizers, annotations, the size of a PVC and the spec of a PersistentVolume.
 func (s *apiStore) Patch(ctx context.Context, o client.Object, _ client.Patch, _ ...client.PatchOption) error {
 	have, err := s.current(o)
 	if err != nil {
@@ -168,6 +168,9 @@ func (s *apiStore) Patch(ctx context.Context, o client.Object, _ client.Patch, _
 			return apierrors.NewForbidden(schema.GroupResource{}, o.GetName(), errors.New("the storageclass that provisions the pvc must support resize"))
 		}
 		stored.Spec.Resources, stored.Status.Capacity = *claim.Spec.Resources.DeepCopy(), claim.Spec.Resources.Requests.DeepCopy()
+	}
+	if volume, ok := o.(*corev1.PersistentVolume); ok {
+		have.(*corev1.PersistentVolume).Spec = *volume.Spec.DeepCopy()
 	}
 	have.SetFinalizers(o.GetFinalizers())
 	have.SetAnnotations(o.GetAnnotations())

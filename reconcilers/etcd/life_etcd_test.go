@@ -79,7 +79,7 @@ func (l *life) prepare(ordinal int, disk *played) string {
 	name := l.names.Pod(ordinal)
 	f := rejoin.Facts{Ledger: config.Ledger, Self: rejoin.Self{
 		Name: name, PeerURLs: []string{l.names.PeerURL(name)}, Ordinal: ordinal, Replicas: config.Cluster.Replicas, ClusterID: config.Cluster.ID,
-		Source: len(config.Cluster.Source) > 0,
+		Source: len(config.Cluster.Source) > 0, JoinHold: one[*corev1.ConfigMap](l.apiStore, l.names.ConfigMap()).Data[agent.JoinHoldFile],
 	}, Disk: rejoin.Disk{State: rejoin.NoWAL}}
 	var founders []rejoin.Founder
 	for _, founder := range config.Cluster.Founders {
@@ -148,6 +148,7 @@ func (l *life) follow(f rejoin.Facts, ordinal int, disk *played, founders int, c
 				return "ErrWaited: join as a learner: etcd takes none now"
 			}
 			l.joined++
+			disk.wrong = slices.ContainsFunc(l.seats, func(m guard.Member) bool { return m.ID == l.leader && l.diskOf(l.ordinal(m.Name)).wrong })
 			l.seats = append(l.seats, guard.Member{ID: l.joined, Name: f.Self.Name, PeerURLs: f.Self.PeerURLs, Learner: true})
 			disk.cluster, disk.member = l.cluster, rejoin.ID(l.joined)
 			return ""

@@ -25,6 +25,9 @@ type database struct {
 	hashed    []int64
 	// hashes replaces the hash of some members, by name.
 	hashes map[string]uint32
+	// hash replaces the answers to Hash, and isEmpty is set if no key exists.
+	hash    func(member string, revision int64) (hash uint32, compacted int64, _ error)
+	isEmpty bool
 	// pods has the pod in which each member was last seen, and online counts the calls of Defragment.
 	pods   map[uint64]types.UID
 	online int
@@ -39,6 +42,7 @@ const currentRevision = 1000
 
 func (l *life) withDatabase() *database {
 	d := &database{l: l, size: map[uint64]int64{}, inUse: 1 << 20, alarms: map[uint64]etcdserverpb.AlarmType{}, hashes: map[string]uint32{}, pods: map[uint64]types.UID{}}
+	l.bindVolumes()
 	l.r.Dial = func(ctx context.Context, o etcdclient.Options) (Cluster, error) {
 		conn, err := l.dial(ctx, o)
 		return databaseConn{Cluster: conn, d: d, member: strings.TrimPrefix(o.Endpoints[0], "http://")}, err
@@ -96,11 +100,16 @@ func (c databaseConn) CompactedRevision(context.Context) (int64, error) { return
 
 func (c databaseConn) Hash(_ context.Context, revision int64) (hash uint32, compacted int64, _ error) {
 	c.d.hashed = append(c.d.hashed, revision)
+	if c.d.hash != nil {
+		return c.d.hash(c.member, revision)
+	}
 	if c.d.l.diskOf(c.d.l.ordinal(c.member)).wrong {
 		return 1, 0, nil
 	}
 	return c.d.hashes[c.member], 0, nil
 }
+
+func (c databaseConn) HasKeys(context.Context, int64) (bool, error) { return !c.d.isEmpty, nil }
 
 func (c databaseConn) Defragment(context.Context) error {
 	c.d.online++

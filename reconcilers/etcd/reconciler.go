@@ -110,11 +110,14 @@ func (f *features) steps() []step {
 		{"restart crash loops", f.membership.RestartCrashLooping},   // A restart may reveal a lost disk.
 		{"replace lost members", f.membership.ReplaceLostMembers},   // The rolling update needs healthy members.
 		{"compare data", f.integrity.CompareData},                   // A member with wrong data needs a repair.
+		{"follow choice", f.integrity.FollowChoice},                 // So does one that differs from the chosen data.
+		{"move leadership", f.integrity.MoveLeadership},             // It must not wait for a repair.
 		{"repair", f.repair.RepairMember},                           // The rolling update may be waiting for this member.
 		{"rolling update", f.rollout.RestartOutdatedPod},            // A new template may be what heals.
 		{"replace small volumes", f.storage.ReplaceUnexpandable},    // It waits for a rolling update.
 		{"maintain", f.maintenance.CompactAndDefragment},            // It runs only when nothing else does.
 		{"protect PVCs", f.storage.ProtectPVCs},                     // Nothing later depends on the PVCs' versions.
+		{"release kept volumes", f.repair.ReleaseKeptVolumes},       // It needs the result of the comparison.
 		{"prune ledger", f.membership.PruneLedger},                  // It needs the volumes to be gone.
 		{"update source members", f.membership.UpdateSourceMembers}, // It needs a list that no removal has outdated.
 	}

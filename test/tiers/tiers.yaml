@@ -24,7 +24,7 @@ packages:
       - TestANodeLosesPower
       - TestAnEtcdBeginsWithASnapshot
       - TestUninstallAndInstallAgain
-    minutes: 28
+    minutes: 33
     alone:
       TestHighUserIDs: 4
       TestMigrationFromBitnami: 6

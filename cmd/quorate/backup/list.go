@@ -115,6 +115,9 @@ func writeSnapshots(w io.Writer, found []operate.Snapshot, now time.Time) error 
 		if s.WithoutQuorum {
 			undoOf += " (taken without quorum: may lack the latest writes)"
 		}
+		if s.DataDisputed {
+			verified += " (the members had different data: may be wrong)"
+		}
 		signed := "yes"
 		if !s.Signed {
 			signed = "no"

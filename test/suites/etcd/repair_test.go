@@ -28,6 +28,9 @@ func withShortDeadline(e *v1alpha1.Etcd) { e.Spec.ProgressDeadlineSeconds = new(
 // editDatabase stops a member, changes its database file, and starts it again. It returns the member's ID.
 func (p *plant) editDatabase(ordinal int, edit func(path string) error) uint64 {
 	p.t.Helper()
+	p.until("a comparison to give the others a vote", func(e *v1alpha1.Etcd) error {
+		return expect(len(e.Status.Repair.IndependentMembers) >= len(e.Status.Members)-1)
+	})
 	m, _ := p.at(ordinal)
 	p.answered(func(ctx context.Context) error { // The member has applied all writes then.
 		_, err := p.client(p.member(ordinal)).Get(ctx, "/")
@@ -92,7 +95,7 @@ func TestMemberWithAnAlteredValue(t *testing.T) {
 			p := newPlant(t, 3, ofRelease(release), func(e *v1alpha1.Etcd) { e.Spec.AutoRepair = new(false) })
 			p.put("before")
 			id := p.editDatabase(1, alterValue)
-			p.shows("its data differs from that of the majority")
+			p.shows("its data differs from that of the other members")
 			p.until("the pod to leave the Service", func(*v1alpha1.Etcd) error {
 				pods, err := p.pods(t.Context())
 				return errors.Join(err, expect(len(pods) == 3 && pods[1].Status.ContainerStatuses[0].State.Running != nil && !conditions.IsPodReady(&pods[1])))

@@ -57,6 +57,9 @@ func ConfigMap(s *state.Observed) (*corev1.ConfigMap, error) {
 	if corrupt := status.Repair.CorruptMembers; err == nil && len(corrupt) > 0 {
 		configMap.Data[agent.CorruptMembersFile] = strings.Join(render.Strings(corrupt), ",")
 	}
+	if hold := s.JoinHold(); err == nil && hold != "" {
+		configMap.Data[agent.JoinHoldFile] = hold
+	}
 	return configMap, err
 }
 

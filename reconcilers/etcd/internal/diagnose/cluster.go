@@ -34,7 +34,7 @@ func UnhealthyMembers(s *state.Observed) (out []string) {
 		case !m.Started:
 			out = append(out, name+" has not started"+ProblemSuffix(s, i)+unreachableFromSource(s, i))
 		case s.IsCorrupt(m):
-			out = append(out, name+" is unhealthy: its data differs from that of the majority")
+			out = append(out, name+" is unhealthy: its data differs from that of the other members")
 		case !m.Healthy:
 			out = append(out, name+" is unhealthy"+cmp.Or(ProblemSuffix(s, i), afterColon(CallFailure(s.View.Complaints[m.ID])))+unreachableFromSource(s, i))
 		case m.Learner:

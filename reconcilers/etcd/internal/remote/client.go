@@ -50,6 +50,7 @@ type Comparer interface {
 	Revision(context.Context) (int64, error)
 	CompactedRevision(context.Context) (int64, error)
 	Hash(ctx context.Context, revision int64) (hash uint32, compacted int64, err error)
+	HasKeys(ctx context.Context, revision int64) (bool, error)
 }
 
 // Authenticator has the optional methods of a Conn without which spec.etcd.auth has no effect.

@@ -78,7 +78,7 @@ func (s *Observed) IsVoter(ordinal int) bool {
 	})
 }
 
-// IsCorrupt reports whether a majority has contradicted a member's data.
+// IsCorrupt reports whether a member's data differs from that of a majority, or from the chosen data.
 func (s *Observed) IsCorrupt(m guard.Member) bool {
 	return slices.Contains(s.Etcd.Status.Repair.CorruptMembers, etcdclient.FormatID(m.ID))
 }

@@ -102,10 +102,14 @@ type Defragmentation struct {
 type Comparison struct {
 	// At is when it was made, and HashedAt when the hashes were last found identical.
 	At, HashedAt time.Time
+	// FullAt is when the members last read all their data for a hash, and TimedOutAt when that took too long.
+	FullAt, TimedOutAt time.Time
+	// Revision is the one that it hashed.
+	Revision int64
 	// Situation identifies the etcd processes that took part, and their alarms.
 	Situation string
 	// Suspected is its finding, if the next comparison has to confirm one.
-	Suspected *guard.DataVerdict
+	Suspected *guard.DataFinding
 	// Compaction is the revision of the last compaction. UnhashedCompaction is that revision if the next
 	// comparison is to hash it.
 	Compaction, UnhashedCompaction int64

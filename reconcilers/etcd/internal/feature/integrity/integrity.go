@@ -1,5 +1,6 @@
 // Package integrity compares the members' data, records the members that a majority contradicts, and
-// disarms the CORRUPT alarm once the rest agree. Package repair replaces those members.
+// disarms the CORRUPT alarm once the rest agree. Package repair replaces those members. Without a
+// majority of independent members, a user chooses the data to keep.
 //
 // etcd's own checks stay off. The periodic one stops all writes when it finds a difference, and the
 // initial one also stops a healthy member that restarts beside a corrupt one.
@@ -8,18 +9,19 @@ package integrity
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"reflect"
 	"slices"
 	"time"
 
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
+	"k8s.io/apimachinery/pkg/api/equality"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
 	etcdclient "github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/act"
-	"github.com/quorate/quorate/reconcilers/etcd/internal/diagnose"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/observe"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/remote"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
@@ -34,6 +36,8 @@ const (
 	smallDatabase = 64 << 20
 	// fullInterval is how long a large database may go without a comparison of hashes.
 	fullInterval = 24 * time.Hour
+	// recheckInterval is how long a large database with a known difference goes without one.
+	recheckInterval = time.Hour
 	// timeout leaves the reconcile time to write the status.
 	timeout = time.Minute
 )
@@ -54,34 +58,32 @@ func (r *Reconciler) CompareData(ctx context.Context) error {
 	if s.View == nil {
 		return nil
 	}
-	found.CorruptMembers = slices.DeleteFunc(found.CorruptMembers, func(id v1alpha1.HexID) bool {
-		return !slices.ContainsFunc(s.View.Members, func(m guard.Member) bool { return etcdclient.FormatID(m.ID) == id })
-	})
-	found.DataDisputed = found.DataDisputed && guard.CountOf(s.View.Members).Voters > 1
+	forgetOutdated(s, found)
 	if voters := comparableVoters(s); !r.Act.HasActed() && isDue(s, voters) {
 		r.compare(ctx, voters)
 	}
-	if found.DataDisputed {
-		r.Out.Fail(v1alpha1.ErrDataMismatch, "The members have different data, and no majority agrees, so Quorate replaces none of them. "+
-			"Compare them with etcdctl endpoint hashkv --cluster, then replace the wrong members or restore a snapshot.")
+	if found.DataDisputed && s.View != nil { // The list is read again after a finding.
+		r.Out.Fail(v1alpha1.ErrDataMismatch, describeDispute(s))
 	}
 	return nil
 }
 
 func hasAlarm(s *state.Observed) bool { return len(s.Alarmed(etcdserverpb.AlarmType_CORRUPT)) > 0 }
 
+// isInTouch reports whether a voter responds and follows the leader. One with wrong data or an alarm
+// may do so although it counts as unhealthy.
+func isInTouch(s *state.Observed, m guard.Member) bool {
+	return !m.Learner && m.Version != "" && (m.Healthy || s.IsCorrupt(m) || slices.Contains(s.Alarmed(etcdserverpb.AlarmType_CORRUPT), m.ID))
+}
+
 // comparableVoters returns the voters that respond, or nil while a comparison would prove nothing or
-// delay other work. Nothing may delay it under an alarm, because etcd accepts no writes then.
-func comparableVoters(s *state.Observed) (voters []guard.Member) {
-	alarmed := s.Alarmed(etcdserverpb.AlarmType_CORRUPT)
-	for _, m := range s.View.Members {
-		if !m.Learner && m.Version != "" && (m.Healthy || s.IsCorrupt(m) || slices.Contains(alarmed, m.ID)) {
-			voters = append(voters, m)
-		}
-	}
-	changing := s.StoppingPod() != "" || s.Etcd.Status.ScaleOperation != nil && !s.IsTrue(v1alpha1.ConditionStalled) ||
-		slices.ContainsFunc(voters, func(m guard.Member) bool { return m.Version != voters[0].Version })
-	if len(s.ForeignMembers()) > 0 || len(alarmed) == 0 && (changing || len(voters) < 2) {
+// delay other work. Nothing may delay it under an alarm, because etcd accepts no writes then. A dispute
+// holds up a scale-out, and so cannot wait for its end.
+func comparableVoters(s *state.Observed) []guard.Member {
+	voters := slices.DeleteFunc(slices.Clone(s.View.Members), func(m guard.Member) bool { return !isInTouch(s, m) })
+	scaling := s.Etcd.Status.ScaleOperation != nil && !s.IsTrue(v1alpha1.ConditionStalled) && !s.Etcd.Status.Repair.DataDisputed
+	changing := s.StoppingPod() != "" || scaling || slices.ContainsFunc(voters, func(m guard.Member) bool { return m.Version != voters[0].Version })
+	if len(s.ForeignMembers()) > 0 || !hasAlarm(s) && (changing || len(voters) < 2) {
 		return nil
 	}
 	return voters
@@ -92,10 +94,7 @@ func comparableVoters(s *state.Observed) (voters []guard.Member) {
 func situationOf(s *state.Observed, voters []guard.Member) string {
 	out := fmt.Sprint(len(s.Alarmed(etcdserverpb.AlarmType_CORRUPT)), s.Etcd.Generation)
 	for _, m := range voters {
-		out += fmt.Sprintf(" %x", m.ID)
-		if ordinal, own := s.Names.Ordinal(m.Name); own && s.Pod(ordinal) != nil {
-			out += " " + diagnose.EtcdProcess(s.Pod(ordinal))
-		}
+		out += fmt.Sprint(identify(s, m))
 	}
 	return out
 }
@@ -106,79 +105,108 @@ func isDue(s *state.Observed, voters []guard.Member) bool {
 	return len(voters) > 0 && (since >= interval || soon && since >= confirmAfter)
 }
 
-func (r *Reconciler) compare(ctx context.Context, voters []guard.Member) {
+// needsFullHash reports whether the members have to read all their data, which stalls a large database.
+// One that has proved too large for the timeout is hashed once a day at most.
+func needsFullHash(s *state.Observed, voters []guard.Member, restarted bool) bool {
+	last := s.Memory.Comparison
+	switch {
+	case hasAlarm(s), !slices.ContainsFunc(voters, func(m guard.Member) bool { return m.DatabaseInUse > smallDatabase }):
+		return true
+	case s.Clock.Since(last.TimedOutAt) < fullInterval:
+		return false
+	case hasKnownDifference(s):
+		return last.Suspected != nil || restarted || s.Clock.Since(last.FullAt) >= recheckInterval
+	}
+	return last.Suspected != nil || s.Clock.Since(last.HashedAt) >= fullInterval && s.Clock.Since(last.FullAt) >= recheckInterval
+}
+
+func hasKnownDifference(s *state.Observed) bool {
+	return s.Etcd.Status.Repair.DataDisputed || len(s.Etcd.Status.Repair.CorruptMembers) > 0
+}
+
+// takeSamples returns nil if the voters could not be compared.
+func (r *Reconciler) takeSamples(ctx context.Context, voters []guard.Member) (samples []guard.DataSample) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	s, last, found := r.State, &r.State.Memory.Comparison, &r.Out.Status.Repair
-	now, situation := s.Clock.Now(), situationOf(s, voters)
-	suspected, restarted := last.Suspected, situation != last.Situation
-	last.At, last.HashedAt, last.Situation, last.Suspected = now, cmp.Or(last.HashedAt, now), situation, nil
-	full := suspected != nil || hasAlarm(s) || found.DataDisputed || len(found.CorruptMembers) > 0 || s.Clock.Since(last.HashedAt) >= fullInterval ||
-		!slices.ContainsFunc(voters, func(m guard.Member) bool { return m.DatabaseInUse > smallDatabase })
-	var samples []guard.DataSample
+	s, last, situation := r.State, &r.State.Memory.Comparison, situationOf(r.State, voters)
+	restarted := situation != last.Situation
+	last.At, last.HashedAt, last.Situation = s.Clock.Now(), cmp.Or(last.HashedAt, s.Clock.Now()), situation
+	full := needsFullHash(s, voters, restarted)
+	if !full && hasKnownDifference(s) && s.Clock.Since(last.TimedOutAt) >= fullInterval { // Less than a full hash would add nothing.
+		return nil
+	}
 	err := r.Remote.Compare(ctx, voters, func(conns []remote.Comparer) (err error) {
-		revision := int64(latest)
-		if !full {
-			if revision, err = nextCompaction(ctx, conns[0], last, restarted); err != nil {
+		switch {
+		case full:
+			last.Revision = latest
+		case last.Suspected == nil || last.Revision == latest: // A suspicion is otherwise confirmed at its own revision.
+			if last.Revision, err = nextCompaction(ctx, conns[0], last, restarted); err != nil {
 				return err
 			}
 		}
-		samples, err = sample(ctx, voters, conns, revision)
+		samples, err = sample(ctx, voters, conns, last.Revision)
 		return err
 	})
+	if full && (err == nil || errors.Is(err, errHash)) {
+		last.FullAt = s.Clock.Now()
+	}
+	if full && errors.Is(err, errHash) && (ctx.Err() != nil || errors.Is(err, context.DeadlineExceeded)) {
+		last.TimedOutAt = s.Clock.Now()
+		r.Out.Warn(v1alpha1.EventComparisonTimedOut, fmt.Sprintf("The members did not hash their data within %s. "+
+			"Quorate still compares their revisions, and their hashes after each compaction. Check the speed of their volumes.", timeout))
+	}
 	if err != nil {
 		r.Out.Log.V(1).Info("cannot compare the members' data", "why", err.Error())
 	}
-	verdict := guard.CompareData(samples, guard.CountOf(s.View.Members).Voters)
-	if verdict.Identical {
+	return samples
+}
+
+func (r *Reconciler) compare(ctx context.Context, voters []guard.Member) {
+	s, last := r.State, &r.State.Memory.Comparison
+	finding := guard.JudgeData(r.takeSamples(ctx, voters), guard.CountOf(s.View.Members).Voters, historyOf(s))
+	suspected, agreed := last.Suspected, finding.Identical || len(finding.Confirmed) > 0
+	if last.Suspected = nil; finding.Identical {
 		last.HashedAt = s.Clock.Now()
 	}
-	switch conclusive := verdict.Identical || verdict.Disputed || len(verdict.Corrupt) > 0; {
-	case !conclusive && hasAlarm(s): // Writes wait for a result.
+	recordIndependent(s, &r.Out.Status.Repair, finding.Confirmed)
+	next := withFinding(s, finding)
+	isNew := !equality.Semantic.DeepEqual(next, s.Etcd.Status.Repair) || len(newlyCorrupt(s, finding)) > 0
+	switch {
+	case !agreed && !finding.Disputed && hasAlarm(s): // Writes wait for a result.
 		last.Situation = ""
-	case !conclusive, isRecorded(verdict, found) && (verdict.Disputed || !hasAlarm(s)):
-	case suspected == nil || !reflect.DeepEqual(*suspected, verdict):
-		last.Suspected = &verdict
+	case !isNew && (!agreed || next.DataDisputed || !hasAlarm(s)):
+	case suspected == nil || !reflect.DeepEqual(*suspected, finding):
+		last.Suspected = &finding
 		r.Out.AgainWithin(confirmAfter)
 	default:
-		r.record(ctx, verdict, voters)
-	}
-}
-
-func isRecorded(v guard.DataVerdict, found *v1alpha1.RepairStatus) bool {
-	if v.Identical {
-		return !found.DataDisputed && len(found.CorruptMembers) == 0
-	}
-	return v.Disputed == found.DataDisputed && !slices.ContainsFunc(v.Corrupt, func(id uint64) bool {
-		return !slices.Contains(found.CorruptMembers, etcdclient.FormatID(id))
-	})
-}
-
-// record applies a confirmed verdict. Only agreement clears a member that was found corrupt.
-func (r *Reconciler) record(ctx context.Context, verdict guard.DataVerdict, voters []guard.Member) {
-	found := &r.Out.Status.Repair
-	found.DataDisputed = verdict.Disputed
-	for _, m := range voters {
-		switch id := etcdclient.FormatID(m.ID); {
-		case verdict.Identical:
-			found.CorruptMembers = slices.DeleteFunc(found.CorruptMembers, func(other v1alpha1.HexID) bool { return other == id })
-		case slices.Contains(verdict.Corrupt, m.ID) && !r.State.IsCorrupt(m):
-			found.CorruptMembers = append(found.CorruptMembers, id)
-			r.Out.Warn(v1alpha1.EventMemberCorrupt, fmt.Sprintf("The data of member %s differs from that of the majority. Its clients may have read wrong values.", m.Label()))
+		r.Out.Status.Repair = next
+		for _, m := range newlyCorrupt(s, finding) {
+			r.markCorrupt(m, "that of the majority")
 		}
+		recordIndependent(s, &r.Out.Status.Repair, finding.Confirmed)
+		if !next.DataDisputed {
+			r.disarm(ctx, slices.DeleteFunc(voters, s.IsCorrupt))
+		}
+		r.Observe.RefreshMembers(ctx)
+		r.Out.AgainWithin(state.RequeueImmediate)
 	}
-	if !verdict.Disputed {
-		r.disarm(ctx, slices.DeleteFunc(voters, r.State.IsCorrupt))
-	}
-	r.Observe.RefreshMembers(ctx)
-	r.Out.AgainWithin(state.RequeueImmediate)
 }
 
-// disarm clears the CORRUPT alarms of the members that agree with the majority, and of those that were
+func newlyCorrupt(s *state.Observed, f guard.DataFinding) []guard.Member {
+	return slices.DeleteFunc(membersOf(s, formatIDs(f.Corrupt)), s.IsCorrupt)
+}
+
+func (r *Reconciler) markCorrupt(m guard.Member, reference string) {
+	found := &r.Out.Status.Repair
+	found.CorruptMembers = append(found.CorruptMembers, etcdclient.FormatID(m.ID))
+	r.Out.Warn(v1alpha1.EventMemberCorrupt, fmt.Sprintf("The data of member %s differs from %s. Its clients may have read wrong values.", m.Label(), reference))
+}
+
+// disarm clears the CORRUPT alarms of the members whose data is kept, and of those that were
 // removed. A member beyond spec.replicas keeps its alarm, so that the scale-in removes it first.
 func (r *Reconciler) disarm(ctx context.Context, agreeing []guard.Member) {
 	s := r.State
-	if s.IsPaused() || !s.IsAutoRepairOn() {
+	if s.IsPaused() || !s.IsAutoRepairOn() || len(agreeing) == 0 {
 		return
 	}
 	for _, id := range s.Alarmed(etcdserverpb.AlarmType_CORRUPT) {
@@ -190,6 +218,6 @@ func (r *Reconciler) disarm(ctx context.Context, agreeing []guard.Member) {
 			r.Out.Log.Info("cannot disarm the CORRUPT alarm", "why", err.Error())
 			return
 		}
-		r.Out.Inform(v1alpha1.EventAlarmDisarmed, "Disarmed the CORRUPT alarm, because a majority of the members have identical data.")
+		r.Out.Inform(v1alpha1.EventAlarmDisarmed, "Disarmed the CORRUPT alarm, because it is settled which members have the right data.")
 	}
 }

@@ -208,7 +208,7 @@ func (r *Reconciler) commit(ctx context.Context, seeded seed.Result) error {
 	lineage.Revision = seeded.Revision
 	status.Lineage = &lineage
 	status.ClusterID, status.Members, status.RemovedMembers = etcdclient.FormatID(uint64(seeded.ClusterID)), nil, nil
-	status.Repair = v1alpha1.RepairStatus{}
+	status.Repair = v1alpha1.RepairStatus{KeptVolumes: status.Repair.KeptVolumes}
 	if version := guard.ReleaseOf(string(status.Recovery.ClusterVersion)); version.Known() {
 		// The first member starts alone, so it may be more than one minor version ahead of the snapshot.
 		_, requested := desired.RequestedImage(r.State)

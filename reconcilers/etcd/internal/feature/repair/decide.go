@@ -69,7 +69,7 @@ func decide(f facts) decision {
 	wait := func(format string, args ...any) decision { return decision{text: fmt.Sprintf(format, args...)} }
 	switch {
 	case f.symptom == corrupt:
-		return f.act(v1alpha1.RepairReplace, "its data differs from that of the majority")
+		return f.act(v1alpha1.RepairReplace, "its data differs from that of the other members")
 	case f.symptom == unreachable:
 		return wait("Pod %s is ready, so only the manager cannot reach it, and Quorate does not repair it. Check the network between them.", f.name)
 	case f.symptom == nodeOff:

@@ -37,6 +37,7 @@ type Reconciler struct {
 	Out     *state.Outcome
 	Remote  *remote.Client
 	Act     *act.Actor
+	Client  client.Writer
 	Live    client.Reader
 	Remover Remover
 }
@@ -211,6 +212,13 @@ func (r *Reconciler) repair(ctx context.Context, ordinal int, d decision) error 
 	if action == nil {
 		return err
 	}
+	if d.action == v1alpha1.RepairReplace && (s.IsCorrupt(m) || status.DataDisputed) {
+		if err := r.keepVolume(ctx, ordinal); err != nil {
+			r.Out.Fail(v1alpha1.ErrReplaceMember, fmt.Sprintf("Member %s needs a repair: %s. Quorate does not replace it, because it cannot keep its data: %s "+
+				"To replace the member and lose that data, run: %s", pod.Name, d.text, conditions.Sentence(err), diagnose.ReplaceCommand(s.Names, ordinal)))
+			return nil
+		}
+	}
 	if !isRecorded(s, uid) {
 		status.History = append(status.History[max(0, len(status.History)+1-maxHistory):], v1alpha1.MemberRepair{
 			Member: pod.Name, ID: etcdclient.FormatID(m.ID), Action: d.action, UID: string(uid), At: s.Now(),
@@ -236,6 +244,9 @@ func (r *Reconciler) repair(ctx context.Context, ordinal int, d decision) error 
 func whyNotReplaced(s *state.Observed, m guard.Member) string {
 	if s.Etcd.Status.Downgrade != "" {
 		return "etcd accepts no new member during a downgrade. To cancel the downgrade, set the previous version again"
+	}
+	if s.AwaitsDataChoice() {
+		return "the members have different data, and it may have the only good copy"
 	}
 	for i := range min(s.Replicas(), s.SetReplicas()) {
 		if m.Version != "" && s.IsCorrupt(m) && !s.IsVoter(i) && !s.IsTrue(v1alpha1.ConditionStalled) && len(s.Alarmed(etcdserverpb.AlarmType_CORRUPT)) == 0 {

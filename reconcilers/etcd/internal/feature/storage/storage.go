@@ -163,7 +163,7 @@ func (r *Reconciler) checkQuota(ctx context.Context, members []guard.Member) err
 // canReplaceMember reports whether a member can be spared now, and would get a volume of the new size.
 func canReplaceMember(s *state.Observed) bool {
 	return s.Etcd.Spec.Storage.OnResize == v1alpha1.ResizeReplace && s.Etcd.Status.ScaleOperation == nil && s.Replicas() >= 3 &&
-		diagnose.IsSteady(s) && len(diagnose.UnhealthyMembers(s)) == 0 &&
+		diagnose.IsSteady(s) && len(diagnose.UnhealthyMembers(s)) == 0 && !s.Etcd.Status.Repair.DataDisputed &&
 		s.Set.Spec.VolumeClaimTemplates[0].Spec.Resources.Requests.Storage().Cmp(render.VolumeSize(s.Etcd)) == 0
 }
 

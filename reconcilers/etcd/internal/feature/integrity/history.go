@@ -1,0 +1,94 @@
+package integrity
+
+import (
+	"slices"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard"
+	etcdclient "github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/diagnose"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
+)
+
+// This file keeps in status.repair what later comparisons need to know.
+
+// forgetOutdated drops the members that have left, and the independence of each member that has
+// restarted or is out of touch: the leader sends its database to a member that has fallen behind.
+func forgetOutdated(s *state.Observed, found *v1alpha1.RepairStatus) {
+	hasLeft := func(id v1alpha1.HexID) bool { return len(membersOf(s, []v1alpha1.HexID{id})) == 0 }
+	found.CorruptMembers = slices.DeleteFunc(found.CorruptMembers, hasLeft)
+	for i := range found.DataGroups {
+		found.DataGroups[i].Members = slices.DeleteFunc(found.DataGroups[i].Members, hasLeft)
+	}
+	found.DataGroups = slices.DeleteFunc(found.DataGroups, func(g v1alpha1.DataGroup) bool { return len(g.Members) == 0 })
+	setDisputed(s, found, found.DataDisputed && guard.CountOf(s.View.Members).Voters > 1)
+	found.IndependentMembers = slices.DeleteFunc(found.IndependentMembers, func(known v1alpha1.IndependentMember) bool {
+		return !slices.ContainsFunc(s.View.Members, func(m guard.Member) bool { return identify(s, m) == known && isInTouch(s, m) && !s.IsCorrupt(m) })
+	})
+}
+
+func setDisputed(s *state.Observed, found *v1alpha1.RepairStatus, disputed bool) {
+	if found.DataDisputed = disputed; !disputed {
+		found.DisputedSince, found.DataGroups = metav1.Time{}, nil
+	} else if found.DisputedSince.IsZero() {
+		found.DisputedSince = s.Now()
+	}
+}
+
+// identify returns a member's ID and its etcd process, which is empty without a pod.
+func identify(s *state.Observed, m guard.Member) v1alpha1.IndependentMember {
+	out := v1alpha1.IndependentMember{ID: etcdclient.FormatID(m.ID)}
+	if ordinal, own := s.Names.Ordinal(m.Name); own && s.Pod(ordinal) != nil {
+		out.Process = diagnose.EtcdProcess(s.Pod(ordinal))
+	}
+	return out
+}
+
+// recordIndependent gives the members whose data was just confirmed a vote of their own.
+func recordIndependent(s *state.Observed, found *v1alpha1.RepairStatus, confirmed []uint64) {
+	for _, m := range s.OwnMembers(0) {
+		if known := identify(s, m); slices.Contains(confirmed, m.ID) && known.Process != "" && !s.IsCorrupt(m) && !slices.Contains(found.IndependentMembers, known) {
+			found.IndependentMembers = append(found.IndependentMembers, known)
+		}
+	}
+}
+
+// historyOf gives no member a vote once a user has chosen, so that no majority overrules the choice.
+func historyOf(s *state.Observed) (h guard.DataHistory) {
+	found := s.Etcd.Status.Repair
+	for _, m := range s.View.Members {
+		if s.IsCorrupt(m) {
+			h.Corrupt = append(h.Corrupt, m.ID)
+		} else if slices.Contains(found.IndependentMembers, identify(s, m)) && (!found.DataDisputed || s.AwaitsDataChoice()) {
+			h.Independent = append(h.Independent, m.ID)
+		}
+	}
+	return h
+}
+
+// withFinding returns the status after a finding. A dispute ends, and a corrupt member is cleared,
+// only if data was confirmed: members that agree may be copies, while the one that differs is down.
+func withFinding(s *state.Observed, f guard.DataFinding) v1alpha1.RepairStatus {
+	found := *s.Etcd.Status.Repair.DeepCopy()
+	switch {
+	case f.Disputed:
+		setDisputed(s, &found, true)
+		found.DataGroups = nil
+		for _, group := range f.Groups {
+			found.DataGroups = append(found.DataGroups, v1alpha1.DataGroup{Members: formatIDs(group)})
+		}
+	case len(f.Confirmed) > 0:
+		setDisputed(s, &found, false)
+		found.CorruptMembers = slices.DeleteFunc(found.CorruptMembers, func(id v1alpha1.HexID) bool { return slices.Contains(formatIDs(f.Confirmed), id) })
+	}
+	return found
+}
+
+func formatIDs(ids []uint64) (out []v1alpha1.HexID) {
+	for _, id := range ids {
+		out = append(out, etcdclient.FormatID(id))
+	}
+	return out
+}

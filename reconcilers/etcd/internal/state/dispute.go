@@ -1,0 +1,31 @@
+package state
+
+import (
+	"slices"
+
+	"github.com/quorate/quorate/guard"
+	etcdclient "github.com/quorate/quorate/internal/etcd"
+)
+
+// AwaitsDataChoice reports whether the members have different data, and nobody has chosen which to
+// keep. Any member may have the only good copy then.
+func (s *Observed) AwaitsDataChoice() bool {
+	return s.Etcd.Status.Repair.DataDisputed && len(guard.TrustedMembers(s.Etcd)) == 0
+}
+
+// MayBeCopied reports whether a new member may receive its data from this one.
+func (s *Observed) MayBeCopied(m guard.Member) bool {
+	return !s.IsCorrupt(m) && (!s.Etcd.Status.Repair.DataDisputed || slices.Contains(guard.TrustedMembers(s.Etcd), etcdclient.FormatID(m.ID)))
+}
+
+// JoinHold returns why no member may join now, or is empty. A new member copies the leader's data.
+// Every member joins through its agent, so the agents enforce the hold.
+func (s *Observed) JoinHold() string {
+	switch found := s.Etcd.Status.Repair; {
+	case s.AwaitsDataChoice():
+		return "the members have different data, and the status of the Etcd asks which to keep"
+	case (found.DataDisputed || len(found.CorruptMembers) > 0) && (s.View == nil || !s.MayBeCopied(s.Leader())):
+		return "the leader's data may be wrong, and Quorate has to move the leadership first"
+	}
+	return ""
+}
