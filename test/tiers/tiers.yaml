@@ -37,6 +37,7 @@ packages:
       TestShortOutages: 30
       TestUpgradeFromFirstRelease: 18
       TestUpgradeFromLatestRelease: 18
+      TestUpgradeFromSecondRelease: 18
       TestUpkeepOfSpace: 6
       TestUpkeepOfVersions: 10
       TestUpkeepOfVolumes: 5

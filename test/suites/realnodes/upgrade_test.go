@@ -43,7 +43,9 @@ func checkout(t *testing.T, released string) string {
 	return dir
 }
 
-func TestUpgradeFromLatestRelease(t *testing.T) { upgradeFrom(t, "77a6fe7") }
+func TestUpgradeFromLatestRelease(t *testing.T) { upgradeFrom(t, "f10d3147") }
+
+func TestUpgradeFromSecondRelease(t *testing.T) { upgradeFrom(t, "77a6fe7") }
 
 func TestUpgradeFromFirstRelease(t *testing.T) { upgradeFrom(t, "8b7e0f1") }
 
@@ -62,6 +64,7 @@ func upgradeFrom(t *testing.T, released string) {
 		Replace(kubectl(t, "kustomize", filepath.Join(source, "manifests", "default")))
 	kubectlInput(t, manifests, "apply", "-f", "-")
 	must(t, shared.WaitManager(within(t, limit)))
+	must(t, shared.WaitProtection(within(t, limit))) // The first two releases have no such webhooks to wait for.
 
 	ns := "upgraded-from-" + released
 	newNamespace(t, ns, nil)
@@ -91,7 +94,8 @@ func upgradeFrom(t *testing.T, released string) {
 }
 
 // probeSafeRequests repeats dry runs of requests that are always safe, until stop is called. Scaling the
-// Etcd needs a webhook at every moment. The old manager's would refuse the others, since it does not know their resources.
+// Etcd needs a webhook at every moment. The webhook of the first two releases would refuse the others, since it
+// does not know their resources.
 func probeSafeRequests(t *testing.T, e realnode.Etcd) (stop func()) {
 	kubectlInput(t, `apiVersion: v1
 kind: PersistentVolumeClaim
