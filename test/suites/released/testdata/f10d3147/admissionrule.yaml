@@ -1,0 +1,21 @@
+apiVersion: quorate.dev/v1alpha1
+kind: AdmissionRule
+metadata:
+  name: production-baseline
+spec:
+  doc: An Etcd in a production namespace needs TLS and an EtcdBackup.
+  resource: etcds
+  operations: [CREATE, UPDATE]
+  namespaceSelector:
+    matchLabels: {environment: production}
+  # Warn first, and change this to Deny once status.violations is empty. With Deny, create the
+  # EtcdBackup before its Etcd.
+  action: Warn
+  live:
+    backups: {resource: etcdbackups}
+  # An update that leaves the spec alone is allowed, so that an older Etcd can still be labelled and deleted.
+  expression: |
+    request.operation == 'UPDATE' && self.spec == oldSelf.spec
+    || (self.spec.?etcd.?tls.hasValue() || self.spec.?etcd.?clientTLS.hasValue())
+      && live.backups.exists(b, b.spec.etcdRef.name == self.metadata.name)
+  message: A production Etcd needs TLS and a backup. Set spec.etcd.tls, and create an EtcdBackup for this Etcd.
