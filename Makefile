@@ -115,7 +115,7 @@ generate: ## Generate deep copy functions, CRDs, policies and the reference page
 	go run ./cmd/quorate policy generate --vap-out $(OUT)/manifests/components ./cel/rules/components
 	manifests/render.sh $(OUT)
 	go -C test/tools/crd-ref-docs tool crd-ref-docs --log-level error --renderer markdown --source-path '$(CURDIR)/api/v1alpha1' \
-		--output-path '$(abspath $(OUT))/docs/reference/api.md'
+		--templates-dir templates --output-path '$(abspath $(OUT))/docs/reference/api.md'
 	@# crd-ref-docs links the underlying type of a map to a heading that does not exist.
 	perl -pi -e 's/\[map\[string\](\w+)\]\(#map\[string\]/map of [$$1](#/' $(OUT)/docs/reference/api.md
 	go test ./cmd/quorate -run '^TestReference$$' -reference-dir '$(abspath $(OUT))/docs/reference'

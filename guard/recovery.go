@@ -132,7 +132,8 @@ func (p RecoveryPlan) unfit(e *v1alpha1.Etcd, order v1alpha1.EtcdOperationSpec) 
 	case ptr.Deref(e.Spec.Replicas, 0) == 0 || len(p.Members) == 0:
 		return "The Etcd is hibernated. Set spec.replicas above 0 first."
 	case len(s.SourceEndpoints) > 0 || slices.ContainsFunc(s.Members, func(m v1alpha1.EtcdMember) bool { return m.Name != "" && p.lacks(m.Name) }):
-		return "The Etcd shares its cluster with members that Quorate cannot stop, and they could continue as a second cluster. Create a new Etcd with spec.etcd.restoreFrom."
+		return "The Etcd shares its cluster with members that Quorate cannot stop, and they could continue as a second cluster. " +
+			"Create a new Etcd with spec.etcd.restoreFrom. To keep the latest writes, use a snapshot of a surviving member (etcdctl snapshot save, then quorate backup import)."
 	case stranger >= 0:
 		return fmt.Sprintf("Cannot exclude %q: it is not a member of this Etcd.", order.Without[stranger])
 	}

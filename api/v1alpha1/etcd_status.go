@@ -125,6 +125,13 @@ type EtcdStatus struct {
 	// +kubebuilder:validation:MaxItems=9
 	Disks []MemberDisk `json:"disks,omitempty"`
 
+	// recoveryCommand is the command that loses the least data if the members that
+	// the quorum lacks cannot return. It is present only while the cluster has no
+	// quorum, and the Quorate condition says when to run it.
+	// +optional
+	// +kubebuilder:validation:MaxLength=1024
+	RecoveryCommand string `json:"recoveryCommand,omitempty"`
+
 	// retainedVolumes lists the PersistentVolumes that the controller protects
 	// from deletion, because their PVCs were deleted while their data is still
 	// needed. At most 9.

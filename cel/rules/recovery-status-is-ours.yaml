@@ -7,12 +7,13 @@ expression: |
   self.?status.?recovery == oldSelf.?status.?recovery
   && self.?status.?lineage == oldSelf.?status.?lineage
   && self.?status.?disks == oldSelf.?status.?disks
+  && self.?status.?recoveryCommand == oldSelf.?status.?recoveryCommand
   && self.?status.?snapshotRequest == oldSelf.?status.?snapshotRequest
   && self.?status.?downgrade == oldSelf.?status.?downgrade
   && self.?status.?autoCompaction == oldSelf.?status.?autoCompaction
   && self.?status.?repair == oldSelf.?status.?repair
 message: >-
-  Writing recovery, lineage, disks, snapshotRequest, downgrade, autoCompaction or repair is refused: only the controller can write these status fields. Change the spec, or create or delete an EtcdOperation. (recovery-status-is-ours)
+  Writing recovery, lineage, disks, recoveryCommand, snapshotRequest, downgrade, autoCompaction or repair is refused: only the controller can write these status fields. Change the spec, or create or delete an EtcdOperation. (recovery-status-is-ours)
 reason: FieldValueForbidden
 fieldPath: .status
 layers: [webhook, vap]

@@ -2,7 +2,7 @@ rule: storage-not-smaller
 defaults:
   old: {spec: {replicas: 3, storage: {size: 16Gi}}, status: {space: {volume: 16Gi}}}
   message: >-
-    Reducing storage.size is refused: PVCs cannot shrink, and the database may not fit on a smaller volume. Keep the current size, or restore a snapshot into a new, smaller Etcd. (storage-not-smaller)
+    Reducing storage.size is refused: PVCs cannot shrink, and the database may not fit on a smaller volume. Keep the current size, or create a smaller Etcd that joins this cluster through bootstrapWithExistingCluster. (storage-not-smaller)
 cases:
 - name: smaller
   patch: {spec: {storage: {size: 8Gi}}}

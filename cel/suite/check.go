@@ -61,7 +61,7 @@ func Check(ctx context.Context, fsys fs.FS, inputs []Input, o CheckOptions) (*Re
 	}
 	for _, reason := range slices.Sorted(maps.Keys(c.skipped)) {
 		names := strings.Join(slices.Sorted(maps.Keys(c.skipped[reason])), ", ")
-		c.report.Notes = append(c.report.Notes, Problem{Kind: KindNotJudged, Message: fmt.Sprintf("not judged without %s: %s", reason, names)})
+		c.report.Notes = append(c.report.Notes, Problem{Kind: KindNotJudged, Message: fmt.Sprintf("not checked without %s: %s", reason, names)})
 	}
 	c.report.summarize()
 	return c.report, ctx.Err()

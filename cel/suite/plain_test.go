@@ -145,13 +145,13 @@ func TestCheck(t *testing.T) {
 		{"an unknown field", etcd + "  replica: 3", true, `schema: unknown field "spec.replica"`},
 		{"a required field", "{apiVersion: quorate.dev/v1alpha1, kind: EtcdBackup, metadata: {name: a}, spec: {}}", true, "schema: spec.etcdRef: Required value"},
 		{"no name", "{apiVersion: v1, kind: ConfigMap}", true, "schema: metadata.name: Required value"},
-		{"an unknown namespace", etcd + "  replicas: 3", false, "not judged without the manifest of the Namespace: production-baseline"},
+		{"an unknown namespace", etcd + "  replicas: 3", false, "not checked without the manifest of the Namespace: production-baseline"},
 		{"an own rule that decides", production + etcd + "  replicas: 3", true, "A production Etcd needs TLS and a backup."},
-		{"an own rule that reads", production + etcd + "  replicas: 3\n  etcd: {tls: {}}", false, "not judged without the live state: production-baseline"},
+		{"an own rule that reads", production + etcd + "  replicas: 3\n  etcd: {tls: {}}", false, "not checked without the live state: production-baseline"},
 		{"a policy", test + deployment, true, "rules: At most 3 replicas are allowed. (policy replica-limit)"},
 		{"a policy elsewhere", production + deployment, false, "2 passed"},
 		{"a CRD's rule", "{apiVersion: example.com/v1, kind: Queue, metadata: {name: a}, spec: {min: 11}}", true, "rules: spec: failed rule: self.min <= self.max"},
-		{"an unknown kind", "{apiVersion: example.com/v1, kind: Topic, metadata: {name: a}}", false, "not judged without their CRD: Topic.example.com/v1"},
+		{"an unknown kind", "{apiVersion: example.com/v1, kind: Topic, metadata: {name: a}}", false, "not checked without their CRD: Topic.example.com/v1"},
 		{"a misspelt kind", "{apiVersion: quorate.dev/v1alpha1, kind: etcds}", true, "Quorate has no kind etcds"},
 		{"a bad AdmissionRule", strings.Replace(string(baseline), "b.spec", "b.specs", 1), true, "undefined field 'specs'"},
 		{"no manifest", "replicas: 3", true, "in.yaml:1:1: this is not a Kubernetes manifest"},
@@ -177,7 +177,7 @@ func TestCheckRefusesOnlyWhatAClusterWould(t *testing.T) {
 ---
 {apiVersion: apps/v1, kind: Deployment, metadata: {name: web, labels: {team: shop}}}`
 	for _, tt := range []struct{ rules, match, want string }{
-		{"p", "{}", "not judged without their parameters: replica-limit\n2 passed"},
+		{"p", "{}", "not checked without their parameters: replica-limit\n2 passed"},
 		{"r", "{labels: {team: '*'}}", "No. (never)\n1 passed"},
 		{"r", "{labels: {team: billing}}", "2 passed"},
 		{"r", "{conditions: [{name: a, expression: 'false'}]}", "for their match conditions: never\n2 passed"},

@@ -56,6 +56,7 @@ func newRootCommand() *cobra.Command {
 		Args:          cli.UsageArgs(cobra.NoArgs),
 		RunE:          cli.ShowHelp,
 	}
+	root.SetUsageFunc(cli.PrintUsage)
 	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return cli.UsageError(err) })
 	root.AddCommand(newManagerCommand(), policy.NewCommand(), newConsoleCommand(), newVersionCommand(), newSnapshotWorkerCommand())
 	root.AddCommand(withHeartbeat(newWhyCommand(), doctor.NewCommand(), operation.NewCommand(), backup.NewCommand(), restore.NewCommand(buildVersion(version, debug.ReadBuildInfo)))...)

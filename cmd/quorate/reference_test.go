@@ -79,11 +79,7 @@ func cliReference(t *testing.T) string {
 		if cmd.Long != "" {
 			cmd.Long = "```text\n" + cmd.Long + "\n```" // laid out for a terminal
 		}
-		cmd.Flags().VisitAll(func(f *pflag.Flag) {
-			if shared := connection.Lookup(f.Name); shared != nil && shared.Usage == f.Usage {
-				f.Hidden = true
-			}
-		})
+		cli.ConnectionFlags(cmd).VisitAll(func(f *pflag.Flag) { f.Hidden = true })
 		noError(t, doc.GenMarkdownCustom(cmd, page, anchor))
 		for _, child := range cmd.Commands() {
 			if child.IsAvailableCommand() {
@@ -191,8 +187,11 @@ func alertsReference(t *testing.T) string {
 		}
 	}
 	noError(t, yaml.Unmarshal(data, &file))
-	label := regexp.MustCompile(`\{\{ \$labels\.(\w+) \}\}`)
-	text := func(template string) string { return escape(label.ReplaceAllString(template, "<$1>")) }
+	label := regexp.MustCompile(`\{\{ (?:\$l|\.L)abels\.(\w+) \}\}`)
+	lookup := regexp.MustCompile(`\{\{ (range .*? query|end) \}\}`)
+	text := func(template string) string {
+		return escape(label.ReplaceAllString(lookup.ReplaceAllString(template, ""), "<$1>"))
+	}
 	page := &strings.Builder{}
 	for _, group := range file.Groups {
 		for _, r := range group.Rules {

@@ -111,7 +111,7 @@ func (f Facts) unanswered() Verdict {
 }
 
 func (f Facts) unreadable(by By, what string, w Witness) Verdict {
-	return mayPass(refuse(ErrMembershipCheckFailed, by, "the cluster does not answer (%s) and %s cannot be read (%s): restore the quorum, or replace this member's volume; if you know that member %s was never removed, add that ID to the Etcd's annotation quorate.dev/accept-members (accept in the agent's configuration)",
+	return mayPass(refuse(ErrMembershipCheckFailed, by, "the cluster does not answer (%s) and %s cannot be read (%s): bring the other members back, and replace this member's volume only while they have a quorum; if you know that member %s was never removed, add that ID to the Etcd's annotation quorate.dev/accept-members (accept in the agent's configuration)",
 		f.Live.Why, what, w.Why, f.Disk.MemberID))
 }
 

@@ -35,9 +35,9 @@ func (f Facts) found(by By, reason string) Verdict {
 	case No:
 		return do(StartAsFounder, by, "%s", reason)
 	case Unreadable:
-		return refuse(ErrDiskLost, ByDisk, "the disk has no WAL and its database cannot be read (%s), so this initial member may have run before: fix that error, replace the member, or restore the cluster from a backup", f.Applied.Why)
+		return refuse(ErrDiskLost, ByDisk, "the disk has no WAL and its database cannot be read (%s), so this initial member may have run before: fix that error, or replace the member; restore a backup only if no other member has data", f.Applied.Why)
 	}
-	return refuse(ErrDiskLost, ByDisk, "the disk has a database (%s) but no WAL, so this initial member has run before: the member must be removed and added again, or the cluster restored from a backup", f.Applied)
+	return refuse(ErrDiskLost, ByDisk, "the disk has a database (%s) but no WAL, so this initial member has run before: the member must be removed and added again; restore a backup only if no other member has data", f.Applied)
 }
 
 // alone judges an empty disk when the cluster is silent. A cluster that had an ID

@@ -100,7 +100,7 @@ func (f Facts) belongs() Verdict {
 	case f.Live.Answered:
 		return f.damaged()
 	}
-	return mayPass(refuse(ErrMembershipCheckFailed, ByDisk, "the IDs in the WAL cannot be read (%s) and the cluster does not answer (%s): restore the quorum, or replace this member's volume", f.Disk.Why, f.Live.Why))
+	return mayPass(refuse(ErrMembershipCheckFailed, ByDisk, "the IDs in the WAL cannot be read (%s) and the cluster does not answer (%s): bring the other members back, and replace this member's volume only while they have a quorum", f.Disk.Why, f.Live.Why))
 }
 
 // Wanted is the cluster whose list counts: the disk's own, else the member's; 0 if

@@ -35,6 +35,8 @@ type details struct {
 	Doing, Running string
 	// Recovering is set while an Etcd gets a new cluster.
 	Recovering bool
+	// Command is an Etcd's status.recoveryCommand, unless the console's own recovery does the same.
+	Command string
 
 	Backups  []backup
 	Restores []need
@@ -121,6 +123,9 @@ func (s *server) clusterPage(ctx context.Context, d *details, objects ...client.
 	}
 }
 
+// workReasons are those for which an Etcd is not ready while it prepares a restore.
+var workReasons = []string{v1alpha1.ReasonPreparing, v1alpha1.ReasonTakingSnapshot}
+
 func detailsOf(c *summary, conditions []metav1.Condition, members []v1alpha1.EtcdMember) *details {
 	d := &details{summary: c}
 	for _, m := range members {
@@ -136,6 +141,8 @@ func detailsOf(c *summary, conditions []metav1.Condition, members []v1alpha1.Etc
 			n.state = c.State
 		case is.Type == v1alpha1.ConditionReconciling:
 			n.Tone, d.Doing = busy, is.Message
+		case is.Type == v1alpha1.ConditionReady && is.Status != metav1.ConditionTrue && (c.State == beingRestored || slices.Contains(workReasons, is.Reason)):
+			n.state = state{busy, "Not ready"}
 		case is.Status != metav1.ConditionTrue:
 			n.state = state{edgy, "Not " + strings.ToLower(n.Word)}
 		}
@@ -150,7 +157,7 @@ func memberState(c *summary, m v1alpha1.EtcdMember) state {
 		return c.State
 	case c.Count.Healthy == 0:
 		return state{off, "Unknown"} // without a quorum etcd lists nobody, so nobody was asked
-	case !m.Started:
+	case !m.Started, !m.Healthy && c.State == beingRestored:
 		return state{busy, "Starting"}
 	case !m.Healthy:
 		return state{bad, "Unhealthy"}

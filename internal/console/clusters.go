@@ -78,7 +78,7 @@ func overviewOf(in *inventory, find string) *overview {
 		o.Headline, o.Tally = "No clusters yet", ""
 	case len(o.Down) > 1:
 		o.Headline = fmt.Sprintf("%d clusters are not quorate", states["not quorate"])
-	case len(o.Down) == 1 || len(all) == 1 && states["quorate"] == 1:
+	case len(o.Down) == 1 || len(all) == 1 && (states["quorate"] == 1 || all[0].State == beingRestored):
 		o.Headline = all[0].Name + " is " + strings.ToLower(all[0].State.Word)
 	case states["quorate"] == len(all):
 		o.Headline = fmt.Sprintf("All %d clusters are quorate", len(all))

@@ -5,11 +5,13 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/internal/operate"
 )
 
@@ -30,14 +32,23 @@ func (s *server) etcd(r *http.Request) (*page, error) {
 		d.Facts = append(d.Facts, fact{"Database", fmt.Sprintf("%s of %s, %s in use", space.Size, space.Quota, space.InUse)})
 	}
 	for _, failed := range e.Status.LastErrors {
-		d.Conditions = append(d.Conditions, need{state: state{edgy, string(failed.Code)}, Text: failed.Description})
+		if failed.Code != v1alpha1.ErrListMembers || d.State != beingRestored { // The restore has stopped the members.
+			d.Conditions = append(d.Conditions, need{state: state{edgy, string(failed.Code)}, Text: failed.Description})
+		}
+	}
+	if guard.PlanRecovery(e, v1alpha1.EtcdOperationSpec{Kind: v1alpha1.OperationRecoverQuorum}).Blocked != "" {
+		d.Command = e.Status.RecoveryCommand
 	}
 	d.Unknown, d.Restores, d.Recovering = in.unknown(), in.operationsOf(e), e.Status.Recovery != nil
 	objects := []client.Object{e}
 	for _, b := range in.backupsOf(e) {
 		objects, d.Backups = append(objects, b), append(d.Backups, backupOf(b))
 	}
-	return s.clusterPage(ctx, d, objects...), nil
+	p := s.clusterPage(ctx, d, objects...)
+	if why, found := strings.CutSuffix(d.Why, d.Command); found && d.Command != "" {
+		d.Why = why + "see " + quote("What to do") + " below."
+	}
+	return p, nil
 }
 
 func (in *inventory) backupsOf(e *v1alpha1.Etcd) (out []v1alpha1.Backup) {

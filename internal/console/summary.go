@@ -162,11 +162,17 @@ func summarizeEtcd(e *v1alpha1.Etcd, in *inventory) *summary {
 	case ready != nil && ready.Reason == v1alpha1.ReasonDecommissioned:
 		c.State, c.Why = state{off, "Decommissioned"}, ready.Message
 	}
-	if c.Down() && e.Status.ClusterID == "" && len(c.Needs) == 0 {
+	switch {
+	case c.Down() && e.Status.ClusterID == "" && len(c.Needs) == 0:
 		c.State = state{busy, "Forming"}
+	case e.Status.Recovery != nil && e.Status.Recovery.Operation != "" && !meta.IsStatusConditionTrue(e.Status.Conditions, v1alpha1.ConditionStalled):
+		c.State = beingRestored
 	}
 	return c
 }
+
+// beingRestored is the state of a cluster whose outage a person has ordered, until that restore stalls.
+var beingRestored = state{busy, "Being restored"}
 
 func summarizeTalos(f family) *summary {
 	c := summarize(f.cluster, f.cluster.Status.Conditions, f.cluster.Status.Members)
@@ -185,6 +191,9 @@ func summarizeTalos(f family) *summary {
 		}
 		if !operate.Over(op) {
 			c.OnItsWay = "Restoring: " + stepOf(op)
+		}
+		if c.Down() && op.Status.Phase == v1alpha1.PhaseRunning && !meta.IsStatusConditionTrue(op.Status.Conditions, v1alpha1.ConditionStalled) {
+			c.State = beingRestored
 		}
 	}
 	c.backedUpBy(operate.Backups(f.backups), f.backupsDenied)

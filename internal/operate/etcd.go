@@ -40,6 +40,8 @@ type EtcdPlan struct {
 	// Lost and Steps are sentences. A blocked plan has none.
 	Lost  []string `json:"lost,omitempty"`
 	Steps []string `json:"steps,omitempty"`
+	// Instead is the Etcd's status.recoveryCommand, if this plan is blocked or loses more data.
+	Instead string `json:"instead,omitempty"`
 }
 
 // PlanEtcd makes the plan from statuses alone, so it needs the right to no Secret.
@@ -55,7 +57,12 @@ func PlanEtcd(ctx context.Context, kube client.Reader, e *v1alpha1.Etcd, r EtcdR
 	if r.RecoverQuorum {
 		p.Title, p.Order.Kind = "Recover the quorum of Etcd "+e.Name, v1alpha1.OperationRecoverQuorum
 	}
-	if p.RecoveryPlan = guard.PlanRecovery(e, p.Order); p.Blocked != "" {
+	p.RecoveryPlan = guard.PlanRecovery(e, p.Order)
+	hasData := slices.ContainsFunc(e.Status.Disks, func(d v1alpha1.MemberDisk) bool { return d.State == v1alpha1.DiskLog })
+	if p.Blocked != "" || !r.RecoverQuorum && hasData {
+		p.Instead = e.Status.RecoveryCommand
+	}
+	if p.Blocked != "" {
 		return p, nil
 	}
 	source := "that member's Raft log"
@@ -171,6 +178,10 @@ func (p *EtcdPlan) WriteText(w io.Writer) error {
 	} else {
 		section("What is lost", p.Lost...)
 		section("What happens", p.Steps...)
+	}
+	if p.Instead != "" { // The command is not wrapped, so that it can be copied.
+		section("The way that loses the least", "If the lost members cannot return, read the Etcd's Quorate condition, and run:")
+		fmt.Fprintln(t, "    "+p.Instead)
 	}
 	return t.Flush()
 }

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"regexp"
 	"slices"
 	"sync"
 	"time"
@@ -36,6 +37,14 @@ func (r Report) String() string {
 	}
 	left := time.Duration(float64(r.Elapsed) * float64(r.Total-r.Done) / float64(r.Done))
 	return fmt.Sprintf("%s: %s of %s, about %s left", r.Step, done, humanize.IBytes(uint64(r.Total)), max(time.Second, left.Round(time.Second)))
+}
+
+// figures matches what Report.String adds to the step.
+var figures = regexp.MustCompile(`: [\d.]+ (\wi)?B( of [\d.]+ (\wi)?B)?(, about \w+ left)?`)
+
+// IsSameStep reports whether two messages differ at most in the figures of a Report that they quote.
+func IsSameStep(a, b string) bool {
+	return figures.ReplaceAllString(a, "") == figures.ReplaceAllString(b, "")
 }
 
 // observer is called when more bytes are done.

@@ -8,31 +8,51 @@ import (
 	"time"
 )
 
-func TestHeartbeat(t *testing.T) {
+func pass(d time.Duration) { <-time.After(d); synctest.Wait() }
+
+func TestHeartbeatInALog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var data, progress bytes.Buffer
 		stdout, stderr := New(&data), New(&progress)
-		began := time.Now()
-		pass := func(d time.Duration) { <-time.After(d); synctest.Wait() }
 		stop := Heartbeat(stdout, stderr)
-		pass(1500 * time.Millisecond)
+		pass(29 * time.Second)
 		fmt.Fprintln(stdout, "the plan")
-		pass(7500 * time.Millisecond)
 		fmt.Fprint(stderr, "Go on? ")
-		pass(time.Minute)
+		pass(time.Hour)
 		Answered(stderr)
-		pass(4 * time.Second)
+		began := time.Now()
+		pass(59 * time.Second)
 		Describe(stderr, "copying: 1 GiB")
-		pass(5 * time.Second)
+		pass(19 * time.Minute)
 		stop()
-		pass(time.Minute)
+		pass(time.Hour)
 
-		beat := func(after time.Duration) string {
-			return fmt.Sprintf("%s Still working after %s.\n", began.Add(after).Format(time.TimeOnly), after.Round(time.Second))
+		want := "Go on? "
+		for _, seconds := range []time.Duration{30, 60, 120, 240, 480, 780, 1080} {
+			text := "Waiting for the Kubernetes API"
+			if seconds == 60 {
+				text = "Quorate is copying: 1 GiB"
+			}
+			want += fmt.Sprintf("%s %s (%s)\n", began.Add(seconds*time.Second).Format(time.TimeOnly), text, seconds*time.Second)
 		}
-		if want := beat(4500*time.Millisecond) + beat(7500*time.Millisecond) + "Go on? " + beat(72*time.Second) +
-			began.Add(75*time.Second).Format(time.TimeOnly) + " Quorate is copying: 1 GiB.\n" + beat(78*time.Second); progress.String() != want || data.String() != "the plan\n" {
-			t.Errorf("got %q and\n%s\nwant\n%s", &data, &progress, want)
+		if progress.String() != want || data.String() != "the plan\n" {
+			t.Errorf("got %q and\n%.900s\nwant\n%s", &data, &progress, want)
+		}
+	})
+}
+
+func TestHeartbeatOnATerminal(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var terminal bytes.Buffer
+		s := New(&terminal)
+		stop := startHeartbeat(s, s, 30)
+		Waiting(s, "Waiting for\n\x1b[2J and much more than fits.")
+		pass(4 * time.Second)
+		fmt.Fprintln(s, "done")
+		stop()
+		const beat = "\x1b[KWaiting for ␛[2J and muc (%ds)\r"
+		if want := fmt.Sprintf(beat+beat+beat+"\x1b[Kdone\n", 3, 3, 4); terminal.String() != want {
+			t.Errorf("got %q, want %q", &terminal, want)
 		}
 	})
 }

@@ -1791,6 +1791,13 @@ spec:
                 - step
                 - token
                 type: object
+              recoveryCommand:
+                description: |-
+                  recoveryCommand is the command that loses the least data if the members that
+                  the quorum lacks cannot return. It is present only while the cluster has no
+                  quorum, and the Quorate condition says when to run it.
+                maxLength: 1024
+                type: string
               removedMembers:
                 description: removedMembers is the ledger of removed members, at most
                   64.
@@ -2481,8 +2488,9 @@ spec:
                   && self.spec.etcd.bootstrapWithExistingCluster.members.exists(m, m.name == j.name))))
         - fieldPath: .spec.storage.size
           message: 'Reducing storage.size is refused: PVCs cannot shrink, and the
-            database may not fit on a smaller volume. Keep the current size, or restore
-            a snapshot into a new, smaller Etcd. (storage-not-smaller)'
+            database may not fit on a smaller volume. Keep the current size, or create
+            a smaller Etcd that joins this cluster through bootstrapWithExistingCluster.
+            (storage-not-smaller)'
           reason: FieldValueForbidden
           rule: |-
             [?self.spec.?storage.?size].all(size, [?oldSelf.?status.?space.?volume].all(volume, [?oldSelf.spec.?storage.?size].all(before,

@@ -27,13 +27,15 @@ spec:
       object.?status.?recovery == oldObject.?status.?recovery
       && object.?status.?lineage == oldObject.?status.?lineage
       && object.?status.?disks == oldObject.?status.?disks
+      && object.?status.?recoveryCommand == oldObject.?status.?recoveryCommand
       && object.?status.?snapshotRequest == oldObject.?status.?snapshotRequest
       && object.?status.?downgrade == oldObject.?status.?downgrade
       && object.?status.?autoCompaction == oldObject.?status.?autoCompaction
       && object.?status.?repair == oldObject.?status.?repair
-    message: 'Writing recovery, lineage, disks, snapshotRequest, downgrade, autoCompaction
-      or repair is refused: only the controller can write these status fields. Change
-      the spec, or create or delete an EtcdOperation. (recovery-status-is-ours)'
+    message: 'Writing recovery, lineage, disks, recoveryCommand, snapshotRequest,
+      downgrade, autoCompaction or repair is refused: only the controller can write
+      these status fields. Change the spec, or create or delete an EtcdOperation.
+      (recovery-status-is-ours)'
     reason: Forbidden
   - expression: |-
       object.?status.?conditions.orValue([]).filter(c, c.type in ['ScaleOperationInProgress', 'BootstrappedWithExistingCluster', 'Stalled'])

@@ -404,8 +404,8 @@ spec:
         !quantity(string(size)).isLessThan(quantity(string(volume))) || !quantity(string(size)).isLessThan(quantity(string(before))))))
       )
     message: 'Reducing storage.size is refused: PVCs cannot shrink, and the database
-      may not fit on a smaller volume. Keep the current size, or restore a snapshot
-      into a new, smaller Etcd. (storage-not-smaller)'
+      may not fit on a smaller volume. Keep the current size, or create a smaller
+      Etcd that joins this cluster through bootstrapWithExistingCluster. (storage-not-smaller)'
     reason: Forbidden
   - expression: |-
       request.?subResource.orValue('') != '' || (

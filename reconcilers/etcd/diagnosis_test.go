@@ -56,7 +56,7 @@ func TestBrokenClustersAreDiagnosed(t *testing.T) {
 			l.passUntilSettled()
 		}, v1alpha1.ReasonBlocked,
 			"No quorum: 1 of 3 members is running. main-1, main-2: container etcd keeps crashing (exit code 2): panic: tocommit(9) is out of range [lastIndex(5)]. " +
-				"Check the logs of container etcd. If a majority of the members have lost their data, restore the cluster from a backup, or delete and recreate the Etcd."},
+				"Check the logs of container etcd. If a majority of the members have lost their data, recover the quorum from a member that still has it, and restore a backup only if there is none."},
 
 		{"no quorum: the CA was replaced in one step", func(l *life) {
 			l.issueCertificates("new", destroyedAt.AddDate(1, 0, 0))

@@ -56,7 +56,7 @@ func TestKnownLives(t *testing.T) {
 		{"another port for clients of one member", []moment{{0, []edits.Edit{edits.Replicas(1)}, nil}, {settled, []edits.Edit{edits.ClientPort(4001)}, nil}}, "", ""},
 		{"an image that is missing, corrected", []moment{{0, []edits.Edit{edits.Replicas(3)}, nil}, {settled, []edits.Edit{edits.Image(edits.MissingImage)}, nil}, {settled, []edits.Edit{edits.Image("")}, nil}}, "", ""},
 		{"an image that is missing, taken back where 3.7 runs", []moment{{0, []edits.Edit{edits.Replicas(1), edits.Version("3.7.3")}, nil}, {settled, []edits.Edit{edits.Version(""), edits.Image(edits.MissingImage)}, nil}, {settled, []edits.Edit{edits.Image("")}, nil}}, "", ""},
-		{"members are to go, and the quorum is lost with them", []moment{{0, []edits.Edit{edits.Replicas(3)}, nil}, {settled, []edits.Edit{edits.Replicas(1)}, old(1, 2)}}, "restore the cluster from a backup", ""},
+		{"members are to go, and the quorum is lost with them", []moment{{0, []edits.Edit{edits.Replicas(3)}, nil}, {settled, []edits.Edit{edits.Replicas(1)}, old(1, 2)}}, "recover the quorum from a member that still has it", ""},
 
 		{"a release that does not start in the source's cluster", []moment{{0, []edits.Edit{edits.Replicas(3), edits.Version("3.5.35")}, nil}}, "Correct spec.etcd.version", "3.7.3"},
 		{"an image that does not start in the source's cluster", []moment{{0, []edits.Edit{edits.Replicas(3), edits.Image(edits.OwnImage)}, nil}}, "Correct spec.etcd.image", "3.7.3"},

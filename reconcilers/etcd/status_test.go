@@ -125,7 +125,7 @@ func TestSilentClusterSaysWhy(t *testing.T) {
 				LastTerminationState: corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{ExitCode: 1, Message: log}},
 			}}
 		}), "No quorum: 0 of 3 members are running. main-0, main-1, main-2: container etcd keeps crashing (exit code 1): discovery failed: member count is unequal. Check the logs of container etcd. " +
-			"If a majority of the members have lost their data, restore the cluster from a backup, or delete and recreate the Etcd.", true},
+			"If a majority of the members have lost their data, recover the quorum from a member that still has it, and restore a backup only if there is none.", true},
 		{"the pods are gone", "c1", func(o *destroyedObjects) { o.pods = nil }, "No quorum: 0 of 3 members are running. main-0, main-1, main-2: pod does not exist.", true},
 		{"nothing is wrong with the pods", "c1", func(*destroyedObjects) {}, "Cannot confirm the quorum: no member responds, although 3 of 3 pods are ready. " +
 			"The request for the member list failed (refused). Check the logs of container etcd.", true},

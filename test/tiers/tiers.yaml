@@ -34,6 +34,8 @@ packages:
       TestRandomCommandsWithoutProtection: 5
       TestHelmInstallsTheSame: 5
       TestManualOfInstallation: 15
+      TestManualOfLostQuorum: 8
+      TestManualOfRestore: 4
       TestShortOutages: 30
       TestUpgradeFromFirstRelease: 18
       TestUpgradeFromLatestRelease: 18

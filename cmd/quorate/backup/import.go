@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cmd/quorate/cli"
 	"github.com/quorate/quorate/internal/progress"
+	"github.com/quorate/quorate/internal/screen"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/stored"
 )
@@ -54,8 +55,8 @@ func (o *options) importFile(cmd *cobra.Command, name, path, scratch string) err
 	if err != nil {
 		return err
 	}
-	ctx := progress.WithReports(cmd.Context(), progress.Interval, func(r progress.Report) { fmt.Fprintf(cmd.ErrOrStderr(), "Quorate is %s.\n", r) })
-	ctx, cancel := progress.WithTimeout(ctx, importPatience)
+	screen.Waiting(cmd.ErrOrStderr(), "Waiting for the snapshot to be checked, stored and verified")
+	ctx, cancel := progress.WithTimeout(cmd.Context(), importPatience)
 	defer cancel()
 	now := o.now().UTC().Truncate(time.Second)
 	meta, err := stored.Taking{Store: s, Key: keys.Key, Inspector: o.inspector, Scratch: scratch, Now: o.now}.Import(ctx, snapshot.Meta{

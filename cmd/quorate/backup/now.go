@@ -13,6 +13,8 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cmd/quorate/cli"
 	"github.com/quorate/quorate/internal/operate"
+	"github.com/quorate/quorate/internal/progress"
+	"github.com/quorate/quorate/internal/screen"
 )
 
 // lookEvery is how often a request is looked at while one waits for it.
@@ -85,7 +87,7 @@ func (o *options) takeNow(cmd *cobra.Command, name string, wait bool, timeout ti
 }
 
 // await looks until the request is echoed, and tells what it waits for when that changes.
-func (o *options) await(ctx context.Context, progress io.Writer, b v1alpha1.Backup, asked string, timeout time.Duration, extend bool) (v1alpha1.Backup, error) {
+func (o *options) await(ctx context.Context, w io.Writer, b v1alpha1.Backup, asked string, timeout time.Duration, extend bool) (v1alpha1.Backup, error) {
 	// Not the context's deadline: the client would refuse the last request in words of its own.
 	told, stalled, over := "", 0, time.After(timeout)
 	every := time.NewTicker(lookEvery)
@@ -99,7 +101,9 @@ func (o *options) await(ctx context.Context, progress io.Writer, b v1alpha1.Back
 			return now, nil
 		}
 		if text := operate.BackupWaits(now); err == nil && text != told {
-			fmt.Fprintln(progress, text)
+			if screen.Waiting(w, text); !progress.IsSameStep(text, told) {
+				fmt.Fprintln(w, text)
+			}
 			if told = text; extend {
 				over = time.After(timeout)
 			}

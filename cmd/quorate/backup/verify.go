@@ -16,6 +16,7 @@ import (
 	"github.com/quorate/quorate/cmd/quorate/cli"
 	"github.com/quorate/quorate/guard/shell"
 	"github.com/quorate/quorate/internal/operate"
+	"github.com/quorate/quorate/internal/screen"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/stored"
 	"github.com/quorate/quorate/internal/store"
@@ -87,6 +88,7 @@ func (o *options) verify(cmd *cobra.Command, args []string, v verifyOptions) err
 	if err != nil {
 		return err
 	}
+	screen.Waiting(cmd.ErrOrStderr(), "Waiting for the object store")
 	entries, err := chosen(ctx, s, b, keys, args[1:], v.all)
 	if err != nil {
 		return err
@@ -94,6 +96,7 @@ func (o *options) verify(cmd *cobra.Command, args []string, v verifyOptions) err
 	proofs := []proof{}
 	for _, e := range entries {
 		fmt.Fprintf(cmd.ErrOrStderr(), "Reading %s, %d bytes.\n", e.Name, e.Size)
+		screen.Waiting(cmd.ErrOrStderr(), "Waiting for "+e.Name+" to be downloaded and verified")
 		proofs = append(proofs, o.prove(ctx, s, keys.Key, v.scratch, e))
 	}
 	if err := o.printProofs(cmd.OutOrStdout(), proofs); err != nil {

@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cmd/quorate/cli"
 	"github.com/quorate/quorate/internal/operate"
+	"github.com/quorate/quorate/internal/progress"
 	"github.com/quorate/quorate/internal/restore"
 	"github.com/quorate/quorate/internal/screen"
 )
@@ -26,8 +27,9 @@ type Progress struct {
 	width  int
 	now    func() time.Time
 
-	drawn int    // lines to draw over
-	last  string // the last line of a stream
+	drawn int       // lines to draw over
+	last  string    // the last line of a stream
+	began time.Time // when the stream began
 	steps map[v1alpha1.RestoreStep]time.Time
 }
 
@@ -46,6 +48,7 @@ func (p *Progress) Show(op *v1alpha1.TalosOperation, aside string) {
 		p.steps[step] = p.now()
 	}
 	if p.redraw {
+		screen.Waiting(p.w, "Waiting for the next report of the restore")
 		p.draw(p.block(op, aside))
 		return
 	}
@@ -61,12 +64,20 @@ func (p *Progress) Unseen(op *v1alpha1.TalosOperation, why string) {
 	p.Stream(why)
 }
 
-// Stream prints a line with the time, unless it is the same as the last one.
+// Stream shows the current step. A terminal has one line for all steps. A log gets a line with the time
+// for each step, and the heartbeat repeats that line with the latest figures if the step takes long.
 func (p *Progress) Stream(text string) {
-	if text = strings.Join(strings.Fields(text), " "); text != p.last {
-		p.last = text
+	text = screen.Line(text)
+	screen.Waiting(p.w, text)
+	if p.last == "" {
+		p.began = p.now()
+	}
+	if p.redraw {
+		p.draw([]string{fmt.Sprintf("%s (%s)", strings.TrimSuffix(text, "."), duration.HumanDuration(p.now().Sub(p.began)))})
+	} else if !progress.IsSameStep(text, p.last) {
 		fmt.Fprintf(p.w, "%s %s\n", p.now().Format(time.TimeOnly), text)
 	}
+	p.last = text
 }
 
 // Away says that no API server has answered for some time. A stream has the time on each line,

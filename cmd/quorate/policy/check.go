@@ -20,11 +20,11 @@ const checkHelp = `Check manifests against their schemas, Quorate's built-in rul
 rules, as if they were being created. No cluster is needed.
 
 FILE is a file, a directory of .yaml, .yml and .json files, or - for standard
-input. CRDs and Namespaces among the files are used to judge the other objects.
+input. CRDs and Namespaces among the files are used to check the other objects.
 
 --rules adds AdmissionRules, rule files, ValidatingAdmissionPolicies and CRDs. A
 rule that needs the existing object, the requesting user or the live state is
-listed as not judged, which is not a failure.
+listed as not checked, which is not a failure.
 
 Exit codes: 0 nothing was refused, 1 a manifest was refused or a file is invalid,
 2 usage error.`

@@ -21,7 +21,7 @@ const etcdHelp = `Restore an Etcd from a snapshot of its EtcdBackup. All writes 
 
 With --recover-quorum, no snapshot is used. An Etcd that has lost quorum is rebuilt
 from its most up-to-date surviving member. Use --without for each member whose node
-will stay powered off.
+will stay powered off. The Etcd's Quorate condition has the complete command.
 
 The command prints a plan, asks for confirmation and for the name of the Etcd, and
 creates an EtcdOperation, which the controller carries out. It requires --override

@@ -22,6 +22,7 @@ import (
 	"github.com/quorate/quorate/internal/operate"
 	"github.com/quorate/quorate/internal/pause"
 	"github.com/quorate/quorate/internal/restore/plan"
+	"github.com/quorate/quorate/internal/screen"
 )
 
 const talosHelp = `Restore the etcd of a Talos cluster whose Kubernetes API is available. All writes after
@@ -149,6 +150,8 @@ func (l *live) makePlan(ctx context.Context, namespace string) (err error) {
 	if cli.IsTerminal(l.person.Out) {
 		fmt.Fprintln(l.person.Out, "Comparing the snapshot with the cluster. This changes nothing.")
 	}
+	screen.Waiting(l.person.Out, "Waiting for the object store, the Talos nodes and the Kubernetes API, to make the plan")
+	defer screen.Waiting(l.person.Out, screen.WaitingForAPI)
 	l.request = plan.Request{
 		Namespace: namespace, Cluster: l.cluster, Backup: l.backup, Snapshot: l.snapshot,
 		WithoutUndo: l.withoutUndo, AllowUnconditionalStore: l.weakStore, AllowUnsigned: l.allowUnsigned, Installation: l.installation, Quorate: l.version,

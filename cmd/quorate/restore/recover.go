@@ -22,6 +22,7 @@ import (
 	"github.com/quorate/quorate/internal/restore"
 	"github.com/quorate/quorate/internal/restore/recovercluster"
 	"github.com/quorate/quorate/internal/restore/running"
+	"github.com/quorate/quorate/internal/screen"
 	"github.com/quorate/quorate/internal/store"
 )
 
@@ -228,11 +229,15 @@ func recoverReport(w io.Writer) func(running.Progress) {
 
 // preparingTo has a line for each step of preparing, while nothing is changed yet.
 func preparingTo(w io.Writer) func(string) {
-	return func(what string) { fmt.Fprintf(w, "%s Preparing: %s\n", time.Now().Format(time.TimeOnly), what) }
+	return func(what string) {
+		screen.Waiting(w, "Preparing: "+what)
+		fmt.Fprintf(w, "%s Preparing: %s\n", time.Now().Format(time.TimeOnly), what)
+	}
 }
 
 // recoverCluster shows the plan, asks, and works.
 func recoverCluster(ctx context.Context, r *recovercluster.Recovery, said liveOptions, p *cli.Person, stdout io.Writer, output string) error {
+	screen.Waiting(p.Out, "Waiting for the object store and the Talos nodes")
 	plan, err := r.Prepare(ctx)
 	if errors.Is(err, recovercluster.ErrIncomplete) {
 		return cli.UsageError(err)

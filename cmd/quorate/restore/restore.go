@@ -32,9 +32,7 @@ Choose the subcommand for what you need to restore:
   talos           a Talos cluster whose Kubernetes API is available
   talos-offline   a Talos cluster whose Kubernetes API is down
 
-Each subcommand prints a plan and asks for confirmation before it changes anything.
-
-They replace the flags --etcd, --live and --recover-cluster respectively, which still work.`
+Each subcommand prints a plan and asks for confirmation before it changes anything.`
 
 const restoreExample = `  quorate restore etcd orders --plan
   quorate restore talos --plan

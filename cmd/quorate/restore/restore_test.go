@@ -202,7 +202,7 @@ func TestHelpHidesTheOlderFlags(t *testing.T) {
 	help := execute(t, "", "--help").stdout
 	text, flags, _ := strings.Cut(help, "\nFlags:\n")
 	flags, _, _ = strings.Cut(flags, "\n\n")
-	if strings.TrimSpace(flags) != "-h, --help   help for restore" || !strings.Contains(text, "--etcd, --live and --recover-cluster") {
-		t.Errorf("want no flag but --help, and a line about the older flags:\n%s", help)
+	if strings.TrimSpace(flags) != "-h, --help   help for restore" || strings.Contains(text, "--live") {
+		t.Errorf("want no flag but --help, and nothing about the older flags:\n%s", help)
 	}
 }

@@ -8,14 +8,19 @@ groups:
     labels: {severity: critical}
     annotations:
       summary: Etcd {{ $labels.namespace }}/{{ $labels.etcd }} has lost quorum and cannot accept writes.
-      runbook: Run kubectl describe etcd and check the Quorate condition. Bring back the pods and nodes that it names. Do not delete any PVC.
+      # The command is looked up here. As a label of the alert, each change of it would restart the alert.
+      runbook: >-
+        Run kubectl describe etcd {{ $labels.etcd }} -n {{ $labels.namespace }} and check the Quorate condition. Bring back or move the pods that it names, which loses nothing. Do not delete any PVC.{{ range printf "max by (command) (quorate_etcd_recovery_info{namespace='%s',etcd='%s'})" $labels.namespace $labels.etcd | query }}
+        Only if those members cannot return, make sure that lost nodes are powered off, and run this command, which shows its plan first: {{ .Labels.command }}{{ end }}
   - alert: QuorateNeedsRecovery
     expr: max by (namespace, etcd) (quorate_etcd_needs_recovery) == 1
     for: 1m
     labels: {severity: critical}
     annotations:
       summary: Etcd {{ $labels.namespace }}/{{ $labels.etcd }} has lost too many volumes to regain quorum.
-      runbook: Run the recovery command shown by kubectl get etcd -o wide. It prints a plan and asks for confirmation before it changes anything.
+      runbook: >-
+        Run kubectl describe etcd {{ $labels.etcd }} -n {{ $labels.namespace }} and do what the Ready condition asks for first.{{ range printf "max by (command) (quorate_etcd_recovery_info{namespace='%s',etcd='%s'})" $labels.namespace $labels.etcd | query }}
+        Then run this command, which shows its plan first: {{ .Labels.command }}{{ end }}
   - alert: QuorateVolumeTerminating
     expr: max by (namespace, etcd) (quorate_etcd_terminating_volumes) > 0
     for: 1m

@@ -85,7 +85,7 @@ func imageOf(pod *corev1.Pod, status corev1.ContainerStatus) string {
 
 const (
 	fullVolumeRemedy = "The volume is full; increase spec.storage.size"
-	lostDataRemedy   = "If a majority of the members have lost their data, restore the cluster from a backup, or delete and recreate the Etcd"
+	lostDataRemedy   = "If a majority of the members have lost their data, recover the quorum from a member that still has it, and restore a backup only if there is none"
 )
 
 func crashRemedy(s *state.Observed, c corev1.ContainerStatus) string {
@@ -93,12 +93,16 @@ func crashRemedy(s *state.Observed, c corev1.ContainerStatus) string {
 	switch {
 	case c.Name != render.EtcdContainer:
 		return logs
-	case strings.Contains(LastExit(c), "no space left on device"):
+	case isVolumeFull(c):
 		return fullVolumeRemedy
-	case s.HasFormed() && s.View == nil:
+	case s.HasFormed() && s.View == nil && s.Etcd.Status.RecoveryCommand == "":
 		return logs + ". " + lostDataRemedy
 	}
 	return logs
+}
+
+func isVolumeFull(c corev1.ContainerStatus) bool {
+	return strings.Contains(LastExit(c), "no space left on device")
 }
 
 // CrashRemedy is for a member whose etcd keeps crashing while the quorum can spare it.
@@ -114,7 +118,7 @@ func CrashRemedy(s *state.Observed, ordinal int) string {
 func agentRemedy(s *state.Observed, cause agent.Cause) string {
 	switch cause {
 	case agent.CauseDiskLost:
-		if s.View != nil { // With a quorum, the member is replaced.
+		if s.View != nil || s.Etcd.Status.RecoveryCommand != "" { // With a quorum, the member is replaced. NextStep explains the command.
 			return ""
 		}
 		return lostDataRemedy

@@ -22,8 +22,7 @@ import (
 // quorum can still come back.
 func LostVolumes(s *state.Observed) string {
 	disks := s.Etcd.Status.Disks
-	left, voters := guard.VotersLeft(s.Etcd, nil)
-	if len(disks) == 0 || left >= guard.Quorum(voters) || s.MayShareCluster() {
+	if len(disks) == 0 || canRegainQuorum(s.Etcd, nil) || s.MayShareCluster() {
 		return ""
 	}
 	var lost []string
@@ -32,12 +31,7 @@ func LostVolumes(s *state.Observed) string {
 			lost = append(lost, d.Name)
 		}
 	}
-	way, flag := "recover from the surviving members", "--recover-quorum"
-	if len(lost) == len(disks) {
-		way, flag = "restore from a backup", "--without-undo"
-	}
-	return fmt.Sprintf("The data of %s is lost, so the cluster cannot regain its quorum. To %s, run this command, which shows its plan first: %s",
-		strings.Join(lost, ", "), way, shell.Command("quorate", "restore", "etcd", s.Etcd.Name, "-n", s.Etcd.Namespace, flag, "--override", "--follow"))
+	return NextStep(s).After("The data of " + strings.Join(lost, ", ") + " is lost, so the cluster cannot regain its quorum.")
 }
 
 // TerminatingPVCs names the Terminating PVCs of voters, and says what happens next.

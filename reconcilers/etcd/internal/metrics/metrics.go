@@ -25,6 +25,7 @@ type Metrics struct {
 	seconds  *prometheus.HistogramVec
 	gauges   map[string]*prometheus.GaugeVec
 	restores *prometheus.CounterVec
+	commands *prometheus.GaugeVec
 }
 
 // gaugeHelp has the gauges that an Etcd has while it runs.
@@ -54,8 +55,9 @@ func New(registry prometheus.Registerer) (*Metrics, error) {
 		seconds:  prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "quorate_etcd_operation_seconds", Help: "Duration of completed membership changes, in seconds.", Buckets: prometheus.ExponentialBuckets(1, 2, 14)}, []string{"type"}),
 		gauges:   map[string]*prometheus.GaugeVec{},
 		restores: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "quorate_etcdoperations_total", Help: "Number of finished EtcdOperations, by kind and phase."}, append(of, "kind", "phase")),
+		commands: prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "quorate_etcd_recovery_info", Help: "Always 1, with status.recoveryCommand as a label. Absent while that field is empty."}, append(of, "command")),
 	}
-	all := []prometheus.Collector{m.members, m.margin, m.refusals, m.removals, m.waits, m.seconds, m.restores}
+	all := []prometheus.Collector{m.members, m.margin, m.refusals, m.removals, m.waits, m.seconds, m.restores, m.commands}
 	for name, help := range gaugeHelp {
 		m.gauges[name] = prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "quorate_etcd_" + name, Help: help}, of)
 		all = append(all, m.gauges[name])
@@ -157,6 +159,10 @@ func (m *Metrics) ObserveStatus(e *v1alpha1.Etcd) {
 	if m == nil || ready == nil {
 		return
 	}
+	m.commands.DeletePartialMatch(prometheus.Labels{"namespace": e.Namespace, "etcd": e.Name})
+	if command := e.Status.RecoveryCommand; command != "" {
+		m.commands.WithLabelValues(e.Namespace, e.Name, command).Set(1)
+	}
 	number := map[bool]int64{true: 1}
 	if ready.Reason == v1alpha1.ReasonHibernated || ready.Reason == v1alpha1.ReasonDecommissioned || e.Status.ClusterID == "" {
 		for _, g := range m.gauges {
@@ -194,4 +200,5 @@ func (m *Metrics) Forget(owner types.NamespacedName) {
 		g.DeletePartialMatch(of)
 	}
 	m.restores.DeletePartialMatch(of)
+	m.commands.DeletePartialMatch(of)
 }

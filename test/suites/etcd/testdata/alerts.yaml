@@ -33,3 +33,36 @@ tests:
     eval_time: 80m
     exp_samples: [{labels: '{}', value: 2}]
   - {expr: ALERTS, eval_time: 110m, exp_samples: []}
+# The alerts of a lost quorum give the Etcd's own command, if it has one.
+- interval: 1m
+  input_series:
+  - {series: 'quorate_etcd_quorate{namespace="shop", etcd="orders"}', values: 0x10}
+  - {series: 'quorate_etcd_quorate{namespace="bank", etcd="orders"}', values: 0x10}
+  - {series: 'quorate_etcd_needs_recovery{namespace="shop", etcd="orders"}', values: 1x10}
+  - series: 'quorate_etcd_recovery_info{namespace="shop", etcd="orders", command="quorate restore etcd orders -n shop --recover-quorum --without orders-1 --override --follow"}'
+    values: 1x10
+  alert_rule_test:
+  - alertname: QuorateNoQuorum
+    eval_time: 3m
+    exp_alerts:
+    - exp_labels: {namespace: bank, etcd: orders, severity: critical}
+      exp_annotations:
+        summary: Etcd bank/orders has lost quorum and cannot accept writes.
+        runbook: >-
+          Run kubectl describe etcd orders -n bank and check the Quorate condition. Bring back or move the pods that it names, which loses nothing. Do not delete any PVC.
+    - exp_labels: {namespace: shop, etcd: orders, severity: critical}
+      exp_annotations:
+        summary: Etcd shop/orders has lost quorum and cannot accept writes.
+        runbook: >-
+          Run kubectl describe etcd orders -n shop and check the Quorate condition. Bring back or move the pods that it names, which loses nothing. Do not delete any PVC.
+          Only if those members cannot return, make sure that lost nodes are powered off, and run this command, which shows its plan first:
+          quorate restore etcd orders -n shop --recover-quorum --without orders-1 --override --follow
+  - alertname: QuorateNeedsRecovery
+    eval_time: 3m
+    exp_alerts:
+    - exp_labels: {namespace: shop, etcd: orders, severity: critical}
+      exp_annotations:
+        summary: Etcd shop/orders has lost too many volumes to regain quorum.
+        runbook: >-
+          Run kubectl describe etcd orders -n shop and do what the Ready condition asks for first. Then run this command, which shows its plan first:
+          quorate restore etcd orders -n shop --recover-quorum --without orders-1 --override --follow

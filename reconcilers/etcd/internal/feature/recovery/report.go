@@ -66,11 +66,14 @@ func isCopy(op *v1alpha1.EtcdOperation) bool {
 	return op.Annotations[v1alpha1.AnnotationObservedUID] != string(op.UID) || op.Labels["velero.io/restore-name"] != ""
 }
 
+const etcdDeleted = "The Etcd was deleted. If its PVCs still exist, create it again with spec.storage.adoptClusterID, which keeps their data. " +
+	"Otherwise, create it from a snapshot with spec.etcd.restoreFrom."
+
 // PauseAll ends the operations of an Etcd that is gone.
 func (o *Operations) PauseAll(ctx context.Context, etcd client.ObjectKey) error {
 	open, _, err := o.list(ctx, etcd, false)
 	for _, op := range open {
-		err = errors.Join(err, o.report(ctx, op, v1alpha1.PhasePaused, op.Status.Step, "The Etcd was deleted. Create a new one with spec.etcd.restoreFrom."))
+		err = errors.Join(err, o.report(ctx, op, v1alpha1.PhasePaused, op.Status.Step, etcdDeleted))
 	}
 	return err
 }

@@ -27,7 +27,13 @@ func (r *Reconciler) setPaused() {
 func (r *Reconciler) setQuorate() {
 	before := r.State.Condition(v1alpha1.ConditionQuorate)
 	hadQuorum := before != nil && before.Status != metav1.ConditionFalse // Unknown is not a loss.
+	var next diagnose.Advice
+	if diagnose.Quorum(r.State, hadQuorum).Status != metav1.ConditionTrue {
+		next = diagnose.NextStep(r.State)
+	}
+	r.Out.Status.RecoveryCommand = next.Command // The diagnosis omits its general advice if there is a command.
 	c := diagnose.Quorum(r.State, hadQuorum)
+	c.Message = next.After(c.Message)
 	r.Out.SetConditionStatus(c.Type, c.Status, c.Reason, c.Message)
 	switch {
 	case c.Status == metav1.ConditionTrue && !hadQuorum:
@@ -60,6 +66,8 @@ func whyNotReady(s *state.Observed, out *state.Outcome) (reason, message string)
 		return v1alpha1.ReasonHibernated, "The Etcd is hibernated: spec.replicas is 0. Its PVCs and its membership are kept."
 	case diagnose.IsDecommissioned(s):
 		return v1alpha1.ReasonDecommissioned, "All members of this Etcd have been removed from the cluster, which continues with other members. Delete this Etcd when you no longer need its volumes."
+	case len(out.Failures) > 0 && !s.IsTrue(v1alpha1.ConditionQuorate):
+		return v1alpha1.ReasonBlocked, diagnose.NextStep(s).After(withStuckPods(s, out.Failures[0].Text))
 	case len(out.Failures) > 0:
 		return v1alpha1.ReasonBlocked, withStuckPods(s, out.Failures[0].Text)
 	case s.View == nil:

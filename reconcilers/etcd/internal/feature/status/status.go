@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -107,7 +108,8 @@ func (r *Reconciler) setLastOperation() {
 	switch ready := s.Condition(v1alpha1.ConditionReady); {
 	case len(out.Failures) > 0:
 		result, text = v1alpha1.StateError, out.Failures[0].Text
-		if out.Activity != "" { // It may be the cause of the failure.
+		// The activity may be the cause of the failure. A failure that ends with a command gets no period.
+		if command := out.Status.RecoveryCommand; out.Activity != "" && (command == "" || !strings.HasSuffix(text, command)) {
 			text = diagnose.WithPeriod(text) + " " + out.Activity
 		}
 	case out.Activity != "", out.Status.ScaleOperation != nil && s.Replicas() > 0,

@@ -1,0 +1,142 @@
+package diagnose
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard"
+	"github.com/quorate/quorate/guard/shell"
+	"github.com/quorate/quorate/internal/conditions"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
+)
+
+// Advice is what a person can do if the members that the quorum lacks cannot return.
+type Advice struct {
+	// Text ends with the command, if there is one, and no period follows it.
+	Text    string
+	Command string
+}
+
+// After appends the advice to a diagnosis. If both do not fit into a condition, it shortens the diagnosis.
+func (a Advice) After(diagnosis string) string {
+	if a.Text == "" {
+		return diagnosis
+	}
+	return WithPeriod(conditions.Cut(diagnosis, max(0, conditions.MaxMessage-len(a.Text)-2))) + " " + a.Text
+}
+
+// NextStep advises the way out of a lost quorum that loses the least: moving the pods, then a recovery
+// from the surviving members, then a backup. It is zero while enough voters are expected back. The
+// command is checked with guard.PlanRecovery, so the controller accepts it.
+func NextStep(s *state.Observed) Advice {
+	if len(s.Etcd.Status.Disks) == 0 {
+		return Advice{}
+	}
+	l := countLosses(s)
+	without, crashing := l.gone, []string(nil)
+	if canRegainQuorum(s.Etcd, without) {
+		// A crashing member may have the newest log, so it is excluded only if nothing else helps.
+		without, crashing = slices.Concat(l.gone, l.crashing), l.crashing
+		if canRegainQuorum(s.Etcd, without) || len(l.intact)+len(l.silent) == 0 {
+			return Advice{}
+		}
+	}
+	order := v1alpha1.EtcdOperationSpec{Kind: v1alpha1.OperationRecoverQuorum, Without: without}
+	way, flag := "to recover from the surviving members", "--recover-quorum"
+	if len(l.intact)+len(l.silent)+len(l.crashing) == 0 { // Nobody can provide a safety snapshot either.
+		order.Kind, way, flag = v1alpha1.OperationRestore, "to restore from a backup", "--without-undo"
+	}
+
+	var first []string
+	if len(l.silent) > 0 {
+		first = append(first, fmt.Sprintf("A recovery needs the pods of %s to run, and their agents to be reachable on port %d", strings.Join(l.silent, ", "), render.AgentPort))
+	}
+	if len(crashing) > 0 {
+		first = append(first, "Do the following only if the logs show that the data of "+strings.Join(crashing, ", ")+" is damaged")
+	}
+	transition := ""
+	if len(l.gone) > 0 {
+		if order.Kind == v1alpha1.OperationRestore || !canRegainQuorum(s.Etcd, nil) {
+			first = append(first, "Bring the nodes of "+strings.Join(l.gone, ", ")+" back if you can, because their volumes may have the newest data")
+		}
+		first, transition = append(first, "If the nodes of "+strings.Join(l.gone, ", ")+" will not return, make sure that they are powered off"), "Then, "
+	}
+	if len(l.nodes) > 0 {
+		taint := shell.Command(slices.Concat([]string{"kubectl", "taint", "node"}, l.nodes, []string{"node.kubernetes.io/out-of-service=nodeshutdown:NoExecute"})...)
+		first, transition = append(first, "If other nodes can attach the volumes, move the pods, which loses nothing ("+taint+")"), "Otherwise, "
+	}
+	conclude := func(last string) string {
+		last = transition + last
+		return strings.TrimSpace(Sentences(first...) + " " + strings.ToUpper(last[:1]) + last[1:])
+	}
+
+	if len(without) == len(s.Etcd.Status.Disks) {
+		return Advice{Text: conclude("create a new Etcd from a snapshot with spec.etcd.restoreFrom.")}
+	}
+	if blocked := guard.PlanRecovery(whenAgentsRespond(s.Etcd, l.silent), order).Blocked; blocked != "" {
+		return Advice{Text: conclude("note that Quorate cannot recover this Etcd at present. " + blocked)}
+	}
+	args := []string{"quorate", "restore", "etcd", s.Etcd.Name, "-n", s.Etcd.Namespace, flag}
+	for _, name := range without {
+		args = append(args, "--without", name)
+	}
+	command, run := shell.Command(append(args, "--override", "--follow")...), "run"
+	if s.IsPaused() {
+		run = "unset spec.paused and run"
+	}
+	return Advice{conclude(way + ", " + run + " this command, which shows its plan first: " + command), command}
+}
+
+// losses groups the members that have, or may have, their data.
+type losses struct {
+	// gone have lost their nodes, or have none that they can run on. nodes are the lost nodes.
+	gone, nodes []string
+	// silent do not report their volumes for another reason, which a person can fix without loss.
+	silent []string
+	// crashing and intact have a readable Raft log.
+	crashing, intact []string
+}
+
+func countLosses(s *state.Observed) (l losses) {
+	for _, d := range s.Etcd.Status.Disks {
+		ordinal, _ := s.Names.Ordinal(d.Name)
+		isRetained := slices.ContainsFunc(s.Etcd.Status.RetainedVolumes, func(v v1alpha1.RetainedVolume) bool { return v.Member == d.Name })
+		switch pod := s.Pod(ordinal); {
+		case d.State == v1alpha1.DiskLog && pod != nil && EtcdCrash(s, pod) != "" && !isVolumeFull(statusOf(pod.Status.ContainerStatuses, render.EtcdContainer)):
+			l.crashing = append(l.crashing, d.Name)
+		case d.State == v1alpha1.DiskLog:
+			l.intact = append(l.intact, d.Name)
+		case d.State != v1alpha1.DiskUnknown:
+		case pod != nil && IsOnLostNode(s, pod):
+			if l.gone = append(l.gone, d.Name); !slices.Contains(l.nodes, pod.Spec.NodeName) {
+				l.nodes = append(l.nodes, pod.Spec.NodeName)
+			}
+		case Unschedulable(pod) != nil && !isRetained && s.Clock.Since(pod.CreationTimestamp.Time) >= transientFor:
+			l.gone = append(l.gone, d.Name)
+		default:
+			l.silent = append(l.silent, d.Name)
+		}
+	}
+	return l
+}
+
+func canRegainQuorum(e *v1alpha1.Etcd, without []string) bool {
+	left, voters := guard.VotersLeft(e, without)
+	return left >= guard.Quorum(voters)
+}
+
+// whenAgentsRespond returns the Etcd as it is once a person has done what the advice asks for first.
+// It has no conditions, because they may still be those of the previous reconcile.
+func whenAgentsRespond(e *v1alpha1.Etcd, silent []string) *v1alpha1.Etcd {
+	e = e.DeepCopy()
+	e.Spec.Paused, e.Status.Conditions = false, nil
+	for i, d := range e.Status.Disks {
+		if slices.Contains(silent, d.Name) {
+			e.Status.Disks[i].State = v1alpha1.DiskLog
+		}
+	}
+	return e
+}

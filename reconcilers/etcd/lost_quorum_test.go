@@ -1,0 +1,166 @@
+package etcd
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/observe"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
+)
+
+// withoutQuorum observes three members in the given states, such as "up dead empty".
+func withoutQuorum(states string, change func(*v1alpha1.Etcd)) *features {
+	f := observedWith(func(o *destroyedObjects) {
+		for i, is := range strings.Fields(states) {
+			pod, disk := o.pods[i], v1alpha1.MemberDisk{Name: fmt.Sprint("main-", i), State: v1alpha1.DiskUnknown}
+			pod.CreationTimestamp, pod.Spec.NodeName = metav1.NewTime(destroyedAt.Add(-time.Hour)), fmt.Sprint("node-", i)
+			pod.Status.Conditions = nil
+			exit := func(message string) []corev1.ContainerStatus {
+				return []corev1.ContainerStatus{{
+					Name: render.EtcdContainer, RestartCount: 4, State: corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{Reason: "CrashLoopBackOff"}},
+					LastTerminationState: corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{ExitCode: 1, Message: message}},
+				}}
+			}
+			pod.Status.InitContainerStatuses = []corev1.ContainerStatus{{Name: render.PrepareContainer, State: corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{}}}}
+			pod.Status.ContainerStatuses = []corev1.ContainerStatus{{Name: render.EtcdContainer, State: corev1.ContainerState{Running: &corev1.ContainerStateRunning{}}}}
+			switch is {
+			case "up":
+				disk.State = v1alpha1.DiskLog
+			case "empty":
+				disk.State = v1alpha1.DiskEmpty
+			case "crashing":
+				disk.State, pod.Status.ContainerStatuses = v1alpha1.DiskLog, exit("panic: invalid database")
+			case "full":
+				disk.State, pod.Status.ContainerStatuses = v1alpha1.DiskLog, exit("write: no space left on device")
+			case "dead":
+				pod.Status.Conditions = []corev1.PodCondition{{Type: corev1.ContainersReady, Status: corev1.ConditionTrue}}
+			case "pending":
+				pod.Spec.NodeName, pod.Status = "", corev1.PodStatus{Conditions: []corev1.PodCondition{{Type: corev1.PodScheduled, Status: corev1.ConditionFalse}}}
+			}
+			o.etcd.Status.Disks = append(o.etcd.Status.Disks, disk)
+		}
+	})
+	e := f.state.Etcd
+	e.Status.ClusterID, e.Status.Members, f.state.ViewErr = "c1", nil, errors.New("no leader")
+	for _, d := range e.Status.Disks {
+		e.Status.Members = append(e.Status.Members, v1alpha1.EtcdMember{Name: d.Name, Role: v1alpha1.RoleVoter})
+	}
+	if change != nil {
+		change(e)
+	}
+	observe.ReportListError(f.state, f.out)
+	return f
+}
+
+func TestLostQuorumComesWithItsNextStep(t *testing.T) {
+	const recoverBoth = "--recover-quorum --without main-1 --without main-2"
+	for _, c := range []struct {
+		name, states string
+		change       func(*v1alpha1.Etcd)
+		flags, says  string
+	}{
+		{"two nodes are dead", "up dead dead", nil, recoverBoth, "Bring the nodes back, and their members rejoin automatically. " +
+			"If the nodes of main-1, main-2 will not return, make sure that they are powered off. If other nodes can attach the volumes, move the pods, which loses nothing " +
+			"(kubectl taint node node-1 node-2 node.kubernetes.io/out-of-service=nodeshutdown:NoExecute). Otherwise, to recover from the surviving members, run this command, which shows its plan first: "},
+		{"the Nodes of local volumes were deleted", "up pending pending", nil, recoverBoth, "make sure that they are powered off. Then, to recover"},
+		{"a node is dead and a volume is empty", "up empty dead", nil, "--recover-quorum --without main-2", "If the nodes of main-2 will not return"},
+		{"two volumes are empty", "up empty empty", nil, "--recover-quorum", "To recover from the surviving members"},
+		{"two members crash", "up crashing crashing", nil, recoverBoth, "Do the following only if the logs show that the data of main-1, main-2 is damaged."},
+		{"the only survivor crashes", "crashing dead dead", nil, recoverBoth, "If the nodes of main-1, main-2"},
+		{"the survivor's agent is silent", "silent dead dead", nil, recoverBoth, "A recovery needs the pods of main-0 to run, and their agents to be reachable on port 8081."},
+		{"the only data is on a dead node", "dead empty empty", nil, "--without-undo --without main-0", "Bring the nodes of main-0 back if you can, because their volumes may have the newest data."},
+		{"all volumes are empty", "empty empty empty", nil, "--without-undo", "To restore from a backup"},
+		{"the Etcd is paused", "up dead dead", func(e *v1alpha1.Etcd) { e.Spec.Paused = true }, recoverBoth, "unset spec.paused and run this command"},
+
+		{"all nodes are dead", "dead dead dead", nil, "", "Otherwise, create a new Etcd from a snapshot with spec.etcd.restoreFrom."},
+		{"the cluster is shared", "up dead dead", func(e *v1alpha1.Etcd) { e.Status.SourceEndpoints = []v1alpha1.URL{"http://old.example.com:2379"} }, "", "use a snapshot of a surviving member"},
+		{"all members crash", "crashing crashing crashing", nil, "", "restore a backup only if there is none"},
+		{"two volumes are full", "up full full", nil, "", "increase spec.storage.size"},
+		{"a majority still has its data", "up up dead", nil, "", "Bring the nodes back"},
+		{"only the agents are silent", "silent silent silent", nil, "", "No quorum"},
+		{"a pod waits for its retained volume", "up pending empty", func(e *v1alpha1.Etcd) {
+			e.Status.RetainedVolumes = []v1alpha1.RetainedVolume{{Member: "main-1"}}
+		}, "", "No quorum"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			f := withoutQuorum(c.states, c.change)
+			noError(t, f.status.Update(t.Context()))
+			e, want := f.state.Etcd, ""
+			if c.flags != "" {
+				want = "quorate restore etcd main -n plant " + c.flags + " --override --follow"
+			}
+			if e.Status.RecoveryCommand != want {
+				t.Errorf("status.recoveryCommand is %q, want %q", e.Status.RecoveryCommand, want)
+			}
+			for _, kind := range []string{v1alpha1.ConditionQuorate, v1alpha1.ConditionReady} {
+				// Nothing may follow the command, not even a period.
+				got := f.out.Condition(kind).Message
+				if !strings.Contains(got, c.says) || !strings.HasSuffix(got, want) || want == "" && strings.Contains(got, "quorate restore") || strings.Contains(got, "recreate the Etcd") {
+					t.Errorf("%s says\n%s\nwant %q, and the command %q at the end", kind, got, c.says, want)
+				}
+			}
+			if order := orderOf(want); want != "" && !strings.Contains(c.states, "silent") {
+				if e.Spec.Paused = false; guard.PlanRecovery(e, order).Blocked != "" {
+					t.Errorf("the command is refused: %s", guard.PlanRecovery(e, order).Blocked)
+				}
+			}
+		})
+	}
+}
+
+// orderOf returns the operation that a command line asks for.
+func orderOf(command string) v1alpha1.EtcdOperationSpec {
+	order, args := v1alpha1.EtcdOperationSpec{Kind: v1alpha1.OperationRestore}, strings.Fields(command)
+	for i, arg := range args {
+		switch arg {
+		case "--recover-quorum":
+			order.Kind = v1alpha1.OperationRecoverQuorum
+		case "--without":
+			order.Without = append(order.Without, args[i+1])
+		}
+	}
+	return order
+}
+
+func TestLongDiagnosisLeavesRoomForTheCommand(t *testing.T) {
+	f := withoutQuorum("up pending pending", nil)
+	f.state.Pods[1].Status.Conditions[0].Message = strings.Repeat("no node fits, ", 400)
+	noError(t, f.status.Update(t.Context()))
+	if got := f.out.Condition(v1alpha1.ConditionQuorate).Message; !strings.HasSuffix(got, "--without main-2 --override --follow") {
+		t.Errorf("the message ends with %q", got[max(0, len(got)-80):])
+	}
+}
+
+// The alerts read the command from a metric, which must never have an outdated one.
+func TestRecoveryCommandIsAMetric(t *testing.T) {
+	registry := prometheus.NewRegistry()
+	m, err := NewMetrics(registry)
+	noError(t, err)
+	for _, states := range []string{"up dead dead", "up empty dead", "up up dead"} {
+		f := withoutQuorum(states, nil)
+		f.out.Metrics = m.collectors
+		noError(t, f.status.Update(t.Context()))
+		families, err := registry.Gather()
+		noError(t, err)
+		var got string
+		for _, family := range families {
+			for _, series := range family.GetMetric() {
+				if family.GetName() == "quorate_etcd_recovery_info" {
+					got += series.GetLabel()[0].GetValue()
+				}
+			}
+		}
+		if want := f.state.Etcd.Status.RecoveryCommand; got != want || (got == "") != (states == "up up dead") {
+			t.Errorf("%s: the metric has %q, and the status %q", states, got, want)
+		}
+	}
+}
