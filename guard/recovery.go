@@ -131,7 +131,7 @@ func (p RecoveryPlan) unfit(e *v1alpha1.Etcd, order v1alpha1.EtcdOperationSpec) 
 		return fmt.Sprintf("The operation was created for cluster %s (spec.clusterID), but the Etcd has cluster %s now. The operation may have run already.", order.ClusterID, s.ClusterID)
 	case ptr.Deref(e.Spec.Replicas, 0) == 0 || len(p.Members) == 0:
 		return "The Etcd is hibernated. Set spec.replicas above 0 first."
-	case len(s.SourceEndpoints) > 0 || slices.ContainsFunc(s.Members, func(m v1alpha1.EtcdMember) bool { return m.Name != "" && p.lacks(m.Name) }):
+	case len(s.SourceEndpoints) > 0 || !hasAbandonedMembers(e) && slices.ContainsFunc(s.Members, func(m v1alpha1.EtcdMember) bool { return m.Name != "" && p.lacks(m.Name) }):
 		return "The Etcd shares its cluster with members that Quorate cannot stop, and they could continue as a second cluster. " +
 			"Create a new Etcd with spec.etcd.restoreFrom. To keep the latest writes, use a snapshot of a surviving member (etcdctl snapshot save, then quorate backup import)."
 	case stranger >= 0:
@@ -155,6 +155,11 @@ func (p RecoveryPlan) unrecoverable(e *v1alpha1.Etcd, order v1alpha1.EtcdOperati
 	return ""
 }
 
+// hasAbandonedMembers reports whether the other members of a shared cluster went with their Etcd.
+func hasAbandonedMembers(e *v1alpha1.Etcd) bool {
+	return slices.ContainsFunc(e.Status.LastErrors, func(l v1alpha1.LastError) bool { return l.Code == v1alpha1.ErrMembersAbandoned })
+}
+
 // VotersLeft counts the voters of the last member list, and those of them that are neither given
 // up nor known to have lost their log. Without a list, every member counts as a voter. So does one that
 // is given up: agents join and promote their members without the controller, so the list may be out of date.
@@ -174,6 +179,8 @@ func VotersLeft(e *v1alpha1.Etcd, givenUp []string) (left, voters int) {
 			lost = append(lost, d.Name)
 		}
 	}
-	voters = len(names)
+	if voters = len(names); hasAbandonedMembers(e) { // Those may have the same names as the Etcd's own members.
+		names = slices.DeleteFunc(slices.Compact(names), RecoveryPlan{Members: disksOf(e)}.lacks)
+	}
 	return len(slices.DeleteFunc(names, func(name string) bool { return slices.Contains(lost, name) })), voters
 }

@@ -24,6 +24,9 @@ const (
 	// ConditionBootstrappedWithExistingCluster is True once every member of the Etcd has
 	// joined the existing cluster as a voting member.
 	ConditionBootstrappedWithExistingCluster = "BootstrappedWithExistingCluster"
+	// ConditionClusterShared is True while an Etcd's cluster also has members of others, and absent
+	// otherwise. Kubernetes then deletes the Etcd's objects only after its members were removed.
+	ConditionClusterShared = "ClusterShared"
 	// ConditionPaused is True while spec.paused stops all changes, and absent otherwise.
 	ConditionPaused = "Paused"
 )

@@ -64,6 +64,10 @@ const (
 	// ErrJoinNotAllowed means that the existing cluster belongs to an Etcd in another namespace,
 	// whose annotation quorate.dev/allow-join-from does not list this namespace.
 	ErrJoinNotAllowed ErrorCode = "ERR_JOIN_NOT_ALLOWED"
+	// ErrSourceNotReady means that a new member would fail in the existing cluster, or harm it.
+	ErrSourceNotReady ErrorCode = "ERR_SOURCE_NOT_READY"
+	// ErrMembersAbandoned means that the cluster still lists members of an Etcd that was deleted.
+	ErrMembersAbandoned ErrorCode = "ERR_MEMBERS_ABANDONED"
 	// ErrAuthentication means that spec.etcd.auth cannot be put into effect.
 	ErrAuthentication ErrorCode = "ERR_AUTHENTICATION"
 	// ErrOptions means that spec.etcd.options are invalid, or that a member has crashed with them.

@@ -17,8 +17,8 @@ type EtcdStatus struct {
 	// ScaleOperationInProgress: a membership change is in progress, with the
 	// reason ScalingIn, ScalingOut or BootstrapMembersRemoval; otherwise False
 	// with NoScaleOperation. BootstrappedWithExistingCluster: every member has
-	// joined the existing cluster as a voting member. Paused, Reconciling and
-	// Stalled are present only while True.
+	// joined the existing cluster as a voting member. ClusterShared, Paused,
+	// Reconciling and Stalled are present only while True.
 	// +optional
 	// +listType=map
 	// +listMapKey=type

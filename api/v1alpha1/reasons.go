@@ -61,6 +61,16 @@ const (
 	ReasonJoined = "Joined"
 )
 
+// Reasons of ConditionClusterShared.
+const (
+	// ReasonSharedWithEtcd means that another Etcd has, or had, members in the cluster.
+	ReasonSharedWithEtcd = "SharedWithEtcd"
+	// ReasonSharedWithOthers means that the other members belong to no Etcd of this Kubernetes cluster.
+	ReasonSharedWithOthers = "SharedWithOthers"
+	// ReasonMembersAbandoned means that the other Etcd was deleted before its members were removed.
+	ReasonMembersAbandoned = "MembersAbandoned"
+)
+
 // Reasons of the conditions Reconciling and Stalled of an Etcd.
 const (
 	// ReasonInProgress means that the controller is working on a change.
@@ -203,7 +213,7 @@ const (
 	EventQuorumLost = "QuorumLost"
 	EventQuorate    = "Quorate"
 	// EventMembersAbandoned warns that a deleted Etcd left its members in the member list of a
-	// shared cluster that was unreachable.
+	// shared cluster. An Etcd that remains in that cluster gets the event too.
 	EventMembersAbandoned = "MembersAbandoned"
 	// EventMemberCorrupt warns that a member's data differs from that of a majority.
 	EventMemberCorrupt = "MemberCorrupt"

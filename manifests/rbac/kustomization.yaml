@@ -5,6 +5,7 @@ resources:
 - controller.yaml
 - etcd.yaml
 - secrets.yaml
+- shared-clusters.yaml
 - talos.yaml
 - certificates.yaml
 - webhook.yaml

@@ -172,6 +172,9 @@ func (s *apiStore) Patch(ctx context.Context, o client.Object, _ client.Patch, _
 	if volume, ok := o.(*corev1.PersistentVolume); ok {
 		have.(*corev1.PersistentVolume).Spec = *volume.Spec.DeepCopy()
 	}
+	if set, ok := o.(*appsv1.StatefulSet); ok {
+		have.(*appsv1.StatefulSet).Spec.Replicas = set.Spec.Replicas
+	}
 	have.SetFinalizers(o.GetFinalizers())
 	have.SetAnnotations(o.GetAnnotations())
 	put(s, have)

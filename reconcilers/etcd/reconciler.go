@@ -39,8 +39,9 @@ func (r *Reconciler) Reconcile(parent context.Context, request reconcile.Request
 		return reconcile.Result{}, r.forget(ctx, request.NamespacedName)
 	}
 	f := r.newFeatures(e)
+	f.observe.ReadNamespace(ctx)
 	switch {
-	case !e.DeletionTimestamp.IsZero():
+	case f.state.DeletedAt() != nil:
 		err = run(ctx, f.deletionSteps())
 	case f.state.IsPaused():
 		err = run(ctx, f.pausedSteps())
@@ -156,6 +157,7 @@ func (f *features) statusSteps() []step {
 		{"record versions", f.upgrade.RecordVersions},
 		{"record CAs", f.rollout.RecordTrustedCAs},
 		{"check certificates", f.observe.CheckCertificates},           // It adds the last failures.
+		{"record sharing", f.membership.RecordSharing},                // It may explain those failures.
 		{"finish scale operation", f.membership.FinishScaleOperation}, // The same write then says Ready.
 		{"record space", f.maintenance.RecordSpace},                   // Admission needs the volume size by the time the Etcd is Ready.
 		{"update status", f.status.Update},

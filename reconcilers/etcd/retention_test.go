@@ -127,3 +127,23 @@ func TestVolumeWithoutALogIsNotRetained(t *testing.T) {
 		}
 	}
 }
+
+func TestReservedVolumeIsReleasedWithItsEtcd(t *testing.T) {
+	for name, keepsPVC := range map[string]bool{"without a PVC": false, "with a PVC that is about to be bound": true} {
+		t.Run(name, func(t *testing.T) {
+			s := newSurvivor(t, v1alpha1.DiskLog)
+			_, claim := s.step()
+			s.losePVC(t.Context(), claim)
+			volume, claim := s.step()
+			if !keepsPVC {
+				s.must(s.api.Delete(t.Context(), claim))
+			}
+			s.r.newFeatures(s.etcd()).recovery.ReleaseVolumes(t.Context())
+			s.must(s.api.Get(t.Context(), client.ObjectKeyFromObject(volume), volume))
+			// Kubernetes reclaims a volume only if its claimRef has a UID.
+			if isReserved := volume.Spec.ClaimRef.UID == ""; isReserved != keepsPVC || volume.Spec.PersistentVolumeReclaimPolicy != corev1.PersistentVolumeReclaimDelete {
+				t.Errorf("the volume has the policy %s and is for %+v", volume.Spec.PersistentVolumeReclaimPolicy, volume.Spec.ClaimRef)
+			}
+		})
+	}
+}

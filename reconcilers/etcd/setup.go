@@ -8,6 +8,7 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
+	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
@@ -16,6 +17,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/builder"
 	"sigs.k8s.io/controller-runtime/pkg/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/event"
 	"sigs.k8s.io/controller-runtime/pkg/handler"
 	"sigs.k8s.io/controller-runtime/pkg/predicate"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
@@ -74,6 +76,7 @@ func (r *Reconciler) Setup(m ctrl.Manager) error {
 		Owns(&policyv1.PodDisruptionBudget{}, builder.WithPredicates(predicate.GenerationChangedPredicate{})).
 		Watches(&corev1.Pod{}, handler.EnqueueRequestsFromMapFunc(instance)).
 		Watches(&corev1.PersistentVolumeClaim{}, handler.EnqueueRequestsFromMapFunc(instance))
+	b.Watches(&v1alpha1.Etcd{}, handler.EnqueueRequestsFromMapFunc(r.partners), builder.WithPredicates(predicate.Funcs{UpdateFunc: hasOtherMemberCount}))
 	if r.Recovery {
 		b.Watches(&v1alpha1.EtcdOperation{}, handler.EnqueueRequestsFromMapFunc(operated), builder.WithPredicates(predicate.GenerationChangedPredicate{}))
 	}
@@ -87,6 +90,29 @@ func instance(_ context.Context, o client.Object) []reconcile.Request {
 		return nil
 	}
 	return []reconcile.Request{{NamespacedName: types.NamespacedName{Namespace: o.GetNamespace(), Name: name}}}
+}
+
+// partners are the other Etcds in a shared cluster. They must learn of a join at once, because their
+// deletion is held up only after that.
+func (r *Reconciler) partners(ctx context.Context, o client.Object) (requests []reconcile.Request) {
+	e := o.(*v1alpha1.Etcd)
+	if !meta.IsStatusConditionTrue(e.Status.Conditions, v1alpha1.ConditionClusterShared) {
+		return nil
+	}
+	var all v1alpha1.EtcdList
+	if err := r.Client.List(ctx, &all, client.UnsafeDisableDeepCopy); err != nil {
+		return nil // They are reconciled within state.ResyncPeriod anyway.
+	}
+	for i := range all.Items {
+		if other := &all.Items[i]; other.UID != e.UID && other.Status.ClusterID == e.Status.ClusterID {
+			requests = append(requests, reconcile.Request{NamespacedName: client.ObjectKeyFromObject(other)})
+		}
+	}
+	return requests
+}
+
+func hasOtherMemberCount(update event.UpdateEvent) bool {
+	return len(update.ObjectOld.(*v1alpha1.Etcd).Status.Members) != len(update.ObjectNew.(*v1alpha1.Etcd).Status.Members)
 }
 
 // operated is the Etcd that an operation names.

@@ -27,7 +27,8 @@ func (o *Observer) ReadMembers(ctx context.Context) error {
 	s := o.State
 	// Members also run while the StatefulSet is being recreated, and so do those of the source.
 	orphaned := s.Set == nil && s.HasFormed() && s.Replicas() > 0 && (len(s.Pods) > 0 || len(s.Etcd.Status.SourceEndpoints) > 0)
-	if s.SetReplicas() == 0 && !orphaned {
+	isLeaving := s.DeletedAt() != nil && s.IsShared() // A member may have joined while its pod was being stopped.
+	if s.SetReplicas() == 0 && !orphaned && !isLeaving {
 		return nil
 	}
 	if s.JoiningSource() != nil && !s.HasFormed() { // Its cluster ID comes from the source, once that allows the join.

@@ -49,6 +49,20 @@ func (o *Observer) ReadObjects(ctx context.Context) (err error) {
 	return nil
 }
 
+// ReadNamespace finds out whether the namespace of an Etcd that shares its cluster was deleted. Kubernetes
+// may wait for the pods before it deletes the Etcd, and the pods wait for their members to be removed.
+func (o *Observer) ReadNamespace(ctx context.Context) {
+	if !o.State.IsShared() {
+		return
+	}
+	namespace, err := cycle.Get[corev1.Namespace](ctx, o.Live, client.ObjectKey{Name: o.State.Etcd.Namespace})
+	if err != nil { // The next reconcile tries again.
+		o.Out.Log.V(1).Info("cannot read the namespace", "why", err.Error())
+	} else if namespace != nil {
+		o.State.NamespaceDeletedAt = namespace.DeletionTimestamp
+	}
+}
+
 // RefreshPods reads the pods and the PVCs again, past the cache.
 func (o *Observer) RefreshPods(ctx context.Context) error { return ReadPods(ctx, o.Live, o.State) }
 

@@ -82,12 +82,11 @@ type Client struct {
 // Options returns the options of a connection to the members at these client URLs.
 func (c *Client) Options(ctx context.Context, urls ...string) (o etcdclient.Options, err error) {
 	o = etcdclient.Options{Endpoints: urls, Hosts: podAddresses(c.State), ClusterVersion: true, Locate: c.locator(ctx)}
-	if o.TLS, err = c.clientTLS(ctx); err != nil {
+	access, err := c.access(ctx)
+	if err != nil {
 		return o, err
 	}
-	if o.Login, err = c.Credentials(ctx); err != nil {
-		return o, err
-	}
+	o.TLS, o.Login = access.TLS, access.Login
 	o.ClusterID, err = etcdclient.ParseID(c.State.Etcd.Status.ClusterID)
 	return o, err
 }

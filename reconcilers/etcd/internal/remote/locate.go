@@ -10,6 +10,7 @@ import (
 	"sync"
 	"unicode"
 
+	"k8s.io/apimachinery/pkg/api/meta"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
@@ -51,6 +52,14 @@ func (c *Client) WhyNotJoin(ctx context.Context, cluster v1alpha1.HexID, members
 		}
 	}
 	return "", err
+}
+
+// HasPartner reports whether another Etcd shares this Etcd's cluster.
+func (c *Client) HasPartner(ctx context.Context) (bool, error) {
+	etcds, err := c.etcdsOf(ctx, c.State.Etcd.Status.ClusterID, nil)
+	return slices.ContainsFunc(etcds, func(e *v1alpha1.Etcd) bool {
+		return e.UID != c.State.Etcd.UID && meta.IsStatusConditionTrue(e.Status.Conditions, v1alpha1.ConditionClusterShared)
+	}), err
 }
 
 func (c *Client) locator(ctx context.Context) func(guard.Member, []string) []string {

@@ -13,10 +13,32 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/login"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
 )
 
 // ErrTLS marks a TLS Secret that cannot be used.
 var ErrTLS = errors.New("TLS Secret is unusable")
+
+// access reads the credentials. A deleted Etcd falls back to those that RememberAccess has kept.
+func (c *Client) access(ctx context.Context) (current state.Access, err error) {
+	if current.TLS, err = c.clientTLS(ctx); err == nil {
+		current.Login, err = c.Credentials(ctx)
+	}
+	s := c.State
+	if s.DeletedAt() != nil && s.Memory != nil && s.Memory.Access != nil && (err != nil || lacksPassword(current)) {
+		return *s.Memory.Access, nil
+	}
+	return current, err
+}
+
+func lacksPassword(a state.Access) bool { return a.Login != nil && a.Login.Password == "" }
+
+// RememberAccess keeps the credentials in memory, if they are complete.
+func (c *Client) RememberAccess(ctx context.Context) {
+	if access, err := c.access(ctx); err == nil && !lacksPassword(access) {
+		c.State.Memory.Access = &access
+	}
+}
 
 // clientTLS reads the client certificate for each connection, because Secrets are renewed. It returns
 // nil for plain HTTP. After TLS is switched off, members use it until they are restarted.

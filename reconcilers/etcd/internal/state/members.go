@@ -171,6 +171,12 @@ func (s *Observed) LastListed() (ordinals []int, isSource bool) {
 	return ordinals, isSource
 }
 
+// IsShared reports whether the status shows members of others. The condition also covers those that
+// have the same names as this Etcd's members.
+func (s *Observed) IsShared() bool {
+	return s.IsTrue(v1alpha1.ConditionClusterShared) || s.MayShareCluster()
+}
+
 // MayShareCluster reports whether members of others may depend on this Etcd's members.
 func (s *Observed) MayShareCluster() bool {
 	if len(s.Etcd.Status.BootstrapWithExistingClusterMembers) > 0 || s.JoiningSource() != nil && s.HasFormed() {

@@ -3,6 +3,8 @@
 package state
 
 import (
+	"cmp"
+	"crypto/tls"
 	"crypto/x509"
 	"slices"
 	"time"
@@ -20,6 +22,7 @@ import (
 	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/internal/conditions"
 	etcdclient "github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/login"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
 )
 
@@ -31,6 +34,8 @@ type Observed struct {
 	// AgentImage and EtcdImage are the manager's images. {version} in EtcdImage stands for a release.
 	AgentImage, EtcdImage string
 
+	// NamespaceDeletedAt is when the Etcd's namespace was deleted. It is read only for a shared cluster.
+	NamespaceDeletedAt *metav1.Time
 	// Set is the StatefulSet, or nil.
 	Set  *appsv1.StatefulSet
 	Pods []corev1.Pod
@@ -89,6 +94,15 @@ type Memory struct {
 	// AuthChecked identifies the cluster and the settings that were found to match at AuthCheckedAt.
 	AuthChecked   string
 	AuthCheckedAt time.Time
+	// Access is how a shared cluster was last reached. A GitOps tool deletes the Secrets together with the
+	// Etcd, whose members have yet to be removed then.
+	Access *Access
+}
+
+// Access has the credentials for a connection to etcd. Either may be nil.
+type Access struct {
+	TLS   *tls.Config
+	Login *login.Credentials
 }
 
 // Defragmentation describes a member as it was when its pod was evicted.
@@ -140,6 +154,11 @@ func (s *Observed) Owns(o metav1.Object) bool { return metav1.IsControlledBy(o, 
 // IsOrphan reports whether an object has this Etcd's labels and no controller.
 func (s *Observed) IsOrphan(o metav1.Object) bool {
 	return metav1.GetControllerOfNoCopy(o) == nil && labels.SelectorFromSet(s.Names.Labels()).Matches(labels.Set(o.GetLabels()))
+}
+
+// DeletedAt returns when the Etcd or its namespace was deleted, or nil.
+func (s *Observed) DeletedAt() *metav1.Time {
+	return cmp.Or(s.Etcd.DeletionTimestamp, s.NamespaceDeletedAt)
 }
 
 // IsPaused reports whether spec.paused is in effect. A deletion and a running recovery finish first.

@@ -60,14 +60,35 @@ func (r *Reconciler) RecordSource(ctx context.Context) error {
 		r.Out.AgainWithin(state.RequeueBlocked)
 		return nil
 	}
+	view = r.locateSourceMembers(ctx, view)
 	if err := r.matchSourceRelease(view); err != nil {
 		r.Out.Fail(v1alpha1.ErrVersion, "Cannot start the members: "+conditions.OneLine(err)+". Correct "+desired.ReleaseField(s)+".")
 		r.Out.AgainWithin(state.RequeueBlocked)
 		return nil
 	}
+	if problems := sourceProblems(s, view); len(problems) > 0 {
+		r.Out.Fail(v1alpha1.ErrSourceNotReady, "Cannot join the existing cluster yet, so no pod starts. "+strings.Join(problems, " "))
+		r.Out.AgainWithin(state.RequeueBlocked)
+		return nil
+	}
 	status.ClusterID = etcdclient.FormatID(view.ClusterID)
 	r.addSourceMembers(view)
+	r.Out.SetCondition(v1alpha1.ConditionClusterShared, true, v1alpha1.ReasonSharedWithOthers, sharedMessage) // It must precede the first pod.
 	return r.Out.WriteStatus(ctx)
+}
+
+// locateSourceMembers lists the members again as if the cluster ID were recorded. The members of a source
+// that is an Etcd can be checked then, even if the spec does not name them. The join must have been allowed.
+func (r *Reconciler) locateSourceMembers(ctx context.Context, view *etcdclient.View) *etcdclient.View {
+	if len(view.Unlocated) == 0 {
+		return view
+	}
+	r.Out.Status.ClusterID = etcdclient.FormatID(view.ClusterID)
+	defer func() { r.Out.Status.ClusterID = "" }()
+	if located, err := r.Remote.ListMembersAt(ctx, render.Strings(r.Out.Status.SourceEndpoints)); err == nil {
+		return located
+	}
+	return view
 }
 
 // matchSourceRelease fails if the requested release would not start in the source's cluster. If the

@@ -33,6 +33,10 @@ func (r *Reconciler) recordIntent(ctx context.Context, action *act.Action, m gua
 		return false, err
 	}
 	changed, err := r.Apply.ApplyConfigMap(ctx)
+	if err != nil && r.State.DeletedAt() != nil { // The ConfigMap may be gone for good, and no pod will start again.
+		r.Out.Log.Info("cannot write the ledger into the ConfigMap", "why", err.Error())
+		err = nil
+	}
 	if err != nil || stored && !changed {
 		return err == nil, err
 	}

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 
+	"go.etcd.io/etcd/api/v3/etcdserverpb"
+
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
 	etcdclient "github.com/quorate/quorate/internal/etcd"
@@ -42,7 +44,9 @@ func (r *Reconciler) removeNext(ctx context.Context, candidates []guard.Member, 
 	if recorded, err := r.recordIntent(ctx, action, next); err != nil || !recorded {
 		return err
 	}
-	if shared || len(s.ForeignMembers()) > 0 {
+	// Nobody can write the lock into a full database, and a deleted Etcd cannot wait for that to change.
+	skipsLock := s.DeletedAt() != nil && len(s.Alarmed(etcdserverpb.AlarmType_NOSPACE)) > 0
+	if (shared || len(s.ForeignMembers()) > 0) && !skipsLock {
 		unlock := r.lockSharedCluster(ctx)
 		if unlock == nil {
 			return nil

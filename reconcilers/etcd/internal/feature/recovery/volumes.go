@@ -122,7 +122,7 @@ func (r *Reconciler) reconcileVolume(ctx context.Context, retained v1alpha1.Reta
 	isBound := pvc != nil && pvc.UID == volume.Spec.ClaimRef.UID
 	isKnown := s.View != nil || s.IsReplacingCluster()
 	if isBound && pvc.DeletionTimestamp.IsZero() || isKnown && !s.IsDataNeeded(ordinal) {
-		return true, r.setReclaimPolicy(ctx, volume, retained.ReclaimPolicy)
+		return true, r.release(ctx, volume, retained.ReclaimPolicy)
 	}
 	if err := r.setReclaimPolicy(ctx, volume, string(corev1.PersistentVolumeReclaimRetain)); err != nil {
 		return false, err
@@ -131,6 +131,25 @@ func (r *Reconciler) reconcileVolume(ctx context.Context, retained v1alpha1.Reta
 		return false, nil
 	}
 	return false, r.rebind(ctx, volume, ordinal)
+}
+
+// release gives a volume its reclaim policy back, and ends a reservation that rebind has made for no existing
+// PVC. Kubernetes reclaims only a volume whose claimRef has a UID, and would bind it to the next PVC of that name.
+func (r *Reconciler) release(ctx context.Context, volume *corev1.PersistentVolume, policy string) error {
+	if ref := volume.Spec.ClaimRef; ref.UID == "" {
+		pvc, err := cycle.Get[corev1.PersistentVolumeClaim](ctx, r.Live, r.State.Names.Key(ref.Name))
+		if err != nil {
+			return err
+		}
+		if pvc == nil || pvc.Spec.VolumeName != volume.Name || !pvc.DeletionTimestamp.IsZero() {
+			unchanged := cycle.Unchanged(volume.DeepCopy())
+			ref.UID = r.State.Etcd.UID // No PVC has this UID.
+			if err := r.Apply.Client.Patch(ctx, volume, unchanged); err != nil {
+				return fmt.Errorf("release PersistentVolume %s: %w", volume.Name, err)
+			}
+		}
+	}
+	return r.setReclaimPolicy(ctx, volume, policy)
 }
 
 func (r *Reconciler) setReclaimPolicy(ctx context.Context, volume *corev1.PersistentVolume, policy string) error {
@@ -195,7 +214,7 @@ func (r *Reconciler) ReleaseVolumes(ctx context.Context) {
 		ordinal, _ := r.State.Names.Ordinal(retained.Member)
 		volume, err := r.liveVolume(ctx, retained.Volume, ordinal)
 		if volume != nil {
-			err = r.setReclaimPolicy(ctx, volume, retained.ReclaimPolicy)
+			err = r.release(ctx, volume, retained.ReclaimPolicy)
 		}
 		if err != nil {
 			r.Out.Log.Error(err, "cannot restore the reclaim policy of a PersistentVolume", "volume", retained.Volume)

@@ -1,0 +1,26 @@
+package agent
+
+import (
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/guard/rejoin"
+)
+
+func TestNoLearnerIsAddedToASourceWithAnUnreachablePeer(t *testing.T) {
+	source, _, _ := startCountingCluster(t)
+	peer, _, stopPeer := startCountingCluster(t)
+	c := &Config{Cluster: Cluster{Source: []string{source.url}}}
+	id := Identity{PeerURLs: []string{"http://main-0.example.com:2380"}}
+	live := rejoin.Live{Endpoint: source.url, Members: []rejoin.Member{{Name: "old-0", PeerURLs: []string{peer.url}}}}
+	if err := c.join(t.Context(), id, live, time.Minute); err != nil || source.adds.Load() != 1 {
+		t.Fatalf("got %v after %d requests to join, want one", err, source.adds.Load())
+	}
+	stopPeer()
+	err := c.join(t.Context(), id, live, time.Minute)
+	if !errors.Is(err, errNotYet) || !strings.Contains(err.Error(), "cannot reach the peer URL of member old-0: "+peer.url) || source.adds.Load() != 1 {
+		t.Errorf("got %v after %d requests to join, want no second one", err, source.adds.Load())
+	}
+}

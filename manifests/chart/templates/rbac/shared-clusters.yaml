@@ -1,0 +1,57 @@
+{{- if include "quorate.isOn" (dig "controllers" "etcd" true .Values.AsMap) }}
+# In a foreground deletion and in the deletion of a namespace, Kubernetes deletes an Etcd's pods,
+# Services and Secrets without waiting for its finalizer. If the Etcd shares its cluster, the other
+# members would lose their quorum. This policy refuses those requests, which Kubernetes repeats, until
+# the controller has removed the Etcd's members and its finalizer.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: quorate-shared-clusters
+  labels:
+    app.kubernetes.io/name: quorate
+spec:
+  # The policy matches every deletion, so it must not refuse any when the CRD is missing.
+  failurePolicy: Ignore
+  paramKind: {apiVersion: quorate.dev/v1alpha1, kind: Etcd}
+  matchConstraints:
+    # Members may depend on any kind, such as a network plugin's, and a confined manager on a RoleBinding.
+    resourceRules:
+    - apiGroups: ["*"]
+      apiVersions: ["*"]
+      operations: [DELETE]
+      resources: ["*"]
+      scope: Namespaced
+    excludeResourceRules:
+    - apiGroups: [quorate.dev]
+      apiVersions: ["*"]
+      operations: [DELETE]
+      resources: [etcds]
+  matchConditions:
+  - name: kubernetes-itself
+    expression: request.userInfo.username.matches('^system:(kube-controller-manager|serviceaccount:kube-system:(namespace-controller|generic-garbage-collector))$')
+  - name: cluster-is-shared
+    expression: |-
+      'quorate.dev/etcd' in params.metadata.?finalizers.orValue([])
+      && params.?status.?conditions.orValue([]).exists(c, c.type == 'ClusterShared' && c.status == 'True')
+  validations:
+  - expression: |-
+      !has(namespaceObject.metadata.deletionTimestamp)
+      && !oldObject.metadata.?ownerReferences.orValue([]).exists(owner, owner.uid == params.metadata.uid)
+    message: Deleting this object is postponed until an Etcd has removed its members from the cluster that it shares.
+    messageExpression: "'Deleting this object is postponed until Etcd ' + params.metadata.name + ' has removed its members from the cluster that it shares. See the status of the Etcd.'"
+    reason: Forbidden
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: quorate-shared-clusters
+  labels:
+    app.kubernetes.io/name: quorate
+spec:
+  policyName: quorate-shared-clusters
+  validationActions: [Deny]
+  # The policy is evaluated for each Etcd in the object's namespace, and not at all if there is none.
+  paramRef:
+    selector: {}
+    parameterNotFoundAction: Allow
+{{- end }}

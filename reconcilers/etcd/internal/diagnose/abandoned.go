@@ -1,0 +1,43 @@
+package diagnose
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard/shell"
+	"github.com/quorate/quorate/internal/conditions"
+	etcdclient "github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
+)
+
+func hasAbandonedMembers(s *state.Observed) bool {
+	c := s.Condition(v1alpha1.ConditionClusterShared)
+	return c != nil && c.Reason == v1alpha1.ReasonMembersAbandoned
+}
+
+// AbandonedMembers describes the members that another Etcd has left in the cluster, and how to get rid of them.
+func AbandonedMembers(s *state.Observed) string {
+	const cause = "Another Etcd that shared this cluster was deleted before its members were removed"
+	var names, ids []string
+	if s.View != nil {
+		for _, m := range s.ForeignMembers() {
+			if !m.Healthy {
+				names, ids = append(names, m.Label()), append(ids, string(etcdclient.FormatID(m.ID)))
+			}
+		}
+		return fmt.Sprintf("%s. The cluster still lists %s. Run etcdctl member remove for each of these IDs: %s.", cause, conditions.List(names, 5), strings.Join(ids, ", "))
+	}
+	for _, m := range s.Etcd.Status.Members {
+		if _, own := s.Names.Ordinal(m.Name); !own && m.Name != "" {
+			names = append(names, m.Name)
+		}
+	}
+	otherwise := "make sure that their pods are gone, and run: " + shell.Command("quorate", "restore", "etcd", s.Etcd.Name, "-n", s.Etcd.Namespace, "--recover-quorum", "--override", "--follow")
+	if len(s.Etcd.Status.SourceEndpoints) > 0 { // guard.PlanRecovery refuses an Etcd that has a source.
+		otherwise = "create a new Etcd from a snapshot with spec.etcd.restoreFrom."
+	}
+	return fmt.Sprintf("No quorum. %s, and the quorum still counts %s. If their PVCs exist, create that Etcd again with spec.storage.adoptClusterID set to %s. Otherwise, %s",
+		cause, cmp.Or(conditions.List(names, 5), "them"), s.Etcd.Status.ClusterID, otherwise)
+}

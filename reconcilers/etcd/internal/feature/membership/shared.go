@@ -1,0 +1,64 @@
+package membership
+
+import (
+	"context"
+	"slices"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/diagnose"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
+)
+
+const sharedMessage = "The cluster also has members that do not belong to this Etcd. If this Etcd is deleted, its members are removed from the cluster first."
+
+// RecordSharing sets the condition ClusterShared, on which the admission policy quorate-shared-clusters
+// depends. Its reason remembers that the other members had an Etcd. That Etcd cannot report that it has
+// abandoned them: its deletion may have been forced, and a terminating namespace admits no events.
+func (r *Reconciler) RecordSharing(ctx context.Context) error {
+	s := r.State
+	if !isShared(s) {
+		r.Out.RemoveConditions(v1alpha1.ConditionClusterShared)
+		s.Memory.Access = nil
+		return nil
+	}
+	r.Remote.RememberAccess(ctx)
+	hasPartner, err := r.Remote.HasPartner(ctx)
+	if err != nil {
+		return err
+	}
+	var before string
+	if c := s.Condition(v1alpha1.ConditionClusterShared); c != nil {
+		before = c.Reason
+	}
+	hadPartner := before == v1alpha1.ReasonSharedWithEtcd || before == v1alpha1.ReasonMembersAbandoned
+	isMissing := s.View == nil || slices.ContainsFunc(s.ForeignMembers(), func(m guard.Member) bool { return !m.Healthy })
+	switch {
+	case hadPartner && !hasPartner && isMissing && s.Etcd.Status.Recovery == nil:
+		r.reportAbandoned(before != v1alpha1.ReasonMembersAbandoned)
+	case hadPartner || hasPartner:
+		r.Out.SetCondition(v1alpha1.ConditionClusterShared, true, v1alpha1.ReasonSharedWithEtcd, sharedMessage)
+	default:
+		r.Out.SetCondition(v1alpha1.ConditionClusterShared, true, v1alpha1.ReasonSharedWithOthers, sharedMessage)
+	}
+	return nil
+}
+
+// isShared counts an Etcd with a source even while it has no member, because one may join at any moment.
+func isShared(s *state.Observed) bool {
+	if s.View == nil {
+		return s.IsShared() && !diagnose.IsDecommissioned(s)
+	}
+	return len(s.ForeignMembers()) > 0 && (len(s.OwnMembers(0)) > 0 || s.HasSource())
+}
+
+func (r *Reconciler) reportAbandoned(isNew bool) {
+	text := diagnose.AbandonedMembers(r.State)
+	r.Out.SetCondition(v1alpha1.ConditionClusterShared, true, v1alpha1.ReasonMembersAbandoned, text)
+	// Without this cause, the missing member list is put down to the network.
+	r.Out.Failures = slices.DeleteFunc(r.Out.Failures, func(f state.Failure) bool { return f.Code == v1alpha1.ErrListMembers })
+	r.Out.FailFirst(v1alpha1.ErrMembersAbandoned, text)
+	if isNew {
+		r.Out.Warn(v1alpha1.EventMembersAbandoned, text)
+	}
+}

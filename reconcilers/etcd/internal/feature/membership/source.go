@@ -1,0 +1,89 @@
+package membership
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/dustin/go-humanize"
+
+	"github.com/quorate/quorate/guard"
+	"github.com/quorate/quorate/internal/conditions"
+	etcdclient "github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/desired"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/diagnose"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
+)
+
+// sourceProblems describes what would make a new member fail, or harm the cluster that it joins. Each
+// problem comes with its remedy. The source has a quorum, because it has returned a member list.
+func sourceProblems(s *state.Observed, source *etcdclient.View) []string {
+	own := guard.OwnMembers(source.Members, s.Names.Slots(render.MaxOrdinals))
+	switch {
+	case len(own) > 0 && len(s.PVCs) > 0: // The Etcd was recreated, and the cluster is waiting for its members.
+		return nil
+	case len(own) > 0:
+		return []string{"It already lists " + describeMembers(own) + " under this Etcd's peer URLs, but this Etcd has no PVC. Remove such members with etcdctl member remove."}
+	}
+	return slices.Concat(memberProblems(source), alarmProblems(source), schemeProblems(s, source), sizeProblems(s, source))
+}
+
+func memberProblems(source *etcdclient.View) (problems []string) {
+	if len(source.Unlocated) > 0 {
+		problems = append(problems, "Quorate cannot check "+conditions.List(source.Unlocated, 5)+
+			", because it connects only to hosts that the spec names. Add their client URLs to spec.etcd.bootstrapWithExistingCluster.clientEndpoints.")
+	}
+	for _, m := range source.Members {
+		name := describeMembers([]guard.Member{m})
+		switch {
+		case !m.Started:
+			problems = append(problems, "Member "+name+" has never started. Start it, or remove it with etcdctl member remove.")
+		case m.Learner:
+			problems = append(problems, "Member "+name+" is a learner, and etcd allows only one. Promote or remove it.")
+		case !m.Healthy && !slices.Contains(source.Unlocated, m.Label()):
+			problems = append(problems, fmt.Sprintf("Member %s is unhealthy (%s). Repair or remove it.", name, diagnose.CallFailure(source.Complaints[m.ID])))
+		}
+	}
+	return problems
+}
+
+func alarmProblems(source *etcdclient.View) []string {
+	alarms := slices.Concat(slices.Collect(maps.Values(source.Alarms))...)
+	slices.Sort(alarms)
+	switch {
+	case len(alarms) > 0:
+		return []string{"It has the alarm " + strings.Join(slices.Compact(alarms), " and ") + ". Fix the cause, and run etcdctl alarm disarm."}
+	case source.Frozen:
+		return []string{"A restore has stopped its writes. Wait for the restore to end."}
+	}
+	return nil
+}
+
+// schemeProblems accepts a source whose members differ, because it may be switching to TLS.
+func schemeProblems(s *state.Observed, source *etcdclient.View) []string {
+	hasTLS := s.Names.Settings().PeerTLS != nil
+	matches := func(url string) bool { return strings.HasPrefix(url, "https://") == hasTLS }
+	switch {
+	case slices.ContainsFunc(source.Members, func(m guard.Member) bool { return slices.ContainsFunc(m.PeerURLs, matches) }):
+		return nil
+	case hasTLS:
+		return []string{"Its peer URLs do not use TLS, but this Etcd's do. Recreate this Etcd without spec.etcd.peerTLS, and with spec.etcd.tls.peers set to false if it has spec.etcd.tls."}
+	}
+	return []string{"Its peer URLs use TLS, but this Etcd's do not. Recreate this Etcd with spec.etcd.peerTLS."}
+}
+
+// sizeProblems matter to the source too: a member that exceeds its own quota stops the writes of the whole cluster.
+func sizeProblems(s *state.Observed, source *etcdclient.View) (problems []string) {
+	size, quota, volume := guard.Largest(source.Members).DatabaseSize, desired.Quota(s), new(render.VolumeSize(s.Etcd)).Value()
+	format := func(n int64) string { return humanize.IBytes(uint64(max(0, n))) }
+	if guard.Crowded(size, quota) {
+		problems = append(problems, fmt.Sprintf("Its database of %s is too large for this Etcd's quota of %s, so a new member could stop all writes with the alarm NOSPACE. "+
+			"Raise spec.etcd.quota, or defragment the existing cluster.", format(size), format(quota)))
+	}
+	if 2*size > volume { // A member that receives a snapshot keeps its old database until the new one is complete.
+		problems = append(problems, fmt.Sprintf("Its database of %s does not fit twice on a volume of %s. Raise spec.storage.size.", format(size), format(volume)))
+	}
+	return problems
+}

@@ -1,0 +1,210 @@
+package etcd
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/meta"
+	"k8s.io/apimachinery/pkg/api/resource"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard"
+	"github.com/quorate/quorate/internal/edits"
+	etcdclient "github.com/quorate/quorate/internal/etcd"
+)
+
+func newJoiningLife(t *testing.T) *life {
+	l := newLife(t, 1, v1alpha1.EtcdSpec{Replicas: new(int32(3)), Storage: v1alpha1.StorageSpec{Size: new(resource.MustParse("8Gi"))}})
+	l.joins(3, "3.6.16")
+	return l
+}
+
+func newJoinedLife(t *testing.T) *life {
+	l := newJoiningLife(t)
+	if broken := l.settle(); broken != "" || len(l.seats) != 3 {
+		l.fatal("the members have not joined: " + broken)
+	}
+	return l
+}
+
+// alteredEtcd changes the member lists of a cluster, and may refuse its lock.
+type alteredEtcd struct {
+	Cluster
+	alter   func(*etcdclient.View)
+	lockErr error
+}
+
+func (e alteredEtcd) View(ctx context.Context) (*etcdclient.View, error) {
+	view, err := e.Cluster.View(ctx)
+	if err == nil {
+		e.alter(view)
+	}
+	return view, err
+}
+
+func (e alteredEtcd) Lock(context.Context) (func() error, error) {
+	return func() error { return nil }, e.lockErr
+}
+
+func (l *life) alterEtcd(alter func(*etcdclient.View), lockErr error) {
+	l.r.Dial = func(ctx context.Context, o etcdclient.Options) (Cluster, error) {
+		cluster, err := l.dial(ctx, o)
+		return alteredEtcd{cluster, alter, lockErr}, err
+	}
+}
+
+func raiseNoSpace(v *etcdclient.View) {
+	v.Alarms = map[uint64][]string{v.Members[0].ID: {"NOSPACE"}}
+}
+
+func TestSourceIsCheckedBeforeTheJoin(t *testing.T) {
+	for want, alter := range map[string]func(*etcdclient.View){
+		"is unhealthy":                     func(v *etcdclient.View) { v.Members[1].Healthy = false },
+		"is a learner":                     func(v *etcdclient.View) { v.Members[1].Learner = true },
+		"has never started":                func(v *etcdclient.View) { v.Members[1].Started = false },
+		"Quorate cannot check source-1":    func(v *etcdclient.View) { v.Members[1].Healthy, v.Unlocated = false, []string{"source-1"} },
+		"It has the alarm NOSPACE.":        raiseNoSpace,
+		"A restore has stopped its writes": func(v *etcdclient.View) { v.Frozen = true },
+		"this Etcd's quota of 2.0 GiB":     func(v *etcdclient.View) { v.Members[1].DatabaseSize = 2 << 30 },
+		"twice on a volume of 8.0 GiB":     func(v *etcdclient.View) { v.Members[1].DatabaseSize = 5 << 30 },
+		"under this Etcd's peer URLs": func(v *etcdclient.View) {
+			v.Members[1].Name, v.Members[1].PeerURLs = "main-0", []string{"http://main-0.main-peer.plant.svc:2380"}
+		},
+		"peer URLs use TLS, but this Etcd's": func(v *etcdclient.View) {
+			for i := range v.Members {
+				v.Members[i].PeerURLs = []string{"https://" + v.Members[i].Name}
+			}
+		},
+	} {
+		t.Run(want, func(t *testing.T) {
+			l := newJoiningLife(t)
+			l.alterEtcd(alter, nil)
+			l.passWithQuorum(3)
+			if status := l.etcd().Status; len(l.seats) > 0 || status.ClusterID != "" || len(status.LastErrors) != 1 ||
+				status.LastErrors[0].Code != v1alpha1.ErrSourceNotReady || !strings.Contains(status.LastErrors[0].Description, want) {
+				l.fatal("the join is not refused for that reason")
+			}
+			l.r.Dial = l.dial
+			if broken := l.settle(); broken != "" || len(l.seats) != 3 {
+				l.fatal("the members have not joined the repaired source: " + broken)
+			}
+		})
+	}
+}
+
+func TestClusterIsSharedFromTheFirstPodToTheLastSourceMember(t *testing.T) {
+	l := newJoiningLife(t)
+	isShared := func() bool {
+		return meta.IsStatusConditionTrue(l.etcd().Status.Conditions, v1alpha1.ConditionClusterShared)
+	}
+	for range 10 {
+		if l.pass(); !isShared() {
+			l.fatal("the cluster does not count as shared")
+		}
+	}
+	l.mustChange(newGate(t), edits.Sources(l.source))
+	if broken := l.settle(); broken != "" || isShared() {
+		l.fatal("the cluster counts as shared after the migration: " + broken)
+	}
+}
+
+// deleteEtcd deletes the Etcd with the finalizers of a propagation policy.
+func (l *life) deleteEtcd(finalizers ...string) {
+	e := l.etcd()
+	e.DeletionTimestamp, e.Finalizers = &metav1.Time{Time: l.clock.Now()}, append(e.Finalizers, finalizers...)
+	put(l.apiStore, e)
+}
+
+func (l *life) deleteNamespace() {
+	put(l.apiStore, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "plant", DeletionTimestamp: &metav1.Time{Time: l.clock.Now()}}})
+}
+
+// isReleasedWithin reports whether the Etcd loses its finalizer within so many passes of 15 s.
+func (l *life) isReleasedWithin(passes int) bool {
+	for range passes {
+		if l.passWithQuorum(1); !slices.Contains(l.etcd().Finalizers, v1alpha1.FinalizerEtcd) {
+			return true
+		}
+	}
+	return false
+}
+
+func (l *life) hasAbandonedMembers() bool {
+	return strings.Contains(strings.Join(l.story, "\n"), v1alpha1.EventMembersAbandoned)
+}
+
+func TestDeletedEtcdLeavesItsSource(t *testing.T) {
+	for name, remove := range map[string]func(*life){
+		"foreground":             func(l *life) { l.deleteEtcd(metav1.FinalizerDeleteDependents) },
+		"namespace without Etcd": (*life).deleteNamespace,
+		"full database": func(l *life) {
+			l.alterEtcd(raiseNoSpace, errors.New("database space exceeded"))
+			l.deleteEtcd()
+		},
+		"ConfigMap that cannot be written": func(l *life) {
+			configMap := one[*corev1.ConfigMap](l.apiStore, l.names.ConfigMap())
+			configMap.OwnerReferences = nil
+			put(l.apiStore, configMap)
+			l.deleteEtcd()
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			l := newJoinedLife(t)
+			if remove(l); !l.isReleasedWithin(20) || len(l.seats) > 0 || l.hasAbandonedMembers() {
+				l.fatal("the members have not left")
+			}
+		})
+	}
+}
+
+func TestOrphaningDeletionKeepsSharedMembers(t *testing.T) {
+	l := newJoinedLife(t)
+	if l.deleteEtcd(metav1.FinalizerOrphanDependents); !l.isReleasedWithin(1) || len(l.seats) != 3 || !l.hasAbandonedMembers() {
+		l.fatal("the Etcd has not gone at once, with a warning and without its members")
+	}
+}
+
+func TestBlockedDeletionIsBounded(t *testing.T) {
+	for name, tc := range map[string]struct {
+		remove func(*life)
+		ends   bool
+	}{
+		"foreground": {func(l *life) { l.deleteEtcd(metav1.FinalizerDeleteDependents) }, true},
+		"namespace":  {(*life).deleteNamespace, true},
+		"background": {func(l *life) { l.deleteEtcd() }, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			l := newJoinedLife(t)
+			l.alterEtcd(func(*etcdclient.View) {}, etcdclient.ErrLocked)
+			if tc.remove(l); l.isReleasedWithin(39) {
+				l.fatal("the Etcd has gone before its progress deadline")
+			}
+			if l.isReleasedWithin(3) != tc.ends || l.hasAbandonedMembers() != tc.ends {
+				l.fatal("the progress deadline has the wrong effect")
+			}
+		})
+	}
+}
+
+func TestDeletionDuringTheJoinStopsThePods(t *testing.T) {
+	l := newJoiningLife(t)
+	l.passWithQuorum(1)
+	// An unhealthy member makes etcd refuse learners, so every agent is waiting for its turn.
+	l.seats, l.disks = nil, map[string]*played{}
+	for _, claim := range all[*corev1.PersistentVolumeClaim](l.apiStore) {
+		l.disks[string(claim.UID)] = &played{}
+	}
+	l.strangers[0].Healthy = false
+	if l.deleteEtcd(); !l.isReleasedWithin(10) {
+		l.fatal("the Etcd has not gone")
+	}
+	if *one[*appsv1.StatefulSet](l.apiStore, "main").Spec.Replicas != 0 || len(l.memberPods()) > 0 || slices.ContainsFunc(l.members(), func(m guard.Member) bool { return m.Learner }) {
+		l.fatal("a pod can still join")
+	}
+}
