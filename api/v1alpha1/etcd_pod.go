@@ -12,7 +12,7 @@ type PodSettings struct {
 	// +optional
 	// +kubebuilder:validation:MaxProperties=32
 	Labels map[string]LabelValue `json:"labels,omitempty"`
-	// annotations are added to the pods.
+	// annotations are added to the pods, except those that begin with quorate.dev/.
 	// +optional
 	// +kubebuilder:validation:MaxProperties=32
 	Annotations map[string]AnnotationValue `json:"annotations,omitempty"`

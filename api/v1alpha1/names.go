@@ -8,6 +8,9 @@ const (
 	// of an Etcd when it is set to "true" on that object. It also works while the webhook is
 	// down.
 	AnnotationSkipProtection = "quorate.dev/skip-protection"
+	// AnnotationSkipRestartCheck on an Etcd, when set to "true", lets the controller stop a healthy
+	// pod without checking that a new pod can start. Setting it requires the verb override.
+	AnnotationSkipRestartCheck = "quorate.dev/skip-restart-check"
 	// AnnotationAcceptMembers on an Etcd is a comma-separated list of member IDs that are known
 	// not to have been removed. Such a member may start without a quorum although its agent
 	// cannot read the database or the WAL to rule out a removal.

@@ -39,6 +39,9 @@ const (
 	ReasonAlarmRaised = "AlarmRaised"
 	// ReasonRollingOut means that a rolling update of the pods is in progress.
 	ReasonRollingOut = "RollingOut"
+	// ReasonRestartBlocked means that a healthy pod is not stopped, because the pod that would
+	// replace it might not start.
+	ReasonRestartBlocked = "RestartBlocked"
 	// ReasonDecommissioned means that all members of this Etcd were removed from a cluster
 	// that continues to run elsewhere.
 	ReasonDecommissioned = "Decommissioned"

@@ -80,7 +80,7 @@ func TestConditionLetsNoRefusalBy(t *testing.T) {
 			if asked(label) || asked(ticket) {
 				t.Fatalf("pair %d: the webhook is asked about a change that no rule reads", p.Number)
 			}
-			requests = append(requests, label, ticket, withMetadata(t, r, []any{}, "finalizers"))
+			requests = append(requests, label, ticket, withMetadata(t, r, []any{}, "finalizers"), withMetadata(t, r, "true", "annotations", v1alpha1.AnnotationSkipRestartCheck))
 			for _, name := range []string{v1alpha1.AnnotationRelease, v1alpha1.AnnotationHeldByRestore, v1alpha1.AnnotationRequestedBy, v1alpha1.AnnotationResumes, v1alpha1.AnnotationAllowDelete} {
 				requests = append(requests, withMetadata(t, r, "9", "annotations", name))
 			}

@@ -44,7 +44,7 @@ func (m maker) newMeta() map[string]any {
 	if m.chance(0.2) {
 		meta["annotations"] = map[string]any{
 			"quorate.dev/allow-delete": "true", "note": "ünï", "quorate.dev/requested-by": pick(m, requesters),
-			"quorate.dev/held-by-restore": "7", "quorate.dev/release": pick(m, epochs),
+			"quorate.dev/held-by-restore": "7", "quorate.dev/release": pick(m, epochs), "quorate.dev/skip-restart-check": "true",
 		}
 	}
 	if m.chance(0.1) {

@@ -738,7 +738,8 @@ spec:
                       description: AnnotationValue is the value of an annotation.
                       maxLength: 4096
                       type: string
-                    description: annotations are added to the pods.
+                    description: annotations are added to the pods, except those that
+                      begin with quorate.dev/.
                     maxProperties: 32
                     type: object
                   antiAffinity:
@@ -1381,8 +1382,8 @@ spec:
                   ScaleOperationInProgress: a membership change is in progress, with the
                   reason ScalingIn, ScalingOut or BootstrapMembersRemoval; otherwise False
                   with NoScaleOperation. BootstrappedWithExistingCluster: every member has
-                  joined the existing cluster as a voting member. Paused, Reconciling and
-                  Stalled are present only while True.
+                  joined the existing cluster as a voting member. ClusterShared, Paused,
+                  Reconciling and Stalled are present only while True.
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.

@@ -18,6 +18,7 @@ spec:
       apiVersions:
       - '*'
       operations:
+      - CREATE
       - UPDATE
       - DELETE
       resources:
@@ -42,6 +43,17 @@ spec:
       change is in progress: a partly removed member would be left behind. Wait until
       condition ScaleOperationInProgress is False. The controller removes the finalizer
       when the Etcd is deleted. (etcd-finalizer-held)'
+    reason: Forbidden
+  - expression: |-
+      request.operation != 'CREATE' && request.operation != 'UPDATE' || (
+      object.metadata.?annotations[?'quorate.dev/skip-restart-check'].orValue('') != 'true'
+      || oldObject != null && oldObject.metadata.?annotations[?'quorate.dev/skip-restart-check'].orValue('') == 'true'
+      || authorizer.group('quorate.dev').resource('etcds').namespace(request.namespace).name(request.name).check('override').allowed()
+      )
+    message: 'Setting quorate.dev/skip-restart-check is refused without the verb override
+      on the Etcd: Quorate would stop healthy members that might not start again.
+      Ask an administrator to grant the verb, for instance with the ClusterRole quorate-override.
+      (restart-check-needs-override)'
     reason: Forbidden
 ---
 apiVersion: admissionregistration.k8s.io/v1

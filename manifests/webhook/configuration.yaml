@@ -38,6 +38,7 @@ webhooks:
       || request.?subResource.orValue("") != ""
       || object[?"spec"] != oldObject[?"spec"]
       || object[?"metadata"][?"finalizers"] != oldObject[?"metadata"][?"finalizers"]
+      || object[?"metadata"][?"annotations"][?"quorate.dev/skip-restart-check"] != oldObject[?"metadata"][?"annotations"][?"quorate.dev/skip-restart-check"]
       || object[?"metadata"][?"annotations"][?"quorate.dev/resumes"] != oldObject[?"metadata"][?"annotations"][?"quorate.dev/resumes"]
       || object[?"metadata"][?"annotations"][?"quorate.dev/requested-by"] != oldObject[?"metadata"][?"annotations"][?"quorate.dev/requested-by"]
       || object[?"metadata"][?"annotations"][?"quorate.dev/release"] != oldObject[?"metadata"][?"annotations"][?"quorate.dev/release"]
@@ -114,6 +115,7 @@ webhooks:
       || request.?subResource.orValue("") != ""
       || object[?"spec"] != oldObject[?"spec"]
       || object[?"metadata"][?"finalizers"] != oldObject[?"metadata"][?"finalizers"]
+      || object[?"metadata"][?"annotations"][?"quorate.dev/skip-restart-check"] != oldObject[?"metadata"][?"annotations"][?"quorate.dev/skip-restart-check"]
       || object[?"metadata"][?"annotations"][?"quorate.dev/resumes"] != oldObject[?"metadata"][?"annotations"][?"quorate.dev/resumes"]
       || object[?"metadata"][?"annotations"][?"quorate.dev/requested-by"] != oldObject[?"metadata"][?"annotations"][?"quorate.dev/requested-by"]
       || object[?"metadata"][?"annotations"][?"quorate.dev/release"] != oldObject[?"metadata"][?"annotations"][?"quorate.dev/release"]

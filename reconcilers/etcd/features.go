@@ -31,6 +31,7 @@ import (
 	"github.com/quorate/quorate/reconcilers/etcd/internal/remote"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/successor"
 )
 
 // features are the parts of one reconcile of one Etcd.
@@ -65,7 +66,7 @@ func (r *Reconciler) newFeatures(e *v1alpha1.Etcd) *features {
 	observer := &observe.Observer{State: s, Out: out, Cache: r.cache(), Live: r.Live, Remote: etcd}
 	applier := &apply.Applier{State: s, Client: r.Client, Live: r.Live}
 	actor := act.New(s, out, act.Clients{
-		Kubernetes: r.Client, Remote: etcd, Interlock: r.Gate,
+		Kubernetes: r.Client, Remote: etcd, Interlock: r.Gate, Successors: &successor.Checker{State: s, Client: r.Client, Live: r.Live},
 		Dial: func(ctx context.Context, o etcdclient.Options) (act.Conn, error) { return r.dial(ctx, o) },
 	})
 	members := &membership.Reconciler{

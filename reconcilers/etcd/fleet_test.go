@@ -18,7 +18,6 @@ import (
 	clocktesting "k8s.io/utils/clock/testing"
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
-	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	"github.com/quorate/quorate/api/v1alpha1"
@@ -51,7 +50,7 @@ func newFleet(t *testing.T, names ...string) *fleet {
 		t.Fatal(err)
 	}
 	f := &fleet{t: t, names: names, clock: clocktesting.NewFakePassiveClock(destroyedAt), api: &destroyed{t: t, asked: true, counted: true}}
-	f.api.api = fake.NewClientBuilder().WithScheme(scheme).WithStatusSubresource(&v1alpha1.Etcd{}).Build()
+	f.api.api = newFakeAPI(scheme).Build()
 	for _, name := range names {
 		e := &v1alpha1.Etcd{ObjectMeta: metav1.ObjectMeta{Namespace: "plant", Name: name, UID: types.UID(name), Finalizers: []string{v1alpha1.FinalizerEtcd}}}
 		e.Spec.Replicas = ptr.To[int32](3)

@@ -41,6 +41,10 @@ type apiStore struct {
 	noExpansion bool
 	// quotaErr is the answer to a dry run that creates a PVC.
 	quotaErr error
+	// podErr is the answer to the creation of a pod.
+	podErr error
+	// spareNodes are listed as long as no Node is stored.
+	spareNodes func() []corev1.Node
 }
 
 func keyOf(o client.Object, name string) string { return reflect.TypeOf(o).String() + "/" + name }
@@ -107,6 +111,9 @@ func (s *apiStore) List(_ context.Context, into client.ObjectList, _ ...client.L
 		for _, n := range all[*corev1.Node](s) {
 			l.Items = append(l.Items, *n.DeepCopy())
 		}
+		if len(l.Items) == 0 {
+			l.Items = s.spareNodes()
+		}
 	case *v1alpha1.EtcdOperationList:
 		for _, op := range all[*v1alpha1.EtcdOperation](s) {
 			l.Items = append(l.Items, *op.DeepCopy())
@@ -146,7 +153,11 @@ func (s *apiStore) Create(_ context.Context, o client.Object, given ...client.Cr
 	if set, ok := o.(*appsv1.StatefulSet); ok {
 		return admitSet(set, nil)
 	}
-	if (&client.CreateOptions{}).ApplyOptions(given).DryRun != nil {
+	dryRun := (&client.CreateOptions{}).ApplyOptions(given).DryRun != nil
+	if _, isPod := o.(*corev1.Pod); isPod && (dryRun || s.podErr != nil) {
+		return s.podErr
+	}
+	if dryRun {
 		return s.quotaErr
 	}
 	if _, exists := s.objects[keyOf(o, o.GetName())]; exists {

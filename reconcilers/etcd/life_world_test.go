@@ -1,6 +1,7 @@
 package etcd
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/binary"
@@ -16,6 +17,7 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/equality"
+	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
@@ -98,6 +100,12 @@ func newLife(t *testing.T, seed uint64, spec v1alpha1.EtcdSpec) *life {
 		apiStore: &apiStore{objects: map[string]client.Object{}, clock: now}, disks: map[string]*played{},
 		joined: 0xabcd << 48, // as long as real ones
 	}
+	l.apiStore.spareNodes = func() (nodes []corev1.Node) {
+		for i := range cmp.Or(l.nodes, render.MaxOrdinals) {
+			nodes = append(nodes, *readyNode(fmt.Sprint("node-", i)))
+		}
+		return nodes
+	}
 	e := &v1alpha1.Etcd{ObjectMeta: metav1.ObjectMeta{Namespace: "plant", Name: "main", UID: "main", Generation: 1}, Spec: spec}
 	put(l.apiStore, e)
 	l.names = render.Names{Etcd: e}
@@ -107,6 +115,13 @@ func newLife(t *testing.T, seed uint64, spec v1alpha1.EtcdSpec) *life {
 	}
 	l.oldEntries = func(context.Context, string) (rejoin.Witness, error) { return rejoin.Witness{Answer: rejoin.No}, nil }
 	return l
+}
+
+func readyNode(name string) *corev1.Node {
+	node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{corev1.LabelHostname: name}}}
+	node.Status.Conditions = []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionTrue}}
+	node.Status.Allocatable = corev1.ResourceList{corev1.ResourceCPU: resource.MustParse("64"), corev1.ResourceMemory: resource.MustParse("256Gi"), corev1.ResourcePods: resource.MustParse("110")}
+	return node
 }
 
 // joins lets the Etcd join a cluster of so many members that run a release.
@@ -224,7 +239,7 @@ func (l *life) claim(ordinal int) *corev1.PersistentVolumeClaim {
 func (l *life) makePod(set *appsv1.StatefulSet, ordinal int) {
 	name := l.names.Pod(ordinal)
 	claim := l.claim(ordinal)
-	if one[*corev1.Pod](l.apiStore, name) != nil || claim != nil && !claim.DeletionTimestamp.IsZero() {
+	if one[*corev1.Pod](l.apiStore, name) != nil || l.apiStore.podErr != nil || claim != nil && !claim.DeletionTimestamp.IsZero() {
 		return
 	}
 	if claim == nil {

@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/reconcilers/cycle"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/act"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
 )
 
@@ -172,7 +173,7 @@ type step struct {
 
 func run(ctx context.Context, steps []step) error {
 	for _, s := range steps {
-		if err := s.do(ctx); err != nil {
+		if err := s.do(ctx); err != nil && !errors.Is(err, act.ErrNoSuccessor) {
 			return fmt.Errorf("%s: %w", s.name, err)
 		}
 	}

@@ -133,8 +133,8 @@ func (c hidingConn) View(ctx context.Context) (*etcdclient.View, error) {
 }
 
 func (l *life) addNode(name string, ready corev1.ConditionStatus) *corev1.Node {
-	node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{corev1.LabelHostname: name}}}
-	node.Status.Conditions = []corev1.NodeCondition{{Type: corev1.NodeReady, Status: ready}}
+	node := readyNode(name)
+	node.Status.Conditions[0].Status = ready
 	put(l.apiStore, node)
 	return node
 }

@@ -58,7 +58,7 @@ func newDestroyed(t *testing.T, change func(*destroyedObjects)) *destroyed {
 	o := newDestroyedObjects()
 	change(o)
 	d := &destroyed{t: t, members: o.members}
-	d.api = fake.NewClientBuilder().WithScheme(scheme).WithStatusSubresource(&v1alpha1.Etcd{}).WithObjects(o.all()...).Build()
+	d.api = newFakeAPI(scheme).WithObjects(o.all()...).Build()
 	api := d.client()
 	d.r = &Reconciler{
 		Client: api, Live: api, Events: events.NewFakeRecorder(1000), Clock: clocktesting.NewFakePassiveClock(destroyedAt), Log: logr.Discard(), Gate: d, agents: silentAgents{},
@@ -310,4 +310,10 @@ func (d *destroyed) set() *appsv1.StatefulSet {
 		d.t.Fatal(err)
 	}
 	return set
+}
+
+// newFakeAPI has a node with room for every pod.
+func newFakeAPI(scheme *runtime.Scheme) *fake.ClientBuilder {
+	return fake.NewClientBuilder().WithScheme(scheme).WithStatusSubresource(&v1alpha1.Etcd{}).WithObjects(readyNode("node-0")).
+		WithIndex(&corev1.Pod{}, "spec.nodeName", func(o client.Object) []string { return []string{o.(*corev1.Pod).Spec.NodeName} })
 }

@@ -26,6 +26,7 @@ packages:
       - TestUninstallAndInstallAgain
     minutes: 33
     alone:
+      TestDeletionLeavesTheSharedClusterItsQuorum: 6
       TestHighUserIDs: 4
       TestMigrationFromBitnami: 6
       TestPasswordAndCAAreRotated: 10
@@ -106,6 +107,7 @@ packages:
       - TestTemplateIsRolledOnePodAtATime
     minutes: 26
     alone:
+      TestActionsAgainstObstacles: 25
       TestCrashMatrix: 50
       TestCrashMatrixOfRecoveries: 40
       TestCrashMatrixOfRepairs: 10

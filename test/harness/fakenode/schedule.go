@@ -10,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
+	corev1helpers "k8s.io/component-helpers/scheduling/corev1"
 )
 
 // schedule binds pods until the context ends.
@@ -44,7 +45,7 @@ func (k *Kubelets) place(ctx context.Context, pod *corev1.Pod) {
 	}
 	node := ""
 	if why == "" {
-		node, why = choose(pod, k.nodes(), k.placed())
+		node, why = choose(pod, k.mounting(ctx, pod, k.nodes()), k.placed())
 	}
 	var err error
 	if node == "" {
@@ -109,6 +110,28 @@ func (k *Kubelets) unbound(pod *corev1.Pod) string {
 		}
 	}
 	return ""
+}
+
+// mounting returns the nodes that the node affinity of a pod's bound volumes allows.
+func (k *Kubelets) mounting(ctx context.Context, pod *corev1.Pod, nodes []*corev1.Node) []*corev1.Node {
+	for _, v := range pod.Spec.Volumes {
+		if v.PersistentVolumeClaim == nil {
+			continue
+		}
+		claim, err := k.world().claims.PersistentVolumeClaims(pod.Namespace).Get(v.PersistentVolumeClaim.ClaimName)
+		if err != nil {
+			return nil
+		}
+		volume, err := k.client.CoreV1().PersistentVolumes().Get(ctx, claim.Spec.VolumeName, metav1.GetOptions{})
+		if err != nil || volume.Spec.NodeAffinity == nil {
+			continue
+		}
+		nodes = slices.DeleteFunc(nodes, func(node *corev1.Node) bool {
+			matches, _ := corev1helpers.MatchNodeSelectorTerms(node, volume.Spec.NodeAffinity.Required) // An invalid term matches nothing.
+			return !matches
+		})
+	}
+	return nodes
 }
 
 // nodes are those that exist, by name.

@@ -22,6 +22,10 @@
 - apiGroups: [""]
   resources: [pods/eviction]
   verbs: [create]
+# Check that a quota has room for a new pod before the old one is stopped.
+- apiGroups: [""]
+  resources: [resourcequotas]
+  verbs: [list]
 # Read the TLS Secrets that an Etcd names. Secrets are never listed.
 - apiGroups: [""]
   resources: [secrets]
@@ -44,7 +48,7 @@
 - apiGroups: [""]
   resources: [persistentvolumes]
   verbs: [get, patch]
-# Find out whether the Node of a local volume still exists, and whether another one is free.
+# Find out whether the Node of a local volume still exists, and whether a node can take a new pod.
 - apiGroups: [""]
   resources: [nodes]
   verbs: [list]

@@ -1,11 +1,12 @@
 // Package act makes every destructive call of the Etcd controller: it removes members, moves the
-// leader, deletes and evicts pods, and deletes PVCs and the StatefulSet. It enforces three rules, so
+// leader, deletes and evicts pods, and deletes PVCs and the StatefulSet. It enforces four rules, so
 // that no feature has to remember them:
 //
 //   - Nothing is destroyed during a restore of the Kubernetes cluster.
 //   - A reconcile takes at most one action, because what it observed is out of date afterwards. An
 //     action may be several calls, such as deleting a PVC and its pod.
 //   - No pod is stopped whose Terminating PVC holds data that is still needed.
+//   - No healthy pod is stopped, and no healthy member replaced, unless its successor can start.
 //
 // The linter rejects such calls in the controller's other packages.
 package act
@@ -46,6 +47,7 @@ type Clients struct {
 	Kubernetes client.Client
 	Dial       func(context.Context, etcdclient.Options) (Conn, error)
 	Remote     *remote.Client
+	Successors Checker
 	// Interlock is nil if this manager never restores Kubernetes.
 	Interlock cycle.Gate
 }
@@ -56,11 +58,15 @@ type Actor struct {
 	out     *state.Outcome
 	clients Clients
 	taken   *Action
+	// checked has the obstacle that each check of successors has found in this reconcile.
+	checked map[string]string
+	// mayStopAll is set once the successors of all pods have been checked together.
+	mayStopAll bool
 }
 
 // New returns the Actor of a reconcile.
 func New(s *state.Observed, out *state.Outcome, clients Clients) *Actor {
-	return &Actor{state: s, out: out, clients: clients}
+	return &Actor{state: s, out: out, clients: clients, checked: map[string]string{}}
 }
 
 // HasActed reports whether this reconcile has taken its action.

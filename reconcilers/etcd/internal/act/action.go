@@ -37,27 +37,30 @@ func (a *Action) call(do func() error) error {
 // Reserve takes the turn without a call, for an action that has recorded its intent and continues in the next reconcile.
 func (a *Action) Reserve() error { return a.call(func() error { return nil }) }
 
-func (a *Action) stopPod(pod *corev1.Pod, do func() error) error {
+func (a *Action) stopPod(ctx context.Context, pod *corev1.Pod, do func() error) error {
 	if ordinal, own := a.actor.state.Names.Ordinal(pod.Name); own && a.actor.state.HoldsNeededData(ordinal) {
 		return fmt.Errorf("stop pod %s: %w", pod.Name, errDataNeeded)
+	}
+	if err := a.actor.CheckRestart(ctx, pod); err != nil {
+		return err
 	}
 	return a.call(do)
 }
 
 // DeletePod deletes a pod without asking its PodDisruptionBudgets.
 func (a *Action) DeletePod(ctx context.Context, pod *corev1.Pod, options ...client.DeleteOption) error {
-	return a.stopPod(pod, func() error { return a.actor.delete(ctx, pod, options...) })
+	return a.stopPod(ctx, pod, func() error { return a.actor.delete(ctx, pod, options...) })
 }
 
-// evictionTimeout is shorter than the 10 s after which client-go retries by itself when the API
-// server has not yet processed a changed PDB.
-const evictionTimeout = 5 * time.Second
+// evictionTimeout outlasts a webhook that never answers. It also bounds the retries that client-go
+// makes by itself while the API server has not yet processed a changed PDB.
+const evictionTimeout = 35 * time.Second
 
 // EvictPod evicts a pod, and returns the API server's error as it is.
 func (a *Action) EvictPod(ctx context.Context, pod *corev1.Pod) error {
-	ctx, cancel := context.WithTimeout(ctx, evictionTimeout)
-	defer cancel()
-	return a.stopPod(pod, func() error {
+	return a.stopPod(ctx, pod, func() error {
+		ctx, cancel := context.WithTimeout(ctx, evictionTimeout)
+		defer cancel()
 		return a.actor.clients.Kubernetes.SubResource("eviction").Create(ctx, pod, &policyv1.Eviction{
 			ObjectMeta:    metav1.ObjectMeta{Namespace: pod.Namespace, Name: pod.Name},
 			DeleteOptions: &metav1.DeleteOptions{Preconditions: metav1.NewUIDPreconditions(string(pod.UID))},
@@ -85,6 +88,9 @@ func (a *Action) DeleteUnchangedPVC(ctx context.Context, pvc *corev1.PersistentV
 
 // RemoveMember asks the members at these client URLs to remove a member.
 func (a *Action) RemoveMember(ctx context.Context, urls []string, m guard.Member) error {
+	if err := a.actor.CheckRemoval(ctx, m); err != nil {
+		return err
+	}
 	return a.callEtcd(ctx, urls, func(conn Conn) error { return conn.Remove(ctx, m.ID) })
 }
 

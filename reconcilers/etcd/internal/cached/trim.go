@@ -118,7 +118,7 @@ func trimPod(pod *corev1.Pod) *corev1.Pod {
 
 func images(spec corev1.PodSpec) (out corev1.PodSpec) {
 	for _, c := range slices.Concat(spec.InitContainers, spec.Containers) {
-		if c.Name == render.PrepareContainer || c.Name == render.GuardContainer || c.Name == render.EtcdContainer {
+		if render.IsMemberContainer(c.Name) {
 			out.Containers = append(out.Containers, corev1.Container{Name: c.Name, Image: cut(c.Image, maxText)})
 		}
 	}

@@ -89,6 +89,11 @@ func RequiresOwnNode(pod *corev1.Pod) bool {
 	})
 }
 
+// IsMemberContainer reports whether a container comes from the pod template, and was not injected.
+func IsMemberContainer(name string) bool {
+	return name == PrepareContainer || name == GuardContainer || name == EtcdContainer
+}
+
 // CanLogIn reports whether a pod was created with spec.etcd.auth.
 func CanLogIn(pod *corev1.Pod) bool {
 	return slices.ContainsFunc(pod.Spec.Volumes, func(v corev1.Volume) bool { return v.Name == loginVolume })

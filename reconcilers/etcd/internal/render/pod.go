@@ -197,18 +197,15 @@ func etcdContainer(p Params) corev1.Container {
 	return out
 }
 
-// addPodSettings adds spec.pod. The controller's own labels and annotations take precedence.
+// evictableVolumesAnnotation lists the emptyDir volumes that do not keep the cluster autoscaler from removing a node.
+const evictableVolumesAnnotation = "cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes"
+
+// addPodSettings adds spec.pod.
 func addPodSettings(t *corev1.PodTemplateSpec, n Names) {
 	s := n.podSettings()
-	for k, v := range s.Labels {
-		t.Labels[k] = string(v)
-	}
 	maps.Copy(t.Labels, n.Labels())
-	for k, v := range s.Annotations {
-		if _, own := t.Annotations[k]; !own {
-			t.Annotations[k] = string(v)
-		}
-	}
+	AddMetadata(&t.ObjectMeta, n, v1alpha1.ExtraMetadata{Labels: s.Labels, Annotations: s.Annotations})
+	t.Annotations[evictableVolumesAnnotation] = strings.Trim(runVolume+","+t.Annotations[evictableVolumesAnnotation], ",")
 	for k, v := range s.NodeSelector {
 		if t.Spec.NodeSelector == nil {
 			t.Spec.NodeSelector = map[string]string{}

@@ -169,3 +169,24 @@ func TestTheLongestName(t *testing.T) {
 		}
 	}
 }
+
+func TestPodAnnotations(t *testing.T) {
+	e := &v1alpha1.Etcd{}
+	e.Spec.Pod = &v1alpha1.PodSettings{Annotations: map[string]v1alpha1.AnnotationValue{
+		v1alpha1.AnnotationSkipProtection: "true", evictableVolumesAnnotation: "mesh", "example.com/team": "shop",
+	}}
+	template := StatefulSet(Params{Names: Names{Etcd: e}}, 1).Spec.Template
+	if got := template.Annotations; got[v1alpha1.AnnotationSkipProtection] != "" || got["example.com/team"] != "shop" {
+		t.Errorf("got %v, want the user's own annotation and none that turns off the protection", got)
+	}
+	// The cluster autoscaler keeps a node if one of its pods has an emptyDir that is not listed.
+	var want []string
+	for _, v := range template.Spec.Volumes {
+		if v.EmptyDir != nil {
+			want = append(want, v.Name)
+		}
+	}
+	if got := strings.Split(template.Annotations[evictableVolumesAnnotation], ","); !slices.Equal(got, append(want, "mesh")) {
+		t.Errorf("the evictable volumes are %q, want %q and the user's", got, want)
+	}
+}

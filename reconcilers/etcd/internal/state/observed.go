@@ -89,6 +89,10 @@ type Memory struct {
 	// HasFreeNode is whether a member could have been scheduled with a new volume at NodesListedAt.
 	NodesListedAt time.Time
 	HasFreeNode   bool
+	// Obstacle is what the last failed check of successors has found.
+	Obstacle Obstacle
+	// FullSize is the largest database file since NOSPACE was raised, or 0 without that alarm.
+	FullSize int64
 	// HasNoNetworkPolicy is set once the Etcd is known to own none.
 	HasNoNetworkPolicy bool
 	// AuthChecked identifies the cluster and the settings that were found to match at AuthCheckedAt.
@@ -103,6 +107,12 @@ type Memory struct {
 type Access struct {
 	TLS   *tls.Config
 	Login *login.Credentials
+}
+
+// Obstacle is why a pod was not stopped. Key identifies the check.
+type Obstacle struct {
+	Key, Cause string
+	At         time.Time
 }
 
 // Defragmentation describes a member as it was when its pod was evicted.

@@ -58,6 +58,8 @@ type Outcome struct {
 	ChangesHeld bool
 	// ReleaseHeld makes later steps keep the etcd release, because the cluster is not ready for another one.
 	ReleaseHeld bool
+	// RestartBlocked is set by package act if a step waits because a pod's successor cannot start.
+	RestartBlocked bool
 	// SecretMissing keeps the rolling update from restarting a pod that serves, because it would not start again.
 	SecretMissing bool
 }

@@ -180,9 +180,10 @@ spec:
   template:
     metadata:
       annotations:
+        cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes: run
         example.com/owner: shop
         quorate.dev/options: 7ae3ee0e84440ab5
-        quorate.dev/template: template:58716fe09f5466af
+        quorate.dev/template: template:0921f0448a8d997f
         quorate.dev/trusted: 'client: ca.example.com (db9f5e20); peer: peer.example.com
           (949b3951)'
       labels:

@@ -166,8 +166,9 @@ spec:
   template:
     metadata:
       annotations:
+        cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes: run
         quorate.dev/options: 11fab5982fdf4714
-        quorate.dev/template: template:58716fe09f5466af
+        quorate.dev/template: template:0921f0448a8d997f
       labels:
         app.kubernetes.io/instance: main
         app.kubernetes.io/managed-by: quorate

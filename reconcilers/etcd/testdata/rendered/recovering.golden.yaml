@@ -48,8 +48,9 @@ spec:
   template:
     metadata:
       annotations:
+        cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes: run
         quorate.dev/options: 11fab5982fdf4714
-        quorate.dev/template: template:58716fe09f5466af
+        quorate.dev/template: template:0921f0448a8d997f
       labels:
         app.kubernetes.io/instance: main
         app.kubernetes.io/managed-by: quorate
@@ -243,6 +244,7 @@ status: {}
 ---
 metadata:
   annotations:
+    cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes: run
     quorate.dev/options: 11fab5982fdf4714
     quorate.dev/seed: recover 0  0
   labels:

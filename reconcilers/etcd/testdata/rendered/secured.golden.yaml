@@ -202,9 +202,10 @@ spec:
   template:
     metadata:
       annotations:
+        cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes: run
         quorate.dev/options: 34476c47f968dfaf
         quorate.dev/spec-options: 486191549ee0734c
-        quorate.dev/template: template:58716fe09f5466af
+        quorate.dev/template: template:0921f0448a8d997f
         quorate.dev/trusted: 'client: server.example.com (b37d5480)'
       labels:
         app.kubernetes.io/instance: main

@@ -57,10 +57,23 @@ func (r *Reconciler) checkRoom(ctx context.Context, member guard.Member) error {
 
 func (r *Reconciler) defragment(ctx context.Context, action *act.Action, m guard.Member, full bool) error {
 	s := r.State
-	r.Out.AgainWithin(state.RequeueWaiting)
 	ordinal, _ := s.Names.Ordinal(m.Name)
 	pod := s.Pod(ordinal)
-	if isQuick(m) || s.Memory.DefragmentsOnline || pod == nil || guard.CountOf(s.View.Members).Margin() < 1 || s.HoldsNeededData(ordinal) {
+	online := isQuick(m) || s.Memory.DefragmentsOnline || pod == nil || guard.CountOf(s.View.Members).Margin() < 1 || s.HoldsNeededData(ordinal) || r.Out.RestartBlocked
+	if !online {
+		// Nobody has asked for this restart, so waiting for it leaves the Etcd Ready. A full database cannot wait.
+		obstacle := r.Act.RestartObstacle(ctx, pod)
+		if online = obstacle != ""; online && !full {
+			r.Out.Activity = "A defragmentation is due. " + obstacle
+			return nil
+		}
+	}
+	// A leader that defragments stalls the writes of all members.
+	if m.Leader && action.TransferLeadership(ctx, m) {
+		return nil
+	}
+	r.Out.AgainWithin(state.RequeueWaiting)
+	if online {
 		return r.defragmentOnline(ctx, m)
 	}
 	switch refusal, err := r.Restarter.Restart(ctx, action, pod); {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/dustin/go-humanize"
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
+	corev1 "k8s.io/api/core/v1"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
@@ -53,11 +54,18 @@ func (r *Reconciler) CompactAndDefragment(ctx context.Context) error {
 		r.awaitDefragmentation()
 		return nil
 	}
-	// A pod with an older template may have another quota. A frozen cluster is taking a safety snapshot.
-	if s.View == nil || s.View.Frozen || r.Act.HasActed() || !diagnose.IsSteady(s) || s.Clock.Since(memory.FailedAt) < failureBackoff {
+	// A frozen cluster is taking a safety snapshot.
+	if s.View == nil || s.View.Frozen || r.Act.HasActed() || s.Clock.Since(memory.FailedAt) < failureBackoff {
 		return nil
 	}
 	full := len(s.Alarmed(etcdserverpb.AlarmType_NOSPACE)) > 0
+	if memory.FullSize = max(memory.FullSize, largestMember(s).DatabaseSize); !full {
+		memory.FullSize = 0
+	}
+	// A rolling update goes first, because it may raise the quota. A full database does not wait for one that is blocked.
+	if rescue := full && r.Out.RestartBlocked && len(s.ForeignMembers()) == 0; !rescue && !diagnose.IsSteady(s) {
+		return nil
+	}
 	_, worthwhile := guard.NextToDefragment(s.View.Members, desired.Quota(s), full)
 	if !slices.ContainsFunc(s.View.Members, func(m guard.Member) bool { return guard.IsSparse(m, desired.Quota(s)) }) {
 		memory.SparseSince = time.Time{}
@@ -112,7 +120,7 @@ func mayBeDefragmenting(s *state.Observed) bool {
 }
 
 func (r *Reconciler) freeSpace(ctx context.Context, action *act.Action, full bool) error {
-	s, memory, quota := r.State, r.State.Memory, desired.Quota(r.State)
+	s, memory, quota := r.State, r.State.Memory, runningQuota(r.State)
 	crowded := full && guard.Crowded(largestMember(s).DatabaseSize, quota)
 	// Deletes still create history in a full database, so compaction pauses to let the other steps run.
 	if crowded && render.Compaction(s.Names).Mode != v1alpha1.CompactionNever && s.Clock.Since(memory.CompactedAt) >= 2*freedWithin {
@@ -125,10 +133,7 @@ func (r *Reconciler) freeSpace(ctx context.Context, action *act.Action, full boo
 		if err := r.checkRoom(ctx, next); err != nil {
 			return err
 		}
-		// A leader that defragments stalls the writes of all members.
-		if !next.Leader || !action.TransferLeadership(ctx, next) {
-			return r.defragment(ctx, action, next, full)
-		}
+		return r.defragment(ctx, action, next, full)
 	case !crowded:
 		return r.disarm(ctx)
 	case memory.Analysis != nil:
@@ -138,6 +143,17 @@ func (r *Reconciler) freeSpace(ctx context.Context, action *act.Action, full boo
 		r.collectAnalysis(ctx, quickAnalysis)
 	}
 	return nil
+}
+
+// runningQuota returns the quota that the members enforce. That of a pod with older options is unknown,
+// so the size at which the database was full stands for it.
+func runningQuota(s *state.Observed) int64 {
+	if slices.ContainsFunc(s.Pods, func(p corev1.Pod) bool {
+		return p.Annotations[render.OptionsAnnotation] != s.Set.Spec.Template.Annotations[render.OptionsAnnotation]
+	}) && s.Memory.FullSize > 0 {
+		return min(desired.Quota(s), s.Memory.FullSize)
+	}
+	return desired.Quota(s)
 }
 
 func largestMember(s *state.Observed) guard.Member { return guard.Largest(s.View.Members) }

@@ -40,6 +40,9 @@ func (r *Reconciler) removeNext(ctx context.Context, candidates []guard.Member, 
 	if action == nil {
 		return err
 	}
+	if err := r.Act.CheckRemoval(ctx, next); err != nil {
+		return err
+	}
 	r.Out.Log.Info("the member can be removed safely", "member", next.Label(), "id", etcdclient.FormatID(next.ID), "why", verdict.Why)
 	if recorded, err := r.recordIntent(ctx, action, next); err != nil || !recorded {
 		return err

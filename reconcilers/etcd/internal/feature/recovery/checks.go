@@ -14,6 +14,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/internal/seed"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/store"
@@ -22,6 +23,7 @@ import (
 	"github.com/quorate/quorate/reconcilers/etcd/internal/diagnose"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/successor"
 )
 
 // The checks in this file run before a restore stops any member, so that a restore that cannot
@@ -41,6 +43,31 @@ func checkTemplate(s *state.Observed) error {
 	return fmt.Errorf("pod %s does not start with the current spec%s. Correct the spec first, or no member would start after the restore", states[failed].Name, diagnose.ProblemSuffix(s, failed))
 }
 
+// awaitSuccessors reports whether the operation has to wait, because its pods might not start.
+func (r *Reconciler) awaitSuccessors(ctx context.Context, plan guard.RecoveryPlan, identity string) (waits bool) {
+	obstacle := r.stopObstacle(ctx, plan.Founder.Name, plan.Abandoned, identity)
+	if obstacle != "" {
+		r.Out.HoldChanges(v1alpha1.ReasonRestartBlocked, obstacle)
+		r.Out.RestartBlocked = true
+	}
+	return obstacle != ""
+}
+
+// stopObstacle checks the pods that the current spec gives. The StatefulSet may have an older template.
+func (r *Reconciler) stopObstacle(ctx context.Context, founder string, abandoned []string, identity string) string {
+	s := r.State
+	params := desired.Params(s, &state.Outcome{ReleaseHeld: true})
+	params.EtcdImage, params.Release = desired.RequestedImage(s)
+	ordinal, _ := s.Names.Ordinal(founder)
+	set := render.StatefulSet(params, s.Replicas())
+	set.UID = s.Etcd.UID // An owner reference needs one.
+	if s.Set != nil {
+		set.UID = s.Set.UID
+	}
+	seedPod := render.SeedPod(params, seed.Job{}, s.Names.PVC(ordinal), identity)
+	return r.Act.StopAllObstacle(ctx, successor.Successor{Pod: seedPod, Ordinal: ordinal}, set, abandoned)
+}
+
 // checkRoom fails if the first member's volume is too small. Older agents do not report their room.
 func (r *Reconciler) checkRoom(ctx context.Context, founder string, size int64) error {
 	ordinal, _ := r.State.Names.Ordinal(founder)
@@ -56,7 +83,7 @@ func (r *Reconciler) checkRoom(ctx context.Context, founder string, size int64) 
 
 // checkStoreAccess has a pod open the snapshot as the seed pod will, because the manager may reach a
 // store that the Etcd's namespace cannot. It returns what it waits for. If there is no room for that
-// pod beside the members, the check is skipped.
+// pod beside the members, the check is skipped: they start again if the seed pod cannot read the snapshot.
 func (r *Reconciler) checkStoreAccess(ctx context.Context, chosen verifiedSnapshot) (waiting string, _ error) {
 	s := r.State
 	pod, err := cycle.Get[corev1.Pod](ctx, r.Live, s.Names.Key(s.Names.StoreCheckPod()))
@@ -71,7 +98,7 @@ func (r *Reconciler) checkStoreAccess(ctx context.Context, chosen verifiedSnapsh
 		}
 		pod = render.StoreCheckPod(desired.Params(s, r.Out), link, chosen.backup.Spec.IdentityRef.Name)
 		pod.Annotations[seedAnnotation] = string(r.operation.UID)
-		if err := r.Apply.Client.Create(ctx, pod); apierrors.IsForbidden(err) {
+		if err := r.Apply.Client.Create(ctx, pod); successor.IsOverQuota(err) {
 			return "", nil
 		} else if err != nil {
 			return "", err

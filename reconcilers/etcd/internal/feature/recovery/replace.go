@@ -109,8 +109,14 @@ func (r *Reconciler) stopMembers(ctx context.Context) (stopped bool, _ error) {
 	if s.Set != nil {
 		wanted.Spec.VolumeClaimTemplates = s.Set.Spec.VolumeClaimTemplates
 	}
-	if s.SetReplicas() > 0 && r.Apply.DryRun(ctx, wanted) == nil {
-		r.stopPodsQuickly(ctx)
+	if recorded := s.Etcd.Status.Recovery; s.SetReplicas() > 0 {
+		// The operation has passed this check, unless it began in an earlier reconcile. Waiting now would keep the writes stopped.
+		if r.stopObstacle(ctx, recorded.Founder.Name, recorded.Abandoned, "") != "" {
+			return false, permanentError{errors.New("no member was stopped, because a new pod might not start: " + s.Memory.Obstacle.Cause)}
+		}
+		if r.Apply.DryRun(ctx, wanted) == nil {
+			r.stopPodsQuickly(ctx)
+		}
 	}
 	if _, err := r.Apply.Apply(ctx, wanted); err != nil {
 		return false, markRefusal(err)

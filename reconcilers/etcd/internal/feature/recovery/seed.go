@@ -23,6 +23,7 @@ import (
 	"github.com/quorate/quorate/reconcilers/etcd/internal/diagnose"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/successor"
 )
 
 const (
@@ -35,6 +36,8 @@ const (
 	seedTimeout = 2 * time.Hour
 	// seedRetry is how long a failed pod of spec.etcd.restoreFrom stays, so that its log can be read.
 	seedRetry = 5 * time.Minute
+	// quotaDelay is how long a ResourceQuota may still count the members' pods after they are gone.
+	quotaDelay = time.Minute
 )
 
 // runSeedPod has a pod build the new cluster's data on the first member's volume. The result is nil until it is done.
@@ -169,7 +172,11 @@ func (r *Reconciler) createSeedPod(ctx context.Context) error {
 	}
 	pod := render.SeedPod(desired.Params(s, r.Out), job, s.Names.PVC(founder), identity)
 	pod.Annotations[seedAnnotation] = seedToken(s)
-	return markRefusal(r.Apply.Client.Create(ctx, pod))
+	err = r.Apply.Client.Create(ctx, pod)
+	if successor.IsOverQuota(err) && s.Clock.Since(s.Etcd.Status.Recovery.Since.Time) < quotaDelay {
+		return nil
+	}
+	return markRefusal(err)
 }
 
 // seedJob returns the pod's job, and the Secret with the identity if the job needs one. The pod gets

@@ -127,8 +127,12 @@ func (r *Reconciler) start(ctx context.Context, op *v1alpha1.EtcdOperation) erro
 		return err
 	}
 	var chosen verifiedSnapshot
-	if !waits && op.Spec.Restore != nil {
-		chosen, waits, err = r.prepareRestore(ctx, plan.Founder.Name)
+	switch {
+	case waits:
+	case op.Spec.Restore != nil:
+		chosen, waits, err = r.prepareRestore(ctx, plan)
+	default:
+		waits = r.awaitSuccessors(ctx, plan, "")
 	}
 	if text := r.outage(err); text != "" {
 		waits = true
@@ -173,14 +177,17 @@ func planOperation(s *state.Observed, op *v1alpha1.EtcdOperation) guard.Recovery
 
 // prepareRestore checks what can be checked while the members run, and waits for a snapshot of the data
 // that will be lost. That comes last, because it stops the writes.
-func (r *Reconciler) prepareRestore(ctx context.Context, founder string) (chosen verifiedSnapshot, waits bool, err error) {
+func (r *Reconciler) prepareRestore(ctx context.Context, plan guard.RecoveryPlan) (chosen verifiedSnapshot, waits bool, err error) {
 	s := r.State
 	r.Out.ChangesHeld = true
 	if chosen, err = r.verifySnapshot(ctx); err != nil {
 		return chosen, false, err
 	}
-	if err := cmp.Or(checkTemplate(s), r.checkRoom(ctx, founder, chosen.PlainSize)); err != nil {
+	if err := cmp.Or(checkTemplate(s), r.checkRoom(ctx, plan.Founder.Name, chosen.PlainSize)); err != nil {
 		return chosen, false, err
+	}
+	if r.awaitSuccessors(ctx, plan, chosen.backup.Spec.IdentityRef.Name) {
+		return chosen, true, nil
 	}
 	if s.View != nil { // Without a quorum, stopping the members costs nothing.
 		if waiting, err := r.checkStoreAccess(ctx, chosen); err != nil {

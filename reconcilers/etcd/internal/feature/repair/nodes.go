@@ -8,10 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/go-logr/logr"
 	corev1 "k8s.io/api/core/v1"
-	corev1helpers "k8s.io/component-helpers/scheduling/corev1"
-	"k8s.io/component-helpers/scheduling/corev1/nodeaffinity"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
@@ -19,7 +16,7 @@ import (
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/reconcilers/cycle"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/diagnose"
-	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/successor"
 )
 
 // nodesInterval spaces out the lists of all Nodes, which are not cached.
@@ -43,8 +40,8 @@ func (r *Reconciler) recordAbsentNodes(ctx context.Context, ordinals []int) erro
 		}
 		var isPresent, hasFreeNode bool
 		err = kube.EachPage(ctx, r.Live, kube.NodesPerPage, func(nodes *corev1.NodeList) bool {
-			isPresent = slices.ContainsFunc(nodes.Items, func(node corev1.Node) bool { return canMount(&node, volume) })
-			hasFreeNode = hasFreeNode || slices.ContainsFunc(nodes.Items, func(node corev1.Node) bool { return canRun(&node, s.Pod(i), s.Pods) })
+			isPresent = slices.ContainsFunc(nodes.Items, func(node corev1.Node) bool { return successor.CanMount(&node, volume) })
+			hasFreeNode = hasFreeNode || slices.ContainsFunc(nodes.Items, func(node corev1.Node) bool { return successor.WhyNotOn(&node, s.Pod(i), s.Pods) == "" })
 			return !isPresent
 		})
 		if err != nil {
@@ -76,22 +73,4 @@ func isTiedToNode(volume *corev1.PersistentVolume) bool {
 			return slices.Contains([]string{"hostname", "node", "nodename", "nodeid"}, strings.ToLower(path.Base(e.Key)))
 		})
 	})
-}
-
-// canMount is true in case of doubt.
-func canMount(node *corev1.Node, volume *corev1.PersistentVolume) bool {
-	matches, err := corev1helpers.MatchNodeSelectorTerms(node, volume.Spec.NodeAffinity.Required)
-	return matches || err != nil
-}
-
-// canRun reports whether a node could take the pod with a new volume. It does not check free CPU and memory.
-func canRun(node *corev1.Node, pod *corev1.Pod, members []corev1.Pod) bool {
-	ready := slices.ContainsFunc(node.Status.Conditions, func(c corev1.NodeCondition) bool {
-		return c.Type == corev1.NodeReady && c.Status == corev1.ConditionTrue
-	})
-	selected, _ := nodeaffinity.GetRequiredNodeAffinity(pod).Match(node) // An invalid selector matches nothing.
-	_, tainted := corev1helpers.FindMatchingUntoleratedTaint(logr.Discard(), node.Spec.Taints, pod.Spec.Tolerations,
-		func(t *corev1.Taint) bool { return t.Effect != corev1.TaintEffectPreferNoSchedule }, true)
-	taken := render.RequiresOwnNode(pod) && slices.ContainsFunc(members, func(p corev1.Pod) bool { return p.Spec.NodeName == node.Name })
-	return ready && selected && !node.Spec.Unschedulable && !tainted && !taken
 }

@@ -95,9 +95,11 @@ func annotate(set *appsv1.StatefulSet, changes []change) {
 
 func newRequest(s *state.Observed, wanted *appsv1.StatefulSet) rolloutRequest {
 	unscheduled := slices.ContainsFunc(s.Pods, func(p corev1.Pod) bool { return diagnose.Unschedulable(&p) != nil })
+	ready := s.Condition(v1alpha1.ConditionReady)
+	blocked := ready != nil && ready.Reason == v1alpha1.ReasonRestartBlocked
 	r := rolloutRequest{
 		operatorImages: []string{s.AgentImage, render.TemplateHash()}, edited: s.Etcd.Status.ObservedGeneration != s.Etcd.Generation,
-		allReady: s.SetReplicas() > 0, canBeCanary: s.SetReplicas() > 0 && !unscheduled,
+		allReady: s.SetReplicas() > 0, canBeCanary: s.SetReplicas() > 0 && !unscheduled && !blocked,
 	}
 	for image := range imagesOf(wanted) {
 		c := change{image: image}
@@ -140,7 +142,7 @@ func imagesOf(set *appsv1.StatefulSet) map[string]bool {
 		out[hash] = true
 	}
 	for _, c := range slices.Concat(set.Spec.Template.Spec.InitContainers, set.Spec.Template.Spec.Containers) {
-		if c.Name == render.PrepareContainer || c.Name == render.GuardContainer || c.Name == render.EtcdContainer {
+		if render.IsMemberContainer(c.Name) {
 			out[c.Image] = true
 		}
 	}

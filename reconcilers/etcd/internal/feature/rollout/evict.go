@@ -2,6 +2,7 @@ package rollout
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -38,6 +39,9 @@ func (r *Reconciler) restartServingPod(ctx context.Context, action *act.Action, 
 		r.Out.Activity = fmt.Sprintf("The rolling update cannot restart pod %s yet: %s.", s.Names.Pod(ordinal), why)
 		return nil
 	}
+	if err := r.Act.CheckRestart(ctx, s.Pod(ordinal)); err != nil {
+		return err
+	}
 	if m.Leader && action.TransferLeadership(ctx, m) {
 		return nil
 	}
@@ -69,7 +73,13 @@ func (r *Reconciler) Restart(ctx context.Context, action *act.Action, pod *corev
 		}
 		return "", action.DeletePod(ctx, pod)
 	}
-	if err := action.EvictPod(ctx, pod); err != nil && !apierrors.IsNotFound(err) && !apierrors.IsConflict(err) {
+	if i := slices.IndexFunc(pdbs, isUnprocessed); i >= 0 { // The eviction would block for ten seconds.
+		return fmt.Sprintf("Kubernetes has not yet processed a change of PodDisruptionBudget %s.", pdbs[i].Name), nil
+	}
+	switch err := action.EvictPod(ctx, pod); {
+	case errors.Is(err, act.ErrNoSuccessor):
+		return "", err
+	case err != nil && !apierrors.IsNotFound(err) && !apierrors.IsConflict(err):
 		return "the eviction failed: " + conditions.Sentence(err), nil
 	}
 	return "", nil
@@ -100,5 +110,9 @@ func pdbsCovering(ctx context.Context, live client.Reader, namespace string, pod
 }
 
 func allowsNoDisruption(b policyv1.PodDisruptionBudget) bool {
-	return b.Status.DisruptionsAllowed < 1 || b.Status.ObservedGeneration < b.Generation
+	return b.Status.DisruptionsAllowed < 1 || isUnprocessed(b)
+}
+
+func isUnprocessed(b policyv1.PodDisruptionBudget) bool {
+	return b.Status.ObservedGeneration < b.Generation
 }

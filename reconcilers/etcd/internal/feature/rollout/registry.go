@@ -69,8 +69,8 @@ type rolloutRequest struct {
 	edited bool
 	// allReady is set if all members are ready, so that a failure would be the template's fault.
 	allReady bool
-	// canBeCanary is set if the Etcd has pods, a node for each, and no foreign PDB that forbids a
-	// restart. Otherwise it would learn nothing about the image, and no Etcd should wait for it.
+	// canBeCanary is set if the Etcd has pods, a node for each, and no obstacle or foreign PDB that
+	// forbids a restart. Otherwise it would learn nothing about the image, and no Etcd should wait for it.
 	canBeCanary bool
 	// unavailable is set if no pod serves and one is down. The template may heal it, and can do no harm.
 	unavailable bool

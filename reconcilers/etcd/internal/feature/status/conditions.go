@@ -80,6 +80,8 @@ func whyNotReady(s *state.Observed, out *state.Outcome) (reason, message string)
 		return v1alpha1.ReasonAlarmRaised, alarms
 	case len(leftover) > 0:
 		return v1alpha1.ReasonLeftoverMembers, fmt.Sprintf("The cluster still has %s beyond spec.replicas (%d), starting with %s.", diagnose.Count(len(leftover), "member"), n, leftover[0].Label())
+	case out.RestartBlocked:
+		return out.Wait.Reason, out.Wait.Text
 	case out.Rolling:
 		return v1alpha1.ReasonRollingOut, cmp.Or(out.Activity, "A rolling update is in progress.")
 	case out.Status.ScaleOperation != nil:

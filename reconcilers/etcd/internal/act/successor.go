@@ -1,0 +1,158 @@
+package act
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard"
+	"github.com/quorate/quorate/guard/shell"
+	"github.com/quorate/quorate/internal/conditions"
+	"github.com/quorate/quorate/internal/parallel"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/diagnose"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/successor"
+)
+
+// ErrNoSuccessor means that a pod was not stopped, because the pod that would replace it cannot start.
+// The status names the obstacle already, so a step can return the error, and the later steps still run.
+var ErrNoSuccessor = errors.New("the pod's successor cannot start")
+
+const (
+	// recheckAfter spaces out the checks while an obstacle lasts, because one may list all Nodes.
+	recheckAfter = 5 * time.Second
+	// maxCause leaves room for the command at the end of a condition's message.
+	maxCause = 600
+)
+
+// Checker checks whether successors can start once the stopping pods are gone.
+type Checker interface {
+	Check(ctx context.Context, stopping []*corev1.Pod, successors ...successor.Successor) error
+}
+
+// isInService reports whether stopping the pod of an ordinal for good would leave the cluster worse off.
+// Without a quorum no pod is ready, and any running member may be needed to regain it.
+func isInService(s *state.Observed, ordinal int) bool {
+	pod := s.Pod(ordinal)
+	m, listed := s.Member(ordinal)
+	switch {
+	case pod == nil, !pod.DeletionTimestamp.IsZero(), !s.HasFormed():
+		return false
+	case s.View != nil:
+		return listed && !m.Learner && !s.IsCorrupt(m) && (m.Healthy || conditions.IsPodReady(pod))
+	}
+	return conditions.IsPodReady(pod) || diagnose.IsEtcdRunning(s, pod) && !diagnose.IsOnLostNode(s, pod)
+}
+
+// wantsSuccessors is false during hibernation and deletion, and if a person has waived the check.
+func wantsSuccessors(s *state.Observed) bool {
+	return s.Replicas() > 0 && s.Etcd.DeletionTimestamp.IsZero() && s.Etcd.Annotations[v1alpha1.AnnotationSkipRestartCheck] != "true"
+}
+
+// RestartObstacle returns a message if a pod must not be restarted now, and does not report it.
+func (a *Actor) RestartObstacle(ctx context.Context, pod *corev1.Pod) string {
+	ordinal, own := a.state.Names.Ordinal(pod.Name)
+	if !own || a.mayStopAll {
+		return ""
+	}
+	return a.obstacle(ctx, "restart pod "+pod.Name, ordinal, a.state.HasTerminatingPVC(ordinal))
+}
+
+// CheckRestart reports the obstacle, and returns ErrNoSuccessor, if a pod must not be restarted now.
+// DeletePod and EvictPod call it. A feature calls it before it prepares the restart.
+func (a *Actor) CheckRestart(ctx context.Context, pod *corev1.Pod) error {
+	return a.report(a.RestartObstacle(ctx, pod))
+}
+
+// CheckRemoval is CheckRestart for a member that would join again with a new volume. RemoveMember calls it.
+func (a *Actor) CheckRemoval(ctx context.Context, m guard.Member) error {
+	for ordinal := range a.state.Replicas() {
+		if own, listed := a.state.Member(ordinal); listed && own.ID == m.ID {
+			return a.report(a.obstacle(ctx, "replace member "+m.Label(), ordinal, true))
+		}
+	}
+	return nil
+}
+
+func (a *Actor) obstacle(ctx context.Context, action string, ordinal int, newVolume bool) string {
+	s := a.state
+	if !wantsSuccessors(s) || !isInService(s, ordinal) {
+		return ""
+	}
+	if s.Set == nil || !s.Set.DeletionTimestamp.IsZero() {
+		return "Waiting to " + action + " until the StatefulSet has been recreated."
+	}
+	next := successor.Of(s.Names, s.Set, ordinal)
+	next.NewVolume = newVolume
+	return a.check(action, func() error { return a.clients.Successors.Check(ctx, []*corev1.Pod{s.Pod(ordinal)}, next) })
+}
+
+// StopAllObstacle returns a message if the members must not all be stopped now. The seed pod has to
+// start first, and then the pods of the StatefulSet for the founder and for each member that is in
+// service. If the message is empty, this reconcile may stop any pod.
+func (a *Actor) StopAllObstacle(ctx context.Context, seed successor.Successor, set *appsv1.StatefulSet, abandoned []string) (obstacle string) {
+	s, anyInService := a.state, false
+	var stopping []*corev1.Pod
+	var members []successor.Successor
+	for i := range render.MaxOrdinals {
+		inService := isInService(s, i) && !slices.Contains(abandoned, s.Names.Pod(i))
+		anyInService = anyInService || inService
+		if pod := s.Pod(i); pod != nil {
+			stopping = append(stopping, pod)
+		}
+		if i == seed.Ordinal || inService && i < s.Replicas() {
+			members = append(members, successor.Of(s.Names, set, i))
+		}
+	}
+	if wantsSuccessors(s) && anyInService {
+		obstacle = a.check("stop the members", func() error {
+			return cmp.Or(parallel.Map([][]successor.Successor{members, {seed}}, func(starting []successor.Successor) error {
+				return a.clients.Successors.Check(ctx, stopping, starting...)
+			})...)
+		})
+	}
+	a.mayStopAll = obstacle == ""
+	return obstacle
+}
+
+// check runs a check unless its result is known. A check that passed counts only in this reconcile, and
+// one that failed only until the spec or the StatefulSet changes.
+func (a *Actor) check(action string, run func() error) string {
+	s, key := a.state, fmt.Sprint(action, " ", a.state.Etcd.Generation)
+	if s.Set != nil {
+		key += fmt.Sprint(" ", s.Set.Generation)
+	}
+	if obstacle, known := a.checked[key]; known {
+		return obstacle
+	}
+	last := &s.Memory.Obstacle
+	if last.Key != key || s.Clock.Since(last.At) >= recheckAfter {
+		err := run()
+		if err == nil {
+			a.checked[key] = ""
+			return ""
+		}
+		*last = state.Obstacle{Key: key, At: s.Clock.Now(), Cause: diagnose.WithPeriod(conditions.Cut(conditions.OneLine(err), maxCause))}
+	}
+	a.checked[key] = fmt.Sprintf("Waiting to %s, because a new pod might not start: %s Quorate continues once that is fixed. To continue without this check, run: %s",
+		action, last.Cause, shell.Command("kubectl", "annotate", "-n", s.Etcd.Namespace, "etcd/"+s.Etcd.Name, v1alpha1.AnnotationSkipRestartCheck+"=true"))
+	return a.checked[key]
+}
+
+func (a *Actor) report(obstacle string) error {
+	if obstacle == "" {
+		return nil
+	}
+	a.out.RestartBlocked, a.out.Activity = true, obstacle
+	a.out.Wait = state.Wait{Reason: v1alpha1.ReasonRestartBlocked, Text: obstacle}
+	a.out.AgainWithin(state.RequeueBlocked)
+	return ErrNoSuccessor
+}

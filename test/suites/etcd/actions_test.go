@@ -1,0 +1,220 @@
+package etcd
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+	"k8s.io/apimachinery/pkg/api/meta"
+	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard"
+)
+
+// action is something that Quorate does to an Etcd.
+type action struct {
+	name string
+	// sizes are the numbers of members that it applies to.
+	sizes []int
+	// waitsFor are the obstacles that hold it up. It completes in spite of the others.
+	waitsFor []*obstacle
+	spec     func(*v1alpha1.Etcd)
+	// prepare runs before the obstacle is there. It returns what starts the action, and what waits for its end.
+	prepare func(*cell) (start, await func())
+	// replacesCluster is set if the members are meant to stop, so that no writer runs beside it.
+	replacesCluster bool
+}
+
+// cell is one Etcd that meets one obstacle.
+type cell struct {
+	*plant
+	size int
+	ca   *authority
+}
+
+var noNewPod = []*obstacle{refusingQuota, refusingPolicy, cordonedNode, missingSecret}
+
+var actions = []action{
+	{name: "rolling update", sizes: []int{1, 3}, waitsFor: noNewPod, prepare: func(c *cell) (start, await func()) {
+		return c.annotate, func() { c.rolled([]int{0, 1, 2}[:c.size]...) }
+	}},
+	{name: "version upgrade", sizes: []int{1, 3}, waitsFor: noNewPod, spec: ofRelease("3.6.16"), prepare: func(c *cell) (start, await func()) {
+		return func() { must(c.t, c.setVersion(version)) }, func() { c.arrives(version) }
+	}},
+	{name: "CA rotation", sizes: []int{1, 3}, waitsFor: noNewPod, prepare: func(c *cell) (start, await func()) {
+		c.secret("authorities", map[string][]byte{"ca.crt": append(pemOf("CERTIFICATE", c.ca.cert.Raw), pemOf("CERTIFICATE", newAuthority(c.t).cert.Raw)...)})
+		return func() { c.change(`{"etcd":{"peerTLS":{"caSecretRef":{"name":"authorities"}}}}`) }, func() {
+			c.until("both CAs to be trusted", func(e *v1alpha1.Etcd) error { return expect(strings.Count(e.Status.Trusted, "authority (") == 3) })
+		}
+	}},
+	{name: "defragmentation", sizes: []int{3}, waitsFor: noNewPod, spec: withoutDefragmentation, prepare: (*cell).fragment},
+	// One member cannot be spared, so it is defragmented while it runs.
+	{name: "defragmentation", sizes: []int{1}, spec: withoutDefragmentation, prepare: (*cell).fragment},
+	{name: "defragmentation when full", sizes: []int{1, 3}, spec: withoutDefragmentation, prepare: func(c *cell) (start, await func()) {
+		start, await = c.fragment()
+		c.fill(func() string { return "/history" })
+		return start, await
+	}},
+	{name: "scale-out", sizes: []int{1, 3}, waitsFor: []*obstacle{refusingQuota, fullQuota, refusingPolicy, missingSecret}, prepare: func(c *cell) (start, await func()) {
+		c.size += 2
+		return func() { c.scale(c.size) }, func() {}
+	}},
+	{name: "scale-in", sizes: []int{3}, prepare: func(c *cell) (start, await func()) {
+		c.size = 1
+		return func() { c.scale(1) }, func() {}
+	}},
+	// The wrong member goes at once. Only its replacement waits.
+	{name: "repair", sizes: []int{3}, waitsFor: []*obstacle{refusingQuota, refusingPolicy, missingSecret}, prepare: func(c *cell) (start, await func()) {
+		c.change(`{"autoRepair":false}`)
+		id := c.editDatabase(1, alterValue)
+		c.shows("its data differs from that of the other members")
+		c.until("the member to leave the Service", func(*v1alpha1.Etcd) error { return expect(len(c.readyPods()) == 2) })
+		return func() { c.change(`{"autoRepair":true}`) }, func() { c.repaired(id) }
+	}},
+	// The new volume can be on another node.
+	{name: "replacement of a deleted PVC", sizes: []int{3}, waitsFor: []*obstacle{refusingQuota, refusingPolicy, missingSecret}, prepare: func(c *cell) (start, await func()) {
+		m, _ := c.at(1)
+		return func() { c.deleteClaim(1) }, func() { c.repaired(m.ID) }
+	}},
+	{name: "restore", sizes: []int{1, 3}, waitsFor: noNewPod, replacesCluster: true, prepare: func(c *cell) (start, await func()) {
+		return c.operation(&v1alpha1.SnapshotChoice{BackupRef: v1alpha1.LocalRef{Name: "yearly"}, Snapshot: v1alpha1.SnapshotName(c.backUp().take())})
+	}},
+	{name: "recovery", sizes: []int{3}, waitsFor: noNewPod, replacesCluster: true, prepare: func(c *cell) (start, await func()) {
+		_, err := c.client(c.member(1)).Get(c.t.Context(), "/") // The survivor has all writes then.
+		must(c.t, err)
+		c.destroy(0, 2)
+		c.surveyed("Empty Log Empty")
+		c.until("no pod to be ready", func(*v1alpha1.Etcd) error { return expect(len(c.readyPods()) == 0) })
+		return c.operation(nil)
+	}},
+}
+
+func withoutDefragmentation(e *v1alpha1.Etcd) {
+	withSmallQuota(e)
+	e.Spec.Etcd.Defragmentation.Mode = v1alpha1.DefragmentationNever
+	e.Spec.Etcd.AutoCompaction = &v1alpha1.AutoCompaction{Mode: v1alpha1.CompactionPeriodic, Retention: "1s"}
+}
+
+// fragment leaves files of over 40 MiB with 18 MiB in use, which is too much to defragment without a restart.
+func (c *cell) fragment() (start, await func()) {
+	etcd := c.client()
+	for i := range 84 {
+		_, err := etcd.Put(c.t.Context(), fmt.Sprintf("/large/%02d", i), strings.Repeat("x", 512<<10))
+		must(c.t, err)
+	}
+	_, err := etcd.Delete(c.t.Context(), "/large/36", clientv3.WithRange("/large0"))
+	must(c.t, err)
+	return func() { c.change(`{"etcd":{"defragmentation":null}}`) }, func() {
+		c.until("smaller files", func(*v1alpha1.Etcd) error { return expect(guard.Largest(c.view().Members).DatabaseSize < 30<<20) })
+	}
+}
+
+func (c *cell) operation(restore *v1alpha1.SnapshotChoice) (start, await func()) {
+	var op *v1alpha1.EtcdOperation
+	return func() {
+			var err error
+			op, err = c.order(restore)
+			must(c.t, err)
+		}, func() {
+			c.quorate("operation watch "+op.Name, 0)
+		}
+}
+
+// readyPods returns the UID of each member's pod that serves, by name.
+func (p *plant) readyPods() map[string]types.UID {
+	pods, err := p.pods(p.t.Context())
+	must(p.t, err)
+	out := map[string]types.UID{}
+	for _, pod := range pods {
+		if isReady(&pod) && pod.DeletionTimestamp.IsZero() {
+			out[pod.Name] = pod.UID
+		}
+	}
+	return out
+}
+
+// Each action meets each obstacle. No member stops serving, and no acknowledged write is lost. If the
+// action waits, the status names the obstacle, and the action completes once the obstacle is gone.
+func TestActionsAgainstObstacles(t *testing.T) {
+	for _, o := range obstacles {
+		for _, a := range actions {
+			for _, size := range a.sizes {
+				t.Run(fmt.Sprintf("%s/%s/%d", o.name, a.name, size), func(t *testing.T) {
+					t.Parallel()
+					newCell(t, a, size).meet(a, o)
+				})
+			}
+		}
+	}
+}
+
+func newCell(t *testing.T, a action, size int) *cell {
+	c := &cell{plant: &plant{t: t, ns: newNamespace(t), name: "main"}, size: size, ca: newAuthority(t)}
+	c.tls = c.ca.client(c.plant)
+	for _, name := range []string{"server", "client", peerSecret} {
+		c.secret(name, c.ca.pair(c.plant))
+	}
+	c.create(size, overTLS, func(e *v1alpha1.Etcd) {
+		e.Spec.Etcd.PeerTLS.SecretRef.Name = peerSecret
+		e.Spec.Pod = &v1alpha1.PodSettings{TerminationGracePeriodSeconds: new(int64(3))}
+		if a.spec != nil {
+			a.spec(e)
+		}
+	})
+	c.settled(size)
+	c.put("before")
+	return c
+}
+
+func (c *cell) meet(a action, o *obstacle) {
+	start, await := a.prepare(c)
+	word, remove := o.put(c.plant)
+	serving, hadQuorum := c.readyPods(), meta.IsStatusConditionTrue(c.get().Status.Conditions, v1alpha1.ConditionQuorate)
+	var w *writer
+	if !a.replacesCluster {
+		w = c.write()
+	}
+	start()
+	if slices.Contains(a.waitsFor, o) {
+		c.shows(word)
+		c.passes(2)
+		c.shows(word)
+		c.wantServing(serving, o == cordonedNode)
+		if !hadQuorum && !shared.Nodes.Running(c.ns, c.pod(1)) {
+			c.t.Error("the survivor was stopped")
+		}
+		if hadQuorum {
+			c.answered(func(ctx context.Context) error {
+				_, err := c.client().Put(ctx, "while waiting", "")
+				return err
+			})
+		}
+		remove()
+	}
+	await()
+	if o == missingSecret {
+		remove() // The Etcd is not Ready without it.
+	}
+	c.settled(c.size)
+	c.kept()
+	if w != nil {
+		c.until("an acknowledged write", func(*v1alpha1.Etcd) error { return expect(w.acked.Load() > 0) })
+		w.kept()
+	}
+}
+
+// wantServing checks that the pods that served before still do. Beside a cordoned node, the pods on
+// the other nodes may have been restarted.
+func (c *cell) wantServing(before map[string]types.UID, othersMayRestart bool) {
+	c.t.Helper()
+	now := c.readyPods()
+	for name, uid := range before {
+		if mayRestart := othersMayRestart && name != c.pod(len(before)/2); now[name] == "" || now[name] != uid && !mayRestart {
+			c.t.Errorf("pod %s has stopped serving", name)
+		}
+	}
+}
