@@ -29,6 +29,7 @@ packages:
       TestDeletionLeavesTheSharedClusterItsQuorum: 6
       TestHighUserIDs: 4
       TestMigrationFromBitnami: 6
+      TestObstacles: 7
       TestPasswordAndCAAreRotated: 10
       TestSecuredEtcdIsUpgradedScaledRestoredAndRecovered: 10
       TestRandomCommands: 12

@@ -3,10 +3,12 @@
 package realnode
 
 import (
+	"bytes"
 	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"os"
 	"path/filepath"
@@ -16,11 +18,14 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 	"google.golang.org/grpc"
+	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
+	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/conditions"
 	"github.com/quorate/quorate/test/harness/cluster"
 )
 
@@ -120,6 +125,46 @@ func (e Etcd) loginTimeout() time.Duration {
 		return 0
 	}
 	return putTimeout
+}
+
+// Volume returns the name of a member's PersistentVolume.
+func (e Etcd) Volume(ctx context.Context, member string) (string, error) {
+	claim := &corev1.PersistentVolumeClaim{}
+	err := e.Cluster.Client.Get(ctx, client.ObjectKey{Namespace: e.Namespace, Name: "data-" + member}, claim)
+	return claim.Spec.VolumeName, err
+}
+
+// ServingPods returns the UIDs of the members' pods that are ready and not terminating, by name.
+func (e Etcd) ServingPods(ctx context.Context) (map[string]types.UID, error) {
+	pods, serving := &corev1.PodList{}, map[string]types.UID{}
+	err := e.Cluster.Client.List(ctx, pods, client.InNamespace(e.Namespace), client.MatchingLabels{"app.kubernetes.io/instance": e.Name}, client.HasLabels{appsv1.PodIndexLabel})
+	for _, pod := range pods.Items {
+		if conditions.IsPodReady(&pod) && pod.DeletionTimestamp == nil {
+			serving[pod.Name] = pod.UID
+		}
+	}
+	return serving, err
+}
+
+// OverwriteValue changes a value in the database on a volume while its member runs, as a faulty disk
+// does. Both values must have the same length.
+func (c *Cluster) OverwriteValue(volume, from, to string) error {
+	file, err := os.OpenFile(filepath.Join(c.claim.dir, "volumes", volume, "data", "member", "snap", "db"), os.O_RDWR, 0)
+	if err != nil {
+		return err
+	}
+	content, err := io.ReadAll(file)
+	for at := 0; err == nil && at < len(content); at++ {
+		if !bytes.HasPrefix(content[at:], []byte(from)) {
+			continue
+		}
+		// This may be an old copy in a free page, which etcd may have used again since the file was read.
+		now := make([]byte, len(from))
+		if _, err = file.ReadAt(now, int64(at)); err == nil && string(now) == from {
+			_, err = file.WriteAt([]byte(to), int64(at))
+		}
+	}
+	return errors.Join(err, file.Close())
 }
 
 // DestroyVolumes cuts the power of some members' nodes, erases their volumes, and turns the nodes on again.

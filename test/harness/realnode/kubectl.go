@@ -56,11 +56,16 @@ func (c *Cluster) Command(ctx context.Context, stdin, program string, args ...st
 	return result, nil
 }
 
-// Apply applies manifests, given as YAML.
-func (c *Cluster) Apply(ctx context.Context, manifests string) error {
-	result, err := c.Kubectl(ctx, manifests, "apply", "-f", "-")
+// Run is Kubectl for a command that must succeed.
+func (c *Cluster) Run(ctx context.Context, stdin string, args ...string) error {
+	result, err := c.Kubectl(ctx, stdin, args...)
 	if err == nil && result.Code != 0 {
-		err = fmt.Errorf("kubectl apply: %w: %s", cluster.ErrRefused, result.Stderr)
+		err = fmt.Errorf("kubectl %s: %w: %s", args[0], cluster.ErrRefused, result.Stderr)
 	}
 	return err
+}
+
+// Apply applies manifests, given as YAML.
+func (c *Cluster) Apply(ctx context.Context, manifests string) error {
+	return c.Run(ctx, manifests, "apply", "-f", "-")
 }

@@ -76,15 +76,36 @@ func (m *machine) dial(ctx context.Context, address string) (net.Conn, error) {
 }
 
 func dialIn(ctx context.Context, pid int, address string) (net.Conn, error) {
+	if err := enterNetwork(pid); err != nil {
+		return nil, err
+	}
+	return (&net.Dialer{}).DialContext(ctx, "tcp", address)
+}
+
+// enterNetwork moves the calling thread, which must be locked, into the network of a process.
+func enterNetwork(pid int) error {
 	network, err := os.Open(fmt.Sprintf("/proc/%d/ns/net", pid))
 	if err != nil {
-		return nil, fmt.Errorf("find a machine's network: %w", err)
+		return fmt.Errorf("find a machine's network: %w", err)
 	}
 	defer func() { _ = network.Close() }() // nothing is written to it
 	if err := unix.Setns(int(network.Fd()), unix.CLONE_NEWNET); err != nil {
-		return nil, fmt.Errorf("enter a machine's network: %w", err)
+		return fmt.Errorf("enter a machine's network: %w", err)
 	}
-	return (&net.Dialer{}).DialContext(ctx, "tcp", address)
+	return nil
+}
+
+// listen opens a port on the machine's own loopback address.
+func (m *machine) listen() (listener net.Listener, err error) {
+	var done sync.WaitGroup
+	done.Go(func() {
+		runtime.LockOSThread() // The thread ends with this goroutine, as in dial.
+		if err = enterNetwork(m.cmd.Process.Pid); err == nil {
+			listener, err = net.Listen("tcp", "127.0.0.1:0")
+		}
+	})
+	done.Wait()
+	return listener, err
 }
 
 // forward lets programs outside reach an address on the machine, until the listener is closed.

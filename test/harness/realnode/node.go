@@ -81,9 +81,8 @@ func (c *Cluster) Partition(ctx context.Context, node string) (heal func(context
 // TieVolume makes a PersistentVolume local to one node. Its affinity is immutable, so the other nodes
 // get a label that it excludes.
 func (c *Cluster) TieVolume(ctx context.Context, volume, node string) error {
-	result, err := c.Kubectl(ctx, "", "label", "nodes", "--overwrite", "--selector=kubernetes.io/hostname!="+node, volume+".example.com/node=other")
-	if err == nil && result.Code != 0 {
-		err = fmt.Errorf("label the nodes: %s", result.Stderr)
-	}
-	return err
+	return c.Run(ctx, "", "label", "nodes", "--overwrite", "--selector=kubernetes.io/hostname!="+node, volume+tieLabel+"=other")
 }
+
+// tieLabel follows a volume's name in the key of the label that the volume's affinity excludes.
+const tieLabel = ".example.com/node"

@@ -3,7 +3,6 @@
 package realnodes
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -41,7 +40,7 @@ func TestCopyOfWrongDataDoesNotOutvote(t *testing.T) {
 	good, replaced := followers[0], followers[1]
 	wrongVolume, goodVolume := volumeOf(t, leader.Name), volumeOf(t, good.Name)
 	kubectl(t, "patch", "pv", wrongVolume, "-p", `{"spec":{"persistentVolumeReclaimPolicy":"Delete"}}`)
-	overwriteCanary(t, wrongVolume)
+	must(t, shared.OverwriteValue(wrongVolume, goodValue, wrongValue))
 	// The pause keeps Quorate from replacing the leader until a copy of it votes.
 	kubectl(t, "patch", "etcd", e.Name, "--type=merge", "-p", `{"spec":{"paused":true}}`)
 	kubectl(t, "exec", good.Name, "-c", "etcd", "--", "etcdctl", "member", "remove", string(replaced.ID))
@@ -123,23 +122,6 @@ func writeCanaryAndCutLog(t *testing.T, e realnode.Etcd) {
 func volumeOf(t *testing.T, member string) string {
 	t.Helper()
 	return kubectl(t, "get", "pvc", "data-"+member, "-o", "jsonpath={.spec.volumeName}")
-}
-
-// overwriteCanary changes the value under the running member, as a faulty disk does.
-func overwriteCanary(t *testing.T, volume string) {
-	t.Helper()
-	path := filepath.Join(kubectl(t, "get", "pv", volume, "-o", "jsonpath={.spec.local.path}"), "data", "member", "snap", "db")
-	content, err := os.ReadFile(path)
-	must(t, err)
-	file, err := os.OpenFile(path, os.O_WRONLY, 0)
-	must(t, err)
-	defer func() { must(t, file.Close()) }()
-	for at := range content {
-		if bytes.HasPrefix(content[at:], []byte(goodValue)) {
-			_, err := file.WriteAt([]byte(wrongValue), int64(at))
-			must(t, err)
-		}
-	}
 }
 
 // readKeptVolume follows the manual, and returns the canary.

@@ -5,6 +5,10 @@ package realnodes
 import (
 	"context"
 	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -75,12 +79,36 @@ func TestANodeIsDrained(t *testing.T) {
 	e := orders(t)
 	w := written(t, e)
 	node := member(t, e, 2).Spec.NodeName
-	kubectl(t, "drain", node, "--ignore-daemonsets", "--delete-emptydir-data", "--timeout=4m")
+	wantEvictableByAutoscaler(t, member(t, e, 2))
 	t.Cleanup(func() { kubectlLater(t, "uncordon", node) })
+	kubectl(t, append([]string{"drain", node, "--timeout=4m"}, drainFlagsOfManual(t)...)...)
 	goesOn(t, w, 50)
 	must(t, e.WaitSettled(within(t, limit), 3))
 	if now := member(t, e, 2).Spec.NodeName; now == node {
 		t.Errorf("the member is still on %s", node)
+	}
+}
+
+// drainFlagsOfManual returns the flags in the manual's first example of a drain.
+func drainFlagsOfManual(t *testing.T) []string {
+	t.Helper()
+	page, err := os.ReadFile(filepath.Join(shared.Root(), "docs", "etcd", "protection.md"))
+	must(t, err)
+	example := regexp.MustCompile("(?m)(?:^|^\\$ |`)kubectl drain [^\\s`]+([^`\n]*)").FindSubmatch(page)
+	if example == nil {
+		t.Fatal("the manual has no example of a drain")
+	}
+	return strings.Fields(string(example[1]))
+}
+
+// The cluster autoscaler removes a node only if an annotation lists each emptyDir volume of its pods.
+func wantEvictableByAutoscaler(t *testing.T, pod *corev1.Pod) {
+	t.Helper()
+	listed := strings.Split(pod.Annotations["cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes"], ",")
+	for _, v := range pod.Spec.Volumes {
+		if v.EmptyDir != nil && !slices.Contains(listed, v.Name) {
+			t.Errorf("volume %s of %s is not among those that are safe to evict: %q", v.Name, pod.Name, listed)
+		}
 	}
 }
 
