@@ -148,7 +148,7 @@ func (r *run) play(ctx context.Context, lasts time.Duration, edit func(context.C
 	clients.Go(func() { r.meter.watch(writing, r.members) })
 	var verdict error
 	judges.Go(func() { verdict = r.auditor.run(ctx) })
-	go r.watcher.run(within(ctx, r.t, lasts+homeFor+spare))
+	go r.watcher.run(ctx)
 
 	r.reign(ctx, lasts, edit, attack)
 	calm := time.Now()

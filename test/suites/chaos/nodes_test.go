@@ -7,6 +7,9 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
+	"os"
+	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -20,15 +23,25 @@ import (
 	"github.com/quorate/quorate/test/harness/realnode"
 )
 
+const (
+	// faultsVariable is a regular expression that selects faults by their names.
+	faultsVariable = "QUORATE_CHAOS_FAULTS"
+	// fullLength is the length from which a run goes on until each fault has occurred.
+	fullLength       = 30 * time.Minute
+	progressDeadline = 30 * time.Second
+)
+
 // TestChaosOnRealNodes scales and upgrades one Etcd while one member after the other suffers a fault.
-// Nobody helps: a lost volume, a frozen process and a deleted node stay until Quorate has repaired them.
+// A lost volume, a frozen process, a changed value and a deleted node stay until Quorate has repaired
+// them. The test helps only if the status asks which data to keep.
 func TestChaosOnRealNodes(t *testing.T) {
 	if missing := realnode.Missing(); missing != "" && !realnode.Required() {
 		t.Skip("this machine lacks", missing)
 	}
-	seed, lasts := settings(t, 30*time.Minute)
+	seed, lasts := settings(t, fullLength)
+	selected := selectFaults(t)
 	nodes, versions := startNodes(t)
-	ctx := within(t.Context(), t, lasts+healFor+homeFor+spare)
+	ctx := within(t.Context(), t, lasts+2*healFor+homeFor+spare)
 	defer func() {
 		if t.Failed() {
 			state, _ := nodes.Kubectl(context.Background(), "", "get", "nodes,pods,pvc", "-A", "-o", "wide")
@@ -39,17 +52,47 @@ func TestChaosOnRealNodes(t *testing.T) {
 			t.Log(state.Stdout, tail(events.Stdout, 80))
 		}
 	}()
-	must(t, plant(ctx, func(s *v1alpha1.EtcdSpec) { s.Etcd.Version, s.ProgressDeadlineSeconds = versions[0], new(int32(30)) }))
+	etcd := realnode.Etcd{Cluster: nodes, Namespace: namespace, Name: name}
+	must(t, plant(ctx, func(s *v1alpha1.EtcdSpec) {
+		s.Etcd.Version, s.ProgressDeadlineSeconds = versions[0], new(int32(progressDeadline.Seconds()))
+		s.Etcd.PeerTLS = &v1alpha1.PeerTLS{SecretRef: v1alpha1.LocalRef{Name: realnode.PeerSecret}}
+	}))
+	must(t, etcd.CreatePeerSecret(ctx))
 	r := newRun(t, seed)
 	must(t, r.walker.comeHome(ctx))
+	_, err := r.etcd.Put(within(ctx, t, homeFor), canary, rightValue)
+	must(t, err)
 	o := &operator{random: stream(seed, 3), tally: r.tally, upgrades: versions[1:], upgradeEvery: lasts / 4}
-	r.play(ctx, lasts, o.run, (&saboteur{nodes: nodes, operator: o, random: stream(seed, 2), tally: r.tally}).run)
+	s := &saboteur{nodes: nodes, etcd: etcd, operator: o, random: stream(seed, 2), tally: r.tally, faults: selected, causesAll: lasts >= fullLength}
+	r.play(ctx, lasts, o.run, s.run)
 	r.verify(ctx)
+	r.verifyEachMember(ctx)
+	for _, f := range selected {
+		if r.tally.count(f.name) == 0 {
+			t.Logf("there were no %s", f.name)
+		}
+	}
 	r.provesItself(ctx)
 	e, err := get(ctx)
-	if must(t, err); string(e.Status.Version) != versions[len(versions)-1] {
-		t.Errorf("the Etcd has ended at version %s, want %s", e.Status.Version, versions[len(versions)-1])
+	must(t, err)
+	want := versions[len(versions)-1]
+	if lasts < fullLength { // The faults may have left no time for both upgrades.
+		want = versions[r.tally.count("upgrades")]
 	}
+	if string(e.Status.Version) != want {
+		t.Errorf("the Etcd has ended at version %s, want %s", e.Status.Version, want)
+	}
+}
+
+func selectFaults(t *testing.T) []fault {
+	t.Helper()
+	pattern, err := regexp.Compile(os.Getenv(faultsVariable))
+	must(t, err)
+	selected := slices.DeleteFunc(slices.Clone(faults), func(f fault) bool { return !pattern.MatchString(f.name) })
+	if len(selected) == 0 {
+		t.Fatalf("%s matches no fault", faultsVariable)
+	}
+	return selected
 }
 
 // startNodes installs Quorate on five nodes, and returns the etcd versions that they have images of, oldest first.
@@ -86,7 +129,7 @@ type operator struct {
 	tally        *tally
 	upgrades     []string
 	upgradeEvery time.Duration
-	// edits is locked by whoever needs the size to stay.
+	// edits is locked by whoever needs the spec to stay.
 	edits sync.Mutex
 }
 
@@ -100,7 +143,7 @@ func (o *operator) run(ctx context.Context) {
 		case len(o.upgrades) > 0 && time.Now().After(upgradeAt):
 			kind, spec = "upgrades", fmt.Sprintf(`{"etcd":{"version":%q}}`, o.upgrades[0])
 		case o.random.IntN(3) == 0:
-			kind, spec = "rolling updates", fmt.Sprintf(`{"pod":{"annotations":{"example.com/edit":"%d"}}}`, e.Generation)
+			kind, spec = "rolling updates", templateEdit(e)
 		default:
 			kind, spec = "scale operations", fmt.Sprintf(`{"replicas":%d}`, home+largest-*e.Spec.Replicas)
 		}
@@ -118,14 +161,36 @@ func (o *operator) run(ctx context.Context) {
 	}
 }
 
-// holdAtHome scales to three members, and keeps that size until release is called.
+// templateEdit returns a patch of the spec that starts a rolling update.
+func templateEdit(e *v1alpha1.Etcd) string {
+	return fmt.Sprintf(`{"pod":{"annotations":{"example.com/edit":"%d"}}}`, e.Generation)
+}
+
+// hold waits until the last edit has been carried out, and allows no other until release is called.
+func (o *operator) hold(ctx context.Context) (release func(), _ error) {
+	o.edits.Lock()
+	return o.edits.Unlock, awaitSettled(ctx)
+}
+
+// holdAtHome is hold with three members.
 func (o *operator) holdAtHome(ctx context.Context) (release func(), _ error) {
 	o.edits.Lock()
-	return o.edits.Unlock, cluster.UntilStable(ctx, "three members", func(ctx context.Context) error {
-		if err := scale(ctx, home); err != nil {
+	if err := cluster.UntilStable(ctx, "three members", func(ctx context.Context) error { return scale(ctx, home) }); err != nil {
+		return o.edits.Unlock, err
+	}
+	return o.edits.Unlock, awaitSettled(ctx)
+}
+
+func awaitSettled(ctx context.Context) error {
+	return cluster.UntilStable(ctx, "the last edit to be carried out", func(ctx context.Context) error {
+		e, err := get(ctx)
+		if err != nil {
 			return err
 		}
-		return exactly(ctx, home)
+		if err := settled(e, int(*e.Spec.Replicas)); err != nil {
+			return err
+		}
+		return exactly(ctx, int(*e.Spec.Replicas))
 	})
 }
 

@@ -13,6 +13,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	coordinationv1 "k8s.io/api/coordination/v1"
@@ -21,6 +22,7 @@ import (
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/conditions"
 	"github.com/quorate/quorate/test/harness/cluster"
 	"github.com/quorate/quorate/test/harness/realnode"
@@ -33,12 +35,18 @@ const (
 	clientNode = "n1"
 )
 
-// saboteur causes one fault at a time, so never more than a minority is affected.
+// saboteur causes one fault at a time.
 type saboteur struct {
 	nodes    *realnode.Cluster
+	etcd     realnode.Etcd
 	operator *operator
 	random   *rand.Rand
 	tally    *tally
+	faults   []fault
+	// causesAll makes a run last until each fault has occurred once.
+	causesAll bool
+	// release lets the operator go on before the current fault is over.
+	release func()
 }
 
 // victim is a healthy voter.
@@ -50,25 +58,43 @@ type victim struct {
 type fault struct {
 	name string
 	do   func(*saboteur, context.Context, victim) error
+	// hold, if it is set, keeps the operator from editing the spec during the fault.
+	hold func(*operator, context.Context) (release func(), _ error)
 }
 
 var faults = []fault{
-	{"power losses", (*saboteur).cutPower}, {"partitions", (*saboteur).partition}, {"lost volumes", (*saboteur).loseVolume},
-	{"damaged volumes", (*saboteur).damageVolume}, {"frozen processes", (*saboteur).freeze}, {deletedNodes, (*saboteur).deleteNode},
-	{"frozen processes with a killed manager", (*saboteur).freezeAndKillManager},
+	{name: "power losses", do: (*saboteur).cutPower},
+	{name: "partitions", do: (*saboteur).partition},
+	{name: "lost volumes", do: (*saboteur).loseVolume},
+	{name: "damaged volumes", do: (*saboteur).damageVolume},
+	{name: "frozen processes", do: (*saboteur).freeze},
+	{name: "frozen processes with a killed manager", do: (*saboteur).freezeAndKillManager},
+	// The replacement needs a free node.
+	{name: "deleted nodes with a local volume", do: (*saboteur).deleteNode, hold: (*operator).holdAtHome},
+	{name: "changed values on followers", do: (*saboteur).changeValueOnFollower, hold: (*operator).hold},
+	{name: "changed values on leaders", do: (*saboteur).changeValueOnLeader, hold: (*operator).hold},
+	{name: "changed values on leaders with a lost volume", do: (*saboteur).changeValueAndLoseVolume, hold: (*operator).holdAtHome},
+	obstacle("obstacles by a quota", realnode.Etcd.AddQuota),
+	obstacle("obstacles by a policy", realnode.Etcd.AddPolicy),
+	obstacle("obstacles by a missing Secret", realnode.Etcd.DeletePeerSecret),
+	obstacle("obstacles by a slow webhook", realnode.Etcd.AddSlowWebhook),
+	{name: "obstacles by a cordoned node", do: (*saboteur).cordon, hold: (*operator).hold},
 }
-
-const deletedNodes = "deleted nodes with a local volume"
 
 // run goes through the faults in random order, again and again. A fault is not cut short.
 func (s *saboteur) run(ctx context.Context) error {
-	for {
-		for _, i := range s.random.Perm(len(faults)) {
-			if !pause(ctx, between(s.random, time.Second, 10*time.Second)) {
+	whole := context.WithoutCancel(ctx)
+	for round := 0; ; round++ {
+		pace := ctx
+		if round == 0 && s.causesAll {
+			pace = whole
+		}
+		for _, i := range s.random.Perm(len(s.faults)) {
+			if !pause(pace, between(s.random, time.Second, 10*time.Second)) {
 				return nil
 			}
-			if err := s.cause(context.WithoutCancel(ctx), faults[i]); err != nil {
-				return fmt.Errorf("%s: %w", faults[i].name, err)
+			if err := s.cause(whole, s.faults[i]); err != nil {
+				return fmt.Errorf("%s: %w", s.faults[i].name, err)
 			}
 		}
 	}
@@ -77,14 +103,15 @@ func (s *saboteur) run(ctx context.Context) error {
 func (s *saboteur) cause(ctx context.Context, f fault) error {
 	ctx, cancel := context.WithTimeout(ctx, healFor)
 	defer cancel()
-	if f.name == deletedNodes { // The replacement needs a free node.
-		release, err := s.operator.holdAtHome(ctx)
-		defer release()
+	if f.hold != nil {
+		release, err := f.hold(s.operator, ctx)
+		s.release = sync.OnceFunc(release)
+		defer s.release()
 		if err != nil {
 			return err
 		}
 	}
-	v, err := s.choose(ctx)
+	v, err := s.chooseAmong(ctx, func(v victim) bool { return v.Spec.NodeName != clientNode })
 	if err != nil {
 		return err
 	}
@@ -95,22 +122,37 @@ func (s *saboteur) cause(ctx context.Context, f fault) error {
 	return awaitHealthy(ctx, 0)
 }
 
-// choose avoids the members that a scale-in removes, whose PVCs may be gone at any moment.
-func (s *saboteur) choose(ctx context.Context) (v victim, _ error) {
+// chooseAmong avoids the members that a scale-in removes, whose PVCs may be gone at any moment.
+func (s *saboteur) chooseAmong(ctx context.Context, fits func(victim) bool) (v victim, _ error) {
 	err := cluster.UntilStable(ctx, "a ready member", func(ctx context.Context) error {
 		members, err := healthyVoters(ctx)
+		if err != nil {
+			return err
+		}
+		e, err := get(ctx)
 		if err != nil {
 			return err
 		}
 		v = victim{Pod: &corev1.Pod{}}
 		member := slices.Sorted(maps.Keys(members))[s.random.IntN(min(home, len(members)))]
 		v.id, err = members[member], admin.Get(ctx, client.ObjectKey{Namespace: namespace, Name: member}, v.Pod)
-		if err == nil && (len(members) < home || v.Spec.NodeName == clientNode || !conditions.IsPodReady(v.Pod) || v.DeletionTimestamp != nil) {
+		if err == nil && (len(members) < home || !fits(v) || !conditions.IsPodReady(v.Pod) || v.DeletionTimestamp != nil || isAtRepairLimit(e, member)) {
 			err = errNotYet
 		}
 		return err
 	})
 	return v, err
+}
+
+// isAtRepairLimit reports whether Quorate would leave another replacement of a member to a person.
+func isAtRepairLimit(e *v1alpha1.Etcd, member string) bool {
+	recent := 0
+	for _, r := range e.Status.Repair.History {
+		if r.Member == member && r.Action == v1alpha1.RepairReplace && time.Since(r.At.Time) < 24*progressDeadline {
+			recent++
+		}
+	}
+	return recent >= 3
 }
 
 // awaitHealthy waits until at least three members are healthy voters, and the member with this ID is not among them.
@@ -160,7 +202,7 @@ func (s *saboteur) awaitSameMember(ctx context.Context, v victim) error {
 }
 
 func (s *saboteur) harmVolume(ctx context.Context, v victim, harm func(dataDir string) error) error {
-	if err := (realnode.Etcd{Cluster: s.nodes, Namespace: namespace, Name: name}).HarmVolumes(ctx, harm, v.Name); err != nil {
+	if err := s.etcd.HarmVolumes(ctx, harm, v.Name); err != nil {
 		return err
 	}
 	return awaitHealthy(ctx, v.id)

@@ -29,6 +29,12 @@ func (y *tally) add(what, detail string) {
 	y.t.Logf("%6.1fs %s: %s", time.Since(y.began).Seconds(), what, detail)
 }
 
+func (y *tally) count(what string) int {
+	y.mu.Lock()
+	defer y.mu.Unlock()
+	return y.counts[what]
+}
+
 func (y *tally) String() string {
 	y.mu.Lock()
 	defer y.mu.Unlock()
