@@ -29,8 +29,33 @@ func NeedsNewEntries(release string) bool {
 // It reads one record at a time, and stops with ctx. The segments before the newest snapshot
 // are left out, of which a busy etcd keeps some hundred megabytes.
 func ReadOldEntries(ctx context.Context, dataDir string, id ID, running bool) Witness {
-	var r replay
-	err := witness.Guarded(func() error {
+	r, err := readReplay(ctx, dataDir, id, running)
+	if err != nil {
+		return Witness{Answer: Unreadable, Why: err.Error()}
+	}
+	return r.witness()
+}
+
+// Replay describes the entries that a stopped member applies again when it starts.
+type Replay struct {
+	// Entries is the number of entries after the last snapshot.
+	Entries uint64
+	// ToMembershipChange counts them up to the last membership change. It is 0 if there is none.
+	ToMembershipChange uint64
+}
+
+// ReadReplay reads the WAL of a stopped member from its last snapshot on.
+func ReadReplay(ctx context.Context, dataDir string, id ID) (Replay, error) {
+	r, err := readReplay(ctx, dataDir, id, false)
+	if err != nil {
+		return Replay{}, err
+	}
+	from := r.from()
+	return Replay{Entries: max(r.last, from) - from, ToMembershipChange: max(r.lastChange, from) - from}, nil
+}
+
+func readReplay(ctx context.Context, dataDir string, id ID, running bool) (r replay, err error) {
+	err = witness.Guarded(func() error {
 		paths, err := segmentsOf(dataDir)
 		if err != nil {
 			return err
@@ -45,10 +70,7 @@ func ReadOldEntries(ctx context.Context, dataDir string, id ID, running bool) Wi
 		}
 		return (&walk{id: id, to: &r, written: running}).over(ctx, paths)
 	})
-	if err != nil {
-		return Witness{Answer: Unreadable, Why: err.Error()}
-	}
-	return r.witness()
+	return r, err
 }
 
 // newestSnapshot is the entry that the newest snapshot file is of; 0 without one. They are
@@ -81,6 +103,8 @@ type replay struct {
 	// snapshots and old are the indexes of snapshots and of entries that 3.5 wrote, rising.
 	// Of the committed ones the last is kept alone, which bounds both.
 	snapshots, old []uint64
+	// last and lastChange are the indexes of the last entry and of the last membership change.
+	last, lastChange uint64
 }
 
 func (r *replay) committed(index uint64) {
@@ -96,6 +120,9 @@ func (r *replay) snapshot(at Position) {
 // entry takes an entry. One at an index that was there before replaces all from that index
 // on, as a new leader does with what was not committed.
 func (r *replay) entry(e *raftpb.Entry) error {
+	if r.last = e.GetIndex(); e.GetType() != raftpb.EntryNormal {
+		r.lastChange = r.last
+	}
 	r.old = slices.DeleteFunc(r.old, func(index uint64) bool { return index >= e.GetIndex() })
 	if e.GetType() == raftpb.EntryNormal && len(e.GetData()) > 0 && proto.Unmarshal(e.GetData(), &etcdserverpb.InternalRaftRequest{}) != nil {
 		r.old = append(r.old, e.GetIndex())

@@ -117,6 +117,7 @@ func (a *Agent) try(ctx context.Context, began time.Time) (done bool, err error)
 		}
 		return false, c.join(ctx, id, j.Facts.Live, a.ListTimeout)
 	case rejoin.Start:
+		a.postponeSnapshot(ctx, c, j.Facts.Disk.MemberID)
 		return true, a.restart(c, id, j.By == rejoin.ByList)
 	case rejoin.StartAsFounder:
 		return true, a.begin(ctx, c, id, c.founding())
