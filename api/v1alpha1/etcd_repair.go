@@ -13,7 +13,7 @@ type RepairStatus struct {
 	CorruptMembers []HexID `json:"corruptMembers,omitempty"`
 
 	// dataDisputed is true if the members' data differs and no majority of
-	// independent members agrees. The controller then adds and replaces no member
+	// independent members agrees. The controller then adds, restarts and replaces no member
 	// until the annotation quorate.dev/trust-member chooses the data to keep.
 	// +optional
 	DataDisputed bool `json:"dataDisputed,omitempty"`

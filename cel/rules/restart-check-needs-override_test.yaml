@@ -27,6 +27,9 @@ cases:
   old: {metadata: {annotations: {quorate.dev/skip-restart-check: 'false'}}}
   patch: {metadata: {annotations: {quorate.dev/skip-restart-check: 'true'}}}
   expect: deny
+- name: a value that has no effect
+  patch: {metadata: {annotations: {quorate.dev/skip-restart-check: 'false'}}}
+  expect: allow
 - name: at the creation
   operation: CREATE
   old: null

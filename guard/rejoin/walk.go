@@ -97,8 +97,8 @@ func (w *walk) records(ctx context.Context, s *segment, last bool) error {
 // broken. A record that etcd was writing is complete by now, or is the end of the log.
 func isBrokenAt(path string, offset int64) bool {
 	s, err := openSegment(path, longestRecord)
-	if err != nil {
-		return true
+	if err != nil { // Nothing confirms the damage.
+		return false
 	}
 	defer s.close()
 	var rec walpb.Record

@@ -15,8 +15,8 @@ import (
 
 // etcd 3.5 stops enforcing both types of alarm when the last alarm of either type is disarmed, and
 // resumes only with the first alarm of a type. A member that restarts enforces all that are listed. It
-// would then reject writes that the other members apply. So no call here leaves an alarm listed but
-// not enforced.
+// would then reject writes that the other members apply. So no call here that succeeds leaves an alarm
+// listed but not enforced, and the callers repeat one that fails.
 
 // freezeID is the member ID of the alarm that Freeze raises. It spells "quorate", and no member has it.
 const freezeID = 0x71756f72617465

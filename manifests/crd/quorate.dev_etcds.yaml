@@ -1914,7 +1914,7 @@ spec:
                   dataDisputed:
                     description: |-
                       dataDisputed is true if the members' data differs and no majority of
-                      independent members agrees. The controller then adds and replaces no member
+                      independent members agrees. The controller then adds, restarts and replaces no member
                       until the annotation quorate.dev/trust-member chooses the data to keep.
                     type: boolean
                   dataGroups:

@@ -46,8 +46,8 @@ spec:
     reason: Forbidden
   - expression: |-
       request.operation != 'CREATE' && request.operation != 'UPDATE' || (
-      object.metadata.?annotations[?'quorate.dev/skip-restart-check'].orValue('') != 'true'
-      || oldObject != null && oldObject.metadata.?annotations[?'quorate.dev/skip-restart-check'].orValue('') == 'true'
+      object.metadata.?annotations[?'quorate.dev/skip-restart-check'] != optional.of('true')
+      || oldObject != null && oldObject.metadata.?annotations[?'quorate.dev/skip-restart-check'] == optional.of('true')
       || authorizer.group('quorate.dev').resource('etcds').namespace(request.namespace).name(request.name).check('override').allowed()
       )
     message: 'Setting quorate.dev/skip-restart-check is refused without the verb override

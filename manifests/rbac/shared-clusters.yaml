@@ -11,22 +11,21 @@ metadata:
   labels:
     app.kubernetes.io/name: quorate
 spec:
-  # The policy matches every deletion, so it must not refuse any when the CRD is missing.
+  # The policy matches most deletions, so it must not refuse any when the CRD is missing.
   failurePolicy: Ignore
   paramKind: {apiVersion: quorate.dev/v1alpha1, kind: Etcd}
   matchConstraints:
-    # Members may depend on any kind, such as a network plugin's, and a confined manager on a RoleBinding.
+    # Without a selector, the API server would refuse to delete the leftovers of a namespace that is gone.
+    namespaceSelector:
+      matchExpressions: [{key: kubernetes.io/metadata.name, operator: Exists}]
+    # Members may depend on a network plugin's policies, and a confined manager on a RoleBinding. "*" would
+    # include aggregated API servers, which cannot list Etcds and would delay each deletion.
     resourceRules:
-    - apiGroups: ["*"]
+    - apiGroups: ["", apps, policy, discovery.k8s.io, networking.k8s.io, rbac.authorization.k8s.io, cilium.io, crd.projectcalico.org]
       apiVersions: ["*"]
       operations: [DELETE]
       resources: ["*"]
       scope: Namespaced
-    excludeResourceRules:
-    - apiGroups: [quorate.dev]
-      apiVersions: ["*"]
-      operations: [DELETE]
-      resources: [etcds]
   matchConditions:
   - name: kubernetes-itself
     expression: request.userInfo.username.matches('^system:(kube-controller-manager|serviceaccount:kube-system:(namespace-controller|generic-garbage-collector))$')

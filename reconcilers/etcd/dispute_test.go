@@ -229,3 +229,49 @@ func TestRepairAsksIfTheDataCannotBeKept(t *testing.T) {
 	l.passFor(checkInterval)
 	l.wantNoWrongData()
 }
+
+// A member that falls behind during a restart receives the leader's database.
+func TestPossiblyGoodMemberIsLeftAloneDuringADispute(t *testing.T) {
+	for name, change := range map[string]func(*life, *database){
+		"a rolling update":  func(l *life, _ *database) { l.changeTemplate() },
+		"a defragmentation": func(_ *life, d *database) { d.resize(1800<<20, 50<<20) },
+		"a deleted PVC":     func(l *life, _ *database) { l.mustDelete(l.claim(1)) },
+		"a scale-in":        func(l *life, _ *database) { l.edit(func(s *v1alpha1.EtcdSpec) { s.Replicas = new(int32(1)) }) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			l, d := withWrongMajority(t)
+			l.passFor(checkInterval)
+			id, pod := l.seat(1).ID, l.pod(1).UID
+			change(l, d)
+			if l.passFor(90 * time.Minute); len(l.seats) != 3 || l.seat(1).ID != id || l.pod(1).UID != pod {
+				l.fatal("the good member was restarted or removed")
+			}
+			if *l.etcd().Spec.Replicas == 1 {
+				l.wantStatus("Set spec.replicas back to 3")
+				l.mustChange(newGate(t), edits.Replicas(3))
+			}
+			l.choose("main-1")
+			l.passFor(3 * checkInterval)
+			l.wantNoWrongData()
+		})
+	}
+}
+
+func TestHashOfAnOlderCompactionGivesACopyNoVote(t *testing.T) {
+	l, d := withWrongMajority(t)
+	d.resize(200<<20, 200<<20)
+	good := l.unchanged(1)
+	const wrongSince = 600
+	d.hash = func(member string, revision int64) (uint32, int64, error) {
+		if revision >= wrongSince && l.diskOf(l.ordinal(member)).wrong {
+			return 8, 0, nil
+		}
+		return 7, 0, nil
+	}
+	for _, compacted := range []int64{0, wrongSince - 1, wrongSince} {
+		d.compacted = compacted
+		l.passFor(4 * checkInterval)
+	}
+	good()
+	l.wantStatus("To keep the data of main-0 and main-2, run")
+}

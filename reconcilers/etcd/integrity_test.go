@@ -77,7 +77,9 @@ func TestNothingIsDeletedWithoutAMajority(t *testing.T) {
 	l.wantStatus("ERR_DATA_MISMATCH", "no majority")
 	clear(d.hashes)
 	l.passFor(checkInterval)
-	l.wantReady()
+	if l.wantReady(); l.events("although nobody chose") != 1 {
+		l.fatal("want a warning that the difference has vanished")
+	}
 }
 
 func TestOneDifferentHashIsNotEnough(t *testing.T) {

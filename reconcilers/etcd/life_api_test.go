@@ -114,6 +114,10 @@ func (s *apiStore) List(_ context.Context, into client.ObjectList, _ ...client.L
 		if len(l.Items) == 0 {
 			l.Items = s.spareNodes()
 		}
+	case *v1alpha1.EtcdList:
+		for _, e := range all[*v1alpha1.Etcd](s) {
+			l.Items = append(l.Items, *e.DeepCopy())
+		}
 	case *v1alpha1.EtcdOperationList:
 		for _, op := range all[*v1alpha1.EtcdOperation](s) {
 			l.Items = append(l.Items, *op.DeepCopy())

@@ -13,6 +13,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
+	"github.com/quorate/quorate/internal/agent"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/observe"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
 )
@@ -37,6 +38,11 @@ func withoutQuorum(states string, change func(*v1alpha1.Etcd)) *features {
 				disk.State = v1alpha1.DiskLog
 			case "empty":
 				disk.State = v1alpha1.DiskEmpty
+			case "damaged":
+				disk.State = v1alpha1.DiskDamaged
+			case "torn":
+				disk.State, pod.Status.ContainerStatuses = v1alpha1.DiskDamaged, nil
+				pod.Status.InitContainerStatuses[0].State.Terminated = &corev1.ContainerStateTerminated{ExitCode: agent.ExitCheckFailed, Message: "ErrMembershipCheckFailed: a record is torn"}
 			case "crashing":
 				disk.State, pod.Status.ContainerStatuses = v1alpha1.DiskLog, exit("panic: invalid database")
 			case "full":
@@ -79,6 +85,9 @@ func TestLostQuorumComesWithItsNextStep(t *testing.T) {
 		{"the survivor's agent is silent", "silent dead dead", nil, recoverBoth, "A recovery needs the pods of main-0 to run, and their agents to be reachable on port 8081."},
 		{"the only data is on a dead node", "dead empty empty", nil, "--without-undo --without main-0", "Bring the nodes of main-0 back if you can, because their volumes may have the newest data."},
 		{"all volumes are empty", "empty empty empty", nil, "--without-undo", "To restore from a backup"},
+		{"the only data has a damaged log", "damaged empty empty", nil, "--without-undo", "the database there may be newer than any backup"},
+		{"a power failure has torn two logs", "up torn torn", nil, "--recover-quorum", "The agents of main-1, main-2 report ErrMembershipCheckFailed. Follow their messages first"},
+		{"two nodes are cordoned", "up pending pending", nil, recoverBoth, "Nothing is lost if the pods of main-1, main-2 can be scheduled"},
 		{"the Etcd is paused", "up dead dead", func(e *v1alpha1.Etcd) { e.Spec.Paused = true }, recoverBoth, "unset spec.paused and run this command"},
 
 		{"all nodes are dead", "dead dead dead", nil, "", "Otherwise, create a new Etcd from a snapshot with spec.etcd.restoreFrom."},

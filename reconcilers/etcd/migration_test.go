@@ -98,6 +98,17 @@ func TestSourceIsCheckedBeforeTheJoin(t *testing.T) {
 	}
 }
 
+func TestEtcdWithDisputedDataIsNotJoined(t *testing.T) {
+	l := newJoiningLife(t)
+	source := &v1alpha1.Etcd{ObjectMeta: metav1.ObjectMeta{Namespace: "plant", Name: "source", UID: "source"}}
+	source.Status.ClusterID, source.Status.Repair.DataDisputed = etcdclient.FormatID(uint64(l.cluster)), true
+	put(l.apiStore, source)
+	if l.passWithQuorum(3); len(l.seats) > 0 {
+		l.fatal("a member has joined")
+	}
+	l.wantError(v1alpha1.ErrSourceNotReady, "Its members have different data")
+}
+
 func TestClusterIsSharedFromTheFirstPodToTheLastSourceMember(t *testing.T) {
 	l := newJoiningLife(t)
 	isShared := func() bool {
@@ -122,6 +133,7 @@ func (l *life) deleteEtcd(finalizers ...string) {
 }
 
 func (l *life) deleteNamespace() {
+	l.apiStore.quotaErr = errors.New("unable to create new content in namespace plant because it is being terminated")
 	put(l.apiStore, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "plant", DeletionTimestamp: &metav1.Time{Time: l.clock.Now()}}})
 }
 

@@ -151,7 +151,7 @@ func TestRestoreWaitsForItsPods(t *testing.T) {
 	l.apiStore.podErr = errNoPods
 	op := l.restore(name)
 	op.Spec.Restore.WithoutUndo = false
-	l.reconcileRestore(20 * time.Minute)
+	l.reconcileRestore(5 * time.Minute)
 	l.wantPhase(op, v1alpha1.PhasePending, "must specify limits.memory")
 	if check(); d.frozen {
 		l.fatal("the writes are stopped")
@@ -174,4 +174,17 @@ func TestBlockedEtcdIsNoCanary(t *testing.T) {
 	if got := f.running(); got["agent:1"] != 3 || got["agent:2"] != 3 {
 		t.Errorf("the ready pods have %v, want three of each agent", got)
 	}
+}
+
+func TestBlockedRestoreDoesNotStartMuchLater(t *testing.T) {
+	l := settledLife(t, 3)
+	l.withDatabase()
+	name, check := l.withBackup().add(1, nil), l.unchanged(0, 1, 2)
+	l.apiStore.podErr = errNoPods
+	op := l.restore(name)
+	l.reconcileRestore(11 * time.Minute)
+	l.apiStore.podErr = nil
+	l.reconcileRestore(restoreTakes)
+	l.wantPhase(op, v1alpha1.PhasePaused, "must specify limits.memory")
+	check()
 }

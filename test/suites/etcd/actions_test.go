@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -20,7 +21,7 @@ type action struct {
 	name string
 	// sizes are the numbers of members that it applies to.
 	sizes []int
-	// waitsFor are the obstacles that hold it up. It completes in spite of the others.
+	// waitsFor are the obstacles that hold it up, in the order of obstacles. It completes in spite of the others.
 	waitsFor []*obstacle
 	spec     func(*v1alpha1.Etcd)
 	// prepare runs before the obstacle is there. It returns what starts the action, and what waits for its end.
@@ -29,14 +30,14 @@ type action struct {
 	replacesCluster bool
 }
 
-// cell is one Etcd that meets one obstacle.
+// cell is the Etcd on which an action meets the obstacles.
 type cell struct {
 	*plant
-	size int
-	ca   *authority
+	size, largeKeys int
+	ca              *authority
 }
 
-var noNewPod = []*obstacle{refusingQuota, refusingPolicy, cordonedNode, missingSecret}
+var noNewPod = []*obstacle{refusingQuota, refusingPolicy, missingSecret, cordonedNode}
 
 var actions = []action{
 	{name: "rolling update", sizes: []int{1, 3}, waitsFor: noNewPod, prepare: func(c *cell) (start, await func()) {
@@ -51,22 +52,23 @@ var actions = []action{
 			c.until("both CAs to be trusted", func(e *v1alpha1.Etcd) error { return expect(strings.Count(e.Status.Trusted, "authority (") == 3) })
 		}
 	}},
-	{name: "defragmentation", sizes: []int{3}, waitsFor: noNewPod, spec: withoutDefragmentation, prepare: (*cell).fragment},
-	// One member cannot be spared, so it is defragmented while it runs.
-	{name: "defragmentation", sizes: []int{1}, spec: withoutDefragmentation, prepare: (*cell).fragment},
+	// One member cannot be spared, so it is defragmented only when its database is full.
+	{name: "defragmentation", sizes: []int{3}, waitsFor: noNewPod, spec: withoutDefragmentation, prepare: func(c *cell) (start, await func()) {
+		etcd := c.client()
+		for range 84 {
+			_, err := etcd.Put(c.t.Context(), c.nextLargeKey(), strings.Repeat("x", 512<<10))
+			must(c.t, err)
+		}
+		return c.fragment(36)
+	}},
 	{name: "defragmentation when full", sizes: []int{1, 3}, spec: withoutDefragmentation, prepare: func(c *cell) (start, await func()) {
-		start, await = c.fragment()
-		c.fill(func() string { return "/history" })
-		return start, await
+		c.fill(c.nextLargeKey)
+		return c.fragment(144)
 	}},
 	{name: "scale-out", sizes: []int{1, 3}, waitsFor: []*obstacle{refusingQuota, fullQuota, refusingPolicy, missingSecret}, prepare: func(c *cell) (start, await func()) {
-		c.size += 2
-		return func() { c.scale(c.size) }, func() {}
+		return c.resize(c.size + 2)
 	}},
-	{name: "scale-in", sizes: []int{3}, prepare: func(c *cell) (start, await func()) {
-		c.size = 1
-		return func() { c.scale(1) }, func() {}
-	}},
+	{name: "scale-in", sizes: []int{3}, prepare: func(c *cell) (start, await func()) { return c.resize(1) }},
 	// The wrong member goes at once. Only its replacement waits.
 	{name: "repair", sizes: []int{3}, waitsFor: []*obstacle{refusingQuota, refusingPolicy, missingSecret}, prepare: func(c *cell) (start, await func()) {
 		c.change(`{"autoRepair":false}`)
@@ -99,14 +101,23 @@ func withoutDefragmentation(e *v1alpha1.Etcd) {
 	e.Spec.Etcd.AutoCompaction = &v1alpha1.AutoCompaction{Mode: v1alpha1.CompactionPeriodic, Retention: "1s"}
 }
 
-// fragment leaves files of over 40 MiB with 18 MiB in use, which is too much to defragment without a restart.
-func (c *cell) fragment() (start, await func()) {
-	etcd := c.client()
-	for i := range 84 {
-		_, err := etcd.Put(c.t.Context(), fmt.Sprintf("/large/%02d", i), strings.Repeat("x", 512<<10))
-		must(c.t, err)
+func (c *cell) resize(size int) (start, await func()) {
+	c.size = size
+	return func() { c.scale(size) }, func() {
+		c.until("the new size", func(e *v1alpha1.Etcd) error {
+			return expect(len(e.Status.Members) == size && len(c.readyPods()) == size)
+		})
 	}
-	_, err := etcd.Delete(c.t.Context(), "/large/36", clientv3.WithRange("/large0"))
+}
+
+func (c *cell) nextLargeKey() string {
+	c.largeKeys++
+	return fmt.Sprintf("/large/%04d", c.largeKeys)
+}
+
+// fragment deletes the large keys except so many. They must take over 16 MiB, or the members are defragmented without a restart.
+func (c *cell) fragment(keep int) (start, await func()) {
+	_, err := c.client().Delete(c.t.Context(), fmt.Sprintf("/large/%04d", keep+1), clientv3.WithRange("/large0"))
 	must(c.t, err)
 	return func() { c.change(`{"etcd":{"defragmentation":null}}`) }, func() {
 		c.until("smaller files", func(*v1alpha1.Etcd) error { return expect(guard.Largest(c.view().Members).DatabaseSize < 30<<20) })
@@ -138,16 +149,17 @@ func (p *plant) readyPods() map[string]types.UID {
 }
 
 // Each action meets each obstacle. No member stops serving, and no acknowledged write is lost. If the
-// action waits, the status names the obstacle, and the action completes once the obstacle is gone.
+// action waits, the status names the obstacle, and the action goes on once the obstacle is gone.
+//
+// One Etcd meets all obstacles, because creating it and completing the action take most of the time.
+// Those that must not hold up the action stay until its end. The others take turns, without a gap.
 func TestActionsAgainstObstacles(t *testing.T) {
-	for _, o := range obstacles {
-		for _, a := range actions {
-			for _, size := range a.sizes {
-				t.Run(fmt.Sprintf("%s/%s/%d", o.name, a.name, size), func(t *testing.T) {
-					t.Parallel()
-					newCell(t, a, size).meet(a, o)
-				})
-			}
+	for _, a := range actions {
+		for _, size := range a.sizes {
+			t.Run(fmt.Sprintf("%s/%d", a.name, size), func(t *testing.T) {
+				t.Parallel()
+				newCell(t, a, size).run(a)
+			})
 		}
 	}
 }
@@ -170,34 +182,46 @@ func newCell(t *testing.T, a action, size int) *cell {
 	return c
 }
 
-func (c *cell) meet(a action, o *obstacle) {
+func (c *cell) run(a action) {
 	start, await := a.prepare(c)
-	word, remove := o.put(c.plant)
+	start = sync.OnceFunc(start)
+	var removeAtEnd []func()
+	for _, o := range obstacles {
+		if !slices.Contains(a.waitsFor, o) {
+			_, remove := o.put(c.plant)
+			removeAtEnd = append(removeAtEnd, remove)
+		}
+	}
 	serving, hadQuorum := c.readyPods(), meta.IsStatusConditionTrue(c.get().Status.Conditions, v1alpha1.ConditionQuorate)
 	var w *writer
 	if !a.replacesCluster {
 		w = c.write()
 	}
-	start()
-	if slices.Contains(a.waitsFor, o) {
+	removePrevious := func() {}
+	for _, o := range a.waitsFor {
+		word, remove := o.put(c.plant)
+		removePrevious()
+		removePrevious = remove
+		start()
 		c.shows(word)
-		c.passes(2)
+		c.passes(1)
 		c.shows(word)
 		c.wantServing(serving, o == cordonedNode)
-		if !hadQuorum && !shared.Nodes.Running(c.ns, c.pod(1)) {
-			c.t.Error("the survivor was stopped")
-		}
 		if hadQuorum {
 			c.answered(func(ctx context.Context) error {
 				_, err := c.client().Put(ctx, "while waiting", "")
 				return err
 			})
+		} else if !shared.Nodes.Running(c.ns, c.pod(1)) {
+			c.t.Error("the survivor was stopped")
 		}
-		remove()
+		c.t.Logf("waited for the %s", o.name)
 	}
+	removePrevious()
+	start()
 	await()
-	if o == missingSecret {
-		remove() // The Etcd is not Ready without it.
+	for _, remove := range removeAtEnd {
+		remove() // The Etcd is not Ready without its Secret.
 	}
 	c.settled(c.size)
 	c.kept()

@@ -36,7 +36,7 @@ var (
 	}}
 	// fullQuota has room for a pod only once another one is gone.
 	fullQuota = &obstacle{"full quota", func(p *plant) (string, func()) {
-		quota := p.quota(int64(*p.get().Spec.Replicas))
+		quota := p.quota(int64(len(p.readyPods())))
 		return "quota: small", func() { must(p.t, admin.Delete(p.t.Context(), quota)) }
 	}}
 	refusingPolicy = &obstacle{"policy", func(p *plant) (string, func()) {
@@ -61,7 +61,8 @@ var (
 	}}
 	slowWebhook = &obstacle{"slow webhook", (*plant).slowDownWrites}
 
-	obstacles = []*obstacle{slowWebhook, refusingQuota, fullQuota, refusingPolicy, cordonedNode, missingSecret}
+	// A refusal hides the obstacles before it in this list, so each can be seen to take effect.
+	obstacles = []*obstacle{slowWebhook, refusingQuota, fullQuota, refusingPolicy, missingSecret, cordonedNode}
 )
 
 const peerSecret = "member-certificate"
@@ -140,18 +141,17 @@ var cordons = struct {
 	of map[string]int
 }{of: map[string]int{}}
 
-// cordonLocalVolume ties each member's volume to its node, and cordons the node of the middle member.
+// cordonLocalVolume ties the middle member's volume to its node, and cordons that node. The other
+// members can move, so the cordons of parallel tests do not hold them up.
 func (p *plant) cordonLocalVolume() (word string, remove func()) {
 	ctx := p.t.Context()
 	pods, err := p.pods(ctx)
 	must(p.t, err)
-	for i, pod := range pods {
-		claim := &corev1.PersistentVolumeClaim{}
-		must(p.t, admin.Get(ctx, client.ObjectKey{Namespace: p.ns, Name: p.claim(i)}, claim))
-		must(p.t, admin.Patch(ctx, &corev1.PersistentVolume{ObjectMeta: metav1.ObjectMeta{Name: claim.Spec.VolumeName}}, client.RawPatch(types.MergePatchType, fmt.Appendf(nil,
-			`{"spec":{"nodeAffinity":{"required":{"nodeSelectorTerms":[{"matchExpressions":[{"key":%q,"operator":"In","values":[%q]}]}]}}}}`, corev1.LabelHostname, pod.Spec.NodeName))))
-	}
-	node := pods[len(pods)/2].Spec.NodeName
+	middle := int(*p.get().Spec.Replicas) / 2
+	node, claim := pods[middle].Spec.NodeName, &corev1.PersistentVolumeClaim{}
+	must(p.t, admin.Get(ctx, client.ObjectKey{Namespace: p.ns, Name: p.claim(middle)}, claim))
+	must(p.t, admin.Patch(ctx, &corev1.PersistentVolume{ObjectMeta: metav1.ObjectMeta{Name: claim.Spec.VolumeName}}, client.RawPatch(types.MergePatchType, fmt.Appendf(nil,
+		`{"spec":{"nodeAffinity":{"required":{"nodeSelectorTerms":[{"matchExpressions":[{"key":%q,"operator":"In","values":[%q]}]}]}}}}`, corev1.LabelHostname, node))))
 	count := func(change int) {
 		cordons.Lock()
 		defer cordons.Unlock()

@@ -22,13 +22,14 @@ import (
 	"github.com/quorate/quorate/reconcilers/etcd/internal/successor"
 )
 
-// ErrNoSuccessor means that a pod was not stopped, because the pod that would replace it cannot start.
-// The status names the obstacle already, so a step can return the error, and the later steps still run.
+// ErrNoSuccessor means that a pod was not stopped, because the pod that would replace it cannot start, or
+// might not get the same data. The status names the obstacle already, so a step can return the error, and
+// the later steps still run.
 var ErrNoSuccessor = errors.New("the pod's successor cannot start")
 
 const (
-	// recheckAfter spaces out the checks while an obstacle lasts, because one may list all Nodes.
-	recheckAfter = 5 * time.Second
+	// The checks become rarer while an obstacle lasts, because one may list all Nodes.
+	minRecheck, maxRecheck = 5 * time.Second, time.Minute
 	// maxCause leaves room for the command at the end of a condition's message.
 	maxCause = 600
 )
@@ -54,7 +55,7 @@ func isInService(s *state.Observed, ordinal int) bool {
 
 // wantsSuccessors is false during hibernation and deletion, and if a person has waived the check.
 func wantsSuccessors(s *state.Observed) bool {
-	return s.Replicas() > 0 && s.Etcd.DeletionTimestamp.IsZero() && s.Etcd.Annotations[v1alpha1.AnnotationSkipRestartCheck] != "true"
+	return s.Replicas() > 0 && s.DeletedAt() == nil && s.Etcd.Annotations[v1alpha1.AnnotationSkipRestartCheck] != "true"
 }
 
 // RestartObstacle returns a message if a pod must not be restarted now, and does not report it.
@@ -79,12 +80,26 @@ func (a *Actor) CheckRemoval(ctx context.Context, m guard.Member) error {
 			return a.report(a.obstacle(ctx, "replace member "+m.Label(), ordinal, true))
 		}
 	}
-	return nil
+	return a.report(disputeObstacle(a.state, "remove member "+m.Label(), m))
+}
+
+// disputeObstacle cannot be waived, because choosing the data ends it.
+func disputeObstacle(s *state.Observed, action string, m guard.Member) string {
+	if s.Replicas() == 0 || s.DeletedAt() != nil || !s.MayHaveOnlyGoodCopy(m) {
+		return ""
+	}
+	return "Waiting to " + action + " until the members have the same data, because it may have the only good copy."
 }
 
 func (a *Actor) obstacle(ctx context.Context, action string, ordinal int, newVolume bool) string {
 	s := a.state
-	if !wantsSuccessors(s) || !isInService(s, ordinal) {
+	if !isInService(s, ordinal) {
+		return ""
+	}
+	if m, listed := s.Member(ordinal); listed && disputeObstacle(s, action, m) != "" {
+		return disputeObstacle(s, action, m)
+	}
+	if !wantsSuccessors(s) {
 		return ""
 	}
 	if s.Set == nil || !s.Set.DeletionTimestamp.IsZero() {
@@ -96,8 +111,9 @@ func (a *Actor) obstacle(ctx context.Context, action string, ordinal int, newVol
 }
 
 // StopAllObstacle returns a message if the members must not all be stopped now. The seed pod has to
-// start first, and then the pods of the StatefulSet for the founder and for each member that is in
-// service. If the message is empty, this reconcile may stop any pod.
+// start first, and then the pods of the StatefulSet for the founder and for each member that serves
+// clients. Without a quorum that is only the founder, which serves alone after a recovery. If the message
+// is empty, this reconcile may stop any pod.
 func (a *Actor) StopAllObstacle(ctx context.Context, seed successor.Successor, set *appsv1.StatefulSet, abandoned []string) (obstacle string) {
 	s, anyInService := a.state, false
 	var stopping []*corev1.Pod
@@ -108,7 +124,8 @@ func (a *Actor) StopAllObstacle(ctx context.Context, seed successor.Successor, s
 		if pod := s.Pod(i); pod != nil {
 			stopping = append(stopping, pod)
 		}
-		if i == seed.Ordinal || inService && i < s.Replicas() {
+		serves := inService && (s.View != nil || conditions.IsPodReady(s.Pod(i)))
+		if i == seed.Ordinal || serves && i < s.Replicas() {
 			members = append(members, successor.Of(s.Names, set, i))
 		}
 	}
@@ -134,13 +151,16 @@ func (a *Actor) check(action string, run func() error) string {
 		return obstacle
 	}
 	last := &s.Memory.Obstacle
-	if last.Key != key || s.Clock.Since(last.At) >= recheckAfter {
+	if last.Key != key {
+		*last = state.Obstacle{Key: key, Since: s.Clock.Now()}
+	}
+	if s.Clock.Since(last.At) >= min(max(s.Clock.Since(last.Since)/10, minRecheck), maxRecheck) {
 		err := run()
 		if err == nil {
-			a.checked[key] = ""
+			a.checked[key], *last = "", state.Obstacle{}
 			return ""
 		}
-		*last = state.Obstacle{Key: key, At: s.Clock.Now(), Cause: diagnose.WithPeriod(conditions.Cut(conditions.OneLine(err), maxCause))}
+		last.At, last.Cause = s.Clock.Now(), diagnose.WithPeriod(conditions.Cut(conditions.OneLine(err), maxCause))
 	}
 	a.checked[key] = fmt.Sprintf("Waiting to %s, because a new pod might not start: %s Quorate continues once that is fixed. To continue without this check, run: %s",
 		action, last.Cause, shell.Command("kubectl", "annotate", "-n", s.Etcd.Namespace, "etcd/"+s.Etcd.Name, v1alpha1.AnnotationSkipRestartCheck+"=true"))

@@ -8,6 +8,7 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/guard/shell"
+	"github.com/quorate/quorate/internal/agent"
 	"github.com/quorate/quorate/internal/conditions"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
@@ -46,16 +47,26 @@ func NextStep(s *state.Observed) Advice {
 	}
 	order := v1alpha1.EtcdOperationSpec{Kind: v1alpha1.OperationRecoverQuorum, Without: without}
 	way, flag := "to recover from the surviving members", "--recover-quorum"
+	var first []string
+	if len(l.unverified) > 0 {
+		first = append(first, fmt.Sprintf("The agents of %s report %s. Follow their messages first, because that can bring these members back with their data",
+			strings.Join(l.unverified, ", "), agent.CauseCheckFailed))
+	}
 	if len(l.intact)+len(l.silent)+len(l.crashing) == 0 { // Nobody can provide a safety snapshot either.
 		order.Kind, way, flag = v1alpha1.OperationRestore, "to restore from a backup", "--without-undo"
+		if len(l.damaged) > 0 {
+			first = append(first, "Only the log of "+strings.Join(l.damaged, ", ")+" is known to be damaged, and the database there may be newer than any backup. "+
+				"Save it first: with etcdctl snapshot save if etcd still runs, or else by copying the file member/snap/db from the volume")
+		}
 	}
-
-	var first []string
 	if len(l.silent) > 0 {
 		first = append(first, fmt.Sprintf("A recovery needs the pods of %s to run, and their agents to be reachable on port %d", strings.Join(l.silent, ", "), render.AgentPort))
 	}
 	if len(crashing) > 0 {
 		first = append(first, "Do the following only if the logs show that the data of "+strings.Join(crashing, ", ")+" is damaged")
+	}
+	if len(l.unscheduled) > 0 {
+		first = append(first, "Nothing is lost if the pods of "+strings.Join(l.unscheduled, ", ")+" can be scheduled, for example by uncordoning or adding nodes")
 	}
 	transition := ""
 	if len(l.gone) > 0 {
@@ -98,6 +109,10 @@ type losses struct {
 	silent []string
 	// crashing and intact have a readable Raft log.
 	crashing, intact []string
+	// unscheduled are those of gone that have no node.
+	unscheduled []string
+	// damaged have an unreadable log. unverified are those of them that a person can allow to start.
+	damaged, unverified []string
 }
 
 func countLosses(s *state.Observed) (l losses) {
@@ -109,13 +124,17 @@ func countLosses(s *state.Observed) (l losses) {
 			l.crashing = append(l.crashing, d.Name)
 		case d.State == v1alpha1.DiskLog:
 			l.intact = append(l.intact, d.Name)
+		case d.State == v1alpha1.DiskDamaged:
+			if l.damaged = append(l.damaged, d.Name); pod != nil && AgentResult(pod).Cause == agent.CauseCheckFailed {
+				l.unverified = append(l.unverified, d.Name)
+			}
 		case d.State != v1alpha1.DiskUnknown:
 		case pod != nil && IsOnLostNode(s, pod):
 			if l.gone = append(l.gone, d.Name); !slices.Contains(l.nodes, pod.Spec.NodeName) {
 				l.nodes = append(l.nodes, pod.Spec.NodeName)
 			}
 		case Unschedulable(pod) != nil && !isRetained && s.Clock.Since(pod.CreationTimestamp.Time) >= transientFor:
-			l.gone = append(l.gone, d.Name)
+			l.gone, l.unscheduled = append(l.gone, d.Name), append(l.unscheduled, d.Name)
 		default:
 			l.silent = append(l.silent, d.Name)
 		}

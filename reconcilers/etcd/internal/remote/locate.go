@@ -54,6 +54,14 @@ func (c *Client) WhyNotJoin(ctx context.Context, cluster v1alpha1.HexID, members
 	return "", err
 }
 
+// HasDoubtfulData reports whether the Etcd that has a cluster has found different data on its members.
+func (c *Client) HasDoubtfulData(ctx context.Context, cluster v1alpha1.HexID) (bool, error) {
+	etcds, err := c.etcdsOf(ctx, cluster, nil)
+	return slices.ContainsFunc(etcds, func(e *v1alpha1.Etcd) bool {
+		return e.Status.Repair.DataDisputed || len(e.Status.Repair.CorruptMembers) > 0
+	}), err
+}
+
 // HasPartner reports whether another Etcd shares this Etcd's cluster.
 func (c *Client) HasPartner(ctx context.Context) (bool, error) {
 	etcds, err := c.etcdsOf(ctx, c.State.Etcd.Status.ClusterID, nil)

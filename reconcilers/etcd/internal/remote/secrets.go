@@ -26,7 +26,7 @@ func (c *Client) access(ctx context.Context) (current state.Access, err error) {
 	}
 	s := c.State
 	if s.DeletedAt() != nil && s.Memory != nil && s.Memory.Access != nil && (err != nil || lacksPassword(current)) {
-		return *s.Memory.Access, nil
+		return *s.Memory.Access, nil //nolint:nilerr // The namespace's deletion has removed the Secrets.
 	}
 	return current, err
 }

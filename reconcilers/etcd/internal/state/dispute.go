@@ -18,6 +18,12 @@ func (s *Observed) MayBeCopied(m guard.Member) bool {
 	return !s.IsCorrupt(m) && (!s.Etcd.Status.Repair.DataDisputed || slices.Contains(guard.TrustedMembers(s.Etcd), etcdclient.FormatID(m.ID)))
 }
 
+// MayHaveOnlyGoodCopy reports whether a voter's data has to outlast a dispute. A removal would delete that data.
+// A restart can overwrite it too, because a member that falls behind receives the leader's database.
+func (s *Observed) MayHaveOnlyGoodCopy(m guard.Member) bool {
+	return s.Etcd.Status.Repair.DataDisputed && !m.Learner && !s.IsCorrupt(m) && (s.AwaitsDataChoice() || s.MayBeCopied(m))
+}
+
 // JoinHold returns why no member may join now, or is empty. A new member copies the leader's data.
 // Every member joins through its agent, so the agents enforce the hold.
 func (s *Observed) JoinHold() string {

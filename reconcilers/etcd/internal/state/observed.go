@@ -109,10 +109,10 @@ type Access struct {
 	Login *login.Credentials
 }
 
-// Obstacle is why a pod was not stopped. Key identifies the check.
+// Obstacle is why a pod was not stopped. Key identifies the check, which first failed at Since and last at At.
 type Obstacle struct {
 	Key, Cause string
-	At         time.Time
+	Since, At  time.Time
 }
 
 // Defragmentation describes a member as it was when its pod was evicted.
@@ -137,6 +137,8 @@ type Comparison struct {
 	// Compaction is the revision of the last compaction. UnhashedCompaction is that revision if the next
 	// comparison is to hash it.
 	Compaction, UnhashedCompaction int64
+	// FirstRevisions has the revision of each member in the first comparison since it was last away.
+	FirstRevisions map[v1alpha1.IndependentMember]int64
 }
 
 // Now returns the time with the precision of the API.

@@ -101,7 +101,10 @@ func (p *placement) place(ctx context.Context, next Successor, volume *corev1.Pe
 		} else if obstacle == "" {
 			obstacle = "node " + node.Name + " " + why
 		}
-		return placed || err != nil || inspected >= maxInspected
+		if !placed && err == nil && inspected >= maxInspected {
+			err = fmt.Errorf("%s, and Quorate stopped looking for room for pod %s after %d nodes", obstacle, next.Pod.Name, maxInspected)
+		}
+		return placed || err != nil
 	}
 	if err := kube.EachPage(ctx, p.Live, kube.NodesPerPage, func(nodes *corev1.NodeList) bool { return !slices.ContainsFunc(nodes.Items, isLast) }, options...); err != nil {
 		return false, "", fmt.Errorf("list the Nodes: %w", err)

@@ -1,6 +1,7 @@
 package successor
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -35,41 +36,73 @@ func requestedIn(refusal error) corev1.ResourceList {
 	return out
 }
 
-func (c *Checker) checkQuotas(ctx context.Context, stopping []*corev1.Pod, starting []admission) error {
+func (c *Checker) checkQuotas(ctx context.Context, check func(*corev1.ResourceQuota) error) error {
 	var quotas corev1.ResourceQuotaList
 	if err := c.Live.List(ctx, &quotas, client.InNamespace(c.State.Etcd.Namespace)); err != nil {
 		return fmt.Errorf("list the ResourceQuotas: %w", err)
 	}
 	for _, quota := range quotas.Items {
-		if err := checkQuota(&quota, stopping, starting); err != nil {
+		if err := check(&quota); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// checkQuota fails if a quota has no room for the starting pods, even without the stopping ones.
-func checkQuota(quota *corev1.ResourceQuota, stopping []*corev1.Pod, starting []admission) error {
+// checkPodQuota fails if a quota has no room for the starting pods, even without the stopping ones.
+func checkPodQuota(quota *corev1.ResourceQuota, stopping []*corev1.Pod, starting []admission) error {
+	var freed, needed []corev1.ResourceList
+	for _, pod := range stopping {
+		if isInScope(quota, pod) {
+			freed = append(freed, usageOf(pod))
+		}
+	}
+	for _, a := range starting {
+		if isInScope(quota, a.Pod) {
+			needed = append(needed, withDefaults(a.requested, usageOf(a.Pod)))
+		}
+	}
+	return checkRoom(quota, freed, needed)
+}
+
+// checkPVCQuota fails if a quota has no room for the next PVC, even without the old one, which may be nil.
+func checkPVCQuota(quota *corev1.ResourceQuota, old, next *corev1.PersistentVolumeClaim) error {
+	var freed []corev1.ResourceList
+	class := next.Spec.StorageClassName
+	if old != nil {
+		freed = append(freed, usageOfPVC(old, old.Spec.StorageClassName))
+		class = cmp.Or(class, old.Spec.StorageClassName) // The API server adds the default class.
+	}
+	return checkRoom(quota, freed, []corev1.ResourceList{usageOfPVC(next, class)})
+}
+
+func checkRoom(quota *corev1.ResourceQuota, freed, needed []corev1.ResourceList) error {
 	for _, name := range slices.Sorted(maps.Keys(quota.Status.Hard)) {
-		var needed resource.Quantity
-		for _, a := range starting {
-			if isInScope(quota, a.Pod) {
-				needed.Add(withDefaults(a.requested, usageOf(a.Pod))[name])
-			}
+		var excess resource.Quantity
+		for _, usage := range needed {
+			excess.Add(usage[name])
 		}
-		free := quota.Status.Hard[name].DeepCopy()
-		free.Sub(quota.Status.Used[name])
-		for _, pod := range stopping {
-			if isInScope(quota, pod) {
-				free.Add(usageOf(pod)[name])
-			}
+		if excess.IsZero() {
+			continue
 		}
-		if !needed.IsZero() && needed.Cmp(free) > 0 {
-			needed.Sub(free)
-			return fmt.Errorf("ResourceQuota %s would be exceeded by %s=%s", quota.Name, name, &needed)
+		for _, usage := range freed {
+			excess.Sub(usage[name])
+		}
+		excess.Add(quota.Status.Used[name])
+		if excess.Sub(quota.Status.Hard[name]); excess.Sign() > 0 {
+			return fmt.Errorf("ResourceQuota %s would be exceeded by %s=%s", quota.Name, name, &excess)
 		}
 	}
 	return nil
+}
+
+func usageOfPVC(pvc *corev1.PersistentVolumeClaim, class *string) corev1.ResourceList {
+	usage := corev1.ResourceList{"count/persistentvolumeclaims": resource.MustParse("1")}
+	for _, prefix := range []corev1.ResourceName{"", corev1.ResourceName(ptr.Deref(class, "")) + ".storageclass.storage.k8s.io/"} {
+		usage[prefix+corev1.ResourcePersistentVolumeClaims] = resource.MustParse("1")
+		usage[prefix+corev1.ResourceRequestsStorage] = *pvc.Spec.Resources.Requests.Storage()
+	}
+	return usage
 }
 
 // usageOf returns what a pod counts for, by the names that quotas use.

@@ -79,7 +79,7 @@ func (c *Checker) Check(ctx context.Context, stopping []*corev1.Pod, successors 
 		}
 	}
 	if overQuota || len(admitted) > 1 { // Each dry run has counted only its own pod.
-		if err := c.checkQuotas(ctx, stopping, admitted); err != nil {
+		if err := c.checkQuotas(ctx, func(quota *corev1.ResourceQuota) error { return checkPodQuota(quota, stopping, admitted) }); err != nil {
 			return err
 		}
 	}
@@ -101,9 +101,7 @@ type admission struct {
 func (c *Checker) admit(ctx context.Context, next Successor) admission {
 	a, old := admission{Successor: next}, c.State.Pod(next.Ordinal)
 	if next.NewVolume {
-		// The old PVC still counts against a quota too. Package storage checks a PVC that grows.
-		if err := c.Client.Create(ctx, render.PVC(c.State.Names, next.Ordinal), client.DryRunAll); client.IgnoreAlreadyExists(err) != nil && !IsOverQuota(err) {
-			a.err = describeRefusal("PVC "+c.State.Names.PVC(next.Ordinal), err)
+		if a.err = c.admitPVC(ctx, next.Ordinal); a.err != nil {
 			return a
 		}
 	}
@@ -127,6 +125,17 @@ func (c *Checker) admit(ctx context.Context, next Successor) admission {
 	return a
 }
 
+func (c *Checker) admitPVC(ctx context.Context, ordinal int) error {
+	pvc := render.PVC(c.State.Names, ordinal)
+	switch err := client.IgnoreAlreadyExists(c.Client.Create(ctx, pvc.DeepCopy(), client.DryRunAll)); {
+	case IsOverQuota(err): // The old PVC still counts.
+		return c.checkQuotas(ctx, func(quota *corev1.ResourceQuota) error { return checkPVCQuota(quota, c.State.PVC(ordinal), pvc) })
+	case err != nil:
+		return describeRefusal("PVC "+pvc.Name, err)
+	}
+	return nil
+}
+
 func describeRefusal(what string, err error) error {
 	if apierrors.IsForbidden(err) || apierrors.IsInvalid(err) || apierrors.IsBadRequest(err) {
 		return fmt.Errorf("the API server would refuse %s: %w", what, err)
@@ -135,7 +144,7 @@ func describeRefusal(what string, err error) error {
 }
 
 // withMutationsOf estimates what admission would add to a pod from what it added to the predecessor:
-// default resources, injected containers, the overhead and the priority.
+// default resources, injected containers, tolerations, the overhead and the priority.
 func withMutationsOf(old, pod *corev1.Pod) *corev1.Pod {
 	out := pod.DeepCopy()
 	if old == nil {
@@ -143,7 +152,7 @@ func withMutationsOf(old, pod *corev1.Pod) *corev1.Pod {
 	}
 	out.Spec.InitContainers = withResourcesOf(old.Spec.InitContainers, out.Spec.InitContainers)
 	out.Spec.Containers = withResourcesOf(old.Spec.Containers, out.Spec.Containers)
-	out.Spec.Overhead = old.Spec.Overhead
+	out.Spec.Overhead, out.Spec.Tolerations = old.Spec.Overhead, append(out.Spec.Tolerations, old.Spec.Tolerations...)
 	if out.Spec.PriorityClassName = cmp.Or(out.Spec.PriorityClassName, old.Spec.PriorityClassName); out.Spec.PriorityClassName == old.Spec.PriorityClassName {
 		out.Spec.Priority = old.Spec.Priority
 	}

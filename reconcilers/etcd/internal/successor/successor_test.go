@@ -28,8 +28,8 @@ type world struct {
 	volume      *corev1.PersistentVolume
 	others      []client.Object
 	newVolume   bool
-	// createErr answers the dry runs of pods, and listErr the lists.
-	createErr, listErr error
+	// createErr and pvcErr answer the dry runs of pods and of PVCs, and listErr the lists.
+	createErr, pvcErr, listErr error
 }
 
 func memory(amount string) corev1.ResourceList {
@@ -71,6 +71,15 @@ func (w *world) fillQuota(requested string) *corev1.ResourceQuota {
 	return quota
 }
 
+// limitPVCs adds a quota that has no room for a fourth PVC.
+func (w *world) limitPVCs(hard string) {
+	quota := &corev1.ResourceQuota{ObjectMeta: metav1.ObjectMeta{Namespace: "plant", Name: "small"}}
+	quota.Status.Hard = corev1.ResourceList{corev1.ResourcePersistentVolumeClaims: resource.MustParse(hard)}
+	quota.Status.Used = corev1.ResourceList{corev1.ResourcePersistentVolumeClaims: resource.MustParse("3")}
+	w.others, w.newVolume = append(w.others, quota), true
+	w.pvcErr = apierrors.NewForbidden(corev1.Resource("persistentvolumeclaims"), "data-main-0", errors.New("exceeded quota: small, requested: persistentvolumeclaims=1"))
+}
+
 func (w *world) mountSecret(optional bool) {
 	w.next.Spec.Volumes = []corev1.Volume{{VolumeSource: corev1.VolumeSource{Secret: &corev1.SecretVolumeSource{
 		SecretName: "tls", Optional: &optional, Items: []corev1.KeyToPath{{Key: "tls.key"}},
@@ -88,7 +97,7 @@ func (w *world) check(ctx context.Context) error {
 				} else if isPod {
 					return w.createErr
 				}
-				return nil
+				return w.pvcErr
 			},
 			List: func(ctx context.Context, c client.WithWatch, list client.ObjectList, options ...client.ListOption) error {
 				return errors.Join(w.listErr, c.List(ctx, list, options...))
@@ -131,6 +140,13 @@ func TestCheck(t *testing.T) {
 			w.next.Spec.PriorityClassName = "high"
 			w.fillQuota("1Gi").Spec.Scopes = []corev1.ResourceQuotaScope{corev1.ResourceQuotaScopePriorityClass}
 		}, "ResourceQuota small would be exceeded by requests.memory=1Gi"},
+		"quota that only the old PVC fills": {func(w *world) { w.limitPVCs("3") }, ""},
+		"quota of PVCs that is overdrawn":   {func(w *world) { w.limitPVCs("2") }, "ResourceQuota small would be exceeded by persistentvolumeclaims=1"},
+		"quota and an injected toleration": {func(w *world) {
+			w.fillQuota("1Gi")
+			w.tieVolume()
+			w.home.Spec.Taints, w.old.Spec.Tolerations = []corev1.Taint{taint}, []corev1.Toleration{{Key: taint.Key, Operator: corev1.TolerationOpExists}}
+		}, ""},
 
 		"missing Secret":  {func(w *world) { w.mountSecret(false) }, "pod main-0 requires Secret tls, which does not exist"},
 		"optional Secret": {func(w *world) { w.mountSecret(true) }, ""},

@@ -14,6 +14,13 @@ import (
 
 // describeDispute gives a command for each version of the data.
 func describeDispute(s *state.Observed) string {
+	if s.Etcd.Status.ScaleOperation == nil && s.Replicas() > 0 && s.Replicas() < s.SetReplicas() {
+		return fmt.Sprintf("%s The scale-in cannot start before that. Set spec.replicas back to %d for now.", describeChoice(s), s.SetReplicas())
+	}
+	return describeChoice(s)
+}
+
+func describeChoice(s *state.Observed) string {
 	if !s.AwaitsDataChoice() {
 		text := fmt.Sprintf("The members have different data. Quorate keeps that of %s, as the annotation %s asks, and replaces the other members one at a time.",
 			labelsOf(s, guard.TrustedMembers(s.Etcd)), v1alpha1.AnnotationTrustMember)
@@ -23,7 +30,7 @@ func describeDispute(s *state.Observed) string {
 		return text
 	}
 	text := "The members have different data, and no majority of independent copies agrees. " +
-		"Quorate adds and replaces no member until you choose the data to keep, or restore a snapshot."
+		"Quorate adds, restarts and replaces no member until you choose the data to keep, or restore a snapshot."
 	for _, group := range s.Etcd.Status.Repair.DataGroups {
 		text += fmt.Sprintf(" To keep the data of %s, run %q.", labelsOf(s, group.Members), guard.TrustCommand(s.Etcd, group.Members[0]))
 	}
@@ -82,10 +89,6 @@ func nextUntrusted(s *state.Observed) (guard.Member, bool) {
 func (r *Reconciler) MoveLeadership(ctx context.Context) error {
 	s := r.State
 	if s.View == nil || !s.Leader().Leader || s.MayBeCopied(s.Leader()) {
-		return nil
-	}
-	// A rolling update has to be able to move the leadership off the chosen member, unless a join waits.
-	if !s.IsCorrupt(s.Leader()) && len(s.OwnMembers(0)) >= s.Replicas() && !slices.ContainsFunc(s.View.Members, func(m guard.Member) bool { return m.Learner }) {
 		return nil
 	}
 	action, err := r.Act.Begin(ctx)

@@ -1,6 +1,8 @@
 package integrity
 
 import (
+	"cmp"
+	"maps"
 	"slices"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -24,9 +26,24 @@ func forgetOutdated(s *state.Observed, found *v1alpha1.RepairStatus) {
 	}
 	found.DataGroups = slices.DeleteFunc(found.DataGroups, func(g v1alpha1.DataGroup) bool { return len(g.Members) == 0 })
 	setDisputed(s, found, found.DataDisputed && guard.CountOf(s.View.Members).Voters > 1)
-	found.IndependentMembers = slices.DeleteFunc(found.IndependentMembers, func(known v1alpha1.IndependentMember) bool {
+	isOutdated := func(known v1alpha1.IndependentMember) bool {
 		return !slices.ContainsFunc(s.View.Members, func(m guard.Member) bool { return identify(s, m) == known && isInTouch(s, m) && !s.IsCorrupt(m) })
-	})
+	}
+	found.IndependentMembers = slices.DeleteFunc(found.IndependentMembers, isOutdated)
+	maps.DeleteFunc(s.Memory.Comparison.FirstRevisions, func(known v1alpha1.IndependentMember, _ int64) bool { return isOutdated(known) })
+}
+
+// rememberRevisions notes each member's revision in its first comparison. Any data up to there may be a copy.
+func rememberRevisions(s *state.Observed, samples []guard.DataSample) {
+	last := &s.Memory.Comparison
+	if last.FirstRevisions == nil {
+		last.FirstRevisions = map[v1alpha1.IndependentMember]int64{}
+	}
+	for _, sample := range samples {
+		for _, m := range membersOf(s, formatIDs([]uint64{sample.ID})) {
+			last.FirstRevisions[identify(s, m)] = cmp.Or(last.FirstRevisions[identify(s, m)], sample.After)
+		}
+	}
 }
 
 func setDisputed(s *state.Observed, found *v1alpha1.RepairStatus, disputed bool) {
@@ -46,10 +63,16 @@ func identify(s *state.Observed, m guard.Member) v1alpha1.IndependentMember {
 	return out
 }
 
-// recordIndependent gives the members whose data was just confirmed a vote of their own.
+// recordIndependent gives the members whose data was just confirmed a vote of their own. The hash of a
+// compaction leaves out later revisions, so it counts only if it includes all that the member may have copied.
 func recordIndependent(s *state.Observed, found *v1alpha1.RepairStatus, confirmed []uint64) {
+	last := s.Memory.Comparison
 	for _, m := range s.OwnMembers(0) {
-		if known := identify(s, m); slices.Contains(confirmed, m.ID) && known.Process != "" && !s.IsCorrupt(m) && !slices.Contains(found.IndependentMembers, known) {
+		known := identify(s, m)
+		if last.Revision != latest && last.Revision < last.FirstRevisions[known] {
+			continue
+		}
+		if slices.Contains(confirmed, m.ID) && known.Process != "" && !s.IsCorrupt(m) && !slices.Contains(found.IndependentMembers, known) {
 			found.IndependentMembers = append(found.IndependentMembers, known)
 		}
 	}

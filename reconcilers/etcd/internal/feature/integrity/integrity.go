@@ -163,7 +163,9 @@ func (r *Reconciler) takeSamples(ctx context.Context, voters []guard.Member) (sa
 
 func (r *Reconciler) compare(ctx context.Context, voters []guard.Member) {
 	s, last := r.State, &r.State.Memory.Comparison
-	finding := guard.JudgeData(r.takeSamples(ctx, voters), guard.CountOf(s.View.Members).Voters, historyOf(s))
+	samples := r.takeSamples(ctx, voters)
+	finding := guard.JudgeData(samples, guard.CountOf(s.View.Members).Voters, historyOf(s))
+	rememberRevisions(s, samples)
 	suspected, agreed := last.Suspected, finding.Identical || len(finding.Confirmed) > 0
 	if last.Suspected = nil; finding.Identical {
 		last.HashedAt = s.Clock.Now()
@@ -179,6 +181,10 @@ func (r *Reconciler) compare(ctx context.Context, voters []guard.Member) {
 		last.Suspected = &finding
 		r.Out.AgainWithin(confirmAfter)
 	default:
+		if s.AwaitsDataChoice() && finding.Identical && !next.DataDisputed {
+			r.Out.Warn(string(v1alpha1.ErrDataMismatch), "The members have the same data again, although nobody chose which to keep. "+
+				"A member that fell behind may have received the leader's database. Check the data, and restore a snapshot from before the mismatch if it is wrong.")
+		}
 		r.Out.Status.Repair = next
 		for _, m := range newlyCorrupt(s, finding) {
 			r.markCorrupt(m, "that of the majority")

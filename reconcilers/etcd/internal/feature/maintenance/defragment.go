@@ -68,8 +68,8 @@ func (r *Reconciler) defragment(ctx context.Context, action *act.Action, m guard
 			return nil
 		}
 	}
-	// A leader that defragments stalls the writes of all members.
-	if m.Leader && action.TransferLeadership(ctx, m) {
+	// A leader that defragments stalls the writes of all members. In a dispute, the others may have wrong data.
+	if m.Leader && !s.Etcd.Status.Repair.DataDisputed && action.TransferLeadership(ctx, m) {
 		return nil
 	}
 	r.Out.AgainWithin(state.RequeueWaiting)

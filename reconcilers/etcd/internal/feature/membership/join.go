@@ -66,7 +66,13 @@ func (r *Reconciler) RecordSource(ctx context.Context) error {
 		r.Out.AgainWithin(state.RequeueBlocked)
 		return nil
 	}
-	if problems := sourceProblems(s, view); len(problems) > 0 {
+	problems := sourceProblems(s, view)
+	if doubtful, err := r.Remote.HasDoubtfulData(ctx, etcdclient.FormatID(view.ClusterID)); err != nil {
+		return err
+	} else if doubtful { // A new member would copy the leader's data.
+		problems = append(problems, "Its members have different data. Resolve that first, as the status of its Etcd describes.")
+	}
+	if len(problems) > 0 {
 		r.Out.Fail(v1alpha1.ErrSourceNotReady, "Cannot join the existing cluster yet, so no pod starts. "+strings.Join(problems, " "))
 		r.Out.AgainWithin(state.RequeueBlocked)
 		return nil

@@ -45,6 +45,8 @@ func (r *Reconciler) RecordScaleOperation(ctx context.Context) error {
 		fallthrough
 	case op == nil:
 		r.clearScaleOperation()
+	case op.Type == v1alpha1.ScaleIn && before == nil && e.Status.Repair.DataDisputed:
+		// It might delete the only good copy. Once it is recorded, admission would refuse to take it back.
 	default:
 		r.setScaleOperation(op.Type, int32(op.From), int32(op.To))
 	}

@@ -43,14 +43,20 @@ func checkTemplate(s *state.Observed) error {
 	return fmt.Errorf("pod %s does not start with the current spec%s. Correct the spec first, or no member would start after the restore", states[failed].Name, diagnose.ProblemSuffix(s, failed))
 }
 
-// awaitSuccessors reports whether the operation has to wait, because its pods might not start.
-func (r *Reconciler) awaitSuccessors(ctx context.Context, plan guard.RecoveryPlan, identity string) (waits bool) {
+// awaitSuccessors reports whether the operation has to wait, because its pods might not start. The wait
+// ends at the progress deadline, because it holds up repairs, and an unrelated change must not start a forgotten restore.
+func (r *Reconciler) awaitSuccessors(ctx context.Context, plan guard.RecoveryPlan, identity string) (waits bool, _ error) {
+	s := r.State
 	obstacle := r.stopObstacle(ctx, plan.Founder.Name, plan.Abandoned, identity)
-	if obstacle != "" {
-		r.Out.HoldChanges(v1alpha1.ReasonRestartBlocked, obstacle)
-		r.Out.RestartBlocked = true
+	switch {
+	case obstacle == "":
+		return false, nil
+	case s.Clock.Since(r.operation.CreationTimestamp.Time) >= s.ProgressDeadline():
+		return false, errors.New("a new pod might not start: " + s.Memory.Obstacle.Cause)
 	}
-	return obstacle != ""
+	r.Out.HoldChanges(v1alpha1.ReasonRestartBlocked, obstacle)
+	r.Out.RestartBlocked = true
+	return true, nil
 }
 
 // stopObstacle checks the pods that the current spec gives. The StatefulSet may have an older template.

@@ -132,7 +132,7 @@ func (r *Reconciler) start(ctx context.Context, op *v1alpha1.EtcdOperation) erro
 	case op.Spec.Restore != nil:
 		chosen, waits, err = r.prepareRestore(ctx, plan)
 	default:
-		waits = r.awaitSuccessors(ctx, plan, "")
+		waits, err = r.awaitSuccessors(ctx, plan, "")
 	}
 	if text := r.outage(err); text != "" {
 		waits = true
@@ -186,8 +186,8 @@ func (r *Reconciler) prepareRestore(ctx context.Context, plan guard.RecoveryPlan
 	if err := cmp.Or(checkTemplate(s), r.checkRoom(ctx, plan.Founder.Name, chosen.PlainSize)); err != nil {
 		return chosen, false, err
 	}
-	if r.awaitSuccessors(ctx, plan, chosen.backup.Spec.IdentityRef.Name) {
-		return chosen, true, nil
+	if waits, err = r.awaitSuccessors(ctx, plan, chosen.backup.Spec.IdentityRef.Name); waits || err != nil {
+		return chosen, waits, err
 	}
 	if s.View != nil { // Without a quorum, stopping the members costs nothing.
 		if waiting, err := r.checkStoreAccess(ctx, chosen); err != nil {

@@ -68,7 +68,7 @@ func (r *Reconciler) liveVolume(ctx context.Context, kept v1alpha1.KeptVolume) (
 }
 
 // ReleaseKeptVolumes gives the volumes whose time is up their reclaim policies back. It waits while the
-// members disagree. A failure only keeps a volume for longer.
+// members disagree and nobody has chosen. A failure only keeps a volume for longer.
 func (r *Reconciler) ReleaseKeptVolumes(ctx context.Context) error {
 	status := &r.Out.Status.Repair
 	status.KeptVolumes = slices.DeleteFunc(status.KeptVolumes, func(kept v1alpha1.KeptVolume) bool {
@@ -86,7 +86,7 @@ func (r *Reconciler) release(ctx context.Context, kept v1alpha1.KeptVolume) (rel
 	if volume == nil {
 		return true, err
 	}
-	if r.State.Clock.Now().Before(kept.Until.Time) || r.Out.Status.Repair.DataDisputed {
+	if r.State.Clock.Now().Before(kept.Until.Time) || r.State.AwaitsDataChoice() {
 		return false, nil
 	}
 	policy, changed := volume.Annotations[v1alpha1.AnnotationReclaimPolicy]
