@@ -51,6 +51,7 @@ var granted = map[string]string{
 	"pods.":                             "create delete get list watch",
 	"persistentvolumeclaims.":           "create delete get list patch watch",
 	"persistentvolumes.":                "get patch",
+	"resourcequotas.":                   "list",
 	"secrets.":                          "create get patch",
 	"networkpolicies.networking.k8s.io": "create delete get patch",
 	"etcds/finalizers.quorate.dev":      "update",
