@@ -7,6 +7,7 @@ import (
 	"encoding/pem"
 	"fmt"
 	"maps"
+	"net"
 	"slices"
 	"time"
 
@@ -79,21 +80,25 @@ func (i Issuer) newCA() (*CA, error) {
 type Subject struct {
 	CommonName string
 	DNSNames   []string
+	// IPAddresses are only for a certificate with DNS names.
+	IPAddresses []net.IP
 }
 
 // Renew returns the data that a certificate's Secret should have, given the data that it has. The
-// authority must be a result of Advance.
+// authority must be a result of Advance. Other keys than those of TLS are kept.
 func (i Issuer) Renew(a Authority, s Subject, data map[string][]byte) (_ map[string][]byte, err error) {
 	leaf, signer := parseLeaf(data), a.Current
 	keep := leaf != nil && i.Now.Before(leaf.NotAfter)
 	if signer == nil { // No server would accept a certificate of the next CA yet.
 		signer = a.Next
 	} else {
-		keep = isSignedBy(leaf, signer) && i.Now.Before(twoThirds(leaf.NotBefore, leaf.NotAfter)) && slices.Equal(leaf.DNSNames, s.DNSNames)
+		keep = isSignedBy(leaf, signer) && i.Now.Before(twoThirds(leaf.NotBefore, leaf.NotAfter)) &&
+			leaf.Subject.CommonName == s.CommonName && slices.Equal(leaf.DNSNames, s.DNSNames) && slices.EqualFunc(leaf.IPAddresses, s.IPAddresses, net.IP.Equal)
 	}
-	if data = maps.Clone(data); !keep {
+	out := map[string][]byte{}
+	if maps.Copy(out, data); !keep {
 		template := &x509.Certificate{
-			Subject: pkix.Name{CommonName: s.CommonName, Organization: []string{"quorate.dev"}}, DNSNames: s.DNSNames,
+			Subject: pkix.Name{CommonName: s.CommonName, Organization: []string{"quorate.dev"}}, DNSNames: s.DNSNames, IPAddresses: s.IPAddresses,
 			NotBefore: i.Now.Add(-issuerSkew), NotAfter: i.Now.Add(issuerLeafLifetime),
 			KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth},
 		}
@@ -103,9 +108,10 @@ func (i Issuer) Renew(a Authority, s Subject, data map[string][]byte) (_ map[str
 		if data, err = signPEM(signer, template); err != nil {
 			return nil, err
 		}
+		maps.Copy(out, data)
 	}
-	data[corev1.ServiceAccountRootCAKey] = encodeBundle(a.Wanted())
-	return data, nil
+	out[corev1.ServiceAccountRootCAKey] = encodeBundle(a.Wanted())
+	return out, nil
 }
 
 // parseLeaf is nil unless the data has a certificate and its key.

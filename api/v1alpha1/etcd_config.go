@@ -38,7 +38,7 @@ type EtcdConfig struct {
 	// +kubebuilder:validation:Minimum=1024
 	// +kubebuilder:validation:Maximum=65535
 	MetricsPort int32 `json:"metricsPort,omitempty"`
-	// auth enables etcd's authentication, with a password for the user root.
+	// auth enables etcd's authentication, and lists the users of your applications.
 	// +optional
 	Auth *Auth `json:"auth,omitempty"`
 	// tls enables TLS with certificates that the controller issues and renews.

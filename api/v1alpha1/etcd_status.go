@@ -110,9 +110,16 @@ type EtcdStatus struct {
 	Trusted string `json:"trusted,omitempty"`
 
 	// authenticationEnabled is true once the controller has found or made etcd's
-	// authentication enabled for spec.etcd.auth.
+	// authentication enabled for spec.etcd.auth. A new cluster starts that way.
 	// +optional
 	AuthenticationEnabled bool `json:"authenticationEnabled,omitempty"`
+
+	// userSecrets lists the users whose Secrets the controller has written, and has
+	// to empty when they leave spec.etcd.auth.users.
+	// +optional
+	// +listType=atomic
+	// +kubebuilder:validation:MaxItems=128
+	UserSecrets []UserName `json:"userSecrets,omitempty"`
 
 	// options reports how far spec.etcd.options have been rolled out.
 	// +optional

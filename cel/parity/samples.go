@@ -79,6 +79,8 @@ var hints = map[string][]any{
 
 	"spec.etcd.metricsPort": {int64(2381), int64(2381), int64(8081)},
 
+	"spec.etcd.auth.users[*].name": {"root", "shop", "report"},
+
 	"spec.etcdRef.name": {"prod", "staging"},
 	"spec.confirm":      {"prod", "prod", "staging"},
 

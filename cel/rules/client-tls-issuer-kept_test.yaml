@@ -2,16 +2,18 @@ rule: client-tls-issuer-kept
 defaults:
   old: {spec: {replicas: 3, etcd: {peerPort: 2380}}, status: {clusterID: cdf818194e3a8c32}}
   message: >-
-    Switching between tls and clientTLS is refused: the running members would not trust the new CA, and Quorate could not restart them safely. Turn client TLS off first, and wait for condition Ready. (client-tls-issuer-kept)
+    Replacing clientTLS with tls is refused: the running members do not trust Quorate's CA, and Quorate could not restart them safely. Turn client TLS off first, and wait for condition Ready. (client-tls-issuer-kept)
 cases:
 - {name: to issued, old: {spec: {etcd: {clientTLS: {serverSecretRef: {name: a}, clientSecretRef: {name: b}}}}}, patch: {spec: {etcd: {clientTLS: null, tls: {peers: false}}}}, expect: deny}
-- {name: to own, old: {spec: {etcd: {tls: {peers: false}}}}, patch: {spec: {etcd: {tls: null, clientTLS: {serverSecretRef: {name: a}, clientSecretRef: {name: b}}}}}, expect: deny}
+- {name: to own, old: {spec: {etcd: {tls: {peers: false}}}}, patch: {spec: {etcd: {tls: null, clientTLS: {serverSecretRef: {name: a}, clientSecretRef: {name: b}}}}}, expect: allow}
 - {name: issued from none, patch: {spec: {etcd: {tls: {peers: false}}}}, expect: allow}
 - {name: own from none, patch: {spec: {etcd: {clientTLS: {serverSecretRef: {name: a}, clientSecretRef: {name: b}}}}}, expect: allow}
 - {name: issued turned off, old: {spec: {etcd: {tls: {peers: false}}}}, patch: {spec: {etcd: {tls: null}}}, expect: allow}
 - {name: own turned off, old: {spec: {etcd: {clientTLS: {serverSecretRef: {name: a}, clientSecretRef: {name: b}}}}}, patch: {spec: {etcd: {clientTLS: null}}}, expect: allow}
-- {name: before the cluster has formed, old: {spec: {etcd: {tls: {}}}, status: {clusterID: null, replicas: 3}}, patch: {spec: {etcd: {tls: null, clientTLS: {serverSecretRef: {name: a}, clientSecretRef: {name: b}}}}}, expect: allow}
-- {name: a status sent along changes nothing, raw: true, old: {spec: {etcd: {tls: {peers: false}}}}, patch: {spec: {etcd: {tls: null, clientTLS: {serverSecretRef: {name: a}, clientSecretRef: {name: b}}}}, status: null}, expect: deny}
+- {name: before the cluster has formed, old: {spec: {etcd: {clientTLS: {serverSecretRef: {name: a}, clientSecretRef: {name: b}}}}, status: {clusterID: null, replicas: 3}}, patch: {spec: {etcd: {clientTLS: null, tls: {}}}}, expect: allow}
+- {name: a status sent along changes nothing, raw: true, old: {spec: {etcd: {clientTLS: {serverSecretRef: {name: a}, clientSecretRef: {name: b}}}}}, patch: {spec: {etcd: {clientTLS: null, tls: {peers: false}}}, status: null}, expect: deny}
+- {name: back to issued, raw: true, old: {spec: {etcd: {clientTLS: {serverSecretRef: {name: a}, clientSecretRef: {name: b}}}}, status: {trusted: 'client: main-quorate-client-ca (0a0b0c0d)'}}, patch: {spec: {etcd: {clientTLS: null, tls: {peers: false}}}, status: null}, expect: allow}
+- {name: to issued from another CA, old: {spec: {etcd: {clientTLS: {serverSecretRef: {name: a}, clientSecretRef: {name: b}}}}, status: {trusted: 'client: example (0a0b0c0d)'}}, patch: {spec: {etcd: {clientTLS: null, tls: {peers: false}}}}, expect: deny}
 - name: own added beside issued
   old: {spec: {etcd: {tls: {peers: false}}}}
   patch: {spec: {etcd: {clientTLS: {serverSecretRef: {name: a}, clientSecretRef: {name: b}}}}}

@@ -120,6 +120,9 @@ func (a *Agent) try(ctx context.Context, began time.Time) (done bool, err error)
 		a.postponeSnapshot(ctx, c, j.Facts.Disk.MemberID)
 		return true, a.restart(c, id, j.By == rejoin.ByList)
 	case rejoin.StartAsFounder:
+		if a.LoginDir != "" && j.By == rejoin.ByConfiguration { // A cluster that already responds sends its log.
+			return true, a.beginWithAuthentication(ctx, c, id)
+		}
 		return true, a.begin(ctx, c, id, c.founding())
 	case rejoin.StartAsListed:
 		return true, a.begin(ctx, c, id, c.joining(id, j.Facts.Live.Members))

@@ -30,12 +30,50 @@ const (
 	TokenKeyFile = "token-key"
 )
 
-// tokenLifetime also has to cover the difference between the clocks of two nodes.
+// tokenLifetime is that of Quorate's own tokens. It has to cover the difference between the clocks of two nodes.
 const tokenLifetime = 10 * time.Minute
 
+// DefaultClientLifetime is that of the tokens that etcd issues. It is long because etcd checks each new
+// watch with the token that its stream began with, and never extends a JWT (etcd issue 12385).
+const DefaultClientLifetime = 30 * 24 * time.Hour
+
+// NoPasswordHash is a password hash, in the base64 of etcd's requests, that no password matches. Unlike a
+// user that was created without a password, a user with this hash can be given a password later.
+const NoPasswordHash = "Kg=="
+
+// RolePrefix begins the names of the roles that mark Quorate's users. See Role.
+const RolePrefix = "quorate:"
+
+// Role returns the only role of a user from spec.etcd.auth.users. It is created before the user and deleted
+// after it, so a user is Quorate's exactly if this role exists.
+func Role(login, user string) string { return RolePrefix + strings.ToLower(login) + ":" + user }
+
+// UserOf returns the user that a Role belongs to, or "" for any other role.
+func UserOf(role string) string {
+	for _, login := range []string{"certificate", "password"} {
+		if user, found := strings.CutPrefix(role, Role(login, "")); found && user != User {
+			return user
+		}
+	}
+	return ""
+}
+
+// ListUsers joins the names of users for an event. Anybody may have chosen them, so they are quoted and cut.
+func ListUsers(users []string) string {
+	const most = 10
+	var names []string
+	for _, user := range users[:min(len(users), most)] {
+		names = append(names, fmt.Sprintf("%.40q", user))
+	}
+	if len(users) > most {
+		names = append(names, fmt.Sprintf("and %d more", len(users)-most))
+	}
+	return strings.Join(names, ", ")
+}
+
 // TokenOption returns the value of etcd's option auth-token for a key in this directory.
-func TokenOption(dir string) string {
-	return fmt.Sprintf("jwt,sign-method=HS256,priv-key=%s/%s,ttl=%s", dir, TokenKeyFile, tokenLifetime)
+func TokenOption(dir string, lifetime time.Duration) string {
+	return fmt.Sprintf("jwt,sign-method=HS256,priv-key=%s/%s,ttl=%s", dir, TokenKeyFile, lifetime)
 }
 
 // CheckPassword rejects a password that etcd cannot store, or that clients would read in different ways.

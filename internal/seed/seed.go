@@ -14,11 +14,13 @@ import (
 	"path/filepath"
 	"time"
 
+	"go.etcd.io/etcd/server/v3/storage/datadir"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/quorate/quorate/guard/rejoin"
 	"github.com/quorate/quorate/internal/agent"
 	"github.com/quorate/quorate/internal/disk"
+	"github.com/quorate/quorate/internal/login"
 	"github.com/quorate/quorate/internal/progress"
 	"github.com/quorate/quorate/internal/restore"
 	"github.com/quorate/quorate/internal/snapshot"
@@ -42,6 +44,8 @@ type Job struct {
 	Survivor *Survivor `json:"survivor,omitempty"`
 	// Access, if it is set, must work with the snapshot.
 	Access *Access `json:"access,omitempty"`
+	// Authentication is set if the new cluster must never serve an anonymous client.
+	Authentication bool `json:"authentication,omitempty"`
 	// CheckOnly opens the snapshot and builds nothing. It needs no volume.
 	CheckOnly bool `json:"checkOnly,omitempty"`
 }
@@ -65,6 +69,8 @@ type Survivor struct {
 type Result struct {
 	ClusterID rejoin.ID `json:"clusterID"`
 	Revision  int64     `json:"revision"`
+	// OpenUsers describes the users that the data had while its authentication was disabled, if the job has enabled it.
+	OpenUsers string `json:"openUsers,omitempty"`
 }
 
 // Run builds the seed in a member's data directory, in place of any earlier one. identityFile is
@@ -99,6 +105,12 @@ func (j Job) Run(ctx context.Context, dataDir, identityFile string, log *slog.Lo
 	if err != nil {
 		return Result{}, err
 	}
+	var openUsers []string
+	if j.Authentication {
+		if openUsers, err = enableAuthentication(datadir.ToBackendFileName(built), j.Snapshot != nil, time.Now()); err != nil {
+			return Result{}, fmt.Errorf("enable authentication: %w", err)
+		}
+	}
 	member := filepath.Join(seed, "member")
 	if err := disk.Replace(filepath.Join(built, "member"), member); err != nil {
 		return Result{}, err
@@ -109,7 +121,7 @@ func (j Job) Run(ctx context.Context, dataDir, identityFile string, log *slog.Lo
 			return Result{}, err
 		}
 	}
-	return Result{rejoin.ReadDisk(seed).ClusterID, revision}, nil
+	return Result{rejoin.ReadDisk(seed).ClusterID, revision, login.ListUsers(openUsers)}, nil
 }
 
 func (s *Snapshot) download(ctx context.Context, identityFile, to string, log *slog.Logger) error {

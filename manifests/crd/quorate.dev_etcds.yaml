@@ -126,8 +126,8 @@ spec:
                 description: etcd configures etcd itself. All of its fields are optional.
                 properties:
                   auth:
-                    description: auth enables etcd's authentication, with a password
-                      for the user root.
+                    description: auth enables etcd's authentication, and lists the
+                      users of your applications.
                     properties:
                       disabled:
                         description: |-
@@ -138,7 +138,8 @@ spec:
                         description: |-
                           rootPasswordSecretRef names the Secret with the password of the etcd user
                           root, under the key etcd-root-password. The controller creates that user,
-                          and changes its password when the Secret changes.
+                          and changes its password when the Secret changes. It is optional if the Etcd
+                          verifies client certificates, and root then has no password.
                         properties:
                           name:
                             description: name is the name of the referenced object.
@@ -149,9 +150,85 @@ spec:
                         required:
                         - name
                         type: object
-                    required:
-                    - rootPasswordSecretRef
+                      tokenLifetimeSeconds:
+                        description: |-
+                          tokenLifetimeSeconds is how long a login with a password lasts, from one
+                          minute to one year. Defaults to 30 days. A change starts a rolling update.
+                        format: int32
+                        maximum: 31536000
+                        minimum: 60
+                        type: integer
+                      users:
+                        description: |-
+                          users are the etcd users of your applications, at most 64. The controller
+                          writes the credentials of each into the Secret NAME-quorate-user-USER, and
+                          revokes them when the user is removed from this list.
+                        items:
+                          description: EtcdUser is an etcd user that the controller
+                            manages.
+                          properties:
+                            keys:
+                              description: keys are the key prefixes that the user
+                                can access, from 1 to 16.
+                              items:
+                                description: KeyAccess grants access to all keys with
+                                  a prefix.
+                                properties:
+                                  access:
+                                    description: access is what the user can do with
+                                      these keys.
+                                    enum:
+                                    - Read
+                                    - Write
+                                    - ReadWrite
+                                    type: string
+                                  prefix:
+                                    description: prefix is the beginning of the keys,
+                                      such as /registry/.
+                                    maxLength: 256
+                                    minLength: 1
+                                    type: string
+                                required:
+                                - access
+                                - prefix
+                                type: object
+                              maxItems: 16
+                              minItems: 1
+                              type: array
+                              x-kubernetes-list-map-keys:
+                              - prefix
+                              x-kubernetes-list-type: map
+                            login:
+                              default: Certificate
+                              description: |-
+                                login is how the user proves its identity. Certificate needs tls or
+                                clientTLS. Defaults to Certificate.
+                              enum:
+                              - Certificate
+                              - Password
+                              type: string
+                            name:
+                              description: name identifies the user and its Secret.
+                                It cannot be root.
+                              maxLength: 40
+                              pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                              type: string
+                          required:
+                          - keys
+                          - name
+                          type: object
+                        maxItems: 64
+                        type: array
+                        x-kubernetes-list-map-keys:
+                        - name
+                        x-kubernetes-list-type: map
                     type: object
+                    x-kubernetes-validations:
+                    - fieldPath: .users
+                      message: 'A user named root is refused: Quorate manages root
+                        through rootPasswordSecretRef. Choose another name. (user-not-root)'
+                      reason: FieldValueInvalid
+                      rule: '!has(self.users) || self.users.all(u, u.name != ''root'')'
                   autoCompaction:
                     description: |-
                       autoCompaction configures how much key history etcd keeps. Defaults to
@@ -565,6 +642,17 @@ spec:
                         maxItems: 16
                         type: array
                         x-kubernetes-list-type: atomic
+                      ipAddresses:
+                        description: |-
+                          ipAddresses are added to the server certificate, for clients that connect
+                          to the address of a load balancer. At most 16.
+                        items:
+                          description: IPAddress is an IPv4 or IPv6 address.
+                          maxLength: 45
+                          type: string
+                        maxItems: 16
+                        type: array
+                        x-kubernetes-list-type: atomic
                       overlapSeconds:
                         description: |-
                           overlapSeconds is how long clients have to reload their Secret in each of
@@ -581,6 +669,13 @@ spec:
                           that joins one. It is ignored if peerTLS is set.
                         type: boolean
                     type: object
+                    x-kubernetes-validations:
+                    - fieldPath: .ipAddresses
+                      message: 'An entry of ipAddresses is refused: it is not an IP
+                        address. Write addresses such as 192.0.2.10, without a port
+                        or a prefix length, and list host names in dnsNames. (tls-ip-addresses)'
+                      reason: FieldValueInvalid
+                      rule: '!has(self.ipAddresses) || self.ipAddresses.all(a, isIP(a))'
                   version:
                     description: |-
                       version is the etcd version, from 3.5 to 3.7, such as 3.6.16 or v3.6.16.
@@ -592,6 +687,15 @@ spec:
                     type: string
                 type: object
                 x-kubernetes-validations:
+                - fieldPath: .auth
+                  message: 'spec.etcd.auth without rootPasswordSecretRef is refused:
+                    this Etcd verifies no client certificates, so nobody could log
+                    in as root. Set rootPasswordSecretRef, or set tls and leave clientCertificates
+                    at Required. (auth-needs-password-or-tls)'
+                  reason: FieldValueInvalid
+                  rule: |-
+                    !has(self.auth) || has(self.auth.rootPasswordSecretRef)
+                    || (has(self.tls) || has(self.clientTLS)) && (!has(self.clientCertificates) || self.clientCertificates != 'Ignored')
                 - fieldPath: .metricsPort
                   message: 'This metricsPort is refused: etcd or its agent already
                     listens on it. Use another port, such as 2381. (metrics-port-distinct)'
@@ -613,6 +717,15 @@ spec:
                     clientTLS for your own. (tls-or-client-tls)'
                   reason: FieldValueForbidden
                   rule: '!(has(self.tls) && has(self.clientTLS))'
+                - fieldPath: .auth
+                  message: 'A user with login Certificate is refused: this Etcd verifies
+                    no client certificates, so the user could not log in. Set login
+                    to Password, or set tls and leave clientCertificates at Required.
+                    (user-needs-certificates)'
+                  reason: FieldValueInvalid
+                  rule: |-
+                    !self.?auth.?users.hasValue() || self.auth.users.all(u, u.login == 'Password')
+                    || (has(self.tls) || has(self.clientTLS)) && (!has(self.clientCertificates) || self.clientCertificates != 'Ignored')
               networkPolicy:
                 description: |-
                   networkPolicy creates a NetworkPolicy that admits only the members, the
@@ -1295,7 +1408,7 @@ spec:
               authenticationEnabled:
                 description: |-
                   authenticationEnabled is true once the controller has found or made etcd's
-                  authentication enabled for spec.etcd.auth.
+                  authentication enabled for spec.etcd.auth. A new cluster starts that way.
                 type: boolean
               autoCompaction:
                 description: |-
@@ -2238,6 +2351,19 @@ spec:
                   common name and the start of its SHA-256 fingerprint.
                 maxLength: 4096
                 type: string
+              userSecrets:
+                description: |-
+                  userSecrets lists the users whose Secrets the controller has written, and has
+                  to empty when they leave spec.etcd.auth.users.
+                items:
+                  description: UserName has at most 40 lowercase letters, digits and
+                    hyphens.
+                  maxLength: 40
+                  pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                  type: string
+                maxItems: 128
+                type: array
+                x-kubernetes-list-type: atomic
               version:
                 description: |-
                   version is the etcd version that runs if the spec sets none. It is the
@@ -2359,14 +2485,14 @@ spec:
               && oldSelf.status.conditions.exists(c, c.type == 'ScaleOperationInProgress'
                 && c.status == 'True' && c.reason in ['ScalingIn', 'ScalingOut']))
         - fieldPath: .spec.etcd
-          message: 'Switching between tls and clientTLS is refused: the running members
-            would not trust the new CA, and Quorate could not restart them safely.
-            Turn client TLS off first, and wait for condition Ready. (client-tls-issuer-kept)'
+          message: 'Replacing clientTLS with tls is refused: the running members do
+            not trust Quorate''s CA, and Quorate could not restart them safely. Turn
+            client TLS off first, and wait for condition Ready. (client-tls-issuer-kept)'
           reason: FieldValueForbidden
           rule: |-
             !oldSelf.?status.?clusterID.hasValue()
-            || !(oldSelf.spec.?etcd.?tls.hasValue() && self.spec.?etcd.?clientTLS.hasValue() && !has(self.spec.etcd.tls)
-              || oldSelf.spec.?etcd.?clientTLS.hasValue() && self.spec.?etcd.?tls.hasValue() && !has(self.spec.etcd.clientTLS))
+            || !(oldSelf.spec.?etcd.?clientTLS.hasValue() && self.spec.?etcd.?tls.hasValue() && !has(self.spec.etcd.clientTLS))
+            || has(oldSelf.status.trusted) && oldSelf.status.trusted.contains('-quorate-cli')
         - fieldPath: .spec.replicas
           message: 'Changing replicas and removing bootstrap members in one update
             is refused: these operations must run one at a time. Apply one change,
@@ -2396,18 +2522,21 @@ spec:
             !(has(oldSelf.status) && has(oldSelf.status.clusterID)
               && ((has(oldSelf.spec.etcd) ? oldSelf.spec.etcd.peerPort : 2380)
                   != (has(self.spec.etcd) ? self.spec.etcd.peerPort : 2380)
-                || (has(oldSelf.spec.etcd) && has(oldSelf.spec.etcd.peerTLS))
-                  != (has(self.spec.etcd) && has(self.spec.etcd.peerTLS))))
+                || (oldSelf.spec.?etcd.?peerTLS.hasValue()
+                  ? !self.spec.?etcd.?peerTLS.hasValue() && !(self.spec.?etcd.?tls.hasValue() && self.spec.etcd.tls.?peers.orValue(true))
+                  : self.spec.?etcd.?peerTLS.hasValue() && !(oldSelf.spec.?etcd.?tls.hasValue() && oldSelf.spec.etcd.tls.?peers.orValue(true)))))
         - fieldPath: .spec.etcd
           message: 'This change of spec.etcd.tls is refused: it would change how the
             members connect to each other. To add TLS to a cluster that has no peer
-            TLS, set tls.peers to false. Otherwise, keep tls and peerTLS as they are.
-            (peer-tls-issuer-immutable)'
+            TLS, set tls.peers to false. To stop using Quorate''s peer certificate,
+            set peerTLS in the same change. (peer-tls-issuer-immutable)'
           reason: FieldValueForbidden
           rule: |-
             !oldSelf.?status.?clusterID.hasValue()
+            || self.spec.?etcd.?peerTLS.hasValue()
             || (oldSelf.spec.?etcd.?tls.hasValue() && !has(oldSelf.spec.etcd.peerTLS) && oldSelf.spec.etcd.tls.?peers.orValue(true))
-              == (self.spec.?etcd.?tls.hasValue() && !has(self.spec.etcd.peerTLS) && self.spec.etcd.tls.?peers.orValue(true))
+              == (self.spec.?etcd.?tls.hasValue() && self.spec.etcd.tls.?peers.orValue(true))
+            || oldSelf.spec.?etcd.?peerTLS.hasValue() && has(oldSelf.status.trusted) && oldSelf.status.trusted.contains('-quorate-pee')
         - fieldPath: .spec.etcd
           message: 'Setting restoreFrom on an existing Etcd is refused: it would have
             no effect. Restore this Etcd with quorate restore etcd, or create a new

@@ -50,6 +50,15 @@ spec:
       and wait for condition Ready first. (auth-disabled-first)'
     reason: Forbidden
   - expression: |-
+      variables.specEtcd == null || (
+      !has(variables.specEtcd.auth) || has(variables.specEtcd.auth.rootPasswordSecretRef)
+      || (has(variables.specEtcd.tls) || has(variables.specEtcd.clientTLS)) && (!has(variables.specEtcd.clientCertificates) || variables.specEtcd.clientCertificates != 'Ignored')
+      ) ? true : variables.specEtcd == variables.oldSpecEtcd
+    message: 'spec.etcd.auth without rootPasswordSecretRef is refused: this Etcd verifies
+      no client certificates, so nobody could log in as root. Set rootPasswordSecretRef,
+      or set tls and leave clientCertificates at Required. (auth-needs-password-or-tls)'
+    reason: Invalid
+  - expression: |-
       oldObject == null || (
       !(has(oldObject.spec.etcd) && has(oldObject.spec.etcd.bootstrapWithExistingCluster)
         && has(object.spec.etcd) && has(object.spec.etcd.bootstrapWithExistingCluster)
@@ -155,12 +164,12 @@ spec:
   - expression: |-
       oldObject == null || (
       !oldObject.?status.?clusterID.hasValue()
-      || !(oldObject.spec.?etcd.?tls.hasValue() && object.spec.?etcd.?clientTLS.hasValue() && !has(object.spec.etcd.tls)
-        || oldObject.spec.?etcd.?clientTLS.hasValue() && object.spec.?etcd.?tls.hasValue() && !has(object.spec.etcd.clientTLS))
+      || !(oldObject.spec.?etcd.?clientTLS.hasValue() && object.spec.?etcd.?tls.hasValue() && !has(object.spec.etcd.clientTLS))
+      || has(oldObject.status.trusted) && oldObject.status.trusted.contains('-quorate-cli')
       )
-    message: 'Switching between tls and clientTLS is refused: the running members
-      would not trust the new CA, and Quorate could not restart them safely. Turn
-      client TLS off first, and wait for condition Ready. (client-tls-issuer-kept)'
+    message: 'Replacing clientTLS with tls is refused: the running members do not
+      trust Quorate''s CA, and Quorate could not restart them safely. Turn client
+      TLS off first, and wait for condition Ready. (client-tls-issuer-kept)'
     reason: Forbidden
   - expression: |-
       variables.specEtcdAutoCompaction == null || (
@@ -250,8 +259,9 @@ spec:
       !(has(oldObject.status) && has(oldObject.status.clusterID)
         && ((has(oldObject.spec.etcd) ? oldObject.spec.etcd.peerPort : 2380)
             != (has(object.spec.etcd) ? object.spec.etcd.peerPort : 2380)
-          || (has(oldObject.spec.etcd) && has(oldObject.spec.etcd.peerTLS))
-            != (has(object.spec.etcd) && has(object.spec.etcd.peerTLS))))
+          || (oldObject.spec.?etcd.?peerTLS.hasValue()
+            ? !object.spec.?etcd.?peerTLS.hasValue() && !(object.spec.?etcd.?tls.hasValue() && object.spec.etcd.tls.?peers.orValue(true))
+            : object.spec.?etcd.?peerTLS.hasValue() && !(oldObject.spec.?etcd.?tls.hasValue() && oldObject.spec.etcd.tls.?peers.orValue(true)))))
       )
     message: 'Changing peerPort, or enabling or disabling peerTLS, is refused: both
       are part of the peer URL under which each member is registered. Instead, create
@@ -261,12 +271,15 @@ spec:
   - expression: |-
       oldObject == null || (
       !oldObject.?status.?clusterID.hasValue()
+      || object.spec.?etcd.?peerTLS.hasValue()
       || (oldObject.spec.?etcd.?tls.hasValue() && !has(oldObject.spec.etcd.peerTLS) && oldObject.spec.etcd.tls.?peers.orValue(true))
-        == (object.spec.?etcd.?tls.hasValue() && !has(object.spec.etcd.peerTLS) && object.spec.etcd.tls.?peers.orValue(true))
+        == (object.spec.?etcd.?tls.hasValue() && object.spec.etcd.tls.?peers.orValue(true))
+      || oldObject.spec.?etcd.?peerTLS.hasValue() && has(oldObject.status.trusted) && oldObject.status.trusted.contains('-quorate-pee')
       )
     message: 'This change of spec.etcd.tls is refused: it would change how the members
       connect to each other. To add TLS to a cluster that has no peer TLS, set tls.peers
-      to false. Otherwise, keep tls and peerTLS as they are. (peer-tls-issuer-immutable)'
+      to false. To stop using Quorate''s peer certificate, set peerTLS in the same
+      change. (peer-tls-issuer-immutable)'
     reason: Forbidden
   - expression: |-
       request.?subResource.orValue('') != '' || (
@@ -415,12 +428,36 @@ spec:
       write-ahead log. Check the unit, and use at least 1Gi. (storage-too-small)'
     reason: Invalid
   - expression: |-
+      variables.specEtcdTls == null || (
+      !has(variables.specEtcdTls.ipAddresses) || variables.specEtcdTls.ipAddresses.all(a, isIP(a))
+      ) ? true : variables.specEtcdTls == variables.oldSpecEtcdTls
+    message: 'An entry of ipAddresses is refused: it is not an IP address. Write addresses
+      such as 192.0.2.10, without a port or a prefix length, and list host names in
+      dnsNames. (tls-ip-addresses)'
+    reason: Invalid
+  - expression: |-
       variables.specEtcd == null || (
       !(has(variables.specEtcd.tls) && has(variables.specEtcd.clientTLS))
       ) ? true : variables.specEtcd == variables.oldSpecEtcd
     message: 'Setting both tls and clientTLS is refused: the client port has one certificate.
       Use tls to let Quorate issue it, or clientTLS for your own. (tls-or-client-tls)'
     reason: Forbidden
+  - expression: |-
+      variables.specEtcd == null || (
+      !variables.specEtcd.?auth.?users.hasValue() || variables.specEtcd.auth.users.all(u, u.login == 'Password')
+      || (has(variables.specEtcd.tls) || has(variables.specEtcd.clientTLS)) && (!has(variables.specEtcd.clientCertificates) || variables.specEtcd.clientCertificates != 'Ignored')
+      ) ? true : variables.specEtcd == variables.oldSpecEtcd
+    message: 'A user with login Certificate is refused: this Etcd verifies no client
+      certificates, so the user could not log in. Set login to Password, or set tls
+      and leave clientCertificates at Required. (user-needs-certificates)'
+    reason: Invalid
+  - expression: |-
+      variables.specEtcdAuth == null || (
+      !has(variables.specEtcdAuth.users) || variables.specEtcdAuth.users.all(u, u.name != 'root')
+      ) ? true : variables.specEtcdAuth == variables.oldSpecEtcdAuth
+    message: 'A user named root is refused: Quorate manages root through rootPasswordSecretRef.
+      Choose another name. (user-not-root)'
+    reason: Invalid
   - expression: |-
       oldObject == null || (
       !has(oldObject.status) || !has(oldObject.status.members)
@@ -514,6 +551,10 @@ spec:
     name: spec
   - expression: oldObject.?spec.orValue(null)
     name: oldSpec
+  - expression: object.?spec.?etcd.orValue(null)
+    name: specEtcd
+  - expression: oldObject.?spec.?etcd.orValue(null)
+    name: oldSpecEtcd
   - expression: object.?spec.?etcd.?bootstrapWithExistingCluster.orValue(null)
     name: specEtcdBootstrapWithExistingCluster
   - expression: oldObject.?spec.?etcd.?bootstrapWithExistingCluster.orValue(null)
@@ -526,14 +567,18 @@ spec:
     name: specPod
   - expression: oldObject.?spec.?pod.orValue(null)
     name: oldSpecPod
-  - expression: object.?spec.?etcd.orValue(null)
-    name: specEtcd
-  - expression: oldObject.?spec.?etcd.orValue(null)
-    name: oldSpecEtcd
   - expression: object.?spec.?storage.orValue(null)
     name: specStorage
   - expression: oldObject.?spec.?storage.orValue(null)
     name: oldSpecStorage
+  - expression: object.?spec.?etcd.?tls.orValue(null)
+    name: specEtcdTls
+  - expression: oldObject.?spec.?etcd.?tls.orValue(null)
+    name: oldSpecEtcdTls
+  - expression: object.?spec.?etcd.?auth.orValue(null)
+    name: specEtcdAuth
+  - expression: oldObject.?spec.?etcd.?auth.orValue(null)
+    name: oldSpecEtcdAuth
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

@@ -1,21 +1,45 @@
-# An etcd cluster for production, with certificates that Quorate issues and renews, etcd's own
-# metrics, resource requests, and members spread across zones. Clients mount the Secret
-# payments-client-tls. See docs/etcd/tls.md.
+# An etcd cluster for production, with TLS, a user, a backup, metrics, a NetworkPolicy and deletion
+# protection. docs/etcd/production.md says what to change, and which Secrets to create first.
 apiVersion: quorate.dev/v1alpha1
 kind: Etcd
 metadata:
   name: payments
 spec:
   replicas: 3
+  deletionProtection: true
   storage:
     size: 8Gi
   etcd:
     version: 3.6.16
     tls: {}
+    auth:
+      users:
+      - name: checkout
+        keys:
+        - {prefix: /checkout/, access: ReadWrite}
     metricsPort: 2381
+  networkPolicy:
+    clients:
+    - podLabels: {app: checkout}
+    metricsClients:
+    - namespace: monitoring
   pod:
     # Each member runs on its own node. Zone also spreads the members across zones.
     spread: Zone
     resources:
       requests: {cpu: 500m, memory: 1Gi}
       limits: {memory: 2Gi}
+---
+apiVersion: quorate.dev/v1alpha1
+kind: EtcdBackup
+metadata:
+  name: payments-hourly
+spec:
+  etcdRef: {name: payments}
+  schedule: "@hourly"
+  identityRef: {name: payments-identity}
+  objectStore:
+    endpoint: https://s3.example.com
+    bucket: backups
+    prefix: payments
+    credentialsRef: {name: store}

@@ -84,6 +84,7 @@ func (f *features) steps() []step {
 		{"read members", f.observe.ReadMembers},                       // All later decisions use this list.
 		{"restart removed pods", f.membership.RestartPossiblyRemoved}, // Without a list, only a new agent can tell.
 		{"record disks", f.recovery.RecordDisks},                      // A recovery is planned from them.
+		{"check Secrets", f.access.HoldUnsafeSecrets},                 // Later steps would give them to pods.
 
 		// Recover. While the cluster is being replaced, no later step runs.
 		{"start operation", f.recovery.StartOperation}, // It decides which data is needed.
@@ -103,7 +104,7 @@ func (f *features) steps() []step {
 		{"replace terminating", f.membership.ReplaceTerminating},  // The PDB must count the member that leaves.
 		{"free nodes", f.workload.FreeNodesForVoters},             // Sync then removes the preempted ordinals.
 		{"delete unbound PVCs", f.storage.DeleteStaleUnboundPVCs}, // Timestamps cannot tell them from a new StatefulSet's.
-		{"sync authentication", f.access.SyncAuthentication},      // A new or restored cluster is open until then.
+		{"sync authentication", f.access.SyncAuthentication},      // A restored cluster has no users until then.
 		{"sync", f.workload.Sync},                                 // It respects all holds above.
 
 		// Repair, then update, then maintain. These steps need the current StatefulSet.

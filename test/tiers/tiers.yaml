@@ -30,11 +30,13 @@ packages:
       TestHighUserIDs: 4
       TestMigrationFromBitnami: 6
       TestObstacles: 7
-      TestPasswordAndCAAreRotated: 10
+      TestPasswordAndCAAreRotated: 12
       TestSecuredEtcdIsUpgradedScaledRestoredAndRecovered: 10
       TestRandomCommands: 12
       TestRandomCommandsWithoutProtection: 5
       TestHelmInstallsTheSame: 5
+      TestManualOfControlPlanes: 9
+      TestManualOfProduction: 7
       TestManualOfInstallation: 15
       TestManualOfLostQuorum: 8
       TestManualOfRestore: 4
@@ -96,6 +98,7 @@ packages:
       - TestMemberWithLostRevisionsIsReplaced
       - TestMigration
       - TestNamespaceIsRecreatedWithoutOwners
+      - TestNewClusterNeverServesAnonymousClients
       - TestRemovalIsWithheldAndHealed
       - TestReplaceTheOnlyVolume
       - TestRestoreInPlace
@@ -106,13 +109,14 @@ packages:
       - TestSnapshotsBeforeChanges
       - TestSurplusPodThatComesBackIsSwept
       - TestTemplateIsRolledOnePodAtATime
-    minutes: 26
+    minutes: 32
     alone:
-      TestActionsAgainstObstacles: 25
+      TestActionsAgainstObstacles: 18
       TestCrashMatrix: 50
       TestCrashMatrixOfRecoveries: 40
       TestCrashMatrixOfRepairs: 10
       TestCrashMatrixOfUpgrades: 30
+      TestPasswordClientKeepsOneConnection: 12
       TestShortOutages: 10
 
   - path: test/suites/talosrestore

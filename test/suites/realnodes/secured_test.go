@@ -8,6 +8,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -200,6 +201,21 @@ func TestPasswordAndCAAreRotated(t *testing.T) {
 	if before.Password = "second"; tryWrite(t.Context(), before) == nil {
 		t.Error("the old certificate still works")
 	}
+
+	pods := members(t, s.Etcd)
+	kubectl(t, "delete", "secret", "rotated-quorate-token-key")
+	s.awaitRestart(pods)
+	goesOn(t, w, 50)
+}
+
+// awaitRestart waits until each of the pods has been replaced.
+func (s secured) awaitRestart(pods []corev1.Pod) {
+	s.t.Helper()
+	s.await("the members to restart", func(*v1alpha1.Etcd) bool {
+		serving, err := s.ServingPods(s.t.Context())
+		return err == nil && len(serving) == len(pods) && !slices.ContainsFunc(pods, func(p corev1.Pod) bool { return serving[p.Name] == p.UID })
+	})
+	s.settle(len(pods))
 }
 
 // etcd itself finds out that the cipher suite does not exist.

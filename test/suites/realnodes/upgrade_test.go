@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"reflect"
 	"strings"
 	"sync"
 	"testing"
@@ -73,6 +74,10 @@ func upgradeFrom(t *testing.T, released string) {
 	must(t, e.WaitSettled(within(t, limit), 3))
 	w := written(t, e)
 	goesOn(t, w, 100)
+	stillSecured := func() {}
+	if released == "f10d3147" { // Earlier releases write no Secrets.
+		stillSecured = startSecured(t)
+	}
 
 	stopProbing := probeSafeRequests(t, e)
 	install(t)
@@ -91,6 +96,25 @@ func upgradeFrom(t *testing.T, released string) {
 	}))
 	must(t, e.WaitSettled(within(t, limit), 3))
 	goesOn(t, w, 100)
+	stillSecured()
+}
+
+// startSecured creates an Etcd with a password and Quorate's certificates. It returns what checks, after the
+// upgrade, that the members have restarted, and that the credentials from before still work.
+func startSecured(t *testing.T) (check func()) {
+	with, err := images()
+	must(t, err)
+	s := newSecured(t, "upgraded", with.etcd, "")
+	before, pods, key := s.client(), members(t, s.Etcd), s.secret("upgraded-quorate-token-key").Data
+	before.Reload = nil
+	w := written(t, before)
+	return func() {
+		s.awaitRestart(pods)
+		goesOn(t, w, 20)
+		if !reflect.DeepEqual(s.secret("upgraded-quorate-token-key").Data, key) {
+			t.Error("the token key was replaced")
+		}
+	}
 }
 
 // probeSafeRequests repeats dry runs of requests that are always safe, until stop is called. Scaling the

@@ -27,10 +27,10 @@ spec:
     expression: request.userInfo.username.matches('^system:serviceaccount:[^:]+:quorate-controller$')
   validations:
   - expression: |-
-      dyn(object).type == 'quorate.dev/etcd' && object.metadata.name.matches('-(client-tls|quorate-(token-key|client-ca|peer-ca|server|root|peer))$')
+      dyn(object).type == 'quorate.dev/etcd' && object.metadata.name.matches('-(client-tls|quorate-(token-key|client-ca|peer-ca|server|root|peer|user-[-a-z0-9]+))$')
       || object.metadata.name == 'quorate-webhook-ca' && request.userInfo.username.split(':')[2] == request.namespace
         && dyn(object).type != 'kubernetes.io/service-account-token'
-    message: Quorate's controller can write only the Secrets of an Etcd's certificates and token key, and the webhook's CA.
+    message: Quorate's controller can write only the Secrets of an Etcd's certificates, users and token key, and the webhook's CA.
     reason: Forbidden
 ---
 apiVersion: admissionregistration.k8s.io/v1

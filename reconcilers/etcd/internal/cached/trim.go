@@ -60,6 +60,9 @@ func Trim(in any) (any, error) {
 		o.Spec.Pod, o.Spec.NetworkPolicy, o.Spec.Service, o.Spec.Storage.PVCMetadata = nil, nil, nil, nil
 		if o.Status.Options.Verified = nil; o.Spec.Etcd != nil {
 			o.Spec.Etcd.Options = nil
+			if auth := o.Spec.Etcd.Auth; auth != nil {
+				auth.Users = nil
+			}
 		}
 		trimMetadata(o)
 	case metav1.Object: // The CRDs limit the spec and the status of Quorate's other kinds.

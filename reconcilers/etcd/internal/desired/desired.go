@@ -23,7 +23,7 @@ const DefaultRelease = "3.6.16"
 
 // Params returns the inputs of the pod template. It reports a requested release that the cluster cannot run.
 func Params(s *state.Observed, out *state.Outcome) render.Params {
-	p := render.Params{Names: s.Names, AgentImage: s.AgentImage, Quota: Quota(s), TrustedCAs: s.TrustedCAs, Options: options(s)}
+	p := render.Params{Names: s.Names, AgentImage: s.AgentImage, Quota: Quota(s), TrustedCAs: s.TrustedCAs, TokenKeyHash: s.TokenKeyHash, Options: options(s)}
 	p.EtcdImage, p.Release = RequestedImage(s)
 	image, release := render.EtcdImageOf(s.Set), render.ReleaseOf(s.Set)
 	if image == "" {

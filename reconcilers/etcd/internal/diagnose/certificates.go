@@ -46,7 +46,8 @@ func ExpiredCertificate(s *state.Observed, config *tls.Config) string {
 	return ""
 }
 
-func verify(s *state.Observed, config *tls.Config, usage x509.ExtKeyUsage) (chains [][]*x509.Certificate, _ error) {
+// Verify checks the certificate of a configuration against its own RootCAs.
+func Verify(s *state.Observed, config *tls.Config, usage x509.ExtKeyUsage) (chains [][]*x509.Certificate, _ error) {
 	pair, intermediates := config.Certificates[0], x509.NewCertPool()
 	for _, der := range pair.Certificate[1:] {
 		if cert, err := x509.ParseCertificate(der); err == nil {
@@ -60,7 +61,7 @@ func byExpiry(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter
 
 // Chain returns a certificate with the CAs that verify it for the longest time, or alone if none does.
 func Chain(s *state.Observed, config *tls.Config) []*x509.Certificate {
-	chains, err := verify(s, config, x509.ExtKeyUsageAny)
+	chains, err := Verify(s, config, x509.ExtKeyUsageAny)
 	if err != nil {
 		return []*x509.Certificate{config.Certificates[0].Leaf}
 	}
@@ -118,7 +119,7 @@ func certificateProblem(s *state.Observed, config *tls.Config, missingNames []st
 		return problem
 	}
 	for _, usage := range usages {
-		_, err := verify(s, config, usage)
+		_, err := Verify(s, config, usage)
 		role := map[x509.ExtKeyUsage]string{x509.ExtKeyUsageServerAuth: "server", x509.ExtKeyUsageClientAuth: "client"}[usage]
 		switch invalid, _ := errors.AsType[x509.CertificateInvalidError](err); {
 		case err == nil:

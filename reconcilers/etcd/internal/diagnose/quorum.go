@@ -4,7 +4,10 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
+
+	corev1 "k8s.io/api/core/v1"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
@@ -55,11 +58,22 @@ func IsAccessDenied(s *state.Observed) bool {
 
 // AccessDenied says what to set when etcd's authentication rejects the controller.
 func AccessDenied(s *state.Observed) string {
-	if auth := s.Names.Settings().Auth; auth != nil {
+	switch auth := s.Names.Settings().Auth; {
+	case auth == nil:
+	case slices.ContainsFunc(s.Pods, func(pod corev1.Pod) bool { return render.HasOtherTokenKey(&pod, s.TokenKeyHash) }):
+		return "etcd rejects Quorate, because the members have an earlier token key. Quorate restarts them one at a time while all pods are ready, or once the password that root has now is in the Secret of rootPasswordSecretRef."
+	case auth.RootPasswordSecretRef.Name == "":
+		return "etcd rejects Quorate's tokens. If the members have not restarted with spec.etcd.auth yet, set spec.etcd.auth.rootPasswordSecretRef to a Secret with the password that root has now."
+	default:
 		return fmt.Sprintf("etcd rejects the root password in Secret %s. Store the password that root has now under the key %s.", auth.RootPasswordSecretRef.Name, v1alpha1.KeyRootPassword)
 	}
 	return "etcd's authentication is enabled, and it denies Quorate access. Set spec.etcd.auth.rootPasswordSecretRef, or set spec.etcd.clientTLS " +
 		"with a client certificate whose common name is an etcd user with the role root."
+}
+
+// OpenUsers warns of the users that a cluster had before its authentication was enabled.
+func OpenUsers(list string) string {
+	return "These users existed while authentication was disabled, so anybody may have created them: " + list + ". Check their roles, and delete those that you do not know."
 }
 
 // voterCount counts the voters by the state of their pods.

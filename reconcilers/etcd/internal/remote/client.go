@@ -55,9 +55,10 @@ type Comparer interface {
 
 // Authenticator has the optional methods of a Conn without which spec.etcd.auth has no effect.
 type Authenticator interface {
-	CheckAuth(ctx context.Context, password string) (etcdclient.AuthState, error)
-	EnableAuth(ctx context.Context, password string) error
-	DisableAuth(context.Context) error
+	AuthStatus(context.Context) (enabled bool, revision uint64, err error)
+	Accounts(context.Context) (etcdclient.Accounts, error)
+	CheckPassword(ctx context.Context, user, password string) (matches bool, err error)
+	ChangeAuth(context.Context, etcdclient.AuthChange) error
 }
 
 var (

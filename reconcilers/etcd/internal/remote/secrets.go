@@ -25,17 +25,23 @@ func (c *Client) access(ctx context.Context) (current state.Access, err error) {
 		current.Login, err = c.Credentials(ctx)
 	}
 	s := c.State
-	if s.DeletedAt() != nil && s.Memory != nil && s.Memory.Access != nil && (err != nil || lacksPassword(current)) {
+	if s.DeletedAt() != nil && s.Memory != nil && s.Memory.Access != nil && (err != nil || c.lacksLogin(current)) {
 		return *s.Memory.Access, nil //nolint:nilerr // The namespace's deletion has removed the Secrets.
 	}
 	return current, err
 }
 
-func lacksPassword(a state.Access) bool { return a.Login != nil && a.Login.Password == "" }
+// lacksLogin reports whether the password is missing, or the token key if root has no password.
+func (c *Client) lacksLogin(a state.Access) bool {
+	if a.Login == nil || a.Login.Password != "" {
+		return false
+	}
+	return c.State.Names.Settings().Auth.RootPasswordSecretRef.Name != "" || len(a.Login.TokenKey) == 0
+}
 
 // RememberAccess keeps the credentials in memory, if they are complete.
 func (c *Client) RememberAccess(ctx context.Context) {
-	if access, err := c.access(ctx); err == nil && !lacksPassword(access) {
+	if access, err := c.access(ctx); err == nil && !c.lacksLogin(access) {
 		c.State.Memory.Access = &access
 	}
 }
@@ -44,7 +50,7 @@ func (c *Client) RememberAccess(ctx context.Context) {
 // nil for plain HTTP. After TLS is switched off, members use it until they are restarted.
 func (c *Client) clientTLS(ctx context.Context) (*tls.Config, error) {
 	if c.State.Names.Settings().ClientTLS != nil {
-		return c.ReadTLS(ctx, render.ClientSecret(c.State.Names))
+		return c.ReadTLS(ctx, c.ClientSecret())
 	}
 	for i := range c.State.Pods {
 		if secret := render.ClientSecretOf(&c.State.Pods[i]); secret.Name != "" {
@@ -52,6 +58,18 @@ func (c *Client) clientTLS(ctx context.Context) (*tls.Config, error) {
 		}
 	}
 	return nil, nil
+}
+
+// ClientSecret returns the spec's Secret with the client certificate. One from another issuer takes effect only
+// once the pod template has it, because it is checked before that.
+func (c *Client) ClientSecret() render.TLSSecret {
+	n, wanted := c.State.Names, render.ClientSecret(c.State.Names)
+	if set := c.State.Set; set != nil {
+		if _, current, _ := render.TLSSecretsOf(&set.Spec.Template.Spec); n.ChangesIssuer("root", current, wanted) {
+			return current
+		}
+	}
+	return wanted
 }
 
 // Secret returns a Secret of the Etcd's namespace, which is empty on error. The manager does not
@@ -101,7 +119,10 @@ func (c *Client) Credentials(ctx context.Context) (*login.Credentials, error) {
 	if auth == nil {
 		return nil, nil
 	}
-	password, passwordErr := c.Secret(ctx, auth.RootPasswordSecretRef.Name)
+	password, passwordErr := &corev1.Secret{}, error(nil)
+	if name := auth.RootPasswordSecretRef.Name; name != "" {
+		password, passwordErr = c.Secret(ctx, name)
+	}
 	key, keyErr := c.Secret(ctx, c.State.Names.TokenKeySecret())
 	if err := errors.Join(client.IgnoreNotFound(passwordErr), client.IgnoreNotFound(keyErr)); err != nil {
 		return nil, fmt.Errorf("read the credentials: %w", err)

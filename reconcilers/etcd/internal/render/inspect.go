@@ -55,10 +55,20 @@ func agentVariable(set *appsv1.StatefulSet, name string) string {
 // ClientSecretOf returns the Secret with the client certificate that a pod mounts. Name is empty if
 // the pod's member serves plain HTTP.
 func ClientSecretOf(pod *corev1.Pod) TLSSecret {
-	s := TLSSecret{Field: "pod " + pod.Name + " still uses TLS"}
-	for _, v := range pod.Spec.Volumes {
+	return secretOf(&pod.Spec, agentTLSVolume, "pod "+pod.Name+" still uses TLS")
+}
+
+// TLSSecretsOf returns what ServerSecret, ClientSecret and PeerSecret were for a pod.
+func TLSSecretsOf(spec *corev1.PodSpec) (server, client, peer TLSSecret) {
+	const field = "the members' current certificate"
+	return secretOf(spec, clientTLSVolume, field), secretOf(spec, agentTLSVolume, field), secretOf(spec, peerTLSVolume, field)
+}
+
+func secretOf(pod *corev1.PodSpec, volume, field string) TLSSecret {
+	s := TLSSecret{Field: field}
+	for _, v := range pod.Volumes {
 		switch p := v.Projected; {
-		case v.Name != agentTLSVolume:
+		case v.Name != volume:
 		case v.Secret != nil:
 			s.Name = v.Secret.SecretName
 		case p != nil && len(p.Sources) == 2 && p.Sources[0].Secret != nil && p.Sources[1].Secret != nil:
@@ -92,6 +102,11 @@ func RequiresOwnNode(pod *corev1.Pod) bool {
 // IsMemberContainer reports whether a container comes from the pod template, and was not injected.
 func IsMemberContainer(name string) bool {
 	return name == PrepareContainer || name == GuardContainer || name == EtcdContainer
+}
+
+// HasOtherTokenKey reports whether a pod's member has started with another token key than the one with this hash.
+func HasOtherTokenKey(pod *corev1.Pod, hash string) bool {
+	return hash != "" && CanLogIn(pod) && pod.Annotations[TokenKeyAnnotation] != hash
 }
 
 // CanLogIn reports whether a pod was created with spec.etcd.auth.

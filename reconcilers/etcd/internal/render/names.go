@@ -96,6 +96,24 @@ func (n Names) ClientCASecret() string { return n.Etcd.Name + "-quorate-client-c
 func (n Names) PeerCASecret() string   { return n.Etcd.Name + "-quorate-peer-ca" }
 func (n Names) ClientsSecret() string  { return n.Etcd.Name + "-client-tls" }
 
+// IssuedSecret returns the name of the Secret with the certificate of spec.etcd.tls for "server", "root" or "peer".
+func (n Names) IssuedSecret(role string) string { return n.Etcd.Name + "-quorate-" + role }
+
+// ChangesIssuer reports whether one of two Secrets of a role is the IssuedSecret, and the other is the user's own.
+func (n Names) ChangesIssuer(role string, from, to TLSSecret) bool {
+	return from.Name != "" && to.Name != "" && (from.Name == n.IssuedSecret(role)) != (to.Name == n.IssuedSecret(role))
+}
+
+// UserSecret returns the name of the Secret with the credentials of a user from spec.etcd.auth.users.
+func (n Names) UserSecret(user v1alpha1.UserName) string {
+	return n.Etcd.Name + "-quorate-user-" + string(user)
+}
+
+// Users returns spec.etcd.auth.users. That is a pointer so that Auth stays comparable.
+func (n Names) Users() v1alpha1.EtcdUsers {
+	return ptr.Deref(ptr.Deref(n.Settings().Auth, v1alpha1.Auth{}).Users, nil)
+}
+
 // HasManagedPeerTLS reports whether the controller issues the peer certificate.
 func (n Names) HasManagedPeerTLS() bool {
 	e := n.Etcd.Spec.Etcd
@@ -107,7 +125,7 @@ func (n Names) HasManagedPeerTLS() bool {
 func (n Names) Settings() v1alpha1.EtcdConfig {
 	settings := ptr.Deref(n.Etcd.Spec.Etcd, v1alpha1.EtcdConfig{})
 	settings.Version = strings.TrimPrefix(settings.Version, "v")
-	own := func(role string) v1alpha1.LocalRef { return v1alpha1.LocalRef{Name: n.Etcd.Name + "-quorate-" + role} }
+	own := func(role string) v1alpha1.LocalRef { return v1alpha1.LocalRef{Name: n.IssuedSecret(role)} }
 	if settings.TLS != nil {
 		settings.ClientTLS = &v1alpha1.ClientTLS{ServerSecretRef: own("server"), ClientSecretRef: own("root")}
 	}

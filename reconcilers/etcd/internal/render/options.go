@@ -138,8 +138,8 @@ func podOptions(p Params) map[string]any {
 	if port := p.Settings().MetricsPort; port != 0 {
 		out["listen-metrics-urls"] = urlOf("http", "0.0.0.0", port)
 	}
-	if p.Settings().Auth != nil {
-		out["auth-token"] = login.TokenOption(tokenKeyDir)
+	if auth := p.Settings().Auth; auth != nil {
+		out["auth-token"] = login.TokenOption(tokenKeyDir, cmp.Or(time.Duration(auth.TokenLifetimeSeconds)*time.Second, login.DefaultClientLifetime))
 	}
 	return out
 }

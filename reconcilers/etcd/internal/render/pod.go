@@ -40,6 +40,8 @@ const (
 	// TrustAnnotation names the CAs that the members trust. etcd reloads certificates for each
 	// connection, but reads CAs only when it starts.
 	TrustAnnotation = "quorate.dev/trusted"
+	// TokenKeyAnnotation has a hash of the key that signs tokens, which etcd reads only when it starts.
+	TokenKeyAnnotation = "quorate.dev/token-key" //nolint:gosec // It names an annotation.
 	// TemplateHashAnnotation has the TemplateHash of the manager that rendered the template.
 	TemplateHashAnnotation = "quorate.dev/template"
 	// TemplateHashPrefix tells a TemplateHash from an image.
@@ -71,6 +73,8 @@ type Params struct {
 	Quota   int64
 	// TrustedCAs is the value of TrustAnnotation.
 	TrustedCAs string
+	// TokenKeyHash is the value of TokenKeyAnnotation.
+	TokenKeyHash string
 	// Options have passed Options.Check.
 	Options Options
 }
@@ -113,6 +117,9 @@ func podTemplate(p Params) corev1.PodTemplateSpec {
 	}
 	if p.TrustedCAs != "" {
 		t.Annotations[TrustAnnotation] = p.TrustedCAs
+	}
+	if p.TokenKeyHash != "" {
+		t.Annotations[TokenKeyAnnotation] = p.TokenKeyHash
 	}
 	if len(p.Options) > 0 {
 		t.Annotations[SpecOptionsAnnotation] = p.Options.Hash()

@@ -12,10 +12,12 @@ import (
 const DataVolume = "data"
 
 const (
-	configVolume   = "config"
-	runVolume      = "run"
-	agentTLSVolume = "agent-tls"
-	loginVolume    = "login"
+	configVolume    = "config"
+	runVolume       = "run"
+	agentTLSVolume  = "agent-tls"
+	clientTLSVolume = "client-tls"
+	peerTLSVolume   = "peer-tls"
+	loginVolume     = "login"
 
 	configDir      = "/etc/quorate"
 	identityDir    = "/etc/quorate-identity"
@@ -83,19 +85,23 @@ func secretVolumes(n Names) (out []secretVolume) {
 	if n.Settings().ClientTLS != nil {
 		out = append(out,
 			// The agent falls back to etcd's server certificate once the spec names no client certificate.
-			secretVolume{name: "client-tls", source: ServerSecret(n).source(), dir: clientTLSDir, agent: true, etcd: true},
+			secretVolume{name: clientTLSVolume, source: ServerSecret(n).source(), dir: clientTLSDir, agent: true, etcd: true},
 			secretVolume{name: agentTLSVolume, source: ClientSecret(n).source(), dir: agentTLSDir, agent: true})
 	}
 	if n.Settings().PeerTLS != nil {
-		out = append(out, secretVolume{name: "peer-tls", source: PeerSecret(n).source(), dir: peerTLSDir, etcd: true})
+		out = append(out, secretVolume{name: peerTLSVolume, source: PeerSecret(n).source(), dir: peerTLSDir, etcd: true})
 	}
 	if auth := n.Settings().Auth; auth != nil {
 		key := projection(n.TokenKeySecret(), login.TokenKeyFile, login.TokenKeyFile)
-		password := projection(auth.RootPasswordSecretRef.Name, v1alpha1.KeyRootPassword, login.PasswordFile)
-		password.Secret.Optional = new(true) // A deleted or mistyped Secret must not keep members from starting.
+		credentials := []corev1.VolumeProjection{key}
+		if name := auth.RootPasswordSecretRef.Name; name != "" {
+			password := projection(name, v1alpha1.KeyRootPassword, login.PasswordFile)
+			password.Secret.Optional = new(true) // A deleted or mistyped Secret must not keep members from starting.
+			credentials = append(credentials, password)
+		}
 		out = append(out,
 			secretVolume{name: "token-key", source: projected(key), dir: tokenKeyDir, etcd: true},
-			secretVolume{name: loginVolume, source: projected(key, password), dir: loginDir, agent: true})
+			secretVolume{name: loginVolume, source: projected(credentials...), dir: loginDir, agent: true})
 	}
 	return out
 }

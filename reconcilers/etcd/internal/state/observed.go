@@ -44,6 +44,8 @@ type Observed struct {
 	PodCreationFailure string
 	// TrustedCAs names the CAs in the TLS Secrets.
 	TrustedCAs string
+	// TokenKeyHash identifies the key that signs tokens. It is empty without spec.etcd.auth.
+	TokenKeyHash string
 	// Certificates are those in the TLS Secrets, and CertificateProblems describes the unusable Secrets.
 	Certificates        []Certificate
 	CertificateProblems []string
@@ -95,8 +97,10 @@ type Memory struct {
 	FullSize int64
 	// HasNoNetworkPolicy is set once the Etcd is known to own none.
 	HasNoNetworkPolicy bool
-	// AuthChecked identifies the cluster and the settings that were found to match at AuthCheckedAt.
+	// AuthChecked identifies the cluster and the settings that were found to match at AuthCheckedAt, when
+	// etcd's users and roles had the revision AuthRevision.
 	AuthChecked   string
+	AuthRevision  uint64
 	AuthCheckedAt time.Time
 	// Access is how a shared cluster was last reached. A GitOps tool deletes the Secrets together with the
 	// Etcd, whose members have yet to be removed then.

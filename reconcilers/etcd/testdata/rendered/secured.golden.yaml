@@ -206,6 +206,7 @@ spec:
         quorate.dev/options: 34476c47f968dfaf
         quorate.dev/spec-options: 486191549ee0734c
         quorate.dev/template: template:0921f0448a8d997f
+        quorate.dev/token-key: 992a93455c71fedd
         quorate.dev/trusted: 'client: server.example.com (b37d5480)'
       labels:
         app.kubernetes.io/instance: main
@@ -286,7 +287,7 @@ spec:
             fieldRef:
               fieldPath: metadata.name
         - name: QUORATE_ETCD_OPTIONS
-          value: '{"auth-token":"jwt,sign-method=HS256,priv-key=/etc/etcd/token-key/token-key,ttl=10m0s","grpc-keepalive-timeout":30000000000,"listen-metrics-urls":"http://0.0.0.0:2381","max-txn-ops":512}'
+          value: '{"auth-token":"jwt,sign-method=HS256,priv-key=/etc/etcd/token-key/token-key,ttl=720h0m0s","grpc-keepalive-timeout":30000000000,"listen-metrics-urls":"http://0.0.0.0:2381","max-txn-ops":512}'
         - name: QUORATE_LOGIN_DIR
           value: /etc/etcd/login
         - name: ETCD_RELEASE
@@ -339,7 +340,7 @@ spec:
             fieldRef:
               fieldPath: metadata.name
         - name: QUORATE_ETCD_OPTIONS
-          value: '{"auth-token":"jwt,sign-method=HS256,priv-key=/etc/etcd/token-key/token-key,ttl=10m0s","grpc-keepalive-timeout":30000000000,"listen-metrics-urls":"http://0.0.0.0:2381","max-txn-ops":512}'
+          value: '{"auth-token":"jwt,sign-method=HS256,priv-key=/etc/etcd/token-key/token-key,ttl=720h0m0s","grpc-keepalive-timeout":30000000000,"listen-metrics-urls":"http://0.0.0.0:2381","max-txn-ops":512}'
         - name: QUORATE_LOGIN_DIR
           value: /etc/etcd/login
         image: quorate:1

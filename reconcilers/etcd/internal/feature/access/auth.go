@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -19,33 +20,11 @@ import (
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
 )
 
-// recheckInterval spaces out the logins that detect a change by hand. Each one costs etcd a password hash.
+// recheckInterval spaces out the requests that detect a change by hand. Each one is an entry in etcd's log.
 const recheckInterval = 5 * time.Minute
 
-// change is what makes a cluster match spec.etcd.auth. Its value is the text of its event.
-type change string
-
-const (
-	noChange       change = ""
-	enable         change = "Enabled authentication."
-	changePassword change = "Changed the password of root."
-	disable        change = "Disabled authentication."
-)
-
-func nextChange(auth *v1alpha1.Auth, is etcdclient.AuthState) change {
-	switch {
-	case auth.Disabled && is.Enabled:
-		return disable
-	case auth.Disabled, is.PasswordMatches:
-		return noChange
-	case is.Enabled:
-		return changePassword
-	}
-	return enable
-}
-
-// SyncAuthentication enables or disables authentication, and sets the root password. It records nothing
-// beforehand: the controller's own tokens work before and after each change.
+// SyncAuthentication enables or disables authentication, and makes root and the users match their Secrets. It
+// records nothing beforehand: the controller's own tokens work before and after each change.
 func (r *Reconciler) SyncAuthentication(ctx context.Context) error {
 	s, auth := r.State, r.State.Names.Settings().Auth
 	if auth == nil {
@@ -56,57 +35,133 @@ func (r *Reconciler) SyncAuthentication(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := login.CheckPassword(credentials.Password); err != nil && !auth.Disabled {
-		r.fail(fmt.Sprintf("Cannot use the key %s of Secret %s as the root password: %s.", v1alpha1.KeyRootPassword, auth.RootPasswordSecretRef.Name, err))
+	password := rootPassword{value: credentials.Password}
+	if name := auth.RootPasswordSecretRef.Name; name != "" && !auth.Disabled {
+		if err := login.CheckPassword(password.value); err != nil {
+			r.fail(fmt.Sprintf("Cannot use the key %s of Secret %s as the root password: %s.", v1alpha1.KeyRootPassword, name, err))
+			password = rootPassword{isUnusable: true}
+		}
+	}
+	settings := fmt.Sprintf("%x", sha256.Sum256(fmt.Appendf(nil, "%s %s %t %t %#v %#v %#v",
+		s.Etcd.Status.ClusterID, s.TokenKeyHash, auth.Disabled, len(s.ForeignMembers()) > 0, password, s.Names.Users(), r.users)))
+	isChecked := settings == s.Memory.AuthChecked && r.Out.Status.AuthenticationEnabled != auth.Disabled
+	if s.View == nil || isChecked && s.Clock.Since(s.Memory.AuthCheckedAt) < recheckInterval {
 		return nil
 	}
-	checked := fmt.Sprintf("%s %t %x", s.Etcd.Status.ClusterID, auth.Disabled, sha256.Sum256([]byte(credentials.Password)))
-	isRecorded := r.Out.Status.AuthenticationEnabled != auth.Disabled
-	if s.View == nil || isRecorded && checked == s.Memory.AuthChecked && s.Clock.Since(s.Memory.AuthCheckedAt) < recheckInterval {
+	err = r.Remote.Authenticate(ctx, func(etcd remote.Authenticator) error {
+		enabled, revision, err := etcd.AuthStatus(ctx)
+		if err != nil {
+			return err
+		}
+		r.Out.Status.AuthenticationEnabled = enabled
+		if !isChecked || revision != s.Memory.AuthRevision || enabled == auth.Disabled {
+			s.Memory.AuthChecked = ""
+			if matches, err := r.applyAuth(ctx, etcd, cluster{enabled: enabled}, password); !matches {
+				return err
+			}
+		}
+		// After a change, this revision is an earlier one, so the next check reads everything once more.
+		s.Memory.AuthChecked, s.Memory.AuthRevision, s.Memory.AuthCheckedAt = settings, revision, s.Clock.Now()
 		return nil
-	}
-	matches := false
-	err = r.Remote.Authenticate(ctx, func(etcd remote.Authenticator) (err error) {
-		matches, err = r.applyAuth(ctx, etcd, auth, credentials.Password)
-		return err
 	})
 	if err != nil && !errors.Is(err, errors.ErrUnsupported) {
 		r.fail("Cannot apply spec.etcd.auth: " + diagnose.CallFailure(err.Error()) + ". Quorate will retry.")
-	} else if matches {
-		s.Memory.AuthChecked, s.Memory.AuthCheckedAt = checked, s.Clock.Now()
 	}
 	return nil
 }
 
-func (r *Reconciler) applyAuth(ctx context.Context, etcd remote.Authenticator, auth *v1alpha1.Auth, password string) (matches bool, _ error) {
-	s := r.State
-	is, err := etcd.CheckAuth(ctx, password)
-	if err != nil {
-		return false, err
-	}
-	r.Out.Status.AuthenticationEnabled = is.Enabled
-	next := nextChange(auth, is)
+func (r *Reconciler) applyAuth(ctx context.Context, etcd remote.Authenticator, is cluster, password rootPassword) (matches bool, err error) {
+	s, disabled := r.State, r.State.Names.Settings().Auth.Disabled
+	var steps []step
+	var problem string
 	switch {
-	case next == noChange:
-		return true, nil
+	case !disabled:
+		if steps, problem, err = r.plan(ctx, etcd, &is, password); err != nil {
+			return false, err
+		}
+	case is.enabled:
+		steps = []step{{"Disabled authentication.", []etcdclient.AuthChange{{Operation: etcdclient.DisableAuth}}}}
+	}
+	if problem != "" {
+		r.fail(problem)
+	}
+	switch {
+	case len(steps) == 0:
+		return problem == "", nil
 	case len(s.ForeignMembers()) > 0: // They would be locked out, and another Etcd would change it back.
 		r.fail("The cluster's authentication differs from spec.etcd.auth. Quorate changes it only once the cluster has no members from outside this Etcd.")
 		return false, nil
-	case next == disable:
-		err = etcd.DisableAuth(ctx)
-	case slices.ContainsFunc(s.Pods, func(p corev1.Pod) bool { return !render.CanLogIn(&p) }):
+	case !disabled && slices.ContainsFunc(s.Pods, func(p corev1.Pod) bool { return !render.CanLogIn(&p) }):
 		r.Out.Rolling = true
 		r.Out.Await("Waiting for all members to restart before applying spec.etcd.auth.")
 		return false, nil
-	default:
-		err = etcd.EnableAuth(ctx, password)
 	}
-	if err != nil {
-		return false, err
+	for _, step := range steps {
+		for _, change := range step.changes {
+			if err := etcd.ChangeAuth(ctx, change); err != nil {
+				return false, err
+			}
+		}
+		if step.event != "" {
+			r.Out.Inform(v1alpha1.EventAuthentication, step.event)
+		}
 	}
-	r.Out.Status.AuthenticationEnabled = !auth.Disabled
-	r.Out.Inform(v1alpha1.EventAuthentication, string(next))
-	return true, nil
+	r.Out.Status.AuthenticationEnabled = !disabled
+	if !disabled && !is.enabled {
+		r.warnOfOpenUsers(ctx, etcd, is)
+	}
+	return problem == "", nil
+}
+
+// plan reads the users into is. problem is what no step can fix.
+func (r *Reconciler) plan(ctx context.Context, etcd remote.Authenticator, is *cluster, password rootPassword) (steps []step, problem string, err error) {
+	s := r.State
+	if is.Accounts, err = etcd.Accounts(ctx); err != nil {
+		return nil, "", err
+	}
+	passwords := map[string]string{login.User: password.value}
+	for _, c := range r.users {
+		if is.hasRole(login.Role(v1alpha1.LoginPassword, c.username)) {
+			passwords[c.username] = c.password
+		}
+	}
+	is.passwordMatches = map[string]bool{}
+	for user, password := range passwords {
+		if !is.enabled || password == "" {
+			continue
+		}
+		is.passwordMatches[user], err = etcd.CheckPassword(ctx, user, password)
+		if errors.Is(err, etcdclient.ErrNoPassword) {
+			is.passwordMatches[user] = true // Setting it would change nothing.
+			problem = fmt.Sprintf("The user %s was created without a password, and etcd cannot give it one. To let Quorate recreate root, set spec.etcd.auth.disabled "+
+				"and unset it again; the cluster is open meanwhile. Delete any other such user.", user)
+		} else if err != nil {
+			return nil, "", err
+		}
+	}
+	// The users of a shared cluster are its source's until the migration ends, and so is a root password that this Etcd does not name.
+	isJoined := s.HasSource() && len(s.ForeignMembers()) > 0
+	if !isJoined {
+		var clashes []string
+		if steps, clashes = planUsers(*is, s.Names.Users(), r.users); len(clashes) > 0 {
+			problem = "These users of spec.etcd.auth.users already exist in etcd, and Quorate has not created them: " + strings.Join(clashes, ", ") + ". Delete them with etcdctl, or choose other names."
+		}
+	}
+	// Enabling comes last, so that applications that already have their credentials see no error.
+	if root := planRoot(*is, password, s.TokenKeyHash); len(root.changes) > 0 && (!isJoined || !is.enabled || password.value != "") {
+		steps = append(steps, root)
+	}
+	return steps, problem, nil
+}
+
+// warnOfOpenUsers reads the users again, because anybody could add one until the last moment.
+func (r *Reconciler) warnOfOpenUsers(ctx context.Context, etcd remote.Authenticator, is cluster) {
+	if now, err := etcd.Accounts(ctx); err == nil {
+		is.Accounts = now
+	}
+	if users := is.foreignUsers(); len(users) > 0 {
+		r.Out.Warn(v1alpha1.EventAuthentication, diagnose.OpenUsers(login.ListUsers(users)))
+	}
 }
 
 func (r *Reconciler) fail(text string) {

@@ -7,15 +7,18 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
+	"crypto/sha256"
 	"crypto/x509"
 	"errors"
 	"fmt"
 	"maps"
+	"net"
 	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/certs"
@@ -38,30 +41,62 @@ type Reconciler struct {
 	Out    *state.Outcome
 	Remote *remote.Client
 	Client apply.Client
+
+	// users has the credentials that WriteSecrets has stored, by the user's name in the spec.
+	users map[v1alpha1.UserName]credentials
+	// foreign is set if a Secret that the pods would mount belongs to another Etcd.
+	foreign bool
 }
 
-// WriteSecrets creates and renews the Secrets that the pods mount. A failure stops no later step.
+// WriteSecrets creates and renews the Secrets of the pods and of the users. A failure stops no later step.
 func (r *Reconciler) WriteSecrets(ctx context.Context) error {
 	n := r.State.Names
+	if err := r.recordUsers(ctx); err != nil {
+		return err
+	}
 	var errs []error
 	if n.Settings().Auth != nil {
 		errs = append(errs, r.writeTokenKey(ctx))
 	}
 	if n.Settings().TLS != nil {
-		errs = append(errs, r.writeCertificates(ctx, n.ClientCASecret(), clientCertificates(n)))
+		errs = append(errs, r.writeCertificates(ctx, n.ClientCASecret(), append(clientCertificates(n), r.userCertificates()...)))
+	} else {
+		errs = append(errs, r.writeUsersWithoutCertificates(ctx))
 	}
 	// Peers have their own CA. With a client's certificate, the peer port would bypass authentication.
 	if n.HasManagedPeerTLS() {
-		errs = append(errs, r.writeCertificates(ctx, n.PeerCASecret(), []certificate{{render.PeerSecret(n).Name, certs.Subject{DNSNames: memberNames(n)}}}))
+		peers := certificate{secret: render.PeerSecret(n).Name, subject: fixed(certs.Subject{DNSNames: memberNames(n)})}
+		errs = append(errs, r.writeCertificates(ctx, n.PeerCASecret(), []certificate{peers}))
 	}
-	err := cmp.Or(errs...)
+	r.Out.SecretMissing = cmp.Or(errs...) != nil
+	r.foreign = errors.Is(errors.Join(errs...), errForeign)
+	if err := r.tolerate(cmp.Or(append(errs, r.emptyRemovedUsers(ctx))...)); err != nil {
+		return err
+	}
+	return r.recordInitialAuthentication(ctx)
+}
+
+// recordInitialAuthentication makes admission keep spec.etcd.auth before the first member starts. That member's
+// WAL enables authentication, so a later member without it would have a conflicting log, and no key.
+func (r *Reconciler) recordInitialAuthentication(ctx context.Context) error {
+	s, status := r.State, r.Out.Status
+	if s.TokenKeyHash == "" || s.HasFormed() || s.HasSource() || s.Names.Settings().RestoreFrom != nil || status.AuthenticationEnabled {
+		return nil
+	}
+	status.AuthenticationEnabled = true
+	return r.Out.WriteStatus(ctx)
+}
+
+// tolerate reports a Secret that cannot be written. It returns a conflict, because the Secret was read too early then.
+func (r *Reconciler) tolerate(err error) error {
 	switch {
 	case err == nil, apierrors.IsConflict(err):
 		return err
 	case apierrors.IsForbidden(err):
 		err = fmt.Errorf("%w; spec.etcd.tls and spec.etcd.auth need the chart value manageSecrets", err)
+	case errors.Is(err, errForeign):
+		err = fmt.Errorf("%w; rename or delete the Secret, or annotate it with %s=%s to let this Etcd take it over", err, v1alpha1.AnnotationAdoptSecret, r.State.Etcd.Namespace)
 	}
-	r.Out.SecretMissing = true
 	r.Out.Fail(v1alpha1.ErrWriteSecret, "Cannot write "+conditions.OneLine(err)+".")
 	r.Out.AgainWithin(state.RequeueBlocked)
 	return nil
@@ -69,35 +104,70 @@ func (r *Reconciler) WriteSecrets(ctx context.Context) error {
 
 // writeTokenKey leaves a key that somebody else has stored, for a manager that may not write Secrets.
 func (r *Reconciler) writeTokenKey(ctx context.Context) error {
-	current, err := r.read(ctx, r.State.Names.TokenKeySecret())
+	s := r.State
+	if s.Set != nil { // Without a key, no pod should restart.
+		s.TokenKeyHash = s.Set.Spec.Template.Annotations[render.TokenKeyAnnotation]
+	}
+	current, err := r.read(ctx, s.Names.TokenKeySecret())
 	if err != nil {
 		return err
 	}
 	wanted := current.DeepCopy()
+	// Unlike a certificate, a key does not show which Etcd it was made for.
+	metav1.SetMetaDataAnnotation(&wanted.ObjectMeta, v1alpha1.AnnotationAdoptSecret, s.Etcd.Namespace)
 	if len(current.Data[login.TokenKeyFile]) == 0 {
 		wanted.Data = map[string][]byte{login.TokenKeyFile: []byte(rand.Text() + rand.Text())}
-	} else if current.Type != v1alpha1.SecretType {
-		return nil
 	}
-	return r.write(ctx, current, wanted)
+	if current.Type == v1alpha1.SecretType || len(current.Data[login.TokenKeyFile]) == 0 {
+		if err := r.write(ctx, current, wanted, isOwnTokenKey(s, current)); err != nil {
+			return err
+		}
+	}
+	s.TokenKeyHash = hashOfKey(wanted)
+	return nil
+}
+
+func hashOfKey(secret *corev1.Secret) string {
+	return fmt.Sprintf("%.8x", sha256.Sum256(secret.Data[login.TokenKeyFile]))
 }
 
 // certificate is one that the controller issues into a Secret.
 type certificate struct {
-	secret  string
-	subject certs.Subject
+	secret string
+	// subject may add to the Secret's data.
+	subject func(data map[string][]byte) certs.Subject
+	// forClients is set if no pod mounts the Secret, so that a failure to write it holds nothing up.
+	forClients bool
+	// written, if it is set, is called with the data once that is stored.
+	written func(data map[string][]byte)
+}
+
+func fixed(subject certs.Subject) func(map[string][]byte) certs.Subject {
+	return func(map[string][]byte) certs.Subject { return subject }
 }
 
 // clientCertificates gives only the controller's certificate a common name. etcd takes that for the name of
 // a user, and its HTTP gateway rejects certificates that have one.
 func clientCertificates(n render.Names) []certificate {
-	service, namespace := n.ClientService(), n.Etcd.Namespace
-	names := append(memberNames(n), service, service+"."+namespace, n.ServiceHost(), n.ServiceHost()+"."+clusterDomain(), "localhost")
 	return []certificate{
-		{render.ServerSecret(n).Name, certs.Subject{DNSNames: append(names, render.Strings(n.Settings().TLS.DNSNames)...)}},
-		{render.ClientSecret(n).Name, certs.Subject{CommonName: login.User}},
-		{n.ClientsSecret(), certs.Subject{}},
+		{secret: render.ServerSecret(n).Name, subject: fixed(serverSubject(n))},
+		{secret: render.ClientSecret(n).Name, subject: fixed(certs.Subject{CommonName: login.User})},
+		{secret: n.ClientsSecret(), subject: fixed(certs.Subject{}), forClients: true},
 	}
+}
+
+// serverSubject also takes an address in dnsNames for an address, because no client accepts it as a DNS name.
+func serverSubject(n render.Names) certs.Subject {
+	service, settings := n.ClientService(), n.Settings().TLS
+	subject := certs.Subject{DNSNames: append(memberNames(n), service, service+"."+n.Etcd.Namespace, n.ServiceHost(), n.ServiceHost()+"."+clusterDomain(), "localhost")}
+	for i, name := range append(render.Strings(settings.DNSNames), render.Strings(settings.IPAddresses)...) {
+		if ip := net.ParseIP(name); ip != nil {
+			subject.IPAddresses = append(subject.IPAddresses, ip)
+		} else if i < len(settings.DNSNames) {
+			subject.DNSNames = append(subject.DNSNames, name)
+		}
+	}
+	return subject
 }
 
 // memberNames includes the headless Service, by which etcd accepts a peer even if the cluster domain is wrong.
@@ -114,6 +184,7 @@ var rotationEvents = map[certs.Step]string{
 }
 
 // writeCertificates stores the CA first, so that a reconcile that ends anywhere leaves no certificate without it.
+// The first certificate is the one that the members present.
 func (r *Reconciler) writeCertificates(ctx context.Context, caSecret string, wanted []certificate) error {
 	s := r.State
 	issuer := certs.Issuer{
@@ -121,29 +192,48 @@ func (r *Reconciler) writeCertificates(ctx context.Context, caSecret string, wan
 		IsLoaded: func(ca *x509.Certificate) bool { return strings.Contains(s.Etcd.Status.Trusted, observe.CAName(ca)) },
 	}
 	stored, err := r.read(ctx, caSecret)
-	secrets, issued := make([]*corev1.Secret, len(wanted)), make([]map[string][]byte, len(wanted))
+	secrets := make([]*corev1.Secret, len(wanted))
 	for i := 0; i < len(wanted) && err == nil; i++ {
-		if secrets[i], err = r.read(ctx, wanted[i].secret); err == nil && secrets[i].Type == v1alpha1.SecretType {
-			issued[i] = secrets[i].Data
-		}
+		secrets[i], err = r.read(ctx, wanted[i].secret)
 	}
 	if err != nil {
 		return err
 	}
+	ownsCA, owns := ownCertificates(s, stored, secrets)
+	var issued []map[string][]byte
+	for i, secret := range secrets {
+		if owns[i] && secret.Type == v1alpha1.SecretType && len(secret.Data[corev1.TLSCertKey]) > 0 {
+			issued = append(issued, secret.Data)
+		}
+	}
 	authority, step, err := issuer.Advance(certs.AuthorityOf(stored, issuer.Now), issued)
 	if err == nil {
-		err = r.write(ctx, stored, authority.Write(stored))
+		err = r.write(ctx, stored, authority.Write(stored), ownsCA)
 	}
 	if text := rotationEvents[step]; text != "" && err == nil {
 		r.Out.Inform(v1alpha1.EventCARotation, fmt.Sprintf(text, caSecret))
 	}
 	for i := 0; i < len(wanted) && err == nil; i++ {
-		renewed := secrets[i].DeepCopy()
-		if renewed.Data, err = issuer.Renew(authority, wanted[i].subject, issued[i]); err == nil {
-			err = r.write(ctx, secrets[i], renewed)
+		renewed := withData(secrets[i])
+		if renewed.Data, err = issuer.Renew(authority, wanted[i].subject(renewed.Data), renewed.Data); err == nil {
+			err = r.write(ctx, secrets[i], renewed, owns[i])
+		}
+		if err == nil && wanted[i].written != nil {
+			wanted[i].written(renewed.Data)
+		} else if wanted[i].forClients {
+			err = r.tolerate(err)
 		}
 	}
 	return err
+}
+
+// withData returns a copy whose Data is not nil.
+func withData(secret *corev1.Secret) *corev1.Secret {
+	out := secret.DeepCopy()
+	if out.Data == nil {
+		out.Data = map[string][]byte{}
+	}
+	return out
 }
 
 // read returns a Secret without a resource version if there is none.
@@ -158,14 +248,19 @@ func (r *Reconciler) read(ctx context.Context, name string) (*corev1.Secret, err
 	return secret, nil
 }
 
-var errOtherType = errors.New("it exists and is not of type " + v1alpha1.SecretType + "; rename or delete it")
+var (
+	errOtherType = errors.New("it exists and is not of type " + v1alpha1.SecretType + "; rename or delete it")
+	errForeign   = errors.New("it exists and may be a copy from another Etcd")
+)
 
 // write also adopts the Secret of an earlier Etcd with this name, so that its clients keep working.
-func (r *Reconciler) write(ctx context.Context, current, wanted *corev1.Secret) (err error) {
+func (r *Reconciler) write(ctx context.Context, current, wanted *corev1.Secret, isOwn bool) (err error) {
 	wanted.OwnerReferences = r.State.Names.Meta("").OwnerReferences
 	switch {
 	case current.Type != v1alpha1.SecretType:
 		err = errOtherType
+	case !isOwn:
+		err = errForeign
 	case current.ResourceVersion == "":
 		err = r.Client.Create(ctx, wanted)
 	case !r.State.Owns(current) || !maps.EqualFunc(current.Data, wanted.Data, bytes.Equal) || !maps.Equal(current.Annotations, wanted.Annotations):

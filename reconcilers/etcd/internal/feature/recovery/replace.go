@@ -224,6 +224,9 @@ func (r *Reconciler) commit(ctx context.Context, seeded seed.Result) error {
 	status.Recovery.Step, status.Recovery.Since = v1alpha1.RecoveryRejoining, r.State.Now()
 	text := fmt.Sprintf("Created cluster %s on %s at revision %d.", status.ClusterID, status.Recovery.Founder.Name, seeded.Revision)
 	r.Out.Inform(v1alpha1.ReasonRestored, text)
+	if seeded.OpenUsers != "" {
+		r.Out.Warn(v1alpha1.EventAuthentication, diagnose.OpenUsers(seeded.OpenUsers))
+	}
 	if err := r.Out.WriteStatus(ctx); err != nil {
 		return err
 	}

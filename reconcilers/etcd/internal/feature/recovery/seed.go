@@ -186,6 +186,8 @@ func (r *Reconciler) seedJob(ctx context.Context) (job seed.Job, identity string
 	founder := status.Recovery.Founder
 	job.Founder = worker.Founder{Name: founder.Name, PeerURL: r.State.Names.PeerURL(founder.Name), Token: status.Recovery.Token}
 	job.Floor = ptr.Deref(status.Lineage, v1alpha1.Lineage{}).Revision
+	auth := r.State.Names.Settings().Auth
+	job.Authentication = auth != nil && !auth.Disabled
 	if r.operation != nil && r.operation.Spec.Restore == nil {
 		id, err := etcdclient.ParseID(status.ClusterID)
 		job.Survivor = &seed.Survivor{ClusterID: rejoin.ID(id), Term: uint64(founder.Term), Index: uint64(founder.Index)}

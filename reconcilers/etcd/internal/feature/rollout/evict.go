@@ -45,11 +45,15 @@ func (r *Reconciler) restartServingPod(ctx context.Context, action *act.Action, 
 	if m.Leader && action.TransferLeadership(ctx, m) {
 		return nil
 	}
-	refusal, err := r.Restart(ctx, action, s.Pod(ordinal))
+	return r.restartPod(ctx, action, s.Pod(ordinal))
+}
+
+func (r *Reconciler) restartPod(ctx context.Context, action *act.Action, pod *corev1.Pod) error {
+	refusal, err := r.Restart(ctx, action, pod)
 	if refusal != "" {
-		r.Out.Activity = fmt.Sprintf("The rolling update cannot restart pod %s yet: %s", s.Names.Pod(ordinal), refusal)
+		r.Out.Activity = fmt.Sprintf("The rolling update cannot restart pod %s yet: %s", pod.Name, refusal)
 	} else if err == nil {
-		r.announceRestart(s.Pod(ordinal))
+		r.announceRestart(pod)
 	}
 	return err
 }

@@ -77,6 +77,8 @@ func (r *Reconciler) RestartOutdatedPod(ctx context.Context) error {
 	case awaited != "":
 		r.Out.Activity = awaitedMessage(s, awaited)
 		return nil
+	case nextWithOldTokenKey(s, states) >= 0:
+		return r.restartPod(ctx, action, s.Pod(nextWithOldTokenKey(s, states)))
 	case s.View == nil: // Which member the quorum can spare is unknown.
 		return nil
 	}

@@ -1,0 +1,13 @@
+id: auth-needs-password-or-tls
+doc: spec.etcd.auth needs a root password unless the Etcd verifies client certificates.
+resource: etcds
+path: spec.etcd
+expression: |
+  !has(self.auth) || has(self.auth.rootPasswordSecretRef)
+  || (has(self.tls) || has(self.clientTLS)) && (!has(self.clientCertificates) || self.clientCertificates != 'Ignored')
+message: >-
+  spec.etcd.auth without rootPasswordSecretRef is refused: this Etcd verifies no client certificates, so nobody could log in as root. Set rootPasswordSecretRef, or set tls and leave clientCertificates at Required. (auth-needs-password-or-tls)
+reason: FieldValueInvalid
+fieldPath: .auth
+layers: [crd, webhook, vap]
+binds: everyone

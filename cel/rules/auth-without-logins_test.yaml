@@ -1,0 +1,13 @@
+rule: auth-without-logins
+defaults:
+  new: {spec: {replicas: 3, etcd: {tls: {}}}}
+  expect: allow
+  warnings:
+  - >-
+    spec.etcd.auth has neither users nor a root password. The certificate in NAME-client-tls names no user, so etcd denies its clients access. Add them to auth.users. (auth-without-logins)
+cases:
+- {name: neither, patch: {spec: {etcd: {auth: {}}}}}
+- {name: an empty list, patch: {spec: {etcd: {auth: {users: []}}}}}
+- {name: a user, patch: {spec: {etcd: {auth: {users: [{name: app, login: Certificate, keys: [{prefix: /a/, access: Read}]}]}}}}, warnings: []}
+- {name: a password, patch: {spec: {etcd: {auth: {rootPasswordSecretRef: {name: root}}}}}, warnings: []}
+- {name: no authentication, patch: {spec: {etcd: {clientPort: 2000}}}, warnings: []}

@@ -1,0 +1,13 @@
+id: user-needs-certificates
+doc: A user that logs in with a certificate needs an Etcd that verifies client certificates.
+resource: etcds
+path: spec.etcd
+expression: |
+  !self.?auth.?users.hasValue() || self.auth.users.all(u, u.login == 'Password')
+  || (has(self.tls) || has(self.clientTLS)) && (!has(self.clientCertificates) || self.clientCertificates != 'Ignored')
+message: >-
+  A user with login Certificate is refused: this Etcd verifies no client certificates, so the user could not log in. Set login to Password, or set tls and leave clientCertificates at Required. (user-needs-certificates)
+reason: FieldValueInvalid
+fieldPath: .auth
+layers: [crd, webhook, vap]
+binds: everyone

@@ -1,0 +1,13 @@
+id: user-prefix-without-slash
+doc: Warns when a key prefix of a user does not end with a slash.
+resource: etcds
+path: spec.etcd.auth
+action: warn
+expression: |
+  !has(self.users) || self.users.all(u, u.keys.all(k, k.prefix.endsWith('/')))
+message: >-
+  A prefix in spec.etcd.auth.users does not end with a slash. A prefix such as /shop also grants access to /shop-admin/. (user-prefix-without-slash)
+reason: FieldValueInvalid
+fieldPath: .users
+layers: [webhook]
+binds: everyone

@@ -1,0 +1,108 @@
+package access
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"fmt"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/conditions"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/diagnose"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/observe"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
+)
+
+// HoldUnsafeSecrets ends the reconcile if the pods must not get the Secrets that the spec leads to. Holding
+// only the rolling update would not do, because any pod that Kubernetes recreates has the new template.
+func (r *Reconciler) HoldUnsafeSecrets(ctx context.Context) error {
+	if r.foreign { // WriteSecrets has reported it.
+		return state.ErrSkipToStatus
+	}
+	if problem := r.checkIssuerChange(ctx); problem != "" {
+		r.Out.FailFirst(v1alpha1.ErrReadTLS, "Quorate changes nothing, because the members could not restart with the new certificates one at a time. "+
+			problem+" Correct the Secrets, or revert the spec.")
+		r.Out.AgainWithin(state.RequeueBlocked)
+		return state.ErrSkipToStatus
+	}
+	return nil
+}
+
+// checkIssuerChange says why the members cannot move between Quorate's certificates and the user's own, or is
+// empty. It checks until the template has the new Secrets. Pods that are not ready count only if none is,
+// so that a change which has broken the first pod can be reverted.
+func (r *Reconciler) checkIssuerChange(ctx context.Context) string {
+	s := r.State
+	if s.Set == nil || !s.HasFormed() || len(trustChecks(s.Names, &s.Set.Spec.Template.Spec)) == 0 {
+		return ""
+	}
+	anyReady := slices.ContainsFunc(s.Pods, func(pod corev1.Pod) bool { return conditions.IsPodReady(&pod) })
+	for i := range s.Pods {
+		pod := &s.Pods[i]
+		if anyReady && !conditions.IsPodReady(pod) {
+			continue
+		}
+		for _, check := range trustChecks(s.Names, &pod.Spec) {
+			if problem := r.checkTrust(ctx, check, pod); problem != "" {
+				return problem
+			}
+		}
+	}
+	return ""
+}
+
+// trustCheck says that the certificate of one Secret must be valid for the CAs of another.
+type trustCheck struct {
+	certificate, cas render.TLSSecret
+	// byMember is set if the running member verifies the certificate, with the CAs that it loaded at its start.
+	byMember bool
+	// diagnose finds what else is wrong with a new certificate.
+	diagnose func(*state.Observed, *tls.Config) string
+}
+
+// trustChecks lists who meets whom in a rolling update from a pod's Secrets to those of the spec.
+func trustChecks(n render.Names, pod *corev1.PodSpec) (checks []trustCheck) {
+	server, client, peer := render.TLSSecretsOf(pod)
+	if newServer, newClient := render.ServerSecret(n), render.ClientSecret(n); n.ChangesIssuer("server", server, newServer) {
+		checks = append(checks, trustCheck{newServer, client, false, diagnose.ServerCertificate}, trustCheck{certificate: server, cas: newClient}, trustCheck{certificate: newServer, cas: newClient})
+		if n.Settings().ClientCertificates != v1alpha1.ClientCertificatesIgnored {
+			checks = append(checks, trustCheck{newClient, server, true, nil}, trustCheck{certificate: newClient, cas: newServer}, trustCheck{certificate: client, cas: newServer})
+		}
+	}
+	if newPeer := render.PeerSecret(n); n.ChangesIssuer("peer", peer, newPeer) {
+		checks = append(checks, trustCheck{newPeer, peer, true, diagnose.PeerCertificate}, trustCheck{certificate: peer, cas: newPeer})
+	}
+	return checks
+}
+
+func (r *Reconciler) checkTrust(ctx context.Context, check trustCheck, pod *corev1.Pod) string {
+	presented, err := r.Remote.ReadTLS(ctx, check.certificate)
+	if err != nil {
+		return conditions.Sentence(err)
+	}
+	verifier, err := r.Remote.ReadTLS(ctx, check.cas)
+	if err != nil {
+		return conditions.Sentence(err)
+	}
+	if check.diagnose != nil {
+		if problem := check.diagnose(r.State, presented); problem != "" {
+			return fmt.Sprintf("The certificate in Secret %s %s.", check.certificate.Name, problem)
+		}
+	}
+	presented.RootCAs = verifier.RootCAs
+	chains, err := diagnose.Verify(r.State, presented, x509.ExtKeyUsageAny)
+	if err != nil {
+		return fmt.Sprintf("The certificate in Secret %s is not valid for the CAs of Secret %s. Issue the new certificates from the current CAs.", check.certificate.Name, check.cas.Name)
+	}
+	if check.byMember && !slices.ContainsFunc(chains, func(chain []*x509.Certificate) bool {
+		return strings.Contains(pod.Annotations[render.TrustAnnotation], observe.CAName(chain[len(chain)-1]))
+	}) {
+		return fmt.Sprintf("Pod %s has not loaded the CA of the certificate in Secret %s.", pod.Name, check.certificate.Name)
+	}
+	return ""
+}
