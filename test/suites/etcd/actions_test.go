@@ -198,8 +198,13 @@ func (c *cell) run(a action) {
 		w = c.write()
 	}
 	removePrevious := func() {}
-	for _, o := range a.waitsFor {
+	for i, o := range a.waitsFor {
 		word, remove := o.put(c.plant)
+		if o == refusingPolicy && i > 0 {
+			// The API server asks policies first, then the slow webhook, and quotas last. A request from before
+			// the policy would get through if the quota were removed while it waits for the webhook.
+			c.shows(word)
+		}
 		removePrevious()
 		removePrevious = remove
 		start()

@@ -36,7 +36,7 @@ var (
 	}}
 	// fullQuota has room for a pod only once another one is gone.
 	fullQuota = &obstacle{"full quota", func(p *plant) (string, func()) {
-		quota := p.quota(int64(len(p.readyPods())))
+		quota := p.quota(int64(len(p.get().Status.Members)))
 		return "quota: small", func() { must(p.t, admin.Delete(p.t.Context(), quota)) }
 	}}
 	refusingPolicy = &obstacle{"policy", func(p *plant) (string, func()) {
