@@ -30,8 +30,7 @@ type Auth struct {
 	// writes the credentials of each into the Secret NAME-quorate-user-USER, and
 	// revokes them when the user is removed from this list.
 	// +optional
-	// +listType=map
-	// +listMapKey=name
+	// +listType=atomic
 	// +kubebuilder:validation:MaxItems=64
 	Users *EtcdUsers `json:"users,omitempty"`
 	// tokenLifetimeSeconds is how long a login with a password lasts, from one
@@ -62,8 +61,7 @@ type EtcdUser struct {
 	Login string `json:"login,omitempty"`
 	// keys are the key prefixes that the user can access, from 1 to 16.
 	// +required
-	// +listType=map
-	// +listMapKey=prefix
+	// +listType=atomic
 	// +kubebuilder:validation:MinItems=1
 	// +kubebuilder:validation:MaxItems=16
 	Keys []KeyAccess `json:"keys"`

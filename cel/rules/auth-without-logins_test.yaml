@@ -11,3 +11,5 @@ cases:
 - {name: a user, patch: {spec: {etcd: {auth: {users: [{name: app, login: Certificate, keys: [{prefix: /a/, access: Read}]}]}}}}, warnings: []}
 - {name: a password, patch: {spec: {etcd: {auth: {rootPasswordSecretRef: {name: root}}}}}, warnings: []}
 - {name: no authentication, patch: {spec: {etcd: {clientPort: 2000}}}, warnings: []}
+- {name: unchanged, new: null, old: {spec: {replicas: 3, etcd: {tls: {}, auth: {}}}}, patch: {spec: {replicas: 5}}, warnings: []}
+- {name: by an update, new: null, old: {spec: {replicas: 3, etcd: {tls: {}, auth: {rootPasswordSecretRef: {name: root}}}}}, patch: {spec: {etcd: {auth: {rootPasswordSecretRef: null}}}}}

@@ -10,3 +10,5 @@ cases:
 - {name: a fixed version, patch: {spec: {etcd: {version: 3.6.12, auth: {users: [{name: app, login: Certificate, keys: [{prefix: /a/, access: Read}]}]}}}}, warnings: []}
 - {name: the default version, patch: {spec: {etcd: {auth: {users: [{name: app, login: Certificate, keys: [{prefix: /a/, access: Read}]}]}}}}, warnings: []}
 - {name: no users, patch: {spec: {etcd: {version: 3.6.11}}}, warnings: []}
+- {name: unchanged, new: null, old: {spec: {replicas: 3, etcd: {tls: {}, version: 3.6.11, auth: {users: [{name: app, keys: [{prefix: /a/, access: Read}]}]}}}}, patch: {spec: {replicas: 5}}, warnings: []}
+- {name: by an update, new: null, old: {spec: {replicas: 3, etcd: {tls: {}, auth: {rootPasswordSecretRef: {name: root}}}}}, patch: {spec: {etcd: {version: 3.6.11, auth: {users: [{name: app, keys: [{prefix: /a/, access: Read}]}]}}}}}

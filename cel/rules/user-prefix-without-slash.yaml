@@ -1,13 +1,14 @@
 id: user-prefix-without-slash
 doc: Warns when a key prefix of a user does not end with a slash.
 resource: etcds
-path: spec.etcd.auth
 action: warn
+operations: [CREATE, UPDATE]
 expression: |
-  !has(self.users) || self.users.all(u, u.keys.all(k, k.prefix.endsWith('/')))
+  !self.spec.?etcd.?auth.?users.hasValue() || oldSelf != null && oldSelf.spec.?etcd.?auth.?users == self.spec.?etcd.?auth.?users
+  || self.spec.etcd.auth.users.all(u, u.keys.all(k, k.prefix.endsWith('/')))
 message: >-
   A prefix in spec.etcd.auth.users does not end with a slash. A prefix such as /shop also grants access to /shop-admin/. (user-prefix-without-slash)
 reason: FieldValueInvalid
-fieldPath: .users
+fieldPath: .spec
 layers: [webhook]
 binds: everyone

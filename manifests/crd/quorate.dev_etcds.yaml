@@ -195,9 +195,7 @@ spec:
                               maxItems: 16
                               minItems: 1
                               type: array
-                              x-kubernetes-list-map-keys:
-                              - prefix
-                              x-kubernetes-list-type: map
+                              x-kubernetes-list-type: atomic
                             login:
                               default: Certificate
                               description: |-
@@ -219,9 +217,7 @@ spec:
                           type: object
                         maxItems: 64
                         type: array
-                        x-kubernetes-list-map-keys:
-                        - name
-                        x-kubernetes-list-type: map
+                        x-kubernetes-list-type: atomic
                     type: object
                     x-kubernetes-validations:
                     - fieldPath: .users
@@ -229,6 +225,13 @@ spec:
                         through rootPasswordSecretRef. Choose another name. (user-not-root)'
                       reason: FieldValueInvalid
                       rule: '!has(self.users) || self.users.all(u, u.name != ''root'')'
+                    - fieldPath: .users
+                      message: 'This list of users is refused: it has a name twice,
+                        or a user has a prefix twice. Merge the entries. (users-unique)'
+                      reason: FieldValueInvalid
+                      rule: |-
+                        !has(self.users) || self.users.all(u, self.users.exists_one(other, other.name == u.name)
+                          && u.keys.all(k, u.keys.exists_one(other, other.prefix == k.prefix)))
                   autoCompaction:
                     description: |-
                       autoCompaction configures how much key history etcd keeps. Defaults to

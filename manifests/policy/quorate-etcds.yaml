@@ -459,6 +459,14 @@ spec:
       Choose another name. (user-not-root)'
     reason: Invalid
   - expression: |-
+      variables.specEtcdAuth == null || (
+      !has(variables.specEtcdAuth.users) || variables.specEtcdAuth.users.all(u, variables.specEtcdAuth.users.exists_one(other, other.name == u.name)
+        && u.keys.all(k, u.keys.exists_one(other, other.prefix == k.prefix)))
+      ) ? true : variables.specEtcdAuth == variables.oldSpecEtcdAuth
+    message: 'This list of users is refused: it has a name twice, or a user has a
+      prefix twice. Merge the entries. (users-unique)'
+    reason: Invalid
+  - expression: |-
       oldObject == null || (
       !has(oldObject.status) || !has(oldObject.status.members)
       || [?object.spec.?etcd.?version.or(object.spec.?etcd.?image)].all(asked,

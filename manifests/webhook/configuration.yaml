@@ -36,7 +36,6 @@ webhooks:
     expression: |-
       request.operation != "UPDATE"
       || request.?subResource.orValue("") != ""
-      || request.resource.resource == "etcds"
       || object[?"spec"] != oldObject[?"spec"]
       || object[?"metadata"][?"finalizers"] != oldObject[?"metadata"][?"finalizers"]
       || object[?"metadata"][?"annotations"][?"quorate.dev/skip-restart-check"] != oldObject[?"metadata"][?"annotations"][?"quorate.dev/skip-restart-check"]
@@ -114,7 +113,6 @@ webhooks:
       request.operation == "DELETE" || !(
       request.operation != "UPDATE"
       || request.?subResource.orValue("") != ""
-      || request.resource.resource == "etcds"
       || object[?"spec"] != oldObject[?"spec"]
       || object[?"metadata"][?"finalizers"] != oldObject[?"metadata"][?"finalizers"]
       || object[?"metadata"][?"annotations"][?"quorate.dev/skip-restart-check"] != oldObject[?"metadata"][?"annotations"][?"quorate.dev/skip-restart-check"]

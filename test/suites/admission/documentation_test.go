@@ -95,7 +95,7 @@ func testColumns(t *testing.T, ns string) {
 			}
 		}
 	}
-	if all := kubectl(t, world.Alice, ns, "", "get", "quorate", "-o", "name"); strings.Count(all, "\n") != 9 {
+	if all := kubectl(t, world.Alice, ns, "", "get", "quorate", "-o", "name"); strings.Count(all, "\n") != 10 {
 		t.Errorf("kubectl get quorate lists:\n%s", all)
 	}
 }
