@@ -35,12 +35,36 @@ linters:
     rules:
       - {linters: [forbidigo], text: destructive calls, path-except: ^reconcilers/etcd/}
       - {linters: [forbidigo], text: destructive calls, path: ^reconcilers/etcd/internal/act/}
-      - {linters: [forbidigo], text: NewHTTPClient, path: '^(test|release)/|^internal/dial/http\.go$'}
+      - {linters: [forbidigo], text: NewHTTPClient, path: '^(test|release)/|^internal/base/dial/http\.go$'}
       - {linters: [forbidigo], text: NewHTTPClient, source: '^\s*func .*\*http\.Client\b[^{]*\{$'} # a signature builds no client
       - {linters: [forbidigo], path: '_test\.go$'}
   settings:
     depguard:
       rules:
+        # Imports run one way. CONTRIBUTING.md shows the layers.
+        api:
+          files: ["${config-path}/api/**", "!$test"]
+          deny:
+            - {pkg: github.com/quorate/quorate/, desc: the API types import nothing of this module}
+        decisions:
+          files: ["${config-path}/{cel,guard,certs,manifests}/**", "!$test"]
+          deny:
+            - {pkg: github.com/quorate/quorate/internal, desc: this package is below internal}
+            - &reconcilers {pkg: github.com/quorate/quorate/reconcilers, desc: this package is below the reconcilers}
+            - &webhooks {pkg: github.com/quorate/quorate/webhooks, desc: this package is below the webhook}
+            - &commands {pkg: github.com/quorate/quorate/cmd, desc: this package is below the commands}
+        base:
+          files: ["${config-path}/internal/base/**", "!$test"]
+          list-mode: lax
+          allow: [github.com/quorate/quorate/internal/base/, github.com/quorate/quorate/api/]
+          deny:
+            - {pkg: github.com/quorate/quorate/, desc: internal/base imports only itself and the API types}
+        internal:
+          files: ["${config-path}/internal/**", "!$test"]
+          deny: [*reconcilers, *webhooks, *commands]
+        services:
+          files: ["${config-path}/{reconcilers,webhooks}/**", "!$test"]
+          deny: [*commands]
         etcd-features:
           files: ["**/reconcilers/etcd/internal/**"]
           deny:

@@ -226,7 +226,7 @@ test-outages: tools test-disk-sets ## Check that short outages need no recovery 
 
 .PHONY: test-disk-sets
 test-disk-sets:
-	QUORATE_DISK_SETS=1000 $(GO_TEST) -count=1 -timeout 30m ./internal/seed
+	QUORATE_DISK_SETS=1000 $(GO_TEST) -count=1 -timeout 30m ./internal/member/seed
 
 .PHONY: test-race
 test-race: ## Run the main module's tests with the race detector (needs a C compiler)

@@ -15,7 +15,7 @@ import (
 	"github.com/quorate/quorate/cel"
 	rulefiles "github.com/quorate/quorate/cel/rules"
 	"github.com/quorate/quorate/cmd/quorate/manager"
-	"github.com/quorate/quorate/internal/components"
+	"github.com/quorate/quorate/internal/admission/components"
 	"github.com/quorate/quorate/manifests"
 	"github.com/quorate/quorate/webhooks"
 )

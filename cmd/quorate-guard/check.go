@@ -8,8 +8,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/quorate/quorate/guard/rejoin"
-	"github.com/quorate/quorate/internal/agent"
-	"github.com/quorate/quorate/internal/screen"
+	"github.com/quorate/quorate/internal/base/screen"
+	"github.com/quorate/quorate/internal/member/agent"
 )
 
 const checkHelp = `Print whether the member may start, and the evidence for that verdict. Nothing is

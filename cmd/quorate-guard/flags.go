@@ -12,7 +12,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/quorate/quorate/internal/agent"
+	"github.com/quorate/quorate/internal/member/agent"
 )
 
 // common are the flags of every command.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/internal/agent"
+	"github.com/quorate/quorate/internal/member/agent"
 )
 
 // What cannot be used is named by file and field, ends with 2, and nothing is

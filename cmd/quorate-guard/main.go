@@ -13,8 +13,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/quorate/quorate/internal/agent"
-	"github.com/quorate/quorate/internal/screen"
+	"github.com/quorate/quorate/internal/base/screen"
+	"github.com/quorate/quorate/internal/member/agent"
 )
 
 const rootHelp = `quorate-guard runs in the pod of each etcd member. It checks that the member may

@@ -9,8 +9,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/quorate/quorate/cmd/quorate/cli"
-	"github.com/quorate/quorate/internal/console"
-	"github.com/quorate/quorate/internal/doctor"
+	"github.com/quorate/quorate/cmd/quorate/internal/console"
+	"github.com/quorate/quorate/internal/admission/doctor"
 )
 
 const consoleHelp = `Open a web console that shows the quorum, problems and backups of every cluster. You can

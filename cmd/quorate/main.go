@@ -19,8 +19,8 @@ import (
 	"github.com/quorate/quorate/cmd/quorate/operation"
 	"github.com/quorate/quorate/cmd/quorate/policy"
 	"github.com/quorate/quorate/cmd/quorate/restore"
-	"github.com/quorate/quorate/internal/progress"
-	"github.com/quorate/quorate/internal/screen"
+	"github.com/quorate/quorate/internal/base/progress"
+	"github.com/quorate/quorate/internal/base/screen"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/worker"
 )

@@ -21,7 +21,7 @@ import (
 	"github.com/quorate/quorate/cel"
 	"github.com/quorate/quorate/cmd/quorate/cli"
 	"github.com/quorate/quorate/cmd/quorate/policy"
-	"github.com/quorate/quorate/internal/components"
+	"github.com/quorate/quorate/internal/admission/components"
 	"github.com/quorate/quorate/reconcilers/backup"
 	"github.com/quorate/quorate/reconcilers/cluster"
 	"github.com/quorate/quorate/reconcilers/etcd"

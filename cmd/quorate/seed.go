@@ -11,8 +11,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/quorate/quorate/cmd/quorate/cli"
-	"github.com/quorate/quorate/internal/agent"
-	"github.com/quorate/quorate/internal/seed"
+	"github.com/quorate/quorate/internal/member/agent"
+	"github.com/quorate/quorate/internal/member/seed"
 )
 
 // podCommands are the roles that the controller starts in pods. They are no commands for people.

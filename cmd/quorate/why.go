@@ -22,10 +22,10 @@ import (
 	"github.com/quorate/quorate/cel/pasted"
 	"github.com/quorate/quorate/cmd/quorate/cli"
 	"github.com/quorate/quorate/cmd/quorate/policy"
-	"github.com/quorate/quorate/internal/doctor"
+	"github.com/quorate/quorate/internal/admission/doctor"
+	"github.com/quorate/quorate/internal/admission/userrules"
+	"github.com/quorate/quorate/internal/admission/why"
 	"github.com/quorate/quorate/internal/kube"
-	"github.com/quorate/quorate/internal/ownrules"
-	"github.com/quorate/quorate/internal/why"
 	"github.com/quorate/quorate/manifests"
 )
 
@@ -188,12 +188,12 @@ func whyConfig(flags *genericclioptions.ConfigFlags) (why.Config, error) {
 		return why.Config{}, fmt.Errorf("create the Kubernetes client: %w", err)
 	}
 	gate.Own = func(ctx context.Context, r *cel.Request) (cel.Verdict, error) {
-		rules, err := ownrules.List(ctx, live)
+		rules, err := userrules.List(ctx, live)
 		if apierrors.IsNotFound(err) { // The installed version has no AdmissionRules.
 			err = nil
 		}
 		request := *r
-		request.Now, request.Cluster = time.Now(), ownrules.NewReader(ctx, live, ownrules.LabelsFrom(client))
+		request.Now, request.Cluster = time.Now(), userrules.NewReader(ctx, live, userrules.LabelsFrom(client))
 		return rules.Judge(ctx, &request), err
 	}
 	return why.Config{Server: server, Live: live, Gate: gate}, nil

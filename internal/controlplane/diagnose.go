@@ -6,8 +6,8 @@ import (
 
 	"google.golang.org/grpc/status"
 
-	"github.com/quorate/quorate/internal/conditions"
-	netdial "github.com/quorate/quorate/internal/dial"
+	"github.com/quorate/quorate/internal/base/conditions"
+	netdial "github.com/quorate/quorate/internal/base/dial"
 	"github.com/quorate/quorate/internal/etcd"
 )
 

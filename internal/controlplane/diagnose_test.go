@@ -8,7 +8,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	netdial "github.com/quorate/quorate/internal/dial"
+	netdial "github.com/quorate/quorate/internal/base/dial"
 	"github.com/quorate/quorate/internal/etcd"
 )
 

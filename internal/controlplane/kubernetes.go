@@ -21,7 +21,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
-	netdial "github.com/quorate/quorate/internal/dial"
+	netdial "github.com/quorate/quorate/internal/base/dial"
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/internal/talos"
 )

@@ -12,7 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/kubernetes"
 
-	"github.com/quorate/quorate/internal/dial"
+	"github.com/quorate/quorate/internal/base/dial"
 	"github.com/quorate/quorate/internal/kube"
 )
 

@@ -10,7 +10,7 @@ import (
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/quorate/quorate/internal/parallel"
+	"github.com/quorate/quorate/internal/base/parallel"
 )
 
 // etcd 3.5 stops enforcing both types of alarm when the last alarm of either type is disarmed, and

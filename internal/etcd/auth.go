@@ -12,7 +12,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/grpc"
 
-	"github.com/quorate/quorate/internal/login"
+	"github.com/quorate/quorate/internal/etcd/login"
 )
 
 // Accounts are a cluster's users and roles.

@@ -18,8 +18,8 @@ import (
 	"google.golang.org/grpc/connectivity"
 
 	"github.com/quorate/quorate/guard"
-	"github.com/quorate/quorate/internal/dial"
-	"github.com/quorate/quorate/internal/login"
+	"github.com/quorate/quorate/internal/base/dial"
+	"github.com/quorate/quorate/internal/etcd/login"
 )
 
 // What a caller branches on.

@@ -10,7 +10,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/connectivity"
 
-	"github.com/quorate/quorate/internal/pause"
+	"github.com/quorate/quorate/internal/base/pause"
 )
 
 // What a caller of Probe branches on.

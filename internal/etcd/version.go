@@ -7,7 +7,7 @@ import (
 	"io"
 	"net/http"
 
-	"github.com/quorate/quorate/internal/dial"
+	"github.com/quorate/quorate/internal/base/dial"
 )
 
 // clusterVersion asks a member for etcd's own cluster version, which no call of gRPC

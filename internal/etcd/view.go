@@ -13,7 +13,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/quorate/quorate/guard"
-	"github.com/quorate/quorate/internal/dial"
+	"github.com/quorate/quorate/internal/base/dial"
 )
 
 // View is a cluster at one moment.

@@ -18,8 +18,8 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/guard/shell"
-	"github.com/quorate/quorate/internal/pause"
-	"github.com/quorate/quorate/internal/screen"
+	"github.com/quorate/quorate/internal/base/pause"
+	"github.com/quorate/quorate/internal/base/screen"
 )
 
 // EtcdRequest asks for the restore of an Etcd, or for the recovery of its quorum.

@@ -11,8 +11,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/base/screen"
 	"github.com/quorate/quorate/internal/restore/gate"
-	"github.com/quorate/quorate/internal/screen"
 )
 
 // Findings are operations and everything that is held.

@@ -18,7 +18,7 @@ import (
 	"k8s.io/client-go/rest"
 
 	"github.com/quorate/quorate/api/v1alpha1"
-	"github.com/quorate/quorate/internal/pause"
+	"github.com/quorate/quorate/internal/base/pause"
 )
 
 func TestRingURLs(t *testing.T) {

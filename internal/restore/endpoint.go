@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/guard/restoring"
-	"github.com/quorate/quorate/internal/dial"
-	"github.com/quorate/quorate/internal/parallel"
+	"github.com/quorate/quorate/internal/base/dial"
+	"github.com/quorate/quorate/internal/base/parallel"
 )
 
 const endpointTimeout = 4 * time.Second

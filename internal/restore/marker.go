@@ -3,7 +3,7 @@
 // clients of the nodes. The parts, in the order in which a restore passes them:
 //
 //   - plan shows a person what would happen.
-//   - reconcilers/restore takes the order, or recovercluster does where no API answers.
+//   - reconcilers/restore takes the order, or offline does where no API answers.
 //   - prepare checks and copies the snapshot, and writes the marker.
 //   - running wipes and recovers etcd, as guard/restoring decides.
 //   - gate holds up the other reconcilers meanwhile.
@@ -151,10 +151,6 @@ type EtcdSize struct {
 
 // DefaultHold is how long an owner is one without renewing it.
 const DefaultHold = 15 * time.Minute
-
-// RevisionBump is how far beyond all revisions that etcd has reached the recovered one
-// begins: so far that no watcher has seen what comes.
-const RevisionBump = 1_000_000_000
 
 // PinnedName is the name of older restores' copies of what they upload: one for all.
 const PinnedName = pinnedPrefix + pinnedSuffix

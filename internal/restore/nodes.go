@@ -10,7 +10,7 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/guard/restoring"
-	"github.com/quorate/quorate/internal/parallel"
+	"github.com/quorate/quorate/internal/base/parallel"
 )
 
 // Nodes gives the clients of nodes; safe for many at once.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/dustin/go-humanize"
 
-	"github.com/quorate/quorate/internal/disk"
+	"github.com/quorate/quorate/internal/base/disk"
 )
 
 // Scratch limits the temporary files of a manager. The zero value has no limits, as on the command line.

@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
-	"github.com/quorate/quorate/internal/disk"
+	"github.com/quorate/quorate/internal/base/disk"
 )
 
 func shareIn(t *testing.T, pool *Pool, namespace string) context.Context {

@@ -8,7 +8,7 @@ import (
 	"runtime"
 	"testing"
 
-	"github.com/quorate/quorate/internal/disk"
+	"github.com/quorate/quorate/internal/base/disk"
 )
 
 func files(t *testing.T, dir string) []os.DirEntry {

@@ -11,7 +11,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/quorate/quorate/internal/progress"
+	"github.com/quorate/quorate/internal/base/progress"
 )
 
 // Worker has snapshots in plain opened by a child process, one for each piece of work.
@@ -244,3 +244,7 @@ func (l Limits) orDefaults() Limits {
 	}
 	return l
 }
+
+// RevisionBump is how far a restored cluster's revision starts above the highest revision that the
+// old cluster reached, so that no watcher has seen any of the new revisions.
+const RevisionBump = 1_000_000_000

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"net"
 
-	"github.com/quorate/quorate/internal/dial"
+	"github.com/quorate/quorate/internal/base/dial"
 )
 
 // Causes of a request that got no response.

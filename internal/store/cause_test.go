@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/quorate/quorate/internal/dial"
+	"github.com/quorate/quorate/internal/base/dial"
 )
 
 func TestCauseOfTransportErrors(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"os"
 
-	"github.com/quorate/quorate/internal/disk"
+	"github.com/quorate/quorate/internal/base/disk"
 )
 
 func (f *folder) Create(ctx context.Context, name string, data []byte) (Version, error) {

@@ -8,7 +8,7 @@ import (
 	"os"
 	"time"
 
-	"github.com/quorate/quorate/internal/disk"
+	"github.com/quorate/quorate/internal/base/disk"
 )
 
 // How long a writer waits for the others, and how it asks: first after lockFirst, doubled

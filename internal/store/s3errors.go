@@ -14,7 +14,7 @@ import (
 	"github.com/aws/smithy-go"
 	smithyhttp "github.com/aws/smithy-go/transport/http"
 
-	"github.com/quorate/quorate/internal/dial"
+	"github.com/quorate/quorate/internal/base/dial"
 )
 
 // Codes of the protocol on which something depends.

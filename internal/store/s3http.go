@@ -7,7 +7,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/quorate/quorate/internal/dial"
+	"github.com/quorate/quorate/internal/base/dial"
 )
 
 // errSilent ends a request whose answer does not come, or does not go on.

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/quorate/quorate/internal/pause"
+	"github.com/quorate/quorate/internal/base/pause"
 )
 
 // Talos passes some calls on to etcd, and waits for etcd as long as the caller waits. Such a call cannot tell

@@ -9,7 +9,7 @@ import (
 
 	"google.golang.org/grpc/credentials"
 
-	"github.com/quorate/quorate/internal/dial"
+	"github.com/quorate/quorate/internal/base/dial"
 )
 
 // witness keeps why there is no connection, in its own type: gRPC turns it into a

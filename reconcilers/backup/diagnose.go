@@ -6,8 +6,8 @@ import (
 	"fmt"
 
 	"github.com/quorate/quorate/api/v1alpha1"
-	"github.com/quorate/quorate/internal/conditions"
-	"github.com/quorate/quorate/internal/dial"
+	"github.com/quorate/quorate/internal/base/conditions"
+	"github.com/quorate/quorate/internal/base/dial"
 	"github.com/quorate/quorate/internal/store"
 )
 

@@ -25,9 +25,9 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	"github.com/quorate/quorate/api/v1alpha1"
-	"github.com/quorate/quorate/internal/dial"
-	"github.com/quorate/quorate/internal/edits"
+	"github.com/quorate/quorate/internal/base/dial"
 	etcdclient "github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/testing/edits"
 )
 
 // The Ready condition of a broken cluster names the cause and the remedy. Raw errors stay out of the

@@ -13,7 +13,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/quorate/quorate/api/v1alpha1"
-	"github.com/quorate/quorate/internal/edits"
+	"github.com/quorate/quorate/internal/testing/edits"
 )
 
 // withWrongLeader returns a life whose leader, main-0, has wrong data that no comparison has seen yet.

@@ -14,8 +14,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
-	"github.com/quorate/quorate/internal/edits"
 	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/internal/testing/edits"
 )
 
 // recreate brings the Etcd back as a backup tool does: with a new UID and no status, and without

@@ -16,7 +16,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard/rejoin"
-	"github.com/quorate/quorate/internal/edits"
+	"github.com/quorate/quorate/internal/testing/edits"
 )
 
 var errNoAgent = errors.New("no agent answers")

@@ -13,9 +13,9 @@ import (
 
 	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/guard/rejoin"
-	"github.com/quorate/quorate/internal/agent"
-	"github.com/quorate/quorate/internal/conditions"
+	"github.com/quorate/quorate/internal/base/conditions"
 	etcdclient "github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/member/agent"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
 )
 

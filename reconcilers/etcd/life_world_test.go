@@ -29,8 +29,8 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/guard/rejoin"
-	"github.com/quorate/quorate/internal/agent"
-	"github.com/quorate/quorate/internal/edits"
+	"github.com/quorate/quorate/internal/member/agent"
+	"github.com/quorate/quorate/internal/testing/edits"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/diagnose"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
 )

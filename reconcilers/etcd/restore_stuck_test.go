@@ -11,8 +11,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/quorate/quorate/api/v1alpha1"
-	"github.com/quorate/quorate/internal/edits"
 	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/internal/testing/edits"
 )
 
 const restoreTakes = 5 * time.Minute

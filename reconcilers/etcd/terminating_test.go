@@ -11,7 +11,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
-	"github.com/quorate/quorate/internal/edits"
+	"github.com/quorate/quorate/internal/testing/edits"
 )
 
 func (l *life) mustDelete(o client.Object) {

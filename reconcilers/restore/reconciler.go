@@ -24,8 +24,8 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard/restoring"
+	"github.com/quorate/quorate/internal/base/progress"
 	"github.com/quorate/quorate/internal/lease"
-	"github.com/quorate/quorate/internal/progress"
 	"github.com/quorate/quorate/internal/restore"
 	"github.com/quorate/quorate/internal/restore/gate"
 	"github.com/quorate/quorate/internal/restore/running"

@@ -9,8 +9,8 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cmd/quorate/cli"
-	"github.com/quorate/quorate/internal/progress"
-	"github.com/quorate/quorate/internal/screen"
+	"github.com/quorate/quorate/internal/base/progress"
+	"github.com/quorate/quorate/internal/base/screen"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/stored"
 )

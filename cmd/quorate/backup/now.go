@@ -12,9 +12,9 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cmd/quorate/cli"
+	"github.com/quorate/quorate/internal/base/progress"
+	"github.com/quorate/quorate/internal/base/screen"
 	"github.com/quorate/quorate/internal/operate"
-	"github.com/quorate/quorate/internal/progress"
-	"github.com/quorate/quorate/internal/screen"
 )
 
 // lookEvery is how often a request is looked at while one waits for it.

@@ -12,7 +12,7 @@ import (
 	"golang.org/x/term"
 	"sigs.k8s.io/yaml"
 
-	"github.com/quorate/quorate/internal/screen"
+	"github.com/quorate/quorate/internal/base/screen"
 )
 
 // ListFormats are the values of -o for most commands.

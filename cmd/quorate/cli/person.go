@@ -8,8 +8,8 @@ import (
 	"io"
 	"strings"
 
+	"github.com/quorate/quorate/internal/base/screen"
 	"github.com/quorate/quorate/internal/operate"
-	"github.com/quorate/quorate/internal/screen"
 )
 
 // Person is who is asked, on the standard error.

@@ -26,9 +26,9 @@ import (
 	"github.com/quorate/quorate/cel"
 	"github.com/quorate/quorate/cmd/quorate/cli"
 	"github.com/quorate/quorate/cmd/quorate/policy"
-	"github.com/quorate/quorate/internal/doctor"
+	"github.com/quorate/quorate/internal/admission/doctor"
+	"github.com/quorate/quorate/internal/admission/why"
 	livekube "github.com/quorate/quorate/internal/kube"
-	"github.com/quorate/quorate/internal/why"
 	"github.com/quorate/quorate/manifests"
 	"github.com/quorate/quorate/webhooks"
 )

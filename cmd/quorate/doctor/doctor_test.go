@@ -8,8 +8,8 @@ import (
 
 	"github.com/quorate/quorate/cel"
 	"github.com/quorate/quorate/cmd/quorate/policy"
-	"github.com/quorate/quorate/internal/doctor"
-	"github.com/quorate/quorate/internal/why"
+	"github.com/quorate/quorate/internal/admission/doctor"
+	"github.com/quorate/quorate/internal/admission/why"
 	"github.com/quorate/quorate/manifests"
 )
 

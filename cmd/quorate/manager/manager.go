@@ -4,7 +4,7 @@ package manager
 import (
 	"context"
 
-	"github.com/quorate/quorate/internal/manager"
+	"github.com/quorate/quorate/cmd/quorate/internal/manager"
 )
 
 // The defaults of Options.

@@ -14,8 +14,8 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cmd/quorate/cli"
+	"github.com/quorate/quorate/internal/base/screen"
 	"github.com/quorate/quorate/internal/operate"
-	"github.com/quorate/quorate/internal/screen"
 )
 
 func newListCommand(o *options) *cobra.Command {

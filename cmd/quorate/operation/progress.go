@@ -13,10 +13,10 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cmd/quorate/cli"
+	"github.com/quorate/quorate/internal/base/progress"
+	"github.com/quorate/quorate/internal/base/screen"
 	"github.com/quorate/quorate/internal/operate"
-	"github.com/quorate/quorate/internal/progress"
 	"github.com/quorate/quorate/internal/restore"
-	"github.com/quorate/quorate/internal/screen"
 )
 
 // Progress shows how far an operation is: on a terminal in place, elsewhere a line for

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/internal/progress"
+	"github.com/quorate/quorate/internal/base/progress"
 )
 
 func TestTransferIsLoggedOnce(t *testing.T) {

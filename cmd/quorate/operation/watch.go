@@ -12,8 +12,8 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cmd/quorate/cli"
 	"github.com/quorate/quorate/guard/shell"
+	"github.com/quorate/quorate/internal/base/pause"
 	"github.com/quorate/quorate/internal/operate"
-	"github.com/quorate/quorate/internal/pause"
 )
 
 // watchAway is for how long all API servers may be away: as long as a restore may take.

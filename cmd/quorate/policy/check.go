@@ -13,7 +13,7 @@ import (
 
 	"github.com/quorate/quorate/cel/suite"
 	"github.com/quorate/quorate/cmd/quorate/cli"
-	"github.com/quorate/quorate/internal/screen"
+	"github.com/quorate/quorate/internal/base/screen"
 )
 
 const checkHelp = `Check manifests against their schemas, Quorate's built-in rules and your own

@@ -16,8 +16,8 @@ import (
 	"github.com/quorate/quorate/cel"
 	"github.com/quorate/quorate/cel/suite"
 	"github.com/quorate/quorate/cmd/quorate/cli"
+	"github.com/quorate/quorate/internal/admission/userrules"
 	"github.com/quorate/quorate/internal/kube"
-	"github.com/quorate/quorate/internal/ownrules"
 	"github.com/quorate/quorate/manifests"
 )
 
@@ -130,7 +130,7 @@ func (o explainOptions) clusterRule(ctx context.Context, name string) (*cel.Rule
 	if err != nil {
 		return nil, err
 	}
-	own, err := ownrules.List(ctx, live)
+	own, err := userrules.List(ctx, live)
 	for _, compiled := range own {
 		if compiled.Rule.ID == name {
 			return compiled.Rule, nil

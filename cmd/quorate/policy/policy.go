@@ -14,7 +14,7 @@ import (
 	"github.com/quorate/quorate/cel/rules"
 	"github.com/quorate/quorate/cel/suite"
 	"github.com/quorate/quorate/cmd/quorate/cli"
-	"github.com/quorate/quorate/internal/components"
+	"github.com/quorate/quorate/internal/admission/components"
 )
 
 // NewCommand returns quorate policy.

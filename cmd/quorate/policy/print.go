@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cel"
 	"github.com/quorate/quorate/cel/suite"
-	"github.com/quorate/quorate/internal/screen"
+	"github.com/quorate/quorate/internal/base/screen"
 )
 
 // page prints sections of text.

@@ -18,11 +18,11 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cmd/quorate/cli"
 	"github.com/quorate/quorate/cmd/quorate/operation"
-	"github.com/quorate/quorate/internal/doctor"
+	"github.com/quorate/quorate/internal/admission/doctor"
+	"github.com/quorate/quorate/internal/base/pause"
+	"github.com/quorate/quorate/internal/base/screen"
 	"github.com/quorate/quorate/internal/operate"
-	"github.com/quorate/quorate/internal/pause"
 	"github.com/quorate/quorate/internal/restore/plan"
-	"github.com/quorate/quorate/internal/screen"
 )
 
 const talosHelp = `Restore the etcd of a Talos cluster whose Kubernetes API is available. All writes after

@@ -19,10 +19,10 @@ import (
 	"github.com/quorate/quorate/cmd/quorate/cli"
 	"github.com/quorate/quorate/cmd/quorate/operation"
 	"github.com/quorate/quorate/guard/restoring"
+	"github.com/quorate/quorate/internal/base/screen"
 	"github.com/quorate/quorate/internal/restore"
-	"github.com/quorate/quorate/internal/restore/recovercluster"
+	"github.com/quorate/quorate/internal/restore/offline"
 	"github.com/quorate/quorate/internal/restore/running"
-	"github.com/quorate/quorate/internal/screen"
 	"github.com/quorate/quorate/internal/store"
 )
 
@@ -157,7 +157,7 @@ func runRecover(cmd *cobra.Command, o recoverOptions, said liveOptions, p *cli.P
 }
 
 // recovery reads the bundle and reaches everything. end erases the snapshot in plain.
-func (o *recoverOptions) recovery(said liveOptions, p *cli.Person) (r *recovercluster.Recovery, end func() error, err error) {
+func (o *recoverOptions) recovery(said liveOptions, p *cli.Person) (r *offline.Recovery, end func() error, err error) {
 	data, err := os.ReadFile(o.bundle)
 	if err != nil {
 		return nil, nil, fmt.Errorf("read the secrets bundle: %w", err)
@@ -179,7 +179,7 @@ func (o *recoverOptions) recovery(said liveOptions, p *cli.Person) (r *recovercl
 		return nil, nil, errors.Join(err, os.RemoveAll(dir))
 	}
 	nodes := &restore.Talos{Bundle: secrets.Bundle}
-	r = &recovercluster.Recovery{
+	r = &offline.Recovery{
 		Store: at, At: o.at(), Key: secrets.Key, Authorities: secrets.Authorities,
 		Nodes: nodes, Etcd: nodes, Folder: folder, Snapshot: said.snapshot, Endpoints: o.nodes, Without: o.without, AdoptMarker: o.adoptMarker,
 		WithoutUndo: said.withoutUndo, AllowUnsigned: said.allowUnsigned, Members: nodes, ClusterID: secrets.Bundle.ClusterID(),
@@ -190,10 +190,10 @@ func (o *recoverOptions) recovery(said liveOptions, p *cli.Person) (r *recovercl
 
 // recovered is the outcome as data.
 type recovered struct {
-	Plan       *recovercluster.Plan `json:"plan"`
-	Outcome    running.Outcome      `json:"outcome,omitempty"`
-	Why        string               `json:"why,omitempty"`
-	ExtraWipes int                  `json:"extra_wipes,omitempty"`
+	Plan       *offline.Plan   `json:"plan"`
+	Outcome    running.Outcome `json:"outcome,omitempty"`
+	Why        string          `json:"why,omitempty"`
+	ExtraWipes int             `json:"extra_wipes,omitempty"`
 	// LeftOut says of each machine that was left out what a person has to do with it.
 	LeftOut []string `json:"left_out,omitempty"`
 	// SafetySnapshot names the snapshot that undoes the restore. The warning says why it may lack writes.
@@ -236,10 +236,10 @@ func preparingTo(w io.Writer) func(string) {
 }
 
 // recoverCluster shows the plan, asks, and works.
-func recoverCluster(ctx context.Context, r *recovercluster.Recovery, said liveOptions, p *cli.Person, stdout io.Writer, output string) error {
+func recoverCluster(ctx context.Context, r *offline.Recovery, said liveOptions, p *cli.Person, stdout io.Writer, output string) error {
 	screen.Waiting(p.Out, "Waiting for the object store and the Talos nodes")
 	plan, err := r.Prepare(ctx)
-	if errors.Is(err, recovercluster.ErrIncomplete) {
+	if errors.Is(err, offline.ErrIncomplete) {
 		return cli.UsageError(err)
 	}
 	if err != nil {
@@ -279,7 +279,7 @@ func recoverCluster(ctx context.Context, r *recovercluster.Recovery, said liveOp
 // workersText: the command knows no workers, as it asks no Kubernetes.
 const workersText = "The kubelets on worker nodes may still have state from before the restore. The controller restarts them when the Kubernetes API is back. If no controller is running, restart them yourself: talosctl -n WORKER service kubelet restart."
 
-func tellRecovered(w io.Writer, plan *recovercluster.Plan, result running.Result, output string) error {
+func tellRecovered(w io.Writer, plan *offline.Plan, result running.Result, output string) error {
 	var err error
 	switch {
 	case output != "table":

@@ -16,7 +16,7 @@ import (
 	"github.com/quorate/quorate/cmd/quorate/cli"
 	"github.com/quorate/quorate/guard/restoring"
 	"github.com/quorate/quorate/internal/restore"
-	"github.com/quorate/quorate/internal/restore/recovercluster"
+	"github.com/quorate/quorate/internal/restore/offline"
 	"github.com/quorate/quorate/internal/restore/running"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/sample"
@@ -96,7 +96,7 @@ func TestRestoreRecoverGoesOn(t *testing.T) {
 	check(t, m.AddControlPlanes(t.Context(), nodes, []string{"192.0.2.11", "192.0.2.12"}))
 	_, err = restore.Markers{Store: at, Key: key}.Create(t.Context(), m)
 	check(t, err)
-	r := &recovercluster.Recovery{Store: at, Key: key, Nodes: nodes, Etcd: nodes, Folder: folder, Quorate: "v1.0.0", Now: time.Now, Limits: running.Limits{Poll: time.Millisecond}}
+	r := &offline.Recovery{Store: at, Key: key, Nodes: nodes, Etcd: nodes, Folder: folder, Quorate: "v1.0.0", Now: time.Now, Limits: running.Limits{Poll: time.Millisecond}}
 	var out, errs bytes.Buffer
 	r.Report = recoverReport(&errs)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -117,7 +117,7 @@ func TestRestoreRecoverGoesOn(t *testing.T) {
 // Whatever is not done is a failure, with what the job says.
 func TestTellRecovered(t *testing.T) {
 	var out bytes.Buffer
-	plan := &recovercluster.Plan{Cluster: "prod"}
+	plan := &offline.Plan{Cluster: "prod"}
 	err := tellRecovered(&out, plan, running.Result{Outcome: running.Paused, Why: "cp-a does not answer."}, "table")
 	if cli.ExitCode(err) != cli.ExitFailed || err.Error() != "the restore did not complete (paused): cp-a does not answer." || out.Len() != 0 {
 		t.Errorf("%v, %s", err, out.String())
@@ -142,7 +142,7 @@ func TestSafetySnapshotIsInEveryOutput(t *testing.T) {
 		"yaml":  {"safety_snapshot: " + name, "safety_snapshot_warning: " + warning},
 	} {
 		var out bytes.Buffer
-		if err := tellRecovered(&out, &recovercluster.Plan{Cluster: "prod"}, result, output); err != nil {
+		if err := tellRecovered(&out, &offline.Plan{Cluster: "prod"}, result, output); err != nil {
 			t.Fatal(err)
 		}
 		for _, want := range wanted {

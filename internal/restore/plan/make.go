@@ -16,10 +16,9 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard/restoring"
+	"github.com/quorate/quorate/internal/base/progress"
 	"github.com/quorate/quorate/internal/controlplane"
 	"github.com/quorate/quorate/internal/etcd"
-	"github.com/quorate/quorate/internal/progress"
-	"github.com/quorate/quorate/internal/restore"
 	"github.com/quorate/quorate/internal/restore/prepare"
 	"github.com/quorate/quorate/internal/snapshot"
 )
@@ -252,7 +251,7 @@ func (f *facts) compare(ctx context.Context, beyond Beyond) (err error) {
 	ctx, cancel := progress.WithTimeout(ctx, compareTimeout)
 	defer cancel()
 	f.differences, err = compare(ctx, beyond.KeysNow(ctx, registry), beyond.KeysThen(ctx, f.snapshot.Name, registry), f.snapshot.Revision)
-	if err == nil && f.lost().Revisions >= restore.RevisionBump {
+	if err == nil && f.lost().Revisions >= snapshot.RevisionBump {
 		f.unknown = append(f.unknown, "The cluster has been restored since this snapshot was taken. Objects reverted by that restore are not counted as changed.")
 	}
 	return err

@@ -13,7 +13,6 @@ import (
 	"github.com/dustin/go-humanize/english"
 
 	"github.com/quorate/quorate/guard/restoring"
-	"github.com/quorate/quorate/internal/restore"
 	"github.com/quorate/quorate/internal/snapshot"
 )
 
@@ -181,7 +180,7 @@ func (f *facts) warnings(p *Plan) []string {
 func (f *facts) extent(l Lost) string {
 	since := span(time.Duration(l.Seconds) * time.Second)
 	switch {
-	case l.Revisions >= restore.RevisionBump:
+	case l.Revisions >= snapshot.RevisionBump:
 		return fmt.Sprintf(" (%s; the changes cannot be counted because the cluster has been restored since)", since)
 	case l.Revisions > 0:
 		return fmt.Sprintf(" (%s, %d etcd %s)", since, l.Revisions, english.PluralWord(int(l.Revisions), "revision", "revisions"))

@@ -11,7 +11,7 @@ import (
 
 	"github.com/dustin/go-humanize/english"
 
-	"github.com/quorate/quorate/internal/screen"
+	"github.com/quorate/quorate/internal/base/screen"
 )
 
 // maxLines is how many groups of a difference are printed.

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/internal/restore"
+	"github.com/quorate/quorate/internal/snapshot"
 )
 
 // A long difference is cut, and what was cut is counted.
@@ -40,7 +40,7 @@ func TestExtent(t *testing.T) {
 		{Lost{Seconds: 59}, " (59s)"},
 		{Lost{Seconds: 61, Revisions: 1}, " (1m1s, 1 etcd revision)"},
 		{Lost{Seconds: 3600 * 49, Revisions: 7}, " (2d1h, 7 etcd revisions)"},
-		{Lost{Seconds: 7200, Revisions: restore.RevisionBump + 3}, " (2h0m; the changes cannot be counted because the cluster has been restored since)"},
+		{Lost{Seconds: 7200, Revisions: snapshot.RevisionBump + 3}, " (2h0m; the changes cannot be counted because the cluster has been restored since)"},
 	} {
 		if got := (&facts{}).extent(tt.lost); got != tt.want {
 			t.Errorf("%+v: got %q, want %q", tt.lost, got, tt.want)

@@ -18,8 +18,8 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard/restoring"
-	"github.com/quorate/quorate/internal/disk"
-	"github.com/quorate/quorate/internal/progress"
+	"github.com/quorate/quorate/internal/base/disk"
+	"github.com/quorate/quorate/internal/base/progress"
 	"github.com/quorate/quorate/internal/restore"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/stored"
@@ -245,7 +245,7 @@ func (p *Preparation) reseal(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	bump := max(furthest, p.Found.Revision) + restore.RevisionBump - p.Found.Revision
+	bump := max(furthest, p.Found.Revision) + snapshot.RevisionBump - p.Found.Revision
 	if p.resealed, err = p.Worker.Reseal(ctx, p.originalPath(), p.Folder.SnapshotPath(), bump); err != nil {
 		return err
 	}

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/guard/restoring"
-	"github.com/quorate/quorate/internal/parallel"
+	"github.com/quorate/quorate/internal/base/parallel"
 	"github.com/quorate/quorate/internal/restore"
 	"github.com/quorate/quorate/internal/talos"
 )

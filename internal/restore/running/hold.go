@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/quorate/quorate/internal/conditions"
-	"github.com/quorate/quorate/internal/pause"
+	"github.com/quorate/quorate/internal/base/conditions"
+	"github.com/quorate/quorate/internal/base/pause"
 	"github.com/quorate/quorate/internal/restore"
 	"github.com/quorate/quorate/internal/store"
 )

@@ -14,7 +14,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard/restoring"
-	"github.com/quorate/quorate/internal/pause"
+	"github.com/quorate/quorate/internal/base/pause"
 	"github.com/quorate/quorate/internal/restore"
 	"github.com/quorate/quorate/internal/snapshot"
 )

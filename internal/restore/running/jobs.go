@@ -15,7 +15,7 @@ import (
 	"k8s.io/utils/clock"
 
 	"github.com/quorate/quorate/guard/restoring"
-	"github.com/quorate/quorate/internal/disk"
+	"github.com/quorate/quorate/internal/base/disk"
 	"github.com/quorate/quorate/internal/restore"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/store"

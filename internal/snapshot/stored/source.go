@@ -9,9 +9,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/quorate/quorate/internal/base/parallel"
+	"github.com/quorate/quorate/internal/base/progress"
 	"github.com/quorate/quorate/internal/etcd"
-	"github.com/quorate/quorate/internal/parallel"
-	"github.com/quorate/quorate/internal/progress"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/internal/talos"

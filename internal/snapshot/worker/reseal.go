@@ -11,7 +11,7 @@ import (
 
 	"go.etcd.io/etcd/server/v3/storage/datadir"
 
-	"github.com/quorate/quorate/internal/disk"
+	"github.com/quorate/quorate/internal/base/disk"
 	"github.com/quorate/quorate/internal/snapshot"
 )
 

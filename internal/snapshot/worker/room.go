@@ -6,7 +6,7 @@ import (
 	"os"
 	"syscall"
 
-	"github.com/quorate/quorate/internal/disk"
+	"github.com/quorate/quorate/internal/base/disk"
 	"github.com/quorate/quorate/internal/snapshot"
 )
 

@@ -11,7 +11,7 @@ import (
 	"os"
 	"slices"
 
-	"github.com/quorate/quorate/internal/disk"
+	"github.com/quorate/quorate/internal/base/disk"
 	"github.com/quorate/quorate/internal/snapshot"
 )
 

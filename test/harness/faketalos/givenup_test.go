@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/internal/restore/recovercluster"
+	"github.com/quorate/quorate/internal/restore/offline"
 )
 
 // Talos stops trying to join etcd after 30 minutes, until the node reboots. Any recovery that starts later
@@ -47,7 +47,7 @@ func TestRecoverWithADeadEndpoint(t *testing.T) {
 	c, r := recoveryOf(t, Options{Endpoint: "cp-1"})
 	c.Node("cp-1").PowerOff()
 	r.Without = []string{r.Endpoints[0]}
-	if _, err := r.Prepare(within(t, recoverLimit)); !errors.Is(err, recovercluster.ErrBlocked) || !strings.Contains(err.Error(), c.Node("cp-1").IP+":6443") {
+	if _, err := r.Prepare(within(t, recoverLimit)); !errors.Is(err, offline.ErrBlocked) || !strings.Contains(err.Error(), c.Node("cp-1").IP+":6443") {
 		t.Errorf("with the endpoint left out: %v", err)
 	}
 	unknown, err := c.Add("cp-0", false)

@@ -14,7 +14,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/quorate/quorate/internal/pause"
+	"github.com/quorate/quorate/internal/base/pause"
 )
 
 // TalosAddress returns the IP address of a node, whose numbers start at 1.

@@ -12,7 +12,7 @@ import (
 	admissionregistration "k8s.io/client-go/kubernetes/typed/admissionregistration/v1"
 
 	"github.com/quorate/quorate/cel"
-	"github.com/quorate/quorate/internal/components"
+	"github.com/quorate/quorate/internal/admission/components"
 	"github.com/quorate/quorate/manifests"
 	"github.com/quorate/quorate/test/harness/cluster"
 )

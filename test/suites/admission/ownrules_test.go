@@ -15,7 +15,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
-	"github.com/quorate/quorate/internal/ownrules"
+	"github.com/quorate/quorate/internal/admission/userrules"
 	"github.com/quorate/quorate/test/harness/cluster"
 	"github.com/quorate/quorate/test/harness/manual"
 	"github.com/quorate/quorate/test/harness/world"
@@ -42,7 +42,7 @@ func removeRules(t *testing.T) {
 	must(t, as(t, world.Admin).DeleteAllOf(ctx, &v1alpha1.AdmissionRule{}))
 	must(t, cluster.Until(ctx, "a webhook without rules", func(ctx context.Context) error {
 		c, err := shared.Client().AdmissionregistrationV1().ValidatingWebhookConfigurations().Get(ctx, world.ConfigurationName, metav1.GetOptions{})
-		if err == nil && len(c.Webhooks[slices.IndexFunc(c.Webhooks, ownrules.IsWebhook)].Rules) > 0 {
+		if err == nil && len(c.Webhooks[slices.IndexFunc(c.Webhooks, userrules.IsWebhook)].Rules) > 0 {
 			return errOtherwise
 		}
 		return err

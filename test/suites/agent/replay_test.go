@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/internal/agent"
+	"github.com/quorate/quorate/internal/member/agent"
 	"github.com/quorate/quorate/test/harness/etcdcluster"
 )
 

@@ -12,7 +12,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/quorate/quorate/guard/rejoin"
-	"github.com/quorate/quorate/internal/agent"
+	"github.com/quorate/quorate/internal/member/agent"
 	"github.com/quorate/quorate/test/harness/etcdcluster"
 )
 

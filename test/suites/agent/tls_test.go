@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/guard/rejoin"
-	"github.com/quorate/quorate/internal/agent"
+	"github.com/quorate/quorate/internal/member/agent"
 	"github.com/quorate/quorate/test/harness/cluster"
 )
 

@@ -11,8 +11,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
-	"github.com/quorate/quorate/internal/edits"
 	"github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/testing/edits"
 )
 
 // Two members have no majority, and the one with the wrong data leads.

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/internal/edits"
+	"github.com/quorate/quorate/internal/testing/edits"
 	"github.com/quorate/quorate/test/harness/realnode"
 )
 

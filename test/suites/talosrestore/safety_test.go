@@ -12,8 +12,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
-	"github.com/quorate/quorate/internal/pause"
-	"github.com/quorate/quorate/internal/restore"
+	"github.com/quorate/quorate/internal/base/pause"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/test/harness/restoreworld"
@@ -31,7 +30,7 @@ func keepWriting(t *testing.T) (stop func() int64) {
 			if shared.Client.Create(ctx, o) != nil {
 				continue
 			}
-			if revision, _ := strconv.ParseInt(o.ResourceVersion, 10, 64); last == 0 || revision < last+restore.RevisionBump/2 {
+			if revision, _ := strconv.ParseInt(o.ResourceVersion, 10, 64); last == 0 || revision < last+snapshot.RevisionBump/2 {
 				last = revision
 			}
 		}

@@ -12,7 +12,7 @@ import (
 	"k8s.io/utils/ptr"
 
 	"github.com/quorate/quorate/api/v1alpha1"
-	"github.com/quorate/quorate/internal/seed"
+	"github.com/quorate/quorate/internal/member/seed"
 	"github.com/quorate/quorate/internal/store"
 )
 

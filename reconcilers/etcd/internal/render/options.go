@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/api/v1alpha1"
-	"github.com/quorate/quorate/internal/login"
+	"github.com/quorate/quorate/internal/etcd/login"
 )
 
 // Options are etcd's options as spec.etcd.options has them.

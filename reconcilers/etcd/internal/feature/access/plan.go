@@ -10,7 +10,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	etcdclient "github.com/quorate/quorate/internal/etcd"
-	"github.com/quorate/quorate/internal/login"
+	"github.com/quorate/quorate/internal/etcd/login"
 )
 
 // noRootPasswordRole exists while root has no password. No login can show that, and removing the password

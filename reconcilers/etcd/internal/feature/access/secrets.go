@@ -22,9 +22,9 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/certs"
-	"github.com/quorate/quorate/internal/conditions"
-	"github.com/quorate/quorate/internal/dial"
-	"github.com/quorate/quorate/internal/login"
+	"github.com/quorate/quorate/internal/base/conditions"
+	"github.com/quorate/quorate/internal/base/dial"
+	"github.com/quorate/quorate/internal/etcd/login"
 	"github.com/quorate/quorate/reconcilers/cycle"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/apply"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/observe"

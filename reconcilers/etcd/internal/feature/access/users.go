@@ -14,7 +14,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/certs"
-	"github.com/quorate/quorate/internal/login"
+	"github.com/quorate/quorate/internal/etcd/login"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
 )
 

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/guard"
-	"github.com/quorate/quorate/internal/agent"
+	"github.com/quorate/quorate/internal/member/agent"
 )
 
 // A disk is lost for the member that the agent names, and for no member that has

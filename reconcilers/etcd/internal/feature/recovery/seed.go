@@ -15,7 +15,7 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard/rejoin"
 	etcdclient "github.com/quorate/quorate/internal/etcd"
-	"github.com/quorate/quorate/internal/seed"
+	"github.com/quorate/quorate/internal/member/seed"
 	"github.com/quorate/quorate/internal/snapshot/worker"
 	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/reconcilers/cycle"

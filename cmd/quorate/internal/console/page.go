@@ -1,0 +1,164 @@
+package console
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"html/template"
+	"io"
+	"net/http"
+	"strings"
+	"time"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
+	"github.com/quorate/quorate/internal/base/screen"
+	"github.com/quorate/quorate/internal/operate"
+)
+
+type view func(*http.Request) (*page, error)
+
+// page is the answer to a request, before it has a form.
+type page struct {
+	// Template names the file in pages/ that shows Body.
+	Template string
+	Body     any
+	Title    string
+	// Trail leads from the list of clusters to the page.
+	Trail []link
+	// Live pages are kept up to date by a stream. Those that are Moving also load themselves again
+	// in a browser without script.
+	Live, Moving bool
+
+	// data is what programs get.
+	data any
+	// next is where a browser is sent in place of being shown anything.
+	next   string
+	status int
+}
+
+type link struct{ Text, Path string }
+
+// frame is a page with what all pages show.
+type frame struct {
+	*page
+	Context string
+	Seen    time.Time
+}
+
+// requestError is a fault of the request, in words for the person.
+type requestError struct {
+	status int
+	text   string
+}
+
+func (e requestError) Error() string { return e.text }
+
+func parsePages(prefix string) map[string]*template.Template {
+	at := template.FuncMap{"at": func(path ...string) string { return prefix + strings.Join(path, "") }}
+	layout := template.Must(template.New("").Funcs(formats).Funcs(at).ParseFS(files, "pages/layout.html"))
+	pages := map[string]*template.Template{}
+	for _, name := range []string{"clusters", "cluster", "change", "snapshots", "plan", "order", "operation", "trouble"} {
+		pages[name] = template.Must(template.Must(layout.Clone()).ParseFS(files, "pages/"+name+".html"))
+	}
+	return pages
+}
+
+// render executes one part of a page's templates. The templates escape markup; a screen shows the
+// characters by which one text reads as another.
+func (s *server) render(page, part string, value any) string {
+	var html bytes.Buffer
+	if err := s.pages[page].ExecuteTemplate(&html, part, value); err != nil {
+		panic(err) // the templates are ours, and the web server logs it
+	}
+	var shown strings.Builder
+	_, _ = screen.New(&shown).Write(html.Bytes())
+	return shown.String()
+}
+
+func accepts(r *http.Request, mediaType string) bool {
+	return strings.Contains(r.Header.Get("Accept"), mediaType)
+}
+
+func wantsData(r *http.Request) bool { return accepts(r, "application/json") }
+
+func (s *server) serve(v view) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodGet && accepts(r, "text/event-stream") {
+			s.stream(w, r, v)
+			return
+		}
+		p, err := s.load(r, v)
+		if err != nil {
+			p = s.troublePage(r, err)
+		}
+		if p.next != "" {
+			w.Header().Set("Location", s.door.prefix+p.next)
+		}
+		switch status := cmp.Or(p.status, http.StatusOK); {
+		case wantsData(r):
+			w.Header().Set("Content-Type", "application/json")
+			w.WriteHeader(status)
+			_ = json.NewEncoder(w).Encode(p.data)
+		case p.next != "":
+			w.WriteHeader(http.StatusSeeOther)
+		default:
+			html := s.render(p.Template, "layout", frame{p, s.Context, now()})
+			w.Header().Set("Content-Type", "text/html; charset=utf-8")
+			w.WriteHeader(status)
+			_, _ = io.WriteString(w, html)
+		}
+	})
+}
+
+// trouble says why a page cannot be shown, or is old.
+type trouble struct {
+	state
+	Texts []string
+	Links []link
+	// Offers are what the user can do while the API server is unreachable.
+	Offers []offer
+
+	status int
+}
+
+// passing reports whether the world may well be as it was seen last.
+func (t trouble) passing() bool { return t.status == http.StatusServiceUnavailable }
+
+var errSlow = errors.New("the request timed out")
+
+func (s *server) troubleOf(err error) trouble {
+	if e, ok := errors.AsType[requestError](err); ok {
+		return trouble{state: state{off, http.StatusText(e.status)}, Texts: []string{e.text}, status: e.status}
+	}
+	silent := operate.Unanswered(err) || errors.Is(err, errSlow) || errors.Is(err, context.DeadlineExceeded)
+	if restores := s.outages(silent); len(restores) > 0 {
+		return trouble{state: state{busy, "The Kubernetes API server is unavailable during a restore"}, Links: restores, status: http.StatusServiceUnavailable}
+	}
+	if silent {
+		return s.unreachable(err)
+	}
+	status := statusOf(err)
+	return trouble{state: state{edgy, http.StatusText(status)}, Texts: operate.Reasons(err), status: status}
+}
+
+// statusOf passes on the API server's code.
+func statusOf(err error) int {
+	if e, ok := errors.AsType[*apierrors.StatusError](err); ok && e.ErrStatus.Code >= http.StatusBadRequest {
+		return int(e.ErrStatus.Code)
+	}
+	return http.StatusBadGateway
+}
+
+// failure is an error as programs get it.
+type failure struct {
+	Errors []string `json:"errors"`
+}
+
+func (s *server) troublePage(r *http.Request, err error) *page {
+	t := s.troubleOf(err)
+	live := r.Method == http.MethodGet
+	return &page{Template: "trouble", Body: t, Title: t.Word, Live: live, Moving: live && t.passing(), data: failure{operate.Reasons(err)}, status: t.status}
+}

@@ -1,0 +1,53 @@
+package manager
+
+import (
+	"fmt"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/cel/rules"
+	"github.com/quorate/quorate/internal/admission/components"
+	"github.com/quorate/quorate/internal/admission/userrules"
+	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/manifests"
+	"github.com/quorate/quorate/webhooks"
+)
+
+// newGate judges by the rules of the CRDs that this binary carries, so that the
+// webhook says what the API server says.
+func newGate(o Options, engine *cel.Engine, own *userrules.Store, metrics *webhooks.Metrics) (*webhooks.Gate, error) {
+	resources, err := webhooks.ResourcesOf(own.CRDs)
+	if err != nil {
+		return nil, err
+	}
+	access, err := kube.NewAccess(o.Config)
+	if err != nil {
+		return nil, err
+	}
+	return webhooks.New(webhooks.Options{
+		Judge: engine, Own: own, Resources: resources.WithBuiltIns(own.BuiltIn), Live: own.Live, Access: access,
+		Controller: o.Identity(), Metrics: metrics, Log: o.Log.WithName("gate"),
+	})
+}
+
+// newEngine compiles them, once for the gate and the controllers.
+func newEngine() (*cel.Engine, cel.RuleChecker, error) {
+	catalogue, err := cel.Load(rules.FS, ".")
+	if err != nil {
+		return nil, cel.RuleChecker{}, fmt.Errorf("load the rules: %w", err)
+	}
+	parts, err := components.Load()
+	if err != nil {
+		return nil, cel.RuleChecker{}, err
+	}
+	catalogue.Group, catalogue.Rules = v1alpha1.Group, append(catalogue.Rules, parts.Rules...)
+	crds, err := manifests.LoadCRDs()
+	if err != nil {
+		return nil, cel.RuleChecker{}, fmt.Errorf("load the CRDs: %w", err)
+	}
+	engine, err := cel.New(catalogue, crds)
+	if err != nil {
+		return nil, cel.RuleChecker{}, fmt.Errorf("compile the rules: %w", err)
+	}
+	return engine, cel.RuleChecker{BuiltIn: catalogue, CRDs: crds}, nil
+}

@@ -1,0 +1,42 @@
+package doctor
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
+	"k8s.io/utils/ptr"
+
+	"github.com/quorate/quorate/internal/admission/components"
+)
+
+func checkComponents(ctx context.Context, c Config) []Finding {
+	configuration, problem := c.configuration(ctx)
+	switch {
+	case problem != nil && problem.State == Failed:
+		return []Finding{{Unknown, "the webhook configuration is missing", "See the webhook-configuration check."}}
+	case problem != nil:
+		return []Finding{*problem}
+	}
+	matches, err := components.LoadMatches(c.Names.Controller())
+	if err != nil {
+		return []Finding{{Unknown, err.Error(), "This quorate binary is faulty. Use a different build."}}
+	}
+	return []Finding{judgeComponents(configuration.Webhooks, matches)}
+}
+
+func judgeComponents(webhooks []admissionregistrationv1.ValidatingWebhook, matches components.Matches) Finding {
+	const deny = "Install this version with the chart value componentProtection=Deny, which is the default."
+	i := slices.IndexFunc(webhooks, components.IsWebhook)
+	switch outdated := matches.Outdated(webhooks); {
+	case i < 0:
+		return Finding{Warning, "component protection is Off: deleting the pods, PVCs or StatefulSet of an Etcd is not checked", deny}
+	case len(outdated) > 0:
+		return Finding{Warning, fmt.Sprintf("webhook %s does not have the rules of this version yet", webhooks[outdated[0]].Name),
+			"The manager adds the rules once all of its pods have the same template. Wait for its rollout to finish."}
+	case ptr.Deref(webhooks[i].FailurePolicy, admissionregistrationv1.Fail) != admissionregistrationv1.Fail:
+		return Finding{Warning, "component protection is set to Warn: deletions that would lose quorum or data are admitted", deny}
+	}
+	return Finding{State: OK, Seen: "changes to an Etcd's pods, PVCs and other objects are refused if they would lose quorum or data"}
+}

@@ -1,0 +1,107 @@
+package userrules
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/go-logr/logr"
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/kubernetes/fake"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/cel"
+)
+
+func newEntry(resource v1alpha1.RuleResource, expression string, operations ...string) entry {
+	rule := &v1alpha1.AdmissionRule{
+		ObjectMeta: metav1.ObjectMeta{Name: "r", Generation: 2},
+		Spec:       v1alpha1.AdmissionRuleSpec{Resource: resource, Expression: expression, Operations: operations, Message: "No."},
+	}
+	return entry{rule, cel.CompileOwnRule(rule)}
+}
+
+func TestWebhookRules(t *testing.T) {
+	var got []string
+	for _, r := range webhookRules([]entry{
+		newEntry("etcds", "true"), newEntry("etcds", "true", "UPDATE", "DELETE"), newEntry("etcdoperations", "true", "CREATE"),
+		newEntry("talosmachines", "true", "UPDATE", "DELETE"),
+	}) {
+		got = append(got, fmt.Sprint(r.Operations, r.Resources))
+	}
+	if want := "[[UPDATE] [etcds talosmachines] [DELETE] [etcds]]"; fmt.Sprint(got) != want {
+		t.Errorf("got %v, want %s", got, want)
+	}
+}
+
+func TestReadyCondition(t *testing.T) {
+	pod := func(name string, ready corev1.ConditionStatus) corev1.Pod {
+		return corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: name}, Status: corev1.PodStatus{Conditions: []corev1.PodCondition{{Type: corev1.PodReady, Status: ready}}}}
+	}
+	a, b, starting := pod("a", "True"), pod("b", "True"), pod("c", "False")
+	for _, tt := range []struct {
+		name, expression string
+		generations      map[string]int64
+		pods             []corev1.Pod
+		routing          error
+		want             string
+	}{
+		{"all replicas", "true", map[string]int64{"a": 2, "b": 2, "deleted": 1}, []corev1.Pod{a, b, starting}, nil, "Enforced"},
+		{"outside the cluster", "true", map[string]int64{"laptop": 2}, nil, nil, "Enforced"},
+		{"a replica of an older version", "true", map[string]int64{"a": 2}, []corev1.Pod{a, b}, nil, "Loading"},
+		{"an older generation", "true", map[string]int64{"a": 2, "b": 1}, []corev1.Pod{a, b}, nil, "Loading"},
+		{"only a deleted pod", "true", map[string]int64{"deleted": 2}, []corev1.Pod{starting}, nil, "Loading"},
+		{"no webhook configuration", "true", map[string]int64{"a": 2}, []corev1.Pod{a}, errors.New("not found"), "NotRouted"},
+		{"broken", "1 +", nil, nil, nil, "Invalid"},
+	} {
+		e := newEntry("etcds", tt.expression)
+		for name, generation := range tt.generations {
+			e.object.Status.Replicas = append(e.object.Status.Replicas, v1alpha1.RuleReplica{Name: name, ObservedGeneration: generation, Enforced: true})
+		}
+		if c := readyCondition(e, tt.pods, tt.routing); c.Reason != tt.want || (c.Status == metav1.ConditionTrue) != (tt.want == "Enforced") {
+			t.Errorf("%s: got %+v, want the reason %s", tt.name, c, tt.want)
+		}
+	}
+}
+
+func TestViolations(t *testing.T) {
+	etcd := func(name string, spec map[string]any) any {
+		return map[string]any{"metadata": map[string]any{"namespace": "shop", "name": name}, "spec": spec}
+	}
+	objects := []any{etcd("small", map[string]any{"replicas": int64(1)}), etcd("large", map[string]any{"replicas": int64(3)}), etcd("empty", map[string]any{})}
+	const failed = "{shop empty The rule could not be evaluated: no such key: replicas}"
+	for expression, want := range map[string]string{
+		"self.spec.replicas >= 3":                     "[{shop small No. (r)} " + failed + "]",
+		"self.spec.replicas >= oldSelf.spec.replicas": "[" + failed + "]",
+	} {
+		if got := violations(t.Context(), newEntry("etcds", expression).compiled, objects, nil, time.Now()); fmt.Sprint(got) != want {
+			t.Errorf("%s: got %v, want %s", expression, got, want)
+		}
+	}
+}
+
+// A replica must not serve without the rules, unless the cluster cannot have any.
+func TestReadyAfterFailedWatch(t *testing.T) {
+	forbidden := apierrors.NewForbidden(Resource.GroupResource(), "", errors.New("no role"))
+	for _, tt := range []struct {
+		name, served string
+		err          error
+		wantReady    bool
+	}{
+		{"no CRD and no permission", "etcds", forbidden, true},
+		{"no permission", "admissionrules", forbidden, false},
+		{"no API server", "etcds", context.DeadlineExceeded, false},
+	} {
+		client := fake.NewClientset()
+		client.Resources = []*metav1.APIResourceList{{GroupVersion: v1alpha1.GroupVersion.String(), APIResources: []metav1.APIResource{{Name: tt.served}}}}
+		s := &Store{Client: client, Log: logr.Discard()}
+		s.watchFailed(t.Context(), nil, tt.err)
+		if ready, v := s.Ready() == nil, s.Judge(t.Context(), &cel.Request{}); ready != tt.wantReady || (v.Outcome == cel.Allow) != tt.wantReady {
+			t.Errorf("%s: ready is %t and the verdict is %s", tt.name, ready, v.Outcome)
+		}
+	}
+}

@@ -1,0 +1,177 @@
+package agent
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"math"
+	"net/http"
+	"path/filepath"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/quorate/quorate/guard/rejoin"
+	"github.com/quorate/quorate/guard/rejoin/witness"
+	"github.com/quorate/quorate/internal/base/disk"
+	"github.com/quorate/quorate/internal/base/progress"
+)
+
+// AddressVariable has the host:port at which prepare says what is on the disk while it waits.
+const AddressVariable = "QUORATE_BIND_ADDRESS"
+
+const (
+	diskPath     = "/disk"
+	progressPath = "/progress"
+	// diskFor is how long the answer about a disk is given again.
+	diskFor = 5 * time.Second
+)
+
+// DiskReport is what an agent finds on its member's disk.
+type DiskReport struct {
+	// Name and Token say who answers, since another pod may have the address by now.
+	Name      string           `json:"name"`
+	Token     string           `json:"token"`
+	State     rejoin.DiskState `json:"state"`
+	ClusterID rejoin.ID        `json:"clusterID,omitempty"`
+	Term      uint64           `json:"term,omitempty"`
+	Index     uint64           `json:"index,omitempty"`
+	// Busy is set while etcd writes to its files.
+	Busy bool `json:"busy,omitempty"`
+	// Free is the volume's free space in bytes, and Reclaimable the size of what a restore may delete.
+	Free        int64 `json:"free,omitempty"`
+	Reclaimable int64 `json:"reclaimable,omitempty"`
+}
+
+func (a *Agent) diskHandler(ctx context.Context, running bool) http.Handler {
+	return &cachedAnswer{keep: diskFor, read: func() any {
+		c, _, err := a.load()
+		if err != nil {
+			return DiskReport{}
+		}
+		found, end := readWAL(ctx, c.DataDir, running)
+		if ctx.Err() != nil { // The agent ends, which says nothing about the disk.
+			return DiskReport{}
+		}
+		if found.State == rejoin.UnreadableWAL {
+			a.Log.Info("the log cannot be read", "because", found.Why)
+		}
+		report := DiskReport{
+			Name: a.Name, Token: c.Cluster.Token, State: reportedState(found), ClusterID: found.ClusterID,
+			Term: end.Term, Index: end.Index, Busy: isBusy(c.DataDir),
+		}
+		if free, err := disk.Free(filepath.Dir(c.DataDir)); err == nil {
+			report.Free = max(1, int64(min(free, math.MaxInt64))) //nolint:gosec // It is bounded. 0 would mean unknown.
+			report.Reclaimable = disk.SizeOf(filepath.Join(c.DataDir, ReplacedDir)) + disk.SizeOf(filepath.Join(c.DataDir, SeedDir))
+		}
+		return report
+	}}
+}
+
+// readWAL reads a disk's identity and the end of its log. An error in either makes it UnreadableWAL.
+func readWAL(ctx context.Context, dataDir string, running bool) (rejoin.Disk, rejoin.Position) {
+	found := rejoin.ReadDisk(dataDir)
+	if found.State != rejoin.HasWAL {
+		return found, rejoin.Position{}
+	}
+	end, err := rejoin.ReadEnd(ctx, dataDir, found.MemberID, running)
+	if err != nil {
+		found.State, found.Why, found.Inaccessible = rejoin.UnreadableWAL, err.Error(), witness.IsInaccessible(err)
+		return found, rejoin.Position{}
+	}
+	return found, end
+}
+
+// reportedState is the state that the controller gets. The controller gives up an UnreadableWAL, so a WAL that
+// is only inaccessible has a state of its own.
+func reportedState(found rejoin.Disk) rejoin.DiskState {
+	if found.Inaccessible {
+		return "inaccessible"
+	}
+	return found.State
+}
+
+// ServeDisk answers AskDisk until stop is called, for the time before Serve runs.
+func (a *Agent) ServeDisk(ctx context.Context, address string) (stop func()) {
+	return serveOne(address, diskPath, a.diskHandler(ctx, false), a.Log)
+}
+
+// ServeProgress answers AskProgress with the progress under the returned context, until stop is called.
+func ServeProgress(ctx context.Context, address string, log *slog.Logger) (_ context.Context, stop func()) {
+	var latest atomic.Pointer[progress.Report]
+	stop = serveOne(address, progressPath, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		_ = json.NewEncoder(w).Encode(latest.Load()) // The client may have gone.
+	}), log)
+	return progress.WithReports(ctx, time.Second, func(r progress.Report) { latest.Store(&r) }), stop
+}
+
+// serveOne serves a report for the controller in the background. The pod's own work does not depend on it.
+func serveOne(address, path string, handler http.Handler, log *slog.Logger) (stop func()) {
+	mux := http.NewServeMux()
+	mux.Handle("GET "+path, handler)
+	server := &http.Server{Addr: address, Handler: mux, ReadHeaderTimeout: headerTimeout}
+	go func() {
+		if err := server.ListenAndServe(); !errors.Is(err, http.ErrServerClosed) {
+			log.Info("cannot serve a report to the controller", "path", path, "because", err)
+		}
+	}()
+	return func() { _ = server.Close() } // The controller repeats a request that this interrupts.
+}
+
+// AskProgress returns the latest report of the pod at host:port, which is zero before the first.
+func AskProgress(ctx context.Context, client *http.Client, address string) (report progress.Report, err error) {
+	err = askAgent(ctx, client, address, progressPath, &report)
+	return report, err
+}
+
+// AskDisk asks the agent at host:port what is on its member's disk.
+func AskDisk(ctx context.Context, client *http.Client, address string) (report DiskReport, err error) {
+	err = askAgent(ctx, client, address, diskPath, &report)
+	return report, err
+}
+
+// cachedAnswer repeats an answer for a while, so that whoever asks cannot keep the disk busy. A
+// reading goes on for the next one who asks.
+type cachedAnswer struct {
+	keep time.Duration
+	read func() any
+
+	mutex  sync.Mutex
+	at     time.Time
+	answer any
+}
+
+func (c *cachedAnswer) ServeHTTP(w http.ResponseWriter, _ *http.Request) {
+	c.mutex.Lock()
+	defer c.mutex.Unlock()
+	if c.at.IsZero() || time.Since(c.at) > c.keep {
+		c.answer, c.at = c.read(), time.Now()
+	}
+	w.Header().Set("Content-Type", "application/json")
+	_ = json.NewEncoder(w).Encode(c.answer) // who asked may have gone
+}
+
+// longestAnswer is in bytes.
+const longestAnswer = 64 << 10
+
+func askAgent(ctx context.Context, client *http.Client, address, path string, answer any) error {
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+address+path, nil)
+	if err != nil {
+		return fmt.Errorf("query the agent: %w", err)
+	}
+	response, err := client.Do(request)
+	if err != nil {
+		return fmt.Errorf("query the agent: %w", err)
+	}
+	defer response.Body.Close()
+	if response.StatusCode != http.StatusOK {
+		return fmt.Errorf("the agent at %s returned HTTP status %d: its member has not started, or the agent is an older version", address, response.StatusCode)
+	}
+	if err := json.NewDecoder(io.LimitReader(response.Body, longestAnswer)).Decode(answer); err != nil {
+		return fmt.Errorf("read the agent's response: %w", err)
+	}
+	return nil
+}

@@ -1,0 +1,112 @@
+package agent
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"time"
+
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/quorate/quorate/guard/rejoin"
+	"github.com/quorate/quorate/internal/base/dial"
+)
+
+const (
+	// readyTimeout bounds the read behind a probe.
+	readyTimeout    = 2 * time.Second
+	shutdownTimeout = 5 * time.Second
+	headerTimeout   = 5 * time.Second
+)
+
+// Serve answers probes at the address, promotes the member, and keeps etcd's
+// configuration true, until the context ends. /readyz answers 200 if the member serves a
+// linearizable read, 503 with the reason if not; /healthz always answers 200. /old-entries is
+// for AskOldEntries, /damage for AskDamage, and /disk for AskDisk.
+func (a *Agent) Serve(ctx context.Context, address string) error {
+	if _, _, err := a.load(); err != nil {
+		return err
+	}
+	listener, err := (&net.ListenConfig{}).Listen(ctx, "tcp", address)
+	if err != nil {
+		return fmt.Errorf("serve probes: %w", err)
+	}
+	if a.beside, _, err = net.SplitHostPort(address); err != nil {
+		return fmt.Errorf("serve probes: %w", err)
+	}
+	group, ctx := errgroup.WithContext(ctx)
+	server := &http.Server{Handler: a.routes(ctx), ReadHeaderTimeout: headerTimeout}
+	group.Go(func() error {
+		if err := server.Serve(listener); !errors.Is(err, http.ErrServerClosed) {
+			return fmt.Errorf("serve probes: %w", err)
+		}
+		return nil
+	})
+	group.Go(func() error { a.Promote(ctx); return nil })
+	group.Go(func() error { a.Keep(ctx); return nil })
+	group.Go(func() error {
+		<-ctx.Done()
+		ending, cancel := context.WithTimeout(context.WithoutCancel(ctx), shutdownTimeout)
+		defer cancel()
+		return server.Shutdown(ending)
+	})
+	return group.Wait()
+}
+
+func (a *Agent) routes(ctx context.Context) http.Handler {
+	mux := http.NewServeMux()
+	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusOK) })
+	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, r *http.Request) {
+		if err := a.Ready(r.Context()); err != nil {
+			http.Error(w, err.Error(), http.StatusServiceUnavailable)
+		}
+	})
+	mux.Handle("GET "+oldEntriesPath, &cachedAnswer{keep: foundFor, read: func() any { return witnessAnswer(a.oldEntries(ctx)) }})
+	mux.Handle("GET "+damagePath, &cachedAnswer{keep: damageFor, read: func() any { return witnessAnswer(a.damage(ctx)) }})
+	mux.Handle("GET "+diskPath, a.diskHandler(ctx, true))
+	return mux
+}
+
+// Ready reads linearizably through the member itself, without its name: it has a quorum
+// behind it and is no learner. A read that the member may not do has come as far.
+func (a *Agent) Ready(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, readyTimeout)
+	defer cancel()
+	c, id, err := a.started()
+	if err == nil {
+		err = a.checkNotCorrupt(c.DataDir)
+	}
+	if err != nil {
+		return err
+	}
+	own := c.ownAddress(id, a.beside)
+	client, err := c.connectBy(ctx, id.ClientURLs[0], func(ctx context.Context, advertised string) (net.Conn, error) {
+		return (&dial.Dialer{}).Dial(ctx, cmp.Or(own, advertised))
+	}, nil)
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	response, err := direct(client).Get(ctx, "health")
+	if err == nil {
+		return c.itself(rejoin.ID(response.Header.MemberId))
+	}
+	if errors.Is(err, rpctypes.ErrPermissionDenied) || errors.Is(err, rpctypes.ErrUserEmpty) {
+		return nil
+	}
+	return fmt.Errorf("read through %s: %s", cmp.Or(own, id.ClientURLs[0]), why(err))
+}
+
+// errSomebodyElse: a shared address led to another member.
+var errSomebodyElse = errors.New("another member responds at this member's address")
+
+func (c *Config) itself(answered rejoin.ID) error {
+	if disk := rejoin.ReadDisk(c.DataDir); disk.State == rejoin.HasWAL && disk.MemberID != answered {
+		return fmt.Errorf("%w: %s, but the disk belongs to member %s", errSomebodyElse, answered, disk.MemberID)
+	}
+	return nil
+}

@@ -1,0 +1,225 @@
+// Package seed builds the data directory of a new cluster's only member, from a snapshot or from
+// what a survivor has on its disk. It runs in a pod on that member's volume, and never changes the
+// member's own files: the agent moves the result in once the controller has recorded the new cluster.
+package seed
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"time"
+
+	"go.etcd.io/etcd/server/v3/storage/datadir"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/quorate/quorate/guard/rejoin"
+	"github.com/quorate/quorate/internal/base/disk"
+	"github.com/quorate/quorate/internal/base/progress"
+	"github.com/quorate/quorate/internal/etcd/login"
+	"github.com/quorate/quorate/internal/member/agent"
+	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/internal/snapshot/worker"
+	"github.com/quorate/quorate/internal/store"
+)
+
+const (
+	// Role is the argument that makes quorate run a job.
+	Role = "seed-member"
+	// JobVariable has the job in JSON.
+	JobVariable = "QUORATE_SEED"
+)
+
+// Job says what to build. It has either Snapshot or Survivor.
+type Job struct {
+	worker.Founder
+	// Floor is the highest revision that the Etcd is known to have had.
+	Floor    int64     `json:"floor,omitempty"`
+	Snapshot *Snapshot `json:"snapshot,omitempty"`
+	Survivor *Survivor `json:"survivor,omitempty"`
+	// Access, if it is set, must work with the snapshot.
+	Access *Access `json:"access,omitempty"`
+	// Authentication is set if the new cluster must never serve an anonymous client.
+	Authentication bool `json:"authentication,omitempty"`
+	// CheckOnly opens the snapshot and builds nothing. It needs no volume.
+	CheckOnly bool `json:"checkOnly,omitempty"`
+}
+
+// Snapshot is one in an object store. Size and Sum are those of its plaintext, from metadata
+// whose signature the controller has checked.
+type Snapshot struct {
+	store.Link
+	Size int64  `json:"size"`
+	Sum  string `json:"sum"`
+}
+
+// Survivor is what the member's disk was chosen for.
+type Survivor struct {
+	ClusterID rejoin.ID `json:"clusterID"`
+	Term      uint64    `json:"term"`
+	Index     uint64    `json:"index"`
+}
+
+// Result describes the new cluster.
+type Result struct {
+	ClusterID rejoin.ID `json:"clusterID"`
+	Revision  int64     `json:"revision"`
+	// OpenUsers describes the users that the data had while its authentication was disabled, if the job has enabled it.
+	OpenUsers string `json:"openUsers,omitempty"`
+}
+
+// Run builds the seed in a member's data directory, in place of any earlier one. identityFile is
+// needed for a snapshot only.
+func (j Job) Run(ctx context.Context, dataDir, identityFile string, log *slog.Logger) (_ Result, err error) {
+	if j.CheckOnly && j.Snapshot != nil {
+		return Result{}, j.Snapshot.read(ctx, identityFile, 0, log, func(io.Reader) error { return nil })
+	}
+	ctx = progress.WithReports(ctx, progress.Interval, func(r progress.Report) { log.Info(r.String()) })
+	seed := filepath.Join(dataDir, agent.SeedDir)
+	database, built := filepath.Join(seed, "db"), filepath.Join(seed, "built")
+	if err := errors.Join(os.RemoveAll(seed), os.MkdirAll(seed, 0o700)); err != nil {
+		return Result{}, err
+	}
+	defer func() { err = errors.Join(err, os.RemoveAll(database), os.RemoveAll(built)) }()
+	switch {
+	case j.Snapshot != nil:
+		log.Info("downloading the snapshot", "bytes", j.Snapshot.Size)
+		if err = j.Snapshot.download(ctx, identityFile, database, log); err == nil && j.Access != nil {
+			err = j.Access.check(database)
+		}
+	case j.Survivor != nil:
+		err = j.Survivor.catchUp(ctx, dataDir, database, log)
+	default:
+		err = errors.New("the job specifies neither a snapshot nor a surviving member")
+	}
+	if err != nil {
+		return Result{}, err
+	}
+	log.Info("building the new cluster's data directory")
+	revision, err := j.Restore(database, built, j.Floor, snapshot.RevisionBump)
+	if err != nil {
+		return Result{}, err
+	}
+	var openUsers []string
+	if j.Authentication {
+		if openUsers, err = enableAuthentication(datadir.ToBackendFileName(built), j.Snapshot != nil, time.Now()); err != nil {
+			return Result{}, fmt.Errorf("enable authentication: %w", err)
+		}
+	}
+	member := filepath.Join(seed, "member")
+	if err := disk.Replace(filepath.Join(built, "member"), member); err != nil {
+		return Result{}, err
+	}
+	// The old data is given up on this answer, so the new data must survive a power failure.
+	for _, dir := range []string{filepath.Join(member, "snap"), member, dataDir, filepath.Dir(dataDir)} {
+		if err := disk.SyncFolder(dir); err != nil {
+			return Result{}, err
+		}
+	}
+	return Result{rejoin.ReadDisk(seed).ClusterID, revision, login.ListUsers(openUsers)}, nil
+}
+
+func (s *Snapshot) download(ctx context.Context, identityFile, to string, log *slog.Logger) error {
+	ctx, cancel := progress.WithTimeout(ctx, 2*storePatience)
+	defer cancel()
+	return progress.Explain(ctx, s.read(ctx, identityFile, storePatience, log, func(plain io.Reader) error {
+		sum := sha256.New()
+		if err := save(to, progress.Reader(ctx, "downloading the snapshot", s.Size, io.TeeReader(io.LimitReader(plain, s.Size+1), sum)), s.Size); err != nil {
+			return err
+		}
+		if fmt.Sprintf("sha256:%x", sum.Sum(nil)) != s.Sum {
+			return fmt.Errorf("%w: its checksum does not match its metadata", snapshot.ErrDamaged)
+		}
+		return nil
+	}))
+}
+
+const (
+	// storePatience is how long an unreachable store is retried. The pod's restarts alone would give up
+	// within a minute.
+	storePatience = 3 * time.Minute
+	storeRetry    = 2 * time.Second
+)
+
+// read passes the decrypted snapshot to use.
+func (s *Snapshot) read(ctx context.Context, identityFile string, patience time.Duration, log *slog.Logger, use func(io.Reader) error) error {
+	identity, err := os.ReadFile(identityFile)
+	if err != nil {
+		return err
+	}
+	key, err := snapshot.ParseKey(identity)
+	if err != nil {
+		return err
+	}
+	object, err := s.Open(ctx)
+	for end := time.Now().Add(patience); errors.Is(err, store.ErrUnreachable) && time.Now().Before(end); object, err = s.Open(ctx) {
+		log.Info("waiting for the object store", "because", err)
+		select {
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		case <-time.After(storeRetry):
+		}
+	}
+	if err != nil {
+		return fmt.Errorf("download the snapshot: %w", err)
+	}
+	defer object.Close()
+	plain, err := snapshot.Keyring{Key: key}.Decrypt(object) // The checksum in the metadata covers the one in the snapshot.
+	if err != nil {
+		return err
+	}
+	return use(plain)
+}
+
+// spareRoom is for the two segments that etcd allocates for a new log, and the first growth of the database, in bytes.
+const spareRoom = 160 << 20
+
+// RoomFor returns the free space that restoring a database of this size takes.
+func RoomFor(size int64) int64 { return size + spareRoom }
+
+// makeRoom gives up the data that an earlier restore has put aside, if this one fits only without it.
+func makeRoom(dataDir string, free, needed int64) error {
+	replaced := filepath.Join(dataDir, agent.ReplacedDir)
+	switch {
+	case free >= needed:
+		return nil
+	case free+disk.SizeOf(replaced) < needed:
+		return fmt.Errorf("the volume has %d MiB free and needs %d MiB; increase spec.storage.size", free>>20, needed>>20)
+	}
+	return os.RemoveAll(replaced)
+}
+
+// flushEvery is in bytes.
+const flushEvery = 64 << 20
+
+// save writes a database of the given size into the seed directory, if there is room to restore it.
+func save(path string, from io.Reader, size int64) (err error) {
+	dataDir := filepath.Dir(filepath.Dir(path))
+	free, err := disk.Free(dataDir)
+	if err == nil {
+		err = makeRoom(dataDir, int64(free), RoomFor(size)) //nolint:gosec // No volume has 8 EiB.
+	}
+	if err != nil {
+		return err
+	}
+	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, file.Close()) }()
+	// The file must be on disk before etcd starts. Flushing it during the transfer shortens the outage.
+	var flush errgroup.Group
+	flush.SetLimit(1)
+	for err == nil {
+		_, err = io.CopyN(file, from, flushEvery)
+		flush.TryGo(file.Sync)
+	}
+	if err == io.EOF { //nolint:errorlint // A wrapped one means that the transfer was cut off.
+		err = nil
+	}
+	return errors.Join(err, flush.Wait())
+}

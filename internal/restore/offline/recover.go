@@ -1,0 +1,217 @@
+// Package offline restores etcd without Kubernetes: from a secrets bundle, an
+// object store and the addresses of the control planes. Where the store has the marker of
+// a restore, that one goes on; else one is begun.
+package offline
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/go-logr/logr"
+
+	"github.com/quorate/quorate/guard/restoring"
+	"github.com/quorate/quorate/internal/restore"
+	"github.com/quorate/quorate/internal/restore/prepare"
+	"github.com/quorate/quorate/internal/restore/running"
+	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/internal/snapshot/stored"
+	"github.com/quorate/quorate/internal/store"
+)
+
+// Recovery is one run of the command.
+type Recovery struct {
+	Store store.Store
+	// At is where the store is; nil for one that no TalosEtcdBackup can name.
+	At          *restoring.StoreSettings
+	Key         *snapshot.Key
+	Authorities snapshot.Fingerprints
+	Nodes       restore.Nodes
+	Etcd        restore.Etcd
+	// Folder holds the snapshot in plain while this runs; the caller erases it.
+	Folder *restore.Folder
+	Worker snapshot.Worker
+	// Snapshot and Endpoints are what a person gave. With a marker neither is needed.
+	Snapshot  string
+	Endpoints []string
+	// Without are machines that it is done without from here on.
+	Without []string
+	// AllowUnsigned lets a snapshot pass for which nobody can vouch.
+	AllowUnsigned bool
+	// AdoptMarker takes a restore over whose marker has no signature that fits.
+	AdoptMarker bool
+	// WithoutUndo: no snapshot is taken that leads back.
+	WithoutUndo bool
+	// Members give the snapshot that leads back.
+	Members restore.Members
+	// ClusterID is the Talos cluster's, of the bundle.
+	ClusterID string
+	// Requester is who runs this, Quorate the version.
+	Requester, Quorate string
+	Limits             running.Limits
+	Report             func(running.Progress)
+	// Preparing is told what is done before the restore begins; it may be nil.
+	Preparing func(string)
+	Now       func() time.Time
+
+	beside stored.Beside
+}
+
+var (
+	// ErrIncomplete means that the store has no marker, and the snapshot or the nodes were not given.
+	ErrIncomplete = errors.New("there is no restore to resume")
+	// ErrOther means that the store has the marker of another restore.
+	ErrOther = errors.New("another restore is in progress")
+	// ErrBlocked means that the snapshot cannot be restored on this cluster.
+	ErrBlocked = errors.New("the restore cannot start")
+)
+
+// Plan is what a run would do.
+type Plan struct {
+	Cluster  string `json:"cluster"`
+	Snapshot string `json:"snapshot"`
+	// SnapshotTime is when it was taken.
+	SnapshotTime time.Time `json:"snapshot_time"`
+	// GoesOn: there is a marker, at Step, of which Owner may act until Until.
+	GoesOn bool      `json:"goes_on"`
+	Step   string    `json:"step,omitempty"`
+	Owner  string    `json:"owner,omitempty"`
+	Until  time.Time `json:"until,omitzero"`
+	// Failure is why it stopped, empty if it did not say.
+	Failure string   `json:"failure,omitempty"`
+	Steps   []string `json:"steps"`
+	// LeftOut says of each machine that is left out what a person has to do with it.
+	LeftOut []string `json:"left_out,omitempty"`
+	// Alive is the etcd that would be thrown away, if one answers.
+	Alive *Alive `json:"alive,omitempty"`
+	// Warnings are what may keep it from its end.
+	Warnings []string `json:"warnings,omitempty"`
+	// Afterwards is what a person has to do once the API answers.
+	Afterwards string `json:"afterwards,omitempty"`
+
+	meta snapshot.Meta
+	// unproved is why nobody can vouch for meta; empty if somebody does.
+	unproved string
+	// nodes are those to wipe, left those to leave out; alive is what etcd said.
+	nodes, left []restore.Node
+	alive       *restore.Probe
+	// prepared is what was got ready for a restore that is new.
+	prepared *prepare.Preparation
+	// epoch is the number of the restore that goes on.
+	epoch int64
+	// adopted is the marker that a person vouches for, as the plan shows it; version is its.
+	adopted *restore.Marker
+	version store.Version
+}
+
+// Alive is an etcd that has a quorum.
+type Alive struct {
+	Members []string `json:"members"`
+	// Revision is where it is, 0 if it cannot be reached from here; Lost is how many
+	// revisions it has had since the snapshot.
+	Revision int64 `json:"revision"`
+	Lost     int64 `json:"lost"`
+}
+
+// Prepare reads the store and says what Run would do. It changes nothing but this
+// process's folder, where the snapshot is checked.
+func (r *Recovery) Prepare(ctx context.Context) (*Plan, error) {
+	m, version, err := r.markers().Load(ctx)
+	var unproved *restore.UnprovedError
+	if errors.As(err, &unproved) && r.AdoptMarker {
+		m, err = unproved.Claimed, nil
+	}
+	switch {
+	case errors.Is(err, restore.ErrNoMarker):
+		return r.planNew(ctx)
+	case err != nil:
+		return nil, err
+	case r.Snapshot != "" && r.Snapshot != m.Snapshot.Name:
+		return nil, other(m)
+	}
+	shown := *m // the job leaves machines out by itself
+	p, err := planOn(&shown, r.Without, r.Now())
+	if err != nil {
+		return nil, err
+	}
+	p.epoch, p.Warnings = m.Epoch, r.checkPort(ctx, shown.Target, shown.Node(shown.Target).Address)
+	if unproved != nil {
+		p.adopted, p.version = m, version
+		p.Warnings = append(p.Warnings, fmt.Sprintf("The origin of the restore marker cannot be verified: %s. Continue only if you trust this entire plan, especially the list of nodes to wipe.", unproved.Why))
+	}
+	return p, nil
+}
+
+func (r *Recovery) markers() restore.Markers { return restore.Markers{Store: r.Store, Key: r.Key} }
+
+// other names the restore that is on its way.
+func other(m *restore.Marker) error {
+	return fmt.Errorf("%w: snapshot %s, step %s. Omit --snapshot to resume that restore", ErrOther, m.Snapshot.Name, m.Step)
+}
+
+// planOn has m do without what is to be left out, as the job will.
+func planOn(m *restore.Marker, without []string, now time.Time) (*Plan, error) {
+	p := &Plan{Cluster: m.Cluster, Snapshot: m.Snapshot.Name, SnapshotTime: m.Snapshot.Time.UTC(), GoesOn: true, Step: string(m.Step),
+		Owner: m.Owner.Identity, Until: m.Owner.Expires.UTC(), Failure: m.Failure}
+	before := m.LeftOut
+	if err := m.LeaveOut(without, now); err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrBlocked, err)
+	}
+	p.Steps = []string{fmt.Sprintf("Take over the restore from %s, which can then no longer act on it", m.Owner.Name())}
+	if left := m.LeftOut[len(before):]; len(left) > 0 {
+		p.Steps = append(p.Steps, fmt.Sprintf("Exclude %s from the rest of the restore", named(left)))
+	}
+	p.Steps = append(p.Steps,
+		fmt.Sprintf("Resume at step %s on %s; the recovery target is %s", m.Step, named(m.Nodes), m.Target),
+		"Leave the restore marker in the object store, so that the controller completes the steps that need Kubernetes",
+	)
+	p.LeftOut = m.LeftOutText()
+	return p, nil
+}
+
+func named(nodes []restore.Node) string {
+	var out []string
+	for _, n := range nodes {
+		out = append(out, n.Machine+" ("+n.Address+")")
+	}
+	return strings.Join(out, ", ")
+}
+
+// meta reads what is beside a snapshot. With snapshot.ErrUnproved it gives what is left of it.
+func (r *Recovery) meta(ctx context.Context, name string) (snapshot.Meta, error) {
+	r.beside.Store, r.beside.Key = r.Store, r.Key
+	m, err := r.beside.Meta(ctx, name)
+	if errors.Is(err, store.ErrNotFound) {
+		return m, fmt.Errorf("%w: the object store has no complete snapshot named %s", ErrBlocked, name)
+	}
+	return m, err
+}
+
+// Run does what the plan says. The error is of what went wrong before anything was
+// changed, or the context's.
+func (r *Recovery) Run(ctx context.Context, p *Plan) (running.Result, error) {
+	identity, err := r.Folder.Identity()
+	if err != nil {
+		return running.Result{}, err
+	}
+	if !p.GoesOn {
+		if err := r.begin(ctx, p, identity); err != nil {
+			return running.Result{}, fmt.Errorf("%w; nothing was changed on the nodes", err)
+		}
+		p.epoch = p.prepared.Epoch
+	}
+	if p.adopted != nil {
+		if _, err := r.markers().Save(ctx, p.adopted, p.version); err != nil {
+			return running.Result{}, fmt.Errorf("%w; nothing was changed on the nodes. If an older version of Quorate is still running the restore, wait for it to finish or stop it", err)
+		}
+	}
+	job := &running.Job{
+		Nodes: r.Nodes, Etcd: r.Etcd, Store: r.Store, Key: r.Key, Epoch: p.epoch, Desk: r.Folder, Identity: identity, Process: r.Requester, Ordered: p.GoesOn, Without: r.Without, Log: logr.Discard(), Limits: r.Limits, Report: r.Report,
+		Safety:  r.safetySnapshots(),
+		Decrypt: func(from io.Reader) (io.Reader, error) { return snapshot.Open(from, r.Key) },
+	}
+	return job.Run(ctx)
+}
