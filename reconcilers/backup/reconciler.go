@@ -79,14 +79,6 @@ const (
 	takeTimeout      = 30 * time.Minute
 )
 
-var steps = []cycle.Step[*backupCycle]{
-	{Name: "observe", Do: func(c *backupCycle, ctx context.Context) error { return c.subject.observe(ctx) }},
-	{Name: "catalog", Do: (*backupCycle).catalog},
-	{Name: "due", Do: (*backupCycle).due},
-	{Name: "snapshot", Do: (*backupCycle).snapshot},
-	{Name: "prune", Do: (*backupCycle).prune},
-}
-
 // Reconcile looks at one TalosEtcdBackup and does what is due next.
 func (r *Reconciler) Reconcile(ctx context.Context, request reconcile.Request) (reconcile.Result, error) {
 	return r.reconcile(ctx, request, &v1alpha1.TalosEtcdBackup{})
@@ -112,9 +104,10 @@ func (r *Reconciler) reconcile(ctx context.Context, request reconcile.Request, b
 	}
 	defer free()
 	c := r.newCycle(b)
+	err = cycle.Steps{{"observe", c.subject.observe}, {"catalog", c.catalog}, {"due", c.due}, {"snapshot", c.snapshot}, {"prune", c.prune}}.Run(ctx)
 	// A step that ends the cycle has noted why, and the status says it.
-	if err = cycle.Run(ctx, c, steps...); err == nil || errors.Is(err, cycle.ErrOver) {
-		err = cycle.Run(ctx, c, cycle.Step[*backupCycle]{Name: "status", Do: (*backupCycle).status})
+	if err == nil || errors.Is(err, cycle.ErrOver) {
+		err = cycle.Steps{{"status", c.status}}.Run(ctx)
 	}
 	if apierrors.IsNotFound(err) { // The backup was deleted while a snapshot was taken.
 		return reconcile.Result{RequeueAfter: soonest}, nil

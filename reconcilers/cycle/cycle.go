@@ -82,25 +82,6 @@ func Get[S any, T interface {
 	return object, nil
 }
 
-// Step is a named part of a cycle of type C.
-type Step[C any] struct {
-	Name string
-	Do   func(C, context.Context) error
-}
-
-// ErrOver is what a step returns to end the cycle without a failure.
-var ErrOver = errors.New("the cycle is over")
-
-// Run runs steps until one returns an error, which it wraps with the step's name.
-func Run[C any](ctx context.Context, c C, steps ...Step[C]) error {
-	for _, s := range steps {
-		if err := s.Do(c, ctx); err != nil {
-			return fmt.Errorf("%s: %w", s.Name, err)
-		}
-	}
-	return nil
-}
-
 // Result turns the error that ended the cycle into the answer for controller-runtime.
 func (f *Frame[T]) Result(err error) (reconcile.Result, error) {
 	switch {

@@ -6,7 +6,6 @@ package etcd
 import (
 	"context"
 	"errors"
-	"fmt"
 	"time"
 
 	"sigs.k8s.io/controller-runtime/pkg/controller/controllerutil"
@@ -15,7 +14,6 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/reconcilers/cycle"
-	"github.com/quorate/quorate/reconcilers/etcd/internal/act"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
 )
 
@@ -43,14 +41,14 @@ func (r *Reconciler) Reconcile(parent context.Context, request reconcile.Request
 	f.observe.ReadNamespace(ctx)
 	switch {
 	case f.state.DeletedAt() != nil:
-		err = run(ctx, f.deletionSteps())
+		err = f.deletionSteps().Run(ctx)
 	case f.state.IsPaused():
-		err = run(ctx, f.pausedSteps())
+		err = f.pausedSteps().Run(ctx)
 	default:
-		err = run(ctx, f.steps())
+		err = f.steps().Run(ctx)
 	}
 	if err == nil || errors.Is(err, state.ErrSkipToStatus) {
-		err = run(ctx, f.statusSteps())
+		err = f.statusSteps().Run(ctx)
 		f.out.AgainWithin(state.ResyncPeriod)
 	}
 	result, err := f.out.Result(err)
@@ -65,8 +63,8 @@ func (r *Reconciler) Reconcile(parent context.Context, request reconcile.Request
 }
 
 // steps are in order of priority: only one of them gets to take a destructive action.
-func (f *features) steps() []step {
-	return []step{
+func (f *features) steps() cycle.Steps {
+	return cycle.Steps{
 		// Record the intent. These steps do not need the Etcd's own members, so an outage does not stop them.
 		{"begin", f.status.Begin},                                     // Any later write includes lastOperation.
 		{"read objects", f.observe.ReadObjects},                       // Pods are read before the member list.
@@ -127,8 +125,8 @@ func (f *features) steps() []step {
 }
 
 // pausedSteps keep the status of a paused Etcd current, and its data safe.
-func (f *features) pausedSteps() []step {
-	return []step{
+func (f *features) pausedSteps() cycle.Steps {
+	return cycle.Steps{
 		{"begin", f.status.Begin},
 		{"read objects", f.observe.ReadObjects},
 		{"read CAs", f.observe.ReadTrustedCAs},
@@ -142,8 +140,8 @@ func (f *features) pausedSteps() []step {
 }
 
 // deletionSteps end a deleted Etcd.
-func (f *features) deletionSteps() []step {
-	return []step{
+func (f *features) deletionSteps() cycle.Steps {
+	return cycle.Steps{
 		{"check finalizer", f.stopIfFinalizerRemoved},
 		{"read objects", f.observe.ReadObjects},
 		{"begin", f.status.Begin},
@@ -154,8 +152,8 @@ func (f *features) deletionSteps() []step {
 }
 
 // statusSteps end every reconcile that has not failed.
-func (f *features) statusSteps() []step {
-	return []step{
+func (f *features) statusSteps() cycle.Steps {
+	return cycle.Steps{
 		{"record versions", f.upgrade.RecordVersions},
 		{"record CAs", f.rollout.RecordTrustedCAs},
 		{"check certificates", f.observe.CheckCertificates},           // It adds the last failures.
@@ -165,20 +163,6 @@ func (f *features) statusSteps() []step {
 		{"update status", f.status.Update},
 		{"write status", f.out.WriteStatus}, // Events are sent only if this succeeds.
 	}
-}
-
-type step struct {
-	name string
-	do   func(context.Context) error
-}
-
-func run(ctx context.Context, steps []step) error {
-	for _, s := range steps {
-		if err := s.do(ctx); err != nil && !errors.Is(err, act.ErrNoSuccessor) {
-			return fmt.Errorf("%s: %w", s.name, err)
-		}
-	}
-	return nil
 }
 
 func (f *features) addFinalizer(ctx context.Context) error {

@@ -3,7 +3,6 @@ package act
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -16,6 +15,7 @@ import (
 	"github.com/quorate/quorate/guard/shell"
 	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/base/parallel"
+	"github.com/quorate/quorate/reconcilers/cycle"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/diagnose"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
@@ -25,7 +25,7 @@ import (
 // ErrNoSuccessor means that a pod was not stopped, because the pod that would replace it cannot start, or
 // might not get the same data. The status names the obstacle already, so a step can return the error, and
 // the later steps still run.
-var ErrNoSuccessor = errors.New("the pod's successor cannot start")
+var ErrNoSuccessor = fmt.Errorf("the pod's successor cannot start: %w", cycle.ErrSkip)
 
 const (
 	// The checks become rarer while an obstacle lasts, because one may list all Nodes.
