@@ -17,7 +17,7 @@ import (
 func DiagnoseView(err error) string {
 	_, isStatus := status.FromError(err)
 	switch {
-	case errors.Is(err, netdial.ErrForbidden), errors.Is(err, netdial.ErrTooLong), errors.Is(err, netdial.ErrNames):
+	case netdial.CauseOf(err).IsLocal():
 		// The manager's own limits stopped the call, and the error says which one did.
 	case errors.Is(err, etcd.ErrUnreached):
 		return "etcd is unreachable on the control plane nodes. " +

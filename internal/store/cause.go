@@ -3,7 +3,6 @@ package store
 import (
 	"errors"
 	"fmt"
-	"net"
 
 	"github.com/quorate/quorate/internal/base/dial"
 )
@@ -46,15 +45,12 @@ func explain(kind error, format string, args ...any) error {
 // share one cause on purpose: otherwise anyone who may create a backup could use its status to
 // find out which ports are open to the manager. See dial.Fault.
 func networkCause(err error) string {
-	for _, kind := range []error{dial.ErrForbidden, dial.ErrTooLong} {
-		if errors.Is(err, kind) {
-			return kind.Error()
-		}
-	}
-	if _, ok := errors.AsType[*net.DNSError](err); ok {
+	switch cause := dial.CauseOf(err); {
+	case cause.IsLocal():
+		return string(cause)
+	case cause == dial.FailedLookup:
 		return causeDNS
-	}
-	if failed, ok := errors.AsType[net.Error](err); ok && failed.Timeout() || errors.Is(err, errSilent) {
+	case cause == dial.Timeout, errors.Is(err, errSilent):
 		return causeTimeout
 	}
 	return causeConnection

@@ -2,8 +2,6 @@ package store
 
 import (
 	"context"
-	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"net/http"
@@ -127,12 +125,10 @@ func (b *bucket) answered(said smithy.APIError, status int) error {
 
 // unanswered judges what kept the store from answering.
 func (b *bucket) unanswered(err error) error {
-	var authority x509.UnknownAuthorityError
-	var wrong *tls.CertificateVerificationError
 	switch {
 	case errors.Is(err, context.Canceled):
 		return err
-	case errors.As(err, &authority), errors.As(err, &wrong):
+	case dial.CauseOf(err).IsTLS():
 		return explained{fmt.Errorf("%w: the store's certificate is not trusted (provide the CA that signed it): %w", ErrUnreachable, dial.Fault(innermost(err))), causeCertificate}
 	}
 	return explained{fmt.Errorf("%w: %w", ErrUnreachable, dial.Fault(innermost(err))), networkCause(err)}

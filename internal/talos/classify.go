@@ -3,7 +3,6 @@ package talos
 import (
 	"context"
 	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"net"
@@ -104,13 +103,12 @@ func answerKind(code codes.Code) error {
 
 // certificateKind is nil for a fault that is none of certificates.
 func certificateKind(fault error) error {
-	if _, ok := errors.AsType[x509.UnknownAuthorityError](fault); ok {
+	switch cause := dial.CauseOf(fault); {
+	case cause == dial.UntrustedCA:
 		return ErrWrongCA
-	}
-	if invalid, ok := errors.AsType[x509.CertificateInvalidError](fault); ok && invalid.Reason == x509.Expired {
+	case cause == dial.ExpiredCertificate:
 		return ErrExpired
-	}
-	if _, ok := errors.AsType[*tls.CertificateVerificationError](fault); ok {
+	case cause.IsTLS():
 		return ErrWrongCertificate
 	}
 	return alertKind(fault)

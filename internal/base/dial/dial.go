@@ -124,7 +124,7 @@ func Bounds(window int32) []grpc.DialOption {
 }
 
 // ErrTooLong says that an answer is longer than anything that was asked for.
-var ErrTooLong = errors.New("the response is too large")
+var ErrTooLong = errors.New(string(TooLong))
 
 // Bounded is a body that fails with ErrTooLong after so many bytes.
 func Bounded(body io.ReadCloser, most int64) io.ReadCloser { return &bounded{body, most, most} }

@@ -1,8 +1,6 @@
 package dial
 
 import (
-	"crypto/tls"
-	"crypto/x509"
 	"errors"
 )
 
@@ -23,12 +21,10 @@ type fault struct{ error }
 
 // Error implements error.
 func (f fault) Error() string {
-	for _, kind := range []error{ErrForbidden, ErrTooLong, ErrNames} {
-		if errors.Is(f.error, kind) {
-			return kind.Error()
-		}
-	}
-	if errors.As(f.error, new(*tls.CertificateVerificationError)) || errors.As(f.error, new(x509.UnknownAuthorityError)) {
+	switch cause := CauseOf(f.error); {
+	case cause.IsLocal():
+		return string(cause)
+	case cause.IsTLS():
 		return "the server's certificate is not trusted"
 	}
 	return "details are in the manager's log (with --verbose)"

@@ -11,7 +11,7 @@ import (
 )
 
 // ErrForbidden says that an address is closed to this process by [Restrict].
-var ErrForbidden = errors.New("the manager does not connect to user-supplied loopback, link-local or metadata addresses (list exceptions in its --allow-addresses flag)")
+var ErrForbidden = errors.New(string(Forbidden))
 
 // metadata are the addresses outside of the link-local ranges at which clouds hand out
 // credentials to whatever runs on a machine.

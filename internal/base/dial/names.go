@@ -15,7 +15,7 @@ import (
 
 // ErrNames: DNS gives no answer, so that nobody can be asked. It says nothing of the
 // cluster.
-var ErrNames = errors.New("DNS is not responding")
+var ErrNames = errors.New(string(SilentDNS))
 
 // How long DNS may take; in all that is less than a member has for its answer. A question
 // may be lost where one of several servers is gone, and the next one may reach another.

@@ -112,22 +112,21 @@ func countVoters(s *state.Observed) (c voterCount) {
 // whyRunningMembersFail is for a cluster in which enough members run to form a quorum.
 func whyRunningMembersFail(s *state.Observed, c voterCount) string {
 	err, settings := lastAttempt(s.ViewErr), s.Names.Settings()
-	failure := CallFailure(err.Error())
-	isTLS := failure == expiredCertificate || failure == untrustedCA || failure == wrongName || failure == failedHandshake
+	cause, failure := dial.CauseInText(err.Error()), CallFailure(err.Error())
 	switch outdated := podsWithOtherCAs(s); {
-	case len(outdated) > 0 && (isTLS || c.ready == 0):
+	case len(outdated) > 0 && (cause.IsTLS() || c.ready == 0):
 		remedy := "Quorate is restarting these pods."
 		if s.IsPaused() {
 			remedy = "Unset spec.paused so that Quorate restarts these pods, or put the previous certificates back."
 		}
 		return fmt.Sprintf("The CA in the TLS Secrets was replaced after %s started, and a running member does not trust a new CA. %s", strings.Join(outdated, ", "), remedy)
-	case isTLS:
+	case cause.IsTLS():
 		return fmt.Sprintf("Connections to the members fail because %s. Check the certificates and ca.crt in the Secrets of spec.etcd.clientTLS.", failure)
 	case c.starting:
 		return "Quorate is waiting for the members to start."
 	case errors.Is(err, etcdclient.ErrUnreached):
 		return fmt.Sprintf("The manager cannot connect to the members. Check that their nodes are up and that no NetworkPolicy blocks port %d.", cmp.Or(settings.ClientPort, 2379))
-	case failure == timedOut || failure == "no leader":
+	case cause == dial.Timeout || failure == "no leader":
 		return fmt.Sprintf("The members most likely cannot reach each other. Check that their nodes are up and that no NetworkPolicy blocks port %d, then check the logs of container etcd.", cmp.Or(settings.PeerPort, 2380))
 	}
 	return fmt.Sprintf("The request for the member list failed (%s). Check the logs of container etcd.", failure)
@@ -153,43 +152,14 @@ func podsWithOtherCAs(s *state.Observed) (names []string) {
 	return names
 }
 
-// The results of CallFailure that a diagnosis depends on.
-const (
-	expiredCertificate = "a TLS certificate has expired or is not valid yet"
-	untrustedCA        = "a TLS certificate is signed by an untrusted CA"
-	wrongName          = "a TLS certificate lacks the member's DNS name"
-	failedHandshake    = "the TLS handshake failed"
-	timedOut           = "the request timed out"
-)
-
-// callFailures maps parts of an error's text to its cause. The first match counts.
-var callFailures = []struct {
-	cause string
-	parts []string
-}{
-	{expiredCertificate, []string{"certificate has expired", "expired certificate"}},
-	{untrustedCA, []string{"unknown authority", "unknown certificate authority"}},
-	{wrongName, []string{"certificate is valid for"}},
-	{failedHandshake, []string{"x509: ", "tls: "}},
-	{"the DNS lookup timed out", []string{dial.ErrNames.Error()}},
-	{"the connection was refused", []string{"connection refused"}},
-	{"the connection timed out", []string{dial.ErrSilent.Error(), "i/o timeout"}},
-	{"the connection was closed", []string{"connection reset", "broken pipe", "EOF"}},
-	{timedOut, []string{"deadline exceeded", "DeadlineExceeded", "timed out"}},
-}
-
 // CallFailure reduces the text of a failed call to etcd or to an agent to its cause, without
 // addresses or times. An unknown error is reduced to its innermost part.
-//
-// It reads the text and does not unwrap, for two reasons: gRPC flattens the errors of a connection
-// into text, and what dial.Fault hides must stay out of the status.
 func CallFailure(text string) string {
-	for _, known := range callFailures {
-		for _, part := range known.parts {
-			if strings.Contains(text, part) {
-				return known.cause
-			}
-		}
+	switch cause := dial.CauseInText(text); {
+	case cause == dial.SilentDNS:
+		return "the DNS lookup timed out"
+	case cause != "":
+		return string(cause)
 	}
 	parts := strings.Split(conditions.WithoutRPC(text), ": ")
 	return strings.TrimSuffix(strings.Join(strings.Fields(parts[len(parts)-1]), " "), ".")
