@@ -37,9 +37,7 @@ func newPrepareCommand() *cobra.Command {
 			}
 			a.EtcdConfig, a.Patience = etcdConfig, patience
 			a.Replaced = strings.FieldsFunc(os.Getenv(agent.ReplacedVariable), func(r rune) bool { return r == ',' })
-			if address := os.Getenv(agent.AddressVariable); address != "" {
-				defer a.ServeDisk(cmd.Context(), address)()
-			}
+			a.ReportDisk(cmd.Context())
 			err = a.Prepare(cmd.Context())
 			if err != nil {
 				err = errors.Join(err, terminate(message, agent.TerminationMessage(err)))

@@ -27,12 +27,8 @@ func podCommands() []*cobra.Command {
 			if err := json.Unmarshal([]byte(os.Getenv(seed.JobVariable)), &job); err != nil {
 				return fmt.Errorf("read %s: %w", seed.JobVariable, err)
 			}
-			ctx, stop, log := cmd.Context(), func() {}, slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), nil))
-			if address := os.Getenv(agent.AddressVariable); address != "" {
-				ctx, stop = agent.ServeProgress(ctx, address, log)
-			}
-			defer stop()
-			result, err := job.Run(ctx, args[0], args[1], log)
+			log := slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), nil))
+			result, err := job.Run(agent.ReportProgress(cmd.Context(), log), args[0], args[1], log)
 			if err != nil {
 				return err
 			}

@@ -3,12 +3,12 @@ package agent
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"log/slog"
 	"math"
 	"net/http"
+	"os"
 	"path/filepath"
 	"sync"
 	"sync/atomic"
@@ -94,31 +94,31 @@ func reportedState(found rejoin.Disk) rejoin.DiskState {
 	return found.State
 }
 
-// ServeDisk answers AskDisk until stop is called, for the time before Serve runs.
-func (a *Agent) ServeDisk(ctx context.Context, address string) (stop func()) {
-	return serveOne(address, diskPath, a.diskHandler(ctx, false), a.Log)
+// ReportDisk answers AskDisk until the context ends, for the time before Serve runs.
+func (a *Agent) ReportDisk(ctx context.Context) {
+	serveReport(ctx, diskPath, a.diskHandler(ctx, false), a.Log)
 }
 
-// ServeProgress answers AskProgress with the progress under the returned context, until stop is called.
-func ServeProgress(ctx context.Context, address string, log *slog.Logger) (_ context.Context, stop func()) {
+// ReportProgress answers AskProgress with the progress under the returned context, until the context ends.
+func ReportProgress(ctx context.Context, log *slog.Logger) context.Context {
 	var latest atomic.Pointer[progress.Report]
-	stop = serveOne(address, progressPath, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		_ = json.NewEncoder(w).Encode(latest.Load()) // The client may have gone.
-	}), log)
-	return progress.WithReports(ctx, time.Second, func(r progress.Report) { latest.Store(&r) }), stop
+	serveReport(ctx, progressPath, &cachedAnswer{read: func() any { return latest.Load() }}, log)
+	return progress.WithReports(ctx, time.Second, func(r progress.Report) { latest.Store(&r) })
 }
 
-// serveOne serves a report for the controller in the background. The pod's own work does not depend on it.
-func serveOne(address, path string, handler http.Handler, log *slog.Logger) (stop func()) {
-	mux := http.NewServeMux()
+// serveReport serves one path in the background, if AddressVariable is set. The pod's own work does not
+// depend on it, and the controller repeats a request that the end of the process interrupts.
+func serveReport(ctx context.Context, path string, handler http.Handler, log *slog.Logger) {
+	address, mux := os.Getenv(AddressVariable), http.NewServeMux()
+	if address == "" {
+		return
+	}
 	mux.Handle("GET "+path, handler)
-	server := &http.Server{Addr: address, Handler: mux, ReadHeaderTimeout: headerTimeout}
 	go func() {
-		if err := server.ListenAndServe(); !errors.Is(err, http.ErrServerClosed) {
+		if err := serve(ctx, address, mux); err != nil && ctx.Err() == nil {
 			log.Info("cannot serve a report to the controller", "path", path, "because", err)
 		}
 	}()
-	return func() { _ = server.Close() } // The controller repeats a request that this interrupts.
 }
 
 // AskProgress returns the latest report of the pod at host:port, which is zero before the first.

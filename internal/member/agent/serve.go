@@ -31,23 +31,33 @@ func (a *Agent) Serve(ctx context.Context, address string) error {
 	if _, _, err := a.load(); err != nil {
 		return err
 	}
-	listener, err := (&net.ListenConfig{}).Listen(ctx, "tcp", address)
+	var err error
+	if a.beside, _, err = net.SplitHostPort(address); err == nil {
+		err = serve(ctx, address, a.routes(ctx), a.Promote, a.Keep)
+	}
 	if err != nil {
 		return fmt.Errorf("serve probes: %w", err)
 	}
-	if a.beside, _, err = net.SplitHostPort(address); err != nil {
-		return fmt.Errorf("serve probes: %w", err)
+	return nil
+}
+
+// serve answers requests until the context ends or the server fails. The tasks run for as long as it listens.
+func serve(ctx context.Context, address string, handler http.Handler, tasks ...func(context.Context)) error {
+	listener, err := (&net.ListenConfig{}).Listen(ctx, "tcp", address)
+	if err != nil {
+		return err
 	}
 	group, ctx := errgroup.WithContext(ctx)
-	server := &http.Server{Handler: a.routes(ctx), ReadHeaderTimeout: headerTimeout}
+	server := &http.Server{Handler: handler, ReadHeaderTimeout: headerTimeout}
 	group.Go(func() error {
 		if err := server.Serve(listener); !errors.Is(err, http.ErrServerClosed) {
-			return fmt.Errorf("serve probes: %w", err)
+			return err
 		}
 		return nil
 	})
-	group.Go(func() error { a.Promote(ctx); return nil })
-	group.Go(func() error { a.Keep(ctx); return nil })
+	for _, task := range tasks {
+		group.Go(func() error { task(ctx); return nil })
+	}
 	group.Go(func() error {
 		<-ctx.Done()
 		ending, cancel := context.WithTimeout(context.WithoutCancel(ctx), shutdownTimeout)
