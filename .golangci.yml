@@ -48,11 +48,18 @@ linters:
             - {pkg: github.com/quorate/quorate/, desc: the API types import nothing of this module}
         decisions:
           files: ["${config-path}/{cel,guard,certs,manifests}/**", "!$test"]
+          list-mode: lax
+          allow: [github.com/quorate/quorate/internal/base/format, github.com/quorate/quorate/internal/admission/builtin]
           deny:
             - {pkg: github.com/quorate/quorate/internal, desc: this package is below internal}
             - &reconcilers {pkg: github.com/quorate/quorate/reconcilers, desc: this package is below the reconcilers}
             - &webhooks {pkg: github.com/quorate/quorate/webhooks, desc: this package is below the webhook}
             - &commands {pkg: github.com/quorate/quorate/cmd, desc: this package is below the commands}
+        # The rule above allows these two, so they must not import the rest of internal.
+        leaves:
+          files: ["${config-path}/internal/{base/format,admission/builtin}/**", "!$test"]
+          deny:
+            - {pkg: github.com/quorate/quorate/internal, desc: cel/suite imports this package}
         base:
           files: ["${config-path}/internal/base/**", "!$test"]
           list-mode: lax

@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/internal/base/format"
 )
 
 // MutantState is what became of a mutant.
@@ -112,7 +113,7 @@ func mutantsOf(t *tree, place *placer) []Mutant {
 	var out []Mutant
 	count := map[string]int{}
 	for _, c := range changes(t) {
-		id := c.operator + " " + abbreviate(t.text(c.at))
+		id := c.operator + " " + format.Abbreviate(t.text(c.at), maxSource)
 		if c.to != "" {
 			id += " -> " + c.to
 		}
@@ -128,14 +129,6 @@ func mutantsOf(t *tree, place *placer) []Mutant {
 
 // maxSource is how much of a part's text an ID carries, in runes.
 const maxSource = 72
-
-func abbreviate(text string) string {
-	runes := []rune(text)
-	if len(runes) <= maxSource {
-		return text
-	}
-	return string(runes[:maxSource-1]) + "…"
-}
 
 // excerptMargin is how much an excerpt shows on each side of a change, in runes.
 const excerptMargin = 30

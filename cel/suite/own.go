@@ -9,7 +9,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cel"
-	"github.com/quorate/quorate/cel/rules"
+	"github.com/quorate/quorate/internal/admission/builtin"
 )
 
 // DefaultNow is the variable now in a case that does not set it.
@@ -77,15 +77,10 @@ func (o *ownRule) check(fsys fs.FS) error {
 }
 
 var ruleChecker = sync.OnceValues(func() (cel.RuleChecker, error) {
-	builtIn, err := cel.Load(rules.FS, ".")
+	builtIn, err := builtin.Load()
 	if err != nil {
 		return cel.RuleChecker{}, err
 	}
-	components, err := cel.Load(rules.FS, rules.Components)
-	if err != nil {
-		return cel.RuleChecker{}, err
-	}
-	builtIn.Rules = append(builtIn.Rules, components.Rules...)
 	crds, err := quorateCRDs()
 	return cel.RuleChecker{BuiltIn: builtIn, CRDs: crds}, err
 })

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"io"
 	"strings"
+
+	"github.com/quorate/quorate/internal/base/format"
 )
 
 // writeTable prints a report for people: what is wrong in full, the rest in one
@@ -71,9 +73,9 @@ func (t table) rule(cases []CaseResult) {
 		}
 	}
 	if failed == 0 {
-		t.line("%s     %s  %s", t.paint(green, "ok"), cases[0].Rule, plural(len(cases), "case"))
+		t.line("%s     %s  %s", t.paint(green, "ok"), cases[0].Rule, format.Count(len(cases), "case", "cases"))
 	} else {
-		t.line("%s   %s  %d of %s failed", t.paint(red, "FAIL"), cases[0].Rule, failed, plural(len(cases), "case"))
+		t.line("%s   %s  %d of %s failed", t.paint(red, "FAIL"), cases[0].Rule, failed, format.Count(len(cases), "case", "cases"))
 	}
 	for _, c := range cases {
 		if !c.Passed || t.style.Verbose {
@@ -100,7 +102,7 @@ func (t table) oneCase(c CaseResult) {
 func (t table) coverage(rules []RuleCoverage) {
 	for _, c := range rules {
 		if c.reached() < 2*len(c.Conditions) || t.style.Verbose {
-			t.line("%s  %s  %s, %.1f%% covered", t.mark(c.reached() == 2*len(c.Conditions), "COVER"), c.Rule, plural(len(c.Conditions), "condition"), c.Percent)
+			t.line("%s  %s  %s, %.1f%% covered", t.mark(c.reached() == 2*len(c.Conditions), "COVER"), c.Rule, format.Count(len(c.Conditions), "condition", "conditions"), c.Percent)
 		}
 		for _, condition := range c.Conditions {
 			if missing := condition.Missing(); missing != "" {
@@ -121,7 +123,7 @@ func (t table) mutation(rules []RuleMutation) {
 			}
 		}
 		if survived > 0 || t.style.Verbose {
-			t.line("%s %s  %d of %s survived", t.mark(survived == 0, "MUTANT"), m.Rule, survived, plural(len(m.Mutants), "mutant"))
+			t.line("%s %s  %d of %s survived", t.mark(survived == 0, "MUTANT"), m.Rule, survived, format.Count(len(m.Mutants), "mutant", "mutants"))
 		}
 		for _, mutant := range m.Mutants {
 			t.mutant(mutant)
@@ -152,23 +154,16 @@ func (t table) mark(good bool, text string) string {
 // totals end with one line that test tooling knows.
 func (t table) totals(s Summary) {
 	if c := s.Coverage; c != nil {
-		t.line("coverage: %.1f%%, %d of %d outcomes of %s", c.Percent, c.Reached, c.Sides, plural(c.Sides/2, "condition"))
+		t.line("coverage: %.1f%%, %d of %d outcomes of %s", c.Percent, c.Reached, c.Sides, format.Count(c.Sides/2, "condition", "conditions"))
 	}
 	if m := s.Mutation; m != nil {
 		t.line("mutation: %.1f%%, %d of %s killed, %d survived, %d equivalent; %d invalid",
-			m.Percent, m.Killed, plural(m.Mutants, "mutant"), m.Survived, m.Equivalent, m.Invalid)
+			m.Percent, m.Killed, format.Count(m.Mutants, "mutant", "mutants"), m.Survived, m.Equivalent, m.Invalid)
 	}
 	if s.Problems > 0 {
-		t.line("%s", plural(s.Problems, "error"))
+		t.line("%s", format.Count(s.Problems, "error", "errors"))
 	}
 	t.line("%d passed, %d failed", s.Passed, s.Failed)
-}
-
-func plural(n int, what string) string {
-	if n == 1 {
-		return "1 " + what
-	}
-	return fmt.Sprintf("%d %ss", n, what)
 }
 
 // indent moves all lines but the first to the right.

@@ -4,9 +4,8 @@ import (
 	"fmt"
 	"math"
 
-	"github.com/dustin/go-humanize"
-
 	"github.com/quorate/quorate/internal/base/disk"
+	"github.com/quorate/quorate/internal/base/format"
 )
 
 // Scratch limits the temporary files of a manager. The zero value has no limits, as on the command line.
@@ -63,7 +62,7 @@ func CheckSize(size int64) error {
 	defer sharing.Unlock()
 	if most := scratch.maxSize(); size > most {
 		return fmt.Errorf("%w: the manager's scratch space has room for snapshots of up to %s, and this one has at least %s; raise scratch.size in the chart (--scratch-size)",
-			disk.ErrLarge, formatBytes(most), formatBytes(size))
+			disk.ErrLarge, format.Bytes(most), format.Bytes(size))
 	}
 	return nil
 }
@@ -82,7 +81,5 @@ func RoomWarning(dir string, size int64) string {
 	if size <= room/100*warnAt {
 		return ""
 	}
-	return fmt.Sprintf("The latest snapshot has %s, and backups will fail once it exceeds %s. %s", formatBytes(size), formatBytes(room), remedy)
+	return fmt.Sprintf("The latest snapshot has %s, and backups will fail once it exceeds %s. %s", format.Bytes(size), format.Bytes(room), remedy)
 }
-
-func formatBytes(n int64) string { return humanize.IBytes(uint64(n)) }

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/quorate/quorate/internal/base/disk"
+	"github.com/quorate/quorate/internal/base/format"
 )
 
 // Pool is the scratch space and the worker processes that one kind of cluster may use in the manager.
@@ -106,15 +107,15 @@ func (s *share) takeDisk(dir string, bytes int64) error {
 	defer sharing.Unlock()
 	switch most := scratch.maxSize(); {
 	case s.usage.bytes+bytes > most:
-		return fmt.Errorf("the snapshots of this namespace need more than its %s of the manager's scratch space at the same time", formatBytes(most))
+		return fmt.Errorf("the snapshots of this namespace need more than its %s of the manager's scratch space at the same time", format.Bytes(most))
 	case s.pool.bytes+bytes > 2*most:
-		return fmt.Errorf("the snapshots of other namespaces are using the manager's %s of scratch space", formatBytes(2*most))
+		return fmt.Errorf("the snapshots of other namespaces are using the manager's %s of scratch space", format.Bytes(2*most))
 	case s.pool == Etcds && restoreRoom > 0 && !disk.HasRoom(dir, restoreRoom+bytes):
 		return ErrRestoreNeedsRoom
 	}
 	if room := scratch.roomOnNode(dir); bytes > room || room < 0 {
 		return fmt.Errorf("%w: the snapshot needs %s more, which would leave the manager's node less than %d%% of its disk and make the kubelet evict pods; "+
-			"free up disk space, or move the manager to a node with a larger disk", disk.ErrFull, formatBytes(max(1, bytes-room)), scratch.KeepFreePercent)
+			"free up disk space, or move the manager to a node with a larger disk", disk.ErrFull, format.Bytes(max(1, bytes-room)), scratch.KeepFreePercent)
 	}
 	s.usage.bytes += bytes
 	s.pool.bytes += bytes

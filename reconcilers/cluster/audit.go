@@ -13,6 +13,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
+	"github.com/quorate/quorate/internal/etcd"
 )
 
 // sift takes the unexplained members whose grace is over, and tells of each once. A
@@ -41,7 +42,7 @@ func (c *clusterCycle) sift(context.Context) error {
 func (c *clusterCycle) toldBefore(m guard.Member) bool {
 	ready := meta.FindStatusCondition(c.Stored.Status.Conditions, v1alpha1.ConditionReady)
 	return ready != nil && ready.Reason == v1alpha1.ReasonUnknownMember &&
-		slices.ContainsFunc(c.Stored.Status.Members, func(r v1alpha1.EtcdMember) bool { return string(r.ID) == hexOf(m.ID) })
+		slices.ContainsFunc(c.Stored.Status.Members, func(r v1alpha1.EtcdMember) bool { return r.ID == etcd.FormatID(m.ID) })
 }
 
 // overdue are the unknown members that this process itself has seen for the whole

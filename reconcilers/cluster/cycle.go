@@ -3,7 +3,6 @@ package cluster
 import (
 	"context"
 	"slices"
-	"strconv"
 
 	"github.com/go-logr/logr"
 	"k8s.io/apimachinery/pkg/types"
@@ -49,8 +48,6 @@ func (r *Reconciler) newCycle(cluster *v1alpha1.TalosCluster) *clusterCycle {
 }
 
 func (c *clusterCycle) key() types.NamespacedName { return client.ObjectKeyFromObject(c.cluster) }
-
-func hexOf(id uint64) string { return strconv.FormatUint(id, 16) }
 
 // warnOnce records a warning unless *sent says that it was sent. writeStatus sets that.
 func (c *clusterCycle) warnOnce(reason, text string, sent *bool) {

@@ -7,13 +7,13 @@ import (
 	"slices"
 	"time"
 
-	"github.com/dustin/go-humanize"
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/internal/base/conditions"
+	"github.com/quorate/quorate/internal/base/format"
 	"github.com/quorate/quorate/internal/controlplane"
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/lease"
@@ -174,7 +174,7 @@ func (c *clusterCycle) defragmentMember(ctx context.Context, member guard.Member
 		return err
 	}
 	c.Inform(v1alpha1.EventDefragmented, fmt.Sprintf("Defragmented member %s in %s. Its database had %s.",
-		member.Label(), c.Clock.Since(began).Round(time.Millisecond), humanize.IBytes(uint64(member.DatabaseSize))))
+		member.Label(), c.Clock.Since(began).Round(time.Millisecond), format.Bytes(member.DatabaseSize)))
 	return c.writeStatus(ctx)
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/internal/controlplane"
+	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/talos"
 )
 
@@ -48,7 +49,7 @@ func (c *clusterCycle) readMembers(ctx context.Context) (err error) {
 		return c.excuse(ctx)
 	}
 	if c.cluster.Status.ClusterID == "" {
-		c.cluster.Status.ClusterID = v1alpha1.HexID(hexOf(c.view.ClusterID))
+		c.cluster.Status.ClusterID = etcd.FormatID(c.view.ClusterID)
 	}
 	c.cluster.Status.TalosClusterID = c.bundle.ClusterID() // which is the one it was, if there was any
 	c.audit = guard.AuditOf(c.view.Members, c.claimants())
@@ -80,7 +81,7 @@ func (c *clusterCycle) ledger(ctx context.Context) error {
 	}
 	var listed []v1alpha1.HexID
 	for _, m := range c.view.Members {
-		listed = append(listed, v1alpha1.HexID(hexOf(m.ID)))
+		listed = append(listed, etcd.FormatID(m.ID))
 	}
 	before := guard.Ledger(c.cluster.Status.RemovedMembers)
 	after := before.Confirm(c.cluster.Status.ClusterID, listed, c.Clock.Now())

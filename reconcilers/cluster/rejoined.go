@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/controlplane"
+	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/lease"
 	"github.com/quorate/quorate/reconcilers/cycle"
 )
@@ -24,7 +25,7 @@ func (c *clusterCycle) rejoined(ctx context.Context) error {
 	if waits, err := c.waits(ctx, target); err != nil || waits {
 		return err
 	}
-	hold, err := c.Lock(ctx, c.key(), "remove rejoined member "+hexOf(target.ID))
+	hold, err := c.Lock(ctx, c.key(), "remove rejoined member "+string(etcd.FormatID(target.ID)))
 	if errors.Is(err, lease.ErrHeld) {
 		c.hinder(target, conditions.OneLine(err))
 		return nil
@@ -113,7 +114,7 @@ func (c *clusterCycle) lookAgain(ctx context.Context) error {
 // that cannot be written down is not asked for.
 func (c *clusterCycle) intend(ctx context.Context, target guard.Member) (bool, error) {
 	s := &c.cluster.Status
-	ledger, ok := guard.Ledger(s.RemovedMembers).IntendAt(target, v1alpha1.HexID(hexOf(target.ID)), s.ClusterID, c.Clock.Now())
+	ledger, ok := guard.Ledger(s.RemovedMembers).IntendAt(target, etcd.FormatID(target.ID), s.ClusterID, c.Clock.Now())
 	if !ok {
 		c.hinder(target, "status.removedMembers is full, and none of its entries is confirmed")
 		return false, nil

@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/controlplane"
+	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/lease"
 	"github.com/quorate/quorate/internal/talos"
 )
@@ -35,7 +36,7 @@ func (c *clusterCycle) removeBySurvivor(ctx context.Context, hold Hold, target g
 		asked, err := c.removeThrough(ctx, hold, m, target.ID)
 		switch {
 		case err == nil:
-			c.log.Info("removed a rejoined member", "member", target.Label(), "id", hexOf(target.ID), "through", m.Name)
+			c.log.Info("removed a rejoined member", "member", target.Label(), "id", etcd.FormatID(target.ID), "through", m.Name)
 			c.AgainWithin(soonest)
 			return
 		case errors.Is(err, errNotListed):

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
 	"k8s.io/apimachinery/pkg/runtime"
@@ -14,6 +13,7 @@ import (
 	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/controlplane"
+	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/internal/talos"
 )
@@ -151,7 +151,7 @@ func (c *machineCycle) refresh(request *cel.Request) {
 	}
 	if target, _, listed := c.target(); listed {
 		status, _ := request.OldObject["status"].(map[string]any)
-		request.OldObject["status"] = withKey(status, "etcdMember", map[string]any{"id": hexOf(target.ID)})
+		request.OldObject["status"] = withKey(status, "etcdMember", map[string]any{"id": string(etcd.FormatID(target.ID))})
 	}
 }
 
@@ -172,10 +172,8 @@ func reported(members []guard.Member) []any {
 			role = v1alpha1.RoleLearner
 		}
 		out = append(out, map[string]any{
-			"name": m.Name, "id": hexOf(m.ID), "role": string(role), "started": m.Started, "leader": m.Leader, "healthy": m.Healthy,
+			"name": m.Name, "id": string(etcd.FormatID(m.ID)), "role": string(role), "started": m.Started, "leader": m.Leader, "healthy": m.Healthy,
 		})
 	}
 	return out
 }
-
-func hexOf(id uint64) string { return strconv.FormatUint(id, 16) }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
+	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/reconcilers/cycle"
 )
 
@@ -17,7 +18,7 @@ var errLedgerFull = errors.New("status.removedMembers of the TalosCluster is ful
 // intend writes the removal into the cluster's ledger before anything is asked for.
 func (c *machineCycle) intend(ctx context.Context, target guard.Member) error {
 	status := c.cluster.Status
-	ledger, ok := guard.Ledger(status.RemovedMembers).IntendAt(target, v1alpha1.HexID(hexOf(target.ID)), status.ClusterID, c.Clock.Now())
+	ledger, ok := guard.Ledger(status.RemovedMembers).IntendAt(target, etcd.FormatID(target.ID), status.ClusterID, c.Clock.Now())
 	if !ok {
 		return c.fail(ctx, fmt.Sprintf("Cannot remove the etcd member because the removal cannot be recorded: %s.", errLedgerFull))
 	}
@@ -28,7 +29,7 @@ func (c *machineCycle) intend(ctx context.Context, target guard.Member) error {
 func (c *machineCycle) left(ctx context.Context) error {
 	var listed []v1alpha1.HexID
 	for _, m := range c.view.Members {
-		listed = append(listed, v1alpha1.HexID(hexOf(m.ID)))
+		listed = append(listed, etcd.FormatID(m.ID))
 	}
 	before := guard.Ledger(c.cluster.Status.RemovedMembers)
 	after := before.Confirm(c.cluster.Status.ClusterID, listed, c.Clock.Now())

@@ -8,6 +8,7 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/internal/base/conditions"
+	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/lease"
 	"github.com/quorate/quorate/internal/talos"
 )
@@ -151,7 +152,7 @@ func (c *machineCycle) leave(ctx context.Context, target guard.Member, p *probe)
 	case !listed:
 		return c.waits(ctx, fmt.Sprintf("%s has left etcd, according to its own member list.", target.Label()))
 	}
-	c.log.Info("asking the member to leave etcd", "member", target.Label(), "id", hexOf(target.ID))
+	c.log.Info("asking the member to leave etcd", "member", target.Label(), "id", etcd.FormatID(target.ID))
 	c.mine().leave = begin(p.detach(), c.Clock)
 	return c.waits(ctx, fmt.Sprintf("%s is leaving etcd.", target.Label()))
 }

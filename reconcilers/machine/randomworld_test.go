@@ -78,7 +78,7 @@ func newRandomWorld(r *rand.Rand) *randomWorld {
 			role = v1alpha1.RoleLearner
 		}
 		w.cluster.Status.Members = append(w.cluster.Status.Members, v1alpha1.EtcdMember{
-			Name: m.Name, ID: v1alpha1.HexID(hexOf(m.ID)), Role: role, Started: m.Started, Leader: m.Leader, Healthy: m.Healthy,
+			Name: m.Name, ID: etcd.FormatID(m.ID), Role: role, Started: m.Started, Leader: m.Leader, Healthy: m.Healthy,
 		})
 	}
 	return w
@@ -118,7 +118,7 @@ func randomMachine(r *rand.Rand, i int, members []guard.Member) v1alpha1.TalosMa
 	}
 	listed := slices.ContainsFunc(members, func(member guard.Member) bool { return member.ID == uint64(machine+1) })
 	if m.Spec.Role == v1alpha1.MachineControlPlane && listed {
-		m.Status.EtcdMember = &v1alpha1.MachineEtcdMember{ID: v1alpha1.HexID(hexOf(uint64(machine + 1))), PeerURLs: []v1alpha1.URL{v1alpha1.URL(peerOf(machine))}}
+		m.Status.EtcdMember = &v1alpha1.MachineEtcdMember{ID: etcd.FormatID(uint64(machine + 1)), PeerURLs: []v1alpha1.URL{v1alpha1.URL(peerOf(machine))}}
 	}
 	return m
 }

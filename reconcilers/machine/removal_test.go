@@ -15,6 +15,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/etcd"
 )
 
 // goes is one look at the machine that goes, and what Removal says after it.
@@ -148,7 +149,7 @@ func (p *played) report(t *testing.T, first bool) {
 		t.Fatal(err)
 	}
 	for i, m := range p.members {
-		c.Status.Members = append(c.Status.Members, v1alpha1.EtcdMember{Name: m.Name, ID: v1alpha1.HexID(hexOf(m.ID)), Role: v1alpha1.RoleVoter, Started: true, Healthy: i > 0 || first})
+		c.Status.Members = append(c.Status.Members, v1alpha1.EtcdMember{Name: m.Name, ID: etcd.FormatID(m.ID), Role: v1alpha1.RoleVoter, Started: true, Healthy: i > 0 || first})
 	}
 	if err := p.api.Status().Update(t.Context(), c); err != nil {
 		t.Fatal(err)

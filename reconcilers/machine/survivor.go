@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/controlplane"
+	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/lease"
 	"github.com/quorate/quorate/internal/talos"
 )
@@ -29,7 +30,7 @@ func (c *machineCycle) bySurvivor(ctx context.Context, target guard.Member, why 
 			return c.waits(ctx, fmt.Sprintf("%s is no longer in the member list of %s.", target.Label(), m.Name))
 		case asked && err == nil:
 			c.mine().refused = 0
-			c.log.Info("removed the member through another control plane node", "member", target.Label(), "id", hexOf(target.ID), "through", m.Name, "since", why.Error())
+			c.log.Info("removed the member through another control plane node", "member", target.Label(), "id", etcd.FormatID(target.ID), "through", m.Name, "since", why.Error())
 			return c.waits(ctx, fmt.Sprintf("%s was removed through %s because it did not leave by itself: %s.", target.Label(), m.Name, conditions.OneLine(why)))
 		case asked:
 			return c.refused(ctx, fmt.Sprintf("%s failed to remove %s, which did not leave by itself (%s): %s.", m.Name, target.Label(), conditions.OneLine(why), conditions.OneLine(err)))

@@ -14,7 +14,7 @@ import (
 	"github.com/quorate/quorate/cel/rules"
 	"github.com/quorate/quorate/cel/suite"
 	"github.com/quorate/quorate/cmd/quorate/cli"
-	"github.com/quorate/quorate/internal/admission/components"
+	"github.com/quorate/quorate/internal/admission/builtin"
 )
 
 // NewCommand returns quorate policy.
@@ -55,24 +55,19 @@ func LoadRules(dir string) (*cel.Catalogue, error) {
 // loadListedRules is LoadRules, but the embedded rules include those for components, and a
 // folder's include its AdmissionRules.
 func loadListedRules(dir string) (*cel.Catalogue, error) {
+	if dir == EmbeddedRules {
+		return builtin.Load()
+	}
 	catalogue, err := LoadRules(dir)
-	if dir != EmbeddedRules && (err == nil || errors.Is(err, cel.ErrNoRules)) {
-		own, failure := suite.ReadOwnRules(suite.HostFS{}, dir)
-		if failure != nil || len(own) == 0 {
-			return catalogue, cmp.Or(failure, err)
-		}
-		catalogue = cmp.Or(catalogue, &cel.Catalogue{Group: cel.DefaultGroup})
-		catalogue.Rules = append(catalogue.Rules, own...)
-		return catalogue, nil
-	}
-	if err != nil {
+	if err != nil && !errors.Is(err, cel.ErrNoRules) {
 		return nil, err
 	}
-	parts, err := components.Load()
-	if err != nil {
-		return nil, err
+	own, failure := suite.ReadOwnRules(suite.HostFS{}, dir)
+	if failure != nil || len(own) == 0 {
+		return catalogue, cmp.Or(failure, err)
 	}
-	catalogue.Rules = append(catalogue.Rules, parts.Rules...)
+	catalogue = cmp.Or(catalogue, &cel.Catalogue{Group: cel.DefaultGroup})
+	catalogue.Rules = append(catalogue.Rules, own...)
 	return catalogue, nil
 }
 

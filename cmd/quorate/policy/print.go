@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cel"
 	"github.com/quorate/quorate/cel/suite"
+	"github.com/quorate/quorate/internal/base/format"
 	"github.com/quorate/quorate/internal/base/screen"
 )
 
@@ -111,18 +112,10 @@ func (p page) tree(e *cel.Explanation, depth int) {
 	}
 	source := screen.Line(e.Source)
 	if len(e.Children) > 0 {
-		source = shorten(source, maxSource)
+		source = format.Abbreviate(source, maxSource)
 	}
-	p.line("%s %s%s = %s%s", mark, strings.Repeat("  ", depth), source, shorten(screen.Line(value), maxValue), where)
+	p.line("%s %s%s = %s%s", mark, strings.Repeat("  ", depth), source, format.Abbreviate(screen.Line(value), maxValue), where)
 	for _, child := range e.Children {
 		p.tree(child, depth+1)
 	}
-}
-
-func shorten(text string, width int) string {
-	runes := []rune(text)
-	if len(runes) <= width {
-		return text
-	}
-	return string(runes[:width-1]) + "…"
 }

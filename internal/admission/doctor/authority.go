@@ -12,6 +12,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/quorate/quorate/certs"
+	"github.com/quorate/quorate/internal/base/format"
 )
 
 const day = 24 * time.Hour
@@ -108,14 +109,10 @@ func judgeLife(what string, c *x509.Certificate, succeeded bool, now time.Time) 
 }
 
 func days(d time.Duration) string {
-	switch n := int(d / day); n {
-	case 0:
-		return fmt.Sprintf("%d hours", int(d/time.Hour))
-	case 1:
-		return "1 day"
-	default:
-		return fmt.Sprintf("%d days", n)
+	if n := int(d / day); n != 0 {
+		return format.Count(n, "day", "days")
 	}
+	return fmt.Sprintf("%d hours", int(d/time.Hour))
 }
 
 func date(t time.Time) string { return t.UTC().Format("2006-01-02 15:04 MST") }

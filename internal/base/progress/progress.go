@@ -12,7 +12,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/dustin/go-humanize"
+	"github.com/quorate/quorate/internal/base/format"
 )
 
 // Report describes a step that is under way.
@@ -28,15 +28,15 @@ type Report struct {
 
 // String returns a phrase such as "uploading the snapshot: 1.0 GiB of 4.0 GiB, about 30s left".
 func (r Report) String() string {
-	done := humanize.IBytes(uint64(max(0, r.Done)))
+	done := format.Bytes(r.Done)
 	if r.Done <= 0 || r.Done > r.Total {
 		return r.Step + ": " + done
 	}
 	if r.Elapsed < time.Second { // The first bytes say nothing about the rate.
-		return fmt.Sprintf("%s: %s of %s", r.Step, done, humanize.IBytes(uint64(r.Total)))
+		return fmt.Sprintf("%s: %s of %s", r.Step, done, format.Bytes(r.Total))
 	}
 	left := time.Duration(float64(r.Elapsed) * float64(r.Total-r.Done) / float64(r.Done))
-	return fmt.Sprintf("%s: %s of %s, about %s left", r.Step, done, humanize.IBytes(uint64(r.Total)), max(time.Second, left.Round(time.Second)))
+	return fmt.Sprintf("%s: %s of %s, about %s left", r.Step, done, format.Bytes(r.Total), max(time.Second, left.Round(time.Second)))
 }
 
 // figures matches what Report.String adds to the step.

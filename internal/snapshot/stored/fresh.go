@@ -4,8 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 
+	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/snapshot"
 )
 
@@ -59,7 +59,7 @@ func (q Quorum) doubt(found snapshot.Meta, last int64) error {
 	}
 	// Members that were removed may be listed still: etcd 3.5 has left some in its database.
 	for _, id := range q.Members {
-		text := strconv.FormatUint(id, 16)
+		text := string(etcd.FormatID(id))
 		if !slices.ContainsFunc(found.Members, func(m snapshot.Member) bool { return m.ID == text }) {
 			return fmt.Errorf("%w: the snapshot lacks member %s, which had already joined the cluster", ErrBehind, text)
 		}

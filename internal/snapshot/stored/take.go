@@ -10,12 +10,12 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"strconv"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
 	"github.com/quorate/quorate/internal/base/progress"
+	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/store"
 )
@@ -70,7 +70,7 @@ func (t Taking) Take(ctx context.Context, meta snapshot.Meta, from []Source) (sn
 // fresh stores a source's snapshot if it has all that a quorum had acknowledged before.
 func (t Taking) fresh(ctx context.Context, meta snapshot.Meta, s Source, quorum Quorum) (snapshot.Meta, error) {
 	if quorum.ClusterID != 0 {
-		meta.EtcdClusterID = strconv.FormatUint(quorum.ClusterID, 16)
+		meta.EtcdClusterID = string(etcd.FormatID(quorum.ClusterID))
 	}
 	meta.Quorum = &snapshot.Quorum{Answered: true, Revision: quorum.Revision}
 	meta, err := t.transfer(ctx, meta, s)

@@ -10,6 +10,8 @@ import (
 	"strings"
 
 	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/quorate/quorate/internal/base/format"
 )
 
 // overview is the first page: all clusters, the worst first.
@@ -72,7 +74,7 @@ func overviewOf(in *inventory, find string) *overview {
 	for _, word := range slices.Backward(slices.Sorted(maps.Keys(states))) {
 		tally = append(tally, fmt.Sprintf("%d %s", states[word], word))
 	}
-	o.Tally = count(len(all), "cluster", "clusters") + ": " + strings.Join(tally, ", ")
+	o.Tally = format.Count(len(all), "cluster", "clusters") + ": " + strings.Join(tally, ", ")
 	switch {
 	case len(all) == 0:
 		o.Headline, o.Tally = "No clusters yet", ""
@@ -83,7 +85,7 @@ func overviewOf(in *inventory, find string) *overview {
 	case states["quorate"] == len(all):
 		o.Headline = fmt.Sprintf("All %d clusters are quorate", len(all))
 	default:
-		o.Headline = fmt.Sprintf("%d of %s quorate", states["quorate"], count(len(all), "cluster is", "clusters are"))
+		o.Headline = fmt.Sprintf("%d of %s quorate", states["quorate"], format.Count(len(all), "cluster is", "clusters are"))
 	}
 	return o
 }

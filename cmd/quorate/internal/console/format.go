@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/dustin/go-humanize"
+
+	"github.com/quorate/quorate/internal/base/format"
 )
 
 // state is a word with its judgement, which is shown as a shape and a colour.
@@ -38,9 +40,9 @@ var formats = template.FuncMap{
 	"clock":   clock,
 	"age":     func(t time.Time) string { return span(now().Sub(t)) },
 	"seconds": func(s int64) string { return span(time.Duration(s) * time.Second) },
-	"bytes":   func(n int64) string { return humanize.IBytes(uint64(max(0, n))) },
+	"bytes":   format.Bytes,
 	"number":  func(n int64) string { return strings.ReplaceAll(humanize.Comma(n), ",", "\u00a0") },
-	"count":   count,
+	"count":   format.Count,
 	"flags":   func(command string) []string { return strings.Split(command, " --") },
 	"path":    pathOf,
 }
@@ -67,13 +69,6 @@ func span(d time.Duration) string {
 		return fmt.Sprintf("%d h %d min", d/time.Hour, d%time.Hour/time.Minute)
 	}
 	return fmt.Sprintf("%d days", d/(24*time.Hour))
-}
-
-func count(n int, one, many string) string {
-	if n == 1 {
-		return "1 " + one
-	}
-	return fmt.Sprintf("%d %s", n, many)
 }
 
 var wordStart = regexp.MustCompile(`\B[A-Z][a-z]`)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard/restoring"
+	"github.com/quorate/quorate/internal/base/format"
 	"github.com/quorate/quorate/internal/operate"
 	"github.com/quorate/quorate/internal/restore"
 )
@@ -186,7 +187,7 @@ func (s *sight) nodeStates() (out []node) {
 	for _, n := range m.LeftOut {
 		add(n.Machine, state{edgy, "Excluded"}, "Must stay powered off until it is wiped")
 	}
-	if name := count(workers, "worker", "workers"); restarted < workers {
+	if name := format.Count(workers, "worker", "workers"); restarted < workers {
 		add(name, state{off, "Not wiped"}, "Restart the kubelets")
 	} else if workers > 0 {
 		add(name, state{well, "Kubelets restarted"}, "")

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"time"
-	"unicode/utf8"
 
 	"github.com/go-logr/logr"
 	corev1 "k8s.io/api/core/v1"
@@ -17,6 +16,7 @@ import (
 	"k8s.io/client-go/kubernetes"
 
 	"github.com/quorate/quorate/internal/admission/doctor"
+	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/manifests"
 	"github.com/quorate/quorate/webhooks"
 )
@@ -24,8 +24,6 @@ import (
 const (
 	driftInterval = 10 * time.Minute
 	driftTimeout  = 10 * time.Second
-	// maxNote is what an Event's note may hold, in bytes.
-	maxNote = 1024
 )
 
 // driftWatch compares the live CRDs with those that this binary carries. Drift
@@ -110,22 +108,11 @@ func (d *driftWatch) tell(ctx context.Context, live *apiextensionsv1.CustomResou
 			APIVersion: apiextensionsv1.SchemeGroupVersion.String(), Kind: "CustomResourceDefinition", Name: live.Name, UID: live.UID,
 		},
 		Reason: "RuleDrift", Action: "CompareRules", Type: corev1.EventTypeWarning,
-		Note:                cut(seen, maxNote),
+		Note:                conditions.Cut(seen, conditions.MaxNote),
 		ReportingController: "quorate.dev/manager", ReportingInstance: host,
 	}
 	if _, err := d.client.EventsV1().Events(event.Namespace).Create(ctx, event, metav1.CreateOptions{}); err != nil {
 		return fmt.Errorf("create the RuleDrift event: %w", err)
 	}
 	return nil
-}
-
-// cut shortens a text to so many bytes, between two characters.
-func cut(s string, most int) string {
-	if len(s) <= most {
-		return s
-	}
-	for most > 0 && !utf8.RuneStart(s[most]) {
-		most--
-	}
-	return s[:most]
 }

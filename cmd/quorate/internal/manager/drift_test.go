@@ -160,18 +160,6 @@ func TestDriftIsToldAfterAFailure(t *testing.T) {
 	}
 }
 
-func TestCut(t *testing.T) {
-	for _, c := range []struct {
-		text string
-		most int
-		want string
-	}{{"abc", 3, "abc"}, {"abc", 2, "ab"}, {"añb", 2, "a"}, {"añb", 3, "añ"}, {"日本", 5, "日"}, {"日", 2, ""}, {"", 0, ""}} {
-		if got := cut(c.text, c.most); got != c.want {
-			t.Errorf("cut(%q, %d) = %q, want %q", c.text, c.most, got, c.want)
-		}
-	}
-}
-
 func TestDriftWatchEnds(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()

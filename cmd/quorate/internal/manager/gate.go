@@ -3,10 +3,8 @@ package manager
 import (
 	"fmt"
 
-	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cel"
-	"github.com/quorate/quorate/cel/rules"
-	"github.com/quorate/quorate/internal/admission/components"
+	"github.com/quorate/quorate/internal/admission/builtin"
 	"github.com/quorate/quorate/internal/admission/userrules"
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/manifests"
@@ -30,17 +28,12 @@ func newGate(o Options, engine *cel.Engine, own *userrules.Store, metrics *webho
 	})
 }
 
-// newEngine compiles them, once for the gate and the controllers.
+// newEngine compiles the built-in rules, once for the gate and the controllers.
 func newEngine() (*cel.Engine, cel.RuleChecker, error) {
-	catalogue, err := cel.Load(rules.FS, ".")
-	if err != nil {
-		return nil, cel.RuleChecker{}, fmt.Errorf("load the rules: %w", err)
-	}
-	parts, err := components.Load()
+	catalogue, err := builtin.Load()
 	if err != nil {
 		return nil, cel.RuleChecker{}, err
 	}
-	catalogue.Group, catalogue.Rules = v1alpha1.Group, append(catalogue.Rules, parts.Rules...)
 	crds, err := manifests.LoadCRDs()
 	if err != nil {
 		return nil, cel.RuleChecker{}, fmt.Errorf("load the CRDs: %w", err)

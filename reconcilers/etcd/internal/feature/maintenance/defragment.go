@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/internal/base/conditions"
+	"github.com/quorate/quorate/internal/base/format"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/act"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/remote"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
@@ -50,7 +51,7 @@ func (e defragmentError) Unwrap() error { return e.error }
 func (r *Reconciler) checkRoom(ctx context.Context, member guard.Member) error {
 	ordinal, _ := r.State.Names.Ordinal(member.Name)
 	if report, _ := r.Remote.DiskReport(ctx, ordinal); report.Free > 0 && report.Free < member.DatabaseInUse+spareRoom { // Older agents do not report it.
-		return defragmentError{fmt.Errorf("its volume has only %s free; increase spec.storage.size", formatBytes(report.Free)), member.Label()}
+		return defragmentError{fmt.Errorf("its volume has only %s free; increase spec.storage.size", format.Bytes(report.Free)), member.Label()}
 	}
 	return nil
 }
@@ -111,7 +112,7 @@ func (r *Reconciler) awaitDefragmentation() {
 		}
 	case s.Clock.Since(before.Since) < s.ProgressDeadline():
 		r.Out.Rolling = true
-		r.Out.Await(strings.TrimSpace(fmt.Sprintf("Pod %s is restarting to defragment its database of %s. %s", before.Name, formatBytes(before.DatabaseSize), r.Out.Activity)))
+		r.Out.Await(strings.TrimSpace(fmt.Sprintf("Pod %s is restarting to defragment its database of %s. %s", before.Name, format.Bytes(before.DatabaseSize), r.Out.Activity)))
 		return
 	}
 	s.Memory.Defragmenting, s.Memory.DefragmentedAt = nil, s.Clock.Now()
@@ -135,5 +136,5 @@ func (r *Reconciler) defragmentOnline(ctx context.Context, member guard.Member) 
 
 func (r *Reconciler) reportDefragmented(m guard.Member, began time.Time) {
 	r.Out.Inform(v1alpha1.EventDefragmented, fmt.Sprintf("Defragmented member %s in %s; %s of %s were in use.",
-		m.Label(), r.State.Clock.Since(began).Round(time.Millisecond), formatBytes(m.DatabaseInUse), formatBytes(m.DatabaseSize)))
+		m.Label(), r.State.Clock.Since(began).Round(time.Millisecond), format.Bytes(m.DatabaseInUse), format.Bytes(m.DatabaseSize)))
 }

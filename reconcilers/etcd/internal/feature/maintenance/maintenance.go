@@ -9,12 +9,12 @@ import (
 	"slices"
 	"time"
 
-	"github.com/dustin/go-humanize"
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
+	"github.com/quorate/quorate/internal/base/format"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/act"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/apply"
@@ -158,8 +158,6 @@ func runningQuota(s *state.Observed) int64 {
 
 func largestMember(s *state.Observed) guard.Member { return guard.Largest(s.View.Members) }
 
-func formatBytes(n int64) string { return humanize.IBytes(uint64(n)) }
-
 // compact drops the history of a full database, and reports whether there was any.
 func (r *Reconciler) compact(ctx context.Context) (dropped bool, err error) {
 	err = r.Remote.Maintain(ctx, r.State.Leader(), func(m remote.Maintainer) error {
@@ -181,6 +179,6 @@ func (r *Reconciler) disarm(ctx context.Context) error {
 		}
 	}
 	r.Out.AgainWithin(state.RequeueImmediate)
-	r.Out.Inform(v1alpha1.EventAlarmDisarmed, fmt.Sprintf("Disarmed the NOSPACE alarm, and etcd accepts writes again. The database uses %s of its %s quota.", formatBytes(largestMember(s).DatabaseSize), formatBytes(desired.Quota(s))))
+	r.Out.Inform(v1alpha1.EventAlarmDisarmed, fmt.Sprintf("Disarmed the NOSPACE alarm, and etcd accepts writes again. The database uses %s of its %s quota.", format.Bytes(largestMember(s).DatabaseSize), format.Bytes(desired.Quota(s))))
 	return nil
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
+	"github.com/quorate/quorate/internal/base/format"
 	"github.com/quorate/quorate/internal/base/progress"
 	etcdclient "github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/snapshot"
@@ -35,7 +36,7 @@ func (r *Reconciler) RecordSpace(context.Context) error {
 	}
 	r.Out.Metrics.ObserveSpace(s.Etcd, m, quota, len(s.View.Alarms))
 	if left, soon := s.Memory.Growth.Observe(s.Clock.Now(), m.DatabaseInUse, quota); soon {
-		r.Out.Warn(v1alpha1.EventQuotaAhead, fmt.Sprintf("At the current rate, the database will reach its quota of %s in %.0f hours. Delete keys, keep less history, or raise the quota and spec.storage.size.", formatBytes(quota), left.Hours()))
+		r.Out.Warn(v1alpha1.EventQuotaAhead, fmt.Sprintf("At the current rate, the database will reach its quota of %s in %.0f hours. Delete keys, keep less history, or raise the quota and spec.storage.size.", format.Bytes(quota), left.Hours()))
 	}
 	return nil
 }
@@ -51,7 +52,7 @@ const (
 // outlast the reconcile, so the goroutine uses nothing of its state.
 func (r *Reconciler) startAnalysis(ctx context.Context) <-chan string {
 	s, worker, result := r.State, r.Worker, make(chan string, 1)
-	quota, namespace, m, log := formatBytes(desired.Quota(s)), s.Etcd.Namespace, largestMember(s), r.Out.Log
+	quota, namespace, m, log := format.Bytes(desired.Quota(s)), s.Etcd.Namespace, largestMember(s), r.Out.Log
 	if worker == nil {
 		result <- fmt.Sprintf("The quota is %s.", quota)
 		return result
@@ -72,7 +73,7 @@ func (r *Reconciler) startAnalysis(ctx context.Context) <-chan string {
 		}
 		var parts []string
 		for _, u := range largest {
-			parts = append(parts, fmt.Sprintf("%s in %d keys under %q", formatBytes(u.Bytes), u.Keys, u.Prefix))
+			parts = append(parts, fmt.Sprintf("%s in %d keys under %q", format.Bytes(u.Bytes), u.Keys, u.Prefix))
 		}
 		result <- fmt.Sprintf("The quota is %s, and the database holds %s.", quota, cmp.Or(strings.Join(parts, ", "), "no keys"))
 	}()

@@ -6,10 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/dustin/go-humanize"
-
 	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/internal/base/conditions"
+	"github.com/quorate/quorate/internal/base/format"
 	etcdclient "github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/desired"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/diagnose"
@@ -77,13 +76,12 @@ func schemeProblems(s *state.Observed, source *etcdclient.View) []string {
 // sizeProblems matter to the source too: a member that exceeds its own quota stops the writes of the whole cluster.
 func sizeProblems(s *state.Observed, source *etcdclient.View) (problems []string) {
 	size, quota, volume := guard.Largest(source.Members).DatabaseSize, desired.Quota(s), new(render.VolumeSize(s.Etcd)).Value()
-	format := func(n int64) string { return humanize.IBytes(uint64(max(0, n))) }
 	if guard.Crowded(size, quota) {
 		problems = append(problems, fmt.Sprintf("Its database of %s is too large for this Etcd's quota of %s, so a new member could stop all writes with the alarm NOSPACE. "+
-			"Raise spec.etcd.quota, or defragment the existing cluster.", format(size), format(quota)))
+			"Raise spec.etcd.quota, or defragment the existing cluster.", format.Bytes(size), format.Bytes(quota)))
 	}
 	if 2*size > volume { // A member that receives a snapshot keeps its old database until the new one is complete.
-		problems = append(problems, fmt.Sprintf("Its database of %s does not fit twice on a volume of %s. Raise spec.storage.size.", format(size), format(volume)))
+		problems = append(problems, fmt.Sprintf("Its database of %s does not fit twice on a volume of %s. Raise spec.storage.size.", format.Bytes(size), format.Bytes(volume)))
 	}
 	return problems
 }
