@@ -42,12 +42,12 @@ func newConsoleCommand() *cobra.Command {
 				return err
 			}
 			loader := flags.ToRawKubeConfigLoader()
-			if o.Home, _, err = loader.Namespace(); err != nil {
+			if o.DefaultNamespace, _, err = loader.Namespace(); err != nil {
 				return fmt.Errorf("determine the namespace: %w", err)
 			}
-			raw, _ := loader.RawConfig() // it was read just now
+			raw, _ := loader.RawConfig() // The kubeconfig was loaded successfully above.
 			o.Context, o.Namespace = cmp.Or(*flags.Context, raw.CurrentContext), *flags.Namespace
-			o.Version, o.Invite = buildVersion(version, debug.ReadBuildInfo), inviter(cmd, !noBrowser)
+			o.Version, o.ShowLink = buildVersion(version, debug.ReadBuildInfo), linkPrinter(cmd, !noBrowser)
 			return console.Serve(cmd.Context(), int(port), o)
 		},
 	}
@@ -58,20 +58,20 @@ func newConsoleCommand() *cobra.Command {
 	return cmd
 }
 
-// inviter prints each link to the console, and may open the first one.
-func inviter(cmd *cobra.Command, open bool) func(link string) {
-	says := "The console is running. Press Ctrl-C to stop it. Log in with this single-use link:"
+// linkPrinter returns a function that prints each login link. If open is set, it opens the first link in a browser.
+func linkPrinter(cmd *cobra.Command, open bool) func(link string) {
+	heading := "The console is running. Press Ctrl-C to stop it. Log in with this single-use link:"
 	return func(link string) {
-		fmt.Fprintln(cmd.ErrOrStderr(), says)
+		fmt.Fprintln(cmd.ErrOrStderr(), heading)
 		fmt.Fprintln(cmd.OutOrStdout(), link)
 		if open {
 			browser.Stdout, browser.Stderr = nil, nil
-			go func() { // some openers end only with the browser
+			go func() { // On some systems, OpenURL blocks until the browser exits.
 				if err := browser.OpenURL(link); err != nil {
 					fmt.Fprintf(cmd.ErrOrStderr(), "Could not open a browser (%v). Open the link manually.\n", err)
 				}
 			}()
 		}
-		says, open = "The link has been used. To log in from another browser, use this link:", false
+		heading, open = "The link has been used. To log in from another browser, use this link:", false
 	}
 }

@@ -6,7 +6,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// newManagerCommand says where the manager runs: this is the command line of a person.
+// newManagerCommand only explains that the manager does not run on Windows, where the binary is just a client.
 func newManagerCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:                "manager",

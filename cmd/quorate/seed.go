@@ -15,7 +15,7 @@ import (
 	"github.com/quorate/quorate/internal/member/seed"
 )
 
-// podCommands are the roles that the controller starts in pods. They are no commands for people.
+// podCommands returns the hidden commands that the controller runs in pods.
 func podCommands() []*cobra.Command {
 	return []*cobra.Command{{
 		Use:    seed.Role + " DATA-DIR IDENTITY-FILE RESULT-FILE",

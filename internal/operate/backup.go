@@ -12,7 +12,7 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 )
 
-// Snapshot is a snapshot with where it belongs.
+// Snapshot is a snapshot with the backup and the cluster that it belongs to.
 type Snapshot struct {
 	Namespace string `json:"namespace"`
 	Backup    string `json:"backup"`
@@ -20,7 +20,7 @@ type Snapshot struct {
 	v1alpha1.Snapshot
 }
 
-// Backups returns the items of a list of either kind as backups.
+// Backups converts the items of an EtcdBackupList or a TalosEtcdBackupList to their common interface.
 func Backups[T any, P interface {
 	*T
 	v1alpha1.Backup
@@ -31,7 +31,7 @@ func Backups[T any, P interface {
 	return out
 }
 
-// Snapshots lists those of backups, of each the newest first.
+// Snapshots returns the snapshots of the backups. Those of each backup are ordered newest first.
 func Snapshots(backups ...v1alpha1.Backup) []Snapshot {
 	found := []Snapshot{}
 	for _, b := range backups {
@@ -42,16 +42,16 @@ func Snapshots(backups ...v1alpha1.Backup) []Snapshot {
 	return found
 }
 
-// TakeBackup asks for a snapshot now. The backup's status echoes request once it is proved.
+// TakeBackup returns a change that requests a snapshot. The backup's status repeats request once the snapshot is verified.
 func TakeBackup(b v1alpha1.Backup, now time.Time) (_ Change, request string) {
-	asked, request := b.DeepCopyObject().(client.Object), now.UTC().Format(time.RFC3339Nano)
-	asked.SetAnnotations(labels.Merge(b.GetAnnotations(), labels.Set{v1alpha1.AnnotationBackupRequested: request}))
+	changed, request := b.DeepCopyObject().(client.Object), now.UTC().Format(time.RFC3339Nano)
+	changed.SetAnnotations(labels.Merge(b.GetAnnotations(), labels.Set{v1alpha1.AnnotationBackupRequested: request}))
 	effect := fmt.Sprintf("Backup %s takes a snapshot of cluster %s and verifies it. The backup keeps the newest %d snapshots, so the oldest may be deleted.", b.GetName(), b.BackupSpec().ClusterRef.Name, b.BackupSpec().Retention)
-	return patchOf(effect, asked, client.MergeFrom(b)), request
+	return patchOf(effect, changed, client.MergeFrom(b)), request
 }
 
-// BackupWaits is what stands in the way, else what goes on.
-func BackupWaits(b v1alpha1.Backup) string {
+// BackupProgress returns what blocks a backup, or else what the backup is doing.
+func BackupProgress(b v1alpha1.Backup) string {
 	if b == nil {
 		return ""
 	}

@@ -17,9 +17,9 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 )
 
-// Change is something that a person asks of the API server after reading what it does.
+// Change is a write to the API server, with a description that the user reads before confirming it.
 type Change struct {
-	// Effect says what it does, in whole sentences.
+	// Effect describes the change in complete sentences.
 	Effect string
 
 	send func(ctx context.Context, kube client.Client, dry bool) error
@@ -32,8 +32,8 @@ func (c Change) Send(ctx context.Context, kube client.Client) error {
 	return c.send(ctx, kube, false)
 }
 
-// Try returns the verdict of authorization and admission, and changes nothing.
-func (c Change) Try(ctx context.Context, kube client.Client) error {
+// DryRun checks the change against authorization and admission, without making it.
+func (c Change) DryRun(ctx context.Context, kube client.Client) error {
 	ctx, cancel := context.WithTimeout(ctx, RequestTimeout)
 	defer cancel()
 	return c.send(ctx, client.NewDryRunClient(kube), true)
@@ -65,36 +65,36 @@ func Scale(e *v1alpha1.Etcd, to int32) Change {
 	}}
 }
 
-// wantsAnnotation ends the refusal of a deletion that nobody has said to be meant.
+// wantsAnnotation ends the message of the rule that refuses to delete a machine without the allow-delete annotation.
 const wantsAnnotation = "(machine-delete-wants-annotation)"
 
-// DeleteMachine says by the annotation that a machine's deletion is meant, and deletes it. A
-// deletion that fails leaves the machine as protected as it was.
+// DeleteMachine sets the allow-delete annotation and deletes a machine. If the deletion fails, it restores the
+// annotation, so that the machine stays protected.
 func DeleteMachine(m *v1alpha1.TalosMachine) Change {
-	return Change{deletionOf(m), func(ctx context.Context, kube client.Client, dry bool) error {
-		meant := m.DeepCopy()
-		metav1.SetMetaDataAnnotation(&meant.ObjectMeta, v1alpha1.AnnotationAllowDelete, "true")
-		if err := kube.Patch(ctx, meant.DeepCopy(), client.MergeFrom(m)); err != nil {
+	return Change{deletionEffect(m), func(ctx context.Context, kube client.Client, dry bool) error {
+		annotated := m.DeepCopy()
+		metav1.SetMetaDataAnnotation(&annotated.ObjectMeta, v1alpha1.AnnotationAllowDelete, "true")
+		if err := kube.Patch(ctx, annotated.DeepCopy(), client.MergeFrom(m)); err != nil {
 			return err
 		}
-		err := kube.Delete(ctx, meant.DeepCopy(), client.Preconditions{UID: &m.UID})
+		err := kube.Delete(ctx, annotated.DeepCopy(), client.Preconditions{UID: &m.UID})
 		switch {
 		case err == nil:
 			return nil
 		case dry:
-			// A dry run has stored no annotation. The gate names every rule that refuses.
+			// A dry run does not store the annotation, so ignore that rule. The webhook lists every other rule that refuses.
 			return withoutCause(err, wantsAnnotation)
 		}
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), RequestTimeout)
 		defer cancel()
-		if undone := client.IgnoreNotFound(kube.Patch(ctx, m.DeepCopy(), client.MergeFrom(meant))); undone != nil {
-			return fmt.Errorf("%s The annotation %s could not be removed from the TalosMachine: %w", strings.Join(Reasons(err), " "), v1alpha1.AnnotationAllowDelete, undone)
+		if undoErr := client.IgnoreNotFound(kube.Patch(ctx, m.DeepCopy(), client.MergeFrom(annotated))); undoErr != nil {
+			return fmt.Errorf("%s The annotation %s could not be removed from the TalosMachine: %w", strings.Join(Reasons(err), " "), v1alpha1.AnnotationAllowDelete, undoErr)
 		}
 		return err
 	}}
 }
 
-// causesOf returns the details of a refusal by rules, and nil for any other error.
+// causesOf returns the details of a refusal by admission rules, and nil for any other error.
 func causesOf(err error) *metav1.StatusDetails {
 	if s, ok := errors.AsType[*apierrors.StatusError](err); ok && apierrors.IsInvalid(err) && s.ErrStatus.Details != nil && len(s.ErrStatus.Details.Causes) > 0 {
 		return s.ErrStatus.Details
@@ -102,7 +102,7 @@ func causesOf(err error) *metav1.StatusDetails {
 	return nil
 }
 
-// withoutCause takes one rule out of a refusal, and returns nil if no other one refuses.
+// withoutCause removes one rule from a refusal, and returns nil if no other rule refuses.
 func withoutCause(err error, rule string) error {
 	if details := causesOf(err); details != nil {
 		details.Causes = slices.DeleteFunc(details.Causes, func(c metav1.StatusCause) bool { return strings.HasSuffix(c.Message, rule) })
@@ -113,7 +113,7 @@ func withoutCause(err error, rule string) error {
 	return err
 }
 
-// Reasons are the sentences of each rule that refuses, word for word, or else the error's text.
+// Reasons returns the message of each rule that refused a request, or else the error's text.
 func Reasons(err error) (out []string) {
 	details := causesOf(err)
 	if details == nil {

@@ -1,6 +1,6 @@
-// Package operate is what a person does with clusters, whether at the command line or in the
-// console: order a restore and follow it, list and release what it holds, ask for a backup, scale,
-// and the words for all of that. Everything is done with the person's own rights.
+// Package operate has the actions and messages that the command line and the console share: starting and
+// following a restore, listing and releasing the objects that it holds, requesting a backup, and scaling. Every
+// action uses the user's own permissions.
 package operate
 
 import (
@@ -27,10 +27,10 @@ import (
 // RequestTimeout bounds requests for which no shorter deadline is set.
 const RequestTimeout = kube.WriteTimeout
 
-// NewClient makes a client of the kinds that restores and operations are about. It asks no API server which
-// kinds it has: during a restore none may answer.
+// NewClient returns a client for the kinds that this package uses. It does not use API discovery, because no API
+// server may be available during a restore.
 func NewClient(config *rest.Config) (client.Client, error) {
-	log.SetLogger(logr.Discard()) // without one the library complains to the person after half a minute
+	log.SetLogger(logr.Discard()) // Without a logger, controller-runtime prints a warning after 30 seconds.
 	scheme := runtime.NewScheme()
 	for _, add := range []func(*runtime.Scheme) error{clientgoscheme.AddToScheme, v1alpha1.AddToScheme} {
 		if err := add(scheme); err != nil {
@@ -62,8 +62,8 @@ func NewClient(config *rest.Config) (client.Client, error) {
 	return kube, nil
 }
 
-// Absent reports whether an error means that there is nothing of a kind for this person: an
-// installation or a role from before EtcdBackups and EtcdOperations knows neither.
-func Absent(err error) bool {
+// IsKindUnavailable reports whether a kind is not installed or the user may not read it. An older installation
+// or role does not include EtcdBackups and EtcdOperations.
+func IsKindUnavailable(err error) bool {
 	return apierrors.IsNotFound(err) || apierrors.IsForbidden(err) || meta.IsNoMatchError(err)
 }

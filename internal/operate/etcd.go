@@ -22,10 +22,10 @@ import (
 	"github.com/quorate/quorate/internal/base/screen"
 )
 
-// EtcdRequest asks for the restore of an Etcd, or for the recovery of its quorum.
+// EtcdRequest describes the restore of an Etcd, or the recovery of its quorum.
 type EtcdRequest struct {
 	RecoverQuorum bool
-	// Backup and Snapshot default to the newest snapshot that was not taken before a restore.
+	// Backup and Snapshot default to the newest snapshot that is not a safety snapshot.
 	Backup, Snapshot string
 	WithoutUndo      bool
 	Without          []string
@@ -37,14 +37,14 @@ type EtcdPlan struct {
 	Title     string                     `json:"title"`
 	Order     v1alpha1.EtcdOperationSpec `json:"order"`
 	guard.RecoveryPlan
-	// Lost and Steps are sentences. A blocked plan has none.
+	// Lost and Steps are complete sentences. Both are empty if the plan is blocked.
 	Lost  []string `json:"lost,omitempty"`
 	Steps []string `json:"steps,omitempty"`
 	// Instead is the Etcd's status.recoveryCommand, if this plan is blocked or loses more data.
 	Instead string `json:"instead,omitempty"`
 }
 
-// PlanEtcd makes the plan from statuses alone, so it needs the right to no Secret.
+// PlanEtcd builds the plan from statuses only, so it needs no permission to read Secrets.
 func PlanEtcd(ctx context.Context, kube client.Reader, e *v1alpha1.Etcd, r EtcdRequest) (*EtcdPlan, error) {
 	e, err := withoutEndedOperation(ctx, kube, e)
 	if err != nil {
@@ -74,7 +74,7 @@ func PlanEtcd(ctx context.Context, kube client.Reader, e *v1alpha1.Etcd, r EtcdR
 			return nil, err
 		}
 		source = fmt.Sprintf("%s of EtcdBackup %s. Decrypting the snapshot requires the identity in Secret %s; no snapshot of this backup can be restored without it", s.Name, b.Name, b.Spec.IdentityRef.Name)
-		p.restores(b, s, r.WithoutUndo)
+		p.addSnapshot(b, s, r.WithoutUndo)
 	}
 	if len(p.Abandoned) > 0 {
 		p.Lost = append(p.Lost, fmt.Sprintf("The PVCs of %s are deleted without being inspected. Their nodes must be powered off, or these members could keep running as a second cluster.", strings.Join(p.Abandoned, ", ")))
@@ -109,7 +109,7 @@ func withoutEndedOperation(ctx context.Context, kube client.Reader, e *v1alpha1.
 	return e, nil
 }
 
-func (p *EtcdPlan) restores(b *v1alpha1.EtcdBackup, s v1alpha1.Snapshot, withoutUndo bool) {
+func (p *EtcdPlan) addSnapshot(b *v1alpha1.EtcdBackup, s v1alpha1.Snapshot, withoutUndo bool) {
 	p.Order.Restore = &v1alpha1.SnapshotChoice{BackupRef: v1alpha1.LocalRef{Name: b.Name}, Snapshot: v1alpha1.SnapshotName(s.Name), WithoutUndo: withoutUndo}
 	p.Lost = []string{fmt.Sprintf("All writes after %s (revision %d) are lost. etcd users and roles also revert to the snapshot, except those of spec.etcd.auth.", s.Time.UTC().Format(time.RFC3339), s.Revision)}
 	if s.WithoutQuorum {
@@ -125,7 +125,7 @@ func (p *EtcdPlan) restores(b *v1alpha1.EtcdBackup, s v1alpha1.Snapshot, without
 	}
 }
 
-func chooseSnapshot(ctx context.Context, kube client.Reader, e *v1alpha1.Etcd, r EtcdRequest) (of *v1alpha1.EtcdBackup, chosen v1alpha1.Snapshot, _ error) {
+func chooseSnapshot(ctx context.Context, kube client.Reader, e *v1alpha1.Etcd, r EtcdRequest) (backup *v1alpha1.EtcdBackup, chosen v1alpha1.Snapshot, _ error) {
 	var all v1alpha1.EtcdBackupList
 	if err := kube.List(ctx, &all, client.InNamespace(e.Namespace)); err != nil {
 		return nil, chosen, fmt.Errorf("list the EtcdBackups: %w", err)
@@ -133,16 +133,16 @@ func chooseSnapshot(ctx context.Context, kube client.Reader, e *v1alpha1.Etcd, r
 	for _, b := range all.Items {
 		i := slices.IndexFunc(b.Status.Snapshots, func(s v1alpha1.Snapshot) bool { return s.Name == r.Snapshot || r.Snapshot == "" && s.UndoOf == "" })
 		if b.Spec.EtcdRef.Name == e.Name && cmp.Or(r.Backup, b.Name) == b.Name && i >= 0 && b.Status.Snapshots[i].Name > chosen.Name {
-			of, chosen = &b, b.Status.Snapshots[i]
+			backup, chosen = &b, b.Status.Snapshots[i]
 		}
 	}
-	if of == nil {
+	if backup == nil {
 		return nil, chosen, fmt.Errorf("no %s of Etcd %s lists %s; see %s", strings.TrimSpace("EtcdBackup "+r.Backup), e.Name, cmp.Or(r.Snapshot, "a snapshot"), shell.Command("quorate", "backup", "list", "-n", e.Namespace))
 	}
-	return of, chosen, nil
+	return backup, chosen, nil
 }
 
-// DiskText says what a member has on its volume.
+// DiskText describes what a member has on its volume.
 func DiskText(d v1alpha1.MemberDisk) string {
 	switch {
 	case d.State == v1alpha1.DiskEmpty:
@@ -157,10 +157,10 @@ func DiskText(d v1alpha1.MemberDisk) string {
 	return fmt.Sprintf("Raft log up to term %d, index %d", d.Term, d.Index)
 }
 
-// planWidth is that of a plan's text, in characters.
+// planWidth is the width of a printed plan, in characters.
 const planWidth = 80
 
-// WriteText prints the plan for a person.
+// WriteText prints the plan as text.
 func (p *EtcdPlan) WriteText(w io.Writer) error {
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	fmt.Fprintf(t, "%s in namespace %s\n\nVolumes\n", p.Title, p.Namespace)
@@ -198,24 +198,24 @@ func (p *EtcdPlan) Operation(now time.Time) (*v1alpha1.EtcdOperation, Change) {
 	}}
 }
 
-// EtcdPhase is an operation's phase, also before it has a status.
+// EtcdPhase returns an operation's phase, which is Pending until it has a status.
 func EtcdPhase(op *v1alpha1.EtcdOperation) string {
 	return string(cmp.Or(op.Status.Phase, v1alpha1.PhasePending))
 }
 
-// FollowEtcd shows an operation until it ends, and keeps op up to date. It fails unless the
-// operation is completed.
+// FollowEtcd shows an operation until it ends, and keeps op up to date. It returns an error unless the operation
+// completes.
 func FollowEtcd(ctx context.Context, kube client.Reader, op *v1alpha1.EtcdOperation, show func(line string)) error {
-	for answered := time.Now(); ; {
+	for lastRead := time.Now(); ; {
 		var seen v1alpha1.EtcdOperation
 		switch err := kube.Get(ctx, client.ObjectKeyFromObject(op), &seen); {
 		case err == nil:
-			*op, answered = seen, time.Now()
+			*op, lastRead = seen, time.Now()
 			show(strings.TrimSpace(EtcdPhase(op)+" "+string(op.Status.Step)) + ": " + cmp.Or(op.Status.Message, "waiting for the controller"))
-		case apierrors.IsNotFound(err), time.Since(answered) > RefusedLimit:
+		case apierrors.IsNotFound(err), time.Since(lastRead) > RefusedLimit:
 			return fmt.Errorf("follow operation %s: %w", op.Name, err)
 		case ctx.Err() == nil:
-			show("Cannot read the operation: " + Innermost(err).Error())
+			show("Cannot read the operation: " + UnwrapURLError(err).Error())
 		}
 		if op.Status.Phase == v1alpha1.PhasePaused {
 			return fmt.Errorf("the operation is paused: %s", op.Status.Message)

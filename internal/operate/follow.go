@@ -16,26 +16,26 @@ import (
 	"github.com/quorate/quorate/internal/base/screen"
 )
 
-// How long a follower puts up with what a restore brings with it.
+// How long a Follower tolerates the outages that a restore causes, and how often it polls.
 const (
-	// MissingLimit is for the operation, which the rewind deletes and the controller
-	// creates again, once an API server answers.
+	// MissingLimit is how long the operation may be missing once an API server responds. The restored snapshot does
+	// not contain the operation, so the controller must recreate it.
 	MissingLimit = 15 * time.Minute
-	// SilenceLimit is for all API servers: a restore has 60 minutes to bring one back.
+	// SilenceLimit is how long all API servers may be down. A restore has 60 minutes to bring one back.
 	SilenceLimit = 75 * time.Minute
-	// AskEvery is the pause between two looks; AskRarely is that once an outage is no usual one.
-	AskEvery, AskRarely = 2 * time.Second, 15 * time.Second
+	// PollInterval is the delay between two requests. SlowPollInterval replaces it after UsualOutage.
+	PollInterval, SlowPollInterval = 2 * time.Second, 15 * time.Second
 )
 
-// Display shows a person what a Follower sees.
+// Display shows a Follower's observations to the user.
 type Display interface {
-	// Show shows the operation. aside is said besides, and may be empty.
-	Show(op *v1alpha1.TalosOperation, aside string)
-	// Unseen says why the operation cannot be seen.
+	// Show shows the operation, with an optional note.
+	Show(op *v1alpha1.TalosOperation, note string)
+	// Unseen explains why the operation cannot be read.
 	Unseen(op *v1alpha1.TalosOperation, why string)
-	// Away words an outage of the API that began at since.
+	// Away returns the message for an API outage that began at since.
 	Away(since time.Time) string
-	// Say shows a line that stays.
+	// Say prints a line that later updates do not overwrite.
 	Say(line string)
 }
 
@@ -43,32 +43,33 @@ type Display interface {
 type Follower struct {
 	Sources
 	Display Display
-	// Patience is how long all API servers may be silent.
+	// Patience is how long all API servers may be down.
 	Patience time.Duration
 	Now      func() time.Time
 	Wait     func(ctx context.Context, d time.Duration) error
 
-	op    *v1alpha1.TalosOperation // as it was seen last
-	at    int
-	pause time.Duration
-	// since when nobody answers, the operation is missing, nobody lets it be read; zero if not
-	silent, gone, refused time.Time
+	op     *v1alpha1.TalosOperation // as last read
+	server int
+	pause  time.Duration
+	// When the servers stopped responding, the operation went missing, and reading it was first denied. Each is zero
+	// otherwise.
+	downSince, missingSince, deniedSince time.Time
 }
 
-// The errors of a Follower that has waited long enough.
+// The errors that a Follower returns after MissingLimit and after Patience.
 var (
-	ErrUnresumed = errors.New("the controller has not resumed the restore")
-	ErrSilence   = errors.New("no API server has responded")
+	ErrNotResumed = errors.New("the controller has not resumed the restore")
+	ErrSilence    = errors.New("no API server has responded")
 )
 
-// Follow returns the operation as it was when it went on by itself no more.
+// Follow returns the operation once it is completed, paused or held.
 func (f *Follower) Follow(ctx context.Context, op *v1alpha1.TalosOperation) (*v1alpha1.TalosOperation, error) {
 	f.op = op
 	name := types.NamespacedName{Namespace: f.op.Namespace, Name: f.op.Name}
 	for {
-		op, err := f.ask(ctx, name)
+		op, err := f.get(ctx, name)
 		if ctx.Err() == nil {
-			if err = f.heard(ctx, op, err); err != nil || Over(f.op) {
+			if err = f.handleResponse(ctx, op, err); err != nil || HasStopped(f.op) {
 				return f.op, err
 			}
 			err = f.Wait(ctx, f.pause)
@@ -79,114 +80,112 @@ func (f *Follower) Follow(ctx context.Context, op *v1alpha1.TalosOperation) (*v1
 	}
 }
 
-// WatchCommand is the command line that follows an operation.
+// WatchCommand returns the command line that follows an operation.
 func WatchCommand(op client.Object) string {
 	return shell.Command("quorate", "operation", "watch", op.GetName(), "-n", op.GetNamespace())
 }
 
-// ask asks the API server that answered last. While none does it asks all at once, and stays with
-// the first that answers.
-func (f *Follower) ask(ctx context.Context, name types.NamespacedName) (*v1alpha1.TalosOperation, error) {
-	if f.silent.IsZero() {
-		return f.Ring[f.at].Get(ctx, name)
+// get reads the operation from the API server that responded last. During an outage it tries all servers at
+// once, and continues with the first that responds.
+func (f *Follower) get(ctx context.Context, name types.NamespacedName) (*v1alpha1.TalosOperation, error) {
+	if f.downSince.IsZero() {
+		return f.Servers[f.server].Get(ctx, name)
 	}
-	op, at, err := f.Ring.Ask(ctx, name)
-	f.at = at
+	op, server, err := f.Servers.GetOperation(ctx, name)
+	f.server = server
 	return op, err
 }
 
-// showStored shows the restore by its marker, where the person can read that.
-func (f *Follower) showStored(ctx context.Context, aside string) {
-	m := f.stored(ctx)
+// showMarker shows the restore's progress from its marker, if the user can read the marker.
+func (f *Follower) showMarker(ctx context.Context, note string) {
+	m := f.readMarker(ctx)
 	if m == nil || m.Operation.Name != f.op.Name {
-		f.Display.Unseen(f.op, aside)
+		f.Display.Unseen(f.op, note)
 		return
 	}
-	if f.op = ByMarker(f.op, m); m.Failure != "" {
-		aside = ""
+	if f.op = WithMarkerStatus(f.op, m); m.Failure != "" {
+		note = ""
 	}
-	f.Display.Show(f.op, aside)
+	f.Display.Show(f.op, note)
 }
 
-// heard takes one answer in, or its absence. It fails when that has lasted too long.
-func (f *Follower) heard(ctx context.Context, op *v1alpha1.TalosOperation, err error) error {
+// handleResponse shows the result of one request. It returns an error if a failure has lasted too long.
+func (f *Follower) handleResponse(ctx context.Context, op *v1alpha1.TalosOperation, err error) error {
 	switch {
 	case err == nil && op.Status.Phase == "" && op.Annotations[v1alpha1.AnnotationResumes] != "":
-		f.answered() // The controller has recreated the operation, and has yet to write its status.
-		return f.missing(ctx)
+		f.endOutage() // The controller has recreated the operation, and has yet to write its status.
+		return f.handleMissing(ctx)
 	case err == nil:
-		f.answered()
-		f.gone, f.refused, f.op = time.Time{}, time.Time{}, op
+		f.endOutage()
+		f.missingSince, f.deniedSince, f.op = time.Time{}, time.Time{}, op
 		f.Display.Show(op, "")
 		return nil
 	case apierrors.IsNotFound(err):
-		f.answered()
-		f.refused = time.Time{}
-		return f.missing(ctx)
-	case Refusal(err, f.op.Name) != "":
-		f.answered()
-		return f.denied(err)
+		f.endOutage()
+		f.deniedSince = time.Time{}
+		return f.handleMissing(ctx)
+	case DenialMessage(err, f.op.Name) != "":
+		f.endOutage()
+		return f.handleDenied(err)
 	}
-	return f.unanswered(ctx, err)
+	return f.handleOutage(ctx, err)
 }
 
-func (f *Follower) answered() {
-	if !f.silent.IsZero() {
-		f.say("API server %s responded", f.Ring[f.at].URL)
+func (f *Follower) endOutage() {
+	if !f.downSince.IsZero() {
+		f.printf("API server %s responded", f.Servers[f.server].URL)
 	}
-	f.silent, f.pause = time.Time{}, AskEvery
+	f.downSince, f.pause = time.Time{}, PollInterval
 }
 
-// say prints a line that stays.
-func (f *Follower) say(format string, args ...any) {
+func (f *Follower) printf(format string, args ...any) {
 	f.Display.Say(fmt.Sprintf(format, args...))
 }
 
-// missing puts up with an operation that the rewind took.
-func (f *Follower) missing(ctx context.Context) error {
-	if f.gone.IsZero() {
-		f.gone = f.Now()
+// handleMissing waits up to MissingLimit for the controller to recreate the operation.
+func (f *Follower) handleMissing(ctx context.Context) error {
+	if f.missingSince.IsZero() {
+		f.missingSince = f.Now()
 	}
-	if f.Now().Sub(f.gone) >= MissingLimit {
-		return fmt.Errorf("%w: the Kubernetes API is available, but operation %s has been missing for %s. Check the manager's logs (kubectl -n quorate-system logs deploy/quorate-manager). If the manager cannot finish the restore, run: %s", ErrUnresumed, f.op.Name, MissingLimit, f.Recover)
+	if f.Now().Sub(f.missingSince) >= MissingLimit {
+		return fmt.Errorf("%w: the Kubernetes API is available, but operation %s has been missing for %s. Check the manager's logs (kubectl -n quorate-system logs deploy/quorate-manager). If the manager cannot finish the restore, run: %s", ErrNotResumed, f.op.Name, MissingLimit, f.OfflineCommand)
 	}
-	f.showStored(ctx, Rewound)
+	f.showMarker(ctx, AwaitingOperationMessage)
 	return nil
 }
 
-// denied puts up for a while with an answer that is no silence: credentials that are not
-// taken, or a caller who may not read.
-func (f *Follower) denied(err error) error {
-	f.gone = time.Time{}
-	if f.refused.IsZero() {
-		f.refused = f.Now()
-		f.say("API server %s responds, but %s", f.Ring[f.at].URL, Refusal(err, f.op.Name))
+// handleDenied waits up to RefusedLimit while a server rejects the user's credentials or permissions.
+func (f *Follower) handleDenied(err error) error {
+	f.missingSince = time.Time{}
+	if f.deniedSince.IsZero() {
+		f.deniedSince = f.Now()
+		f.printf("API server %s responds, but %s", f.Servers[f.server].URL, DenialMessage(err, f.op.Name))
 	}
-	if f.Now().Sub(f.refused) >= RefusedLimit {
-		return refusedError("API server "+f.Ring[f.at].URL, f.op.Name, err)
+	if f.Now().Sub(f.deniedSince) >= RefusedLimit {
+		return refusedError("API server "+f.Servers[f.server].URL, f.op.Name, err)
 	}
 	return nil
 }
 
-// unanswered puts up with API servers that are silent. What none says is not that the operation is
-// missing.
-func (f *Follower) unanswered(ctx context.Context, err error) error {
-	f.gone = time.Time{}
-	if f.silent.IsZero() {
-		f.silent = f.Now()
-		f.say("API server %s is unavailable: %s", f.Ring[f.at].URL, screen.Line(Innermost(err).Error()))
-		for i, s := range f.Ring {
-			if i != f.at {
-				f.say("trying API server %s", s.URL)
+// handleOutage waits up to Patience while no API server responds. An outage does not count towards MissingLimit,
+// because it does not show that the operation is missing.
+func (f *Follower) handleOutage(ctx context.Context, err error) error {
+	f.missingSince = time.Time{}
+	if f.downSince.IsZero() {
+		f.downSince = f.Now()
+		f.printf("API server %s is unavailable: %s", f.Servers[f.server].URL, screen.Line(UnwrapURLError(err).Error()))
+		for i, s := range f.Servers {
+			if i != f.server {
+				f.printf("trying API server %s", s.URL)
 			}
 		}
 	}
-	if f.Now().Sub(f.silent) >= f.Patience {
-		return fmt.Errorf("%w since %s (%w). To continue without the Kubernetes API, run: %s", ErrSilence, f.silent.UTC().Format(time.RFC3339), err, f.Recover)
+	if f.Now().Sub(f.downSince) >= f.Patience {
+		return fmt.Errorf("%w since %s (%w). To continue without the Kubernetes API, run: %s", ErrSilence, f.downSince.UTC().Format(time.RFC3339), err, f.OfflineCommand)
 	}
-	if f.pause = AskEvery; f.Now().Sub(f.silent) >= UsualOutage {
-		f.pause = AskRarely
+	if f.pause = PollInterval; f.Now().Sub(f.downSince) >= UsualOutage {
+		f.pause = SlowPollInterval
 	}
-	f.showStored(ctx, f.Display.Away(f.silent))
+	f.showMarker(ctx, f.Display.Away(f.downSince))
 	return nil
 }

@@ -15,29 +15,29 @@ import (
 	"github.com/quorate/quorate/internal/restore/gate"
 )
 
-// Findings are operations and everything that is held.
+// Findings are the operations, and the objects that a restore holds.
 type Findings struct {
 	Operations     []v1alpha1.TalosOperation `json:"operations"`
 	EtcdOperations []v1alpha1.EtcdOperation  `json:"etcdOperations,omitempty"`
 	Held           []Held                    `json:"held"`
 }
 
-// Held is what waits for its release.
+// Held is an object that a restore holds until the user releases it.
 type Held struct {
 	Kind      string `json:"kind"`
 	Namespace string `json:"namespace"`
 	Name      string `json:"name"`
-	// Cluster is the TalosCluster; empty for an Etcd.
+	// Cluster is the name of the TalosCluster. It is empty for an Etcd.
 	Cluster string `json:"cluster,omitempty"`
-	// Epoch is the restore's.
+	// Epoch identifies the restore that holds the object.
 	Epoch string `json:"epoch,omitempty"`
-	// Then says what runs once it is released.
+	// Then describes what happens once the object is released.
 	Then string `json:"then"`
 
 	Created time.Time `json:"-"`
 }
 
-// Find lists what is in a namespace; in all if that is empty.
+// Find lists the operations and held objects in a namespace, or in all namespaces if it is empty.
 func Find(ctx context.Context, kube client.Reader, namespace string) (Findings, error) {
 	ctx, cancel := context.WithTimeout(ctx, RequestTimeout)
 	defer cancel()
@@ -48,23 +48,23 @@ func Find(ctx context.Context, kube client.Reader, namespace string) (Findings, 
 	)
 	for what, list := range map[string]client.ObjectList{"TalosOperations": &operations, "TalosMachines": &machines, "Etcds": &etcds} {
 		if err := kube.List(ctx, list, client.InNamespace(namespace)); err != nil {
-			return Findings{}, fmt.Errorf("list the %s: %w", what, WithoutAPI(err))
+			return Findings{}, fmt.Errorf("list the %s: %w", what, WithOutageAdvice(err))
 		}
 	}
 	var ofEtcds v1alpha1.EtcdOperationList
-	if err := kube.List(ctx, &ofEtcds, client.InNamespace(namespace)); err != nil && !Absent(err) {
+	if err := kube.List(ctx, &ofEtcds, client.InNamespace(namespace)); err != nil && !IsKindUnavailable(err) {
 		return Findings{}, fmt.Errorf("list the EtcdOperations: %w", err)
 	}
 	slices.SortFunc(ofEtcds.Items, func(a, b v1alpha1.EtcdOperation) int { return b.CreationTimestamp.Compare(a.CreationTimestamp.Time) })
 	found := Findings{Operations: operations.Items, EtcdOperations: ofEtcds.Items, Held: []Held{}}
 	for i := range operations.Items {
-		found.add("TalosOperation", operations.Items[i].Spec.ClusterRef.Name, &operations.Items[i])
+		found.addIfHeld("TalosOperation", operations.Items[i].Spec.ClusterRef.Name, &operations.Items[i])
 	}
 	for i := range machines.Items {
-		found.add("TalosMachine", machines.Items[i].Spec.ClusterRef.Name, &machines.Items[i])
+		found.addIfHeld("TalosMachine", machines.Items[i].Spec.ClusterRef.Name, &machines.Items[i])
 	}
 	for i := range etcds.Items {
-		found.add("Etcd", "", &etcds.Items[i])
+		found.addIfHeld("Etcd", "", &etcds.Items[i])
 	}
 	slices.SortFunc(found.Operations, func(a, b v1alpha1.TalosOperation) int {
 		return b.CreationTimestamp.Compare(a.CreationTimestamp.Time)
@@ -72,46 +72,45 @@ func Find(ctx context.Context, kube client.Reader, namespace string) (Findings, 
 	return found, nil
 }
 
-// add notes an object if it is held.
-func (f *Findings) add(kind, cluster string, o client.Object) {
-	if number, held := gate.Held(o); held {
-		f.Held = append(f.Held, Held{kind, o.GetNamespace(), o.GetName(), cluster, number, Afterwards(o), o.GetCreationTimestamp().Time})
+func (f *Findings) addIfHeld(kind, cluster string, o client.Object) {
+	if epoch, held := gate.Held(o); held {
+		f.Held = append(f.Held, Held{kind, o.GetNamespace(), o.GetName(), cluster, epoch, ReleaseEffect(o), o.GetCreationTimestamp().Time})
 	}
 }
 
 var (
-	errNotHeld  = errors.New("the object is neither held nor paused, so there is nothing to release")
-	errUnbegun  = errors.New("the operation was paused before it changed anything and cannot be resumed. Fix the problem reported in its status, then delete the operation and create it again")
-	errReleased = errors.New("the operation is already released, and the controller has not resumed it yet")
+	errNotHeld    = errors.New("the object is neither held nor paused, so there is nothing to release")
+	errNotStarted = errors.New("the operation was paused before it changed anything and cannot be resumed. Fix the problem reported in its status, then delete the operation and create it again")
+	errReleased   = errors.New("the operation is already released, and the controller has not resumed it yet")
 )
 
-// Release lets go what a restore holds, or an operation that is paused. It is sent on condition
-// that nobody has written the object since it was read.
+// Release returns a change that releases a held object or a paused operation. The change fails with a conflict
+// if the object was modified after it was read.
 func Release(o client.Object) (Change, error) {
 	named := strings.ToLower(KindOf(o)) + "/" + o.GetName() + " in " + o.GetNamespace()
 	released := o.DeepCopyObject().(client.Object)
-	if err := releasable(released); err != nil {
+	if err := markReleased(released); err != nil {
 		return Change{}, fmt.Errorf("%s: %w", named, err)
 	}
-	number, held := gate.Held(o)
-	waits := fmt.Sprintf("%s is held after a restore (epoch %s).", named, number)
+	epoch, held := gate.Held(o)
+	reason := fmt.Sprintf("%s is held after a restore (epoch %s).", named, epoch)
 	if !held {
-		waits = named + " is paused: " + Message(o.(*v1alpha1.TalosOperation))
+		reason = named + " is paused: " + Message(o.(*v1alpha1.TalosOperation))
 	}
-	return patchOf(screen.Line(waits+" When released: "+Afterwards(o)), released, client.MergeFromWithOptions(o, client.MergeFromWithOptimisticLock{})), nil
+	return patchOf(screen.Line(reason+" When released: "+ReleaseEffect(o)), released, client.MergeFromWithOptions(o, client.MergeFromWithOptimisticLock{})), nil
 }
 
-// releasable releases the object in memory, or says why there is nothing to release.
-func releasable(found client.Object) error {
+// markReleased releases the object in memory, or returns why it cannot be released.
+func markReleased(found client.Object) error {
 	if op, is := found.(*v1alpha1.EtcdOperation); is && op.Status.Phase == v1alpha1.PhasePaused {
-		return errUnbegun
+		return errNotStarted
 	}
 	op, is := found.(*v1alpha1.TalosOperation)
 	switch {
 	case is && gate.Released(op):
 		return errReleased
 	case is && op.Status.Phase == v1alpha1.PhasePaused && Step(op) == "":
-		return errUnbegun
+		return errNotStarted
 	}
 	if !gate.Release(found) {
 		return errNotHeld

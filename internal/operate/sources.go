@@ -21,29 +21,29 @@ import (
 	"github.com/quorate/quorate/internal/talos"
 )
 
-// markerTimeout bounds a look at a marker, which only adds to what the API says.
+// markerTimeout limits one read of a marker. It is short, because the marker only supplements the API.
 const markerTimeout = 3 * time.Second
 
-// Sources are what tells of an operation while the kubeconfig's API server does not. They have to
-// be gathered while it does.
+// Sources report an operation's progress while the kubeconfig's API server is down. They must be found while
+// that server is still up.
 type Sources struct {
-	Ring Ring
-	// Alone says why the ring has no other server; it is empty if there are some.
-	Alone string
-	// Marker reads the restore's marker. It is nil if the person may not.
+	Servers Servers
+	// NoFallbackReason explains why Servers has only the kubeconfig's server. It is empty if there are more.
+	NoFallbackReason string
+	// Marker reads the restore's marker. It is nil if the user may not read the Secrets for that.
 	Marker func(context.Context) (*restore.Marker, error)
-	// Bundle opens the machines' API. It is nil if the person may not read it.
+	// Bundle has the credentials for the Talos API. It is nil if the user may not read them.
 	Bundle *talos.Bundle
-	// Recover is the command that goes on without an API.
-	Recover string
+	// OfflineCommand continues the restore without the Kubernetes API.
+	OfflineCommand string
 }
 
-// Gather finds the sources of an operation, which need not be created yet, or be known by more
-// than its name. What the person may not read is left out.
-func Gather(ctx context.Context, config *rest.Config, kube client.Reader, op *v1alpha1.TalosOperation) (s Sources, err error) {
+// FindSources returns the sources of an operation. The operation does not have to exist yet, and may have only a
+// name. Sources that the user may not read are omitted.
+func FindSources(ctx context.Context, config *rest.Config, kube client.Reader, op *v1alpha1.TalosOperation) (s Sources, err error) {
 	ctx, cancel := context.WithTimeout(ctx, RequestTimeout)
 	defer cancel()
-	s.Recover = restoring.Recovery{}.Command()
+	s.OfflineCommand = restoring.Recovery{}.Command()
 	var hosts []string
 	if spec := op.Spec.EtcdRestore; spec != nil {
 		access := controlplane.New(kube, talos.Timeouts{})
@@ -57,18 +57,18 @@ func Gather(ctx context.Context, config *rest.Config, kube client.Reader, op *v1
 			}
 		}
 		if b := new(v1alpha1.TalosEtcdBackup); kube.Get(ctx, client.ObjectKey{Namespace: op.Namespace, Name: spec.BackupRef.Name}, b) == nil {
-			s.Marker, s.Recover = markerOf(ctx, kube, b), prepare.RecoveryOf(b, spec.Snapshot, machines).Command()
+			s.Marker, s.OfflineCommand = markerOf(ctx, kube, b), prepare.RecoveryOf(b, spec.Snapshot, machines).Command()
 		}
 		if c := new(v1alpha1.TalosCluster); kube.Get(ctx, client.ObjectKey{Namespace: op.Namespace, Name: op.Spec.ClusterRef.Name}, c) == nil {
 			s.Bundle, _ = access.Bundle(ctx, c)
 		}
 	}
-	s.Ring, s.Alone, err = NewRing(config, hosts)
+	s.Servers, s.NoFallbackReason, err = NewServers(config, hosts)
 	return s, err
 }
 
-// markerOf reads a backup's Secrets now, and returns what reads its marker without an API; nil if
-// the Secrets cannot be had.
+// markerOf reads a backup's Secrets now, and returns a function that reads its marker without the Kubernetes
+// API. It returns nil if the Secrets cannot be read.
 func markerOf(ctx context.Context, kube client.Reader, b *v1alpha1.TalosEtcdBackup) func(context.Context) (*restore.Marker, error) {
 	at, err := store.Personal.FromBackup(ctx, kube, b)
 	if err != nil {
@@ -86,16 +86,16 @@ func markerOf(ctx context.Context, kube client.Reader, b *v1alpha1.TalosEtcdBack
 	}
 }
 
-// stored returns the signed marker, or nil for whatever reason there is none.
-func (s Sources) stored(ctx context.Context) (m *restore.Marker) {
+// readMarker returns the signed marker, or nil if there is none or it cannot be read.
+func (s Sources) readMarker(ctx context.Context) (m *restore.Marker) {
 	if s.Marker != nil {
 		m, _ = s.Marker(ctx)
 	}
 	return m
 }
 
-// ByMarker returns a copy of an operation with the status that its marker gives it.
-func ByMarker(op *v1alpha1.TalosOperation, m *restore.Marker) *v1alpha1.TalosOperation {
+// WithMarkerStatus returns a copy of an operation whose status is derived from its marker.
+func WithMarkerStatus(op *v1alpha1.TalosOperation, m *restore.Marker) *v1alpha1.TalosOperation {
 	op = op.DeepCopy()
 	op.Status = v1alpha1.TalosOperationStatus{Phase: v1alpha1.PhaseRunning, EtcdRestore: &v1alpha1.EtcdRestoreStatus{
 		Step: m.Step, Target: m.Target, ReconcileRequest: m.ReconcileRequest, Message: cmp.Or(m.LastNote, "the restore is starting") + ".",
@@ -107,17 +107,17 @@ func ByMarker(op *v1alpha1.TalosOperation, m *restore.Marker) *v1alpha1.TalosOpe
 	return op
 }
 
-// UnderWay says that a backup shows a restore on its way; empty if none does. Between the rewind
-// and the controller's return such a restore has no operation. The stores of all namespaces are
-// not asked: strangers name them.
-func UnderWay(ctx context.Context, kube client.Reader, namespace string) string {
+// RestoreInProgress returns a message if a backup shows that a restore is in progress, and "" otherwise. Such a
+// restore has no operation from when etcd is restored until the controller returns. Object stores are contacted
+// only if a namespace is given, because other tenants choose the stores in other namespaces.
+func RestoreInProgress(ctx context.Context, kube client.Reader, namespace string) string {
 	ctx, cancel := context.WithTimeout(ctx, RequestTimeout)
 	defer cancel()
 	var backups v1alpha1.TalosEtcdBackupList
-	_ = kube.List(ctx, &backups, client.InNamespace(namespace)) // who may not list them is told nothing
+	_ = kube.List(ctx, &backups, client.InNamespace(namespace)) // A user who may not list backups gets no message.
 	for _, b := range backups.Items {
 		c := meta.FindStatusCondition(b.Status.Conditions, v1alpha1.ConditionReconciling)
-		if c != nil && c.Reason == v1alpha1.ReasonRestoreInProgress || namespace != "" && (Sources{Marker: markerOf(ctx, kube, &b)}).stored(ctx) != nil {
+		if c != nil && c.Reason == v1alpha1.ReasonRestoreInProgress || namespace != "" && (Sources{Marker: markerOf(ctx, kube, &b)}).readMarker(ctx) != nil {
 			return fmt.Sprintf("TalosEtcdBackup %s/%s reports that a restore of TalosCluster %s is in progress. Its TalosOperation is not in the restored snapshot; the controller recreates it within %s.",
 				b.Namespace, b.Name, b.Spec.ClusterRef.Name, MissingLimit)
 		}

@@ -1,7 +1,6 @@
-// Package cycle is the frame of every reconciler. A cycle is one reconcile of one object: it
-// reads the object from the API server, runs named steps that change its status in memory,
-// writes the status unless somebody else has written the object, and only then sends the
-// events that go with it.
+// Package cycle has what all reconcilers share. A reconcile reads one object from the API server, runs named
+// steps that change its status in memory, writes the status unless the object was modified meanwhile, and only
+// then sends the events that the steps recorded.
 package cycle
 
 import (
@@ -34,25 +33,25 @@ type Object[T any] interface {
 	DeepCopyInto(T)
 }
 
-// Options are what a cycle needs of its reconciler.
+// Options are what a Frame needs from its reconciler.
 type Options struct {
 	Client client.Client
 	Events events.EventRecorder
 	Clock  clock.PassiveClock
 	Log    logr.Logger
-	// Action is the action of the events. If it is empty, each event's reason is.
+	// Action is the action of all events. If it is empty, each event uses its reason.
 	Action string
-	// Soonest is the least time between two cycles, and the wait after a conflict.
+	// Soonest is the shortest requeue delay, and the delay after a conflict.
 	Soonest time.Duration
 }
 
-// Frame is the part of a cycle that all reconcilers share. Each embeds it in a type of its own.
+// Frame is the state of one reconcile that all reconcilers share. Each reconciler embeds it in its own type.
 type Frame[T Object[T]] struct {
 	// Stored is the object as it was last read or written.
 	Stored T
-	// Again is when the next cycle is due. With 0, only a change of the object starts one.
+	// Again is the delay until the next reconcile. If it is 0, the object is not requeued.
 	Again time.Duration
-	// Pending are the events that wait for the status to be written.
+	// Pending are the events to send once the status is written.
 	Pending []Event
 	// Parent, if it is set, gets a copy of each event.
 	Parent client.Object
@@ -61,13 +60,13 @@ type Frame[T Object[T]] struct {
 	options Options
 }
 
-// New begins a cycle. The caller goes on changing the object's status, and each write updates
-// the object in place.
+// New returns the Frame for one reconcile. The caller changes the status of object directly, and each write
+// updates object in place.
 func New[T Object[T]](object T, o Options) Frame[T] {
 	return Frame[T]{Stored: object.DeepCopy(), object: object, options: o}
 }
 
-// Get reads an object, and returns nil if there is none.
+// Get reads an object, and returns nil if it does not exist.
 func Get[S any, T interface {
 	*S
 	client.Object
@@ -82,7 +81,7 @@ func Get[S any, T interface {
 	return object, nil
 }
 
-// Result turns the error that ended the cycle into the answer for controller-runtime.
+// Result converts the error that ended the reconcile to the result for controller-runtime.
 func (f *Frame[T]) Result(err error) (reconcile.Result, error) {
 	switch {
 	case err == nil, errors.Is(err, ErrOver):
@@ -94,21 +93,21 @@ func (f *Frame[T]) Result(err error) (reconcile.Result, error) {
 	return reconcile.Result{}, err
 }
 
-// AgainWithin asks for the next cycle after d at the latest.
+// AgainWithin requests the next reconcile after d at the latest.
 func (f *Frame[T]) AgainWithin(d time.Duration) {
 	if d = max(d, f.options.Soonest); f.Again == 0 || d < f.Again {
 		f.Again = d
 	}
 }
 
-// Reset continues the cycle with the object as it is stored now.
+// Reset discards unwritten changes, and continues the reconcile with the given stored object.
 func (f *Frame[T]) Reset(stored T) {
 	f.Stored = stored
 	stored.DeepCopyInto(f.object)
 }
 
-// WriteStatus writes the status if it differs, and then sends the events. It fails with a
-// conflict if somebody has written the object, since the cycle has decided on an older one.
+// WriteStatus writes the status if it has changed, and then sends the events. It fails with a conflict if the
+// object was modified, because the reconcile's decisions are then out of date.
 func (f *Frame[T]) WriteStatus(ctx context.Context) error {
 	if !equality.Semantic.DeepEqual(status(f.object).Interface(), status(f.Stored).Interface()) {
 		err := PatchStatus(ctx, f.options.Client, f.Stored, func(o T) { status(o).Set(status(f.object.DeepCopy())) })
@@ -121,8 +120,8 @@ func (f *Frame[T]) WriteStatus(ctx context.Context) error {
 	return nil
 }
 
-// PatchStatus changes the status of any object, unless somebody has written it since it was
-// read. It updates the object in place, and leaves it as it was after an error.
+// PatchStatus changes the status of any object, unless the object was modified after it was read. It updates the
+// object in place, and leaves it unchanged after an error.
 func PatchStatus[T Object[T]](ctx context.Context, c client.Client, object T, change func(T)) error {
 	changed := object.DeepCopy()
 	change(changed)
@@ -139,8 +138,8 @@ func Unchanged(object client.Object) client.Patch {
 	return client.MergeFromWithOptions(object, client.MergeFromWithOptimisticLock{})
 }
 
-// Patch changes the object's metadata on the same condition as WriteStatus, and keeps the
-// status that the cycle has not written yet.
+// Patch changes the object's metadata, and fails with a conflict if the object was modified. It keeps the status
+// changes that have not been written yet.
 func (f *Frame[T]) Patch(ctx context.Context, change func(T)) error {
 	changed, unwritten := f.Stored.DeepCopy(), status(f.object).Interface()
 	change(changed)
@@ -163,7 +162,7 @@ func (f *Frame[T]) AddFinalizer(ctx context.Context, name string) error {
 	return nil
 }
 
-// RemoveFinalizer removes a finalizer. An object that is gone already is no error.
+// RemoveFinalizer removes a finalizer. It succeeds if the object is already deleted.
 func (f *Frame[T]) RemoveFinalizer(ctx context.Context, name string) error {
 	if !controllerutil.ContainsFinalizer(f.Stored, name) {
 		return nil
@@ -195,7 +194,7 @@ func (f *Frame[T]) SetCondition(kind string, is bool, reason, message string) {
 	f.SetConditionStatus(kind, value, reason, message)
 }
 
-// SetConditionStatus sets a condition that may be Unknown too.
+// SetConditionStatus sets a condition to any status, including Unknown.
 func (f *Frame[T]) SetConditionStatus(kind string, is metav1.ConditionStatus, reason, message string) {
 	conditions.Set(f.conditions(), metav1.Condition{
 		Type: kind, Status: is, Reason: reason, Message: conditions.WithoutRPC(message), ObservedGeneration: f.object.GetGeneration(),
@@ -210,14 +209,14 @@ func (f *Frame[T]) RemoveConditions(kinds ...string) {
 	}
 }
 
-// Event is an event that has not been sent. A cycle that cannot write its status is repeated,
-// so it sends none.
+// Event is an event that has not been sent yet. A reconcile that cannot write its status sends no events,
+// because it will be repeated.
 type Event struct{ Type, Reason, Text string }
 
 // Inform records a Normal event.
 func (f *Frame[T]) Inform(reason, text string) { f.Record(corev1.EventTypeNormal, reason, text) }
 
-// Warn records a Warning.
+// Warn records a Warning event.
 func (f *Frame[T]) Warn(reason, text string) { f.Record(corev1.EventTypeWarning, reason, text) }
 
 // Record logs an event and keeps it for SendEvents. It joins the texts of one reason, because

@@ -27,7 +27,7 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// begin stores an Etcd and begins a cycle of it.
+// begin stores an Etcd and begins a reconcile of it.
 func begin(t *testing.T) (*Frame[*v1alpha1.Etcd], client.Client, chan string) {
 	t.Helper()
 	scheme := runtime.NewScheme()

@@ -10,15 +10,15 @@ import (
 	"github.com/quorate/quorate/internal/lease"
 )
 
-// Hold is a cluster's lock while this process holds it.
+// Hold is a cluster's lock that this process has acquired.
 type Hold interface {
-	// Check renews the lock, and fails unless it lasts for one more call.
+	// Check renews the lock, and fails unless the lock has enough time left for one more call.
 	Check(context.Context) error
 	Release(context.Context) error
 }
 
-// LockBy returns what takes a cluster's Lease. H is a reconciler's own name for Hold, which
-// programs know it by.
+// LockBy returns a function that acquires a cluster's Lease. H is the reconciler's own exported equivalent of
+// Hold, which is part of its public API.
 func LockBy[H Hold](l *lease.Locks) func(context.Context, types.NamespacedName, string) (H, error) {
 	return func(ctx context.Context, cluster types.NamespacedName, operation string) (none H, _ error) {
 		held, err := l.Take(ctx, cluster, operation)
@@ -29,16 +29,16 @@ func LockBy[H Hold](l *lease.Locks) func(context.Context, types.NamespacedName, 
 	}
 }
 
-// keepEvery is how often the lock is checked while something takes its time.
-const keepEvery = 5 * time.Second
+// renewInterval is how often KeepLock renews the lock.
+const renewInterval = 5 * time.Second
 
-// KeepLock renews the lock, and ends the context when it is lost.
+// KeepLock renews the lock in the background, and cancels the returned context if the lock is lost.
 func KeepLock(ctx context.Context, hold Hold) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		tick := time.NewTicker(keepEvery)
+		tick := time.NewTicker(renewInterval)
 		defer tick.Stop()
 		for {
 			select {
@@ -57,7 +57,7 @@ func KeepLock(ctx context.Context, hold Hold) (context.Context, context.CancelFu
 // unlockTimeout is short, since the lock also expires by itself.
 const unlockTimeout = 5 * time.Second
 
-// Unlock releases a cluster's lock, even if the cycle has run out of time.
+// Unlock releases a cluster's lock, even if the reconcile's context has ended.
 func (f *Frame[T]) Unlock(ctx context.Context, hold Hold) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), unlockTimeout)
 	defer cancel()
@@ -66,9 +66,9 @@ func (f *Frame[T]) Unlock(ctx context.Context, hold Hold) {
 	}
 }
 
-// Gate holds up what cannot be undone while a restore is on its way.
+// Gate delays irreversible steps while a restore is in progress.
 type Gate interface {
-	// Wait returns whole sentences on why a step for a cluster has to wait, or "" if it may go
-	// on. An Etcd belongs to no TalosCluster, and asks with an empty name.
+	// Wait explains in complete sentences why a step for a cluster must wait, or returns "" if the step may run. For
+	// an Etcd, which belongs to no TalosCluster, cluster is empty.
 	Wait(ctx context.Context, namespace, cluster string) (why string, err error)
 }

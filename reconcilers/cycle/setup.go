@@ -13,68 +13,67 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 )
 
-// Workers say how a controller works off its queue.
+// Workers configures a controller's concurrency and retries.
 type Workers struct {
-	// All is how many cycles run at once, and PerNamespace how many of them may be for one
-	// namespace. So a tenant whose servers are dead or slow holds up nobody else.
+	// All is how many reconciles run at once, and PerNamespace is how many of them may be for one namespace. A
+	// tenant with dead or slow servers therefore cannot block other tenants.
 	All, PerNamespace int
-	// FirstRetry and LastRetry bound the wait after an error.
+	// FirstRetry and LastRetry are the shortest and the longest backoff after an error.
 	FirstRetry, LastRetry time.Duration
 }
 
-// Complete adds the controller that b describes to its manager. kinds names what it follows.
+// Complete adds the controller that b describes to its manager. kinds names the reconciled kinds in an error.
 func (w Workers) Complete(b *builder.Builder, r reconcile.Reconciler, kinds string) error {
 	err := b.WithOptions(controller.Options{
 		MaxConcurrentReconciles: w.All,
 		RateLimiter:             workqueue.NewTypedItemExponentialFailureRateLimiter[reconcile.Request](w.FirstRetry, w.LastRetry),
-		// A manager that has lost its lease is followed by another one in the same process.
+		// After a manager loses its lease, a new manager registers the same names in this process.
 		SkipNameValidation: ptr.To(true),
-	}).Complete(shared(r, w.PerNamespace))
+	}).Complete(limitPerNamespace(r, w.PerNamespace))
 	if err != nil {
 		return fmt.Errorf("set up the reconciler of %s: %w", kinds, err)
 	}
 	return nil
 }
 
-// again is how long an object waits whose namespace has taken its share of the workers.
-const again = time.Second
+// limitedRetry is the requeue delay for an object whose namespace has reached its limit.
+const limitedRetry = time.Second
 
-// shared limits how many objects of one namespace are reconciled at once.
-func shared(next reconcile.Reconciler, most int) reconcile.Reconciler {
-	return &share{next: next, most: most, taken: map[string]int{}}
+// limitPerNamespace limits how many objects of one namespace are reconciled at once.
+func limitPerNamespace(next reconcile.Reconciler, limit int) reconcile.Reconciler {
+	return &namespaceLimiter{next: next, limit: limit, running: map[string]int{}}
 }
 
-type share struct {
-	next reconcile.Reconciler
-	most int
+type namespaceLimiter struct {
+	next  reconcile.Reconciler
+	limit int
 
-	mu    sync.Mutex
-	taken map[string]int // by namespace
+	mu      sync.Mutex
+	running map[string]int // by namespace
 }
 
-// Reconcile implements reconcile.Reconciler.
-func (s *share) Reconcile(ctx context.Context, request reconcile.Request) (reconcile.Result, error) {
+func (s *namespaceLimiter) Reconcile(ctx context.Context, request reconcile.Request) (reconcile.Result, error) {
 	if !s.tryAcquire(request.Namespace) {
-		return reconcile.Result{RequeueAfter: again}, nil
+		return reconcile.Result{RequeueAfter: limitedRetry}, nil
 	}
 	defer s.release(request.Namespace)
 	return s.next.Reconcile(ctx, request)
 }
 
-func (s *share) tryAcquire(namespace string) bool {
+func (s *namespaceLimiter) tryAcquire(namespace string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.taken[namespace] >= s.most {
+	if s.running[namespace] >= s.limit {
 		return false
 	}
-	s.taken[namespace]++
+	s.running[namespace]++
 	return true
 }
 
-func (s *share) release(namespace string) {
+func (s *namespaceLimiter) release(namespace string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.taken[namespace]--; s.taken[namespace] == 0 {
-		delete(s.taken, namespace)
+	if s.running[namespace]--; s.running[namespace] == 0 {
+		delete(s.running, namespace)
 	}
 }

@@ -15,13 +15,13 @@ func of(namespace string, n int) reconcile.Request {
 	return reconcile.Request{NamespacedName: types.NamespacedName{Namespace: namespace, Name: fmt.Sprint("main-", n)}}
 }
 
-// A namespace whose objects all hang takes up its share of the workers and no more. Another
-// one is served meanwhile, and the first again once its workers are free.
+// A namespace whose objects all hang uses no more workers than its limit. Another namespace is
+// reconciled meanwhile, and the first one again once its workers are free.
 func TestShare(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		silent, end := context.WithCancel(t.Context())
 		var served atomic.Int64
-		r := shared(reconcile.Func(func(_ context.Context, request reconcile.Request) (reconcile.Result, error) {
+		r := limitPerNamespace(reconcile.Func(func(_ context.Context, request reconcile.Request) (reconcile.Result, error) {
 			if request.Namespace == "silent" {
 				<-silent.Done()
 			}
@@ -32,7 +32,7 @@ func TestShare(t *testing.T) {
 			go func() { _, _ = r.Reconcile(t.Context(), of("silent", i)) }()
 		}
 		synctest.Wait()
-		if result, err := r.Reconcile(t.Context(), of("silent", 2)); err != nil || result.RequeueAfter != again || served.Load() != 0 {
+		if result, err := r.Reconcile(t.Context(), of("silent", 2)); err != nil || result.RequeueAfter != limitedRetry || served.Load() != 0 {
 			t.Errorf("got %v, %v with %d served; want it put off", result, err, served.Load())
 		}
 		if result, err := r.Reconcile(t.Context(), of("plant", 0)); err != nil || result.RequeueAfter != 0 || served.Load() != 1 {
@@ -43,8 +43,8 @@ func TestShare(t *testing.T) {
 		if result, err := r.Reconcile(t.Context(), of("silent", 2)); err != nil || result.RequeueAfter != 0 || served.Load() != 4 {
 			t.Errorf("got %v, %v with %d served; want it served", result, err, served.Load())
 		}
-		if taken := r.(*share).taken; len(taken) != 0 {
-			t.Errorf("%v are taken at the end", taken)
+		if running := r.(*namespaceLimiter).running; len(running) != 0 {
+			t.Errorf("%v are taken at the end", running)
 		}
 	})
 }

@@ -122,7 +122,7 @@ func (o *options) get(ctx context.Context, namespace, arg string) (v1alpha1.Back
 
 func (o *options) getEither(ctx context.Context, namespace, name string) (v1alpha1.Backup, error) {
 	talos, err := o.get(ctx, namespace, "talosetcdbackup/"+name)
-	if err != nil && !operate.Absent(err) {
+	if err != nil && !operate.IsKindUnavailable(err) {
 		return nil, err
 	}
 	switch etcd, missing := o.get(ctx, namespace, "etcdbackup/"+name); {

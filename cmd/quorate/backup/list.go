@@ -95,9 +95,9 @@ func (o *options) backups(ctx context.Context, namespace string, args []string, 
 		etcd  v1alpha1.EtcdBackupList
 	)
 	if err := o.client.List(ctx, &talos, client.InNamespace(namespace)); err != nil {
-		return nil, fmt.Errorf("list the TalosEtcdBackups: %w", operate.WithoutAPI(err))
+		return nil, fmt.Errorf("list the TalosEtcdBackups: %w", operate.WithOutageAdvice(err))
 	}
-	if err := o.client.List(ctx, &etcd, client.InNamespace(namespace)); err != nil && !operate.Absent(err) {
+	if err := o.client.List(ctx, &etcd, client.InNamespace(namespace)); err != nil && !operate.IsKindUnavailable(err) {
 		return nil, fmt.Errorf("list the EtcdBackups: %w", err)
 	}
 	return append(operate.Backups(talos.Items), operate.Backups(etcd.Items)...), nil

@@ -100,7 +100,7 @@ func (o *options) await(ctx context.Context, w io.Writer, b v1alpha1.Backup, ask
 		if err == nil && now.BackupStatus().ObservedBackupRequest == asked {
 			return now, nil
 		}
-		if text := operate.BackupWaits(now); err == nil && text != told {
+		if text := operate.BackupProgress(now); err == nil && text != told {
 			if screen.Waiting(w, text); !progress.IsSameStep(text, told) {
 				fmt.Fprintln(w, text)
 			}

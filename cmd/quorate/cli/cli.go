@@ -1,4 +1,4 @@
-// Package cli is what the commands share: exit codes, flags, output and questions.
+// Package cli has what the commands share: exit codes, flags, output and prompts.
 package cli
 
 import (
@@ -16,9 +16,9 @@ import (
 // Exit codes, the same for every command.
 const (
 	ExitOK        = 0
-	ExitFailed    = 1 // refused, or a failure
+	ExitFailed    = 1 // the command was refused or failed
 	ExitUsage     = 2
-	ExitThreshold = 3 // coverage or mutation below what was asked for
+	ExitThreshold = 3 // coverage or the mutation score is below the requested minimum
 )
 
 // ExitError is an error with an exit code of its own.
@@ -31,10 +31,10 @@ func (e *ExitError) Error() string { return e.Err.Error() }
 
 func (e *ExitError) Unwrap() error { return e.Err }
 
-// UsageError gives an error the exit code of a wrong command line.
+// UsageError marks an error as an invalid command line.
 func UsageError(err error) error { return &ExitError{Code: ExitUsage, Err: err} }
 
-// ShowHelp is what a command does that only has subcommands.
+// ShowHelp is the RunE of a command that only has subcommands.
 func ShowHelp(cmd *cobra.Command, _ []string) error { return cmd.Help() }
 
 // UsageArgs makes a wrong number of arguments a usage error.
@@ -59,8 +59,8 @@ func ExitCode(err error) int {
 	return ExitFailed
 }
 
-// NewConfigFlags gives kubectl's flags for finding a cluster and an identity.
-// Server warnings are the commands' own business.
+// NewConfigFlags returns kubectl's connection flags. The clients do not print the API server's warnings, because
+// each command decides how to show them.
 func NewConfigFlags() *genericclioptions.ConfigFlags {
 	return genericclioptions.NewConfigFlags(true).WithWrapConfigFn(func(c *rest.Config) *rest.Config {
 		if c.Timeout == 0 {
@@ -72,7 +72,7 @@ func NewConfigFlags() *genericclioptions.ConfigFlags {
 	})
 }
 
-// RESTConfig finds the cluster that the flags name.
+// RESTConfig loads the client configuration that the flags select.
 func RESTConfig(flags *genericclioptions.ConfigFlags) (*rest.Config, error) {
 	config, err := flags.ToRESTConfig()
 	if err != nil {

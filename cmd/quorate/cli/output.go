@@ -36,14 +36,13 @@ func PrintData(w io.Writer, value any, output string) error {
 	return err
 }
 
-// AddOutputFlag adds -o with the formats that the command knows, the first one
-// being the default.
+// AddOutputFlag adds the flag -o. The first format is the default.
 func AddOutputFlag(cmd *cobra.Command, output *string, formats []string) {
 	cmd.Flags().StringVarP(output, "output", "o", formats[0], "Output format. One of: "+strings.Join(formats, ", ")+".")
 	_ = cmd.RegisterFlagCompletionFunc("output", cobra.FixedCompletions(formats, cobra.ShellCompDirectiveNoFileComp))
 }
 
-// CheckOutput refuses a value of -o that the command does not know.
+// CheckOutput returns a usage error if the value of -o is not one of the formats.
 func CheckOutput(output string, formats []string) error {
 	if slices.Contains(formats, output) {
 		return nil
@@ -51,7 +50,7 @@ func CheckOutput(output string, formats []string) error {
 	return UsageError(fmt.Errorf("unknown output format %q; must be one of %s", output, strings.Join(formats, ", ")))
 }
 
-// IsTerminal reports whether a person sees what is written.
+// IsTerminal reports whether w writes to a terminal.
 func IsTerminal(w io.Writer) bool {
 	file := screen.File(w)
 	return file != nil && term.IsTerminal(int(file.Fd()))

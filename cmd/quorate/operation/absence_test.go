@@ -59,7 +59,7 @@ func TestOperationWatchCountsAnew(t *testing.T) {
 				return errMissing
 			}
 			return rewind()
-		}, 3 * operate.MissingLimit, operate.ErrUnresumed},
+		}, 3 * operate.MissingLimit, operate.ErrNotResumed},
 		"missing, then away, then missing": {func(at time.Duration) any {
 			switch {
 			case at > long && at < 2*long:
@@ -68,7 +68,7 @@ func TestOperationWatchCountsAnew(t *testing.T) {
 				return errMissing
 			}
 			return rewind()
-		}, 2*long + operate.MissingLimit, operate.ErrUnresumed},
+		}, 2*long + operate.MissingLimit, operate.ErrNotResumed},
 		"missing, then away for ever": {func(at time.Duration) any {
 			switch {
 			case at > long:
@@ -83,7 +83,7 @@ func TestOperationWatchCountsAnew(t *testing.T) {
 				return rewind()
 			}
 			return errMissing
-		}, long + 10*time.Second + operate.MissingLimit, operate.ErrUnresumed},
+		}, long + 10*time.Second + operate.MissingLimit, operate.ErrNotResumed},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -105,7 +105,7 @@ func TestOperationWatchCountsAnew(t *testing.T) {
 					}
 					return
 				}
-				if code != cli.ExitFailed || !strings.Contains(errs, c.want.Error()) || took < c.after || took > c.after+operate.AskRarely+operate.AskEvery {
+				if code != cli.ExitFailed || !strings.Contains(errs, c.want.Error()) || took < c.after || took > c.after+operate.SlowPollInterval+operate.PollInterval {
 					t.Errorf("exit %d after %s, want %s: %s", code, took, c.after, errs)
 				}
 			})

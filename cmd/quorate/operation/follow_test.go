@@ -90,13 +90,13 @@ func play(t *testing.T, turn func(p *played, elapsed time.Duration)) *played {
 	ca.serves(t, "127.0.0.2:"+p.port, p.stages[1].ServeHTTP, "127.0.0.2")
 	ca.serves(t, "127.0.0.3:"+p.port, p.stages[2].ServeHTTP, "127.0.0.3", "127.0.0.1")
 	config := &rest.Config{Host: "https://127.0.0.1:" + p.port, TLSClientConfig: rest.TLSClientConfig{CAData: ca.pem}}
-	servers, why, err := operate.NewRing(config, []string{"127.0.0.1", "127.0.0.2", "127.0.0.3"})
+	servers, why, err := operate.NewServers(config, []string{"127.0.0.1", "127.0.0.2", "127.0.0.3"})
 	if err != nil || why != "" || len(servers) != 3 {
 		t.Fatalf("%d servers, %q, %v", len(servers), why, err)
 	}
 	now := func() time.Time { return p.clock }
 	p.progress = NewProgress(&p.out, now)
-	p.Follower = &operate.Follower{Sources: operate.Sources{Ring: servers, Recover: "quorate restore talos-offline"}, Display: p.progress, Patience: operate.SilenceLimit, Now: now,
+	p.Follower = &operate.Follower{Sources: operate.Sources{Servers: servers, OfflineCommand: "quorate restore talos-offline"}, Display: p.progress, Patience: operate.SilenceLimit, Now: now,
 		Wait: func(ctx context.Context, d time.Duration) error {
 			p.clock = p.clock.Add(d)
 			if p.clock.Sub(p.began) > 5*time.Hour {
@@ -183,7 +183,7 @@ func TestFollowMissing(t *testing.T) {
 	p.stages[0].set(absent)
 	_, err := p.follow(t.Context())
 	const want = "the controller has not resumed the restore: the Kubernetes API is available, but operation rewind has been missing for 15m0s. Check the manager's logs (kubectl -n quorate-system logs deploy/quorate-manager). If the manager cannot finish the restore, run: quorate restore talos-offline"
-	if !errors.Is(err, operate.ErrUnresumed) || err.Error() != want {
+	if !errors.Is(err, operate.ErrNotResumed) || err.Error() != want {
 		t.Errorf("got  %v\nwant %s", err, want)
 	}
 	if elapsed := p.clock.Sub(p.began); elapsed < almost+operate.MissingLimit || elapsed > almost+operate.MissingLimit+10*time.Second {
@@ -213,7 +213,7 @@ func TestFollowMissingIsOnlyWhatIsAnswered(t *testing.T) {
 	p.stages[1].set(away)
 	p.stages[2].set(away)
 	_, err := p.follow(t.Context())
-	if !errors.Is(err, operate.ErrUnresumed) {
+	if !errors.Is(err, operate.ErrNotResumed) {
 		t.Errorf("got %v", err)
 	}
 	if elapsed := p.clock.Sub(p.began); elapsed < back+operate.MissingLimit || elapsed > back+operate.MissingLimit+time.Minute {
@@ -232,7 +232,7 @@ func TestFollowSilence(t *testing.T) {
 	if !errors.Is(err, operate.ErrSilence) || !strings.HasPrefix(err.Error(), "no API server has responded since 2030-01-02T15:00:00Z (") || !strings.HasSuffix(err.Error(), "). To continue without the Kubernetes API, run: quorate restore talos-offline") {
 		t.Errorf("got %v", err)
 	}
-	if elapsed := p.clock.Sub(p.began); elapsed < operate.SilenceLimit || elapsed > operate.SilenceLimit+time.Minute || asked > int(operate.UsualOutage/operate.AskEvery+operate.SilenceLimit/operate.AskRarely) {
+	if elapsed := p.clock.Sub(p.began); elapsed < operate.SilenceLimit || elapsed > operate.SilenceLimit+time.Minute || asked > int(operate.UsualOutage/operate.PollInterval+operate.SilenceLimit/operate.SlowPollInterval) {
 		t.Errorf("asked %d times in %s", asked, elapsed)
 	}
 }
@@ -262,7 +262,7 @@ func TestRingKeepsTheServerName(t *testing.T) {
 	_, port := ca.serves(t, "127.0.0.1:0", func(w http.ResponseWriter, _ *http.Request) { answer(w) }, "192.0.2.9")
 	ca.serves(t, "127.0.0.2:"+port, func(w http.ResponseWriter, _ *http.Request) { answer(w) }, "192.0.2.9")
 	config := &rest.Config{Host: "https://127.0.0.1:" + port, TLSClientConfig: rest.TLSClientConfig{CAData: ca.pem, ServerName: "192.0.2.9"}}
-	servers, _, err := operate.NewRing(config, []string{"127.0.0.2"})
+	servers, _, err := operate.NewServers(config, []string{"127.0.0.2"})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -51,7 +51,7 @@ func (o *options) get(cmd *cobra.Command, arg string) error {
 // printOperation writes it whole as data, or what people ask of it as a table.
 func printOperation(w io.Writer, op client.Object, output string, now time.Time) error {
 	if output != "table" {
-		return cli.PrintData(w, operate.AsData(op), output)
+		return cli.PrintData(w, operate.ForOutput(op), output)
 	}
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	fields, conditions := describe(op)

@@ -52,7 +52,7 @@ func (o *options) list(cmd *cobra.Command, all bool) error {
 	// A restore that has just ended may still be shown by its backup.
 	underWay := ""
 	if !slices.ContainsFunc(found.Operations, func(op v1alpha1.TalosOperation) bool { return operate.Step(&op) != "" && !endedLongAgo(&op, o.now()) }) {
-		underWay = operate.UnderWay(cmd.Context(), o.client, namespace)
+		underWay = operate.RestoreInProgress(cmd.Context(), o.client, namespace)
 	}
 	if underWay != "" {
 		fmt.Fprintln(cmd.ErrOrStderr(), underWay)

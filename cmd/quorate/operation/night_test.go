@@ -30,7 +30,7 @@ func TestFollowSeesTheAPIReturnAtOnce(t *testing.T) {
 	for _, s := range p.stages {
 		s.set(away)
 	}
-	if _, err := p.follow(t.Context()); err != nil || p.clock.Sub(p.began) > back+operate.AskEvery {
+	if _, err := p.follow(t.Context()); err != nil || p.clock.Sub(p.began) > back+operate.PollInterval {
 		t.Errorf("it ended after %s: %v", p.clock.Sub(p.began), err)
 	}
 }
@@ -44,10 +44,10 @@ func TestFollowShowsNothingOld(t *testing.T) {
 		screens = append(screens, all[len(all)-1])
 		p.stages[0].set(away)
 		switch elapsed {
-		case 2 * operate.AskEvery:
+		case 2 * operate.PollInterval:
 			m = &restore.Marker{Operation: restore.Operation{Name: "rewind"}, LastNote: "recovering etcd on cp-a"}
 			m.Step = v1alpha1.StepRecovering
-		case 3 * operate.AskEvery:
+		case 3 * operate.PollInterval:
 			m.Failure = "cp-a cannot recover etcd."
 		}
 	})
@@ -77,7 +77,7 @@ func TestStepIsNamedOnce(t *testing.T) {
 // Somebody who is woken in the middle of a restore finds no API, or no operation.
 func TestComingInTheMiddleOfARestore(t *testing.T) {
 	refused := &url.Error{Op: "Get", Err: &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED}}
-	if err := operate.WithoutAPI(refused); !strings.Contains(err.Error(), "quorate restore talos-offline") {
+	if err := operate.WithOutageAdvice(refused); !strings.Contains(err.Error(), "quorate restore talos-offline") {
 		t.Errorf("no way out: %v", err)
 	}
 	for _, first := range []error{errMissing, refused} {

@@ -72,7 +72,7 @@ func (o *options) connect() (namespace string, err error) {
 	}
 	o.client, err = operate.NewClient(config)
 	o.gather = func(ctx context.Context, op *v1alpha1.TalosOperation) (operate.Sources, error) {
-		return operate.Gather(ctx, config, o.client, op)
+		return operate.FindSources(ctx, config, o.client, op)
 	}
 	return namespace, err
 }
@@ -135,7 +135,7 @@ func (o *options) find(ctx context.Context, namespace, arg string) (client.Objec
 		return nil, err
 	}
 	found, err := o.read(ctx, namespace, s)
-	if s.name != arg || err != nil && !operate.Absent(err) {
+	if s.name != arg || err != nil && !operate.IsKindUnavailable(err) {
 		return found, err
 	}
 	switch other, missing := o.read(ctx, namespace, subject{"EtcdOperation", arg}); {

@@ -153,7 +153,7 @@ func TestAfterwards(t *testing.T) {
 		{etcd(func(e *v1alpha1.Etcd) { e.Spec.Replicas = ptr.To[int32](0) }), "the Etcd hibernates, because spec.replicas is 0: its pods are deleted and its PVCs are kept."},
 		{etcd(func(e *v1alpha1.Etcd) { e.Spec.Replicas = ptr.To[int32](3) }), "the controller reconciles the Etcd to its spec (3 members), and may remove, replace or restart members."},
 	} {
-		if got := operate.Afterwards(c.of); got != c.want {
+		if got := operate.ReleaseEffect(c.of); got != c.want {
 			t.Errorf("got  %q\nwant %q", got, c.want)
 		}
 	}

@@ -87,12 +87,12 @@ func (p *Progress) Away(since time.Time) string {
 	if p.redraw {
 		sofar = " (" + duration.HumanDuration(p.now().Sub(since)) + " so far)"
 	}
-	return operate.Away(p.now().Sub(since), sofar)
+	return operate.OutageMessage(p.now().Sub(since), sofar)
 }
 
 // block is the whole picture: a headline, a line for each step, and what is waited for.
 func (p *Progress) block(op *v1alpha1.TalosOperation, aside string) []string {
-	out := []string{fmt.Sprintf("%s  %s  %s", subject{"TalosOperation", op.Name}, operate.Phase(op), duration.HumanDuration(p.now().Sub(operate.Ordered(op))))}
+	out := []string{fmt.Sprintf("%s  %s  %s", subject{"TalosOperation", op.Name}, operate.Phase(op), duration.HumanDuration(p.now().Sub(operate.RequestedAt(op))))}
 	if op.Spec.EtcdRestore != nil {
 		at := slices.Index(restore.Steps, v1alpha1.RestoreStep(operate.Step(op)))
 		for i, s := range restore.Steps {

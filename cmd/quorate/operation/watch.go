@@ -69,13 +69,13 @@ func (o *options) watch(cmd *cobra.Command, arg string) error {
 	op, _ := found.(*v1alpha1.TalosOperation)
 	switch s, _ := subjectOf(arg); {
 	case err == nil:
-	case s.kind == "TalosOperation" && (operate.Unanswered(err) || apierrors.IsNotFound(err) && operate.UnderWay(cmd.Context(), o.client, namespace) != ""):
+	case s.kind == "TalosOperation" && (operate.IsUnavailable(err) || apierrors.IsNotFound(err) && operate.RestoreInProgress(cmd.Context(), o.client, namespace) != ""):
 		op = &v1alpha1.TalosOperation{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: s.name}}
 	default:
 		return err // a name that is wrong is told at once
 	}
 	sources, err := o.gather(cmd.Context(), op)
-	if operate.Unanswered(err) { // the API has gone just now
+	if operate.IsUnavailable(err) { // the API has gone just now
 		sources, err = o.gather(cmd.Context(), &v1alpha1.TalosOperation{})
 	}
 	if err != nil {

@@ -101,7 +101,7 @@ func TestOperationWatchEnds(t *testing.T) {
 				if code != cli.ExitFailed || lines[len(lines)-1] != c.want {
 					t.Errorf("exit %d, %s\nwant %s", code, errs, c.want)
 				}
-				if took := time.Since(began); took < c.after || took > c.after+operate.AskEvery {
+				if took := time.Since(began); took < c.after || took > c.after+operate.PollInterval {
 					t.Errorf("it took %s, want %s", took, c.after)
 				}
 			})

@@ -55,7 +55,7 @@ func (w *operationWorld) run(make func(*options) *cobra.Command, args ...string)
 			op := &v1alpha1.TalosOperation{}
 			return op, o.client.Get(ctx, name, op)
 		}
-		return operate.Sources{Ring: operate.Ring{{URL: "https://api.example.com", Get: get}}, Recover: "quorate restore talos-offline"}, nil
+		return operate.Sources{Servers: operate.Servers{{URL: "https://api.example.com", Get: get}}, OfflineCommand: "quorate restore talos-offline"}, nil
 	}
 	cmd := make(o)
 	cmd.SilenceErrors, cmd.SilenceUsage = true, true

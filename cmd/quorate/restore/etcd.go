@@ -63,7 +63,7 @@ func newEtcdCommand(version string) *cobra.Command {
 	return cmd
 }
 
-// etcdResult is the output for programs.
+// etcdResult is the JSON and YAML output.
 type etcdResult struct {
 	Plan      *operate.EtcdPlan       `json:"plan"`
 	Operation *v1alpha1.EtcdOperation `json:"operation,omitempty"`
@@ -104,7 +104,7 @@ func runEtcd(ctx context.Context, o options, person *cli.Person, stdout io.Write
 	if err := plan.WriteText(text); err != nil {
 		return err
 	}
-	op, err := orderEtcd(ctx, kube, plan, l, person)
+	op, err := submitEtcdPlan(ctx, kube, plan, l, person)
 	if o.output != "table" {
 		return errors.Join(err, cli.PrintData(stdout, etcdResult{plan, op}, o.output))
 	}
@@ -134,8 +134,9 @@ func (o options) readEtcd(ctx context.Context) (client.Client, *v1alpha1.Etcd, e
 	return kube, e, nil
 }
 
-// orderEtcd returns the operation as it was last seen, if it was created.
-func orderEtcd(ctx context.Context, kube client.Client, plan *operate.EtcdPlan, l liveOptions, person *cli.Person) (*v1alpha1.EtcdOperation, error) {
+// submitEtcdPlan asks for confirmation and creates the operation. It returns the operation as last read, or nil
+// if none was created.
+func submitEtcdPlan(ctx context.Context, kube client.Client, plan *operate.EtcdPlan, l liveOptions, person *cli.Person) (*v1alpha1.EtcdOperation, error) {
 	if plan.Blocked != "" {
 		return nil, errors.New("the operation is blocked; see the reason at the end of the plan")
 	}
@@ -143,8 +144,8 @@ func orderEtcd(ctx context.Context, kube client.Client, plan *operate.EtcdPlan, 
 		return nil, nil
 	}
 	op, create := plan.Operation(time.Now())
-	// Nobody is asked to confirm what admission would refuse.
-	if err := create.Try(ctx, kube); err != nil {
+	// The dry run comes first, so that the user is not asked to confirm what admission would refuse.
+	if err := create.DryRun(ctx, kube); err != nil {
 		return nil, errors.New(strings.Join(operate.Reasons(err), " "))
 	}
 	if !l.yes {

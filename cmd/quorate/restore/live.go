@@ -140,7 +140,7 @@ func (l *live) run(ctx context.Context, namespace string) error {
 	if op != nil {
 		err = errors.Join(err, l.printResult(op))
 	} else if l.output != "table" {
-		err = errors.Join(err, cli.PrintData(l.stdout, operate.Restored{Plan: l.plan}, l.output))
+		err = errors.Join(err, cli.PrintData(l.stdout, operate.RestoreOutput{Plan: l.plan}, l.output))
 	}
 	return err
 }
@@ -161,7 +161,7 @@ func (l *live) makePlan(ctx context.Context, namespace string) (err error) {
 		return cli.UsageError(err)
 	}
 	if err != nil {
-		return operate.WithoutAPI(err)
+		return operate.WithOutageAdvice(err)
 	}
 	if ctx.Err() != nil {
 		return cli.ErrStopped // the plan would blame what it could not ask
@@ -176,21 +176,21 @@ func (l *live) makePlan(ctx context.Context, namespace string) (err error) {
 // order prints what blocks the restore, asks for confirmation, and creates the TalosOperation. It
 // returns the operation as it was last seen, if it was created.
 func (l *live) order(ctx context.Context) (*v1alpha1.TalosOperation, error) {
-	if err := operate.Unblocked(l.plan); err != nil || l.planOnly {
+	if err := operate.CheckNotBlocked(l.plan); err != nil || l.planOnly {
 		return nil, err
 	}
-	if err := operate.MayOverride(ctx, l.kube, l.plan.Namespace, l.plan.Cluster); err != nil {
+	if err := operate.CheckOverride(ctx, l.kube, l.plan.Namespace, l.plan.Cluster); err != nil {
 		return nil, err
 	}
 	if err := l.agree(); err != nil {
 		return nil, err
 	}
-	op := operate.RestoreOf(l.request, l.plan, l.now())
+	op := operate.NewRestore(l.request, l.plan, l.now())
 	f, err := l.follower(ctx, op)
 	if err != nil {
 		return nil, err
 	}
-	if err := operate.Order(ctx, l.kube, op); err != nil {
+	if err := operate.CreateOperation(ctx, l.kube, op); err != nil {
 		return nil, err
 	}
 	if f == nil {
@@ -210,17 +210,17 @@ func (l *live) follower(ctx context.Context, op *v1alpha1.TalosOperation) (*oper
 	if !l.follow {
 		return nil, nil
 	}
-	sources, err := operate.Gather(ctx, l.config, l.kube, op)
+	sources, err := operate.FindSources(ctx, l.config, l.kube, op)
 	if err != nil {
 		return nil, err
 	}
 	progress := operation.NewProgress(l.person.Out, l.now)
 	var urls []string
-	for _, s := range sources.Ring {
+	for _, s := range sources.Servers {
 		urls = append(urls, s.URL)
 	}
-	if sources.Alone != "" {
-		progress.Say("Following the restore only through API server " + urls[0] + ": " + sources.Alone)
+	if sources.NoFallbackReason != "" {
+		progress.Say("Following the restore only through API server " + urls[0] + ": " + sources.NoFallbackReason)
 	} else {
 		progress.Say("Following the restore through the first of these API servers, or through any of them while the first is unreachable: " + strings.Join(urls, ", "))
 	}
@@ -241,7 +241,7 @@ func (l *live) agree() error {
 
 func (l *live) printResult(op *v1alpha1.TalosOperation) error {
 	if l.output != "table" {
-		return cli.PrintData(l.stdout, operate.Restored{Plan: l.plan, Operation: op}, l.output)
+		return cli.PrintData(l.stdout, operate.RestoreOutput{Plan: l.plan, Operation: op}, l.output)
 	}
 	_, err := fmt.Fprintf(l.stdout, "talosoperation.quorate.dev/%s %s\n", op.Name, strings.ToLower(operate.Phase(op)))
 	return err

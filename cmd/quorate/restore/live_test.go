@@ -82,7 +82,7 @@ func TestRestoreLiveOrders(t *testing.T) {
 func TestRestoreLiveAsData(t *testing.T) {
 	a := &liveAPI{allowed: true}
 	code, out, errs := runLiveCommand(t, a, "", "--override", "--yes", "--confirm", "prod", "--follow", "-o", "json")
-	var got operate.Restored
+	var got operate.RestoreOutput
 	if err := json.Unmarshal([]byte(out), &got); err != nil {
 		t.Fatalf("%v in %s, %s", err, out, errs)
 	}

@@ -208,7 +208,7 @@ func (p *product) backUp(ctx context.Context) error {
 		if b.Status.ObservedBackupRequest == "now" {
 			return ""
 		}
-		return operate.BackupWaits(b)
+		return operate.BackupProgress(b)
 	})
 }
 

@@ -186,7 +186,7 @@ func (s scene) machine(cluster, name string, role v1alpha1.MachineRole, answers 
 // paused is a restore that has stopped while it wiped.
 func (s scene) paused(b *v1alpha1.TalosEtcdBackup, why string) *v1alpha1.TalosOperation {
 	name := b.Spec.ClusterRef.Name
-	op := operate.RestoreOf(plan.Request{}, &plan.Plan{Namespace: s.namespace, Cluster: name, ConfirmName: name, Backup: b.Name, Snapshot: b.Status.Snapshots[0].Name}, time.Now())
+	op := operate.NewRestore(plan.Request{}, &plan.Plan{Namespace: s.namespace, Cluster: name, ConfirmName: name, Backup: b.Name, Snapshot: b.Status.Snapshots[0].Name}, time.Now())
 	op.Status = v1alpha1.TalosOperationStatus{Phase: v1alpha1.PhasePaused, FailureReason: why, EtcdRestore: &v1alpha1.EtcdRestoreStatus{Step: v1alpha1.StepWiping}}
 	op.Status.Conditions = []metav1.Condition{condition(v1alpha1.ConditionStalled, v1alpha1.ReasonRestorePaused, why)}
 	s.has(op)

@@ -74,7 +74,7 @@ func TestConsole(t *testing.T) {
 
 	goOn := holdRecovery(t)
 	tab.Leave(input.Enter)
-	var ordered operate.Restored
+	var ordered operate.RestoreOutput
 	if again := console.Data(plan+"/order", url.Values{"confirm": {restoreworld.Cluster}}, http.StatusCreated, &ordered); console.Base+again != tab.Eval("location.href") {
 		t.Errorf("the form, sent twice, has ordered %s too", again)
 	}
@@ -200,7 +200,7 @@ const recordPage = `{
 	const note = () => {
 		const away = document.querySelector("#outage")?.textContent.includes("is down");
 		for (const state of [document.querySelector("#state")?.textContent, away ? "away" : shown.First.away && "back"]) shown.First[state] ??= new Date();
-		for (const e of document.querySelectorAll("#trouble, #notice *, main .zone.bad, main .zone.edgy, #state .bad")) shown.Troubles[e.textContent] = true;
+		for (const e of document.querySelectorAll("#trouble, #notice *, main .zone.bad, main .zone.warn, #state .bad")) shown.Troubles[e.textContent] = true;
 	};
 	new MutationObserver(note).observe(document.body, {subtree: true, childList: true, characterData: true});
 	note();

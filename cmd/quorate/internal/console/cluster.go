@@ -19,31 +19,31 @@ import (
 	"github.com/quorate/quorate/internal/restore/prepare"
 )
 
-// details are the page of one cluster, of either kind.
+// details is the content of the page of one Etcd or TalosCluster.
 type details struct {
 	*summary
 	Facts      []fact
 	Members    []member
 	Ledger     []v1alpha1.RemovedMember
-	Conditions []need
+	Conditions []statusItem
 	Events     []entry
 	Unknown    []string
-	Doubt      doubt
-	// Warnings are the problems that neither the heading nor Needs show.
-	Warnings []need
-	// Doing tells more of what is on its way, and Running leads to it.
-	Doing, Running string
-	// Recovering is set while an Etcd gets a new cluster.
+	Staleness  staleness
+	// Warnings are the problems that neither the heading nor Attention shows.
+	Warnings []statusItem
+	// ActivityDetail explains Activity. RestorePath is the page of the Talos restore that is in progress.
+	ActivityDetail, RestorePath string
+	// Recovering is set during the restore or quorum recovery of an Etcd.
 	Recovering bool
 	// Command is an Etcd's status.recoveryCommand, unless the console's own recovery does the same.
 	Command string
 
 	Backups  []backup
-	Restores []need
-	// The rest is a TalosCluster's.
+	Restores []statusItem
+	// The remaining fields are set only for a TalosCluster.
 	Machines []machine
-	// Recover is the command that restores the newest snapshot without an API.
-	Recover string
+	// OfflineCommand restores the newest snapshot without the Kubernetes API.
+	OfflineCommand string
 }
 
 type fact struct{ Name, Value string }
@@ -62,9 +62,9 @@ type machine struct {
 type backup struct {
 	Object v1alpha1.Backup
 	Newest []v1alpha1.Snapshot
-	// Waits says what a snapshot that was asked for waits for, or why the last one failed.
-	Waits string
-	// failure is the message of the condition Ready while the backup fails.
+	// Note says what a requested snapshot is waiting for, or why the last snapshot failed.
+	Note string
+	// failure is the message of the Ready condition while the backup is failing.
 	failure string
 }
 
@@ -74,7 +74,7 @@ const maxRecent = 4
 func (s *server) talosCluster(r *http.Request) (*page, error) {
 	ctx, cancel := context.WithTimeout(r.Context(), readTimeout)
 	defer cancel()
-	f, unknown, err := s.family(ctx, keyOf(r))
+	f, unknown, err := s.readTalosObjects(ctx, keyOf(r))
 	if err != nil {
 		return nil, err
 	}
@@ -89,41 +89,41 @@ func (s *server) talosCluster(r *http.Request) (*page, error) {
 	for _, m := range f.machines {
 		objects, d.Machines = append(objects, &m), append(d.Machines, machine{&m, machineState(&m), controlplane.Address(&m)})
 	}
-	slices.SortStableFunc(d.Machines, func(a, b machine) int { return cmp.Compare(a.State.Tone, b.State.Tone) })
+	slices.SortStableFunc(d.Machines, func(a, b machine) int { return cmp.Compare(a.State.Severity, b.State.Severity) })
 	newest := suggested(newestFirst(f.backups))
 	for _, b := range f.backups {
 		objects, d.Backups = append(objects, &b), append(d.Backups, backupOf(&b))
 		if newest.Backup == b.Name {
-			d.Recover = prepare.RecoveryOf(&b, newest.Name, f.machines).Command()
+			d.OfflineCommand = prepare.RecoveryOf(&b, newest.Name, f.machines).Command()
 		}
 	}
 	for _, op := range f.operations {
-		d.Restores = append(d.Restores, need{state: phaseOf(&op), Since: operate.Ordered(&op), Act: link{op.Name, pathOf(&op)}})
-		if !operate.Over(&op) {
-			d.Doing, d.Running = operate.Message(&op), pathOf(&op)
-			s.watch(&op, nil) // while the API still gives what that takes
+		d.Restores = append(d.Restores, statusItem{state: phaseOf(&op), Since: operate.RequestedAt(&op), Action: link{op.Name, pathOf(&op)}})
+		if !operate.HasStopped(&op) {
+			d.ActivityDetail, d.RestorePath = operate.Message(&op), pathOf(&op)
+			s.watch(&op, nil) // The watch reads its Secrets now, before the API server goes down.
 		}
 	}
-	slices.SortFunc(d.Restores, func(a, b need) int { return b.Since.Compare(a.Since) })
+	slices.SortFunc(d.Restores, func(a, b statusItem) int { return b.Since.Compare(a.Since) })
 	d.Restores = d.Restores[:min(len(d.Restores), maxRecent)]
 	return s.clusterPage(ctx, d, objects...), nil
 }
 
-// clusterPage completes the details of the first object.
+// clusterPage adds events and warnings to the details. The first object is the cluster.
 func (s *server) clusterPage(ctx context.Context, d *details, objects ...client.Object) *page {
 	var err error
 	if d.Events, err = s.events(ctx, objects...); err != nil {
 		d.Unknown = append(d.Unknown, err.Error()+".")
 	}
-	d.Doubt = s.doubt(ctx)
+	d.Staleness = s.staleness(ctx)
 	d.showProblemsOnce()
 	return &page{
-		Template: "cluster", Body: d, Title: d.Name + ": " + strings.ToLower(d.State.Word), Trail: []link{{Text: d.Name}},
-		Live: true, data: operate.AsData(objects[0]),
+		Template: "cluster", Body: d, Title: d.Name + ": " + strings.ToLower(d.State.Label), Breadcrumbs: []link{{Text: d.Name}},
+		Live: true, data: operate.ForOutput(objects[0]),
 	}
 }
 
-// workReasons are those for which an Etcd is not ready while it prepares a restore.
+// workReasons are the reasons of an Etcd's Ready condition while it prepares a restore.
 var workReasons = []string{v1alpha1.ReasonPreparing, v1alpha1.ReasonTakingSnapshot}
 
 func detailsOf(c *summary, conditions []metav1.Condition, members []v1alpha1.EtcdMember) *details {
@@ -131,20 +131,20 @@ func detailsOf(c *summary, conditions []metav1.Condition, members []v1alpha1.Etc
 	for _, m := range members {
 		d.Members = append(d.Members, member{m, memberState(c, m)})
 	}
-	slices.SortStableFunc(d.Members, func(a, b member) int { return cmp.Compare(a.State.Tone, b.State.Tone) })
-	for _, is := range conditions {
-		n := need{state: state{well, spaced(is.Type)}, Text: is.Message, Since: is.LastTransitionTime.Time}
+	slices.SortStableFunc(d.Members, func(a, b member) int { return cmp.Compare(a.State.Severity, b.State.Severity) })
+	for _, condition := range conditions {
+		n := statusItem{state: state{good, reasonToWords(condition.Type)}, Text: condition.Message, Since: condition.LastTransitionTime.Time}
 		switch {
-		case calls[is.Type] != "" || is.Type == v1alpha1.ConditionScaleOperationInProgress:
-			continue // the page's head tells of them
-		case is.Type == v1alpha1.ConditionQuorate:
+		case attentionConditions[condition.Type] != "" || condition.Type == v1alpha1.ConditionScaleOperationInProgress:
+			continue // The top of the page already shows these.
+		case condition.Type == v1alpha1.ConditionQuorate:
 			n.state = c.State
-		case is.Type == v1alpha1.ConditionReconciling:
-			n.Tone, d.Doing = busy, is.Message
-		case is.Type == v1alpha1.ConditionReady && is.Status != metav1.ConditionTrue && (c.State == beingRestored || slices.Contains(workReasons, is.Reason)):
+		case condition.Type == v1alpha1.ConditionReconciling:
+			n.Severity, d.ActivityDetail = busy, condition.Message
+		case condition.Type == v1alpha1.ConditionReady && condition.Status != metav1.ConditionTrue && (c.State == beingRestored || slices.Contains(workReasons, condition.Reason)):
 			n.state = state{busy, "Not ready"}
-		case is.Status != metav1.ConditionTrue:
-			n.state = state{edgy, "Not " + strings.ToLower(n.Word)}
+		case condition.Status != metav1.ConditionTrue:
+			n.state = state{warn, "Not " + strings.ToLower(n.Label)}
 		}
 		d.Conditions = append(d.Conditions, n)
 	}
@@ -153,10 +153,10 @@ func detailsOf(c *summary, conditions []metav1.Condition, members []v1alpha1.Etc
 
 func memberState(c *summary, m v1alpha1.EtcdMember) state {
 	switch {
-	case c.State.Tone == off:
+	case c.State.Severity == off:
 		return c.State
 	case c.Count.Healthy == 0:
-		return state{off, "Unknown"} // without a quorum etcd lists nobody, so nobody was asked
+		return state{off, "Unknown"} // Without quorum etcd returns no member list, so no member was checked.
 	case !m.Started, !m.Healthy && c.State == beingRestored:
 		return state{busy, "Starting"}
 	case !m.Healthy:
@@ -164,7 +164,7 @@ func memberState(c *summary, m v1alpha1.EtcdMember) state {
 	case m.Role == v1alpha1.RoleLearner:
 		return state{busy, "Catching up"}
 	}
-	return state{well, "Healthy"}
+	return state{good, "Healthy"}
 }
 
 func machineState(m *v1alpha1.TalosMachine) state {
@@ -172,9 +172,9 @@ func machineState(m *v1alpha1.TalosMachine) state {
 	conditions := m.Status.Conditions
 	switch removal, ready := meta.FindStatusCondition(conditions, v1alpha1.ConditionRemoval), meta.FindStatusCondition(conditions, v1alpha1.ConditionReady); {
 	case held:
-		return state{edgy, "Held"}
+		return state{warn, "Held"}
 	case removal != nil:
-		return state{edgy, spaced(removal.Reason)}
+		return state{warn, reasonToWords(removal.Reason)}
 	case !m.DeletionTimestamp.IsZero():
 		return state{busy, "Being deleted"}
 	case !m.Spec.Approved:
@@ -184,11 +184,11 @@ func machineState(m *v1alpha1.TalosMachine) state {
 	case ready.Reason == v1alpha1.ReasonMachineUnreachable:
 		return state{bad, "Unreachable"}
 	case meta.IsStatusConditionTrue(conditions, v1alpha1.ConditionRebootRequired):
-		return state{edgy, "Reboot required"}
+		return state{warn, "Reboot required"}
 	case ready.Status != metav1.ConditionTrue:
-		return state{edgy, spaced(ready.Reason)}
+		return state{warn, reasonToWords(ready.Reason)}
 	}
-	return state{well, "Ready"}
+	return state{good, "Ready"}
 }
 
 func backupOf(b v1alpha1.Backup) backup {
@@ -198,10 +198,10 @@ func backupOf(b v1alpha1.Backup) backup {
 	if notReady && ready.Reason != v1alpha1.ReasonNoSnapshot {
 		out.failure = ready.Message
 	}
-	if asked := b.GetAnnotations()[v1alpha1.AnnotationBackupRequested]; asked != "" && asked != b.BackupStatus().ObservedBackupRequest {
-		out.Waits = "A snapshot has been requested. " + operate.BackupWaits(b)
+	if request := b.GetAnnotations()[v1alpha1.AnnotationBackupRequested]; request != "" && request != b.BackupStatus().ObservedBackupRequest {
+		out.Note = "A snapshot has been requested. " + operate.BackupProgress(b)
 	} else if notReady {
-		out.Waits = ready.Message
+		out.Note = ready.Message
 	}
 	return out
 }

@@ -14,14 +14,14 @@ import (
 	"github.com/quorate/quorate/internal/base/format"
 )
 
-// overview is the first page: all clusters, the worst first.
+// overview is the content of the first page, which lists all clusters with the most urgent first.
 type overview struct {
 	Headline, Tally string
-	// Down are the first of those without a quorum. Clusters are those that Find leaves.
+	// Down has the first maxDown clusters without quorum. Clusters has those that match the filter Find.
 	Down, Clusters  []*summary
 	Find, Namespace string
 	Unknown         []string
-	Doubt           doubt
+	Staleness       staleness
 }
 
 const maxDown = 5
@@ -33,7 +33,7 @@ func (s *server) clusters(r *http.Request) (*page, error) {
 	namespace, lists := s.Namespace, []client.ObjectList{&in.etcds, &in.clusters, &in.machines, &in.backups, &in.operations, &in.etcdBackups}
 	err := in.read(ctx, s.kube, namespace, lists...)
 	if namespace == "" && len(in.denied) == len(lists) {
-		namespace = s.Home
+		namespace = s.DefaultNamespace
 		err = in.read(ctx, s.kube, namespace, lists...)
 	}
 	if len(in.denied) == len(lists) {
@@ -43,7 +43,7 @@ func (s *server) clusters(r *http.Request) (*page, error) {
 		return nil, err
 	}
 	o := overviewOf(&in, strings.TrimSpace(r.FormValue("find")))
-	o.Namespace, o.Doubt = namespace, s.doubt(ctx)
+	o.Namespace, o.Staleness = namespace, s.staleness(ctx)
 	return &page{Template: "clusters", Body: o, Title: o.Headline, Live: true, data: o.Clusters}, nil
 }
 
@@ -52,7 +52,7 @@ func overviewOf(in *inventory, find string) *overview {
 	for i := range in.etcds.Items {
 		all = append(all, summarizeEtcd(&in.etcds.Items[i], in))
 	}
-	for _, f := range in.families() {
+	for _, f := range in.byCluster() {
 		all = append(all, summarizeTalos(f))
 	}
 	slices.SortFunc(all, func(a, b *summary) int {
@@ -61,7 +61,7 @@ func overviewOf(in *inventory, find string) *overview {
 	o := &overview{Clusters: []*summary{}, Find: find, Unknown: in.unknown()}
 	states := map[string]int{}
 	for _, c := range all {
-		word, _, _ := strings.Cut(c.State.Word, ",")
+		word, _, _ := strings.Cut(c.State.Label, ",")
 		states[strings.ToLower(word)]++
 		if c.Down() && len(o.Down) < maxDown {
 			o.Down = append(o.Down, c)
@@ -81,7 +81,7 @@ func overviewOf(in *inventory, find string) *overview {
 	case len(o.Down) > 1:
 		o.Headline = fmt.Sprintf("%d clusters are not quorate", states["not quorate"])
 	case len(o.Down) == 1 || len(all) == 1 && (states["quorate"] == 1 || all[0].State == beingRestored):
-		o.Headline = all[0].Name + " is " + strings.ToLower(all[0].State.Word)
+		o.Headline = all[0].Name + " is " + strings.ToLower(all[0].State.Label)
 	case states["quorate"] == len(all):
 		o.Headline = fmt.Sprintf("All %d clusters are quorate", len(all))
 	default:

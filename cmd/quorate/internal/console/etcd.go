@@ -33,7 +33,7 @@ func (s *server) etcd(r *http.Request) (*page, error) {
 	}
 	for _, failed := range e.Status.LastErrors {
 		if failed.Code != v1alpha1.ErrListMembers || d.State != beingRestored { // The restore has stopped the members.
-			d.Conditions = append(d.Conditions, need{state: state{edgy, string(failed.Code)}, Text: failed.Description})
+			d.Conditions = append(d.Conditions, statusItem{state: state{warn, string(failed.Code)}, Text: failed.Description})
 		}
 	}
 	if guard.PlanRecovery(e, v1alpha1.EtcdOperationSpec{Kind: v1alpha1.OperationRecoverQuorum}).Blocked != "" {
@@ -60,37 +60,38 @@ func (in *inventory) backupsOf(e *v1alpha1.Etcd) (out []v1alpha1.Backup) {
 	return out
 }
 
-// operationsOf returns the newest ones. They have no page of their own, since the API stays.
-func (in *inventory) operationsOf(e *v1alpha1.Etcd) (out []need) {
+// operationsOf returns an Etcd's newest operations. They need no page of their own, because the Kubernetes API
+// stays available while they run.
+func (in *inventory) operationsOf(e *v1alpha1.Etcd) (out []statusItem) {
 	for _, op := range in.etcdOperations.Items {
-		n := need{state: state{busy, operate.EtcdPhase(&op)}, Text: op.Status.Message, Since: op.CreationTimestamp.Time, Act: link{Text: op.Name}}
+		n := statusItem{state: state{busy, operate.EtcdPhase(&op)}, Text: op.Status.Message, Since: op.CreationTimestamp.Time, Action: link{Text: op.Name}}
 		switch op.Status.Phase {
 		case v1alpha1.PhaseCompleted:
-			n.Tone = well
+			n.Severity = good
 		case v1alpha1.PhasePaused:
-			n.Tone = edgy
+			n.Severity = warn
 		}
 		if op.Spec.EtcdRef.Name == e.Name {
 			out = append(out, n)
 		}
 	}
-	slices.SortFunc(out, func(a, b need) int { return b.Since.Compare(a.Since) })
+	slices.SortFunc(out, func(a, b statusItem) int { return b.Since.Compare(a.Since) })
 	return out[:min(len(out), maxRecent)]
 }
 
-// replacing shows the plan of a restore from the snapshot that the path names, or of a recovery if
-// it names none, and takes the order.
-func (s *server) replacing(r *http.Request) (*page, error) {
+// etcdOperationDialog shows the plan of an EtcdOperation and creates the operation. It restores the snapshot
+// that the path names, or recovers the quorum if the path names none.
+func (s *server) etcdOperationDialog(r *http.Request) (*page, error) {
 	request := operate.EtcdRequest{Backup: r.PathValue("backup"), Snapshot: r.PathValue("snapshot")}
 	request.RecoverQuorum = request.Snapshot == ""
-	return change(s, func(e *v1alpha1.Etcd) (*question, error) {
+	return change(s, func(e *v1alpha1.Etcd) (*changeDialog, error) {
 		plan, err := operate.PlanEtcd(r.Context(), s.kube, e, request)
 		if err != nil {
 			return nil, err
 		}
-		_, order := plan.Operation(now())
-		q := yesOrNo(plan.Title, order)
-		q.Confirm, q.what, q.Plan = e.Name, "Etcd", plan
+		_, create := plan.Operation(now())
+		q := confirmDialog(plan.Title, create)
+		q.Confirm, q.noun, q.Plan = e.Name, "Etcd", plan
 		for _, d := range plan.Members {
 			q.Volumes = append(q.Volumes, fact{d.Name, operate.DiskText(d)})
 		}

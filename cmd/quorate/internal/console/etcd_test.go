@@ -57,7 +57,7 @@ func TestOrderedRestoreIsNoAlarm(t *testing.T) {
 		Conditions: []metav1.Condition{no(v1alpha1.ConditionQuorate, v1alpha1.ReasonRestoreInProgress), no(v1alpha1.ConditionReady, v1alpha1.ReasonRestoreInProgress)},
 		LastErrors: []v1alpha1.LastError{{Code: v1alpha1.ErrListMembers, Description: "No quorum."}},
 	}
-	alarm := regexp.MustCompile(`class="[^"]*\b(bad|edgy)\b`)
+	alarm := regexp.MustCompile(`class="[^"]*\b(bad|warn)\b`)
 	if html, text := etcdPage(t, status); alarm.MatchString(html) || !strings.Contains(text, "Being restored.") || !strings.Contains(text, "Restoring: stopping") {
 		t.Errorf("want work in progress:\n%s", html)
 	}
@@ -68,11 +68,11 @@ func TestOrderedRestoreIsNoAlarm(t *testing.T) {
 }
 
 func TestOrderedTalosRestoreIsNoAlarm(t *testing.T) {
-	f := family{cluster: &v1alpha1.TalosCluster{}, operations: make([]v1alpha1.TalosOperation, 1)}
+	f := talosObjects{cluster: &v1alpha1.TalosCluster{}, operations: make([]v1alpha1.TalosOperation, 1)}
 	f.cluster.Status.Conditions = []metav1.Condition{{Type: v1alpha1.ConditionQuorate, Status: metav1.ConditionFalse}}
 	for phase, down := range map[v1alpha1.OperationPhase]bool{v1alpha1.PhaseRunning: false, v1alpha1.PhasePending: true, v1alpha1.PhasePaused: true} {
 		if f.operations[0].Status.Phase = phase; summarizeTalos(f).Down() != down {
-			t.Errorf("with an operation that is %s, the cluster is shown as %q", phase, summarizeTalos(f).State.Word)
+			t.Errorf("with an operation that is %s, the cluster is shown as %q", phase, summarizeTalos(f).State.Label)
 		}
 	}
 }

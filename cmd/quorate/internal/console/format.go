@@ -12,34 +12,34 @@ import (
 	"github.com/quorate/quorate/internal/base/format"
 )
 
-// state is a word with its judgement, which is shown as a shape and a colour.
+// state is a label with a severity, which the page shows as a shape and a colour.
 type state struct {
-	Tone tone
-	Word string
+	Severity severity
+	Label    string
 }
 
-// tone orders states, the worst first. It prints as its class in the style sheet.
-type tone int
+// severity orders states, the worst first. It prints as its class in the style sheet.
+type severity int
 
 const (
-	bad  tone = iota // somebody has to act
-	edgy             // somebody should look
-	busy             // it is on its way
-	well
-	off // there is no judgement
+	bad  severity = iota // the user must act
+	warn                 // the user should check
+	busy                 // work is in progress
+	good
+	off // unknown, or stopped on purpose
 )
 
-func (t tone) String() string { return [...]string{"bad", "edgy", "busy", "well", "off"}[t] }
+func (t severity) String() string { return [...]string{"bad", "warn", "busy", "good", "off"}[t] }
 
-// now is the time of the wall clock alone: the monotonic one stands still while a laptop sleeps.
+// now returns the wall clock time without its monotonic reading, which does not advance while a laptop sleeps.
 func now() time.Time { return time.Now().Round(0) }
 
 var formats = template.FuncMap{
 	"iso":     func(t time.Time) string { return t.UTC().Format(time.RFC3339) },
 	"exactly": func(t time.Time) string { return t.UTC().Format(time.TimeOnly) },
-	"clock":   clock,
-	"age":     func(t time.Time) string { return span(now().Sub(t)) },
-	"seconds": func(s int64) string { return span(time.Duration(s) * time.Second) },
+	"clock":   formatTime,
+	"age":     func(t time.Time) string { return formatDuration(now().Sub(t)) },
+	"seconds": func(s int64) string { return formatDuration(time.Duration(s) * time.Second) },
 	"bytes":   format.Bytes,
 	"number":  func(n int64) string { return strings.ReplaceAll(humanize.Comma(n), ",", "\u00a0") },
 	"count":   format.Count,
@@ -47,8 +47,9 @@ var formats = template.FuncMap{
 	"path":    pathOf,
 }
 
-// clock is a time in UTC, as snapshots are named, with as much of its date as differs from today's.
-func clock(t time.Time) string {
+// formatTime formats a time in UTC, which the names of snapshots also use. It omits the date if that is today,
+// and the year if that is this year.
+func formatTime(t time.Time) string {
 	switch t, today := t.UTC(), now().UTC(); {
 	case t.Year() != today.Year():
 		return t.Format("2 Jan 2006 15:04")
@@ -59,7 +60,7 @@ func clock(t time.Time) string {
 	}
 }
 
-func span(d time.Duration) string {
+func formatDuration(d time.Duration) string {
 	switch {
 	case d < time.Minute:
 		return fmt.Sprintf("%d s", max(0, d/time.Second))
@@ -73,7 +74,7 @@ func span(d time.Duration) string {
 
 var wordStart = regexp.MustCompile(`\B[A-Z][a-z]`)
 
-// spaced makes words of a reason: "Node not ready" of NodeNotReady.
-func spaced(reason string) string {
+// reasonToWords turns a reason such as NodeNotReady into "Node not ready".
+func reasonToWords(reason string) string {
 	return wordStart.ReplaceAllStringFunc(reason, func(start string) string { return " " + strings.ToLower(start) })
 }

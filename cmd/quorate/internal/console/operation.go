@@ -17,21 +17,21 @@ import (
 	"github.com/quorate/quorate/internal/snapshot"
 )
 
-// progress is the page of an operation.
+// progress is the content of a TalosOperation's page.
 type progress struct {
-	Headline string
-	State    state
-	Message  string
-	Outage   *need
-	Needs    []need
-	Steps    []step
-	Nodes    []node
-	Facts    []fact
-	Log      []entry
-	Unknown  []string
-	// Recover is the command that goes on without an API. Stuck says that it may be needed now.
-	Recover string
-	Stuck   bool
+	Headline  string
+	State     state
+	Message   string
+	Outage    *statusItem
+	Attention []statusItem
+	Steps     []step
+	Nodes     []node
+	Facts     []fact
+	Log       []entry
+	Unknown   []string
+	// OfflineCommand continues the restore without the Kubernetes API. Stuck is set if the user may need it now.
+	OfflineCommand string
+	Stuck          bool
 }
 
 type step struct {
@@ -42,66 +42,66 @@ type step struct {
 func (s *server) operation(r *http.Request) (*page, error) {
 	ctx, cancel := context.WithTimeout(r.Context(), readTimeout)
 	defer cancel()
-	seen, ended := sight{}, true
-	if w := s.watching()[keyOf(r)]; w != nil {
-		seen, ended = w.look()
+	seen, ended := observation{}, true
+	if w := s.allWatches()[keyOf(r)]; w != nil {
+		seen, ended = w.observed()
 	}
 	op := seen.op
 	if ended {
 		latest := &v1alpha1.TalosOperation{}
 		if err := s.kube.Get(ctx, keyOf(r), latest); err == nil {
 			op = latest
-		} else if op == nil || !seen.completed() || apierrors.IsNotFound(err) {
+		} else if op == nil || !seen.isCompleted() || apierrors.IsNotFound(err) {
 			return nil, err
 		}
 	}
-	seen, _ = s.watch(op, nil).look()
-	var left []need
-	if seen.completed() {
-		seen.machines, left = s.aftermath(ctx, seen.op)
+	seen, _ = s.watch(op, nil).observed()
+	var left []statusItem
+	if seen.isCompleted() {
+		seen.machines, left = s.followUps(ctx, seen.op)
 	}
 	p := progressOf(&seen)
-	p.Needs = append(p.Needs, left...)
-	op, known := seen.present()
+	p.Attention = append(p.Attention, left...)
+	op, known := seen.current()
 	if !known && wantsData(r) {
 		return nil, requestError{http.StatusServiceUnavailable, "The operation's status is not available from any API server or from the object store. Try again."}
 	}
 	return &page{
-		Template: "operation", Body: p, Title: p.Headline, Trail: []link{clusterLink(op.Namespace, op.Spec.ClusterRef.Name), {Text: "Restore"}},
-		Live: true, Moving: !operate.Over(op), data: operate.AsData(op),
+		Template: "operation", Body: p, Title: p.Headline, Breadcrumbs: []link{clusterLink(op.Namespace, op.Spec.ClusterRef.Name), {Text: "Restore"}},
+		Live: true, InProgress: !operate.HasStopped(op), data: operate.ForOutput(op),
 	}, nil
 }
 
-// aftermath reads the machines of a restored cluster, and what is left to a person.
-func (s *server) aftermath(ctx context.Context, op *v1alpha1.TalosOperation) (_ []v1alpha1.TalosMachine, left []need) {
-	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
+// followUps returns the machines of a restored cluster, and what the user still has to do.
+func (s *server) followUps(ctx context.Context, op *v1alpha1.TalosOperation) (_ []v1alpha1.TalosMachine, left []statusItem) {
+	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
 	defer cancel()
 	cluster := client.ObjectKey{Namespace: op.Namespace, Name: op.Spec.ClusterRef.Name}
-	f, _, _ := s.family(ctx, cluster) // the restore is completed all the same
+	f, _, _ := s.readTalosObjects(ctx, cluster) // An error does not change that the restore has completed.
 	found, err := operate.Find(ctx, s.kube, s.Namespace)
 	if apierrors.IsForbidden(err) {
 		found, err = operate.Find(ctx, s.kube, op.Namespace)
 	}
 	if err != nil {
-		left = append(left, need{state: state{off, "Cannot list the objects that the restore holds"}, Text: "Run quorate operation list to see them."})
+		left = append(left, statusItem{state: state{off, "Cannot list the objects that the restore holds"}, Text: "Run quorate operation list to see them."})
 	}
 	for _, h := range found.Held {
 		if h.Cluster == "" || h.Cluster == cluster.Name && h.Namespace == cluster.Namespace {
-			left = append(left, held(h.Name, pathTo(h.Kind, h.Namespace, h.Name), h.Then))
+			left = append(left, heldItem(h.Name, pathTo(h.Kind, h.Namespace, h.Name), h.Then))
 		}
 	}
 	for _, undo := range operate.Snapshots(operate.Backups(f.backups)...) {
 		if undo.UndoOf == op.Name {
-			return f.machines, append(left, need{
-				state: state{off, "Check the restored cluster"}, Act: link{"Restore from backup…", pathOf(f.cluster) + "/restore"},
-				Text: "To undo this restore, restore the safety snapshot taken at " + clock(undo.Time.Time) + ".",
+			return f.machines, append(left, statusItem{
+				state: state{off, "Check the restored cluster"}, Action: link{"Restore from backup…", pathOf(f.cluster) + "/restore"},
+				Text: "To undo this restore, restore the safety snapshot taken at " + formatTime(undo.Time.Time) + ".",
 			})
 		}
 	}
 	return f.machines, left
 }
 
-// preparing is the time before the first step, in which nothing is changed.
+// preparing is shown as the step before the first real step, while nothing has been changed.
 const preparing = v1alpha1.ReasonPreparing
 
 func stepOf(op *v1alpha1.TalosOperation) string { return cmp.Or(operate.Step(op), preparing) }
@@ -109,27 +109,27 @@ func stepOf(op *v1alpha1.TalosOperation) string { return cmp.Or(operate.Step(op)
 func phaseOf(op *v1alpha1.TalosOperation) state {
 	switch op.Status.Phase {
 	case v1alpha1.PhaseCompleted:
-		return state{well, "Completed"}
+		return state{good, "Completed"}
 	case v1alpha1.PhaseHeld:
-		return state{edgy, "Held"}
+		return state{warn, "Held"}
 	case v1alpha1.PhasePaused:
 		return state{bad, "Paused at " + stepOf(op)}
 	}
 	return state{busy, stepOf(op)}
 }
 
-func progressOf(s *sight) *progress {
-	op, known := s.present()
+func progressOf(s *observation) *progress {
+	op, known := s.current()
 	spec := cmp.Or(op.Spec.EtcdRestore, &v1alpha1.EtcdRestoreSpec{})
 	taken, _ := snapshot.ParseName(spec.Snapshot)
-	cluster, ordered := op.Spec.ClusterRef.Name, clock(operate.Ordered(op))
+	cluster, requested := op.Spec.ClusterRef.Name, formatTime(operate.RequestedAt(op))
 	if who := op.Annotations[v1alpha1.AnnotationRequestedBy]; who != "" {
-		ordered += " by " + who
+		requested += " by " + who
 	}
 	p := &progress{
-		Headline: "Restoring " + cluster + " to " + clock(taken), State: phaseOf(op), Message: operate.Message(op),
-		Outage: s.outage(), Steps: stepsOf(op, s.since["Step"].At), Nodes: s.nodeStates(), Log: s.log, Recover: s.recover,
-		Facts: []fact{{"Snapshot", spec.Snapshot}, {"Backup", spec.BackupRef.Name}, {"Requested", ordered}, {"Operation", op.Name}},
+		Headline: "Restoring " + cluster + " to " + formatTime(taken), State: phaseOf(op), Message: operate.Message(op),
+		Outage: s.outage(), Steps: stepsOf(op, s.since["Step"].At), Nodes: s.nodeStates(), Log: s.log, OfflineCommand: s.offlineCommand,
+		Facts: []fact{{"Snapshot", spec.Snapshot}, {"Backup", spec.BackupRef.Name}, {"Requested", requested}, {"Operation", op.Name}},
 	}
 	slices.Reverse(p.Log)
 	if s.marker != nil && s.marker.Pinned.Undo != "" {
@@ -137,29 +137,29 @@ func progressOf(s *sight) *progress {
 	}
 	switch op.Status.Phase {
 	case v1alpha1.PhaseCompleted:
-		p.Headline, p.Recover = cluster+" is restored to "+clock(taken), ""
+		p.Headline, p.OfflineCommand = cluster+" is restored to "+formatTime(taken), ""
 	case v1alpha1.PhaseHeld:
-		p.Headline, p.Recover = "The restore of "+cluster+" is held", ""
+		p.Headline, p.OfflineCommand = "The restore of "+cluster+" is held", ""
 	case v1alpha1.PhasePaused:
 		p.Headline, p.Stuck = "The restore of "+cluster+" has stopped", true
 		if operate.Step(op) == "" {
-			p.Headline, p.Recover = "The restore of "+cluster+" has not started", ""
-			p.Needs = []need{{state: state{edgy, "Delete this operation before you request another restore"}, Text: shell.Command("kubectl", "delete", "talosoperation", op.Name, "-n", op.Namespace)}}
+			p.Headline, p.OfflineCommand = "The restore of "+cluster+" has not started", ""
+			p.Attention = []statusItem{{state: state{warn, "Delete this operation before you request another restore"}, Text: shell.Command("kubectl", "delete", "talosoperation", op.Name, "-n", op.Namespace)}}
 		}
 	}
 	if _, err := operate.Release(op); err == nil && s.apiErr == nil {
-		p.Needs = append(p.Needs, need{state: state{edgy, "The restore continues only after you release it"}, Act: link{"Release the restore…", pathOf(op) + "/release"}})
+		p.Attention = append(p.Attention, statusItem{state: state{warn, "The restore continues only after you release it"}, Action: link{"Release the restore…", pathOf(op) + "/release"}})
 	}
 	if !known {
 		p.State, p.Message, p.Steps, p.Nodes = state{off, "Progress is currently unknown"}, "", nil, nil
 	}
-	if s.blind && !operate.Over(op) {
+	if s.storeUnreadable && !operate.HasStopped(op) {
 		p.Unknown = []string{"To show steps and machines while the API server is down, the console needs permission to read the Secrets of the backup and the cluster."}
 	}
 	return p
 }
 
-// stepsOf lists all steps. since is when the present one was first seen, or zero.
+// stepsOf lists all steps of a restore. since is when the console saw the current step begin, or zero.
 func stepsOf(op *v1alpha1.TalosOperation, since time.Time) (out []step) {
 	all := append([]v1alpha1.RestoreStep{preparing}, restore.Steps...)
 	at := slices.Index(all, v1alpha1.RestoreStep(stepOf(op)))
@@ -169,12 +169,12 @@ func stepsOf(op *v1alpha1.TalosOperation, since time.Time) (out []step) {
 		case i < at || op.Status.Phase == v1alpha1.PhaseCompleted:
 			s.Class, s.Text = "past", "Done"
 		case i > at:
-		case operate.Over(op):
+		case operate.HasStopped(op):
 			s.Current, s.Class, s.Text = true, "stuck", "Stopped"
 		case since.IsZero():
 			s.Current, s.Text = true, "In progress"
 		default:
-			s.Current, s.Text = true, "In progress for "+span(now().Sub(since))
+			s.Current, s.Text = true, "In progress for "+formatDuration(now().Sub(since))
 		}
 		out = append(out, s)
 	}

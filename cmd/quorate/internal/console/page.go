@@ -20,35 +20,35 @@ import (
 
 type view func(*http.Request) (*page, error)
 
-// page is the answer to a request, before it has a form.
+// page is a response before it is rendered as HTML, JSON or an event stream.
 type page struct {
 	// Template names the file in pages/ that shows Body.
 	Template string
 	Body     any
 	Title    string
-	// Trail leads from the list of clusters to the page.
-	Trail []link
-	// Live pages are kept up to date by a stream. Those that are Moving also load themselves again
-	// in a browser without script.
-	Live, Moving bool
+	// Breadcrumbs lead from the list of clusters to the page.
+	Breadcrumbs []link
+	// A Live page is updated through an event stream. An InProgress page is updated more often, and reloads itself
+	// in a browser without JavaScript.
+	Live, InProgress bool
 
-	// data is what programs get.
+	// data is the body of a JSON response.
 	data any
-	// next is where a browser is sent in place of being shown anything.
+	// next is a path to redirect a browser to, instead of rendering the page.
 	next   string
 	status int
 }
 
 type link struct{ Text, Path string }
 
-// frame is a page with what all pages show.
+// frame adds to a page what the layout shows on every page.
 type frame struct {
 	*page
 	Context string
 	Seen    time.Time
 }
 
-// requestError is a fault of the request, in words for the person.
+// requestError is an invalid request, with a message for the user.
 type requestError struct {
 	status int
 	text   string
@@ -66,12 +66,12 @@ func parsePages(prefix string) map[string]*template.Template {
 	return pages
 }
 
-// render executes one part of a page's templates. The templates escape markup; a screen shows the
-// characters by which one text reads as another.
+// render executes one of a page's templates. The templates escape markup, and screen replaces the control
+// characters that could make one text look like another.
 func (s *server) render(page, part string, value any) string {
 	var html bytes.Buffer
 	if err := s.pages[page].ExecuteTemplate(&html, part, value); err != nil {
-		panic(err) // the templates are ours, and the web server logs it
+		panic(err) // The templates are embedded, so this is a bug. The HTTP server logs the panic.
 	}
 	var shown strings.Builder
 	_, _ = screen.New(&shown).Write(html.Bytes())
@@ -95,7 +95,7 @@ func (s *server) serve(v view) http.Handler {
 			p = s.troublePage(r, err)
 		}
 		if p.next != "" {
-			w.Header().Set("Location", s.door.prefix+p.next)
+			w.Header().Set("Location", s.authenticator.prefix+p.next)
 		}
 		switch status := cmp.Or(p.status, http.StatusOK); {
 		case wantsData(r):
@@ -113,19 +113,19 @@ func (s *server) serve(v view) http.Handler {
 	})
 }
 
-// trouble says why a page cannot be shown, or is old.
+// trouble explains why a page cannot be shown or is out of date.
 type trouble struct {
 	state
 	Texts []string
 	Links []link
-	// Offers are what the user can do while the API server is unreachable.
-	Offers []offer
+	// Workarounds are what the user can do while the API server is unreachable.
+	Workarounds []workaround
 
 	status int
 }
 
-// passing reports whether the world may well be as it was seen last.
-func (t trouble) passing() bool { return t.status == http.StatusServiceUnavailable }
+// isTransient reports whether the trouble is an outage of the API server, during which the last page may still be correct.
+func (t trouble) isTransient() bool { return t.status == http.StatusServiceUnavailable }
 
 var errSlow = errors.New("the request timed out")
 
@@ -133,18 +133,18 @@ func (s *server) troubleOf(err error) trouble {
 	if e, ok := errors.AsType[requestError](err); ok {
 		return trouble{state: state{off, http.StatusText(e.status)}, Texts: []string{e.text}, status: e.status}
 	}
-	silent := operate.Unanswered(err) || errors.Is(err, errSlow) || errors.Is(err, context.DeadlineExceeded)
-	if restores := s.outages(silent); len(restores) > 0 {
+	apiDown := operate.IsUnavailable(err) || errors.Is(err, errSlow) || errors.Is(err, context.DeadlineExceeded)
+	if restores := s.activeRestores(apiDown); len(restores) > 0 {
 		return trouble{state: state{busy, "The Kubernetes API server is unavailable during a restore"}, Links: restores, status: http.StatusServiceUnavailable}
 	}
-	if silent {
+	if apiDown {
 		return s.unreachable(err)
 	}
 	status := statusOf(err)
-	return trouble{state: state{edgy, http.StatusText(status)}, Texts: operate.Reasons(err), status: status}
+	return trouble{state: state{warn, http.StatusText(status)}, Texts: operate.Reasons(err), status: status}
 }
 
-// statusOf passes on the API server's code.
+// statusOf returns the HTTP status of an error from the API server, and 502 for any other error.
 func statusOf(err error) int {
 	if e, ok := errors.AsType[*apierrors.StatusError](err); ok && e.ErrStatus.Code >= http.StatusBadRequest {
 		return int(e.ErrStatus.Code)
@@ -152,7 +152,7 @@ func statusOf(err error) int {
 	return http.StatusBadGateway
 }
 
-// failure is an error as programs get it.
+// failure is the JSON form of an error.
 type failure struct {
 	Errors []string `json:"errors"`
 }
@@ -160,5 +160,5 @@ type failure struct {
 func (s *server) troublePage(r *http.Request, err error) *page {
 	t := s.troubleOf(err)
 	live := r.Method == http.MethodGet
-	return &page{Template: "trouble", Body: t, Title: t.Word, Live: live, Moving: live && t.passing(), data: failure{operate.Reasons(err)}, status: t.status}
+	return &page{Template: "trouble", Body: t, Title: t.Label, Live: live, InProgress: live && t.isTransient(), data: failure{operate.Reasons(err)}, status: t.status}
 }

@@ -18,10 +18,10 @@ import (
 	"github.com/quorate/quorate/internal/lease"
 )
 
-// readTimeout bounds all that is read for one page.
+// readTimeout limits all reads for one page together.
 const readTimeout = 15 * time.Second
 
-// inventory is what the API has of one namespace or of all. A page reads the lists that it needs.
+// inventory holds the objects of one namespace or of all namespaces. A page reads only the lists that it needs.
 type inventory struct {
 	etcds      v1alpha1.EtcdList
 	clusters   v1alpha1.TalosClusterList
@@ -31,18 +31,18 @@ type inventory struct {
 
 	etcdBackups    v1alpha1.EtcdBackupList
 	etcdOperations v1alpha1.EtcdOperationList
-	// denied has the API server's answer for each list that the person may not read.
+	// denied has the API server's error for each list that the user may not read.
 	denied map[client.ObjectList]error
 }
 
-// read fills lists of the inventory, all at once.
+// read fills the given lists of the inventory in parallel.
 func (in *inventory) read(ctx context.Context, kube client.Reader, namespace string, lists ...client.ObjectList) error {
 	errs := make([]error, len(lists))
-	var asked sync.WaitGroup
+	var wg sync.WaitGroup
 	for i, list := range lists {
-		asked.Go(func() { errs[i] = kube.List(ctx, list, client.InNamespace(namespace)) })
+		wg.Go(func() { errs[i] = kube.List(ctx, list, client.InNamespace(namespace)) })
 	}
-	asked.Wait()
+	wg.Wait()
 	in.denied = map[client.ObjectList]error{}
 	for i, err := range errs {
 		switch {
@@ -59,7 +59,7 @@ func (in *inventory) read(ctx context.Context, kube client.Reader, namespace str
 	return nil
 }
 
-// unknown says what could not be read, and why.
+// unknown returns a message for each list that the user may not read.
 func (in *inventory) unknown() (out []string) {
 	for _, err := range in.denied {
 		out = append(out, err.Error()+". The ClusterRole quorate-viewer grants this permission.")
@@ -68,20 +68,20 @@ func (in *inventory) unknown() (out []string) {
 	return out
 }
 
-// family is a TalosCluster with the objects that name it.
-type family struct {
+// talosObjects are a TalosCluster and the objects that refer to it.
+type talosObjects struct {
 	cluster    *v1alpha1.TalosCluster
 	machines   []v1alpha1.TalosMachine
 	backups    []v1alpha1.TalosEtcdBackup
 	operations []v1alpha1.TalosOperation
-	// backupsDenied says that there may be backups all the same.
+	// backupsDenied is set if the user may not list backups, so some may exist although backups is empty.
 	backupsDenied bool
 }
 
-func (in *inventory) families() []family {
-	out, byName := make([]family, len(in.clusters.Items)), map[client.ObjectKey]*family{}
+func (in *inventory) byCluster() []talosObjects {
+	out, byName := make([]talosObjects, len(in.clusters.Items)), map[client.ObjectKey]*talosObjects{}
 	for i := range out {
-		out[i] = family{cluster: &in.clusters.Items[i], backupsDenied: in.denied[&in.backups] != nil}
+		out[i] = talosObjects{cluster: &in.clusters.Items[i], backupsDenied: in.denied[&in.backups] != nil}
 		byName[client.ObjectKeyFromObject(out[i].cluster)] = &out[i]
 	}
 	for _, m := range in.machines.Items {
@@ -102,17 +102,18 @@ func (in *inventory) families() []family {
 	return out
 }
 
-// family reads one TalosCluster, and says what of it could not be read.
-func (s *server) family(ctx context.Context, key client.ObjectKey) (family, []string, error) {
+// readTalosObjects reads one TalosCluster with its objects. It also returns a message for each list that the
+// user may not read.
+func (s *server) readTalosObjects(ctx context.Context, key client.ObjectKey) (talosObjects, []string, error) {
 	in := inventory{clusters: v1alpha1.TalosClusterList{Items: make([]v1alpha1.TalosCluster, 1)}}
 	if err := s.kube.Get(ctx, key, &in.clusters.Items[0]); err != nil {
-		return family{}, nil, err
+		return talosObjects{}, nil, err
 	}
 	err := in.read(ctx, s.kube, key.Namespace, &in.machines, &in.backups, &in.operations)
-	return in.families()[0], in.unknown(), err
+	return in.byCluster()[0], in.unknown(), err
 }
 
-// entry is a line of a log.
+// entry is one line of a log on a page.
 type entry struct {
 	At      time.Time
 	Text    string
@@ -121,8 +122,8 @@ type entry struct {
 
 const maxEvents = 15
 
-// events reads the newest events of objects in one namespace. Those of all but the first object
-// are told with its name.
+// events reads the newest events of objects in one namespace. It prefixes each message with the object's name,
+// except for the first object.
 func (s *server) events(ctx context.Context, objects ...client.Object) (out []entry, _ error) {
 	names := map[types.UID]string{objects[0].GetUID(): ""}
 	for _, o := range objects[1:] {
@@ -149,22 +150,23 @@ func (s *server) events(ctx context.Context, objects ...client.Object) (out []en
 	return out[:min(len(out), maxEvents)], nil
 }
 
-// unattendedAfter leaves room for a change of the leading manager, and for clocks that differ.
-const unattendedAfter = 2 * time.Minute
+// managerAbsentAfter is how old the leader election Lease must be before the console warns. It allows for a
+// change of leader and for clock skew.
+const managerAbsentAfter = 2 * time.Minute
 
-// doubt says why the statuses that the API has may be old. It is zero if nothing speaks for that.
-type doubt struct {
-	// Rewinds lead to restores that have put the API back, and whose controller has not returned.
-	Rewinds []link
-	// Unattended is since when no manager has run, for somebody who may read their lease.
-	Unattended time.Time
+// staleness explains why the statuses in the API may be out of date. It is zero if there is no sign of that.
+type staleness struct {
+	// Restores link to the restores that have reverted the API to a snapshot, and that the controller has not resumed yet.
+	Restores []link
+	// NoManagerSince is when a manager last renewed its Lease. It is set only if the user may read the Lease.
+	NoManagerSince time.Time
 }
 
-func (s *server) doubt(ctx context.Context) doubt {
-	d, election := doubt{Rewinds: s.outages(false)}, &coordinationv1.Lease{}
+func (s *server) staleness(ctx context.Context) staleness {
+	d, election := staleness{Restores: s.activeRestores(false)}, &coordinationv1.Lease{}
 	err := s.kube.Get(ctx, client.ObjectKey{Namespace: s.Installation, Name: lease.Election}, election)
-	if renewed := election.Spec.RenewTime; err == nil && renewed != nil && now().Sub(renewed.Time) > unattendedAfter {
-		d.Unattended = renewed.Time
+	if renewed := election.Spec.RenewTime; err == nil && renewed != nil && now().Sub(renewed.Time) > managerAbsentAfter {
+		d.NoManagerSince = renewed.Time
 	}
 	return d
 }

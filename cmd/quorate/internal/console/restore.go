@@ -18,18 +18,18 @@ import (
 	"github.com/quorate/quorate/internal/snapshot"
 )
 
-// shelf is the first step of the restore dialog: the snapshots to choose from.
-type shelf struct {
+// snapshotList is the first step of the restore dialog, in which the user chooses a snapshot.
+type snapshotList struct {
 	Cluster   link
 	Namespace string
 	Snapshots []operate.Snapshot
 	Suggested operate.Snapshot
-	// Older is how many more there are.
+	// Older is the number of snapshots that are not listed.
 	Older   int
 	Unknown []string
 }
 
-const maxShelf = 8
+const maxSnapshots = 8
 
 func newestFirst(backups []v1alpha1.TalosEtcdBackup) []operate.Snapshot {
 	all := operate.Snapshots(operate.Backups(backups)...)
@@ -37,7 +37,8 @@ func newestFirst(backups []v1alpha1.TalosEtcdBackup) []operate.Snapshot {
 	return all
 }
 
-// suggested is the first snapshot that does not have what a restore threw away; zero if all do.
+// suggested returns the first snapshot that is not a safety snapshot, or zero. A safety snapshot has the data
+// that an earlier restore discarded.
 func suggested(all []operate.Snapshot) operate.Snapshot {
 	for _, s := range all {
 		if s.UndoOf == "" {
@@ -48,25 +49,25 @@ func suggested(all []operate.Snapshot) operate.Snapshot {
 }
 
 func dialogPage(name string, cluster link, body, data any) *page {
-	return &page{Template: name, Body: body, Title: "Restore " + cluster.Text, Trail: []link{cluster, {Text: "Restore"}}, data: data}
+	return &page{Template: name, Body: body, Title: "Restore " + cluster.Text, Breadcrumbs: []link{cluster, {Text: "Restore"}}, data: data}
 }
 
 func (s *server) chooseSnapshot(r *http.Request) (*page, error) {
-	f, unknown, err := s.family(r.Context(), keyOf(r))
+	f, unknown, err := s.readTalosObjects(r.Context(), keyOf(r))
 	if err != nil {
 		return nil, err
 	}
 	all := newestFirst(f.backups)
-	shown := shelf{Cluster: pageOf(f.cluster), Namespace: f.cluster.Namespace, Snapshots: all, Suggested: suggested(all), Unknown: unknown}
-	if len(all) > maxShelf && !r.URL.Query().Has("all") {
-		shown.Snapshots, shown.Older = all[:maxShelf], len(all)-maxShelf
+	shown := snapshotList{Cluster: pageOf(f.cluster), Namespace: f.cluster.Namespace, Snapshots: all, Suggested: suggested(all), Unknown: unknown}
+	if len(all) > maxSnapshots && !r.URL.Query().Has("all") {
+		shown.Snapshots, shown.Older = all[:maxSnapshots], len(all)-maxSnapshots
 	}
 	return dialogPage("snapshots", shown.Cluster, shown, all), nil
 }
 
-// planning is one plan, from when it is asked for until it is ordered. It reads the whole
-// snapshot, which may take minutes, so it does not hang on a request.
-type planning struct {
+// planJob computes and keeps one restore plan. It reads the whole snapshot, which may take minutes, so it runs
+// independently of any request.
+type planJob struct {
 	Path    string
 	Cluster link
 	Request plan.Request
@@ -79,21 +80,21 @@ type planning struct {
 	err   error
 	ended time.Time
 
-	mu      sync.Mutex
-	ordered *v1alpha1.TalosOperation
+	mu        sync.Mutex
+	requested *v1alpha1.TalosOperation
 }
 
 const (
 	maxPlans = 8
-	// planLasts is how long a plan may be ordered: more is lost with each minute than it says.
-	planLasts = 15 * time.Minute
+	// planLifetime is how long a plan can be submitted. The older a plan is, the more it understates the loss.
+	planLifetime = 15 * time.Minute
 )
 
 func (s *server) beginPlan(r *http.Request) (*page, error) {
 	key := keyOf(r)
 	backup, snapshot, _ := strings.Cut(r.PostFormValue("snapshot"), "/")
 	ctx, cancel := context.WithCancel(s.ctx)
-	p := &planning{
+	p := &planJob{
 		Path: "/plans/" + strings.ToLower(rand.Text()[:8]), Cluster: clusterLink(key.Namespace, key.Name), Began: now(), cancel: cancel, done: make(chan struct{}),
 		Request: plan.Request{
 			Namespace: key.Namespace, Cluster: key.Name, Backup: backup, Snapshot: snapshot, Installation: s.Installation, Quorate: s.Version,
@@ -117,38 +118,39 @@ func (s *server) beginPlan(r *http.Request) (*page, error) {
 	if !p.ready(r) {
 		return &page{next: p.Path}, nil
 	}
-	return &page{next: p.Path, data: operate.Restored{Plan: p.plan}, status: http.StatusCreated}, p.err
+	return &page{next: p.Path, data: operate.RestoreOutput{Plan: p.plan}, status: http.StatusCreated}, p.err
 }
 
-// ready reports whether the plan is made. A program waits for it; a browser is shown progress.
-func (p *planning) ready(r *http.Request) bool {
-	var impatient <-chan time.Time
+// ready reports whether the plan is complete. It waits for a JSON client, but only briefly for a browser, which
+// is shown the progress instead.
+func (p *planJob) ready(r *http.Request) bool {
+	var timeout <-chan time.Time
 	if !wantsData(r) {
-		impatient = time.After(beat / 4)
+		timeout = time.After(heartbeat / 4)
 	}
 	select {
 	case <-p.done:
 		return true
-	case <-impatient:
+	case <-timeout:
 	case <-r.Context().Done():
 	}
 	return false
 }
 
-// review is the second and third step of the dialog. Plan is nil while it is made.
+// review is the second and third step of the restore dialog. Plan is nil until the plan is complete.
 type review struct {
-	*planning
+	*planJob
 	Plan *plan.Plan
-	// Obstacles are the plan's, and a lack of rights.
-	Obstacles []need
-	// Errors say why an order was not taken.
+	// Blockers are those of the plan, an expired plan, and missing permissions.
+	Blockers []statusItem
+	// Errors explain why the operation was not created.
 	Errors []string
 }
 
-// tally is objects to which a restore does the same.
+// tally counts the objects on which a restore has the same effect.
 type tally struct {
 	plan.Tally
-	Fate, Because string
+	Outcome, Because string
 }
 
 func (v review) Tallies() []tally {
@@ -159,7 +161,7 @@ func (v review) Tallies() []tally {
 	return []tally{{d.Vanish.Cut(), "will be deleted", "created"}, {d.Changed.Cut(), "will be reverted", "modified"}, {d.Return.Cut(), "will be recreated", "deleted"}}
 }
 
-// Changes is how many writes are lost; 0 if that cannot be said.
+// Changes returns the number of writes that will be lost, or 0 if that is unknown.
 func (v review) Changes() int64 {
 	if n := v.Plan.Lost.Revisions; n < snapshot.RevisionBump {
 		return n
@@ -170,8 +172,7 @@ func (v review) Changes() int64 {
 func (v review) Harmless() []string { return v.Plan.Steps[:plan.HarmlessSteps] }
 func (v review) Harmful() []string  { return v.Plan.Steps[plan.HarmlessSteps:] }
 
-// planOf finds the plan that a request names.
-func (s *server) planOf(r *http.Request) (*planning, error) {
+func (s *server) planOf(r *http.Request) (*planJob, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, p := range s.plans {
@@ -182,9 +183,9 @@ func (s *server) planOf(r *http.Request) (*planning, error) {
 	return nil, requestError{http.StatusNotFound, "This plan has expired. Open the cluster and choose the snapshot again."}
 }
 
-// review finds what stands in the way of a plan now.
-func (s *server) review(r *http.Request, p *planning) (review, error) {
-	v := review{planning: p}
+// review checks whether anything blocks a plan at this moment.
+func (s *server) review(r *http.Request, p *planJob) (review, error) {
+	v := review{planJob: p}
 	if !p.ready(r) {
 		return v, nil
 	}
@@ -192,28 +193,30 @@ func (s *server) review(r *http.Request, p *planning) (review, error) {
 		return v, p.err
 	}
 	v.Plan = p.plan
-	stands := func(what, why string) { v.Obstacles = append(v.Obstacles, need{state: state{bad, what}, Text: why}) }
+	block := func(what, why string) {
+		v.Blockers = append(v.Blockers, statusItem{state: state{bad, what}, Text: why})
+	}
 	for _, b := range p.plan.Blocked {
-		stands(spaced(string(b.Reason)), b.Message)
+		block(reasonToWords(string(b.Reason)), b.Message)
 	}
-	if now().Sub(p.ended) > planLasts {
-		stands("This plan is out of date", "More changes would now be lost than the plan shows. Go back and create a new plan.")
+	if now().Sub(p.ended) > planLifetime {
+		block("This plan is out of date", "More changes would now be lost than the plan shows. Go back and create a new plan.")
 	}
-	if err := operate.MayOverride(r.Context(), s.kube, p.plan.Namespace, p.plan.Cluster); operate.Unanswered(err) {
+	if err := operate.CheckOverride(r.Context(), s.kube, p.plan.Namespace, p.plan.Cluster); operate.IsUnavailable(err) {
 		return v, err
 	} else if err != nil {
-		stands("You are not allowed to restore this cluster", err.Error()+".")
+		block("You are not allowed to restore this cluster", err.Error()+".")
 	}
 	return v, nil
 }
 
-// page shows a step of the dialog, or the plan where that cannot be gone past.
+// page returns the given step of the dialog, or the step "plan" while the plan is incomplete or blocked.
 func (v review) page(step string) *page {
-	if v.Plan == nil || len(v.Obstacles) > 0 {
+	if v.Plan == nil || len(v.Blockers) > 0 {
 		step = "plan"
 	}
-	p := dialogPage(step, v.Cluster, v, operate.Restored{Plan: v.Plan})
-	p.Live, p.Moving = v.Plan == nil, v.Plan == nil
+	p := dialogPage(step, v.Cluster, v, operate.RestoreOutput{Plan: v.Plan})
+	p.Live, p.InProgress = v.Plan == nil, v.Plan == nil
 	return p
 }
 
@@ -228,24 +231,24 @@ func (s *server) showPlan(step string) view {
 	}
 }
 
-// order creates the operation of a plan, once however often the form is sent.
-func (s *server) order(r *http.Request) (*page, error) {
+// submitRestore creates the operation of a plan. It creates only one, however often the form is sent.
+func (s *server) submitRestore(r *http.Request) (*page, error) {
 	p, err := s.planOf(r)
 	if err != nil {
 		return nil, err
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.ordered == nil {
+	if p.requested == nil {
 		v, err := s.review(r, p)
 		if err != nil || v.Plan == nil {
 			return v.page("plan"), err
 		}
-		for _, o := range v.Obstacles {
+		for _, o := range v.Blockers {
 			v.Errors = append(v.Errors, o.Text)
 		}
 		if len(v.Errors) == 0 {
-			if err := s.create(p, typed(r)); err != nil {
+			if err := s.create(p, typedName(r)); err != nil {
 				v.Errors = operate.Reasons(err)
 			}
 		}
@@ -255,25 +258,25 @@ func (s *server) order(r *http.Request) (*page, error) {
 			return refused, nil
 		}
 	}
-	return &page{next: pathOf(p.ordered), data: operate.Restored{Plan: p.plan, Operation: p.ordered}, status: http.StatusCreated}, nil
+	return &page{next: pathOf(p.requested), data: operate.RestoreOutput{Plan: p.plan, Operation: p.requested}, status: http.StatusCreated}, nil
 }
 
-// create does not end with its request, which a second click on the button breaks off.
-func (s *server) create(p *planning, name string) error {
+// create uses the server's context, because a second click on the button cancels the first request.
+func (s *server) create(p *planJob, name string) error {
 	if err := operate.Confirm("cluster", p.plan.ConfirmName, name); err != nil {
 		return err
 	}
-	op := operate.RestoreOf(p.Request, p.plan, now())
-	sources, err := operate.Gather(s.ctx, s.Config, s.kube, op)
+	op := operate.NewRestore(p.Request, p.plan, now())
+	sources, err := operate.FindSources(s.ctx, s.Config, s.kube, op)
 	if err != nil {
 		return err
 	}
-	if err := operate.Order(s.ctx, s.kube, op); operate.Unanswered(err) {
+	if err := operate.CreateOperation(s.ctx, s.kube, op); operate.IsUnavailable(err) {
 		return fmt.Errorf("%w. The operation may still have been created: check the cluster's page", err)
 	} else if err != nil {
 		return err
 	}
-	p.ordered = op
+	p.requested = op
 	s.watch(op, &sources)
 	return nil
 }

@@ -15,11 +15,11 @@ import (
 
 func TestOldPlanIsNotOrdered(t *testing.T) {
 	s := testServer(t)
-	p := &planning{Path: "/plans/", done: make(chan struct{}), plan: &plan.Plan{}, ended: now().Add(-planLasts - time.Second)}
+	p := &planJob{Path: "/plans/", done: make(chan struct{}), plan: &plan.Plan{}, ended: now().Add(-planLifetime - time.Second)}
 	close(p.done)
 	s.plans = append(s.plans, p)
-	got, err := s.order(httptest.NewRequest(http.MethodPost, "/", nil))
-	if err != nil || p.ordered != nil || !strings.Contains(fmt.Sprint(got.data), "More changes would now be lost") {
+	got, err := s.submitRestore(httptest.NewRequest(http.MethodPost, "/", nil))
+	if err != nil || p.requested != nil || !strings.Contains(fmt.Sprint(got.data), "More changes would now be lost") {
 		t.Errorf("got %+v, %v", got, err)
 	}
 }

@@ -1,8 +1,8 @@
-// Package console serves web pages of the clusters to the person who runs it, on their own
-// machine and with their own rights. So it lives on while a restore wipes the cluster.
+// Package console serves web pages about the clusters. It runs on the user's machine with the user's
+// permissions, so it keeps working while a restore wipes the cluster.
 //
-// A view reads the world and returns a page. The same page is sent as HTML, as data, or over and
-// over as a stream, whichever the request accepts.
+// A view reads from the API server and returns a page. The request's Accept header decides whether the page is
+// sent as HTML, as JSON, or repeatedly as an event stream.
 package console
 
 import (
@@ -25,41 +25,41 @@ import (
 	"github.com/quorate/quorate/internal/operate"
 )
 
-// Options say what a console shows.
+// Options configure a console.
 type Options struct {
 	Config *rest.Config
 	// Context is the name of the kubeconfig's context.
 	Context string
-	// Namespace is the only one that is listed; empty for all. Home is listed in place of all for
-	// somebody who may not list them.
-	Namespace, Home string
-	// Installation is the manager's namespace, and Version that of this program.
+	// Namespace restricts the console to one namespace. If it is empty, the console lists all namespaces, or only
+	// DefaultNamespace if the user may not list all.
+	Namespace, DefaultNamespace string
+	// Installation is the manager's namespace. Version is the version of this program.
 	Installation, Version string
-	// Invite is given a link that lets one browser or program in, and the next one once that is used.
-	Invite func(link string)
+	// ShowLink is called with a single-use login link at the start, and again whenever a link has been used.
+	ShowLink func(link string)
 }
 
 type server struct {
 	Options
-	kube  client.Client
-	door  *door
-	pages map[string]*template.Template
+	kube          client.Client
+	authenticator *authenticator
+	pages         map[string]*template.Template
 	// ping fails if the API server does not respond. If it is nil, slow pages are waited for.
 	ping func(context.Context) error
 
-	// ctx bounds work that outlasts its request, and work waits for it.
+	// ctx is for work that outlasts its request. Serve waits for that work before it returns.
 	ctx  context.Context
 	work sync.WaitGroup
 
 	mu      sync.Mutex
-	plans   []*planning
+	plans   []*planJob
 	watches map[client.ObjectKey]*watch
 }
 
-// Serve answers on a port of loopback, any free one for 0, until ctx ends.
+// Serve runs the console on a loopback port until ctx ends. Port 0 selects a free port.
 func Serve(ctx context.Context, port int, o Options) error {
 	o.Config = rest.CopyConfig(o.Config)
-	o.Config.QPS = -1 // pages pace themselves
+	o.Config.QPS = -1 // The pages limit their own request rate.
 	kube, err := operate.NewClient(o.Config)
 	if err != nil {
 		return err
@@ -75,7 +75,7 @@ func Serve(ctx context.Context, port int, o Options) error {
 	ctx, cancel := context.WithCancel(ctx)
 	s := newServer(ctx, kube, listener.Addr().(*net.TCPAddr).Port, o)
 	s.ping = ping
-	defer s.work.Wait() // a plan erases its decrypted snapshot
+	defer s.work.Wait() // A plan must erase its decrypted snapshot before the process exits.
 	defer cancel()
 	web := &http.Server{Handler: s.handler(), ReadHeaderTimeout: 10 * time.Second, BaseContext: func(net.Listener) context.Context { return ctx }}
 	context.AfterFunc(ctx, func() { _ = web.Close() })
@@ -86,8 +86,8 @@ func Serve(ctx context.Context, port int, o Options) error {
 }
 
 func newServer(ctx context.Context, kube client.Client, port int, o Options) *server {
-	s := &server{Options: o, kube: kube, ctx: ctx, door: newDoor(port, o.Invite), watches: map[client.ObjectKey]*watch{}}
-	s.pages = parsePages(s.door.prefix)
+	s := &server{Options: o, kube: kube, ctx: ctx, authenticator: newAuthenticator(port, o.ShowLink), watches: map[client.ObjectKey]*watch{}}
+	s.pages = parsePages(s.authenticator.prefix)
 	return s
 }
 
@@ -108,7 +108,7 @@ func (s *server) handler() http.Handler {
 		"POST /talosclusters" + one + "/restore": s.beginPlan,
 		"GET /plans/{id}":                        s.showPlan("plan"),
 		"GET /plans/{id}/order":                  s.showPlan("order"),
-		"POST /plans/{id}/order":                 s.order,
+		"POST /plans/{id}/order":                 s.submitRestore,
 
 		"/": func(*http.Request) (*page, error) {
 			return nil, requestError{http.StatusNotFound, "Page not found."}
@@ -117,24 +117,24 @@ func (s *server) handler() http.Handler {
 		mux.Handle(pattern, s.serve(v))
 	}
 	for path, v := range map[string]view{
-		"/etcds" + one + "/scale":             change(s, scaling),
-		"/etcds" + one + "/release":           change(s, releasing[*v1alpha1.Etcd]),
-		"/talosmachines" + one + "/delete":    change(s, deleting),
-		"/talosmachines" + one + "/release":   change(s, releasing[*v1alpha1.TalosMachine]),
-		"/talosoperations" + one + "/release": change(s, releasing[*v1alpha1.TalosOperation]),
-		"/talosetcdbackups" + one + "/now":    change(s, backingUp[*v1alpha1.TalosEtcdBackup]),
-		"/etcdbackups" + one + "/now":         change(s, backingUp[*v1alpha1.EtcdBackup]),
+		"/etcds" + one + "/scale":             change(s, scaleDialog),
+		"/etcds" + one + "/release":           change(s, releaseDialog[*v1alpha1.Etcd]),
+		"/talosmachines" + one + "/delete":    change(s, deleteDialog),
+		"/talosmachines" + one + "/release":   change(s, releaseDialog[*v1alpha1.TalosMachine]),
+		"/talosoperations" + one + "/release": change(s, releaseDialog[*v1alpha1.TalosOperation]),
+		"/talosetcdbackups" + one + "/now":    change(s, backupDialog[*v1alpha1.TalosEtcdBackup]),
+		"/etcdbackups" + one + "/now":         change(s, backupDialog[*v1alpha1.EtcdBackup]),
 
-		"/etcds" + one + "/recover":                     s.replacing,
-		"/etcds" + one + "/restore/{backup}/{snapshot}": s.replacing,
+		"/etcds" + one + "/recover":                     s.etcdOperationDialog,
+		"/etcds" + one + "/restore/{backup}/{snapshot}": s.etcdOperationDialog,
 	} {
 		mux.Handle("GET "+path, s.serve(v))
 		mux.Handle("POST "+path, s.serve(v))
 	}
-	return s.door.guard(mux)
+	return s.authenticator.protect(mux)
 }
 
-// keyOf is the object that a request's path names.
+// keyOf returns the key of the object that a request's path names.
 func keyOf(r *http.Request) client.ObjectKey {
 	return client.ObjectKey{Namespace: r.PathValue("namespace"), Name: r.PathValue("name")}
 }

@@ -11,42 +11,43 @@ import (
 )
 
 const (
-	// beat is the longest time between two updates. The script misses them after some.
-	beat = time.Second
-	// slowAfter is how long a page may take to be read before the one that is shown is called old.
+	// heartbeat is the longest time between two updates. The script reconnects after it has missed a few.
+	heartbeat = time.Second
+	// slowAfter is how long reading a page may take before the displayed page is marked as out of date.
 	slowAfter = 3 * time.Second
 )
 
-// update is one event of a stream. Parts are HTML by the ID of the element that holds it.
+// update is one event of a stream. Parts maps the ID of an element to its new HTML.
 type update struct {
 	Title string            `json:"title,omitempty"`
 	Parts map[string]string `json:"parts,omitempty"`
-	// Reload says that the page has become one that is not live.
+	// Reload tells the browser to reload, because the page is no longer live.
 	Reload bool `json:"reload,omitempty"`
 }
 
-// reading is what a view has returned, and when it is to be asked again.
-type reading struct {
+// viewResult is what a view returned, and when the view will run again.
+type viewResult struct {
 	page *page
 	err  error
 	next time.Time
 }
 
-// readings asks a view over and over. It rests longer than it reads, to spare an API server with
-// many objects. Watches would cost less, and go on showing the old world after a rewind.
-func readings(r *http.Request, v view) <-chan reading {
-	out := make(chan reading)
+// pollView runs a view repeatedly. It waits longer than the view takes, to limit the load on an API server with
+// many objects. Kubernetes watches would be cheaper, but they keep showing the old objects after etcd has been
+// restored.
+func pollView(r *http.Request, v view) <-chan viewResult {
+	out := make(chan viewResult)
 	go func() {
 		for r.Context().Err() == nil {
 			began := now()
 			p, err := v(r)
-			rest := min(max(2*beat, 3*now().Sub(began)), 4*beat)
-			if err != nil || p.Moving {
-				rest = beat / 2
+			delay := min(max(2*heartbeat, 3*now().Sub(began)), 4*heartbeat)
+			if err != nil || p.InProgress {
+				delay = heartbeat / 2
 			}
 			select {
-			case out <- reading{p, err, now().Add(rest)}:
-				_ = pause.For(r.Context(), rest)
+			case out <- viewResult{p, err, now().Add(delay)}:
+				_ = pause.For(r.Context(), delay)
 			case <-r.Context().Done():
 			}
 		}
@@ -54,13 +55,13 @@ func readings(r *http.Request, v view) <-chan reading {
 	return out
 }
 
-// stream sends the parts of a page that change. While the API is silent the page stays, below a
-// notice that it is old.
+// stream sends the parts of a page that have changed. While the API server is unavailable, the page stays
+// visible below a notice that it is out of date.
 func (s *server) stream(w http.ResponseWriter, r *http.Request, v view) {
 	w.Header().Set("Content-Type", "text/event-stream")
-	tick := time.NewTicker(beat)
+	tick := time.NewTicker(heartbeat)
 	defer tick.Stop()
-	read, last, sent := readings(r, v), reading{next: now()}, map[string]string{}
+	read, last, sent := pollView(r, v), viewResult{next: now()}, map[string]string{}
 	for {
 		var u update
 		select {
@@ -70,7 +71,7 @@ func (s *server) stream(w http.ResponseWriter, r *http.Request, v view) {
 			u = s.updateOf(r, last)
 		case <-tick.C:
 			if last.err == nil && now().Sub(last.next) >= slowAfter {
-				u = s.updateOf(r, reading{err: errSlow})
+				u = s.updateOf(r, viewResult{err: errSlow})
 			}
 		}
 		maps.DeleteFunc(u.Parts, func(id, html string) bool {
@@ -85,11 +86,11 @@ func (s *server) stream(w http.ResponseWriter, r *http.Request, v view) {
 	}
 }
 
-func (s *server) updateOf(r *http.Request, read reading) update {
+func (s *server) updateOf(r *http.Request, read viewResult) update {
 	p := read.page
 	if read.err != nil {
-		if t := s.troubleOf(read.err); t.passing() {
-			return update{Title: t.Word, Parts: map[string]string{"notice": s.render("trouble", "notice", t)}}
+		if t := s.troubleOf(read.err); t.isTransient() {
+			return update{Title: t.Label, Parts: map[string]string{"notice": s.render("trouble", "notice", t)}}
 		}
 		p = s.troublePage(r, read.err)
 	}

@@ -47,8 +47,8 @@ func (s *server) load(r *http.Request, v view) (*page, error) {
 	}
 	ctx, cancel := context.WithCancelCause(r.Context())
 	defer cancel(nil)
-	check := time.AfterFunc(beat, func() {
-		if err := s.ping(ctx); operate.Unanswered(err) {
+	check := time.AfterFunc(heartbeat, func() {
+		if err := s.ping(ctx); operate.IsUnavailable(err) {
 			cancel(err)
 		}
 	})
@@ -60,12 +60,12 @@ func (s *server) load(r *http.Request, v view) (*page, error) {
 	return p, err
 }
 
-// offer is a command that works without the kubeconfig's API server, and when to use it.
-type offer struct{ When, Text, Command string }
+// workaround is a command that works without the kubeconfig's API server, and when to use it.
+type workaround struct{ When, Text, Command string }
 
-// offers are commands rather than pages: the console learns the nodes' addresses and the object
+// workarounds are commands rather than pages: the console learns the nodes' addresses and the object
 // store's credentials from the API server, so it cannot use them if it starts during an outage.
-var offers = []offer{
+var workarounds = []workaround{
 	{
 		"If a Talos restore is in progress",
 		"this outage is expected and usually lasts several minutes. Wait here, or follow the restore in a terminal.",
@@ -85,7 +85,7 @@ var offers = []offer{
 
 // unreachable describes an outage of the API server that no known restore explains.
 func (s *server) unreachable(err error) trouble {
-	cause := operate.Innermost(err).Error()
+	cause := operate.UnwrapURLError(err).Error()
 	switch {
 	case errors.Is(err, context.DeadlineExceeded):
 		cause = errSlow.Error()
@@ -93,7 +93,7 @@ func (s *server) unreachable(err error) trouble {
 		cause = "the connection was closed without a response"
 	}
 	return trouble{
-		state: state{edgy, "The Kubernetes API server is unreachable"}, Texts: []string{"Cannot reach " + s.Config.Host + ": " + cause + "."},
-		Offers: offers, status: http.StatusServiceUnavailable,
+		state: state{warn, "The Kubernetes API server is unreachable"}, Texts: []string{"Cannot reach " + s.Config.Host + ": " + cause + "."},
+		Workarounds: workarounds, status: http.StatusServiceUnavailable,
 	}
 }

@@ -18,7 +18,7 @@ import (
 func startConsole(t *testing.T, apiServer string) consoleClient {
 	links, ended := make(chan string, 2), make(chan error, 1)
 	go func() {
-		ended <- Serve(t.Context(), 0, Options{Config: &rest.Config{Host: apiServer}, Invite: func(link string) { links <- link }})
+		ended <- Serve(t.Context(), 0, Options{Config: &rest.Config{Host: apiServer}, ShowLink: func(link string) { links <- link }})
 	}()
 	var link string
 	select {

@@ -21,49 +21,49 @@ import (
 )
 
 const (
-	// lookEvery is the pause between two questions to one source.
-	lookEvery = 750 * time.Millisecond
-	// lookTimeout bounds each question, so that a source that hung is soon asked again.
-	lookTimeout = 3 * time.Second
-	// unwatchedLimit ends a watch that nobody looks at. It is longer than a restore may take: what
-	// it has gathered cannot be had again without an API.
+	// pollInterval is the delay between two requests to one source.
+	pollInterval = 750 * time.Millisecond
+	// pollTimeout limits each request, so that a source that hangs is soon tried again.
+	pollTimeout = 3 * time.Second
+	// unwatchedLimit ends a watch that no page has used for this long. It is longer than a restore may take, because
+	// the watch's credentials cannot be read again while the API server is down.
 	unwatchedLimit = 4 * time.Hour
 )
 
-// watch follows one operation. The API servers, the store and each machine are asked by a loop of
-// their own, so that one that hangs makes nothing else old.
+// watch follows one operation. The API servers, the store and each machine are polled in separate loops, so that
+// a source that hangs does not delay the others.
 type watch struct {
 	stop   context.CancelFunc
 	expiry *time.Timer
 
-	mu    sync.Mutex
-	sight sight
-	ended bool
+	mu          sync.Mutex
+	observation observation
+	ended       bool
 }
 
-// watch returns the watch of an operation, and begins one if none goes on. sources may be nil.
+// watch returns the watch of an operation, and starts one if none is running. sources may be nil.
 func (s *server) watch(op *v1alpha1.TalosOperation, sources *operate.Sources) *watch {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	key := client.ObjectKeyFromObject(op)
 	if w := s.watches[key]; w != nil {
-		if seen, ended := w.look(); !ended || seen.op.UID == op.UID && seen.completed() {
+		if seen, ended := w.observed(); !ended || seen.op.UID == op.UID && seen.isCompleted() {
 			w.expiry.Reset(unwatchedLimit)
 			return w
 		}
 	}
 	ctx, stop := context.WithCancel(s.ctx)
-	w := &watch{stop: stop, expiry: time.AfterFunc(unwatchedLimit, stop), sight: newSight(op)}
+	w := &watch{stop: stop, expiry: time.AfterFunc(unwatchedLimit, stop), observation: newObservation(op)}
 	s.watches[key] = w
-	if w.ended = w.sight.completed(); w.ended {
+	if w.ended = w.observation.isCompleted(); w.ended {
 		return w
 	}
 	s.work.Go(func() {
-		defer w.take(func(*sight) { w.ended = true })
+		defer w.apply(func(*observation) { w.ended = true })
 		if sources == nil {
-			found, err := operate.Gather(ctx, s.Config, s.kube, op)
+			found, err := operate.FindSources(ctx, s.Config, s.kube, op)
 			if err != nil {
-				return // the next request begins anew
+				return // The next request starts a new watch.
 			}
 			sources = &found
 		}
@@ -72,18 +72,19 @@ func (s *server) watch(op *v1alpha1.TalosOperation, sources *operate.Sources) *w
 	return w
 }
 
-func (s *server) watching() map[client.ObjectKey]*watch {
+func (s *server) allWatches() map[client.ObjectKey]*watch {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return maps.Clone(s.watches)
 }
 
-// outages lead to the restores that explain why a request to the API failed. Any restore explains
-// a silence; other failures are those of an API server that has just come back.
-func (s *server) outages(silent bool) (out []link) {
-	for _, w := range s.watching() {
-		seen, ended := w.look()
-		if op, _ := seen.present(); !ended && !operate.Over(op) && (silent || seen.apiErr != nil) {
+// activeRestores links to the restores that explain a failed request to the API server. Any restore explains an
+// unreachable server. It explains another error only if its own watch fails too, as it does while the server
+// starts.
+func (s *server) activeRestores(apiDown bool) (out []link) {
+	for _, w := range s.allWatches() {
+		seen, ended := w.observed()
+		if op, _ := seen.current(); !ended && !operate.HasStopped(op) && (apiDown || seen.apiErr != nil) {
 			out = append(out, link{"Watch the restore of " + op.Spec.ClusterRef.Name, pathOf(op)})
 		}
 	}
@@ -91,82 +92,84 @@ func (s *server) outages(silent bool) (out []link) {
 	return out
 }
 
-// look returns a copy of what is known.
-func (w *watch) look() (_ sight, ended bool) {
+// observed returns a copy of the observation.
+func (w *watch) observed() (_ observation, ended bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	seen := w.sight
+	seen := w.observation
 	seen.nodes, seen.since, seen.log = maps.Clone(seen.nodes), maps.Clone(seen.since), slices.Clone(seen.log)
 	return seen, w.ended
 }
 
-// take adds to what is known.
-func (w *watch) take(news func(*sight)) {
+// apply changes the observation, and stops the watch once the operation is completed or deleted.
+func (w *watch) apply(edit func(*observation)) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	news(&w.sight)
-	w.sight.record()
-	if w.sight.completed() || w.sight.deleted() {
+	edit(&w.observation)
+	w.observation.logChanges()
+	if w.observation.isCompleted() || w.observation.isDeleted() {
 		w.stop()
 	}
 }
 
 func (w *watch) run(ctx context.Context, kube client.Reader, op *v1alpha1.TalosOperation, sources operate.Sources) {
 	nodes := &restore.Talos{Bundle: sources.Bundle}
-	defer func() { _ = nodes.Close() }() // nothing is written through it
+	defer func() { _ = nodes.Close() }() // The connections were only used to read.
 	var loops sync.WaitGroup
 	defer loops.Wait()
-	repeat := func(ask func(context.Context) (news func(*sight))) {
+	repeat := func(poll func(context.Context) (edit func(*observation))) {
 		loops.Go(func() {
-			for ; ctx.Err() == nil; _ = pause.For(ctx, lookEvery) {
-				bounded, cancel := context.WithTimeout(ctx, lookTimeout)
-				news := ask(bounded)
+			for ; ctx.Err() == nil; _ = pause.For(ctx, pollInterval) {
+				bounded, cancel := context.WithTimeout(ctx, pollTimeout)
+				edit := poll(bounded)
 				if cancel(); ctx.Err() == nil {
-					w.take(news)
+					w.apply(edit)
 				}
 			}
 		})
 	}
-	w.take(func(s *sight) { s.recover, s.blind = sources.Recover, sources.Marker == nil })
-	repeat(func(ctx context.Context) func(*sight) {
-		op, _, err := sources.Ring.Ask(ctx, client.ObjectKeyFromObject(op))
-		return func(s *sight) { s.answered(op, err) }
+	w.apply(func(s *observation) {
+		s.offlineCommand, s.storeUnreadable = sources.OfflineCommand, sources.Marker == nil
 	})
-	repeat(func(ctx context.Context) func(*sight) {
+	repeat(func(ctx context.Context) func(*observation) {
+		op, _, err := sources.Servers.GetOperation(ctx, client.ObjectKeyFromObject(op))
+		return func(s *observation) { s.setOperation(op, err) }
+	})
+	repeat(func(ctx context.Context) func(*observation) {
 		machines, _ := controlplane.New(kube, talos.Timeouts{}).Machines(ctx, op.Namespace, op.Spec.ClusterRef.Name)
-		return func(s *sight) { s.machines = machines }
+		return func(s *observation) { s.machines = machines }
 	})
 	if sources.Marker == nil {
 		return
 	}
-	var machinesAsked sync.Once
-	repeat(func(ctx context.Context) func(*sight) {
+	var startNodeLoops sync.Once
+	repeat(func(ctx context.Context) func(*observation) {
 		m, err := sources.Marker(ctx)
 		if m != nil && m.Operation.Name != op.Name {
 			m, err = nil, restore.ErrNoMarker
 		}
 		if m != nil && sources.Bundle != nil {
-			machinesAsked.Do(func() {
+			startNodeLoops.Do(func() {
 				for _, n := range m.Nodes {
 					if n.ControlPlane() {
-						repeat(func(ctx context.Context) func(*sight) { return askNode(ctx, nodes, n) })
+						repeat(func(ctx context.Context) func(*observation) { return pollNode(ctx, nodes, n) })
 					}
 				}
 			})
 		}
-		return func(s *sight) { s.stored(m, err) }
+		return func(s *observation) { s.setMarker(m, err) }
 	})
 }
 
-func askNode(ctx context.Context, nodes *restore.Talos, n restore.Node) func(*sight) {
+func pollNode(ctx context.Context, nodes *restore.Talos, n restore.Node) func(*observation) {
 	seen := running.ReadNode(ctx, nodes, n.Address)
 	if seen.Data {
 		if answer, err := nodes.Probe(ctx, n.Address); err == nil {
 			seen.Etcd = &restoring.Etcd{Revision: answer.Revision}
 		}
 	}
-	return func(s *sight) {
-		// The silence of a machine that has never answered says only that it is out of reach from here.
+	return func(s *observation) {
+		// A machine that has never responded may just be unreachable from the user's network, so it is not shown as down.
 		if seen.Mute == "" || s.nodes[n.Machine] != nil {
 			s.nodes[n.Machine] = &seen
 		}

@@ -33,7 +33,7 @@ import (
 	"github.com/quorate/quorate/internal/restore"
 )
 
-// viewer is the other end of a stream.
+// viewer is a client of an event stream.
 type viewer struct {
 	*httptest.ResponseRecorder
 	mu   sync.Mutex
@@ -46,7 +46,7 @@ func (v *viewer) Write(event []byte) (int, error) {
 	return len(event), json.Unmarshal(bytes.TrimPrefix(event, []byte("data: ")), &v.seen)
 }
 
-// soon returns a part of the page as it is five seconds of the bubble's time later.
+// soon returns a part of the page after five seconds of synctest time.
 func (v *viewer) soon(part string) string {
 	<-time.After(5 * time.Second)
 	v.mu.Lock()
@@ -59,7 +59,7 @@ func testServer(t *testing.T, objects ...client.Object) *server {
 	if err := errors.Join(v1alpha1.AddToScheme(scheme), coordinationv1.AddToScheme(scheme)); err != nil {
 		t.Fatal(err)
 	}
-	return newServer(t.Context(), fake.NewClientBuilder().WithScheme(scheme).WithObjects(objects...).Build(), 1, Options{Config: &rest.Config{}, Invite: func(string) {}})
+	return newServer(t.Context(), fake.NewClientBuilder().WithScheme(scheme).WithObjects(objects...).Build(), 1, Options{Config: &rest.Config{}, ShowLink: func(string) {}})
 }
 
 func open(s *server, v view) *viewer {
@@ -69,12 +69,12 @@ func open(s *server, v view) *viewer {
 	return w
 }
 
-// moment is what the API and the store answer for a while, and what the page has to say of it.
+// moment is what the API and the store return for a while, and what the page must show.
 type moment struct {
 	// api and store are a step, a phase, or an error. errSlow comes only at the deadline.
 	api, store any
 	says       string
-	// alarms is whether the page has the colours of trouble.
+	// alarms is whether the page must show a warning or an error.
 	alarms bool
 	lasts  time.Duration
 }
@@ -91,7 +91,7 @@ func operationAt(at any) *v1alpha1.TalosOperation {
 	return op
 }
 
-func sourcesOf(present func() moment) *operate.Sources {
+func sourcesOf(current func() moment) *operate.Sources {
 	fails := func(ctx context.Context, answer any, deadline time.Duration) error {
 		err, _ := answer.(error)
 		if errors.Is(err, errSlow) {
@@ -100,16 +100,16 @@ func sourcesOf(present func() moment) *operate.Sources {
 		return err
 	}
 	return &operate.Sources{
-		Recover: "quorate restore --recover-cluster",
-		Ring: operate.Ring{{Get: func(ctx context.Context, _ client.ObjectKey) (*v1alpha1.TalosOperation, error) {
-			return operationAt(present().api), fails(ctx, present().api, 5*time.Second)
+		OfflineCommand: "quorate restore --recover-cluster",
+		Servers: operate.Servers{{Get: func(ctx context.Context, _ client.ObjectKey) (*v1alpha1.TalosOperation, error) {
+			return operationAt(current().api), fails(ctx, current().api, 5*time.Second)
 		}}},
 		Marker: func(ctx context.Context) (*restore.Marker, error) {
-			if err := fails(ctx, present().store, 3*time.Second); err != nil {
+			if err := fails(ctx, current().store, 3*time.Second); err != nil {
 				return nil, err
 			}
-			m, op := &restore.Marker{Operation: restore.Operation{Name: "rewind"}}, operationAt(present().store)
-			if m.Step = op.Status.EtcdRestore.Step; operate.Over(op) {
+			m, op := &restore.Marker{Operation: restore.Operation{Name: "rewind"}}, operationAt(current().store)
+			if m.Step = op.Status.EtcdRestore.Step; operate.HasStopped(op) {
 				m.Failure = "cp-3 does not come back."
 			}
 			return m, nil
@@ -146,17 +146,17 @@ func TestPageIsRightWithinFiveSeconds(t *testing.T) {
 				break
 			}
 			synctest.Test(t, func(t *testing.T) {
-				var present atomic.Pointer[moment]
-				present.Store(&begins)
+				var current atomic.Pointer[moment]
+				current.Store(&begins)
 				s := testServer(t, operationAt(v1alpha1.PhaseCompleted))
-				s.watch(operationAt(begins.api), sourcesOf(func() moment { return *present.Load() }))
+				s.watch(operationAt(begins.api), sourcesOf(func() moment { return *current.Load() }))
 				page := open(s, s.operation)
 				for _, m := range append([]moment{begins}, course...) {
 					<-time.After(offset)
-					present.Store(&m)
+					current.Store(&m)
 					<-time.After(m.lasts)
 					got := page.soon("content")
-					if alarms := strings.Contains(got, "edgy") || strings.Contains(got, " bad"); !strings.Contains(got, m.says) || alarms != m.alarms {
+					if alarms := strings.Contains(got, "warn") || strings.Contains(got, " bad"); !strings.Contains(got, m.says) || alarms != m.alarms {
 						t.Fatalf("%s, %s between changes: want %+v, got\n%s", name, offset, m, screen.Line(got))
 					}
 				}
@@ -193,14 +193,14 @@ func TestStatusesWithoutAManagerAreCalledOld(t *testing.T) {
 			if got := page.soon("content"); strings.Contains(got, "No manager has run") != want {
 				t.Errorf("want the warning %t: %s", want, got)
 			}
-			<-time.After(unattendedAfter)
+			<-time.After(managerAbsentAfter)
 		}
-		// A rewind brings an old lease back too.
+		// A restore also brings back an old Lease.
 		s.watch(operationAt(nil), sourcesOf(func() moment { return moment{api: apierrors.NewNotFound(schema.GroupResource{}, "rewind")} }))
 		if got := page.soon("content"); strings.Contains(got, "No manager") || !strings.Contains(got, "Watch the restore") {
 			t.Errorf("after a rewind: %s", got)
 		}
-		if got := s.troubleOf(errSlow); got.Tone != busy {
+		if got := s.troubleOf(errSlow); got.Severity != busy {
 			t.Errorf("an API that is silent in a restore is %+v", got)
 		}
 	})
@@ -226,8 +226,8 @@ func TestPlaneState(t *testing.T) {
 		{restoring.State{Step: v1alpha1.StepRejoining}, wiped, &restoring.Seen{BootID: "new", Data: true}, "Joining"},
 		{restoring.State{Step: v1alpha1.StepRejoining}, wiped, &restoring.Seen{Etcd: &restoring.Etcd{Revision: 100}}, "Restored"},
 	} {
-		if got, _ := planeState(&restore.Marker{State: c.State, Pinned: restore.Pinned{Floor: 100}}, c.node, c.seen); got.Word != c.want {
-			t.Errorf("at %s, seen %+v: got %q, want %q", c.Step, c.seen, got.Word, c.want)
+		if got, _ := controlPlaneState(&restore.Marker{State: c.State, Pinned: restore.Pinned{Floor: 100}}, c.node, c.seen); got.Label != c.want {
+			t.Errorf("at %s, seen %+v: got %q, want %q", c.Step, c.seen, got.Label, c.want)
 		}
 	}
 }

@@ -1,5 +1,5 @@
-// What HTML cannot do by itself: a modal dialog, a button that waits for a typed name, and a page
-// that keeps up to date. Without this script all pages read and all forms work.
+// Adds what HTML alone cannot do: modal dialogs, a button that is disabled until a name is typed,
+// and live updates. All pages and forms also work without this script.
 "use strict";
 
 for (const dialog of document.querySelectorAll("dialog[open]")) {
@@ -17,8 +17,8 @@ for (const input of document.querySelectorAll("input[data-name]")) {
   check();
 }
 
-// morph gives an element the children of another one, and touches only what differs. So the
-// focus, a selection, typed text and opened details stay.
+// morph makes the children of shown equal to those of wanted. It changes only the nodes that differ,
+// which preserves the focus, the selection, typed text and opened details.
 function morph(shown, wanted) {
   const byID = new Map([...shown.children].map((child) => [child.id, child]));
   const stays = new Set([...wanted.children].map((child) => child.id));
@@ -52,28 +52,28 @@ function morph(shown, wanted) {
   while (next) drop();
 }
 
-// The console sends an event each second. One that is missed for this long is asked again.
-const patience = 3500;
+// The console sends an event every second. After this many milliseconds without one, the script reconnects.
+const streamTimeout = 3500;
 let stream, watchdog;
 
-function expect() {
+function resetWatchdog() {
   clearTimeout(watchdog);
   watchdog = setTimeout(() => {
     document.getElementById("lost").hidden = false;
     follow();
-  }, patience);
+  }, streamTimeout);
 }
 
-// A hidden tab gives its stream up: a browser keeps no more than six connections to one server.
+// A hidden tab closes its stream, because a browser allows only six connections to one server.
 function follow() {
   stream?.close();
   clearTimeout(watchdog);
   if (document.hidden) return;
-  expect();
+  resetWatchdog();
   stream = new EventSource(location.href);
   stream.onmessage = (event) => {
     const update = JSON.parse(event.data);
-    expect();
+    resetWatchdog();
     if (update.reload) {
       stream.close();
       location.reload();
@@ -86,7 +86,7 @@ function follow() {
       wanted.innerHTML = html;
       morph(document.getElementById(id), wanted.content);
     }
-    if (focused !== document.activeElement) focused?.focus({ preventScroll: true }); // its row has moved
+    if (focused !== document.activeElement) focused?.focus({ preventScroll: true }); // Moving a row takes the focus away.
   };
 }
 

@@ -16,37 +16,37 @@ func (d *details) showProblemsOnce() {
 	case d.Down():
 		shown.add(quote(d.Name+" is not quorate"), d.Why)
 	case d.MayFail == nil:
-		shown.add(quote(d.State.Word), d.Why)
+		shown.add(quote(d.State.Label), d.Why)
 	}
-	for i := range d.Needs {
-		n := &d.Needs[i]
-		n.Text = shown.add(quote(n.Word), n.Text)
+	for i := range d.Attention {
+		n := &d.Attention[i]
+		n.Text = shown.add(quote(n.Label), n.Text)
 	}
-	if d.OnItsWay != "" {
-		d.Doing = shown.add(quote(d.OnItsWay), d.Doing)
+	if d.Activity != "" {
+		d.ActivityDetail = shown.add(quote(d.Activity), d.ActivityDetail)
 	}
 	// A hibernated or decommissioned cluster is not ready on purpose.
-	stopped := d.State.Tone == off && d.Quorate == metav1.ConditionFalse
-	raise := func(n need) {
+	stopped := d.State.Severity == off && d.Quorate == metav1.ConditionFalse
+	raise := func(n statusItem) {
 		if _, repeats := shown.shorten(n.Text); !repeats && n.Text != "" && !stopped {
-			shown.add("the warning "+quote(n.Word), n.Text)
+			shown.add("the warning "+quote(n.Label), n.Text)
 			d.Warnings = append(d.Warnings, n)
 		}
 	}
 	for _, c := range d.Conditions {
-		if c.Tone <= edgy && c.state != d.State { // the heading already shows the quorum
+		if c.Severity <= warn && c.state != d.State { // the heading already shows the quorum
 			raise(c)
 		}
 	}
 	for _, b := range d.Backups {
-		raise(need{state: state{edgy, "Backup " + b.Object.GetName() + " is failing"}, Text: b.failure})
+		raise(statusItem{state: state{warn, "Backup " + b.Object.GetName() + " is failing"}, Text: b.failure})
 	}
 	for i := range d.Conditions {
 		c := &d.Conditions[i]
-		c.Text = shown.add(quote(c.Word), c.Text)
+		c.Text = shown.add(quote(c.Label), c.Text)
 	}
 	for i := range d.Backups {
-		d.Backups[i].Waits, _ = shown.shorten(d.Backups[i].Waits)
+		d.Backups[i].Note, _ = shown.shorten(d.Backups[i].Note)
 	}
 	for i := range d.Restores {
 		d.Restores[i].Text, _ = shown.shorten(d.Restores[i].Text)
@@ -57,7 +57,7 @@ func (d *details) showProblemsOnce() {
 			if shown.containing(e.Text) != nil {
 				continue
 			}
-			e.Text = shown.add("the event at "+clock(e.At), e.Text)
+			e.Text = shown.add("the event at "+formatTime(e.At), e.Text)
 		}
 		events = append(events, e)
 	}
@@ -66,7 +66,7 @@ func (d *details) showProblemsOnce() {
 
 func quote(heading string) string { return "“" + heading + "”" }
 
-// messages are the texts that a page shows so far.
+// messages are the texts that a page already shows.
 type messages []message
 
 // message is a normalized text, and the name by which other places refer to it.
@@ -81,7 +81,7 @@ func (m *messages) add(label, text string) string {
 	return short
 }
 
-// containing returns the first message that says all that text says, or nil.
+// containing returns the first message that contains the text as whole clauses, or nil.
 func (m *messages) containing(text string) *message {
 	text = normalize(text)
 	if i := slices.IndexFunc(*m, func(shown message) bool { return indexClause(shown.text, text) >= 0 }); i >= 0 {

@@ -90,8 +90,8 @@ func TestOnlyRepeatedTextIsShortened(t *testing.T) {
 
 func TestRefusalIsShownOnce(t *testing.T) {
 	refused := choice{Refused: []string{"first reason", "second reason"}}
-	for _, choices := range [][]choice{{refused}, {refused, {Present: true}}} {
-		html := testServer(t).render("change", "content", &question{Choices: choices, Errors: []string{"first reason"}})
+	for _, choices := range [][]choice{{refused}, {refused, {Current: true}}} {
+		html := testServer(t).render("change", "content", &changeDialog{Choices: choices, Errors: []string{"first reason"}})
 		if strings.Count(html, "first reason") != 1 || strings.Count(html, "second reason") != 1 {
 			t.Errorf("each reason must be shown once:\n%s", html)
 		}

@@ -18,83 +18,83 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 )
 
-// ringTimeout bounds one question to one API server: nothing new is shown meanwhile.
-const ringTimeout = 5 * time.Second
+// serverTimeout limits one request to one API server. It is short, because the display is not updated meanwhile.
+const serverTimeout = 5 * time.Second
 
-// defaultAPIPort is Kubernetes' own, on Talos too.
+// defaultAPIPort is the default of Kubernetes and of Talos.
 const defaultAPIPort = "6443"
 
-// Server is one of the API servers that may answer.
+// Server is one API server from which an operation can be read.
 type Server struct {
 	URL string
 	Get func(ctx context.Context, name types.NamespacedName) (*v1alpha1.TalosOperation, error)
 }
 
-// Ring is the API servers that are asked for an operation, the kubeconfig's own first.
-type Ring []Server
+// Servers are all API servers of a cluster, beginning with the one in the kubeconfig.
+type Servers []Server
 
-// betterAnswer is how long the others are waited for once a server has denied the operation. One
-// that has just started knows neither kinds nor roles yet.
-const betterAnswer = 500 * time.Millisecond
+// denialGrace is how long to wait for the other servers after one has responded without the operation. A server
+// that has just started has not loaded CRDs and roles yet.
+const denialGrace = 500 * time.Millisecond
 
-// Ask asks all servers at once, and returns the first operation with the index of who gave it.
-// Failing that it returns a denial, and failing that a silence.
-func (r Ring) Ask(ctx context.Context, name types.NamespacedName) (*v1alpha1.TalosOperation, int, error) {
+// GetOperation queries all servers at once, and returns the first operation with the index of its server. If no
+// server returns the operation, it prefers NotFound or a denial to the error of an unreachable server.
+func (r Servers) GetOperation(ctx context.Context, name types.NamespacedName) (*v1alpha1.TalosOperation, int, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	type answer struct {
-		at  int
-		op  *v1alpha1.TalosOperation
-		err error
+	type response struct {
+		server int
+		op     *v1alpha1.TalosOperation
+		err    error
 	}
-	answers := make(chan answer, len(r))
+	responses := make(chan response, len(r))
 	for i, s := range r {
 		go func() {
 			op, err := s.Get(ctx, name)
-			answers <- answer{i, op, err}
+			responses <- response{i, op, err}
 		}()
 	}
 	var (
-		best   answer
-		enough <-chan time.Time
+		best  response
+		grace <-chan time.Time
 	)
 	for range r {
 		select {
-		case <-enough:
-			return nil, best.at, best.err
-		case a := <-answers:
+		case <-grace:
+			return nil, best.server, best.err
+		case a := <-responses:
 			switch {
 			case a.err == nil:
-				return a.op, a.at, nil
-			case apierrors.IsNotFound(a.err), enough == nil && Refusal(a.err, name.Name) != "":
-				best, enough = a, time.After(betterAnswer)
-			case enough == nil && a.at == 0:
+				return a.op, a.server, nil
+			case apierrors.IsNotFound(a.err), grace == nil && DenialMessage(a.err, name.Name) != "":
+				best, grace = a, time.After(denialGrace)
+			case grace == nil && a.server == 0:
 				best = a
 			}
 		}
 	}
-	return nil, best.at, best.err
+	return nil, best.server, best.err
 }
 
-// NewRing returns the configuration's API server, then those of the other control planes.
-// Why says why there are no others: whoever edits TalosMachines chooses those hosts, and each
-// is sent the person's credentials once it has proved to be the API server.
-func NewRing(config *rest.Config, hosts []string) (servers Ring, why string, err error) {
+// NewServers returns the configuration's API server, followed by those on the given control plane hosts. If it
+// uses none of the hosts, why has the reason. Anyone who can edit a TalosMachine can choose a host, so a host
+// gets the user's credentials only after its certificate shows that it is the API server.
+func NewServers(config *rest.Config, hosts []string) (servers Servers, why string, err error) {
 	original, _, err := rest.DefaultServerUrlFor(config)
 	if err != nil {
 		return nil, "", fmt.Errorf("read the address of the API server: %w", err)
 	}
-	urls, why := ringURLs(original, hosts)
+	urls, why := serverURLs(original, hosts)
 	if config.Insecure {
 		urls, why = urls[:1], "insecure-skip-tls-verify is set, so an unverified host could capture your credentials"
 	}
 	for i, u := range urls {
 		c := rest.CopyConfig(config)
-		c.Timeout, c.QPS = ringTimeout, -1 // the follower paces itself
+		c.Timeout, c.QPS = serverTimeout, -1 // The callers limit their own request rate.
 		if i > 0 {
 			c.Host = u
 			if c.ServerName == "" {
-				c.ServerName = original.Hostname() // whoever answers must prove to be this one
+				c.ServerName = original.Hostname() // The host must have a certificate for the original server's name.
 			}
 		}
 		get, err := operationGetter(c)
@@ -106,8 +106,8 @@ func NewRing(config *rest.Config, hosts []string) (servers Ring, why string, err
 	return servers, why, nil
 }
 
-// operationGetter asks an API server once: a client would try one that breaks
-// connections off ten times before the next one has its turn.
+// operationGetter returns a function that sends one request without retries. By default, a client retries a
+// reset connection ten times, which would delay the next server.
 func operationGetter(config *rest.Config) (func(context.Context, types.NamespacedName) (*v1alpha1.TalosOperation, error), error) {
 	scheme := runtime.NewScheme()
 	if err := v1alpha1.AddToScheme(scheme); err != nil {
@@ -125,8 +125,8 @@ func operationGetter(config *rest.Config) (func(context.Context, types.Namespace
 	}, nil
 }
 
-// ringURLs are the original's, then one for each other host at its port.
-func ringURLs(original *url.URL, hosts []string) (urls []string, why string) {
+// serverURLs returns the original URL, followed by one with the same port for each other host.
+func serverURLs(original *url.URL, hosts []string) (urls []string, why string) {
 	urls = []string{strings.TrimSuffix(original.String(), "/")}
 	switch {
 	case original.Scheme != "https":

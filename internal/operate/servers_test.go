@@ -21,7 +21,7 @@ import (
 	"github.com/quorate/quorate/internal/base/pause"
 )
 
-func TestRingURLs(t *testing.T) {
+func TestServerURLs(t *testing.T) {
 	for _, tt := range []struct {
 		original string
 		hosts    []string
@@ -40,40 +40,40 @@ func TestRingURLs(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got, why := ringURLs(original, tt.hosts); !slices.Equal(got, tt.want) || why != tt.why {
+		if got, why := serverURLs(original, tt.hosts); !slices.Equal(got, tt.want) || why != tt.why {
 			t.Errorf("%s: got %v, %q", tt.original, got, why)
 		}
 	}
 }
 
-// Without a look at certificates, the hosts that TalosMachines name are sent nothing.
+// If certificates are not verified, no request goes to the hosts that TalosMachines name.
 func TestFollowInsecurely(t *testing.T) {
 	config := &rest.Config{Host: "https://api.example.com:6443", TLSClientConfig: rest.TLSClientConfig{Insecure: true}}
-	servers, why, err := NewRing(config, []string{"192.0.2.1", "192.0.2.2"})
+	servers, why, err := NewServers(config, []string{"192.0.2.1", "192.0.2.2"})
 	if err != nil || len(servers) != 1 || servers[0].URL != config.Host || !strings.Contains(why, "insecure-skip-tls-verify") {
 		t.Errorf("%d servers are asked, and the reason is %q: %v", len(servers), why, err)
 	}
 }
 
 // A server that has just started denies everything at once, and one without its etcd hangs.
-func TestRingTakesTheBestAnswer(t *testing.T) {
+func TestServersReturnTheBestResponse(t *testing.T) {
 	after := func(d time.Duration, err error) Server {
 		return Server{Get: func(ctx context.Context, _ types.NamespacedName) (*v1alpha1.TalosOperation, error) {
 			return &v1alpha1.TalosOperation{}, cmp.Or(pause.For(ctx, d), err)
 		}}
 	}
-	missing, unknown := apierrors.NewNotFound(schema.GroupResource{}, "rewind"), apierrors.NewUnauthorized("")
+	handleMissing, unknown := apierrors.NewNotFound(schema.GroupResource{}, "rewind"), apierrors.NewUnauthorized("")
 	for name, c := range map[string]struct {
-		ring Ring
-		want error
+		servers Servers
+		want    error
 	}{
-		"an operation":                           {Ring{after(0, missing), after(time.Hour, io.EOF), after(time.Millisecond, nil)}, nil},
-		"its absence":                            {Ring{after(0, unknown), after(time.Hour, io.EOF), after(time.Millisecond, missing)}, missing},
-		"the silence of the kubeconfig's server": {Ring{after(0, io.EOF), after(time.Millisecond, io.ErrClosedPipe)}, io.EOF},
+		"an operation":                           {Servers{after(0, handleMissing), after(time.Hour, io.EOF), after(time.Millisecond, nil)}, nil},
+		"its absence":                            {Servers{after(0, unknown), after(time.Hour, io.EOF), after(time.Millisecond, handleMissing)}, handleMissing},
+		"the silence of the kubeconfig's server": {Servers{after(0, io.EOF), after(time.Millisecond, io.ErrClosedPipe)}, io.EOF},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			began := time.Now()
-			if _, _, err := c.ring.Ask(t.Context(), types.NamespacedName{}); !errors.Is(err, c.want) || time.Since(began) > time.Second {
+			if _, _, err := c.servers.GetOperation(t.Context(), types.NamespacedName{}); !errors.Is(err, c.want) || time.Since(began) > time.Second {
 				t.Errorf("%s: got %v after %s", name, err, time.Since(began))
 			}
 		})

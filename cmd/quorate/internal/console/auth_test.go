@@ -9,10 +9,10 @@ import (
 	"testing"
 )
 
-func TestDoor(t *testing.T) {
+func TestAuthenticator(t *testing.T) {
 	var links []string
-	d := newDoor(8417, func(link string) { links = append(links, link) })
-	guarded := d.guard(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusTeapot) }))
+	d := newAuthenticator(8417, func(link string) { links = append(links, link) })
+	guarded := d.protect(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusTeapot) }))
 	ask := func(method, target string, headers ...string) *httptest.ResponseRecorder {
 		r, w := httptest.NewRequest(method, target, nil), httptest.NewRecorder()
 		for pair := range slices.Chunk(headers, 2) {

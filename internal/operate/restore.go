@@ -15,8 +15,9 @@ import (
 	"github.com/quorate/quorate/internal/restore/plan"
 )
 
-// MayOverride asks before anybody is asked to confirm what admission would refuse.
-func MayOverride(ctx context.Context, kube client.Writer, namespace, cluster string) error {
+// CheckOverride checks that the user may restore a cluster, so that the user is not asked to confirm what
+// admission would refuse.
+func CheckOverride(ctx context.Context, kube client.Writer, namespace, cluster string) error {
 	review := &authorizationv1.SelfSubjectAccessReview{
 		Spec: authorizationv1.SelfSubjectAccessReviewSpec{ResourceAttributes: &authorizationv1.ResourceAttributes{
 			Namespace: namespace, Verb: v1alpha1.VerbOverride, Group: v1alpha1.GroupVersion.Group, Resource: "talosclusters", Name: cluster,
@@ -31,8 +32,8 @@ func MayOverride(ctx context.Context, kube client.Writer, namespace, cluster str
 	return nil
 }
 
-// requester is the annotation that says who orders the operation; none if the API server
-// does not tell. Admission refuses any other name.
+// requester returns the annotation that names the user, or nil if the API server does not report the name.
+// Admission refuses any other name.
 func requester(ctx context.Context, kube client.Writer) map[string]string {
 	review := &authenticationv1.SelfSubjectReview{}
 	if err := kube.Create(ctx, review); err != nil || review.Status.UserInfo.Username == "" {
@@ -41,21 +42,21 @@ func requester(ctx context.Context, kube client.Writer) map[string]string {
 	return map[string]string{v1alpha1.AnnotationRequestedBy: review.Status.UserInfo.Username}
 }
 
-// Restored is a plan with the operation that carries it out, as data for programs.
-type Restored struct {
+// RestoreOutput is the JSON and YAML output of a restore: its plan, and the operation if one was created.
+type RestoreOutput struct {
 	Plan      *plan.Plan               `json:"plan"`
 	Operation *v1alpha1.TalosOperation `json:"operation,omitempty"`
 }
 
-// Unblocked fails if anything stands in a plan's way.
-func Unblocked(p *plan.Plan) error {
+// CheckNotBlocked returns an error if a plan has blockers.
+func CheckNotBlocked(p *plan.Plan) error {
 	if n := len(p.Blocked); n > 0 {
 		return fmt.Errorf("the restore is blocked; see the reasons at the end of the plan (%d)", n)
 	}
 	return nil
 }
 
-// Confirm fails unless a person has typed the name of what is at stake, such as a cluster.
+// Confirm returns an error unless the user has typed the name. what is the noun for the message, such as "cluster".
 func Confirm(what, name, typed string) error {
 	if typed != name {
 		return fmt.Errorf("%q does not match the %s name %q; nothing was changed", typed, what, name)
@@ -63,8 +64,8 @@ func Confirm(what, name, typed string) error {
 	return nil
 }
 
-// RestoreOf is the operation that carries out the plan of a request.
-func RestoreOf(r plan.Request, p *plan.Plan, now time.Time) *v1alpha1.TalosOperation {
+// NewRestore returns the operation that carries out the plan of a request.
+func NewRestore(r plan.Request, p *plan.Plan, now time.Time) *v1alpha1.TalosOperation {
 	return &v1alpha1.TalosOperation{
 		ObjectMeta: metav1.ObjectMeta{Namespace: p.Namespace, Name: p.Cluster + "-restore-" + now.UTC().Format("20060102-150405")},
 		Spec: v1alpha1.TalosOperationSpec{
@@ -77,8 +78,8 @@ func RestoreOf(r plan.Request, p *plan.Plan, now time.Time) *v1alpha1.TalosOpera
 	}
 }
 
-// Order creates an operation in the caller's name.
-func Order(ctx context.Context, kube client.Writer, op *v1alpha1.TalosOperation) error {
+// CreateOperation creates an operation, and records the user who requested it.
+func CreateOperation(ctx context.Context, kube client.Writer, op *v1alpha1.TalosOperation) error {
 	op.Annotations = requester(ctx, kube)
 	if err := kube.Create(ctx, op); err != nil {
 		return fmt.Errorf("create the operation: %w", err)
@@ -86,13 +87,13 @@ func Order(ctx context.Context, kube client.Writer, op *v1alpha1.TalosOperation)
 	return nil
 }
 
-// AsData returns a copy of an object as programs are given it.
-func AsData(o client.Object) client.Object {
+// ForOutput returns a copy of an object for JSON or YAML output, with its kind and without its managed fields.
+func ForOutput(o client.Object) client.Object {
 	o = o.DeepCopyObject().(client.Object)
 	o.GetObjectKind().SetGroupVersionKind(v1alpha1.GroupVersion.WithKind(KindOf(o)))
 	o.SetManagedFields(nil)
 	return o
 }
 
-// KindOf is the kind of one of Quorate's objects. A client leaves the field for it empty.
+// KindOf returns the kind of one of Quorate's objects from its Go type, because a client leaves TypeMeta empty.
 func KindOf(o client.Object) string { return reflect.TypeOf(o).Elem().Name() }

@@ -13,14 +13,13 @@ import (
 	"github.com/quorate/quorate/guard/shell"
 )
 
-// RefusedLimit is for an API server that answers and lets the caller read nothing: one that
-// has just started knows no rules yet.
+// RefusedLimit is how long an API server may deny the user's requests. A server that has just started has not
+// loaded its RBAC rules yet.
 const RefusedLimit = 5 * time.Minute
 
-// Refusal says what an API server means that lets the caller read nothing, with the way
-// out; empty if that is not what it answers. The rewind takes tokens and roles with it that
-// were made after the snapshot.
-func Refusal(err error, operation string) string {
+// DenialMessage explains an Unauthorized or Forbidden error and its remedy, and is empty for other errors. A
+// restore removes the tokens and roles that were created after the snapshot.
+func DenialMessage(err error, operation string) string {
 	again := "then run: " + shell.Command("quorate", "operation", "watch", operation)
 	switch {
 	case apierrors.IsUnauthorized(err):
@@ -32,26 +31,26 @@ func Refusal(err error, operation string) string {
 }
 
 func refusedError(url, operation string, err error) error {
-	return fmt.Errorf("%s has refused requests for %s: %s (%w)", url, RefusedLimit, Refusal(err, operation), err)
+	return fmt.Errorf("%s has refused requests for %s: %s (%w)", url, RefusedLimit, DenialMessage(err, operation), err)
 }
 
-// Unanswered reports whether no API server has answered, or one without its etcd.
-func Unanswered(err error) bool {
+// IsUnavailable reports whether an error means that the API server did not respond, or cannot reach its etcd.
+func IsUnavailable(err error) bool {
 	request, ok := errors.AsType[*url.Error](err)
 	return ok && (request.Timeout() || errors.As(err, new(*net.OpError)) || errors.Is(err, io.EOF)) ||
 		apierrors.IsServiceUnavailable(err) || apierrors.IsTimeout(err) || apierrors.IsInternalError(err)
 }
 
-// WithoutAPI adds the way out to the error of an API server that does not answer.
-func WithoutAPI(err error) error {
-	if !Unanswered(err) {
+// WithOutageAdvice adds the commands that work during an outage to the error of an unavailable API server.
+func WithOutageAdvice(err error) error {
+	if !IsUnavailable(err) {
 		return err
 	}
 	return fmt.Errorf("%w. If a restore is in progress, follow it with quorate operation watch NAME. To restore a Talos cluster without the Kubernetes API, use quorate restore talos-offline", err)
 }
 
-// Innermost is an error without the request that met it.
-func Innermost(err error) error {
+// UnwrapURLError removes the request's method and URL from an error.
+func UnwrapURLError(err error) error {
 	if request, ok := errors.AsType[*url.Error](err); ok {
 		return request.Err
 	}
