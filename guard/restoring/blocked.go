@@ -225,9 +225,13 @@ func (p Prospect) unfound() []Block {
 }
 
 func (p Prospect) silent() (out []Block) {
+	otherwise := "remove it from the cluster first"
+	if p.WithoutKubernetes {
+		otherwise = "power it off and exclude it with --without"
+	}
 	for _, s := range p.Silent {
 		out = append(out, blockIf(true, BlockedSilent,
-			"Control plane node %s is not ready for a restore: %s. Fix the node, or remove it from the cluster first.", s.Machine, s.Why)...)
+			"Control plane node %s is not ready for a restore: %s. Fix the node, or %s.", s.Machine, s.Why, otherwise)...)
 	}
 	return out
 }

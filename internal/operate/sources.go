@@ -16,7 +16,7 @@ import (
 	"github.com/quorate/quorate/guard/restoring"
 	"github.com/quorate/quorate/internal/controlplane"
 	"github.com/quorate/quorate/internal/restore"
-	"github.com/quorate/quorate/internal/restore/prepare"
+	"github.com/quorate/quorate/internal/restore/preflight"
 	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/internal/talos"
 )
@@ -57,7 +57,7 @@ func FindSources(ctx context.Context, config *rest.Config, kube client.Reader, o
 			}
 		}
 		if b := new(v1alpha1.TalosEtcdBackup); kube.Get(ctx, client.ObjectKey{Namespace: op.Namespace, Name: spec.BackupRef.Name}, b) == nil {
-			s.Marker, s.OfflineCommand = markerOf(ctx, kube, b), prepare.RecoveryOf(b, spec.Snapshot, machines).Command()
+			s.Marker, s.OfflineCommand = markerOf(ctx, kube, b), preflight.RecoveryOf(b, spec.Snapshot, machines).Command()
 		}
 		if c := new(v1alpha1.TalosCluster); kube.Get(ctx, client.ObjectKey{Namespace: op.Namespace, Name: op.Spec.ClusterRef.Name}, c) == nil {
 			s.Bundle, _ = access.Bundle(ctx, c)

@@ -4,6 +4,7 @@
 //
 //   - plan shows a person what would happen.
 //   - reconcilers/restore takes the order, or offline does where no API answers.
+//   - preflight gathers the facts that may block the restore, for all three.
 //   - prepare checks and copies the snapshot, and writes the marker.
 //   - running wipes and recovers etcd, as guard/restoring decides.
 //   - gate holds up the other reconcilers meanwhile.

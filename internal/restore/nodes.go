@@ -71,6 +71,8 @@ func (p Probe) PeerURLs() []string {
 
 // Describer is what a control plane is asked before a restore. Nothing in it changes one.
 type Describer interface {
+	// VerifyCluster fails unless the node reports the cluster ID of the secrets bundle.
+	VerifyCluster(ctx context.Context) error
 	// NodeName is the name of the node in Kubernetes, and of its member in etcd.
 	NodeName(ctx context.Context) (string, error)
 	// BootID changes with each boot.
@@ -113,31 +115,28 @@ func Describe(ctx context.Context, api Describer, n *Node) error {
 	return err
 }
 
-// DescribeAt is Describe for a control plane that is known by its address alone. Its machine
-// is called by its Node's name, or by the address while that is not known.
-func DescribeAt(ctx context.Context, nodes Nodes, address string) (Node, error) {
-	n := Node{Machine: address, Address: address, Role: v1alpha1.MachineControlPlane}
-	client, err := nodes.Node(address)
-	if err != nil {
-		return n, err
-	}
-	err = Describe(ctx, client, &n)
-	n.Machine = cmp.Or(n.NodeName, address)
-	return n, err
-}
-
 // CommandName is the name of the operation of a restore that was ordered by command line,
 // of an epoch.
 func CommandName(epoch int64) string { return fmt.Sprintf("etcd-restore-%d", epoch) }
+
+// OperationName returns the name of the restore's TalosOperation. For an offline restore, the controller creates one.
+func (m *Marker) OperationName() string { return cmp.Or(m.Operation.Name, CommandName(m.Epoch)) }
 
 // AddControlPlanes adds the control planes at these addresses of the machine API, and has
 // etcd be recovered on the first that the others find. It asks every one what a restore has
 // to know of it; one that does not answer is an error.
 func (m *Marker) AddControlPlanes(ctx context.Context, nodes Nodes, endpoints []string) error {
 	described, errs := make([]Node, len(endpoints)), make([]error, len(endpoints))
-	parallel.For(len(endpoints), func(i int) { described[i], errs[i] = DescribeAt(ctx, nodes, endpoints[i]) })
+	parallel.For(len(endpoints), func(i int) {
+		described[i] = Node{Address: endpoints[i], Role: v1alpha1.MachineControlPlane}
+		var client NodeClient
+		if client, errs[i] = nodes.Node(endpoints[i]); errs[i] == nil {
+			errs[i] = Describe(ctx, client, &described[i])
+		}
+	})
 	for i, address := range endpoints {
 		n := described[i]
+		n.Machine = cmp.Or(n.NodeName, address)
 		if errs[i] != nil {
 			return fmt.Errorf("query node %s: %w", address, errs[i])
 		}

@@ -212,7 +212,7 @@ var toleratedTaints = map[string]bool{
 
 // renewAgents waits until the nodes that were not wiped have let go of what they held of
 // the old state, for a limited time.
-func (c *restoreCycle) renewAgents(ctx context.Context) error {
+func (c *restoredCluster) renewAgents(ctx context.Context) error {
 	if c.marker.Step == v1alpha1.StepReconciling || c.marker.AgentsSince == nil || len(c.unwiped()) == 0 {
 		return nil
 	}
@@ -244,25 +244,25 @@ func (c *restoreCycle) renewAgents(ctx context.Context) error {
 		if client.IgnoreNotFound(err) != nil {
 			return fmt.Errorf("replace pod %s/%s: %w", p.Namespace, p.Name, err)
 		}
-		c.log.Info("deleted a pod that predates the restore", "pod", p.Namespace+"/"+p.Name, "node", p.Spec.NodeName)
+		c.out.log.Info("deleted a pod that predates the restore", "pod", p.Namespace+"/"+p.Name, "node", p.Spec.NodeName)
 	}
-	c.setProgress(reasonAgents, fmt.Sprintf("%s: waiting for %s.", c.marker.Step, conditions.List(todo.waits, 5)))
-	return c.endCycle(ctx, busy)
+	c.out.setProgress(reasonAgents, fmt.Sprintf("%s: waiting for %s.", c.marker.Step, conditions.List(todo.waits, 5)))
+	return c.out.endCycle(ctx, busy)
 }
 
 // reasonAgents is the reason while the agents of nodes are waited for.
 const reasonAgents = "RenewingAgents"
 
 // agentsSince is since when this operation waits for the agents.
-func (c *restoreCycle) agentsSince() time.Time {
-	if r := c.Condition(v1alpha1.ConditionReconciling); r != nil && r.Reason == reasonAgents {
+func (c *restoredCluster) agentsSince() time.Time {
+	if r := c.out.Condition(v1alpha1.ConditionReconciling); r != nil && r.Reason == reasonAgents {
 		return r.LastTransitionTime.Time
 	}
 	return c.Clock.Now()
 }
 
 // unwiped are the Nodes of the machines that no wipe took the old state from.
-func (c *restoreCycle) unwiped() (out []string) {
+func (c *restoredCluster) unwiped() (out []string) {
 	for _, n := range c.marker.Nodes {
 		if !n.ControlPlane() && n.NodeName != "" {
 			out = append(out, n.NodeName)

@@ -20,7 +20,7 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/internal/restore"
-	"github.com/quorate/quorate/internal/restore/prepare"
+	"github.com/quorate/quorate/internal/restore/preflight"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/talos"
 )
@@ -47,7 +47,13 @@ type playedNode struct {
 	unread  error
 	other   error
 	etcdErr error
+	joinsAt []string
 }
+
+func (n *playedNode) JoinsAt(context.Context) ([]string, error) { return n.joinsAt, nil }
+
+// EndpointPort returns a port on which nothing can listen.
+func (n *playedNode) EndpointPort(context.Context) (int, error) { return 0, nil }
 
 func (n *playedNode) Address() string                          { return n.address }
 func (n *playedNode) VerifyCluster(context.Context) error      { return errors.Join(n.err, n.other) }
@@ -97,7 +103,7 @@ func newBench(t *testing.T, more ...client.Object) *bench {
 		b.nodes[name] = &playedNode{name: "node-" + name, address: fmt.Sprintf("192.0.2.%d:50000", n+1)}
 	}
 	b.worker.inspection = snapshot.Inspection{Revision: 400, Keys: 9, Sum: "sha256:" + strings.Repeat("b", 64)}
-	for _, name := range prepare.WantedCRDs {
+	for _, name := range preflight.WantedCRDs {
 		b.worker.inspection.CRDs = append(b.worker.inspection.CRDs, snapshot.CRD{Name: name})
 	}
 	b.worker.inspection.Backups = []snapshot.Backup{{Namespace: "default", Name: "nightly", Spec: &snapshot.BackupSpec{Cluster: "quay", Secret: "keys", HasSecret: true}}}
@@ -161,7 +167,7 @@ func (b *bench) store(name string, data []byte) {
 	}
 }
 
-func (b *bench) prepare() (*restore.Marker, error) {
+func (b *bench) storeMeta() {
 	b.t.Helper()
 	if b.meta.Name != "" {
 		data, err := b.meta.Encode()
@@ -170,6 +176,11 @@ func (b *bench) prepare() (*restore.Marker, error) {
 		}
 		b.store(snapshot.MetaName(shot), data)
 	}
+}
+
+func (b *bench) prepare() (*restore.Marker, error) {
+	b.t.Helper()
+	b.storeMeta()
 	return b.p.Prepare(b.t.Context(), b.order, func(context.Context) error { return b.broken["lock"] }, func(string) {})
 }
 

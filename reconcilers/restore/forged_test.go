@@ -225,7 +225,7 @@ func TestForgedMarkers(t *testing.T) {
 		return len(f.calls) > 0
 	}
 	taken := func(b *bucket) bool {
-		c := &restoreCycle{op: order(), store: b, markers: restore.Markers{Store: b, Key: quayKey, Cluster: cluster}}
+		c := &restoreCycle{op: order(), storedMarker: storedMarker{store: b, markers: restore.Markers{Store: b, Key: quayKey, Cluster: cluster}}}
 		c.loadMarker(t.Context())
 		return c.ours()
 	}

@@ -17,44 +17,9 @@ import (
 	"github.com/quorate/quorate/reconcilers/cycle"
 )
 
-// removeFinalizer lets the operation be deleted.
-func (c *restoreCycle) removeFinalizer(ctx context.Context) error {
-	return c.RemoveFinalizer(ctx, v1alpha1.FinalizerEtcdRestore)
-}
-
-// stayHeld waits for a person.
-func (c *restoreCycle) stayHeld(ctx context.Context) error {
-	text := gate.HeldText("TalosOperation", c.op)
-	c.SetCondition(v1alpha1.ConditionReady, false, v1alpha1.ReasonHeldByRestore, text)
-	c.SetCondition(v1alpha1.ConditionStalled, true, v1alpha1.ReasonHeldByRestore, text)
-	c.RemoveConditions(v1alpha1.ConditionReconciling)
-	return c.endCycle(ctx, 0)
-}
-
-// release restarts an operation that a person has released. Its status dates from the snapshot.
-func (c *restoreCycle) release(ctx context.Context) error {
-	c.op.Status.Phase, c.op.Status.FailureReason, c.op.Status.EtcdRestore = v1alpha1.PhasePending, "", nil
-	c.RemoveConditions(v1alpha1.ConditionStalled)
-	c.Inform(v1alpha1.ReasonReleased, "A user released this operation.")
-	if err := c.writeStatus(ctx); err != nil {
-		return err
-	}
-	return c.unannotate(ctx)
-}
-
-// unannotate removes the annotations that held the operation and that released it.
-func (c *restoreCycle) unannotate(ctx context.Context) error {
-	c.Again = soonest
-	return c.Patch(ctx, func(o *v1alpha1.TalosOperation) {
-		delete(o.Annotations, v1alpha1.AnnotationRelease)
-		delete(o.Annotations, v1alpha1.AnnotationHeldByRestore)
-		delete(o.Annotations, v1alpha1.AnnotationResumes) // Whoever released it has the verb override.
-	})
-}
-
 // holdReturned holds the unfinished work that the rewind brought back, which would otherwise run
 // a second time, and records the epoch. It has to run while the marker still blocks that work.
-func (c *restoreCycle) holdReturned(ctx context.Context) error {
+func (c *restoredCluster) holdReturned(ctx context.Context) error {
 	if s := c.marker.Step; s != v1alpha1.StepRejoining && s != v1alpha1.StepReconciling {
 		return nil
 	}
@@ -74,7 +39,7 @@ func (c *restoreCycle) holdReturned(ctx context.Context) error {
 		held = append(held, fmt.Sprintf("%s (%s)", r.name, r.why))
 	}
 	if len(held) > 0 {
-		c.Warn(v1alpha1.ReasonHeldByRestore, fmt.Sprintf("Objects with unfinished work are on hold until you release them (see quorate operation list and quorate operation release): %s.", conditions.List(held, 8)))
+		c.out.Warn(v1alpha1.ReasonHeldByRestore, fmt.Sprintf("Objects with unfinished work are on hold until you release them (see quorate operation list and quorate operation release): %s.", conditions.List(held, 8)))
 	}
 	return c.recordEpoch(ctx)
 }
@@ -85,13 +50,13 @@ type returned struct {
 	name, why string
 }
 
-func (c *restoreCycle) listReturned(ctx context.Context, hosting gate.Hosting) (all []returned, _ error) {
-	operations, err := controlplane.UnfinishedOf(ctx, c.Live, c.op.Namespace, c.clusterKey().Name)
+func (c *restoredCluster) listReturned(ctx context.Context, hosting gate.Hosting) (all []returned, _ error) {
+	operations, err := controlplane.UnfinishedOf(ctx, c.Live, c.key.Namespace, c.key.Name)
 	if err != nil {
 		return nil, err
 	}
 	for _, o := range operations {
-		if o.Name != c.op.Name && unfinishedOperation(&o) {
+		if o.Name != c.out.op.Name && unfinishedOperation(&o) {
 			all = append(all, returned{&o, "TalosOperation " + o.Name, "unfinished in the snapshot"})
 		}
 	}
@@ -106,7 +71,7 @@ func (c *restoreCycle) listReturned(ctx context.Context, hosting gate.Hosting) (
 	for _, was := range c.marker.Etcds {
 		sizes[was.Namespace+"/"+was.Name] = was.Replicas
 	}
-	etcds, err := etcdsInReach(ctx, c.Live, hosting, c.op.Namespace)
+	etcds, err := etcdsInReach(ctx, c.Live, hosting, c.key.Namespace)
 	for _, e := range etcds {
 		name := e.Namespace + "/" + e.Name
 		size, known := sizes[name]
@@ -117,7 +82,7 @@ func (c *restoreCycle) listReturned(ctx context.Context, hosting gate.Hosting) (
 
 // hold makes an object wait for a person. An operation gets its phase last, since only the
 // annotation says which restore holds it.
-func (c *restoreCycle) hold(ctx context.Context, o client.Object) error {
+func (c *restoredCluster) hold(ctx context.Context, o client.Object) error {
 	if before := o.DeepCopyObject().(client.Object); gate.Hold(o, strconv.FormatInt(c.marker.Epoch, 10)) {
 		if err := c.Client.Patch(ctx, o, cycle.Unchanged(before)); err != nil {
 			return client.IgnoreNotFound(err)
@@ -129,7 +94,7 @@ func (c *restoreCycle) hold(ctx context.Context, o client.Object) error {
 	return nil
 }
 
-func (c *restoreCycle) recordEpoch(ctx context.Context) error {
+func (c *restoredCluster) recordEpoch(ctx context.Context) error {
 	if c.cluster == nil || c.cluster.Status.RestoreEpoch >= c.marker.Epoch {
 		return nil
 	}

@@ -16,12 +16,12 @@ import (
 
 // followJob has the job of the marker run in this process, and says how it is.
 func (c *restoreCycle) followJob(ctx context.Context) error {
-	c.copyMarkerToStatus()
+	c.out.copyMarker(c.marker)
 	state, known := c.Jobs.State(c.clusterKey())
 	if c.cluster == nil && !state.Running { // a job that runs needs none
-		return c.pause(ctx, fmt.Sprintf("The restore cannot continue because TalosCluster %s no longer exists. %s", c.clusterKey(), c.wayOut()))
+		return c.out.pause(ctx, fmt.Sprintf("The restore cannot continue because TalosCluster %s no longer exists. %s", c.clusterKey(), c.wayOut()))
 	}
-	if err := c.AddFinalizer(ctx, v1alpha1.FinalizerEtcdRestore); err != nil {
+	if err := c.out.AddFinalizer(ctx, v1alpha1.FinalizerEtcdRestore); err != nil {
 		return err
 	}
 	if known && !state.Running {
@@ -31,12 +31,12 @@ func (c *restoreCycle) followJob(ctx context.Context) error {
 	}
 	if !state.Running {
 		if err := c.Jobs.Start(ctx, c.cluster, c.backup, c.marker); err != nil {
-			c.setStalled(v1alpha1.ReasonRestoreWaits, fmt.Sprintf("The restore cannot continue: %s. Quorate keeps retrying. %s", conditions.OneLine(err), c.wayOut()))
-			return c.endCycle(ctx, blocked)
+			c.out.setStalled(v1alpha1.ReasonRestoreWaits, fmt.Sprintf("The restore cannot continue: %s. Quorate keeps retrying. %s", conditions.OneLine(err), c.wayOut()))
+			return c.out.endCycle(ctx, blocked)
 		}
 	}
-	c.setProgress(string(c.marker.Step), c.jobMessage(state))
-	return c.endCycle(ctx, busy)
+	c.out.setProgress(string(c.marker.Step), c.jobMessage(state))
+	return c.out.endCycle(ctx, busy)
 }
 
 // jobMessage is what the job does or waits for. What it saved is older than what it says.
@@ -55,8 +55,8 @@ func (c *restoreCycle) jobEnded(ctx context.Context, state JobState) (over bool,
 	switch {
 	// The owner may have given up its hold since this process's job has seen it.
 	case state.Err == nil && r.Outcome == running.Lost && r.Retry.After(now) && c.marker.Owner.Expires.After(now):
-		c.setProgress(v1alpha1.ReasonRestoreWaits, fmt.Sprintf("%s: another process is running the restore: %s.", c.marker.Step, r.Why))
-		return true, c.endCycle(ctx, busy)
+		c.out.setProgress(v1alpha1.ReasonRestoreWaits, fmt.Sprintf("%s: another process is running the restore: %s.", c.marker.Step, r.Why))
+		return true, c.out.endCycle(ctx, busy)
 	case state.Err == nil && r.Outcome == running.Paused && r.Marker.Fence >= c.marker.Fence && r.Marker.Sequence > c.marker.Sequence:
 		// The store was away when it gave up: a release goes by what the store has.
 		c.marker.Failure = r.Marker.Failure
@@ -73,8 +73,8 @@ func (c *restoreCycle) stayPaused(ctx context.Context) error {
 	if err := c.recordMarker(ctx, false); err != nil {
 		return err
 	}
-	c.copyMarkerToStatus()
-	return c.pause(ctx, c.marker.Failure+" "+c.wayOut())
+	c.out.copyMarker(c.marker)
+	return c.out.pause(ctx, c.marker.Failure+" "+c.wayOut())
 }
 
 // retry has the restore go on, as a person asked.
@@ -83,13 +83,13 @@ func (c *restoreCycle) retry(ctx context.Context) error {
 	if err := c.saveMarker(ctx); err != nil {
 		return err
 	}
-	c.copyMarkerToStatus()
-	c.setProgress(string(c.marker.Step), "A user released the restore, which is now resuming.")
-	c.Inform(v1alpha1.ReasonRestoreResumed, "Resumed the restore at a user's request.")
-	if err := c.writeStatus(ctx); err != nil {
+	c.out.copyMarker(c.marker)
+	c.out.setProgress(string(c.marker.Step), "A user released the restore, which is now resuming.")
+	c.out.Inform(v1alpha1.ReasonRestoreResumed, "Resumed the restore at a user's request.")
+	if err := c.out.writeStatus(ctx); err != nil {
 		return err
 	}
-	return c.unannotate(ctx)
+	return c.out.unannotate(ctx)
 }
 
 // wayOut is how a restore ends that cannot go on here. It ends with the command, which
@@ -113,16 +113,16 @@ func (c *restoreCycle) awaitStore(ctx context.Context) error {
 	if state, ok := c.Jobs.State(c.clusterKey()); ok && state.Running && state.Progress.Note != "" {
 		message = fmt.Sprintf("%s: %s. The object store is not responding: %s.", state.Progress.Step, state.Progress.Note, conditions.OneLine(c.storeErr))
 	}
-	c.setProgress(v1alpha1.ReasonRestoreWaits, message)
-	return c.endCycle(ctx, blocked)
+	c.out.setProgress(v1alpha1.ReasonRestoreWaits, message)
+	return c.out.endCycle(ctx, blocked)
 }
 
 // pauseWithoutMarker pauses an operation whose marker somebody took away before its time.
 func (c *restoreCycle) pauseWithoutMarker(ctx context.Context) error {
 	if state, _ := c.Jobs.State(c.clusterKey()); state.Running && errors.Is(c.markerErr, restore.ErrNoKey) {
 		// The job has the key in its folder, and goes on.
-		c.setProgress(v1alpha1.ReasonRestoreWaits, fmt.Sprintf("The restore continues, but cannot complete without TalosCluster %s and its secrets bundle. Recreate whichever is missing.", c.clusterKey()))
-		return c.endCycle(ctx, busy)
+		c.out.setProgress(v1alpha1.ReasonRestoreWaits, fmt.Sprintf("The restore continues, but cannot complete without TalosCluster %s and its secrets bundle. Recreate whichever is missing.", c.clusterKey()))
+		return c.out.endCycle(ctx, busy)
 	}
 	seen := "the restore marker is missing from the object store"
 	switch {
@@ -133,31 +133,22 @@ func (c *restoreCycle) pauseWithoutMarker(ctx context.Context) error {
 	case c.storeErr != nil:
 		seen = conditions.OneLine(c.storeErr)
 	}
-	return c.pause(ctx, fmt.Sprintf("The restore cannot continue: %s. %s", seen, c.wayOut()))
+	return c.out.pause(ctx, fmt.Sprintf("The restore cannot continue: %s. %s", seen, c.wayOut()))
 }
 
 // awaitOtherRestore waits for the restore that is on its way: what it brought back is held at
 // its end.
 func (c *restoreCycle) awaitOtherRestore(ctx context.Context) error {
-	c.setProgress(v1alpha1.ReasonRestoreWaits, fmt.Sprintf("Restore %s is in progress. This operation is older and will be put on hold when that restore completes.", OperationName(c.marker)))
-	return c.endCycle(ctx, blocked)
+	c.out.setProgress(v1alpha1.ReasonRestoreWaits, fmt.Sprintf("Restore %s is in progress. This operation is older and will be put on hold when that restore completes.", OperationName(c.marker)))
+	return c.out.endCycle(ctx, blocked)
 }
 
 // delayDeletion keeps an operation that is deleted while its cluster has no etcd.
 func (c *restoreCycle) delayDeletion(ctx context.Context) error {
-	c.copyMarkerToStatus()
+	c.out.copyMarker(c.marker)
 	step := c.marker.Step
-	c.warnOnce(v1alpha1.ReasonDeletionWaits, fmt.Sprintf("The operation was deleted during step %s, when the cluster has no working etcd. The restore continues, and the operation is deleted afterwards.", step))
+	c.out.warnOnce(v1alpha1.ReasonDeletionWaits, fmt.Sprintf("The operation was deleted during step %s, when the cluster has no working etcd. The restore continues, and the operation is deleted afterwards.", step))
 	return c.followJob(ctx)
-}
-
-// warnOnce sends an event unless the status has its reason already.
-func (c *restoreCycle) warnOnce(reason, text string) {
-	before := c.Condition(v1alpha1.ConditionDeletion)
-	if before == nil || before.Reason != reason {
-		c.Warn(reason, text)
-	}
-	c.SetCondition(v1alpha1.ConditionDeletion, false, reason, text)
 }
 
 // giveUp removes the copy and the marker before the operation, so that it never comes
@@ -166,19 +157,19 @@ func (c *restoreCycle) giveUp(ctx context.Context) error {
 	if err := c.Jobs.End(ctx, c.clusterKey()); err != nil {
 		return err
 	}
-	if err := c.recordClusterID(ctx); errors.Is(err, cycle.ErrOver) {
-		c.Warn(v1alpha1.ReasonRestoreGivenUp, "The restore was abandoned before the ID of the recovered etcd could be read. status.clusterID of the TalosCluster still refers to the previous etcd cluster.")
+	if err := c.restored().recordClusterID(ctx); errors.Is(err, cycle.ErrOver) {
+		c.out.Warn(v1alpha1.ReasonRestoreGivenUp, "The restore was abandoned before the ID of the recovered etcd could be read. status.clusterID of the TalosCluster still refers to the previous etcd cluster.")
 	} else if err != nil {
 		return err
 	}
 	// What the rewind brought back waits for a person, whether the restore ends well or not.
-	if err := c.holdReturned(ctx); err != nil {
+	if err := c.restored().holdReturned(ctx); err != nil {
 		return err
 	}
 	if err := c.removeMarker(ctx); err != nil {
 		return err
 	}
-	c.Inform(v1alpha1.ReasonRestoreGivenUp, fmt.Sprintf("The operation was deleted during step %s. Removed the restore marker and the copy of the snapshot.", c.marker.Step))
+	c.out.Inform(v1alpha1.ReasonRestoreGivenUp, fmt.Sprintf("The operation was deleted during step %s. Removed the restore marker and the copy of the snapshot.", c.marker.Step))
 	return c.allowDeletion(ctx)
 }
 
@@ -189,8 +180,8 @@ func (c *restoreCycle) allowDeletion(ctx context.Context) error {
 			return err
 		}
 	}
-	c.SendEvents()
-	return c.removeFinalizer(ctx)
+	c.out.SendEvents()
+	return c.out.removeFinalizer(ctx)
 }
 
 // leftOutNote returns a sentence about the machines that must stay off, if there are any.

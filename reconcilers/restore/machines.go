@@ -91,7 +91,7 @@ func leftOut(m *restore.Marker) []string {
 
 // addWorkers adds the restored cluster's workers to a marker from the command line, which knows
 // none, and runs the job again to restart their kubelets.
-func (c *restoreCycle) addWorkers(ctx context.Context) error {
+func (c *restoredCluster) addWorkers(ctx context.Context) error {
 	m := c.marker
 	if m.Operation.Name != "" || m.Step != v1alpha1.StepRejoining || slices.ContainsFunc(m.Nodes, isWorker) {
 		return nil
@@ -111,8 +111,8 @@ func (c *restoreCycle) addWorkers(ctx context.Context) error {
 	if err := c.saveMarker(ctx); err != nil {
 		return err
 	}
-	c.setProgress(string(m.Step), fmt.Sprintf("%s: restarting the kubelets of %d workers that the offline restore did not cover.", m.Step, len(found)))
-	return c.endCycle(ctx, soonest)
+	c.out.setProgress(string(m.Step), fmt.Sprintf("%s: restarting the kubelets of %d workers that the offline restore did not cover.", m.Step, len(found)))
+	return c.out.endCycle(ctx, soonest)
 }
 
 func isWorker(n restore.Node) bool { return !n.ControlPlane() }
@@ -128,19 +128,19 @@ func workersOf(machines []v1alpha1.TalosMachine) (out []restore.Node) {
 	return out
 }
 
-func (c *restoreCycle) machines(ctx context.Context) ([]v1alpha1.TalosMachine, error) {
-	return controlplane.MachinesOf(ctx, c.Live, c.op.Namespace, c.clusterKey().Name)
+func (c *restoredCluster) machines(ctx context.Context) ([]v1alpha1.TalosMachine, error) {
+	return controlplane.MachinesOf(ctx, c.Live, c.key.Namespace, c.key.Name)
 }
 
 // requestReconciles asks every approved machine to reconcile against the restored state.
-func (c *restoreCycle) requestReconciles(ctx context.Context) error {
+func (c *restoredCluster) requestReconciles(ctx context.Context) error {
 	if c.marker.Step != v1alpha1.StepReconciling {
 		c.marker.Step = v1alpha1.StepReconciling
 		c.marker.ReconcileRequest = fmt.Sprintf("restore-%d", c.marker.Epoch)
 		if err := c.saveMarker(ctx); err != nil {
 			return err
 		}
-		c.copyMarkerToStatus()
+		c.out.copyMarker(c.marker)
 	}
 	machines, err := c.machines(ctx)
 	if err != nil {
@@ -154,7 +154,7 @@ func (c *restoreCycle) requestReconciles(ctx context.Context) error {
 	return nil
 }
 
-func (c *restoreCycle) requestReconcile(ctx context.Context, m *v1alpha1.TalosMachine) error {
+func (c *restoredCluster) requestReconcile(ctx context.Context, m *v1alpha1.TalosMachine) error {
 	if !m.Spec.Approved || m.Annotations[v1alpha1.AnnotationReconcileRequested] == c.marker.ReconcileRequest {
 		return nil
 	}
@@ -167,7 +167,7 @@ func (c *restoreCycle) requestReconcile(ctx context.Context, m *v1alpha1.TalosMa
 }
 
 // awaitMachines waits until each has done so and is Ready.
-func (c *restoreCycle) awaitMachines(ctx context.Context) error {
+func (c *restoredCluster) awaitMachines(ctx context.Context) error {
 	machines, err := c.machines(ctx)
 	if err != nil {
 		return err
@@ -180,8 +180,8 @@ func (c *restoreCycle) awaitMachines(ctx context.Context) error {
 	if len(reboot) > 0 {
 		message += fmt.Sprintf(" Reboot %s manually (see the RebootRequired condition); the restore does not perform this reboot.", conditions.List(reboot, 5))
 	}
-	c.setProgress(string(c.marker.Step), message+leftOutNote(c.marker))
-	return c.endCycle(ctx, busy)
+	c.out.setProgress(string(c.marker.Step), message+leftOutNote(c.marker))
+	return c.out.endCycle(ctx, busy)
 }
 
 // wiped are the nodes that the restore was about, by the names of machine and Node: a

@@ -12,7 +12,7 @@ import (
 	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/lease"
 	"github.com/quorate/quorate/internal/restore"
-	"github.com/quorate/quorate/internal/restore/prepare"
+	"github.com/quorate/quorate/internal/restore/preflight"
 	"github.com/quorate/quorate/reconcilers/cycle"
 )
 
@@ -20,29 +20,29 @@ import (
 // job start. A failure here has changed nothing.
 func (c *restoreCycle) prepare(ctx context.Context) error {
 	if c.cluster == nil || c.backup == nil || c.storeErr != nil {
-		return c.pauseUnchanged(ctx, c.missing())
+		return c.out.pauseUnchanged(ctx, c.missing())
 	}
 	if slices.Contains(c.cluster.Status.CompletedOperations, guard.Fingerprint(c.op.Name, c.op.Spec)) {
-		return c.pause(ctx, "Nothing was changed. "+guard.AlreadyCompleted)
+		return c.out.pause(ctx, "Nothing was changed. "+guard.AlreadyCompleted)
 	}
 	if c.markerErr != nil {
-		return c.pauseUnchanged(ctx, sentence(c.markerErr))
+		return c.out.pauseUnchanged(ctx, sentence(c.markerErr))
 	}
 	if state, ok := c.Jobs.State(c.clusterKey()); ok && state.Running {
 		c.op.Status.Phase = v1alpha1.PhasePending
-		c.setProgress(v1alpha1.ReasonRestoreWaits, "Nothing has been changed yet: another restore of the cluster is running in this process.")
-		return c.endCycle(ctx, busy)
+		c.out.setProgress(v1alpha1.ReasonRestoreWaits, "Nothing has been changed yet: another restore of the cluster is running in this process.")
+		return c.out.endCycle(ctx, busy)
 	}
 	hold, err := c.Lock(ctx, c.clusterKey(), c.lockFor())
 	if errors.Is(err, lease.ErrHeld) {
 		c.op.Status.Phase = v1alpha1.PhasePending
-		c.setProgress(v1alpha1.ReasonRestoreWaits, fmt.Sprintf("Nothing has been changed yet: %s.", conditions.OneLine(err)))
-		return c.endCycle(ctx, busy)
+		c.out.setProgress(v1alpha1.ReasonRestoreWaits, fmt.Sprintf("Nothing has been changed yet: %s.", conditions.OneLine(err)))
+		return c.out.endCycle(ctx, busy)
 	}
 	if err != nil {
 		return err
 	}
-	defer c.Unlock(ctx, hold) // From then on the marker keeps everybody else out.
+	defer c.out.Unlock(ctx, hold) // From then on the marker keeps everybody else out.
 	return c.prepareUnder(ctx, hold)
 }
 
@@ -57,37 +57,31 @@ func (c *restoreCycle) missing() string {
 	return fmt.Sprintf("The object store of backup %s cannot be used: %s.", c.backup.Name, conditions.OneLine(c.storeErr))
 }
 
-// pauseUnchanged pauses before anything was changed. Why comes last, since it may end with the
-// command that does it all the same.
-func (c *restoreCycle) pauseUnchanged(ctx context.Context, why string) error {
-	return c.pause(ctx, "Nothing was changed. Fix the following problem, then delete this operation and request the restore again. "+why)
-}
-
 func (c *restoreCycle) prepareUnder(ctx context.Context, hold Hold) error {
-	if err := c.AddFinalizer(ctx, v1alpha1.FinalizerEtcdRestore); err != nil {
+	if err := c.out.AddFinalizer(ctx, v1alpha1.FinalizerEtcdRestore); err != nil {
 		return err
 	}
 	c.op.Status.Phase = v1alpha1.PhaseRunning
-	c.setProgress(v1alpha1.ReasonPreparing, "Nothing has been changed yet: preparing the restore.")
-	if err := c.writeStatus(ctx); err != nil {
+	c.out.setProgress(v1alpha1.ReasonPreparing, "Nothing has been changed yet: preparing the restore.")
+	if err := c.out.writeStatus(ctx); err != nil {
 		return err
 	}
 	ctx, stop := cycle.KeepLock(ctx, hold)
 	defer stop()
 	order := Order{Operation: c.op, Cluster: c.cluster, Backup: c.backup, Store: c.store, Marker: c.marker}
-	m, err := c.Preparing.Prepare(ctx, order, hold.Check, c.progressWriter(ctx))
+	m, err := c.Preparing.Prepare(ctx, order, hold.Check, c.out.progressWriter(ctx))
 	if err != nil {
 		return c.preparationFailed(ctx, err)
 	}
 	c.Jobs.Begun(c.clusterKey())
 	c.marker = m
-	c.copyMarkerToStatus()
+	c.out.copyMarker(c.marker)
 	requester := cmp.Or(m.Operation.Requester, "an unknown user (see the API server's audit log)")
-	c.Warn(v1alpha1.ReasonRestoreStarted, fmt.Sprintf("Restoring etcd of cluster %s from snapshot %s, taken %s, as requested by %s. All later writes will be lost, and the Kubernetes API is unavailable during the restore. %s",
+	c.out.Warn(v1alpha1.ReasonRestoreStarted, fmt.Sprintf("Restoring etcd of cluster %s from snapshot %s, taken %s, as requested by %s. All later writes will be lost, and the Kubernetes API is unavailable during the restore. %s",
 		c.op.Spec.ClusterRef.Name, m.Snapshot.Name, conditions.Time(m.Snapshot.Time), requester, c.wayOut()))
 	// The next cycle starts the job from the marker, as it would if this one ended early.
-	c.setProgress(string(m.Step), fmt.Sprintf("%s: starting the restore job.", m.Step))
-	return c.endCycle(ctx, soonest)
+	c.out.setProgress(string(m.Step), fmt.Sprintf("%s: starting the restore job.", m.Step))
+	return c.out.endCycle(ctx, soonest)
 }
 
 // preparationFailed pauses, unless this process is on its way out or has lost the lock, or it is
@@ -96,10 +90,10 @@ func (c *restoreCycle) preparationFailed(ctx context.Context, err error) error {
 	if ctx.Err() != nil || errors.Is(err, restore.ErrUnsure) || errors.Is(err, lease.ErrLost) {
 		return fmt.Errorf("prepare the restore: %w", err)
 	}
-	if errors.Is(err, prepare.ErrBlocked) {
-		return c.pauseUnchanged(ctx, err.Error()) // whole sentences, or a command at the end
+	if errors.As(err, new(preflight.BlockedError)) {
+		return c.out.pauseUnchanged(ctx, err.Error()) // whole sentences, or a command at the end
 	}
-	return c.pauseUnchanged(ctx, sentence(err))
+	return c.out.pauseUnchanged(ctx, sentence(err))
 }
 
 func sentence(err error) string {
@@ -108,17 +102,6 @@ func sentence(err error) string {
 		text[0] -= 'a' - 'A'
 	}
 	return string(text) + "."
-}
-
-// progressWriter writes what is being prepared into the status. That it cannot be written stops
-// nothing.
-func (c *restoreCycle) progressWriter(ctx context.Context) func(string) {
-	return func(what string) {
-		c.setProgress(v1alpha1.ReasonPreparing, "Nothing has been changed yet: "+what+".")
-		if err := c.writeStatus(ctx); err != nil {
-			c.log.Info("failed to update the status", "why", err.Error())
-		}
-	}
 }
 
 func (c *restoreCycle) lockFor() string { return "restore etcd by talosoperation " + c.op.Name }

@@ -1,7 +1,9 @@
 package restore
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"path/filepath"
 	"strings"
@@ -12,6 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/tools/events"
 	"k8s.io/utils/clock"
+	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
@@ -20,6 +23,7 @@ import (
 	"github.com/quorate/quorate/internal/base/progress"
 	"github.com/quorate/quorate/internal/restore"
 	"github.com/quorate/quorate/internal/restore/gate"
+	"github.com/quorate/quorate/internal/restore/preflight"
 	"github.com/quorate/quorate/internal/restore/prepare"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/talos"
@@ -90,140 +94,122 @@ func (p *Preparer) Prepare(ctx context.Context, o Order, check func(context.Cont
 	if err != nil {
 		return nil, err
 	}
-	w := &preparation{Preparer: p, Order: o, check: check, say: say}
-	if err := w.checkCluster(ctx); err != nil {
+	work := &prepare.Preparation{Store: o.Store, Folder: folder, Worker: p.Worker, Log: p.Log, Now: p.Clock.Now, Hold: p.Hold, CheckLock: check, Report: say}
+	defer work.Close(ctx)
+	if err := work.Announce(ctx, "validating the request against the cluster"); err != nil {
 		return nil, err
 	}
-	if err := snapshot.CheckSize(w.meta.PlainSize); err != nil {
+	sources, err := p.sources(ctx, o)
+	if err != nil {
 		return nil, err
 	}
+	etcds, err := etcdsInReach(ctx, p.Live, sources.Hosting, o.Cluster.Namespace)
+	if err != nil {
+		return nil, err
+	}
+	if err := work.Announce(ctx, "checking the control plane nodes"); err != nil {
+		return nil, err
+	}
+	facts, err := p.gatherFacts(ctx, o, sources)
+	if err != nil {
+		return nil, err
+	}
+	work.Facts, work.Key = facts, sources.Key
 	ctx = progress.WithReports(ctx, progress.Interval, func(r progress.Report) { say(r.String()) })
 	// The snapshot, its resealed copy and that copy's scratch files exist at the same time.
-	defer snapshot.MakeRoom(ctx, filepath.Dir(folder.SnapshotPath()), 3*w.meta.PlainSize)()
-	all := prepare.Preparation{
-		Orderer: w, Store: o.Store, Key: w.secrets.Key, Folder: folder, Worker: p.Worker, Log: p.Log, Now: p.Clock.Now,
-		Meta: w.meta, Version: p.Version, Hold: p.Hold,
-	}
-	if err := all.Look(ctx); err != nil {
+	defer snapshot.MakeRoom(ctx, filepath.Dir(folder.SnapshotPath()), 3*facts.Meta.PlainSize)()
+	work.Inspect(ctx)
+	p.warn(o.Operation, restoring.Doubts(facts.Prospect()))
+	if err := facts.Err(); err != nil {
 		return nil, err
 	}
-	return all.Begin(ctx)
+	m, err := p.begin(ctx, o, work, etcds)
+	if other, ok := errors.AsType[prepare.OtherRestoreError](err); ok {
+		facts.AddMarker(other.Marker)
+		return nil, facts.Err()
+	}
+	return m, err
 }
 
-// preparation is one restore being prepared.
-type preparation struct {
-	*Preparer
-	Order
-	check func(context.Context) error
-	say   func(string)
+// surveyTimeout bounds the queries to all machines.
+const surveyTimeout = 40 * time.Second
 
-	hosting  gate.Hosting
-	bundle   *talos.Bundle
-	machines []v1alpha1.TalosMachine
-	secrets  Secrets
-	meta     snapshot.Meta
-	// unproved is why nobody can vouch for what is beside the snapshot; empty if somebody does.
-	unproved string
-	seen     sight
-	etcds    []restore.EtcdSize
-	// live is the revision of etcd as it is.
-	live int64
-}
-
-// checkCluster refuses what cannot work, by what the cluster and its machines say.
-func (w *preparation) checkCluster(ctx context.Context) error {
-	for _, s := range []struct {
-		says string
-		do   func(context.Context) error
-	}{
-		{"validating the request against the cluster", w.read},
-		{"checking the control plane nodes", w.describeMachines},
-	} {
-		if err := w.check(ctx); err != nil {
-			return err
-		}
-		w.say(s.says)
-		if err := s.do(ctx); err != nil {
-			return err
-		}
-	}
-	p := w.Prospect()
-	if err := w.readUnfinished(ctx, &p); err != nil {
-		return err
-	}
-	at, err := w.storeAt(ctx)
+// sources returns the sources of the preflight, except for the clients of the nodes.
+func (p *Preparer) sources(ctx context.Context, o Order) (preflight.Sources, error) {
+	secrets, err := p.Secrets(ctx, o.Cluster)
 	if err != nil {
-		return err
+		return preflight.Sources{}, err
 	}
-	p.StoreAt = at
-	return prepare.BlockedBy(restoring.Blocked(p))
+	hosting, err := hostingOf(ctx, p.Hosts, client.ObjectKeyFromObject(o.Cluster))
+	return preflight.Sources{
+		Kube: p.Live, Hosting: hosting, StoreAt: p.StoreAt, Store: o.Store, Key: secrets.Key, Authorities: secrets.Authorities, NodeTimeout: surveyTimeout,
+	}, err
 }
 
-// A TalosOperation orders what package prepare does.
-var _ prepare.Orderer = (*preparation)(nil)
-
-// Check implements prepare.Orderer.
-func (w *preparation) Check(ctx context.Context) error { return w.check(ctx) }
-
-// Say implements prepare.Orderer.
-func (w *preparation) Say(what string) { w.say(what) }
-
-// Doubt implements prepare.Orderer. It is one event: to the recorder a second one of the
-// same reason is the first one again, so it counts it and drops its text.
-func (w *preparation) Doubt(doubts []string) {
-	text := strings.Join(doubts, " ")
-	w.Log.Info(text, "operation", w.Operation.Namespace+"/"+w.Operation.Name)
-	w.Events.Eventf(w.Operation, nil, corev1.EventTypeWarning, v1alpha1.ReasonRestoreDoubtful, "Restore", "%s", conditions.Cut(text, conditions.MaxNote))
-}
-
-// Prospect implements prepare.Orderer.
-func (w *preparation) Prospect() restoring.Prospect {
-	ask := w.Operation.Spec.EtcdRestore
-	p := prepare.ProspectOf(w.Cluster, w.Backup, ask.Snapshot, w.machines)
-	p.Confirm, p.AllowUnconditional, p.Quorate = &ask.Confirm, ask.AllowUnconditionalStore, w.Version
-	p.Now, p.Then, p.KeyThen = prepare.AuthoritiesOf(w.secrets.Authorities), prepare.AuthoritiesOf(w.meta.Authorities), w.meta.KeyFingerprint
-	p.Listed, p.TakenBy = w.meta.Name != "", w.meta.Quorate
-	p.Unproved, p.AllowUnproved = w.unproved, ask.AllowUnsignedSnapshot
-	p.Own, p.Unfound, p.Silent = w.seen.own, restoring.Unfound(w.seen.nodes, w.seen.own), w.seen.silent
-	p.Twins, p.DeadEndpoint = restoring.Twins(w.seen.nodes), w.seen.deadEndpoint
-	if w.secrets.Key != nil {
-		p.KeyNow = w.secrets.Key.FingerprintFor(p.KeyThen)
-	}
-	if w.Marker != nil {
-		p.Marker = &restoring.OtherMarker{Operation: OperationName(w.Marker), Snapshot: w.Marker.Snapshot.Name, Step: w.Marker.Step}
-	}
-	return p
-}
-
-// Other implements prepare.Orderer.
-func (w *preparation) Other(m *restore.Marker) error {
-	w.Marker = m
-	return prepare.BlockedBy(restoring.Blocked(w.Prospect()))
-}
-
-// Undo implements prepare.Orderer.
-func (w *preparation) Undo(ctx context.Context) (string, error) {
-	if w.Operation.Spec.EtcdRestore.WithoutUndo {
-		return "", nil
-	}
-	name, err := w.Preparer.Undo(ctx, w.Order)
+// gatherFacts runs the preflight, and returns an error unless the snapshot is worth downloading.
+func (p *Preparer) gatherFacts(ctx context.Context, o Order, s preflight.Sources) (*preflight.Facts, error) {
+	bundle, err := p.Plane.Bundle(ctx, o.Cluster)
 	if err != nil {
-		return "", fmt.Errorf("take a safety snapshot (set withoutUndo to skip it): %w", err)
+		return nil, err
 	}
-	return name, nil
+	machines, err := p.Plane.Machines(ctx, o.Cluster.Namespace, o.Cluster.Name)
+	if err != nil {
+		return nil, err
+	}
+	var clients []Node
+	s.Dial = func(m *v1alpha1.TalosMachine) (restore.Describer, string, error) {
+		node, err := p.Dial(bundle, m)
+		if err != nil {
+			return nil, "", err
+		}
+		clients = append(clients, node)
+		return node, node.Address(), nil
+	}
+	s.Probe = func(ctx context.Context, address string) (restore.Probe, error) { return p.Probe(ctx, bundle, address) }
+	spec := o.Operation.Spec.EtcdRestore
+	facts := preflight.Gather(ctx, s, preflight.Request{
+		Cluster: o.Cluster, Backup: o.Backup, Machines: machines, Operation: o.Operation, Snapshot: spec.Snapshot,
+		AllowUnsigned: spec.AllowUnsignedSnapshot, AllowUnconditional: spec.AllowUnconditionalStore, Version: p.Version, ControllerNode: p.NodeName,
+	})
+	for _, node := range clients {
+		_ = node.Close() // Nothing was written.
+	}
+	if o.Marker != nil { // It may be in the store of another backup.
+		facts.AddMarker(o.Marker)
+	}
+	return facts, cmp.Or(facts.Err(), snapshot.CheckSize(facts.Meta.PlainSize))
 }
 
-// Furthest implements prepare.Orderer: all control planes have answered.
-func (w *preparation) Furthest(context.Context) (int64, error) { return w.live, nil }
-
-// Complete implements prepare.Orderer.
-func (w *preparation) Complete(_ context.Context, m *restore.Marker) error {
-	o := w.Operation
-	m.Operation = restore.Operation{
-		Namespace: o.Namespace, Name: o.Name, UID: string(o.UID), Requester: o.Annotations[v1alpha1.AnnotationRequestedBy], Spec: o.Spec,
+// warn sends one event for all warnings, because the recorder drops the text of a second event with the same reason.
+func (p *Preparer) warn(op *v1alpha1.TalosOperation, warnings []string) {
+	if text := strings.Join(warnings, " "); text != "" {
+		p.Log.Info(text, "operation", op.Namespace+"/"+op.Name)
+		p.Events.Eventf(op, nil, corev1.EventTypeWarning, v1alpha1.ReasonRestoreDoubtful, "Restore", "%s", conditions.Cut(text, conditions.MaxNote))
 	}
-	m.Cluster, m.Namespace, m.Backup = w.Cluster.Name, w.Cluster.Namespace, w.Backup.Name
-	m.RequestedAt, m.Etcds, m.Completed = o.CreationTimestamp.Time, w.etcds, w.Cluster.Status.CompletedOperations
-	m.Nodes, m.Own, m.Target = w.seen.nodes, w.seen.own, restoring.Target(w.seen.nodes, w.seen.own)
-	return nil
+}
+
+// begin takes the safety snapshot, stores the restore's copy of the snapshot, and writes the marker.
+func (p *Preparer) begin(ctx context.Context, o Order, work *prepare.Preparation, etcds []v1alpha1.Etcd) (_ *restore.Marker, err error) {
+	if err := work.Announce(ctx, prepare.SafetySnapshotStep); err != nil {
+		return nil, err
+	}
+	op, facts, undo := o.Operation, work.Facts, ""
+	if !op.Spec.EtcdRestore.WithoutUndo {
+		if undo, err = p.Undo(ctx, o); err != nil {
+			return nil, fmt.Errorf("take a safety snapshot (set withoutUndo to skip it): %w", err)
+		}
+	}
+	m, err := work.Stage(ctx, undo, ptr.Deref(facts.Latest(), restore.Probe{}).Revision)
+	if err != nil {
+		return nil, err
+	}
+	m.Operation = restore.Operation{Namespace: op.Namespace, Name: op.Name, UID: string(op.UID), Requester: op.Annotations[v1alpha1.AnnotationRequestedBy], Spec: op.Spec}
+	m.Cluster, m.Namespace, m.Backup = o.Cluster.Name, o.Cluster.Namespace, o.Backup.Name
+	m.RequestedAt, m.Completed = op.CreationTimestamp.Time, o.Cluster.Status.CompletedOperations
+	m.Nodes, m.Own = facts.RestoreNodes(), facts.Prospect().Own
+	m.Target = restoring.Target(m.Nodes, m.Own)
+	for _, e := range etcds { // An Etcd that comes back with another size is held.
+		m.Etcds = append(m.Etcds, restore.EtcdSize{Namespace: e.Namespace, Name: e.Name, Replicas: sizeOf(&e)})
+	}
+	return work.Begin(ctx, m)
 }

@@ -18,7 +18,7 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard/restoring"
 	"github.com/quorate/quorate/internal/restore"
-	"github.com/quorate/quorate/internal/restore/prepare"
+	"github.com/quorate/quorate/internal/restore/preflight"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/internal/talos"
@@ -133,9 +133,9 @@ func TestRefused(t *testing.T) {
 		}, "The object store of backup nightly appears to run in this cluster (Service storage/objects) and would be unavailable during the restore. Copy the snapshots to a store outside the cluster and restore from there: " + recoverLine},
 		{"store ignores conditions", func(b *bench) { b.order.Store = unconditional{b.at} },
 			"The object store of backup nightly ignores conditional writes (as Google Cloud Storage does), so it cannot prevent concurrent restores. Use a store that supports conditional writes, or set allowUnconditionalStore (--allow-unconditional-store) and make sure that no other restore is running."},
-		{"cut", func(b *bench) { b.store(shot, b.sealed([]byte("a database"))[:200]) }, "read and verify " + shot + ": decrypt the snapshot: the snapshot is damaged"},
-		{"empty", func(b *bench) { b.store(shot, nil) }, "decrypt " + shot + ": "},
-		{"damaged inside", func(b *bench) { b.worker.err = fmt.Errorf("%w: the child died", snapshot.ErrDamaged) }, "the snapshot is damaged: the child died"},
+		{"cut", func(b *bench) { b.store(shot, b.sealed([]byte("a database"))[:200]) }, "The snapshot cannot be restored: read and verify " + shot + ": decrypt the snapshot: the snapshot is damaged"},
+		{"empty", func(b *bench) { b.store(shot, nil) }, "The snapshot cannot be restored: decrypt " + shot + ": "},
+		{"damaged inside", func(b *bench) { b.worker.err = fmt.Errorf("%w: the child died", snapshot.ErrDamaged) }, "The snapshot cannot be restored: the snapshot is damaged: the child died"},
 		{"without a definition", func(b *bench) { b.worker.inspection.CRDs = b.worker.inspection.CRDs[1:] },
 			"The snapshot lacks CRDs that this version of Quorate requires: etcds.quorate.dev. The controller would not start after the restore. Choose a later snapshot, or first install the Quorate version that took this snapshot."},
 		{"its backup in another store", func(b *bench) { b.worker.inspection.Backups[0].Spec.Bucket = "old" },
@@ -145,7 +145,7 @@ func TestRefused(t *testing.T) {
 		{"without its credentials", func(b *bench) { b.worker.inspection.Backups[0].Spec.HasSecret = false },
 			"The snapshot does not contain Secret default/keys, which holds the object store credentials of backup nightly in the snapshot. "},
 		{"another one under its name", func(b *bench) { b.worker.inspection.Sum = "sha256:other" },
-			shot + " does not match its metadata: its checksum is sha256:other, expected sha256:" + strings.Repeat("b", 64)},
+			"The snapshot cannot be restored: " + shot + " does not match its metadata: its checksum is sha256:other, expected sha256:" + strings.Repeat("b", 64)},
 		{"no way back", func(b *bench) { b.undo = errors.New("nobody gives one") },
 			"take a safety snapshot (set withoutUndo to skip it): nobody gives one"},
 		{"lock lost", func(b *bench) { b.broken["lock"] = errors.New("the lock was lost") }, "the lock was lost"},
@@ -203,7 +203,7 @@ func TestUnreadableBackup(t *testing.T) {
 // Several doubts are one event, since the recorder would drop all but the first.
 func TestDoubtsAreOneEvent(t *testing.T) {
 	b := newBench(t)
-	(&preparation{Preparer: b.p, Order: b.order}).Doubt([]string{"The first doubt.", "The second doubt."})
+	b.p.warn(b.order.Operation, []string{"The first doubt.", "The second doubt."})
 	want := []string{"*v1alpha1.TalosOperation Warning " + v1alpha1.ReasonRestoreDoubtful + ": The first doubt. The second doubt."}
 	if !slices.Equal(b.events, want) {
 		t.Errorf("events\ngot  %q\nwant %q", b.events, want)
@@ -223,14 +223,14 @@ func TestOtherRestoreIsLeftAlone(t *testing.T) {
 		t.Fatal(err)
 	}
 	b.order.Marker = theirs
-	if _, err := b.prepare(); !errors.Is(err, prepare.ErrBlocked) {
+	if _, err := b.prepare(); !errors.As(err, new(preflight.BlockedError)) {
 		t.Errorf("beside a known marker: %v", err)
 	}
 	if _, err := folder.Marker(); err != nil {
 		t.Errorf("its folder: %v", err)
 	}
 	b.order.Marker = nil // it was not there yet when this one looked
-	if _, err := b.prepare(); !errors.Is(err, prepare.ErrBlocked) {
+	if _, err := b.prepare(); !errors.As(err, new(preflight.BlockedError)) {
 		t.Errorf("beside a marker that has just come: %v", err)
 	}
 	data, _, err := store.ReadSmall(t.Context(), b.at, restore.PinnedName)
@@ -250,7 +250,7 @@ func (unconditional) Probe(context.Context) error { return store.ErrUnconditiona
 func TestRefusalEndsWithTheCommand(t *testing.T) {
 	w := newWorld(t)
 	w.prep = func(Order) (*restore.Marker, error) {
-		return nil, prepare.BlockedBy([]restoring.Block{{Message: "Restore from another machine: " + recoverLine}})
+		return nil, preflight.BlockedError([]restoring.Block{{Message: "Restore from another machine: " + recoverLine}})
 	}
 	w.look()
 	if got, want := w.op().Status.FailureReason, unchanged+"Restore from another machine: "+recoverLine; got != want {

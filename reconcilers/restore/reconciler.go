@@ -78,24 +78,26 @@ const (
 	cycleTimeout = 45 * time.Minute
 )
 
-// steps has the step for each way that choose returns.
-var steps = map[way]func(*restoreCycle, context.Context) error{
-	wayPrepare:  (*restoreCycle).prepare,
-	wayJob:      (*restoreCycle).followJob,
-	wayTail:     (*restoreCycle).afterJob,
-	wayComplete: (*restoreCycle).complete,
-	wayOver:     (*restoreCycle).stayCompleted,
-	wayHeld:     (*restoreCycle).stayHeld,
-	wayRelease:  (*restoreCycle).release,
-	wayStuck:    func(*restoreCycle, context.Context) error { return nil },
-	wayPaused:   (*restoreCycle).stayPaused,
-	wayRetry:    (*restoreCycle).retry,
-	wayAstray:   (*restoreCycle).pauseWithoutMarker,
-	wayBehind:   (*restoreCycle).awaitOtherRestore,
-	wayUnknown:  (*restoreCycle).awaitStore,
-	wayRefuse:   (*restoreCycle).delayDeletion,
-	wayForget:   (*restoreCycle).giveUp,
-	wayDrop:     (*restoreCycle).allowDeletion,
+// step returns the step for a way that choose has returned.
+func (c *restoreCycle) step(w way) func(context.Context) error {
+	return map[way]func(context.Context) error{
+		wayPrepare:  c.prepare,
+		wayJob:      c.followJob,
+		wayTail:     c.afterJob,
+		wayComplete: c.complete,
+		wayOver:     c.stayCompleted,
+		wayHeld:     c.out.stayHeld,
+		wayRelease:  c.out.release,
+		wayStuck:    func(context.Context) error { return nil },
+		wayPaused:   c.stayPaused,
+		wayRetry:    c.retry,
+		wayAstray:   c.pauseWithoutMarker,
+		wayBehind:   c.awaitOtherRestore,
+		wayUnknown:  c.awaitStore,
+		wayRefuse:   c.delayDeletion,
+		wayForget:   c.giveUp,
+		wayDrop:     c.allowDeletion,
+	}[w]
 }
 
 // Reconcile looks at one operation and does what is due next.
@@ -108,11 +110,11 @@ func (r *Reconciler) Reconcile(ctx context.Context, request reconcile.Request) (
 	}
 	c := r.newCycle(op)
 	if err := c.find(ctx); err != nil {
-		return c.Result(err)
+		return c.out.Result(err)
 	}
 	chosen := choose(c.facts())
-	c.log.V(1).Info("selected the next step", "way", string(chosen))
-	return c.Result(cycle.Run(ctx, c, cycle.Step[*restoreCycle]{Name: string(chosen), Do: steps[chosen]}))
+	c.out.log.V(1).Info("selected the next step", "way", string(chosen))
+	return c.out.Result(cycle.Steps{{string(chosen), c.step(chosen)}}.Run(ctx))
 }
 
 // The workers are several, since preparing a restore takes its time.

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"k8s.io/apimachinery/pkg/types"
+
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/guard/shell"
@@ -18,28 +20,44 @@ import (
 
 // afterJob runs the steps that need Kubernetes, once the job has recovered etcd.
 func (c *restoreCycle) afterJob(ctx context.Context) error {
-	c.copyMarkerToStatus()
-	if err := c.AddFinalizer(ctx, v1alpha1.FinalizerEtcdRestore); err != nil {
+	c.out.copyMarker(c.marker)
+	if err := c.out.AddFinalizer(ctx, v1alpha1.FinalizerEtcdRestore); err != nil {
 		return err
 	}
 	hold, err := c.Lock(ctx, c.clusterKey(), c.lockFor())
 	if errors.Is(err, lease.ErrHeld) {
-		c.setProgress(v1alpha1.ReasonRestoreWaits, fmt.Sprintf("%s: %s.", c.marker.Step, conditions.OneLine(err)))
-		return c.endCycle(ctx, busy)
+		c.out.setProgress(v1alpha1.ReasonRestoreWaits, fmt.Sprintf("%s: %s.", c.marker.Step, conditions.OneLine(err)))
+		return c.out.endCycle(ctx, busy)
 	}
 	if err != nil {
 		return err
 	}
-	for _, step := range []func(*restoreCycle, context.Context) error{
-		(*restoreCycle).addWorkers, (*restoreCycle).pauseIfOverdue, (*restoreCycle).renewAgents,
-		(*restoreCycle).recordClusterID, (*restoreCycle).recordCompleted, (*restoreCycle).requestReconciles,
-		(*restoreCycle).awaitMachines, (*restoreCycle).holdReturned,
-	} {
-		if err := step(c, ctx); err != nil {
-			return err
-		}
-	}
-	return c.finish(ctx, hold)
+	restored := c.restored()
+	return cycle.Steps{
+		{"add workers", restored.addWorkers},                // The job has to restart their kubelets first.
+		{"check the time limit", c.pauseIfOverdue},          // It has to precede the steps that wait.
+		{"replace network pods", restored.renewAgents},      // Machines cannot be Ready with stale caches.
+		{"record the cluster ID", restored.recordClusterID}, // The machines compare their etcd with it.
+		{"record the operation", c.recordCompleted},
+		{"request reconciles", restored.requestReconciles},
+		{"await machines", restored.awaitMachines},
+		{"hold unfinished work", restored.holdReturned}, // Only the marker blocks that work until then.
+		{"finish", func(ctx context.Context) error { return c.finish(ctx, hold) }},
+	}.Run(ctx)
+}
+
+// restoredCluster brings the Kubernetes objects in line with the restored etcd. It needs the operation's own marker.
+type restoredCluster struct {
+	*Reconciler
+	*storedMarker
+	out *status
+	key types.NamespacedName
+	// cluster is nil if it does not exist.
+	cluster *v1alpha1.TalosCluster
+}
+
+func (c *restoreCycle) restored() *restoredCluster {
+	return &restoredCluster{Reconciler: c.Reconciler, storedMarker: &c.storedMarker, out: c.out, key: c.clusterKey(), cluster: c.cluster}
 }
 
 // pauseIfOverdue pauses a restore that has taken too long.
@@ -48,7 +66,7 @@ func (c *restoreCycle) pauseIfOverdue(ctx context.Context) error {
 		return nil
 	}
 	c.marker.Failure = fmt.Sprintf("The restore did not complete within %s. Last status: %s etcd is recovered. Fix the problem, then resume the restore: %s.",
-		c.Limits.all(), c.restoring().Message, shell.Command("quorate", "operation", "release", "talosoperation/"+c.op.Name, "-n", c.op.Namespace))
+		c.Limits.all(), c.out.restoring().Message, shell.Command("quorate", "operation", "release", "talosoperation/"+c.op.Name, "-n", c.op.Namespace))
 	if err := c.saveMarker(ctx); err != nil {
 		return err
 	}
@@ -58,14 +76,14 @@ func (c *restoreCycle) pauseIfOverdue(ctx context.Context) error {
 // recordClusterID records the ID of the recovered etcd: it is another cluster than the one of
 // before, and the rewound status names that one. Only an etcd that proves to be the
 // recovered one is adopted.
-func (c *restoreCycle) recordClusterID(ctx context.Context) error {
+func (c *restoredCluster) recordClusterID(ctx context.Context) error {
 	if c.cluster == nil || c.marker.Step != v1alpha1.StepRejoining {
 		return nil
 	}
 	found, err := c.Recovered(ctx, c.cluster, c.marker)
 	if err = recovered(found, err, c.marker); err != nil {
-		c.setProgress(v1alpha1.ReasonRestoreWaits, fmt.Sprintf("%s: waiting for etcd on %s to report its cluster ID: %s.", c.marker.Step, c.marker.Target, conditions.OneLine(err)))
-		return c.endCycle(ctx, busy)
+		c.out.setProgress(v1alpha1.ReasonRestoreWaits, fmt.Sprintf("%s: waiting for etcd on %s to report its cluster ID: %s.", c.marker.Step, c.marker.Target, conditions.OneLine(err)))
+		return c.out.endCycle(ctx, busy)
 	}
 	id := etcd.FormatID(found.ClusterID)
 	if c.cluster.Status.ClusterID == id {
@@ -102,22 +120,22 @@ func (c *restoreCycle) stayCompleted(ctx context.Context) error {
 	if err := c.recordCompleted(ctx); err != nil {
 		return err
 	}
-	return c.removeFinalizer(ctx)
+	return c.out.removeFinalizer(ctx)
 }
 
 // finish removes the copy and the marker, and says that the restore is over. If it is
 // cut short, it is repeated: without a marker the status alone is left.
 func (c *restoreCycle) finish(ctx context.Context, hold Hold) error {
-	c.restoring().Message = c.summary(ctx)
+	c.out.restoring().Message = c.restored().summary(ctx)
 	// What is said at the end is written before the marker that it is said from is gone.
-	c.setProgress(string(v1alpha1.StepReconciling), c.restoring().Message)
-	if err := c.writeStatus(ctx); err != nil {
+	c.out.setProgress(string(v1alpha1.StepReconciling), c.out.restoring().Message)
+	if err := c.out.writeStatus(ctx); err != nil {
 		return err
 	}
 	if err := c.removeMarker(ctx); err != nil {
 		return err
 	}
-	c.Unlock(ctx, hold)
+	c.out.Unlock(ctx, hold)
 	return c.complete(ctx)
 }
 
@@ -126,19 +144,19 @@ func (c *restoreCycle) complete(ctx context.Context) error {
 	if err := c.Jobs.End(ctx, c.clusterKey()); err != nil {
 		return err
 	}
-	said := c.restoring().Message
+	said := c.out.restoring().Message
 	c.op.Status.Phase, c.op.Status.FailureReason = v1alpha1.PhaseCompleted, ""
-	c.SetCondition(v1alpha1.ConditionReady, true, v1alpha1.ReasonRestored, said)
-	c.RemoveConditions(v1alpha1.ConditionReconciling, v1alpha1.ConditionStalled)
-	c.Inform(v1alpha1.ReasonRestored, said)
-	if err := c.writeStatus(ctx); err != nil {
+	c.out.SetCondition(v1alpha1.ConditionReady, true, v1alpha1.ReasonRestored, said)
+	c.out.RemoveConditions(v1alpha1.ConditionReconciling, v1alpha1.ConditionStalled)
+	c.out.Inform(v1alpha1.ReasonRestored, said)
+	if err := c.out.writeStatus(ctx); err != nil {
 		return err
 	}
-	return c.removeFinalizer(ctx)
+	return c.out.removeFinalizer(ctx)
 }
 
 // summary returns what people should know once the restore is over.
-func (c *restoreCycle) summary(ctx context.Context) string {
+func (c *restoredCluster) summary(ctx context.Context) string {
 	m := c.marker
 	said := []string{fmt.Sprintf("Restored etcd to its state at %s.", conditions.Time(m.Snapshot.Time))}
 	if m.Pinned.Undo != "" {
@@ -161,7 +179,7 @@ func (c *restoreCycle) summary(ctx context.Context) string {
 
 // unknownControlPlanes are the control planes that were wiped and that the restored cluster does
 // not know, or has not approved.
-func (c *restoreCycle) unknownControlPlanes(ctx context.Context) (out []string) {
+func (c *restoredCluster) unknownControlPlanes(ctx context.Context) (out []string) {
 	machines, err := c.machines(ctx)
 	if err != nil {
 		return nil // it is said, and decides nothing

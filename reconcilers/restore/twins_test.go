@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/internal/restore/prepare"
+	"github.com/quorate/quorate/internal/restore/preflight"
 )
 
 // Two approved TalosMachines of one machine are refused before anything is changed, by the
@@ -19,7 +19,7 @@ func TestTwinsAreRefused(t *testing.T) {
 		twin(b)
 		_, err := b.prepare()
 		want := "Control plane nodes cp-1 and cp-3 are the same machine (" + proof + "), which would be wiped twice."
-		if !errors.Is(err, prepare.ErrBlocked) || !strings.Contains(err.Error(), want) {
+		if !errors.As(err, new(preflight.BlockedError)) || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %s", err, want)
 		}
 	}

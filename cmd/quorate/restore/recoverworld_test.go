@@ -116,3 +116,5 @@ func (n joinedNode) Reset(context.Context, []string) error {
 	n.wiped = append(n.wiped, n.at)
 	return nil
 }
+
+func (joinedNode) VerifyCluster(context.Context) error { return nil }

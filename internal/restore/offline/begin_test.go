@@ -34,7 +34,9 @@ type begins struct {
 }
 
 func (b *begins) Create(ctx context.Context, name string, data []byte) (store.Version, error) {
-	b.other()
+	if name == restore.MarkerName {
+		b.other()
+	}
 	return b.Store.Create(ctx, name, data)
 }
 

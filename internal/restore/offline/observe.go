@@ -6,84 +6,74 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
-	"slices"
-	"sync"
 	"time"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/guard/restoring"
+	"github.com/quorate/quorate/internal/base/parallel"
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/restore"
-	"github.com/quorate/quorate/internal/talos"
+	"github.com/quorate/quorate/internal/restore/preflight"
 )
 
 // lookTimeout bounds the questions to the nodes. It is longer than etcd's own limit of
 // 7 seconds, and short enough for a plan within 20 seconds.
 const lookTimeout = 8 * time.Second
 
-// sight is what the endpoints say before anything is begun. What does not answer is no
-// error here: it may be why there is a recovery.
-type sight struct {
-	nodes []restore.Node
-	// mute says of an address why its machine API did not describe the node.
-	mute map[string]error
-	// silent says of an address why its etcd gave no answer.
-	silent map[string]error
-	// services has what the machine API says of each address's etcd.
-	services map[string]restoring.Service
-	// alive is the furthest answer of etcd; nil if it gave none.
-	alive *restore.Probe
-}
-
-// observe asks all endpoints at once for their names and their etcd.
-func (r *Recovery) observe(ctx context.Context) sight {
-	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
-	defer cancel()
-	count := len(r.Endpoints)
-	out := sight{nodes: make([]restore.Node, count), mute: map[string]error{}, silent: map[string]error{}, services: map[string]restoring.Service{}}
-	probes, services, errs, silent := make([]restore.Probe, count), make([]restoring.Service, count), make([]error, count), make([]error, count)
-	var all sync.WaitGroup
-	for i, address := range r.Endpoints {
-		all.Go(func() { out.nodes[i], errs[i] = restore.DescribeAt(ctx, r.Nodes, address) })
-		all.Go(func() { probes[i], silent[i] = r.Etcd.Probe(ctx, address) })
-		all.Go(func() { services[i] = r.service(ctx, address) })
-	}
-	all.Wait()
-	for i, address := range r.Endpoints {
-		out.mute[address], out.silent[address], out.services[address] = errs[i], silent[i], services[i]
-		if p := &probes[i]; silent[i] == nil {
-			out.nodes[i].PeerURLs = p.PeerURLs()
-			if out.alive == nil || p.Revision > out.alive.Revision {
-				out.alive = p
-			}
+// gather runs the preflight. Meanwhile it asks the Talos API of each endpoint about etcd, which may be running although
+// it cannot be reached from here.
+func (r *Recovery) gather(ctx context.Context) (*preflight.Facts, map[string]restoring.Service) {
+	services := make(chan map[string]restoring.Service, 1)
+	go func() {
+		ctx, cancel := context.WithTimeout(ctx, lookTimeout)
+		defer cancel()
+		byAddress := map[string]restoring.Service{}
+		for i, s := range parallel.Map(r.Endpoints, func(address string) restoring.Service { return r.service(ctx, address) }) {
+			byAddress[r.Endpoints[i]] = s
 		}
+		services <- byAddress
+	}()
+	request := preflight.Request{Snapshot: r.Snapshot, AllowUnsigned: r.AllowUnsigned, Version: r.Quorate}
+	for _, address := range r.Endpoints {
+		m := v1alpha1.TalosMachine{Spec: v1alpha1.TalosMachineSpec{Endpoint: address, Role: v1alpha1.MachineControlPlane, Approved: true}}
+		m.Name = address
+		request.Machines = append(request.Machines, m)
 	}
-	// An etcd that cannot be reached from here may live all the same. The machine API gives no revision.
-	if i := slices.IndexFunc(services, func(s restoring.Service) bool { return s.Healthy && len(s.Members) > 0 }); out.alive == nil && i >= 0 {
-		out.alive = &restore.Probe{MemberID: services[i].MemberID, Members: services[i].Members}
-	}
-	return out
+	return preflight.Gather(ctx, preflight.Sources{
+		Store: r.Store, Key: r.Key, Authorities: r.Authorities, Probe: r.Etcd.Probe, NodeTimeout: lookTimeout,
+		Dial: func(m *v1alpha1.TalosMachine) (restore.Describer, string, error) {
+			api, err := r.Nodes.Node(m.Spec.Endpoint)
+			return api, m.Spec.Endpoint, err
+		},
+	}, request), <-services
 }
 
-// checkWipeable fails if one of the nodes can never be wiped, so that no question is asked in vain.
-func (s sight) checkWipeable(nodes []restore.Node) error {
-	for _, n := range nodes {
-		if err := s.mute[n.Address]; talos.CannotBeWiped(err) {
-			return fmt.Errorf("%w: %w", ErrBlocked, err)
+// runningEtcd returns the etcd cluster that still has a quorum, or nil. The Talos API reports no revision.
+func runningEtcd(f *preflight.Facts, services map[string]restoring.Service) *restore.Probe {
+	if latest := f.Latest(); latest != nil {
+		return latest
+	}
+	for _, n := range f.Nodes {
+		if s := services[n.Address]; s.Healthy && len(s.Members) > 0 {
+			return &restore.Probe{MemberID: s.MemberID, Members: s.Members}
 		}
 	}
 	return nil
 }
 
-// warnings name those of the nodes to wipe that do not answer.
-func (s sight) warnings(nodes []restore.Node) (out []string) {
+// nodeWarnings names the nodes that do not respond, and warns if the target's etcd port cannot be reached.
+func nodeWarnings(nodes []preflight.Node, target restore.Node, service restoring.Service) (out []string) {
+	var port []string
 	for _, n := range nodes {
-		if why := s.mute[n.Address]; why != nil {
-			out = append(out, fmt.Sprintf("%s is unreachable, but the restore requires every node: %s. If the node is permanently powered off, exclude it with --without %s.", n.Address, why, n.Address))
+		if n.Err != nil {
+			out = append(out, fmt.Sprintf("%s is unreachable, but the restore requires every node: %s. If the node is permanently powered off, exclude it with --without %s.", n.Address, n.Err, n.Address))
+		}
+		if n.Address == target.Address {
+			port = portWarning(n.Machine, n.EtcdErr, service)
 		}
 	}
-	return out
+	return append(out, port...)
 }
 
 // nodesOf are members as nodes, at the hosts of their peer URLs.

@@ -3,16 +3,18 @@ package offline
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/go-logr/logr"
+
 	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/guard/restoring"
 	"github.com/quorate/quorate/internal/restore"
+	"github.com/quorate/quorate/internal/restore/preflight"
 	"github.com/quorate/quorate/internal/restore/prepare"
 	"github.com/quorate/quorate/internal/snapshot"
 )
@@ -23,51 +25,50 @@ func (r *Recovery) planNew(ctx context.Context) (*Plan, error) {
 		return nil, fmt.Errorf("%w: the object store has no restore marker. To start a restore, specify a snapshot with --snapshot and the Talos API address "+
 			"of each control plane node with --node-endpoint", ErrIncomplete)
 	}
-	meta, err := r.meta(ctx, r.Snapshot)
-	if err != nil && !errors.Is(err, snapshot.ErrUnproved) {
-		return nil, err
+	facts, services := r.gather(ctx)
+	meta := facts.Meta
+	if len(facts.Incomplete) == 0 && meta.Name == "" {
+		return nil, fmt.Errorf("%w: the object store has no complete snapshot named %s", ErrBlocked, r.Snapshot)
 	}
-	p := &Plan{Cluster: meta.Cluster, Snapshot: meta.Name, SnapshotTime: meta.Time.UTC(), meta: meta}
-	if err != nil {
-		p.unproved = err.Error()
-	} else if meta.Signature == "" {
+	p := &Plan{Cluster: meta.Cluster, Snapshot: meta.Name, SnapshotTime: meta.Time.UTC(), meta: meta, nodes: facts.RestoreNodes(), alive: runningEtcd(facts, services)}
+	if meta.Signature == "" && facts.Prospect().Unproved == "" {
 		p.Warnings = append(p.Warnings, snapshot.UnsignedWarning)
 	}
-	if err := prepare.BlockedBy(restoring.Blocked(order{r, p}.Prospect())); err != nil {
+	if err := p.leaveOut(r.Without, facts); err != nil && len(facts.Incomplete) == 0 {
 		return nil, fmt.Errorf("%w: %w", ErrBlocked, err)
 	}
-	seen := r.observe(ctx)
-	p.nodes, p.alive = seen.nodes, seen.alive
-	if err := p.leaveOut(r.Without, seen); err != nil {
+	if err := facts.Err(); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrBlocked, err)
 	}
-	if err := cmp.Or(seen.checkWipeable(p.nodes), p.compare()); err != nil {
-		return nil, err
-	}
-	if err := p.checkEndpoint(restore.DeadEndpoint(ctx, p.nodes)); err != nil {
+	if err := cmp.Or(p.compare(), p.checkEndpoint(preflight.DeadEndpoint(ctx, p.nodes))); err != nil {
 		return nil, err
 	}
 	target := restoring.FirstFound(p.nodes)
 	p.LeftOut = restoring.LeftOutText(p.left, target.Address)
-	p.Warnings = slices.Concat(p.Warnings, seen.warnings(p.nodes), portWarning(target.Machine, seen.silent[target.Address], seen.services[target.Address]))
-	p.prepared = r.preparation(p)
-	if err := p.prepared.Look(ctx); err != nil {
+	p.work = &prepare.Preparation{
+		Facts: facts, Store: r.Store, Key: r.Key, Folder: r.Folder, Worker: r.worker(), Log: logr.Discard(), Now: r.Now, Hold: r.Limits.Hold, Report: r.Preparing,
+	}
+	p.work.Inspect(ctx)
+	if err := facts.Err(); err != nil {
+		p.work.Close(ctx)
 		return nil, fmt.Errorf("%w: %w", ErrBlocked, err)
 	}
-	p.Afterwards = r.afterwards(meta, p.prepared.Found)
+	p.Warnings = slices.Concat(p.Warnings, nodeWarnings(facts.Nodes, target, services[target.Address]), restoring.Doubts(facts.Prospect()))
+	p.Afterwards = r.afterwards(facts)
 	p.describeSteps(r.WithoutUndo)
 	return p, nil
 }
 
 // leaveOut takes out what is not to be wiped: an endpoint, or a member that none stands
 // for, of etcd as it is or else as it was at the snapshot.
-func (p *Plan) leaveOut(names []string, seen sight) error {
+func (p *Plan) leaveOut(names []string, facts *preflight.Facts) error {
 	for _, name := range names {
 		if i := restoring.Named(p.nodes, name); len(i) == 1 {
 			p.left, p.nodes = append(p.left, p.nodes[i[0]]), slices.Delete(slices.Clone(p.nodes), i[0], i[0]+1)
+			facts.Nodes = slices.Delete(facts.Nodes, i[0], i[0]+1)
 			continue
 		}
-		known := nodesOf(members(seen.alive, p.meta))
+		known := nodesOf(members(p.alive, p.meta))
 		i := restoring.Named(known, name)
 		if len(i) != 1 {
 			return fmt.Errorf("%w: machine %s not found. The endpoints are %s; the members are %s", restoring.ErrLeaveOut, name, named(p.nodes), named(known))
@@ -136,7 +137,7 @@ func (p *Plan) describeSteps(withoutUndo bool) {
 		p.Steps = append(p.Steps, "Take a safety snapshot from the most up-to-date member that still responds, if any (etcd has no quorum)")
 	}
 	if p.alive != nil {
-		p.Alive = &Alive{Revision: p.alive.Revision, Lost: max(0, p.alive.Revision-p.prepared.Found.Revision)}
+		p.Alive = &Alive{Revision: p.alive.Revision, Lost: max(0, p.alive.Revision-p.work.Facts.Found.Revision)}
 		for _, m := range p.alive.Members {
 			p.Alive.Members = append(p.Alive.Members, m.Name)
 		}

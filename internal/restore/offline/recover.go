@@ -4,6 +4,7 @@
 package offline
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,7 +19,6 @@ import (
 	"github.com/quorate/quorate/internal/restore/prepare"
 	"github.com/quorate/quorate/internal/restore/running"
 	"github.com/quorate/quorate/internal/snapshot"
-	"github.com/quorate/quorate/internal/snapshot/stored"
 	"github.com/quorate/quorate/internal/store"
 )
 
@@ -33,7 +33,8 @@ type Recovery struct {
 	Etcd        restore.Etcd
 	// Folder holds the snapshot in plain while this runs; the caller erases it.
 	Folder *restore.Folder
-	Worker snapshot.Worker
+	// Worker is a snapshot.Worker if it is nil.
+	Worker prepare.Worker
 	// Snapshot and Endpoints are what a person gave. With a marker neither is needed.
 	Snapshot  string
 	Endpoints []string
@@ -56,8 +57,6 @@ type Recovery struct {
 	// Preparing is told what is done before the restore begins; it may be nil.
 	Preparing func(string)
 	Now       func() time.Time
-
-	beside stored.Beside
 }
 
 var (
@@ -93,14 +92,12 @@ type Plan struct {
 	Afterwards string `json:"afterwards,omitempty"`
 
 	meta snapshot.Meta
-	// unproved is why nobody can vouch for meta; empty if somebody does.
-	unproved string
 	// nodes are those to wipe, left those to leave out; alive is what etcd said.
 	nodes, left []restore.Node
 	alive       *restore.Probe
-	// prepared is what was got ready for a restore that is new.
-	prepared *prepare.Preparation
-	// epoch is the number of the restore that goes on.
+	// work is the preparation of a new restore.
+	work *prepare.Preparation
+	// epoch is the number of the restore.
 	epoch int64
 	// adopted is the marker that a person vouches for, as the plan shows it; version is its.
 	adopted *restore.Marker
@@ -180,14 +177,8 @@ func named(nodes []restore.Node) string {
 	return strings.Join(out, ", ")
 }
 
-// meta reads what is beside a snapshot. With snapshot.ErrUnproved it gives what is left of it.
-func (r *Recovery) meta(ctx context.Context, name string) (snapshot.Meta, error) {
-	r.beside.Store, r.beside.Key = r.Store, r.Key
-	m, err := r.beside.Meta(ctx, name)
-	if errors.Is(err, store.ErrNotFound) {
-		return m, fmt.Errorf("%w: the object store has no complete snapshot named %s", ErrBlocked, name)
-	}
-	return m, err
+func (r *Recovery) worker() prepare.Worker {
+	return cmp.Or[prepare.Worker](r.Worker, &snapshot.Worker{})
 }
 
 // Run does what the plan says. The error is of what went wrong before anything was
@@ -201,7 +192,6 @@ func (r *Recovery) Run(ctx context.Context, p *Plan) (running.Result, error) {
 		if err := r.begin(ctx, p, identity); err != nil {
 			return running.Result{}, fmt.Errorf("%w; nothing was changed on the nodes", err)
 		}
-		p.epoch = p.prepared.Epoch
 	}
 	if p.adopted != nil {
 		if _, err := r.markers().Save(ctx, p.adopted, p.version); err != nil {

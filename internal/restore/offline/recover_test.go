@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/internal/restore"
 	"github.com/quorate/quorate/internal/restore/running"
 	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/internal/snapshot/stored"
 	"github.com/quorate/quorate/internal/store"
 )
 
@@ -189,7 +190,7 @@ func TestAdoptMarker(t *testing.T) {
 // Without an API nothing remembers that the store had signatures.
 func TestPlanWarnsOfAnUnsignedSnapshot(t *testing.T) {
 	r, _ := world(t)
-	meta, err := r.meta(t.Context(), taken)
+	meta, err := (&stored.Beside{Store: r.Store, Key: r.Key}).Meta(t.Context(), taken)
 	must(t, err)
 	meta.Signature = ""
 	data, err := meta.Encode()

@@ -249,3 +249,5 @@ func world(t *testing.T) (*Recovery, *nodes) {
 	}
 	return r, n
 }
+
+func (nodeAt) VerifyCluster(context.Context) error { return nil }

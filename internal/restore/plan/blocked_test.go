@@ -11,9 +11,10 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard/restoring"
 	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/internal/store"
 )
 
-// What stands in the way is found in what was read.
+// TestSameBlockers in reconcilers/restore has a row for every blocker.
 func TestBlockedPlans(t *testing.T) {
 	unfinished := &v1alpha1.TalosOperation{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "first"}, Spec: v1alpha1.TalosOperationSpec{ClusterRef: v1alpha1.LocalRef{Name: "prod"}}, Status: v1alpha1.TalosOperationStatus{Phase: v1alpha1.PhaseRunning}}
 	done, other := unfinished.DeepCopy(), unfinished.DeepCopy()
@@ -29,25 +30,16 @@ func TestBlockedPlans(t *testing.T) {
 	}{
 		{"nothing", Request{}, func(*beyond) {}, []client.Object{done, other}, nil},
 		{"another operation", Request{}, func(*beyond) {}, []client.Object{unfinished, done, other}, []restoring.Reason{restoring.BlockedOperation}},
-		{"not listed", Request{Snapshot: "etcd-20291231T000000Z.snapshot.age"}, func(b *beyond) { b.fails = map[string]error{"then": ErrNotWhole} }, nil, []restoring.Reason{restoring.BlockedNotListed}},
+		{"not listed", Request{Snapshot: "etcd-20291230T000000Z.snapshot.age"}, func(*beyond) {}, nil, []restoring.Reason{restoring.BlockedNotListed}},
 		{"listed by the store alone", Request{Snapshot: "etcd-20291231T000000Z.snapshot.age"}, func(*beyond) {}, nil, nil},
-		{"listed by the status alone", Request{}, func(b *beyond) { b.fails = map[string]error{"then": ErrNotWhole} }, nil, []restoring.Reason{restoring.BlockedNotListed}},
+		{"listed by the status alone", Request{Snapshot: newest}, func(b *beyond) { b.gone = []string{newest} }, nil, []restoring.Reason{restoring.BlockedNotListed}},
 		{"another cluster's backup", Request{Backup: "foreign", Snapshot: newest}, func(b *beyond) {
 			b.found.Backups = append(b.found.Backups, snapshot.Backup{Namespace: "default", Name: "foreign", Spec: &snapshot.BackupSpec{Cluster: "pier", HasSecret: true}})
 		}, []client.Object{foreign}, []restoring.Reason{restoring.BlockedOtherCluster}},
 		{"damaged", Request{}, func(b *beyond) { b.fails = map[string]error{"found": snapshot.ErrDamaged} }, nil, []restoring.Reason{restoring.BlockedDamaged}},
-		{"a CA", Request{}, func(b *beyond) { b.secrets.Authorities.Kubernetes = "sha256:k2" }, nil, []restoring.Reason{restoring.BlockedAuthority}},
-		{"the key", Request{}, func(b *beyond) { b.secrets.KeyFingerprint = "sha256:a2" }, nil, []restoring.Reason{restoring.BlockedKey}},
-		{"a newer Quorate", Request{}, func(b *beyond) { b.then.Quorate = "v1.1.0" }, nil, []restoring.Reason{restoring.BlockedNewer}},
-		{"another store then", Request{}, func(b *beyond) { b.found.Backups[0].Spec.Prefix = "test" }, nil, []restoring.Reason{restoring.BlockedOtherStore}},
-		{"no backup then", Request{}, func(b *beyond) { b.found.Backups = nil }, nil, []restoring.Reason{restoring.BlockedBackupAbsent}},
-		{"no credentials then", Request{}, func(b *beyond) { b.found.Backups[0].Spec.HasSecret = false }, nil, []restoring.Reason{restoring.BlockedNoCredentials}},
-		{"no definition then", Request{}, func(b *beyond) { b.found.CRDs = b.found.CRDs[1:] }, nil, []restoring.Reason{restoring.BlockedCRDs}},
-		{"nobody could look", Request{}, func(b *beyond) { b.found, b.fails = snapshot.Inspection{}, map[string]error{"found": ErrNotWhole} }, nil, nil},
-		{"the endpoint at the controller", Request{}, func(b *beyond) { b.survey.JoinsAt = []string{"192.0.2.12"} }, nil, []restoring.Reason{restoring.BlockedUnfound}},
-		{"a dead endpoint", Request{}, func(b *beyond) { b.survey.DeadEndpoint = "192.0.2.14:6443" }, nil, []restoring.Reason{restoring.BlockedDeadEndpoint}},
-		{"a container", Request{}, func(b *beyond) { b.survey.Unfit = []restoring.Silent{{Machine: "cp-a"}} }, nil, []restoring.Reason{restoring.BlockedSilent}},
-		{"a marker", Request{}, func(b *beyond) { b.marker = &restoring.OtherMarker{Operation: "first", Step: v1alpha1.StepWiping} }, nil, []restoring.Reason{restoring.BlockedMarker}},
+		{"nobody could look", Request{}, func(b *beyond) {
+			b.found, b.fails = snapshot.Inspection{}, map[string]error{"found": store.ErrUnreachable}
+		}, nil, nil},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			b := known()
@@ -112,7 +104,9 @@ func TestControllerOn(t *testing.T) {
 		{"on a control plane that is not approved", []client.Object{managerPod("default", "m", "n-x"), nodeAt("n-x", "192.0.2.19")}, nil, "Wipe etcd data on cp-a, cp-b, cp-c", "cp-a"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			p, err := planned(t, &beyond{reports: tt.reports}, Request{}, append(slices.Clone(without), tt.objects...)...)
+			b := known()
+			b.reports = tt.reports
+			p, err := planned(t, b, Request{}, append(slices.Clone(without), tt.objects...)...)
 			if err != nil || !slices.Contains(p.Steps, tt.wipe) || p.Target != tt.target {
 				t.Errorf("%v, target %s, got %q", err, p.Target, p.Steps)
 			}

@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,17 +11,14 @@ import (
 	"strings"
 	"time"
 
-	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
-	"github.com/quorate/quorate/guard/restoring"
 	"github.com/quorate/quorate/internal/base/progress"
-	"github.com/quorate/quorate/internal/controlplane"
 	"github.com/quorate/quorate/internal/etcd"
-	"github.com/quorate/quorate/internal/restore/prepare"
+	"github.com/quorate/quorate/internal/restore/preflight"
 	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/internal/store"
 )
 
 // Request is what somebody would like to restore. An empty cluster or backup is the only
@@ -36,36 +34,23 @@ type Request struct {
 	Quorate string
 }
 
-// Beyond reads the object store, etcd and the machines, which takes Secrets. The plan leaves out
-// whatever the caller may not read.
-type Beyond interface {
-	// Secrets reads the cluster's secrets bundle.
-	Secrets(ctx context.Context) (Secrets, error)
-	// Then is what is recorded beside a snapshot. ErrNotWhole if nothing is.
-	Then(ctx context.Context, snapshot string) (Then, error)
-	// Marker is that of a restore that has begun; nil if none has.
-	Marker(ctx context.Context) (*restoring.OtherMarker, error)
-	// Now asks the cluster's etcd.
-	Now(ctx context.Context) (Now, error)
-	// Survey asks the control plane nodes. After an error it has what the other nodes said.
-	Survey(ctx context.Context) (Survey, error)
-	// Found is what is in a snapshot.
-	Found(ctx context.Context, name string) (snapshot.Inspection, error)
-	// KeysThen and KeysNow are the keys below a prefix, sorted, of the snapshot and of
-	// etcd as it is now. A list ends with its first error.
-	KeysThen(ctx context.Context, snapshot, prefix string) iter.Seq2[string, error]
+// Access reads what is outside the Kubernetes API, which needs the Secrets of the cluster and the backup.
+type Access interface {
+	// Sources returns the sources of the preflight.
+	Sources() preflight.Sources
+	// Alarms returns etcd's alarms, each with the name of its member.
+	Alarms(ctx context.Context) ([]string, error)
+	// Inspect downloads and inspects a snapshot.
+	Inspect(ctx context.Context, snapshot string) (snapshot.Inspection, error)
+	// KeysThen lists the keys with a prefix in the inspected snapshot, and KeysNow those in etcd. The lists are sorted,
+	// and end with their first error.
+	KeysThen(ctx context.Context, prefix string) iter.Seq2[string, error]
 	KeysNow(ctx context.Context, prefix string) iter.Seq2[etcd.Key, error]
-	// Reported is what a machine calls its Node, empty if it does not say.
-	Reported(ctx context.Context, m *v1alpha1.TalosMachine) string
-	// Close gives up what is open.
 	Close() error
 }
 
-// ErrNotWhole means that nothing is recorded beside the snapshot, so that it is not whole.
-var ErrNotWhole = errors.New("the object store has no complete snapshot with this name")
-
-// Open reaches what lies behind the Secrets of a cluster and one of its backups.
-type Open func(ctx context.Context, cluster *v1alpha1.TalosCluster, backup *v1alpha1.TalosEtcdBackup, machines []v1alpha1.TalosMachine) (Beyond, error)
+// Open returns the Access for a cluster and one of its backups.
+type Open func(ctx context.Context, cluster *v1alpha1.TalosCluster, backup *v1alpha1.TalosEtcdBackup, machines []v1alpha1.TalosMachine) (Access, error)
 
 // Bounds of one question beyond the API server, and of the time without progress while a snapshot is read.
 const (
@@ -73,39 +58,40 @@ const (
 	compareTimeout = 10 * time.Minute
 )
 
-// Make reads and plans. It fails with ErrChoice if it is open what is to be restored, and
-// if the API server does not answer; that the caller may not do something is no failure.
-// Without open, nothing beyond the API server is asked.
+// Make returns the plan. It fails with ErrChoice if the request is ambiguous, and if the API server does not
+// respond. What the caller may not read is listed in the plan's Unknown.
 func Make(ctx context.Context, kube client.Reader, open Open, r Request, now time.Time) (*Plan, error) {
 	f := &facts{request: r, now: now}
-	for _, read := range []func(context.Context, client.Reader) error{f.readChoice, f.readMachines, f.readOperations} {
+	for _, read := range []func(context.Context, client.Reader) error{f.readChoice, f.readMachines} {
 		if err := read(ctx, kube); err != nil {
 			return nil, err
 		}
 	}
-	beyond, err := f.open(ctx, open)
+	opening, cancel := context.WithTimeout(ctx, readTimeout)
+	defer cancel()
+	access, err := open(opening, f.cluster, f.backup, f.machines)
 	if err != nil {
-		f.missing("Could not inspect the snapshot and etcd", err)
+		f.missing("inspect the snapshot and etcd", err)
+		f.gather(ctx, kube, preflight.Sources{StoreErr: errNoAccess, BundleErr: errNoAccess})
+		return f.plan(), nil
 	}
-	if beyond != nil {
-		defer func() { _ = beyond.Close() }() // nothing was written
-		f.readBeyond(ctx, beyond)
+	defer func() { _ = access.Close() }() // Nothing was written.
+	f.gather(ctx, kube, access.Sources())
+	f.readAlarms(ctx, access)
+	if f.Meta.Name != "" {
+		f.readSnapshot(ctx, access)
 	}
-	f.readOwn(ctx, kube, beyond)
 	return f.plan(), nil
 }
 
-func (f *facts) open(ctx context.Context, open Open) (Beyond, error) {
-	if open == nil {
-		return nil, nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, readTimeout)
-	defer cancel()
-	return open(ctx, f.cluster, f.backup, f.machines)
-}
+// errNoAccess stands for an error that the plan has reported already.
+var errNoAccess = errors.New("no access")
 
-func (f *facts) missing(what string, err error) {
-	f.unknown = append(f.unknown, fmt.Sprintf("%s: %v.", what, err))
+// missing reports a check that could not be made.
+func (f *facts) missing(check string, err error) {
+	if err != nil && !errors.Is(err, errNoAccess) {
+		f.unknown = append(f.unknown, fmt.Sprintf("Could not %s: %v.", check, err))
+	}
 }
 
 func (f *facts) readChoice(ctx context.Context, kube client.Reader) (err error) {
@@ -115,7 +101,7 @@ func (f *facts) readChoice(ctx context.Context, kube client.Reader) (err error) 
 	if f.backup, err = pickBackup(ctx, kube, f.cluster, f.request.Backup); err != nil {
 		return err
 	}
-	f.snapshot, f.listed, err = pickSnapshot(f.backup, f.request.Snapshot)
+	f.snapshot, err = pickSnapshot(f.backup, f.request.Snapshot)
 	return err
 }
 
@@ -131,136 +117,70 @@ func (f *facts) readMachines(ctx context.Context, kube client.Reader) error {
 	return nil
 }
 
-func (f *facts) readOperations(ctx context.Context, kube client.Reader) error {
-	operations, err := controlplane.UnfinishedOf(ctx, kube, f.cluster.Namespace, f.cluster.Name)
-	for _, o := range operations {
-		f.unfinished = append(f.unfinished, restoring.Unfinished{Name: o.Name, Phase: o.Status.Phase})
+// gather chooses the snapshot and runs the preflight.
+func (f *facts) gather(ctx context.Context, kube client.Reader, s preflight.Sources) {
+	s.Kube, s.NodeTimeout, s.ReadTimeout = kube, readTimeout, readTimeout
+	if f.request.Snapshot == "" {
+		f.skipUnusable(ctx, s)
 	}
-	return err
+	node, err := ControllerNode(ctx, kube, f.request.Installation, f.cluster.Namespace)
+	f.Facts = preflight.Gather(ctx, s, preflight.Request{
+		Cluster: f.cluster, Backup: f.backup, Machines: f.machines, Snapshot: f.snapshot.Name, ControllerNode: node,
+		AllowUnsigned: f.request.AllowUnsigned, AllowUnconditional: f.request.AllowUnconditionalStore, Version: f.request.Quorate,
+	})
+	for _, failure := range f.Incomplete {
+		f.missing(failure.Check, failure.Err)
+	}
+	f.missing("determine where the controller runs", err)
+	if f.Meta.Name != "" {
+		f.snapshot.Time.Time, f.snapshot.Revision = f.Meta.Time, cmp.Or(f.Meta.Revision, f.snapshot.Revision)
+	}
+	if latest := f.Latest(); latest != nil {
+		f.revision = latest.Revision
+	}
 }
 
-// readOwn finds the controller's machine. That it could not be looked for is said, since
-// then nothing in the plan says whose wipe ends the controller.
-func (f *facts) readOwn(ctx context.Context, kube client.Reader, beyond Beyond) {
-	name, err := ControllerNode(ctx, kube, f.request.Installation, f.cluster.Namespace)
-	if err != nil {
-		f.missing("Could not determine where the controller runs", err)
-	}
-	if name == "" {
-		return
-	}
-	node := &corev1.Node{}
-	if err := kube.Get(ctx, types.NamespacedName{Name: name}, node); err != nil {
-		node = nil // then its addresses say nothing
-	}
-	var reported prepare.Reported
-	if beyond != nil {
-		reported = beyond.Reported
-	}
-	f.own = prepare.MachineOf(ctx, f.machines, name, node, reported)
-}
-
-// readBeyond reads what lies beyond the API server, and says of each piece if it could not.
-func (f *facts) readBeyond(ctx context.Context, beyond Beyond) {
-	read := func(failed string, do func(context.Context) error) {
-		ctx, cancel := context.WithTimeout(ctx, readTimeout)
-		defer cancel()
-		if err := do(ctx); err != nil {
-			f.missing(failed, err)
+// skipUnusable chooses the newest snapshot that is still in the store and whose metadata can be trusted, if there is one.
+func (f *facts) skipUnusable(ctx context.Context, s preflight.Sources) {
+	ctx, cancel := context.WithTimeout(ctx, readTimeout)
+	defer cancel()
+	for i, candidate := range defaults(f.backup) {
+		_, err := s.ReadMeta(ctx, f.backup, candidate.Name)
+		if err == nil && i > 0 {
+			f.gone, f.snapshot = f.snapshot.Name, candidate
+		}
+		if !errors.Is(err, store.ErrNotFound) && !errors.Is(err, snapshot.ErrUnproved) {
+			return
 		}
 	}
-	read("Could not read the snapshot's metadata", func(ctx context.Context) error { return f.readMeta(ctx, beyond) })
-	read("Could not compare the CAs and the backup encryption key", into(&f.secrets, beyond.Secrets))
-	read("Could not check whether another restore has started", into(&f.marker, beyond.Marker))
-	read("Could not read the etcd revision and alarms", func(ctx context.Context) error { return f.readEtcd(ctx, beyond) })
-	read("Could not check that the control plane nodes can be wiped and can rejoin etcd", into(&f.survey, beyond.Survey))
-	if f.then == nil {
+}
+
+func (f *facts) readAlarms(ctx context.Context, access Access) {
+	ctx, cancel := context.WithTimeout(ctx, readTimeout)
+	defer cancel()
+	alarms, err := access.Alarms(ctx)
+	f.alarms = alarms
+	f.missing("read etcd's alarms", err)
+}
+
+// readSnapshot inspects the snapshot, and compares its objects with those in etcd.
+func (f *facts) readSnapshot(ctx context.Context, access Access) {
+	inspecting, cancel := progress.WithTimeout(ctx, compareTimeout)
+	defer cancel()
+	found, err := access.Inspect(inspecting, f.snapshot.Name)
+	reported := len(f.Incomplete)
+	f.AddInspection(found, progress.Explain(inspecting, err))
+	for _, failure := range f.Incomplete[reported:] {
+		f.missing(failure.Check, failure.Err)
+	}
+	if f.Found == nil {
 		return
 	}
-	if err := f.inspect(ctx, beyond); errors.Is(err, snapshot.ErrDamaged) {
-		f.damaged = err.Error()
-		return
-	} else if err != nil {
-		f.missing("Could not check the snapshot for the objects that the controllers need after the restore", err)
-	}
-	if err := f.compare(ctx, beyond); err != nil {
-		f.missing("Could not compare the current objects with the snapshot", err)
-	}
-}
-
-// readMeta also knows of a snapshot that the backup's status does not list yet, or that is
-// gone although it does. Where nobody named one, the newest is taken that is not gone and
-// whose description can be believed.
-func (f *facts) readMeta(ctx context.Context, beyond Beyond) error {
-	then, err := beyond.Then(ctx, f.snapshot.Name)
-	if unfit(then, err) && f.request.Snapshot == "" {
-		for _, s := range defaults(f.backup)[1:] {
-			older, failed := beyond.Then(ctx, s.Name)
-			if unfit(older, failed) {
-				continue
-			}
-			if failed == nil {
-				f.gone, f.snapshot = f.snapshot.Name, s
-			}
-			then, err = older, failed
-			break
-		}
-	}
-	if errors.Is(err, ErrNotWhole) {
-		f.listed = false
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	f.then, f.listed = &then, true
-	f.snapshot.Time.Time = then.Time
-	if then.Revision > 0 {
-		f.snapshot.Revision = then.Revision
-	}
-	return nil
-}
-
-func unfit(t Then, err error) bool {
-	return errors.Is(err, ErrNotWhole) || err == nil && t.Unproved != ""
-}
-
-func (f *facts) readEtcd(ctx context.Context, beyond Beyond) error {
-	now, err := beyond.Now(ctx)
-	if err != nil {
-		return err
-	}
-	f.alarms = now.Alarms
-	if now.Revision > 0 {
-		f.revision = now.Revision
-	}
-	return nil
-}
-
-func (f *facts) inspect(ctx context.Context, beyond Beyond) error {
-	ctx, cancel := progress.WithTimeout(ctx, compareTimeout)
+	ctx, cancel = progress.WithTimeout(ctx, compareTimeout)
 	defer cancel()
-	found, err := beyond.Found(ctx, f.snapshot.Name)
-	if err == nil {
-		f.found = &found
-	}
-	return progress.Explain(ctx, err)
-}
-
-func (f *facts) compare(ctx context.Context, beyond Beyond) (err error) {
-	ctx, cancel := progress.WithTimeout(ctx, compareTimeout)
-	defer cancel()
-	f.differences, err = compare(ctx, beyond.KeysNow(ctx, registry), beyond.KeysThen(ctx, f.snapshot.Name, registry), f.snapshot.Revision)
+	f.differences, err = compare(ctx, access.KeysNow(ctx, registry), access.KeysThen(ctx, registry), f.snapshot.Revision)
+	f.missing("compare the current objects with the snapshot", err)
 	if err == nil && f.lost().Revisions >= snapshot.RevisionBump {
 		f.unknown = append(f.unknown, "The cluster has been restored since this snapshot was taken. Objects reverted by that restore are not counted as changed.")
-	}
-	return err
-}
-
-// into returns a function that stores what get returns.
-func into[T any](to *T, get func(context.Context) (T, error)) func(context.Context) error {
-	return func(ctx context.Context) (err error) {
-		*to, err = get(ctx)
-		return err
 	}
 }

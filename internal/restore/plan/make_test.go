@@ -84,14 +84,19 @@ func TestUnknown(t *testing.T) {
 		want []string
 	}{
 		{"nothing beyond is asked", nil, nil},
-		{"all is denied", &beyond{fails: map[string]error{"then": denied, "secrets": denied, "marker": denied, "now": denied}}, []string{
+		{"the store is denied", failing(map[string]error{"store": denied}), []string{
+			"Could not read the snapshot's metadata: get Secret default/keys: you may not read it.",
+			"Could not check that the object store supports conditional writes: get Secret default/keys: you may not read it.",
+			"Could not check whether another restore has started: get Secret default/keys: you may not read it."}},
+		{"the bundle is denied", failing(map[string]error{"bundle": denied}), []string{
 			"Could not read the snapshot's metadata: get Secret default/keys: you may not read it.",
 			"Could not compare the CAs and the backup encryption key: get Secret default/keys: you may not read it.",
-			"Could not check whether another restore has started: get Secret default/keys: you may not read it.",
-			"Could not read the etcd revision and alarms: get Secret default/keys: you may not read it."}},
-		{"the snapshot", &beyond{then: Then{Time: taken}, fails: map[string]error{"keys then": denied, "found": denied}},
-			[]string{"Could not check the snapshot for the objects that the controllers need after the restore: get Secret default/keys: you may not read it.",
-				"Could not compare the current objects with the snapshot: list the objects in the snapshot: get Secret default/keys: you may not read it."}},
+			"Could not check that the control plane nodes can be wiped and can rejoin etcd: get Secret default/keys: you may not read it.",
+			"Could not read etcd's alarms: get Secret default/keys: you may not read it."}},
+		{"the snapshot", failing(map[string]error{"found": denied}),
+			[]string{"Could not check the snapshot for the objects that the controllers need after the restore: get Secret default/keys: you may not read it."}},
+		{"its keys", failing(map[string]error{"keys then": denied}),
+			[]string{"Could not compare the current objects with the snapshot: list the objects in the snapshot: get Secret default/keys: you may not read it."}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			p, err := planned(t, tt.b, Request{}, world()...)
@@ -100,7 +105,7 @@ func TestUnknown(t *testing.T) {
 			}
 		})
 	}
-	closedDoor := func(context.Context, *v1alpha1.TalosCluster, *v1alpha1.TalosEtcdBackup, []v1alpha1.TalosMachine) (Beyond, error) {
+	closedDoor := func(context.Context, *v1alpha1.TalosCluster, *v1alpha1.TalosEtcdBackup, []v1alpha1.TalosMachine) (Access, error) {
 		return nil, denied
 	}
 	p, err := Make(t.Context(), apiServer(t, nil, world()...), closedDoor, Request{Namespace: "default"}, later)
@@ -118,7 +123,7 @@ func TestDeafServer(t *testing.T) {
 		}
 		return nil
 	}
-	if _, err := Make(t.Context(), apiServer(t, list, world()...), nil, Request{Namespace: "default"}, later); !errors.Is(err, deaf) || err.Error() != "list the TalosMachines in default: the API server is away" {
+	if _, err := Make(t.Context(), apiServer(t, list, world()...), noAccess, Request{Namespace: "default"}, later); !errors.Is(err, deaf) || err.Error() != "list the TalosMachines in default: the API server is away" {
 		t.Errorf("got %v", err)
 	}
 	pods := func(l client.ObjectList) error {
@@ -127,7 +132,7 @@ func TestDeafServer(t *testing.T) {
 		}
 		return nil
 	}
-	p, err := Make(t.Context(), apiServer(t, pods, world()...), nil, Request{Namespace: "default"}, later)
+	p, err := Make(t.Context(), apiServer(t, pods, world()...), noAccess, Request{Namespace: "default"}, later)
 	if err != nil || !slices.Equal(p.Unknown, []string{"Could not determine where the controller runs: list the manager's pods: you may not list pods."}) {
 		t.Errorf("%v, %+v", err, p)
 	}

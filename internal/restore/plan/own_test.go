@@ -1,7 +1,6 @@
 package plan
 
 import (
-	"context"
 	"testing"
 
 	coordinationv1 "k8s.io/api/coordination/v1"
@@ -9,9 +8,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/lease"
-	"github.com/quorate/quorate/internal/restore/prepare"
 )
 
 func managerPod(namespace, name, node string) *corev1.Pod {
@@ -57,44 +54,6 @@ func TestControllerNode(t *testing.T) {
 			got, err := ControllerNode(t.Context(), apiServer(t, nil, tt.objects...), "quorate-system", "default")
 			if err != nil || got != tt.want {
 				t.Errorf("got %q, %v; want %q", got, err, tt.want)
-			}
-		})
-	}
-}
-
-// The machine of a Node, by all that a machine may be known by.
-//
-// covers: C-42
-func TestMachineOf(t *testing.T) {
-	type known struct{ name, hostname, resolved, endpoint, observed, reports string }
-	for _, tt := range []struct {
-		name     string
-		machines []known
-		node     *corev1.Node
-		want     string
-	}{
-		{"resolved", []known{{"a", "", "n1", "192.0.2.1", "", ""}, {"b", "", "n2", "192.0.2.2", "", ""}}, nil, "b"},
-		{"by its hostname", []known{{"a", "n1", "", "192.0.2.1", "", ""}, {"b", "N2", "", "192.0.2.2", "", ""}}, nil, "b"},
-		{"an empty hostname, as Talos reports", []known{{"a", "", "", "192.0.2.1", "", "n1"}, {"b", "", "", "192.0.2.2", "", "n2"}}, nil, "b"},
-		{"an empty hostname, by the Node's address", []known{{"a", "", "", "192.0.2.1", "", ""}, {"b", "", "", "192.0.2.2:50001", "", ""}}, nodeAt("n2", "192.0.2.2"), "b"},
-		{"a stale endpoint at another one's address", []known{{"a", "", "", "192.0.2.2", "192.0.2.1", ""}, {"b", "", "", "192.0.2.9", "192.0.2.2", ""}}, nodeAt("n2", "192.0.2.2"), "b"},
-		{"an endpoint that only one has", []known{{"a", "", "", "192.0.2.1", "192.0.2.1", ""}, {"b", "", "", "192.0.2.2", "192.0.2.9", ""}}, nodeAt("n2", "192.0.2.2"), "b"},
-		{"a name before an address", []known{{"a", "", "", "192.0.2.2", "192.0.2.2", ""}, {"b", "n2", "", "192.0.2.9", "", ""}}, nodeAt("n2", "192.0.2.2"), "b"},
-		{"outside", []known{{"a", "", "n1", "192.0.2.1", "", "n1"}}, nodeAt("n2", "192.0.2.2"), ""},
-		{"outside, without a Node", []known{{"a", "", "", "192.0.2.1", "", ""}}, nil, ""},
-	} {
-		t.Run(tt.name, func(t *testing.T) {
-			reports := map[string]string{}
-			var machines []v1alpha1.TalosMachine
-			for _, k := range tt.machines {
-				m := machine(k.name, k.endpoint)
-				m.Spec.Hostname, m.Status.NodeName, m.Status.Address = k.hostname, k.resolved, k.observed
-				machines, reports[k.name] = append(machines, *m), k.reports
-			}
-			got := prepare.MachineOf(t.Context(), machines, "n2", tt.node, func(_ context.Context, m *v1alpha1.TalosMachine) string { return reports[m.Name] })
-			switch {
-			case got == nil && tt.want != "", got != nil && got.Name != tt.want:
-				t.Errorf("got %+v, want %q", got, tt.want)
 			}
 		})
 	}

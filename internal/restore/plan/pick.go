@@ -76,23 +76,23 @@ func pickBackup(ctx context.Context, kube client.Reader, cluster *v1alpha1.Talos
 
 // pickSnapshot is the named snapshot, or the newest. One that is not listed is an answer
 // too, with the time that its name has.
-func pickSnapshot(b *v1alpha1.TalosEtcdBackup, name string) (s v1alpha1.Snapshot, listed bool, err error) {
+func pickSnapshot(b *v1alpha1.TalosEtcdBackup, name string) (s v1alpha1.Snapshot, err error) {
 	if name == "" {
 		if len(b.Status.Snapshots) == 0 {
-			return s, false, choicef("TalosEtcdBackup %s has no snapshots yet; take one with %s", b.Name, shell.Command("quorate", "backup", "now", b.Name, "-n", b.Namespace))
+			return s, choicef("TalosEtcdBackup %s has no snapshots yet; take one with %s", b.Name, shell.Command("quorate", "backup", "now", b.Name, "-n", b.Namespace))
 		}
-		return defaults(b)[0], true, nil
+		return defaults(b)[0], nil
 	}
 	for _, s := range b.Status.Snapshots {
 		if s.Name == name {
-			return s, true, nil
+			return s, nil
 		}
 	}
 	taken, ok := snapshot.ParseName(name)
 	if !ok {
-		return s, false, choicef("%q is not a valid snapshot name; expected a name such as etcd-20300102T150405Z.snapshot.age", name)
+		return s, choicef("%q is not a valid snapshot name; expected a name such as etcd-20300102T150405Z.snapshot.age", name)
 	}
-	return v1alpha1.Snapshot{Name: name, Time: metav1.NewTime(taken)}, false, nil
+	return v1alpha1.Snapshot{Name: name, Time: metav1.NewTime(taken)}, nil
 }
 
 // defaults are the snapshots that are restored without being named, the newest first. One that a

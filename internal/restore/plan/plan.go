@@ -80,7 +80,7 @@ const HarmlessSteps = 2
 func (f *facts) steps() []string {
 	var out []string
 	say := func(format string, args ...any) { out = append(out, fmt.Sprintf(format, args...)) }
-	planes, own, target := f.controlPlanes(), f.ownPlane(), f.target()
+	planes, own, target := f.controlPlanes(), f.Prospect().Own, f.target()
 	if f.request.WithoutUndo {
 		say("Skip the safety snapshot: this restore cannot be undone")
 	} else {
@@ -135,7 +135,7 @@ func span(d time.Duration) string {
 }
 
 // warnings are what whoever agrees has to know.
-func (f *facts) warnings(p *Plan) []string {
+func (f *facts) warnings(p *Plan, prospect restoring.Prospect) []string {
 	var out []string
 	say := func(format string, args ...any) { out = append(out, fmt.Sprintf(format, args...)) }
 	if f.gone != "" {
@@ -146,7 +146,7 @@ func (f *facts) warnings(p *Plan) []string {
 	} else if f.request.Snapshot == "" && all[0].UndoOf != "" {
 		say("The newest snapshot, %s, is skipped because it is the safety snapshot taken before restore %s. To undo that restore, select it with --snapshot.", all[0].Name, all[0].UndoOf)
 	}
-	if f.then != nil && !f.then.Signed && f.then.Unproved == "" {
+	if f.Meta.Name != "" && !p.Signed && prospect.Unproved == "" {
 		say(snapshot.UnsignedWarning)
 	}
 	say("All writes after %s will be lost%s, including Quorate's own objects and Secrets.", p.Lost.Since.Format(time.RFC3339), f.extent(p.Lost))
@@ -163,9 +163,9 @@ func (f *facts) warnings(p *Plan) []string {
 	for _, alarm := range p.Alarms {
 		say("etcd has an active alarm: %s. If the snapshot contains the same alarm, it will still be active after the restore.", alarm)
 	}
-	out = append(out, restoring.Doubts(f.prospect())...)
-	if f.own != nil && f.ownPlane() == "" {
-		say("The controller runs on %s, which will not be wiped.", f.own.Name)
+	out = append(out, restoring.Doubts(prospect)...)
+	if f.Own != nil && prospect.Own == "" {
+		say("The controller runs on %s, which will not be wiped.", f.Own.Name)
 	}
 	if f.request.WithoutUndo {
 		say("No safety snapshot will be taken, so this restore cannot be undone.")

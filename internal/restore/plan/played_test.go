@@ -11,11 +11,12 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
-	"github.com/quorate/quorate/guard"
-	"github.com/quorate/quorate/guard/restoring"
 	"github.com/quorate/quorate/internal/etcd"
-	"github.com/quorate/quorate/internal/restore/prepare"
+	"github.com/quorate/quorate/internal/restore"
+	"github.com/quorate/quorate/internal/restore/preflight"
 	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/internal/snapshot/sample"
+	"github.com/quorate/quorate/internal/store"
 )
 
 const newest = "etcd-20300102T150405Z.snapshot.age"
@@ -25,14 +26,11 @@ var (
 	later = taken.Add(2*time.Hour + 3*time.Minute)
 )
 
-// beyond answers as told.
+// beyond is an Access whose store has the snapshots of world, and whose nodes and etcd respond as it is told.
 type beyond struct {
-	secrets   Secrets
-	then      Then
+	store     store.Store
+	meta      snapshot.Meta
 	found     snapshot.Inspection
-	now       Now
-	survey    Survey
-	marker    *restoring.OtherMarker
 	keysThen  []string
 	keysNow   []string
 	reports   map[string]string
@@ -43,6 +41,33 @@ type beyond struct {
 	closed    int
 }
 
+var (
+	key         = sample.Key("prod")
+	authorities = snapshot.Fingerprints{Etcd: "sha256:e1", K8s: "sha256:k1", OS: "sha256:o1"}
+)
+
+func (b *beyond) fillStore(t *testing.T) {
+	t.Helper()
+	var err error
+	b.store, err = store.NewFolder(t.TempDir())
+	must(t, err)
+	for _, name := range []string{newest, "etcd-20300101T150405Z.snapshot.age", "etcd-20300102T160000Z.snapshot.age", "etcd-20291231T000000Z.snapshot.age"} {
+		if slices.Contains(b.gone, name) {
+			continue
+		}
+		meta, signer := b.meta, key
+		if meta.Name = name; slices.Contains(b.changed, name) {
+			signer = sample.Key("another")
+		}
+		data, err := meta.Sign(signer)
+		must(t, err)
+		for _, object := range []string{name, snapshot.MetaName(name)} {
+			_, err = b.store.Create(t.Context(), object, data)
+			must(t, err)
+		}
+	}
+}
+
 func (b *beyond) asked(ctx context.Context, question string) error {
 	if _, ok := ctx.Deadline(); !ok {
 		b.deadlines = append(b.deadlines, question)
@@ -50,29 +75,33 @@ func (b *beyond) asked(ctx context.Context, question string) error {
 	return b.fails[question]
 }
 
-func (b *beyond) Secrets(ctx context.Context) (Secrets, error) {
-	return b.secrets, b.asked(ctx, "secrets")
-}
-func (b *beyond) Then(ctx context.Context, name string) (Then, error) {
-	if slices.Contains(b.gone, name) {
-		return Then{}, ErrNotWhole
+func (b *beyond) Sources() preflight.Sources {
+	return preflight.Sources{
+		Store: b.store, StoreErr: b.fails["store"], Key: key, Authorities: authorities, BundleErr: b.fails["bundle"],
+		Dial: func(m *v1alpha1.TalosMachine) (restore.Describer, string, error) {
+			return node{m.Name, b.reports[m.Name]}, m.Spec.Endpoint, nil
+		},
+		Probe: func(_ context.Context, address string) (restore.Probe, error) {
+			return restore.Probe{MemberID: uint64(address[len(address)-1]), Revision: 5234}, nil
+		},
 	}
-	if slices.Contains(b.changed, name) {
-		return Then{Time: taken, Unproved: "its signature does not fit"}, nil
-	}
-	return b.then, b.asked(ctx, "then")
 }
-func (b *beyond) Marker(ctx context.Context) (*restoring.OtherMarker, error) {
-	return b.marker, b.asked(ctx, "marker")
+
+type node struct{ machine, name string }
+
+func (node) VerifyCluster(context.Context) error        { return nil }
+func (n node) NodeName(context.Context) (string, error) { return n.name, nil }
+func (n node) BootID(context.Context) (string, error)   { return n.machine, nil }
+func (node) HasEtcdData(context.Context) (bool, error)  { return true, nil }
+func (node) Volumes(context.Context) ([]string, error)  { return nil, nil }
+
+func (b *beyond) Alarms(ctx context.Context) ([]string, error) {
+	return []string{"NOSPACE on cp-a"}, b.asked(ctx, "bundle")
 }
-func (b *beyond) Now(ctx context.Context) (Now, error) { return b.now, b.asked(ctx, "now") }
-func (b *beyond) Survey(ctx context.Context) (Survey, error) {
-	return b.survey, b.asked(ctx, "joins at")
-}
-func (b *beyond) Found(ctx context.Context, _ string) (snapshot.Inspection, error) {
+func (b *beyond) Inspect(ctx context.Context, _ string) (snapshot.Inspection, error) {
 	return b.found, b.asked(ctx, "found")
 }
-func (b *beyond) KeysThen(ctx context.Context, _, _ string) iter.Seq2[string, error] {
+func (b *beyond) KeysThen(ctx context.Context, _ string) iter.Seq2[string, error] {
 	return b.keys(ctx, "keys then", b.keysThen)
 }
 func (b *beyond) KeysNow(ctx context.Context, _ string) iter.Seq2[etcd.Key, error] {
@@ -83,9 +112,6 @@ func (b *beyond) keys(ctx context.Context, question string, keys []string) iter.
 		return func(yield func(string, error) bool) { yield("", err) }
 	}
 	return listed(keys...)
-}
-func (b *beyond) Reported(_ context.Context, m *v1alpha1.TalosMachine) string {
-	return b.reports[m.Name]
 }
 func (b *beyond) Close() error { b.closed++; return nil }
 
@@ -113,19 +139,18 @@ func world() []client.Object {
 
 // known is all that can be known of it.
 func known() *beyond {
-	all := restoring.Authorities{Etcd: "sha256:e1", Kubernetes: "sha256:k1", OS: "sha256:o1"}
+	sum := snapshot.SumOf(nil)
 	b := &beyond{
-		secrets: Secrets{all, "sha256:a1", "sha256:a0"},
-		then: Then{Signed: true, Time: taken, Revision: 4000, Quorate: "v1.0.0", Authorities: all, KeyFingerprint: "sha256:a1", Members: []guard.Member{
-			{ID: 1, Name: "cp-a", PeerURLs: []string{"https://192.0.2.11:2380"}}, {ID: 2, Name: "cp-b", PeerURLs: []string{"https://192.0.2.12:2380"}},
-			{ID: 4, Name: "cp-d", PeerURLs: []string{"https://192.0.2.14:2380"}}}},
-		found: snapshot.Inspection{Backups: []snapshot.Backup{{Namespace: "default", Name: "nightly", Spec: &snapshot.BackupSpec{
+		meta: snapshot.Meta{Cluster: "prod", Time: taken, Revision: 4000, Quorate: "v1.0.0", Authorities: authorities, KeyFingerprint: key.Fingerprint(), Size: 2, PlainSize: 1, Sum: sum, PlainSum: sum,
+			Members: []snapshot.Member{
+				{ID: "1", Name: "cp-a", PeerURLs: []string{"https://192.0.2.11:2380"}}, {ID: "2", Name: "cp-b", PeerURLs: []string{"https://192.0.2.12:2380"}},
+				{ID: "4", Name: "cp-d", PeerURLs: []string{"https://192.0.2.14:2380"}}}},
+		found: snapshot.Inspection{Sum: sum, Backups: []snapshot.Backup{{Namespace: "default", Name: "nightly", Spec: &snapshot.BackupSpec{
 			Cluster: "prod", Endpoint: "https://s3.example.com", Region: "us-east-1", Bucket: "backups", Prefix: "prod", Secret: "keys", HasSecret: true}}}},
-		now:      Now{Revision: 5234, Alarms: []string{"NOSPACE on cp-a"}},
 		keysThen: []string{"/registry/configmaps/shop/lost", "/registry/pods/shop/web"},
 		keysNow:  []string{"/registry/pods/shop/late", "/registry/pods/shop/web"},
 	}
-	for _, name := range prepare.WantedCRDs {
+	for _, name := range preflight.WantedCRDs {
 		b.found.CRDs = append(b.found.CRDs, snapshot.CRD{Name: name})
 	}
 	return b
@@ -133,12 +158,23 @@ func known() *beyond {
 
 func planned(t *testing.T, b *beyond, r Request, objects ...client.Object) (*Plan, error) {
 	t.Helper()
-	var open Open
-	if b != nil {
-		open = func(context.Context, *v1alpha1.TalosCluster, *v1alpha1.TalosEtcdBackup, []v1alpha1.TalosMachine) (Beyond, error) {
-			return b, nil
-		}
+	open := func(context.Context, *v1alpha1.TalosCluster, *v1alpha1.TalosEtcdBackup, []v1alpha1.TalosMachine) (Access, error) {
+		b.fillStore(t)
+		return b, nil
+	}
+	if b == nil {
+		open = noAccess
 	}
 	r.Namespace, r.Installation, r.Quorate = "default", "quorate-system", "v1.0.0"
 	return Make(t.Context(), apiServer(t, nil, objects...), open, r, later)
+}
+
+func noAccess(context.Context, *v1alpha1.TalosCluster, *v1alpha1.TalosEtcdBackup, []v1alpha1.TalosMachine) (Access, error) {
+	return nil, errNoAccess
+}
+
+func failing(fails map[string]error) *beyond {
+	b := known()
+	b.fails = fails
+	return b
 }

@@ -1,7 +1,6 @@
-// Package prepare makes everything ready that a restore of etcd needs before it destroys
-// anything: the snapshot is checked, gets a later revision, and is kept in the folder and
-// beside the backups. The marker is written last. Whatever it fails with, no node was
-// changed, and neither a copy nor a snapshot in plain is left behind.
+// Package prepare gets the snapshot ready before a restore destroys anything. It verifies the snapshot, raises
+// its revision, keeps copies in the restore directory and in the store, and writes the marker last. After a
+// failure, no node has changed, and no copy is left.
 package prepare
 
 import (
@@ -21,152 +20,94 @@ import (
 	"github.com/quorate/quorate/internal/base/disk"
 	"github.com/quorate/quorate/internal/base/progress"
 	"github.com/quorate/quorate/internal/restore"
+	"github.com/quorate/quorate/internal/restore/preflight"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/stored"
 	"github.com/quorate/quorate/internal/store"
 )
 
-// Worker opens snapshots in plain in another process. A snapshot.Worker is one.
+// Worker opens decrypted snapshots in another process. A snapshot.Worker is one.
 type Worker interface {
 	Inspect(ctx context.Context, path string) (snapshot.Inspection, error)
 	Reseal(ctx context.Context, in, out string, bump int64) (snapshot.Resealed, error)
 }
 
-// Orderer orders the restore: the controller for a TalosOperation, or a person at the
-// command line.
-type Orderer interface {
-	// Check is asked before each step; the restore is given up with its error.
-	Check(context.Context) error
-	// Say is told what is done next.
-	Say(string)
-	// Doubt receives warnings, which do not block the restore.
-	Doubt([]string)
-	// Prospect is the restore as far as the orderer knows it.
-	Prospect() restoring.Prospect
-	// Other is the error for the marker of another restore.
-	Other(*restore.Marker) error
-	// Undo takes a snapshot of etcd as it is, which leads back, and gives its name; empty
-	// where none is wanted.
-	Undo(context.Context) (string, error)
-	// Furthest is the last revision that etcd is known to have had.
-	Furthest(context.Context) (int64, error)
-	// Complete adds to the marker who ordered the restore, of which cluster, and its nodes.
-	Complete(context.Context, *restore.Marker) error
-}
-
-// Preparation is one restore being prepared.
+// Preparation prepares one restore. Call Inspect, Stage and Begin in this order, and always Close.
 type Preparation struct {
-	Orderer
+	Facts  *preflight.Facts
 	Store  store.Store
 	Key    *snapshot.Key
 	Folder *restore.Folder
 	Worker Worker
 	Log    logr.Logger
 	Now    func() time.Time
-	// Meta is what is described beside the snapshot that is restored.
-	Meta snapshot.Meta
-	// Version is this program's, Identity this process in the marker; empty for that of
-	// the folder.
-	Version, Identity string
-	// Epoch is the number of the restore; 0 for one by the time of its marker.
-	Epoch int64
-	// Hold is how long the process owns the restore before it renews that; 0 is the default.
+	// Hold is how long the process owns the restore before it has to renew that. 0 is the default.
 	Hold time.Duration
+	// CheckLock and Report are called before each step, if they are set.
+	CheckLock func(context.Context) error
+	Report    func(step string)
 
-	// Found is what is in the snapshot, known once Look is through.
-	Found snapshot.Inspection
-
-	inspected, unconditional bool
-	undo                     string
-	resealed                 snapshot.Resealed
-	pinned                   restore.Pinned
-	// pinning is the name of the copy once it may be in the store; staging is set once the
-	// folder is this restore's, marking once the marker may be in the store.
-	pinning          string
-	staging, marking bool
-	marker           *restore.Marker
+	// copyName is the name of the copy, once it may be in the store.
+	copyName string
+	// usesFolder is set once the folder belongs to this restore, and begun once the marker may be in the store.
+	usesFolder, begun bool
 }
 
-type step struct {
-	says string
-	do   func(*Preparation, context.Context) error
-}
+// SafetySnapshotStep is the step between Inspect and Stage, which the caller carries out.
+const SafetySnapshotStep = "taking a safety snapshot of etcd"
 
-var (
-	looks = []step{
-		{"checking the object store", (*Preparation).probeStore},
-		{"downloading and verifying the snapshot", (*Preparation).fetch},
-		{"inspecting the snapshot", (*Preparation).inspect},
+// Announce reports the next step, or returns an error if the preparation has to stop.
+func (p *Preparation) Announce(ctx context.Context, step string) error {
+	if err := ctx.Err(); err != nil {
+		return err
 	}
-	begins = []step{
-		{"taking a safety snapshot of etcd", (*Preparation).takeUndo},
-		{"raising the snapshot's revision to invalidate client caches", (*Preparation).reseal},
-		{"storing a copy of the snapshot in the object store", (*Preparation).pin},
-		{"", (*Preparation).mark},
-	}
-)
-
-// Look finds out whether the restore can begin. It leaves the snapshot in the folder.
-func (p *Preparation) Look(ctx context.Context) error { return p.runSteps(ctx, looks) }
-
-// Begin prepares the rest after Look, and gives the marker as the store has it.
-func (p *Preparation) Begin(ctx context.Context) (*restore.Marker, error) {
-	if err := p.runSteps(ctx, begins); err != nil {
-		return nil, err
-	}
-	return p.marker, nil
-}
-
-func (p *Preparation) runSteps(ctx context.Context, steps []step) error {
-	for _, s := range steps {
-		err := p.Check(ctx)
-		if err == nil {
-			if s.says != "" {
-				p.Say(s.says)
-			}
-			err = s.do(p, ctx)
-		}
-		if err != nil {
-			p.cleanUp(ctx)
+	if p.CheckLock != nil {
+		if err := p.CheckLock(ctx); err != nil {
 			return err
 		}
+	}
+	if p.Report != nil && step != "" {
+		p.Report(step)
 	}
 	return nil
 }
 
-// cleanUpTimeout bounds removing the copy.
-const cleanUpTimeout = 20 * time.Second
-
-// cleanUp removes the copy and the plaintext, unless the marker may have been written: then the
-// restore may have begun, and needs both.
-func (p *Preparation) cleanUp(ctx context.Context) {
-	if p.marking {
-		return
+// Inspect downloads the snapshot into the folder, and adds its content or the error to the facts.
+func (p *Preparation) Inspect(ctx context.Context) {
+	var found snapshot.Inspection
+	err := p.download(ctx)
+	if err == nil {
+		err = p.Announce(ctx, "inspecting the snapshot")
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanUpTimeout)
-	defer cancel()
-	if p.pinning != "" {
-		if err := p.Store.Delete(ctx, p.pinning); err != nil {
-			p.Log.Error(err, "failed to delete the snapshot copy; it remains in the object store for a day", "name", p.pinning)
-		}
+	if err == nil {
+		found, err = p.Worker.Inspect(ctx, p.downloadPath())
 	}
-	if !p.staging {
-		return // it may be the folder of another restore
-	}
-	if err := p.Folder.Erase(); err != nil {
-		p.Log.Error(err, "failed to erase the restore directory")
-	}
+	p.Facts.AddInspection(found, err)
 }
 
-// copyPlain decrypts the snapshot; it fails unless the snapshot is whole.
-func (p *Preparation) copyPlain(ctx context.Context, file *os.File) error {
-	name := p.Meta.Name
+func (p *Preparation) downloadPath() string {
+	return filepath.Join(filepath.Dir(p.Folder.SnapshotPath()), "taken.db")
+}
+
+// download decrypts the snapshot. It fails unless the checksum is right, so nothing opens a damaged file.
+func (p *Preparation) download(ctx context.Context) (err error) {
+	const step = "downloading and verifying the snapshot"
+	if err := p.Announce(ctx, step); err != nil {
+		return err
+	}
+	p.usesFolder = true
+	file, err := os.OpenFile(p.downloadPath(), os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
+	if err != nil {
+		return fmt.Errorf("write the snapshot to the restore directory: %w", err)
+	}
+	defer func() { err = errors.Join(err, file.Close()) }()
+	name := p.Facts.Snapshot
 	sealed, info, err := p.Store.Get(ctx, name)
 	if err != nil {
 		return fmt.Errorf("read %s: %w", name, err)
 	}
-	defer func() { _ = sealed.Close() }() // nothing was written to it
-	plain, err := snapshot.Open(progress.Reader(ctx, "downloading and verifying the snapshot", info.Size, sealed), p.Key)
+	defer sealed.Close()
+	plain, err := snapshot.Open(progress.Reader(ctx, step, info.Size, sealed), p.Key)
 	if err != nil {
 		return fmt.Errorf("decrypt %s: %w", name, err)
 	}
@@ -180,147 +121,105 @@ func (p *Preparation) copyPlain(ctx context.Context, file *os.File) error {
 	return nil
 }
 
-// probeStore reports whether the store keeps two writers apart.
-func (p *Preparation) probeStore(ctx context.Context) error {
-	err := p.Store.Probe(ctx)
-	if !errors.Is(err, store.ErrUnconditional) {
-		return err
+// Stage raises the snapshot's revision above latest, which is the highest revision that etcd is known to have had, and
+// stores the result. undo names the safety snapshot, if any. The caller adds its cluster and nodes to the returned marker.
+func (p *Preparation) Stage(ctx context.Context, undo string, latest int64) (*restore.Marker, error) {
+	if err := p.Announce(ctx, "raising the snapshot's revision to invalidate client caches"); err != nil {
+		return nil, err
 	}
-	p.unconditional = true
-	return BlockedBy(restoring.Blocked(p.prospect()))
-}
-
-// originalPath returns the path of the decrypted snapshot before it is resealed.
-func (p *Preparation) originalPath() string {
-	return filepath.Join(filepath.Dir(p.Folder.SnapshotPath()), "taken.db")
-}
-
-// fetch reads the snapshot into the folder; nothing opens it before its sum is right.
-func (p *Preparation) fetch(ctx context.Context) (err error) {
-	p.staging = true
-	f, err := os.OpenFile(p.originalPath(), os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
+	meta, revision := p.Facts.Meta, p.Facts.Found.Revision
+	resealed, err := p.Worker.Reseal(ctx, p.downloadPath(), p.Folder.SnapshotPath(), max(latest, revision)+snapshot.RevisionBump-revision)
 	if err != nil {
-		return fmt.Errorf("write the snapshot to the restore directory: %w", err)
+		return nil, err
 	}
-	defer func() { err = errors.Join(err, f.Close()) }()
-	return p.copyPlain(ctx, f)
-}
-
-// inspect compares the snapshot with what is described beside it and with what the
-// controllers will need, and tells all doubts there are.
-func (p *Preparation) inspect(ctx context.Context) (err error) {
-	if p.Found, err = p.Worker.Inspect(ctx, p.originalPath()); err != nil {
-		return err
+	if err := os.Remove(p.downloadPath()); err != nil {
+		return nil, fmt.Errorf("remove the downloaded snapshot: %w", err)
 	}
-	// A person may have let a snapshot pass of which nothing is described.
-	if p.Meta.PlainSum != "" && p.Found.Sum != p.Meta.PlainSum {
-		return fmt.Errorf("%s does not match its metadata: its checksum is %s, expected %s", p.Meta.Name, p.Found.Sum, p.Meta.PlainSum)
-	}
-	p.inspected = true
-	is := p.prospect()
-	if doubts := restoring.Doubts(is); len(doubts) > 0 {
-		p.Doubt(doubts)
-	}
-	return BlockedBy(restoring.Blocked(is))
-}
-
-// prospect is what the orderer knows of the restore, and what was found out here.
-func (p *Preparation) prospect() restoring.Prospect {
-	is := p.Prospect()
-	is.Unconditional = p.unconditional
-	if p.inspected {
-		return Inspected(is, p.Found)
-	}
-	return is
-}
-
-func (p *Preparation) takeUndo(ctx context.Context) (err error) {
-	p.undo, err = p.Undo(ctx)
-	return err
-}
-
-// reseal has etcd begin beyond all revisions that it has had.
-func (p *Preparation) reseal(ctx context.Context) error {
-	furthest, err := p.Furthest(ctx)
+	pinned, err := p.storeCopy(ctx, resealed.Size)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	bump := max(furthest, p.Found.Revision) + snapshot.RevisionBump - p.Found.Revision
-	if p.resealed, err = p.Worker.Reseal(ctx, p.originalPath(), p.Folder.SnapshotPath(), bump); err != nil {
-		return err
-	}
-	if err := os.Remove(p.originalPath()); err != nil {
-		return fmt.Errorf("remove the downloaded snapshot: %w", err)
-	}
-	return nil
+	pinned.Floor, pinned.Undo = resealed.Revision, undo
+	identity, err := p.Folder.Identity()
+	now := p.Now()
+	return &restore.Marker{
+		Schema: restore.Schema, Quorate: p.Facts.Version, Fence: 1, Owner: restore.Owner{Identity: identity, Expires: now.Add(cmp.Or(p.Hold, restore.DefaultHold))},
+		Snapshot: restore.Snapshot{Name: meta.Name, Time: meta.Time, Revision: revision}, Pinned: pinned,
+		RequestedAt: now, StartedAt: now, Epoch: now.UnixMilli(), State: restoring.State{Step: v1alpha1.StepWiping, Since: now},
+	}, err
 }
 
-// pin stores what is going to be uploaded, encrypted. It looks once more for another
-// restore's marker first, before much is written.
-func (p *Preparation) pin(ctx context.Context) error {
-	switch is, _, err := (restore.Markers{Store: p.Store, Key: p.Key}).Load(ctx); {
+// OtherRestoreError means that another restore has written its marker since the preflight.
+type OtherRestoreError struct{ Marker *restore.Marker }
+
+func (OtherRestoreError) Error() string { return restore.ErrOther.Error() }
+
+func (p *Preparation) markers() restore.Markers { return restore.Markers{Store: p.Store, Key: p.Key} }
+
+// storeCopy encrypts and stores the snapshot that the job will upload to the node.
+func (p *Preparation) storeCopy(ctx context.Context, size int64) (restore.Pinned, error) {
+	if err := p.Announce(ctx, "storing a copy of the snapshot in the object store"); err != nil {
+		return restore.Pinned{}, err
+	}
+	// Begin would find another marker too, but only after a long upload.
+	switch other, _, err := p.markers().Load(ctx); {
 	case err == nil:
-		return p.Other(is)
+		return restore.Pinned{}, OtherRestoreError{other}
 	case !errors.Is(err, restore.ErrNoMarker):
-		return err
+		return restore.Pinned{}, err
 	}
-	f, err := p.Folder.Snapshot()
+	file, err := p.Folder.Snapshot()
 	if err != nil {
-		return fmt.Errorf("read the snapshot in the restore directory: %w", err)
+		return restore.Pinned{}, fmt.Errorf("read the snapshot in the restore directory: %w", err)
 	}
-	p.pinning = restore.NewPinnedName()
+	p.copyName = restore.NewPinnedName()
 	measured := struct {
 		io.Reader
 		io.Closer
-	}{progress.Reader(ctx, "storing a copy of the snapshot", p.resealed.Size, f), f}
-	sealed, _, err := stored.Put(ctx, p.Store, p.pinning, measured, p.Key) // which closes f
+	}{progress.Reader(ctx, "storing a copy of the snapshot", size, file), file}
+	sealed, _, err := stored.Put(ctx, p.Store, p.copyName, measured, p.Key) // Put closes the file.
 	if err != nil {
-		return fmt.Errorf("store a copy of the snapshot: %w", err)
+		return restore.Pinned{}, fmt.Errorf("store a copy of the snapshot: %w", err)
 	}
-	p.pinned = restore.PinnedOf(p.pinning, sealed)
-	p.pinned.Floor, p.pinned.Undo = p.resealed.Revision, p.undo
-	return nil
+	return restore.PinnedOf(p.copyName, sealed), nil
 }
 
-// mark writes the marker: from here on the restore is on its way.
-func (p *Preparation) mark(ctx context.Context) error {
-	m, err := p.newMarker(ctx)
-	if err != nil {
-		return err
+// Begin writes the marker, which starts the restore, and returns it as the store has it.
+func (p *Preparation) Begin(ctx context.Context, m *restore.Marker) (*restore.Marker, error) {
+	if err := p.Announce(ctx, ""); err != nil {
+		return nil, err
 	}
 	if err := p.Folder.SaveMarker(m); err != nil {
-		return err
+		return nil, err
 	}
-	p.marking = true
-	is, err := (restore.Markers{Store: p.Store, Key: p.Key}).Begin(ctx, m)
+	p.begun = true
+	current, err := p.markers().Begin(ctx, m)
+	p.begun = err == nil || errors.Is(err, restore.ErrUnsure)
 	switch {
 	case err == nil:
-		p.marker = is
-		return nil
-	case errors.Is(err, restore.ErrUnsure):
-		return err
+		return current, nil
+	case !p.begun && errors.Is(err, restore.ErrOther):
+		return nil, OtherRestoreError{current}
 	}
-	p.marking = false
-	if errors.Is(err, restore.ErrOther) {
-		return p.Other(is)
-	}
-	return err
+	return nil, err
 }
 
-func (p *Preparation) newMarker(ctx context.Context) (*restore.Marker, error) {
-	identity := p.Identity
-	if identity == "" {
-		var err error
-		if identity, err = p.Folder.Identity(); err != nil {
-			return nil, err
+// cleanUpTimeout bounds the deletion of the copy.
+const cleanUpTimeout = 20 * time.Second
+
+// Close deletes the copy and the decrypted snapshot, unless the restore may have started and needs them.
+func (p *Preparation) Close(ctx context.Context) {
+	if p.begun || !p.usesFolder {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanUpTimeout)
+	defer cancel()
+	if p.copyName != "" {
+		if err := p.Store.Delete(ctx, p.copyName); err != nil {
+			p.Log.Error(err, "failed to delete the snapshot copy; it remains in the object store for a day", "name", p.copyName)
 		}
 	}
-	now := p.Now()
-	m := &restore.Marker{
-		Schema: restore.Schema, Quorate: p.Version, Fence: 1, Owner: restore.Owner{Identity: identity, Expires: now.Add(cmp.Or(p.Hold, restore.DefaultHold))},
-		Snapshot: restore.Snapshot{Name: p.Meta.Name, Time: p.Meta.Time, Revision: p.Found.Revision}, Pinned: p.pinned,
-		RequestedAt: now, StartedAt: now, Epoch: cmp.Or(p.Epoch, now.UnixMilli()),
-		State: restoring.State{Step: v1alpha1.StepWiping, Since: now},
+	if err := p.Folder.Erase(); err != nil {
+		p.Log.Error(err, "failed to erase the restore directory")
 	}
-	return m, p.Complete(ctx, m)
 }

@@ -4,12 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/quorate/quorate/guard/restoring"
 	"github.com/quorate/quorate/internal/base/parallel"
+	"github.com/quorate/quorate/internal/base/progress"
 	"github.com/quorate/quorate/internal/restore"
 	"github.com/quorate/quorate/internal/talos"
 )
@@ -140,6 +142,19 @@ func (r *run) call(ctx context.Context, client restore.NodeClient, a restoring.A
 		return nil
 	}
 	return r.alarms(ctx, client)
+}
+
+// upload brings the verified snapshot to the target. It is checked once more on its
+// way: if it changed, the stream is broken off, and the node keeps nothing.
+func (r *run) upload(ctx context.Context, client restore.NodeClient) error {
+	ctx = progress.WithReports(ctx, progress.Interval, func(p progress.Report) { r.reportNote(p.String()) })
+	err := r.read(ctx, r.source, func(from io.Reader) error {
+		return client.Recover(ctx, &holding{ctx: ctx, run: r, r: progress.Reader(ctx, "uploading the snapshot to the node", r.marker.Pinned.PlainSize, from)})
+	})
+	if err != nil {
+		r.source = nowhere // The next try verifies again, and takes the other copy if this one is bad.
+	}
+	return err
 }
 
 // alarms are a note for people: nothing of the restore depends on them.

@@ -220,3 +220,5 @@ func (p *process) RemoveUnstarted(_ context.Context, address string, id uint64) 
 		return nil
 	})
 }
+
+func (far) VerifyCluster(context.Context) error { return nil }

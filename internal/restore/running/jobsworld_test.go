@@ -205,3 +205,5 @@ func until(t *testing.T, what string, is func() bool) {
 		}
 	}
 }
+
+func (node) VerifyCluster(context.Context) error { return nil }

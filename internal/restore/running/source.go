@@ -12,7 +12,6 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard/restoring"
-	"github.com/quorate/quorate/internal/base/progress"
 	"github.com/quorate/quorate/internal/restore"
 )
 
@@ -108,19 +107,6 @@ func (r *run) open(ctx context.Context, from source) (io.ReadCloser, error) {
 		io.Reader
 		io.Closer
 	}{plain, sealed}, nil
-}
-
-// upload brings the verified snapshot to the target. It is checked once more on its
-// way: if it changed, the stream is broken off, and the node keeps nothing.
-func (r *run) upload(ctx context.Context, client restore.NodeClient) error {
-	ctx = progress.WithReports(ctx, progress.Interval, func(p progress.Report) { r.reportNote(p.String()) })
-	err := r.read(ctx, r.source, func(from io.Reader) error {
-		return client.Recover(ctx, &holding{ctx: ctx, run: r, r: progress.Reader(ctx, "uploading the snapshot to the node", r.marker.Pinned.PlainSize, from)})
-	})
-	if err != nil {
-		r.source = nowhere // The next try verifies again, and takes the other copy if this one is bad.
-	}
-	return err
 }
 
 // checked returns errSum in place of io.EOF unless it has read what was pinned.

@@ -16,7 +16,7 @@ import (
 	"github.com/quorate/quorate/internal/controlplane"
 	"github.com/quorate/quorate/internal/operate"
 	"github.com/quorate/quorate/internal/restore/gate"
-	"github.com/quorate/quorate/internal/restore/prepare"
+	"github.com/quorate/quorate/internal/restore/preflight"
 )
 
 // details is the content of the page of one Etcd or TalosCluster.
@@ -94,7 +94,7 @@ func (s *server) talosCluster(r *http.Request) (*page, error) {
 	for _, b := range f.backups {
 		objects, d.Backups = append(objects, &b), append(d.Backups, backupOf(&b))
 		if newest.Backup == b.Name {
-			d.OfflineCommand = prepare.RecoveryOf(&b, newest.Name, f.machines).Command()
+			d.OfflineCommand = preflight.RecoveryOf(&b, newest.Name, f.machines).Command()
 		}
 	}
 	for _, op := range f.operations {

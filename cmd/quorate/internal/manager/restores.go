@@ -15,7 +15,7 @@ import (
 	"github.com/quorate/quorate/internal/controlplane"
 	marker "github.com/quorate/quorate/internal/restore"
 	"github.com/quorate/quorate/internal/restore/gate"
-	"github.com/quorate/quorate/internal/restore/prepare"
+	"github.com/quorate/quorate/internal/restore/preflight"
 	"github.com/quorate/quorate/internal/restore/running"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/store"
@@ -168,7 +168,7 @@ func (c *controllers) talosOperations(m term) error {
 			Events: m.GetEventRecorder("quorate"), Clock: clock.RealClock{}, Log: log, Version: c.options.Version, NodeName: c.options.NodeName, Hold: c.options.RestoreHold,
 		},
 		Recovered: recoveredBy(m.plane),
-		Recover:   func(b *v1alpha1.TalosEtcdBackup) restoring.Recovery { return prepare.RecoveryOf(b, "", nil) },
+		Recover:   func(b *v1alpha1.TalosEtcdBackup) restoring.Recovery { return preflight.RecoveryOf(b, "", nil) },
 	}
 	if err := r.Setup(m.Manager); err != nil {
 		return err

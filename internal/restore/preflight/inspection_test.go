@@ -1,4 +1,4 @@
-package prepare
+package preflight
 
 import (
 	"reflect"
@@ -11,7 +11,7 @@ import (
 
 // A backup is found in a snapshot by its namespace, name and cluster. Where it cannot be
 // said that it is not there, it is not absent.
-func TestInspected(t *testing.T) {
+func TestWithInspection(t *testing.T) {
 	nightly := restoring.Prospect{Namespace: "default", Backup: "nightly", BackupOf: "prod"}
 	of := func(cluster string) *snapshot.BackupSpec {
 		return &snapshot.BackupSpec{Cluster: cluster, Endpoint: "https://s3.example.com", Region: "eu-1", Bucket: "backups", Prefix: "prod", Secret: "keys"}
@@ -32,7 +32,7 @@ func TestInspected(t *testing.T) {
 		{"unreadable", with(nil), restoring.Returned{}},
 		{"perhaps left out", snapshot.Inspection{Backups: others, MoreBackups: 1}, restoring.Returned{}},
 	} {
-		if got := Inspected(nightly, tt.found); !reflect.DeepEqual(*got.Returned, tt.want) {
+		if got := withInspection(nightly, tt.found); !reflect.DeepEqual(*got.Returned, tt.want) {
 			t.Errorf("%s: got %+v, want %+v", tt.name, *got.Returned, tt.want)
 		}
 	}

@@ -1,4 +1,4 @@
-package restore
+package preflight
 
 import (
 	"context"
@@ -16,7 +16,7 @@ const endpointTimeout = 4 * time.Second
 
 // DeadEndpoint returns a cluster endpoint, as host:port, that wiped nodes would depend on and that accepts
 // no connection, or an empty string. Nothing is sent over the connection.
-func DeadEndpoint(ctx context.Context, nodes []Node) string {
+func DeadEndpoint(ctx context.Context, nodes []restoring.Node) string {
 	for _, addresses := range restoring.OutsideEndpoints(nodes) {
 		alive := parallel.Map(addresses, func(address string) bool {
 			conn, err := dial.Fenced(net.Dialer{Timeout: endpointTimeout}).DialContext(ctx, "tcp", address)
