@@ -22,13 +22,13 @@ func (c *clusterCycle) sift(context.Context) error {
 	if c.view == nil {
 		return nil
 	}
-	seen, first := c.seen.of(c.cluster, c.audit.Unknown, c.Clock.Now())
+	seen, first := c.seen.of(c.cluster, c.audit.Unknown, c.clock.Now())
 	for _, m := range c.audit.Unknown {
 		s := seen[m.ID]
 		if first && c.toldBefore(m) {
 			s.told, s.rejoined = true, true
 		}
-		if !s.told && c.Clock.Since(s.first) < c.grace() {
+		if !s.told && c.clock.Since(s.first) < c.grace {
 			continue
 		}
 		c.unknown = append(c.unknown, m)
@@ -48,9 +48,9 @@ func (c *clusterCycle) toldBefore(m guard.Member) bool {
 // overdue are the unknown members that this process itself has seen for the whole
 // grace: what was told before says too little of when it came.
 func (c *clusterCycle) overdue() []guard.Member {
-	seen, _ := c.seen.of(c.cluster, c.audit.Unknown, c.Clock.Now())
+	seen, _ := c.seen.of(c.cluster, c.audit.Unknown, c.clock.Now())
 	return slices.DeleteFunc(slices.Clone(c.audit.Unknown), func(m guard.Member) bool {
-		return c.Clock.Since(seen[m.ID].first) < c.grace()
+		return c.clock.Since(seen[m.ID].first) < c.grace
 	})
 }
 

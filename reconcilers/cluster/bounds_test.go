@@ -8,6 +8,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/reconcilers/internal/removal"
 )
 
 // Every call has a deadline, and one to a node leaves time for the next node.
@@ -20,9 +21,9 @@ func TestEveryCallIsBounded(t *testing.T) {
 		most := cycleTimeout
 		switch what, _, _ := strings.Cut(name, " "); what {
 		case "verify", "members":
-			most = askTimeout
+			most = readTimeout
 		case "remove":
-			most = removeTimeout
+			most = removal.RemoveTimeout
 		}
 		if left > most || left <= 0 {
 			t.Errorf("%s had %s, want at most %s", name, left, most)

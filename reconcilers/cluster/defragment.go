@@ -67,124 +67,131 @@ func nextToDefragment(members []guard.Member, done []v1alpha1.HexID) (guard.Memb
 	return guard.FirstWithLeaderLast(members, func(m guard.Member) bool { return !slices.Contains(done, etcd.FormatID(m.ID)) })
 }
 
-// planDefragmentation records when the schedule is next due, and why a due defragmentation waits.
-func (c *clusterCycle) planDefragmentation(ctx context.Context) error {
-	status, now := &c.cluster.Status.Defragmentation, c.Clock.Now()
-	due, invalid := isDefragmentationDue(c.cluster, now)
+// defragmenter defragments one member per reconcile.
+type defragmenter struct {
+	cycle    *clusterCycle
+	maintain func(context.Context, etcd.Options) (Maintainer, error)
+	lock     Lock
+	// ready is set if the next step of a defragmentation may run now.
+	ready bool
+}
+
+// plan records when the schedule is next due, and why a due defragmentation waits.
+func (d *defragmenter) plan(ctx context.Context) error {
+	status, now := &d.cycle.cluster.Status.Defragmentation, d.cycle.clock.Now()
+	due, invalid := isDefragmentationDue(d.cycle.cluster, now)
 	if !due {
-		next, _ := snapshot.Due(c.cluster.Spec.Defragmentation.Schedule, now) // It is zero without a valid schedule.
-		status.NextAt, status.Waiting, c.invalidSchedule = metav1.NewTime(next), "", invalid
+		next, _ := snapshot.Due(d.cycle.cluster.Spec.Defragmentation.Schedule, now) // It is zero without a valid schedule.
+		status.NextAt, status.Waiting, d.cycle.invalidSchedule = metav1.NewTime(next), "", invalid
 		return nil
 	}
 	var err error
-	status.Waiting, err = c.whyNotDefragment(ctx)
-	c.defragmenting = err == nil && status.Waiting == ""
-	c.AgainWithin(unwell)
+	status.Waiting, err = d.whyNot(ctx)
+	d.ready = err == nil && status.Waiting == ""
+	d.cycle.AgainWithin(unwell)
 	return err
 }
 
-// whyNotDefragment insists on a complete cluster, because a member serves nothing while it is defragmented.
-func (c *clusterCycle) whyNotDefragment(ctx context.Context) (string, error) {
+// whyNot insists on a complete cluster, because a member serves nothing while it is defragmented.
+func (d *defragmenter) whyNot(ctx context.Context) (string, error) {
 	switch {
-	case c.view == nil || slices.ContainsFunc(c.view.Members, func(m guard.Member) bool { return !m.Healthy || m.Learner }):
+	case d.cycle.view == nil || slices.ContainsFunc(d.cycle.view.Members, func(m guard.Member) bool { return !m.Healthy || m.Learner }):
 		return "Waiting until every etcd member is a healthy voter.", nil
-	case c.view.Frozen:
+	case d.cycle.view.Frozen:
 		return "Waiting until etcd accepts the writes that a restore has stopped.", nil
-	case len(c.audit.Unknown) > 0:
+	case len(d.cycle.audit.Unknown) > 0:
 		return "Waiting until every etcd member has an approved TalosMachine.", nil
-	case c.Gate == nil:
-		return "", nil
 	}
-	return c.Gate.Wait(ctx, c.cluster.Namespace, c.cluster.Name)
+	return d.cycle.actor.AwaitedRestore(ctx)
 }
 
 // defragment takes one step under the cluster's lock, so that no member is removed meanwhile.
-func (c *clusterCycle) defragment(ctx context.Context) error {
-	if !c.defragmenting {
+func (d *defragmenter) defragment(ctx context.Context) error {
+	if !d.ready {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, cycleTimeout+defragmentTimeout*time.Duration(1+guard.Largest(c.view.Members).DatabaseSize>>30))
+	ctx, cancel := context.WithTimeout(ctx, cycleTimeout+defragmentTimeout*time.Duration(1+guard.Largest(d.cycle.view.Members).DatabaseSize>>30))
 	defer cancel()
-	hold, err := c.Lock(ctx, c.key(), "defragment etcd")
+	hold, err := d.lock(ctx, d.cycle.key(), "defragment etcd")
 	if errors.Is(err, lease.ErrHeld) {
 		return nil // status.lock shows the holder.
 	}
 	if err != nil {
 		return err
 	}
-	defer c.Unlock(ctx, hold)
+	defer d.cycle.Unlock(ctx, hold)
 	ctx, stop := cycle.KeepLock(ctx, hold)
 	defer stop()
-	if err := c.lookAgain(ctx); err != nil {
+	if err := d.cycle.reread(ctx); err != nil {
 		return err
 	}
-	c.defragmenting = false
-	if err := c.planDefragmentation(ctx); err != nil || !c.defragmenting {
+	d.ready = false
+	if err := d.plan(ctx); err != nil || !d.ready {
 		return err
 	}
-	c.AgainWithin(soonest)
-	status := &c.cluster.Status.Defragmentation
+	d.cycle.AgainWithin(soonest)
+	status := &d.cycle.cluster.Status.Defragmentation
 	if !isRunning(*status) {
-		*status = v1alpha1.DefragmentationStatus{ObservedRequest: requestOf(c.cluster), StartedAt: metav1.NewTime(c.Clock.Now())}
+		*status = v1alpha1.DefragmentationStatus{ObservedRequest: requestOf(d.cycle.cluster), StartedAt: metav1.NewTime(d.cycle.clock.Now())}
 	}
-	member, found := nextToDefragment(c.view.Members, status.Members)
+	member, found := nextToDefragment(d.cycle.view.Members, status.Members)
 	if !found {
-		return c.endDefragmentation(ctx, c.disarm(ctx))
+		return d.end(ctx, d.disarm(ctx))
 	}
 	// The record comes first. The call can stall this manager's API server and cost the manager its
 	// leadership, and the next manager must not repeat that for ever.
 	first := len(status.Members) == 0
 	status.Members = append(status.Members, etcd.FormatID(member.ID))
-	if err := c.writeStatus(ctx); err != nil {
+	if err := d.cycle.writeStatus(ctx); err != nil {
 		return err
 	}
 	if len(status.Members) == 0 {
 		return errors.New("the API server dropped status.defragmentation: apply the CRDs of this version")
 	}
-	if err := c.defragmentMember(ctx, member, first); err != nil {
-		return c.endDefragmentation(ctx, fmt.Errorf("member %s: %w", member.Label(), err))
+	if err := d.defragmentMember(ctx, member, first); err != nil {
+		return d.end(ctx, fmt.Errorf("member %s: %w", member.Label(), err))
 	}
 	return nil
 }
 
-func (c *clusterCycle) defragmentMember(ctx context.Context, member guard.Member, first bool) error {
-	conn, err := c.connect(ctx, member)
+func (d *defragmenter) defragmentMember(ctx context.Context, member guard.Member, first bool) error {
+	conn, err := d.connect(ctx, member)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = conn.Close() }()
 	// The API server compacts with a write, which a full database rejects.
-	if first && len(alarmed(c.view, etcdserverpb.AlarmType_NOSPACE)) > 0 {
-		revision, err := conn.Compact(ctx)
+	if first && len(alarmed(d.cycle.view, etcdserverpb.AlarmType_NOSPACE)) > 0 {
+		revision, err := d.cycle.actor.CompactHistory(ctx, conn)
 		if err != nil {
 			return err
 		}
 		if revision > 0 {
-			c.Warn(v1alpha1.EventCompacted, fmt.Sprintf("Compacted the history before revision %d, because the database is full.", revision))
+			d.cycle.Warn(v1alpha1.EventCompacted, fmt.Sprintf("Compacted the history before revision %d, because the database is full.", revision))
 		}
 	}
 	// A leader that defragments stalls the writes of all members.
-	if heir := slices.IndexFunc(c.view.Members, func(m guard.Member) bool { return !m.Leader }); member.Leader && heir >= 0 {
-		if err := conn.MoveLeader(ctx, c.view.Members[heir].ID); err != nil {
+	if heir := slices.IndexFunc(d.cycle.view.Members, func(m guard.Member) bool { return !m.Leader }); member.Leader && heir >= 0 {
+		if err := d.cycle.actor.TransferLeadership(ctx, conn, d.cycle.view.Members[heir].ID); err != nil {
 			return err
 		}
 	}
-	began := c.Clock.Now()
+	began := d.cycle.clock.Now()
 	if err := conn.Defragment(ctx); err != nil {
 		return err
 	}
-	c.Inform(v1alpha1.EventDefragmented, fmt.Sprintf("Defragmented member %s in %s. Its database had %s.",
-		member.Label(), c.Clock.Since(began).Round(time.Millisecond), format.Bytes(member.DatabaseSize)))
-	return c.writeStatus(ctx)
+	d.cycle.Inform(v1alpha1.EventDefragmented, fmt.Sprintf("Defragmented member %s in %s. Its database had %s.",
+		member.Label(), d.cycle.clock.Since(began).Round(time.Millisecond), format.Bytes(member.DatabaseSize)))
+	return d.cycle.writeStatus(ctx)
 }
 
 // disarm takes back NOSPACE. etcd raises it again with the next write if the database is still too large.
-func (c *clusterCycle) disarm(ctx context.Context) error {
-	full := alarmed(c.view, etcdserverpb.AlarmType_NOSPACE)
+func (d *defragmenter) disarm(ctx context.Context) error {
+	full := alarmed(d.cycle.view, etcdserverpb.AlarmType_NOSPACE)
 	if len(full) == 0 {
 		return nil
 	}
-	conn, err := c.connect(ctx, c.view.Members[0])
+	conn, err := d.connect(ctx, d.cycle.view.Members[0])
 	if err != nil {
 		return err
 	}
@@ -194,28 +201,28 @@ func (c *clusterCycle) disarm(ctx context.Context) error {
 			return err
 		}
 	}
-	c.Inform(v1alpha1.EventAlarmDisarmed, "Disarmed the NOSPACE alarm.")
+	d.cycle.Inform(v1alpha1.EventAlarmDisarmed, "Disarmed the NOSPACE alarm.")
 	return nil
 }
 
-// endDefragmentation does not retry after a failure: the next request or scheduled time does.
-func (c *clusterCycle) endDefragmentation(ctx context.Context, failure error) error {
-	status := &c.cluster.Status.Defragmentation
-	status.EndedAt = metav1.NewTime(c.Clock.Now())
+// end does not retry after a failure: the next request or scheduled time does.
+func (d *defragmenter) end(ctx context.Context, failure error) error {
+	status := &d.cycle.cluster.Status.Defragmentation
+	status.EndedAt = metav1.NewTime(d.cycle.clock.Now())
 	if failure != nil {
 		status.Failure = conditions.Cut("Defragmentation stopped: "+conditions.OneLine(failure)+".", conditions.MaxNote)
-		c.Warn(v1alpha1.EventUpkeepFailed, status.Failure)
+		d.cycle.Warn(v1alpha1.EventUpkeepFailed, status.Failure)
 	}
-	return c.writeStatus(ctx)
+	return d.cycle.writeStatus(ctx)
 }
 
 // connect uses the address of the member's TalosMachine, not one that etcd has published.
-func (c *clusterCycle) connect(ctx context.Context, member guard.Member) (Maintainer, error) {
-	for _, m := range controlplane.Among(c.machines) {
+func (d *defragmenter) connect(ctx context.Context, member guard.Member) (Maintainer, error) {
+	for _, m := range controlplane.Among(d.cycle.machines) {
 		if controlplane.Describe(m).Has(member) {
-			options := controlplane.MemberOptions(c.bundle, m)
-			if c.Maintain != nil {
-				return c.Maintain(ctx, options)
+			options := controlplane.MemberOptions(d.cycle.bundle, m)
+			if d.maintain != nil {
+				return d.maintain(ctx, options)
 			}
 			return etcd.New(ctx, options)
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
@@ -12,11 +13,13 @@ import (
 	"github.com/quorate/quorate/internal/controlplane"
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/talos"
+	"github.com/quorate/quorate/reconcilers/cycle"
+	"github.com/quorate/quorate/reconcilers/internal/removal"
 )
 
 // observe reads the secrets, the machines and etcd.
 func (c *clusterCycle) observe(ctx context.Context) error {
-	bundle, err := c.Plane.Bundle(ctx, c.cluster)
+	bundle, err := c.plane.Bundle(ctx, c.cluster)
 	switch {
 	case err == nil:
 		c.bundle = bundle
@@ -31,14 +34,14 @@ func (c *clusterCycle) observe(ctx context.Context) error {
 // readMembers reads machines and etcd, and compares them. The cluster was read before: an
 // intended removal whose member the list lacks has happened.
 func (c *clusterCycle) readMembers(ctx context.Context) (err error) {
-	if c.machines, err = c.Plane.Machines(ctx, c.cluster.Namespace, c.cluster.Name); err != nil {
+	if c.machines, err = c.plane.Machines(ctx, c.cluster.Namespace, c.cluster.Name); err != nil {
 		return err
 	}
 	c.audit = guard.Audit{}
 	if c.bundle == nil {
 		return nil
 	}
-	if c.view, c.viewErr = c.Plane.View(ctx, c.bundle, c.machines, c.cluster.Status.ClusterID); c.viewErr != nil {
+	if c.view, c.viewErr = c.plane.View(ctx, c.bundle, c.machines, c.cluster.Status.ClusterID); c.viewErr != nil {
 		c.view = nil
 		// The status shows only a diagnosis. Log the error once without --verbose, too.
 		log := c.log
@@ -46,13 +49,37 @@ func (c *clusterCycle) readMembers(ctx context.Context) (err error) {
 			log = log.V(1)
 		}
 		log.Info("failed to list the etcd members", "why", c.viewErr.Error())
-		return c.excuse(ctx)
+		// A recovered etcd is another cluster until the restore has recorded it.
+		if errors.Is(c.viewErr, controlplane.ErrOtherCluster) {
+			c.waiting, err = c.actor.AwaitedRestore(ctx)
+		}
+		return err
 	}
 	if c.cluster.Status.ClusterID == "" {
 		c.cluster.Status.ClusterID = etcd.FormatID(c.view.ClusterID)
 	}
 	c.cluster.Status.TalosClusterID = c.bundle.ClusterID() // which is the one it was, if there was any
 	c.audit = guard.AuditOf(c.view.Members, c.claimants())
+	return nil
+}
+
+// reread reads the cluster, its machines and etcd again. They may have changed before the lock was taken.
+func (c *clusterCycle) reread(ctx context.Context) error {
+	cluster, err := cycle.Get[v1alpha1.TalosCluster](ctx, c.live, c.key())
+	if err != nil {
+		return err
+	}
+	if cluster == nil || cluster.UID != c.cluster.UID || !cluster.DeletionTimestamp.IsZero() {
+		c.AgainWithin(soonest)
+		return cycle.ErrOver
+	}
+	c.Reset(cluster)
+	if err := c.readMembers(ctx); err != nil {
+		return err
+	}
+	c.unknown = slices.DeleteFunc(c.unknown, func(m guard.Member) bool {
+		return !slices.ContainsFunc(c.audit.Unknown, func(u guard.Member) bool { return u.ID == m.ID })
+	})
 	return nil
 }
 
@@ -64,38 +91,19 @@ func (c *clusterCycle) claimants() (out []guard.Machine) {
 	return out
 }
 
-// staying are the approved control planes that nobody deletes.
-func (c *clusterCycle) staying() (out []*v1alpha1.TalosMachine) {
-	for i := range c.machines {
-		if m := &c.machines[i]; controlplane.Approved(m) && m.DeletionTimestamp.IsZero() {
-			out = append(out, m)
-		}
-	}
-	return out
-}
-
 // ledger confirms the removals that the member list proves, whoever asked for them.
 func (c *clusterCycle) ledger(ctx context.Context) error {
 	if c.view == nil {
 		return nil
 	}
-	var listed []v1alpha1.HexID
-	for _, m := range c.view.Members {
-		listed = append(listed, etcd.FormatID(m.ID))
-	}
-	before := guard.Ledger(c.cluster.Status.RemovedMembers)
-	after := before.Confirm(c.cluster.Status.ClusterID, listed, c.Clock.Now())
-	changed := false
-	for i := range after {
-		if after[i].State != before[i].State {
-			changed = true
-			c.Inform(v1alpha1.EventMemberRemoved, fmt.Sprintf("Removed etcd member %s.", nameOf(after[i])))
-		}
-	}
-	if !changed {
+	ledger, confirmed := removal.Confirm(c.cluster, c.view.Members, c.clock.Now())
+	if len(confirmed) == 0 {
 		return nil
 	}
-	c.cluster.Status.RemovedMembers = after
+	for _, entry := range confirmed {
+		c.Inform(v1alpha1.EventMemberRemoved, fmt.Sprintf("Removed etcd member %s.", nameOf(entry)))
+	}
+	c.cluster.Status.RemovedMembers = ledger
 	return c.writeStatus(ctx)
 }
 

@@ -46,6 +46,9 @@ func DialBy(a *controlplane.Access) Dial {
 	}
 }
 
+// Gate holds up what cannot be undone while a restore is on its way.
+type Gate cycle.Gate
+
 // Hold is a cluster's lock while this process holds it.
 type Hold cycle.Hold
 

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -107,7 +108,7 @@ func unhealthy(f facts) []trouble {
 		case !m.Started:
 			ill = append(ill, m.Label()+" has not started")
 		case !m.Healthy:
-			ill = append(ill, m.Label()+" is unhealthy: "+or(f.complaints[m.ID], "it is not responding"))
+			ill = append(ill, m.Label()+" is unhealthy: "+cmp.Or(f.complaints[m.ID], "it is not responding"))
 		case m.Learner:
 			ill = append(ill, m.Label()+" is still a learner")
 		}
@@ -157,11 +158,4 @@ func miscounted(f facts) []trouble {
 		out = "Delete a TalosMachine that is not needed, or raise the count (to 1, 3 or 5) to grow the cluster."
 	}
 	return []trouble{{v1alpha1.ReasonCountDiffers, fmt.Sprintf(seen, f.approved, f.count) + out}}
-}
-
-func or(text, otherwise string) string {
-	if text == "" {
-		return otherwise
-	}
-	return text
 }

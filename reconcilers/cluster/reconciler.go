@@ -66,16 +66,6 @@ const (
 	cycleTimeout = 30*time.Second + 2*kube.WriteTimeout
 )
 
-var steps = []cycle.Step[*clusterCycle]{
-	{Name: "observe", Do: (*clusterCycle).observe},
-	{Name: "ledger", Do: (*clusterCycle).ledger},
-	{Name: "audit", Do: (*clusterCycle).sift},
-	{Name: "rejoined", Do: (*clusterCycle).rejoined},
-	{Name: "record database", Do: (*clusterCycle).recordDatabase},
-	{Name: "plan defragmentation", Do: (*clusterCycle).planDefragmentation},
-	{Name: "status", Do: (*clusterCycle).status},
-}
-
 // Reconcile looks at one cluster and does what is due next.
 func (r *Reconciler) Reconcile(ctx context.Context, request reconcile.Request) (reconcile.Result, error) {
 	long := ctx // The deadline of a defragmentation depends on the database.
@@ -92,17 +82,21 @@ func (r *Reconciler) Reconcile(ctx context.Context, request reconcile.Request) (
 		return reconcile.Result{}, nil // its machines go on their own
 	}
 	c := r.newCycle(cluster)
-	if err := cycle.Run(ctx, c, steps...); err != nil {
+	remover := &rejoinedRemover{cycle: c, dial: r.Dial, lock: r.Lock}
+	defragmenter := &defragmenter{cycle: c, maintain: r.Maintain, lock: r.Lock}
+	steps := cycle.Steps{
+		{"observe", c.observe},                      // All later steps use this member list.
+		{"ledger", c.ledger},                        // A rejoined member is recognized by the ledger.
+		{"audit", c.sift},                           // It starts the grace period of an unknown member.
+		{"rejoined", remover.removeRejoined},        // The status reports what prevents a removal.
+		{"record database", c.recordDatabase},       // A full database makes a defragmentation due.
+		{"plan defragmentation", defragmenter.plan}, // The status reports what it waits for.
+		{"status", c.status},                        // It must not wait for a slow defragmentation.
+	}
+	if err := steps.Run(ctx); err != nil {
 		return c.Result(err)
 	}
-	return c.Result(cycle.Run(long, c, cycle.Step[*clusterCycle]{Name: "defragment", Do: (*clusterCycle).defragment}))
-}
-
-func (r *Reconciler) grace() time.Duration {
-	if r.Grace == 0 {
-		return DefaultGrace
-	}
-	return r.Grace
+	return c.Result(cycle.Steps{{"defragment", defragmenter.defragment}}.Run(long))
 }
 
 // The workers are many, since they wait for etcd most of the time.

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
+	"time"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
@@ -12,113 +14,123 @@ import (
 	"github.com/quorate/quorate/internal/controlplane"
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/lease"
-	"github.com/quorate/quorate/reconcilers/cycle"
+	"github.com/quorate/quorate/internal/talos"
+	"github.com/quorate/quorate/reconcilers/internal/removal"
 )
 
-// rejoined removes again what the ledger knows as removed: one member a cycle, under
-// the cluster's lock, by what is read under it.
-func (c *clusterCycle) rejoined(ctx context.Context) error {
-	target, ok := c.due()
+// readTimeout bounds the reads from one surviving node, so that there is time for the next one.
+const readTimeout = 5 * time.Second
+
+// rejoinedRemover removes members again that have rejoined after their removal.
+type rejoinedRemover struct {
+	cycle *clusterCycle
+	dial  Dial
+	lock  Lock
+}
+
+// removeRejoined removes at most one member. If it cannot, the status says why.
+func (r *rejoinedRemover) removeRejoined(ctx context.Context) error {
+	c := r.cycle
+	target, ok := r.next()
 	if !ok {
 		return nil
 	}
-	if waits, err := c.waits(ctx, target); err != nil || waits {
+	err := r.remove(ctx, target)
+	if refusal, ok := errors.AsType[*removal.Refusal](err); ok && refusal.Reason == v1alpha1.ReasonRestoreInProgress {
+		c.waiting, c.hindered[target.ID] = refusal.Error(), strings.TrimSuffix(refusal.Error(), ".")
+		c.AgainWithin(unwell)
+		return nil
+	}
+	return err
+}
+
+// remove decides again under the cluster's lock, and writes the ledger before it makes the call.
+func (r *rejoinedRemover) remove(ctx context.Context, target guard.Member) error {
+	c, id := r.cycle, etcd.FormatID(target.ID)
+	if err := c.actor.CheckInterlock(ctx); err != nil { // The ledger may be from before the restore.
 		return err
 	}
-	hold, err := c.Lock(ctx, c.key(), "remove rejoined member "+string(etcd.FormatID(target.ID)))
+	hold, err := r.lock(ctx, c.key(), "remove rejoined member "+string(id))
 	if errors.Is(err, lease.ErrHeld) {
-		c.hinder(target, conditions.OneLine(err))
+		c.hindered[target.ID] = conditions.OneLine(err)
 		return nil
 	}
 	if err != nil {
 		return err
 	}
 	defer c.Unlock(ctx, hold)
-	if err := c.lookAgain(ctx); err != nil {
+	if err := c.reread(ctx); err != nil {
 		return err
 	}
-	if now, ok := c.due(); !ok || now.ID != target.ID {
-		c.AgainWithin(soonest) // the world has changed since
+	if now, ok := r.next(); !ok || now.ID != target.ID {
+		c.AgainWithin(soonest)
 		return nil
 	}
-	if waits, err := c.waits(ctx, target); err != nil || waits {
+	if err := c.actor.CheckInterlock(ctx); err != nil {
 		return err
 	}
-	if ok, err := c.intend(ctx, target); err != nil || !ok {
+	ledger, ok := guard.Ledger(c.cluster.Status.RemovedMembers).IntendAt(target, id, c.cluster.Status.ClusterID, c.clock.Now())
+	if !ok {
+		c.hindered[target.ID] = "status.removedMembers is full, and none of its entries is confirmed"
+		return nil
+	}
+	c.cluster.Status.RemovedMembers = ledger
+	if err := c.writeStatus(ctx); err != nil {
 		return err
 	}
-	c.removeBySurvivor(ctx, hold, target)
+	return r.removeThroughSurvivor(ctx, hold, target)
+}
+
+func (r *rejoinedRemover) removeThroughSurvivor(ctx context.Context, hold Hold, target guard.Member) error {
+	c := r.cycle
+	through, skipped, err := c.actor.RemoveThroughSurvivor(ctx, hold, removal.Survivors{
+		Machines: c.machines, Members: c.view.Members, ReadTimeout: readTimeout,
+		Dial: func(m *v1alpha1.TalosMachine) (removal.Node, error) { return r.dial(c.bundle, m, talos.Admin) },
+	}, target.ID)
+	switch {
+	case removal.IsRefusal(err):
+		return err
+	case through == "":
+		for i := range skipped {
+			skipped[i] = "TalosMachine " + skipped[i]
+		}
+		c.hindered[target.ID] = "no approved control plane node can remove the member: " + strings.Join(skipped, "; ")
+	case err == nil:
+		c.log.Info("removed a rejoined member", "member", target.Label(), "id", etcd.FormatID(target.ID), "through", through)
+		c.AgainWithin(soonest)
+	case errors.Is(err, removal.ErrNotListed):
+		c.AgainWithin(soonest)
+	default:
+		c.hindered[target.ID] = fmt.Sprintf("the removal through TalosMachine %s failed: %s", through, conditions.OneLine(err))
+	}
 	return nil
 }
 
-// due is the rejoined member that goes next, if it may go now.
-func (c *clusterCycle) due() (guard.Member, bool) {
+// next warns once of each rejoined member, and returns the one to remove if that is safe now.
+func (r *rejoinedRemover) next() (guard.Member, bool) {
+	c := r.cycle
 	if c.view == nil {
 		return guard.Member{}, false
 	}
-	candidates := c.known(c.overdue())
-	c.announce(candidates)
-	next, verdict, ok := guard.Next(c.view.Members, candidates)
+	rejoined := c.rejoinedAmong(c.overdue())
+	seen, _ := c.seen.of(c.cluster, c.audit.Unknown, c.clock.Now())
+	for _, m := range rejoined {
+		c.warnOnce(v1alpha1.EventMemberRejoined, fmt.Sprintf("etcd member %s rejoined after it was removed, and Quorate will remove it again. Reset or power off its node to prevent it from rejoining.", where(m)), &seen[m.ID].rejoined)
+	}
+	next, verdict, ok := guard.Next(c.view.Members, rejoined)
 	if ok && !verdict.Safe {
-		c.hinder(next, verdict.Why)
+		c.hindered[next.ID] = verdict.Why
 	}
 	return next, ok && verdict.Safe
 }
 
-// known are those that were removed from this cluster before, and wait for nobody's
-// approval.
-func (c *clusterCycle) known(members []guard.Member) []guard.Member {
-	return slices.DeleteFunc(guard.Ledger(c.cluster.Status.RemovedMembers).Rejoined(members, c.cluster.Status.ClusterID), c.awaited)
-}
-
-// awaited tells whether a machine that waits for its approval is at the member's place:
-// who put it there is to say whether it stays.
-func (c *clusterCycle) awaited(m guard.Member) bool {
-	return slices.ContainsFunc(c.machines, func(t v1alpha1.TalosMachine) bool {
-		return t.Spec.Role == v1alpha1.MachineControlPlane && !t.Spec.Approved &&
-			len(guard.MembersOf([]guard.Member{m}, controlplane.Describe(&t), nil)) > 0
+// rejoinedAmong returns the members that were removed from this cluster before. It leaves out those of
+// a machine that awaits approval, because the person who added that machine decides whether they stay.
+func (c *clusterCycle) rejoinedAmong(members []guard.Member) []guard.Member {
+	return slices.DeleteFunc(guard.Ledger(c.cluster.Status.RemovedMembers).Rejoined(members, c.cluster.Status.ClusterID), func(m guard.Member) bool {
+		return slices.ContainsFunc(c.machines, func(t v1alpha1.TalosMachine) bool {
+			return t.Spec.Role == v1alpha1.MachineControlPlane && !t.Spec.Approved &&
+				len(guard.MembersOf([]guard.Member{m}, controlplane.Describe(&t), nil)) > 0
+		})
 	})
-}
-
-// announce warns of each once.
-func (c *clusterCycle) announce(rejoined []guard.Member) {
-	seen, _ := c.seen.of(c.cluster, c.audit.Unknown, c.Clock.Now())
-	for _, m := range rejoined {
-		c.warnOnce(v1alpha1.EventMemberRejoined, fmt.Sprintf("etcd member %s rejoined after it was removed, and Quorate will remove it again. Reset or power off its node to prevent it from rejoining.", where(m)), &seen[m.ID].rejoined)
-	}
-}
-
-func (c *clusterCycle) hinder(m guard.Member, why string) { c.hindered[m.ID] = why }
-
-// lookAgain reads cluster, machines and etcd anew.
-func (c *clusterCycle) lookAgain(ctx context.Context) error {
-	cluster, err := cycle.Get[v1alpha1.TalosCluster](ctx, c.Live, c.key())
-	if err != nil {
-		return err
-	}
-	if cluster == nil || cluster.UID != c.cluster.UID || !cluster.DeletionTimestamp.IsZero() {
-		c.AgainWithin(soonest)
-		return cycle.ErrOver
-	}
-	c.Reset(cluster)
-	if err := c.readMembers(ctx); err != nil {
-		return err
-	}
-	c.unknown = slices.DeleteFunc(c.unknown, func(m guard.Member) bool {
-		return !slices.ContainsFunc(c.audit.Unknown, func(u guard.Member) bool { return u.ID == m.ID })
-	})
-	return nil
-}
-
-// intend writes the removal into the ledger before anything is asked for. A removal
-// that cannot be written down is not asked for.
-func (c *clusterCycle) intend(ctx context.Context, target guard.Member) (bool, error) {
-	s := &c.cluster.Status
-	ledger, ok := guard.Ledger(s.RemovedMembers).IntendAt(target, etcd.FormatID(target.ID), s.ClusterID, c.Clock.Now())
-	if !ok {
-		c.hinder(target, "status.removedMembers is full, and none of its entries is confirmed")
-		return false, nil
-	}
-	s.RemovedMembers = ledger
-	return true, c.writeStatus(ctx)
 }

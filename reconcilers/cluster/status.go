@@ -20,6 +20,7 @@ import (
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/lease"
 	"github.com/quorate/quorate/internal/talos"
+	"github.com/quorate/quorate/reconcilers/internal/removal"
 )
 
 // status says how the cluster is, from the live list alone. What decides removals is
@@ -33,14 +34,14 @@ func (c *clusterCycle) status(ctx context.Context) error {
 	}
 	c.quorate()
 	c.ready()
-	c.Metrics.observe(c.cluster, c.view, len(c.unknown))
+	c.metrics.observe(c.cluster, c.view, len(c.unknown))
 	return c.writeStatus(ctx)
 }
 
 // report is status.members. Of a cluster that was not asked the last report stays, with
 // Quorate Unknown beside it: that a Secret is gone makes nobody ill.
 func (c *clusterCycle) report() {
-	s, now := &c.cluster.Status, metav1.NewTime(c.Clock.Now())
+	s, now := &c.cluster.Status, metav1.NewTime(c.clock.Now())
 	if c.view != nil {
 		s.Members = etcd.Continued(etcd.StatusOf(c.view.Members, maxMembers), s.Members, now)
 		return
@@ -112,11 +113,16 @@ func (c *clusterCycle) ready() {
 		c.AgainWithin(unwell)
 	}
 	c.SetConditionStatus(v1alpha1.ConditionReady, status, reason, message)
-	c.restoring()
+	if c.waiting == "" {
+		c.RemoveConditions(v1alpha1.ConditionReconciling)
+		return
+	}
+	// The work continues by itself after the restore.
+	c.SetCondition(v1alpha1.ConditionReconciling, true, v1alpha1.ReasonRestoreInProgress, c.waiting)
 }
 
 func (c *clusterCycle) facts() facts {
-	stay := c.staying()
+	stay := removal.Staying(c.machines)
 	twins := controlplane.Twins(stay)
 	f := facts{err: c.viewErr, restoring: c.waiting, members: c.members(), approved: len(stay) - len(twins), count: int(c.cluster.Spec.ControlPlane.Count), twins: twins}
 	f.alarms, f.invalidSchedule = c.cluster.Status.Alarms, c.invalidSchedule
@@ -130,7 +136,7 @@ func (c *clusterCycle) facts() facts {
 		}
 	}
 	for _, m := range c.unknown {
-		f.unknown = append(f.unknown, stranger{m, len(c.known([]guard.Member{m})) > 0, c.hindered[m.ID]})
+		f.unknown = append(f.unknown, stranger{m, len(c.rejoinedAmong([]guard.Member{m})) > 0, c.hindered[m.ID]})
 	}
 	return f
 }
@@ -138,14 +144,14 @@ func (c *clusterCycle) facts() facts {
 // locked records who holds the cluster's lock, for people alone.
 func (c *clusterCycle) locked(ctx context.Context) error {
 	l := &coordinationv1.Lease{}
-	err := c.Live.Get(ctx, lease.Name(c.key(), c.Home), l)
+	err := c.live.Get(ctx, lease.Name(c.key(), c.home), l)
 	switch {
 	case apierrors.IsNotFound(err):
 		c.cluster.Status.Lock = nil
 	case err != nil:
 		return fmt.Errorf("read the lock: %w", err)
 	default:
-		c.cluster.Status.Lock = lockOf(l, c.Clock.Now())
+		c.cluster.Status.Lock = lockOf(l, c.clock.Now())
 	}
 	return nil
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/drain"
+	"github.com/quorate/quorate/reconcilers/internal/removal"
 )
 
 // HoldPrefix begins the annotations that hold a removal before its drain, such as
@@ -32,29 +33,36 @@ func Holds(_ context.Context, m *v1alpha1.TalosMachine, _ []storagev1.VolumeAtta
 	return "annotation " + strings.Join(holds, ", ") + " to be removed", nil
 }
 
-// evacuate lets storage be moved off the node before pods are: once the member is
-// gone, a control plane may have no API to ask any more.
-func (c *machineCycle) evacuate(ctx context.Context) error {
-	if c.mine().drained || c.nodeless {
+// evacuator moves the storage and the pods off the machine's Node.
+type evacuator struct {
+	state    *observed
+	out      *outcome
+	actor    *removal.Actor
+	evacuate Evacuate
+}
+
+// evacuateStorage waits until the storage has been moved off the Node.
+func (e *evacuator) evacuateStorage(ctx context.Context) error {
+	s := e.state
+	if e.out.memory.drained || s.nodeless {
 		return nil
 	}
-	attached, err := c.attachments(ctx)
+	attached, err := pick(ctx, s.kubernetes.Reader, &storagev1.VolumeAttachmentList{}, func(a *storagev1.VolumeAttachment) bool { return a.Spec.NodeName == s.node })
 	if err != nil {
-		return err
+		return fmt.Errorf("list volume attachments: %w", err)
 	}
-	ask := c.Evacuate
-	if ask == nil {
-		ask = Holds
+	evacuate := e.evacuate
+	if evacuate == nil {
+		evacuate = Holds
 	}
-	waits, err := ask(ctx, c.machine, attached)
+	awaited, err := evacuate(ctx, s.machine, attached)
 	if err != nil {
-		return fmt.Errorf("evacuate the storage of Node %s: %w", c.node, err)
+		return fmt.Errorf("evacuate the storage of Node %s: %w", s.node, err)
 	}
-	if waits == "" {
+	if awaited == "" {
 		return nil
 	}
-	c.onward(v1alpha1.ReasonEvacuating, fmt.Sprintf("Storage is being moved off Node %s (%s). Waiting for %s.", c.node, volumes(attached), waits))
-	return c.over(ctx, blocked)
+	return e.out.wait(ctx, blocked, v1alpha1.ReasonEvacuating, fmt.Sprintf("Storage is being moved off Node %s (%s). Waiting for %s.", s.node, volumes(attached), awaited))
 }
 
 func volumes(attached []storagev1.VolumeAttachment) string {
@@ -64,32 +72,23 @@ func volumes(attached []storagev1.VolumeAttachment) string {
 	return fmt.Sprintf("%d volumes are attached", len(attached))
 }
 
-// attachments are those of the machine's Node.
-func (c *machineCycle) attachments(ctx context.Context) ([]storagev1.VolumeAttachment, error) {
-	all, err := pick(ctx, c.kubernetes.Reader, &storagev1.VolumeAttachmentList{}, func(a *storagev1.VolumeAttachment) bool { return a.Spec.NodeName == c.node })
-	if err != nil {
-		return nil, fmt.Errorf("list volume attachments: %w", err)
-	}
-	return all, nil
-}
-
-// drain evicts the node's pods, a look at a time.
-func (c *machineCycle) drain(ctx context.Context) error {
-	if c.mine().drained || c.nodeless {
+// drainNode evicts the Node's pods, and ends the reconcile while any are left.
+func (e *evacuator) drainNode(ctx context.Context) error {
+	s := e.state
+	if e.out.memory.drained || s.nodeless {
 		return nil
 	}
-	progress, err := c.kubernetes.Drainer.Step(ctx, c.node)
+	progress, err := e.actor.DrainNode(ctx, s.kubernetes.Drainer, s.node)
 	if err != nil {
 		return err
 	}
 	if !progress.Done() {
-		c.onward(v1alpha1.ReasonDraining, drainText(c.node, progress))
-		return c.over(ctx, busy)
+		return e.out.wait(ctx, busy, v1alpha1.ReasonDraining, drainText(s.node, progress))
 	}
-	if c.reason() == v1alpha1.ReasonDraining {
-		c.Inform(v1alpha1.EventNodeDrained, fmt.Sprintf("Node %s is drained.", c.node))
+	if e.out.removalReason() == v1alpha1.ReasonDraining {
+		e.out.Inform(v1alpha1.EventNodeDrained, fmt.Sprintf("Node %s is drained.", s.node))
 	}
-	c.mine().drained = true
+	e.out.memory.drained = true
 	return nil
 }
 

@@ -4,125 +4,119 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync"
 
 	corev1 "k8s.io/api/core/v1"
 	eventsv1 "k8s.io/api/events/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/utils/clock"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/reconcilers/cycle"
+	"github.com/quorate/quorate/reconcilers/internal/removal"
 )
 
-// release lets a machine go whose cluster is gone or on its way out: nothing of it is
-// to be kept quorate. The rules have the first word here too.
-func (c *machineCycle) release(ctx context.Context) error {
-	if c.cluster != nil && c.cluster.DeletionTimestamp.IsZero() {
+// finisher ends a removal with a final event, and releases the TalosMachine.
+type finisher struct {
+	state    *observed
+	out      *outcome
+	actor    *removal.Actor
+	approver *approver
+	client   client.Writer
+	clock    clock.PassiveClock
+	memories *sync.Map
+}
+
+// finishWithoutCluster releases a machine whose cluster is gone or being deleted, if the rules allow
+// it. Such a cluster has no quorum to protect.
+func (f *finisher) finishWithoutCluster(ctx context.Context) error {
+	s := f.state
+	if s.cluster != nil && s.cluster.DeletionTimestamp.IsZero() {
 		return nil
 	}
-	refusal, err := c.refusal(ctx)
-	switch {
-	case err != nil:
+	if err := f.approver.requireAllowed(ctx); err != nil {
 		return err
-	case refusal != "":
-		return c.stuck(ctx, v1alpha1.ReasonRemovalRefused, refusal)
 	}
-	return c.end(ctx, c.credentials(fmt.Sprintf("Machine %s was released together with TalosCluster %s, without changes to its node or etcd", c.machine.Name, c.machine.Spec.ClusterRef.Name)))
+	return f.releaseWithWarning(ctx, fmt.Sprintf("Machine %s was released together with TalosCluster %s, without changes to its node or etcd", s.machine.Name, s.machine.Spec.ClusterRef.Name))
 }
 
-// finish is the end of a removal.
-func (c *machineCycle) finish(ctx context.Context) error {
-	if twin := c.twin(); twin != "" {
-		return c.end(ctx, lastWord{
-			"machine-of", corev1.EventTypeNormal, v1alpha1.EventMachineStays,
-			fmt.Sprintf("TalosMachine %s was released without changes to its machine, because TalosMachine %s refers to the same machine.", c.machine.Name, twin),
-		})
+// finish releases a machine that has left its cluster.
+func (f *finisher) finish(ctx context.Context) error {
+	s := f.state
+	if twin := twinOf(s); twin != "" {
+		text := fmt.Sprintf("TalosMachine %s was released without changes to its machine, because TalosMachine %s refers to the same machine.", s.machine.Name, twin)
+		return f.release(ctx, "machine-of", cycle.Event{Type: corev1.EventTypeNormal, Reason: v1alpha1.EventMachineStays, Text: text})
 	}
-	what := fmt.Sprintf("Machine %s (Node %s) was drained and released", c.machine.Name, c.node)
-	if c.controlPlane() {
-		what = fmt.Sprintf("Machine %s (Node %s) was removed from etcd", c.machine.Name, c.node)
+	if s.isControlPlane() {
+		return f.releaseWithWarning(ctx, fmt.Sprintf("Machine %s (Node %s) was removed from etcd", s.machine.Name, s.node))
 	}
-	return c.end(ctx, c.credentials(what))
+	return f.releaseWithWarning(ctx, fmt.Sprintf("Machine %s (Node %s) was drained and released", s.machine.Name, s.node))
 }
 
-// twin is another TalosMachine that stands for the same machine, and stays; "" for none.
-// One that took the place of a machine whose member was removed is its successor.
-func (c *machineCycle) twin() string {
-	if !c.controlPlane() {
-		return c.holder
+// twinOf returns a remaining TalosMachine that refers to the same machine, or "". If this machine's
+// member was removed, such a TalosMachine is a successor instead.
+func twinOf(s *observed) string {
+	if !s.isControlPlane() {
+		return s.holder
 	}
-	e := c.machine.Status.EtcdMember
-	if e != nil && slices.ContainsFunc(c.cluster.Status.RemovedMembers, func(r v1alpha1.RemovedMember) bool { return r.ID == e.ID }) {
+	e := s.machine.Status.EtcdMember
+	if e != nil && slices.ContainsFunc(s.cluster.Status.RemovedMembers, func(r v1alpha1.RemovedMember) bool { return r.ID == e.ID }) {
 		return ""
 	}
-	return guard.Holder(c.view.Members, c.self(), c.others())
+	return guard.Holder(s.view.Members, s.self(), s.others())
 }
 
-// lastWord is an event about a machine whose object goes.
-type lastWord struct{ name, kind, reason, text string }
-
-// credentials warns of the keys that the machine keeps.
-func (c *machineCycle) credentials(what string) lastWord {
-	return lastWord{
-		"credentials-of", corev1.EventTypeWarning, v1alpha1.EventNodeStillHasClusterCredentials,
-		what + ". The machine still holds the cluster's credentials" + c.boots() + ". Reset the node or power it off before it is used for anything else.",
+// releaseWithWarning warns that the machine keeps the cluster's credentials.
+func (f *finisher) releaseWithWarning(ctx context.Context, text string) error {
+	text += ". The machine still holds the cluster's credentials"
+	if f.state.isControlPlane() {
+		text += " and will rejoin etcd automatically when it boots"
 	}
+	text += ". Reset the node or power it off before it is used for anything else."
+	return f.release(ctx, "credentials-of", cycle.Event{Type: corev1.EventTypeWarning, Reason: v1alpha1.EventNodeStillHasClusterCredentials, Text: text})
 }
 
-// end says the last word about the machine, and only then lets it go.
-func (c *machineCycle) end(ctx context.Context, word lastWord) error {
-	if err := c.untouched(ctx); err != nil {
+// release removes the finalizer only after the final event is stored.
+func (f *finisher) release(ctx context.Context, prefix string, event cycle.Event) error {
+	if err := f.actor.CheckInterlock(ctx); err != nil { // The event must not announce a release that is refused.
 		return err
 	}
-	c.letGo(ctx)
-	c.SendEvents()
-	if err := c.say(ctx, word); err != nil {
+	f.out.releaseLock(ctx)
+	f.out.SendEvents()
+	if err := f.createEvent(ctx, prefix, event); err != nil {
 		return err
 	}
-	if err := c.RemoveFinalizer(ctx, v1alpha1.FinalizerMachine); err != nil {
+	if err := f.actor.ReleaseMachine(ctx, &f.out.Frame); err != nil {
 		return err
 	}
-	c.log.Info("released the machine")
-	c.work.forget(c.machine.UID)
+	f.out.log.Info("released the machine")
+	f.memories.LoadAndDelete(f.state.machine.UID)
 	return cycle.ErrOver
 }
 
-// boots is what a control plane does that nobody resets.
-func (c *machineCycle) boots() string {
-	if c.controlPlane() {
-		return " and will rejoin etcd automatically when it boots"
-	}
-	return ""
-}
-
-// reporter is whom events are reported by.
+// reporter is the controller that the final event names.
 const reporter = "quorate"
 
-// say writes the event itself, and not by a recorder that writes when it can: the object
-// that it is about is gone a moment later. Its name makes it one, however often it is
-// written. A namespace that is being deleted takes no event any more, and nobody is there
-// to read it.
-func (c *machineCycle) say(ctx context.Context, word lastWord) error {
-	e := &eventsv1.Event{
-		ObjectMeta: metav1.ObjectMeta{Namespace: c.machine.Namespace, Name: word.name + "-" + string(c.machine.UID)},
-		EventTime:  metav1.NewMicroTime(c.Clock.Now()),
-		Regarding: corev1.ObjectReference{
-			APIVersion: v1alpha1.GroupVersion.String(), Kind: "TalosMachine", Namespace: c.machine.Namespace, Name: c.machine.Name, UID: c.machine.UID,
-		},
-		Type: word.kind, Reason: word.reason, Action: "Reconcile",
+// createEvent bypasses the recorder, which writes asynchronously, because the machine is gone a moment
+// later. The fixed name makes a retry harmless. A namespace that is being deleted accepts no event.
+func (f *finisher) createEvent(ctx context.Context, prefix string, event cycle.Event) error {
+	m := f.state.machine
+	err := f.client.Create(ctx, &eventsv1.Event{
+		ObjectMeta: metav1.ObjectMeta{Namespace: m.Namespace, Name: prefix + "-" + string(m.UID)},
+		EventTime:  metav1.NewMicroTime(f.clock.Now()),
+		Regarding:  corev1.ObjectReference{APIVersion: v1alpha1.GroupVersion.String(), Kind: "TalosMachine", Namespace: m.Namespace, Name: m.Name, UID: m.UID},
+		Type:       event.Type, Reason: event.Reason, Action: "Reconcile",
 		ReportingController: reporter, ReportingInstance: reporter,
-		Note: conditions.Cut(word.text, conditions.MaxNote),
-	}
-	err := c.Client.Create(ctx, e)
+		Note: conditions.Cut(event.Text, conditions.MaxNote),
+	})
 	switch {
-	case apierrors.IsAlreadyExists(err):
-		return nil
 	case apierrors.HasStatusCause(err, corev1.NamespaceTerminatingCause), apierrors.IsNotFound(err):
-		c.log.Info("cannot record an event in a namespace that is being deleted", "reason", word.reason, "text", word.text)
-		return nil
-	case err != nil:
+		f.out.log.Info("cannot record an event in a namespace that is being deleted", "reason", event.Reason, "text", event.Text)
+	case client.IgnoreAlreadyExists(err) != nil:
 		return fmt.Errorf("record the final event: %w", err)
 	}
 	return nil

@@ -1,9 +1,16 @@
 package machine
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"k8s.io/utils/clock"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
@@ -11,179 +18,224 @@ import (
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/lease"
 	"github.com/quorate/quorate/internal/talos"
+	"github.com/quorate/quorate/reconcilers/cycle"
+	"github.com/quorate/quorate/reconcilers/internal/removal"
 )
 
-// member takes the machine's member out of etcd, a step a cycle: under the lock, on a
-// list that was read under it, once the ledger has it. A list without the member is
-// the only proof, and ends it.
-func (c *machineCycle) member(ctx context.Context) error {
-	if !c.controlPlane() {
-		return nil
-	}
-	if _, _, listed := c.target(); !listed {
-		return c.left(ctx)
-	}
-	if c.cluster.Status.ClusterID == "" {
-		c.onward(v1alpha1.ReasonRemovingEtcdMember, fmt.Sprintf("Waiting for TalosCluster %s to set status.clusterID, which is required to record the removal.", c.cluster.Name))
-		return c.over(ctx, busy)
-	}
-	probe := c.probe(ctx) // before the lock: a machine that does not answer holds up no other
-	defer probe.close()
-	if err := c.lock(ctx); err != nil {
-		return err
-	}
-	target, verdict, err := c.lookAgain(ctx)
-	switch {
-	case err != nil:
-		return err
-	case verdict.Gone:
-		return c.left(ctx)
-	}
-	if err := c.intend(ctx, target); err != nil {
-		return err
-	}
-	return c.act(ctx, target, probe)
+const (
+	// leaveRetry is the time after which a machine that failed to leave is asked again.
+	leaveRetry = time.Minute
+	// listLag is how long the member list may still have a member that reports that it has left.
+	listLag = 5 * time.Second
+	// maxFailures is how many consecutive errors count as transient. etcd considers a member unhealthy
+	// for 5 s after its start, and a call that is routed through the removed member fails after it has acted.
+	maxFailures = 3
+)
+
+var errStillListed = errors.New("it reports that it has left, but it is still in the member list")
+
+// memberRemover removes the machine's etcd member.
+type memberRemover struct {
+	state    *observed
+	out      *outcome
+	actor    *removal.Actor
+	observer *observer
+	approver *approver
+	dial     Dial
+	lock     Lock
+	client   client.Client
+	clock    clock.PassiveClock
 }
 
-// lock takes the cluster's lock, or keeps it.
-func (c *machineCycle) lock(ctx context.Context) error {
-	w := c.mine()
-	if w.hold != nil {
-		err := w.hold.Check(ctx)
-		if err == nil {
-			return nil
-		}
-		c.log.Info("the cluster's lock was lost", "why", err.Error())
-		w.hold = nil
+// removeMember makes at most one attempt per reconcile: under the lock, on a member list that was read
+// under it, and after the ledger has the removal. Only a list without the member completes it.
+func (r *memberRemover) removeMember(ctx context.Context) error {
+	s := r.state
+	if !s.isControlPlane() {
+		return nil
 	}
-	hold, err := c.Lock(ctx, c.clusterKey(), "remove talosmachine "+c.machine.Name)
-	if errors.Is(err, lease.ErrHeld) {
-		c.onward(v1alpha1.ReasonLockHeld, fmt.Sprintf("Another change to the cluster is in progress: %s.", conditions.OneLine(err)))
-		return c.over(ctx, busy)
+	if _, _, listed := s.target(); !listed {
+		return r.confirmRemoval(ctx)
 	}
-	if err != nil {
+	if s.cluster.Status.ClusterID == "" {
+		return r.wait(ctx, busy, "Waiting for TalosCluster %s to set status.clusterID, which is required to record the removal.", s.cluster.Name)
+	}
+	probe := r.probe(ctx) // It precedes the lock, so that a machine that does not respond delays no other.
+	defer probe.close()
+	if err := r.lockAndReread(ctx); err != nil {
 		return err
 	}
-	w.hold = hold
+	target, _, listed := s.target()
+	if !listed {
+		return r.confirmRemoval(ctx)
+	}
+	if err := r.recordIntent(ctx, target); err != nil {
+		return err
+	}
+	return r.attemptRemoval(ctx, target, probe)
+}
+
+// lockAndReread reads the cluster and its members again, because they may have changed before the lock.
+func (r *memberRemover) lockAndReread(ctx context.Context) error {
+	for _, do := range []func(context.Context) error{r.acquireLock, r.observer.readCluster, r.observer.readMembers, r.approver.requireMemberList} {
+		if err := do(ctx); err != nil {
+			return err
+		}
+	}
 	return nil
 }
 
-// lookAgain reads the world under the lock, and asks again whether the member may go.
-func (c *machineCycle) lookAgain(ctx context.Context) (guard.Member, guard.Removal, error) {
-	var none guard.Member
-	if err := c.findCluster(ctx); err != nil {
-		return none, guard.Removal{}, err
-	}
-	if err := c.readMembers(ctx); err != nil {
-		return none, guard.Removal{}, err
-	}
-	if c.viewErr != nil {
-		return none, guard.Removal{}, c.fail(ctx, c.unseen(ctx))
-	}
-	target, verdict, listed := c.target()
-	if !listed {
-		return none, guard.Removal{Gone: true}, nil
-	}
-	refusal, err := c.refusal(ctx)
-	if err == nil && refusal != "" {
-		err = c.stuck(ctx, v1alpha1.ReasonRemovalRefused, refusal)
-	}
-	if err == nil {
-		err = c.untouched(ctx)
-	}
-	return target, verdict, err
-}
-
-// act has the machine leave, follows its leaving, or has one that stays remove it.
-func (c *machineCycle) act(ctx context.Context, target guard.Member, p *probe) error {
-	w := c.mine()
-	if w.leave != nil {
-		ended, err, since := w.leave.state()
-		switch {
-		case !ended:
-			w.leave.answered(p.alive)
-			c.onward(v1alpha1.ReasonRemovingEtcdMember, fmt.Sprintf("%s is leaving etcd.", target.Label()))
-			return c.over(ctx, busy)
-		case err == nil && since < lateView:
-			return c.waits(ctx, fmt.Sprintf("%s reports that it has left etcd, but it is still in the member list.", target.Label()))
-		case since < leaveAgain || p.fault != nil:
-			return c.bySurvivor(ctx, target, leaveFault(err))
+// acquireLock takes the cluster's lock, or renews it.
+func (r *memberRemover) acquireLock(ctx context.Context) error {
+	memory := r.out.memory
+	if memory.hold != nil {
+		err := memory.hold.Check(ctx)
+		if err == nil {
+			return nil
 		}
-		w.leave = nil
+		r.out.log.Info("the cluster's lock was lost", "why", err.Error())
+		memory.hold = nil
 	}
-	switch {
-	case p.fault == nil:
-		return c.leave(ctx, target, p)
-	case p.stranger && !c.provedDead(target):
-		return c.fail(ctx, fmt.Sprintf("The host at %s cannot be identified as this machine, so Quorate does not ask it to leave etcd: %s. Correct spec.endpoint, or the secrets bundle.", p.address, conditions.OneLine(p.fault)))
+	hold, err := r.lock(ctx, r.state.clusterKey(), "remove talosmachine "+r.state.machine.Name)
+	if errors.Is(err, lease.ErrHeld) {
+		return r.out.wait(ctx, busy, v1alpha1.ReasonLockHeld, fmt.Sprintf("Another change to the cluster is in progress: %s.", conditions.OneLine(err)))
 	}
-	return c.bySurvivor(ctx, target, p.fault)
-}
-
-func leaveFault(err error) error {
 	if err == nil {
-		return errors.New("it reports that it has left, but it is still in the member list")
+		memory.hold = hold
 	}
 	return err
 }
 
-// provedDead tells whether the member was recorded as this machine's and is ill: then
-// it is not what answers at the machine's address.
-func (c *machineCycle) provedDead(target guard.Member) bool {
-	return c.self().MemberID == target.ID && !target.Healthy
+// recordIntent writes the removal into the cluster's ledger, if it is still allowed.
+func (r *memberRemover) recordIntent(ctx context.Context, target guard.Member) error {
+	if err := r.approver.requireAllowed(ctx); err != nil {
+		return err
+	}
+	if err := r.actor.CheckInterlock(ctx); err != nil {
+		return err
+	}
+	status := r.state.cluster.Status
+	ledger, ok := guard.Ledger(status.RemovedMembers).IntendAt(target, etcd.FormatID(target.ID), status.ClusterID, r.clock.Now())
+	if !ok {
+		return r.out.fail(ctx, "Cannot remove the etcd member because the removal cannot be recorded: status.removedMembers of the TalosCluster is full, and none of its entries is confirmed.")
+	}
+	return r.writeLedger(ctx, ledger)
 }
 
-// leave has the machine's own etcd leave, after it has handed over leadership.
-func (c *machineCycle) leave(ctx context.Context, target guard.Member, p *probe) error {
-	if target.Leader {
-		if to, err := p.node.ForfeitLeadership(ctx); err != nil {
-			c.log.Info("failed to transfer leadership; an election will follow", "member", target.Label(), "why", err.Error())
-		} else {
-			c.log.Info("transferred leadership", "from", target.Label(), "to", to)
+// attemptRemoval has the machine leave, waits for that, or falls back to a surviving node.
+func (r *memberRemover) attemptRemoval(ctx context.Context, target guard.Member, p *probe) error {
+	if departure := r.out.memory.departure; departure != nil {
+		switch ended, ago, err := departure.Result(); {
+		case !ended:
+			departure.RecordProbe(p.responds)
+			return r.wait(ctx, busy, "%s is leaving etcd.", target.Label())
+		case err == nil && ago < listLag:
+			return r.wait(ctx, soonest, "%s reports that it has left etcd, but it is still in the member list.", target.Label())
+		case ago < leaveRetry || p.fault != nil:
+			return r.removeThroughSurvivor(ctx, target, cmp.Or(err, errStillListed))
 		}
+		r.out.memory.departure = nil
 	}
-	if err := c.mine().hold.Check(ctx); err != nil {
-		return c.lost(ctx, err)
-	}
-	listed, err := lists(ctx, p.node, target.ID)
+	// If the recorded member is unhealthy, the machine is down, and another host may have its address.
+	down := r.state.self().MemberID == target.ID && !target.Healthy
 	switch {
+	case p.fault == nil:
+		return r.startLeave(ctx, target, p)
+	case p.foreign && !down:
+		return r.out.fail(ctx, fmt.Sprintf("The host at %s cannot be identified as this machine, so Quorate does not ask it to leave etcd: %s. Correct spec.endpoint, or the secrets bundle.", p.address, conditions.OneLine(p.fault)))
+	}
+	return r.removeThroughSurvivor(ctx, target, p.fault)
+}
+
+func (r *memberRemover) startLeave(ctx context.Context, target guard.Member, p *probe) error {
+	departure, err := r.actor.StartLeave(ctx, r.out.memory.hold, p.node, target)
+	switch {
+	case removal.IsRefusal(err):
+		return err
+	case errors.Is(err, removal.ErrNotListed):
+		return r.wait(ctx, soonest, "%s has left etcd, according to its own member list.", target.Label())
 	case err != nil:
-		return c.bySurvivor(ctx, target, err)
-	case !listed:
-		return c.waits(ctx, fmt.Sprintf("%s has left etcd, according to its own member list.", target.Label()))
+		return r.removeThroughSurvivor(ctx, target, err)
 	}
-	c.log.Info("asking the member to leave etcd", "member", target.Label(), "id", etcd.FormatID(target.ID))
-	c.mine().leave = begin(p.detach(), c.Clock)
-	return c.waits(ctx, fmt.Sprintf("%s is leaving etcd.", target.Label()))
+	r.out.memory.departure, p.node = departure, nil // The departure closes the client.
+	return r.wait(ctx, soonest, "%s is leaving etcd.", target.Label())
 }
 
-// lists asks a node whether the member is there, right before something is done to it.
-func lists(ctx context.Context, node Node, id uint64) (bool, error) {
-	members, err := node.Members(ctx)
-	if err != nil {
-		return false, err
+// removeThroughSurvivor removes a member that did not leave by itself because of cause.
+func (r *memberRemover) removeThroughSurvivor(ctx context.Context, target guard.Member, cause error) error {
+	s, memory, why := r.state, r.out.memory, conditions.OneLine(cause)
+	through, skipped, err := r.actor.RemoveThroughSurvivor(ctx, memory.hold, removal.Survivors{
+		Machines: s.machines, Members: s.view.Members, ReadTimeout: cycleTimeout, // Each read has its own deadline.
+		Dial: func(m *v1alpha1.TalosMachine) (removal.Node, error) { return r.dial(s.bundle, m, talos.Admin) },
+	}, target.ID)
+	switch {
+	case removal.IsRefusal(err):
+		return err
+	case through == "":
+		return r.out.fail(ctx, fmt.Sprintf("%s cannot leave by itself (%s), and no remaining approved control plane node can remove it (%s). Bring one of these nodes back online.",
+			target.Label(), why, cmp.Or(strings.Join(skipped, "; "), "there is none")))
+	case errors.Is(err, removal.ErrNotListed):
+		return r.wait(ctx, soonest, "%s is no longer in the member list of %s.", target.Label(), through)
+	case err == nil:
+		memory.failures = 0
+		r.out.log.Info("removed the member through another control plane node", "member", target.Label(), "id", etcd.FormatID(target.ID), "through", through, "since", cause.Error())
+		return r.wait(ctx, soonest, "%s was removed through %s because it did not leave by itself: %s.", target.Label(), through, why)
 	}
-	for _, m := range members {
-		if m.ID == id {
-			return true, nil
+	text := fmt.Sprintf("%s failed to remove %s, which did not leave by itself (%s): %s.", through, target.Label(), why, conditions.OneLine(err))
+	if memory.failures++; memory.failures > maxFailures {
+		return r.out.fail(ctx, text)
+	}
+	r.out.log.Info("retrying the member removal", "why", text)
+	return r.wait(ctx, 2*busy, "%s", text)
+}
+
+// confirmRemoval confirms in the ledger what the member list shows, and releases the lock.
+func (r *memberRemover) confirmRemoval(ctx context.Context) error {
+	ledger, confirmed := removal.Confirm(r.state.cluster, r.state.view.Members, r.clock.Now())
+	for _, entry := range confirmed {
+		r.out.Inform(v1alpha1.EventMemberRemoved, fmt.Sprintf("Removed etcd member %s.", entry.Name))
+	}
+	if err := r.writeLedger(ctx, ledger); err != nil {
+		return err
+	}
+	r.out.releaseLock(ctx)
+	return r.awaitDeparture(ctx)
+}
+
+// awaitDeparture waits until a leaving machine has stopped etcd and deleted its data. An interrupted
+// call would leave the data behind, and etcd would crash on it for ever.
+func (r *memberRemover) awaitDeparture(ctx context.Context) error {
+	departure := r.out.memory.departure
+	if departure == nil {
+		return nil
+	}
+	if ended, _, err := departure.Result(); ended {
+		if err != nil {
+			r.out.log.Info("the machine left etcd, but the request returned an error", "why", err.Error())
 		}
+		return nil
 	}
-	return false, nil
+	p := r.probe(ctx)
+	defer p.close()
+	departure.RecordProbe(p.responds)
+	return r.wait(ctx, soonest, "The member has left the cluster. The machine is stopping etcd and deleting its data.")
 }
 
-// waits says what is on its way, and looks again soon.
-func (c *machineCycle) waits(ctx context.Context, text string) error {
-	c.onward(v1alpha1.ReasonRemovingEtcdMember, text)
-	return c.over(ctx, soonest)
+// writeLedger fails with a conflict if the TalosCluster has changed since it was read.
+func (r *memberRemover) writeLedger(ctx context.Context, ledger guard.Ledger) error {
+	if slices.EqualFunc(ledger, r.state.cluster.Status.RemovedMembers, sameEntry) {
+		return nil
+	}
+	if err := cycle.PatchStatus(ctx, r.client, r.state.cluster, func(o *v1alpha1.TalosCluster) { o.Status.RemovedMembers = ledger }); err != nil {
+		return fmt.Errorf("update status.removedMembers: %w", err)
+	}
+	return nil
 }
 
-// lost ends a cycle whose lock is gone: nothing may be done any more.
-func (c *machineCycle) lost(ctx context.Context, why error) error {
-	c.mine().hold = nil
-	c.onward(v1alpha1.ReasonLockHeld, fmt.Sprintf("Waiting to reacquire the cluster's lock: %s.", conditions.OneLine(why)))
-	return c.over(ctx, busy)
+func sameEntry(a, b v1alpha1.RemovedMember) bool {
+	return a.ID == b.ID && a.ClusterID == b.ClusterID && a.State == b.State && slices.Equal(a.PeerURLs, b.PeerURLs)
 }
 
-// strange are failures of something that answers and is not the machine, or does not
-// take us for its cluster's.
-var strange = []error{talos.ErrOtherCluster, talos.ErrNoCluster, talos.ErrWrongCA, talos.ErrWrongCertificate, talos.ErrExpired, talos.ErrDenied, talos.ErrNotControlPlane}
+func (r *memberRemover) wait(ctx context.Context, again time.Duration, format string, args ...any) error {
+	return r.out.wait(ctx, again, v1alpha1.ReasonRemovingEtcdMember, fmt.Sprintf(format, args...))
+}

@@ -12,7 +12,7 @@ import (
 // Two texts of one reason are one event, since the recorder would drop the second.
 func TestEventsOfOneCycle(t *testing.T) {
 	recorder := events.NewFakeRecorder(8)
-	c := (&Reconciler{Events: recorder}).newCycle(&v1alpha1.TalosMachine{})
+	c := (&Reconciler{Events: recorder}).newParts(&v1alpha1.TalosMachine{}).out
 	c.Inform(v1alpha1.EventMemberRemoved, "Removed etcd member cp-4.")
 	c.Inform(v1alpha1.EventNodeDrained, "Node cp-4 is drained.")
 	c.Inform(v1alpha1.EventMemberRemoved, "Removed etcd member cp-5.")

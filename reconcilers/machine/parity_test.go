@@ -30,7 +30,7 @@ func TestAdmissionAndReconcilerAgree(t *testing.T) {
 	for i := range parityWorlds {
 		w := newRandomWorld(random)
 		admitted := refusalOf(admission(t, engine, w))
-		reconciled, err := w.cycle(engine).refusal(t.Context())
+		reconciled, err := w.approver(engine).refusal(t.Context())
 		if err != nil {
 			t.Fatalf("world %d: %v\n%s", i, err, w)
 		}

@@ -23,6 +23,7 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cel"
 	"github.com/quorate/quorate/guard"
+	"github.com/quorate/quorate/internal/controlplane"
 	"github.com/quorate/quorate/internal/drain"
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/kube"
@@ -81,7 +82,7 @@ func newPlayed(t *testing.T, engine *cel.Engine, machines ...client.Object) *pla
 		m := o.(*v1alpha1.TalosMachine)
 		objects = append(objects, nodeAt(m.Name, m.Spec.Endpoint))
 		if e := m.Status.EtcdMember; e != nil {
-			self := describe(m, "")
+			self := controlplane.Describe(m)
 			p.members = append(p.members, guard.Member{
 				ID: self.MemberID, Name: m.Name, PeerURLs: self.PeerURLs, Started: true, Healthy: true, Leader: len(p.members) == 0,
 			})

@@ -7,44 +7,47 @@ import (
 
 	"github.com/quorate/quorate/internal/controlplane"
 	"github.com/quorate/quorate/internal/talos"
+	"github.com/quorate/quorate/reconcilers/internal/removal"
 )
 
-// probeTimeout bounds the question whether a machine can leave by itself.
-const probeTimeout = 6 * time.Second
+const (
+	// probeTimeout bounds the check of whether a machine can leave by itself.
+	probeTimeout = 6 * time.Second
+	// livenessTimeout replaces it while the machine is leaving, when any response is enough.
+	livenessTimeout = 3 * time.Second
+)
 
-// probe is what a machine that goes says of itself.
+// probe is the result of checking whether a machine can leave etcd by itself.
 type probe struct {
-	node    Node
-	address string
-	alive   bool  // it answers, whatever it says
-	fault   error // why it cannot leave by itself; nil if it can
-	// stranger is set if what answers is not the machine, or does not trust us.
-	stranger bool
+	node     Node
+	address  string
+	responds bool
+	// fault is why the machine cannot leave, or nil.
+	fault error
+	// foreign is set if the host is not the machine, or does not accept the credentials.
+	foreign bool
 }
 
-// probe asks the machine. While it is leaving, a sign of life is all that is wanted.
-func (c *machineCycle) probe(ctx context.Context) *probe {
-	p := &probe{address: controlplane.Address(c.machine)}
-	if p.node, p.fault = c.Dial(c.bundle, c.machine, talos.Admin); p.fault != nil {
+func (r *memberRemover) probe(ctx context.Context) *probe {
+	p := &probe{address: controlplane.Address(r.state.machine)}
+	if p.node, p.fault = r.dial(r.state.bundle, r.state.machine, talos.Admin); p.fault != nil {
 		return p
 	}
-	limit := probeTimeout
-	if c.mine().leave != nil {
-		limit = signOfLife
+	timeout := probeTimeout
+	if r.out.memory.departure != nil {
+		timeout = livenessTimeout
 	}
-	ctx, cancel := context.WithTimeout(ctx, limit)
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	if _, p.fault = p.node.Version(ctx); p.fault == nil {
-		p.alive = true
-		p.fault = c.canLeave(ctx, p.node)
+		p.responds, p.fault = true, checkCanLeave(ctx, r.state, p.node)
 	}
-	p.stranger = refusedAtTheDoor(p.fault)
+	p.foreign = removal.IsRejection(p.fault)
 	return p
 }
 
-// canLeave fails unless the node is of this cluster and its etcd is healthy: an ill one
-// would wait for minutes before it fails.
-func (c *machineCycle) canLeave(ctx context.Context, node Node) error {
+// checkCanLeave requires a node of this cluster with a healthy etcd. An unhealthy one takes minutes to fail.
+func checkCanLeave(ctx context.Context, s *observed, node Node) error {
 	if err := node.VerifyCluster(ctx); err != nil {
 		return err
 	}
@@ -52,21 +55,14 @@ func (c *machineCycle) canLeave(ctx context.Context, node Node) error {
 	if err != nil {
 		return fmt.Errorf("etcd on the machine is unhealthy: %w", err)
 	}
-	if target, _, listed := c.target(); listed && target.ID != id {
+	if target, _, listed := s.target(); listed && target.ID != id {
 		return fmt.Errorf("the machine runs etcd member %x, but the member to remove is %x", id, target.ID)
 	}
 	return nil
 }
 
-// detach hands the client over; close leaves it alone then.
-func (p *probe) detach() Node {
-	node := p.node
-	p.node = nil
-	return node
-}
-
 func (p *probe) close() {
 	if p.node != nil {
-		_ = p.node.Close() // nothing is written by closing it
+		_ = p.node.Close()
 	}
 }

@@ -49,14 +49,14 @@ func (w *randomWorld) List(context.Context, string, string) (out []any, err erro
 	return out, nil
 }
 
-func (w *randomWorld) cycle(engine *cel.Engine) *machineCycle {
+func (w *randomWorld) approver(engine *cel.Engine) *approver {
 	m := w.machines[0].DeepCopy()
-	c := (&Reconciler{Judge: engine, Objects: w, Log: logr.Discard()}).newCycle(m)
-	c.cluster, c.machines = w.cluster, w.machines
+	a := (&Reconciler{Judge: engine, Objects: w, Log: logr.Discard()}).newParts(m).approver
+	a.state.cluster, a.state.machines = w.cluster, w.machines
 	if w.cluster != nil && w.cluster.DeletionTimestamp == nil {
-		c.view = &etcd.View{Members: w.members}
+		a.state.view = &etcd.View{Members: w.members}
 	}
-	return c
+	return a
 }
 
 func newRandomWorld(r *rand.Rand) *randomWorld {

@@ -1,12 +1,12 @@
-// Package machine follows a TalosMachine: it records the node's name and etcd member
-// while they are well, and takes the machine out of its cluster when it is deleted:
-// refusals, evacuation, drain, etcd member, event, finalizer. What may be done is
-// decided by the admission rules and package guard, from what was read immediately
-// before. It reaches no call that wipes a machine.
+// Package machine is the controller for TalosMachines. It records a machine's Node and etcd member
+// while they are healthy, and removes the machine from its cluster when it is deleted. This file lists
+// the steps. Package removal makes their destructive calls, none of which resets a node.
 package machine
 
 import (
 	"context"
+	"slices"
+	"sync"
 	"time"
 
 	"github.com/go-logr/logr"
@@ -23,6 +23,7 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/reconcilers/cycle"
+	"github.com/quorate/quorate/reconcilers/internal/removal"
 )
 
 // Reconciler follows TalosMachines.
@@ -51,7 +52,8 @@ type Reconciler struct {
 	// Evacuate moves storage off a node before it is drained; nil for Holds.
 	Evacuate Evacuate
 
-	work works
+	// memories has the memory of each removal, by the machine's UID.
+	memories sync.Map
 }
 
 // How soon a machine is looked at again.
@@ -64,45 +66,79 @@ const (
 	cycleTimeout = 2*time.Minute + 3*kube.WriteTimeout
 )
 
-// steady is the way of a machine that stays.
-var steady = []cycle.Step[*machineCycle]{
-	{Name: "cluster", Do: (*machineCycle).findCluster},
-	{Name: "finalizer", Do: (*machineCycle).finalizer},
-	{Name: "visit", Do: (*machineCycle).visit},
-	{Name: "status", Do: (*machineCycle).status},
-}
-
-// removal is the way of one that is deleted. Each cycle goes it from the start: what
-// is done already is seen as done.
-var removal = []cycle.Step[*machineCycle]{
-	{Name: "cluster", Do: (*machineCycle).findCluster},
-	{Name: "release", Do: (*machineCycle).release},
-	{Name: "survey", Do: (*machineCycle).survey},
-	{Name: "approve", Do: (*machineCycle).approve},
-	{Name: "resolve", Do: (*machineCycle).resolve},
-	{Name: "restore", Do: (*machineCycle).untouched},
-	{Name: "evacuate", Do: (*machineCycle).evacuate},
-	{Name: "drain", Do: (*machineCycle).drain},
-	{Name: "member", Do: (*machineCycle).member},
-	{Name: "finish", Do: (*machineCycle).finish},
-}
-
-// Reconcile looks at one machine and does what is due next.
+// Reconcile reads one machine and does what is due next.
 func (r *Reconciler) Reconcile(ctx context.Context, request reconcile.Request) (reconcile.Result, error) {
 	ctx, cancel := context.WithTimeout(ctx, cycleTimeout)
 	defer cancel()
 	m, err := cycle.Get[v1alpha1.TalosMachine](ctx, r.Live, request.NamespacedName)
-	if m == nil {
+	if m == nil || !m.DeletionTimestamp.IsZero() && !slices.Contains(m.Finalizers, v1alpha1.FinalizerMachine) {
 		return reconcile.Result{}, err
 	}
-	c := r.newCycle(m)
-	switch {
-	case m.DeletionTimestamp.IsZero():
-		err = cycle.Run(ctx, c, steady...)
-	case c.held():
-		err = cycle.Run(ctx, c, removal...)
+	p := r.newParts(m)
+	if m.DeletionTimestamp.IsZero() {
+		return p.out.Result(p.steps().Run(ctx))
 	}
-	return c.Result(err)
+	return p.out.Result(p.out.reportRefusal(ctx, p.removalSteps().Run(ctx)))
+}
+
+// steps keep the status of a machine current.
+func (p *parts) steps() cycle.Steps {
+	return cycle.Steps{
+		{"cluster", p.observer.readCluster},     // It names the secrets bundle.
+		{"finalizer", p.inspector.addFinalizer}, // It must not wait for a machine that does not respond.
+		{"visit", p.inspector.inspect},          // A later removal relies on what this records.
+		{"status", p.inspector.writeStatus},     // Only a complete reconcile fulfills a request to reconcile.
+	}
+}
+
+// removalSteps remove a deleted machine. Every reconcile starts at the first step, so each step has to
+// recognize work that is already done.
+func (p *parts) removalSteps() cycle.Steps {
+	return cycle.Steps{
+		{"cluster", p.observer.readCluster},          // Every later step depends on it.
+		{"release", p.finisher.finishWithoutCluster}, // The later steps need a cluster.
+		{"survey", p.observer.readControlPlane},      // The checks use the live member list.
+		{"approve", p.approver.approve},              // Nothing is changed for a removal that is refused.
+		{"resolve", p.resolver.resolveNode},          // Only a verified Node is drained.
+		{"restore", p.actor.CheckInterlock},          // The checks above are reported during a restore too.
+		{"evacuate", p.evacuator.evacuateStorage},    // Storage systems need their pods to move the data.
+		{"drain", p.evacuator.drainNode},             // Without its member, a node may have no API server.
+		{"member", p.remover.removeMember},           // It cannot be undone, so all that can fail precedes it.
+		{"finish", p.finisher.finish},                // The finalizer stays until the member is gone.
+	}
+}
+
+// parts are the parts of one reconcile of one machine.
+type parts struct {
+	out       *outcome
+	actor     *removal.Actor
+	observer  *observer
+	inspector *inspector
+	approver  *approver
+	resolver  *resolver
+	evacuator *evacuator
+	remover   *memberRemover
+	finisher  *finisher
+}
+
+// newParts gives each part what it needs.
+func (r *Reconciler) newParts(m *v1alpha1.TalosMachine) *parts {
+	log := r.Log.WithValues("machine", m.Namespace+"/"+m.Name)
+	frame := cycle.New(m, cycle.Options{Client: r.Client, Events: r.Events, Clock: r.Clock, Log: log, Action: "Reconcile", Soonest: soonest})
+	s, out := &observed{machine: m}, &outcome{Frame: frame, log: log, machine: m}
+	if !m.DeletionTimestamp.IsZero() {
+		stored, _ := r.memories.LoadOrStore(m.UID, &memory{})
+		out.memory = stored.(*memory)
+	}
+	p := &parts{out: out, actor: &removal.Actor{Interlock: r.Gate, Cluster: s.clusterKey(), Machine: m, Clock: r.Clock, Log: log}}
+	p.observer = &observer{state: s, out: out, live: r.Live, plane: r.Plane}
+	p.resolver = &resolver{state: s, out: out, dial: r.Dial, local: Kubernetes{Reader: r.Live, Drainer: r.Drainer}, elsewhere: r.Elsewhere}
+	p.inspector = &inspector{state: s, out: out, plane: r.Plane, dial: r.Dial, resolver: p.resolver}
+	p.approver = &approver{state: s, out: out, dial: r.Dial, judge: r.Judge, objects: r.Objects}
+	p.evacuator = &evacuator{state: s, out: out, actor: p.actor, evacuate: r.Evacuate}
+	p.remover = &memberRemover{state: s, out: out, actor: p.actor, observer: p.observer, approver: p.approver, dial: r.Dial, lock: r.Lock, client: r.Client, clock: r.Clock}
+	p.finisher = &finisher{state: s, out: out, actor: p.actor, approver: p.approver, client: r.Client, clock: r.Clock, memories: &r.memories}
+	return p
 }
 
 // The workers are many, so that a machine that does not answer holds up no other.

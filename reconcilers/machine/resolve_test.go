@@ -48,28 +48,28 @@ func TestNodeIsProved(t *testing.T) {
 			p.silent["cp-1"], p.reports = c.reports == "", map[string]string{"cp-1": c.reports}
 			p.nodes(t, c.nodes)
 			cy := p.removing(t, "cp-1")
-			err := cy.resolve(t.Context())
+			err := cy.resolver.resolveNode(t.Context())
 			if c.refused == "" {
-				if err != nil || cy.node != c.want || cy.nodeless != c.nodeless {
-					t.Errorf("got %q, nodeless %t (%v), want %q, %t", cy.node, cy.nodeless, err, c.want, c.nodeless)
+				if err != nil || cy.resolver.state.node != c.want || cy.resolver.state.nodeless != c.nodeless {
+					t.Errorf("got %q, nodeless %t (%v), want %q, %t", cy.resolver.state.node, cy.resolver.state.nodeless, err, c.want, c.nodeless)
 				}
 				return
 			}
-			says(t, cy.Condition(v1alpha1.ConditionRemoval), metav1.ConditionFalse, v1alpha1.ReasonNodeNameUnresolved, "Cannot identify the machine's Node: "+c.refused)
+			says(t, cy.out.Condition(v1alpha1.ConditionRemoval), metav1.ConditionFalse, v1alpha1.ReasonNodeNameUnresolved, "Cannot identify the machine's Node: "+c.refused)
 		})
 	}
 }
 
 // removing is a cycle of a machine that is deleted, as far as its Node is to be found.
-func (p *played) removing(t *testing.T, name string) *machineCycle {
+func (p *played) removing(t *testing.T, name string) *parts {
 	t.Helper()
 	r := p.reconciler(immortal())
 	m := &v1alpha1.TalosMachine{}
 	if err := r.Live.Get(t.Context(), types.NamespacedName{Namespace: "default", Name: name}, m); err != nil {
 		t.Fatal(err)
 	}
-	c := r.newCycle(m)
-	if err := errors.Join(c.findCluster(t.Context()), c.survey(t.Context())); err != nil {
+	c := r.newParts(m)
+	if err := errors.Join(c.observer.readCluster(t.Context()), c.observer.readControlPlane(t.Context())); err != nil {
 		t.Fatal(err)
 	}
 	return c

@@ -12,6 +12,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/talos"
+	"github.com/quorate/quorate/reconcilers/internal/removal"
 )
 
 // A machine that stops answering while it is leaving is given up after 15 s, and its
@@ -24,7 +25,7 @@ func TestSilenceInTheMiddleOfALeave(t *testing.T) {
 		p := newPlayed(t, engine, controlPlanes(3)...)
 		p.hangs = true
 		r := p.reconciler(immortal())
-		for r.work.get("cp-3").leave == nil {
+		for memoryOf(r, "cp-3").departure == nil {
 			p.goes(t, r, "cp-3")
 		}
 		p.silent["cp-3"], p.members[2].Healthy = true, false
@@ -33,7 +34,7 @@ func TestSilenceInTheMiddleOfALeave(t *testing.T) {
 			p.goes(t, r, "cp-3")
 			time.Sleep(busy) // of the bubble's time
 		}
-		if took := time.Since(began); took < silence || took > silence+5*time.Second || !slices.Equal(p.sent, []string{"removal a3 listed=true"}) {
+		if took := time.Since(began); took < removal.SilenceTimeout || took > removal.SilenceTimeout+5*time.Second || !slices.Equal(p.sent, []string{"removal a3 listed=true"}) {
 			t.Errorf("after %s: %v", took, p.sent)
 		}
 		p.lives("cp-3", immortal())
@@ -48,13 +49,13 @@ func TestSurvivorFails(t *testing.T) {
 	engine := newEngine(t)
 	synctest.Test(t, func(t *testing.T) {
 		p := newPlayed(t, engine, controlPlanes(4)...)
-		p.silent["cp-4"], p.members[3].Healthy, p.refusals, p.looks = true, false, mostRefusals+1, 0
+		p.silent["cp-4"], p.members[3].Healthy, p.refusals, p.looks = true, false, maxFailures+1, 0
 		r := p.reconciler(immortal())
-		for range mostRefusals {
+		for range maxFailures {
 			says(t, p.goes(t, r, "cp-4"), metav1.ConditionTrue, v1alpha1.ReasonRemovingEtcdMember, "cp-1 failed to remove cp-4, which did not leave by itself (")
 		}
 		says(t, p.goes(t, r, "cp-4"), metav1.ConditionFalse, v1alpha1.ReasonEtcdMemberRemovalFailed, "cp-1 failed to remove cp-4, which did not leave by itself (")
-		if r.work.get("cp-4").hold != nil {
+		if memoryOf(r, "cp-4").hold != nil {
 			t.Error("the lock is held")
 		}
 		p.lives("cp-4", immortal())
@@ -128,4 +129,9 @@ func TestNoMemberList(t *testing.T) {
 		says(t, p.goes(t, p.reconciler(immortal()), "cp-3"), metav1.ConditionFalse, v1alpha1.ReasonEtcdMemberRemovalFailed,
 			"Cannot list the etcd members: context deadline exceeded. The machine's Talos API also failed: "+talos.ErrWrongCA.Error()+".")
 	})
+}
+
+func memoryOf(r *Reconciler, machine types.UID) *memory {
+	stored, _ := r.memories.LoadOrStore(machine, &memory{})
+	return stored.(*memory)
 }

@@ -1,6 +1,7 @@
 package machine
 
 import (
+	"cmp"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -130,14 +131,7 @@ func sameName(a, b string) bool {
 }
 
 // name is what the machine's Node is called, as far as anybody knows.
-func (t traits) name() string {
-	for _, name := range []string{t.reported, t.declared, t.recorded} {
-		if name != "" {
-			return name
-		}
-	}
-	return ""
-}
+func (t traits) name() string { return cmp.Or(t.reported, t.declared, t.recorded) }
 
 // whereabouts are all places where the machine is known to be.
 func (t traits) whereabouts() string {

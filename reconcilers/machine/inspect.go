@@ -1,0 +1,213 @@
+package machine
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/base/conditions"
+	"github.com/quorate/quorate/internal/controlplane"
+	"github.com/quorate/quorate/internal/drain"
+	"github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/talos"
+)
+
+// inspector records the identity and the health of a machine that is not being deleted.
+type inspector struct {
+	state    *observed
+	out      *outcome
+	plane    Plane
+	dial     Dial
+	resolver *resolver
+}
+
+// addFinalizer keeps an approved machine until it has left its cluster. Others have nothing to leave.
+func (i *inspector) addFinalizer(ctx context.Context) error {
+	if !i.state.machine.Spec.Approved {
+		return nil
+	}
+	return i.out.AddFinalizer(ctx, v1alpha1.FinalizerMachine)
+}
+
+// inspect records what the machine reports, and sets Ready. If it does not respond, the records stay.
+func (i *inspector) inspect(ctx context.Context) error {
+	i.state.machine.Status.ClusterEndpoint = "" // An old value of a dead machine would block deletions for ever.
+	if reason, message := i.firstProblem(ctx); reason != "" {
+		i.out.SetCondition(v1alpha1.ConditionReady, false, reason, message)
+		i.out.Again = blocked
+		return nil
+	}
+	message := "The Talos API is reachable, and the Node is Ready."
+	if i.state.isControlPlane() {
+		message = "The Talos API is reachable, the Node is Ready, and the etcd member is a healthy voter."
+	}
+	i.out.SetCondition(v1alpha1.ConditionReady, true, v1alpha1.ReasonAsAsked, message)
+	i.out.Again = usual
+	return nil
+}
+
+// firstProblem returns why the machine is not Ready, or empty strings if it is.
+func (i *inspector) firstProblem(ctx context.Context) (reason, message string) {
+	s := i.state
+	switch {
+	case !s.machine.Spec.Approved:
+		return v1alpha1.ReasonNotApproved, "The machine is not approved. Set spec.approved to true."
+	case s.cluster == nil:
+		return v1alpha1.ReasonClusterNotFound, fmt.Sprintf("TalosCluster %s does not exist in this namespace. Create it, or delete this TalosMachine.", s.machine.Spec.ClusterRef.Name)
+	}
+	if s.bundle, s.bundleErr = i.plane.Bundle(ctx, s.cluster); s.bundleErr != nil {
+		return v1alpha1.ReasonBundleUnusable, conditions.Sentence(s.bundleErr)
+	}
+	reason, message = i.inspectAt(ctx, s.machine)
+	// A machine that does not respond at its last address may have moved to its endpoint.
+	moved := s.machine.DeepCopy()
+	moved.Status.Address = ""
+	if reason == v1alpha1.ReasonMachineUnreachable && controlplane.Address(moved) != controlplane.Address(s.machine) {
+		return i.inspectAt(ctx, moved)
+	}
+	return reason, message
+}
+
+// inspectAt records the machine's address, Node and etcd member, and returns the first problem.
+func (i *inspector) inspectAt(ctx context.Context, at *v1alpha1.TalosMachine) (reason, message string) {
+	var nodeProblem, memberProblem string
+	err := withVerifiedNode(ctx, i.dial, i.state.bundle, at, func(node Node) error {
+		self := traitsOf(i.state.machine)
+		if err := readIdentity(ctx, i.out.log, node, &self); err != nil {
+			return err
+		}
+		i.state.machine.Status.Address = controlplane.Address(at)
+		nodeProblem = i.recordNode(ctx, self)
+		i.recordReboot(ctx, at)
+		if i.state.isControlPlane() {
+			i.recordEndpoint(ctx, node)
+			memberProblem = i.recordMember(ctx, node)
+		}
+		return nil
+	})
+	switch {
+	case errors.Is(err, talos.ErrOtherCluster):
+		return v1alpha1.ReasonOtherCluster, conditions.Sentence(err)
+	case err != nil:
+		return v1alpha1.ReasonMachineUnreachable, conditions.Sentence(err)
+	case memberProblem != "":
+		return v1alpha1.ReasonMemberUnhealthy, memberProblem
+	case nodeProblem != "":
+		return v1alpha1.ReasonNodeNotReady, nodeProblem
+	}
+	return "", ""
+}
+
+// endpointResolver is an optional part of Node, which cannot grow because other programs implement it.
+type endpointResolver interface {
+	EndpointAddresses(context.Context) ([]string, error)
+}
+
+var _ endpointResolver = (*talos.Node)(nil)
+
+// recordEndpoint records the cluster endpoint for the rule machine-delete-is-endpoint.
+func (i *inspector) recordEndpoint(ctx context.Context, node Node) {
+	if resolver, ok := node.(endpointResolver); ok {
+		if addresses, err := resolver.EndpointAddresses(ctx); err == nil && len(addresses) == 1 {
+			i.state.machine.Status.ClusterEndpoint = addresses[0]
+		}
+	}
+}
+
+// recordMember records the member while it is healthy, so that it can be identified when the machine
+// no longer responds. It returns what is wrong with the member, or "".
+func (i *inspector) recordMember(ctx context.Context, node Node) string {
+	id, err := node.MemberID(ctx)
+	if errors.Is(err, talos.ErrNotFound) {
+		return "Talos reports no etcd member on this machine. etcd is unhealthy or has not joined the cluster yet."
+	}
+	if err != nil {
+		return conditions.Sentence(err)
+	}
+	members, err := node.Members(ctx)
+	if err != nil {
+		return conditions.Sentence(err)
+	}
+	own := slices.IndexFunc(members, func(m talos.Member) bool { return m.ID == id })
+	if own < 0 {
+		return fmt.Sprintf("The machine reports etcd member ID %x, which is not in the member list.", id)
+	}
+	i.state.machine.Status.EtcdMember = recordOf(members[own])
+	if members[own].Learner {
+		return "The machine's etcd member is still a learner: it replicates the log but cannot vote yet."
+	}
+	return ""
+}
+
+// maxPeerURLs is what the API allows.
+const maxPeerURLs = 5
+
+func recordOf(m talos.Member) *v1alpha1.MachineEtcdMember {
+	out := &v1alpha1.MachineEtcdMember{ID: etcd.FormatID(m.ID)}
+	for _, u := range m.PeerURLs[:min(len(m.PeerURLs), maxPeerURLs)] {
+		out.PeerURLs = append(out.PeerURLs, v1alpha1.URL(u))
+	}
+	return out
+}
+
+// recordNode records the Node's name, and its system UUID once the Node is verified to be the machine.
+// It returns what is wrong with the Node, or "".
+func (i *inspector) recordNode(ctx context.Context, self traits) string {
+	s := &i.state.machine.Status
+	if s.NodeName != self.reported {
+		s.NodeName, s.NodeSystemUUID = self.reported, ""
+	}
+	if _, err := i.resolver.selectAPI(); err != nil {
+		return conditions.Sentence(err)
+	}
+	node := &corev1.Node{}
+	err := i.state.kubernetes.Reader.Get(ctx, types.NamespacedName{Name: self.reported}, node)
+	switch {
+	case apierrors.IsNotFound(err):
+		return fmt.Sprintf("The machine reports the Node name %s, but no such Node exists.", self.reported)
+	case err != nil:
+		return conditions.Sentence(err)
+	case !self.proves(node):
+		s.NodeSystemUUID = ""
+		return fmt.Sprintf("Node %s has the machine's name but is a different machine: the Node has %s, and the machine is at %s.", node.Name, addressesOf(node), self.whereabouts())
+	}
+	s.NodeSystemUUID = strings.ToLower(node.Status.NodeInfo.SystemUUID)
+	if !drain.NodeReady(node) {
+		return fmt.Sprintf("Node %s is not Ready.", node.Name)
+	}
+	return ""
+}
+
+func (i *inspector) writeStatus(ctx context.Context) error {
+	i.state.machine.Status.ObservedGeneration = i.state.machine.Generation
+	return i.out.end(ctx, i.out.Again)
+}
+
+// stagedMessage names both modes, because Talos does not report why the configurations differ.
+const stagedMessage = "The stored machine configuration differs from the running one, because a configuration was applied in staged or try mode. " +
+	"Reboot the machine, or apply the intended configuration. Quorate does not reboot the machine."
+
+// recordReboot sets the condition RebootRequired. If the machine does not respond, the condition stays.
+func (i *inspector) recordReboot(ctx context.Context, at *v1alpha1.TalosMachine) {
+	var staged bool
+	node, err := i.dial(i.state.bundle, at, talos.Admin) // Configurations contain secrets.
+	if err == nil {
+		defer func() { _ = node.Close() }()
+		staged, err = node.ConfigStaged(ctx)
+	}
+	switch {
+	case err != nil:
+		i.out.log.V(1).Info("failed to check whether the machine requires a reboot", "why", err.Error())
+	case staged:
+		i.out.SetCondition(v1alpha1.ConditionRebootRequired, true, v1alpha1.ReasonConfigurationStaged, stagedMessage)
+	default:
+		i.out.RemoveConditions(v1alpha1.ConditionRebootRequired)
+	}
+}
