@@ -18,7 +18,7 @@ func TestCommandsToPasteAreQuoted(t *testing.T) {
 		t.Fatal("a command that takes its arguments as they come is not found")
 	}
 	root := os.DirFS("../..")
-	for folder := range rank {
+	for _, folder := range []string{"api", "cel", "guard", "certs", "manifests", "internal", "webhooks", "reconcilers", "cmd"} {
 		err := fs.WalkDir(root, folder, func(file string, _ fs.DirEntry, err error) error {
 			if err != nil || path.Ext(file) != ".go" || strings.HasSuffix(file, "_test.go") {
 				return err
