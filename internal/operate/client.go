@@ -4,7 +4,9 @@
 package operate
 
 import (
+	"errors"
 	"fmt"
+	"sync"
 
 	"github.com/go-logr/logr"
 	authenticationv1 "k8s.io/api/authentication/v1"
@@ -15,6 +17,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
 	clientgoscheme "k8s.io/client-go/kubernetes/scheme"
 	"k8s.io/client-go/rest"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -27,16 +30,17 @@ import (
 // RequestTimeout bounds requests for which no shorter deadline is set.
 const RequestTimeout = kube.WriteTimeout
 
+// Scheme returns the scheme of Kubernetes' built-in kinds and Quorate's kinds.
+var Scheme = sync.OnceValue(func() *runtime.Scheme {
+	scheme := runtime.NewScheme()
+	utilruntime.Must(errors.Join(clientgoscheme.AddToScheme(scheme), v1alpha1.AddToScheme(scheme)))
+	return scheme
+})
+
 // NewClient returns a client for the kinds that this package uses. It does not use API discovery, because no API
 // server may be available during a restore.
 func NewClient(config *rest.Config) (client.Client, error) {
 	log.SetLogger(logr.Discard()) // Without a logger, controller-runtime prints a warning after 30 seconds.
-	scheme := runtime.NewScheme()
-	for _, add := range []func(*runtime.Scheme) error{clientgoscheme.AddToScheme, v1alpha1.AddToScheme} {
-		if err := add(scheme); err != nil {
-			return nil, fmt.Errorf("build the scheme: %w", err)
-		}
-	}
 	mapper := meta.NewDefaultRESTMapper(nil)
 	for scope, kinds := range map[meta.RESTScope][]schema.GroupVersionKind{
 		meta.RESTScopeRoot: {
@@ -55,7 +59,7 @@ func NewClient(config *rest.Config) (client.Client, error) {
 			mapper.Add(kind, scope)
 		}
 	}
-	kube, err := client.New(config, client.Options{Scheme: scheme, Mapper: mapper})
+	kube, err := client.New(config, client.Options{Scheme: Scheme(), Mapper: mapper})
 	if err != nil {
 		return nil, fmt.Errorf("create the Kubernetes client: %w", err)
 	}

@@ -1,6 +1,7 @@
 package operate
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -10,7 +11,6 @@ import (
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/serializer"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/rest"
@@ -109,12 +109,8 @@ func NewServers(config *rest.Config, hosts []string) (servers Servers, why strin
 // operationGetter returns a function that sends one request without retries. By default, a client retries a
 // reset connection ten times, which would delay the next server.
 func operationGetter(config *rest.Config) (func(context.Context, types.NamespacedName) (*v1alpha1.TalosOperation, error), error) {
-	scheme := runtime.NewScheme()
-	if err := v1alpha1.AddToScheme(scheme); err != nil {
-		return nil, fmt.Errorf("build the scheme: %w", err)
-	}
 	config.APIPath, config.GroupVersion = "/apis", &v1alpha1.GroupVersion
-	config.NegotiatedSerializer = serializer.NewCodecFactory(scheme).WithoutConversion()
+	config.NegotiatedSerializer = serializer.NewCodecFactory(Scheme()).WithoutConversion()
 	api, err := rest.RESTClientFor(config)
 	if err != nil {
 		return nil, fmt.Errorf("create the Kubernetes client: %w", err)
@@ -134,10 +130,7 @@ func serverURLs(original *url.URL, hosts []string) (urls []string, why string) {
 	case strings.Trim(original.Path, "/") != "":
 		return urls, "the kubeconfig's server URL has the path " + original.Path + ", which the control plane nodes do not serve"
 	}
-	port := original.Port()
-	if port == "" {
-		port = defaultAPIPort
-	}
+	port := cmp.Or(original.Port(), defaultAPIPort)
 	for _, h := range hosts {
 		u := "https://" + net.JoinHostPort(h, port)
 		if h != "" && h != original.Hostname() && !slices.Contains(urls, u) {

@@ -63,7 +63,10 @@ func (f *folder) Get(ctx context.Context, name string) (io.ReadCloser, Info, err
 	if err != nil {
 		return nil, Info{}, fmt.Errorf("get object %s: %w", name, classifyFile(err))
 	}
-	return &fileReader{ctx: ctx, file: file}, info, nil
+	return struct {
+		io.Reader
+		io.Closer
+	}{&bounded{ctx, file}, file}, info, nil
 }
 
 func (f *folder) Stat(ctx context.Context, name string) (Info, error) {
@@ -146,21 +149,6 @@ func (f *folder) List(ctx context.Context, prefix string) iter.Seq2[Info, error]
 		}
 	}
 }
-
-// fileReader stops at the end of its context, as a download does.
-type fileReader struct {
-	ctx  context.Context
-	file *os.File
-}
-
-func (r *fileReader) Read(p []byte) (int, error) {
-	if err := r.ctx.Err(); err != nil {
-		return 0, err
-	}
-	return r.file.Read(p)
-}
-
-func (r *fileReader) Close() error { return r.file.Close() }
 
 func classifyFile(err error) error {
 	switch {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/base/disk"
+	"github.com/quorate/quorate/internal/base/pause"
 )
 
 // How long a writer waits for the others, and how it asks: first after lockFirst, doubled
@@ -109,7 +110,7 @@ func (f *folder) locked(ctx context.Context, do func() error) error {
 		return err
 	}
 	defer file.Close()
-	for pause := lockFirst; ; pause = min(2*pause, lockMost) {
+	for delay := lockFirst; ; delay = min(2*delay, lockMost) {
 		locked, err := disk.TryLock(file)
 		if err != nil {
 			return fmt.Errorf("lock the store's directory: %w", err)
@@ -117,9 +118,7 @@ func (f *folder) locked(ctx context.Context, do func() error) error {
 		if locked {
 			return do()
 		}
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
+		if pause.For(ctx, delay) != nil {
 			return fmt.Errorf("%w: another process holds the store's lock: %w", ErrUnreachable, ctx.Err())
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
 	"github.com/quorate/quorate/internal/base/dial"
+	"github.com/quorate/quorate/internal/base/pause"
 )
 
 func (b *bucket) Stat(ctx context.Context, name string) (Info, error) {
@@ -149,9 +150,7 @@ func (d *download) resume(why error) error {
 	if d.resumed == maxResumes || d.ctx.Err() != nil {
 		return d.bucket.unanswered(errors.Join(why, d.ctx.Err()))
 	}
-	select {
-	case <-time.After(min(firstPause<<d.resumed, d.bucket.options.Backoff)):
-	case <-d.ctx.Done():
+	if pause.For(d.ctx, min(firstPause<<d.resumed, d.bucket.options.Backoff)) != nil {
 		return d.bucket.unanswered(d.ctx.Err())
 	}
 	d.resumed++

@@ -8,10 +8,12 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
-	"encoding/pem"
 	"fmt"
 	"math/big"
+	"slices"
 	"time"
+
+	"github.com/quorate/quorate/internal/base/pemcerts"
 )
 
 // kubernetesAdmin is a client of the cluster's Kubernetes API. Talos' own kubeconfig
@@ -43,12 +45,9 @@ func (b *Bundle) Serves(roots []byte) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	for block, rest := pem.Decode(roots); block != nil; block, rest = pem.Decode(rest) {
-		if root, err := x509.ParseCertificate(block.Bytes); err == nil && bytes.Equal(root.RawSubjectPublicKeyInfo, own.Leaf.RawSubjectPublicKeyInfo) {
-			return true, nil
-		}
-	}
-	return false, nil
+	return slices.ContainsFunc(pemcerts.Parse(roots), func(root *x509.Certificate) bool {
+		return bytes.Equal(root.RawSubjectPublicKeyInfo, own.Leaf.RawSubjectPublicKeyInfo)
+	}), nil
 }
 
 // KubernetesTLS is for connections to the cluster's Kubernetes API as an administrator.

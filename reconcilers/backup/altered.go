@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"k8s.io/apimachinery/pkg/api/meta"
@@ -110,13 +109,7 @@ func vanishedText(names []string, left *Entry) string {
 }
 
 // some names the first few and counts the others.
-func some(names []string) string {
-	text := "snapshots " + strings.Join(names[:min(len(names), maxNamed)], ", ")
-	if more := len(names) - maxNamed; more > 0 {
-		text += fmt.Sprintf(" and %d more", more)
-	}
-	return text
-}
+func some(names []string) string { return "snapshots " + conditions.List(names, maxNamed) }
 
 // warnOfAltered warns of what the conditions say anew.
 func (c *backupCycle) warnOfAltered(was []metav1.Condition) {

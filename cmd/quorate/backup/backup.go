@@ -8,9 +8,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/cli-runtime/pkg/genericclioptions"
-	clientgoscheme "k8s.io/client-go/kubernetes/scheme"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
@@ -84,13 +82,7 @@ func (o *options) connect() (namespace string, err error) {
 	if err != nil {
 		return "", err
 	}
-	scheme := runtime.NewScheme()
-	for _, add := range []func(*runtime.Scheme) error{clientgoscheme.AddToScheme, v1alpha1.AddToScheme} {
-		if err := add(scheme); err != nil {
-			return "", fmt.Errorf("build the scheme: %w", err)
-		}
-	}
-	if o.client, err = client.NewWithWatch(config, client.Options{Scheme: scheme}); err != nil {
+	if o.client, err = client.NewWithWatch(config, client.Options{Scheme: operate.Scheme()}); err != nil {
 		return "", fmt.Errorf("create the Kubernetes client: %w", err)
 	}
 	o.stores = store.Personal.Stores(o.client)

@@ -3,7 +3,6 @@ package doctor
 import (
 	"context"
 	"crypto/x509"
-	"encoding/pem"
 	"fmt"
 	"time"
 
@@ -13,6 +12,7 @@ import (
 
 	"github.com/quorate/quorate/certs"
 	"github.com/quorate/quorate/internal/base/format"
+	"github.com/quorate/quorate/internal/base/pemcerts"
 )
 
 const day = 24 * time.Hour
@@ -42,7 +42,7 @@ func judgeBundles(w *admissionregistrationv1.ValidatingWebhookConfiguration, now
 	var findings []Finding
 	for _, e := range w.Webhooks {
 		var last time.Time
-		for _, c := range parse(e.ClientConfig.CABundle) {
+		for _, c := range pemcerts.Parse(e.ClientConfig.CABundle) {
 			if c.NotAfter.After(last) {
 				last = c.NotAfter
 			}
@@ -116,16 +116,6 @@ func days(d time.Duration) string {
 }
 
 func date(t time.Time) string { return t.UTC().Format("2006-01-02 15:04 MST") }
-
-func parse(bundle []byte) []*x509.Certificate {
-	var all []*x509.Certificate
-	for block, rest := pem.Decode(bundle); block != nil; block, rest = pem.Decode(rest) {
-		if c, err := x509.ParseCertificate(block.Bytes); err == nil {
-			all = append(all, c)
-		}
-	}
-	return all
-}
 
 func has(set []*x509.Certificate, c *x509.Certificate) bool {
 	for _, other := range set {

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
+
+	"github.com/quorate/quorate/internal/base/pemcerts"
 )
 
 // LeafReader fetches what a server serves.
@@ -87,7 +89,7 @@ func bundleOf(w *admissionregistrationv1.ValidatingWebhookConfiguration, d door)
 	for _, e := range w.Webhooks {
 		single := &admissionregistrationv1.ValidatingWebhookConfiguration{Webhooks: []admissionregistrationv1.ValidatingWebhook{e}}
 		if doors(single)[0] == d {
-			return parse(e.ClientConfig.CABundle)
+			return pemcerts.Parse(e.ClientConfig.CABundle)
 		}
 	}
 	return nil

@@ -4,9 +4,10 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	rbacv1 "k8s.io/api/rbac/v1"
+
+	"github.com/quorate/quorate/internal/base/conditions"
 )
 
 // reaching are the rights over Quorate's own objects that reach beyond a namespace, as
@@ -55,7 +56,7 @@ func JudgePeople(r RBAC, n Names) []Finding {
 		names := r.holders(p, n)
 		text := "only administrators"
 		if len(names) > 0 {
-			text = some(names)
+			text = conditions.List(names, mostNamed)
 		}
 		state, wayOut := OK, ""
 		if slices.ContainsFunc(everybody, func(group string) bool { return slices.Contains(names, "Group "+group+" in all namespaces") }) {
@@ -90,10 +91,3 @@ func (r RBAC) holders(p Power, n Names) (names []string) {
 }
 
 const mostNamed = 10
-
-func some(names []string) string {
-	if len(names) > mostNamed {
-		return fmt.Sprintf("%s and %d more", strings.Join(names[:mostNamed], ", "), len(names)-mostNamed)
-	}
-	return strings.Join(names, ", ")
-}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/guard/rejoin"
+	"github.com/quorate/quorate/internal/base/pause"
 )
 
 // keepEvery is how often a member without a WAL is looked at again.
@@ -20,17 +21,13 @@ const keepEvery = 2 * time.Second
 // members that are listed now, without whom etcd would not start. It ends when
 // there is a WAL, or no configuration to keep.
 func (a *Agent) Keep(ctx context.Context) {
-	for ctx.Err() == nil {
+	for ; ctx.Err() == nil; _ = pause.For(ctx, keepEvery) {
 		done, err := a.keep(ctx)
 		if done {
 			return
 		}
 		if err != nil && ctx.Err() == nil {
 			a.Log.Info("the member has no WAL yet", "because", err)
-		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(keepEvery):
 		}
 	}
 }

@@ -106,10 +106,8 @@ func (c *Config) ask(ctx context.Context, endpoint string) (rejoin.Live, error) 
 		if last == nil || ctx.Err() == nil {
 			last = err
 		}
-		select {
-		case <-ctx.Done():
+		if pause.For(ctx, askEvery) != nil {
 			return rejoin.Live{}, last
-		case <-time.After(askEvery):
 		}
 	}
 }

@@ -13,6 +13,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/quorate/quorate/guard/rejoin"
+	"github.com/quorate/quorate/internal/base/pause"
 )
 
 // Agent acts for one member.
@@ -69,10 +70,8 @@ func (a *Agent) Prepare(ctx context.Context) error {
 			return overdue(waited, err)
 		}
 		a.Log.Info("waiting before the member can start", "for", err, "again", retryEvery)
-		select {
-		case <-ctx.Done():
+		if pause.For(ctx, retryEvery) != nil {
 			return context.Cause(ctx)
-		case <-time.After(retryEvery):
 		}
 	}
 }

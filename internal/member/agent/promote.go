@@ -13,6 +13,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/quorate/quorate/guard/rejoin"
+	"github.com/quorate/quorate/internal/base/pause"
 )
 
 // promoteEvery is how often a learner asks. etcd says no until it has caught up.
@@ -22,7 +23,7 @@ const promoteEvery = 500 * time.Millisecond
 // the next look may find another configuration.
 func (a *Agent) Promote(ctx context.Context) {
 	said := ""
-	for ctx.Err() == nil {
+	for ; ctx.Err() == nil; _ = pause.For(ctx, promoteEvery) {
 		done, err := a.promote(ctx)
 		if done {
 			return
@@ -30,10 +31,6 @@ func (a *Agent) Promote(ctx context.Context) {
 		if text := fmt.Sprint(err); text != said && ctx.Err() == nil {
 			a.Log.Info("the member is not a voter yet", "because", text)
 			said = text
-		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(promoteEvery):
 		}
 	}
 }

@@ -19,6 +19,7 @@ import (
 
 	"github.com/quorate/quorate/guard/rejoin"
 	"github.com/quorate/quorate/internal/base/disk"
+	"github.com/quorate/quorate/internal/base/pause"
 	"github.com/quorate/quorate/internal/base/progress"
 	"github.com/quorate/quorate/internal/etcd/login"
 	"github.com/quorate/quorate/internal/member/agent"
@@ -158,10 +159,8 @@ func (s *Snapshot) read(ctx context.Context, identityFile string, patience time.
 	object, err := s.Open(ctx)
 	for end := time.Now().Add(patience); errors.Is(err, store.ErrUnreachable) && time.Now().Before(end); object, err = s.Open(ctx) {
 		log.Info("waiting for the object store", "because", err)
-		select {
-		case <-ctx.Done():
+		if pause.For(ctx, storeRetry) != nil {
 			return context.Cause(ctx)
-		case <-time.After(storeRetry):
 		}
 	}
 	if err != nil {

@@ -8,13 +8,13 @@ import (
 	"net/http"
 	"slices"
 	"strings"
-	"sync"
 
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
+	"github.com/quorate/quorate/internal/base/parallel"
 	"github.com/quorate/quorate/internal/operate"
 )
 
@@ -90,19 +90,15 @@ func change[T any, O interface {
 
 // dryRun fills in the effect of each choice, and the reasons why the API server would refuse it.
 func (q *changeDialog) dryRun(ctx context.Context, kube client.Client) {
-	var wg sync.WaitGroup
-	for i := range q.Choices {
+	parallel.For(len(q.Choices), func(i int) {
 		c := &q.Choices[i]
 		if c.Effect = c.change.Effect; c.Current {
-			continue
+			return
 		}
-		wg.Go(func() {
-			if err := c.change.DryRun(ctx, kube); err != nil {
-				c.Refused = operate.Reasons(err)
-			}
-		})
-	}
-	wg.Wait()
+		if err := c.change.DryRun(ctx, kube); err != nil {
+			c.Refused = operate.Reasons(err)
+		}
+	})
 }
 
 var (

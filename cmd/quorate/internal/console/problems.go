@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/quorate/quorate/internal/base/screen"
 )
 
 // showProblemsOnce moves each problem to the top of a cluster's page. Controllers report one
@@ -114,9 +116,7 @@ func (m *messages) shorten(text string) (_ string, repeats bool) {
 	return text, false
 }
 
-func normalize(text string) string {
-	return strings.TrimSuffix(strings.Join(strings.Fields(text), " "), ".")
-}
+func normalize(text string) string { return strings.TrimSuffix(screen.Line(text), ".") }
 
 // indexClause returns where part occurs in text as whole clauses, or -1. It ignores case, because
 // a message is capitalized only where it begins a sentence.

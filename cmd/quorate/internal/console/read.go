@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"sync"
 	"time"
 
 	coordinationv1 "k8s.io/api/coordination/v1"
@@ -15,6 +14,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/base/parallel"
 	"github.com/quorate/quorate/internal/lease"
 )
 
@@ -37,12 +37,7 @@ type inventory struct {
 
 // read fills the given lists of the inventory in parallel.
 func (in *inventory) read(ctx context.Context, kube client.Reader, namespace string, lists ...client.ObjectList) error {
-	errs := make([]error, len(lists))
-	var wg sync.WaitGroup
-	for i, list := range lists {
-		wg.Go(func() { errs[i] = kube.List(ctx, list, client.InNamespace(namespace)) })
-	}
-	wg.Wait()
+	errs := parallel.Map(lists, func(list client.ObjectList) error { return kube.List(ctx, list, client.InNamespace(namespace)) })
 	in.denied = map[client.ObjectList]error{}
 	for i, err := range errs {
 		switch {

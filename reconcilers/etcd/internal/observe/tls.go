@@ -6,7 +6,6 @@ import (
 	"crypto/sha256"
 	"crypto/tls"
 	"crypto/x509"
-	"encoding/pem"
 	"fmt"
 	"slices"
 	"strings"
@@ -17,6 +16,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/base/conditions"
+	"github.com/quorate/quorate/internal/base/pemcerts"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/diagnose"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
@@ -62,10 +62,8 @@ func CAName(cert *x509.Certificate) string {
 // caNames names the certificates of a bundle, regardless of their order and of line endings.
 func caNames(bundle []byte) string {
 	var names []string
-	for block, rest := pem.Decode(bundle); block != nil; block, rest = pem.Decode(rest) {
-		if cert, err := x509.ParseCertificate(block.Bytes); err == nil {
-			names = append(names, CAName(cert))
-		}
+	for _, cert := range pemcerts.Parse(bundle) {
+		names = append(names, CAName(cert))
 	}
 	slices.Sort(names)
 	if names = slices.Compact(names); len(names) > maxNamedCAs {

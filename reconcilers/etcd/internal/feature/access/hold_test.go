@@ -10,6 +10,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/base/pemcerts"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/observe"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/remote"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
@@ -27,7 +28,7 @@ func TestIssuerChange(t *testing.T) {
 	for name, secret := range map[string]*corev1.Secret{"orders-quorate-server": current, "orders-quorate-root": current, "same-ca": current, "other-ca": other} {
 		secrets.WithObjects(changed(secret, metav1.ObjectMeta{Namespace: "shop", Name: name}))
 	}
-	live, loaded := secrets.Build(), observe.CAName(parseAll(current.Data[corev1.ServiceAccountRootCAKey])[0])
+	live, loaded := secrets.Build(), observe.CAName(pemcerts.Parse(current.Data[corev1.ServiceAccountRootCAKey])[0])
 	template := func(config *v1alpha1.EtcdConfig, trusted string) render.Params {
 		s := etcdIn("shop")
 		s.Etcd.Spec.Etcd = config

@@ -9,6 +9,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/base/pemcerts"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
 )
@@ -50,16 +51,16 @@ func isOwnUser(s *state.Observed, secret *corev1.Secret) bool {
 // signed it, and a CA vouches for all that it has signed.
 func ownCertificates(s *state.Observed, ca *corev1.Secret, secrets []*corev1.Secret) (ownsCA bool, owns []bool) {
 	members := secrets[0]
-	hasOwnNames := slices.ContainsFunc(parseAll(members.Data[corev1.TLSCertKey]), func(c *x509.Certificate) bool {
+	hasOwnNames := slices.ContainsFunc(pemcerts.Parse(members.Data[corev1.TLSCertKey]), func(c *x509.Certificate) bool {
 		return slices.Contains(c.DNSNames, s.Names.Host("*"))
 	})
 	ownsMembers := isOwn(s, members, hasOwnNames || members.Labels[labelVeleroRestore] != "")
 	var inSecret, trusted []*x509.Certificate
 	for _, value := range ca.Data {
-		inSecret = append(inSecret, parseAll(value)...)
+		inSecret = append(inSecret, pemcerts.Parse(value)...)
 	}
 	if ownsMembers {
-		trusted = parseAll(members.Data[corev1.ServiceAccountRootCAKey])
+		trusted = pemcerts.Parse(members.Data[corev1.ServiceAccountRootCAKey])
 	}
 	if ownsCA = isOwn(s, ca, ownsMembers && isSignedByAny(members, inSecret)); ownsCA {
 		trusted = append(trusted, inSecret...)
@@ -71,17 +72,8 @@ func ownCertificates(s *state.Observed, ca *corev1.Secret, secrets []*corev1.Sec
 }
 
 func isSignedByAny(secret *corev1.Secret, cas []*x509.Certificate) bool {
-	leaf := parseAll(secret.Data[corev1.TLSCertKey])
+	leaf := pemcerts.Parse(secret.Data[corev1.TLSCertKey])
 	return len(leaf) > 0 && slices.ContainsFunc(cas, func(ca *x509.Certificate) bool { return leaf[0].CheckSignatureFrom(ca) == nil })
-}
-
-func parseAll(bundle []byte) (out []*x509.Certificate) {
-	for block, rest := pem.Decode(bundle); block != nil; block, rest = pem.Decode(rest) {
-		if cert, err := x509.ParseCertificate(block.Bytes); err == nil {
-			out = append(out, cert)
-		}
-	}
-	return out
 }
 
 func encodeAll(certificates []*x509.Certificate) (bundle []byte) {

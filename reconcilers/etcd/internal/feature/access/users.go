@@ -14,6 +14,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/certs"
+	"github.com/quorate/quorate/internal/base/pemcerts"
 	"github.com/quorate/quorate/internal/etcd/login"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
 )
@@ -137,7 +138,7 @@ func (r *Reconciler) copyCA(ctx context.Context, data map[string][]byte) {
 	}
 	// Only certificates are copied, because people also keep private keys in such files.
 	if secret, err := r.Remote.Secret(ctx, cmp.Or(ref.CA, ref.Name)); err == nil {
-		if bundle := encodeAll(parseAll(secret.Data[corev1.ServiceAccountRootCAKey])); len(bundle) > 0 {
+		if bundle := encodeAll(pemcerts.Parse(secret.Data[corev1.ServiceAccountRootCAKey])); len(bundle) > 0 {
 			data[corev1.ServiceAccountRootCAKey] = bundle
 		}
 	}
