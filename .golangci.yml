@@ -35,6 +35,14 @@ linters:
     rules:
       - {linters: [forbidigo], text: destructive calls, path-except: ^reconcilers/etcd/}
       - {linters: [forbidigo], text: destructive calls, path: ^reconcilers/etcd/internal/act/}
+      # internal/talos and internal/restore/talos.go are the clients that implement these calls.
+      - {linters: [forbidigo], text: owner, path: '^(test|internal/talos)/|^internal/restore/(talos|running/act)\.go$'}
+      - {linters: [forbidigo], text: removal's owner, path: ^reconcilers/internal/removal/}
+      - {linters: [forbidigo], text: removal.Actor, path-except: ^reconcilers/(machine|cluster)/}
+      # These only share a name: methods with fewer than Talos' two arguments, and the limits and the constant.
+      - {linters: [forbidigo], text: '\.(Reset|Recover)` ', source: '\.(Reset|Recover)\([^,]*$'}
+      - {linters: [forbidigo], text: '`((t\.)?l\.(Recover|Leave)|cel\.Delete)`'}
+      - {linters: [forbidigo], text: membership\.Leave, path: ^reconcilers/etcd/reconciler\.go$}
       - {linters: [forbidigo], text: NewHTTPClient, path: '^(test|release)/|^internal/base/dial/http\.go$'}
       - {linters: [forbidigo], text: NewHTTPClient, source: '^\s*func .*\*http\.Client\b[^{]*\{$'} # a signature builds no client
       - {linters: [forbidigo], path: '_test\.go$'}
@@ -47,19 +55,13 @@ linters:
           deny:
             - {pkg: github.com/quorate/quorate/, desc: the API types import nothing of this module}
         decisions:
-          files: ["${config-path}/{cel,guard,certs,manifests}/**", "!$test"]
-          list-mode: lax
-          allow: [github.com/quorate/quorate/internal/base/format, github.com/quorate/quorate/internal/admission/builtin]
+          files: ["${config-path}/{cel,guard,certs,manifests}/**", "!${config-path}/cel/suite/**", "!$test"]
           deny:
             - {pkg: github.com/quorate/quorate/internal, desc: this package is below internal}
             - &reconcilers {pkg: github.com/quorate/quorate/reconcilers, desc: this package is below the reconcilers}
             - &webhooks {pkg: github.com/quorate/quorate/webhooks, desc: this package is below the webhook}
+            - &suite {pkg: github.com/quorate/quorate/cel/suite, desc: this package is below the policy tools}
             - &commands {pkg: github.com/quorate/quorate/cmd, desc: this package is below the commands}
-        # The rule above allows these two, so they must not import the rest of internal.
-        leaves:
-          files: ["${config-path}/internal/{base/format,admission/builtin}/**", "!$test"]
-          deny:
-            - {pkg: github.com/quorate/quorate/internal, desc: cel/suite imports this package}
         base:
           files: ["${config-path}/internal/base/**", "!$test"]
           list-mode: lax
@@ -68,9 +70,9 @@ linters:
             - {pkg: github.com/quorate/quorate/, desc: internal/base imports only itself and the API types}
         internal:
           files: ["${config-path}/internal/**", "!$test"]
-          deny: [*reconcilers, *webhooks, *commands]
+          deny: [*reconcilers, *webhooks, *suite, *commands]
         services:
-          files: ["${config-path}/{reconcilers,webhooks}/**", "!$test"]
+          files: ["${config-path}/{reconcilers,webhooks,cel/suite}/**", "!$test"]
           deny: [*commands]
         etcd-features:
           files: ["**/reconcilers/etcd/internal/**"]
@@ -82,6 +84,12 @@ linters:
       forbid:
         - pattern: \.(Delete|DeleteAllOf|DeleteCollection|SubResource|Evict(V1)?|Remove|MemberRemove|MoveLeader)$
           msg: destructive calls of the Etcd controller go through internal/act
+        - pattern: \.(Reset|Bootstrap|Recover|EtcdRecover|RestartKubelet|RemoveUnstarted)$
+          msg: only the restore's owner, internal/restore/running/act.go, may wipe or recover a Talos node
+        - pattern: \.(Leave|ForfeitLeadership|RemoveMember|EtcdLeaveCluster|EtcdRemoveMemberByID|EtcdForfeitLeadership)$
+          msg: only the removal's owner, reconcilers/internal/removal, and the restore's may remove a Talos node's member
+        - pattern: \.(Step|RemoveFinalizer|Compact|MoveLeader|Delete|DeleteAllOf|DeleteCollection|SubResource|Evict(V1)?|Remove|MemberRemove)$
+          msg: the TalosMachine and TalosCluster controllers drain, delete and compact through removal.Actor
         - pattern: ^http\.(Client|Transport|DefaultClient|DefaultTransport|Get|Head|Post|PostForm)$
           msg: dial.NewHTTPClient limits headers and follows no redirect
     errcheck:
