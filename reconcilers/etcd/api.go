@@ -70,7 +70,7 @@ type Reconciler struct {
 	agents http.RoundTripper
 
 	canaries rollout.Registry
-	// memories has a *state.Memory for each Etcd, by its namespace and name.
+	// memories has a *memory for each Etcd, by its namespace and name.
 	memories sync.Map
 }
 
@@ -112,11 +112,11 @@ func NewMetrics(registry prometheus.Registerer) (*Metrics, error) {
 // Members returns the members of an Etcd as sources of a snapshot: healthy followers first, then the
 // leader, then the unhealthy members. It leaves out members whose data is wrong.
 func (r *Reconciler) Members(ctx context.Context, e *v1alpha1.Etcd) ([]stored.Source, error) {
-	s := r.newObserved(e, nil)
+	s := r.newObserved(e)
 	if err := observe.ReadPods(ctx, r.cache(), s); err != nil {
 		return nil, err
 	}
-	o, err := r.newRemote(s).Options(ctx)
+	o, err := r.newRemote(s, nil).Options(ctx)
 	if err != nil {
 		return nil, err
 	}

@@ -5,10 +5,12 @@ import (
 	"context"
 
 	"github.com/go-logr/logr"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/uuid"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard"
 	etcdclient "github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/reconcilers/cycle"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/act"
@@ -54,18 +56,45 @@ type features struct {
 	status      *status.Reconciler
 }
 
+// memory is kept from one reconcile of an Etcd to the next, and each package gets only its own part. It
+// only saves requests and spaces out slow work, so a restarted manager can do without it.
+type memory struct {
+	uid         types.UID
+	act         act.Memory
+	apply       apply.Memory
+	observe     observe.Memory
+	remote      remote.Memory
+	access      access.Memory
+	workload    workload.Memory
+	integrity   integrity.Memory
+	repair      repair.Memory
+	upgrade     upgrade.Memory
+	maintenance maintenance.Memory
+	recovery    recovery.Memory
+}
+
+// memoryOf starts afresh for a recreated Etcd, whose deletion no reconcile may have seen.
+func (r *Reconciler) memoryOf(e *v1alpha1.Etcd) *memory {
+	if known, ok := r.memories.Load(client.ObjectKeyFromObject(e)); ok && known.(*memory).uid == e.UID {
+		return known.(*memory)
+	}
+	m := &memory{uid: e.UID, apply: apply.Memory{}}
+	r.memories.Store(client.ObjectKeyFromObject(e), m)
+	return m
+}
+
 // newFeatures gives each feature what it needs. Only the Actor gets clients with the destructive calls.
 func (r *Reconciler) newFeatures(e *v1alpha1.Etcd) *features {
 	runID := string(uuid.NewUUID())
 	log := r.Log.WithValues("etcd", e.Namespace+"/"+e.Name, "run", runID)
-	memory, _ := r.memories.LoadOrStore(client.ObjectKeyFromObject(e), &state.Memory{Applied: map[string]string{}})
-	s := r.newObserved(e, memory.(*state.Memory))
+	s, m := r.newObserved(e), r.memoryOf(e)
+	s.Memory = &m.maintenance.SpaceNotes
 	out := &state.Outcome{Frame: cycle.New(e, r.frameOptions(log)), Status: &e.Status, Log: log, Metrics: r.collectors()}
 
-	etcd := r.newRemote(s)
-	observer := &observe.Observer{State: s, Out: out, Cache: r.cache(), Live: r.Live, Remote: etcd}
-	applier := &apply.Applier{State: s, Client: r.Client, Live: r.Live}
-	actor := act.New(s, out, act.Clients{
+	etcd := r.newRemote(s, &m.remote)
+	observer := &observe.Observer{State: s, Out: out, Memory: &m.observe, Cache: r.cache(), Live: r.Live, Remote: etcd}
+	applier := &apply.Applier{State: s, Memory: m.apply, Client: r.Client, Live: r.Live, Defragmenting: func() *guard.Member { return m.maintenance.Defragmenting }}
+	actor := act.New(s, out, &m.act, act.Clients{
 		Kubernetes: r.Client, Remote: etcd, Interlock: r.Gate, Successors: &successor.Checker{State: s, Client: r.Client, Live: r.Live},
 		Dial: func(ctx context.Context, o etcdclient.Options) (act.Conn, error) { return r.dial(ctx, o) },
 	})
@@ -77,17 +106,17 @@ func (r *Reconciler) newFeatures(e *v1alpha1.Etcd) *features {
 	restarter := &rollout.Reconciler{State: s, Out: out, Observe: observer, Act: actor, Live: r.Live}
 	return &features{
 		state: s, out: out, observe: observer, membership: members,
-		access:      &access.Reconciler{State: s, Out: out, Remote: etcd, Client: r.Client},
+		access:      &access.Reconciler{State: s, Out: out, Memory: &m.access, Observe: observer, Remote: etcd, Client: r.Client},
 		adoption:    &adoption.Reconciler{State: s, Out: out, Remote: etcd, Live: r.Live},
-		workload:    &workload.Reconciler{State: s, Out: out, Observe: observer, Apply: applier, Act: actor, Canary: canary, ManagerNamespace: r.ManagerNamespace},
+		workload:    &workload.Reconciler{State: s, Out: out, Memory: &m.workload, Observe: observer, Apply: applier, Act: actor, Canary: canary, ManagerNamespace: r.ManagerNamespace},
 		storage:     &storage.Reconciler{State: s, Out: out, Client: r.Client, Act: actor, Remover: members},
 		rollout:     restarter,
-		integrity:   &integrity.Reconciler{State: s, Out: out, Observe: observer, Remote: etcd, Act: actor},
-		repair:      &repair.Reconciler{State: s, Out: out, Remote: etcd, Act: actor, Client: r.Client, Live: r.Live, Remover: members},
-		upgrade:     &upgrade.Reconciler{State: s, Out: out, Observe: observer, Remote: etcd, Act: actor},
-		maintenance: &maintenance.Reconciler{State: s, Out: out, Remote: etcd, Apply: applier, Act: actor, Restarter: restarter, Worker: r.Worker},
+		integrity:   &integrity.Reconciler{State: s, Out: out, Memory: &m.integrity, Observe: observer, Remote: etcd, Act: actor},
+		repair:      &repair.Reconciler{State: s, Out: out, Memory: &m.repair, Remote: etcd, Act: actor, Client: r.Client, Live: r.Live, Remover: members},
+		upgrade:     &upgrade.Reconciler{State: s, Out: out, Memory: &m.upgrade, Observe: observer, Remote: etcd, Act: actor},
+		maintenance: &maintenance.Reconciler{State: s, Out: out, Memory: &m.maintenance, Remote: etcd, Apply: applier, Act: actor, Restarter: restarter, Worker: r.Worker},
 		recovery: &recovery.Reconciler{
-			State: s, Out: out, Observe: observer, Remote: etcd, Apply: applier, Act: actor, Live: r.Live,
+			State: s, Out: out, Memory: &m.recovery, Observe: observer, Remote: etcd, Apply: applier, Act: actor, Live: r.Live,
 			Operations: r.newOperations(), OpenStore: r.Store, Enabled: r.Recovery,
 		},
 		status: &status.Reconciler{State: s, Out: out, RunID: runID},
@@ -96,13 +125,13 @@ func (r *Reconciler) newFeatures(e *v1alpha1.Etcd) *features {
 
 func (r *Reconciler) cache() client.Reader { return cached.Reader{Reader: r.Client, Live: r.Live} }
 
-func (r *Reconciler) newObserved(e *v1alpha1.Etcd, memory *state.Memory) *state.Observed {
-	return &state.Observed{Etcd: e, Names: render.Names{Etcd: e}, Clock: r.Clock, AgentImage: r.Images.Agent, EtcdImage: r.Images.Etcd, Memory: memory}
+func (r *Reconciler) newObserved(e *v1alpha1.Etcd) *state.Observed {
+	return &state.Observed{Etcd: e, Names: render.Names{Etcd: e}, Clock: r.Clock, AgentImage: r.Images.Agent, EtcdImage: r.Images.Etcd}
 }
 
-func (r *Reconciler) newRemote(s *state.Observed) *remote.Client {
+func (r *Reconciler) newRemote(s *state.Observed, memory *remote.Memory) *remote.Client {
 	return &remote.Client{
-		State: s, Live: r.Live, Cache: r.Client, Agents: r.agents,
+		State: s, Memory: memory, Live: r.Live, Cache: r.Client, Agents: r.agents,
 		Dial: func(ctx context.Context, o etcdclient.Options) (remote.Conn, error) { return r.dial(ctx, o) },
 	}
 }

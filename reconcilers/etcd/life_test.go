@@ -61,7 +61,7 @@ func (l *life) change(g *admission, asked []edits.Edit) bool {
 
 // listedOf names the source members in an Etcd's spec.
 func listedOf(e *v1alpha1.Etcd) []string {
-	return (&Reconciler{Clock: clock.RealClock{}}).newObserved(e, nil).Recorded().Listed
+	return (&Reconciler{Clock: clock.RealClock{}}).newObserved(e).Recorded().Listed
 }
 
 func contentOf(t *testing.T, e *v1alpha1.Etcd) map[string]any {
@@ -162,7 +162,7 @@ func imageOf(set *appsv1.StatefulSet) string { return set.Spec.Template.Spec.Con
 // excuses are what status says where a person has to do something first.
 func (l *life) excuses() []string {
 	out := edits.Impossible(l.etcd().Spec)
-	s := l.r.newObserved(l.etcd(), nil)
+	s := l.r.newObserved(l.etcd())
 	if _, release := desired.RequestedImage(s); (guard.Running{Cluster: l.version}).Allows(release) != nil {
 		out = append(out, "Correct "+desired.ReleaseField(s))
 	}

@@ -45,7 +45,7 @@ func (r *Reconciler) Reconcile(parent context.Context, request reconcile.Request
 	case f.state.IsPaused():
 		err = f.pausedSteps().Run(ctx)
 	default:
-		err = f.steps().Run(ctx)
+		err = f.withHolds(f.steps()).Run(ctx)
 	}
 	if err == nil || errors.Is(err, state.ErrSkipToStatus) {
 		err = f.statusSteps().Run(ctx)
@@ -62,66 +62,99 @@ func (r *Reconciler) Reconcile(parent context.Context, request reconcile.Request
 	return result, err
 }
 
-// steps are in order of priority: only one of them gets to take a destructive action.
-func (f *features) steps() cycle.Steps {
-	return cycle.Steps{
+// steps are in order of priority: only one of them gets to take a destructive action. Once a step
+// has held the changes, only those marked despiteHold still run.
+func (f *features) steps() []holdableStep {
+	return []holdableStep{
 		// Record the intent. These steps do not need the Etcd's own members, so an outage does not stop them.
-		{"begin", f.status.Begin},                                     // Any later write includes lastOperation.
-		{"read objects", f.observe.ReadObjects},                       // Pods are read before the member list.
-		{"add finalizer", f.addFinalizer},                             // No member may exist without it.
-		{"adopt orphans", f.adoption.AdoptOrphans},                    // They have the defaults of the earlier Etcd.
-		{"record defaults", f.upgrade.RecordDefaults},                 // Joining a source may change the default release.
-		{"write Secrets", f.access.WriteSecrets},                      // Every connection and every pod needs them.
-		{"verify options", f.rollout.VerifyOptions},                   // Every pod template depends on the result.
-		{"read CAs", f.observe.ReadTrustedCAs},                        // Every pod template includes them.
-		{"record source", f.membership.RecordSource},                  // A join changes what counts as a scale-out.
-		{"record scale operation", f.membership.RecordScaleOperation}, // Admission must see it before anything is done.
-		{"adopt cluster", f.adoption.AdoptCluster},                    // The creation has to be recorded first.
+		step("begin", f.status.Begin),                                     // Any later write includes lastOperation.
+		step("read objects", f.observe.ReadObjects),                       // Pods are read before the member list.
+		step("add finalizer", f.addFinalizer),                             // No member may exist without it.
+		step("adopt orphans", f.adoption.AdoptOrphans),                    // They have the defaults of the earlier Etcd.
+		step("record defaults", f.upgrade.RecordDefaults),                 // Joining a source may change the default release.
+		step("write Secrets", f.access.WriteSecrets),                      // Every connection and every pod needs them.
+		step("verify options", f.rollout.VerifyOptions),                   // Every pod template depends on the result.
+		step("read CAs", f.observe.ReadTrustedCAs),                        // Every pod template includes them.
+		step("record source", f.membership.RecordSource),                  // A join changes what counts as a scale-out.
+		step("record scale operation", f.membership.RecordScaleOperation), // Admission must see it before anything is done.
+		step("adopt cluster", f.adoption.AdoptCluster),                    // The creation has to be recorded first.
 
 		// Observe etcd.
-		{"read members", f.observe.ReadMembers},                       // All later decisions use this list.
-		{"restart removed pods", f.membership.RestartPossiblyRemoved}, // Without a list, only a new agent can tell.
-		{"record disks", f.recovery.RecordDisks},                      // A recovery is planned from them.
-		{"check Secrets", f.access.HoldUnsafeSecrets},                 // Later steps would give them to pods.
+		step("read members", f.observe.ReadMembers),                       // All later decisions use this list.
+		step("restart removed pods", f.membership.RestartPossiblyRemoved), // Without a list, only a new agent can tell.
+		step("record disks", f.recovery.RecordDisks),                      // A recovery is planned from them.
+		step("check Secrets", f.access.HoldUnsafeSecrets),                 // Later steps would give them to pods.
 
 		// Recover. While the cluster is being replaced, no later step runs.
-		{"start operation", f.recovery.StartOperation}, // It decides which data is needed.
-		{"resume writes", f.recovery.ResumeWrites},     // That also decides whether they stay stopped.
-		{"retain volumes", f.recovery.RetainVolumes},   // Needed data is safe before pods stop.
-		{"expand PVCs", f.storage.ExpandPVCs},          // A restore may need the room.
-		{"replace cluster", f.recovery.ReplaceCluster}, // Later steps would start the old members.
+		step("start operation", f.recovery.StartOperation),               // It decides which data is needed.
+		step("resume writes", f.recovery.ResumeWrites).despiteHold(),     // That also decides whether they stay stopped.
+		step("retain volumes", f.recovery.RetainVolumes).despiteHold(),   // Needed data is safe before pods stop.
+		step("expand PVCs", f.storage.ExpandPVCs).despiteHold(),          // A restore may need the room.
+		step("replace cluster", f.recovery.ReplaceCluster).despiteHold(), // Later steps would start the old members.
 
 		// Hold back changes that the cluster is not ready for.
-		{"hold minor change", f.upgrade.HoldMinorChange},            // An unhealthy cluster keeps its release.
-		{"flush legacy WAL", f.upgrade.FlushLegacyWALEntries},       // It writes, so only for a release that is not held.
-		{"snapshot before change", f.recovery.SnapshotBeforeChange}, // It is taken as late as possible.
-		{"downgrade", f.upgrade.Downgrade},                          // It converts the data, so it follows the snapshot.
+		step("hold minor change", f.upgrade.HoldMinorChange).despiteHold(),      // An unhealthy cluster keeps its release.
+		step("flush legacy WAL", f.upgrade.FlushLegacyWALEntries).despiteHold(), // It writes, so only for a release that is not held.
+		step("snapshot before change", f.recovery.SnapshotBeforeChange),         // As late as possible. An operation has its own request.
+		step("end downgrade", f.upgrade.EndDowngrade).despiteHold(),             // It holds the release, so that no new downgrade starts.
+		step("start downgrade", f.upgrade.StartDowngrade),                       // It converts the data, so it follows the snapshot.
 
 		// Change the membership and the objects.
-		{"scale in", f.membership.ScaleIn},                        // Members leave etcd before their pods stop.
-		{"replace terminating", f.membership.ReplaceTerminating},  // The PDB must count the member that leaves.
-		{"free nodes", f.workload.FreeNodesForVoters},             // Sync then removes the preempted ordinals.
-		{"delete unbound PVCs", f.storage.DeleteStaleUnboundPVCs}, // Timestamps cannot tell them from a new StatefulSet's.
-		{"sync authentication", f.access.SyncAuthentication},      // A restored cluster has no users until then.
-		{"sync", f.workload.Sync},                                 // It respects all holds above.
+		step("confirm removals", f.membership.ConfirmRemovals).despiteHold(),        // Scale-ins and replacements both wait for it.
+		step("scale in", f.membership.ScaleIn),                                      // Members leave etcd before their pods stop.
+		step("hold hibernation", f.membership.HoldHibernation).despiteHold(),        // Sync would stop all pods.
+		step("replace terminating", f.membership.ReplaceTerminating),                // The PDB must count the member that leaves.
+		step("free nodes", f.workload.FreeNodesForVoters).despiteHold(),             // Sync then removes the preempted ordinals.
+		step("delete unbound PVCs", f.storage.DeleteStaleUnboundPVCs).despiteHold(), // Timestamps cannot tell them from a new StatefulSet's.
+		step("sync authentication", f.access.SyncAuthentication).despiteHold(),      // A restored cluster has no users until then.
+		step("sync", f.workload.Sync).despiteHold(),                                 // It respects all holds above.
 
 		// Repair, then update, then maintain. These steps need the current StatefulSet.
-		{"report foreign volumes", f.adoption.ReportForeignVolumes}, // It explains the failures so far.
-		{"delete replaced volume", f.repair.DeleteReplacedVolume},   // It ends a repair, so it precedes the next one.
-		{"restart crash loops", f.membership.RestartCrashLooping},   // A restart may reveal a lost disk.
-		{"replace lost members", f.membership.ReplaceLostMembers},   // The rolling update needs healthy members.
-		{"compare data", f.integrity.CompareData},                   // A member with wrong data needs a repair.
-		{"follow choice", f.integrity.FollowChoice},                 // So does one that differs from the chosen data.
-		{"move leadership", f.integrity.MoveLeadership},             // It must not wait for a repair.
-		{"repair", f.repair.RepairMember},                           // The rolling update may be waiting for this member.
-		{"rolling update", f.rollout.RestartOutdatedPod},            // A new template may be what heals.
-		{"replace small volumes", f.storage.ReplaceUnexpandable},    // It waits for a rolling update.
-		{"maintain", f.maintenance.CompactAndDefragment},            // It runs only when nothing else does.
-		{"protect PVCs", f.storage.ProtectPVCs},                     // Nothing later depends on the PVCs' versions.
-		{"release kept volumes", f.repair.ReleaseKeptVolumes},       // It needs the result of the comparison.
-		{"prune ledger", f.membership.PruneLedger},                  // It needs the volumes to be gone.
-		{"update source members", f.membership.UpdateSourceMembers}, // It needs a list that no removal has outdated.
+		step("report foreign volumes", f.adoption.ReportForeignVolumes).despiteHold(), // It explains the failures so far.
+		step("delete replaced volume", f.repair.DeleteReplacedVolume).despiteHold(),   // It ends a repair, so it precedes the next one.
+		step("restart crash loops", f.membership.RestartCrashLooping).despiteHold(),   // A restart may reveal a lost disk.
+		step("replace lost members", f.membership.ReplaceLostMembers).despiteHold(),   // The rolling update needs healthy members.
+		step("compare data", f.integrity.CompareData).despiteHold(),                   // A member with wrong data needs a repair.
+		step("follow choice", f.integrity.FollowChoice).despiteHold(),                 // So does one that differs from the chosen data.
+		step("move leadership", f.integrity.MoveLeadership).despiteHold(),             // It must not wait for a repair.
+		step("prune repairs", f.repair.PruneHistory).despiteHold(),                    // The history limits the repairs.
+		step("repair", f.repair.RepairMember),                                         // The rolling update may be waiting for this member.
+		step("rolling update", f.rollout.RestartOutdatedPod).despiteHold(),            // A new template may be what heals.
+		step("replace small volumes", f.storage.ReplaceUnexpandable),                  // It waits for a rolling update.
+		step("maintain", f.maintenance.CompactAndDefragment).despiteHold(),            // It runs only when nothing else does.
+		step("protect PVCs", f.storage.ProtectPVCs).despiteHold(),                     // Nothing later depends on the PVCs' versions.
+		step("release kept volumes", f.repair.ReleaseKeptVolumes).despiteHold(),       // It needs the result of the comparison.
+		step("prune ledger", f.membership.PruneLedger).despiteHold(),                  // It needs the volumes to be gone.
+		step("update source members", f.membership.UpdateSourceMembers).despiteHold(), // It needs a list that no removal has outdated.
 	}
+}
+
+type holdableStep struct {
+	name     string
+	do       func(context.Context) error
+	isExempt bool
+}
+
+func step(name string, do func(context.Context) error) holdableStep {
+	return holdableStep{name: name, do: do}
+}
+
+// despiteHold is for a step that only reports, that keeps the cluster available or its data safe, or that
+// applies the hold to a part of its work.
+func (s holdableStep) despiteHold() holdableStep { return holdableStep{s.name, s.do, true} }
+
+// withHolds skips the steps that are not exempt while Outcome.ChangesHeld is set.
+func (f *features) withHolds(steps []holdableStep) cycle.Steps {
+	out := make(cycle.Steps, len(steps))
+	for i, s := range steps {
+		out[i].Name, out[i].Do = s.name, func(ctx context.Context) error {
+			if f.out.ChangesHeld && !s.isExempt {
+				return cycle.ErrSkip
+			}
+			return s.do(ctx)
+		}
+	}
+	return out
 }
 
 // pausedSteps keep the status of a paused Etcd current, and its data safe.

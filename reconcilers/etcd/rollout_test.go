@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	etcdclient "github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
 )
 
 // An Etcd is not called ready before the last pod of an older template is replaced and ready,
@@ -34,7 +35,7 @@ func TestReadyAfterTheLastPodIsReplaced(t *testing.T) {
 		{"the new pod is not ready", []corev1.Pod{unready}, metav1.ConditionFalse},
 		{"the new pod is ready", []corev1.Pod{last}, metav1.ConditionTrue},
 	} {
-		f.state.Pods, f.out.Rolling, f.out.Activity = slices.Concat(f.state.Pods[:2:2], look.last), false, ""
+		f.state.Pods, f.out.Rolling, f.out.Activity = slices.Concat(f.state.Pods[:2:2], look.last), false, state.Activity{}
 		if err := f.rollout.RestartOutdatedPod(t.Context()); err != nil {
 			t.Fatal(err)
 		}

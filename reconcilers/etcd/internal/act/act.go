@@ -57,17 +57,18 @@ type Clients struct {
 type Actor struct {
 	state   *state.Observed
 	out     *state.Outcome
+	memory  *Memory
 	clients Clients
 	taken   *Action
 	// checked has the obstacle that each check of successors has found in this reconcile.
-	checked map[string]string
+	checked map[string]*Obstacle
 	// mayStopAll is set once the successors of all pods have been checked together.
 	mayStopAll bool
 }
 
 // New returns the Actor of a reconcile.
-func New(s *state.Observed, out *state.Outcome, clients Clients) *Actor {
-	return &Actor{state: s, out: out, clients: clients, checked: map[string]string{}}
+func New(s *state.Observed, out *state.Outcome, memory *Memory, clients Clients) *Actor {
+	return &Actor{state: s, out: out, memory: memory, clients: clients, checked: map[string]*Obstacle{}}
 }
 
 // HasActed reports whether this reconcile has taken its action.
@@ -88,9 +89,14 @@ func (a *Actor) IsBlocked(ctx context.Context) (bool, error) {
 	if w.Text == "" {
 		return false, nil
 	}
-	a.out.Wait, a.out.Activity = w, w.Text
-	a.out.AgainWithin(state.RequeueBlocked)
+	a.wait(w)
 	return true, nil
+}
+
+func (a *Actor) wait(w state.Wait) {
+	a.out.Wait = w
+	a.out.SetActivity(w.Text)
+	a.out.AgainWithin(state.RequeueBlocked)
 }
 
 // Begin returns an Action, or nil if the caller has to try again in a later reconcile. An Action that

@@ -49,7 +49,7 @@ func newWorld() *world {
 		s.View.Members = append(s.View.Members, guard.Member{ID: uint64(i + 1), Name: slot.Name, PeerURLs: slot.PeerURLs, Started: true, Healthy: true, Leader: i == 0})
 	}
 	w := &world{}
-	w.Actor = New(s, &state.Outcome{Frame: cycle.New(e, cycle.Options{})}, Clients{
+	w.Actor = New(s, &state.Outcome{Frame: cycle.New(e, cycle.Options{})}, &Memory{}, Clients{
 		Interlock: w, Remote: &remote.Client{State: s},
 		Dial: func(context.Context, etcdclient.Options) (Conn, error) { return w, nil },
 		Kubernetes: interceptor.NewClient(nil, interceptor.Funcs{

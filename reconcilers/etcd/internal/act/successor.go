@@ -34,6 +34,15 @@ const (
 	maxCause = 600
 )
 
+// Obstacle is why a pod must not be stopped now. Cause is the part of Text that a Checker has found.
+type Obstacle struct{ Text, Cause string }
+
+// Memory has the last failed check of successors, which first failed at since and last at at.
+type Memory struct {
+	key, cause string
+	since, at  time.Time
+}
+
 // Checker checks whether successors can start once the stopping pods are gone.
 type Checker interface {
 	Check(ctx context.Context, stopping []*corev1.Pod, successors ...successor.Successor) error
@@ -58,11 +67,11 @@ func wantsSuccessors(s *state.Observed) bool {
 	return s.Replicas() > 0 && s.DeletedAt() == nil && s.Etcd.Annotations[v1alpha1.AnnotationSkipRestartCheck] != "true"
 }
 
-// RestartObstacle returns a message if a pod must not be restarted now, and does not report it.
-func (a *Actor) RestartObstacle(ctx context.Context, pod *corev1.Pod) string {
+// RestartObstacle returns nil if a pod may be restarted now. It reports nothing.
+func (a *Actor) RestartObstacle(ctx context.Context, pod *corev1.Pod) *Obstacle {
 	ordinal, own := a.state.Names.Ordinal(pod.Name)
 	if !own || a.mayStopAll {
-		return ""
+		return nil
 	}
 	return a.obstacle(ctx, "restart pod "+pod.Name, ordinal, a.state.HasTerminatingPVC(ordinal))
 }
@@ -84,37 +93,37 @@ func (a *Actor) CheckRemoval(ctx context.Context, m guard.Member) error {
 }
 
 // disputeObstacle cannot be waived, because choosing the data ends it.
-func disputeObstacle(s *state.Observed, action string, m guard.Member) string {
+func disputeObstacle(s *state.Observed, action string, m guard.Member) *Obstacle {
 	if s.Replicas() == 0 || s.DeletedAt() != nil || !s.MayHaveOnlyGoodCopy(m) {
-		return ""
+		return nil
 	}
-	return "Waiting to " + action + " until the members have the same data, because it may have the only good copy."
+	return &Obstacle{Text: "Waiting to " + action + " until the members have the same data, because it may have the only good copy."}
 }
 
-func (a *Actor) obstacle(ctx context.Context, action string, ordinal int, newVolume bool) string {
+func (a *Actor) obstacle(ctx context.Context, action string, ordinal int, newVolume bool) *Obstacle {
 	s := a.state
 	if !isInService(s, ordinal) {
-		return ""
+		return nil
 	}
-	if m, listed := s.Member(ordinal); listed && disputeObstacle(s, action, m) != "" {
+	if m, listed := s.Member(ordinal); listed && disputeObstacle(s, action, m) != nil {
 		return disputeObstacle(s, action, m)
 	}
 	if !wantsSuccessors(s) {
-		return ""
+		return nil
 	}
 	if s.Set == nil || !s.Set.DeletionTimestamp.IsZero() {
-		return "Waiting to " + action + " until the StatefulSet has been recreated."
+		return &Obstacle{Text: "Waiting to " + action + " until the StatefulSet has been recreated."}
 	}
 	next := successor.Of(s.Names, s.Set, ordinal)
 	next.NewVolume = newVolume
 	return a.check(action, func() error { return a.clients.Successors.Check(ctx, []*corev1.Pod{s.Pod(ordinal)}, next) })
 }
 
-// StopAllObstacle returns a message if the members must not all be stopped now. The seed pod has to
+// StopAllObstacle returns an obstacle if the members must not all be stopped now. The seed pod has to
 // start first, and then the pods of the StatefulSet for the founder and for each member that serves
-// clients. Without a quorum that is only the founder, which serves alone after a recovery. If the message
-// is empty, this reconcile may stop any pod.
-func (a *Actor) StopAllObstacle(ctx context.Context, seed successor.Successor, set *appsv1.StatefulSet, abandoned []string) (obstacle string) {
+// clients. Without a quorum that is only the founder, which serves alone after a recovery. If there is
+// no obstacle, this reconcile may stop any pod.
+func (a *Actor) StopAllObstacle(ctx context.Context, seed successor.Successor, set *appsv1.StatefulSet, abandoned []string) (obstacle *Obstacle) {
 	s, anyInService := a.state, false
 	var stopping []*corev1.Pod
 	var members []successor.Successor
@@ -136,13 +145,13 @@ func (a *Actor) StopAllObstacle(ctx context.Context, seed successor.Successor, s
 			})...)
 		})
 	}
-	a.mayStopAll = obstacle == ""
+	a.mayStopAll = obstacle == nil
 	return obstacle
 }
 
 // check runs a check unless its result is known. A check that passed counts only in this reconcile, and
 // one that failed only until the spec or the StatefulSet changes.
-func (a *Actor) check(action string, run func() error) string {
+func (a *Actor) check(action string, run func() error) *Obstacle {
 	s, key := a.state, fmt.Sprint(action, " ", a.state.Etcd.Generation)
 	if s.Set != nil {
 		key += fmt.Sprint(" ", s.Set.Generation)
@@ -150,29 +159,28 @@ func (a *Actor) check(action string, run func() error) string {
 	if obstacle, known := a.checked[key]; known {
 		return obstacle
 	}
-	last := &s.Memory.Obstacle
-	if last.Key != key {
-		*last = state.Obstacle{Key: key, Since: s.Clock.Now()}
+	last := a.memory
+	if last.key != key {
+		*last = Memory{key: key, since: s.Clock.Now()}
 	}
-	if s.Clock.Since(last.At) >= min(max(s.Clock.Since(last.Since)/10, minRecheck), maxRecheck) {
+	if s.Clock.Since(last.at) >= min(max(s.Clock.Since(last.since)/10, minRecheck), maxRecheck) {
 		err := run()
 		if err == nil {
-			a.checked[key], *last = "", state.Obstacle{}
-			return ""
+			a.checked[key], *last = nil, Memory{}
+			return nil
 		}
-		last.At, last.Cause = s.Clock.Now(), diagnose.WithPeriod(conditions.Cut(conditions.OneLine(err), maxCause))
+		last.at, last.cause = s.Clock.Now(), diagnose.WithPeriod(conditions.Cut(conditions.OneLine(err), maxCause))
 	}
-	a.checked[key] = fmt.Sprintf("Waiting to %s, because a new pod might not start: %s Quorate continues once that is fixed. To continue without this check, run: %s",
-		action, last.Cause, shell.Command("kubectl", "annotate", "-n", s.Etcd.Namespace, "etcd/"+s.Etcd.Name, v1alpha1.AnnotationSkipRestartCheck+"=true"))
+	a.checked[key] = &Obstacle{Cause: last.cause, Text: fmt.Sprintf("Waiting to %s, because a new pod might not start: %s Quorate continues once that is fixed. To continue without this check, run: %s",
+		action, last.cause, shell.Command("kubectl", "annotate", "-n", s.Etcd.Namespace, "etcd/"+s.Etcd.Name, v1alpha1.AnnotationSkipRestartCheck+"=true"))}
 	return a.checked[key]
 }
 
-func (a *Actor) report(obstacle string) error {
-	if obstacle == "" {
+func (a *Actor) report(obstacle *Obstacle) error {
+	if obstacle == nil {
 		return nil
 	}
-	a.out.RestartBlocked, a.out.Activity = true, obstacle
-	a.out.Wait = state.Wait{Reason: v1alpha1.ReasonRestartBlocked, Text: obstacle}
-	a.out.AgainWithin(state.RequeueBlocked)
+	a.out.RestartBlocked = true
+	a.wait(state.Wait{Reason: v1alpha1.ReasonRestartBlocked, Text: obstacle.Text})
 	return ErrNoSuccessor
 }

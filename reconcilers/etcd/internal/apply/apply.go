@@ -17,6 +17,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/reconcilers/cycle"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/desired"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
@@ -32,11 +33,17 @@ type Client interface {
 	Apply(context.Context, runtime.ApplyConfiguration, ...client.ApplyOption) error
 }
 
+// Memory has a hash of each applied object and the resource version that resulted, by kind and name.
+type Memory map[string]string
+
 // Applier applies the objects of one Etcd on the server side.
 type Applier struct {
 	State  *state.Observed
+	Memory Memory
 	Client Client
 	Live   client.Reader
+	// Defragmenting returns the member that is restarting to defragment, or nil.
+	Defragmenting func() *guard.Member
 }
 
 // Apply applies an object, and reports whether that changed it. It adopts an orphan, and fails with
@@ -70,13 +77,13 @@ func (a *Applier) Apply(ctx context.Context, wanted client.Object) (changed bool
 		return false, fmt.Errorf("encode %s: %w", what, err)
 	}
 	hash, before := fmt.Sprintf("%x ", sha256.Sum256(content)), current.GetResourceVersion()
-	if before != "" && a.State.Memory.Applied[what] == hash+before {
+	if before != "" && a.Memory[what] == hash+before {
 		return false, nil
 	}
 	if err := a.Client.Apply(ctx, client.ApplyConfigurationFromUnstructured(body), fieldOwner, client.ForceOwnership); err != nil {
 		return false, fmt.Errorf("apply %s: %w", what, err)
 	}
-	a.State.Memory.Applied[what] = hash + body.GetResourceVersion()
+	a.Memory[what] = hash + body.GetResourceVersion()
 	return body.GetResourceVersion() != before, nil
 }
 
@@ -95,7 +102,7 @@ func (a *Applier) checkAdoption(ctx context.Context, o client.Object) error {
 
 // ApplyConfigMap applies the agents' configuration, and reports whether that changed it.
 func (a *Applier) ApplyConfigMap(ctx context.Context) (changed bool, _ error) {
-	wanted, err := desired.ConfigMap(a.State)
+	wanted, err := desired.ConfigMap(a.State, a.Defragmenting())
 	if err != nil {
 		return false, err
 	}

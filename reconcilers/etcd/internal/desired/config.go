@@ -17,8 +17,8 @@ import (
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
 )
 
-// ConfigMap returns the agents' configuration.
-func ConfigMap(s *state.Observed) (*corev1.ConfigMap, error) {
+// ConfigMap returns the agents' configuration. defragment is the member that is restarting to defragment, or nil.
+func ConfigMap(s *state.Observed, defragment *guard.Member) (*corev1.ConfigMap, error) {
 	status, size := &s.Etcd.Status, s.Recorded().Size()
 	var errs []error
 	parse := func(text v1alpha1.HexID) rejoin.ID {
@@ -49,9 +49,8 @@ func ConfigMap(s *state.Observed) (*corev1.ConfigMap, error) {
 		return nil, err
 	}
 	accepted, _ := AcceptedMembers(s.Etcd) // A typing error must not keep the ledger from the agents.
-	var defragment *guard.Member
-	if s.View != nil && s.Memory.Defragmenting != nil { // Without a quorum, members must start as fast as they can.
-		defragment = &s.Memory.Defragmenting.Member
+	if s.View == nil {                     // Without a quorum, members must start as fast as they can.
+		defragment = nil
 	}
 	configMap, err := render.ConfigMap(s.Names, cluster, ledger, accepted, Quota(s), defragment)
 	if corrupt := status.Repair.CorruptMembers; err == nil && len(corrupt) > 0 {

@@ -82,6 +82,9 @@ func (o *Observer) RefreshMembersAt(ctx context.Context, urls []string) bool {
 	return true
 }
 
+// SetFrozen records that this reconcile has stopped the writes, which saves another member list.
+func (o *Observer) SetFrozen() { o.State.View.Frozen = true }
+
 // recordClusterID stores the ID of a cluster that has just formed. From then on members only join,
 // and never form another cluster. An ID that the initial members would not produce is somebody else's.
 func (o *Observer) recordClusterID(ctx context.Context) error {

@@ -21,10 +21,14 @@ import (
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
 )
 
+// Memory has the time of the last event about an expiring certificate.
+type Memory struct{ expiryWarnedAt time.Time }
+
 // Observer reads the state of one Etcd.
 type Observer struct {
-	State *state.Observed
-	Out   *state.Outcome
+	State  *state.Observed
+	Out    *state.Outcome
+	Memory *Memory
 	// Cache may be out of date. Live reads from the API server.
 	Cache, Live client.Reader
 	Remote      *remote.Client

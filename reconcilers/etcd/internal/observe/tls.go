@@ -51,6 +51,9 @@ func (o *Observer) ReadTrustedCAs(ctx context.Context) error {
 	return nil
 }
 
+// SetTokenKeyHash records which token key the pods are to get.
+func (o *Observer) SetTokenKeyHash(hash string) { o.State.TokenKeyHash = hash }
+
 // maxNamedCAs is how many CAs of one bundle are listed by name.
 const maxNamedCAs = 5
 
@@ -87,8 +90,8 @@ func (o *Observer) CheckCertificates(ctx context.Context) error {
 	o.ReadCertificates(ctx)
 	warnings, first := diagnose.ExpiringCertificates(s)
 	o.Out.Metrics.ObserveCertificates(s.Etcd, first, len(warnings))
-	if len(warnings) > 0 && s.Clock.Since(s.Memory.ExpiryWarnedAt) >= expiryReminder {
-		s.Memory.ExpiryWarnedAt = s.Clock.Now()
+	if len(warnings) > 0 && s.Clock.Since(o.Memory.expiryWarnedAt) >= expiryReminder {
+		o.Memory.expiryWarnedAt = s.Clock.Now()
 		o.Out.Warn(v1alpha1.EventCertificateExpiring, strings.Join(warnings, " ")+" Renew it. Members and clients cannot connect with an expired certificate.")
 	}
 	if s.View != nil && len(diagnose.UnhealthyMembers(s)) == 0 {

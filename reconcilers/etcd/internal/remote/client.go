@@ -71,6 +71,8 @@ var (
 // Client calls the members of one Etcd, for one reconcile.
 type Client struct {
 	State *state.Observed
+	// Memory is nil outside of a reconcile.
+	Memory *Memory
 	// Live reads the TLS Secrets, and Cache the other Etcds.
 	Live, Cache client.Reader
 	Dial        func(context.Context, etcdclient.Options) (Conn, error)

@@ -13,26 +13,34 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/etcd/login"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
-	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
 )
 
 // ErrTLS marks a TLS Secret that cannot be used.
 var ErrTLS = errors.New("TLS Secret is unusable")
 
+// access has the credentials for a connection to etcd. Either may be nil.
+type access struct {
+	TLS   *tls.Config
+	Login *login.Credentials
+}
+
+// Memory has how a shared cluster was last reached. A GitOps tool deletes the Secrets together with the
+// Etcd, whose members have yet to be removed then.
+type Memory struct{ access *access }
+
 // access reads the credentials. A deleted Etcd falls back to those that RememberAccess has kept.
-func (c *Client) access(ctx context.Context) (current state.Access, err error) {
+func (c *Client) access(ctx context.Context) (current access, err error) {
 	if current.TLS, err = c.clientTLS(ctx); err == nil {
 		current.Login, err = c.Credentials(ctx)
 	}
-	s := c.State
-	if s.DeletedAt() != nil && s.Memory != nil && s.Memory.Access != nil && (err != nil || c.lacksLogin(current)) {
-		return *s.Memory.Access, nil //nolint:nilerr // The namespace's deletion has removed the Secrets.
+	if c.State.DeletedAt() != nil && c.Memory != nil && c.Memory.access != nil && (err != nil || c.lacksLogin(current)) {
+		return *c.Memory.access, nil //nolint:nilerr // The namespace's deletion has removed the Secrets.
 	}
 	return current, err
 }
 
 // lacksLogin reports whether the password is missing, or the token key if root has no password.
-func (c *Client) lacksLogin(a state.Access) bool {
+func (c *Client) lacksLogin(a access) bool {
 	if a.Login == nil || a.Login.Password != "" {
 		return false
 	}
@@ -42,9 +50,12 @@ func (c *Client) lacksLogin(a state.Access) bool {
 // RememberAccess keeps the credentials in memory, if they are complete.
 func (c *Client) RememberAccess(ctx context.Context) {
 	if access, err := c.access(ctx); err == nil && !c.lacksLogin(access) {
-		c.State.Memory.Access = &access
+		c.Memory.access = &access
 	}
 }
+
+// ForgetAccess drops the credentials from memory.
+func (c *Client) ForgetAccess() { c.Memory.access = nil }
 
 // clientTLS reads the client certificate for each connection, because Secrets are renewed. It returns
 // nil for plain HTTP. After TLS is switched off, members use it until they are restarted.

@@ -4,7 +4,6 @@ package state
 
 import (
 	"cmp"
-	"crypto/tls"
 	"crypto/x509"
 	"slices"
 	"time"
@@ -14,7 +13,6 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
-	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/utils/clock"
 	"k8s.io/utils/ptr"
 
@@ -22,7 +20,6 @@ import (
 	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/internal/base/conditions"
 	etcdclient "github.com/quorate/quorate/internal/etcd"
-	"github.com/quorate/quorate/internal/etcd/login"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
 )
 
@@ -54,8 +51,8 @@ type Observed struct {
 	// View is the linearizable member list. It is nil if no member runs, or if ViewErr says why there is none.
 	View    *etcdclient.View
 	ViewErr error
-	// Memory is kept from one reconcile of this Etcd to the next.
-	Memory *Memory
+	// Memory is what package maintenance has noted for the diagnosis of NOSPACE.
+	Memory *SpaceNotes
 }
 
 // Certificate is the certificate in a TLS Secret, followed by the CAs that verify it.
@@ -64,86 +61,8 @@ type Certificate struct {
 	Chain  []*x509.Certificate
 }
 
-// Memory only saves requests and spaces out slow work, so a restarted manager can do without it.
-type Memory struct {
-	// Applied has a hash of each applied object and the resource version that resulted, by kind and name.
-	Applied map[string]string
-	Growth  guard.Growth
-	// PaddedAt, CompactedAt, FailedAt and AnalyzedAt are when the logs were last padded, the
-	// history compacted, maintenance failed, and the database's contents analyzed.
-	PaddedAt, CompactedAt, FailedAt, AnalyzedAt time.Time
-	// Failure describes what failed at FailedAt, and Contents what filled the database at AnalyzedAt.
-	Failure, Contents string
-	// ExpiryWarnedAt is when the last event about an expiring certificate was sent.
-	ExpiryWarnedAt time.Time
-	// SparseSince is since when a database file has been about half empty.
-	SparseSince time.Time
-	// Defragmenting is set while a member restarts to defragment, and DefragmentedAt is when that last ended.
-	Defragmenting  *Defragmentation
-	DefragmentedAt time.Time
-	// DefragmentsOnline is set once a restart has not made a database smaller.
-	DefragmentsOnline bool
-	// Analysis delivers the next Contents. It is nil unless the database is being analyzed.
-	Analysis <-chan string
-	// OutageSince is when a restore began to wait for the object store or the API server.
-	OutageSince time.Time
-	Comparison  Comparison
-	// HasFreeNode is whether a member could have been scheduled with a new volume at NodesListedAt.
-	NodesListedAt time.Time
-	HasFreeNode   bool
-	// Obstacle is what the last failed check of successors has found.
-	Obstacle Obstacle
-	// FullSize is the largest database file since NOSPACE was raised, or 0 without that alarm.
-	FullSize int64
-	// HasNoNetworkPolicy is set once the Etcd is known to own none.
-	HasNoNetworkPolicy bool
-	// AuthChecked identifies the cluster and the settings that were found to match at AuthCheckedAt, when
-	// etcd's users and roles had the revision AuthRevision.
-	AuthChecked   string
-	AuthRevision  uint64
-	AuthCheckedAt time.Time
-	// Access is how a shared cluster was last reached. A GitOps tool deletes the Secrets together with the
-	// Etcd, whose members have yet to be removed then.
-	Access *Access
-}
-
-// Access has the credentials for a connection to etcd. Either may be nil.
-type Access struct {
-	TLS   *tls.Config
-	Login *login.Credentials
-}
-
-// Obstacle is why a pod was not stopped. Key identifies the check, which first failed at Since and last at At.
-type Obstacle struct {
-	Key, Cause string
-	Since, At  time.Time
-}
-
-// Defragmentation describes a member as it was when its pod was evicted.
-type Defragmentation struct {
-	guard.Member
-	Pod   types.UID
-	Since time.Time
-}
-
-// Comparison describes the last comparison of the members' data.
-type Comparison struct {
-	// At is when it was made, and HashedAt when the hashes were last found identical.
-	At, HashedAt time.Time
-	// FullAt is when the members last read all their data for a hash, and TimedOutAt when that took too long.
-	FullAt, TimedOutAt time.Time
-	// Revision is the one that it hashed.
-	Revision int64
-	// Situation identifies the etcd processes that took part, and their alarms.
-	Situation string
-	// Suspected is its finding, if the next comparison has to confirm one.
-	Suspected *guard.DataFinding
-	// Compaction is the revision of the last compaction. UnhashedCompaction is that revision if the next
-	// comparison is to hash it.
-	Compaction, UnhashedCompaction int64
-	// FirstRevisions has the revision of each member in the first comparison since it was last away.
-	FirstRevisions map[v1alpha1.IndependentMember]int64
-}
+// SpaceNotes has sentences on what has last failed to free space, and on what fills the database.
+type SpaceNotes struct{ Failure, Contents string }
 
 // Now returns the time with the precision of the API.
 func (s *Observed) Now() metav1.Time { return metav1.NewTime(s.Clock.Now()).Rfc3339Copy() }

@@ -44,8 +44,8 @@ type Outcome struct {
 
 	// Failures become status.lastErrors. The first one is the message of the Ready condition.
 	Failures []Failure
-	// Activity describes the work in progress, for status.lastOperation.
-	Activity string
+	// Activity is the work in progress, for status.lastOperation. SetActivity and Await set it.
+	Activity Activity
 	// Rolling is set while pods still have to be restarted. The Etcd is not Ready meanwhile.
 	Rolling bool
 	// Wait is what postponed work is waiting for. It becomes the Reconciling or Stalled condition.
@@ -53,10 +53,10 @@ type Outcome struct {
 	// ExpansionErrors has the API server's refusal for each PVC that could not be expanded, by name.
 	ExpansionErrors map[string]error
 
-	// ChangesHeld makes later steps keep the size and the etcd release as they are. A pending
-	// snapshot, an EtcdOperation or a Terminating PVC sets it.
+	// ChangesHeld skips every later step that the list of steps does not exempt, and keeps the size and the
+	// etcd release as they are. A pending snapshot, an EtcdOperation or a Terminating PVC sets it.
 	ChangesHeld bool
-	// ReleaseHeld makes later steps keep the etcd release, because the cluster is not ready for another one.
+	// ReleaseHeld makes desired.Params keep the etcd release, because the cluster is not ready for another one.
 	ReleaseHeld bool
 	// RestartBlocked is set by package act if a step waits because a pod's successor cannot start.
 	RestartBlocked bool
@@ -70,7 +70,13 @@ type Failure struct {
 	Text string
 }
 
-// Wait has the reason and the message of a condition.
+// Activity says whether any step has unfinished work. Text is only for people, and decides nothing.
+type Activity struct {
+	InProgress bool
+	Text       string
+}
+
+// Wait has the reason and the message of a condition. Nothing waits if it has no reason.
 type Wait struct{ Reason, Text string }
 
 // Fail records a failure once.
@@ -100,10 +106,22 @@ func (o *Outcome) Tolerate(err error) error {
 	return nil
 }
 
+// SetActivity records that a step has unfinished work.
+func (o *Outcome) SetActivity(text string) { o.Activity = Activity{true, text} }
+
 // Await sets the Activity, and requeues soon.
-func (o *Outcome) Await(activity string) {
-	o.Activity = activity
+func (o *Outcome) Await(text string) {
+	o.SetActivity(text)
 	o.AgainWithin(RequeueWaiting)
+}
+
+// SetRolling sets the Activity, and keeps the Etcd from being Ready.
+func (o *Outcome) SetRolling(text string) { o.Rolling, o.Activity = true, Activity{true, text} }
+
+// AwaitRolling is SetRolling, and requeues soon.
+func (o *Outcome) AwaitRolling(text string) {
+	o.Rolling = true
+	o.Await(text)
 }
 
 // HoldChanges sets ChangesHeld, and says why.

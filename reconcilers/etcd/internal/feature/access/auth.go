@@ -44,8 +44,8 @@ func (r *Reconciler) SyncAuthentication(ctx context.Context) error {
 	}
 	settings := fmt.Sprintf("%x", sha256.Sum256(fmt.Appendf(nil, "%s %s %t %t %#v %#v %#v",
 		s.Etcd.Status.ClusterID, s.TokenKeyHash, auth.Disabled, len(s.ForeignMembers()) > 0, password, s.Names.Users(), r.users)))
-	isChecked := settings == s.Memory.AuthChecked && r.Out.Status.AuthenticationEnabled != auth.Disabled
-	if s.View == nil || isChecked && s.Clock.Since(s.Memory.AuthCheckedAt) < recheckInterval {
+	isChecked := settings == r.Memory.authChecked && r.Out.Status.AuthenticationEnabled != auth.Disabled
+	if s.View == nil || isChecked && s.Clock.Since(r.Memory.authCheckedAt) < recheckInterval {
 		return nil
 	}
 	err = r.Remote.Authenticate(ctx, func(etcd remote.Authenticator) error {
@@ -54,14 +54,14 @@ func (r *Reconciler) SyncAuthentication(ctx context.Context) error {
 			return err
 		}
 		r.Out.Status.AuthenticationEnabled = enabled
-		if !isChecked || revision != s.Memory.AuthRevision || enabled == auth.Disabled {
-			s.Memory.AuthChecked = ""
+		if !isChecked || revision != r.Memory.authRevision || enabled == auth.Disabled {
+			r.Memory.authChecked = ""
 			if matches, err := r.applyAuth(ctx, etcd, cluster{enabled: enabled}, password); !matches {
 				return err
 			}
 		}
 		// After a change, this revision is an earlier one, so the next check reads everything once more.
-		s.Memory.AuthChecked, s.Memory.AuthRevision, s.Memory.AuthCheckedAt = settings, revision, s.Clock.Now()
+		r.Memory.authChecked, r.Memory.authRevision, r.Memory.authCheckedAt = settings, revision, s.Clock.Now()
 		return nil
 	})
 	if err != nil && !errors.Is(err, errors.ErrUnsupported) {
@@ -92,8 +92,7 @@ func (r *Reconciler) applyAuth(ctx context.Context, etcd remote.Authenticator, i
 		r.fail("The cluster's authentication differs from spec.etcd.auth. Quorate changes it only once the cluster has no members from outside this Etcd.")
 		return false, nil
 	case !disabled && slices.ContainsFunc(s.Pods, func(p corev1.Pod) bool { return !render.CanLogIn(&p) }):
-		r.Out.Rolling = true
-		r.Out.Await("Waiting for all members to restart before applying spec.etcd.auth.")
+		r.Out.AwaitRolling("Waiting for all members to restart before applying spec.etcd.auth.")
 		return false, nil
 	}
 	for _, step := range steps {

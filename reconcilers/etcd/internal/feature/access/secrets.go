@@ -35,12 +35,22 @@ import (
 
 const defaultOverlapSeconds = 24 * 60 * 60
 
+// Memory identifies the cluster and the settings that were found to match at authCheckedAt, when etcd's
+// users and roles had the revision authRevision.
+type Memory struct {
+	authChecked   string
+	authRevision  uint64
+	authCheckedAt time.Time
+}
+
 // Reconciler has the access steps for one reconcile.
 type Reconciler struct {
-	State  *state.Observed
-	Out    *state.Outcome
-	Remote *remote.Client
-	Client apply.Client
+	State   *state.Observed
+	Out     *state.Outcome
+	Memory  *Memory
+	Observe *observe.Observer
+	Remote  *remote.Client
+	Client  apply.Client
 
 	// users has the credentials that WriteSecrets has stored, by the user's name in the spec.
 	users map[v1alpha1.UserName]credentials
@@ -106,7 +116,7 @@ func (r *Reconciler) tolerate(err error) error {
 func (r *Reconciler) writeTokenKey(ctx context.Context) error {
 	s := r.State
 	if s.Set != nil { // Without a key, no pod should restart.
-		s.TokenKeyHash = s.Set.Spec.Template.Annotations[render.TokenKeyAnnotation]
+		r.Observe.SetTokenKeyHash(s.Set.Spec.Template.Annotations[render.TokenKeyAnnotation])
 	}
 	current, err := r.read(ctx, s.Names.TokenKeySecret())
 	if err != nil {
@@ -123,7 +133,7 @@ func (r *Reconciler) writeTokenKey(ctx context.Context) error {
 			return err
 		}
 	}
-	s.TokenKeyHash = hashOfKey(wanted)
+	r.Observe.SetTokenKeyHash(hashOfKey(wanted))
 	return nil
 }
 

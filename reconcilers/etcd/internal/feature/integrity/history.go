@@ -18,7 +18,7 @@ import (
 
 // forgetOutdated drops the members that have left, and the independence of each member that has
 // restarted or is out of touch: the leader sends its database to a member that has fallen behind.
-func forgetOutdated(s *state.Observed, found *v1alpha1.RepairStatus) {
+func forgetOutdated(s *state.Observed, last *Memory, found *v1alpha1.RepairStatus) {
 	hasLeft := func(id v1alpha1.HexID) bool { return len(membersOf(s, []v1alpha1.HexID{id})) == 0 }
 	found.CorruptMembers = slices.DeleteFunc(found.CorruptMembers, hasLeft)
 	for i := range found.DataGroups {
@@ -30,18 +30,17 @@ func forgetOutdated(s *state.Observed, found *v1alpha1.RepairStatus) {
 		return !slices.ContainsFunc(s.View.Members, func(m guard.Member) bool { return identify(s, m) == known && isInTouch(s, m) && !s.IsCorrupt(m) })
 	}
 	found.IndependentMembers = slices.DeleteFunc(found.IndependentMembers, isOutdated)
-	maps.DeleteFunc(s.Memory.Comparison.FirstRevisions, func(known v1alpha1.IndependentMember, _ int64) bool { return isOutdated(known) })
+	maps.DeleteFunc(last.firstRevisions, func(known v1alpha1.IndependentMember, _ int64) bool { return isOutdated(known) })
 }
 
 // rememberRevisions notes each member's revision in its first comparison. Any data up to there may be a copy.
-func rememberRevisions(s *state.Observed, samples []guard.DataSample) {
-	last := &s.Memory.Comparison
-	if last.FirstRevisions == nil {
-		last.FirstRevisions = map[v1alpha1.IndependentMember]int64{}
+func rememberRevisions(s *state.Observed, last *Memory, samples []guard.DataSample) {
+	if last.firstRevisions == nil {
+		last.firstRevisions = map[v1alpha1.IndependentMember]int64{}
 	}
 	for _, sample := range samples {
 		for _, m := range membersOf(s, formatIDs([]uint64{sample.ID})) {
-			last.FirstRevisions[identify(s, m)] = cmp.Or(last.FirstRevisions[identify(s, m)], sample.After)
+			last.firstRevisions[identify(s, m)] = cmp.Or(last.firstRevisions[identify(s, m)], sample.After)
 		}
 	}
 }
@@ -65,11 +64,10 @@ func identify(s *state.Observed, m guard.Member) v1alpha1.IndependentMember {
 
 // recordIndependent gives the members whose data was just confirmed a vote of their own. The hash of a
 // compaction leaves out later revisions, so it counts only if it includes all that the member may have copied.
-func recordIndependent(s *state.Observed, found *v1alpha1.RepairStatus, confirmed []uint64) {
-	last := s.Memory.Comparison
+func recordIndependent(s *state.Observed, last *Memory, found *v1alpha1.RepairStatus, confirmed []uint64) {
 	for _, m := range s.OwnMembers(0) {
 		known := identify(s, m)
-		if last.Revision != latest && last.Revision < last.FirstRevisions[known] {
+		if last.revision != latest && last.revision < last.firstRevisions[known] {
 			continue
 		}
 		if slices.Contains(confirmed, m.ID) && known.Process != "" && !s.IsCorrupt(m) && !slices.Contains(found.IndependentMembers, known) {

@@ -42,10 +42,30 @@ const (
 	timeout = time.Minute
 )
 
+// Memory describes the last comparison of the members' data.
+type Memory struct {
+	// at is when it was made, and hashedAt when the hashes were last found identical.
+	at, hashedAt time.Time
+	// fullAt is when the members last read all their data for a hash, and timedOutAt when that took too long.
+	fullAt, timedOutAt time.Time
+	// revision is the one that it hashed.
+	revision int64
+	// situation identifies the etcd processes that took part, and their alarms.
+	situation string
+	// suspected is its finding, if the next comparison has to confirm one.
+	suspected *guard.DataFinding
+	// compaction is the revision of the last compaction. unhashedCompaction is that revision if the next
+	// comparison is to hash it.
+	compaction, unhashedCompaction int64
+	// firstRevisions has the revision of each member in the first comparison since it was last away.
+	firstRevisions map[v1alpha1.IndependentMember]int64
+}
+
 // Reconciler has the integrity steps for one reconcile.
 type Reconciler struct {
 	State   *state.Observed
 	Out     *state.Outcome
+	Memory  *Memory
 	Observe *observe.Observer
 	Remote  *remote.Client
 	Act     *act.Actor
@@ -58,8 +78,8 @@ func (r *Reconciler) CompareData(ctx context.Context) error {
 	if s.View == nil {
 		return nil
 	}
-	forgetOutdated(s, found)
-	if voters := comparableVoters(s); !r.Act.HasActed() && isDue(s, voters) {
+	forgetOutdated(s, r.Memory, found)
+	if voters := comparableVoters(s); !r.Act.HasActed() && isDue(s, r.Memory, voters) {
 		r.compare(ctx, voters)
 	}
 	if found.DataDisputed && s.View != nil { // The list is read again after a finding.
@@ -99,25 +119,23 @@ func situationOf(s *state.Observed, voters []guard.Member) string {
 	return out
 }
 
-func isDue(s *state.Observed, voters []guard.Member) bool {
-	last := &s.Memory.Comparison
-	since, soon := s.Clock.Since(last.At), last.Suspected != nil || situationOf(s, voters) != last.Situation
+func isDue(s *state.Observed, last *Memory, voters []guard.Member) bool {
+	since, soon := s.Clock.Since(last.at), last.suspected != nil || situationOf(s, voters) != last.situation
 	return len(voters) > 0 && (since >= interval || soon && since >= confirmAfter)
 }
 
 // needsFullHash reports whether the members have to read all their data, which stalls a large database.
 // One that has proved too large for the timeout is hashed once a day at most.
-func needsFullHash(s *state.Observed, voters []guard.Member, restarted bool) bool {
-	last := s.Memory.Comparison
+func needsFullHash(s *state.Observed, last *Memory, voters []guard.Member, restarted bool) bool {
 	switch {
 	case hasAlarm(s), !slices.ContainsFunc(voters, func(m guard.Member) bool { return m.DatabaseInUse > smallDatabase }):
 		return true
-	case s.Clock.Since(last.TimedOutAt) < fullInterval:
+	case s.Clock.Since(last.timedOutAt) < fullInterval:
 		return false
 	case hasKnownDifference(s):
-		return last.Suspected != nil || restarted || s.Clock.Since(last.FullAt) >= recheckInterval
+		return last.suspected != nil || restarted || s.Clock.Since(last.fullAt) >= recheckInterval
 	}
-	return last.Suspected != nil || s.Clock.Since(last.HashedAt) >= fullInterval && s.Clock.Since(last.FullAt) >= recheckInterval
+	return last.suspected != nil || s.Clock.Since(last.hashedAt) >= fullInterval && s.Clock.Since(last.fullAt) >= recheckInterval
 }
 
 func hasKnownDifference(s *state.Observed) bool {
@@ -128,30 +146,30 @@ func hasKnownDifference(s *state.Observed) bool {
 func (r *Reconciler) takeSamples(ctx context.Context, voters []guard.Member) (samples []guard.DataSample) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	s, last, situation := r.State, &r.State.Memory.Comparison, situationOf(r.State, voters)
-	restarted := situation != last.Situation
-	last.At, last.HashedAt, last.Situation = s.Clock.Now(), cmp.Or(last.HashedAt, s.Clock.Now()), situation
-	full := needsFullHash(s, voters, restarted)
-	if !full && hasKnownDifference(s) && s.Clock.Since(last.TimedOutAt) >= fullInterval { // Less than a full hash would add nothing.
+	s, last, situation := r.State, r.Memory, situationOf(r.State, voters)
+	restarted := situation != last.situation
+	last.at, last.hashedAt, last.situation = s.Clock.Now(), cmp.Or(last.hashedAt, s.Clock.Now()), situation
+	full := needsFullHash(s, last, voters, restarted)
+	if !full && hasKnownDifference(s) && s.Clock.Since(last.timedOutAt) >= fullInterval { // Less than a full hash would add nothing.
 		return nil
 	}
 	err := r.Remote.Compare(ctx, voters, func(conns []remote.Comparer) (err error) {
 		switch {
 		case full:
-			last.Revision = latest
-		case last.Suspected == nil || last.Revision == latest: // A suspicion is otherwise confirmed at its own revision.
-			if last.Revision, err = nextCompaction(ctx, conns[0], last, restarted); err != nil {
+			last.revision = latest
+		case last.suspected == nil || last.revision == latest: // A suspicion is otherwise confirmed at its own revision.
+			if last.revision, err = nextCompaction(ctx, conns[0], last, restarted); err != nil {
 				return err
 			}
 		}
-		samples, err = sample(ctx, voters, conns, last.Revision)
+		samples, err = sample(ctx, voters, conns, last.revision)
 		return err
 	})
 	if full && (err == nil || errors.Is(err, errHash)) {
-		last.FullAt = s.Clock.Now()
+		last.fullAt = s.Clock.Now()
 	}
 	if full && errors.Is(err, errHash) && (ctx.Err() != nil || errors.Is(err, context.DeadlineExceeded)) {
-		last.TimedOutAt = s.Clock.Now()
+		last.timedOutAt = s.Clock.Now()
 		r.Out.Warn(v1alpha1.EventComparisonTimedOut, fmt.Sprintf("The members did not hash their data within %s. "+
 			"Quorate still compares their revisions, and their hashes after each compaction. Check the speed of their volumes.", timeout))
 	}
@@ -162,23 +180,23 @@ func (r *Reconciler) takeSamples(ctx context.Context, voters []guard.Member) (sa
 }
 
 func (r *Reconciler) compare(ctx context.Context, voters []guard.Member) {
-	s, last := r.State, &r.State.Memory.Comparison
+	s, last := r.State, r.Memory
 	samples := r.takeSamples(ctx, voters)
 	finding := guard.JudgeData(samples, guard.CountOf(s.View.Members).Voters, historyOf(s))
-	rememberRevisions(s, samples)
-	suspected, agreed := last.Suspected, finding.Identical || len(finding.Confirmed) > 0
-	if last.Suspected = nil; finding.Identical {
-		last.HashedAt = s.Clock.Now()
+	rememberRevisions(s, last, samples)
+	suspected, agreed := last.suspected, finding.Identical || len(finding.Confirmed) > 0
+	if last.suspected = nil; finding.Identical {
+		last.hashedAt = s.Clock.Now()
 	}
-	recordIndependent(s, &r.Out.Status.Repair, finding.Confirmed)
+	recordIndependent(s, last, &r.Out.Status.Repair, finding.Confirmed)
 	next := withFinding(s, finding)
 	isNew := !equality.Semantic.DeepEqual(next, s.Etcd.Status.Repair) || len(newlyCorrupt(s, finding)) > 0
 	switch {
 	case !agreed && !finding.Disputed && hasAlarm(s): // Writes wait for a result.
-		last.Situation = ""
+		last.situation = ""
 	case !isNew && (!agreed || next.DataDisputed || !hasAlarm(s)):
 	case suspected == nil || !reflect.DeepEqual(*suspected, finding):
-		last.Suspected = &finding
+		last.suspected = &finding
 		r.Out.AgainWithin(confirmAfter)
 	default:
 		if s.AwaitsDataChoice() && finding.Identical && !next.DataDisputed {
@@ -189,7 +207,7 @@ func (r *Reconciler) compare(ctx context.Context, voters []guard.Member) {
 		for _, m := range newlyCorrupt(s, finding) {
 			r.markCorrupt(m, "that of the majority")
 		}
-		recordIndependent(s, &r.Out.Status.Repair, finding.Confirmed)
+		recordIndependent(s, last, &r.Out.Status.Repair, finding.Confirmed)
 		if !next.DataDisputed {
 			r.disarm(ctx, slices.DeleteFunc(voters, s.IsCorrupt))
 		}

@@ -8,7 +8,6 @@ import (
 
 	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/remote"
-	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
 )
 
 // Arguments of sample that are not revisions.
@@ -107,17 +106,17 @@ func ignoreCompactionProgress(ctx context.Context, samples []guard.DataSample, c
 // nextCompaction returns the revision of a compaction whose hash every member has in memory, and that
 // was not compared yet, or noHash. That is one which the previous comparison noticed, so it has
 // finished by now, and which came after the last restart of a member.
-func nextCompaction(ctx context.Context, conn remote.Comparer, last *state.Comparison, restarted bool) (int64, error) {
+func nextCompaction(ctx context.Context, conn remote.Comparer, last *Memory, restarted bool) (int64, error) {
 	current, err := conn.CompactedRevision(ctx)
 	if err != nil {
 		return noHash, err
 	}
-	next := last.UnhashedCompaction
-	if last.UnhashedCompaction = noHash; restarted {
+	next := last.unhashedCompaction
+	if last.unhashedCompaction = noHash; restarted {
 		next = noHash
-	} else if current != last.Compaction {
-		last.UnhashedCompaction = current
+	} else if current != last.compaction {
+		last.unhashedCompaction = current
 	}
-	last.Compaction = current
+	last.compaction = current
 	return next, nil
 }

@@ -60,12 +60,12 @@ func (r *Reconciler) defragment(ctx context.Context, action *act.Action, m guard
 	s := r.State
 	ordinal, _ := s.Names.Ordinal(m.Name)
 	pod := s.Pod(ordinal)
-	online := isQuick(m) || s.Memory.DefragmentsOnline || pod == nil || guard.CountOf(s.View.Members).Margin() < 1 || s.HoldsNeededData(ordinal) || r.Out.RestartBlocked
+	online := isQuick(m) || r.Memory.defragmentsOnline || pod == nil || guard.CountOf(s.View.Members).Margin() < 1 || s.HoldsNeededData(ordinal) || r.Out.RestartBlocked
 	if !online {
 		// Nobody has asked for this restart, so waiting for it leaves the Etcd Ready. A full database cannot wait.
 		obstacle := r.Act.RestartObstacle(ctx, pod)
-		if online = obstacle != ""; online && !full {
-			r.Out.Activity = "A defragmentation is due. " + obstacle
+		if online = obstacle != nil; online && !full {
+			r.Out.SetActivity("A defragmentation is due. " + obstacle.Text)
 			return nil
 		}
 	}
@@ -81,7 +81,7 @@ func (r *Reconciler) defragment(ctx context.Context, action *act.Action, m guard
 	case err != nil:
 		return defragmentError{err, m.Label()}
 	case refusal == "":
-	case s.Clock.Since(s.Memory.DefragmentedAt) < pdbDelay:
+	case s.Clock.Since(r.Memory.defragmentedAt) < pdbDelay:
 		return nil
 	case full:
 		return r.defragmentOnline(ctx, m)
@@ -89,7 +89,7 @@ func (r *Reconciler) defragment(ctx context.Context, action *act.Action, m guard
 		return defragmentError{errors.New(strings.TrimSuffix(refusal, ".")), m.Label()}
 	}
 	// A manager that forgets this only causes another restart.
-	s.Memory.Defragmenting = &state.Defragmentation{Member: m, Pod: pod.UID, Since: s.Clock.Now()}
+	r.Memory.Defragmenting, r.Memory.evictedPod, r.Memory.evictedAt = &m, pod.UID, s.Clock.Now()
 	r.Out.Inform(v1alpha1.EventPodRestarted, fmt.Sprintf("Restarting pod %s to defragment its database.", pod.Name))
 	r.awaitDefragmentation()
 	if _, err := r.Apply.ApplyConfigMap(ctx); err != nil { // The next reconcile applies it too.
@@ -100,22 +100,21 @@ func (r *Reconciler) defragment(ctx context.Context, action *act.Action, m guard
 
 // awaitDefragmentation follows the member that has been restarted. A member that does not return is left to the repair.
 func (r *Reconciler) awaitDefragmentation() {
-	s, before := r.State, r.State.Memory.Defragmenting
+	s, before := r.State, r.Memory.Defragmenting
 	ordinal, _ := s.Names.Ordinal(before.Name)
 	pod := s.Pod(ordinal)
 	m, _ := s.Member(ordinal)
 	switch {
 	case ordinal >= s.Replicas(), s.View != nil && m.ID != before.ID:
-	case m.Healthy && pod != nil && pod.UID != before.Pod && conditions.IsPodReady(pod):
-		if s.Memory.DefragmentsOnline = m.DatabaseSize >= before.DatabaseSize; !s.Memory.DefragmentsOnline {
-			r.reportDefragmented(before.Member, before.Since)
+	case m.Healthy && pod != nil && pod.UID != r.Memory.evictedPod && conditions.IsPodReady(pod):
+		if r.Memory.defragmentsOnline = m.DatabaseSize >= before.DatabaseSize; !r.Memory.defragmentsOnline {
+			r.reportDefragmented(*before, r.Memory.evictedAt)
 		}
-	case s.Clock.Since(before.Since) < s.ProgressDeadline():
-		r.Out.Rolling = true
-		r.Out.Await(strings.TrimSpace(fmt.Sprintf("Pod %s is restarting to defragment its database of %s. %s", before.Name, format.Bytes(before.DatabaseSize), r.Out.Activity)))
+	case s.Clock.Since(r.Memory.evictedAt) < s.ProgressDeadline():
+		r.Out.AwaitRolling(strings.TrimSpace(fmt.Sprintf("Pod %s is restarting to defragment its database of %s. %s", before.Name, format.Bytes(before.DatabaseSize), r.Out.Activity.Text)))
 		return
 	}
-	s.Memory.Defragmenting, s.Memory.DefragmentedAt = nil, s.Clock.Now()
+	r.Memory.Defragmenting, r.Memory.defragmentedAt = nil, s.Clock.Now()
 	r.Out.AgainWithin(state.RequeueImmediate)
 }
 
@@ -127,7 +126,7 @@ func (r *Reconciler) defragmentOnline(ctx context.Context, member guard.Member) 
 	case err == nil:
 		r.reportDefragmented(member, began)
 	case ctx.Err() != nil:
-		r.State.Memory.FailedAt, r.State.Memory.Failure = r.State.Clock.Now(), fmt.Sprintf("Member %s is still defragmenting.", member.Label())
+		r.Memory.failedAt, r.Memory.Failure = r.State.Clock.Now(), fmt.Sprintf("Member %s is still defragmenting.", member.Label())
 	default:
 		return defragmentError{err, member.Label()}
 	}

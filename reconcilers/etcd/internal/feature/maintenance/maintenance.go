@@ -11,6 +11,7 @@ import (
 
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
@@ -34,10 +35,33 @@ const (
 	analyzeInterval = 30 * time.Minute
 )
 
+// Memory is what maintenance keeps from one reconcile to the next. Others may read the exported fields.
+type Memory struct {
+	state.SpaceNotes
+	growth guard.Growth
+	// compactedAt, failedAt and analyzedAt are when the history was last compacted, maintenance failed,
+	// and the database's contents were analyzed.
+	compactedAt, failedAt, analyzedAt time.Time
+	// analysis delivers the next Contents. It is nil unless the database is being analyzed.
+	analysis <-chan string
+	// sparseSince is since when a database file has been about half empty.
+	sparseSince time.Time
+	// Defragmenting is the member that restarts to defragment, as it was when its pod was evicted, or nil.
+	Defragmenting *guard.Member
+	evictedPod    types.UID
+	// evictedAt and defragmentedAt are when such a restart last began and ended.
+	evictedAt, defragmentedAt time.Time
+	// defragmentsOnline is set once a restart has not made a database smaller.
+	defragmentsOnline bool
+	// fullSize is the largest database file since NOSPACE was raised, or 0 without that alarm.
+	fullSize int64
+}
+
 // Reconciler has the maintenance steps for one reconcile.
 type Reconciler struct {
 	State     *state.Observed
 	Out       *state.Outcome
+	Memory    *Memory
 	Remote    *remote.Client
 	Apply     *apply.Applier
 	Act       *act.Actor
@@ -49,18 +73,18 @@ type Reconciler struct {
 // CompactAndDefragment takes one step towards smaller database files. A full cluster is compacted,
 // defragmented and disarmed, in that order, or the alarm would return with the next write.
 func (r *Reconciler) CompactAndDefragment(ctx context.Context) error {
-	s, memory := r.State, r.State.Memory
+	s, memory := r.State, r.Memory
 	if memory.Defragmenting != nil {
 		r.awaitDefragmentation()
 		return nil
 	}
 	// A frozen cluster is taking a safety snapshot.
-	if s.View == nil || s.View.Frozen || r.Act.HasActed() || s.Clock.Since(memory.FailedAt) < failureBackoff {
+	if s.View == nil || s.View.Frozen || r.Act.HasActed() || s.Clock.Since(memory.failedAt) < failureBackoff {
 		return nil
 	}
 	full := len(s.Alarmed(etcdserverpb.AlarmType_NOSPACE)) > 0
-	if memory.FullSize = max(memory.FullSize, largestMember(s).DatabaseSize); !full {
-		memory.FullSize = 0
+	if memory.fullSize = max(memory.fullSize, largestMember(s).DatabaseSize); !full {
+		memory.fullSize = 0
 	}
 	// A rolling update goes first, because it may raise the quota. A full database does not wait for one that is blocked.
 	if rescue := full && r.Out.RestartBlocked && len(s.ForeignMembers()) == 0; !rescue && !diagnose.IsSteady(s) {
@@ -68,13 +92,13 @@ func (r *Reconciler) CompactAndDefragment(ctx context.Context) error {
 	}
 	_, worthwhile := guard.NextToDefragment(s.View.Members, desired.Quota(s), full)
 	if !slices.ContainsFunc(s.View.Members, func(m guard.Member) bool { return guard.IsSparse(m, desired.Quota(s)) }) {
-		memory.SparseSince = time.Time{}
-	} else if memory.SparseSince.IsZero() {
-		memory.SparseSince = s.Clock.Now()
+		memory.sparseSince = time.Time{}
+	} else if memory.sparseSince.IsZero() {
+		memory.sparseSince = s.Clock.Now()
 	}
 	if memory.Failure = ""; !full {
-		memory.AnalyzedAt, memory.Contents, memory.Analysis = time.Time{}, "", nil
-		if !worthwhile || !isTimeToDefragment(s) || s.Etcd.Status.ScaleOperation != nil || r.Out.ChangesHeld || r.Out.Activity != "" {
+		memory.analyzedAt, memory.Contents, memory.analysis = time.Time{}, "", nil
+		if !worthwhile || !isTimeToDefragment(s, memory.sparseSince) || s.Etcd.Status.ScaleOperation != nil || r.Out.ChangesHeld || r.Out.Activity.InProgress {
 			return nil
 		}
 	} else if mayBeDefragmenting(s) {
@@ -90,7 +114,7 @@ func (r *Reconciler) CompactAndDefragment(ctx context.Context) error {
 		if failed, ok := errors.AsType[defragmentError](err); ok {
 			what = "Defragmenting member " + failed.member
 		}
-		memory.FailedAt, memory.Failure = s.Clock.Now(), fmt.Sprintf("%s failed: %s. Quorate retries every %s.", what, diagnose.CallFailure(err.Error()), failureBackoff)
+		memory.failedAt, memory.Failure = s.Clock.Now(), fmt.Sprintf("%s failed: %s. Quorate retries every %s.", what, diagnose.CallFailure(err.Error()), failureBackoff)
 		r.Out.Warn(v1alpha1.EventUpkeepFailed, memory.Failure)
 	}
 	return nil
@@ -102,9 +126,9 @@ func isDefragmentationOn(s *state.Observed) bool {
 
 // isTimeToDefragment is for a database that is not full. Right after a compaction, half of a file can be
 // free only for the history to fill it again.
-func isTimeToDefragment(s *state.Observed) bool {
+func isTimeToDefragment(s *state.Observed, sparseSince time.Time) bool {
 	return isDefragmentationOn(s) && guard.InWindow(s.Names.Settings().Defragmentation.Window, s.Clock.Now()) &&
-		s.Clock.Since(s.Memory.SparseSince) >= guard.CompactionCycle(render.Compaction(s.Names))
+		s.Clock.Since(sparseSince) >= guard.CompactionCycle(render.Compaction(s.Names))
 }
 
 // mayBeDefragmenting reports whether a member runs and has recently stopped responding, as it does
@@ -120,10 +144,10 @@ func mayBeDefragmenting(s *state.Observed) bool {
 }
 
 func (r *Reconciler) freeSpace(ctx context.Context, action *act.Action, full bool) error {
-	s, memory, quota := r.State, r.State.Memory, runningQuota(r.State)
+	s, memory, quota := r.State, r.Memory, runningQuota(r.State, r.Memory.fullSize)
 	crowded := full && guard.Crowded(largestMember(s).DatabaseSize, quota)
 	// Deletes still create history in a full database, so compaction pauses to let the other steps run.
-	if crowded && render.Compaction(s.Names).Mode != v1alpha1.CompactionNever && s.Clock.Since(memory.CompactedAt) >= 2*freedWithin {
+	if crowded && render.Compaction(s.Names).Mode != v1alpha1.CompactionNever && s.Clock.Since(memory.compactedAt) >= 2*freedWithin {
 		if dropped, err := r.compact(ctx); dropped || err != nil {
 			return err
 		}
@@ -136,10 +160,10 @@ func (r *Reconciler) freeSpace(ctx context.Context, action *act.Action, full boo
 		return r.defragment(ctx, action, next, full)
 	case !crowded:
 		return r.disarm(ctx)
-	case memory.Analysis != nil:
+	case memory.analysis != nil:
 		r.collectAnalysis(ctx, 0)
-	case s.Clock.Since(memory.CompactedAt) >= freedWithin && s.Clock.Since(memory.AnalyzedAt) >= analyzeInterval:
-		memory.AnalyzedAt, memory.Analysis = s.Clock.Now(), r.startAnalysis(ctx)
+	case s.Clock.Since(memory.compactedAt) >= freedWithin && s.Clock.Since(memory.analyzedAt) >= analyzeInterval:
+		memory.analyzedAt, memory.analysis = s.Clock.Now(), r.startAnalysis(ctx)
 		r.collectAnalysis(ctx, quickAnalysis)
 	}
 	return nil
@@ -147,11 +171,11 @@ func (r *Reconciler) freeSpace(ctx context.Context, action *act.Action, full boo
 
 // runningQuota returns the quota that the members enforce. That of a pod with older options is unknown,
 // so the size at which the database was full stands for it.
-func runningQuota(s *state.Observed) int64 {
+func runningQuota(s *state.Observed, fullSize int64) int64 {
 	if slices.ContainsFunc(s.Pods, func(p corev1.Pod) bool {
 		return p.Annotations[render.OptionsAnnotation] != s.Set.Spec.Template.Annotations[render.OptionsAnnotation]
-	}) && s.Memory.FullSize > 0 {
-		return min(desired.Quota(s), s.Memory.FullSize)
+	}) && fullSize > 0 {
+		return min(desired.Quota(s), fullSize)
 	}
 	return desired.Quota(s)
 }
@@ -163,7 +187,7 @@ func (r *Reconciler) compact(ctx context.Context) (dropped bool, err error) {
 	err = r.Remote.Maintain(ctx, r.State.Leader(), func(m remote.Maintainer) error {
 		revision, err := m.Compact(ctx)
 		if dropped = revision > 0; dropped {
-			r.State.Memory.CompactedAt = r.State.Clock.Now()
+			r.Memory.compactedAt = r.State.Clock.Now()
 			r.Out.Warn(v1alpha1.EventCompacted, fmt.Sprintf("Compacted the history before revision %d, because the database is full.", revision))
 		}
 		return err

@@ -35,7 +35,7 @@ func (r *Reconciler) RecordSpace(context.Context) error {
 		r.Out.AgainWithin(state.RequeueBlocked) // Alarms cannot be watched.
 	}
 	r.Out.Metrics.ObserveSpace(s.Etcd, m, quota, len(s.View.Alarms))
-	if left, soon := s.Memory.Growth.Observe(s.Clock.Now(), m.DatabaseInUse, quota); soon {
+	if left, soon := r.Memory.growth.Observe(s.Clock.Now(), m.DatabaseInUse, quota); soon {
 		r.Out.Warn(v1alpha1.EventQuotaAhead, fmt.Sprintf("At the current rate, the database will reach its quota of %s in %.0f hours. Delete keys, keep less history, or raise the quota and spec.storage.size.", format.Bytes(quota), left.Hours()))
 	}
 	return nil
@@ -84,10 +84,10 @@ func (r *Reconciler) startAnalysis(ctx context.Context) <-chan string {
 func (r *Reconciler) collectAnalysis(ctx context.Context, within time.Duration) {
 	ctx, cancel := context.WithTimeout(ctx, max(within, time.Millisecond))
 	defer cancel()
-	memory := r.State.Memory
+	memory := r.Memory
 	select {
-	case memory.Contents = <-memory.Analysis:
-		memory.Analysis = nil
+	case memory.Contents = <-memory.analysis:
+		memory.analysis = nil
 	case <-ctx.Done():
 		memory.Contents = cmp.Or(memory.Contents, "Quorate is finding out which keys use the space.")
 	}

@@ -33,7 +33,7 @@ func (r *Reconciler) Leave(ctx context.Context) (done bool, _ error) {
 	if s.View == nil {
 		return r.mayLeaveUnanswered(), nil
 	}
-	if err := r.confirmRemovals(ctx); err != nil {
+	if err := r.ConfirmRemovals(ctx); err != nil {
 		return false, err
 	}
 	own := s.OwnMembers(0)
@@ -55,7 +55,7 @@ func (r *Reconciler) Leave(ctx context.Context) (done bool, _ error) {
 	if !r.Observe.RefreshMembersAt(ctx, s.VoterURLs(own...)) {
 		return false, nil
 	}
-	if err := r.confirmRemovals(ctx); err != nil || len(s.OwnMembers(0)) > 0 {
+	if err := r.ConfirmRemovals(ctx); err != nil || len(s.OwnMembers(0)) > 0 {
 		return false, err
 	}
 	return r.stopJoiningPods(ctx)

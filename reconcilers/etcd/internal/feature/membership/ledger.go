@@ -63,8 +63,11 @@ func isRecentlyIntended(s *state.Observed, m guard.Member) bool {
 	return entry != nil && s.Clock.Since(entry.At.Time) < settlingTime
 }
 
-// confirmRemovals confirms the intended removals of members that the member list lacks.
-func (r *Reconciler) confirmRemovals(ctx context.Context) error {
+// ConfirmRemovals confirms the intended removals of members that the member list lacks. Hibernation puts that off.
+func (r *Reconciler) ConfirmRemovals(ctx context.Context) error {
+	if s := r.State; s.View == nil || s.Replicas() == 0 && s.DeletedAt() == nil {
+		return nil
+	}
 	var listed []v1alpha1.HexID
 	for _, m := range r.State.View.Members {
 		listed = append(listed, etcdclient.FormatID(m.ID))

@@ -129,24 +129,28 @@ func (r *Reconciler) replaceVolume(ctx context.Context, ordinal int, why string)
 	return action.DeletePod(ctx, pod)
 }
 
-// ReplaceTerminating removes one member whose PVC is Terminating. ReplaceLostMembers then deletes its
-// pod, and the next pod joins with a new PVC. Hibernation waits instead, since it would stop all pods.
-func (r *Reconciler) ReplaceTerminating(ctx context.Context) error {
+// HoldHibernation holds the changes while stopping all pods would destroy data that is still needed.
+func (r *Reconciler) HoldHibernation(ctx context.Context) error {
 	s := r.State
-	if s.Replicas() == 0 && s.SetReplicas() > 0 {
-		if err := r.Observe.RefreshPods(ctx); err != nil {
-			return err
-		}
-		if slices.ContainsFunc(s.TerminatingVoters(), s.HoldsNeededData) {
-			r.Out.HoldChanges(v1alpha1.ReasonBlocked, "Hibernation is blocked. "+diagnose.TerminatingPVCs(s))
-		}
+	if s.Replicas() > 0 || s.SetReplicas() == 0 {
+		return nil
 	}
-	ordinals := s.TerminatingVoters()
+	err := r.Observe.RefreshPods(ctx)
+	if err == nil && slices.ContainsFunc(s.TerminatingVoters(), s.HoldsNeededData) {
+		r.Out.HoldChanges(v1alpha1.ReasonBlocked, "Hibernation is blocked. "+diagnose.TerminatingPVCs(s))
+	}
+	return err
+}
+
+// ReplaceTerminating removes one member whose PVC is Terminating. ReplaceLostMembers then deletes its
+// pod, and the next pod joins with a new PVC.
+func (r *Reconciler) ReplaceTerminating(ctx context.Context) error {
+	s, ordinals := r.State, r.State.TerminatingVoters()
 	if len(ordinals) == 0 || s.View == nil || r.Act.HasActed() {
 		return nil
 	}
 	// etcd lets no member join during a downgrade, nor while a voter is unreachable.
-	if s.IsScalingOut() || r.Out.ChangesHeld || s.Etcd.Status.Downgrade != "" || s.IsMigrationSource() || guard.CountOf(s.View.Members).Voters == 1 {
+	if s.IsScalingOut() || s.Etcd.Status.Downgrade != "" || s.IsMigrationSource() || guard.CountOf(s.View.Members).Voters == 1 {
 		return nil
 	}
 	var candidates []guard.Member

@@ -75,14 +75,8 @@ func (r *Reconciler) clearScaleOperation() {
 
 // ScaleIn takes one step towards removing the next member that the scale operation does not want.
 func (r *Reconciler) ScaleIn(ctx context.Context) error {
-	if r.State.Replicas() == 0 || r.State.View == nil {
-		return nil
-	}
-	if err := r.confirmRemovals(ctx); err != nil { // Replacements need this too.
-		return err
-	}
 	op := r.Out.Status.ScaleOperation
-	if op == nil || op.Type == v1alpha1.ScaleOut || r.Out.ChangesHeld {
+	if r.State.Replicas() == 0 || r.State.View == nil || op == nil || op.Type == v1alpha1.ScaleOut {
 		return nil
 	}
 	candidates, err := r.liveCandidates(ctx)
@@ -138,7 +132,7 @@ func (r *Reconciler) FinishScaleOperation(ctx context.Context) error {
 		return nil
 	}
 	if op == nil {
-		if len(r.Out.Failures) == 0 && r.Out.Activity == "" && s.Etcd.DeletionTimestamp.IsZero() && !s.IsMigrationSource() {
+		if len(r.Out.Failures) == 0 && !r.Out.Activity.InProgress && s.Etcd.DeletionTimestamp.IsZero() && !s.IsMigrationSource() {
 			r.withdrawRemovals(func(m guard.Member) bool { return m.Started && m.Healthy && !m.Learner && !isRecentlyIntended(s, m) })
 		}
 		return nil

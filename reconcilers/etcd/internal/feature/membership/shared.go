@@ -19,7 +19,7 @@ func (r *Reconciler) RecordSharing(ctx context.Context) error {
 	s := r.State
 	if !isShared(s) {
 		r.Out.RemoveConditions(v1alpha1.ConditionClusterShared)
-		s.Memory.Access = nil
+		r.Remote.ForgetAccess()
 		return nil
 	}
 	r.Remote.RememberAccess(ctx)

@@ -19,6 +19,7 @@ import (
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/reconcilers/cycle"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/act"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/desired"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/diagnose"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
@@ -49,18 +50,18 @@ func (r *Reconciler) awaitSuccessors(ctx context.Context, plan guard.RecoveryPla
 	s := r.State
 	obstacle := r.stopObstacle(ctx, plan.Founder.Name, plan.Abandoned, identity)
 	switch {
-	case obstacle == "":
+	case obstacle == nil:
 		return false, nil
 	case s.Clock.Since(r.operation.CreationTimestamp.Time) >= s.ProgressDeadline():
-		return false, errors.New("a new pod might not start: " + s.Memory.Obstacle.Cause)
+		return false, errors.New("a new pod might not start: " + obstacle.Cause)
 	}
-	r.Out.HoldChanges(v1alpha1.ReasonRestartBlocked, obstacle)
+	r.Out.HoldChanges(v1alpha1.ReasonRestartBlocked, obstacle.Text)
 	r.Out.RestartBlocked = true
 	return true, nil
 }
 
 // stopObstacle checks the pods that the current spec gives. The StatefulSet may have an older template.
-func (r *Reconciler) stopObstacle(ctx context.Context, founder string, abandoned []string, identity string) string {
+func (r *Reconciler) stopObstacle(ctx context.Context, founder string, abandoned []string, identity string) *act.Obstacle {
 	s := r.State
 	params := desired.Params(s, &state.Outcome{ReleaseHeld: true})
 	params.EtcdImage, params.Release = desired.RequestedImage(s)
@@ -144,8 +145,8 @@ func (r *Reconciler) outage(err error) string {
 	case !isNetwork && !apierrors.IsInternalError(err) && !apierrors.IsServiceUnavailable(err) && !apierrors.IsTimeout(err) && !apierrors.IsTooManyRequests(err):
 		return ""
 	}
-	if s.Memory.OutageSince = cmp.Or(s.Memory.OutageSince, s.Clock.Now()); s.Clock.Since(s.Memory.OutageSince) >= s.ProgressDeadline() {
-		s.Memory.OutageSince = time.Time{}
+	if r.Memory.outageSince = cmp.Or(r.Memory.outageSince, s.Clock.Now()); s.Clock.Since(r.Memory.outageSince) >= s.ProgressDeadline() {
+		r.Memory.outageSince = time.Time{}
 		return ""
 	}
 	r.Out.Log.Info("a restore is waiting", "for", what, "why", err.Error())

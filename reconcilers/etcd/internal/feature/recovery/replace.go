@@ -111,8 +111,8 @@ func (r *Reconciler) stopMembers(ctx context.Context) (stopped bool, _ error) {
 	}
 	if recorded := s.Etcd.Status.Recovery; s.SetReplicas() > 0 {
 		// The operation has passed this check, unless it began in an earlier reconcile. Waiting now would keep the writes stopped.
-		if r.stopObstacle(ctx, recorded.Founder.Name, recorded.Abandoned, "") != "" {
-			return false, permanentError{errors.New("no member was stopped, because a new pod might not start: " + s.Memory.Obstacle.Cause)}
+		if obstacle := r.stopObstacle(ctx, recorded.Founder.Name, recorded.Abandoned, ""); obstacle != nil {
+			return false, permanentError{errors.New("no member was stopped, because a new pod might not start: " + obstacle.Cause)}
 		}
 		if r.Apply.DryRun(ctx, wanted) == nil {
 			r.stopPodsQuickly(ctx)

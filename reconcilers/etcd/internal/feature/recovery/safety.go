@@ -36,7 +36,8 @@ func (r *Reconciler) awaitSafetySnapshot(ctx context.Context, b *v1alpha1.EtcdBa
 		}
 		switch err := r.Remote.SetFrozen(ctx, true); {
 		case err == nil:
-			before, s.View.Frozen = beforeFrozen, true
+			before = beforeFrozen
+			r.Observe.SetFrozen()
 		case errors.Is(err, errors.ErrUnsupported):
 		case s.Clock.Since(r.operation.CreationTimestamp.Time) < s.ProgressDeadline(): // An election is enough to fail the call.
 			r.Out.HoldChanges(v1alpha1.ReasonTakingSnapshot, "Waiting for etcd to stop its writes for the safety snapshot: "+diagnose.CallFailure(err.Error())+".")

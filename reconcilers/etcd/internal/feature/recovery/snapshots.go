@@ -25,9 +25,6 @@ import (
 // SnapshotBeforeChange holds back hibernation, a scale-in or a new release until each EtcdBackup has a snapshot.
 func (r *Reconciler) SnapshotBeforeChange(ctx context.Context) error {
 	s := r.State
-	if r.Out.ChangesHeld { // An operation is in progress, and may have its own request.
-		return nil
-	}
 	var backups v1alpha1.EtcdBackupList
 	change := riskyChange(s, r.Out.ReleaseHeld)
 	if r.Enabled && change != "" {
@@ -148,7 +145,7 @@ func (r *Reconciler) verifySnapshot(ctx context.Context) (v verifiedSnapshot, er
 		return v, fmt.Errorf("snapshot %s was taken with etcd %s, and etcd %s cannot read it; raise %s", name, needs, release, desired.ReleaseField(r.State))
 	}
 	if _, err = v.store.Stat(ctx, v.Name); err == nil {
-		r.State.Memory.OutageSince = time.Time{}
+		r.Memory.outageSince = time.Time{}
 	}
 	return v, err
 }

@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -26,10 +27,14 @@ import (
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
 )
 
+// Memory has the time at which a restore began to wait for the object store or the API server.
+type Memory struct{ outageSince time.Time }
+
 // Reconciler has the recovery steps for one reconcile.
 type Reconciler struct {
 	State      *state.Observed
 	Out        *state.Outcome
+	Memory     *Memory
 	Observe    *observe.Observer
 	Remote     *remote.Client
 	Apply      *apply.Applier
@@ -142,7 +147,7 @@ func (r *Reconciler) start(ctx context.Context, op *v1alpha1.EtcdOperation) erro
 		return r.pause(ctx, op, "The operation cannot start: "+conditions.Sentence(err))
 	}
 	if waits {
-		return r.Operations.report(ctx, op, v1alpha1.PhasePending, "", r.Out.Activity)
+		return r.Operations.report(ctx, op, v1alpha1.PhasePending, "", r.Out.Activity.Text)
 	}
 	r.Out.Status.SnapshotRequest, r.Out.Status.Disks, r.Out.Failures = nil, nil, nil
 	r.Out.Status.Recovery = &v1alpha1.Recovery{

@@ -59,21 +59,24 @@ type decision struct {
 	action v1alpha1.RepairAction
 	// text is the reason for the action, or else a message for the status.
 	text string
-	// needsPerson is set if the member will stay unhealthy without one.
-	needsPerson bool
+	// needsPerson is set if the member will stay unhealthy without one, and waits if time may be enough.
+	needsPerson, waits bool
+}
+
+func wait(format string, args ...any) decision {
+	return decision{waits: true, text: fmt.Sprintf(format, args...)}
 }
 
 // decide gives up a volume only if its data is shown to be damaged or wrong, or its Node is gone.
 func decide(f facts) decision {
 	late := f.unhealthyFor >= f.deadline
-	wait := func(format string, args ...any) decision { return decision{text: fmt.Sprintf(format, args...)} }
 	switch {
 	case f.symptom == corrupt:
 		return f.act(v1alpha1.RepairReplace, "its data differs from that of the other members")
 	case f.symptom == unreachable:
 		return wait("Pod %s is ready, so only the manager cannot reach it, and Quorate does not repair it. Check the network between them.", f.name)
 	case f.symptom == nodeOff:
-		return decision{needsPerson: late, text: fmt.Sprintf("The node of member %s is not ready, and Quorate waits for it. If it is gone for good, replace the member: %s --force", f.name, f.command)}
+		return decision{needsPerson: late, waits: !late, text: fmt.Sprintf("The node of member %s is not ready, and Quorate waits for it. If it is gone for good, replace the member: %s --force", f.name, f.command)}
 	case f.symptom == unschedulable && f.nodeAbsentFor >= 0:
 		return f.decideAbsentNode()
 	case f.symptom == unschedulable && late:
@@ -101,11 +104,11 @@ func (f facts) decideAbsentNode() decision {
 	switch {
 	case !f.enabled: // act gives the command.
 	case f.nodeAbsentFor < f.deadline:
-		return decision{text: fmt.Sprintf("%s. Quorate will replace the member once the Node has been absent for %s.", problem, f.deadline)}
+		return wait("%s. Quorate will replace the member once the Node has been absent for %s.", problem, f.deadline)
 	case !f.hasFreeNode:
 		return decision{needsPerson: true, text: problem + ", and no other node can run it. Add a node, and Quorate replaces the member."}
 	case f.unhealthyFor < f.deadline:
-		return decision{text: problem + ". Quorate repairs one member at a time."}
+		return wait("%s. Quorate repairs one member at a time.", problem)
 	}
 	return f.act(v1alpha1.RepairReplace, "its volume is on a Node that no longer exists")
 }

@@ -26,7 +26,7 @@ const nodesInterval = 15 * time.Second
 func (r *Reconciler) recordAbsentNodes(ctx context.Context, ordinals []int) error {
 	s, status := r.State, &r.Out.Status.Repair
 	ordinals = slices.DeleteFunc(slices.Clone(ordinals), func(i int) bool { return diagnose.Unschedulable(s.Pod(i)) == nil })
-	if len(ordinals) > 0 && s.Clock.Since(s.Memory.NodesListedAt) < nodesInterval {
+	if len(ordinals) > 0 && s.Clock.Since(r.Memory.nodesListedAt) < nodesInterval {
 		return nil
 	}
 	var absent []v1alpha1.AbsentNode
@@ -56,10 +56,10 @@ func (r *Reconciler) recordAbsentNodes(ctx context.Context, ordinals []int) erro
 			entry = status.AbsentNodes[known]
 		}
 		absent = append(absent, entry)
-		s.Memory.HasFreeNode = hasFreeNode
+		r.Memory.hasFreeNode = hasFreeNode
 	}
 	if status.AbsentNodes = absent; len(ordinals) > 0 {
-		s.Memory.NodesListedAt = s.Clock.Now()
+		r.Memory.nodesListedAt = s.Clock.Now()
 	}
 	return nil
 }

@@ -3,7 +3,6 @@
 package repair
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -31,10 +30,17 @@ type Remover interface {
 	RemoveNext(ctx context.Context, candidates []guard.Member) error
 }
 
+// Memory records whether a member could have been scheduled with a new volume when the Nodes were last listed.
+type Memory struct {
+	nodesListedAt time.Time
+	hasFreeNode   bool
+}
+
 // Reconciler has the repair steps for one reconcile.
 type Reconciler struct {
 	State   *state.Observed
 	Out     *state.Outcome
+	Memory  *Memory
 	Remote  *remote.Client
 	Act     *act.Actor
 	Client  client.Writer
@@ -75,18 +81,24 @@ func isRecorded(s *state.Observed, uid types.UID) bool {
 	return slices.ContainsFunc(s.Etcd.Status.Repair.History, func(e v1alpha1.MemberRepair) bool { return e.UID == string(uid) })
 }
 
-// RepairMember takes the next step for one unhealthy member, and says what happens to the others.
-func (r *Reconciler) RepairMember(ctx context.Context) error {
+// PruneHistory drops the repairs that no longer count as repeats.
+func (r *Reconciler) PruneHistory(context.Context) error {
 	s, status := r.State, &r.Out.Status.Repair
 	status.History = slices.DeleteFunc(status.History, func(e v1alpha1.MemberRepair) bool {
 		return s.Clock.Since(e.At.Time) >= repeatWindow*s.ProgressDeadline()
 	})
-	if s.View == nil || r.Act.HasActed() || r.Out.ChangesHeld || len(s.ForeignMembers()) > 0 {
+	return nil
+}
+
+// RepairMember takes the next step for one unhealthy member, and says what happens to the others.
+func (r *Reconciler) RepairMember(ctx context.Context) error {
+	s := r.State
+	if s.View == nil || r.Act.HasActed() || len(s.ForeignMembers()) > 0 {
 		return nil
 	}
 	ordinals := candidates(s)
 	if err := r.recordAbsentNodes(ctx, ordinals); err != nil { // The other repairs do not depend on it.
-		status.AbsentNodes = nil
+		r.Out.Status.Repair.AbsentNodes = nil
 		r.Out.Fail(v1alpha1.ErrReplaceMember, "Cannot check whether the Node of an unschedulable member exists: "+conditions.Sentence(err))
 	}
 	for _, i := range ordinals {
@@ -97,8 +109,8 @@ func (r *Reconciler) RepairMember(ctx context.Context) error {
 			}
 		case d.needsPerson:
 			r.Out.Fail(v1alpha1.ErrReplaceMember, d.text)
-		case d.action == "":
-			r.Out.Activity = cmp.Or(r.Out.Activity, d.text)
+		case d.waits && !r.Out.Activity.InProgress:
+			r.Out.SetActivity(d.text)
 		}
 	}
 	return nil
@@ -121,7 +133,7 @@ func candidates(s *state.Observed) (ordinals []int) {
 // examine asks the agent only once its answer matters.
 func (r *Reconciler) examine(ctx context.Context, ordinal int) facts {
 	s, pod := r.State, r.State.Pod(ordinal)
-	f := factsOf(s, ordinal)
+	f := factsOf(s, ordinal, r.Memory.hasFreeNode)
 	if f.unhealthyFor < f.deadline || f.symptom != hanging && f.symptom != crashing {
 		return f
 	}
@@ -141,11 +153,11 @@ func (r *Reconciler) examine(ctx context.Context, ordinal int) facts {
 	return f
 }
 
-func factsOf(s *state.Observed, ordinal int) facts {
+func factsOf(s *state.Observed, ordinal int, hasFreeNode bool) facts {
 	m, _ := s.Member(ordinal)
 	pod, id, since := s.Pod(ordinal), etcdclient.FormatID(m.ID), s.UnhealthySince(m)
 	f := facts{
-		name: pod.Name, symptom: symptomOf(s, m, pod), deadline: s.ProgressDeadline(), nodeAbsentFor: -1, hasFreeNode: s.Memory.HasFreeNode,
+		name: pod.Name, symptom: symptomOf(s, m, pod), deadline: s.ProgressDeadline(), nodeAbsentFor: -1, hasFreeNode: hasFreeNode,
 		repeats: map[v1alpha1.RepairAction]int{}, enabled: s.IsAutoRepairOn(), command: diagnose.ReplaceCommand(s.Names, ordinal),
 	}
 	starts := []time.Time{since, pod.CreationTimestamp.Time}

@@ -62,7 +62,7 @@ func (c *Canary) Admit(ctx context.Context, wanted *appsv1.StatefulSet) (held bo
 	}
 	wanted.Spec.Template = *s.Set.Spec.Template.DeepCopy()
 	if s.Replicas() > 0 {
-		c.Out.Rolling, c.Out.Activity = true, heldMessage(d, s.Set, all)
+		c.Out.SetRolling(heldMessage(d, s.Set, all))
 	}
 	return true, nil
 }

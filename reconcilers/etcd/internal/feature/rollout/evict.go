@@ -23,11 +23,11 @@ import (
 func (r *Reconciler) restartServingPod(ctx context.Context, action *act.Action, outdated []int) error {
 	s := r.State
 	if r.Out.SecretMissing {
-		r.Out.Activity = "The rolling update is waiting for a Secret that the new pods need."
+		r.Out.SetActivity("The rolling update is waiting for a Secret that the new pods need.")
 		return nil
 	}
 	if outdated = slices.DeleteFunc(outdated, s.HoldsNeededData); len(outdated) == 0 {
-		r.Out.Activity = "The rolling update is waiting until the members with Terminating PVCs are replaced."
+		r.Out.SetActivity("The rolling update is waiting until the members with Terminating PVCs are replaced.")
 		return nil
 	}
 	ordinal := outdated[max(0, slices.IndexFunc(outdated, func(i int) bool {
@@ -36,7 +36,7 @@ func (r *Reconciler) restartServingPod(ctx context.Context, action *act.Action, 
 	}))]
 	m, _ := s.Member(ordinal)
 	if safe, why := guard.MayRestart(s.View.Members, m.ID); !safe {
-		r.Out.Activity = fmt.Sprintf("The rolling update cannot restart pod %s yet: %s.", s.Names.Pod(ordinal), why)
+		r.Out.SetActivity(fmt.Sprintf("The rolling update cannot restart pod %s yet: %s.", s.Names.Pod(ordinal), why))
 		return nil
 	}
 	if err := r.Act.CheckRestart(ctx, s.Pod(ordinal)); err != nil {
@@ -51,7 +51,7 @@ func (r *Reconciler) restartServingPod(ctx context.Context, action *act.Action, 
 func (r *Reconciler) restartPod(ctx context.Context, action *act.Action, pod *corev1.Pod) error {
 	refusal, err := r.Restart(ctx, action, pod)
 	if refusal != "" {
-		r.Out.Activity = fmt.Sprintf("The rolling update cannot restart pod %s yet: %s", pod.Name, refusal)
+		r.Out.SetActivity(fmt.Sprintf("The rolling update cannot restart pod %s yet: %s", pod.Name, refusal))
 	} else if err == nil {
 		r.announceRestart(pod)
 	}

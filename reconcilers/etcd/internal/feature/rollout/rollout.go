@@ -42,7 +42,7 @@ func (r *Reconciler) RestartOutdatedPod(ctx context.Context) error {
 	}
 	if s.Set.Status.ObservedGeneration != s.Set.Generation {
 		if s.Etcd.Status.ScaleOperation == nil {
-			r.Out.Rolling, r.Out.Activity = true, "Waiting for the StatefulSet controller to observe the updated StatefulSet."
+			r.Out.SetRolling("Waiting for the StatefulSet controller to observe the updated StatefulSet.")
 		}
 		return nil
 	}
@@ -75,7 +75,7 @@ func (r *Reconciler) RestartOutdatedPod(ctx context.Context) error {
 	case next >= 0:
 		return r.deletePod(ctx, action, s.Pod(next))
 	case awaited != "":
-		r.Out.Activity = awaitedMessage(s, awaited)
+		r.Out.SetActivity(awaitedMessage(s, awaited))
 		return nil
 	case nextWithOldTokenKey(s, states) >= 0:
 		return r.restartPod(ctx, action, s.Pod(nextWithOldTokenKey(s, states)))
@@ -175,8 +175,7 @@ func (r *Reconciler) awaitLastPod(name string) {
 		restarting = restarting || pod != nil && !pod.DeletionTimestamp.IsZero() && !state.IsUpToDate(pod, s.Set)
 	}
 	if restarting || !s.IsTrue(v1alpha1.ConditionReady) {
-		r.Out.Rolling = true
-		r.Out.Await(cmp.Or(r.Out.Activity, "Waiting for pod "+name+" to become ready.")) // A repair says more.
+		r.Out.AwaitRolling(cmp.Or(r.Out.Activity.Text, "Waiting for pod "+name+" to become ready.")) // A repair says more.
 	}
 }
 

@@ -56,7 +56,7 @@ func (r *Reconciler) setReady() {
 func whyNotReady(s *state.Observed, out *state.Outcome) (reason, message string) {
 	n, lost := s.Replicas(), diagnose.LostVolumes(s)
 	switch {
-	case out.ChangesHeld && out.Wait.Text != "" && (len(out.Failures) == 0 || n == 0):
+	case out.ChangesHeld && out.Wait.Reason != "" && (len(out.Failures) == 0 || n == 0):
 		return out.Wait.Reason, out.Wait.Text
 	case lost != "":
 		return v1alpha1.ReasonVolumesLost, lost
@@ -83,7 +83,7 @@ func whyNotReady(s *state.Observed, out *state.Outcome) (reason, message string)
 	case out.RestartBlocked:
 		return out.Wait.Reason, out.Wait.Text
 	case out.Rolling:
-		return v1alpha1.ReasonRollingOut, cmp.Or(out.Activity, "A rolling update is in progress.")
+		return v1alpha1.ReasonRollingOut, cmp.Or(out.Activity.Text, "A rolling update is in progress.")
 	case out.Status.ScaleOperation != nil:
 		return string(out.Status.ScaleOperation.Type), diagnose.ScaleOperation(s)
 	}
@@ -114,7 +114,7 @@ func (r *Reconciler) setProgress() {
 	switch lost := diagnose.LostVolumes(s); {
 	case out.Wait.Reason == v1alpha1.ReasonHeldByRestore, out.Wait.Reason == v1alpha1.ReasonDeadlineExceeded:
 		only(v1alpha1.ConditionStalled, v1alpha1.ConditionReconciling, out.Wait.Reason, out.Wait.Text)
-	case out.Wait.Text != "":
+	case out.Wait.Reason != "":
 		only(v1alpha1.ConditionReconciling, v1alpha1.ConditionStalled, out.Wait.Reason, out.Wait.Text)
 	case lost != "":
 		only(v1alpha1.ConditionStalled, v1alpha1.ConditionReconciling, v1alpha1.ReasonVolumesLost, lost)

@@ -26,7 +26,7 @@ func (r *Reconciler) ReportError(ctx context.Context, err error) error {
 		out.SetCondition(v1alpha1.ConditionReady, false, v1alpha1.ReasonBlocked, out.Failures[0].Text)
 	}
 	r.begin()
-	out.Activity = ""
+	out.Activity = state.Activity{}
 	r.setLastErrors()
 	r.setLastOperation()
 	out.Metrics.ObserveStatus(r.State.Etcd)

@@ -109,12 +109,12 @@ func (r *Reconciler) setLastOperation() {
 	case len(out.Failures) > 0:
 		result, text = v1alpha1.StateError, out.Failures[0].Text
 		// The activity may be the cause of the failure. A failure that ends with a command gets no period.
-		if command := out.Status.RecoveryCommand; out.Activity != "" && (command == "" || !strings.HasSuffix(text, command)) {
-			text = diagnose.WithPeriod(text) + " " + out.Activity
+		if command := out.Status.RecoveryCommand; out.Activity.InProgress && (command == "" || !strings.HasSuffix(text, command)) {
+			text = diagnose.WithPeriod(text) + " " + out.Activity.Text
 		}
-	case out.Activity != "", out.Status.ScaleOperation != nil && s.Replicas() > 0,
+	case out.Activity.InProgress, out.Status.ScaleOperation != nil && s.Replicas() > 0,
 		ready.Status != metav1.ConditionTrue && ready.Reason != v1alpha1.ReasonHibernated && ready.Reason != v1alpha1.ReasonDecommissioned:
-		result, text = v1alpha1.StateRequeue, cmp.Or(out.Activity, ready.Message)
+		result, text = v1alpha1.StateRequeue, cmp.Or(out.Activity.Text, ready.Message)
 		out.AgainWithin(state.RequeueWaiting)
 	case ready.Status != metav1.ConditionTrue:
 		text = ready.Message

@@ -15,17 +15,17 @@ import (
 // makes the controller notice them soon.
 func TestRequeuesWhileWorkIsInProgress(t *testing.T) {
 	for _, tt := range []struct {
-		name, activity string
-		ready          bool
-		want           time.Duration
+		name        string
+		busy, ready bool
+		want        time.Duration
 	}{
-		{"ready", "", true, 0},
-		{"not ready", "", false, state.RequeueWaiting},
-		{"a step is waiting", "Waiting for a learner to catch up.", true, state.RequeueWaiting},
+		{"ready", false, true, 0},
+		{"not ready", false, false, state.RequeueWaiting},
+		{"a step is waiting", true, true, state.RequeueWaiting},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			e := &v1alpha1.Etcd{Status: v1alpha1.EtcdStatus{LastOperation: &v1alpha1.LastOperation{}}}
-			out := &state.Outcome{Frame: cycle.New(e, cycle.Options{Clock: clock.RealClock{}}), Status: &e.Status, Activity: tt.activity}
+			out := &state.Outcome{Frame: cycle.New(e, cycle.Options{Clock: clock.RealClock{}}), Status: &e.Status, Activity: state.Activity{InProgress: tt.busy}}
 			out.SetCondition(v1alpha1.ConditionReady, tt.ready, "Test", "")
 			(&Reconciler{State: &state.Observed{Etcd: e, Clock: clock.RealClock{}}, Out: out}).setLastOperation()
 			if out.Again != tt.want {

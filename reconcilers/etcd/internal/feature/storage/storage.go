@@ -124,7 +124,7 @@ func (r *Reconciler) ReplaceUnexpandable(ctx context.Context) error {
 			unexpandable = append(unexpandable, m)
 		}
 	}
-	if len(unexpandable) == 0 || r.Act.HasActed() || r.Out.Rolling || r.Out.ChangesHeld || !canReplaceMember(s) {
+	if len(unexpandable) == 0 || r.Act.HasActed() || r.Out.Rolling || !canReplaceMember(s) {
 		return nil
 	}
 	if err := r.checkQuota(ctx, unexpandable); err != nil {
@@ -134,8 +134,7 @@ func (r *Reconciler) ReplaceUnexpandable(ctx context.Context) error {
 		}
 		return nil
 	}
-	r.Out.Rolling = true
-	r.Out.Await(fmt.Sprintf("Replacing the members one at a time to give them %s volumes: %d remaining.", &size, len(unexpandable)))
+	r.Out.AwaitRolling(fmt.Sprintf("Replacing the members one at a time to give them %s volumes: %d remaining.", &size, len(unexpandable)))
 	return r.Remover.RemoveNext(ctx, unexpandable)
 }
 

@@ -100,22 +100,12 @@ func whyUnconverted(s *state.Observed, target guard.Release) string {
 	return ""
 }
 
-// Downgrade starts and ends etcd's downgrade procedure. It is recorded before it starts, because a
+// StartDowngrade starts etcd's downgrade procedure. It is recorded before it starts, because a
 // downgrade that nobody ends keeps the cluster version from ever rising again.
-func (r *Reconciler) Downgrade(ctx context.Context) error {
+func (r *Reconciler) StartDowngrade(ctx context.Context) error {
 	s := r.State
-	if s.View == nil || s.Replicas() == 0 {
-		return nil
-	}
 	_, requested := desired.RequestedImage(s)
-	if target := guard.ReleaseOf(string(s.Etcd.Status.Downgrade)); target.Known() {
-		done := s.Running().Cluster.Minor == target.Minor && whyMixed(s, target) == ""
-		// As long as the template has the older release, a member may still start with it.
-		if done || requested.Minor != target.Minor && templateRelease(s).Minor != target.Minor {
-			return r.endDowngrade(ctx, target)
-		}
-	}
-	if !s.Running().Downgrades(requested) || r.Out.ReleaseHeld || r.Out.ChangesHeld {
+	if s.View == nil || s.Replicas() == 0 || !s.Running().Downgrades(requested) || r.Out.ReleaseHeld {
 		return nil
 	}
 	r.holdRelease(fmt.Sprintf("Lowering the cluster version for the downgrade to etcd %s. This requires all members to respond.", requested))
@@ -125,7 +115,7 @@ func (r *Reconciler) Downgrade(ctx context.Context) error {
 	target := v1alpha1.Release(guard.Release{Major: requested.Major, Minor: requested.Minor}.String())
 	if r.Out.Status.Downgrade != target {
 		r.Out.Status.Downgrade = target
-		r.Out.Inform(v1alpha1.EventDowngrade, r.Out.Activity)
+		r.Out.Inform(v1alpha1.EventDowngrade, r.Out.Activity.Text)
 	}
 	if err := r.Out.WriteStatus(ctx); err != nil {
 		return err
@@ -137,7 +127,12 @@ func (r *Reconciler) Downgrade(ctx context.Context) error {
 	return nil
 }
 
-func (r *Reconciler) endDowngrade(ctx context.Context, target guard.Release) error {
+// EndDowngrade ends a downgrade that is complete or was canceled.
+func (r *Reconciler) EndDowngrade(ctx context.Context) error {
+	s, target := r.State, guard.ReleaseOf(string(r.Out.Status.Downgrade))
+	if s.View == nil || s.Replicas() == 0 || !target.Known() || !isDowngradeOver(s, target) {
+		return nil
+	}
 	r.holdRelease("Ending the etcd downgrade.")
 	err := r.Remote.Maintain(ctx, r.State.Leader(), func(m remote.Maintainer) error { return m.EndDowngrade(ctx) })
 	if err != nil && !errors.Is(err, errors.ErrUnsupported) {
@@ -148,4 +143,11 @@ func (r *Reconciler) endDowngrade(ctx context.Context, target guard.Release) err
 	r.Out.Status.Downgrade = ""
 	r.Out.Inform(v1alpha1.EventDowngrade, fmt.Sprintf("The downgrade to 3.%d has ended.", target.Minor))
 	return r.Out.WriteStatus(ctx)
+}
+
+func isDowngradeOver(s *state.Observed, target guard.Release) bool {
+	_, requested := desired.RequestedImage(s)
+	done := s.Running().Cluster.Minor == target.Minor && whyMixed(s, target) == ""
+	// As long as the template has the older release, a member may still start with it.
+	return done || requested.Minor != target.Minor && templateRelease(s).Minor != target.Minor
 }

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"time"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
@@ -17,10 +18,14 @@ import (
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
 )
 
+// Memory has the time at which the logs were last padded.
+type Memory struct{ paddedAt time.Time }
+
 // Reconciler has the upgrade steps for one reconcile.
 type Reconciler struct {
 	State   *state.Observed
 	Out     *state.Outcome
+	Memory  *Memory
 	Observe *observe.Observer
 	Remote  *remote.Client
 	Act     *act.Actor
@@ -86,7 +91,6 @@ func templateRelease(s *state.Observed) guard.Release {
 // holdRelease keeps the current release in the template. A hibernating Etcd wakes with what it ran.
 func (r *Reconciler) holdRelease(why string) {
 	if r.Out.ReleaseHeld = true; r.State.Replicas() > 0 {
-		r.Out.Rolling = true
-		r.Out.Await(why)
+		r.Out.AwaitRolling(why)
 	}
 }

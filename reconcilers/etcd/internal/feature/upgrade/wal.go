@@ -67,7 +67,7 @@ func dropsLegacyEntries(s *state.Observed, image string, release guard.Release) 
 func (r *Reconciler) padLogs(ctx context.Context, why string) {
 	s := r.State
 	r.holdRelease(why + " Quorate is flushing them with empty writes, and then starts the rolling update.")
-	if s.Clock.Since(s.Memory.PaddedAt) < paddingInterval {
+	if s.Clock.Since(r.Memory.paddedAt) < paddingInterval {
 		return
 	}
 	if err := r.Remote.Maintain(ctx, s.Leader(), func(m remote.Maintainer) error { return m.PadLog(ctx, paddingEntries) }); err != nil {
@@ -75,5 +75,5 @@ func (r *Reconciler) padLogs(ctx context.Context, why string) {
 		r.Out.Fail(v1alpha1.ErrVersion, fmt.Sprintf("%s Flushing them failed: %s. Quorate will retry. To cancel the upgrade, set spec.etcd.version to %s.", why, diagnose.CallFailure(err.Error()), templateRelease(s)))
 		return
 	}
-	s.Memory.PaddedAt = s.Clock.Now()
+	r.Memory.paddedAt = s.Clock.Now()
 }

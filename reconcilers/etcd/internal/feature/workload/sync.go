@@ -33,10 +33,14 @@ type Canary interface {
 	Announce(applied *appsv1.StatefulSet)
 }
 
+// Memory records that the Etcd is known to own no NetworkPolicy.
+type Memory struct{ hasNoNetworkPolicy bool }
+
 // Reconciler has the workload steps for one reconcile.
 type Reconciler struct {
 	State   *state.Observed
 	Out     *state.Outcome
+	Memory  *Memory
 	Observe *observe.Observer
 	Apply   *apply.Applier
 	Act     *act.Actor
@@ -91,11 +95,11 @@ func (r *Reconciler) deletePDB(ctx context.Context) error {
 func (r *Reconciler) syncNetworkPolicy(ctx context.Context) error {
 	s := r.State
 	if s.Etcd.Spec.NetworkPolicy != nil {
-		s.Memory.HasNoNetworkPolicy = false
+		r.Memory.hasNoNetworkPolicy = false
 		_, err := r.Apply.Apply(ctx, render.NetworkPolicy(s.Names, r.ManagerNamespace))
 		return err
 	}
-	if s.Memory.HasNoNetworkPolicy {
+	if r.Memory.hasNoNetworkPolicy {
 		return nil
 	}
 	policy, err := cycle.Get[networkingv1.NetworkPolicy](ctx, r.Apply.Live, s.Names.Key(s.Names.NetworkPolicy()))
@@ -105,7 +109,7 @@ func (r *Reconciler) syncNetworkPolicy(ctx context.Context) error {
 	case policy != nil && s.Owns(policy):
 		err = r.Act.DeleteNetworkPolicy(ctx, policy)
 	}
-	s.Memory.HasNoNetworkPolicy = err == nil
+	r.Memory.hasNoNetworkPolicy = err == nil
 	return err
 }
 
