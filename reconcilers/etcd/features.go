@@ -109,12 +109,12 @@ func (r *Reconciler) newFeatures(e *v1alpha1.Etcd) *features {
 		access:      &access.Reconciler{State: s, Out: out, Memory: &m.access, Observe: observer, Remote: etcd, Client: r.Client},
 		adoption:    &adoption.Reconciler{State: s, Out: out, Remote: etcd, Live: r.Live},
 		workload:    &workload.Reconciler{State: s, Out: out, Memory: &m.workload, Observe: observer, Apply: applier, Act: actor, Canary: canary, ManagerNamespace: r.ManagerNamespace},
-		storage:     &storage.Reconciler{State: s, Out: out, Client: r.Client, Act: actor, Remover: members},
+		storage:     &storage.Reconciler{State: s, Out: out, Client: r.Client, Act: actor, RemoveNext: members.RemoveNext},
 		rollout:     restarter,
 		integrity:   &integrity.Reconciler{State: s, Out: out, Memory: &m.integrity, Observe: observer, Remote: etcd, Act: actor},
-		repair:      &repair.Reconciler{State: s, Out: out, Memory: &m.repair, Remote: etcd, Act: actor, Client: r.Client, Live: r.Live, Remover: members},
+		repair:      &repair.Reconciler{State: s, Out: out, Memory: &m.repair, Remote: etcd, Act: actor, Client: r.Client, Live: r.Live, RemoveNext: members.RemoveNext},
 		upgrade:     &upgrade.Reconciler{State: s, Out: out, Memory: &m.upgrade, Observe: observer, Remote: etcd, Act: actor},
-		maintenance: &maintenance.Reconciler{State: s, Out: out, Memory: &m.maintenance, Remote: etcd, Apply: applier, Act: actor, Restarter: restarter, Worker: r.Worker},
+		maintenance: &maintenance.Reconciler{State: s, Out: out, Memory: &m.maintenance, Remote: etcd, Apply: applier, Act: actor, Restart: restarter.Restart, Worker: r.Worker},
 		recovery: &recovery.Reconciler{
 			State: s, Out: out, Memory: &m.recovery, Observe: observer, Remote: etcd, Apply: applier, Act: actor, Live: r.Live,
 			Operations: r.newOperations(), OpenStore: r.Store, Enabled: r.Recovery,
@@ -146,7 +146,9 @@ func (r *Reconciler) frameOptions(log logr.Logger) cycle.Options {
 	return cycle.Options{Client: r.Client, Events: r.Events, Clock: r.Clock, Log: log, Soonest: state.RequeueImmediate}
 }
 
-func (r *Reconciler) collectors() *metrics.Metrics { return cmp.Or(r.Metrics, &Metrics{}).collectors }
+func (r *Reconciler) collectors() *metrics.Metrics {
+	return cmp.Or(cmp.Or(r.Metrics, &Metrics{}).collectors, metrics.Discard)
+}
 
 func (r *Reconciler) dial(ctx context.Context, o etcdclient.Options) (Cluster, error) {
 	if r.Dial != nil {

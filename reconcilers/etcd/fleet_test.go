@@ -314,7 +314,7 @@ func TestForgedTrialsHoldUpNobody(t *testing.T) {
 	f.rounds(2)
 	forged := &appsv1.StatefulSet{}
 	f.must(f.api.api.Get(t.Context(), client.ObjectKey{Namespace: "plant", Name: "east"}, forged))
-	forged.Annotations = map[string]string{rollout.CanaryAnnotation: "/agent:2"}
+	forged.Annotations = map[string]string{render.CanaryAnnotation: "/agent:2"}
 	f.must(f.api.api.Update(t.Context(), forged))
 	for i := range rollout.MaxConcurrent {
 		forged = forged.DeepCopy()

@@ -29,6 +29,7 @@ import (
 	"github.com/quorate/quorate/reconcilers/cycle"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/remote"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/successor"
 )
 
 var (
@@ -48,7 +49,7 @@ type Clients struct {
 	Kubernetes client.Client
 	Dial       func(context.Context, etcdclient.Options) (Conn, error)
 	Remote     *remote.Client
-	Successors Checker
+	Successors *successor.Checker
 	// Interlock is nil if this manager never restores Kubernetes.
 	Interlock cycle.Gate
 }
@@ -110,6 +111,18 @@ func (a *Actor) Begin(ctx context.Context) (*Action, error) {
 		return nil, err
 	}
 	return &Action{a}, nil
+}
+
+// ForEach takes one action for all items, unless there is none or Begin refuses. It stops at the first error.
+func ForEach[T any](ctx context.Context, a *Actor, items []T, do func(*Action, T) error) error {
+	if len(items) == 0 {
+		return nil
+	}
+	action, err := a.Begin(ctx)
+	for i := 0; i < len(items) && action != nil && err == nil; i++ {
+		err = do(action, items[i])
+	}
+	return err
 }
 
 // DeleteHelperPod deletes the seed pod or the pod that checks the store. That needs no Action: they are

@@ -104,8 +104,7 @@ func (a *Action) TransferLeadership(ctx context.Context, leader guard.Member, le
 	}
 	if err := a.callEtcd(ctx, view.ClientURLs[leader.ID], func(conn Conn) error { return conn.MoveLeader(ctx, to.ID) }); err != nil {
 		out.Log.Info("cannot move leadership", "why", err.Error())
-		out.Fail(v1alpha1.ErrMoveLeader, fmt.Sprintf("Cannot move leadership from %s to %s: %s. Quorate will retry.", leader.Label(), to.Label(), diagnose.CallFailure(err.Error())))
-		out.AgainWithin(state.RequeueWaiting)
+		out.FailAndRetry(state.RequeueWaiting, v1alpha1.ErrMoveLeader, fmt.Sprintf("Cannot move leadership from %s to %s: %s. Quorate will retry.", leader.Label(), to.Label(), diagnose.CallFailure(err.Error())))
 		return true
 	}
 	out.Inform(v1alpha1.EventLeaderMoved, fmt.Sprintf("Leadership moved from %s to %s.", leader.Label(), to.Label()))
@@ -115,11 +114,7 @@ func (a *Action) TransferLeadership(ctx context.Context, leader guard.Member, le
 
 func (a *Action) callEtcd(ctx context.Context, urls []string, do func(Conn) error) error {
 	return a.call(func() error {
-		o, err := a.actor.clients.Remote.Options(ctx, urls...)
-		if err != nil {
-			return err
-		}
-		conn, err := a.actor.clients.Dial(ctx, o)
+		conn, err := remote.Connect(ctx, a.actor.clients.Remote, a.actor.clients.Dial, urls)
 		if err != nil {
 			return err
 		}

@@ -34,18 +34,13 @@ const (
 	maxCause = 600
 )
 
-// Obstacle is why a pod must not be stopped now. Cause is the part of Text that a Checker has found.
+// Obstacle is why a pod must not be stopped now. Cause is the part of Text that the check of successors has found.
 type Obstacle struct{ Text, Cause string }
 
 // Memory has the last failed check of successors, which first failed at since and last at at.
 type Memory struct {
 	key, cause string
 	since, at  time.Time
-}
-
-// Checker checks whether successors can start once the stopping pods are gone.
-type Checker interface {
-	Check(ctx context.Context, stopping []*corev1.Pod, successors ...successor.Successor) error
 }
 
 // isInService reports whether stopping the pod of an ordinal for good would leave the cluster worse off.

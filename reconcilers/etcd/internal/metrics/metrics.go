@@ -15,7 +15,7 @@ import (
 	etcdclient "github.com/quorate/quorate/internal/etcd"
 )
 
-// Metrics are the collectors for all Etcds. A nil Metrics records nothing.
+// Metrics are the collectors for all Etcds.
 type Metrics struct {
 	members  *prometheus.GaugeVec
 	margin   *prometheus.GaugeVec
@@ -26,6 +26,8 @@ type Metrics struct {
 	gauges   map[string]*prometheus.GaugeVec
 	restores *prometheus.CounterVec
 	commands *prometheus.GaugeVec
+	// perEtcd are the collectors with an Etcd's labels.
+	perEtcd []*prometheus.MetricVec
 }
 
 // gaugeHelp has the gauges that an Etcd has while it runs.
@@ -43,6 +45,9 @@ var gaugeHelp = map[string]string{
 	"quota_bytes":                          "Database size at which etcd rejects writes, in bytes.",
 }
 
+// Discard takes the place of metrics that nobody has registered.
+var Discard, _ = New(prometheus.NewRegistry())
+
 // New registers the metrics.
 func New(registry prometheus.Registerer) (*Metrics, error) {
 	of := []string{"namespace", "etcd"}
@@ -57,12 +62,12 @@ func New(registry prometheus.Registerer) (*Metrics, error) {
 		restores: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "quorate_etcdoperations_total", Help: "Number of finished EtcdOperations, by kind and phase."}, append(of, "kind", "phase")),
 		commands: prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "quorate_etcd_recovery_info", Help: "Always 1, with status.recoveryCommand as a label. Absent while that field is empty."}, append(of, "command")),
 	}
-	all := []prometheus.Collector{m.members, m.margin, m.refusals, m.removals, m.waits, m.seconds, m.restores, m.commands}
+	m.perEtcd = []*prometheus.MetricVec{m.members.MetricVec, m.margin.MetricVec, m.refusals.MetricVec, m.removals.MetricVec, m.waits.MetricVec, m.restores.MetricVec, m.commands.MetricVec}
 	for name, help := range gaugeHelp {
 		m.gauges[name] = prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "quorate_etcd_" + name, Help: help}, of)
-		all = append(all, m.gauges[name])
+		m.perEtcd = append(m.perEtcd, m.gauges[name].MetricVec)
 	}
-	for _, collector := range all {
+	for _, collector := range append(m.perEtcd, m.seconds.MetricVec) {
 		if err := registry.Register(collector); err != nil {
 			return nil, fmt.Errorf("register the metrics of Etcds: %w", err)
 		}
@@ -72,7 +77,7 @@ func New(registry prometheus.Registerer) (*Metrics, error) {
 
 // ObserveMembers records the member list, if there is one.
 func (m *Metrics) ObserveMembers(o client.Object, view *etcdclient.View) {
-	if m == nil || view == nil {
+	if view == nil {
 		return
 	}
 	roles := map[string]float64{"voter": 0, "learner": 0, "unstarted": 0}
@@ -94,37 +99,26 @@ func (m *Metrics) ObserveMembers(o client.Object, view *etcdclient.View) {
 
 // CountRefusal counts a removal that was withheld.
 func (m *Metrics) CountRefusal(o client.Object, code v1alpha1.ErrorCode) {
-	if m != nil {
-		m.refusals.WithLabelValues(o.GetNamespace(), o.GetName(), string(code)).Inc()
-	}
+	m.refusals.WithLabelValues(o.GetNamespace(), o.GetName(), string(code)).Inc()
 }
 
 // CountRemoval counts a removal that a member list has confirmed.
 func (m *Metrics) CountRemoval(o client.Object) {
-	if m != nil {
-		m.removals.WithLabelValues(o.GetNamespace(), o.GetName()).Inc()
-	}
+	m.removals.WithLabelValues(o.GetNamespace(), o.GetName()).Inc()
 }
 
 // ObserveWait records how long the scale operation has made no progress.
 func (m *Metrics) ObserveWait(o client.Object, d time.Duration) {
-	if m != nil {
-		m.waits.WithLabelValues(o.GetNamespace(), o.GetName()).Set(d.Seconds())
-	}
+	m.waits.WithLabelValues(o.GetNamespace(), o.GetName()).Set(d.Seconds())
 }
 
 // ObserveScaleDuration records a scale operation that has finished.
 func (m *Metrics) ObserveScaleDuration(e *v1alpha1.Etcd, d time.Duration) {
-	if m != nil {
-		m.waits.WithLabelValues(e.Namespace, e.Name).Set(0)
-		m.seconds.WithLabelValues(string(e.Status.ScaleOperation.Type)).Observe(d.Seconds())
-	}
+	m.waits.WithLabelValues(e.Namespace, e.Name).Set(0)
+	m.seconds.WithLabelValues(string(e.Status.ScaleOperation.Type)).Observe(d.Seconds())
 }
 
 func (m *Metrics) set(o client.Object, values map[string]int64) {
-	if m == nil {
-		return
-	}
 	for name, value := range values {
 		m.gauges[name].WithLabelValues(o.GetNamespace(), o.GetName()).Set(float64(value))
 	}
@@ -140,7 +134,7 @@ func (m *Metrics) ObserveCertificates(o client.Object, first time.Time, expiring
 	values := map[string]int64{"certificate_expiry_timestamp_seconds": first.Unix(), "expiring_certificates": int64(expiring)}
 	if !first.IsZero() {
 		m.set(o, values)
-	} else if m != nil {
+	} else {
 		for name := range values {
 			m.gauges[name].DeleteLabelValues(o.GetNamespace(), o.GetName())
 		}
@@ -156,7 +150,7 @@ func (m *Metrics) ObserveTerminatingPVCs(o client.Object, count int) {
 // has no gauges, so that it raises no alert.
 func (m *Metrics) ObserveStatus(e *v1alpha1.Etcd) {
 	ready := meta.FindStatusCondition(e.Status.Conditions, v1alpha1.ConditionReady)
-	if m == nil || ready == nil {
+	if ready == nil {
 		return
 	}
 	m.commands.DeletePartialMatch(prometheus.Labels{"namespace": e.Namespace, "etcd": e.Name})
@@ -180,25 +174,14 @@ func (m *Metrics) ObserveStatus(e *v1alpha1.Etcd) {
 
 // CountOperation counts an EtcdOperation if it has ended.
 func (m *Metrics) CountOperation(op *v1alpha1.EtcdOperation) {
-	if m != nil && op.Ended() {
+	if op.Ended() {
 		m.restores.WithLabelValues(op.Namespace, op.Spec.EtcdRef.Name, op.Spec.Kind, string(op.Status.Phase)).Inc()
 	}
 }
 
 // Forget drops the series of an Etcd that is gone.
 func (m *Metrics) Forget(owner types.NamespacedName) {
-	if m == nil {
-		return
+	for _, collector := range m.perEtcd {
+		collector.DeletePartialMatch(prometheus.Labels{"namespace": owner.Namespace, "etcd": owner.Name})
 	}
-	of := prometheus.Labels{"namespace": owner.Namespace, "etcd": owner.Name}
-	m.members.DeletePartialMatch(of)
-	m.margin.DeletePartialMatch(of)
-	m.refusals.DeletePartialMatch(of)
-	m.removals.DeletePartialMatch(of)
-	m.waits.DeletePartialMatch(of)
-	for _, g := range m.gauges {
-		g.DeletePartialMatch(of)
-	}
-	m.restores.DeletePartialMatch(of)
-	m.commands.DeletePartialMatch(of)
 }

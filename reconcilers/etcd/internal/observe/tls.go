@@ -98,8 +98,7 @@ func (o *Observer) CheckCertificates(ctx context.Context) error {
 		return nil
 	}
 	for _, text := range s.CertificateProblems {
-		o.Out.Fail(v1alpha1.ErrReadTLS, text)
-		o.Out.AgainWithin(state.RequeueWaiting)
+		o.Out.FailAndRetry(state.RequeueWaiting, v1alpha1.ErrReadTLS, text)
 	}
 	return nil
 }

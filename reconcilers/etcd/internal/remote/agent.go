@@ -74,18 +74,11 @@ func (c *Client) Disk(ctx context.Context, ordinal int) v1alpha1.MemberDisk {
 	return d
 }
 
-// OldEntries asks the agent of an ordinal whether its WAL has entries that etcd 3.5 wrote.
-func (c *Client) OldEntries(ctx context.Context, ordinal int) (rejoin.Witness, error) {
+// Scan asks the agent of an ordinal a question for which it has to read its files, such as agent.AskDamage.
+func (c *Client) Scan(ctx context.Context, ordinal int, ask func(context.Context, *dial.HTTPClient, string) (rejoin.Witness, error)) (rejoin.Witness, error) {
 	ctx, cancel := context.WithTimeout(ctx, scanTimeout)
 	defer cancel()
-	return agent.AskOldEntries(ctx, c.agentClient(), c.agentAddress(ordinal))
-}
-
-// Damage asks the agent of an ordinal whether its WAL or its database is damaged.
-func (c *Client) Damage(ctx context.Context, ordinal int) (rejoin.Witness, error) {
-	ctx, cancel := context.WithTimeout(ctx, scanTimeout)
-	defer cancel()
-	return agent.AskDamage(ctx, c.agentClient(), c.agentAddress(ordinal))
+	return ask(ctx, c.agentClient(), c.agentAddress(ordinal))
 }
 
 func (c *Client) agentAddress(ordinal int) string {

@@ -110,12 +110,13 @@ func podAddresses(s *state.Observed) map[string][]netip.Addr {
 	return out
 }
 
-func (c *Client) connect(ctx context.Context, urls []string) (Conn, error) {
+// Connect dials the members at these client URLs.
+func Connect[C any](ctx context.Context, c *Client, dial func(context.Context, etcdclient.Options) (C, error), urls []string) (none C, _ error) {
 	o, err := c.Options(ctx, urls...)
 	if err != nil {
-		return nil, err
+		return none, err
 	}
-	return c.Dial(ctx, o)
+	return dial(ctx, o)
 }
 
 // Close closes a connection. An error does not matter, because every call has been answered.
@@ -143,7 +144,7 @@ func (c *Client) Authenticate(ctx context.Context, call func(Authenticator) erro
 
 // callOptional returns errors.ErrUnsupported if the connection lacks the methods.
 func callOptional[Methods any](ctx context.Context, c *Client, urls []string, call func(Methods) error) error {
-	conn, err := c.connect(ctx, urls)
+	conn, err := Connect(ctx, c, c.Dial, urls)
 	if err != nil {
 		return err
 	}
@@ -158,7 +159,7 @@ func callOptional[Methods any](ctx context.Context, c *Client, urls []string, ca
 func (c *Client) Compare(ctx context.Context, members []guard.Member, call func([]Comparer) error) error {
 	var comparers []Comparer
 	for _, m := range members {
-		conn, err := c.connect(ctx, c.State.View.ClientURLs[m.ID])
+		conn, err := Connect(ctx, c, c.Dial, c.State.View.ClientURLs[m.ID])
 		if err != nil {
 			return err
 		}
@@ -174,7 +175,7 @@ func (c *Client) Compare(ctx context.Context, members []guard.Member, call func(
 
 // Lock takes the lock in etcd with which Etcds that share a cluster take turns.
 func (c *Client) Lock(ctx context.Context) (unlock func() error, err error) {
-	conn, err := c.connect(ctx, c.State.VoterURLs())
+	conn, err := Connect(ctx, c, c.Dial, c.State.VoterURLs())
 	if err != nil {
 		return nil, err
 	}

@@ -57,9 +57,7 @@ func (c *Client) WhyNotJoin(ctx context.Context, cluster v1alpha1.HexID, members
 // HasDoubtfulData reports whether the Etcd that has a cluster has found different data on its members.
 func (c *Client) HasDoubtfulData(ctx context.Context, cluster v1alpha1.HexID) (bool, error) {
 	etcds, err := c.etcdsOf(ctx, cluster, nil)
-	return slices.ContainsFunc(etcds, func(e *v1alpha1.Etcd) bool {
-		return e.Status.Repair.DataDisputed || len(e.Status.Repair.CorruptMembers) > 0
-	}), err
+	return slices.ContainsFunc(etcds, state.HasDoubtfulData), err
 }
 
 // HasPartner reports whether another Etcd shares this Etcd's cluster.

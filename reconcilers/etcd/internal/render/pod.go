@@ -48,7 +48,8 @@ const (
 	TemplateHashPrefix = "template:"
 )
 
-// CanaryAnnotation is an annotation of the StatefulSet. Package rollout describes it.
+// CanaryAnnotation on a StatefulSet lists the changes that its Etcd is a canary for, so that a
+// restarted manager knows them.
 const CanaryAnnotation = "quorate.dev/tries"
 
 const (

@@ -3,9 +3,15 @@ package state
 import (
 	"slices"
 
+	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
 	etcdclient "github.com/quorate/quorate/internal/etcd"
 )
+
+// HasDoubtfulData reports whether a comparison has found different data on an Etcd's members.
+func HasDoubtfulData(e *v1alpha1.Etcd) bool {
+	return e.Status.Repair.DataDisputed || len(e.Status.Repair.CorruptMembers) > 0
+}
 
 // AwaitsDataChoice reports whether the members have different data, and nobody has chosen which to
 // keep. Any member may have the only good copy then.
@@ -27,10 +33,10 @@ func (s *Observed) MayHaveOnlyGoodCopy(m guard.Member) bool {
 // JoinHold returns why no member may join now, or is empty. A new member copies the leader's data.
 // Every member joins through its agent, so the agents enforce the hold.
 func (s *Observed) JoinHold() string {
-	switch found := s.Etcd.Status.Repair; {
+	switch {
 	case s.AwaitsDataChoice():
 		return "the members have different data, and the status of the Etcd asks which to keep"
-	case (found.DataDisputed || len(found.CorruptMembers) > 0) && (s.View == nil || !s.MayBeCopied(s.Leader())):
+	case HasDoubtfulData(s.Etcd) && (s.View == nil || !s.MayBeCopied(s.Leader())):
 		return "the leader's data may be wrong, and Quorate has to move the leadership first"
 	}
 	return ""

@@ -86,6 +86,12 @@ func (o *Outcome) Fail(code v1alpha1.ErrorCode, text string) {
 	}
 }
 
+// FailAndRetry records a failure, and requeues within the given time.
+func (o *Outcome) FailAndRetry(within time.Duration, code v1alpha1.ErrorCode, text string) {
+	o.Fail(code, text)
+	o.AgainWithin(within)
+}
+
 // FailFirst records the failure that the others follow from.
 func (o *Outcome) FailFirst(code v1alpha1.ErrorCode, text string) {
 	o.Failures = slices.Insert(o.Failures, 0, Failure{code, text})

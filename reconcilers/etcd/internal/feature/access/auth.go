@@ -164,6 +164,5 @@ func (r *Reconciler) warnOfOpenUsers(ctx context.Context, etcd remote.Authentica
 }
 
 func (r *Reconciler) fail(text string) {
-	r.Out.Fail(v1alpha1.ErrAuthentication, text)
-	r.Out.AgainWithin(state.RequeueBlocked)
+	r.Out.FailAndRetry(state.RequeueBlocked, v1alpha1.ErrAuthentication, text)
 }

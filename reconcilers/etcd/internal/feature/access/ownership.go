@@ -2,7 +2,6 @@ package access
 
 import (
 	"crypto/x509"
-	"encoding/pem"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
@@ -74,11 +73,4 @@ func ownCertificates(s *state.Observed, ca *corev1.Secret, secrets []*corev1.Sec
 func isSignedByAny(secret *corev1.Secret, cas []*x509.Certificate) bool {
 	leaf := pemcerts.Parse(secret.Data[corev1.TLSCertKey])
 	return len(leaf) > 0 && slices.ContainsFunc(cas, func(ca *x509.Certificate) bool { return leaf[0].CheckSignatureFrom(ca) == nil })
-}
-
-func encodeAll(certificates []*x509.Certificate) (bundle []byte) {
-	for _, cert := range certificates {
-		bundle = append(bundle, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert.Raw})...)
-	}
-	return bundle
 }

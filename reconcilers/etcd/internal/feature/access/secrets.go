@@ -107,8 +107,7 @@ func (r *Reconciler) tolerate(err error) error {
 	case errors.Is(err, errForeign):
 		err = fmt.Errorf("%w; rename or delete the Secret, or annotate it with %s=%s to let this Etcd take it over", err, v1alpha1.AnnotationAdoptSecret, r.State.Etcd.Namespace)
 	}
-	r.Out.Fail(v1alpha1.ErrWriteSecret, "Cannot write "+conditions.OneLine(err)+".")
-	r.Out.AgainWithin(state.RequeueBlocked)
+	r.Out.FailAndRetry(state.RequeueBlocked, v1alpha1.ErrWriteSecret, "Cannot write "+conditions.OneLine(err)+".")
 	return nil
 }
 

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+	certutil "k8s.io/client-go/util/cert"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
@@ -138,7 +139,7 @@ func (r *Reconciler) copyCA(ctx context.Context, data map[string][]byte) {
 	}
 	// Only certificates are copied, because people also keep private keys in such files.
 	if secret, err := r.Remote.Secret(ctx, cmp.Or(ref.CA, ref.Name)); err == nil {
-		if bundle := encodeAll(pemcerts.Parse(secret.Data[corev1.ServiceAccountRootCAKey])); len(bundle) > 0 {
+		if bundle, err := certutil.EncodeCertificates(pemcerts.Parse(secret.Data[corev1.ServiceAccountRootCAKey])...); err == nil && len(bundle) > 0 {
 			data[corev1.ServiceAccountRootCAKey] = bundle
 		}
 	}

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -19,6 +18,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard/rejoin"
+	"github.com/quorate/quorate/internal/base/parallel"
 	"github.com/quorate/quorate/internal/member/agent"
 	"github.com/quorate/quorate/reconcilers/cycle"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/diagnose"
@@ -64,8 +64,7 @@ func (r *Reconciler) AdoptOrphans(ctx context.Context) error {
 		if refusal, err := r.Remote.WhyNotJoin(ctx, id, nil); err != nil {
 			return err
 		} else if refusal != "" {
-			r.Out.Fail(v1alpha1.ErrJoinNotAllowed, refusal)
-			r.Out.AgainWithin(state.RequeueBlocked)
+			r.Out.FailAndRetry(state.RequeueBlocked, v1alpha1.ErrJoinNotAllowed, refusal)
 			return state.ErrSkipToStatus
 		}
 	}
@@ -97,16 +96,12 @@ func (r *Reconciler) whyUnverified(ctx context.Context, id rejoin.ID) string {
 		return "no PVC exists"
 	}
 	found := make([]rejoin.ID, render.MaxOrdinals)
-	var requests sync.WaitGroup
-	for i := range found {
+	parallel.For(len(found), func(i int) {
 		if pod := s.Pod(i); pod != nil {
-			requests.Go(func() {
-				report, _ := r.Remote.DiskReport(ctx, i) // An agent that has failed says it in its result.
-				found[i] = cmp.Or(report.ClusterID, diagnose.AgentResult(pod).DiskClusterID)
-			})
+			report, _ := r.Remote.DiskReport(ctx, i) // An agent that has failed says it in its result.
+			found[i] = cmp.Or(report.ClusterID, diagnose.AgentResult(pod).DiskClusterID)
 		}
-	}
-	requests.Wait()
+	})
 	if i := slices.IndexFunc(found, func(other rejoin.ID) bool { return other != 0 && other != id }); i >= 0 {
 		return fmt.Sprintf("ConfigMap %s has cluster %s, but PVC %s has data of cluster %s", s.Names.ConfigMap(), id, s.Names.PVC(i), found[i])
 	}
@@ -117,10 +112,9 @@ func (r *Reconciler) whyUnverified(ctx context.Context, id rejoin.ID) string {
 }
 
 func (r *Reconciler) reportUnverified(why string) error {
-	r.Out.Fail(v1alpha1.ErrOrphanedResource, fmt.Sprintf("Objects of an earlier Etcd with this name exist, but are not adopted: %s. "+
+	r.Out.FailAndRetry(state.RequeueBlocked, v1alpha1.ErrOrphanedResource, fmt.Sprintf("Objects of an earlier Etcd with this name exist, but are not adopted: %s. "+
 		"To adopt them anyway, recreate this Etcd with spec.storage.adoptClusterID. To create a new cluster, delete the objects with the labels %s.",
 		why, metav1.FormatLabelSelector(r.State.Names.Selector())))
-	r.Out.AgainWithin(state.RequeueBlocked)
 	return state.ErrSkipToStatus
 }
 

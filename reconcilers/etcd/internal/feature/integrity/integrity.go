@@ -132,14 +132,10 @@ func needsFullHash(s *state.Observed, last *Memory, voters []guard.Member, resta
 		return true
 	case s.Clock.Since(last.timedOutAt) < fullInterval:
 		return false
-	case hasKnownDifference(s):
+	case state.HasDoubtfulData(s.Etcd):
 		return last.suspected != nil || restarted || s.Clock.Since(last.fullAt) >= recheckInterval
 	}
 	return last.suspected != nil || s.Clock.Since(last.hashedAt) >= fullInterval && s.Clock.Since(last.fullAt) >= recheckInterval
-}
-
-func hasKnownDifference(s *state.Observed) bool {
-	return s.Etcd.Status.Repair.DataDisputed || len(s.Etcd.Status.Repair.CorruptMembers) > 0
 }
 
 // takeSamples returns nil if the voters could not be compared.
@@ -150,7 +146,7 @@ func (r *Reconciler) takeSamples(ctx context.Context, voters []guard.Member) (sa
 	restarted := situation != last.situation
 	last.at, last.hashedAt, last.situation = s.Clock.Now(), cmp.Or(last.hashedAt, s.Clock.Now()), situation
 	full := needsFullHash(s, last, voters, restarted)
-	if !full && hasKnownDifference(s) && s.Clock.Since(last.timedOutAt) >= fullInterval { // Less than a full hash would add nothing.
+	if !full && state.HasDoubtfulData(s.Etcd) && s.Clock.Since(last.timedOutAt) >= fullInterval { // Less than a full hash would add nothing.
 		return nil
 	}
 	err := r.Remote.Compare(ctx, voters, func(conns []remote.Comparer) (err error) {

@@ -7,8 +7,6 @@ import (
 	"strings"
 	"time"
 
-	corev1 "k8s.io/api/core/v1"
-
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/internal/base/conditions"
@@ -21,11 +19,6 @@ import (
 // A member serves nothing while it defragments, and its clients stay connected even if it leaves the
 // Service. A member that shuts down sends its clients to the others. So a member with a large database
 // is restarted, and etcd defragments before it serves again.
-
-// Restarter restarts a pod as a rolling update does.
-type Restarter interface {
-	Restart(context.Context, *act.Action, *corev1.Pod) (refusal string, _ error)
-}
 
 const (
 	// spareRoom is for the next WAL segment, which etcd may create while it defragments.
@@ -47,18 +40,13 @@ type defragmentError struct {
 
 func (e defragmentError) Unwrap() error { return e.error }
 
-// checkRoom fails if the copy that defragmenting writes would fill the volume, which stops the member.
-func (r *Reconciler) checkRoom(ctx context.Context, member guard.Member) error {
-	ordinal, _ := r.State.Names.Ordinal(member.Name)
-	if report, _ := r.Remote.DiskReport(ctx, ordinal); report.Free > 0 && report.Free < member.DatabaseInUse+spareRoom { // Older agents do not report it.
-		return defragmentError{fmt.Errorf("its volume has only %s free; increase spec.storage.size", format.Bytes(report.Free)), member.Label()}
-	}
-	return nil
-}
-
 func (r *Reconciler) defragment(ctx context.Context, action *act.Action, m guard.Member, full bool) error {
 	s := r.State
 	ordinal, _ := s.Names.Ordinal(m.Name)
+	// The copy that defragmenting writes must not fill the volume, which would stop the member.
+	if report, _ := r.Remote.DiskReport(ctx, ordinal); report.Free > 0 && report.Free < m.DatabaseInUse+spareRoom { // Older agents do not report it.
+		return defragmentError{fmt.Errorf("its volume has only %s free; increase spec.storage.size", format.Bytes(report.Free)), m.Label()}
+	}
 	pod := s.Pod(ordinal)
 	online := isQuick(m) || r.Memory.defragmentsOnline || pod == nil || guard.CountOf(s.View.Members).Margin() < 1 || s.HoldsNeededData(ordinal) || r.Out.RestartBlocked
 	if !online {
@@ -77,7 +65,7 @@ func (r *Reconciler) defragment(ctx context.Context, action *act.Action, m guard
 	if online {
 		return r.defragmentOnline(ctx, m)
 	}
-	switch refusal, err := r.Restarter.Restart(ctx, action, pod); {
+	switch refusal, err := r.Restart(ctx, action, pod); {
 	case err != nil:
 		return defragmentError{err, m.Label()}
 	case refusal == "":

@@ -59,13 +59,14 @@ type Memory struct {
 
 // Reconciler has the maintenance steps for one reconcile.
 type Reconciler struct {
-	State     *state.Observed
-	Out       *state.Outcome
-	Memory    *Memory
-	Remote    *remote.Client
-	Apply     *apply.Applier
-	Act       *act.Actor
-	Restarter Restarter
+	State  *state.Observed
+	Out    *state.Outcome
+	Memory *Memory
+	Remote *remote.Client
+	Apply  *apply.Applier
+	Act    *act.Actor
+	// Restart restarts a pod as a rolling update does.
+	Restart func(context.Context, *act.Action, *corev1.Pod) (refusal string, _ error)
 	// Worker analyzes a full database. It may be nil.
 	Worker *snapshot.Worker
 }
@@ -154,9 +155,6 @@ func (r *Reconciler) freeSpace(ctx context.Context, action *act.Action, full boo
 	}
 	switch next, worthwhile := guard.NextToDefragment(s.View.Members, quota, full); {
 	case worthwhile && isDefragmentationOn(s):
-		if err := r.checkRoom(ctx, next); err != nil {
-			return err
-		}
 		return r.defragment(ctx, action, next, full)
 	case !crowded:
 		return r.disarm(ctx)

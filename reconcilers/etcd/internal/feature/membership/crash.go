@@ -8,6 +8,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/member/agent"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/act"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/diagnose"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
 )
@@ -61,10 +63,9 @@ func (r *Reconciler) reportCrash(ordinal int) {
 	if rolling && !s.IsTemplateVerified() || !s.CanSpare(ordinal) {
 		return
 	}
-	r.Out.Fail(v1alpha1.ErrReplaceMember, fmt.Sprintf(
+	r.Out.FailAndRetry(state.RequeueWaiting, v1alpha1.ErrReplaceMember, fmt.Sprintf(
 		"Member %s does not start: %s. %s",
 		s.Names.Pod(ordinal), diagnose.EtcdCrash(s, s.Pod(ordinal)), diagnose.CrashRemedy(s, ordinal)))
-	r.Out.AgainWithin(state.RequeueWaiting)
 }
 
 // RestartPossiblyRemoved is for a migration source that gets no member list any more. Its members may
@@ -77,21 +78,11 @@ func (r *Reconciler) RestartPossiblyRemoved(ctx context.Context) error {
 	}
 	ordinals = slices.DeleteFunc(ordinals, func(i int) bool {
 		pod := s.Pod(i)
-		return pod == nil || !pod.DeletionTimestamp.IsZero() || diagnose.AgentResult(pod).Text != "" || !diagnose.KeepsExiting(s, pod) || s.HoldsNeededData(i)
+		return pod == nil || !pod.DeletionTimestamp.IsZero() || diagnose.AgentResult(pod) != (agent.Result{}) || !diagnose.KeepsExiting(s, pod) || s.HoldsNeededData(i)
 	})
-	if len(ordinals) == 0 {
-		return nil
-	}
-	action, err := r.Act.Begin(ctx)
-	if action == nil {
-		return err
-	}
-	r.Out.AgainWithin(state.RequeueWaiting)
-	for _, i := range ordinals {
+	return act.ForEach(ctx, r.Act, ordinals, func(action *act.Action, i int) error {
+		r.Out.AgainWithin(state.RequeueWaiting)
 		r.Out.Inform(v1alpha1.EventPodRestarted, fmt.Sprintf("Restarting pod %s, whose etcd keeps exiting, so that its agent checks whether the member was removed.", s.Names.Pod(i)))
-		if err := action.DeletePod(ctx, s.Pod(i)); err != nil {
-			return err
-		}
-	}
-	return nil
+		return action.DeletePod(ctx, s.Pod(i))
+	})
 }

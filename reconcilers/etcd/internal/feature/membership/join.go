@@ -56,14 +56,12 @@ func (r *Reconciler) RecordSource(ctx context.Context) error {
 	if refusal, err := r.Remote.WhyNotJoin(ctx, etcdclient.FormatID(view.ClusterID), view.Members); err != nil {
 		return err
 	} else if refusal != "" {
-		r.Out.Fail(v1alpha1.ErrJoinNotAllowed, refusal)
-		r.Out.AgainWithin(state.RequeueBlocked)
+		r.Out.FailAndRetry(state.RequeueBlocked, v1alpha1.ErrJoinNotAllowed, refusal)
 		return nil
 	}
 	view = r.locateSourceMembers(ctx, view)
 	if err := r.matchSourceRelease(view); err != nil {
-		r.Out.Fail(v1alpha1.ErrVersion, "Cannot start the members: "+conditions.OneLine(err)+". Correct "+desired.ReleaseField(s)+".")
-		r.Out.AgainWithin(state.RequeueBlocked)
+		r.Out.FailAndRetry(state.RequeueBlocked, v1alpha1.ErrVersion, "Cannot start the members: "+conditions.OneLine(err)+". Correct "+desired.ReleaseField(s)+".")
 		return nil
 	}
 	problems := sourceProblems(s, view)
@@ -73,8 +71,7 @@ func (r *Reconciler) RecordSource(ctx context.Context) error {
 		problems = append(problems, "Its members have different data. Resolve that first, as the status of its Etcd describes.")
 	}
 	if len(problems) > 0 {
-		r.Out.Fail(v1alpha1.ErrSourceNotReady, "Cannot join the existing cluster yet, so no pod starts. "+strings.Join(problems, " "))
-		r.Out.AgainWithin(state.RequeueBlocked)
+		r.Out.FailAndRetry(state.RequeueBlocked, v1alpha1.ErrSourceNotReady, "Cannot join the existing cluster yet, so no pod starts. "+strings.Join(problems, " "))
 		return nil
 	}
 	status.ClusterID = etcdclient.FormatID(view.ClusterID)

@@ -48,7 +48,7 @@ func (r *Reconciler) Leave(ctx context.Context) (done bool, _ error) {
 		return true, nil
 	}
 	r.Out.Await(fmt.Sprintf("Removing this Etcd's members from the shared cluster, one at a time: %d remaining.", len(own)))
-	if err := r.removeNext(ctx, own, true); err != nil || !r.Act.HasActed() || len(own) > 1 {
+	if err := r.RemoveNext(ctx, own); err != nil || !r.Act.HasActed() || len(own) > 1 {
 		return false, err
 	}
 	// Once the last own member has left, no later reconcile could get a member list.

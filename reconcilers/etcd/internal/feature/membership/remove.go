@@ -15,15 +15,10 @@ import (
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
 )
 
-// RemoveNext takes one step towards removing one of the candidates, if the quorum allows it. A
-// removed member below spec.replicas then joins again with a new volume.
+// RemoveNext takes one step towards removing one of the candidates, if the quorum allows it: it records
+// the intent, moves leadership off the member, or asks etcd to remove the member. A removed member below
+// spec.replicas then joins again with a new volume.
 func (r *Reconciler) RemoveNext(ctx context.Context, candidates []guard.Member) error {
-	return r.removeNext(ctx, candidates, false)
-}
-
-// removeNext does one of three things: it records the intent, moves leadership off the member, or
-// asks etcd to remove the member. shared forces the lock of a shared cluster.
-func (r *Reconciler) removeNext(ctx context.Context, candidates []guard.Member, shared bool) error {
 	s := r.State
 	next, verdict, ok := guard.Next(s.View.Members, candidates)
 	switch {
@@ -49,7 +44,7 @@ func (r *Reconciler) removeNext(ctx context.Context, candidates []guard.Member, 
 	}
 	// Nobody can write the lock into a full database, and a deleted Etcd cannot wait for that to change.
 	skipsLock := s.DeletedAt() != nil && len(s.Alarmed(etcdserverpb.AlarmType_NOSPACE)) > 0
-	if (shared || len(s.ForeignMembers()) > 0) && !skipsLock {
+	if len(s.ForeignMembers()) > 0 && !skipsLock {
 		unlock := r.lockSharedCluster(ctx)
 		if unlock == nil {
 			return nil
@@ -64,9 +59,8 @@ func (r *Reconciler) removeNext(ctx context.Context, candidates []guard.Member, 
 }
 
 func (r *Reconciler) reportUnsafe(m guard.Member, why string) {
-	r.Out.Fail(v1alpha1.ErrQuorumUnsafeMemberRemoval, fmt.Sprintf("Cannot remove member %s: %s. Quorate retries until the cluster is healthy.", m.Label(), why))
+	r.Out.FailAndRetry(state.RequeueBlocked, v1alpha1.ErrQuorumUnsafeMemberRemoval, fmt.Sprintf("Cannot remove member %s: %s. Quorate retries until the cluster is healthy.", m.Label(), why))
 	r.Out.Metrics.CountRefusal(r.State.Etcd, v1alpha1.ErrQuorumUnsafeMemberRemoval)
-	r.Out.AgainWithin(state.RequeueBlocked)
 }
 
 // removeMember calls etcd through members that stay. The next member list shows whether it worked.
@@ -82,8 +76,7 @@ func (r *Reconciler) removeMember(ctx context.Context, action *act.Action, leavi
 		r.reportUnsafe(m, fmt.Sprintf("etcd rejected the removal (%s)", diagnose.CallFailure(err.Error())))
 	case err != nil:
 		r.Out.Log.Info("cannot remove a member", "member", m.Label(), "why", err.Error())
-		r.Out.Fail(v1alpha1.ErrRemoveMember, fmt.Sprintf("Cannot remove member %s: %s. Quorate will retry.", m.Label(), diagnose.CallFailure(err.Error())))
-		r.Out.AgainWithin(state.RequeueWaiting)
+		r.Out.FailAndRetry(state.RequeueWaiting, v1alpha1.ErrRemoveMember, fmt.Sprintf("Cannot remove member %s: %s. Quorate will retry.", m.Label(), diagnose.CallFailure(err.Error())))
 	default:
 		r.Out.Log.Info("removed a member", "member", m.Label(), "id", etcdclient.FormatID(m.ID))
 		r.Out.AgainWithin(state.RequeueImmediate)
@@ -100,8 +93,7 @@ func (r *Reconciler) lockSharedCluster(ctx context.Context) (unlock func()) {
 		if errors.Is(err, etcdclient.ErrLocked) {
 			text = "Another Etcd that shares this cluster is changing the membership. Quorate is waiting for its lock."
 		}
-		r.Out.Fail(v1alpha1.ErrLockHeld, text)
-		r.Out.AgainWithin(state.RequeueWaiting)
+		r.Out.FailAndRetry(state.RequeueWaiting, v1alpha1.ErrLockHeld, text)
 		return nil
 	}
 	return func() {

@@ -87,7 +87,7 @@ func (r *Reconciler) ScaleIn(ctx context.Context) error {
 	if slices.ContainsFunc(r.State.TerminatingVoters(), func(i int) bool { return i < r.State.Replicas() }) {
 		candidates = slices.DeleteFunc(candidates, func(m guard.Member) bool { return m.Healthy && !m.Learner })
 	}
-	return r.removeNext(ctx, candidates, op.Type == v1alpha1.RemoveBootstrapMembers)
+	return r.RemoveNext(ctx, candidates)
 }
 
 // liveCandidates reads the Etcd and the StatefulSet again, and returns the members that they still

@@ -127,12 +127,10 @@ func (r *Reconciler) checkStoreAccess(ctx context.Context, chosen verifiedSnapsh
 
 // deleteStoreCheckPod cleans up once no operation waits for that pod.
 func (r *Reconciler) deleteStoreCheckPod(ctx context.Context) error {
-	s := r.State
-	pod, err := cycle.Get[corev1.Pod](ctx, r.Apply.Client, s.Names.Key(s.Names.StoreCheckPod()))
-	if pod == nil || !s.Owns(pod) || !pod.DeletionTimestamp.IsZero() || r.operation != nil && s.Etcd.Status.Recovery == nil {
-		return err
+	if r.operation != nil && r.Out.Status.Recovery == nil {
+		return nil
 	}
-	return r.Act.DeleteHelperPod(ctx, pod)
+	return r.deleteHelperPod(ctx, r.Apply.Client, r.State.Names.StoreCheckPod())
 }
 
 // outage returns a message if an error may pass by itself, and has not lasted for the progress deadline.

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -18,6 +19,7 @@ import (
 	"github.com/quorate/quorate/internal/base/conditions"
 	etcdclient "github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/member/seed"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/act"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/desired"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/diagnose"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
@@ -176,20 +178,9 @@ func abandoned[T any](s *state.Observed, get func(ordinal int) *T) (out []*T) {
 
 // forceDeleteAbandonedPods does not wait for the kubelet, because the nodes of these pods are gone.
 func (r *Reconciler) forceDeleteAbandonedPods(ctx context.Context) error {
-	pods := abandoned(r.State, r.State.Pod)
-	if len(pods) == 0 {
-		return nil
-	}
-	action, err := r.Act.Begin(ctx)
-	if action == nil {
-		return err
-	}
-	for _, pod := range pods {
-		if err := action.DeletePod(ctx, pod, client.GracePeriodSeconds(0)); err != nil {
-			return err
-		}
-	}
-	return nil
+	return act.ForEach(ctx, r.Act, abandoned(r.State, r.State.Pod), func(action *act.Action, pod *corev1.Pod) error {
+		return action.DeletePod(ctx, pod, client.GracePeriodSeconds(0))
+	})
 }
 
 // commit makes the seeded cluster the Etcd's own.
@@ -236,7 +227,7 @@ func (r *Reconciler) commit(ctx context.Context, seeded seed.Result) error {
 
 // awaitRejoin reports progress while the later steps start the first member and the others join it.
 func (r *Reconciler) awaitRejoin(ctx context.Context) error {
-	if err := r.deleteSeedPod(ctx); err != nil {
+	if err := r.deleteHelperPod(ctx, r.Live, r.State.Names.SeedPod()); err != nil {
 		return err
 	}
 	s, status := r.State, r.Out.Status

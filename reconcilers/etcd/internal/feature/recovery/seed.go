@@ -43,17 +43,17 @@ const (
 // runSeedPod has a pod build the new cluster's data on the first member's volume. The result is nil until it is done.
 func (r *Reconciler) runSeedPod(ctx context.Context) (*seed.Result, error) {
 	s := r.State
-	pod, err := r.seedPod(ctx)
-	if err == nil {
-		err = r.deleteWrongSeedPVC(ctx, pod)
-	}
 	founder, _ := s.Names.Ordinal(s.Etcd.Status.Recovery.Founder.Name)
+	pod, err := cycle.Get[corev1.Pod](ctx, r.Live, s.Names.Key(s.Names.SeedPod()))
+	if err == nil {
+		err = r.deleteWrongSeedPVC(ctx, pod, founder)
+	}
 	switch pvc := s.PVC(founder); {
 	case err != nil:
 	case pod == nil && pvc != nil && !pvc.DeletionTimestamp.IsZero():
 		return nil, r.reportWait(ctx, "Waiting for PVC "+pvc.Name+" to be deleted.")
 	case pod == nil:
-		err = r.createSeedPod(ctx)
+		err = r.createSeedPod(ctx, founder)
 		if text := r.outage(err); text != "" {
 			return nil, r.reportWait(ctx, text)
 		}
@@ -62,7 +62,7 @@ func (r *Reconciler) runSeedPod(ctx context.Context) (*seed.Result, error) {
 	case pod.Annotations[seedAnnotation] != seedToken(s):
 		err = r.Act.DeleteHelperPod(ctx, pod)
 	case pod.Status.Phase == corev1.PodSucceeded:
-		return seedResult(s, pod)
+		return seedResult(s, pod, founder)
 	default:
 		err = seedFailure(s, pod)
 		if err != nil && r.operation == nil && s.Clock.Since(pod.CreationTimestamp.Time) > seedRetry {
@@ -83,9 +83,8 @@ func (r *Reconciler) runSeedPod(ctx context.Context) (*seed.Result, error) {
 
 // deleteWrongSeedPVC lets a corrected spec.storage take effect. It deletes only a PVC without data: one
 // that was still unbound when the spec changed, or one that was created for spec.etcd.restoreFrom.
-func (r *Reconciler) deleteWrongSeedPVC(ctx context.Context, pod *corev1.Pod) error {
+func (r *Reconciler) deleteWrongSeedPVC(ctx context.Context, pod *corev1.Pod, founder int) error {
 	s := r.State
-	founder, _ := s.Names.Ordinal(s.Etcd.Status.Recovery.Founder.Name)
 	pvc, wanted := s.PVC(founder), render.PVC(s.Names, founder).Spec
 	if pvc == nil || !pvc.DeletionTimestamp.IsZero() || pod == nil || pod.Annotations[seedAnnotation] == seedToken(s) {
 		return nil
@@ -107,20 +106,15 @@ func seedToken(s *state.Observed) string {
 	return fmt.Sprintf("%s %d %s %d", s.Etcd.Status.Recovery.Token, s.Etcd.Generation, s.Set.UID, s.Set.Generation)
 }
 
-func (r *Reconciler) seedPod(ctx context.Context) (*corev1.Pod, error) {
-	return cycle.Get[corev1.Pod](ctx, r.Live, r.State.Names.Key(r.State.Names.SeedPod()))
-}
-
-func (r *Reconciler) deleteSeedPod(ctx context.Context) error {
-	pod, err := r.seedPod(ctx)
+func (r *Reconciler) deleteHelperPod(ctx context.Context, from client.Reader, name string) error {
+	pod, err := cycle.Get[corev1.Pod](ctx, from, r.State.Names.Key(name))
 	if pod == nil || !r.State.Owns(pod) || !pod.DeletionTimestamp.IsZero() {
 		return err
 	}
 	return r.Act.DeleteHelperPod(ctx, pod)
 }
 
-func seedResult(s *state.Observed, pod *corev1.Pod) (*seed.Result, error) {
-	founder, _ := s.Names.Ordinal(s.Etcd.Status.Recovery.Founder.Name)
+func seedResult(s *state.Observed, pod *corev1.Pod, founder int) (*seed.Result, error) {
 	if pvc := s.PVC(founder); pvc == nil || !pvc.DeletionTimestamp.IsZero() {
 		return nil, permanentError{fmt.Errorf("the volume of %s was deleted", s.Names.Pod(founder))}
 	}
@@ -153,7 +147,7 @@ func seedFailure(s *state.Observed, pod *corev1.Pod) error {
 	return nil
 }
 
-func (r *Reconciler) createSeedPod(ctx context.Context) error {
+func (r *Reconciler) createSeedPod(ctx context.Context, founder int) error {
 	s := r.State
 	job, identity, err := r.seedJob(ctx)
 	if err != nil {
@@ -164,7 +158,6 @@ func (r *Reconciler) createSeedPod(ctx context.Context) error {
 			return markRefusal(err)
 		}
 	}
-	founder, _ := s.Names.Ordinal(job.Name)
 	if s.PVC(founder) == nil {
 		if err := r.Apply.Client.Create(ctx, render.PVC(s.Names, founder)); client.IgnoreAlreadyExists(err) != nil {
 			return markRefusal(err)

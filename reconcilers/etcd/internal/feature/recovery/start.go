@@ -106,7 +106,7 @@ func (r *Reconciler) resume(ctx context.Context, open []*v1alpha1.EtcdOperation)
 		r.operation = open[i]
 		return nil
 	}
-	if err := r.deleteSeedPod(ctx); err != nil {
+	if err := r.deleteHelperPod(ctx, r.Live, r.State.Names.SeedPod()); err != nil {
 		return err
 	}
 	r.Out.Status.Recovery = nil
@@ -215,9 +215,8 @@ func (r *Reconciler) startRestoreFrom(ctx context.Context) error {
 		return err
 	}
 	if len(s.PVCs) > 0 {
-		r.Out.Fail(v1alpha1.ErrRestoreFrom, fmt.Sprintf("Cannot restore: PVC %s belongs to an earlier Etcd, and its data may be newer than the snapshot. "+
+		r.Out.FailAndRetry(state.RequeueBlocked, v1alpha1.ErrRestoreFrom, fmt.Sprintf("Cannot restore: PVC %s belongs to an earlier Etcd, and its data may be newer than the snapshot. "+
 			"Delete the earlier Etcd's PVCs, or remove spec.etcd.restoreFrom, and the status will show how to adopt them.", s.PVCs[0].Name))
-		r.Out.AgainWithin(state.RequeueBlocked)
 		return state.ErrSkipToStatus
 	}
 	r.Out.Status.Recovery = &v1alpha1.Recovery{

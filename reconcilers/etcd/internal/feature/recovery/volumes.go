@@ -5,12 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
 
 	corev1 "k8s.io/api/core/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/base/parallel"
 	"github.com/quorate/quorate/reconcilers/cycle"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/diagnose"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/remote"
@@ -26,17 +26,13 @@ func (r *Reconciler) RecordDisks(ctx context.Context) error {
 	if !r.Enabled || s.ViewErr == nil || remote.IsMisconfigured(s.ViewErr) || !s.HasFormed() || status.Recovery != nil || s.Replicas() == 0 || diagnose.IsDecommissioned(s) {
 		return nil
 	}
-	disks := make([]v1alpha1.MemberDisk, min(s.Recorded().Size(), render.MaxOrdinals))
-	var requests sync.WaitGroup
-	for i := range disks {
-		if awaitsRetainedVolume(s, i) { // Its data is not lost, whatever the agent finds meanwhile.
-			disks[i] = v1alpha1.MemberDisk{Name: s.Names.Pod(i), State: v1alpha1.DiskUnknown}
-			continue
+	status.Disks = make([]v1alpha1.MemberDisk, min(s.Recorded().Size(), render.MaxOrdinals))
+	parallel.For(len(status.Disks), func(i int) {
+		status.Disks[i] = v1alpha1.MemberDisk{Name: s.Names.Pod(i), State: v1alpha1.DiskUnknown}
+		if !awaitsRetainedVolume(s, i) { // Otherwise its data is not lost, whatever the agent finds meanwhile.
+			status.Disks[i] = r.Remote.Disk(ctx, i)
 		}
-		requests.Go(func() { disks[i] = r.Remote.Disk(ctx, i) })
-	}
-	requests.Wait()
-	status.Disks = disks
+	})
 	if text := diagnose.LostVolumes(s); text != "" {
 		r.Out.FailFirst(v1alpha1.ErrVolumesLost, text)
 	}

@@ -19,16 +19,12 @@ import (
 	"github.com/quorate/quorate/guard/rejoin"
 	"github.com/quorate/quorate/internal/base/conditions"
 	etcdclient "github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/member/agent"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/act"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/diagnose"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/remote"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
 )
-
-// Remover removes a member from the cluster, if the quorum allows it.
-type Remover interface {
-	RemoveNext(ctx context.Context, candidates []guard.Member) error
-}
 
 // Memory records whether a member could have been scheduled with a new volume when the Nodes were last listed.
 type Memory struct {
@@ -38,14 +34,15 @@ type Memory struct {
 
 // Reconciler has the repair steps for one reconcile.
 type Reconciler struct {
-	State   *state.Observed
-	Out     *state.Outcome
-	Memory  *Memory
-	Remote  *remote.Client
-	Act     *act.Actor
-	Client  client.Writer
-	Live    client.Reader
-	Remover Remover
+	State  *state.Observed
+	Out    *state.Outcome
+	Memory *Memory
+	Remote *remote.Client
+	Act    *act.Actor
+	Client client.Writer
+	Live   client.Reader
+	// RemoveNext removes a member if the quorum allows it. The member then joins again with a new volume.
+	RemoveNext func(ctx context.Context, candidates []guard.Member) error
 }
 
 // maxHistory is the most that status.repair.history can hold.
@@ -143,7 +140,7 @@ func (r *Reconciler) examine(ctx context.Context, ordinal int) facts {
 	}
 	// Until a pod has served with the template, the template may be what makes etcd fail.
 	suspect := !s.IsTemplateVerified() && !diagnose.HasServedSincePrepared(pod)
-	if found, err := r.Remote.Damage(ctx, ordinal); err == nil && found.Answer == rejoin.Yes {
+	if found, err := r.Remote.Scan(ctx, ordinal, agent.AskDamage); err == nil && found.Answer == rejoin.Yes {
 		f.damage = found.Why
 	} else if suspect {
 		f.symptom = other
@@ -246,7 +243,7 @@ func (r *Reconciler) repair(ctx context.Context, ordinal int, d decision) error 
 	}
 	r.Out.Await(fmt.Sprintf("Repairing member %s: %s.", pod.Name, d.text))
 	if d.action == v1alpha1.RepairReplace {
-		return r.Remover.RemoveNext(ctx, []guard.Member{m})
+		return r.RemoveNext(ctx, []guard.Member{m})
 	}
 	return action.DeletePod(ctx, pod)
 }

@@ -18,10 +18,6 @@ import (
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
 )
 
-// CanaryAnnotation on a StatefulSet lists the changes that its Etcd is a canary for, so that a
-// restarted manager knows them.
-const CanaryAnnotation = render.CanaryAnnotation
-
 // Canary coordinates the template of one Etcd with all other Etcds.
 type Canary struct {
 	State       *state.Observed
@@ -39,7 +35,7 @@ func (c *Canary) Admit(ctx context.Context, wanted *appsv1.StatefulSet) (held bo
 		return false, nil
 	}
 	// The agents must learn of a replaced cluster at once.
-	if render.ReplacedClustersOf(wanted) != render.ReplacedClustersOf(s.Set) || maps.Equal(imagesOf(wanted), imagesOf(s.Set)) && s.Set.Annotations[CanaryAnnotation] == "" {
+	if render.ReplacedClustersOf(wanted) != render.ReplacedClustersOf(s.Set) || maps.Equal(imagesOf(wanted), imagesOf(s.Set)) && s.Set.Annotations[render.CanaryAnnotation] == "" {
 		c.Abandon()
 		return false, nil
 	}
@@ -90,7 +86,7 @@ func annotate(set *appsv1.StatefulSet, changes []change) {
 	for _, c := range changes {
 		texts = append(texts, c.String())
 	}
-	set.Annotations = map[string]string{CanaryAnnotation: strings.Join(texts, ",")}
+	set.Annotations = map[string]string{render.CanaryAnnotation: strings.Join(texts, ",")}
 }
 
 func newRequest(s *state.Observed, wanted *appsv1.StatefulSet) rolloutRequest {

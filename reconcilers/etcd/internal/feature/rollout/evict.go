@@ -52,10 +52,9 @@ func (r *Reconciler) restartPod(ctx context.Context, action *act.Action, pod *co
 	refusal, err := r.Restart(ctx, action, pod)
 	if refusal != "" {
 		r.Out.SetActivity(fmt.Sprintf("The rolling update cannot restart pod %s yet: %s", pod.Name, refusal))
-	} else if err == nil {
-		r.announceRestart(pod)
+		return err
 	}
-	return err
+	return r.announceRestart(pod, err)
 }
 
 // Restart evicts a pod so that every PDB is respected, or returns the end of a sentence on why not. An
@@ -89,16 +88,12 @@ func (r *Reconciler) Restart(ctx context.Context, action *act.Action, pod *corev
 	return "", nil
 }
 
-func (r *Reconciler) deletePod(ctx context.Context, action *act.Action, pod *corev1.Pod) error {
-	err := action.DeletePod(ctx, pod)
+// announceRestart sends an event unless the restart has failed with err, which it returns.
+func (r *Reconciler) announceRestart(pod *corev1.Pod, err error) error {
 	if err == nil {
-		r.announceRestart(pod)
+		r.Out.Inform(v1alpha1.EventPodRestarted, fmt.Sprintf("Restarting pod %s for a rolling update.", pod.Name))
 	}
 	return err
-}
-
-func (r *Reconciler) announceRestart(pod *corev1.Pod) {
-	r.Out.Inform(v1alpha1.EventPodRestarted, fmt.Sprintf("Restarting pod %s for a rolling update.", pod.Name))
 }
 
 // pdbsCovering returns the PDBs that select any of the pods, whoever owns them.

@@ -54,7 +54,7 @@ func (f fleet) claims() claims {
 	out := claims{}
 	for i := range f.sets {
 		set := &f.sets[i]
-		for text := range strings.SplitSeq(set.Annotations[CanaryAnnotation], ",") {
+		for text := range strings.SplitSeq(set.Annotations[render.CanaryAnnotation], ",") {
 			if namespace, image, ok := strings.Cut(text, "/"); ok {
 				out[etcdOf(set)] = append(out[etcdOf(set)], change{namespace, image})
 			}

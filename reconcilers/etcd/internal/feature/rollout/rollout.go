@@ -73,7 +73,7 @@ func (r *Reconciler) RestartOutdatedPod(ctx context.Context) error {
 	r.Out.AgainWithin(state.RequeueWaiting)
 	switch {
 	case next >= 0:
-		return r.deletePod(ctx, action, s.Pod(next))
+		return r.announceRestart(s.Pod(next), action.DeletePod(ctx, s.Pod(next)))
 	case awaited != "":
 		r.Out.SetActivity(awaitedMessage(s, awaited))
 		return nil

@@ -25,7 +25,7 @@ func (r *Reconciler) ReportError(ctx context.Context, err error) error {
 	if ready := r.State.Condition(v1alpha1.ConditionReady); ready == nil || ready.Status == metav1.ConditionTrue || ready.Reason == v1alpha1.ReasonBlocked {
 		out.SetCondition(v1alpha1.ConditionReady, false, v1alpha1.ReasonBlocked, out.Failures[0].Text)
 	}
-	r.begin()
+	_ = r.Begin(ctx) // It never fails.
 	out.Activity = state.Activity{}
 	r.setLastErrors()
 	r.setLastOperation()

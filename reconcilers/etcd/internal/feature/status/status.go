@@ -35,11 +35,6 @@ type Reconciler struct {
 
 // Begin sets the type of status.lastOperation. It is stored with the first thing that a later step writes.
 func (r *Reconciler) Begin(context.Context) error {
-	r.begin()
-	return nil
-}
-
-func (r *Reconciler) begin() {
 	status := r.Out.Status
 	if status.LastOperation == nil {
 		status.LastOperation = &v1alpha1.LastOperation{State: v1alpha1.StateProcessing, RunID: r.RunID, LastUpdateTime: r.State.Now()}
@@ -52,6 +47,7 @@ func (r *Reconciler) begin() {
 	default:
 		status.LastOperation.Type = v1alpha1.OperationReconcile
 	}
+	return nil
 }
 
 // Update sets the status in memory.

@@ -27,44 +27,30 @@ import (
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
 )
 
-// Remover removes a member, which then joins again with a new volume.
-type Remover interface {
-	RemoveNext(ctx context.Context, candidates []guard.Member) error
-}
-
 // Reconciler has the storage steps for one reconcile.
 type Reconciler struct {
-	State   *state.Observed
-	Out     *state.Outcome
-	Client  apply.Client
-	Act     *act.Actor
-	Remover Remover
+	State  *state.Observed
+	Out    *state.Outcome
+	Client apply.Client
+	Act    *act.Actor
+	// RemoveNext removes a member if the quorum allows it. The member then joins again with a new volume.
+	RemoveNext func(ctx context.Context, candidates []guard.Member) error
 }
 
 // DeleteStaleUnboundPVCs deletes the unbound PVCs of an earlier StatefulSet, with their pods. They
 // hold nothing, and may ask for a StorageClass that does not exist.
 func (r *Reconciler) DeleteStaleUnboundPVCs(ctx context.Context) error {
-	ordinals := staleUnboundPVCs(r.State)
-	if len(ordinals) == 0 {
-		return nil
-	}
-	action, err := r.Act.Begin(ctx)
-	if action == nil {
-		return err
-	}
-	r.Out.AgainWithin(state.RequeueImmediate)
-	for _, i := range ordinals {
+	return act.ForEach(ctx, r.Act, staleUnboundPVCs(r.State), func(action *act.Action, i int) error {
+		r.Out.AgainWithin(state.RequeueImmediate)
 		if err := action.DeleteUnchangedPVC(ctx, r.State.PVC(i)); err != nil {
 			return err
 		}
 		r.Out.Log.Info("deleted an unbound PVC", "pvc", r.State.Names.PVC(i))
 		if pod := r.State.Pod(i); pod != nil {
-			if err := action.DeletePod(ctx, pod); err != nil {
-				return err
-			}
+			return action.DeletePod(ctx, pod)
 		}
-	}
-	return nil
+		return nil
+	})
 }
 
 func staleUnboundPVCs(s *state.Observed) (ordinals []int) {
@@ -135,7 +121,7 @@ func (r *Reconciler) ReplaceUnexpandable(ctx context.Context) error {
 		return nil
 	}
 	r.Out.AwaitRolling(fmt.Sprintf("Replacing the members one at a time to give them %s volumes: %d remaining.", &size, len(unexpandable)))
-	return r.Remover.RemoveNext(ctx, unexpandable)
+	return r.RemoveNext(ctx, unexpandable)
 }
 
 // checkQuota returns the refusal of a ResourceQuota that has no room for the larger volumes. The API

@@ -8,6 +8,7 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/guard/rejoin"
+	"github.com/quorate/quorate/internal/member/agent"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/desired"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/diagnose"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/remote"
@@ -37,7 +38,7 @@ func (r *Reconciler) FlushLegacyWALEntries(ctx context.Context) error {
 		return nil
 	}
 	for i := range s.SetReplicas() {
-		switch legacy, err := r.Remote.OldEntries(ctx, i); {
+		switch legacy, err := r.Remote.Scan(ctx, i, agent.AskOldEntries); {
 		case err != nil:
 			r.Out.Log.Info("cannot check a WAL for etcd 3.5 entries", "member", s.Names.Pod(i), "why", err.Error())
 			r.holdRelease(fmt.Sprintf("Waiting to roll out etcd %s: it would crash on etcd 3.5 entries, and the WAL of %s cannot be checked for them: %s.", release, s.Names.Pod(i), diagnose.CallFailure(err.Error())))

@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/internal/base/conditions"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/act"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/diagnose"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
@@ -99,15 +100,8 @@ const preemptFor = 2 * time.Minute
 func (r *Reconciler) FreeNodesForVoters(ctx context.Context) error {
 	s := r.State
 	voter, ordinals := preemptionVictims(s)
-	if len(ordinals) == 0 {
-		return nil
-	}
-	action, err := r.Act.Begin(ctx)
-	if action == nil {
-		return err
-	}
-	r.Out.AgainWithin(state.RequeueWaiting)
-	for _, i := range ordinals {
+	return act.ForEach(ctx, r.Act, ordinals, func(action *act.Action, i int) error {
+		r.Out.AgainWithin(state.RequeueWaiting)
 		if hasUnusedPVC(s, i) { // A local volume would tie the next pod to the voter's node.
 			if err := action.DeletePVCs(ctx, s.PVC(i)); err != nil {
 				return err
@@ -115,11 +109,8 @@ func (r *Reconciler) FreeNodesForVoters(ctx context.Context) error {
 		}
 		pod := s.Pod(i)
 		r.Out.Inform(v1alpha1.EventPodRestarted, fmt.Sprintf("Deleted pod %s, which does not vote yet, so that voter %s can have node %s.", pod.Name, voter.Name, pod.Spec.NodeName))
-		if err := action.DeletePod(ctx, pod); err != nil {
-			return err
-		}
-	}
-	return nil
+		return action.DeletePod(ctx, pod)
+	})
 }
 
 // preemptionVictims returns an unschedulable voter, and the ordinals of the pods that have to make way for it.
