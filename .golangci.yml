@@ -33,15 +33,17 @@ linters:
     - wastedassign
   exclusions:
     rules:
-      - {linters: [forbidigo], text: destructive calls, path-except: ^reconcilers/etcd/}
-      - {linters: [forbidigo], text: destructive calls, path: ^reconcilers/etcd/internal/act/}
-      # internal/talos and internal/restore/talos.go are the clients that implement these calls.
-      - {linters: [forbidigo], text: owner, path: '^(test|internal/talos)/|^internal/restore/(talos|running/act)\.go$'}
+      - {linters: [forbidigo], text: destructive calls, path-except: '^(reconcilers|internal/(restore|controlplane))/'}
+      - {linters: [forbidigo], text: destructive calls, path: '^reconcilers/(etcd/internal/act|internal/removal)/'}
+      - {linters: [forbidigo], text: '`(os|slices|markers|\w+\.([sS]tore|Safety|markers))\.(Delete|Remove)`|`cel\.Delete`', path-except: ^reconcilers/etcd/}
+      # internal/talos and internal/restore/talos.go are the clients that implement the Talos calls.
+      - {linters: [forbidigo], text: "'s owner", path: '^(test|internal/talos)/|^internal/restore/(talos|running/act)\.go$'}
       - {linters: [forbidigo], text: removal's owner, path: ^reconcilers/internal/removal/}
       - {linters: [forbidigo], text: removal.Actor, path-except: ^reconcilers/(machine|cluster)/}
-      # These only share a name: methods with fewer than Talos' two arguments, and the limits and the constant.
-      - {linters: [forbidigo], text: '\.(Reset|Recover)` ', source: '\.(Reset|Recover)\([^,]*$'}
-      - {linters: [forbidigo], text: '`((t\.)?l\.(Recover|Leave)|cel\.Delete)`'}
+      - {linters: [forbidigo], text: drains, path: '^(test|reconcilers/machine|cmd/quorate/internal/manager)/'}
+      # These only share a name: methods with fewer than Talos' two arguments, the time limits, and a step.
+      - {linters: [forbidigo], text: '\.(Reset|Recover)` ', source: '\.(Reset|Recover)\([^,]*\)[^,]*$'}
+      - {linters: [forbidigo], text: 'l\.(Recover|Leave)`', path: '^guard/restoring/|^internal/restore/running/job\.go$'}
       - {linters: [forbidigo], text: membership\.Leave, path: ^reconcilers/etcd/reconciler\.go$}
       - {linters: [forbidigo], text: NewHTTPClient, path: '^(test|release)/|^internal/base/dial/http\.go$'}
       - {linters: [forbidigo], text: NewHTTPClient, source: '^\s*func .*\*http\.Client\b[^{]*\{$'} # a signature builds no client
@@ -74,6 +76,11 @@ linters:
         services:
           files: ["${config-path}/{reconcilers,webhooks,cel/suite}/**", "!$test"]
           deny: [*commands]
+        talos-api:
+          files: ["!${config-path}/{internal/talos,test}/**", "!$test"]
+          deny:
+            - {pkg: github.com/siderolabs/talos/pkg/machinery/client, desc: only internal/talos calls the Talos API}
+            - {pkg: github.com/siderolabs/talos/pkg/machinery/api, desc: only internal/talos calls the Talos API}
         etcd-features:
           files: ["**/reconcilers/etcd/internal/**"]
           deny:
@@ -83,13 +90,15 @@ linters:
       # The pattern matches names and not types, so a type assertion does not get around it.
       forbid:
         - pattern: \.(Delete|DeleteAllOf|DeleteCollection|SubResource|Evict(V1)?|Remove|MemberRemove|MoveLeader)$
-          msg: destructive calls of the Etcd controller go through internal/act
+          msg: destructive calls go through reconcilers/etcd/internal/act or reconcilers/internal/removal
         - pattern: \.(Reset|Bootstrap|Recover|EtcdRecover|RestartKubelet|RemoveUnstarted)$
           msg: only the restore's owner, internal/restore/running/act.go, may wipe or recover a Talos node
         - pattern: \.(Leave|ForfeitLeadership|RemoveMember|EtcdLeaveCluster|EtcdRemoveMemberByID|EtcdForfeitLeadership)$
           msg: only the removal's owner, reconcilers/internal/removal, and the restore's may remove a Talos node's member
-        - pattern: \.(Step|RemoveFinalizer|Compact|MoveLeader|Delete|DeleteAllOf|DeleteCollection|SubResource|Evict(V1)?|Remove|MemberRemove)$
-          msg: the TalosMachine and TalosCluster controllers drain, delete and compact through removal.Actor
+        - pattern: \.(Step|RemoveFinalizer|Compact)$
+          msg: the TalosMachine and TalosCluster controllers drain, release and compact through removal.Actor
+        - pattern: ^drain\.Drainer$
+          msg: only the TalosMachine controller drains a Node
         - pattern: ^http\.(Client|Transport|DefaultClient|DefaultTransport|Get|Head|Post|PostForm)$
           msg: dial.NewHTTPClient limits headers and follows no redirect
     errcheck:

@@ -6,17 +6,23 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"time"
 )
 
 // probePrefix begins the names of the objects that a probe writes. Each probe has its
 // own, so that two do not meet.
 const probePrefix = "quorate-probe-"
 
+// probeCleanupTimeout bounds the deletion of the object, which also follows an interrupted probe.
+const probeCleanupTimeout = 5 * time.Second
+
 // probe finds out whether conditions hold: the second of two creations must fail, and so
 // must a replacement by a version that is gone.
 func probe(ctx context.Context, s Store) (err error) {
 	name := probePrefix + nonce()
 	defer func() {
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), probeCleanupTimeout)
+		defer cancel()
 		if gone := s.Delete(ctx, name); err == nil && gone != nil {
 			err = fmt.Errorf("clean up after probing for conditional writes: %w", gone)
 		}

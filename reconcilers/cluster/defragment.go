@@ -19,6 +19,7 @@ import (
 	"github.com/quorate/quorate/internal/lease"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/reconcilers/cycle"
+	"github.com/quorate/quorate/reconcilers/internal/removal"
 )
 
 // Maintainer is a connection to one etcd member.
@@ -148,7 +149,10 @@ func (d *defragmenter) defragment(ctx context.Context) error {
 	if len(status.Members) == 0 {
 		return errors.New("the API server dropped status.defragmentation: apply the CRDs of this version")
 	}
-	if err := d.defragmentMember(ctx, member, first); err != nil {
+	if err := d.defragmentMember(ctx, member, first); removal.IsRefusal(err) { // The member keeps its turn.
+		status.Members = status.Members[:len(status.Members)-1]
+		return errors.Join(err, d.cycle.writeStatus(ctx))
+	} else if err != nil {
 		return d.end(ctx, fmt.Errorf("member %s: %w", member.Label(), err))
 	}
 	return nil

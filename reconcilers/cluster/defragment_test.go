@@ -154,6 +154,22 @@ func TestDefragmentationStopsAtAFailure(t *testing.T) {
 	}
 }
 
+// A restore that starts at any check of the interlock only delays the defragmentation.
+func TestDefragmentationOutlastsARefusal(t *testing.T) {
+	for check := range 16 {
+		w := newWorld(t)
+		w.r.Gate = &gates{w: w, why: append(make([]string, check), restoreText, "")}
+		w.configure("", "1")
+		for range 8 {
+			_, _ = w.try()
+		}
+		done := slices.DeleteFunc(w.calls, func(c string) bool { return !strings.HasPrefix(c, "etcd: defragment") })
+		if failure := w.cluster().Status.Defragmentation.Failure; failure != "" || len(done) != 3 {
+			t.Errorf("refused at check %d: %q, and the failure is %q", check, done, failure)
+		}
+	}
+}
+
 // A manager that dies at any call defragments no member twice, and the next one finishes.
 func TestDefragmentationSurvivesRestarts(t *testing.T) {
 	for call, died := 1, true; died; call++ {

@@ -240,7 +240,7 @@ func (c *restoredCluster) renewAgents(ctx context.Context) error {
 	}
 	for i := range todo.delete {
 		p := &todo.delete[i]
-		err := c.Client.Delete(ctx, p, client.Preconditions{UID: &p.UID})
+		err := c.Client.Delete(ctx, p, client.Preconditions{UID: &p.UID}) //nolint:forbidigo // Its DaemonSet recreates the pod.
 		if client.IgnoreNotFound(err) != nil {
 			return fmt.Errorf("replace pod %s/%s: %w", p.Namespace, p.Name, err)
 		}

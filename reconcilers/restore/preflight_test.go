@@ -23,6 +23,7 @@ import (
 	"github.com/quorate/quorate/internal/restore/plan"
 	"github.com/quorate/quorate/internal/restore/preflight"
 	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/internal/talos"
 )
 
@@ -138,7 +139,8 @@ func TestSameBlockerForAMarker(t *testing.T) {
 // What fails only on the user's computer does not block a restore that the controller could run.
 func TestPlanIsNotBlockedByItsOwnLimits(t *testing.T) {
 	for want, spoil := range map[string]func(*bench){
-		"Could not check that the control plane nodes can be wiped": func(b *bench) { b.nodes["cp-2"].err = talos.ErrUnreachable },
+		"Could not check that the control plane nodes can be wiped":                                 func(b *bench) { b.nodes["cp-2"].err = talos.ErrUnreachable },
+		"Could not check that the control plane nodes can be wiped and can rejoin etcd: query etcd": func(b *bench) { b.nodes["cp-2"].etcdErr = etcd.ErrUnreached },
 		"Could not check that the object store is outside the cluster": func(b *bench) {
 			b.order.Backup.Spec.ObjectStore.Endpoint, b.hosting = "http://objects.storage.svc", gate.Unproven
 			b.worker.inspection.Backups[0].Spec.Endpoint = "http://objects.storage.svc"
@@ -151,6 +153,29 @@ func TestPlanIsNotBlockedByItsOwnLimits(t *testing.T) {
 		if _, err := b.prepare(); !errors.As(err, new(preflight.BlockedError)) {
 			t.Errorf("%s: the controller returns %v, want a blocker", want, err)
 		}
+	}
+}
+
+// A name that only the cluster resolves may belong to a store inside the cluster.
+func TestUnresolvedStoreIsNotOutside(t *testing.T) {
+	b := newComparison(t, func(b *bench) {
+		b.order.Backup.Spec.ObjectStore.Endpoint, b.worker.inspection.Backups[0].Spec.Endpoint = "http://objects.storage", "http://objects.storage"
+	})
+	b.p.StoreAt = preflight.StoreAt(b.api, func(context.Context, string) ([]string, error) { return nil, errors.New("no such host") })
+	if p := b.plan(); !slices.Equal(p.Unknown, []string{"Could not check that the object store is outside the cluster: no such host."}) {
+		t.Errorf("incomplete checks: %q", p.Unknown)
+	}
+}
+
+type readOnlyStore struct{ store.Store }
+
+func (readOnlyStore) Probe(context.Context) error { return errors.New("access denied") }
+
+func TestIncompleteCheckHidesNoBlocker(t *testing.T) {
+	b := newBench(t)
+	b.order.Store, b.order.Operation.Spec.EtcdRestore.Confirm = readOnlyStore{b.at}, "wharf"
+	if _, err := b.prepare(); err == nil || !strings.Contains(err.Error(), "access denied") || !strings.Contains(err.Error(), `The confirmation "wharf"`) {
+		t.Errorf("got %v", err)
 	}
 }
 

@@ -55,5 +55,8 @@ func etcdsInReach(ctx context.Context, live client.Reader, is gate.Hosting, name
 
 // StoreAt returns a function that reports where in this cluster the store at an endpoint appears to run.
 func StoreAt(live client.Reader, resolve func(ctx context.Context, host string) ([]string, error)) func(context.Context, string) (string, error) {
-	return preflight.StoreAt(live, resolve)
+	return preflight.StoreAt(live, func(ctx context.Context, host string) ([]string, error) {
+		found, _ := resolve(ctx, host) // The manager reaches a name that it cannot resolve through a proxy, if at all.
+		return found, nil
+	})
 }

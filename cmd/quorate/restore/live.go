@@ -148,7 +148,7 @@ func (l *live) run(ctx context.Context, namespace string) error {
 // makePlan prints the plan where a person reads: beside the data, if data is wanted.
 func (l *live) makePlan(ctx context.Context, namespace string) (err error) {
 	if cli.IsTerminal(l.person.Out) {
-		fmt.Fprintln(l.person.Out, "Comparing the snapshot with the cluster. This changes nothing.")
+		fmt.Fprintln(l.person.Out, "Comparing the snapshot with the cluster. This changes nothing in the cluster.")
 	}
 	screen.Waiting(l.person.Out, "Waiting for the object store, the Talos nodes and the Kubernetes API, to make the plan")
 	defer screen.Waiting(l.person.Out, screen.WaitingForAPI)

@@ -131,6 +131,9 @@ func TestForgottenMember(t *testing.T) {
 	if err != nil || len(plan.nodes) != 1 || !slices.Contains(plan.Steps, "Recover etcd on 192.0.2.12 from the snapshot") {
 		t.Errorf("%v, %+v", err, plan)
 	}
+	if plan.left[0].MemberID != 0 {
+		t.Errorf("an excluded node counts as a member of the recovered etcd: %q", plan.LeftOut)
+	}
 	for name, want := range map[string]string{
 		"cp-x":       "the restore cannot start: cannot exclude the machine: machine cp-x not found. The endpoints are node-192.0.2.11 (192.0.2.11), node-192.0.2.12 (192.0.2.12); the members are node-192.0.2.11 (192.0.2.11), node-192.0.2.12 (192.0.2.12), node-192.0.2.13 (192.0.2.13)",
 		"192.0.2.12": "the restore cannot start: cannot exclude the machine: no endpoint would remain, and one is required to recover etcd",
@@ -202,5 +205,23 @@ func TestLeftOutFromTheBegin(t *testing.T) {
 	result, err := r.Run(ctx, plan)
 	if err != nil || result.Outcome != running.Done || len(result.Marker.LeftOut) != 2 || len(result.Marker.Nodes) != 2 || count(n.asked, "reset 192.0.2.13") != 0 {
 		t.Errorf("%v, %+v, asked %v", err, result, n.asked)
+	}
+}
+
+// With another cluster's bundle, the nodes report no names. The error has to name the bundle.
+func TestWithoutHidesNoBlocker(t *testing.T) {
+	r, _ := world(t)
+	r.Key, r.Without = sample.Key("another"), []string{"cp-3"}
+	if _, err := r.Prepare(t.Context()); err == nil || !strings.Contains(err.Error(), "cannot be trusted") {
+		t.Errorf("got %v", err)
+	}
+}
+
+// A node that is booting may return any error, and may be ready by the time the user confirms.
+func TestFailingNodeIsAWarning(t *testing.T) {
+	r, n := world(t)
+	n.mute["192.0.2.12"] = true
+	if plan, err := r.Prepare(t.Context()); err != nil || !strings.HasPrefix(plan.Warnings[0], "192.0.2.12 is unreachable") {
+		t.Errorf("got %+v, %v", plan, err)
 	}
 }

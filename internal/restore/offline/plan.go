@@ -3,6 +3,7 @@ package offline
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -34,8 +35,9 @@ func (r *Recovery) planNew(ctx context.Context) (*Plan, error) {
 	if meta.Signature == "" && facts.Prospect().Unproved == "" {
 		p.Warnings = append(p.Warnings, snapshot.UnsignedWarning)
 	}
-	if err := p.leaveOut(r.Without, facts); err != nil && len(facts.Incomplete) == 0 {
-		return nil, fmt.Errorf("%w: %w", ErrBlocked, err)
+	blocked := facts.Err()
+	if err := p.leaveOut(r.Without, facts); err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrBlocked, errors.Join(blocked, err)) // The blockers may explain an unknown name.
 	}
 	if err := facts.Err(); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrBlocked, err)
@@ -64,6 +66,7 @@ func (r *Recovery) planNew(ctx context.Context) (*Plan, error) {
 func (p *Plan) leaveOut(names []string, facts *preflight.Facts) error {
 	for _, name := range names {
 		if i := restoring.Named(p.nodes, name); len(i) == 1 {
+			p.nodes[i[0]].MemberID = 0 // For an excluded node, the field means a member of the recovered etcd.
 			p.left, p.nodes = append(p.left, p.nodes[i[0]]), slices.Delete(slices.Clone(p.nodes), i[0], i[0]+1)
 			facts.Nodes = slices.Delete(facts.Nodes, i[0], i[0]+1)
 			continue

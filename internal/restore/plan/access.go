@@ -26,9 +26,9 @@ import (
 // secretAccess implements Access with the Secrets that the user may read.
 type secretAccess struct {
 	sources  preflight.Sources
-	kube     client.Reader
+	plane    *controlplane.Access
 	machines []v1alpha1.TalosMachine
-	nodes    restore.Talos
+	bundle   *talos.Bundle
 	worker   snapshot.Worker
 	// path is the decrypted snapshot.
 	path    string
@@ -43,9 +43,10 @@ func Reacher(kube client.Reader) Open {
 		if storeErr != nil && bundleErr != nil {
 			return nil, fmt.Errorf("%w; %w", storeErr, bundleErr)
 		}
-		a := &secretAccess{kube: kube, machines: machines, nodes: restore.Talos{Bundle: secrets.Bundle}}
+		a := &secretAccess{plane: controlplane.New(kube, talos.Timeouts{}), machines: machines, bundle: secrets.Bundle}
 		a.sources = preflight.Sources{
-			Store: at, StoreErr: storeErr, BundleErr: bundleErr, Dial: a.dial, Probe: a.nodes.Probe, StoreAt: preflight.StoreAt(kube, net.DefaultResolver.LookupHost),
+			Store: at, StoreErr: storeErr, BundleErr: bundleErr, Dial: a.dial,
+			Probe: (&restore.Talos{Bundle: a.bundle}).Probe, StoreAt: preflight.StoreAt(kube, net.DefaultResolver.LookupHost),
 		}
 		if bundleErr == nil {
 			a.sources.Key, a.sources.Authorities, a.sources.Hosting = secrets.Key, secrets.Authorities, hostingOf(ctx, kube, cluster.Namespace, secrets.Bundle)
@@ -71,9 +72,12 @@ func hostingOf(ctx context.Context, kube client.Reader, namespace string, bundle
 }
 
 func (a *secretAccess) dial(m *v1alpha1.TalosMachine) (restore.Describer, string, error) {
-	address := controlplane.APIAddress(m)
-	api, err := a.nodes.Node(address)
-	return api, address, err
+	node, err := a.plane.Restorer(a.bundle, m)
+	if err != nil {
+		return nil, "", err
+	}
+	a.closers = append(a.closers, node.Close)
+	return node, node.Address(), nil
 }
 
 func (a *secretAccess) Sources() preflight.Sources { return a.sources }
@@ -82,7 +86,7 @@ func (a *secretAccess) Alarms(ctx context.Context) (alarms []string, _ error) {
 	if a.sources.BundleErr != nil {
 		return nil, a.sources.BundleErr
 	}
-	view, err := controlplane.New(a.kube, talos.Timeouts{}).View(ctx, a.nodes.Bundle, a.machines, "")
+	view, err := a.plane.View(ctx, a.bundle, a.machines, "")
 	if err != nil {
 		return nil, err
 	}
@@ -109,7 +113,7 @@ func (a *secretAccess) KeysThen(ctx context.Context, prefix string) iter.Seq2[st
 }
 
 func (a *secretAccess) KeysNow(ctx context.Context, prefix string) iter.Seq2[etcd.Key, error] {
-	options := etcd.Options{TLS: a.nodes.Bundle.EtcdTLS()}
+	options := etcd.Options{TLS: a.bundle.EtcdTLS()}
 	for _, m := range controlplane.Among(a.machines) {
 		options.Endpoints = append(options.Endpoints, controlplane.EtcdURL(m))
 	}
@@ -122,7 +126,7 @@ func (a *secretAccess) KeysNow(ctx context.Context, prefix string) iter.Seq2[etc
 }
 
 func (a *secretAccess) Close() error {
-	errs := []error{a.nodes.Close()}
+	var errs []error
 	for _, closer := range a.closers {
 		errs = append(errs, closer())
 	}

@@ -79,17 +79,22 @@ func (f *Facts) surveyNodes(ctx context.Context, s Sources) error {
 	if f.isOffline() {
 		return nil // The command first leaves nodes out, and then warns about the other ones.
 	}
-	failed := false
-	for _, n := range f.Nodes {
-		if n.ControlPlane() && n.Err != nil && f.blockingError(n) == nil {
-			return n.Err
-		}
-		failed = failed || n.ControlPlane() && n.Err != nil
-	}
-	if !failed { // A node that does not respond may be the endpoint.
+	if !slices.ContainsFunc(f.Nodes, func(n Node) bool { return n.ControlPlane() && n.Err != nil }) { // Such a node may be the endpoint.
 		f.prospect.DeadEndpoint = DeadEndpoint(ctx, f.RestoreNodes())
 	}
+	for _, n := range f.Nodes {
+		if err := cmp.Or(n.Err, n.etcdError()); err != nil && n.ControlPlane() && f.blockingError(n) == nil {
+			return err
+		}
+	}
 	return nil
+}
+
+func (n Node) etcdError() error {
+	if n.EtcdErr == nil {
+		return nil
+	}
+	return fmt.Errorf("query etcd on the node: %w", n.EtcdErr)
 }
 
 func (n *Node) query(ctx context.Context, s Sources, offline bool) {
@@ -127,13 +132,14 @@ func (n *Node) query(ctx context.Context, s Sources, offline bool) {
 
 // uncertainErrors may be due to the network or the clock of the user's computer, or may pass by themselves.
 var uncertainErrors = []error{
-	talos.ErrUnreachable, talos.ErrWrongCA, talos.ErrWrongCertificate, talos.ErrExpired, talos.ErrNotReady, talos.ErrLate, context.DeadlineExceeded, context.Canceled,
+	talos.ErrUnreachable, talos.ErrWrongCA, talos.ErrWrongCertificate, talos.ErrExpired, talos.ErrNotReady, talos.ErrLate, talos.ErrFailed,
+	context.DeadlineExceeded, context.Canceled,
 }
 
 // blockingError returns the error with which a node blocks the restore, or nil. For the controller that is any error.
-// A command runs on another network, so an uncertain error blocks only if the controller has reported it too.
+// A plan is made on another network, so an uncertain error blocks only if the controller has reported it too.
 func (f *Facts) blockingError(n Node) error {
-	if !n.ControlPlane() {
+	if !n.ControlPlane() || f.isOffline() && !talos.CannotBeWiped(n.Err) { // The offline command asks again after the confirmation.
 		return nil
 	}
 	reported := func(reason string) bool {
@@ -144,8 +150,8 @@ func (f *Facts) blockingError(n Node) error {
 	switch {
 	case n.Err != nil && (!uncertain || reported(v1alpha1.ReasonMachineUnreachable)):
 		return n.Err
-	case n.EtcdErr != nil && reported(v1alpha1.ReasonMemberUnhealthy):
-		return fmt.Errorf("query etcd on the node: %w", n.EtcdErr)
+	case reported(v1alpha1.ReasonMemberUnhealthy):
+		return n.etcdError()
 	}
 	return nil
 }

@@ -117,6 +117,7 @@ func newFacts(r Request) *Facts {
 	f := &Facts{Request: r, Nodes: nodesOf(r)}
 	p := &f.prospect
 	p.Snapshot, p.Quorate, p.AllowUnproved, p.AllowUnconditional = r.Snapshot, r.Version, r.AllowUnsigned, r.AllowUnconditional
+	p.Listed = true // Until the store has been read, only a plan goes by the backup's status.
 	if p.WithoutKubernetes = f.isOffline(); p.WithoutKubernetes {
 		return f
 	}
@@ -124,10 +125,10 @@ func newFacts(r Request) *Facts {
 	p.Cluster, p.Namespace, p.Backup, p.BackupOf = r.Cluster.Name, b.Namespace, b.Name, b.Spec.ClusterRef.Name
 	p.Store = restoring.StoreSettings{Endpoint: at.Endpoint, Region: at.Region, Bucket: at.Bucket, Prefix: at.Prefix}
 	p.Recovery = RecoveryOf(b, r.Snapshot, r.Machines)
-	// The backup's status counts only until the store has been read.
-	p.Listed = slices.ContainsFunc(b.Status.Snapshots, func(s v1alpha1.Snapshot) bool { return s.Name == r.Snapshot })
 	if r.Operation != nil {
 		p.Confirm = &r.Operation.Spec.EtcdRestore.Confirm
+	} else {
+		p.Listed = slices.ContainsFunc(b.Status.Snapshots, func(s v1alpha1.Snapshot) bool { return s.Name == r.Snapshot })
 	}
 	return f
 }
@@ -155,14 +156,16 @@ func (f *Facts) Prospect() restoring.Prospect {
 	return p
 }
 
-// Err returns nil if the restore can start. Otherwise it returns the error of the first check that could
-// not be made, or an error with all blockers.
+// Err returns nil if the restore can start. Otherwise it has the first check that could not be made, and all blockers.
 func (f *Facts) Err() error {
-	if len(f.Incomplete) > 0 {
+	blocked := BlockedError(restoring.Blocked(f.Prospect()))
+	switch {
+	case len(blocked) > 0 && len(f.Incomplete) > 0:
+		return fmt.Errorf("Could not %s: %w. %w", f.Incomplete[0].Check, f.Incomplete[0].Err, blocked)
+	case len(blocked) > 0:
+		return blocked
+	case len(f.Incomplete) > 0:
 		return f.Incomplete[0].Err
-	}
-	if blocks := restoring.Blocked(f.Prospect()); len(blocks) > 0 {
-		return BlockedError(blocks)
 	}
 	return nil
 }

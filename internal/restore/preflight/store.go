@@ -29,7 +29,10 @@ func StoreAt(live client.Reader, resolve func(ctx context.Context, host string) 
 		if s := serviceName(at.Hostname()); s != "" {
 			return "Service " + s, nil
 		}
-		found := addresses(ctx, at.Hostname(), resolve)
+		found, err := addresses(ctx, at.Hostname(), resolve)
+		if err != nil {
+			return "", err
+		}
 		var holder string
 		// Every namespace can make its Services large, so only a few are in memory at a time.
 		err = kube.EachPage(ctx, live, 50, func(services *corev1.ServiceList) bool {
@@ -63,18 +66,13 @@ func serviceName(host string) string {
 	return ""
 }
 
-// addresses are those of a host; none if its name says nothing here.
-func addresses(ctx context.Context, host string, resolve func(context.Context, string) ([]string, error)) []string {
+func addresses(ctx context.Context, host string, resolve func(context.Context, string) ([]string, error)) ([]string, error) {
 	if net.ParseIP(host) != nil {
-		return []string{host}
+		return []string{host}, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, resolveTimeout)
 	defer cancel()
-	found, err := resolve(ctx, host)
-	if err != nil {
-		return nil
-	}
-	return found
+	return resolve(ctx, host)
 }
 
 // holderOf is what in the cluster has one of these addresses; empty if nothing has.
