@@ -88,7 +88,7 @@ func (r *Reconciler) newFeatures(e *v1alpha1.Etcd) *features {
 	runID := string(uuid.NewUUID())
 	log := r.Log.WithValues("etcd", e.Namespace+"/"+e.Name, "run", runID)
 	s, m := r.newObserved(e), r.memoryOf(e)
-	s.Memory = &m.maintenance.SpaceNotes
+	s.Space = &m.maintenance.SpaceNotes
 	out := &state.Outcome{Frame: cycle.New(e, r.frameOptions(log)), Status: &e.Status, Log: log, Metrics: r.collectors()}
 
 	etcd := r.newRemote(s, &m.remote)

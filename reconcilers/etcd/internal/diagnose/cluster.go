@@ -188,7 +188,7 @@ func alarmRemedy(s *state.Observed, alarm string) string {
 
 func noSpaceRemedy(s *state.Observed) string {
 	const raiseQuota = "raise spec.etcd.quota (or quotaBackendBytes) together with spec.storage.size. Quorate then restarts the members and disarms the alarm."
-	switch m := s.Memory; {
+	switch m := s.Space; {
 	case len(s.ForeignMembers()) > 0:
 		return "The cluster is shared with other members, so compact and defragment it yourself, then disarm the alarm."
 	case m.Failure != "":

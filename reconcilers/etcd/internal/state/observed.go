@@ -51,8 +51,8 @@ type Observed struct {
 	// View is the linearizable member list. It is nil if no member runs, or if ViewErr says why there is none.
 	View    *etcdclient.View
 	ViewErr error
-	// Memory is what package maintenance has noted for the diagnosis of NOSPACE.
-	Memory *SpaceNotes
+	// Space is what package maintenance has noted for the diagnosis of NOSPACE.
+	Space *SpaceNotes
 }
 
 // Certificate is the certificate in a TLS Secret, followed by the CAs that verify it.
