@@ -50,7 +50,7 @@ func recoveryOf(t *testing.T, o Options) (*Cluster, *offline.Recovery) {
 	t.Cleanup(func() { must(t, nodes.Close()) })
 	r := &offline.Recovery{
 		Store: at, Key: key, Authorities: found, Folder: folder,
-		Worker: sealed.Worker{Command: []string{program, sealed.Role}},
+		Worker: &sealed.Worker{Command: []string{program, sealed.Role}},
 		Nodes:  nodes, Etcd: nodes, Members: nodes, WithoutUndo: true, Requester: "a test", Quorate: "v1.0.0", Now: time.Now,
 		Limits: running.Limits{Poll: time.Second}, Report: func(p running.Progress) { t.Log(p.At.Format(time.TimeOnly), p.Note) },
 	}

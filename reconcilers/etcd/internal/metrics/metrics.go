@@ -27,7 +27,12 @@ type Metrics struct {
 	restores *prometheus.CounterVec
 	commands *prometheus.GaugeVec
 	// perEtcd are the collectors with an Etcd's labels.
-	perEtcd []*prometheus.MetricVec
+	perEtcd []vector
+}
+
+type vector interface {
+	prometheus.Collector
+	DeletePartialMatch(prometheus.Labels) int
 }
 
 // gaugeHelp has the gauges that an Etcd has while it runs.
@@ -62,12 +67,12 @@ func New(registry prometheus.Registerer) (*Metrics, error) {
 		restores: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "quorate_etcdoperations_total", Help: "Number of finished EtcdOperations, by kind and phase."}, append(of, "kind", "phase")),
 		commands: prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "quorate_etcd_recovery_info", Help: "Always 1, with status.recoveryCommand as a label. Absent while that field is empty."}, append(of, "command")),
 	}
-	m.perEtcd = []*prometheus.MetricVec{m.members.MetricVec, m.margin.MetricVec, m.refusals.MetricVec, m.removals.MetricVec, m.waits.MetricVec, m.restores.MetricVec, m.commands.MetricVec}
+	m.perEtcd = []vector{m.members, m.margin, m.refusals, m.removals, m.waits, m.restores, m.commands}
 	for name, help := range gaugeHelp {
 		m.gauges[name] = prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "quorate_etcd_" + name, Help: help}, of)
-		m.perEtcd = append(m.perEtcd, m.gauges[name].MetricVec)
+		m.perEtcd = append(m.perEtcd, m.gauges[name])
 	}
-	for _, collector := range append(m.perEtcd, m.seconds.MetricVec) {
+	for _, collector := range append(m.perEtcd, m.seconds) {
 		if err := registry.Register(collector); err != nil {
 			return nil, fmt.Errorf("register the metrics of Etcds: %w", err)
 		}
