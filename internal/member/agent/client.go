@@ -95,7 +95,7 @@ func (c *Config) callAt(ctx context.Context, endpoint string, call func(context.
 	if err != nil {
 		return err
 	}
-	defer client.Close()
+	defer func() { _ = client.Close() }()
 	return call(ctx, direct(client))
 }
 
