@@ -43,13 +43,7 @@ func NewBoundPolicy(p *admissionregistrationv1.ValidatingAdmissionPolicy, bindin
 	if p.Spec.MatchConstraints == nil || len(p.Spec.MatchConstraints.ResourceRules) == 0 {
 		return nil, errors.New("spec.matchConstraints.resourceRules is required")
 	}
-	b := &BoundPolicy{policy: p.DeepCopy()}
-	defaultSelectors(b.policy.Spec.MatchConstraints)
-	for _, binding := range bindings {
-		binding = binding.DeepCopy()
-		defaultSelectors(binding.Spec.MatchResources)
-		b.bindings = append(b.bindings, binding)
-	}
+	b := bind(p, bindings...)
 	env := baseEnvSet()
 	if len(options) > 0 {
 		var err error
@@ -60,6 +54,18 @@ func NewBoundPolicy(p *admissionregistrationv1.ValidatingAdmissionPolicy, bindin
 	var problems []error
 	b.validator, problems = compilePolicy(b.policy, env, environment.StoredExpressions)
 	return b, errors.Join(problems...)
+}
+
+// bind copies a policy and its bindings, and fills in their defaults.
+func bind(p *admissionregistrationv1.ValidatingAdmissionPolicy, bindings ...*admissionregistrationv1.ValidatingAdmissionPolicyBinding) *BoundPolicy {
+	b := &BoundPolicy{policy: p.DeepCopy()}
+	defaultSelectors(b.policy.Spec.MatchConstraints)
+	for _, binding := range bindings {
+		binding = binding.DeepCopy()
+		defaultSelectors(binding.Spec.MatchResources)
+		b.bindings = append(b.bindings, binding)
+	}
+	return b
 }
 
 func defaultSelectors(m *admissionregistrationv1.MatchResources) {
@@ -81,21 +87,28 @@ type PolicyInput struct {
 // Judge returns all denials, each with the policy's name as its rule. The messages of bindings with
 // the action Warn or Audit are the warnings. applied is false if the policy does not match the request.
 func (b *BoundPolicy) Judge(ctx context.Context, in PolicyInput) (_ Verdict, applied bool) {
-	r := in.Request
-	kind := kindOfEither(object(r.Object), object(r.OldObject))
-	attributes := admission.NewAttributesRecord(object(r.Object), object(r.OldObject), kind, r.Namespace, r.Name, in.Resource,
-		r.Subresource, admission.Operation(r.Operation), object(r.Options), r.DryRun, userInfo(r.User))
-	versioned, err := admission.NewVersionedAttributes(attributes, kind, nil)
-	if err != nil {
-		return engineError(err), true
-	}
-	run := &policyRun{BoundPolicy: b, in: in, attributes: versioned}
-	if err := run.dispatch(ctx); err != nil {
+	run := &policyRun{BoundPolicy: b, in: in}
+	if err := run.dispatch(func(binding *admissionregistrationv1.ValidatingAdmissionPolicyBinding, param runtime.Object, namespace *corev1.Namespace) {
+		run.record(binding, b.validator.Validate(ctx, in.Resource, run.attributes, param, namespace, celconfig.RuntimeCELCostBudget, in.Request.Authorizer))
+	}); err != nil {
 		run.misconfigured("policy", err)
 	}
 	v := VerdictOf(run.findings)
-	v.Warnings = run.warnings
+	v.Warnings, v.AuditAnnotations = run.warnings, run.annotations
 	return v, run.applied
+}
+
+// MatchPolicy reports whether the resource rules and selectors of a policy and its binding select a
+// request, and whether the binding then finds the parameters that it needs. It evaluates no
+// expression. An invalid selector matches, so that Judge reports it.
+func MatchPolicy(p *admissionregistrationv1.ValidatingAdmissionPolicy, binding *admissionregistrationv1.ValidatingAdmissionPolicyBinding, in PolicyInput) (matches, hasParams bool) {
+	constraints := &admissionregistrationv1.ValidatingAdmissionPolicy{}
+	constraints.Spec.MatchConstraints, constraints.Spec.ParamKind = p.Spec.MatchConstraints, p.Spec.ParamKind
+	run := &policyRun{BoundPolicy: bind(constraints, binding), in: in}
+	err := run.dispatch(func(*admissionregistrationv1.ValidatingAdmissionPolicyBinding, runtime.Object, *corev1.Namespace) {
+		hasParams = true
+	})
+	return run.matched || run.applied || err != nil, hasParams
 }
 
 // policyRun collects the results for one request.
@@ -104,12 +117,21 @@ type policyRun struct {
 	in         PolicyInput
 	attributes *admission.VersionedAttributes
 
-	applied  bool
-	findings []Finding
-	warnings []string
+	matched, applied bool
+	findings         []Finding
+	warnings         []string
+	annotations      map[string]string
 }
 
-func (p *policyRun) dispatch(ctx context.Context) error {
+// dispatch calls evaluate for each parameter of each binding that selects the request.
+func (p *policyRun) dispatch(evaluate func(*admissionregistrationv1.ValidatingAdmissionPolicyBinding, runtime.Object, *corev1.Namespace)) (err error) {
+	r := p.in.Request
+	kind := kindOfEither(object(r.Object), object(r.OldObject))
+	attributes := admission.NewAttributesRecord(object(r.Object), object(r.OldObject), kind, r.Namespace, r.Name, p.in.Resource,
+		r.Subresource, admission.Operation(r.Operation), object(r.Options), r.DryRun, userInfo(r.User))
+	if p.attributes, err = admission.NewVersionedAttributes(attributes, kind, nil); err != nil {
+		return err
+	}
 	namespace, err := p.namespace()
 	if err != nil {
 		return err
@@ -131,13 +153,14 @@ func (p *policyRun) dispatch(ctx context.Context) error {
 		matches, err := matcher.BindingMatches(p.attributes, versions, validating.NewValidatingAdmissionPolicyBindingAccessor(binding))
 		var params []runtime.Object
 		if matches && err == nil {
+			p.matched = true
 			params, err = p.params(binding.Spec.ParamRef)
 		}
 		if err != nil {
 			p.misconfigured("binding", err)
 		}
 		for _, param := range params {
-			p.record(binding, p.validator.Validate(ctx, p.in.Resource, p.attributes, param, namespace, celconfig.RuntimeCELCostBudget, p.in.Request.Authorizer))
+			evaluate(binding, param, namespace)
 		}
 	}
 	return nil
@@ -210,6 +233,9 @@ func (p *policyRun) record(binding *admissionregistrationv1.ValidatingAdmissionP
 		}
 	}
 	for _, annotation := range result.AuditAnnotations {
+		if annotation.Action == validating.AuditAnnotationActionPublish {
+			p.annotations = labels.Merge(p.annotations, labels.Set{annotation.Key: annotation.Value})
+		}
 		if annotation.Action == validating.AuditAnnotationActionError {
 			p.findings = append(p.findings, Finding{Rule: p.policy.Name, Outcome: RuleError, Message: withoutExpression(annotation.Error)})
 		}

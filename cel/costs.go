@@ -47,12 +47,18 @@ func (c *crdCheck) cost(schema *apiextensions.JSONSchemaProps, v apiextensions.V
 		return
 	}
 	way := "lower maxItems and maxLength of the fields that it reads"
+	if cost > unboundedCost {
+		way = "avoid passing on the result of a function, whose size no limit in the CRD bounds"
+	}
 	if missing := unbounded(schema, "self", words.FindAllString(v.Rule+" "+v.MessageExpression, -1)); len(missing) > 0 {
 		way = "set these limits in the CRD: " + strings.Join(missing, ", ")
 	}
-	c.problems = append(c.problems, &costError{idIn(v.Message), fmt.Sprintf("%s: estimated cost of its %s is %d, limit is %d (exceeded by a factor of %.3g); simplify it, or %s",
-		named(v), what, cost, validation.StaticEstimatedCostLimit, float64(cost)/validation.StaticEstimatedCostLimit, way)})
+	c.problems = append(c.problems, &costError{idIn(v.Message), fmt.Sprintf("%s: estimated cost of its %s is %d, limit is %d (exceeded by a factor of %.3g in Kubernetes 1.%d); simplify it, or %s",
+		named(v), what, cost, validation.StaticEstimatedCostLimit, float64(cost)/validation.StaticEstimatedCostLimit, slices.Max(SupportedMinors), way)})
 }
+
+// unboundedCost is exceeded only if the estimate assumes the largest integer as some value's size.
+const unboundedCost = math.MaxUint64 / 1000
 
 var words = regexp.MustCompile(`\w+`)
 

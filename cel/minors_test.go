@@ -86,7 +86,7 @@ func TestCheckMinorsHoldsTheCostLimits(t *testing.T) {
 	got := errorText(checkWidgets(t, widgetRule("costly", "spec", pairs)))
 	for _, want := range []string{
 		"layer crd, compatibility version 1.33: rule costly: estimated cost of its expression is ",
-		", limit is 10000000 (exceeded by a factor of 6.63); simplify it, or lower maxItems and maxLength of the fields that it reads",
+		", limit is 10000000 (exceeded by a factor of 6.63 in Kubernetes 1.37); simplify it, or lower maxItems and maxLength of the fields that it reads",
 		"validate CRD widgets.example.com: spec.validation.openAPIV3Schema.properties[spec].x-kubernetes-validations[0].rule: Forbidden: estimated rule cost exceeds budget",
 	} {
 		if !strings.Contains(got, want) {

@@ -76,6 +76,8 @@ type Verdict struct {
 	Warnings []string `json:"warnings,omitempty"`
 	// Audited are the findings of AdmissionRules with the action Audit. They do not affect Outcome.
 	Audited []Finding `json:"audited,omitempty"`
+	// AuditAnnotations are those that a ValidatingAdmissionPolicy publishes, by their keys in the policy.
+	AuditAnnotations map[string]string `json:"auditAnnotations,omitempty"`
 }
 
 // VerdictOf sums findings up: an error outweighs a denial.

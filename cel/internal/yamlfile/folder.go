@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"go.yaml.in/yaml/v3"
 )
 
 // Endings are those of the files that are read, the usual one first.
@@ -46,6 +48,8 @@ func RoleOf(fsys fs.FS, file string) Role {
 		return Other
 	case strings.HasSuffix(Stem(name), CasesSuffix):
 		role = Cases
+	case IsKustomization(name):
+		name = "" // Only a rule's fields make it ours.
 	case isManifest(fsys, file):
 		return Manifest
 	case Stem(name) == "policy":
@@ -61,10 +65,20 @@ func RoleOf(fsys fs.FS, file string) Role {
 	return role
 }
 
+// IsKustomization reports whether a file has the name that Kustomize reads. It need not have a kind.
+func IsKustomization(file string) bool { return Stem(path.Base(file)) == "kustomization" }
+
 func isManifest(fsys fs.FS, file string) bool {
 	data, err := fs.ReadFile(fsys, file)
 	// Searching the text first saves parsing each rule file twice.
-	return err == nil && strings.Contains(Text(data), "apiVersion") && !Field(First(data), "kind").IsZero()
+	if err != nil || !strings.Contains(Text(data), "apiVersion") {
+		return false
+	}
+	first := First(data)
+	if first.Kind == yaml.SequenceNode && len(first.Content) > 0 {
+		first = first.Content[0]
+	}
+	return !Field(first, "kind").IsZero()
 }
 
 // hasAny reports whether a file has one of these fields, or seems to where it is broken.

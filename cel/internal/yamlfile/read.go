@@ -63,6 +63,9 @@ func Documents(file string, data []byte) (all []*yaml.Node, _ *Problem) {
 		case errors.Is(err, io.EOF):
 			return all, nil
 		case err != nil:
+			if values, ok := jsonDocuments(text); ok {
+				return values, nil
+			}
 			return nil, syntax(file, lines, err)
 		}
 		r := resolver{file: file, left: len(text) + maxRepeated}

@@ -80,6 +80,30 @@ func (r *resolver) merge(n *yaml.Node) {
 	}
 }
 
+// KeepLast removes all but the last of each key that a mapping within n has several times, as
+// kubectl does. It returns the removed keys.
+func KeepLast(n *yaml.Node) (removed []*yaml.Node) {
+	if n.Kind == yaml.MappingNode {
+		last := map[string]*yaml.Node{}
+		for pair := range slices.Chunk(n.Content, 2) {
+			last[pair[0].Value] = pair[0]
+		}
+		var kept []*yaml.Node
+		for pair := range slices.Chunk(n.Content, 2) {
+			if last[pair[0].Value] == pair[0] {
+				kept = append(kept, pair...)
+			} else {
+				removed = append(removed, pair[0])
+			}
+		}
+		n.Content = kept
+	}
+	for _, child := range n.Content {
+		removed = append(removed, KeepLast(child)...)
+	}
+	return removed
+}
+
 // Twice returns the first key that a mapping within n has for the second time, or nil.
 func Twice(n *yaml.Node) *yaml.Node {
 	seen := map[string]bool{}
