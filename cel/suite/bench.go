@@ -11,6 +11,7 @@ import (
 	authenticationv1 "k8s.io/api/authentication/v1"
 	"k8s.io/apiserver/pkg/authentication/serviceaccount"
 
+	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cel"
 )
 
@@ -32,6 +33,7 @@ type bench struct {
 type trial struct {
 	c       *Case
 	rule    *cel.Rule
+	of      *kind
 	request *cel.Request
 	// input is the request as a policy gets it. It is set only for the case of a plain policy, which has no rule.
 	input cel.PolicyInput
@@ -108,7 +110,7 @@ func (b *bench) prepare(rule *cel.Rule, c *Case) (*trial, error) {
 	request.Authorizer = granted{grants: c.Allow, group: b.folder.Catalogue.Group, namespace: request.Namespace}
 	request.Live, err = b.live(c, request)
 	problems = append(problems, err)
-	return &trial{c: c, rule: rule, request: request}, errors.Join(problems...)
+	return &trial{c: c, rule: rule, of: k, request: request}, errors.Join(problems...)
 }
 
 func expectsOnly(rule *cel.Rule, c *Case) error {
@@ -146,7 +148,11 @@ func (b *bench) judge(ctx context.Context, t *trial, w *watcher) (CaseResult, er
 		}
 		verdict := b.ask(ctx, layer, t)
 		l := LayerResult{Layer: layer, Verdict: verdict.Outcome}
-		l.Failures = compare(t.c.Expect.Of(layer, t.c.Operation, t.c.Subresource), verdict)
+		want := t.c.Expect.Of(layer, t.c.Operation, t.c.Subresource)
+		if want.Verdict == Warn && t.rule.Own != nil && t.rule.Own.Action == v1alpha1.RuleWarn {
+			want.Verdict = cel.Deny // An AdmissionRule is tested as if it denied.
+		}
+		l.Failures = compare(want, verdict)
 		if layer == cel.LayerWebhook {
 			l.Failures = append(l.Failures, compareWarnings(t.c.Warnings, verdict.Warnings)...)
 		}

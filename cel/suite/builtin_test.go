@@ -80,7 +80,7 @@ func TestRulesOnBuiltInKinds(t *testing.T) {
 func TestMistakesWithBuiltInKinds(t *testing.T) {
 	for _, c := range []struct{ before, after, want string }{
 		{"spec: {replicas: 1}", "spec: {replica: 1}", `old: unknown field "spec.replica"`},
-		{"spec: {replicas: 1}", "spec: {replicas: many}", "old: unrecognized type: int32"},
+		{"spec: {replicas: 1}", "spec: {replicas: many}", "old: spec.replicas: must be an integer, got the string \"many\""},
 		{"name: set, resource: apps/v1/statefulsets", "name: set, resource: v1/services", "resource: rule team-kept applies only to v1/pods, apps/v1/statefulsets"},
 		{"resource: apps/v1/statefulsets\n", "resource: apps/v1/sets\n", `resource "apps/v1/sets": must be a namespaced built-in resource`},
 		{"resource: apps/v1/statefulsets\n", "resource: v1/nodes\n", `resource "v1/nodes": must be a namespaced built-in resource`},

@@ -1,6 +1,7 @@
 package suite
 
 import (
+	"strings"
 	"time"
 
 	authenticationv1 "k8s.io/api/authentication/v1"
@@ -55,6 +56,8 @@ type Case struct {
 	Expect Expect
 	// Warnings is nil where the case says nothing of them.
 	Warnings []string
+	// AuditAnnotations are all that a policy publishes. They are nil where the case says nothing of them.
+	AuditAnnotations map[string]string
 	// Fires is false where the rule is not meant to be evaluated.
 	Fires bool
 
@@ -74,6 +77,14 @@ type Grant struct {
 // Skip is the verdict of a layer that does not judge a request.
 const Skip cel.Outcome = "skip"
 
+// The verdicts that only a case expects.
+const (
+	// Warn is an allowance with a warning.
+	Warn cel.Outcome = "warn"
+	// SchemaRefusal is a refusal by the schema, before any rule decides.
+	SchemaRefusal cel.Outcome = "invalid"
+)
+
 // Expect is what a case expects: one entry for each layer it names, and Common
 // for the others.
 type Expect struct {
@@ -86,8 +97,29 @@ type Expect struct {
 type LayerExpect struct {
 	Verdict cel.Outcome
 	Rule    string
-	Message string
-	Also    []string
+	// Message is the whole text, and MessageContains a part of it. Without either, any text will do.
+	Message         string
+	Also            []string
+	MessageContains string
+}
+
+func (l LayerExpect) accepts(message string) bool {
+	return (l.Message == "" || l.Message == message) && strings.Contains(message, l.MessageContains)
+}
+
+// wanted describes the message.
+func (l LayerExpect) wanted() string {
+	if l.MessageContains != "" {
+		return "…" + l.MessageContains + "…"
+	}
+	return l.Message
+}
+
+func (l LayerExpect) describeWithMessage() string {
+	if l.Verdict == cel.Allow || l.wanted() == "" {
+		return string(l.Verdict)
+	}
+	return string(l.Verdict) + ": " + l.wanted()
 }
 
 // Of gives what is expected of a layer, the common part filled in. What no layer
@@ -112,8 +144,8 @@ func (l LayerExpect) over(common LayerExpect) LayerExpect {
 	if l.Rule == "" {
 		l.Rule = common.Rule
 	}
-	if l.Message == "" {
-		l.Message = common.Message
+	if l.wanted() == "" {
+		l.Message, l.MessageContains = common.Message, common.MessageContains
 	}
 	if l.Also == nil {
 		l.Also = common.Also

@@ -21,6 +21,12 @@ func mergeCase(defaults, own map[string]any) map[string]any {
 	if merged == nil {
 		merged = map[string]any{}
 	}
+	// A case's file replaces the default object, and either kind of message replaces the other.
+	for field, replaced := range map[string]string{"oldFile": "old", "newFile": "new", "message": "messageContains", "messageContains": "message"} {
+		if own[field] != nil {
+			delete(merged, replaced)
+		}
+	}
 	for field, value := range own {
 		keepNull, isDeep := deep[field]
 		switch {
@@ -58,7 +64,13 @@ func buildCase(form caseForm, defaults, own map[string]any, src source, file *Fi
 		setUser(c, user)
 	}
 	var err error
-	c.Expect, err = readExpect(merged["expect"], text(merged["message"]), file.Rule, src)
+	c.Expect, err = readExpect(merged, file.Rule, src)
+	if annotations, ok := merged["auditAnnotations"].(map[string]any); ok {
+		c.AuditAnnotations = map[string]string{}
+		for key, value := range annotations {
+			c.AuditAnnotations[key] = text(value)
+		}
+	}
 	return c, errors.Join(checkCase(c, file.Kind == policyKind), err, c.readCluster(merged))
 }
 
@@ -89,6 +101,9 @@ func checkCase(c *Case, ofPolicy bool) error {
 	if !ofPolicy && !slices.Contains([]string{cel.Main, cel.Status, cel.Scale}, c.Subresource) {
 		problems = append(problems, c.source.errorf(c.source.at("subresource"),
 			"subresource: %q is unknown; must be status or scale", c.Subresource))
+	}
+	if !ofPolicy && c.AuditAnnotations != nil {
+		problems = append(problems, c.source.errorf(c.source.at("auditAnnotations"), "auditAnnotations: can be set only in the case of a policy"))
 	}
 	if problem := operationProblem(c); problem != "" && !(ofPolicy && c.Operation == connect && c.New != nil) {
 		problems = append(problems, c.source.errorf(c.source.at("operation"), "%s", problem))

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"slices"
 
 	"go.yaml.in/yaml/v3"
@@ -20,29 +21,33 @@ var DefaultUser = authenticationv1.UserInfo{Username: "alice@example.com", Group
 // types. The values are read a second time, as maps, so that null and absent
 // stay apart.
 type caseForm struct {
-	Name            string            `json:"name"`
-	Doc             string            `json:"doc"`
-	Old             *map[string]any   `json:"old"`
-	New             *map[string]any   `json:"new"`
-	Patch           *map[string]any   `json:"patch"`
-	Operation       string            `json:"operation"`
-	Subresource     string            `json:"subresource"`
-	Resource        string            `json:"resource"`
-	Options         *map[string]any   `json:"options"`
-	User            *userForm         `json:"user"`
-	Controller      bool              `json:"controller"`
-	DryRun          bool              `json:"dryRun"`
-	Raw             bool              `json:"raw"`
-	Live            *map[string]any   `json:"live"`
-	Now             any               `json:"now"`
-	Facts           *factsForm        `json:"facts"`
-	NamespaceLabels *map[string]any   `json:"namespaceLabels"`
-	Params          *[]map[string]any `json:"params"`
-	Allow           []Grant           `json:"allow"`
-	Expect          any               `json:"expect"`
-	Message         string            `json:"message"`
-	Warnings        []string          `json:"warnings"`
-	Fires           *bool             `json:"fires"`
+	Name             string             `json:"name"`
+	Doc              string             `json:"doc"`
+	Old              *map[string]any    `json:"old"`
+	New              *map[string]any    `json:"new"`
+	OldFile          string             `json:"oldFile"`
+	NewFile          string             `json:"newFile"`
+	Patch            *map[string]any    `json:"patch"`
+	Operation        string             `json:"operation"`
+	Subresource      string             `json:"subresource"`
+	Resource         string             `json:"resource"`
+	Options          *map[string]any    `json:"options"`
+	User             *userForm          `json:"user"`
+	Controller       bool               `json:"controller"`
+	DryRun           bool               `json:"dryRun"`
+	Raw              bool               `json:"raw"`
+	Live             *map[string]any    `json:"live"`
+	Now              any                `json:"now"`
+	Facts            *factsForm         `json:"facts"`
+	NamespaceLabels  *map[string]any    `json:"namespaceLabels"`
+	Params           *[]map[string]any  `json:"params"`
+	Allow            []Grant            `json:"allow"`
+	Expect           any                `json:"expect"`
+	Message          string             `json:"message"`
+	MessageContains  string             `json:"messageContains"`
+	AuditAnnotations *map[string]string `json:"auditAnnotations"`
+	Warnings         []string           `json:"warnings"`
+	Fires            *bool              `json:"fires"`
 }
 
 type userForm struct {
@@ -77,10 +82,10 @@ func ReadFile(fsys fs.FS, name string) (*File, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read case file: %w", err)
 	}
-	return parseFile(name, data)
+	return parseFile(fsys, name, data)
 }
 
-func parseFile(name string, data []byte) (*File, error) {
+func parseFile(fsys fs.FS, name string, data []byte) (*File, error) {
 	var form fileForm
 	if err := cel.DecodeStrict(name, data, &form); err != nil {
 		return nil, err
@@ -102,12 +107,15 @@ func parseFile(name string, data []byte) (*File, error) {
 	}
 	defaults := defaultsNode(whole)
 	_, list := child(root, "cases")
-	var problems []error
+	defaultFiles, err := readObjectFiles(fsys, loose.Defaults, source{file: name, own: defaults})
+	problems := []error{err}
 	for i := range form.Cases {
-		src := source{file: name, own: list.Content[i], defaulted: defaults}
+		src := source{file: name, own: list.Content[i], defaulted: defaults, objects: maps.Clone(defaultFiles)}
+		files, unread := readObjectFiles(fsys, loose.Cases[i], src)
+		maps.Copy(src.objects, files)
 		c, err := buildCase(form.Cases[i], loose.Defaults, loose.Cases[i], src, file)
 		file.Cases = append(file.Cases, c)
-		problems = append(problems, err)
+		problems = append(problems, unread, err)
 	}
 	problems = append(problems, uniqueNames(file.Cases))
 	return file, errors.Join(problems...)

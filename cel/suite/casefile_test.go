@@ -24,12 +24,11 @@ func TestCaseFileProblems(t *testing.T) {
 		"no name":               {head + "- {new: {}, expect: allow}\n", "f.yaml:3:3: name: a case needs a name"},
 		"a name twice":          {head + "- {name: a, new: {}, expect: allow}\n- {name: a, new: {}, expect: allow}\n", `f.yaml:4:4: name: duplicate case name "a"`},
 		"no expectation":        {head + "- {name: a, new: {}}\n", "f.yaml:3:3: expect: a case needs an expected verdict"},
-		"no such verdict":       {head + "- {name: a, new: {}, expect: denied}\n", "f.yaml:3:22: expect: denied is not a verdict; must be allow, deny, error or skip"},
-		"no verdict of a layer": {head + "- {name: a, new: {}, expect: {crd: 7}}\n", "f.yaml:3:31: expect.crd: 7 is not a verdict; must be allow, deny, error or skip"},
+		"no such verdict":       {head + "- {name: a, new: {}, expect: denied}\n", "f.yaml:3:22: expect: denied is not a verdict; must be allow, deny, warn, invalid, error or skip"},
+		"no verdict of a layer": {head + "- {name: a, new: {}, expect: {crd: 7}}\n", "f.yaml:3:31: expect.crd: 7 is not a verdict; must be allow, deny, warn, invalid, error or skip"},
 		"unknown layer":         {head + "- {name: a, new: {}, expect: {gate: deny}}\n", `f.yaml:3:31: unknown field "expect.gate"`},
 		"a layer in a layer":    {head + "- {name: a, new: {}, expect: {crd: {vap: deny}}}\n", `f.yaml:3:37: unknown field "expect.crd.vap"`},
-		"a denial without text": {head + "- {name: a, new: {}, expect: deny}\n", "f.yaml:3:22: message: the exact message is required for verdict deny"},
-		"an error without text": {head + "- name: a\n  new: {}\n  expect: {verdict: allow, vap: error}\n", "f.yaml:5:28: message: the exact message is required for verdict error"},
+		"invalid in one layer":  {head + "- {name: a, new: {}, expect: {verdict: allow, vap: invalid}}\n", "f.yaml:3:22: expect: invalid is the verdict of the whole request, and cannot differ between layers"},
 		"a wrong also":          {head + "- {name: a, new: {}, expect: {verdict: allow, also: x}}\n", "f.yaml:3:47: expect.also: must be a list"},
 		"a wrong message":       {head + "- {name: a, new: {}, expect: {verdict: allow, message: 7}}\n", "f.yaml:3:47: expect.message: must be a string"},
 		"unknown subresource":   {head + "- {name: a, new: {}, subresource: logs, expect: allow}\n", `f.yaml:3:22: subresource: "logs" is unknown; must be status or scale`},
@@ -45,7 +44,7 @@ func TestCaseFileProblems(t *testing.T) {
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			_, err := parseFile("f.yaml", []byte(test.text))
+			_, err := parseFile(nil, "f.yaml", []byte(test.text))
 			if err == nil || err.Error() != test.want {
 				t.Fatalf("got\n%v\nwant\n%s", err, test.want)
 			}
@@ -58,7 +57,7 @@ func TestCaseFileProblems(t *testing.T) {
 }
 
 func TestCaseDefaults(t *testing.T) {
-	file, err := parseFile("f.yaml", []byte(strings.TrimLeft(`
+	file, err := parseFile(nil, "f.yaml", []byte(strings.TrimLeft(`
 rule: r
 defaults:
   old: {spec: {replicas: 3, color: red}, status: {phase: Busy}}

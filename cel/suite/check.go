@@ -5,15 +5,14 @@ import (
 	"context"
 	"fmt"
 	"io/fs"
-	"maps"
 	"slices"
 	"strings"
 	"time"
 
+	authenticationv1 "k8s.io/api/authentication/v1"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/labels"
-	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cel"
@@ -27,42 +26,43 @@ type Input struct {
 
 // CheckOptions say what Check judges manifests by.
 type CheckOptions struct {
-	// Rules are folders or manifest files with rules, AdmissionRules, policies and CRDs. They
-	// apply in addition to the built-in rules.
+	// Rules are manifest files, folders, or DIR/... for all folders below DIR, with rules,
+	// AdmissionRules, policies, bindings, parameters and CRDs. They apply in addition to the built-in rules.
 	Rules []string
 	// Namespace is that of the manifests which have none.
 	Namespace string
 	Now       time.Time
+	// Old has the objects that exist. A manifest with the kind, namespace and name of one is an update.
+	Old []Input
+	// Unread names the directories that were left out of the inputs and of Old.
+	Unread []string
+	// NamespaceLabels are those of each namespace without a manifest. Nil means that they are not known.
+	NamespaceLabels map[string]string
+	// User makes the requests. Nil means that the user is not known.
+	User *authenticationv1.UserInfo
+	// AllowDuplicateKeys takes the last value of a key that a manifest repeats, and warns.
+	AllowDuplicateKeys bool
+	// Strict fails what is skipped for lack of something that the options could supply.
+	Strict bool
 }
 
-// Check judges each manifest as a request to create it. Each object is one case of the report. The
-// CRDs and Namespaces among the inputs are used for the other objects. An error means that the
-// context ended.
+// Check judges each manifest as a request to create or update it. Each object is one case of the
+// report. The CRDs, Namespaces, policies and parameters among the inputs are used for the other
+// objects. An error means that the context ended.
 func Check(ctx context.Context, fsys fs.FS, inputs []Input, o CheckOptions) (*Report, error) {
-	c := &checker{runner: runner{fsys: fsys, report: &Report{Cases: []CaseResult{}}}, CheckOptions: o, library: &library{}, skipped: map[string]map[string]bool{}}
-	var all []manifest
-	for _, in := range inputs {
-		found, err := parseManifests(in.Name, in.Data)
-		if err == nil && len(found) == 0 {
-			err = &cel.SourceError{File: in.Name, Problem: "the file has no manifest"}
-		}
-		if err != nil {
-			c.problems(in.Name, err)
-		}
-		all = append(all, found...)
+	c := &checker{runner: runner{fsys: fsys, report: &Report{Cases: []CaseResult{}}}, CheckOptions: o, skipped: map[need]map[string]bool{}}
+	for _, dir := range o.Unread {
+		c.skipFile(needsRecursion, dir)
 	}
-	c.library.manifests = slices.DeleteFunc(slices.Clone(all), func(m manifest) bool { return m.kind() != crdKind && m.kind() != "Namespace" })
-	if c.loadRules() {
-		for _, m := range all {
-			if err := c.check(ctx, m); err != nil {
-				c.problems(m.file, err)
-			}
+	manifests := c.readInputs(inputs)
+	if folders, ok := c.loadRules(manifests); ok {
+		subjects := c.prepareAll(manifests)
+		c.addJudges(folders, subjects)
+		for _, s := range subjects {
+			c.report.Cases = append(c.report.Cases, c.check(ctx, s))
 		}
 	}
-	for _, reason := range slices.Sorted(maps.Keys(c.skipped)) {
-		names := strings.Join(slices.Sorted(maps.Keys(c.skipped[reason])), ", ")
-		c.report.Notes = append(c.report.Notes, Problem{Kind: KindNotJudged, Message: fmt.Sprintf("not checked without %s: %s", reason, names)})
-	}
+	c.reportSkips()
 	c.report.summarize()
 	return c.report, ctx.Err()
 }
@@ -70,129 +70,179 @@ func Check(ctx context.Context, fsys fs.FS, inputs []Input, o CheckOptions) (*Re
 type checker struct {
 	runner
 	CheckOptions
+	// library has the inputs, and after them the rules' manifests, which are also in given.
 	library *library
-	judges  []manifestJudge
+	given   []manifest
+	// namespaces are the manifests of Namespaces, by name.
+	namespaces map[string]map[string]any
+	judges     []manifestJudge
 	// skipped has the names of what could not be judged, by what it needs.
-	skipped map[string]map[string]bool
+	skipped map[need]map[string]bool
 }
 
-// manifestJudge is one source of rules. Its verdict leaves out the rules that need a cluster.
-type manifestJudge func(context.Context, *kind, *cel.Request) cel.Verdict
+// manifestJudge is one source of rules. Its verdict leaves out the rules that it skips.
+type manifestJudge func(context.Context, *subject) cel.Verdict
 
-// What a rule can need that a manifest does not have.
-const (
-	needsOld       = "the existing object"
-	needsUser      = "the requesting user"
-	needsLive      = "the live state"
-	needsNamespace = "the manifest of the Namespace"
-	needsParams    = "their parameters"
-	needsServer    = "an API server for their match conditions"
-	needsCRD       = "their CRD"
-)
-
-func (c *checker) skip(needs, name string) {
-	if c.skipped[needs] == nil {
-		c.skipped[needs] = map[string]bool{}
-	}
-	c.skipped[needs][name] = true
+// subject is a manifest as a request.
+type subject struct {
+	manifest
+	of      *kind
+	request *cel.Request
+	// faults are the API server's reasons to refuse the request before any policy sees it.
+	faults []fault
+	// derivedStatus names the fields of the old status that were derived from the old spec. It is nil
+	// unless the request is an update of an object whose status is not known.
+	derivedStatus []string
+	// gaps describe the skips that the options could resolve.
+	gaps []string
 }
 
-func (c *checker) check(ctx context.Context, m manifest) error {
-	version, err := schema.ParseGroupVersion(m.apiVersion())
-	if err != nil || version.Empty() || m.kind() == "" {
-		return m.errorf(nil, "this is not a Kubernetes manifest: it needs apiVersion and kind")
-	}
-	object, err := m.object()
-	if err != nil {
-		return err
-	}
-	k, err := c.kindOf(version, m)
-	if err != nil {
-		return err
-	}
-	result := CaseResult{Rule: m.file, Name: strings.TrimSpace(m.kind() + " " + m.name()), At: m.source().at()}
-	r := c.request(k, object)
-	// The API server evaluates no rule on an object that fails schema validation.
-	layer := LayerResult{Layer: "schema", Verdict: cel.Deny}
-	for _, f := range slices.Backward(k.checkWhole(r.Object)) {
-		result.At, layer.Failures = m.source().at(f.path...), slices.Insert(layer.Failures, 0, f.problem)
-	}
-	if r.Name == "" && m.field("metadata", "generateName").Value == "" {
-		layer.Failures = append(layer.Failures, "metadata.name: Required value")
-	}
-	if len(layer.Failures) == 0 {
-		layer = c.judge(ctx, m, k, r, &result.At)
-	}
-	result.Layers, result.Passed = []LayerResult{layer}, len(layer.Failures) == 0
-	c.report.Cases = append(c.report.Cases, result)
-	return nil
-}
-
-// kindOf returns a kind without a schema if the CRD is not known. Policies can still judge it.
-func (c *checker) kindOf(version schema.GroupVersion, m manifest) (*kind, error) {
-	k, err := c.library.kindOf(version, m.kind())
-	switch {
-	case k != nil && k.name == m.kind() || err != nil:
-		return k, err
-	case version.Group == v1alpha1.Group:
-		return nil, m.errorf([]string{"kind"}, "Quorate has no kind %s in %s", m.kind(), version)
-	case m.kind() != crdKind:
-		c.skip(needsCRD, m.kind()+"."+version.String())
-	}
-	k = guessKind(version.WithKind(m.kind()))
-	k.namespaced = m.kind() != crdKind
-	return k, nil
-}
-
-func (c *checker) request(k *kind, object map[string]any) *cel.Request {
-	if u := (unstructured.Unstructured{Object: object}); k.namespaced && u.GetNamespace() == "" {
-		u.SetNamespace(cmp.Or(c.Namespace, corev1.NamespaceDefault))
-	}
-	object = k.complete(object, "", false)
-	if k.hasStatus && k.structural != nil {
-		delete(object, "status")
-	}
-	r := &cel.Request{Operation: cel.Create, Resource: k.resource.Resource, User: DefaultUser, Object: object, Now: c.Now, Authorizer: granted{}}
-	r.Namespace, r.Name = identity(object, nil)
-	r.NamespaceLabels = labels.Set{corev1.LabelMetadataName: r.Namespace}
-	if namespace, ok := c.library.find("Namespace", r.Namespace); ok {
-		for label := range slices.Chunk(namespace.field("metadata", "labels").Content, 2) {
-			r.NamespaceLabels[label[0].Value] = label[len(label)-1].Value
+func (c *checker) prepareAll(manifests []manifest) (subjects []*subject) {
+	existing := c.readOld()
+	for _, m := range manifests {
+		if s, err := c.prepare(m, existing); err != nil {
+			c.problems(m.file, err)
+		} else {
+			subjects = append(subjects, s)
 		}
 	}
-	return r
+	c.skipDeletions(existing, subjects)
+	return subjects
 }
 
-// judge moves at to the field of the first objection.
-func (c *checker) judge(ctx context.Context, m manifest, k *kind, r *cel.Request, at *Position) LayerResult {
+func (c *checker) prepare(m manifest, existing map[objectKey]manifest) (*subject, error) {
+	k, err := c.library.resolve(m)
+	if err != nil {
+		return nil, err
+	}
+	written, err := m.object()
+	if err != nil {
+		return nil, err
+	}
+	r := &cel.Request{Operation: cel.Create, Resource: k.resource.Resource, User: *cmp.Or(c.User, &DefaultUser), Now: c.Now}
+	s := &subject{manifest: m, of: k, request: r}
+	if old, ok := existing[c.keyOf(m, k)]; ok {
+		if r.OldObject, err = c.oldObject(s, old); err != nil {
+			return nil, err
+		}
+	}
+	r.Object, s.faults = k.admit(k.completeIn(written, c.Namespace), r.OldObject, cel.Main)
+	r.Namespace, r.Name = identity(r.Object, nil)
+	if r.OldObject != nil {
+		s.makeUpdate()
+	}
+	return s, nil
+}
+
+// namespaceLabels returns the labels of a namespace, and whether more than its name is known.
+func (c *checker) namespaceLabels(name string) (_ labels.Set, known bool) {
+	own := c.NamespaceLabels
+	if namespace, ok := c.namespaces[name]; ok {
+		own = labels.Merge((&unstructured.Unstructured{Object: namespace}).GetLabels(), nil)
+	}
+	return labels.Merge(own, labels.Set{corev1.LabelMetadataName: name}), own != nil || name == ""
+}
+
+// check takes the steps of the API server: the schema, the CRD's rules, and admission.
+func (c *checker) check(ctx context.Context, s *subject) CaseResult {
+	s.request.NamespaceLabels, _ = c.namespaceLabels(s.request.Namespace)
+	result := CaseResult{Rule: s.file, Name: strings.TrimSpace(s.kind() + " " + s.name()), At: s.source().at(), Operation: s.request.Operation}
 	var findings []cel.Finding
+	if len(s.faults) == 0 {
+		findings = c.admission(ctx, s)
+	}
+	if !blocksRules(s.faults) {
+		findings = append(findings, s.of.judgeByCRD(ctx, s.request).Findings...)
+	}
+	inRules := append(faultsOfFindings(findings), c.ownRuleFaults(s)...)
+	if all := slices.Concat(s.faults, inRules); len(all) > 0 {
+		result.At = s.source().at(all[0].path...)
+	}
+	if len(s.faults) > 0 {
+		result.Layers = append(result.Layers, LayerResult{Layer: schemaLayer, Verdict: cel.Deny, Failures: s.describe(s.faults, result.At)})
+	}
+	if len(inRules) > 0 {
+		outcome := cel.VerdictOf(append(findings, cel.Finding{Outcome: cel.Deny})).Outcome
+		result.Layers = append(result.Layers, LayerResult{Layer: "rules", Verdict: outcome, Failures: s.describe(inRules, result.At)})
+	}
+	if len(result.Layers) > 0 {
+		return result
+	}
+	result.Layers = []LayerResult{{Layer: "rules", Verdict: cel.Allow}}
+	if c.Strict {
+		result.Failures = s.gaps
+	}
+	result.Passed = len(result.Failures) == 0
+	result.Skipped = result.Passed && len(s.gaps) > 0
+	return result
+}
+
+// admission asks every judge, and notes the warnings.
+func (c *checker) admission(ctx context.Context, s *subject) (findings []cel.Finding) {
+	switch gvk := s.of.resource.GroupVersion().WithKind(s.of.name); {
+	case gvk == apiService:
+		c.skip(s, needsServerSchema, gvk.Kind)
+	case s.of.builtIn == nil && s.of.structural == nil:
+		c.skip(s, needsCRD, gvk.Kind+"."+s.of.apiVersion)
+	case s.of.builtIn != nil && isPrerelease(gvk.Version):
+		c.warn(s.source().at("apiVersion"), fmt.Sprintf("apiVersion: a cluster serves %s only if that version is enabled", s.of.apiVersion))
+	}
+	if s.of.structural != nil && s.group() != v1alpha1.Group && s.derivedStatus != nil {
+		for _, v := range s.of.structural.XValidations { // Only a rule at the root sees both spec and status.
+			c.notePartial(s, s.of.crd.Name, readsOf(v.Rule), false)
+		}
+	}
 	for _, judge := range c.judges {
-		v := judge(ctx, k, r)
+		v := judge(ctx, s)
 		findings = append(findings, v.Findings...)
 		for _, f := range v.Audited {
 			v.Warnings = append(v.Warnings, f.Message)
 		}
 		for _, warning := range v.Warnings {
-			c.report.Notes = append(c.report.Notes, Problem{Kind: KindWarning, At: m.source().at(), Message: warning})
+			c.warn(s.source().at(), warning)
 		}
 	}
-	if k.resource == v1alpha1.GroupVersion.WithResource(v1alpha1.ResourceAdmissionRules) {
-		if _, err := c.library.readOwnRule(c.fsys, m); err != nil {
-			for _, one := range flatten(err) {
-				position, message := positionOf(one, *at)
-				*at, findings = position, append(findings, cel.Finding{Outcome: cel.Deny, Message: message})
-			}
-		}
-	}
-	layer := LayerResult{Layer: "rules", Verdict: cel.VerdictOf(findings).Outcome}
-	for i, f := range findings {
-		if i == 0 && f.Field != "" {
-			*at = m.source().at(splitPath(f.Field)...)
-		}
+	return findings
+}
+
+// faultsOfFindings lists each objection once, although several layers may have the same rule.
+func faultsOfFindings(findings []cel.Finding) (faults []fault) {
+	for _, f := range findings {
 		if f.Outcome == cel.RuleError {
 			f.Message = fmt.Sprintf("rule %s could not be evaluated: %s", f.Rule, f.Message)
 		}
-		layer.Failures = append(layer.Failures, strings.TrimPrefix(f.Field+": "+f.Message, ": "))
+		problem := strings.TrimPrefix(f.Field+": "+f.Message, ": ")
+		if !slices.ContainsFunc(faults, func(other fault) bool { return other.problem == problem }) {
+			faults = append(faults, fault{path: splitPath(f.Field), problem: problem})
+		}
 	}
-	return layer
+	return faults
+}
+
+// ownRuleFaults checks an AdmissionRule as the webhook does.
+func (c *checker) ownRuleFaults(s *subject) (faults []fault) {
+	if len(s.faults) > 0 || !s.is(v1alpha1.GroupVersion.String(), ownRuleKind) {
+		return nil
+	}
+	if _, err := c.library.readOwnRule(c.fsys, s.manifest); err != nil {
+		for _, one := range flatten(err) {
+			_, problem := positionOf(one, Position{})
+			path, _, _ := strings.Cut(problem, ": ")
+			faults = append(faults, fault{path: splitPath(path), problem: problem})
+		}
+	}
+	return faults
+}
+
+// describe adds its line to each fault that is not at the case's position.
+func (m manifest) describe(faults []fault, reported Position) (texts []string) {
+	for _, f := range faults {
+		if at := m.source().at(f.path...); at.Line != reported.Line {
+			f.problem += fmt.Sprintf(" (line %d)", at.Line)
+		}
+		if !slices.Contains(texts, f.problem) {
+			texts = append(texts, f.problem)
+		}
+	}
+	return texts
 }

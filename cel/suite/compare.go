@@ -13,6 +13,9 @@ func compare(want LayerExpect, got cel.Verdict) []string {
 	if want.Verdict == "" {
 		return []string{"the case has no expected verdict for this layer"}
 	}
+	if want.Verdict == Warn && got.Outcome == cel.Allow {
+		return compareWarning(want, slices.DeleteFunc(slices.Clone(got.Warnings), func(w string) bool { return !strings.HasSuffix(w, "("+want.Rule+")") }))
+	}
 	if want.Verdict == cel.Allow || want.Verdict == Skip || got.Outcome == Skip || len(got.Findings) == 0 {
 		if want.Verdict == got.Outcome {
 			return nil
@@ -26,12 +29,19 @@ func compare(want LayerExpect, got cel.Verdict) []string {
 	return append(compareFinding(want, got.Findings[at]), compareOthers(want, got)...)
 }
 
+func compareWarning(want LayerExpect, warnings []string) []string {
+	if slices.ContainsFunc(warnings, want.accepts) {
+		return nil
+	}
+	return []string{fmt.Sprintf("the verdict differs\nwant: %s\ngot:  allow, with the warnings %q", want.describeWithMessage(), warnings)}
+}
+
 func compareFinding(want LayerExpect, got cel.Finding) []string {
 	switch {
 	case got.Outcome != want.Verdict:
 		return []string{fmt.Sprintf("expected %s, got %s", describe(want), describeFinding(got))}
-	case got.Message != want.Message:
-		return []string{fmt.Sprintf("the message differs\nwant: %s\ngot:  %s", want.Message, got.Message)}
+	case !want.accepts(got.Message):
+		return []string{fmt.Sprintf("the message differs\nwant: %s\ngot:  %s", want.wanted(), got.Message)}
 	}
 	return nil
 }

@@ -9,6 +9,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
+	"k8s.io/apimachinery/pkg/util/validation/field"
 	kubeyaml "sigs.k8s.io/yaml"
 
 	"github.com/quorate/quorate/cel"
@@ -81,10 +82,17 @@ func decodeCRD(file string, n *yaml.Node) (*apiextensionsv1.CustomResourceDefini
 		err = kubeyaml.Unmarshal(text, crd)
 	}
 	if err != nil {
+		m := manifest{file, n}
+		object, _ := m.object() // Without it, the error has the position of the whole CRD.
+		if wrong := only(decodeTyped(object, crd, fieldPath{}), field.ErrorTypeTypeInvalid); len(wrong) > 0 {
+			node, _ := descend(n, wrong[0].path)
+			return nil, yamlfile.At(file, node, "%s", wrong[0].problem)
+		}
 		return nil, yamlfile.At(file, n, "the CRD cannot be read: %v", err)
 	}
 	if scope := crd.Spec.Scope; scope != apiextensionsv1.NamespaceScoped && scope != apiextensionsv1.ClusterScoped {
-		return nil, yamlfile.At(file, n, "spec.scope of the CRD is %q; must be Namespaced or Cluster", scope)
+		node, _ := descend(n, []string{"spec", "scope"})
+		return nil, yamlfile.At(file, node, "spec.scope of the CRD is %q; must be Namespaced or Cluster", scope)
 	}
 	return crd, nil
 }

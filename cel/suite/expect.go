@@ -9,30 +9,27 @@ import (
 	"github.com/quorate/quorate/cel"
 )
 
-var verdicts = []cel.Outcome{cel.Allow, cel.Deny, cel.RuleError, Skip}
+var verdicts = []cel.Outcome{cel.Allow, cel.Deny, cel.RuleError, Skip, Warn, SchemaRefusal}
 
 var layers = []cel.Layer{cel.LayerCRD, cel.LayerWebhook, cel.LayerVAP}
 
-func readExpect(value any, message, rule string, src source) (Expect, error) {
+func readExpect(merged map[string]any, rule string, src source) (Expect, error) {
+	value := merged["expect"]
 	if value == nil {
 		return Expect{}, src.errorf(src.position(src.own), "expect: a case needs an expected verdict")
 	}
 	r := expectReader{src: src}
 	expect := Expect{Layers: map[cel.Layer]LayerExpect{}}
-	expect.Common = r.layer(value, true, "expect")
-	if expect.Common.Message == "" {
-		expect.Common.Message = message
-	}
-	if expect.Common.Rule == "" {
-		expect.Common.Rule = rule
-	}
+	expect.Common = r.layer(value, true, "expect").over(LayerExpect{Rule: rule, Message: text(merged["message"]), MessageContains: text(merged["messageContains"])})
 	fields, _ := value.(map[string]any)
 	for _, layer := range layers {
 		if own, ok := fields[string(layer)]; ok {
 			expect.Layers[layer] = r.layer(own, false, "expect", string(layer))
 		}
 	}
-	r.requireMessages(expect)
+	if expect.Common.Verdict == SchemaRefusal && len(expect.Layers) > 0 || slices.ContainsFunc(layers, func(l cel.Layer) bool { return expect.Layers[l].Verdict == SchemaRefusal }) {
+		r.problem([]string{"expect"}, "expect: invalid is the verdict of the whole request, and cannot differ between layers")
+	}
 	return expect, errors.Join(r.problems...)
 }
 
@@ -64,6 +61,8 @@ func (r *expectReader) fields(fields map[string]any, common bool, path []string)
 			l.Rule = r.text(value, at)
 		case name == "message":
 			l.Message = r.text(value, at)
+		case name == "messageContains":
+			l.MessageContains = r.text(value, at)
 		case name == "also":
 			l.Also = r.texts(value, at)
 		case common && slices.Contains(layers, cel.Layer(name)):
@@ -77,7 +76,7 @@ func (r *expectReader) fields(fields map[string]any, common bool, path []string)
 func (r *expectReader) verdict(value any, path []string) cel.Outcome {
 	verdict := cel.Outcome(text(value))
 	if !slices.Contains(verdicts, verdict) {
-		r.problem(path, "%s: %v is not a verdict; must be allow, deny, error or skip", joined(path), value)
+		r.problem(path, "%s: %v is not a verdict; must be allow, deny, warn, invalid, error or skip", joined(path), value)
 	}
 	return verdict
 }
@@ -100,22 +99,6 @@ func (r *expectReader) texts(value any, path []string) []string {
 		out = append(out, r.text(item, path))
 	}
 	return out
-}
-
-// requireMessages refuses an expected objection without its exact text: a rule
-// error would pass for a denial.
-func (r *expectReader) requireMessages(e Expect) {
-	objects := func(l LayerExpect) bool { return l.Verdict == cel.Deny || l.Verdict == cel.RuleError }
-	if objects(e.Common) && e.Common.Message == "" {
-		r.problem([]string{"expect"}, "message: the exact message is required for verdict %s", e.Common.Verdict)
-		return
-	}
-	for _, layer := range layers {
-		own, ok := e.Layers[layer]
-		if whole := own.over(e.Common); ok && objects(whole) && whole.Message == "" {
-			r.problem([]string{"expect", string(layer)}, "message: the exact message is required for verdict %s", whole.Verdict)
-		}
-	}
 }
 
 func joined(path []string) string {

@@ -114,6 +114,8 @@ func caseSuites(cases []CaseResult) []junitSuite {
 		if !c.Passed {
 			complaints := strings.Join(c.complaints(), "\n")
 			j.Failure = &junitFailure{Message: firstLine(complaints), Text: complaints}
+		} else if c.Skipped {
+			j.Skipped = &junitFailure{Message: "the object was not checked completely"}
 		}
 		last := &suites[len(suites)-1]
 		last.Cases = append(last.Cases, j)

@@ -1,22 +1,23 @@
 package suite
 
 import (
+	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 
+	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apiextensions-apiserver/pkg/apis/apiextensions"
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	"k8s.io/apiextensions-apiserver/pkg/apiserver/schema"
 	"k8s.io/apiextensions-apiserver/pkg/apiserver/schema/defaulting"
-	"k8s.io/apiextensions-apiserver/pkg/apiserver/schema/listtype"
-	"k8s.io/apiextensions-apiserver/pkg/apiserver/schema/objectmeta"
-	"k8s.io/apiextensions-apiserver/pkg/apiserver/schema/pruning"
 	"k8s.io/apiextensions-apiserver/pkg/apiserver/validation"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 	runtimeschema "k8s.io/apimachinery/pkg/runtime/schema"
-	"k8s.io/apimachinery/pkg/util/validation/field"
 
 	"github.com/quorate/quorate/cel"
 )
@@ -34,6 +35,10 @@ type kind struct {
 	// builtIn is set for a kind that has a Go type in place of structural and validator. A kind
 	// whose CRD is not known has none of them.
 	builtIn *cel.BuiltIn
+	// served is false for a version that a CRD has switched off, or that Kubernetes has removed.
+	served   bool
+	crd      *apiextensionsv1.CustomResourceDefinition
+	crdLayer func() (cel.Layered, error)
 }
 
 // ErrNoSchema says that no CRD defines a rule's resource.
@@ -56,14 +61,17 @@ func kindsOf(group string, crds []*apiextensionsv1.CustomResourceDefinition) (ma
 
 func newKind(crd *apiextensionsv1.CustomResourceDefinition) (*kind, error) {
 	at := slices.IndexFunc(crd.Spec.Versions, func(v apiextensionsv1.CustomResourceDefinitionVersion) bool { return v.Storage })
-	if at < 0 || crd.Spec.Versions[at].Schema == nil {
+	if at < 0 || crd.Spec.Versions[at].Schema == nil || crd.Spec.Versions[at].Schema.OpenAPIV3Schema == nil {
 		return nil, ErrNoSchema
 	}
 	v := crd.Spec.Versions[at]
 	k := &kind{
 		apiVersion: crd.Spec.Group + "/" + v.Name, name: crd.Spec.Names.Kind,
 		resource:   runtimeschema.GroupVersionResource{Group: crd.Spec.Group, Version: v.Name, Resource: crd.Spec.Names.Plural},
-		namespaced: crd.Spec.Scope == apiextensionsv1.NamespaceScoped,
+		namespaced: crd.Spec.Scope == apiextensionsv1.NamespaceScoped, served: v.Served, crd: crd,
+		crdLayer: sync.OnceValues(func() (cel.Layered, error) {
+			return cel.NewCRDLayer(&cel.Catalogue{}, []*apiextensionsv1.CustomResourceDefinition{crd})
+		}),
 	}
 	if sub := v.Subresources; sub != nil {
 		k.hasStatus = sub.Status != nil
@@ -116,58 +124,28 @@ func setMissing(object map[string]any, field, value string) {
 	}
 }
 
-// fault is a place in an object and what is wrong there.
-type fault struct {
-	path    []string
-	problem string
+// completeIn is complete for a manifest that is applied to a namespace. The API server ignores the
+// namespace of a cluster-scoped object.
+func (k *kind) completeIn(written map[string]any, namespace string) map[string]any {
+	object := k.complete(written, "", false)
+	metadata, ok := object["metadata"].(map[string]any)
+	own, _, _ := unstructured.NestedFieldNoCopy(written, "metadata", "namespace")
+	if _, isText := own.(string); isText && !k.namespaced {
+		delete(metadata, "namespace")
+	} else if ok && k.namespaced && (own == nil || own == "") {
+		metadata["namespace"] = cmp.Or(namespace, corev1.NamespaceDefault)
+	}
+	return object
 }
 
-// check finds unknown fields and, unless raw, values that the schema refuses.
-// Required fields may be missing: cases are brief.
-func (k *kind) check(object map[string]any, raw bool) []fault {
-	if k.builtIn != nil {
-		return checkBuiltIn(k.builtIn, object)
+// judgeByCRD evaluates the x-kubernetes-validations of the kind's CRD, with the API server's validator.
+func (k *kind) judgeByCRD(ctx context.Context, r *cel.Request) cel.Verdict {
+	if k.crd == nil {
+		return cel.VerdictOf(nil)
 	}
-	if k.structural == nil {
-		return nil
-	}
-	var faults []fault
-	for _, path := range k.unknownFields(object) {
-		faults = append(faults, fault{splitPath(path), fmt.Sprintf("unknown field %q", path)})
-	}
-	if raw {
-		return faults
-	}
-	for _, e := range validation.ValidateCustomResource(nil, object, k.validator) {
-		if e.Type != field.ErrorTypeRequired {
-			faults = append(faults, fault{splitPath(e.Field), e.Error()})
-		}
-	}
-	return faults
-}
-
-// checkWhole is check for a complete manifest, which must have the required fields and no duplicate list keys.
-func (k *kind) checkWhole(object map[string]any) []fault {
-	faults := k.check(object, true)
-	if k.structural == nil {
-		return faults
-	}
-	errs := append(validation.ValidateCustomResource(nil, object, k.validator), listtype.ValidateListSetsAndMaps(nil, k.structural, object)...)
-	slices.SortFunc(errs, func(a, b *field.Error) int { return compareText(a.Error(), b.Error()) })
-	for _, e := range errs {
-		faults = append(faults, fault{splitPath(e.Field), e.Error()})
-	}
-	return faults
-}
-
-func (k *kind) unknownFields(object map[string]any) []string {
-	opts := schema.UnknownFieldPathOptions{TrackUnknownFieldPaths: true}
-	unknown := pruning.PruneWithOptions(runtime.DeepCopyJSON(object), k.structural, true, opts)
-	_, _, inMeta, err := objectmeta.GetObjectMetaWithOptions(object, objectmeta.ObjectMetaOptions{
-		DropMalformedFields: true, ReturnUnknownFieldPaths: true,
-	})
+	layer, err := k.crdLayer()
 	if err != nil {
-		return append(unknown, "metadata")
+		return cel.VerdictOf([]cel.Finding{{Rule: cel.EngineRule, Outcome: cel.RuleError, Message: err.Error()}})
 	}
-	return append(unknown, inMeta...)
+	return layer.Judge(ctx, r)
 }

@@ -29,6 +29,7 @@ var quorateCRDs = sync.OnceValues(manifests.LoadCRDs)
 type library struct {
 	manifests []manifest
 	kinds     map[schema.GroupVersionKind]*kind
+	served    []servedKind
 }
 
 // readLibrary reads the manifests in a folder, and those that its settings name.
@@ -87,21 +88,6 @@ func (l *library) find(kind, name string) (manifest, bool) {
 	return l.manifests[i], true
 }
 
-// objects returns what a policy can read as a parameter or as the request's namespace.
-func (l *library) objects() (objects []map[string]any, _ error) {
-	for _, m := range l.manifests {
-		if slices.Contains([]string{"", crdKind, policyKind, bindingKind}, m.kind()) {
-			continue
-		}
-		object, err := m.object()
-		if err != nil {
-			return nil, err
-		}
-		objects = append(objects, object)
-	}
-	return objects, nil
-}
-
 // crdOf returns the CRD of a group whose kind or plural is name, reduced to one version. It returns
 // nil if there is none.
 func (l *library) crdOf(version schema.GroupVersion, name string) (*apiextensionsv1.CustomResourceDefinition, error) {
@@ -123,21 +109,19 @@ func (l *library) crdOf(version schema.GroupVersion, name string) (*apiextension
 	return nil, err
 }
 
-// onlyVersion returns a copy that serves and stores one version, or nil if there is no such version.
+// onlyVersion returns a copy that has only one version and stores it, or nil if there is no such version.
 // An empty name stands for the storage version.
 func onlyVersion(crd *apiextensionsv1.CustomResourceDefinition, name string) *apiextensionsv1.CustomResourceDefinition {
 	for _, v := range crd.Spec.Versions {
 		if v.Name == name || name == "" && v.Storage {
 			single := *crd
-			v.Served, v.Storage = true, true
+			v.Storage = true
 			single.Spec.Versions = []apiextensionsv1.CustomResourceDefinitionVersion{v}
 			return &single
 		}
 	}
 	return nil
 }
-
-var knownBuiltIns = sync.OnceValue(builtInKinds)
 
 // kindOf finds a kind by its name or its plural. It returns nil if the kind is not known.
 func (l *library) kindOf(version schema.GroupVersion, name string) (*kind, error) {

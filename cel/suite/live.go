@@ -83,7 +83,7 @@ func (b *bench) liveList(c *Case, k *kind, name string) (any, error) {
 
 func (k *kind) liveFaults(c *Case, object map[string]any, at ...string) []error {
 	var problems []error
-	for _, f := range k.check(object, c.Raw) {
+	for _, f := range k.check(object, nil, c.Raw) {
 		problems = append(problems, c.source.errorf(c.source.at(append(slices.Clone(at), f.path...)...), "%s: %s", joined(at), f.problem))
 	}
 	return problems

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v3"
-	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 	utiljson "k8s.io/apimachinery/pkg/util/json"
 	kubeyaml "sigs.k8s.io/yaml"
 
@@ -43,7 +43,7 @@ func flattenLists(file string, nodes []*yaml.Node) (all []manifest) {
 		switch m, items := (manifest{file, n}), yamlfile.Field(n, "items"); {
 		case n.Kind == yaml.SequenceNode:
 			all = append(all, flattenLists(file, n.Content)...)
-		case strings.HasSuffix(m.kind(), "List") && !items.IsZero():
+		case strings.HasSuffix(m.kind(), "List") && (items.Kind == yaml.SequenceNode || items.Kind == yaml.ScalarNode && items.ShortTag() == "!!null"):
 			all = append(all, flattenLists(file, items.Content)...)
 		default:
 			all = append(all, m)
@@ -54,8 +54,32 @@ func flattenLists(file string, nodes []*yaml.Node) (all []manifest) {
 
 func (m manifest) kind() string       { return m.field("kind").Value }
 func (m manifest) apiVersion() string { return m.field("apiVersion").Value }
-func (m manifest) name() string       { return m.field("metadata", "name").Value }
+func (m manifest) name() string       { return m.text("metadata", "name") }
 func (m manifest) source() source     { return source{file: m.file, own: m.node} }
+
+func (m manifest) is(apiVersion, kind string) bool {
+	return m.kind() == kind && m.apiVersion() == apiVersion
+}
+
+func (m manifest) group() string {
+	return schema.FromAPIVersionAndKind(m.apiVersion(), "").Group
+}
+
+// text returns the scalar at a path. It is empty for null.
+func (m manifest) text(path ...string) string {
+	if n := m.field(path...); n.ShortTag() != "!!null" {
+		return n.Value
+	}
+	return ""
+}
+
+// values returns the items of a list of strings.
+func (m manifest) values(path ...string) (all []string) {
+	for _, item := range m.field(path...).Content {
+		all = append(all, item.Value)
+	}
+	return all
+}
 
 // field returns the value at a path, or an empty node.
 func (m manifest) field(path ...string) *yaml.Node {
@@ -97,7 +121,7 @@ func (m manifest) decode(into any) error {
 	if err != nil {
 		return err
 	}
-	return m.faultsOf(decodeFaults(runtime.DefaultUnstructuredConverter.FromUnstructuredWithValidation(object, into, true)))
+	return m.faultsOf(decodeTyped(object, into, fieldPath{}))
 }
 
 func (m manifest) faultsOf(faults []fault) error {

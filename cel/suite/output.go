@@ -71,7 +71,7 @@ func writeGitHub(w io.Writer, r *Report) error {
 	for _, n := range r.Notes {
 		fmt.Fprintln(out, workflowCommand(map[string]string{KindWarning: "warning", KindNotJudged: "notice"}[n.Kind], finding{n.Kind, n.Rule, n.At, n.Message}))
 	}
-	fmt.Fprintf(out, "%d passed, %d failed\n", r.Summary.Passed, r.Summary.Failed)
+	fmt.Fprintln(out, r.Summary.counts())
 	return out.Flush()
 }
 

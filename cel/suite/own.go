@@ -44,12 +44,12 @@ func (l *library) readOwnRule(fsys fs.FS, m manifest) (*ownRule, error) {
 	if err != nil {
 		return nil, err
 	}
-	object, err := m.object()
+	_, faults, err := k.read(m)
 	if err != nil {
 		return nil, err
 	}
-	if err := m.faultsOf(k.checkWhole(k.complete(object, "", false))); err != nil {
-		return nil, err
+	if len(faults) > 0 {
+		return nil, m.faultsOf(faults)
 	}
 	own := &ownRule{manifest: m, object: &v1alpha1.AdmissionRule{}}
 	if err := m.decode(own.object); err != nil {

@@ -54,8 +54,8 @@ func Find(fsys fs.FS, paths []string) ([]Target, error) {
 }
 
 func find(fsys fs.FS, p string, found map[string]*Target) error {
-	if root, ok := strings.CutSuffix(p, "..."); ok && (root == "" || strings.HasSuffix(root, "/")) {
-		return findBelow(fsys, path.Clean(root), p, found)
+	if root, ok := cutRecursion(p); ok {
+		return findBelow(fsys, root, p, found)
 	}
 	p = path.Clean(p)
 	info, err := fs.Stat(fsys, p)
@@ -67,6 +67,14 @@ func find(fsys fs.FS, p string, found map[string]*Target) error {
 		return nil
 	}
 	return addFile(fsys, p, found)
+}
+
+// cutRecursion returns the clean path without a final /..., and whether it had one.
+func cutRecursion(p string) (root string, isRecursive bool) {
+	if root, ok := strings.CutSuffix(p, "..."); ok && (root == "" || strings.HasSuffix(root, "/")) {
+		return path.Clean(root), true
+	}
+	return path.Clean(p), false
 }
 
 func addFile(fsys fs.FS, p string, found map[string]*Target) error {

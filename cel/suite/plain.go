@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -22,21 +23,28 @@ type plain interface {
 
 // runPlain runs the case files of CRDs and policies. Files for the same manifest are measured together.
 func (r *runner) runPlain(ctx context.Context) error {
-	type subject struct{ kind, name, version string }
-	var order []subject
-	files := map[subject][]*File{}
+	type tested struct{ kind, name, version string }
+	var order []tested
+	files := map[tested][]*File{}
 	for _, f := range r.folder.Files {
-		if key := (subject{f.Kind, f.Rule, f.Version}); f.Kind != "" && r.selected(f.Path) {
+		if key := (tested{f.Kind, f.Rule, f.Version}); f.Kind != "" && r.selected(f.Path) {
 			if files[key] = append(files[key], f); len(files[key]) == 1 {
 				order = append(order, key)
 			}
 		}
 	}
 	r.requirePolicyCases()
+	unusable := r.review(r.folder.library, r.folder.library.manifests, func(m manifest) bool {
+		return slices.ContainsFunc(order, func(key tested) bool { return key.kind == m.kind() && key.name == m.name() })
+	})
 	for _, key := range order {
 		var p plain
 		var err error
-		if m, _ := r.folder.library.find(key.kind, key.name); key.kind == crdKind {
+		m, _ := r.folder.library.find(key.kind, key.name)
+		if slices.Contains(unusable, m) {
+			continue
+		}
+		if key.kind == crdKind {
 			p, err = newPlainCRD(r.fsys, r.folder, m, files[key][0])
 		} else {
 			p, err = newPlainPolicy(r.fsys, r.folder, m)
@@ -75,9 +83,13 @@ func (r *runner) runCases(ctx context.Context, name string, p plain, all []*Case
 			r.problems(c.At.File, err)
 			continue
 		}
+		if c.expectsInvalid() {
+			r.report.Cases = append(r.report.Cases, judgeInvalid(ctx, name, t))
+			continue
+		}
 		verdict, fired := p.judge(ctx, t)
 		layer := LayerResult{Layer: p.layer(), Verdict: verdict.Outcome}
-		layer.Failures = append(comparePlain(expectedOf(c, p.layer()), verdict), compareWarnings(c.Warnings, verdict.Warnings)...)
+		layer.Failures = slices.Concat(comparePlain(expectedOf(c, p.layer()), verdict), compareWarnings(c.Warnings, verdict.Warnings), compareAnnotations(c.AuditAnnotations, verdict.AuditAnnotations))
 		result := CaseResult{Rule: name, Name: c.Name, At: c.At, Layers: []LayerResult{layer}}
 		if failure := vacuity(c.Fires, fired); failure != "" {
 			result.Failures = []string{failure}
@@ -117,19 +129,25 @@ func expectedOf(c *Case, layer cel.Layer) LayerExpect {
 // comparePlain identifies an objection by its message, since these expressions have no names.
 // Other objections to the same request are accepted.
 func comparePlain(want LayerExpect, got cel.Verdict) []string {
+	if want.Verdict == Warn && got.Outcome == cel.Allow {
+		return compareWarning(want, got.Warnings)
+	}
 	if want.Verdict == got.Outcome && len(got.Findings) == 0 ||
-		slices.ContainsFunc(got.Findings, func(f cel.Finding) bool { return f.Outcome == want.Verdict && f.Message == want.Message }) {
+		slices.ContainsFunc(got.Findings, func(f cel.Finding) bool { return f.Outcome == want.Verdict && want.accepts(f.Message) }) {
 		return nil
 	}
 	var said []string
 	for _, f := range got.Findings {
 		said = append(said, fmt.Sprintf("%s: %s", f.Outcome, f.Message))
 	}
-	expected := string(want.Verdict)
-	if want.Verdict != cel.Allow {
-		expected += ": " + want.Message
+	return []string{fmt.Sprintf("the verdict differs\nwant: %s\ngot:  %s", want.describeWithMessage(), cmp.Or(strings.Join(said, "\n      "), string(got.Outcome)))}
+}
+
+func compareAnnotations(want, got map[string]string) []string {
+	if want == nil || maps.Equal(want, got) {
+		return nil
 	}
-	return []string{fmt.Sprintf("the verdict differs\nwant: %s\ngot:  %s", expected, cmp.Or(strings.Join(said, "\n      "), string(got.Outcome)))}
+	return []string{fmt.Sprintf("the audit annotations differ\nwant: %q\ngot:  %q", want, got)}
 }
 
 // observedIn returns what a case asserts about a verdict of the layer. A mutant is killed only if that changes.
@@ -150,5 +168,5 @@ func (f *Folder) newTrial(k *kind, c *Case) (*trial, error) {
 		request.User, err = f.controller(c)
 	}
 	request.Authorizer = granted{grants: c.Allow, group: k.resource.Group, namespace: request.Namespace}
-	return &trial{c: c, request: request}, err
+	return &trial{c: c, of: k, request: request}, err
 }

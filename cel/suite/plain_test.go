@@ -74,7 +74,7 @@ func TestMistakesWithPlainManifests(t *testing.T) {
 		{"policy: replica-limit", "crd: queues.example.com", "policy replica-limit has no test case"},
 		{"policy: replica-limit", "policy: replica-limit\nrule: x", "only one of rule, crd and policy can be set"},
 		{"version: v1beta1", "version: v2", `CRD queues.example.com has no version "v2"`},
-		{"<= variables.limit", "<= variables.max", "policy replica-limit: validations[0]: compilation failed"},
+		{"<= variables.limit", "<= variables.max", "p/policy.yaml:17:5: spec.validations[0].expression: Invalid value: compilation failed"},
 		{"  paramKind:", "  paramKinds:", `p/policy.yaml:6:3: unknown field "spec.paramKinds"`},
 		{"new: {spec: {replicas: 2}}", "new: {spec: {replica: 2}}", `unknown field "spec.replica"`},
 		{"self.min <= self.max\n", "self.min <= self.most\n", "undefined field 'most'"},
@@ -140,7 +140,7 @@ func TestCheck(t *testing.T) {
 		want        string
 	}{
 		{"a warning", etcd + "  replicas: 3", false, "WARN   in.yaml:1:1: This Etcd does not encrypt its traffic."},
-		{"a transition rule", etcd + "  replicas: 3", false, "scale-in-blocked, scale-out-blocked"},
+		{"a transition rule is no skip", test + etcd + "  replicas: 3", false, "(no-tls)\n2 passed"},
 		{"a built-in rule", etcd + "  replicas: 3\n  storage: {size: 1Mi}", true, "FAIL  in.yaml:6:13: Etcd orders  (rules deny)\n      rules: spec.storage.size: "},
 		{"an unknown field", etcd + "  replica: 3", true, `schema: unknown field "spec.replica"`},
 		{"a required field", "{apiVersion: quorate.dev/v1alpha1, kind: EtcdBackup, metadata: {name: a}, spec: {}}", true, "schema: spec.etcdRef: Required value"},
@@ -151,7 +151,7 @@ func TestCheck(t *testing.T) {
 		{"a policy", test + deployment, true, "rules: At most 3 replicas are allowed. (policy replica-limit)"},
 		{"a policy elsewhere", production + deployment, false, "2 passed"},
 		{"a CRD's rule", "{apiVersion: example.com/v1, kind: Queue, metadata: {name: a}, spec: {min: 11}}", true, "rules: spec: failed rule: self.min <= self.max"},
-		{"an unknown kind", "{apiVersion: example.com/v1, kind: Topic, metadata: {name: a}}", false, "not checked without their CRD: Topic.example.com/v1"},
+		{"an unknown kind", "{apiVersion: example.org/v1, kind: Topic, metadata: {name: a}}", false, "not checked without their CRD: Topic.example.org/v1"},
 		{"a misspelt kind", "{apiVersion: quorate.dev/v1alpha1, kind: etcds}", true, "Quorate has no kind etcds"},
 		{"a bad AdmissionRule", strings.Replace(string(baseline), "b.spec", "b.specs", 1), true, "undefined field 'specs'"},
 		{"no manifest", "replicas: 3", true, "in.yaml:1:1: this is not a Kubernetes manifest"},
@@ -177,10 +177,10 @@ func TestCheckRefusesOnlyWhatAClusterWould(t *testing.T) {
 ---
 {apiVersion: apps/v1, kind: Deployment, metadata: {name: web, labels: {team: shop}}}`
 	for _, tt := range []struct{ rules, match, want string }{
-		{"p", "{}", "not checked without their parameters: replica-limit\n2 passed"},
+		{"p", "{}", "not checked without their parameters: replica-limit; add them with --rules\nskipped: 1 object, 1 rule\n1 passed"},
 		{"r", "{labels: {team: '*'}}", "No. (never)\n1 passed"},
 		{"r", "{labels: {team: billing}}", "2 passed"},
-		{"r", "{conditions: [{name: a, expression: 'false'}]}", "for their match conditions: never\n2 passed"},
+		{"r", "{conditions: [{name: a, expression: 'false'}]}", "for their match conditions: never\nskipped: 0 objects, 1 rule\n2 passed"},
 	} {
 		files["r/policy.yaml"] = &fstest.MapFile{Data: []byte("match: " + tt.match)}
 		report, err := Check(t.Context(), files, []Input{{"in.yaml", []byte(input)}}, CheckOptions{Rules: []string{tt.rules}})

@@ -18,12 +18,11 @@ import (
 // coverage and mutants from the engine.
 type plainCRD struct {
 	manifest
-	fsys      fs.FS
-	folder    *Folder
-	of        *kind
-	validator cel.Layered
-	engine    *cel.Engine
-	rules     []*cel.Rule
+	fsys   fs.FS
+	folder *Folder
+	of     *kind
+	engine *cel.Engine
+	rules  []*cel.Rule
 }
 
 func newPlainCRD(fsys fs.FS, folder *Folder, m manifest, file *File) (*plainCRD, error) {
@@ -35,17 +34,12 @@ func newPlainCRD(fsys fs.FS, folder *Folder, m manifest, file *File) (*plainCRD,
 	if crd == nil {
 		return nil, m.source().errorf(file.At, "CRD %s has no version %q", m.name(), file.Version)
 	}
+	crd.Spec.Versions[0].Served = true // A version can be tested before it is served.
 	p := &plainCRD{manifest: m, fsys: fsys, folder: folder}
 	none, crds := &cel.Catalogue{Group: crd.Spec.Group}, []*apiextensionsv1.CustomResourceDefinition{crd}
 	var err error
 	if p.of, err = newKind(crd); err == nil {
 		p.engine, err = cel.New(none, crds)
-	}
-	if err == nil {
-		err = cel.CheckCosts(none, crds)
-	}
-	if err == nil {
-		p.validator, err = cel.NewCRDLayer(none, crds)
 	}
 	if err != nil {
 		return nil, m.errorf(nil, "%v", err)
@@ -62,11 +56,15 @@ func (p *plainCRD) prepare(c *Case) (*trial, error) {
 			return nil, c.source.errorf(c.source.inObject([]string{"apiVersion"}, "new"), "apiVersion: this file tests %s; to test another version, set version at its top", p.of.apiVersion)
 		}
 	}
-	return p.folder.newTrial(p.of, c)
+	t, err := p.folder.newTrial(p.of, c)
+	if err == nil && !c.Raw && expectedOf(c, p.layer()).Verdict == cel.Allow {
+		err = c.faultsOf("new", p.of.removedFields(t.request.Object, t.request.OldObject))
+	}
+	return t, err
 }
 
 func (p *plainCRD) judge(ctx context.Context, t *trial) (cel.Verdict, bool) {
-	return p.validator.Judge(ctx, t.request), slices.ContainsFunc(p.rules, func(r *cel.Rule) bool {
+	return p.of.judgeByCRD(ctx, t.request), slices.ContainsFunc(p.rules, func(r *cel.Rule) bool {
 		evaluations, _ := p.engine.Activations(r.ID, t.request) // prepare has completed the request
 		return len(evaluations) > 0
 	})

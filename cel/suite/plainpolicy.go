@@ -3,6 +3,7 @@ package suite
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io/fs"
 	"path"
@@ -12,10 +13,8 @@ import (
 
 	celgo "github.com/google/cel-go/cel"
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
-	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"github.com/quorate/quorate/cel"
@@ -37,30 +36,42 @@ func newPlainPolicy(fsys fs.FS, folder *Folder, m manifest) (*plainPolicy, error
 	if err := m.decode(p.policy); err != nil {
 		return nil, err
 	}
-	for _, b := range folder.library.all(bindingKind) {
-		if b.field("spec", "policyName").Value != m.name() {
-			continue
-		}
-		binding := &admissionregistrationv1.ValidatingAdmissionPolicyBinding{}
-		if err := b.decode(binding); err != nil {
-			return nil, err
-		}
-		p.bindings = append(p.bindings, binding)
-	}
-	if len(p.bindings) == 0 { // A library of policies leaves the bindings to its users.
-		p.bindings = append(p.bindings, &admissionregistrationv1.ValidatingAdmissionPolicyBinding{Spec: admissionregistrationv1.ValidatingAdmissionPolicyBindingSpec{
-			ValidationActions: []admissionregistrationv1.ValidationAction{admissionregistrationv1.Deny},
-			ParamRef:          &admissionregistrationv1.ParamRef{Selector: &metav1.LabelSelector{}, ParameterNotFoundAction: new(admissionregistrationv1.DenyAction)},
-		}})
-	}
 	var err error
-	if p.objects, err = folder.library.objects(); err != nil {
+	if p.bindings, err = bindingsOf(m.name(), folder.library.manifests); err != nil {
+		return nil, err
+	}
+	if len(p.bindings) == 0 {
+		p.bindings = append(p.bindings, denyEverywhere())
+	}
+	if p.objects, err = folder.library.readByPolicy(folder.library.manifests, p.policy.Spec.ParamKind); err != nil {
 		return nil, err
 	}
 	if p.bound, err = cel.NewBoundPolicy(p.policy, p.bindings); err != nil {
 		return nil, m.errorf(nil, "policy %s: %v", m.name(), err)
 	}
 	return p, nil
+}
+
+func bindingsOf(policy string, manifests []manifest) (bindings []*admissionregistrationv1.ValidatingAdmissionPolicyBinding, _ error) {
+	for _, m := range manifests {
+		if m.kind() != bindingKind || m.field("spec", "policyName").Value != policy {
+			continue
+		}
+		binding := &admissionregistrationv1.ValidatingAdmissionPolicyBinding{}
+		if err := m.decode(binding); err != nil {
+			return nil, err
+		}
+		bindings = append(bindings, binding)
+	}
+	return bindings, nil
+}
+
+// denyEverywhere stands in for a missing binding. A library of policies leaves the bindings to its users.
+func denyEverywhere() *admissionregistrationv1.ValidatingAdmissionPolicyBinding {
+	return &admissionregistrationv1.ValidatingAdmissionPolicyBinding{Spec: admissionregistrationv1.ValidatingAdmissionPolicyBindingSpec{
+		ValidationActions: []admissionregistrationv1.ValidationAction{admissionregistrationv1.Deny},
+		ParamRef:          &admissionregistrationv1.ParamRef{Selector: &metav1.LabelSelector{}, ParameterNotFoundAction: new(admissionregistrationv1.DenyAction)},
+	}}
 }
 
 func (*plainPolicy) layer() cel.Layer { return cel.LayerVAP }
@@ -80,14 +91,16 @@ func (p *plainPolicy) prepare(written *Case) (*trial, error) {
 		return nil, err
 	}
 	r := t.request
+	r.Object, r.OldObject = k.inCase(r.Object, written.Raw), k.inCase(r.OldObject, written.Raw)
 	if c.Subresource == cel.Scale && len(k.replicasPath) > 0 {
 		r.Object, r.OldObject = scaleOf(r.Object, k.replicasPath), scaleOf(r.OldObject, k.replicasPath)
 	}
 	if k.resource.GroupResource() == (schema.GroupResource{Resource: "namespaces"}) {
 		r.Namespace = r.Name
 	}
-	t.input = cel.PolicyInput{Request: r, Resource: k.resource, Objects: p.withParams(c.Params)}
-	return t, nil
+	t.input = cel.PolicyInput{Request: r, Resource: k.resource}
+	t.input.Objects, err = p.withParams(written)
+	return t, err
 }
 
 // kindOf finds the kind of a case's objects. What the objects and the case's resource leave open
@@ -128,17 +141,11 @@ func (p *plainPolicy) kindOf(c *Case) (*kind, error) {
 	case name == "" || objectVersion.Empty():
 		return nil, c.source.errorf(c.At, "the kind of the object is not known; set its apiVersion and kind, or add its CRD")
 	}
-	k = guessKind(objectVersion.WithKind(name))
+	k = guessKind(objectVersion.WithKind(name), p.folder.library.namedResources(objectVersion.Group))
 	if c.Resource != "" {
 		k.resource.Resource = plural
 	}
 	return k, nil
-}
-
-// guessKind stands in for a kind whose CRD is not known.
-func guessKind(gvk schema.GroupVersionKind) *kind {
-	resource, _ := meta.UnsafeGuessKindToResource(gvk)
-	return &kind{apiVersion: gvk.GroupVersion().String(), name: gvk.Kind, resource: resource, namespaced: true}
 }
 
 // scaleOf returns the Scale of an object, which is what a policy sees of a scale request.
@@ -156,25 +163,31 @@ func scaleOf(parent map[string]any, replicasPath []string) map[string]any {
 
 // withParams replaces the folder's parameters. A parameter gets the kind that the policy reads, and
 // the name and labels that the first binding looks for, unless it has its own.
-func (p *plainPolicy) withParams(params []map[string]any) []map[string]any {
-	kind := p.policy.Spec.ParamKind
-	if params == nil || kind == nil {
-		return p.objects
+func (p *plainPolicy) withParams(c *Case) (objects []map[string]any, err error) {
+	named := p.policy.Spec.ParamKind
+	if c.Params == nil || named == nil {
+		return p.objects, nil
 	}
-	objects := slices.DeleteFunc(slices.Clone(p.objects), func(o map[string]any) bool { return o["kind"] == kind.Kind })
-	for _, param := range params {
-		u := unstructured.Unstructured{Object: runtime.DeepCopyJSON(param)}
-		u.SetAPIVersion(cmp.Or(u.GetAPIVersion(), kind.APIVersion))
-		u.SetKind(cmp.Or(u.GetKind(), kind.Kind))
+	gvk := schema.FromAPIVersionAndKind(named.APIVersion, named.Kind)
+	k, err := p.folder.library.kindOf(gvk.GroupVersion(), gvk.Kind)
+	k = cmp.Or(k, guessKind(gvk, nil))
+	objects = slices.DeleteFunc(slices.Clone(p.objects), func(o map[string]any) bool { return o["kind"] == named.Kind })
+	for i, param := range c.Params {
+		u := unstructured.Unstructured{Object: k.complete(param, "", c.Raw)}
+		if u.GetKind() == named.Kind {
+			for _, f := range k.check(u.Object, nil, c.Raw) {
+				err = errors.Join(err, c.source.errorf(c.source.at(append([]string{"params", strconv.Itoa(i)}, f.path...)...), "params[%d]: %s", i, f.problem))
+			}
+		}
 		if ref := p.bindings[0].Spec.ParamRef; ref != nil {
 			u.SetName(cmp.Or(u.GetName(), ref.Name, sampleName))
 			if ref.Selector != nil && u.GetLabels() == nil {
 				u.SetLabels(ref.Selector.MatchLabels)
 			}
 		}
-		objects = append(objects, u.Object)
+		objects = append(objects, withNamespaceOf(param, k.inCase(u.Object, c.Raw)))
 	}
-	return objects
+	return objects, err
 }
 
 func (p *plainPolicy) judge(ctx context.Context, t *trial) (cel.Verdict, bool) {

@@ -35,7 +35,7 @@ func TestPrepareProblems(t *testing.T) {
 			if !strings.Contains(text, "expect") {
 				text += "  expect: allow\n"
 			}
-			file, err := parseFile("f.yaml", []byte(text))
+			file, err := parseFile(nil, "f.yaml", []byte(text))
 			if err != nil {
 				t.Fatal(err)
 			}

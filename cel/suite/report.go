@@ -6,7 +6,7 @@ import "github.com/quorate/quorate/cel"
 type Report struct {
 	Cases    []CaseResult `json:"cases"`
 	Problems []Problem    `json:"problems,omitempty"`
-	// Notes are the warnings of Check, and the rules that it could not judge. They are no failures.
+	// Notes are warnings, and what Check could not judge. They are no failures.
 	Notes    []Problem      `json:"notes,omitempty"`
 	Coverage []RuleCoverage `json:"coverage,omitempty"`
 	Mutation []RuleMutation `json:"mutation,omitempty"`
@@ -19,6 +19,11 @@ type Summary struct {
 	Passed   int `json:"passed"`
 	Failed   int `json:"failed"`
 	Problems int `json:"problems"`
+	// Skipped counts the objects that Check did not refuse, but lacked a CRD, a parameter or a flag for.
+	// They are not in Passed.
+	Skipped int `json:"skipped,omitempty"`
+	// SkippedRules counts the rules and policies that Check could not evaluate for some object.
+	SkippedRules int `json:"skippedRules,omitempty"`
 	// Coverage and Mutation are nil where they were not asked for.
 	Coverage *CoverageSummary `json:"coverage,omitempty"`
 	Mutation *MutationSummary `json:"mutation,omitempty"`
@@ -52,6 +57,10 @@ type CaseResult struct {
 	Layers []LayerResult `json:"layers"`
 	// Failures concern the case as a whole, such as a rule that never fired.
 	Failures []string `json:"failures,omitempty"`
+	// Skipped is set, beside Passed, for an object that Summary.Skipped counts.
+	Skipped bool `json:"skipped,omitempty"`
+	// Operation is the request that Check has judged.
+	Operation cel.Operation `json:"operation,omitempty"`
 }
 
 // LayerResult is one layer's verdict on a case.
@@ -92,9 +101,12 @@ func (r *Report) summarize() {
 	rules := map[string]bool{}
 	for _, c := range r.Cases {
 		rules[c.At.File] = true
-		if c.Passed {
+		switch {
+		case c.Skipped:
+			r.Summary.Skipped++
+		case c.Passed:
 			r.Summary.Passed++
-		} else {
+		default:
 			r.Summary.Failed++
 		}
 	}

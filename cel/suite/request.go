@@ -13,6 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/util/validation/field"
 	"k8s.io/apiserver/pkg/authorization/authorizer"
 
 	"github.com/quorate/quorate/cel"
@@ -29,10 +30,11 @@ func (k *kind) request(c *Case, resource string) (*cel.Request, error) {
 	if c.Operation == cel.Create {
 		before = nil
 	}
-	problems := append(k.faults(c, "old", before), k.faults(c, "new", after)...)
+	problems := []error{k.checkObjects(c, before, after)}
 	if !c.Raw {
 		problems = append(problems, k.settle(c, before, &after))
 	}
+	after, before = k.inCase(after, c.Raw), k.inCase(before, c.Raw)
 	r := &cel.Request{
 		Operation: c.Operation, Resource: resource, Subresource: c.Subresource,
 		User: c.User, DryRun: c.DryRun, Options: c.Options, Object: after, OldObject: before,
@@ -54,15 +56,38 @@ func (k *kind) after(c *Case, before map[string]any) map[string]any {
 	return k.complete(mergePatch(base, c.Patch), sampleName, c.Raw)
 }
 
-func (k *kind) faults(c *Case, field string, object map[string]any) []error {
-	if object == nil {
-		return nil
+// inCase returns a case's object of a built-in kind as the API server decodes it.
+func (k *kind) inCase(object map[string]any, raw bool) map[string]any {
+	if raw || k.builtIn == nil {
+		return object
 	}
+	object = k.decoded(object)
+	dropNulls(object)
+	return object
+}
+
+// checkObjects refuses what would keep a request from reaching the rules. A stored object can have
+// values that the schema has come to refuse, and an update may keep them.
+func (k *kind) checkObjects(c *Case, before, after map[string]any) error {
+	var inOld, inNew []fault
+	if before != nil {
+		inOld = only(k.check(before, nil, c.Raw), unknownField, field.ErrorTypeTypeInvalid)
+	}
+	if after != nil {
+		inNew = k.check(after, before, c.Raw)
+	}
+	if c.expectsInvalid() { // A misspelt field must not pass for the refusal.
+		inNew = only(inNew, unknownField)
+	}
+	return errors.Join(c.faultsOf("old", inOld), c.faultsOf("new", inNew))
+}
+
+func (c *Case) faultsOf(object string, faults []fault) error {
 	var problems []error
-	for _, f := range k.check(object, c.Raw) {
-		problems = append(problems, c.source.errorf(c.source.inObject(f.path, field), "%s: %s", field, f.problem))
+	for _, f := range faults {
+		problems = append(problems, c.source.errorf(c.source.inObject(f.path, object), "%s: %s", object, f.problem))
 	}
-	return problems
+	return errors.Join(problems...)
 }
 
 // inObject finds a field of the object before (old) or after (new, patch, old).
@@ -72,10 +97,15 @@ func (s source) inObject(path []string, field string) Position {
 		roots = []string{"patch", "new", "old"}
 	}
 	for _, root := range roots {
-		for _, node := range []source{{file: s.file, own: s.own}, {file: s.file, own: s.defaulted}} {
-			if _, depth := descend(node.own, append([]string{root}, path...)); depth == len(path)+1 {
-				return node.at(append([]string{root}, path...)...)
-			}
+		whole, file := append([]string{root}, path...), s.objects[root]
+		if _, depth := descend(s.own, whole); depth == len(whole) {
+			return s.at(whole...)
+		}
+		if _, depth := descend(file.node, path); file.node != nil && depth == len(path) {
+			return file.source().at(path...)
+		}
+		if _, depth := descend(s.defaulted, whole); depth == len(whole) {
+			return s.at(whole...)
 		}
 	}
 	return s.at(append([]string{roots[0]}, path...)...)

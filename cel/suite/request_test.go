@@ -20,7 +20,7 @@ func sampleFolder(t *testing.T) *Folder {
 func one(t *testing.T, body string) *Case {
 	t.Helper()
 	text := "rule: r\ncases:\n- name: x\n  expect: allow\n" + body
-	file, err := parseFile("f.yaml", []byte(text))
+	file, err := parseFile(nil, "f.yaml", []byte(text))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -107,10 +107,19 @@ func (r *runner) selected(file string) bool {
 func (r *runner) problems(file string, err error) {
 	for _, one := range flatten(err) {
 		at, message := positionOf(one, Position{File: file})
+		if at.Line == 0 {
+			at = locate(r.fsys, at, message)
+		}
 		p := Problem{Kind: KindFile, At: at, Message: message}
 		if !slices.Contains(r.report.Problems, p) { // defaults are in many cases
 			r.report.Problems = append(r.report.Problems, p)
 		}
+	}
+}
+
+func (r *runner) warn(at Position, message string) {
+	if p := (Problem{Kind: KindWarning, At: at, Message: message}); !slices.Contains(r.report.Notes, p) {
+		r.report.Notes = append(r.report.Notes, p)
 	}
 }
 
@@ -132,6 +141,10 @@ func (r *runner) runRule(ctx context.Context, b *bench, rule *cel.Rule, place *p
 		t, err := b.prepare(rule, c)
 		if err != nil {
 			r.problems(c.At.File, err)
+			continue
+		}
+		if c.expectsInvalid() {
+			r.report.Cases = append(r.report.Cases, judgeInvalid(ctx, rule.ID, t))
 			continue
 		}
 		result, err := b.judge(ctx, t, w)

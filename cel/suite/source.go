@@ -3,12 +3,16 @@ package suite
 import (
 	"errors"
 	"fmt"
+	"io/fs"
+	"path"
+	"regexp"
 	"strconv"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
 
 	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/cel/internal/yamlfile"
 )
 
 // source finds the place of a field in a case file: in the case itself, else in
@@ -16,6 +20,8 @@ import (
 type source struct {
 	file           string
 	own, defaulted *yaml.Node
+	// objects are the files that a case takes old and new from.
+	objects map[string]manifest
 }
 
 // at gives the place of the deepest part of the path that the file spells out.
@@ -64,17 +70,52 @@ func child(node *yaml.Node, step string) (key, value *yaml.Node) {
 			}
 		}
 	case yaml.SequenceNode:
-		if i, err := strconv.Atoi(step); err == nil && i < len(node.Content) {
+		if i, err := strconv.Atoi(step); err == nil && i >= 0 && i < len(node.Content) {
 			return node.Content[i], node.Content[i]
 		}
 	}
 	return nil, nil
 }
 
-// splitPath turns spec.tags[1].name into its steps.
+var pathStep = regexp.MustCompile(`\[[^]]*]|[^.[]+`)
+
+// splitPath turns spec.tags[1].name into its steps. A key in brackets can contain dots.
 func splitPath(path string) []string {
-	path = strings.NewReplacer("[", ".", "]", "").Replace(path)
-	return strings.FieldsFunc(path, func(r rune) bool { return r == '.' })
+	steps := pathStep.FindAllString(path, -1)
+	for i, step := range steps {
+		steps[i] = strings.Trim(step, "[]")
+	}
+	return steps
+}
+
+var (
+	leadingField = regexp.MustCompile(`^[\w.]+`)
+	namedRule    = regexp.MustCompile(`\brule ([a-z0-9-]+)`)
+)
+
+// locate adds the line to a problem with a whole file or folder. Package cel works on rules that
+// have no positions, but its errors begin with a field or name the rule.
+func locate(fsys fs.FS, at Position, problem string) Position {
+	steps := splitPath(leadingField.FindString(problem))
+	if match := namedRule.FindStringSubmatch(problem); match != nil {
+		if file, ok := yamlfile.Find(fsys, path.Join(at.File, match[1]), yamlfile.Rule); ok {
+			at.File = file
+		}
+		switch {
+		case yamlfile.Stem(path.Base(at.File)) != match[1]:
+		case strings.HasPrefix(problem, "inject "):
+			steps = []string{"resource"}
+		case strings.Contains(problem, "messageExpression"):
+			steps = []string{"messageExpression"}
+		default:
+			steps = []string{"expression"}
+		}
+	}
+	data, _ := fs.ReadFile(fsys, at.File) // An unreadable file has no fields.
+	if node, depth := descend(yamlfile.First(data), steps); depth > 0 {
+		return source{file: at.File}.position(node)
+	}
+	return at
 }
 
 // positionOf gives an error's place, where it has one, and its text without it.

@@ -2,8 +2,11 @@ package suite
 
 import (
 	"bufio"
+	"cmp"
 	"fmt"
 	"io"
+	"maps"
+	"slices"
 	"strings"
 
 	"github.com/quorate/quorate/internal/base/format"
@@ -13,6 +16,7 @@ import (
 // line a rule, and totals at the end.
 func writeTable(w io.Writer, r *Report, style Style) error {
 	t := table{bufio.NewWriter(w), style}
+	t.overview(r)
 	for _, p := range r.Problems {
 		t.line("%s  %s", t.paint(red, "ERROR"), located(p.At, p.Message))
 	}
@@ -66,15 +70,20 @@ func (t table) cases(all []CaseResult) {
 }
 
 func (t table) rule(cases []CaseResult) {
-	failed := 0
+	failed, skipped := 0, 0
 	for _, c := range cases {
 		if !c.Passed {
 			failed++
+		} else if c.Skipped {
+			skipped++
 		}
 	}
-	if failed == 0 {
+	switch {
+	case failed+skipped == 0:
 		t.line("%s     %s  %s", t.paint(green, "ok"), cases[0].Rule, format.Count(len(cases), "case", "cases"))
-	} else {
+	case failed == 0:
+		t.line("SKIP   %s  %d of %s skipped", cases[0].Rule, skipped, format.Count(len(cases), "case", "cases"))
+	default:
 		t.line("%s   %s  %d of %s failed", t.paint(red, "FAIL"), cases[0].Rule, failed, format.Count(len(cases), "case", "cases"))
 	}
 	for _, c := range cases {
@@ -88,6 +97,8 @@ func (t table) oneCase(c CaseResult) {
 	mark := t.paint(green, "ok")
 	if !c.Passed {
 		mark = t.paint(red, "FAIL")
+	} else if c.Skipped {
+		mark = "SKIP"
 	}
 	var verdicts []string
 	for _, l := range c.Layers {
@@ -153,17 +164,53 @@ func (t table) mark(good bool, text string) string {
 
 // totals end with one line that test tooling knows.
 func (t table) totals(s Summary) {
-	if c := s.Coverage; c != nil {
-		t.line("coverage: %.1f%%, %d of %d outcomes of %s", c.Percent, c.Reached, c.Sides, format.Count(c.Sides/2, "condition", "conditions"))
-	}
-	if m := s.Mutation; m != nil {
-		t.line("mutation: %.1f%%, %d of %s killed, %d survived, %d equivalent; %d invalid",
-			m.Percent, m.Killed, format.Count(m.Mutants, "mutant", "mutants"), m.Survived, m.Equivalent, m.Invalid)
-	}
+	t.measures(s, "")
 	if s.Problems > 0 {
 		t.line("%s", format.Count(s.Problems, "error", "errors"))
 	}
-	t.line("%d passed, %d failed", s.Passed, s.Failed)
+	t.line("%s", s.counts())
+}
+
+func (s Summary) counts() string {
+	counts := fmt.Sprintf("%d passed, %d failed", s.Passed, s.Failed)
+	if s.Skipped+s.SkippedRules == 0 {
+		return counts
+	}
+	return fmt.Sprintf("skipped: %s, %s\n%s", format.Count(s.Skipped, "object", "objects"), format.Count(s.SkippedRules, "rule", "rules"), counts)
+}
+
+// A report with more than manyGaps gaps in coverage and mutation does not fit on a screen. It begins
+// with the totals and the worstRules rules that have the most gaps.
+const manyGaps, worstRules = 20, 5
+
+func (t table) overview(r *Report) {
+	gaps, total := map[string]int{}, 0
+	for _, f := range r.findings() {
+		if f.kind == kindCoverage || f.kind == kindMutant {
+			gaps[f.rule]++
+			total++
+		}
+	}
+	if total <= manyGaps {
+		return
+	}
+	t.line("SUMMARY  %s in %s; %s", format.Count(total, "gap", "gaps"), format.Count(len(gaps), "rule", "rules"), r.Summary.counts())
+	t.measures(r.Summary, "  ")
+	rules := slices.SortedFunc(maps.Keys(gaps), func(a, b string) int { return cmp.Or(gaps[b]-gaps[a], compareText(a, b)) })
+	for _, rule := range rules[:min(len(rules), worstRules)] {
+		t.line("  %s: %s", format.Count(gaps[rule], "gap", "gaps"), rule)
+	}
+	t.line("  --min-coverage and --min-mutation set the thresholds, which are 100%% by default.\n")
+}
+
+func (t table) measures(s Summary, margin string) {
+	if c := s.Coverage; c != nil {
+		t.line("%scoverage: %.1f%%, %d of %d outcomes of %s", margin, c.Percent, c.Reached, c.Sides, format.Count(c.Sides/2, "condition", "conditions"))
+	}
+	if m := s.Mutation; m != nil {
+		t.line("%smutation: %.1f%%, %d of %s killed, %d survived, %d equivalent; %d invalid",
+			margin, m.Percent, m.Killed, format.Count(m.Mutants, "mutant", "mutants"), m.Survived, m.Equivalent, m.Invalid)
+	}
 }
 
 // indent moves all lines but the first to the right.

@@ -1,6 +1,7 @@
 package policy
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -10,6 +11,10 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	authenticationv1 "k8s.io/api/authentication/v1"
+	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/apiserver/pkg/authentication/serviceaccount"
+	"k8s.io/apiserver/pkg/authentication/user"
 
 	"github.com/quorate/quorate/cel/suite"
 	"github.com/quorate/quorate/cmd/quorate/cli"
@@ -17,47 +22,54 @@ import (
 )
 
 const checkHelp = `Check manifests against their schemas, Quorate's built-in rules and your own
-rules, as if they were being created. No cluster is needed.
+rules. No cluster is needed.
 
-FILE is a file, a directory of .yaml, .yml and .json files, or - for standard
-input. CRDs and Namespaces among the files are used to check the other objects.
+FILE is a file, a directory of .yaml, .yml and .json files, DIR/... for a directory
+and all below it, or - for standard input. CRDs, Namespaces, bound policies,
+parameters and AdmissionRules among the files are used to check the other objects.
 
---rules adds AdmissionRules, rule files, ValidatingAdmissionPolicies and CRDs. A
-rule that needs the existing object, the requesting user or the live state is
-listed as not checked, which is not a failure.
+Each manifest is checked as a creation, or as an update if --old has an object of
+the same kind, namespace and name.
 
-Exit codes: 0 nothing was refused, 1 a manifest was refused or a file is invalid,
-2 usage error.`
+--rules adds AdmissionRules, rule files, ValidatingAdmissionPolicies, bindings,
+parameters and CRDs. What cannot be checked is listed as skipped. With --strict, a
+skip fails the check if a file or a flag could resolve it. Use --strict in CI.
+
+Exit codes: 0 nothing was refused, 1 a manifest was refused, a file is invalid or
+--strict found a skip, 2 usage error.`
+
+// checkFlags are the flags of policy check.
+type checkFlags struct {
+	suite.CheckOptions
+	old, namespaceLabels, groups []string
+	user, output                 string
+	verbose                      bool
+}
 
 func newCheckCommand() *cobra.Command {
-	var options suite.CheckOptions
-	var output string
-	var verbose bool
+	var f checkFlags
 	cmd := &cobra.Command{
 		Use:   "check FILE...",
 		Short: "Check manifests against the built-in rules and your own, without a cluster",
 		Long:  checkHelp,
 		Example: `  quorate policy check orders.yaml
-  helm template ./chart | quorate policy check --rules policies -o github -`,
+  quorate policy check --strict --rules policies/... --old ../base/deploy/... deploy/...
+  helm template ./chart | quorate policy check --strict --rules policies -o github -`,
 		Args: cli.UsageArgs(cobra.MinimumNArgs(1)),
 		RunE: func(cmd *cobra.Command, paths []string) error {
-			if err := cli.CheckOutput(output, suite.Formats); err != nil {
+			if err := cli.CheckOutput(f.output, suite.Formats); err != nil {
 				return err
 			}
-			inputs, err := readInputs(cmd.InOrStdin(), paths)
+			inputs, err := f.complete(cmd.InOrStdin(), paths)
 			if err != nil {
 				return cli.UsageError(err)
 			}
-			options.Now = time.Now()
-			for i, path := range options.Rules {
-				options.Rules[i] = filepath.ToSlash(filepath.Clean(path))
-			}
-			report, err := suite.Check(cmd.Context(), suite.HostFS{}, inputs, options)
+			report, err := suite.Check(cmd.Context(), suite.HostFS{}, inputs, f.CheckOptions)
 			if err != nil {
 				return err
 			}
 			out := screen.Bare(cmd.OutOrStdout())
-			if err := report.Write(out, output, suite.Style{Color: colorful(out), Verbose: verbose, Version: cmd.Root().Version}); err != nil {
+			if err := report.Write(out, f.output, suite.Style{Color: colorful(out), Verbose: f.verbose, Version: cmd.Root().Version}); err != nil {
 				return err
 			}
 			if s := report.Summary; report.Failed() {
@@ -67,14 +79,61 @@ func newCheckCommand() *cobra.Command {
 		},
 	}
 	flags := cmd.Flags()
-	flags.StringArrayVar(&options.Rules, "rules", nil, "directory or manifest file with your own rules; can be repeated")
-	flags.StringVarP(&options.Namespace, "namespace", "n", "default", "namespace of the manifests that do not set one")
-	flags.BoolVarP(&verbose, "verbose", "v", false, "also list the manifests that passed")
-	cli.AddOutputFlag(cmd, &output, suite.Formats)
+	flags.StringArrayVar(&f.Rules, "rules", nil, "manifest file, directory or DIR/... with your own rules; can be repeated")
+	flags.StringArrayVar(&f.old, "old", nil, "file, directory or DIR/... with the manifests before the change; can be repeated")
+	flags.BoolVar(&f.Strict, "strict", false, "fail on a skip that a file or a flag could resolve")
+	flags.StringVarP(&f.Namespace, "namespace", "n", "default", "namespace of the manifests that do not set one")
+	flags.StringArrayVar(&f.namespaceLabels, "namespace-labels", nil, `labels of each namespace that has no manifest, as KEY=VALUE,...; "" for none`)
+	flags.StringVar(&f.user, "as", "", "name of the requesting user")
+	flags.StringArrayVar(&f.groups, "as-group", nil, "group of the requesting user; can be repeated")
+	flags.BoolVar(&f.AllowDuplicateKeys, "allow-duplicate-keys", false, "use the last value of a repeated key in a manifest, and warn")
+	flags.BoolVarP(&f.verbose, "verbose", "v", false, "also list the manifests that passed")
+	cli.AddOutputFlag(cmd, &f.output, suite.Formats)
 	return cmd
 }
 
-func readInputs(stdin io.Reader, paths []string) (inputs []suite.Input, _ error) {
+// complete fills in the options, and returns the files to check.
+func (f *checkFlags) complete(stdin io.Reader, paths []string) (inputs []suite.Input, err error) {
+	f.Now = time.Now()
+	for i, path := range f.Rules {
+		f.Rules[i] = filepath.ToSlash(filepath.Clean(path))
+	}
+	for _, list := range f.namespaceLabels {
+		set, err := labels.ConvertSelectorToLabelsMap(list)
+		if err != nil {
+			return nil, fmt.Errorf("--namespace-labels: %w", err)
+		}
+		f.NamespaceLabels = labels.Merge(f.NamespaceLabels, set)
+	}
+	switch {
+	case f.user != "":
+		f.User = impersonated(f.user, f.groups)
+	case len(f.groups) > 0:
+		return nil, errors.New("--as-group needs --as")
+	}
+	if slices.Contains(f.old, "-") && slices.Contains(paths, "-") {
+		return nil, errors.New("standard input cannot be both the old and the new manifests")
+	}
+	if f.Old, err = f.read(stdin, f.old); err != nil {
+		return nil, fmt.Errorf("--old: %w", err)
+	}
+	return f.read(stdin, paths)
+}
+
+// impersonated adds the groups that the API server adds for kubectl --as.
+func impersonated(name string, groups []string) *authenticationv1.UserInfo {
+	if namespace, _, err := serviceaccount.SplitUsername(name); err == nil && len(groups) == 0 {
+		groups = serviceaccount.MakeGroupNames(namespace)
+	}
+	if !slices.Contains(groups, user.AllAuthenticated) {
+		groups = append(groups, user.AllAuthenticated)
+	}
+	return &authenticationv1.UserInfo{Username: name, Groups: groups}
+}
+
+// read also records the subdirectories that no path covers.
+func (f *checkFlags) read(stdin io.Reader, paths []string) (inputs []suite.Input, _ error) {
+	var unread []string
 	for _, path := range paths {
 		if path == "-" {
 			data, err := io.ReadAll(stdin)
@@ -84,38 +143,26 @@ func readInputs(stdin io.Reader, paths []string) (inputs []suite.Input, _ error)
 			inputs = append(inputs, suite.Input{Name: "standard input", Data: data})
 			continue
 		}
-		files, err := manifestFiles(path)
-		if err != nil {
+		files, left, err := suite.ManifestFiles(suite.HostFS{}, filepath.ToSlash(path))
+		switch {
+		case err != nil:
 			return nil, err
+		case len(files) == 0:
+			return nil, fmt.Errorf("directory %s has no .yaml, .yml or .json file; DIR/... also reads subdirectories", path)
 		}
+		unread = append(unread, left...)
 		for _, file := range files {
-			data, err := os.ReadFile(file)
+			data, err := os.ReadFile(filepath.FromSlash(file))
 			if err != nil {
 				return nil, fmt.Errorf("read the manifests: %w", err)
 			}
-			inputs = append(inputs, suite.Input{Name: filepath.ToSlash(file), Data: data})
+			inputs = append(inputs, suite.Input{Name: file, Data: data})
 		}
 	}
+	f.Unread = append(f.Unread, slices.DeleteFunc(unread, func(dir string) bool {
+		return slices.ContainsFunc(paths, func(path string) bool {
+			return strings.TrimSuffix(filepath.ToSlash(filepath.Clean(path)), "/...") == dir
+		})
+	})...)
 	return inputs, nil
-}
-
-// manifestFiles expands a directory as kubectl apply -f does, but leaves out hidden files and test cases.
-func manifestFiles(path string) (files []string, _ error) {
-	if info, err := os.Stat(path); err != nil || !info.IsDir() {
-		return []string{path}, nil //nolint:nilerr // Reading the file reports the error.
-	}
-	entries, err := os.ReadDir(path)
-	if err != nil {
-		return nil, fmt.Errorf("list the manifests: %w", err)
-	}
-	for _, entry := range entries {
-		name, ending := entry.Name(), filepath.Ext(entry.Name())
-		if !entry.IsDir() && slices.Contains([]string{".yaml", ".yml", ".json"}, strings.ToLower(ending)) && name[0] != '.' && !strings.HasSuffix(name, "_test"+ending) {
-			files = append(files, filepath.Join(path, name))
-		}
-	}
-	if len(files) == 0 {
-		return nil, fmt.Errorf("directory %s has no .yaml, .yml or .json file", path)
-	}
-	return files, nil
 }

@@ -106,6 +106,9 @@ func runExplain(ctx context.Context, w io.Writer, args []string, o explainOption
 	}
 	told := explanation{Rule: *rule, Layers: notesOf(rule), AdmissionRule: rule.Own}
 	if request != nil {
+		if o.rules != EmbeddedRules {
+			o.rules = path.Dir(rule.File) // The flag may name several directories.
+		}
 		if told.Explained, err = explainRequest(ctx, o.rules, rule, request); err != nil {
 			return err
 		}

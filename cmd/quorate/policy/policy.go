@@ -4,9 +4,11 @@ package policy
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"io"
 	"io/fs"
 	"os"
+	"path/filepath"
 
 	"github.com/spf13/cobra"
 
@@ -54,10 +56,34 @@ func LoadRules(dir string) (*cel.Catalogue, error) {
 
 // loadListedRules is LoadRules, but the embedded rules include those for components, and a
 // folder's include its AdmissionRules.
-func loadListedRules(dir string) (*cel.Catalogue, error) {
-	if dir == EmbeddedRules {
+func loadListedRules(pattern string) (all *cel.Catalogue, _ error) {
+	if pattern == EmbeddedRules {
 		return builtin.Load()
 	}
+	dirs, err := suite.RuleDirectories(suite.HostFS{}, filepath.ToSlash(pattern))
+	if err != nil {
+		return nil, err
+	}
+	for _, dir := range dirs {
+		switch catalogue, err := loadWithOwnRules(dir); {
+		case errors.Is(err, cel.ErrNoRules):
+		case err != nil:
+			return nil, err
+		case all == nil:
+			all = catalogue
+		case catalogue.Group != all.Group:
+			return nil, fmt.Errorf("%s has rules for the groups %s and %s; name the directory of one", pattern, all.Group, catalogue.Group)
+		default:
+			all.Rules = append(all.Rules, catalogue.Rules...)
+		}
+	}
+	if all == nil {
+		return nil, fmt.Errorf("load rules from %s: %w", pattern, cel.ErrNoRules)
+	}
+	return all, nil
+}
+
+func loadWithOwnRules(dir string) (*cel.Catalogue, error) {
 	catalogue, err := LoadRules(dir)
 	if err != nil && !errors.Is(err, cel.ErrNoRules) {
 		return nil, err
@@ -72,7 +98,7 @@ func loadListedRules(dir string) (*cel.Catalogue, error) {
 }
 
 func addRulesFlag(cmd *cobra.Command, dir *string) {
-	cmd.Flags().StringVar(dir, "rules", EmbeddedRules, "directory of rules (default: the built-in rules)")
+	cmd.Flags().StringVar(dir, "rules", EmbeddedRules, "directory of rules, or DIR/... (default: the built-in rules)")
 }
 
 // colorful follows https://no-color.org.

@@ -1,0 +1,151 @@
+package suite
+
+import (
+	"cmp"
+	"path"
+	"regexp"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
+	"k8s.io/apiextensions-apiserver/pkg/apiserver/schema/pruning"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/util/validation/field"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/cel/internal/yamlfile"
+)
+
+// objectKey identifies an object in all versions of its kind.
+type objectKey struct{ group, kind, namespace, name string }
+
+func (key objectKey) String() string { return key.kind + " " + path.Join(key.namespace, key.name) }
+
+// keyOf takes nil for a kind that is not known.
+func (c *checker) keyOf(m manifest, k *kind) objectKey {
+	key := objectKey{group: m.group(), kind: m.kind(), name: m.name()}
+	if k == nil || k.namespaced {
+		key.namespace = cmp.Or(m.text("metadata", "namespace"), c.Namespace, corev1.NamespaceDefault)
+	}
+	return key
+}
+
+// readOld returns the existing objects. They are not judged, so that a change can correct them.
+func (c *checker) readOld() map[objectKey]manifest {
+	existing := map[objectKey]manifest{}
+	isEmpty := len(c.Old) > 0
+	for _, in := range c.Old {
+		documents, problem := yamlfile.Documents(in.Name, in.Data)
+		if problem != nil {
+			c.problems(in.Name, (*cel.SourceError)(problem))
+		}
+		isEmpty = isEmpty && problem == nil && len(documents) == 0
+		for _, m := range flattenLists(in.Name, documents) {
+			if yamlfile.KeepLast(m.node); m.name() != "" && !m.isKustomization() {
+				existing[c.keyOf(m, c.library.anyVersionOf(m))] = m
+			}
+		}
+	}
+	if isEmpty { // After a command that has failed, every update would pass for a creation.
+		c.problems(c.Old[0].Name, &cel.SourceError{File: c.Old[0].Name, Problem: "the file has no old manifest"})
+	}
+	return existing
+}
+
+// anyVersionOf returns a served version of a manifest's kind, or nil.
+func (l *library) anyVersionOf(m manifest) *kind {
+	for _, served := range l.servedKinds() {
+		if served.Kind == m.kind() && served.Group == m.group() {
+			k, _ := l.kindOf(served.GroupVersion(), served.Kind) // The new manifest reports the error.
+			return k
+		}
+	}
+	return nil
+}
+
+// skipDeletions names the old objects that no manifest updates. Whether they are deleted depends on
+// the tool that applies the manifests.
+func (c *checker) skipDeletions(existing map[objectKey]manifest, subjects []*subject) {
+	kept := map[objectKey]bool{}
+	for _, s := range subjects {
+		kept[c.keyOf(s.manifest, s.of)] = true
+	}
+	for key := range existing {
+		if !kept[key] {
+			c.noteSkip(needsDeletion, key.String())
+		}
+	}
+}
+
+// oldObject returns an existing object as the API server reads it, in the version of the new one. It
+// returns nil if the request has to be judged as a creation.
+func (c *checker) oldObject(s *subject, m manifest) (map[string]any, error) {
+	k := s.of
+	old, err := m.object()
+	if err != nil {
+		return nil, err
+	}
+	if m.apiVersion() != k.apiVersion {
+		if k.crd == nil || k.crd.Spec.Conversion != nil && k.crd.Spec.Conversion.Strategy == apiextensionsv1.WebhookConverter {
+			c.skip(s, needsConversion, c.keyOf(m, k).String())
+			return nil, nil
+		}
+		old["apiVersion"] = k.apiVersion
+	}
+	if k.structural != nil {
+		pruning.Prune(old, k.structural, true)
+	}
+	old = k.completeIn(old, c.Namespace)
+	if slices.ContainsFunc(k.shapeFaults(old), ofClass(field.ErrorTypeTypeInvalid)) {
+		c.warn(m.source().at(), "no cluster can have this old object, so the new one is checked as a creation")
+		return nil, nil
+	}
+	if k.hasStatus && len(m.field("status").Content) == 0 {
+		s.derivedStatus = []string{}
+	}
+	return k.decoded(old), nil
+}
+
+// makeUpdate turns the creation into an update of the old object.
+func (s *subject) makeUpdate() {
+	r := s.request
+	r.Operation = cel.Update
+	// Applying a manifest keeps the finalizers that controllers have added.
+	if object := (&unstructured.Unstructured{Object: r.Object}); object.GetFinalizers() == nil {
+		object.SetFinalizers((&unstructured.Unstructured{Object: r.OldObject}).GetFinalizers())
+	}
+	if s.derivedStatus == nil || !s.is(v1alpha1.GroupVersion.String(), "Etcd") {
+		return
+	}
+	status := runningStatus(r.OldObject)
+	r.Object["status"], r.OldObject["status"] = status, status
+	for name := range status {
+		s.derivedStatus = append(s.derivedStatus, name)
+	}
+}
+
+// lacksStatus reports whether an update's verdict could depend on a status that only the cluster has.
+func (s *subject) lacksStatus(r reads) bool {
+	return s.derivedStatus != nil && (r.statusBeyond(s.derivedStatus) || r.variable("facts"))
+}
+
+// release finds the etcd version in spec.etcd.version and in the tag of spec.etcd.image.
+var release = regexp.MustCompile(`(?:^|:)v?((3\.[0-9]+)(?:\.[0-9]+)?)[^/]*$`)
+
+// runningStatus returns the volume size and the versions of an Etcd that has reached its spec.
+func runningStatus(etcd map[string]any) map[string]any {
+	status := map[string]any{}
+	if size, found, _ := unstructured.NestedFieldNoCopy(etcd, "spec", "storage", "size"); found {
+		status["space"] = map[string]any{"volume": size}
+	}
+	for _, name := range []string{"version", "image"} { // The image takes precedence.
+		value, _, _ := unstructured.NestedString(etcd, "spec", "etcd", name)
+		if match := release.FindStringSubmatch(value); match != nil {
+			_, etcdName := identity(etcd, nil)
+			status["clusterVersion"] = match[2] + ".0"
+			status["members"] = []any{map[string]any{"name": etcdName + "-0", "version": match[1]}}
+		}
+	}
+	return status
+}

@@ -1,0 +1,112 @@
+package suite
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"k8s.io/apiserver/pkg/authorization/authorizer"
+
+	"github.com/quorate/quorate/cel"
+)
+
+// need is what a check lacks.
+type need struct {
+	what string
+	// remedy says how to supply it. It is empty for what only a cluster has, which a strict check accepts.
+	remedy string
+	// ofRule is true if rules and policies are skipped, and false for objects and files.
+	ofRule bool
+}
+
+var (
+	needsUser        = need{"the requesting user", "set --as", true}
+	needsNamespace   = need{"the manifest of the Namespace", "add it, or set --namespace-labels", true}
+	needsParams      = need{"their parameters", "add them with --rules", true}
+	needsPolicy      = need{"the policy that a binding names", "add it with --rules", true}
+	needsVersion     = need{"the object in an API version that they name", "change the manifest's apiVersion", true}
+	needsPermissions = need{"the user's permissions", "", true}
+	needsLive        = need{"the live state", "", true}
+	needsServer      = need{"an API server for their match conditions", "", true}
+	needsAdmission   = need{"an API server that applies them", "", true}
+
+	needsCRD          = need{what: "their CRD", remedy: "add it with --rules"}
+	needsRecursion    = need{what: "reading subdirectories", remedy: "name them, or write DIR/..."}
+	needsKustomize    = need{what: "running Kustomize", remedy: "check the output of kubectl kustomize"}
+	needsValidFile    = need{what: "a file that can be read as manifests", remedy: "correct its name or its syntax"}
+	needsServerSchema = need{what: "an API server for their schema"}
+	needsConversion   = need{what: "an API server that converts the old object"}
+	needsDeletion     = need{what: "a request to delete them"}
+)
+
+func (n need) describe(names ...string) string {
+	return strings.TrimSuffix(fmt.Sprintf("not checked without %s: %s; %s", n.what, strings.Join(names, ", "), n.remedy), "; ")
+}
+
+func (c *checker) noteSkip(n need, name string) {
+	if c.skipped[n] == nil {
+		c.skipped[n] = map[string]bool{}
+	}
+	c.skipped[n][name] = true
+}
+
+// skip records that something was not checked for one object.
+func (c *checker) skip(s *subject, n need, name string) {
+	c.noteSkip(n, name)
+	if gap := n.describe(name); n.remedy != "" && !slices.Contains(s.gaps, gap) {
+		s.gaps = append(s.gaps, gap)
+	}
+}
+
+// skipAt records a skip that concerns no single object.
+func (c *checker) skipAt(at Position, n need, name string) {
+	c.noteSkip(n, name)
+	if c.Strict && n.remedy != "" {
+		c.problems(at.File, source{}.errorf(at, "%s", n.describe(name)))
+	}
+}
+
+func (c *checker) skipFile(n need, path string) { c.skipAt(Position{File: path}, n, path) }
+
+func (c *checker) reportSkips() {
+	rules := map[string]bool{}
+	for _, n := range slices.SortedFunc(maps.Keys(c.skipped), func(a, b need) int { return compareText(a.what, b.what) }) {
+		c.report.Notes = append(c.report.Notes, Problem{Kind: KindNotJudged, Message: n.describe(slices.Sorted(maps.Keys(c.skipped[n]))...)})
+		if n.ofRule {
+			maps.Copy(rules, c.skipped[n])
+		}
+	}
+	c.report.Summary.SkippedRules = len(rules)
+}
+
+// fixedAuthorizer gives one answer to every question, and remembers that it was asked.
+type fixedAuthorizer struct {
+	decision authorizer.Decision
+	wasAsked bool
+}
+
+func (a *fixedAuthorizer) Authorize(context.Context, authorizer.Attributes) (authorizer.Decision, string, error) {
+	a.wasAsked = true
+	return a.decision, "", nil
+}
+
+// withAnyPermissions returns the objections that stand both for a user with no permission and for
+// one with all, and whether the permissions were read.
+func withAnyPermissions(ctx context.Context, r cel.Request, judge func(context.Context, *cel.Request) cel.Verdict) (_ cel.Verdict, wereRead bool) {
+	none := &fixedAuthorizer{decision: authorizer.DecisionDeny}
+	r.Authorizer = none
+	v := judge(ctx, &r)
+	if !none.wasAsked {
+		return v, false
+	}
+	r.Authorizer = &fixedAuthorizer{decision: authorizer.DecisionAllow}
+	other := judge(ctx, &r)
+	other.Findings, other.Audited, other.Warnings = inBoth(other.Findings, v.Findings), inBoth(other.Audited, v.Audited), inBoth(other.Warnings, v.Warnings)
+	return other, true
+}
+
+func inBoth[T comparable](a, b []T) []T {
+	return slices.DeleteFunc(a, func(item T) bool { return !slices.Contains(b, item) })
+}

@@ -1,0 +1,141 @@
+package suite
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	admissionv1 "k8s.io/api/admissionregistration/v1"
+	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/cel"
+)
+
+// definitionFaults validates the kinds that define rules. An invalid one would enforce nothing.
+func (k *kind) definitionFaults(object map[string]any) []fault {
+	if k.builtIn == nil || !slices.Contains([]string{crdKind, policyKind, bindingKind}, k.name) {
+		return nil
+	}
+	typed := k.newTyped()
+	_ = viaJSON(object, typed) // admit has decoded it before.
+	switch typed := typed.(type) {
+	case *apiextensionsv1.CustomResourceDefinition:
+		return crdFaults(typed)
+	case *admissionv1.ValidatingAdmissionPolicy:
+		return policyFaults(typed)
+	case *admissionv1.ValidatingAdmissionPolicyBinding:
+		return bindingFaults(typed)
+	}
+	return nil
+}
+
+// review reports what a cluster would refuse in the manifests that define rules, and returns those
+// that cannot be used. A rule that costs too much can be evaluated, and an older cluster may accept
+// it, so that is an error only in a CRD that is being tested.
+func (r *runner) review(l *library, manifests []manifest, isTested func(manifest) bool) (unusable []manifest) {
+	for _, m := range manifests {
+		isDefinition := slices.Contains([]string{crdKind, policyKind, bindingKind}, m.kind())
+		if !isDefinition && !slices.Contains([]string{admissionv1.GroupName, apiextensionsv1.GroupName, v1alpha1.Group}, m.group()) {
+			continue
+		}
+		k, err := l.resolve(m)
+		var faults []fault
+		switch {
+		case err != nil, !isDefinition:
+		case k.builtIn == nil:
+			err = m.errorf([]string{"apiVersion"}, "apiVersion: %s has no kind %s", m.apiVersion(), m.kind())
+		default:
+			_, faults, err = k.read(m)
+		}
+		for _, f := range only(faults, tooCostly) {
+			if isTested(m) {
+				r.problems(m.file, m.faultsOf([]fault{f}))
+			} else {
+				r.warn(m.source().at(f.path...), f.problem)
+			}
+		}
+		if err = errors.Join(err, m.faultsOf(slices.DeleteFunc(faults, ofClass(tooCostly)))); err != nil {
+			r.problems(m.file, err)
+			unusable = append(unusable, m)
+		} else {
+			r.warnOfNoEffect(l, m)
+		}
+	}
+	return unusable
+}
+
+// read returns a manifest as a cluster stores it, but without a namespace if it has none.
+func (k *kind) read(m manifest) (map[string]any, []fault, error) {
+	written, err := m.object()
+	if err != nil {
+		return nil, nil, err
+	}
+	object, faults := k.admit(k.completeIn(written, ""), nil, cel.Main)
+	return withNamespaceOf(written, object), faults, nil
+}
+
+// withNamespaceOf removes a namespace that was filled in. A parameter without one is found from any namespace.
+func withNamespaceOf(written, object map[string]any) map[string]any {
+	if namespace, _ := identity(written, nil); namespace == "" {
+		metadata, _ := object["metadata"].(map[string]any)
+		delete(metadata, "namespace")
+	}
+	return object
+}
+
+// warnOfNoEffect reports a policy or a binding that a cluster accepts, but that cannot apply.
+func (r *runner) warnOfNoEffect(l *library, m manifest) {
+	match := map[string]string{policyKind: "matchConstraints", bindingKind: "matchResources"}[m.kind()]
+	if l.lacksPolicy(m) {
+		r.warn(m.source().at("spec", "policyName"), fmt.Sprintf("spec.policyName: no file has the policy %q, so this binding has no effect", m.field("spec", "policyName").Value))
+	}
+	for i, node := range m.field("spec", match, "resourceRules").Content {
+		rule := manifest{m.file, node}
+		for j, resource := range rule.field("resources").Content {
+			if name, _, _ := strings.Cut(resource.Value, "/"); l.matchesNothing(rule.values("apiGroups"), rule.values("apiVersions"), name) {
+				r.warn(m.source().position(resource), fmt.Sprintf("spec.%s.resourceRules[%d].resources[%d]: %q matches nothing in these API groups and versions; a resource is a plural in lowercase, such as deployments", match, i, j, name))
+			}
+		}
+	}
+}
+
+func (l *library) lacksPolicy(m manifest) bool {
+	if m.kind() != bindingKind {
+		return false
+	}
+	_, found := l.find(policyKind, m.field("spec", "policyName").Value)
+	return !found
+}
+
+// matchesNothing reports whether no cluster has a resource in any of these groups and versions.
+func (l *library) matchesNothing(groups, versions []string, resource string) bool {
+	if resource != strings.ToLower(resource) {
+		return true
+	}
+	return resource != "*" && resource != "bindings" && !slices.ContainsFunc(groups, func(group string) bool {
+		return group == "*" || !l.knowsGroup(group) || slices.ContainsFunc(l.versionsOf(schema.GroupResource{Group: group, Resource: resource}), func(version string) bool {
+			return slices.Contains(versions, version) || slices.Contains(versions, "*")
+		})
+	})
+}
+
+// readByPolicy returns the Namespaces and the parameters among the manifests, as a cluster stores them.
+func (l *library) readByPolicy(manifests []manifest, params *admissionv1.ParamKind) (objects []map[string]any, err error) {
+	for _, m := range manifests {
+		if !m.is("v1", "Namespace") && (params == nil || !m.is(params.APIVersion, params.Kind)) {
+			continue
+		}
+		k, problem := l.resolve(m)
+		if problem == nil {
+			var object map[string]any
+			var faults []fault
+			object, faults, problem = k.read(m)
+			objects, err = append(objects, object), errors.Join(err, m.faultsOf(faults))
+		}
+		err = errors.Join(err, problem)
+	}
+	return objects, err
+}
