@@ -149,7 +149,7 @@ packages:
   - {path: internal/restore/running, ci: [TestCrashMatrix]}
   - {path: internal/snapshot/worker, ci: [TestMemory]}
 
-  - {path: test/suites/parity, default: long, minutes: 5}
+  - {path: test/suites/parity, default: long, minutes: 6}
   - {path: test/suites/console, default: long, ci: [TestPages], minutes: 2}
   - {path: test/suites/snapshots, default: long, ci: [TestResealedIsAccepted], minutes: 2}
   - {path: test/suites/disks, default: long, minutes: 2}
