@@ -11,9 +11,10 @@ match:
     app.kubernetes.io/instance: '*'
   conditions:
   # Kubelets end pods, and Kubernetes' controllers delete namespaces, dependents and pods of lost nodes.
+  # The controllers are named, because others can run in kube-system too, such as those of Flux and Argo CD.
   - name: not-kubernetes-itself
     expression: >-
-      !request.userInfo.username.matches('^system:(apiserver|kube-controller-manager|kube-scheduler|node:.+|serviceaccount:kube-system:.+-(controller|garbage-collector))$')
+      !request.userInfo.username.matches('^system:(apiserver|kube-controller-manager|kube-scheduler|node:.+|serviceaccount:kube-system:((statefulset|namespace|node|device-taint-eviction|pvc-protection|expand|service|disruption)-controller|(generic|pod)-garbage-collector))$')
   # The new object counts too, so that setting the annotation always works.
   - name: protection-is-not-skipped
     expression: >-

@@ -79,6 +79,8 @@ func TestComponents(t *testing.T) {
 		"label pvc data-main-0 app.kubernetes.io/name-":                          "refused by labels-kept",
 		`patch pvc data-main-0 --type=merge -p {"metadata":{"finalizers":null}}`: "refused by pvc-finalizer-kept",
 
+		`patch pvc data-main-0 --type=merge -p {"metadata":{"ownerReferences":[{"apiVersion":"v1","kind":"ConfigMap","name":"a","uid":"a"}]}}`: "refused by pvc-owner-not-added",
+
 		"label statefulset main team=shop": "admitted",
 		`patch pvc data-main-0 --type=json -p [{"op":"add","path":"/metadata/finalizers/-","value":"example.com/snapshot"}]`: "admitted",
 		"scale statefulset web --replicas=0": "admitted",
@@ -87,6 +89,7 @@ func TestComponents(t *testing.T) {
 		"delete pvc data-main-0" + asMasters + "system:node:worker-1":                                         "admitted",
 		"delete statefulset main" + asMasters + "system:serviceaccount:kube-system:namespace-controller":      "admitted",
 		"delete statefulset main" + asMasters + "system:serviceaccount:kube-system:generic-garbage-collector": "admitted",
+		"delete statefulset main" + asMasters + "system:serviceaccount:kube-system:kustomize-controller":      "refused by statefulset-deletion",
 		"delete statefulset main" + asMasters + "system:serviceaccount:shop:namespace-controller":             "refused by statefulset-deletion",
 	}
 	byWebhook := map[string]string{
