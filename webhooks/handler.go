@@ -65,14 +65,14 @@ func (g *Gate) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // answer reads and judges; a crash on the way is a refusal.
 func (g *Gate) answer(w http.ResponseWriter, r *http.Request, buffer *bytes.Buffer) (code int, answer any) {
 	var request *reviewRequest
-	var place place
+	place := g.inflight.newPlace(r.Context(), buffer)
 	defer func() {
 		place.leave()
 		if p := recover(); p != nil {
 			code, answer = g.crashed(request, p)
 		}
 	}()
-	if err := g.take(&place, w, r, buffer); err != nil {
+	if err := g.take(place, w, r, buffer); err != nil {
 		return g.reject(err)
 	}
 	review, err := decode(buffer.Bytes())
@@ -83,7 +83,7 @@ func (g *Gate) answer(w http.ResponseWriter, r *http.Request, buffer *bytes.Buff
 	if err != nil {
 		return http.StatusOK, seal(request.UID, g.turnAway(request, refuse(badReview, "%v", err)))
 	}
-	response := g.respond(r.Context(), request)
+	response := g.respond(&place.reads, request)
 	if r.URL.Path == WarnPath {
 		admitWithWarnings(response)
 	}

@@ -8,6 +8,8 @@ import (
 
 	"golang.org/x/sync/semaphore"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/quorate/quorate/internal/kube"
 )
 
 // What may be decoded at a time. JSON decoded to maps takes up to sixty times its
@@ -26,29 +28,67 @@ const (
 	// maxValues bounds the objects, lists and their items in a body, of both its
 	// objects together.
 	maxValues = 300_000
+	// readingAtOnce is the kube.Weight of the reviews that read from the API server.
+	// One namespace gets half of it, which is about 300 reviews of pods.
+	readingAtOnce = 64 << 20
 )
 
 // inflight bounds the reviews that are under way. Large ones wait for each other
 // before they are read; others, only before they are decoded: a slow sender must
-// not hold up everybody's.
+// not hold up everybody's. A review that reads from the API server can wait for
+// seconds, so it moves on to its namespace's share of reading.
 type inflight struct {
 	large, small *semaphore.Weighted
+	reading      *kube.Shares
 	wait         time.Duration
 }
 
 func newInflight() *inflight {
-	return &inflight{semaphore.NewWeighted(largeAtOnce), semaphore.NewWeighted(smallAtOnce), placeWait}
+	return &inflight{semaphore.NewWeighted(largeAtOnce), semaphore.NewWeighted(smallAtOnce), kube.NewShares(readingAtOnce), placeWait}
 }
 
-// place is what a review takes up; the zero place takes up nothing.
+// place is what a review takes up, with all that it reads; a new place takes up nothing.
 type place struct {
+	of   *inflight
+	body *bytes.Buffer
+	// reads is the context of the review.
+	reads kube.Hold
+
 	in   *semaphore.Weighted
 	size int64
+	// weight is what the review has of its namespace's share of reading.
+	namespace string
+	weight    int64
+}
+
+func (f *inflight) newPlace(ctx context.Context, body *bytes.Buffer) *place {
+	p := &place{of: f, body: body}
+	p.reads.Context, p.reads.Owner = ctx, p
+	return p
+}
+
+// BeforeRead frees the review's place for the other namespaces. It does not wait,
+// because the review would keep that place meanwhile.
+func (p *place) BeforeRead(namespace string) error {
+	if p.weight > 0 {
+		return nil
+	}
+	weight := min(kube.Weight(p.body.Bytes()), readingAtOnce/2)
+	if !p.of.reading.TryAcquire(namespace, weight) {
+		return kube.ErrBusy
+	}
+	p.in.Release(p.size)
+	p.in, p.namespace, p.weight = nil, namespace, weight
+	return nil
 }
 
 func (p *place) leave() {
+	p.reads.Release()
 	if p.in != nil {
 		p.in.Release(p.size)
+	}
+	if p.weight > 0 {
+		p.of.reading.Release(p.namespace, p.weight)
 	}
 }
 

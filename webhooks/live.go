@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/internal/base/dial"
 	"github.com/quorate/quorate/internal/kube"
 )
 
@@ -72,6 +73,9 @@ func wayOut(failed []failedRead) string {
 	for _, f := range failed {
 		if errors.Is(f.err, kube.ErrTooMany) {
 			return fmt.Sprintf("and retrying will not help until you delete %s that are no longer needed, such as completed operations", f.target.Resource)
+		}
+		if errors.Is(f.err, dial.ErrTooLong) {
+			return "and retrying will not help until you delete or shrink the largest objects; check their labels and annotations"
 		}
 	}
 	return "try again"

@@ -140,7 +140,6 @@ func managerConfig(kubeconfig string) (*rest.Config, error) {
 	}
 	config.Timeout = operate.RequestTimeout
 	kube.LeaveHanging(config)
-	kube.BoundNamespaceReads(config)
 	return config, nil
 }
 

@@ -2,6 +2,7 @@ package drain
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -97,8 +98,8 @@ func (d *Drainer) pods(ctx context.Context, node *corev1.Node) ([]corev1.Pod, er
 			if err != nil {
 				return nil, fmt.Errorf("get the DaemonSet of Pod %s/%s: %w", pod.Namespace, pod.Name, err)
 			}
-			if !stays {
-				pods = append(pods, pod)
+			if !stays { // Every namespace can make its pods large, so only what an eviction needs is kept.
+				pods = append(pods, corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: pod.Namespace, Name: pod.Name, UID: pod.UID, DeletionTimestamp: pod.DeletionTimestamp}})
 			}
 		}
 		if options.Continue = page.Continue; options.Continue == "" {
@@ -126,6 +127,9 @@ func (d *Drainer) stays(ctx context.Context, node *corev1.Node, pod *corev1.Pod)
 	_, err := d.Client.AppsV1().DaemonSets(pod.Namespace).Get(ctx, owner.Name, metav1.GetOptions{})
 	if apierrors.IsNotFound(err) {
 		return false, nil
+	}
+	if errors.Is(err, dial.ErrTooLong) { // It exists, and its size must not hold up the Node.
+		return true, nil
 	}
 	return err == nil, err
 }

@@ -1,18 +1,24 @@
 package kube
 
 import (
+	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"net/url"
+	"strings"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/validation/path"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	utiljson "k8s.io/apimachinery/pkg/util/json"
 	"k8s.io/client-go/dynamic"
 	"k8s.io/client-go/rest"
 
 	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/internal/base/dial"
 )
 
 // Bounds of a list: objects a page, and in all. A namespace with more is none
@@ -28,13 +34,15 @@ var ErrTooMany = errors.New("too many objects")
 // Live reads objects of one API group, and of built-in resources, as they are now:
 // each read asks the API server for its most recent state.
 type Live struct {
-	client  dynamic.Interface
+	client  rest.Interface
 	version schema.GroupVersion
 }
 
 // NewLive makes a reader of the group's version.
 func NewLive(config *rest.Config, version schema.GroupVersion) (*Live, error) {
-	client, err := dynamic.NewForConfig(unthrottled(config))
+	config = dynamic.ConfigFor(unthrottled(config))
+	config.GroupVersion, config.AcceptContentTypes = nil, "application/json"
+	client, err := rest.UnversionedRESTClientFor(config)
 	if err != nil {
 		return nil, fmt.Errorf("create the API reader: %w", err)
 	}
@@ -49,35 +57,43 @@ func (l *Live) Get(ctx context.Context, resource, namespace, name string) (objec
 	if name != "" && len(path.IsValidPathSegmentName(name)) > 0 {
 		return nil, false, nil
 	}
-	got, err := l.of(resource, namespace).Get(ctx, name, metav1.GetOptions{})
+	ctx, release := held(ctx)
+	defer release()
+	got, err := dynamic.New(l.client).Resource(cel.ResolveResource(resource, l.version)).Namespace(namespace).Get(ctx, name, metav1.GetOptions{})
 	switch {
 	case apierrors.IsNotFound(err) && !apierrors.IsUnexpectedServerError(err):
 		return nil, false, nil
 	case err != nil:
-		return nil, false, fmt.Errorf("get %s %s/%s: %w", resource, namespace, name, err)
+		return nil, false, fmt.Errorf("get %s %s/%s: %w", resource, namespace, name, withoutURL(err))
 	}
 	return got.Object, true, nil
 }
 
 // List returns every object of the namespace, each a map[string]any. It fails
-// with ErrTooMany beyond 10,000.
+// with ErrTooMany beyond 10,000. All its pages count as one [Hold].
 func (l *Live) List(ctx context.Context, resource, namespace string) ([]any, error) {
 	return l.Select(ctx, resource, namespace, "")
 }
 
 // Select is List for the objects that match a label selector.
 func (l *Live) Select(ctx context.Context, resource, namespace, selector string) ([]any, error) {
+	ctx, release := held(ctx)
+	defer release()
 	items := []any{}
 	options := metav1.ListOptions{Limit: pageSize, LabelSelector: selector}
 	for {
-		page, err := l.of(resource, namespace).List(ctx, options)
+		page, err := l.page(ctx, resource, namespace, options)
 		if err != nil {
-			return nil, fmt.Errorf("list %s in %s: %w", resource, namespace, err)
+			return nil, err
 		}
-		for i := range page.Items {
-			items = append(items, page.Items[i].Object)
+		for _, text := range page.Items {
+			object, err := page.decode(text)
+			if err != nil {
+				return nil, fmt.Errorf("list %s in %s: %w", resource, namespace, err)
+			}
+			items = append(items, object)
 		}
-		options.Continue = page.GetContinue()
+		options.Continue = page.Metadata.Continue
 		switch {
 		case options.Continue == "" && len(items) <= maxItems:
 			return items, nil
@@ -89,8 +105,53 @@ func (l *Live) Select(ctx context.Context, resource, namespace, selector string)
 	}
 }
 
-func (l *Live) of(resource, namespace string) dynamic.ResourceInterface {
-	return l.client.Resource(cel.ResolveResource(resource, l.version)).Namespace(namespace)
+// rawPage has items that are not decoded yet. The dynamic client would decode each of them twice.
+type rawPage struct {
+	metav1.TypeMeta
+	Metadata metav1.ListMeta
+	Items    []json.RawMessage
+}
+
+func (l *Live) page(ctx context.Context, resource, namespace string, options metav1.ListOptions) (*rawPage, error) {
+	of, root := cel.ResolveResource(resource, l.version), "/apis"
+	if of.Group == "" {
+		root = "/api"
+	}
+	result := l.client.Get().AbsPath(root, of.Group, of.Version).NamespaceIfScoped(namespace, namespace != "").Resource(of.Resource).
+		SpecificallyVersionedParams(&options, metav1.ParameterCodec, metav1.SchemeGroupVersion).Do(ctx)
+	page := &rawPage{}
+	err := withoutURL(result.Error())
+	if err == nil {
+		text, _ := result.Raw()
+		if err = json.Unmarshal(text, page); err == nil && !strings.HasSuffix(page.Kind, "List") {
+			err = errors.New("the response is not a list")
+		}
+	}
+	if err != nil {
+		return nil, fmt.Errorf("list %s in %s: %w", resource, cmp.Or(namespace, "all namespaces"), err)
+	}
+	return page, nil
+}
+
+// decode adds the kind, which the items of a built-in list lack.
+func (p *rawPage) decode(text []byte) (map[string]any, error) {
+	var object map[string]any
+	if err := utiljson.Unmarshal(text, &object); err != nil || object == nil {
+		return nil, cmp.Or(err, errors.New("an item is null"))
+	}
+	if object["kind"] == nil {
+		object["apiVersion"], object["kind"] = p.APIVersion, strings.TrimSuffix(p.Kind, "List")
+	}
+	return object, nil
+}
+
+// withoutURL shortens the error of a limit, which a tenant gets to read.
+func withoutURL(err error) error {
+	var request *url.Error
+	if errors.As(err, &request) && (errors.Is(err, dial.ErrTooLong) || errors.Is(err, ErrBusy)) {
+		return request.Err
+	}
+	return err
 }
 
 // unthrottled is the configuration without client-side limits: a verdict must

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"testing"
 	"time"
 
@@ -11,10 +13,13 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/client-go/kubernetes/fake"
+	"k8s.io/client-go/tools/cache"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cel"
+	"github.com/quorate/quorate/internal/kube"
 )
 
 func newEntry(resource v1alpha1.RuleResource, expression string, operations ...string) entry {
@@ -68,19 +73,71 @@ func TestReadyCondition(t *testing.T) {
 	}
 }
 
-func TestViolations(t *testing.T) {
-	etcd := func(name string, spec map[string]any) any {
-		return map[string]any{"metadata": map[string]any{"namespace": "shop", "name": name}, "spec": spec}
+// etcdsOf visits Etcds of the namespace shop, and then skips the namespace heavy.
+type etcdsOf map[string]map[string]any
+
+func (specs etcdsOf) Walk(_ context.Context, _, _ string, v kube.Visitor) error {
+	for _, name := range slices.Sorted(maps.Keys(specs)) {
+		if err := v.Visit("shop", map[string]any{"metadata": map[string]any{"namespace": "shop", "name": name}, "spec": specs[name]}); err != nil {
+			v.Skipped("shop", name, err)
+			break
+		}
 	}
-	objects := []any{etcd("small", map[string]any{"replicas": int64(1)}), etcd("large", map[string]any{"replicas": int64(3)}), etcd("empty", map[string]any{})}
-	const failed = "{shop empty The rule could not be evaluated: no such key: replicas}"
+	v.Skipped("heavy", "large", errors.New("too large"))
+	return nil
+}
+
+func TestViolations(t *testing.T) {
+	a := &Auditor{Store: &Store{}, Objects: etcdsOf{"a-small": {"replicas": int64(1)}, "b-large": {"replicas": int64(3)}, "empty": {}}}
+	const failed = "{shop empty The rule could not be evaluated: no such key: replicas} " +
+		"{heavy large The rule could not be evaluated for this object, nor for the rest of its namespace: too large}"
 	for expression, want := range map[string]string{
-		"self.spec.replicas >= 3":                     "[{shop small No. (r)} " + failed + "]",
+		"self.spec.replicas >= 3":                     "[{shop a-small No. (r)} " + failed + "]",
 		"self.spec.replicas >= oldSelf.spec.replicas": "[" + failed + "]",
 	} {
-		if got := violations(t.Context(), newEntry("etcds", expression).compiled, objects, nil, time.Now()); fmt.Sprint(got) != want {
-			t.Errorf("%s: got %v, want %s", expression, got, want)
+		var status v1alpha1.AdmissionRuleStatus
+		a.audit(t.Context(), []entry{newEntry("etcds", expression)})["r"].report(&status)
+		if fmt.Sprint(status.Violations) != want || int(*status.TotalViolations) != len(status.Violations) {
+			t.Errorf("%s: got %+v, want %s", expression, status, want)
 		}
+	}
+}
+
+func TestNamespaceHasAShareOfTheAuditsTime(t *testing.T) {
+	f := &findings{entry: newEntry("etcds", "true")}
+	c := &checker{ctx: t.Context(), store: &Store{}, rules: []*findings{f}, spent: map[string]time.Duration{"slow": namespaceTimeout}}
+	defer c.dropReader()
+	if slow, other := c.Visit("slow", map[string]any{}), c.Visit("shop", map[string]any{}); !errors.Is(slow, errNamespaceTimeout) || other != nil {
+		t.Errorf("got %v for the slow namespace, and %v for another", slow, other)
+	}
+}
+
+func TestTerminatingRuleIsNotEnforced(t *testing.T) {
+	s, rule := &Store{}, &unstructured.Unstructured{Object: map[string]any{"spec": map[string]any{"resource": "etcds", "expression": "false", "message": "No."}}}
+	rule.SetName("r")
+	s.markLoaded()
+	for _, want := range []cel.Outcome{cel.Deny, cel.Allow} {
+		s.put(rule)
+		if got := s.Judge(t.Context(), &cel.Request{Operation: cel.Create, Resource: "etcds", Object: map[string]any{}}); got.Outcome != want {
+			t.Errorf("got %+v, want %s", got, want)
+		}
+		rule.SetDeletionTimestamp(new(metav1.Now()))
+	}
+}
+
+func TestManyNamespaceLabelsAreReadAndNotCached(t *testing.T) {
+	namespace := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "shop", Labels: map[string]string{}}}
+	for i := range maxCachedLabels + 1 {
+		namespace.Labels[fmt.Sprint("l", i)] = ""
+	}
+	s, cached := &Store{Client: fake.NewClientset(namespace)}, cache.NewStore(cache.MetaNamespaceKeyFunc)
+	short, err := onlyLabels(namespace)
+	if err = errors.Join(err, cached.Add(short)); err != nil || short.(*corev1.Namespace).Labels != nil {
+		t.Fatalf("the cache has %v, %v", short, err)
+	}
+	s.namespaces.Store(&cached)
+	if got, err := s.namespaceLabels(t.Context(), "shop"); err != nil || !maps.Equal(got, namespace.Labels) {
+		t.Errorf("got %v, %v", got, err)
 	}
 }
 

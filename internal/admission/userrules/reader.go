@@ -37,6 +37,9 @@ type reader struct {
 	live   kube.Reader
 	labels NamespaceLabels
 	known  map[cel.LiveTarget]result
+	// labelsErr is why the labels of the namespace unlabeled could not be read.
+	unlabeled string
+	labelsErr error
 }
 
 type result struct {
@@ -57,7 +60,12 @@ func (r *reader) Read(target cel.LiveTarget) (any, error) {
 }
 
 func (r *reader) NamespaceLabels(name string) (map[string]string, error) {
-	return r.labels(r.ctx, name)
+	if r.labelsErr != nil && r.unlabeled == name {
+		return nil, r.labelsErr
+	}
+	labels, err := r.labels(r.ctx, name)
+	r.unlabeled, r.labelsErr = name, err
+	return labels, err
 }
 
 // List reads and compiles the rules of a cluster once, for a command.
@@ -73,7 +81,9 @@ func List(ctx context.Context, live kube.Reader) (cel.OwnRules, error) {
 		if err := runtime.DefaultUnstructuredConverter.FromUnstructured(fields, rule); err != nil {
 			return nil, fmt.Errorf("decode an AdmissionRule: %w", err)
 		}
-		rules = append(rules, cel.CompileOwnRule(rule))
+		if rule.DeletionTimestamp == nil {
+			rules = append(rules, cel.CompileOwnRule(rule))
+		}
 	}
 	return rules, nil
 }

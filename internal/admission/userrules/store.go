@@ -23,7 +23,6 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/client-go/dynamic"
 	"k8s.io/client-go/dynamic/dynamicinformer"
-	coreinformers "k8s.io/client-go/informers/core/v1"
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/tools/cache"
 
@@ -95,7 +94,7 @@ func (s *Store) newReader(ctx context.Context) cel.ClusterReader {
 func (s *Store) namespaceLabels(ctx context.Context, name string) (map[string]string, error) {
 	if store := s.namespaces.Load(); store != nil {
 		cached, _, _ := (*store).GetByKey(name)
-		if namespace, ok := cached.(*corev1.Namespace); ok {
+		if namespace, ok := cached.(*corev1.Namespace); ok && namespace.Labels != nil {
 			return namespace.Labels, nil
 		}
 	}
@@ -137,7 +136,13 @@ func (s *Store) watchNamespaces(ctx context.Context) error {
 		case <-changed:
 		}
 	}
-	informer := coreinformers.NewNamespaceInformer(s.Client, 0, nil)
+	namespaces := s.Client.CoreV1().Namespaces()
+	informer := kube.NewInformer(&cache.ListWatch{
+		WatchFuncWithContext: namespaces.Watch,
+		ListWithContextFunc: func(ctx context.Context, options metav1.ListOptions) (runtime.Object, error) {
+			return namespaces.List(ctx, options)
+		},
+	}, &corev1.Namespace{}, 0, nil, onlyLabels)
 	if err := informer.SetTransform(onlyLabels); err != nil {
 		return fmt.Errorf("watch the namespaces: %w", err)
 	}
@@ -146,11 +151,21 @@ func (s *Store) watchNamespaces(ctx context.Context) error {
 	return nil
 }
 
+// maxCachedLabels is several times what tools put on a namespace.
+const maxCachedLabels = 64
+
+// onlyLabels leaves out the labels of a namespace that has many, so that they are read when they are
+// needed. Every namespace has at least the label with its name.
 func onlyLabels(object any) (any, error) {
-	if n, ok := object.(*corev1.Namespace); ok {
-		return &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: n.Name, ResourceVersion: n.ResourceVersion, Labels: n.Labels}}, nil
+	n, ok := object.(*corev1.Namespace)
+	if !ok {
+		return object, nil
 	}
-	return object, nil
+	short := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: n.Name, ResourceVersion: n.ResourceVersion}}
+	if len(n.Labels) <= maxCachedLabels {
+		short.Labels = n.Labels
+	}
+	return short, nil
 }
 
 // watchFailed lets a replica start without the CRD, which a live restore may have removed. The
@@ -176,6 +191,11 @@ func (s *Store) put(object any) {
 	rule := &v1alpha1.AdmissionRule{}
 	u, ok := object.(*unstructured.Unstructured)
 	if !ok {
+		return
+	}
+	// The removal of a finalizer needs the webhook, so a deleted rule can remain for as long as that is down.
+	if u.GetDeletionTimestamp() != nil {
+		s.remove(u)
 		return
 	}
 	if err := runtime.DefaultUnstructuredConverter.FromUnstructured(u.Object, rule); err != nil {

@@ -111,6 +111,15 @@ func TestAdmissionRule(t *testing.T) {
 		defer func() { must(t, second.Stop()) }()
 		applyTeamRule(t, v1alpha1.RuleDeny, 2)
 	})
+	t.Run("it is lifted while a finalizer keeps it", func(t *testing.T) {
+		admin := as(t, world.Admin)
+		must(t, admin.Patch(t.Context(), rule, merge(`{"metadata":{"finalizers":["example.com/keep"]}}`)))
+		must(t, admin.Delete(t.Context(), rule))
+		eventuallyJudged(t, nil, label(older))
+		must(t, admin.Patch(t.Context(), rule, merge(`{"metadata":{"finalizers":null}}`)))
+		rule = applyTeamRule(t, v1alpha1.RuleDeny, 1)
+		eventuallyJudged(t, refusing, label(older))
+	})
 	t.Run("it can be deleted while the webhook is down", func(t *testing.T) {
 		must(t, shared.StopManagers(t.Context()))
 		err := as(t, world.Admin).Delete(t.Context(), rule)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/base/conditions"
+	"github.com/quorate/quorate/internal/base/dial"
 	"github.com/quorate/quorate/internal/controlplane"
 	"github.com/quorate/quorate/internal/restore"
 	"github.com/quorate/quorate/internal/restore/gate"
@@ -38,6 +39,9 @@ type hosting struct {
 // Hosts implements gate.Hosts.
 func (h hosting) Hosts(ctx context.Context, cluster types.NamespacedName) (gate.Hosting, error) {
 	bundle, err := h.bundle(ctx, cluster)
+	if errors.Is(err, dial.ErrTooLong) { // Like an unusable bundle, a huge object must not hold up other namespaces.
+		return gate.Unproven, nil
+	}
 	if bundle == nil || err != nil {
 		return gate.Unproven, err
 	}

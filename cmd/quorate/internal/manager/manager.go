@@ -79,6 +79,7 @@ type outside struct {
 }
 
 func newReplica(o Options) (*replica, error) {
+	o.Config = kube.Bound(o.Config) // Every client of the process is made from this.
 	// A client's timeout would also end its watches. Every other call of these clients has a deadline.
 	watching := rest.CopyConfig(o.Config)
 	watching.Timeout = 0
@@ -140,7 +141,7 @@ func assemble(o Options, out outside) (*replica, error) {
 	if o.Role == RoleWebhook {
 		return r, nil
 	}
-	r.audit = &userrules.Auditor{Store: r.rules, Configuration: o.Configuration, Namespace: o.Namespace, WatchNamespaces: o.WatchNamespaces}
+	r.audit = &userrules.Auditor{Store: r.rules, Objects: live, Configuration: o.Configuration, Namespace: o.Namespace, WatchNamespaces: o.WatchNamespaces}
 	if r.drift, err = newDriftWatch(o, out.client, out.extensions, metrics); err != nil {
 		return nil, err
 	}

@@ -3,12 +3,11 @@ package manager
 import (
 	"context"
 
-	"k8s.io/apimachinery/pkg/api/meta"
-	"k8s.io/apimachinery/pkg/runtime"
 	"sigs.k8s.io/controller-runtime/pkg/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/reconcilers/etcd"
 )
 
@@ -44,21 +43,17 @@ func (r scopedReader) List(ctx context.Context, list client.ObjectList, options 
 	if disabled {
 		return nil
 	}
-	if len(r.options.WatchNamespaces) == 0 || (&client.ListOptions{}).ApplyOptions(options).Namespace != "" {
+	o := new(client.ListOptions).ApplyOptions(options)
+	switch namespaces := r.options.WatchNamespaces; {
+	case o.Namespace != "", o.Limit > 0 && len(namespaces) == 0:
 		return r.Reader.List(ctx, list, options...)
-	}
-	var all []runtime.Object
-	for _, namespace := range r.options.WatchNamespaces {
-		part := list.DeepCopyObject().(client.ObjectList)
-		if err := r.Reader.List(ctx, part, append(options, client.InNamespace(namespace))...); err != nil {
-			return err
+	case o.Limit > 0: // The caller only asks whether the kind can be read.
+		for _, namespace := range namespaces {
+			if err := r.Reader.List(ctx, list, append(options, client.InNamespace(namespace))...); err != nil {
+				return err
+			}
 		}
-		items, err := meta.ExtractList(part)
-		if err != nil {
-			return err
-		}
-		all = append(all, items...)
-		list.SetResourceVersion(part.GetResourceVersion()) // The restore interlock detects a rewind by it.
+		return nil
 	}
-	return meta.SetList(list, all)
+	return kube.ListAcross(ctx, r.Reader, list, r.options.WatchNamespaces, options...)
 }
