@@ -47,6 +47,12 @@ linters:
       - {linters: [forbidigo], text: '`(f\.membership\.Leave|action\.RemoveMember)`', path: ^reconcilers/etcd/}
       - {linters: [forbidigo], text: NewHTTPClient, path: '^(test|release)/|^internal/base/dial/http\.go$'}
       - {linters: [forbidigo], text: NewHTTPClient, source: '^\s*func .*\*http\.Client\b[^{]*\{$'} # a signature builds no client
+      # Commands read with their user's own permissions and memory.
+      - {linters: [forbidigo], text: internal/kube limits, path: '^(test|release|internal/(kube|operate|admission/(why|doctor)))/|^cmd/quorate/([^/]+\.go$|backup/|doctor/|internal/console/)'}
+      # These make the clients from kube.Bound's configuration, or for another cluster with limits of its own.
+      - {linters: [forbidigo], text: internal/kube limits its clients, path: '^cmd/quorate/internal/manager/(manager|controllers|election)\.go$|^internal/controlplane/kubernetes\.go$'}
+      # These also read other clusters, and keep a bounded part of each page.
+      - {linters: [forbidigo], text: internal/kube limits what is kept, source: Continue, path: '^internal/drain/drain\.go$|^reconcilers/machine/pages\.go$'}
       - {linters: [forbidigo], path: '_test\.go$'}
   settings:
     depguard:
@@ -101,6 +107,10 @@ linters:
           msg: only the TalosMachine controller drains a Node
         - pattern: ^http\.(Client|Transport|DefaultClient|DefaultTransport|Get|Head|Post|PostForm)$
           msg: dial.NewHTTPClient limits headers and follows no redirect
+        - pattern: \.(NewForConfig\w*|\w*(HTTP|REST)ClientFor\w*|InClusterConfig|BuildConfigFromFlags|GetConfigOrDie|NewManager|GetAPIReader)$|^client\.New(WithWatch)?$
+          msg: internal/kube limits its clients, so use one that the manager hands out
+        - pattern: \.(Get)?Continue$|^pager\.New$|^\w*(cache|informers?)\.New(\w*Informer\w*|Reflector\w*)?$
+          msg: internal/kube limits what is kept of a list, so use its EachPage, ListAcross or NewInformer
     errcheck:
       # Nothing is lost, and nobody could be told.
       exclude-functions:

@@ -66,7 +66,7 @@ func TestWaitingReadsDoNotHoldUpOtherNamespaces(t *testing.T) {
 	if got := <-answers; !strings.Contains(got, want) {
 		t.Errorf("the review beyond the namespace's share got %s, want %s", got, want)
 	}
-	checkCode(t, "another namespace", g, inNamespace(body, "shop"), http.StatusOK, `"allowed":true`)
+	checkCode(t, "another namespace", g, inNamespace(padded(largeBody-2<<10), "shop"), http.StatusOK, `"allowed":true`)
 }
 
 func TestBurstOfOneNamespaceIsAnswered(t *testing.T) {

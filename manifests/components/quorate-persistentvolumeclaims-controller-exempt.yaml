@@ -8,7 +8,7 @@ metadata:
 spec:
   failurePolicy: Fail
   matchConditions:
-  - expression: '!request.userInfo.username.matches(''^system:(apiserver|kube-controller-manager|kube-scheduler|node:.+|serviceaccount:kube-system:.+-(controller|garbage-collector))$'')'
+  - expression: '!request.userInfo.username.matches(''^system:(apiserver|kube-controller-manager|kube-scheduler|node:.+|serviceaccount:kube-system:((statefulset|namespace|node|device-taint-eviction|pvc-protection|expand|service|disruption)-controller|(generic|pod)-garbage-collector))$'')'
     name: not-kubernetes-itself
   - expression: '![object, oldObject].exists(o, o != null && o.metadata.?annotations[?''quorate.dev/skip-protection''].orValue('''')
       == ''true'')'
@@ -41,6 +41,14 @@ spec:
     message: 'Removing the finalizer kubernetes.io/pvc-protection is refused: the
       volume could be deleted while its etcd member still needs the data. Kubernetes
       removes the finalizer once the pod is gone. (pvc-finalizer-kept)'
+    reason: Forbidden
+  - expression: |-
+      object.metadata.?ownerReferences.orValue([]).all(owner,
+        oldObject.metadata.?ownerReferences.orValue([]).exists(known, known.uid == owner.uid)
+        || owner.kind == 'Etcd' && owner.name == oldObject.metadata.labels['app.kubernetes.io/instance'])
+    message: 'Adding an owner to this PVC is refused: Kubernetes would delete the
+      PVC with that owner, even while its etcd member needs the data. Only the PVC''s
+      own Etcd can be added as an owner. (pvc-owner-not-added)'
     reason: Forbidden
   - expression: |-
       ['app.kubernetes.io/name', 'app.kubernetes.io/instance', 'app.kubernetes.io/managed-by'].all(key,

@@ -103,7 +103,7 @@ func (s *Store) namespaceLabels(ctx context.Context, name string) (map[string]st
 
 // Run watches the rules until the context ends.
 func (s *Store) Run(ctx context.Context) error {
-	informer := dynamicinformer.NewFilteredDynamicInformer(s.Dynamic, Resource, "", 0, nil, nil).Informer()
+	informer := dynamicinformer.NewFilteredDynamicInformer(s.Dynamic, Resource, "", 0, nil, nil).Informer() //nolint:forbidigo // Only administrators write AdmissionRules.
 	if err := informer.SetWatchErrorHandlerWithContext(s.watchFailed); err != nil {
 		return fmt.Errorf("watch the AdmissionRules: %w", err)
 	}
