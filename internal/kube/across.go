@@ -3,6 +3,7 @@ package kube
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -96,13 +97,21 @@ func (l *Live) Walk(ctx context.Context, resource, namespace string, visitor Vis
 	}
 }
 
-// SkippedError is the result of a list that is complete except for some namespaces. A caller that
-// acts for another namespace can go on with the list.
+// SkippedError is the result of a list that is complete except for some namespaces.
 type SkippedError struct{ Namespaces []string }
 
 // Error implements error.
 func (e *SkippedError) Error() string {
 	return "the objects of this kind are too many or too large in these namespaces: " + conditions.List(e.Namespaces, 5)
+}
+
+// Skipped returns the namespaces of a *SkippedError, or any other error. It is for a caller that can
+// go on without them.
+func Skipped(err error) (namespaces []string, _ error) {
+	if skipped, ok := errors.AsType[*SkippedError](err); ok {
+		return skipped.Namespaces, nil
+	}
+	return nil, err
 }
 
 // ListAcross lists one of Quorate's kinds in the given namespaces, or in all if there are none. The items

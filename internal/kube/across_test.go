@@ -93,8 +93,8 @@ func TestListAcross(t *testing.T) {
 		},
 	} {
 		var list v1alpha1.EtcdList
-		skipped := &SkippedError{}
-		if err := ListAcross(t.Context(), etcdPages{all: c.all}, &list, c.namespaces); err != nil && !errors.As(err, &skipped) {
+		skipped, err := Skipped(ListAcross(t.Context(), etcdPages{all: c.all}, &list, c.namespaces))
+		if err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}
 		counts := map[string]int{}
@@ -103,7 +103,7 @@ func TestListAcross(t *testing.T) {
 				t.Fatalf("%s: an Etcd of %s is not trimmed", name, e.Namespace)
 			}
 		}
-		if got := fmt.Sprint(counts, skipped.Namespaces); got != c.want || list.ResourceVersion != "7" {
+		if got := fmt.Sprint(counts, skipped); got != c.want || list.ResourceVersion != "7" {
 			t.Errorf("%s: got %s at version %q, want %s", name, got, list.ResourceVersion, c.want)
 		}
 	}

@@ -71,7 +71,10 @@ func (c *restoredCluster) listReturned(ctx context.Context, hosting gate.Hosting
 	for _, was := range c.marker.Etcds {
 		sizes[was.Namespace+"/"+was.Name] = was.Replicas
 	}
-	etcds, err := etcdsInReach(ctx, c.Live, hosting, c.key.Namespace)
+	etcds, skipped, err := etcdsInReach(ctx, c.Live, hosting, c.key.Namespace)
+	if len(skipped) > 0 {
+		c.out.Warn(v1alpha1.ReasonHeldByRestore, fmt.Sprintf("The Etcds in these namespaces are too many or too large to read, so their unfinished work is not put on hold: %s.", conditions.List(skipped, 8)))
+	}
 	for _, e := range etcds {
 		name := e.Namespace + "/" + e.Name
 		size, known := sizes[name]

@@ -103,7 +103,7 @@ func (p *Preparer) Prepare(ctx context.Context, o Order, check func(context.Cont
 	if err != nil {
 		return nil, err
 	}
-	etcds, err := etcdsInReach(ctx, p.Live, sources.Hosting, o.Cluster.Namespace)
+	etcds, _, err := etcdsInReach(ctx, p.Live, sources.Hosting, o.Cluster.Namespace)
 	if err != nil {
 		return nil, err
 	}

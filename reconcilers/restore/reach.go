@@ -8,6 +8,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/internal/restore/gate"
 	"github.com/quorate/quorate/internal/restore/preflight"
 )
@@ -38,19 +39,21 @@ func (c *restoredCluster) rewoundHere(ctx context.Context) (gate.Hosting, error)
 	return gate.Here, nil
 }
 
-// etcdsInReach lists the Etcds that a restore in a namespace may know of and hold.
-func etcdsInReach(ctx context.Context, live client.Reader, is gate.Hosting, namespace string) ([]v1alpha1.Etcd, error) {
+// etcdsInReach lists the Etcds that a restore in a namespace may know of and hold. One namespace with
+// too many or too large Etcds must not stop the restore of the whole cluster, so it is skipped.
+func etcdsInReach(ctx context.Context, live client.Reader, is gate.Hosting, namespace string) (_ []v1alpha1.Etcd, skipped []string, _ error) {
 	switch is {
 	case gate.Elsewhere:
-		return nil, nil
+		return nil, nil, nil
 	case gate.Here:
 		namespace = "" // all of them
 	}
 	var list v1alpha1.EtcdList
-	if err := live.List(ctx, &list, client.InNamespace(namespace)); err != nil {
-		return nil, fmt.Errorf("list the Etcds: %w", err)
+	skipped, err := kube.Skipped(live.List(ctx, &list, client.InNamespace(namespace)))
+	if err != nil {
+		return nil, nil, fmt.Errorf("list the Etcds: %w", err)
 	}
-	return list.Items, nil
+	return list.Items, skipped, nil
 }
 
 // StoreAt returns a function that reports where in this cluster the store at an endpoint appears to run.

@@ -15,6 +15,7 @@ package gate
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -29,6 +30,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/base/dial"
+	"github.com/quorate/quorate/internal/kube"
 )
 
 // Marks looks into the store of a backup.
@@ -75,7 +78,7 @@ func (g *Gate) Wait(ctx context.Context, namespace, cluster string) (why string,
 	if why, err = g.running(ctx, act); why != "" || err != nil {
 		return why, err
 	}
-	all, err := g.backups(ctx)
+	all, err := g.backups(ctx, act)
 	if err != nil {
 		return "", err
 	}
@@ -103,10 +106,14 @@ func clusterOf(b *v1alpha1.TalosEtcdBackup) types.NamespacedName {
 	return types.NamespacedName{Namespace: b.Namespace, Name: b.Spec.ClusterRef.Name}
 }
 
-// backups are all there are, in order of their names.
-func (g *Gate) backups(ctx context.Context) ([]v1alpha1.TalosEtcdBackup, error) {
+// backups are all that can concern an act, in order of their names.
+func (g *Gate) backups(ctx context.Context, act types.NamespacedName) ([]v1alpha1.TalosEtcdBackup, error) {
 	var list v1alpha1.TalosEtcdBackupList
-	if err := g.live.List(ctx, &list); err != nil {
+	skipped, err := kube.Skipped(g.live.List(ctx, &list))
+	for i := 0; i < len(skipped) && err == nil; i++ {
+		err = g.checkSkipped(ctx, skipped[i], act)
+	}
+	if err != nil {
 		return nil, fmt.Errorf("list the backups to check for restores: %w", err)
 	}
 	slices.SortFunc(list.Items, func(a, b v1alpha1.TalosEtcdBackup) int {
@@ -118,6 +125,26 @@ func (g *Gate) backups(ctx context.Context) ([]v1alpha1.TalosEtcdBackup, error) 
 	}
 	g.prune(list.Items)
 	return list.Items, nil
+}
+
+// checkSkipped fails if an act has to know of the restores in a namespace whose backups were not listed.
+func (g *Gate) checkSkipped(ctx context.Context, namespace string, act types.NamespacedName) error {
+	if namespace == act.Namespace {
+		return &kube.SkippedError{Namespaces: []string{namespace}}
+	}
+	var clusters v1alpha1.TalosClusterList
+	if err := g.live.List(ctx, &clusters, client.InNamespace(namespace)); err != nil && !errors.Is(err, dial.ErrTooLong) {
+		return err
+	}
+	for _, c := range clusters.Items {
+		switch is, err := g.hosting(ctx, client.ObjectKeyFromObject(&c)); {
+		case err != nil:
+			return err
+		case is == Here:
+			return errors.New("the namespace of the TalosCluster that hosts this API server has too many or too large backups")
+		}
+	}
+	return nil
 }
 
 // Close keeps the gate of a cluster closed for a restore that this process runs. what

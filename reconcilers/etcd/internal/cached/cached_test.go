@@ -3,6 +3,7 @@ package cached
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"reflect"
 	"strconv"
@@ -91,8 +92,21 @@ func TestLargeMemberPodIsReadFromTheAPIServer(t *testing.T) {
 	}
 }
 
+func TestLargeMemberPodsHaveALimitTogether(t *testing.T) {
+	cache, live := fake.NewClientBuilder(), fake.NewClientBuilder()
+	for i := range 3 {
+		large := pod(fmt.Sprint("main-", i), strings.Repeat("x", maxCompletedSize/3))
+		cache.WithObjects(trim(t, large))
+		live.WithObjects(large)
+	}
+	if err := (Reader{Reader: cache.Build(), Live: live.Build()}).List(t.Context(), &corev1.PodList{}); !errors.Is(err, errTooMany) {
+		t.Errorf("got %v, want %v", err, errTooMany)
+	}
+}
+
 // An API server without streaming lists ignores the limit at resource version 0.
 func TestInformerListsInSmallPages(t *testing.T) {
+	const pageSize = 16
 	const total = 3*pageSize + 1
 	informer := NewInformer(&toolscache.ListWatch{
 		WatchFuncWithContext: func(_ context.Context, o metav1.ListOptions) (watch.Interface, error) {
