@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"time"
 
 	"k8s.io/client-go/rest"
 
@@ -58,6 +59,24 @@ type limits struct {
 	places, large *Shares
 	// pageSizes has an int64 for the path of each list whose last pages were too large.
 	pageSizes sync.Map
+	// lately has the sources that gave a response above smallHold within largeFor.
+	lately sync.Map
+}
+
+// largeFor is how long reads from a source take a large place first, and not only once their response has
+// arrived. That spares the API server from encoding many large responses at once.
+const largeFor = 10 * time.Second
+
+// source is the objects or the lists of a resource in a namespace.
+type source struct {
+	namespace, resource string
+	isList              bool
+}
+
+func (l *limits) noteLarge(s source) {
+	latest := new(time.Now())
+	l.lately.Store(s, latest)
+	time.AfterFunc(largeFor, func() { l.lately.CompareAndDelete(s, latest) })
 }
 
 type boundedReads struct {
@@ -70,8 +89,7 @@ func (b boundedReads) WrappedRoundTripper() http.RoundTripper { return b.next }
 
 // target is what a request reads. A list across namespaces has the empty namespace's share.
 type target struct {
-	namespace, resource string
-	isList              bool
+	source
 	// bytes and weight limit the response.
 	bytes, weight int64
 }
@@ -176,6 +194,11 @@ func (b boundedReads) readPage(r *http.Request, t target, hold *Hold, wanted int
 
 // read receives the whole response, so that nothing is decoded unless all of it fits.
 func (b boundedReads) read(r *http.Request, t target, hold *Hold) (*http.Response, error) {
+	most := max(maxHold, t.weight)
+	_, wasLarge := b.lately.Load(t.source)
+	if err := hold.add(r.Context(), 0, most, wasLarge); err != nil {
+		return nil, err
+	}
 	response, err := b.next.RoundTrip(r)
 	if err != nil {
 		return nil, err
@@ -186,6 +209,9 @@ func (b boundedReads) read(r *http.Request, t target, hold *Hold) (*http.Respons
 	for body := dial.Bounded(response.Body, t.bytes); ; {
 		n, end := io.CopyN(&text, body, 32<<10)
 		part := t.weigh(response.Header, text.Bytes()[text.Len()-int(n):])
+		if weight <= smallHold && weight+part > smallHold {
+			b.noteLarge(t.source)
+		}
 		switch {
 		case end != nil && !errors.Is(end, io.EOF):
 			err = end
@@ -194,7 +220,7 @@ func (b boundedReads) read(r *http.Request, t target, hold *Hold) (*http.Respons
 		case weight+part > t.weight:
 			err = tooHeavy("these objects", t.weight)
 		default:
-			err = hold.add(r.Context(), part, max(maxHold, t.weight))
+			err = hold.add(r.Context(), part, most, false)
 		}
 		if err != nil {
 			hold.refund(weight)

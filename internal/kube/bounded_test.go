@@ -128,7 +128,8 @@ func TestOneNamespaceCannotTakeAllPlaces(t *testing.T) {
 	for name, c := range map[string]struct {
 		labels, room int
 	}{"small": {1, places / 2}, "large": {20_000, 2}} {
-		l := boundedLive(t, listOf([]string{item("any", "a", c.labels)}, new(int)))
+		sent := 0
+		l := boundedLive(t, listOf([]string{item("any", "a", c.labels)}, &sent))
 		read := func(namespace string, patience time.Duration) (*Hold, error) {
 			ctx, cancel := context.WithTimeout(t.Context(), patience)
 			defer cancel()
@@ -144,8 +145,8 @@ func TestOneNamespaceCannotTakeAllPlaces(t *testing.T) {
 			}
 		}
 		refused, err := read("busy", 500*time.Millisecond)
-		if refused.Release(); !errors.Is(err, ErrBusy) {
-			t.Errorf("%s: one too many: got %v, want ErrBusy", name, err)
+		if refused.Release(); !errors.Is(err, ErrBusy) || sent != c.room {
+			t.Errorf("%s: one too many: got %v after %d responses, want ErrBusy without a request", name, err, sent)
 		}
 		other, err := read("shop", time.Minute)
 		if other.Release(); err != nil {

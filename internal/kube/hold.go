@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"time"
 )
 
 // Limits of all holds of a process. Shares gives one namespace 16 places, and 2 of the large ones.
@@ -79,23 +80,37 @@ func (h *Hold) enter(ctx context.Context, in *limits, namespace string) error {
 			return err
 		}
 	}
-	if !in.places.Acquire(ctx, namespace, 1) {
+	if !await(ctx, in.places, namespace) {
 		return ErrBusy
 	}
 	h.in, h.namespace = in, namespace
 	return nil
 }
 
-// add counts a part of a response. A hold with a large place never waits again, so holds cannot
-// block each other for good.
-func (h *Hold) add(ctx context.Context, weight, most int64) error {
+// await leaves a third of the time for the read. In a long queue, every read would otherwise start just
+// before its deadline, and the API server would work on responses that nobody receives.
+func await(ctx context.Context, of *Shares, namespace string) bool {
+	if of.TryAcquire(namespace, 1) {
+		return true
+	}
+	if deadline, ok := ctx.Deadline(); ok {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, time.Until(deadline)*2/3)
+		defer cancel()
+	}
+	return of.Acquire(ctx, namespace, 1)
+}
+
+// add counts a part of a response, and takes a large place if the hold needs or expects to need one. A
+// hold with a large place never waits again, so holds cannot block each other for good.
+func (h *Hold) add(ctx context.Context, weight, most int64, expectsLarge bool) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.weight+weight > most {
 		return tooHeavy("these objects", most)
 	}
-	if h.weight+weight > smallHold && !h.isLarge {
-		if h.isLarge = h.in.large.Acquire(ctx, h.namespace, 1); !h.isLarge {
+	if (expectsLarge || h.weight+weight > smallHold) && !h.isLarge {
+		if h.isLarge = await(ctx, h.in.large, h.namespace); !h.isLarge {
 			return fmt.Errorf("%w, whose objects are large", ErrBusy)
 		}
 	}

@@ -2,6 +2,7 @@ package hostile
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -13,6 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
@@ -33,12 +35,13 @@ func TestAuditBesideLargeObjects(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("it reads the managers' memory from /proc")
 	}
-	const objects, allowed = 100, 50 << 20
+	const objects, tracked, allowed = 100, 4, 50 << 20
 	w, api := start(t, world.Options{Controllers: true, Managers: 2, Binary: os.Getenv("QUORATE_TEST_MANAGER")})
-	paused := func(t tenant, name string, labels map[string]string) {
+	paused := func(t tenant, name string, labels map[string]string) *v1alpha1.Etcd {
 		e := &v1alpha1.Etcd{ObjectMeta: t.meta(name), Spec: v1alpha1.EtcdSpec{Replicas: new(int32(1)), Paused: true}}
 		e.Labels = labels
 		t.creates(e)
+		return e
 	}
 	// The audit reaches one honest namespace before the large objects, and one after them.
 	anybody := tenant{T: t, api: api}
@@ -66,7 +69,7 @@ func TestAuditBesideLargeObjects(t *testing.T) {
 	}}
 	anybody.creates(rule)
 	audit := func(when string) {
-		must(t, api.Patch(t.Context(), rule, client.RawPatch("application/merge-patch+json", fmt.Appendf(nil, `{"spec":{"doc":%q}}`, when))))
+		must(t, api.Patch(t.Context(), rule, client.RawPatch(types.MergePatchType, fmt.Appendf(nil, `{"spec":{"doc":%q}}`, when))))
 		must(t, cluster.UntilStable(t.Context(), "an audit", func(ctx context.Context) error {
 			if err := api.Get(ctx, client.ObjectKeyFromObject(rule), rule); err != nil || rule.Status.ObservedGeneration == rule.Generation {
 				return err
@@ -76,11 +79,17 @@ func TestAuditBesideLargeObjects(t *testing.T) {
 		t.Logf("%s, the managers have grown by at most %v MiB", when, checkGrowth(when))
 	}
 	labels := manyLabels()
-	for i := 1; i <= objects; i++ {
-		if paused(heavy, fmt.Sprint("large-", i), labels); i == 12 || i == objects {
-			audit(fmt.Sprint("with ", i, " objects"))
-		}
+	for i := range tracked {
+		paused(heavy, fmt.Sprint("large-", i), labels)
 	}
+	audit(fmt.Sprint("with ", tracked, " objects"))
+	// The API server needs many seconds to compute the managed fields of so many labels, so the others have none.
+	untracked, err := json.Marshal(map[string]any{"metadata": map[string]any{"labels": labels, "managedFields": []struct{}{{}}}})
+	must(t, err)
+	for i := tracked; i < objects; i++ {
+		must(t, api.Patch(t.Context(), paused(heavy, fmt.Sprint("large-", i), nil), client.RawPatch(types.MergePatchType, untracked)))
+	}
+	audit(fmt.Sprint("with ", objects, " objects"))
 	var got []string
 	for _, v := range rule.Status.Violations {
 		got = append(got, v.Namespace+": "+v.Message)
