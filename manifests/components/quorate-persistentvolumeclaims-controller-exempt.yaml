@@ -45,7 +45,7 @@ spec:
   - expression: |-
       object.metadata.?ownerReferences.orValue([]).all(owner,
         oldObject.metadata.?ownerReferences.orValue([]).exists(known, known.uid == owner.uid)
-        || owner.kind == 'Etcd' && owner.name == oldObject.metadata.labels['app.kubernetes.io/instance'])
+        || owner.kind == 'Etcd' && owner.name == object.metadata.labels['app.kubernetes.io/instance'])
     message: 'Adding an owner to this PVC is refused: Kubernetes would delete the
       PVC with that owner, even while its etcd member needs the data. Only the PVC''s
       own Etcd can be added as an owner. (pvc-owner-not-added)'

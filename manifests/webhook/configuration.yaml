@@ -11,6 +11,9 @@ metadata:
   name: quorate-gate
   labels:
     app.kubernetes.io/name: quorate
+  annotations:
+    # AKS would otherwise add to each namespaceSelector, which makes the next upgrade conflict.
+    admissions.enforcer/disabled: "true"
 webhooks:
 - name: gate.quorate.dev
   admissionReviewVersions: [v1]

@@ -6,7 +6,7 @@ operations: [UPDATE]
 expression: |
   self.metadata.?ownerReferences.orValue([]).all(owner,
     oldSelf.metadata.?ownerReferences.orValue([]).exists(known, known.uid == owner.uid)
-    || owner.kind == 'Etcd' && owner.name == oldSelf.metadata.labels['app.kubernetes.io/instance'])
+    || owner.kind == 'Etcd' && owner.name == self.metadata.labels['app.kubernetes.io/instance'])
 message: >-
   Adding an owner to this PVC is refused: Kubernetes would delete the PVC with that owner, even while its etcd member needs the data. Only the PVC's own Etcd can be added as an owner. (pvc-owner-not-added)
 reason: FieldValueForbidden

@@ -26,6 +26,7 @@ cases:
   old: {metadata: {ownerReferences: [*app]}}
   patch: {metadata: {ownerReferences: null}}
   expect: allow
-- name: another Etcd is added together with its label
-  patch: {metadata: {labels: {app.kubernetes.io/instance: carts}, ownerReferences: [{apiVersion: quorate.dev/v1alpha1, kind: Etcd, name: carts, uid: c}]}}
-  expect: deny
+- name: its Etcd is added together with the label
+  old: {metadata: {labels: {app.kubernetes.io/instance: null}}}
+  patch: {metadata: {labels: {app.kubernetes.io/instance: orders}, ownerReferences: [*etcd]}}
+  expect: allow
