@@ -54,7 +54,7 @@ func TestWaitingReadsDoNotHoldUpOtherNamespaces(t *testing.T) {
 	g.inflight.wait = patience
 	// These bodies would fill the room for small reviews many times over.
 	body := inNamespace(padded(largeBody-2<<10), "slow")
-	room := int(readingAtOnce / 2 / kube.Weight(body))
+	room := int(readingAtOnce/2/kube.Weight(body)) + 1
 	answers := make(chan string, room+1)
 	var all sync.WaitGroup
 	defer all.Wait()

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 	corev1 "k8s.io/api/core/v1"
@@ -82,14 +83,22 @@ func TestAuditBesideLargeObjects(t *testing.T) {
 	for i := range tracked {
 		paused(heavy, fmt.Sprint("large-", i), labels)
 	}
-	audit(fmt.Sprint("with ", tracked, " objects"))
-	// The API server needs many seconds to compute the managed fields of so many labels, so the others have none.
+	audit(fmt.Sprint("after an audit of ", tracked, " objects"))
+	// The API server is slow to compute the managed fields of so many labels, so the others have none.
 	untracked, err := json.Marshal(map[string]any{"metadata": map[string]any{"labels": labels, "managedFields": []struct{}{{}}}})
 	must(t, err)
+	patient, cancel := context.WithTimeout(t.Context(), 15*time.Minute)
+	defer cancel()
 	for i := tracked; i < objects; i++ {
-		must(t, api.Patch(t.Context(), paused(heavy, fmt.Sprint("large-", i), nil), client.RawPatch(types.MergePatchType, untracked)))
+		e := paused(heavy, fmt.Sprint("large-", i), nil)
+		must(t, cluster.UntilStable(patient, "the labels of "+e.Name, func(ctx context.Context) error {
+			return api.Patch(ctx, e, client.RawPatch(types.MergePatchType, untracked))
+		}))
+		if when := fmt.Sprint("with ", i+1, " objects"); (i+1)%20 == 0 {
+			t.Logf("%s, the managers have grown by at most %v MiB", when, checkGrowth(when))
+		}
 	}
-	audit(fmt.Sprint("with ", objects, " objects"))
+	audit(fmt.Sprint("after an audit of ", objects, " objects"))
 	var got []string
 	for _, v := range rule.Status.Violations {
 		got = append(got, v.Namespace+": "+v.Message)

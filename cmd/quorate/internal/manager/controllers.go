@@ -223,7 +223,7 @@ func (c *controllers) newTerm(m ctrl.Manager) (term, error) {
 	if err != nil {
 		return term{}, fmt.Errorf("create the API reader: %w", err)
 	}
-	live := scopedReader{kube.BoundedReader{Reader: reader}, c.options}
+	live := scopedReader{&oversizedReader{Reader: kube.BoundedReader{Reader: reader}}, c.options}
 	plane := controlplane.New(live, talos.Timeouts{})
 	return term{
 		Manager: m, live: live, gate: c.newEpochGate(live, plane, elsewhere), plane: plane, elsewhere: elsewhere,
