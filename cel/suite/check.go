@@ -73,6 +73,8 @@ type checker struct {
 	// library has the inputs, and after them the rules' manifests, which are also in given.
 	library *library
 	given   []manifest
+	// kustomizations are those in the directories of the rules.
+	kustomizations []manifest
 	// namespaces are the manifests of Namespaces, by name.
 	namespaces map[string]map[string]any
 	judges     []manifestJudge
@@ -95,22 +97,27 @@ type subject struct {
 	derivedStatus []string
 	// gaps describe the skips that the options could resolve.
 	gaps []string
+	// isSkipped is true if there are gaps, or the object itself could not be checked.
+	isSkipped bool
 }
 
 func (c *checker) prepareAll(manifests []manifest) (subjects []*subject) {
-	existing := c.readOld()
+	existing, applied := c.readOld(), objectSet{}
 	for _, m := range manifests {
-		if s, err := c.prepare(m, existing); err != nil {
+		s, err := c.prepare(m, existing)
+		if err != nil {
 			c.problems(m.file, err)
-		} else {
-			subjects = append(subjects, s)
+			continue
 		}
+		subjects = append(subjects, s)
+		applied.add(c.keyOf(m, s.of), m)
+		c.skipRepeated(s, applied)
 	}
-	c.skipDeletions(existing, subjects)
+	c.skipDeletions(existing, applied)
 	return subjects
 }
 
-func (c *checker) prepare(m manifest, existing map[objectKey]manifest) (*subject, error) {
+func (c *checker) prepare(m manifest, existing objectSet) (*subject, error) {
 	k, err := c.library.resolve(m)
 	if err != nil {
 		return nil, err
@@ -121,13 +128,15 @@ func (c *checker) prepare(m manifest, existing map[objectKey]manifest) (*subject
 	}
 	r := &cel.Request{Operation: cel.Create, Resource: k.resource.Resource, User: *cmp.Or(c.User, &DefaultUser), Now: c.Now}
 	s := &subject{manifest: m, of: k, request: r}
-	if old, ok := existing[c.keyOf(m, k)]; ok {
-		if r.OldObject, err = c.oldObject(s, old); err != nil {
+	if old := existing[c.keyOf(m, k)]; len(old) > 0 {
+		c.skipRepeated(s, existing)
+		if r.OldObject, err = c.oldObject(s, old[len(old)-1]); err != nil {
 			return nil, err
 		}
 	}
 	r.Object, s.faults = k.admit(k.completeIn(written, c.Namespace), r.OldObject, cel.Main)
 	r.Namespace, r.Name = identity(r.Object, nil)
+	k.setGeneration(r.Object, r.OldObject)
 	if r.OldObject != nil {
 		s.makeUpdate()
 	}
@@ -173,7 +182,7 @@ func (c *checker) check(ctx context.Context, s *subject) CaseResult {
 		result.Failures = s.gaps
 	}
 	result.Passed = len(result.Failures) == 0
-	result.Skipped = result.Passed && len(s.gaps) > 0
+	result.Skipped = result.Passed && s.isSkipped
 	return result
 }
 

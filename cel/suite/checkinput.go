@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"go.yaml.in/yaml/v3"
+
 	"github.com/quorate/quorate/cel"
 	"github.com/quorate/quorate/cel/internal/yamlfile"
 )
@@ -63,7 +65,7 @@ func directories(fsys fs.FS, pattern string, isIgnored func(name string) bool) (
 			case isIgnored(entry.Name()) || entry.Type().IsRegular():
 			case isRecursive && entry.IsDir():
 				read = append(read, dir)
-			case isDirectory(fsys, dir) && mayHaveYAML(fsys, dir):
+			case isDirectory(fsys, dir) && mayHaveFile(fsys, dir, isYAML):
 				unread = append(unread, dir)
 			}
 		}
@@ -71,9 +73,9 @@ func directories(fsys fs.FS, pattern string, isIgnored func(name string) bool) (
 	return read, unread, nil
 }
 
-func mayHaveYAML(fsys fs.FS, dir string) (found bool) {
+func mayHaveFile(fsys fs.FS, dir string, matches func(file string) bool) (found bool) {
 	_ = fs.WalkDir(fsys, dir, func(file string, _ fs.DirEntry, err error) error { // The function returns no error.
-		if found = err != nil || isYAML(file); found {
+		if found = err != nil || matches(file); found {
 			return fs.SkipAll
 		}
 		return nil
@@ -94,9 +96,10 @@ func (c *checker) readInputs(inputs []Input) (all []manifest) {
 		case len(found) == 0:
 			c.warn(source{file: in.Name}.position(documents[0]), "the list has no manifest")
 		}
+		c.refuseBareLists(in.Name, documents)
 		for _, m := range found {
 			if m.isKustomization() {
-				c.skipKustomization(m, inputs)
+				c.skipKustomization(m, namesOf(inputs))
 				continue
 			}
 			if c.AllowDuplicateKeys {
@@ -110,19 +113,41 @@ func (c *checker) readInputs(inputs []Input) (all []manifest) {
 	return all
 }
 
+func namesOf(inputs []Input) (names []string) {
+	for _, in := range inputs {
+		names = append(names, in.Name)
+	}
+	return names
+}
+
+// refuseBareLists only warns unless the check is strict, because other tools apply such a list.
+func (c *checker) refuseBareLists(file string, nodes []*yaml.Node) {
+	const problem = "kubectl refuses a bare list of manifests; use separate documents, or the items of a List"
+	for _, n := range nodes {
+		switch m := (manifest{file, n}); {
+		case n.Kind == yaml.SequenceNode && c.Strict:
+			c.problems(file, m.errorf(nil, problem))
+		case n.Kind == yaml.SequenceNode:
+			c.warn(m.source().at(), problem)
+		case strings.HasSuffix(m.kind(), "List"):
+			c.refuseBareLists(file, m.field("items").Content)
+		}
+	}
+}
+
 func (m manifest) isKustomization() bool {
 	return m.group() == "kustomize.config.k8s.io" || yamlfile.IsKustomization(m.file) && m.apiVersion() == ""
 }
 
-// skipKustomization lets a strict check pass only if Kustomize would print the inputs as they are.
-func (c *checker) skipKustomization(m manifest, inputs []Input) {
+// skipKustomization lets a strict check pass only if Kustomize would print the files that were read as they are.
+func (c *checker) skipKustomization(m manifest, read []string) {
 	onlyLists := true
 	for pair := range slices.Chunk(m.node.Content, 2) {
 		onlyLists = onlyLists && slices.Contains([]string{"apiVersion", "kind", "metadata", "resources"}, pair[0].Value)
 	}
 	for _, resource := range m.values("resources") {
 		resource = path.Join(path.Dir(m.file), resource)
-		onlyLists = onlyLists && slices.ContainsFunc(inputs, func(in Input) bool { return path.Clean(in.Name) == resource || path.Dir(in.Name) == resource })
+		onlyLists = onlyLists && slices.ContainsFunc(read, func(file string) bool { return path.Clean(file) == resource || path.Dir(file) == resource })
 	}
 	if onlyLists {
 		c.noteSkip(need{what: needsKustomize.what}, m.file)

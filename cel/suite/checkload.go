@@ -36,11 +36,13 @@ func (c *checker) loadRules(inputs []manifest) (folders []*Folder, ok bool) {
 		}
 	}
 	for _, dir := range unread {
-		if !slices.ContainsFunc(c.given, func(m manifest) bool { return path.Dir(m.file) == dir }) && !slices.Contains(c.Rules, dir) {
+		isNamed := slices.Contains(c.Rules, dir) || slices.Contains(c.Rules, dir+"/...")
+		if !isNamed && mayHaveFile(c.fsys, dir, func(file string) bool { return c.isLeftOut(file, folders) }) {
 			c.skipFile(needsRecursion, dir)
 		}
 	}
 	c.library = &library{manifests: slices.Concat(inputs, c.given)}
+	c.skipRuleKustomizations()
 	if ok && len(c.Rules) > 0 && !c.hasRules(folders) {
 		c.problems(c.Rules[0], fmt.Errorf("%w: no file has an AdmissionRule, a policy, a binding or a CRD", ErrNoFolder))
 	}
@@ -55,11 +57,30 @@ func (c *checker) hasRules(folders []*Folder) bool {
 
 func (f *Folder) hasRuleFiles() bool { return f.Catalogue != nil && len(f.Catalogue.Rules) > 0 }
 
-// isGiven reports whether the rules have this manifest. Several paths can lead to one file.
-func (c *checker) isGiven(m manifest) bool {
-	return slices.ContainsFunc(c.given, func(other manifest) bool {
-		return other.node.Line == m.node.Line && other.node.Column == m.node.Column && path.Clean(other.file) == path.Clean(m.file)
-	})
+// isGiven reports whether the rules have this manifest.
+func (c *checker) isGiven(m manifest) bool { return slices.ContainsFunc(c.given, m.isSame) }
+
+// isLeftOut reports whether a file could have rules that were not read. A path can name a single
+// file of a directory, and a folder takes only the CRDs from its directory crds.
+func (c *checker) isLeftOut(file string, folders []*Folder) bool {
+	if !isYAML(file) || yamlfile.RoleOf(c.fsys, file) == yamlfile.Cases || slices.ContainsFunc(folders, func(f *Folder) bool { return f.Dir == path.Dir(file) }) {
+		return false
+	}
+	manifests, err := readManifests(c.fsys, file)
+	return err != nil || slices.ContainsFunc(manifests, func(m manifest) bool { return !c.isGiven(m) })
+}
+
+// skipRuleKustomizations needs all manifests, because a kustomization can list those of another path.
+func (c *checker) skipRuleKustomizations() {
+	var read []string
+	for _, m := range c.library.manifests {
+		read = append(read, m.file)
+	}
+	for _, m := range slices.Concat(c.kustomizations, c.given) {
+		if m.isKustomization() {
+			c.skipKustomization(m, read)
+		}
+	}
 }
 
 func (c *checker) loadPath(pattern string) (folders []*Folder, unread []string, err error) {
@@ -119,7 +140,10 @@ func (c *checker) notePassedOver(dir string) {
 		data, err := fs.ReadFile(c.fsys, file)
 		switch {
 		case yamlfile.IsKustomization(file):
-			c.noteSkip(need{what: needsKustomize.what}, file)
+			found, problem := parseManifests(file, data)
+			if c.kustomizations = append(c.kustomizations, found...); err != nil || problem != nil {
+				c.skipFile(needsKustomize, file)
+			}
 		case isYAML(file) && (err != nil || strings.Contains(yamlfile.Text(data), "apiVersion")):
 			c.skipFile(needsValidFile, file)
 		case !isDirectory(c.fsys, file):

@@ -2,10 +2,13 @@ package suite
 
 import (
 	"cmp"
+	"fmt"
 	"path"
 	"regexp"
 	"slices"
+	"strings"
 
+	"go.yaml.in/yaml/v3"
 	corev1 "k8s.io/api/core/v1"
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	"k8s.io/apiextensions-apiserver/pkg/apiserver/schema/pruning"
@@ -31,23 +34,54 @@ func (c *checker) keyOf(m manifest, k *kind) objectKey {
 	return key
 }
 
-// readOld returns the existing objects. They are not judged, so that a change can correct them.
-func (c *checker) readOld() map[objectKey]manifest {
-	existing := map[objectKey]manifest{}
+// objectSet has the manifests of each object, in the order of their files.
+type objectSet map[objectKey][]manifest
+
+func (set objectSet) add(key objectKey, m manifest) {
+	if key.name != "" && !slices.ContainsFunc(set[key], m.isSame) {
+		set[key] = append(set[key], m)
+	}
+}
+
+// describe names an object, and where its manifests are.
+func (key objectKey) describe(manifests ...manifest) string {
+	var places []string
+	for _, m := range manifests {
+		places = append(places, m.source().at().String())
+	}
+	return fmt.Sprintf("%s (%s)", key, strings.Join(places, " and "))
+}
+
+// skipRepeated reports an object with several manifests. Whichever is applied later updates the other.
+func (c *checker) skipRepeated(s *subject, set objectSet) {
+	if key := c.keyOf(s.manifest, s.of); len(set[key]) > 1 {
+		c.skip(s, needsOneManifest, key.describe(set[key][0], set[key][len(set[key])-1]))
+	}
+}
+
+// readOld returns the existing objects. They are not judged, so that a change can correct them. It
+// refuses what a failed command prints, after which every update would pass for a creation.
+func (c *checker) readOld() objectSet {
+	existing := objectSet{}
 	isEmpty := len(c.Old) > 0
 	for _, in := range c.Old {
 		documents, problem := yamlfile.Documents(in.Name, in.Data)
 		if problem != nil {
 			c.problems(in.Name, (*cel.SourceError)(problem))
 		}
-		isEmpty = isEmpty && problem == nil && len(documents) == 0
+		isEmpty = isEmpty && problem == nil && !slices.ContainsFunc(documents, func(n *yaml.Node) bool { return !manifest{in.Name, n}.isKustomization() })
 		for _, m := range flattenLists(in.Name, documents) {
-			if yamlfile.KeepLast(m.node); m.name() != "" && !m.isKustomization() {
-				existing[c.keyOf(m, c.library.anyVersionOf(m))] = m
+			switch yamlfile.KeepLast(m.node); {
+			case m.isKustomization():
+				c.skipKustomization(m, namesOf(c.Old))
+			case m.apiVersion() == "" || m.kind() == "":
+				c.problems(in.Name, m.errorf(nil, notAManifest))
+			default:
+				existing.add(c.keyOf(m, c.library.anyVersionOf(m)), m)
 			}
 		}
 	}
-	if isEmpty { // After a command that has failed, every update would pass for a creation.
+	if isEmpty {
 		c.problems(c.Old[0].Name, &cel.SourceError{File: c.Old[0].Name, Problem: "the file has no old manifest"})
 	}
 	return existing
@@ -66,13 +100,9 @@ func (l *library) anyVersionOf(m manifest) *kind {
 
 // skipDeletions names the old objects that no manifest updates. Whether they are deleted depends on
 // the tool that applies the manifests.
-func (c *checker) skipDeletions(existing map[objectKey]manifest, subjects []*subject) {
-	kept := map[objectKey]bool{}
-	for _, s := range subjects {
-		kept[c.keyOf(s.manifest, s.of)] = true
-	}
+func (c *checker) skipDeletions(existing, applied objectSet) {
 	for key := range existing {
-		if !kept[key] {
+		if len(applied[key]) == 0 {
 			c.noteSkip(needsDeletion, key.String())
 		}
 	}
@@ -96,13 +126,17 @@ func (c *checker) oldObject(s *subject, m manifest) (map[string]any, error) {
 	if k.structural != nil {
 		pruning.Prune(old, k.structural, true)
 	}
+	// The API server ignores the status in a manifest, so only that of an object from a cluster is real.
+	isStored := m.text("metadata", "uid") != "" || m.text("metadata", "resourceVersion") != ""
+	if k.hasStatus && (!isStored || len(m.field("status").Content) == 0) {
+		delete(old, "status")
+		s.derivedStatus = []string{}
+	}
 	old = k.completeIn(old, c.Namespace)
 	if slices.ContainsFunc(k.shapeFaults(old), ofClass(field.ErrorTypeTypeInvalid)) {
-		c.warn(m.source().at(), "no cluster can have this old object, so the new one is checked as a creation")
+		c.skip(s, needsValidOld, c.keyOf(m, k).describe(m))
+		s.derivedStatus = nil
 		return nil, nil
-	}
-	if k.hasStatus && len(m.field("status").Content) == 0 {
-		s.derivedStatus = []string{}
 	}
 	return k.decoded(old), nil
 }
@@ -111,9 +145,12 @@ func (c *checker) oldObject(s *subject, m manifest) (map[string]any, error) {
 func (s *subject) makeUpdate() {
 	r := s.request
 	r.Operation = cel.Update
-	// Applying a manifest keeps the finalizers that controllers have added.
-	if object := (&unstructured.Unstructured{Object: r.Object}); object.GetFinalizers() == nil {
-		object.SetFinalizers((&unstructured.Unstructured{Object: r.OldObject}).GetFinalizers())
+	// Applying a manifest keeps what the API server and controllers have added.
+	for _, name := range []string{"uid", "creationTimestamp", "finalizers"} {
+		own, _, _ := unstructured.NestedFieldNoCopy(r.Object, "metadata", name)
+		if value, found, _ := unstructured.NestedFieldNoCopy(r.OldObject, "metadata", name); found && own == nil {
+			_ = unstructured.SetNestedField(r.Object, value, "metadata", name) // admit reports metadata that is no mapping.
+		}
 	}
 	if s.derivedStatus == nil || !s.is(v1alpha1.GroupVersion.String(), "Etcd") {
 		return

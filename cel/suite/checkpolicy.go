@@ -5,10 +5,12 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 
 	admissionv1 "k8s.io/api/admissionregistration/v1"
-	"k8s.io/apimachinery/pkg/runtime/schema"
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/utils/ptr"
 
 	"github.com/quorate/quorate/cel"
@@ -25,30 +27,40 @@ func (c *checker) addPolicy(m manifest, definitions []manifest, inputs []*subjec
 	if err != nil {
 		return err
 	}
-	if len(bindings) == 0 && c.isGiven(m) {
-		bindings = append(bindings, denyEverywhere())
+	if len(bindings) == 0 {
+		if !c.isGiven(m) {
+			return nil
+		}
+		// This binding selects every object of the parameters' kind, and most inputs are no parameters.
+		bindings, inputs = append(bindings, denyEverywhere()), nil
 	}
 	common := policyJudge{checker: c, policy: policy, reads: readsOf(decidingExpressions(policy)...)}
-	if kind := policy.Spec.ParamKind; kind != nil {
-		isOther := func(m manifest) bool { return !m.is(kind.APIVersion, kind.Kind) }
-		if common.params, err = c.library.readByPolicy(slices.DeleteFunc(slices.Clone(c.given), isOther), kind); err != nil {
+	if policy.Spec.ParamKind != nil {
+		if err := common.readParams(m, inputs); err != nil {
 			return err
-		}
-		gvk := schema.FromAPIVersionAndKind(kind.APIVersion, kind.Kind)
-		if common.paramKind, err = c.library.kindOf(gvk.GroupVersion(), gvk.Kind); err != nil {
-			return err
-		}
-		common.hasGivenParams = len(common.params) > 0
-		for _, s := range inputs {
-			if !isOther(s.manifest) {
-				common.params = append(common.params, s.request.Object)
-			}
 		}
 	}
 	for _, binding := range bindings {
 		c.judges = append(c.judges, common.boundBy(binding).judge)
 	}
 	return nil
+}
+
+// readParams finds the kind that the policy's manifest names, and its objects.
+func (j *policyJudge) readParams(m manifest, inputs []*subject) (err error) {
+	if j.paramKind, err = j.library.resolve(manifest{m.file, m.field("spec", "paramKind")}); err != nil {
+		_, problem := positionOf(err, Position{})
+		return m.errorf([]string{"spec", "paramKind"}, "spec.paramKind: %s", strings.TrimPrefix(strings.TrimPrefix(problem, "kind: "), "apiVersion: "))
+	}
+	kind := j.policy.Spec.ParamKind
+	isOther := func(m manifest) bool { return !m.is(kind.APIVersion, kind.Kind) }
+	for _, s := range inputs {
+		if !isOther(s.manifest) && !j.isGiven(s.manifest) {
+			j.inputParams = append(j.inputParams, s.request.Object)
+		}
+	}
+	j.givenParams, err = j.library.readByPolicy(slices.DeleteFunc(slices.Clone(j.given), isOther), kind)
+	return err
 }
 
 // decidingExpressions leaves out those that only word a message or an annotation.
@@ -72,11 +84,10 @@ type policyJudge struct {
 	binding *admissionv1.ValidatingAdmissionPolicyBinding
 	compile func() (*cel.BoundPolicy, error)
 	reads   reads
-	params  []map[string]any
-	// paramKind is nil if there is none, or its CRD is not known.
+	// paramKind is nil if the policy has no parameters.
 	paramKind *kind
-	// hasGivenParams is true if the rules, and not only the inputs, have objects of the parameters' kind.
-	hasGivenParams bool
+	// givenParams are the objects of that kind among the rules, and inputParams those among the inputs.
+	givenParams, inputParams []map[string]any
 	// policyByName and bindingByName select namespaces only by name. readsLabels is true if that differs.
 	policyByName  *admissionv1.ValidatingAdmissionPolicy
 	bindingByName *admissionv1.ValidatingAdmissionPolicyBinding
@@ -97,14 +108,20 @@ func (j policyJudge) boundBy(binding *admissionv1.ValidatingAdmissionPolicyBindi
 	return &j
 }
 
+// exemptResources are those that the API server hides from all policies, so that a policy can always be removed.
+var exemptResources = []string{"validatingadmissionpolicies", "validatingadmissionpolicybindings", "mutatingadmissionpolicies", "mutatingadmissionpolicybindings"}
+
 func (j *policyJudge) judge(ctx context.Context, s *subject) cel.Verdict {
+	if s.of.resource.Group == admissionv1.GroupName && slices.Contains(exemptResources, s.of.resource.Resource) {
+		return cel.Verdict{}
+	}
 	request := *s.request
 	if s.is("v1", "Namespace") {
 		request.Namespace = request.Name
 	}
-	in := cel.PolicyInput{Request: &request, Resource: s.of.resource, Objects: j.params}
+	in := cel.PolicyInput{Request: &request, Resource: s.of.resource, Objects: j.paramsFor(request.Namespace)}
 	if namespace, ok := j.namespaces[request.Namespace]; ok {
-		in.Objects = append(slices.Clip(in.Objects), namespace)
+		in.Objects = append(in.Objects, namespace)
 	}
 	applies, missing := j.lacks(s, in)
 	for _, n := range missing {
@@ -123,16 +140,61 @@ func (j *policyJudge) judge(ctx context.Context, s *subject) cel.Verdict {
 		return v
 	})
 	j.notePartial(s, j.policy.Name, j.reads, readPermissions)
+	j.noteUncertainParams(s, in)
 	for i := range v.Findings {
 		v.Findings[i].Message += " (policy " + j.policy.Name + ")"
 	}
 	return v
 }
 
+// paramNamespace returns where the binding looks for the parameters of a request in a namespace.
+func (j *policyJudge) paramNamespace(namespace string) string {
+	return cmp.Or(ptr.Deref(j.binding.Spec.ParamRef, admissionv1.ParamRef{}).Namespace, namespace)
+}
+
+// paramsFor returns the parameters that exist once the inputs are applied. One among the rules that
+// has no namespace is taken to be where the binding looks.
+func (j *policyJudge) paramsFor(namespace string) []map[string]any {
+	kept := slices.DeleteFunc(slices.Clone(j.givenParams), func(given map[string]any) bool {
+		givenIn, givenName := identity(given, nil)
+		return slices.ContainsFunc(j.inputParams, func(input map[string]any) bool {
+			inputIn, inputName := identity(input, nil)
+			return inputName == givenName && (inputIn == "" || inputIn == cmp.Or(givenIn, j.paramNamespace(namespace)))
+		})
+	})
+	return append(kept, j.inputParams...)
+}
+
+// refersTo reports whether a parameter has the name or the labels that the binding looks for.
+func (j *policyJudge) refersTo(param map[string]any) bool {
+	ref, u := j.binding.Spec.ParamRef, &unstructured.Unstructured{Object: param}
+	return ref != nil && u.GetKind() == j.paramKind.name && (ref.Name != "" && u.GetName() == ref.Name || ref.Selector != nil && selects(ref.Selector, u.GetLabels()))
+}
+
+// noteUncertainParams records why a cluster could evaluate the policy with other parameters.
+func (j *policyJudge) noteUncertainParams(s *subject, in cel.PolicyInput) {
+	k := j.paramKind
+	if k == nil {
+		return
+	}
+	if k.builtIn == nil && k.structural == nil && k.resource.Group != apiService.Group {
+		j.skip(s, needsCRD, k.name+"."+k.apiVersion)
+	}
+	// kubectl would put a parameter without a namespace into only one.
+	isElsewhere := k.namespaced && j.binding.Name != "" && j.paramNamespace(in.Request.Namespace) != cmp.Or(j.Namespace, corev1.NamespaceDefault)
+	if isElsewhere && slices.ContainsFunc(in.Objects, func(param map[string]any) bool {
+		namespace, _ := identity(param, nil)
+		return namespace == "" && j.refersTo(param)
+	}) {
+		j.skip(s, needsParamNamespace, j.policy.Name)
+	}
+}
+
 // scopeError returns the API server's refusal of a binding that looks for parameters in the wrong scope.
 func (j *policyJudge) scopeError(namespace string) error {
 	switch ref := j.binding.Spec.ParamRef; {
 	case ref == nil, j.paramKind == nil, j.binding.Name == "", ptr.Deref(j.policy.Spec.FailurePolicy, "") == admissionv1.Ignore:
+	case j.paramKind.builtIn == nil && j.paramKind.structural == nil: // Only the CRD has the scope.
 	case !j.paramKind.namespaced && ref.Namespace != "":
 		return fmt.Errorf("binding %s: paramRef.namespace must not be set, because the parameters are cluster-scoped", j.binding.Name)
 	case j.paramKind.namespaced && ref.Namespace == "" && namespace == "":
@@ -159,8 +221,8 @@ func (j *policyJudge) lacks(s *subject, in cel.PolicyInput) (applies bool, missi
 		missing = append(missing, needsNamespace)
 	}
 	if ref := binding.Spec.ParamRef; !hasParams && ref != nil {
-		// If the rules have such parameters, a missing one refuses the request or exempts its namespace.
-		isIntended := j.hasGivenParams && (ptr.Deref(ref.ParameterNotFoundAction, "") == admissionv1.DenyAction || ref.Namespace == "")
+		// If the rules have the parameter in another namespace, its absence here refuses or exempts the request.
+		isIntended := slices.ContainsFunc(j.givenParams, j.refersTo) && (ptr.Deref(ref.ParameterNotFoundAction, "") == admissionv1.DenyAction || ref.Namespace == "")
 		if !isIntended {
 			missing = append(missing, needsParams)
 		}

@@ -22,20 +22,23 @@ type need struct {
 }
 
 var (
-	needsUser        = need{"the requesting user", "set --as", true}
-	needsNamespace   = need{"the manifest of the Namespace", "add it, or set --namespace-labels", true}
-	needsParams      = need{"their parameters", "add them with --rules", true}
-	needsPolicy      = need{"the policy that a binding names", "add it with --rules", true}
-	needsVersion     = need{"the object in an API version that they name", "change the manifest's apiVersion", true}
-	needsPermissions = need{"the user's permissions", "", true}
-	needsLive        = need{"the live state", "", true}
-	needsServer      = need{"an API server for their match conditions", "", true}
-	needsAdmission   = need{"an API server that applies them", "", true}
+	needsUser           = need{"the requesting user", "set --as", true}
+	needsNamespace      = need{"the manifest of the Namespace", "add it, or set --namespace-labels", true}
+	needsParams         = need{"their parameters", "add them with --rules", true}
+	needsParamNamespace = need{"the namespace of their parameters", "set metadata.namespace in the parameters", true}
+	needsPolicy         = need{"the policy that a binding names", "add it with --rules", true}
+	needsVersion        = need{"the object in an API version that they name", "change the manifest's apiVersion", true}
+	needsPermissions    = need{"the user's permissions", "", true}
+	needsLive           = need{"the live state", "", true}
+	needsServer         = need{"an API server for their match conditions", "", true}
+	needsAdmission      = need{"an API server that applies them", "", true}
 
 	needsCRD          = need{what: "their CRD", remedy: "add it with --rules"}
 	needsRecursion    = need{what: "reading subdirectories", remedy: "name them, or write DIR/..."}
 	needsKustomize    = need{what: "running Kustomize", remedy: "check the output of kubectl kustomize"}
 	needsValidFile    = need{what: "a file that can be read as manifests", remedy: "correct its name or its syntax"}
+	needsOneManifest  = need{what: "a single manifest of each object", remedy: "remove the others, or check them separately"}
+	needsValidOld     = need{what: "an old object that a cluster can have", remedy: "correct its types, or leave it out of --old"}
 	needsServerSchema = need{what: "an API server for their schema"}
 	needsConversion   = need{what: "an API server that converts the old object"}
 	needsDeletion     = need{what: "a request to delete them"}
@@ -55,6 +58,7 @@ func (c *checker) noteSkip(n need, name string) {
 // skip records that something was not checked for one object.
 func (c *checker) skip(s *subject, n need, name string) {
 	c.noteSkip(n, name)
+	s.isSkipped = s.isSkipped || n.remedy != "" || !n.ofRule
 	if gap := n.describe(name); n.remedy != "" && !slices.Contains(s.gaps, gap) {
 		s.gaps = append(s.gaps, gap)
 	}

@@ -77,7 +77,7 @@ func decodeCRD(file string, n *yaml.Node) (*apiextensionsv1.CustomResourceDefini
 	}
 	// By way of kubectl's own library, so that each value means what it does to kubectl.
 	crd := &apiextensionsv1.CustomResourceDefinition{}
-	text, err := yaml.Marshal(withQuotedBlocks(n))
+	text, err := yaml.Marshal(writable(n))
 	if err == nil {
 		err = kubeyaml.Unmarshal(text, crd)
 	}

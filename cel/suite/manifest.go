@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"path"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
@@ -61,6 +62,11 @@ func (m manifest) is(apiVersion, kind string) bool {
 	return m.kind() == kind && m.apiVersion() == apiVersion
 }
 
+// isSame reports whether both are at one place of one file. Several paths can lead to a file.
+func (m manifest) isSame(other manifest) bool {
+	return other.node.Line == m.node.Line && other.node.Column == m.node.Column && path.Clean(other.file) == path.Clean(m.file)
+}
+
 func (m manifest) group() string {
 	return schema.FromAPIVersionAndKind(m.apiVersion(), "").Group
 }
@@ -102,7 +108,7 @@ func (m manifest) object() (object map[string]any, _ error) {
 	if key := yamlfile.Twice(m.node); key != nil {
 		return nil, (*cel.SourceError)(yamlfile.At(m.file, key, "duplicate field %q; remove one", key.Value))
 	}
-	text, err := yaml.Marshal(withQuotedBlocks(m.node))
+	text, err := yaml.Marshal(writable(m.node))
 	if err == nil {
 		text, err = kubeyaml.YAMLToJSON(text)
 	}
@@ -132,16 +138,20 @@ func (m manifest) faultsOf(faults []fault) error {
 	return errors.Join(problems...)
 }
 
-// withQuotedBlocks returns a copy in which blocks of text are quoted, because the library does not
-// write every block as it has read it. The original keeps its styles, which positions depend on.
-func withQuotedBlocks(n *yaml.Node) *yaml.Node {
-	quoted := *n
+// writable returns a copy that the library writes as it has read it. It would change some blocks of
+// text, and write a bare key in a flow mapping as an empty string. The original keeps its styles,
+// which positions depend on.
+func writable(n *yaml.Node) *yaml.Node {
+	out := *n
 	if n.Style&(yaml.LiteralStyle|yaml.FoldedStyle) != 0 {
-		quoted.Style = yaml.DoubleQuotedStyle
+		out.Style = yaml.DoubleQuotedStyle
 	}
-	quoted.Content = nil
+	if n.Kind == yaml.ScalarNode && n.Value == "" && n.ShortTag() == "!!null" {
+		out.Value = "null"
+	}
+	out.Content = nil
 	for _, child := range n.Content {
-		quoted.Content = append(quoted.Content, withQuotedBlocks(child))
+		out.Content = append(out.Content, writable(child))
 	}
-	return &quoted
+	return &out
 }

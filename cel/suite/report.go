@@ -19,7 +19,7 @@ type Summary struct {
 	Passed   int `json:"passed"`
 	Failed   int `json:"failed"`
 	Problems int `json:"problems"`
-	// Skipped counts the objects that Check did not refuse, but lacked a CRD, a parameter or a flag for.
+	// Skipped counts the objects that Check did not refuse, but lacked a schema, a parameter or a flag for.
 	// They are not in Passed.
 	Skipped int `json:"skipped,omitempty"`
 	// SkippedRules counts the rules and policies that Check could not evaluate for some object.

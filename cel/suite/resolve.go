@@ -12,12 +12,14 @@ import (
 // apiService is built in, but client-go does not have its type.
 var apiService = schema.GroupVersionKind{Group: "apiregistration.k8s.io", Version: "v1", Kind: "APIService"}
 
+const notAManifest = "this is not a Kubernetes manifest: it needs apiVersion and kind"
+
 // resolve returns the kind of a manifest, or an error if a cluster would not serve it. A kind of an
 // unknown group has no schema.
 func (l *library) resolve(m manifest) (*kind, error) {
 	version, err := schema.ParseGroupVersion(m.apiVersion())
 	if err != nil || version.Version == "" || m.kind() == "" {
-		return nil, m.errorf(nil, "this is not a Kubernetes manifest: it needs apiVersion and kind")
+		return nil, m.errorf(nil, notAManifest)
 	}
 	gvk := version.WithKind(m.kind())
 	k, err := l.kindOf(version, gvk.Kind)

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -120,6 +121,7 @@ func TestPoliciesSeeDecodedObjects(t *testing.T) {
 	}{
 		{"livenessProbe: null", "object.spec.containers.all(c, has(c.livenessProbe))", 1},
 		{"env: null", "object.spec.containers.all(c, !has(c.env) || c.env.all(e, has(e.value)))", 0},
+		{"env: ", "object.spec.containers.all(c, !has(c.env))", 0},
 		{"resources: {limits: {cpu: 1}}", "isQuantity(object.spec.containers[0].resources.limits.cpu)", 0},
 		{"stdin: false", "object.spec.containers.all(c, !has(c.stdin))", 0},
 		{"args: []", "object.spec.containers.all(c, has(c.args))", 1},
@@ -268,7 +270,7 @@ func TestJSONAndEmptyInputs(t *testing.T) {
 	runPolicyCommands(t, []policyRun{
 		{"an escaped slash", input(object(`"http:\/\/a"`)), checkIn, 0, "1 passed"},
 		{"a surrogate pair", input(object(`"\ud83d\ude00"`)), checkIn, 0, "1 passed"},
-		{"two lines", input(object(`"a"`) + object("7")), checkIn, 1, "in.yaml:2:71: ConfigMap a (schema deny) schema: data.u: must be a string, got the number 7 1 passed"},
+		{"two lines", input(with(object(`"a"`), `"name":"a"`, `"name":"b"`) + object("7")), checkIn, 1, "in.yaml:2:71: ConfigMap a (schema deny) schema: data.u: must be a string, got the number 7 1 passed"},
 		{"a cut stream", input(object(`"a"`) + `{"kind":`), checkIn, 1, "ERROR in.yaml:"},
 		{"an empty List", input("{apiVersion: v1, kind: List, items: []}"), checkIn, 0, "the list has no manifest"},
 		{"items that are no list", input("{apiVersion: v1, kind: List, items: none}"), checkIn, 1, "no kind List"},
@@ -293,7 +295,7 @@ func TestBindingsAndParameters(t *testing.T) {
 		{"an unknown field in a case", inCase("min: 1, mx: 5"), "test .", 1, `limit_test.yaml:3:66: params[0]: unknown field "spec.mx"`},
 		{"a default in a file", policyFiles{"limit.yaml": byQueue + "---\n" + queue("name: a", "max: 5")}, checkWeb + " --rules queue.yaml", 1, "rules: too many"},
 		{"an unknown field in a file", policyFiles{"limit.yaml": byQueue + "---\n" + queue("name: a", "mx: 5")}, checkWeb + " --rules queue.yaml", 1, `limit.yaml:13:8: unknown field "spec.mx"`},
-		{"a parameter as input", policyFiles{"limit.yaml": byQueue, "in.yaml": queue("name: a", "max: 5")}, checkIn + " web.yaml", 1, "rules: too many"},
+		{"a parameter as input", policyFiles{"limit.yaml": optional, "in.yaml": queue("name: a, namespace: b", "max: 5")}, checkIn + " web.yaml", 1, "rules: too many"},
 		{"another parameter", policyFiles{"limit.yaml": optional + "---\n" + queue("name: other", "min: 1")}, checkWeb + " --strict", 1, "their parameters: limit"},
 		{"a parameter in the wrong scope", policyFiles{"in.yaml": "{apiVersion: rbac.authorization.k8s.io/v1, kind: ClusterRole, metadata: {name: a}}",
 			"limit.yaml": with(optional, "[apps]", "['*']", "[deployments]", "[clusterroles]", "namespace: b, ", "") + "---\n" + queue("name: a, namespace: b", "max: 5")}, checkIn, 1, "paramRef.namespace must be set"},
@@ -346,7 +348,7 @@ func TestUpdates(t *testing.T) {
 		{"a skipped version of an image", change(etcd("16Gi", "image: 'example.com:5000/etcd:v3.5.30'"), etcd("16Gi", "image: 'example.com:5000/etcd:v3.7.3'")), command, 1, "version-skips-a-minor"},
 		{"an old patch version", change(etcd("16Gi", "version: 3.5.21"), etcd("16Gi", "version: 3.6.16")), command, 1, "version-below-floor"},
 		{"an upgrade", change(base, etcd("20Gi", "version: 3.6.16")), command, 0, "scale-in-blocked"},
-		{"a real status", change(base+"status: {space: {volume: 10Gi}}", etcd("12Gi", "version: 3.5.30")), command, 0, "1 passed"},
+		{"a real status", change(with(base, "name: a", "name: a, resourceVersion: '7'")+"status: {space: {volume: 10Gi}}", etcd("12Gi", "version: 3.5.30")), command, 0, "1 passed"},
 		{"another namespace", change(with(base, "name: a", "name: a, namespace: b"), etcd("12Gi", "")), command, 0, "a request to delete them: Etcd b/a"},
 		{"the default namespace", change(with(base, "name: a", "name: a, namespace: b"), etcd("12Gi", "")), command + " -n b", 1, "Reducing"},
 		{"an unread directory", policyFiles{"base/a.yaml": configMap, "base/sub/x.yaml": base, "in.yaml": base}, checkIn + " --strict --old base", 1, "ERROR base/sub:"},
@@ -372,13 +374,22 @@ func TestSamplesPassStrictly(t *testing.T) {
 	crds := filepath.Join(t.TempDir(), "crds.yaml")
 	check(t, os.WriteFile(crds, []byte(fmt.Sprintf(certManagerCRD, "Issuer", "issuers")+fmt.Sprintf(certManagerCRD, "Certificate", "certificates")), 0o600))
 	const samples, rules = "../../manifests/samples", "../../cel/rules/samples"
-	for _, args := range [][]string{
-		{samples, "--rules", crds},
-		{samples, "--rules", crds, "--old", samples + "/etcd.yaml"},
-		{samples, "--rules", crds, "--rules", rules, "--namespace-labels", "environment=production"},
+	runs := [][]string{
 		{rules},
 		{"../../manifests/crd", "../../manifests/policy", "--as", "alice@example.com"},
+	}
+	files, err := filepath.Glob(samples + "/*.yaml")
+	check(t, err)
+	// The sample for TLS is an alternative to etcd.yaml, with the same name.
+	for _, group := range [][]string{
+		slices.DeleteFunc(files, func(file string) bool { return filepath.Base(file) == "etcd-tls.yaml" }),
+		{samples + "/etcd-tls.yaml", "--rules", crds},
 	} {
+		runs = append(runs, group,
+			slices.Concat(group, []string{"--old", samples + "/etcd.yaml"}),
+			slices.Concat(group, []string{"--rules", rules, "--namespace-labels", "environment=production"}))
+	}
+	for _, args := range runs {
 		if got := quorate(append([]string{"policy", "check", "--strict"}, args...)...); got.code != 0 || strings.Contains(got.stdout, "\n0 passed") {
 			t.Errorf("%s: exit code %d:\n%s%s", args, got.code, got.stdout, got.stderr)
 		}
