@@ -59,6 +59,12 @@ func generateFamilies(t *testing.T) (families []*family) {
 			default:
 				f.change(random, r.object, []int{1, 1, 2, 3}[random.IntN(4)])
 			}
+			if f.Resource == "customresourcedefinitions" { // A strict check refuses two manifests of one object.
+				prefix := fmt.Sprintf("other%d.", i)
+				metadata, spec := r.object["metadata"].(object), r.object["spec"].(object)
+				metadata["name"] = strings.Replace(metadata["name"].(string), "other.", prefix, 1)
+				spec["group"] = strings.Replace(spec["group"].(string), "other.", prefix, 1)
+			}
 			f.requests = append(f.requests, r)
 		}
 	}

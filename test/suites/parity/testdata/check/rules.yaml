@@ -73,7 +73,9 @@ spec:
   matchConstraints:
     namespaceSelector: {matchExpressions: [{key: check, operator: Exists}]}
     resourceRules: [{apiGroups: [apps], apiVersions: [v1], operations: [CREATE], resources: [deployments]}]
-  validations: [{expression: "object.spec.?replicas.orValue(1) <= params.spec.min", message: too many}]
+  validations:
+  - {expression: "object.spec.?replicas.orValue(1) <= params.spec.min", message: too many}
+  - {expression: "object.metadata.generation == 1"}
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
@@ -89,7 +91,9 @@ metadata: {name: check-secrets}
 spec:
   matchConstraints:
     resourceRules: [{apiGroups: [""], apiVersions: [v1], operations: [CREATE], resources: [secrets]}]
-  validations: [{expression: "!object.?data.?token.hasValue() || namespaceObject.metadata.labels.check == 'test'", message: no tokens}]
+  validations:
+  - {expression: "!object.?data.?token.hasValue() || namespaceObject.metadata.labels.check == 'test'", message: no tokens}
+  - {expression: "!has(object.metadata.generation)"}
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
