@@ -221,8 +221,11 @@ func (j *policyJudge) lacks(s *subject, in cel.PolicyInput) (applies bool, missi
 		missing = append(missing, needsNamespace)
 	}
 	if ref := binding.Spec.ParamRef; !hasParams && ref != nil {
-		// If the rules have the parameter in another namespace, its absence here refuses or exempts the request.
-		isIntended := slices.ContainsFunc(j.givenParams, j.refersTo) && (ptr.Deref(ref.ParameterNotFoundAction, "") == admissionv1.DenyAction || ref.Namespace == "")
+		// Its absence is a refusal if the rules have any parameter, but an exemption only if they have this one in another namespace.
+		isIntended := ref.Namespace == "" && slices.ContainsFunc(j.givenParams, j.refersTo)
+		if ptr.Deref(ref.ParameterNotFoundAction, "") == admissionv1.DenyAction {
+			isIntended = len(j.givenParams) > 0
+		}
 		if !isIntended {
 			missing = append(missing, needsParams)
 		}

@@ -23,6 +23,7 @@ func TestFindingParameters(t *testing.T) {
 	custom := with(required+limits("name: limits", 10), "v1, kind: ConfigMap", "example.org/v1, kind: Limit", "{apiVersion: v1, kind: ConfigMap", "{apiVersion: example.org/v1, kind: Limit")
 	runPolicyCommands(t, []policyRun{
 		{"another name", files(optional+limits("name: other", 3), web), strictIn, 1, "their parameters: limit"},
+		{"another name, and a binding that denies", files(required+limits("name: other", 3), web), checkIn, 1, "no params found"},
 		{"other labels", files(selected+limits("name: limits", 3), web), strictIn, 1, "their parameters: limit"},
 		{"the name in another namespace", files(optional+limits("name: limits, namespace: b", 3), web), strictIn, 0, "1 passed"},
 		{"the labels in another namespace", files(selected+limits("name: x, namespace: b, labels: {a: b}", 3), web), strictIn, 0, "1 passed"},

@@ -22,7 +22,7 @@ func TestManualPassesStrictCheck(t *testing.T) {
 			if len(manifests) == 0 {
 				continue
 			}
-			data, err := json.Marshal(manifests)
+			data, err := json.Marshal(map[string]any{"apiVersion": "v1", "kind": "List", "items": manifests})
 			must(t, err)
 			inputs := []suite.Input{{Name: fmt.Sprintf("%s, block %d", page.Path, i+1), Data: data}}
 			report, err := suite.Check(t.Context(), fstest.MapFS{}, inputs, suite.CheckOptions{Strict: true, Now: time.Now()})
