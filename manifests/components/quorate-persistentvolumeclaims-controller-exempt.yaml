@@ -44,11 +44,9 @@ spec:
     reason: Forbidden
   - expression: |-
       object.metadata.?ownerReferences.orValue([]).all(owner,
-        oldObject.metadata.?ownerReferences.orValue([]).exists(known, known.uid == owner.uid)
-        || owner.kind == 'Etcd' && owner.name == object.metadata.labels['app.kubernetes.io/instance'])
+        oldObject.metadata.?ownerReferences.orValue([]).exists(known, known.uid == owner.uid))
     message: 'Adding an owner to this PVC is refused: Kubernetes would delete the
-      PVC with that owner, even while its etcd member needs the data. Only the PVC''s
-      own Etcd can be added as an owner. (pvc-owner-not-added)'
+      PVC with that owner, even while its etcd member needs the data. (pvc-owner-not-added)'
     reason: Forbidden
   - expression: |-
       ['app.kubernetes.io/name', 'app.kubernetes.io/instance', 'app.kubernetes.io/managed-by'].all(key,

@@ -1,14 +1,14 @@
 id: pvc-owner-not-added
-doc: A member's PVC cannot be given an owner other than its Etcd.
+doc: A member's PVC cannot be given an owner.
 resource: v1/persistentvolumeclaims
 operations: [UPDATE]
 # The garbage collector is exempt from member-needed, and deletes a PVC once its owners are gone.
+# The PVC's own Etcd is no exception, because an owner with a wrong UID counts as gone.
 expression: |
   self.metadata.?ownerReferences.orValue([]).all(owner,
-    oldSelf.metadata.?ownerReferences.orValue([]).exists(known, known.uid == owner.uid)
-    || owner.kind == 'Etcd' && owner.name == self.metadata.labels['app.kubernetes.io/instance'])
+    oldSelf.metadata.?ownerReferences.orValue([]).exists(known, known.uid == owner.uid))
 message: >-
-  Adding an owner to this PVC is refused: Kubernetes would delete the PVC with that owner, even while its etcd member needs the data. Only the PVC's own Etcd can be added as an owner. (pvc-owner-not-added)
+  Adding an owner to this PVC is refused: Kubernetes would delete the PVC with that owner, even while its etcd member needs the data. (pvc-owner-not-added)
 reason: FieldValueForbidden
 fieldPath: .metadata.ownerReferences
 layers: [webhook, vap]

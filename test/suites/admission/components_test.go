@@ -79,7 +79,8 @@ func TestComponents(t *testing.T) {
 		"label pvc data-main-0 app.kubernetes.io/name-":                          "refused by labels-kept",
 		`patch pvc data-main-0 --type=merge -p {"metadata":{"finalizers":null}}`: "refused by pvc-finalizer-kept",
 
-		`patch pvc data-main-0 --type=merge -p {"metadata":{"ownerReferences":[{"apiVersion":"v1","kind":"ConfigMap","name":"a","uid":"a"}]}}`: "refused by pvc-owner-not-added",
+		`patch pvc data-main-0 --type=merge -p {"metadata":{"ownerReferences":[{"apiVersion":"v1","kind":"ConfigMap","name":"a","uid":"a"}]}}`:                 "refused by pvc-owner-not-added",
+		`patch pvc data-main-0 --type=merge -p {"metadata":{"ownerReferences":[{"apiVersion":"quorate.dev/v1alpha1","kind":"Etcd","name":"main","uid":"a"}]}}`: "refused by pvc-owner-not-added",
 
 		"label statefulset main team=shop": "admitted",
 		`patch pvc data-main-0 --type=json -p [{"op":"add","path":"/metadata/finalizers/-","value":"example.com/snapshot"}]`: "admitted",
