@@ -28,7 +28,7 @@ const (
 	// maxValues bounds the objects, lists and their items in a body, of both its
 	// objects together.
 	maxValues = 300_000
-	// readingAtOnce is the kube.Weight of the reviews that read from the API server.
+	// readingAtOnce is the kube.Weight of the small reviews that read from the API server.
 	// One namespace gets half of it, which is about 300 reviews of pods.
 	readingAtOnce = 64 << 20
 )
@@ -36,7 +36,7 @@ const (
 // inflight bounds the reviews that are under way. Large ones wait for each other
 // before they are read; others, only before they are decoded: a slow sender must
 // not hold up everybody's. A review that reads from the API server can wait for
-// seconds, so it moves on to its namespace's share of reading.
+// seconds, so a small one moves on to its namespace's share of reading.
 type inflight struct {
 	large, small *semaphore.Weighted
 	reading      *kube.Shares
@@ -68,12 +68,13 @@ func (f *inflight) newPlace(ctx context.Context, body *bytes.Buffer) *place {
 }
 
 // BeforeRead frees the review's place for the other namespaces. It does not wait,
-// because the review would keep that place meanwhile.
+// because the review would keep that place meanwhile. A large review does keep its
+// place: two of them would take all of reading.
 func (p *place) BeforeRead(namespace string) error {
-	if p.weight > 0 {
+	if p.weight > 0 || p.in == p.of.large {
 		return nil
 	}
-	weight := min(kube.Weight(p.body.Bytes()), readingAtOnce/2)
+	weight := kube.Weight(p.body.Bytes())
 	if !p.of.reading.TryAcquire(namespace, weight) {
 		return kube.ErrBusy
 	}

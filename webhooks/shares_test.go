@@ -88,3 +88,29 @@ func TestLargeListIsRefusedWithAWayOut(t *testing.T) {
 	checkCode(t, "a large list", g, padded(1), http.StatusOK,
 		"list talosmachines in ns: the response is too large: more than 8388608 bytes; nothing was changed, and retrying will not help until you delete or shrink the largest objects")
 }
+
+func TestLargeReviewsKeepTheirPlaceWhileTheyRead(t *testing.T) {
+	arrived, release := make(chan struct{}), make(chan struct{})
+	g := readingGate(t, func(_ http.ResponseWriter, r *http.Request) {
+		if strings.Contains(r.URL.Path, "/namespaces/large-") {
+			arrived <- struct{}{}
+			<-release
+		}
+	})
+	body := []byte(strings.Replace(string(padded(1)), `"padding":"x"`, `"padding":[`+strings.Repeat(`{"a":0},`, 90_000)+`0]`, 1))
+	var all sync.WaitGroup
+	defer all.Wait()
+	defer close(release)
+	for i := range largeAtOnce {
+		all.Go(func() { send(g, "application/json", inNamespace(body, fmt.Sprint("large-", i))) })
+		select {
+		case <-arrived:
+		case <-time.After(time.Minute):
+			t.Fatal("a large review did not read")
+		}
+	}
+	checkCode(t, "another namespace", g, inNamespace(padded(1), "shop"), http.StatusOK, `"allowed":true`)
+	if g.inflight.large.TryAcquire(1) {
+		t.Error("one more large review can be decoded")
+	}
+}
