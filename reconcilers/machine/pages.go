@@ -15,6 +15,8 @@ import (
 const (
 	pageSize  = 100
 	maxListed = 50_000
+	// maxPages has room for pages that are short because their items are large.
+	maxPages = 5_000
 	// maxPicked bounds what concerns one machine, in bytes as Kubernetes stores them.
 	maxPicked = 512 << 10
 )
@@ -25,12 +27,12 @@ func pick[T any, P interface {
 	Size() int
 }](ctx context.Context, reader client.Reader, empty client.ObjectList, wanted func(P) bool) (picked []T, _ error) {
 	size, next := 0, ""
-	for listed := 0; listed < maxListed && size <= maxPicked; {
+	for listed, pages := 0, 0; listed < maxListed && pages < maxPages && size <= maxPicked; pages++ {
 		page, _ := empty.DeepCopyObject().(client.ObjectList)
 		if err := reader.List(ctx, page, client.Limit(pageSize), client.Continue(next)); err != nil {
 			return nil, err
 		}
-		listed += max(pageSize, meta.LenList(page))
+		listed += meta.LenList(page)
 		err := meta.EachListItem(page, func(o runtime.Object) error {
 			if item, ok := o.(P); ok && wanted(item) {
 				picked, size = append(picked, *item), size+item.Size()
