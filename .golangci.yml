@@ -53,6 +53,8 @@ linters:
       - {linters: [forbidigo], text: internal/kube limits its clients, path: '^cmd/quorate/internal/manager/(manager|controllers|election)\.go$|^internal/controlplane/kubernetes\.go$'}
       # These also read other clusters, and keep a bounded part of each page.
       - {linters: [forbidigo], text: internal/kube limits what is kept, source: Continue, path: '^internal/drain/drain\.go$|^reconcilers/machine/pages\.go$'}
+      # This passes a page on, and keeps nothing.
+      - {linters: [forbidigo], text: internal/kube limits what is kept, source: Continue, path: '^cmd/quorate/internal/manager/scope\.go$'}
       - {linters: [forbidigo], path: '_test\.go$'}
   settings:
     depguard:
@@ -110,7 +112,7 @@ linters:
         - pattern: \.(NewForConfig\w*|\w*(HTTP|REST)ClientFor\w*|InClusterConfig|BuildConfigFromFlags|GetConfigOrDie|NewManager|GetAPIReader)$|^client\.New(WithWatch)?$
           msg: internal/kube limits its clients, so use one that the manager hands out
         - pattern: \.(Get)?Continue$|^pager\.New$|^\w*(cache|informers?)\.New(\w*Informer\w*|Reflector\w*)?$
-          msg: internal/kube limits what is kept of a list, so use its EachPage, ListAcross or NewInformer
+          msg: internal/kube limits what is kept of a list, so use its EachPage or NewInformer
     errcheck:
       # Nothing is lost, and nobody could be told.
       exclude-functions:

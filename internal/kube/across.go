@@ -3,20 +3,13 @@ package kube
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
-	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/fields"
-	"k8s.io/apimachinery/pkg/runtime"
-	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/quorate/quorate/api/v1alpha1"
-	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/base/dial"
 )
 
@@ -26,8 +19,6 @@ const (
 	// maxWalked limits the weight of one namespace's objects, and so the time that they take. It is
 	// that of about 3,500 Etcds.
 	maxWalked = 256 << 20
-	// maxKept limits what ListAcross returns, in bytes of JSON. One namespace can have maxListed of that.
-	maxKept = 32 << 20
 )
 
 var errWalked = fmt.Errorf("%w: the namespace has too many or too large objects of this kind", dial.ErrTooLong)
@@ -95,101 +86,4 @@ func (l *Live) Walk(ctx context.Context, resource, namespace string, visitor Vis
 			return nil
 		}
 	}
-}
-
-// SkippedError is the result of a list that is complete except for some namespaces.
-type SkippedError struct{ Namespaces []string }
-
-// Error implements error.
-func (e *SkippedError) Error() string {
-	return "the objects of this kind are too many or too large in these namespaces: " + conditions.List(e.Namespaces, 5)
-}
-
-// Skipped returns the namespaces of a *SkippedError, or any other error. It is for a caller that can
-// go on without them.
-func Skipped(err error) (namespaces []string, _ error) {
-	if skipped, ok := errors.AsType[*SkippedError](err); ok {
-		return skipped.Namespaces, nil
-	}
-	return nil, err
-}
-
-// ListAcross lists one of Quorate's kinds in the given namespaces, or in all if there are none. The items
-// lack their labels, their managed fields and the annotations of others, so they can be patched but must
-// not be updated. If a namespace exceeds its share, the list lacks it and the error is a *SkippedError.
-func ListAcross(ctx context.Context, from client.Reader, list client.ObjectList, namespaces []string, options ...client.ListOption) error {
-	if len(namespaces) == 0 {
-		namespaces = []string{metav1.NamespaceAll}
-	}
-	all := collection{skip: skipped{}, walked: map[string]int64{}, kept: map[string]int{}}
-	if err := meta.SetList(list, nil); err != nil {
-		return err
-	}
-	for _, namespace := range namespaces {
-		for next, isFirst := "", true; isFirst || next != ""; isFirst = false {
-			page := list.DeepCopyObject().(client.ObjectList)
-			position := &client.ListOptions{Namespace: namespace, Limit: acrossPage, Continue: next, FieldSelector: all.skip.selector()}
-			if err := from.List(ctx, page, append(slices.Clip(options), position)...); err != nil {
-				return err
-			}
-			if err := meta.EachListItemWithAlloc(page, all.add); err != nil {
-				return err
-			}
-			next = page.GetContinue()
-			list.SetResourceVersion(page.GetResourceVersion()) // The restore interlock detects a rewind by it.
-		}
-	}
-	if err := meta.SetList(list, all.items); err != nil || len(all.skip) == 0 {
-		return err
-	}
-	return &SkippedError{slices.Sorted(maps.Keys(all.skip))}
-}
-
-// collection has the items of ListAcross.
-type collection struct {
-	items  []runtime.Object
-	skip   skipped
-	walked map[string]int64
-	kept   map[string]int
-	total  int
-}
-
-func (c *collection) add(item runtime.Object) error {
-	o := item.(client.Object)
-	in := o.GetNamespace()
-	if c.skip[in] {
-		return nil
-	}
-	whole, err := json.Marshal(o)
-	if err != nil {
-		return err
-	}
-	o.SetLabels(nil)
-	o.SetManagedFields(nil)
-	var own map[string]string
-	for key, value := range o.GetAnnotations() {
-		if strings.HasPrefix(key, v1alpha1.Group+"/") {
-			if own == nil {
-				own = map[string]string{}
-			}
-			own[key] = value
-		}
-	}
-	o.SetAnnotations(own)
-	short, err := json.Marshal(o)
-	c.items, c.total = append(c.items, o), c.total+len(short)
-	c.kept[in] += len(short)
-	if c.walked[in] += Weight(whole); c.walked[in] > maxWalked || c.kept[in] > maxListed {
-		c.drop(in)
-	}
-	if c.total > maxKept {
-		c.drop(slices.MaxFunc(slices.Sorted(maps.Keys(c.kept)), func(a, b string) int { return c.kept[a] - c.kept[b] }))
-	}
-	return err
-}
-
-func (c *collection) drop(namespace string) {
-	c.items = slices.DeleteFunc(c.items, func(o runtime.Object) bool { return o.(client.Object).GetNamespace() == namespace })
-	c.skip[namespace], c.total = true, c.total-c.kept[namespace]
-	delete(c.kept, namespace)
 }

@@ -1,19 +1,10 @@
 package kube
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
-	"strings"
 	"testing"
-
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/fields"
-	"sigs.k8s.io/controller-runtime/pkg/client"
-
-	"github.com/quorate/quorate/api/v1alpha1"
 )
 
 // visits records a walk, and refuses the objects named "refused".
@@ -48,63 +39,5 @@ func TestWalkSkipsOnlyTheNamespaceOfALargeObject(t *testing.T) {
 	}
 	if !slices.Equal(got, want) || sent > 500 {
 		t.Errorf("got %q after %d items were sent, want %q without the rest of b", got, sent, want)
-	}
-}
-
-// etcdPages serves Etcds in pages, as an API server does.
-type etcdPages struct {
-	client.Reader
-	all []v1alpha1.Etcd
-}
-
-func (p etcdPages) List(_ context.Context, list client.ObjectList, options ...client.ListOption) error {
-	o, page := new(client.ListOptions).ApplyOptions(options), list.(*v1alpha1.EtcdList)
-	next, _ := strconv.Atoi(o.Continue)
-	for ; next < len(p.all) && len(page.Items) < int(o.Limit); next++ {
-		e := p.all[next]
-		if (o.Namespace == "" || o.Namespace == e.Namespace) && (o.FieldSelector == nil || o.FieldSelector.Matches(fields.Set{"metadata.namespace": e.Namespace})) {
-			page.Items = append(page.Items, *e.DeepCopy())
-		}
-	}
-	if page.ResourceVersion = "7"; next < len(p.all) {
-		page.Continue = strconv.Itoa(next)
-	}
-	return nil
-}
-
-func TestListAcross(t *testing.T) {
-	// Each Etcd has an annotation of 100 KiB, which is kept only if it is Quorate's.
-	etcds := func(namespace, annotation string, n int) []v1alpha1.Etcd {
-		return slices.Repeat([]v1alpha1.Etcd{{ObjectMeta: metav1.ObjectMeta{
-			Namespace: namespace, Labels: map[string]string{"a": "b"}, Annotations: map[string]string{annotation: strings.Repeat("x", 100<<10)},
-		}}}, n)
-	}
-	const own, foreign = v1alpha1.AnnotationHeldByRestore, "example.com/note"
-	for name, c := range map[string]struct {
-		all        []v1alpha1.Etcd
-		namespaces []string
-		want       string
-	}{
-		"large metadata":  {slices.Concat(etcds("a", foreign, 150), etcds("b", own, 1)), nil, "map[a:150 b:1] []"},
-		"above its share": {slices.Concat(etcds("a", own, 1), etcds("b", own, 150), etcds("c", own, 1)), nil, "map[a:1 c:1] [b]"},
-		"some namespaces": {slices.Concat(etcds("a", own, 1), etcds("b", own, 150), etcds("c", own, 1)), []string{"b", "c"}, "map[c:1] [b]"},
-		"above the total": {
-			slices.Concat(etcds("a", own, 70), etcds("b", own, 80), etcds("c", own, 70), etcds("d", own, 70), etcds("e", own, 50)), nil, "map[a:70 c:70 d:70 e:50] [b]",
-		},
-	} {
-		var list v1alpha1.EtcdList
-		skipped, err := Skipped(ListAcross(t.Context(), etcdPages{all: c.all}, &list, c.namespaces))
-		if err != nil {
-			t.Fatalf("%s: %v", name, err)
-		}
-		counts := map[string]int{}
-		for _, e := range list.Items {
-			if counts[e.Namespace]++; e.Labels != nil || e.Annotations[foreign] != "" {
-				t.Fatalf("%s: an Etcd of %s is not trimmed", name, e.Namespace)
-			}
-		}
-		if got := fmt.Sprint(counts, skipped); got != c.want || list.ResourceVersion != "7" {
-			t.Errorf("%s: got %s at version %q, want %s", name, got, list.ResourceVersion, c.want)
-		}
 	}
 }

@@ -55,6 +55,18 @@ func Bound(config *rest.Config) *rest.Config {
 	return config
 }
 
+type essentialKey struct{}
+
+// Essential marks reads that all namespaces depend on, and that the owner of the objects must not be able
+// to fail. They use the share of the lists across namespaces, and one object can have any weight, as it
+// can in a page. The caller must not keep the object.
+func Essential(ctx context.Context) context.Context {
+	return context.WithValue(ctx, essentialKey{}, true)
+}
+
+// IsEssential reports whether a context comes from [Essential].
+func IsEssential(ctx context.Context) bool { return ctx.Value(essentialKey{}) != nil }
+
 type limits struct {
 	places, large *Shares
 	// pageSizes has an int64 for the path of each list whose last pages were too large.
@@ -146,12 +158,18 @@ func (b boundedReads) RoundTrip(r *http.Request) (*http.Response, error) {
 	if !isBounded {
 		return b.next.RoundTrip(r)
 	}
+	share := t.namespace
+	if IsEssential(r.Context()) {
+		if share = ""; !t.isList {
+			t.weight = math.MaxInt64
+		}
+	}
 	hold, isHeld := r.Context().Value(holdKey{}).(*Hold)
 	if !isHeld {
 		hold = &Hold{}
 		defer hold.Release()
 	}
-	if err := hold.enter(r.Context(), b.limits, t.namespace); err != nil {
+	if err := hold.enter(r.Context(), b.limits, share); err != nil {
 		return nil, err
 	}
 	if size, _ := strconv.ParseInt(r.URL.Query().Get("limit"), 10, 64); size > 0 && t.isList && !isHeld {
@@ -176,8 +194,11 @@ func (b boundedReads) readPage(r *http.Request, t target, hold *Hold, wanted int
 		page.URL.RawQuery = query.Encode()
 		response, err := b.read(page, t, hold)
 		isTooLong := errors.Is(err, dial.ErrTooLong)
+		// The error does not tell, because http.Client.Timeout can also cancel the request.
+		deadline, hasDeadline := r.Context().Deadline()
+		isLate := err != nil && hasDeadline && !time.Now().Before(deadline)
 		switch {
-		case size > 1 && (isTooLong || errors.Is(err, context.DeadlineExceeded)): // The server is slow to encode a huge page.
+		case size > 1 && (isTooLong || isLate): // The server is slow to encode a huge page.
 			size = max(size/4, 1)
 			if b.pageSizes.Store(r.URL.Path, size); isTooLong {
 				continue

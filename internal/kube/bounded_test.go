@@ -192,3 +192,26 @@ func TestSharesServeEveryWaiter(t *testing.T) {
 		t.Errorf("%d of 3 are free; held: %v", s.free, s.held)
 	}
 }
+
+// canceling fails each request at its deadline, with the error that http.Client.Timeout can cause.
+type canceling struct{ limits *[]string }
+
+func (c canceling) RoundTrip(r *http.Request) (*http.Response, error) {
+	*c.limits = append(*c.limits, r.URL.Query().Get("limit"))
+	<-r.Context().Done()
+	return nil, errors.New("net/http: request canceled")
+}
+
+func TestSlowPagesShrink(t *testing.T) {
+	var asked []string
+	config := Bound(server(t, answer(200, "{}")))
+	api := http.Client{Transport: config.WrapTransport(canceling{&asked}), Timeout: 10 * time.Millisecond}
+	for range 2 {
+		if response, err := api.Get(config.Host + "/api/v1/pods?limit=100"); err == nil {
+			t.Fatal("got a response", response.Body.Close())
+		}
+	}
+	if want := []string{"100", "25"}; !slices.Equal(asked, want) {
+		t.Errorf("got the limits %q, want %q", asked, want)
+	}
+}

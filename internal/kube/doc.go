@@ -5,6 +5,5 @@
 //
 //   - An object, or a list in one namespace, with [Live] or [BoundedReader].
 //   - A list of any length, one page at a time, with [EachPage] or [Live.Walk].
-//   - A list across namespaces, without those that exceed their share, with [ListAcross].
 //   - A cache of trimmed objects, with [NewInformer].
 package kube

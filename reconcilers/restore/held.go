@@ -1,6 +1,7 @@
 package restore
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -13,6 +14,7 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/controlplane"
+	"github.com/quorate/quorate/internal/restore"
 	"github.com/quorate/quorate/internal/restore/gate"
 	"github.com/quorate/quorate/reconcilers/cycle"
 )
@@ -27,16 +29,19 @@ func (c *restoredCluster) holdReturned(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	all, err := c.listReturned(ctx, hosting)
-	if err != nil {
-		return err
-	}
 	var held []string
-	for _, r := range all {
+	hold := func(r returned) error {
+		if r.why == "" {
+			return nil
+		}
 		if err := c.hold(ctx, r.object); err != nil {
 			return fmt.Errorf("hold %s: %w", r.name, err)
 		}
 		held = append(held, fmt.Sprintf("%s (%s)", r.name, r.why))
+		return nil
+	}
+	if err := c.eachReturned(ctx, hosting, hold); err != nil {
+		return err
 	}
 	if len(held) > 0 {
 		c.out.Warn(v1alpha1.ReasonHeldByRestore, fmt.Sprintf("Objects with unfinished work are on hold until you release them (see quorate operation list and quorate operation release): %s.", conditions.List(held, 8)))
@@ -44,43 +49,50 @@ func (c *restoredCluster) holdReturned(ctx context.Context) error {
 	return c.recordEpoch(ctx)
 }
 
-// returned is an object that the rewind brought back with unfinished work.
+// returned is an object that the rewind brought back. why is empty unless it has unfinished work.
 type returned struct {
 	object    client.Object
 	name, why string
 }
 
-func (c *restoredCluster) listReturned(ctx context.Context, hosting gate.Hosting) (all []returned, _ error) {
+func (c *restoredCluster) eachReturned(ctx context.Context, hosting gate.Hosting, visit func(returned) error) error {
 	operations, err := controlplane.UnfinishedOf(ctx, c.Live, c.key.Namespace, c.key.Name)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	for _, o := range operations {
 		if o.Name != c.out.op.Name && unfinishedOperation(&o) {
-			all = append(all, returned{&o, "TalosOperation " + o.Name, "unfinished in the snapshot"})
+			if err := visit(returned{&o, "TalosOperation " + o.Name, "unfinished in the snapshot"}); err != nil {
+				return err
+			}
 		}
 	}
 	machines, err := c.machines(ctx)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	for _, m := range machines {
-		all = append(all, returned{&m, "TalosMachine " + m.Name, unfinishedMachine(&m)})
+		if err := visit(returned{&m, "TalosMachine " + m.Name, unfinishedMachine(&m)}); err != nil {
+			return err
+		}
 	}
 	sizes := map[string]int32{}
 	for _, was := range c.marker.Etcds {
 		sizes[was.Namespace+"/"+was.Name] = was.Replicas
 	}
-	etcds, skipped, err := etcdsInReach(ctx, c.Live, hosting, c.key.Namespace)
-	if len(skipped) > 0 {
-		c.out.Warn(v1alpha1.ReasonHeldByRestore, fmt.Sprintf("The Etcds in these namespaces are too many or too large to read, so their unfinished work is not put on hold: %s.", conditions.List(skipped, 8)))
-	}
-	for _, e := range etcds {
+	isIncomplete := slices.Contains(c.marker.Etcds, restore.EtcdSize{})
+	var failed error
+	err = eachEtcdInReach(ctx, c.Live, hosting, c.key.Namespace, func(e *v1alpha1.Etcd) bool {
 		name := e.Namespace + "/" + e.Name
 		size, known := sizes[name]
-		all = append(all, returned{&e, "Etcd " + name, unfinishedEtcd(&e, size, known)})
-	}
-	return slices.DeleteFunc(all, func(r returned) bool { return r.why == "" }), err
+		why := unfinishedEtcd(e, size, known)
+		if why == "" && !known && isIncomplete {
+			why = "its size was not recorded, because there are too many Etcds"
+		}
+		failed = visit(returned{e, "Etcd " + name, why})
+		return failed == nil
+	})
+	return cmp.Or(failed, err)
 }
 
 // hold makes an object wait for a person. An operation gets its phase last, since only the

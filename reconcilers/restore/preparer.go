@@ -103,7 +103,7 @@ func (p *Preparer) Prepare(ctx context.Context, o Order, check func(context.Cont
 	if err != nil {
 		return nil, err
 	}
-	etcds, _, err := etcdsInReach(ctx, p.Live, sources.Hosting, o.Cluster.Namespace)
+	etcds, err := etcdSizes(ctx, p.Live, sources.Hosting, o.Cluster.Namespace)
 	if err != nil {
 		return nil, err
 	}
@@ -189,7 +189,7 @@ func (p *Preparer) warn(op *v1alpha1.TalosOperation, warnings []string) {
 }
 
 // begin takes the safety snapshot, stores the restore's copy of the snapshot, and writes the marker.
-func (p *Preparer) begin(ctx context.Context, o Order, work *prepare.Preparation, etcds []v1alpha1.Etcd) (_ *restore.Marker, err error) {
+func (p *Preparer) begin(ctx context.Context, o Order, work *prepare.Preparation, etcds []restore.EtcdSize) (_ *restore.Marker, err error) {
 	if err := work.Announce(ctx, prepare.SafetySnapshotStep); err != nil {
 		return nil, err
 	}
@@ -208,8 +208,6 @@ func (p *Preparer) begin(ctx context.Context, o Order, work *prepare.Preparation
 	m.RequestedAt, m.Completed = op.CreationTimestamp.Time, o.Cluster.Status.CompletedOperations
 	m.Nodes, m.Own = facts.RestoreNodes(), facts.Prospect().Own
 	m.Target = restoring.Target(m.Nodes, m.Own)
-	for _, e := range etcds { // An Etcd that comes back with another size is held.
-		m.Etcds = append(m.Etcds, restore.EtcdSize{Namespace: e.Namespace, Name: e.Name, Replicas: sizeOf(&e)})
-	}
+	m.Etcds = etcds // An Etcd that comes back with another size is held.
 	return work.Begin(ctx, m)
 }

@@ -3,12 +3,14 @@ package restore
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/internal/restore"
 	"github.com/quorate/quorate/internal/restore/gate"
 	"github.com/quorate/quorate/internal/restore/preflight"
 )
@@ -39,21 +41,41 @@ func (c *restoredCluster) rewoundHere(ctx context.Context) (gate.Hosting, error)
 	return gate.Here, nil
 }
 
-// etcdsInReach lists the Etcds that a restore in a namespace may know of and hold. One namespace with
-// too many or too large Etcds must not stop the restore of the whole cluster, so it is skipped.
-func etcdsInReach(ctx context.Context, live client.Reader, is gate.Hosting, namespace string) (_ []v1alpha1.Etcd, skipped []string, _ error) {
+const etcdsPerPage = 100
+
+// eachEtcdInReach visits the Etcds that a restore in a namespace may know of and hold, until visit returns
+// false. It has one page in memory, so no Etcd is too large and no namespace has too many.
+func eachEtcdInReach(ctx context.Context, live client.Reader, is gate.Hosting, namespace string, visit func(*v1alpha1.Etcd) bool) error {
 	switch is {
 	case gate.Elsewhere:
-		return nil, nil, nil
+		return nil
 	case gate.Here:
 		namespace = "" // all of them
 	}
-	var list v1alpha1.EtcdList
-	skipped, err := kube.Skipped(live.List(ctx, &list, client.InNamespace(namespace)))
+	err := kube.EachPage(ctx, live, etcdsPerPage, func(page *v1alpha1.EtcdList) bool {
+		return !slices.ContainsFunc(page.Items, func(e v1alpha1.Etcd) bool { return !visit(&e) })
+	}, client.InNamespace(namespace))
 	if err != nil {
-		return nil, nil, fmt.Errorf("list the Etcds: %w", err)
+		return fmt.Errorf("list the Etcds: %w", err)
 	}
-	return list.Items, skipped, nil
+	return nil
+}
+
+// maxSizes keeps the marker well below store.MaxSmall, whatever the Etcds' names.
+const maxSizes = 3000
+
+// etcdSizes returns the sizes for the marker. If there are too many, the list ends with an empty entry,
+// which makes the restore hold every Etcd that is missing from it.
+func etcdSizes(ctx context.Context, live client.Reader, is gate.Hosting, namespace string) (sizes []restore.EtcdSize, _ error) {
+	err := eachEtcdInReach(ctx, live, is, namespace, func(e *v1alpha1.Etcd) bool {
+		if len(sizes) == maxSizes {
+			sizes = append(sizes, restore.EtcdSize{})
+			return false
+		}
+		sizes = append(sizes, restore.EtcdSize{Namespace: e.Namespace, Name: e.Name, Replicas: sizeOf(e)})
+		return true
+	})
+	return sizes, err
 }
 
 // StoreAt returns a function that reports where in this cluster the store at an endpoint appears to run.

@@ -24,7 +24,6 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/base/pause"
-	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/internal/restore"
 	"github.com/quorate/quorate/internal/restore/gate"
 	"github.com/quorate/quorate/internal/store"
@@ -62,14 +61,14 @@ type Resume struct {
 func (*Resume) NeedLeaderElection() bool { return true }
 
 func (r *Resume) backups(ctx context.Context) (list v1alpha1.TalosEtcdBackupList, err error) {
-	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
+	ctx, cancel := context.WithTimeout(ctx, passTimeout)
 	defer cancel()
-	skipped, err := kube.Skipped(r.Live.List(ctx, &list))
+	err = gate.EachBackupPage(ctx, r.Live, func(page *v1alpha1.TalosEtcdBackupList) bool {
+		list.ResourceVersion, list.Items = cmp.Or(list.ResourceVersion, page.ResourceVersion), append(list.Items, page.Items...)
+		return true
+	})
 	if err != nil {
 		return list, fmt.Errorf("list the backups: %w", err)
-	}
-	if len(skipped) > 0 {
-		r.Log.Error(&kube.SkippedError{Namespaces: skipped}, "some TalosEtcdBackups are not checked for a restore to resume")
 	}
 	return list, nil
 }

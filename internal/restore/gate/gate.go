@@ -15,7 +15,6 @@ package gate
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -25,12 +24,12 @@ import (
 	"time"
 
 	"github.com/go-logr/logr"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/utils/clock"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
-	"github.com/quorate/quorate/internal/base/dial"
 	"github.com/quorate/quorate/internal/kube"
 )
 
@@ -78,19 +77,9 @@ func (g *Gate) Wait(ctx context.Context, namespace, cluster string) (why string,
 	if why, err = g.running(ctx, act); why != "" || err != nil {
 		return why, err
 	}
-	all, err := g.backups(ctx, act)
+	backups, err := g.backups(ctx, act)
 	if err != nil {
 		return "", err
-	}
-	var backups []v1alpha1.TalosEtcdBackup
-	for _, b := range all {
-		concerns, err := g.concerns(ctx, clusterOf(&b), act)
-		if err != nil {
-			return "", err
-		}
-		if concerns {
-			backups = append(backups, b)
-		}
 	}
 	g.queryAll(ctx, backups)
 	if err := ctx.Err(); err != nil {
@@ -106,45 +95,70 @@ func clusterOf(b *v1alpha1.TalosEtcdBackup) types.NamespacedName {
 	return types.NamespacedName{Namespace: b.Namespace, Name: b.Spec.ClusterRef.Name}
 }
 
-// backups are all that can concern an act, in order of their names.
-func (g *Gate) backups(ctx context.Context, act types.NamespacedName) ([]v1alpha1.TalosEtcdBackup, error) {
-	var list v1alpha1.TalosEtcdBackupList
-	skipped, err := kube.Skipped(g.live.List(ctx, &list))
-	for i := 0; i < len(skipped) && err == nil; i++ {
-		err = g.checkSkipped(ctx, skipped[i], act)
-	}
+const (
+	backupsPerPage = 100
+	// maxBackups limits what one call of Wait keeps, which is at most 2 KiB of a backup.
+	maxBackups = 1000
+)
+
+// EachBackupPage lists the TalosEtcdBackups of all namespaces until visit returns false. It leaves only
+// what identifies a backup and its store, so they must not be written back.
+func EachBackupPage(ctx context.Context, live client.Reader, visit func(*v1alpha1.TalosEtcdBackupList) bool) error {
+	return kube.EachPage(ctx, live, backupsPerPage, func(page *v1alpha1.TalosEtcdBackupList) bool {
+		for i, b := range page.Items {
+			page.Items[i] = v1alpha1.TalosEtcdBackup{
+				ObjectMeta: metav1.ObjectMeta{Namespace: b.Namespace, Name: b.Name, UID: b.UID, ResourceVersion: b.ResourceVersion, Generation: b.Generation},
+				Spec:       b.Spec,
+			}
+		}
+		return visit(page)
+	})
+}
+
+// backups are those that concern an act, in order of their names.
+func (g *Gate) backups(ctx context.Context, act types.NamespacedName) (backups []v1alpha1.TalosEtcdBackup, failed error) {
+	g.mu.Lock()
+	known := maps.Clone(g.stores)
+	g.mu.Unlock()
+	var remaining []v1alpha1.TalosEtcdBackup // of the known ones
+	isFirst := true
+	err := EachBackupPage(ctx, g.live, func(page *v1alpha1.TalosEtcdBackupList) bool {
+		// Later pages repeat the revision, which another list may have passed by then.
+		if isFirst && g.line.Rewound(page.ResourceVersion) {
+			g.log.Info("the API server's etcd was restored; checking all backup stores again", "revision", page.ResourceVersion)
+			g.forget()
+		}
+		isFirst = false
+		for _, b := range page.Items {
+			if known[b.UID] != nil {
+				remaining = append(remaining, b)
+			}
+			switch concerns, err := g.concerns(ctx, clusterOf(&b), act); {
+			case err != nil:
+				failed = err
+				return false
+			case concerns && len(backups) == maxBackups:
+				failed = fmt.Errorf("more than %d TalosEtcdBackups would have to be checked for a restore; delete those that are not needed", maxBackups)
+				return false
+			case concerns:
+				backups = append(backups, b)
+			}
+		}
+		return true
+	})
 	if err != nil {
 		return nil, fmt.Errorf("list the backups to check for restores: %w", err)
 	}
-	slices.SortFunc(list.Items, func(a, b v1alpha1.TalosEtcdBackup) int {
+	if failed != nil {
+		return nil, failed
+	}
+	if len(remaining) < len(known) {
+		g.prune(remaining)
+	}
+	slices.SortFunc(backups, func(a, b v1alpha1.TalosEtcdBackup) int {
 		return strings.Compare(client.ObjectKeyFromObject(&a).String(), client.ObjectKeyFromObject(&b).String())
 	})
-	if g.line.Rewound(list.ResourceVersion) {
-		g.log.Info("the API server's etcd was restored; checking all backup stores again", "revision", list.ResourceVersion)
-		g.forget()
-	}
-	g.prune(list.Items)
-	return list.Items, nil
-}
-
-// checkSkipped fails if an act has to know of the restores in a namespace whose backups were not listed.
-func (g *Gate) checkSkipped(ctx context.Context, namespace string, act types.NamespacedName) error {
-	if namespace == act.Namespace {
-		return &kube.SkippedError{Namespaces: []string{namespace}}
-	}
-	var clusters v1alpha1.TalosClusterList
-	if err := g.live.List(ctx, &clusters, client.InNamespace(namespace)); err != nil && !errors.Is(err, dial.ErrTooLong) {
-		return err
-	}
-	for _, c := range clusters.Items {
-		switch is, err := g.hosting(ctx, client.ObjectKeyFromObject(&c)); {
-		case err != nil:
-			return err
-		case is == Here:
-			return errors.New("the namespace of the TalosCluster that hosts this API server has too many or too large backups")
-		}
-	}
-	return nil
+	return backups, nil
 }
 
 // Close keeps the gate of a cluster closed for a restore that this process runs. what

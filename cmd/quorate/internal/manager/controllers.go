@@ -176,11 +176,18 @@ func controllerConfig(base *rest.Config) (_ *rest.Config, watches *http.Client, 
 func (c *controllers) readsRecoveryKinds(ctx context.Context, live client.Reader) (bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
 	defer cancel()
+	probe := func(list client.ObjectList) error {
+		err := live.List(ctx, list, client.Limit(1))
+		for _, namespace := range c.options.WatchNamespaces { // A page is of only one of them.
+			err = cmp.Or(err, live.List(ctx, list, client.InNamespace(namespace), client.Limit(1)))
+		}
+		return err
+	}
 	// An API server that has just started refuses every kind, so the oldest one is asked for first.
-	if err := live.List(ctx, &v1alpha1.EtcdList{}, client.Limit(1)); err != nil {
+	if err := probe(&v1alpha1.EtcdList{}); err != nil {
 		return false, fmt.Errorf("list the Etcds: %w", err)
 	}
-	err := cmp.Or(live.List(ctx, &v1alpha1.EtcdBackupList{}, client.Limit(1)), live.List(ctx, &v1alpha1.EtcdOperationList{}, client.Limit(1)))
+	err := cmp.Or(probe(&v1alpha1.EtcdBackupList{}), probe(&v1alpha1.EtcdOperationList{}))
 	if meta.IsNoMatchError(err) || apierrors.IsNotFound(err) || apierrors.IsForbidden(err) {
 		c.options.Log.Error(err, "Etcd backups and restores are disabled because EtcdBackups or EtcdOperations cannot be listed: apply the manifests of this version and restart the manager")
 		return false, nil

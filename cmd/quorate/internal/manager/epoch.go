@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/base/dial"
 	"github.com/quorate/quorate/internal/controlplane"
+	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/internal/restore"
 	"github.com/quorate/quorate/internal/restore/gate"
 	"github.com/quorate/quorate/internal/restore/running"
@@ -36,12 +37,9 @@ type hosting struct {
 	jobs      *running.Jobs
 }
 
-// Hosts implements gate.Hosts.
+// Hosts implements gate.Hosts. A failed read is an error, because any other answer could open the gate.
 func (h hosting) Hosts(ctx context.Context, cluster types.NamespacedName) (gate.Hosting, error) {
-	bundle, err := h.bundle(ctx, cluster)
-	if errors.Is(err, dial.ErrTooLong) { // Like an unusable bundle, a huge object must not hold up other namespaces.
-		return gate.Unproven, nil
-	}
+	bundle, err := h.bundle(kube.Essential(ctx), cluster)
 	if bundle == nil || err != nil {
 		return gate.Unproven, err
 	}
@@ -66,6 +64,9 @@ func (h hosting) bundle(ctx context.Context, name types.NamespacedName) (*talos.
 		return nil, client.IgnoreNotFound(err)
 	}
 	bundle, err := h.plane.Bundle(ctx, cluster)
+	if errors.Is(err, dial.ErrTooLong) { // The namespace's other clusters cannot be listed, but the key is proof enough.
+		bundle, err = controlplane.ReadBundle(ctx, h.live, cluster, talos.LoadBundle)
+	}
 	if errors.Is(err, talos.ErrBundle) {
 		return nil, nil
 	}

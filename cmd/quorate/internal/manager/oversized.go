@@ -10,6 +10,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/internal/base/dial"
+	"github.com/quorate/quorate/internal/kube"
 )
 
 // oversizedPause is how long an object that was too large to read is not requested again.
@@ -30,7 +31,7 @@ type oversizedKey struct {
 // Get implements client.Reader.
 func (r *oversizedReader) Get(ctx context.Context, name client.ObjectKey, into client.Object, options ...client.GetOption) error {
 	key := oversizedKey{reflect.TypeOf(into), name}
-	if err, ok := r.errs.Load(key); ok {
+	if err, ok := r.errs.Load(key); ok && !kube.IsEssential(ctx) {
 		return err.(error)
 	}
 	err := r.Reader.Get(ctx, name, into, options...)

@@ -1,13 +1,17 @@
 package manager
 
 import (
+	"cmp"
 	"context"
+	"slices"
+	"strings"
 
+	"k8s.io/apimachinery/pkg/api/meta"
+	"k8s.io/apimachinery/pkg/runtime"
 	"sigs.k8s.io/controller-runtime/pkg/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
-	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/reconcilers/etcd"
 )
 
@@ -44,16 +48,39 @@ func (r scopedReader) List(ctx context.Context, list client.ObjectList, options 
 		return nil
 	}
 	o := new(client.ListOptions).ApplyOptions(options)
-	switch namespaces := r.options.WatchNamespaces; {
-	case o.Namespace != "", o.Limit > 0 && len(namespaces) == 0:
+	switch {
+	case o.Namespace != "" || len(r.options.WatchNamespaces) == 0:
 		return r.Reader.List(ctx, list, options...)
-	case o.Limit > 0: // The caller only asks whether the kind can be read.
-		for _, namespace := range namespaces {
-			if err := r.Reader.List(ctx, list, append(options, client.InNamespace(namespace))...); err != nil {
-				return err
-			}
-		}
-		return nil
+	case o.Limit > 0:
+		return r.page(ctx, list, o)
 	}
-	return kube.ListAcross(ctx, r.Reader, list, r.options.WatchNamespaces, options...)
+	var all []runtime.Object
+	for _, o.Namespace = range r.options.WatchNamespaces {
+		part := list.DeepCopyObject().(client.ObjectList)
+		if err := r.Reader.List(ctx, part, o); err != nil {
+			return err
+		}
+		items, err := meta.ExtractList(part)
+		if err != nil {
+			return err
+		}
+		all = append(all, items...)
+	}
+	return meta.SetList(list, all)
+}
+
+// page reads a page of one watched namespace. Its continue token is the namespace of the next page, a
+// slash, and the API server's token within that namespace.
+func (r scopedReader) page(ctx context.Context, list client.ObjectList, o *client.ListOptions) error {
+	namespaces := slices.Compact(slices.Sorted(slices.Values(r.options.WatchNamespaces)))
+	o.Namespace, o.Continue, _ = strings.Cut(cmp.Or(o.Continue, namespaces[0]), "/")
+	if err := r.Reader.List(ctx, list, o); err != nil {
+		return err
+	}
+	if next := list.GetContinue(); next != "" {
+		list.SetContinue(o.Namespace + "/" + next)
+	} else if i := slices.Index(namespaces, o.Namespace) + 1; i < len(namespaces) {
+		list.SetContinue(namespaces[i] + "/")
+	}
+	return nil
 }
