@@ -55,7 +55,7 @@ func TestConsole(t *testing.T) {
 	refused(t, tab, console, "The snapshot cannot be restored")
 	mend()
 	unmark := markAnotherRestore(t)
-	refused(t, tab, console, "started from the command line")
+	refused(t, tab, console, "the marker of another restore (operation etcd-restore-")
 	unmark()
 
 	plan := planIn(tab, console)
