@@ -154,7 +154,7 @@ packages:
   - {path: test/suites/snapshots, default: long, ci: [TestResealedIsAccepted], minutes: 2}
   - {path: test/suites/disks, default: long, minutes: 2}
   - {path: test/suites/chaos, default: long, minutes: 3, alone: {TestChaosOnRealNodes: 38}}
-  - {path: test/suites/hostile, default: long, minutes: 4, alone: {TestLargeForeignObjects: 20, TestAuditBesideLargeObjects: 8}}
+  - {path: test/suites/hostile, default: long, minutes: 4, alone: {TestLargeForeignObjects: 20, TestAuditBesideLargeObjects: 12}}
   - {path: test/suites/etcdclient, default: long, minutes: 1}
   - {path: test/suites/released}
   - {path: test/suites/gitops}

@@ -107,7 +107,9 @@ func TestAuditBesideLargeObjects(t *testing.T) {
 	want := []string{
 		"carts" + tooFew,
 		"heavy: The rule could not be evaluated for this object, nor for the rest of its namespace: the response is too large: the object would take more than 3 MiB of memory",
-		"kube-public" + tooFew, "shop" + tooFew,
+		"kube-public" + tooFew,
+		"quorate-probe" + tooFew, // The harness keeps an Etcd there.
+		"shop" + tooFew,
 	}
 	if fmt.Sprint(got) != fmt.Sprint(want) {
 		t.Errorf("got the violations %q and the conditions %+v, want %q", got, rule.Status.Conditions, want)
