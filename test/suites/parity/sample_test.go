@@ -17,7 +17,7 @@ const (
 	enough = 2
 	// searched is how many pairs are looked through for those, and available how
 	// many there are in all.
-	searched, available = 100_000, 40_000
+	searched, available = 300_000, 40_000
 )
 
 // sample gives pairs as they come, but first those that rules need which seldom
