@@ -58,7 +58,7 @@ func recoveryOf(t *testing.T, o Options) (*Cluster, *offline.Recovery) {
 		r.Endpoints = append(r.Endpoints, n.Endpoint())
 	}
 	now := time.Now().UTC().Truncate(time.Second)
-	meta, err := (stored.Taking{Store: at, Key: key, Inspector: &r.Worker, Scratch: t.TempDir(), Now: time.Now}).Take(t.Context(), sealed.Meta{
+	meta, err := (stored.Taking{Store: at, Key: key, Inspector: r.Worker, Scratch: t.TempDir(), Now: time.Now}).Take(t.Context(), sealed.Meta{
 		Name: sealed.SnapshotName(now), Time: now, Cluster: clusterName, Namespace: "default", Authorities: found, KeyFingerprint: key.Fingerprint(), Quorate: "v1.0.0",
 	}, []stored.Source{{
 		Name:     "cp-1",
