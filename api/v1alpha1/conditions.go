@@ -46,6 +46,10 @@ const (
 	ConditionScratchSpaceLow = "ScratchSpaceLow"
 )
 
+// ConditionRecording is True while a continuous backup records and uploads every change. It is
+// set on an EtcdBackup or a TalosEtcdBackup that has spec.continuous.
+const ConditionRecording = "Recording"
+
 // Condition types of TalosMachine and TalosOperation.
 const (
 	// ConditionRemoval reports the progress of a TalosMachine's deletion.

@@ -15,8 +15,14 @@ type RestoreFrom struct {
 	IdentityRef LocalRef `json:"identityRef"`
 
 	// snapshot is the name of the snapshot, as shown by `quorate backup list`.
-	// +required
-	Snapshot SnapshotName `json:"snapshot"`
+	// Set either snapshot or target.
+	// +optional
+	Snapshot SnapshotName `json:"snapshot,omitempty"`
+
+	// target selects the state to restore by time or revision, instead of a
+	// snapshot.
+	// +optional
+	Target *RestoreTarget `json:"target,omitempty"`
 
 	// sourceEtcd is the Etcd that the snapshot must have been taken from, as
 	// NAMESPACE/NAME. Set it if several Etcds share an identity, so that nobody
@@ -142,6 +148,10 @@ type Recovery struct {
 	// EtcdOperation restores.
 	// +optional
 	ClusterVersion Release `json:"clusterVersion,omitempty"`
+
+	// snapshot is the snapshot that has the state of the restore's target.
+	// +optional
+	Snapshot SnapshotName `json:"snapshot,omitempty"`
 }
 
 // Lineage records past restores and quorum recoveries.

@@ -81,6 +81,11 @@ type EtcdBackupSpec struct {
 	// Defaults to false.
 	// +optional
 	HoldChanges bool `json:"holdChanges,omitempty"`
+
+	// continuous records every change between snapshots, so that a restore can
+	// return to any second. It is off by default.
+	// +optional
+	Continuous *ContinuousBackup `json:"continuous,omitempty"`
 }
 
 // KeyIdentity is the key of the age identity in the Secret named by identityRef.
@@ -110,7 +115,7 @@ type Backup interface {
 
 // BackupSpec implements Backup.
 func (b *EtcdBackup) BackupSpec() TalosEtcdBackupSpec {
-	return TalosEtcdBackupSpec{ClusterRef: b.Spec.EtcdRef, Schedule: b.Spec.Schedule, Retention: b.Spec.Retention, ObjectStore: b.Spec.ObjectStore}
+	return TalosEtcdBackupSpec{ClusterRef: b.Spec.EtcdRef, Schedule: b.Spec.Schedule, Retention: b.Spec.Retention, ObjectStore: b.Spec.ObjectStore, Continuous: b.Spec.Continuous}
 }
 
 // BackupStatus implements Backup.

@@ -4,8 +4,9 @@ import metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 // EtcdOperation replaces an Etcd's cluster with a new one, either by
 // restoring a snapshot or by recovering from a surviving member after quorum
-// is lost. Its spec is immutable. Creating one requires the RBAC verb
-// "override" on the Etcd. Deleting it before the Rejoining step cancels it.
+// is lost, or it writes earlier keys back into the running cluster. Its spec
+// is immutable. Creating one requires the RBAC verb "override" on the Etcd.
+// Deleting it before the Rejoining step cancels it.
 //
 // +kubebuilder:object:root=true
 // +kubebuilder:resource:path=etcdoperations,singular=etcdoperation,shortName=qeo,categories=quorate,scope=Namespaced
@@ -34,15 +35,17 @@ type EtcdOperation struct {
 const (
 	OperationRestore       = "restore"
 	OperationRecoverQuorum = "recover-quorum"
+	OperationRestoreKeys   = "restore-keys"
 )
 
 // EtcdOperationSpec is the requested operation.
 type EtcdOperationSpec struct {
-	// kind is restore or recover-quorum. restore discards all writes made after
-	// the snapshot. recover-quorum keeps all data of the most up-to-date
-	// surviving member.
+	// kind is restore, recover-quorum or restore-keys. restore discards all
+	// writes made after the snapshot. recover-quorum keeps all data of the most
+	// up-to-date surviving member. restore-keys writes selected keys into the
+	// running cluster, and stops nothing.
 	// +required
-	// +kubebuilder:validation:Enum=restore;recover-quorum
+	// +kubebuilder:validation:Enum=restore;recover-quorum;restore-keys
 	Kind string `json:"kind"`
 
 	// etcdRef names the Etcd to restore or recover.
@@ -65,6 +68,11 @@ type EtcdOperationSpec struct {
 	// +optional
 	Restore *SnapshotChoice `json:"restore,omitempty"`
 
+	// restoreKeys selects the keys to write. Set it only if kind is
+	// restore-keys.
+	// +optional
+	RestoreKeys *KeysRestore `json:"restoreKeys,omitempty"`
+
 	// without lists members that are permanently lost, at most 9. If such a
 	// member is unreachable, its pod is force-deleted and its PVC is deleted, so
 	// make sure that its node is powered off.
@@ -86,9 +94,15 @@ type SnapshotChoice struct {
 	// +required
 	BackupRef LocalRef `json:"backupRef"`
 
-	// snapshot is the name of a snapshot in the backup's status.snapshots.
-	// +required
-	Snapshot SnapshotName `json:"snapshot"`
+	// snapshot is the name of a snapshot in the backup's status.snapshots. Set
+	// either snapshot or target.
+	// +optional
+	Snapshot SnapshotName `json:"snapshot,omitempty"`
+
+	// target selects the state to restore by time or revision, instead of a
+	// snapshot.
+	// +optional
+	Target *RestoreTarget `json:"target,omitempty"`
 
 	// withoutUndo skips the safety snapshot of the current data, so the restore
 	// cannot be undone. Set it if no member can provide a snapshot. Defaults to
@@ -120,6 +134,10 @@ type EtcdOperationStatus struct {
 	// +optional
 	// +kubebuilder:validation:MaxLength=4096
 	Message string `json:"message,omitempty"`
+
+	// keys counts the keys that a restore-keys operation has handled so far.
+	// +optional
+	Keys *KeyCounts `json:"keys,omitempty"`
 
 	// conditions describe the state of the operation. Ready: the operation has
 	// completed. Reconciling and Stalled are present only while True.

@@ -52,26 +52,45 @@ type TalosEtcdBackupSpec struct {
 	// objectStore is where snapshots are stored.
 	// +required
 	ObjectStore ObjectStore `json:"objectStore"`
+	// continuous records every change between snapshots, so that a restore can
+	// return to any second. It is off by default.
+	// +optional
+	Continuous *ContinuousBackup `json:"continuous,omitempty"`
 }
 
 // DefaultRegion is the region of an object store that sets none.
 const DefaultRegion = "us-east-1"
 
-// ObjectStore is a bucket in an S3-compatible object store.
+// StoreProvider is the API of an object store.
+// +kubebuilder:validation:Enum=S3;Azure
+type StoreProvider string
+
+// The providers of object stores.
+const (
+	ProviderS3    StoreProvider = "S3"
+	ProviderAzure StoreProvider = "Azure"
+)
+
+// ObjectStore is a bucket in an S3-compatible object store, or a container in
+// Azure Blob Storage.
 type ObjectStore struct {
-	// endpoint is the URL of the object store. Defaults to the AWS S3 endpoint
-	// of the region.
+	// provider is S3 or Azure. Defaults to S3.
+	// +optional
+	Provider StoreProvider `json:"provider,omitempty"`
+	// endpoint is the URL of the object store. For S3, it defaults to the AWS
+	// endpoint of the region. For Azure, it is the URL of the storage account,
+	// and required.
 	// +optional
 	// +kubebuilder:validation:MaxLength=300
 	// +kubebuilder:validation:Pattern=`^https?://[-A-Za-z0-9._:\[\]]+(/[-A-Za-z0-9._~%/]*)?$`
 	Endpoint string `json:"endpoint,omitempty"`
-	// region is the region of the object store. Defaults to us-east-1.
+	// region is the region of an S3 store. Defaults to us-east-1.
 	// +optional
 	// +kubebuilder:default="us-east-1"
 	// +kubebuilder:validation:MaxLength=63
 	// +kubebuilder:validation:Pattern=`^[-A-Za-z0-9._]*$`
 	Region string `json:"region,omitempty"`
-	// bucket is the name of the bucket.
+	// bucket is the name of the bucket, or of the Azure container.
 	// +required
 	// +kubebuilder:validation:MinLength=3
 	// +kubebuilder:validation:MaxLength=63
@@ -89,10 +108,11 @@ type ObjectStore struct {
 	// +optional
 	HostStyle bool `json:"hostStyle,omitempty"`
 	// credentialsRef names a Secret with the keys accessKeyID and
-	// secretAccessKey. Add sessionToken for temporary credentials, and ca.crt
-	// (PEM) if the store's certificate is signed by a private CA. If unset, the
-	// manager uses its own cloud identity, provided that its --cloud-identity
-	// flag lists this namespace and bucket.
+	// secretAccessKey, and sessionToken for temporary credentials. For Azure,
+	// the keys are accountName and accountKey. Add ca.crt (PEM) if the store's
+	// certificate is signed by a private CA. If unset, the manager uses its own
+	// cloud identity, provided that its --cloud-identity flag lists this
+	// namespace and bucket.
 	// +optional
 	CredentialsRef LocalRef `json:"credentialsRef,omitzero"`
 }
@@ -128,6 +148,9 @@ type TalosEtcdBackupStatus struct {
 	// in snapshots.
 	// +optional
 	SignedSince *metav1.Time `json:"signedSince,omitempty"`
+	// continuous reports the recorded changes.
+	// +optional
+	Continuous *ContinuousStatus `json:"continuous,omitempty"`
 }
 
 // Snapshot describes a snapshot in the object store.
@@ -149,6 +172,20 @@ type Snapshot struct {
 	// +optional
 	// +kubebuilder:validation:Minimum=0
 	Revision int64 `json:"revision,omitempty"`
+	// oldestRevision is the earliest revision that the snapshot's history has.
+	// It is unset for snapshots that older versions of Quorate took.
+	// +optional
+	// +kubebuilder:validation:Minimum=0
+	OldestRevision int64 `json:"oldestRevision,omitempty"`
+	// imported is true if the snapshot was stored by `quorate backup import`. It
+	// is restored only by name.
+	// +optional
+	Imported bool `json:"imported,omitempty"`
+	// derivedFrom is set if a restore built this snapshot for its target, and
+	// names the snapshot that it started from. It is restored only by name.
+	// +optional
+	// +kubebuilder:validation:MaxLength=63
+	DerivedFrom string `json:"derivedFrom,omitempty"`
 	// verified is when the snapshot was last downloaded, decrypted and opened.
 	// +optional
 	Verified *metav1.Time `json:"verified,omitempty"`
@@ -178,6 +215,10 @@ type Snapshot struct {
 	// +kubebuilder:validation:MaxLength=71
 	MetadataSum string `json:"metadataSum,omitempty"`
 }
+
+// IsTaken reports whether the snapshot was taken from the cluster at its time. An imported or
+// derived one has older data, so it is no default of a restore and no proof of a recent backup.
+func (s Snapshot) IsTaken() bool { return !s.Imported && s.DerivedFrom == "" }
 
 // TalosEtcdBackupList is a list of TalosEtcdBackup.
 //

@@ -61,10 +61,14 @@ type EtcdRestoreSpec struct {
 	// +required
 	BackupRef LocalRef `json:"backupRef"`
 	// snapshot is the name of a snapshot in the backup's status.snapshots, such
-	// as etcd-20300102T150405Z.snapshot.age.
-	// +required
+	// as etcd-20300102T150405Z.snapshot.age. Set either snapshot or target.
+	// +optional
 	// +kubebuilder:validation:MaxLength=253
-	Snapshot string `json:"snapshot"`
+	Snapshot string `json:"snapshot,omitempty"`
+	// target selects the state to restore by time or revision, instead of a
+	// snapshot.
+	// +optional
+	Target *RestoreTarget `json:"target,omitempty"`
 	// confirm must repeat the cluster's name, to guard against restoring the
 	// wrong cluster.
 	// +required

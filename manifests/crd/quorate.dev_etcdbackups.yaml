@@ -73,6 +73,28 @@ spec:
           spec:
             description: spec is the desired state of the backup.
             properties:
+              continuous:
+                description: |-
+                  continuous records every change between snapshots, so that a restore can
+                  return to any second. It is off by default.
+                properties:
+                  interval:
+                    default: 30s
+                    description: |-
+                      interval is how often recorded changes are uploaded, from 5s to 10m.
+                      Losing all volumes loses about this much time of writes. Defaults to 30s.
+                    maxLength: 18
+                    pattern: ^([0-9]{1,5}[hms]){1,3}$
+                    type: string
+                  window:
+                    default: 24h
+                    description: |-
+                      window is how long recorded changes are kept, such as 72h. It may span at
+                      most 20,000 intervals. Defaults to 24h.
+                    maxLength: 18
+                    pattern: ^([0-9]{1,5}[hms]){1,3}$
+                    type: string
+                type: object
               etcdRef:
                 description: etcdRef names the Etcd to back up. Immutable.
                 properties:
@@ -112,7 +134,8 @@ spec:
                 description: objectStore is where snapshots are stored.
                 properties:
                   bucket:
-                    description: bucket is the name of the bucket.
+                    description: bucket is the name of the bucket, or of the Azure
+                      container.
                     maxLength: 63
                     minLength: 3
                     pattern: ^[A-Za-z0-9][-A-Za-z0-9._:]*$
@@ -120,10 +143,11 @@ spec:
                   credentialsRef:
                     description: |-
                       credentialsRef names a Secret with the keys accessKeyID and
-                      secretAccessKey. Add sessionToken for temporary credentials, and ca.crt
-                      (PEM) if the store's certificate is signed by a private CA. If unset, the
-                      manager uses its own cloud identity, provided that its --cloud-identity
-                      flag lists this namespace and bucket.
+                      secretAccessKey, and sessionToken for temporary credentials. For Azure,
+                      the keys are accountName and accountKey. Add ca.crt (PEM) if the store's
+                      certificate is signed by a private CA. If unset, the manager uses its own
+                      cloud identity, provided that its --cloud-identity flag lists this
+                      namespace and bucket.
                     properties:
                       name:
                         description: name is the name of the referenced object.
@@ -136,8 +160,9 @@ spec:
                     type: object
                   endpoint:
                     description: |-
-                      endpoint is the URL of the object store. Defaults to the AWS S3 endpoint
-                      of the region.
+                      endpoint is the URL of the object store. For S3, it defaults to the AWS
+                      endpoint of the region. For Azure, it is the URL of the storage account,
+                      and required.
                     maxLength: 300
                     pattern: ^https?://[-A-Za-z0-9._:\[\]]+(/[-A-Za-z0-9._~%/]*)?$
                     type: string
@@ -154,10 +179,16 @@ spec:
                     maxLength: 253
                     pattern: ^[^/\s\x00-\x1f\x7f]+(/[^/\s\x00-\x1f\x7f]+)*$
                     type: string
+                  provider:
+                    description: provider is S3 or Azure. Defaults to S3.
+                    enum:
+                    - S3
+                    - Azure
+                    type: string
                   region:
                     default: us-east-1
-                    description: region is the region of the object store. Defaults
-                      to us-east-1.
+                    description: region is the region of an S3 store. Defaults to
+                      us-east-1.
                     maxLength: 63
                     pattern: ^[-A-Za-z0-9._]*$
                     type: string
@@ -275,6 +306,60 @@ spec:
                 x-kubernetes-list-map-keys:
                 - type
                 x-kubernetes-list-type: map
+              continuous:
+                description: continuous reports the recorded changes.
+                properties:
+                  ranges:
+                    description: |-
+                      ranges lists what can be restored, newest first, at most 50. Between two
+                      ranges is a gap, in which only snapshots can be restored.
+                    items:
+                      description: |-
+                        RestorableRange is a period without a gap. Every revision in it can be
+                        restored. Both ends are included.
+                      properties:
+                        from:
+                          description: from is the earliest time that can be restored.
+                          format: date-time
+                          type: string
+                        fromRevision:
+                          description: fromRevision is the earliest revision that
+                            can be restored.
+                          format: int64
+                          minimum: 0
+                          type: integer
+                        to:
+                          description: to is the latest time that can be restored.
+                          format: date-time
+                          type: string
+                        toRevision:
+                          description: toRevision is the latest revision that can
+                            be restored.
+                          format: int64
+                          minimum: 0
+                          type: integer
+                      required:
+                      - from
+                      - fromRevision
+                      - to
+                      - toRevision
+                      type: object
+                    maxItems: 50
+                    type: array
+                    x-kubernetes-list-type: atomic
+                  recordedUntil:
+                    description: |-
+                      recordedUntil is the last time at which the object store was known to have
+                      every change. Its age is how far the recording is behind.
+                    format: date-time
+                    type: string
+                  verified:
+                    description: |-
+                      verified is when the recorded changes were last replayed from one snapshot
+                      to the next, with an equal result.
+                    format: date-time
+                    type: string
+                type: object
               observedBackupRequest:
                 description: |-
                   observedBackupRequest is the last value of the
@@ -307,6 +392,17 @@ spec:
                         dataDisputed is true if the Etcd's members had different data when the
                         snapshot was taken. The snapshot has one member's data, which may be wrong.
                       type: boolean
+                    derivedFrom:
+                      description: |-
+                        derivedFrom is set if a restore built this snapshot for its target, and
+                        names the snapshot that it started from. It is restored only by name.
+                      maxLength: 63
+                      type: string
+                    imported:
+                      description: |-
+                        imported is true if the snapshot was stored by `quorate backup import`. It
+                        is restored only by name.
+                      type: boolean
                     metadataSum:
                       description: |-
                         metadataSum is the checksum of an unsigned snapshot's metadata when it was
@@ -321,6 +417,13 @@ spec:
                       maxLength: 63
                       minLength: 1
                       type: string
+                    oldestRevision:
+                      description: |-
+                        oldestRevision is the earliest revision that the snapshot's history has.
+                        It is unset for snapshots that older versions of Quorate took.
+                      format: int64
+                      minimum: 0
+                      type: integer
                     revision:
                       description: revision is the etcd revision of the snapshot.
                       format: int64

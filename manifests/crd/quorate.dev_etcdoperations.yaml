@@ -51,8 +51,9 @@ spec:
         description: |-
           EtcdOperation replaces an Etcd's cluster with a new one, either by
           restoring a snapshot or by recovering from a surviving member after quorum
-          is lost. Its spec is immutable. Creating one requires the RBAC verb
-          "override" on the Etcd. Deleting it before the Rejoining step cancels it.
+          is lost, or it writes earlier keys back into the running cluster. Its spec
+          is immutable. Creating one requires the RBAC verb "override" on the Etcd.
+          Deleting it before the Rejoining step cancels it.
         properties:
           apiVersion:
             description: |-
@@ -103,12 +104,14 @@ spec:
                 type: object
               kind:
                 description: |-
-                  kind is restore or recover-quorum. restore discards all writes made after
-                  the snapshot. recover-quorum keeps all data of the most up-to-date
-                  surviving member.
+                  kind is restore, recover-quorum or restore-keys. restore discards all
+                  writes made after the snapshot. recover-quorum keeps all data of the most
+                  up-to-date surviving member. restore-keys writes selected keys into the
+                  running cluster, and stops nothing.
                 enum:
                 - restore
                 - recover-quorum
+                - restore-keys
                 type: string
               restore:
                 description: restore selects the snapshot to restore. Set it only
@@ -127,11 +130,43 @@ spec:
                     - name
                     type: object
                   snapshot:
-                    description: snapshot is the name of a snapshot in the backup's
-                      status.snapshots.
+                    description: |-
+                      snapshot is the name of a snapshot in the backup's status.snapshots. Set
+                      either snapshot or target.
                     maxLength: 63
                     pattern: ^etcd-[0-9]{8}T[0-9]{6}Z\.snapshot\.age$
                     type: string
+                  target:
+                    description: |-
+                      target selects the state to restore by time or revision, instead of a
+                      snapshot.
+                    properties:
+                      baseSnapshot:
+                        description: |-
+                          baseSnapshot names the snapshot to start from. By default, Quorate chooses
+                          one, and never an imported one.
+                        maxLength: 63
+                        pattern: ^etcd-[0-9]{8}T[0-9]{6}Z\.snapshot\.age$
+                        type: string
+                      latest:
+                        description: |-
+                          latest selects the newest state in the object store, whether it is in a
+                          snapshot or in recorded changes.
+                        type: boolean
+                      revision:
+                        description: |-
+                          revision selects the state at an etcd revision, from a continuous backup
+                          or from the history inside a snapshot.
+                        format: int64
+                        minimum: 1
+                        type: integer
+                      time:
+                        description: |-
+                          time selects the state after the last change that the manager had received
+                          by then. It needs a continuous backup.
+                        format: date-time
+                        type: string
+                    type: object
                   withoutUndo:
                     description: |-
                       withoutUndo skips the safety snapshot of the current data, so the restore
@@ -140,7 +175,88 @@ spec:
                     type: boolean
                 required:
                 - backupRef
-                - snapshot
+                type: object
+              restoreKeys:
+                description: |-
+                  restoreKeys selects the keys to write. Set it only if kind is
+                  restore-keys.
+                properties:
+                  backupRef:
+                    description: |-
+                      backupRef names the EtcdBackup to read from. If unset, the keys are read
+                      from the running cluster at target.revision.
+                    properties:
+                      name:
+                        description: name is the name of the referenced object.
+                        maxLength: 253
+                        minLength: 1
+                        pattern: ^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$
+                        type: string
+                    required:
+                    - name
+                    type: object
+                  includeLeased:
+                    description: |-
+                      includeLeased also restores keys that had a lease. Defaults to false,
+                      because such keys are usually locks or registrations of their owners.
+                    type: boolean
+                  overwrite:
+                    description: |-
+                      overwrite also replaces keys that exist with another value, unless they
+                      changed after plannedRevision. Defaults to false, which only creates
+                      missing keys.
+                    type: boolean
+                  plannedRevision:
+                    description: |-
+                      plannedRevision is the cluster's revision when the plan was made. A key
+                      that changed after it is never overwritten. It is required with overwrite.
+                    format: int64
+                    minimum: 1
+                    type: integer
+                  prefix:
+                    description: |-
+                      prefix selects the keys that begin with it. An empty prefix selects all
+                      keys.
+                    maxLength: 4096
+                    type: string
+                  snapshot:
+                    description: |-
+                      snapshot is the name of the snapshot to read. Set either snapshot or
+                      target.
+                    maxLength: 63
+                    pattern: ^etcd-[0-9]{8}T[0-9]{6}Z\.snapshot\.age$
+                    type: string
+                  target:
+                    description: target selects the state to read by time or revision.
+                    properties:
+                      baseSnapshot:
+                        description: |-
+                          baseSnapshot names the snapshot to start from. By default, Quorate chooses
+                          one, and never an imported one.
+                        maxLength: 63
+                        pattern: ^etcd-[0-9]{8}T[0-9]{6}Z\.snapshot\.age$
+                        type: string
+                      latest:
+                        description: |-
+                          latest selects the newest state in the object store, whether it is in a
+                          snapshot or in recorded changes.
+                        type: boolean
+                      revision:
+                        description: |-
+                          revision selects the state at an etcd revision, from a continuous backup
+                          or from the history inside a snapshot.
+                        format: int64
+                        minimum: 1
+                        type: integer
+                      time:
+                        description: |-
+                          time selects the state after the last change that the manager had received
+                          by then. It needs a continuous backup.
+                        format: date-time
+                        type: string
+                    type: object
+                required:
+                - prefix
                 type: object
               without:
                 description: |-
@@ -239,6 +355,35 @@ spec:
                 x-kubernetes-list-map-keys:
                 - type
                 x-kubernetes-list-type: map
+              keys:
+                description: keys counts the keys that a restore-keys operation has
+                  handled so far.
+                properties:
+                  created:
+                    description: created is the number of missing keys that were written.
+                    format: int64
+                    type: integer
+                  identical:
+                    description: identical is the number of keys that already had
+                      the value.
+                    format: int64
+                    type: integer
+                  kept:
+                    description: kept is the number of keys that have another value
+                      and were left alone.
+                    format: int64
+                    type: integer
+                  leased:
+                    description: leased is the number of keys that were skipped because
+                      they had a lease.
+                    format: int64
+                    type: integer
+                  overwritten:
+                    description: overwritten is the number of existing keys whose
+                      value was replaced.
+                    format: int64
+                    type: integer
+                type: object
               message:
                 description: |-
                   message reports what the operation is waiting for, why it is paused, or

@@ -555,7 +555,8 @@ spec:
                         description: objectStore is where the snapshot is stored.
                         properties:
                           bucket:
-                            description: bucket is the name of the bucket.
+                            description: bucket is the name of the bucket, or of the
+                              Azure container.
                             maxLength: 63
                             minLength: 3
                             pattern: ^[A-Za-z0-9][-A-Za-z0-9._:]*$
@@ -563,10 +564,11 @@ spec:
                           credentialsRef:
                             description: |-
                               credentialsRef names a Secret with the keys accessKeyID and
-                              secretAccessKey. Add sessionToken for temporary credentials, and ca.crt
-                              (PEM) if the store's certificate is signed by a private CA. If unset, the
-                              manager uses its own cloud identity, provided that its --cloud-identity
-                              flag lists this namespace and bucket.
+                              secretAccessKey, and sessionToken for temporary credentials. For Azure,
+                              the keys are accountName and accountKey. Add ca.crt (PEM) if the store's
+                              certificate is signed by a private CA. If unset, the manager uses its own
+                              cloud identity, provided that its --cloud-identity flag lists this
+                              namespace and bucket.
                             properties:
                               name:
                                 description: name is the name of the referenced object.
@@ -579,8 +581,9 @@ spec:
                             type: object
                           endpoint:
                             description: |-
-                              endpoint is the URL of the object store. Defaults to the AWS S3 endpoint
-                              of the region.
+                              endpoint is the URL of the object store. For S3, it defaults to the AWS
+                              endpoint of the region. For Azure, it is the URL of the storage account,
+                              and required.
                             maxLength: 300
                             pattern: ^https?://[-A-Za-z0-9._:\[\]]+(/[-A-Za-z0-9._~%/]*)?$
                             type: string
@@ -597,10 +600,16 @@ spec:
                             maxLength: 253
                             pattern: ^[^/\s\x00-\x1f\x7f]+(/[^/\s\x00-\x1f\x7f]+)*$
                             type: string
+                          provider:
+                            description: provider is S3 or Azure. Defaults to S3.
+                            enum:
+                            - S3
+                            - Azure
+                            type: string
                           region:
                             default: us-east-1
-                            description: region is the region of the object store.
-                              Defaults to us-east-1.
+                            description: region is the region of an S3 store. Defaults
+                              to us-east-1.
                             maxLength: 63
                             pattern: ^[-A-Za-z0-9._]*$
                             type: string
@@ -608,8 +617,9 @@ spec:
                         - bucket
                         type: object
                       snapshot:
-                        description: snapshot is the name of the snapshot, as shown
-                          by `quorate backup list`.
+                        description: |-
+                          snapshot is the name of the snapshot, as shown by `quorate backup list`.
+                          Set either snapshot or target.
                         maxLength: 63
                         pattern: ^etcd-[0-9]{8}T[0-9]{6}Z\.snapshot\.age$
                         type: string
@@ -621,10 +631,40 @@ spec:
                         maxLength: 127
                         pattern: ^[a-z0-9-]+/[a-z0-9-]+$
                         type: string
+                      target:
+                        description: |-
+                          target selects the state to restore by time or revision, instead of a
+                          snapshot.
+                        properties:
+                          baseSnapshot:
+                            description: |-
+                              baseSnapshot names the snapshot to start from. By default, Quorate chooses
+                              one, and never an imported one.
+                            maxLength: 63
+                            pattern: ^etcd-[0-9]{8}T[0-9]{6}Z\.snapshot\.age$
+                            type: string
+                          latest:
+                            description: |-
+                              latest selects the newest state in the object store, whether it is in a
+                              snapshot or in recorded changes.
+                            type: boolean
+                          revision:
+                            description: |-
+                              revision selects the state at an etcd revision, from a continuous backup
+                              or from the history inside a snapshot.
+                            format: int64
+                            minimum: 1
+                            type: integer
+                          time:
+                            description: |-
+                              time selects the state after the last change that the manager had received
+                              by then. It needs a continuous backup.
+                            format: date-time
+                            type: string
+                        type: object
                     required:
                     - identityRef
                     - objectStore
-                    - snapshot
                     type: object
                   tls:
                     description: |-
@@ -1888,6 +1928,12 @@ spec:
                   since:
                     description: since is when the step started.
                     format: date-time
+                    type: string
+                  snapshot:
+                    description: snapshot is the snapshot that has the state of the
+                      restore's target.
+                    maxLength: 63
+                    pattern: ^etcd-[0-9]{8}T[0-9]{6}Z\.snapshot\.age$
                     type: string
                   step:
                     description: step is Stopping, Seeding or Rejoining.

@@ -141,9 +141,40 @@ spec:
                   snapshot:
                     description: |-
                       snapshot is the name of a snapshot in the backup's status.snapshots, such
-                      as etcd-20300102T150405Z.snapshot.age.
+                      as etcd-20300102T150405Z.snapshot.age. Set either snapshot or target.
                     maxLength: 253
                     type: string
+                  target:
+                    description: |-
+                      target selects the state to restore by time or revision, instead of a
+                      snapshot.
+                    properties:
+                      baseSnapshot:
+                        description: |-
+                          baseSnapshot names the snapshot to start from. By default, Quorate chooses
+                          one, and never an imported one.
+                        maxLength: 63
+                        pattern: ^etcd-[0-9]{8}T[0-9]{6}Z\.snapshot\.age$
+                        type: string
+                      latest:
+                        description: |-
+                          latest selects the newest state in the object store, whether it is in a
+                          snapshot or in recorded changes.
+                        type: boolean
+                      revision:
+                        description: |-
+                          revision selects the state at an etcd revision, from a continuous backup
+                          or from the history inside a snapshot.
+                        format: int64
+                        minimum: 1
+                        type: integer
+                      time:
+                        description: |-
+                          time selects the state after the last change that the manager had received
+                          by then. It needs a continuous backup.
+                        format: date-time
+                        type: string
+                    type: object
                   withoutUndo:
                     description: |-
                       withoutUndo skips the safety snapshot of the current data. Normally that
@@ -154,7 +185,6 @@ spec:
                 required:
                 - backupRef
                 - confirm
-                - snapshot
                 type: object
               kind:
                 description: kind is the type of operation. The only supported value

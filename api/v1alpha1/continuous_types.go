@@ -1,0 +1,103 @@
+package v1alpha1
+
+import (
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+)
+
+// Defaults of ContinuousBackup.
+const (
+	DefaultContinuousInterval = 30 * time.Second
+	DefaultContinuousWindow   = 24 * time.Hour
+)
+
+// ContinuousBackup records every change between snapshots, so that a restore
+// can return to any second or revision.
+type ContinuousBackup struct {
+	// interval is how often recorded changes are uploaded, from 5s to 10m.
+	// Losing all volumes loses about this much time of writes. Defaults to 30s.
+	// +optional
+	// +kubebuilder:default="30s"
+	// +kubebuilder:validation:Type=string
+	// +kubebuilder:validation:MaxLength=18
+	// +kubebuilder:validation:Pattern=`^([0-9]{1,5}[hms]){1,3}$`
+	Interval metav1.Duration `json:"interval,omitzero"`
+
+	// window is how long recorded changes are kept, such as 72h. It may span at
+	// most 20,000 intervals. Defaults to 24h.
+	// +optional
+	// +kubebuilder:default="24h"
+	// +kubebuilder:validation:Type=string
+	// +kubebuilder:validation:MaxLength=18
+	// +kubebuilder:validation:Pattern=`^([0-9]{1,5}[hms]){1,3}$`
+	Window metav1.Duration `json:"window,omitzero"`
+}
+
+// ContinuousStatus reports what a continuous backup has recorded.
+type ContinuousStatus struct {
+	// ranges lists what can be restored, newest first, at most 50. Between two
+	// ranges is a gap, in which only snapshots can be restored.
+	// +optional
+	// +listType=atomic
+	// +kubebuilder:validation:MaxItems=50
+	Ranges []RestorableRange `json:"ranges,omitempty"`
+
+	// recordedUntil is the last time at which the object store was known to have
+	// every change. Its age is how far the recording is behind.
+	// +optional
+	RecordedUntil *metav1.Time `json:"recordedUntil,omitempty"`
+
+	// verified is when the recorded changes were last replayed from one snapshot
+	// to the next, with an equal result.
+	// +optional
+	Verified *metav1.Time `json:"verified,omitempty"`
+}
+
+// RestorableRange is a period without a gap. Every revision in it can be
+// restored. Both ends are included.
+type RestorableRange struct {
+	// from is the earliest time that can be restored.
+	// +required
+	From metav1.Time `json:"from"`
+
+	// to is the latest time that can be restored.
+	// +required
+	To metav1.Time `json:"to"`
+
+	// fromRevision is the earliest revision that can be restored.
+	// +required
+	// +kubebuilder:validation:Minimum=0
+	FromRevision int64 `json:"fromRevision"`
+
+	// toRevision is the latest revision that can be restored.
+	// +required
+	// +kubebuilder:validation:Minimum=0
+	ToRevision int64 `json:"toRevision"`
+}
+
+// RestoreTarget selects a state by time or revision. It replaces the name of
+// a snapshot, which older releases require, so they refuse a target instead of
+// ignoring it. Set exactly one of time, revision and latest.
+type RestoreTarget struct {
+	// time selects the state after the last change that the manager had received
+	// by then. It needs a continuous backup.
+	// +optional
+	Time *metav1.Time `json:"time,omitempty"`
+
+	// revision selects the state at an etcd revision, from a continuous backup
+	// or from the history inside a snapshot.
+	// +optional
+	// +kubebuilder:validation:Minimum=1
+	Revision int64 `json:"revision,omitempty"`
+
+	// latest selects the newest state in the object store, whether it is in a
+	// snapshot or in recorded changes.
+	// +optional
+	Latest bool `json:"latest,omitempty"`
+
+	// baseSnapshot names the snapshot to start from. By default, Quorate chooses
+	// one, and never an imported one.
+	// +optional
+	BaseSnapshot SnapshotName `json:"baseSnapshot,omitempty"`
+}
