@@ -21,6 +21,11 @@ const (
 	FrameFailed FrameKind = 'f' // Failure in JSON
 	// FrameProgress says that the child has read another ProgressUnit bytes.
 	FrameProgress FrameKind = 'p'
+	// FrameRevisions has Revisions in JSON, and precedes the records. Each record is any number of
+	// FramePiece and one FrameRecord, which together hold the result of Record.Append.
+	FrameRevisions FrameKind = 'h'
+	FramePiece     FrameKind = 'c'
+	FrameRecord    FrameKind = 'r'
 )
 
 // ProgressUnit is in bytes.

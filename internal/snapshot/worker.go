@@ -15,7 +15,7 @@ import (
 )
 
 // Worker has snapshots in plain opened by a child process, one for each piece of work.
-// The child checks the sum at the end before it opens the database; it has limits, and
+// The child checks the sum at the end before it reports anything of the database; it has limits, and
 // ends with its context and with this process.
 //
 // Its errors: ErrTruncated and ErrChecksum; ErrDamaged with the child's last words
@@ -26,6 +26,8 @@ type Worker struct {
 	// empty.
 	Command []string
 	Limits  Limits
+	// SortDir is the directory in which the child sorts keys, unencrypted. It defaults to that of the snapshot.
+	SortDir string
 }
 
 // Inspect reads what is in a snapshot.
@@ -127,7 +129,7 @@ func (w *Worker) run(ctx context.Context, job Job, take func(FrameKind, []byte) 
 		return err
 	}
 	defer release()
-	job.Limits = w.Limits.orDefaults()
+	job.Limits, job.SortDir = w.Limits.orDefaults(), w.SortDir
 	var size int64
 	if info, err := os.Stat(job.Path); err == nil { // The child reports a missing file.
 		size = info.Size()
@@ -144,8 +146,11 @@ func (w *Worker) run(ctx context.Context, job Job, take func(FrameKind, []byte) 
 	if err != nil {
 		return fmt.Errorf("%w: start the worker process: %w", ErrWorker, err)
 	}
-	meter := progress.Start(limited, step, size)
+	meter, received := progress.Start(limited, step, size), progress.Start(limited, "reading the keys", 0)
 	err = read(c, func(kind FrameKind, data []byte) bool {
+		if kind == FramePiece || kind == FrameRecord {
+			received.Add(int64(len(data)))
+		}
 		if kind != FrameProgress {
 			return take(kind, data)
 		}
@@ -185,7 +190,7 @@ func read(c *child, take func(FrameKind, []byte) bool) error {
 		case FrameDone:
 			take(kind, data)
 			return nil
-		case FrameKey, FrameProgress:
+		case FrameKey, FrameProgress, FrameRevisions, FramePiece, FrameRecord:
 			if !take(kind, data) {
 				return nil
 			}
@@ -204,6 +209,7 @@ const (
 	JobReseal  = "reseal"
 	JobKeys    = "keys"
 	JobUsage   = "usage"
+	JobRecords = "records"
 )
 
 // Job is what the parent writes to the child: one line of JSON. After it the child's
@@ -218,6 +224,11 @@ type Job struct {
 	Bump    int64  `json:"bump,omitempty"`
 	Prefix  string `json:"prefix,omitempty"`
 	Limits  Limits `json:"limits"`
+	SortDir string `json:"sortDir,omitempty"`
+	// Match is the Query's prefix, or its key if Exact is set. A string in JSON could not be binary.
+	Query Query  `json:"query,omitzero"`
+	Match []byte `json:"match,omitempty"`
+	Exact bool   `json:"exact,omitempty"`
 }
 
 // Limits bound a child.

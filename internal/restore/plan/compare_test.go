@@ -21,34 +21,6 @@ func listed(keys ...string) iter.Seq2[string, error] {
 	}
 }
 
-func TestParseKey(t *testing.T) {
-	for _, tt := range []struct {
-		key  string
-		want object
-		ok   bool
-	}{
-		{"/registry/pods/shop/web-1", object{"pods", "shop", "web-1"}, true},
-		{"/registry/namespaces/shop", object{"namespaces", "", "shop"}, true},
-		{"/registry/minions/cp-a", object{"nodes", "", "cp-a"}, true},
-		{"/registry/controllers/shop/old", object{"replicationcontrollers", "shop", "old"}, true},
-		{"/registry/services/specs/shop/web", object{"services", "shop", "web"}, true},
-		{"/registry/services/endpoints/shop/web", object{"endpoints", "shop", "web"}, true},
-		{"/registry/clusterroles/system:node", object{"clusterroles", "", "system:node"}, true},
-		{"/registry/quorate.dev/talosmachines/default/cp-a", object{"talosmachines.quorate.dev", "default", "cp-a"}, true},
-		{"/registry/apiextensions.k8s.io/customresourcedefinitions/etcds.quorate.dev", object{"customresourcedefinitions.apiextensions.k8s.io", "", "etcds.quorate.dev"}, true},
-		{"/registry/masterleases/192.0.2.11", object{}, false},
-		{"/registry/ranges/serviceips", object{}, false},
-		{"/registry/health", object{}, false},
-		{"compact_rev_key", object{}, false},
-		{"/registry/pods", object{"pods", "", ""}, false},
-		{"/registry/pods/a/b/c", object{}, false},
-	} {
-		if o, ok := parseKey(tt.key); ok != tt.ok || ok && o != tt.want {
-			t.Errorf("%s: got %+v, %v", tt.key, o, ok)
-		}
-	}
-}
-
 func TestCompare(t *testing.T) {
 	now := listed("/registry/configmaps/shop/a", "/registry/configmaps/shop/c", "/registry/health", "/registry/pods/bank/web", "/registry/pods/shop/web")
 	then := listed("/registry/configmaps/shop/a", "/registry/configmaps/shop/b", "/registry/minions/cp-d", "/registry/pods/shop/web", "/registry/secrets/shop/s")

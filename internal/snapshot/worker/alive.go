@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/binary"
 	"io"
-	"path/filepath"
 
 	bolt "go.etcd.io/bbolt"
 )
@@ -37,10 +36,9 @@ func newestFirst(a, b []byte) int {
 	return bytes.Compare(suffixB, suffixA)
 }
 
-// alive passes the live keys under prefix to use, sorted by name. It reads the file once, and sorts
-// in the file's directory, which holds the same names unencrypted already.
+// alive passes the live keys under prefix to use, sorted by name. It reads the file once.
 func alive(b *bolt.Bucket, prefix string, memory int, progress io.Writer, use func(liveKey) error) error {
-	changes := &sorter{dir: filepath.Dir(b.Tx().DB().Path()), memory: memory, compare: newestFirst}
+	changes := &sorter{dir: sortDir(b.Tx()), memory: memory, compare: newestFirst}
 	defer changes.close()
 	err := scan(b, memory, progress, func(k, v []byte) error {
 		c, err := changeOf(k, v)

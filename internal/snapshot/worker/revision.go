@@ -21,7 +21,8 @@ const (
 type change struct {
 	main    int64
 	deletes bool
-	name    []byte // of the key; it lives as long as the transaction. Empty is the mark that a reseal leaves
+	// The fields live as long as the transaction. An empty name is the mark that a reseal leaves.
+	fields
 }
 
 func changeOf(k, v []byte) (change, error) {
@@ -39,20 +40,23 @@ func changeOf(k, v []byte) (change, error) {
 	if len(v) > 0 && !c.deletes && fields.revision != uint64(c.main) {
 		return change{}, fmt.Errorf("%w: the record at revision %d claims revision %d", snapshot.ErrDamaged, c.main, fields.revision)
 	}
-	c.name = fields.name
+	c.fields = fields
 	return c, nil
 }
 
 // Fields of etcd's KeyValue (api/mvccpb/kv.proto).
 const (
 	nameField     = 1
+	createdField  = 2
 	revisionField = 3
+	versionField  = 4
 	valueField    = 5
+	leaseField    = 6
 )
 
 type fields struct {
-	name, value []byte
-	revision    uint64
+	name, value                       []byte
+	created, revision, version, lease uint64
 }
 
 // fieldsOf reads a KeyValue without a copy: values are not looked at, so their pages
@@ -75,6 +79,12 @@ func fieldsOf(v []byte) (f fields, err error) {
 			f.value, _ = protowire.ConsumeBytes(v)
 		case number == revisionField && kind == protowire.VarintType:
 			f.revision, _ = protowire.ConsumeVarint(v)
+		case number == createdField && kind == protowire.VarintType:
+			f.created, _ = protowire.ConsumeVarint(v)
+		case number == versionField && kind == protowire.VarintType:
+			f.version, _ = protowire.ConsumeVarint(v)
+		case number == leaseField && kind == protowire.VarintType:
+			f.lease, _ = protowire.ConsumeVarint(v)
 		}
 		v = v[n:]
 	}

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"path/filepath"
 
 	bolt "go.etcd.io/bbolt"
 
@@ -48,7 +47,7 @@ func scan(keys *bolt.Bucket, memory int, progress io.Writer, use func(k, v []byt
 	}
 	defer func() { _ = file.Close() }() // It is only read.
 	t := &tree{file: file, pageSize: int64(db.Info().PageSize), size: keys.Tx().Size()}
-	t.leaves = &sorter{dir: filepath.Dir(db.Path()), memory: memory, compare: bytes.Compare}
+	t.leaves = &sorter{dir: sortDir(keys.Tx()), memory: memory, compare: bytes.Compare}
 	defer t.leaves.close()
 	if _, err := t.findLeaves(root, 0, nil, nil); err != nil {
 		return err

@@ -2,12 +2,14 @@ package worker
 
 import (
 	"bufio"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"os"
 	"runtime/debug"
+	"sync"
 
 	"github.com/quorate/quorate/internal/snapshot"
 )
@@ -65,6 +67,7 @@ func work(stdin io.Reader, out *bufio.Writer) (any, error) {
 	if err := limit(job.Limits, job.Path); err != nil {
 		return nil, err
 	}
+	jobSortDir = job.SortDir
 	go endWith(stdin)
 	return do(job, out)
 }
@@ -79,9 +82,13 @@ func endWith(stdin io.Reader) {
 // what panics in a goroutine of bolt's is not.
 func do(job snapshot.Job, out *bufio.Writer) (result any, err error) {
 	progress := &ticker{out: out}
-	size, sum, err := checked(job.Path, progress)
-	if err != nil {
-		return nil, err
+	var size int64
+	var sum string
+	verified := sync.OnceValue(func() (err error) { size, sum, err = checked(job.Path, progress); return err })
+	if job.Do != snapshot.JobRecords {
+		if err := verified(); err != nil {
+			return nil, err
+		}
 	}
 	if err := snapshot.WriteFrame(out, snapshot.FrameOpened, nil); err != nil {
 		return nil, err
@@ -94,6 +101,7 @@ func do(job snapshot.Job, out *bufio.Writer) (result any, err error) {
 		if p := recover(); p != nil {
 			result, err = nil, fmt.Errorf("%w: panic while reading the database: %v", snapshot.ErrDamaged, p)
 		}
+		err = cmp.Or(verified(), err) // A wrong checksum explains any other error.
 	}()
 	switch job.Do {
 	case snapshot.JobInspect:
@@ -102,6 +110,9 @@ func do(job snapshot.Job, out *bufio.Writer) (result any, err error) {
 		return reseal(job, progress)
 	case snapshot.JobUsage:
 		return largest(job.Path, progress)
+	case snapshot.JobRecords:
+		go func() { _ = verified() }() // Later calls return the error.
+		return nil, records(job, sortMemory, out, progress, verified)
 	case snapshot.JobKeys:
 		return nil, keys(job.Path, job.Prefix, out, progress)
 	}
@@ -120,11 +131,14 @@ func checked(path string, progress io.Writer) (int64, string, error) {
 
 // ticker sends the parent a FrameProgress for every ProgressUnit bytes that are written to it.
 type ticker struct {
+	mutex   sync.Mutex
 	out     *bufio.Writer
 	pending int
 }
 
 func (t *ticker) Write(p []byte) (int, error) {
+	t.mutex.Lock()
+	defer t.mutex.Unlock()
 	for t.pending += len(p); t.pending >= snapshot.ProgressUnit; t.pending -= snapshot.ProgressUnit {
 		if err := errors.Join(snapshot.WriteFrame(t.out, snapshot.FrameProgress, nil), t.out.Flush()); err != nil {
 			return 0, err

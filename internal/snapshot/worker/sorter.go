@@ -2,6 +2,7 @@ package worker
 
 import (
 	"bufio"
+	"cmp"
 	"container/heap"
 	"encoding/binary"
 	"errors"
@@ -9,7 +10,10 @@ import (
 	"io"
 	"math"
 	"os"
+	"path/filepath"
 	"slices"
+
+	bolt "go.etcd.io/bbolt"
 
 	"github.com/quorate/quorate/internal/base/disk"
 	"github.com/quorate/quorate/internal/snapshot"
@@ -21,6 +25,12 @@ const (
 	// runBuffer is the size of one read from a run.
 	runBuffer = 32 << 10
 )
+
+// jobSortDir is the SortDir of this process's job.
+var jobSortDir string
+
+// sortDir defaults to the directory of the database, which holds the same keys unencrypted already.
+func sortDir(tx *bolt.Tx) string { return cmp.Or(jobSortDir, filepath.Dir(tx.DB().Path())) }
 
 // sorter sorts any number of records in a bounded amount of memory. What does not fit goes into
 // sorted runs in a temporary file, which are merged at the end.
