@@ -1,6 +1,7 @@
 package v1alpha1
 
 import (
+	"fmt"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -81,9 +82,13 @@ type RestorableRange struct {
 // ignoring it. Set exactly one of time, revision and latest.
 type RestoreTarget struct {
 	// time selects the state after the last change that the manager had received
-	// by then. It needs a continuous backup.
+	// by then, such as 2030-01-02T15:04:05Z. It needs a continuous backup.
 	// +optional
-	Time *metav1.Time `json:"time,omitempty"`
+	// +kubebuilder:validation:Type=string
+	// +kubebuilder:validation:Format=date-time
+	// +kubebuilder:validation:MaxLength=25
+	// +kubebuilder:validation:Pattern=`^2[0-9]{3}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])$`
+	Time *metav1.Time `json:"time,omitempty"` // The format alone admits spellings that Go cannot decode, which would fail every list.
 
 	// revision selects the state at an etcd revision, from a continuous backup
 	// or from the history inside a snapshot.
@@ -100,4 +105,46 @@ type RestoreTarget struct {
 	// one, and never an imported one.
 	// +optional
 	BaseSnapshot SnapshotName `json:"baseSnapshot,omitempty"`
+}
+
+// String returns a phrase such as "revision 48100". It does not name the base snapshot.
+func (t RestoreTarget) String() string {
+	switch {
+	case t.Time != nil:
+		return "the state at " + t.Time.UTC().Format(time.RFC3339)
+	case t.Revision > 0:
+		return fmt.Sprintf("revision %d", t.Revision)
+	}
+	return "the latest state"
+}
+
+// ResolvedTarget is the state that a RestoreTarget has selected.
+type ResolvedTarget struct {
+	// revision is the revision that the data has.
+	// +required
+	// +kubebuilder:validation:Minimum=0
+	Revision int64 `json:"revision"`
+
+	// time is when the cluster had that revision. It is unset for a revision
+	// from the history inside a snapshot, because etcd stores no times.
+	// +optional
+	Time *metav1.Time `json:"time,omitempty"`
+
+	// baseSnapshot is the snapshot that the state is built from. Users and roles
+	// are those of this snapshot.
+	// +required
+	BaseSnapshot SnapshotName `json:"baseSnapshot"`
+
+	// snapshot is the snapshot that has the state. It is unset until Quorate has
+	// built it.
+	// +optional
+	Snapshot SnapshotName `json:"snapshot,omitempty"`
+}
+
+// String returns a phrase such as "revision 48100 (2030-01-02T15:04:05Z)".
+func (t ResolvedTarget) String() string {
+	if t.Time == nil {
+		return fmt.Sprintf("revision %d", t.Revision)
+	}
+	return fmt.Sprintf("revision %d (%s)", t.Revision, t.Time.UTC().Format(time.RFC3339))
 }

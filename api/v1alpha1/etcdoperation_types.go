@@ -135,6 +135,10 @@ type EtcdOperationStatus struct {
 	// +kubebuilder:validation:MaxLength=4096
 	Message string `json:"message,omitempty"`
 
+	// resolvedTarget is the state that spec.restore.target has selected.
+	// +optional
+	ResolvedTarget *ResolvedTarget `json:"resolvedTarget,omitempty"`
+
 	// keys counts the keys that a restore-keys operation has handled so far.
 	// +optional
 	Keys *KeyCounts `json:"keys,omitempty"`

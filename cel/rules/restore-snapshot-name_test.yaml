@@ -24,6 +24,9 @@ cases:
 - name: another character for the dot
   patch: {spec: {etcdRestore: {snapshot: etcd-20260131T020000Z-snapshot.age}}}
   expect: deny
+- name: a target instead of a snapshot
+  patch: {spec: {etcdRestore: {snapshot: null, target: {latest: true}}}}
+  expect: allow
 - name: without a payload it is another rule's business
   patch: {spec: {etcdRestore: null}}
   expect: {verdict: deny, rule: operation-payload-matches-kind}

@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
+	"time"
 
 	"k8s.io/apimachinery/pkg/util/version"
 
@@ -20,6 +22,7 @@ const (
 	BlockedConfirm          Reason = "ConfirmDiffers"
 	BlockedOtherCluster     Reason = "BackupOfAnotherCluster"
 	BlockedNotListed        Reason = "SnapshotNotListed"
+	BlockedTarget           Reason = "TargetNotRestorable"
 	BlockedDamaged          Reason = "SnapshotDamaged"
 	BlockedUnproved         Reason = "SnapshotNotProved"
 	BlockedAuthority        Reason = "AuthorityChanged"
@@ -80,6 +83,8 @@ type Prospect struct {
 	Store               StoreSettings
 	// Listed tells whether the snapshot is among the whole ones of the backup.
 	Listed bool
+	// Unrestorable says why the store cannot give the requested time or revision, and what it can give.
+	Unrestorable string
 	// Damaged says what is wrong with the snapshot itself, where somebody has read it.
 	Damaged string
 	// Unproved is why what is recorded beside the snapshot may be anybody's word; empty if it
@@ -152,6 +157,7 @@ func (p Prospect) confirm() []Block {
 func (p Prospect) source() []Block {
 	out := blockIf(p.BackupOf != p.Cluster, BlockedOtherCluster,
 		"Backup %s belongs to cluster %s, not to cluster %s. Choose a backup whose spec.clusterRef is %s.", p.Backup, p.BackupOf, p.Cluster, p.Cluster)
+	out = append(out, blockIf(p.Unrestorable != "", BlockedTarget, "The target cannot be restored: %s.", p.Unrestorable)...)
 	return append(out, blockIf(!p.Listed, BlockedNotListed,
 		"Backup %s has no complete snapshot named %s. Choose a snapshot from the output of quorate backup list.", p.Backup, p.Snapshot)...)
 }
@@ -245,7 +251,7 @@ func (p Prospect) others() (out []Block) {
 		out = append(out, blockIf(true, BlockedMarker, "Cannot start a restore with the object store of backup %s: %s.", p.Backup, m.Unproved)...)
 	} else if m != nil {
 		finish := p.Recovery
-		finish.Snapshot = m.Snapshot // beside its marker, no other one is taken
+		finish.Snapshot, finish.Target = m.Snapshot, nil // beside its marker, no other one is taken
 		out = append(out, blockIf(true, BlockedMarker,
 			"The object store of backup %s contains the marker of another restore (operation %s, step %s). Wait for that restore to complete, or finish it with: %s", p.Backup, m.Operation, m.Step, finish.Command())...)
 	}
@@ -316,6 +322,8 @@ type Recovery struct {
 	Nodes []string
 	// HostStyle has the bucket named in the host.
 	HostStyle bool
+	// Target is the time or revision to restore, if any. Snapshot is then its base, and may be empty.
+	Target *v1alpha1.RestoreTarget
 }
 
 // Command is the command line.
@@ -330,7 +338,18 @@ func (r Recovery) Command() string {
 	if r.Region != "" {
 		args = append(args, "--s3-region", r.Region)
 	}
-	args = append(args, "--snapshot", cmp.Or(r.Snapshot, "SNAPSHOT"))
+	if r.Snapshot != "" || r.Target == nil {
+		args = append(args, "--snapshot", cmp.Or(r.Snapshot, "SNAPSHOT"))
+	}
+	switch t := r.Target; {
+	case t == nil:
+	case t.Time != nil:
+		args = append(args, "--to-time", t.Time.UTC().Format(time.RFC3339))
+	case t.Revision > 0:
+		args = append(args, "--to-revision", strconv.FormatInt(t.Revision, 10))
+	default:
+		args = append(args, "--to-latest")
+	}
 	if len(r.Nodes) == 0 {
 		args = append(args, "--node-endpoint", "ADDRESS")
 	}

@@ -20,6 +20,7 @@ import (
 	"github.com/quorate/quorate/guard/shell"
 	"github.com/quorate/quorate/internal/base/pause"
 	"github.com/quorate/quorate/internal/base/screen"
+	"github.com/quorate/quorate/internal/restore/plan"
 )
 
 // EtcdRequest describes the restore of an Etcd, or the recovery of its quorum.
@@ -29,6 +30,8 @@ type EtcdRequest struct {
 	Backup, Snapshot string
 	WithoutUndo      bool
 	Without          []string
+	// Target selects a time or a revision instead of a snapshot. Snapshot then names its base, if any.
+	Target *v1alpha1.RestoreTarget
 }
 
 // EtcdPlan is what an EtcdOperation would do.
@@ -66,14 +69,24 @@ func PlanEtcd(ctx context.Context, kube client.Reader, e *v1alpha1.Etcd, r EtcdR
 		return p, nil
 	}
 	source := "that member's Raft log"
-	if r.RecoverQuorum {
+	switch {
+	case r.RecoverQuorum:
 		p.Lost = []string{fmt.Sprintf("All data on %s is kept. Writes that reached only the lost members are lost, even if etcd acknowledged them.", p.Founder.Name)}
-	} else {
+	case r.Target != nil:
+		b, err := p.addTarget(ctx, kube, e, r)
+		if err != nil {
+			return nil, err
+		}
+		if p.Blocked != "" {
+			return p, nil
+		}
+		source = "the built snapshot. " + identityNote(b)
+	default:
 		b, s, err := chooseSnapshot(ctx, kube, e, r)
 		if err != nil {
 			return nil, err
 		}
-		source = fmt.Sprintf("%s of EtcdBackup %s. Decrypting the snapshot requires the identity in Secret %s; no snapshot of this backup can be restored without it", s.Name, b.Name, b.Spec.IdentityRef.Name)
+		source = fmt.Sprintf("%s of EtcdBackup %s. %s", s.Name, b.Name, identityNote(b))
 		p.addSnapshot(b, s, r.WithoutUndo)
 	}
 	if len(p.Abandoned) > 0 {
@@ -118,11 +131,22 @@ func (p *EtcdPlan) addSnapshot(b *v1alpha1.EtcdBackup, s v1alpha1.Snapshot, with
 	if s.DataDisputed {
 		p.Lost = append(p.Lost, "The members had different data when the snapshot was taken, so its data may be wrong.")
 	}
+	if note := plan.NewerChanges(b, s); note != "" {
+		p.Lost = append(p.Lost, note)
+	}
+	p.addSafetySnapshot(withoutUndo)
+}
+
+func (p *EtcdPlan) addSafetySnapshot(withoutUndo bool) {
 	if withoutUndo {
 		p.Lost = append(p.Lost, "No safety snapshot of the current data is taken.")
 	} else {
-		p.Steps = []string{"A safety snapshot of the current data is taken. If no member can provide one, nothing is changed."}
+		p.Steps = append(p.Steps, "A safety snapshot of the current data is taken. If no member can provide one, nothing is changed.")
 	}
+}
+
+func identityNote(b *v1alpha1.EtcdBackup) string {
+	return fmt.Sprintf("Decrypting the snapshot requires the identity in Secret %s; no snapshot of this backup can be restored without it", b.Spec.IdentityRef.Name)
 }
 
 func chooseSnapshot(ctx context.Context, kube client.Reader, e *v1alpha1.Etcd, r EtcdRequest) (backup *v1alpha1.EtcdBackup, chosen v1alpha1.Snapshot, _ error) {
@@ -194,7 +218,7 @@ func (p *EtcdPlan) Operation(now time.Time) (*v1alpha1.EtcdOperation, Change) {
 		if p.Blocked != "" {
 			return errors.New(p.Blocked)
 		}
-		return kube.Create(ctx, op.DeepCopy())
+		return explainOldCRD(kube.Create(ctx, op.DeepCopy()), op.Spec.Restore != nil && op.Spec.Restore.Target != nil)
 	}}
 }
 

@@ -96,6 +96,10 @@ func operationReleaseEffect(op *v1alpha1.TalosOperation) string {
 	if r == nil {
 		return fmt.Sprintf("the operation %s runs on TalosCluster %s.", op.Spec.Kind, op.Spec.ClusterRef.Name)
 	}
+	if r.Target != nil {
+		return fmt.Sprintf("the etcd of TalosCluster %s is restored to %s from TalosEtcdBackup %s; all later writes are lost, and the Kubernetes API is down during the restore.",
+			op.Spec.ClusterRef.Name, r.Target, r.BackupRef.Name)
+	}
 	return fmt.Sprintf("the etcd of TalosCluster %s is restored from %s of TalosEtcdBackup %s; all writes after that snapshot are lost, and the Kubernetes API is down during the restore.",
 		op.Spec.ClusterRef.Name, r.Snapshot, r.BackupRef.Name)
 }

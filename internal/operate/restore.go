@@ -66,7 +66,7 @@ func Confirm(what, name, typed string) error {
 
 // NewRestore returns the operation that carries out the plan of a request.
 func NewRestore(r plan.Request, p *plan.Plan, now time.Time) *v1alpha1.TalosOperation {
-	return &v1alpha1.TalosOperation{
+	op := &v1alpha1.TalosOperation{
 		ObjectMeta: metav1.ObjectMeta{Namespace: p.Namespace, Name: p.Cluster + "-restore-" + now.UTC().Format("20060102-150405")},
 		Spec: v1alpha1.TalosOperationSpec{
 			Kind: v1alpha1.OperationEtcdRestore, ClusterRef: v1alpha1.LocalRef{Name: p.Cluster},
@@ -76,13 +76,17 @@ func NewRestore(r plan.Request, p *plan.Plan, now time.Time) *v1alpha1.TalosOper
 			},
 		},
 	}
+	if r.Target != nil {
+		op.Spec.EtcdRestore.Snapshot, op.Spec.EtcdRestore.Target = "", plan.WithBase(r.Target, r.Snapshot)
+	}
+	return op
 }
 
 // CreateOperation creates an operation, and records the user who requested it.
 func CreateOperation(ctx context.Context, kube client.Writer, op *v1alpha1.TalosOperation) error {
 	op.Annotations = requester(ctx, kube)
 	if err := kube.Create(ctx, op); err != nil {
-		return fmt.Errorf("create the operation: %w", err)
+		return fmt.Errorf("create the operation: %w", explainOldCRD(err, op.Spec.EtcdRestore != nil && op.Spec.EtcdRestore.Target != nil))
 	}
 	return nil
 }

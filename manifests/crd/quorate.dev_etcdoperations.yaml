@@ -163,8 +163,10 @@ spec:
                       time:
                         description: |-
                           time selects the state after the last change that the manager had received
-                          by then. It needs a continuous backup.
+                          by then, such as 2030-01-02T15:04:05Z. It needs a continuous backup.
                         format: date-time
+                        maxLength: 25
+                        pattern: ^2[0-9]{3}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])$
                         type: string
                     type: object
                   withoutUndo:
@@ -176,6 +178,17 @@ spec:
                 required:
                 - backupRef
                 type: object
+                x-kubernetes-validations:
+                - fieldPath: .target
+                  message: 'This restore is refused: spec.restore must select exactly
+                    one state. Set either snapshot, or target with one of time, revision
+                    and latest. To start from a certain snapshot, set target.baseSnapshot.
+                    (etcd-operation-source)'
+                  reason: FieldValueInvalid
+                  rule: |-
+                    has(self.target)
+                      ? !has(self.snapshot) && [has(self.target.time), has(self.target.revision), has(self.target.latest) && self.target.latest].exists_one(set, set)
+                      : has(self.snapshot)
               restoreKeys:
                 description: |-
                   restoreKeys selects the keys to write. Set it only if kind is
@@ -251,8 +264,10 @@ spec:
                       time:
                         description: |-
                           time selects the state after the last change that the manager had received
-                          by then. It needs a continuous backup.
+                          by then, such as 2030-01-02T15:04:05Z. It needs a continuous backup.
                         format: date-time
+                        maxLength: 25
+                        pattern: ^2[0-9]{3}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])$
                         type: string
                     type: object
                 required:
@@ -408,6 +423,39 @@ spec:
                 - Held
                 - Completed
                 type: string
+              resolvedTarget:
+                description: resolvedTarget is the state that spec.restore.target
+                  has selected.
+                properties:
+                  baseSnapshot:
+                    description: |-
+                      baseSnapshot is the snapshot that the state is built from. Users and roles
+                      are those of this snapshot.
+                    maxLength: 63
+                    pattern: ^etcd-[0-9]{8}T[0-9]{6}Z\.snapshot\.age$
+                    type: string
+                  revision:
+                    description: revision is the revision that the data has.
+                    format: int64
+                    minimum: 0
+                    type: integer
+                  snapshot:
+                    description: |-
+                      snapshot is the snapshot that has the state. It is unset until Quorate has
+                      built it.
+                    maxLength: 63
+                    pattern: ^etcd-[0-9]{8}T[0-9]{6}Z\.snapshot\.age$
+                    type: string
+                  time:
+                    description: |-
+                      time is when the cluster had that revision. It is unset for a revision
+                      from the history inside a snapshot, because etcd stores no times.
+                    format: date-time
+                    type: string
+                required:
+                - baseSnapshot
+                - revision
+                type: object
               step:
                 description: |-
                   step is Stopping, Seeding or Rejoining. It is empty before the first step,

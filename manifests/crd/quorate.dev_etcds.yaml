@@ -658,14 +658,27 @@ spec:
                           time:
                             description: |-
                               time selects the state after the last change that the manager had received
-                              by then. It needs a continuous backup.
+                              by then, such as 2030-01-02T15:04:05Z. It needs a continuous backup.
                             format: date-time
+                            maxLength: 25
+                            pattern: ^2[0-9]{3}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])$
                             type: string
                         type: object
                     required:
                     - identityRef
                     - objectStore
                     type: object
+                    x-kubernetes-validations:
+                    - fieldPath: .target
+                      message: 'This restore is refused: spec.etcd.restoreFrom must
+                        select exactly one state. Set either snapshot, or target with
+                        one of time, revision and latest. To start from a certain
+                        snapshot, set target.baseSnapshot. (restore-from-source)'
+                      reason: FieldValueInvalid
+                      rule: |-
+                        has(self.target)
+                          ? !has(self.snapshot) && [has(self.target.time), has(self.target.revision), has(self.target.latest) && self.target.latest].exists_one(set, set)
+                          : has(self.snapshot)
                   tls:
                     description: |-
                       tls enables TLS with certificates that the controller issues and renews.

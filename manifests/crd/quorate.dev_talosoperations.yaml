@@ -171,8 +171,10 @@ spec:
                       time:
                         description: |-
                           time selects the state after the last change that the manager had received
-                          by then. It needs a continuous backup.
+                          by then, such as 2030-01-02T15:04:05Z. It needs a continuous backup.
                         format: date-time
+                        maxLength: 25
+                        pattern: ^2[0-9]{3}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])$
                         type: string
                     type: object
                   withoutUndo:
@@ -186,6 +188,17 @@ spec:
                 - backupRef
                 - confirm
                 type: object
+                x-kubernetes-validations:
+                - fieldPath: .target
+                  message: 'This restore is refused: spec.etcdRestore must select
+                    exactly one state. Set either snapshot, or target with one of
+                    time, revision and latest. To start from a certain snapshot, set
+                    target.baseSnapshot. (restore-source)'
+                  reason: FieldValueInvalid
+                  rule: |-
+                    has(self.target)
+                      ? !has(self.snapshot) && [has(self.target.time), has(self.target.revision), has(self.target.latest) && self.target.latest].exists_one(set, set)
+                      : has(self.snapshot)
               kind:
                 description: kind is the type of operation. The only supported value
                   is etcd-restore.
@@ -224,7 +237,7 @@ spec:
                 for example etcd-20260131T020000Z.snapshot.age. Use a name from status.snapshots
                 of the TalosEtcdBackup. (restore-snapshot-name)'
               reason: FieldValueInvalid
-              rule: '!has(self.etcdRestore) || self.etcdRestore.snapshot.matches(''^etcd-[0-9]{8}T[0-9]{6}Z[.]snapshot[.]age$'')'
+              rule: '!self.?etcdRestore.?snapshot.hasValue() || self.etcdRestore.snapshot.matches(''^etcd-[0-9]{8}T[0-9]{6}Z[.]snapshot[.]age$'')'
           status:
             description: status is the progress of the operation. Read-only.
             properties:

@@ -23,9 +23,12 @@ spec:
       - etcdoperations/status
       scope: '*'
   validations:
-  - expression: object.?status.?phase == oldObject.?status.?phase
-    message: 'Writing status.phase is refused: a finished operation could run again.
-      Create a new operation, or delete this one if it must not run. (etcd-operation-status-is-ours)'
+  - expression: |-
+      object.?status.?phase == oldObject.?status.?phase
+      && object.?status.?resolvedTarget == oldObject.?status.?resolvedTarget
+    message: 'Writing status.phase or status.resolvedTarget is refused: a finished
+      operation could run again, or restore another state. Create a new operation,
+      or delete this one if it must not run. (etcd-operation-status-is-ours)'
     reason: Forbidden
 ---
 apiVersion: admissionregistration.k8s.io/v1

@@ -44,11 +44,25 @@ spec:
       and not allowed for other kinds. Add or remove spec.restore to match spec.kind.
       (etcd-operation-payload)'
     reason: Invalid
+  - expression: |-
+      variables.specRestore == null || (
+      has(variables.specRestore.target)
+        ? !has(variables.specRestore.snapshot) && [has(variables.specRestore.target.time), has(variables.specRestore.target.revision), has(variables.specRestore.target.latest) && variables.specRestore.target.latest].exists_one(set, set)
+        : has(variables.specRestore.snapshot)
+      ) ? true : variables.specRestore == variables.oldSpecRestore
+    message: 'This restore is refused: spec.restore must select exactly one state.
+      Set either snapshot, or target with one of time, revision and latest. To start
+      from a certain snapshot, set target.baseSnapshot. (etcd-operation-source)'
+    reason: Invalid
   variables:
   - expression: object.?spec.orValue(null)
     name: spec
   - expression: oldObject.?spec.orValue(null)
     name: oldSpec
+  - expression: object.?spec.?restore.orValue(null)
+    name: specRestore
+  - expression: oldObject.?spec.?restore.orValue(null)
+    name: oldSpecRestore
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

@@ -339,6 +339,16 @@ spec:
       effect. Restore this Etcd with quorate restore etcd, or create a new Etcd. (restore-from-at-creation)'
     reason: Forbidden
   - expression: |-
+      variables.specEtcdRestoreFrom == null || (
+      has(variables.specEtcdRestoreFrom.target)
+        ? !has(variables.specEtcdRestoreFrom.snapshot) && [has(variables.specEtcdRestoreFrom.target.time), has(variables.specEtcdRestoreFrom.target.revision), has(variables.specEtcdRestoreFrom.target.latest) && variables.specEtcdRestoreFrom.target.latest].exists_one(set, set)
+        : has(variables.specEtcdRestoreFrom.snapshot)
+      ) ? true : variables.specEtcdRestoreFrom == variables.oldSpecEtcdRestoreFrom
+    message: 'This restore is refused: spec.etcd.restoreFrom must select exactly one
+      state. Set either snapshot, or target with one of time, revision and latest.
+      To start from a certain snapshot, set target.baseSnapshot. (restore-from-source)'
+    reason: Invalid
+  - expression: |-
       oldObject == null || (
       !(object.spec.replicas > 0 && object.spec.replicas < oldObject.spec.replicas
         && has(oldObject.status) && has(oldObject.status.conditions)
@@ -575,6 +585,10 @@ spec:
     name: specPod
   - expression: oldObject.?spec.?pod.orValue(null)
     name: oldSpecPod
+  - expression: object.?spec.?etcd.?restoreFrom.orValue(null)
+    name: specEtcdRestoreFrom
+  - expression: oldObject.?spec.?etcd.?restoreFrom.orValue(null)
+    name: oldSpecEtcdRestoreFrom
   - expression: object.?spec.?storage.orValue(null)
     name: specStorage
   - expression: oldObject.?spec.?storage.orValue(null)

@@ -57,17 +57,31 @@ spec:
     reason: Invalid
   - expression: |-
       variables.spec == null || (
-      !has(variables.spec.etcdRestore) || variables.spec.etcdRestore.snapshot.matches('^etcd-[0-9]{8}T[0-9]{6}Z[.]snapshot[.]age$')
+      !variables.spec.?etcdRestore.?snapshot.hasValue() || variables.spec.etcdRestore.snapshot.matches('^etcd-[0-9]{8}T[0-9]{6}Z[.]snapshot[.]age$')
       ) ? true : variables.spec == variables.oldSpec
     message: 'This snapshot name is refused: snapshots are named etcd-<time>.snapshot.age,
       for example etcd-20260131T020000Z.snapshot.age. Use a name from status.snapshots
       of the TalosEtcdBackup. (restore-snapshot-name)'
+    reason: Invalid
+  - expression: |-
+      variables.specEtcdRestore == null || (
+      has(variables.specEtcdRestore.target)
+        ? !has(variables.specEtcdRestore.snapshot) && [has(variables.specEtcdRestore.target.time), has(variables.specEtcdRestore.target.revision), has(variables.specEtcdRestore.target.latest) && variables.specEtcdRestore.target.latest].exists_one(set, set)
+        : has(variables.specEtcdRestore.snapshot)
+      ) ? true : variables.specEtcdRestore == variables.oldSpecEtcdRestore
+    message: 'This restore is refused: spec.etcdRestore must select exactly one state.
+      Set either snapshot, or target with one of time, revision and latest. To start
+      from a certain snapshot, set target.baseSnapshot. (restore-source)'
     reason: Invalid
   variables:
   - expression: object.?spec.orValue(null)
     name: spec
   - expression: oldObject.?spec.orValue(null)
     name: oldSpec
+  - expression: object.?spec.?etcdRestore.orValue(null)
+    name: specEtcdRestore
+  - expression: oldObject.?spec.?etcdRestore.orValue(null)
+    name: oldSpecEtcdRestore
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

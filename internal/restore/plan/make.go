@@ -26,6 +26,8 @@ import (
 type Request struct {
 	Namespace, Cluster, Backup, Snapshot string
 	WithoutUndo, AllowUnconditionalStore bool
+	// Target selects a time or a revision instead of a snapshot. Snapshot then names its base, if any.
+	Target *v1alpha1.RestoreTarget
 	// AllowUnsigned lets a snapshot pass for which nobody can vouch.
 	AllowUnsigned bool
 	// Installation is the namespace of the manager.

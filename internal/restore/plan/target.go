@@ -1,0 +1,31 @@
+package plan
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+)
+
+// WithBase returns a copy of a target that starts from a snapshot, if one is named. It returns nil for no target.
+func WithBase(t *v1alpha1.RestoreTarget, snapshot string) *v1alpha1.RestoreTarget {
+	if t = t.DeepCopy(); t != nil {
+		t.BaseSnapshot = cmp.Or(v1alpha1.SnapshotName(snapshot), t.BaseSnapshot)
+	}
+	return t
+}
+
+// NewerChanges returns a sentence if a backup has recorded changes after a snapshot, which a restore of that
+// snapshot would not use.
+func NewerChanges(b v1alpha1.Backup, s v1alpha1.Snapshot) string {
+	recorded := b.BackupStatus().Continuous
+	if recorded == nil || len(recorded.Ranges) == 0 {
+		return ""
+	}
+	newest := recorded.Ranges[0]
+	if newest.ToRevision == s.Revision || !newest.To.After(s.Time.Time) {
+		return ""
+	}
+	return fmt.Sprintf("Backup %s has recorded newer changes, up to %s (revision %d). To keep them, use --to-latest or --to-time.", b.GetName(), newest.To.UTC().Format(time.RFC3339), newest.ToRevision)
+}
