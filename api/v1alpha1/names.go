@@ -28,7 +28,7 @@ const (
 	// operation's UID. A copy that a backup tool has recreated has another UID, and never runs.
 	AnnotationObservedUID = "quorate.dev/observed-uid"
 	// AnnotationReconcileRequested requests a reconcile of a TalosMachine. The controller
-	// copies its value to status.observedReconcileRequest.
+	// copies its value to status.observedReconcileRequest. A backup lists its object store again.
 	AnnotationReconcileRequested = "quorate.dev/reconcile-requested"
 	// AnnotationBackupRequested requests an immediate snapshot from a backup. The controller
 	// copies its value to status.observedBackupRequest once the snapshot is taken and

@@ -14,7 +14,7 @@ import (
 // +kubebuilder:printcolumn:name="Cluster",type=string,JSONPath=`.spec.clusterRef.name`,description="The TalosCluster that is backed up"
 // +kubebuilder:printcolumn:name="Schedule",type=string,JSONPath=`.spec.schedule`,description="When snapshots are taken"
 // +kubebuilder:printcolumn:name="Ready",type=string,JSONPath=`.status.conditions[?(@.type=="Ready")].status`,description="Whether the last snapshot was taken and verified"
-// +kubebuilder:printcolumn:name="Latest",type=date,JSONPath=`.status.snapshots[0].time`,description="The age of the newest snapshot"
+// +kubebuilder:printcolumn:name="Latest",type=date,JSONPath=`.status.lastSnapshotTime`,description="The age of the newest snapshot that was taken"
 // +kubebuilder:printcolumn:name="Waiting For",type=string,priority=1,JSONPath=`.status.conditions[?(@.type=="Stalled")].message`,description="The problem that blocks progress"
 // +kubebuilder:printcolumn:name="Age",type=date,JSONPath=`.metadata.creationTimestamp`
 type TalosEtcdBackup struct {
@@ -137,8 +137,13 @@ type TalosEtcdBackupStatus struct {
 	// +optional
 	// +kubebuilder:validation:MaxLength=253
 	ObservedBackupRequest string `json:"observedBackupRequest,omitempty"`
+	// lastSnapshotTime is when the newest snapshot was taken. Imported and
+	// derived snapshots do not count.
+	// +optional
+	LastSnapshotTime *metav1.Time `json:"lastSnapshotTime,omitempty"`
 	// snapshots lists the snapshots in the object store, newest first, at most
-	// 500. It is refreshed after each backup and each pruning.
+	// 500. Imported and derived snapshots follow all others. It is refreshed
+	// after each backup and each pruning.
 	// +optional
 	// +listType=atomic
 	// +kubebuilder:validation:MaxItems=500

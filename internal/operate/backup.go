@@ -31,7 +31,8 @@ func Backups[T any, P interface {
 	return out
 }
 
-// Snapshots returns the snapshots of the backups. Those of each backup are ordered newest first.
+// Snapshots returns the snapshots of the backups. Those of each backup are ordered newest first, with imported
+// and derived ones at the end.
 func Snapshots(backups ...v1alpha1.Backup) []Snapshot {
 	found := []Snapshot{}
 	for _, b := range backups {
@@ -48,6 +49,21 @@ func TakeBackup(b v1alpha1.Backup, now time.Time) (_ Change, request string) {
 	changed.SetAnnotations(labels.Merge(b.GetAnnotations(), labels.Set{v1alpha1.AnnotationBackupRequested: request}))
 	effect := fmt.Sprintf("Backup %s takes a snapshot of cluster %s and verifies it. The backup keeps the newest %d snapshots, so the oldest may be deleted.", b.GetName(), b.BackupSpec().ClusterRef.Name, b.BackupSpec().Retention)
 	return patchOf(effect, changed, client.MergeFrom(b)), request
+}
+
+// ListAgain returns a change that has the controller list a backup's object store again.
+func ListAgain(b v1alpha1.Backup, now time.Time) Change {
+	changed := b.DeepCopyObject().(client.Object)
+	changed.SetAnnotations(labels.Merge(b.GetAnnotations(), labels.Set{v1alpha1.AnnotationReconcileRequested: now.UTC().Format(time.RFC3339Nano)}))
+	return patchOf(fmt.Sprintf("Backup %s lists its object store again.", b.GetName()), changed, client.MergeFrom(b))
+}
+
+// OriginText explains an imported or derived snapshot, whose time is not that of its data.
+func OriginText(s v1alpha1.Snapshot) string {
+	if s.Imported {
+		return fmt.Sprintf("The snapshot was imported from a file at %s. Its data is older, and ends at revision %d of the cluster that it came from.", s.Time.UTC().Format(time.RFC3339), s.Revision)
+	}
+	return fmt.Sprintf("An earlier restore built the snapshot from %s. Its data ends at revision %d.", s.DerivedFrom, s.Revision)
 }
 
 // BackupProgress returns what blocks a backup, or else what the backup is doing.

@@ -125,6 +125,9 @@ func withoutEndedOperation(ctx context.Context, kube client.Reader, e *v1alpha1.
 func (p *EtcdPlan) addSnapshot(b *v1alpha1.EtcdBackup, s v1alpha1.Snapshot, withoutUndo bool) {
 	p.Order.Restore = &v1alpha1.SnapshotChoice{BackupRef: v1alpha1.LocalRef{Name: b.Name}, Snapshot: v1alpha1.SnapshotName(s.Name), WithoutUndo: withoutUndo}
 	p.Lost = []string{fmt.Sprintf("All writes after %s (revision %d) are lost. etcd users and roles also revert to the snapshot, except those of spec.etcd.auth.", s.Time.UTC().Format(time.RFC3339), s.Revision)}
+	if !s.IsTaken() {
+		p.Lost[0] = fmt.Sprintf("All current data is replaced. %s etcd users and roles also revert to the snapshot, except those of spec.etcd.auth.", OriginText(s))
+	}
 	if s.WithoutQuorum {
 		p.Lost = append(p.Lost, "The snapshot was taken without quorum, so it may lack the latest writes from before that time.")
 	}
@@ -155,13 +158,13 @@ func chooseSnapshot(ctx context.Context, kube client.Reader, e *v1alpha1.Etcd, r
 		return nil, chosen, fmt.Errorf("list the EtcdBackups: %w", err)
 	}
 	for _, b := range all.Items {
-		i := slices.IndexFunc(b.Status.Snapshots, func(s v1alpha1.Snapshot) bool { return s.Name == r.Snapshot || r.Snapshot == "" && s.UndoOf == "" })
+		i := slices.IndexFunc(b.Status.Snapshots, func(s v1alpha1.Snapshot) bool { return s.Name == r.Snapshot || r.Snapshot == "" && s.UndoOf == "" && s.IsTaken() })
 		if b.Spec.EtcdRef.Name == e.Name && cmp.Or(r.Backup, b.Name) == b.Name && i >= 0 && b.Status.Snapshots[i].Name > chosen.Name {
 			backup, chosen = &b, b.Status.Snapshots[i]
 		}
 	}
 	if backup == nil {
-		return nil, chosen, fmt.Errorf("no %s of Etcd %s lists %s; see %s", strings.TrimSpace("EtcdBackup "+r.Backup), e.Name, cmp.Or(r.Snapshot, "a snapshot"), shell.Command("quorate", "backup", "list", "-n", e.Namespace))
+		return nil, chosen, fmt.Errorf("no %s of Etcd %s lists %s; see %s", strings.TrimSpace("EtcdBackup "+r.Backup), e.Name, cmp.Or(r.Snapshot, "a snapshot that was taken of it"), shell.Command("quorate", "backup", "list", "-n", e.Namespace))
 	}
 	return backup, chosen, nil
 }

@@ -55,3 +55,23 @@ func TestPlanIgnoresAnOperationThatHasEnded(t *testing.T) {
 		})
 	}
 }
+
+func TestImportedAndDerivedSnapshotsAreRestoredOnlyByName(t *testing.T) {
+	const taken, imported, derived = "etcd-20300102T130000Z.snapshot.age", "etcd-20300102T140000Z.snapshot.age", "etcd-20300102T150000Z.snapshot.age"
+	backupOf := func(name string, snapshots ...v1alpha1.Snapshot) *v1alpha1.EtcdBackup {
+		b := &v1alpha1.EtcdBackup{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: name}}
+		b.Spec.EtcdRef.Name, b.Status.Snapshots = "main", snapshots
+		return b
+	}
+	kube := fake.NewClientBuilder().WithScheme(Scheme()).WithObjects(backupOf("daily", v1alpha1.Snapshot{Name: taken}),
+		backupOf("files", v1alpha1.Snapshot{Name: derived, DerivedFrom: taken}, v1alpha1.Snapshot{Name: imported, Imported: true})).Build()
+	e := &v1alpha1.Etcd{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "main"}}
+	for _, c := range []struct {
+		request EtcdRequest
+		want    string
+	}{{EtcdRequest{}, taken}, {EtcdRequest{Backup: "files"}, ""}, {EtcdRequest{Snapshot: imported}, imported}, {EtcdRequest{Snapshot: derived}, derived}} {
+		if _, got, err := chooseSnapshot(t.Context(), kube, e, c.request); got.Name != c.want || (err != nil) != (c.want == "") {
+			t.Errorf("%+v: got %q, %v; want %q", c.request, got.Name, err, c.want)
+		}
+	}
+}

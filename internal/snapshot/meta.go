@@ -68,6 +68,12 @@ func (m Meta) Fresh() bool { return m.Quorum != nil && m.Quorum.Answered }
 // WithoutQuorum tells whether etcd had none when the snapshot was taken.
 func (m Meta) WithoutQuorum() bool { return m.Quorum != nil && !m.Quorum.Answered }
 
+// IsImported reports whether the snapshot came from a user's file. An import names no Etcd and no Talos
+// cluster as its source, which also makes older versions leave it alone.
+func (m Meta) IsImported() bool {
+	return m.EtcdUID == "" && m.TalosClusterID == "" && m.Authorities == Fingerprints{}
+}
+
 // Member is a member of etcd as a snapshot lists it.
 type Member struct {
 	ID       string   `json:"id"` // in hex

@@ -33,8 +33,8 @@ spec:
       jsonPath: .status.conditions[?(@.type=="Ready")].status
       name: Ready
       type: string
-    - description: The age of the newest snapshot
-      jsonPath: .status.snapshots[0].time
+    - description: The age of the newest snapshot that was taken
+      jsonPath: .status.lastSnapshotTime
       name: Latest
       type: date
     - description: The problem that blocks progress
@@ -323,6 +323,12 @@ spec:
                     format: date-time
                     type: string
                 type: object
+              lastSnapshotTime:
+                description: |-
+                  lastSnapshotTime is when the newest snapshot was taken. Imported and
+                  derived snapshots do not count.
+                format: date-time
+                type: string
               observedBackupRequest:
                 description: |-
                   observedBackupRequest is the last value of the
@@ -346,7 +352,8 @@ spec:
               snapshots:
                 description: |-
                   snapshots lists the snapshots in the object store, newest first, at most
-                  500. It is refreshed after each backup and each pruning.
+                  500. Imported and derived snapshots follow all others. It is refreshed
+                  after each backup and each pruning.
                 items:
                   description: Snapshot describes a snapshot in the object store.
                   properties:

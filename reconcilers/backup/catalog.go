@@ -16,6 +16,8 @@ import (
 const (
 	// maxListed is what the API allows.
 	maxListed = 500
+	// minNotTaken is how many of those places imported and derived snapshots can always have.
+	minNotTaken = 20
 	// leftoverAge is after how long what is not whole is removed: nobody writes one for
 	// so long.
 	leftoverAge = 24 * time.Hour
@@ -28,8 +30,11 @@ const (
 // Catalog is what is in a store. Objects that are not of a snapshot are not in it, such as
 // a restore's marker, but for the copies that restores left which died.
 type Catalog struct {
-	// Whole are the cluster's snapshots, newest first.
+	// Whole are the snapshots that were taken of the cluster, newest first.
 	Whole []Entry
+	// NotTaken are imported and derived snapshots, newest first. Their data is older than their
+	// names, so they count for nothing, and are restored only by name.
+	NotTaken []Entry
 	// Partial are objects of snapshots that are not whole, or not any more.
 	Partial []store.Info
 	// Unproved are those for which nobody vouches. They are neither listed nor counted, and
@@ -65,7 +70,9 @@ type beside struct {
 	foreign bool
 	doubt   error
 	meta    snapshot.Meta
-	sum     string
+	// imported is set for an Etcd's snapshot that came from a file.
+	imported bool
+	sum      string
 	// weight estimates the memory that meta and doubt take, in bytes.
 	weight int64
 }
@@ -92,6 +99,8 @@ func (o owner) String() string {
 func (o owner) judge(data []byte, name string, signedBefore bool) (b beside) {
 	m, err := snapshot.DecodeMeta(data)
 	switch {
+	case err == nil && o.hasImported(m, data, name):
+		return beside{meta: m, imported: true}
 	case errors.Is(err, snapshot.ErrNewerMeta) || err == nil && o.foreign(m):
 		return beside{foreign: true}
 	case err == nil && m.Name != name:
@@ -131,17 +140,20 @@ func arrange(objects []store.Info, metas map[string]beside) (c Catalog) {
 			c.Unproved = append(c.Unproved, Unproved{o.Name, b.doubt})
 		case b.meta.Size != o.Size:
 			c.Unproved = append(c.Unproved, Unproved{o.Name, errResized})
+		case b.imported:
+			c.NotTaken = append(c.NotTaken, Entry{b.meta, b.object, b.sum})
 		default:
 			c.Whole = append(c.Whole, Entry{b.meta, b.object, b.sum})
 		}
 		delete(metas, o.Name)
 	}
 	for _, b := range metas { // their snapshots are gone
-		if !b.foreign && b.doubt == nil {
+		if !b.foreign && !b.imported && b.doubt == nil {
 			c.Partial = append(c.Partial, b.object)
 		}
 	}
 	slices.SortFunc(c.Whole, newestFirst)
+	slices.SortFunc(c.NotTaken, newestFirst)
 	slices.SortFunc(c.Partial, func(a, b store.Info) int { return strings.Compare(a.Name, b.Name) })
 	return c
 }
@@ -159,10 +171,17 @@ func (o owner) foreign(m snapshot.Meta) bool {
 	return o.etcd != (m.EtcdUID != "") || m.Namespace != o.namespace || m.Cluster != o.cluster || id != "" && o.id != "" && id != o.id
 }
 
-// snapshots is status.snapshots.
+// hasImported reports whether a snapshot was imported for this Etcd. Only the signature ties an import to it.
+func (o owner) hasImported(m snapshot.Meta, data []byte, name string) bool {
+	return o.etcd && m.IsImported() && m.Namespace == o.namespace && m.Cluster == o.cluster && m.Name == name && o.key != nil && o.key.CheckMeta(data, name) == nil
+}
+
+// snapshots is status.snapshots. Those that were taken come first, because older clients take the first for the newest.
 func (c Catalog) snapshots() (out []v1alpha1.Snapshot) {
-	for _, e := range c.Whole[:min(len(c.Whole), maxListed)] {
+	taken := min(len(c.Whole), maxListed-min(len(c.NotTaken), minNotTaken))
+	for i, e := range slices.Concat(c.Whole[:taken], c.NotTaken[:min(len(c.NotTaken), maxListed-taken)]) {
 		s := v1alpha1.Snapshot{Name: e.Name, Time: metav1.NewTime(e.Time), Size: e.Size, Revision: e.Revision, UndoOf: e.UndoOf, WithoutQuorum: e.WithoutQuorum(), DataDisputed: e.DataDisputed, Signed: e.Signature != "", MetadataSum: e.MetaSum}
+		s.Imported = i >= taken && e.IsImported()
 		if e.Verified != nil {
 			at := metav1.NewTime(e.Verified.At)
 			s.Verified = &at
@@ -266,6 +285,6 @@ func (c Catalog) crowded(now time.Time) bool {
 // written over.
 func (c Catalog) has(name string) bool {
 	return slices.Contains(c.Foreign, name) ||
-		slices.ContainsFunc(c.Whole, func(e Entry) bool { return e.Name == name }) ||
+		slices.ContainsFunc(slices.Concat(c.Whole, c.NotTaken), func(e Entry) bool { return e.Name == name }) ||
 		slices.ContainsFunc(c.Partial, func(o store.Info) bool { return o.Name == name })
 }

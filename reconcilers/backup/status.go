@@ -61,7 +61,11 @@ func (c *backupCycle) verdict() {
 	case c.waits(c.backup.GetUID()).failures > 0 && ready != nil && ready.Status == is:
 		// It is said why, and the next attempt is to come.
 	case c.seen == nil || len(c.seen.Whole) == 0:
-		c.SetConditionStatus(v1alpha1.ConditionReady, is, v1alpha1.ReasonNoSnapshot, "The store has no snapshots yet."+c.nextText())
+		text := "The store has no snapshots yet."
+		if c.seen != nil && len(c.seen.NotTaken) > 0 {
+			text = "The store has only imported or derived snapshots."
+		}
+		c.SetConditionStatus(v1alpha1.ConditionReady, is, v1alpha1.ReasonNoSnapshot, text+c.nextText())
 	default:
 		c.SetCondition(v1alpha1.ConditionReady, true, v1alpha1.ReasonSnapshotProved, c.newest()+c.nextText())
 	}

@@ -197,6 +197,19 @@ func TestStaleRestoreFrom(t *testing.T) {
 	}
 }
 
+func TestImportsDoNotMakeRestoreFromStale(t *testing.T) {
+	l, b := fromSnapshot(t)
+	b.add(1, func(m *snapshot.Meta) { m.Revision = 4242 })
+	for i := range 12 {
+		b.add(-i, func(m *snapshot.Meta) { m.EtcdUID, m.Revision = "", 9999 })
+	}
+	l.helperFailure = "the test reads this pod's job"
+	l.reconcileRestore(time.Minute)
+	if job := one[*corev1.Pod](l.apiStore, "main-seed").Spec.Containers[0].Env[0].Value; !strings.Contains(job, `"floor":4242`) {
+		l.fatal("want a revision above that of the newest snapshot that was taken: " + job)
+	}
+}
+
 // etcd does not list its members to a client without a user, so the first member stays alone.
 func TestRestoredAuthenticationIsDiagnosed(t *testing.T) {
 	l := settledLife(t, 1)

@@ -112,6 +112,11 @@ func writeSnapshots(w io.Writer, found []operate.Snapshot, now time.Time) error 
 			verified = duration.HumanDuration(now.Sub(s.Verified.Time)) + " ago"
 		}
 		undoOf := cmp.Or(s.UndoOf, "-")
+		if s.Imported {
+			undoOf += " (imported)"
+		} else if s.DerivedFrom != "" {
+			undoOf += " (derived from " + s.DerivedFrom + ")"
+		}
 		if s.WithoutQuorum {
 			undoOf += " (taken without quorum: may lack the latest writes)"
 		}

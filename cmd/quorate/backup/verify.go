@@ -138,21 +138,24 @@ func chosen(ctx context.Context, s store.Store, b v1alpha1.Backup, keys backup.K
 		return nil, err
 	}
 	unproved := slices.IndexFunc(seen.Unproved, func(u backup.Unproved) bool { return slices.Contains(names, u.Name) })
+	listed := slices.Concat(seen.Whole, seen.NotTaken)
 	switch {
 	case unproved >= 0:
 		return nil, fmt.Errorf("the metadata of snapshot %s cannot be trusted: %w", names[0], seen.Unproved[unproved].Why)
-	case len(seen.Whole) == 0:
+	case len(listed) == 0:
 		return nil, errNoSnapshot
 	case all:
-		return seen.Whole, nil
+		return listed, nil
+	case len(names) == 0 && len(seen.Whole) == 0:
+		return nil, fmt.Errorf("%w; an imported or derived snapshot has to be named, such as %s", errNoSnapshot, listed[0].Name)
 	case len(names) == 0:
 		return seen.Whole[:1], nil
 	}
-	i := slices.IndexFunc(seen.Whole, func(e backup.Entry) bool { return e.Name == names[0] })
+	i := slices.IndexFunc(listed, func(e backup.Entry) bool { return e.Name == names[0] })
 	if i < 0 {
 		return nil, fmt.Errorf("%w named %s; to list the snapshots, run: %s", errNoSnapshot, names[0], shell.Command("quorate", "backup", "list", b.GetName()))
 	}
-	return seen.Whole[i : i+1], nil
+	return listed[i : i+1], nil
 }
 
 // prove looks at one, and compares it with what is written beside it.

@@ -37,11 +37,11 @@ func newestFirst(backups []v1alpha1.TalosEtcdBackup) []operate.Snapshot {
 	return all
 }
 
-// suggested returns the first snapshot that is not a safety snapshot, or zero. A safety snapshot has the data
-// that an earlier restore discarded.
+// suggested returns the first snapshot that was taken and is not a safety snapshot, or zero. A safety snapshot
+// has the data that an earlier restore discarded.
 func suggested(all []operate.Snapshot) operate.Snapshot {
 	for _, s := range all {
-		if s.UndoOf == "" {
+		if s.UndoOf == "" && s.IsTaken() {
 			return s
 		}
 	}

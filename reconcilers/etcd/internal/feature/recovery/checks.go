@@ -151,8 +151,9 @@ func (r *Reconciler) outage(err error) string {
 	return fmt.Sprintf("Waiting for %s, which is unreachable. Quorate retries for %s.", what, s.ProgressDeadline())
 }
 
-// maxNewer is how many of the newest snapshots are read to check spec.etcd.restoreFrom.
-const maxNewer = 10
+// To check spec.etcd.restoreFrom, the newest maxNewer snapshots that were taken are read. maxNewerRead
+// includes the imported and derived ones between them.
+const maxNewer, maxNewerRead = 10, 100
 
 // checkNewer returns the highest revision among newer snapshots of the same cluster or of this Etcd, so
 // that clients never see the revision fall. A newer snapshot of a later Etcd with this name means that
@@ -166,12 +167,18 @@ func (r *Reconciler) checkNewer(ctx context.Context, chosen verifiedSnapshot) (r
 			return 0, err
 		}
 		if name, isMeta := snapshot.OfMeta(info.Name); isMeta && name > chosen.Name {
-			names = append(names[max(0, len(names)+1-maxNewer):], name)
+			names = append(names[max(0, len(names)+1-maxNewerRead):], name)
 		}
 	}
-	e, newest := r.State.Etcd, ""
+	e, newest, read := r.State.Etcd, "", 0
 	for _, name := range slices.Backward(names) {
 		m, err := chosen.beside.Meta(ctx, name)
+		if err == nil && m.IsImported() {
+			continue
+		}
+		if read++; read > maxNewer {
+			break
+		}
 		own := m.Namespace == e.Namespace && m.Cluster == e.Name
 		switch {
 		case errors.Is(err, store.ErrUnreachable):

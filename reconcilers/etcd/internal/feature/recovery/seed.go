@@ -191,7 +191,9 @@ func (r *Reconciler) seedJob(ctx context.Context) (job seed.Job, identity string
 		return job, "", err
 	}
 	for _, listed := range chosen.backup.Status.Snapshots {
-		job.Floor = max(job.Floor, listed.Revision)
+		if !listed.Imported { // An import has the revisions of another cluster.
+			job.Floor = max(job.Floor, listed.Revision)
+		}
 	}
 	if r.operation == nil {
 		newer, err := r.checkNewer(ctx, chosen)

@@ -1,0 +1,140 @@
+package stored
+
+import (
+	"archive/zip"
+	"bytes"
+	"compress/gzip"
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/internal/snapshot/sample"
+)
+
+func gzipped(content string) string {
+	var out bytes.Buffer
+	w := gzip.NewWriter(&out)
+	_, _ = w.Write([]byte(content)) // A buffer takes everything.
+	_ = w.Close()
+	return out.String()
+}
+
+func zipped(content string, names ...string) string {
+	var out bytes.Buffer
+	w := zip.NewWriter(&out)
+	for _, name := range names {
+		entry, _ := w.Create(name)
+		_, _ = entry.Write([]byte(content)) // A directory takes nothing.
+	}
+	_ = w.Close()
+	return out.String()
+}
+
+// openContent opens a file with a scratch directory that must be empty when the test ends.
+func openContent(ctx context.Context, t *testing.T, content string, o FileOptions) (*File, error) {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), "snapshot.db")
+	if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	o.Scratch = t.TempDir()
+	t.Cleanup(func() {
+		left, err := os.ReadDir(o.Scratch)
+		if kept, _ := os.ReadFile(path); err != nil || len(left) > 0 || string(kept) != content {
+			t.Errorf("the file was changed, or %v is left: %v", left, err)
+		}
+	})
+	return OpenFile(ctx, path, o)
+}
+
+func TestOpenFileGivesAPlainSnapshot(t *testing.T) {
+	plain := string(sample.Plain(t))
+	database := plain[:len(plain)-32]
+	for name, c := range map[string]struct {
+		content    string
+		isDatabase bool
+	}{
+		"plain":               {plain, false},
+		"gzip":                {gzipped(plain), false},
+		"ZIP":                 {zipped(plain, "etcd-snapshot-server-1-1893596645"), false},
+		"ZIP from macOS":      {zipped(plain, "dir/", "dir/db", "__MACOSX/dir/._db"), false},
+		"ZIP with a far path": {zipped(plain, "../../db"), false},
+		"database":            {database, true},
+		"packed database":     {gzipped(database), true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f, err := openContent(t.Context(), t, c.content, FileOptions{MemberDatabase: true})
+			if err != nil {
+				t.Fatal(err)
+			}
+			got, err := os.ReadFile(f.Path)
+			if err := errors.Join(err, f.Close()); err != nil || string(got) != plain || f.MemberDatabase != c.isDatabase {
+				t.Errorf("got %d of %d bytes in %+v: %v", len(got), len(plain), f, err)
+			}
+		})
+	}
+}
+
+func TestOpenFileNamesWhatAFileIsInstead(t *testing.T) {
+	plain := string(sample.Plain(t))
+	database, tar := plain[:len(plain)-32], strings.Repeat("\x00", 257)+"ustar"
+	page := os.Getpagesize()
+	packed, archive := gzipped(plain), zipped(plain, "db")
+	member := FileOptions{MemberDatabase: true}
+	for _, c := range []struct {
+		content string
+		options FileOptions
+		want    string
+	}{
+		{content: "", want: "is empty"},
+		{content: "\x28\xb5\x2f\xfd", want: "unzstd"},
+		{content: tar, want: "tar archive"},
+		{content: gzipped(tar), want: "tar archive"},
+		{content: gzipped(packed), want: "gunzip"},
+		{content: "age-encryption.org/v1\n", want: "is encrypted"},
+		{content: "\xff\xfe\x00\x00", want: "PowerShell"},
+		{content: "Snapshot saved at snapshot.db\n", want: "is not an etcd snapshot"},
+		{content: database, want: "has no checksum"},
+		{content: gzipped(database), want: "has no checksum"},
+		{content: plain[:len(plain)-1], options: member, want: "is truncated"},
+		{content: database[:3000], want: "is truncated"},
+		{content: database[:3*page], options: member, want: "is truncated"},
+		{content: gzipped(database[:3*page]), options: member, want: "is truncated"},
+		{content: database[:20] + strings.Repeat("\x00", page-20), options: member, want: "is damaged"},
+		{content: packed[:3], want: "is truncated"},
+		{content: packed[:len(packed)-4], want: "is truncated"},
+		{content: archive[:len(archive)/2], want: "is truncated"},
+		{content: zipped(plain, "a", "b"), want: "has 2 files"},
+		{content: packed, options: FileOptions{MaxSize: 4096}, want: "has more than"},
+		{content: archive, options: FileOptions{MaxSize: 4096}, want: "has more than"},
+	} {
+		if _, err := openContent(t.Context(), t, c.content, c.options); err == nil || !strings.Contains(err.Error(), c.want) {
+			t.Errorf("%.20q of %d bytes: got %v, want %q", c.content, len(c.content), err, c.want)
+		}
+	}
+}
+
+func TestOpenFileStopsWhenCanceled(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	if _, err := openContent(ctx, t, gzipped(string(sample.Plain(t))), FileOptions{}); !errors.Is(err, context.Canceled) {
+		t.Errorf("got %v", err)
+	}
+}
+
+func TestCopiesOfKilledProcessesAreRemoved(t *testing.T) {
+	scratch, then := t.TempDir(), time.Now().Add(-time.Hour)
+	left, err := privateDir(scratch)
+	if err := errors.Join(err, os.WriteFile(filepath.Join(left, snapshot.SpillPrefix+"1"), nil, 0o600), os.Chtimes(left, then, then)); err != nil {
+		t.Fatal(err)
+	}
+	dir, err := privateDir(scratch)
+	if all, _ := os.ReadDir(scratch); err != nil || len(all) != 1 || all[0].Name() != filepath.Base(dir) {
+		t.Errorf("got %v, %v", all, err)
+	}
+}
