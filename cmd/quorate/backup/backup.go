@@ -1,4 +1,4 @@
-// Package backup is the command that lists, requests and verifies snapshots.
+// Package backup is the command that lists, requests, verifies and reads snapshots.
 package backup
 
 import (
@@ -35,7 +35,7 @@ func newOptions() *options {
 	return &options{flags: cli.NewConfigFlags(), inspector: &snapshot.Worker{}, now: time.Now}
 }
 
-const backupHelp = `List, create, import and verify the snapshots of an Etcd or a Talos cluster.
+const backupHelp = `List, create, import, verify and read the snapshots of an Etcd or a Talos cluster.
 
 An EtcdBackup or a TalosEtcdBackup takes snapshots on a schedule. Each snapshot is
 encrypted, uploaded, read back from the object store and verified before it is listed.
@@ -51,12 +51,13 @@ func newBackupCommandOf(o *options) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "backup",
 		Aliases: []string{"backups"},
-		Short:   "List, create, import and verify etcd snapshots",
+		Short:   "List, create, import, verify and read etcd snapshots",
 		Long:    backupHelp,
 		Args:    cli.UsageArgs(cobra.NoArgs),
 		RunE:    cli.ShowHelp,
 	}
 	cmd.AddCommand(newListCommand(o), newNowCommand(o), newVerifyCommand(o), newImportCommand(o))
+	cmd.AddCommand(newKeysCommand(o), newGetCommand(o), newHistoryCommand(o), newDiffCommand(o))
 	return cmd
 }
 

@@ -36,15 +36,23 @@ func Plain(t testing.TB) []byte {
 // Of is a snapshot of etcd's own store with these keys, as etcd streams it.
 func Of(t testing.TB, keys ...string) []byte {
 	t.Helper()
+	return After(t, func(kv mvcc.KV) {
+		for _, k := range keys {
+			kv.Put([]byte(k), []byte("x"), lease.NoLease)
+		}
+	})
+}
+
+// After is a snapshot of etcd's own store after some writes. The first one has revision 2.
+func After(t testing.TB, write func(kv mvcc.KV)) []byte {
+	t.Helper()
 	path := filepath.Join(t.TempDir(), "db")
 	c := backend.DefaultBackendConfig(zap.NewNop())
 	c.Path, c.UnsafeNoFsync = path, true
 	b := backend.New(c)
 	kv := mvcc.NewStore(zap.NewNop(), b, &lease.FakeLessor{}, mvcc.StoreConfig{})
 	schema.NewMembershipBackend(zap.NewNop(), b).MustCreateBackendBuckets()
-	for _, k := range keys {
-		kv.Put([]byte(k), []byte("x"), lease.NoLease)
-	}
+	write(kv)
 	kv.Commit()
 	if err := kv.Close(); err != nil {
 		t.Fatal(err)

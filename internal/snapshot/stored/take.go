@@ -229,6 +229,22 @@ func Plain(ctx context.Context, s store.Store, key *snapshot.Key, scratch, name 
 	return path, erase, err
 }
 
+// Described is like Plain, but fails unless the file is the one that its metadata describes. Only the
+// metadata is signed: whoever knows the public key can encrypt another snapshot.
+func Described(ctx context.Context, s store.Store, key *snapshot.Key, scratch string, meta snapshot.Meta) (path string, erase func() error, err error) {
+	err = download(ctx, s, key, meta.Name, func(plain io.Reader, size int64) (err error) {
+		path, erase, err = snapshot.Spill(ctx, scratch, size, func(w io.Writer) error {
+			_, sum, err := snapshot.Check(io.TeeReader(plain, w))
+			if err == nil && sum != meta.PlainSum {
+				err = fmt.Errorf("%w: its checksum does not match its metadata", snapshot.ErrDamaged)
+			}
+			return err
+		})
+		return err
+	})
+	return path, erase, err
+}
+
 // download passes a decrypted snapshot to use, with the size of its object, which is slightly larger.
 func download(ctx context.Context, s store.Store, key *snapshot.Key, name string, use func(plain io.Reader, size int64) error) error {
 	object, info, err := s.Get(ctx, name)

@@ -1,0 +1,263 @@
+package backup
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"encoding/base64"
+	"encoding/json"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"reflect"
+	"strings"
+	"testing"
+	"unicode"
+
+	"go.etcd.io/etcd/pkg/v3/traceutil"
+	"go.etcd.io/etcd/server/v3/lease"
+	"go.etcd.io/etcd/server/v3/storage/mvcc"
+	"sigs.k8s.io/yaml"
+
+	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/internal/snapshot/sample"
+	"github.com/quorate/quorate/internal/snapshot/worker"
+)
+
+// TestMain lets this program be the worker's child.
+func TestMain(m *testing.M) {
+	if len(os.Args) > 1 && os.Args[1] == snapshot.Role {
+		os.Exit(worker.Serve(os.Stdin, os.Stdout))
+	}
+	os.Exit(m.Run())
+}
+
+func putKey(kv mvcc.KV, key, value string) { kv.Put([]byte(key), []byte(value), lease.NoLease) }
+
+// beforeAccident ends at revision 5.
+func beforeAccident(kv mvcc.KV) {
+	putKey(kv, "/config", "a")
+	txn := kv.Write(traceutil.TODO())
+	for i := range 10_000 {
+		txn.Put(fmt.Appendf(nil, "/orders/%04d", i), fmt.Appendf(nil, "order %d", i), lease.NoLease)
+	}
+	txn.End()
+	putKey(kv, "/registry/pods/shop/web", "pod")
+	putKey(kv, "/config", "b\x1b[2J\xff\n")
+}
+
+// afterAccident deletes the orders at revision 6, and ends at revision 8.
+func afterAccident(kv mvcc.KV) {
+	beforeAccident(kv)
+	kv.DeleteRange([]byte("/orders/"), []byte("/orders0"))
+	putKey(kv, "/new\u202e\u009b", "")
+	kv.DeleteRange([]byte("/registry/pods/shop/web"), nil)
+}
+
+func compactedAt(t *testing.T, revision int64) func(mvcc.KV) {
+	return func(kv mvcc.KV) {
+		afterAccident(kv)
+		done, err := kv.Compact(traceutil.TODO(), revision)
+		check(t, err)
+		<-done
+	}
+}
+
+// newReadWorld has its files in the working directory, and checks that no temporary file is left.
+func newReadWorld(t *testing.T, files map[string]func(mvcc.KV)) *backupWorld {
+	w, dir, scratch := newBackupWorld(t), t.TempDir(), t.TempDir()
+	for name, write := range files {
+		check(t, os.WriteFile(filepath.Join(dir, name), sample.After(t, write), 0o600))
+	}
+	t.Chdir(dir)
+	t.Setenv("TMPDIR", scratch)
+	t.Cleanup(func() {
+		if left, _ := os.ReadDir(scratch); len(left) > 0 {
+			t.Errorf("temporary files are left: %v", left)
+		}
+	})
+	return w
+}
+
+// storesFile puts a file into the store, with signed metadata.
+func (w *backupWorld) storesFile(name, path string, revision int64) {
+	w.t.Helper()
+	plain, err := os.ReadFile(path)
+	check(w.t, err)
+	var sealed bytes.Buffer
+	s, err := snapshot.Seal(&sealed, bytes.NewReader(plain), w.key)
+	check(w.t, err)
+	_, err = w.store.Put(w.t.Context(), name, &sealed)
+	check(w.t, err)
+	taken, _ := snapshot.ParseName(name)
+	data, err := snapshot.Meta{Name: name, Time: taken, Namespace: "factory", Cluster: "mill", Size: s.Size, PlainSize: s.PlainSize, Sum: s.Sum, PlainSum: s.PlainSum, Revision: revision}.Sign(w.key)
+	check(w.t, err)
+	_, err = w.store.Put(w.t.Context(), snapshot.MetaName(name), bytes.NewReader(data))
+	check(w.t, err)
+}
+
+func TestKeysAndGet(t *testing.T) {
+	w := newReadWorld(t, map[string]func(mvcc.KV){"a.db": afterAccident, "compacted.db": compactedAt(t, 6)})
+	w.gives(0, `KEY                 CREATED  MODIFIED  VERSION  BYTES  LEASE
+/config             2        5         2        7      -
+"/new\u202e\u009b"  7        7         1        0      -
+`, "2 keys at revision 8. The snapshot holds revisions 1 to 8.\n", "keys", "--file", "a.db")
+	w.gives(0, "[]\n", "", "keys", "--file", "a.db", "--prefix", "/orders/", "-o", "yaml")
+	w.gives(0, "b\x1b[2J\xff\n", "", "get", "--file", "a.db", "/config")
+	w.gives(0, "KEY      VALUE\n/config  \"b\\x1b[2J\\xff\\n\"\n", "1 key at revision 8. The snapshot holds revisions 1 to 8.\n", "get", "--file", "a.db", "--prefix", "/c")
+	w.gives(0, "key: \"/orders/0017\"\ncreateRevision: 3\nmodRevision: 3\nversion: 1\nsize: 8\nvalue: \"order 17\"\n", "", "get", "--file", "a.db", "/orders/0017", "--revision", "5", "-o", "yaml")
+	w.gives(1, "", "key /orders/0017 was deleted at revision 6; to read its last value, use --revision 5\n", "get", "--file", "a.db", "/orders/0017")
+	w.gives(1, "", "key /orders/0017 was deleted at revision 6; this snapshot no longer has its value, but an earlier one may\n", "get", "--file", "compacted.db", "/orders/0017")
+	w.gives(1, "", "key /conf does not exist at revision 8; the snapshot holds revisions 1 to 8\n", "get", "--file", "a.db", "/conf")
+	w.gives(1, "", "compacted.db: revision 5 was compacted; the snapshot holds revisions 6 to 8\n", "keys", "--file", "compacted.db", "--revision", "5", "-o", "json")
+	w.gives(1, "", "a.db: revision 9 is later than the snapshot, which holds revisions 1 to 8\n", "keys", "--file", "a.db", "--revision", "9")
+	w.gives(2, "", "name a backup, or pass a snapshot file with --file\n", "keys")
+	w.gives(2, "", "a.db is a file; pass it with --file\n", "keys", "a.db")
+	w.gives(2, "", "unexpected argument \"hourly\": --file replaces BACKUP and SNAPSHOT\n", "keys", "hourly", "--file", "a.db")
+	w.gives(2, "", "name a key, or select several with --prefix\n", "get", "hourly", twoOClock)
+	w.gives(2, "", "invalid revision -1; revisions begin at 1\n", "keys", "hourly", "--revision", "-1")
+}
+
+func TestHistory(t *testing.T) {
+	w := newReadWorld(t, map[string]func(mvcc.KV){"a.db": afterAccident, "compacted.db": compactedAt(t, 6)})
+	w.gives(0, `REVISION  CHANGE   UNDO WITH     KEY
+2         created  -             /config
+3         created  -             10000 keys, from /orders/0000 to /orders/9999
+4         created  -             /registry/pods/shop/web
+5         updated  --revision 4  /config
+6         deleted  --revision 5  10000 keys, from /orders/0000 to /orders/9999
+7         created  -             "/new\u202e\u009b"
+8         deleted  --revision 7  /registry/pods/shop/web
+`, `The snapshot holds revisions 1 to 8.
+10001 keys were deleted in revisions 6 to 8. For the state before the first deletion, use --revision 5.
+The largest deletion removed 10000 keys at revision 6. For the state before it, use --revision 5.
+`, "history", "--file", "a.db")
+	w.gives(0, "REVISION  CHANGE   UNDO WITH    KEY\n6         deleted  (compacted)  /orders/0017\n", `The snapshot holds revisions 6 to 8. Earlier changes were compacted, and may be missing.
+1 key was deleted at revision 6. The state before the deletion was compacted; an earlier snapshot may have it.
+`, "history", "--file", "compacted.db", "/orders/0017")
+	w.gives(0, "- revision: 8\n  change: \"deleted\"\n  key: \"/registry/pods/shop/web\"\n  undoRevision: 7\n", "", "history", "--file", "a.db", "--prefix", "/r", "--deleted", "-o", "yaml")
+	expanded := "REVISION  CHANGE   UNDO WITH  KEY\n"
+	for i := range 100 {
+		expanded += fmt.Sprintf("3         created  -          /orders/%04d\n", i)
+	}
+	w.gives(0, expanded, "The snapshot holds revisions 1 to 8.\n", "history", "--file", "a.db", "--prefix", "/orders/00", "--revision", "5", "--expand")
+}
+
+func TestDiff(t *testing.T) {
+	w := newReadWorld(t, map[string]func(mvcc.KV){"a.db": beforeAccident, "b.db": afterAccident})
+	w.gives(0, `From a.db to b.db: 10001 deleted, 0 changed, 1 added.
+
+NAMESPACE  KIND  DELETED  CHANGED  ADDED
+shop       pods  1        0        0
+
+PREFIX    DELETED  CHANGED  ADDED
+/orders/  10000    0        0
+/         0        0        1
+`, "", "diff", "--file", "a.db", "--file", "b.db", "--summary")
+	w.gives(0, `From b.db at revision 4 to b.db at revision 5: 0 deleted, 1 changed, 0 added.
+
+PREFIX  DELETED  CHANGED  ADDED
+/       0        1        0
+
+CHANGE   KEY
+changed  /config
+`, "", "diff", "--file", "b.db", "--revision", "4", "--to-revision", "5")
+	w.gives(0, "From a.db to a.db: 0 deleted, 0 changed, 0 added.\n", "", "diff", "--file", "a.db", "--file", "a.db")
+	w.gives(2, "", "pass a second --file, or an earlier revision of this one with --revision\n", "diff", "--file", "a.db")
+	for _, output := range []string{"json", "yaml"} {
+		for prefix, want := range map[string]string{
+			"/r": `"total":{"deleted":1,"changed":0,"added":0},"groups":[{"namespace":"shop","kind":"pods","deleted":1,"changed":0,"added":0}],
+				"changes":[{"key":"/registry/pods/shop/web","change":"deleted","fromModRevision":4}]`,
+			"/c": `"total":{"deleted":0,"changed":0,"added":0},"groups":[],"changes":[]`,
+		} {
+			var got, wanted any
+			check(t, json.Unmarshal([]byte(`{"from":{"snapshot":"b.db","revision":5},"to":{"snapshot":"b.db"},"other":{"deleted":0,"changed":0,"added":0},`+want+"}"), &wanted))
+			cmd, out := NewCommand(), &bytes.Buffer{}
+			cmd.SetOut(out)
+			cmd.SetArgs([]string{"diff", "--file", "b.db", "--revision", "5", "--prefix", prefix, "-o", output})
+			check(t, cmd.ExecuteContext(t.Context()))
+			if decode(t, output, out.Bytes(), &got); !reflect.DeepEqual(got, wanted) {
+				t.Errorf("%s under %s:\n%s", output, prefix, out)
+			}
+		}
+	}
+}
+
+func decode(t *testing.T, output string, data []byte, into any) {
+	t.Helper()
+	if output == "yaml" {
+		check(t, yaml.UnmarshalStrict(data, into))
+	} else {
+		check(t, json.Unmarshal(data, into))
+	}
+}
+
+func TestReadFromBackup(t *testing.T) {
+	w := newReadWorld(t, map[string]func(mvcc.KV){"a.db": beforeAccident, "b.db": compactedAt(t, 7)})
+	older, newer := "Reading "+twoOClock+".\n", "Reading "+threeOClock+".\n"
+	w.gives(1, "", "the store has no complete snapshot of the cluster\n", "keys", "hourly")
+	w.storesFile(twoOClock, "a.db", 5)
+	w.gives(1, "", "hourly has fewer than two snapshots; to compare with an earlier revision, use --revision\n", "diff", "hourly")
+	w.storesFile(threeOClock, "b.db", 8)
+	w.gives(0, "[]\n", newer, "keys", "hourly", "--prefix", "/orders/", "-o", "json")
+	w.gives(0, "order 17", older, "get", "hourly", twoOClock, "/orders/0017")
+	w.gives(0, "a", older, "get", "hourly", "/config", "--revision", "4")
+	w.gives(0, "pod", newer, "get", "hourly", "/registry/pods/shop/web", "--revision", "7")
+	const same = ": 0 deleted, 0 changed, 0 added.\n"
+	w.gives(0, "From "+twoOClock+" to "+threeOClock+same, older+newer, "diff", "hourly", "--prefix", "/c")
+	w.gives(0, "From "+threeOClock+" to "+twoOClock+same, newer+older, "diff", "hourly", threeOClock, twoOClock, "--prefix", "/c")
+	w.gives(0, "From "+twoOClock+" at revision 4 to "+twoOClock+same, older, "diff", "hourly", twoOClock, "--revision", "4", "--prefix", "/o")
+
+	// Another snapshot of the same size, encrypted to the same key, takes the place of one.
+	signed, _, err := w.store.Get(t.Context(), snapshot.MetaName(twoOClock))
+	check(t, err)
+	defer signed.Close()
+	plain, err := os.ReadFile("a.db")
+	check(t, err)
+	forged := bytes.ReplaceAll(plain[:len(plain)-sha256.Size], []byte("order 17"), []byte("order 71"))
+	sum := sha256.Sum256(forged)
+	check(t, os.WriteFile("forged.db", append(forged, sum[:]...), 0o600))
+	w.storesFile(twoOClock, "forged.db", 5)
+	_, err = w.store.Put(t.Context(), snapshot.MetaName(twoOClock), signed)
+	check(t, err)
+	w.gives(1, "", older+twoOClock+": the snapshot is damaged: its checksum does not match its metadata\n", "get", "hourly", twoOClock, "/config")
+}
+
+// Any bytes come back from JSON and YAML, and none that a terminal would obey is printed.
+func TestOutputKeepsBytes(t *testing.T) {
+	r := rand.New(rand.NewPCG(1, 2))
+	parts := []string{"a", " ", "\n", "\t", "\r", "\x00", "\x1b", "\x7f", "\u0085", "\u009b", "\u00a0", "\u2028", "\u202e", "\ufeff", "\ufffd", "\uffff", "😀", "\xff", "\xc2", `"`, `\`, ": ", "#", "null"}
+	values := make([]string, 2000)
+	for i := range values {
+		for range r.IntN(5) {
+			values[i] += parts[r.IntN(len(parts))]
+		}
+	}
+	isSafe := func(text string) bool {
+		return strings.ToValidUTF8(text, "") == text && !strings.ContainsFunc(text, func(r rune) bool { return r != '\n' && r != '\t' && !unicode.IsPrint(r) })
+	}
+	for _, value := range values {
+		if c := cell(value); !isSafe(c) || strings.ContainsAny(c, "\n\t") || !isSafe(string(forTerminal([]byte(value)))) {
+			t.Errorf("%q is shown as %q and %q", value, c, forTerminal([]byte(value)))
+		}
+	}
+	for _, output := range []string{"json", "yaml"} {
+		var out bytes.Buffer
+		e := newEncoder(&out, output)
+		for _, value := range values {
+			check(t, e.item(dataField("value", value)))
+		}
+		e.endList()
+		check(t, e.end())
+		var got []struct{ Value, ValueBase64 string }
+		if decode(t, output, out.Bytes(), &got); !isSafe(out.String()) {
+			t.Errorf("%s has control characters", output)
+		}
+		for i, value := range values {
+			binary, err := base64.StdEncoding.DecodeString(got[i].ValueBase64)
+			if check(t, err); got[i].Value+string(binary) != value {
+				t.Errorf("%s: %q came back as %+v", output, value, got[i])
+			}
+		}
+	}
+}

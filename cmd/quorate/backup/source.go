@@ -1,0 +1,268 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"iter"
+	"os"
+	"os/signal"
+	"path/filepath"
+	"syscall"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/cmd/quorate/cli"
+	"github.com/quorate/quorate/internal/base/disk"
+	"github.com/quorate/quorate/internal/base/progress"
+	"github.com/quorate/quorate/internal/base/screen"
+	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/internal/snapshot/stored"
+	"github.com/quorate/quorate/internal/store"
+	"github.com/quorate/quorate/reconcilers/backup"
+)
+
+const sourceHelp = `Without SNAPSHOT, the newest snapshot is read, or one that holds --revision. You need
+permission to get the backup, the TalosCluster that it references, if any, and the Secrets
+of both, and this machine must be able to reach the object store. The snapshot is decrypted
+into a private temporary directory, which is deleted afterwards.
+
+With --file instead of BACKUP, a local snapshot is read, and no cluster is needed.`
+
+const (
+	// downloadPatience is how long a download may go without progress.
+	downloadPatience = 2 * time.Minute
+	// pagerPatience is how long a worker waits for its output to be read, as by a person in a pager.
+	pagerPatience = 24 * time.Hour
+	// stopGrace is how long an interrupted command gets to end by itself. It may be blocked on its output.
+	stopGrace = 2 * time.Second
+)
+
+// source selects a state of etcd: in a backup or in a file, at the last revision or at an earlier one.
+type source struct {
+	backup, snapshot, file string
+	revision               int64
+	scratch                string
+}
+
+func (s *source) addFlags(cmd *cobra.Command) {
+	cmd.Flags().StringVar(&s.file, "file", "", "Read this snapshot file instead of a backup. It may be compressed, or be a member's database file.")
+	s.addCommonFlags(cmd)
+}
+
+func (s *source) addCommonFlags(cmd *cobra.Command) {
+	cmd.Flags().Int64Var(&s.revision, "revision", 0, "Read the state at this etcd revision. Defaults to the snapshot's last revision.")
+	cmd.Flags().StringVar(&s.scratch, "scratch", "", "Directory for temporary files, which are unencrypted. Defaults to the system's temporary directory.")
+}
+
+// setArgs takes the arguments BACKUP [SNAPSHOT], or none with --file.
+func (s *source) setArgs(args []string) error {
+	switch {
+	case s.revision < 0:
+		return cli.UsageError(fmt.Errorf("invalid revision %d; revisions begin at 1", s.revision))
+	case s.file != "" && len(args) > 0:
+		return cli.UsageError(fmt.Errorf("unexpected argument %q: --file replaces BACKUP and SNAPSHOT", args[0]))
+	case s.file != "":
+		return nil
+	case len(args) == 0:
+		return cli.UsageError(errors.New("name a backup, or pass a snapshot file with --file"))
+	case len(args) > 2:
+		return cli.UsageError(fmt.Errorf("unexpected argument %q", args[2]))
+	case len(args) == 2:
+		s.snapshot = args[1]
+	}
+	if s.backup = args[0]; filepath.Ext(s.backup) == ".db" && isFile(s.backup) {
+		return cli.UsageError(fmt.Errorf("%s is a file; pass it with --file", s.backup))
+	}
+	return nil
+}
+
+func isFile(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && info.Mode().IsRegular()
+}
+
+// opened is a source as a plain file.
+type opened struct {
+	// name is the snapshot's, or the path that the user gave.
+	name, path string
+	revision   int64
+	// backup is nil for a file.
+	backup v1alpha1.Backup
+	worker *snapshot.Worker
+	// held is known once records has returned its first record, or has ended.
+	held snapshot.Revisions
+}
+
+// records runs a query at the source's revision.
+func (f *opened) records(ctx context.Context, q snapshot.Query) iter.Seq2[snapshot.Record, error] {
+	q.Revision, q.Held = f.revision, &f.held
+	return func(yield func(snapshot.Record, error) bool) {
+		for r, err := range f.worker.Records(ctx, f.path, q) {
+			if err != nil {
+				err = fmt.Errorf("%s: %w", f.name, err)
+			}
+			if !yield(r, err) {
+				return
+			}
+		}
+	}
+}
+
+// at returns the revision that records has read.
+func (f *opened) at() int64 { return cmp.Or(f.revision, f.held.Last) }
+
+// read opens the source that the arguments BACKUP [SNAPSHOT] and the flags select, for the duration of use.
+func (o *options) read(cmd *cobra.Command, s source, args []string, use func(context.Context, *opened) error) error {
+	if err := s.setArgs(args); err != nil {
+		return err
+	}
+	return o.inWorkspace(cmd, s.scratch, func(ctx context.Context, w *workspace) error {
+		f, err := w.open(ctx, s)
+		if err != nil {
+			return err
+		}
+		return use(ctx, f)
+	})
+}
+
+// workspace is a private directory, and what a command has opened in it.
+type workspace struct {
+	*options
+	dir    string
+	stderr io.Writer
+	worker *snapshot.Worker
+	// files are closed before the directory is removed, which Windows requires.
+	files []func() error
+	// paths has the plain file of each snapshot, so that none is downloaded or unpacked twice.
+	paths map[string]string
+
+	// The fields below are set by connectTo.
+	backup v1alpha1.Backup
+	store  store.Store
+	keys   backup.Keys
+}
+
+// inWorkspace calls use with a new workspace, and removes it on every exit that a process can handle.
+func (o *options) inWorkspace(cmd *cobra.Command, scratch string, use func(context.Context, *workspace) error) (err error) {
+	if err := cli.CheckOutput(cmp.Or(o.output, "table"), cli.ListFormats); err != nil {
+		return err
+	}
+	ctx, stop := withHangups(cmd.Context())
+	defer stop()
+	dir, remove, err := disk.TempDir(cmp.Or(scratch, os.TempDir()), "quorate-read-")
+	if err != nil {
+		return fmt.Errorf("create a temporary directory: %w; choose another with --scratch", err)
+	}
+	defer func() { err = errors.Join(err, remove()) }()
+	w := &workspace{options: o, dir: dir, paths: map[string]string{}, stderr: cmd.ErrOrStderr(), worker: &snapshot.Worker{SortDir: dir, Limits: snapshot.Limits{Time: pagerPatience}}}
+	done := make(chan error, 1)
+	go func() {
+		err := use(ctx, w)
+		for _, closeFile := range w.files {
+			_ = closeFile() // Removing the directory reports what is left.
+		}
+		done <- err
+	}()
+	select {
+	case err = <-done:
+	case <-ctx.Done():
+		select {
+		case <-done:
+		case <-time.After(stopGrace):
+		}
+	}
+	switch {
+	case ctx.Err() != nil:
+		return errors.New("interrupted")
+	case errors.Is(err, errOutputClosed):
+		return nil
+	}
+	return err
+}
+
+// withHangups keeps signals from ending the process before it has cleaned up. A write to a closed pipe
+// then fails instead. The caller's context covers SIGINT and SIGTERM.
+func withHangups(ctx context.Context) (_ context.Context, stop func()) {
+	pipes, ending := make(chan os.Signal, 1), []os.Signal{syscall.SIGQUIT}
+	signal.Notify(pipes, syscall.SIGPIPE)
+	if !signal.Ignored(syscall.SIGHUP) { // as under nohup
+		ending = append(ending, syscall.SIGHUP)
+	}
+	ctx, cancel := signal.NotifyContext(ctx, ending...)
+	return ctx, func() { cancel(); signal.Stop(pipes) }
+}
+
+// open makes a plain file of a source.
+func (w *workspace) open(ctx context.Context, s source) (f *opened, err error) {
+	f = &opened{revision: s.revision, worker: w.worker}
+	if s.file != "" {
+		f.name, f.path = s.file, s.file
+	} else {
+		err = w.openStored(ctx, s, f)
+	}
+	screen.Waiting(w.stderr, "Waiting for the snapshot to be read")
+	return f, err
+}
+
+// connectTo finds a backup, its store and its keys.
+func (w *workspace) connectTo(ctx context.Context, name string) error {
+	if w.store != nil {
+		return nil
+	}
+	namespace, err := w.connect()
+	if err != nil {
+		return err
+	}
+	if w.backup, err = w.get(ctx, namespace, name); err != nil {
+		return err
+	}
+	w.store, w.keys, err = w.options.open(ctx, w.backup)
+	screen.Waiting(w.stderr, "Waiting for the object store")
+	return err
+}
+
+func (w *workspace) openStored(ctx context.Context, s source, f *opened) error {
+	if err := w.connectTo(ctx, s.backup); err != nil {
+		return err
+	}
+	ctx, cancel := progress.WithTimeout(ctx, downloadPatience)
+	defer cancel()
+	meta, err := w.choose(ctx, s)
+	if err != nil {
+		return progress.Explain(ctx, err)
+	}
+	if f.name, f.path, f.backup = meta.Name, w.paths[meta.Name], w.backup; f.path != "" {
+		return nil
+	}
+	fmt.Fprintf(w.stderr, "Reading %s.\n", meta.Name)
+	path, erase, err := stored.Described(ctx, w.store, w.keys.Key, w.dir, meta)
+	if err != nil {
+		return fmt.Errorf("%s: %w", meta.Name, progress.Explain(ctx, err))
+	}
+	f.path, w.paths[meta.Name], w.files = path, path, append(w.files, erase)
+	return nil
+}
+
+// choose returns the named snapshot, the newest one, or the oldest one that has reached the revision.
+func (w *workspace) choose(ctx context.Context, s source) (snapshot.Meta, error) {
+	var names []string
+	if s.snapshot != "" {
+		names = append(names, s.snapshot)
+	}
+	entries, err := chosen(ctx, w.store, w.backup, w.keys, names, s.snapshot == "" && s.revision > 0)
+	if err != nil {
+		return snapshot.Meta{}, err
+	}
+	found := entries[0].Meta
+	for _, e := range entries {
+		if s.revision > 0 && e.Revision >= s.revision {
+			found = e.Meta
+		}
+	}
+	return found, nil
+}
