@@ -11,6 +11,10 @@ type Inspection struct {
 	// Compacted is the revision up to which etcd was told to forget; 0 if never.
 	Compacted int64 `json:"compacted,omitempty"`
 	Keys      int64 `json:"keys"` // alive at the last revision
+	// Digest covers the name, value, version, revisions and lease of each live key. It detects faults, not forgery.
+	Digest string `json:"digest,omitempty"`
+	// AuthRevision changes with the users and roles.
+	AuthRevision uint64 `json:"authRevision,omitempty"`
 	// ClusterVersion is etcd's own, such as 3.6.0; empty if the database has none.
 	ClusterVersion string `json:"clusterVersion,omitempty"`
 	// Members are as etcd last listed them, by name.
@@ -69,6 +73,8 @@ var kinds = []struct {
 	name string
 	err  error
 }{
+	{"revision", ErrRevision},
+	{"diverged", ErrDiverged},
 	{"truncated", ErrTruncated},
 	{"checksum", ErrChecksum},
 	{"damaged", ErrDamaged},

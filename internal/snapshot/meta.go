@@ -7,8 +7,12 @@ import (
 	"time"
 )
 
-// MetaSchema is the newest schema of Meta that this version knows.
-const MetaSchema = 1
+const (
+	// MetaSchema is the schema of the metadata of a snapshot that is not derived.
+	MetaSchema = 1
+	// derivedSchema is the newest one. Older versions ignore it, and so never take a derived snapshot for a recent one.
+	derivedSchema = 2
+)
 
 // maxMeta bounds what is read of one, in bytes.
 const maxMeta = 1 << 20
@@ -49,8 +53,25 @@ type Meta struct {
 	Quorum *Quorum `json:"quorum,omitempty"`
 	// DataDisputed is set if the Etcd's members had different data, so that the snapshot's may be wrong.
 	DataDisputed bool `json:"dataDisputed,omitempty"`
+	// OldestRevision is the first revision of its history. Digest and AuthRevision are as in Inspection.
+	// Older versions wrote none of them.
+	OldestRevision int64  `json:"oldestRevision,omitempty"`
+	Digest         string `json:"digest,omitempty"`
+	AuthRevision   uint64 `json:"authRevision,omitempty"`
+	// Derived is set if the snapshot was built from another one. Time is then when it was built.
+	Derived *Derived `json:"derived,omitempty"`
 	// Signature is that of Sign; empty in what older versions wrote, which did not sign.
 	Signature string `json:"signature,omitempty"`
+}
+
+// Derived describes a snapshot that was built for a restore's target.
+type Derived struct {
+	// From is the snapshot that it was built from, and whose users and roles it has.
+	From string `json:"from"`
+	// Token identifies the operation that built it.
+	Token string `json:"token,omitempty"`
+	// Time is when the cluster had this state, if that is known.
+	Time time.Time `json:"time,omitzero"`
 }
 
 // Quorum tells whether a snapshot had all that etcd had acknowledged.
@@ -90,9 +111,11 @@ type Verified struct {
 	At       time.Time `json:"at"`
 }
 
-// Encode writes it, with the schema of this version.
+// Encode writes it, with the oldest schema that describes it.
 func (m Meta) Encode() ([]byte, error) {
-	m.Schema = MetaSchema
+	if m.Schema = MetaSchema; m.Derived != nil {
+		m.Schema = derivedSchema
+	}
 	data, err := json.MarshalIndent(m, "", "  ")
 	if err != nil {
 		return nil, fmt.Errorf("encode the metadata of snapshot %s: %w", m.Name, err)
@@ -136,8 +159,8 @@ func DecodeMeta(data []byte) (Meta, error) {
 	if err := json.Unmarshal(data, &version); err != nil {
 		return Meta{}, fmt.Errorf("%w: invalid JSON: %w", ErrMeta, err)
 	}
-	if version.Schema > MetaSchema {
-		return Meta{}, fmt.Errorf("%w: schema %d, but this version supports up to %d; upgrade Quorate", ErrNewerMeta, version.Schema, MetaSchema)
+	if version.Schema > derivedSchema {
+		return Meta{}, fmt.Errorf("%w: schema %d, but this version supports up to %d; upgrade Quorate", ErrNewerMeta, version.Schema, derivedSchema)
 	}
 	var m Meta
 	if err := json.Unmarshal(data, &m); err != nil {
@@ -151,6 +174,8 @@ func (m Meta) check() error {
 	switch {
 	case m.Schema < 1:
 		return fmt.Errorf("%w: the schema field is missing", ErrMeta)
+	case m.Schema == derivedSchema && m.Derived == nil:
+		return fmt.Errorf("%w: the derived field is missing", ErrMeta)
 	case !named:
 		return fmt.Errorf("%w: %q is not a valid snapshot name", ErrMeta, m.Name)
 	case m.Sum == "" || m.PlainSum == "" || m.Size <= 0 || m.PlainSize <= 0:

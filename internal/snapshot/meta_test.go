@@ -97,7 +97,7 @@ func TestBadMeta(t *testing.T) {
 		want       string
 	}{
 		{"no JSON", "{", ErrMeta, "the snapshot's metadata cannot be read: invalid JSON: unexpected end of JSON input"},
-		{"newer", `{"schema": 2, "size": "of another kind"}`, ErrNewerMeta, "the snapshot's metadata was written by a newer version of Quorate: schema 2, but this version supports up to 1; upgrade Quorate"},
+		{"newer", `{"schema": 3, "size": "of another kind"}`, ErrNewerMeta, "the snapshot's metadata was written by a newer version of Quorate: schema 3, but this version supports up to 2; upgrade Quorate"},
 		{"no schema", `{"name": "etcd-20300102T140405Z.snapshot.age",` + rest + `}`, ErrMeta, "the snapshot's metadata cannot be read: the schema field is missing"},
 		{"no name", `{"schema": 1, "name": "../x",` + rest + `}`, ErrMeta, `the snapshot's metadata cannot be read: "../x" is not a valid snapshot name`},
 		{"no sums", `{"schema": 1, "name": "etcd-20300102T140405Z.snapshot.age"}`, ErrMeta, "the snapshot's metadata cannot be read: the checksums or sizes of etcd-20300102T140405Z.snapshot.age are missing"},

@@ -29,7 +29,7 @@ func Seal(w io.Writer, r io.Reader, k *Key) (Sealed, error) {
 	defer ciphered.Close()
 	defer plainly.Close()
 	out := &failing{w: io.MultiWriter(w, ciphered)}
-	encrypted, err := age.Encrypt(out, append([]age.Recipient{k.recipient}, k.others...)...)
+	encrypted, err := k.Encrypt(out)
 	if err != nil {
 		return Sealed{}, out.explain(err)
 	}
@@ -45,6 +45,11 @@ func Seal(w io.Writer, r io.Reader, k *Key) (Sealed, error) {
 	}
 	ciphered.Close()
 	return Sealed{PlainSize: plain.size, Size: cipher.size, PlainSum: plain.whole(), Sum: cipher.text()}, nil
+}
+
+// Encrypt encrypts to the key and its further recipients. Closing the result writes the last part.
+func (k *Key) Encrypt(w io.Writer) (io.WriteCloser, error) {
+	return age.Encrypt(w, append([]age.Recipient{k.recipient}, k.others...)...)
 }
 
 // onlyReader hides what else a reader can do: io.Copy would do it all in one.

@@ -83,14 +83,29 @@ func withoutSignature(object []byte) (signed []byte, signature string, err error
 	return signed, signature, nil
 }
 
+// tagSize is in bytes.
+const tagSize = 16
+
+// Tag is a signature that is short enough for an object's name. The first part names the kind of thing that is signed.
+func (k *Key) Tag(parts ...string) []byte { return k.mac(nil, parts)[:tagSize] }
+
+// HasTag reports whether this key or an earlier one gave a tag.
+func (k *Key) HasTag(tag []byte, parts ...string) bool {
+	return k != nil && (hmac.Equal(tag, k.Tag(parts...)) || k.earlier.HasTag(tag, parts...))
+}
+
 func (k *Key) sign(object []byte, about []string) string {
+	return signatureKind + hex.EncodeToString(k.mac(object, about))
+}
+
+func (k *Key) mac(object []byte, about []string) []byte {
 	mac := hmac.New(sha256.New, k.signing)
 	for _, part := range append(about[:len(about):len(about)], string(object)) {
 		// With its length before it, no part can be moved into the next one.
 		mac.Write(binary.BigEndian.AppendUint64(nil, uint64(len(part))))
 		mac.Write([]byte(part))
 	}
-	return signatureKind + hex.EncodeToString(mac.Sum(nil))
+	return mac.Sum(nil)
 }
 
 // ErrUnproved: nothing shows that a holder of the cluster's secrets wrote what is beside a

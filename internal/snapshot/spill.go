@@ -37,14 +37,32 @@ func Spill(ctx context.Context, dir string, size int64, fill func(io.Writer) err
 	if err != nil {
 		return "", nil, errors.Join(blamed(err), s.erase())
 	}
-	buffered := bufio.NewWriterSize(s, 1<<20) // Each write checks the free space.
-	if err = fill(buffered); err == nil {
-		err = buffered.Flush()
-	}
-	if err != nil {
+	if err := s.fill(fill); err != nil {
 		return "", nil, errors.Join(err, s.erase())
 	}
 	return file.Name(), s.erase, nil
+}
+
+// SpillEditable is Spill for a file that a worker will change. size includes what the file will grow by.
+// bolt cannot write to a file that Spill holds, so an empty one holds the space, and protects its companion.
+func SpillEditable(ctx context.Context, dir string, size int64, fill func(io.Writer) error) (path string, erase func() error, err error) {
+	holder, release, err := Spill(ctx, dir, size, func(io.Writer) error { return nil })
+	if err != nil {
+		return "", nil, err
+	}
+	file, err := os.OpenFile(holder+disk.CompanionSuffix, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return "", nil, errors.Join(blamed(err), release())
+	}
+	erase = func() error { return errors.Join(os.Remove(file.Name()), release()) }
+	s := &spill{file: file}
+	if s.to, err = disk.Sparing(file, 0, size); err == nil {
+		err = s.fill(fill)
+	}
+	if err = errors.Join(err, blamed(file.Close())); err != nil {
+		return "", nil, errors.Join(err, erase())
+	}
+	return file.Name(), erase, nil
 }
 
 // spill is a file that counts towards a share.
@@ -53,6 +71,14 @@ type spill struct {
 	to             io.Writer
 	share          *share
 	size, reserved int64
+}
+
+func (s *spill) fill(write func(io.Writer) error) error {
+	buffered := bufio.NewWriterSize(s, 1<<20) // Each write checks the free space.
+	if err := write(buffered); err != nil {
+		return err
+	}
+	return buffered.Flush()
 }
 
 func (s *spill) Write(p []byte) (int, error) {

@@ -140,6 +140,14 @@ func (w *Worker) run(ctx context.Context, job Job, take func(FrameKind, []byte) 
 		step, passes = "raising the snapshot's revision", 4
 		job.Limits.Time, job.Limits.Memory = job.Limits.Time*time.Duration(1+size>>30), job.Limits.Memory+size/64
 	}
+	if job.Do == JobRebuild {
+		if info, err := os.Stat(job.Entries); err == nil {
+			job.Limits.Growth = 2 * ReplayGrowth * info.Size()
+		}
+		// bolt finds the free pages by keeping a record of each page in memory, and reports no progress meanwhile.
+		step, size = "building the snapshot", size+job.Limits.Growth/ReplayGrowth/2
+		job.Limits.Time, job.Limits.Memory = job.Limits.Time*time.Duration(1+size>>30), job.Limits.Memory+size/64
+	}
 	limited, cancel := progress.WithTimeout(ctx, job.Limits.Time)
 	defer cancel()
 	c, err := start(limited, w.Command, job)
@@ -210,6 +218,7 @@ const (
 	JobKeys    = "keys"
 	JobUsage   = "usage"
 	JobRecords = "records"
+	JobRebuild = "rebuild"
 )
 
 // Job is what the parent writes to the child: one line of JSON. After it the child's
@@ -229,6 +238,9 @@ type Job struct {
 	Query Query  `json:"query,omitzero"`
 	Match []byte `json:"match,omitempty"`
 	Exact bool   `json:"exact,omitempty"`
+	// Entries and Revision are the arguments of Rebuild.
+	Entries  string `json:"entries,omitempty"`
+	Revision int64  `json:"revision,omitempty"`
 }
 
 // Limits bound a child.
@@ -238,6 +250,8 @@ type Limits struct {
 	Memory int64 `json:"memory"`
 	// Time is how long it may make no progress; 0 is DefaultTime.
 	Time time.Duration `json:"time"`
+	// Growth is what the job may add to the snapshot, in bytes. The Worker sets it.
+	Growth int64 `json:"growth,omitempty"`
 }
 
 // The default limits of a child process.

@@ -23,6 +23,9 @@ func Temp(dir, prefix string) (*os.File, error) {
 	}
 }
 
+// CompanionSuffix follows the name of a file of Temp in that of a file which Sweep leaves alone as long as the first one exists.
+const CompanionSuffix = ".companion"
+
 // Sweep removes the files that Temp made of processes that have ended.
 func Sweep(dir, prefix string) error {
 	entries, err := os.ReadDir(dir)
@@ -31,6 +34,11 @@ func Sweep(dir, prefix string) error {
 	}
 	var errs []error
 	for _, e := range entries {
+		if holder, ok := strings.CutSuffix(e.Name(), CompanionSuffix); ok {
+			if _, err := os.Lstat(filepath.Join(dir, holder)); err == nil { // It sorts first, so it has been swept.
+				continue
+			}
+		}
 		if e.Type().IsRegular() && strings.HasPrefix(e.Name(), prefix) {
 			errs = append(errs, removeUnclaimed(filepath.Join(dir, e.Name())))
 		}

@@ -113,6 +113,19 @@ func (t Taking) transfer(ctx context.Context, meta snapshot.Meta, s Source) (_ s
 			return meta, err
 		}
 	}
+	return t.transferFile(ctx, meta, path)
+}
+
+// StoreFile stores and verifies a snapshot that is in scratch space already, and then its metadata.
+func (t Taking) StoreFile(ctx context.Context, meta snapshot.Meta, path string) (snapshot.Meta, error) {
+	meta, err := t.transferFile(ctx, meta, path)
+	if err != nil {
+		return meta, err
+	}
+	return t.describe(ctx, meta)
+}
+
+func (t Taking) transferFile(ctx context.Context, meta snapshot.Meta, path string) (snapshot.Meta, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var found snapshot.Inspection
@@ -132,6 +145,7 @@ func (t Taking) transfer(ctx context.Context, meta snapshot.Meta, s Source) (_ s
 	}
 	meta.Size, meta.PlainSize, meta.Sum, meta.PlainSum = sealed.Size, sealed.PlainSize, sealed.Sum, sealed.PlainSum
 	meta.Revision, meta.Keys, meta.Members, meta.ClusterVersion = found.Revision, found.Keys, found.Members, found.ClusterVersion
+	meta.OldestRevision, meta.Digest, meta.AuthRevision = max(1, found.Compacted), found.Digest, found.AuthRevision
 	meta.Verified = &snapshot.Verified{Revision: found.Revision, Keys: found.Keys, Members: len(found.Members), At: t.Now().UTC().Truncate(time.Second)}
 	return meta, nil
 }

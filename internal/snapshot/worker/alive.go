@@ -3,6 +3,7 @@ package worker
 import (
 	"bytes"
 	"encoding/binary"
+	"hash/crc32"
 	"io"
 
 	bolt "go.etcd.io/bbolt"
@@ -17,10 +18,19 @@ type liveKey struct {
 	// revision is where the bucket has its value, and size the length of that entry.
 	revision []byte
 	size     int64
+	// checksum is the CRC-32C of the entry, which is what etcd's own hash uses.
+	checksum uint32
+	lease    uint64
 }
 
-// A change is sorted as the key's name, followed by its revision, whether it deletes, and its size.
-const changeSuffix = revisionSize + 1 + 4
+var castagnoli = crc32.MakeTable(crc32.Castagnoli)
+
+// A change is sorted as the key's name, followed by its revision, whether it deletes, its size, its checksum and its lease.
+const (
+	checksumOffset = tombstoneSize + 4
+	leaseOffset    = checksumOffset + 4
+	changeSuffix   = leaseOffset + 8
+)
 
 func splitChange(record []byte) (name, suffix []byte) {
 	return record[:len(record)-changeSuffix], record[len(record)-changeSuffix:]
@@ -48,6 +58,8 @@ func alive(b *bolt.Bucket, prefix string, memory int, progress io.Writer, use fu
 		var suffix [changeSuffix]byte
 		copy(suffix[:], k) // Only a deletion has a byte after the revision.
 		binary.BigEndian.PutUint32(suffix[tombstoneSize:], uint32(len(v)))
+		binary.BigEndian.PutUint32(suffix[checksumOffset:], crc32.Checksum(v, castagnoli))
+		binary.BigEndian.PutUint64(suffix[leaseOffset:], c.lease)
 		return changes.add(c.name, suffix[:])
 	})
 	if err != nil {
@@ -62,6 +74,9 @@ func alive(b *bolt.Bucket, prefix string, memory int, progress io.Writer, use fu
 		if last = string(name); suffix[revisionSize] != 0 {
 			return nil
 		}
-		return use(liveKey{last, suffix[:revisionSize], int64(binary.BigEndian.Uint32(suffix[tombstoneSize:]))})
+		return use(liveKey{
+			last, suffix[:revisionSize], int64(binary.BigEndian.Uint32(suffix[tombstoneSize:])),
+			binary.BigEndian.Uint32(suffix[checksumOffset:]), binary.BigEndian.Uint64(suffix[leaseOffset:]),
+		})
 	})
 }

@@ -3,6 +3,8 @@ package worker
 import (
 	"bufio"
 	"cmp"
+	"crypto/sha256"
+	"encoding/binary"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -18,33 +20,53 @@ import (
 func inspect(path string, size int64, sum string, progress io.Writer) (snapshot.Inspection, error) {
 	found := snapshot.Inspection{Size: size, Sum: sum}
 	err := readingKeys(path, func(tx *bolt.Tx, b *bolt.Bucket) error {
-		if err := structure(tx); err != nil {
-			return err
-		}
-		found.Compacted = compacted(tx)
-		var err error
-		if found.Members, err = members(tx); err != nil {
-			return err
-		}
-		if found.Revision, err = lastChange(b); err != nil {
-			return err
-		}
-		// A compaction may have removed the last change, such as the mark that a restore leaves.
-		found.Revision = max(found.Revision, found.Compacted)
-		if cluster := tx.Bucket(clusterBucket); cluster != nil {
-			found.ClusterVersion = fmt.Sprintf("%.16s", cluster.Get([]byte("clusterVersion")))
-		}
-		kept := backups{into: &found, secrets: map[string][]*snapshot.BackupSpec{}}
-		return alive(b, "", sortMemory, progress, func(k liveKey) error {
-			found.Keys++
-			kept.see(b, k.name, k.revision)
-			if crd, ours := crdOf(b, k.name, k.revision); ours {
-				found.CRDs = append(found.CRDs, crd)
-			}
-			return nil
-		})
+		return describe(tx, b, &found, progress, func(liveKey) error { return nil })
 	})
 	return found, err
+}
+
+// describe fills in all but the file's size and sum, and passes each live key to use.
+func describe(tx *bolt.Tx, b *bolt.Bucket, found *snapshot.Inspection, progress io.Writer, use func(liveKey) error) (err error) {
+	if err := structure(tx); err != nil {
+		return err
+	}
+	found.Compacted, found.AuthRevision = compacted(tx), authRevision(tx)
+	if found.Members, err = members(tx); err != nil {
+		return err
+	}
+	if found.Revision, err = lastChange(b); err != nil {
+		return err
+	}
+	// A compaction may have removed the last change, such as the mark that a restore leaves.
+	found.Revision = max(found.Revision, found.Compacted)
+	if cluster := tx.Bucket(clusterBucket); cluster != nil {
+		found.ClusterVersion = fmt.Sprintf("%.16s", cluster.Get([]byte("clusterVersion")))
+	}
+	kept := backups{into: found, secrets: map[string][]*snapshot.BackupSpec{}}
+	digest := sha256.New()
+	var record []byte
+	err = alive(b, "", sortMemory, progress, func(k liveKey) error {
+		found.Keys++
+		record = append(append(binary.AppendUvarint(record[:0], uint64(len(k.name))), k.name...), k.revision...)
+		record = binary.BigEndian.AppendUint32(binary.AppendUvarint(record, uint64(k.size)), k.checksum)
+		digest.Write(record)
+		kept.see(b, k.name, k.revision)
+		if crd, ours := crdOf(b, k.name, k.revision); ours {
+			found.CRDs = append(found.CRDs, crd)
+		}
+		return use(k)
+	})
+	found.Digest = fmt.Sprintf("live1:%x", digest.Sum(nil))
+	return err
+}
+
+func authRevision(tx *bolt.Tx) uint64 {
+	if b := tx.Bucket([]byte("auth")); b != nil {
+		if v := b.Get([]byte("authRevision")); len(v) == 8 {
+			return binary.BigEndian.Uint64(v)
+		}
+	}
+	return 0
 }
 
 // members are those that the database lists.

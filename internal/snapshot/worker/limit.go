@@ -29,8 +29,8 @@ func limit(l snapshot.Limits, path string) error {
 	}{
 		{"cores", unix.RLIMIT_CORE, 0},
 		{"memory", unix.RLIMIT_DATA, uint64(l.Memory)},
-		{"CPU time", unix.RLIMIT_CPU, uint64(l.Time.Seconds()) + 1 + uint64(info.Size()/progress.MinRate)},
-		{"file size", unix.RLIMIT_FSIZE, uint64(2*info.Size() + room)},
+		{"CPU time", unix.RLIMIT_CPU, uint64(l.Time.Seconds()) + 1 + uint64((info.Size()+l.Growth)/progress.MinRate)},
+		{"file size", unix.RLIMIT_FSIZE, uint64(2*info.Size() + l.Growth + room)},
 		{"open files", unix.RLIMIT_NOFILE, 64},
 	} {
 		if err := unix.Setrlimit(r.kind, &unix.Rlimit{Cur: r.most, Max: r.most}); err != nil {

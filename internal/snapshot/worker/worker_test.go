@@ -13,7 +13,7 @@ func TestInspect(t *testing.T) {
 	got, err := (&snapshot.Worker{}).Inspect(t.Context(), path)
 	must(t, err)
 	want := snapshot.Inspection{
-		Revision: 9, Keys: 5, Size: got.Size, Sum: got.Sum,
+		Revision: 9, Keys: 5, Digest: got.Digest, Size: got.Size, Sum: got.Sum,
 		Members: []snapshot.Member{
 			{ID: "2", Name: "cp-1", PeerURLs: []string{"https://cp-1.example.com:2380"}},
 			{ID: "1", Name: "cp-2", PeerURLs: []string{"https://cp-2.example.com:2380"}, Learner: true},

@@ -1,0 +1,182 @@
+package changes
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/internal/base/progress"
+	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/internal/snapshot/stored"
+	"github.com/quorate/quorate/internal/store"
+)
+
+// File is an unencrypted snapshot in scratch space.
+type File struct {
+	Path string
+	snapshot.Inspection
+	// Erase removes the file.
+	Erase func() error
+}
+
+// Build downloads what a point needs, checks all of it, and makes an ordinary snapshot of it. It fails with
+// ErrBroken, ErrTarget and the errors of the store and the worker.
+func (a Archive) Build(ctx context.Context, p Point) (f File, err error) {
+	entries, growth := "", int64(0)
+	if len(p.Segments) > 0 {
+		var erase func() error
+		entries, erase, err = snapshot.Spill(ctx, a.Scratch, sizeOf(p.Segments), func(w io.Writer) error { return a.extract(ctx, p, w) })
+		if err != nil {
+			return File{}, err
+		}
+		defer func() { _ = erase() }() // The next Spill removes what is left.
+		growth = snapshot.ReplayGrowth * sizeOf(p.Segments)
+	}
+	f.Path, f.Erase, err = snapshot.SpillEditable(ctx, a.Scratch, p.Base.PlainSize+growth, func(w io.Writer) error { return a.download(ctx, p.Base, w) })
+	if err != nil {
+		return File{}, err
+	}
+	if p.IsSnapshot() {
+		f.Inspection, err = a.Worker.Inspect(ctx, f.Path)
+	} else {
+		f.Inspection, err = a.Worker.Rebuild(ctx, f.Path, entries, p.Revision)
+	}
+	switch {
+	case err == nil && max(f.Revision, 1) == p.Revision:
+		return f, nil
+	case err == nil:
+		err = fmt.Errorf("%w: snapshot %s leads to revision %d instead of %d", ErrBroken, p.Base.Name, f.Revision, p.Revision)
+	case errors.Is(err, snapshot.ErrRevision):
+		err = fmt.Errorf("%w: %s: %w", ErrTarget, p.Base.Name, err)
+	case errors.Is(err, snapshot.ErrDiverged):
+		err = fmt.Errorf("%w: %s: %w", ErrBroken, p.Base.Name, err)
+	}
+	return File{}, errors.Join(err, f.Erase())
+}
+
+// download decrypts a snapshot, and fails unless it is the one that its metadata describes.
+func (a Archive) download(ctx context.Context, m snapshot.Meta, w io.Writer) error {
+	object, _, err := a.Store.Get(ctx, m.Name)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = object.Close() }() // It is only read.
+	plain, err := snapshot.Keyring{Key: a.Key}.Decrypt(progress.Reader(ctx, "downloading the snapshot", m.Size, object))
+	if err != nil {
+		return err
+	}
+	_, sum, err := snapshot.Check(io.TeeReader(io.LimitReader(plain, m.PlainSize+1), w))
+	if err == nil && sum != m.PlainSum {
+		err = fmt.Errorf("%w: %s is not the snapshot that its metadata describes", snapshot.ErrDamaged, m.Name)
+	}
+	return err
+}
+
+// Derivation says for whom and when a snapshot is derived.
+type Derivation struct {
+	// Token identifies the operation and its target, such as by the operation's UID.
+	Token string
+	// Version is Quorate's.
+	Version string
+	Now     func() time.Time
+}
+
+// Derive returns a snapshot in the store that has a point's state: its base, or else one that it builds and
+// stores. It does not look for an earlier result; call Find before resolving the target again.
+func (a Archive) Derive(ctx context.Context, p Point, d Derivation) (_ snapshot.Meta, err error) {
+	if p.IsSnapshot() {
+		return p.Base, nil
+	}
+	f, err := a.Build(ctx, p)
+	if err != nil {
+		return snapshot.Meta{}, err
+	}
+	defer func() { err = errors.Join(err, f.Erase()) }()
+	return a.Save(ctx, p, f, d)
+}
+
+// Save stores a file that Build made of a point as a derived snapshot, and verifies it.
+func (a Archive) Save(ctx context.Context, p Point, f File, d Derivation) (snapshot.Meta, error) {
+	at, err := a.freeSecond(ctx, d.Now().UTC().Truncate(time.Second))
+	if err != nil {
+		return snapshot.Meta{}, err
+	}
+	b := p.Base
+	return stored.Taking{Store: a.Store, Key: a.Key, Inspector: inspected(f.Inspection), Now: d.Now}.StoreFile(ctx, snapshot.Meta{
+		Name: snapshot.SnapshotName(at), Time: at, KeyFingerprint: a.Key.Fingerprint(), Quorate: d.Version,
+		Namespace: b.Namespace, Cluster: b.Cluster, TalosClusterID: b.TalosClusterID, Authorities: b.Authorities,
+		EtcdUID: b.EtcdUID, EtcdClusterID: b.EtcdClusterID, DataDisputed: b.DataDisputed,
+		Derived: &snapshot.Derived{From: b.Name, Token: d.Token, Time: p.Time},
+	}, f.Path)
+}
+
+// inspected spares a second inspection of a file.
+type inspected snapshot.Inspection
+
+func (i inspected) Inspect(context.Context, string) (snapshot.Inspection, error) {
+	return snapshot.Inspection(i), nil
+}
+
+// freeSecond returns a time whose name no snapshot has. It looks backwards, because a later name would be that of the next backup.
+func (a Archive) freeSecond(ctx context.Context, now time.Time) (time.Time, error) {
+	for at := now.Add(-time.Second); now.Sub(at) <= time.Minute; at = at.Add(-time.Second) {
+		switch _, err := a.Store.Stat(ctx, snapshot.SnapshotName(at)); {
+		case errors.Is(err, store.ErrNotFound):
+			return at, nil
+		case err != nil:
+			return time.Time{}, err
+		}
+	}
+	return time.Time{}, errors.New("every snapshot name of the last minute is taken")
+}
+
+// Find returns the newest snapshot that was derived with a token, or false.
+func (a Archive) Find(ctx context.Context, token string) (snapshot.Meta, bool, error) {
+	var l Listing
+	if err := a.listSnapshots(ctx, &l); err != nil {
+		return snapshot.Meta{}, false, err
+	}
+	for _, m := range slices.Backward(l.Snapshots) {
+		if m.Derived != nil && token != "" && m.Derived.Token == token {
+			return m, true, nil
+		}
+	}
+	return snapshot.Meta{}, false, nil
+}
+
+// Check is a replay from one snapshot that must give the live records of a later one.
+type Check struct {
+	Point
+	Against snapshot.Meta
+}
+
+// NextCheck returns the check of the newest snapshot that recorded changes lead to, or false if there is none.
+func (x *Index) NextCheck() (Check, bool) {
+	for _, to := range slices.Backward(x.snapshots) {
+		for _, n := range slices.Backward(x.nodes) {
+			if to.Digest == "" || n.After >= to.revision || !n.canStartFrom(to, n.Last) || !slices.Contains(n.root.bases, to) {
+				continue
+			}
+			if base := n.newestBase(to.revision-1, func(*candidate) bool { return true }); base != nil {
+				return Check{x.replay(n, base, to.revision, false), *to.Meta}, true
+			}
+		}
+	}
+	return Check{}, false
+}
+
+// Verify runs a check. It fails with ErrBroken if the result differs.
+func (a Archive) Verify(ctx context.Context, c Check) error {
+	f, err := a.Build(ctx, c.Point)
+	if err != nil {
+		return err
+	}
+	if f.Digest != c.Against.Digest {
+		err = fmt.Errorf("%w: replaying them from snapshot %s gives other data than snapshot %s has", ErrBroken, c.Base.Name, c.Against.Name)
+	}
+	return cmp.Or(err, f.Erase())
+}

@@ -1,0 +1,179 @@
+package changes
+
+import (
+	"bytes"
+	"errors"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"go.etcd.io/etcd/api/v3/mvccpb"
+
+	"github.com/quorate/quorate/internal/snapshot"
+)
+
+func TestReplayAndRewindGiveTheSnapshotOfThatRevision(t *testing.T) {
+	w := newWorld(t)
+	want := newWorld(t).take(25)
+	w.take(1)
+	w.take(40)
+	w.begin(1)
+	w.record(20, 30)
+	for _, base := range []int64{1, 40} {
+		f, err := w.build(from(base, toRevision(25)))
+		must(t, err)
+		if _, err := w.Worker.Inspect(t.Context(), f.Path); err != nil || f.Revision != 25 || f.Keys != 24 || f.Digest != want.Digest {
+			t.Errorf("from %d: got %+v, %v; want the digest %s", base, f.Inspection, err, want.Digest)
+		}
+	}
+}
+
+// other is an event that differs from put's in its value.
+func other(revision int64) []*mvccpb.Event {
+	e := put(revision)
+	e.Kv.Value = []byte("y")
+	return []*mvccpb.Event{e}
+}
+
+func TestBuildChecksWhatItReads(t *testing.T) {
+	for _, c := range []struct {
+		name   string
+		tamper func(*world, []Segment)
+		want   string
+	}{
+		{"nothing", func(*world, []Segment) {}, ""},
+		{"a changed byte", func(w *world, s []Segment) {
+			data := w.get(s[1].Name)
+			data[len(data)-30]++
+			w.put(s[1].Name, data)
+		}, "does not have the content that was signed"},
+		{"swapped contents", func(w *world, s []Segment) {
+			a, b := w.get(s[1].Name), w.get(s[2].Name)
+			w.put(s[1].Name, b)
+			w.put(s[2].Name, a)
+		}, "does not have the content that was signed"},
+		{"forged by one who knows the recipient", func(w *world, s []Segment) {
+			w.position = s[1].end(Sum{})
+			forged := w.write(at(40), func(s *Writer) {
+				for r := int64(31); r <= 40; r++ {
+					must(t, s.Add(other(r), Arrival{Time: at(r)}))
+				}
+			})
+			w.put(s[2].Name, w.get(forged.Name))
+			w.remove(forged.Name)
+		}, "does not have the content that was signed"},
+		{"an identical overlap", func(w *world, s []Segment) { w.position = s[0].end(Sum{}); w.record(23, 35) }, ""},
+		{"a differing overlap", func(w *world, s []Segment) {
+			w.position = s[0].end(Sum{})
+			w.write(at(21), func(s *Writer) { must(t, s.Add(other(21), Arrival{Time: at(21)})) })
+		}, "disagrees with another one about revisions 21 to 21"},
+		{"a base with another history", func(w *world, _ []Segment) {
+			w.write(at(42), func(s *Writer) { must(t, s.Add(append(other(41), put(42)), Arrival{Time: at(42)})) })
+			w.take(41)
+		}, "they differ at revision 41"},
+		{"a swapped base", func(w *world, _ []Segment) {
+			swapped := w.take(9)
+			w.put(snapshot.SnapshotName(at(10)), w.get(swapped.Name))
+		}, "is not the snapshot that its metadata describes"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			w := newWorld(t)
+			w.take(10)
+			w.begin(10)
+			c.tamper(w, w.record(20, 30, 40))
+			f, err := w.build(toLatest)
+			if c.want == "" {
+				if err != nil || f.Revision != 40 {
+					t.Fatalf("got revision %d, %v", f.Revision, err)
+				}
+				return
+			}
+			if !errors.Is(err, ErrBroken) && !errors.Is(err, snapshot.ErrDamaged) || !strings.Contains(err.Error(), c.want) {
+				t.Errorf("got %v, want %q", err, c.want)
+			}
+			if left, _ := os.ReadDir(w.Scratch); len(left) > 0 {
+				t.Errorf("left in scratch space: %v", left)
+			}
+		})
+	}
+}
+
+func TestDerive(t *testing.T) {
+	w := newWorld(t)
+	base := w.take(10)
+	w.begin(10)
+	w.record(20)
+	d := Derivation{Token: "op-1", Now: func() time.Time { return at(10).Add(time.Second) }}
+	p, err := w.Resolve(t.Context(), toRevision(15))
+	must(t, err)
+	made, err := w.Derive(t.Context(), p, d)
+	must(t, err)
+	if made.Name == base.Name || made.Schema != 2 || base.Schema != 1 || made.Revision != 15 || *made.Derived != (snapshot.Derived{From: base.Name, Token: "op-1", Time: at(15)}) {
+		t.Errorf("derived %+v, %+v", made, made.Derived)
+	}
+	for token, want := range map[string]string{"op-1": made.Name, "op-2": "", "": ""} {
+		if got, ok, err := w.Find(t.Context(), token); err != nil || got.Name != want || ok != (want != "") {
+			t.Errorf("token %q: found %q, %v; want %q", token, got.Name, err, want)
+		}
+	}
+	if same, err := w.Derive(t.Context(), Point{Base: base, Revision: 10}, d); err != nil || same.Name != base.Name {
+		t.Errorf("for the base's own revision: %s, %v", same.Name, err)
+	}
+}
+
+func TestVerify(t *testing.T) {
+	for _, faulty := range []bool{false, true} {
+		w := newWorld(t)
+		w.take(10)
+		w.begin(10)
+		w.write(at(11), func(s *Writer) {
+			must(t, s.Add(map[bool][]*mvccpb.Event{false: {put(11)}, true: other(11)}[faulty], Arrival{Time: at(11)}))
+		})
+		next := w.take(15)
+		if c, ok := w.index().NextCheck(); ok {
+			t.Errorf("a check before the segments reach the snapshot: %v", c)
+		}
+		w.record(20)
+		c, ok := w.index().NextCheck()
+		if !ok || c.Against.Name != next.Name {
+			t.Fatalf("the check is %v, %v", c, ok)
+		}
+		if err := w.Verify(t.Context(), c); faulty && !errors.Is(err, ErrBroken) || !faulty && err != nil {
+			t.Errorf("faulty %v: %v", faulty, err)
+		}
+	}
+}
+
+func TestWriter(t *testing.T) {
+	w := newWorld(t)
+	w.take(10)
+	w.begin(10)
+	var want Sum
+	s := w.write(at(5), func(s *Writer) {
+		second := put(12)
+		second.Kv.Key = []byte("/second")
+		must(t, errors.Join(want.Add(put(12)), want.Add(second)))
+		must(t, s.Add([]*mvccpb.Event{put(11), put(12)}, Arrival{Time: at(20), Fragment: true}))
+		must(t, s.Add([]*mvccpb.Event{second}, Arrival{Time: at(15)})) // The clock was set back.
+		for _, revision := range []int64{12, 14} {
+			if err := s.Add([]*mvccpb.Event{put(revision)}, Arrival{Time: at(21)}); !errors.Is(err, ErrBroken) {
+				t.Errorf("revision %d after 12: %v", revision, err)
+			}
+		}
+		must(t, s.Add([]*mvccpb.Event{put(13)}, Arrival{Time: at(22), Fragment: true}))
+	})
+	if s.Last != 12 || !s.Until.Equal(at(20)) || bytes.Contains(w.get(s.Name), []byte("/second")) {
+		t.Errorf("got %+v", s)
+	}
+	if resumed, err := w.Resume(t.Context(), s); err != nil || resumed != w.position || resumed.Sum != want {
+		t.Errorf("resumed at %+v, %v; want %+v", resumed, err, w.position)
+	}
+	w.record(30)
+	if f, err := w.build(toLatest); err != nil || f.Keys != 30 {
+		t.Errorf("after an incomplete revision: %d keys, %v", f.Keys, err)
+	}
+	if tail, ok := w.index().Newest(w.source); !ok || tail.Last != 30 || tail.Base.Revision != 10 || tail.Segments != 2 {
+		t.Errorf("the tail is %+v", tail)
+	}
+}

@@ -1,0 +1,309 @@
+package changes
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/snapshot"
+)
+
+const (
+	// skew is how far the clocks of two managers may differ, and a watch may lag unnoticed.
+	skew = time.Minute
+	// maxRanges is what the API allows.
+	maxRanges = 50
+	// maxProblems bounds a message, and the memory that foreign objects can take.
+	maxProblems = 20
+)
+
+// Recorded is what is remembered outside the store: it had every change until a time, and Revision was the
+// last one. It makes an idle period restorable, and shows that the newest segments were removed.
+type Recorded struct {
+	Revision int64
+	Until    time.Time
+}
+
+// RecordedOf returns what a backup's status remembers. status may be nil.
+func RecordedOf(status *v1alpha1.ContinuousStatus) Recorded {
+	if status == nil || len(status.Ranges) == 0 {
+		return Recorded{}
+	}
+	return Recorded{status.Ranges[0].ToRevision, status.Ranges[0].To.Time}
+}
+
+// Problem is something wrong that a listing shows.
+type Problem struct {
+	// Time is when it affects the recording.
+	Time    time.Time
+	Message string
+}
+
+// Listing is what a store has of one owner. A recorder may keep one, and append what it uploads.
+type Listing struct {
+	// Segments have valid signatures.
+	Segments []Segment
+	// Snapshots are whole, and their metadata is trusted.
+	Snapshots []snapshot.Meta
+	// Rejected describes the newest objects that claim to be the owner's and are not.
+	Rejected []Problem
+}
+
+func (l *Listing) reject(at time.Time, name string, why error) {
+	l.Rejected = append(l.Rejected, Problem{at, fmt.Sprintf("object %q is ignored because %v", name, why)})
+	l.Rejected = newestProblems(l.Rejected)
+}
+
+func newestProblems(all []Problem) []Problem {
+	slices.SortStableFunc(all, func(a, b Problem) int { return b.Time.Compare(a.Time) })
+	return all[:min(len(all), maxProblems)]
+}
+
+// Index decides from a listing, without reading any object. Its methods change nothing.
+type Index struct {
+	// nodes and snapshots are sorted by time, oldest first.
+	nodes     []*node
+	snapshots []*candidate
+	recorded  Recorded
+	rejected  []Problem
+}
+
+// node is a segment in its chain. Two leaders can give a segment two successors, so chains form trees.
+type node struct {
+	Segment
+	parent, root *node
+	// until is Until, or later if the cluster is known to have been idle.
+	until time.Time
+	// bases is set in a root. It has the snapshots that its chains may start from, oldest first.
+	bases []*candidate
+}
+
+// candidate is a snapshot in an index.
+type candidate struct {
+	*snapshot.Meta
+	source   sourceID
+	revision int64
+	// eligible is set if the snapshot may be chosen without being named.
+	eligible bool
+}
+
+// revisionOf returns the revision at which etcd starts on a snapshot. A database without any record is at 1.
+func revisionOf(m *snapshot.Meta) int64 { return max(m.Revision, 1) }
+
+// isTaken reports whether a snapshot came from the cluster at its time.
+func isTaken(m *snapshot.Meta) bool { return m.Derived == nil && !m.IsImported() }
+
+// NewIndex arranges a listing.
+func NewIndex(owner Owner, l Listing, recorded Recorded) *Index {
+	x := &Index{recorded: recorded, rejected: l.Rejected}
+	for _, m := range l.Snapshots {
+		eligible := isTaken(&m) && !m.DataDisputed && (m.Verified != nil || m.Revision > 0) && (owner.EtcdUID == "" || owner.EtcdUID == m.EtcdUID)
+		x.snapshots = append(x.snapshots, &candidate{&m, sourceOf(&m), revisionOf(&m), eligible})
+	}
+	slices.SortFunc(x.snapshots, func(a, b *candidate) int { return cmp.Or(a.Time.Compare(b.Time), strings.Compare(a.Name, b.Name)) })
+	for _, s := range l.Segments {
+		x.nodes = append(x.nodes, &node{Segment: s, until: s.Until})
+	}
+	slices.SortFunc(x.nodes, func(a, b *node) int { return cmp.Or(a.Until.Compare(b.Until), strings.Compare(a.Name, b.Name)) })
+	x.nodes = slices.CompactFunc(x.nodes, func(a, b *node) bool { return a.Name == b.Name })
+	bySum := make(map[string]*node, len(x.nodes))
+	for _, n := range x.nodes {
+		if p := bySum[n.previous]; p != nil && p.source == n.source && p.Last == n.After && !p.Until.After(n.From) {
+			n.parent, n.root = p, p.root
+		} else {
+			n.root = n
+			n.bases = x.basesOf(n)
+		}
+		bySum[n.sum[:linkLength]] = n
+	}
+	for _, n := range slices.Backward(x.nodes) {
+		if n.Last >= recorded.Revision && !n.From.After(recorded.Until) {
+			if n.Last == recorded.Revision && !n.isBehind() {
+				n.until = latest(n.Until, recorded.Until)
+			}
+			break
+		}
+	}
+	return x
+}
+
+// basesOf returns the snapshots from which the chains of a root have every later revision.
+func (x *Index) basesOf(root *node) []*candidate {
+	return slices.DeleteFunc(slices.Clone(x.snapshots), func(s *candidate) bool {
+		if !s.eligible || s.WithoutQuorum() || s.source != root.source || s.revision < root.After {
+			return true
+		}
+		// If a snapshot was further before the chain began, somebody has set etcd back since.
+		wasCurrent := root.previous == noPrevious || root.Exact.Equal(root.From)
+		return s.revision > root.After && wasCurrent && s.Verified != nil && s.Verified.At.Add(skew).Before(root.From)
+	})
+}
+
+// canStartFrom reports whether one of the root's bases leads to a revision of this segment. A later snapshot
+// with a lower revision shows that somebody has set etcd back.
+func (n *node) canStartFrom(s *candidate, revision int64) bool {
+	return s.revision <= revision && (s.revision == n.Last || !s.Time.After(n.Until.Add(skew)))
+}
+
+// firstBase returns the oldest snapshot that leads to the segment's end, or nil.
+func (n *node) firstBase() *candidate {
+	if i := slices.IndexFunc(n.root.bases, func(s *candidate) bool { return n.canStartFrom(s, n.Last) }); i >= 0 {
+		return n.root.bases[i]
+	}
+	return nil
+}
+
+// Range is a period in which every time and every revision can be restored. Both ends are included.
+type Range struct {
+	From, To                 time.Time
+	FromRevision, ToRevision int64
+
+	source sourceID
+}
+
+func (r Range) hasTime(t time.Time) bool { return !t.Before(r.From) && !t.After(r.To) }
+
+// span returns what a segment makes restorable. From is after To if that is no time.
+func (n *node) span() (Range, bool) {
+	base := n.firstBase()
+	if base == nil {
+		return Range{}, false
+	}
+	r := Range{From: latest(n.Exact, base.Time), To: n.until, FromRevision: max(n.After, base.revision), ToRevision: n.Last, source: n.source}
+	if base.revision > n.After { // The name does not say when the base's revision arrived.
+		r.From = latest(r.From, n.Until)
+	}
+	return r, true
+}
+
+// idleSpan returns the period before a segment, in which nothing changed.
+func (n *node) idleSpan() (Range, bool) {
+	if n.parent == nil {
+		return Range{}, false
+	}
+	r, ok := n.parent.span()
+	r.From, r.To, r.FromRevision = latest(r.From, n.parent.Until), n.From, n.After
+	return r, ok && !n.parent.isBehind() && !r.From.After(r.To)
+}
+
+// Ranges returns what can be restored from segments, newest first. A catch-up separates two ranges in
+// time, but not in revisions.
+func (x *Index) Ranges() (all []Range) {
+	add := func(r Range, ok bool) {
+		if !ok {
+			return
+		}
+		timeless := r.From.After(r.To)
+		for i := len(all) - 1; i >= max(0, len(all)-maxRanges); i-- {
+			to := &all[i]
+			if to.source != r.source || r.FromRevision > to.ToRevision || r.ToRevision < to.FromRevision || !timeless && (r.From.After(to.To) || r.To.Before(to.From)) {
+				continue
+			}
+			if to.ToRevision = max(to.ToRevision, r.ToRevision); !timeless {
+				to.To = latest(to.To, r.To)
+			}
+			return
+		}
+		if !timeless {
+			all = append(all, r)
+		}
+	}
+	for _, n := range x.nodes {
+		add(n.idleSpan())
+		add(n.span())
+	}
+	slices.SortStableFunc(all, func(a, b Range) int { return b.To.Compare(a.To) })
+	return all
+}
+
+// StatusRanges returns the ranges as the API has them: at most 50, in whole seconds, rounded inwards.
+func (x *Index) StatusRanges() (all []v1alpha1.RestorableRange) {
+	for _, r := range x.Ranges() {
+		from, to := r.From.Add(time.Second-1).Truncate(time.Second), r.To.Truncate(time.Second)
+		if !from.After(to) && len(all) < maxRanges {
+			all = append(all, v1alpha1.RestorableRange{From: metav1.NewTime(from), To: metav1.NewTime(to), FromRevision: r.FromRevision, ToRevision: r.ToRevision})
+		}
+	}
+	return all
+}
+
+// Problems returns the segments that are missing, and the objects that are foreign, renamed or resized, newest
+// first. Content that was changed at the same size shows only when it is read.
+func (x *Index) Problems() []Problem {
+	all, before := slices.Clone(x.rejected), map[sourceID]*node{}
+	reached := int64(0)
+	for _, n := range x.nodes {
+		// Retention deletes the oldest segments first, so it leaves none before a hole.
+		if p := before[n.source]; n.parent == nil && n.previous != noPrevious && p != nil && !p.Until.After(n.From) {
+			all = append(all, Problem{n.From, fmt.Sprintf("a segment is missing between %s (revision %d) and %s (revision %d)", stamp(p.Until), p.Last, stamp(n.From), n.After)})
+		}
+		before[n.source], reached = n, max(reached, n.Last)
+	}
+	for _, s := range x.snapshots {
+		if s.eligible {
+			reached = max(reached, s.revision)
+		}
+	}
+	if reached < x.recorded.Revision {
+		all = append(all, x.missingTail(reached))
+	}
+	return newestProblems(all)
+}
+
+func (x *Index) missingTail(reached int64) Problem {
+	return Problem{x.recorded.Until, fmt.Sprintf("changes were recorded up to revision %d, but the object store has them only up to revision %d", x.recorded.Revision, reached)}
+}
+
+func stamp(t time.Time) string { return t.UTC().Format(time.RFC3339) }
+
+// Tail is the end of a source's recording.
+type Tail struct {
+	// Segment is the one to continue from.
+	Segment
+	// Base is the newest snapshot that leads to the segment's end. It is nil if the chain needs a snapshot.
+	Base *snapshot.Meta
+	// Segments and Bytes measure what a restore would replay on Base.
+	Segments int
+	Bytes    int64
+}
+
+// Newest returns the end of a source's recording, or false if it has no segment.
+func (x *Index) Newest(source Source) (Tail, bool) {
+	id := source.id()
+	for _, n := range slices.Backward(x.nodes) {
+		if n.source != id {
+			continue
+		}
+		t := Tail{Segment: n.Segment}
+		if base := n.newestBase(n.Last, func(*candidate) bool { return true }); base != nil {
+			path := n.pathFrom(base, n.Last)
+			t.Base, t.Segments, t.Bytes = base.Meta, len(path), sizeOf(path)
+		}
+		return t, true
+	}
+	return Tail{}, false
+}
+
+// newestBase returns the newest accepted snapshot that leads to a revision of this segment, or nil.
+func (n *node) newestBase(revision int64, accept func(*candidate) bool) *candidate {
+	for _, s := range slices.Backward(n.root.bases) {
+		if n.canStartFrom(s, revision) && accept(s) {
+			return s
+		}
+	}
+	return nil
+}
+
+// pathFrom returns the segments from a base to a revision of this one, oldest first.
+func (n *node) pathFrom(base *candidate, revision int64) (path []Segment) {
+	for ; n != nil && n.Last > base.revision && revision > base.revision; n = n.parent {
+		path = append(path, n.Segment)
+	}
+	slices.Reverse(path)
+	return path
+}

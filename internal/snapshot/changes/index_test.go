@@ -1,0 +1,267 @@
+package changes
+
+import (
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/internal/snapshot/sample"
+	"github.com/quorate/quorate/internal/store"
+)
+
+// usual has a snapshot of revision 10, and segments up to 20, 30 and 40.
+func usual(w *world) []Segment {
+	w.describe(10)
+	w.begin(10)
+	return w.record(20, 30, 40)
+}
+
+func revision(r int64) func(*snapshot.Meta) {
+	return func(m *snapshot.Meta) { m.Revision, m.OldestRevision = r, r }
+}
+
+func oldest(r int64) func(*snapshot.Meta) { return func(m *snapshot.Meta) { m.OldestRevision = r } }
+
+func TestRangesAndTargets(t *testing.T) {
+	type ask struct {
+		target v1alpha1.RestoreTarget
+		want   string // a point, or a part of the refusal
+	}
+	for _, c := range []struct {
+		name            string
+		fill            func(*world)
+		ranges, problem string
+		asks            []ask
+	}{
+		{"empty store", func(*world) {}, "", "", []ask{
+			{toLatest, "the backup has no snapshot that was taken"}, {v1alpha1.RestoreTarget{}, "set exactly one"},
+			{v1alpha1.RestoreTarget{Latest: true, Revision: 3}, "set exactly one"}, {from(1, toLatest), "has no snapshot etcd-"},
+		}},
+		{"one chain", func(w *world) { usual(w) }, "10-40 r10-40", "", []ask{
+			{toTime(10), "r10=10+0"}, {toTime(25), "r25=10+2"}, {toTime(30), "r30=10+2"}, {toRevision(11), "r11=10+1"}, {toLatest, "r40=10+3"},
+			{toTime(9), "no recorded changes cover"}, {toRevision(41), "leads to revision 41"},
+			{toTime(41), "the target cannot be restored: no recorded changes cover 2030-01-02T00:41:00Z; recorded changes cover " +
+				"2030-01-02T00:10:00Z to 2030-01-02T00:40:00Z (revisions 10 to 40); snapshots hold revisions 10 to 10"},
+		}},
+		{"the newest base at or before the target", func(w *world) { usual(w); w.describe(25, oldest(5)) }, "10-40 r10-40", "", []ask{
+			{toTime(24), "r24=10+2"}, {toTime(26), "r26=25+1"}, {toRevision(24), "r24=10+2"}, {toRevision(25), "r25=25+0"}, {toRevision(7), "r7=25+0"},
+			{toLatest, "r40=25+2"}, {from(10, toLatest), "r40=10+3"}, {from(25, toRevision(24)), "r24=25+0"}, {from(25, toTime(24)), "no unbroken recording from snapshot etcd-"},
+		}},
+		{"the watch began before the snapshot", func(w *world) { w.begin(5); w.record(20, 30); w.describe(12) }, "20-30 r12-30", "", []ask{
+			{toRevision(13), "r13=12+1"}, {toRevision(11), "leads to revision 11"}, {toTime(20), "r20=12+1"},
+		}},
+		{"a snapshot after the last segment", func(w *world) { usual(w); w.describe(41) }, "10-40 r10-40", "", []ask{{toLatest, "r41=41+0"}}},
+		{"snapshots that are no base", func(w *world) {
+			usual(w)
+			w.describe(31, func(m *snapshot.Meta) { m.DataDisputed = true })
+			w.describe(32, func(m *snapshot.Meta) { m.EtcdUID, m.Quorum = "", nil })
+			w.describe(33, func(m *snapshot.Meta) { m.Derived = &snapshot.Derived{From: "x"} })
+			w.describe(34, func(m *snapshot.Meta) { m.EtcdClusterID = "c2" })
+			w.describe(35, func(m *snapshot.Meta) { m.Cluster = "other" })
+			w.describe(36, func(m *snapshot.Meta) { m.Quorum.Answered = false })
+			w.describe(50, func(m *snapshot.Meta) { m.Derived = &snapshot.Derived{From: "x"} })
+		}, "10-40 r10-40", "", []ask{{toLatest, "r40=10+3"}, {toRevision(32), "r32=10+3"}, {from(32, toRevision(32)), "r32=32+0"}}},
+		{"history without segments", func(w *world) { w.describe(20, oldest(5)); w.describe(30, oldest(15)) }, "", "", []ask{
+			{toRevision(17), "r17=20+0"}, {toRevision(21), "r21=30+0"}, {toRevision(4), "snapshots hold revisions 5 to 30"}, {toLatest, "r30=30+0"},
+		}},
+		{"history of unknown length", func(w *world) { w.describe(20, oldest(0)); w.describe(30, oldest(0)) }, "", "", []ask{{toRevision(4), "r4=20+0"}, {toRevision(21), "r21=30+0"}}},
+		{"a gap", func(w *world) { usual(w); w.begin(50); w.describe(50); w.record(60) }, "50-60 r50-60, 10-40 r10-40", "", []ask{
+			{toTime(45), "no recorded changes cover"}, {toRevision(45), "leads to revision 45"}, {toLatest, "r60=50+1"},
+		}},
+		{"a gap without a new snapshot", func(w *world) { usual(w); w.begin(50); w.record(60) }, "10-40 r10-40", "", []ask{{toLatest, "leads to the latest recorded revision, 60"}}},
+		{"a missing middle", func(w *world) { w.remove(usual(w)[1].Name) }, "10-20 r10-20", "a segment is missing between 2030-01-02T00:20:00Z (revision 20) and 2030-01-02T00:30:00Z (revision 30)", []ask{
+			{toLatest, "leads to the latest recorded revision, 40"}, {toTime(25), "no recorded changes cover"}, {toRevision(35), "leads to revision 35"},
+		}},
+		{"a missing middle before a snapshot", func(w *world) { w.remove(usual(w)[1].Name); w.describe(30) }, "30-40 r30-40, 10-20 r10-20", "a segment is missing", []ask{{toLatest, "r40=30+1"}}},
+		{"a missing tail", func(w *world) { w.remove(usual(w)[2].Name); w.Recorded = Recorded{40, at(45)} }, "10-30 r10-30", "recorded up to revision 40", []ask{
+			{toLatest, "recorded up to revision 40, but the object store has them only up to revision 30"}, {toTime(35), "no recorded changes cover"},
+		}},
+		{"a resized tail", func(w *world) { w.put(usual(w)[2].Name, []byte("x")) }, "10-30 r10-30", "its signature is invalid", []ask{{toLatest, "a later state may exist"}}},
+		{"a renamed segment", func(w *world) {
+			s := usual(w)[2]
+			w.put(strings.Replace(s.Name, "-30-40-", "-30-41-", 1), w.get(s.Name))
+		}, "10-40 r10-40", "its signature is invalid", []ask{{toRevision(41), "leads to revision 41"}}},
+		{"another key", func(w *world) {
+			usual(w)
+			other := *w
+			other.Key = sample.Key("b")
+			other.record(50)
+		}, "10-40 r10-40", "its signature is invalid", []ask{{toTime(45), "no recorded changes cover"}, {toLatest, "a later state may exist"}}},
+		{"another owner", func(w *world) {
+			usual(w)
+			other := *w
+			other.Owner.Cluster = "other"
+			other.record(50)
+		}, "10-40 r10-40", "", []ask{{toLatest, "r40=10+3"}}},
+		{"another owner's segment under our name", func(w *world) {
+			usual(w)
+			other := *w
+			other.Owner.Cluster = "other"
+			s := other.record(50)[0]
+			w.put(strings.Replace(s.Name, other.Owner.Prefix(), w.Owner.Prefix(), 1), w.get(s.Name))
+		}, "10-40 r10-40", "its signature is invalid", nil},
+		{"a newer format", func(w *world) { usual(w); w.put(w.Owner.Prefix()+"2-x.age", nil) }, "10-40 r10-40", "a newer version of Quorate", nil},
+		{"the newest snapshot is gone", func(w *world) { w.describe(10); w.describe(20); w.remove(snapshot.SnapshotName(at(20))) }, "", "the snapshot is missing", []ask{{toLatest, "a later state may exist"}}},
+		{"two Etcds of one name", func(w *world) { usual(w); w.source.EtcdUID = "new"; w.describe(15); w.begin(15); w.record(35) }, "10-40 r10-40, 15-35 r15-35", "", []ask{
+			{toRevision(20), "several clusters of this name had revision 20"}, {toTime(20), "several clusters"}, {from(15, toTime(20)), "r20=15+1"},
+		}},
+		{"one of two Etcds", func(w *world) {
+			usual(w)
+			w.source.EtcdUID, w.Owner.EtcdUID = "new", "new"
+			w.describe(15)
+			w.begin(15)
+			w.record(35)
+		}, "15-35 r15-35", "", []ask{{toRevision(20), "r20=15+1"}, {toLatest, "r35=15+1"}, {from(10, toLatest), "r40=10+3"}}},
+		{"idle, as the status remembers", func(w *world) { usual(w); w.Recorded = Recorded{40, at(90)}; w.describe(60, revision(40)) }, "10-90 r10-40", "", []ask{
+			{toTime(50), "r40=10+3"}, {toTime(90), "r40=60+0"}, {toTime(91), "no recorded changes cover"}, {toLatest, "r40=60+0"},
+		}},
+		{"idle, as an empty segment says", func(w *world) { usual(w); w.write(at(90), func(*Writer) {}) }, "10-90 r10-40", "", []ask{{toTime(70), "r40=10+4"}}},
+		{"idle, and then a catch-up", func(w *world) { usual(w); w.position.Time = at(60); w.catchUp(50, 70, at(80)) }, "70-80 r40-50, 10-60 r10-40", "", []ask{
+			{toTime(55), "r40=10+3"}, {toTime(60), "r40=10+3"}, {toTime(65), "was catching up at 2030-01-02T01:05:00Z"}, {toTime(70), "r50=10+4"}, {toRevision(45), "r45=10+4"},
+		}},
+		{"an unfinished catch-up", func(w *world) { usual(w); w.catchUp(50, 70, time.Time{}); w.Recorded = Recorded{50, at(40)} }, "10-40 r10-50", "", []ask{
+			{toTime(70), "was catching up"}, {toLatest, "r50=10+4"},
+		}},
+		{"two leaders", func(w *world) {
+			usual(w)
+			former := *w
+			w.record(55, 60)
+			former.catchUp(45, 61, at(61))
+		}, "61-61 r40-45, 10-60 r10-60", "", []ask{{toLatest, "r60=10+5"}, {toTime(43), "r43=10+4"}}},
+		{"etcd was set back", func(w *world) {
+			usual(w)
+			w.describe(30)
+			w.position = Position{Revision: 15, Time: at(100)}
+			w.describe(100, revision(15))
+			w.catchUp(35, 100, at(110))
+		}, "100-110 r15-35, 10-40 r10-40", "", []ask{{toTime(25), "r25=10+2"}, {toLatest, "r35=100+1"}}},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			w := newWorld(t)
+			c.fill(w)
+			if got := w.ranges(); got != c.ranges {
+				t.Errorf("ranges: %q, want %q", got, c.ranges)
+			}
+			if got := w.index().Problems(); c.problem == "" && len(got) > 0 || c.problem != "" && (len(got) != 1 || !strings.Contains(got[0].Message, c.problem)) {
+				t.Errorf("problems: %v, want %q", got, c.problem)
+			}
+			for i, a := range c.asks {
+				if got := w.resolve(a.target); got != a.want && (!strings.HasPrefix(got, ErrTarget.Error()) || !strings.Contains(got, a.want)) {
+					t.Errorf("target %d: %q, want %q", i, got, a.want)
+				}
+			}
+		})
+	}
+}
+
+func TestStatusRoundsInwards(t *testing.T) {
+	w := newWorld(t)
+	w.describe(10)
+	w.position = Position{Revision: 10, Time: at(10).Add(time.Millisecond)}
+	w.write(at(20).Add(999*time.Millisecond), func(*Writer) {})
+	got := w.index().StatusRanges()
+	if len(got) != 1 || !got[0].From.Time.Equal(at(10).Add(time.Second)) || RecordedOf(&v1alpha1.ContinuousStatus{Ranges: got}) != (Recorded{10, at(20)}) {
+		t.Errorf("got %v", got)
+	}
+}
+
+// Released managers list only etcd-*, and a store takes names of up to 200 characters.
+func TestLongestName(t *testing.T) {
+	w := newWorld(t)
+	w.position = Position{Revision: math.MaxInt64, Time: epoch.AddDate(80, 0, 0)}
+	w.write(time.Time{}, func(*Writer) {})
+	s := w.write(time.Time{}, func(*Writer) {})
+	got, err := parseSegment(store.Info{Name: s.Name, Size: s.Size}, w.Owner.Prefix(), w.Key)
+	if err != nil || got != s || strings.HasPrefix(s.Name, "etcd-") {
+		t.Errorf("got %+v, %v; want %+v", got, err, s)
+	}
+}
+
+func TestRetain(t *testing.T) {
+	for _, c := range []struct {
+		name    string
+		fill    func(*world)
+		cutoff  int64
+		expired []int64 // by their last revisions
+		needed  []int64
+	}{
+		{"all is in the window", func(w *world) { usual(w); w.describe(25) }, 5, nil, []int64{10}},
+		{"the window begins long after its base", func(w *world) { usual(w) }, 35, nil, []int64{10}},
+		{"a later base", func(w *world) { usual(w); w.describe(25) }, 35, []int64{20}, []int64{25}},
+		{"a base inside the window", func(w *world) { usual(w); w.describe(37) }, 35, nil, []int64{10}},
+		{"users changed", func(w *world) {
+			usual(w)
+			w.describe(22)
+			w.describe(25, func(m *snapshot.Meta) { m.AuthRevision = 2 })
+			w.describe(35, func(m *snapshot.Meta) { m.AuthRevision = 2 })
+		}, 5, nil, []int64{10, 25}},
+		{"the cluster was lost long ago", func(w *world) { usual(w); w.describe(25) }, 1000, []int64{20}, []int64{25}},
+		{"recording was turned off", func(w *world) { usual(w); w.describe(50) }, 1000, []int64{20, 30, 40}, nil},
+		{"idle throughout the window", func(w *world) { usual(w); w.describe(50, revision(40)); w.Recorded = Recorded{40, at(200)} }, 100, []int64{20, 30}, []int64{50}},
+		{"idle when the window began", func(w *world) {
+			usual(w)
+			w.describe(50, revision(40))
+			w.position.Time = at(150)
+			w.catchUp(45, 160, at(170))
+		}, 100, []int64{20, 30}, []int64{50}},
+		{"two chains", func(w *world) { usual(w); w.begin(50); w.describe(50); w.record(60) }, 35, nil, []int64{10, 50}},
+		{"an expired chain", func(w *world) { usual(w); w.begin(50); w.describe(50); w.record(60) }, 45, []int64{20, 30, 40}, []int64{50}},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			w := newWorld(t)
+			c.fill(w)
+			restorable := func() (all []string) {
+				for minute := c.cutoff; minute < c.cutoff+100; minute += 5 {
+					point, _, _ := strings.Cut(w.resolve(toTime(minute)), "=")
+					all = append(all, fmt.Sprintf("%.10s", point))
+				}
+				return all
+			}
+			before, x := restorable(), w.index()
+			r := x.Retain(at(c.cutoff))
+			var expired, needed []int64
+			for _, s := range r.Expired {
+				expired = append(expired, s.Last)
+				w.remove(s.Name)
+			}
+			for _, name := range slices.Sorted(maps.Keys(r.Needed)) {
+				taken, _ := snapshot.ParseName(name)
+				needed = append(needed, minuteOf(taken))
+			}
+			if !slices.Equal(expired, c.expired) || !slices.Equal(needed, c.needed) {
+				t.Errorf("expired %v and needed %v, want %v and %v", expired, needed, c.expired, c.needed)
+			}
+			for _, s := range x.snapshots[:len(x.snapshots)-1] {
+				if !r.Needed[s.Name] {
+					w.remove(snapshot.MetaName(s.Name))
+				}
+			}
+			if after := restorable(); !slices.Equal(before, after) || len(w.index().Problems()) > 0 {
+				t.Errorf("restorable before: %v\nafter: %v\nproblems: %v", before, after, w.index().Problems())
+			}
+		})
+	}
+}
+
+func TestRetainBoundsTheReplay(t *testing.T) {
+	w := newWorld(t)
+	usual(w)
+	w.describe(20)
+	w.describe(30)
+	l, err := w.ListSegments(t.Context())
+	must(t, err)
+	must(t, w.listSnapshots(t.Context(), &l))
+	for i := range l.Segments {
+		l.Segments[i].Size = maxReplay / 2
+	}
+	got := slices.Sorted(maps.Keys(NewIndex(w.Owner, l, Recorded{}).Retain(epoch).Needed))
+	if want := []string{snapshot.SnapshotName(at(10)), snapshot.SnapshotName(at(30))}; !slices.Equal(got, want) {
+		t.Errorf("needed %v, want %v", got, want)
+	}
+}
