@@ -35,3 +35,15 @@ func WithCompleted(completed []string, more ...string) []string {
 	}
 	return all[max(0, len(all)-maxCompleted):]
 }
+
+// Why an EtcdOperation that was not created for the present situation does not run.
+const (
+	OfEarlierEtcd   = "The operation was created for an earlier Etcd with the same name."
+	CopiedOperation = "The operation is a copy of an earlier one: it has that one's annotation " + v1alpha1.AnnotationObservedUID + ", or Velero has restored it."
+)
+
+// IsCopy reports whether an operation that the controller has marked was recreated from one that existed
+// before. Velero's label covers the operations that an older manager has not marked.
+func IsCopy(op *v1alpha1.EtcdOperation) bool {
+	return op.Annotations[v1alpha1.AnnotationObservedUID] != string(op.UID) || op.Labels["velero.io/restore-name"] != ""
+}

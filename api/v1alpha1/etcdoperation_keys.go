@@ -1,5 +1,9 @@
 package v1alpha1
 
+// RestoreKeysMarker is the only entry of spec.without in a restore-keys operation. Managers that do not
+// know that kind take it for a quorum recovery, but they refuse to exclude a member that does not exist.
+const RestoreKeysMarker = "restore-keys needs a newer Quorate"
+
 // KeysRestore selects keys that are written back into the running cluster.
 type KeysRestore struct {
 	// prefix selects the keys that begin with it. An empty prefix selects all
@@ -29,18 +33,40 @@ type KeysRestore struct {
 	Overwrite bool `json:"overwrite,omitempty"`
 
 	// plannedRevision is the cluster's revision when the plan was made. A key
-	// that changed after it is never overwritten. It is required with overwrite.
+	// that was written or deleted after it is left alone, so a recreated
+	// operation undoes no later deletion. It is required unless dryRun is set,
+	// and a dry run reports it in status.keys.plannedRevision.
 	// +optional
 	// +kubebuilder:validation:Minimum=1
 	PlannedRevision int64 `json:"plannedRevision,omitempty"`
 
-	// includeLeased also restores keys that had a lease. Defaults to false,
-	// because such keys are usually locks or registrations of their owners.
+	// includeLeased also restores keys whose lease still exists, with that
+	// lease. Defaults to false, because such keys are usually locks or
+	// registrations. A key whose lease has ended is never restored.
 	// +optional
 	IncludeLeased bool `json:"includeLeased,omitempty"`
+
+	// dryRun only counts the keys, and writes nothing. Defaults to false.
+	// +optional
+	DryRun bool `json:"dryRun,omitempty"`
 }
 
-// KeyCounts counts the selected keys by what happened to them.
+// KeysStatus is the progress of a restore-keys operation.
+type KeysStatus struct {
+	// revision is the revision at which the source is read.
+	// +optional
+	Revision int64 `json:"revision,omitempty"`
+
+	// plannedRevision is that of the spec, or the cluster's revision when a dry
+	// run began.
+	// +optional
+	PlannedRevision int64 `json:"plannedRevision,omitempty"`
+
+	KeyCounts `json:",inline"`
+}
+
+// KeyCounts counts the selected keys by what happened to them, or would happen
+// to them after a dry run.
 type KeyCounts struct {
 	// created is the number of missing keys that were written.
 	// +optional
@@ -54,11 +80,26 @@ type KeyCounts struct {
 	// +optional
 	Identical int64 `json:"identical,omitempty"`
 
-	// kept is the number of keys that have another value and were left alone.
+	// kept is the number of keys that have another value and were left alone,
+	// because overwrite is not set.
 	// +optional
 	Kept int64 `json:"kept,omitempty"`
 
-	// leased is the number of keys that were skipped because they had a lease.
+	// changed is the number of keys that were left alone, because they were
+	// written or deleted after plannedRevision.
+	// +optional
+	Changed int64 `json:"changed,omitempty"`
+
+	// leased is the number of keys that were skipped because of a lease.
 	// +optional
 	Leased int64 `json:"leased,omitempty"`
+
+	// tooLarge is the number of keys that could not be written within etcd's
+	// max-request-bytes.
+	// +optional
+	TooLarge int64 `json:"tooLarge,omitempty"`
+
+	// bytes is the size of the created and overwritten keys and their values.
+	// +optional
+	Bytes int64 `json:"bytes,omitempty"`
 }

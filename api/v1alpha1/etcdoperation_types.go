@@ -60,7 +60,8 @@ type EtcdOperationSpec struct {
 
 	// clusterID is the ID of the cluster to replace, from the Etcd's
 	// status.clusterID. The operation is paused if the Etcd has a different ID,
-	// so it cannot run twice, even if a GitOps or backup tool recreates it.
+	// so it cannot run twice, even if a GitOps or backup tool recreates it. It
+	// is required for kind restore-keys.
 	// +optional
 	ClusterID HexID `json:"clusterID,omitempty"`
 
@@ -75,7 +76,9 @@ type EtcdOperationSpec struct {
 
 	// without lists members that are permanently lost, at most 9. If such a
 	// member is unreachable, its pod is force-deleted and its PVC is deleted, so
-	// make sure that its node is powered off.
+	// make sure that its node is powered off. For kind restore-keys, the only
+	// entry must be "restore-keys needs a newer Quorate", which makes an older
+	// manager refuse the operation.
 	// +optional
 	// +listType=atomic
 	// +kubebuilder:validation:MaxItems=9
@@ -141,7 +144,7 @@ type EtcdOperationStatus struct {
 
 	// keys counts the keys that a restore-keys operation has handled so far.
 	// +optional
-	Keys *KeyCounts `json:"keys,omitempty"`
+	Keys *KeysStatus `json:"keys,omitempty"`
 
 	// conditions describe the state of the operation. Ready: the operation has
 	// completed. Reconciling and Stalled are present only while True.

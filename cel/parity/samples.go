@@ -85,6 +85,7 @@ var hints = map[string][]any{
 	"spec.confirm":      {"prod", "prod", "staging"},
 
 	"spec.clusterRef.name":        {"prod", "staging"},
+	"spec.without[*]":             {"restore-keys needs a newer Quorate", "restore-keys needs a newer Quorate", "prod-1"},
 	"spec.controlPlane.count":     {int64(1), int64(3), int64(5), int64(5)},
 	"spec.kind":                   {"etcd-restore", "etcd-restore", "etcd-restore", "etcd-defrag"},
 	"spec.etcdRestore.confirm":    {"prod", "prod", "staging", "ünïcode 😀"},
@@ -103,6 +104,7 @@ var presence = map[string]float64{
 	"status": 0.95, "status.conditions": 0.9, "status.clusterID": 0.7,
 	"spec.etcd": 0.85, "spec.etcd.bootstrapWithExistingCluster": 0.75, "spec.pod": 0.1, "spec.etcd.restoreFrom": 0.05,
 	"spec.etcd.options": 0.05, "spec.etcd.tls": 0.25, "spec.service": 0.05, "status.authenticationEnabled": 0.1,
+	"spec.restoreKeys": 0.4, "spec.restoreKeys.backupRef": 0.8, "spec.restoreKeys.snapshot": 0.7, "spec.restoreKeys.plannedRevision": 0.7, "spec.without": 0.6, "spec.clusterID": 0.7,
 	"spec.etcd.autoCompaction": 0.05, "status.space": 0.6, "status.space.volume": 0.8,
 	"status.bootstrapWithExistingClusterMembers": 0.6, "status.scaleOperation": 0.6, "status.hibernatedReplicas": 0.7,
 	"spec.etcd.quota": 0.1, "spec.pod.resources": 0.8, "spec.pod.resources.requests": 0.8, "spec.pod.resources.limits": 0.8,

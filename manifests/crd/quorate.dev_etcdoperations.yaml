@@ -79,7 +79,8 @@ spec:
                 description: |-
                   clusterID is the ID of the cluster to replace, from the Etcd's
                   status.clusterID. The operation is paused if the Etcd has a different ID,
-                  so it cannot run twice, even if a GitOps or backup tool recreates it.
+                  so it cannot run twice, even if a GitOps or backup tool recreates it. It
+                  is required for kind restore-keys.
                 maxLength: 16
                 minLength: 1
                 pattern: ^[1-9a-f][0-9a-f]*$
@@ -208,10 +209,15 @@ spec:
                     required:
                     - name
                     type: object
+                  dryRun:
+                    description: dryRun only counts the keys, and writes nothing.
+                      Defaults to false.
+                    type: boolean
                   includeLeased:
                     description: |-
-                      includeLeased also restores keys that had a lease. Defaults to false,
-                      because such keys are usually locks or registrations of their owners.
+                      includeLeased also restores keys whose lease still exists, with that
+                      lease. Defaults to false, because such keys are usually locks or
+                      registrations. A key whose lease has ended is never restored.
                     type: boolean
                   overwrite:
                     description: |-
@@ -222,7 +228,9 @@ spec:
                   plannedRevision:
                     description: |-
                       plannedRevision is the cluster's revision when the plan was made. A key
-                      that changed after it is never overwritten. It is required with overwrite.
+                      that was written or deleted after it is left alone, so a recreated
+                      operation undoes no later deletion. It is required unless dryRun is set,
+                      and a dry run reports it in status.keys.plannedRevision.
                     format: int64
                     minimum: 1
                     type: integer
@@ -273,11 +281,26 @@ spec:
                 required:
                 - prefix
                 type: object
+                x-kubernetes-validations:
+                - fieldPath: .target
+                  message: 'This source of keys is refused: it is incomplete or ambiguous.
+                    Set backupRef with either snapshot or a target that has one of
+                    time, revision and latest, or set only target.revision to read
+                    from the running cluster. (restore-keys-source)'
+                  reason: FieldValueInvalid
+                  rule: |-
+                    has(self.target)
+                    ? !has(self.snapshot)
+                      && [has(self.target.time), has(self.target.revision), self.target.?latest.orValue(false) == true].exists_one(isSet, isSet)
+                      && (has(self.backupRef) || has(self.target.revision) && !has(self.target.baseSnapshot))
+                    : has(self.snapshot) && has(self.backupRef)
               without:
                 description: |-
                   without lists members that are permanently lost, at most 9. If such a
                   member is unreachable, its pod is force-deleted and its PVC is deleted, so
-                  make sure that its node is powered off.
+                  make sure that its node is powered off. For kind restore-keys, the only
+                  entry must be "restore-keys needs a newer Quorate", which makes an older
+                  manager refuse the operation.
                 items:
                   maxLength: 63
                   type: string
@@ -302,6 +325,29 @@ spec:
                 to match spec.kind. (etcd-operation-payload)'
               reason: FieldValueInvalid
               rule: (self.kind == 'restore') == has(self.restore)
+            - fieldPath: .without
+              message: 'This operation is refused: a manager that does not know kind
+                restore-keys would run it as a quorum recovery. Set spec.without to
+                ["restore-keys needs a newer Quorate"], which makes such a manager
+                refuse it. (restore-keys-marker)'
+              reason: FieldValueInvalid
+              rule: self.kind != 'restore-keys' || self.?without.orValue([]) == ['restore-keys
+                needs a newer Quorate']
+            - fieldPath: .restoreKeys
+              message: 'This operation is refused: spec.restoreKeys is required for
+                kind restore-keys and not allowed for other kinds. Add or remove spec.restoreKeys
+                to match spec.kind. (restore-keys-payload)'
+              reason: FieldValueInvalid
+              rule: (self.kind == 'restore-keys') == has(self.restoreKeys)
+            - fieldPath: .restoreKeys
+              message: 'An operation without a plan is refused: if a GitOps or backup
+                tool recreated it, it would bring back keys that were deleted later.
+                Set spec.clusterID and spec.restoreKeys.plannedRevision, or use quorate
+                restore keys. (restore-keys-planned)'
+              reason: FieldValueRequired
+              rule: |-
+                !has(self.restoreKeys)
+                || has(self.clusterID) && (has(self.restoreKeys.plannedRevision) || self.restoreKeys.?dryRun.orValue(false))
           status:
             default:
               observedGeneration: -1
@@ -374,6 +420,17 @@ spec:
                 description: keys counts the keys that a restore-keys operation has
                   handled so far.
                 properties:
+                  bytes:
+                    description: bytes is the size of the created and overwritten
+                      keys and their values.
+                    format: int64
+                    type: integer
+                  changed:
+                    description: |-
+                      changed is the number of keys that were left alone, because they were
+                      written or deleted after plannedRevision.
+                    format: int64
+                    type: integer
                   created:
                     description: created is the number of missing keys that were written.
                     format: int64
@@ -384,18 +441,35 @@ spec:
                     format: int64
                     type: integer
                   kept:
-                    description: kept is the number of keys that have another value
-                      and were left alone.
+                    description: |-
+                      kept is the number of keys that have another value and were left alone,
+                      because overwrite is not set.
                     format: int64
                     type: integer
                   leased:
                     description: leased is the number of keys that were skipped because
-                      they had a lease.
+                      of a lease.
                     format: int64
                     type: integer
                   overwritten:
                     description: overwritten is the number of existing keys whose
                       value was replaced.
+                    format: int64
+                    type: integer
+                  plannedRevision:
+                    description: |-
+                      plannedRevision is that of the spec, or the cluster's revision when a dry
+                      run began.
+                    format: int64
+                    type: integer
+                  revision:
+                    description: revision is the revision at which the source is read.
+                    format: int64
+                    type: integer
+                  tooLarge:
+                    description: |-
+                      tooLarge is the number of keys that could not be written within etcd's
+                      max-request-bytes.
                     format: int64
                     type: integer
                 type: object

@@ -54,6 +54,43 @@ spec:
       Set either snapshot, or target with one of time, revision and latest. To start
       from a certain snapshot, set target.baseSnapshot. (etcd-operation-source)'
     reason: Invalid
+  - expression: |-
+      variables.spec == null || (
+      variables.spec.kind != 'restore-keys' || variables.spec.?without.orValue([]) == ['restore-keys needs a newer Quorate']
+      ) ? true : variables.spec == variables.oldSpec
+    message: 'This operation is refused: a manager that does not know kind restore-keys
+      would run it as a quorum recovery. Set spec.without to ["restore-keys needs
+      a newer Quorate"], which makes such a manager refuse it. (restore-keys-marker)'
+    reason: Invalid
+  - expression: |-
+      variables.spec == null || (
+      (variables.spec.kind == 'restore-keys') == has(variables.spec.restoreKeys)
+      ) ? true : variables.spec == variables.oldSpec
+    message: 'This operation is refused: spec.restoreKeys is required for kind restore-keys
+      and not allowed for other kinds. Add or remove spec.restoreKeys to match spec.kind.
+      (restore-keys-payload)'
+    reason: Invalid
+  - expression: |-
+      variables.spec == null || (
+      !has(variables.spec.restoreKeys)
+      || has(variables.spec.clusterID) && (has(variables.spec.restoreKeys.plannedRevision) || variables.spec.restoreKeys.?dryRun.orValue(false))
+      ) ? true : variables.spec == variables.oldSpec
+    message: 'An operation without a plan is refused: if a GitOps or backup tool recreated
+      it, it would bring back keys that were deleted later. Set spec.clusterID and
+      spec.restoreKeys.plannedRevision, or use quorate restore keys. (restore-keys-planned)'
+    reason: Invalid
+  - expression: |-
+      variables.specRestoreKeys == null || (
+      has(variables.specRestoreKeys.target)
+      ? !has(variables.specRestoreKeys.snapshot)
+        && [has(variables.specRestoreKeys.target.time), has(variables.specRestoreKeys.target.revision), variables.specRestoreKeys.target.?latest.orValue(false) == true].exists_one(isSet, isSet)
+        && (has(variables.specRestoreKeys.backupRef) || has(variables.specRestoreKeys.target.revision) && !has(variables.specRestoreKeys.target.baseSnapshot))
+      : has(variables.specRestoreKeys.snapshot) && has(variables.specRestoreKeys.backupRef)
+      ) ? true : variables.specRestoreKeys == variables.oldSpecRestoreKeys
+    message: 'This source of keys is refused: it is incomplete or ambiguous. Set backupRef
+      with either snapshot or a target that has one of time, revision and latest,
+      or set only target.revision to read from the running cluster. (restore-keys-source)'
+    reason: Invalid
   variables:
   - expression: object.?spec.orValue(null)
     name: spec
@@ -63,6 +100,10 @@ spec:
     name: specRestore
   - expression: oldObject.?spec.?restore.orValue(null)
     name: oldSpecRestore
+  - expression: object.?spec.?restoreKeys.orValue(null)
+    name: specRestoreKeys
+  - expression: oldObject.?spec.?restoreKeys.orValue(null)
+    name: oldSpecRestoreKeys
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

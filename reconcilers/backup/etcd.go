@@ -103,6 +103,9 @@ func (c *etcdSubject) pinned(ctx context.Context) (map[string]bool, error) {
 		if r := op.Spec.Restore; r != nil && r.BackupRef.Name == c.object.Name && op.Status.Phase != v1alpha1.PhaseCompleted {
 			names[string(r.Snapshot)] = true
 		}
+		if r := op.Spec.RestoreKeys; r != nil && r.BackupRef.Name == c.object.Name && !op.Ended() {
+			names[string(cmp.Or(r.Snapshot, cmp.Or(r.Target, &v1alpha1.RestoreTarget{}).BaseSnapshot))] = true
+		}
 	}
 	return names, nil
 }

@@ -77,7 +77,7 @@ func (r *Reconciler) reportWait(ctx context.Context, text string) error {
 	if r.operation == nil {
 		return nil
 	}
-	return r.Operations.report(ctx, r.operation, v1alpha1.PhaseRunning, r.Out.Status.Recovery.Step, text)
+	return r.Operations.Report(ctx, r.operation, v1alpha1.PhaseRunning, r.Out.Status.Recovery.Step, text)
 }
 
 func (r *Reconciler) stopAndSeed(ctx context.Context) error {
@@ -235,7 +235,7 @@ func (r *Reconciler) awaitRejoin(ctx context.Context) error {
 	var text string
 	switch unhealthy := diagnose.UnhealthyMembers(s); {
 	case s.Replicas() == 0:
-		return r.Operations.report(ctx, r.operation, v1alpha1.PhaseRunning, status.Recovery.Step, "The Etcd is hibernated. The members will join when it resumes.")
+		return r.Operations.Report(ctx, r.operation, v1alpha1.PhaseRunning, status.Recovery.Step, "The Etcd is hibernated. The members will join when it resumes.")
 	case s.View == nil:
 		founder, _ := s.Names.Ordinal(status.Recovery.Founder.Name)
 		text = "Starting the new cluster on " + status.Recovery.Founder.Name + diagnose.ProblemSuffix(s, founder)
@@ -248,7 +248,7 @@ func (r *Reconciler) awaitRejoin(ctx context.Context) error {
 		}
 	default:
 		r.Out.AgainWithin(state.RequeueImmediate)
-		return r.Operations.report(ctx, r.operation, v1alpha1.PhaseCompleted, "",
+		return r.Operations.Report(ctx, r.operation, v1alpha1.PhaseCompleted, "",
 			fmt.Sprintf("Cluster %s started at revision %d and has %s.", status.ClusterID, status.Lineage.Revision, diagnose.Count(s.Replicas(), "healthy voter")))
 	}
 	if !late {

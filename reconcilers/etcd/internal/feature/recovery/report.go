@@ -24,7 +24,8 @@ type Operations struct {
 }
 
 // list returns the operations of an Etcd that have not ended, oldest first, and those that have
-// completed. It trusts the cache only if that has no open operation and none is expected.
+// completed. It trusts the cache only if that has no open operation and none is expected. It leaves out
+// those of kind restore-keys, which have their own controller.
 func (o *Operations) list(ctx context.Context, etcd client.ObjectKey, expected bool) (open, completed []*v1alpha1.EtcdOperation, _ error) {
 	for _, from := range []client.Reader{o.Cache, o.Live} {
 		var all v1alpha1.EtcdOperationList
@@ -34,7 +35,7 @@ func (o *Operations) list(ctx context.Context, etcd client.ObjectKey, expected b
 		open, completed = nil, nil
 		for _, op := range all.Items {
 			switch {
-			case op.Spec.EtcdRef.Name != etcd.Name:
+			case op.Spec.EtcdRef.Name != etcd.Name, op.Spec.Kind == v1alpha1.OperationRestoreKeys:
 			case op.Status.Phase == v1alpha1.PhaseCompleted:
 				completed = append(completed, &op)
 			case !op.Ended() && op.DeletionTimestamp.IsZero():
@@ -49,8 +50,8 @@ func (o *Operations) list(ctx context.Context, etcd client.ObjectKey, expected b
 	return open, completed, nil
 }
 
-// markObserved records an operation's UID in its metadata, which a backup tool keeps, unlike the status.
-func (o *Operations) markObserved(ctx context.Context, op *v1alpha1.EtcdOperation) error {
+// MarkObserved records an operation's UID in its metadata, which a backup tool keeps, unlike the status.
+func (o *Operations) MarkObserved(ctx context.Context, op *v1alpha1.EtcdOperation) error {
 	if metav1.HasAnnotation(op.ObjectMeta, v1alpha1.AnnotationObservedUID) {
 		return nil
 	}
@@ -60,12 +61,6 @@ func (o *Operations) markObserved(ctx context.Context, op *v1alpha1.EtcdOperatio
 	})
 }
 
-// isCopy reports whether an operation was recreated from one that existed before. Velero's label
-// covers the operations that an older manager has not marked.
-func isCopy(op *v1alpha1.EtcdOperation) bool {
-	return op.Annotations[v1alpha1.AnnotationObservedUID] != string(op.UID) || op.Labels["velero.io/restore-name"] != ""
-}
-
 const etcdDeleted = "The Etcd was deleted. If its PVCs still exist, create it again with spec.storage.adoptClusterID, which keeps their data. " +
 	"Otherwise, create it from a snapshot with spec.etcd.restoreFrom."
 
@@ -73,13 +68,13 @@ const etcdDeleted = "The Etcd was deleted. If its PVCs still exist, create it ag
 func (o *Operations) PauseAll(ctx context.Context, etcd client.ObjectKey) error {
 	open, _, err := o.list(ctx, etcd, false)
 	for _, op := range open {
-		err = errors.Join(err, o.report(ctx, op, v1alpha1.PhasePaused, op.Status.Step, etcdDeleted))
+		err = errors.Join(err, o.Report(ctx, op, v1alpha1.PhasePaused, op.Status.Step, etcdDeleted))
 	}
 	return err
 }
 
-// report writes an operation's status.
-func (o *Operations) report(ctx context.Context, op *v1alpha1.EtcdOperation, phase v1alpha1.OperationPhase, step v1alpha1.RecoveryStep, text string) error {
+// Report writes an operation's status.
+func (o *Operations) Report(ctx context.Context, op *v1alpha1.EtcdOperation, phase v1alpha1.OperationPhase, step v1alpha1.RecoveryStep, text string) error {
 	f, s := o.NewFrame(op), &op.Status
 	s.ObservedGeneration, s.Phase, s.Step, s.Message = op.Generation, phase, step, conditions.Cut(conditions.WithoutRPC(text), conditions.MaxMessage)
 	reason := v1alpha1.ReasonInProgress

@@ -116,7 +116,7 @@ func (r *Reconciler) resume(ctx context.Context, open []*v1alpha1.EtcdOperation)
 // start checks an operation against the live cluster, and records its first step. A refused operation
 // ends at once, so that it cannot start by itself in a later outage.
 func (r *Reconciler) start(ctx context.Context, op *v1alpha1.EtcdOperation) error {
-	if err := r.Operations.markObserved(ctx, op); err != nil {
+	if err := r.Operations.MarkObserved(ctx, op); err != nil {
 		return err
 	}
 	if r.operation != nil {
@@ -147,7 +147,7 @@ func (r *Reconciler) start(ctx context.Context, op *v1alpha1.EtcdOperation) erro
 		return r.pause(ctx, op, "The operation cannot start: "+conditions.Sentence(err))
 	}
 	if waits {
-		return r.Operations.report(ctx, op, v1alpha1.PhasePending, "", r.Out.Activity.Text)
+		return r.Operations.Report(ctx, op, v1alpha1.PhasePending, "", r.Out.Activity.Text)
 	}
 	r.Out.Status.SnapshotRequest, r.Out.Status.Disks, r.Out.Failures = nil, nil, nil
 	r.Out.Status.Recovery = &v1alpha1.Recovery{
@@ -158,13 +158,21 @@ func (r *Reconciler) start(ctx context.Context, op *v1alpha1.EtcdOperation) erro
 	return r.Out.WriteStatus(ctx)
 }
 
+// replacesCluster reports whether an operation asks for a restore or a quorum recovery. CRDs are upgraded
+// before the manager, so it may have a kind that this manager does not know.
+func replacesCluster(spec v1alpha1.EtcdOperationSpec) bool {
+	return spec.Kind == v1alpha1.OperationRestore && spec.Restore != nil || spec.Kind == v1alpha1.OperationRecoverQuorum && spec.Restore == nil
+}
+
 // planOperation decides on what this reconcile has observed, which the status does not show yet.
 func planOperation(s *state.Observed, op *v1alpha1.EtcdOperation) guard.RecoveryPlan {
 	switch lineage := s.Etcd.Status.Lineage; {
+	case !replacesCluster(op.Spec):
+		return guard.RecoveryPlan{Blocked: fmt.Sprintf("This manager does not support an operation of kind %q with this spec. Upgrade Quorate.", op.Spec.Kind)}
 	case op.Status.Phase == v1alpha1.PhaseRunning, op.CreationTimestamp.Before(&s.Etcd.CreationTimestamp):
-		return guard.RecoveryPlan{Blocked: "The operation was created for an earlier Etcd with the same name."}
-	case isCopy(op):
-		return guard.RecoveryPlan{Blocked: "The operation is a copy of an earlier one: it has that one's annotation " + v1alpha1.AnnotationObservedUID + ", or Velero has restored it."}
+		return guard.RecoveryPlan{Blocked: guard.OfEarlierEtcd}
+	case guard.IsCopy(op):
+		return guard.RecoveryPlan{Blocked: guard.CopiedOperation}
 	case lineage != nil && slices.Contains(lineage.CompletedOperations, guard.Fingerprint(op.Name, op.Spec)):
 		return guard.RecoveryPlan{Blocked: guard.AlreadyCompleted}
 	case errors.Is(s.ViewErr, etcdclient.ErrOtherCluster):
@@ -230,5 +238,5 @@ func (r *Reconciler) startRestoreFrom(ctx context.Context) error {
 func (r *Reconciler) pause(ctx context.Context, op *v1alpha1.EtcdOperation, why string) error {
 	r.Out.AgainWithin(state.RequeueImmediate)
 	r.Out.Warn(v1alpha1.ReasonRestorePaused, fmt.Sprintf("EtcdOperation %s is paused: %s", op.Name, why))
-	return r.Operations.report(ctx, op, v1alpha1.PhasePaused, op.Status.Step, why+" The Etcd's data was not replaced. This operation will not resume; create a new one to try again.")
+	return r.Operations.Report(ctx, op, v1alpha1.PhasePaused, op.Status.Step, why+" The Etcd's data was not replaced. This operation will not resume; create a new one to try again.")
 }
