@@ -73,6 +73,19 @@ func ClusterID(data []byte) (string, error) {
 	return b.Cluster.ID, nil
 }
 
+// EncryptionSecrets returns the keys, in base64, with which Talos' API servers encrypt Secrets. One of
+// them may be empty. It fails with ErrBundle.
+func EncryptionSecrets(data []byte) (secretbox, aescbc string, err error) {
+	b, err := readBundle(data)
+	if err != nil {
+		return "", "", err
+	}
+	if b.Secrets.Secretbox == "" && b.Secrets.AESCBC == "" {
+		return "", "", fmt.Errorf("%w: secrets.secretboxencryptionsecret %w", ErrBundle, errMissing)
+	}
+	return b.Secrets.Secretbox, b.Secrets.AESCBC, nil
+}
+
 // Authorities reads them from a secrets bundle in YAML. It fails with ErrBundle.
 func Authorities(data []byte) (Fingerprints, error) {
 	b, err := readBundle(data)
