@@ -57,7 +57,7 @@ func newBackupCommandOf(o *options) *cobra.Command {
 		RunE:    cli.ShowHelp,
 	}
 	cmd.AddCommand(newListCommand(o), newNowCommand(o), newVerifyCommand(o), newImportCommand(o))
-	cmd.AddCommand(newKeysCommand(o), newGetCommand(o), newHistoryCommand(o), newDiffCommand(o))
+	cmd.AddCommand(newKeysCommand(o), newGetCommand(o), newHistoryCommand(o), newDiffCommand(o), newExportCommand(o))
 	return cmd
 }
 

@@ -143,3 +143,6 @@ func (c *Cluster) Client() kubernetes.Interface { return c.client }
 
 // Assets is the folder of the binaries that run: kubectl is there too.
 func (c *Cluster) Assets() string { return c.assets }
+
+// EtcdURL is where the API server's etcd serves clients, without TLS.
+func (c *Cluster) EtcdURL() string { return c.plane.Etcd.URL.String() }

@@ -56,6 +56,7 @@ func TestWithDiscovery(t *testing.T) {
 		t.Fatalf("discovery does not work: JoinsAt is %q, %v", got, err)
 	}
 	f.restore(t)
+	t.Run("export", f.export)
 }
 
 func (f *factory) api(t *testing.T, n *realnode.TalosNode) *talos.Restorer {
