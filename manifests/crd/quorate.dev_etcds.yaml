@@ -616,6 +616,14 @@ spec:
                         required:
                         - bucket
                         type: object
+                        x-kubernetes-validations:
+                        - fieldPath: .endpoint
+                          message: 'An Azure object store without an endpoint is refused:
+                            the endpoint selects the storage account. Set spec.etcd.restoreFrom.objectStore.endpoint
+                            to https://ACCOUNT.blob.core.windows.net. (restore-from-azure-endpoint)'
+                          reason: FieldValueRequired
+                          rule: '!has(self.provider) || self.provider != ''Azure''
+                            || has(self.endpoint)'
                       snapshot:
                         description: |-
                           snapshot is the name of the snapshot, as shown by `quorate backup list`.

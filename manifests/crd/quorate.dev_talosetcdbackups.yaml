@@ -172,6 +172,13 @@ spec:
                 required:
                 - bucket
                 type: object
+                x-kubernetes-validations:
+                - fieldPath: .endpoint
+                  message: 'An Azure object store without an endpoint is refused:
+                    the endpoint selects the storage account. Set spec.objectStore.endpoint
+                    to https://ACCOUNT.blob.core.windows.net. (talos-backup-azure-endpoint)'
+                  reason: FieldValueRequired
+                  rule: '!has(self.provider) || self.provider != ''Azure'' || has(self.endpoint)'
               retention:
                 default: 48
                 description: |-

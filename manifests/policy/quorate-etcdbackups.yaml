@@ -15,12 +15,21 @@ spec:
       apiVersions:
       - '*'
       operations:
+      - CREATE
       - UPDATE
       resources:
       - etcdbackups
       - etcdbackups/status
       scope: '*'
   validations:
+  - expression: |-
+      variables.specObjectStore == null || (
+      !has(variables.specObjectStore.provider) || variables.specObjectStore.provider != 'Azure' || has(variables.specObjectStore.endpoint)
+      ) ? true : variables.specObjectStore == variables.oldSpecObjectStore
+    message: 'An Azure object store without an endpoint is refused: the endpoint selects
+      the storage account. Set spec.objectStore.endpoint to https://ACCOUNT.blob.core.windows.net.
+      (backup-azure-endpoint)'
+    reason: Invalid
   - expression: |-
       variables.spec == null || variables.oldSpec == null || (
       variables.spec.etcdRef.name == variables.oldSpec.etcdRef.name
@@ -30,6 +39,10 @@ spec:
       Etcd. (backup-etcd-immutable)'
     reason: Forbidden
   variables:
+  - expression: object.?spec.?objectStore.orValue(null)
+    name: specObjectStore
+  - expression: oldObject.?spec.?objectStore.orValue(null)
+    name: oldSpecObjectStore
   - expression: object.?spec.orValue(null)
     name: spec
   - expression: oldObject.?spec.orValue(null)

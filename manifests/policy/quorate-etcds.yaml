@@ -339,6 +339,14 @@ spec:
       effect. Restore this Etcd with quorate restore etcd, or create a new Etcd. (restore-from-at-creation)'
     reason: Forbidden
   - expression: |-
+      variables.specEtcdRestoreFromObjectStore == null || (
+      !has(variables.specEtcdRestoreFromObjectStore.provider) || variables.specEtcdRestoreFromObjectStore.provider != 'Azure' || has(variables.specEtcdRestoreFromObjectStore.endpoint)
+      ) ? true : variables.specEtcdRestoreFromObjectStore == variables.oldSpecEtcdRestoreFromObjectStore
+    message: 'An Azure object store without an endpoint is refused: the endpoint selects
+      the storage account. Set spec.etcd.restoreFrom.objectStore.endpoint to https://ACCOUNT.blob.core.windows.net.
+      (restore-from-azure-endpoint)'
+    reason: Invalid
+  - expression: |-
       variables.specEtcdRestoreFrom == null || (
       has(variables.specEtcdRestoreFrom.target)
         ? !has(variables.specEtcdRestoreFrom.snapshot) && [has(variables.specEtcdRestoreFrom.target.time), has(variables.specEtcdRestoreFrom.target.revision), has(variables.specEtcdRestoreFrom.target.latest) && variables.specEtcdRestoreFrom.target.latest].exists_one(set, set)
@@ -585,6 +593,10 @@ spec:
     name: specPod
   - expression: oldObject.?spec.?pod.orValue(null)
     name: oldSpecPod
+  - expression: object.?spec.?etcd.?restoreFrom.?objectStore.orValue(null)
+    name: specEtcdRestoreFromObjectStore
+  - expression: oldObject.?spec.?etcd.?restoreFrom.?objectStore.orValue(null)
+    name: oldSpecEtcdRestoreFromObjectStore
   - expression: object.?spec.?etcd.?restoreFrom.orValue(null)
     name: specEtcdRestoreFrom
   - expression: oldObject.?spec.?etcd.?restoreFrom.orValue(null)

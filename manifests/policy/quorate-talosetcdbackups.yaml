@@ -15,6 +15,7 @@ spec:
       apiVersions:
       - '*'
       operations:
+      - CREATE
       - UPDATE
       resources:
       - talosetcdbackups
@@ -29,11 +30,23 @@ spec:
       would be stored under the same name. Create a separate TalosEtcdBackup for the
       other cluster. (backup-cluster-immutable)'
     reason: Forbidden
+  - expression: |-
+      variables.specObjectStore == null || (
+      !has(variables.specObjectStore.provider) || variables.specObjectStore.provider != 'Azure' || has(variables.specObjectStore.endpoint)
+      ) ? true : variables.specObjectStore == variables.oldSpecObjectStore
+    message: 'An Azure object store without an endpoint is refused: the endpoint selects
+      the storage account. Set spec.objectStore.endpoint to https://ACCOUNT.blob.core.windows.net.
+      (talos-backup-azure-endpoint)'
+    reason: Invalid
   variables:
   - expression: object.?spec.orValue(null)
     name: spec
   - expression: oldObject.?spec.orValue(null)
     name: oldSpec
+  - expression: object.?spec.?objectStore.orValue(null)
+    name: specObjectStore
+  - expression: oldObject.?spec.?objectStore.orValue(null)
+    name: oldSpecObjectStore
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
