@@ -96,6 +96,11 @@ control-plane:
 tools-nodes: tools
 	@$(TOOLS) --nodes >/dev/null
 
+# Not a part of tools, because it needs npm.
+.PHONY: tools-azurite
+tools-azurite:
+	@$(TOOLS) --azurite >/dev/null
+
 .PHONY: image
 image: ## Build the image and the manifests for this machine's architecture into bin/release
 	go -C release run . --version '$(VERSION)' --out '$(CURDIR)/bin/release' --platforms linux/$$(go env GOARCH)
@@ -134,7 +139,7 @@ test: tools test-policy ## Run the quick tier: unit, rule and admission tests, a
 	@$(RUN_TESTS) quick
 
 .PHONY: test-ci
-test-ci: tools-nodes ## Run the end-to-end tests that CI runs after make test, including those on real nodes (Linux, root)
+test-ci: tools-nodes tools-azurite ## Run the end-to-end tests that CI runs after make test, including those on real nodes (Linux, root)
 	@$(RUN_TESTS) ci
 
 .PHONY: test-all

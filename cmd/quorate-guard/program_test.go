@@ -9,14 +9,15 @@ import (
 	"testing"
 )
 
-// The agent runs in every member's pod: it stays small and knows no Kubernetes.
+// The agent runs in every member's pod: it stays small and knows no Kubernetes and no object store.
 func TestNoKubernetes(t *testing.T) {
 	out, err := exec.CommandContext(t.Context(), "go", "list", "-deps", ".").Output()
 	if err != nil {
 		t.Fatal(err)
 	}
 	for pkg := range strings.Lines(string(out)) {
-		if strings.HasPrefix(pkg, "k8s.io/") || strings.HasPrefix(pkg, "sigs.k8s.io/controller-runtime") {
+		if strings.HasPrefix(pkg, "k8s.io/") || strings.HasPrefix(pkg, "sigs.k8s.io/controller-runtime") ||
+			strings.HasPrefix(pkg, "github.com/Azure") || strings.HasPrefix(pkg, "github.com/aws/") {
 			t.Errorf("it has %s", pkg)
 		}
 	}

@@ -90,7 +90,7 @@ func managerFlags(flags *pflag.FlagSet, o *manager.Options) {
 	flags.DurationVar(&o.RestoreHold, "restore-hold", o.RestoreHold, "Lease duration of a running Talos restore (at least 30s). Another replica can take over when the lease expires.")
 	flags.StringVar(&o.PodName, "pod-name", fromEnv("POD_NAME", o.PodName), "Name of this replica's pod, whose image is the default for --agent-image. Leave empty outside the cluster.")
 	flags.StringVar(&o.NodeName, "node-name", fromEnv("NODE_NAME", o.NodeName), "Name of the Node that this replica runs on. Leave empty outside the cluster.")
-	flags.StringArrayVar(&o.CloudIdentity, "cloud-identity", nil, "Allow backups without a credentials Secret to use the manager's cloud identity, for one namespace and bucket: NAMESPACE=s3://BUCKET/PREFIX. Can be repeated.")
+	flags.StringArrayVar(&o.CloudIdentity, "cloud-identity", nil, "Allow backups without a credentials Secret to use the manager's cloud identity, for one namespace and bucket: NAMESPACE=s3://BUCKET/PREFIX, or NAMESPACE=azure+https://HOST/CONTAINER/PREFIX for Azure. Can be repeated.")
 	flags.StringSliceVar(&o.AllowAddresses, "allow-addresses", nil, "CIDRs of loopback, link-local or metadata addresses that the controllers may connect to when a resource specifies them. By default all such addresses are blocked.")
 	flags.BoolVar(&o.GateOnly, "gate-only", false, "Run only the admission webhook, without the controllers.")
 	flags.StringVar(&o.Role, "role", fromEnv("QUORATE_ROLE", manager.RoleAll), "What this process runs: all, controllers or webhook. A webhook process only reads from the API server, and relies on the controllers' process to maintain its CA.")

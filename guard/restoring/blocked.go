@@ -314,8 +314,8 @@ func (t *turn) spared(n Node) bool {
 // Recovery is what finishes a restore from any machine that reaches the nodes and the
 // store, without Kubernetes. What is not known is shown in capitals.
 type Recovery struct {
-	// Store is s3://bucket/prefix or a folder; Endpoint and Region are the store's,
-	// where they are not AWS's own.
+	// Store is s3://bucket/prefix, azure://container/prefix or a folder; Endpoint and Region
+	// are the store's, where they are not AWS's own.
 	Store, Endpoint, Region string
 	Snapshot                string
 	// Nodes are addresses of the machine API of the control planes.
@@ -329,6 +329,10 @@ type Recovery struct {
 // Command is the command line.
 func (r Recovery) Command() string {
 	args := []string{"quorate", "restore", "talos-offline", "--bundle", "BUNDLE.yaml", "--store", cmp.Or(r.Store, "s3://BUCKET/PREFIX")}
+	if strings.HasPrefix(r.Store, "azure://") {
+		args = append(args, "--azure-endpoint", cmp.Or(r.Endpoint, "URL"))
+		r.Endpoint, r.HostStyle, r.Region = "", false, ""
+	}
 	if r.Endpoint != "" {
 		args = append(args, "--s3-endpoint", r.Endpoint)
 	}

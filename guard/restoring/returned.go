@@ -9,7 +9,11 @@ import (
 )
 
 // StoreSettings are where a backup has its objects, as its spec says it.
-type StoreSettings struct{ Endpoint, Region, Bucket, Prefix string }
+type StoreSettings struct {
+	Endpoint, Region, Bucket, Prefix string
+	// Provider is S3 if it is empty.
+	Provider v1alpha1.StoreProvider
+}
 
 // Returned is the backup as the snapshot has it and the rewind brings it back: from then
 // on the controllers look for the restore's marker where it points to.
@@ -57,6 +61,7 @@ func (p Prospect) returned() []Block {
 func (s StoreSettings) changed(then StoreSettings) (out []string) {
 	now, was := s.effective(), then.effective()
 	for _, c := range []struct{ name, now, was string }{
+		{"provider", string(now.Provider), string(was.Provider)},
 		{"endpoint", now.Endpoint, was.Endpoint}, {"region", now.Region, was.Region}, {"bucket", now.Bucket, was.Bucket}, {"prefix", now.Prefix, was.Prefix},
 	} {
 		if c.now != c.was {
@@ -70,6 +75,9 @@ func (s StoreSettings) changed(then StoreSettings) (out []string) {
 // them.
 func (s StoreSettings) effective() StoreSettings {
 	s.Endpoint, s.Region = strings.TrimSuffix(s.Endpoint, "/"), cmp.Or(s.Region, v1alpha1.DefaultRegion)
+	if s.Provider = cmp.Or(s.Provider, v1alpha1.ProviderS3); s.Provider == v1alpha1.ProviderAzure {
+		s.Region = v1alpha1.DefaultRegion // Azure does not use it
+	}
 	return s
 }
 

@@ -47,6 +47,7 @@ type Backup struct {
 // was left out is empty.
 type BackupSpec struct {
 	Cluster  string `json:"cluster"` // the TalosCluster's name
+	Provider string `json:"provider,omitempty"`
 	Endpoint string `json:"endpoint,omitempty"`
 	Region   string `json:"region,omitempty"`
 	Bucket   string `json:"bucket"`

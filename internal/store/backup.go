@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -20,6 +21,9 @@ const (
 	KeySecretAccessKey = "secretAccessKey"
 	// KeySessionToken is optional: that of temporary credentials.
 	KeySessionToken = "sessionToken"
+	// KeyAccountName and KeyAccountKey take the place of the keys above for Azure.
+	KeyAccountName = "accountName"
+	KeyAccountKey  = "accountKey"
 	// KeyCA is optional: certificates in PEM, in place of the system's.
 	KeyCA = "ca.crt"
 )
@@ -32,11 +36,34 @@ func (lends Lender) FromBackup(ctx context.Context, reader client.Reader, b v1al
 	if err != nil {
 		return nil, err
 	}
-	s, err := NewS3(o)
+	s, err := New(o)
 	if err != nil {
 		return nil, fmt.Errorf("backup %s: %w", client.ObjectKeyFromObject(b), err)
 	}
 	return s, nil
+}
+
+// AzureScheme begins the location of a container, as "s3://" does that of a bucket.
+const AzureScheme = "azure://"
+
+// Location returns the bucket or container and the prefix, as the --store flag takes them.
+func Location(at v1alpha1.ObjectStore) string {
+	scheme := "s3://"
+	if at.Provider == v1alpha1.ProviderAzure {
+		scheme = AzureScheme
+	}
+	return strings.TrimSuffix(scheme+at.Bucket+"/"+at.Prefix, "/")
+}
+
+// Describe names a bucket or a container, and where it is, for a message.
+func Describe(at v1alpha1.ObjectStore) string {
+	switch {
+	case at.Provider == v1alpha1.ProviderAzure:
+		return fmt.Sprintf("container %s at %s", at.Bucket, at.Endpoint)
+	case at.Endpoint == "":
+		return fmt.Sprintf("bucket %s in AWS region %s", at.Bucket, cmp.Or(at.Region, v1alpha1.DefaultRegion))
+	}
+	return fmt.Sprintf("bucket %s at %s", at.Bucket, at.Endpoint)
 }
 
 // Stores returns FromBackup for one reader.
@@ -50,7 +77,7 @@ func (lends Lender) Stores(reader client.Reader) func(context.Context, *v1alpha1
 // the API server later.
 func (lends Lender) BackupOptions(ctx context.Context, reader client.Reader, b v1alpha1.Backup) (Options, error) {
 	at := b.BackupSpec().ObjectStore
-	o := Options{Endpoint: at.Endpoint, HostStyle: at.HostStyle, Region: at.Region, Bucket: at.Bucket, Prefix: at.Prefix}
+	o := Options{Provider: at.Provider, Endpoint: at.Endpoint, HostStyle: at.HostStyle, Region: at.Region, Bucket: at.Bucket, Prefix: at.Prefix}
 	if at.CredentialsRef.Name == "" {
 		if lends == nil {
 			lends = notLent
@@ -61,19 +88,24 @@ func (lends Lender) BackupOptions(ctx context.Context, reader client.Reader, b v
 		o.CloudIdentity = true
 		return o, nil
 	}
+	type field struct {
+		key  string
+		into *string
+	}
+	fields := []field{{KeyAccessKeyID, &o.AccessKeyID}, {KeySecretAccessKey, &o.SecretAccessKey}, {KeySessionToken, &o.SessionToken}}
+	if at.Provider == v1alpha1.ProviderAzure {
+		fields = []field{{KeyAccountName, &o.AccountName}, {KeyAccountKey, &o.AccountKey}}
+	}
 	name := types.NamespacedName{Namespace: b.GetNamespace(), Name: at.CredentialsRef.Name}
 	secret := &corev1.Secret{}
 	err := reader.Get(ctx, name, secret)
 	switch {
 	case apierrors.IsNotFound(err):
-		return Options{}, fmt.Errorf("%w: Secret %s not found; create it with the keys %s and %s", ErrSettings, name, KeyAccessKeyID, KeySecretAccessKey)
+		return Options{}, fmt.Errorf("%w: Secret %s not found; create it with the keys %s and %s", ErrSettings, name, fields[0].key, fields[1].key)
 	case err != nil:
 		return Options{}, fmt.Errorf("get Secret %s: %w", name, err)
 	}
-	for _, field := range []struct {
-		key  string
-		into *string
-	}{{KeyAccessKeyID, &o.AccessKeyID}, {KeySecretAccessKey, &o.SecretAccessKey}, {KeySessionToken, &o.SessionToken}} {
+	for _, field := range fields {
 		// echo ends a value with a line break, and some editors begin it with a byte order mark.
 		*field.into = strings.TrimSpace(strings.TrimPrefix(string(secret.Data[field.key]), "\ufeff"))
 		switch {

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/url"
@@ -26,23 +27,27 @@ type Lender func(v1alpha1.Backup) error
 // Personal is the Lender of a command that a person runs. Others choose the endpoint, so the
 // person's credentials go to AWS alone.
 var Personal Lender = func(b v1alpha1.Backup) error {
-	if b.BackupSpec().ObjectStore.Endpoint != "" {
+	if at := b.BackupSpec().ObjectStore; at.Endpoint != "" || at.Provider == v1alpha1.ProviderAzure {
 		return fmt.Errorf("backup %s has no credentials Secret, and your own credentials are only sent to AWS endpoints", b.GetName())
 	}
 	return nil
 }
 
 // loan is a folder of a bucket that the backups of one namespace may use.
-type loan struct{ namespace, endpoint, bucket, prefix string }
+type loan struct {
+	provider                            v1alpha1.StoreProvider
+	namespace, endpoint, bucket, prefix string
+}
 
 // Lends returns the Lender for a list of NAMESPACE=s3://BUCKET/PREFIX, or with
-// https://HOST/BUCKET/PREFIX for another store than AWS's. The prefix may be left out.
+// https://HOST/BUCKET/PREFIX for another store than AWS's, or
+// azure+https://HOST/CONTAINER/PREFIX for Azure. The prefix may be left out.
 func Lends(list []string) (Lender, error) {
 	var loans []loan
 	for _, entry := range list {
 		l, ok := parseLoan(entry)
 		if !ok {
-			return nil, fmt.Errorf("%q is neither NAMESPACE=s3://BUCKET/PREFIX nor NAMESPACE=https://HOST/BUCKET/PREFIX", entry)
+			return nil, fmt.Errorf("%q is not NAMESPACE=s3://BUCKET/PREFIX, NAMESPACE=https://HOST/BUCKET/PREFIX or NAMESPACE=azure+https://HOST/CONTAINER/PREFIX", entry)
 		}
 		loans = append(loans, l)
 	}
@@ -64,7 +69,10 @@ func parseLoan(entry string) (l loan, ok bool) {
 	if err != nil || namespace == "" || u.Host == "" {
 		return l, false
 	}
-	l = loan{namespace: namespace, bucket: u.Host, prefix: strings.Trim(u.Path, "/")}
+	l = loan{provider: v1alpha1.ProviderS3, namespace: namespace, bucket: u.Host, prefix: strings.Trim(u.Path, "/")}
+	if u.Scheme == "azure+https" {
+		l.provider, u.Scheme = v1alpha1.ProviderAzure, "https"
+	}
 	if u.Scheme != "s3" {
 		l.endpoint = u.Scheme + "://" + u.Host
 		l.bucket, l.prefix, _ = strings.Cut(l.prefix, "/")
@@ -75,8 +83,10 @@ func parseLoan(entry string) (l loan, ok bool) {
 func (l loan) covers(b v1alpha1.Backup) bool {
 	at := b.BackupSpec().ObjectStore
 	// Some stores take ".." for the folder above. With hostStyle, one that knows no buckets in
-	// hosts takes the prefix for the bucket.
-	return b.GetNamespace() == l.namespace && strings.TrimSuffix(at.Endpoint, "/") == l.endpoint && at.Bucket == l.bucket &&
+	// hosts takes the prefix for the bucket. An Azure token is valid for every storage account, so
+	// only the endpoint keeps it from other accounts and from a tenant's own server.
+	return b.GetNamespace() == l.namespace && cmp.Or(at.Provider, v1alpha1.ProviderS3) == l.provider &&
+		strings.TrimSuffix(at.Endpoint, "/") == l.endpoint && at.Bucket == l.bucket &&
 		(l.prefix == "" || strings.HasPrefix(at.Prefix+"/", l.prefix+"/")) && !strings.Contains(at.Prefix, "..") && (l.endpoint == "" || !at.HostStyle)
 }
 

@@ -21,12 +21,18 @@ type Link struct {
 	CA []byte `json:"ca,omitempty"`
 }
 
-// LinkTo signs a link to an object of a store that NewS3 made.
+// LinkTo signs a link to an object of a store that New made.
 func LinkTo(ctx context.Context, s Store, name string, valid time.Duration) (Link, error) {
-	b, ok := s.(*bucket)
-	if !ok {
-		return Link{}, fmt.Errorf("%w: %s does not support presigned URLs", ErrSettings, s.Place())
+	switch s := s.(type) {
+	case *bucket:
+		return s.link(ctx, name, valid)
+	case *azure:
+		return s.link(ctx, name, valid)
 	}
+	return Link{}, fmt.Errorf("%w: %s does not support presigned URLs", ErrSettings, s.Place())
+}
+
+func (b *bucket) link(ctx context.Context, name string, valid time.Duration) (Link, error) {
 	signed, err := s3.NewPresignClient(b.api).PresignGetObject(ctx, &s3.GetObjectInput{Bucket: &b.bucket, Key: b.key(name)}, s3.WithPresignExpires(valid))
 	if err != nil {
 		return Link{}, fmt.Errorf("presign a URL for %s: %w", name, b.classify(err))

@@ -22,8 +22,10 @@ import (
 	"github.com/quorate/quorate/internal/base/dial"
 )
 
-// Options say where a bucket is, and how patient its client is.
+// Options say where a bucket is, and how patient its client is. A restore's folder keeps them as JSON.
 type Options struct {
+	// Provider is S3 if it is empty. For Azure, Endpoint is the storage account's URL and Bucket the container.
+	Provider v1alpha1.StoreProvider `json:",omitempty"`
 	// Endpoint is the URL; empty for AWS's own of the region. A bucket of another
 	// endpoint is named in the path, as not all have a DNS name for each.
 	Endpoint string
@@ -37,6 +39,8 @@ type Options struct {
 	AccessKeyID, SecretAccessKey string
 	// SessionToken is that of credentials for a time; empty for lasting ones.
 	SessionToken string
+	// AccountName and AccountKey are the credentials for Azure.
+	AccountName, AccountKey string `json:",omitempty"`
 	// CloudIdentity takes the credentials of the process in place of these.
 	CloudIdentity bool
 	// CA are the certificates in PEM that the store's is signed by; empty for those of
@@ -71,9 +75,18 @@ type bucket struct {
 	options Options
 }
 
-// NewS3 makes a store of a bucket, and asks it nothing yet. It fails with ErrSettings.
-func NewS3(o Options) (Store, error) {
-	o = o.withDefaults()
+// New makes a store of a bucket or a container, and asks it nothing yet. It fails with ErrSettings.
+func New(o Options) (Store, error) {
+	switch o.Provider {
+	case "", v1alpha1.ProviderS3:
+		return newS3(o.withDefaults())
+	case v1alpha1.ProviderAzure:
+		return newAzure(o.withDefaults())
+	}
+	return nil, fmt.Errorf("%w: provider %s is not supported by this version of Quorate", ErrSettings, o.Provider)
+}
+
+func newS3(o Options) (Store, error) {
 	if err := o.check(); err != nil {
 		return nil, err
 	}
@@ -92,13 +105,9 @@ func NewS3(o Options) (Store, error) {
 			s.BaseEndpoint, s.UsePathStyle = aws.String(o.Endpoint), !o.HostStyle
 		}
 	})
-	prefix := o.Prefix
-	if prefix != "" {
-		prefix += "/"
-	}
 	objects := *client
 	objects.objects = true
-	return &bucket{api: api, objects: func(s *s3.Options) { s.HTTPClient = &objects }, bucket: o.Bucket, prefix: prefix, options: o}, nil
+	return &bucket{api: api, objects: func(s *s3.Options) { s.HTTPClient = &objects }, bucket: o.Bucket, prefix: o.folder(), options: o}, nil
 }
 
 // withoutAcceptEncoding keeps that header out of the request, and so out of its signature:
@@ -123,6 +132,14 @@ func (o Options) withDefaults() Options {
 		o.Backoff = defaultBackoff
 	}
 	return o
+}
+
+// folder is the prefix with a slash at its end, unless it is empty.
+func (o Options) folder() string {
+	if o.Prefix == "" {
+		return ""
+	}
+	return o.Prefix + "/"
 }
 
 func (o Options) check() error {

@@ -21,7 +21,7 @@ func TestBucketStoresNothingThatIsCutOff(t *testing.T) {
 		w.Header().Set("ETag", `"1"`)
 	}))
 	defer server.Close()
-	s, err := store.NewS3(store.Options{Endpoint: server.URL, Bucket: "backups", AccessKeyID: "id", SecretAccessKey: "key"})
+	s, err := store.New(store.Options{Endpoint: server.URL, Bucket: "backups", AccessKeyID: "id", SecretAccessKey: "key"})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -54,7 +54,7 @@ func (b *bucket) classify(err error) error {
 		}
 		return b.answered(said, statusOf(err))
 	}
-	return b.unanswered(err)
+	return unanswered(err)
 }
 
 var (
@@ -124,7 +124,7 @@ func (b *bucket) answered(said smithy.APIError, status int) error {
 }
 
 // unanswered judges what kept the store from answering.
-func (b *bucket) unanswered(err error) error {
+func unanswered(err error) error {
 	switch {
 	case errors.Is(err, context.Canceled):
 		return err

@@ -11,9 +11,6 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
-
-	"github.com/quorate/quorate/internal/base/dial"
-	"github.com/quorate/quorate/internal/base/pause"
 )
 
 func (b *bucket) Stat(ctx context.Context, name string) (Info, error) {
@@ -48,50 +45,20 @@ func infoOf(name string, size *int64, at *time.Time, tag *string) Info {
 	return Info{Name: name, Size: aws.ToInt64(size), Modified: aws.ToTime(at), Version: Version(aws.ToString(tag))}
 }
 
-// Bounds on lists: a page of so many objects fits maxText, and maxPages of them have more
-// than anybody keeps snapshots.
-const (
-	pageSize = 500
-	maxPages = 200
-	// maxVersion bounds an ETag, in bytes: callers keep one for each object.
-	maxVersion = 128
-)
-
-// errNoLength: without a length nobody could tell a whole object from an endless one.
-var errNoLength = errors.New("the store did not report the object's size")
-
-// errEndless: a store gives one page after the other.
-var errEndless = fmt.Errorf("%w: the listing has more than %d objects", ErrSettings, pageSize*maxPages)
-
 func (b *bucket) List(ctx context.Context, prefix string) iter.Seq2[Info, error] {
 	pages := s3.NewListObjectsV2Paginator(b.api, &s3.ListObjectsV2Input{
 		Bucket: &b.bucket, Prefix: aws.String(b.prefix + prefix), Delimiter: aws.String("/"), MaxKeys: aws.Int32(pageSize),
 	})
-	return func(yield func(Info, error) bool) {
-		listed := 0
-		for n := 0; pages.HasMorePages(); n++ {
-			if n == maxPages || listed >= pageSize*maxPages {
-				yield(Info{}, fmt.Errorf("list objects: %w", errEndless))
-				return
-			}
-			page, err := pages.NextPage(ctx)
-			if err != nil {
-				yield(Info{}, fmt.Errorf("list objects: %w", b.classify(err)))
-				return
-			}
-			listed += len(page.Contents)
-			for _, o := range page.Contents {
-				if len(aws.ToString(o.ETag)) > maxVersion {
-					yield(Info{}, fmt.Errorf("list objects: %w: %w: an ETag has more than %d bytes", ErrSettings, dial.ErrTooLong, maxVersion))
-					return
-				}
-				info := infoOf(trimPrefix(o.Key, b.prefix), o.Size, o.LastModified, o.ETag)
-				if checkName(info.Name) == nil && !yield(info, nil) {
-					return
-				}
-			}
+	return listPages(pages.HasMorePages, func() (infos []Info, _ error) {
+		page, err := pages.NextPage(ctx)
+		if err != nil {
+			return nil, b.classify(err)
 		}
-	}
+		for _, o := range page.Contents {
+			infos = append(infos, infoOf(trimPrefix(o.Key, b.prefix), o.Size, o.LastModified, o.ETag))
+		}
+		return infos, nil
+	})
 }
 
 func (b *bucket) Get(ctx context.Context, name string) (io.ReadCloser, Info, error) {
@@ -106,67 +73,14 @@ func (b *bucket) Get(ctx context.Context, name string) (io.ReadCloser, Info, err
 		return nil, Info{}, errors.Join(fmt.Errorf("get object %s: %w", name, errNoLength), out.Body.Close())
 	}
 	info := infoOf(name, out.ContentLength, out.LastModified, out.ETag)
-	return &download{ctx: ctx, bucket: b, info: info, body: out.Body}, info, nil
-}
-
-// download goes on where a connection broke, with the very object that it began with.
-type download struct {
-	ctx     context.Context
-	bucket  *bucket
-	info    Info
-	body    io.ReadCloser
-	read    int64
-	resumed int
-}
-
-// maxResumes bounds how often a download goes on, and firstPause the wait before the
-// first time; it doubles.
-const (
-	maxResumes = 10
-	firstPause = 100 * time.Millisecond
-)
-
-func (d *download) Read(p []byte) (int, error) {
-	for {
-		n, err := d.body.Read(p)
-		d.read += int64(n)
-		switch {
-		case err == io.EOF && d.read < d.info.Size:
-			err = io.ErrUnexpectedEOF
-		case err == nil, err == io.EOF:
-			return n, err
+	rest := func(offset int64) (io.ReadCloser, int64, error) {
+		out, err := b.api.GetObject(ctx, &s3.GetObjectInput{
+			Bucket: &b.bucket, Key: b.key(name), Range: aws.String(fmt.Sprintf("bytes=%d-", offset)), IfMatch: aws.String(string(info.Version)),
+		}, b.objects)
+		if err != nil {
+			return nil, 0, b.classify(err)
 		}
-		if err := d.resume(err); err != nil {
-			return n, fmt.Errorf("read object %s at byte %d of %d: %w", d.info.Name, d.read, d.info.Size, err)
-		}
-		if n > 0 {
-			return n, nil
-		}
+		return out.Body, aws.ToInt64(out.ContentLength), nil
 	}
+	return &download{ctx: ctx, rest: rest, backoff: b.options.Backoff, info: info, body: out.Body}, info, nil
 }
-
-// resume asks for the rest. Why it must is what is told if it cannot.
-func (d *download) resume(why error) error {
-	if d.resumed == maxResumes || d.ctx.Err() != nil {
-		return d.bucket.unanswered(errors.Join(why, d.ctx.Err()))
-	}
-	if pause.For(d.ctx, min(firstPause<<d.resumed, d.bucket.options.Backoff)) != nil {
-		return d.bucket.unanswered(d.ctx.Err())
-	}
-	d.resumed++
-	_ = d.body.Close() // it is broken
-	out, err := d.bucket.api.GetObject(d.ctx, &s3.GetObjectInput{
-		Bucket: &d.bucket.bucket, Key: d.bucket.key(d.info.Name),
-		Range: aws.String(fmt.Sprintf("bytes=%d-", d.read)), IfMatch: aws.String(string(d.info.Version)),
-	}, d.bucket.objects)
-	if err != nil {
-		return changed(d.bucket.classify(err), ErrChanged)
-	}
-	if got := d.read + aws.ToInt64(out.ContentLength); got != d.info.Size {
-		return errors.Join(fmt.Errorf("%w: the object now ends at byte %d", ErrChanged, got), out.Body.Close())
-	}
-	d.body = out.Body
-	return nil
-}
-
-func (d *download) Close() error { return d.body.Close() }

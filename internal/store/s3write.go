@@ -39,17 +39,16 @@ func (b *bucket) Put(ctx context.Context, name string, r io.Reader) (Info, error
 }
 
 func (b *bucket) put(ctx context.Context, name string, r io.Reader) (Info, error) {
-	part := make([]byte, partSize)
-	n, end, err := fill(r, part)
+	part, end, err := firstPart(r)
 	switch {
 	case err != nil:
 		return Info{}, err
 	case end:
-		out, err := b.api.PutObject(ctx, &s3.PutObjectInput{Bucket: &b.bucket, Key: b.key(name), Body: bytes.NewReader(part[:n]), ContentMD5: contentMD5(part[:n])})
+		out, err := b.api.PutObject(ctx, &s3.PutObjectInput{Bucket: &b.bucket, Key: b.key(name), Body: bytes.NewReader(part), ContentMD5: contentMD5(part)})
 		if err != nil {
 			return Info{}, b.classify(err)
 		}
-		return Info{Name: name, Size: int64(n), Version: Version(aws.ToString(out.ETag))}, nil
+		return Info{Name: name, Size: int64(len(part)), Version: Version(aws.ToString(out.ETag))}, nil
 	}
 	u := &upload{bucket: b, name: name, nonce: nonce(), buffer: part}
 	return u.run(ctx, r)
@@ -59,6 +58,18 @@ func (b *bucket) put(ctx context.Context, name string, r io.Reader) (Info, error
 func contentMD5(content []byte) *string {
 	sum := md5.Sum(content)
 	return aws.String(base64.StdEncoding.EncodeToString(sum[:]))
+}
+
+// firstPart reads up to partSize bytes. The buffer grows with the object, because most are small.
+func firstPart(r io.Reader) (part []byte, end bool, err error) {
+	for size := partSize >> 9; size <= partSize && !end && err == nil; size <<= 3 {
+		buffer := make([]byte, size)
+		had := copy(buffer, part)
+		var n int
+		n, end, err = fill(r, buffer[had:])
+		part = buffer[:had+n]
+	}
+	return part, end, err
 }
 
 // fill reads until the buffer is full, or the source at its end. Unlike io.ReadFull it takes

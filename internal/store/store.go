@@ -53,7 +53,8 @@ type Info struct {
 type Store interface {
 	// Put stores what the reader gives, however long, in bounded memory, and replaces
 	// what was there. Nothing is visible before it is whole; if the reader or the store
-	// fails, nothing is left of it.
+	// fails, nothing is left of it. Of two calls that overlap for one name, one may fail
+	// with ErrChanged.
 	Put(ctx context.Context, name string, r io.Reader) (Info, error)
 	// Create stores a small object of a name that is free; else ErrExists. After
 	// ErrUnreachable it may exist.
@@ -83,7 +84,7 @@ type Store interface {
 }
 
 // Sweeper removes what writers left that died while they put an object: parts that no
-// list shows. Both stores of this package are one.
+// list shows. Azure does that by itself after a week.
 type Sweeper interface {
 	// Sweep removes what was begun before that time.
 	Sweep(ctx context.Context, before time.Time) error

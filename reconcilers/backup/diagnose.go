@@ -35,7 +35,7 @@ func (c *backupCycle) diagnoseStore(action string, err error) (trouble, bool) {
 		if !errors.Is(err, f.kind) {
 			continue
 		}
-		where := describeBucket(c.backup.BackupSpec().ObjectStore)
+		where := store.Describe(c.backup.BackupSpec().ObjectStore)
 		c.log.Info("cannot use the object store", "store", where, "error", conditions.Cut(dial.Detail(err), maxLogged))
 		cause := err
 		if text := store.Cause(err); text != "" {
@@ -44,11 +44,4 @@ func (c *backupCycle) diagnoseStore(action string, err error) (trouble, bool) {
 		return trouble{f.reason, fmt.Sprintf("Cannot %s %s: %s %s%s", cmp.Or(action, f.action), where, conditions.Sentence(cause), f.remedy, retrying), f.stalls}, true
 	}
 	return trouble{}, false
-}
-
-func describeBucket(s v1alpha1.ObjectStore) string {
-	if s.Endpoint == "" {
-		return fmt.Sprintf("bucket %s in AWS region %s", s.Bucket, cmp.Or(s.Region, v1alpha1.DefaultRegion))
-	}
-	return fmt.Sprintf("bucket %s at %s", s.Bucket, s.Endpoint)
 }

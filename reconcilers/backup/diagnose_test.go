@@ -25,7 +25,7 @@ func reconcileWithS3(t *testing.T, endpoint string) (*world, string) {
 	w.r.Log = funcr.New(func(_, line string) { log.WriteString(line) }, funcr.Options{})
 	w.r.Stores = func(_ context.Context, b *v1alpha1.TalosEtcdBackup) (store.Store, error) {
 		at := b.Spec.ObjectStore
-		return store.NewS3(store.Options{Endpoint: at.Endpoint, Bucket: at.Bucket, AccessKeyID: "id", SecretAccessKey: "key", Attempts: 1})
+		return store.New(store.Options{Endpoint: at.Endpoint, Bucket: at.Bucket, AccessKeyID: "id", SecretAccessKey: "key", Attempts: 1})
 	}
 	w.reconcile()
 	return w, log.String()

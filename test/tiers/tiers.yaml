@@ -165,6 +165,7 @@ packages:
   - {path: test/harness/fakenode, default: long, minutes: 2}
   - {path: test/harness/realnode, default: long, minutes: 1}
   - {path: test/harness/s3, default: ci} # also tests the product's S3 client
+  - {path: test/harness/azurite, default: ci} # tests the product's Azure client
   - {path: test/harness/fakenode/wrap, default: ci}
   - {path: test/harness/process, default: ci}
   - {path: test/harness/world, default: ci}

@@ -202,6 +202,9 @@ func (a *storeState) silence(b *v1alpha1.TalosEtcdBackup) string {
 func storeText(b *v1alpha1.TalosEtcdBackup) string {
 	s := b.Spec.ObjectStore
 	where := "bucket " + s.Bucket + " at " + cmp.Or(s.Endpoint, "AWS, region "+s.Region)
+	if s.Provider == v1alpha1.ProviderAzure {
+		where = "container " + s.Bucket + " at " + s.Endpoint
+	}
 	if s.Prefix != "" {
 		where += ", prefix " + s.Prefix
 	}

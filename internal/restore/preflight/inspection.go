@@ -56,7 +56,7 @@ func ReturnedOf(s *snapshot.BackupSpec, cluster string) restoring.Returned {
 		return restoring.Returned{Absent: true}
 	}
 	return restoring.Returned{
-		Store:  &restoring.StoreSettings{Endpoint: s.Endpoint, Region: s.Region, Bucket: s.Bucket, Prefix: s.Prefix},
+		Store:  &restoring.StoreSettings{Provider: v1alpha1.StoreProvider(s.Provider), Endpoint: s.Endpoint, Region: s.Region, Bucket: s.Bucket, Prefix: s.Prefix},
 		Secret: s.Secret, NoSecret: s.Secret != "" && !s.HasSecret,
 	}
 }

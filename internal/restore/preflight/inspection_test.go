@@ -14,7 +14,7 @@ import (
 func TestWithInspection(t *testing.T) {
 	nightly := restoring.Prospect{Namespace: "default", Backup: "nightly", BackupOf: "prod"}
 	of := func(cluster string) *snapshot.BackupSpec {
-		return &snapshot.BackupSpec{Cluster: cluster, Endpoint: "https://s3.example.com", Region: "eu-1", Bucket: "backups", Prefix: "prod", Secret: "keys"}
+		return &snapshot.BackupSpec{Cluster: cluster, Provider: "S3", Endpoint: "https://s3.example.com", Region: "eu-1", Bucket: "backups", Prefix: "prod", Secret: "keys"}
 	}
 	others := []snapshot.Backup{{Namespace: "other", Name: "nightly", Spec: of("prod")}, {Namespace: "default", Name: "hourly", Spec: of("prod")}}
 	with := func(spec *snapshot.BackupSpec) snapshot.Inspection {
@@ -26,7 +26,7 @@ func TestWithInspection(t *testing.T) {
 		want  restoring.Returned
 	}{
 		{"there", with(of("prod")), restoring.Returned{
-			Store: &restoring.StoreSettings{Endpoint: "https://s3.example.com", Region: "eu-1", Bucket: "backups", Prefix: "prod"}, Secret: "keys", NoSecret: true}},
+			Store: &restoring.StoreSettings{Provider: "S3", Endpoint: "https://s3.example.com", Region: "eu-1", Bucket: "backups", Prefix: "prod"}, Secret: "keys", NoSecret: true}},
 		{"others alone", snapshot.Inspection{Backups: others}, restoring.Returned{Absent: true}},
 		{"of another cluster", with(of("pier")), restoring.Returned{Absent: true}},
 		{"unreadable", with(nil), restoring.Returned{}},

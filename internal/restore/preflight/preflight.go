@@ -123,7 +123,7 @@ func newFacts(r Request) *Facts {
 	}
 	b, at := r.Backup, r.Backup.Spec.ObjectStore
 	p.Cluster, p.Namespace, p.Backup, p.BackupOf = r.Cluster.Name, b.Namespace, b.Name, b.Spec.ClusterRef.Name
-	p.Store = restoring.StoreSettings{Endpoint: at.Endpoint, Region: at.Region, Bucket: at.Bucket, Prefix: at.Prefix}
+	p.Store = restoring.StoreSettings{Provider: at.Provider, Endpoint: at.Endpoint, Region: at.Region, Bucket: at.Bucket, Prefix: at.Prefix}
 	p.Recovery = RecoveryOf(b, r.Snapshot, r.Machines)
 	if r.Operation != nil {
 		p.Confirm = &r.Operation.Spec.EtcdRestore.Confirm
@@ -301,7 +301,7 @@ func (f *Facts) locateStore(ctx context.Context, s Sources) error {
 // RecoveryOf returns the command that finishes a restore without Kubernetes.
 func RecoveryOf(b *v1alpha1.TalosEtcdBackup, snapshot string, machines []v1alpha1.TalosMachine) restoring.Recovery {
 	s := b.Spec.ObjectStore
-	r := restoring.Recovery{Store: strings.TrimSuffix("s3://"+s.Bucket+"/"+s.Prefix, "/"), Endpoint: s.Endpoint, HostStyle: s.HostStyle, Region: s.Region, Snapshot: snapshot}
+	r := restoring.Recovery{Store: store.Location(s), Endpoint: s.Endpoint, HostStyle: s.HostStyle, Region: s.Region, Snapshot: snapshot}
 	for _, m := range controlplane.Among(machines) {
 		r.Nodes = append(r.Nodes, controlplane.Address(m))
 	}

@@ -276,7 +276,7 @@ type World struct {
 
 // Open reaches the cluster of a bundle, and the store.
 func Open(a Access) (*World, error) {
-	s, err := store.NewS3(a.Store)
+	s, err := store.New(a.Store)
 	if err != nil {
 		return nil, err
 	}

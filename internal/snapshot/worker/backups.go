@@ -65,6 +65,7 @@ func backupSpecOf(entry []byte) *snapshot.BackupSpec {
 		Spec       struct {
 			ClusterRef  struct{ Name string } `json:"clusterRef"`
 			ObjectStore struct {
+				Provider       string                `json:"provider"`
 				Endpoint       string                `json:"endpoint"`
 				Region         string                `json:"region"`
 				Bucket         string                `json:"bucket"`
@@ -79,6 +80,6 @@ func backupSpecOf(entry []byte) *snapshot.BackupSpec {
 	}
 	s := o.Spec.ObjectStore
 	return &snapshot.BackupSpec{
-		Cluster: o.Spec.ClusterRef.Name, Endpoint: s.Endpoint, Region: s.Region, Bucket: s.Bucket, Prefix: s.Prefix, Secret: s.CredentialsRef.Name,
+		Cluster: o.Spec.ClusterRef.Name, Provider: s.Provider, Endpoint: s.Endpoint, Region: s.Region, Bucket: s.Bucket, Prefix: s.Prefix, Secret: s.CredentialsRef.Name,
 	}
 }

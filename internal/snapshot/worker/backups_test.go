@@ -37,8 +37,8 @@ func inspected(t testing.TB, path string) snapshot.Inspection {
 func TestBackups(t *testing.T) {
 	const secret = "c2VjcmV0LW9mLXRoZS1zdG9yZQ"
 	at := v1alpha1.ObjectStore{Endpoint: "https://s3.example.com", Region: "eu-1", Bucket: "backups", Prefix: "prod", CredentialsRef: v1alpha1.LocalRef{Name: "keys"}}
-	bare := v1alpha1.ObjectStore{Bucket: "others", CredentialsRef: v1alpha1.LocalRef{Name: "gone"}}
-	near := v1alpha1.ObjectStore{Bucket: "others", CredentialsRef: v1alpha1.LocalRef{Name: "near"}}
+	bare := v1alpha1.ObjectStore{Provider: v1alpha1.ProviderAzure, Bucket: "others", CredentialsRef: v1alpha1.LocalRef{Name: "gone"}}
+	near := v1alpha1.ObjectStore{Provider: v1alpha1.ProviderAzure, Bucket: "others", CredentialsRef: v1alpha1.LocalRef{Name: "near"}}
 	now := v1alpha1.GroupVersion.String()
 	path := snapshotOf(t, func(kv mvcc.KV) {
 		put(kv, "/registry/secrets/default/keys", "k8s:enc:secretbox:v1:key:"+secret)
@@ -60,8 +60,8 @@ func TestBackups(t *testing.T) {
 	})
 	got := inspected(t, path)
 	want := []snapshot.Backup{
-		{Namespace: "other", Name: "hourly", Spec: &snapshot.BackupSpec{Cluster: "prod", Bucket: "others", Secret: "near", HasSecret: true}},
-		{Namespace: "default", Name: "bare", Spec: &snapshot.BackupSpec{Cluster: "prod", Bucket: "others", Secret: "gone"}},
+		{Namespace: "other", Name: "hourly", Spec: &snapshot.BackupSpec{Cluster: "prod", Provider: "Azure", Bucket: "others", Secret: "near", HasSecret: true}},
+		{Namespace: "default", Name: "bare", Spec: &snapshot.BackupSpec{Cluster: "prod", Provider: "Azure", Bucket: "others", Secret: "gone"}},
 		{Namespace: "default", Name: "encrypted"},
 		{Namespace: "default", Name: "later"},
 		{Namespace: "default", Name: "nightly", Spec: &snapshot.BackupSpec{

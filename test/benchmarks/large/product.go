@@ -84,7 +84,7 @@ func (p *product) install(ctx context.Context) (err error) {
 	if p.door, err = p.nodes.Forward(net.JoinHostPort(service.Spec.ClusterIP, "7070")); err != nil {
 		return err
 	}
-	p.store, err = store.NewS3((&s3.Server{Endpoint: "http://" + p.door.Addr().String()}).Options(""))
+	p.store, err = store.New((&s3.Server{Endpoint: "http://" + p.door.Addr().String()}).Options(""))
 	return err
 }
 

@@ -36,7 +36,7 @@ func TestSettings(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			o := good
 			c.edit(&o)
-			s, err := store.NewS3(o)
+			s, err := store.New(o)
 			if err == nil {
 				_, err = s.Stat(t.Context(), "a")
 			}

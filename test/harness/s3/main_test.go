@@ -69,7 +69,7 @@ func impatient(endpoint string) store.Options {
 
 func open(t *testing.T, o store.Options) store.Store {
 	t.Helper()
-	s, err := store.NewS3(o)
+	s, err := store.New(o)
 	if err != nil {
 		t.Fatalf("make the store: %v", err)
 	}

@@ -73,7 +73,7 @@ func transfer() (peak int, err error) {
 	if err := json.Unmarshal([]byte(os.Getenv(memoryVariable)), &o); err != nil {
 		return 0, err
 	}
-	s, err := store.NewS3(o)
+	s, err := store.New(o)
 	if err != nil {
 		return 0, err
 	}

@@ -25,8 +25,10 @@ import (
 // vault is an object store with an EtcdBackup of a plant.
 type vault struct {
 	*s3.Server
-	p        *plant
-	identity string
+	p           *plant
+	identity    string
+	at          v1alpha1.ObjectStore
+	credentials map[string]string
 }
 
 func (p *plant) backUp() *vault {
@@ -36,9 +38,18 @@ func (p *plant) backUp() *vault {
 	server, err := s3.Start(p.t.Context(), binary, p.t.TempDir())
 	must(p.t, err)
 	p.t.Cleanup(func() { _ = server.Stop() }) // a test may have stopped it
+	v := p.backUpTo(v1alpha1.ObjectStore{Endpoint: server.Endpoint, Bucket: s3.Bucket}, map[string]string{"accessKeyID": s3.AccessKeyID, "secretAccessKey": s3.SecretAccessKey})
+	v.Server = server
+	return v
+}
+
+// backUpTo creates the EtcdBackup for a store that is running. The vault has no Server.
+func (p *plant) backUpTo(at v1alpha1.ObjectStore, credentials map[string]string) *vault {
+	p.t.Helper()
 	identity, err := age.GenerateX25519Identity()
 	must(p.t, err)
-	v := &vault{server, p, identity.String()}
+	at.CredentialsRef.Name = "vault"
+	v := &vault{p: p, identity: identity.String(), at: at, credentials: credentials}
 	from := v.openTo(p, "")
 	must(p.t, admin.Create(p.t.Context(), &v1alpha1.EtcdBackup{
 		ObjectMeta: metav1.ObjectMeta{Namespace: p.ns, Name: "yearly"},
@@ -52,9 +63,13 @@ func (p *plant) backUp() *vault {
 
 // openTo puts the Secret into a plant's namespace that a snapshot takes.
 func (v *vault) openTo(p *plant, name string) *v1alpha1.RestoreFrom {
-	p.secret("vault", map[string][]byte{"identity": []byte(v.identity), "accessKeyID": []byte(s3.AccessKeyID), "secretAccessKey": []byte(s3.SecretAccessKey)})
-	ref := v1alpha1.LocalRef{Name: "vault"}
-	return &v1alpha1.RestoreFrom{ObjectStore: v1alpha1.ObjectStore{Endpoint: v.Endpoint, Bucket: s3.Bucket, CredentialsRef: ref}, IdentityRef: ref, Snapshot: v1alpha1.SnapshotName(name)}
+	data := map[string][]byte{"identity": []byte(v.identity)}
+	for key, value := range v.credentials {
+		data[key] = []byte(value)
+	}
+	ref := v.at.CredentialsRef
+	p.secret(ref.Name, data)
+	return &v1alpha1.RestoreFrom{ObjectStore: v.at, IdentityRef: ref, Snapshot: v1alpha1.SnapshotName(name)}
 }
 
 func (v *vault) get() *v1alpha1.EtcdBackup {

@@ -166,13 +166,17 @@ func TestSilentMembersAreGivenUpByNameAlone(t *testing.T) {
 
 func TestRestoreInPlace(t *testing.T) {
 	t.Parallel()
+	restoreInPlace(t, (*plant).backUp)
+}
+
+func restoreInPlace(t *testing.T, backUp func(*plant) *vault) {
 	p, ca := &plant{t: t, ns: newNamespace(t), name: "main"}, newAuthority(t)
 	p.tls = ca.client(p)
 	p.renew(ca)
 	p.create(3, overTLS)
 	p.settled(3)
 	p.put("before")
-	v := p.backUp()
+	v := backUp(p)
 	v.take()
 	p.put("after")
 

@@ -158,7 +158,7 @@ func (s *stage) unrecovered(machine string) (lift func()) {
 // marker is that of the restore that is on its way; nil if none is.
 func (s *stage) marker(t *testing.T) *restore.Marker {
 	t.Helper()
-	at, err := store.NewS3(s.objects.Options(restoreworld.Cluster))
+	at, err := store.New(s.objects.Options(restoreworld.Cluster))
 	must(t, err)
 	key, err := snapshot.DeriveKey(s.Talos.Bundle())
 	must(t, err)
@@ -173,7 +173,7 @@ func (s *stage) marker(t *testing.T) *restore.Marker {
 // over wants that nothing of a restore is left in the store.
 func (s *stage) over(t *testing.T) {
 	t.Helper()
-	at, err := store.NewS3(s.objects.Options(restoreworld.Cluster))
+	at, err := store.New(s.objects.Options(restoreworld.Cluster))
 	must(t, err)
 	for o, err := range at.List(within(t), "etcd-restore") {
 		must(t, err)

@@ -16,7 +16,7 @@ import (
 
 func bucket(t *testing.T) store.Store {
 	t.Helper()
-	at, err := store.NewS3(objects.Options(restoreworld.Cluster))
+	at, err := store.New(objects.Options(restoreworld.Cluster))
 	must(t, err)
 	return at
 }

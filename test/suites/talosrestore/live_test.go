@@ -1,6 +1,7 @@
 package talosrestore
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -83,8 +84,12 @@ func TestControllerOnAControlPlane(t *testing.T) {
 	move("worker-1")
 }
 
-// play is what happens in the course of a restore; each of it may be nil.
-type play struct{ before, away func() }
+// play is what happens in the course of a restore; each of it may be left out.
+type play struct {
+	before, away func()
+	// backup is restoreworld.Backup if it is empty.
+	backup string
+}
 
 // restoreLive takes a backup, changes objects, and has the controller restore it.
 func restoreLive(t *testing.T, name string, p play) *v1alpha1.TalosOperation {
@@ -93,7 +98,8 @@ func restoreLive(t *testing.T, name string, p play) *v1alpha1.TalosOperation {
 	must(t, shared.Ready(ctx))
 	must(t, shared.Write(ctx, "kept", "before"))
 	must(t, shared.Write(ctx, "deleted-by-mistake", "before"))
-	snapshot, err := shared.TakeBackup(ctx, restoreworld.Backup)
+	backup := cmp.Or(p.backup, restoreworld.Backup)
+	snapshot, err := shared.TakeBackup(ctx, backup)
 	must(t, err)
 	if p.before != nil {
 		p.before()
@@ -103,7 +109,7 @@ func restoreLive(t *testing.T, name string, p play) *v1alpha1.TalosOperation {
 	must(t, shared.Write(ctx, "later", "after"))
 	resets := len(shared.Calls("Reset"))
 
-	order := restoreworld.Order(name, restoreworld.Backup, snapshot)
+	order := restoreworld.Order(name, backup, snapshot)
 	must(t, shared.Client.Create(ctx, order))
 	must(t, shared.AtStep(ctx, order.Name, v1alpha1.StepWiping))
 	must(t, shared.Away(ctx))

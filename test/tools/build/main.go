@@ -55,7 +55,7 @@ var errUsage = errors.New("usage")
 type request struct {
 	root, minor, etcd, command          string
 	store, nodes, helm, linter, wrapped bool
-	talos, pin                          bool
+	talos, azurite, pin                 bool
 }
 
 func parse(args []string, stderr io.Writer) (request, error) {
@@ -65,6 +65,7 @@ func parse(args []string, stderr io.Writer) (request, error) {
 	flags.StringVar(&r.minor, "version", "", "Kubernetes `minor`, such as 1.34 (default: $"+versionVariable+", else one that need not be compiled)")
 	flags.StringVar(&r.etcd, "etcd", "", "etcd `minor`, such as 3.5, or all, in place of a control plane")
 	flags.BoolVar(&r.store, "s3", false, "an object store, in place of a control plane")
+	flags.BoolVar(&r.azurite, "azurite", false, "the emulator of Azure Storage, from npm, in place of a control plane")
 	flags.BoolVar(&r.nodes, "nodes", false, "what a real node runs, in place of a control plane")
 	flags.BoolVar(&r.talos, "talos", false, "the first process of a Talos node, in place of a control plane")
 	flags.BoolVar(&r.helm, "helm", false, "Helm, in place of a control plane")
@@ -77,7 +78,7 @@ func parse(args []string, stderr io.Writer) (request, error) {
 		return r, errUsage
 	}
 	asked := 0
-	for _, one := range []bool{r.minor != "" || r.nodes, r.etcd != "" || r.wrapped, r.store, r.talos, r.helm, r.linter, r.command != "", r.pin} {
+	for _, one := range []bool{r.minor != "" || r.nodes, r.etcd != "" || r.wrapped, r.store, r.azurite, r.talos, r.helm, r.linter, r.command != "", r.pin} {
 		if one {
 			asked++
 		}
@@ -92,7 +93,7 @@ func parse(args []string, stderr io.Writer) (request, error) {
 
 // controlPlane tells whether nothing else was asked for.
 func (r request) controlPlane() bool {
-	return r.etcd == "" && r.command == "" && !r.store && !r.nodes && !r.talos && !r.helm && !r.linter && !r.wrapped && !r.pin
+	return r.etcd == "" && r.command == "" && !r.store && !r.azurite && !r.nodes && !r.talos && !r.helm && !r.linter && !r.wrapped && !r.pin
 }
 
 func run(ctx context.Context, args []string, stdout, stderr io.Writer) error {
@@ -107,6 +108,9 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) error {
 	root, err := findRoot(asked.root)
 	if err != nil {
 		return err
+	}
+	if asked.azurite {
+		return installAzurite(ctx, root, stdout, stderr)
 	}
 	in, err := newInstaller(root, stderr)
 	if err != nil {

@@ -85,7 +85,7 @@ type Options struct {
 	// loopback, link-local or metadata address that a user names.
 	AllowAddresses []string
 	// CloudIdentity lists the namespaces and buckets whose backups may use the manager's own
-	// credentials, as NAMESPACE=s3://BUCKET/PREFIX.
+	// credentials, as NAMESPACE=s3://BUCKET/PREFIX or NAMESPACE=azure+https://HOST/CONTAINER/PREFIX.
 	CloudIdentity []string
 	// GateOnly leaves the controllers out.
 	GateOnly bool

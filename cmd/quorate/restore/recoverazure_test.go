@@ -1,0 +1,40 @@
+package restore
+
+import (
+	"errors"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"github.com/quorate/quorate/internal/store"
+)
+
+func TestRestoreRecoverFromAzure(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path != "/backups/prod/a" || !strings.HasPrefix(r.Header.Get("Authorization"), "SharedKey account:") {
+			t.Errorf("%s came with %q", r.URL, r.Header.Get("Authorization"))
+		}
+		w.Header().Set("X-Ms-Error-Code", "BlobNotFound")
+		w.WriteHeader(http.StatusNotFound)
+	}))
+	defer server.Close()
+	for _, o := range []recoverOptions{{bundle: "b", store: "azure://backups"}, {bundle: "b", store: "s3://backups", azureEndpoint: server.URL}} {
+		if err := o.check(); !errors.Is(err, errAzureEndpoint) {
+			t.Errorf("%+v: %v", o, err)
+		}
+	}
+	o := recoverOptions{bundle: "b", store: "azure://backups/prod/", azureEndpoint: server.URL}
+	check(t, o.check())
+	t.Setenv("AZURE_STORAGE_ACCOUNT", "account")
+	t.Setenv("AZURE_STORAGE_KEY", "")
+	if _, err := o.open(); err == nil || !strings.Contains(err.Error(), "AZURE_STORAGE_KEY") {
+		t.Errorf("without a key: %v", err)
+	}
+	t.Setenv("AZURE_STORAGE_KEY", "c2VjcmV0")
+	at, err := o.open()
+	check(t, err)
+	if _, err := at.Stat(t.Context(), "a"); !errors.Is(err, store.ErrNotFound) {
+		t.Error(err)
+	}
+}

@@ -1,0 +1,58 @@
+package store
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"regexp"
+	"strings"
+
+	"github.com/Azure/azure-sdk-for-go/sdk/azcore"
+	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/bloberror"
+)
+
+// errNotAzure is for a successful response that lacks what Azure always sends.
+var errNotAzure = explain(ErrSettings, "the response is not from Azure Blob Storage; check endpoint and provider in spec.objectStore")
+
+var azureCode = regexp.MustCompile(`^\w{1,64}$`)
+
+// classify says what an error is to a caller. Of a refusal it keeps only the status and the code,
+// because Azure's message can repeat the request's signature.
+func (a *azure) classify(err error) error {
+	if err == nil {
+		return nil
+	}
+	if known, ok := errors.AsType[explained](err); ok {
+		return known
+	}
+	response, ok := errors.AsType[*azcore.ResponseError](err)
+	if !ok {
+		return unanswered(err)
+	}
+	status, code := response.StatusCode, bloberror.Code(azureCode.FindString(response.ErrorCode))
+	text := strings.TrimSpace(fmt.Sprintf("HTTP %d %s", status, code))
+	denied := status == http.StatusUnauthorized || status == http.StatusForbidden
+	switch {
+	case code == bloberror.ContainerNotFound, code == bloberror.ContainerBeingDeleted:
+		return explain(ErrSettings, "container %s does not exist; create it or correct spec.objectStore.bucket", a.options.Bucket)
+	case code == bloberror.BlobNotFound:
+		return fmt.Errorf("%w (%s)", ErrNotFound, code)
+	case code == bloberror.BlobAlreadyExists, code == bloberror.ConditionNotMet:
+		return fmt.Errorf("%w (%s)", errCondition, code)
+	case code == bloberror.InvalidBlockList:
+		return fmt.Errorf("%w: another writer replaced the object (%s)", ErrChanged, code)
+	case code == bloberror.InvalidResourceName, code == bloberror.OutOfRangeInput:
+		return explain(ErrSettings, "the store responded with %s; a container's name has 3 to 63 lowercase letters, digits and dashes", text)
+	case code == "KeyBasedAuthenticationNotPermitted":
+		return explain(ErrDenied, "%s: the storage account does not allow access with a key", text)
+	case denied && a.key == nil:
+		return explain(ErrDenied, "%s: check that the workload identity has the roles Storage Blob Data Contributor and Storage Blob Delegator, and the storage account's firewall", text)
+	case denied:
+		return explain(ErrDenied, "%s: check the account's name and key, the storage account's firewall, and this machine's clock", text)
+	case status >= http.StatusInternalServerError || status == http.StatusTooManyRequests || status == http.StatusRequestTimeout:
+		return explain(ErrUnreachable, "the store responded with %s", text)
+	case status == http.StatusNotFound || status < http.StatusBadRequest:
+		return explain(ErrSettings, "the store responded with %s; check endpoint and provider in spec.objectStore", text)
+	}
+	return explain(ErrRefused, "the store responded with %s", text)
+}

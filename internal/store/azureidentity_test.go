@@ -1,0 +1,212 @@
+package store_test
+
+import (
+	"encoding/pem"
+	"encoding/xml"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"net/url"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/base/dial"
+	"github.com/quorate/quorate/internal/store"
+)
+
+func TestAzureIdentityIsLentAsListed(t *testing.T) {
+	const endpoint = "https://account.example.com"
+	lends, err := store.Lends([]string{"factory=azure+" + endpoint + "/backups/factory", "mill=" + endpoint + "/backups", "mill=s3://backups"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	type at = v1alpha1.ObjectStore
+	for _, c := range []struct {
+		name, namespace string
+		edit            func(*at)
+		lent            bool
+	}{
+		{"as listed", "factory", func(*at) {}, true},
+		{"a folder within", "factory", func(a *at) { a.Endpoint, a.Prefix = endpoint+"/", "factory/hourly" }, true},
+		{"another account", "factory", func(a *at) { a.Endpoint = "https://other.example.com" }, false},
+		{"a longer host", "factory", func(a *at) { a.Endpoint += ".example.org" }, false},
+		{"a container in the endpoint", "factory", func(a *at) { a.Endpoint += "/payroll" }, false},
+		{"without TLS", "factory", func(a *at) { a.Endpoint = "http://account.example.com" }, false},
+		{"another container", "factory", func(a *at) { a.Bucket = "payroll" }, false},
+		{"the folder above", "factory", func(a *at) { a.Prefix += "/../mill" }, false},
+		{"S3 by an entry for Azure", "factory", func(a *at) { a.Provider = "" }, false},
+		{"Azure by an entry for S3", "mill", func(*at) {}, false},
+		{"Azure by an entry for AWS", "mill", func(a *at) { a.Endpoint = "" }, false},
+		{"S3 by name", "mill", func(a *at) { a.Provider = v1alpha1.ProviderS3 }, true},
+	} {
+		b := &v1alpha1.EtcdBackup{ObjectMeta: metav1.ObjectMeta{Namespace: c.namespace}}
+		b.Spec.ObjectStore = at{Provider: v1alpha1.ProviderAzure, Endpoint: endpoint, Bucket: "backups", Prefix: "factory"}
+		c.edit(&b.Spec.ObjectStore)
+		if err := lends(b); (err == nil) != c.lent {
+			t.Errorf("%s: %v", c.name, err)
+		}
+		if store.Personal(b) == nil {
+			t.Errorf("%s: a person's credentials are lent", c.name)
+		}
+	}
+	for _, entry := range []string{"factory=azure://backups/factory", "factory=azure+http://account.example.com/backups", "factory=azure+" + endpoint} {
+		if _, err := store.Lends([]string{entry}); err == nil {
+			t.Errorf("%s is accepted", entry)
+		}
+	}
+}
+
+// cloud is a token service and a storage account, and the environment of a pod that may use them.
+type cloud struct {
+	options store.Options
+	// tokenStatus, if set, refuses token requests.
+	tokenStatus                           atomic.Int64
+	authorityRequests, tokens, storeCalls atomic.Int64
+}
+
+func newCloud(t *testing.T) *cloud {
+	c := &cloud{}
+	authority := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		c.authorityRequests.Add(1)
+		w.Header().Set("Content-Type", "application/json")
+		switch {
+		case strings.HasSuffix(r.URL.Path, "/openid-configuration"):
+			fmt.Fprintf(w, `{"token_endpoint":"%[1]s/token","authorization_endpoint":"%[1]s/authorize","issuer":"%[1]s/v2.0"}`, "https://"+r.Host+"/tenant")
+		case c.tokenStatus.Load() != 0:
+			w.WriteHeader(int(c.tokenStatus.Load()))
+			fmt.Fprint(w, `{"error":"invalid_client","error_description":"AADSTS70021: no match"}`)
+		default:
+			if r.FormValue("client_assertion") != "pod-secret" || r.FormValue("client_id") != "client" || !strings.HasPrefix(r.FormValue("scope"), "https://storage.azure.com/.default") {
+				t.Errorf("a token was requested with %v", r.Form)
+			}
+			c.tokens.Add(1)
+			fmt.Fprint(w, `{"access_token":"bearer-secret","expires_in":3600,"token_type":"Bearer"}`)
+		}
+	}))
+	t.Cleanup(authority.Close)
+	account := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		c.storeCalls.Add(1)
+		switch {
+		case r.Header.Get("Authorization") != "Bearer bearer-secret":
+			t.Errorf("%s came with %q", r.URL, r.Header.Get("Authorization"))
+		case strings.HasSuffix(r.URL.Path, "/challenge"):
+			w.Header().Set("WWW-Authenticate", "Bearer authorization_uri=https://login.example.com/other/authorize resource_id=https://vault.example.com")
+			w.WriteHeader(http.StatusUnauthorized)
+		case r.URL.Query().Get("comp") == "userdelegationkey":
+			var key struct{ Start, Expiry time.Time }
+			if err := xml.NewDecoder(r.Body).Decode(&key); err != nil {
+				t.Error(err)
+			}
+			fmt.Fprintf(w, "<UserDelegationKey><SignedOid>object</SignedOid><SignedTid>tenant</SignedTid><SignedStart>%s</SignedStart><SignedExpiry>%s</SignedExpiry>"+
+				"<SignedService>b</SignedService><SignedVersion>2025-01-05</SignedVersion><Value>%s</Value></UserDelegationKey>",
+				key.Start.Format(time.RFC3339), key.Expiry.Format(time.RFC3339), accountKey)
+		default:
+			w.Header().Set("ETag", `"1"`)
+		}
+	}))
+	t.Cleanup(account.Close)
+	file := filepath.Join(t.TempDir(), "token")
+	if err := os.WriteFile(file, []byte("pod-secret"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for name, value := range map[string]string{
+		"AZURE_AUTHORITY_HOST": authority.URL, "AZURE_TENANT_ID": "tenant", "AZURE_CLIENT_ID": "client", "AZURE_FEDERATED_TOKEN_FILE": file,
+		"AZURE_REGIONAL_AUTHORITY_NAME": "", "MSAL_FORCE_REGION": "",
+	} {
+		t.Setenv(name, value)
+	}
+	c.options = store.Options{Provider: v1alpha1.ProviderAzure, Endpoint: account.URL, Bucket: "backups", Prefix: "prod", CloudIdentity: true, Backoff: time.Millisecond,
+		CA: pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: account.Certificate().Raw})}
+	return c
+}
+
+func (c *cloud) stat(t *testing.T, name string) error {
+	_, err := mustOpen(t, c.options).Stat(t.Context(), name)
+	return err
+}
+
+func TestWorkloadIdentity(t *testing.T) {
+	c := newCloud(t)
+	if err := errors.Join(c.stat(t, "a"), c.stat(t, "a")); err != nil {
+		t.Fatal(err)
+	}
+	if err := c.stat(t, "challenge"); !errors.Is(err, store.ErrDenied) || !strings.Contains(store.Cause(err), "Storage Blob Data Contributor") {
+		t.Errorf("asked for another scope: %v", err)
+	}
+	if n := c.tokens.Load(); n != 1 {
+		t.Errorf("%d tokens were issued for three stores", n)
+	}
+
+	link, err := store.LinkTo(t.Context(), mustOpen(t, c.options), "a", time.Hour)
+	if err != nil {
+		t.Fatal(err)
+	}
+	u, err := url.Parse(link.URL)
+	if err != nil {
+		t.Fatal(err)
+	}
+	q := u.Query()
+	if u.Path != "/backups/prod/a" || q.Get("sp") != "r" || q.Get("sr") != "b" || q.Get("spr") != "https" || q.Get("skoid") != "object" || q.Get("sig") == "" || q.Has("st") || len(link.CA) == 0 {
+		t.Errorf("the link is %s", link.URL)
+	}
+	for name, want := range map[string]time.Duration{"skt": -15 * time.Minute, "ske": 75 * time.Minute, "se": 75 * time.Minute} {
+		if at, err := time.Parse(time.RFC3339, q.Get(name)); err != nil || (time.Until(at)-want).Abs() > time.Minute {
+			t.Errorf("%s is %s, want %s from now", name, q.Get(name), want)
+		}
+	}
+}
+
+func TestWorkloadIdentityFails(t *testing.T) {
+	for _, row := range []struct {
+		name  string
+		cause func(*testing.T, *cloud)
+		is    error
+		want  string
+	}{
+		{"no identity", func(t *testing.T, _ *cloud) { t.Setenv("AZURE_FEDERATED_TOKEN_FILE", "") }, store.ErrDenied, "give its pod the label azure.workload.identity/use"},
+		{"refused", func(_ *testing.T, c *cloud) { c.tokenStatus.Store(400) }, store.ErrDenied, "refused the manager's workload identity (HTTP 400 AADSTS70021)"},
+		{"an outage", func(_ *testing.T, c *cloud) { c.tokenStatus.Store(503) }, store.ErrUnreachable, "cannot get a token"},
+	} {
+		t.Run(row.name, func(t *testing.T) {
+			c := newCloud(t)
+			row.cause(t, c)
+			err := c.stat(t, "a")
+			if !errors.Is(err, row.is) || !strings.Contains(store.Cause(err), row.want) || strings.Contains(err.Error(), "-secret") {
+				t.Errorf("got %v, want %s", err, row.want)
+			}
+			if c.storeCalls.Load() != 0 || c.authorityRequests.Load() > 5 {
+				t.Errorf("%d requests to the store, and %d to the token service", c.storeCalls.Load(), c.authorityRequests.Load())
+			}
+		})
+	}
+}
+
+// Restrict cannot be undone, so this test runs in a process of its own.
+func TestAzureObeysRestrict(t *testing.T) {
+	const variable = "QUORATE_TEST_RESTRICTED"
+	if os.Getenv(variable) == "" {
+		cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^"+t.Name()+"$")
+		cmd.Env = append(os.Environ(), variable+"=1")
+		if out, err := cmd.CombinedOutput(); err != nil {
+			t.Errorf("%v\n%s", err, out)
+		}
+		return
+	}
+	c := newCloud(t)
+	dial.Restrict(nil, func(error) {})
+	token := c.stat(t, "a")
+	c.options.CloudIdentity, c.options.AccountName, c.options.AccountKey = false, "account", accountKey
+	key := c.stat(t, "a")
+	if !errors.Is(token, store.ErrUnreachable) || !errors.Is(key, dial.ErrForbidden) || c.authorityRequests.Load()+c.storeCalls.Load() != 0 {
+		t.Errorf("with a token: %v; with a key: %v", token, key)
+	}
+}
