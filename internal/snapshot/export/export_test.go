@@ -169,7 +169,7 @@ func TestSelectionAndOrder(t *testing.T) {
 			"Namespace/shop Secret/password Service/web Endpoints/external ResourceQuota/all Deployment/web ReplicaSet/web-1 ReplicationController/old Mouse/web Ingress/web",
 			omitted{Finished: {"jobs": 1, "etcdoperations.quorate.dev": 1}, Generated: {"configmaps": 1, "endpoints": 1, "secrets": 1, "serviceaccounts": 1}},
 			[]string{`namespace "shpo"`}},
-		{"kinds", Options{Kinds: []string{"Deployment.apps", "svc", "ingress", "Mouse", "crd", "node", "secrets", "etcdoperations", "mouse.example.org"}},
+		{"kinds", Options{Kinds: []string{"Deployment.apps", "svc", "ing", "Mouse", "crd", "node", "secrets", "etcdoperations", "mouse.example.org"}},
 			"CustomResourceDefinition/mice.example.com Secret/password Service/web Deployment/web Mouse/web Ingress/web Node/n1",
 			omitted{Generated: {"secrets": 1}, Finished: {"etcdoperations.quorate.dev": 1}}, []string{`kind "mouse.example.org"`}},
 		{"a name and a kind", Options{Names: []string{"web"}, Kinds: []string{"mo", "rc"}}, "Mouse/web", omitted{}, []string{`kind "rc"`}},
