@@ -2,6 +2,7 @@ package backup
 
 import (
 	"context"
+	"fmt"
 	"io"
 
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -111,4 +112,17 @@ func KeysOf(ctx context.Context, live client.Reader, cluster *v1alpha1.TalosClus
 		k.ClusterID, err = snapshot.ClusterID(bundle)
 		return k, err
 	})
+}
+
+// KeysOfBackup reads the keys of a backup: an EtcdBackup's identity, or the secrets bundle of a TalosCluster.
+func KeysOfBackup(ctx context.Context, live client.Reader, b v1alpha1.Backup) (Keys, error) {
+	if b, ok := b.(*v1alpha1.EtcdBackup); ok {
+		key, err := stored.KeyOf(ctx, live, b)
+		return Keys{Key: key}, err
+	}
+	cluster, name := &v1alpha1.TalosCluster{}, client.ObjectKey{Namespace: b.GetNamespace(), Name: b.BackupSpec().ClusterRef.Name}
+	if err := live.Get(ctx, name, cluster); err != nil {
+		return Keys{}, fmt.Errorf("get taloscluster/%s in %s: %w", name.Name, name.Namespace, err)
+	}
+	return KeysOf(ctx, live, cluster)
 }

@@ -11,6 +11,8 @@ import (
 	"syscall"
 	"text/tabwriter"
 	"unicode/utf8"
+
+	"github.com/quorate/quorate/internal/base/screen"
 )
 
 // errOutputClosed means that the reader of the output has seen enough, as head does. It is no failure.
@@ -26,15 +28,8 @@ func outputError(err error) error {
 	return fmt.Errorf("write the output: %w", err)
 }
 
-// cell returns a key or a value as it is if that is unambiguous, and otherwise quoted as in Go.
-func cell(text string) string {
-	isPlain := text != "" && text[0] != '"' && text == strings.TrimSpace(text) && !strings.Contains(text, "  ") && utf8.ValidString(text) &&
-		!strings.ContainsFunc(text, func(r rune) bool { return !strconv.IsPrint(r) })
-	if isPlain {
-		return text
-	}
-	return strconv.Quote(text)
-}
+// cell shows a key or a value in a table.
+func cell(text string) string { return screen.Key(text) }
 
 // forTerminal escapes what is not printable in a value, except for its lines and tabs.
 func forTerminal(value []byte) []byte {

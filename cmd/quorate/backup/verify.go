@@ -10,7 +10,6 @@ import (
 	"text/tabwriter"
 
 	"github.com/spf13/cobra"
-	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cmd/quorate/cli"
@@ -111,21 +110,13 @@ func (o *options) verify(cmd *cobra.Command, args []string, v verifyOptions) err
 func (o *options) open(ctx context.Context, b v1alpha1.Backup) (store.Store, backup.Keys, error) {
 	ctx, cancel := context.WithTimeout(ctx, operate.RequestTimeout)
 	defer cancel()
-	if b, ok := b.(*v1alpha1.EtcdBackup); ok {
-		key, err := stored.KeyOf(ctx, o.client, b)
-		if err != nil {
-			return nil, backup.Keys{}, err
-		}
-		s, err := store.Personal.FromBackup(ctx, o.client, b)
-		return s, backup.Keys{Key: key}, err
-	}
-	cluster := &v1alpha1.TalosCluster{}
-	if err := o.client.Get(ctx, client.ObjectKey{Namespace: b.GetNamespace(), Name: b.BackupSpec().ClusterRef.Name}, cluster); err != nil {
-		return nil, backup.Keys{}, fmt.Errorf("get taloscluster/%s in %s: %w", b.BackupSpec().ClusterRef.Name, b.GetNamespace(), err)
-	}
-	keys, err := backup.KeysOf(ctx, o.client, cluster)
+	keys, err := backup.KeysOfBackup(ctx, o.client, b)
 	if err != nil {
 		return nil, backup.Keys{}, err
+	}
+	if b, ok := b.(*v1alpha1.EtcdBackup); ok {
+		s, err := store.Personal.FromBackup(ctx, o.client, b)
+		return s, keys, err
 	}
 	s, err := o.stores(ctx, b.(*v1alpha1.TalosEtcdBackup))
 	return s, keys, err

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"strconv"
 	"strings"
 	"sync"
 	"unicode"
@@ -120,4 +121,14 @@ func Width(w io.Writer) int {
 	}
 	width, _, _ := term.GetSize(int(file.Fd())) // 0 for what is no terminal
 	return max(width, 0)
+}
+
+// Key returns a key or a value as it is if that is unambiguous, and otherwise quoted as in Go.
+func Key(text string) string {
+	isPlain := text != "" && text[0] != '"' && text == strings.TrimSpace(text) && !strings.Contains(text, "  ") && utf8.ValidString(text) &&
+		!strings.ContainsFunc(text, func(r rune) bool { return !strconv.IsPrint(r) })
+	if isPlain {
+		return text
+	}
+	return strconv.Quote(text)
 }

@@ -1,6 +1,7 @@
 package console
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -35,7 +36,9 @@ type changeDialog struct {
 	Volumes []fact            `json:"-"`
 
 	// noun is what Confirm is the name of, such as "machine".
-	noun      string
+	noun string
+	// subject replaces the effects in Seen, if it is set.
+	subject   string
 	Namespace string `json:"-"`
 	Path      string `json:"-"`
 	Back      link   `json:"-"`
@@ -73,9 +76,9 @@ func change[T any, O interface {
 		}
 		shown := []byte(o.GetUID())
 		for _, c := range q.Choices {
-			shown = append(shown, c.change.Effect...)
+			shown = append(shown, cmp.Or(q.subject, c.change.Effect)...)
 		}
-		q.Namespace, q.Path, q.Back, q.Seen = o.GetNamespace(), r.URL.Path, pageOf(o), fmt.Sprintf("%.8x", sha256.Sum256(shown))
+		q.Namespace, q.Path, q.Back, q.Seen = o.GetNamespace(), r.URL.RequestURI(), pageOf(o), fmt.Sprintf("%.8x", sha256.Sum256(shown))
 		p := &page{Template: "change", Body: q, Title: q.Title, Breadcrumbs: []link{q.Back}, data: q}
 		if r.Method == http.MethodPost {
 			if p.status, err = q.submit(r, s.kube); err == nil {

@@ -61,7 +61,9 @@ type machine struct {
 
 type backup struct {
 	Object v1alpha1.Backup
-	Newest []v1alpha1.Snapshot
+	// Newest has the newest snapshots that were taken, and then the newest imported and derived ones.
+	Newest    []v1alpha1.Snapshot
+	Recording *recording
 	// Note says what a requested snapshot is waiting for, or why the last snapshot failed.
 	Note string
 	// failure is the message of the Ready condition while the backup is failing.
@@ -192,7 +194,12 @@ func machineState(m *v1alpha1.TalosMachine) state {
 }
 
 func backupOf(b v1alpha1.Backup) backup {
-	out := backup{Object: b, Newest: b.BackupStatus().Snapshots[:min(len(b.BackupStatus().Snapshots), maxRecent)]}
+	out, listed := backup{Object: b, Recording: recordingOf(b, maxRecent)}, map[bool]int{}
+	for _, s := range b.BackupStatus().Snapshots {
+		if listed[s.IsTaken()]++; listed[s.IsTaken()] <= maxRecent {
+			out.Newest = append(out.Newest, s)
+		}
+	}
 	ready := meta.FindStatusCondition(b.BackupStatus().Conditions, v1alpha1.ConditionReady)
 	notReady := ready != nil && ready.Status != metav1.ConditionTrue
 	if notReady && ready.Reason != v1alpha1.ReasonNoSnapshot {

@@ -2,6 +2,7 @@ package console
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"net/http"
 	"slices"
@@ -80,10 +81,19 @@ func (in *inventory) operationsOf(e *v1alpha1.Etcd) (out []statusItem) {
 }
 
 // etcdOperationDialog shows the plan of an EtcdOperation and creates the operation. It restores the snapshot
-// that the path names, or recovers the quorum if the path names none.
+// that the path names or the target that the query has, or recovers the quorum if the path names no backup.
 func (s *server) etcdOperationDialog(r *http.Request) (*page, error) {
-	request := operate.EtcdRequest{Backup: r.PathValue("backup"), Snapshot: r.PathValue("snapshot")}
-	request.RecoverQuorum = request.Snapshot == ""
+	target, err := targetOf(r)
+	if err != nil {
+		return nil, err
+	}
+	request := operate.EtcdRequest{Backup: r.PathValue("backup"), Snapshot: r.PathValue("snapshot"), Target: target}
+	if request.RecoverQuorum = request.Backup == ""; !request.RecoverQuorum && request.Snapshot == "" && target == nil {
+		if r.Method == http.MethodPost {
+			return nil, errNoTarget
+		}
+		return targetPage[v1alpha1.EtcdBackup](s)(r)
+	}
 	return change(s, func(e *v1alpha1.Etcd) (*changeDialog, error) {
 		plan, err := operate.PlanEtcd(r.Context(), s.kube, e, request)
 		if err != nil {
@@ -92,6 +102,10 @@ func (s *server) etcdOperationDialog(r *http.Request) (*page, error) {
 		_, create := plan.Operation(now())
 		q := confirmDialog(plan.Title, create)
 		q.Confirm, q.noun, q.Plan = e.Name, "Etcd", plan
+		if !request.RecoverQuorum { // The effect quotes how far the recording is, which moves on while the user reads.
+			subject, _ := json.Marshal([]any{plan.Order, plan.Steps, plan.Abandoned})
+			q.subject = string(subject)
+		}
 		for _, d := range plan.Members {
 			q.Volumes = append(q.Volumes, fact{d.Name, operate.DiskText(d)})
 		}

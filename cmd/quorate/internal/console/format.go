@@ -9,6 +9,7 @@ import (
 
 	"github.com/dustin/go-humanize"
 
+	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/base/format"
 )
 
@@ -37,6 +38,9 @@ func now() time.Time { return time.Now().Round(0) }
 var formats = template.FuncMap{
 	"iso":     func(t time.Time) string { return t.UTC().Format(time.RFC3339) },
 	"exactly": func(t time.Time) string { return t.UTC().Format(time.TimeOnly) },
+	"moment":  func(t time.Time) string { return t.UTC().Format(time.DateTime) },
+	"between": func(from, to time.Time) string { return formatDuration(to.Sub(from)) },
+	"origin":  originOf,
 	"clock":   formatTime,
 	"age":     func(t time.Time) string { return formatDuration(now().Sub(t)) },
 	"seconds": func(s int64) string { return formatDuration(time.Duration(s) * time.Second) },
@@ -45,6 +49,19 @@ var formats = template.FuncMap{
 	"count":   format.Count,
 	"flags":   func(command string) []string { return strings.Split(command, " --") },
 	"path":    pathOf,
+}
+
+// originOf marks a snapshot that is not an ordinary one.
+func originOf(s v1alpha1.Snapshot) string {
+	switch {
+	case s.Imported:
+		return "imported"
+	case s.DerivedFrom != "":
+		return "built by a restore"
+	case s.UndoOf != "":
+		return "before a restore"
+	}
+	return ""
 }
 
 // formatTime formats a time in UTC, which the names of snapshots also use. It omits the date if that is today,

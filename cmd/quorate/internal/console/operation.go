@@ -122,14 +122,18 @@ func progressOf(s *observation) *progress {
 	op, known := s.current()
 	spec := cmp.Or(op.Spec.EtcdRestore, &v1alpha1.EtcdRestoreSpec{})
 	taken, _ := snapshot.ParseName(spec.Snapshot)
+	destination, source := formatTime(taken), fact{"Snapshot", spec.Snapshot}
+	if spec.Target != nil {
+		destination, source = spec.Target.String(), fact{"Target", spec.Target.String()}
+	}
 	cluster, requested := op.Spec.ClusterRef.Name, formatTime(operate.RequestedAt(op))
 	if who := op.Annotations[v1alpha1.AnnotationRequestedBy]; who != "" {
 		requested += " by " + who
 	}
 	p := &progress{
-		Headline: "Restoring " + cluster + " to " + formatTime(taken), State: phaseOf(op), Message: operate.Message(op),
+		Headline: "Restoring " + cluster + " to " + destination, State: phaseOf(op), Message: operate.Message(op),
 		Outage: s.outage(), Steps: stepsOf(op, s.since["Step"].At), Nodes: s.nodeStates(), Log: s.log, OfflineCommand: s.offlineCommand,
-		Facts: []fact{{"Snapshot", spec.Snapshot}, {"Backup", spec.BackupRef.Name}, {"Requested", requested}, {"Operation", op.Name}},
+		Facts: []fact{source, {"Backup", spec.BackupRef.Name}, {"Requested", requested}, {"Operation", op.Name}},
 	}
 	slices.Reverse(p.Log)
 	if s.marker != nil && s.marker.Pinned.Undo != "" {
@@ -137,7 +141,7 @@ func progressOf(s *observation) *progress {
 	}
 	switch op.Status.Phase {
 	case v1alpha1.PhaseCompleted:
-		p.Headline, p.OfflineCommand = cluster+" is restored to "+formatTime(taken), ""
+		p.Headline, p.OfflineCommand = cluster+" is restored to "+destination, ""
 	case v1alpha1.PhaseHeld:
 		p.Headline, p.OfflineCommand = "The restore of "+cluster+" is held", ""
 	case v1alpha1.PhasePaused:

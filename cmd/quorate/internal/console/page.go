@@ -31,6 +31,8 @@ type page struct {
 	// A Live page is updated through an event stream. An InProgress page is updated more often, and reloads itself
 	// in a browser without JavaScript.
 	Live, InProgress bool
+	// An Awaited page keeps its stream in a hidden tab, because its work stops without one.
+	Awaited bool
 
 	// data is the body of a JSON response.
 	data any
@@ -60,7 +62,7 @@ func parsePages(prefix string) map[string]*template.Template {
 	at := template.FuncMap{"at": func(path ...string) string { return prefix + strings.Join(path, "") }}
 	layout := template.Must(template.New("").Funcs(formats).Funcs(at).ParseFS(files, "pages/layout.html"))
 	pages := map[string]*template.Template{}
-	for _, name := range []string{"clusters", "cluster", "change", "snapshots", "plan", "order", "operation", "trouble"} {
+	for _, name := range []string{"clusters", "cluster", "change", "snapshots", "plan", "order", "operation", "trouble", "target", "compare", "comparison"} {
 		pages[name] = template.Must(template.Must(layout.Clone()).ParseFS(files, "pages/"+name+".html"))
 	}
 	return pages

@@ -24,6 +24,7 @@ type snapshotList struct {
 	Namespace string
 	Snapshots []operate.Snapshot
 	Suggested operate.Snapshot
+	Backups   []string
 	// Older is the number of snapshots that are not listed.
 	Older   int
 	Unknown []string
@@ -59,6 +60,9 @@ func (s *server) chooseSnapshot(r *http.Request) (*page, error) {
 	}
 	all := newestFirst(f.backups)
 	shown := snapshotList{Cluster: pageOf(f.cluster), Namespace: f.cluster.Namespace, Snapshots: all, Suggested: suggested(all), Unknown: unknown}
+	for _, b := range f.backups {
+		shown.Backups = append(shown.Backups, b.Name)
+	}
 	if len(all) > maxSnapshots && !r.URL.Query().Has("all") {
 		shown.Snapshots, shown.Older = all[:maxSnapshots], len(all)-maxSnapshots
 	}
@@ -93,11 +97,18 @@ const (
 func (s *server) beginPlan(r *http.Request) (*page, error) {
 	key := keyOf(r)
 	backup, snapshot, _ := strings.Cut(r.PostFormValue("snapshot"), "/")
+	target, err := targetOf(r)
+	if err != nil {
+		return nil, err
+	}
+	if backup = cmp.Or(r.PathValue("backup"), backup); r.PathValue("backup") != "" && target == nil {
+		return nil, errNoTarget
+	}
 	ctx, cancel := context.WithCancel(s.ctx)
 	p := &planJob{
 		Path: "/plans/" + strings.ToLower(rand.Text()[:8]), Cluster: clusterLink(key.Namespace, key.Name), Began: now(), cancel: cancel, done: make(chan struct{}),
 		Request: plan.Request{
-			Namespace: key.Namespace, Cluster: key.Name, Backup: backup, Snapshot: snapshot, Installation: s.Installation, Quorate: s.Version,
+			Namespace: key.Namespace, Cluster: key.Name, Backup: backup, Snapshot: snapshot, Target: target, Installation: s.Installation, Quorate: s.Version,
 			WithoutUndo: r.PostFormValue("without-undo") == "true", AllowUnconditionalStore: r.PostFormValue("allow-unconditional-store") == "true",
 		},
 	}
@@ -167,6 +178,14 @@ func (v review) Changes() int64 {
 		return n
 	}
 	return 0
+}
+
+// Destination completes "Restore the cluster to".
+func (v review) Destination() string {
+	if v.Request.Target != nil {
+		return v.Request.Target.String()
+	}
+	return formatTime(v.Plan.SnapshotTime)
 }
 
 func (v review) Harmless() []string { return v.Plan.Steps[:plan.HarmlessSteps] }

@@ -23,6 +23,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/operate"
+	"github.com/quorate/quorate/internal/store"
 )
 
 // Options configure a console.
@@ -45,15 +46,18 @@ type server struct {
 	authenticator *authenticator
 	pages         map[string]*template.Template
 	// ping fails if the API server does not respond. If it is nil, slow pages are waited for.
-	ping func(context.Context) error
+	ping      func(context.Context) error
+	openStore func(context.Context, client.Reader, v1alpha1.Backup) (store.Store, error)
 
 	// ctx is for work that outlasts its request. Serve waits for that work before it returns.
 	ctx  context.Context
 	work sync.WaitGroup
 
-	mu      sync.Mutex
-	plans   []*planJob
-	watches map[client.ObjectKey]*watch
+	mu    sync.Mutex
+	plans []*planJob
+	// comparisons is replaced, and never changed in place.
+	comparisons []*comparison
+	watches     map[client.ObjectKey]*watch
 }
 
 // Serve runs the console on a loopback port until ctx ends. Port 0 selects a free port.
@@ -75,7 +79,7 @@ func Serve(ctx context.Context, port int, o Options) error {
 	ctx, cancel := context.WithCancel(ctx)
 	s := newServer(ctx, kube, listener.Addr().(*net.TCPAddr).Port, o)
 	s.ping = ping
-	defer s.work.Wait() // A plan must erase its decrypted snapshot before the process exits.
+	defer s.work.Wait() // Plans and comparisons must erase their decrypted snapshots before the process exits.
 	defer cancel()
 	web := &http.Server{Handler: s.handler(), ReadHeaderTimeout: 10 * time.Second, BaseContext: func(net.Listener) context.Context { return ctx }}
 	context.AfterFunc(ctx, func() { _ = web.Close() })
@@ -87,7 +91,7 @@ func Serve(ctx context.Context, port int, o Options) error {
 
 func newServer(ctx context.Context, kube client.Client, port int, o Options) *server {
 	s := &server{Options: o, kube: kube, ctx: ctx, authenticator: newAuthenticator(port, o.ShowLink), watches: map[client.ObjectKey]*watch{}}
-	s.pages = parsePages(s.authenticator.prefix)
+	s.pages, s.openStore = parsePages(s.authenticator.prefix), store.Personal.FromBackup
 	return s
 }
 
@@ -110,6 +114,10 @@ func (s *server) handler() http.Handler {
 		"GET /plans/{id}/order":                  s.showPlan("order"),
 		"POST /plans/{id}/order":                 s.submitRestore,
 
+		"GET /talosclusters" + one + "/restore/{backup}":  targetPage[v1alpha1.TalosEtcdBackup](s),
+		"POST /talosclusters" + one + "/restore/{backup}": s.beginPlan,
+		"GET /comparisons/{id}":                           s.showComparison,
+
 		"/": func(*http.Request) (*page, error) {
 			return nil, requestError{http.StatusNotFound, "Page not found."}
 		},
@@ -127,6 +135,10 @@ func (s *server) handler() http.Handler {
 
 		"/etcds" + one + "/recover":                     s.etcdOperationDialog,
 		"/etcds" + one + "/restore/{backup}/{snapshot}": s.etcdOperationDialog,
+		"/etcds" + one + "/restore/{backup}":            s.etcdOperationDialog,
+
+		"/etcdbackups" + one + "/compare":      compare[v1alpha1.EtcdBackup](s),
+		"/talosetcdbackups" + one + "/compare": compare[v1alpha1.TalosEtcdBackup](s),
 	} {
 		mux.Handle("GET "+path, s.serve(v))
 		mux.Handle("POST "+path, s.serve(v))

@@ -65,10 +65,11 @@ function resetWatchdog() {
 }
 
 // A hidden tab closes its stream, because a browser allows only six connections to one server.
+// The exception is the page of work that stops once nobody waits for it.
 function follow() {
   stream?.close();
   clearTimeout(watchdog);
-  if (document.hidden) return;
+  if (document.hidden && !("awaited" in document.body.dataset)) return;
   resetWatchdog();
   stream = new EventSource(location.href);
   stream.onmessage = (event) => {
