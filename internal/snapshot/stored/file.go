@@ -14,10 +14,8 @@ import (
 	"hash/fnv"
 	"io"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/quorate/quorate/internal/base/disk"
 	"github.com/quorate/quorate/internal/base/format"
@@ -95,7 +93,7 @@ func OpenFile(ctx context.Context, path string, o FileOptions) (_ *File, err err
 			return &File{Path: path}, nil
 		}
 	}
-	dir, err := privateDir(cmp.Or(o.Scratch, os.TempDir()))
+	dir, remove, err := disk.TempDir(cmp.Or(o.Scratch, os.TempDir()), copyPrefix)
 	if err != nil {
 		return nil, fmt.Errorf("create a temporary directory: %w", err)
 	}
@@ -112,26 +110,10 @@ func OpenFile(ctx context.Context, path string, o FileOptions) (_ *File, err err
 		return err
 	})
 	if err != nil {
-		return nil, errors.Join(err, os.RemoveAll(dir))
+		return nil, errors.Join(err, remove())
 	}
-	f.erase = func() error { return errors.Join(erase(), os.RemoveAll(dir)) }
+	f.erase = func() error { return errors.Join(erase(), remove()) }
 	return f, nil
-}
-
-// privateDir creates a directory for a copy, and removes those that killed processes have left.
-func privateDir(scratch string) (string, error) {
-	entries, _ := os.ReadDir(scratch) // MkdirTemp reports the error.
-	for _, e := range entries {
-		if !e.IsDir() || !strings.HasPrefix(e.Name(), copyPrefix) {
-			continue
-		}
-		// A new directory is empty for a moment. Sweep keeps files that are in use, and with them their directory.
-		if info, err := e.Info(); err == nil && time.Since(info.ModTime()) > time.Minute {
-			dir := filepath.Join(scratch, e.Name())
-			_, _ = disk.Sweep(dir, snapshot.SpillPrefix), os.Remove(dir)
-		}
-	}
-	return os.MkdirTemp(scratch, copyPrefix)
 }
 
 // content is what a file has after unpacking. It begins like a database.

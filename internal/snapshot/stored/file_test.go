@@ -10,9 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
-	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/sample"
 )
 
@@ -124,17 +122,5 @@ func TestOpenFileStopsWhenCanceled(t *testing.T) {
 	cancel()
 	if _, err := openContent(ctx, t, gzipped(string(sample.Plain(t))), FileOptions{}); !errors.Is(err, context.Canceled) {
 		t.Errorf("got %v", err)
-	}
-}
-
-func TestCopiesOfKilledProcessesAreRemoved(t *testing.T) {
-	scratch, then := t.TempDir(), time.Now().Add(-time.Hour)
-	left, err := privateDir(scratch)
-	if err := errors.Join(err, os.WriteFile(filepath.Join(left, snapshot.SpillPrefix+"1"), nil, 0o600), os.Chtimes(left, then, then)); err != nil {
-		t.Fatal(err)
-	}
-	dir, err := privateDir(scratch)
-	if all, _ := os.ReadDir(scratch); err != nil || len(all) != 1 || all[0].Name() != filepath.Base(dir) {
-		t.Errorf("got %v, %v", all, err)
 	}
 }
