@@ -115,7 +115,11 @@ func importFrom(t *testing.T, e realnode.Etcd) string {
 	if result.Code != 0 {
 		t.Fatal(cmp.Or(result.Stderr, result.Stdout))
 	}
-	return strings.TrimSpace(result.Stdout)
+	name := strings.TrimSpace(result.Stdout)
+	if listed := kubectl(t, "get", "etcdbackup/imported", "-o", "jsonpath={.status.snapshots[?(@.imported)].name}"); listed != name {
+		t.Errorf("the backup of an Etcd that does not exist lists %q, want %s", listed, name)
+	}
+	return name
 }
 
 const highIDsOnly = `{apiVersion: admissionregistration.k8s.io/v1, kind: ValidatingAdmissionPolicy, metadata: {name: high-ids}, spec: {
