@@ -100,7 +100,7 @@ func (o owner) judge(data []byte, name string, signedBefore bool) (b beside) {
 	m, err := snapshot.DecodeMeta(data)
 	switch {
 	case err == nil && o.hasImported(m, data, name):
-		return beside{meta: m, imported: true}
+		return beside{meta: m, imported: m.Derived == nil}
 	case errors.Is(err, snapshot.ErrNewerMeta) || err == nil && o.foreign(m):
 		return beside{foreign: true}
 	case err == nil && m.Name != name:
@@ -140,7 +140,7 @@ func arrange(objects []store.Info, metas map[string]beside) (c Catalog) {
 			c.Unproved = append(c.Unproved, Unproved{o.Name, b.doubt})
 		case b.meta.Size != o.Size:
 			c.Unproved = append(c.Unproved, Unproved{o.Name, errResized})
-		case b.imported:
+		case b.imported || b.meta.Derived != nil:
 			c.NotTaken = append(c.NotTaken, Entry{b.meta, b.object, b.sum})
 		default:
 			c.Whole = append(c.Whole, Entry{b.meta, b.object, b.sum})
@@ -171,7 +171,8 @@ func (o owner) foreign(m snapshot.Meta) bool {
 	return o.etcd != (m.EtcdUID != "") || m.Namespace != o.namespace || m.Cluster != o.cluster || id != "" && o.id != "" && id != o.id
 }
 
-// hasImported reports whether a snapshot was imported for this Etcd. Only the signature ties an import to it.
+// hasImported reports whether a snapshot was imported for this Etcd, or derived from such a one. Only
+// the signature ties it to the Etcd.
 func (o owner) hasImported(m snapshot.Meta, data []byte, name string) bool {
 	return o.etcd && m.IsImported() && m.Namespace == o.namespace && m.Cluster == o.cluster && m.Name == name && o.key != nil && o.key.CheckMeta(data, name) == nil
 }
@@ -181,7 +182,11 @@ func (c Catalog) snapshots() (out []v1alpha1.Snapshot) {
 	taken := min(len(c.Whole), maxListed-min(len(c.NotTaken), minNotTaken))
 	for i, e := range slices.Concat(c.Whole[:taken], c.NotTaken[:min(len(c.NotTaken), maxListed-taken)]) {
 		s := v1alpha1.Snapshot{Name: e.Name, Time: metav1.NewTime(e.Time), Size: e.Size, Revision: e.Revision, UndoOf: e.UndoOf, WithoutQuorum: e.WithoutQuorum(), DataDisputed: e.DataDisputed, Signed: e.Signature != "", MetadataSum: e.MetaSum}
-		s.Imported = i >= taken && e.IsImported()
+		if s.OldestRevision = e.OldestRevision; e.Derived != nil {
+			s.DerivedFrom = e.Derived.From
+		} else {
+			s.Imported = i >= taken
+		}
 		if e.Verified != nil {
 			at := metav1.NewTime(e.Verified.At)
 			s.Verified = &at
@@ -206,6 +211,17 @@ func (c Catalog) surplus(retention int, now time.Time) (out []Entry) {
 		case kept < retention || i == proved || i == fresh:
 			kept++
 		default:
+			out = append(out, e)
+		}
+	}
+	return out
+}
+
+// expired are the derived snapshots that are older than a week. Imports are never deleted: each may be
+// the only copy, and a restoreFrom anywhere may name it.
+func (c Catalog) expired(now time.Time) (out []Entry) {
+	for _, e := range c.NotTaken {
+		if e.Derived != nil && now.Sub(e.Time) >= undoAge {
 			out = append(out, e)
 		}
 	}

@@ -99,6 +99,10 @@ func (c *etcdSubject) pinned(ctx context.Context) (map[string]bool, error) {
 	for _, e := range c.seen.Whole {
 		names[e.Name] = e.EtcdUID != string(c.etcd.UID) || c.etcd.Status.Repair.DataDisputed
 	}
+	from := cmp.Or(cmp.Or(c.etcd.Spec.Etcd, &v1alpha1.EtcdConfig{}).RestoreFrom, &v1alpha1.RestoreFrom{})
+	for _, e := range c.seen.NotTaken {
+		names[e.Name] = e.Name == string(from.Snapshot) || c.etcd.Status.Repair.DataDisputed
+	}
 	for _, op := range all.Items {
 		if r := op.Spec.Restore; r != nil && r.BackupRef.Name == c.object.Name && op.Status.Phase != v1alpha1.PhaseCompleted {
 			names[string(r.Snapshot)] = true

@@ -2,6 +2,7 @@ package backup
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"testing"
 	"time"
@@ -10,6 +11,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
@@ -112,5 +114,37 @@ func TestOthersSnapshotsAreNoImports(t *testing.T) {
 	s.keep(3*time.Hour, snapshot.Meta{})
 	if status := s.expect(); meta.FindStatusCondition(status.Conditions, v1alpha1.ConditionSnapshotsUnproved) != nil {
 		t.Errorf("they are reported: %+v", status.Conditions)
+	}
+}
+
+func TestDerivedSnapshotsStayForAWeek(t *testing.T) {
+	const day = 24 * time.Hour
+	s := newShelf(t)
+	taken := s.keep(30*day, snapshot.Meta{EtcdUID: "e-1", OldestRevision: 4})
+	derived := snapshot.Meta{EtcdUID: "e-1", Derived: &snapshot.Derived{From: taken}}
+	recent, ofImport := s.keep(6*day, derived), s.keep(time.Hour, snapshot.Meta{Derived: derived.Derived})
+	s.keep(8*day, derived)
+	s.keep(9*day, snapshot.Meta{Derived: derived.Derived})
+	ordered, source := s.keep(10*day, derived), s.keep(11*day, derived)
+
+	op, e := &v1alpha1.EtcdOperation{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "again"}}, &v1alpha1.Etcd{}
+	op.Spec.Restore = &v1alpha1.SnapshotChoice{BackupRef: v1alpha1.LocalRef{Name: "nightly"}, Snapshot: v1alpha1.SnapshotName(ordered)}
+	err := s.api.Get(t.Context(), types.NamespacedName{Namespace: "default", Name: "quay"}, e)
+	e.Spec.Etcd = &v1alpha1.EtcdConfig{RestoreFrom: &v1alpha1.RestoreFrom{Snapshot: v1alpha1.SnapshotName(source)}}
+	if err := errors.Join(err, s.api.Create(t.Context(), op), s.api.Update(t.Context(), e)); err != nil {
+		t.Fatal(err)
+	}
+	listed := s.expect(taken, ofImport, recent, ordered, source).Snapshots
+	if listed[0].OldestRevision != 4 || listed[1].Imported || listed[1].DerivedFrom != taken || listed[2].DerivedFrom != taken || len(s.files()) != 2*len(listed) {
+		t.Errorf("listed are %+v, and stored %q", listed, s.files())
+	}
+}
+
+func TestAFullListHasRoomForImports(t *testing.T) {
+	for _, c := range []struct{ taken, imported, want int }{{maxListed, 1, 1}, {maxListed, 100, minNotTaken}, {1, maxListed, maxListed - 1}} {
+		listed := Catalog{Whole: make([]Entry, c.taken), NotTaken: make([]Entry, c.imported)}.snapshots()
+		if all, got := len(listed), len(slices.DeleteFunc(listed, v1alpha1.Snapshot.IsTaken)); all != maxListed || got != c.want {
+			t.Errorf("%+v: %d of %d are imports", c, got, all)
+		}
 	}
 }

@@ -43,7 +43,7 @@ func (c *backupCycle) prune(ctx context.Context) error {
 // first: it is not listed from then on, and what is left is a leftover.
 func (c *backupCycle) remove(ctx context.Context) (gone int, err error) {
 	now := c.Clock.Now()
-	surplus, leftovers := c.seen.surplus(int(c.backup.BackupSpec().Retention), now), c.seen.leftovers(now)
+	surplus, leftovers := append(c.seen.surplus(int(c.backup.BackupSpec().Retention), now), c.seen.expired(now)...), c.seen.leftovers(now)
 	if len(surplus)+len(leftovers) == 0 {
 		return 0, nil
 	}

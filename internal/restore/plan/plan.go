@@ -146,6 +146,9 @@ func (f *facts) warnings(p *Plan, prospect restoring.Prospect) []string {
 	} else if f.request.Snapshot == "" && all[0].UndoOf != "" {
 		say("The newest snapshot, %s, is skipped because it is the safety snapshot taken before restore %s. To undo that restore, select it with --snapshot.", all[0].Name, all[0].UndoOf)
 	}
+	if from := f.snapshot.DerivedFrom; from != "" && f.request.Target == nil {
+		say("An earlier restore built this snapshot from %s. Its data ends at revision %d, and is older than the time in its name.", from, f.snapshot.Revision)
+	}
 	if f.Meta.Name != "" && !p.Signed && prospect.Unproved == "" {
 		say(snapshot.UnsignedWarning)
 	}
