@@ -13,6 +13,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/restore/plan"
+	"github.com/quorate/quorate/internal/restore/preflight"
 )
 
 // CheckOverride checks that the user may restore a cluster, so that the user is not asked to confirm what
@@ -77,7 +78,7 @@ func NewRestore(r plan.Request, p *plan.Plan, now time.Time) *v1alpha1.TalosOper
 		},
 	}
 	if r.Target != nil {
-		op.Spec.EtcdRestore.Snapshot, op.Spec.EtcdRestore.Target = "", plan.WithBase(r.Target, r.Snapshot)
+		op.Spec.EtcdRestore.Snapshot, op.Spec.EtcdRestore.Target = "", preflight.WithBase(r.Target, r.Snapshot)
 	}
 	return op
 }

@@ -57,7 +57,7 @@ func FindSources(ctx context.Context, config *rest.Config, kube client.Reader, o
 			}
 		}
 		if b := new(v1alpha1.TalosEtcdBackup); kube.Get(ctx, client.ObjectKey{Namespace: op.Namespace, Name: spec.BackupRef.Name}, b) == nil {
-			s.Marker, s.OfflineCommand = markerOf(ctx, kube, b), preflight.RecoveryOf(b, spec.Snapshot, machines).Command()
+			s.Marker, s.OfflineCommand = markerOf(ctx, kube, b), preflight.WithTarget(preflight.RecoveryOf(b, spec.Snapshot, machines), spec.Target).Command()
 		}
 		if c := new(v1alpha1.TalosCluster); kube.Get(ctx, client.ObjectKey{Namespace: op.Namespace, Name: op.Spec.ClusterRef.Name}, c) == nil {
 			s.Bundle, _ = access.Bundle(ctx, c)

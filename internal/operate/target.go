@@ -15,7 +15,7 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard/shell"
 	"github.com/quorate/quorate/internal/base/conditions"
-	"github.com/quorate/quorate/internal/restore/plan"
+	"github.com/quorate/quorate/internal/restore/preflight"
 )
 
 // addTarget chooses the backup for a target and describes the restore, or blocks the plan. The controller
@@ -25,7 +25,7 @@ func (p *EtcdPlan) addTarget(ctx context.Context, kube client.Reader, e *v1alpha
 	if err := kube.List(ctx, &all, client.InNamespace(e.Namespace)); err != nil {
 		return nil, fmt.Errorf("list the EtcdBackups: %w", err)
 	}
-	target := plan.WithBase(r.Target, r.Snapshot)
+	target := preflight.WithBase(r.Target, r.Snapshot)
 	var chosen *v1alpha1.EtcdBackup
 	var best span
 	var offers []string
@@ -87,7 +87,7 @@ func spansOf(status v1alpha1.TalosEtcdBackupStatus, base string) (spans []span) 
 func (s span) has(t *v1alpha1.RestoreTarget) bool {
 	switch {
 	case t.Time != nil:
-		return !t.Time.Before(&s.From) && !t.Time.After(s.To.Time)
+		return s.isRecorded && !t.Time.Before(&s.From) && !t.Time.After(s.To.Time)
 	case t.Revision > 0:
 		return s.FromRevision <= t.Revision && t.Revision <= s.ToRevision
 	}

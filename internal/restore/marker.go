@@ -141,6 +141,18 @@ type Snapshot struct {
 	Name     string    `json:"name"`
 	Time     time.Time `json:"time"`
 	Revision int64     `json:"revision,omitempty"`
+	// Target and Resolved are set if a time or a revision is restored, and Name is then the base. Older versions
+	// need neither to end the restore, because the copy has the target's state.
+	Target   *v1alpha1.RestoreTarget  `json:"target,omitempty"`
+	Resolved *v1alpha1.ResolvedTarget `json:"resolved,omitempty"`
+}
+
+// String names what is restored.
+func (s Snapshot) String() string {
+	if s.Resolved != nil {
+		return s.Resolved.String()
+	}
+	return s.Name
 }
 
 // EtcdSize is the size of an Etcd before the restore.

@@ -106,6 +106,9 @@ func (c *etcdSubject) pinned(ctx context.Context) (map[string]bool, error) {
 	for _, op := range all.Items {
 		if r := op.Spec.Restore; r != nil && r.BackupRef.Name == c.object.Name && op.Status.Phase != v1alpha1.PhaseCompleted {
 			names[string(r.Snapshot)] = true
+			if resolved := op.Status.ResolvedTarget; resolved != nil && !op.Ended() {
+				names[string(resolved.BaseSnapshot)], names[string(resolved.Snapshot)] = true, true
+			}
 		}
 		if r := op.Spec.RestoreKeys; r != nil && r.BackupRef.Name == c.object.Name && !op.Ended() {
 			names[string(cmp.Or(r.Snapshot, cmp.Or(r.Target, &v1alpha1.RestoreTarget{}).BaseSnapshot))] = true

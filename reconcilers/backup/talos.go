@@ -115,6 +115,9 @@ func (c *talosSubject) pinned(ctx context.Context) (map[string]bool, error) {
 	for _, op := range all.Items {
 		if r := op.Spec.EtcdRestore; r != nil && op.Spec.ClusterRef.Name == c.cluster.Name && op.Status.Phase != v1alpha1.PhaseCompleted {
 			names[r.Snapshot] = true
+			if r.Target != nil {
+				names[string(r.Target.BaseSnapshot)] = true
+			}
 		}
 	}
 	return names, nil

@@ -65,6 +65,8 @@ type Reconciler struct {
 	// ManagerNamespace has the manager's pods, which an Etcd's NetworkPolicy admits. If it is empty, the
 	// policy admits no manager.
 	ManagerNamespace string
+	// Version is Quorate's. It is noted in the snapshots that restores build.
+	Version string
 
 	// agents replaces the connections to the agents in tests.
 	agents http.RoundTripper

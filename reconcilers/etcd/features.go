@@ -79,7 +79,9 @@ func (r *Reconciler) memoryOf(e *v1alpha1.Etcd) *memory {
 		return known.(*memory)
 	}
 	m := &memory{uid: e.UID, apply: apply.Memory{}}
-	r.memories.Store(client.ObjectKeyFromObject(e), m)
+	if earlier, ok := r.memories.Swap(client.ObjectKeyFromObject(e), m); ok {
+		earlier.(*memory).recovery.StopBuild()
+	}
 	return m
 }
 
@@ -117,7 +119,7 @@ func (r *Reconciler) newFeatures(e *v1alpha1.Etcd) *features {
 		maintenance: &maintenance.Reconciler{State: s, Out: out, Memory: &m.maintenance, Remote: etcd, Apply: applier, Act: actor, Restart: restarter.Restart, Worker: r.Worker},
 		recovery: &recovery.Reconciler{
 			State: s, Out: out, Memory: &m.recovery, Observe: observer, Remote: etcd, Apply: applier, Act: actor, Live: r.Live,
-			Operations: r.newOperations(), OpenStore: r.Store, Enabled: r.Recovery,
+			Operations: r.newOperations(), OpenStore: r.Store, Enabled: r.Recovery, Version: r.Version,
 		},
 		status: &status.Reconciler{State: s, Out: out, RunID: runID},
 	}
@@ -166,7 +168,9 @@ func (r *Reconciler) forget(ctx context.Context, etcd client.ObjectKey) (err err
 	if r.Recovery {
 		err = r.newOperations().PauseAll(ctx, etcd)
 	}
-	r.memories.LoadAndDelete(etcd)
+	if m, ok := r.memories.LoadAndDelete(etcd); ok {
+		m.(*memory).recovery.StopBuild()
+	}
 	r.canaries.Release(etcd)
 	r.collectors().Forget(etcd)
 	return err

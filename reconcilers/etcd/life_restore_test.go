@@ -3,6 +3,7 @@ package etcd
 import (
 	"bytes"
 	"fmt"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"path"
@@ -70,6 +71,9 @@ type bucket struct {
 	spec    v1alpha1.ObjectStore
 	objects sync.Map
 	down    atomic.Bool
+	// readOnly refuses uploads. stalls keeps uploads waiting until they are canceled, and stalled counts those.
+	readOnly, stalls atomic.Bool
+	stalled          atomic.Int32
 }
 
 func (l *life) withBackup() *bucket {
@@ -97,16 +101,33 @@ func (b *bucket) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case b.down.Load():
 		w.WriteHeader(http.StatusServiceUnavailable)
+	case r.Method == http.MethodPut:
+		b.upload(w, r)
 	case r.URL.Query().Has("list-type"):
 		var entries []string
-		for name := range b.objects.Range {
-			entries = append(entries, fmt.Sprintf("<Contents><Key>%s</Key></Contents>", name))
+		for name, content := range b.objects.Range {
+			if strings.HasPrefix(name.(string), r.URL.Query().Get("prefix")) {
+				entries = append(entries, fmt.Sprintf("<Contents><Key>%s</Key><Size>%d</Size></Contents>", name, len(content.([]byte))))
+			}
 		}
 		_, _ = fmt.Fprintf(w, "<ListBucketResult>%s</ListBucketResult>", strings.Join(slices.Sorted(slices.Values(entries)), ""))
 	case !found:
 		w.WriteHeader(http.StatusNotFound)
 	default:
 		http.ServeContent(w, r, "", destroyedAt, bytes.NewReader(content.([]byte)))
+	}
+}
+
+func (b *bucket) upload(w http.ResponseWriter, r *http.Request) {
+	switch content, err := io.ReadAll(r.Body); {
+	case err != nil, b.readOnly.Load():
+		w.WriteHeader(http.StatusForbidden)
+	case b.stalls.Load():
+		b.stalled.Add(1)
+		<-r.Context().Done()
+		b.stalled.Add(-1)
+	default:
+		b.objects.Store(path.Base(r.URL.Path), content)
 	}
 }
 

@@ -38,6 +38,7 @@ func (r *Reconciler) Reconcile(parent context.Context, request reconcile.Request
 		return reconcile.Result{}, r.forget(ctx, request.NamespacedName)
 	}
 	f := r.newFeatures(e)
+	f.recovery.Lifetime = parent
 	f.observe.ReadNamespace(ctx)
 	switch {
 	case f.state.DeletedAt() != nil:

@@ -138,7 +138,7 @@ func (b *bench) Machines(ctx context.Context, namespace, _ string) ([]v1alpha1.T
 }
 
 func (b *bench) secrets(context.Context, *v1alpha1.TalosCluster) (Secrets, error) {
-	return Secrets{Key: b.key, Authorities: snapshot.Fingerprints{Etcd: "sha256:e", K8s: "sha256:k", OS: "sha256:o"}}, nil
+	return Secrets{Key: b.key, ClusterID: "quay", Authorities: snapshot.Fingerprints{Etcd: "sha256:e", K8s: "sha256:k", OS: "sha256:o"}}, nil
 }
 
 func (b *bench) probe(_ context.Context, _ *talos.Bundle, address string) (restore.Probe, error) {

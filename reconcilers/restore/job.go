@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate/guard/restoring"
 	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/restore"
+	"github.com/quorate/quorate/internal/restore/preflight"
 	"github.com/quorate/quorate/internal/restore/running"
 	"github.com/quorate/quorate/reconcilers/cycle"
 )
@@ -100,8 +101,9 @@ func (c *restoreCycle) wayOut() string {
 		way = c.Recover(c.backup)
 	}
 	way.Snapshot = c.op.Spec.EtcdRestore.Snapshot
+	way = preflight.WithTarget(way, c.op.Spec.EtcdRestore.Target)
 	if c.ours() {
-		way.Snapshot, way.Nodes = c.marker.Snapshot.Name, c.marker.Endpoints()
+		way.Snapshot, way.Target, way.Nodes = c.marker.Snapshot.Name, c.marker.Snapshot.Target, c.marker.Endpoints()
 	}
 	return "To finish the restore without Kubernetes, run: " + way.Command()
 }

@@ -23,6 +23,7 @@ import (
 	"github.com/quorate/quorate/internal/restore/plan"
 	"github.com/quorate/quorate/internal/restore/preflight"
 	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/internal/snapshot/changes"
 	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/internal/talos"
 )
@@ -65,6 +66,7 @@ func TestSameBlockers(t *testing.T) {
 		}, restoring.BlockedOtherCluster, both},
 		{"no metadata", func(b *bench) { b.meta.Name = "" }, restoring.BlockedNotListed, all},
 		{"metadata without data", func(b *bench) { b.must(b.at.Delete(b.t.Context(), shot)) }, restoring.BlockedNotListed, all},
+		{"target outside the ranges", func(b *bench) { b.restoreTo(v1alpha1.RestoreTarget{Revision: 9000}) }, restoring.BlockedTarget, all},
 		{"forged metadata", func(b *bench) { b.meta.Signature = "forged" }, restoring.BlockedUnproved, all},
 		{"damaged", func(b *bench) { b.worker.err = snapshot.ErrChecksum }, restoring.BlockedDamaged, all},
 		{"other data than the metadata's", func(b *bench) { b.worker.inspection.Sum = "sha256:other" }, restoring.BlockedDamaged, all},
@@ -203,7 +205,8 @@ func (c comparison) plan() *plan.Plan {
 	open := func(context.Context, *v1alpha1.TalosCluster, *v1alpha1.TalosEtcdBackup, []v1alpha1.TalosMachine) (plan.Access, error) {
 		return c, nil
 	}
-	p, err := plan.Make(c.t.Context(), c.api, open, plan.Request{Namespace: "default", Backup: "nightly", Snapshot: shot, Quorate: c.p.Version}, start)
+	spec := c.order.Operation.Spec.EtcdRestore
+	p, err := plan.Make(c.t.Context(), c.api, open, plan.Request{Namespace: "default", Backup: "nightly", Snapshot: spec.Snapshot, Target: spec.Target, Quorate: c.p.Version}, start)
 	c.must(err)
 	return p
 }
@@ -211,10 +214,10 @@ func (c comparison) plan() *plan.Plan {
 func (c comparison) offlineReasons() []restoring.Reason {
 	folder, err := restore.OpenFolder(c.t.TempDir(), c.t.TempDir())
 	c.must(err)
-	s := c.Sources()
+	s, spec := c.Sources(), c.order.Operation.Spec.EtcdRestore
 	_, err = (&offline.Recovery{
 		Store: s.Store, Key: s.Key, Authorities: s.Authorities, Nodes: c, Etcd: c, Folder: folder, Worker: c.worker, Quorate: c.p.Version, Now: time.Now,
-		Snapshot: shot, Endpoints: []string{"192.0.2.1:50000", "192.0.2.2:50000", "192.0.2.3:50000"},
+		ClusterID: s.ClusterID, Snapshot: spec.Snapshot, Target: spec.Target, Endpoints: []string{"192.0.2.1:50000", "192.0.2.2:50000", "192.0.2.3:50000"},
 	}).Prepare(c.t.Context())
 	blocked, ok := errors.AsType[preflight.BlockedError](err)
 	switch {
@@ -229,7 +232,7 @@ func (c comparison) offlineReasons() []restoring.Reason {
 func (c comparison) Sources() preflight.Sources {
 	secrets, _ := c.secrets(c.t.Context(), nil)
 	return preflight.Sources{
-		Hosting: c.hosting, StoreAt: c.p.StoreAt, Store: c.order.Store, Key: secrets.Key, Authorities: secrets.Authorities, Probe: c.Probe,
+		Hosting: c.hosting, StoreAt: c.p.StoreAt, Store: c.order.Store, Key: secrets.Key, Authorities: secrets.Authorities, ClusterID: secrets.ClusterID, Probe: c.Probe,
 		Dial: func(m *v1alpha1.TalosMachine) (restore.Describer, string, error) {
 			return c.nodes[m.Name], c.nodes[m.Name].address, nil
 		},
@@ -241,6 +244,10 @@ func (comparison) Close() error                             { return nil }
 
 func (c comparison) Inspect(ctx context.Context, name string) (snapshot.Inspection, error) {
 	return c.worker.Inspect(ctx, name)
+}
+
+func (c comparison) Build(ctx context.Context, _ changes.Archive, p changes.Point) (snapshot.Inspection, error) {
+	return c.worker.Inspect(ctx, p.Base.Name)
 }
 
 func (comparison) KeysThen(context.Context, string) iter.Seq2[string, error] {

@@ -77,8 +77,12 @@ func (c *restoreCycle) prepareUnder(ctx context.Context, hold Hold) error {
 	c.marker = m
 	c.out.copyMarker(c.marker)
 	requester := cmp.Or(m.Operation.Requester, "an unknown user (see the API server's audit log)")
-	c.out.Warn(v1alpha1.ReasonRestoreStarted, fmt.Sprintf("Restoring etcd of cluster %s from snapshot %s, taken %s, as requested by %s. All later writes will be lost, and the Kubernetes API is unavailable during the restore. %s",
-		c.op.Spec.ClusterRef.Name, m.Snapshot.Name, conditions.Time(m.Snapshot.Time), requester, c.wayOut()))
+	what := fmt.Sprintf("from snapshot %s, taken %s", m.Snapshot.Name, conditions.Time(m.Snapshot.Time))
+	if m.Snapshot.Resolved != nil {
+		what = fmt.Sprintf("to %s, built from snapshot %s", m.Snapshot.Resolved, m.Snapshot.Name)
+	}
+	c.out.Warn(v1alpha1.ReasonRestoreStarted, fmt.Sprintf("Restoring etcd of cluster %s %s, as requested by %s. All later writes will be lost, and the Kubernetes API is unavailable during the restore. %s",
+		c.op.Spec.ClusterRef.Name, what, requester, c.wayOut()))
 	// The next cycle starts the job from the marker, as it would if this one ended early.
 	c.out.setProgress(string(m.Step), fmt.Sprintf("%s: starting the restore job.", m.Step))
 	return c.out.endCycle(ctx, soonest)

@@ -18,6 +18,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/guard/restoring"
 	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/base/progress"
@@ -58,6 +59,8 @@ type Worker interface {
 type Secrets struct {
 	Key         *snapshot.Key
 	Authorities snapshot.Fingerprints
+	// ClusterID is the bundle's. A restore to a target needs it.
+	ClusterID string
 }
 
 // Preparer is Preparing for real.
@@ -117,7 +120,7 @@ func (p *Preparer) Prepare(ctx context.Context, o Order, check func(context.Cont
 	work.Facts, work.Key = facts, sources.Key
 	ctx = progress.WithReports(ctx, progress.Interval, func(r progress.Report) { say(r.String()) })
 	// The snapshot, its resealed copy and that copy's scratch files exist at the same time.
-	defer snapshot.MakeRoom(ctx, filepath.Dir(folder.SnapshotPath()), 3*facts.Meta.PlainSize)()
+	defer snapshot.MakeRoom(ctx, filepath.Dir(folder.SnapshotPath()), 3*facts.Size())()
 	work.Inspect(ctx)
 	p.warn(o.Operation, restoring.Doubts(facts.Prospect()))
 	if err := facts.Err(); err != nil {
@@ -142,7 +145,7 @@ func (p *Preparer) sources(ctx context.Context, o Order) (preflight.Sources, err
 	}
 	hosting, err := hostingOf(ctx, p.Hosts, client.ObjectKeyFromObject(o.Cluster))
 	return preflight.Sources{
-		Kube: p.Live, Hosting: hosting, StoreAt: p.StoreAt, Store: o.Store, Key: secrets.Key, Authorities: secrets.Authorities, NodeTimeout: surveyTimeout,
+		Kube: p.Live, Hosting: hosting, StoreAt: p.StoreAt, Store: o.Store, Key: secrets.Key, Authorities: secrets.Authorities, ClusterID: secrets.ClusterID, NodeTimeout: surveyTimeout,
 	}, err
 }
 
@@ -168,7 +171,7 @@ func (p *Preparer) gatherFacts(ctx context.Context, o Order, s preflight.Sources
 	s.Probe = func(ctx context.Context, address string) (restore.Probe, error) { return p.Probe(ctx, bundle, address) }
 	spec := o.Operation.Spec.EtcdRestore
 	facts := preflight.Gather(ctx, s, preflight.Request{
-		Cluster: o.Cluster, Backup: o.Backup, Machines: machines, Operation: o.Operation, Snapshot: spec.Snapshot,
+		Cluster: o.Cluster, Backup: o.Backup, Machines: machines, Operation: o.Operation, Snapshot: spec.Snapshot, Target: spec.Target,
 		AllowUnsigned: spec.AllowUnsignedSnapshot, AllowUnconditional: spec.AllowUnconditionalStore, Version: p.Version, ControllerNode: p.NodeName,
 	})
 	for _, node := range clients {
@@ -177,7 +180,7 @@ func (p *Preparer) gatherFacts(ctx context.Context, o Order, s preflight.Sources
 	if o.Marker != nil { // It may be in the store of another backup.
 		facts.AddMarker(o.Marker)
 	}
-	return facts, cmp.Or(facts.Err(), snapshot.CheckSize(facts.Meta.PlainSize))
+	return facts, cmp.Or(facts.Err(), snapshot.CheckSize(facts.Size()))
 }
 
 // warn sends one event for all warnings, because the recorder drops the text of a second event with the same reason.
@@ -206,6 +209,12 @@ func (p *Preparer) begin(ctx context.Context, o Order, work *prepare.Preparation
 	m.Operation = restore.Operation{Namespace: op.Namespace, Name: op.Name, UID: string(op.UID), Requester: op.Annotations[v1alpha1.AnnotationRequestedBy], Spec: op.Spec}
 	m.Cluster, m.Namespace, m.Backup = o.Cluster.Name, o.Cluster.Namespace, o.Backup.Name
 	m.RequestedAt, m.Completed = op.CreationTimestamp.Time, o.Cluster.Status.CompletedOperations
+	if m.Snapshot.Target != nil {
+		// The restore may bring back CRDs and a manager that know no target. They recreate the operation from this
+		// spec, which therefore names the base. A recreated operation only follows the marker, and starts no restore.
+		m.Completed, m.Operation.Spec = guard.WithCompleted(m.Completed, guard.Fingerprint(op.Name, op.Spec)), *op.Spec.DeepCopy()
+		m.Operation.Spec.EtcdRestore.Snapshot, m.Operation.Spec.EtcdRestore.Target = m.Snapshot.Name, nil
+	}
 	m.Nodes, m.Own = facts.RestoreNodes(), facts.Prospect().Own
 	m.Target = restoring.Target(m.Nodes, m.Own)
 	m.Etcds = etcds // An Etcd that comes back with another size is held.

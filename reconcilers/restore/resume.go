@@ -339,13 +339,26 @@ func (r *Resume) recreate(ctx context.Context, f found) error {
 	if m.Operation.Requester != "" {
 		op.Annotations[v1alpha1.AnnotationRequestedBy] = m.Operation.Requester
 	}
-	if err := r.Client.Create(ctx, op); err != nil && !apierrors.IsAlreadyExists(err) {
+	if err := r.create(ctx, op, m.Snapshot.Target); err != nil && !apierrors.IsAlreadyExists(err) {
 		return fmt.Errorf("recreate operation %s: %w", op.Name, err)
 	}
 	r.Log.Info("recreated the operation of a restore", "operation", op.Namespace+"/"+op.Name, "step", m.Step)
 	r.Events.Eventf(op, nil, corev1.EventTypeNormal, v1alpha1.ReasonRestoreRecreated, "Restore", "%s",
 		"Recreated this operation from the restore marker in the object store, because restoring etcd removed it.")
 	return nil
+}
+
+// create gives the operation its target back, if it had one and the restored CRD and policies accept one.
+func (r *Resume) create(ctx context.Context, op *v1alpha1.TalosOperation, target *v1alpha1.RestoreTarget) error {
+	if target != nil {
+		requested := op.DeepCopy()
+		requested.Spec.EtcdRestore.Snapshot, requested.Spec.EtcdRestore.Target = "", target
+		if err := r.Client.Create(ctx, requested); !apierrors.IsInvalid(err) && !apierrors.IsForbidden(err) {
+			*op = *requested
+			return err
+		}
+	}
+	return r.Client.Create(ctx, op)
 }
 
 // orderOf is the order of before; or, if the restore was ordered by command line, one

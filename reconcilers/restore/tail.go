@@ -159,6 +159,9 @@ func (c *restoreCycle) complete(ctx context.Context) error {
 func (c *restoredCluster) summary(ctx context.Context) string {
 	m := c.marker
 	said := []string{fmt.Sprintf("Restored etcd to its state at %s.", conditions.Time(m.Snapshot.Time))}
+	if m.Snapshot.Resolved != nil {
+		said[0] = fmt.Sprintf("Restored etcd to its state at %s.", m.Snapshot.Resolved)
+	}
 	if m.Pinned.Undo != "" {
 		said = append(said, strings.TrimSpace(fmt.Sprintf("The state before the restore is saved in snapshot %s. %s", m.Pinned.Undo, m.Pinned.UndoWarning)))
 	}

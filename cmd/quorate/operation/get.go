@@ -82,7 +82,10 @@ func describe(o client.Object) ([][2]string, []metav1.Condition) {
 		{"Phase", operate.EtcdPhase(op)}, {"Step", string(op.Status.Step)}, {"Message", op.Status.Message}, {"Without", strings.Join(op.Spec.Without, ", ")},
 	}
 	if r := op.Spec.Restore; r != nil {
-		out = append(out, [2]string{"Snapshot", string(r.Snapshot)}, [2]string{"Backup", r.BackupRef.Name})
+		out = append(out, [2]string{"Snapshot", string(r.Snapshot)}, [2]string{"Restores", targetText(r.Target)}, [2]string{"Backup", r.BackupRef.Name})
+	}
+	if t := op.Status.ResolvedTarget; t != nil {
+		out = append(out, [2]string{"Resolved to", t.String()}, [2]string{"Base snapshot", string(t.BaseSnapshot)}, [2]string{"Snapshot", string(t.Snapshot)})
 	}
 	return out, op.Status.Conditions
 }
@@ -93,7 +96,7 @@ func fieldsOf(op *v1alpha1.TalosOperation) [][2]string {
 		{"Phase", operate.Phase(op)}, {"Step", operate.Step(op)}, {"Message", operate.Message(op)},
 	}
 	if r := op.Spec.EtcdRestore; r != nil {
-		out = append(out, [2]string{"Snapshot", r.Snapshot}, [2]string{"Backup", r.BackupRef.Name})
+		out = append(out, [2]string{"Snapshot", r.Snapshot}, [2]string{"Restores", targetText(r.Target)}, [2]string{"Backup", r.BackupRef.Name})
 	}
 	if s := op.Status.EtcdRestore; s != nil {
 		out = append(out, [2]string{"Target", s.Target})
@@ -102,4 +105,15 @@ func fieldsOf(op *v1alpha1.TalosOperation) [][2]string {
 		}
 	}
 	return out
+}
+
+// targetText is empty if there is no target.
+func targetText(t *v1alpha1.RestoreTarget) string {
+	switch {
+	case t == nil:
+		return ""
+	case t.BaseSnapshot != "":
+		return fmt.Sprintf("%s, from snapshot %s", t, t.BaseSnapshot)
+	}
+	return t.String()
 }

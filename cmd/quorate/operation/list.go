@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 	"text/tabwriter"
 	"time"
 
@@ -94,10 +95,12 @@ func writeFindings(w io.Writer, f operate.Findings, namespaces bool, now time.Ti
 	age := func(since time.Time) string { return duration.HumanDuration(now.Sub(since)) }
 	for i := range f.Operations {
 		op := &f.Operations[i]
-		line(op.Namespace, subject{"TalosOperation", op.Name}.String(), op.Spec.ClusterRef.Name, operate.Phase(op), operate.Step(op), age(op.CreationTimestamp.Time), operate.Message(op))
+		message := withTarget(cmp.Or(op.Spec.EtcdRestore, &v1alpha1.EtcdRestoreSpec{}).Target, operate.Message(op))
+		line(op.Namespace, subject{"TalosOperation", op.Name}.String(), op.Spec.ClusterRef.Name, operate.Phase(op), operate.Step(op), age(op.CreationTimestamp.Time), message)
 	}
 	for _, op := range f.EtcdOperations {
-		line(op.Namespace, subject{"EtcdOperation", op.Name}.String(), op.Spec.EtcdRef.Name, operate.EtcdPhase(&op), string(op.Status.Step), age(op.CreationTimestamp.Time), op.Status.Message)
+		message := withTarget(cmp.Or(op.Spec.Restore, &v1alpha1.SnapshotChoice{}).Target, op.Status.Message)
+		line(op.Namespace, subject{"EtcdOperation", op.Name}.String(), op.Spec.EtcdRef.Name, operate.EtcdPhase(&op), string(op.Status.Step), age(op.CreationTimestamp.Time), message)
 	}
 	for _, h := range f.Held {
 		if h.Kind != "TalosOperation" {
@@ -108,4 +111,12 @@ func writeFindings(w io.Writer, f operate.Findings, namespaces bool, now time.Ti
 		return fmt.Errorf("write the table: %w", err)
 	}
 	return nil
+}
+
+// withTarget names a restore's target before its message, because scripts rely on the table's columns.
+func withTarget(t *v1alpha1.RestoreTarget, message string) string {
+	if t == nil {
+		return message
+	}
+	return strings.TrimSpace(fmt.Sprintf("Target: %s. %s", t, message))
 }

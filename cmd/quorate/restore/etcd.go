@@ -19,6 +19,9 @@ import (
 
 const etcdHelp = `Restore an Etcd from a snapshot of its EtcdBackup. All writes after the snapshot are lost.
 
+With --to-time, --to-revision or --to-latest, the controller first builds a snapshot
+with that state, while the members keep running.
+
 With --recover-quorum, no snapshot is used. An Etcd that has lost quorum is rebuilt
 from its most up-to-date surviving member. Use --without for each member whose node
 will stay powered off. The Etcd's Quorate condition has the complete command.
@@ -38,6 +41,9 @@ const etcdExample = `  # Show what a restore of the newest snapshot would lose
 
   # Restore the newest snapshot and wait until the restore ends
   quorate restore etcd orders --override --follow
+
+  # Restore the state at a time, from a continuous backup
+  quorate restore etcd orders --to-time 2030-01-02T15:04:05Z --override --follow
 
   # Recover from a lost quorum, without two members whose nodes are gone
   quorate restore etcd orders --recover-quorum --without orders-1 --without orders-2 --override`
@@ -75,6 +81,8 @@ func (o options) checkEtcd() error {
 		return cli.UsageError(errors.New("--live, --recover-cluster, --cluster, --allow-unsigned and --allow-unconditional-store apply to Talos clusters and cannot be combined with --etcd"))
 	case o.recoverQuorum && (l.backup != "" || l.snapshot != "" || l.withoutUndo):
 		return cli.UsageError(errors.New("--recover-quorum does not use a snapshot and cannot be combined with --backup, --snapshot or --without-undo"))
+	case o.recoverQuorum && l.target != nil:
+		return cli.UsageError(errors.New("--recover-quorum keeps all data of a member and cannot be combined with --to-time, --to-revision or --to-latest"))
 	case !l.override && !l.planOnly:
 		return errors.New("restoring an Etcd or recovering its quorum requires --override, because writes may be lost. Use --plan to see what would be lost")
 	}
@@ -92,7 +100,7 @@ func runEtcd(ctx context.Context, o options, person *cli.Person, stdout io.Write
 	}
 	l := o.livePart
 	plan, err := operate.PlanEtcd(ctx, kube, e, operate.EtcdRequest{
-		RecoverQuorum: o.recoverQuorum, Backup: l.backup, Snapshot: l.snapshot, WithoutUndo: l.withoutUndo, Without: o.recoverPart.without,
+		RecoverQuorum: o.recoverQuorum, Backup: l.backup, Snapshot: l.snapshot, Target: l.target, WithoutUndo: l.withoutUndo, Without: o.recoverPart.without,
 	})
 	if err != nil {
 		return err

@@ -50,6 +50,9 @@ const talosExample = `  # Show what a restore of the newest snapshot would lose
   # Restore the newest snapshot and wait until the restore ends
   quorate restore talos --override --follow
 
+  # Restore the state at a time, from a continuous backup
+  quorate restore talos --to-time 2030-01-02T15:04:05Z --override
+
   # Restore a specific snapshot
   quorate restore talos --cluster prod --backup nightly --snapshot etcd-20300102T150405Z.snapshot.age --override`
 
@@ -77,12 +80,13 @@ type liveOptions struct {
 	withoutUndo, weakStore    bool
 	allowUnsigned, planOnly   bool
 	installation              string
+	target                    *v1alpha1.RestoreTarget
 }
 
 func (o *liveOptions) addFlags(flags *pflag.FlagSet) {
 	flags.StringVar(&o.cluster, "cluster", "", "TalosCluster to restore. Defaults to the only TalosCluster in the namespace.")
 	flags.StringVar(&o.backup, "backup", "", "Name of the backup that has the snapshot. Not needed if the cluster has only one backup.")
-	flags.StringVar(&o.snapshot, "snapshot", "", "Name of the snapshot to restore. Defaults to the newest snapshot, excluding the safety snapshots taken before restores.")
+	flags.StringVar(&o.snapshot, "snapshot", "", "Name of the snapshot to restore. Defaults to the newest snapshot, excluding the safety snapshots taken before restores. With a --to flag, it names the snapshot to start from.")
 	flags.BoolVar(&o.override, "override", false, "Confirm that you accept the data loss shown in the plan. Requires the RBAC verb override.")
 	flags.BoolVar(&o.planOnly, "plan", false, "Print the plan and exit without changing anything.")
 	flags.BoolVar(&o.follow, "follow", false, "Show progress until the restore ends.")
@@ -153,7 +157,7 @@ func (l *live) makePlan(ctx context.Context, namespace string) (err error) {
 	screen.Waiting(l.person.Out, "Waiting for the object store, the Talos nodes and the Kubernetes API, to make the plan")
 	defer screen.Waiting(l.person.Out, screen.WaitingForAPI)
 	l.request = plan.Request{
-		Namespace: namespace, Cluster: l.cluster, Backup: l.backup, Snapshot: l.snapshot,
+		Namespace: namespace, Cluster: l.cluster, Backup: l.backup, Snapshot: l.snapshot, Target: l.target,
 		WithoutUndo: l.withoutUndo, AllowUnconditionalStore: l.weakStore, AllowUnsigned: l.allowUnsigned, Installation: l.installation, Quorate: l.version,
 	}
 	l.plan, err = plan.Make(ctx, l.kube, plan.Reacher(l.kube), l.request, l.now())
@@ -228,7 +232,11 @@ func (l *live) follower(ctx context.Context, op *v1alpha1.TalosOperation) (*oper
 }
 
 func (l *live) agree() error {
-	if cli.IsTerminal(l.person.Out) { // the plan's beginning has left the screen
+	switch t := l.plan.ResolvedTarget; { // On a terminal, the plan's beginning has left the screen.
+	case !cli.IsTerminal(l.person.Out):
+	case l.target != nil && (t == nil || t.Time == nil):
+		fmt.Fprintf(l.person.Out, "\nAll writes after %s will be lost.\n", l.target)
+	default:
 		fmt.Fprintf(l.person.Out, "\nAll writes from the last %s will be lost.\n", duration.HumanDuration(time.Duration(l.plan.Lost.Seconds)*time.Second))
 	}
 	if !l.yes {

@@ -34,8 +34,9 @@ through the Talos API. It needs only the Talos secrets bundle and the backup sto
 It prints a plan, and asks for confirmation and for the name of the cluster first.
 
 If the store has the marker of an unfinished restore, the command resumes that restore.
-Otherwise it starts a new one, which requires --snapshot and --node-endpoint. Use
---without for each control plane node that will stay powered off.
+Otherwise it starts a new one, which requires --node-endpoint, and --snapshot or one of
+--to-time, --to-revision and --to-latest. Use --without for each control plane node that
+will stay powered off.
 
 The credentials of an S3 store are read from AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY
 and, for temporary credentials, AWS_SESSION_TOKEN. Those of an Azure store are read from
@@ -68,7 +69,7 @@ func newTalosOfflineCommand(version string) *cobra.Command {
 		RunE:    func(cmd *cobra.Command, _ []string) error { return runRestore(cmd, *o) },
 	}
 	o.addFlags(cmd, "bundle", "store", "s3-endpoint", "s3-host-style", "s3-region", "s3-ca", "azure-endpoint", "azure-ca", "node-endpoint", "without", "adopt-marker", "allow-unsigned")
-	cmd.Flag("snapshot").Usage = "Name of the snapshot to restore. Not needed to resume a restore."
+	cmd.Flag("snapshot").Usage = "Name of the snapshot to restore or, with a --to flag, to start from. Not needed to resume a restore."
 	return cmd
 }
 
@@ -205,7 +206,7 @@ func (o *recoverOptions) recovery(said liveOptions, p *cli.Person) (r *offline.R
 	nodes := &restore.Talos{Bundle: secrets.Bundle}
 	r = &offline.Recovery{
 		Store: at, At: o.at(), Key: secrets.Key, Authorities: secrets.Authorities,
-		Nodes: nodes, Etcd: nodes, Folder: folder, Snapshot: said.snapshot, Endpoints: o.nodes, Without: o.without, AdoptMarker: o.adoptMarker,
+		Nodes: nodes, Etcd: nodes, Folder: folder, Snapshot: said.snapshot, Target: said.target, Endpoints: o.nodes, Without: o.without, AdoptMarker: o.adoptMarker,
 		WithoutUndo: said.withoutUndo, AllowUnsigned: said.allowUnsigned, Members: nodes, ClusterID: secrets.Bundle.ClusterID(),
 		Requester: requesterHere(), Quorate: o.version, Now: time.Now, Report: recoverReport(p.Out), Preparing: preparingTo(p.Out),
 	}

@@ -3,6 +3,7 @@ package restore
 
 import (
 	"errors"
+	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -18,13 +19,14 @@ type options struct {
 	recoverQuorum bool
 	livePart      liveOptions
 	recoverPart   recoverOptions
+	target        *cli.TargetFlags
 	output        string
 
 	// restoreFlags defines the flags of all three kinds of restore. Each subcommand picks its own.
 	restoreFlags *pflag.FlagSet
 }
 
-const restoreHelp = `Restore etcd from a snapshot. All writes after the snapshot are lost.
+const restoreHelp = `Restore etcd from a snapshot, or to a time or a revision. All later writes are lost.
 
 Choose the subcommand for what you need to restore:
 
@@ -66,18 +68,19 @@ func NewCommand(version string) *cobra.Command {
 
 // newOptions returns the options of one command, with every default set.
 func newOptions(version string) *options {
-	o := &options{flags: cli.NewConfigFlags(), restoreFlags: pflag.NewFlagSet("restore", pflag.ContinueOnError)}
+	o := &options{flags: cli.NewConfigFlags(), target: &cli.TargetFlags{}, restoreFlags: pflag.NewFlagSet("restore", pflag.ContinueOnError)}
 	o.livePart.version, o.recoverPart.version = version, version
 	o.flags.ClusterName = nil // --cluster is the TalosCluster
 	o.restoreFlags.BoolVar(&o.recoverQuorum, "recover-quorum", false, "Rebuild the cluster from the most up-to-date surviving member instead of a snapshot.")
 	o.livePart.addFlags(o.restoreFlags)
 	o.recoverPart.addFlags(o.restoreFlags)
+	o.target.AddFlags(o.restoreFlags)
 	return o
 }
 
 // addFlags gives a subcommand the flags that every restore has, and the named ones.
 func (o *options) addFlags(cmd *cobra.Command, names ...string) {
-	for _, name := range append(names, "snapshot", "plan", "yes", "confirm", "without-undo") {
+	for _, name := range append(names, "snapshot", "to-time", "to-revision", "to-latest", "plan", "yes", "confirm", "without-undo") {
 		cmd.Flags().AddFlag(o.restoreFlags.Lookup(name))
 	}
 	cli.AddOutputFlag(cmd, &o.output, cli.ListFormats)
@@ -85,9 +88,15 @@ func (o *options) addFlags(cmd *cobra.Command, names ...string) {
 
 var errWhichRestore = errors.New("specify what to restore: quorate restore etcd NAME for an Etcd, quorate restore talos for a Talos cluster whose Kubernetes API is available, or quorate restore talos-offline if the API is down")
 
-func runRestore(cmd *cobra.Command, o options) error {
+func runRestore(cmd *cobra.Command, o options) (err error) {
 	if err := cli.CheckOutput(o.output, cli.ListFormats); err != nil {
 		return err
+	}
+	if o.livePart.target, err = o.target.Target(time.Now()); err != nil {
+		return err
+	}
+	if o.livePart.target != nil && o.livePart.allowUnsigned {
+		return cli.UsageError(errors.New("--allow-unsigned cannot be combined with --to-time, --to-revision or --to-latest, which use only verified snapshots"))
 	}
 	p := cli.NewPerson(cmd.InOrStdin(), cmd.ErrOrStderr())
 	if o.etcd != "" {

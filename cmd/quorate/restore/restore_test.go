@@ -150,7 +150,7 @@ func TestSubcommandsMatchTheOlderFlags(t *testing.T) {
 }
 
 func TestSubcommandsHaveOnlyTheirOwnFlags(t *testing.T) {
-	const shared = " snapshot plan yes confirm without-undo output"
+	const shared = " snapshot to-time to-revision to-latest plan yes confirm without-undo output"
 	kubectl := pflag.NewFlagSet("kubectl", pflag.ContinueOnError)
 	newOptions("").flags.AddFlags(kubectl)
 	var connection string

@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/internal/restore/preflight"
 	"github.com/quorate/quorate/internal/restore/prepare"
 	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/internal/snapshot/changes"
 	"github.com/quorate/quorate/internal/snapshot/stored"
 )
 
@@ -75,7 +76,7 @@ func (r *Recovery) leadsHere(meta snapshot.Meta, found snapshot.Inspection) stri
 }
 
 // latestRevision returns the last revision that etcd is known to have had: what is recorded beside
-// all snapshots, and what nodes say whose etcd still answers.
+// all snapshots and in recorded changes, and what nodes say whose etcd still answers.
 func (r *Recovery) latestRevision(ctx context.Context) (revision int64, _ error) {
 	beside := stored.Beside{Store: r.Store, Key: r.Key}
 	for info, err := range r.Store.List(ctx, "etcd-") {
@@ -89,6 +90,10 @@ func (r *Recovery) latestRevision(ctx context.Context) (revision int64, _ error)
 			revision = max(revision, meta.Revision)
 		}
 	}
+	recorded, err := changes.Archive{Store: r.Store, Key: r.Key, Owner: changes.Owner{TalosClusterID: r.ClusterID}}.HighestRecorded(ctx)
+	if err != nil {
+		return 0, fmt.Errorf("list the recorded changes to find the latest etcd revision: %w", err)
+	}
 	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
 	defer cancel()
 	live := parallel.Map(r.Endpoints, func(endpoint string) int64 {
@@ -98,7 +103,7 @@ func (r *Recovery) latestRevision(ctx context.Context) (revision int64, _ error)
 		}
 		return found.Revision
 	})
-	return slices.Max(append(live, revision)), nil
+	return slices.Max(append(live, revision, recorded)), nil
 }
 
 // undo takes a snapshot that leads back, and gives its name. If etcd has no quorum, it is of

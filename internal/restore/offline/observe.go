@@ -35,13 +35,16 @@ func (r *Recovery) gather(ctx context.Context) (*preflight.Facts, map[string]res
 		services <- byAddress
 	}()
 	request := preflight.Request{Snapshot: r.Snapshot, AllowUnsigned: r.AllowUnsigned, Version: r.Quorate}
+	if r.Target != nil {
+		request.Snapshot, request.Target = "", preflight.WithBase(r.Target, r.Snapshot)
+	}
 	for _, address := range r.Endpoints {
 		m := v1alpha1.TalosMachine{Spec: v1alpha1.TalosMachineSpec{Endpoint: address, Role: v1alpha1.MachineControlPlane, Approved: true}}
 		m.Name = address
 		request.Machines = append(request.Machines, m)
 	}
 	return preflight.Gather(ctx, preflight.Sources{
-		Store: r.Store, Key: r.Key, Authorities: r.Authorities, Probe: r.Etcd.Probe, NodeTimeout: lookTimeout,
+		Store: r.Store, Key: r.Key, Authorities: r.Authorities, ClusterID: r.ClusterID, Probe: r.Etcd.Probe, NodeTimeout: lookTimeout,
 		Dial: func(m *v1alpha1.TalosMachine) (restore.Describer, string, error) {
 			api, err := r.Nodes.Node(m.Spec.Endpoint)
 			return api, m.Spec.Endpoint, err

@@ -22,16 +22,19 @@ import (
 
 // planNew looks at the nodes as they are before anything is begun.
 func (r *Recovery) planNew(ctx context.Context) (*Plan, error) {
-	if r.Snapshot == "" || len(r.Endpoints) == 0 {
+	if r.Snapshot == "" && r.Target == nil || len(r.Endpoints) == 0 {
 		return nil, fmt.Errorf("%w: the object store has no restore marker. To start a restore, specify a snapshot with --snapshot and the Talos API address "+
 			"of each control plane node with --node-endpoint", ErrIncomplete)
 	}
 	facts, services := r.gather(ctx)
 	meta := facts.Meta
-	if len(facts.Incomplete) == 0 && meta.Name == "" {
-		return nil, fmt.Errorf("%w: the object store has no complete snapshot named %s", ErrBlocked, r.Snapshot)
+	if r.Target != nil && facts.Point == nil {
+		return nil, fmt.Errorf("%w: %w", ErrBlocked, facts.Err())
 	}
-	p := &Plan{Cluster: meta.Cluster, Snapshot: meta.Name, SnapshotTime: meta.Time.UTC(), meta: meta, nodes: facts.RestoreNodes(), alive: runningEtcd(facts, services)}
+	if len(facts.Incomplete) == 0 && meta.Name == "" {
+		return nil, fmt.Errorf("%w: the object store has no complete snapshot named %s", ErrBlocked, facts.Snapshot)
+	}
+	p := &Plan{Cluster: meta.Cluster, Snapshot: meta.Name, SnapshotTime: meta.Time.UTC(), ResolvedTarget: facts.Resolved(), meta: meta, nodes: facts.RestoreNodes(), alive: runningEtcd(facts, services)}
 	if meta.Signature == "" && facts.Prospect().Unproved == "" {
 		p.Warnings = append(p.Warnings, snapshot.UnsignedWarning)
 	}
@@ -145,8 +148,12 @@ func (p *Plan) describeSteps(withoutUndo bool) {
 			p.Alive.Members = append(p.Alive.Members, m.Name)
 		}
 	}
+	verified := "snapshot " + p.meta.Name
+	if p.ResolvedTarget != nil {
+		verified = "the snapshot of " + p.ResolvedTarget.String()
+	}
 	p.Steps = append(p.Steps,
-		fmt.Sprintf("Verify snapshot %s, and store an encrypted copy in the object store", p.meta.Name),
+		fmt.Sprintf("Verify %s, and store an encrypted copy in the object store", verified),
 		"Wipe etcd data on "+strings.Join(restore.Addresses(p.nodes), ", ")+" in parallel; each node that has data reboots",
 		fmt.Sprintf("Recover etcd on %s from the snapshot", restoring.FirstFound(p.nodes).Address),
 		"Wait until the other nodes have rejoined etcd",
@@ -157,7 +164,11 @@ func (p *Plan) describeSteps(withoutUndo bool) {
 // WriteText prints the plan for a person.
 func (p *Plan) WriteText(w io.Writer) error {
 	var b strings.Builder
-	fmt.Fprintf(&b, "Offline restore plan for etcd of cluster %s from snapshot %s, taken %s\n", p.Cluster, p.Snapshot, p.SnapshotTime.Format(time.RFC3339))
+	source, state := fmt.Sprintf("from snapshot %s, taken %s", p.Snapshot, p.SnapshotTime.Format(time.RFC3339)), "the snapshot"
+	if t := p.ResolvedTarget; t != nil {
+		source, state = fmt.Sprintf("to %s, built from snapshot %s, whose etcd users and roles it has", t, p.Snapshot), t.String()
+	}
+	fmt.Fprintf(&b, "Offline restore plan for etcd of cluster %s %s\n", p.Cluster, source)
 	if p.GoesOn {
 		fmt.Fprintf(&b, "A restore is in progress at step %s, owned by %s until %s. Make sure that this process has stopped: only one process may run the restore.\n", p.Step, p.Owner, p.Until.Format(time.RFC3339))
 	}
@@ -173,7 +184,7 @@ func (p *Plan) WriteText(w io.Writer) error {
 	}
 	list(&b, "Excluded nodes", p.LeftOut)
 	list(&b, "Warnings", p.Warnings)
-	b.WriteString("\nAll writes after the snapshot will be lost.\n")
+	fmt.Fprintf(&b, "\nAll writes after %s will be lost.\n", state)
 	_, err := io.WriteString(w, b.String())
 	return err
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/go-logr/logr"
 
+	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard/restoring"
 	"github.com/quorate/quorate/internal/restore"
 	"github.com/quorate/quorate/internal/restore/prepare"
@@ -38,6 +39,8 @@ type Recovery struct {
 	// Snapshot and Endpoints are what a person gave. With a marker neither is needed.
 	Snapshot  string
 	Endpoints []string
+	// Target selects a time or a revision instead of Snapshot, which then names its base, if any.
+	Target *v1alpha1.RestoreTarget
 	// Without are machines that it is done without from here on.
 	Without []string
 	// AllowUnsigned lets a snapshot pass for which nobody can vouch.
@@ -74,6 +77,8 @@ type Plan struct {
 	Snapshot string `json:"snapshot"`
 	// SnapshotTime is when it was taken.
 	SnapshotTime time.Time `json:"snapshot_time"`
+	// ResolvedTarget is the state that a target selects. Snapshot is then its base.
+	ResolvedTarget *v1alpha1.ResolvedTarget `json:"resolved_target,omitempty"`
 	// GoesOn: there is a marker, at Step, of which Owner may act until Until.
 	GoesOn bool      `json:"goes_on"`
 	Step   string    `json:"step,omitempty"`
@@ -126,7 +131,7 @@ func (r *Recovery) Prepare(ctx context.Context) (*Plan, error) {
 		return r.planNew(ctx)
 	case err != nil:
 		return nil, err
-	case r.Snapshot != "" && r.Snapshot != m.Snapshot.Name:
+	case r.Snapshot != "" && r.Snapshot != m.Snapshot.Name, r.Target != nil && (m.Snapshot.Target == nil || r.Target.String() != m.Snapshot.Target.String()):
 		return nil, other(m)
 	}
 	shown := *m // the job leaves machines out by itself
@@ -146,12 +151,15 @@ func (r *Recovery) markers() restore.Markers { return restore.Markers{Store: r.S
 
 // other names the restore that is on its way.
 func other(m *restore.Marker) error {
+	if t := m.Snapshot.Target; t != nil {
+		return fmt.Errorf("%w: %s from snapshot %s, step %s. Omit --snapshot and the target to resume that restore", ErrOther, t, m.Snapshot.Name, m.Step)
+	}
 	return fmt.Errorf("%w: snapshot %s, step %s. Omit --snapshot to resume that restore", ErrOther, m.Snapshot.Name, m.Step)
 }
 
 // planOn has m do without what is to be left out, as the job will.
 func planOn(m *restore.Marker, without []string, now time.Time) (*Plan, error) {
-	p := &Plan{Cluster: m.Cluster, Snapshot: m.Snapshot.Name, SnapshotTime: m.Snapshot.Time.UTC(), GoesOn: true, Step: string(m.Step),
+	p := &Plan{Cluster: m.Cluster, Snapshot: m.Snapshot.Name, SnapshotTime: m.Snapshot.Time.UTC(), ResolvedTarget: m.Snapshot.Resolved, GoesOn: true, Step: string(m.Step),
 		Owner: m.Owner.Identity, Until: m.Owner.Expires.UTC(), Failure: m.Failure}
 	before := m.LeftOut
 	if err := m.LeaveOut(without, now); err != nil {

@@ -18,6 +18,7 @@ import (
 	"github.com/quorate/quorate/internal/restore/gate"
 	"github.com/quorate/quorate/internal/restore/preflight"
 	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/internal/snapshot/changes"
 	"github.com/quorate/quorate/internal/snapshot/stored"
 	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/internal/talos"
@@ -50,6 +51,7 @@ func Reacher(kube client.Reader) Open {
 		}
 		if bundleErr == nil {
 			a.sources.Key, a.sources.Authorities, a.sources.Hosting = secrets.Key, secrets.Authorities, hostingOf(ctx, kube, cluster.Namespace, secrets.Bundle)
+			a.sources.ClusterID = secrets.Bundle.ClusterID()
 		}
 		return a, nil
 	}
@@ -106,6 +108,14 @@ func (a *secretAccess) Inspect(ctx context.Context, name string) (snapshot.Inspe
 	}
 	a.path, a.closers = path, append(a.closers, erase)
 	return a.worker.Inspect(ctx, path)
+}
+
+func (a *secretAccess) Build(ctx context.Context, archive changes.Archive, point changes.Point) (snapshot.Inspection, error) {
+	built, err := archive.Build(ctx, point)
+	if err == nil {
+		a.path, a.closers = built.Path, append(a.closers, built.Erase)
+	}
+	return built.Inspection, err
 }
 
 func (a *secretAccess) KeysThen(ctx context.Context, prefix string) iter.Seq2[string, error] {

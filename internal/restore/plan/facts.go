@@ -7,6 +7,8 @@ import (
 	"strings"
 	"time"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/guard/restoring"
@@ -38,6 +40,7 @@ func (f *facts) plan() *Plan {
 	p := &Plan{
 		Namespace: f.cluster.Namespace, Cluster: f.cluster.Name, Backup: f.backup.Name, Snapshot: f.snapshot.Name,
 		SnapshotTime: f.snapshot.Time.UTC(), SnapshotRevision: f.snapshot.Revision, Signed: f.Meta.Signature != "",
+		RequestedTarget: f.request.Target, ResolvedTarget: f.Resolved(),
 		Steps: f.steps(), Lost: f.lost(), ControlPlanes: f.controlPlanes(), Target: f.target(), ControllerOn: prospect.Own, Nodes: f.nodes(),
 		Objects: f.differences, Alarms: f.alarms, Unknown: f.unknown, Blocked: restoring.Blocked(prospect),
 		ConfirmName: f.cluster.Name, OverrideRequired: true, RecoverCommand: prospect.Recovery.Command(),
@@ -46,10 +49,27 @@ func (f *facts) plan() *Plan {
 	return p
 }
 
+// restored returns the time and the revision of the state that is restored. Each is zero if it is unknown. A
+// revision from a snapshot's history gets that snapshot's time, which is a little later.
+func (f *facts) restored() (time.Time, int64) {
+	switch t := f.request.Target; {
+	case t == nil:
+		return f.snapshot.Time.UTC(), f.snapshot.Revision
+	case f.Point != nil:
+		return cmp.Or(f.Point.Time, f.snapshot.Time.Time).UTC().Truncate(time.Second), f.Point.Revision
+	default:
+		return cmp.Or(t.Time, &metav1.Time{}).UTC(), t.Revision
+	}
+}
+
 func (f *facts) lost() Lost {
-	l := Lost{Since: f.snapshot.Time.UTC(), Seconds: max(0, int64(f.now.Sub(f.snapshot.Time.Time).Seconds()))}
-	if f.snapshot.Revision > 0 && f.revision >= f.snapshot.Revision {
-		l.Revisions = f.revision - f.snapshot.Revision
+	since, revision := f.restored()
+	l := Lost{Since: since}
+	if !since.IsZero() {
+		l.Seconds = max(0, int64(f.now.Sub(since).Seconds()))
+	}
+	if revision > 0 && f.revision >= revision {
+		l.Revisions = f.revision - revision
 	}
 	return l
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/restore/preflight"
 	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/internal/snapshot/changes"
 	"github.com/quorate/quorate/internal/store"
 )
 
@@ -44,6 +45,8 @@ type Access interface {
 	Alarms(ctx context.Context) ([]string, error)
 	// Inspect downloads and inspects a snapshot.
 	Inspect(ctx context.Context, snapshot string) (snapshot.Inspection, error)
+	// Build makes the snapshot of a target instead, and inspects it.
+	Build(ctx context.Context, archive changes.Archive, point changes.Point) (snapshot.Inspection, error)
 	// KeysThen lists the keys with a prefix in the inspected snapshot, and KeysNow those in etcd. The lists are sorted,
 	// and end with their first error.
 	KeysThen(ctx context.Context, prefix string) iter.Seq2[string, error]
@@ -63,6 +66,9 @@ const (
 // Make returns the plan. It fails with ErrChoice if the request is ambiguous, and if the API server does not
 // respond. What the caller may not read is listed in the plan's Unknown.
 func Make(ctx context.Context, kube client.Reader, open Open, r Request, now time.Time) (*Plan, error) {
+	if r.Target != nil {
+		r.Snapshot, r.Target = "", preflight.WithBase(r.Target, r.Snapshot)
+	}
 	f := &facts{request: r, now: now}
 	for _, read := range []func(context.Context, client.Reader) error{f.readChoice, f.readMachines} {
 		if err := read(ctx, kube); err != nil {
@@ -100,7 +106,7 @@ func (f *facts) readChoice(ctx context.Context, kube client.Reader) (err error) 
 	if f.cluster, err = pickCluster(ctx, kube, f.request.Namespace, f.request.Cluster); err != nil {
 		return err
 	}
-	if f.backup, err = pickBackup(ctx, kube, f.cluster, f.request.Backup); err != nil {
+	if f.backup, err = pickBackup(ctx, kube, f.cluster, f.request.Backup); err != nil || f.request.Target != nil {
 		return err
 	}
 	f.snapshot, err = pickSnapshot(f.backup, f.request.Snapshot)
@@ -122,12 +128,12 @@ func (f *facts) readMachines(ctx context.Context, kube client.Reader) error {
 // gather chooses the snapshot and runs the preflight.
 func (f *facts) gather(ctx context.Context, kube client.Reader, s preflight.Sources) {
 	s.Kube, s.NodeTimeout, s.ReadTimeout = kube, readTimeout, readTimeout
-	if f.request.Snapshot == "" {
+	if f.request.Snapshot == "" && f.request.Target == nil {
 		f.skipUnusable(ctx, s)
 	}
 	node, err := ControllerNode(ctx, kube, f.request.Installation, f.cluster.Namespace)
 	f.Facts = preflight.Gather(ctx, s, preflight.Request{
-		Cluster: f.cluster, Backup: f.backup, Machines: f.machines, Snapshot: f.snapshot.Name, ControllerNode: node,
+		Cluster: f.cluster, Backup: f.backup, Machines: f.machines, Snapshot: f.snapshot.Name, Target: f.request.Target, ControllerNode: node,
 		AllowUnsigned: f.request.AllowUnsigned, AllowUnconditional: f.request.AllowUnconditionalStore, Version: f.request.Quorate,
 	})
 	for _, failure := range f.Incomplete {
@@ -135,6 +141,7 @@ func (f *facts) gather(ctx context.Context, kube client.Reader, s preflight.Sour
 	}
 	f.missing("determine where the controller runs", err)
 	if f.Meta.Name != "" {
+		f.snapshot.Name = f.Snapshot
 		f.snapshot.Time.Time, f.snapshot.Revision = f.Meta.Time, cmp.Or(f.Meta.Revision, f.snapshot.Revision)
 	}
 	if latest := f.Latest(); latest != nil {
@@ -169,7 +176,13 @@ func (f *facts) readAlarms(ctx context.Context, access Access) {
 func (f *facts) readSnapshot(ctx context.Context, access Access) {
 	inspecting, cancel := progress.WithTimeout(ctx, compareTimeout)
 	defer cancel()
-	found, err := access.Inspect(inspecting, f.snapshot.Name)
+	var found snapshot.Inspection
+	var err error
+	if f.Point != nil {
+		found, err = access.Build(inspecting, f.Archive, *f.Point)
+	} else {
+		found, err = access.Inspect(inspecting, f.snapshot.Name)
+	}
 	reported := len(f.Incomplete)
 	f.AddInspection(found, progress.Explain(inspecting, err))
 	for _, failure := range f.Incomplete[reported:] {
@@ -180,7 +193,8 @@ func (f *facts) readSnapshot(ctx context.Context, access Access) {
 	}
 	ctx, cancel = progress.WithTimeout(ctx, compareTimeout)
 	defer cancel()
-	f.differences, err = compare(ctx, access.KeysNow(ctx, registry), access.KeysThen(ctx, registry), f.snapshot.Revision)
+	_, revision := f.restored()
+	f.differences, err = compare(ctx, access.KeysNow(ctx, registry), access.KeysThen(ctx, registry), revision)
 	f.missing("compare the current objects with the snapshot", err)
 	if err == nil && f.lost().Revisions >= snapshot.RevisionBump {
 		f.unknown = append(f.unknown, "The cluster has been restored since this snapshot was taken. Objects reverted by that restore are not counted as changed.")

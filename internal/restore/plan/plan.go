@@ -12,6 +12,7 @@ import (
 
 	"github.com/dustin/go-humanize/english"
 
+	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard/restoring"
 	"github.com/quorate/quorate/internal/snapshot"
 )
@@ -26,6 +27,10 @@ type Plan struct {
 	// by etcd; the revision is 0 if nobody has recorded it.
 	SnapshotTime     time.Time `json:"snapshot_time"`
 	SnapshotRevision int64     `json:"snapshot_revision,omitempty"`
+	// RequestedTarget is set for a restore to a time or a revision, whose base is then Snapshot. ResolvedTarget is
+	// the state that it selects, and nil if that could not be found.
+	RequestedTarget *v1alpha1.RestoreTarget  `json:"requested_target,omitempty"`
+	ResolvedTarget  *v1alpha1.ResolvedTarget `json:"resolved_target,omitempty"`
 	// Signed: only a holder of the cluster's secrets can have written what is known of it.
 	Signed bool `json:"signed"`
 	// Steps say what happens, in order.
@@ -86,7 +91,11 @@ func (f *facts) steps() []string {
 	} else {
 		say("Take a safety snapshot of the current etcd data, so that this restore can be undone")
 	}
-	say("Verify snapshot %s of backup %s, and store an encrypted copy in the object store", f.snapshot.Name, f.backup.Name)
+	if t := f.request.Target; t != nil {
+		say("Build a snapshot with %s from backup %s, verify it, and store an encrypted copy in the object store", t, f.backup.Name)
+	} else {
+		say("Verify snapshot %s of backup %s, and store an encrypted copy in the object store", f.snapshot.Name, f.backup.Name)
+	}
 	if len(planes) == 0 {
 		return out
 	}
@@ -143,7 +152,7 @@ func (f *facts) warnings(p *Plan, prospect restoring.Prospect) []string {
 	}
 	if all := f.backup.Status.Snapshots; f.snapshot.UndoOf != "" {
 		say("This is the safety snapshot taken before restore %s. Restoring it undoes that restore.", f.snapshot.UndoOf)
-	} else if f.request.Snapshot == "" && all[0].UndoOf != "" {
+	} else if f.request.Snapshot == "" && f.request.Target == nil && all[0].UndoOf != "" {
 		say("The newest snapshot, %s, is skipped because it is the safety snapshot taken before restore %s. To undo that restore, select it with --snapshot.", all[0].Name, all[0].UndoOf)
 	}
 	if from := f.snapshot.DerivedFrom; from != "" && f.request.Target == nil {
@@ -152,7 +161,17 @@ func (f *facts) warnings(p *Plan, prospect restoring.Prospect) []string {
 	if f.Meta.Name != "" && !p.Signed && prospect.Unproved == "" {
 		say(snapshot.UnsignedWarning)
 	}
-	say("All writes after %s will be lost%s, including Quorate's own objects and Secrets.", p.Lost.Since.Format(time.RFC3339), f.extent(p.Lost))
+	switch t := p.ResolvedTarget; {
+	case p.RequestedTarget == nil, t != nil && t.Time != nil:
+		say("All writes after %s will be lost%s, including Quorate's own objects and Secrets.", p.Lost.Since.Format(time.RFC3339), f.extent(p.Lost))
+	default:
+		say("All writes after %s will be lost, including Quorate's own objects and Secrets.", p.RequestedTarget)
+	}
+	if p.RequestedTarget != nil {
+		say("etcd's own users and roles are those of the base snapshot. Kubernetes' RBAC objects are restored like all others.")
+	} else if note := NewerChanges(f.backup, f.snapshot); note != "" {
+		say("%s", note)
+	}
 	say("The Kubernetes API will be unavailable for at least several minutes, from the wipe until etcd is recovered. Pods on workers keep running, but no new pods are scheduled.")
 	say("Machines are reconciled against the restored state, so changes made to their objects since the snapshot are reverted. Check each machine afterwards.")
 	say("Every control plane node reboots and its ephemeral partition is erased, including images, logs and pod volumes.")

@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate/internal/restore"
 	"github.com/quorate/quorate/internal/restore/preflight"
 	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/internal/snapshot/changes"
 	"github.com/quorate/quorate/internal/snapshot/sample"
 	"github.com/quorate/quorate/internal/store"
 )
@@ -77,7 +78,7 @@ func (b *beyond) asked(ctx context.Context, question string) error {
 
 func (b *beyond) Sources() preflight.Sources {
 	return preflight.Sources{
-		Store: b.store, StoreErr: b.fails["store"], Key: key, Authorities: authorities, BundleErr: b.fails["bundle"],
+		Store: b.store, StoreErr: b.fails["store"], Key: key, Authorities: authorities, ClusterID: "prod", BundleErr: b.fails["bundle"],
 		Dial: func(m *v1alpha1.TalosMachine) (restore.Describer, string, error) {
 			return node{m.Name, b.reports[m.Name]}, m.Spec.Endpoint, nil
 		},
@@ -100,6 +101,9 @@ func (b *beyond) Alarms(ctx context.Context) ([]string, error) {
 }
 func (b *beyond) Inspect(ctx context.Context, _ string) (snapshot.Inspection, error) {
 	return b.found, b.asked(ctx, "found")
+}
+func (b *beyond) Build(ctx context.Context, _ changes.Archive, _ changes.Point) (snapshot.Inspection, error) {
+	return b.found, b.asked(ctx, "built")
 }
 func (b *beyond) KeysThen(ctx context.Context, _ string) iter.Seq2[string, error] {
 	return b.keys(ctx, "keys then", b.keysThen)

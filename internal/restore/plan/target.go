@@ -1,20 +1,11 @@
 package plan
 
 import (
-	"cmp"
 	"fmt"
 	"time"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 )
-
-// WithBase returns a copy of a target that starts from a snapshot, if one is named. It returns nil for no target.
-func WithBase(t *v1alpha1.RestoreTarget, snapshot string) *v1alpha1.RestoreTarget {
-	if t = t.DeepCopy(); t != nil {
-		t.BaseSnapshot = cmp.Or(v1alpha1.SnapshotName(snapshot), t.BaseSnapshot)
-	}
-	return t
-}
 
 // NewerChanges returns a sentence if a backup has recorded changes after a snapshot, which a restore of that
 // snapshot would not use.

@@ -21,8 +21,19 @@ const maxLines = 20
 func (p *Plan) WriteText(w io.Writer) error {
 	t := text{bufio.NewWriter(w), cmp.Or(screen.Width(w), math.MaxInt) - 1}
 	t.line("Restore plan for etcd of cluster %s/%s from backup %s", p.Namespace, p.Cluster, p.Backup)
-	t.line("Snapshot %s, taken %s%s", p.Snapshot, p.SnapshotTime.Format(time.RFC3339), revision(p.SnapshotRevision))
-	t.differences(p.Objects)
+	switch {
+	case p.ResolvedTarget != nil:
+		t.line("Target: %s, built from snapshot %s", p.ResolvedTarget, p.Snapshot)
+	case p.RequestedTarget != nil:
+		t.line("Target: %s", p.RequestedTarget)
+	default:
+		t.line("Snapshot %s, taken %s%s", p.Snapshot, p.SnapshotTime.Format(time.RFC3339), revision(p.SnapshotRevision))
+	}
+	if p.RequestedTarget != nil {
+		t.differences(p.Objects, "the target")
+	} else {
+		t.differences(p.Objects, "the snapshot")
+	}
 	t.listed("Warnings", p.Warnings)
 	t.numbered("Steps", p.Steps)
 	t.listed("Incomplete checks", p.Unknown)
@@ -73,15 +84,15 @@ func (t text) listed(heading string, items []string) {
 	}
 }
 
-func (t text) differences(d *Differences) {
+func (t text) differences(d *Differences, since string) {
 	if d == nil {
 		return
 	}
-	t.tally("Created since the snapshot (will be lost)", d.Vanish)
+	t.tally("Created since "+since+" (will be lost)", d.Vanish)
 	if d.Changed.Objects > 0 {
-		t.tally("Changed since the snapshot (will be reverted)", d.Changed)
+		t.tally("Changed since "+since+" (will be reverted)", d.Changed)
 	}
-	t.tally("Deleted since the snapshot (will be restored)", d.Return)
+	t.tally("Deleted since "+since+" (will be restored)", d.Return)
 }
 
 func (t text) tally(heading string, y Tally) {

@@ -19,11 +19,13 @@ var WantedCRDs = []string{
 // AddInspection records the result of downloading and inspecting the snapshot.
 func (f *Facts) AddInspection(found snapshot.Inspection, err error) {
 	switch {
+	case f.refuseTarget(err):
 	case errors.Is(err, snapshot.ErrDamaged):
 		f.prospect.Damaged = err.Error()
 	case err != nil:
 		f.Incomplete = append(f.Incomplete, Failure{"check the snapshot for the objects that the controllers need after the restore", err})
-	case f.Meta.PlainSum != "" && found.Sum != f.Meta.PlainSum: // Metadata that is not trusted has no checksum.
+	// Metadata that is not trusted has no checksum, and the build of a target has checked its base.
+	case f.Meta.PlainSum != "" && found.Sum != f.Meta.PlainSum && f.Point == nil:
 		f.prospect.Damaged = fmt.Sprintf("%s does not match its metadata: its checksum is %s, expected %s", f.Snapshot, found.Sum, f.Meta.PlainSum)
 	default:
 		f.Found = &found

@@ -21,6 +21,7 @@ import (
 	"github.com/quorate/quorate/internal/restore"
 	"github.com/quorate/quorate/internal/restore/gate"
 	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/internal/snapshot/changes"
 	"github.com/quorate/quorate/internal/snapshot/stored"
 	"github.com/quorate/quorate/internal/store"
 )
@@ -33,7 +34,9 @@ type Request struct {
 	Machines []v1alpha1.TalosMachine
 	// Operation is set only by the controller.
 	Operation *v1alpha1.TalosOperation
-	Snapshot  string
+	// Snapshot is empty if there is a Target. In Facts, it is then the base that the target has resolved to.
+	Snapshot string
+	Target   *v1alpha1.RestoreTarget
 
 	AllowUnsigned, AllowUnconditional bool
 	// Version is the version of this program.
@@ -52,6 +55,8 @@ type Sources struct {
 	Store       store.Store
 	Key         *snapshot.Key
 	Authorities snapshot.Fingerprints
+	// ClusterID is that of the secrets bundle.
+	ClusterID string
 	// Dial returns a client that has not connected yet, and its address. The caller of Gather closes it.
 	Dial  func(*v1alpha1.TalosMachine) (api restore.Describer, address string, err error)
 	Probe func(ctx context.Context, address string) (restore.Probe, error)
@@ -70,6 +75,9 @@ type Facts struct {
 	Request
 	// Meta is the snapshot's metadata. Its name is empty if it is missing or could not be read.
 	Meta snapshot.Meta
+	// Point is the state that the target selects, and nil without one. Archive can build it.
+	Point   *changes.Point
+	Archive changes.Archive
 	// Nodes are the approved machines. Only the controller's facts include workers.
 	Nodes []Node
 	// Own is the machine that the controller runs on, or nil.
@@ -99,7 +107,12 @@ func Gather(ctx context.Context, s Sources, r Request) *Facts {
 			f.Incomplete = append(f.Incomplete, Failure{what, err})
 		}
 	}
-	check("read the snapshot's metadata", f.readMeta)
+	if r.Target != nil {
+		check("find the target in the object store", f.resolveTarget)
+	}
+	if r.Target == nil || f.Point != nil {
+		check("read the snapshot's metadata", f.readMeta)
+	}
 	check("compare the CAs and the backup encryption key", f.readSecrets)
 	check("check that the object store supports conditional writes", f.probeStore)
 	check("check that the control plane nodes can be wiped and can rejoin etcd", f.surveyNodes)
@@ -124,10 +137,10 @@ func newFacts(r Request) *Facts {
 	b, at := r.Backup, r.Backup.Spec.ObjectStore
 	p.Cluster, p.Namespace, p.Backup, p.BackupOf = r.Cluster.Name, b.Namespace, b.Name, b.Spec.ClusterRef.Name
 	p.Store = restoring.StoreSettings{Provider: at.Provider, Endpoint: at.Endpoint, Region: at.Region, Bucket: at.Bucket, Prefix: at.Prefix}
-	p.Recovery = RecoveryOf(b, r.Snapshot, r.Machines)
+	p.Recovery = WithTarget(RecoveryOf(b, r.Snapshot, r.Machines), r.Target)
 	if r.Operation != nil {
 		p.Confirm = &r.Operation.Spec.EtcdRestore.Confirm
-	} else {
+	} else if r.Target == nil {
 		p.Listed = slices.ContainsFunc(b.Status.Snapshots, func(s v1alpha1.Snapshot) bool { return s.Name == r.Snapshot })
 	}
 	return f

@@ -22,6 +22,7 @@ import (
 	"github.com/quorate/quorate/internal/restore"
 	"github.com/quorate/quorate/internal/restore/preflight"
 	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/internal/snapshot/changes"
 	"github.com/quorate/quorate/internal/snapshot/stored"
 	"github.com/quorate/quorate/internal/store"
 )
@@ -47,6 +48,8 @@ type Preparation struct {
 	CheckLock func(context.Context) error
 	Report    func(step string)
 
+	// built is the snapshot of a target, once it is in the folder.
+	built changes.File
 	// copyName is the name of the copy, once it may be in the store.
 	copyName string
 	// usesFolder is set once the folder belongs to this restore, and begun once the marker may be in the store.
@@ -74,6 +77,11 @@ func (p *Preparation) Announce(ctx context.Context, step string) error {
 
 // Inspect downloads the snapshot into the folder, and adds its content or the error to the facts.
 func (p *Preparation) Inspect(ctx context.Context) {
+	if p.Facts.Point != nil {
+		err := p.build(ctx)
+		p.Facts.AddInspection(p.built.Inspection, err)
+		return
+	}
 	var found snapshot.Inspection
 	err := p.download(ctx)
 	if err == nil {
@@ -85,7 +93,33 @@ func (p *Preparation) Inspect(ctx context.Context) {
 	p.Facts.AddInspection(found, err)
 }
 
+// build replays or rewinds the base of a target in the folder.
+func (p *Preparation) build(ctx context.Context) (err error) {
+	if err := p.Announce(ctx, "building "+p.Facts.Point.String()); err != nil {
+		return err
+	}
+	archive := p.Facts.Archive
+	archive.Scratch, p.usesFolder = filepath.Dir(p.Folder.SnapshotPath()), true
+	if worker, ok := p.Worker.(changes.Rebuilder); ok {
+		archive.Worker = worker
+	}
+	p.built, err = archive.Build(ctx, *p.Facts.Point)
+	return err
+}
+
+// removeDownload removes the snapshot as it was before its revision was raised.
+func (p *Preparation) removeDownload() error {
+	built := p.built
+	if p.built = (changes.File{}); built.Erase != nil {
+		return built.Erase()
+	}
+	return os.Remove(p.downloadPath())
+}
+
 func (p *Preparation) downloadPath() string {
+	if p.built.Path != "" {
+		return p.built.Path
+	}
 	return filepath.Join(filepath.Dir(p.Folder.SnapshotPath()), "taken.db")
 }
 
@@ -128,11 +162,11 @@ func (p *Preparation) Stage(ctx context.Context, undo string, latest int64) (*re
 		return nil, err
 	}
 	meta, revision := p.Facts.Meta, p.Facts.Found.Revision
-	resealed, err := p.Worker.Reseal(ctx, p.downloadPath(), p.Folder.SnapshotPath(), max(latest, revision)+snapshot.RevisionBump-revision)
+	resealed, err := p.Worker.Reseal(ctx, p.downloadPath(), p.Folder.SnapshotPath(), max(latest, revision, meta.Revision, p.Facts.Archive.Recorded.Revision)+snapshot.RevisionBump-revision)
 	if err != nil {
 		return nil, err
 	}
-	if err := os.Remove(p.downloadPath()); err != nil {
+	if err := p.removeDownload(); err != nil {
 		return nil, fmt.Errorf("remove the downloaded snapshot: %w", err)
 	}
 	pinned, err := p.storeCopy(ctx, resealed.Size)
@@ -140,11 +174,15 @@ func (p *Preparation) Stage(ctx context.Context, undo string, latest int64) (*re
 		return nil, err
 	}
 	pinned.Floor, pinned.Undo = resealed.Revision, undo
+	restored := restore.Snapshot{Name: meta.Name, Time: meta.Time, Revision: revision, Target: p.Facts.Target, Resolved: p.Facts.Resolved()}
+	if restored.Resolved != nil && restored.Resolved.Time != nil {
+		restored.Time = restored.Resolved.Time.UTC()
+	}
 	identity, err := p.Folder.Identity()
 	now := p.Now()
 	return &restore.Marker{
 		Schema: restore.Schema, Quorate: p.Facts.Version, Fence: 1, Owner: restore.Owner{Identity: identity, Expires: now.Add(cmp.Or(p.Hold, restore.DefaultHold))},
-		Snapshot: restore.Snapshot{Name: meta.Name, Time: meta.Time, Revision: revision}, Pinned: pinned,
+		Snapshot: restored, Pinned: pinned,
 		RequestedAt: now, StartedAt: now, Epoch: now.UnixMilli(), State: restoring.State{Step: v1alpha1.StepWiping, Since: now},
 	}, err
 }
@@ -218,6 +256,9 @@ func (p *Preparation) Close(ctx context.Context) {
 		if err := p.Store.Delete(ctx, p.copyName); err != nil {
 			p.Log.Error(err, "failed to delete the snapshot copy; it remains in the object store for a day", "name", p.copyName)
 		}
+	}
+	if p.built.Erase != nil {
+		_ = p.removeDownload() // It releases the file. Erase reports what is left.
 	}
 	if err := p.Folder.Erase(); err != nil {
 		p.Log.Error(err, "failed to erase the restore directory")

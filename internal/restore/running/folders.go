@@ -148,7 +148,7 @@ func (j *Jobs) eraseIfLost(w *World, folder *restore.Folder, r Result) error {
 // or etcd is the one that was recovered from it.
 func hasOtherCopy(ctx context.Context, w *World, m *restore.Marker) bool {
 	for _, name := range []string{m.Snapshot.Name, m.Pinned.Object()} {
-		if name == "" {
+		if name == "" || name == m.Snapshot.Name && m.Snapshot.Target != nil { // A base does not have the target's state.
 			continue
 		}
 		if _, err := w.Store.Stat(ctx, name); err == nil {

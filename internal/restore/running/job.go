@@ -355,7 +355,7 @@ func failure(m *restore.Marker, what string) string {
 	if what == "" {
 		return ""
 	}
-	way := restoring.Recovery{Snapshot: m.Snapshot.Name, Nodes: m.Endpoints()}
+	way := restoring.Recovery{Snapshot: m.Snapshot.Name, Target: m.Snapshot.Target, Nodes: m.Endpoints()}
 	return what + " Fix the cause, then resume the restore with: " + way.Command()
 }
 

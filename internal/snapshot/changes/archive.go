@@ -75,8 +75,28 @@ func (a Archive) ListSegments(ctx context.Context) (l Listing, _ error) {
 
 var errResized = errors.New("the snapshot is missing, or its size does not match its metadata")
 
+// HighestRecorded returns the highest revision in the owner's segments, or 0. A restored cluster must start above it.
+func (a Archive) HighestRecorded(ctx context.Context) (revision int64, _ error) {
+	l, err := a.ListSegments(ctx)
+	for _, s := range l.Segments {
+		revision = max(revision, s.Last)
+	}
+	return revision, err
+}
+
+// AllSnapshots returns the trusted snapshots of every owner, oldest first, for a caller that has to choose one.
+func (a Archive) AllSnapshots(ctx context.Context) ([]snapshot.Meta, error) {
+	var l Listing
+	err := a.listSnapshotsOf(ctx, &l, func(snapshot.Meta) bool { return true })
+	return l.Snapshots, err
+}
+
 // listSnapshots reads the metadata of the owner's snapshots.
 func (a Archive) listSnapshots(ctx context.Context, l *Listing) error {
+	return a.listSnapshotsOf(ctx, l, a.Owner.owns)
+}
+
+func (a Archive) listSnapshotsOf(ctx context.Context, l *Listing, owns func(snapshot.Meta) bool) error {
 	var names []string
 	sizes := map[string]int64{}
 	for object, err := range a.Store.List(ctx, "etcd-") {
@@ -102,7 +122,7 @@ func (a Archive) listSnapshots(ctx context.Context, l *Listing) error {
 		case errors.Is(err, store.ErrNotFound), errors.Is(err, snapshot.ErrMeta), errors.Is(err, snapshot.ErrNewerMeta):
 		case err != nil:
 			return err
-		case !a.Owner.owns(m):
+		case !owns(m):
 		case sizes[name] == m.Size:
 			m.Members = nil // Nothing here needs them.
 			l.Snapshots = append(l.Snapshots, m)

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"time"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/snapshot"
 )
@@ -26,6 +28,15 @@ type Point struct {
 
 // IsSnapshot reports whether Base has exactly this state, so that nothing has to be built.
 func (p Point) IsSnapshot() bool { return p.Revision == revisionOf(&p.Base) }
+
+// Resolved returns the point as the API has it, in whole seconds.
+func (p Point) Resolved() *v1alpha1.ResolvedTarget {
+	r := &v1alpha1.ResolvedTarget{Revision: p.Revision, BaseSnapshot: v1alpha1.SnapshotName(p.Base.Name)}
+	if !p.Time.IsZero() {
+		r.Time = &metav1.Time{Time: p.Time.UTC().Truncate(time.Second)}
+	}
+	return r
+}
 
 // String describes the point for a plan.
 func (p Point) String() string {

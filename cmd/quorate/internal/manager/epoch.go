@@ -113,5 +113,5 @@ func markText(m *restore.Marker, err error) (string, error) {
 	if m.Operation.Name != "" {
 		by = fmt.Sprintf("TalosOperation %s/%s", m.Operation.Namespace, m.Operation.Name)
 	}
-	return fmt.Sprintf("%s is restoring TalosCluster %s from %s (%s)", by, m.Cluster, m.Snapshot.Name, m.Step), nil
+	return fmt.Sprintf("%s is restoring TalosCluster %s from %s (%s)", by, m.Cluster, m.Snapshot, m.Step), nil
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/internal/member/seed"
 	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/internal/snapshot/changes"
 	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/reconcilers/cycle"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/act"
@@ -52,7 +53,7 @@ func (r *Reconciler) awaitSuccessors(ctx context.Context, plan guard.RecoveryPla
 	switch {
 	case obstacle == nil:
 		return false, nil
-	case s.Clock.Since(r.operation.CreationTimestamp.Time) >= s.ProgressDeadline():
+	case r.waited() >= s.ProgressDeadline():
 		return false, errors.New("a new pod might not start: " + obstacle.Cause)
 	}
 	r.Out.HoldChanges(v1alpha1.ReasonRestartBlocked, obstacle.Text)
@@ -161,12 +162,16 @@ const maxNewer, maxNewerRead = 10, 100
 func (r *Reconciler) checkNewer(ctx context.Context, chosen verifiedSnapshot) (revision int64, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
 	defer cancel()
+	since := chosen.Name
+	if chosen.Derived != nil { // Its name is later than its data.
+		since = chosen.Derived.From
+	}
 	var names []string
 	for info, err := range chosen.store.List(ctx, "etcd-") {
 		if err != nil && !errors.Is(err, store.ErrDenied) { // Credentials that can only read objects are enough for a restore.
 			return 0, err
 		}
-		if name, isMeta := snapshot.OfMeta(info.Name); isMeta && name > chosen.Name {
+		if name, isMeta := snapshot.OfMeta(info.Name); isMeta && name > since && name != chosen.Name {
 			names = append(names[max(0, len(names)+1-maxNewerRead):], name)
 		}
 	}
@@ -183,15 +188,47 @@ func (r *Reconciler) checkNewer(ctx context.Context, chosen verifiedSnapshot) (r
 		switch {
 		case errors.Is(err, store.ErrUnreachable):
 			return 0, err
-		case err != nil, !own && m.EtcdUID != chosen.EtcdUID:
+		case err != nil, m.Derived != nil, !own && m.EtcdUID != chosen.EtcdUID:
 		case own && m.EtcdUID != chosen.EtcdUID && !r.State.Names.Settings().RestoreFrom.AllowOutdated:
-			return 0, fmt.Errorf("a later Etcd with this name has taken the newer snapshot %s. Restore that one, or set spec.etcd.restoreFrom.allowOutdated", name)
+			return 0, outdatedError(name)
 		default:
 			revision, newest = max(revision, m.Revision), cmp.Or(newest, name)
 		}
 	}
-	if newest != "" {
+	if newest != "" && r.State.Names.Settings().RestoreFrom.Target == nil {
 		r.Out.Warn(v1alpha1.ReasonRestoreDoubtful, fmt.Sprintf("The store has a newer snapshot than %s: %s.", chosen.Name, newest))
+	}
+	return revision, nil
+}
+
+// otherRevisions returns the highest revision that clients may have seen and that no listed snapshot has: that of
+// recorded changes, and that of the snapshot which a target was rewound from.
+func (r *Reconciler) otherRevisions(ctx context.Context, chosen verifiedSnapshot) (revision int64, _ error) {
+	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
+	defer cancel()
+	if chosen.Derived != nil {
+		base, err := chosen.beside.Meta(ctx, chosen.Derived.From)
+		if errors.Is(err, store.ErrUnreachable) {
+			return 0, err
+		}
+		revision = base.Revision // It is 0 if the base is gone.
+	}
+	if recorded := chosen.backup.Status.Continuous; recorded != nil {
+		for _, span := range recorded.Ranges {
+			revision = max(revision, span.ToRevision)
+		}
+	}
+	if r.operation != nil {
+		return revision, nil
+	}
+	// A new Etcd has no backup's status to go by.
+	e := r.State.Etcd
+	for _, owner := range slices.Compact([]changes.Owner{{Namespace: chosen.Namespace, Cluster: chosen.Cluster}, {Namespace: e.Namespace, Cluster: e.Name}}) {
+		recorded, err := changes.Archive{Store: chosen.store, Key: chosen.beside.Key, Owner: owner}.HighestRecorded(ctx)
+		if err != nil && !errors.Is(err, store.ErrDenied) {
+			return 0, err
+		}
+		revision = max(revision, recorded)
 	}
 	return revision, nil
 }

@@ -96,6 +96,9 @@ func (r *Reconciler) stopAndSeed(ctx context.Context) error {
 			return err
 		}
 	}
+	if waits, err := r.awaitRestoreFromTarget(ctx); waits || err != nil {
+		return err
+	}
 	result, err := r.runSeedPod(ctx)
 	if result == nil {
 		return err
@@ -248,8 +251,11 @@ func (r *Reconciler) awaitRejoin(ctx context.Context) error {
 		}
 	default:
 		r.Out.AgainWithin(state.RequeueImmediate)
+		if resolved := r.operation.Status.ResolvedTarget; resolved != nil {
+			text = fmt.Sprintf("Restored the data of %s. ", resolved)
+		}
 		return r.Operations.Report(ctx, r.operation, v1alpha1.PhaseCompleted, "",
-			fmt.Sprintf("Cluster %s started at revision %d and has %s.", status.ClusterID, status.Lineage.Revision, diagnose.Count(s.Replicas(), "healthy voter")))
+			text+fmt.Sprintf("Cluster %s started at revision %d and has %s.", status.ClusterID, status.Lineage.Revision, diagnose.Count(s.Replicas(), "healthy voter")))
 	}
 	if !late {
 		r.Out.Failures = slices.DeleteFunc(r.Out.Failures, func(f state.Failure) bool { return f.Code == v1alpha1.ErrListMembers })

@@ -39,7 +39,7 @@ func (r *Reconciler) awaitSafetySnapshot(ctx context.Context, b *v1alpha1.EtcdBa
 			before = beforeFrozen
 			r.Observe.SetFrozen()
 		case errors.Is(err, errors.ErrUnsupported):
-		case s.Clock.Since(r.operation.CreationTimestamp.Time) < s.ProgressDeadline(): // An election is enough to fail the call.
+		case r.waited() < s.ProgressDeadline(): // An election is enough to fail the call.
 			r.Out.HoldChanges(v1alpha1.ReasonTakingSnapshot, "Waiting for etcd to stop its writes for the safety snapshot: "+diagnose.CallFailure(err.Error())+".")
 			return true, nil
 		default:

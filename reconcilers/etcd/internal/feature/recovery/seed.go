@@ -190,6 +190,11 @@ func (r *Reconciler) seedJob(ctx context.Context) (job seed.Job, identity string
 	if err != nil {
 		return job, "", err
 	}
+	other, err := r.otherRevisions(ctx, chosen)
+	if err != nil {
+		return job, "", err
+	}
+	job.Floor = max(job.Floor, other)
 	for _, listed := range chosen.backup.Status.Snapshots {
 		if !listed.Imported { // An import has the revisions of another cluster.
 			job.Floor = max(job.Floor, listed.Revision)

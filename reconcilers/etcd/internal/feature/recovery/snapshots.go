@@ -1,6 +1,7 @@
 package recovery
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -115,23 +116,18 @@ const storeTimeout = 45 * time.Second
 func (r *Reconciler) verifySnapshot(ctx context.Context) (v verifiedSnapshot, err error) {
 	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
 	defer cancel()
-	var name v1alpha1.SnapshotName
-	if v.backup, name, err = r.snapshotSource(ctx); err != nil {
-		return v, err
-	}
-	key, err := stored.KeyOf(ctx, r.Live, v.backup)
+	v, name, err := r.openSource(ctx)
 	if err != nil {
 		return v, err
 	}
-	if v.store, err = r.OpenStore(ctx, v.backup); err != nil {
-		return v, err
-	}
-	v.beside = &stored.Beside{Store: v.store, Key: key, Known: stored.KnownOf(v.backup)}
 	v.Meta, err = v.beside.Meta(ctx, string(name))
 	e := r.State.Etcd
 	_, release := desired.RequestedImage(r.State) // The new cluster starts with it, whatever the old one ran.
 	switch needs := guard.ReleaseOf(v.ClusterVersion); {
 	case errors.Is(err, store.ErrNotFound):
+		if r.operation == nil { // The source's retention may have deleted the snapshot of a target, which is then built again.
+			r.Out.Status.Recovery.Snapshot = ""
+		}
 		return v, fmt.Errorf("snapshot %s is missing or incomplete in %s", name, v.store.Place())
 	case errors.Is(err, snapshot.ErrUnproved):
 		return v, fmt.Errorf("snapshot %s was not signed with the identity in Secret %s, or its metadata was changed", name, v.backup.Spec.IdentityRef.Name)
@@ -150,16 +146,36 @@ func (r *Reconciler) verifySnapshot(ctx context.Context) (v verifiedSnapshot, er
 	return v, err
 }
 
+// openSource opens the store of the restore, and returns the name of its snapshot.
+func (r *Reconciler) openSource(ctx context.Context) (v verifiedSnapshot, name v1alpha1.SnapshotName, err error) {
+	if v.backup, name, err = r.snapshotSource(ctx); err != nil {
+		return v, name, err
+	}
+	key, err := stored.KeyOf(ctx, r.Live, v.backup)
+	if err == nil {
+		v.store, err = r.OpenStore(ctx, v.backup)
+	}
+	v.beside = &stored.Beside{Store: v.store, Key: key, Known: stored.KnownOf(v.backup)}
+	return v, name, err
+}
+
+// snapshotSource returns no name for a target that has not been built yet.
 func (r *Reconciler) snapshotSource(ctx context.Context) (*v1alpha1.EtcdBackup, v1alpha1.SnapshotName, error) {
 	n := r.State.Names
+	var built v1alpha1.SnapshotName
+	if recorded := r.Out.Status.Recovery; recorded != nil {
+		built = recorded.Snapshot
+	} else if r.operation != nil && r.operation.Status.ResolvedTarget != nil {
+		built = r.operation.Status.ResolvedTarget.Snapshot
+	}
 	if r.operation == nil {
 		from := n.Settings().RestoreFrom
-		return &v1alpha1.EtcdBackup{ObjectMeta: n.Meta("of restoreFrom"), Spec: v1alpha1.EtcdBackupSpec{ObjectStore: from.ObjectStore, IdentityRef: from.IdentityRef}}, from.Snapshot, nil
+		return &v1alpha1.EtcdBackup{ObjectMeta: n.Meta("of restoreFrom"), Spec: v1alpha1.EtcdBackupSpec{ObjectStore: from.ObjectStore, IdentityRef: from.IdentityRef}}, cmp.Or(from.Snapshot, built), nil
 	}
 	choice := r.operation.Spec.Restore
 	b, err := cycle.Get[v1alpha1.EtcdBackup](ctx, r.Live, n.Key(choice.BackupRef.Name))
 	if err == nil && (b == nil || b.Spec.EtcdRef.Name != n.Etcd.Name) {
 		err = fmt.Errorf("this Etcd has no EtcdBackup named %s", choice.BackupRef.Name)
 	}
-	return b, choice.Snapshot, err
+	return b, cmp.Or(choice.Snapshot, built), err
 }

@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -27,8 +28,12 @@ import (
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
 )
 
-// Memory has the time at which a restore began to wait for the object store or the API server.
-type Memory struct{ outageSince time.Time }
+// Memory is kept from one reconcile to the next.
+type Memory struct {
+	// outageSince is when a restore began to wait for the object store or the API server.
+	outageSince time.Time
+	build       atomic.Pointer[build]
+}
 
 // Reconciler has the recovery steps for one reconcile.
 type Reconciler struct {
@@ -45,9 +50,15 @@ type Reconciler struct {
 	OpenStore func(context.Context, *v1alpha1.EtcdBackup) (store.Store, error)
 	// Enabled is false if the manager cannot read EtcdBackups and EtcdOperations.
 	Enabled bool
+	// Lifetime ends when the controller stops. The build of a target runs under it.
+	Lifetime context.Context
+	// Version is Quorate's.
+	Version string
 
 	// operation is the EtcdOperation in progress. It is nil for spec.etcd.restoreFrom.
 	operation *v1alpha1.EtcdOperation
+	// builtAt is when the snapshot of the operation's target was stored, if it had to be built.
+	builtAt time.Time
 	// retentionErr is why a volume whose data is needed could not be retained.
 	retentionErr error
 	// keepsFrozen is set if this reconcile waits for a safety snapshot.
@@ -85,6 +96,7 @@ func (r *Reconciler) StartOperation(ctx context.Context) error {
 			return err
 		}
 	}
+	r.stopUnwantedBuild()
 	if err := r.deleteStoreCheckPod(ctx); err != nil || s.Etcd.Status.Recovery != nil || !startsFromSnapshot(s) || s.IsPaused() {
 		return err
 	}
@@ -154,6 +166,9 @@ func (r *Reconciler) start(ctx context.Context, op *v1alpha1.EtcdOperation) erro
 		Operation: op.Name, Token: string(op.UID), Step: v1alpha1.RecoveryStopping, Since: r.State.Now(), Founder: plan.Founder, Abandoned: plan.Abandoned,
 		ClusterVersion: v1alpha1.Release(guard.ReleaseOf(chosen.ClusterVersion).String()),
 	}
+	if resolved := op.Status.ResolvedTarget; resolved != nil {
+		r.Out.Status.Recovery.Snapshot = resolved.Snapshot
+	}
 	r.Out.Inform(v1alpha1.ReasonRestoreStarted, fmt.Sprintf("EtcdOperation %s (%s) is stopping all members. The new cluster will start on %s.", op.Name, op.Spec.Kind, plan.Founder.Name))
 	return r.Out.WriteStatus(ctx)
 }
@@ -193,8 +208,14 @@ func planOperation(s *state.Observed, op *v1alpha1.EtcdOperation) guard.Recovery
 func (r *Reconciler) prepareRestore(ctx context.Context, plan guard.RecoveryPlan) (chosen verifiedSnapshot, waits bool, err error) {
 	s := r.State
 	r.Out.ChangesHeld = true
+	if waits, err = r.awaitTarget(ctx); waits || err != nil {
+		return chosen, waits, err
+	}
 	if chosen, err = r.verifySnapshot(ctx); err != nil {
 		return chosen, false, err
+	}
+	if chosen.Derived != nil && chosen.Verified != nil {
+		r.builtAt = chosen.Verified.At
 	}
 	if err := cmp.Or(checkTemplate(s), r.checkRoom(ctx, plan.Founder.Name, chosen.PlainSize)); err != nil {
 		return chosen, false, err
@@ -228,7 +249,7 @@ func (r *Reconciler) startRestoreFrom(ctx context.Context) error {
 		return state.ErrSkipToStatus
 	}
 	r.Out.Status.Recovery = &v1alpha1.Recovery{
-		Token: "restored-" + string(s.Etcd.UID), Step: v1alpha1.RecoverySeeding, Since: s.Now(),
+		Token: restoreFromToken(s), Step: v1alpha1.RecoverySeeding, Since: s.Now(),
 		Founder: v1alpha1.MemberDisk{Name: s.Names.Pod(0), State: v1alpha1.DiskEmpty},
 	}
 	return r.Out.WriteStatus(ctx)

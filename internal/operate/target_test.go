@@ -1,0 +1,53 @@
+package operate
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client/fake"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+)
+
+func TestPlanOfATarget(t *testing.T) {
+	at := func(hour int) *metav1.Time { return &metav1.Time{Time: time.Date(2030, 1, 2, hour, 0, 0, 0, time.UTC)} }
+	daily := &v1alpha1.EtcdBackup{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "daily"}}
+	daily.Spec.EtcdRef.Name = "main"
+	daily.Status.Snapshots = []v1alpha1.Snapshot{{Name: "etcd-20300102T020000Z.snapshot.age", Time: *at(2), OldestRevision: 10, Revision: 20}}
+	recording := daily.DeepCopy()
+	recording.Name = "recording"
+	recording.Status.Snapshots = []v1alpha1.Snapshot{{Name: "etcd-20300102T120000Z.snapshot.age", Time: *at(12), OldestRevision: 90, Revision: 100}}
+	recording.Status.Continuous = &v1alpha1.ContinuousStatus{Ranges: []v1alpha1.RestorableRange{{From: *at(12), To: *at(15), FromRevision: 100, ToRevision: 400}}}
+	kube := fake.NewClientBuilder().WithScheme(Scheme()).WithObjects(daily, recording).Build()
+	e := &v1alpha1.Etcd{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "main"}}
+	e.Spec.Replicas, e.Status.ClusterID, e.Status.Replicas = new(int32(1)), "c1", 1
+
+	for _, c := range []struct {
+		target *v1alpha1.RestoreTarget
+		want   string
+	}{
+		{&v1alpha1.RestoreTarget{Time: at(13)}, "recording: All writes after 2030-01-02T13:00:00Z are lost. etcd users and roles revert to those of the base snapshot, except"},
+		{&v1alpha1.RestoreTarget{Revision: 15}, "daily: All writes after revision 15 are lost."},
+		{&v1alpha1.RestoreTarget{Latest: true}, "recording: All writes that have not reached the object store are lost. It has those up to 2030-01-02T15:00:00Z (revision 400)."},
+		{&v1alpha1.RestoreTarget{Revision: 50}, "No backup can restore revision 50. EtcdBackup daily has the snapshot of 2030-01-02T02:00:00Z (revisions 10 to 20). " +
+			"EtcdBackup recording has 2030-01-02T12:00:00Z to 2030-01-02T15:00:00Z (revisions 100 to 400), the snapshot of"},
+		{&v1alpha1.RestoreTarget{Time: at(16)}, "No backup can restore the state at 2030-01-02T16:00:00Z."},
+		{&v1alpha1.RestoreTarget{Time: at(2)}, "No backup can restore the state at 2030-01-02T02:00:00Z."},
+		{nil, "Backup recording has recorded newer changes, up to 2030-01-02T15:00:00Z (revision 400)."},
+	} {
+		p, err := PlanEtcd(t.Context(), kube, e, EtcdRequest{Target: c.target})
+		if err != nil {
+			t.Fatal(err)
+		}
+		got := p.Blocked
+		if r := p.Order.Restore; r != nil {
+			got = fmt.Sprintf("%s: %s", r.BackupRef.Name, strings.Join(p.Lost, " "))
+		}
+		if !strings.Contains(got, c.want) {
+			t.Errorf("%v: got %s\nwant %s", c.target, got, c.want)
+		}
+	}
+}

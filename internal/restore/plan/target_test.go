@@ -1,0 +1,47 @@
+package plan
+
+import (
+	"context"
+	"strings"
+	"testing"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/snapshot/sample"
+	"github.com/quorate/quorate/internal/store"
+	"github.com/quorate/quorate/internal/testing/recorded"
+)
+
+func TestPlanOfATarget(t *testing.T) {
+	b := known()
+	base := b.meta
+	base.Name, base.TalosClusterID, base.EtcdClusterID, base.Revision, base.OldestRevision = newest, "prod", "7", sample.Revision, 1
+	var err error
+	b.store, err = store.NewFolder(t.TempDir())
+	must(t, err)
+	sample.Put(t, b.store, key, base)
+	recorded.After(t, b.store, key, base, "a", "b", "c")
+	open := func(context.Context, *v1alpha1.TalosCluster, *v1alpha1.TalosEtcdBackup, []v1alpha1.TalosMachine) (Access, error) {
+		return b, nil
+	}
+	for target, want := range map[*v1alpha1.RestoreTarget][]string{
+		{Time: &metav1.Time{Time: taken.Add(2 * time.Minute)}}: {
+			"Target: revision 13 (2030-01-02T15:06:05Z), built from snapshot " + newest, "Deleted since the target (will be restored): 1 object",
+			"All writes after 2030-01-02T15:06:05Z will be lost (2h1m, 5221 etcd revisions)", "roles are those of the base snapshot", ".com --to-time 2030-01-02T15:06:05Z --node",
+		},
+		{Revision: 5}:  {"Target: revision 5, built from", "All writes after revision 5 will be lost"},
+		{Revision: 15}: {"The target cannot be restored: no snapshot or recorded change leads to revision 15; recorded changes cover", "(TargetNotRestorable)"},
+	} {
+		p, err := Make(t.Context(), apiServer(t, nil, world()...), open, Request{Namespace: "default", Target: target}, later)
+		must(t, err)
+		var text strings.Builder
+		must(t, p.WriteText(&text))
+		for _, part := range want {
+			if !strings.Contains(text.String(), part) || (len(p.Blocked) > 0) != (target.Revision == 15) {
+				t.Errorf("want %q in:\n%s", part, &text)
+			}
+		}
+	}
+}

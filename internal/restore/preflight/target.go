@@ -1,0 +1,77 @@
+package preflight
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"strings"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard/restoring"
+	"github.com/quorate/quorate/internal/base/conditions"
+	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/internal/snapshot/changes"
+)
+
+// resolveTarget finds the state that the target selects. All other checks apply to its base snapshot.
+func (f *Facts) resolveTarget(ctx context.Context, s Sources) error {
+	if err := cmp.Or(s.StoreErr, s.BundleErr); err != nil {
+		return err
+	}
+	f.Archive = changes.Archive{Store: s.Store, Key: s.Key, Owner: changes.Owner{TalosClusterID: s.ClusterID}, Worker: &snapshot.Worker{}}
+	if !f.isOffline() {
+		f.Archive = changes.ArchiveOf(f.Backup, s.Store, s.Key, s.ClusterID)
+	}
+	point, err := f.Archive.Resolve(ctx, *f.Target)
+	if f.refuseTarget(err) {
+		return nil
+	}
+	if err == nil {
+		f.Point, f.Snapshot, f.prospect.Snapshot = &point, point.Base.Name, point.Base.Name
+	}
+	return err
+}
+
+// refuseTarget records a blocker if an error means that the store cannot give the target's state.
+func (f *Facts) refuseTarget(err error) bool {
+	refused := errors.Is(err, changes.ErrTarget) || errors.Is(err, changes.ErrBroken)
+	if refused {
+		f.prospect.Unrestorable = strings.TrimPrefix(conditions.OneLine(err), changes.ErrTarget.Error()+": ")
+	}
+	return refused
+}
+
+// Resolved returns the state that the target selects, or nil.
+func (f *Facts) Resolved() *v1alpha1.ResolvedTarget {
+	if f.Point == nil {
+		return nil
+	}
+	return f.Point.Resolved()
+}
+
+// WithTarget has a command restore a target instead of a snapshot. The target may be nil.
+func WithTarget(r restoring.Recovery, target *v1alpha1.RestoreTarget) restoring.Recovery {
+	if target != nil {
+		r.Snapshot, r.Target = string(target.BaseSnapshot), target
+	}
+	return r
+}
+
+// Size returns about how many bytes the snapshot has, once its target has been built.
+func (f *Facts) Size() int64 {
+	size := f.Meta.PlainSize
+	if f.Point != nil {
+		for _, s := range f.Point.Segments {
+			size += snapshot.ReplayGrowth * s.Size
+		}
+	}
+	return size
+}
+
+// WithBase returns a copy of a target that starts from a snapshot, if one is named. It returns nil for no target.
+func WithBase(t *v1alpha1.RestoreTarget, snapshot string) *v1alpha1.RestoreTarget {
+	if t = t.DeepCopy(); t != nil {
+		t.BaseSnapshot = cmp.Or(v1alpha1.SnapshotName(snapshot), t.BaseSnapshot)
+	}
+	return t
+}

@@ -1,0 +1,193 @@
+package recovery
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/base/conditions"
+	"github.com/quorate/quorate/internal/base/progress"
+	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/internal/snapshot/changes"
+	"github.com/quorate/quorate/internal/store"
+)
+
+// buildTimeout bounds the time without progress.
+const buildTimeout = 10 * time.Minute
+
+// build turns a target into a snapshot in the store. That outlasts a reconcile, so it runs in a goroutine of
+// its own, which uses nothing of the reconcile's state.
+type build struct {
+	archive    changes.Archive
+	derivation changes.Derivation
+	target     v1alpha1.RestoreTarget
+	// newEtcd is nil for an operation.
+	newEtcd *newEtcd
+
+	cancel context.CancelFunc
+	// began and retryAt belong to the reconciles.
+	began, retryAt time.Time
+
+	mutex sync.Mutex
+	state buildState
+}
+
+// buildState is how far a build is. It has ended once it has an error, or resolved has a snapshot.
+type buildState struct {
+	resolved *v1alpha1.ResolvedTarget
+	// step completes "Quorate is …".
+	step string
+	err  error
+}
+
+func (s buildState) isBuilt() bool { return s.resolved != nil && s.resolved.Snapshot != "" }
+
+func (b *build) current() buildState {
+	b.mutex.Lock()
+	defer b.mutex.Unlock()
+	return b.state
+}
+
+func (b *build) update(change func(*buildState)) {
+	b.mutex.Lock()
+	defer b.mutex.Unlock()
+	change(&b.state)
+}
+
+func (b *build) run(ctx context.Context, namespace string) {
+	defer b.cancel()
+	ctx, release := snapshot.WithShare(ctx, snapshot.Etcds, namespace)
+	defer release()
+	ctx, cancel := progress.WithTimeout(ctx, buildTimeout)
+	defer cancel()
+	ctx = progress.WithReports(ctx, progress.Interval, func(r progress.Report) { b.update(func(s *buildState) { s.step = r.String() }) })
+	resolved, err := b.derive(ctx)
+	if err != nil && errors.Is(context.Cause(ctx), snapshot.ErrRestoreNeedsRoom) {
+		err = snapshot.ErrRestoreNeedsRoom
+	}
+	b.update(func(s *buildState) {
+		if s.err = progress.Explain(ctx, err); err == nil {
+			s.resolved = resolved
+		}
+	})
+}
+
+// derive continues where an earlier manager has stopped: it keeps the state that was chosen, and the snapshot if
+// that was stored.
+func (b *build) derive(ctx context.Context) (*v1alpha1.ResolvedTarget, error) {
+	known := b.current().resolved
+	point, earlier, err := b.resolve(ctx, known)
+	if errors.Is(err, store.ErrDenied) {
+		err = fmt.Errorf("a target needs credentials that can list and read the bucket: %w", err)
+	}
+	if err != nil || earlier != nil {
+		return earlier, err
+	}
+	resolved := known.DeepCopy()
+	if resolved == nil {
+		resolved = point.Resolved()
+	}
+	b.update(func(s *buildState) { s.resolved, s.step = resolved.DeepCopy(), "" })
+	built, err := b.archive.Derive(ctx, point, b.derivation)
+	if errors.Is(err, store.ErrDenied) {
+		err = fmt.Errorf("the snapshot of %s has to be stored in the bucket, so a target needs credentials that can write there. With read-only credentials, name a snapshot instead: %w", resolved, err)
+	}
+	resolved.Snapshot = v1alpha1.SnapshotName(built.Name)
+	return resolved, err
+}
+
+// resolve returns the point to build, or else what an earlier build has stored.
+func (b *build) resolve(ctx context.Context, known *v1alpha1.ResolvedTarget) (point changes.Point, earlier *v1alpha1.ResolvedTarget, err error) {
+	var taken []snapshot.Meta
+	if b.newEtcd != nil {
+		if taken, err = b.chooseSource(ctx); err != nil {
+			return point, nil, err
+		}
+	}
+	target := b.target
+	if known != nil {
+		target = v1alpha1.RestoreTarget{Revision: known.Revision, BaseSnapshot: known.BaseSnapshot}
+	}
+	switch m, found, err := b.archive.Find(ctx, b.derivation.Token); {
+	case err != nil:
+		return point, nil, err
+	case found && known == nil:
+		known = changes.Point{Base: snapshot.Meta{Name: m.Derived.From}, Revision: m.Revision, Time: m.Derived.Time}.Resolved()
+		fallthrough
+	case found && known.Revision == m.Revision:
+		earlier = known.DeepCopy()
+		earlier.Snapshot = v1alpha1.SnapshotName(m.Name)
+		return point, earlier, nil
+	}
+	if point, err = b.archive.Resolve(ctx, target); err == nil && b.newEtcd != nil {
+		err = b.newEtcd.checkPoint(point, target, taken)
+	}
+	return point, nil, err
+}
+
+// chooseSource sets the Etcd whose snapshots and changes spec.etcd.restoreFrom uses, and returns all snapshots that were taken.
+func (b *build) chooseSource(ctx context.Context) ([]snapshot.Meta, error) {
+	all, err := b.archive.AllSnapshots(ctx)
+	if err != nil {
+		return nil, err
+	}
+	source, err := b.newEtcd.sourceAmong(all, b.target)
+	b.archive.Owner.Namespace, b.archive.Owner.Cluster, _ = strings.Cut(source, "/")
+	return slices.DeleteFunc(all, func(m snapshot.Meta) bool { return m.Derived != nil || m.IsImported() }), err
+}
+
+// newEtcd is an Etcd with spec.etcd.restoreFrom.
+type newEtcd struct {
+	// name and source are NAMESPACE/NAME.
+	name, source  string
+	allowOutdated bool
+}
+
+func ownerOf(m snapshot.Meta) string { return m.Namespace + "/" + m.Cluster }
+
+// sourceAmong returns sourceEtcd, or else the only Etcd that the snapshots can mean.
+func (e *newEtcd) sourceAmong(all []snapshot.Meta, target v1alpha1.RestoreTarget) (string, error) {
+	if e.source != "" {
+		return e.source, nil
+	}
+	found := map[string]bool{}
+	for _, m := range all {
+		if m.TalosClusterID == "" && (target.BaseSnapshot == "" || m.Name == string(target.BaseSnapshot)) {
+			found[ownerOf(m)] = true
+		}
+	}
+	switch owners := slices.Sorted(maps.Keys(found)); len(owners) {
+	case 0:
+		return "", fmt.Errorf("the store has no %s that is signed with this identity", strings.TrimSpace("snapshot "+string(target.BaseSnapshot)))
+	case 1:
+		return owners[0], nil
+	default:
+		return "", fmt.Errorf("the store has snapshots of several Etcds (%s); choose one with spec.etcd.restoreFrom.sourceEtcd", conditions.List(owners, 5))
+	}
+}
+
+// checkPoint refuses a point that is probably not what the manifest was written for. taken is sorted, oldest first.
+func (e *newEtcd) checkPoint(p changes.Point, target v1alpha1.RestoreTarget, taken []snapshot.Meta) error {
+	for _, m := range slices.Backward(taken) {
+		switch {
+		case e.allowOutdated, m.EtcdUID == p.Base.EtcdUID:
+		case ownerOf(m) == e.name && m.Name > p.Base.Name:
+			return outdatedError(m.Name)
+		// A restore raises the revision, so an Etcd with a lower one than its predecessor has started empty.
+		case target.Latest && target.BaseSnapshot == "" && ownerOf(m) == ownerOf(p.Base) && m.Revision > p.Revision:
+			return fmt.Errorf("the latest state, at revision %d, is of an Etcd that did not start with the data of its predecessor, whose snapshot %s has revision %d. "+
+				"Set spec.etcd.restoreFrom.target.baseSnapshot to the newest snapshot of the Etcd that you want", p.Revision, m.Name, m.Revision)
+		}
+	}
+	return nil
+}
+
+func outdatedError(newer string) error {
+	return fmt.Errorf("a later Etcd with this name has taken the newer snapshot %s. Restore that one, or set spec.etcd.restoreFrom.allowOutdated", newer)
+}
