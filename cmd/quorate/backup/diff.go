@@ -36,9 +36,10 @@ func newDiffCommand(o *options) *cobra.Command {
 summary by prefix or, for Kubernetes objects, by namespace and kind. It has no values, and a key
 that was rewritten with the same value has not changed. Differences do not affect the exit code.
 
-SNAPSHOT and --revision select the first state, which defaults to the second newest snapshot.
-TO_SNAPSHOT and --to-revision select the second state, which defaults to the newest snapshot.
-If one snapshot is named together with a revision, both states are read from that snapshot.
+SNAPSHOT, --revision and --time select the first state. TO_SNAPSHOT and the flags that begin with
+--to select the second, which defaults to the newest snapshot. If one snapshot is named together
+with such flags, both states are read from it. Without any of these, the two newest snapshots
+are compared.
 
 With --file instead of BACKUP, once or twice, local snapshots are read, and no cluster is
 needed. Otherwise you need the same access as for quorate backup keys.`,
@@ -53,16 +54,14 @@ needed. Otherwise you need the same access as for quorate backup keys.`,
 		},
 	}
 	cmd.Flags().StringArrayVar(&d.files, "file", nil, "Read this snapshot file instead of a backup. Repeat the flag for the second file.")
-	cmd.Flags().Int64Var(&d.to.revision, "to-revision", 0, "Compare with the state at this etcd revision.")
 	cmd.Flags().StringVar(&d.prefix, "prefix", "", prefixUsage)
 	cmd.Flags().BoolVar(&d.summaryOnly, "summary", false, "Print only the summary.")
-	d.from.addCommonFlags(cmd)
+	d.from.addScratchFlag(cmd)
+	d.from.addTargetFlags(cmd, "", "Start from")
+	d.to.addTargetFlags(cmd, "to-", "Compare with")
 	o.addFlags(cmd)
 	return cmd
 }
-
-// isAtEnd reports whether a source is the last revision of its snapshot.
-func (s source) isAtEnd() bool { return s.revision == 0 }
 
 func (d *diffOptions) setArgs(args []string) error {
 	atEnds := d.from.isAtEnd() && d.to.isAtEnd()
@@ -72,7 +71,7 @@ func (d *diffOptions) setArgs(args []string) error {
 	case len(d.files) == 1 && atEnds:
 		return cli.UsageError(errors.New("pass a second --file, or an earlier revision of this one with --revision"))
 	case len(args) == 1 && d.from.isAtEnd() && !atEnds:
-		return cli.UsageError(errors.New("select the first state too, with SNAPSHOT or --revision"))
+		return cli.UsageError(errors.New("select the first state too, with SNAPSHOT, --revision or --time"))
 	case len(d.files) > 0:
 		d.from.file, d.to.file = d.files[0], d.files[len(d.files)-1]
 	}

@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"encoding/base64"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -12,16 +13,23 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+	"time"
 	"unicode"
 
+	"go.etcd.io/etcd/api/v3/mvccpb"
 	"go.etcd.io/etcd/pkg/v3/traceutil"
 	"go.etcd.io/etcd/server/v3/lease"
 	"go.etcd.io/etcd/server/v3/storage/mvcc"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/yaml"
 
+	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/internal/snapshot/changes"
 	"github.com/quorate/quorate/internal/snapshot/sample"
 	"github.com/quorate/quorate/internal/snapshot/worker"
+	"github.com/quorate/quorate/reconcilers/backup"
 )
 
 // TestMain lets this program be the worker's child.
@@ -90,10 +98,18 @@ func (w *backupWorld) storesFile(name, path string, revision int64) {
 	_, err = w.store.Put(w.t.Context(), name, &sealed)
 	check(w.t, err)
 	taken, _ := snapshot.ParseName(name)
-	data, err := snapshot.Meta{Name: name, Time: taken, Namespace: "factory", Cluster: "mill", Size: s.Size, PlainSize: s.PlainSize, Sum: s.Sum, PlainSum: s.PlainSum, Revision: revision}.Sign(w.key)
+	data, err := snapshot.Meta{Name: name, Time: taken, Namespace: "factory", Cluster: "mill", TalosClusterID: w.owner().TalosClusterID, EtcdClusterID: "c1", Size: s.Size, PlainSize: s.PlainSize, Sum: s.Sum, PlainSum: s.PlainSum, Revision: revision}.Sign(w.key)
 	check(w.t, err)
 	_, err = w.store.Put(w.t.Context(), snapshot.MetaName(name), bytes.NewReader(data))
 	check(w.t, err)
+}
+
+func (w *backupWorld) owner() changes.Owner {
+	cluster := &v1alpha1.TalosCluster{}
+	check(w.t, w.api.Get(w.t.Context(), client.ObjectKey{Namespace: "factory", Name: "mill"}, cluster))
+	keys, err := backup.KeysOf(w.t.Context(), w.api, cluster)
+	check(w.t, err)
+	return changes.Owner{Namespace: "factory", Cluster: "mill", TalosClusterID: keys.ClusterID}
 }
 
 func TestKeysAndGet(t *testing.T) {
@@ -111,6 +127,16 @@ func TestKeysAndGet(t *testing.T) {
 	w.gives(1, "", "key /conf does not exist at revision 8; the snapshot holds revisions 1 to 8\n", "get", "--file", "a.db", "/conf")
 	w.gives(1, "", "compacted.db: revision 5 was compacted; the snapshot holds revisions 6 to 8\n", "keys", "--file", "compacted.db", "--revision", "5", "-o", "json")
 	w.gives(1, "", "a.db: revision 9 is later than the snapshot, which holds revisions 1 to 8\n", "keys", "--file", "a.db", "--revision", "9")
+	plain, err := os.ReadFile("a.db")
+	check(t, err)
+	check(t, errors.Join(os.WriteFile("db", plain[:len(plain)-sha256.Size], 0o400), os.WriteFile("text", []byte("key: value\n"), 0o400)))
+	plain[len(plain)-1] ^= 1
+	check(t, os.WriteFile("changed.db", plain, 0o400))
+	w.gives(0, "a", memberDatabaseWarning+"\n", "get", "--file", "db", "/config", "--revision", "2")
+	w.gives(1, "", "text is not an etcd snapshot; create one with etcdctl snapshot save\n", "keys", "--file", "text")
+	w.gives(1, "", fmt.Sprintf("changed.db: read the snapshot: %v: %d bytes\n", snapshot.ErrChecksum, len(plain)), "keys", "--file", "changed.db", "-o", "json")
+	w.gives(2, "", "a snapshot file has no times; use --revision, which quorate backup history shows\n", "keys", "--file", "a.db", "--time", "2030-01-02T14:00:00Z")
+	w.gives(2, "", "use only one of --to-revision, --to-time and --to-latest\n", "diff", "hourly", "--revision", "2", "--to-revision", "3", "--to-latest")
 	w.gives(2, "", "name a backup, or pass a snapshot file with --file\n", "keys")
 	w.gives(2, "", "a.db is a file; pass it with --file\n", "keys", "a.db")
 	w.gives(2, "", "unexpected argument \"hourly\": --file replaces BACKUP and SNAPSHOT\n", "keys", "hourly", "--file", "a.db")
@@ -221,6 +247,38 @@ func TestReadFromBackup(t *testing.T) {
 	_, err = w.store.Put(t.Context(), snapshot.MetaName(twoOClock), signed)
 	check(t, err)
 	w.gives(1, "", older+twoOClock+": the snapshot is damaged: its checksum does not match its metadata\n", "get", "hourly", twoOClock, "/config")
+}
+
+func TestReadRecordedChanges(t *testing.T) {
+	w := newReadWorld(t, map[string]func(mvcc.KV){"a.db": beforeAccident})
+	w.storesFile(twoOClock, "a.db", 5)
+	at := func(minute int) time.Time { return time.Date(2030, 1, 2, 14, minute, 0, 0, time.UTC) }
+	var object bytes.Buffer
+	recording, err := changes.NewWriter(&object, w.key, w.owner(), changes.Source{EtcdClusterID: "c1"}, changes.Position{Revision: 5, Time: at(0)})
+	check(t, err)
+	key := []byte("/config")
+	check(t, recording.Add([]*mvccpb.Event{{Kv: &mvccpb.KeyValue{Key: key, Value: []byte("c"), CreateRevision: 2, ModRevision: 6, Version: 3}}}, changes.Arrival{Time: at(10)}))
+	check(t, recording.Add([]*mvccpb.Event{{Type: mvccpb.Event_DELETE, Kv: &mvccpb.KeyValue{Key: key, ModRevision: 7}}}, changes.Arrival{Time: at(20)}))
+	segment, _, err := recording.Close(at(30))
+	check(t, errors.Join(err, changes.Upload(t.Context(), w.store, segment, &object)))
+	b := &v1alpha1.TalosEtcdBackup{}
+	check(t, w.api.Get(t.Context(), client.ObjectKey{Namespace: "factory", Name: "hourly"}, b))
+	b.Status.Continuous = &v1alpha1.ContinuousStatus{Ranges: []v1alpha1.RestorableRange{{From: metav1.NewTime(at(0)), To: metav1.NewTime(at(30)), FromRevision: 5, ToRevision: 7}}}
+	check(t, w.api.Update(t.Context(), b))
+
+	base := "Reading " + twoOClock + ".\n"
+	replayed := func(revision, minute int) string {
+		return fmt.Sprintf("Reading revision %d (%s), from snapshot %s and the changes recorded after it.\n", revision, at(minute).Format(time.RFC3339), twoOClock)
+	}
+	w.gives(0, "order 17", base+"It ends at revision 5. To include the recorded changes up to revision 7, use --latest.\n", "get", "hourly", "/orders/0017")
+	w.gives(0, "b\x1b[2J\xff\n", base, "get", "hourly", "/config", "--time", "2030-01-02T14:05:00Z")
+	w.gives(0, "c", replayed(6, 15), "get", "hourly", "/config", "--time", "2030-01-02T15:15:00+01:00")
+	w.gives(0, "c", replayed(6, 10), "get", "hourly", twoOClock, "/config", "--revision", "6")
+	w.gives(1, "", replayed(7, 30)+"key /config was deleted at revision 7; to read its last value, use --revision 6\n", "get", "hourly", "/config", "--latest")
+	w.gives(0, "From "+twoOClock+" at revision 5 to "+twoOClock+" with recorded changes at revision 7: 1 deleted, 0 changed, 0 added.\n\nPREFIX  DELETED  CHANGED  ADDED\n/       1        0        0\n",
+		base+replayed(7, 25), "diff", "hourly", "--time", "2030-01-02T14:05:00Z", "--to-time", "2030-01-02T14:25:00Z", "--summary")
+	w.gives(1, "", "the target cannot be restored: no recorded changes cover 2030-01-02T14:31:00Z; recorded changes cover 2030-01-02T14:00:00Z to 2030-01-02T14:30:00Z (revisions 5 to 7); snapshots hold revisions 5 to 5\n",
+		"keys", "hourly", "--time", "2030-01-02T14:31:00Z")
 }
 
 // Any bytes come back from JSON and YAML, and none that a terminal would obey is printed.

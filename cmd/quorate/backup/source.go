@@ -10,10 +10,12 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
+	"strings"
 	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cmd/quorate/cli"
@@ -21,15 +23,18 @@ import (
 	"github.com/quorate/quorate/internal/base/progress"
 	"github.com/quorate/quorate/internal/base/screen"
 	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/internal/snapshot/changes"
 	"github.com/quorate/quorate/internal/snapshot/stored"
 	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/reconcilers/backup"
 )
 
-const sourceHelp = `Without SNAPSHOT, the newest snapshot is read, or one that holds --revision. You need
-permission to get the backup, the TalosCluster that it references, if any, and the Secrets
-of both, and this machine must be able to reach the object store. The snapshot is decrypted
-into a private temporary directory, which is deleted afterwards.
+const sourceHelp = `Without SNAPSHOT, the newest snapshot is read, or one that holds --revision. With a continuous
+backup, --revision, --time and --latest also reach the changes that were recorded since.
+
+You need permission to get the backup, the TalosCluster that it references, if any, and the
+Secrets of both, and this machine must be able to reach the object store. The snapshot is
+decrypted into a private temporary directory, which is deleted afterwards.
 
 With --file instead of BACKUP, a local snapshot is read, and no cluster is needed.`
 
@@ -45,17 +50,31 @@ const (
 // source selects a state of etcd: in a backup or in a file, at the last revision or at an earlier one.
 type source struct {
 	backup, snapshot, file string
-	revision               int64
 	scratch                string
+	// At most one of revision, time and latest is set. The names of their flags begin with flagPrefix.
+	revision   int64
+	time       *string
+	latest     bool
+	flagPrefix string
 }
 
 func (s *source) addFlags(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&s.file, "file", "", "Read this snapshot file instead of a backup. It may be compressed, or be a member's database file.")
-	s.addCommonFlags(cmd)
+	s.addScratchFlag(cmd)
+	s.addTargetFlags(cmd, "", "Read")
 }
 
-func (s *source) addCommonFlags(cmd *cobra.Command) {
-	cmd.Flags().Int64Var(&s.revision, "revision", 0, "Read the state at this etcd revision. Defaults to the snapshot's last revision.")
+func (s *source) addTargetFlags(cmd *cobra.Command, prefix, verb string) {
+	s.flagPrefix = prefix
+	cmd.Flags().Int64Var(&s.revision, prefix+"revision", 0, verb+" the state at this etcd revision.")
+	cmd.Flags().Func(prefix+"time", verb+" the state at this `time`, such as 2030-01-02T15:04:05Z. Requires a continuous backup.", func(value string) error {
+		s.time = &value
+		return nil
+	})
+	cmd.Flags().BoolVar(&s.latest, prefix+"latest", false, verb+" the newest state in the object store, including the changes that a continuous backup has recorded.")
+}
+
+func (s *source) addScratchFlag(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&s.scratch, "scratch", "", "Directory for temporary files, which are unencrypted. Defaults to the system's temporary directory.")
 }
 
@@ -64,6 +83,10 @@ func (s *source) setArgs(args []string) error {
 	switch {
 	case s.revision < 0:
 		return cli.UsageError(fmt.Errorf("invalid revision %d; revisions begin at 1", s.revision))
+	case s.revision > 0 && (s.time != nil || s.latest), s.time != nil && s.latest:
+		return cli.UsageError(fmt.Errorf("use only one of --%[1]srevision, --%[1]stime and --%[1]slatest", s.flagPrefix))
+	case s.file != "" && s.time != nil:
+		return cli.UsageError(fmt.Errorf("a snapshot file has no times; use --%srevision, which quorate backup history shows", s.flagPrefix))
 	case s.file != "" && len(args) > 0:
 		return cli.UsageError(fmt.Errorf("unexpected argument %q: --file replaces BACKUP and SNAPSHOT", args[0]))
 	case s.file != "":
@@ -79,6 +102,21 @@ func (s *source) setArgs(args []string) error {
 		return cli.UsageError(fmt.Errorf("%s is a file; pass it with --file", s.backup))
 	}
 	return nil
+}
+
+// isAtEnd reports whether the source is simply the last revision of a snapshot.
+func (s *source) isAtEnd() bool { return s.revision == 0 && s.time == nil && !s.latest }
+
+// target is nil if the source isAtEnd.
+func (s *source) target(now time.Time) (target *v1alpha1.RestoreTarget, err error) {
+	if !s.isAtEnd() {
+		target = &v1alpha1.RestoreTarget{Revision: s.revision, Latest: s.latest, BaseSnapshot: v1alpha1.SnapshotName(s.snapshot)}
+	}
+	if s.time != nil {
+		target.Time = &metav1.Time{}
+		target.Time.Time, err = cli.ParseTime("--"+s.flagPrefix+"time", *s.time, now)
+	}
+	return target, err
 }
 
 func isFile(path string) bool {
@@ -201,12 +239,28 @@ func withHangups(ctx context.Context) (_ context.Context, stop func()) {
 func (w *workspace) open(ctx context.Context, s source) (f *opened, err error) {
 	f = &opened{revision: s.revision, worker: w.worker}
 	if s.file != "" {
-		f.name, f.path = s.file, s.file
+		err = w.openFile(ctx, s.file, f)
 	} else {
 		err = w.openStored(ctx, s, f)
 	}
 	screen.Waiting(w.stderr, "Waiting for the snapshot to be read")
 	return f, err
+}
+
+func (w *workspace) openFile(ctx context.Context, path string, f *opened) error {
+	if f.name, f.path = path, w.paths[path]; f.path != "" {
+		return nil
+	}
+	screen.Waiting(w.stderr, "Waiting for "+path+" to be opened")
+	file, err := stored.OpenFile(ctx, path, stored.FileOptions{Scratch: w.dir, MemberDatabase: true})
+	if err != nil {
+		return err
+	}
+	if file.MemberDatabase {
+		fmt.Fprintln(w.stderr, memberDatabaseWarning)
+	}
+	f.path, w.paths[path], w.files = file.Path, file.Path, append(w.files, file.Close)
+	return nil
 }
 
 // connectTo finds a backup, its store and its keys.
@@ -227,42 +281,68 @@ func (w *workspace) connectTo(ctx context.Context, name string) error {
 }
 
 func (w *workspace) openStored(ctx context.Context, s source, f *opened) error {
-	if err := w.connectTo(ctx, s.backup); err != nil {
+	target, err := s.target(w.now())
+	if err == nil {
+		err = w.connectTo(ctx, s.backup)
+	}
+	if err != nil {
 		return err
 	}
-	ctx, cancel := progress.WithTimeout(ctx, downloadPatience)
+	limited, cancel := progress.WithTimeout(ctx, downloadPatience)
 	defer cancel()
-	meta, err := w.choose(ctx, s)
+	p, err := w.choose(limited, s.snapshot, target)
 	if err != nil {
-		return progress.Explain(ctx, err)
+		return progress.Explain(limited, err)
 	}
-	if f.name, f.path, f.backup = meta.Name, w.paths[meta.Name], w.backup; f.path != "" {
+	if f.name, f.backup = p.Base.Name, w.backup; target != nil {
+		f.revision = p.Revision
+	}
+	if len(p.Segments) > 0 {
+		fmt.Fprintf(w.stderr, "Reading %s.\n", p)
+		// A replay reports no progress for a while, so it gets more time than a download.
+		limited, cancel := progress.WithTimeout(ctx, snapshot.DefaultTime)
+		defer cancel()
+		built, err := w.archive().Build(limited, p)
+		if err != nil {
+			return progress.Explain(limited, err)
+		}
+		f.name, f.path, w.files = f.name+" with recorded changes", built.Path, append(w.files, built.Erase)
 		return nil
 	}
-	fmt.Fprintf(w.stderr, "Reading %s.\n", meta.Name)
-	path, erase, err := stored.Described(ctx, w.store, w.keys.Key, w.dir, meta)
-	if err != nil {
-		return fmt.Errorf("%s: %w", meta.Name, progress.Explain(ctx, err))
+	if f.path = w.paths[f.name]; f.path != "" {
+		return nil
 	}
-	f.path, w.paths[meta.Name], w.files = path, path, append(w.files, erase)
+	fmt.Fprintf(w.stderr, "Reading %s.\n", f.name)
+	if recorded := changes.RecordedOf(w.backup.BackupStatus().Continuous); target == nil && s.snapshot == "" && recorded.Revision > p.Base.Revision {
+		fmt.Fprintf(w.stderr, "It ends at revision %d. To include the recorded changes up to revision %d, use --%slatest.\n", p.Base.Revision, recorded.Revision, s.flagPrefix)
+	}
+	path, erase, err := stored.Described(limited, w.store, w.keys.Key, w.dir, p.Base)
+	if err != nil {
+		return fmt.Errorf("%s: %w", f.name, progress.Explain(limited, err))
+	}
+	f.path, w.paths[f.name], w.files = path, path, append(w.files, erase)
 	return nil
 }
 
-// choose returns the named snapshot, the newest one, or the oldest one that has reached the revision.
-func (w *workspace) choose(ctx context.Context, s source) (snapshot.Meta, error) {
-	var names []string
-	if s.snapshot != "" {
-		names = append(names, s.snapshot)
+func (w *workspace) archive() changes.Archive {
+	a := changes.ArchiveOf(w.backup, w.store, w.keys.Key, w.keys.ClusterID)
+	a.Scratch = w.dir
+	return a
+}
+
+// choose finds a target as a restore would. Without one, it returns the named or the newest snapshot.
+func (w *workspace) choose(ctx context.Context, name string, target *v1alpha1.RestoreTarget) (changes.Point, error) {
+	if target != nil && name == "" {
+		return w.archive().Resolve(ctx, *target)
 	}
-	entries, err := chosen(ctx, w.store, w.backup, w.keys, names, s.snapshot == "" && s.revision > 0)
-	if err != nil {
-		return snapshot.Meta{}, err
+	entries, err := chosen(ctx, w.store, w.backup, w.keys, strings.Fields(name), false)
+	switch {
+	case err != nil:
+		return changes.Point{}, err
+	case target == nil:
+		return changes.Point{Base: entries[0].Meta}, nil
+	case target.Revision > 0 && target.Revision <= entries[0].Revision:
+		return changes.Point{Base: entries[0].Meta, Revision: target.Revision}, nil
 	}
-	found := entries[0].Meta
-	for _, e := range entries {
-		if s.revision > 0 && e.Revision >= s.revision {
-			found = e.Meta
-		}
-	}
-	return found, nil
+	return w.archive().Resolve(ctx, *target)
 }
