@@ -14,6 +14,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/test/benchmarks/database"
 	"github.com/quorate/quorate/test/harness/cluster"
 )
 
@@ -33,8 +34,8 @@ func (b *bench) defragmentation(ctx context.Context, mib int) (err error) {
 	if err != nil {
 		return err
 	}
-	defer func() { _ = c.Close() }()                                            // Every call has been answered.
-	deleted, err := c.Delete(ctx, keyPrefix, clientv3.WithRange(keyPrefix+"a")) // Ten sixteenths.
+	defer func() { _ = c.Close() }()                                                              // Every call has been answered.
+	deleted, err := c.Delete(ctx, database.KeyPrefix, clientv3.WithRange(database.KeyPrefix+"a")) // Ten sixteenths.
 	if err == nil {
 		_, err = c.Compact(ctx, deleted.Header.Revision, clientv3.WithCompactPhysical())
 	}

@@ -27,6 +27,7 @@ import (
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/stored"
 	"github.com/quorate/quorate/internal/store"
+	"github.com/quorate/quorate/test/benchmarks/database"
 	"github.com/quorate/quorate/test/harness/cluster"
 	"github.com/quorate/quorate/test/harness/realnode"
 	"github.com/quorate/quorate/test/harness/s3"
@@ -120,7 +121,7 @@ func (p *product) begin(ctx context.Context, mib, keys int, settings string, sha
 	fmt.Fprintf(os.Stderr, "creating a database of %d MiB with %d keys …\n", mib, keys)
 	path, now := filepath.Join(p.nodes.Dir(), "snapshot"), time.Now()
 	defer os.Remove(path)
-	if err := writeSnapshot(path, mib, keys); err != nil {
+	if err := database.WriteSnapshot(path, mib, keys); err != nil {
 		return err
 	}
 	key, err := snapshot.ParseKey([]byte(p.identity.String()))

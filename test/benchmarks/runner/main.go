@@ -38,6 +38,7 @@ func groups() []group {
 		{"idle", idleRows},
 		{"shrink", shrinkRows},
 		{"sealing", sealingRows},
+		{"reading", readingRows},
 		{"outage", outageRows},
 		{onRequest, largeRows},
 	}

@@ -1,6 +1,5 @@
-//go:build linux
-
-package main
+// Package database generates large snapshots for the benchmarks.
+package database
 
 import (
 	"crypto/rand"
@@ -16,11 +15,12 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-const keyPrefix = "/registry/secrets/"
+// KeyPrefix is followed by 32 hexadecimal digits in each key.
+const KeyPrefix = "/registry/secrets/"
 
-// writeSnapshot writes a snapshot of about this size directly, which is much faster than filling an etcd.
+// WriteSnapshot writes a snapshot of about this size directly, which is much faster than filling an etcd.
 // The names of the keys are in no order, and the values cannot be compressed.
-func writeSnapshot(path string, mib, keys int) error {
+func WriteSnapshot(path string, mib, keys int) error {
 	db, err := bolt.Open(path, 0o600, &bolt.Options{NoSync: true, NoFreelistSync: true})
 	if err != nil {
 		return err
@@ -58,7 +58,7 @@ func putKeys(b *bolt.Bucket, from, to int, value []byte) error {
 	for i := from; i < to; i++ {
 		_, _ = rand.Read(value) // It never fails.
 		revision, name := int64(i+2), sha256.Sum256(fmt.Append(nil, i))
-		entry, err := proto.Marshal(&mvccpb.KeyValue{Key: fmt.Appendf(nil, "%s%x", keyPrefix, name[:16]), CreateRevision: revision, ModRevision: revision, Version: 1, Value: value})
+		entry, err := proto.Marshal(&mvccpb.KeyValue{Key: fmt.Appendf(nil, "%s%x", KeyPrefix, name[:16]), CreateRevision: revision, ModRevision: revision, Version: 1, Value: value})
 		if err != nil {
 			return err
 		}
