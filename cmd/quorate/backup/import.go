@@ -1,9 +1,11 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"time"
 
@@ -84,6 +86,9 @@ func (o *options) importFile(cmd *cobra.Command, name, path string, how stored.F
 	defer func() { err = errors.Join(err, file.Close()) }()
 	if file.MemberDatabase {
 		fmt.Fprintln(cmd.ErrOrStderr(), memberDatabaseWarning)
+	}
+	if w, is := o.inspector.(*snapshot.Worker); is {
+		w.SortDir = cmp.Or(how.Scratch, os.TempDir()) // The file's own directory may be read-only.
 	}
 	now := o.now().UTC().Truncate(time.Second)
 	meta, err := stored.Taking{Store: s, Key: keys.Key, Inspector: o.inspector, Scratch: how.Scratch, Now: o.now}.Import(ctx, snapshot.Meta{
