@@ -48,6 +48,8 @@ type Meta struct {
 	UndoOf string `json:"undoOf,omitempty"`
 	// Request is the value of the backup-requested annotation that the snapshot answers, if any.
 	Request string `json:"request,omitempty"`
+	// ForRecording is set if only a continuous backup needed the snapshot. It does not count towards the retention.
+	ForRecording bool `json:"forRecording,omitempty"`
 	// Quorum is what etcd said before the snapshot was taken; nil in what older versions
 	// wrote, which did not ask.
 	Quorum *Quorum `json:"quorum,omitempty"`

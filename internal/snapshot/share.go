@@ -131,6 +131,14 @@ func (s *share) returnDisk(bytes int64) {
 	}
 }
 
+// Reserve counts bytes in dir towards the pool, for a caller that limits each namespace itself.
+func (p *Pool) Reserve(dir string, bytes int64) error {
+	return (&share{pool: p, usage: &usage{}}).takeDisk(dir, bytes)
+}
+
+// Release returns bytes that were reserved.
+func (p *Pool) Release(bytes int64) { (&share{pool: p, usage: &usage{}}).returnDisk(bytes) }
+
 // MakeRoom keeps the snapshots of Etcds from using the last bytes of dir's disk, until release is
 // called. If they already do, it cancels them and waits until their files are erased.
 func MakeRoom(ctx context.Context, dir string, bytes int64) (release func()) {

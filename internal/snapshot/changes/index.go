@@ -222,8 +222,11 @@ func (x *Index) Ranges() (all []Range) {
 }
 
 // StatusRanges returns the ranges as the API has them: at most 50, in whole seconds, rounded inwards.
-func (x *Index) StatusRanges() (all []v1alpha1.RestorableRange) {
-	for _, r := range x.Ranges() {
+func (x *Index) StatusRanges() []v1alpha1.RestorableRange { return StatusRanges(x.Ranges()) }
+
+// StatusRanges converts ranges as Index.StatusRanges does.
+func StatusRanges(ranges []Range) (all []v1alpha1.RestorableRange) {
+	for _, r := range ranges {
 		from, to := r.From.Add(time.Second-1).Truncate(time.Second), r.To.Truncate(time.Second)
 		if !from.After(to) && len(all) < maxRanges {
 			all = append(all, v1alpha1.RestorableRange{From: metav1.NewTime(from), To: metav1.NewTime(to), FromRevision: r.FromRevision, ToRevision: r.ToRevision})

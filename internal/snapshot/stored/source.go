@@ -25,6 +25,8 @@ type Source struct {
 	// Standing and Quorum ask the member for what shows whether its snapshot is of now.
 	Standing func(context.Context) (Standing, error)
 	Quorum   func(context.Context) (Quorum, error)
+	// Options reach the member's client port. They are set by MemberAt.
+	Options etcd.Options
 
 	// size is Standing.Size, once it is known.
 	size int64
@@ -157,7 +159,7 @@ func quorumOf(found etcd.ProbeResult) Quorum {
 // MemberAt returns the member at the one endpoint of o as a source.
 func MemberAt(name string, o etcd.Options) Source {
 	return Source{
-		Name: name,
+		Name: name, Options: o,
 		Open: func(ctx context.Context) (io.ReadCloser, error) { return etcd.Snapshot(ctx, o) },
 		Standing: func(ctx context.Context) (Standing, error) {
 			is, err := etcd.MemberStatus(ctx, o)

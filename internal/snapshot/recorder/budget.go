@@ -1,0 +1,120 @@
+package recorder
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/quorate/quorate/internal/base/format"
+	"github.com/quorate/quorate/internal/base/pause"
+	"github.com/quorate/quorate/internal/snapshot"
+)
+
+// Errors of a budget that is used up.
+var (
+	ErrNoMemory  = errors.New("the manager has no memory for another recording")
+	ErrNoScratch = errors.New("there is no scratch space for more changes")
+)
+
+// Budget bounds what the recordings of one process use. A nil Budget has no limits.
+type Budget struct {
+	// Memory is in bytes. Each recording takes its MaxResponse.
+	Memory Limit
+	// Disk is for segments that wait for their upload, in bytes.
+	Disk Limit
+	// Uploads is how many large segments are uploaded at once. Each takes 8 MiB of memory.
+	Uploads Limit
+	// Pool, if it is set, also counts the disk space.
+	Pool *snapshot.Pool
+}
+
+// Limit is an amount that namespaces share.
+type Limit struct {
+	All, PerNamespace int64
+
+	mu         sync.Mutex
+	used       int64
+	namespaces map[string]int64
+}
+
+// take returns which limit does not allow the amount, or "" if it was taken.
+func (l *Limit) take(namespace string, amount int64) (exceeded string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	switch {
+	case l.namespaces[namespace]+amount > l.PerNamespace:
+		return "the recordings of this namespace are limited to " + format.Bytes(l.PerNamespace)
+	case l.used+amount > l.All:
+		return "the recordings of all namespaces are limited to " + format.Bytes(l.All)
+	case l.namespaces == nil:
+		l.namespaces = map[string]int64{}
+	}
+	l.used += amount
+	l.namespaces[namespace] += amount
+	return ""
+}
+
+func (l *Limit) release(namespace string, amount int64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if amount == 0 {
+		return
+	}
+	l.used -= amount
+	if l.namespaces[namespace] -= amount; l.namespaces[namespace] == 0 {
+		delete(l.namespaces, namespace)
+	}
+}
+
+func (b *Budget) takeMemory(namespace string, bytes int64) (release func(), _ error) {
+	if b == nil {
+		return func() {}, nil
+	}
+	if exceeded := b.Memory.take(namespace, bytes); exceeded != "" {
+		return nil, fmt.Errorf("%w: this one needs %s, and %s", ErrNoMemory, format.Bytes(bytes), exceeded)
+	}
+	return func() { b.Memory.release(namespace, bytes) }, nil
+}
+
+func (b *Budget) takeDisk(namespace, dir string, bytes int64) error {
+	if b == nil {
+		return nil
+	}
+	if exceeded := b.Disk.take(namespace, bytes); exceeded != "" {
+		return fmt.Errorf("%w: %s", ErrNoScratch, exceeded)
+	}
+	if b.Pool == nil {
+		return nil
+	}
+	if err := b.Pool.Reserve(dir, bytes); err != nil {
+		b.Disk.release(namespace, bytes)
+		return fmt.Errorf("%w: %w", ErrNoScratch, err)
+	}
+	return nil
+}
+
+func (b *Budget) releaseDisk(namespace string, bytes int64) {
+	if b == nil {
+		return
+	}
+	if b.Disk.release(namespace, bytes); b.Pool != nil {
+		b.Pool.Release(bytes)
+	}
+}
+
+// smallUpload is the size up to which an upload needs no turn, so that dead stores cannot hold up ordinary recordings.
+const smallUpload = 512 << 10
+
+func (b *Budget) awaitUpload(ctx context.Context, namespace string, bytes int64) (release func(), _ error) {
+	if b == nil || bytes <= smallUpload {
+		return func() {}, nil
+	}
+	for b.Uploads.take(namespace, 1) != "" {
+		if err := pause.For(ctx, 50*time.Millisecond); err != nil {
+			return nil, fmt.Errorf("wait for the uploads of other recordings: %w", err)
+		}
+	}
+	return func() { b.Uploads.release(namespace, 1) }, nil
+}

@@ -1,0 +1,419 @@
+package recorder
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/quorate/quorate/internal/base/pause"
+	"github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/snapshot/changes"
+)
+
+const (
+	// maxBacklog is how many revisions a watch may be behind. For each 1,000 that it sends, etcd reads the
+	// whole backlog again, and blocks writes meanwhile.
+	maxBacklog = 20_000
+	// maxStall is how long a healthy member may take for one revision. The time that etcd needs to split a
+	// response grows with the square of its events, so a deletion of a million keys would take it many minutes.
+	maxStall = 30 * time.Second
+	// maxCheck is the longest time between two linearizable reads.
+	maxCheck = 5 * time.Second
+	// maxDelay is how late a change may arrive after a reconnection, and still be restored by its time.
+	maxDelay = 2 * time.Second
+	// leasePause limits how often a lease's lifetime is read.
+	leasePause = 20 * time.Millisecond
+	// The pause between two attempts to watch doubles from firstPause to lastPause.
+	firstPause = 100 * time.Millisecond
+	lastPause  = 5 * time.Second
+)
+
+// Causes of a gap, besides etcd.ErrCompacted, etcd.ErrLargeResponse and changes.ErrBroken.
+var (
+	errBacklog  = fmt.Errorf("the recording was more than %d revisions behind, and catching up would have slowed etcd down", maxBacklog)
+	errSetBack  = errors.New("etcd's revision is lower than the recorded one, so its data was replaced")
+	errDiverged = errors.New("etcd's last recorded revision differs from the recording")
+	errStalled  = fmt.Errorf("etcd did not send one revision within %s, as happens when a request deletes very many keys", maxStall)
+	errHuge     = errors.New("one revision does not fit into the scratch space")
+)
+
+// isGap reports whether the changes that a watch has missed cannot be had from any member.
+func isGap(err error) bool {
+	return slices.ContainsFunc([]error{errBacklog, errSetBack, errDiverged, errStalled, errHuge, etcd.ErrCompacted, etcd.ErrLargeResponse, changes.ErrBroken},
+		func(cause error) bool { return errors.Is(err, cause) })
+}
+
+// checkBacklog returns why a recording at one revision cannot follow a cluster at another.
+func checkBacklog(recorded, cluster int64) error {
+	switch {
+	case cluster < recorded:
+		return errSetBack
+	case cluster-recorded > maxBacklog:
+		return errBacklog
+	}
+	return nil
+}
+
+// follow watches one member after the other.
+func (r *Recorder) follow(ctx context.Context) {
+	var w watcher
+	for wait := firstPause; ctx.Err() == nil; wait = min(2*wait, lastPause) {
+		began := time.Now()
+		err := w.attempt(ctx, r)
+		r.locked(func() {
+			if r.state.WatchError = err; isGap(err) || errors.Is(err, errHeld) {
+				r.state.WatchError = nil
+			}
+			r.announce()
+		})
+		if time.Since(began) > 4*lastPause {
+			wait = firstPause
+		}
+		select {
+		case <-ctx.Done():
+		case <-r.resume:
+		case <-time.After(wait):
+		}
+	}
+}
+
+// watcher is what outlasts a connection.
+type watcher struct {
+	// failed is the member that was watched last.
+	failed string
+	// heard is when a response last arrived in time. It is guarded by the recorder's lock.
+	heard time.Time
+}
+
+// attempt watches the first member that answers, until that fails.
+func (w *watcher) attempt(ctx context.Context, r *Recorder) (err error) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	r.locked(func() {
+		switch r.disconnect = cancel; {
+		case r.held:
+			err = errHeld
+		case len(r.queue) >= maxQueue || len(r.queue) > 0 && errors.Is(r.state.WatchError, ErrNoScratch):
+			err = fmt.Errorf("%w until the earlier ones are uploaded", ErrNoScratch)
+		}
+	})
+	if err != nil {
+		return err
+	}
+	defer func() {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		if errors.Is(context.Cause(ctx), errHeld) {
+			err = errHeld
+		}
+		if errors.Is(err, ErrNoScratch) && len(r.queue) == 0 && r.open != nil && r.open.used > maxSegment && r.last() == r.end.Revision {
+			err = errHuge
+		}
+		if r.cut(); isGap(err) {
+			r.endChain(err)
+		}
+	}()
+	if err := r.resumeTail(ctx); err != nil {
+		return err
+	}
+	sources, err := r.sources(ctx, w.failed)
+	if err != nil {
+		return err
+	}
+	var errs []error
+	for _, source := range sources {
+		s := &session{Recorder: r, watcher: w}
+		err := s.run(ctx, source)
+		if s.started || isGap(err) || ctx.Err() != nil {
+			w.failed = source.Name
+			return fmt.Errorf("%s: %w", source.Name, err)
+		}
+		errs = append(errs, fmt.Errorf("%s: %w", source.Name, err))
+	}
+	return cmp.Or(errors.Join(errs...), errors.New("the cluster has no member to watch"))
+}
+
+// sources returns the members in the order to try them in.
+func (r *Recorder) sources(ctx context.Context, failed string) ([]Source, error) {
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	all, err := r.config.Sources(ctx)
+	i := slices.IndexFunc(all, func(s Source) bool { return s.Name == failed })
+	return slices.Concat(all[i+1:], all[:i+1]), err
+}
+
+// resumeTail reads where the last recorder stopped.
+func (r *Recorder) resumeTail(ctx context.Context) error {
+	a, used := r.config.Archive, false
+	if r.locked(func() { a.Store, used = r.store, r.tailUsed }); used || r.config.Tail == nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, uploadTimeout+time.Duration(r.config.Tail.Size/slowestUpload)*time.Second)
+	defer cancel()
+	end, err := a.Resume(ctx, *r.config.Tail)
+	if err != nil {
+		return err
+	}
+	if a.Recorded.Revision == end.Revision && a.Recorded.Until.After(end.Time) {
+		end.Time = a.Recorded.Until.UTC()
+	}
+	r.locked(func() {
+		if !r.tailUsed {
+			r.end, r.tailUsed = end, true
+		}
+	})
+	return nil
+}
+
+// session is one watch at one member.
+type session struct {
+	*Recorder
+	*watcher
+	member  Member
+	started bool
+
+	// The fields below are guarded by the recorder's lock.
+
+	// repeated is the last recorded revision while it is being received again, and else 0. sum is that of its events so far.
+	repeated int64
+	sum      changes.Sum
+	// awaited is the revision that etcd had at the time asked, until it has been received.
+	awaited int64
+	asked   time.Time
+	// advanced is when a whole revision last arrived, or none was missing.
+	advanced time.Time
+}
+
+func (s *session) run(ctx context.Context, source Source) (err error) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	if s.member, err = source.Connect(ctx); err != nil {
+		return err
+	}
+	defer func() { _ = s.member.Close() }() // Nothing is written through it.
+	asked := now()
+	clusterID, revision, err := s.member.Position(ctx)
+	if err != nil {
+		return err
+	}
+	var from int64
+	if err := s.while(ctx, func() (err error) { from, err = s.begin(clusterID, revision, asked); return err }); err != nil {
+		return err
+	}
+	next, err := s.member.Watch(ctx, clusterID, from, s.config.MaxResponse)
+	if err != nil {
+		return err
+	}
+	s.started = true
+	_ = s.while(ctx, func() error { // The loops below return why ctx has ended.
+		s.state.WatchError, s.awaited, s.asked, s.advanced = nil, revision, asked, now()
+		s.settle()
+		return nil
+	})
+	var all sync.WaitGroup
+	all.Go(func() { cancel(s.receive(ctx, next)) })
+	all.Go(func() { cancel(s.checkPosition(ctx, clusterID)) })
+	all.Go(func() { cancel(s.checkUsers(ctx)) })
+	all.Go(func() { cancel(s.readLeases(ctx)) })
+	all.Wait()
+	return context.Cause(ctx)
+}
+
+// while calls do with the lock held, unless the session has ended. So nothing is added after Hold or Break.
+func (s *session) while(ctx context.Context, do func() error) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	return do()
+}
+
+// begin continues the chain or begins one, and returns the revision to watch from.
+func (s *session) begin(clusterID uint64, revision int64, asked time.Time) (from int64, _ error) {
+	source := changes.Source{EtcdUID: s.config.Archive.Owner.EtcdUID, EtcdClusterID: string(etcd.FormatID(clusterID))}
+	if first := s.source == (changes.Source{}); s.source != source && (!first || s.config.Tail == nil || !s.config.Tail.IsOf(source)) {
+		s.endChain(nil)
+	}
+	if s.source = source; s.end.Revision == 0 {
+		s.end = changes.Position{Revision: revision, Time: asked}
+	}
+	if err := checkBacklog(s.end.Revision, revision); err != nil {
+		return 0, err
+	}
+	if asked.Sub(s.heard) > maxDelay && asked.Sub(s.current) > maxDelay {
+		s.catchUpTo = revision
+	}
+	if revision == s.end.Revision && s.end.Sum == (changes.Sum{}) {
+		return revision + 1, nil
+	}
+	// Asking for the last revision again shows that the history is the same, and that the next revision is not
+	// the compacted one, of which etcd may have dropped some events.
+	s.repeated = s.end.Revision
+	return s.repeated, nil
+}
+
+func (s *session) receive(ctx context.Context, next etcd.Watch) error {
+	leases := map[int64]bool{}
+	for {
+		var arrival changes.Arrival
+		response, err := next(func(e etcd.Event) error {
+			return s.while(ctx, func() error {
+				if arrival.Time.IsZero() {
+					arrival = changes.Arrival{Time: now(), CatchUp: s.isBehind(), Fragment: true}
+				}
+				if e.ModRevision == s.repeated && s.repeated != 0 {
+					return s.sum.Add(protoOf(e))
+				}
+				if err := s.compare(); err != nil {
+					return err
+				}
+				s.noteLease(leases, e.Lease)
+				return s.add(&e, arrival)
+			})
+		})
+		if err == nil && !arrival.Time.IsZero() {
+			err = s.while(ctx, func() error { return s.endResponse(response, arrival) })
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
+// compare ends the repetition of the last recorded revision.
+func (s *session) compare() error {
+	if s.repeated != 0 && s.end.Sum != (changes.Sum{}) && s.sum != s.end.Sum {
+		return errDiverged
+	}
+	s.repeated = 0
+	return nil
+}
+
+func (s *session) endResponse(response etcd.Response, arrival changes.Arrival) error {
+	if arrival.Fragment = response.Fragment; !response.Fragment {
+		if err := s.compare(); err != nil {
+			return err
+		}
+		s.advanced = arrival.Time
+	}
+	if err := s.add(nil, arrival); err != nil {
+		return err
+	}
+	if arrival.CatchUp {
+		s.catchUpTo = max(s.catchUpTo, response.Revision)
+	} else {
+		s.heard = arrival.Time
+	}
+	s.settle()
+	s.cutIfDue()
+	return checkBacklog(s.last(), max(s.last(), response.Revision))
+}
+
+// settle notes that the awaited revision has been received.
+func (s *session) settle() {
+	if s.awaited != 0 && s.last() >= s.awaited && s.repeated == 0 {
+		s.awaited = 0
+		if s.reached(s.asked); s.asked.Before(s.flushFrom) {
+			s.check.send()
+		}
+	}
+}
+
+// checkPosition compares the recording with a linearizable read, so that a member that is cut off does not look idle.
+func (s *session) checkPosition(ctx context.Context, clusterID uint64) error {
+	period := min(s.config.Interval/2, maxCheck)
+	for {
+		select {
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		case <-s.check:
+		case <-time.After(period):
+		}
+		var before int64
+		s.locked(func() { before = s.last() })
+		asked := now()
+		id, revision, err := s.member.Position(ctx)
+		if err == nil && id != clusterID {
+			err = fmt.Errorf("%w: %x", etcd.ErrOtherCluster, id)
+		}
+		if err == nil {
+			err = s.while(ctx, func() error { return s.expect(before, revision, asked) })
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
+// expect notes a revision that etcd had at a time. before is the last one that had been received by then.
+func (s *session) expect(before, revision int64, asked time.Time) error {
+	switch {
+	case revision < before:
+		return errSetBack
+	case s.awaited == 0:
+		s.awaited, s.asked, s.advanced = revision, asked, asked
+		s.settle()
+	case asked.Sub(s.advanced) > maxStall:
+		return errStalled
+	case asked.Sub(s.asked) > maxDelay:
+		s.catchUpTo = max(s.catchUpTo, revision)
+	}
+	return checkBacklog(s.last(), max(s.last(), revision))
+}
+
+// checkUsers reads the revision of the users and roles, whose changes no watch shows.
+func (s *session) checkUsers(ctx context.Context) error {
+	for {
+		_, revision, err := s.member.AuthStatus(ctx)
+		if err != nil {
+			return err
+		}
+		s.locked(func() { s.state.AuthRevision = revision })
+		if err := pause.For(ctx, s.config.Interval); err != nil {
+			return err
+		}
+	}
+}
+
+// noteLease queues a lease that is new to the session. One that does not fit is queued at its next event.
+func (s *session) noteLease(seen map[int64]bool, id int64) {
+	if id == 0 || seen[id] {
+		return
+	}
+	if len(seen) == maxLeases {
+		clear(seen)
+	}
+	select {
+	case s.leases <- id:
+		seen[id] = true
+	default:
+	}
+}
+
+// readLeases records the lifetimes of leases, which no event has.
+func (s *session) readLeases(ctx context.Context) error {
+	for {
+		var id int64
+		select {
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		case id = <-s.leases:
+		}
+		ttl, err := s.member.GrantedTTL(ctx, id)
+		if err == nil && ttl > 0 {
+			err = s.while(ctx, func() error { return s.addLease(id, ttl) })
+		}
+		if err != nil {
+			s.noteLease(map[int64]bool{}, id)
+			return err
+		}
+		if err := pause.For(ctx, leasePause); err != nil {
+			return err
+		}
+	}
+}

@@ -1,0 +1,258 @@
+// Package recorder follows the changes of an etcd cluster with a watch, and stores them as segments of
+// package changes. It knows nothing of Kubernetes, and takes no snapshots: the caller starts a Recorder,
+// waits for Flush, and then takes the snapshot that the changes are replayed on.
+//
+// One goroutine watches and appends to a file in scratch space (follow.go, spool.go). Another ends the file
+// at each interval and uploads it (upload.go). Neither waits for the other's server.
+package recorder
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"sync"
+	"time"
+
+	"github.com/quorate/quorate/internal/base/disk"
+	"github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/snapshot/changes"
+	"github.com/quorate/quorate/internal/store"
+)
+
+// DefaultMaxResponse fits etcd's default max-request-bytes.
+const DefaultMaxResponse = 1536<<10 + ResponseOverhead
+
+// ResponseOverhead is how much larger than max-request-bytes a watch response can be.
+const ResponseOverhead = 512 << 10
+
+// Member is a connection to one member. An *etcd.Client is one.
+type Member interface {
+	Position(context.Context) (clusterID uint64, revision int64, err error)
+	Watch(ctx context.Context, clusterID uint64, from int64, maxResponse int) (etcd.Watch, error)
+	GrantedTTL(ctx context.Context, lease int64) (int64, error)
+	AuthStatus(context.Context) (enabled bool, revision uint64, err error)
+	Close() error
+}
+
+// Source is a member that can be watched. Name is for errors.
+type Source struct {
+	Name    string
+	Connect func(context.Context) (Member, error)
+}
+
+// callTimeout is short, because another member can take over.
+const callTimeout = 5 * time.Second
+
+// MemberAt returns the member at the one endpoint of o.
+func MemberAt(name string, o etcd.Options) Source {
+	o.CallTimeout = callTimeout
+	return Source{name, func(ctx context.Context) (Member, error) { return etcd.New(ctx, o) }}
+}
+
+// Config says what is recorded, and where to.
+type Config struct {
+	// Sources is called before each connection, so that it can give current addresses and credentials.
+	Sources func(context.Context) ([]Source, error)
+	// Archive has the store, the key, the owner and the scratch directory.
+	Archive changes.Archive
+	// Tail is the segment to continue from. If it is nil, a new chain begins.
+	Tail     *changes.Segment
+	Interval time.Duration
+
+	// The fields below are optional.
+
+	// MaxResponse is the members' max-request-bytes plus ResponseOverhead.
+	MaxResponse int
+	// MayWrite is called before each upload, and puts it off with an error.
+	MayWrite func(context.Context, store.Store) error
+	Budget   *Budget
+}
+
+// State is what a recorder has done so far.
+type State struct {
+	// Source is the cluster of the last uploaded segment, and SegmentEnd that segment's Until.
+	Source     changes.Source
+	SegmentEnd time.Time
+	// Stored says that the store has every change up to a revision and a time. It is zero before the first upload.
+	Stored changes.Recorded
+	// Breaks rises with each uploaded segment that does not simply extend the newest range: the first one,
+	// the first after a gap, and one that has a catch-up.
+	Breaks int
+	// Bytes is the size of all uploaded segments.
+	Bytes int64
+	// Waiting is set while some changes that were received are not uploaded.
+	Waiting bool
+	// AuthRevision rises with each change of users or roles.
+	AuthRevision uint64
+	// Gaps counts the periods whose changes are lost, and Gap is the cause of the last one.
+	Gaps int
+	Gap  error
+	// WatchError and UploadError are the last failures, and nil after a success.
+	WatchError, UploadError error
+}
+
+// Recorder records one cluster. Its methods can be called at the same time.
+type Recorder struct {
+	config Config
+	cancel context.CancelFunc
+	ended  chan struct{}
+	// The goroutines wake each other and the caller through these.
+	check, resume, upload, changed signal
+	leases                         chan int64
+
+	mu    sync.Mutex
+	state State
+	store store.Store
+	spool
+	// held stops the watch, and disconnect ends the current one.
+	held       bool
+	disconnect context.CancelCauseFunc
+	// flushFrom is when Flush was last called.
+	flushFrom time.Time
+	// progress is closed and replaced whenever Flush may be done.
+	progress chan struct{}
+}
+
+// signal wakes a goroutine, and never blocks the sender.
+type signal chan struct{}
+
+func (s signal) send() {
+	select {
+	case s <- struct{}{}:
+	default:
+	}
+}
+
+// maxLeases bounds the leases whose lifetimes are yet to be read.
+const maxLeases = 4096
+
+// Start begins to record. It fails only with ErrNoMemory. The caller must call Close.
+func Start(c Config) (*Recorder, error) {
+	c.MaxResponse, c.Archive.Scratch = cmp.Or(c.MaxResponse, DefaultMaxResponse), cmp.Or(c.Archive.Scratch, os.TempDir())
+	release, err := c.Budget.takeMemory(c.Archive.Owner.Namespace, int64(max(c.MaxResponse, DefaultMaxResponse)))
+	if err != nil {
+		return nil, err
+	}
+	_ = disk.Sweep(c.Archive.Scratch, filePrefix) // What a killed process left only takes room.
+	ctx, cancel := context.WithCancel(context.Background())
+	r := &Recorder{
+		config: c, store: c.Archive.Store, cancel: cancel, ended: make(chan struct{}), progress: make(chan struct{}), leases: make(chan int64, maxLeases),
+		check: make(signal, 1), resume: make(signal, 1), upload: make(signal, 1), changed: make(signal, 1), disconnect: func(error) {},
+	}
+	go func() {
+		defer close(r.ended)
+		defer release()
+		var both sync.WaitGroup
+		both.Go(func() { r.follow(ctx) })
+		both.Go(func() { r.uploadAll(ctx) })
+		both.Wait()
+		r.locked(r.eraseAll)
+	}()
+	return r, nil
+}
+
+// Close stops at once, and drops what is not uploaded. Call Drain first to keep it.
+func (r *Recorder) Close() {
+	r.cancel()
+	<-r.ended
+}
+
+func (r *Recorder) locked(do func()) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	do()
+}
+
+// State returns the current state.
+func (r *Recorder) State() State {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	s := r.state
+	s.Waiting = r.open != nil || len(r.queue) > 0
+	return s
+}
+
+// Changed receives a value after each round of uploads, and after a gap.
+func (r *Recorder) Changed() <-chan struct{} { return r.changed }
+
+// SetStore replaces the connection to the same store, such as for new credentials.
+func (r *Recorder) SetStore(s store.Store) { r.locked(func() { r.store = s }) }
+
+var errHeld = errors.New("the recording is held")
+
+// Hold stops the watch, or lets it continue where it stopped. Uploads go on.
+func (r *Recorder) Hold(held bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	switch was := r.held; {
+	case held:
+		r.disconnect(errHeld)
+	case was:
+		r.resume.send()
+	}
+	r.held = held
+}
+
+// Break ends the chain, and counts a gap. The next chain needs a new snapshot.
+func (r *Recorder) Break(why error) {
+	r.locked(func() {
+		r.disconnect(errHeld)
+		r.endChain(why)
+	})
+}
+
+// Drain holds the recording, and waits until all that was received is uploaded, or an upload fails.
+func (r *Recorder) Drain(ctx context.Context) error {
+	r.Hold(true)
+	r.locked(func() {
+		r.cut()
+		r.state.UploadError = nil
+	})
+	r.upload.send()
+	return r.await(ctx, func() (bool, error) { return len(r.queue) == 0, r.state.UploadError })
+}
+
+// Flush waits until the store has every change that etcd had at the call. It fails as soon as the watch or an upload does.
+func (r *Recorder) Flush(ctx context.Context) error {
+	began := now()
+	r.locked(func() { r.flushFrom, r.state.UploadError = began, nil })
+	r.check.send()
+	r.upload.send()
+	return r.await(ctx, func() (bool, error) {
+		return !r.confirmed.Before(began), cmp.Or(r.state.WatchError, r.state.UploadError)
+	})
+}
+
+// await calls done with the lock held, until it returns true or an error.
+func (r *Recorder) await(ctx context.Context, done func() (bool, error)) error {
+	for {
+		r.mu.Lock()
+		progress := r.progress
+		ok, err := done()
+		r.mu.Unlock()
+		switch {
+		case ok:
+			return nil
+		case err != nil:
+			return err
+		}
+		select {
+		case <-progress:
+		case <-r.ended:
+			return errors.New("the recording has ended")
+		case <-ctx.Done():
+			return fmt.Errorf("wait for the recording: %w", context.Cause(ctx))
+		}
+	}
+}
+
+// announce wakes the callers of await. The lock must be held.
+func (r *Recorder) announce() {
+	close(r.progress)
+	r.progress = make(chan struct{})
+}
+
+// now has no monotonic reading, because times are compared with stored ones.
+func now() time.Time { return time.Now().Round(0).UTC() }

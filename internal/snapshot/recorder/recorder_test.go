@@ -1,0 +1,355 @@
+package recorder
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"filippo.io/age"
+
+	"github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/internal/snapshot/changes"
+	"github.com/quorate/quorate/internal/store"
+)
+
+const interval = 10 * time.Second
+
+// world is a cluster and a store. Each revision has two events, which arrive in two fragments.
+type world struct {
+	store.Store
+	*Recorder
+	t      *testing.T
+	config Config
+	down   atomic.Bool
+
+	mu        sync.Mutex
+	clusterID uint64
+	// values has that of revision 2 first.
+	values    []string
+	compacted int64
+	// cutOff fails reads, and stalled sends no more than the first fragment of a revision.
+	cutOff, stalled bool
+	watches         []int64
+	leaseReads      int
+	changed         chan struct{}
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// simulate runs a test on a simulated clock, with a recorder that has uploaded revision 2.
+func simulate(t *testing.T, budget *Budget, test func(*world)) {
+	synctest.Test(t, func(t *testing.T) {
+		identity, err := age.GenerateX25519Identity()
+		must(t, err)
+		key, err := snapshot.ParseKey([]byte(identity.String()))
+		must(t, err)
+		w := &world{t: t, clusterID: 1, changed: make(chan struct{})}
+		w.Store, err = store.NewFolder(t.TempDir())
+		must(t, err)
+		w.config = Config{Interval: interval, Budget: budget, Archive: changes.Archive{Store: w, Key: key, Owner: changes.Owner{Namespace: "shop", Cluster: "orders"}, Scratch: t.TempDir()}}
+		w.config.Sources = func(context.Context) ([]Source, error) {
+			return []Source{{"m-0", func(context.Context) (Member, error) { return member{w}, nil }}}, nil
+		}
+		w.start()
+		defer func() {
+			w.Close()
+			if left, err := os.ReadDir(w.config.Archive.Scratch); len(left) > 0 || budget != nil && budget.Disk.used+budget.Memory.used != 0 {
+				t.Errorf("left %v (%v), or some of the budget", left, err)
+			}
+		}()
+		w.pass(time.Second)
+		w.put(1, "first")
+		w.pass(interval)
+		test(w)
+	})
+}
+
+func (w *world) start() {
+	var err error
+	w.Recorder, err = Start(w.config)
+	must(w.t, err)
+}
+
+// restart kills the recorder, changes the cluster, and gives the next recorder an interval.
+func (w *world) restart(meanwhile func()) {
+	w.Close()
+	meanwhile()
+	all := w.segments()
+	w.config.Tail = &all[len(all)-1]
+	w.start()
+	w.pass(interval + time.Second)
+}
+
+func (w *world) pass(d time.Duration) {
+	<-time.After(d)
+	synctest.Wait()
+}
+
+func (w *world) change(do func()) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	do()
+	close(w.changed)
+	w.changed = make(chan struct{})
+}
+
+func (w *world) put(revisions int, value string) {
+	w.change(func() {
+		for range revisions {
+			w.values = append(w.values, value)
+		}
+	})
+}
+
+func (w *world) Put(ctx context.Context, name string, r io.Reader) (store.Info, error) {
+	if w.down.Load() {
+		return store.Info{}, store.ErrUnreachable
+	}
+	return w.Store.Put(ctx, name, r)
+}
+
+func (w *world) segments() []changes.Segment {
+	l, err := w.config.Archive.ListSegments(w.t.Context())
+	must(w.t, err)
+	return l.Segments
+}
+
+// has compares the revisions of the segments, which must be readable, and the cause of the only gap.
+func (w *world) has(want string, gap error) {
+	w.t.Helper()
+	var got []string
+	for _, s := range w.segments() {
+		_, err := w.config.Archive.Resume(w.t.Context(), s)
+		must(w.t, err)
+		got = append(got, fmt.Sprintf("%d-%d", s.After, s.Last)+map[bool]string{true: " late"}[s.Exact.After(s.From)])
+	}
+	if s := w.State(); strings.Join(got, ", ") != want || !errors.Is(s.Gap, gap) || s.Gaps > 1 {
+		w.t.Errorf("got %q and %+v, want %q and the gap %v", got, s, want, gap)
+	}
+}
+
+type member struct{ w *world }
+
+func (member) Close() error                                     { return nil }
+func (member) AuthStatus(context.Context) (bool, uint64, error) { return false, 1, nil }
+
+func (m member) Position(context.Context) (uint64, int64, error) {
+	m.w.mu.Lock()
+	defer m.w.mu.Unlock()
+	if m.w.cutOff {
+		return 0, 0, errNoLeader
+	}
+	return m.w.clusterID, int64(len(m.w.values)) + 1, nil
+}
+
+var errNoLeader = errors.New("no leader")
+
+func (m member) GrantedTTL(context.Context, int64) (int64, error) {
+	m.w.change(func() { m.w.leaseReads++ })
+	return 300, nil
+}
+
+func (m member) Watch(ctx context.Context, _ uint64, from int64, _ int) (etcd.Watch, error) {
+	w, key := m.w, "a"
+	w.change(func() { w.watches = append(w.watches, from) })
+	from = max(from, 2)
+	return func(each func(etcd.Event) error) (r etcd.Response, _ error) {
+		w.mu.Lock()
+		for from > int64(len(w.values))+1 || w.cutOff || w.stalled && key == "b" {
+			changed := w.changed
+			w.mu.Unlock()
+			select {
+			case <-changed:
+			case <-ctx.Done():
+				return r, ctx.Err()
+			}
+			w.mu.Lock()
+		}
+		e, compacted := etcd.Event{Key: []byte(key), Value: []byte(w.values[from-2]), ModRevision: from}, from < w.compacted
+		r = etcd.Response{Revision: int64(len(w.values)) + 1, Fragment: key == "a"}
+		w.mu.Unlock()
+		if key = "b"; !r.Fragment {
+			key, from = "a", from+1
+		}
+		switch {
+		case compacted:
+			return r, etcd.ErrCompacted
+		case string(e.Value) == "skipped":
+			return r, nil
+		case string(e.Value) == "leased":
+			e.Lease = 7
+		}
+		return r, each(e)
+	}, nil
+}
+
+func TestIdleClusterUploadsOnceAnHour(t *testing.T) {
+	simulate(t, nil, func(w *world) {
+		w.pass(50 * time.Minute)
+		w.has("1-1, 1-2", nil)
+		if s := w.State(); time.Since(s.Stored.Until) > interval+maxCheck || s.Stored.Revision != 2 || s.Breaks != 1 {
+			w.t.Errorf("%+v at %v", s, now())
+		}
+		w.pass(20 * time.Minute)
+		w.has("1-1, 1-2, 2-2", nil)
+	})
+}
+
+func TestResume(t *testing.T) {
+	for name, c := range map[string]struct {
+		meanwhile func(*world)
+		want      string
+		gap       error
+		// watch is where the last watch starts.
+		watch int64
+	}{
+		"nothing happened":          {func(*world) {}, "2-2", nil, 2},
+		"a backlog":                 {func(w *world) { w.put(3, "v") }, "2-5 late", nil, 2},
+		"a compaction of the last":  {func(w *world) { w.put(3, "v"); w.compacted = 2 }, "2-5 late", nil, 2},
+		"a compaction of the next":  {func(w *world) { w.put(3, "v"); w.compacted = 3 }, "5-5", etcd.ErrCompacted, 6},
+		"too long a backlog":        {func(w *world) { w.put(maxBacklog+1, "v") }, "20003-20003", errBacklog, 20004},
+		"a lower revision":          {func(w *world) { w.values = nil }, "1-1", errSetBack, 2},
+		"another history":           {func(w *world) { w.values = []string{"other", "v"} }, "3-3", errDiverged, 4},
+		"another history, and idle": {func(w *world) { w.values = []string{"other"} }, "2-2", errDiverged, 3},
+		"another cluster":           {func(w *world) { w.clusterID = 2; w.put(3, "v") }, "5-5", nil, 6},
+		"a revision without events": {func(w *world) { w.values = append(w.values, "v", "skipped", "v") }, "2-3 late, 5-5", changes.ErrBroken, 6},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, nil, func(w *world) {
+				w.restart(func() { w.pass(time.Minute); c.meanwhile(w) })
+				w.has("1-1, 1-2, "+c.want, c.gap)
+				if last := w.watches[len(w.watches)-1]; last != c.watch || errors.Is(c.gap, errBacklog) && len(w.watches) != 2 {
+					w.t.Errorf("watched from %v, want %d last", w.watches, c.watch)
+				}
+			})
+		})
+	}
+}
+
+func TestWatchThatFallsBehindIsCanceled(t *testing.T) {
+	simulate(t, nil, func(w *world) {
+		w.put(maxBacklog+2, "v")
+		w.pass(interval)
+		w.has("1-1, 1-2, 20004-20004", errBacklog)
+	})
+}
+
+func TestRevisionThatNeverEndsIsNotAskedForAgain(t *testing.T) {
+	simulate(t, nil, func(w *world) {
+		w.change(func() { w.stalled = true })
+		w.put(1, "v")
+		w.pass(maxStall + 2*interval)
+		w.has("1-1, 1-2, 3-3", errStalled)
+	})
+}
+
+func TestMemberThatIsCutOffDoesNotLookIdle(t *testing.T) {
+	simulate(t, nil, func(w *world) {
+		w.put(1, "before")
+		w.pass(time.Second)
+		w.change(func() { w.cutOff = true })
+		cut := now()
+		w.put(2, "unseen")
+		w.pass(time.Minute)
+		w.has("1-1, 1-2, 2-3", nil)
+		if s := w.State(); s.Stored.Until.After(cut) || !errors.Is(s.WatchError, errNoLeader) || !errors.Is(w.Flush(w.t.Context()), errNoLeader) {
+			w.t.Errorf("%+v", s)
+		}
+		w.change(func() { w.cutOff = false })
+		w.pass(2 * interval)
+		w.has("1-1, 1-2, 2-3, 3-5 late", nil)
+	})
+}
+
+func TestHoldBetweenFragments(t *testing.T) {
+	simulate(t, nil, func(w *world) {
+		w.put(1, "whole")
+		synctest.Wait()
+		w.change(func() { w.stalled = true })
+		w.put(1, "split")
+		synctest.Wait()
+		must(w.t, w.Drain(w.t.Context()))
+		w.change(func() { w.stalled = false })
+		w.pass(time.Minute)
+		w.has("1-1, 1-2, 2-3", nil)
+		w.Hold(false)
+		must(w.t, w.Flush(w.t.Context()))
+		w.has("1-1, 1-2, 2-3, 3-4 late", nil)
+	})
+}
+
+func TestStoreOutage(t *testing.T) {
+	budget := func() *Budget {
+		return &Budget{Memory: Limit{All: 1 << 30, PerNamespace: 1 << 30}, Disk: Limit{All: 1 << 30, PerNamespace: 1 << 20}, Uploads: Limit{All: 1, PerNamespace: 1}}
+	}
+	outage := func(w *world, value string) {
+		w.down.Store(true)
+		for range 8 {
+			w.put(1, value)
+			w.pass(interval)
+		}
+		w.change(func() { w.compacted = 10 })
+	}
+	simulate(t, budget(), func(w *world) {
+		outage(w, "small")
+		w.down.Store(false)
+		w.pass(2 * interval)
+		w.has("1-1, 1-2, 2-3, 3-10", nil)
+	})
+	simulate(t, budget(), func(w *world) {
+		outage(w, strings.Repeat("v", 400<<10))
+		if s := w.State(); !errors.Is(s.WatchError, ErrNoScratch) || !errors.Is(s.UploadError, store.ErrUnreachable) {
+			w.t.Errorf("%+v", s)
+		}
+		w.down.Store(false)
+		w.pass(3 * interval)
+		w.has("1-1, 1-2, 2-3, 3-5, 10-10", etcd.ErrCompacted)
+	})
+}
+
+func TestMayWritePutsUploadsOff(t *testing.T) {
+	simulate(t, nil, func(w *world) {
+		errMarker := errors.New("a restore runs")
+		w.config.MayWrite = func(context.Context, store.Store) error { return errMarker }
+		w.restart(func() { w.put(1, "v") })
+		if err := w.Drain(w.t.Context()); !errors.Is(err, errMarker) {
+			w.t.Errorf("got %v", err)
+		}
+		w.has("1-1, 1-2", nil)
+	})
+}
+
+func TestLeaseIsReadOnce(t *testing.T) {
+	simulate(t, nil, func(w *world) {
+		w.put(50, "leased")
+		w.pass(interval)
+		if w.has("1-1, 1-2, 2-52", nil); w.leaseReads != 1 {
+			w.t.Errorf("%d reads", w.leaseReads)
+		}
+	})
+}
+
+func TestMemoryIsShared(t *testing.T) {
+	b := &Budget{Memory: Limit{All: 6 << 20, PerNamespace: 4 << 20}}
+	for i, c := range []struct{ namespace, want string }{
+		{"shop", ""}, {"shop", ""}, {"shop", "of this namespace are limited to 4"}, {"bank", ""}, {"mill", "of all namespaces are limited to 6"},
+	} {
+		if _, err := b.takeMemory(c.namespace, 2<<20); (err == nil) != (c.want == "") || err != nil && (!errors.Is(err, ErrNoMemory) || !strings.Contains(err.Error(), c.want)) {
+			t.Errorf("recording %d: got %v, want %q", i, err, c.want)
+		}
+	}
+}
