@@ -148,3 +148,25 @@ func (t ResolvedTarget) String() string {
 	}
 	return fmt.Sprintf("revision %d (%s)", t.Revision, t.Time.UTC().Format(time.RFC3339))
 }
+
+// Reasons of the condition Recording, besides those of Ready, and of a continuous backup's events.
+const (
+	// ReasonRecording means that every change is recorded and uploaded.
+	ReasonRecording = "Recording"
+	// ReasonAwaitingSnapshot means that changes are recorded, but cannot be restored until a
+	// snapshot has been taken.
+	ReasonAwaitingSnapshot = "AwaitingSnapshot"
+	// ReasonWatchFailed means that no member sends its changes.
+	ReasonWatchFailed = "WatchFailed"
+	// ReasonRecordingLimit means that the manager has no room for another recording.
+	ReasonRecordingLimit = "RecordingLimit"
+	// ReasonRecordingHeld means that nothing is recorded while the members have different data.
+	ReasonRecordingHeld = "RecordingHeld"
+	// ReasonNotRecording is the reason of Ready if snapshots work and the recording does not.
+	ReasonNotRecording = "NotRecording"
+	// EventRecordingGap means that some changes were not recorded.
+	EventRecordingGap = "RecordingGap"
+	// EventChangesDamaged means that recorded changes are missing or altered, or do not lead to
+	// the next snapshot.
+	EventChangesDamaged = "ChangesDamaged"
+)

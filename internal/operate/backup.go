@@ -76,7 +76,7 @@ func BackupProgress(b v1alpha1.Backup) string {
 			return c.Message
 		}
 	}
-	if c := meta.FindStatusCondition(b.BackupStatus().Conditions, v1alpha1.ConditionReady); c != nil && c.Status == metav1.ConditionFalse && c.Reason != v1alpha1.ReasonNoSnapshot {
+	if c := meta.FindStatusCondition(b.BackupStatus().Conditions, v1alpha1.ConditionReady); c != nil && c.Status == metav1.ConditionFalse && c.Reason != v1alpha1.ReasonNoSnapshot && c.Reason != v1alpha1.ReasonNotRecording {
 		return c.Message
 	}
 	return "Waiting for the controller."

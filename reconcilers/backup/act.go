@@ -43,7 +43,11 @@ func (c *backupCycle) snapshot(ctx context.Context) error {
 	if err := c.taken(ctx, meta); err != nil {
 		return err
 	}
-	return c.failedOrNil(c.readCatalog(ctx))
+	if err := c.readCatalog(ctx); err != nil {
+		return c.failed(err)
+	}
+	c.surveyChanges(ctx)
+	return nil
 }
 
 // progressWriter returns a function that adds the progress to the announcement of a snapshot.
@@ -116,7 +120,7 @@ func (c *backupCycle) takeSnapshot(ctx context.Context) (snapshot.Meta, error) {
 	now := c.Clock.Now().UTC()
 	meta := snapshot.Meta{
 		Name: snapshot.SnapshotName(now), Time: now.Truncate(1e9), Namespace: c.backup.GetNamespace(), Cluster: c.backup.BackupSpec().ClusterRef.Name,
-		KeyFingerprint: c.keys.Key.Fingerprint(), Quorate: c.Version, UndoOf: c.undoOf, Request: c.requested,
+		KeyFingerprint: c.keys.Key.Fingerprint(), Quorate: c.Version, UndoOf: c.undoOf, Request: c.requested, ForRecording: c.forRecording,
 	}
 	from, err := c.subject.sources(ctx, &meta)
 	if err != nil {
@@ -128,10 +132,7 @@ func (c *backupCycle) takeSnapshot(ctx context.Context) (snapshot.Meta, error) {
 	}
 	ctx, cancel := progress.WithTimeout(ctx, takeTimeout)
 	defer cancel()
-	pool := snapshot.Etcds
-	if kindOf(c.backup) == talosKind {
-		pool = snapshot.Talos
-	}
+	pool := poolOf(c.backup)
 	if pool != snapshot.Talos || c.undoOf == "" { // The restore of a control plane waits for no backup.
 		var done func()
 		ctx, done = snapshot.WithShare(ctx, pool, c.backup.GetNamespace())
@@ -141,4 +142,11 @@ func (c *backupCycle) takeSnapshot(ctx context.Context) (snapshot.Meta, error) {
 		err = snapshot.ErrRestoreNeedsRoom
 	}
 	return meta, progress.Explain(ctx, err)
+}
+
+func poolOf(b v1alpha1.Backup) *snapshot.Pool {
+	if kindOf(b) == talosKind {
+		return snapshot.Talos
+	}
+	return snapshot.Etcds
 }

@@ -207,6 +207,9 @@ func (c Catalog) surplus(retention int, now time.Time) (out []Entry) {
 	for i, e := range c.Whole {
 		switch {
 		case c.leadsBack(i, now), e.ahead(now):
+		case e.ForRecording && i != proved && i != fresh: // Its recording pins it for as long as it is needed.
+			out = append(out, e)
+		case e.ForRecording:
 		case e.DataDisputed && kept < retention: // Its data may be wrong, so it pushes out no other snapshot.
 		case kept < retention || i == proved || i == fresh:
 			kept++

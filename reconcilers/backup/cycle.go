@@ -46,6 +46,10 @@ type backupCycle struct {
 	undoOf  string
 	dueAt   time.Time
 	trouble *trouble
+
+	// stored is the frame's copy of the backup as it was last read or written.
+	stored v1alpha1.Backup
+	recordingCycle
 }
 
 // frame is a cycle.Frame of either kind of backup.
@@ -74,6 +78,10 @@ type subject interface {
 	sources(ctx context.Context, meta *snapshot.Meta) ([]stored.Source, error)
 	// pinned returns the names of the snapshots that stay, whatever the retention.
 	pinned(context.Context) (map[string]bool, error)
+	// watched describes the cluster to its recording. It returns false if the cluster does not exist.
+	watched() (watched, bool)
+	// isTargeted reports whether a restore may be reading the store for a time or a revision.
+	isTargeted(context.Context) (bool, error)
 }
 
 func (r *Reconciler) newCycle(backup v1alpha1.Backup) *backupCycle {
@@ -81,9 +89,11 @@ func (r *Reconciler) newCycle(backup v1alpha1.Backup) *backupCycle {
 	o := cycle.Options{Client: r.Client, Events: r.Events, Clock: r.Clock, Log: c.log, Action: "Reconcile", Soonest: soonest}
 	switch b := backup.(type) {
 	case *v1alpha1.EtcdBackup:
-		c.frame, c.subject = new(cycle.New(b, o)), &etcdSubject{backupCycle: c, object: b}
+		f := cycle.New(b, o)
+		c.frame, c.stored, c.subject = &f, f.Stored, &etcdSubject{backupCycle: c, object: b}
 	case *v1alpha1.TalosEtcdBackup:
-		c.frame, c.subject = new(cycle.New(b, o)), &talosSubject{backupCycle: c, object: b}
+		f := cycle.New(b, o)
+		c.frame, c.stored, c.subject = &f, f.Stored, &talosSubject{backupCycle: c, object: b}
 	}
 	return c
 }

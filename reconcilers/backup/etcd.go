@@ -120,7 +120,8 @@ func (c *etcdSubject) pinned(ctx context.Context) (map[string]bool, error) {
 // concernsBackups spares the store a list for each write of an Etcd's status.
 func concernsBackups(e event.UpdateEvent) bool {
 	was, is := e.ObjectOld.(*v1alpha1.Etcd), e.ObjectNew.(*v1alpha1.Etcd)
-	return unavailable(was) != unavailable(is) || !equality.Semantic.DeepEqual(was.Status.SnapshotRequest, is.Status.SnapshotRequest)
+	return unavailable(was) != unavailable(is) || !equality.Semantic.DeepEqual(was.Status.SnapshotRequest, is.Status.SnapshotRequest) ||
+		recordedAs(was) != recordedAs(is) || was.Status.Repair.DataDisputed != is.Status.Repair.DataDisputed
 }
 
 func (r *Reconciler) backupsOf(ctx context.Context, etcd client.Object) (out []reconcile.Request) {

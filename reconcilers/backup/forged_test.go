@@ -27,8 +27,8 @@ type forger struct {
 	key   *snapshot.Key // of a cluster of their own
 }
 
-// changes are edits of the text; each makes it say something else.
-var changes = []func(f *forger, data []byte) []byte{
+// alterations are edits of the text; each makes it say something else.
+var alterations = []func(f *forger, data []byte) []byte{
 	func(f *forger, data []byte) []byte { // another digit
 		for {
 			if i := f.IntN(len(data)); data[i] >= '0' && data[i] <= '9' {
@@ -57,7 +57,7 @@ func (f *forger) forge(t *testing.T) (name string, data []byte) {
 	name, data = from, slices.Clone(f.good[from])
 	switch f.IntN(5) {
 	case 0: // changed in its place
-		return name, changes[f.IntN(len(changes))](f, data)
+		return name, alterations[f.IntN(len(alterations))](f, data)
 	case 1: // swapped with another one
 		for name == from {
 			name = f.names[f.IntN(len(f.names))]

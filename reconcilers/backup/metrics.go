@@ -26,6 +26,9 @@ type kindMetrics struct {
 	failing   *prometheus.GaugeVec
 	markers   *prometheus.GaugeVec
 	vanished  *prometheus.CounterVec
+	lag       *prometheus.GaugeVec
+	interval  *prometheus.GaugeVec
+	gaps      *prometheus.CounterVec
 }
 
 // NewMetrics registers them.
@@ -72,8 +75,13 @@ func newKindMetrics(registry prometheus.Registerer, kind string) (*kindMetrics, 
 		vanished: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "quorate_" + kind + "_vanished_snapshots_total", Help: "Number of snapshots that disappeared from the store without being deleted by Quorate.",
 		}, of),
+		lag:      gauge("recording_lag_seconds", "Seconds since the last time that can be restored from a continuous backup. It is absent during hibernation and restores."),
+		interval: gauge("recording_interval_seconds", "The interval of a continuous backup, in seconds."),
+		gaps: prometheus.NewCounterVec(prometheus.CounterOpts{
+			Name: "quorate_" + kind + "_recording_gaps_total", Help: "Number of times that a continuous backup missed changes, or found recorded ones damaged.",
+		}, of),
 	}
-	for _, collector := range []prometheus.Collector{m.snapshots, m.newest, m.due, m.size, m.lasted, m.attempts, m.unproved, m.markers, m.failing, m.vanished} {
+	for _, collector := range []prometheus.Collector{m.snapshots, m.newest, m.due, m.size, m.lasted, m.attempts, m.unproved, m.markers, m.failing, m.vanished, m.lag, m.interval, m.gaps} {
 		if err := registry.Register(collector); err != nil {
 			return nil, fmt.Errorf("register the backup metrics: %w", err)
 		}
@@ -127,10 +135,30 @@ func (m *Metrics) lost(b v1alpha1.Backup, snapshots int) {
 	}
 }
 
+// recording records the lag of a continuous backup. An interval of 0 means that nothing should be recorded.
+func (m *Metrics) recording(b v1alpha1.Backup, interval, lag time.Duration) {
+	switch {
+	case m == nil:
+	case interval == 0:
+		m.of(b).lag.DeleteLabelValues(b.GetNamespace(), b.GetName())
+		m.of(b).interval.DeleteLabelValues(b.GetNamespace(), b.GetName())
+	default:
+		m.of(b).lag.WithLabelValues(b.GetNamespace(), b.GetName()).Set(lag.Seconds())
+		m.of(b).interval.WithLabelValues(b.GetNamespace(), b.GetName()).Set(interval.Seconds())
+		m.gap(b, 0) // A rise shows only in a series that exists.
+	}
+}
+
+func (m *Metrics) gap(b v1alpha1.Backup, gaps int) {
+	if m != nil {
+		m.of(b).gaps.WithLabelValues(b.GetNamespace(), b.GetName()).Add(float64(gaps))
+	}
+}
+
 // judged takes the condition Ready.
 func (m *Metrics) judged(b v1alpha1.Backup, ready *metav1.Condition) {
 	failing := 0.0
-	if ready.Status != metav1.ConditionTrue && ready.Reason != v1alpha1.ReasonNoSnapshot {
+	if ready.Status != metav1.ConditionTrue && ready.Reason != v1alpha1.ReasonNoSnapshot && ready.Reason != v1alpha1.ReasonNotRecording {
 		failing = 1
 	}
 	if m != nil {
@@ -157,9 +185,10 @@ func (m *Metrics) forget(b v1alpha1.Backup, name types.NamespacedName) {
 		return
 	}
 	k, of := m.of(b), prometheus.Labels{"namespace": name.Namespace, kindOf(b): name.Name}
-	for _, g := range []*prometheus.GaugeVec{k.snapshots, k.newest, k.due, k.size, k.lasted, k.unproved, k.markers, k.failing} {
+	for _, g := range []*prometheus.GaugeVec{k.snapshots, k.newest, k.due, k.size, k.lasted, k.unproved, k.markers, k.failing, k.lag, k.interval} {
 		g.DeletePartialMatch(of)
 	}
 	k.attempts.DeletePartialMatch(of)
 	k.vanished.DeletePartialMatch(of)
+	k.gaps.DeletePartialMatch(of)
 }

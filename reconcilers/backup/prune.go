@@ -44,7 +44,7 @@ func (c *backupCycle) prune(ctx context.Context) error {
 func (c *backupCycle) remove(ctx context.Context) (gone int, err error) {
 	now := c.Clock.Now()
 	surplus, leftovers := append(c.seen.surplus(int(c.backup.BackupSpec().Retention), now), c.seen.expired(now)...), c.seen.leftovers(now)
-	if len(surplus)+len(leftovers) == 0 {
+	if len(surplus)+len(leftovers)+len(c.retention.Expired) == 0 {
 		return 0, nil
 	}
 	pinned, err := c.subject.pinned(ctx)
@@ -55,9 +55,10 @@ func (c *backupCycle) remove(ctx context.Context) (gone int, err error) {
 	if err := c.subject.available(ctx); err != nil || c.markerDoubt != nil {
 		return 0, err
 	}
-	var errs []error
+	isNeeded, err := c.expireChanges(ctx)
+	errs := []error{err}
 	for _, e := range surplus {
-		if pinned[e.Name] {
+		if pinned[e.Name] || isNeeded(e) {
 			continue
 		}
 		err := c.store.Remove(ctx, e.MetaObject.Name, e.MetaObject.Version)

@@ -29,6 +29,8 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/base/progress"
+	"github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/snapshot/recorder"
 	"github.com/quorate/quorate/internal/snapshot/stored"
 	"github.com/quorate/quorate/reconcilers/cycle"
 )
@@ -60,8 +62,11 @@ type Reconciler struct {
 	// Metrics may be nil.
 	Metrics *Metrics
 
-	metas metas
-	turns turns
+	metas      metas
+	turns      turns
+	recordings recordings
+	// memberAt replaces recorder.MemberAt in tests.
+	memberAt func(string, etcd.Options) recorder.Source
 
 	mu       sync.Mutex
 	patience map[types.UID]patience
@@ -91,11 +96,14 @@ func (r *Reconciler) reconcile(ctx context.Context, request reconcile.Request, b
 	err := r.Live.Get(ctx, request.NamespacedName, b)
 	switch {
 	case apierrors.IsNotFound(err):
+		r.recordings.end(kindOf(b), request.NamespacedName)
 		r.Metrics.forget(b, request.NamespacedName)
 		return reconcile.Result{}, nil
 	case err != nil:
 		return reconcile.Result{}, fmt.Errorf("get %s %s: %w", kindOf(b), request, err)
 	case !b.GetDeletionTimestamp().IsZero():
+		r.recordings.end(kindOf(b), request.NamespacedName)
+		r.Metrics.recording(b, 0, 0)
 		return reconcile.Result{}, nil // what is stored stays
 	}
 	free := r.turns.tryLock(turn{kindOf(b), types.NamespacedName{Namespace: b.GetNamespace(), Name: b.BackupSpec().ClusterRef.Name}})
@@ -104,10 +112,21 @@ func (r *Reconciler) reconcile(ctx context.Context, request reconcile.Request, b
 	}
 	defer free()
 	c := r.newCycle(b)
-	err = cycle.Steps{{"observe", c.subject.observe}, {"catalog", c.catalog}, {"due", c.due}, {"snapshot", c.snapshot}, {"prune", c.prune}}.Run(ctx)
+	c.findRecording()
+	err = cycle.Steps{
+		{"observe", c.subject.observe},
+		{"reconfigure", c.reconfigure}, // New credentials reach the recording even while the store fails.
+		{"catalog", c.catalog},
+		{"record", c.record}, // The watch begins before the snapshot that its changes are replayed on.
+		{"due", c.due},
+		{"base", c.requestBase},
+		{"snapshot", c.snapshot},
+		{"prune", c.pruneAll},
+		{"verify", c.verifyChanges}, // It may take minutes, and nothing else depends on it.
+	}.Run(ctx)
 	// A step that ends the cycle has noted why, and the status says it.
 	if err == nil || errors.Is(err, cycle.ErrOver) {
-		err = cycle.Steps{{"status", c.status}}.Run(ctx)
+		err = cycle.Steps{{"hold", c.holdRecording}, {"status", c.status}}.Run(ctx)
 	}
 	if apierrors.IsNotFound(err) { // The backup was deleted while a snapshot was taken.
 		return reconcile.Result{RequeueAfter: soonest}, nil
@@ -152,8 +171,11 @@ var workers = cycle.Workers{All: 6, PerNamespace: 2, FirstRetry: time.Second, La
 // it.
 func (r *Reconciler) Setup(m ctrl.Manager) error {
 	edited := builder.WithPredicates(predicate.Or(predicate.GenerationChangedPredicate{}, predicate.AnnotationChangedPredicate{}))
+	if err := m.Add(&r.recordings); err != nil {
+		return fmt.Errorf("set up the recordings: %w", err)
+	}
 	if !r.WithoutTalos {
-		b := ctrl.NewControllerManagedBy(m).Named(talosKind).For(&v1alpha1.TalosEtcdBackup{}, edited)
+		b := ctrl.NewControllerManagedBy(m).Named(talosKind).For(&v1alpha1.TalosEtcdBackup{}, edited).WatchesRawSource(r.recordings.source(talosKind))
 		if err := workers.Complete(b, r, "TalosEtcdBackups"); err != nil {
 			return err
 		}
@@ -161,7 +183,7 @@ func (r *Reconciler) Setup(m ctrl.Manager) error {
 	if r.Etcds == nil {
 		return nil
 	}
-	b := ctrl.NewControllerManagedBy(m).Named(etcdKind).For(&v1alpha1.EtcdBackup{}, edited).
+	b := ctrl.NewControllerManagedBy(m).Named(etcdKind).For(&v1alpha1.EtcdBackup{}, edited).WatchesRawSource(r.recordings.source(etcdKind)).
 		Watches(&v1alpha1.Etcd{}, handler.EnqueueRequestsFromMapFunc(r.backupsOf), builder.WithPredicates(predicate.Funcs{UpdateFunc: concernsBackups}))
 	return workers.Complete(b, reconcile.Func(func(ctx context.Context, request reconcile.Request) (reconcile.Result, error) {
 		return r.reconcile(ctx, request, &v1alpha1.EtcdBackup{})

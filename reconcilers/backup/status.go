@@ -31,6 +31,7 @@ func (c *backupCycle) status(ctx context.Context) error {
 	was := meta.FindStatusCondition(s.Conditions, v1alpha1.ConditionReady).DeepCopy()
 	altered := slices.Clone(s.Conditions)
 	c.verdict()
+	c.judgeRecording()
 	c.Metrics.judged(c.backup, c.Condition(v1alpha1.ConditionReady))
 	c.Metrics.scheduled(c.backup, c.dueAt, c.trouble != nil && c.trouble.reason == v1alpha1.ReasonHibernated)
 	c.abnormal()

@@ -83,7 +83,7 @@ var errNobody = errors.New("every control plane TalosMachine is missing, unappro
 // sources are the control planes that stay.
 func (c *talosSubject) sources(_ context.Context, meta *snapshot.Meta) (out []stored.Source, _ error) {
 	meta.TalosClusterID, meta.EtcdClusterID, meta.Authorities = c.bundle.ClusterID(), string(c.cluster.Status.ClusterID), c.keys.Authorities
-	for _, m := range c.asked() {
+	for _, m := range staying(c.machines) {
 		out = append(out, stored.Source{
 			Name:     "TalosMachine " + m.Name,
 			Open:     func(ctx context.Context) (io.ReadCloser, error) { return c.Source(ctx, c.bundle, &m) },
@@ -97,9 +97,9 @@ func (c *talosSubject) sources(_ context.Context, meta *snapshot.Meta) (out []st
 	return out, nil
 }
 
-// asked are the control planes that stay.
-func (c *talosSubject) asked() []v1alpha1.TalosMachine {
-	return slices.DeleteFunc(slices.Clone(c.machines), func(m v1alpha1.TalosMachine) bool {
+// staying returns the control planes that stay.
+func staying(machines []v1alpha1.TalosMachine) []v1alpha1.TalosMachine {
+	return slices.DeleteFunc(slices.Clone(machines), func(m v1alpha1.TalosMachine) bool {
 		return !controlplane.Approved(&m) || !m.DeletionTimestamp.IsZero()
 	})
 }

@@ -149,7 +149,7 @@ func (w *world) restart() {
 		},
 	})
 	w.r = &Reconciler{
-		Client: api, Live: api, Events: recorder{w}, Clock: w.clock, Log: testr.New(w.t), Version: "v1.2.3", Scratch: w.t.TempDir(),
+		Client: api, Live: api, Events: eventRecorder{w}, Clock: w.clock, Log: testr.New(w.t), Version: "v1.2.3", Scratch: w.t.TempDir(),
 		Plane: controlplane.New(api, talos.Timeouts{}), Source: w.source, Etcd: w, Inspector: w,
 		Stores: func(context.Context, *v1alpha1.TalosEtcdBackup) (store.Store, error) {
 			return &mortal{w.disk, w}, w.broken["settings"]
@@ -249,10 +249,10 @@ func (w *world) Inspect(_ context.Context, path string) (found snapshot.Inspecti
 	return found, err
 }
 
-// recorder keeps events.
-type recorder struct{ *world }
+// eventRecorder keeps events.
+type eventRecorder struct{ *world }
 
-func (r recorder) Eventf(_, _ runtime.Object, kind, reason, _, note string, args ...any) {
+func (r eventRecorder) Eventf(_, _ runtime.Object, kind, reason, _, note string, args ...any) {
 	r.events = append(r.events, kind+" "+reason+": "+fmt.Sprintf(note, args...))
 }
 

@@ -20,21 +20,28 @@ import (
 )
 
 func newListCommand(o *options) *cobra.Command {
-	all := false
+	all, ranges := false, false
 	cmd := &cobra.Command{
 		Use:   "list [BACKUP]",
 		Short: "List complete snapshots, newest first",
+		Long: `List complete snapshots, newest first.
+
+For a continuous backup, the table is followed on standard error by the ranges
+that can be restored, and by how far the recording is behind. With --ranges,
+these are printed on standard output instead of the snapshots.`,
 		Example: `  quorate backup list -n factory
+  quorate backup list hourly -n factory --ranges -o json
   quorate backup list hourly -n factory -o json | jq -r '.[0].name'`,
 		Args: cli.UsageArgs(cobra.MaximumNArgs(1)),
-		RunE: func(cmd *cobra.Command, args []string) error { return o.list(cmd, args, all) },
+		RunE: func(cmd *cobra.Command, args []string) error { return o.list(cmd, args, all, ranges) },
 	}
 	cmd.Flags().BoolVarP(&all, "all-namespaces", "A", false, "List across all namespaces.")
+	cmd.Flags().BoolVar(&ranges, "ranges", false, "List the restorable ranges of continuous backups instead of snapshots.")
 	o.addFlags(cmd)
 	return cmd
 }
 
-func (o *options) list(cmd *cobra.Command, args []string, all bool) error {
+func (o *options) list(cmd *cobra.Command, args []string, all, ranges bool) error {
 	if all && len(args) > 0 {
 		return cli.UsageError(fmt.Errorf("a backup name cannot be combined with --all-namespaces"))
 	}
@@ -49,6 +56,10 @@ func (o *options) list(cmd *cobra.Command, args []string, all bool) error {
 	found := operate.Snapshots(backups...)
 	for _, b := range backups {
 		tellAltered(cmd.ErrOrStderr(), b)
+	}
+	recordings := recordingsOf(backups, o.now())
+	if ranges {
+		return o.listRanges(cmd, recordings)
 	}
 	if o.output != "table" {
 		return cli.PrintData(cmd.OutOrStdout(), found, o.output)
@@ -65,7 +76,11 @@ func (o *options) list(cmd *cobra.Command, args []string, all bool) error {
 		fmt.Fprintln(cmd.ErrOrStderr(), "No snapshots found. To see why, run: kubectl describe etcdbackups,talosetcdbackups")
 		return nil
 	}
-	return writeSnapshots(cmd.OutOrStdout(), found, o.now())
+	if err := writeSnapshots(cmd.OutOrStdout(), found, o.now()); err != nil || len(recordings) == 0 {
+		return err
+	}
+	fmt.Fprintln(cmd.ErrOrStderr()) // Scripts read standard output as one table.
+	return writeRanges(cmd.ErrOrStderr(), cmd.ErrOrStderr(), recordings)
 }
 
 // tellAltered says what others did to the snapshots in the store.

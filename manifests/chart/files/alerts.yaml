@@ -77,6 +77,20 @@ groups:
     annotations:
       summary: Backup {{ $labels.namespace }}/{{ $labels.etcdbackup }}{{ $labels.talosetcdbackup }} is more than an hour behind its schedule.
       runbook: Check the backup's Ready and Reconciling conditions. A paused restore, a slow object store or a lost quorum delays snapshots.
+  - alert: QuorateRecordingBehind
+    expr: max by (namespace, etcdbackup, talosetcdbackup) (quorate_etcdbackup_recording_lag_seconds - 2 * quorate_etcdbackup_recording_interval_seconds or quorate_talosetcdbackup_recording_lag_seconds - 2 * quorate_talosetcdbackup_recording_interval_seconds) > 120
+    for: 3m
+    labels: {severity: warning}
+    annotations:
+      summary: Continuous backup {{ $labels.namespace }}/{{ $labels.etcdbackup }}{{ $labels.talosetcdbackup }} is behind, so a restore would lose more than its interval.
+      runbook: Check the backup's Recording condition. Its message gives the cause and how to resolve it.
+  - alert: QuorateRecordingGap
+    expr: sum by (namespace, etcdbackup, talosetcdbackup) (increase(quorate_etcdbackup_recording_gaps_total[1h]) or increase(quorate_talosetcdbackup_recording_gaps_total[1h])) > 0
+    for: 1m
+    labels: {severity: warning}
+    annotations:
+      summary: Continuous backup {{ $labels.namespace }}/{{ $labels.etcdbackup }}{{ $labels.talosetcdbackup }} has a new gap, to which no restore can return.
+      runbook: Run quorate backup list to see what can be restored. The backup's RecordingGap and ChangesDamaged events give the cause. Quorate takes a new snapshot by itself.
   - alert: QuorateSnapshotsUnverified
     expr: max by (namespace, etcdbackup, talosetcdbackup) (quorate_etcdbackup_unproved_snapshots or quorate_talosetcdbackup_unproved_snapshots) > 0
     for: 5m

@@ -8,6 +8,9 @@ tests:
   - {series: 'quorate_certificate_expiry_timestamp_seconds{certificate="serving"}', values: 1x120}
   - {series: 'quorate_etcdbackup_unproved_snapshots{namespace="shop", etcdbackup="hourly"}', values: 0x9 1x89 0x20}
   - {series: 'quorate_etcdbackup_vanished_snapshots_total{namespace="shop", etcdbackup="hourly"}', values: 0x19 2x100}
+  - {series: 'quorate_etcdbackup_recording_gaps_total{namespace="shop", etcdbackup="hourly"}', values: 0x19 1x100}
+  - {series: 'quorate_talosetcdbackup_recording_lag_seconds{namespace="factory", talosetcdbackup="hourly"}', values: 600x9 1400x89 600x20}
+  - {series: 'quorate_talosetcdbackup_recording_interval_seconds{namespace="factory", talosetcdbackup="hourly"}', values: 600x120}
   - {series: 'quorate_talosetcdbackup_unproved_markers{namespace="factory", talosetcdbackup="hourly"}', values: 0x9 1x89 0x20}
   - {series: 'quorate_taloscluster_quorate{namespace="factory", taloscluster="quay"}', values: 1x9 0x89 1x20}
   - {series: 'quorate_taloscluster_alarms{namespace="factory", taloscluster="quay"}', values: 0x9 1x89 0x20}
@@ -28,6 +31,8 @@ tests:
     - {labels: '{alertname="QuorateFrequentElections"}', value: 1}
     - {labels: '{alertname="QuorateSnapshotsUnverified"}', value: 1}
     - {labels: '{alertname="QuorateSnapshotsVanished"}', value: 1}
+    - {labels: '{alertname="QuorateRecordingBehind"}', value: 1}
+    - {labels: '{alertname="QuorateRecordingGap"}', value: 1}
     - {labels: '{alertname="QuorateRestoreMarkerUnverified"}', value: 1}
   - expr: count(ALERTS{alertstate="firing", alertname="QuorateBackupLate"})
     eval_time: 80m

@@ -1,0 +1,339 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/utils/clock"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard"
+	"github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/restore"
+	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/internal/snapshot/recorder"
+)
+
+// watchedWorld has members that can be watched, on a simulated clock that starts at a full hour.
+type watchedWorld struct {
+	*world
+	head, watches atomic.Int64
+	noQuorum      atomic.Bool
+	// replayed is the digest that a replay gives.
+	replayed string
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// whileRecording runs a test after the first reconcile of a backup with a window of an hour, which keeps one snapshot.
+func whileRecording(t *testing.T, test func(*watchedWorld)) {
+	_, err := bundleYAML()
+	must(t, err)
+	synctest.Test(t, func(t *testing.T) {
+		w := &watchedWorld{replayed: "equal", world: newWorld(t, func(b *v1alpha1.TalosEtcdBackup) {
+			b.CreationTimestamp, b.Spec.Retention = metav1.Now(), 1
+			b.Spec.Continuous = &v1alpha1.ContinuousBackup{Interval: metav1.Duration{Duration: time.Minute}, Window: metav1.Duration{Duration: time.Hour}}
+		})}
+		w.head.Store(w.revision)
+		w.r.Clock, w.r.Inspector = clock.RealClock{}, w
+		w.r.memberAt = func(name string, _ etcd.Options) recorder.Source {
+			return recorder.Source{Name: name, Connect: func(context.Context) (recorder.Member, error) { return w, nil }}
+		}
+		defer w.r.recordings.end(talosKind, nightly)
+		w.reconcile()
+		test(w)
+	})
+}
+
+func (w *watchedWorld) Close() error                                     { return nil }
+func (w *watchedWorld) AuthStatus(context.Context) (bool, uint64, error) { return false, 0, nil }
+func (w *watchedWorld) GrantedTTL(context.Context, int64) (int64, error) { return 0, nil }
+
+func (w *watchedWorld) Position(context.Context) (uint64, int64, error) {
+	if w.noQuorum.Load() {
+		return 0, 0, errors.New("no leader")
+	}
+	return 0xe7, w.head.Load(), nil
+}
+
+func (w *watchedWorld) Watch(ctx context.Context, _ uint64, from int64, _ int) (etcd.Watch, error) {
+	w.watches.Add(1)
+	context.AfterFunc(ctx, func() { w.watches.Add(-1) })
+	return func(each func(etcd.Event) error) (etcd.Response, error) {
+		for from > w.head.Load() {
+			select {
+			case <-ctx.Done():
+				return etcd.Response{}, ctx.Err()
+			case <-time.After(time.Second):
+			}
+		}
+		from++
+		return etcd.Response{Revision: from - 1}, each(etcd.Event{Key: []byte("k"), ModRevision: from - 1})
+	}, nil
+}
+
+func (w *watchedWorld) Inspect(ctx context.Context, path string) (snapshot.Inspection, error) {
+	found, err := w.world.Inspect(ctx, path)
+	found.Digest = "equal"
+	return found, err
+}
+
+func (w *watchedWorld) Rebuild(_ context.Context, _, _ string, revision int64) (snapshot.Inspection, error) {
+	return snapshot.Inspection{Revision: revision, Digest: w.replayed}, nil
+}
+
+// write makes a revision, and lets time pass.
+func (w *watchedWorld) write(then time.Duration) {
+	w.revision = w.head.Add(1)
+	<-time.After(then)
+	synctest.Wait()
+}
+
+// hours makes two revisions an hour, and reconciles after each.
+func (w *watchedWorld) hours(n int) {
+	for range 2 * n {
+		w.write(30 * time.Minute)
+		w.reconcile()
+	}
+}
+
+// has compares the ranges' revisions, the snapshots' times, and the reasons of Recording and Ready.
+func (w *watchedWorld) has(want string) {
+	w.t.Helper()
+	synctest.Wait()
+	s := w.backup().Status
+	var got []string
+	for _, r := range cmp.Or(s.Continuous, &v1alpha1.ContinuousStatus{}).Ranges {
+		got = append(got, fmt.Sprintf("%d-%d", r.FromRevision, r.ToRevision))
+	}
+	for _, taken := range s.Snapshots {
+		got = append(got, taken.Time.UTC().Format("15:04"))
+	}
+	for _, kind := range []string{v1alpha1.ConditionRecording, v1alpha1.ConditionReady} {
+		got = append(got, cmp.Or(meta.FindStatusCondition(s.Conditions, kind), &metav1.Condition{Reason: "-"}).Reason)
+	}
+	if strings.Join(got, " ") != want {
+		w.t.Errorf("got %q, want %q\n%+v", got, want, s.Conditions)
+	}
+}
+
+func (w *watchedWorld) named(prefix string) []string {
+	return slices.DeleteFunc(w.files(), func(name string) bool { return !strings.HasPrefix(name, prefix) })
+}
+
+func (w *watchedWorld) warned(reason string) bool {
+	return slices.ContainsFunc(w.took(), func(e string) bool { return strings.HasPrefix(e, "Warning "+reason) })
+}
+
+func TestStatusFollowsUploadsWithoutAListing(t *testing.T) {
+	whileRecording(t, func(w *watchedWorld) {
+		w.has("100-100 00:00 Recording SnapshotProved")
+		w.calls = nil
+		w.write(10 * time.Minute)
+		w.has("100-101 00:00 Recording SnapshotProved")
+		if until := w.backup().Status.Continuous.RecordedUntil; time.Since(until.Time) > 70*time.Second || slices.Contains(w.calls, "list") {
+			t.Errorf("recorded until %v, with the calls %v", until, w.calls)
+		}
+	})
+}
+
+func TestStatusFollowsUploadsDuringALongSnapshot(t *testing.T) {
+	whileRecording(t, func(w *watchedWorld) {
+		w.write(time.Hour)
+		w.stream = func(_ string, r io.Reader) io.Reader {
+			w.write(5 * time.Minute)
+			w.has("100-102 00:00 Recording SnapshotProved")
+			return r
+		}
+		w.reconcile() // After a conflict, the status would lack the snapshot.
+		w.has("100-102 01:00 00:00 Recording SnapshotProved")
+	})
+}
+
+func TestWindowKeepsItsBase(t *testing.T) {
+	whileRecording(t, func(w *watchedWorld) {
+		w.hours(3)
+		w.write(20 * time.Minute)
+		w.reconcile()
+		w.has("104-107 03:00 02:00 Recording SnapshotProved")
+		if w.backup().Status.Continuous.Verified == nil || w.warned("") {
+			t.Errorf("the changes were not verified, or there was a warning")
+		}
+
+		restoring := &v1alpha1.TalosOperation{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "undo", CreationTimestamp: metav1.Now()}}
+		restoring.Spec.ClusterRef.Name, restoring.Spec.EtcdRestore = "quay", &v1alpha1.EtcdRestoreSpec{Target: &v1alpha1.RestoreTarget{Revision: 105}}
+		must(t, w.api.Create(t.Context(), restoring))
+		w.hours(2)
+		w.has("104-111 05:20 04:20 03:00 02:00 Recording SnapshotProved")
+		must(t, w.api.Delete(t.Context(), restoring))
+		w.write(10 * time.Minute)
+		w.reconcile()
+		w.has("109-112 05:20 04:20 Recording SnapshotProved")
+	})
+}
+
+func TestChangesOutlastTheirRecordingAsLongAsTheirSnapshot(t *testing.T) {
+	whileRecording(t, func(w *watchedWorld) {
+		w.write(2 * time.Second)
+		b := w.backup()
+		b.Spec.Continuous = nil
+		must(t, w.api.Update(t.Context(), b))
+		w.reconcile()
+		w.has("100-101 00:00 - SnapshotProved")
+		w.hours(1)
+		w.has("01:00 - SnapshotProved")
+		if w.backup().Status.Continuous != nil || len(w.named("changes-")) > 0 || w.watches.Load() != 0 {
+			t.Errorf("left %+v, %v and %d watches", w.backup().Status.Continuous, w.files(), w.watches.Load())
+		}
+	})
+}
+
+func TestFailedVerificationRemovesTheRange(t *testing.T) {
+	whileRecording(t, func(w *watchedWorld) {
+		w.replayed = "different"
+		w.hours(1)
+		w.has("102-102 100-100 01:00 00:00 Recording SnapshotProved")
+		if w.backup().Status.Continuous.Verified != nil || len(w.named(suspectPrefix)) != 1 || !w.warned(v1alpha1.EventChangesDamaged) {
+			t.Errorf("%+v, %v", w.backup().Status, w.files())
+		}
+		w.write(time.Minute)
+		w.reconcile()
+		if newest := w.backup().Status.Snapshots[0]; newest.Revision != 103 {
+			t.Errorf("no new snapshot: %+v", newest)
+		}
+	})
+}
+
+func TestRemovedSegmentsAreReported(t *testing.T) {
+	whileRecording(t, func(w *watchedWorld) {
+		w.write(2 * time.Minute)
+		w.unstore(slices.Max(w.named("changes-")))
+		w.reconcile()
+		w.write(2 * time.Minute)
+		w.has("100-100 00:00 AwaitingSnapshot NotRecording")
+		if !w.warned(v1alpha1.EventChangesDamaged) {
+			t.Error("no event")
+		}
+		w.reconcile()
+		w.has("102-102 100-100 00:04 00:00 Recording SnapshotProved")
+	})
+}
+
+func TestNothingIsUploadedBesideAMarker(t *testing.T) {
+	whileRecording(t, func(w *watchedWorld) {
+		w.mark()
+		before := w.files()
+		w.write(2 * time.Minute)
+		w.reconcile()
+		w.has("100-100 00:00 RestoreInProgress SnapshotProved")
+		if !slices.Equal(before, w.files()) || w.watches.Load() != 0 {
+			t.Errorf("%v, and %d watches", w.files(), w.watches.Load())
+		}
+		w.unstore(restore.MarkerName)
+		w.reconcile()
+		w.has("100-101 00:00 Recording SnapshotProved")
+	})
+}
+
+func TestFailingRecordingIsNotReadyAndSkipsNoSnapshot(t *testing.T) {
+	whileRecording(t, func(w *watchedWorld) {
+		w.noQuorum.Store(true)
+		w.write(5 * time.Minute)
+		w.reconcile()
+		w.has("100-101 00:00 WatchFailed NotRecording")
+		if why := guard.SnapshotFailure(&v1alpha1.EtcdBackup{Status: w.backup().Status}, time.Minute, time.Hour); why != "" {
+			t.Errorf("a change would go ahead without its snapshot: %s", why)
+		}
+	})
+}
+
+func TestBackupWithoutRoomSaysSo(t *testing.T) {
+	was := budgets[talosKind]
+	defer func() { budgets[talosKind] = was }()
+	budgets[talosKind] = &recorder.Budget{}
+	whileRecording(t, func(w *watchedWorld) {
+		w.hours(1)
+		w.has("01:00 RecordingLimit NotRecording")
+	})
+}
+
+func TestRecordingIsFlushedAtItsEnd(t *testing.T) {
+	for name, end := range map[string]func(*watchedWorld){
+		"deletion": func(w *watchedWorld) {
+			must(w.t, w.api.Delete(w.t.Context(), w.backup()))
+			w.reconcile()
+		},
+		"end of the term": func(w *watchedWorld) {
+			ctx, cancel := context.WithCancel(w.t.Context())
+			cancel()
+			must(w.t, w.r.recordings.Start(ctx))
+			w.reconcile()
+		},
+	} {
+		whileRecording(t, func(w *watchedWorld) {
+			w.write(2 * time.Second)
+			end(w)
+			if synctest.Wait(); !strings.Contains(slices.Max(w.named("changes-")), "-100-101-") || w.watches.Load() != 0 {
+				t.Errorf("%s: %v, and %d watches", name, w.files(), w.watches.Load())
+			}
+		})
+	}
+}
+
+func TestNeedsSnapshot(t *testing.T) {
+	for want, change := range map[string]func(*recordingState){
+		"": func(*recordingState) {},
+		"the recorded changes follow no snapshot":           func(s *recordingState) { s.survey.base = nil },
+		"the recorded changes failed their verification":    func(s *recordingState) { s.suspect = noon },
+		"the encryption key has changed":                    func(s *recordingState) { s.key = "new" },
+		"users or roles have changed":                       func(s *recordingState) { s.AuthRevision++ },
+		"replaying the changes could soon exceed the quota": func(s *recordingState) { s.survey.replay, s.Bytes = 100, 60 },
+		"/not all changes were uploaded":                    func(s *recordingState) { s.survey.base, s.survey.complete = nil, false },
+		"/the new chain is not listed yet":                  func(s *recordingState) { s.survey.base, s.Gaps = nil, 1 },
+		"/the database is nearly full by itself":            func(s *recordingState) { s.survey.base.PlainSize, s.Bytes = 900, 10 },
+	} {
+		s := recordingState{quota: 1000, key: "old", survey: &survey{complete: true, base: &snapshot.Meta{Name: noon, KeyFingerprint: "old", PlainSize: 500}}}
+		change(&s)
+		if why, _, _ := strings.Cut(want, "/"); s.needsSnapshot() != why {
+			t.Errorf("%s: got %q", want, s.needsSnapshot())
+		}
+	}
+}
+
+func TestSnapshotsForARecordingAreLimited(t *testing.T) {
+	var c Catalog
+	take := func(at time.Time, forRecording bool) {
+		c.add(Entry{Meta: snapshot.Meta{Name: snapshot.SnapshotName(at), Time: at, ForRecording: forRecording, Verified: &snapshot.Verified{}}})
+	}
+	take(start.Add(-time.Hour), false)
+	now := start
+	for take(now, true); len(c.Whole) < 250; take(now, true) {
+		now = nextBase(c.earlier(now), now)
+	}
+	if second, last := c.Whole[247].Time.Sub(start), now.Sub(c.Whole[1].Time); second != firstBasePause || last != lastBasePause {
+		t.Errorf("the pauses grow from %v to %v", second, last)
+	}
+	if slices.ContainsFunc(c.surplus(1, now), func(e Entry) bool { return !e.ForRecording }) {
+		t.Error("the scheduled snapshot is pushed out")
+	}
+	spec := v1alpha1.TalosEtcdBackupSpec{Continuous: &v1alpha1.ContinuousBackup{Window: metav1.Duration{Duration: 1000 * time.Hour}}}
+	if got := c.cutoff(spec, now); !got.Equal(c.Whole[maxBases-1].Time) {
+		t.Errorf("the window begins at %v", got)
+	}
+}

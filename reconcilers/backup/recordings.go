@@ -1,0 +1,177 @@
+package backup
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/client-go/util/workqueue"
+	"sigs.k8s.io/controller-runtime/pkg/reconcile"
+	"sigs.k8s.io/controller-runtime/pkg/source"
+
+	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/internal/snapshot/recorder"
+)
+
+// budgets are for each kind of backup, so that no editor of a namespace can stop the recording of a control plane.
+var budgets = map[string]*recorder.Budget{
+	etcdKind: {
+		Memory:  recorder.Limit{All: 128 << 20, PerNamespace: 64 << 20},
+		Disk:    recorder.Limit{All: 2 << 30, PerNamespace: 512 << 20},
+		Uploads: recorder.Limit{All: 4, PerNamespace: 1},
+		Pool:    snapshot.Etcds,
+	},
+	talosKind: {
+		Memory:  recorder.Limit{All: 64 << 20, PerNamespace: 32 << 20},
+		Disk:    recorder.Limit{All: 2 << 30, PerNamespace: 1 << 30},
+		Uploads: recorder.Limit{All: 2, PerNamespace: 1},
+		Pool:    snapshot.Talos,
+	},
+}
+
+// drainTimeout bounds the last upload of a recording. It is shorter than a pod's grace period.
+const drainTimeout = 5 * time.Second
+
+// recording is what is remembered of a continuous backup between reconciles.
+type recording struct {
+	uid types.UID
+
+	// running guards starting and stopping. Only a reconcile of the backup and the shutdown do either.
+	running sync.Mutex
+	ended   bool
+	// settings identifies what the recorder was started with.
+	settings    string
+	stopReports func()
+	// nextCheck is when a verification may be attempted again.
+	nextCheck time.Time
+
+	mu sync.Mutex
+	// recorder is nil while nothing is recorded.
+	recorder *recorder.Recorder
+	recordingState
+	// gaps is how many of the recorder's gaps were reported, and problem the store's last reported problem.
+	gaps    int
+	problem string
+}
+
+func (r *recording) locked(do func()) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	do()
+}
+
+func (r *recording) current() (is *recorder.Recorder) {
+	r.locked(func() { is = r.recorder })
+	return is
+}
+
+// state returns what is known now.
+func (r *recording) state() recordingState {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.recorder != nil {
+		r.update(r.recorder.State())
+	}
+	return r.recordingState
+}
+
+// stop uploads what was received, and ends the recorder. After a final stop, none starts again.
+func (r *recording) stop(final bool) {
+	r.running.Lock()
+	defer r.running.Unlock()
+	r.ended = r.ended || final
+	running := r.current()
+	if running == nil {
+		return
+	}
+	if r.stopReports != nil {
+		r.stopReports()
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), drainTimeout)
+	defer cancel()
+	_ = running.Drain(ctx) // The next recorder asks etcd for what is missing, or reports a gap.
+	running.Close()
+	r.locked(func() {
+		r.update(running.State())
+		r.recorder, r.stopReports, r.gaps = nil, nil, 0
+		r.State, r.survey = recorder.State{}, r.survey.withoutRecorder()
+	})
+}
+
+// recordings has the recording of each backup, and ends them with the manager's term.
+type recordings struct {
+	mu     sync.Mutex
+	all    map[recordingKey]*recording
+	queues map[string]workqueue.TypedRateLimitingInterface[reconcile.Request]
+	ended  bool
+}
+
+type recordingKey struct {
+	kind   string
+	backup types.NamespacedName
+}
+
+// get returns a backup's recording. It ends that of an earlier backup with the same name.
+func (s *recordings) get(kind string, name types.NamespacedName, uid types.UID) *recording {
+	key := recordingKey{kind, name}
+	s.mu.Lock()
+	r := s.all[key]
+	s.mu.Unlock()
+	if r != nil && r.uid == uid {
+		return r
+	}
+	s.end(kind, name)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.all == nil {
+		s.all = map[recordingKey]*recording{}
+	}
+	s.all[key] = &recording{uid: uid, ended: s.ended}
+	return s.all[key]
+}
+
+func (s *recordings) end(kind string, name types.NamespacedName) {
+	s.mu.Lock()
+	r := s.all[recordingKey{kind, name}]
+	delete(s.all, recordingKey{kind, name})
+	s.mu.Unlock()
+	if r != nil {
+		r.stop(true)
+	}
+}
+
+// Start implements manager.Runnable. It returns once the term is over and every recording has ended.
+func (s *recordings) Start(ctx context.Context) error {
+	<-ctx.Done()
+	var stopping sync.WaitGroup
+	s.mu.Lock()
+	s.ended = true
+	for _, r := range s.all {
+		stopping.Go(func() { r.stop(true) })
+	}
+	s.mu.Unlock()
+	stopping.Wait()
+	return nil
+}
+
+// source lets the recordings of a kind request a reconcile.
+func (s *recordings) source(kind string) source.Source {
+	return source.Func(func(_ context.Context, queue workqueue.TypedRateLimitingInterface[reconcile.Request]) error {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		if s.queues == nil {
+			s.queues = map[string]workqueue.TypedRateLimitingInterface[reconcile.Request]{}
+		}
+		s.queues[kind] = queue
+		return nil
+	})
+}
+
+func (s *recordings) wake(kind string, name types.NamespacedName, after time.Duration) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if queue := s.queues[kind]; queue != nil {
+		queue.AddAfter(reconcile.Request{NamespacedName: name}, after)
+	}
+}
