@@ -93,3 +93,21 @@ func must(t *testing.T, err error) {
 		t.Fatal(err)
 	}
 }
+
+func TestSweepKeepsACompanionWithItsFile(t *testing.T) {
+	dir := t.TempDir()
+	file, err := Temp(dir, "x-")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(file.Name()+CompanionSuffix, nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for _, want := range []int{2, 0} {
+		err := Sweep(dir, "x-")
+		if left, _ := os.ReadDir(dir); err != nil || len(left) != want {
+			t.Errorf("%v are left, %v; want %d files", left, err, want)
+		}
+		_ = file.Close()
+	}
+}

@@ -158,7 +158,7 @@ type Check struct {
 func (x *Index) NextCheck() (Check, bool) {
 	for _, to := range slices.Backward(x.snapshots) {
 		for _, n := range slices.Backward(x.nodes) {
-			if to.Digest == "" || n.After >= to.revision || !n.canStartFrom(to, n.Last) || !slices.Contains(n.root.bases, to) {
+			if to.Digest == "" || n.After >= to.revision || !n.canStartFrom(to, n.Last) {
 				continue
 			}
 			if base := n.newestBase(to.revision-1, func(*candidate) bool { return true }); base != nil {

@@ -79,8 +79,8 @@ type node struct {
 	parent, root *node
 	// until is Until, or later if the cluster is known to have been idle.
 	until time.Time
-	// bases is set in a root. It has the snapshots that its chains may start from, oldest first.
-	bases []*candidate
+	// snapshots is set in a root. It has those of the index, from the root's first base on.
+	snapshots []*candidate
 }
 
 // candidate is a snapshot in an index.
@@ -117,7 +117,9 @@ func NewIndex(owner Owner, l Listing, recorded Recorded) *Index {
 			n.parent, n.root = p, p.root
 		} else {
 			n.root = n
-			n.bases = x.basesOf(n)
+			if first := slices.IndexFunc(x.snapshots, n.isBase); first >= 0 {
+				n.snapshots = x.snapshots[first:]
+			}
 		}
 		bySum[n.sum[:linkLength]] = n
 	}
@@ -132,28 +134,26 @@ func NewIndex(owner Owner, l Listing, recorded Recorded) *Index {
 	return x
 }
 
-// basesOf returns the snapshots from which the chains of a root have every later revision.
-func (x *Index) basesOf(root *node) []*candidate {
-	return slices.DeleteFunc(slices.Clone(x.snapshots), func(s *candidate) bool {
-		if !s.eligible || s.WithoutQuorum() || s.source != root.source || s.revision < root.After {
-			return true
-		}
-		// If a snapshot was further before the chain began, somebody has set etcd back since.
-		wasCurrent := root.previous == noPrevious || root.Exact.Equal(root.From)
-		return s.revision > root.After && wasCurrent && s.Verified != nil && s.Verified.At.Add(skew).Before(root.From)
-	})
+// isBase reports whether the chains of a root have every revision after a snapshot's.
+func (n *node) isBase(s *candidate) bool {
+	if s.revision < n.After || !s.eligible || s.WithoutQuorum() || s.source != n.source {
+		return false
+	}
+	// If a snapshot was further before the chain began, somebody has set etcd back since.
+	wasCurrent := n.previous == noPrevious || n.Exact.Equal(n.From)
+	return s.revision == n.After || !wasCurrent || s.Verified == nil || !s.Verified.At.Add(skew).Before(n.From)
 }
 
-// canStartFrom reports whether one of the root's bases leads to a revision of this segment. A later snapshot
-// with a lower revision shows that somebody has set etcd back.
+// canStartFrom reports whether a snapshot leads to a revision of this segment. A later snapshot with a
+// lower revision shows that somebody has set etcd back.
 func (n *node) canStartFrom(s *candidate, revision int64) bool {
-	return s.revision <= revision && (s.revision == n.Last || !s.Time.After(n.Until.Add(skew)))
+	return s.revision <= revision && n.root.isBase(s) && (s.revision == n.Last || !s.Time.After(n.Until.Add(skew)))
 }
 
 // firstBase returns the oldest snapshot that leads to the segment's end, or nil.
 func (n *node) firstBase() *candidate {
-	if i := slices.IndexFunc(n.root.bases, func(s *candidate) bool { return n.canStartFrom(s, n.Last) }); i >= 0 {
-		return n.root.bases[i]
+	if i := slices.IndexFunc(n.root.snapshots, func(s *candidate) bool { return n.canStartFrom(s, n.Last) }); i >= 0 {
+		return n.root.snapshots[i]
 	}
 	return nil
 }
@@ -294,7 +294,7 @@ func (x *Index) Newest(source Source) (Tail, bool) {
 
 // newestBase returns the newest accepted snapshot that leads to a revision of this segment, or nil.
 func (n *node) newestBase(revision int64, accept func(*candidate) bool) *candidate {
-	for _, s := range slices.Backward(n.root.bases) {
+	for _, s := range slices.Backward(n.root.snapshots) {
 		if n.canStartFrom(s, revision) && accept(s) {
 			return s
 		}

@@ -118,6 +118,16 @@ func TestRangesAndTargets(t *testing.T) {
 			w.begin(15)
 			w.record(35)
 		}, "15-35 r15-35", "", []ask{{toRevision(20), "r20=15+1"}, {toLatest, "r35=15+1"}, {from(10, toLatest), "r40=10+3"}}},
+		{"before and after a restore", func(w *world) {
+			usual(w)
+			w.source.EtcdClusterID, w.Recorded, w.position = "c2", Recorded{1000, at(60)}, Position{Revision: 1000, Time: at(50)}
+			w.describe(50, revision(1000))
+			w.write(at(60), func(*Writer) {})
+		}, "50-60 r1000-1000, 10-40 r10-40", "", []ask{{toLatest, "r1000=50+0"}, {from(10, toLatest), "r40=10+3"}, {toRevision(15), "r15=10+1"}}},
+		{"a snapshot without a cluster ID", func(w *world) {
+			w.describe(20, oldest(5), func(m *snapshot.Meta) { m.EtcdClusterID = "" })
+			w.describe(30, oldest(5))
+		}, "", "", []ask{{toRevision(17), "r17=20+0"}}},
 		{"idle, as the status remembers", func(w *world) { usual(w); w.Recorded = Recorded{40, at(90)}; w.describe(60, revision(40)) }, "10-90 r10-40", "", []ask{
 			{toTime(50), "r40=10+3"}, {toTime(90), "r40=60+0"}, {toTime(91), "no recorded changes cover"}, {toLatest, "r40=60+0"},
 		}},
@@ -263,5 +273,30 @@ func TestRetainBoundsTheReplay(t *testing.T) {
 	got := slices.Sorted(maps.Keys(NewIndex(w.Owner, l, Recorded{}).Retain(epoch).Needed))
 	if want := []string{snapshot.SnapshotName(at(10)), snapshot.SnapshotName(at(30))}; !slices.Equal(got, want) {
 		t.Errorf("needed %v, want %v", got, want)
+	}
+}
+
+// An index of the longest window is made, and asked, without a single request.
+func TestLongestWindow(t *testing.T) {
+	w := newWorld(t)
+	var l Listing
+	previous := noPrevious
+	for i := int64(1); i <= 20_000; i++ {
+		s := Segment{After: i, Last: i + 1, From: at(i), Exact: at(i), Until: at(i + 1), source: w.source.id(), previous: previous, sum: shortHash(sumLength, fmt.Sprint(i))}
+		s.sign(w.Owner, w.Key)
+		l.Segments, previous = append(l.Segments, s), s.sum[:linkLength]
+		if i%40 == 1 {
+			m := w.meta(i)
+			m.Revision = i
+			l.Snapshots = append(l.Snapshots, m)
+		}
+	}
+	began := time.Now()
+	x := NewIndex(w.Owner, l, Recorded{})
+	ranges, problems, r := x.Ranges(), x.Problems(), x.Retain(at(100))
+	p, err := Archive{}.ResolveIn(t.Context(), x, toLatest)
+	t.Log(time.Since(began))
+	if len(ranges) != 1 || len(problems) != 0 || len(r.Expired) != 80 || len(r.Needed) != 1 || err != nil || len(p.Segments) != 40 {
+		t.Errorf("ranges %v, problems %v, %d expired, needed %v, %d segments to replay, %v", ranges, problems, len(r.Expired), r.Needed, len(p.Segments), err)
 	}
 }

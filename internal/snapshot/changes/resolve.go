@@ -156,7 +156,10 @@ func (f search) atRevision(revision int64) (Point, error) {
 	sources := map[sourceID]bool{}
 	for _, s := range f.snapshots { // The oldest snapshot has the users that are closest in time.
 		if f.accepts(s) && revision <= s.revision && cmp.Or(s.OldestRevision, s.revision) <= revision {
-			if sources[s.source] = true; p.Revision == 0 || s.revision == revision {
+			if s.EtcdClusterID != "" { // A Talos snapshot has none if etcd's port could not be reached.
+				sources[s.source] = true
+			}
+			if p.Revision == 0 || s.revision == revision {
 				p = Point{Base: *s.Meta, Revision: revision}
 			}
 		}
@@ -285,7 +288,9 @@ func (f search) latest() (Point, error) {
 		p = f.replay(tail, base, tail.Last, false)
 		p.Time = tail.until
 	}
-	if p.Revision < f.recorded.Revision && !p.Base.Time.After(f.recorded.Until) {
+	// What is remembered may be of a later source than the named snapshot's.
+	elsewhere := slices.ContainsFunc(f.nodes, func(n *node) bool { return !f.acceptsSource(n.source) && n.Last >= f.recorded.Revision })
+	if p.Revision < f.recorded.Revision && !p.Base.Time.After(f.recorded.Until) && !elsewhere {
 		return Point{}, f.refuse("%s", f.missingTail(p.Revision).Message)
 	}
 	for _, problem := range f.rejected {

@@ -1,6 +1,7 @@
 package changes
 
 import (
+	"cmp"
 	"slices"
 	"time"
 )
@@ -58,8 +59,12 @@ func (x *Index) Retain(cutoff time.Time) Retention {
 	for _, n := range x.nodes[:keepFrom] {
 		r.Expired = append(r.Expired, n.Segment)
 	}
+	chains := map[*node][]*node{}
+	for _, n := range x.nodes {
+		chains[n.root] = append(chains[n.root], n)
+	}
 	for root, first := range firsts {
-		x.keepLaterBases(root, first, r.Needed)
+		keepLaterBases(chains[root], first, r.Needed)
 	}
 	return r
 }
@@ -84,19 +89,19 @@ func (s *candidate) supersedes(n *node) bool {
 }
 
 // keepLaterBases adds the snapshots without which a restore would have outdated users, or replay too much.
-func (x *Index) keepLaterBases(root *node, kept *candidate, needed map[string]bool) {
-	later := root.bases[slices.Index(root.bases, kept)+1:]
+func keepLaterBases(chain []*node, kept *candidate, needed map[string]bool) {
+	root, reached := chain[0].root, slices.MaxFunc(chain, func(a, b *node) int { return cmp.Compare(a.Last, b.Last) }).Last
+	later := slices.DeleteFunc(slices.Clone(root.snapshots), func(s *candidate) bool {
+		return !s.Time.After(kept.Time) || s.revision > reached || !root.isBase(s)
+	})
 	for i, s := range later {
-		var bytes, reached int64
-		for _, n := range x.nodes {
-			if n.root != root {
-				continue
-			}
-			if reached = max(reached, n.Last); n.Last > kept.revision && (i == len(later)-1 || n.After < later[i+1].revision) {
+		var bytes int64
+		for _, n := range chain {
+			if n.Last > kept.revision && (i == len(later)-1 || n.After < later[i+1].revision) {
 				bytes += n.Size
 			}
 		}
-		if s.revision <= reached && (s.AuthRevision != kept.AuthRevision || bytes > maxReplay) {
+		if s.AuthRevision != kept.AuthRevision || bytes > maxReplay {
 			kept, needed[s.Name] = s, true
 		}
 	}

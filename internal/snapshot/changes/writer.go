@@ -134,7 +134,7 @@ func NewWriter(w io.Writer, key *snapshot.Key, owner Owner, source Source, at Po
 }
 
 // Add appends the events of one watch response. It fails with ErrBroken if they skip or repeat a revision.
-// After that, or after a fragment whose rest never comes, Close still gives a segment of the whole revisions.
+// After that, or after a fragment whose rest never comes, call only Close, which keeps the whole revisions.
 func (w *Writer) Add(events []*mvccpb.Event, arrival Arrival) error {
 	for _, event := range events {
 		e, err := entryOf(event, w.buffer[:])
