@@ -39,6 +39,7 @@ func groups() []group {
 		{"shrink", shrinkRows},
 		{"sealing", sealingRows},
 		{"reading", readingRows},
+		{"replay", replayRows},
 		{"outage", outageRows},
 		{onRequest, largeRows},
 	}
