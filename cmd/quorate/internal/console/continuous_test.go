@@ -12,6 +12,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/restore/plan"
 )
 
 // record gives the backup two ranges with a gap of ten minutes.
@@ -117,5 +118,16 @@ func TestTalosPlanHasTheTarget(t *testing.T) {
 	s.send(asHTML, "/talosclusters/shop/none/restore/mill", url.Values{"to": {"revision"}, "revision": {"150"}}, http.StatusBadRequest, "none")
 	if r := s.plans[0].Request; r.Backup != "mill" || r.Snapshot != "" || fmt.Sprint(r.Target) != "revision 150" {
 		t.Errorf("the request is %+v", r)
+	}
+}
+
+// etcd stores no times, so a revision from a snapshot's history has none.
+func TestTalosPagesNameATargetWithoutATime(t *testing.T) {
+	target := &v1alpha1.RestoreTarget{Revision: 150}
+	s, v := testServer(t), review{planJob: &planJob{Began: now(), Request: plan.Request{Target: target}}, Plan: &plan.Plan{Steps: make([]string, plan.HarmlessSteps)}}
+	for name, want := range map[string]string{"plan": "The changes after revision 150 would be lost", "order": "to revision 150?"} {
+		if page := s.render(name, "content", v); !strings.Contains(page, want) || strings.Contains(page, "0001") || strings.Contains(page, " days") {
+			t.Errorf("want %q, and no time:\n%s", want, page)
+		}
 	}
 }
