@@ -233,7 +233,8 @@ func TestBrokenDownload(t *testing.T) {
 }
 
 func TestTwoWritersOfOneName(t *testing.T) {
-	s, errBroken := open(t, options()), errors.New("broken")
+	p, s, _ := proxied(t)
+	errBroken := errors.New("broken")
 	ours, theirs := filled('x', blockSize), filled('y', blockSize+1)
 
 	// Their failure in the middle of our upload does not take our blocks with it.
@@ -244,6 +245,10 @@ func TestTwoWritersOfOneName(t *testing.T) {
 	})))
 	must(t, err)
 	has(t, s, ours)
+	// Azurite keeps the blocks of a deleted name, so the content alone does not show it.
+	if seen := p.Seen(); slices.ContainsFunc(seen, func(r string) bool { return strings.HasPrefix(r, http.MethodDelete) }) {
+		t.Errorf("requests: %q", seen)
+	}
 
 	// Their success ends ours, and their object stays whole.
 	_, err = s.Put(t.Context(), "a", io.MultiReader(bytes.NewReader(ours), step(func() { put(t, s, "a", theirs) })))
