@@ -13,7 +13,7 @@ var texts = []any{
 	"", "a", "prod", "staging", "ünïcode 😀", "no", "3.5.21", "3.6.14", "3.7.0",
 	strings.Repeat("a", 63), strings.Repeat("a", 253), strings.Repeat("b", 300),
 	"https://a.example.com:2379", "http://b.example.com:2380", "https://store.example.com/x",
-	"@hourly", "*/5 * * * *", "22:00-04:30", "ERR_QUORUM_UNSAFE_MEMBER_REMOVAL", "8Gi", "1", "Reason", "path/to",
+	"@hourly", "*/5 * * * *", "22:00-04:30", "ERR_QUORUM_UNSAFE_MEMBER_REMOVAL", "8Gi", "1", "Reason", "path/to", "30s",
 	"2030-01-02T15:04:05Z", "2031-12-31T23:59:59Z",
 	"etcd-20300102T150405Z.snapshot.age", "age1" + strings.Repeat("q", 58),
 }
