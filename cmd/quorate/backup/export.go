@@ -133,6 +133,9 @@ func (e *exportOptions) complete(cmd *cobra.Command) (err error) {
 	if e.Selector, err = labels.Parse(e.selector); err != nil {
 		return fmt.Errorf("--selector: %w", err)
 	}
+	if flags.Changed("selector") && e.Selector.Empty() {
+		return errors.New("--selector has an empty value")
+	}
 	e.Include = map[export.Category]bool{}
 	for _, c := range categories {
 		if e.Include[c.Category], err = flags.GetBool("include-" + string(c.Category)); err != nil {

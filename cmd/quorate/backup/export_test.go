@@ -58,5 +58,6 @@ func TestExport(t *testing.T) {
 
 	w.gives(2, "", "-n is the namespace of a backup; to select objects, use --from-namespace\n", "export", "--file", "a.db")
 	w.gives(2, "", "--from-namespace has an empty value\n", "export", "hourly", "--from-namespace", "")
+	w.gives(2, "", "--selector has an empty value\n", "export", "hourly", "-l", "")
 	w.gives(2, "", "--encryption-config: not a valid EncryptionConfiguration in YAML or JSON\n", "export", "hourly", "--encryption-config", "a.db")
 }

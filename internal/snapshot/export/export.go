@@ -122,10 +122,8 @@ func explainPrefix(read Snapshot, prefix string) error {
 // add exports an object whose key is selected, or counts it as left out.
 func (e *exporter) add(l location, value []byte) error {
 	category := categoryOfResource(l)
-	omitted := e.isOmitted(category) && len(e.Kinds) == 0
-	if category == Finished {
-		omitted = e.isOmitted(category)
-	}
+	// Naming a kind asks for its objects, but is no consent to run an operation again.
+	omitted := category != "" && !e.Include[category] && (len(e.Kinds) == 0 || category == Finished)
 	hasSelector := e.Selector != nil && !e.Selector.Empty()
 	if omitted && !hasSelector {
 		e.omit(category, l)
@@ -142,7 +140,7 @@ func (e *exporter) add(l location, value []byte) error {
 	case err != nil:
 		return err
 	}
-	if category := categoryOfObject(l, object); e.isOmitted(category) {
+	if category := reasonToOmit(l, object, e.Include); category != "" {
 		e.omit(category, l)
 		return nil
 	}
@@ -166,8 +164,6 @@ func (e *exporter) open(l location, value []byte) (*unstructured.Unstructured, [
 	}
 	return decode(plain)
 }
-
-func (e *exporter) isOmitted(c Category) bool { return c != "" && !e.Include[c] }
 
 func (e *exporter) omit(c Category, l location) {
 	if e.Omitted[c] == nil {
@@ -197,11 +193,10 @@ func (e *exporter) warnOfNewDefinitions() {
 var (
 	first = []string{
 		namespaces, definitions, "priorityclasses", "runtimeclasses", "storageclasses", "volumeattributesclasses", "csidrivers",
-		"ingressclasses", "deviceclasses", "limitranges", "networkpolicies", "serviceaccounts",
+		"ingressclasses", "deviceclasses", "servicecidrs", "limitranges", "networkpolicies", "serviceaccounts",
 		"clusterroles", "roles", "clusterrolebindings", "rolebindings", "secrets", "configmaps",
 		"persistentvolumes", "persistentvolumeclaims", "resourceclaimtemplates", "resourceclaims", "services", "endpoints", "endpointslices",
-		// A new quota refuses all that it counts until its controller has written its status. That only
-		// delays the pods of a workload, but it would fail the objects above.
+		// A quota should limit the workloads' pods, but not refuse the data above, which may be older than it.
 		"resourcequotas",
 		"poddisruptionbudgets", "daemonsets", "statefulsets", "deployments", "replicasets", "replicationcontrollers", "cronjobs", "jobs", "pods",
 	}

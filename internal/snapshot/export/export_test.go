@@ -185,6 +185,31 @@ func TestSelectionAndOrder(t *testing.T) {
 	}
 }
 
+// The Jobs of a CronJob are both owned and finished.
+func TestEachCategoryNeedsItsFlag(t *testing.T) {
+	const owned = "metadata: {name: x, ownerReferences: [{name: o, controller: true}]}"
+	e := cluster(t, map[string]string{
+		"jobs/shop/x":    "{apiVersion: batch/v1, kind: Job, " + owned + ", status: {conditions: [{type: Complete, status: 'True'}]}}",
+		"pods/shop/x":    "{apiVersion: v1, kind: Pod, " + owned + ", status: {phase: Failed}}",
+		"secrets/shop/x": "{apiVersion: v1, kind: Secret, " + owned + ", type: kubernetes.io/service-account-token}",
+	})
+	options := Options{Names: []string{"x"}, Include: map[Category]bool{Secrets: true, Owned: true}}
+	result, _ := run(t, e, options)
+	equal(t, "omitted", map[Category]map[string]int{Finished: {"jobs": 1, "pods": 1}, Generated: {"secrets": 1}}, result.Omitted)
+	options.Include[Finished] = true
+	_, objects := run(t, e, options)
+	equal(t, "objects", "Job/x Pod/x", namesOf(objects))
+}
+
+// A Service's address must be in a ServiceCIDR that exists.
+func TestAddressRangesPrecedeServices(t *testing.T) {
+	_, objects := run(t, cluster(t, map[string]string{
+		"servicecidrs/x":        "{apiVersion: networking.k8s.io/v1, kind: ServiceCIDR, metadata: {name: x}}",
+		"services/specs/shop/x": "{apiVersion: v1, kind: Service, metadata: {name: x}}",
+	}), Options{Names: []string{"x"}})
+	equal(t, "objects", "ServiceCIDR/x Service/x", namesOf(objects))
+}
+
 func TestManifests(t *testing.T) {
 	const pod = "{spec: {containers: [{name: c, resources: {}}]}, metadata: {labels: {job-name: x"
 	const managed = "managedFields: [{manager: kubectl, operation: Update, fieldsType: FieldsV1, fieldsV1: {'f:spec': {'f:clusterIP': {}, 'f:nodeName': {}}}}]"

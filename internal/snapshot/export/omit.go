@@ -44,14 +44,15 @@ func categoryOfResource(l location) Category {
 	return ""
 }
 
-// categoryOfObject returns the category that the content shows, if any.
-func categoryOfObject(l location, o *unstructured.Unstructured) Category {
+// reasonToOmit returns a category that the content shows and that is not included, if any. An object can
+// be in several, as a finished Job of a CronJob is.
+func reasonToOmit(l location, o *unstructured.Unstructured, include map[Category]bool) Category {
 	switch {
-	case metav1.GetControllerOfNoCopy(o) != nil:
+	case !include[Owned] && metav1.GetControllerOfNoCopy(o) != nil:
 		return Owned
-	case isGenerated(l, o):
+	case !include[Generated] && isGenerated(l, o):
 		return Generated
-	case hasFinished(l, o):
+	case !include[Finished] && hasFinished(l, o):
 		return Finished
 	}
 	return ""

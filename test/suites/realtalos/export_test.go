@@ -12,8 +12,8 @@ import (
 	"github.com/quorate/quorate/test/harness/shop"
 )
 
-// stdout is command for output that is data.
-func (f *factory) stdout(ctx context.Context, stdin, program string, args ...string) (string, error) {
+// stdout is command for output that is data. It logs the warnings of a command that succeeds.
+func (f *factory) stdout(ctx context.Context, t *testing.T, stdin, program string, args ...string) (string, error) {
 	var stderr strings.Builder
 	cmd := exec.CommandContext(ctx, program, args...)
 	cmd.Dir, cmd.Stdin, cmd.Stderr = f.Dir, strings.NewReader(stdin), &stderr
@@ -22,6 +22,9 @@ func (f *factory) stdout(ctx context.Context, stdin, program string, args ...str
 	if err != nil {
 		return "", fmt.Errorf("%q: %w:\n%s", cmd.Args, err, &stderr)
 	}
+	if stderr.Len() > 0 {
+		t.Logf("%q:\n%s", args, &stderr)
+	}
 	return string(out), nil
 }
 
@@ -29,12 +32,12 @@ func (f *factory) stdout(ctx context.Context, stdin, program string, args ...str
 func (f *factory) export(t *testing.T) {
 	ctx := within(t)
 	kubectl := func(ctx context.Context, stdin string, args ...string) (string, error) {
-		return f.stdout(ctx, stdin, site.Kubectl, append(args, "--request-timeout=30s")...)
+		return f.stdout(ctx, t, stdin, site.Kubectl, append(args, "--request-timeout=30s")...)
 	}
 	s := shop.Create(ctx, t, kubectl)
 	f.quorate(t, "backup now daily -n factory")
 	s.Delete(ctx, t)
-	manifests, err := f.stdout(ctx, "", site.Quorate, strings.Fields("backup export daily -n factory --from-namespace shop --include-secrets")...)
+	manifests, err := f.stdout(ctx, t, "", site.Quorate, strings.Fields("backup export daily -n factory --from-namespace shop --include-secrets")...)
 	must(t, err)
 	_, err = kubectl(ctx, manifests, "apply", "-f", "-")
 	must(t, err)
