@@ -85,6 +85,13 @@ type Watch func(each func(Event) error) (Response, error)
 // clientv3's watch is not used, because it buffers without a limit, joins fragments in memory, and
 // resumes by itself however far it is behind.
 func (c *Client) Watch(ctx context.Context, clusterID uint64, from int64, maxResponse int) (Watch, error) {
+	// Progress notifications are not requested: some releases send them ahead of events.
+	create := &etcdserverpb.WatchCreateRequest{Key: []byte{0}, RangeEnd: []byte{0}, StartRevision: from, Fragment: true}
+	next, _, err := c.watch(ctx, clusterID, maxResponse, create)
+	return next, err
+}
+
+func (c *Client) watch(ctx context.Context, clusterID uint64, maxResponse int, create *etcdserverpb.WatchCreateRequest) (Watch, grpc.ClientStream, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	silence := time.AfterFunc(c.options.CallTimeout, cancel)
 	defer silence.Stop()
@@ -93,7 +100,7 @@ func (c *Client) Watch(ctx context.Context, clusterID uint64, from int64, maxRes
 		grpc.MaxCallRecvMsgSize(maxResponse), grpc.ForceCodecV2(rawCodec{encoding.GetCodecV2(proto.Name)}))
 	if err != nil {
 		cancel()
-		return nil, fmt.Errorf("start a watch: %w", c.reached(err))
+		return nil, nil, fmt.Errorf("start a watch: %w", c.reached(err))
 	}
 	go func() { // A member that shuts down would wait for the watch to end.
 		defer cancel()
@@ -110,14 +117,12 @@ func (c *Client) Watch(ctx context.Context, clusterID uint64, from int64, maxRes
 		}
 		return decodeResponse(message, clusterID, each)
 	}
-	// Progress notifications are not requested: some releases send them ahead of events.
-	create := &etcdserverpb.WatchCreateRequest{Key: []byte{0}, RangeEnd: []byte{0}, StartRevision: from, Fragment: true}
 	_ = stream.Send(&etcdserverpb.WatchRequest{RequestUnion: &etcdserverpb.WatchRequest_CreateRequest{CreateRequest: create}}) // next reports why it failed.
 	if _, err := next(func(Event) error { return errors.New("an event precedes the confirmation") }); err != nil {
 		cancel()
-		return nil, fmt.Errorf("start a watch: %w", err)
+		return nil, nil, fmt.Errorf("start a watch: %w", err)
 	}
-	return next, nil
+	return next, stream, nil
 }
 
 // rawCodec leaves a response encoded. Decoded as a whole, one of many empty events would take fifty times its size.

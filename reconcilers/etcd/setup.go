@@ -77,6 +77,9 @@ func (r *Reconciler) Setup(m ctrl.Manager) error {
 	b.Watches(&v1alpha1.Etcd{}, handler.EnqueueRequestsFromMapFunc(r.partners), builder.WithPredicates(predicate.Funcs{UpdateFunc: hasOtherMemberCount}))
 	if r.Recovery {
 		b.Watches(&v1alpha1.EtcdOperation{}, handler.EnqueueRequestsFromMapFunc(operated), builder.WithPredicates(predicate.GenerationChangedPredicate{}))
+		if err := r.setupKeyRestores(m); err != nil {
+			return err
+		}
 	}
 	return workers.Complete(b, r, "Etcds")
 }

@@ -24,7 +24,7 @@ packages:
       - TestANodeLosesPower
       - TestAnEtcdBeginsWithASnapshot
       - TestUninstallAndInstallAgain
-    minutes: 33
+    minutes: 35
     alone:
       TestDeletionLeavesTheSharedClusterItsQuorum: 6
       TestHighUserIDs: 4
@@ -109,7 +109,7 @@ packages:
       - TestSnapshotsBeforeChanges
       - TestSurplusPodThatComesBackIsSwept
       - TestTemplateIsRolledOnePodAtATime
-    minutes: 32
+    minutes: 36
     alone:
       TestActionsAgainstObstacles: 18
       TestCrashMatrix: 50

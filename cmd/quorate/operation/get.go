@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"strconv"
 	"strings"
 	"text/tabwriter"
 	"time"
@@ -79,7 +80,15 @@ func describe(o client.Object) ([][2]string, []metav1.Condition) {
 	op := o.(*v1alpha1.EtcdOperation)
 	out := [][2]string{
 		{"Operation", op.Namespace + "/" + op.Name}, {"Kind", op.Spec.Kind}, {"Etcd", op.Spec.EtcdRef.Name},
-		{"Phase", operate.EtcdPhase(op)}, {"Step", string(op.Status.Step)}, {"Message", op.Status.Message}, {"Without", strings.Join(op.Spec.Without, ", ")},
+		{"Phase", operate.EtcdPhase(op)}, {"Step", string(op.Status.Step)}, {"Message", op.Status.Message},
+	}
+	if r := op.Spec.RestoreKeys; r != nil {
+		out = append(out, [2]string{"Prefix", strconv.Quote(r.Prefix)}, [2]string{"Snapshot", string(r.Snapshot)}, [2]string{"Backup", r.BackupRef.Name})
+		if r.Target != nil {
+			out = append(out, [2]string{"Target", r.Target.String()})
+		}
+	} else {
+		out = append(out, [2]string{"Without", strings.Join(op.Spec.Without, ", ")})
 	}
 	if r := op.Spec.Restore; r != nil {
 		out = append(out, [2]string{"Snapshot", string(r.Snapshot)}, [2]string{"Restores", targetText(r.Target)}, [2]string{"Backup", r.BackupRef.Name})

@@ -34,9 +34,12 @@ Choose the subcommand for what you need to restore:
   talos           a Talos cluster whose Kubernetes API is available
   talos-offline   a Talos cluster whose Kubernetes API is down
 
+To bring back deleted keys of an Etcd and lose no other write, use the subcommand keys.
+
 Each subcommand prints a plan and asks for confirmation before it changes anything.`
 
 const restoreExample = `  quorate restore etcd orders --plan
+  quorate restore keys orders --prefix /orders/ --revision 48100 --plan
   quorate restore talos --plan
   quorate restore talos-offline --bundle secrets.yaml --store s3://backups/prod --plan`
 
@@ -62,7 +65,7 @@ func NewCommand(version string) *cobra.Command {
 	o.flags.AddFlags(flags)
 	flags.VisitAll(func(f *pflag.Flag) { f.Hidden = true })
 
-	cmd.AddCommand(newEtcdCommand(version), newTalosCommand(version), newTalosOfflineCommand(version))
+	cmd.AddCommand(newEtcdCommand(version), newKeysCommand(version), newTalosCommand(version), newTalosOfflineCommand(version))
 	return cmd
 }
 

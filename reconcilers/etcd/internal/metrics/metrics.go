@@ -177,9 +177,9 @@ func (m *Metrics) ObserveStatus(e *v1alpha1.Etcd) {
 	m.set(e, map[string]int64{"blocked": number[meta.IsStatusConditionTrue(e.Status.Conditions, v1alpha1.ConditionStalled) || len(e.Status.LastErrors) > 0]})
 }
 
-// CountOperation counts an EtcdOperation if it has ended.
+// CountOperation counts an EtcdOperation if it has ended, unless it was a dry run.
 func (m *Metrics) CountOperation(op *v1alpha1.EtcdOperation) {
-	if op.Ended() {
+	if keys := op.Spec.RestoreKeys; op.Ended() && (keys == nil || !keys.DryRun) {
 		m.restores.WithLabelValues(op.Namespace, op.Spec.EtcdRef.Name, op.Spec.Kind, string(op.Status.Phase)).Inc()
 	}
 }

@@ -1,0 +1,158 @@
+package restore
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"github.com/spf13/cobra"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/cmd/quorate/cli"
+	"github.com/quorate/quorate/cmd/quorate/operation"
+	"github.com/quorate/quorate/internal/operate"
+)
+
+const keysHelp = `Write earlier keys back into a running Etcd. Nothing stops, and no key is deleted.
+
+With only --revision, the keys are read from the history of the running cluster. With
+--backup, --snapshot or --time, they are read from an EtcdBackup. Without any of these,
+they are read from the newest snapshot.
+
+By default, only missing keys are created, and keys that had a lease are skipped. A key
+that is written or deleted after the plan was made is always left alone.
+
+The command prints a plan, asks for confirmation and for the name of the Etcd, and
+creates an EtcdOperation, which the controller carries out. To stop it, delete the
+operation. To continue, run the command again. The plan's counts come from a dry run in
+the controller, so even --plan requires the RBAC verb override on the Etcd.
+
+Exit codes:
+
+  0  the plan was printed, no key needs to be written, the operation was created or,
+     with --follow, it completed
+  1  the restore was blocked, refused or declined, or it paused or failed
+  2  usage error`
+
+const keysExample = `  # Show which keys of revision 48100 are missing
+  quorate restore keys orders --prefix /orders/ --revision 48100 --plan
+
+  # Bring them back, and wait until that is done
+  quorate restore keys orders --prefix /orders/ --revision 48100 --override --follow
+
+  # Also reset changed keys to their values in a snapshot
+  quorate restore keys orders --prefix /config/ --snapshot etcd-20300102T150405Z.snapshot.age --overwrite --override`
+
+type keysOptions struct {
+	*options
+	request  operate.KeysRequest
+	revision int64
+	time     string
+}
+
+func newKeysCommand(version string) *cobra.Command {
+	o := &keysOptions{options: newOptions(version)}
+	cmd := &cobra.Command{
+		Use:     "keys ETCD --prefix PREFIX",
+		Short:   "Write deleted or changed keys back into a running Etcd",
+		Long:    keysHelp,
+		Example: keysExample,
+		Args:    cli.UsageArgs(cobra.ExactArgs(1)),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			o.etcd = args[0]
+			if err := o.complete(cmd); err != nil {
+				return err
+			}
+			return o.run(cmd)
+		},
+	}
+	flags := cmd.Flags()
+	flags.StringVar(&o.request.Prefix, "prefix", "", `Restore the keys that begin with this text. Required. "" selects all keys.`)
+	flags.Int64Var(&o.revision, "revision", 0, "Read the keys as they were at this etcd revision.")
+	flags.StringVar(&o.time, "time", "", "Read the keys as they were at a time, such as 2030-01-02T15:04:05Z. Requires a continuous backup.")
+	flags.BoolVar(&o.request.Overwrite, "overwrite", false, "Also replace the values of existing keys.")
+	flags.BoolVar(&o.request.IncludeLeased, "include-leased", false, "Also restore keys whose lease still exists, with that lease.")
+	for _, name := range []string{"backup", "snapshot", "override", "plan", "follow", "yes", "confirm"} {
+		flags.AddFlag(o.restoreFlags.Lookup(name))
+	}
+	cmd.Flag("backup").Usage = "Name of the EtcdBackup to read the keys from."
+	cmd.Flag("snapshot").Usage = "Name of the snapshot to read the keys from."
+	cmd.Flag("override").Usage = "Confirm that you accept the writes shown in the plan. Requires the RBAC verb override."
+	cli.AddOutputFlag(cmd, &o.output, cli.ListFormats)
+	o.flags.AddFlags(flags)
+	return cmd
+}
+
+// complete checks the flags, and fills in the request. An empty source flag is an error, so that an unset
+// variable in a script does not select another source.
+func (o *keysOptions) complete(cmd *cobra.Command) error {
+	isSet, l := cmd.Flags().Changed, o.livePart
+	switch {
+	case o.etcd == "":
+		return cli.UsageError(errors.New("the name of the Etcd must not be empty"))
+	case !isSet("prefix"):
+		return cli.UsageError(errors.New(`--prefix is required; --prefix "" selects all keys`))
+	case !utf8.ValidString(o.request.Prefix):
+		return cli.UsageError(errors.New("--prefix must be UTF-8 text; use the text that precedes the binary part"))
+	case isSet("backup") && l.backup == "", isSet("snapshot") && l.snapshot == "":
+		return cli.UsageError(errors.New("--backup and --snapshot must not be empty"))
+	case isSet("revision") && isSet("time"):
+		return cli.UsageError(errors.New("use only one of --revision and --time"))
+	case isSet("revision") && o.revision < 1:
+		return cli.UsageError(errors.New("--revision must be at least 1"))
+	case isSet("revision"):
+		o.request.Target = &v1alpha1.RestoreTarget{Revision: o.revision}
+	case isSet("time"):
+		t, err := cli.ParseTime("--time", o.time, time.Now())
+		if err != nil {
+			return err
+		}
+		o.request.Target = &v1alpha1.RestoreTarget{Time: &metav1.Time{Time: t}}
+	}
+	o.request.Backup, o.request.Snapshot = l.backup, l.snapshot
+	if err := cli.CheckOutput(o.output, cli.ListFormats); err != nil {
+		return err
+	}
+	if !l.override && !l.planOnly {
+		return errors.New("restoring keys requires --override, because it writes to the running cluster. Use --plan to see what would be written")
+	}
+	return nil
+}
+
+// keysResult is the JSON and YAML output.
+type keysResult struct {
+	Plan      *operate.KeysPlan       `json:"plan"`
+	Operation *v1alpha1.EtcdOperation `json:"operation,omitempty"`
+}
+
+func (o *keysOptions) run(cmd *cobra.Command) error {
+	ctx, stdout, person := cmd.Context(), cmd.OutOrStdout(), cli.NewPerson(cmd.InOrStdin(), cmd.ErrOrStderr())
+	kube, e, err := o.readEtcd(ctx)
+	if err != nil {
+		return err
+	}
+	plan, err := operate.PlanKeys(ctx, kube, e, o.request, operation.NewProgress(person.Out, time.Now).Stream)
+	if err != nil {
+		return err
+	}
+	text := stdout
+	if o.output != "table" {
+		text = person.Out
+	}
+	if err := plan.WriteText(text); err != nil {
+		return err
+	}
+	l := o.livePart
+	l.planOnly = l.planOnly || !plan.HasWrites()
+	op, err := submitEtcdPlan(ctx, kube, plan.EtcdPlan(), l, person)
+	if o.output != "table" {
+		return errors.Join(err, cli.PrintData(stdout, keysResult{plan, op}, o.output))
+	}
+	if op != nil {
+		fmt.Fprintf(stdout, "etcdoperation.quorate.dev/%s %s\n", op.Name, strings.ToLower(operate.EtcdPhase(op)))
+	}
+	return err
+}

@@ -1,0 +1,137 @@
+package etcd
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"go.etcd.io/etcd/api/v3/etcdserverpb"
+	"google.golang.org/grpc"
+)
+
+const (
+	// maxDeletions bounds the memory of Deletions to about 10 MiB.
+	maxDeletions = 250_000
+	// progressInterval is how often Await asks again, because etcd ignores the request while the watch is catching up.
+	progressInterval = 20 * time.Millisecond
+	catchUpTimeout   = time.Minute
+)
+
+// ErrManyDeletions ends a watch of deletions that would take too much memory.
+var ErrManyDeletions = fmt.Errorf("more than %d keys were deleted", maxDeletions)
+
+// Deletions remembers which keys were deleted after a revision. A transaction cannot find that out,
+// because a deleted key compares like one that never existed.
+type Deletions struct {
+	next   Watch
+	stream grpc.ClientStream
+	cancel context.CancelFunc
+	// advanced signals that complete has risen, and ended is closed once err is set.
+	advanced, ended chan struct{}
+	err             error
+
+	mutex sync.Mutex
+	keys  map[[16]byte]struct{}
+	// complete is the revision up to which keys has every deletion.
+	complete int64
+}
+
+// WatchDeletions follows the keys with a prefix until Close. It fails with rpctypes.ErrCompacted or
+// rpctypes.ErrFutureRev if etcd does not have the revision.
+func (c *Client) WatchDeletions(ctx context.Context, prefix string, after int64) (*Deletions, error) {
+	from, end := PrefixRange(prefix)
+	// A watch that starts at the compacted revision would miss its deletions (etcd issue 18089).
+	if _, err := c.rawRange(ctx, &etcdserverpb.RangeRequest{Key: from, Revision: after, CountOnly: true}); err != nil {
+		return nil, fmt.Errorf("read revision %d: %w", after, c.explain(err))
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	next, stream, err := c.watch(ctx, c.options.ClusterID, maxValuesResponse, &etcdserverpb.WatchCreateRequest{
+		Key: from, RangeEnd: end, StartRevision: after + 1, Fragment: true, Filters: []etcdserverpb.WatchCreateRequest_FilterType{etcdserverpb.WatchCreateRequest_NOPUT},
+	})
+	if err != nil {
+		cancel()
+		return nil, err
+	}
+	d := &Deletions{next: next, stream: stream, cancel: cancel, advanced: make(chan struct{}, 1), ended: make(chan struct{}), keys: map[[16]byte]struct{}{}, complete: after}
+	go func() {
+		defer close(d.ended)
+		for d.err == nil {
+			d.err = d.receive()
+		}
+	}()
+	return d, nil
+}
+
+func (d *Deletions) receive() error {
+	hasEvents := false
+	response, err := d.next(func(e Event) error {
+		d.mutex.Lock()
+		defer d.mutex.Unlock()
+		if hasEvents = true; len(d.keys) == maxDeletions {
+			return ErrManyDeletions
+		}
+		d.keys[hashOf(e.Key)] = struct{}{}
+		return nil
+	})
+	if err != nil || hasEvents { // Only the revision of a progress notification says that no event is outstanding.
+		return err
+	}
+	d.mutex.Lock()
+	defer d.mutex.Unlock()
+	d.complete = max(d.complete, response.Revision)
+	select {
+	case d.advanced <- struct{}{}:
+	default:
+	}
+	return nil
+}
+
+// Await returns once Has knows of every deletion up to a revision. It is not safe for concurrent use.
+func (d *Deletions) Await(ctx context.Context, revision int64) error {
+	timeout := time.AfterFunc(catchUpTimeout, d.cancel) // That also ends a Send that blocks.
+	defer timeout.Stop()
+	for !d.reaches(revision) {
+		request := &etcdserverpb.WatchRequest_ProgressRequest{ProgressRequest: &etcdserverpb.WatchProgressRequest{}}
+		_ = d.stream.SendMsg(&etcdserverpb.WatchRequest{RequestUnion: request}) // The receiver reports why it failed.
+		select {
+		case <-d.advanced:
+		case <-time.After(progressInterval):
+		case <-d.ended:
+			if !timeout.Stop() {
+				return errors.New("watch for deleted keys: the watch does not catch up")
+			}
+			return fmt.Errorf("watch for deleted keys: %w", d.err)
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+	return nil
+}
+
+func (d *Deletions) reaches(revision int64) bool {
+	d.mutex.Lock()
+	defer d.mutex.Unlock()
+	return d.complete >= revision
+}
+
+// Has reports whether a key was deleted, even if it was created again.
+func (d *Deletions) Has(key []byte) bool {
+	d.mutex.Lock()
+	defer d.mutex.Unlock()
+	_, deleted := d.keys[hashOf(key)]
+	return deleted
+}
+
+// Close ends the watch.
+func (d *Deletions) Close() {
+	d.cancel()
+	<-d.ended
+}
+
+func hashOf(key []byte) [16]byte {
+	sum := sha256.Sum256(key)
+	return [16]byte(sum[:])
+}

@@ -1,0 +1,91 @@
+//go:build linux
+
+package realnodes
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"fmt"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"go.etcd.io/etcd/api/v3/mvccpb"
+	clientv3 "go.etcd.io/etcd/client/v3"
+)
+
+// The commands of docs/undo-deletion.md bring back a deleted prefix, and a writer hardly notices.
+func TestManualOfUndoingADeletion(t *testing.T) {
+	const keys, maxPause = 10_000, 500 * time.Millisecond
+	e := orders(t)
+	with, err := images()
+	must(t, err)
+	startStore(t)
+	address := kubectl(t, "get", "pod/store", "-o", "jsonpath={.status.podIP}") // The commands run where no Service name resolves.
+	t.Cleanup(func() { kubectlLater(t, "delete", "--ignore-not-found", "etcdbackup/orders-hourly") })
+	kubectlInput(t, `apiVersion: quorate.dev/v1alpha1
+kind: EtcdBackup
+metadata: {name: orders-hourly, annotations: {quorate.dev/backup-requested: first}}
+spec: {etcdRef: {name: orders}, schedule: "@weekly", `+strings.Replace(store, "store.default.svc", address, 1)+`}`, "apply", "-f", "-")
+	kubectl(t, "wait", "--for=condition=Ready", "--timeout=3m", "etcdbackup/orders-hourly")
+
+	c, err := e.Connect(t.Context())
+	must(t, err)
+	t.Cleanup(func() {
+		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+		defer cancel()
+		_, err := c.Delete(ctx, "/orders/", clientv3.WithPrefix())
+		must(t, err)
+		must(t, c.Close())
+	})
+	for first := 0; first < keys; first += 100 {
+		puts := make([]clientv3.Op, 100)
+		for i := range puts {
+			value := make([]byte, 256)
+			_, _ = rand.Read(value) // It never fails.
+			puts[i] = clientv3.OpPut(fmt.Sprintf("/orders/%05d", first+i), string(value))
+		}
+		_, err := c.Txn(within(t, time.Minute)).Then(puts...).Commit()
+		must(t, err)
+	}
+	before, err := c.Get(within(t, time.Minute), "/orders/", clientv3.WithPrefix())
+	must(t, err)
+
+	w := written(t, e) // Its cleanup checks that no acknowledged write is lost.
+	deleted, err := c.Delete(within(t, time.Minute), "/orders/", clientv3.WithPrefix())
+	must(t, err)
+	goesOn(t, w, 20)
+	t.Logf("the deletion paused the writer for at most %s", w.LongestPause())
+
+	page := readSections(t, "../undo-deletion.md")[0]
+	if page.heading != "Keys in an Etcd" || len(page.commands) != 3 {
+		t.Fatalf("the page begins with %+v", page)
+	}
+	undoWith, revision := regexp.MustCompile(`--revision \d+`), ""
+	for _, command := range page.commands {
+		command = undoWith.ReplaceAllString(command, revision) // The reader takes it from the history.
+		result, err := shared.Command(within(t, limit), "y\norders\n", filepath.Join(with.programs, "quorate"), strings.Fields(command)[1:]...)
+		must(t, err)
+		if t.Logf("$ %s\n%s%s", command, result.Stdout, result.Stderr); result.Code != 0 {
+			t.Fatalf("the command ends with exit code %d", result.Code)
+		}
+		revision = undoWith.FindString(result.Stdout)
+	}
+	t.Cleanup(func() { kubectlLater(t, "delete", "etcdoperations", "--all") })
+	goesOn(t, w, 20)
+
+	pause := w.LongestPause()
+	if t.Logf("the writer's longest pause was %s, in %d writes", pause, w.Acknowledged()); pause > maxPause || w.LastFailure() != "" {
+		t.Errorf("want at most %s and no failure; the last failure was %q", maxPause, w.LastFailure())
+	}
+	after, err := c.Get(within(t, time.Minute), "/orders/", clientv3.WithPrefix())
+	must(t, err)
+	isSame := func(a, b *mvccpb.KeyValue) bool { return bytes.Equal(a.Key, b.Key) && bytes.Equal(a.Value, b.Value) }
+	if deleted.Deleted != keys || !slices.EqualFunc(before.Kvs, after.Kvs, isSame) {
+		t.Errorf("%d keys were deleted, and the %d that are there differ from them", deleted.Deleted, after.Count)
+	}
+}
