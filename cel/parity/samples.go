@@ -81,6 +81,9 @@ var hints = map[string][]any{
 
 	"spec.etcd.auth.users[*].name": {"root", "shop", "report"},
 
+	"spec.continuous.interval": {"4s", "5s", "30s", "10m", "11m"},
+	"spec.continuous.window":   {"10s", "24h", "24h", "720h"},
+
 	"spec.etcdRef.name": {"prod", "staging"},
 	"spec.confirm":      {"prod", "prod", "staging"},
 

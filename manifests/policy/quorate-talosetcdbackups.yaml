@@ -31,6 +31,17 @@ spec:
       other cluster. (backup-cluster-immutable)'
     reason: Forbidden
   - expression: |-
+      variables.spec == null || (
+      !has(variables.spec.continuous) ||
+      duration(variables.spec.continuous.interval).getSeconds() >= 5 && duration(variables.spec.continuous.interval).getSeconds() <= 600 &&
+      duration(variables.spec.continuous.window) >= duration(variables.spec.continuous.interval) &&
+      duration(variables.spec.continuous.window).getSeconds() <= 20000 * duration(variables.spec.continuous.interval).getSeconds()
+      ) ? true : variables.spec == variables.oldSpec
+    message: 'This spec.continuous is refused: recording and listing the changes would
+      overload the object store, or keep none of them. Set an interval from 5s to
+      10m, and a window of 1 to 20,000 intervals. (continuous-limits-talos)'
+    reason: Invalid
+  - expression: |-
       variables.specObjectStore == null || (
       !has(variables.specObjectStore.provider) || variables.specObjectStore.provider != 'Azure' || has(variables.specObjectStore.endpoint)
       ) ? true : variables.specObjectStore == variables.oldSpecObjectStore
