@@ -41,6 +41,7 @@ func groups() []group {
 		{"reading", readingRows},
 		{"replay", replayRows},
 		{"outage", outageRows},
+		{"recording", recordingRows},
 		{onRequest, largeRows},
 	}
 }

@@ -1,0 +1,199 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+	"time"
+
+	"filippo.io/age"
+	clientv3 "go.etcd.io/etcd/client/v3"
+	"go.uber.org/zap"
+	"golang.org/x/sync/errgroup"
+	"k8s.io/apimachinery/pkg/api/meta"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/log"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/base/pause"
+	"github.com/quorate/quorate/reconcilers/etcd"
+	"github.com/quorate/quorate/test/harness/cluster"
+	"github.com/quorate/quorate/test/harness/fakenode/wrap"
+	"github.com/quorate/quorate/test/harness/s3"
+	"github.com/quorate/quorate/test/harness/world"
+)
+
+const storageClass = `apiVersion: storage.k8s.io/v1
+kind: StorageClass
+metadata: {name: standard, annotations: {storageclass.kubernetes.io/is-default-class: "true"}}
+provisioner: kubernetes.io/host-path
+`
+
+// tenant takes a namespace, the store's endpoint and bucket, an identity, and the store's credentials.
+const tenant = `---
+apiVersion: v1
+kind: Namespace
+metadata: {name: %[1]s}
+---
+apiVersion: v1
+kind: Secret
+metadata: {namespace: %[1]s, name: vault}
+stringData: {identity: %[4]q, accessKeyID: %[5]q, secretAccessKey: %[6]q}
+---
+apiVersion: quorate.dev/v1alpha1
+kind: Etcd
+metadata: {namespace: %[1]s, name: main}
+spec: {replicas: 1, storage: {size: 1Gi}, etcd: {version: 3.7.3}}
+---
+apiVersion: quorate.dev/v1alpha1
+kind: EtcdBackup
+metadata: {namespace: %[1]s, name: main}
+spec:
+  etcdRef: {name: main}
+  schedule: "0 0 29 2 *"
+  identityRef: {name: vault}
+  objectStore: {endpoint: %[2]q, bucket: %[3]s, prefix: %[1]s, credentialsRef: {name: vault}}
+  continuous: {interval: 5s}
+`
+
+// measureMemory follows the manager from the creation of the Etcds until it has uploaded the last of their writes.
+func (s *samples) measureMemory(ctx context.Context, dir string, period time.Duration) (err error) {
+	log.SetLogger(log.Log.WithSink(log.NullLogSink{}))
+	w, err := world.Start(ctx, world.Options{Cluster: cluster.Options{ControllerManager: true}, Nodes: true, Controllers: true})
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, w.Stop()) }()
+	net.DefaultResolver = wrap.Resolver(w.Nodes.DNS())
+	// Only the manager gets the chart's GOMEMLIMIT.
+	if err := errors.Join(w.StopManagers(ctx), os.Setenv("GOMEMLIMIT", "440MiB"), w.StartManagers(ctx), os.Unsetenv("GOMEMLIMIT")); err != nil {
+		return err
+	}
+	binary, err := s3.Binary(ctx, os.Stderr)
+	if err != nil {
+		return err
+	}
+	server, err := s3.Start(ctx, binary, dir)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, server.Stop()) }()
+	identity, err := age.GenerateX25519Identity()
+	if err != nil {
+		return err
+	}
+	scheme, err := etcd.Scheme()
+	if err != nil {
+		return err
+	}
+	admin, err := client.New(w.AdminConfig(), client.Options{Scheme: scheme})
+	if err != nil {
+		return err
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, 15*time.Minute)
+	peak := watchMemory(ctx, w.Managers()[0].PID())
+	defer func() { cancel(); s.Peak = <-peak }()
+	manifests, revisions := storageClass, make([]int64, s.Etcds)
+	for i := range s.Etcds {
+		manifests += fmt.Sprintf(tenant, namespaceOf(i), server.Endpoint, s3.Bucket, identity, s3.AccessKeyID, s3.SecretAccessKey)
+	}
+	if err := cluster.Until(ctx, "the objects to be created", func(ctx context.Context) error { return w.Apply(ctx, manifests) }); err != nil {
+		return err
+	}
+	if err := awaitRecorded(ctx, admin, revisions); err != nil {
+		return err
+	}
+	var writers errgroup.Group
+	for i := range s.Etcds {
+		writers.Go(func() (err error) { revisions[i], err = load(ctx, namespaceOf(i), period); return err })
+	}
+	if err := writers.Wait(); err != nil {
+		return err
+	}
+	return awaitRecorded(ctx, admin, revisions)
+}
+
+func namespaceOf(i int) string { return fmt.Sprintf("tenant-%d", i) }
+
+// load writes one value of 1 MiB, as all Etcds do at the same time, and then five of 1 KiB a second.
+func load(ctx context.Context, namespace string, period time.Duration) (revision int64, _ error) {
+	c, err := clientv3.New(clientv3.Config{Context: ctx, Endpoints: []string{"http://main." + namespace + ".svc:2379"}, Logger: zap.NewNop()})
+	if err != nil {
+		return 0, err
+	}
+	defer func() { _ = c.Close() }() // Every write was answered.
+	for size, end := 1<<20, time.Now().Add(period); time.Now().Before(end); size = 1 << 10 {
+		err := cluster.Until(ctx, "a write", func(ctx context.Context) error {
+			answer, err := c.Put(ctx, "/orders", strings.Repeat("v", size))
+			if err == nil {
+				revision = answer.Header.Revision
+			}
+			return err
+		})
+		if err := errors.Join(err, pause.For(ctx, 200*time.Millisecond)); err != nil {
+			return 0, err
+		}
+	}
+	return revision, nil
+}
+
+// awaitRecorded waits until each backup records, and can restore at least its revision.
+func awaitRecorded(ctx context.Context, admin client.Client, revisions []int64) error {
+	for i, revision := range revisions {
+		err := cluster.UntilStable(ctx, "the recording in "+namespaceOf(i), func(ctx context.Context) error {
+			var b v1alpha1.EtcdBackup
+			if err := admin.Get(ctx, client.ObjectKey{Namespace: namespaceOf(i), Name: "main"}, &b); err != nil {
+				return err
+			}
+			s := b.BackupStatus()
+			if !meta.IsStatusConditionTrue(s.Conditions, v1alpha1.ConditionRecording) || len(s.Continuous.Ranges) == 0 || s.Continuous.Ranges[0].ToRevision < revision {
+				return fmt.Errorf("%+v, %+v", s.Continuous, s.Conditions)
+			}
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// watchMemory gives, once ctx has ended, the largest sum of a process's peak memory and its children's anonymous
+// memory, in MiB. The children map the same program, whose pages count once.
+func watchMemory(ctx context.Context, pid int) <-chan float64 {
+	peak := make(chan float64, 1)
+	go func() {
+		most := 0.0
+		for pause.For(ctx, 50*time.Millisecond) == nil {
+			sum := mibOf(strconv.Itoa(pid), highWater)
+			lists, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/children", pid))
+			for _, list := range lists {
+				children, _ := os.ReadFile(list) // The thread may have ended.
+				for _, child := range strings.Fields(string(children)) {
+					sum += mibOf(child, anonymous)
+				}
+			}
+			most = max(most, sum)
+		}
+		peak <- most
+	}()
+	return peak
+}
+
+var highWater, anonymous = regexp.MustCompile(`VmHWM:\s+(\d+) kB`), regexp.MustCompile(`RssAnon:\s+(\d+) kB`)
+
+func mibOf(pid string, field *regexp.Regexp) float64 {
+	status, _ := os.ReadFile("/proc/" + pid + "/status") // The process may have ended.
+	if found := field.FindSubmatch(status); found != nil {
+		kib, _ := strconv.ParseFloat(string(found[1]), 64)
+		return kib / 1024
+	}
+	return 0
+}

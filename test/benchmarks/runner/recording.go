@@ -1,0 +1,36 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"time"
+)
+
+// managerMiB is the manager's default memory limit.
+const managerMiB = 512
+
+// recordingRows measure what a continuous backup costs etcd's clients and the manager.
+func recordingRows(ctx context.Context) (rows []Row, _ error) {
+	out, err := runProgram(ctx, "recording", 40*time.Minute)
+	if err != nil {
+		return nil, err
+	}
+	var s struct {
+		Recorded, Watched []float64
+		Etcds             int
+		Peak              float64
+	}
+	if err := json.Unmarshal(out, &s); err != nil {
+		return nil, fmt.Errorf("read what test/benchmarks/recording prints: %w", err)
+	}
+	if len(s.Recorded) > 0 {
+		row := compare("recording, median latency of 100 writes a second", "ms", "one ordinary watcher", lower, s.Recorded, s.Watched)
+		row.Goal = 1.05
+		rows = append(rows, row)
+	}
+	if s.Etcds > 0 {
+		rows = append(rows, against(fmt.Sprintf("recording, %d Etcds, the manager's peak memory", s.Etcds), "MiB", []float64{s.Peak}, managerMiB))
+	}
+	return rows, nil
+}
