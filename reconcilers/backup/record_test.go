@@ -301,6 +301,7 @@ func TestNeedsSnapshot(t *testing.T) {
 		"": func(*recordingState) {},
 		"the recorded changes follow no snapshot":           func(s *recordingState) { s.survey.base = nil },
 		"the recorded changes failed their verification":    func(s *recordingState) { s.suspect = noon },
+		"the last snapshot is older than a gap":             func(s *recordingState) { s.GapFound = start },
 		"the encryption key has changed":                    func(s *recordingState) { s.key = "new" },
 		"users or roles have changed":                       func(s *recordingState) { s.AuthRevision++ },
 		"replaying the changes could soon exceed the quota": func(s *recordingState) { s.survey.replay, s.Bytes = 100, 60 },

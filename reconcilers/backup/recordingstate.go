@@ -90,6 +90,9 @@ func (r recordingState) needsSnapshot() string {
 	switch {
 	case base == nil:
 		return "the recorded changes follow no snapshot"
+	// If etcd's data was replaced, an older snapshot may have the right revision and the wrong data.
+	case base.Time.Before(r.GapFound.Truncate(time.Second)):
+		return "the last snapshot is older than a gap"
 	case base.Name == r.suspect:
 		return "the recorded changes failed their verification"
 	case base.KeyFingerprint != r.key:

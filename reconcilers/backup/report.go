@@ -191,7 +191,7 @@ func (p *reporter) warnOfGap() {
 	if s.Gaps == r.gaps {
 		return
 	}
-	text := fmt.Sprintf("A gap was found at %s: %s Quorate records from a new snapshot.", conditions.Time(p.Clock.Now()), conditions.Cut(conditions.Sentence(s.Gap), conditions.MaxNote/2))
+	text := fmt.Sprintf("A gap was found at %s: %s Quorate records from a new snapshot.", conditions.Time(s.GapFound), conditions.Cut(conditions.Sentence(s.Gap), conditions.MaxNote/2))
 	p.Metrics.gap(p.backup, s.Gaps-r.gaps)
 	r.locked(func() { r.gaps, r.note = s.Gaps, text })
 	p.Log.Info(text, kindOf(p.backup), client.ObjectKeyFromObject(p.backup).String())

@@ -127,7 +127,12 @@ func (c *talosSubject) watched() (watched, bool) {
 			return known, err
 		},
 		mayWrite: func(ctx context.Context, s store.Store) error {
-			switch _, _, err := (restore.Markers{Store: s, Key: key, Cluster: cluster}).Load(ctx); {
+			_, _, err := restore.Markers{Store: s, Key: key, Cluster: cluster}.Load(ctx)
+			// Only the current status shows that the marker's restore has ended.
+			if live := (&v1alpha1.TalosCluster{}); err == nil && r.Live.Get(ctx, client.ObjectKeyFromObject(cluster), live) == nil {
+				_, _, err = restore.Markers{Store: s, Key: key, Cluster: live}.Load(ctx)
+			}
+			switch {
 			case err == nil:
 				return errRestoring
 			case !errors.Is(err, restore.ErrNoMarker) && !errors.Is(err, restore.ErrEnded) && !restore.Unusable(err):

@@ -82,13 +82,12 @@ type State struct {
 	Breaks int
 	// Bytes is the size of all uploaded segments.
 	Bytes int64
-	// Waiting is set while some changes that were received are not uploaded.
-	Waiting bool
 	// AuthRevision rises with each change of users or roles.
 	AuthRevision uint64
-	// Gaps counts the periods whose changes are lost, and Gap is the cause of the last one.
-	Gaps int
-	Gap  error
+	// Gaps counts the periods whose changes are lost. Gap and GapFound describe the last one.
+	Gaps     int
+	Gap      error
+	GapFound time.Time
 	// WatchError and UploadError are the last failures, and nil after a success.
 	WatchError, UploadError error
 }
@@ -169,9 +168,7 @@ func (r *Recorder) locked(do func()) {
 func (r *Recorder) State() State {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	s := r.state
-	s.Waiting = r.open != nil || len(r.queue) > 0
-	return s
+	return r.state
 }
 
 // Changed receives a value after each round of uploads, and after a gap.

@@ -215,8 +215,16 @@ func (r *Recorder) reached(at time.Time) {
 			return
 		}
 		r.enqueue()
-	case at.After(r.end.Time):
-		r.end.Time = at
+	default:
+		if at.After(r.end.Time) {
+			r.end.Time = at
+		}
+		if n := len(r.queue); n > 0 {
+			r.queue[n-1].current = at
+		} else {
+			r.confirmed = at
+			r.confirm()
+		}
 	}
 	if flushing {
 		r.cutDue = r.open != nil
@@ -231,7 +239,7 @@ func (r *Recorder) endChain(why error) {
 	r.end, r.endedAt, r.tailUsed, r.catchUpTo, r.current = changes.Position{}, time.Time{}, true, 0, time.Time{}
 	if why != nil {
 		r.state.Gaps++
-		r.state.Gap = why
+		r.state.Gap, r.state.GapFound = why, now()
 		r.changed.send()
 	}
 }

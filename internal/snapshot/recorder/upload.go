@@ -99,9 +99,7 @@ func (r *Recorder) uploadFile(ctx context.Context, to store.Store, f *file) erro
 // confirm extends what is stored over an idle period, without an upload. The lock must be held.
 func (r *Recorder) confirm() {
 	if len(r.queue) == 0 && !r.endedAt.IsZero() {
-		if r.state.Stored.Until = r.end.Time; r.open == nil && r.current.After(r.confirmed) {
-			r.confirmed = r.current
-		}
+		r.state.Stored.Until = r.end.Time
 	}
 	r.announce()
 }
