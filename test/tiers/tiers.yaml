@@ -109,7 +109,7 @@ packages:
       - TestSnapshotsBeforeChanges
       - TestSurplusPodThatComesBackIsSwept
       - TestTemplateIsRolledOnePodAtATime
-    minutes: 38
+    minutes: 39
     alone:
       TestActionsAgainstObstacles: 18
       TestCrashMatrix: 50
@@ -123,7 +123,7 @@ packages:
     default: long
     quick: [TestLiveRestore]
     ci: [TestContainerIsKilled, TestControllerOnAControlPlane]
-    minutes: 17
+    minutes: 18
     alone:
       TestCrashMatrix: 40
       TestCrashMatrixOfReplacedPods: 20
