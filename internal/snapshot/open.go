@@ -1,7 +1,6 @@
 package snapshot
 
 import (
-	"errors"
 	"fmt"
 	"io"
 
@@ -89,7 +88,7 @@ type checked struct {
 func (c *checked) Read(p []byte) (int, error) {
 	n, err := c.r.Read(p)
 	_, _ = c.trailer.Write(p[:n])
-	if errors.Is(err, io.EOF) {
+	if err == io.EOF {
 		if broken := c.trailer.check(); broken != nil {
 			return n, fmt.Errorf("read the snapshot: %w", broken)
 		}

@@ -75,7 +75,7 @@ func Entries(r io.Reader, size int64) iter.Seq2[Entry, error] {
 		var e Entry
 		for {
 			kind, err := in.ReadByte()
-			if errors.Is(err, io.EOF) {
+			if err == io.EOF {
 				return
 			}
 			if e.Kind = EntryKind(kind); err != nil || !e.read(in, min(size, maxEntry)) {

@@ -16,7 +16,7 @@ type sourced struct {
 
 func (s *sourced) Read(p []byte) (int, error) {
 	n, err := s.r.Read(p)
-	if err != nil && !errors.Is(err, io.EOF) {
+	if err != nil && err != io.EOF { // A closed connection gives an error that wraps io.EOF.
 		s.err = err
 	}
 	return n, err
@@ -46,7 +46,7 @@ type decrypted struct {
 func (d *decrypted) Read(p []byte) (int, error) {
 	n, err := d.r.Read(p)
 	switch {
-	case err == nil || errors.Is(err, io.EOF):
+	case err == nil || err == io.EOF:
 		return n, err
 	case d.source.err != nil:
 		return n, fmt.Errorf("read the encrypted snapshot: %w", d.source.err)
