@@ -2,15 +2,24 @@ package changes
 
 import (
 	"bytes"
+	"context"
 	"errors"
+	"fmt"
+	"io"
 	"os"
+	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
+	"testing/iotest"
 	"time"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
 	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/internal/snapshot/sample"
+	"github.com/quorate/quorate/internal/snapshot/stored"
+	"github.com/quorate/quorate/internal/store"
 )
 
 func TestReplayAndRewindGiveTheSnapshotOfThatRevision(t *testing.T) {
@@ -73,7 +82,9 @@ func TestBuildChecksWhatItReads(t *testing.T) {
 			w.take(41)
 		}, "they differ at revision 41"},
 		{"a swapped base", func(w *world, _ []Segment) {
+			// The sizes of two samples may differ, and the listing would already show that.
 			swapped := w.take(9)
+			w.describe(10, func(m *snapshot.Meta) { m.Size, m.PlainSize = swapped.Size, swapped.PlainSize })
 			w.put(snapshot.SnapshotName(at(10)), w.get(swapped.Name))
 		}, "is not the snapshot that its metadata describes"},
 	} {
@@ -96,6 +107,81 @@ func TestBuildChecksWhatItReads(t *testing.T) {
 				t.Errorf("left in scratch space: %v", left)
 			}
 		})
+	}
+}
+
+// cutOff is a store whose downloads fail after some bytes, as when the server closes each new connection.
+type cutOff struct {
+	store.Store
+	after int64
+}
+
+func (s cutOff) Get(ctx context.Context, name string) (io.ReadCloser, store.Info, error) {
+	object, info, err := s.Store.Get(ctx, name)
+	return struct {
+		io.Reader
+		io.Closer
+	}{io.MultiReader(io.LimitReader(object, s.after), iotest.ErrReader(fmt.Errorf("%w: %w", store.ErrUnreachable, io.EOF))), object}, info, err
+}
+
+// The controller takes a broken segment out of its chain, which an outage must never cause.
+func TestFailedDownloadIsNoDamage(t *testing.T) {
+	w := newWorld(t)
+	w.begin(10)
+	s := w.record(5000)[0]
+	for _, after := range []int64{0, 50, 1000, s.Size - 1} {
+		a := w.Archive
+		a.Store = cutOff{w.Store, after}
+		if _, err := a.Resume(t.Context(), s); !errors.Is(err, store.ErrUnreachable) || errors.Is(err, ErrBroken) {
+			t.Errorf("after %d of %d bytes: %v", after, s.Size, err)
+		}
+	}
+}
+
+// overtaken is a store in which another writer finishes while a snapshot is uploaded or read back.
+type overtaken struct {
+	store.Store
+	beforePut, afterGet func()
+}
+
+func (s overtaken) Put(ctx context.Context, name string, r io.Reader) (store.Info, error) {
+	if s.beforePut == nil {
+		return s.Store.Put(ctx, name, r)
+	}
+	first := make([]byte, 1)
+	if _, err := io.ReadFull(r, first); err != nil {
+		return store.Info{}, err
+	}
+	s.beforePut()
+	return s.Store.Put(ctx, name, io.MultiReader(bytes.NewReader(first), r))
+}
+
+func (s overtaken) Get(ctx context.Context, name string) (io.ReadCloser, store.Info, error) {
+	object, info, err := s.Store.Get(ctx, name)
+	if _, is := snapshot.ParseName(name); is && s.afterGet != nil {
+		s.afterGet()
+	}
+	return object, info, err
+}
+
+// A name is chosen before the upload, which no listing shows. A restore must not find another state under it.
+func TestSlowerWriterKeepsAFinishedSnapshot(t *testing.T) {
+	for _, during := range []string{"upload", "verification"} {
+		w := newWorld(t)
+		var first snapshot.Meta
+		finish := sync.OnceFunc(func() { first = w.take(10) })
+		s := overtaken{Store: w.Store, beforePut: finish}
+		if during == "verification" {
+			s = overtaken{Store: w.Store, afterGet: finish}
+		}
+		path := filepath.Join(t.TempDir(), "snapshot")
+		must(t, os.WriteFile(path, sample.Of(t, "/other"), 0o600))
+		if _, err := (stored.Taking{Store: s, Key: w.Key, Inspector: w.Worker, Now: time.Now}).StoreFile(t.Context(), w.meta(10), path); !errors.Is(err, store.ErrExists) {
+			t.Errorf("during the %s: %v", during, err)
+		}
+		if f, err := w.build(toLatest); err != nil || f.Digest != first.Digest {
+			t.Errorf("during the %s: the store has revision %d, %v", during, f.Revision, err)
+		}
 	}
 }
 

@@ -108,7 +108,7 @@ func each(ctx context.Context, from []Source, try func(Source) (snapshot.Meta, e
 
 // elsewhere tells that no source is why: the store is, or this process.
 func elsewhere(err error) bool {
-	return slices.ContainsFunc([]error{store.ErrSettings, store.ErrDenied, store.ErrUnreachable, snapshot.ErrWorker}, func(is error) bool { return errors.Is(err, is) })
+	return slices.ContainsFunc([]error{store.ErrSettings, store.ErrDenied, store.ErrUnreachable, store.ErrExists, snapshot.ErrWorker}, func(is error) bool { return errors.Is(err, is) })
 }
 
 // failures are why no source gave a snapshot, in one sentence.

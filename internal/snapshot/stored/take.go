@@ -156,11 +156,36 @@ func (t Taking) describe(ctx context.Context, meta snapshot.Meta) (snapshot.Meta
 	if err != nil {
 		return meta, err
 	}
+	if err := t.checkUnused(ctx, meta.Name); err != nil {
+		return meta, err
+	}
 	if _, err := t.Store.Put(ctx, snapshot.MetaName(meta.Name), bytes.NewReader(data)); err != nil {
 		return meta, err
 	}
 	return snapshot.DecodeMeta(data)
 }
+
+// checkUnused fails if another writer has completed a snapshot of this name. No listing shows an upload, so a
+// backup, an import and a derived snapshot can all choose the same second. What is not signed is overwritten.
+func (t Taking) checkUnused(ctx context.Context, name string) error {
+	object, _, err := t.Store.Get(ctx, snapshot.MetaName(name))
+	if errors.Is(err, store.ErrNotFound) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	defer func() { _ = object.Close() }() // It is only read.
+	data, err := io.ReadAll(io.LimitReader(object, store.MaxSmall))
+	if err == nil && t.Key.CheckMeta(data, name) == nil {
+		err = fmt.Errorf("snapshot %s %w, because another one was begun in the same second; try again", name, store.ErrExists)
+	}
+	return err
+}
+
+// lastly is an empty reader that fails if its function does.
+type lastly func() error
+
+func (check lastly) Read([]byte) (int, error) { return 0, cmp.Or(check(), io.EOF) }
 
 func (t Taking) upload(ctx context.Context, name, path string) (snapshot.Sealed, error) {
 	file, err := os.Open(path)
@@ -172,7 +197,9 @@ func (t Taking) upload(ctx context.Context, name, path string) (snapshot.Sealed,
 	if err != nil {
 		return snapshot.Sealed{}, fmt.Errorf("%w: %w", snapshot.ErrWorker, err)
 	}
-	sealed, info, err := Put(ctx, t.Store, name, io.NopCloser(progress.Reader(ctx, "uploading the snapshot", local.Size(), file)), t.Key)
+	// The end of the file is the last moment at which the upload can be abandoned.
+	plain := io.MultiReader(progress.Reader(ctx, "uploading the snapshot", local.Size(), file), lastly(func() error { return t.checkUnused(ctx, name) }))
+	sealed, info, err := Put(ctx, t.Store, name, io.NopCloser(plain), t.Key)
 	if err == nil && info.Size != sealed.Size {
 		err = fmt.Errorf("%w: %d of %d bytes were stored", snapshot.ErrDamaged, info.Size, sealed.Size)
 	}
