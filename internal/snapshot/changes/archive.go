@@ -16,6 +16,8 @@ import (
 const (
 	// maxSegments bounds the memory of a listing at about 30 MiB. A window has at most 20,000.
 	maxSegments = 50_000
+	// maxEarlier is how many segments of earlier Etcds a listing keeps.
+	maxEarlier = 1_000
 	// maxSnapshots is ten times the longest retention, and maxMeta the most that Quorate writes about one, in bytes.
 	maxSnapshots = 5_000
 	maxMeta      = 64 << 10
@@ -62,6 +64,9 @@ func (a Archive) ListSegments(ctx context.Context) (l Listing, _ error) {
 		case errors.Is(err, errFormat):
 			l.reject(object.Modified, object.Name, err)
 		case a.Owner.EtcdUID != "" && s.source.uid != uid:
+			if err == nil {
+				l.earlier = append(l.earlier[:min(len(l.earlier), maxEarlier-1)], s)
+			}
 		case err != nil:
 			l.reject(s.Until, object.Name, err)
 		case len(l.Segments) == maxSegments:

@@ -52,6 +52,9 @@ type Listing struct {
 	Snapshots []snapshot.Meta
 	// Rejected describes the newest objects that claim to be the owner's and are not.
 	Rejected []Problem
+
+	// earlier has the oldest segments of other Etcds of the same name, and then the newest one.
+	earlier []Segment
 }
 
 func (l *Listing) reject(at time.Time, name string, why error) {
@@ -71,6 +74,7 @@ type Index struct {
 	snapshots []*candidate
 	recorded  Recorded
 	rejected  []Problem
+	earlier   []Segment
 }
 
 // node is a segment in its chain. Two leaders can give a segment two successors, so chains form trees.
@@ -100,7 +104,10 @@ func isTaken(m *snapshot.Meta) bool { return m.Derived == nil && !m.IsImported()
 
 // NewIndex arranges a listing.
 func NewIndex(owner Owner, l Listing, recorded Recorded) *Index {
-	x := &Index{recorded: recorded, rejected: l.Rejected}
+	if l.isOfEarlierEtcd(owner, recorded) {
+		recorded = Recorded{}
+	}
+	x := &Index{recorded: recorded, rejected: l.Rejected, earlier: l.earlier}
 	for _, m := range l.Snapshots {
 		eligible := isTaken(&m) && !m.DataDisputed && (m.Verified != nil || m.Revision > 0) && (owner.EtcdUID == "" || owner.EtcdUID == m.EtcdUID)
 		x.snapshots = append(x.snapshots, &candidate{&m, sourceOf(&m), revisionOf(&m), eligible})
@@ -132,6 +139,13 @@ func NewIndex(owner Owner, l Listing, recorded Recorded) *Index {
 		}
 	}
 	return x
+}
+
+// isOfEarlierEtcd reports whether a backup's status remembers the predecessor of the owner, and not the owner.
+func (l *Listing) isOfEarlierEtcd(owner Owner, r Recorded) bool {
+	return len(l.earlier) > 0 && l.earlier[len(l.earlier)-1].Last >= r.Revision &&
+		!slices.ContainsFunc(l.Segments, func(s Segment) bool { return !s.From.After(r.Until) }) &&
+		!slices.ContainsFunc(l.Snapshots, func(m snapshot.Meta) bool { return m.EtcdUID == owner.EtcdUID && !m.Time.After(r.Until) })
 }
 
 // isBase reports whether the chains of a root have every revision after a snapshot's.

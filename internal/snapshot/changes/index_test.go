@@ -118,6 +118,15 @@ func TestRangesAndTargets(t *testing.T) {
 			w.begin(15)
 			w.record(35)
 		}, "15-35 r15-35", "", []ask{{toRevision(20), "r20=15+1"}, {toLatest, "r35=15+1"}, {from(10, toLatest), "r40=10+3"}}},
+		{"the status remembers an earlier Etcd", func(w *world) {
+			usual(w)
+			w.source.EtcdUID, w.Owner.EtcdUID, w.Recorded = "new", "new", Recorded{40, at(45)}
+		}, "", "", nil},
+		{"a missing tail below an earlier Etcd's revision", func(w *world) {
+			usual(w)
+			w.source.EtcdUID, w.Owner.EtcdUID, w.Recorded = "new", "new", Recorded{20, at(70)}
+			w.describe(50, revision(1))
+		}, "", "recorded up to revision 20", []ask{{toLatest, "recorded up to revision 20"}}},
 		{"before and after a restore", func(w *world) {
 			usual(w)
 			w.source.EtcdClusterID, w.Recorded, w.position = "c2", Recorded{1000, at(60)}, Position{Revision: 1000, Time: at(50)}
@@ -212,6 +221,18 @@ func TestRetain(t *testing.T) {
 			w.describe(35, func(m *snapshot.Meta) { m.AuthRevision = 2 })
 		}, 5, nil, []int64{10, 25}},
 		{"the cluster was lost long ago", func(w *world) { usual(w); w.describe(25) }, 1000, []int64{20}, []int64{25}},
+		{"a later snapshot of a member that was behind", func(w *world) {
+			usual(w)
+			w.describe(50, revision(15), func(m *snapshot.Meta) { m.Quorum.Answered = false })
+		}, 1000, nil, []int64{10}},
+		{"an earlier Etcd that has a snapshot", func(w *world) { usual(w); w.Owner.EtcdUID = "new" }, 1000, nil, nil},
+		{"an earlier Etcd that has none", func(w *world) {
+			usual(w)
+			w.remove(snapshot.MetaName(snapshot.SnapshotName(at(10))))
+			w.source.EtcdUID, w.Owner.EtcdUID = "new", "new"
+			w.describe(50)
+		}, 35, []int64{20, 30}, nil},
+		{"an earlier Etcd, and no snapshot at all", func(w *world) { w.begin(10); w.record(20); w.Owner.EtcdUID = "new" }, 1000, nil, nil},
 		{"recording was turned off", func(w *world) { usual(w); w.describe(50) }, 1000, []int64{20, 30, 40}, nil},
 		{"idle throughout the window", func(w *world) { usual(w); w.describe(50, revision(40)); w.Recorded = Recorded{40, at(200)} }, 100, []int64{20, 30}, []int64{50}},
 		{"idle when the window began", func(w *world) {
@@ -247,7 +268,7 @@ func TestRetain(t *testing.T) {
 			if !slices.Equal(expired, c.expired) || !slices.Equal(needed, c.needed) {
 				t.Errorf("expired %v and needed %v, want %v and %v", expired, needed, c.expired, c.needed)
 			}
-			for _, s := range x.snapshots[:len(x.snapshots)-1] {
+			for _, s := range x.snapshots[:max(0, len(x.snapshots)-1)] {
 				if !r.Needed[s.Name] {
 					w.remove(snapshot.MetaName(s.Name))
 				}
@@ -273,6 +294,28 @@ func TestRetainBoundsTheReplay(t *testing.T) {
 	got := slices.Sorted(maps.Keys(NewIndex(w.Owner, l, Recorded{}).Retain(epoch).Needed))
 	if want := []string{snapshot.SnapshotName(at(10)), snapshot.SnapshotName(at(30))}; !slices.Equal(got, want) {
 		t.Errorf("needed %v, want %v", got, want)
+	}
+}
+
+// Whoever has the backup's key can sign any number of segments with the same revisions.
+func TestManyOverlapsAreCollectedOnce(t *testing.T) {
+	w := newWorld(t)
+	base := w.meta(10)
+	base.Revision = 10
+	l := Listing{Snapshots: []snapshot.Meta{base}}
+	for i := range 500 {
+		l.Segments = append(l.Segments, Segment{
+			Name: fmt.Sprint(i), After: 10, Last: 20, From: at(10), Exact: at(10), Until: at(20), source: w.source.id(), previous: noPrevious, sum: shortHash(sumLength, fmt.Sprint(i)),
+		})
+	}
+	f := search{Index: NewIndex(w.Owner, l, Recorded{})}
+	allocations := testing.AllocsPerRun(1, func() {
+		if p, err := f.atRevision(15); err != nil || len(p.overlaps) != len(l.Segments)-1 {
+			t.Errorf("%d overlaps, %v", len(p.overlaps), err)
+		}
+	})
+	if allocations > 100 {
+		t.Errorf("%v allocations", allocations)
 	}
 }
 

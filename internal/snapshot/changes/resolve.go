@@ -164,15 +164,18 @@ func (f search) atRevision(revision int64) (Point, error) {
 			}
 		}
 	}
+	var last *node
+	var start *candidate
 	for _, n := range f.nodes {
 		if n.After >= revision || n.Last < revision {
 			continue
 		}
 		if base := n.newestBase(revision, f.accepts); base != nil {
-			if sources[n.source] = true; !p.IsSnapshot() {
-				p = f.replay(n, base, revision, f.named == nil)
-			}
+			sources[n.source], last, start = true, n, base
 		}
+	}
+	if last != nil && !p.IsSnapshot() {
+		p = f.replay(last, start, revision, f.named == nil)
 	}
 	if len(sources) > 1 {
 		return Point{}, f.refuse(ambiguous, fmt.Sprint("revision ", revision))
@@ -271,7 +274,7 @@ func (f search) latest() (Point, error) {
 	}
 	var p Point
 	switch {
-	case newest != nil && f.accepts(newest) && (tail == nil || newest.supersedes(tail) && (!newest.WithoutQuorum() || newest.revision >= tail.Last)):
+	case newest != nil && f.accepts(newest) && (tail == nil || newest.supersedes(tail)):
 		p = Point{Base: *newest.Meta, Revision: newest.revision, Time: newest.Time}
 		if tail != nil && tail.source == newest.source && tail.Last == newest.revision {
 			p.Time = latest(p.Time, tail.until)

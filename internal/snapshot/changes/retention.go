@@ -22,7 +22,7 @@ type Retention struct {
 // Retain decides what is needed to restore every time since a cutoff. Changes that are newer than every
 // snapshot never expire, because they may be all that is left of a cluster.
 func (x *Index) Retain(cutoff time.Time) Retention {
-	r := Retention{Needed: map[string]bool{}}
+	r := Retention{Expired: x.abandoned(cutoff), Needed: map[string]bool{}}
 	if n := x.newestUnsuperseded(); n != nil && n.until.Before(cutoff) {
 		cutoff = n.until
 	}
@@ -69,6 +69,18 @@ func (x *Index) Retain(cutoff time.Time) Retention {
 	return r
 }
 
+// abandoned returns the segments of earlier Etcds that are outside the window, and have no snapshot left to start from.
+func (x *Index) abandoned(cutoff time.Time) []Segment {
+	if len(x.snapshots) == 0 { // The key may be wrong, or the listing incomplete.
+		return nil
+	}
+	uids := map[string]bool{}
+	for _, s := range x.snapshots {
+		uids[s.source.uid] = true
+	}
+	return slices.DeleteFunc(slices.Clone(x.earlier), func(s Segment) bool { return uids[s.source.uid] || !s.Until.Before(cutoff) })
+}
+
 // newestUnsuperseded returns the newest segment, unless a snapshot has its state or a later one.
 func (x *Index) newestUnsuperseded() *node {
 	if len(x.nodes) == 0 {
@@ -82,6 +94,9 @@ func (x *Index) newestUnsuperseded() *node {
 }
 
 func (s *candidate) supersedes(n *node) bool {
+	if s.WithoutQuorum() && s.revision < n.Last { // Its member was behind.
+		return false
+	}
 	if s.source == n.source && !s.Time.After(n.Until.Add(skew)) {
 		return s.eligible && s.revision >= n.Last && !s.Time.Add(skew).Before(n.root.From)
 	}
