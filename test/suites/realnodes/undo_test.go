@@ -16,6 +16,8 @@ import (
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/quorate/quorate/test/harness/manual"
 )
 
 // The commands of docs/undo-deletion.md bring back a deleted prefix, and a writer hardly notices.
@@ -61,16 +63,23 @@ spec: {etcdRef: {name: orders}, schedule: "@weekly", `+strings.Replace(store, "s
 	goesOn(t, w, 20)
 	t.Logf("the deletion paused the writer for at most %s", w.LongestPause())
 
-	page := readSections(t, "../undo-deletion.md")[0]
-	if page.heading != "Keys in an Etcd" || len(page.commands) != 3 {
-		t.Fatalf("the page begins with %+v", page)
+	page, err := manual.Read(shared.Root(), "docs/undo-deletion.md")
+	must(t, err)
+	var commands []string
+	for _, block := range page.Blocks {
+		if block.Language == "sh" && strings.Contains(block.Text, " orders") {
+			commands = slices.AppendSeq(commands, strings.Lines(block.Text))
+		}
+	}
+	if len(commands) != 3 {
+		t.Fatalf("the page's commands for an Etcd are %q", commands)
 	}
 	undoWith, revision := regexp.MustCompile(`--revision \d+`), ""
-	for _, command := range page.commands {
+	for _, command := range commands {
 		command = undoWith.ReplaceAllString(command, revision) // The reader takes it from the history.
 		result, err := shared.Command(within(t, limit), "y\norders\n", filepath.Join(with.programs, "quorate"), strings.Fields(command)[1:]...)
 		must(t, err)
-		if t.Logf("$ %s\n%s%s", command, result.Stdout, result.Stderr); result.Code != 0 {
+		if t.Logf("$ %s%s%s", command, result.Stdout, result.Stderr); result.Code != 0 {
 			t.Fatalf("the command ends with exit code %d", result.Code)
 		}
 		revision = undoWith.FindString(result.Stdout)
