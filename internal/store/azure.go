@@ -43,9 +43,11 @@ func newAzure(o Options) (Store, error) {
 	a := &azure{prefix: o.folder(), options: o}
 	options := &service.ClientOptions{ClientOptions: o.azureOptions(client)}
 	if o.CloudIdentity {
+		// Signatures cover the account's name, which is in lowercase however the host is written.
+		endpoint.Host = strings.ToLower(endpoint.Host)
 		a.options.AccountName, _, _ = strings.Cut(endpoint.Hostname(), ".")
 		options.PerRetryPolicies = []policy.Policy{o.bearerPolicy(client)}
-		a.account, err = service.NewClientWithNoCredential(o.Endpoint, options)
+		a.account, err = service.NewClientWithNoCredential(endpoint.String(), options)
 	} else {
 		if a.key, err = service.NewSharedKeyCredential(o.AccountName, o.AccountKey); err != nil {
 			return nil, fmt.Errorf("%w: the account key is not base64; use an access key of the storage account, not a connection string or a SAS", ErrSettings)
@@ -70,6 +72,8 @@ func (o Options) checkAzure() (*url.URL, error) {
 		problem = "no container is set"
 	case strings.Contains(o.Prefix, `\`):
 		problem = "the prefix contains a backslash, which Azure would store as a slash"
+	case strings.Contains(o.folder(), "./"):
+		problem = "a folder in the prefix ends with a dot, which Azure does not support"
 	case o.CloudIdentity && u.Scheme != "https":
 		problem = "workload identity requires an https endpoint"
 	case !o.CloudIdentity && (o.AccountName == "" || o.AccountKey == ""):

@@ -50,6 +50,7 @@ func listError(t *testing.T, s store.Store) (last error) {
 
 func TestAzureSettings(t *testing.T) {
 	const notURL = "the endpoint must be the URL of the storage account, such as https://ACCOUNT.blob.core.windows.net, without credentials"
+	const dotted = "a folder in the prefix ends with a dot, which Azure does not support"
 	for _, c := range []struct {
 		edit func(*store.Options)
 		want string
@@ -58,6 +59,8 @@ func TestAzureSettings(t *testing.T) {
 		{func(o *store.Options) { o.Endpoint += "?sig=secret" }, notURL},
 		{func(o *store.Options) { o.Bucket = "" }, "no container is set"},
 		{func(o *store.Options) { o.Prefix = `a\b` }, "the prefix contains a backslash, which Azure would store as a slash"},
+		{func(o *store.Options) { o.Prefix = "prod." }, dotted},
+		{func(o *store.Options) { o.Prefix = "a/../b" }, dotted},
 		{func(o *store.Options) { o.AccountName = "" }, "account name or account key is empty"},
 		{func(o *store.Options) { o.AccountKey = "AccountKey=secret;" }, "the account key is not base64; use an access key of the storage account, not a connection string or a SAS"},
 		{func(o *store.Options) { o.CloudIdentity, o.Endpoint = true, "http://account.example.com" }, "workload identity requires an https endpoint"},
@@ -92,11 +95,25 @@ func TestAzureFromBackup(t *testing.T) {
 	if err := errors.Join(err, json.Unmarshal(data, &kept)); err != nil {
 		t.Fatal(err)
 	}
-	o.CloudIdentity, o.AccountName, o.AccountKey = true, "", ""
+	o.CloudIdentity, o.AccountName, o.AccountKey, o.Endpoint = true, "", "", "https://Account.example.com"
 	for _, o := range []store.Options{kept, o} {
 		if got := mustOpen(t, o).Place(); got != "azure://backups@account/prod/" {
 			t.Errorf("the place is %s", got)
 		}
+	}
+}
+
+// An older CRD drops the provider. The backup must then fail before it has a client.
+func TestAzureSecretWithoutProvider(t *testing.T) {
+	b := &v1alpha1.EtcdBackup{ObjectMeta: metav1.ObjectMeta{Namespace: "factory"}, Spec: v1alpha1.EtcdBackupSpec{ObjectStore: v1alpha1.ObjectStore{
+		Endpoint: "https://account.example.com", Bucket: "backups", CredentialsRef: v1alpha1.LocalRef{Name: "keys"},
+	}}}
+	api := fake.NewClientBuilder().WithObjects(&corev1.Secret{
+		ObjectMeta: metav1.ObjectMeta{Namespace: "factory", Name: "keys"}, Data: map[string][]byte{"accountName": []byte("account"), "accountKey": []byte(accountKey)},
+	})
+	_, err := store.Lender(nil).FromBackup(t.Context(), api.Build(), b)
+	if !errors.Is(err, store.ErrSettings) || !strings.HasSuffix(err.Error(), "set spec.objectStore.provider to Azure, and upgrade the CRDs if the field is dropped") {
+		t.Error(err)
 	}
 }
 
@@ -113,6 +130,7 @@ func TestAzureOddResponses(t *testing.T) {
 		{name: "endless pages", status: 200, body: "<R><Blobs/><NextMarker>more</NextMarker></R>", requests: 200, is: store.ErrSettings},
 		{name: "a huge page", status: 200, body: strings.Repeat(" ", 2<<20), requests: 4, is: store.ErrUnreachable},
 		{name: "a bare 404", status: 404, requests: 1, is: store.ErrSettings},
+		{name: "a container in the endpoint", status: 400, code: "InvalidUri", requests: 1, is: store.ErrSettings},
 		{name: "a redirect", status: 307, requests: 1, is: store.ErrSettings},
 		{name: "busy", status: 503, code: "ServerBusy", requests: 4, is: store.ErrUnreachable},
 		{name: "an echo", status: 403, code: "sig=secret", body: "<Error><Message>secret</Message></Error>", requests: 1, is: store.ErrDenied},

@@ -43,6 +43,8 @@ func (a *azure) classify(err error) error {
 		return fmt.Errorf("%w: another writer replaced the object (%s)", ErrChanged, code)
 	case code == bloberror.InvalidResourceName, code == bloberror.OutOfRangeInput:
 		return explain(ErrSettings, "the store responded with %s; a container's name has 3 to 63 lowercase letters, digits and dashes", text)
+	case code == bloberror.InvalidURI:
+		return explain(ErrSettings, "the store responded with %s; spec.objectStore.endpoint must be the URL of the storage account, without the container", text)
 	case code == "KeyBasedAuthenticationNotPermitted":
 		return explain(ErrDenied, "%s: the storage account does not allow access with a key", text)
 	case denied && a.key == nil:

@@ -109,6 +109,8 @@ func (lends Lender) BackupOptions(ctx context.Context, reader client.Reader, b v
 		// echo ends a value with a line break, and some editors begin it with a byte order mark.
 		*field.into = strings.TrimSpace(strings.TrimPrefix(string(secret.Data[field.key]), "\ufeff"))
 		switch {
+		case *field.into == "" && field.key == KeyAccessKeyID && len(secret.Data[KeyAccountKey]) > 0:
+			return Options{}, fmt.Errorf("%w: Secret %s has credentials for Azure; set spec.objectStore.provider to Azure, and upgrade the CRDs if the field is dropped", ErrSettings, name)
 		case *field.into == "" && field.key != KeySessionToken:
 			return Options{}, fmt.Errorf("%w: Secret %s has no key %s; add the store's credentials to the Secret", ErrSettings, name, field.key)
 		case strings.ContainsFunc(*field.into, unicode.IsControl):
