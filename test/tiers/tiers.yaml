@@ -109,7 +109,7 @@ packages:
       - TestSnapshotsBeforeChanges
       - TestSurplusPodThatComesBackIsSwept
       - TestTemplateIsRolledOnePodAtATime
-    minutes: 39
+    minutes: 40
     alone:
       TestActionsAgainstObstacles: 18
       TestCrashMatrix: 50
@@ -150,7 +150,7 @@ packages:
   - {path: internal/snapshot/worker, ci: [TestMemory]}
 
   - {path: test/suites/parity, default: long, minutes: 6}
-  - {path: test/suites/console, default: long, ci: [TestPages], minutes: 2}
+  - {path: test/suites/console, default: long, ci: [TestPages], minutes: 3}
   - {path: test/suites/snapshots, default: long, ci: [TestResealedIsAccepted, TestSomeRevisionsEqualALiveRead, TestReadingLeavesNothingBehind], minutes: 12}
   - {path: test/suites/disks, default: long, minutes: 2}
   - {path: test/suites/chaos, default: long, minutes: 3, alone: {TestChaosOnRealNodes: 38}}
