@@ -30,6 +30,7 @@ packages:
       TestHighUserIDs: 4
       TestMigrationFromBitnami: 6
       TestObstacles: 7
+      TestRestoreAfterAllVolumesAreDestroyed: 6
       TestPasswordAndCAAreRotated: 12
       TestSecuredEtcdIsUpgradedScaledRestoredAndRecovered: 10
       TestRandomCommands: 12
@@ -129,6 +130,7 @@ packages:
       TestCrashMatrixOfReplacedPods: 20
       TestCrashMatrixOfSkew: 20
       TestRestoreOfALargeDatabase: 12
+      TestRestoreToATarget: 5
 
   - {path: test/suites/quickstart, default: ci, long: [TestQuickStartWithConfinedManager], minutes: 3}
 
@@ -156,7 +158,7 @@ packages:
   - {path: test/suites/chaos, default: long, minutes: 3, alone: {TestChaosOnRealNodes: 38}}
   - {path: test/suites/hostile, default: long, minutes: 4, alone: {TestLargeForeignObjects: 20, TestAuditBesideLargeObjects: 12}}
   - {path: test/suites/etcdclient, default: long, minutes: 1}
-  - {path: test/suites/released}
+  - {path: test/suites/released, long: [TestReleasedManagerRefusesATarget], minutes: 3}
   - {path: test/suites/gitops}
   - {path: test/cmd/up, default: ci}
 

@@ -49,13 +49,14 @@ func TestWithoutDiscovery(t *testing.T) {
 }
 
 // TestWithDiscovery has Talos' defaults, and the manager on a control plane node, which the restore wipes last.
+// That restore is to a time.
 func TestWithDiscovery(t *testing.T) {
 	f := start(t, realnode.TalosOptions{Endpoint: realnode.TalosHub, Discovery: true})
 	f.install(t, "n2")
 	if got, err := f.api(t, f.Nodes[0]).JoinsAt(t.Context()); err != nil || got != nil {
 		t.Fatalf("discovery does not work: JoinsAt is %q, %v", got, err)
 	}
-	f.restore(t)
+	f.restoreToATime(t)
 	t.Run("export", f.export)
 }
 
@@ -192,7 +193,8 @@ func (f *factory) aroundRestore(t *testing.T, restore func(snapshot string)) {
 	}
 }
 
-func (f *factory) restore(t *testing.T) {
+// wantWipes returns a check that every control plane node has rebooted since.
+func (f *factory) wantWipes(t *testing.T) (check func()) {
 	boots := func() (ids []string) {
 		for _, n := range f.Nodes[:3] {
 			id, err := f.api(t, n).BootID(t.Context())
@@ -202,6 +204,15 @@ func (f *factory) restore(t *testing.T) {
 		return ids
 	}
 	before := boots()
+	return func() {
+		if after := boots(); slices.ContainsFunc(after, func(id string) bool { return slices.Contains(before, id) }) {
+			t.Errorf("a node was not wiped: the boot IDs were %q, and are %q", before, after)
+		}
+	}
+}
+
+func (f *factory) restore(t *testing.T) {
+	wiped := f.wantWipes(t)
 	f.aroundRestore(t, func(string) {
 		said := f.quorate(t, "restore talos -n factory --override --follow --yes --confirm factory")
 		if !strings.Contains(said, "is saved in snapshot") || strings.Contains(said, "may lack the last writes") {
@@ -211,9 +222,7 @@ func (f *factory) restore(t *testing.T) {
 			t.Error("the command told the user to check a node that was only rebooting")
 		}
 	})
-	if after := boots(); slices.ContainsFunc(after, func(id string) bool { return slices.Contains(before, id) }) {
-		t.Errorf("a node was not wiped: the boot IDs were %q, and are %q", before, after)
-	}
+	wiped()
 	until(t, "the backup to go on", func(ctx context.Context) error {
 		backup := &v1alpha1.TalosEtcdBackup{}
 		err := f.Client.Get(ctx, key("daily"), backup)
