@@ -70,8 +70,8 @@ type span struct {
 func spansOf(status v1alpha1.TalosEtcdBackupStatus, base string) (spans []span) {
 	for _, s := range status.Snapshots {
 		if s.Name == base || base == "" && s.IsTaken() {
-			// The oldest revision is 0 if it is unknown, and the controller then finds out.
-			spans = append(spans, span{RestorableRange: v1alpha1.RestorableRange{From: s.Time, To: s.Time, FromRevision: s.OldestRevision, ToRevision: s.Revision}})
+			// The oldest revision is 0 if it is unknown, and the controller then finds out. An empty cluster is at revision 1.
+			spans = append(spans, span{RestorableRange: v1alpha1.RestorableRange{From: s.Time, To: s.Time, FromRevision: s.OldestRevision, ToRevision: max(s.Revision, 1)}})
 		}
 	}
 	if status.Continuous == nil || base != "" && len(spans) == 0 {
