@@ -1,6 +1,7 @@
 package restore
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -206,7 +207,8 @@ func (o *recoverOptions) recovery(said liveOptions, p *cli.Person) (r *offline.R
 	nodes := &restore.Talos{Bundle: secrets.Bundle}
 	r = &offline.Recovery{
 		Store: at, At: o.at(), Key: secrets.Key, Authorities: secrets.Authorities,
-		Nodes: nodes, Etcd: nodes, Folder: folder, Snapshot: said.snapshot, Target: said.target, Endpoints: o.nodes, Without: o.without, AdoptMarker: o.adoptMarker,
+		Offline: restoring.Recovery{Store: o.store, Endpoint: cmp.Or(o.azureEndpoint, o.endpoint), Region: o.region, HostStyle: o.hostStyle},
+		Nodes:   nodes, Etcd: nodes, Folder: folder, Snapshot: said.snapshot, Target: said.target, Endpoints: o.nodes, Without: o.without, AdoptMarker: o.adoptMarker,
 		WithoutUndo: said.withoutUndo, AllowUnsigned: said.allowUnsigned, Members: nodes, ClusterID: secrets.Bundle.ClusterID(),
 		Requester: requesterHere(), Quorate: o.version, Now: time.Now, Report: recoverReport(p.Out), Preparing: preparingTo(p.Out),
 	}

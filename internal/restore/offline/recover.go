@@ -26,6 +26,8 @@ import (
 // Recovery is one run of the command.
 type Recovery struct {
 	Store store.Store
+	// Offline names the store in the command that resumes a failed restore.
+	Offline restoring.Recovery
 	// At is where the store is; nil for one that no TalosEtcdBackup can name.
 	At          *restoring.StoreSettings
 	Key         *snapshot.Key
@@ -208,6 +210,7 @@ func (r *Recovery) Run(ctx context.Context, p *Plan) (running.Result, error) {
 	}
 	job := &running.Job{
 		Nodes: r.Nodes, Etcd: r.Etcd, Store: r.Store, Key: r.Key, Epoch: p.epoch, Desk: r.Folder, Identity: identity, Process: r.Requester, Ordered: p.GoesOn, Without: r.Without, Log: logr.Discard(), Limits: r.Limits, Report: r.Report,
+		Offline: r.Offline,
 		Safety:  r.safetySnapshots(),
 		Decrypt: func(from io.Reader) (io.Reader, error) { return snapshot.Open(from, r.Key) },
 	}

@@ -199,7 +199,7 @@ func (r *run) recordAnswer(before restoring.State, a restoring.Act, err error) s
 		n.AgentAt = &now
 	}
 	if (a.Kind == restoring.ActUpload || a.Kind == restoring.ActBootstrap) && r.isFinal(a.Kind, err) {
-		r.marker.Failure = failure(r.marker, fmt.Sprintf("%s cannot recover etcd (%s): %s.", a.Node, a.Kind, err))
+		r.marker.Failure = r.failure(fmt.Sprintf("%s cannot recover etcd (%s): %s.", a.Node, a.Kind, err))
 	}
 	if err == nil {
 		return ""

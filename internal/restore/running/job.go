@@ -36,6 +36,8 @@ type Job struct {
 	Nodes restore.Nodes
 	Etcd  restore.Etcd
 	Store restore.Store
+	// Offline names the store in the command that resumes a failed restore. The marker has the rest.
+	Offline restoring.Recovery
 	// Key signs the marker in the store.
 	Key *snapshot.Key
 	// Epoch is that of the restore that the job is for. It takes no other one over.
@@ -220,7 +222,7 @@ func (r *run) panicked(ctx context.Context, p any) (result Result, err error) {
 			result, err = r.result(Paused, r.marker.Failure), nil
 		}
 	}()
-	r.marker.Failure = failure(r.marker, fmt.Sprintf("The restore job panicked: %v.", p))
+	r.marker.Failure = r.failure(fmt.Sprintf("The restore job panicked: %v.", p))
 	return r.end(ctx)
 }
 
@@ -257,7 +259,7 @@ func (r *run) pass(ctx context.Context) error {
 	}
 	before := r.marker.StateWithFloor()
 	r.marker.State = decision.State
-	r.marker.Failure = failure(r.marker, decision.State.Failure)
+	r.marker.Failure = r.failure(decision.State.Failure)
 	r.reportNote(decision.Note)
 	must := len(decision.Acts) > 0 || decision.State.Step != before.Step || r.marker.Failure != "" || r.marker.Done
 	if err := r.save(ctx, must); err != nil {
@@ -306,7 +308,7 @@ func (r *run) noteObstacle(err error) error {
 	if errors.Is(err, errDamaged) {
 		what = err.Error()
 	}
-	r.marker.Failure = failure(r.marker, what)
+	r.marker.Failure = r.failure(what)
 	r.reportNote(err.Error())
 	r.backOff()
 	return nil
@@ -351,11 +353,12 @@ func (r *run) result(o Outcome, why string) Result {
 }
 
 // failure adds the way out to what went wrong.
-func failure(m *restore.Marker, what string) string {
+func (r *run) failure(what string) string {
 	if what == "" {
 		return ""
 	}
-	way := restoring.Recovery{Snapshot: m.Snapshot.Name, Target: m.Snapshot.Target, Nodes: m.Endpoints()}
+	way, m := r.Offline, r.marker
+	way.Snapshot, way.Target, way.Nodes = m.Snapshot.Name, m.Snapshot.Target, m.Endpoints()
 	return what + " Fix the cause, then resume the restore with: " + way.Command()
 }
 

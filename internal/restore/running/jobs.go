@@ -14,6 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/utils/clock"
 
+	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard/restoring"
 	"github.com/quorate/quorate/internal/base/disk"
 	"github.com/quorate/quorate/internal/restore"
@@ -129,7 +130,7 @@ func (j *Jobs) run(cluster types.NamespacedName, folder *restore.Folder, a Acces
 	ctx, cancel := context.WithCancel(j.ctx)
 	r := &running{cancel: cancel, done: make(chan struct{})}
 	j.of[cluster] = r
-	job := j.job(cluster, folder, world, m)
+	job := j.job(cluster, folder, a.Store, world, m)
 	j.changed(cluster, true)
 	go func() {
 		defer cancel()
@@ -155,11 +156,13 @@ func errText(err error) string {
 	return err.Error()
 }
 
-func (j *Jobs) job(cluster types.NamespacedName, folder *restore.Folder, w *World, m *restore.Marker) *Job {
+func (j *Jobs) job(cluster types.NamespacedName, folder *restore.Folder, at store.Options, w *World, m *restore.Marker) *Job {
+	location := store.Location(v1alpha1.ObjectStore{Provider: at.Provider, Bucket: at.Bucket, Prefix: at.Prefix})
 	job := &Job{
 		Nodes: w.Nodes, Etcd: w.Etcd, Store: w.Store, Key: w.Key, Epoch: m.Epoch, Desk: folder, Decrypt: w.Decrypt, Clock: j.o.Clock, Identity: j.o.Identity, Process: j.o.Process,
 		Log: j.o.Log.WithValues("cluster", cluster.String()), Limits: j.o.Limits, Here: Here(m.Nodes, j.o.NodeName),
-		Report: func(p Progress) { j.report(cluster, p) },
+		Offline: restoring.Recovery{Store: location, Endpoint: at.Endpoint, Region: at.Region, HostStyle: at.HostStyle},
+		Report:  func(p Progress) { j.report(cluster, p) },
 	}
 	if w.Members != nil {
 		job.Safety = restore.SafetySnapshots{Members: w.Members, Store: w.Store, Key: w.Key, Inspector: &snapshot.Worker{}, Folder: folder, Now: time.Now}
