@@ -1,7 +1,6 @@
 package gate
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -13,6 +12,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/base/conditions"
+	"github.com/quorate/quorate/internal/store"
 )
 
 const (
@@ -198,13 +198,10 @@ func (a *storeState) silence(b *v1alpha1.TalosEtcdBackup) string {
 }
 
 // storeText names a store and its backup, e.g. "The store of TalosEtcdBackup prod/nightly
-// (bucket backups at https://s3.example.com, folder prod)".
+// (bucket backups at https://s3.example.com, prefix prod)".
 func storeText(b *v1alpha1.TalosEtcdBackup) string {
 	s := b.Spec.ObjectStore
-	where := "bucket " + s.Bucket + " at " + cmp.Or(s.Endpoint, "AWS, region "+s.Region)
-	if s.Provider == v1alpha1.ProviderAzure {
-		where = "container " + s.Bucket + " at " + s.Endpoint
-	}
+	where := store.Describe(s)
 	if s.Prefix != "" {
 		where += ", prefix " + s.Prefix
 	}
