@@ -25,6 +25,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/base/screen"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/changes"
 	"github.com/quorate/quorate/internal/snapshot/sample"
@@ -271,6 +272,8 @@ func TestReadRecordedChanges(t *testing.T) {
 		return fmt.Sprintf("Reading revision %d (%s), from snapshot %s and the changes recorded after it.\n", revision, at(minute).Format(time.RFC3339), twoOClock)
 	}
 	w.gives(0, "order 17", base+"It ends at revision 5. To include the recorded changes up to revision 7, use --latest.\n", "get", "hourly", "/orders/0017")
+	w.gives(0, "From "+twoOClock+" at revision 4 to "+twoOClock+": 0 deleted, 0 changed, 0 added.\n",
+		base+"It ends at revision 5. To include the recorded changes up to revision 7, use --to-latest.\n", "diff", "hourly", "--revision", "4", "--prefix", "/o")
 	w.gives(0, "b\x1b[2J\xff\n", base, "get", "hourly", "/config", "--time", "2030-01-02T14:05:00Z")
 	w.gives(0, "c", replayed(6, 15), "get", "hourly", "/config", "--time", "2030-01-02T15:15:00+01:00")
 	w.gives(0, "c", replayed(6, 10), "get", "hourly", twoOClock, "/config", "--revision", "6")
@@ -279,6 +282,19 @@ func TestReadRecordedChanges(t *testing.T) {
 		base+replayed(7, 25), "diff", "hourly", "--time", "2030-01-02T14:05:00Z", "--to-time", "2030-01-02T14:25:00Z", "--summary")
 	w.gives(1, "", "the target cannot be restored: no recorded changes cover 2030-01-02T14:31:00Z; recorded changes cover 2030-01-02T14:00:00Z to 2030-01-02T14:30:00Z (revisions 5 to 7); snapshots hold revisions 5 to 5\n",
 		"keys", "hourly", "--time", "2030-01-02T14:31:00Z")
+}
+
+// The output is buffered, so a character may reach the screen in two writes.
+func TestLongTextPassesTheScreen(t *testing.T) {
+	var out bytes.Buffer
+	value := strings.Repeat("é€😀", 100_000)
+	e := newEncoder(screen.New(&out), "json")
+	e.object(dataField("value", value))
+	check(t, e.end())
+	var got struct{ Value string }
+	if decode(t, "json", out.Bytes(), &got); got.Value != value {
+		t.Error("the value has changed")
+	}
 }
 
 // Any bytes come back from JSON and YAML, and none that a terminal would obey is printed.

@@ -309,12 +309,14 @@ func (w *workspace) openStored(ctx context.Context, s source, f *opened) error {
 		f.name, f.path, w.files = f.name+" with recorded changes", built.Path, append(w.files, built.Erase)
 		return nil
 	}
-	if f.path = w.paths[f.name]; f.path != "" {
-		return nil
+	if f.path = w.paths[f.name]; f.path == "" {
+		fmt.Fprintf(w.stderr, "Reading %s.\n", f.name)
 	}
-	fmt.Fprintf(w.stderr, "Reading %s.\n", f.name)
 	if recorded := changes.RecordedOf(w.backup.BackupStatus().Continuous); target == nil && s.snapshot == "" && recorded.Revision > p.Base.Revision {
 		fmt.Fprintf(w.stderr, "It ends at revision %d. To include the recorded changes up to revision %d, use --%slatest.\n", p.Base.Revision, recorded.Revision, s.flagPrefix)
+	}
+	if f.path != "" {
+		return nil
 	}
 	path, erase, err := stored.Described(limited, w.store, w.keys.Key, w.dir, p.Base)
 	if err != nil {
