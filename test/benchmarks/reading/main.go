@@ -32,6 +32,8 @@ import (
 
 const (
 	rounds = 3
+	// startTimeout is for etcd to index every key, and to answer.
+	startTimeout = 10 * time.Minute
 	// prefix selects one key in 256.
 	prefix = database.KeyPrefix + "ab"
 )
@@ -204,6 +206,8 @@ func (b *bench) theirs(ctx context.Context, path string) (found []entry, seconds
 	if err := m.Restart(); err != nil {
 		return nil, 0, err
 	}
+	ctx, cancel := context.WithTimeout(ctx, startTimeout)
+	defer cancel()
 	if err := c.Healthy(ctx, m); err != nil {
 		return nil, 0, err
 	}
@@ -212,8 +216,6 @@ func (b *bench) theirs(ctx context.Context, path string) (found []entry, seconds
 		return nil, 0, err
 	}
 	defer func() { _ = client.Close() }() // It has only read.
-	ctx, cancel := context.WithTimeout(ctx, time.Minute)
-	defer cancel()
 	answer, err := client.Get(ctx, prefix, clientv3.WithPrefix())
 	if err != nil {
 		return nil, 0, err
