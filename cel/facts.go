@@ -169,16 +169,14 @@ func (s subject) findOperations(f *Facts) error {
 	return err
 }
 
-// findBackup ignores snapshots that were taken without a quorum, because they may lack writes,
-// and imported and derived ones, whose data is older than their time.
+// findBackup ignores snapshots that were taken without a quorum, because they may lack writes.
 func (s subject) findBackup(f *Facts) error {
 	backups, err := s.referring(s.backups)
 	for _, b := range backups {
 		snapshots, _ := fieldAt(b, "status", "snapshots").([]any)
 		for _, snapshot := range snapshots {
 			taken, err := time.Parse(time.RFC3339, textAt(snapshot, "time"))
-			current := fieldAt(snapshot, "withoutQuorum") != true && fieldAt(snapshot, "imported") != true && textAt(snapshot, "derivedFrom") == ""
-			if err == nil && textAt(snapshot, "verified") != "" && current && taken.After(f.LastVerifiedBackup) {
+			if err == nil && textAt(snapshot, "verified") != "" && fieldAt(snapshot, "withoutQuorum") != true && taken.After(f.LastVerifiedBackup) {
 				f.LastVerifiedBackup = taken
 			}
 		}

@@ -194,8 +194,6 @@ func TestFacts(t *testing.T) {
     snapshots:
     - {time: "2030-01-01T11:50:00Z"}
     - {time: "2030-01-01T11:40:00Z", verified: "2030-01-01T11:41:00Z", withoutQuorum: true}
-    - {time: "2030-01-01T11:42:00Z", verified: "2030-01-01T11:43:00Z", imported: true}
-    - {time: "2030-01-01T11:44:00Z", verified: "2030-01-01T11:45:00Z", derivedFrom: etcd-20300101T110000Z.snapshot.age}
     - {time: "2030-01-01T11:00:00Z", verified: "2030-01-01T11:55:00Z"}
     - {time: "2030-01-01T10:00:00Z", verified: "2030-01-01T11:56:00Z"}
 %[3]s:

@@ -12,10 +12,10 @@ import (
 )
 
 // Answered reports whether one of the snapshots was begun after the request. One of a clock that
-// was ahead does not count, nor does an imported or derived one.
+// was ahead does not count.
 func Answered(r *v1alpha1.SnapshotRequest, snapshots []v1alpha1.Snapshot, now time.Time) bool {
 	return slices.ContainsFunc(snapshots, func(s v1alpha1.Snapshot) bool {
-		return s.IsTaken() && s.Time.After(r.Since.Time) && !s.Time.After(now) && s.UndoOf == r.UndoOf
+		return s.Time.After(r.Since.Time) && !s.Time.After(now) && s.UndoOf == r.UndoOf
 	})
 }
 

@@ -15,7 +15,7 @@ import (
 // +kubebuilder:printcolumn:name="Etcd",type=string,JSONPath=`.spec.etcdRef.name`,description="The Etcd that is backed up"
 // +kubebuilder:printcolumn:name="Schedule",type=string,JSONPath=`.spec.schedule`,description="When snapshots are taken"
 // +kubebuilder:printcolumn:name="Ready",type=string,JSONPath=`.status.conditions[?(@.type=="Ready")].status`,description="Whether the last snapshot was taken and verified"
-// +kubebuilder:printcolumn:name="Latest",type=date,JSONPath=`.status.lastSnapshotTime`,description="The age of the newest snapshot that was taken"
+// +kubebuilder:printcolumn:name="Latest",type=date,JSONPath=`.status.snapshots[0].time`,description="The age of the newest snapshot"
 // +kubebuilder:printcolumn:name="Waiting For",type=string,priority=1,JSONPath=`.status.conditions[?(@.type=="Stalled")].message`,description="The problem that blocks progress"
 // +kubebuilder:printcolumn:name="Age",type=date,JSONPath=`.metadata.creationTimestamp`
 type EtcdBackup struct {

@@ -97,7 +97,7 @@ type SnapshotChoice struct {
 	// +required
 	BackupRef LocalRef `json:"backupRef"`
 
-	// snapshot is the name of a snapshot in the backup's status.snapshots. Set
+	// snapshot is the name of a snapshot that the backup's status lists. Set
 	// either snapshot or target.
 	// +optional
 	Snapshot SnapshotName `json:"snapshot,omitempty"`

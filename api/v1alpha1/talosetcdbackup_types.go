@@ -1,6 +1,8 @@
 package v1alpha1
 
 import (
+	"slices"
+
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
@@ -14,7 +16,7 @@ import (
 // +kubebuilder:printcolumn:name="Cluster",type=string,JSONPath=`.spec.clusterRef.name`,description="The TalosCluster that is backed up"
 // +kubebuilder:printcolumn:name="Schedule",type=string,JSONPath=`.spec.schedule`,description="When snapshots are taken"
 // +kubebuilder:printcolumn:name="Ready",type=string,JSONPath=`.status.conditions[?(@.type=="Ready")].status`,description="Whether the last snapshot was taken and verified"
-// +kubebuilder:printcolumn:name="Latest",type=date,JSONPath=`.status.lastSnapshotTime`,description="The age of the newest snapshot that was taken"
+// +kubebuilder:printcolumn:name="Latest",type=date,JSONPath=`.status.snapshots[0].time`,description="The age of the newest snapshot"
 // +kubebuilder:printcolumn:name="Waiting For",type=string,priority=1,JSONPath=`.status.conditions[?(@.type=="Stalled")].message`,description="The problem that blocks progress"
 // +kubebuilder:printcolumn:name="Age",type=date,JSONPath=`.metadata.creationTimestamp`
 type TalosEtcdBackup struct {
@@ -137,17 +139,19 @@ type TalosEtcdBackupStatus struct {
 	// +optional
 	// +kubebuilder:validation:MaxLength=253
 	ObservedBackupRequest string `json:"observedBackupRequest,omitempty"`
-	// lastSnapshotTime is when the newest snapshot was taken. Imported and
-	// derived snapshots do not count.
-	// +optional
-	LastSnapshotTime *metav1.Time `json:"lastSnapshotTime,omitempty"`
 	// snapshots lists the snapshots in the object store, newest first, at most
-	// 500. Imported and derived snapshots follow all others. It is refreshed
-	// after each backup and each pruning.
+	// 500. It is refreshed after each backup and each pruning.
 	// +optional
 	// +listType=atomic
 	// +kubebuilder:validation:MaxItems=500
 	Snapshots []Snapshot `json:"snapshots,omitempty"`
+	// otherSnapshots lists the imported and derived snapshots, newest first, at
+	// most 500. Their data is older than their time, so they count as no backup
+	// and are restored only by name.
+	// +optional
+	// +listType=atomic
+	// +kubebuilder:validation:MaxItems=500
+	OtherSnapshots []Snapshot `json:"otherSnapshots,omitempty"`
 	// signedSince is when a signed snapshot was first seen in the object store.
 	// After that, an unsigned snapshot is accepted only if it is already listed
 	// in snapshots.
@@ -156,6 +160,11 @@ type TalosEtcdBackupStatus struct {
 	// continuous reports the recorded changes.
 	// +optional
 	Continuous *ContinuousStatus `json:"continuous,omitempty"`
+}
+
+// AllSnapshots returns the snapshots that can be restored by name: those that were taken, and then the others.
+func (s *TalosEtcdBackupStatus) AllSnapshots() []Snapshot {
+	return slices.Concat(s.Snapshots, s.OtherSnapshots)
 }
 
 // Snapshot describes a snapshot in the object store.
@@ -182,12 +191,13 @@ type Snapshot struct {
 	// +optional
 	// +kubebuilder:validation:Minimum=0
 	OldestRevision int64 `json:"oldestRevision,omitempty"`
-	// imported is true if the snapshot was stored by `quorate backup import`. It
-	// is restored only by name.
+	// imported is true if the snapshot was stored by `quorate backup import`. Such
+	// a snapshot is listed in otherSnapshots.
 	// +optional
 	Imported bool `json:"imported,omitempty"`
 	// derivedFrom is set if a restore built this snapshot for its target, and
-	// names the snapshot that it started from. It is restored only by name.
+	// names the snapshot that it started from. Such a snapshot is listed in
+	// otherSnapshots.
 	// +optional
 	// +kubebuilder:validation:MaxLength=63
 	DerivedFrom string `json:"derivedFrom,omitempty"`

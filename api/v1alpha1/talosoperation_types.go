@@ -60,7 +60,7 @@ type EtcdRestoreSpec struct {
 	// to the same cluster.
 	// +required
 	BackupRef LocalRef `json:"backupRef"`
-	// snapshot is the name of a snapshot in the backup's status.snapshots, such
+	// snapshot is the name of a snapshot that the backup's status lists, such
 	// as etcd-20300102T150405Z.snapshot.age. Set either snapshot or target.
 	// +optional
 	// +kubebuilder:validation:MaxLength=253

@@ -2393,12 +2393,15 @@ func (in *TalosEtcdBackupStatus) DeepCopyInto(out *TalosEtcdBackupStatus) {
 			(*in)[i].DeepCopyInto(&(*out)[i])
 		}
 	}
-	if in.LastSnapshotTime != nil {
-		in, out := &in.LastSnapshotTime, &out.LastSnapshotTime
-		*out = (*in).DeepCopy()
-	}
 	if in.Snapshots != nil {
 		in, out := &in.Snapshots, &out.Snapshots
+		*out = make([]Snapshot, len(*in))
+		for i := range *in {
+			(*in)[i].DeepCopyInto(&(*out)[i])
+		}
+	}
+	if in.OtherSnapshots != nil {
+		in, out := &in.OtherSnapshots, &out.OtherSnapshots
 		*out = make([]Snapshot, len(*in))
 		for i := range *in {
 			(*in)[i].DeepCopyInto(&(*out)[i])

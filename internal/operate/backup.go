@@ -36,7 +36,7 @@ func Backups[T any, P interface {
 func Snapshots(backups ...v1alpha1.Backup) []Snapshot {
 	found := []Snapshot{}
 	for _, b := range backups {
-		for _, s := range b.BackupStatus().Snapshots {
+		for _, s := range b.BackupStatus().AllSnapshots() {
 			found = append(found, Snapshot{b.GetNamespace(), b.GetName(), b.BackupSpec().ClusterRef.Name, s})
 		}
 	}

@@ -158,11 +158,12 @@ func chooseSnapshot(ctx context.Context, kube client.Reader, e *v1alpha1.Etcd, r
 		return nil, chosen, fmt.Errorf("list the EtcdBackups: %w", err)
 	}
 	for _, b := range all.Items {
-		i := slices.IndexFunc(b.Status.Snapshots, func(s v1alpha1.Snapshot) bool {
+		listed := b.Status.AllSnapshots()
+		i := slices.IndexFunc(listed, func(s v1alpha1.Snapshot) bool {
 			return s.Name == r.Snapshot || r.Snapshot == "" && s.UndoOf == "" && s.IsTaken()
 		})
-		if b.Spec.EtcdRef.Name == e.Name && cmp.Or(r.Backup, b.Name) == b.Name && i >= 0 && b.Status.Snapshots[i].Name > chosen.Name {
-			backup, chosen = &b, b.Status.Snapshots[i]
+		if b.Spec.EtcdRef.Name == e.Name && cmp.Or(r.Backup, b.Name) == b.Name && i >= 0 && listed[i].Name > chosen.Name {
+			backup, chosen = &b, listed[i]
 		}
 	}
 	if backup == nil {

@@ -60,7 +60,11 @@ func TestImportedAndDerivedSnapshotsAreRestoredOnlyByName(t *testing.T) {
 	const taken, imported, derived = "etcd-20300102T130000Z.snapshot.age", "etcd-20300102T140000Z.snapshot.age", "etcd-20300102T150000Z.snapshot.age"
 	backupOf := func(name string, snapshots ...v1alpha1.Snapshot) *v1alpha1.EtcdBackup {
 		b := &v1alpha1.EtcdBackup{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: name}}
-		b.Spec.EtcdRef.Name, b.Status.Snapshots = "main", snapshots
+		if b.Spec.EtcdRef.Name = "main"; snapshots[0].IsTaken() {
+			b.Status.Snapshots = snapshots
+		} else {
+			b.Status.OtherSnapshots = snapshots
+		}
 		return b
 	}
 	kube := fake.NewClientBuilder().WithScheme(Scheme()).WithObjects(backupOf("daily", v1alpha1.Snapshot{Name: taken}),

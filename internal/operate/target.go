@@ -68,7 +68,7 @@ type span struct {
 
 // spansOf returns the spans in a backup's status, which are none if it lacks the named base.
 func spansOf(status v1alpha1.TalosEtcdBackupStatus, base string) (spans []span) {
-	for _, s := range status.Snapshots {
+	for _, s := range status.AllSnapshots() {
 		if s.Name == base || base == "" && s.IsTaken() {
 			// The oldest revision is 0 if it is unknown, and the controller then finds out. An empty cluster is at revision 1.
 			spans = append(spans, span{RestorableRange: v1alpha1.RestorableRange{From: s.Time, To: s.Time, FromRevision: s.OldestRevision, ToRevision: max(s.Revision, 1)}})

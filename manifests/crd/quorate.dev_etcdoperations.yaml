@@ -132,7 +132,7 @@ spec:
                     type: object
                   snapshot:
                     description: |-
-                      snapshot is the name of a snapshot in the backup's status.snapshots. Set
+                      snapshot is the name of a snapshot that the backup's status lists. Set
                       either snapshot or target.
                     maxLength: 63
                     pattern: ^etcd-[0-9]{8}T[0-9]{6}Z\.snapshot\.age$

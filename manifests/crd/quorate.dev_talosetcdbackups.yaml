@@ -33,8 +33,8 @@ spec:
       jsonPath: .status.conditions[?(@.type=="Ready")].status
       name: Ready
       type: string
-    - description: The age of the newest snapshot that was taken
-      jsonPath: .status.lastSnapshotTime
+    - description: The age of the newest snapshot
+      jsonPath: .status.snapshots[0].time
       name: Latest
       type: date
     - description: The problem that blocks progress
@@ -341,12 +341,6 @@ spec:
                     format: date-time
                     type: string
                 type: object
-              lastSnapshotTime:
-                description: |-
-                  lastSnapshotTime is when the newest snapshot was taken. Imported and
-                  derived snapshots do not count.
-                format: date-time
-                type: string
               observedBackupRequest:
                 description: |-
                   observedBackupRequest is the last value of the
@@ -360,18 +354,11 @@ spec:
                 format: int64
                 minimum: -1
                 type: integer
-              signedSince:
+              otherSnapshots:
                 description: |-
-                  signedSince is when a signed snapshot was first seen in the object store.
-                  After that, an unsigned snapshot is accepted only if it is already listed
-                  in snapshots.
-                format: date-time
-                type: string
-              snapshots:
-                description: |-
-                  snapshots lists the snapshots in the object store, newest first, at most
-                  500. Imported and derived snapshots follow all others. It is refreshed
-                  after each backup and each pruning.
+                  otherSnapshots lists the imported and derived snapshots, newest first, at
+                  most 500. Their data is older than their time, so they count as no backup
+                  and are restored only by name.
                 items:
                   description: Snapshot describes a snapshot in the object store.
                   properties:
@@ -383,13 +370,111 @@ spec:
                     derivedFrom:
                       description: |-
                         derivedFrom is set if a restore built this snapshot for its target, and
-                        names the snapshot that it started from. It is restored only by name.
+                        names the snapshot that it started from. Such a snapshot is listed in
+                        otherSnapshots.
                       maxLength: 63
                       type: string
                     imported:
                       description: |-
-                        imported is true if the snapshot was stored by `quorate backup import`. It
-                        is restored only by name.
+                        imported is true if the snapshot was stored by `quorate backup import`. Such
+                        a snapshot is listed in otherSnapshots.
+                      type: boolean
+                    metadataSum:
+                      description: |-
+                        metadataSum is the checksum of an unsigned snapshot's metadata when it was
+                        first seen: "sha256:" followed by 64 hexadecimal digits. If the metadata
+                        changes, the snapshot is no longer accepted.
+                      maxLength: 71
+                      type: string
+                    name:
+                      description: |-
+                        name is the object's name without the prefix, such as
+                        etcd-20300102T150405Z.snapshot.age.
+                      maxLength: 63
+                      minLength: 1
+                      type: string
+                    oldestRevision:
+                      description: |-
+                        oldestRevision is the earliest revision that the snapshot's history has.
+                        It is unset for snapshots that older versions of Quorate took.
+                      format: int64
+                      minimum: 0
+                      type: integer
+                    revision:
+                      description: revision is the etcd revision of the snapshot.
+                      format: int64
+                      minimum: 0
+                      type: integer
+                    signed:
+                      description: |-
+                        signed is true if the snapshot's metadata is signed with a key derived
+                        from the secrets bundle or the backup's identity. Older versions of
+                        Quorate did not sign snapshots.
+                      type: boolean
+                    size:
+                      description: size is the size of the encrypted object, in bytes.
+                      format: int64
+                      minimum: 0
+                      type: integer
+                    time:
+                      description: time is when the snapshot was taken.
+                      format: date-time
+                      type: string
+                    undoOf:
+                      description: |-
+                        undoOf is set on the safety snapshot taken before a restore, and names
+                        that restore's operation.
+                      maxLength: 253
+                      type: string
+                    verified:
+                      description: verified is when the snapshot was last downloaded,
+                        decrypted and opened.
+                      format: date-time
+                      type: string
+                    withoutQuorum:
+                      description: |-
+                        withoutQuorum is true if etcd had no quorum when the snapshot was taken.
+                        The snapshot has one member's data, and may lack the last acknowledged
+                        writes.
+                      type: boolean
+                  required:
+                  - name
+                  - size
+                  - time
+                  type: object
+                maxItems: 500
+                type: array
+                x-kubernetes-list-type: atomic
+              signedSince:
+                description: |-
+                  signedSince is when a signed snapshot was first seen in the object store.
+                  After that, an unsigned snapshot is accepted only if it is already listed
+                  in snapshots.
+                format: date-time
+                type: string
+              snapshots:
+                description: |-
+                  snapshots lists the snapshots in the object store, newest first, at most
+                  500. It is refreshed after each backup and each pruning.
+                items:
+                  description: Snapshot describes a snapshot in the object store.
+                  properties:
+                    dataDisputed:
+                      description: |-
+                        dataDisputed is true if the Etcd's members had different data when the
+                        snapshot was taken. The snapshot has one member's data, which may be wrong.
+                      type: boolean
+                    derivedFrom:
+                      description: |-
+                        derivedFrom is set if a restore built this snapshot for its target, and
+                        names the snapshot that it started from. Such a snapshot is listed in
+                        otherSnapshots.
+                      maxLength: 63
+                      type: string
+                    imported:
+                      description: |-
+                        imported is true if the snapshot was stored by `quorate backup import`. Such
+                        a snapshot is listed in otherSnapshots.
                       type: boolean
                     metadataSum:
                       description: |-

@@ -140,7 +140,7 @@ spec:
                     type: string
                   snapshot:
                     description: |-
-                      snapshot is the name of a snapshot in the backup's status.snapshots, such
+                      snapshot is the name of a snapshot that the backup's status lists, such
                       as etcd-20300102T150405Z.snapshot.age. Set either snapshot or target.
                     maxLength: 253
                     type: string

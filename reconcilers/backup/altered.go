@@ -26,7 +26,7 @@ func (c Catalog) vanished(listed []v1alpha1.Snapshot, retention int) (names []st
 	for _, s := range listed {
 		newer, found := slices.BinarySearchFunc(c.Whole, s.Name, func(e Entry, name string) int { return cmp.Compare(name, e.Name) })
 		unproved := slices.ContainsFunc(c.Unproved, func(u Unproved) bool { return u.Name == s.Name })
-		if s.IsTaken() && !found && !unproved && newer < retention {
+		if !found && !unproved && newer < retention {
 			names = append(names, s.Name)
 		}
 	}
@@ -45,10 +45,7 @@ func (c *backupCycle) compare() {
 // remember writes down what is in the store, for what becomes of it there.
 func (c *backupCycle) remember() {
 	s := c.backup.BackupStatus()
-	s.Snapshots, s.LastSnapshotTime = c.seen.snapshots(), nil
-	if len(c.seen.Whole) > 0 {
-		s.LastSnapshotTime = &s.Snapshots[0].Time
-	}
+	s.Snapshots, s.OtherSnapshots = c.seen.snapshots(), c.seen.otherSnapshots()
 	if s.SignedSince == nil && slices.ContainsFunc(s.Snapshots, func(s v1alpha1.Snapshot) bool { return s.Signed }) {
 		now := metav1.NewTime(c.Clock.Now())
 		s.SignedSince = &now

@@ -16,8 +16,6 @@ import (
 const (
 	// maxListed is what the API allows.
 	maxListed = 500
-	// minNotTaken is how many of those places imported and derived snapshots can always have.
-	minNotTaken = 20
 	// leftoverAge is after how long what is not whole is removed: nobody writes one for
 	// so long.
 	leftoverAge = 24 * time.Hour
@@ -177,15 +175,20 @@ func (o owner) hasImported(m snapshot.Meta, data []byte, name string) bool {
 	return o.etcd && m.IsImported() && m.Namespace == o.namespace && m.Cluster == o.cluster && m.Name == name && o.key != nil && o.key.CheckMeta(data, name) == nil
 }
 
-// snapshots is status.snapshots. Those that were taken come first, because older clients take the first for the newest.
-func (c Catalog) snapshots() (out []v1alpha1.Snapshot) {
-	taken := min(len(c.Whole), maxListed-min(len(c.NotTaken), minNotTaken))
-	for i, e := range slices.Concat(c.Whole[:taken], c.NotTaken[:min(len(c.NotTaken), maxListed-taken)]) {
+// snapshots is status.snapshots. Imported and derived snapshots are not marked in it but left out, because older
+// CRDs would drop a mark, and older releases and users' rules would not read it.
+func (c Catalog) snapshots() []v1alpha1.Snapshot { return listOf(c.Whole, false) }
+
+// otherSnapshots is status.otherSnapshots.
+func (c Catalog) otherSnapshots() []v1alpha1.Snapshot { return listOf(c.NotTaken, true) }
+
+func listOf(entries []Entry, notTaken bool) (out []v1alpha1.Snapshot) {
+	for _, e := range entries[:min(len(entries), maxListed)] {
 		s := v1alpha1.Snapshot{Name: e.Name, Time: metav1.NewTime(e.Time), Size: e.Size, Revision: e.Revision, UndoOf: e.UndoOf, WithoutQuorum: e.WithoutQuorum(), DataDisputed: e.DataDisputed, Signed: e.Signature != "", MetadataSum: e.MetaSum}
 		if s.OldestRevision = e.OldestRevision; e.Derived != nil {
 			s.DerivedFrom = e.Derived.From
 		} else {
-			s.Imported = i >= taken
+			s.Imported = notTaken
 		}
 		if e.Verified != nil {
 			at := metav1.NewTime(e.Verified.At)

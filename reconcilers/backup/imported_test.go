@@ -73,8 +73,11 @@ func (s *shelf) expect(want ...string) v1alpha1.TalosEtcdBackupStatus {
 	if err := s.api.Get(s.t.Context(), nightly, b); err != nil {
 		s.t.Fatal(err)
 	}
+	if slices.ContainsFunc(b.Status.Snapshots, func(s v1alpha1.Snapshot) bool { return !s.IsTaken() }) {
+		s.t.Fatalf("older releases and users' rules would count all of status.snapshots as backups: %+v", b.Status.Snapshots)
+	}
 	var got []string
-	for _, listed := range b.Status.Snapshots {
+	for _, listed := range b.Status.AllSnapshots() {
 		got = append(got, listed.Name)
 	}
 	if !slices.Equal(got, want) {
@@ -87,7 +90,7 @@ func TestImportsAreListedLastAndCountForNothing(t *testing.T) {
 	s := newShelf(t)
 	old, recent := s.keep(900*time.Hour, snapshot.Meta{}), s.keep(time.Minute, snapshot.Meta{})
 	status := s.expect(recent, old)
-	if ready := meta.FindStatusCondition(status.Conditions, v1alpha1.ConditionReady); ready.Reason != v1alpha1.ReasonNoSnapshot || !status.Snapshots[0].Imported || status.LastSnapshotTime != nil {
+	if ready := meta.FindStatusCondition(status.Conditions, v1alpha1.ConditionReady); ready.Reason != v1alpha1.ReasonNoSnapshot || !status.OtherSnapshots[0].Imported {
 		t.Errorf("with imports alone, the status is %+v", status)
 	}
 	if guard.Answered(&v1alpha1.SnapshotRequest{Since: metav1.NewTime(start.Add(-time.Hour))}, status.Snapshots, start) {
@@ -96,7 +99,7 @@ func TestImportsAreListedLastAndCountForNothing(t *testing.T) {
 
 	s.keep(3*time.Hour, snapshot.Meta{EtcdUID: "e-1"})
 	taken := s.keep(2*time.Hour, snapshot.Meta{EtcdUID: "e-1"})
-	if status = s.expect(taken, recent, old); status.Snapshots[0].Imported || !status.LastSnapshotTime.Equal(&status.Snapshots[0].Time) {
+	if status = s.expect(taken, recent, old); len(status.Snapshots) != 1 {
 		t.Errorf("with a snapshot that was taken, the status is %+v", status)
 	}
 
@@ -134,17 +137,9 @@ func TestDerivedSnapshotsStayForAWeek(t *testing.T) {
 	if err := errors.Join(err, s.api.Create(t.Context(), op), s.api.Update(t.Context(), e)); err != nil {
 		t.Fatal(err)
 	}
-	listed := s.expect(taken, ofImport, recent, ordered, source).Snapshots
+	status := s.expect(taken, ofImport, recent, ordered, source)
+	listed := status.AllSnapshots()
 	if listed[0].OldestRevision != 4 || listed[1].Imported || listed[1].DerivedFrom != taken || listed[2].DerivedFrom != taken || len(s.files()) != 2*len(listed) {
 		t.Errorf("listed are %+v, and stored %q", listed, s.files())
-	}
-}
-
-func TestAFullListHasRoomForImports(t *testing.T) {
-	for _, c := range []struct{ taken, imported, want int }{{maxListed, 1, 1}, {maxListed, 100, minNotTaken}, {1, maxListed, maxListed - 1}} {
-		listed := Catalog{Whole: make([]Entry, c.taken), NotTaken: make([]Entry, c.imported)}.snapshots()
-		if all, got := len(listed), len(slices.DeleteFunc(listed, v1alpha1.Snapshot.IsTaken)); all != maxListed || got != c.want {
-			t.Errorf("%+v: %d of %d are imports", c, got, all)
-		}
 	}
 }

@@ -117,10 +117,10 @@ func (o *options) awaitListing(ctx context.Context, b *v1alpha1.EtcdBackup, name
 	}
 	err := wait.PollUntilContextTimeout(ctx, lookEvery, listingPatience, true, func(context.Context) (bool, error) {
 		now, err := o.get(ctx, b.Namespace, "etcdbackup/"+b.Name)
-		return err == nil && slices.ContainsFunc(now.BackupStatus().Snapshots, func(s v1alpha1.Snapshot) bool { return s.Name == name }), err
+		return err == nil && slices.ContainsFunc(now.BackupStatus().OtherSnapshots, func(s v1alpha1.Snapshot) bool { return s.Name == name }), err
 	})
 	if wait.Interrupted(err) {
-		return errors.New("the controller has not answered")
+		return errors.New("the controller has not answered, or it or its CRDs are older than this command")
 	}
 	return err
 }

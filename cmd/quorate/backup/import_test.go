@@ -26,16 +26,16 @@ func TestImportWaitsForTheListing(t *testing.T) {
 		refusal error
 		lists   bool
 	}{
-		"<nil>":                           {lists: true},
-		"request a listing: forbidden":    {refusal: errors.New("forbidden")},
-		"the controller has not answered": {},
+		"<nil>":                        {lists: true},
+		"request a listing: forbidden": {refusal: errors.New("forbidden")},
+		"the controller has not answered, or it or its CRDs are older than this command": {},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			b, o := &v1alpha1.EtcdBackup{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "hourly"}}, newOptions()
 			o.client = fake.NewClientBuilder().WithScheme(operate.Scheme()).WithObjects(b).WithInterceptorFuncs(interceptor.Funcs{
 				Patch: func(ctx context.Context, kube client.WithWatch, changed client.Object, _ client.Patch, _ ...client.PatchOption) error {
 					if c.lists && changed.GetAnnotations()[v1alpha1.AnnotationReconcileRequested] != "" {
-						changed.(*v1alpha1.EtcdBackup).Status.Snapshots = []v1alpha1.Snapshot{{Name: twoOClock}}
+						changed.(*v1alpha1.EtcdBackup).Status.OtherSnapshots = []v1alpha1.Snapshot{{Name: twoOClock}}
 						return kube.Update(ctx, changed)
 					}
 					return c.refusal

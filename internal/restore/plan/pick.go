@@ -78,12 +78,12 @@ func pickBackup(ctx context.Context, kube client.Reader, cluster *v1alpha1.Talos
 // too, with the time that its name has.
 func pickSnapshot(b *v1alpha1.TalosEtcdBackup, name string) (s v1alpha1.Snapshot, err error) {
 	if name == "" {
-		if len(defaults(b)) == 0 {
+		if len(b.Status.Snapshots) == 0 {
 			return s, choicef("TalosEtcdBackup %s has no snapshots yet; take one with %s", b.Name, shell.Command("quorate", "backup", "now", b.Name, "-n", b.Namespace))
 		}
 		return defaults(b)[0], nil
 	}
-	for _, s := range b.Status.Snapshots {
+	for _, s := range b.Status.AllSnapshots() {
 		if s.Name == name {
 			return s, nil
 		}
@@ -100,11 +100,9 @@ func pickSnapshot(b *v1alpha1.TalosEtcdBackup, name string) (s v1alpha1.Snapshot
 func defaults(b *v1alpha1.TalosEtcdBackup) []v1alpha1.Snapshot {
 	var ordinary, undos []v1alpha1.Snapshot
 	for _, s := range b.Status.Snapshots {
-		switch {
-		case !s.IsTaken():
-		case s.UndoOf == "":
+		if s.UndoOf == "" {
 			ordinary = append(ordinary, s)
-		default:
+		} else {
 			undos = append(undos, s)
 		}
 	}

@@ -141,7 +141,7 @@ func newFacts(r Request) *Facts {
 	if r.Operation != nil {
 		p.Confirm = &r.Operation.Spec.EtcdRestore.Confirm
 	} else if r.Target == nil {
-		p.Listed = slices.ContainsFunc(b.Status.Snapshots, func(s v1alpha1.Snapshot) bool { return s.Name == r.Snapshot })
+		p.Listed = slices.ContainsFunc(b.Status.AllSnapshots(), func(s v1alpha1.Snapshot) bool { return s.Name == r.Snapshot })
 	}
 	return f
 }

@@ -57,7 +57,7 @@ func (s scene) recorded(t *testing.T, e *v1alpha1.Etcd, contents ...[]string) {
 		b.Status.Snapshots = append([]v1alpha1.Snapshot{{Name: name, Time: at, Size: is.Size, Verified: new(at), Revision: 100, Signed: true}}, b.Status.Snapshots...)
 		at = ago(10)
 	}
-	b.Status.Snapshots = append(b.Status.Snapshots, v1alpha1.Snapshot{Name: snapshot.SnapshotName(ago(3).Time), Time: ago(3), Verified: new(ago(3)), Imported: true})
+	b.Status.OtherSnapshots = []v1alpha1.Snapshot{{Name: snapshot.SnapshotName(ago(3).Time), Time: ago(3), Verified: new(ago(3)), Imported: true}}
 	b.Status.Conditions = []metav1.Condition{condition(v1alpha1.ConditionRecording, "Recording", "Every change is recorded.")}
 	b.Status.Continuous = &v1alpha1.ContinuousStatus{RecordedUntil: new(ago(0)), Ranges: []v1alpha1.RestorableRange{
 		{From: ago(10), To: ago(0), FromRevision: 48000, ToRevision: 48200}, {From: ago(70), To: ago(30), FromRevision: 100, ToRevision: 200},

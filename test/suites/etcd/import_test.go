@@ -39,7 +39,7 @@ func TestImportIsRestoredByName(t *testing.T) {
 	taken := v.take()
 	v.patch(`{"retention":1}`)
 	p.quorate("backup import yearly --member-database "+packed, 0, "verified 50 keys")
-	listed := v.get().Status.Snapshots
+	listed := v.get().Status.AllSnapshots()
 	if len(listed) != 3 || listed[0].Name != taken || slices.ContainsFunc(listed[1:], v1alpha1.Snapshot.IsTaken) {
 		t.Fatalf("want %s and then two imports: %+v", taken, listed)
 	}

@@ -194,11 +194,9 @@ func machineState(m *v1alpha1.TalosMachine) state {
 }
 
 func backupOf(b v1alpha1.Backup) backup {
-	out, listed := backup{Object: b, Recording: recordingOf(b, maxRecent)}, map[bool]int{}
-	for _, s := range b.BackupStatus().Snapshots {
-		if listed[s.IsTaken()]++; listed[s.IsTaken()] <= maxRecent {
-			out.Newest = append(out.Newest, s)
-		}
+	out := backup{Object: b, Recording: recordingOf(b, maxRecent)}
+	for _, listed := range [][]v1alpha1.Snapshot{b.BackupStatus().Snapshots, b.BackupStatus().OtherSnapshots} {
+		out.Newest = append(out.Newest, listed[:min(len(listed), maxRecent)]...)
 	}
 	ready := meta.FindStatusCondition(b.BackupStatus().Conditions, v1alpha1.ConditionReady)
 	notReady := ready != nil && ready.Status != metav1.ConditionTrue

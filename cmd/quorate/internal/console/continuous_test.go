@@ -51,14 +51,14 @@ func TestImportedAndDerivedSnapshotsAreMarked(t *testing.T) {
 	for i := range others {
 		others[i].Time, others[i].Verified = metav1.Now(), new(metav1.Now())
 	}
-	if s.backup.Status.Snapshots = others; !lastVerified(s.backup).IsZero() {
+	if s.backup.Status.OtherSnapshots = others; !lastVerified(s.backup).IsZero() {
 		t.Error("they count as the last backup")
 	}
 	talos := []v1alpha1.TalosEtcdBackup{{Status: s.backup.Status}}
 	if got := suggested(newestFirst(talos)); got.Name != "" {
 		t.Errorf("%s is suggested", got.Name)
 	}
-	s.backup.Status.Snapshots = append(make([]v1alpha1.Snapshot, 2*maxRecent), others...)
+	s.backup.Status.Snapshots = make([]v1alpha1.Snapshot, 2*maxRecent)
 	s.save()
 	s.send(asHTML, "/etcds/shop/orders", nil, http.StatusOK, "<small>imported</small>", "/restore/hourly/imported", "<small>built by a restore</small>")
 }

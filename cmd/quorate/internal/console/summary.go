@@ -215,7 +215,7 @@ func (c *summary) addBackups(backups []v1alpha1.Backup, denied bool) {
 
 func lastVerified(b v1alpha1.Backup) time.Time {
 	for _, s := range b.BackupStatus().Snapshots {
-		if s.Verified != nil && s.IsTaken() {
+		if s.Verified != nil {
 			return s.Time.Time
 		}
 	}

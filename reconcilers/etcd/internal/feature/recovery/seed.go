@@ -195,7 +195,7 @@ func (r *Reconciler) seedJob(ctx context.Context) (job seed.Job, identity string
 		return job, "", err
 	}
 	job.Floor = max(job.Floor, other)
-	for _, listed := range chosen.backup.Status.Snapshots {
+	for _, listed := range chosen.backup.Status.AllSnapshots() {
 		if !listed.Imported { // An import has the revisions of another cluster.
 			job.Floor = max(job.Floor, listed.Revision)
 		}
