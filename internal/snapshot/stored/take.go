@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"os"
 	"time"
 
@@ -275,8 +276,11 @@ func Plain(ctx context.Context, s store.Store, key *snapshot.Key, scratch, name 
 func Described(ctx context.Context, s store.Store, key *snapshot.Key, scratch string, meta snapshot.Meta) (path string, erase func() error, err error) {
 	err = download(ctx, s, key, meta.Name, func(plain io.Reader, size int64) (err error) {
 		path, erase, err = snapshot.Spill(ctx, scratch, size, func(w io.Writer) error {
-			_, sum, err := snapshot.Check(io.TeeReader(plain, w))
-			if err == nil && sum != meta.PlainSum {
+			limited := &io.LimitedReader{R: plain, N: min(meta.PlainSize, math.MaxInt64-1) + 1}
+			_, sum, err := snapshot.Check(io.TeeReader(limited, w))
+			if limited.N == 0 {
+				err = fmt.Errorf("%w: it is larger than its metadata says", snapshot.ErrDamaged)
+			} else if err == nil && sum != meta.PlainSum {
 				err = fmt.Errorf("%w: its checksum does not match its metadata", snapshot.ErrDamaged)
 			}
 			return err

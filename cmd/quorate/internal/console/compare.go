@@ -219,8 +219,8 @@ func (c *comparison) describe(ctx context.Context) (metas []snapshot.Meta, _ err
 		}
 		metas = append(metas, all[i].Meta)
 	}
-	if size := metas[0].PlainSize + metas[1].PlainSize; size > maxCompared {
-		return nil, fmt.Errorf("they have %s, and the console reads at most %s; run %s", format.Bytes(size), format.Bytes(maxCompared), c.command())
+	if a, b := metas[0].PlainSize, metas[1].PlainSize; a > maxCompared-b { // Their sum may overflow.
+		return nil, fmt.Errorf("they have %s and %s, and the console reads at most %s together; run %s", format.Bytes(a), format.Bytes(b), format.Bytes(maxCompared), c.command())
 	}
 	return metas, nil
 }

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
@@ -183,6 +184,25 @@ func TestComparisonIsRefused(t *testing.T) {
 	s.send(asHTML, comparePath, nil, http.StatusForbidden, "secrets")
 	if s.send(asJSON, comparePath, url.Values{}, http.StatusForbidden, "secrets"); scratch() > 0 {
 		t.Error("temporary files are left")
+	}
+}
+
+// Whoever has the backup's identity can sign any size.
+func TestComparisonKeepsItsSizeLimit(t *testing.T) {
+	for size, want := range map[int64]string{maxCompared: "reads at most", math.MaxInt64: "reads at most", 512: "larger than its metadata says"} {
+		s := newShop(t)
+		s.take("/a")
+		name := s.take("/b")
+		data, _, err := store.ReadSmall(t.Context(), s.bucket, snapshot.MetaName(name))
+		must(t, err)
+		m, err := snapshot.DecodeMeta(data)
+		must(t, err)
+		m.PlainSize = size
+		data, err = m.Sign(s.key)
+		must(t, err)
+		_, err = s.bucket.Put(t.Context(), snapshot.MetaName(name), bytes.NewReader(data))
+		must(t, err)
+		s.send(asJSON, comparePath, url.Values{}, http.StatusBadGateway, want)
 	}
 }
 
