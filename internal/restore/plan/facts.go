@@ -53,6 +53,8 @@ func (f *facts) plan() *Plan {
 // revision from a snapshot's history gets that snapshot's time, which is a little later.
 func (f *facts) restored() (time.Time, int64) {
 	switch t := f.request.Target; {
+	case t == nil && !f.snapshot.IsTaken():
+		return time.Time{}, f.snapshot.Revision
 	case t == nil:
 		return f.snapshot.Time.UTC(), f.snapshot.Revision
 	case f.Point != nil:

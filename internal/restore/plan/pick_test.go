@@ -88,3 +88,20 @@ func TestUndoSnapshotIsNoDefault(t *testing.T) {
 		}
 	}
 }
+
+func TestDerivedSnapshotsTimeIsNotThatOfItsData(t *testing.T) {
+	const derived = "etcd-20300102T160000Z.snapshot.age"
+	all := world()
+	for _, o := range all {
+		if b, ok := o.(*v1alpha1.TalosEtcdBackup); ok {
+			b.Status.OtherSnapshots = []v1alpha1.Snapshot{{Name: derived, Time: metav1.NewTime(later), Revision: 70, DerivedFrom: newest}}
+		}
+	}
+	p, err := planned(t, nil, Request{Snapshot: derived}, all...)
+	must(t, err)
+	var text strings.Builder
+	must(t, p.WriteText(&text))
+	if !p.Lost.Since.IsZero() || !strings.Contains(text.String(), "All writes after revision 70 will be lost") || strings.Contains(text.String(), "NotListed") {
+		t.Errorf("lost is %+v in:\n%s", p.Lost, &text)
+	}
+}

@@ -162,6 +162,8 @@ func (f *facts) warnings(p *Plan, prospect restoring.Prospect) []string {
 		say(snapshot.UnsignedWarning)
 	}
 	switch t := p.ResolvedTarget; {
+	case p.RequestedTarget == nil && !f.snapshot.IsTaken():
+		say("All writes after revision %d will be lost, including Quorate's own objects and Secrets.", f.snapshot.Revision)
 	case p.RequestedTarget == nil, t != nil && t.Time != nil:
 		say("All writes after %s will be lost%s, including Quorate's own objects and Secrets.", p.Lost.Since.Format(time.RFC3339), f.extent(p.Lost))
 	default:

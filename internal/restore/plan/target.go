@@ -18,5 +18,5 @@ func NewerChanges(b v1alpha1.Backup, s v1alpha1.Snapshot) string {
 	if newest.ToRevision == s.Revision || !newest.To.After(s.Time.Time) {
 		return ""
 	}
-	return fmt.Sprintf("Backup %s has recorded newer changes, up to %s (revision %d). To keep them, use --to-latest or --to-time.", b.GetName(), newest.To.UTC().Format(time.RFC3339), newest.ToRevision)
+	return fmt.Sprintf("Backup %s has recorded newer changes, up to %s (revision %d). To keep them, restore to the latest state or to a time (on the command line, --to-latest or --to-time).", b.GetName(), newest.To.UTC().Format(time.RFC3339), newest.ToRevision)
 }

@@ -182,8 +182,11 @@ func (v review) Changes() int64 {
 
 // Destination completes "Restore the cluster to".
 func (v review) Destination() string {
-	if v.Request.Target != nil {
+	switch {
+	case v.Request.Target != nil:
 		return v.Request.Target.String()
+	case v.Plan.Lost.Since.IsZero(): // A derived snapshot's time is not that of its data.
+		return fmt.Sprint("revision ", v.Plan.SnapshotRevision)
 	}
 	return formatTime(v.Plan.SnapshotTime)
 }
