@@ -69,7 +69,7 @@ func TestRestoreToARevision(t *testing.T) {
 	p.wantContents(before, last)
 	p.quorate("operation list", 0, fmt.Sprintf("Target: revision %d.", revision))
 	p.until("the backup to list the built snapshot", func(*v1alpha1.Etcd) error {
-		if all := v.get().Status.Snapshots; all[len(all)-1].DerivedFrom != base {
+		if all := v.get().Status.OtherSnapshots; len(all) == 0 || all[0].DerivedFrom != base {
 			return fmt.Errorf("it lists %+v", all)
 		}
 		return nil
