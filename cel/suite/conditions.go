@@ -8,7 +8,6 @@ import (
 
 	"github.com/google/cel-go/common/ast"
 	"github.com/google/cel-go/common/operators"
-	"github.com/google/cel-go/common/types"
 )
 
 // conditions lists the leaf conditions of a rule in reading order: what decides,
@@ -75,10 +74,6 @@ func isCondition(n *node) bool {
 		operators.LogicalNot, operators.In, "all", "exists", "exists_one", "existsOne",
 		"contains", "startsWith", "endsWith", "matches", "hasValue", "allowed",
 	}, function)
-}
-
-func isBool(n *node) bool {
-	return n.expr.Kind() == ast.LiteralKind && n.expr.AsLiteral().Type() == types.BoolType
 }
 
 // observer is the function that an instrumented expression passes each

@@ -26,14 +26,11 @@ var errWalked = fmt.Errorf("%w: the namespace has too many or too large objects 
 // skipped has the namespaces that have exceeded their share of a list.
 type skipped map[string]bool
 
-// selector has the API server leave them out of the remaining pages. It is nil if there are none.
+// selector has the API server leave them out of the remaining pages.
 func (s skipped) selector() fields.Selector {
 	var terms []fields.Selector
 	for _, namespace := range slices.Sorted(maps.Keys(s)) {
 		terms = append(terms, fields.OneTermNotEqualSelector("metadata.namespace", namespace))
-	}
-	if terms == nil {
-		return nil
 	}
 	return fields.AndSelectors(terms...)
 }

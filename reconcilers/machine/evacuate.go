@@ -9,6 +9,7 @@ import (
 	storagev1 "k8s.io/api/storage/v1"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/drain"
 	"github.com/quorate/quorate/reconcilers/internal/removal"
 )
@@ -96,16 +97,9 @@ func (e *evacuator) drainNode(ctx context.Context) error {
 const mostNamed = 5
 
 func drainText(node string, p drain.Progress) string {
-	text := fmt.Sprintf("Draining Node %s. Pods remaining: %d (%s).", node, len(p.Left), some(p.Left))
+	text := fmt.Sprintf("Draining Node %s. Pods remaining: %d (%s).", node, len(p.Left), conditions.List(p.Left, mostNamed))
 	if len(p.Blocked) > 0 {
-		text += " Eviction is blocked for: " + some(p.Blocked) + "."
+		text += " Eviction is blocked for: " + conditions.List(p.Blocked, mostNamed) + "."
 	}
 	return text
-}
-
-func some(names []string) string {
-	if len(names) <= mostNamed {
-		return strings.Join(names, ", ")
-	}
-	return fmt.Sprintf("%s and %d more", strings.Join(names[:mostNamed], ", "), len(names)-mostNamed)
 }

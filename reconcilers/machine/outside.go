@@ -56,7 +56,7 @@ func DialBy(a *controlplane.Access) Dial {
 	}
 }
 
-// Gate holds up what cannot be undone while a restore is on its way.
+// Gate blocks irreversible actions while a restore is in progress.
 type Gate cycle.Gate
 
 // Hold is a cluster's lock while this process holds it.

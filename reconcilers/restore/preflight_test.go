@@ -278,10 +278,10 @@ func (c comparison) Node(address string) (restore.NodeClient, error) {
 // readOnlyNode panics if a preflight calls a method that would change the node.
 type readOnlyNode struct {
 	*playedNode
-	unimplemented
+	unusedMethods
 }
 
-type unimplemented struct{ restore.NodeClient }
+type unusedMethods struct{ restore.NodeClient }
 
 func (readOnlyNode) EtcdService(context.Context) (restoring.Service, error) {
 	return restoring.Service{}, nil

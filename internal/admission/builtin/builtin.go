@@ -1,4 +1,4 @@
-// Package builtin loads the rules that the binary embeds. It imports only cel and cel/rules, so cel/suite may import it.
+// Package builtin loads the rules that the binary embeds.
 package builtin
 
 import (
