@@ -53,4 +53,5 @@ func (f *factory) restoreToATime(t *testing.T) {
 	if alarms, err := f.api(t, f.Nodes[0]).Alarms(t.Context()); err != nil || len(alarms) > 0 {
 		t.Errorf("the alarms are %v, %v", alarms, err)
 	}
+	f.recorded(t) // It resumes with a snapshot, which later steps must not mistake for their own.
 }
