@@ -54,7 +54,11 @@ func (p *EtcdPlan) addTarget(ctx context.Context, kube client.Reader, e *v1alpha
 		return nil, nil
 	}
 	p.Order.Restore = &v1alpha1.SnapshotChoice{BackupRef: v1alpha1.LocalRef{Name: chosen.Name}, Target: target, WithoutUndo: r.WithoutUndo}
-	p.Lost = []string{lostAfter(target, best), fmt.Sprintf("etcd users and roles revert to those of the base snapshot%s, except those of spec.etcd.auth.", strings.TrimRight(" "+string(target.BaseSnapshot), " "))}
+	p.Lost = []string{lostAfter(target, best)}
+	if target.BaseSnapshot != "" { // The status does not say which cluster a snapshot is of.
+		p.Lost = append(p.Lost, fmt.Sprintf("If snapshot %s is of an earlier or another cluster, all data of the current one is replaced.", target.BaseSnapshot))
+	}
+	p.Lost = append(p.Lost, "etcd users and roles revert to those of the base snapshot, except those of spec.etcd.auth.")
 	p.Steps = []string{fmt.Sprintf("A snapshot with %s is built from EtcdBackup %s, and stored there. The members keep running. If this step fails, nothing is changed.", target, chosen.Name)}
 	p.addSafetySnapshot(r.WithoutUndo)
 	return chosen, nil
@@ -64,6 +68,9 @@ func (p *EtcdPlan) addTarget(ctx context.Context, kube client.Reader, e *v1alpha
 type span struct {
 	v1alpha1.RestorableRange
 	isRecorded bool
+	// isOpen means that the store may have changes after this snapshot which the status does not show, as it
+	// shows none of an earlier Etcd.
+	isOpen bool
 }
 
 // spansOf returns the spans in a backup's status, which are none if it lacks the named base.
@@ -71,7 +78,10 @@ func spansOf(status v1alpha1.TalosEtcdBackupStatus, base string) (spans []span) 
 	for _, s := range status.AllSnapshots() {
 		if s.Name == base || base == "" && s.IsTaken() {
 			// The oldest revision is 0 if it is unknown, and the controller then finds out. An empty cluster is at revision 1.
-			spans = append(spans, span{RestorableRange: v1alpha1.RestorableRange{From: s.Time, To: s.Time, FromRevision: s.OldestRevision, ToRevision: max(s.Revision, 1)}})
+			held := v1alpha1.RestorableRange{From: s.Time, To: s.Time, FromRevision: s.OldestRevision, ToRevision: max(s.Revision, 1)}
+			isOpen := base != "" && s.IsTaken() && status.Continuous != nil &&
+				!slices.ContainsFunc(status.Continuous.Ranges, func(r v1alpha1.RestorableRange) bool { return !r.From.After(s.Time.Time) })
+			spans = append(spans, span{RestorableRange: held, isOpen: isOpen})
 		}
 	}
 	if status.Continuous == nil || base != "" && len(spans) == 0 {
@@ -79,7 +89,7 @@ func spansOf(status v1alpha1.TalosEtcdBackupStatus, base string) (spans []span) 
 	}
 	var recorded []span
 	for _, r := range status.Continuous.Ranges {
-		recorded = append(recorded, span{r, true})
+		recorded = append(recorded, span{RestorableRange: r, isRecorded: true})
 	}
 	return append(recorded, spans...)
 }
@@ -87,9 +97,9 @@ func spansOf(status v1alpha1.TalosEtcdBackupStatus, base string) (spans []span) 
 func (s span) has(t *v1alpha1.RestoreTarget) bool {
 	switch {
 	case t.Time != nil:
-		return s.isRecorded && !t.Time.Before(&s.From) && !t.Time.After(s.To.Time)
+		return !t.Time.Before(&s.From) && (s.isOpen || s.isRecorded && !t.Time.After(s.To.Time))
 	case t.Revision > 0:
-		return s.FromRevision <= t.Revision && t.Revision <= s.ToRevision
+		return s.FromRevision <= t.Revision && (s.isOpen || t.Revision <= s.ToRevision)
 	}
 	return true
 }
@@ -112,6 +122,8 @@ func lostAfter(t *v1alpha1.RestoreTarget, s span) string {
 		return fmt.Sprintf("All writes after %s are lost.", t.Time.UTC().Format(time.RFC3339))
 	case t.Revision > 0:
 		return fmt.Sprintf("All writes after revision %d are lost.", t.Revision)
+	case t.BaseSnapshot != "": // The newest span may be of another cluster.
+		return "All writes that have not reached the object store are lost."
 	}
 	return fmt.Sprintf("All writes that have not reached the object store are lost. It has those up to %s (revision %d).", s.To.UTC().Format(time.RFC3339), s.ToRevision)
 }

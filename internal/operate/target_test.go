@@ -20,6 +20,8 @@ func TestPlanOfATarget(t *testing.T) {
 	recording := daily.DeepCopy()
 	recording.Name = "recording"
 	recording.Status.Snapshots = []v1alpha1.Snapshot{{Name: "etcd-20300102T120000Z.snapshot.age", Time: *at(12), OldestRevision: 90, Revision: 100}}
+	const current, ofEarlierEtcd = "etcd-20300102T120000Z.snapshot.age", "etcd-20300102T050000Z.snapshot.age"
+	recording.Status.Snapshots = append(recording.Status.Snapshots, v1alpha1.Snapshot{Name: ofEarlierEtcd, Time: *at(5), OldestRevision: 700, Revision: 800})
 	recording.Status.Continuous = &v1alpha1.ContinuousStatus{Ranges: []v1alpha1.RestorableRange{{From: *at(12), To: *at(15), FromRevision: 100, ToRevision: 400}}}
 	kube := fake.NewClientBuilder().WithScheme(Scheme()).WithObjects(daily, recording).Build()
 	e := &v1alpha1.Etcd{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "main"}}
@@ -36,6 +38,11 @@ func TestPlanOfATarget(t *testing.T) {
 			"EtcdBackup recording has 2030-01-02T12:00:00Z to 2030-01-02T15:00:00Z (revisions 100 to 400), the snapshot of"},
 		{&v1alpha1.RestoreTarget{Time: at(16)}, "No backup can restore the state at 2030-01-02T16:00:00Z."},
 		{&v1alpha1.RestoreTarget{Time: at(2)}, "No backup can restore the state at 2030-01-02T02:00:00Z."},
+		{&v1alpha1.RestoreTarget{Time: at(6), BaseSnapshot: ofEarlierEtcd}, "recording: All writes after 2030-01-02T06:00:00Z are lost. If snapshot " + ofEarlierEtcd},
+		{&v1alpha1.RestoreTarget{Revision: 900, BaseSnapshot: ofEarlierEtcd}, "is of an earlier or another cluster, all data of the current one is replaced."},
+		{&v1alpha1.RestoreTarget{Latest: true, BaseSnapshot: ofEarlierEtcd}, "recording: All writes that have not reached the object store are lost. If snapshot"},
+		{&v1alpha1.RestoreTarget{Time: at(4), BaseSnapshot: ofEarlierEtcd}, "No backup can restore"},
+		{&v1alpha1.RestoreTarget{Time: at(16), BaseSnapshot: current}, "No backup can restore"},
 		{nil, "Backup recording has recorded newer changes, up to 2030-01-02T15:00:00Z (revision 400)."},
 	} {
 		p, err := PlanEtcd(t.Context(), kube, e, EtcdRequest{Target: c.target})
