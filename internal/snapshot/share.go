@@ -32,6 +32,9 @@ var (
 // ErrRestoreNeedsRoom is the cause of a share's context that MakeRoom has canceled.
 var ErrRestoreNeedsRoom = errors.New("a Talos restore needs the manager's disk space")
 
+// ErrScratchInUse means that a file would fit into its share once other work has ended.
+var ErrScratchInUse = errors.New("the manager's scratch space is in use")
+
 var (
 	sharing sync.Mutex
 	// restoreRoom is the free disk space that Etcds must leave for restores, in bytes.
@@ -49,6 +52,7 @@ type usage struct {
 type share struct {
 	pool   *Pool
 	usage  *usage
+	bytes  int64 // guarded by sharing
 	cancel context.CancelCauseFunc
 	ended  chan struct{}
 }
@@ -107,9 +111,13 @@ func (s *share) takeDisk(dir string, bytes int64) error {
 	defer sharing.Unlock()
 	switch most := scratch.maxSize(); {
 	case s.usage.bytes+bytes > most:
-		return fmt.Errorf("the snapshots of this namespace need more than its %s of the manager's scratch space at the same time", format.Bytes(most))
+		text := fmt.Sprintf("the snapshots of this namespace need more than its %s of the manager's scratch space at the same time", format.Bytes(most))
+		if s.bytes+bytes > most {
+			return errors.New(text + "; raise scratch.size in the chart (--scratch-size)")
+		}
+		return &told{ErrScratchInUse, text}
 	case s.pool.bytes+bytes > 2*most:
-		return fmt.Errorf("the snapshots of other namespaces are using the manager's %s of scratch space", format.Bytes(2*most))
+		return &told{ErrScratchInUse, fmt.Sprintf("the snapshots of other namespaces are using the manager's %s of scratch space", format.Bytes(2*most))}
 	case s.pool == Etcds && restoreRoom > 0 && !disk.HasRoom(dir, restoreRoom+bytes):
 		return ErrRestoreNeedsRoom
 	}
@@ -117,6 +125,7 @@ func (s *share) takeDisk(dir string, bytes int64) error {
 		return fmt.Errorf("%w: the snapshot needs %s more, which would leave the manager's node less than %d%% of its disk and make the kubelet evict pods; "+
 			"free up disk space, or move the manager to a node with a larger disk", disk.ErrFull, format.Bytes(max(1, bytes-room)), scratch.KeepFreePercent)
 	}
+	s.bytes += bytes
 	s.usage.bytes += bytes
 	s.pool.bytes += bytes
 	return nil
@@ -126,6 +135,7 @@ func (s *share) returnDisk(bytes int64) {
 	if s != nil {
 		sharing.Lock()
 		defer sharing.Unlock()
+		s.bytes -= bytes
 		s.usage.bytes -= bytes
 		s.pool.bytes -= bytes
 	}

@@ -57,6 +57,18 @@ func TestNamespaceCannotTakeAllScratchSpace(t *testing.T) {
 	}
 }
 
+func TestOnlyOtherWorkIsWorthWaitingFor(t *testing.T) {
+	limitScratch(t, 90*gib)
+	dir, full := t.TempDir(), shareIn(t, Etcds, "shop")
+	fill(full, t, dir)
+	if err := spillByte(shareIn(t, Etcds, "shop"), dir); !errors.Is(err, ErrScratchInUse) {
+		t.Errorf("beside other work: %v", err)
+	}
+	if err := spillByte(full, dir); err == nil || errors.Is(err, ErrScratchInUse) {
+		t.Errorf("beside its own files: %v", err)
+	}
+}
+
 func TestRestoreDisplacesTheSnapshotsOfEtcds(t *testing.T) {
 	dir := t.TempDir()
 	free, err := disk.Free(dir)

@@ -3,7 +3,9 @@ package etcd
 import (
 	"bytes"
 	"fmt"
+	"io"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -170,6 +172,55 @@ func TestBuildEndsWithItsOperation(t *testing.T) {
 	l.reconcileRestore(time.Minute)
 	l.wantReady()
 	check()
+}
+
+func TestBuildWaitsForScratchSpace(t *testing.T) {
+	const share = 16 << 20
+	snapshot.LimitScratch(snapshot.Scratch{Size: 7 * share})
+	defer snapshot.LimitScratch(snapshot.Scratch{})
+	backup, done := snapshot.WithShare(t.Context(), snapshot.Etcds, "plant")
+	defer done()
+	_, erase, err := snapshot.Spill(backup, t.TempDir(), share, func(io.Writer) error { return nil })
+	noError(t, err)
+
+	l, _, _, _ := recording(t)
+	waiting := func() *v1alpha1.EtcdOperation {
+		op := l.restoreTo(v1alpha1.RestoreTarget{Latest: true})
+		l.passUntil("the first attempt", func() bool { return strings.Contains(op.Status.Message, "scratch space") })
+		l.wantPhase(op, v1alpha1.PhasePending, "Waiting for room")
+		return op
+	}
+	check, op := l.unchanged(0, 1, 2), waiting()
+	l.passUntil("the deadline", op.Ended)
+	l.wantPhase(op, v1alpha1.PhasePaused, "scratch space")
+
+	op = waiting() // Its wait does not count for the next operation.
+	delete(l.apiStore.objects, keyOf(op, op.Name))
+	l.reconcileRestore(time.Hour)
+	op = waiting()
+	check()
+	noError(t, erase())
+	l.passUntil("the restore", op.Ended)
+	l.wantPhase(op, v1alpha1.PhaseCompleted, "Restored the data of revision 14")
+}
+
+// The errors of system calls implement net.Error.
+func TestDiskErrorOfABuildIsNoOutage(t *testing.T) {
+	l, _, _, _ := recording(t)
+	t.Setenv("TMPDIR", filepath.Join(t.TempDir(), "missing"))
+	op := l.restoreTo(v1alpha1.RestoreTarget{Latest: true})
+	l.passUntil("the failure", func() bool { return op.Ended() || strings.Contains(op.Status.Message, "unreachable") })
+	l.wantPhase(op, v1alpha1.PhasePaused, "temporary file")
+}
+
+func TestDerivedSnapshotsDoNotHideALaterEtcd(t *testing.T) {
+	l, b := fromSnapshot(t)
+	later := b.add(0, func(m *snapshot.Meta) { m.EtcdUID = "second" })
+	for i := range 10 {
+		b.add(-1-i, func(m *snapshot.Meta) { m.Derived = &snapshot.Derived{From: string(later), Token: fmt.Sprint(i)} })
+	}
+	l.reconcileRestore(restoreTakes)
+	l.wantStatus("has taken the newer snapshot " + string(later))
 }
 
 func TestTargetIsResolvedOnce(t *testing.T) {

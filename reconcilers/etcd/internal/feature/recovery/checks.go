@@ -136,12 +136,15 @@ func (r *Reconciler) deleteStoreCheckPod(ctx context.Context) error {
 
 // outage returns a message if an error may pass by itself, and has not lasted for the progress deadline.
 func (r *Reconciler) outage(err error) string {
-	s, what := r.State, "the API server"
+	s, what := r.State, "the API server, which is unreachable"
 	_, isNetwork := errors.AsType[net.Error](err)
+	_, isBuild := errors.AsType[buildError](err)
 	switch {
 	case errors.Is(err, store.ErrUnreachable):
-		what = "the object store"
-	case !isNetwork && !apierrors.IsInternalError(err) && !apierrors.IsServiceUnavailable(err) && !apierrors.IsTimeout(err) && !apierrors.IsTooManyRequests(err):
+		what = "the object store, which is unreachable"
+	case errors.Is(err, snapshot.ErrScratchInUse), errors.Is(err, snapshot.ErrRestoreNeedsRoom):
+		what = "room in the manager's scratch space, which other snapshots are using"
+	case isBuild, !isNetwork && !apierrors.IsInternalError(err) && !apierrors.IsServiceUnavailable(err) && !apierrors.IsTimeout(err) && !apierrors.IsTooManyRequests(err):
 		return ""
 	}
 	if r.Memory.outageSince = cmp.Or(r.Memory.outageSince, s.Clock.Now()); s.Clock.Since(r.Memory.outageSince) >= s.ProgressDeadline() {
@@ -149,7 +152,7 @@ func (r *Reconciler) outage(err error) string {
 		return ""
 	}
 	r.Out.Log.Info("a restore is waiting", "for", what, "why", err.Error())
-	return fmt.Sprintf("Waiting for %s, which is unreachable. Quorate retries for %s.", what, s.ProgressDeadline())
+	return fmt.Sprintf("Waiting for %s. Quorate retries for %s.", what, s.ProgressDeadline())
 }
 
 // To check spec.etcd.restoreFrom, the newest maxNewer snapshots that were taken are read. maxNewerRead
@@ -178,7 +181,7 @@ func (r *Reconciler) checkNewer(ctx context.Context, chosen verifiedSnapshot) (r
 	e, newest, read := r.State.Etcd, "", 0
 	for _, name := range slices.Backward(names) {
 		m, err := chosen.beside.Meta(ctx, name)
-		if err == nil && m.IsImported() {
+		if err == nil && (m.IsImported() || m.Derived != nil) {
 			continue
 		}
 		if read++; read > maxNewer {
@@ -188,7 +191,7 @@ func (r *Reconciler) checkNewer(ctx context.Context, chosen verifiedSnapshot) (r
 		switch {
 		case errors.Is(err, store.ErrUnreachable):
 			return 0, err
-		case err != nil, m.Derived != nil, !own && m.EtcdUID != chosen.EtcdUID:
+		case err != nil, !own && m.EtcdUID != chosen.EtcdUID:
 		case own && m.EtcdUID != chosen.EtcdUID && !r.State.Names.Settings().RestoreFrom.AllowOutdated:
 			return 0, outdatedError(name)
 		default:

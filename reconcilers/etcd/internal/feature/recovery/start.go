@@ -30,7 +30,7 @@ import (
 
 // Memory is kept from one reconcile to the next.
 type Memory struct {
-	// outageSince is when a restore began to wait for the object store or the API server.
+	// outageSince is when a restore began to wait for the object store, the API server or scratch space.
 	outageSince time.Time
 	build       atomic.Pointer[build]
 }
@@ -97,6 +97,9 @@ func (r *Reconciler) StartOperation(ctx context.Context) error {
 		}
 	}
 	r.stopUnwantedBuild()
+	if r.operation == nil && !startsFromSnapshot(s) { // The wait of a deleted operation does not count for the next one.
+		r.Memory.outageSince = time.Time{}
+	}
 	if err := r.deleteStoreCheckPod(ctx); err != nil || s.Etcd.Status.Recovery != nil || !startsFromSnapshot(s) || s.IsPaused() {
 		return err
 	}

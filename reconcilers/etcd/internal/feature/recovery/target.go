@@ -17,8 +17,24 @@ import (
 // A restore to a target first builds that state into a snapshot, while nothing has stopped. From then on
 // it is the restore of that snapshot.
 
-// buildRetry is the least time between two builds for spec.etcd.restoreFrom.
+// buildRetry is the least time between two attempts to build a target.
 const buildRetry = 30 * time.Second
+
+// buildError is why a build has failed. That is never the API server, although a disk's errors implement net.Error.
+type buildError struct{ error }
+
+func (e buildError) Unwrap() error { return e.error }
+
+// retryBuild forgets a failed build after a delay, so that the next reconcile starts another.
+func (r *Reconciler) retryBuild(b *build, delay time.Duration) {
+	now := r.State.Clock.Now()
+	if b.retryAt.IsZero() {
+		b.retryAt = now.Add(delay)
+	}
+	if !now.Before(b.retryAt) {
+		r.Memory.StopBuild()
+	}
+}
 
 // StopBuild cancels the build of a target, if there is one.
 func (m *Memory) StopBuild() {
@@ -111,9 +127,13 @@ func (r *Reconciler) awaitTarget(ctx context.Context) (waits bool, _ error) {
 			return true, nil
 		}
 	}
-	if at.err != nil || at.isBuilt() {
+	if at.err != nil {
+		r.retryBuild(b, buildRetry)
+		return false, buildError{at.err}
+	}
+	if at.isBuilt() {
 		r.Memory.StopBuild()
-		return false, at.err
+		return false, nil
 	}
 	r.Out.HoldChanges(v1alpha1.ReasonPreparing, buildMessage(target, at)+" Nothing has stopped yet.")
 	return true, nil
@@ -148,14 +168,9 @@ func (r *Reconciler) awaitRestoreFromTarget(ctx context.Context) (waits bool, _ 
 	if err != nil {
 		return true, permanentError{err}
 	}
-	switch at, now := b.current(), s.Clock.Now(); {
+	switch at := b.current(); {
 	case at.err != nil:
-		if b.retryAt.IsZero() { // A build that always fails takes at most half of the time.
-			b.retryAt = now.Add(buildRetry + now.Sub(b.began))
-		}
-		if !now.Before(b.retryAt) {
-			r.Memory.StopBuild()
-		}
+		r.retryBuild(b, buildRetry+s.Clock.Since(b.began)) // A build that always fails takes at most half of the time.
 		r.Out.AgainWithin(state.RequeueBlocked)
 		return true, permanentError{at.err}
 	case !at.isBuilt():
