@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/base/parallel"
 	"github.com/quorate/quorate/internal/base/progress"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/stored"
@@ -118,25 +120,32 @@ func (a Archive) listSnapshotsOf(ctx context.Context, l *Listing, owns func(snap
 		}
 	}
 	beside := stored.Beside{Store: a.Store, Key: a.Key, Known: a.Known}
-	for _, name := range names {
-		switch m, err := beside.Meta(ctx, name); {
-		case errors.Is(err, snapshot.ErrUnproved):
-			if m.Namespace == a.Owner.Namespace && m.Cluster == a.Owner.Cluster {
-				l.reject(m.Time, name, err)
+	for batch := range slices.Chunk(names, concurrentReads) {
+		metas, errs := make([]snapshot.Meta, len(batch)), make([]error, len(batch))
+		parallel.For(len(batch), func(i int) { metas[i], errs[i] = beside.Meta(ctx, batch[i]) })
+		for i, name := range batch {
+			switch m, err := metas[i], errs[i]; {
+			case errors.Is(err, snapshot.ErrUnproved):
+				if m.Namespace == a.Owner.Namespace && m.Cluster == a.Owner.Cluster {
+					l.reject(m.Time, name, err)
+				}
+			case errors.Is(err, store.ErrNotFound), errors.Is(err, snapshot.ErrMeta), errors.Is(err, snapshot.ErrNewerMeta):
+			case err != nil:
+				return err
+			case !owns(m):
+			case sizes[name] == m.Size:
+				m.Members = nil // Nothing here needs them.
+				l.Snapshots = append(l.Snapshots, m)
+			case isTaken(&m):
+				l.reject(m.Time, name, errResized)
 			}
-		case errors.Is(err, store.ErrNotFound), errors.Is(err, snapshot.ErrMeta), errors.Is(err, snapshot.ErrNewerMeta):
-		case err != nil:
-			return err
-		case !owns(m):
-		case sizes[name] == m.Size:
-			m.Members = nil // Nothing here needs them.
-			l.Snapshots = append(l.Snapshots, m)
-		case isTaken(&m):
-			l.reject(m.Time, name, errResized)
 		}
 	}
 	return nil
 }
+
+// concurrentReads lets the metadata of hundreds of snapshots arrive from a distant store within seconds.
+const concurrentReads = 8
 
 func (o Owner) owns(m snapshot.Meta) bool {
 	named := m.Namespace == o.Namespace && m.Cluster == o.Cluster

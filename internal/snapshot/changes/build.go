@@ -9,7 +9,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/progress"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/stored"
 	"github.com/quorate/quorate/internal/store"
@@ -36,9 +35,11 @@ func (a Archive) Build(ctx context.Context, p Point) (f File, err error) {
 		defer func() { _ = erase() }() // The next Spill removes what is left.
 		growth = snapshot.ReplayGrowth * sizeOf(p.Segments)
 	}
-	f.Path, f.Erase, err = snapshot.SpillEditable(ctx, a.Scratch, p.Base.PlainSize+growth, func(w io.Writer) error { return a.download(ctx, p.Base, w) })
+	f.Path, f.Erase, err = snapshot.SpillEditable(ctx, a.Scratch, p.Base.PlainSize+growth, func(w io.Writer) error {
+		return stored.WriteDescribed(ctx, a.Store, a.Key, p.Base, w)
+	})
 	if err != nil {
-		return File{}, err
+		return File{}, fmt.Errorf("%s: %w", p.Base.Name, err)
 	}
 	if p.IsSnapshot() {
 		f.Inspection, err = a.Worker.Inspect(ctx, f.Path)
@@ -56,24 +57,6 @@ func (a Archive) Build(ctx context.Context, p Point) (f File, err error) {
 		err = fmt.Errorf("%w: %s: %w", ErrBroken, p.Base.Name, err)
 	}
 	return File{}, errors.Join(err, f.Erase())
-}
-
-// download decrypts a snapshot, and fails unless it is the one that its metadata describes.
-func (a Archive) download(ctx context.Context, m snapshot.Meta, w io.Writer) error {
-	object, _, err := a.Store.Get(ctx, m.Name)
-	if err != nil {
-		return err
-	}
-	defer func() { _ = object.Close() }() // It is only read.
-	plain, err := snapshot.Keyring{Key: a.Key}.Decrypt(progress.Reader(ctx, "downloading the snapshot", m.Size, object))
-	if err != nil {
-		return err
-	}
-	_, sum, err := snapshot.Check(io.TeeReader(io.LimitReader(plain, m.PlainSize+1), w))
-	if err == nil && sum != m.PlainSum {
-		err = fmt.Errorf("%w: %s is not the snapshot that its metadata describes", snapshot.ErrDamaged, m.Name)
-	}
-	return err
 }
 
 // Derivation says for whom and when a snapshot is derived.

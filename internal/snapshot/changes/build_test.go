@@ -86,7 +86,7 @@ func TestBuildChecksWhatItReads(t *testing.T) {
 			swapped := w.take(9)
 			w.describe(10, func(m *snapshot.Meta) { m.Size, m.PlainSize = swapped.Size, swapped.PlainSize })
 			w.put(snapshot.SnapshotName(at(10)), w.get(swapped.Name))
-		}, "is not the snapshot that its metadata describes"},
+		}, "its checksum does not match its metadata"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			w := newWorld(t)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/utils/ptr"
@@ -54,6 +55,8 @@ type Beside struct {
 
 	// first is the oldest signed snapshot, empty if there is none; nil before somebody looked.
 	first *string
+	// searching guards first, because Meta may be called concurrently.
+	searching sync.Mutex
 }
 
 // Meta is what is written beside a snapshot; store.ErrNotFound if nothing is. It fails with
@@ -85,6 +88,8 @@ func (b *Beside) Meta(ctx context.Context, name string) (snapshot.Meta, error) {
 // firstSigned looks through the store once, from the oldest snapshot on, and not at all where
 // the answer changes nothing.
 func (b *Beside) firstSigned(ctx context.Context) (string, error) {
+	b.searching.Lock()
+	defer b.searching.Unlock()
 	if b.first != nil || b.Known.Signed {
 		return ptr.Deref(b.first, ""), nil
 	}

@@ -275,19 +275,27 @@ func Plain(ctx context.Context, s store.Store, key *snapshot.Key, scratch, name 
 // metadata is signed: whoever knows the public key can encrypt another snapshot.
 func Described(ctx context.Context, s store.Store, key *snapshot.Key, scratch string, meta snapshot.Meta) (path string, erase func() error, err error) {
 	err = download(ctx, s, key, meta.Name, func(plain io.Reader, size int64) (err error) {
-		path, erase, err = snapshot.Spill(ctx, scratch, size, func(w io.Writer) error {
-			limited := &io.LimitedReader{R: plain, N: min(meta.PlainSize, math.MaxInt64-1) + 1}
-			_, sum, err := snapshot.Check(io.TeeReader(limited, w))
-			if limited.N == 0 {
-				err = fmt.Errorf("%w: it is larger than its metadata says", snapshot.ErrDamaged)
-			} else if err == nil && sum != meta.PlainSum {
-				err = fmt.Errorf("%w: its checksum does not match its metadata", snapshot.ErrDamaged)
-			}
-			return err
-		})
+		path, erase, err = snapshot.Spill(ctx, scratch, size, func(w io.Writer) error { return copyDescribed(w, plain, meta) })
 		return err
 	})
 	return path, erase, err
+}
+
+// WriteDescribed is like Described, but writes the snapshot to w.
+func WriteDescribed(ctx context.Context, s store.Store, key *snapshot.Key, meta snapshot.Meta, w io.Writer) error {
+	return download(ctx, s, key, meta.Name, func(plain io.Reader, _ int64) error { return copyDescribed(w, plain, meta) })
+}
+
+func copyDescribed(w io.Writer, plain io.Reader, meta snapshot.Meta) error {
+	limited := &io.LimitedReader{R: plain, N: min(meta.PlainSize, math.MaxInt64-1) + 1}
+	switch _, sum, err := snapshot.Check(io.TeeReader(limited, w)); {
+	case limited.N == 0:
+		return fmt.Errorf("%w: it is larger than its metadata says", snapshot.ErrDamaged)
+	case err == nil && sum != meta.PlainSum:
+		return fmt.Errorf("%w: its checksum does not match its metadata", snapshot.ErrDamaged)
+	default:
+		return err
+	}
 }
 
 // download passes a decrypted snapshot to use, with the size of its object, which is slightly larger.
