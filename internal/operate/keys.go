@@ -188,6 +188,7 @@ func (p *KeysPlan) WriteText(w io.Writer) error {
 		steps := []string{
 			fmt.Sprintf("%s are written in small transactions, while the members keep serving. Watchers see ordinary writes with new revisions.", format.Bytes(k.Bytes)),
 			fmt.Sprintf("A key that is written or deleted after revision %d is left alone. No key is deleted.", k.PlannedRevision),
+			"If the keys are Kubernetes objects, use quorate backup export instead. Writing them here bypasses the API server's checks, so two Services could get one address.",
 		}
 		if k.Overwritten > 0 {
 			steps = append(steps, fmt.Sprintf("No safety snapshot is taken. The overwritten values can be restored from revision %d until it is compacted.", k.PlannedRevision))

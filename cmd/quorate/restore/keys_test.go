@@ -89,6 +89,7 @@ func TestKeysCreatesNoOperation(t *testing.T) {
 		words string
 	}{
 		{&keysAPI{result: some}, "--prefix= --plan", cli.ExitOK, "after revision 9 is left alone"},
+		{&keysAPI{result: some}, "--prefix /alpha/ --plan", cli.ExitOK, "use quorate backup export instead"},
 		{&keysAPI{result: some}, "--prefix /o --plan -o yaml", cli.ExitOK, "plannedRevision: 9"},
 		{&keysAPI{result: some}, "--prefix /o --override --yes --confirm other", cli.ExitFailed, "3 missing"},
 		{&keysAPI{result: counted(v1alpha1.KeyCounts{Kept: 1})}, "--prefix /o --override --yes --confirm orders", cli.ExitOK, "No key would be written"},

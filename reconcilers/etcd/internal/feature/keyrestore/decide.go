@@ -73,8 +73,11 @@ func handled(c v1alpha1.KeyCounts) int64 {
 
 func sizeOf(r snapshot.Record) int64 { return int64(len(r.Key) + len(r.Value)) }
 
+// keyOverhead is more than etcd keeps beside a key and its value, in bytes.
+const keyOverhead = 256
+
 // costOf is more than a key adds to the database, whose pages are only partly filled.
-func costOf(r snapshot.Record) int64 { return 2*sizeOf(r) + 256 }
+func costOf(r snapshot.Record) int64 { return 2*sizeOf(r) + keyOverhead }
 
 // roomOf returns how many bytes may be written. It leaves a tenth of the quota to the clients. Free pages
 // count, but not while the file is close to the quota, because etcd raises NOSPACE by the size of the file.

@@ -166,8 +166,17 @@ func (j *job) admit(ctx context.Context, started bool) (*v1alpha1.Etcd, error) {
 	if why := guard.KeysBlocker(e, j.op.Spec.ClusterID, started); why != "" {
 		return nil, refusal(why)
 	}
+	for _, m := range e.Status.Members {
+		if release := guard.ReleaseOf(string(m.Version)); release.Known() && release.Compare(oldestRelease) < 0 {
+			return nil, refuse("Member %s runs etcd %s, whose watches cannot prove which keys were deleted after a plan. Upgrade to etcd %s or later first.", m.Name, release, oldestRelease)
+		}
+	}
 	return e, nil
 }
+
+// oldestRelease is the first with reliable progress notifications. Earlier ones send them ahead of
+// events (etcd issue 15220), which would bring back a deleted key, or withhold them (issue 17507).
+var oldestRelease = guard.Release{Major: 3, Minor: 5, Patch: 13}
 
 const errEtcdDeleted refusal = "The Etcd was deleted."
 
@@ -254,7 +263,8 @@ func (j *job) mayWait(handled int64) bool {
 
 const planAgain = " Make a new plan, and confirm it sooner."
 
-// whyFinal explains an error that ends the operation, and is empty for one that may pass.
+// whyFinal explains an error that ends the operation, and is empty for one that may pass. That includes
+// ErrNoSpace: the next connection finds out whether the database is full or frozen for a restore.
 func whyFinal(err error) string {
 	switch r, isRefusal := errors.AsType[refusal](err); {
 	case isRefusal:
@@ -263,7 +273,7 @@ func whyFinal(err error) string {
 		return "etcd has compacted its history since the plan was made, so Quorate cannot tell which keys were deleted after the plan." + planAgain
 	case errors.Is(err, etcdclient.ErrManyDeletions):
 		return "Too many keys with the prefix were deleted after the plan was made. Make a new plan, or choose a longer prefix."
-	case errors.Is(err, etcdclient.ErrOtherCluster), errors.Is(err, progress.ErrStalled), errors.Is(err, rpctypes.ErrNoSpace), login.IsDenied(err):
+	case errors.Is(err, etcdclient.ErrOtherCluster), errors.Is(err, progress.ErrStalled), login.IsDenied(err):
 		return "The operation failed: " + conditions.Sentence(err)
 	}
 	return ""

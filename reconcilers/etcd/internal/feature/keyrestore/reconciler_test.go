@@ -2,10 +2,12 @@ package keyrestore
 
 import (
 	"context"
+	"fmt"
 	"strings"
 	"testing"
 	"time"
 
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	clocktesting "k8s.io/utils/clock/testing"
@@ -79,6 +81,16 @@ func TestAdmission(t *testing.T) {
 	loseQuorum := func(w *world) {
 		w.etcd.Status.Conditions = []metav1.Condition{{Type: v1alpha1.ConditionQuorate, Status: metav1.ConditionFalse}}
 	}
+	withVersion := func(last v1alpha1.Release) func(*world) {
+		return func(w *world) {
+			w.etcd.Status.Members = []v1alpha1.EtcdMember{{Name: "orders-0", Version: "3.5.35"}, {}, {Name: "orders-2", Version: last}}
+		}
+	}
+	wrote := func(counts v1alpha1.KeyCounts, dryRun bool) func(*world) {
+		return func(w *world) {
+			w.op.Spec.RestoreKeys.DryRun, w.op.Status.Keys = dryRun, &v1alpha1.KeysStatus{PlannedRevision: 9, KeyCounts: counts}
+		}
+	}
 	for name, test := range map[string]struct {
 		change  func(*world)
 		phase   v1alpha1.OperationPhase
@@ -103,11 +115,23 @@ func TestAdmission(t *testing.T) {
 		"paused half-way":     {func(w *world) { start(w); w.etcd.Spec.Paused = true }, running, interlocked},
 		"no quorum":           {loseQuorum, paused, "has no quorum"},
 		"no quorum, half-way": {func(w *world) { start(w); loseQuorum(w) }, running, interlocked},
+		"etcd 3.5.12":         {withVersion("3.5.12"), paused, "orders-2 runs etcd 3.5.12"},
+		"etcd 3.5.13":         {withVersion("3.5.13"), pending, interlocked},
+		"many bytes written":  {wrote(v1alpha1.KeyCounts{Created: 100, Bytes: 100 << 20}, false), paused, "Run quorate restore keys again"},
+		"many keys written":   {wrote(v1alpha1.KeyCounts{Overwritten: 300_000, Bytes: 3 << 20}, false), paused, "Run quorate restore keys again"},
+		"many keys compared":  {wrote(v1alpha1.KeyCounts{Created: 300_000, Bytes: 100 << 20}, true), running, interlocked},
 	} {
 		w, reconcileOnce := newWorld(t, test.change)
 		if waits := reconcileOnce(); w.phase != test.phase || !strings.Contains(w.message, test.message) || waits != (test.message == interlocked) {
 			t.Errorf("%s: the operation is %s (requeued: %t): %s", name, w.phase, waits, w.message)
 		}
+	}
+}
+
+// etcd gives this error also while it is frozen for a restore, when its database is not full.
+func TestNoSpaceIsLeftToTheNextCheck(t *testing.T) {
+	if why := whyFinal(fmt.Errorf("write keys: %w", rpctypes.ErrNoSpace)); why != "" {
+		t.Errorf("the operation ends with %q", why)
 	}
 }
 

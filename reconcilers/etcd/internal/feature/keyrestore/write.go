@@ -141,11 +141,21 @@ func (w *writer) read(ctx context.Context, batch []snapshot.Record) ([]present, 
 	return now, nil
 }
 
-// maxBacklog is how many revisions a plan may be behind. etcd blocks writes while it reads them for a watch.
-const maxBacklog = 100_000
+// To start the watch for deletions, etcd copies everything that was written since the plan into memory, and
+// blocks all writes meanwhile.
+const (
+	// maxBacklog is how many revisions a plan may be behind.
+	maxBacklog = 100_000
+	// maxOwnBacklog is how many bytes an operation may have written before it connects again. Its
+	// transactions are large, so maxBacklog alone would allow gigabytes.
+	maxOwnBacklog = 64 << 20
+)
 
 // restore connects, reads the source unless an earlier connection has, and handles the remaining keys.
 func (j *job) restore(ctx context.Context) error {
+	if k := j.keys; k != nil && !j.spec.DryRun && k.Bytes+keyOverhead*(k.Created+k.Overwritten) > maxOwnBacklog {
+		return refusal("The operation was interrupted, and has written too much to continue without stalling etcd's clients. Run quorate restore keys again to restore the rest.")
+	}
 	options, err := j.Options(ctx, j.etcd)
 	if err != nil {
 		return err
