@@ -11,7 +11,8 @@ import (
 )
 
 // decider prints why a release would refuse a restore-keys operation, whose spec.without it takes from its
-// arguments: first for a healthy Etcd, and then for one that has lost its quorum.
+// arguments. The Etcd is healthy, has lost its quorum, has unreachable members, has no report of any
+// volume, and lastly has no members at all.
 const decider = `package main
 
 import (
@@ -23,11 +24,15 @@ import (
 )
 
 func main() {
-	for _, others := range []v1alpha1.DiskState{v1alpha1.DiskLog, v1alpha1.DiskEmpty} {
+	disks := func(others v1alpha1.DiskState) []v1alpha1.MemberDisk {
+		return []v1alpha1.MemberDisk{{Name: "main-0", State: v1alpha1.DiskLog}, {Name: "main-1", State: others}, {Name: "main-2", State: others}}
+	}
+	for _, status := range []v1alpha1.EtcdStatus{
+		{Disks: disks(v1alpha1.DiskLog)}, {Disks: disks(v1alpha1.DiskEmpty)}, {Disks: disks(v1alpha1.DiskUnknown)}, {Replicas: 3}, {},
+	} {
 		replicas := int32(3)
-		e := &v1alpha1.Etcd{Spec: v1alpha1.EtcdSpec{Replicas: &replicas}}
+		e := &v1alpha1.Etcd{Spec: v1alpha1.EtcdSpec{Replicas: &replicas}, Status: status}
 		e.Status.ClusterID = "c1"
-		e.Status.Disks = []v1alpha1.MemberDisk{{Name: "main-0", State: v1alpha1.DiskLog}, {Name: "main-1", State: others}, {Name: "main-2", State: others}}
 		fmt.Printf("blocked: %s\n", guard.PlanRecovery(e, v1alpha1.EtcdOperationSpec{Kind: "restore-keys", Without: os.Args[1:]}).Blocked)
 	}
 }
@@ -58,10 +63,10 @@ func TestReleasedManagersRefuseToRestoreKeys(t *testing.T) {
 				t.Fatal(err)
 			}
 			run("go", "-C", dir, "build", "-o", "decider", "main.go")
-			if got := run(filepath.Join(dir, "decider")); got != "blocked: \nblocked: \n" {
+			if got := run(filepath.Join(dir, "decider")); !strings.HasPrefix(got, strings.Repeat("blocked: \n", 4)) {
 				t.Errorf("the release refuses the operation for another reason than the marker:\n%s", got)
 			}
-			if got := run(filepath.Join(dir, "decider"), v1alpha1.RestoreKeysMarker); strings.Count(got, v1alpha1.RestoreKeysMarker) != 2 {
+			if got := run(filepath.Join(dir, "decider"), v1alpha1.RestoreKeysMarker); strings.Count(got, v1alpha1.RestoreKeysMarker) != 4 || strings.Contains(got, "blocked: \n") {
 				t.Errorf("the release does not refuse the operation:\n%s", got)
 			}
 		})
