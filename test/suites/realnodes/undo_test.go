@@ -7,7 +7,6 @@ import (
 	"context"
 	"crypto/rand"
 	"fmt"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -24,8 +23,6 @@ import (
 func TestManualOfUndoingADeletion(t *testing.T) {
 	const keys, maxPause = 10_000, 500 * time.Millisecond
 	e := orders(t)
-	with, err := images()
-	must(t, err)
 	startStore(t)
 	address := kubectl(t, "get", "pod/store", "-o", "jsonpath={.status.podIP}") // The commands run where no Service name resolves.
 	t.Cleanup(func() { kubectlLater(t, "delete", "--ignore-not-found", "etcdbackup/orders-hourly") })
@@ -61,7 +58,7 @@ spec: {etcdRef: {name: orders}, schedule: "@weekly", `+strings.Replace(store, "s
 	deleted, err := c.Delete(within(t, time.Minute), "/orders/", clientv3.WithPrefix())
 	must(t, err)
 	goesOn(t, w, 20)
-	t.Logf("the deletion paused the writer for at most %s", w.LongestPause())
+	deletionPause := w.LongestPause()
 
 	page, err := manual.Read(shared.Root(), "docs/undo-deletion.md")
 	must(t, err)
@@ -74,21 +71,19 @@ spec: {etcdRef: {name: orders}, schedule: "@weekly", `+strings.Replace(store, "s
 	if len(commands) != 3 {
 		t.Fatalf("the page's commands for an Etcd are %q", commands)
 	}
-	undoWith, revision := regexp.MustCompile(`--revision \d+`), ""
-	for _, command := range commands {
-		command = undoWith.ReplaceAllString(command, revision) // The reader takes it from the history.
-		result, err := shared.Command(within(t, limit), "y\norders\n", filepath.Join(with.programs, "quorate"), strings.Fields(command)[1:]...)
-		must(t, err)
-		if t.Logf("$ %s%s%s", command, result.Stdout, result.Stderr); result.Code != 0 {
-			t.Fatalf("the command ends with exit code %d", result.Code)
-		}
-		revision = undoWith.FindString(result.Stdout)
-	}
 	t.Cleanup(func() { kubectlLater(t, "delete", "etcdoperations", "--all") })
+	typeLine(t, commands[0])
+	undoWith := regexp.MustCompile(`--revision \d+`)
+	revision := undoWith.FindString(typeLine(t, commands[1]))
+	if want := fmt.Sprint("--revision ", deleted.Header.Revision-1); revision != want {
+		t.Fatalf("the history suggests %q, want %q", revision, want)
+	}
+	typeLine(t, undoWith.ReplaceAllString(commands[2], revision))
 	goesOn(t, w, 20)
 
 	pause := w.LongestPause()
-	if t.Logf("the writer's longest pause was %s, in %d writes", pause, w.Acknowledged()); pause > maxPause || w.LastFailure() != "" {
+	t.Logf("in %d writes, the longest pause was %s during the deletion, and %s afterwards", w.Acknowledged(), deletionPause, pause)
+	if max(deletionPause, pause) > maxPause || w.LastFailure() != "" {
 		t.Errorf("want at most %s and no failure; the last failure was %q", maxPause, w.LastFailure())
 	}
 	after, err := c.Get(within(t, time.Minute), "/orders/", clientv3.WithPrefix())
