@@ -76,6 +76,7 @@ type Client struct {
 	options Options
 	etcd    *clientv3.Client
 	dialer  *dial.Dialer
+	meter   *meter
 }
 
 // New connects lazily: an error is one of the options.
@@ -86,15 +87,15 @@ func open(ctx context.Context, o Options, lost func()) (*Client, error) {
 	if o.CallTimeout == 0 {
 		o.CallTimeout = DefaultCallTimeout
 	}
-	dialer := &dial.Dialer{Known: o.Hosts, Lost: lost}
+	dialer, meter := &dial.Dialer{Known: o.Hosts, Lost: lost}, &meter{}
 	client, err := clientv3.New(clientv3.Config{
 		Context: ctx, Endpoints: o.Endpoints, TLS: o.TLS, MaxUnaryRetries: 2, Logger: zap.NewNop(), MaxCallRecvMsgSize: maxAnswer,
-		DialOptions: append(slices.Concat(dial.Bounds(window), o.Login.DialOptions()), grpc.WithContextDialer(dialer.Dial), grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(maxAnswer))),
+		DialOptions: append(slices.Concat(dial.Bounds(window), o.Login.DialOptions()), grpc.WithContextDialer(meter.wrap(dialer.Dial)), grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(maxAnswer))),
 	})
 	if err != nil {
 		return nil, fmt.Errorf("connect to etcd at %v: %w", o.Endpoints, err)
 	}
-	return &Client{o, client, dialer}, nil
+	return &Client{o, client, dialer, meter}, nil
 }
 
 // explain says why a call had no answer, where no connection came about: it waited for one.

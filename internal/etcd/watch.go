@@ -24,7 +24,7 @@ import (
 // Errors of a watch that no other member would avoid.
 var (
 	ErrCompacted     = errors.New("etcd has compacted the changes")
-	ErrLargeResponse = errors.New("etcd sent a watch response that exceeds its request limit")
+	ErrLargeResponse = errors.New("etcd sent too many changes in one message")
 )
 
 // Event is one change of a key. Key and Value are valid only during the call that receives them.
@@ -75,18 +75,20 @@ func (c *Client) GrantedTTL(ctx context.Context, id int64) (int64, error) {
 	return max(lease.GrantedTTL, 0), nil
 }
 
-// Watch waits for the next message with changes, and passes its events to each. It returns an error of each as it is.
+// Watch waits for the next message, and passes its events to each. It returns an error of each as it is.
 type Watch func(each func(Event) error) (Response, error)
 
 // Watch follows all keys from a revision, until ctx ends or the member loses its leader. Call Position
 // first, which finds a token that the member accepts. etcd checks the token only at the start.
-// maxResponse is in bytes, and must be at least etcd's max-request-bytes plus 512 KiB.
+// A response has up to 1,000 whole revisions. One of more than maxResponse bytes ends the watch with ErrLargeResponse.
+// received is told of all bytes that arrive at the client from now on, and can hold them up or close the connection.
 //
-// clientv3's watch is not used, because it buffers without a limit, joins fragments in memory, and
-// resumes by itself however far it is behind.
-func (c *Client) Watch(ctx context.Context, clusterID uint64, from int64, maxResponse int) (Watch, error) {
-	// Progress notifications are not requested: some releases send them ahead of events.
-	create := &etcdserverpb.WatchCreateRequest{Key: []byte{0}, RangeEnd: []byte{0}, StartRevision: from, Fragment: true}
+// clientv3's watch is not used, because it buffers without a limit, and resumes by itself however far it is behind.
+func (c *Client) Watch(ctx context.Context, clusterID uint64, from int64, maxResponse int, received func(bytes int) error) (Watch, error) {
+	c.meter.received.Store(&received)
+	// Fragments are not requested, because the time that etcd takes to make one grows with the square of its events.
+	// Progress notifications only ensure that an idle watch has responses too. Some releases send them ahead of events.
+	create := &etcdserverpb.WatchCreateRequest{Key: []byte{0}, RangeEnd: []byte{0}, StartRevision: from, ProgressNotify: true}
 	next, _, err := c.watch(ctx, clusterID, maxResponse, create)
 	return next, err
 }

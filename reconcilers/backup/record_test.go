@@ -72,7 +72,7 @@ func (w *watchedWorld) Position(context.Context) (uint64, int64, error) {
 	return 0xe7, w.head.Load(), nil
 }
 
-func (w *watchedWorld) Watch(ctx context.Context, _ uint64, from int64, _ int) (etcd.Watch, error) {
+func (w *watchedWorld) Watch(ctx context.Context, _ uint64, from int64, _ int, _ func(int) error) (etcd.Watch, error) {
 	w.watches.Add(1)
 	context.AfterFunc(ctx, func() { w.watches.Add(-1) })
 	return func(each func(etcd.Event) error) (etcd.Response, error) {

@@ -26,6 +26,8 @@ type Budget struct {
 	Disk Limit
 	// Uploads is how many large segments are uploaded at once. Each takes 8 MiB of memory.
 	Uploads Limit
+	// LargeResponses is how many responses beyond their MaxResponse are received at once. Each takes up to 64 MiB of memory.
+	LargeResponses Limit
 	// Pool, if it is set, also counts the disk space.
 	Pool *snapshot.Pool
 }
@@ -111,10 +113,21 @@ func (b *Budget) awaitUpload(ctx context.Context, namespace string, bytes int64)
 	if b == nil || bytes <= smallUpload {
 		return func() {}, nil
 	}
-	for b.Uploads.take(namespace, 1) != "" {
+	return b.Uploads.awaitTurn(ctx, namespace, "uploads")
+}
+
+func (b *Budget) awaitLargeResponse(ctx context.Context, namespace string) (release func(), _ error) {
+	if b == nil {
+		return func() {}, nil
+	}
+	return b.LargeResponses.awaitTurn(ctx, namespace, "large watch responses")
+}
+
+func (l *Limit) awaitTurn(ctx context.Context, namespace, what string) (release func(), _ error) {
+	for l.take(namespace, 1) != "" {
 		if err := pause.For(ctx, 50*time.Millisecond); err != nil {
-			return nil, fmt.Errorf("wait for the uploads of other recordings: %w", err)
+			return nil, fmt.Errorf("wait for the %s of other recordings: %w", what, err)
 		}
 	}
-	return func() { b.Uploads.release(namespace, 1) }, nil
+	return func() { l.release(namespace, 1) }, nil
 }

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/quorate/quorate/internal/base/format"
 	"github.com/quorate/quorate/internal/base/pause"
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/snapshot/changes"
@@ -18,8 +19,7 @@ const (
 	// maxBacklog is how many revisions a watch may be behind. For each 1,000 that it sends, etcd reads the
 	// whole backlog again, and blocks writes meanwhile.
 	maxBacklog = 20_000
-	// maxStall is how long a healthy member may take for one revision. The time that etcd needs to split a
-	// response grows with the square of its events, so a deletion of a million keys would take it many minutes.
+	// maxStall is how long a healthy member may take for one response.
 	maxStall = 30 * time.Second
 	// maxCheck is the longest time between two linearizable reads.
 	maxCheck = 5 * time.Second
@@ -37,7 +37,7 @@ var (
 	errBacklog  = fmt.Errorf("the recording was more than %d revisions behind, and catching up would have slowed etcd down", maxBacklog)
 	errSetBack  = errors.New("etcd's revision is lower than the recorded one, so its data was replaced")
 	errDiverged = errors.New("etcd's last recorded revision differs from the recording")
-	errStalled  = fmt.Errorf("etcd did not send one revision within %s, as happens when a request deletes very many keys", maxStall)
+	errStalled  = fmt.Errorf("etcd did not send its next changes within %s", maxStall)
 	errHuge     = errors.New("one revision does not fit into the scratch space")
 )
 
@@ -204,7 +204,13 @@ func (s *session) run(ctx context.Context, source Source) (err error) {
 	if err := s.while(ctx, func() (err error) { from, err = s.begin(clusterID, revision, asked); return err }); err != nil {
 		return err
 	}
-	next, err := s.member.Watch(ctx, clusterID, from, s.config.MaxResponse)
+	in := &intake{config: &s.config, fail: cancel}
+	defer func() {
+		cancel(nil)
+		in.reset()
+	}()
+	limit := max(s.config.MaxResponse, maxLargeResponse)
+	next, err := s.member.Watch(ctx, clusterID, from, limit, func(bytes int) error { return in.add(ctx, bytes) })
 	if err != nil {
 		return err
 	}
@@ -215,11 +221,14 @@ func (s *session) run(ctx context.Context, source Source) (err error) {
 		return nil
 	})
 	var all sync.WaitGroup
-	all.Go(func() { cancel(s.receive(ctx, next)) })
+	all.Go(func() { cancel(s.receive(ctx, next, in)) })
 	all.Go(func() { cancel(s.checkPosition(ctx, clusterID)) })
 	all.Go(func() { cancel(s.checkUsers(ctx)) })
 	all.Go(func() { cancel(s.readLeases(ctx)) })
 	all.Wait()
+	if errors.Is(context.Cause(ctx), etcd.ErrLargeResponse) {
+		return fmt.Errorf("%w: more than %s, from the deletion of very many keys or a catch-up of large values", etcd.ErrLargeResponse, format.Bytes(int64(limit)))
+	}
 	return context.Cause(ctx)
 }
 
@@ -257,7 +266,7 @@ func (s *session) begin(clusterID uint64, revision int64, asked time.Time) (from
 	return s.repeated, nil
 }
 
-func (s *session) receive(ctx context.Context, next etcd.Watch) error {
+func (s *session) receive(ctx context.Context, next etcd.Watch, in *intake) error {
 	leases := map[int64]bool{}
 	for {
 		var arrival changes.Arrival
@@ -276,7 +285,7 @@ func (s *session) receive(ctx context.Context, next etcd.Watch) error {
 				return s.add(&e, arrival)
 			})
 		})
-		if err == nil && !arrival.Time.IsZero() {
+		if in.reset(); err == nil && !arrival.Time.IsZero() {
 			err = s.while(ctx, func() error { return s.endResponse(response, arrival) })
 		}
 		if err != nil {

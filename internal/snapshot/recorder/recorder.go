@@ -24,13 +24,13 @@ import (
 // DefaultMaxResponse fits etcd's default max-request-bytes.
 const DefaultMaxResponse = 1536<<10 + ResponseOverhead
 
-// ResponseOverhead is how much larger than max-request-bytes a watch response can be.
+// ResponseOverhead is how much larger than max-request-bytes the watch response for one write can be.
 const ResponseOverhead = 512 << 10
 
 // Member is a connection to one member. An *etcd.Client is one.
 type Member interface {
 	Position(context.Context) (clusterID uint64, revision int64, err error)
-	Watch(ctx context.Context, clusterID uint64, from int64, maxResponse int) (etcd.Watch, error)
+	Watch(ctx context.Context, clusterID uint64, from int64, maxResponse int, received func(bytes int) error) (etcd.Watch, error)
 	GrantedTTL(ctx context.Context, lease int64) (int64, error)
 	AuthStatus(context.Context) (enabled bool, revision uint64, err error)
 	Close() error
@@ -63,7 +63,7 @@ type Config struct {
 
 	// The fields below are optional.
 
-	// MaxResponse is the members' max-request-bytes plus ResponseOverhead.
+	// MaxResponse is the members' max-request-bytes plus ResponseOverhead. A larger response needs a turn of the budget.
 	MaxResponse int
 	// MayWrite is called before each upload, and puts it off with an error.
 	MayWrite func(context.Context, store.Store) error

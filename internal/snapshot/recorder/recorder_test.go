@@ -163,7 +163,7 @@ func (m member) GrantedTTL(context.Context, int64) (int64, error) {
 	return 300, nil
 }
 
-func (m member) Watch(ctx context.Context, _ uint64, from int64, _ int) (etcd.Watch, error) {
+func (m member) Watch(ctx context.Context, _ uint64, from int64, _ int, received func(int) error) (etcd.Watch, error) {
 	w, key := m.w, "a"
 	w.change(func() { w.watches = append(w.watches, from) })
 	from = max(from, 2)
@@ -184,6 +184,9 @@ func (m member) Watch(ctx context.Context, _ uint64, from int64, _ int) (etcd.Wa
 		w.mu.Unlock()
 		if key = "b"; !r.Fragment {
 			key, from = "a", from+1
+		}
+		if err := received(len(e.Value)); err != nil {
+			return r, err
 		}
 		switch {
 		case compacted:
@@ -318,6 +321,35 @@ func TestStoreOutage(t *testing.T) {
 		w.down.Store(false)
 		w.pass(3 * interval)
 		w.has("1-1, 1-2, 2-3, 3-5, 10-10", etcd.ErrCompacted)
+	})
+}
+
+func TestLargeResponseWaitsForATurn(t *testing.T) {
+	b := &Budget{Memory: Limit{All: 1 << 30, PerNamespace: 1 << 30}, Disk: Limit{All: 1 << 30, PerNamespace: 1 << 30}, Uploads: Limit{All: 1, PerNamespace: 1}, LargeResponses: Limit{All: 1, PerNamespace: 1}}
+	simulate(t, b, func(w *world) {
+		release, err := b.awaitLargeResponse(w.t.Context(), "bank")
+		must(w.t, err)
+		w.put(3, strings.Repeat("v", 1<<20))
+		w.put(1, strings.Repeat("v", DefaultMaxResponse+1))
+		w.pass(time.Minute)
+		w.has("1-1, 1-2, 2-5", nil)
+		release()
+		w.pass(2 * interval)
+		if w.has("1-1, 1-2, 2-5, 5-6 late", nil); b.LargeResponses.used != 0 {
+			w.t.Error("the turn was not released")
+		}
+	})
+}
+
+func TestSlowResponseLosesItsTurn(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithCancelCause(t.Context())
+		in := &intake{config: &Config{MaxResponse: 10}, fail: cancel}
+		must(t, in.add(ctx, 11))
+		<-ctx.Done()
+		if in.reset(); !errors.Is(in.add(ctx, 11), errStalled) || in.release != nil {
+			t.Errorf("ended with %v, or took a turn afterwards", context.Cause(ctx))
+		}
 	})
 }
 

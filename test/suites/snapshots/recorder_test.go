@@ -277,8 +277,8 @@ func (r *recorded) checkRanges(release etcdcluster.Release, lost map[int64]bool)
 	t.Logf("%d revisions in %d ranges, of which %d were replayed", len(reported), len(x.Ranges()), replayed)
 }
 
-// etcd splits a catch-up of large values into fragments, also within one revision.
-func TestRecorderJoinsFragments(t *testing.T) {
+// A catch-up of large values comes in one response, which exceeds etcd's request limit.
+func TestRecorderCatchesUpOnLargeValues(t *testing.T) {
 	releases, err := etcdcluster.Releases(t.Context(), etcdcluster.All, os.Stderr)
 	must(t, err)
 	for _, release := range releases {
@@ -301,5 +301,42 @@ func TestRecorderJoinsFragments(t *testing.T) {
 			must(t, err)
 			must(t, errors.Join(r.history.CheckFile(r.ctx, worker(t), f.Path, 4), f.Erase()))
 		})
+	}
+}
+
+// deleteAtOnce writes so many keys of a length, and deletes them in one request. It returns the deletion's revision.
+func (r *recorded) deleteAtOnce(keys, length int) int64 {
+	for first := 0; first < keys; first += 100 {
+		var puts []clientv3.Op
+		for i := range 100 {
+			puts = append(puts, clientv3.OpPut(fmt.Sprintf("/many/%0*d", length-6, first+i), ""))
+		}
+		_, err := r.client.Txn(r.ctx).Then(puts...).Commit()
+		must(r.t, err)
+	}
+	r.settle()
+	deleted, err := r.client.Delete(r.ctx, "/many/", clientv3.WithPrefix())
+	must(r.t, err)
+	began := time.Now()
+	r.settle()
+	r.t.Logf("the recording was current %v after the deletion of %d keys", time.Since(began), deleted.Deleted)
+	return deleted.Header.Revision
+}
+
+// etcd would need minutes to split the first deletion into fragments. The second exceeds what the recorder accepts.
+func TestRecorderAndLargeDeletions(t *testing.T) {
+	releases, err := etcdcluster.Releases(t.Context(), "3.7", os.Stderr)
+	must(t, err)
+	r := newRecorded(t, releases[0], 1)
+	recorded := r.deleteAtOnce(100_000, 20)
+	if s := r.recorder.State(); s.Gaps > 0 || s.Stored.Revision != recorded {
+		t.Fatalf("revision %d is not recorded: %+v", recorded, s)
+	}
+	missed := r.deleteAtOnce(4200, 8<<10)
+	if s := r.recorder.State(); s.Gaps != 1 || !errors.Is(s.Gap, etcd.ErrLargeResponse) {
+		t.Errorf("%+v", s)
+	}
+	if ranges := r.index().Ranges(); len(ranges) < 2 || ranges[0].FromRevision != missed || ranges[1].ToRevision != missed-1 {
+		t.Errorf("the states before and after revision %d are not both restorable: %v", missed, ranges)
 	}
 }
