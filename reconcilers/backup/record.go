@@ -236,7 +236,9 @@ func (c *backupCycle) requestBase(context.Context) error {
 	if why == "" {
 		return nil
 	}
-	if wait := nextBase(c.seen.earlier(now), now).Sub(now); wait > 0 {
+	at := nextBase(c.seen.earlier(now), now)
+	c.recording.locked(func() { c.recording.baseAt = at })
+	if wait := at.Sub(now); wait > 0 {
 		c.AgainWithin(wait)
 		return nil
 	}

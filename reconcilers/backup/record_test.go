@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/iotest"
 	"testing/synctest"
 	"time"
 
@@ -19,6 +20,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
+	"github.com/quorate/quorate/internal/base/pause"
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/restore"
 	"github.com/quorate/quorate/internal/snapshot"
@@ -32,6 +34,8 @@ type watchedWorld struct {
 	noQuorum      atomic.Bool
 	// replayed is the digest that a replay gives.
 	replayed string
+	// replayTime is how long a replay takes.
+	replayTime time.Duration
 }
 
 func must(t *testing.T, err error) {
@@ -94,8 +98,8 @@ func (w *watchedWorld) Inspect(ctx context.Context, path string) (snapshot.Inspe
 	return found, err
 }
 
-func (w *watchedWorld) Rebuild(_ context.Context, _, _ string, revision int64) (snapshot.Inspection, error) {
-	return snapshot.Inspection{Revision: revision, Digest: w.replayed}, nil
+func (w *watchedWorld) Rebuild(ctx context.Context, _, _ string, revision int64) (snapshot.Inspection, error) {
+	return snapshot.Inspection{Revision: revision, Digest: w.replayed}, pause.For(ctx, w.replayTime)
 }
 
 // write makes a revision, and lets time pass.
@@ -217,6 +221,96 @@ func TestFailedVerificationRemovesTheRange(t *testing.T) {
 		if newest := w.backup().Status.Snapshots[0]; newest.Revision != 103 {
 			t.Errorf("no new snapshot: %+v", newest)
 		}
+	})
+}
+
+func TestVerificationGivesWayToARequest(t *testing.T) {
+	whileRecording(t, func(w *watchedWorld) {
+		w.replayTime = 20 * time.Minute
+		w.write(time.Hour)
+		time.AfterFunc(time.Minute, func() {
+			b := w.backup()
+			b.Annotations = map[string]string{v1alpha1.AnnotationBackupRequested: "1"}
+			must(t, w.api.Update(t.Context(), b))
+		})
+		w.reconcile()
+		w.reconcile()
+		w.has("100-101 01:01 00:00 Recording SnapshotProved")
+		if s := w.backup().Status; s.Continuous.Verified != nil || w.warned("") || strings.Contains(fmt.Sprint(s.Conditions), "failed") {
+			t.Errorf("an interrupted verification has a result: %+v", s)
+		}
+		w.write(verifyPause)
+		if w.reconcile(); w.backup().Status.Continuous.Verified == nil {
+			t.Error("the verification was not repeated")
+		}
+	})
+}
+
+func TestVerificationGivesWayToASafetySnapshot(t *testing.T) {
+	w, e := newWorld(t), &v1alpha1.Etcd{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "orders"}}
+	b := &v1alpha1.EtcdBackup{ObjectMeta: e.ObjectMeta}
+	must(t, errors.Join(w.api.Create(t.Context(), e), w.api.Create(t.Context(), b)))
+	c := w.r.newCycle(b)
+	c.subject.(*etcdSubject).etcd = e.DeepCopy()
+	if c.hasNewWork(t.Context(), b) {
+		t.Error("it gives way to nothing")
+	}
+	e.Status.SnapshotRequest = &v1alpha1.SnapshotRequest{Since: metav1.Now()}
+	if must(t, w.api.Update(t.Context(), e)); !c.hasNewWork(t.Context(), b) {
+		t.Error("the request has to wait")
+	}
+}
+
+func TestStatusSaysWhenAGapEnds(t *testing.T) {
+	whileRecording(t, func(w *watchedWorld) {
+		w.recordingOf().current().Break(etcd.ErrCompacted)
+		w.write(5 * time.Second)
+		w.recordingOf().current().Break(etcd.ErrCompacted)
+		w.write(5 * time.Second)
+		w.reconcile()
+		is := meta.FindStatusCondition(w.backup().Status.Conditions, v1alpha1.ConditionRecording)
+		if is.Reason != v1alpha1.ReasonAwaitingSnapshot || !strings.Contains(is.Message, "00:00:15") || !strings.Contains(is.Message, "run quorate backup now nightly -n default") {
+			t.Errorf("%+v", is)
+		}
+	})
+}
+
+func (w *watchedWorld) recordingOf() *recording { return w.r.recordings.get(talosKind, nightly, "b-1") }
+
+func TestChangesOutlastTheirCluster(t *testing.T) {
+	whileRecording(t, func(w *watchedWorld) {
+		w.hours(1)
+		w.write(2 * time.Second) // The interval has not ended.
+		w.noQuorum.Store(true)
+		w.stream = func(string, io.Reader) io.Reader { return iotest.ErrReader(errors.New("no data")) }
+		for i := range 100 {
+			if i == 50 { // A new manager.
+				w.r.recordings.end(talosKind, nightly)
+			}
+			<-time.After(30 * time.Minute)
+			w.reconcile()
+		}
+		if s := w.backup().Status; len(s.Continuous.Ranges) != 1 || s.Continuous.Ranges[0].ToRevision != 103 || meta.IsStatusConditionTrue(s.Conditions, v1alpha1.ConditionRecording) {
+			t.Errorf("%+v, %+v", s.Continuous, s.Conditions)
+		}
+	})
+}
+
+// A restore of a control plane brings back the backup's own status as it was in the snapshot.
+func TestRecordingAfterItsStatusWasSetBack(t *testing.T) {
+	whileRecording(t, func(w *watchedWorld) {
+		was := w.backup().Status
+		for range 3 {
+			w.write(10 * time.Minute)
+		}
+		w.r.recordings.end(talosKind, nightly)
+		b := w.backup()
+		b.Status = was
+		must(t, w.api.Status().Update(t.Context(), b))
+		w.head.Store(1_000_000)
+		w.write(5 * time.Minute)
+		w.reconcile()
+		w.has("1000001-1000001 100-103 00:35 00:00 Recording SnapshotProved")
 	})
 }
 

@@ -129,7 +129,7 @@ func (s *recordings) get(kind string, name types.NamespacedName, uid types.UID) 
 	if s.all == nil {
 		s.all = map[recordingKey]*recording{}
 	}
-	s.all[key] = &recording{uid: uid, ended: s.ended}
+	s.all[key] = &recording{uid: uid, ended: s.ended, recordingState: recordingState{backup: name}}
 	return s.all[key]
 }
 

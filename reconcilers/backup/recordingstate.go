@@ -7,6 +7,7 @@ import (
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/base/conditions"
@@ -42,6 +43,9 @@ type recordingState struct {
 	suspect string
 	// note describes the last gap or damage.
 	note string
+	// backup is the backup's name, and baseAt the earliest time of another snapshot for the recording.
+	backup types.NamespacedName
+	baseAt time.Time
 }
 
 // survey is what a listing of the store showed. It is small, unlike the listing. It is replaced and never changed.
@@ -163,7 +167,11 @@ func (r recordingState) verdict(now time.Time) trouble {
 	case late:
 		t = trouble{reason: v1alpha1.ReasonWatchFailed, text: "The recording is waiting for etcd or for the object store. " + retrying}
 	case !r.isSurveyed() || r.survey.base == nil:
-		t = trouble{reason: v1alpha1.ReasonAwaitingSnapshot, text: "Changes are recorded, but cannot be restored until Quorate has taken a snapshot. To take it now, run quorate backup now."}
+		t = trouble{reason: v1alpha1.ReasonAwaitingSnapshot, text: "Changes are recorded, but cannot be restored until Quorate has taken a snapshot."}
+		if r.baseAt.After(now) {
+			t.text += " That waits until " + conditions.Time(r.baseAt) + ", because the recording has needed one recently."
+		}
+		t.text += fmt.Sprintf(" To take it now, run quorate backup now %s -n %s.", r.backup.Name, r.backup.Namespace)
 	}
 	if r.note != "" {
 		t.text += " " + r.note

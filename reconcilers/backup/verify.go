@@ -4,12 +4,18 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"strings"
+	"sync"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/event"
 
+	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/base/conditions"
+	"github.com/quorate/quorate/internal/base/pause"
 	"github.com/quorate/quorate/internal/base/progress"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/changes"
@@ -18,6 +24,9 @@ import (
 const (
 	verifyEvery = 24 * time.Hour
 	verifyRetry = time.Hour
+	// verifyPause follows a verification that gave way to other work, for which it looks every workCheck.
+	verifyPause = 10 * time.Minute
+	workCheck   = 250 * time.Millisecond
 	// suspectPrefix begins the name of a segment that was taken out of its chain.
 	suspectPrefix = "suspect-"
 )
@@ -36,12 +45,17 @@ func (c *backupCycle) verifyChanges(ctx context.Context) error {
 	a, check := c.archive(), *c.check
 	ctx, cancel := progress.WithTimeout(ctx, takeTimeout)
 	defer cancel()
-	share, done := snapshot.WithShare(ctx, poolOf(c.backup), c.backup.GetNamespace())
-	err := a.Verify(share, check)
-	done()
+	err := c.untilNewWork(ctx, func(ctx context.Context) error {
+		share, done := snapshot.WithShare(ctx, poolOf(c.backup), c.backup.GetNamespace())
+		defer done()
+		return a.Verify(share, check)
+	})
 	switch {
 	case err == nil:
 		status.Continuous.Verified = new(metav1.NewTime(c.Clock.Now()).Rfc3339Copy())
+	case errors.Is(err, errNewWork):
+		r.nextCheck = c.Clock.Now().Add(verifyPause)
+		c.AgainWithin(soonest)
 	case errors.Is(err, changes.ErrBroken):
 		r.locked(func() { r.suspect = c.seen.Whole[0].Name })
 		text := fmt.Sprintf("The changes between snapshots %s and %s failed their verification: %s", check.Base.Name, check.Against.Name, conditions.Sentence(err))
@@ -58,6 +72,40 @@ func (c *backupCycle) verifyChanges(ctx context.Context) error {
 		r.locked(func() { r.note = "The last attempt to verify the changes failed: " + conditions.Sentence(err) })
 	}
 	return nil
+}
+
+var errNewWork = errors.New("the backup has more urgent work")
+
+// untilNewWork cancels do as soon as another reconcile is needed, and then fails with errNewWork.
+// An Etcd that waits for a snapshot may have stopped its writes.
+func (c *backupCycle) untilNewWork(ctx context.Context, do func(context.Context) error) error {
+	ctx, cancel := context.WithCancelCause(ctx)
+	var looking sync.WaitGroup
+	was := c.backup.DeepCopyObject().(v1alpha1.Backup)
+	looking.Go(func() {
+		for pause.For(ctx, workCheck) == nil {
+			if c.hasNewWork(ctx, was) {
+				cancel(errNewWork)
+			}
+		}
+	})
+	err := do(ctx)
+	cancel(nil)
+	if looking.Wait(); err != nil && errors.Is(context.Cause(ctx), errNewWork) {
+		return errNewWork
+	}
+	return err
+}
+
+// hasNewWork reports whether the backup or its Etcd has changed in a way that starts a reconcile. It reads the cache.
+func (c *backupCycle) hasNewWork(ctx context.Context, was v1alpha1.Backup) bool {
+	is := emptyLike(was)
+	if c.Client.Get(ctx, client.ObjectKeyFromObject(was), is) != nil || is.GetGeneration() != was.GetGeneration() || !maps.Equal(is.GetAnnotations(), was.GetAnnotations()) {
+		return true
+	}
+	of, ok := c.subject.(*etcdSubject)
+	e := &v1alpha1.Etcd{}
+	return ok && (c.Client.Get(ctx, client.ObjectKeyFromObject(of.etcd), e) != nil || concernsBackups(event.UpdateEvent{ObjectOld: of.etcd, ObjectNew: e}))
 }
 
 // setAside renames the first segment of a replay, so that no restore can follow it, even one that has only the store.

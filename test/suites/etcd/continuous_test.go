@@ -37,6 +37,40 @@ func (v *vault) records(revision int64, snapshots int) v1alpha1.TalosEtcdBackupS
 	return status
 }
 
+func TestRecordingOutlastsNewCredentials(t *testing.T) {
+	t.Parallel()
+	p := newSecured(t, 1, "tls: {peers: false}, auth: {rootPasswordSecretRef: {name: root}}")
+	v := p.backUp()
+	v.patch(`{"continuous":{"interval":"5s"}}`)
+	first := v.records(1, 1).Continuous.Ranges[0].FromRevision
+	recordsOn := func(password string) {
+		t.Helper()
+		answer, err := p.as(login{loginOf(t, p.readSecret("main-client-tls")).tls, "root", password}).Put(t.Context(), "key", password)
+		must(t, err)
+		s := v.until("the write to be restorable", func(s v1alpha1.TalosEtcdBackupStatus) bool {
+			return meta.IsStatusConditionTrue(s.Conditions, v1alpha1.ConditionRecording) && s.Continuous.Ranges[0].ToRevision == answer.Header.Revision
+		})
+		ranges, text := s.Continuous.Ranges, meta.FindStatusCondition(s.Conditions, v1alpha1.ConditionRecording).Message
+		if ranges[len(ranges)-1].FromRevision != first || strings.Contains(text, "gap") {
+			t.Errorf("%+v, %s", ranges, text)
+		}
+	}
+	p.setRootPassword("second")
+	p.passes(1)
+	recordsOn("second")
+
+	// A new token key restarts the member, so the recorder has to connect with both new credentials.
+	pod := p.readyPods()[p.pod(0)]
+	p.deleteSecret("main-quorate-root")
+	p.deleteSecret("main-quorate-token-key")
+	p.until("the restart", func(*v1alpha1.Etcd) error {
+		now := p.readyPods()[p.pod(0)]
+		return expect(now != "" && now != pod)
+	})
+	p.settled(1)
+	recordsOn("second")
+}
+
 func TestContinuousBackup(t *testing.T) {
 	p := newSecured(t, 1, "tls: {peers: false}, auth: {users: ["+shopUser+"]}")
 	etcd := p.as(loginOf(t, p.readSecret("main-quorate-root")))
