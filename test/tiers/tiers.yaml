@@ -110,7 +110,7 @@ packages:
       - TestSnapshotsBeforeChanges
       - TestSurplusPodThatComesBackIsSwept
       - TestTemplateIsRolledOnePodAtATime
-    minutes: 40
+    minutes: 41
     alone:
       TestActionsAgainstObstacles: 18
       TestCrashMatrix: 50
@@ -153,7 +153,7 @@ packages:
 
   - {path: test/suites/parity, default: long, minutes: 6}
   - {path: test/suites/console, default: long, ci: [TestPages], minutes: 3}
-  - {path: test/suites/snapshots, default: long, ci: [TestResealedIsAccepted, TestSomeRevisionsEqualALiveRead, TestReadingLeavesNothingBehind], minutes: 12}
+  - {path: test/suites/snapshots, default: long, ci: [TestResealedIsAccepted, TestSomeRevisionsEqualALiveRead, TestReadingLeavesNothingBehind], minutes: 13}
   - {path: test/suites/disks, default: long, minutes: 2}
   - {path: test/suites/chaos, default: long, minutes: 3, alone: {TestChaosOnRealNodes: 38}}
   - {path: test/suites/hostile, default: long, minutes: 4, alone: {TestLargeForeignObjects: 20, TestAuditBesideLargeObjects: 12}}
