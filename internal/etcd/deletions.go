@@ -49,7 +49,7 @@ func (c *Client) WatchDeletions(ctx context.Context, prefix string, after int64)
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	next, stream, err := c.watch(ctx, c.options.ClusterID, maxValuesResponse, &etcdserverpb.WatchCreateRequest{
-		Key: from, RangeEnd: end, StartRevision: after + 1, Fragment: true, Filters: []etcdserverpb.WatchCreateRequest_FilterType{etcdserverpb.WatchCreateRequest_NOPUT},
+		Key: from, RangeEnd: end, StartRevision: after + 1, Filters: []etcdserverpb.WatchCreateRequest_FilterType{etcdserverpb.WatchCreateRequest_NOPUT},
 	})
 	if err != nil {
 		cancel()

@@ -75,7 +75,7 @@ func Entries(r io.Reader, size int64) iter.Seq2[Entry, error] {
 		var e Entry
 		for {
 			kind, err := in.ReadByte()
-			if err == io.EOF {
+			if err == io.EOF { //nolint:errorlint // A wrapped one means that the transfer was cut off.
 				return
 			}
 			if e.Kind = EntryKind(kind); err != nil || !e.read(in, min(size, maxEntry)) {

@@ -271,7 +271,7 @@ func whyFinal(err error) string {
 		return string(r)
 	case errors.Is(err, rpctypes.ErrCompacted), errors.Is(err, etcdclient.ErrCompacted):
 		return "etcd has compacted its history since the plan was made, so Quorate cannot tell which keys were deleted after the plan." + planAgain
-	case errors.Is(err, etcdclient.ErrManyDeletions):
+	case errors.Is(err, etcdclient.ErrManyDeletions), errors.Is(err, etcdclient.ErrLargeResponse):
 		return "Too many keys with the prefix were deleted after the plan was made. Make a new plan, or choose a longer prefix."
 	case errors.Is(err, etcdclient.ErrOtherCluster), errors.Is(err, progress.ErrStalled), login.IsDenied(err):
 		return "The operation failed: " + conditions.Sentence(err)
