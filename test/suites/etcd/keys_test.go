@@ -271,3 +271,22 @@ func TestRestoreKeysIsInterrupted(t *testing.T) {
 	}
 	k.want(want)
 }
+
+func TestRestoreKeysGivesWayToAFullRestore(t *testing.T) {
+	t.Parallel()
+	p := newSecured(t, 1, "options: {max-txn-ops: 16}") // Small transactions make the key restore outlast the start of the other one.
+	k := keyspace{p, p.client()}
+	revision := k.fill(32_000, 1, 16)
+	planned := k.wipe()
+	snapshot := p.backUp().take()
+	op := k.order(revision, v1alpha1.KeysRestore{PlannedRevision: planned})
+	k.until("a restored key", func(*v1alpha1.Etcd) error {
+		if len(k.values()) == 0 {
+			return errNotYet
+		}
+		return nil
+	})
+	p.quorate(restoreLine+" --snapshot "+snapshot, 0)
+	k.ends(op, v1alpha1.PhasePaused, "Wait until that")
+	keyspace{p, p.client()}.want(map[string]string{})
+}
