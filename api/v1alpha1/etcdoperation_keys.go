@@ -70,36 +70,44 @@ type KeysStatus struct {
 type KeyCounts struct {
 	// created is the number of missing keys that were written.
 	// +optional
+	// +kubebuilder:validation:Minimum=0
 	Created int64 `json:"created,omitempty"`
 
 	// overwritten is the number of existing keys whose value was replaced.
 	// +optional
+	// +kubebuilder:validation:Minimum=0
 	Overwritten int64 `json:"overwritten,omitempty"`
 
 	// identical is the number of keys that already had the value.
 	// +optional
+	// +kubebuilder:validation:Minimum=0
 	Identical int64 `json:"identical,omitempty"`
 
 	// kept is the number of keys that have another value and were left alone,
 	// because overwrite is not set.
 	// +optional
+	// +kubebuilder:validation:Minimum=0
 	Kept int64 `json:"kept,omitempty"`
 
 	// changed is the number of keys that were left alone, because they were
 	// written or deleted after plannedRevision.
 	// +optional
+	// +kubebuilder:validation:Minimum=0
 	Changed int64 `json:"changed,omitempty"`
 
 	// leased is the number of keys that were skipped because of a lease.
 	// +optional
+	// +kubebuilder:validation:Minimum=0
 	Leased int64 `json:"leased,omitempty"`
 
 	// tooLarge is the number of keys that could not be written within etcd's
 	// max-request-bytes.
 	// +optional
+	// +kubebuilder:validation:Minimum=0
 	TooLarge int64 `json:"tooLarge,omitempty"`
 
 	// bytes is the size of the created and overwritten keys and their values.
 	// +optional
+	// +kubebuilder:validation:Minimum=0
 	Bytes int64 `json:"bytes,omitempty"`
 }

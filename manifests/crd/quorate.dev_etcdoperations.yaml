@@ -424,37 +424,44 @@ spec:
                     description: bytes is the size of the created and overwritten
                       keys and their values.
                     format: int64
+                    minimum: 0
                     type: integer
                   changed:
                     description: |-
                       changed is the number of keys that were left alone, because they were
                       written or deleted after plannedRevision.
                     format: int64
+                    minimum: 0
                     type: integer
                   created:
                     description: created is the number of missing keys that were written.
                     format: int64
+                    minimum: 0
                     type: integer
                   identical:
                     description: identical is the number of keys that already had
                       the value.
                     format: int64
+                    minimum: 0
                     type: integer
                   kept:
                     description: |-
                       kept is the number of keys that have another value and were left alone,
                       because overwrite is not set.
                     format: int64
+                    minimum: 0
                     type: integer
                   leased:
                     description: leased is the number of keys that were skipped because
                       of a lease.
                     format: int64
+                    minimum: 0
                     type: integer
                   overwritten:
                     description: overwritten is the number of existing keys whose
                       value was replaced.
                     format: int64
+                    minimum: 0
                     type: integer
                   plannedRevision:
                     description: |-
@@ -471,6 +478,7 @@ spec:
                       tooLarge is the number of keys that could not be written within etcd's
                       max-request-bytes.
                     format: int64
+                    minimum: 0
                     type: integer
                 type: object
               message:

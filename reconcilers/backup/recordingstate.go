@@ -10,6 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard/shell"
 	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/changes"
@@ -171,7 +172,7 @@ func (r recordingState) verdict(now time.Time) trouble {
 		if r.baseAt.After(now) {
 			t.text += " That waits until " + conditions.Time(r.baseAt) + ", because the recording has needed one recently."
 		}
-		t.text += fmt.Sprintf(" To take it now, run quorate backup now %s -n %s.", r.backup.Name, r.backup.Namespace)
+		t.text += " To take it now, run " + shell.Command("quorate", "backup", "now", r.backup.Name, "-n", r.backup.Namespace) + "."
 	}
 	if r.note != "" {
 		t.text += " " + r.note

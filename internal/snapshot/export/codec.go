@@ -62,7 +62,7 @@ func decode(data []byte) (_ *unstructured.Unstructured, warnings []string, err e
 	}
 	if len(dropped) > 0 {
 		slices.Sort(dropped)
-		warnings = []string{"fields that this version of quorate does not know were dropped; use a version for the cluster's Kubernetes: " + strings.Join(slices.Compact(dropped), ", ")}
+		warnings = []string{"fields that this version of Quorate does not know were dropped; use a version for the cluster's Kubernetes: " + strings.Join(slices.Compact(dropped), ", ")}
 	}
 	return o, warnings, nil
 }

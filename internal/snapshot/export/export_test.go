@@ -331,7 +331,7 @@ func TestNothingIsDroppedSilently(t *testing.T) {
 	result, _ := run(t, e, Options{})
 	equal(t, "warnings", map[string][]string{
 		"bytes that are not UTF-8 were replaced with U+FFFD":                                                                              {"configmaps shop/latin1"},
-		"fields that this version of quorate does not know were dropped; use a version for the cluster's Kubernetes: spec.containers.#99": {"pods shop/newer"},
+		"fields that this version of Quorate does not know were dropped; use a version for the cluster's Kubernetes: spec.containers.#99": {"pods shop/newer"},
 		"the output has both a CRD and its custom resources; if the cluster lacks the CRD, run kubectl apply twice":                       {definitions + " mice.example.com"},
 	}, result.Warnings)
 	equal(t, "failures", map[string][]string{

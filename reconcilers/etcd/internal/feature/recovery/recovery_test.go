@@ -80,6 +80,7 @@ func TestPlanOperationRefusesOldOperations(t *testing.T) {
 		}, guard.AlreadyCompleted},
 	} {
 		s, op := healthy(), &v1alpha1.EtcdOperation{ObjectMeta: metav1.ObjectMeta{Name: "restore", UID: "uid", Annotations: map[string]string{v1alpha1.AnnotationObservedUID: "uid"}}}
+		op.Spec.Kind = v1alpha1.OperationRecoverQuorum
 		tt.change(s.Etcd, op)
 		if got := planOperation(s, op).Blocked; got != tt.want {
 			t.Errorf("%s: got %q, want %q", tt.name, got, tt.want)
