@@ -61,6 +61,7 @@ func whileRecording(t *testing.T, test func(*watchedWorld)) {
 		}
 		defer w.r.recordings.end(talosKind, nightly)
 		w.reconcile()
+		synctest.Wait() // The test's first change must not race with the start of the watch.
 		test(w)
 	})
 }
@@ -347,8 +348,9 @@ func TestNothingIsUploadedBesideAMarker(t *testing.T) {
 
 func TestFailingRecordingIsNotReadyAndSkipsNoSnapshot(t *testing.T) {
 	whileRecording(t, func(w *watchedWorld) {
+		w.write(2 * time.Second)
 		w.noQuorum.Store(true)
-		w.write(5 * time.Minute)
+		<-time.After(5 * time.Minute)
 		w.reconcile()
 		w.has("100-101 00:00 WatchFailed NotRecording")
 		if why := guard.SnapshotFailure(&v1alpha1.EtcdBackup{Status: w.backup().Status}, time.Minute, time.Hour); why != "" {
