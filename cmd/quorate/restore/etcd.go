@@ -71,7 +71,7 @@ func newEtcdCommand(version string) *cobra.Command {
 
 // etcdResult is the JSON and YAML output.
 type etcdResult struct {
-	Plan      *operate.EtcdPlan       `json:"plan"`
+	Plan      shownPlan               `json:"plan"`
 	Operation *v1alpha1.EtcdOperation `json:"operation,omitempty"`
 }
 
@@ -105,16 +105,24 @@ func runEtcd(ctx context.Context, o options, person *cli.Person, stdout io.Write
 	if err != nil {
 		return err
 	}
+	return o.showAndSubmit(ctx, kube, plan, plan, person, stdout)
+}
+
+// shownPlan is a plan as the user sees it, in text or as data.
+type shownPlan interface{ WriteText(io.Writer) error }
+
+// showAndSubmit prints a plan, creates its operation unless only the plan is wanted, and prints the result.
+func (o options) showAndSubmit(ctx context.Context, kube client.Client, shown shownPlan, plan *operate.EtcdPlan, person *cli.Person, stdout io.Writer) error {
 	text := stdout
 	if o.output != "table" {
 		text = person.Out
 	}
-	if err := plan.WriteText(text); err != nil {
+	if err := shown.WriteText(text); err != nil {
 		return err
 	}
-	op, err := submitEtcdPlan(ctx, kube, plan, l, person)
+	op, err := submitEtcdPlan(ctx, kube, plan, o.livePart, person)
 	if o.output != "table" {
-		return errors.Join(err, cli.PrintData(stdout, etcdResult{plan, op}, o.output))
+		return errors.Join(err, cli.PrintData(stdout, etcdResult{shown, op}, o.output))
 	}
 	if op != nil {
 		fmt.Fprintf(stdout, "etcdoperation.quorate.dev/%s %s\n", op.Name, strings.ToLower(operate.EtcdPhase(op)))

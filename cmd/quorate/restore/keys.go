@@ -2,8 +2,6 @@ package restore
 
 import (
 	"errors"
-	"fmt"
-	"strings"
 	"time"
 	"unicode/utf8"
 
@@ -122,12 +120,6 @@ func (o *keysOptions) complete(cmd *cobra.Command) error {
 	return nil
 }
 
-// keysResult is the JSON and YAML output.
-type keysResult struct {
-	Plan      *operate.KeysPlan       `json:"plan"`
-	Operation *v1alpha1.EtcdOperation `json:"operation,omitempty"`
-}
-
 func (o *keysOptions) run(cmd *cobra.Command) error {
 	ctx, stdout, person := cmd.Context(), cmd.OutOrStdout(), cli.NewPerson(cmd.InOrStdin(), cmd.ErrOrStderr())
 	kube, e, err := o.readEtcd(ctx)
@@ -138,21 +130,6 @@ func (o *keysOptions) run(cmd *cobra.Command) error {
 	if err != nil {
 		return err
 	}
-	text := stdout
-	if o.output != "table" {
-		text = person.Out
-	}
-	if err := plan.WriteText(text); err != nil {
-		return err
-	}
-	l := o.livePart
-	l.planOnly = l.planOnly || !plan.HasWrites()
-	op, err := submitEtcdPlan(ctx, kube, plan.EtcdPlan(), l, person)
-	if o.output != "table" {
-		return errors.Join(err, cli.PrintData(stdout, keysResult{plan, op}, o.output))
-	}
-	if op != nil {
-		fmt.Fprintf(stdout, "etcdoperation.quorate.dev/%s %s\n", op.Name, strings.ToLower(operate.EtcdPhase(op)))
-	}
-	return err
+	o.livePart.planOnly = o.livePart.planOnly || !plan.HasWrites()
+	return o.showAndSubmit(ctx, kube, plan, plan.EtcdPlan(), person, stdout)
 }
