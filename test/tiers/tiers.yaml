@@ -146,7 +146,7 @@ packages:
 
   - {path: reconcilers/etcd, ci: [TestExplorationFindsFaults, TestMissingImageCostsOnePod]}
   - {path: reconcilers/restore, ci: [TestForgedMarkers]}
-  - {path: reconcilers/backup, ci: [TestForgedMetadata]}
+  - {path: reconcilers/backup, ci: [TestChangesOutlastTheirCluster, TestForgedMetadata]}
   - {path: cel/parity, ci: [TestObjectsAreAsTheAPIServerHasThem, TestPlantedDifferencesAreFound]}
   - {path: internal/restore/running, ci: [TestCrashMatrix]}
   - {path: internal/snapshot/worker, ci: [TestMemory]}

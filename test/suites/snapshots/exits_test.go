@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"os/signal"
 	"path/filepath"
 	"syscall"
 	"testing"
@@ -30,8 +31,12 @@ func TestReadingLeavesNothingBehind(t *testing.T) {
 	_, err = zip.Write(sample.Of(t, keys...))
 	file := filepath.Join(t.TempDir(), "snapshot.db.gz")
 	must(t, errors.Join(err, zip.Close(), os.WriteFile(file, packed.Bytes(), 0o400)))
-	for _, signal := range []syscall.Signal{syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGPIPE, syscall.SIGKILL} {
-		t.Run(signal.String(), func(t *testing.T) {
+	// Under nohup, the command would inherit an ignored SIGHUP. A handled signal is reset for it.
+	hangups := make(chan os.Signal, 1)
+	signal.Notify(hangups, syscall.SIGHUP)
+	defer signal.Stop(hangups)
+	for _, sent := range []syscall.Signal{syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGPIPE, syscall.SIGKILL} {
+		t.Run(sent.String(), func(t *testing.T) {
 			scratch := t.TempDir()
 			command := func() *exec.Cmd {
 				return exec.CommandContext(within(t, 2*time.Minute), quorate, "backup", "keys", "--file", file, "--scratch", scratch)
@@ -51,13 +56,13 @@ func TestReadingLeavesNothingBehind(t *testing.T) {
 				t.Errorf("the directory is not private: %v, %v", info, err)
 			}
 			code, message := 1, "quorate: interrupted\n"
-			if signal == syscall.SIGPIPE {
+			if sent == syscall.SIGPIPE {
 				code, message = 0, ""
 				must(t, out.Close())
 			} else {
-				must(t, cmd.Process.Signal(signal))
+				must(t, cmd.Process.Signal(sent))
 			}
-			if err := cmd.Wait(); signal == syscall.SIGKILL {
+			if err := cmd.Wait(); sent == syscall.SIGKILL {
 				must(t, command().Run()) // The next command cleans up.
 			} else if cmd.ProcessState.ExitCode() != code || stderr.String() != message {
 				t.Errorf("it ended with %v and %q", err, &stderr)
