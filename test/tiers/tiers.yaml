@@ -103,7 +103,9 @@ packages:
       - TestRemovalIsWithheldAndHealed
       - TestReplaceTheOnlyVolume
       - TestRestoreInPlace
+      - TestRestoreKeys
       - TestRestoreOfAnAlteredSnapshot
+      - TestRestoreToATime
       - TestRevertedInTheWindow
       - TestRuleNeedsRecentBackup
       - TestSafetySnapshotHasEveryAcknowledgedWrite
