@@ -55,11 +55,13 @@ type KeysRestore struct {
 type KeysStatus struct {
 	// revision is the revision at which the source is read.
 	// +optional
+	// +kubebuilder:validation:Minimum=0
 	Revision int64 `json:"revision,omitempty"`
 
 	// plannedRevision is that of the spec, or the cluster's revision when a dry
 	// run began.
 	// +optional
+	// +kubebuilder:validation:Minimum=0
 	PlannedRevision int64 `json:"plannedRevision,omitempty"`
 
 	KeyCounts `json:",inline"`

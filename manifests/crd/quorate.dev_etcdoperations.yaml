@@ -468,10 +468,12 @@ spec:
                       plannedRevision is that of the spec, or the cluster's revision when a dry
                       run began.
                     format: int64
+                    minimum: 0
                     type: integer
                   revision:
                     description: revision is the revision at which the source is read.
                     format: int64
+                    minimum: 0
                     type: integer
                   tooLarge:
                     description: |-

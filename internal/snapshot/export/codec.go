@@ -75,7 +75,7 @@ func decodeProtobuf(data []byte) (_ runtime.Object, dropped []string, _ error) {
 	typed, err := scheme.Scheme.New(envelope.GroupVersionKind())
 	message, ok := typed.(interface{ Unmarshal([]byte) error })
 	if err != nil || !ok {
-		return nil, nil, fmt.Errorf("this version of quorate does not know the kind %s of %s", envelope.Kind, envelope.APIVersion)
+		return nil, nil, fmt.Errorf("this version of Quorate does not know the kind %s of %s", envelope.Kind, envelope.APIVersion)
 	}
 	if err := message.Unmarshal(envelope.Raw); err != nil {
 		return nil, nil, errNoObject

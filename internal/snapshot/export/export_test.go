@@ -336,7 +336,7 @@ func TestNothingIsDroppedSilently(t *testing.T) {
 	}, result.Warnings)
 	equal(t, "failures", map[string][]string{
 		errNoObject.Error(): {"configmaps shop/cut", "configmaps shop/text"},
-		"this version of quorate does not know the kind ConfigMop of v1": {"configmaps shop/unknown"},
+		"this version of Quorate does not know the kind ConfigMop of v1": {"configmaps shop/unknown"},
 	}, result.Failures)
 
 	// Objects outside the selection need not be readable, and a Secret with unknown labels counts.
