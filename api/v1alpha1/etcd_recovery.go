@@ -152,6 +152,53 @@ type Recovery struct {
 	// snapshot is the snapshot that has the state of the restore's target.
 	// +optional
 	Snapshot SnapshotName `json:"snapshot,omitempty"`
+
+	// staged is set if the new cluster's data is on the members' volumes
+	// already, so that all members start together.
+	// +optional
+	Staged *Staging `json:"staged,omitempty"`
+}
+
+// Staging describes the data that a restore builds beside the running members.
+type Staging struct {
+	// since is when the staging started.
+	// +required
+	Since metav1.Time `json:"since"`
+
+	// members lists the members of the new cluster, at most 9.
+	// +optional
+	// +listType=atomic
+	// +kubebuilder:validation:MaxItems=9
+	// +kubebuilder:validation:items:MaxLength=63
+	Members []string `json:"members,omitempty"`
+
+	// floor is the highest revision that the Etcd was known to have had when the
+	// staging started. Every member derives the new revision from it.
+	// +optional
+	// +kubebuilder:validation:Minimum=0
+	Floor int64 `json:"floor,omitempty"`
+
+	// inputs is a hash of the settings that the data is built from. Data that was
+	// staged with other settings is not used.
+	// +optional
+	// +kubebuilder:validation:MaxLength=64
+	Inputs string `json:"inputs,omitempty"`
+
+	// clusterID is the ID of the new cluster. It is set once every member's data
+	// is complete.
+	// +optional
+	ClusterID HexID `json:"clusterID,omitempty"`
+
+	// revision is the etcd revision at which the new cluster will start.
+	// +optional
+	// +kubebuilder:validation:Minimum=0
+	Revision int64 `json:"revision,omitempty"`
+
+	// skipped says why the data is not staged. The members then stop first, and
+	// the new cluster is built on one volume.
+	// +optional
+	// +kubebuilder:validation:MaxLength=1024
+	Skipped string `json:"skipped,omitempty"`
 }
 
 // Lineage records past restores and quorum recoveries.

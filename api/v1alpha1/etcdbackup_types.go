@@ -144,6 +144,17 @@ type SnapshotRequest struct {
 	// +kubebuilder:validation:MaxLength=253
 	UndoOf string `json:"undoOf,omitempty"`
 
+	// inParts asks for a safety snapshot in two parts: a snapshot while writes
+	// continue, and the changes since that snapshot.
+	// +optional
+	InParts bool `json:"inParts,omitempty"`
+
+	// lastRevision is the etcd revision at which the writes were stopped. Setting
+	// it asks for the second part.
+	// +optional
+	// +kubebuilder:validation:Minimum=0
+	LastRevision int64 `json:"lastRevision,omitempty"`
+
 	// done is true once the change no longer waits for the snapshot.
 	// +optional
 	Done bool `json:"done,omitempty"`

@@ -142,6 +142,10 @@ type EtcdOperationStatus struct {
 	// +optional
 	ResolvedTarget *ResolvedTarget `json:"resolvedTarget,omitempty"`
 
+	// staging describes the data that a restore builds while the members still run.
+	// +optional
+	Staging *Staging `json:"staging,omitempty"`
+
 	// keys counts the keys that a restore-keys operation has handled so far.
 	// +optional
 	Keys *KeysStatus `json:"keys,omitempty"`

@@ -160,6 +160,27 @@ type TalosEtcdBackupStatus struct {
 	// continuous reports the recorded changes.
 	// +optional
 	Continuous *ContinuousStatus `json:"continuous,omitempty"`
+	// safety is the progress of a safety snapshot that is taken in two parts. It
+	// is set only during a restore.
+	// +optional
+	Safety *SafetyStatus `json:"safety,omitempty"`
+}
+
+// SafetyStatus answers an Etcd's status.snapshotRequest that has inParts set.
+type SafetyStatus struct {
+	// requested is the time of the request that this status answers.
+	// +required
+	Requested metav1.Time `json:"requested"`
+	// base names the first part, once that snapshot is verified and the later
+	// changes are being recorded.
+	// +optional
+	// +kubebuilder:validation:MaxLength=63
+	Base string `json:"base,omitempty"`
+	// failure says why the changes cannot be used. The restore then stops the
+	// writes for a whole snapshot.
+	// +optional
+	// +kubebuilder:validation:MaxLength=1024
+	Failure string `json:"failure,omitempty"`
 }
 
 // AllSnapshots returns the snapshots that can be restored by name: those that were taken, and then the others.
@@ -209,6 +230,11 @@ type Snapshot struct {
 	// +optional
 	// +kubebuilder:validation:MaxLength=253
 	UndoOf string `json:"undoOf,omitempty"`
+	// inParts is true while a safety snapshot is stored as an earlier snapshot
+	// and the changes since then. Quorate can restore it, and merges the parts
+	// into an object with this name after the restore.
+	// +optional
+	InParts bool `json:"inParts,omitempty"`
 	// withoutQuorum is true if etcd had no quorum when the snapshot was taken.
 	// The snapshot has one member's data, and may lack the last acknowledged
 	// writes.

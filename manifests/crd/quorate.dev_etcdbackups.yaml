@@ -416,6 +416,12 @@ spec:
                         imported is true if the snapshot was stored by `quorate backup import`. Such
                         a snapshot is listed in otherSnapshots.
                       type: boolean
+                    inParts:
+                      description: |-
+                        inParts is true while a safety snapshot is stored as an earlier snapshot
+                        and the changes since then. Quorate can restore it, and merges the parts
+                        into an object with this name after the restore.
+                      type: boolean
                     metadataSum:
                       description: |-
                         metadataSum is the checksum of an unsigned snapshot's metadata when it was
@@ -482,6 +488,31 @@ spec:
                 maxItems: 500
                 type: array
                 x-kubernetes-list-type: atomic
+              safety:
+                description: |-
+                  safety is the progress of a safety snapshot that is taken in two parts. It
+                  is set only during a restore.
+                properties:
+                  base:
+                    description: |-
+                      base names the first part, once that snapshot is verified and the later
+                      changes are being recorded.
+                    maxLength: 63
+                    type: string
+                  failure:
+                    description: |-
+                      failure says why the changes cannot be used. The restore then stops the
+                      writes for a whole snapshot.
+                    maxLength: 1024
+                    type: string
+                  requested:
+                    description: requested is the time of the request that this status
+                      answers.
+                    format: date-time
+                    type: string
+                required:
+                - requested
+                type: object
               signedSince:
                 description: |-
                   signedSince is when a signed snapshot was first seen in the object store.
@@ -512,6 +543,12 @@ spec:
                       description: |-
                         imported is true if the snapshot was stored by `quorate backup import`. Such
                         a snapshot is listed in otherSnapshots.
+                      type: boolean
+                    inParts:
+                      description: |-
+                        inParts is true while a safety snapshot is stored as an earlier snapshot
+                        and the changes since then. Quorate can restore it, and merges the parts
+                        into an object with this name after the restore.
                       type: boolean
                     metadataSum:
                       description: |-

@@ -540,6 +540,59 @@ spec:
                 - baseSnapshot
                 - revision
                 type: object
+              staging:
+                description: staging describes the data that a restore builds while
+                  the members still run.
+                properties:
+                  clusterID:
+                    description: |-
+                      clusterID is the ID of the new cluster. It is set once every member's data
+                      is complete.
+                    maxLength: 16
+                    minLength: 1
+                    pattern: ^[1-9a-f][0-9a-f]*$
+                    type: string
+                  floor:
+                    description: |-
+                      floor is the highest revision that the Etcd was known to have had when the
+                      staging started. Every member derives the new revision from it.
+                    format: int64
+                    minimum: 0
+                    type: integer
+                  inputs:
+                    description: |-
+                      inputs is a hash of the settings that the data is built from. Data that was
+                      staged with other settings is not used.
+                    maxLength: 64
+                    type: string
+                  members:
+                    description: members lists the members of the new cluster, at
+                      most 9.
+                    items:
+                      maxLength: 63
+                      type: string
+                    maxItems: 9
+                    type: array
+                    x-kubernetes-list-type: atomic
+                  revision:
+                    description: revision is the etcd revision at which the new cluster
+                      will start.
+                    format: int64
+                    minimum: 0
+                    type: integer
+                  since:
+                    description: since is when the staging started.
+                    format: date-time
+                    type: string
+                  skipped:
+                    description: |-
+                      skipped says why the data is not staged. The members then stop first, and
+                      the new cluster is built on one volume.
+                    maxLength: 1024
+                    type: string
+                required:
+                - since
+                type: object
               step:
                 description: |-
                   step is Stopping, Seeding or Rejoining. It is empty before the first step,
