@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"fmt"
 	"io"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -16,19 +15,13 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/sample"
-	"github.com/quorate/quorate/internal/snapshot/worker"
 	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/internal/testing/edits"
 	"github.com/quorate/quorate/internal/testing/recorded"
+	"github.com/quorate/quorate/internal/testing/workertest"
 )
 
-// TestMain is also the snapshot worker, which builds targets.
-func TestMain(m *testing.M) {
-	if len(os.Args) > 1 && os.Args[1] == snapshot.Role {
-		os.Exit(worker.Serve(os.Stdin, os.Stdout))
-	}
-	os.Exit(m.Run())
-}
+func TestMain(m *testing.M) { workertest.Main(m) }
 
 func (b *bucket) open() store.Store {
 	at, err := b.l.r.Store(b.l.t.Context(), one[*v1alpha1.EtcdBackup](b.l.apiStore, "hourly"))

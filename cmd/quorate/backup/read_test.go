@@ -29,17 +29,11 @@ import (
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/changes"
 	"github.com/quorate/quorate/internal/snapshot/sample"
-	"github.com/quorate/quorate/internal/snapshot/worker"
+	"github.com/quorate/quorate/internal/testing/workertest"
 	"github.com/quorate/quorate/reconcilers/backup"
 )
 
-// TestMain lets this program be the worker's child.
-func TestMain(m *testing.M) {
-	if len(os.Args) > 1 && os.Args[1] == snapshot.Role {
-		os.Exit(worker.Serve(os.Stdin, os.Stdout))
-	}
-	os.Exit(m.Run())
-}
+func TestMain(m *testing.M) { workertest.Main(m) }
 
 func putKey(kv mvcc.KV, key, value string) { kv.Put([]byte(key), []byte(value), lease.NoLease) }
 

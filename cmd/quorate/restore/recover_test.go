@@ -18,19 +18,12 @@ import (
 	"github.com/quorate/quorate/internal/restore"
 	"github.com/quorate/quorate/internal/restore/offline"
 	"github.com/quorate/quorate/internal/restore/running"
-	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/sample"
-	"github.com/quorate/quorate/internal/snapshot/worker"
 	"github.com/quorate/quorate/internal/store"
+	"github.com/quorate/quorate/internal/testing/workertest"
 )
 
-// TestMain is the child's role too, as this program is what a snapshot.Worker starts.
-func TestMain(m *testing.M) {
-	if len(os.Args) > 1 && os.Args[1] == snapshot.Role {
-		os.Exit(worker.Serve(os.Stdin, os.Stdout))
-	}
-	os.Exit(m.Run())
-}
+func TestMain(m *testing.M) { workertest.Main(m) }
 
 // preparingLine is one that shows what is prepared.
 var preparingLine = regexp.MustCompile(`(?m)^\d\d:\d\d:\d\d Preparing: .*\n`)

@@ -19,17 +19,11 @@ import (
 	"github.com/quorate/quorate/internal/restore/preflight"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/sample"
-	"github.com/quorate/quorate/internal/snapshot/worker"
 	"github.com/quorate/quorate/internal/store"
+	"github.com/quorate/quorate/internal/testing/workertest"
 )
 
-// TestMain is the child's role, as this program is what a Worker starts.
-func TestMain(m *testing.M) {
-	if len(os.Args) > 1 && os.Args[1] == snapshot.Role {
-		os.Exit(worker.Serve(os.Stdin, os.Stdout))
-	}
-	os.Exit(m.Run())
-}
+func TestMain(m *testing.M) { workertest.Main(m) }
 
 var bundleYAML = sync.OnceValues(func() ([]byte, error) {
 	b, err := secrets.NewBundle(secrets.NewClock(), config.TalosVersion1_6)

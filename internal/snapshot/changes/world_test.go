@@ -16,16 +16,11 @@ import (
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/sample"
 	"github.com/quorate/quorate/internal/snapshot/stored"
-	"github.com/quorate/quorate/internal/snapshot/worker"
 	"github.com/quorate/quorate/internal/store"
+	"github.com/quorate/quorate/internal/testing/workertest"
 )
 
-func TestMain(m *testing.M) {
-	if len(os.Args) > 1 && os.Args[1] == snapshot.Role {
-		os.Exit(worker.Serve(os.Stdin, os.Stdout))
-	}
-	os.Exit(m.Run())
-}
+func TestMain(m *testing.M) { workertest.Main(m) }
 
 func must(t *testing.T, err error) {
 	t.Helper()
