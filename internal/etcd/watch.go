@@ -81,7 +81,7 @@ type Watch func(each func(Event) error) (Response, error)
 // Watch follows all keys from a revision, until ctx ends or the member loses its leader. Call Position
 // first, which finds a token that the member accepts. etcd checks the token only at the start.
 // A response has up to 1,000 whole revisions. One of more than maxResponse bytes ends the watch with ErrLargeResponse.
-// received is told of all bytes that arrive at the client from now on, and can hold them up or close the connection.
+// received is called with the size of each later read from the connection. It can block to delay the read, or return an error to close the connection.
 //
 // clientv3's watch is not used, because it buffers without a limit, and resumes by itself however far it is behind.
 func (c *Client) Watch(ctx context.Context, clusterID uint64, from int64, maxResponse int, received func(bytes int) error) (Watch, error) {

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -108,9 +107,9 @@ func describeSpans(spans []span) string {
 	var texts []string
 	for _, s := range spans {
 		if s.isRecorded {
-			texts = append(texts, fmt.Sprintf("%s to %s (revisions %d to %d)", s.From.UTC().Format(time.RFC3339), s.To.UTC().Format(time.RFC3339), s.FromRevision, s.ToRevision))
+			texts = append(texts, fmt.Sprintf("%s to %s (revisions %d to %d)", conditions.Time(s.From.Time), conditions.Time(s.To.Time), s.FromRevision, s.ToRevision))
 		} else {
-			texts = append(texts, fmt.Sprintf("the snapshot of %s (revisions %d to %d)", s.To.UTC().Format(time.RFC3339), max(s.FromRevision, 1), s.ToRevision))
+			texts = append(texts, fmt.Sprintf("the snapshot of %s (revisions %d to %d)", conditions.Time(s.To.Time), max(s.FromRevision, 1), s.ToRevision))
 		}
 	}
 	return conditions.List(texts, 5)
@@ -119,13 +118,13 @@ func describeSpans(spans []span) string {
 func lostAfter(t *v1alpha1.RestoreTarget, s span) string {
 	switch {
 	case t.Time != nil:
-		return fmt.Sprintf("All writes after %s are lost.", t.Time.UTC().Format(time.RFC3339))
+		return fmt.Sprintf("All writes after %s are lost.", conditions.Time(t.Time.Time))
 	case t.Revision > 0:
 		return fmt.Sprintf("All writes after revision %d are lost.", t.Revision)
 	case t.BaseSnapshot != "": // The newest span may be of another cluster.
 		return "All writes that have not reached the object store are lost."
 	}
-	return fmt.Sprintf("All writes that have not reached the object store are lost. It has those up to %s (revision %d).", s.To.UTC().Format(time.RFC3339), s.ToRevision)
+	return fmt.Sprintf("All writes that have not reached the object store are lost. It has those up to %s (revision %d).", conditions.Time(s.To.Time), s.ToRevision)
 }
 
 // ErrOldCRD means that the installed CRD has no field for a target.

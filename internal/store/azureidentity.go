@@ -40,8 +40,8 @@ type workloadIdentity struct {
 // identitySettings are what Azure's admission webhook puts into the pod's environment.
 type identitySettings struct{ authority, tenant, client, tokenFile string }
 
-// workloadCredentials keeps a credential for each identitySettings. It caches its token, while a
-// store is made anew for each round of work.
+// workloadCredentials has one credential for each identitySettings, so that the credential's cached
+// token outlasts a store, which is created for each reconcile.
 var workloadCredentials sync.Map
 
 func (w workloadIdentity) credential() (azcore.TokenCredential, error) {

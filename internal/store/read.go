@@ -93,7 +93,7 @@ func (d *download) Read(p []byte) (int, error) {
 	}
 }
 
-// resume asks for the rest. Why it must is what is told if it cannot.
+// resume requests the rest of the object. If that is not possible, it reports why, the error that interrupted the download.
 func (d *download) resume(why error) error {
 	if d.resumed == maxResumes || d.ctx.Err() != nil {
 		return unanswered(errors.Join(why, d.ctx.Err()))

@@ -77,7 +77,7 @@ func TestBackupOfAnEtcd(t *testing.T) {
 	must(t, err)
 	viewer, refusal := browser.StartConsole(t, shared.Binary, access.Kubeconfig, "-n", e.Namespace, "--as", "carol@example.com"), struct{ Errors []string }{}
 	if viewer.Data("/etcdbackups/undo/hourly/compare", url.Values{}, http.StatusForbidden, &refusal); !strings.Contains(refusal.Errors[0], `cannot get resource "secrets"`) {
-		t.Errorf("a viewer is told %q", refusal.Errors)
+		t.Errorf("the errors for a viewer are %q", refusal.Errors)
 	}
 
 	tab.Go(s.console(world.Admin).Link())

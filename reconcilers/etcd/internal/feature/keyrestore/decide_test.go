@@ -19,16 +19,16 @@ func TestDecide(t *testing.T) {
 		// byDefault is the verdict without options, and withAll that with overwrite and includeLeased.
 		byDefault, withAll verdict
 	}{
-		"missing":                   {plain, present{}, created, created},
-		"the same value":            {plain, present{modRevision: planned + 1, sameValue: true}, identical, identical},
-		"written at the plan":       {plain, present{modRevision: planned}, kept, overwritten},
-		"written after the plan":    {plain, present{modRevision: planned + 1}, changed, changed},
-		"deleted after the plan":    {plain, present{deleted: true}, changed, changed},
-		"a lease now":               {plain, present{modRevision: 3, hasLease: true}, kept, leased},
-		"a lease that has ended":    {withLease, present{}, leased, leased},
-		"a lease that exists":       {withLease, present{sourceLeaseExists: true}, leased, created},
-		"a lease, but deleted anew": {withLease, present{sourceLeaseExists: true, deleted: true}, leased, changed},
-		"Quorate's own lock":        {lock, present{sourceLeaseExists: true}, leased, leased},
+		"missing":                    {plain, present{}, created, created},
+		"the same value":             {plain, present{modRevision: planned + 1, sameValue: true}, identical, identical},
+		"written at the plan":        {plain, present{modRevision: planned}, kept, overwritten},
+		"written after the plan":     {plain, present{modRevision: planned + 1}, changed, changed},
+		"deleted after the plan":     {plain, present{deleted: true}, changed, changed},
+		"a lease now":                {plain, present{modRevision: 3, hasLease: true}, kept, leased},
+		"a lease that has ended":     {withLease, present{}, leased, leased},
+		"a lease that exists":        {withLease, present{sourceLeaseExists: true}, leased, created},
+		"a lease, but deleted again": {withLease, present{sourceLeaseExists: true, deleted: true}, leased, changed},
+		"Quorate's own lock":         {lock, present{sourceLeaseExists: true}, leased, leased},
 	} {
 		byDefault := decide(&v1alpha1.KeysRestore{}, planned, test.source, test.now)
 		withAll := decide(&v1alpha1.KeysRestore{Overwrite: true, IncludeLeased: true}, planned, test.source, test.now)

@@ -74,7 +74,7 @@ const (
 	stallTimeout = 30 * time.Minute
 )
 
-// refusal is an error that no retry mends. It consists of complete sentences.
+// refusal is an error that a retry does not fix. It consists of complete sentences.
 type refusal string
 
 func (r refusal) Error() string { return string(r) }
