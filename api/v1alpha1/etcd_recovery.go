@@ -106,8 +106,8 @@ const (
 	// RecoverySeeding builds the new cluster's data on one member's volume, next to the old
 	// data.
 	RecoverySeeding RecoveryStep = "Seeding"
-	// RecoveryRejoining starts the initial member and lets the others join. It cannot be
-	// canceled.
+	// RecoveryRejoining starts the members with the new cluster. Those that do not have its
+	// data join the others. It cannot be canceled.
 	RecoveryRejoining RecoveryStep = "Rejoining"
 )
 
@@ -164,6 +164,11 @@ type Staging struct {
 	// since is when the staging started.
 	// +required
 	Since metav1.Time `json:"since"`
+
+	// ended is when every member's data was complete, or when the staging was
+	// given up.
+	// +optional
+	Ended metav1.Time `json:"ended,omitzero"`
 
 	// members lists the members of the new cluster, at most 9.
 	// +optional

@@ -81,4 +81,16 @@ type EtcdSpace struct {
 	// +kubebuilder:validation:XIntOrString
 	// +kubebuilder:validation:MaxLength=32
 	Volume *resource.Quantity `json:"volume,omitempty"`
+
+	// free is the least space that a restore can use on any member's volume. It
+	// is measured every five minutes while all members are ready.
+	// +optional
+	// +kubebuilder:validation:XIntOrString
+	// +kubebuilder:validation:MaxLength=32
+	Free *resource.Quantity `json:"free,omitempty"`
+
+	// singlePod is true if a member's PVC has the access mode ReadWriteOncePod,
+	// so that a restore cannot use the volume while the member runs.
+	// +optional
+	SinglePod bool `json:"singlePod,omitempty"`
 }

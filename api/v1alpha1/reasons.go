@@ -321,6 +321,8 @@ const (
 	EventVolumeRetained = "VolumeRetained"
 	// EventSnapshotSkipped means that a change proceeds although its snapshot failed.
 	EventSnapshotSkipped = "SnapshotSkipped"
+	// EventStagingSkipped means that a restore stops the members before it builds the new data.
+	EventStagingSkipped = "StagingSkipped"
 )
 
 // Reasons of maintenance events of an Etcd.

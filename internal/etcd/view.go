@@ -35,6 +35,8 @@ type View struct {
 	// ClusterVersion is etcd's own, such as 3.6.0, as the leader has it; empty if it did
 	// not say, or was not asked.
 	ClusterVersion string
+	// Revision is the highest revision that a member has reported.
+	Revision int64
 }
 
 // statusTimeout bounds the question to one member: a healthy one answers at once.
@@ -75,6 +77,7 @@ func (c *Client) View(ctx context.Context) (*View, error) {
 func (c *Client) examine(ctx context.Context, v *View, listed []*etcdserverpb.Member) []guard.Member {
 	members := make([]guard.Member, len(listed))
 	complaints, unasked, answeredAt := make([]string, len(listed)), make([]bool, len(listed)), make([][]string, len(listed))
+	revisions := make([]int64, len(listed))
 	var asked sync.WaitGroup
 	var version atomic.Value // of the leader; two may think that they lead
 	for i, m := range listed {
@@ -95,7 +98,7 @@ func (c *Client) examine(ctx context.Context, v *View, listed []*etcdserverpb.Me
 			status, url, err := c.status(ctx, v.ClusterID, urls)
 			members[i].Healthy, complaints[i] = health(status, err, corrupt)
 			if err == nil {
-				answeredAt[i] = []string{url}
+				answeredAt[i], revisions[i] = []string{url}, status.GetHeader().GetRevision()
 				members[i].Version, members[i].DatabaseSize = status.Version, max(0, status.DbSize)
 				members[i].DatabaseInUse, members[i].StorageVersion = max(0, status.DbSizeInUse), status.StorageVersion
 			}
@@ -109,7 +112,7 @@ func (c *Client) examine(ctx context.Context, v *View, listed []*etcdserverpb.Me
 	v.ClusterVersion, _ = version.Load().(string)
 	v.Unasked = slices.Contains(unasked, true)
 	for i, text := range complaints {
-		v.ClientURLs[members[i].ID] = answeredAt[i]
+		v.ClientURLs[members[i].ID], v.Revision = answeredAt[i], max(v.Revision, revisions[i])
 		if text != "" {
 			v.Complaints[members[i].ID] = text
 		}

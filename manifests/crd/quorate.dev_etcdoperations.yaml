@@ -552,6 +552,12 @@ spec:
                     minLength: 1
                     pattern: ^[1-9a-f][0-9a-f]*$
                     type: string
+                  ended:
+                    description: |-
+                      ended is when every member's data was complete, or when the staging was
+                      given up.
+                    format: date-time
+                    type: string
                   floor:
                     description: |-
                       floor is the highest revision that the Etcd was known to have had when the

@@ -1969,6 +1969,12 @@ spec:
                         minLength: 1
                         pattern: ^[1-9a-f][0-9a-f]*$
                         type: string
+                      ended:
+                        description: |-
+                          ended is when every member's data was complete, or when the staging was
+                          given up.
+                        format: date-time
+                        type: string
                       floor:
                         description: |-
                           floor is the highest revision that the Etcd was known to have had when the
@@ -2443,6 +2449,16 @@ spec:
                 description: space reports the size of the database, its quota and
                   the volume capacity.
                 properties:
+                  free:
+                    anyOf:
+                    - type: integer
+                    - type: string
+                    description: |-
+                      free is the least space that a restore can use on any member's volume. It
+                      is measured every five minutes while all members are ready.
+                    maxLength: 32
+                    pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
+                    x-kubernetes-int-or-string: true
                   inUse:
                     anyOf:
                     - type: integer
@@ -2462,6 +2478,11 @@ spec:
                     maxLength: 32
                     pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
                     x-kubernetes-int-or-string: true
+                  singlePod:
+                    description: |-
+                      singlePod is true if a member's PVC has the access mode ReadWriteOncePod,
+                      so that a restore cannot use the volume while the member runs.
+                    type: boolean
                   size:
                     anyOf:
                     - type: integer
