@@ -3,7 +3,9 @@
 package main
 
 import (
+	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"log/slog"
 	"os"
@@ -13,6 +15,7 @@ import (
 	"github.com/quorate/quorate/cmd/quorate/cli"
 	"github.com/quorate/quorate/internal/member/agent"
 	"github.com/quorate/quorate/internal/member/seed"
+	"github.com/quorate/quorate/internal/member/staged"
 )
 
 // podCommands returns the hidden commands that the controller runs in pods.
@@ -28,6 +31,9 @@ func podCommands() []*cobra.Command {
 				return fmt.Errorf("read %s: %w", seed.JobVariable, err)
 			}
 			log := slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), nil))
+			if job.Stage != nil {
+				return stage(cmd.Context(), seed.NewStager(job, args[0]), args[1], args[2], log)
+			}
 			result, err := job.Run(agent.ReportProgress(cmd.Context(), log), args[0], args[1], log)
 			if err != nil {
 				return err
@@ -39,4 +45,18 @@ func podCommands() []*cobra.Command {
 			return os.WriteFile(args[2], data, 0o600)
 		},
 	}}
+}
+
+// stage runs until the pod is deleted, or until the job fails and writes its last report to resultFile.
+func stage(ctx context.Context, stager *seed.Stager, identityFile, resultFile string, log *slog.Logger) error {
+	if err := seed.LowerPriority(); err != nil {
+		log.Info("cannot lower the priority", "because", err)
+	}
+	agent.ReportStaging(ctx, stager.Report, log)
+	report := stager.Run(ctx, identityFile, log)
+	if report.State == staged.Complete {
+		return nil
+	}
+	data, err := json.Marshal(report)
+	return errors.Join(errors.New(report.Message), err, os.WriteFile(resultFile, data, 0o600))
 }

@@ -1,15 +1,19 @@
 package agent
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
+	"time"
 
 	"github.com/quorate/quorate/guard/rejoin"
 	"github.com/quorate/quorate/internal/base/disk"
+	"github.com/quorate/quorate/internal/base/pause"
+	"github.com/quorate/quorate/internal/member/staged"
 )
 
 // ReplacedVariable lists the IDs of the clusters that restores have replaced, with commas. It is
@@ -24,6 +28,8 @@ const (
 	ReplacedDir = "member.replaced"
 	// clusterFile has the ID of the cluster for which the disk was last cleared.
 	clusterFile = "quorate-cluster"
+	// DiscardedDir is an earlier ReplacedDir, which is deleted once the member runs.
+	DiscardedDir = "member.discarded"
 )
 
 // follow brings the disk to the cluster that a restore has made. Each step is one renaming, so
@@ -37,21 +43,31 @@ func (c *Config) follow(replaced []string) error {
 			return fmt.Errorf("move the data of a replaced cluster aside: %w", err)
 		}
 	}
-	seed := filepath.Join(c.DataDir, SeedDir)
-	if c.hasSeed() {
+	if seed := c.findSeed(); seed != "" {
 		// The renaming fails if other data is in the way.
 		if err := disk.Replace(filepath.Join(seed, "member"), filepath.Join(c.DataDir, "member")); err != nil {
 			return fmt.Errorf("move the restored data into place: %w", err)
 		}
 	}
 	// Any other seed is of an operation that was called off.
-	return os.RemoveAll(seed)
+	return errors.Join(os.RemoveAll(filepath.Join(c.DataDir, SeedDir)), c.removeUnusedStaged())
 }
 
 // hasSeed reports whether the first data of the configured cluster waits to be moved into place.
-func (c *Config) hasSeed() bool {
-	found := rejoin.ReadDisk(filepath.Join(c.DataDir, SeedDir))
-	return found.State == rejoin.HasWAL && found.ClusterID == c.Cluster.ID
+func (c *Config) hasSeed() bool { return c.findSeed() != "" }
+
+// findSeed returns the directory with that data, or "".
+func (c *Config) findSeed() string {
+	if found := rejoin.ReadDisk(c.DataDir); found.State == rejoin.HasWAL && found.ClusterID == c.Cluster.ID {
+		return "" // A staging pod has started late. The member has its data, and must not forget its votes.
+	}
+	for _, name := range []string{SeedDir, staged.Dir} {
+		dir := filepath.Join(c.DataDir, name)
+		if found := rejoin.ReadDisk(dir); found.State == rejoin.HasWAL && found.ClusterID == c.Cluster.ID {
+			return dir
+		}
+	}
+	return ""
 }
 
 // retire puts aside the data of a replaced cluster. Data that does not say whose it is counts as
@@ -68,7 +84,7 @@ func (c *Config) retire(replaced []string) error {
 		old = slices.Contains(replaced, found.ClusterID.String())
 	}
 	if _, err := os.Lstat(member); err == nil && old {
-		if err := os.RemoveAll(aside); err != nil {
+		if err := c.discardReplaced(); err != nil {
 			return err
 		}
 		if err := disk.Replace(member, aside); err != nil {
@@ -79,4 +95,50 @@ func (c *Config) retire(replaced []string) error {
 		return err
 	}
 	return replaceFile(mark, []byte(c.Cluster.ID.String()))
+}
+
+// discardReplaced gives up the data that the previous restore has put aside. Deleting it would prolong the outage,
+// so Sweep does that if the new data is on the volume already. Any other member needs the room at once.
+func (c *Config) discardReplaced() error {
+	aside, discarded := filepath.Join(c.DataDir, ReplacedDir), filepath.Join(c.DataDir, DiscardedDir)
+	if c.findSeed() == filepath.Join(c.DataDir, staged.Dir) && os.Rename(aside, discarded) == nil {
+		return nil
+	}
+	return os.RemoveAll(aside)
+}
+
+// removeUnusedStaged deletes staged data whose pod has ended. It must not be called between the commit of a restore
+// and follow.
+func (c *Config) removeUnusedStaged() error {
+	if _, err := os.Lstat(filepath.Join(c.DataDir, staged.Dir)); errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	unlock, err := staged.Lock(c.DataDir)
+	if err != nil {
+		return nil //nolint:nilerr // The data may be in use, and it does not keep the member from starting.
+	}
+	defer unlock()
+	return staged.Remove(c.DataDir)
+}
+
+// sweepEvery is also how long a starting member has the disk to itself. Tests replace it.
+var sweepEvery = 5 * time.Second
+
+// Sweep deletes what restores have left on the volume, until the context ends. A restore is committed only while no
+// member's pod exists, so staged data without a staging pod is that of a restore that was canceled.
+func (a *Agent) Sweep(ctx context.Context) {
+	for pause.For(ctx, sweepEvery) == nil {
+		c, _, err := a.load()
+		if err != nil || c.hasSeed() {
+			continue
+		}
+		err = c.removeUnusedStaged()
+		discarded := filepath.Join(c.DataDir, DiscardedDir)
+		if _, missing := os.Lstat(discarded); missing == nil && a.Ready(ctx) == nil {
+			err = errors.Join(err, os.RemoveAll(discarded))
+		}
+		if err != nil {
+			a.Log.Info("cannot delete the data that a restore has left", "because", err)
+		}
+	}
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/quorate/quorate/guard/rejoin/witness"
 	"github.com/quorate/quorate/internal/base/disk"
 	"github.com/quorate/quorate/internal/base/progress"
+	"github.com/quorate/quorate/internal/member/staged"
 )
 
 // AddressVariable has the host:port at which prepare says what is on the disk while it waits.
@@ -26,6 +27,7 @@ const AddressVariable = "QUORATE_BIND_ADDRESS"
 const (
 	diskPath     = "/disk"
 	progressPath = "/progress"
+	stagingPath  = "/staging"
 	// diskFor is how long the answer about a disk is given again.
 	diskFor = 5 * time.Second
 )
@@ -65,7 +67,9 @@ func (a *Agent) diskHandler(ctx context.Context, running bool) http.Handler {
 		}
 		if free, err := disk.Free(filepath.Dir(c.DataDir)); err == nil {
 			report.Free = max(1, int64(min(free, math.MaxInt64))) //nolint:gosec // It is bounded. 0 would mean unknown.
-			report.Reclaimable = disk.SizeOf(filepath.Join(c.DataDir, ReplacedDir)) + disk.SizeOf(filepath.Join(c.DataDir, SeedDir))
+			for _, dir := range []string{ReplacedDir, DiscardedDir, SeedDir, staged.Dir} {
+				report.Reclaimable += disk.SizeOf(filepath.Join(c.DataDir, dir))
+			}
 		}
 		return report
 	}}
@@ -104,6 +108,17 @@ func ReportProgress(ctx context.Context, log *slog.Logger) context.Context {
 	var latest atomic.Pointer[progress.Report]
 	serveReport(ctx, progressPath, &cachedAnswer{read: func() any { return latest.Load() }}, log)
 	return progress.WithReports(ctx, time.Second, func(r progress.Report) { latest.Store(&r) })
+}
+
+// ReportStaging answers AskStaging with a new report each time, until the context ends.
+func ReportStaging(ctx context.Context, report func() staged.Report, log *slog.Logger) {
+	serveReport(ctx, stagingPath, &cachedAnswer{keep: -1, read: func() any { return report() }}, log)
+}
+
+// AskStaging has the staging pod at host:port check its data.
+func AskStaging(ctx context.Context, client *http.Client, address string) (report staged.Report, err error) {
+	err = askAgent(ctx, client, address, stagingPath, &report)
+	return report, err
 }
 
 // serveReport serves one path in the background, if AddressVariable is set. The pod's own work does not

@@ -33,7 +33,7 @@ func (a *Agent) Serve(ctx context.Context, address string) error {
 	}
 	var err error
 	if a.beside, _, err = net.SplitHostPort(address); err == nil {
-		err = serve(ctx, address, a.routes(ctx), a.Promote, a.Keep)
+		err = serve(ctx, address, a.routes(ctx), a.Promote, a.Keep, a.Sweep)
 	}
 	if err != nil {
 		return fmt.Errorf("serve probes: %w", err)

@@ -13,6 +13,8 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
+var errLockedOut = errors.New("the snapshot has authentication enabled; set spec.etcd.auth, or set spec.etcd.clientTLS with a client certificate whose common name is one of its users with the role root")
+
 // Access is how the controller and the agents will connect to the restored cluster.
 type Access struct {
 	// User is the common name of their client certificate. It is empty without client TLS.
@@ -39,6 +41,6 @@ func (a *Access) check(database string) (err error) {
 			proto.Unmarshal(get(schema.AuthUsers, []byte(a.User)), user) == nil && slices.Contains(user.Roles, "root") {
 			return nil
 		}
-		return errors.New("the snapshot has authentication enabled; set spec.etcd.auth, or set spec.etcd.clientTLS with a client certificate whose common name is one of its users with the role root")
+		return errLockedOut
 	})
 }

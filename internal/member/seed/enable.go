@@ -12,6 +12,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/quorate/quorate/internal/etcd/login"
+	"github.com/quorate/quorate/internal/snapshot/worker"
 )
 
 // enableAuthentication enables authentication in a database. It returns the users, other than Quorate's, that existed
@@ -20,6 +21,14 @@ import (
 // A snapshot may have credentials that were revoked since. It therefore loses Quorate's users and the root
 // password, which the controller then sets as they are now.
 func enableAuthentication(database string, isSnapshot bool, now time.Time) (openUsers []string, err error) {
+	err = worker.EditBuckets(database, []backend.Bucket{schema.Auth, schema.AuthUsers, schema.AuthRoles}, func(path string) (err error) {
+		openUsers, err = enableIn(path, isSnapshot, now)
+		return err
+	})
+	return openUsers, err
+}
+
+func enableIn(database string, isSnapshot bool, now time.Time) (openUsers []string, err error) {
 	quiet := zap.NewNop()
 	db := backend.NewDefaultBackend(quiet, database, backend.WithMmapSize(0))
 	defer func() { err = errors.Join(err, db.Close()) }()

@@ -1,6 +1,6 @@
-// Package seed builds the data directory of a new cluster's only member, from a snapshot or from
-// what a survivor has on its disk. It runs in a pod on that member's volume, and never changes the
-// member's own files: the agent moves the result in once the controller has recorded the new cluster.
+// Package seed builds the data directory of a new cluster's member, from a snapshot or from what a
+// survivor has on its disk. It runs in a pod on that member's volume, and never changes the member's
+// own files: the agent moves the result in once the controller has recorded the new cluster.
 package seed
 
 import (
@@ -15,7 +15,6 @@ import (
 	"time"
 
 	"go.etcd.io/etcd/server/v3/storage/datadir"
-	"golang.org/x/sync/errgroup"
 
 	"github.com/quorate/quorate/guard/rejoin"
 	"github.com/quorate/quorate/internal/base/disk"
@@ -23,6 +22,7 @@ import (
 	"github.com/quorate/quorate/internal/base/progress"
 	"github.com/quorate/quorate/internal/etcd/login"
 	"github.com/quorate/quorate/internal/member/agent"
+	"github.com/quorate/quorate/internal/member/staged"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/worker"
 	"github.com/quorate/quorate/internal/store"
@@ -48,6 +48,8 @@ type Job struct {
 	Authentication bool `json:"authentication,omitempty"`
 	// CheckOnly opens the snapshot and builds nothing. It needs no volume.
 	CheckOnly bool `json:"checkOnly,omitempty"`
+	// Stage is set if the member still runs. Such a job is run by a Stager.
+	Stage *Stage `json:"stage,omitempty"`
 }
 
 // Snapshot is one in an object store. Size and Sum are those of its plaintext, from metadata
@@ -75,12 +77,27 @@ type Result struct {
 
 // Run builds the seed in a member's data directory, in place of any earlier one. identityFile is
 // needed for a snapshot only.
-func (j Job) Run(ctx context.Context, dataDir, identityFile string, log *slog.Logger) (_ Result, err error) {
+func (j Job) Run(ctx context.Context, dataDir, identityFile string, log *slog.Logger) (Result, error) {
 	if j.CheckOnly && j.Snapshot != nil {
 		return Result{}, j.Snapshot.read(ctx, identityFile, 0, log, func(io.Reader) error { return nil })
 	}
+	// This job takes the place of any staging, and may need the room. A staging pod that still runs notices the loss.
+	if err := errors.Join(staged.Remove(dataDir), os.RemoveAll(filepath.Join(dataDir, agent.DiscardedDir))); err != nil {
+		log.Info("cannot delete the data that a restore has left", "because", err)
+	}
+	return j.build(ctx, dataDir, agent.SeedDir, identityFile, log)
+}
+
+// build creates a data directory with the given name inside the member's.
+func (j Job) build(ctx context.Context, dataDir, name, identityFile string, log *slog.Logger) (_ Result, err error) {
+	now, write := time.Now(), save
+	if j.Stage != nil {
+		now, write = j.Stage.Time, func(ctx context.Context, path string, from io.Reader, _ int64) error {
+			return beside.write(ctx, path, from)
+		}
+	}
 	ctx = progress.WithReports(ctx, progress.Interval, func(r progress.Report) { log.Info(r.String()) })
-	seed := filepath.Join(dataDir, agent.SeedDir)
+	seed := filepath.Join(dataDir, name)
 	database, built := filepath.Join(seed, "db"), filepath.Join(seed, "built")
 	if err := errors.Join(os.RemoveAll(seed), os.MkdirAll(seed, 0o700)); err != nil {
 		return Result{}, err
@@ -89,7 +106,7 @@ func (j Job) Run(ctx context.Context, dataDir, identityFile string, log *slog.Lo
 	switch {
 	case j.Snapshot != nil:
 		log.Info("downloading the snapshot", "bytes", j.Snapshot.Size)
-		if err = j.Snapshot.download(ctx, identityFile, database, log); err == nil && j.Access != nil {
+		if err = j.Snapshot.download(ctx, identityFile, database, write, log); err == nil && j.Access != nil {
 			err = j.Access.check(database)
 		}
 	case j.Survivor != nil:
@@ -107,7 +124,7 @@ func (j Job) Run(ctx context.Context, dataDir, identityFile string, log *slog.Lo
 	}
 	var openUsers []string
 	if j.Authentication {
-		if openUsers, err = enableAuthentication(datadir.ToBackendFileName(built), j.Snapshot != nil, time.Now()); err != nil {
+		if openUsers, err = enableAuthentication(datadir.ToBackendFileName(built), j.Snapshot != nil, now); err != nil {
 			return Result{}, fmt.Errorf("enable authentication: %w", err)
 		}
 	}
@@ -124,12 +141,12 @@ func (j Job) Run(ctx context.Context, dataDir, identityFile string, log *slog.Lo
 	return Result{rejoin.ReadDisk(seed).ClusterID, revision, login.ListUsers(openUsers)}, nil
 }
 
-func (s *Snapshot) download(ctx context.Context, identityFile, to string, log *slog.Logger) error {
+func (s *Snapshot) download(ctx context.Context, identityFile, to string, write func(context.Context, string, io.Reader, int64) error, log *slog.Logger) error {
 	ctx, cancel := progress.WithTimeout(ctx, 2*storePatience)
 	defer cancel()
 	return progress.Explain(ctx, s.read(ctx, identityFile, storePatience, log, func(plain io.Reader) error {
 		sum := sha256.New()
-		if err := save(to, progress.Reader(ctx, "downloading the snapshot", s.Size, io.TeeReader(io.LimitReader(plain, s.Size+1), sum)), s.Size); err != nil {
+		if err := write(ctx, to, progress.Reader(ctx, "downloading the snapshot", s.Size, io.TeeReader(io.LimitReader(plain, s.Size+1), sum)), s.Size); err != nil {
 			return err
 		}
 		if fmt.Sprintf("sha256:%x", sum.Sum(nil)) != s.Sum {
@@ -174,11 +191,8 @@ func (s *Snapshot) read(ctx context.Context, identityFile string, patience time.
 	return use(plain)
 }
 
-// spareRoom is for the two segments that etcd allocates for a new log, and the first growth of the database, in bytes.
-const spareRoom = 160 << 20
-
 // RoomFor returns the free space that restoring a database of this size takes.
-func RoomFor(size int64) int64 { return size + spareRoom }
+func RoomFor(size int64) int64 { return staged.Size(size) }
 
 // makeRoom gives up the data that an earlier restore has put aside, if this one fits only without it.
 func makeRoom(dataDir string, free, needed int64) error {
@@ -192,11 +206,8 @@ func makeRoom(dataDir string, free, needed int64) error {
 	return os.RemoveAll(replaced)
 }
 
-// flushEvery is in bytes.
-const flushEvery = 64 << 20
-
 // save writes a database of the given size into the seed directory, if there is room to restore it.
-func save(path string, from io.Reader, size int64) (err error) {
+func save(ctx context.Context, path string, from io.Reader, size int64) error {
 	dataDir := filepath.Dir(filepath.Dir(path))
 	free, err := disk.Free(dataDir)
 	if err == nil {
@@ -205,20 +216,5 @@ func save(path string, from io.Reader, size int64) (err error) {
 	if err != nil {
 		return err
 	}
-	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, file.Close()) }()
-	// The file must be on disk before etcd starts. Flushing it during the transfer shortens the outage.
-	var flush errgroup.Group
-	flush.SetLimit(1)
-	for err == nil {
-		_, err = io.CopyN(file, from, flushEvery)
-		flush.TryGo(file.Sync)
-	}
-	if err == io.EOF { //nolint:errorlint // A wrapped one means that the transfer was cut off.
-		err = nil
-	}
-	return errors.Join(err, flush.Wait())
+	return alone.write(ctx, path, from)
 }

@@ -72,7 +72,7 @@ func copyFile(ctx context.Context, from, to string) error {
 	if err != nil {
 		return err
 	}
-	return save(to, progress.Reader(ctx, "copying the database", info.Size(), file), info.Size())
+	return save(ctx, to, progress.Reader(ctx, "copying the database", info.Size(), file), info.Size())
 }
 
 func applyLog(ctx context.Context, dataDir string, id rejoin.ID, database string, log *slog.Logger) (err error) {

@@ -5,8 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"runtime"
+	"strings"
 
 	bolt "go.etcd.io/bbolt"
+	bolterrors "go.etcd.io/bbolt/errors"
 	etcdsnapshot "go.etcd.io/etcd/etcdutl/v3/snapshot"
 	"go.etcd.io/etcd/server/v3/storage/backend"
 	"go.etcd.io/etcd/server/v3/storage/datadir"
@@ -21,11 +24,13 @@ import (
 // restoredBuckets are those that etcdutl writes to.
 var restoredBuckets = []backend.Bucket{schema.Key, schema.Meta, schema.Members, schema.MembersRemoved}
 
-// Founder is the only member of a new cluster.
+// Founder is an initial member of a new cluster.
 type Founder struct {
 	Name    string `json:"name"`
 	PeerURL string `json:"peerURL"`
 	Token   string `json:"token"`
+	// Members has the peer URLs of all initial members by name. It is empty if the founder is the only one.
+	Members map[string]string `json:"members,omitempty"`
 }
 
 // Restore creates the founder's data directory, and moves a database or a snapshot into it, whose checksum the
@@ -47,10 +52,7 @@ func (f Founder) Restore(path, dataDir string, floor, bump int64) (revision int6
 		return 0, err
 	}
 	restored := datadir.ToBackendFileName(dataDir)
-	err = reading(restored, func(from *bolt.Tx) error {
-		return update(path, func(to backend.BatchTx) error { return replaceCluster(to, from) })
-	})
-	if err != nil {
+	if err := transfer(restored, path, replaceCluster); err != nil {
 		return 0, fmt.Errorf("restore the database: %w", err)
 	}
 	return revision, os.Rename(path, restored)
@@ -58,9 +60,11 @@ func (f Founder) Restore(path, dataDir string, floor, bump int64) (revision int6
 
 func (f Founder) restoreEmpty(scratch, dataDir string, revision int64) (err error) {
 	defer func() { err = errors.Join(err, os.Remove(scratch)) }()
-	err = update(scratch, func(tx backend.BatchTx) error {
+	err = update(scratch, func(tx *bolt.Tx) error {
 		for _, bucket := range restoredBuckets {
-			tx.UnsafeCreateBucket(bucket)
+			if _, err := tx.CreateBucketIfNotExists(bucket.Name()); err != nil {
+				return err
+			}
 		}
 		return nil
 	})
@@ -71,9 +75,15 @@ func (f Founder) restoreEmpty(scratch, dataDir string, revision int64) (err erro
 }
 
 func (f Founder) runEtcdutl(path, dataDir string, bump int64) error {
+	cluster := []string{f.Name + "=" + f.PeerURL}
+	for name, peerURL := range f.Members { // etcdutl sorts the members by their IDs.
+		if name != f.Name {
+			cluster = append(cluster, name+"="+peerURL)
+		}
+	}
 	return etcdsnapshot.NewV3(logger()).Restore(etcdsnapshot.RestoreConfig{
 		SnapshotPath: path, OutputDataDir: dataDir, SkipHashCheck: true,
-		Name: f.Name, PeerURLs: []string{f.PeerURL}, InitialCluster: f.Name + "=" + f.PeerURL, InitialClusterToken: f.Token,
+		Name: f.Name, PeerURLs: []string{f.PeerURL}, InitialCluster: strings.Join(cluster, ","), InitialClusterToken: f.Token,
 		RevisionBump: uint64(bump), MarkCompacted: true,
 	})
 }
@@ -89,30 +99,76 @@ func removeChecksum(path string) error {
 
 // replaceCluster also drops two things that etcdutl would keep: alarms, with which the new cluster would
 // reject writes, and a downgrade in progress, which nobody would end.
-func replaceCluster(to backend.BatchTx, from *bolt.Tx) error {
-	for _, bucket := range []backend.Bucket{schema.Members, schema.MembersRemoved, schema.Alarm} {
-		to.UnsafeDeleteBucket(bucket)
+func replaceCluster(to, from *bolt.Tx) error {
+	cluster, err := to.CreateBucketIfNotExists(schema.Cluster.Name())
+	if err != nil {
+		return err
 	}
-	to.UnsafeCreateBucket(schema.Alarm)
-	to.UnsafeCreateBucket(schema.Cluster)
-	to.UnsafeDelete(schema.Cluster, schema.ClusterDowngradeKeyName)
-	for _, bucket := range restoredBuckets {
-		to.UnsafeCreateBucket(bucket)
-		if err := from.Bucket(bucket.Name()).ForEach(func(k, v []byte) error { to.UnsafePut(bucket, k, v); return nil }); err != nil {
-			return err
-		}
-	}
-	return nil
+	return errors.Join(cluster.Delete(schema.ClusterDowngradeKeyName),
+		replaceBuckets(to, from, schema.Members, schema.MembersRemoved), emptyBucket(to, schema.Alarm),
+		addRecords(to, from, schema.Key), addRecords(to, from, schema.Meta))
 }
 
-// update opens a database as etcd does, with read-ahead, and returns once the whole file is on disk.
-func update(path string, change func(backend.BatchTx) error) error {
-	db := backend.NewDefaultBackend(logger(), path, backend.WithMmapSize(0))
-	tx := db.BatchTx()
-	tx.LockOutsideApply()
-	err := change(tx)
-	tx.Unlock()
-	return errors.Join(err, db.Close())
+// EditBuckets lets edit open some small buckets of a restored database, in a database of their own. If etcd's
+// packages opened the real one, they would drop its list of free pages.
+func EditBuckets(path string, buckets []backend.Bucket, edit func(path string) error) (err error) {
+	scratch := path + ".part"
+	defer func() { err = errors.Join(err, os.Remove(scratch)) }()
+	replace := func(to, from *bolt.Tx) error { return replaceBuckets(to, from, buckets...) }
+	if err := transfer(path, scratch, replace); err != nil {
+		return err
+	}
+	if err := edit(scratch); err != nil {
+		return err
+	}
+	return transfer(scratch, path, replace)
+}
+
+func replaceBuckets(to, from *bolt.Tx, buckets ...backend.Bucket) (err error) {
+	for _, bucket := range buckets {
+		err = errors.Join(err, emptyBucket(to, bucket), addRecords(to, from, bucket))
+	}
+	return err
+}
+
+func emptyBucket(tx *bolt.Tx, bucket backend.Bucket) error {
+	if err := tx.DeleteBucket(bucket.Name()); err != nil && !errors.Is(err, bolterrors.ErrBucketNotFound) {
+		return err
+	}
+	_, err := tx.CreateBucket(bucket.Name())
+	return err
+}
+
+func addRecords(to, from *bolt.Tx, bucket backend.Bucket) error {
+	target, err := to.CreateBucketIfNotExists(bucket.Name())
+	if source := from.Bucket(bucket.Name()); err == nil && source != nil {
+		return source.ForEach(target.Put)
+	}
+	return err
+}
+
+// transfer changes one database with the records of another.
+func transfer(from, to string, change func(to, from *bolt.Tx) error) error {
+	return reading(from, func(source *bolt.Tx) error {
+		return update(to, func(target *bolt.Tx) error { return change(target, source) })
+	})
+}
+
+// mapPopulate is Linux's MAP_POPULATE, with which etcd reads a database ahead.
+const mapPopulate = 0x8000
+
+// update returns once the whole file is on disk. Unlike etcd, it saves the list of free pages. Without that
+// list, whoever opens the database next has to walk through all keys, and that is etcd during the outage.
+func update(path string, change func(*bolt.Tx) error) error {
+	options := &bolt.Options{Timeout: lockTimeout, FreelistType: bolt.FreelistMapType}
+	if runtime.GOOS == "linux" {
+		options.MmapFlags = mapPopulate
+	}
+	db, err := bolt.Open(path, 0o600, options)
+	if err != nil {
+		return fmt.Errorf("open the database: %w", err)
+	}
+	return errors.Join(db.Update(change), db.Close())
 }
 
 // logger prints etcd's errors, because etcd ends the process through its logger.
