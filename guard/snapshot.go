@@ -12,11 +12,37 @@ import (
 )
 
 // Answered reports whether one of the snapshots was begun after the request. One of a clock that
-// was ahead does not count.
+// was ahead does not count. A request in parts is answered only at its last revision.
 func Answered(r *v1alpha1.SnapshotRequest, snapshots []v1alpha1.Snapshot, now time.Time) bool {
 	return slices.ContainsFunc(snapshots, func(s v1alpha1.Snapshot) bool {
-		return s.Time.After(r.Since.Time) && !s.Time.After(now) && s.UndoOf == r.UndoOf
+		if r.InParts { // Its name may be a second ahead, because nothing waits for a free one.
+			return r.LastRevision > 0 && max(s.Revision, 1) == r.LastRevision && !s.Time.Before(&r.Since) && s.UndoOf == r.UndoOf
+		}
+		return s.Time.After(r.Since.Time) && !s.Time.After(now) && s.UndoOf == r.UndoOf && !s.InParts
 	})
+}
+
+// SafetyProgress returns how far a backup is with a safety snapshot in two parts. It is zero until
+// the backup has noticed the request.
+func SafetyProgress(r *v1alpha1.SnapshotRequest, b *v1alpha1.EtcdBackup) v1alpha1.SafetyStatus {
+	if s := b.Status.Safety; s != nil && s.Requested.Equal(&r.Since) {
+		return *s
+	}
+	return v1alpha1.SafetyStatus{}
+}
+
+// PartsFailure says why a safety snapshot cannot be taken in two parts. It returns nothing while the
+// parts are worth waiting for.
+func PartsFailure(r *v1alpha1.SnapshotRequest, b *v1alpha1.EtcdBackup, now time.Time) string {
+	progress := SafetyProgress(r, b)
+	hasBase := slices.ContainsFunc(b.Status.Snapshots, func(s v1alpha1.Snapshot) bool { return !s.Time.Before(&r.Since) && !s.Time.After(now) })
+	switch {
+	case !r.InParts:
+		return "The Etcd CRD is older than the manager. Upgrade the CRDs."
+	case progress.Requested.IsZero() && hasBase && !IsTakingSnapshot(b) && now.Sub(r.Since.Time) >= noticeWithin:
+		return fmt.Sprintf("EtcdBackup %s does not report status.safety. Upgrade the CRDs.", b.Name)
+	}
+	return progress.Failure
 }
 
 // noticeWithin is the time that a backup has to notice a request. Until then, a failure in its

@@ -42,6 +42,9 @@ const (
 	// ConditionSnapshotsVanished means that listed snapshots have disappeared from the object
 	// store, and that the controller did not delete them. The condition stays for one day.
 	ConditionSnapshotsVanished = "SnapshotsVanished"
+	// ConditionMergeFailed means that the parts of a safety snapshot could not be merged into an
+	// ordinary snapshot. The parts are kept.
+	ConditionMergeFailed = "MergeFailed"
 	// ConditionScratchSpaceLow means that the snapshots will soon be too large for the manager's disk.
 	ConditionScratchSpaceLow = "ScratchSpaceLow"
 )

@@ -323,6 +323,9 @@ const (
 	EventSnapshotSkipped = "SnapshotSkipped"
 	// EventStagingSkipped means that a restore stops the members before it builds the new data.
 	EventStagingSkipped = "StagingSkipped"
+	// EventWholeSafetySnapshot means that a safety snapshot cannot be taken in two parts, so that
+	// etcd rejects writes for a whole snapshot.
+	EventWholeSafetySnapshot = "WholeSafetySnapshot"
 )
 
 // Reasons of maintenance events of an Etcd.
