@@ -64,17 +64,6 @@ func (c *Client) Position(ctx context.Context) (clusterID uint64, revision int64
 	return clusterID, read.GetHeader().GetRevision(), nil
 }
 
-// GrantedTTL returns the lifetime that a lease was granted, in seconds, or 0 if the lease has ended.
-func (c *Client) GrantedTTL(ctx context.Context, id int64) (int64, error) {
-	ctx, cancel := context.WithTimeout(ctx, c.options.CallTimeout)
-	defer cancel()
-	lease, err := etcdserverpb.NewLeaseClient(c.etcd.ActiveConnection()).LeaseTimeToLive(ctx, &etcdserverpb.LeaseTimeToLiveRequest{ID: id})
-	if err != nil {
-		return 0, fmt.Errorf("read the lifetime of a lease: %w", c.reached(err))
-	}
-	return max(lease.GrantedTTL, 0), nil
-}
-
 // Watch waits for the next message, and passes its events to each. It returns an error of each as it is.
 type Watch func(each func(Event) error) (Response, error)
 

@@ -15,6 +15,7 @@ type Inspection struct {
 	Digest string `json:"digest,omitempty"`
 	// AuthRevision changes with the users and roles.
 	AuthRevision uint64 `json:"authRevision,omitempty"`
+	AuthEnabled  bool   `json:"authEnabled,omitempty"`
 	// ClusterVersion is etcd's own, such as 3.6.0; empty if the database has none.
 	ClusterVersion string `json:"clusterVersion,omitempty"`
 	// Members are as etcd last listed them, by name.

@@ -60,6 +60,8 @@ type Meta struct {
 	OldestRevision int64  `json:"oldestRevision,omitempty"`
 	Digest         string `json:"digest,omitempty"`
 	AuthRevision   uint64 `json:"authRevision,omitempty"`
+	// AuthEnabled is set if etcd required authentication. Older versions did not write it.
+	AuthEnabled bool `json:"authEnabled,omitempty"`
 	// Derived is set if the snapshot was built from another one. Time is then when it was built.
 	Derived *Derived `json:"derived,omitempty"`
 	// Signature is that of Sign; empty in what older versions wrote, which did not sign.
@@ -149,6 +151,14 @@ func (k *Key) CheckMeta(data []byte, name string) error {
 	return k.CheckSignature(data, metaKind, name)
 }
 
+// PartsKind is to the record of a snapshot in parts what metaKind is to metadata.
+const PartsKind = "parts"
+
+// CheckParts is CheckMeta for the record of a snapshot in parts.
+func (k *Key) CheckParts(data []byte, name string) error {
+	return k.CheckSignature(data, PartsKind, name)
+}
+
 // DecodeMeta reads one, whoever wrote it. It fails with ErrNewerMeta, and with ErrMeta. Fields that it does
 // not know are ignored.
 func DecodeMeta(data []byte) (Meta, error) {
@@ -187,10 +197,11 @@ func (m Meta) check() error {
 }
 
 const (
-	namePrefix = "etcd-"
-	nameTime   = "20060102T150405Z"
-	nameSuffix = ".snapshot.age"
-	metaSuffix = ".snapshot.json"
+	namePrefix  = "etcd-"
+	nameTime    = "20060102T150405Z"
+	nameSuffix  = ".snapshot.age"
+	metaSuffix  = ".snapshot.json"
+	partsSuffix = ".parts.json"
 )
 
 // SnapshotName is the object's name of a snapshot that was taken at a time, in UTC and
@@ -205,8 +216,18 @@ func MetaName(snapshot string) string {
 }
 
 // OfMeta is the name of the snapshot that an object lies beside; false if it lies beside none.
-func OfMeta(name string) (string, bool) {
-	text, ok := strings.CutSuffix(name, metaSuffix)
+func OfMeta(name string) (string, bool) { return snapshotOf(name, metaSuffix) }
+
+// PartsName is the name of the record of a snapshot that is stored in parts: etcd-20300102T150405Z.parts.json.
+func PartsName(snapshot string) string {
+	return strings.TrimSuffix(snapshot, nameSuffix) + partsSuffix
+}
+
+// OfParts is the name of the snapshot that an object is the record of; false if it is no record.
+func OfParts(name string) (string, bool) { return snapshotOf(name, partsSuffix) }
+
+func snapshotOf(name, suffix string) (string, bool) {
+	text, ok := strings.CutSuffix(name, suffix)
 	_, named := ParseName(text + nameSuffix)
 	return text + nameSuffix, ok && named
 }

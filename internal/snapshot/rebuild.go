@@ -22,7 +22,8 @@ const UnknownLeaseTTL = 60
 
 // Rebuild moves the snapshot in a file to another revision, in place, and inspects the result. It replays a file of
 // entries up to a later revision. If entries is empty, it rewinds, and fails with ErrRevision for a revision that the
-// snapshot does not hold. The result has exactly the leases that its live keys name. After a failure, the file is useless.
+// snapshot does not hold. The result has exactly the leases that its live keys or an EntryLiveLease name. After a
+// failure, the file is useless.
 func (w *Worker) Rebuild(ctx context.Context, path, entries string, revision int64) (found Inspection, _ error) {
 	if err := w.ask(ctx, Job{Do: JobRebuild, Path: path, Entries: entries, Revision: revision}, &found); err != nil {
 		return Inspection{}, fmt.Errorf("build the snapshot of revision %d: %w", revision, err)
@@ -42,6 +43,8 @@ const (
 	EntryLease EntryKind = 'l'
 	// EntryLaterLease was recorded after the target, so it counts only if nothing else is known of the lease.
 	EntryLaterLease EntryKind = 'L'
+	// EntryLiveLease existed at the target, so the result has it even if no key names it.
+	EntryLiveLease EntryKind = 'K'
 )
 
 // Entry is one element of a stream of recorded changes.

@@ -24,9 +24,23 @@ type File struct {
 
 // Build downloads what a point needs, checks all of it, and makes an ordinary snapshot of it. It fails with
 // ErrBroken, ErrTarget and the errors of the store and the worker.
-func (a Archive) Build(ctx context.Context, p Point) (f File, err error) {
+func (a Archive) Build(ctx context.Context, p Point) (File, error) {
+	if p.Parts == nil {
+		return a.build(ctx, p)
+	}
+	a.Owner = ownerOf(p.Base)
+	f, err := a.build(ctx, p)
+	if errors.Is(err, ErrBroken) || errors.Is(err, store.ErrNotFound) { // The parts may have been merged and deleted meanwhile.
+		if merged, findErr := a.Named(ctx, p.Parts.Name); findErr == nil && merged.IsSnapshot() && merged.Revision == p.Revision {
+			return a.build(ctx, merged)
+		}
+	}
+	return f, err
+}
+
+func (a Archive) build(ctx context.Context, p Point) (f File, err error) {
 	entries, growth := "", int64(0)
-	if len(p.Segments) > 0 {
+	if len(p.Segments) > 0 || p.Parts != nil {
 		var erase func() error
 		entries, erase, err = snapshot.Spill(ctx, a.Scratch, sizeOf(p.Segments), func(w io.Writer) error { return a.extract(ctx, p, w) })
 		if err != nil {
@@ -84,7 +98,7 @@ func (a Archive) Derive(ctx context.Context, p Point, d Derivation) (_ snapshot.
 
 // Save stores a file that Build made of a point as a derived snapshot, and verifies it.
 func (a Archive) Save(ctx context.Context, p Point, f File, d Derivation) (snapshot.Meta, error) {
-	at, err := a.freeSecond(ctx, d.Now().UTC().Truncate(time.Second))
+	at, err := a.freeSecond(ctx, d.Now().UTC().Truncate(time.Second).Add(-time.Second), -time.Second) // A later name would be that of the next backup.
 	if err != nil {
 		return snapshot.Meta{}, err
 	}
@@ -93,7 +107,7 @@ func (a Archive) Save(ctx context.Context, p Point, f File, d Derivation) (snaps
 		Name: snapshot.SnapshotName(at), Time: at, KeyFingerprint: a.Key.Fingerprint(), Quorate: d.Version,
 		Namespace: b.Namespace, Cluster: b.Cluster, TalosClusterID: b.TalosClusterID, Authorities: b.Authorities,
 		EtcdUID: b.EtcdUID, EtcdClusterID: b.EtcdClusterID, DataDisputed: b.DataDisputed,
-		Derived: &snapshot.Derived{From: b.Name, Token: d.Token, Time: p.Time},
+		Derived: &snapshot.Derived{From: p.Meta().Name, Token: d.Token, Time: p.Time},
 	}, f.Path)
 }
 
@@ -104,17 +118,22 @@ func (i inspected) Inspect(context.Context, string) (snapshot.Inspection, error)
 	return snapshot.Inspection(i), nil
 }
 
-// freeSecond returns a time whose name no snapshot has. It looks backwards, because a later name would be that of the next backup.
-func (a Archive) freeSecond(ctx context.Context, now time.Time) (time.Time, error) {
-	for at := now.Add(-time.Second); now.Sub(at) <= time.Minute; at = at.Add(-time.Second) {
-		switch _, err := a.Store.Stat(ctx, snapshot.SnapshotName(at)); {
-		case errors.Is(err, store.ErrNotFound):
-			return at, nil
-		case err != nil:
+// freeSecond returns the first time from at on, in steps, whose name no snapshot has.
+func (a Archive) freeSecond(ctx context.Context, at time.Time, step time.Duration) (time.Time, error) {
+	for range 60 {
+		name := snapshot.SnapshotName(at)
+		_, err := a.Store.Stat(ctx, name)
+		if errors.Is(err, store.ErrNotFound) {
+			if _, err = a.Store.Stat(ctx, snapshot.PartsName(name)); errors.Is(err, store.ErrNotFound) {
+				return at, nil
+			}
+		}
+		if err != nil {
 			return time.Time{}, err
 		}
+		at = at.Add(step)
 	}
-	return time.Time{}, errors.New("every snapshot name of the last minute is taken")
+	return time.Time{}, errors.New("every snapshot name within a minute is taken")
 }
 
 // Find returns the newest snapshot that was derived with a token, or false.

@@ -92,6 +92,13 @@ func (a Archive) extract(ctx context.Context, p Point, w io.Writer) error {
 	for _, o := range p.overlaps {
 		sums[max(o.After, base)], sums[min(o.Last, p.Revision)] = tally{}, tally{}
 	}
+	if p.Parts != nil {
+		for id, ttl := range p.Parts.Leases {
+			if err := leaseEntry(snapshot.EntryLiveLease, id, ttl).Write(w); err != nil {
+				return err
+			}
+		}
+	}
 	var total tallier
 	for _, s := range p.Segments {
 		revision := s.After

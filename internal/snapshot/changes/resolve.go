@@ -21,13 +21,23 @@ type Point struct {
 	Revision int64
 	// Time is when the cluster had this state. It is zero for a revision from a snapshot's history.
 	Time time.Time
+	// Parts is set for a safety snapshot that is not merged yet.
+	Parts *Parts
 
 	// overlaps are other segments with some of the same revisions. They must agree.
 	overlaps []Segment
 }
 
 // IsSnapshot reports whether Base has exactly this state, so that nothing has to be built.
-func (p Point) IsSnapshot() bool { return p.Revision == revisionOf(&p.Base) }
+func (p Point) IsSnapshot() bool { return p.Parts == nil && p.Revision == revisionOf(&p.Base) }
+
+// Meta describes the snapshot that Named has found. For other points, it describes the base.
+func (p Point) Meta() snapshot.Meta {
+	if p.Parts != nil {
+		return p.Parts.Meta()
+	}
+	return p.Base
+}
 
 // Resolved returns the point as the API has it, in whole seconds.
 func (p Point) Resolved() *v1alpha1.ResolvedTarget {
@@ -45,8 +55,8 @@ func (p Point) String() string {
 		text += " (" + stamp(p.Time) + ")"
 	}
 	switch {
-	case p.IsSnapshot():
-		return text + ", in snapshot " + p.Base.Name
+	case p.IsSnapshot(), p.Parts != nil:
+		return text + ", in snapshot " + p.Meta().Name
 	case len(p.Segments) == 0:
 		return text + ", from the history in snapshot " + p.Base.Name
 	}

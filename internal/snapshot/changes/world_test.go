@@ -140,15 +140,19 @@ func (w *world) describe(minute int64, edits ...func(*snapshot.Meta)) {
 // take stores a real snapshot of a revision.
 func (w *world) take(revision int64) snapshot.Meta {
 	w.t.Helper()
+	m, err := w.store(revision)
+	must(w.t, err)
+	return m
+}
+
+func (w *world) store(revision int64) (snapshot.Meta, error) {
 	var keys []string
 	for r := int64(2); r <= revision; r++ {
 		keys = append(keys, keyAt(r))
 	}
 	path := filepath.Join(w.t.TempDir(), "snapshot")
 	must(w.t, os.WriteFile(path, sample.Of(w.t, keys...), 0o600))
-	m, err := stored.Taking{Store: w.Store, Key: w.Key, Inspector: w.Worker, Now: func() time.Time { return at(revision) }}.StoreFile(w.t.Context(), w.meta(revision), path)
-	must(w.t, err)
-	return m
+	return stored.Taking{Store: w.Store, Key: w.Key, Inspector: w.Worker, Now: func() time.Time { return at(revision) }}.StoreFile(w.t.Context(), w.meta(revision), path)
 }
 
 func (w *world) put(name string, data []byte) {

@@ -178,7 +178,11 @@ func (w *Writer) Lease(id, ttl int64) error {
 	if ttl <= 0 {
 		return nil // The lease is gone, so its lifetime is unknown.
 	}
-	return snapshot.Entry{Kind: snapshot.EntryLease, Number: id, Data: binary.BigEndian.AppendUint64(nil, uint64(ttl))}.Write(w.out)
+	return leaseEntry(snapshot.EntryLease, id, ttl).Write(w.out)
+}
+
+func leaseEntry(kind snapshot.EntryKind, id, ttl int64) snapshot.Entry {
+	return snapshot.Entry{Kind: kind, Number: id, Data: binary.BigEndian.AppendUint64(nil, uint64(ttl))}
 }
 
 // Revision returns the last whole revision.

@@ -134,8 +134,10 @@ func (w *watcher) attempt(ctx context.Context, r *Recorder) (err error) {
 		}
 		errs = append(errs, fmt.Errorf("%s: %w", source.Name, err))
 	}
-	return cmp.Or(errors.Join(errs...), errors.New("the cluster has no member to watch"))
+	return cmp.Or(errors.Join(errs...), errNoMember)
 }
+
+var errNoMember = errors.New("the cluster has no member to watch")
 
 // sources returns the members in the order to try them in.
 func (r *Recorder) sources(ctx context.Context, failed string) ([]Source, error) {
@@ -148,8 +150,8 @@ func (r *Recorder) sources(ctx context.Context, failed string) ([]Source, error)
 
 // resumeTail reads where the last recorder stopped.
 func (r *Recorder) resumeTail(ctx context.Context) error {
-	a, used := r.config.Archive, false
-	if r.locked(func() { a.Store, used = r.store, r.tailUsed }); used || r.config.Tail == nil {
+	a, used := r.archive(), false
+	if r.locked(func() { used = r.tailUsed }); used || r.config.Tail == nil {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, uploadTimeout+time.Duration(r.config.Tail.Size/slowestUpload)*time.Second)
@@ -217,6 +219,7 @@ func (s *session) run(ctx context.Context, source Source) (err error) {
 	s.started = true
 	_ = s.while(ctx, func() error { // The loops below return why ctx has ended.
 		s.state.WatchError, s.awaited, s.asked, s.advanced = nil, revision, asked, now()
+		s.watched = source.Name
 		s.settle()
 		return nil
 	})
@@ -245,8 +248,14 @@ func (s *session) while(ctx context.Context, do func() error) error {
 // begin continues the chain or begins one, and returns the revision to watch from.
 func (s *session) begin(clusterID uint64, revision int64, asked time.Time) (from int64, _ error) {
 	source := changes.Source{EtcdUID: s.config.Archive.Owner.EtcdUID, EtcdClusterID: string(etcd.FormatID(clusterID))}
-	if first := s.source == (changes.Source{}); s.source != source && (!first || s.config.Tail == nil || !s.config.Tail.IsOf(source)) {
+	first := s.source == (changes.Source{})
+	if s.source != source && (!first || s.config.Tail == nil || !s.config.Tail.IsOf(source)) {
 		s.endChain(nil)
+	}
+	if base := s.config.Base; first && base != nil && s.config.Tail == nil && base.EtcdClusterID == source.EtcdClusterID {
+		if s.end = (changes.Position{Revision: max(base.Revision, 1), Time: asked}); base.Time.Before(asked) {
+			s.end.Time = base.Time
+		}
 	}
 	if s.source = source; s.end.Revision == 0 {
 		s.end = changes.Position{Revision: revision, Time: asked}

@@ -17,6 +17,7 @@ import (
 
 	"github.com/quorate/quorate/internal/base/disk"
 	"github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/changes"
 	"github.com/quorate/quorate/internal/store"
 )
@@ -32,6 +33,7 @@ type Member interface {
 	Position(context.Context) (clusterID uint64, revision int64, err error)
 	Watch(ctx context.Context, clusterID uint64, from int64, maxResponse int, received func(bytes int) error) (etcd.Watch, error)
 	GrantedTTL(ctx context.Context, lease int64) (int64, error)
+	Leases(context.Context) (map[int64]int64, error)
 	AuthStatus(context.Context) (enabled bool, revision uint64, err error)
 	Close() error
 }
@@ -63,6 +65,9 @@ type Config struct {
 
 	// The fields below are optional.
 
+	// Base makes a new chain begin at this snapshot's revision instead of etcd's current one. If etcd cannot
+	// send the changes since, that is a gap. It is ignored if Tail is set.
+	Base *snapshot.Meta
 	// MaxResponse is the members' max-request-bytes plus ResponseOverhead. A larger response needs a turn of the budget.
 	MaxResponse int
 	// MayWrite is called before each upload, and puts it off with an error.
@@ -108,6 +113,9 @@ type Recorder struct {
 	// held stops the watch, and disconnect ends the current one.
 	held       bool
 	disconnect context.CancelCauseFunc
+	// watched names the member of the last watch, and recent has the last uploads.
+	watched string
+	recent  []changes.Segment
 	// flushFrom is when Flush was last called.
 	flushFrom time.Time
 	// progress is closed and replaced whenever Flush may be done.
@@ -176,6 +184,13 @@ func (r *Recorder) Changed() <-chan struct{} { return r.changed }
 
 // SetStore replaces the connection to the same store, such as for new credentials.
 func (r *Recorder) SetStore(s store.Store) { r.locked(func() { r.store = s }) }
+
+// archive returns Config.Archive with the current connection to the store.
+func (r *Recorder) archive() changes.Archive {
+	a := r.config.Archive
+	r.locked(func() { a.Store = r.store })
+	return a
+}
 
 var errHeld = errors.New("the recording is held")
 

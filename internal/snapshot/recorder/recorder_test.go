@@ -40,6 +40,9 @@ type world struct {
 	cutOff, stalled bool
 	watches         []int64
 	leaseReads      int
+	leasesErr       error
+	authEnabled     bool
+	authRevision    uint64
 	changed         chan struct{}
 }
 
@@ -144,8 +147,17 @@ func (w *world) has(want string, gap error) {
 
 type member struct{ w *world }
 
-func (member) Close() error                                     { return nil }
-func (member) AuthStatus(context.Context) (bool, uint64, error) { return false, 1, nil }
+func (member) Close() error { return nil }
+
+func (m member) AuthStatus(context.Context) (bool, uint64, error) {
+	m.w.mu.Lock()
+	defer m.w.mu.Unlock()
+	return m.w.authEnabled, m.w.authRevision, nil
+}
+
+func (m member) Leases(context.Context) (map[int64]int64, error) {
+	return map[int64]int64{7: 300}, m.w.leasesErr
+}
 
 func (m member) Position(context.Context) (uint64, int64, error) {
 	m.w.mu.Lock()

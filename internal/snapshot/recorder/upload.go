@@ -69,6 +69,7 @@ func (r *Recorder) uploadQueue(ctx context.Context) error {
 		r.locked(func() {
 			r.queue = r.queue[1:]
 			r.erase(f)
+			r.recent = append(r.recent[max(0, len(r.recent)+1-maxRecent):], f.segment)
 			s := &r.state
 			s.Source, s.Stored, s.Bytes = f.source, changes.Recorded{Revision: f.segment.Last, Until: f.segment.Until}, s.Bytes+f.segment.Size
 			if s.SegmentEnd = f.segment.Until; !f.extends {

@@ -40,6 +40,9 @@ type Taking struct {
 	// WithoutQuorum has a snapshot be taken too where etcd has no quorum: of the member that
 	// is the furthest.
 	WithoutQuorum bool
+	// MayReplace, if it is set, takes the place of the check that the name is unused. It is called at the end
+	// of the upload, and abandons that with an error.
+	MayReplace func(context.Context) error
 }
 
 // Take stores a snapshot of the first source whose snapshot is shown to be of now, reads it
@@ -147,6 +150,7 @@ func (t Taking) transferFile(ctx context.Context, meta snapshot.Meta, path strin
 	meta.Size, meta.PlainSize, meta.Sum, meta.PlainSum = sealed.Size, sealed.PlainSize, sealed.Sum, sealed.PlainSum
 	meta.Revision, meta.Keys, meta.Members, meta.ClusterVersion = found.Revision, found.Keys, found.Members, found.ClusterVersion
 	meta.OldestRevision, meta.Digest, meta.AuthRevision = max(1, found.Compacted), found.Digest, found.AuthRevision
+	meta.AuthEnabled = found.AuthEnabled
 	meta.Verified = &snapshot.Verified{Revision: found.Revision, Keys: found.Keys, Members: len(found.Members), At: t.Now().UTC().Truncate(time.Second)}
 	return meta, nil
 }
@@ -157,8 +161,10 @@ func (t Taking) describe(ctx context.Context, meta snapshot.Meta) (snapshot.Meta
 	if err != nil {
 		return meta, err
 	}
-	if err := t.checkUnused(ctx, meta.Name); err != nil {
-		return meta, err
+	if t.MayReplace == nil {
+		if err := t.checkUnused(ctx, meta.Name); err != nil {
+			return meta, err
+		}
 	}
 	if _, err := t.Store.Put(ctx, snapshot.MetaName(meta.Name), bytes.NewReader(data)); err != nil {
 		return meta, err
@@ -169,18 +175,29 @@ func (t Taking) describe(ctx context.Context, meta snapshot.Meta) (snapshot.Meta
 // checkUnused fails if another writer has completed a snapshot of this name. No listing shows an upload, so a
 // backup, an import and a derived snapshot can all choose the same second. What is not signed is overwritten.
 func (t Taking) checkUnused(ctx context.Context, name string) error {
-	object, _, err := t.Store.Get(ctx, snapshot.MetaName(name))
-	if errors.Is(err, store.ErrNotFound) {
-		return nil
-	} else if err != nil {
-		return err
+	if t.MayReplace != nil {
+		return t.MayReplace(ctx)
 	}
-	defer func() { _ = object.Close() }() // It is only read.
-	data, err := io.ReadAll(io.LimitReader(object, store.MaxSmall))
-	if err == nil && t.Key.CheckMeta(data, name) == nil {
-		err = fmt.Errorf("snapshot %s %w, because another one was begun in the same second; try again", name, store.ErrExists)
+	for _, beside := range []struct {
+		name  string
+		check func([]byte, string) error
+	}{{snapshot.PartsName(name), t.Key.CheckParts}, {snapshot.MetaName(name), t.Key.CheckMeta}} {
+		object, _, err := t.Store.Get(ctx, beside.name)
+		if errors.Is(err, store.ErrNotFound) {
+			continue
+		} else if err != nil {
+			return err
+		}
+		data, err := io.ReadAll(io.LimitReader(object, store.MaxSmall))
+		_ = object.Close() // It is only read.
+		if err != nil {
+			return err
+		}
+		if beside.check(data, name) == nil {
+			return fmt.Errorf("snapshot %s %w, because another one was begun in the same second; try again", name, store.ErrExists)
+		}
 	}
-	return err
+	return nil
 }
 
 // lastly is an empty reader that fails if its function does.

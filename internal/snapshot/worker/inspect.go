@@ -30,7 +30,8 @@ func describe(tx *bolt.Tx, b *bolt.Bucket, found *snapshot.Inspection, progress 
 	if err := structure(tx); err != nil {
 		return err
 	}
-	found.Compacted, found.AuthRevision = compacted(tx), authRevision(tx)
+	found.Compacted = compacted(tx)
+	found.AuthEnabled, found.AuthRevision = authStatus(tx)
 	if found.Members, err = members(tx); err != nil {
 		return err
 	}
@@ -60,13 +61,14 @@ func describe(tx *bolt.Tx, b *bolt.Bucket, found *snapshot.Inspection, progress 
 	return err
 }
 
-func authRevision(tx *bolt.Tx) uint64 {
+func authStatus(tx *bolt.Tx) (enabled bool, revision uint64) {
 	if b := tx.Bucket([]byte("auth")); b != nil {
+		enabled = string(b.Get([]byte("authEnabled"))) == "\x01"
 		if v := b.Get([]byte("authRevision")); len(v) == 8 {
-			return binary.BigEndian.Uint64(v)
+			revision = binary.BigEndian.Uint64(v)
 		}
 	}
-	return 0
+	return enabled, revision
 }
 
 // members are those that the database lists.

@@ -19,12 +19,13 @@ const (
 	recordedLater byte = iota
 	inSnapshot
 	recorded
+	live
 	needed
 )
 
 // leases works out the leases of a rebuilt snapshot. A watch shows neither grants nor revocations, so the
 // result has those that its live keys name: etcd would never expire a key whose lease is missing, and a
-// lease without keys may have been revoked.
+// lease without keys may have been revoked, unless it is known to have been live.
 type leases struct {
 	// facts has records of a lease's ID, the kind of fact, a sequence number and a lifetime.
 	facts sorter
@@ -55,7 +56,7 @@ func (l *leases) add(id uint64, fact byte, ttl uint64) error {
 }
 
 func (l *leases) record(e snapshot.Entry) error {
-	fact, known := map[snapshot.EntryKind]byte{snapshot.EntryLease: recorded, snapshot.EntryLaterLease: recordedLater}[e.Kind]
+	fact, known := map[snapshot.EntryKind]byte{snapshot.EntryLease: recorded, snapshot.EntryLaterLease: recordedLater, snapshot.EntryLiveLease: live}[e.Kind]
 	if !known || len(e.Data) != 8 {
 		return fmt.Errorf("%w: an entry of kind %q is invalid", snapshot.ErrWorker, e.Kind)
 	}
@@ -91,6 +92,8 @@ func (l *leases) write(e *editor) error {
 		}
 		if record[8] != needed {
 			lease.TTL = int64(binary.BigEndian.Uint64(record[17:]))
+		}
+		if record[8] < live {
 			return nil
 		}
 		value, err := proto.Marshal(lease)

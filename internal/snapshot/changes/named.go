@@ -1,0 +1,131 @@
+package changes
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/quorate/quorate/internal/base/progress"
+	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/internal/snapshot/stored"
+	"github.com/quorate/quorate/internal/store"
+)
+
+// PointOf returns the state of an ordinary snapshot.
+func PointOf(m snapshot.Meta) Point { return Point{Base: m, Revision: revisionOf(&m), Time: m.Time} }
+
+// Named finds a snapshot by its name, whether it is whole or in parts, and whoever its owner is. It only
+// reads. It fails like stored.Beside.Meta, and like that returns what the name claims with snapshot.ErrUnproved.
+func (a Archive) Named(ctx context.Context, name string) (Point, error) {
+	beside := stored.Beside{Store: a.Store, Key: a.Key, Known: a.Known}
+	m, missing := beside.Meta(ctx, name)
+	// Without the right to list, a store denies the access to a missing object.
+	if !errors.Is(missing, store.ErrNotFound) && !errors.Is(missing, store.ErrDenied) {
+		return PointOf(m), missing
+	}
+	switch r, err := a.ReadParts(ctx, name); {
+	case err == nil:
+		return a.point(r)
+	case errors.Is(err, store.ErrNotFound), errors.Is(err, store.ErrDenied): // The parts may have just been merged.
+		m, err = beside.Meta(ctx, name)
+		return PointOf(m), err
+	default:
+		at, _ := snapshot.ParseName(name)
+		return PointOf(snapshot.Meta{Name: name, Time: at}), err
+	}
+}
+
+// Open is Build for a caller that needs no inspection: a whole snapshot is only downloaded and compared with its metadata.
+func (a Archive) Open(ctx context.Context, p Point) (path string, erase func() error, _ error) {
+	if p.IsSnapshot() {
+		return stored.Described(ctx, a.Store, a.Key, a.Scratch, p.Base)
+	}
+	f, err := a.Build(ctx, p)
+	return f.Path, f.Erase, err
+}
+
+// mergeAttempts bounds how often Merge stores its result while other processes store theirs.
+const mergeAttempts = 3
+
+var errOvertaken = errors.New("another process has merged the parts")
+
+// Merge stores an ordinary snapshot under the record's name, unless there is one. It returns only after it has
+// read that snapshot back, so the caller may then call DeleteParts.
+//
+// No store can replace an object and its metadata together. If two processes merge at once, one's metadata can
+// describe the other's object. So each checks the pair after writing it, and writes it again if they do not match.
+func (a Archive) Merge(ctx context.Context, r Parts, now func() time.Time) (_ snapshot.Meta, err error) {
+	var f File
+	for attempt := 0; ; attempt++ {
+		seen, err := a.readMeta(ctx, r.Name)
+		if err != nil {
+			return snapshot.Meta{}, err
+		}
+		m, err := a.checkMerged(ctx, r, seen)
+		if !errors.Is(err, snapshot.ErrDamaged) || attempt == mergeAttempts {
+			return m, err
+		}
+		if f.Erase == nil {
+			p, err := a.point(r)
+			if err == nil {
+				f, err = a.Build(ctx, p)
+			}
+			if err != nil {
+				return snapshot.Meta{}, fmt.Errorf("merge the parts of snapshot %s: %w", r.Name, err)
+			}
+			defer func() { _ = f.Erase() }() // The next Spill removes what is left.
+		}
+		taking := stored.Taking{Store: a.Store, Key: a.Key, Inspector: inspected(f.Inspection), Now: now, MayReplace: func(ctx context.Context) error {
+			current, err := a.readMeta(ctx, r.Name)
+			if err == nil && !bytes.Equal(current, seen) {
+				err = errOvertaken
+			}
+			return err
+		}}
+		m = r.Meta()
+		m.KeyFingerprint = a.Key.Fingerprint()
+		_, err = taking.StoreFile(ctx, m, f.Path)
+		if err != nil && !errors.Is(err, errOvertaken) && !errors.Is(err, snapshot.ErrDamaged) && !errors.Is(err, store.ErrChanged) {
+			return snapshot.Meta{}, err
+		}
+	}
+}
+
+// readMeta returns nil if a snapshot has no metadata.
+func (a Archive) readMeta(ctx context.Context, name string) ([]byte, error) {
+	data, _, err := store.ReadSmall(ctx, a.Store, snapshot.MetaName(name))
+	if errors.Is(err, store.ErrNotFound) {
+		return nil, nil
+	}
+	return data, err
+}
+
+// checkMerged fails with snapshot.ErrDamaged if the merge has to be done.
+func (a Archive) checkMerged(ctx context.Context, r Parts, data []byte) (snapshot.Meta, error) {
+	unmerged := fmt.Errorf("%w: %s does not match its metadata after the merge", snapshot.ErrDamaged, r.Name)
+	if a.Key.CheckMeta(data, r.Name) != nil {
+		return snapshot.Meta{}, unmerged
+	}
+	m, err := snapshot.DecodeMeta(data)
+	if err != nil {
+		return snapshot.Meta{}, err
+	}
+	if m.UndoOf != r.UndoOf || revisionOf(&m) != r.Revision || sourceOf(&m) != sourceOf(&r.Base) {
+		return snapshot.Meta{}, fmt.Errorf("cannot merge the parts of %s: another snapshot of that name %w; move it and its metadata out of the store", r.Name, store.ErrExists)
+	}
+	sum := sha256.New()
+	object, _, err := a.Store.Get(ctx, r.Name)
+	if err == nil {
+		_, err = io.Copy(sum, progress.Reader(ctx, "verifying the merged snapshot", m.Size, io.LimitReader(object, m.Size+1)))
+		err = cmp.Or(err, object.Close())
+	}
+	if errors.Is(err, store.ErrNotFound) || errors.Is(err, store.ErrChanged) || err == nil && fmt.Sprintf("sha256:%x", sum.Sum(nil)) != m.Sum {
+		err = unmerged
+	}
+	return m, err
+}

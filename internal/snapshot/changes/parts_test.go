@@ -1,0 +1,190 @@
+package changes
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/internal/snapshot/sample"
+	"github.com/quorate/quorate/internal/store"
+)
+
+// inParts stores a snapshot of revision 9 as one of revision 4 and two segments.
+func (w *world) inParts() Parts {
+	w.t.Helper()
+	w.begin(2)
+	r := Parts{Time: at(10), UndoOf: "restore", Revision: 9, Base: w.take(4), Leases: map[int64]int64{7: 300}}
+	for _, s := range w.record(3, 6, 9)[1:] {
+		r.Segments = append(r.Segments, Part{s.Name, s.Size})
+	}
+	r, err := w.WriteParts(w.t.Context(), r)
+	must(w.t, err)
+	return r
+}
+
+// opens checks that a reader who knows only the store and the key gets all writes.
+func (w *world) opens(r Parts, isMerged bool) {
+	w.t.Helper()
+	a := Archive{Store: w.Store, Key: w.Key, Worker: w.Worker, Scratch: w.Scratch}
+	p, err := a.Named(w.t.Context(), r.Name)
+	must(w.t, err)
+	path, erase, err := a.Open(w.t.Context(), p)
+	must(w.t, err)
+	found, err := w.Worker.Inspect(w.t.Context(), path)
+	must(w.t, errors.Join(err, erase()))
+	if m := p.Meta(); found.Revision != 9 || found.Keys != 8 || p.IsSnapshot() != isMerged || m.Name != r.Name || m.UndoOf != "restore" || !m.Fresh() || m.Verified == nil {
+		w.t.Errorf("got %+v for %+v", found, m)
+	}
+}
+
+func atNoon() time.Time { return at(720) }
+
+func everything(string) bool { return true }
+
+func TestPartsOpenBeforeAndAfterTheMerge(t *testing.T) {
+	w, ctx := newWorld(t), t.Context()
+	r := w.inParts()
+	w.opens(r, false)
+	early, err := w.Named(ctx, r.Name)
+	must(t, err)
+	m, err := w.Merge(ctx, r, atNoon)
+	if err != nil || m.Schema != snapshot.MetaSchema || m.Derived != nil || m.Keys != 8 || !m.Time.Equal(at(10)) {
+		t.Fatalf("got %+v and %v", m, err)
+	}
+	must(t, w.DeleteParts(ctx, r, everything))
+	w.opens(r, true)
+	f, err := w.Build(ctx, early)
+	if err != nil || f.Sum != m.PlainSum {
+		t.Fatalf("a reader that began before the merge got %+v and %v", f, err)
+	}
+	must(t, f.Erase())
+	if again, err := w.Merge(ctx, r, atNoon); err != nil || again.Sum != m.Sum {
+		t.Errorf("a second merge gave %+v and %v", again, err)
+	}
+	var left []string
+	for object, err := range w.Store.List(ctx, "") {
+		must(t, err)
+		left = append(left, object.Name)
+	}
+	if len(left) != 3 { // The first segment is no part.
+		t.Errorf("left %q", left)
+	}
+}
+
+// interrupted calls a function before the nth upload takes effect, after its content was read.
+type interrupted struct {
+	store.Store
+	n    *int
+	then func() error
+}
+
+func (s interrupted) Put(ctx context.Context, name string, r io.Reader) (store.Info, error) {
+	data, err := io.ReadAll(r)
+	if *s.n--; err == nil && *s.n == 0 {
+		err = s.then()
+	}
+	if err != nil {
+		return store.Info{}, err
+	}
+	return s.Store.Put(ctx, name, strings.NewReader(string(data)))
+}
+
+func TestMergeIsInterrupted(t *testing.T) {
+	for _, other := range []string{"dies", "is overtaken", "is overwritten"} {
+		for upload := 1; upload <= 2; upload++ {
+			t.Run(fmt.Sprint(other, " at upload ", upload), func(t *testing.T) {
+				w, ctx := newWorld(t), t.Context()
+				r, slow := w.inParts(), w.Archive
+				slow.Store = interrupted{w.Store, new(upload), func() error {
+					switch other {
+					case "dies":
+						return store.ErrUnreachable
+					case "is overwritten":
+						w.put(r.Name, []byte("the upload of a process that then died"))
+						return nil
+					}
+					_, err := w.Merge(ctx, r, atNoon)
+					return errors.Join(err, w.DeleteParts(ctx, r, everything))
+				}}
+				m, err := slow.Merge(ctx, r, atNoon)
+				if other == "dies" && err != nil {
+					w.opens(r, false)
+					m, err = w.Merge(ctx, r, atNoon)
+				}
+				if must(t, err); snapshot.SumOf(w.get(r.Name)) != m.Sum {
+					t.Error("the metadata describes another object")
+				}
+				w.opens(r, true)
+			})
+		}
+	}
+}
+
+func TestNameOfPartsIsTaken(t *testing.T) {
+	w, ctx := newWorld(t), t.Context()
+	r := w.inParts()
+	if next, err := w.WriteParts(ctx, r); err != nil || !next.Time.Equal(r.Time.Add(time.Second)) {
+		t.Errorf("got %s and %v", next.Name, err)
+	}
+	if _, err := w.store(10); !errors.Is(err, store.ErrExists) {
+		t.Errorf("another snapshot of the name: %v", err)
+	}
+	w.describe(10)
+	if _, err := w.Merge(ctx, r, atNoon); !errors.Is(err, store.ErrExists) || string(w.get(r.Name)) != "x" {
+		t.Errorf("the merge over another snapshot: %v", err)
+	}
+}
+
+func TestDamagedPartsAreRefused(t *testing.T) {
+	for name, c := range map[string]struct {
+		damage func(*world, Parts)
+		want   error
+	}{
+		"a missing segment": {func(w *world, r Parts) { w.remove(r.Segments[1].Name) }, ErrBroken},
+		"a missing base":    {func(w *world, r Parts) { w.remove(r.Base.Name) }, store.ErrNotFound},
+		"a missing record":  {func(w *world, r Parts) { must(w.t, w.DeleteParts(w.t.Context(), r, nil)) }, store.ErrNotFound},
+		"another key":       {func(w *world, _ Parts) { w.Key = sample.Key("b") }, snapshot.ErrUnproved},
+		"an edited record": {func(w *world, r Parts) {
+			name := snapshot.PartsName(r.Name)
+			w.put(name, []byte(strings.Replace(string(w.get(name)), `"revision":9`, `"revision":8`, 1)))
+		}, snapshot.ErrUnproved},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(t)
+			r := w.inParts()
+			c.damage(w, r)
+			p, err := w.Named(t.Context(), r.Name)
+			if err == nil {
+				_, _, err = w.Open(t.Context(), p)
+			}
+			if !errors.Is(err, c.want) {
+				t.Errorf("got %v, want %v", err, c.want)
+			}
+		})
+	}
+}
+
+func TestRetentionKeepsParts(t *testing.T) {
+	w := newWorld(t)
+	w.inParts()
+	w.record(12)
+	w.describe(20)
+	all, err := w.ListParts(t.Context())
+	must(t, err)
+	kept := w.index().Retain(at(30))
+	if len(all) != 1 || len(kept.Expired) != 4 {
+		t.Fatalf("got %+v and %+v", all, kept)
+	}
+	if kept.Keep(all...); len(kept.Expired) != 1 || !kept.Needed[all[0].Base.Name] {
+		t.Errorf("got %+v", kept)
+	}
+	w.Owner.Cluster = "other"
+	if all, err := w.ListParts(t.Context()); err != nil || len(all) != 0 {
+		t.Errorf("another owner has %+v and %v", all, err)
+	}
+}
