@@ -3,23 +3,17 @@ package operate
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
-	"text/tabwriter"
 	"time"
 
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/api/meta"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/guard/shell"
-	"github.com/quorate/quorate/internal/base/pause"
-	"github.com/quorate/quorate/internal/base/screen"
 	"github.com/quorate/quorate/internal/restore/plan"
 )
 
@@ -43,6 +37,10 @@ type EtcdPlan struct {
 	// Lost and Steps are complete sentences. Both are empty if the plan is blocked.
 	Lost  []string `json:"lost,omitempty"`
 	Steps []string `json:"steps,omitempty"`
+	// StagingSkipped says why a restore cannot build the new data while the members run.
+	StagingSkipped string `json:"stagingSkipped,omitempty"`
+	// WriteStopSeconds estimates how long etcd accepts no writes.
+	WriteStopSeconds int64 `json:"writeStopSeconds,omitempty"`
 	// Instead is the Etcd's status.recoveryCommand, if this plan is blocked or loses more data.
 	Instead string `json:"instead,omitempty"`
 }
@@ -68,9 +66,13 @@ func PlanEtcd(ctx context.Context, kube client.Reader, e *v1alpha1.Etcd, r EtcdR
 	if p.Blocked != "" {
 		return p, nil
 	}
-	source := "that member's Raft log"
+	var from source
 	switch {
 	case r.RecoverQuorum:
+		from.text = "that member's Raft log"
+		if size := e.Status.Space.Size; size != nil {
+			from.size = size.Value()
+		}
 		p.Lost = []string{fmt.Sprintf("All data on %s is kept. Writes that reached only the lost members are lost, even if etcd acknowledged them.", p.Founder.Name)}
 	case r.Target != nil:
 		b, err := p.addTarget(ctx, kube, e, r)
@@ -80,26 +82,69 @@ func PlanEtcd(ctx context.Context, kube client.Reader, e *v1alpha1.Etcd, r EtcdR
 		if p.Blocked != "" {
 			return p, nil
 		}
-		source = "the built snapshot. " + identityNote(b)
+		from.text = "the built snapshot. " + identityNote(b)
+		for _, s := range b.Status.AllSnapshots() { // The target is built from one of them.
+			if r.Snapshot == s.Name || r.Snapshot == "" && s.IsTaken() {
+				from.size = max(from.size, s.Size)
+			}
+		}
 	default:
 		b, s, err := chooseSnapshot(ctx, kube, e, r)
 		if err != nil {
 			return nil, err
 		}
-		source = fmt.Sprintf("%s of EtcdBackup %s. %s", s.Name, b.Name, identityNote(b))
+		from = source{fmt.Sprintf("%s of EtcdBackup %s. %s", s.Name, b.Name, identityNote(b)), s.Size}
 		p.addSnapshot(b, s, r.WithoutUndo)
+	}
+	if !r.RecoverQuorum && r.WithoutUndo {
+		p.Lost = append(p.Lost, "No safety snapshot of the current data is taken.")
 	}
 	if len(p.Abandoned) > 0 {
 		p.Lost = append(p.Lost, fmt.Sprintf("The PVCs of %s are deleted without being inspected. Their nodes must be powered off, or these members could keep running as a second cluster.", strings.Join(p.Abandoned, ", ")))
 	}
-	stop := "All members are stopped."
-	if len(p.Silent) > 0 {
-		stop += fmt.Sprintf(" Currently unhealthy: %s. If the pod of an unhealthy member does not terminate, the operation is aborted.", strings.Join(p.Silent, ", "))
-	}
-	p.Steps = append(p.Steps, stop,
-		fmt.Sprintf("A new cluster is built on the volume of %s, from %s. If this step fails, the members restart with their existing data.", p.Founder.Name, source),
-		p.Founder.Name+" starts with a new cluster ID and accepts writes, and the other members join it. Watches fail with a compaction error, so clients list again.")
+	p.addSteps(e, from)
 	return p, nil
+}
+
+// source is what the new cluster is built from. size is in bytes.
+type source struct {
+	text string
+	size int64
+}
+
+func (p *EtcdPlan) addSteps(e *v1alpha1.Etcd, from source) {
+	add := func(format string, args ...any) { p.Steps = append(p.Steps, fmt.Sprintf(format, args...)) }
+	staging, restore := guard.PlanStaging(e, p.Order, from.size), p.Order.Restore
+	isStaged, isQuorate := staging.Skipped == "", meta.IsStatusConditionTrue(e.Status.Conditions, v1alpha1.ConditionQuorate)
+	switch {
+	case isStaged:
+		add("While the members keep running, the new data is built on the volumes of %s, from %s. If this step fails, nothing is changed.", strings.Join(staging.Members, ", "), from.text)
+	case restore != nil && isQuorate:
+		p.StagingSkipped = staging.Skipped
+		add("The new data cannot be built while the members run, because %s. Writes stop for longer.", staging.Skipped)
+	}
+	switch {
+	case restore == nil || restore.WithoutUndo:
+	case isQuorate:
+		add("A safety snapshot of the current data is taken while writes continue. Writes then stop, and the last changes are added. If the snapshot fails, nothing is changed.")
+	default:
+		add("A safety snapshot of the current data is taken. If no member can provide one, nothing is changed.")
+	}
+	if len(p.Silent) > 0 {
+		add("All members are stopped. Currently unhealthy: %s. If the pod of an unhealthy member does not terminate, the operation is aborted.", strings.Join(p.Silent, ", "))
+	} else {
+		add("All members are stopped.")
+	}
+	const watches = "Watches fail with a compaction error, so clients list again."
+	if isStaged {
+		p.WriteStopSeconds = plan.StagedStop.Seconds(from.size)
+		add("The members start together with the new data and a new cluster ID. %s", watches)
+	} else {
+		p.WriteStopSeconds = plan.SeededStop.Seconds(from.size)
+		add("A new cluster is built on the volume of %s, from %s. If this step fails, the members restart with their existing data.", p.Founder.Name, from.text)
+		add("%s starts with a new cluster ID and accepts writes, and the other members join it. %s", p.Founder.Name, watches)
+	}
+	add("Writes are expected to resume %s after the members stop. Slow volumes or pods that start slowly add to that time.", plan.About(p.WriteStopSeconds))
 }
 
 // withoutEndedOperation drops status.recovery if its EtcdOperation has ended or is gone. The
@@ -137,15 +182,6 @@ func (p *EtcdPlan) addSnapshot(b *v1alpha1.EtcdBackup, s v1alpha1.Snapshot, with
 	if note := plan.NewerChanges(b, s); note != "" {
 		p.Lost = append(p.Lost, note)
 	}
-	p.addSafetySnapshot(withoutUndo)
-}
-
-func (p *EtcdPlan) addSafetySnapshot(withoutUndo bool) {
-	if withoutUndo {
-		p.Lost = append(p.Lost, "No safety snapshot of the current data is taken.")
-	} else {
-		p.Steps = append(p.Steps, "A safety snapshot of the current data is taken. If no member can provide one, nothing is changed.")
-	}
 }
 
 func identityNote(b *v1alpha1.EtcdBackup) string {
@@ -170,91 +206,4 @@ func chooseSnapshot(ctx context.Context, kube client.Reader, e *v1alpha1.Etcd, r
 		return nil, chosen, fmt.Errorf("no %s of Etcd %s lists %s; see %s", strings.TrimSpace("EtcdBackup "+r.Backup), e.Name, cmp.Or(r.Snapshot, "a snapshot that was taken of it"), shell.Command("quorate", "backup", "list", "-n", e.Namespace))
 	}
 	return backup, chosen, nil
-}
-
-// DiskText describes what a member has on its volume.
-func DiskText(d v1alpha1.MemberDisk) string {
-	switch {
-	case d.State == v1alpha1.DiskEmpty:
-		return "no data"
-	case d.State == v1alpha1.DiskDamaged:
-		return "unreadable Raft log"
-	case d.State == v1alpha1.DiskUnknown:
-		return "unknown"
-	case d.Index == 0:
-		return "intact"
-	}
-	return fmt.Sprintf("Raft log up to term %d, index %d", d.Term, d.Index)
-}
-
-// planWidth is the width of a printed plan, in characters.
-const planWidth = 80
-
-// WriteText prints the plan as text.
-func (p *EtcdPlan) WriteText(w io.Writer) error {
-	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
-	fmt.Fprintf(t, "%s in namespace %s\n\nVolumes\n", p.Title, p.Namespace)
-	for _, d := range p.Members {
-		fmt.Fprintf(t, "  %s\t%s\n", d.Name, DiskText(d))
-	}
-	section := func(title string, sentences ...string) {
-		fmt.Fprintf(t, "\n%s\n", title)
-		for _, s := range sentences {
-			fmt.Fprintln(t, strings.Join(screen.Wrap("  - "+s, "    ", planWidth), "\n"))
-		}
-	}
-	if p.Blocked != "" {
-		section("Blocked", p.Blocked)
-	} else {
-		section("What is lost", p.Lost...)
-		section("What happens", p.Steps...)
-	}
-	if p.Instead != "" { // The command is not wrapped, so that it can be copied.
-		section("The way that loses the least", "If the lost members cannot return, read the Etcd's Quorate condition, and run:")
-		fmt.Fprintln(t, "    "+p.Instead)
-	}
-	return t.Flush()
-}
-
-// Operation returns the operation that carries the plan out, and the change that creates it.
-func (p *EtcdPlan) Operation(now time.Time) (*v1alpha1.EtcdOperation, Change) {
-	name := p.Order.EtcdRef.Name + "-" + p.Order.Kind + now.UTC().Format("-20060102-150405")
-	op := &v1alpha1.EtcdOperation{ObjectMeta: metav1.ObjectMeta{Namespace: p.Namespace, Name: name}, Spec: p.Order}
-	return op, Change{strings.Join(slices.Concat(p.Lost, p.Steps), " "), func(ctx context.Context, kube client.Client, _ bool) error {
-		if p.Blocked != "" {
-			return errors.New(p.Blocked)
-		}
-		return explainOldCRD(kube.Create(ctx, op.DeepCopy()), op.Spec.Restore != nil && op.Spec.Restore.Target != nil)
-	}}
-}
-
-// EtcdPhase returns an operation's phase, which is Pending until it has a status.
-func EtcdPhase(op *v1alpha1.EtcdOperation) string {
-	return string(cmp.Or(op.Status.Phase, v1alpha1.PhasePending))
-}
-
-// FollowEtcd shows an operation until it ends, and keeps op up to date. It returns an error unless the operation
-// completes.
-func FollowEtcd(ctx context.Context, kube client.Reader, op *v1alpha1.EtcdOperation, show func(line string)) error {
-	for lastRead := time.Now(); ; {
-		var seen v1alpha1.EtcdOperation
-		switch err := kube.Get(ctx, client.ObjectKeyFromObject(op), &seen); {
-		case err == nil:
-			*op, lastRead = seen, time.Now()
-			show(strings.TrimSpace(EtcdPhase(op)+" "+string(op.Status.Step)) + ": " + cmp.Or(op.Status.Message, "waiting for the controller"))
-		case apierrors.IsNotFound(err), time.Since(lastRead) > RefusedLimit:
-			return fmt.Errorf("follow operation %s: %w", op.Name, err)
-		case ctx.Err() == nil:
-			show("Cannot read the operation: " + UnwrapURLError(err).Error())
-		}
-		if op.Status.Phase == v1alpha1.PhasePaused {
-			return fmt.Errorf("the operation is paused: %s", op.Status.Message)
-		}
-		if op.Ended() {
-			return nil
-		}
-		if err := pause.For(ctx, time.Second); err != nil {
-			return fmt.Errorf("stopped watching operation %s, which continues to run: %w", op.Name, err)
-		}
-	}
 }

@@ -1,9 +1,11 @@
 package operate
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
+	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
@@ -53,6 +55,37 @@ func TestPlanIgnoresAnOperationThatHasEnded(t *testing.T) {
 				t.Error("the caller's Etcd was changed")
 			}
 		})
+	}
+}
+
+func TestPlanSaysHowLongWritesStop(t *testing.T) {
+	backup := &v1alpha1.EtcdBackup{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "daily"}}
+	backup.Spec.EtcdRef.Name = "main"
+	backup.Status.Snapshots = []v1alpha1.Snapshot{{Name: "etcd-20300102T150405Z.snapshot.age", Size: 8 << 30}}
+	kube := fake.NewClientBuilder().WithScheme(Scheme()).WithObjects(backup).Build()
+	for name, c := range map[string]struct {
+		free    string
+		request EtcdRequest
+		want    []string
+	}{
+		"staged":   {"20Gi", EtcdRequest{}, []string{"While the members keep running", "while writes continue", "are stopped", "start together", "about 80 seconds"}},
+		"a target": {"20Gi", EtcdRequest{Target: &v1alpha1.RestoreTarget{Latest: true}, WithoutUndo: true}, []string{"is built from EtcdBackup", "While the members keep running", "are stopped", "start together", "about 80 seconds"}},
+		"no room":  {"8Gi", EtcdRequest{}, []string{"because a member's volume has 8192 MiB free", "while writes continue", "are stopped", "on the volume of main-0", "other members join", "about 2 minutes"}},
+	} {
+		e := &v1alpha1.Etcd{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "main"}}
+		e.Spec.Replicas = new(int32(1))
+		e.Status = v1alpha1.EtcdStatus{
+			ClusterID: "c1", Replicas: 1, Space: v1alpha1.EtcdSpace{Free: new(resource.MustParse(c.free))},
+			Members:    []v1alpha1.EtcdMember{{Name: "main-0", Role: v1alpha1.RoleVoter, Healthy: true}},
+			Conditions: []metav1.Condition{{Type: v1alpha1.ConditionQuorate, Status: metav1.ConditionTrue}},
+		}
+		p, err := PlanEtcd(t.Context(), kube, e, c.request)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if !slices.EqualFunc(p.Steps, c.want, strings.Contains) || (p.StagingSkipped != "") != (name == "no room") {
+			t.Errorf("%s: got the steps %q and the skip reason %q; want %q", name, p.Steps, p.StagingSkipped, c.want)
+		}
 	}
 }
 

@@ -59,7 +59,6 @@ func (p *EtcdPlan) addTarget(ctx context.Context, kube client.Reader, e *v1alpha
 	}
 	p.Lost = append(p.Lost, "etcd users and roles revert to those of the base snapshot, except those of spec.etcd.auth.")
 	p.Steps = []string{fmt.Sprintf("A snapshot with %s is built from EtcdBackup %s, and stored there. The members keep running. If this step fails, nothing is changed.", target, chosen.Name)}
-	p.addSafetySnapshot(r.WithoutUndo)
 	return chosen, nil
 }
 

@@ -37,7 +37,7 @@ Steps
   2. Verify snapshot etcd-20300102T150405Z.snapshot.age of backup nightly, and store an encrypted copy in the object store
   3. Remove cp-b (where the controller runs) from etcd
   4. Wipe etcd data on cp-a, cp-c, then cp-b (where the controller runs) once the others have rejoined
-  5. Recover etcd on cp-a from the snapshot; the Kubernetes API is unavailable from the wipe until this step completes
+  5. Recover etcd on cp-a from the snapshot; the Kubernetes API is unavailable from the wipe until this step completes, for about 45 seconds plus the time of a reboot
   6. Wait until cp-b and cp-c have rejoined etcd
   7. Restart the kubelet on worker-1, and replace the kube-proxy and CNI pods there
   8. Reconcile every machine against the restored state, and wait until each is Ready: cp-a, cp-b, cp-c and worker-1

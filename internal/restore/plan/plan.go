@@ -36,6 +36,8 @@ type Plan struct {
 	// Steps say what happens, in order.
 	Steps []string `json:"steps"`
 	Lost  Lost     `json:"lost"`
+	// WriteStopSeconds estimates how long the Kubernetes API rejects writes, apart from the nodes' reboot.
+	WriteStopSeconds int64 `json:"write_stop_seconds"`
 	// ControlPlanes are the approved ones, by their TalosMachines; Target is the one that
 	// etcd is recovered on, ControllerOn the one that the controller runs on, empty if it
 	// runs on none.
@@ -103,7 +105,8 @@ func (f *facts) steps() []string {
 		say("Remove %s (where the controller runs) from etcd", own)
 	}
 	say("Wipe etcd data on %s", wiped(planes, own))
-	say("Recover etcd on %s from the snapshot; the Kubernetes API is unavailable from the wipe until this step completes", target)
+	say("Recover etcd on %s from the snapshot; the Kubernetes API is unavailable from the wipe until this step completes, for %s plus the time of a reboot",
+		target, About(talosStop.Seconds(f.snapshot.Size)))
 	if others := slices.DeleteFunc(slices.Clone(planes), func(p string) bool { return p == target }); len(others) > 0 {
 		say("Wait until %s %s rejoined etcd", english.WordSeries(others, "and"), english.PluralWord(len(others), "has", "have"))
 	}
