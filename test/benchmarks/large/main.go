@@ -1,11 +1,13 @@
 //go:build linux
 
 // Command large measures backups, restores, scale-outs and defragmentations of large databases, and the
-// recovery of a quorum. Quorate runs from its default manifests on five real nodes. The scripts that it
-// is compared with work on etcd processes without Kubernetes, and have no memory limit.
+// recovery of a quorum. Quorate runs from its default manifests on five real nodes. The scripts for restores
+// and scale-outs use a StatefulSet on the same nodes, and the one for backups uses etcd processes on loopback.
 //
-// BENCH_MIB sets the size of the database, and BENCH_STEPS is a regular expression that selects among
-// the names that it prints. It prints its measurements as JSON; `make bench` makes ratios of them.
+// BENCH_MIB sets the size of the database, and BENCH_ROUNDS how often restores and scale-outs are measured.
+// BENCH_STEPS is a regular expression that selects steps by "STEP, small keys" or "STEP, large keys", or
+// by the name alone if a step has one kind of keys. If it contains "loopback", the selected restores and
+// scale-outs also run once on loopback. It prints the finished rows as JSON, also after a failure.
 package main
 
 import (
@@ -17,12 +19,31 @@ import (
 	"os"
 	"os/signal"
 	"regexp"
+	"slices"
 	"strconv"
 	"syscall"
 	"time"
 
 	"github.com/go-logr/logr"
 	"sigs.k8s.io/controller-runtime/pkg/log"
+)
+
+const (
+	stepOutage     = "time without writes"
+	stepRestore    = "restore until three voters serve"
+	stepScaleOut   = "3 to 5 members"
+	stepBackup     = "backup"
+	stepTenth      = "backup, a tenth of the small keys"
+	stepDefragment = "longest pause while defragmenting"
+	stepRecovery   = "quorum recovery, until the first write"
+	stepTalos      = "read-only time before a Talos wipe"
+)
+
+const (
+	// referenceMiB is the size of a database whose size costs no time.
+	referenceMiB = 20
+	// stepTimeout bounds each measurement and each wait.
+	stepTimeout = 30 * time.Minute
 )
 
 func main() {
@@ -36,114 +57,105 @@ func main() {
 	}
 }
 
-// measurement compares a value with a baseline. The baseline is a fixed limit if Against is empty.
-type measurement struct {
-	Name, Unit, Against   string
-	Value, Baseline, Goal float64
+// row has a value and a baseline for each round. The baseline is a fixed limit if Against is empty.
+type row struct {
+	Name, Unit, Against string
+	Values, Baselines   []float64
+	Goal                float64
 }
 
 type bench struct {
 	*product
-	script *script
-	steps  *regexp.Regexp
-	out    []measurement
+	mib, rounds int
+	steps       *regexp.Regexp
+	rows        []row
 }
 
 func run(ctx context.Context) (err error) {
-	mib, err := strconv.Atoi(cmp.Or(os.Getenv("BENCH_MIB"), "2048"))
-	if err != nil {
-		return fmt.Errorf("read BENCH_MIB: %w", err)
+	b := &bench{rows: []row{}}
+	if b.mib, err = setting("BENCH_MIB", 2048, referenceMiB); err != nil {
+		return err
 	}
-	b := &bench{}
+	if b.rounds, err = setting("BENCH_ROUNDS", 3, 1); err != nil {
+		return err
+	}
 	if b.steps, err = regexp.Compile(os.Getenv("BENCH_STEPS")); err != nil {
 		return fmt.Errorf("read BENCH_STEPS: %w", err)
 	}
-	if b.product, err = startProduct(ctx); err != nil {
-		return err
+	if err = errors.Join(b.onNodes(ctx), b.talos(ctx)); err == nil && len(b.rows) == 0 {
+		err = errors.New("BENCH_STEPS selects no step")
 	}
-	defer func() { err = errors.Join(err, b.stop()) }()
-	if b.script, err = newScript(ctx, b.product); err != nil {
-		return err
-	}
-	for _, part := range []func(context.Context, int) error{b.recovery, b.defragmentation, b.smallKeys, b.largeKeys} {
-		if err := part(ctx, mib); err != nil {
-			return err
-		}
-	}
-	return json.NewEncoder(os.Stdout).Encode(b.out)
+	return errors.Join(err, json.NewEncoder(os.Stdout).Encode(b.rows))
 }
 
-func (b *bench) add(m measurement) {
-	fmt.Fprintf(os.Stderr, "%s: %.2f %s against %.2f\n", m.Name, m.Value, m.Unit, m.Baseline)
-	b.out = append(b.out, m)
-}
-
-func timed(ctx context.Context, do func(context.Context) error) (seconds float64, _ error) {
-	began := time.Now()
-	err := do(ctx)
-	return time.Since(began).Seconds(), err
-}
-
-func (b *bench) smallKeys(ctx context.Context, mib int) error {
-	keys := mib * 1_500_000 / 2048
-	large, err := b.operations(ctx, "small keys", mib, keys, "backup", "restore", "3 to 5 members")
-	if err != nil || large.seconds == 0 {
-		return err
+func setting(name string, preset, least int) (int, error) {
+	value, err := strconv.Atoi(cmp.Or(os.Getenv(name), strconv.Itoa(preset)))
+	if err != nil || value < least {
+		return 0, fmt.Errorf("%s must be a number of at least %d", name, least)
 	}
-	small, err := b.operations(ctx, "a tenth of the small keys", mib/10, keys/10, "backup")
-	if err == nil && small.seconds > 0 {
-		b.add(measurement{"backup at ten times the keys", "s", "a tenth", large.seconds, small.seconds, 12})
-		b.add(measurement{"anonymous memory at ten times the keys", "MiB", "a tenth", large.mib, small.mib, 1.1})
-	}
-	return err
+	return value, nil
 }
 
-func (b *bench) largeKeys(ctx context.Context, mib int) error {
-	_, err := b.operations(ctx, "large keys", mib, mib, "backup", "restore", "3 to 5 members")
-	return err
-}
-
-// cost is that of a backup.
-type cost struct{ seconds, mib float64 }
-
-// operations gives both sides a cluster with the same database, and measures the selected steps.
-func (b *bench) operations(ctx context.Context, shape string, mib, keys int, steps ...string) (backup cost, err error) {
-	started := false
-	for _, step := range steps {
-		name := fmt.Sprintf("%s, %s, %d MiB", step, shape, mib)
-		if !b.steps.MatchString(name) {
+// onNodes runs the selected parts that need real nodes. A part that fails does not stop the others.
+func (b *bench) onNodes(ctx context.Context) (err error) {
+	for _, part := range []struct {
+		selected bool
+		run      func(context.Context) error
+	}{
+		{b.steps.MatchString(stepRecovery), b.recovery},
+		{b.steps.MatchString(stepDefragment), b.defragmentation},
+		{b.newComparison(smallKeys).isSelected(), b.smallKeys},
+		{b.newComparison(largeKeys).isSelected(), b.newComparison(largeKeys).run},
+	} {
+		if !part.selected || ctx.Err() != nil {
 			continue
 		}
-		if !started {
-			started = true
-			defer func() { err = errors.Join(err, b.script.end(), b.end(ctx)) }()
-			if err := b.begin(ctx, mib, keys, "", b.script.begin); err != nil {
-				return backup, err
+		if b.product == nil {
+			var failed error
+			if b.product, failed = startProduct(ctx); failed != nil {
+				return failed
 			}
+			defer func() { err = errors.Join(err, b.stop()) }()
 		}
-		sides := map[string]struct {
-			ours, theirs func(context.Context) error
-			goal         float64
-		}{
-			"backup":         {b.backUp, b.script.backUp, 1},
-			"restore":        {b.restore, b.script.restore, 1.2},
-			"3 to 5 members": {b.scaleOut, b.script.scaleOut, 1.2},
-		}[step]
-		m := measurement{Name: name, Unit: "s", Against: "script", Goal: sides.goal}
-		syscall.Sync() // Neither side should write back what the other has left.
-		if m.Baseline, err = timed(ctx, sides.theirs); err != nil {
-			return backup, fmt.Errorf("%s by script: %w", name, err)
+		if failed := part.run(ctx); failed != nil {
+			say("failed: %v", failed)
+			err = errors.Join(err, failed)
 		}
-		syscall.Sync()
-		peak := b.watchMemory(ctx)
-		m.Value, err = timed(ctx, sides.ours)
-		if used := peak(); step == "backup" {
-			backup = cost{m.Value, used}
-		}
-		if err != nil {
-			return backup, fmt.Errorf("%s: %w", name, err)
-		}
-		b.add(m)
 	}
-	return backup, nil
+	return err
+}
+
+func (b *bench) add(r row) {
+	ratios := make([]float64, len(r.Values))
+	for i, value := range r.Values {
+		ratios[i] = value / r.Baselines[i]
+	}
+	say("ROW %s: %.2f %s against %.2f (%s): ratio %.2f, goal %g", r.Name, r.Values, r.Unit, r.Baselines, cmp.Or(r.Against, "limit"), median(ratios), r.Goal)
+	b.rows = append(b.rows, r)
+}
+
+// addOnce adds a row that has one round.
+func (b *bench) addOnce(name, unit, against string, value, baseline, goal float64) {
+	b.add(row{name, unit, against, []float64{value}, []float64{baseline}, goal})
+}
+
+func median(values []float64) float64 { return slices.Sorted(slices.Values(values))[(len(values)-1)/2] }
+
+func say(format string, args ...any) {
+	fmt.Fprintln(os.Stderr, time.Now().Format(time.TimeOnly), fmt.Sprintf(format, args...))
+}
+
+// timed first writes the dirty pages, so that neither side pays for what the other has left.
+func timed(ctx context.Context, name string, do func(context.Context) error) (seconds float64, _ error) {
+	syscall.Sync()
+	say("%s …", name)
+	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
+	defer cancel()
+	began := time.Now()
+	if err := do(ctx); err != nil {
+		return 0, fmt.Errorf("%s: %w", name, err)
+	}
+	seconds = time.Since(began).Seconds()
+	say("%s: %.2f s", name, seconds)
+	return seconds, nil
 }

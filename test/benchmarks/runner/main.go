@@ -68,11 +68,15 @@ func run(ctx context.Context, only string) error {
 		}
 		fmt.Fprintf(os.Stderr, "measuring %s …\n", g.name)
 		measured, err := g.run(ctx)
-		if err != nil {
-			return fmt.Errorf("measure %s: %w", g.name, err)
+		if rows = append(rows, measured...); err != nil {
+			return errors.Join(fmt.Errorf("measure %s: %w", g.name, err), report(rows))
 		}
-		rows = append(rows, measured...)
 	}
+	return report(rows)
+}
+
+// report prints the rows, and adds them to bin/bench.json.
+func report(rows []Row) error {
 	if err := table(rows); err != nil {
 		return err
 	}

@@ -31,7 +31,7 @@ func shrinkRows(ctx context.Context) ([]Row, error) {
 	return []Row{row}, nil
 }
 
-// runProgram builds a program of the test module and answers what it prints.
+// runProgram builds a program of the test module and answers what it prints, also if it fails.
 func runProgram(ctx context.Context, name string, limit time.Duration, args ...string) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
@@ -49,7 +49,7 @@ func runProgram(ctx context.Context, name string, limit time.Duration, args ...s
 	run.Cancel, run.WaitDelay = func() error { return run.Process.Signal(os.Interrupt) }, patchGrace
 	out, err := run.Output()
 	if err != nil {
-		return nil, fmt.Errorf("run test/benchmarks/%s: %w", name, err)
+		return out, fmt.Errorf("run test/benchmarks/%s: %w", name, err)
 	}
 	return out, nil
 }
