@@ -14,10 +14,8 @@ import (
 const (
 	// newLogRoom is for the log of the staged data directory, and the first growth of its database.
 	newLogRoom = 160 << 20
-	// liveLogRoom is for two more segments of a running member's log.
-	liveLogRoom = 128 << 20
-	// minGrowth is the least that a running member's database may grow by, unless its quota stops it earlier.
-	minGrowth = 256 << 20
+	// liveLogRoom is for four more segments of a running member's log.
+	liveLogRoom = 256 << 20
 )
 
 // StagingPlan says whether a restore builds the new data beside the running members.
@@ -68,15 +66,11 @@ func PlanStaging(e *v1alpha1.Etcd, order v1alpha1.EtcdOperationSpec, size int64)
 	return StagingPlan{Skipped: why}
 }
 
-// StagingReserve returns the free space in bytes that staging leaves to a running member: its log may grow, and
-// its database may grow by half, but not beyond the quota.
+// StagingReserve returns the free space in bytes that staging leaves to a running member. That is enough for its
+// database to grow to the quota, or to be copied once.
 func StagingReserve(space v1alpha1.EtcdSpace) int64 {
-	size, quota := int64(0), int64(DefaultQuota)
-	if space.Size != nil {
-		size = space.Size.Value()
+	if space.Quota == nil {
+		return DefaultQuota + liveLogRoom
 	}
-	if space.Quota != nil {
-		quota = space.Quota.Value()
-	}
-	return liveLogRoom + min(max(size/2, minGrowth), max(0, quota-size))
+	return space.Quota.Value() + liveLogRoom
 }

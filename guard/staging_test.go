@@ -22,8 +22,8 @@ func TestPlanStaging(t *testing.T) {
 		"just enough room": {func(*v1alpha1.Etcd, *order) {}, ""},
 		"unknown room":     {func(e *v1alpha1.Etcd, _ *order) { e.Status.Space.Free = nil }, ""},
 		"no room": {
-			func(e *v1alpha1.Etcd, _ *order) { e.Status.Space.Free = mebibytes(1787) },
-			"a member's volume has 1787 MiB free, and staging needs 1788 MiB, of which 628 MiB are left to the running member",
+			func(e *v1alpha1.Etcd, _ *order) { e.Status.Space.Free = mebibytes(5511) },
+			"a member's volume has 5511 MiB free, and staging needs 5512 MiB, of which 4352 MiB are left to the running member",
 		},
 		"quorum recovery": {func(_ *v1alpha1.Etcd, o *order) { o.Kind = v1alpha1.OperationRecoverQuorum }, "the operation is not a restore"},
 		"no quorum":       {func(e *v1alpha1.Etcd, _ *order) { e.Status.Conditions = nil }, "the Etcd has no quorum"},
@@ -38,7 +38,7 @@ func TestPlanStaging(t *testing.T) {
 			e, o := &v1alpha1.Etcd{ObjectMeta: metav1.ObjectMeta{Name: "main"}}, order{Kind: v1alpha1.OperationRestore}
 			e.Spec.Replicas = new(int32(3))
 			e.Status.Conditions = []metav1.Condition{{Type: v1alpha1.ConditionQuorate, Status: metav1.ConditionTrue}}
-			e.Status.Space = v1alpha1.EtcdSpace{Size: mebibytes(1000), Quota: mebibytes(4096), Free: mebibytes(1788)}
+			e.Status.Space = v1alpha1.EtcdSpace{Quota: mebibytes(4096), Free: mebibytes(5512)}
 			for i := range 3 {
 				e.Status.Members = append(e.Status.Members, v1alpha1.EtcdMember{Name: fmt.Sprint("main-", i), Role: v1alpha1.RoleVoter, Healthy: true})
 			}
@@ -51,13 +51,5 @@ func TestPlanStaging(t *testing.T) {
 				t.Errorf("got %+v, want %q for %v", got, c.skipped, members)
 			}
 		})
-	}
-}
-
-func TestStagingReserve(t *testing.T) {
-	for _, c := range []struct{ size, quota, want int64 }{{1, 2048, 384}, {2048, 8192, 1152}, {2000, 2048, 176}, {2100, 2048, 128}} {
-		if got := StagingReserve(v1alpha1.EtcdSpace{Size: mebibytes(c.size), Quota: mebibytes(c.quota)}) >> 20; got != c.want {
-			t.Errorf("%d of %d MiB: got %d MiB, want %d", c.size, c.quota, got, c.want)
-		}
 	}
 }

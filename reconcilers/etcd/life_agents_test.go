@@ -27,6 +27,9 @@ func (silentAgents) RoundTrip(*http.Request) (*http.Response, error) { return ni
 
 // RoundTrip answers for the agents.
 func (l *life) RoundTrip(request *http.Request) (*http.Response, error) {
+	if request.URL.Path == "/staging" {
+		return l.answerStaging(request)
+	}
 	name, _, _ := strings.Cut(request.URL.Host, ".")
 	disk := l.diskOf(l.ordinal(name))
 	var answer map[string]any

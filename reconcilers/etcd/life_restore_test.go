@@ -2,6 +2,7 @@ package etcd
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"io"
 	"net/http"
@@ -28,7 +29,7 @@ import (
 // restoredCluster is the ID of the cluster that a seed pod builds.
 const restoredCluster rejoin.ID = 0x7e570000000000aa
 
-// runHelperPods runs the seed pod and the pod that checks the store, and switches to the new cluster
+// runHelperPods runs the pods of a restore, and switches to the new cluster
 // once the status has recorded it.
 func (l *life) runHelperPods() {
 	for _, claim := range all[*corev1.PersistentVolumeClaim](l.apiStore) {
@@ -42,6 +43,8 @@ func (l *life) runHelperPods() {
 		case pod.Labels[render.LabelName] == "etcd":
 		case !pod.DeletionTimestamp.IsZero():
 			delete(l.apiStore.objects, keyOf(pod, pod.Name))
+		case jobOf(l.t, pod).Stage != nil:
+			l.runStagingPod(pod)
 		case hasVolume && l.claim(0).Status.Phase != corev1.ClaimBound:
 			pod.Status.Phase = corev1.PodPending
 		case l.helperFailure != "":
@@ -52,6 +55,7 @@ func (l *life) runHelperPods() {
 			pod.Status = corev1.PodStatus{Phase: corev1.PodSucceeded, ContainerStatuses: []corev1.ContainerStatus{container}}
 		}
 	}
+	l.startStagedCluster()
 	if e := l.etcd(); e != nil && e.Status.ClusterID == v1alpha1.HexID(restoredCluster.String()) && l.cluster != restoredCluster {
 		founder := e.Status.Recovery.Founder.Name
 		for _, disk := range l.disks {
@@ -93,6 +97,11 @@ func (l *life) withBackup() *bucket {
 		Spec:       v1alpha1.EtcdBackupSpec{EtcdRef: v1alpha1.LocalRef{Name: "main"}, ObjectStore: b.spec, IdentityRef: ref},
 	})
 	l.r.Recovery = true
+	l.nodes = cmp.Or(l.nodes, render.MaxOrdinals) // A staging pod needs its member's node.
+	l.schedule()
+	for _, pod := range l.memberPods() {
+		l.probe(pod)
+	}
 	return b
 }
 

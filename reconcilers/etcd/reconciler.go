@@ -194,6 +194,7 @@ func (f *features) statusSteps() cycle.Steps {
 		{"record sharing", f.membership.RecordSharing},                // It may explain those failures.
 		{"finish scale operation", f.membership.FinishScaleOperation}, // The same write then says Ready.
 		{"record space", f.maintenance.RecordSpace},                   // Admission needs the volume size by the time the Etcd is Ready.
+		{"record room", f.recovery.RecordRoom},                        // It measures again once that size has changed.
 		{"update status", f.status.Update},
 		{"write status", f.out.WriteStatus}, // Events are sent only if this succeeds.
 	}

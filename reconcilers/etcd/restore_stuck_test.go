@@ -106,7 +106,8 @@ func TestRestoreOutlastsAnOutageOfTheStore(t *testing.T) {
 			l := settledLife(t, 1)
 			b := l.withBackup()
 			op := l.restore(b.add(1, nil))
-			for i := 0; i < waits && phase == v1alpha1.PhaseRunning && l.etcd().Status.Recovery == nil; i++ {
+			l.stagers.cannotStart = phase == v1alpha1.PhaseRunning // With staged data, the running restore needs no store.
+			for i := 0; i < 2*waits && phase == v1alpha1.PhaseRunning && l.etcd().Status.Recovery == nil; i++ {
 				l.pass()
 			}
 			b.down.Store(true)

@@ -2,6 +2,7 @@ package etcd
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"io"
 	"path/filepath"
@@ -70,11 +71,12 @@ func (l *life) passUntilStatus(part string) {
 	l.passUntil(part, func() bool { return strings.Contains(edits.Says(l.etcd().Status), part) })
 }
 
-// seedJob returns the job of the next seed pod.
+// seedJob returns the job of the next seed pod or staging pod.
 func (l *life) seedJob() string {
 	l.t.Helper()
-	l.passUntil("the seed pod", func() bool { return one[*corev1.Pod](l.apiStore, "main-seed") != nil })
-	return one[*corev1.Pod](l.apiStore, "main-seed").Spec.Containers[0].Env[0].Value
+	pod := func() *corev1.Pod { return cmp.Or(one[*corev1.Pod](l.apiStore, "main-seed"), l.stagingPod(0)) }
+	l.passUntil("the seed pod", func() bool { return pod() != nil })
+	return pod().Spec.Containers[0].Env[0].Value
 }
 
 // derived returns the snapshots that restores have built.
@@ -116,6 +118,7 @@ func TestRestoreToATarget(t *testing.T) {
 			} else if c.keys > 0 || len(built) > 0 {
 				t.Fatalf("built %+v, want %d keys", built, c.keys)
 			}
+			l.untilStep(v1alpha1.RecoveryStopping)
 			if floor := fmt.Sprintf(`"floor":%d`, max(c.recorded, base.Revision)); !strings.Contains(job, want) || !strings.Contains(job, floor) || string(l.etcd().Status.Recovery.Snapshot) != want {
 				l.fatal(fmt.Sprintf("want %s with %s, got %s", want, floor, job))
 			}

@@ -125,10 +125,10 @@ func ForEach[T any](ctx context.Context, a *Actor, items []T, do func(*Action, T
 	return err
 }
 
-// DeleteHelperPod deletes the seed pod or the pod that checks the store. That needs no Action: they are
-// not members, and the seed pod has to be gone before members can start, even while Kubernetes is being restored.
+// DeleteHelperPod deletes the seed pod, a staging pod or the pod that checks the store. That needs no Action:
+// they are not members, and the seed pod has to be gone before members can start, even while Kubernetes is being restored.
 func (a *Actor) DeleteHelperPod(ctx context.Context, pod *corev1.Pod) error {
-	if pod.Name != a.state.Names.SeedPod() && pod.Name != a.state.Names.StoreCheckPod() {
+	if !a.state.Names.IsHelperPod(pod.Name) {
 		return fmt.Errorf("delete pod %s: it is not a pod of a restore", pod.Name)
 	}
 	return a.delete(ctx, pod)

@@ -118,9 +118,9 @@ func (a *Actor) obstacle(ctx context.Context, action string, ordinal int, newVol
 // start first, and then the pods of the StatefulSet for the founder and for each member that serves
 // clients. Without a quorum that is only the founder, which serves alone after a recovery. If there is
 // no obstacle, this reconcile may stop any pod.
-func (a *Actor) StopAllObstacle(ctx context.Context, seed successor.Successor, set *appsv1.StatefulSet, abandoned []string) (obstacle *Obstacle) {
+func (a *Actor) StopAllObstacle(ctx context.Context, seed successor.Successor, set *appsv1.StatefulSet, abandoned []string, staging []*corev1.Pod) (obstacle *Obstacle) {
 	s, anyInService := a.state, false
-	var stopping []*corev1.Pod
+	stopping := slices.Clone(staging) // They are deleted before any successor starts.
 	var members []successor.Successor
 	for i := range render.MaxOrdinals {
 		inService := isInService(s, i) && !slices.Contains(abandoned, s.Names.Pod(i))

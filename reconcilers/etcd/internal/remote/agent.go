@@ -14,13 +14,17 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard/rejoin"
 	"github.com/quorate/quorate/internal/base/dial"
+	"github.com/quorate/quorate/internal/base/progress"
 	"github.com/quorate/quorate/internal/member/agent"
+	"github.com/quorate/quorate/internal/member/staged"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/diagnose"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
 )
 
 const (
 	diskTimeout = 5 * time.Second
+	// stagingTimeout is short, because etcd may be rejecting writes meanwhile.
+	stagingTimeout = 2 * time.Second
 	// An agent that needs longer than scanTimeout for a large WAL or database has the answer ready the next time.
 	scanTimeout = 10 * time.Second
 )
@@ -43,7 +47,26 @@ func (c *Client) SeedProgress(ctx context.Context, pod *corev1.Pod) string {
 	}
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	report, _ := agent.AskProgress(ctx, c.agentClient(), net.JoinHostPort(pod.Status.PodIP, strconv.Itoa(render.AgentPort)))
+	report, _ := agent.AskProgress(ctx, c.agentClient(), helperAddress(pod))
+	return DescribeProgress(report)
+}
+
+// StagingReport has a running staging pod check its data.
+func (c *Client) StagingReport(ctx context.Context, pod *corev1.Pod) (staged.Report, error) {
+	if pod.Status.PodIP == "" {
+		return staged.Report{}, fmt.Errorf("pod %s has no address", pod.Name)
+	}
+	ctx, cancel := context.WithTimeout(ctx, stagingTimeout)
+	defer cancel()
+	return agent.AskStaging(ctx, c.agentClient(), helperAddress(pod))
+}
+
+func helperAddress(pod *corev1.Pod) string {
+	return net.JoinHostPort(pod.Status.PodIP, strconv.Itoa(render.AgentPort))
+}
+
+// DescribeProgress describes a pod's transfer, if it takes long.
+func DescribeProgress(report progress.Report) string {
 	// The last report is up to a second old. Once nothing is left, the pod has gone on to a step without reports.
 	if report.Elapsed < 2*time.Second || float64(report.Total-report.Done) < float64(report.Done)/report.Elapsed.Seconds() {
 		return ""

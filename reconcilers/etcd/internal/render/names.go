@@ -67,6 +67,19 @@ func (n Names) SeedPod() string       { return n.Etcd.Name + "-seed" }
 // StoreCheckPod returns the name of the pod that opens a snapshot before a restore stops the members.
 func (n Names) StoreCheckPod() string { return n.Etcd.Name + "-store" }
 
+// StagingPod returns the name of the pod that builds a restore's data beside a member. It does not end
+// with a number, which would be the name of another Etcd's member.
+func (n Names) StagingPod(ordinal int) string { return n.Pod(ordinal) + stagingSuffix }
+
+const stagingSuffix = "-stage"
+
+// IsHelperPod reports whether a name is that of one of the temporary pods of a restore.
+func (n Names) IsHelperPod(name string) bool {
+	member, isStaging := strings.CutSuffix(name, stagingSuffix)
+	_, own := n.Ordinal(member)
+	return isStaging && own || name == n.SeedPod() || name == n.StoreCheckPod()
+}
+
 // HasOwnServiceAccount reports whether the controller creates the members' ServiceAccount.
 func (n Names) HasOwnServiceAccount() bool { return n.podSettings().ServiceAccountName == "" }
 

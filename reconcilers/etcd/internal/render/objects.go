@@ -172,3 +172,21 @@ func StoreCheckPod(p Params, link store.Link, identity string) *corev1.Pod {
 	pod.Spec.Volumes, pod.Spec.Containers[0].VolumeMounts = pod.Spec.Volumes[1:], pod.Spec.Containers[0].VolumeMounts[1:]
 	return pod
 }
+
+// StagingPod returns a seed pod that shares a running member's volume, and therefore its node. It bypasses
+// the scheduler, so it preempts no pod. It requests as little as an agent, because the node may have no
+// room for a second etcd, and so that the member gets the processor first.
+func StagingPod(p Params, job seed.Job, ordinal int, node, identity string) *corev1.Pod {
+	pod := SeedPod(p, job, p.PVC(ordinal), identity)
+	pod.Name, pod.Spec.NodeName = p.StagingPod(ordinal), node
+	pod.Spec.Affinity, pod.Spec.TopologySpreadConstraints, pod.Spec.NodeSelector = nil, nil, nil
+	pod.Spec.RestartPolicy = corev1.RestartPolicyNever // A new container would delete data that the controller counts on.
+	resources := &pod.Spec.Containers[0].Resources
+	resources.Requests = agentResources(p.podSettings()).Requests
+	for name, limit := range resources.Limits {
+		if limit.Cmp(resources.Requests[name]) < 0 {
+			resources.Requests[name] = limit
+		}
+	}
+	return pod
+}

@@ -73,7 +73,11 @@ func (r *Reconciler) stopObstacle(ctx context.Context, founder string, abandoned
 		set.UID = s.Set.UID
 	}
 	seedPod := render.SeedPod(params, seed.Job{}, s.Names.PVC(ordinal), identity)
-	return r.Act.StopAllObstacle(ctx, successor.Successor{Pod: seedPod, Ordinal: ordinal}, set, abandoned)
+	var staging []*corev1.Pod
+	if op := r.operation; op != nil && op.Status.Staging != nil {
+		staging, _ = r.stagingPodsOf(ctx, r.Live, 0, len(op.Status.Staging.Members)) // Without them, the check is only stricter.
+	}
+	return r.Act.StopAllObstacle(ctx, successor.Successor{Pod: seedPod, Ordinal: ordinal}, set, abandoned, staging)
 }
 
 // checkRoom fails if the first member's volume is too small. Older agents do not report their room.
@@ -90,8 +94,8 @@ func (r *Reconciler) checkRoom(ctx context.Context, founder string, size int64) 
 }
 
 // checkStoreAccess has a pod open the snapshot as the seed pod will, because the manager may reach a
-// store that the Etcd's namespace cannot. It returns what it waits for. If there is no room for that
-// pod beside the members, the check is skipped: they start again if the seed pod cannot read the snapshot.
+// store that the Etcd's namespace cannot. Only a restore that is not staged needs that. It returns what it waits for.
+// If there is no room for that pod beside the members, the check is skipped: they start again if the seed pod cannot read the snapshot.
 func (r *Reconciler) checkStoreAccess(ctx context.Context, chosen verifiedSnapshot) (waiting string, _ error) {
 	s := r.State
 	pod, err := cycle.Get[corev1.Pod](ctx, r.Live, s.Names.Key(s.Names.StoreCheckPod()))

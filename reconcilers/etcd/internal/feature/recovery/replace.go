@@ -46,8 +46,8 @@ func markRefusal(err error) error {
 	return err
 }
 
-// ReplaceCluster takes the step in status.recovery: it stops the members, seeds a new cluster, and waits
-// for the members to join. One write of the status, which names the new cluster, is the commit point.
+// ReplaceCluster takes the step in status.recovery: it stops the members, seeds a new cluster unless its
+// data is staged, and waits for the members to start or join. One write of the status, which names the new cluster, is the commit point.
 // Before it, every volume still has the old cluster. After it, no agent starts the old cluster again.
 // No member runs at the time of that write, and until then no later step runs.
 func (r *Reconciler) ReplaceCluster(ctx context.Context) error {
@@ -85,6 +85,21 @@ func (r *Reconciler) stopAndSeed(ctx context.Context) error {
 		return markRefusal(r.retentionErr)
 	}
 	if stopped, err := r.stopMembers(ctx); err != nil || !stopped {
+		return err
+	}
+	if recorded := r.Out.Status.Recovery; recorded.Staged != nil {
+		result, why, err := r.stagedResult(ctx)
+		switch {
+		case err != nil:
+			return err
+		case result != nil:
+			return r.commit(ctx, *result)
+		case r.skipStaging(ctx, recorded.Staged.DeepCopy(), why):
+			return nil
+		}
+		recorded.Staged = nil
+	}
+	if waits, err := r.awaitStagingPodsGone(ctx); waits || err != nil {
 		return err
 	}
 	if pvc := r.State.AwaitedPVC(); pvc != "" {
@@ -210,13 +225,13 @@ func (r *Reconciler) commit(ctx context.Context, seeded seed.Result) error {
 	status.ClusterID, status.Members, status.RemovedMembers = etcdclient.FormatID(uint64(seeded.ClusterID)), nil, nil
 	status.Repair = v1alpha1.RepairStatus{KeptVolumes: status.Repair.KeptVolumes}
 	if version := guard.ReleaseOf(string(status.Recovery.ClusterVersion)); version.Known() {
-		// The first member starts alone, so it may be more than one minor version ahead of the snapshot.
+		// No member has an older release, so they may be more than one minor version ahead of the snapshot.
 		_, requested := desired.RequestedImage(r.State)
 		version.Minor = max(version.Minor, requested.Minor-1)
 		status.ClusterVersion, status.Downgrade = v1alpha1.Release(version.String()), ""
 	}
 	status.Recovery.Step, status.Recovery.Since = v1alpha1.RecoveryRejoining, r.State.Now()
-	text := fmt.Sprintf("Created cluster %s on %s at revision %d.", status.ClusterID, status.Recovery.Founder.Name, seeded.Revision)
+	text := fmt.Sprintf("Created cluster %s on %s at revision %d.", status.ClusterID, foundersOf(status.Recovery), seeded.Revision)
 	r.Out.Inform(v1alpha1.ReasonRestored, text)
 	if seeded.OpenUsers != "" {
 		r.Out.Warn(v1alpha1.EventAuthentication, diagnose.OpenUsers(seeded.OpenUsers))
@@ -228,7 +243,15 @@ func (r *Reconciler) commit(ctx context.Context, seeded seed.Result) error {
 	return r.reportWait(ctx, text)
 }
 
-// awaitRejoin reports progress while the later steps start the first member and the others join it.
+// foundersOf names the members whose volumes get the new cluster's first data.
+func foundersOf(recorded *v1alpha1.Recovery) string {
+	if recorded.Staged != nil {
+		return strings.Join(recorded.Staged.Members, ", ")
+	}
+	return recorded.Founder.Name
+}
+
+// awaitRejoin reports progress while the later steps start the members. Those without the new data join the others.
 func (r *Reconciler) awaitRejoin(ctx context.Context) error {
 	if err := r.deleteHelperPod(ctx, r.Live, r.State.Names.SeedPod()); err != nil {
 		return err
@@ -241,7 +264,7 @@ func (r *Reconciler) awaitRejoin(ctx context.Context) error {
 		return r.Operations.Report(ctx, r.operation, v1alpha1.PhaseRunning, status.Recovery.Step, "The Etcd is hibernated. The members will join when it resumes.")
 	case s.View == nil:
 		founder, _ := s.Names.Ordinal(status.Recovery.Founder.Name)
-		text = "Starting the new cluster on " + status.Recovery.Founder.Name + diagnose.ProblemSuffix(s, founder)
+		text = "Starting the new cluster on " + foundersOf(status.Recovery) + diagnose.ProblemSuffix(s, founder)
 	case len(unhealthy) > 0:
 		text = fmt.Sprintf("The new cluster accepts writes, and %d of %d members have joined", s.Replicas()-len(unhealthy), s.Replicas())
 		if problems, remedies := diagnose.Problems(s); late {

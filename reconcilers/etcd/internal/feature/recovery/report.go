@@ -73,9 +73,24 @@ func (o *Operations) PauseAll(ctx context.Context, etcd client.ObjectKey) error 
 	return err
 }
 
+// record changes an operation's status. It leaves the operation as it was if the write fails.
+func (o *Operations) record(ctx context.Context, op *v1alpha1.EtcdOperation, change func(*v1alpha1.EtcdOperationStatus)) error {
+	changed := op.DeepCopy()
+	f := o.NewFrame(changed)
+	change(&changed.Status)
+	if err := f.WriteStatus(ctx); err != nil {
+		return err
+	}
+	*op = *changed
+	return nil
+}
+
 // Report writes an operation's status.
 func (o *Operations) Report(ctx context.Context, op *v1alpha1.EtcdOperation, phase v1alpha1.OperationPhase, step v1alpha1.RecoveryStep, text string) error {
 	f, s := o.NewFrame(op), &op.Status
+	if s.Staging != nil && s.Staging.Skipped != "" && phase != v1alpha1.PhasePaused {
+		text += " The data was not staged, because " + s.Staging.Skipped + "."
+	}
 	s.ObservedGeneration, s.Phase, s.Step, s.Message = op.Generation, phase, step, conditions.Cut(conditions.WithoutRPC(text), conditions.MaxMessage)
 	reason := v1alpha1.ReasonInProgress
 	switch phase {

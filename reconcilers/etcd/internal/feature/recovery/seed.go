@@ -141,10 +141,15 @@ func seedFailure(s *state.Observed, pod *corev1.Pod) error {
 	switch age := s.Clock.Since(pod.CreationTimestamp.Time); {
 	case pod.Status.Phase == corev1.PodFailed:
 		return permanentError{fmt.Errorf("pod %s has failed: %s", pod.Name, cmp.Or(pod.Status.Message, "it was terminated externally"))}
-	case age > seedTimeout*time.Duration(1+(desired.Quota(s)-1)>>30), age > s.ProgressDeadline() && pod.Status.Phase == corev1.PodPending, pod.DeletionTimestamp != nil && s.Clock.Since(pod.DeletionTimestamp.Time) > stopTimeout:
+	case age > buildLimit(s), age > s.ProgressDeadline() && pod.Status.Phase == corev1.PodPending, pod.DeletionTimestamp != nil && s.Clock.Since(pod.DeletionTimestamp.Time) > stopTimeout:
 		return permanentError{fmt.Errorf("pod %s timed out: %s", pod.Name, cmp.Or(diagnose.PodProblem(s, pod).Text, "check its events"))}
 	}
 	return nil
+}
+
+// buildLimit is how long building the new cluster's data may take.
+func buildLimit(s *state.Observed) time.Duration {
+	return seedTimeout * time.Duration(1+(desired.Quota(s)-1)>>30)
 }
 
 func (r *Reconciler) createSeedPod(ctx context.Context, founder int) error {
@@ -172,20 +177,39 @@ func (r *Reconciler) createSeedPod(ctx context.Context, founder int) error {
 	return markRefusal(err)
 }
 
-// seedJob returns the pod's job, and the Secret with the identity if the job needs one. The pod gets
-// a link to one object, and never the store's credentials.
-func (r *Reconciler) seedJob(ctx context.Context) (job seed.Job, identity string, _ error) {
+// seedJob returns the pod's job, and the Secret with the identity if the job needs one.
+func (r *Reconciler) seedJob(ctx context.Context) (job seed.Job, identity string, err error) {
 	status := r.Out.Status
 	founder := status.Recovery.Founder
-	job.Founder = worker.Founder{Name: founder.Name, PeerURL: r.State.Names.PeerURL(founder.Name), Token: status.Recovery.Token}
-	job.Floor = ptr.Deref(status.Lineage, v1alpha1.Lineage{}).Revision
-	auth := r.State.Names.Settings().Auth
-	job.Authentication = auth != nil && !auth.Disabled
 	if r.operation != nil && r.operation.Spec.Restore == nil {
-		id, err := etcdclient.ParseID(status.ClusterID)
+		var id uint64
+		id, err = etcdclient.ParseID(status.ClusterID)
+		job = r.newJob()
 		job.Survivor = &seed.Survivor{ClusterID: rejoin.ID(id), Term: uint64(founder.Term), Index: uint64(founder.Index)}
-		return job, "", err
+	} else {
+		job, identity, err = r.restoreJob(ctx)
 	}
+	job.Founder = worker.Founder{Name: founder.Name, PeerURL: r.State.Names.PeerURL(founder.Name), Token: status.Recovery.Token}
+	return job, identity, err
+}
+
+func (r *Reconciler) newJob() seed.Job {
+	job := seed.Job{Floor: ptr.Deref(r.Out.Status.Lineage, v1alpha1.Lineage{}).Revision, Authentication: wantsAuthentication(r.State)}
+	if r.operation != nil && r.operation.Status.Staging != nil {
+		job.Floor = max(job.Floor, r.operation.Status.Staging.Floor)
+	}
+	return job
+}
+
+func wantsAuthentication(s *state.Observed) bool {
+	auth := s.Names.Settings().Auth
+	return auth != nil && !auth.Disabled
+}
+
+// restoreJob returns a job without a founder, and the Secret with the identity. The pod gets a link to one
+// object, and never the store's credentials.
+func (r *Reconciler) restoreJob(ctx context.Context) (job seed.Job, identity string, _ error) {
+	job = r.newJob()
 	chosen, err := r.verifySnapshot(ctx)
 	if err != nil {
 		return job, "", err

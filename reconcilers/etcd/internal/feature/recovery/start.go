@@ -4,7 +4,6 @@
 package recovery
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,6 +12,7 @@ import (
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
@@ -30,6 +30,11 @@ import (
 
 // Memory is kept from one reconcile to the next.
 type Memory struct {
+	// silentSince has since when each running staging pod has not answered.
+	silentSince map[types.UID]time.Time
+	// roomAt is when the free space was last measured, and roomOf says of which volumes.
+	roomAt time.Time
+	roomOf string
 	// outageSince is when a restore began to wait for the object store, the API server or scratch space.
 	outageSince time.Time
 	build       atomic.Pointer[build]
@@ -59,6 +64,8 @@ type Reconciler struct {
 	operation *v1alpha1.EtcdOperation
 	// builtAt is when the snapshot of the operation's target was stored, if it had to be built.
 	builtAt time.Time
+	// preparedJob is set once this reconcile has prepared the job of the staging pods.
+	preparedJob *preparedJob
 	// retentionErr is why a volume whose data is needed could not be retained.
 	retentionErr error
 	// keepsFrozen is set if this reconcile waits for a safety snapshot.
@@ -100,7 +107,7 @@ func (r *Reconciler) StartOperation(ctx context.Context) error {
 	if r.operation == nil && !startsFromSnapshot(s) { // The wait of a deleted operation does not count for the next one.
 		r.Memory.outageSince = time.Time{}
 	}
-	if err := r.deleteStoreCheckPod(ctx); err != nil || s.Etcd.Status.Recovery != nil || !startsFromSnapshot(s) || s.IsPaused() {
+	if err := errors.Join(r.deleteUnusedStagingPods(ctx), r.deleteStoreCheckPod(ctx)); err != nil || s.Etcd.Status.Recovery != nil || !startsFromSnapshot(s) || s.IsPaused() {
 		return err
 	}
 	return r.startRestoreFrom(ctx)
@@ -172,7 +179,10 @@ func (r *Reconciler) start(ctx context.Context, op *v1alpha1.EtcdOperation) erro
 	if resolved := op.Status.ResolvedTarget; resolved != nil {
 		r.Out.Status.Recovery.Snapshot = resolved.Snapshot
 	}
-	r.Out.Inform(v1alpha1.ReasonRestoreStarted, fmt.Sprintf("EtcdOperation %s (%s) is stopping all members. The new cluster will start on %s.", op.Name, op.Spec.Kind, plan.Founder.Name))
+	if isStaged(op) {
+		r.Out.Status.Recovery.Staged = op.Status.Staging.DeepCopy()
+	}
+	r.Out.Inform(v1alpha1.ReasonRestoreStarted, fmt.Sprintf("EtcdOperation %s (%s) is stopping all members. The new cluster will start on %s.", op.Name, op.Spec.Kind, foundersOf(r.Out.Status.Recovery)))
 	return r.Out.WriteStatus(ctx)
 }
 
@@ -198,21 +208,31 @@ func planOperation(s *state.Observed, op *v1alpha1.EtcdOperation) guard.Recovery
 	case remote.IsMisconfigured(s.ViewErr):
 		return guard.RecoveryPlan{Blocked: "The operation cannot start: " + conditions.Sentence(s.ViewErr)}
 	}
+	return guard.PlanRecovery(observedEtcd(s), op.Spec)
+}
+
+// observedEtcd returns the Etcd with the members and the quorum that this reconcile has observed.
+func observedEtcd(s *state.Observed) *v1alpha1.Etcd {
 	current, quorate := s.Etcd.DeepCopy(), diagnose.Quorum(s, true)
 	if s.View != nil { // A linearizable list takes a quorum.
 		current.Status.Members, quorate.Status = etcdclient.StatusOf(s.View.Members, state.MaxMembers), metav1.ConditionTrue
 	}
 	current.Status.Conditions = []metav1.Condition{quorate}
-	return guard.PlanRecovery(current, op.Spec)
+	return current
 }
 
-// prepareRestore checks what can be checked while the members run, and waits for a snapshot of the data
-// that will be lost. That comes last, because it stops the writes.
+// prepareRestore checks what can be checked while the members run, stages the new data, and waits for a
+// snapshot of the data that will be lost. That comes last, because it stops the writes.
 func (r *Reconciler) prepareRestore(ctx context.Context, plan guard.RecoveryPlan) (chosen verifiedSnapshot, waits bool, err error) {
 	s := r.State
 	r.Out.ChangesHeld = true
 	if waits, err = r.awaitTarget(ctx); waits || err != nil {
 		return chosen, waits, err
+	}
+	if isStaging(r.operation) { // The checks have passed before the staging, and are repeated after it.
+		if waits, err = r.awaitStaging(ctx); waits || err != nil {
+			return chosen, waits, err
+		}
 	}
 	if chosen, err = r.verifySnapshot(ctx); err != nil {
 		return chosen, false, err
@@ -220,13 +240,22 @@ func (r *Reconciler) prepareRestore(ctx context.Context, plan guard.RecoveryPlan
 	if chosen.Derived != nil && chosen.Verified != nil {
 		r.builtAt = chosen.Verified.At
 	}
-	if err := cmp.Or(checkTemplate(s), r.checkRoom(ctx, plan.Founder.Name, chosen.PlainSize)); err != nil {
+	if err := checkTemplate(s); err != nil {
 		return chosen, false, err
 	}
 	if waits, err = r.awaitSuccessors(ctx, plan, chosen.backup.Spec.IdentityRef.Name); waits || err != nil {
 		return chosen, waits, err
 	}
-	if s.View != nil { // Without a quorum, stopping the members costs nothing.
+	if waits, err = r.awaitStaging(ctx); waits || err != nil {
+		return chosen, waits, err
+	}
+	if !isStaged(r.operation) {
+		if err := r.checkRoom(ctx, plan.Founder.Name, chosen.PlainSize); err != nil {
+			return chosen, false, err
+		}
+	}
+	// Without a quorum, stopping the members costs nothing. Staging pods that completed have reached the store.
+	if s.View != nil && r.operation.Status.Staging.ClusterID == "" {
 		if waiting, err := r.checkStoreAccess(ctx, chosen); err != nil {
 			return chosen, false, err
 		} else if waiting != "" {

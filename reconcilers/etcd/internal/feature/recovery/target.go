@@ -121,7 +121,7 @@ func (r *Reconciler) awaitTarget(ctx context.Context) (waits bool, _ error) {
 	}
 	at := b.current()
 	if at.resolved != nil && !equality.Semantic.DeepEqual(at.resolved, known) {
-		if err := r.Operations.recordTarget(ctx, op, at.resolved); err != nil {
+		if err := r.Operations.record(ctx, op, func(status *v1alpha1.EtcdOperationStatus) { status.ResolvedTarget = at.resolved.DeepCopy() }); err != nil {
 			r.Out.Log.Info("cannot record the resolved target; retrying", "why", err.Error())
 			r.Out.HoldChanges(v1alpha1.ReasonPreparing, buildMessage(target, at))
 			return true, nil
@@ -137,18 +137,6 @@ func (r *Reconciler) awaitTarget(ctx context.Context) (waits bool, _ error) {
 	}
 	r.Out.HoldChanges(v1alpha1.ReasonPreparing, buildMessage(target, at)+" Nothing has stopped yet.")
 	return true, nil
-}
-
-// recordTarget leaves the operation as it was if the write fails.
-func (o *Operations) recordTarget(ctx context.Context, op *v1alpha1.EtcdOperation, resolved *v1alpha1.ResolvedTarget) error {
-	changed := op.DeepCopy()
-	f := o.NewFrame(changed)
-	changed.Status.ResolvedTarget = resolved.DeepCopy()
-	if err := f.WriteStatus(ctx); err != nil {
-		return err
-	}
-	*op = *changed
-	return nil
 }
 
 // awaitRestoreFromTarget reports whether a new Etcd has to wait for the snapshot of its target.
@@ -186,11 +174,14 @@ func (r *Reconciler) awaitRestoreFromTarget(ctx context.Context) (waits bool, _ 
 	return false, nil
 }
 
-// waited returns how long the operation has waited to start. The build of its target does not count.
+// waited returns how long the operation has waited to start. The build of its target and the staging do not count.
 func (r *Reconciler) waited() time.Duration {
 	since := r.operation.CreationTimestamp.Time
 	if r.builtAt.After(since) {
 		since = r.builtAt
+	}
+	if staging := r.operation.Status.Staging; staging != nil && staging.Ended.After(since) {
+		since = staging.Ended.Time
 	}
 	return r.State.Clock.Since(since)
 }

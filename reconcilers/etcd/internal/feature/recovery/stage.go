@@ -1,0 +1,270 @@
+package recovery
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard"
+	"github.com/quorate/quorate/guard/rejoin"
+	"github.com/quorate/quorate/internal/base/conditions"
+	"github.com/quorate/quorate/internal/base/parallel"
+	etcdclient "github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/member/seed"
+	"github.com/quorate/quorate/internal/member/staged"
+	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/desired"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/diagnose"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
+)
+
+// A restore builds the new cluster's data on every member's volume while the members still serve. The
+// operation's status.staging has the state of that work until status.recovery takes over. Whatever gets
+// in the way, other than a bad snapshot, only skips the staging: the members then stop first.
+
+const (
+	// minStagingPoll is for a small database, whose staging is over at once. No watch reports that.
+	minStagingPoll = 200 * time.Millisecond
+	// roomInterval is how often the volumes' free space is measured. An agent reads its log for each answer.
+	roomInterval = 5 * time.Minute
+)
+
+func isStaging(op *v1alpha1.EtcdOperation) bool {
+	return op.Status.Staging != nil && op.Status.Staging.Ended.IsZero()
+}
+
+func isStaged(op *v1alpha1.EtcdOperation) bool {
+	return op.Status.Staging != nil && op.Status.Staging.ClusterID != "" && op.Status.Staging.Skipped == ""
+}
+
+// awaitStaging reports whether the restore has to wait for its staged data. It also checks data that was complete before.
+func (r *Reconciler) awaitStaging(ctx context.Context) (waits bool, _ error) {
+	staging := r.operation.Status.Staging.DeepCopy()
+	if staging != nil && staging.Skipped != "" {
+		return false, nil
+	}
+	inputs, err := r.stagingInputs(ctx)
+	switch {
+	case err != nil:
+		return false, err
+	case staging == nil || staging.Inputs != inputs:
+		return r.startStaging(ctx, inputs)
+	}
+	pods, err := r.readStagingPods(ctx, staging)
+	if err != nil {
+		return false, err
+	}
+	if why := stagingObstacle(r.State, staging); why != "" {
+		return r.skipStaging(ctx, staging, why), nil
+	}
+	switch outcome := outcomeOf(pods); outcome.State {
+	case staged.BadData:
+		return false, fmt.Errorf("the snapshot cannot be restored: %s", outcome.Message)
+	case staged.Complete:
+		if staging.ClusterID != "" {
+			return false, nil
+		}
+		staging.Ended, staging.ClusterID, staging.Revision = r.State.Now(), etcdclient.FormatID(outcome.ClusterID), outcome.Revision
+		return !r.recordStaging(ctx, staging), nil
+	case staged.Building:
+	default:
+		return r.skipStaging(ctx, staging, outcome.Message), nil
+	}
+	if staging.ClusterID != "" { // A pod was lost, and the next one starts from the beginning.
+		*staging = v1alpha1.Staging{Since: staging.Since, Members: staging.Members, Floor: staging.Floor, Inputs: inputs}
+		if !r.recordStaging(ctx, staging) {
+			return true, nil
+		}
+	}
+	return r.continueStaging(ctx, staging, pods)
+}
+
+// startStaging records the inputs that all pods share, or why there are no pods.
+func (r *Reconciler) startStaging(ctx context.Context, inputs string) (waits bool, _ error) {
+	s := r.State
+	staging := &v1alpha1.Staging{Since: s.Now(), Inputs: inputs}
+	if request := r.Out.Status.SnapshotRequest; r.operation.Status.Staging == nil && request != nil && s.View != nil && s.View.Frozen &&
+		strings.Contains(request.Before, string(r.operation.UID)) {
+		return r.skipStaging(ctx, staging, "an earlier release of Quorate has stopped the writes already"), nil
+	}
+	if s.View == nil {
+		return r.skipStaging(ctx, staging, guard.PlanStaging(observedEtcd(s), r.operation.Spec, 0).Skipped), nil
+	}
+	job, identity, err := r.restoreJob(ctx)
+	if err != nil {
+		return false, err
+	}
+	current := observedEtcd(s)
+	current.Status.Space.Quota, current.Status.Space.SinglePod = resource.NewQuantity(desired.Quota(s), resource.BinarySI), hasSinglePodPVC(s)
+	current.Status.Space.Free = nil
+	if free := r.leastFree(ctx); free > 0 {
+		current.Status.Space.Free = resource.NewQuantity(free, resource.BinarySI)
+	}
+	plan := guard.PlanStaging(current, r.operation.Spec, job.Snapshot.Size)
+	if plan.Skipped != "" {
+		return r.skipStaging(ctx, staging, plan.Skipped), nil
+	}
+	staging.Members, staging.Floor = plan.Members, max(job.Floor, s.View.Revision)
+	if why := stagingObstacle(s, staging); why != "" {
+		return r.skipStaging(ctx, staging, why), nil
+	}
+	if isRecorded := r.recordStaging(ctx, staging); !isRecorded || !isStaging(r.operation) {
+		return !isRecorded, nil
+	}
+	r.preparedJob = &preparedJob{job, identity}
+	pods, err := r.readStagingPods(ctx, staging)
+	if err != nil {
+		return false, err
+	}
+	return r.continueStaging(ctx, staging, pods)
+}
+
+// continueStaging gives each member a pod, and reports their progress.
+func (r *Reconciler) continueStaging(ctx context.Context, staging *v1alpha1.Staging, pods []stagingPod) (waits bool, _ error) {
+	s := r.State
+	age := s.Clock.Since(staging.Since.Time)
+	if age > buildLimit(s) {
+		return r.skipStaging(ctx, staging, fmt.Sprintf("the data was not complete after %s", buildLimit(s))), nil
+	}
+	switch refusal, err := r.syncStagingPods(ctx, staging, pods); {
+	case err != nil:
+		return false, err
+	case refusal != nil:
+		return r.skipStaging(ctx, staging, "the API server has refused a staging pod: "+conditions.OneLine(refusal)), nil
+	}
+	r.Out.HoldChanges(v1alpha1.ReasonPreparing, describeStaging(pods))
+	r.Out.AgainWithin(max(age/20, minStagingPoll))
+	return true, nil
+}
+
+// stagingInputs hashes the settings that the staged data depends on. An operation's own spec is immutable.
+func (r *Reconciler) stagingInputs(ctx context.Context) (string, error) {
+	access, err := r.access(ctx)
+	if err != nil {
+		return "", err
+	}
+	settings, _ := json.Marshal([]any{r.State.Names.InitialMembers(r.State.Replicas()), wantsAuthentication(r.State), access}) // These types always encode.
+	return fmt.Sprintf("%.8x", sha256.Sum256(settings)), nil
+}
+
+// stagingObstacle returns why the staging must not go on, whatever its pods report.
+func stagingObstacle(s *state.Observed, staging *v1alpha1.Staging) string {
+	if s.View != nil && s.View.Revision-staging.Floor > snapshot.RevisionBump/2 {
+		return "the running cluster's revision has come too close to that of the staged data"
+	}
+	for i, member := range staging.Members {
+		switch pvc, pod := s.PVC(i), s.Pod(i); {
+		case pvc == nil || !pvc.DeletionTimestamp.IsZero(): // A staging pod would keep it from being replaced.
+			return "the PVC of " + member + " was deleted"
+		case pod == nil && s.PodCreationFailure != "", diagnose.Unschedulable(pod) != nil:
+			return "the pod of " + member + " cannot start, and may need the resources of the staging pods"
+		}
+	}
+	return ""
+}
+
+// skipStaging records why the members stop first. It reports whether the restore has to wait for that record.
+func (r *Reconciler) skipStaging(ctx context.Context, staging *v1alpha1.Staging, why string) (waits bool) {
+	staging.Ended, staging.Skipped = r.State.Now(), conditions.Cut(strings.TrimSuffix(why, "."), maxSkipped)
+	if view := r.State.View; view != nil {
+		staging.Floor = max(staging.Floor, view.Revision)
+	}
+	if !r.recordStaging(ctx, staging) {
+		return true
+	}
+	r.Out.Inform(v1alpha1.EventStagingSkipped, fmt.Sprintf("EtcdOperation %s builds the new data after the members have stopped, because %s.", r.operation.Name, staging.Skipped))
+	return false
+}
+
+// maxSkipped leaves room for the rest of an event's note.
+const maxSkipped = 600
+
+// recordStaging reports whether it has written the operation's status. A later reconcile tries again.
+func (r *Reconciler) recordStaging(ctx context.Context, staging *v1alpha1.Staging) bool {
+	err := r.Operations.record(ctx, r.operation, func(status *v1alpha1.EtcdOperationStatus) { status.Staging = staging.DeepCopy() })
+	switch {
+	case err != nil:
+		r.Out.Log.Info("cannot record the staging; retrying", "why", err.Error())
+		r.Out.HoldChanges(v1alpha1.ReasonPreparing, "Waiting to record the progress of the staging.")
+	case r.operation.Status.Staging == nil: // An older CRD drops the field. The copy in memory lasts for this reconcile.
+		r.operation.Status.Staging = &v1alpha1.Staging{Since: staging.Since, Ended: r.operation.CreationTimestamp, Skipped: "the EtcdOperation CRD is older than the manager"}
+	}
+	return err == nil
+}
+
+// stagedResult returns the new cluster if every volume has its data now, and otherwise why not. No member runs, so
+// a pod that reports complete data keeps it.
+func (r *Reconciler) stagedResult(ctx context.Context) (_ *seed.Result, why string, _ error) {
+	staging := r.Out.Status.Recovery.Staged
+	if inputs, err := r.stagingInputs(ctx); err != nil || inputs != staging.Inputs {
+		return nil, "the Etcd's settings have changed since the data was staged", nil //nolint:nilerr // The seed pod's job reports the error.
+	}
+	if why := stagingObstacle(r.State, staging); why != "" {
+		return nil, why, nil
+	}
+	var pods []stagingPod
+	for range evidenceAttempts {
+		var err error
+		if pods, err = r.readStagingPods(ctx, staging); err != nil {
+			return nil, "", err
+		}
+		if !slices.ContainsFunc(pods, func(p stagingPod) bool { return p.isSilent }) {
+			break
+		}
+	}
+	for _, p := range pods {
+		if p.isSilent || p.State != staged.Complete || etcdclient.FormatID(p.ClusterID) != staging.ClusterID || p.Revision != staging.Revision {
+			return nil, strings.TrimSuffix(fmt.Sprintf("pod %s has not confirmed its data after the members stopped: %s", p.name, p.Message), ": "), nil
+		}
+	}
+	return &seed.Result{ClusterID: rejoin.ID(pods[0].ClusterID), Revision: staging.Revision, OpenUsers: pods[0].OpenUsers}, "", nil
+}
+
+// RecordRoom records what a restore's plan needs to know of the volumes.
+func (r *Reconciler) RecordRoom(ctx context.Context) error {
+	s, space := r.State, &r.Out.Status.Space
+	if !r.Enabled {
+		return nil
+	}
+	space.SinglePod = hasSinglePodPVC(s)
+	isSettled := s.View != nil && !r.Out.Activity.InProgress && r.Out.Status.ScaleOperation == nil && len(s.Pods) > 0 &&
+		!slices.ContainsFunc(s.Pods, func(p corev1.Pod) bool { return !conditions.IsPodReady(&p) })
+	volumes := fmt.Sprint(r.Out.Status.ClusterID, " ", s.Replicas(), " ", space.Volume)
+	if !isSettled || r.Memory.roomOf == volumes && s.Clock.Since(r.Memory.roomAt) < roomInterval {
+		return nil
+	}
+	r.Memory.roomOf, r.Memory.roomAt = volumes, s.Clock.Now()
+	if free := r.leastFree(ctx); free > 0 {
+		space.Free = etcdclient.RoundSize(free, space.Free)
+	}
+	return nil
+}
+
+// leastFree returns the free bytes of the fullest volume whose agent reports them, or 0.
+func (r *Reconciler) leastFree(ctx context.Context) int64 {
+	free := make([]int64, r.State.SetReplicas())
+	parallel.For(len(free), func(i int) {
+		if pod := r.State.Pod(i); pod != nil && conditions.IsPodReady(pod) {
+			report, _ := r.Remote.DiskReport(ctx, i) // Each staging pod checks its volume again.
+			free[i] = report.Free
+		}
+	})
+	if free = slices.DeleteFunc(free, func(bytes int64) bool { return bytes <= 0 }); len(free) == 0 {
+		return 0
+	}
+	return slices.Min(free)
+}
+
+func hasSinglePodPVC(s *state.Observed) bool {
+	return slices.ContainsFunc(s.PVCs, func(pvc corev1.PersistentVolumeClaim) bool {
+		return slices.Contains(pvc.Spec.AccessModes, corev1.ReadWriteOncePod)
+	})
+}

@@ -1,0 +1,249 @@
+package recovery
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/base/conditions"
+	"github.com/quorate/quorate/internal/base/parallel"
+	etcdclient "github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/member/seed"
+	"github.com/quorate/quorate/internal/member/staged"
+	"github.com/quorate/quorate/internal/snapshot/worker"
+	"github.com/quorate/quorate/reconcilers/cycle"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/desired"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/diagnose"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/remote"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
+)
+
+const (
+	// stagingStartTimeout is short, because the pod's node has the image and the volume already.
+	stagingStartTimeout = 2 * time.Minute
+	// silenceTimeout is how long a running pod may not answer, as behind a NetworkPolicy.
+	silenceTimeout = 30 * time.Second
+	// evidenceAttempts is how often a pod is asked while the members are stopped.
+	evidenceAttempts = 3
+)
+
+// stagingPod is the state of one member's staged data. A pod that has yet to start counts as Building.
+type stagingPod struct {
+	staged.Report
+	name string
+	// pod is nil if there is none.
+	pod *corev1.Pod
+	// isOutdated is set if the pod has to be replaced.
+	isOutdated bool
+	// isSilent is set if the pod runs, and has not answered.
+	isSilent bool
+}
+
+// preparedJob is what all staging pods of a reconcile share.
+type preparedJob struct {
+	seed.Job
+	identity string
+}
+
+// stagingToken differs from the token of the operation's seed pod, and from that of data with other inputs. So does the cluster ID.
+func stagingToken(op *v1alpha1.EtcdOperation, staging *v1alpha1.Staging) string {
+	return fmt.Sprintf("%s-%s-%d", op.UID, staging.Inputs, staging.Since.Unix())
+}
+
+// readStagingPods asks the pod of each member for its state.
+func (r *Reconciler) readStagingPods(ctx context.Context, staging *v1alpha1.Staging) ([]stagingPod, error) {
+	s, token := r.State, stagingToken(r.operation, staging)
+	pods, errs := make([]stagingPod, len(staging.Members)), make([]error, len(staging.Members))
+	parallel.For(len(pods), func(i int) {
+		var pod *corev1.Pod
+		pod, errs[i] = cycle.Get[corev1.Pod](ctx, r.Live, s.Names.Key(s.Names.StagingPod(i)))
+		if pods[i] = judgeStagingPod(s, i, pod, token); pods[i].isSilent {
+			if report, err := r.Remote.StagingReport(ctx, pod); err == nil && report.Name == staging.Members[i] && report.Token == token {
+				pods[i].Report, pods[i].isSilent = fromPod(pod, report), false
+			}
+		}
+	})
+	silentSince := map[types.UID]time.Time{}
+	for i, p := range pods {
+		if !p.isSilent {
+			continue
+		}
+		silentSince[p.pod.UID] = cmp.Or(r.Memory.silentSince[p.pod.UID], s.Clock.Now())
+		if s.Clock.Since(silentSince[p.pod.UID]) >= silenceTimeout {
+			pods[i].Report = failure("the manager cannot reach pod %s at port %d", p.name, render.AgentPort)
+		} else if id, _ := etcdclient.ParseID(staging.ClusterID); id != 0 { // One lost answer must not resume the writes.
+			pods[i].Report = staged.Report{State: staged.Complete, ClusterID: id, Revision: staging.Revision}
+		}
+	}
+	r.Memory.silentSince = silentSince
+	return pods, errors.Join(errs...)
+}
+
+func failure(format string, args ...any) staged.Report {
+	return staged.Report{State: staged.Failed, Message: fmt.Sprintf(format, args...)}
+}
+
+// fromPod makes the message of a failure fit for a status.
+func fromPod(pod *corev1.Pod, report staged.Report) staged.Report {
+	if report.State != staged.Building && report.State != staged.Complete {
+		report.Message = fmt.Sprintf("pod %s has failed: %s", pod.Name, conditions.Cut(conditions.OneLine(errors.New(report.Message)), maxSkipped))
+	}
+	return report
+}
+
+// judgeStagingPod returns what Kubernetes says of a member's staging pod, which may be nil. A pod that runs is silent until it is asked.
+func judgeStagingPod(s *state.Observed, ordinal int, pod *corev1.Pod, token string) stagingPod {
+	p := stagingPod{name: s.Names.StagingPod(ordinal), pod: pod, Report: staged.Report{State: staged.Building}}
+	switch member := s.Pod(ordinal); {
+	case pod == nil:
+	case !s.Owns(pod):
+		p.Report = failure("pod %s is not controlled by this Etcd", pod.Name)
+	case pod.DeletionTimestamp != nil:
+		if s.Clock.Since(pod.DeletionTimestamp.Time) > stopTimeout {
+			p.Report = failure("pod %s is stuck terminating", pod.Name)
+		}
+	// A member that has moved cannot attach its volume while this pod has it.
+	case pod.Annotations[seedAnnotation] != token, member != nil && member.Spec.NodeName != "" && member.Spec.NodeName != pod.Spec.NodeName:
+		p.isOutdated = true
+	case pod.Status.Phase == corev1.PodFailed, pod.Status.Phase == corev1.PodSucceeded:
+		message := pod.Status.Message
+		for _, c := range pod.Status.ContainerStatuses {
+			if t := c.State.Terminated; c.Name == render.SeedContainer && t != nil {
+				message = cmp.Or(message, t.Message, t.Reason)
+			}
+		}
+		p.Report = fromPod(pod, staged.ParseExit(cmp.Or(message, "it was terminated externally")))
+	case pod.Status.Phase == corev1.PodRunning:
+		p.isSilent = true
+	case s.Clock.Since(pod.CreationTimestamp.Time) >= min(stagingStartTimeout, s.ProgressDeadline()):
+		p.Report = failure("pod %s does not start: %s", pod.Name, cmp.Or(diagnose.PodProblem(s, pod).Text, "two pods may not be able to share its volume"))
+	}
+	return p
+}
+
+// outcomeOf returns the report that decides for all pods.
+func outcomeOf(pods []stagingPod) staged.Report {
+	for _, state := range []staged.State{staged.BadData, staged.NoRoom, staged.Failed, staged.Building} {
+		if i := slices.IndexFunc(pods, func(p stagingPod) bool { return p.State == state }); i >= 0 {
+			return pods[i].Report
+		}
+	}
+	for _, p := range pods {
+		if p.State != staged.Complete || p.ClusterID == 0 || p.ClusterID != pods[0].ClusterID || p.Revision != pods[0].Revision {
+			return failure("the staging pods have not built the same cluster")
+		}
+	}
+	return pods[0].Report
+}
+
+func describeStaging(pods []stagingPod) string {
+	left := slices.DeleteFunc(slices.Clone(pods), func(p stagingPod) bool { return p.State == staged.Complete })
+	text := fmt.Sprintf("Staging the new data beside the running members: %d of %d volumes have it.", len(pods)-len(left), len(pods))
+	for _, p := range left {
+		if doing := remote.DescribeProgress(p.Progress); doing != "" {
+			text += fmt.Sprintf(" Pod %s is %s.", p.name, doing)
+			break
+		}
+	}
+	return text + " Nothing has stopped yet."
+}
+
+// syncStagingPods deletes the outdated pods and creates the missing ones. refusal is the API server's.
+func (r *Reconciler) syncStagingPods(ctx context.Context, staging *v1alpha1.Staging, pods []stagingPod) (refusal, _ error) {
+	s := r.State
+	var missing []int
+	hasAllMembers := true
+	for i, p := range pods {
+		if member := s.Pod(i); member == nil || member.Spec.NodeName == "" || !member.DeletionTimestamp.IsZero() {
+			hasAllMembers = false
+		}
+		if p.pod == nil {
+			missing = append(missing, i)
+		} else if p.isOutdated {
+			if err := r.Act.DeleteHelperPod(ctx, p.pod); err != nil {
+				return nil, err
+			}
+		}
+	}
+	if len(missing) == 0 || !hasAllMembers { // A staging pod must not take the quota that a restarting member needs.
+		return nil, nil
+	}
+	if r.preparedJob == nil { // Each new pod gets a new link to the snapshot.
+		job, identity, err := r.restoreJob(ctx)
+		if err != nil {
+			return nil, err
+		}
+		r.preparedJob = &preparedJob{job, identity}
+	}
+	params, job, token := desired.Params(s, r.Out), r.preparedJob.Job, stagingToken(r.operation, staging)
+	job.Floor, job.Stage = staging.Floor, &seed.Stage{Time: staging.Since.UTC(), Quota: params.Quota}
+	members := map[string]string{}
+	for _, name := range staging.Members {
+		members[name] = s.Names.PeerURL(name)
+	}
+	err := cmp.Or(parallel.Map(missing, func(i int) error {
+		own, name := job, staging.Members[i]
+		own.Founder = worker.Founder{Name: name, PeerURL: members[name], Token: token, Members: members}
+		pod := render.StagingPod(params, own, i, s.Pod(i).Spec.NodeName, r.preparedJob.identity)
+		pod.Annotations[seedAnnotation] = token
+		return client.IgnoreAlreadyExists(r.Apply.Client.Create(ctx, pod))
+	})...)
+	if _, isRefused := errors.AsType[permanentError](markRefusal(err)); isRefused {
+		return err, nil
+	}
+	return nil, err
+}
+
+// stagingPodsOf returns the Etcd's staging pods, including terminating ones, for the ordinals from the given one to the other.
+func (r *Reconciler) stagingPodsOf(ctx context.Context, reader client.Reader, from, to int) (pods []*corev1.Pod, _ error) {
+	for i := from; i < to; i++ {
+		pod, err := cycle.Get[corev1.Pod](ctx, reader, r.State.Names.Key(r.State.Names.StagingPod(i)))
+		if err != nil {
+			return nil, err
+		}
+		if pod != nil && r.State.Owns(pod) {
+			pods = append(pods, pod)
+		}
+	}
+	return pods, nil
+}
+
+// deleteUnusedStagingPods runs in every reconcile, so that no end of an operation leaves a pod behind. Once its pod is
+// gone, the member's agent deletes data that was not committed.
+func (r *Reconciler) deleteUnusedStagingPods(ctx context.Context) error {
+	used := 0
+	if op, recorded := r.operation, r.Out.Status.Recovery; op != nil && op.Status.Staging != nil && op.Status.Staging.Skipped == "" &&
+		(recorded == nil || recorded.Step == v1alpha1.RecoveryStopping) {
+		used = len(op.Status.Staging.Members)
+	}
+	pods, err := r.stagingPodsOf(ctx, r.Apply.Client, used, render.MaxOrdinals)
+	pods = slices.DeleteFunc(pods, func(p *corev1.Pod) bool { return p.DeletionTimestamp != nil })
+	return errors.Join(err, errors.Join(parallel.Map(pods, func(p *corev1.Pod) error { return r.Act.DeleteHelperPod(ctx, p) })...))
+}
+
+// awaitStagingPodsGone reports whether the seed pod has to wait for the volume and the quota that staging pods still have.
+func (r *Reconciler) awaitStagingPodsGone(ctx context.Context) (waits bool, _ error) {
+	if r.operation == nil || r.operation.Status.Staging == nil {
+		return false, nil
+	}
+	pods, err := r.stagingPodsOf(ctx, r.Live, 0, len(r.operation.Status.Staging.Members))
+	for _, pod := range pods {
+		if pod.DeletionTimestamp == nil {
+			err = errors.Join(err, r.Act.DeleteHelperPod(ctx, pod))
+		}
+		waits = waits || pod.DeletionTimestamp == nil || r.State.Clock.Since(pod.DeletionTimestamp.Time) <= stopTimeout
+	}
+	if err != nil || !waits {
+		return false, err
+	}
+	return true, r.reportWait(ctx, "Waiting for the staging pods to terminate.")
+}
