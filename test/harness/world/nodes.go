@@ -24,8 +24,12 @@ func (w *World) startNodes(ctx context.Context) error {
 	if w.Kubelet, err = w.AddUser("system:node:fake", "system:masters"); err != nil {
 		return err
 	}
+	var names []string
+	for i := range w.options.NodeCount {
+		names = append(names, fmt.Sprint("node-", i))
+	}
 	w.Nodes, err = fakenode.Start(ctx, fakenode.Options{
-		Config: w.Kubelet.Config, Dir: filepath.Join(w.Dir, "nodes"), Programs: programs, ProbeEvery: time.Second,
+		Config: w.Kubelet.Config, Dir: filepath.Join(w.Dir, "nodes"), Nodes: names, Programs: programs, ProbeEvery: time.Second,
 	})
 	if err != nil {
 		return err

@@ -34,6 +34,8 @@ type Options struct {
 	Controllers bool
 	// Nodes plays nodes for the members' pods, and lets managers find them by name.
 	Nodes bool
+	// NodeCount, if set, is how many nodes there are.
+	NodeCount int
 	// EtcdMinors can run in the pods: 3.7 if there are none.
 	EtcdMinors []string
 	// ManagerFlags are further flags of each manager; the last of a name wins.

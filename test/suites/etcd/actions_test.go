@@ -165,7 +165,7 @@ func TestActionsAgainstObstacles(t *testing.T) {
 }
 
 func newCell(t *testing.T, a action, size int) *cell {
-	c := &cell{plant: &plant{t: t, ns: newNamespace(t), name: "main"}, size: size, ca: newAuthority(t)}
+	c := &cell{plant: &plant{t: t, ns: newNamespace(t), name: "main", leisurely: true}, size: size, ca: newAuthority(t)}
 	c.tls = c.ca.client(c.plant)
 	for _, name := range []string{"server", "client", peerSecret} {
 		c.secret(name, c.ca.pair(c.plant))

@@ -3,6 +3,7 @@ package etcd
 import (
 	"context"
 	"errors"
+	"flag"
 	"fmt"
 	"net"
 	"os"
@@ -37,7 +38,7 @@ func TestMain(m *testing.M) {
 func run(m *testing.M) (code int, err error) {
 	ctx := context.Background()
 	shared, err = world.Start(ctx, world.Options{
-		Cluster: cluster.Options{ControllerManager: true}, Nodes: true, EtcdMinors: []string{"3.5", "3.6", "3.7"}, Controllers: true,
+		Cluster: cluster.Options{ControllerManager: true}, Nodes: true, NodeCount: nodeCount(), EtcdMinors: []string{"3.5", "3.6", "3.7"}, Controllers: true,
 		ManagerFlags: []string{"--learner-grace=5s"},
 	})
 	if err != nil {
@@ -60,6 +61,13 @@ func run(m *testing.M) (code int, err error) {
 		return 1, err
 	}
 	return m.Run(), nil
+}
+
+// nodeCount grows with the number of parallel tests. Each may cordon a node, and must not hold up the others by that.
+func nodeCount() int {
+	flag.Parse()
+	parallel, _ := flag.Lookup("test.parallel").Value.(flag.Getter).Get().(int)
+	return min(max(9, 3*(parallel-1)), 60)
 }
 
 // storageClass is the default one, and another one: the volumes are made by

@@ -229,7 +229,7 @@ func live(ctx context.Context, ns string, m *mortal) (stop func() error, err err
 // mortalPlant is a plant whose controllers run in this process. reign replaces them by others, or
 // by none for nil.
 func mortalPlant(t *testing.T) (p *plant, reign func(*mortal)) {
-	p, stop := &plant{t: t, ns: newNamespace(t), name: "main"}, func() error { return nil }
+	p, stop := &plant{t: t, ns: newNamespace(t), name: "main", leisurely: true}, func() error { return nil }
 	reign = func(m *mortal) {
 		must(t, stop())
 		if stop = func() error { return nil }; m != nil {

@@ -44,6 +44,8 @@ type plant struct {
 	tls *tls.Config
 	// written are the prefixes of acknowledged keys.
 	written []string
+	// leisurely is for a plant that runs for minutes beside many others. Each state that its test waits for must last.
+	leisurely bool
 }
 
 func (p *plant) key() client.ObjectKey { return client.ObjectKey{Namespace: p.ns, Name: p.name} }
@@ -144,7 +146,11 @@ func (p *plant) tryScale(replicas int) error {
 // until waits for the Etcd to be so.
 func (p *plant) until(what string, check func(*v1alpha1.Etcd) error) {
 	p.t.Helper()
-	p.wait(cluster.Until, what, check)
+	if p.leisurely {
+		p.wait(cluster.UntilStable, what, check)
+	} else {
+		p.wait(cluster.Until, what, check)
+	}
 }
 
 func (p *plant) wait(until cluster.Waiter, what string, check func(*v1alpha1.Etcd) error) {

@@ -23,8 +23,13 @@ type writer struct {
 // putTimeout is longer than an election.
 const putTimeout = 5 * time.Second
 
-// writeEvery keeps writers from taking the disk from the control plane that runs beside them.
-const writeEvery = 20 * time.Millisecond
+const (
+	// writeEvery keeps writers from taking the disk from the control plane that runs beside them.
+	writeEvery = 20 * time.Millisecond
+	// leisurelyWriteEvery still puts ten writes into the shortest election. Writes would otherwise take
+	// most of the processor time of a plant that waits.
+	leisurelyWriteEvery = 100 * time.Millisecond
+)
 
 // write starts a writer at the given URLs; through the Etcd's client Service if there are
 // none.
@@ -38,6 +43,9 @@ func (p *plant) write(urls ...string) *writer {
 		defer close(w.done)
 		pace := time.NewTicker(writeEvery)
 		defer pace.Stop()
+		if p.leisurely {
+			pace.Reset(leisurelyWriteEvery)
+		}
 		for ctx.Err() == nil {
 			<-pace.C
 			call, stop := context.WithTimeout(ctx, putTimeout)

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/quorate/quorate/test/tiers"
 )
 
 // sampled is how many points an ordinary run has: each takes most of a minute.
@@ -20,11 +22,12 @@ func TestCrashSample(t *testing.T) {
 
 // crashes has a restore for each of so many points, and says how they ended.
 func crashes(t *testing.T, count uint64) {
-	seed := numberOf(t, seedVariable, rand.Uint64())
+	seed := numberOf(t, tiers.SeedVariable, rand.Uint64())
 	count = numberOf(t, countVariable, count)
-	t.Logf("%d points, drawn by %s=%d", count, seedVariable, seed)
+	t.Logf("%d points, drawn by %s=%d", count, tiers.SeedVariable, seed)
+	chosen := tiers.Shard(t, points(seed)[:count])
 	ends, missed, began := map[outcome]int{}, []string{}, time.Now()
-	for _, p := range points(seed)[:count] {
+	for _, p := range chosen {
 		ok := t.Run(p.String(), func(t *testing.T) {
 			at := time.Now()
 			r, end := try(t, p)
@@ -42,7 +45,7 @@ func crashes(t *testing.T, count uint64) {
 	for end, n := range ends {
 		said = append(said, fmt.Sprintf("%d: %s", n, end))
 	}
-	t.Logf("%d points in %s: %s", count, time.Since(began).Round(time.Second), strings.Join(said, "; "))
+	t.Logf("%d points in %s: %s", len(chosen), time.Since(began).Round(time.Second), strings.Join(said, "; "))
 	if len(missed) > 0 {
 		t.Errorf("no such call was made: %s", strings.Join(missed, "; "))
 	}

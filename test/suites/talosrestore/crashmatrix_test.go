@@ -5,6 +5,8 @@ package talosrestore
 import (
 	"fmt"
 	"testing"
+
+	"github.com/quorate/quorate/test/tiers"
 )
 
 // drawn is how many points a run of the matrix has, QUORATE_CRASH_COUNT other ones.
@@ -27,11 +29,14 @@ var orders = [][3]int{{0, 1, 2}, {0, 2, 1}, {1, 0, 2}, {1, 2, 0}, {2, 0, 1}, {2,
 //
 // covers: C-13
 func TestCrashMatrixOfSkew(t *testing.T) {
-	sum := 0
+	type skew struct{ wipe, reboot [3]int }
+	var all []skew
 	for i, wipe := range orders {
-		for _, reboot := range [][3]int{wipe, orders[len(orders)-1-i]} {
-			t.Run(fmt.Sprint(wipe, reboot), func(t *testing.T) { sum += skewed(t, wipe, reboot) })
-		}
+		all = append(all, skew{wipe, wipe}, skew{wipe, orders[len(orders)-1-i]})
 	}
-	t.Logf("%d restores, %d extra wipes in all", 2*len(orders), sum)
+	chosen, sum := tiers.Shard(t, all), 0
+	for _, s := range chosen {
+		t.Run(fmt.Sprint(s.wipe, s.reboot), func(t *testing.T) { sum += skewed(t, s.wipe, s.reboot) })
+	}
+	t.Logf("%d restores, %d extra wipes in all", len(chosen), sum)
 }

@@ -34,7 +34,10 @@ type lineages struct {
 
 func watchLineages(t *testing.T) *lineages {
 	t.Helper()
-	seen, err := lookAt(within(t), shared.Talos.Node("cp-1"))
+	c, err := shared.Talos.Node("cp-1").Etcd(within(t))
+	must(t, err)
+	defer c.Close()
+	seen, err := c.Get(within(t), "nothing")
 	must(t, err)
 	l := &lineages{floor: seen.Header.Revision + 1e8}
 	ctx, ended := context.WithCancel(t.Context())
@@ -48,28 +51,38 @@ func watchLineages(t *testing.T) *lineages {
 func (l *lineages) follow(ctx context.Context, n *sim.Node) {
 	ticker := time.NewTicker(lookEvery)
 	defer ticker.Stop()
-	for {
-		began := time.Now()
-		if seen, err := lookAt(ctx, n); err == nil {
-			l.saw(n, seen.Header.Revision, began)
-		}
+	for ctx.Err() == nil {
+		l.followUntilFailure(ctx, n, ticker.C)
 		select {
 		case <-ticker.C:
 		case <-ctx.Done():
-			return
 		}
 	}
 }
 
-// lookAt is a linearizable read of a node's own etcd.
-func lookAt(ctx context.Context, n *sim.Node) (*clientv3.GetResponse, error) {
-	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
-	defer cancel()
+// followUntilFailure keeps one connection, because a TLS handshake costs far more than a read.
+// A client that has failed is not used again: it would back off before it reconnects.
+func (l *lineages) followUntilFailure(ctx context.Context, n *sim.Node, ticks <-chan time.Time) {
 	c, err := n.Etcd(ctx)
 	if err != nil {
-		return nil, err
+		return
 	}
 	defer c.Close()
+	for {
+		began := time.Now()
+		seen, err := lookAt(ctx, c)
+		if err != nil {
+			return
+		}
+		l.saw(n, seen.Header.Revision, began)
+		<-ticks
+	}
+}
+
+// lookAt is a linearizable read of a node's own etcd.
+func lookAt(ctx context.Context, c *clientv3.Client) (*clientv3.GetResponse, error) {
+	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
+	defer cancel()
 	return c.Get(ctx, "nothing")
 }
 

@@ -83,11 +83,8 @@ func points(seed uint64) (out []point) {
 	return out
 }
 
-// seedVariable repeats a draw, countVariable says how many are drawn.
-const (
-	seedVariable  = "QUORATE_CRASH_SEED"
-	countVariable = "QUORATE_CRASH_COUNT"
-)
+// countVariable says how many points are drawn.
+const countVariable = "QUORATE_CRASH_COUNT"
 
 func numberOf(t *testing.T, variable string, otherwise uint64) uint64 {
 	t.Helper()

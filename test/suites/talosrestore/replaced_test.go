@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/test/harness/cluster"
+	"github.com/quorate/quorate/test/tiers"
 )
 
 // TestCrashMatrixOfReplacedPods restores snapshots that are older than the manager's pod, as a
@@ -16,8 +17,9 @@ import (
 // the restore. The next one must not wait until the hold of the first has run out.
 func TestCrashMatrixOfReplacedPods(t *testing.T) {
 	const restores = 10
-	takeovers := 0
-	for n := range restores {
+	n, takeovers, share := 0, 0, tiers.ShardSize(t, restores)
+	// A takeover is a matter of chance, so a shard that has seen none goes beyond its share.
+	for ; n < share || takeovers == 0 && n < restores; n++ {
 		ctx, cancel := context.WithCancel(within(t))
 		seen := make(chan handover, 1)
 		go func() { seen <- watchHandover(ctx) }()
@@ -31,7 +33,7 @@ func TestCrashMatrixOfReplacedPods(t *testing.T) {
 			}
 		}
 	}
-	t.Logf("%d restores, %d of them taken over by another pod", restores, takeovers)
+	t.Logf("%d restores, %d of them taken over by another pod", n, takeovers)
 	if takeovers == 0 {
 		t.Error("no pod was ended before its job was done, so nothing is shown")
 	}

@@ -70,7 +70,11 @@ func try(t *testing.T, at point) (r *trial, end outcome) {
 
 // follow waits for the end, and does what a person has to.
 func (r *trial) follow(ctx context.Context) (end outcome) {
-	must(r.T, cluster.Until(ctx, "the restore to end", func(ctx context.Context) error {
+	until := cluster.UntilStable
+	if !r.door.at.seen() {
+		until = cluster.Until // The point is a step, which may pass quickly.
+	}
+	must(r.T, until(ctx, "the restore to end", func(ctx context.Context) error {
 		o := &v1alpha1.TalosOperation{}
 		err := r.get(ctx, o)
 		if client.IgnoreNotFound(err) != nil {
