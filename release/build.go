@@ -16,17 +16,10 @@ import (
 var compiledPackage = regexp.MustCompile(`^[\w.~-]+(/[\w.~-]+)*$`)
 
 // build compiles programs of the repository for a platform, static and the same for
-// the same commit. Without debug tables they are a third smaller.
+// the same commit. Without debug tables they are a third smaller. It puts their notices beside them.
 func build(ctx context.Context, root, out, version string, p platform, names []string, s *step) error {
 	s.doing("building")
-	args := []string{"build", "-v", "-trimpath", "-buildvcs=false", "-ldflags=-s -w -X main.version=" + version, "-o", out + string(filepath.Separator)}
-	for _, name := range names {
-		args = append(args, "./cmd/"+name)
-	}
-	cmd := exec.CommandContext(ctx, "go", args...)
-	cmd.Dir, cmd.WaitDelay = root, 10*time.Second
-	cmd.Env = append(os.Environ(), "CGO_ENABLED=0", "GOOS="+p.os, "GOARCH="+p.arch)
-	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }
+	cmd := goCommand(ctx, root, p, names, "build", "-v", "-trimpath", "-buildvcs=false", "-ldflags=-s -w -X main.version="+version, "-o", out+string(filepath.Separator))
 	said, err := cmd.StderrPipe()
 	if err != nil {
 		return fmt.Errorf("start go build: %w", err)
@@ -50,5 +43,17 @@ func build(ctx context.Context, root, out, version string, p platform, names []s
 		}
 		return fmt.Errorf("go build: %w\n%s", err, strings.Join(complaints, "\n"))
 	}
-	return nil
+	return writeNotices(ctx, root, out, p, names)
+}
+
+// goCommand returns a go command for these programs of the repository on a platform.
+func goCommand(ctx context.Context, root string, p platform, names []string, args ...string) *exec.Cmd {
+	for _, name := range names {
+		args = append(args, "./cmd/"+name)
+	}
+	cmd := exec.CommandContext(ctx, "go", args...)
+	cmd.Dir, cmd.WaitDelay = root, 10*time.Second
+	cmd.Env = append(os.Environ(), "CGO_ENABLED=0", "GOOS="+p.os, "GOARCH="+p.arch)
+	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }
+	return cmd
 }

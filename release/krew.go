@@ -65,7 +65,7 @@ func (r release) krew(out string, archives map[platform]string) ([]byte, error) 
 		if p.os == "windows" {
 			program = "quorate.exe"
 		}
-		files := []krewFile{{program, "."}}
+		files := []krewFile{{program, "."}, {noticesFile, "."}}
 		if r.licensed {
 			files = append(files, krewFile{licenseFile, "."})
 		}

@@ -56,6 +56,7 @@ func packCommandLine(root, programs, out string, p platform) (string, error) {
 		program := filepath.Join(programs, "quorate.exe")
 		files = []packed{{name: "kubectl-quorate.exe", source: program, mode: 0o755}, {name: "quorate.exe", source: program, mode: 0o755}}
 	}
+	files = append(files, packed{name: noticesFile, source: filepath.Join(programs, noticesFile), mode: 0o644})
 	if license := filepath.Join(root, licenseFile); exists(license) {
 		files = append(files, packed{name: licenseFile, source: license, mode: 0o644})
 	}

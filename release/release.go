@@ -200,7 +200,7 @@ func (r release) newImage(programs, arch string, names []string) (v1.Image, erro
 		"org.opencontainers.image.description": "Keeps etcd clusters quorate while people change them",
 		"org.opencontainers.image.version":     r.version,
 	}}
-	for _, name := range names {
+	for _, name := range append(names, noticesFile) {
 		spec.Files = append(spec.Files, image.File{Source: filepath.Join(programs, name), Path: "/" + name})
 	}
 	return image.New(spec)

@@ -49,7 +49,7 @@ func output(t *testing.T, dir string, env []string, command ...string) string {
 // program is a script.
 func TestKrew(t *testing.T) {
 	programs, out := t.TempDir(), t.TempDir()
-	for _, name := range []string{"quorate", "quorate.exe"} {
+	for _, name := range []string{"quorate", "quorate.exe", noticesFile} {
 		write(t, filepath.Join(programs, name), "#!/bin/sh\necho \"installed: $*\"\n", 0o755)
 	}
 	archives := map[platform]string{}
@@ -253,6 +253,7 @@ func TestCommandLine(t *testing.T) {
 	output(t, out, nil, "sha256sum", "-c", "SHA256SUMS")
 	output(t, home, nil, "tar", "xzf", filepath.Join(out, name))
 
+	output(t, home, nil, "grep", "-q", "k8s.io/client-go", noticesFile)
 	if said := output(t, home, nil, "./quorate", "version"); said != "v1.2.3\n" {
 		t.Errorf("quorate version says %q", said)
 	}
