@@ -143,10 +143,14 @@ test-ci: tools-nodes tools-azurite ## Run the end-to-end tests that CI runs afte
 	@$(RUN_TESTS) ci
 
 .PHONY: test-all
-test-all: export QUORATE_NODES ?= require
-test-all: export QUORATE_BROWSER ?= require
-test-all: tools ## Run every test, which takes hours; SLICE=N or SLICE='N M' runs only those slices
+test-all test-results test-crash: export QUORATE_NODES ?= require
+test-all test-results test-crash: export QUORATE_BROWSER ?= require
+test-all: tools ## Run every slice that has not passed yet, which takes hours; SLICE='N M' or SLICE=PartOfName runs those slices
 	@$(RUN_TESTS) all $(SLICE)
+
+.PHONY: test-results
+test-results: ## Print the commit, the result and the minutes of each slice of test-all
+	@$(RUN_TESTS) results
 
 .PHONY: test-slices
 test-slices: ## List the slices of test-all
@@ -216,10 +220,7 @@ test-oldest test-newest: tools
 
 .PHONY: test-crash
 test-crash: tools ## Crash the controllers before and after each call during scale-ins, upgrades, repairs, recoveries, machine removals and restores
-	@echo '== crash: the controllers die at each of their calls'
-	cd test && go test -count=1 -v -tags crash -p 1 -parallel 4 -timeout 120m -run CrashMatrix ./suites/etcd ./suites/talosmachine
-	@echo '== crash: managers, pods, nodes and the store, in the middle of live restores'
-	cd test && go test -count=1 -v -tags crash -timeout 120m -run CrashMatrix ./suites/talosrestore
+	@$(RUN_TESTS) all CrashMatrix
 
 .PHONY: test-upkeep
 test-upkeep: ## Test etcd upgrades from 3.5 to 3.7, a downgrade, defragmentation and volume expansion on real nodes, and measure write pauses
@@ -262,7 +263,7 @@ vulnerabilities: build ## Scan the binaries against the Go vulnerability databas
 		go run golang.org/x/vuln/cmd/govulncheck@v1.10.0 -db '$(VULNDB)' -mode binary bin/$$program || exit 1; done
 
 .PHONY: verify
-verify: verify-generated verify-format verify-modules verify-paths verify-vet verify-lint verify-api ## Check generated files, formatting, modules, vet, lint and Go API compatibility
+verify: verify-generated verify-format verify-modules verify-paths verify-vet verify-lint verify-workflows verify-api ## Check generated files, formatting, modules, vet, lint, workflows and Go API compatibility
 
 .PHONY: verify-generated
 # The underscore hides the folder from the ./... of tests that run meanwhile.
@@ -298,6 +299,11 @@ verify-vet:
 .PHONY: verify-lint
 verify-lint:
 	@test/lint/lint
+
+# Without the optional checkers, so that every machine gets the same findings.
+.PHONY: verify-workflows
+verify-workflows:
+	@dir=$$($(TOOLS) --actionlint) && "$$dir/actionlint" -shellcheck= -pyflakes= .github/workflows/*.yaml
 
 .PHONY: verify-api
 verify-api:

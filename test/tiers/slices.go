@@ -31,6 +31,10 @@ type Slice struct {
 	Minutes float64
 	Jobs    []Job
 	Make    string
+	// Parallel, if set, is how many subtests run at the same time.
+	Parallel int
+	// Shards, if set, is the number of processes that share the cases of the only job.
+	Shards int
 }
 
 func (s Slice) String() string {
@@ -115,7 +119,10 @@ func (p testPackage) longSlices() []Slice {
 		all = append(all, Slice{Name: name, Minutes: p.Minutes / float64(len(parts)), Jobs: []Job{p.job(part)}})
 	}
 	for _, test := range slices.Sorted(maps.Keys(p.Alone)) {
-		all = append(all, Slice{Name: p.Path + ", " + test, Minutes: p.Alone[test], Jobs: []Job{p.job([]string{test})}})
+		all = append(all, Slice{Name: p.Path + ", " + test, Minutes: p.Alone[test], Jobs: []Job{p.job([]string{test})}, Parallel: p.Parallel[test]})
+	}
+	if s := p.Sharded; len(s.Tests) > 0 {
+		all = append(all, Slice{Name: p.Path + ", " + strings.Join(s.Tests, ", "), Minutes: s.Minutes, Jobs: []Job{p.job(s.Tests)}, Shards: s.Shards})
 	}
 	return all
 }

@@ -3,6 +3,7 @@
 package tiers
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -39,13 +40,21 @@ type config struct {
 }
 
 type rule struct {
-	Path    string             `json:"path"`
-	Default Tier               `json:"default"`
-	Quick   []string           `json:"quick"`
-	CI      []string           `json:"ci"`
-	Long    []string           `json:"long"`
-	Minutes float64            `json:"minutes"`
-	Alone   map[string]float64 `json:"alone"`
+	Path     string             `json:"path"`
+	Default  Tier               `json:"default"`
+	Quick    []string           `json:"quick"`
+	CI       []string           `json:"ci"`
+	Long     []string           `json:"long"`
+	Minutes  float64            `json:"minutes"`
+	Alone    map[string]float64 `json:"alone"`
+	Parallel map[string]int     `json:"parallel"`
+	Sharded  sharded            `json:"sharded"`
+}
+
+type sharded struct {
+	Tests   []string `json:"tests"`
+	Shards  int      `json:"shards"`
+	Minutes float64  `json:"minutes"`
 }
 
 type target struct {
@@ -63,7 +72,8 @@ type testPackage struct {
 // Plan is the tier of every test in a repository.
 type Plan struct {
 	config   config
-	packages []testPackage // in the order of File, then the packages that File does not list
+	packages []testPackage       // in the order of File, then the packages that File does not list
+	pages    map[string][]string // by folder, what pageName matches in the tests
 }
 
 // Load reads File and the names of all tests below root. It fails if File names a test that
@@ -77,10 +87,11 @@ func Load(root fs.FS) (*Plan, error) {
 	if err := yaml.UnmarshalStrict(content, &plan.config); err != nil {
 		return nil, fmt.Errorf("%s: %w", File, err)
 	}
-	tests, err := findTests(root)
+	tests, pages, err := findTests(root)
 	if err != nil {
 		return nil, fmt.Errorf("find the tests: %w", err)
 	}
+	plan.pages = pages
 	var errs []error
 	add := func(r rule) {
 		tiers, err := r.assign(tests[r.Path])
@@ -112,7 +123,7 @@ func (r rule) assign(tests []string) (map[string]Tier, error) {
 		return nil, fmt.Errorf("the default is %q: give quick, ci or long", fallback)
 	}
 	tiers := make(map[string]Tier)
-	for tier, names := range map[Tier][]string{Quick: r.Quick, CI: r.CI, Long: slices.AppendSeq(slices.Clone(r.Long), maps.Keys(r.Alone))} {
+	for tier, names := range map[Tier][]string{Quick: r.Quick, CI: r.CI, Long: slices.AppendSeq(slices.Concat(r.Long, r.Sharded.Tests), maps.Keys(r.Alone))} {
 		for _, name := range names {
 			if !slices.Contains(tests, name) {
 				return nil, fmt.Errorf("%s does not exist", name)
@@ -128,6 +139,14 @@ func (r rule) assign(tests []string) (map[string]Tier, error) {
 	}
 	if r.Minutes <= 0 && len(testPackage{rule: r, tiers: tiers}.sharedLongTests()) > 0 {
 		return nil, errors.New("the package has long tests: give their duration as minutes")
+	}
+	if len(r.Sharded.Tests) > 0 && (r.Sharded.Shards < 2 || r.Sharded.Minutes <= 0) {
+		return nil, errors.New("the package has sharded tests: give at least 2 shards, and their minutes")
+	}
+	for name, n := range r.Parallel {
+		if _, alone := r.Alone[name]; !alone || n < 1 {
+			return nil, fmt.Errorf("parallel has %s: list it under alone too, and give at least 1", name)
+		}
 	}
 	return tiers, nil
 }
@@ -160,17 +179,20 @@ func (p testPackage) testsIn(tiers ...Tier) []string {
 
 // sharedLongTests returns the long tests that do not have a slice of their own.
 func (p testPackage) sharedLongTests() []string {
-	return slices.DeleteFunc(p.testsIn(Long), func(name string) bool { _, alone := p.Alone[name]; return alone })
+	return slices.DeleteFunc(p.testsIn(Long), func(name string) bool {
+		_, alone := p.Alone[name]
+		return alone || slices.Contains(p.Sharded.Tests, name)
+	})
 }
 
 // testFunction matches what go test -run selects, and TestMain.
 var testFunction = regexp.MustCompile(`(?m)^func ((?:Test|Fuzz|Example)(?:[^a-z(]\w*)?)\(`)
 
-// findTests returns the names of all tests by folder. It reads source files, because listing
-// the tests with go test would link every test binary and start every TestMain.
-func findTests(root fs.FS) (map[string][]string, error) {
-	tests := make(map[string][]string)
-	err := fs.WalkDir(root, ".", func(file string, entry fs.DirEntry, err error) error {
+// findTests returns the names of all tests, and of the pages that they name, by folder. It reads source files, because
+// listing the tests with go test would link every test binary and start every TestMain.
+func findTests(root fs.FS) (tests, pages map[string][]string, err error) {
+	tests, pages = make(map[string][]string), make(map[string][]string)
+	err = fs.WalkDir(root, ".", func(file string, entry fs.DirEntry, err error) error {
 		if err != nil {
 			return err
 		}
@@ -187,9 +209,12 @@ func findTests(root fs.FS) (map[string][]string, error) {
 				tests[path.Dir(file)] = append(tests[path.Dir(file)], test)
 			}
 		}
+		if bytes.Contains(source, []byte(".md")) || bytes.Contains(source, []byte(allPages)) { // The regular expression is slow.
+			pages[path.Dir(file)] = append(pages[path.Dir(file)], pageName.FindAllString(string(source), -1)...)
+		}
 		return err
 	})
-	return tests, err
+	return tests, pages, err
 }
 
 // moduleOf returns the nearest folder at or above dir that has a go.mod.

@@ -8,6 +8,8 @@
 #   quick, ci, long  tests in another tier than the default
 #   minutes          how long the long tests take together; they are cut into slices of 3 minutes
 #   alone            long tests that get a slice each, with their minutes
+#   parallel         how many subtests of such a test run at the same time, if not 4
+#   sharded          long tests that share one slice, in which several processes divide their cases
 #
 # Minutes are estimates for two cores of a 2.0 GHz Xeon. Correct them when a slice takes longer.
 
@@ -121,6 +123,7 @@ packages:
       TestCrashMatrixOfUpgrades: 30
       TestPasswordClientKeepsOneConnection: 12
       TestShortOutages: 10
+    parallel: {TestActionsAgainstObstacles: 18, TestCrashMatrixOfRecoveries: 12, TestCrashMatrixOfRepairs: 6}
 
   - path: test/suites/talosrestore
     default: long
@@ -128,11 +131,9 @@ packages:
     ci: [TestContainerIsKilled, TestControllerOnAControlPlane]
     minutes: 18
     alone:
-      TestCrashMatrix: 40
-      TestCrashMatrixOfReplacedPods: 20
-      TestCrashMatrixOfSkew: 20
       TestRestoreOfALargeDatabase: 12
       TestRestoreToATarget: 5
+    sharded: {tests: [TestCrashMatrix, TestCrashMatrixOfReplacedPods, TestCrashMatrixOfSkew], shards: 6, minutes: 20}
 
   - {path: test/suites/quickstart, default: ci, long: [TestQuickStartWithConfinedManager], minutes: 3}
 

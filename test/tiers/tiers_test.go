@@ -91,6 +91,8 @@ func TestLoadErrors(t *testing.T) {
 		{"no duration", "minutes: 5", "", "test/suite: the package has long tests: give their duration as minutes"},
 		{"moved package", "test/suite", "test/gone", "test/gone: the package has no tests, or is listed twice"},
 		{"unlisted package", suiteConfig, "packages: []", "test/suite has tests but is not listed: add it, with a default tier"},
+		{"one shard", "alone: {TestMatrix: 40}", "sharded: {tests: [TestMatrix], shards: 1, minutes: 9}", "give at least 2 shards"},
+		{"parallel in a shared slice", "minutes: 5", "minutes: 5\n    parallel: {TestC: 8}", "parallel has TestC: list it under alone too"},
 		{"misspelled field", "quick:", "quik:", `unknown field "quik"`},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -102,6 +104,46 @@ func TestLoadErrors(t *testing.T) {
 	}
 }
 
+func TestCovers(t *testing.T) {
+	files := repository(suiteConfig)
+	files["test/suite/pages_test.go"] = &fstest.MapFile{Data: []byte(`var page = filepath.Join("docs", "install.md")`)}
+	plan, err := Load(files)
+	if err != nil {
+		t.Fatal(err)
+	}
+	quick, suite := plan.Slices()[0], plan.Slices()[2]
+	for file, want := range map[string]bool{
+		"guard/a.go": true, "manifests/crd/a.yaml": true, "Makefile": true, "test/harness/a.go": true, "test/other/testdata/a": true,
+		"test/suite/tagged_test.go": true, "docs/install.md": true,
+		"guard/a_test.go": false, "docs/other.md": false, File: false, "test/benchmarks/a.go": false, ".github/workflows/a.yaml": false,
+	} {
+		if plan.Covers(suite, file) != want || !plan.Covers(quick, file) {
+			t.Errorf("%s: want covered by the quick tier, and by the suite: %t", file, want)
+		}
+	}
+	files["test/suite/pages_test.go"].Data = []byte("pages, err := " + allPages + "root)")
+	if plan, err = Load(files); err != nil || !plan.Covers(suite, "docs/other.md") {
+		t.Errorf("a suite that reads all pages does not cover one: %v", err)
+	}
+	if suite.Key() == plan.Slices()[3].Key() || suite.Key() != plan.Slices()[2].Key() {
+		t.Error("the key does not identify the slice")
+	}
+}
+
+func TestShard(t *testing.T) {
+	for shard, want := range map[string]string{"": "[a b c d]", "1/3": "[a d]", "2/3": "[b]", "3/3": "[c]", "5/5": "[]"} {
+		t.Setenv(ShardVariable, shard)
+		if got := fmt.Sprint(Shard(t, []string{"a", "b", "c", "d"})); got != want {
+			t.Errorf("shard %q has %s, want %s", shard, got, want)
+		}
+	}
+	for _, shard := range []string{"0/3", "4/3", "2", "a/b", "1/2/3"} {
+		if _, _, err := parseShard(shard); err == nil {
+			t.Errorf("shard %q was accepted", shard)
+		}
+	}
+}
+
 // TestNoTestIsLost checks that the slices of this repository run each of its tests exactly once.
 func TestNoTestIsLost(t *testing.T) {
 	root := os.DirFS("../..")
@@ -109,7 +151,7 @@ func TestNoTestIsLost(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	tests, err := findTests(root)
+	tests, _, err := findTests(root)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -2,10 +2,12 @@ package main
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"strings"
@@ -21,6 +23,34 @@ import (
 // parallelJobs is low because a third suite starves etcd members of CPU on two cores. They then
 // hold elections that the tests do not expect.
 const parallelJobs = 2
+
+// withoutGOGC is the command that starts an end-to-end test.
+const withoutGOGC = "env -u GOGC"
+
+// shardDelay lets a shard build the programs and start its servers before the next one begins.
+const shardDelay = 20 * time.Second
+
+// runShards runs a slice's job in several processes at the same time, each with a part of its cases.
+func runShards(ctx context.Context, name string, s tiers.Slice) error {
+	seed := cmp.Or(os.Getenv(tiers.SeedVariable), fmt.Sprint(rand.Uint64()))
+	errs := make([]error, s.Shards)
+	var shards sync.WaitGroup
+	for i := range s.Shards {
+		shards.Go(func() {
+			select {
+			case <-time.After(time.Duration(i) * shardDelay):
+			case <-ctx.Done():
+				return
+			}
+			variables := fmt.Sprintf("%s=%d/%d %s=%s", tiers.ShardVariable, i+1, s.Shards, tiers.SeedVariable, seed)
+			if err := runJobs(ctx, fmt.Sprintf("%s-shard-%d", name, i+1), s.Jobs, "-exec="+withoutGOGC+" "+variables); err != nil {
+				errs[i] = fmt.Errorf("with %s: %w", variables, err)
+			}
+		})
+	}
+	shards.Wait()
+	return errors.Join(append(errs, ctx.Err())...)
+}
 
 // runJobs runs go test for each job, and has one gotestsum report on all of them. The events
 // are kept in bin/test-results/NAME.json.
@@ -86,12 +116,13 @@ func showProgress(finished *atomic.Int32, total int) (stop func()) {
 // goTestArgs returns the arguments of the go command for a job.
 func goTestArgs(job tiers.Job, flags []string) []string {
 	// The tags only keep the longest tests out of a plain go test.
-	args := append([]string{"-C", job.Module, "test", "-json", "-tags=crash,upgrade", "-timeout=4h"}, flags...)
+	args := []string{"-C", job.Module, "test", "-json", "-tags=crash,upgrade", "-timeout=4h"}
 	if job.Module != "." {
 		// These tests run programs that Go's test cache knows nothing of. The servers that they
 		// start would use much more memory with the compiler's GOGC.
-		args = append(args, "-count=1", "-parallel=4", "-exec=env -u GOGC")
+		args = append(args, "-count=1", "-parallel=4", "-exec="+withoutGOGC)
 	}
+	args = append(args, flags...) // Of two flags with one name, the last counts.
 	if len(job.Tests) > 0 {
 		args = append(args, "-run=^("+strings.Join(job.Tests, "|")+")$")
 	}

@@ -30,9 +30,11 @@ func TestRunJob(t *testing.T) {
 }
 
 func TestChooseSlices(t *testing.T) {
-	all := []tiers.Slice{{Number: 1}, {Number: 2}}
-	if chosen, err := chooseSlices(all, []string{"2"}); err != nil || len(chosen) != 1 || chosen[0].Number != 2 {
-		t.Errorf("got %v, %v; want slice 2", chosen, err)
+	all := []tiers.Slice{{Number: 1, Name: "part 1 of 2"}, {Number: 2, Name: "suite, TestMatrix"}}
+	for _, word := range []string{"2", "Matrix"} {
+		if chosen, err := chooseSlices(all, []string{word}); err != nil || len(chosen) != 1 || chosen[0].Number != 2 {
+			t.Errorf("%s: got %v, %v; want slice 2", word, chosen, err)
+		}
 	}
 	for _, number := range []string{"0", "3", "two"} {
 		if _, err := chooseSlices(all, []string{number}); err == nil || !strings.Contains(err.Error(), "give a number from 1 to 2") {

@@ -20,7 +20,8 @@ import (
 var errUsage = errors.New(`usage:
   run-tests quick [DIR...] run the quick tier, or these packages' part of it
   run-tests ci             run the CI tier
-  run-tests all [N...]     run all slices, or the ones with these numbers
+  run-tests all [WORD...]  run and record the slices that have not passed yet, or those with these numbers or words in their names
+  run-tests results        print the recorded results
   run-tests rotate COUNT   run the short slice of the long tier whose turn it is at this commit count
   run-tests suite DIR...   run these packages, except tests that have a slice of their own
   run-tests list           list the slices`)
@@ -48,18 +49,16 @@ func run(ctx context.Context, args []string) error {
 	case command == "ci" && len(args) == 0:
 		return runJobs(ctx, command, plan.Jobs(tiers.CI))
 	case command == "all":
-		chosen, err := chooseSlices(plan.Slices(), args)
-		if err != nil {
-			return err
-		}
-		return runSlices(ctx, chosen)
+		return runAll(ctx, journal{".", plan}, args)
+	case command == "results" && len(args) == 0:
+		return journal{".", plan}.print(ctx, os.Stdout, plan.Slices())
 	case command == "rotate" && len(args) == 1:
 		count, err := strconv.ParseUint(args[0], 10, 31)
 		rotation := plan.Rotation()
 		if err != nil || len(rotation) == 0 {
 			return errUsage
 		}
-		return runSlices(ctx, []tiers.Slice{rotation[int(count)%len(rotation)]})
+		return runSlices(ctx, []tiers.Slice{rotation[int(count)%len(rotation)]}, runSlice)
 	case command == "suite" && len(args) > 0:
 		jobs := make([]tiers.Job, len(args))
 		for i, dir := range args {
@@ -75,6 +74,22 @@ func run(ctx context.Context, args []string) error {
 	return errUsage
 }
 
+func runAll(ctx context.Context, j journal, words []string) error {
+	shown, err := chooseSlices(j.plan.Slices(), words)
+	if err != nil {
+		return err
+	}
+	chosen := shown
+	if len(words) == 0 {
+		if chosen, err = j.pending(ctx, shown); err != nil {
+			return err
+		}
+		fmt.Printf("== %d of %d slices have passed already, as %s records\n", len(shown)-len(chosen), len(shown), resultsFile)
+	}
+	err = runSlices(ctx, chosen, func(ctx context.Context, s tiers.Slice) error { return j.record(ctx, s, runSlice) })
+	return errors.Join(err, j.print(context.WithoutCancel(ctx), os.Stdout, shown))
+}
+
 func listSlices(plan *tiers.Plan) {
 	rotation := plan.Rotation()
 	for _, s := range plan.Slices() {
@@ -86,24 +101,30 @@ func listSlices(plan *tiers.Plan) {
 	}
 }
 
-// chooseSlices returns the slices with these numbers, or all slices if no number is given.
-func chooseSlices(all []tiers.Slice, numbers []string) ([]tiers.Slice, error) {
-	if len(numbers) == 0 {
+// chooseSlices returns the slices that have one of these words as their number or in their name, or all
+// slices if no word is given.
+func chooseSlices(all []tiers.Slice, words []string) ([]tiers.Slice, error) {
+	if len(words) == 0 {
 		return all, nil
 	}
 	var chosen []tiers.Slice
-	for _, number := range numbers {
-		n, err := strconv.Atoi(number)
-		if err != nil || n < 1 || n > len(all) {
-			return nil, fmt.Errorf("there is no slice %q: give a number from 1 to %d (make test-slices lists them)", number, len(all))
+	for _, word := range words {
+		n, notNumber := strconv.Atoi(word)
+		before := len(chosen)
+		for _, s := range all {
+			if notNumber == nil && s.Number == n || notNumber != nil && strings.Contains(s.Name, word) {
+				chosen = append(chosen, s)
+			}
 		}
-		chosen = append(chosen, all[n-1])
+		if len(chosen) == before {
+			return nil, fmt.Errorf("there is no slice %q: give a number from 1 to %d, or a part of a name (make test-slices lists them)", word, len(all))
+		}
 	}
 	return chosen, nil
 }
 
 // runSlices goes on after a failure, so that a run of hours reports every one.
-func runSlices(ctx context.Context, chosen []tiers.Slice) error {
+func runSlices(ctx context.Context, chosen []tiers.Slice, run func(context.Context, tiers.Slice) error) error {
 	var errs []error
 	for _, s := range chosen {
 		if ctx.Err() != nil {
@@ -111,19 +132,26 @@ func runSlices(ctx context.Context, chosen []tiers.Slice) error {
 		}
 		repeat := fmt.Sprintf("make test-all SLICE=%d", s.Number)
 		fmt.Printf("== %s. To repeat it: %s\n", s, repeat)
-		var err error
-		if s.Make != "" {
-			cmd := command(ctx, "make", strings.Fields(s.Make)...)
-			cmd.Stdout = os.Stdout
-			err = cmd.Run()
-		} else {
-			err = runJobs(ctx, fmt.Sprint("slice-", s.Number), s.Jobs)
-		}
-		if err != nil {
+		if err := run(ctx, s); err != nil {
 			errs = append(errs, fmt.Errorf("%s failed (to repeat it: %s): %w", s, repeat, err))
 		}
 	}
 	return errors.Join(append(errs, ctx.Err())...)
+}
+
+func runSlice(ctx context.Context, s tiers.Slice) error {
+	name := fmt.Sprint("slice-", s.Number)
+	switch {
+	case s.Make != "":
+		cmd := command(ctx, "make", strings.Fields(s.Make)...)
+		cmd.Stdout = os.Stdout
+		return cmd.Run()
+	case s.Shards > 0:
+		return runShards(ctx, name, s)
+	case s.Parallel > 0:
+		return runJobs(ctx, name, s.Jobs, fmt.Sprint("-parallel=", s.Parallel))
+	}
+	return runJobs(ctx, name, s.Jobs)
 }
 
 // command returns a command that gets an interrupt when ctx ends, so that it can clean up.

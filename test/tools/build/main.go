@@ -55,7 +55,7 @@ var errUsage = errors.New("usage")
 type request struct {
 	root, minor, etcd, command          string
 	store, nodes, helm, linter, wrapped bool
-	talos, azurite, pin                 bool
+	talos, azurite, actionlint, pin     bool
 }
 
 func parse(args []string, stderr io.Writer) (request, error) {
@@ -70,6 +70,7 @@ func parse(args []string, stderr io.Writer) (request, error) {
 	flags.BoolVar(&r.talos, "talos", false, "the first process of a Talos node, in place of a control plane")
 	flags.BoolVar(&r.helm, "helm", false, "Helm, in place of a control plane")
 	flags.BoolVar(&r.linter, "linter", false, "golangci-lint, in place of a control plane")
+	flags.BoolVar(&r.actionlint, "actionlint", false, "actionlint, in place of a control plane")
 	flags.StringVar(&r.command, "command", "", "the command with this `name` in test/cmd, in place of a control plane")
 	flags.BoolVar(&r.wrapped, "wrapped", false, "programs that can run in the tests' pods: those of --etcd, else the product's")
 	flags.BoolVar(&r.pin, "pin", false, "pin the published checksums of the official releases, in place of a control plane")
@@ -78,7 +79,7 @@ func parse(args []string, stderr io.Writer) (request, error) {
 		return r, errUsage
 	}
 	asked := 0
-	for _, one := range []bool{r.minor != "" || r.nodes, r.etcd != "" || r.wrapped, r.store, r.azurite, r.talos, r.helm, r.linter, r.command != "", r.pin} {
+	for _, one := range []bool{r.minor != "" || r.nodes, r.etcd != "" || r.wrapped, r.store, r.azurite, r.talos, r.helm, r.linter, r.actionlint, r.command != "", r.pin} {
 		if one {
 			asked++
 		}
@@ -93,7 +94,7 @@ func parse(args []string, stderr io.Writer) (request, error) {
 
 // controlPlane tells whether nothing else was asked for.
 func (r request) controlPlane() bool {
-	return r.etcd == "" && r.command == "" && !r.store && !r.azurite && !r.nodes && !r.talos && !r.helm && !r.linter && !r.wrapped && !r.pin
+	return r.etcd == "" && r.command == "" && !r.store && !r.azurite && !r.nodes && !r.talos && !r.helm && !r.linter && !r.actionlint && !r.wrapped && !r.pin
 }
 
 func run(ctx context.Context, args []string, stdout, stderr io.Writer) error {
@@ -156,6 +157,8 @@ func (r request) plans(root string) ([]*plan, error) {
 		p, err = helmPlan(root)
 	case r.linter:
 		p, err = linterPlan(root)
+	case r.actionlint:
+		p, err = actionlintPlan(root)
 	case r.command != "":
 		p = commandPlan(root, r.command)
 	case r.etcd != "":

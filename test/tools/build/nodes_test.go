@@ -32,6 +32,7 @@ func TestNodesAndHelmOfThisRepositoryHavePlans(t *testing.T) {
 		{request{nodes: true, minor: "1.34"}, "nodes-1.34", "containerd containerd-shim-runc-v2 ctr kubelet kube-proxy kube-scheduler coredns pause etcdctl"},
 		{request{helm: true}, "helm", "helm"},
 		{request{linter: true}, "golangci-lint-" + goversion.Lang(runtime.Version()), "golangci-lint"},
+		{request{actionlint: true}, "actionlint", "actionlint"},
 		{request{command: "demo"}, "cmd", "demo"},
 	} {
 		plans, err := c.asked.plans(root)

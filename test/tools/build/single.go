@@ -62,6 +62,20 @@ func linterPlan(root string) (*plan, error) {
 	return &plan{dir: filepath.Join(root, "bin", "golangci-lint-"+goMinor), targets: []target{linter}}, nil
 }
 
+// actionlintPlan returns the plan for the checker of GitHub Actions workflows.
+func actionlintPlan(root string) (*plan, error) {
+	const path = "github.com/rhysd/actionlint"
+	module := filepath.Join(root, "test", "tools", "actionlint")
+	version, err := pinned(module, path)
+	if err != nil {
+		return nil, err
+	}
+	return &plan{dir: filepath.Join(root, "bin", "actionlint"), targets: []target{{
+		name: "actionlint", version: version, module: module, pkg: path + "/cmd/actionlint", flags: []string{"-ldflags=-s -w"},
+		conda: condaPackage{"actionlint", strings.TrimPrefix(version, "v")},
+	}}}, nil
+}
+
 // commandPlan returns the plan for a command in test/cmd. Unlike go run, this program shows
 // progress, and the first build takes minutes.
 func commandPlan(root, name string) *plan {
