@@ -134,7 +134,7 @@ func (p *pod) guard(ctx context.Context, command string, args ...string) (int, e
 	}
 	defer log.Close()
 	cmd := exec.CommandContext(ctx, p.set.binary, p.arguments(command, args...)...)
-	cmd.Stdout, cmd.Stderr = log, log
+	cmd.Stdout, cmd.Stderr, cmd.Env = log, log, append(os.Environ(), p.set.env...)
 	err = cmd.Run()
 	var exit *exec.ExitError
 	if errors.As(err, &exit) {

@@ -24,6 +24,7 @@ type set struct {
 	binary string
 	pods   []*pod
 	config agent.Config
+	env    []string // of prepare
 
 	mu    sync.Mutex
 	wrong []error // of the pods' own machinery
@@ -32,7 +33,12 @@ type set struct {
 // newSet has places for size members, of which the first ones found the cluster.
 func newSet(t *testing.T, size, founders int) *set {
 	t.Helper()
-	c, err := etcdcluster.New(etcdcluster.Options{Dir: t.TempDir(), Release: release, Token: "6a1f2a52"})
+	return newSetOf(t, release, size, founders)
+}
+
+func newSetOf(t *testing.T, r etcdcluster.Release, size, founders int) *set {
+	t.Helper()
+	c, err := etcdcluster.New(etcdcluster.Options{Dir: t.TempDir(), Release: r, Token: "6a1f2a52"})
 	must(t, err)
 	s := &set{Cluster: c, t: t, binary: binary}
 	s.config = agent.Config{
