@@ -145,7 +145,7 @@ packages:
   - path: test/suites/agent
     default: long
     ci: [TestCopiedDisk, TestDatabaseWithoutWAL, TestPowerFailure, TestPredecessorsDisks]
-    minutes: 5
+    minutes: 6
 
   - {path: reconcilers/etcd, ci: [TestExplorationFindsFaults, TestMissingImageCostsOnePod]}
   - {path: reconcilers/restore, ci: [TestForgedMarkers]}

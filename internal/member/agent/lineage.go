@@ -121,8 +121,8 @@ func (c *Config) removeUnusedStaged() error {
 	return staged.Remove(c.DataDir)
 }
 
-// sweepEvery is also how long a starting member has the disk to itself. Tests replace it.
-var sweepEvery = 5 * time.Second
+// sweepEvery is how often Sweep checks the volume.
+const sweepEvery = 5 * time.Second
 
 // Sweep deletes what restores have left on the volume, until the context ends. A restore is committed only while no
 // member's pod exists, so staged data without a staging pod is that of a restore that was canceled.

@@ -122,6 +122,12 @@ func (j Job) build(ctx context.Context, dataDir, name, identityFile string, log 
 	if err != nil {
 		return Result{}, err
 	}
+	if j.Stage != nil { // Otherwise the members have stopped, and etcd does this while it already serves.
+		log.Info("compacting the history")
+		if err := worker.Compact(ctx, datadir.ToBackendFileName(built), beside.piece, func(took time.Duration) { beside.backOff(ctx, took) }); err != nil {
+			return Result{}, fmt.Errorf("compact the history: %w", err)
+		}
+	}
 	var openUsers []string
 	if j.Authentication {
 		if openUsers, err = enableAuthentication(datadir.ToBackendFileName(built), j.Snapshot != nil, now); err != nil {

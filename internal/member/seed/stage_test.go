@@ -18,6 +18,9 @@ import (
 	"time"
 
 	"filippo.io/age"
+	"go.etcd.io/bbolt"
+	"go.etcd.io/etcd/server/v3/storage/datadir"
+	"go.etcd.io/etcd/server/v3/storage/schema"
 
 	"github.com/quorate/quorate/internal/member/agent"
 	"github.com/quorate/quorate/internal/member/staged"
@@ -147,6 +150,28 @@ func TestCompleteData(t *testing.T) {
 				t.Errorf("got %+v, want %s", report, c.want)
 			}
 		})
+	}
+}
+
+// etcd would have to walk through all keys for the list of free pages, or for a scheduled compaction.
+func TestStagedDataLeavesEtcdNoWork(t *testing.T) {
+	s := newStaging(t, sample.Plain(t))
+	s.job.Authentication = true
+	s.build(t.Context(), s.identity, discard)
+	lastTransaction := func(readOnly bool) (id int) {
+		db, err := bbolt.Open(datadir.ToBackendFileName(filepath.Join(s.dataDir, staged.Dir)), 0, &bbolt.Options{ReadOnly: readOnly})
+		must(t, err)
+		must(t, errors.Join(db.View(func(tx *bbolt.Tx) error {
+			id = tx.ID()
+			if meta := tx.Bucket(schema.Meta.Name()); !bytes.Equal(meta.Get(schema.ScheduledCompactKeyName), meta.Get(schema.FinishedCompactKeyName)) {
+				return errors.New("the compaction is not finished")
+			}
+			return nil
+		}), db.Close()))
+		return id
+	}
+	if lastTransaction(true) != lastTransaction(false) { // A writer saves the list if it is missing.
+		t.Error("the database has no list of free pages")
 	}
 }
 

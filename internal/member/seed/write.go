@@ -1,6 +1,8 @@
 package seed
 
 import (
+	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -28,15 +30,17 @@ var (
 	beside = pace{piece: 4 << 20, slow: 100 * time.Millisecond}
 )
 
+// bufferSize is in bytes. Large writes let the kernel use large pages for its cache.
+const bufferSize = 1 << 20
+
 // maxBackOff keeps a transfer alive on a disk that has stalled once.
 const maxBackOff = 2 * time.Second
 
-// backOff returns how long the disk is left to the member after a flush. A busy disk is used half of the time.
-func (p pace) backOff(took time.Duration) time.Duration {
-	if p.slow == 0 || took < p.slow {
-		return 0
+// backOff leaves the disk to the member after a slow flush, so a busy disk is used half of the time.
+func (p pace) backOff(ctx context.Context, took time.Duration) {
+	if p.slow > 0 && took >= p.slow {
+		_ = pause.For(ctx, min(took, maxBackOff)) // The caller checks the context.
 	}
-	return min(took, maxBackOff)
 }
 
 // syncWriter is a file.
@@ -49,16 +53,18 @@ type syncWriter interface {
 func (p pace) copy(ctx context.Context, to syncWriter, from io.Reader) (err error) {
 	flush, ctx := errgroup.WithContext(ctx)
 	flush.SetLimit(1)
+	buffered := bufio.NewWriterSize(struct{ io.Writer }{to}, bufferSize) // A file's ReadFrom would bypass the buffer.
 	for err == nil {
-		if _, err = io.CopyN(to, from, p.piece); err == nil {
-			err = context.Cause(ctx)
+		_, err = io.CopyN(buffered, from, p.piece)
+		if failed := cmp.Or(buffered.Flush(), context.Cause(ctx)); failed != nil {
+			err = failed
 		}
 		flush.Go(func() error {
 			began := time.Now()
 			if err := to.Sync(); err != nil {
 				return err
 			}
-			_ = pause.For(ctx, p.backOff(time.Since(began))) // The loop checks the context.
+			p.backOff(ctx, time.Since(began))
 			return nil
 		})
 	}

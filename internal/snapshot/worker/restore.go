@@ -157,16 +157,25 @@ func transfer(from, to string, change func(to, from *bolt.Tx) error) error {
 // mapPopulate is Linux's MAP_POPULATE, with which etcd reads a database ahead.
 const mapPopulate = 0x8000
 
-// update returns once the whole file is on disk. Unlike etcd, it saves the list of free pages. Without that
-// list, whoever opens the database next has to walk through all keys, and that is etcd during the outage.
-func update(path string, change func(*bolt.Tx) error) error {
+// open opens a database for writing. Unlike etcd, it saves the list of free pages. Without that list,
+// whoever opens the database next has to walk through all keys, and that is etcd during the outage.
+func open(path string) (*bolt.DB, error) {
 	options := &bolt.Options{Timeout: lockTimeout, FreelistType: bolt.FreelistMapType}
 	if runtime.GOOS == "linux" {
 		options.MmapFlags = mapPopulate
 	}
 	db, err := bolt.Open(path, 0o600, options)
 	if err != nil {
-		return fmt.Errorf("open the database: %w", err)
+		return nil, fmt.Errorf("open the database: %w", err)
+	}
+	return db, nil
+}
+
+// update returns once the whole file is on disk.
+func update(path string, change func(*bolt.Tx) error) error {
+	db, err := open(path)
+	if err != nil {
+		return err
 	}
 	return errors.Join(db.Update(change), db.Close())
 }

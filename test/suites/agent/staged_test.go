@@ -35,10 +35,12 @@ func TestStagedMembersFormOneCluster(t *testing.T) {
 			t.Parallel()
 			s, job := stagingSet(t, r)
 			job.Authentication = true
+			must(t, os.Mkdir(filepath.Join(s.pods[0].DataDir, agent.ReplacedDir), 0o700))
 			result := s.commit(job)
 			s.scale(3)
 			s.ready(s.pods...)
 			s.equivalent(result, true)
+			s.pods[0].deletes(agent.DiscardedDir)
 		})
 		t.Run(r.Version+" with a late member and lost data", func(t *testing.T) {
 			t.Parallel()
@@ -72,13 +74,18 @@ func TestCanceledStagingFreesTheVolume(t *testing.T) {
 		t.Fatalf("after a restart of the member: %+v", report)
 	}
 	stop()
-	must(t, cluster.Until(t.Context(), "the staged data to be deleted", func(context.Context) error {
-		if _, err := os.Stat(filepath.Join(p.DataDir, staged.Dir)); !os.IsNotExist(err) {
-			return fmt.Errorf("%s still exists", staged.Dir)
+	p.deletes(staged.Dir)
+	s.ready(s.pods...)
+}
+
+// deletes waits until a directory in the pod's data directory is gone.
+func (p *pod) deletes(name string) {
+	must(p.set.t, cluster.Until(p.set.t.Context(), name+" to be deleted", func(context.Context) error {
+		if _, err := os.Stat(filepath.Join(p.DataDir, name)); !os.IsNotExist(err) {
+			return fmt.Errorf("%s still exists", name)
 		}
 		return nil
 	}))
-	s.ready(s.pods...)
 }
 
 // stagingSet returns a running cluster, and a job for a snapshot that lacks the cluster's last write.
