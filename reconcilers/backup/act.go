@@ -64,6 +64,7 @@ func (c *backupCycle) progressWriter(ctx context.Context) func(progress.Report) 
 // taken says at once that a snapshot was taken, and which request it answers: whatever
 // fails afterwards, it is not taken again.
 func (c *backupCycle) taken(ctx context.Context, meta snapshot.Meta) error {
+	c.took = meta.Name
 	c.seen.add(Entry{Meta: meta})
 	c.remember()
 	if c.requested != "" {
@@ -121,6 +122,9 @@ func (c *backupCycle) takeSnapshot(ctx context.Context) (snapshot.Meta, error) {
 	meta := snapshot.Meta{
 		Name: snapshot.SnapshotName(now), Time: now.Truncate(1e9), Namespace: c.backup.GetNamespace(), Cluster: c.backup.BackupSpec().ClusterRef.Name,
 		KeyFingerprint: c.keys.Key.Fingerprint(), Quorate: c.Version, UndoOf: c.undoOf, Request: c.requested, ForRecording: c.forRecording,
+	}
+	if c.firstPartOf != "" {
+		meta.Request = firstPartRequest + c.firstPartOf
 	}
 	from, err := c.subject.sources(ctx, &meta)
 	if err != nil {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/internal/snapshot/changes"
 	"github.com/quorate/quorate/internal/store"
 )
 
@@ -44,6 +45,11 @@ type Catalog struct {
 	// Copies are those of restores. The one of a restore that is on its way is there
 	// together with its marker, while which nothing is removed.
 	Copies []store.Info
+
+	// records are those of the safety snapshots in parts, including merged ones that are yet to be deleted. Nothing may be
+	// deleted while recordsErr says why one cannot be read.
+	records    []changes.Parts
+	recordsErr error
 }
 
 // Entry is one whole snapshot.
@@ -52,6 +58,8 @@ type Entry struct {
 	// MetaObject is the object beside it, MetaSum its SHA-256 where it is not signed.
 	MetaObject store.Info
 	MetaSum    string
+	// InParts is set for a safety snapshot that is not merged yet. No object has its name.
+	InParts bool
 }
 
 // Unproved is a snapshot for which nobody vouches, and why.
@@ -139,9 +147,9 @@ func arrange(objects []store.Info, metas map[string]beside) (c Catalog) {
 		case b.meta.Size != o.Size:
 			c.Unproved = append(c.Unproved, Unproved{o.Name, errResized})
 		case b.imported || b.meta.Derived != nil:
-			c.NotTaken = append(c.NotTaken, Entry{b.meta, b.object, b.sum})
+			c.NotTaken = append(c.NotTaken, Entry{Meta: b.meta, MetaObject: b.object, MetaSum: b.sum})
 		default:
-			c.Whole = append(c.Whole, Entry{b.meta, b.object, b.sum})
+			c.Whole = append(c.Whole, Entry{Meta: b.meta, MetaObject: b.object, MetaSum: b.sum})
 		}
 		delete(metas, o.Name)
 	}
@@ -177,14 +185,14 @@ func (o owner) hasImported(m snapshot.Meta, data []byte, name string) bool {
 
 // snapshots is status.snapshots. Imported and derived snapshots are not marked in it but left out, because older
 // CRDs would drop a mark, and older releases and users' rules would not read it.
-func (c Catalog) snapshots() []v1alpha1.Snapshot { return listOf(c.Whole, false) }
+func (c Catalog) snapshots() []v1alpha1.Snapshot { return listOf(c.listed(), false) }
 
 // otherSnapshots is status.otherSnapshots.
 func (c Catalog) otherSnapshots() []v1alpha1.Snapshot { return listOf(c.NotTaken, true) }
 
 func listOf(entries []Entry, notTaken bool) (out []v1alpha1.Snapshot) {
 	for _, e := range entries[:min(len(entries), maxListed)] {
-		s := v1alpha1.Snapshot{Name: e.Name, Time: metav1.NewTime(e.Time), Size: e.Size, Revision: e.Revision, UndoOf: e.UndoOf, WithoutQuorum: e.WithoutQuorum(), DataDisputed: e.DataDisputed, Signed: e.Signature != "", MetadataSum: e.MetaSum}
+		s := v1alpha1.Snapshot{Name: e.Name, Time: metav1.NewTime(e.Time), Size: e.Size, Revision: e.Revision, UndoOf: e.UndoOf, InParts: e.InParts, WithoutQuorum: e.WithoutQuorum(), DataDisputed: e.DataDisputed, Signed: e.Signature != "", MetadataSum: e.MetaSum}
 		if s.OldestRevision = e.OldestRevision; e.Derived != nil {
 			s.DerivedFrom = e.Derived.From
 		} else {
@@ -272,7 +280,7 @@ func (e Entry) ahead(now time.Time) bool { return e.Time.After(now.Add(maxAhead)
 
 // newest is the newest of a clock that was right; nil if there is none.
 func (c Catalog) newest(now time.Time) *Entry {
-	if i := slices.IndexFunc(c.Whole, func(e Entry) bool { return !e.ahead(now) }); i >= 0 {
+	if i := slices.IndexFunc(c.Whole, func(e Entry) bool { return !e.ahead(now) && !c.isPart(e) }); i >= 0 {
 		return &c.Whole[i]
 	}
 	return nil
@@ -283,7 +291,7 @@ func (c Catalog) newest(now time.Time) *Entry {
 func (c Catalog) latest(now time.Time) time.Time {
 	for _, e := range c.Whole {
 		switch {
-		case e.UndoOf != "" || e.ahead(now):
+		case e.UndoOf != "" || e.ahead(now) || isFirstPart(e.Meta):
 		case e.Time.After(now):
 			return now
 		default:

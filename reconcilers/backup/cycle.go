@@ -47,6 +47,13 @@ type backupCycle struct {
 	dueAt   time.Time
 	trouble *trouble
 
+	// inParts is the Etcd's request for a safety snapshot in two parts, if it is for this backup. firstPartOf
+	// names its restore if the snapshot is the first part.
+	inParts     *v1alpha1.SnapshotRequest
+	firstPartOf string
+	// took names the snapshot that this reconcile has taken.
+	took string
+
 	// stored is the frame's copy of the backup as it was last read or written.
 	stored v1alpha1.Backup
 	recordingCycle
@@ -72,6 +79,10 @@ type subject interface {
 	available(context.Context) error
 	// request returns the snapshot that the subject's own controller waits for, or nil.
 	request() *v1alpha1.SnapshotRequest
+	// safetyRequest returns that request if it is in parts and for this backup, or nil.
+	safetyRequest(context.Context) (*v1alpha1.SnapshotRequest, error)
+	// isRestoring reports whether a restore is in progress although the subject is available.
+	isRestoring(context.Context) (bool, error)
 	// announce says in the status that a snapshot is being taken.
 	announce()
 	// sources returns the members to ask, and notes in meta whose snapshot it is.
@@ -186,7 +197,7 @@ func (c *backupCycle) due(context.Context) error {
 		c.requested = asked
 	}
 	c.wanted = c.requested != "" || !at.After(now)
-	if r := c.subject.request(); r != nil && !guard.Answered(r, c.seen.snapshots(), now) {
+	if r := c.subject.request(); r != nil && !r.InParts && !guard.Answered(r, c.seen.snapshots(), now) {
 		if now.Unix() <= r.Since.Unix() {
 			c.AgainWithin(soonest)
 			return nil

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 
 	"k8s.io/apimachinery/pkg/api/equality"
 	"k8s.io/apimachinery/pkg/api/meta"
@@ -77,6 +78,31 @@ func (c *etcdSubject) request() *v1alpha1.SnapshotRequest {
 	return nil
 }
 
+// safetyRequest leaves the request to the backup that the operation names. Two parts in another store would only delay it.
+func (c *etcdSubject) safetyRequest(ctx context.Context) (*v1alpha1.SnapshotRequest, error) {
+	if c.etcd == nil || c.request() == nil || !c.request().InParts {
+		return nil, nil
+	}
+	op, err := cycle.Get[v1alpha1.EtcdOperation](ctx, c.Live, client.ObjectKey{Namespace: c.object.Namespace, Name: c.request().UndoOf})
+	if op == nil || op.Spec.Restore == nil || op.Spec.Restore.BackupRef.Name != c.object.Name {
+		return nil, err
+	}
+	return c.request(), nil
+}
+
+func (c *etcdSubject) isRestoring(ctx context.Context) (bool, error) {
+	if c.etcd.Status.Recovery != nil {
+		return true, nil
+	}
+	var all v1alpha1.EtcdOperationList
+	if err := c.Live.List(ctx, &all, client.InNamespace(c.object.Namespace)); err != nil {
+		return false, fmt.Errorf("list EtcdOperations: %w", err)
+	}
+	return slices.ContainsFunc(all.Items, func(op v1alpha1.EtcdOperation) bool {
+		return op.Spec.Restore != nil && op.Spec.EtcdRef.Name == c.etcd.Name && !op.Ended()
+	}), nil
+}
+
 func (c *etcdSubject) announce() {
 	c.SetCondition(v1alpha1.ConditionReconciling, true, v1alpha1.ReasonTakingSnapshot, fmt.Sprintf("Taking a snapshot of Etcd %s.", c.etcd.Name))
 }
@@ -120,8 +146,17 @@ func (c *etcdSubject) pinned(ctx context.Context) (map[string]bool, error) {
 // concernsBackups spares the store a list for each write of an Etcd's status.
 func concernsBackups(e event.UpdateEvent) bool {
 	was, is := e.ObjectOld.(*v1alpha1.Etcd), e.ObjectNew.(*v1alpha1.Etcd)
-	return unavailable(was) != unavailable(is) || !equality.Semantic.DeepEqual(was.Status.SnapshotRequest, is.Status.SnapshotRequest) ||
-		recordedAs(was) != recordedAs(is) || was.Status.Repair.DataDisputed != is.Status.Repair.DataDisputed
+	return unavailable(was) != unavailable(is) || !equality.Semantic.DeepEqual(withoutLastRevision(was), withoutLastRevision(is)) ||
+		recordedAs(was) != recordedAs(is) || was.Status.Repair.DataDisputed != is.Status.Repair.DataDisputed || was.Status.Recovery != nil && is.Status.Recovery == nil
+}
+
+// withoutLastRevision returns an Etcd's request without what only saveSecondPart reacts to.
+func withoutLastRevision(e *v1alpha1.Etcd) *v1alpha1.SnapshotRequest {
+	r := e.Status.SnapshotRequest.DeepCopy()
+	if r != nil {
+		r.LastRevision = 0
+	}
+	return r
 }
 
 func (r *Reconciler) backupsOf(ctx context.Context, etcd client.Object) (out []reconcile.Request) {

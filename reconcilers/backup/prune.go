@@ -3,12 +3,14 @@ package backup
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/base/conditions"
+	"github.com/quorate/quorate/internal/snapshot/changes"
 	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/reconcilers/cycle"
 )
@@ -42,7 +44,11 @@ func (c *backupCycle) prune(ctx context.Context) error {
 // remove tells how many snapshots are gone. Of one that goes, what lies beside it goes
 // first: it is not listed from then on, and what is left is a leftover.
 func (c *backupCycle) remove(ctx context.Context) (gone int, err error) {
+	if c.inParts != nil || c.seen.recordsErr != nil { // No record tells which objects are parts.
+		return 0, c.seen.recordsErr
+	}
 	now := c.Clock.Now()
+	c.retention.Keep(c.seen.records...)
 	surplus, leftovers := append(c.seen.surplus(int(c.backup.BackupSpec().Retention), now), c.seen.expired(now)...), c.seen.leftovers(now)
 	if len(surplus)+len(leftovers)+len(c.retention.Expired) == 0 {
 		return 0, nil
@@ -59,6 +65,12 @@ func (c *backupCycle) remove(ctx context.Context) (gone int, err error) {
 	errs := []error{err}
 	for _, e := range surplus {
 		if pinned[e.Name] || isNeeded(e) {
+			continue
+		}
+		// A record goes first. The next reconcile finds its parts unused.
+		if i := slices.IndexFunc(c.seen.records, func(r changes.Parts) bool { return r.Name == e.Name }); i >= 0 {
+			gone++
+			errs = append(errs, c.archive().DeleteParts(ctx, c.seen.records[i], nil))
 			continue
 		}
 		err := c.store.Remove(ctx, e.MetaObject.Name, e.MetaObject.Version)

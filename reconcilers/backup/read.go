@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/internal/base/dial"
 	"github.com/quorate/quorate/internal/restore"
 	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/internal/snapshot/changes"
 	"github.com/quorate/quorate/internal/snapshot/stored"
 	"github.com/quorate/quorate/internal/store"
 )
@@ -101,7 +102,7 @@ func ownerOf(b v1alpha1.Backup, keys Keys) owner {
 // read asks for those metas alone that are not known by their versions. It gives all by
 // the snapshots' names.
 func read(ctx context.Context, s store.Store, of owner, known map[string]beside) (Catalog, map[string]beside, error) {
-	var snapshots, copies, metas []store.Info
+	var snapshots, copies, metas, records []store.Info
 	for info, err := range s.List(ctx, prefix) {
 		if err != nil {
 			return Catalog{}, nil, err
@@ -111,6 +112,9 @@ func read(ctx context.Context, s store.Store, of owner, known map[string]beside)
 		}
 		if _, ok := snapshot.ParseName(info.Name); ok {
 			snapshots = append(snapshots, info)
+		}
+		if _, ok := snapshot.OfParts(info.Name); ok && of.key != nil {
+			records = append(records, info)
 		}
 		if !of.etcd && restore.IsPinned(info.Name) && info.Name != restore.PinnedName { // that one is of older versions
 			copies = append(copies, info)
@@ -136,6 +140,14 @@ func read(ctx context.Context, s store.Store, of owner, known map[string]beside)
 	kept := maps.Clone(found)
 	c := arrange(snapshots, found)
 	c.Copies = copies
+	archive := changes.Archive{Store: s, Key: of.key, Owner: changes.Owner{Namespace: of.namespace, Cluster: of.cluster, TalosClusterID: of.id}}
+	parts, err := archive.PartsAmong(ctx, records)
+	if errors.Is(err, snapshot.ErrNewerMeta) || errors.Is(err, snapshot.ErrMeta) || errors.Is(err, store.ErrSettings) {
+		c.recordsErr = err // Snapshots are still taken.
+	} else if err != nil {
+		return Catalog{}, nil, err
+	}
+	c.addRecords(parts)
 	return c, kept, nil
 }
 

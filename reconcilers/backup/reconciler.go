@@ -71,6 +71,7 @@ type Reconciler struct {
 	mu       sync.Mutex
 	patience map[types.UID]patience
 	unpruned map[types.UID]stuck
+	unmerged map[types.UID]patience
 }
 
 // How soon a backup is looked at again.
@@ -115,12 +116,16 @@ func (r *Reconciler) reconcile(ctx context.Context, request reconcile.Request, b
 	c.findRecording()
 	err = cycle.Steps{
 		{"observe", c.subject.observe},
+		{"safety request", c.findSafetyRequest},
 		{"reconfigure", c.reconfigure}, // New credentials reach the recording even while the store fails.
 		{"catalog", c.catalog},
 		{"record", c.record}, // The watch begins before the snapshot that its changes are replayed on.
 		{"due", c.due},
 		{"base", c.requestBase},
+		{"first part", c.requestFirstPart},
 		{"snapshot", c.snapshot},
+		{"offer first part", c.offerFirstPart},
+		{"merge", c.merge},
 		{"prune", c.pruneAll},
 		{"verify", c.verifyChanges}, // It may take minutes, and nothing else depends on it.
 	}.Run(ctx)
@@ -182,6 +187,9 @@ func (r *Reconciler) Setup(m ctrl.Manager) error {
 	}
 	if r.Etcds == nil {
 		return nil
+	}
+	if err := r.setupSecondParts(m); err != nil {
+		return err
 	}
 	b := ctrl.NewControllerManagedBy(m).Named(etcdKind).For(&v1alpha1.EtcdBackup{}, edited).WatchesRawSource(r.recordings.source(etcdKind)).
 		Watches(&v1alpha1.Etcd{}, handler.EnqueueRequestsFromMapFunc(r.backupsOf), builder.WithPredicates(predicate.Funcs{UpdateFunc: concernsBackups}))

@@ -1,9 +1,11 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -35,19 +37,26 @@ type recordingCycle struct {
 }
 
 func (c *backupCycle) findRecording() {
-	kind, name := kindOf(c.backup), client.ObjectKeyFromObject(c.backup)
-	if c.backup.BackupSpec().Continuous == nil && c.backup.BackupStatus().Continuous == nil {
-		c.recordings.end(kind, name)
+	if !c.wantsRecorder() && c.backup.BackupStatus().Continuous == nil {
+		c.recordings.end(kindOf(c.backup), client.ObjectKeyFromObject(c.backup))
 		return
 	}
-	c.recording = c.recordings.get(kind, name, c.backup.GetUID())
-	if c.backup.BackupSpec().Continuous == nil {
+	if c.ensureRecording(); !c.wantsRecorder() {
 		c.recording.stop(false)
 	}
 }
 
+func (c *backupCycle) ensureRecording() {
+	c.recording = c.recordings.get(kindOf(c.backup), client.ObjectKeyFromObject(c.backup), c.backup.GetUID())
+}
+
+// wantsRecorder reports whether the continuous backup or a safety snapshot needs the changes. They share one recorder.
+func (c *backupCycle) wantsRecorder() bool {
+	return c.backup.BackupSpec().Continuous != nil || c.isSaving()
+}
+
 func (c *backupCycle) interval() time.Duration {
-	return orDefault(c.backup.BackupSpec().Continuous.Interval, v1alpha1.DefaultContinuousInterval)
+	return orDefault(cmp.Or(c.backup.BackupSpec().Continuous, &v1alpha1.ContinuousBackup{}).Interval, v1alpha1.DefaultContinuousInterval)
 }
 
 // settings identifies all that a recorder keeps for its whole life.
@@ -77,13 +86,17 @@ func (c *backupCycle) reconfigure(context.Context) error {
 // record starts the recorder, and finds out what can be restored. No failure of it keeps a snapshot from being taken.
 func (c *backupCycle) record(ctx context.Context) error {
 	c.recorded = true
+	// A restore may have left segments of which the status knows nothing.
+	if slices.ContainsFunc(c.seen.Whole, func(e Entry) bool { return e.UndoOf != "" || isFirstPart(e.Meta) }) {
+		c.ensureRecording()
+	}
 	r := c.recording
 	if r == nil {
 		return nil
 	}
 	w, _ := c.subject.watched()
 	switch {
-	case c.backup.BackupSpec().Continuous == nil:
+	case !c.wantsRecorder():
 	case w.disputed:
 		c.hold(ctx, trouble{reason: v1alpha1.ReasonRecordingHeld, text: "Changes are not recorded while the members have different data. The Etcd's status says how to choose the data to keep."})
 	default:
@@ -95,7 +108,9 @@ func (c *backupCycle) record(ctx context.Context) error {
 		}
 	}
 	c.surveyChanges(ctx)
-	c.startReports()
+	if c.backup.BackupSpec().Continuous != nil {
+		c.startReports()
+	}
 	return nil
 }
 
@@ -115,7 +130,9 @@ func (c *backupCycle) startRecorder(ctx context.Context, w watched) trouble {
 	}
 	// A chain that ended in a dispute may have come from a member with wrong data.
 	was := c.Condition(v1alpha1.ConditionRecording)
-	if tail, ok := x.Newest(w.source); ok && (was == nil || was.Reason != v1alpha1.ReasonRecordingHeld) {
+	// A safety snapshot needs no change from before its first part, and etcd is slow while it sends old ones.
+	continues := c.backup.BackupSpec().Continuous != nil || c.backup.BackupStatus().Safety.Base != ""
+	if tail, ok := x.Newest(w.source); ok && continues && (was == nil || was.Reason != v1alpha1.ReasonRecordingHeld) {
 		config.Tail = &tail.Segment
 	}
 	r.running.Lock()
@@ -186,7 +203,9 @@ func (c *backupCycle) list(ctx context.Context, seen recorder.State, complete bo
 		return nil
 	}
 	for _, e := range c.seen.Whole {
-		l.Snapshots = append(l.Snapshots, e.Meta)
+		if !e.InParts {
+			l.Snapshots = append(l.Snapshots, e.Meta)
+		}
 	}
 	if seen.Stored.Revision != 0 {
 		a.Recorded = seen.Stored

@@ -51,6 +51,8 @@ type recording struct {
 	mu sync.Mutex
 	// recorder is nil while nothing is recorded.
 	recorder *recorder.Recorder
+	// second is set from when the first part of a safety snapshot is complete until its request ends.
+	second *secondPart
 	recordingState
 	// gaps is how many of the recorder's gaps were reported, and problem the store's last reported problem.
 	gaps    int
@@ -65,6 +67,11 @@ func (r *recording) locked(do func()) {
 
 func (r *recording) current() (is *recorder.Recorder) {
 	r.locked(func() { is = r.recorder })
+	return is
+}
+
+func (r *recording) secondPart() (is *secondPart) {
+	r.locked(func() { is = r.second })
 	return is
 }
 
@@ -96,7 +103,7 @@ func (r *recording) stop(final bool) {
 	running.Close()
 	r.locked(func() {
 		r.update(running.State())
-		r.recorder, r.stopReports, r.gaps = nil, nil, 0
+		r.recorder, r.second, r.stopReports, r.gaps = nil, nil, nil, 0
 		r.State, r.survey = recorder.State{}, r.survey.withoutRecorder()
 	})
 }
@@ -131,6 +138,17 @@ func (s *recordings) get(kind string, name types.NamespacedName, uid types.UID) 
 	}
 	s.all[key] = &recording{uid: uid, ended: s.ended, recordingState: recordingState{backup: name}}
 	return s.all[key]
+}
+
+// secondPart returns what an EtcdBackup has prepared for its safety snapshot, or nil.
+func (s *recordings) secondPart(name types.NamespacedName) *secondPart {
+	s.mu.Lock()
+	r := s.all[recordingKey{etcdKind, name}]
+	s.mu.Unlock()
+	if r == nil {
+		return nil
+	}
+	return r.secondPart()
 }
 
 func (s *recordings) end(kind string, name types.NamespacedName) {

@@ -37,6 +37,9 @@ func (c *backupCycle) status(ctx context.Context) error {
 	c.abnormal()
 	c.altered()
 	c.warnOfLowSpace()
+	if c.seen != nil && c.seen.recordsErr == nil && len(c.seen.records) == 0 {
+		meta.RemoveStatusCondition(&s.Conditions, v1alpha1.ConditionMergeFailed)
+	}
 	c.AgainWithin(usual)
 	if !c.dueAt.IsZero() && c.trouble == nil && c.waits(c.backup.GetUID()).failures == 0 {
 		c.AgainWithin(c.dueAt.Sub(c.Clock.Now()))
@@ -61,7 +64,7 @@ func (c *backupCycle) verdict() {
 		c.SetConditionStatus(v1alpha1.ConditionReady, is, c.trouble.reason, c.trouble.text)
 	case c.waits(c.backup.GetUID()).failures > 0 && ready != nil && ready.Status == is:
 		// It is said why, and the next attempt is to come.
-	case c.seen == nil || len(c.seen.Whole) == 0:
+	case c.seen == nil || len(c.seen.listed()) == 0:
 		text := "The store has no snapshots yet."
 		if c.seen != nil && len(c.seen.NotTaken) > 0 {
 			text = "The store has only imported or derived snapshots."
@@ -77,11 +80,14 @@ func (c *backupCycle) newest() string {
 	if e == nil {
 		e = &c.seen.Whole[0]
 	}
+	if e.InParts {
+		return fmt.Sprintf("Snapshots: %d. The latest, %s, has revision %d; it is verified, and its two parts are merged after the restore.", len(c.seen.listed()), e.Name, e.Revision)
+	}
 	var members []string
 	for _, m := range e.Members {
 		members = append(members, m.Name)
 	}
-	text := fmt.Sprintf("Snapshots: %d. The latest, %s, has %d keys at revision %d and members %s", len(c.seen.Whole), e.Name, e.Keys, e.Revision, strings.Join(members, ", "))
+	text := fmt.Sprintf("Snapshots: %d. The latest, %s, has %d keys at revision %d and members %s", len(c.seen.listed()), e.Name, e.Keys, e.Revision, strings.Join(members, ", "))
 	if e.Verified == nil {
 		return text + "; it has not been verified."
 	}

@@ -130,7 +130,7 @@ func newWorld(t *testing.T, edits ...func(*v1alpha1.TalosEtcdBackup)) *world {
 	w := &world{
 		t: t, dir: t.TempDir(), clock: clocktesting.NewFakePassiveClock(start), content: "first", revision: 100, broken: map[string]error{},
 		cutOff: map[string]*etcdThen{}, learners: map[string]bool{},
-		api:    fake.NewClientBuilder().WithScheme(scheme).WithStatusSubresource(b).WithObjects(objects...).Build(),
+		api:    fake.NewClientBuilder().WithScheme(scheme).WithStatusSubresource(b, &v1alpha1.EtcdBackup{}).WithObjects(objects...).Build(),
 		stream: func(_ string, r io.Reader) io.Reader { return r },
 	}
 	if w.disk, err = store.NewFolder(w.dir); err != nil {

@@ -1,27 +1,178 @@
 package etcd
 
 import (
+	"context"
 	"errors"
+	"fmt"
 	"testing"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	etcdclient "github.com/quorate/quorate/internal/etcd"
 )
 
-// awaitingSafetySnapshot returns an Etcd whose restore waits for a backup that is at work.
-func awaitingSafetySnapshot(t *testing.T) (*life, *database, *v1alpha1.EtcdOperation, *v1alpha1.EtcdBackup) {
+// safetyCase is a restore with its backup, whose controller the test plays.
+type safetyCase struct {
+	*life
+	d      *database
+	op     *v1alpha1.EtcdOperation
+	backup *v1alpha1.EtcdBackup
+}
+
+// awaitingBase returns an Etcd whose restore waits for a backup that is at work.
+func awaitingBase(t *testing.T, prepare ...func(*life)) safetyCase {
 	l := settledLife(t, 3)
-	d, op := l.withDatabase(), l.restore(l.withBackup().add(1, nil))
-	op.Spec.Restore.WithoutUndo = false
-	backup := one[*v1alpha1.EtcdBackup](l.apiStore, "hourly")
-	backup.Status.Conditions = []metav1.Condition{{Type: v1alpha1.ConditionReconciling, Reason: v1alpha1.ReasonTakingSnapshot}}
-	l.passFor(time.Minute)
-	if l.wantPhase(op, v1alpha1.PhasePending, "etcd rejects writes until the restore ends"); !d.frozen {
-		l.fatal("etcd accepts writes that the safety snapshot will lack")
+	c := safetyCase{life: l, d: l.withDatabase(), op: l.restore(l.withBackup().add(1, nil))}
+	c.op.Spec.Restore.WithoutUndo = false
+	c.backup = one[*v1alpha1.EtcdBackup](l.apiStore, "hourly")
+	c.backup.Status.Conditions = []metav1.Condition{{Type: v1alpha1.ConditionReconciling, Reason: v1alpha1.ReasonTakingSnapshot}}
+	for _, do := range prepare {
+		do(l)
 	}
-	return l, d, op, backup
+	l.passUntil("the request", func() bool { return l.etcd().Status.SnapshotRequest != nil })
+	return c
+}
+
+func (c safetyCase) report(base, failure string) {
+	c.backup.Status.Safety = &v1alpha1.SafetyStatus{Requested: c.etcd().Status.SnapshotRequest.Since, Base: base, Failure: failure}
+	c.pass()
+}
+
+func (c safetyCase) list(s v1alpha1.Snapshot) {
+	s.Time = metav1.NewTime(c.clock.Now())
+	c.backup.Status.Snapshots = []v1alpha1.Snapshot{s}
+	c.pass()
+}
+
+func (c safetyCase) listParts(revision int64) {
+	c.list(v1alpha1.Snapshot{UndoOf: c.op.Name, Revision: revision, InParts: true})
+}
+
+func (c safetyCase) want(frozen bool, phase v1alpha1.OperationPhase, message string) {
+	c.t.Helper()
+	if c.wantPhase(c.op, phase, message); c.d.frozen != frozen {
+		c.fatal(fmt.Sprintf("frozen is %t", c.d.frozen))
+	}
+}
+
+// awaitingSafetySnapshot returns an Etcd that has stopped its writes for a whole snapshot.
+func awaitingSafetySnapshot(t *testing.T) (*life, *database, *v1alpha1.EtcdOperation, *v1alpha1.EtcdBackup) {
+	c := awaitingBase(t)
+	c.report("", "Users have changed.")
+	c.want(true, v1alpha1.PhasePending, "etcd rejects writes until the restore ends")
+	return c.life, c.d, c.op, c.backup
+}
+
+func TestWritesStopOnlyForTheSecondPart(t *testing.T) {
+	c := awaitingBase(t)
+	c.passFor(time.Hour)
+	c.want(false, v1alpha1.PhasePending, "etcd still accepts writes")
+	c.report("base", "")
+	c.want(true, v1alpha1.PhasePending, "Saving the last changes")
+	c.listParts(currentRevision - 1)
+	c.want(true, v1alpha1.PhasePending, "Saving the last changes")
+	c.listParts(currentRevision)
+	c.want(true, v1alpha1.PhaseRunning, "")
+}
+
+func TestPartsStartAgainAfterWritesWerePossible(t *testing.T) {
+	c := awaitingBase(t)
+	c.report("base", "")
+	c.d.frozen = false // Somebody has disarmed the alarm.
+	c.listParts(currentRevision)
+	c.passFor(time.Minute)
+	c.want(false, v1alpha1.PhasePending, "etcd still accepts writes")
+	c.report("another base", "")
+	c.want(true, v1alpha1.PhasePending, "Saving the last changes")
+	c.listParts(currentRevision)
+	c.want(true, v1alpha1.PhaseRunning, "")
+}
+
+func TestSecondPartIsRequestedAfterADeathAtTheWriteStop(t *testing.T) {
+	c := awaitingBase(t)
+	c.d.frozen = true
+	if c.report("base", ""); c.etcd().Status.SnapshotRequest.LastRevision != currentRevision {
+		c.fatal("the second part was not requested")
+	}
+}
+
+func TestFailedBaseStopsNoWrite(t *testing.T) {
+	c := awaitingBase(t)
+	c.backup.Status.Conditions = []metav1.Condition{{Type: v1alpha1.ConditionReady, Status: metav1.ConditionFalse}}
+	c.d.freezeErr = errors.New("it must not be called")
+	c.pass()
+	c.want(false, v1alpha1.PhasePaused, "the safety snapshot of the current data failed")
+}
+
+// olderCRD drops status.snapshotRequest.inParts.
+type olderCRD struct{ client.Client }
+
+type olderStatus struct{ client.SubResourceWriter }
+
+func (c olderCRD) Status() client.SubResourceWriter { return olderStatus{c.Client.Status()} }
+
+func (s olderStatus) Patch(ctx context.Context, o client.Object, p client.Patch, opts ...client.SubResourcePatchOption) error {
+	if e, ok := o.(*v1alpha1.Etcd); ok && e.Status.SnapshotRequest != nil {
+		e.Status.SnapshotRequest.InParts = false
+	}
+	return s.SubResourceWriter.Patch(ctx, o, p, opts...)
+}
+
+func TestSafetySnapshotFallsBackToAWholeOne(t *testing.T) {
+	for name, row := range map[string]struct {
+		prepare func(*life)
+		cause   func(safetyCase)
+		event   string
+	}{
+		"a failure of the second part": {event: "There is a gap.", cause: func(c safetyCase) {
+			c.report("base", "")
+			c.report("base", "There is a gap.")
+		}},
+		"no answer": {event: "has not saved the last changes within 1m30s", cause: func(c safetyCase) {
+			c.report("base", "")
+			c.passFor(2 * time.Minute)
+		}},
+		"an older EtcdBackup CRD": {event: "does not report status.safety", cause: func(c safetyCase) {
+			c.backup.Status.Conditions = nil
+			c.list(v1alpha1.Snapshot{})
+		}},
+		"an older Etcd CRD": {event: "The Etcd CRD is older", prepare: func(l *life) { l.r.Client = olderCRD{l.r.Client} }, cause: func(safetyCase) {}},
+		"a request of an older manager": {cause: func(c safetyCase) {
+			c.d.frozen = true
+			c.etcd().Status.SnapshotRequest = &v1alpha1.SnapshotRequest{Before: "restore " + string(c.op.UID) + " without writes", Since: metav1.NewTime(c.clock.Now()), UndoOf: c.op.Name}
+			c.pass()
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			if row.prepare == nil {
+				row.prepare = func(*life) {}
+			}
+			c := awaitingBase(t, row.prepare)
+			row.cause(c)
+			c.listParts(currentRevision)
+			c.want(true, v1alpha1.PhasePending, "Taking a safety snapshot of the current data before the restore. etcd rejects writes")
+			if row.event != "" && c.events(row.event) != 1 {
+				c.fatal("want one event with: " + row.event)
+			}
+			c.list(v1alpha1.Snapshot{UndoOf: c.op.Name})
+			c.want(true, v1alpha1.PhaseRunning, "")
+		})
+	}
+}
+
+func TestBaseIsNoSafetySnapshotAfterTheQuorumIsLost(t *testing.T) {
+	c := awaitingBase(t)
+	c.r.Dial = func(context.Context, etcdclient.Options) (Cluster, error) { return nil, context.DeadlineExceeded }
+	c.report("base", "")
+	c.list(v1alpha1.Snapshot{})
+	if c.want(false, v1alpha1.PhasePending, "Taking a safety snapshot"); c.etcd().Status.SnapshotRequest.InParts {
+		c.fatal("no member can record its changes")
+	}
+	c.list(v1alpha1.Snapshot{UndoOf: c.op.Name})
+	c.want(false, v1alpha1.PhaseRunning, "")
 }
 
 func TestWritesResumeIfTheRestoreDoesNotHappen(t *testing.T) {
@@ -60,8 +211,11 @@ func TestSafetySnapshotIsRepeatedAfterWritesWerePossible(t *testing.T) {
 }
 
 func TestRestoreRetriesToStopTheWrites(t *testing.T) {
-	l, d, op, _ := awaitingSafetySnapshot(t)
-	d.frozen, d.freezeErr, op.CreationTimestamp = false, errors.New("leader changed"), metav1.NewTime(l.clock.Now())
+	c := awaitingBase(t)
+	l, op := c.life, c.op
+	l.passFor(20 * time.Minute) // The first part takes longer than the progress deadline.
+	c.d.freezeErr = errors.New("leader changed")
+	c.report("base", "")
 	l.passFor(time.Minute)
 	l.wantPhase(op, v1alpha1.PhasePending, "Waiting for etcd to stop its writes")
 	l.passFor(10 * time.Minute)

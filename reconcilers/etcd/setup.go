@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
+	"k8s.io/apimachinery/pkg/api/equality"
 	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime"
@@ -77,6 +79,7 @@ func (r *Reconciler) Setup(m ctrl.Manager) error {
 	b.Watches(&v1alpha1.Etcd{}, handler.EnqueueRequestsFromMapFunc(r.partners), builder.WithPredicates(predicate.Funcs{UpdateFunc: hasOtherMemberCount}))
 	if r.Recovery {
 		b.Watches(&v1alpha1.EtcdOperation{}, handler.EnqueueRequestsFromMapFunc(operated), builder.WithPredicates(predicate.GenerationChangedPredicate{}))
+		b.Watches(&v1alpha1.EtcdBackup{}, handler.EnqueueRequestsFromMapFunc(backedUp), builder.WithPredicates(answersRequest))
 		if err := r.setupKeyRestores(m); err != nil {
 			return err
 		}
@@ -119,4 +122,21 @@ func hasOtherMemberCount(update event.UpdateEvent) bool {
 // operated is the Etcd that an operation names.
 func operated(_ context.Context, o client.Object) []reconcile.Request {
 	return []reconcile.Request{{NamespacedName: types.NamespacedName{Namespace: o.GetNamespace(), Name: o.(*v1alpha1.EtcdOperation).Spec.EtcdRef.Name}}}
+}
+
+// backedUp is the Etcd of a backup.
+func backedUp(_ context.Context, o client.Object) []reconcile.Request {
+	return []reconcile.Request{{NamespacedName: types.NamespacedName{Namespace: o.GetNamespace(), Name: o.(*v1alpha1.EtcdBackup).Spec.EtcdRef.Name}}}
+}
+
+// answersRequest passes a backup's progress with a safety snapshot, for which etcd may be rejecting writes.
+var answersRequest = predicate.Funcs{
+	CreateFunc: func(event.CreateEvent) bool { return false },
+	UpdateFunc: func(update event.UpdateEvent) bool {
+		was, is := update.ObjectOld.(*v1alpha1.EtcdBackup).Status, update.ObjectNew.(*v1alpha1.EtcdBackup).Status
+		return is.Safety != nil && (is.Safety.Base != "" || is.Safety.Failure != "") && !equality.Semantic.DeepEqual(was.Safety, is.Safety) ||
+			slices.ContainsFunc(is.Snapshots, func(s v1alpha1.Snapshot) bool {
+				return s.UndoOf != "" && !slices.ContainsFunc(was.Snapshots, func(old v1alpha1.Snapshot) bool { return old.Name == s.Name })
+			})
+	},
 }

@@ -9,7 +9,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"sync"
 	"testing"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -20,8 +19,6 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard/rejoin"
-	"github.com/quorate/quorate/internal/base/pause"
-	etcdclient "github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/snapshot"
 )
 
@@ -211,34 +208,6 @@ func restoreInPlace(t *testing.T, backUp func(*plant) *vault) {
 	list(keys)
 	restore(" --snapshot " + v.get().Status.Snapshots[0].Name)
 	list(2 * keys)
-}
-
-func TestSafetySnapshotHasEveryAcknowledgedWrite(t *testing.T) {
-	t.Parallel()
-	p := newPlant(t, 1)
-	v := p.backUp()
-	v.take()
-	old, c := p.oneLineage(1), p.client()
-	ctx, stop := context.WithCancel(t.Context())
-	defer stop()
-	var writer sync.WaitGroup
-	var acknowledged int64 // the last revision of the old cluster
-	writer.Go(func() {
-		for pause.For(ctx, writeEvery) == nil {
-			call, cancel := context.WithTimeout(ctx, putTimeout)
-			if put, err := c.Put(call, "key", "x"); err == nil && etcdclient.FormatID(put.Header.ClusterId) == old {
-				acknowledged = put.Header.Revision
-			}
-			cancel()
-		}
-	})
-	p.quorate(restoreLine, 0, "completed")
-	stop()
-	writer.Wait()
-	if safety := v.get().Status.Snapshots[0]; safety.UndoOf == "" || acknowledged == 0 || safety.Revision < acknowledged {
-		t.Errorf("etcd acknowledged revision %d, and the last snapshot is %+v", acknowledged, safety)
-	}
-	p.put("after")
 }
 
 // Whoever writes to the bucket gets nothing restored, and the Etcd goes on as it was.

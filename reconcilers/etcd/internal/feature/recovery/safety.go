@@ -1,63 +1,181 @@
 package recovery
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/diagnose"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/remote"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
 )
 
-// A safety snapshot has the data that a restore replaces. etcd rejects writes from before that snapshot
-// until its members stop, because a write in between would be acknowledged and then exist nowhere.
-// Only etcd records that it is frozen, so any manager can end that.
+// A safety snapshot has the data that a restore replaces. The backup takes a snapshot while writes
+// continue, and records the later changes. etcd then rejects writes until its members stop, because a
+// write in between would be acknowledged and then exist nowhere, and the backup saves the last changes.
+// If that fails, etcd rejects writes for a whole snapshot. Only etcd records that it is frozen, so any
+// manager can end that.
 
-const withoutSafetySnapshot = "To restore without it, pass --without-undo (spec.restore.withoutUndo)"
+const (
+	withoutSafetySnapshot = "To restore without it, pass --without-undo (spec.restore.withoutUndo)"
+	takingSafetySnapshot  = "Taking a safety snapshot of the current data before the restore."
+	writesRejected        = " etcd rejects writes until the restore ends."
 
+	// These end the stored values of status.snapshotRequest.before. A request without a quorum has neither.
+	inParts       = " in two parts"
+	withoutWrites = " without writes"
+
+	// lastChangesTimeout bounds the wait for the second part. The backup reports its own failures sooner.
+	lastChangesTimeout = 90 * time.Second
+)
+
+// safetyMemory has the clocks of one operation's safety snapshot. The operation's own age says nothing, because
+// the staging and the first part may take longer than the progress deadline.
+type safetyMemory struct {
+	operation types.UID
+	// refusedSince is when etcd first failed to stop its writes, and frozenSince when the second part was requested.
+	refusedSince, frozenSince time.Time
+}
+
+// awaitSafetySnapshot reports whether the restore has to wait for its safety snapshot.
 func (r *Reconciler) awaitSafetySnapshot(ctx context.Context, b *v1alpha1.EtcdBackup) (waits bool, _ error) {
-	s, before := r.State, "restore "+string(r.operation.UID)
-	beforeFrozen, last := before+" without writes", r.Out.Status.SnapshotRequest
+	s, before, last := r.State, "restore "+string(r.operation.UID), cmp.Or(r.Out.Status.SnapshotRequest, &v1alpha1.SnapshotRequest{})
+	if r.Memory.safety.operation != r.operation.UID {
+		r.Memory.safety = safetyMemory{operation: r.operation.UID}
+	}
+	isWhole, isInParts := last.Before == before+withoutWrites, last.Before == before+inParts
 	switch {
-	case s.View == nil: // Without a quorum, nothing is written.
-		if last != nil && last.Before == beforeFrozen {
-			before = beforeFrozen
-		}
-	case s.View.Frozen:
-		before = beforeFrozen
-	default:
-		if last != nil && last.Before == beforeFrozen { // Writes have been possible since that request.
-			r.Out.Status.SnapshotRequest = nil
-			if err := r.Out.WriteStatus(ctx); err != nil {
-				return false, err
-			}
-		}
-		switch err := r.Remote.SetFrozen(ctx, true); {
-		case err == nil:
-			before = beforeFrozen
-			r.Observe.SetFrozen()
-		case errors.Is(err, errors.ErrUnsupported):
-		case r.waited() < s.ProgressDeadline(): // An election is enough to fail the call.
-			r.Out.HoldChanges(v1alpha1.ReasonTakingSnapshot, "Waiting for etcd to stop its writes for the safety snapshot: "+diagnose.CallFailure(err.Error())+".")
-			return true, nil
-		default:
-			return false, fmt.Errorf("etcd did not stop its writes for the safety snapshot: %s. %s", diagnose.CallFailure(err.Error()), withoutSafetySnapshot)
+	case s.View == nil && isInParts && last.InParts && guard.Answered(last, b.Status.Snapshots, s.Clock.Now()):
+		return false, nil
+	case s.View == nil && isWhole: // Without a quorum, nothing is written.
+		return r.awaitWholeSnapshot(b, last.Before)
+	case s.View == nil:
+		return r.awaitWholeSnapshot(b, before)
+	case !s.View.Frozen && (isWhole || isInParts && last.LastRevision > 0): // Writes have been possible since that request.
+		r.Out.Status.SnapshotRequest = nil
+		if err := r.Out.WriteStatus(ctx); err != nil {
+			return false, err
 		}
 	}
-	request := r.requestSnapshot(before, r.operation.Name)
-	if guard.Answered(request, b.Status.Snapshots, s.Clock.Now()) {
+	if isWhole || s.View.Frozen && !isInParts {
+		return r.stopWritesForSnapshot(ctx, b, before, "")
+	}
+	return r.awaitParts(ctx, b, before)
+}
+
+// awaitParts stops the writes only once the first part is verified.
+func (r *Reconciler) awaitParts(ctx context.Context, b *v1alpha1.EtcdBackup, before string) (waits bool, _ error) {
+	s := r.State
+	if last := r.Out.Status.SnapshotRequest; last == nil || last.Before != before+inParts {
+		r.requestSnapshot(before+inParts, r.operation.Name).InParts = true
+		if err := r.Out.WriteStatus(ctx); err != nil { // An older CRD drops inParts.
+			return false, err
+		}
+	}
+	request := r.Out.Status.SnapshotRequest
+	if request.InParts && guard.Answered(request, b.Status.Snapshots, s.Clock.Now()) {
 		return false, nil
 	}
-	if why := guard.SnapshotFailure(b, s.Clock.Since(request.Since.Time), s.ProgressDeadline()); why != "" {
+	if why := guard.PartsFailure(request, b, s.Clock.Now()); why != "" {
+		return r.stopWritesForSnapshot(ctx, b, before, why)
+	}
+	if request.LastRevision == 0 && guard.SafetyProgress(request, b).Base == "" {
+		return r.awaitBackup(b, request, " etcd still accepts writes.")
+	}
+	if request.LastRevision == 0 {
+		if waits, err := r.stopWrites(ctx); waits || err != nil {
+			return waits, err
+		}
+		revision, err := r.lastRevision(ctx)
+		if err != nil {
+			return r.stopWritesForSnapshot(ctx, b, before, "etcd did not report its last revision: "+diagnose.CallFailure(err.Error())+".")
+		}
+		request.LastRevision, r.Memory.safety.frozenSince = revision, s.Clock.Now()
+		if err := r.Out.WriteStatus(ctx); err != nil { // The backup does not wait for the rest of this reconcile.
+			return false, err
+		}
+	}
+	if r.Memory.safety.frozenSince = cmp.Or(r.Memory.safety.frozenSince, s.Clock.Now()); s.Clock.Since(r.Memory.safety.frozenSince) >= lastChangesTimeout {
+		return r.stopWritesForSnapshot(ctx, b, before, fmt.Sprintf("EtcdBackup %s has not saved the last changes within %s.", b.Name, lastChangesTimeout))
+	}
+	r.keepsFrozen = true
+	r.Out.HoldChanges(v1alpha1.ReasonTakingSnapshot, "Saving the last changes for the safety snapshot."+writesRejected)
+	return true, nil
+}
+
+// lastRevision returns the revision of a frozen cluster, by a linearizable read.
+func (r *Reconciler) lastRevision(ctx context.Context) (revision int64, _ error) {
+	view := r.State.View
+	i := slices.IndexFunc(view.Members, func(m guard.Member) bool { return m.Healthy && !m.Learner })
+	if !view.Frozen || i < 0 {
+		return 0, errors.New("no healthy voter has stopped its writes")
+	}
+	err := r.Remote.Compare(ctx, view.Members[i:i+1], func(at []remote.Comparer) (err error) {
+		revision, err = at[0].Revision(ctx)
+		return err
+	})
+	return revision, err
+}
+
+// stopWrites freezes etcd, unless the connection does not support that.
+func (r *Reconciler) stopWrites(ctx context.Context) (waits bool, _ error) {
+	if r.State.View.Frozen {
+		return false, nil
+	}
+	memory, now := &r.Memory.safety, r.State.Clock.Now()
+	switch err := r.Remote.SetFrozen(ctx, true); {
+	case err == nil:
+		memory.refusedSince = time.Time{}
+		r.Observe.SetFrozen()
+	case errors.Is(err, errors.ErrUnsupported):
+	case memory.refusedSince.IsZero() || now.Sub(memory.refusedSince) < r.State.ProgressDeadline(): // An election is enough to fail the call.
+		memory.refusedSince = cmp.Or(memory.refusedSince, now)
+		r.Out.HoldChanges(v1alpha1.ReasonTakingSnapshot, "Waiting for etcd to stop its writes for the safety snapshot: "+diagnose.CallFailure(err.Error())+".")
+		return true, nil
+	default:
+		return false, fmt.Errorf("etcd did not stop its writes for the safety snapshot: %s. %s", diagnose.CallFailure(err.Error()), withoutSafetySnapshot)
+	}
+	return false, nil
+}
+
+// stopWritesForSnapshot waits for a snapshot that begins after the writes have stopped. why is what was wrong with the two parts, if anything.
+func (r *Reconciler) stopWritesForSnapshot(ctx context.Context, b *v1alpha1.EtcdBackup, before, why string) (waits bool, _ error) {
+	if waits, err := r.stopWrites(ctx); waits || err != nil {
+		return waits, err
+	}
+	if why != "" && r.State.View.Frozen {
+		r.Out.Warn(v1alpha1.EventWholeSafetySnapshot, "etcd rejects writes for the whole safety snapshot, which cannot be taken in two parts. "+why)
+	}
+	return r.awaitWholeSnapshot(b, before+withoutWrites)
+}
+
+func (r *Reconciler) awaitWholeSnapshot(b *v1alpha1.EtcdBackup, before string) (waits bool, err error) {
+	request, writes := r.requestSnapshot(before, r.operation.Name), ""
+	if guard.Answered(request, b.Status.Snapshots, r.State.Clock.Now()) {
+		return false, nil
+	}
+	if strings.HasSuffix(before, withoutWrites) {
+		writes = writesRejected
+	}
+	waits, err = r.awaitBackup(b, request, writes)
+	r.keepsFrozen = waits && writes != ""
+	return waits, err
+}
+
+// awaitBackup fails once a request is no longer worth waiting for.
+func (r *Reconciler) awaitBackup(b *v1alpha1.EtcdBackup, request *v1alpha1.SnapshotRequest, writes string) (waits bool, _ error) {
+	if why := guard.SnapshotFailure(b, r.State.Clock.Since(request.Since.Time), r.State.ProgressDeadline()); why != "" {
 		return false, fmt.Errorf("the safety snapshot of the current data failed. %s %s", why, withoutSafetySnapshot)
 	}
-	text := "Taking a safety snapshot of the current data before the restore."
-	if r.keepsFrozen = before == beforeFrozen; r.keepsFrozen {
-		text += " etcd rejects writes until the restore ends."
-	}
-	r.Out.HoldChanges(v1alpha1.ReasonTakingSnapshot, text)
+	r.Out.HoldChanges(v1alpha1.ReasonTakingSnapshot, takingSafetySnapshot+writes)
 	return true, nil
 }
 

@@ -38,6 +38,7 @@ type Memory struct {
 	// outageSince is when a restore began to wait for the object store, the API server or scratch space.
 	outageSince time.Time
 	build       atomic.Pointer[build]
+	safety      safetyMemory
 }
 
 // Reconciler has the recovery steps for one reconcile.

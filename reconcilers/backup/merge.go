@@ -1,0 +1,269 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"k8s.io/apimachinery/pkg/api/meta"
+	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/base/conditions"
+	"github.com/quorate/quorate/internal/base/progress"
+	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/internal/snapshot/changes"
+	"github.com/quorate/quorate/internal/store"
+	"github.com/quorate/quorate/reconcilers/cycle"
+)
+
+// A safety snapshot in parts is a record in the store, which names a snapshot and segments. Only the store is
+// consulted, because a Talos restore replaces the backup's status.
+
+const (
+	// firstPartRequest begins Meta.Request of the first part of an Etcd's safety snapshot.
+	firstPartRequest = "first part before "
+	// firstPartLead is how long before a first part its own recording may have begun.
+	firstPartLead = 5 * time.Minute
+)
+
+// isFirstPart reports whether a snapshot was taken only as the first part of an Etcd's safety snapshot.
+func isFirstPart(m snapshot.Meta) bool {
+	return m.ForRecording && strings.HasPrefix(m.Request, firstPartRequest)
+}
+
+func entryOf(record changes.Parts) Entry { return Entry{Meta: record.Meta(), InParts: true} }
+
+// addRecords lists the snapshots that exist only in parts.
+func (c *Catalog) addRecords(records []changes.Parts) {
+	c.records = records
+	for _, r := range records {
+		if !slices.ContainsFunc(c.Whole, func(e Entry) bool { return e.Name == r.Name }) {
+			c.add(entryOf(r))
+		}
+	}
+}
+
+// isPart reports whether a snapshot only serves a safety snapshot. The status does not list it, or the data that
+// a restore is meant to replace would become the default of the next attempt, or be taken for the whole undo.
+func (c Catalog) isPart(e Entry) bool {
+	return isFirstPart(e.Meta) || slices.ContainsFunc(c.records, func(r changes.Parts) bool { return r.Base.Name == e.Name && r.UndoOf == e.UndoOf })
+}
+
+// listed are the snapshots that were taken, without the parts of others.
+func (c Catalog) listed() []Entry { return slices.DeleteFunc(slices.Clone(c.Whole), c.isPart) }
+
+// spentPart is a first part whose data, up to a revision, a later snapshot has.
+type spentPart struct {
+	Entry
+	until int64
+}
+
+// spentParts returns the first parts that none of the records needs, oldest first. One of a restore that did not
+// happen may be the cluster's last snapshot, and stays until there is a later one.
+func (c Catalog) spentParts(unmerged []changes.Parts) (out []spentPart) {
+	for i, e := range slices.Backward(c.Whole) {
+		later := slices.IndexFunc(c.Whole[:i], func(l Entry) bool {
+			return !l.InParts && !c.isPart(l) && l.Fresh() && !l.DataDisputed && l.EtcdClusterID == e.EtcdClusterID && l.Revision >= e.Revision
+		})
+		if c.isPart(e) && later >= 0 && !needs(unmerged, e.Name) {
+			out = append(out, spentPart{e, max(c.Whole[later].Revision, 1)})
+		}
+	}
+	return out
+}
+
+func needs(records []changes.Parts, name string) bool {
+	return slices.ContainsFunc(records, func(r changes.Parts) bool { return r.Needs(name) })
+}
+
+// ownSegments returns the segments of a first part's cluster, if all of them were recorded only for it.
+func (p spentPart) ownSegments(all []changes.Segment, unmerged []changes.Parts) (own []changes.Segment, ok bool) {
+	for _, s := range all {
+		if !s.IsOf(changes.Source{EtcdUID: p.EtcdUID, EtcdClusterID: p.EtcdClusterID}) {
+			continue
+		}
+		if s.From.Before(p.Time.Add(-firstPartLead)) || s.Last > p.until || needs(unmerged, s.Name) {
+			return nil, false
+		}
+		own = append(own, s)
+	}
+	return own, true
+}
+
+// merge turns the snapshots in parts into ordinary ones, once no restore needs the disks and the network.
+func (c *backupCycle) merge(ctx context.Context) error {
+	if c.inParts != nil || c.markerDoubt != nil || c.seen.recordsErr != nil || len(c.seen.records)+len(c.seen.spentParts(nil)) == 0 {
+		return nil
+	}
+	if restoring, err := c.subject.isRestoring(ctx); err != nil || restoring {
+		c.AgainWithin(unwell)
+		return err
+	}
+	merged, unmerged, err := c.mergeAll(ctx)
+	if err != nil {
+		return err
+	}
+	if len(merged) > 0 {
+		if err := c.readCatalog(ctx); err != nil {
+			return c.failed(err)
+		}
+	}
+	deleted, err := c.deleteParts(ctx, merged, unmerged)
+	if errors.Is(err, cycle.ErrOver) {
+		return err
+	} else if err != nil { // The retention reports a store that refuses deletions.
+		c.log.Error(err, "could not delete the parts of a safety snapshot")
+		c.AgainWithin(firstPause)
+	}
+	if !deleted {
+		return nil
+	}
+	if err := c.readCatalog(ctx); err != nil {
+		return c.failed(err)
+	}
+	c.surveyChanges(ctx)
+	return nil
+}
+
+// mergeAll ends the cycle if other work interrupts it. It reports a failure in the status.
+func (c *backupCycle) mergeAll(ctx context.Context) (merged, unmerged []changes.Parts, _ error) {
+	uid, records := c.backup.GetUID(), c.seen.records
+	if len(records) == 0 {
+		return nil, nil, nil
+	}
+	if wait := c.mergePatience(uid).until().Sub(c.Clock.Now()); wait > 0 {
+		c.AgainWithin(wait)
+		return nil, records, nil
+	}
+	if err := c.status(ctx); err != nil { // A snapshot's result does not wait for the merge.
+		return nil, nil, err
+	}
+	c.vanished = nil
+	var failure string
+	for _, record := range records {
+		switch err := c.mergeOne(ctx, record); {
+		case err == nil:
+			c.log.Info("merged a safety snapshot", "name", record.Name)
+			merged = append(merged, record)
+		case errors.Is(err, errNewWork), ctx.Err() != nil:
+			c.AgainWithin(soonest)
+			return nil, nil, cycle.ErrOver
+		default:
+			unmerged, failure = append(unmerged, record), mergeFailure(record, err)
+		}
+	}
+	c.triedMerge(uid, failure == "")
+	if failure == "" {
+		meta.RemoveStatusCondition(&c.backup.BackupStatus().Conditions, v1alpha1.ConditionMergeFailed)
+		return merged, nil, nil
+	}
+	if was := c.Condition(v1alpha1.ConditionMergeFailed); was == nil || was.Message != failure {
+		c.Warn(v1alpha1.ConditionMergeFailed, failure)
+	}
+	c.SetCondition(v1alpha1.ConditionMergeFailed, true, v1alpha1.ReasonSnapshotFailed, failure)
+	c.AgainWithin(c.mergePatience(uid).until().Sub(c.Clock.Now()))
+	return merged, unmerged, nil
+}
+
+func (c *backupCycle) mergeOne(ctx context.Context, record changes.Parts) error {
+	ctx, cancel := progress.WithTimeout(ctx, takeTimeout)
+	defer cancel()
+	return c.untilNewWork(ctx, func(ctx context.Context) error {
+		share, done := snapshot.WithShare(ctx, poolOf(c.backup), c.backup.GetNamespace())
+		defer done()
+		_, err := c.archive().Merge(share, record, c.Clock.Now)
+		return progress.Explain(share, err)
+	})
+}
+
+func mergeFailure(record changes.Parts, err error) string {
+	text := fmt.Sprintf("Cannot merge the parts of safety snapshot %s: %s ", record.Name, conditions.Cut(conditions.Sentence(err), conditions.MaxNote/2))
+	if errors.Is(err, changes.ErrBroken) || errors.Is(err, snapshot.ErrDamaged) || errors.Is(err, store.ErrNotFound) {
+		return text + fmt.Sprintf("A part is missing or damaged, so restore %s cannot be undone completely. Check the bucket's lifecycle rules and who has write access. "+
+			"The first part is snapshot %s.", record.UndoOf, record.Base.Name)
+	}
+	return text + "The parts are kept, and Quorate can restore them. " + retrying
+}
+
+// deleteParts deletes what only the merged snapshots needed, and what restores that did not happen have left. The
+// records go last, because they tell the next attempt which snapshots were parts. It reports whether it tried to delete anything.
+func (c *backupCycle) deleteParts(ctx context.Context, merged, unmerged []changes.Parts) (tried bool, _ error) {
+	pinned, err := c.subject.pinned(ctx)
+	if err != nil {
+		return false, err
+	}
+	targeted, err := c.subject.isTargeted(ctx)
+	if err != nil {
+		return false, err
+	}
+	if err := c.subject.available(ctx); err != nil || c.markerDoubt != nil || c.unlisted != nil {
+		return false, cmp.Or(err, c.unlisted)
+	}
+	for _, part := range c.seen.spentParts(unmerged) {
+		if pinned[part.Name] || targeted { // It is left to the retention.
+			continue
+		}
+		names, err := c.objectsOf(ctx, part, unmerged)
+		if err != nil {
+			return tried, err
+		}
+		for _, name := range names {
+			tried = true
+			if err := c.store.Delete(ctx, name); err != nil {
+				return true, err
+			}
+		}
+	}
+	for _, record := range merged {
+		tried = true
+		if err := c.archive().DeleteParts(ctx, record, nil); err != nil {
+			return true, err
+		}
+	}
+	return tried, nil
+}
+
+// objectsOf returns what can be deleted with a first part, in order. A continuous backup keeps its segments, and the snapshots that they need.
+func (c *backupCycle) objectsOf(ctx context.Context, part spentPart, unmerged []changes.Parts) (names []string, _ error) {
+	isNeeded := c.retention.Needed[part.Name]
+	if c.backup.BackupSpec().Continuous == nil {
+		l, err := c.archive().ListSegments(ctx)
+		if err != nil {
+			return nil, err
+		}
+		if own, ok := part.ownSegments(l.Segments, unmerged); ok {
+			for _, s := range own {
+				names = append(names, s.Name)
+			}
+			isNeeded, c.backup.BackupStatus().Continuous = false, nil // The next listing must not miss them.
+		}
+	}
+	if isNeeded {
+		return names, nil
+	}
+	return append(names, part.MetaObject.Name, part.Name), nil
+}
+
+func (r *Reconciler) mergePatience(of types.UID) patience {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.unmerged[of]
+}
+
+func (r *Reconciler) triedMerge(of types.UID, succeeded bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if succeeded {
+		delete(r.unmerged, of)
+		return
+	}
+	if r.unmerged == nil {
+		r.unmerged = map[types.UID]patience{}
+	}
+	r.unmerged[of] = patience{r.unmerged[of].failures + 1, r.Clock.Now()}
+}
