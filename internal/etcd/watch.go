@@ -38,8 +38,6 @@ type Event struct {
 type Response struct {
 	// Revision is one that the member has reached. It may be ahead of the events.
 	Revision int64
-	// Fragment is set if the next message may continue the last revision of this one.
-	Fragment bool
 }
 
 // Position returns the cluster's ID and its revision by a linearizable read, which a member
@@ -147,8 +145,6 @@ func decodeResponse(message []byte, clusterID uint64, each func(Event) error) (r
 			compacted = value != 0
 		case 6:
 			reason = content
-		case 7:
-			r.Fragment = value != 0
 		}
 		return nil
 	})

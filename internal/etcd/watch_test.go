@@ -20,12 +20,12 @@ func TestDecodeResponse(t *testing.T) {
 		got, err = decodeResponse(message[:len(message)-cut], 7, func(e Event) error { events = append(events, e); return nil })
 		return got, events, err
 	}
-	whole := &etcdserverpb.WatchResponse{Header: header, WatchId: 1, Fragment: true, Events: []*mvccpb.Event{
+	whole := &etcdserverpb.WatchResponse{Header: header, WatchId: 1, Events: []*mvccpb.Event{
 		{Kv: &mvccpb.KeyValue{Key: []byte("a"), Value: []byte("v"), CreateRevision: 3, ModRevision: 4, Version: 5, Lease: -6}},
 		{Type: mvccpb.Event_DELETE, Kv: &mvccpb.KeyValue{Key: []byte("b"), ModRevision: 4}, PrevKv: &mvccpb.KeyValue{Key: []byte("other")}},
 	}}
 	want := []Event{{Key: []byte("a"), Value: []byte("v"), CreateRevision: 3, ModRevision: 4, Version: 5, Lease: -6}, {Key: []byte("b"), ModRevision: 4, Deleted: true}}
-	if got, events, err := decode(whole, 0); err != nil || got != (Response{Revision: 90, Fragment: true}) || !reflect.DeepEqual(events, want) {
+	if got, events, err := decode(whole, 0); err != nil || got != (Response{Revision: 90}) || !reflect.DeepEqual(events, want) {
 		t.Errorf("got %+v, %+v, %v", got, events, err)
 	}
 	if _, events, err := decode(whole, 1); err == nil || len(events) > 0 {

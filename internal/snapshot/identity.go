@@ -42,14 +42,7 @@ func ParseKey(file []byte, recipients ...string) (*Key, error) {
 	if count == 0 || count > maxIdentities {
 		return nil, fmt.Errorf("%w: found %d identities, expected 1 to %d; create one with age-keygen", ErrIdentity, count, maxIdentities)
 	}
-	for i, text := range recipients {
-		recipient, err := age.ParseX25519Recipient(text)
-		if err != nil {
-			return nil, fmt.Errorf("%w: spec.recipients[%d] is not a valid age recipient", ErrIdentity, i)
-		}
-		first.others = append(first.others, recipient)
-	}
-	return first, nil
+	return first.WithRecipients(recipients...)
 }
 
 // Fingerprints returns those of all keys that k opens snapshots with, its own first.
@@ -58,4 +51,26 @@ func (k *Key) Fingerprints() (all []string) {
 		all = append(all, k.Fingerprint())
 	}
 	return all
+}
+
+// OtherRecipients returns the further recipients that were passed to ParseKey.
+func (k *Key) OtherRecipients() (all []string) {
+	for _, r := range k.others {
+		all = append(all, fmt.Sprint(r))
+	}
+	return all
+}
+
+// WithRecipients returns a copy of k that has these further recipients instead of its own.
+func (k *Key) WithRecipients(recipients ...string) (*Key, error) {
+	with := *k
+	with.others = nil
+	for i, text := range recipients {
+		recipient, err := age.ParseX25519Recipient(text)
+		if err != nil {
+			return nil, fmt.Errorf("%w: spec.recipients[%d] is not a valid age recipient", ErrIdentity, i)
+		}
+		with.others = append(with.others, recipient)
+	}
+	return &with, nil
 }

@@ -64,6 +64,8 @@ type Meta struct {
 	AuthEnabled bool `json:"authEnabled,omitempty"`
 	// Derived is set if the snapshot was built from another one. Time is then when it was built.
 	Derived *Derived `json:"derived,omitempty"`
+	// InParts is set for a safety snapshot that has no object yet. changes.Archive can open it. It is never stored.
+	InParts bool `json:"-"`
 	// Signature is that of Sign; empty in what older versions wrote, which did not sign.
 	Signature string `json:"signature,omitempty"`
 }
@@ -225,6 +227,14 @@ func PartsName(snapshot string) string {
 
 // OfParts is the name of the snapshot that an object is the record of; false if it is no record.
 func OfParts(name string) (string, bool) { return snapshotOf(name, partsSuffix) }
+
+// OfDescription is the name of the snapshot that an object is the metadata or the record of.
+func OfDescription(name string) (string, bool) {
+	if snapshot, ok := OfParts(name); ok {
+		return snapshot, true
+	}
+	return OfMeta(name)
+}
 
 func snapshotOf(name, suffix string) (string, bool) {
 	text, ok := strings.CutSuffix(name, suffix)

@@ -132,6 +132,9 @@ func writeSnapshots(w io.Writer, found []operate.Snapshot, now time.Time) error 
 		} else if s.DerivedFrom != "" {
 			undoOf += " (derived from " + s.DerivedFrom + ")"
 		}
+		if s.InParts {
+			undoOf += " (in parts until it is merged)"
+		}
 		if s.WithoutQuorum {
 			undoOf += " (taken without quorum: may lack the latest writes)"
 		}

@@ -297,20 +297,12 @@ func (w *workspace) openStored(ctx context.Context, s source, f *opened) error {
 	if f.name, f.backup = p.Base.Name, w.backup; target != nil {
 		f.revision = p.Revision
 	}
+	what := p.Base.Name
 	if len(p.Segments) > 0 {
-		fmt.Fprintf(w.stderr, "Reading %s.\n", p)
-		// A replay reports no progress for a while, so it gets more time than a download.
-		limited, cancel := progress.WithTimeout(ctx, snapshot.DefaultTime)
-		defer cancel()
-		built, err := w.archive().Build(limited, p)
-		if err != nil {
-			return progress.Explain(limited, err)
-		}
-		f.name, f.path, w.files = f.name+" with recorded changes", built.Path, append(w.files, built.Erase)
-		return nil
+		what, f.name = p.String(), f.name+" with recorded changes"
 	}
-	if f.path = w.paths[f.name]; f.path == "" {
-		fmt.Fprintf(w.stderr, "Reading %s.\n", f.name)
+	if f.path = w.paths[what]; f.path == "" {
+		fmt.Fprintf(w.stderr, "Reading %s.\n", what)
 	}
 	if recorded := changes.RecordedOf(w.backup.BackupStatus().Continuous); target == nil && s.snapshot == "" && recorded.Revision > p.Base.Revision {
 		fmt.Fprintf(w.stderr, "It ends at revision %d. To include the recorded changes up to revision %d, use --%slatest.\n", p.Base.Revision, recorded.Revision, s.flagPrefix)
@@ -318,11 +310,15 @@ func (w *workspace) openStored(ctx context.Context, s source, f *opened) error {
 	if f.path != "" {
 		return nil
 	}
-	path, erase, err := stored.Described(limited, w.store, w.keys.Key, w.dir, p.Base)
+	if len(p.Segments) > 0 || p.Base.InParts { // A replay reports no progress for a while, so it gets more time than a download.
+		limited, cancel = progress.WithTimeout(ctx, snapshot.DefaultTime)
+		defer cancel()
+	}
+	path, erase, err := w.archive().Open(limited, p)
 	if err != nil {
 		return fmt.Errorf("%s: %w", f.name, progress.Explain(limited, err))
 	}
-	f.path, w.paths[f.name], w.files = path, path, append(w.files, erase)
+	f.path, w.paths[what], w.files = path, path, append(w.files, erase)
 	return nil
 }
 

@@ -17,6 +17,7 @@ import (
 	"github.com/quorate/quorate/internal/base/screen"
 	"github.com/quorate/quorate/internal/operate"
 	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/internal/snapshot/changes"
 	"github.com/quorate/quorate/internal/snapshot/stored"
 	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/reconcilers/backup"
@@ -92,11 +93,12 @@ func (o *options) verify(cmd *cobra.Command, args []string, v verifyOptions) err
 	if err != nil {
 		return err
 	}
-	proofs := []proof{}
+	archive, proofs := changes.ArchiveOf(b, s, keys.Key, keys.ClusterID), []proof{}
+	archive.Scratch = v.scratch
 	for _, e := range entries {
 		fmt.Fprintf(cmd.ErrOrStderr(), "Reading %s, %d bytes.\n", e.Name, e.Size)
 		screen.Waiting(cmd.ErrOrStderr(), "Waiting for "+e.Name+" to be downloaded and verified")
-		proofs = append(proofs, o.prove(ctx, s, keys.Key, v.scratch, e))
+		proofs = append(proofs, o.prove(ctx, archive, e))
 	}
 	if err := o.printProofs(cmd.OutOrStdout(), proofs); err != nil {
 		return err
@@ -149,13 +151,25 @@ func chosen(ctx context.Context, s store.Store, b v1alpha1.Backup, keys backup.K
 	return listed[i : i+1], nil
 }
 
-// prove looks at one, and compares it with what is written beside it.
-func (o *options) prove(ctx context.Context, s store.Store, key *snapshot.Key, scratch string, e backup.Entry) proof {
-	found, err := stored.Prove(ctx, s, key, o.inspector, scratch, e.Name)
+// inspect opens a snapshot, and compares it with its metadata.
+func (o *options) inspect(ctx context.Context, a changes.Archive, m snapshot.Meta) (snapshot.Inspection, error) {
+	if m.InParts {
+		f, err := a.Build(ctx, changes.PointOf(m))
+		if err != nil {
+			return snapshot.Inspection{}, err
+		}
+		return f.Inspection, f.Erase()
+	}
+	found, err := stored.Prove(ctx, a.Store, a.Key, o.inspector, a.Scratch, m.Name)
 	// Older versions wrote a lower revision where the last one was compacted.
-	if err == nil && (found.Sum != e.PlainSum || found.Revision != max(e.Revision, found.Compacted)) {
+	if err == nil && (found.Sum != m.PlainSum || found.Revision != max(m.Revision, found.Compacted)) {
 		err = fmt.Errorf("%w: its checksum or revision does not match its metadata", snapshot.ErrDamaged)
 	}
+	return found, err
+}
+
+func (o *options) prove(ctx context.Context, a changes.Archive, e backup.Entry) proof {
+	found, err := o.inspect(ctx, a, e.Meta)
 	if err != nil {
 		return proof{Snapshot: e.Name, Message: err.Error()}
 	}

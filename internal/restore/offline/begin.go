@@ -79,9 +79,15 @@ func (r *Recovery) leadsHere(meta snapshot.Meta, found snapshot.Inspection) stri
 // all snapshots and in recorded changes, and what nodes say whose etcd still answers.
 func (r *Recovery) latestRevision(ctx context.Context) (revision int64, _ error) {
 	beside := stored.Beside{Store: r.Store, Key: r.Key}
+	archive := changes.Archive{Store: r.Store, Key: r.Key, Owner: changes.Owner{TalosClusterID: r.ClusterID}}
 	for info, err := range r.Store.List(ctx, "etcd-") {
 		if err != nil {
 			return 0, fmt.Errorf("list the snapshots in the store to find the latest etcd revision: %w", err)
+		}
+		if name, ok := snapshot.OfParts(info.Name); ok {
+			if parts, err := archive.ReadParts(ctx, name); err == nil {
+				revision = max(revision, parts.Revision)
+			}
 		}
 		if _, ok := snapshot.ParseName(info.Name); !ok {
 			continue
@@ -90,7 +96,7 @@ func (r *Recovery) latestRevision(ctx context.Context) (revision int64, _ error)
 			revision = max(revision, meta.Revision)
 		}
 	}
-	recorded, err := changes.Archive{Store: r.Store, Key: r.Key, Owner: changes.Owner{TalosClusterID: r.ClusterID}}.HighestRecorded(ctx)
+	recorded, err := archive.HighestRecorded(ctx)
 	if err != nil {
 		return 0, fmt.Errorf("list the recorded changes to find the latest etcd revision: %w", err)
 	}

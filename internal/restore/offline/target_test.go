@@ -41,3 +41,21 @@ func TestRecordedChanges(t *testing.T) {
 		}
 	}
 }
+
+func TestSnapshotInParts(t *testing.T) {
+	r, _ := world(t)
+	base := snapshot.Meta{
+		Name: taken, Cluster: "prod", Namespace: "default", TalosClusterID: "prod", EtcdClusterID: "9", Time: time.Date(2030, 1, 2, 15, 4, 5, 0, time.UTC),
+		Revision: sample.Revision, Authorities: r.Authorities,
+	}
+	sample.Put(t, r.Store, r.Key, base)
+	name := recorded.InParts(t, r.Store, r.Key, base, "a", "b", "c").Name
+	r.ClusterID, r.Snapshot = "prod", name
+	plan, err := r.Prepare(t.Context())
+	must(t, err)
+	result, err := r.Run(t.Context(), plan)
+	must(t, err)
+	if m := result.Marker; result.Outcome != running.Done || m.Snapshot.Name != name || m.Snapshot.Revision != 14 || m.Snapshot.Resolved != nil {
+		t.Errorf("%s with %+v", result.Outcome, m.Snapshot)
+	}
+}

@@ -45,3 +45,21 @@ func TestPlanOfATarget(t *testing.T) {
 		}
 	}
 }
+
+func TestPlanOfASnapshotInParts(t *testing.T) {
+	b := known()
+	base := b.meta
+	base.Name, base.TalosClusterID, base.EtcdClusterID, base.Revision = newest, "prod", "7", sample.Revision
+	var err error
+	b.store, err = store.NewFolder(t.TempDir())
+	must(t, err)
+	sample.Put(t, b.store, key, base)
+	name := recorded.InParts(t, b.store, key, base, "a", "b", "c").Name
+	open := func(context.Context, *v1alpha1.TalosCluster, *v1alpha1.TalosEtcdBackup, []v1alpha1.TalosMachine) (Access, error) {
+		return b, nil
+	}
+	p, err := Make(t.Context(), apiServer(t, nil, world()...), open, Request{Namespace: "default", Snapshot: name}, later)
+	if must(t, err); p.Snapshot != name || p.SnapshotRevision != 14 || !p.Signed || p.ResolvedTarget != nil || len(p.Blocked)+len(p.Unknown) > 0 {
+		t.Errorf("got %+v", p)
+	}
+}

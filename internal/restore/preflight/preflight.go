@@ -22,7 +22,6 @@ import (
 	"github.com/quorate/quorate/internal/restore/gate"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/changes"
-	"github.com/quorate/quorate/internal/snapshot/stored"
 	"github.com/quorate/quorate/internal/store"
 )
 
@@ -75,7 +74,7 @@ type Facts struct {
 	Request
 	// Meta is the snapshot's metadata. Its name is empty if it is missing or could not be read.
 	Meta snapshot.Meta
-	// Point is the state that the target selects, and nil without one. Archive can build it.
+	// Point is the state that the target selects, or that of a snapshot in parts, and else nil. Archive can build it.
 	Point   *changes.Point
 	Archive changes.Archive
 	// Nodes are the approved machines. Only the controller's facts include workers.
@@ -200,14 +199,26 @@ func (s Sources) ReadMeta(ctx context.Context, backup *v1alpha1.TalosEtcdBackup,
 	if s.StoreErr != nil {
 		return snapshot.Meta{}, s.StoreErr
 	}
-	if _, err := s.Store.Stat(ctx, name); err != nil || s.BundleErr != nil {
+	_, err := s.Store.Stat(ctx, name)
+	if errors.Is(err, store.ErrNotFound) {
+		_, err = s.Store.Stat(ctx, snapshot.PartsName(name))
+	}
+	if errors.Is(err, store.ErrNotFound) { // The parts may have just been merged.
+		_, err = s.Store.Stat(ctx, name)
+	}
+	if err != nil || s.BundleErr != nil {
 		return snapshot.Meta{}, cmp.Or(err, s.BundleErr)
 	}
-	beside := stored.Beside{Store: s.Store, Key: s.Key}
+	found, err := s.archiveOf(backup).Named(ctx, name)
+	return found.Meta(), err
+}
+
+// archiveOf returns the snapshots and changes of a backup, which may be nil.
+func (s Sources) archiveOf(backup *v1alpha1.TalosEtcdBackup) changes.Archive {
 	if backup != nil {
-		beside.Known = stored.KnownOf(backup)
+		return changes.ArchiveOf(backup, s.Store, s.Key, s.ClusterID)
 	}
-	return beside.Meta(ctx, name)
+	return changes.Archive{Store: s.Store, Key: s.Key, Owner: changes.Owner{TalosClusterID: s.ClusterID}, Worker: &snapshot.Worker{}}
 }
 
 func (f *Facts) readMeta(ctx context.Context, s Sources) error {
@@ -222,7 +233,9 @@ func (f *Facts) readMeta(ctx context.Context, s Sources) error {
 	case err != nil:
 		return err
 	}
-	f.Meta = meta
+	if f.Meta = meta; meta.InParts && f.Point == nil {
+		f.Point, f.Archive = new(changes.PointOf(meta)), s.archiveOf(f.Backup)
+	}
 	p.Listed, p.Then, p.KeyThen, p.TakenBy = true, authoritiesOf(meta.Authorities), meta.KeyFingerprint, meta.Quorate
 	if f.isOffline() {
 		p.Cluster, p.BackupOf = meta.Cluster, meta.Cluster

@@ -18,10 +18,7 @@ func (f *Facts) resolveTarget(ctx context.Context, s Sources) error {
 	if err := cmp.Or(s.StoreErr, s.BundleErr); err != nil {
 		return err
 	}
-	f.Archive = changes.Archive{Store: s.Store, Key: s.Key, Owner: changes.Owner{TalosClusterID: s.ClusterID}, Worker: &snapshot.Worker{}}
-	if !f.isOffline() {
-		f.Archive = changes.ArchiveOf(f.Backup, s.Store, s.Key, s.ClusterID)
-	}
+	f.Archive = s.archiveOf(f.Backup)
 	point, err := f.Archive.Resolve(ctx, *f.Target)
 	if f.refuseTarget(err) {
 		return nil
@@ -43,7 +40,7 @@ func (f *Facts) refuseTarget(err error) bool {
 
 // Resolved returns the state that the target selects, or nil.
 func (f *Facts) Resolved() *v1alpha1.ResolvedTarget {
-	if f.Point == nil {
+	if f.Point == nil || f.Target == nil {
 		return nil
 	}
 	return f.Point.Resolved()

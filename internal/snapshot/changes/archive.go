@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/quorate/quorate/api/v1alpha1"
@@ -105,6 +106,7 @@ func (a Archive) listSnapshots(ctx context.Context, l *Listing) error {
 
 func (a Archive) listSnapshotsOf(ctx context.Context, l *Listing, owns func(snapshot.Meta) bool) error {
 	var names []string
+	var records []store.Info
 	sizes := map[string]int64{}
 	for object, err := range a.Store.List(ctx, "etcd-") {
 		if err != nil {
@@ -114,8 +116,10 @@ func (a Archive) listSnapshotsOf(ctx context.Context, l *Listing, owns func(snap
 			names = append(names, name)
 		} else if _, ok := snapshot.ParseName(object.Name); ok {
 			sizes[object.Name] = object.Size
+		} else if _, ok := snapshot.OfParts(object.Name); ok {
+			records = append(records, object)
 		}
-		if max(len(names), len(sizes)) > maxSnapshots {
+		if max(len(names), len(sizes), len(records)) > maxSnapshots {
 			return fmt.Errorf("%w: there are more than %d snapshots under this prefix; give this backup its own prefix", store.ErrSettings, maxSnapshots)
 		}
 	}
@@ -141,7 +145,14 @@ func (a Archive) listSnapshotsOf(ctx context.Context, l *Listing, owns func(snap
 			}
 		}
 	}
-	return nil
+	all, err := a.partsOfAnyOwner(ctx, records)
+	for _, r := range all {
+		at, merged := slices.BinarySearchFunc(l.Snapshots, r.Name, func(m snapshot.Meta, name string) int { return strings.Compare(m.Name, name) })
+		if owns(r.Base) && !merged {
+			l.Snapshots = slices.Insert(l.Snapshots, at, r.Meta())
+		}
+	}
+	return err
 }
 
 // concurrentReads lets the metadata of hundreds of snapshots arrive from a distant store within seconds.

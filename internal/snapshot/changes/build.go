@@ -25,21 +25,18 @@ type File struct {
 // Build downloads what a point needs, checks all of it, and makes an ordinary snapshot of it. It fails with
 // ErrBroken, ErrTarget and the errors of the store and the worker.
 func (a Archive) Build(ctx context.Context, p Point) (File, error) {
-	if p.Parts == nil {
-		return a.build(ctx, p)
+	if p.Parts != nil {
+		p = PointOf(p.Meta())
 	}
-	a.Owner = ownerOf(p.Base)
-	f, err := a.build(ctx, p)
-	if errors.Is(err, ErrBroken) || errors.Is(err, store.ErrNotFound) { // The parts may have been merged and deleted meanwhile.
-		if merged, findErr := a.Named(ctx, p.Parts.Name); findErr == nil && merged.IsSnapshot() && merged.Revision == p.Revision {
-			return a.build(ctx, merged)
-		}
-	}
-	return f, err
+	return a.build(ctx, p, 0)
 }
 
-func (a Archive) build(ctx context.Context, p Point) (f File, err error) {
-	entries, growth := "", int64(0)
+// build reserves room for the file to grow by so many more bytes.
+func (a Archive) build(ctx context.Context, p Point, growth int64) (f File, err error) {
+	if p.Base.InParts && p.isAtBase() {
+		return a.assemble(ctx, p.Base, growth)
+	}
+	entries := ""
 	if len(p.Segments) > 0 || p.Parts != nil {
 		var erase func() error
 		entries, erase, err = snapshot.Spill(ctx, a.Scratch, sizeOf(p.Segments), func(w io.Writer) error { return a.extract(ctx, p, w) })
@@ -47,11 +44,15 @@ func (a Archive) build(ctx context.Context, p Point) (f File, err error) {
 			return File{}, err
 		}
 		defer func() { _ = erase() }() // The next Spill removes what is left.
-		growth = snapshot.ReplayGrowth * sizeOf(p.Segments)
+		growth += snapshot.ReplayGrowth * sizeOf(p.Segments)
 	}
-	f.Path, f.Erase, err = snapshot.SpillEditable(ctx, a.Scratch, p.Base.PlainSize+growth, func(w io.Writer) error {
-		return stored.WriteDescribed(ctx, a.Store, a.Key, p.Base, w)
-	})
+	if p.Base.InParts {
+		f, err = a.assemble(ctx, p.Base, growth)
+	} else {
+		f.Path, f.Erase, err = snapshot.SpillEditable(ctx, a.Scratch, p.Base.PlainSize+growth, func(w io.Writer) error {
+			return stored.WriteDescribed(ctx, a.Store, a.Key, p.Base, w)
+		})
+	}
 	if err != nil {
 		return File{}, fmt.Errorf("%s: %w", p.Base.Name, err)
 	}
@@ -107,7 +108,7 @@ func (a Archive) Save(ctx context.Context, p Point, f File, d Derivation) (snaps
 		Name: snapshot.SnapshotName(at), Time: at, KeyFingerprint: a.Key.Fingerprint(), Quorate: d.Version,
 		Namespace: b.Namespace, Cluster: b.Cluster, TalosClusterID: b.TalosClusterID, Authorities: b.Authorities,
 		EtcdUID: b.EtcdUID, EtcdClusterID: b.EtcdClusterID, DataDisputed: b.DataDisputed,
-		Derived: &snapshot.Derived{From: p.Meta().Name, Token: d.Token, Time: p.Time},
+		Derived: &snapshot.Derived{From: b.Name, Token: d.Token, Time: p.Time},
 	}, f.Path)
 }
 

@@ -240,14 +240,14 @@ func TestWriter(t *testing.T) {
 		second := put(12)
 		second.Kv.Key = []byte("/second")
 		must(t, errors.Join(want.Add(put(12)), want.Add(second)))
-		must(t, s.Add([]*mvccpb.Event{put(11), put(12)}, Arrival{Time: at(20), Fragment: true}))
+		must(t, s.Add([]*mvccpb.Event{put(11), put(12)}, Arrival{Time: at(20), Partial: true}))
 		must(t, s.Add([]*mvccpb.Event{second}, Arrival{Time: at(15)})) // The clock was set back.
 		for _, revision := range []int64{12, 14} {
 			if err := s.Add([]*mvccpb.Event{put(revision)}, Arrival{Time: at(21)}); !errors.Is(err, ErrBroken) {
 				t.Errorf("revision %d after 12: %v", revision, err)
 			}
 		}
-		must(t, s.Add([]*mvccpb.Event{put(13)}, Arrival{Time: at(22), Fragment: true}))
+		must(t, s.Add([]*mvccpb.Event{put(13)}, Arrival{Time: at(22), Partial: true}))
 	})
 	if s.Last != 12 || !s.Until.Equal(at(20)) || bytes.Contains(w.get(s.Name), []byte("/second")) {
 		t.Errorf("got %+v", s)

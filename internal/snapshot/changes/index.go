@@ -48,7 +48,7 @@ type Problem struct {
 type Listing struct {
 	// Segments have valid signatures.
 	Segments []Segment
-	// Snapshots are whole, and their metadata is trusted.
+	// Snapshots are whole or in parts, and their metadata is trusted.
 	Snapshots []snapshot.Meta
 	// Rejected describes the newest objects that claim to be the owner's and are not.
 	Rejected []Problem

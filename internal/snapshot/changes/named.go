@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"sync"
 	"time"
 
 	"github.com/quorate/quorate/internal/base/progress"
@@ -16,23 +17,21 @@ import (
 	"github.com/quorate/quorate/internal/store"
 )
 
-// PointOf returns the state of an ordinary snapshot.
+// PointOf returns the state of a snapshot.
 func PointOf(m snapshot.Meta) Point { return Point{Base: m, Revision: revisionOf(&m), Time: m.Time} }
 
-// Named finds a snapshot by its name, whether it is whole or in parts, and whoever its owner is. It only
-// reads. It fails like stored.Beside.Meta, and like that returns what the name claims with snapshot.ErrUnproved.
+// Named finds a snapshot, whether it is whole or in parts, and whoever its owner is. It fails like
+// stored.Beside.Meta, and like that returns what the name claims with snapshot.ErrUnproved.
 func (a Archive) Named(ctx context.Context, name string) (Point, error) {
 	beside := stored.Beside{Store: a.Store, Key: a.Key, Known: a.Known}
-	m, missing := beside.Meta(ctx, name)
-	// Without the right to list, a store denies the access to a missing object.
-	if !errors.Is(missing, store.ErrNotFound) && !errors.Is(missing, store.ErrDenied) {
-		return PointOf(m), missing
+	if m, err := beside.Meta(ctx, name); !isMissing(err) {
+		return PointOf(m), err
 	}
 	switch r, err := a.ReadParts(ctx, name); {
 	case err == nil:
 		return a.point(r)
-	case errors.Is(err, store.ErrNotFound), errors.Is(err, store.ErrDenied): // The parts may have just been merged.
-		m, err = beside.Meta(ctx, name)
+	case isMissing(err): // The parts may have just been merged.
+		m, err := beside.Meta(ctx, name)
 		return PointOf(m), err
 	default:
 		at, _ := snapshot.ParseName(name)
@@ -40,13 +39,44 @@ func (a Archive) Named(ctx context.Context, name string) (Point, error) {
 	}
 }
 
-// Open is Build for a caller that needs no inspection: a whole snapshot is only downloaded and compared with its metadata.
+// isMissing includes a denial, which is how a store reports a missing object to those who may not list.
+func isMissing(err error) bool {
+	return errors.Is(err, store.ErrNotFound) || errors.Is(err, store.ErrDenied)
+}
+
+// Open returns a plain snapshot that has a point's revision, and may have later ones. It builds only what a
+// download does not give, and never writes to the store.
 func (a Archive) Open(ctx context.Context, p Point) (path string, erase func() error, _ error) {
-	if p.IsSnapshot() {
-		return stored.Described(ctx, a.Store, a.Key, a.Scratch, p.Base)
+	if len(p.Segments) == 0 {
+		if p = PointOf(p.Meta()); p.IsSnapshot() {
+			return stored.Described(ctx, a.Store, a.Key, a.Scratch, p.Base)
+		}
 	}
 	f, err := a.Build(ctx, p)
 	return f.Path, f.Erase, err
+}
+
+// assemble builds a snapshot that was found in parts.
+func (a Archive) assemble(ctx context.Context, m snapshot.Meta, growth int64) (f File, _ error) {
+	r, err := a.ReadParts(ctx, m.Name)
+	if err == nil {
+		f, err = a.buildParts(ctx, r, growth)
+	}
+	if errors.Is(err, ErrBroken) || isMissing(err) { // The parts may have been merged and deleted meanwhile.
+		if merged, findErr := a.Named(ctx, m.Name); findErr == nil && merged.IsSnapshot() && merged.Revision == revisionOf(&m) {
+			return a.build(ctx, merged, growth)
+		}
+	}
+	return f, err
+}
+
+func (a Archive) buildParts(ctx context.Context, r Parts, growth int64) (File, error) {
+	p, err := a.point(r)
+	if err != nil {
+		return File{}, err
+	}
+	a.Owner = ownerOf(r.Base)
+	return a.build(ctx, p, growth)
 }
 
 // mergeAttempts bounds how often Merge stores its result while other processes store theirs.
@@ -54,12 +84,37 @@ const mergeAttempts = 3
 
 var errOvertaken = errors.New("another process has merged the parts")
 
+// merging has the signature of each record that this process is merging.
+var merging sync.Map
+
 // Merge stores an ordinary snapshot under the record's name, unless there is one. It returns only after it has
-// read that snapshot back, so the caller may then call DeleteParts.
-//
-// No store can replace an object and its metadata together. If two processes merge at once, one's metadata can
-// describe the other's object. So each checks the pair after writing it, and writes it again if they do not match.
+// read that snapshot back, so the caller may then call DeleteParts. A key without further recipients gets the record's.
 func (a Archive) Merge(ctx context.Context, r Parts, now func() time.Time) (_ snapshot.Meta, err error) {
+	if len(a.Key.OtherRecipients()) == 0 {
+		if a.Key, err = a.Key.WithRecipients(r.Recipients...); err != nil {
+			return snapshot.Meta{}, err
+		}
+	}
+	for {
+		done := make(chan struct{})
+		other, waits := merging.LoadOrStore(r.Signature, done)
+		if !waits {
+			defer close(done)
+			defer merging.Delete(r.Signature)
+			return a.merge(ctx, r, now)
+		}
+		select {
+		case <-other.(chan struct{}):
+		case <-ctx.Done():
+			return snapshot.Meta{}, fmt.Errorf("wait for another merge of snapshot %s: %w", r.Name, context.Cause(ctx))
+		}
+	}
+}
+
+// merge is safe beside a merge in another process. No store can replace an object and its metadata together, so
+// one process's metadata can describe the other's object. Each checks the pair after writing it, and writes it
+// again if they do not match.
+func (a Archive) merge(ctx context.Context, r Parts, now func() time.Time) (snapshot.Meta, error) {
 	var f File
 	for attempt := 0; ; attempt++ {
 		seen, err := a.readMeta(ctx, r.Name)
@@ -71,11 +126,10 @@ func (a Archive) Merge(ctx context.Context, r Parts, now func() time.Time) (_ sn
 			return m, err
 		}
 		if f.Erase == nil {
-			p, err := a.point(r)
-			if err == nil {
-				f, err = a.Build(ctx, p)
-			}
-			if err != nil {
+			if f, err = a.buildParts(ctx, r, 0); err != nil {
+				if current, _ := a.readMeta(ctx, r.Name); current != nil && !bytes.Equal(current, seen) {
+					continue // Another process has merged the parts, and may have deleted them.
+				}
 				return snapshot.Meta{}, fmt.Errorf("merge the parts of snapshot %s: %w", r.Name, err)
 			}
 			defer func() { _ = f.Erase() }() // The next Spill removes what is left.

@@ -37,8 +37,10 @@ type Parts struct {
 	// Segments lead from Base to Revision. There are none if no key has changed.
 	Segments []Part `json:"segments,omitempty"`
 	// Leases has the granted lifetime of every lease, in seconds. A watch does not show those without keys.
-	Leases    map[int64]int64 `json:"leases,omitempty"`
-	Signature string          `json:"signature,omitempty"`
+	Leases map[int64]int64 `json:"leases,omitempty"`
+	// Recipients are the backup's further ones, for a merge by somebody who has only the identity.
+	Recipients []string `json:"recipients,omitempty"`
+	Signature  string   `json:"signature,omitempty"`
 }
 
 // Part names a segment.
@@ -56,6 +58,7 @@ func (r Parts) Meta() snapshot.Meta {
 	}
 	m.Name, m.Time, m.UndoOf, m.Revision, m.Quorate, m.Signature = r.Name, r.Time, r.UndoOf, r.Revision, r.Quorate, r.Signature
 	m.Sum, m.PlainSum, m.Digest, m.Keys, m.Request, m.ForRecording = "", "", "", 0, "", false
+	m.InParts = true
 	m.Quorum = &snapshot.Quorum{Answered: true, Revision: r.Revision}
 	m.Verified = &snapshot.Verified{Revision: r.Revision, Members: len(m.Members), At: r.Time}
 	return m
@@ -140,7 +143,7 @@ func (a Archive) WriteParts(ctx context.Context, r Parts) (_ Parts, err error) {
 	if r.Time, err = a.freeSecond(ctx, latest(r.Time, r.Base.Time).UTC().Truncate(time.Second), time.Second); err != nil {
 		return Parts{}, err
 	}
-	r.Schema, r.Name, r.Signature = partsSchema, snapshot.SnapshotName(r.Time), ""
+	r.Schema, r.Name, r.Recipients, r.Signature = partsSchema, snapshot.SnapshotName(r.Time), a.Key.OtherRecipients(), ""
 	data, err := json.Marshal(r)
 	if err == nil {
 		r.Signature, err = a.Key.Signature(data, snapshot.PartsKind, r.Name)

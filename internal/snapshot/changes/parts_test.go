@@ -1,6 +1,7 @@
 package changes
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,10 @@ import (
 	"testing"
 	"time"
 
+	"filippo.io/age"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/base/parallel"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/sample"
 	"github.com/quorate/quorate/internal/store"
@@ -37,7 +42,7 @@ func (w *world) opens(r Parts, isMerged bool) {
 	must(w.t, err)
 	found, err := w.Worker.Inspect(w.t.Context(), path)
 	must(w.t, errors.Join(err, erase()))
-	if m := p.Meta(); found.Revision != 9 || found.Keys != 8 || p.IsSnapshot() != isMerged || m.Name != r.Name || m.UndoOf != "restore" || !m.Fresh() || m.Verified == nil {
+	if m := p.Meta(); found.Revision != 9 || found.Keys != 8 || m.InParts == isMerged || m.Name != r.Name || m.UndoOf != "restore" || !m.Fresh() || m.Verified == nil {
 		w.t.Errorf("got %+v for %+v", found, m)
 	}
 }
@@ -108,7 +113,7 @@ func TestMergeIsInterrupted(t *testing.T) {
 						w.put(r.Name, []byte("the upload of a process that then died"))
 						return nil
 					}
-					_, err := w.Merge(ctx, r, atNoon)
+					_, err := w.merge(ctx, r, atNoon) // As another process would.
 					return errors.Join(err, w.DeleteParts(ctx, r, everything))
 				}}
 				m, err := slow.Merge(ctx, r, atNoon)
@@ -186,5 +191,31 @@ func TestRetentionKeepsParts(t *testing.T) {
 	w.Owner.Cluster = "other"
 	if all, err := w.ListParts(t.Context()); err != nil || len(all) != 0 {
 		t.Errorf("another owner has %+v and %v", all, err)
+	}
+}
+
+func TestTargetsStartFromParts(t *testing.T) {
+	w := newWorld(t)
+	w.inParts()
+	w.record(12)
+	for revision, target := range map[int64]v1alpha1.RestoreTarget{7: from(10, toRevision(7)), 9: from(10, toRevision(9)), 12: from(10, toLatest)} {
+		if f, err := w.build(target); err != nil || f.Revision != revision || f.Keys != revision-1 {
+			t.Errorf("revision %d: got %+v and %v", revision, f, err)
+		}
+	}
+}
+
+func TestMergesInOneProcessUploadOnceForAllRecipients(t *testing.T) {
+	w := newWorld(t)
+	escrow, err := age.GenerateX25519Identity()
+	must(t, err)
+	bare := w.Archive
+	w.Key, err = w.Key.WithRecipients(escrow.Recipient().String())
+	must(t, err)
+	r, uploads := w.inParts(), 0
+	bare.Store = interrupted{w.Store, &uploads, nil}
+	must(t, errors.Join(parallel.Map([]int{1, 2}, func(int) error { _, err := bare.Merge(t.Context(), r, atNoon); return err })...))
+	if _, err := age.Decrypt(bytes.NewReader(w.get(r.Name)), escrow); err != nil || uploads != -2 {
+		t.Errorf("got %v after %d uploads", err, -uploads)
 	}
 }

@@ -21,7 +21,7 @@ type Point struct {
 	Revision int64
 	// Time is when the cluster had this state. It is zero for a revision from a snapshot's history.
 	Time time.Time
-	// Parts is set for a safety snapshot that is not merged yet.
+	// Parts is set if Named has found a safety snapshot that is not merged yet. Base and Segments are then its parts.
 	Parts *Parts
 
 	// overlaps are other segments with some of the same revisions. They must agree.
@@ -29,7 +29,9 @@ type Point struct {
 }
 
 // IsSnapshot reports whether Base has exactly this state, so that nothing has to be built.
-func (p Point) IsSnapshot() bool { return p.Parts == nil && p.Revision == revisionOf(&p.Base) }
+func (p Point) IsSnapshot() bool { return p.isAtBase() && !p.Base.InParts && p.Parts == nil }
+
+func (p Point) isAtBase() bool { return p.Revision == revisionOf(&p.Base) }
 
 // Meta describes the snapshot that Named has found. For other points, it describes the base.
 func (p Point) Meta() snapshot.Meta {
@@ -55,7 +57,7 @@ func (p Point) String() string {
 		text += " (" + stamp(p.Time) + ")"
 	}
 	switch {
-	case p.IsSnapshot(), p.Parts != nil:
+	case p.isAtBase(), p.Parts != nil:
 		return text + ", in snapshot " + p.Meta().Name
 	case len(p.Segments) == 0:
 		return text + ", from the history in snapshot " + p.Base.Name
@@ -184,13 +186,13 @@ func (f search) atRevision(revision int64) (Point, error) {
 			sources[n.source], last, start = true, n, base
 		}
 	}
-	if last != nil && !p.IsSnapshot() {
+	if last != nil && !p.isAtBase() {
 		p = f.replay(last, start, revision, f.named == nil)
 	}
 	if len(sources) > 1 {
 		return Point{}, f.refuse(ambiguous, fmt.Sprint("revision ", revision))
 	}
-	if p.IsSnapshot() && isTaken(&p.Base) {
+	if p.isAtBase() && isTaken(&p.Base) {
 		p.Time = p.Base.Time
 	}
 	if p.Revision != 0 {

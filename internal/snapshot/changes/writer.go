@@ -82,8 +82,8 @@ type Arrival struct {
 	Time time.Time
 	// CatchUp is set if the events may have happened much earlier, as after a reconnection or while the watch lags.
 	CatchUp bool
-	// Fragment is set if more events of the last revision may follow.
-	Fragment bool
+	// Partial is set if more events of the last revision may follow.
+	Partial bool
 }
 
 // Writer writes one segment, encrypted, in about 150 KiB of memory. It is not safe for concurrent use.
@@ -134,7 +134,7 @@ func NewWriter(w io.Writer, key *snapshot.Key, owner Owner, source Source, at Po
 }
 
 // Add appends the events of one watch response. It fails with ErrBroken if they skip or repeat a revision.
-// After that, or after a fragment whose rest never comes, call only Close, which keeps the whole revisions.
+// After that, or after a partial revision whose rest never comes, call only Close, which keeps the whole revisions.
 func (w *Writer) Add(events []*mvccpb.Event, arrival Arrival) error {
 	for _, event := range events {
 		e, err := entryOf(event, w.buffer[:])
@@ -154,7 +154,7 @@ func (w *Writer) Add(events []*mvccpb.Event, arrival Arrival) error {
 			return err
 		}
 	}
-	if arrival.Fragment {
+	if arrival.Partial {
 		return nil
 	}
 	return w.endRevision(arrival)

@@ -282,7 +282,7 @@ func (s *session) receive(ctx context.Context, next etcd.Watch, in *intake) erro
 		response, err := next(func(e etcd.Event) error {
 			return s.while(ctx, func() error {
 				if arrival.Time.IsZero() {
-					arrival = changes.Arrival{Time: now(), CatchUp: s.isBehind(), Fragment: true}
+					arrival = changes.Arrival{Time: now(), CatchUp: s.isBehind(), Partial: true}
 				}
 				if e.ModRevision == s.repeated && s.repeated != 0 {
 					return s.sum.Add(protoOf(e))
@@ -313,12 +313,10 @@ func (s *session) compare() error {
 }
 
 func (s *session) endResponse(response etcd.Response, arrival changes.Arrival) error {
-	if arrival.Fragment = response.Fragment; !response.Fragment {
-		if err := s.compare(); err != nil {
-			return err
-		}
-		s.advanced = arrival.Time
+	if err := s.compare(); err != nil {
+		return err
 	}
+	s.advanced, arrival.Partial = arrival.Time, false
 	if err := s.add(nil, arrival); err != nil {
 		return err
 	}

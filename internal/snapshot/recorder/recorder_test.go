@@ -23,7 +23,7 @@ import (
 
 const interval = 10 * time.Second
 
-// world is a cluster and a store. Each revision has two events, which arrive in two fragments.
+// world is a cluster and a store. Each revision has two events.
 type world struct {
 	store.Store
 	*Recorder
@@ -36,7 +36,7 @@ type world struct {
 	// values has that of revision 2 first.
 	values    []string
 	compacted int64
-	// cutOff fails reads, and stalled sends no more than the first fragment of a revision.
+	// cutOff fails reads, and stalled sends no more than the first event of a revision.
 	cutOff, stalled bool
 	watches         []int64
 	leaseReads      int
@@ -179,7 +179,7 @@ func (m member) Watch(ctx context.Context, _ uint64, from int64, _ int, received
 	w, key := m.w, "a"
 	w.change(func() { w.watches = append(w.watches, from) })
 	from = max(from, 2)
-	return func(each func(etcd.Event) error) (r etcd.Response, _ error) {
+	event := func(each func(etcd.Event) error) (r etcd.Response, _ error) {
 		w.mu.Lock()
 		for from > int64(len(w.values))+1 || w.cutOff || w.stalled && key == "b" {
 			changed := w.changed
@@ -192,13 +192,15 @@ func (m member) Watch(ctx context.Context, _ uint64, from int64, _ int, received
 			w.mu.Lock()
 		}
 		e, compacted := etcd.Event{Key: []byte(key), Value: []byte(w.values[from-2]), ModRevision: from}, from < w.compacted
-		r = etcd.Response{Revision: int64(len(w.values)) + 1, Fragment: key == "a"}
+		r = etcd.Response{Revision: int64(len(w.values)) + 1}
 		w.mu.Unlock()
-		if key = "b"; !r.Fragment {
+		if key == "b" {
 			key, from = "a", from+1
-		}
-		if err := received(len(e.Value)); err != nil {
-			return r, err
+		} else {
+			key = "b"
+			if err := received(len(e.Value)); err != nil {
+				return r, err
+			}
 		}
 		switch {
 		case compacted:
@@ -209,6 +211,12 @@ func (m member) Watch(ctx context.Context, _ uint64, from int64, _ int, received
 			e.Lease = 7
 		}
 		return r, each(e)
+	}
+	return func(each func(etcd.Event) error) (etcd.Response, error) {
+		if r, err := event(each); err != nil {
+			return r, err
+		}
+		return event(each)
 	}, nil
 }
 
@@ -259,7 +267,7 @@ func TestWatchThatFallsBehindIsCanceled(t *testing.T) {
 	simulate(t, nil, func(w *world) {
 		w.put(maxBacklog+2, "v")
 		w.pass(interval)
-		w.has("1-1, 1-2, 20004-20004", errBacklog)
+		w.has("1-1, 1-2, 2-3, 20004-20004", errBacklog)
 	})
 }
 
@@ -290,7 +298,7 @@ func TestMemberThatIsCutOffDoesNotLookIdle(t *testing.T) {
 	})
 }
 
-func TestHoldBetweenFragments(t *testing.T) {
+func TestHoldWithinARevision(t *testing.T) {
 	simulate(t, nil, func(w *world) {
 		w.put(1, "whole")
 		synctest.Wait()

@@ -66,8 +66,8 @@ func TestFinishWaitsForNothingAndReadsOnlyTheRest(t *testing.T) {
 			w.t.Errorf("took %v and %d more calls for %v", took, len(trace.calls), parts.Segments)
 		}
 		p, err := w.config.Archive.Named(ctx, parts.Name)
-		if m := p.Meta(); err != nil || m.Revision != 9 || m.UndoOf != "restore" || len(p.Segments) != 4 || p.Parts.Leases[7] != 300 {
-			w.t.Errorf("got %+v and %v", p, err)
+		if m := p.Meta(); err != nil || m.Revision != 9 || m.UndoOf != "restore" || !m.InParts || parts.Leases[7] != 300 {
+			w.t.Errorf("got %+v and %v", m, err)
 		}
 	})
 }

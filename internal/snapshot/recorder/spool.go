@@ -146,7 +146,7 @@ func (r *Recorder) add(e *etcd.Event, arrival changes.Arrival) error {
 	if r.open == nil {
 		return nil
 	}
-	r.partial = arrival.Fragment
+	r.partial = arrival.Partial
 	return r.written(r.open.writer.Add(events, arrival))
 }
 

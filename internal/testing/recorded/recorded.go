@@ -16,6 +16,29 @@ import (
 // After stores a segment that continues a snapshot, and returns the segment's name. It creates one key in each minute.
 func After(t testing.TB, at store.Store, key *snapshot.Key, base snapshot.Meta, keys ...string) string {
 	t.Helper()
+	return record(t, at, key, base, keys).Name
+}
+
+// InParts stores the second part of a safety snapshot, like After, and the record. It returns the snapshot's metadata.
+func InParts(t testing.TB, at store.Store, key *snapshot.Key, base snapshot.Meta, keys ...string) snapshot.Meta {
+	t.Helper()
+	archive := changes.Archive{Store: at, Key: key}
+	found, err := archive.Named(t.Context(), base.Name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	s := record(t, at, key, base, keys)
+	parts, err := archive.WriteParts(t.Context(), changes.Parts{
+		Time: s.Until, UndoOf: "earlier", Revision: s.Last, Quorate: base.Quorate, Base: found.Base, Segments: []changes.Part{{Name: s.Name, Size: s.Size}},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return parts.Meta()
+}
+
+func record(t testing.TB, at store.Store, key *snapshot.Key, base snapshot.Meta, keys []string) changes.Segment {
+	t.Helper()
 	must := func(err error) {
 		t.Helper()
 		if err != nil {
@@ -34,5 +57,5 @@ func After(t testing.TB, at store.Store, key *snapshot.Key, base snapshot.Meta, 
 	segment, _, err := w.Close(time.Time{})
 	must(err)
 	must(changes.Upload(t.Context(), at, segment, &object))
-	return segment.Name
+	return segment
 }

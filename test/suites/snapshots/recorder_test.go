@@ -90,14 +90,18 @@ func (r *recorded) index() *changes.Index {
 	return x
 }
 
-// start begins a recorder that knows only the store.
-func (r *recorded) start() {
-	config := recorder.Config{Archive: r.archive, Interval: 300 * time.Millisecond, Sources: func(context.Context) (all []recorder.Source, _ error) {
+func (r *recorded) config() recorder.Config {
+	return recorder.Config{Archive: r.archive, Interval: 300 * time.Millisecond, Sources: func(context.Context) (all []recorder.Source, _ error) {
 		for _, m := range r.members {
 			all = append(all, recorder.MemberAt(m.Name, etcd.Options{Endpoints: []string{m.ClientURL}}))
 		}
 		return all, nil
 	}}
+}
+
+// start begins a recorder that knows only the store.
+func (r *recorded) start() {
+	config := r.config()
 	if tail, ok := r.index().Newest(r.source); ok {
 		config.Tail = &tail.Segment
 	}

@@ -21,8 +21,8 @@ import (
 	"github.com/quorate/quorate/internal/base/screen"
 	"github.com/quorate/quorate/internal/operate"
 	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/internal/snapshot/changes"
 	"github.com/quorate/quorate/internal/snapshot/diff"
-	"github.com/quorate/quorate/internal/snapshot/stored"
 	"github.com/quorate/quorate/internal/store"
 	backups "github.com/quorate/quorate/reconcilers/backup"
 )
@@ -180,9 +180,11 @@ func (c *comparison) run(ctx context.Context) (_ *differences, err error) {
 	if err != nil {
 		return nil, transfer.Explain(downloads, err)
 	}
+	archive := changes.ArchiveOf(c.backup, c.store, c.keys.Key, c.keys.ClusterID)
+	archive.Scratch = dir
 	var sides []diff.Side
 	for _, meta := range metas {
-		path, erase, err := stored.Described(downloads, c.store, c.keys.Key, dir, meta)
+		path, erase, err := archive.Open(downloads, changes.PointOf(meta))
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", meta.Name, transfer.Explain(downloads, err))
 		}

@@ -81,21 +81,16 @@ func (j *job) readBackup(ctx context.Context) (*selection, error) {
 		return nil, refuse("The source has changed: it was revision %d when the operation began, and is revision %d now.", known, point.Revision)
 	}
 	j.keys.Revision = point.Revision
-	var file changes.File
-	if len(point.Segments) > 0 {
-		file, err = archive.Build(ctx, point)
-	} else { // The history inside a snapshot can be read as it is.
-		file.Path, file.Erase, err = stored.Described(ctx, archive.Store, archive.Key, "", point.Base)
-	}
+	path, erase, err := archive.Open(ctx, point)
 	if err != nil {
 		return nil, err
 	}
-	defer func() { _ = file.Erase() }() // The next Spill removes a file that is left.
+	defer func() { _ = erase() }() // The next Spill removes a file that is left.
 	query := snapshot.Query{Prefix: j.spec.Prefix}
 	if !point.IsSnapshot() {
 		query.Revision = point.Revision
 	}
-	return newSelection(ctx, j.Worker.Records(ctx, file.Path, query))
+	return newSelection(ctx, j.Worker.Records(ctx, path, query))
 }
 
 func (j *job) openArchive(ctx context.Context) (a changes.Archive, _ error) {
@@ -128,12 +123,12 @@ func (j *job) resolve(ctx context.Context, a changes.Archive) (changes.Point, er
 		}
 		return a.Resolve(ctx, target)
 	}
-	m, err := (&stored.Beside{Store: a.Store, Key: a.Key, Known: a.Known}).Meta(ctx, string(j.spec.Snapshot))
-	switch {
+	p, err := a.Named(ctx, string(j.spec.Snapshot))
+	switch m := p.Meta(); {
 	case err != nil:
 		return changes.Point{}, fmt.Errorf("snapshot %s: %w", j.spec.Snapshot, err)
 	case m.Namespace != j.etcd.Namespace || m.Cluster != j.etcd.Name:
 		return changes.Point{}, refuse("Snapshot %s belongs to Etcd %s/%s.", m.Name, m.Namespace, m.Cluster)
 	}
-	return changes.Point{Base: m, Revision: max(m.Revision, 1)}, nil
+	return p, nil
 }

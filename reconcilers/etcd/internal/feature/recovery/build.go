@@ -81,6 +81,9 @@ func (b *build) run(ctx context.Context, namespace string) {
 // derive continues where an earlier manager has stopped: it keeps the state that was chosen, and the snapshot if
 // that was stored.
 func (b *build) derive(ctx context.Context) (*v1alpha1.ResolvedTarget, error) {
+	if b.target == mergeOf(b.target.BaseSnapshot) {
+		return b.merge(ctx)
+	}
 	known := b.current().resolved
 	point, earlier, err := b.resolve(ctx, known)
 	if errors.Is(err, store.ErrDenied) {

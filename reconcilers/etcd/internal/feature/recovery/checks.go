@@ -140,6 +140,9 @@ func (r *Reconciler) deleteStoreCheckPod(ctx context.Context) error {
 
 // outage returns a message if an error may pass by itself, and has not lasted for the progress deadline.
 func (r *Reconciler) outage(err error) string {
+	if merging, ok := errors.AsType[mergingError](err); ok {
+		return string(merging)
+	}
 	s, what := r.State, "the API server, which is unreachable"
 	_, isNetwork := errors.AsType[net.Error](err)
 	_, isBuild := errors.AsType[buildError](err)
@@ -178,13 +181,13 @@ func (r *Reconciler) checkNewer(ctx context.Context, chosen verifiedSnapshot) (r
 		if err != nil && !errors.Is(err, store.ErrDenied) { // Credentials that can only read objects are enough for a restore.
 			return 0, err
 		}
-		if name, isMeta := snapshot.OfMeta(info.Name); isMeta && name > since && name != chosen.Name {
+		if name, ok := snapshot.OfDescription(info.Name); ok && name > since && name != chosen.Name && !slices.Contains(names, name) {
 			names = append(names[max(0, len(names)+1-maxNewerRead):], name)
 		}
 	}
 	e, newest, read := r.State.Etcd, "", 0
 	for _, name := range slices.Backward(names) {
-		m, err := chosen.beside.Meta(ctx, name)
+		m, err := chosen.named(ctx, name)
 		if err == nil && (m.IsImported() || m.Derived != nil) {
 			continue
 		}
@@ -214,7 +217,7 @@ func (r *Reconciler) otherRevisions(ctx context.Context, chosen verifiedSnapshot
 	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
 	defer cancel()
 	if chosen.Derived != nil {
-		base, err := chosen.beside.Meta(ctx, chosen.Derived.From)
+		base, err := chosen.named(ctx, chosen.Derived.From)
 		if errors.Is(err, store.ErrUnreachable) {
 			return 0, err
 		}

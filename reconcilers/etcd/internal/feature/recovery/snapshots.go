@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/internal/snapshot/changes"
 	"github.com/quorate/quorate/internal/snapshot/stored"
 	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/reconcilers/cycle"
@@ -109,6 +110,12 @@ type verifiedSnapshot struct {
 	beside *stored.Beside
 }
 
+// named describes a snapshot in the same store.
+func (v verifiedSnapshot) named(ctx context.Context, name string) (snapshot.Meta, error) {
+	p, err := changes.Archive{Store: v.store, Key: v.beside.Key, Known: v.beside.Known}.Named(ctx, name)
+	return p.Meta(), err
+}
+
 // storeTimeout leaves the reconcile time to report that a store does not answer.
 const storeTimeout = 45 * time.Second
 
@@ -120,7 +127,7 @@ func (r *Reconciler) verifySnapshot(ctx context.Context) (v verifiedSnapshot, er
 	if err != nil {
 		return v, err
 	}
-	v.Meta, err = v.beside.Meta(ctx, string(name))
+	v.Meta, err = v.named(ctx, string(name))
 	e := r.State.Etcd
 	_, release := desired.RequestedImage(r.State) // The new cluster starts with it, whatever the old one ran.
 	switch needs := guard.ReleaseOf(v.ClusterVersion); {
@@ -139,6 +146,10 @@ func (r *Reconciler) verifySnapshot(ctx context.Context) (v verifiedSnapshot, er
 		return v, fmt.Errorf("snapshot %s belongs to Etcd %s/%s, and not to the Etcd in spec.etcd.restoreFrom.sourceEtcd", name, v.Namespace, v.Cluster)
 	case release.Known() && needs.Minor > release.Minor:
 		return v, fmt.Errorf("snapshot %s was taken with etcd %s, and etcd %s cannot read it; raise %s", name, needs, release, desired.ReleaseField(r.State))
+	case v.InParts:
+		return v, r.awaitMerge(ctx, name)
+	case v.UndoOf != "" && v.Verified != nil: // The operation may have waited for its merge.
+		r.builtAt = v.Verified.At
 	}
 	if _, err = v.store.Stat(ctx, v.Name); err == nil {
 		r.Memory.outageSince = time.Time{}
