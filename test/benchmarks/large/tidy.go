@@ -54,7 +54,7 @@ func awaitListed(ctx context.Context, c client.Client, backup v1alpha1.Backup, n
 		if err := c.Get(ctx, client.ObjectKeyFromObject(backup), backup); err != nil {
 			return err
 		}
-		if status := backup.BackupStatus(); !slices.ContainsFunc(status.Snapshots, func(s v1alpha1.Snapshot) bool { return s.Name == name }) {
+		if status := backup.BackupStatus(); !slices.ContainsFunc(status.AllSnapshots(), func(s v1alpha1.Snapshot) bool { return s.Name == name }) {
 			return fmt.Errorf("its conditions are %+v", status.Conditions)
 		}
 		return nil
