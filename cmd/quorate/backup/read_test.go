@@ -29,6 +29,8 @@ import (
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/changes"
 	"github.com/quorate/quorate/internal/snapshot/sample"
+	"github.com/quorate/quorate/internal/store"
+	"github.com/quorate/quorate/internal/testing/recorded"
 	"github.com/quorate/quorate/internal/testing/workertest"
 	"github.com/quorate/quorate/reconcilers/backup"
 )
@@ -327,5 +329,24 @@ func TestOutputKeepsBytes(t *testing.T) {
 				t.Errorf("%s: %q came back as %+v", output, value, got[i])
 			}
 		}
+	}
+}
+
+func TestReadSnapshotInParts(t *testing.T) {
+	w := newReadWorld(t, map[string]func(mvcc.KV){"a.db": func(kv mvcc.KV) { putKey(kv, "/config", "a") }})
+	w.storesFile(twoOClock, "a.db", 2)
+	base, err := changes.Archive{Store: w.store, Key: w.key}.Named(t.Context(), twoOClock)
+	check(t, err)
+	name := recorded.InParts(t, w.store, w.key, base.Base, "/first", "/last").Name
+	reading := "Reading " + name + ".\n"
+	w.gives(0, "x", reading, "get", "hourly", name, "/last")
+	w.gives(0, "[]\n", reading, "keys", "hourly", name, "--prefix", "/last", "--revision", "3", "-o", "json")
+	w.gives(0, "From "+twoOClock+" to "+name+": 0 deleted, 0 changed, 2 added.\n\nPREFIX  DELETED  CHANGED  ADDED\n/       0        0        2\n",
+		"Reading "+twoOClock+".\n"+reading, "diff", "hourly", twoOClock, name, "--summary")
+	parts, err := changes.Archive{Store: w.store, Key: w.key}.ReadParts(t.Context(), name)
+	check(t, err)
+	w.gives(0, "- good: true\n  keys: 3\n  revision: 4\n  snapshot: "+name+"\n", fmt.Sprintf("Reading %s, %d bytes.\n", name, parts.Meta().Size), "verify", "hourly", name, "-o", "yaml")
+	if _, err := w.store.Stat(t.Context(), name); !errors.Is(err, store.ErrNotFound) {
+		t.Errorf("reading has written to the store: %v", err)
 	}
 }

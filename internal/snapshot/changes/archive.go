@@ -146,6 +146,9 @@ func (a Archive) listSnapshotsOf(ctx context.Context, l *Listing, owns func(snap
 		}
 	}
 	all, err := a.partsOfAnyOwner(ctx, records)
+	if errors.Is(err, snapshot.ErrNewerMeta) { // Its parts are listed by themselves.
+		return nil
+	}
 	for _, r := range all {
 		at, merged := slices.BinarySearchFunc(l.Snapshots, r.Name, func(m snapshot.Meta, name string) int { return strings.Compare(m.Name, name) })
 		if owns(r.Base) && !merged {

@@ -219,3 +219,17 @@ func TestMergesInOneProcessUploadOnceForAllRecipients(t *testing.T) {
 		t.Errorf("got %v after %d uploads", err, -uploads)
 	}
 }
+
+func TestRecordOfANewerVersion(t *testing.T) {
+	w := newWorld(t)
+	r := w.inParts()
+	signature, err := w.Key.Signature([]byte(`{"schema":2}`), snapshot.PartsKind, r.Name)
+	must(t, err)
+	w.put(snapshot.PartsName(r.Name), fmt.Appendf(nil, `{"schema":2,"signature":%q}`, signature))
+	if _, err := w.ListParts(t.Context()); !errors.Is(err, snapshot.ErrNewerMeta) {
+		t.Errorf("retention would delete its parts: %v", err)
+	}
+	if got := w.resolve(toLatest); got != "r9=4+2" {
+		t.Errorf("got %s", got)
+	}
+}

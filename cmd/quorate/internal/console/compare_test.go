@@ -32,6 +32,7 @@ import (
 	"github.com/quorate/quorate/internal/snapshot/diff"
 	"github.com/quorate/quorate/internal/snapshot/sample"
 	"github.com/quorate/quorate/internal/store"
+	"github.com/quorate/quorate/internal/testing/recorded"
 	"github.com/quorate/quorate/internal/testing/workertest"
 )
 
@@ -238,4 +239,12 @@ func TestComparisonStops(t *testing.T) {
 			t.Error("temporary files are left")
 		}
 	})
+}
+
+func TestComparisonWithASnapshotInParts(t *testing.T) {
+	s, at := newShop(t), time.Date(2030, 1, 2, 0, 0, 0, 0, time.UTC)
+	base := snapshot.Meta{Name: snapshot.SnapshotName(at), Time: at, Namespace: "shop", Cluster: "orders", EtcdUID: "1", EtcdClusterID: "c1", Revision: sample.Revision}
+	sample.Put(t, s.bucket, s.key, base)
+	parts := recorded.InParts(t, s.bucket, s.key, base, "/a", "/b")
+	s.send(asJSON, comparePath, url.Values{"from": {base.Name}, "to": {parts.Name}}, http.StatusCreated, `"total":{"deleted":0,"changed":0,"added":2}`)
 }
