@@ -198,10 +198,23 @@ type Pinned struct {
 	// Floor is a revision that only the recovered etcd has: above all that the old one
 	// reached or could still reach.
 	Floor int64 `json:"floor"`
-	// Undo is the name of the snapshot of what was thrown away; empty without one.
+	// Undo is the name of the snapshot of what was thrown away; empty without one. That snapshot may be in parts.
 	Undo string `json:"undo,omitempty"`
 	// UndoWarning is a sentence that says why that snapshot may lack acknowledged writes.
 	UndoWarning string `json:"undoWarning,omitempty"`
+}
+
+// SetUndo names the first safety snapshot, with a warning that the job removes. The warning is there from the
+// start, because a job that cannot reach the store can add none, and its directory may be wiped.
+func (p *Pinned) SetUndo(name string) {
+	if p.Undo = name; name != "" {
+		p.WarnOfUndo("the restore could not confirm that they were added")
+	}
+}
+
+// WarnOfUndo says why the safety snapshot may lack acknowledged writes.
+func (p *Pinned) WarnOfUndo(why string) {
+	p.UndoWarning = fmt.Sprintf("That snapshot may lack the last writes before the wipe: %.500s.", why)
 }
 
 // PinnedOf is a copy as it was encrypted, by its name in the store. Sums are bare here.

@@ -1,6 +1,7 @@
 package restore
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +12,8 @@ import (
 	"github.com/quorate/quorate/internal/base/parallel"
 	"github.com/quorate/quorate/internal/base/progress"
 	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/internal/snapshot/changes"
+	"github.com/quorate/quorate/internal/snapshot/recorder"
 	"github.com/quorate/quorate/internal/snapshot/stored"
 	"github.com/quorate/quorate/internal/store"
 )
@@ -20,6 +23,8 @@ type Members interface {
 	Snapshot(ctx context.Context, address string) (io.ReadCloser, error)
 	Standing(ctx context.Context, address string) (stored.Standing, error)
 	Quorum(ctx context.Context, address string) (stored.Quorum, error)
+	// Watchable returns the member for a recorder.
+	Watchable(n Node) recorder.Source
 	// SetFrozen makes the whole cluster reject writes, or accept them again.
 	SetFrozen(ctx context.Context, address string, frozen bool) error
 }
@@ -32,6 +37,9 @@ type SafetySnapshots struct {
 	Inspector stored.Inspector
 	Folder    *Folder
 	Now       func() time.Time
+
+	// saving is set from CatchUp until Close.
+	saving *recorder.Saving
 }
 
 const (
@@ -39,40 +47,66 @@ const (
 	safetyCallTimeout = 10 * time.Second
 	// frozenPatience is shorter than a backup's, because etcd rejects writes meanwhile.
 	frozenPatience = 5 * time.Minute
+	// incompleteSuffix follows the restore's name in the undoOf of a first part. Every release then still keeps
+	// that snapshot for a week and never restores it by default, and nobody takes it for the safety snapshot.
+	incompleteSuffix = "/incomplete"
+	// maxUndoOf is what the API allows.
+	maxUndoOf = 253
 )
+
+var errNoQuorum = errors.New("etcd has no quorum, or port 2379 of the control plane nodes is unreachable")
 
 // Take stores a snapshot of one of the nodes, and returns its name. meta says whose snapshot it is. Without a
 // quorum, it uses the most up-to-date member.
-func (s SafetySnapshots) Take(ctx context.Context, meta snapshot.Meta, nodes []Node) (string, error) {
-	return s.take(ctx, meta, nodes, true)
+func (s *SafetySnapshots) Take(ctx context.Context, meta snapshot.Meta, nodes []Node) (string, error) {
+	meta, err := s.take(ctx, meta, nodes, true)
+	return meta.Name, err
 }
 
-// Finalize stops etcd's writes, and returns the name of a snapshot with all that were acknowledged. That is the
-// earlier safety snapshot if nothing has been written since. The writes stay stopped, even after an error.
-func (s SafetySnapshots) Finalize(ctx context.Context, earlier string, nodes []Node) (string, error) {
-	reading, cancel := context.WithTimeout(ctx, safetyCallTimeout)
-	defer cancel()
-	meta, err := (&stored.Beside{Store: s.Store, Key: s.Key}).Meta(reading, earlier)
+// Finalize stops etcd's writes, and returns the name of a snapshot with all that were acknowledged. After CatchUp,
+// it only has to store the last changes. If those cannot be used, it takes a whole snapshot. The writes stay
+// stopped, even after an error.
+func (s *SafetySnapshots) Finalize(ctx context.Context, earlier string, nodes []Node) (string, error) {
+	defer s.Close()
+	was, err := s.find(ctx, earlier)
 	if err != nil {
-		return "", fmt.Errorf("read the metadata of %s: %w", earlier, err)
+		return "", err
 	}
 	revision, err := s.stopWrites(ctx, nodes)
 	if err != nil {
 		return "", err
 	}
-	if revision == meta.Revision {
-		return earlier, nil
+	if name, ok := s.saveChanges(ctx, was.Meta(), revision); ok {
+		return name, nil
 	}
+	s.Close()
+	meta, err := s.retake(ctx, was.Meta(), nodes)
+	return meta.Name, err
+}
+
+// find returns a safety snapshot, which may be in parts.
+func (s *SafetySnapshots) find(ctx context.Context, name string) (changes.Point, error) {
+	ctx, cancel := context.WithTimeout(ctx, safetyCallTimeout)
+	defer cancel()
+	p, err := changes.Archive{Store: s.Store, Key: s.Key}.Named(ctx, name)
+	if err != nil {
+		return p, fmt.Errorf("read the metadata of %s: %w", name, err)
+	}
+	return p, nil
+}
+
+// retake takes a whole snapshot for the same restore as an earlier one. It needs a quorum.
+func (s *SafetySnapshots) retake(ctx context.Context, earlier snapshot.Meta, nodes []Node) (snapshot.Meta, error) {
 	ctx, stop := progress.WithTimeout(ctx, frozenPatience)
 	defer stop()
-	meta.Signature = ""
-	name, err := s.take(ctx, meta, nodes, false)
-	return name, progress.Explain(ctx, err)
+	earlier.Signature = ""
+	meta, err := s.take(ctx, earlier, nodes, false)
+	return meta, progress.Explain(ctx, err)
 }
 
 // stopWrites returns the last revision.
-func (s SafetySnapshots) stopWrites(ctx context.Context, nodes []Node) (int64, error) {
-	err := errors.New("etcd has no quorum, or port 2379 of the control plane nodes is unreachable")
+func (s *SafetySnapshots) stopWrites(ctx context.Context, nodes []Node) (int64, error) {
+	err := errNoQuorum
 	for _, n := range nodes {
 		if err = s.Members.SetFrozen(ctx, n.Address, true); err != nil {
 			continue
@@ -86,7 +120,7 @@ func (s SafetySnapshots) stopWrites(ctx context.Context, nodes []Node) (int64, e
 }
 
 // ResumeWrites lets etcd accept writes after Finalize. It has no effect on an etcd that accepts them.
-func (s SafetySnapshots) ResumeWrites(ctx context.Context, nodes []Node) error {
+func (s *SafetySnapshots) ResumeWrites(ctx context.Context, nodes []Node) error {
 	ctx, cancel := context.WithTimeout(ctx, safetyCallTimeout)
 	defer cancel()
 	errResumed := errors.New("another member has answered")
@@ -105,20 +139,68 @@ func (s SafetySnapshots) ResumeWrites(ctx context.Context, nodes []Node) error {
 	return errors.Join(errs...)
 }
 
-// Delete deletes a snapshot that Finalize has superseded. The metadata goes first, so that no listed snapshot lacks its data.
-func (s SafetySnapshots) Delete(ctx context.Context, name string) error {
+// Supersede leaves one snapshot that claims to undo the restore, once the marker names it instead of an earlier one.
+// It deletes what that snapshot does not need, and marks its first part as incomplete. Segments are left to the
+// backup's retention, because a continuous backup may use them too.
+func (s *SafetySnapshots) Supersede(ctx context.Context, earlier, name string) error {
 	ctx, cancel := context.WithTimeout(ctx, safetyCallTimeout)
 	defer cancel()
-	if err := s.Store.Delete(ctx, snapshot.MetaName(name)); err != nil {
+	was, err := s.find(ctx, earlier)
+	if err != nil {
 		return err
 	}
-	return s.Store.Delete(ctx, name)
+	is, err := s.find(ctx, name)
+	if err != nil {
+		return err
+	}
+	if is.Parts != nil {
+		if err := s.markIncomplete(ctx, is.Base); err != nil {
+			return err
+		}
+	} else if earlier == name {
+		return nil
+	}
+	// A process that died may have left a record that no marker names.
+	records, err := s.archive(is.Base).ListParts(ctx)
+	if err != nil {
+		return err
+	}
+	var unused []string
+	for _, r := range records {
+		if r.Name != name && (r.Name == earlier || r.Base.Name == was.Base.Name) {
+			unused = append(unused, snapshot.PartsName(r.Name))
+		}
+	}
+	if was.Base.Name != is.Base.Name { // The data goes last, so that no listed snapshot lacks it.
+		unused = append(unused, snapshot.MetaName(was.Base.Name), was.Base.Name)
+	}
+	for _, object := range unused {
+		if err := s.Store.Delete(ctx, object); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
-func (s SafetySnapshots) take(ctx context.Context, meta snapshot.Meta, nodes []Node, withoutQuorum bool) (string, error) {
+func (s *SafetySnapshots) markIncomplete(ctx context.Context, base snapshot.Meta) error {
+	base.UndoOf = fmt.Sprintf("%.*s%s", maxUndoOf-len(incompleteSuffix), base.UndoOf, incompleteSuffix)
+	data, err := base.Sign(s.Key)
+	if err == nil {
+		_, err = s.Store.Put(ctx, snapshot.MetaName(base.Name), bytes.NewReader(data))
+	}
+	return err
+}
+
+func (s *SafetySnapshots) archive(of snapshot.Meta) changes.Archive {
+	return changes.Archive{Store: s.Store, Key: s.Key, Owner: changes.Owner{Namespace: of.Namespace, Cluster: of.Cluster, TalosClusterID: of.TalosClusterID}, Scratch: s.scratch()}
+}
+
+func (s *SafetySnapshots) scratch() string { return filepath.Dir(s.Folder.SnapshotPath()) }
+
+func (s *SafetySnapshots) take(ctx context.Context, meta snapshot.Meta, nodes []Node, withoutQuorum bool) (snapshot.Meta, error) {
 	now, err := s.unusedSecond(ctx)
 	if err != nil {
-		return "", err
+		return snapshot.Meta{}, err
 	}
 	meta.Name, meta.Time, meta.KeyFingerprint = snapshot.SnapshotName(now), now, s.Key.Fingerprint()
 	var sources []stored.Source
@@ -130,17 +212,17 @@ func (s SafetySnapshots) take(ctx context.Context, meta snapshot.Meta, nodes []N
 			Quorum:   func(ctx context.Context) (stored.Quorum, error) { return s.Members.Quorum(ctx, n.Address) },
 		})
 	}
-	taking := stored.Taking{
-		Store: s.Store, Key: s.Key, Inspector: s.Inspector, Scratch: filepath.Dir(s.Folder.SnapshotPath()), Now: s.Now, WithoutQuorum: withoutQuorum,
-	}
-	meta, err = taking.Take(ctx, meta, sources)
-	return meta.Name, err
+	taking := stored.Taking{Store: s.Store, Key: s.Key, Inspector: s.Inspector, Scratch: s.scratch(), Now: s.Now, WithoutQuorum: withoutQuorum}
+	return taking.Take(ctx, meta, sources)
 }
 
 // unusedSecond returns the next second that names no snapshot, since a controller may take one too.
-func (s SafetySnapshots) unusedSecond(ctx context.Context) (time.Time, error) {
+func (s *SafetySnapshots) unusedSecond(ctx context.Context) (time.Time, error) {
 	for at := s.Now().UTC().Truncate(time.Second); ; at = at.Add(time.Second) {
 		_, err := s.Store.Stat(ctx, snapshot.SnapshotName(at))
+		if errors.Is(err, store.ErrNotFound) {
+			_, err = s.Store.Stat(ctx, snapshot.PartsName(snapshot.SnapshotName(at)))
+		}
 		if errors.Is(err, store.ErrNotFound) {
 			return at, nil
 		}

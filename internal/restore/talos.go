@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/guard/restoring"
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/internal/snapshot/recorder"
 	"github.com/quorate/quorate/internal/snapshot/stored"
 	"github.com/quorate/quorate/internal/talos"
 )
@@ -100,6 +101,11 @@ func (t *Talos) Quorum(ctx context.Context, address string) (stored.Quorum, erro
 		return stored.Quorum{}, err
 	}
 	return stored.QuorumBy(ctx, r, t.member(address))
+}
+
+// Watchable implements Members.
+func (t *Talos) Watchable(n Node) recorder.Source {
+	return recorder.MemberAt(n.Machine, t.member(n.Address))
 }
 
 // SetFrozen implements Members.

@@ -36,7 +36,7 @@ func TestPrepare(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if m.Own != "cp-1" || m.Target != "cp-2" || m.Step != v1alpha1.StepWiping || m.Pinned.Floor != 902+snapshot.RevisionBump || m.Pinned.Undo != "etcd-20300102T145900Z.snapshot.age" {
+	if m.Own != "cp-1" || m.Target != "cp-2" || m.Step != v1alpha1.StepWiping || m.Pinned.Floor != 902+snapshot.RevisionBump || m.Pinned.Undo != "etcd-20300102T145900Z.snapshot.age" || m.Pinned.UndoWarning == "" {
 		t.Errorf("own %s, target %s, step %s, pinned %+v", m.Own, m.Target, m.Step, m.Pinned)
 	}
 	want := "[{cp-1 node-cp-1 192.0.2.1:50000 controlplane 1 [https://cp-1:2380] boot-node-cp-1 [ETCD]"

@@ -130,6 +130,6 @@ func (r *Recovery) undo(ctx context.Context, p *Plan, restoration string) (strin
 	return name, nil
 }
 
-func (r *Recovery) safetySnapshots() restore.SafetySnapshots {
-	return restore.SafetySnapshots{Members: r.Members, Store: r.Store, Key: r.Key, Inspector: r.worker(), Folder: r.Folder, Now: r.Now}
+func (r *Recovery) safetySnapshots() *restore.SafetySnapshots {
+	return &restore.SafetySnapshots{Members: r.Members, Store: r.Store, Key: r.Key, Inspector: r.worker(), Folder: r.Folder, Now: r.Now}
 }

@@ -21,6 +21,7 @@ import (
 	"github.com/quorate/quorate/internal/restore"
 	"github.com/quorate/quorate/internal/restore/running"
 	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/internal/snapshot/recorder"
 	"github.com/quorate/quorate/internal/snapshot/sample"
 	"github.com/quorate/quorate/internal/snapshot/stored"
 	"github.com/quorate/quorate/internal/store"
@@ -136,6 +137,10 @@ func (m membersOf) Standing(_ context.Context, address string) (stored.Standing,
 
 func (m membersOf) Quorum(context.Context, string) (stored.Quorum, error) {
 	return stored.Quorum{ClusterID: 9, Revision: 11}, nil
+}
+
+func (membersOf) Watchable(n restore.Node) recorder.Source {
+	return recorder.Source{Name: n.Machine, Connect: func(context.Context) (recorder.Member, error) { return nil, etcd.ErrUnreached }}
 }
 
 func (membersOf) SetFrozen(context.Context, string, bool) error { return nil }

@@ -173,7 +173,8 @@ func (p *Preparation) Stage(ctx context.Context, undo string, latest int64) (*re
 	if err != nil {
 		return nil, err
 	}
-	pinned.Floor, pinned.Undo = resealed.Revision, undo
+	pinned.Floor = resealed.Revision
+	pinned.SetUndo(undo)
 	restored := restore.Snapshot{Name: meta.Name, Time: meta.Time, Revision: revision, Target: p.Facts.Target, Resolved: p.Facts.Resolved()}
 	if restored.Resolved != nil && restored.Resolved.Time != nil {
 		restored.Time = restored.Resolved.Time.UTC()

@@ -109,6 +109,9 @@ func (j *Job) Run(ctx context.Context) (Result, error) {
 	job.Limits = j.Limits.filled()
 	r := &run{Job: &job, pause: job.Limits.Poll, refusals: map[restoring.Kind]int{}}
 	r.hold = hold{job: &job}
+	if job.Safety != nil {
+		defer job.Safety.Close()
+	}
 	result, err := r.runOrPause(ctx)
 	r.resumeWrites(ctx, result)
 	if errors.Is(context.Cause(ctx), ErrEnding) && r.begun {
@@ -190,8 +193,8 @@ type run struct {
 	source source
 	// seen is the last observation.
 	seen restoring.Observation
-	// finalized is set once this run has tried to bring the safety snapshot up to date.
-	finalized bool
+	// caughtUp and finalized are set once this run has tried the two steps that bring the safety snapshot up to date.
+	caughtUp, finalized bool
 	// refusals count answers without a code in a row.
 	refusals map[restoring.Kind]int
 	pause    time.Duration
@@ -269,12 +272,18 @@ func (r *run) pass(ctx context.Context) error {
 	return r.carryOut(ctx, before, decision)
 }
 
-// nextDecision decides, and observes a second time if the decision asks for that or a snapshot
+// nextDecision decides, and observes again if the decision asks for that or a snapshot
 // had to be fetched or taken first.
 func (r *run) nextDecision(ctx context.Context) (restoring.Decision, error) {
 	decision := r.decide(ctx)
 	if needsSnapshot(decision) && r.source == nowhere {
 		if err := r.stage(ctx); err != nil {
+			return decision, err
+		}
+		decision = r.decide(ctx)
+	}
+	if r.needsFinalSnapshot(decision) && !r.caughtUp {
+		if err := r.catchUp(ctx); err != nil {
 			return decision, err
 		}
 		decision = r.decide(ctx)
@@ -328,7 +337,9 @@ func (r *run) pollInterval() time.Duration {
 func (r *run) end(ctx context.Context) (Result, error) {
 	outcome, why := Done, ""
 	if r.marker.Failure != "" {
-		outcome, why = Paused, r.marker.Failure
+		if outcome, why = Paused, r.marker.Failure; r.isBeforeWipe(r.marker) {
+			r.warnOfResumedWrites()
+		}
 	}
 	r.reportNote(r.marker.LastNote)
 	giveUp := r.Clock.Now().Add(lastSaveTimeout)

@@ -165,7 +165,7 @@ func (j *Jobs) job(cluster types.NamespacedName, folder *restore.Folder, at stor
 		Report:  func(p Progress) { j.report(cluster, p) },
 	}
 	if w.Members != nil {
-		job.Safety = restore.SafetySnapshots{Members: w.Members, Store: w.Store, Key: w.Key, Inspector: &snapshot.Worker{}, Folder: folder, Now: time.Now}
+		job.Safety = &restore.SafetySnapshots{Members: w.Members, Store: w.Store, Key: w.Key, Inspector: &snapshot.Worker{}, Folder: folder, Now: time.Now}
 	}
 	return job
 }

@@ -8,9 +8,9 @@ import (
 )
 
 // points are all calls of a restore without a fault.
-func points(t *testing.T, own string) []string {
+func points(t *testing.T, own string, podLost bool) []string {
 	p := newPlay()
-	p.own = own
+	p.own, p.podLost, p.undo = own, podLost, true
 	p.run(t)
 	p.check(t)
 	slices.Sort(p.calls.points)
@@ -28,7 +28,8 @@ func kinds(point string) []string {
 
 // Every call of the whole restore is where the process dies, before it and after it, and
 // is started again in its pod or comes back as another one without a folder; where the
-// answer is lost, the store goes away for a minute, and each node reboots.
+// answer is lost, the store goes away for a minute, and each node reboots. The safety
+// snapshot has every acknowledged write, or a warning.
 //
 // covers: C-15, C-20, C-26
 func TestCrashMatrix(t *testing.T) {
@@ -43,7 +44,7 @@ func TestCrashMatrix(t *testing.T) {
 }
 
 func matrix(t *testing.T, own string, podLost bool) {
-	all := points(t, own)
+	all := points(t, own, podLost)
 	runs, persons, extra, longest := 0, 0, 0, newPlay()
 	for _, point := range all {
 		for _, kind := range kinds(point) {
@@ -52,7 +53,7 @@ func matrix(t *testing.T, own string, podLost bool) {
 				continue // the same as with the pod
 			}
 			p := newPlay()
-			p.own, p.podLost, p.fault = own, podLost, fault{point, kind}
+			p.own, p.podLost, p.undo, p.fault = own, podLost, true, fault{point, kind}
 			p.run(t)
 			p.check(t)
 			if !p.calls.fired {

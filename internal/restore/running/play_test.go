@@ -22,6 +22,8 @@ type play struct {
 	own string
 	// podLost has a process that died come back as another one without its folder.
 	podLost bool
+	// undo gives the restore a safety snapshot. etcd has compacted the changes since then if podLost is set.
+	undo    bool
 	fault   fault
 	prepare func(*world, *restore.Marker)
 	limits  Limits
@@ -79,6 +81,13 @@ func (p *play) mark() {
 		m.Nodes = append(m.Nodes, restore.Node{Machine: n.name, NodeName: n.name, Address: n.address, Role: n.role, Volumes: []string{"ETCD"}})
 	}
 	m.Target = restoring.Target(m.Nodes, p.own)
+	if p.undo {
+		m.Pinned.SetUndo("first")
+		p.w.writes.snapshots = map[string]savedWrites{"first": {base: "first"}}
+		if p.podLost {
+			p.w.writes.compacted = 1
+		}
+	}
 	if p.prepare != nil {
 		p.prepare(p.w, m)
 	}
@@ -107,6 +116,9 @@ func (p *play) process() bool {
 	own := p.host(proc)
 	job := &Job{Nodes: proc, Etcd: proc, Store: shop{proc}, Key: key, Desk: desk{proc, p.desk}, Decrypt: unseal, Identity: p.desk.id,
 		Here: own, Ordered: p.ordered, Log: logr.Discard(), Limits: p.limits, Report: func(g Progress) { p.notes = append(p.notes, g.Note) }}
+	if p.undo {
+		job.Safety = &saver{p: proc}
+	}
 	result, err := job.Run(ctx)
 	p.ordered = false
 	if err == nil {
@@ -175,6 +187,9 @@ func (p *play) check(t *testing.T) {
 	if p.result.Outcome != Done {
 		t.Errorf("%s: got %s (%s), want Done; the last notes: %v", p.named(), p.result.Outcome, p.result.Why, p.notes[max(0, len(p.notes)-3):])
 		return
+	}
+	if p.undo {
+		p.checkUndo(t)
 	}
 	last := p.w.lineages[len(p.w.lineages)-1]
 	voters := 0

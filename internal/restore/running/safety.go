@@ -3,7 +3,6 @@ package running
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 
 	"github.com/quorate/quorate/api/v1alpha1"
@@ -14,14 +13,18 @@ import (
 )
 
 // The controller needs a writable API while it prepares a restore, so the safety snapshot that it takes
-// then lacks the later writes. The job needs no API. It stops the writes just before the first wipe, and
-// replaces that snapshot. If it cannot, the restore continues with the first one and says so.
+// then lacks the later writes. The job needs no API. It stores the changes since that snapshot, and stops the
+// writes just before the first wipe, for the last changes only. If it cannot, the restore continues with the
+// first snapshot and says so. Nothing whose duration depends on the database's size belongs between the stop
+// and the wipe.
 
 // Safety is implemented by [restore.SafetySnapshots].
 type Safety interface {
+	CatchUp(ctx context.Context, earlier string, nodes []restore.Node) (string, error)
 	Finalize(ctx context.Context, earlier string, nodes []restore.Node) (string, error)
 	ResumeWrites(ctx context.Context, nodes []restore.Node) error
-	Delete(ctx context.Context, name string) error
+	Supersede(ctx context.Context, earlier, name string) error
+	Close()
 }
 
 func (r *run) needsFinalSnapshot(d restoring.Decision) bool {
@@ -36,11 +39,39 @@ func (r *run) servingNodes() []restore.Node {
 	return slices.DeleteFunc(r.marker.ControlPlanes(), func(n restore.Node) bool { return r.seen.Nodes[n.Machine].Etcd == nil })
 }
 
-func (r *run) takeFinalSnapshot(ctx context.Context) error {
-	if err := r.check(ctx); err != nil {
+// catchUp does the slow part while writes continue. After a failure, takeFinalSnapshot has more to do.
+func (r *run) catchUp(ctx context.Context) error {
+	name, failure, err := r.updateSnapshot(ctx, "adding the latest changes to the safety snapshot", r.Safety.CatchUp)
+	if err != nil {
 		return err
 	}
-	const note = "stopping etcd's writes and updating the safety snapshot"
+	if r.caughtUp = true; failure != nil {
+		r.Log.Info("failed to record the changes since the safety snapshot", "why", failure.Error())
+	}
+	if name == r.marker.Pinned.Undo {
+		return nil
+	}
+	return r.pinSnapshot(ctx, name)
+}
+
+func (r *run) takeFinalSnapshot(ctx context.Context) error {
+	name, failure, err := r.updateSnapshot(ctx, "stopping etcd's writes and updating the safety snapshot", r.Safety.Finalize)
+	if err != nil {
+		return err
+	}
+	if r.finalized = true; failure != nil {
+		r.marker.Pinned.WarnOfUndo(conditions.OneLine(failure))
+		return nil
+	}
+	r.marker.Pinned.UndoWarning = ""
+	return r.pinSnapshot(ctx, name)
+}
+
+// updateSnapshot calls update as the owner of the restore. failure is update's, and err means that the job cannot go on.
+func (r *run) updateSnapshot(ctx context.Context, note string, update func(context.Context, string, []restore.Node) (string, error)) (name string, failure, err error) {
+	if err := r.check(ctx); err != nil {
+		return "", nil, err
+	}
 	r.reportNote(note)
 	taking, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -51,31 +82,40 @@ func (r *run) takeFinalSnapshot(ctx context.Context) error {
 			cancel(err)
 		}
 	})
-	began, earlier := r.Clock.Now(), r.marker.Pinned.Undo
-	name, err := r.Safety.Finalize(taking, earlier, r.servingNodes())
-	if taking.Err() != nil {
-		return context.Cause(taking)
-	}
-	r.finalized, r.marker.Since = true, r.marker.Since.Add(r.Clock.Since(began)) // The snapshot has had its own deadline.
-	if err != nil {
-		r.marker.Pinned.UndoWarning = fmt.Sprintf("That snapshot may lack the last writes before the wipe: %.500s.", conditions.OneLine(err))
-		return nil
-	}
-	r.marker.Pinned.Undo, r.marker.Pinned.UndoWarning = name, ""
-	if err := r.save(ctx, true); err != nil || r.behind || name == earlier {
+	began := r.Clock.Now()
+	name, failure = update(taking, r.marker.Pinned.Undo, r.servingNodes())
+	r.marker.Since = r.marker.Since.Add(r.Clock.Since(began)) // The snapshot has had its own deadline.
+	return name, failure, context.Cause(taking)
+}
+
+// pinSnapshot makes a snapshot the safety snapshot. The earlier one stays unless the store's marker names the new one.
+func (r *run) pinSnapshot(ctx context.Context, name string) error {
+	earlier := r.marker.Pinned.Undo
+	r.marker.Pinned.Undo = name
+	if err := r.save(ctx, true); err != nil || r.behind {
 		return err
 	}
-	if err := r.Safety.Delete(ctx, earlier); err != nil {
-		r.Log.Info("failed to delete the first safety snapshot, which will expire", "name", earlier, "why", err.Error())
+	if err := r.Safety.Supersede(ctx, earlier, name); err != nil {
+		r.Log.Info("failed to retire the earlier safety snapshot, which will expire", "name", earlier, "why", err.Error())
 	}
 	return nil
+}
+
+// isBeforeWipe reports whether the writes may have been stopped for an etcd that still exists.
+func (r *run) isBeforeWipe(m *restore.Marker) bool {
+	return r.Safety != nil && m.Pinned.Undo != "" && m.Step == v1alpha1.StepWiping
+}
+
+// warnOfResumedWrites is for a next job that finds no quorum, and so cannot add those writes to the snapshot.
+func (r *run) warnOfResumedWrites() {
+	r.marker.Pinned.WarnOfUndo("etcd accepted writes while the restore was interrupted")
 }
 
 // resumeWrites keeps a job that has ended early from leaving the old etcd read-only, in which state
 // Kubernetes could not start another manager. The next job stops the writes again.
 func (r *run) resumeWrites(ctx context.Context, ended Result) {
 	m := ended.Marker
-	if r.Safety == nil || m.Pinned.Undo == "" || m.Step != v1alpha1.StepWiping {
+	if !r.isBeforeWipe(&m) {
 		return
 	}
 	ctx = context.WithoutCancel(ctx)
@@ -85,6 +125,12 @@ func (r *run) resumeWrites(ctx context.Context, ended Result) {
 	if ended.Outcome != Paused {
 		if current, _, err := r.load(ctx); err == nil && current.Owner.Identity != r.identity {
 			return // The new owner relies on the stopped writes.
+		}
+	}
+	if ended.Outcome == "" { // A job that pauses has saved the warning with its failure.
+		r.warnOfResumedWrites()
+		if err := r.save(ctx, true); err != nil {
+			r.Log.Info("failed to record that etcd's writes are resumed", "why", err.Error())
 		}
 	}
 	if err := r.Safety.ResumeWrites(ctx, m.ControlPlanes()); err != nil {

@@ -1,6 +1,7 @@
 package running
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -12,10 +13,16 @@ import (
 	"github.com/quorate/quorate/internal/restore"
 )
 
-// fakeSafety records its calls. during runs while the writes are stopped.
+// fakeSafety records its calls. catchUp runs before the writes are stopped, and during afterwards.
 type fakeSafety struct {
-	during func() error
-	calls  []string
+	catchUp func() (string, error)
+	during  func() error
+	calls   []string
+}
+
+func (f *fakeSafety) CatchUp(context.Context, string, []restore.Node) (string, error) {
+	f.calls = append(f.calls, "catch up")
+	return f.catchUp()
 }
 
 func (f *fakeSafety) Finalize(context.Context, string, []restore.Node) (string, error) {
@@ -28,48 +35,53 @@ func (f *fakeSafety) ResumeWrites(context.Context, []restore.Node) error {
 	return nil
 }
 
-func (f *fakeSafety) Delete(_ context.Context, name string) error {
-	f.calls = append(f.calls, "delete "+name)
+func (f *fakeSafety) Supersede(_ context.Context, earlier, _ string) error {
+	f.calls = append(f.calls, "supersede "+earlier)
 	return nil
 }
 
+func (f *fakeSafety) Close() { f.calls = append(f.calls, "close") }
+
 func TestFinalSafetySnapshot(t *testing.T) {
+	const mayLackWrites = "That snapshot may lack the last writes before the wipe: "
+	const resumed = mayLackWrites + "etcd accepted writes while the restore was interrupted."
+	takeOver := func(p *play, _ func()) {
+		m, _ := restore.Decode(p.w.store.objects[restore.MarkerName].data)
+		m.Fence, m.Owner.Identity = m.Fence+1, "a person"
+		p.w.store.mark(m)
+	}
+	long, full := func(*play, func()) { <-time.After(3 * time.Hour) }, errors.New("the store is full")
 	for name, c := range map[string]struct {
-		during               func(p *play, terminate func())
-		err                  error
+		before, during       func(p *play, terminate func())
+		base                 string
+		behind, err          error
 		outcome              Outcome
 		undo, warning, calls string
 	}{
-		"replaces the first": {outcome: Done, undo: "final", calls: "finalize, delete first"},
-		"takes longer than a restore may": {
-			during:  func(*play, func()) { <-time.After(3 * time.Hour) },
-			outcome: Done, undo: "final", calls: "finalize, delete first",
+		"replaces the first":              {outcome: Done, undo: "final", calls: "finalize, supersede first"},
+		"takes longer than a restore may": {before: long, during: long, outcome: Done, undo: "final", calls: "finalize, supersede first"},
+		"the catch-up fails":              {behind: full, outcome: Done, undo: "final", calls: "finalize, supersede first"},
+		"needs a new base":                {base: "second", outcome: Done, undo: "final", calls: "supersede first, finalize, supersede second"},
+		"fails":                           {err: full, outcome: Done, undo: "first", warning: mayLackWrites + "the store is full.", calls: "finalize"},
+		"fails after a new base": {
+			base: "second", err: full, outcome: Done, undo: "second", warning: mayLackWrites + "the store is full.", calls: "supersede first, finalize",
 		},
-		"fails": {
-			err:     errors.New("the store is full"),
-			outcome: Done, undo: "first", warning: "That snapshot may lack the last writes before the wipe: the store is full.", calls: "finalize",
-		},
-		"the process is terminated": {during: func(_ *play, terminate func()) { terminate() }, undo: "first", calls: "finalize, resume"},
+		"the process is terminated": {during: func(_ *play, terminate func()) { terminate() }, undo: "first", warning: resumed, calls: "finalize, resume"},
 		"no node is wiped": {
 			during: func(p *play, _ func()) {
 				for _, n := range p.w.nodes {
 					n.deaf = true
 				}
 			},
-			outcome: Paused, undo: "final", calls: "finalize, delete first, resume",
+			outcome: Paused, undo: "final", warning: resumed, calls: "finalize, supersede first, resume",
 		},
 		"the marker is deleted": {
 			during:  func(p *play, _ func()) { delete(p.w.store.objects, restore.MarkerName) },
 			outcome: Lost, undo: "final", calls: "finalize, resume",
 		},
-		"another process takes over": {
-			during: func(p *play, _ func()) {
-				m, _ := restore.Decode(p.w.store.objects[restore.MarkerName].data)
-				m.Fence, m.Owner.Identity = m.Fence+1, "a person"
-				p.w.store.mark(m)
-			},
-			outcome: Lost, undo: "final", calls: "finalize",
-		},
+		"another process takes over":                 {during: takeOver, outcome: Lost, undo: "final", calls: "finalize"},
+		"another process takes over in the catch-up": {before: takeOver, outcome: Lost, undo: "first"},
+		"another process takes over from a new base": {before: takeOver, base: "second", outcome: Lost, undo: "second"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -87,14 +99,26 @@ func TestFinalSafetySnapshot(t *testing.T) {
 					}
 					return c.err
 				}}
+				safety.catchUp = func() (string, error) {
+					if c.before != nil {
+						c.before(p, func() { end(ErrEnding) })
+					}
+					return cmp.Or(c.base, "first"), c.behind
+				}
 				job := p.second(p.desk.id, false)
 				job.Safety = safety
 				got, err := job.Run(ctx)
-				if pinned := got.Marker.Pinned; got.Outcome != c.outcome || pinned.Undo != c.undo || pinned.UndoWarning != c.warning {
+				pinned := got.Marker.Pinned
+				if got.Outcome != Lost {
+					stored, _ := restore.Decode(p.w.store.objects[restore.MarkerName].data)
+					pinned = stored.Pinned
+				}
+				if got.Outcome != c.outcome || pinned.Undo != c.undo || pinned.UndoWarning != c.warning {
 					t.Errorf("got %q (%s, %v) with %+v, want %q with snapshot %s and warning %q", got.Outcome, got.Why, err, pinned, c.outcome, c.undo, c.warning)
 				}
-				if calls := strings.Join(safety.calls, ", "); calls != c.calls {
-					t.Errorf("got the calls %q, want %q", calls, c.calls)
+				want := strings.TrimSuffix("catch up, "+c.calls, ", ") + ", close"
+				if calls := strings.Join(safety.calls, ", "); calls != want {
+					t.Errorf("got the calls %q, want %q", calls, want)
 				}
 			})
 		})

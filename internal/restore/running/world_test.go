@@ -28,6 +28,7 @@ type world struct {
 	wipes    int
 	// unstarted are learners that were added and never started, by their IDs.
 	unstarted map[uint64]bool
+	writes    writes
 }
 
 // lineage is an etcd: members, and whether it came of the snapshot.
@@ -105,6 +106,9 @@ func (w *world) advance() {
 		w.failIfFinal()
 	}
 	w.at = now
+	if w.writes.snapshots != nil && !w.writes.frozen && w.alive(w.lineages[0]) {
+		w.writes.acknowledged++
+	}
 }
 
 // first is the earliest event until now.
