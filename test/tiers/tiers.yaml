@@ -129,7 +129,7 @@ packages:
     default: long
     quick: [TestLiveRestore]
     ci: [TestContainerIsKilled, TestControllerOnAControlPlane]
-    minutes: 18
+    minutes: 21
     alone:
       TestRestoreOfALargeDatabase: 12
       TestRestoreToATarget: 5

@@ -226,8 +226,8 @@ func (f *factory) restore(t *testing.T) {
 	until(t, "the backup to go on", func(ctx context.Context) error {
 		backup := &v1alpha1.TalosEtcdBackup{}
 		err := f.Client.Get(ctx, key("daily"), backup)
-		if s := backup.Status; err == nil && (len(s.Snapshots) != 2 || s.ObservedBackupRequest == "") {
-			err = fmt.Errorf("want only the requested snapshot and the safety snapshot, got %+v", s)
+		if s := backup.Status; err == nil && (len(s.Snapshots) != 2 || s.Snapshots[0].InParts || s.ObservedBackupRequest == "") {
+			err = fmt.Errorf("want only the requested snapshot and the merged safety snapshot, got %+v", s)
 		}
 		return err
 	})

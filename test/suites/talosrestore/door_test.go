@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net/http"
 	"path"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -13,6 +14,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/quorate/quorate/internal/restore"
+	"github.com/quorate/quorate/internal/snapshot"
 	sim "github.com/quorate/quorate/test/harness/faketalos"
 	"github.com/quorate/quorate/test/harness/s3"
 )
@@ -157,6 +159,10 @@ func storeCall(r *http.Request) string {
 		what = "marker"
 	case restore.IsPinned(name):
 		what = "copy"
+	case strings.HasPrefix(name, "changes-"):
+		what = "segment"
+	case strings.HasSuffix(name, snapshot.PartsName("")):
+		what = "record"
 	}
 	switch {
 	case what == "other":

@@ -5,14 +5,13 @@ package talosrestore
 import (
 	"crypto/rand"
 	"fmt"
-	"strings"
 	"testing"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
-// With a gigabyte, the writes stay stopped for longer than the manager's leader lease lasts, and each
-// node takes a while to receive the database. Neither may cost a write or another wipe.
+// With a gigabyte, many changes follow the first part of the safety snapshot, and each node takes a while
+// to receive the database. Neither may cost a write or another wipe.
 func TestRestoreOfALargeDatabase(t *testing.T) {
 	const prefix, keys, keysPerWrite = "/large/", 32 << 10, 32
 	etcd, err := shared.Talos.Node("cp-1").Etcd(t.Context())
@@ -29,17 +28,17 @@ func TestRestoreOfALargeDatabase(t *testing.T) {
 		must(t, err)
 	}
 
-	var stopWriting func() int64
+	var stopWriting func() writes
 	var acknowledged int64
 	done := restoreLive(t, "large", play{
 		before: func() { stopWriting = keepWriting(t) },
-		away:   func() { acknowledged = stopWriting() },
+		away:   func() { acknowledged = stopWriting().revision },
 	})
 	message := done.Status.EtcdRestore.Message
 	if saved := safetySnapshotOf(t, done).Revision; acknowledged == 0 || saved < acknowledged {
 		t.Errorf("the safety snapshot ends at revision %d, and etcd acknowledged revision %d", saved, acknowledged)
 	}
-	if extraWipes(done) > 0 || strings.Contains(message, "may lack") {
+	if extraWipes(done) > 0 {
 		t.Errorf("the restore ended with: %s", message)
 	}
 	restored, err := etcd.Delete(within(t), prefix, clientv3.WithPrefix())

@@ -30,11 +30,11 @@ import (
 func TestLiveRestore(t *testing.T) {
 	var seen cache.Store
 	var marker []byte
-	var stopWriting func() int64
+	var stopWriting func() writes
 	var acknowledged int64
 	done := restoreLive(t, "on-a-worker", play{
 		before: func() { seen, stopWriting = informs(t, "worker-1"), keepWriting(t) },
-		away:   func() { marker, acknowledged = markerAsStored(t), stopWriting() },
+		away:   func() { marker, acknowledged = markerAsStored(t), stopWriting().revision },
 	})
 	if saved := safetySnapshotOf(t, done).Revision; acknowledged == 0 || saved < acknowledged {
 		t.Errorf("the safety snapshot ends at revision %d, and etcd acknowledged revision %d", saved, acknowledged)

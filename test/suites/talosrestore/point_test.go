@@ -64,9 +64,10 @@ type site struct {
 // sites are the calls that change something, and those that a restore stands or falls
 // with: of the machines, of the store, and of the API, where the status is seen change.
 var sites = []site{
-	{"EtcdSnapshot", 2, allKinds}, {"Reset", 3, allKinds}, {"EtcdRecover", 1, allKinds}, {"Bootstrap", 1, allKinds},
+	{"EtcdSnapshot", 1, allKinds}, {"Reset", 3, allKinds}, {"EtcdRecover", 1, allKinds}, {"Bootstrap", 1, allKinds},
 	{"EtcdAlarmList", 1, allKinds}, {"ServiceRestart", 1, allKinds},
 	{"PUT marker", 6, allKinds}, {"GET marker", 5, allKinds}, {"PUT copy", 1, allKinds}, {"DELETE copy", 1, allKinds}, {"DELETE marker", 1, allKinds},
+	{"PUT segment", 1, allKinds}, {"GET segment", 1, allKinds}, {"PUT record", 1, allKinds}, {"GET record", 1, allKinds},
 	{stepCall + "Wiping", 1, onlyAfter}, {stepCall + "Rejoining", 1, onlyAfter}, {stepCall + "Reconciling", 1, onlyAfter},
 }
 
