@@ -126,6 +126,7 @@ var attentionConditions = map[string]string{
 	v1alpha1.ConditionSnapshotsUnproved: "has untrusted snapshots",
 	v1alpha1.ConditionSnapshotsVanished: "has lost snapshots",
 	v1alpha1.ConditionScratchSpaceLow:   "is outgrowing the manager's disk",
+	v1alpha1.ConditionMergeFailed:       "cannot merge a safety snapshot",
 	v1alpha1.ConditionMarkerUnproved:    "has an untrusted restore marker",
 }
 
