@@ -58,8 +58,6 @@ type Entry struct {
 	// MetaObject is the object beside it, MetaSum its SHA-256 where it is not signed.
 	MetaObject store.Info
 	MetaSum    string
-	// InParts is set for a safety snapshot that is not merged yet. No object has its name.
-	InParts bool
 }
 
 // Unproved is a snapshot for which nobody vouches, and why.

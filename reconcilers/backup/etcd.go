@@ -79,12 +79,13 @@ func (c *etcdSubject) request() *v1alpha1.SnapshotRequest {
 }
 
 // safetyRequest leaves the request to the backup that the operation names. Two parts in another store would only delay it.
+// A paused Etcd keeps the request of an operation that has ended.
 func (c *etcdSubject) safetyRequest(ctx context.Context) (*v1alpha1.SnapshotRequest, error) {
 	if c.etcd == nil || c.request() == nil || !c.request().InParts {
 		return nil, nil
 	}
 	op, err := cycle.Get[v1alpha1.EtcdOperation](ctx, c.Live, client.ObjectKey{Namespace: c.object.Namespace, Name: c.request().UndoOf})
-	if op == nil || op.Spec.Restore == nil || op.Spec.Restore.BackupRef.Name != c.object.Name {
+	if op == nil || op.Ended() || op.Spec.Restore == nil || op.Spec.Restore.BackupRef.Name != c.object.Name {
 		return nil, err
 	}
 	return c.request(), nil

@@ -36,14 +36,12 @@ func isFirstPart(m snapshot.Meta) bool {
 	return m.ForRecording && strings.HasPrefix(m.Request, firstPartRequest)
 }
 
-func entryOf(record changes.Parts) Entry { return Entry{Meta: record.Meta(), InParts: true} }
-
 // addRecords lists the snapshots that exist only in parts.
 func (c *Catalog) addRecords(records []changes.Parts) {
 	c.records = records
 	for _, r := range records {
 		if !slices.ContainsFunc(c.Whole, func(e Entry) bool { return e.Name == r.Name }) {
-			c.add(entryOf(r))
+			c.add(Entry{Meta: r.Meta()})
 		}
 	}
 }

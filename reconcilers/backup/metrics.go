@@ -98,7 +98,7 @@ func (m *Metrics) observe(b v1alpha1.Backup, seen *Catalog, now time.Time) {
 	if e := seen.newest(now); e != nil {
 		at, size = float64(e.Time.Unix()), float64(e.Size)
 	}
-	m.of(b).snapshots.WithLabelValues(b.GetNamespace(), b.GetName()).Set(float64(len(seen.Whole)))
+	m.of(b).snapshots.WithLabelValues(b.GetNamespace(), b.GetName()).Set(float64(len(seen.listed())))
 	m.of(b).newest.WithLabelValues(b.GetNamespace(), b.GetName()).Set(at)
 	m.of(b).size.WithLabelValues(b.GetNamespace(), b.GetName()).Set(size)
 	m.of(b).unproved.WithLabelValues(b.GetNamespace(), b.GetName()).Set(float64(len(seen.Unproved)))

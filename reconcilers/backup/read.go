@@ -89,9 +89,10 @@ func Read(ctx context.Context, s store.Store, namespace, cluster, id string) (Ca
 	return c, err
 }
 
-// ReadProved is the catalog of a backup's snapshots, by the keys of its cluster.
+// ReadProved is the catalog of a backup's snapshots, by the keys of its cluster. Like the status, it omits the parts of safety snapshots.
 func ReadProved(ctx context.Context, s store.Store, b v1alpha1.Backup, keys Keys) (Catalog, error) {
 	c, _, err := read(ctx, s, ownerOf(b, keys), nil)
+	c.Whole = c.listed()
 	return c, err
 }
 

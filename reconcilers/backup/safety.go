@@ -100,6 +100,7 @@ func (c *backupCycle) requestFirstPart(ctx context.Context) error {
 	if request == nil {
 		return nil
 	}
+	c.AgainWithin(unwell) // The end of the operation starts no reconcile.
 	c.wanted, c.requested, c.forRecording = false, "", true
 	c.urgent = c.waits(c.backup.GetUID()).last.Unix() <= request.Since.Unix()
 	if status == nil { // A listed snapshot without status.safety tells the Etcd that the CRD is too old.
@@ -238,7 +239,7 @@ func (r *Reconciler) reportSecondPart(ctx context.Context, name client.ObjectKey
 			if s := &b.Status; failure != nil {
 				s.Safety.Failure = failureText("Cannot save the last changes", failure)
 			} else if !slices.ContainsFunc(s.Snapshots, func(s v1alpha1.Snapshot) bool { return s.Name == second.saved.Name }) {
-				s.Snapshots = append(listOf([]Entry{entryOf(*second.saved)}, false), s.Snapshots[:min(len(s.Snapshots), maxListed-1)]...)
+				s.Snapshots = append(listOf([]Entry{{Meta: second.saved.Meta()}}, false), s.Snapshots[:min(len(s.Snapshots), maxListed-1)]...)
 			}
 		})
 		if !apierrors.IsConflict(err) {
