@@ -4,8 +4,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/quorate/quorate/internal/base/dial"
 )
 
 // A pod's name appears in DNS about a second after its first container has started. If anybody looks the
@@ -15,7 +13,7 @@ import (
 
 // publishDelay returns how long DNS may take to publish a new pod's name. Tests replace it.
 var publishDelay = func() time.Duration {
-	if dial.ClusterDomain() == "" {
+	if clusterDomain() == "" {
 		return 0
 	}
 	return 2 * time.Second

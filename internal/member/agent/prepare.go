@@ -58,6 +58,8 @@ func (a *Agent) Prepare(ctx context.Context) error {
 		done, err := a.try(ctx, began)
 		var passing refusal
 		switch {
+		case done && err == nil:
+			return a.writeHosts(ctx, began)
 		case done:
 			return err
 		case err == nil:

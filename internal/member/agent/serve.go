@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"sync/atomic"
 	"time"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -14,9 +15,13 @@ import (
 
 	"github.com/quorate/quorate/guard/rejoin"
 	"github.com/quorate/quorate/internal/base/dial"
+	"github.com/quorate/quorate/internal/base/pause"
 )
 
 const (
+	// WaitingProbePath is for a readiness probe whose timeout is at least five seconds.
+	WaitingProbePath = "/readyz?wait=true"
+	holdProbeFor     = 4500 * time.Millisecond
 	// readyTimeout bounds the read behind a probe.
 	readyTimeout    = 2 * time.Second
 	shutdownTimeout = 5 * time.Second
@@ -33,7 +38,7 @@ func (a *Agent) Serve(ctx context.Context, address string) error {
 	}
 	var err error
 	if a.beside, _, err = net.SplitHostPort(address); err == nil {
-		err = serve(ctx, address, a.routes(ctx), a.Promote, a.Keep, a.Sweep)
+		err = serve(ctx, address, a.routes(ctx), a.Promote, a.Keep, a.Sweep, a.expireHosts)
 	}
 	if err != nil {
 		return fmt.Errorf("serve probes: %w", err)
@@ -70,15 +75,32 @@ func serve(ctx context.Context, address string, handler http.Handler, tasks ...f
 func (a *Agent) routes(ctx context.Context) http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusOK) })
-	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, r *http.Request) {
-		if err := a.Ready(r.Context()); err != nil {
-			http.Error(w, err.Error(), http.StatusServiceUnavailable)
-		}
-	})
+	mux.Handle("GET /readyz", readyHandler(ctx, a.Ready))
 	mux.Handle("GET "+oldEntriesPath, &cachedAnswer{keep: foundFor, read: func() any { return witnessAnswer(a.oldEntries(ctx)) }})
 	mux.Handle("GET "+damagePath, &cachedAnswer{keep: damageFor, read: func() any { return witnessAnswer(a.damage(ctx)) }})
 	mux.Handle("GET "+diskPath, a.diskHandler(ctx, true))
 	return mux
+}
+
+// readyHandler holds a request for WaitingProbePath until the member is ready for the first time. The kubelet
+// then learns that at once, and need not probe more often for the rest of the pod's life.
+func readyHandler(serving context.Context, ready func(context.Context) error) http.HandlerFunc {
+	var wasReady atomic.Bool
+	return func(w http.ResponseWriter, r *http.Request) {
+		ctx, cancel := context.WithTimeout(r.Context(), holdProbeFor)
+		defer cancel()
+		err := ready(ctx)
+		for err != nil && r.URL.Query().Has("wait") && !wasReady.Load() && serving.Err() == nil && pause.For(ctx, askEvery) == nil {
+			if next := ready(ctx); next == nil || ctx.Err() == nil { // The deadline would hide the reason.
+				err = next
+			}
+		}
+		if err != nil {
+			http.Error(w, err.Error(), http.StatusServiceUnavailable)
+			return
+		}
+		wasReady.Store(true)
+	}
 }
 
 // Ready reads linearizably through the member itself, without its name: it has a quorum
