@@ -26,7 +26,7 @@ packages:
       - TestANodeLosesPower
       - TestAnEtcdBeginsWithASnapshot
       - TestUninstallAndInstallAgain
-    minutes: 35
+    minutes: 36
     alone:
       TestDeletionLeavesTheSharedClusterItsQuorum: 6
       TestHighUserIDs: 4

@@ -111,8 +111,8 @@ func podTemplate(p Params) corev1.PodTemplateSpec {
 			AutomountServiceAccountToken: new(false),
 			EnableServiceLinks:           new(false),
 			SecurityContext:              securityContext(p.podSettings()),
-			InitContainers:               []corev1.Container{prepareContainer(p), guardContainer(p)},
-			Containers:                   []corev1.Container{etcdContainer(p)},
+			InitContainers:               []corev1.Container{prepareContainer(p)},
+			Containers:                   []corev1.Container{etcdContainer(p), guardContainer(p)},
 			Volumes:                      volumes(p.Names),
 		},
 	}
@@ -178,19 +178,24 @@ func prepareContainer(p Params) corev1.Container {
 		out.Env = append(out.Env, corev1.EnvVar{Name: agent.ReleaseVariable, Value: p.Release.String()})
 	}
 	out.Env = append(out.Env, agentAddress)
-	if replaced := Strings(ptr.Deref(p.Etcd.Status.Lineage, v1alpha1.Lineage{}).Replaced); len(replaced) > 0 {
+	if replaced := replacedClusters(p); len(replaced) > 0 {
 		out.Env = append(out.Env, corev1.EnvVar{Name: agent.ReplacedVariable, Value: strings.Join(replaced, ",")})
 	}
 	return out
 }
 
+func replacedClusters(p Params) []string {
+	return Strings(ptr.Deref(p.Etcd.Status.Lineage, v1alpha1.Lineage{}).Replaced)
+}
+
+// guardContainer is not a native sidecar, because the kubelet would start etcd only after it has
+// seen the sidecar run, and it looks once a second.
 func guardContainer(p Params) corev1.Container {
 	out := agentContainer(p, GuardContainer, "serve", fmt.Sprintf("--bind-address=0.0.0.0:%d", AgentPort))
-	out.RestartPolicy = new(corev1.ContainerRestartPolicyAlways) // This makes it a native sidecar.
 	out.Ports = []corev1.ContainerPort{{Name: "probe", ContainerPort: AgentPort}}
 	out.ReadinessProbe = &corev1.Probe{
-		ProbeHandler:  corev1.ProbeHandler{HTTPGet: &corev1.HTTPGetAction{Path: "/readyz", Port: intstr.FromString("probe")}},
-		PeriodSeconds: 5, TimeoutSeconds: 3, FailureThreshold: 3,
+		ProbeHandler:  corev1.ProbeHandler{HTTPGet: &corev1.HTTPGetAction{Path: agent.WaitingProbePath, Port: intstr.FromString("probe")}},
+		PeriodSeconds: 5, TimeoutSeconds: 5, FailureThreshold: 3,
 	}
 	return out
 }
@@ -198,6 +203,9 @@ func guardContainer(p Params) corev1.Container {
 func etcdContainer(p Params) corev1.Container {
 	out := container(EtcdContainer, p.EtcdImage, "etcd", "--config-file="+etcdConfigFile)
 	out.VolumeMounts, out.Resources = mounts(p.Names, false), etcdResources(p.podSettings())
+	if len(replacedClusters(p)) > 0 {
+		out.VolumeMounts = append(out.VolumeMounts, corev1.VolumeMount{Name: runVolume, SubPath: agent.HostsFile, MountPath: "/etc/hosts", ReadOnly: true})
+	}
 	out.Ports = []corev1.ContainerPort{{Name: clientPortName, ContainerPort: p.clientPort()}, {Name: peerPortName, ContainerPort: p.peerPort()}}
 	if port := p.Settings().MetricsPort; port != 0 {
 		out.Ports = append(out.Ports, corev1.ContainerPort{Name: metricsPortName, ContainerPort: port})
@@ -232,6 +240,8 @@ func addPodSettings(t *corev1.PodTemplateSpec, n Names) {
 	t.Spec.PriorityClassName = s.PriorityClassName
 	t.Spec.TerminationGracePeriodSeconds = new(ptr.Deref(s.TerminationGracePeriodSeconds, defaultGracePeriod))
 	if delay := min(preStopSeconds, *t.Spec.TerminationGracePeriodSeconds/2); delay > 0 {
-		t.Spec.Containers[0].Lifecycle = &corev1.Lifecycle{PreStop: &corev1.LifecycleHandler{Sleep: &corev1.SleepAction{Seconds: delay}}}
+		for i := range t.Spec.Containers { // The pod counts as serving only while the agent runs, too.
+			t.Spec.Containers[i].Lifecycle = &corev1.Lifecycle{PreStop: &corev1.LifecycleHandler{Sleep: &corev1.SleepAction{Seconds: delay}}}
+		}
 	}
 }

@@ -85,7 +85,7 @@ func TestAgentResources(t *testing.T) {
 	} {
 		e := &v1alpha1.Etcd{Spec: v1alpha1.EtcdSpec{Pod: &v1alpha1.PodSettings{AgentResources: c.given}}}
 		spec := templateOf(e)
-		for _, container := range spec.InitContainers {
+		for _, container := range slices.Concat(spec.InitContainers, spec.Containers[1:]) {
 			r := container.Resources
 			got := strings.Join([]string{r.Requests.Cpu().String(), r.Requests.Memory().String(), "to", r.Limits.Cpu().String(), r.Limits.Memory().String()}, " ")
 			if got != c.want {

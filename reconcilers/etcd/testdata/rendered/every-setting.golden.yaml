@@ -183,7 +183,7 @@ spec:
         cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes: run
         example.com/owner: shop
         quorate.dev/options: 7ae3ee0e84440ab5
-        quorate.dev/template: template:0921f0448a8d997f
+        quorate.dev/template: template:b332d6bbb281cbb3
         quorate.dev/trusted: 'client: ca.example.com (db9f5e20); peer: peer.example.com
           (949b3951)'
       labels:
@@ -249,6 +249,62 @@ spec:
         - mountPath: /etc/etcd/peer-tls
           name: peer-tls
           readOnly: true
+      - command:
+        - /quorate-guard
+        - serve
+        - --config=/etc/quorate/guard.yaml
+        - --etcd-config=/run/quorate/etcd.yaml
+        - --bind-address=0.0.0.0:8081
+        env:
+        - name: POD_NAME
+          valueFrom:
+            fieldRef:
+              fieldPath: metadata.name
+        image: quorate:1
+        imagePullPolicy: IfNotPresent
+        lifecycle:
+          preStop:
+            sleep:
+              seconds: 3
+        name: guard
+        ports:
+        - containerPort: 8081
+          name: probe
+        readinessProbe:
+          failureThreshold: 3
+          httpGet:
+            path: /readyz?wait=true
+            port: probe
+          periodSeconds: 5
+          timeoutSeconds: 5
+        resources:
+          limits:
+            cpu: "1"
+            memory: 256Mi
+          requests:
+            cpu: "1"
+            memory: 32Mi
+        securityContext:
+          allowPrivilegeEscalation: false
+          capabilities:
+            drop:
+            - ALL
+          readOnlyRootFilesystem: true
+        terminationMessagePolicy: FallbackToLogsOnError
+        volumeMounts:
+        - mountPath: /var/lib/etcd
+          name: data
+        - mountPath: /run/quorate
+          name: run
+        - mountPath: /etc/quorate
+          name: config
+          readOnly: true
+        - mountPath: /etc/etcd/client-tls
+          name: client-tls
+          readOnly: true
+        - mountPath: /etc/etcd/agent-tls
+          name: agent-tls
+          readOnly: true
       enableServiceLinks: false
       imagePullSecrets:
       - name: registry
@@ -278,59 +334,6 @@ spec:
           requests:
             cpu: "1"
             memory: 32Mi
-        securityContext:
-          allowPrivilegeEscalation: false
-          capabilities:
-            drop:
-            - ALL
-          readOnlyRootFilesystem: true
-        terminationMessagePolicy: FallbackToLogsOnError
-        volumeMounts:
-        - mountPath: /var/lib/etcd
-          name: data
-        - mountPath: /run/quorate
-          name: run
-        - mountPath: /etc/quorate
-          name: config
-          readOnly: true
-        - mountPath: /etc/etcd/client-tls
-          name: client-tls
-          readOnly: true
-        - mountPath: /etc/etcd/agent-tls
-          name: agent-tls
-          readOnly: true
-      - command:
-        - /quorate-guard
-        - serve
-        - --config=/etc/quorate/guard.yaml
-        - --etcd-config=/run/quorate/etcd.yaml
-        - --bind-address=0.0.0.0:8081
-        env:
-        - name: POD_NAME
-          valueFrom:
-            fieldRef:
-              fieldPath: metadata.name
-        image: quorate:1
-        imagePullPolicy: IfNotPresent
-        name: guard
-        ports:
-        - containerPort: 8081
-          name: probe
-        readinessProbe:
-          failureThreshold: 3
-          httpGet:
-            path: /readyz
-            port: probe
-          periodSeconds: 5
-          timeoutSeconds: 3
-        resources:
-          limits:
-            cpu: "1"
-            memory: 256Mi
-          requests:
-            cpu: "1"
-            memory: 32Mi
-        restartPolicy: Always
         securityContext:
           allowPrivilegeEscalation: false
           capabilities:

@@ -177,7 +177,7 @@ spec:
       annotations:
         cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes: run
         quorate.dev/options: 8dbb30b468a03efd
-        quorate.dev/template: template:0921f0448a8d997f
+        quorate.dev/template: template:b332d6bbb281cbb3
       labels:
         app.kubernetes.io/instance: main
         app.kubernetes.io/managed-by: quorate
@@ -227,6 +227,56 @@ spec:
           name: data
         - mountPath: /run/quorate
           name: run
+      - command:
+        - /quorate-guard
+        - serve
+        - --config=/etc/quorate/guard.yaml
+        - --etcd-config=/run/quorate/etcd.yaml
+        - --bind-address=0.0.0.0:8081
+        env:
+        - name: POD_NAME
+          valueFrom:
+            fieldRef:
+              fieldPath: metadata.name
+        image: quorate:1
+        imagePullPolicy: IfNotPresent
+        lifecycle:
+          preStop:
+            sleep:
+              seconds: 5
+        name: guard
+        ports:
+        - containerPort: 8081
+          name: probe
+        readinessProbe:
+          failureThreshold: 3
+          httpGet:
+            path: /readyz?wait=true
+            port: probe
+          periodSeconds: 5
+          timeoutSeconds: 5
+        resources:
+          limits:
+            cpu: 500m
+            memory: 256Mi
+          requests:
+            cpu: 10m
+            memory: 32Mi
+        securityContext:
+          allowPrivilegeEscalation: false
+          capabilities:
+            drop:
+            - ALL
+          readOnlyRootFilesystem: true
+        terminationMessagePolicy: FallbackToLogsOnError
+        volumeMounts:
+        - mountPath: /var/lib/etcd
+          name: data
+        - mountPath: /run/quorate
+          name: run
+        - mountPath: /etc/quorate
+          name: config
+          readOnly: true
       enableServiceLinks: false
       initContainers:
       - command:
@@ -254,53 +304,6 @@ spec:
           requests:
             cpu: 10m
             memory: 32Mi
-        securityContext:
-          allowPrivilegeEscalation: false
-          capabilities:
-            drop:
-            - ALL
-          readOnlyRootFilesystem: true
-        terminationMessagePolicy: FallbackToLogsOnError
-        volumeMounts:
-        - mountPath: /var/lib/etcd
-          name: data
-        - mountPath: /run/quorate
-          name: run
-        - mountPath: /etc/quorate
-          name: config
-          readOnly: true
-      - command:
-        - /quorate-guard
-        - serve
-        - --config=/etc/quorate/guard.yaml
-        - --etcd-config=/run/quorate/etcd.yaml
-        - --bind-address=0.0.0.0:8081
-        env:
-        - name: POD_NAME
-          valueFrom:
-            fieldRef:
-              fieldPath: metadata.name
-        image: quorate:1
-        imagePullPolicy: IfNotPresent
-        name: guard
-        ports:
-        - containerPort: 8081
-          name: probe
-        readinessProbe:
-          failureThreshold: 3
-          httpGet:
-            path: /readyz
-            port: probe
-          periodSeconds: 5
-          timeoutSeconds: 3
-        resources:
-          limits:
-            cpu: 500m
-            memory: 256Mi
-          requests:
-            cpu: 10m
-            memory: 32Mi
-        restartPolicy: Always
         securityContext:
           allowPrivilegeEscalation: false
           capabilities:

@@ -205,7 +205,7 @@ spec:
         cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes: run
         quorate.dev/options: 34476c47f968dfaf
         quorate.dev/spec-options: 486191549ee0734c
-        quorate.dev/template: template:0921f0448a8d997f
+        quorate.dev/template: template:b332d6bbb281cbb3
         quorate.dev/token-key: 992a93455c71fedd
         quorate.dev/trusted: 'client: server.example.com (b37d5480)'
       labels:
@@ -273,14 +273,12 @@ spec:
         - mountPath: /etc/etcd/token-key
           name: token-key
           readOnly: true
-      enableServiceLinks: false
-      initContainers:
       - command:
         - /quorate-guard
-        - prepare
+        - serve
         - --config=/etc/quorate/guard.yaml
         - --etcd-config=/run/quorate/etcd.yaml
-        - --termination-message=/dev/termination-log
+        - --bind-address=0.0.0.0:8081
         env:
         - name: POD_NAME
           valueFrom:
@@ -290,13 +288,23 @@ spec:
           value: '{"auth-token":"jwt,sign-method=HS256,priv-key=/etc/etcd/token-key/token-key,ttl=720h0m0s","grpc-keepalive-timeout":30000000000,"listen-metrics-urls":"http://0.0.0.0:2381","max-txn-ops":512}'
         - name: QUORATE_LOGIN_DIR
           value: /etc/etcd/login
-        - name: ETCD_RELEASE
-          value: 3.6.16
-        - name: QUORATE_BIND_ADDRESS
-          value: 0.0.0.0:8081
         image: quorate:1
         imagePullPolicy: IfNotPresent
-        name: prepare
+        lifecycle:
+          preStop:
+            sleep:
+              seconds: 5
+        name: guard
+        ports:
+        - containerPort: 8081
+          name: probe
+        readinessProbe:
+          failureThreshold: 3
+          httpGet:
+            path: /readyz?wait=true
+            port: probe
+          periodSeconds: 5
+          timeoutSeconds: 5
         resources:
           limits:
             cpu: 500m
@@ -328,12 +336,14 @@ spec:
         - mountPath: /etc/etcd/login
           name: login
           readOnly: true
+      enableServiceLinks: false
+      initContainers:
       - command:
         - /quorate-guard
-        - serve
+        - prepare
         - --config=/etc/quorate/guard.yaml
         - --etcd-config=/run/quorate/etcd.yaml
-        - --bind-address=0.0.0.0:8081
+        - --termination-message=/dev/termination-log
         env:
         - name: POD_NAME
           valueFrom:
@@ -343,19 +353,13 @@ spec:
           value: '{"auth-token":"jwt,sign-method=HS256,priv-key=/etc/etcd/token-key/token-key,ttl=720h0m0s","grpc-keepalive-timeout":30000000000,"listen-metrics-urls":"http://0.0.0.0:2381","max-txn-ops":512}'
         - name: QUORATE_LOGIN_DIR
           value: /etc/etcd/login
+        - name: ETCD_RELEASE
+          value: 3.6.16
+        - name: QUORATE_BIND_ADDRESS
+          value: 0.0.0.0:8081
         image: quorate:1
         imagePullPolicy: IfNotPresent
-        name: guard
-        ports:
-        - containerPort: 8081
-          name: probe
-        readinessProbe:
-          failureThreshold: 3
-          httpGet:
-            path: /readyz
-            port: probe
-          periodSeconds: 5
-          timeoutSeconds: 3
+        name: prepare
         resources:
           limits:
             cpu: 500m
@@ -363,7 +367,6 @@ spec:
           requests:
             cpu: 10m
             memory: 32Mi
-        restartPolicy: Always
         securityContext:
           allowPrivilegeEscalation: false
           capabilities:
