@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -45,6 +46,8 @@ type apiStore struct {
 	podErr error
 	// spareNodes are listed as long as no Node is stored.
 	spareNodes func() []corev1.Node
+	// writing is held by Create and Delete, which the reconciler calls for several pods at once.
+	writing sync.Mutex
 }
 
 func keyOf(o client.Object, name string) string { return reflect.TypeOf(o).String() + "/" + name }
@@ -137,6 +140,8 @@ func (s *apiStore) List(_ context.Context, into client.ObjectList, _ ...client.L
 // Delete lets pods and claims end in their time. An object that has ended meanwhile, or
 // another one of its name, stays.
 func (s *apiStore) Delete(_ context.Context, o client.Object, given ...client.DeleteOption) error {
+	s.writing.Lock()
+	defer s.writing.Unlock()
 	options := (&client.DeleteOptions{}).ApplyOptions(given)
 	have, ok := s.objects[keyOf(o, o.GetName())]
 	if !ok {
@@ -154,6 +159,8 @@ func (s *apiStore) Delete(_ context.Context, o client.Object, given ...client.De
 
 // Create stores pods and PVCs. For a StatefulSet it is always a dry run.
 func (s *apiStore) Create(_ context.Context, o client.Object, given ...client.CreateOption) error {
+	s.writing.Lock()
+	defer s.writing.Unlock()
 	if set, ok := o.(*appsv1.StatefulSet); ok {
 		return admitSet(set, nil)
 	}
