@@ -51,7 +51,11 @@ func (w *worker) status(pod *corev1.Pod) *corev1.PodStatus {
 	out.HostIP = w.k.hostIP(pod.Spec.NodeName)
 	out.HostIPs = []corev1.HostIP{{IP: out.HostIP}}
 	out.PodIP = w.address
-	out.PodIPs = []corev1.PodIP{{IP: w.address}}
+	// The manager connects to the pods of a restore by their IP. No Service selects them, so it may be a loopback address.
+	if pod.Labels["app.kubernetes.io/name"] == "etcd-seed" && w.address != "" {
+		out.PodIP = loopback(w.address)
+	}
+	out.PodIPs = []corev1.PodIP{{IP: out.PodIP}}
 	out.InitContainerStatuses = statuses(w.initials)
 	out.ContainerStatuses = statuses(w.members)
 	out.Phase = phase(out, w.pod.Spec.RestartPolicy)
