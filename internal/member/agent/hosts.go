@@ -23,7 +23,7 @@ import (
 // that way, and gives etcd the result in a hosts file. Two members connect if one knows the other.
 
 const (
-	// HostsFile is beside etcd's configuration once the cluster has been restored, and is etcd's /etc/hosts.
+	// HostsFile is beside etcd's configuration once the cluster has been restored, and is etcd's /etc/hosts after a staged restore.
 	HostsFile = "hosts"
 	// podHostsFile is written by the kubelet.
 	podHostsFile = "/etc/hosts"
@@ -48,8 +48,9 @@ var (
 
 func (a *Agent) hostsFile() string { return filepath.Join(filepath.Dir(a.EtcdConfig), HostsFile) }
 
-// writeHosts writes HostsFile for a restored cluster. began is when the pod's first container started.
-func (a *Agent) writeHosts(ctx context.Context, began time.Time) error {
+// writeHosts writes HostsFile for a restored cluster. began is when the pod's first container started. Only
+// members that start from staged data start together, so no other waits for the addresses.
+func (a *Agent) writeHosts(ctx context.Context, began time.Time, wasStaged bool) error {
 	if len(a.Replaced) == 0 {
 		return nil
 	}
@@ -61,7 +62,7 @@ func (a *Agent) writeHosts(ctx context.Context, began time.Time) error {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	if mark, err := os.Stat(filepath.Join(c.DataDir, clusterFile)); err == nil && time.Since(mark.ModTime()) < cachedFor && c.Cluster.Replicas > 1 {
+	if wasStaged && c.Cluster.Replicas > 1 {
 		// The first answer is cached for all members, so it must have at least the pod that asks.
 		if pause.For(ctx, publishDelay()-time.Since(began)) != nil {
 			return context.Cause(ctx)

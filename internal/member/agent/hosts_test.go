@@ -49,14 +49,14 @@ func TestHostsOfARestoredCluster(t *testing.T) {
 	for _, c := range []struct {
 		name     string
 		replicas int
-		age      time.Duration
+		unstaged bool
 		answers  map[string][]string
 		want     string
 		wait     time.Duration
 	}{
 		{name: "the first start", replicas: 3, answers: published, want: peersHeading + peers, wait: 2 * time.Second},
 		{name: "DNS fails", replicas: 3, wait: 2 * time.Second},
-		{name: "a later start", replicas: 3, age: time.Minute, answers: published},
+		{name: "a start without staged data", replicas: 3, unstaged: true, answers: published},
 		{name: "one member", replicas: 1, answers: published},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -67,8 +67,7 @@ func TestHostsOfARestoredCluster(t *testing.T) {
 peerURLs: ["http://{name}.main-peer.plant.svc:2380"]
 clientURLs: ["http://{name}.main-peer.plant.svc:2379"]
 cluster: {token: token, id: "1", replicas: %d}`, dir, c.replicas))}
-				mark := filepath.Join(dir, clusterFile)
-				if err := errors.Join(os.WriteFile(mark, nil, 0o600), os.Chtimes(mark, began, began.Add(-c.age)), a.writeHosts(t.Context(), began)); err != nil {
+				if err := a.writeHosts(t.Context(), began, !c.unstaged); err != nil {
 					t.Fatal(err)
 				}
 				if waited := time.Since(began); waited != c.wait || c.wait > 0 && dns.askedAt.Sub(began) != c.wait {

@@ -56,6 +56,9 @@ func (c *Config) follow(replaced []string) error {
 // hasSeed reports whether the first data of the configured cluster waits to be moved into place.
 func (c *Config) hasSeed() bool { return c.findSeed() != "" }
 
+// hasStaged reports whether that data was staged.
+func (c *Config) hasStaged() bool { return c.findSeed() == filepath.Join(c.DataDir, staged.Dir) }
+
 // findSeed returns the directory with that data, or "".
 func (c *Config) findSeed() string {
 	if found := rejoin.ReadDisk(c.DataDir); found.State == rejoin.HasWAL && found.ClusterID == c.Cluster.ID {
@@ -101,7 +104,7 @@ func (c *Config) retire(replaced []string) error {
 // so Sweep does that if the new data is on the volume already. Any other member needs the room at once.
 func (c *Config) discardReplaced() error {
 	aside, discarded := filepath.Join(c.DataDir, ReplacedDir), filepath.Join(c.DataDir, DiscardedDir)
-	if c.findSeed() == filepath.Join(c.DataDir, staged.Dir) && os.Rename(aside, discarded) == nil {
+	if c.hasStaged() && os.Rename(aside, discarded) == nil {
 		return nil
 	}
 	return os.RemoveAll(aside)

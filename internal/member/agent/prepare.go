@@ -53,13 +53,16 @@ var errNotYet = errors.New("not yet")
 // is refused, the error is that of its verdict; ErrWaited if what it waits for has
 // not come about.
 func (a *Agent) Prepare(ctx context.Context) error {
-	began := time.Now()
+	began, wasStaged := time.Now(), false
 	for {
+		if c, _, err := a.load(); err == nil && c.hasStaged() { // try reports the error.
+			wasStaged = true
+		}
 		done, err := a.try(ctx, began)
 		var passing refusal
 		switch {
 		case done && err == nil:
-			return a.writeHosts(ctx, began)
+			return a.writeHosts(ctx, began, wasStaged)
 		case done:
 			return err
 		case err == nil:

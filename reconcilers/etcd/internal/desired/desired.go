@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
 
 	"github.com/quorate/quorate/api/v1alpha1"
@@ -24,6 +25,7 @@ const DefaultRelease = "3.6.16"
 // Params returns the inputs of the pod template. It reports a requested release that the cluster cannot run.
 func Params(s *state.Observed, out *state.Outcome) render.Params {
 	p := render.Params{Names: s.Names, AgentImage: s.AgentImage, Quota: Quota(s), TrustedCAs: s.TrustedCAs, TokenKeyHash: s.TokenKeyHash, Options: options(s)}
+	p.HostsFile = mountsHostsFile(s)
 	p.EtcdImage, p.Release = RequestedImage(s)
 	image, release := render.EtcdImageOf(s.Set), render.ReleaseOf(s.Set)
 	if image == "" {
@@ -45,6 +47,20 @@ func Params(s *state.Observed, out *state.Outcome) render.Params {
 	}
 	p.EtcdImage, p.Release = image, release
 	return p
+}
+
+// mountsHostsFile needs proof that the agent writes the file, because --agent-image may name an older release.
+// An image that has staged a restore does. The mount stays until that image changes, so its removal restarts no pod.
+func mountsHostsFile(s *state.Observed) bool {
+	switch status := s.Etcd.Status; {
+	case status.Lineage == nil || len(status.Lineage.Replaced) == 0:
+		return false
+	case status.Recovery != nil && status.Recovery.Staged != nil:
+		return true
+	case s.Set != nil:
+		return render.MountsHostsFileOf(&s.Set.Spec.Template.Spec, s.AgentImage)
+	}
+	return slices.ContainsFunc(s.Pods, func(p corev1.Pod) bool { return render.MountsHostsFileOf(&p.Spec, s.AgentImage) })
 }
 
 // options returns the spec's options, or the last verified ones if those of the spec do not work.

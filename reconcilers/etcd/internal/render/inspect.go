@@ -52,6 +52,14 @@ func agentVariable(set *appsv1.StatefulSet, name string) string {
 	return ""
 }
 
+// MountsHostsFileOf reports whether a pod's etcd uses the hosts file that an agent with this image writes.
+func MountsHostsFileOf(pod *corev1.PodSpec, agentImage string) bool {
+	return slices.ContainsFunc(pod.InitContainers, func(c corev1.Container) bool { return c.Name == PrepareContainer && c.Image == agentImage }) &&
+		slices.ContainsFunc(pod.Containers, func(c corev1.Container) bool {
+			return slices.ContainsFunc(c.VolumeMounts, func(m corev1.VolumeMount) bool { return m.Name == runVolume && m.SubPath == agent.HostsFile })
+		})
+}
+
 // ClientSecretOf returns the Secret with the client certificate that a pod mounts. Name is empty if
 // the pod's member serves plain HTTP.
 func ClientSecretOf(pod *corev1.Pod) TLSSecret {

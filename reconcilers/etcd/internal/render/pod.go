@@ -78,6 +78,8 @@ type Params struct {
 	TokenKeyHash string
 	// Options have passed Options.Check.
 	Options Options
+	// HostsFile mounts agent.HostsFile. etcd cannot start unless the agent has written that file.
+	HostsFile bool
 }
 
 // TemplateHash changes when a new manager renders pods differently, even with the same images. Such
@@ -178,14 +180,10 @@ func prepareContainer(p Params) corev1.Container {
 		out.Env = append(out.Env, corev1.EnvVar{Name: agent.ReleaseVariable, Value: p.Release.String()})
 	}
 	out.Env = append(out.Env, agentAddress)
-	if replaced := replacedClusters(p); len(replaced) > 0 {
+	if replaced := Strings(ptr.Deref(p.Etcd.Status.Lineage, v1alpha1.Lineage{}).Replaced); len(replaced) > 0 {
 		out.Env = append(out.Env, corev1.EnvVar{Name: agent.ReplacedVariable, Value: strings.Join(replaced, ",")})
 	}
 	return out
-}
-
-func replacedClusters(p Params) []string {
-	return Strings(ptr.Deref(p.Etcd.Status.Lineage, v1alpha1.Lineage{}).Replaced)
 }
 
 // guardContainer is not a native sidecar, because the kubelet would start etcd only after it has
@@ -203,7 +201,7 @@ func guardContainer(p Params) corev1.Container {
 func etcdContainer(p Params) corev1.Container {
 	out := container(EtcdContainer, p.EtcdImage, "etcd", "--config-file="+etcdConfigFile)
 	out.VolumeMounts, out.Resources = mounts(p.Names, false), etcdResources(p.podSettings())
-	if len(replacedClusters(p)) > 0 {
+	if p.HostsFile {
 		out.VolumeMounts = append(out.VolumeMounts, corev1.VolumeMount{Name: runVolume, SubPath: agent.HostsFile, MountPath: "/etc/hosts", ReadOnly: true})
 	}
 	out.Ports = []corev1.ContainerPort{{Name: clientPortName, ContainerPort: p.clientPort()}, {Name: peerPortName, ContainerPort: p.peerPort()}}

@@ -235,10 +235,6 @@ spec:
         - mountPath: /etc/etcd/client-tls
           name: client-tls
           readOnly: true
-        - mountPath: /etc/hosts
-          name: run
-          readOnly: true
-          subPath: hosts
       - command:
         - /quorate-guard
         - serve
