@@ -9,17 +9,24 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
+	"strings"
 
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
 	networkingv1 "k8s.io/api/networking/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/util/sets"
+	"k8s.io/client-go/util/csaupgrade"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/reconcilers/cycle"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/desired"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
 )
 
@@ -80,11 +87,49 @@ func (a *Applier) Apply(ctx context.Context, wanted client.Object) (changed bool
 	if before != "" && a.Memory[what] == hash+before {
 		return false, nil
 	}
+	if movesSidecar(current, wanted) {
+		if err := a.takeOverTemplate(ctx, client.ObjectKeyFromObject(wanted)); err != nil {
+			return false, fmt.Errorf("take over the fields of %s: %w", what, err)
+		}
+	}
 	if err := a.Client.Apply(ctx, client.ApplyConfigurationFromUnstructured(body), fieldOwner, client.ForceOwnership); err != nil {
 		return false, fmt.Errorf("apply %s: %w", what, err)
 	}
 	a.Memory[what] = hash + body.GetResourceVersion()
 	return body.GetResourceVersion() != before, nil
+}
+
+// movesSidecar reports whether a StatefulSet has the sidecar among its init containers, and is to lose it there.
+func movesSidecar(current, wanted client.Object) bool {
+	has := func(o client.Object) bool {
+		set, ok := o.(*appsv1.StatefulSet)
+		return ok && slices.ContainsFunc(set.Spec.Template.Spec.InitContainers, func(c corev1.Container) bool { return c.Name == render.GuardContainer })
+	}
+	return has(current) && !has(wanted)
+}
+
+// takeOverTemplate takes the fields of whoever has created a StatefulSet's sidecar, such as a backup tool. Applying
+// removes no field that has another owner, and a template with two containers of one name is invalid.
+func (a *Applier) takeOverTemplate(ctx context.Context, key client.ObjectKey) error {
+	live := &appsv1.StatefulSet{}
+	if err := a.Live.Get(ctx, key, live); err != nil { // The cache has no managed fields.
+		return err
+	}
+	const sidecar = `"k:{\"name\":\"` + render.GuardContainer + `\"}"`
+	owners := sets.New[string]()
+	for _, m := range live.ManagedFields {
+		if m.Operation == metav1.ManagedFieldsOperationUpdate && m.FieldsV1 != nil && strings.Contains(m.FieldsV1.GetRawString(), sidecar) {
+			owners.Insert(m.Manager)
+		}
+	}
+	if len(owners) == 0 {
+		return nil
+	}
+	taken := live.DeepCopy()
+	if err := csaupgrade.UpgradeManagedFields(taken, owners, string(fieldOwner)); err != nil {
+		return err
+	}
+	return a.Client.Patch(ctx, taken, cycle.Unchanged(live))
 }
 
 // checkAdoption returns an error unless the Etcd may become the owner of an object. It reads the Etcd
