@@ -112,6 +112,7 @@ packages:
       - TestRuleNeedsRecentBackup
       - TestSafetySnapshotHasEveryAcknowledgedWrite
       - TestSnapshotsBeforeChanges
+      - TestStagedRestore
       - TestSurplusPodThatComesBackIsSwept
       - TestTemplateIsRolledOnePodAtATime
     minutes: 41

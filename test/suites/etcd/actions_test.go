@@ -11,6 +11,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/types"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
@@ -83,7 +84,17 @@ var actions = []action{
 		return func() { c.deleteClaim(1) }, func() { c.repaired(m.ID) }
 	}},
 	{name: "restore", sizes: []int{1, 3}, waitsFor: noNewPod, replacesCluster: true, prepare: func(c *cell) (start, await func()) {
-		return c.operation(&v1alpha1.SnapshotChoice{BackupRef: v1alpha1.LocalRef{Name: "yearly"}, Snapshot: v1alpha1.SnapshotName(c.backUp().take())})
+		return c.operation(choiceOf(c.backUp().take())) // The full quota has no room for staging pods.
+	}},
+	// The obstacles come when the staging pods exist already, and use more than the full quota.
+	{name: "staged restore", sizes: []int{3}, waitsFor: noNewPod, replacesCluster: true, prepare: func(c *cell) (start, await func()) {
+		op, release := c.stageAllButOne(c.size, choiceOf(c.backUp().take()))
+		return release, func() {
+			c.quorate("operation watch "+op.Name, 0)
+			if must(c.t, admin.Get(c.t.Context(), client.ObjectKeyFromObject(op), op)); op.Status.Staging.Skipped != "" {
+				c.t.Errorf("the staging was skipped, because %s", op.Status.Staging.Skipped)
+			}
+		}
 	}},
 	{name: "recovery", sizes: []int{3}, waitsFor: noNewPod, replacesCluster: true, prepare: func(c *cell) (start, await func()) {
 		_, err := c.client(c.member(1)).Get(c.t.Context(), "/") // The survivor has all writes then.
@@ -141,7 +152,7 @@ func (p *plant) readyPods() map[string]types.UID {
 	must(p.t, err)
 	out := map[string]types.UID{}
 	for _, pod := range pods {
-		if isReady(&pod) && pod.DeletionTimestamp.IsZero() {
+		if pod.Labels["app.kubernetes.io/name"] == "etcd" && isReady(&pod) && pod.DeletionTimestamp.IsZero() {
 			out[pod.Name] = pod.UID
 		}
 	}

@@ -145,10 +145,9 @@ var cordons = struct {
 // members can move, so the cordons of parallel tests do not hold them up.
 func (p *plant) cordonLocalVolume() (word string, remove func()) {
 	ctx := p.t.Context()
-	pods, err := p.pods(ctx)
-	must(p.t, err)
-	middle := int(*p.get().Spec.Replicas) / 2
-	node, claim := pods[middle].Spec.NodeName, &corev1.PersistentVolumeClaim{}
+	middle, pod := int(*p.get().Spec.Replicas)/2, &corev1.Pod{}
+	must(p.t, admin.Get(ctx, client.ObjectKey{Namespace: p.ns, Name: p.pod(middle)}, pod))
+	node, claim := pod.Spec.NodeName, &corev1.PersistentVolumeClaim{}
 	must(p.t, admin.Get(ctx, client.ObjectKey{Namespace: p.ns, Name: p.claim(middle)}, claim))
 	must(p.t, admin.Patch(ctx, &corev1.PersistentVolume{ObjectMeta: metav1.ObjectMeta{Name: claim.Spec.VolumeName}}, client.RawPatch(types.MergePatchType, fmt.Appendf(nil,
 		`{"spec":{"nodeAffinity":{"required":{"nodeSelectorTerms":[{"matchExpressions":[{"key":%q,"operator":"In","values":[%q]}]}]}}}}`, corev1.LabelHostname, node))))

@@ -6,6 +6,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"sync"
 	"testing"
@@ -20,6 +22,7 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard/rejoin"
 	"github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/member/staged"
 )
 
 // death is a call at which the controller dies, and what else happens before the next one starts.
@@ -27,26 +30,37 @@ type death struct {
 	since, aim string
 	after      bool
 	meanwhile  string
+	// unstaged makes a restore skip its staging. onlyRestores is set for what no quorum recovery does.
+	unstaged, onlyRestores bool
 }
 
-// Only a restore makes these calls.
-const createStoreCheck, deleteStoreCheck = "create *v1.Pod main-store", "delete *v1.Pod main-store"
-
 func recoveryDeaths() []death {
+	const createSeed, createStager = "create *v1.Pod main-seed", "create *v1.Pod main-1-stage"
 	all := []death{
-		{aim: "create *v1.Pod main-seed", after: true, meanwhile: "the seed pod is killed"},
+		{since: "record Seeding", aim: createSeed, after: true, meanwhile: "the seed pod is killed", unstaged: true},
 		{aim: "record Rejoining", meanwhile: "the operation is deleted"},
 		{aim: "record Rejoining", after: true, meanwhile: "the operation is deleted"},
 		{aim: "record Rejoining", meanwhile: "the StatefulSet is scaled up"},
 		{aim: "record Rejoining", after: true, meanwhile: "the StatefulSet is deleted"},
 		{aim: "report Completed", meanwhile: "all members are killed"},
+		{aim: "record Stopping", meanwhile: "a staging pod is killed", onlyRestores: true},
+		{aim: "record Rejoining", meanwhile: "a staging pod is killed", onlyRestores: true},
+		{aim: "record Rejoining", after: true, meanwhile: "a volume loses its staged data", onlyRestores: true},
 	}
 	for _, d := range []death{
-		{aim: "record Stopping"}, {since: "record Stopping", aim: "apply StatefulSet"}, {aim: "record Seeding"}, {aim: "create *v1.Pod main-seed"},
-		{aim: "report Seeding"}, {aim: "record Rejoining"}, {aim: "delete *v1.Pod main-seed"}, {since: "record Rejoining", aim: "apply ConfigMap"},
-		{since: "record Rejoining", aim: "apply StatefulSet"}, {aim: "report Completed"}, {aim: createStoreCheck}, {aim: deleteStoreCheck},
+		{aim: "record Stopping"}, {since: "record Stopping", aim: "apply StatefulSet"}, {aim: "record Rejoining"},
+		{since: "record Rejoining", aim: "apply ConfigMap"}, {since: "record Rejoining", aim: "apply StatefulSet"}, {aim: "report Completed"},
+
+		{aim: "record Seeding", unstaged: true}, {since: "record Seeding", aim: createSeed, unstaged: true},
+		{aim: "report Seeding", unstaged: true}, {aim: "delete *v1.Pod main-seed", unstaged: true},
+		{aim: "create *v1.Pod main-store", unstaged: true, onlyRestores: true}, {aim: "delete *v1.Pod main-store", unstaged: true, onlyRestores: true},
+
+		{aim: "report ", onlyRestores: true}, // The operation has no phase yet when its staging is recorded.
+		{aim: createStager, onlyRestores: true}, {aim: "delete *v1.Pod main-1-stage", onlyRestores: true},
 	} {
-		all = append(all, d, death{since: d.since, aim: d.aim, after: true})
+		all = append(all, d)
+		d.after = true
+		all = append(all, d)
 	}
 	return all
 }
@@ -64,7 +78,7 @@ func TestCrashMatrixOfRecoveries(t *testing.T) {
 					p.settled(3)
 					v := p.backUp()
 					for i, d := range recoveryDeaths() {
-						if restores := lane%2 == 0; i%4 == lane/2 && (restores || d.aim != createStoreCheck && d.aim != deleteStoreCheck) {
+						if restores := lane%2 == 0; i%4 == lane/2 && (restores || !d.onlyRestores) {
 							p.survives(d, reign, v, restores)
 						}
 					}
@@ -79,15 +93,18 @@ func (p *plant) survives(d death, reign func(*mortal), v *vault, restores bool) 
 	p.put(fmt.Sprint(len(p.written)))
 	old, victim := p.oneLineage(3), &mortal{at: -1, since: d.since, aim: d.aim, after: d.after}
 	var choice *v1alpha1.SnapshotChoice
+	var without []string
 	if restores {
-		choice = &v1alpha1.SnapshotChoice{BackupRef: v1alpha1.LocalRef{Name: "yearly"}, Snapshot: v1alpha1.SnapshotName(v.take())}
+		if choice = choiceOf(v.take()); d.unstaged {
+			without = []string{p.pod(2)} // It responds, so it only cannot be the founder.
+		}
 	} else {
 		p.destroy(0, 2)
 		p.surveyed("Empty Log Empty")
 	}
 	defer p.watchLineage(old)()
 	reign(victim)
-	op, err := p.order(choice)
+	op, err := p.order(choice, without...)
 	must(p.t, err)
 	p.diesAt(victim)
 	p.meddle(d.meanwhile, op)
@@ -126,6 +143,10 @@ func (p *plant) meddle(what string, op *v1alpha1.EtcdOperation) {
 	switch what {
 	case "the seed pod is killed":
 		must(p.t, admin.Delete(ctx, &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: p.ns, Name: "main-seed"}}, client.GracePeriodSeconds(0)))
+	case "a staging pod is killed":
+		must(p.t, admin.Delete(ctx, &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: p.ns, Name: p.stagingPod(1)}}, client.GracePeriodSeconds(0)))
+	case "a volume loses its staged data":
+		must(p.t, os.RemoveAll(filepath.Join(p.dataDir(1), staged.Dir)))
 	case "the operation is deleted":
 		must(p.t, admin.Delete(ctx, op))
 	case "the StatefulSet is deleted":

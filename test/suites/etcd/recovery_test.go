@@ -52,10 +52,10 @@ func (p *plant) crash(ordinals ...int) (up func()) {
 }
 
 // order creates an operation past the command line and its plan.
-func (p *plant) order(restore *v1alpha1.SnapshotChoice) (*v1alpha1.EtcdOperation, error) {
+func (p *plant) order(restore *v1alpha1.SnapshotChoice, without ...string) (*v1alpha1.EtcdOperation, error) {
 	op := &v1alpha1.EtcdOperation{
 		ObjectMeta: metav1.ObjectMeta{Namespace: p.ns, GenerateName: "by-hand-"},
-		Spec:       v1alpha1.EtcdOperationSpec{Kind: v1alpha1.OperationRecoverQuorum, EtcdRef: v1alpha1.LocalRef{Name: p.name}, Confirm: p.name},
+		Spec:       v1alpha1.EtcdOperationSpec{Kind: v1alpha1.OperationRecoverQuorum, EtcdRef: v1alpha1.LocalRef{Name: p.name}, Confirm: p.name, Without: without},
 	}
 	if restore != nil {
 		op.Spec.Kind, op.Spec.Restore = v1alpha1.OperationRestore, restore

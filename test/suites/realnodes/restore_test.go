@@ -64,6 +64,9 @@ spec: {kind: restore, etcdRef: {name: orders}, confirm: orders, restore: {backup
 	if phase, warnings := apply(); phase != "Completed" || !strings.Contains(warnings, "spec.clusterID is not set") {
 		t.Errorf("the operation is %s, with the warnings %q", phase, warnings)
 	}
+	if staging := kubectl(t, "get", "etcdoperation/once", "-o", "jsonpath={.status.staging}"); !strings.Contains(staging, `"clusterID"`) || strings.Contains(staging, `"skipped"`) {
+		t.Errorf("the data was not staged beside the members: %s", staging)
+	}
 	must(t, e.WaitSettled(within(t, limit), 3))
 	c, err := e.Connect(t.Context())
 	must(t, err)

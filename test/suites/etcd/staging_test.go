@@ -1,0 +1,185 @@
+package etcd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard/rejoin"
+	"github.com/quorate/quorate/internal/member/staged"
+)
+
+func (p *plant) stagingPod(ordinal int) string { return p.pod(ordinal) + "-stage" }
+
+func choiceOf(snapshot string) *v1alpha1.SnapshotChoice {
+	return &v1alpha1.SnapshotChoice{BackupRef: v1alpha1.LocalRef{Name: "yearly"}, Snapshot: v1alpha1.SnapshotName(snapshot)}
+}
+
+// stageAllButOne starts a restore, and keeps the last member's staging pod from starting until release is called.
+func (p *plant) stageAllButOne(size int, choice *v1alpha1.SnapshotChoice) (_ *v1alpha1.EtcdOperation, release func()) {
+	p.t.Helper()
+	last := client.ObjectKey{Namespace: p.ns, Name: p.stagingPod(size - 1)}
+	hold(last, true)
+	op, err := p.order(choice)
+	must(p.t, err)
+	p.shows(fmt.Sprintf("%d of %d volumes have it", size-1, size))
+	return op, func() { hold(last, false) }
+}
+
+// watchUndisturbed returns a check that the same pods have served a writer without an election or a pause.
+func (p *plant) watchUndisturbed() (check func()) {
+	term := func() (term uint64) {
+		p.answered(func(ctx context.Context) error {
+			got, err := p.client().Get(ctx, "/")
+			if err == nil {
+				term = got.Header.RaftTerm
+			}
+			return err
+		})
+		return term
+	}
+	pods, before, w := p.readyPods(), term(), p.write()
+	return func() {
+		p.t.Helper()
+		acked := w.acked.Load()
+		p.until("another write", func(*v1alpha1.Etcd) error { return expect(w.acked.Load() > acked) })
+		w.kept()
+		if now := p.readyPods(); fmt.Sprint(now) != fmt.Sprint(pods) || term() != before || w.stalls.Load() > 0 {
+			p.t.Errorf("the pods were %v in term %d, and are %v in term %d; %d writes stalled", pods, before, now, term(), w.stalls.Load())
+		}
+	}
+}
+
+// untilNothingIsStaged waits until the staging pods and their data are gone.
+func (p *plant) untilNothingIsStaged(size int) {
+	p.t.Helper()
+	p.until("the staged data to be deleted", func(*v1alpha1.Etcd) error {
+		for i := range size {
+			if _, err := os.Stat(filepath.Join(p.dataDir(i), staged.Dir)); !errors.Is(err, fs.ErrNotExist) {
+				return fmt.Errorf("%s has it", p.pod(i))
+			}
+		}
+		pods, err := p.pods(p.t.Context())
+		return errors.Join(err, expect(len(pods) == size))
+	})
+}
+
+func TestStagedRestore(t *testing.T) {
+	t.Parallel()
+	p := newPlant(t, 3)
+	p.put("before")
+	name, check := p.backUp().take(), p.watchUndisturbed()
+	op, release := p.stageAllButOne(3, choiceOf(name))
+	check()
+	pod, w := &corev1.Pod{}, p.write()
+	must(t, admin.Get(t.Context(), client.ObjectKey{Namespace: p.ns, Name: p.stagingPod(0)}, pod))
+	release()
+	p.quorate("operation watch "+op.Name, 0, "completed")
+	acked := w.acked.Load()
+	p.until("a write to the new cluster", func(*v1alpha1.Etcd) error { return expect(w.acked.Load() > acked) })
+	w.cancel()
+	p.oneLineage(3)
+	p.kept()
+
+	// A member that had joined as a learner would have an ID that does not follow from the token.
+	var founders []rejoin.Founder
+	members := p.view().Members
+	for _, m := range members {
+		founders = append(founders, rejoin.Founder{Name: m.Name, PeerURLs: m.PeerURLs})
+	}
+	for id, name := range rejoin.FoundingOf(pod.Annotations["quorate.dev/seed"], founders).Members {
+		if i := slices.IndexFunc(founders, func(f rejoin.Founder) bool { return f.Name == name }); members[i].ID != uint64(id) {
+			t.Errorf("%s is not an initial member of the new cluster", name)
+		}
+	}
+	p.untilNothingIsStaged(3)
+}
+
+func TestClientsDoNotNoticeAnEndedStaging(t *testing.T) {
+	t.Parallel()
+	p := newPlant(t, 3)
+	v := p.backUp()
+	older := v.take()
+	p.put("kept")
+	newer, check := v.take(), p.watchUndisturbed()
+
+	op, release := p.stageAllButOne(3, choiceOf(newer))
+	if rejoin.ReadDisk(filepath.Join(p.dataDir(0), staged.Dir)).State != rejoin.HasWAL {
+		t.Fatal("the volume has no staged data")
+	}
+	must(t, admin.Delete(t.Context(), op))
+	release()
+	p.untilNothingIsStaged(3)
+
+	must(t, os.Rename(v.path(older), v.path(newer)))
+	p.quorate(restoreLine, 1, "its checksum does not match its metadata", "data was not replaced")
+	p.untilNothingIsStaged(3)
+	check()
+	p.kept()
+}
+
+func TestRestoreWithoutStaging(t *testing.T) {
+	t.Parallel()
+	// during harms a restore of three members while it waits for the last staging pod.
+	for why, c := range map[string]struct {
+		spec           func(*v1alpha1.Etcd)
+		before, during func(*plant)
+	}{
+		"a member's volume has": {spec: func(e *v1alpha1.Etcd) { // The volumes of fake nodes share the host's disk.
+			e.Spec.Etcd, e.Spec.Storage.Size = &v1alpha1.EtcdConfig{QuotaBackendBytes: new(int64(8 << 40))}, new(resource.MustParse("32Ti"))
+		}},
+		"the API server has refused": {before: func(p *plant) { p.quota(1) }},
+		"pod main-0-stage does not start": {
+			spec:   func(e *v1alpha1.Etcd) { e.Spec.ProgressDeadlineSeconds = new(int32(45)) },
+			before: func(p *plant) { hold(client.ObjectKey{Namespace: p.ns, Name: p.stagingPod(0)}, true) },
+		},
+		"the manager cannot reach pod main-0-stage": {during: func(p *plant) { must(p.t, shared.Nodes.Halt(p.ns, p.stagingPod(0), "seed")) }},
+		"pod main-0-stage has failed":               {during: func(p *plant) { must(p.t, os.RemoveAll(filepath.Join(p.dataDir(0), staged.Dir))) }},
+	} {
+		t.Run(why, func(t *testing.T) {
+			t.Parallel()
+			size := 1
+			if c.during != nil {
+				size = 3
+			}
+			p := newPlant(t, size, func(e *v1alpha1.Etcd) {
+				if e.Spec.Pod = (&v1alpha1.PodSettings{TerminationGracePeriodSeconds: new(int64(3))}); c.spec != nil {
+					c.spec(e)
+				}
+			})
+			p.put("before")
+			old, choice := p.oneLineage(size), choiceOf(p.backUp().take())
+			choice.WithoutUndo = true
+			var op *v1alpha1.EtcdOperation
+			if c.before != nil {
+				c.before(p)
+			}
+			if c.during == nil {
+				var err error
+				op, err = p.order(choice)
+				must(t, err)
+			} else {
+				var release func()
+				op, release = p.stageAllButOne(size, choice)
+				c.during(p)
+				release()
+			}
+			p.quorate("operation watch "+op.Name, 0, "The data was not staged, because "+why)
+			if p.oneLineage(size) == old {
+				t.Error("the cluster has its old ID")
+			}
+			p.kept()
+			p.untilNothingIsStaged(size)
+		})
+	}
+}
