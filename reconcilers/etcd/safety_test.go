@@ -101,6 +101,7 @@ func TestSecondPartIsRequestedAfterADeathAtTheWriteStop(t *testing.T) {
 
 func TestFailedBaseStopsNoWrite(t *testing.T) {
 	c := awaitingBase(t)
+	c.want(false, v1alpha1.PhasePending, "etcd still accepts writes")
 	c.backup.Status.Conditions = []metav1.Condition{{Type: v1alpha1.ConditionReady, Status: metav1.ConditionFalse}}
 	c.d.freezeErr = errors.New("it must not be called")
 	c.pass()
