@@ -70,7 +70,7 @@ func recoveryDeaths() []death {
 func TestCrashMatrixOfRecoveries(t *testing.T) {
 	withoutControllers(t, func() {
 		t.Run("lanes", func(t *testing.T) {
-			for lane := range 8 {
+			for lane := range 12 {
 				t.Run(fmt.Sprint(lane), func(t *testing.T) {
 					t.Parallel()
 					p, reign := mortalPlant(t)
@@ -78,7 +78,7 @@ func TestCrashMatrixOfRecoveries(t *testing.T) {
 					p.settled(3)
 					v := p.backUp()
 					for i, d := range recoveryDeaths() {
-						if restores := lane%2 == 0; i%4 == lane/2 && (restores || !d.onlyRestores) {
+						if restores := lane%2 == 0; i%6 == lane/2 && (restores || !d.onlyRestores) {
 							p.survives(d, reign, v, restores)
 						}
 					}
