@@ -108,7 +108,20 @@ func (r *run) isBeforeWipe(m *restore.Marker) bool {
 
 // warnOfResumedWrites is for a next job that finds no quorum, and so cannot add those writes to the snapshot.
 func (r *run) warnOfResumedWrites() {
-	r.marker.Pinned.WarnOfUndo("etcd accepted writes while the restore was interrupted")
+	if !r.isOldEtcdGone() {
+		r.marker.Pinned.WarnOfUndo("etcd may have accepted writes while the restore was interrupted")
+	}
+}
+
+// isOldEtcdGone reports whether the last observation shows that too few nodes have data to form a quorum again.
+func (r *run) isOldEtcdGone() bool {
+	nodes, empty := r.marker.ControlPlanes(), 0
+	for _, n := range nodes {
+		if seen, ok := r.seen.Nodes[n.Machine]; ok && seen.Mute == "" && seen.Unread == "" && !seen.Data {
+			empty++
+		}
+	}
+	return empty > len(nodes)/2 && len(r.servingNodes()) == 0
 }
 
 // resumeWrites keeps a job that has ended early from leaving the old etcd read-only, in which state

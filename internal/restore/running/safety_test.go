@@ -44,7 +44,7 @@ func (f *fakeSafety) Close() { f.calls = append(f.calls, "close") }
 
 func TestFinalSafetySnapshot(t *testing.T) {
 	const mayLackWrites = "That snapshot may lack the last writes before the wipe: "
-	const resumed = mayLackWrites + "etcd accepted writes while the restore was interrupted."
+	const resumed = mayLackWrites + "etcd may have accepted writes while the restore was interrupted."
 	takeOver := func(p *play, _ func()) {
 		m, _ := restore.Decode(p.w.store.objects[restore.MarkerName].data)
 		m.Fence, m.Owner.Identity = m.Fence+1, "a person"
@@ -74,6 +74,13 @@ func TestFinalSafetySnapshot(t *testing.T) {
 				}
 			},
 			outcome: Paused, undo: "final", warning: resumed, calls: "finalize, supersede first, resume",
+		},
+		"a node does not return from its wipe": {
+			during: func(p *play, _ func()) {
+				n := p.w.node("cp-c")
+				n.onDown = func() { n.silent = true }
+			},
+			outcome: Paused, undo: "final", calls: "finalize, supersede first, resume",
 		},
 		"the marker is deleted": {
 			during:  func(p *play, _ func()) { delete(p.w.store.objects, restore.MarkerName) },
