@@ -128,7 +128,7 @@ func TestForgottenMember(t *testing.T) {
 	}
 	r.Without = []string{"192.0.2.11", "192.0.2.13"} // an endpoint too, and the first
 	plan, err := r.Prepare(t.Context())
-	if err != nil || len(plan.nodes) != 1 || !slices.Contains(plan.Steps, "Recover etcd on 192.0.2.12 from the snapshot") {
+	if err != nil || len(plan.nodes) != 1 || !strings.Contains(strings.Join(plan.Steps, "\n"), "Recover etcd on 192.0.2.12 from the snapshot") {
 		t.Errorf("%v, %+v", err, plan)
 	}
 	if plan.left[0].MemberID != 0 {

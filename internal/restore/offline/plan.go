@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/guard/restoring"
 	"github.com/quorate/quorate/internal/restore"
+	"github.com/quorate/quorate/internal/restore/plan"
 	"github.com/quorate/quorate/internal/restore/preflight"
 	"github.com/quorate/quorate/internal/restore/prepare"
 	"github.com/quorate/quorate/internal/snapshot"
@@ -148,6 +149,7 @@ func (p *Plan) describeSteps(withoutUndo bool) {
 			p.Alive.Members = append(p.Alive.Members, m.Name)
 		}
 	}
+	p.WriteStopSeconds = plan.TalosStop.Seconds(p.meta.Size)
 	verified := "snapshot " + p.meta.Name
 	if p.ResolvedTarget != nil {
 		verified = "the snapshot of " + p.ResolvedTarget.String()
@@ -155,7 +157,7 @@ func (p *Plan) describeSteps(withoutUndo bool) {
 	p.Steps = append(p.Steps,
 		fmt.Sprintf("Verify %s, and store an encrypted copy in the object store", verified),
 		"Wipe etcd data on "+strings.Join(restore.Addresses(p.nodes), ", ")+" in parallel; each node that has data reboots",
-		fmt.Sprintf("Recover etcd on %s from the snapshot", restoring.FirstFound(p.nodes).Address),
+		plan.RecoveryStep(restoring.FirstFound(p.nodes).Address, p.WriteStopSeconds),
 		"Wait until the other nodes have rejoined etcd",
 		"Leave the restore marker in the object store, so that the controller completes the steps that need Kubernetes",
 	)

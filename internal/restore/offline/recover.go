@@ -89,6 +89,9 @@ type Plan struct {
 	// Failure is why it stopped, empty if it did not say.
 	Failure string   `json:"failure,omitempty"`
 	Steps   []string `json:"steps"`
+	// WriteStopSeconds estimates how long the Kubernetes API rejects writes, apart from the nodes' reboot. A
+	// restore that is resumed has no estimate.
+	WriteStopSeconds int64 `json:"write_stop_seconds,omitempty"`
 	// LeftOut says of each machine that is left out what a person has to do with it.
 	LeftOut []string `json:"left_out,omitempty"`
 	// Alive is the etcd that would be thrown away, if one answers.

@@ -41,7 +41,7 @@ Steps
   1. Take a safety snapshot from the most up-to-date member that still responds, if any (etcd has no quorum)
   2. Verify snapshot etcd-20300102T150405Z.snapshot.age, and store an encrypted copy in the object store
   3. Wipe etcd data on 192.0.2.11, 192.0.2.12, 192.0.2.13 in parallel; each node that has data reboots
-  4. Recover etcd on 192.0.2.11 from the snapshot
+  4. Recover etcd on 192.0.2.11 from the snapshot; the Kubernetes API is unavailable from the wipe until this step completes, for about 45 seconds plus the time of a reboot
   5. Wait until the other nodes have rejoined etcd
   6. Leave the restore marker in the object store, so that the controller completes the steps that need Kubernetes
 
@@ -52,6 +52,9 @@ All writes after the snapshot will be lost.
 `
 	if text.String() != want {
 		t.Errorf("got\n%s\nwant\n%s", text.String(), want)
+	}
+	if plan.WriteStopSeconds != 45 {
+		t.Errorf("the plan estimates %d seconds without writes, want 45", plan.WriteStopSeconds)
 	}
 	if len(n.asked) != 0 {
 		t.Errorf("a plan has changed something: %v", n.asked)

@@ -14,8 +14,8 @@ var (
 	StagedStop = WriteStop{15, 8}
 	// SeededStop is for an Etcd whose data is built after the members have stopped.
 	SeededStop = WriteStop{20, 15}
-	// talosStop excludes the nodes' reboot, which depends on the hardware.
-	talosStop = WriteStop{45, 15}
+	// TalosStop excludes the nodes' reboot, which depends on the hardware.
+	TalosStop = WriteStop{45, 15}
 )
 
 // Seconds returns the estimate for a database of size bytes, rounded so that it does not look exact.
@@ -30,4 +30,10 @@ func About(seconds int64) string {
 		return fmt.Sprintf("about %d seconds", seconds)
 	}
 	return fmt.Sprintf("about %d minutes", (seconds+30)/60)
+}
+
+// RecoveryStep is the step of a Talos restore that ends the time without writes, with the estimate of that time.
+func RecoveryStep(node string, seconds int64) string {
+	return fmt.Sprintf("Recover etcd on %s from the snapshot; the Kubernetes API is unavailable from the wipe until this step completes, for %s plus the time of a reboot",
+		node, About(seconds))
 }

@@ -105,8 +105,7 @@ func (f *facts) steps() []string {
 		say("Remove %s (where the controller runs) from etcd", own)
 	}
 	say("Wipe etcd data on %s", wiped(planes, own))
-	say("Recover etcd on %s from the snapshot; the Kubernetes API is unavailable from the wipe until this step completes, for %s plus the time of a reboot",
-		target, About(talosStop.Seconds(f.snapshot.Size)))
+	say("%s", RecoveryStep(target, TalosStop.Seconds(f.snapshot.Size)))
 	if others := slices.DeleteFunc(slices.Clone(planes), func(p string) bool { return p == target }); len(others) > 0 {
 		say("Wait until %s %s rejoined etcd", english.WordSeries(others, "and"), english.PluralWord(len(others), "has", "have"))
 	}
