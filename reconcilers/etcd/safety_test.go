@@ -20,12 +20,14 @@ type safetyCase struct {
 	d      *database
 	op     *v1alpha1.EtcdOperation
 	backup *v1alpha1.EtcdBackup
+	bucket *bucket
 }
 
 // awaitingBase returns an Etcd whose restore waits for a backup that is at work.
 func awaitingBase(t *testing.T, prepare ...func(*life)) safetyCase {
 	l := settledLife(t, 3)
-	c := safetyCase{life: l, d: l.withDatabase(), op: l.restore(l.withBackup().add(1, nil))}
+	c := safetyCase{life: l, d: l.withDatabase(), bucket: l.withBackup()}
+	c.op = l.restore(c.bucket.add(1, nil))
 	c.op.Spec.Restore.WithoutUndo = false
 	c.backup = one[*v1alpha1.EtcdBackup](l.apiStore, "hourly")
 	c.backup.Status.Conditions = []metav1.Condition{{Type: v1alpha1.ConditionReconciling, Reason: v1alpha1.ReasonTakingSnapshot}}
@@ -208,6 +210,23 @@ func TestSafetySnapshotIsRepeatedAfterWritesWerePossible(t *testing.T) {
 	l.wantPhase(op, v1alpha1.PhasePending, "Taking a safety snapshot")
 	if answer(); op.Status.Phase != v1alpha1.PhaseRunning || !d.frozen {
 		l.fatal("the members do not stop while etcd rejects writes")
+	}
+}
+
+// Without a quorum, etcd cannot tell that it has accepted writes since the safety snapshot.
+func TestSafetySnapshotIsVoidOnceWritesHaveResumed(t *testing.T) {
+	for name, failure := range map[string]string{"in parts": "", "whole": "Users have changed."} {
+		t.Run(name, func(t *testing.T) {
+			c := awaitingBase(t)
+			c.report("base", failure)
+			c.bucket.down.Store(true)
+			c.list(v1alpha1.Snapshot{UndoOf: c.op.Name, Revision: currentRevision, InParts: failure == ""})
+			c.want(false, v1alpha1.PhasePending, "Waiting for the object store")
+			c.bucket.down.Store(false)
+			c.r.Dial = func(context.Context, etcdclient.Options) (Cluster, error) { return nil, context.DeadlineExceeded }
+			c.pass()
+			c.want(false, v1alpha1.PhasePending, "Taking a safety snapshot")
+		})
 	}
 }
 

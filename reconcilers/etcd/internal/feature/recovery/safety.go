@@ -52,23 +52,31 @@ func (r *Reconciler) awaitSafetySnapshot(ctx context.Context, b *v1alpha1.EtcdBa
 		r.Memory.safety = safetyMemory{operation: r.operation.UID}
 	}
 	isWhole, isInParts := last.Before == before+withoutWrites, last.Before == before+inParts
-	switch {
-	case s.View == nil && isInParts && last.InParts && guard.Answered(last, b.Status.Snapshots, s.Clock.Now()):
-		return false, nil
-	case s.View == nil && isWhole: // Without a quorum, nothing is written.
-		return r.awaitWholeSnapshot(b, last.Before)
-	case s.View == nil:
-		return r.awaitWholeSnapshot(b, before)
-	case !s.View.Frozen && (isWhole || isInParts && last.LastRevision > 0): // Writes have been possible since that request.
+	isOutdated := followsWriteStop(last) && (last.Done || s.View != nil && !s.View.Frozen) // Writes have been possible since that request.
+	if isOutdated {
 		r.Out.Status.SnapshotRequest = nil
 		if err := r.Out.WriteStatus(ctx); err != nil {
 			return false, err
 		}
 	}
+	switch {
+	case s.View != nil:
+	case !isOutdated && isInParts && last.InParts && guard.Answered(last, b.Status.Snapshots, s.Clock.Now()):
+		return false, nil
+	case !isOutdated && isWhole: // Without a quorum, nothing is written.
+		return r.awaitWholeSnapshot(b, last.Before)
+	default:
+		return r.awaitWholeSnapshot(b, before)
+	}
 	if isWhole || s.View.Frozen && !isInParts {
 		return r.stopWritesForSnapshot(ctx, b, before, "")
 	}
 	return r.awaitParts(ctx, b, before)
+}
+
+// followsWriteStop reports whether a request's snapshot is complete only for as long as writes stay stopped.
+func followsWriteStop(r *v1alpha1.SnapshotRequest) bool {
+	return r != nil && (r.LastRevision > 0 || strings.HasSuffix(r.Before, withoutWrites))
 }
 
 // awaitParts stops the writes only once the first part is verified.
@@ -182,14 +190,23 @@ func (r *Reconciler) awaitBackup(b *v1alpha1.EtcdBackup, request *v1alpha1.Snaps
 // ResumeWrites lets etcd accept writes again after a restore has failed or was canceled.
 func (r *Reconciler) ResumeWrites(ctx context.Context) error {
 	s := r.State
-	if s.View == nil || !s.View.Frozen || r.keepsFrozen || s.IsReplacingCluster() {
+	if s.View == nil || r.keepsFrozen || s.IsReplacingCluster() {
 		return nil
+	}
+	// If the quorum is lost later, nothing else shows that writes were possible. They resume even if the status cannot be written.
+	var statusErr error
+	if last := r.Out.Status.SnapshotRequest; followsWriteStop(last) && !last.Done {
+		last.Done = true
+		statusErr = r.Out.WriteStatus(ctx)
+	}
+	if !s.View.Frozen {
+		return statusErr
 	}
 	r.Out.AgainWithin(state.RequeueWaiting)
 	if err := r.Remote.SetFrozen(ctx, false); err != nil {
 		r.Out.Fail(v1alpha1.ErrResumeWrites, "etcd still rejects writes after a restore that did not happen: "+diagnose.CallFailure(err.Error())+". Quorate will retry; you can also run etcdctl alarm disarm.")
-		return nil
+		return statusErr
 	}
 	r.Out.Inform(v1alpha1.EventAlarmDisarmed, "etcd accepts writes again, because no restore needs a safety snapshot now.")
-	return nil
+	return statusErr
 }
