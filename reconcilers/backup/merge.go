@@ -219,7 +219,7 @@ func (c *backupCycle) deleteParts(ctx context.Context, merged, unmerged []change
 	}
 	for _, record := range merged {
 		tried = true
-		if err := c.archive().DeleteParts(ctx, record, nil); err != nil {
+		if err := c.archive().DeleteRecord(ctx, record); err != nil {
 			return true, err
 		}
 	}

@@ -44,8 +44,14 @@ func (c *backupCycle) prune(ctx context.Context) error {
 // remove tells how many snapshots are gone. Of one that goes, what lies beside it goes
 // first: it is not listed from then on, and what is left is a leftover.
 func (c *backupCycle) remove(ctx context.Context) (gone int, err error) {
-	if c.inParts != nil || c.seen.recordsErr != nil { // No record tells which objects are parts.
+	if c.seen.recordsErr != nil {
 		return 0, c.seen.recordsErr
+	}
+	// No record names the parts yet. They may be those of another backup with the same prefix.
+	if r := c.subject.request(); r != nil && r.InParts {
+		if restoring, err := c.subject.isRestoring(ctx); err != nil || restoring {
+			return 0, err
+		}
 	}
 	now := c.Clock.Now()
 	c.retention.Keep(c.seen.records...)
@@ -70,7 +76,7 @@ func (c *backupCycle) remove(ctx context.Context) (gone int, err error) {
 		// A record goes first. The next reconcile finds its parts unused.
 		if i := slices.IndexFunc(c.seen.records, func(r changes.Parts) bool { return r.Name == e.Name }); i >= 0 {
 			gone++
-			errs = append(errs, c.archive().DeleteParts(ctx, c.seen.records[i], nil))
+			errs = append(errs, c.archive().DeleteRecord(ctx, c.seen.records[i]))
 			continue
 		}
 		err := c.store.Remove(ctx, e.MetaObject.Name, e.MetaObject.Version)

@@ -69,6 +69,7 @@ func whileRecording(t *testing.T, test func(*watchedWorld)) {
 func (w *watchedWorld) Close() error                                     { return nil }
 func (w *watchedWorld) AuthStatus(context.Context) (bool, uint64, error) { return false, 0, nil }
 func (w *watchedWorld) GrantedTTL(context.Context, int64) (int64, error) { return 0, nil }
+func (w *watchedWorld) Leases(context.Context) (map[int64]int64, error)  { return nil, nil }
 
 func (w *watchedWorld) Position(context.Context) (uint64, int64, error) {
 	if w.noQuorum.Load() {

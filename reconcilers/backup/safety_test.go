@@ -360,6 +360,27 @@ func TestOtherBackupsIgnoreARequestInParts(t *testing.T) {
 	})
 }
 
+// The other backup lists the store before the record is written, and could delete the parts afterwards.
+func TestBackupWithTheSamePrefixKeepsThePartsBeforeTheirRecord(t *testing.T) {
+	beforeRestore(t, nil, func(w *safetyWorld) {
+		w.begin(nightly.Name)
+		w.write(2 * time.Second)
+		other := &v1alpha1.EtcdBackup{Spec: w.get().Spec, ObjectMeta: metav1.ObjectMeta{
+			Namespace: "default", Name: "weekly", UID: "b-3", CreationTimestamp: metav1.Now(), Annotations: map[string]string{v1alpha1.AnnotationBackupRequested: "2"},
+		}}
+		must(w.t, w.api.Create(w.t.Context(), other))
+		_, err := w.r.reconcile(w.t.Context(), reconcile.Request{NamespacedName: client.ObjectKeyFromObject(other)}, &v1alpha1.EtcdBackup{})
+		must(w.t, err)
+		if base := w.get().Status.Safety.Base; len(w.named(base)) != 1 {
+			w.t.Fatalf("%s is not among %v", base, w.files())
+		}
+		w.stopWrites()
+		w.saveSecondPart()
+		w.end()
+		w.lists("104* 103")
+	})
+}
+
 func TestOlderCRDEndsTheWaitForParts(t *testing.T) {
 	beforeRestore(t, nil, func(w *safetyWorld) {
 		w.api = interceptor.NewClient(w.api, interceptor.Funcs{

@@ -88,7 +88,7 @@ var errOvertaken = errors.New("another process has merged the parts")
 var merging sync.Map
 
 // Merge stores an ordinary snapshot under the record's name, unless there is one. It returns only after it has
-// read that snapshot back, so the caller may then call DeleteParts. A key without further recipients gets the record's.
+// read that snapshot back, so the caller may then delete the parts. A key without further recipients gets the record's.
 func (a Archive) Merge(ctx context.Context, r Parts, now func() time.Time) (_ snapshot.Meta, err error) {
 	if len(a.Key.OtherRecipients()) == 0 {
 		if a.Key, err = a.Key.WithRecipients(r.Recipients...); err != nil {

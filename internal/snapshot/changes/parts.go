@@ -229,34 +229,7 @@ func (a Archive) partsOfAnyOwner(ctx context.Context, objects []store.Info) (all
 	return all, nil
 }
 
-// DeleteParts deletes a record, and those of its parts for which isUnused returns true. isUnused may be nil.
-// Unless Merge has succeeded, the snapshot is lost.
-func (a Archive) DeleteParts(ctx context.Context, r Parts, isUnused func(name string) bool) error {
-	var names []string
-	if isUnused != nil {
-		for _, s := range r.Segments {
-			if isUnused(s.Name) {
-				names = append(names, s.Name)
-			}
-		}
-		if isUnused(r.Base.Name) {
-			names = append(names, snapshot.MetaName(r.Base.Name), r.Base.Name)
-		}
-	}
-	// After a merge, the record goes last, so that a second attempt finds what is left. Without one, it
-	// goes first, so that no listed snapshot lacks its data.
-	switch _, err := a.Store.Stat(ctx, snapshot.MetaName(r.Name)); {
-	case err == nil:
-		names = append(names, snapshot.PartsName(r.Name))
-	case errors.Is(err, store.ErrNotFound):
-		names = slices.Insert(names, 0, snapshot.PartsName(r.Name))
-	default:
-		return err
-	}
-	for _, name := range names {
-		if err := a.Store.Delete(ctx, name); err != nil {
-			return err
-		}
-	}
-	return nil
+// DeleteRecord leaves the parts to the retention. Unless Merge has succeeded, the snapshot is lost.
+func (a Archive) DeleteRecord(ctx context.Context, r Parts) error {
+	return a.Store.Delete(ctx, snapshot.PartsName(r.Name))
 }

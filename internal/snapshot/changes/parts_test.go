@@ -49,7 +49,15 @@ func (w *world) opens(r Parts, isMerged bool) {
 
 func atNoon() time.Time { return at(720) }
 
-func everything(string) bool { return true }
+// removeParts deletes all that a merge has made unnecessary.
+func (w *world) removeParts(r Parts) {
+	for _, s := range r.Segments {
+		w.remove(s.Name)
+	}
+	w.remove(snapshot.MetaName(r.Base.Name))
+	w.remove(r.Base.Name)
+	must(w.t, w.DeleteRecord(w.t.Context(), r))
+}
 
 func TestPartsOpenBeforeAndAfterTheMerge(t *testing.T) {
 	w, ctx := newWorld(t), t.Context()
@@ -61,7 +69,7 @@ func TestPartsOpenBeforeAndAfterTheMerge(t *testing.T) {
 	if err != nil || m.Schema != snapshot.MetaSchema || m.Derived != nil || m.Keys != 8 || !m.Time.Equal(at(10)) {
 		t.Fatalf("got %+v and %v", m, err)
 	}
-	must(t, w.DeleteParts(ctx, r, everything))
+	w.removeParts(r)
 	w.opens(r, true)
 	f, err := w.Build(ctx, early)
 	if err != nil || f.Sum != m.PlainSum {
@@ -114,7 +122,8 @@ func TestMergeIsInterrupted(t *testing.T) {
 						return nil
 					}
 					_, err := w.merge(ctx, r, atNoon) // As another process would.
-					return errors.Join(err, w.DeleteParts(ctx, r, everything))
+					w.removeParts(r)
+					return err
 				}}
 				m, err := slow.Merge(ctx, r, atNoon)
 				if other == "dies" && err != nil {
@@ -152,7 +161,7 @@ func TestDamagedPartsAreRefused(t *testing.T) {
 	}{
 		"a missing segment": {func(w *world, r Parts) { w.remove(r.Segments[1].Name) }, ErrBroken},
 		"a missing base":    {func(w *world, r Parts) { w.remove(r.Base.Name) }, store.ErrNotFound},
-		"a missing record":  {func(w *world, r Parts) { must(w.t, w.DeleteParts(w.t.Context(), r, nil)) }, store.ErrNotFound},
+		"a missing record":  {func(w *world, r Parts) { must(w.t, w.DeleteRecord(w.t.Context(), r)) }, store.ErrNotFound},
 		"another key":       {func(w *world, _ Parts) { w.Key = sample.Key("b") }, snapshot.ErrUnproved},
 		"an edited record": {func(w *world, r Parts) {
 			name := snapshot.PartsName(r.Name)

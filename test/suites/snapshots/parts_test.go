@@ -106,7 +106,7 @@ func TestMergedPartsEqualTheFrozenCluster(t *testing.T) {
 			must(t, r.cluster.Close())
 			merged, err := r.archive.Merge(ctx, parts, time.Now)
 			must(t, err)
-			must(t, r.archive.DeleteParts(ctx, parts, func(string) bool { return true }))
+			must(t, errors.Join(r.archive.DeleteRecord(ctx, parts), r.archive.Store.Delete(ctx, parts.Base.Name)))
 			if merged.Digest != whole.Digest || merged.Revision != whole.Revision || merged.AuthRevision != whole.AuthRevision {
 				t.Errorf("merged %+v, and the frozen cluster has %+v", merged, whole)
 			}

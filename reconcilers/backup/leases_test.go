@@ -1,5 +1,0 @@
-package backup
-
-import "context"
-
-func (w *watchedWorld) Leases(context.Context) (map[int64]int64, error) { return nil, nil }
