@@ -21,6 +21,7 @@ import (
 	etcdclient "github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/member/staged"
 	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
 )
 
 // whileStaging returns an Etcd of three members whose staging pods are building.
@@ -258,6 +259,10 @@ func TestRestoreOfAnEarlierReleaseIsFinished(t *testing.T) {
 			if step == "" {
 				op.Spec.Restore.WithoutUndo, op.Status.Phase, d.frozen = false, v1alpha1.PhasePending, true
 				status.SnapshotRequest = &v1alpha1.SnapshotRequest{Before: "restore " + string(op.UID) + " without writes", Since: now, UndoOf: op.Name}
+				checked := &corev1.Pod{ObjectMeta: l.names.Meta(l.names.StoreCheckPod()), Status: corev1.PodStatus{Phase: corev1.PodSucceeded}}
+				checked.Annotations, checked.Labels[render.LabelName] = map[string]string{"quorate.dev/seed": string(op.UID)}, "etcd-seed"
+				checked.Spec.Containers = []corev1.Container{{Name: render.SeedContainer, Env: []corev1.EnvVar{{Value: "{}"}}}}
+				put(l.apiStore, checked) // That release checked the store before it stopped the writes.
 				if l.passFor(time.Minute); !d.frozen || l.stagingPod(0) != nil {
 					l.fatal("the writes were resumed for a staging")
 				}

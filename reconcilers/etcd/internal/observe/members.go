@@ -20,7 +20,10 @@ import (
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
 )
 
-var errDecommissioned = errors.New("all members of this Etcd have been removed from the cluster")
+var (
+	errDecommissioned = errors.New("all members of this Etcd have been removed from the cluster")
+	errNoPodRuns      = errors.New("no pod of the new cluster runs yet")
+)
 
 // ReadMembers reads the member list. Without one no member is removed, but the other steps still run.
 func (o *Observer) ReadMembers(ctx context.Context) error {
@@ -36,6 +39,12 @@ func (o *Observer) ReadMembers(ctx context.Context) error {
 	}
 	if diagnose.WasDecommissioned(s) && !slices.ContainsFunc(s.Pods, func(p corev1.Pod) bool { return conditions.IsPodReady(&p) }) {
 		s.ViewErr = errDecommissioned
+		return nil
+	}
+	// The call would not learn the new pods' addresses, so it would last until its timeout and hold up the next reconcile.
+	if s.IsRejoining() && !slices.ContainsFunc(s.Pods, func(p corev1.Pod) bool { return p.Status.Phase == corev1.PodRunning }) {
+		s.View, s.ViewErr = nil, errNoPodRuns
+		ReportListError(s, o.Out)
 		return nil
 	}
 	if o.RefreshMembers(ctx); s.View == nil || s.HasFormed() {

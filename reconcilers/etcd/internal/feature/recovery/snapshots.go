@@ -102,6 +102,18 @@ func (r *Reconciler) requestSnapshot(before, undoOf string) *v1alpha1.SnapshotRe
 	return status.SnapshotRequest
 }
 
+// withdrawOutdatedRequest runs before the writes resume for a wait, such as another staging. The safety snapshot will lack
+// those writes, and a later reconcile without a member list could not tell. Only a first part stays valid.
+func (r *Reconciler) withdrawOutdatedRequest(ctx context.Context) error {
+	request := r.Out.Status.SnapshotRequest
+	if request == nil || r.State.View == nil || r.keepsFrozen || !strings.Contains(request.Before, string(r.operation.UID)) ||
+		strings.HasSuffix(request.Before, inParts) && request.LastRevision == 0 {
+		return nil
+	}
+	r.Out.Status.SnapshotRequest = nil
+	return r.Out.WriteStatus(ctx)
+}
+
 // verifiedSnapshot has metadata that the backup's identity has signed.
 type verifiedSnapshot struct {
 	snapshot.Meta

@@ -1,6 +1,7 @@
 package recovery
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/json"
@@ -95,8 +96,8 @@ func (r *Reconciler) startStaging(ctx context.Context, inputs string) (waits boo
 		strings.Contains(request.Before, string(r.operation.UID)) {
 		return r.skipStaging(ctx, staging, "an earlier release of Quorate has stopped the writes already"), nil
 	}
-	if s.View == nil {
-		return r.skipStaging(ctx, staging, guard.PlanStaging(observedEtcd(s), r.operation.Spec, 0).Skipped), nil
+	if s.View == nil { // The status can show a quorum even so, as when only the manager's DNS fails.
+		return r.skipStaging(ctx, staging, cmp.Or(guard.PlanStaging(observedEtcd(s), r.operation.Spec, 0).Skipped, "the manager cannot list the members")), nil
 	}
 	job, identity, err := r.restoreJob(ctx)
 	if err != nil {

@@ -114,12 +114,10 @@ func judgeStagingPod(s *state.Observed, ordinal int, pod *corev1.Pod, token stri
 	// A member that has moved cannot attach its volume while this pod has it.
 	case pod.Annotations[seedAnnotation] != token, member != nil && member.Spec.NodeName != "" && member.Spec.NodeName != pod.Spec.NodeName:
 		p.isOutdated = true
-	case pod.Status.Phase == corev1.PodFailed, pod.Status.Phase == corev1.PodSucceeded:
+	case pod.Status.Phase == corev1.PodFailed, pod.Status.Phase == corev1.PodSucceeded, jobExit(pod) != nil:
 		message := pod.Status.Message
-		for _, c := range pod.Status.ContainerStatuses {
-			if t := c.State.Terminated; c.Name == render.SeedContainer && t != nil {
-				message = cmp.Or(message, t.Message, t.Reason)
-			}
+		if t := jobExit(pod); t != nil {
+			message = cmp.Or(message, t.Message, t.Reason)
 		}
 		p.Report = fromPod(pod, staged.ParseExit(cmp.Or(message, "it was terminated externally")))
 	case pod.Status.Phase == corev1.PodRunning:
@@ -128,6 +126,16 @@ func judgeStagingPod(s *state.Observed, ordinal int, pod *corev1.Pod, token stri
 		p.Report = failure("pod %s does not start: %s", pod.Name, cmp.Or(diagnose.PodProblem(s, pod).Text, "two pods may not be able to share its volume"))
 	}
 	return p
+}
+
+// jobExit is nil until the job's container has ended. An injected sidecar keeps the pod Running after that.
+func jobExit(pod *corev1.Pod) *corev1.ContainerStateTerminated {
+	for _, c := range pod.Status.ContainerStatuses {
+		if c.Name == render.SeedContainer {
+			return c.State.Terminated
+		}
+	}
+	return nil
 }
 
 // outcomeOf returns the report that decides for all pods.

@@ -170,6 +170,9 @@ func (r *Reconciler) start(ctx context.Context, op *v1alpha1.EtcdOperation) erro
 		return r.pause(ctx, op, "The operation cannot start: "+conditions.Sentence(err))
 	}
 	if waits {
+		if err := r.withdrawOutdatedRequest(ctx); err != nil {
+			return err
+		}
 		return r.Operations.Report(ctx, op, v1alpha1.PhasePending, "", r.Out.Activity.Text)
 	}
 	r.Out.Status.SnapshotRequest, r.Out.Status.Disks, r.Out.Failures = nil, nil, nil
