@@ -17,6 +17,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/clock"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
@@ -252,15 +253,30 @@ func TestVerificationGivesWayToASafetySnapshot(t *testing.T) {
 	w, e := newWorld(t), &v1alpha1.Etcd{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "orders"}}
 	b := &v1alpha1.EtcdBackup{ObjectMeta: e.ObjectMeta}
 	must(t, errors.Join(w.api.Create(t.Context(), e), w.api.Create(t.Context(), b)))
+	w.r.Client = trimmingCache{w.r.Client}
 	c := w.r.newCycle(b)
 	c.subject.(*etcdSubject).etcd = e.DeepCopy()
-	if c.hasNewWork(t.Context(), b) {
-		t.Error("it gives way to nothing")
+	hasNewWork := c.watchForWork()
+	if hasNewWork(t.Context()) {
+		t.Error("it gives way although nothing has changed")
+	}
+	b.Labels = map[string]string{"team": "shop"}
+	if must(t, w.api.Update(t.Context(), b)); hasNewWork(t.Context()) {
+		t.Error("it gives way to a change that starts no work")
 	}
 	e.Status.SnapshotRequest = &v1alpha1.SnapshotRequest{Since: metav1.Now()}
-	if must(t, w.api.Update(t.Context(), e)); !c.hasNewWork(t.Context(), b) {
+	if must(t, w.api.Update(t.Context(), e)); !hasNewWork(t.Context()) {
 		t.Error("the request has to wait")
 	}
+}
+
+// trimmingCache returns other annotations than the API server, as the manager's cache does.
+type trimmingCache struct{ client.Client }
+
+func (c trimmingCache) Get(ctx context.Context, key client.ObjectKey, o client.Object, options ...client.GetOption) error {
+	err := c.Client.Get(ctx, key, o, options...)
+	o.SetAnnotations(map[string]string{"trimmed": "true"})
+	return err
 }
 
 func TestStatusSaysWhenAGapEnds(t *testing.T) {

@@ -81,10 +81,10 @@ var errNewWork = errors.New("the backup has more urgent work")
 func (c *backupCycle) untilNewWork(ctx context.Context, do func(context.Context) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	var looking sync.WaitGroup
-	was := c.backup.DeepCopyObject().(v1alpha1.Backup)
+	hasNewWork := c.watchForWork()
 	looking.Go(func() {
 		for pause.For(ctx, workCheck) == nil {
-			if c.hasNewWork(ctx, was) {
+			if hasNewWork(ctx) {
 				cancel(errNewWork)
 			}
 		}
@@ -97,15 +97,31 @@ func (c *backupCycle) untilNewWork(ctx context.Context, do func(context.Context)
 	return err
 }
 
-// hasNewWork reports whether the backup or its Etcd has changed in a way that starts a reconcile. It reads the cache.
-func (c *backupCycle) hasNewWork(ctx context.Context, was v1alpha1.Backup) bool {
-	is := emptyLike(was)
-	if c.Client.Get(ctx, client.ObjectKeyFromObject(was), is) != nil || is.GetGeneration() != was.GetGeneration() || !maps.Equal(is.GetAnnotations(), was.GetAnnotations()) {
-		return true
-	}
+// watchForWork returns a function that reports whether the backup or its Etcd has changed in a way that starts a reconcile.
+func (c *backupCycle) watchForWork() func(context.Context) bool {
+	backupChanged := c.watch(c.backup, func() client.Object { return emptyLike(c.backup) }, func(e event.UpdateEvent) bool {
+		return e.ObjectOld.GetGeneration() != e.ObjectNew.GetGeneration() || !maps.Equal(e.ObjectOld.GetAnnotations(), e.ObjectNew.GetAnnotations())
+	})
 	of, ok := c.subject.(*etcdSubject)
-	e := &v1alpha1.Etcd{}
-	return ok && (c.Client.Get(ctx, client.ObjectKeyFromObject(of.etcd), e) != nil || concernsBackups(event.UpdateEvent{ObjectOld: of.etcd, ObjectNew: e}))
+	if !ok {
+		return backupChanged
+	}
+	etcdChanged := c.watch(of.etcd, func() client.Object { return &v1alpha1.Etcd{} }, concernsBackups)
+	return func(ctx context.Context) bool { return backupChanged(ctx) || etcdChanged(ctx) }
+}
+
+// watch returns a function that reports whether an object has changed in a way that matters, or cannot be read.
+// The cache only shows that there is another version, because it keeps neither annotations nor the whole spec.
+func (c *backupCycle) watch(o client.Object, empty func() client.Object, matters func(event.UpdateEvent) bool) func(context.Context) bool {
+	was, key, checked := o.DeepCopyObject().(client.Object), client.ObjectKeyFromObject(o), o.GetResourceVersion()
+	return func(ctx context.Context) bool {
+		cached, live := empty(), empty()
+		if err := c.Client.Get(ctx, key, cached); err != nil || cached.GetResourceVersion() == checked {
+			return err != nil
+		}
+		checked = cached.GetResourceVersion()
+		return c.Live.Get(ctx, key, live) != nil || matters(event.UpdateEvent{ObjectOld: was, ObjectNew: live})
+	}
 }
 
 // setAside renames the first segment of a replay, so that no restore can follow it, even one that has only the store.
