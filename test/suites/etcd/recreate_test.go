@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -148,4 +149,32 @@ func TestRestoreOfASnapshotWithAuthentication(t *testing.T) {
 		t.Error("the cluster was replaced")
 	}
 	p.kept()
+}
+
+// A backup tool owns all fields of a StatefulSet that it has created, and applying does not remove such fields.
+func TestRecreatedStatefulSetLosesItsNativeSidecar(t *testing.T) {
+	t.Parallel()
+	p := newPlant(t, 1)
+	old := &appsv1.StatefulSet{}
+	must(t, admin.Get(t.Context(), p.key(), old))
+	for _, o := range []client.Object{p.get(), old.DeepCopy()} {
+		p.answered(func(ctx context.Context) error {
+			return client.IgnoreNotFound(admin.Delete(ctx, o, client.PropagationPolicy(metav1.DeletePropagationOrphan)))
+		})
+		p.answered(func(ctx context.Context) error { return expect(apierrors.IsNotFound(admin.Get(ctx, p.key(), o))) })
+	}
+	old.ObjectMeta = metav1.ObjectMeta{Namespace: old.Namespace, Name: old.Name, Labels: old.Labels, Annotations: old.Annotations}
+	pod := &old.Spec.Template.Spec
+	sidecar := pod.Containers[1]
+	sidecar.RestartPolicy = new(corev1.ContainerRestartPolicyAlways)
+	pod.InitContainers, pod.Containers = append(pod.InitContainers, sidecar), pod.Containers[:1]
+	must(t, admin.Create(t.Context(), old))
+
+	p.create(1)
+	p.answered(func(ctx context.Context) error {
+		set := &appsv1.StatefulSet{}
+		err := admin.Get(ctx, p.key(), set)
+		return errors.Join(err, expect(len(set.Spec.Template.Spec.InitContainers) == 1 && len(set.Spec.Template.Spec.Containers) == 2))
+	})
+	p.settled(1)
 }

@@ -87,7 +87,7 @@ func (a *Applier) Apply(ctx context.Context, wanted client.Object) (changed bool
 	if before != "" && a.Memory[what] == hash+before {
 		return false, nil
 	}
-	if movesSidecar(current, wanted) {
+	if a.State.Set != nil && movesSidecar(a.State.Set, wanted) { // The cached one is trimmed.
 		if err := a.takeOverTemplate(ctx, client.ObjectKeyFromObject(wanted)); err != nil {
 			return false, fmt.Errorf("take over the fields of %s: %w", what, err)
 		}
@@ -100,12 +100,12 @@ func (a *Applier) Apply(ctx context.Context, wanted client.Object) (changed bool
 }
 
 // movesSidecar reports whether a StatefulSet has the sidecar among its init containers, and is to lose it there.
-func movesSidecar(current, wanted client.Object) bool {
-	has := func(o client.Object) bool {
-		set, ok := o.(*appsv1.StatefulSet)
-		return ok && slices.ContainsFunc(set.Spec.Template.Spec.InitContainers, func(c corev1.Container) bool { return c.Name == render.GuardContainer })
+func movesSidecar(current *appsv1.StatefulSet, wanted client.Object) bool {
+	has := func(set *appsv1.StatefulSet) bool {
+		return slices.ContainsFunc(set.Spec.Template.Spec.InitContainers, func(c corev1.Container) bool { return c.Name == render.GuardContainer })
 	}
-	return has(current) && !has(wanted)
+	next, ok := wanted.(*appsv1.StatefulSet)
+	return ok && has(current) && !has(next)
 }
 
 // takeOverTemplate takes the fields of whoever has created a StatefulSet's sidecar, such as a backup tool. Applying

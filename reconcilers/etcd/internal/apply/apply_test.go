@@ -26,6 +26,7 @@ func TestSidecarLeavesTheInitContainersWhoeverCreatedThem(t *testing.T) {
 	if err := server.Create(t.Context(), old.DeepCopy(), client.FieldOwner("backup-tool")); err != nil {
 		t.Fatal(err)
 	}
+	s.Set = old
 	a := &Applier{State: s, Memory: Memory{}, Client: server, Live: server}
 	for _, set := range []*appsv1.StatefulSet{old, wanted} {
 		if _, err := a.Apply(t.Context(), set); err != nil {
