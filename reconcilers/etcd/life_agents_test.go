@@ -47,6 +47,9 @@ func (l *life) RoundTrip(request *http.Request) (*http.Response, error) {
 		}
 	default:
 		answer = map[string]any{"name": name, "token": l.config().Cluster.Token, "state": rejoin.NoWAL, "busy": disk.busy, "free": disk.free}
+		if !disk.hasOldAgent {
+			answer["seLinuxLevel"] = disk.seLinuxLevel
+		}
 		if disk.member != 0 {
 			answer["state"], answer["clusterID"] = rejoin.HasWAL, disk.cluster
 		}

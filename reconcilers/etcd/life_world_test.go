@@ -88,6 +88,9 @@ type played struct {
 	busy bool
 	// free is the free space in bytes, or 0 if the agent does not report it.
 	free int64
+	// seLinuxLevel is that of the member's pod. An old agent does not report it.
+	seLinuxLevel string
+	hasOldAgent  bool
 	// port is the one for clients that etcd was last configured with.
 	port string
 }

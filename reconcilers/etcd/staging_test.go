@@ -132,6 +132,7 @@ func TestStagingIsSkipped(t *testing.T) {
 		"a member's volume has 300 MiB free":  func(l *life) { l.diskOf(2).free = 300 << 20 },
 		"a member's PVC has the access mode":  func(l *life) { l.claim(1).Spec.AccessModes[0] = corev1.ReadWriteOncePod },
 		"member main-1 is not a healthy":      func(l *life) { l.diskOf(1).frozenPod = l.pod(1).UID },
+		"the agent of main-2 does not":        func(l *life) { l.diskOf(2).hasOldAgent = true },
 		"the API server has refused":          func(l *life) { l.r.Client = refusingStagers{l.r.Client} },
 		"pod main-0-stage does not start":     func(l *life) { l.stagers.cannotStart = true },
 		"the manager cannot reach pod main-0": func(l *life) { l.stagers.change = func(*staged.Report) bool { return false } },
@@ -151,6 +152,19 @@ func TestStagingIsSkipped(t *testing.T) {
 				l.fatal("want one event")
 			}
 		})
+	}
+}
+
+func TestStagingPodHasTheSELinuxLevelOfItsMember(t *testing.T) {
+	l := settledLife(t, 3)
+	l.diskOf(1).seLinuxLevel, l.stagers.areSlow = "s0:c12,c34", true
+	l.restore(l.withBackup().add(1, nil))
+	l.passUntil("the staging pods", func() bool { return l.stagingPod(1) != nil })
+	if got := l.stagingPod(1).Spec.SecurityContext.SELinuxOptions; got == nil || got.Level != "s0:c12,c34" {
+		t.Errorf("the SELinux options are %v", got)
+	}
+	if got := l.stagingPod(0).Spec.SecurityContext.SELinuxOptions; got != nil {
+		t.Errorf("the pod of a member without a level has %v", got)
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -46,6 +47,18 @@ type DiskReport struct {
 	// Free is the volume's free space in bytes, and Reclaimable the size of what a restore may delete.
 	Free        int64 `json:"free,omitempty"`
 	Reclaimable int64 `json:"reclaimable,omitempty"`
+	// SELinuxLevel is the pod's level if it has categories, and otherwise empty. Older agents leave it nil.
+	SELinuxLevel *string `json:"seLinuxLevel,omitempty"`
+}
+
+// seLinuxLabel matches user:role:type:level, and none of AppArmor's labels.
+var seLinuxLabel = regexp.MustCompile(`^\w+:\w+:[\w.]+:(s\d+[-s\d]*:c[-cs\d.,:]+)[\x00\n]*$`)
+
+func seLinuxLevelOf(label []byte) string {
+	if found := seLinuxLabel.FindSubmatch(label); found != nil {
+		return string(found[1])
+	}
+	return ""
 }
 
 func (a *Agent) diskHandler(ctx context.Context, running bool) http.Handler {
@@ -61,9 +74,10 @@ func (a *Agent) diskHandler(ctx context.Context, running bool) http.Handler {
 		if found.State == rejoin.UnreadableWAL {
 			a.Log.Info("the log cannot be read", "because", found.Why)
 		}
+		label, _ := os.ReadFile("/proc/self/attr/current") // This fails if no security module labels processes.
 		report := DiskReport{
 			Name: a.Name, Token: c.Cluster.Token, State: reportedState(found), ClusterID: found.ClusterID,
-			Term: end.Term, Index: end.Index, Busy: isBusy(c.DataDir),
+			Term: end.Term, Index: end.Index, Busy: isBusy(c.DataDir), SELinuxLevel: new(seLinuxLevelOf(label)),
 		}
 		if free, err := disk.Free(filepath.Dir(c.DataDir)); err == nil {
 			report.Free = max(1, int64(min(free, math.MaxInt64))) //nolint:gosec // It is bounded. 0 would mean unknown.

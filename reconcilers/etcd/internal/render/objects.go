@@ -176,8 +176,11 @@ func StoreCheckPod(p Params, link store.Link, identity string) *corev1.Pod {
 // StagingPod returns a seed pod that shares a running member's volume, and therefore its node. It bypasses
 // the scheduler, so it preempts no pod. It requests as little as an agent, because the node may have no
 // room for a second etcd, and so that the member gets the processor first.
-func StagingPod(p Params, job seed.Job, ordinal int, node, identity string) *corev1.Pod {
+func StagingPod(p Params, job seed.Job, ordinal int, node, seLinuxLevel, identity string) *corev1.Pod {
 	pod := SeedPod(p, job, p.PVC(ordinal), identity)
+	if seLinuxLevel != "" { // The runtime would relabel the volume with another level, and lock the member out of its files.
+		pod.Spec.SecurityContext.SELinuxOptions = &corev1.SELinuxOptions{Level: seLinuxLevel}
+	}
 	pod.Name, pod.Spec.NodeName = p.StagingPod(ordinal), node
 	pod.Spec.Affinity, pod.Spec.TopologySpreadConstraints, pod.Spec.NodeSelector = nil, nil, nil
 	pod.Spec.RestartPolicy = corev1.RestartPolicyNever // A new container would delete data that the controller counts on.

@@ -19,11 +19,13 @@ import (
 	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/base/parallel"
 	etcdclient "github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/member/agent"
 	"github.com/quorate/quorate/internal/member/seed"
 	"github.com/quorate/quorate/internal/member/staged"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/desired"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/diagnose"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
 )
 
@@ -135,11 +137,11 @@ func (r *Reconciler) continueStaging(ctx context.Context, staging *v1alpha1.Stag
 	if age > buildLimit(s) {
 		return r.skipStaging(ctx, staging, fmt.Sprintf("the data was not complete after %s", buildLimit(s))), nil
 	}
-	switch refusal, err := r.syncStagingPods(ctx, staging, pods); {
+	switch obstacle, err := r.syncStagingPods(ctx, staging, pods); {
 	case err != nil:
 		return false, err
-	case refusal != nil:
-		return r.skipStaging(ctx, staging, "the API server has refused a staging pod: "+conditions.OneLine(refusal)), nil
+	case obstacle != "":
+		return r.skipStaging(ctx, staging, obstacle), nil
 	}
 	r.Out.HoldChanges(v1alpha1.ReasonPreparing, describeStaging(pods))
 	r.Out.AgainWithin(max(age/20, minStagingPoll))
@@ -250,18 +252,24 @@ func (r *Reconciler) RecordRoom(ctx context.Context) error {
 }
 
 // leastFree returns the free bytes of the fullest volume whose agent reports them, or 0.
-func (r *Reconciler) leastFree(ctx context.Context) int64 {
-	free := make([]int64, r.State.SetReplicas())
-	parallel.For(len(free), func(i int) {
+func (r *Reconciler) leastFree(ctx context.Context) (least int64) {
+	for _, report := range r.diskReports(ctx) { // Each staging pod checks its volume again.
+		if report.Free > 0 {
+			least = min(cmp.Or(least, report.Free), report.Free)
+		}
+	}
+	return least
+}
+
+// diskReports returns the agents' reports by ordinal. A report is zero if its pod is not ready, or does not answer.
+func (r *Reconciler) diskReports(ctx context.Context) []agent.DiskReport {
+	reports := make([]agent.DiskReport, render.MaxOrdinals)
+	parallel.For(len(reports), func(i int) {
 		if pod := r.State.Pod(i); pod != nil && conditions.IsPodReady(pod) {
-			report, _ := r.Remote.DiskReport(ctx, i) // Each staging pod checks its volume again.
-			free[i] = report.Free
+			reports[i], _ = r.Remote.DiskReport(ctx, i)
 		}
 	})
-	if free = slices.DeleteFunc(free, func(bytes int64) bool { return bytes <= 0 }); len(free) == 0 {
-		return 0
-	}
-	return slices.Min(free)
+	return reports
 }
 
 func hasSinglePodPVC(s *state.Observed) bool {

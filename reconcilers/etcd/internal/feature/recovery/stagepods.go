@@ -165,8 +165,8 @@ func describeStaging(pods []stagingPod) string {
 	return text + " Nothing has stopped yet."
 }
 
-// syncStagingPods deletes the outdated pods and creates the missing ones. refusal is the API server's.
-func (r *Reconciler) syncStagingPods(ctx context.Context, staging *v1alpha1.Staging, pods []stagingPod) (refusal, _ error) {
+// syncStagingPods deletes the outdated pods and creates the missing ones. obstacle says why a pod cannot be created.
+func (r *Reconciler) syncStagingPods(ctx context.Context, staging *v1alpha1.Staging, pods []stagingPod) (obstacle string, _ error) {
 	s := r.State
 	var missing []int
 	hasAllMembers := true
@@ -178,17 +178,24 @@ func (r *Reconciler) syncStagingPods(ctx context.Context, staging *v1alpha1.Stag
 			missing = append(missing, i)
 		} else if p.isOutdated {
 			if err := r.Act.DeleteHelperPod(ctx, p.pod); err != nil {
-				return nil, err
+				return "", err
 			}
 		}
 	}
 	if len(missing) == 0 || !hasAllMembers { // A staging pod must not take the quota that a restarting member needs.
-		return nil, nil
+		return "", nil
+	}
+	reports := r.diskReports(ctx)
+	if i := slices.IndexFunc(missing, func(i int) bool { return reports[i].SELinuxLevel == nil }); i >= 0 {
+		if reports[missing[i]].Name == "" && min(s.Clock.Since(staging.Since.Time), s.Clock.Since(s.Pod(missing[i]).CreationTimestamp.Time)) < silenceTimeout {
+			return "", nil
+		}
+		return "the agent of " + staging.Members[missing[i]] + " does not respond, or is too old to report its SELinux level", nil
 	}
 	if r.preparedJob == nil { // Each new pod gets a new link to the snapshot.
 		job, identity, err := r.restoreJob(ctx)
 		if err != nil {
-			return nil, err
+			return "", err
 		}
 		r.preparedJob = &preparedJob{job, identity}
 	}
@@ -201,14 +208,14 @@ func (r *Reconciler) syncStagingPods(ctx context.Context, staging *v1alpha1.Stag
 	err := cmp.Or(parallel.Map(missing, func(i int) error {
 		own, name := job, staging.Members[i]
 		own.Founder = worker.Founder{Name: name, PeerURL: members[name], Token: token, Members: members}
-		pod := render.StagingPod(params, own, i, s.Pod(i).Spec.NodeName, r.preparedJob.identity)
+		pod := render.StagingPod(params, own, i, s.Pod(i).Spec.NodeName, *reports[i].SELinuxLevel, r.preparedJob.identity)
 		pod.Annotations[seedAnnotation] = token
 		return client.IgnoreAlreadyExists(r.Apply.Client.Create(ctx, pod))
 	})...)
 	if _, isRefused := errors.AsType[permanentError](markRefusal(err)); isRefused {
-		return err, nil
+		return "the API server has refused a staging pod: " + conditions.OneLine(err), nil
 	}
-	return nil, err
+	return "", err
 }
 
 // stagingPodsOf returns the Etcd's staging pods, including terminating ones, for the ordinals from the given one to the other.
