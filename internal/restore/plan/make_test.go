@@ -25,7 +25,7 @@ Deleted since the snapshot (will be restored): 1 object
 
 Warnings
   - All writes after 2030-01-02T15:04:05Z will be lost (2h3m, 1234 etcd revisions), including Quorate's own objects and Secrets.
-  - The Kubernetes API will be unavailable for at least several minutes, from the wipe until etcd is recovered. Pods on workers keep running, but no new pods are scheduled.
+  - The Kubernetes API will be unavailable from the wipe until etcd is recovered. Pods on workers keep running, but no new pods are scheduled.
   - Machines are reconciled against the restored state, so changes made to their objects since the snapshot are reverted. Check each machine afterwards.
   - Every control plane node reboots and its ephemeral partition is erased, including images, logs and pod volumes.
   - cp-d was an etcd member when the snapshot was taken but is no longer a control plane node. Its TalosMachine will be restored, but its etcd member will not. Delete that TalosMachine after the restore.

@@ -176,7 +176,7 @@ func (f *facts) warnings(p *Plan, prospect restoring.Prospect) []string {
 	} else if note := NewerChanges(f.backup, f.snapshot); note != "" {
 		say("%s", note)
 	}
-	say("The Kubernetes API will be unavailable for at least several minutes, from the wipe until etcd is recovered. Pods on workers keep running, but no new pods are scheduled.")
+	say("The Kubernetes API will be unavailable from the wipe until etcd is recovered. Pods on workers keep running, but no new pods are scheduled.")
 	say("Machines are reconciled against the restored state, so changes made to their objects since the snapshot are reverted. Check each machine afterwards.")
 	say("Every control plane node reboots and its ephemeral partition is erased, including images, logs and pod volumes.")
 	for _, name := range p.Nodes.Removed {
