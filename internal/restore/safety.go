@@ -50,8 +50,6 @@ const (
 	// incompleteSuffix follows the restore's name in the undoOf of a first part. Every release then still keeps
 	// that snapshot for a week and never restores it by default, and nobody takes it for the safety snapshot.
 	incompleteSuffix = "/incomplete"
-	// firstPartRequest makes the backup controller hide a first part, and delete it after the merge.
-	firstPartRequest = "first part before "
 	// maxUndoOf is what the API allows.
 	maxUndoOf = 253
 )
@@ -185,7 +183,7 @@ func (s *SafetySnapshots) Supersede(ctx context.Context, earlier, name string) e
 }
 
 func (s *SafetySnapshots) markIncomplete(ctx context.Context, base snapshot.Meta) error {
-	base.ForRecording, base.Request = true, firstPartRequest+base.UndoOf
+	base.ForRecording, base.Request = true, changes.FirstPartRequest+base.UndoOf
 	base.UndoOf = fmt.Sprintf("%.*s%s", maxUndoOf-len(incompleteSuffix), base.UndoOf, incompleteSuffix)
 	data, err := base.Sign(s.Key)
 	if err == nil {

@@ -24,16 +24,12 @@ import (
 // A safety snapshot in parts is a record in the store, which names a snapshot and segments. Only the store is
 // consulted, because a Talos restore replaces the backup's status.
 
-const (
-	// firstPartRequest begins Meta.Request of the first part of an Etcd's safety snapshot.
-	firstPartRequest = "first part before "
-	// firstPartLead is how long before a first part its own recording may have begun.
-	firstPartLead = 5 * time.Minute
-)
+// firstPartLead is how long before a first part its own recording may have begun.
+const firstPartLead = 5 * time.Minute
 
 // isFirstPart reports whether a snapshot was taken only as the first part of an Etcd's safety snapshot.
 func isFirstPart(m snapshot.Meta) bool {
-	return m.ForRecording && strings.HasPrefix(m.Request, firstPartRequest)
+	return m.ForRecording && strings.HasPrefix(m.Request, changes.FirstPartRequest)
 }
 
 // addRecords lists the snapshots that exist only in parts.

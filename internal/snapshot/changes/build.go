@@ -161,7 +161,8 @@ type Check struct {
 func (x *Index) NextCheck() (Check, bool) {
 	for _, to := range slices.Backward(x.snapshots) {
 		for _, n := range slices.Backward(x.nodes) {
-			if to.Digest == "" || n.After >= to.revision || !n.canStartFrom(to, n.Last) {
+			// A safety snapshot may have been merged from the same segments, and would then confirm nothing.
+			if to.Digest == "" || to.UndoOf != "" || n.After >= to.revision || !n.canStartFrom(to, n.Last) {
 				continue
 			}
 			if base := n.newestBase(to.revision-1, func(*candidate) bool { return true }); base != nil {

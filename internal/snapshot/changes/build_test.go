@@ -225,6 +225,11 @@ func TestVerify(t *testing.T) {
 		if !ok || c.Against.Name != next.Name {
 			t.Fatalf("the check is %v, %v", c, ok)
 		}
+		x := w.index()
+		x.snapshots[len(x.snapshots)-1].UndoOf = "restore"
+		if c, ok := x.NextCheck(); ok {
+			t.Errorf("a check against a safety snapshot: %v", c)
+		}
 		if err := w.Verify(t.Context(), c); faulty && !errors.Is(err, ErrBroken) || !faulty && err != nil {
 			t.Errorf("faulty %v: %v", faulty, err)
 		}

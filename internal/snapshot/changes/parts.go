@@ -16,6 +16,9 @@ import (
 )
 
 const (
+	// FirstPartRequest begins Meta.Request of a first part. The backup controller hides such a snapshot, and deletes it after the merge.
+	FirstPartRequest = "first part before "
+
 	partsSchema = 1
 	// maxParts bounds the records that a listing reads. A store has one for each restore until it is merged.
 	maxParts = 32
