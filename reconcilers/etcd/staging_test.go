@@ -127,12 +127,22 @@ func (c refusingStagers) Create(ctx context.Context, o client.Object, options ..
 	return c.Client.Create(ctx, o, options...)
 }
 
+type refusingSubPaths struct{ client.Client }
+
+func (c refusingSubPaths) Create(ctx context.Context, o client.Object, options ...client.CreateOption) error {
+	if pod, ok := o.(*corev1.Pod); ok && slices.ContainsFunc(pod.Spec.Containers[0].VolumeMounts, func(m corev1.VolumeMount) bool { return m.SubPath != "" }) {
+		return apierrors.NewForbidden(schema.GroupResource{Resource: "pods"}, o.GetName(), errors.New("subPath is not allowed"))
+	}
+	return c.Client.Create(ctx, o, options...)
+}
+
 func TestStagingIsSkipped(t *testing.T) {
 	for why, harm := range map[string]func(*life){
 		"a member's volume has 300 MiB free":  func(l *life) { l.diskOf(2).free = 300 << 20 },
 		"a member's PVC has the access mode":  func(l *life) { l.claim(1).Spec.AccessModes[0] = corev1.ReadWriteOncePod },
 		"member main-1 is not a healthy":      func(l *life) { l.diskOf(1).frozenPod = l.pod(1).UID },
 		"the agent of main-2 does not":        func(l *life) { l.diskOf(2).hasOldAgent = true },
+		"a member's pod might not start":      func(l *life) { l.r.Client = refusingSubPaths{l.r.Client} },
 		"the API server has refused":          func(l *life) { l.r.Client = refusingStagers{l.r.Client} },
 		"pod main-0-stage does not start":     func(l *life) { l.stagers.cannotStart = true },
 		"the manager cannot reach pod main-0": func(l *life) { l.stagers.change = func(*staged.Report) bool { return false } },

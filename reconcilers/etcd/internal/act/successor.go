@@ -3,6 +3,7 @@ package act
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"fmt"
 	"slices"
 	"time"
@@ -111,7 +112,7 @@ func (a *Actor) obstacle(ctx context.Context, action string, ordinal int, newVol
 	}
 	next := successor.Of(s.Names, s.Set, ordinal)
 	next.NewVolume = newVolume
-	return a.check(action, func() error { return a.clients.Successors.Check(ctx, []*corev1.Pod{s.Pod(ordinal)}, next) })
+	return a.check(action, "", func() error { return a.clients.Successors.Check(ctx, []*corev1.Pod{s.Pod(ordinal)}, next) })
 }
 
 // StopAllObstacle returns an obstacle if the members must not all be stopped now. The seed pod has to
@@ -134,7 +135,7 @@ func (a *Actor) StopAllObstacle(ctx context.Context, seed successor.Successor, s
 		}
 	}
 	if wantsSuccessors(s) && anyInService {
-		obstacle = a.check("stop the members", func() error {
+		obstacle = a.check("stop the members", set.Spec.Template.Spec.String(), func() error {
 			return cmp.Or(parallel.Map([][]successor.Successor{members, {seed}}, func(starting []successor.Successor) error {
 				return a.clients.Successors.Check(ctx, stopping, starting...)
 			})...)
@@ -145,9 +146,9 @@ func (a *Actor) StopAllObstacle(ctx context.Context, seed successor.Successor, s
 }
 
 // check runs a check unless its result is known. A check that passed counts only in this reconcile, and
-// one that failed only until the spec or the StatefulSet changes.
-func (a *Actor) check(action string, run func() error) *Obstacle {
-	s, key := a.state, fmt.Sprint(action, " ", a.state.Etcd.Generation)
+// one that failed only until the spec or the StatefulSet changes. template tells checks of the same action apart.
+func (a *Actor) check(action, template string, run func() error) *Obstacle {
+	s, key := a.state, fmt.Sprintf("%s %x %d", action, sha256.Sum256([]byte(template)), a.state.Etcd.Generation)
 	if s.Set != nil {
 		key += fmt.Sprint(" ", s.Set.Generation)
 	}

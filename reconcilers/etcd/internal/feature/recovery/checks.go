@@ -49,7 +49,7 @@ func checkTemplate(s *state.Observed) error {
 // ends at the progress deadline, because it holds up repairs, and an unrelated change must not start a forgotten restore.
 func (r *Reconciler) awaitSuccessors(ctx context.Context, plan guard.RecoveryPlan, identity string) (waits bool, _ error) {
 	s := r.State
-	obstacle := r.stopObstacle(ctx, plan.Founder.Name, plan.Abandoned, identity)
+	obstacle := r.stopObstacle(ctx, plan.Founder.Name, plan.Abandoned, identity, isStaged(r.operation))
 	switch {
 	case obstacle == nil:
 		return false, nil
@@ -62,10 +62,11 @@ func (r *Reconciler) awaitSuccessors(ctx context.Context, plan guard.RecoveryPla
 }
 
 // stopObstacle checks the pods that the current spec gives. The StatefulSet may have an older template.
-func (r *Reconciler) stopObstacle(ctx context.Context, founder string, abandoned []string, identity string) *act.Obstacle {
+func (r *Reconciler) stopObstacle(ctx context.Context, founder string, abandoned []string, identity string, staged bool) *act.Obstacle {
 	s := r.State
 	params := desired.Params(s, &state.Outcome{ReleaseHeld: true})
 	params.EtcdImage, params.Release = desired.RequestedImage(s)
+	params.HostsFile = params.HostsFile || staged
 	ordinal, _ := s.Names.Ordinal(founder)
 	set := render.StatefulSet(params, s.Replicas())
 	set.UID = s.Etcd.UID // An owner reference needs one.

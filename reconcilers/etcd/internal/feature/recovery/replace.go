@@ -131,7 +131,7 @@ func (r *Reconciler) stopMembers(ctx context.Context) (stopped bool, _ error) {
 	}
 	if recorded := s.Etcd.Status.Recovery; s.SetReplicas() > 0 {
 		// The operation has passed this check, unless it began in an earlier reconcile. Waiting now would keep the writes stopped.
-		if obstacle := r.stopObstacle(ctx, recorded.Founder.Name, recorded.Abandoned, ""); obstacle != nil {
+		if obstacle := r.stopObstacle(ctx, recorded.Founder.Name, recorded.Abandoned, "", recorded.Staged != nil); obstacle != nil {
 			return false, permanentError{errors.New("no member was stopped, because a new pod might not start: " + obstacle.Cause)}
 		}
 		if r.Apply.DryRun(ctx, wanted) == nil {

@@ -119,6 +119,10 @@ func (r *Reconciler) startStaging(ctx context.Context, inputs string) (waits boo
 	if why := stagingObstacle(s, staging); why != "" {
 		return r.skipStaging(ctx, staging, why), nil
 	}
+	// Members that start on staged data have one more mount, which a policy may forbid.
+	if obstacle := r.stopObstacle(ctx, plan.Members[0], nil, identity, true); obstacle != nil {
+		return r.skipStaging(ctx, staging, "a member's pod might not start after it: "+obstacle.Cause), nil
+	}
 	if isRecorded := r.recordStaging(ctx, staging); !isRecorded || !isStaging(r.operation) {
 		return !isRecorded, nil
 	}
