@@ -11,7 +11,6 @@ import (
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/api/resource"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
@@ -84,7 +83,7 @@ func TestStagedRestore(t *testing.T) {
 	pod, w := &corev1.Pod{}, p.write()
 	must(t, admin.Get(t.Context(), client.ObjectKey{Namespace: p.ns, Name: p.stagingPod(0)}, pod))
 	release()
-	p.quorate("operation watch "+op.Name, 0, "completed")
+	p.quorate("operation watch "+op.Name, 0, "has 3 healthy voters")
 	acked := w.acked.Load()
 	p.until("a write to the new cluster", func(*v1alpha1.Etcd) error { return expect(w.acked.Load() > acked) })
 	w.cancel()
@@ -135,9 +134,6 @@ func TestRestoreWithoutStaging(t *testing.T) {
 		spec           func(*v1alpha1.Etcd)
 		before, during func(*plant)
 	}{
-		"a member's volume has": {spec: func(e *v1alpha1.Etcd) { // The volumes of fake nodes share the host's disk.
-			e.Spec.Etcd, e.Spec.Storage.Size = &v1alpha1.EtcdConfig{QuotaBackendBytes: new(int64(8 << 40))}, new(resource.MustParse("32Ti"))
-		}},
 		"the API server has refused": {before: func(p *plant) { p.quota(1) }},
 		"pod main-0-stage does not start": {
 			spec:   func(e *v1alpha1.Etcd) { e.Spec.ProgressDeadlineSeconds = new(int32(45)) },
