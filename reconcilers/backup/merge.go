@@ -92,7 +92,7 @@ func (p spentPart) ownSegments(all []changes.Segment, unmerged []changes.Parts) 
 // merge turns the snapshots in parts into ordinary ones, once no restore needs the disks and the network.
 func (c *backupCycle) merge(ctx context.Context) error {
 	if c.inParts != nil || c.markerDoubt != nil || c.seen.recordsErr != nil || len(c.seen.records)+len(c.seen.spentParts(nil)) == 0 {
-		return nil
+		return nil //nolint:nilerr // The pruning reports a record that cannot be read.
 	}
 	if restoring, err := c.subject.isRestoring(ctx); err != nil || restoring {
 		c.AgainWithin(unwell)

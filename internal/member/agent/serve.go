@@ -122,7 +122,7 @@ func (a *Agent) Ready(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	defer client.Close()
+	defer func() { _ = client.Close() }() // Nothing is written through it.
 	response, err := direct(client).Get(ctx, "health")
 	if err == nil {
 		return c.itself(rejoin.ID(response.Header.MemberId))

@@ -62,7 +62,7 @@ func TestDiskFollowsAStagedRestore(t *testing.T) {
 				}
 				got := layout{clusterOf("member"), clusterOf(staged.Dir + "/member"), clusterOf(SeedDir + "/member"), clusterOf(ReplacedDir), clusterOf(DiscardedDir)}
 				if got != c.want {
-					t.Errorf("got %x, want %x", got, c.want)
+					t.Errorf("got %+v, want %+v", got, c.want)
 				}
 			}
 		})

@@ -36,7 +36,7 @@ func watchLineages(t *testing.T) *lineages {
 	t.Helper()
 	c, err := shared.Talos.Node("cp-1").Etcd(within(t))
 	must(t, err)
-	defer c.Close()
+	defer func() { _ = c.Close() }()
 	seen, err := c.Get(within(t), "nothing")
 	must(t, err)
 	l := &lineages{floor: seen.Header.Revision + 1e8}
