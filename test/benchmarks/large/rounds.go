@@ -168,9 +168,10 @@ func (c *comparison) addRestores() {
 	c.add(row{c.name(stepOutage), "s", fmt.Sprintf("%d MiB plus etcd's start", referenceMiB), outages, floors, 1.3})
 	c.add(row{c.name(stepOutage), "s", "script", outages, column(c.scriptRestores, withoutWrites), 0.6})
 	// These limits hold for every round, so the worst one counts. A cluster without an election has one term.
-	pauses := column(c.safeRestores, func(t restoreTimes) float64 { return t.longestPause })
+	pauses := func(t restoreTimes) float64 { return t.longestPause }
 	terms := column(c.safeRestores, func(t restoreTimes) float64 { return float64(t.elections + 1) })
-	c.addOnce(c.name("longest pause while staging"), "s", "", slices.Max(pauses), 1, 1)
+	c.addOnce(c.name("longest pause while staging"), "s", "", slices.Max(column(c.plainRestores, pauses)), 1, 1)
+	c.addOnce(c.name("longest pause while staging and taking the safety snapshot"), "s", "", slices.Max(column(c.safeRestores, pauses)), 1, 1)
 	c.addOnce(c.name("Raft terms while staging"), "term", "", slices.Max(terms), 1, 1)
 }
 
