@@ -179,6 +179,10 @@ func (c *comparison) compareScaleOuts(ctx context.Context) error {
 	if !c.scaleOut {
 		return nil
 	}
+	// With a backup, each scale-in between the rounds would wait for a snapshot.
+	if err := c.nodes.Run(ctx, "", "delete", "etcdbackup/"+c.ours.Name); err != nil {
+		return err
+	}
 	for round := range c.rounds {
 		say("%s: round %d of %d", c.name(stepScaleOut), round+1, c.rounds)
 		theirs, err := timed(ctx, "scale-out by script", c.script.scaleOut)
@@ -193,7 +197,7 @@ func (c *comparison) compareScaleOuts(ctx context.Context) error {
 		if round == c.rounds-1 {
 			c.add(row{c.name(stepScaleOut), "s", "script", c.ourScaleOuts, c.scriptScaleOuts, 1.2})
 			if !c.backup { // Nothing else needs three members.
-				break
+				return nil
 			}
 		}
 		var both errgroup.Group
@@ -203,7 +207,7 @@ func (c *comparison) compareScaleOuts(ctx context.Context) error {
 			return err
 		}
 	}
-	return nil
+	return c.ours.createBackup(ctx)
 }
 
 // onLoopback compares a backup with its script, and shows how much the pods cost the other scripts.
