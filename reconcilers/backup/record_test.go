@@ -233,8 +233,9 @@ func TestVerificationGivesWayToARequest(t *testing.T) {
 		w.write(time.Hour)
 		time.AfterFunc(time.Minute, func() {
 			b := w.backup()
+			before := client.MergeFrom(b.DeepCopy()) // The recording writes the status at the same instant.
 			b.Annotations = map[string]string{v1alpha1.AnnotationBackupRequested: "1"}
-			must(t, w.api.Update(t.Context(), b))
+			must(t, w.api.Patch(t.Context(), b, before))
 		})
 		w.reconcile()
 		w.reconcile()

@@ -106,7 +106,7 @@ func TestLoadErrors(t *testing.T) {
 
 func TestCovers(t *testing.T) {
 	files := repository(suiteConfig)
-	files["test/suite/pages_test.go"] = &fstest.MapFile{Data: []byte(`var page = filepath.Join("docs", "install.md")`)}
+	files["test/suite/pages_test.go"] = &fstest.MapFile{Data: []byte(`var page = filepath.Join("docs", "quickstart.md")`)}
 	plan, err := Load(files)
 	if err != nil {
 		t.Fatal(err)
@@ -114,15 +114,15 @@ func TestCovers(t *testing.T) {
 	quick, suite := plan.Slices()[0], plan.Slices()[2]
 	for file, want := range map[string]bool{
 		"guard/a.go": true, "manifests/crd/a.yaml": true, "Makefile": true, "test/harness/a.go": true, "test/other/testdata/a": true,
-		"test/suite/tagged_test.go": true, "docs/install.md": true,
-		"guard/a_test.go": false, "docs/other.md": false, File: false, "test/benchmarks/a.go": false, ".github/workflows/a.yaml": false,
+		"test/suite/tagged_test.go": true, "docs/quickstart.md": true,
+		"guard/a_test.go": false, "docs/concepts.md": false, File: false, "test/benchmarks/a.go": false, ".github/workflows/a.yaml": false,
 	} {
 		if plan.Covers(suite, file) != want || !plan.Covers(quick, file) {
 			t.Errorf("%s: want covered by the quick tier, and by the suite: %t", file, want)
 		}
 	}
 	files["test/suite/pages_test.go"].Data = []byte("pages, err := " + allPages + "root)")
-	if plan, err = Load(files); err != nil || !plan.Covers(suite, "docs/other.md") {
+	if plan, err = Load(files); err != nil || !plan.Covers(suite, "docs/concepts.md") {
 		t.Errorf("a suite that reads all pages does not cover one: %v", err)
 	}
 	if suite.Key() == plan.Slices()[3].Key() || suite.Key() != plan.Slices()[2].Key() {
