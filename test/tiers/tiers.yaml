@@ -117,9 +117,9 @@ packages:
       - TestTemplateIsRolledOnePodAtATime
     minutes: 41
     alone:
-      TestActionsAgainstObstacles: 18
+      TestActionsAgainstObstacles: 10
       TestCrashMatrix: 50
-      TestCrashMatrixOfRecoveries: 40
+      TestCrashMatrixOfRecoveries: 12
       TestCrashMatrixOfRepairs: 10
       TestCrashMatrixOfUpgrades: 30
       TestPasswordClientKeepsOneConnection: 12
@@ -134,7 +134,7 @@ packages:
     alone:
       TestRestoreOfALargeDatabase: 12
       TestRestoreToATarget: 5
-    sharded: {tests: [TestCrashMatrix, TestCrashMatrixOfReplacedPods, TestCrashMatrixOfSkew], shards: 6, minutes: 20}
+    sharded: {tests: [TestCrashMatrix, TestCrashMatrixOfReplacedPods, TestCrashMatrixOfSkew], shards: 6, minutes: 40}
 
   - {path: test/suites/quickstart, default: ci, long: [TestQuickStartWithConfinedManager], minutes: 3}
 
