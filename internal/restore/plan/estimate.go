@@ -5,8 +5,8 @@ import (
 	"math"
 )
 
-// WriteStop is how long a kind of restore stops writes, in seconds. The values are those of databases with small keys in
-// docs/operate/performance.md, which take the longest.
+// WriteStop is how long a kind of restore stops writes, in seconds. The values are rough, because the number of keys
+// matters more than the size. docs/operate/performance.md has measurements.
 type WriteStop struct{ fixed, perGiB float64 }
 
 var (
