@@ -4,6 +4,7 @@
 package etcd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -23,6 +24,8 @@ const (
 	reconcileTimeout = 2*time.Minute + 6*kube.WriteTimeout
 	// reportTimeout is the extra time in which a failed reconcile writes its error into the status.
 	reportTimeout = kube.WriteTimeout
+	// interruptionTimeout is the extra time in which a reconcile that ended early resumes etcd's writes.
+	interruptionTimeout = time.Minute + 2*kube.WriteTimeout
 )
 
 // Reconcile reads one Etcd and does what is due next. Every reconcile starts at the first step, so
@@ -48,6 +51,7 @@ func (r *Reconciler) Reconcile(parent context.Context, request reconcile.Request
 	default:
 		err = f.withHolds(f.steps()).Run(ctx)
 	}
+	isOverdue := f.recovery.RecordInterruption()
 	if err == nil || errors.Is(err, state.ErrSkipToStatus) {
 		err = f.statusSteps().Run(ctx)
 		f.out.AgainWithin(state.ResyncPeriod)
@@ -60,7 +64,26 @@ func (r *Reconciler) Reconcile(parent context.Context, request reconcile.Request
 			f.out.Log.V(1).Info("cannot report the error in the status", "why", err.Error())
 		}
 	}
+	if isOverdue {
+		if err := r.limitInterruption(parent, request); err != nil {
+			f.out.Log.Info("cannot end the operations or resume the writes", "why", err.Error())
+		}
+	}
 	return result, err
+}
+
+// limitInterruption runs after reconciles that keep ending early. It reads the Etcd again, because a write of
+// status.recovery that seemed to fail may have been stored, and the writes must then stay stopped.
+func (r *Reconciler) limitInterruption(ctx context.Context, request reconcile.Request) error {
+	ctx, cancel := context.WithTimeout(ctx, interruptionTimeout)
+	defer cancel()
+	e, err := cycle.Get[v1alpha1.Etcd](ctx, r.Live, request.NamespacedName)
+	if e == nil {
+		return err
+	}
+	f := r.newFeatures(e)
+	_ = f.observe.ReadObjects(ctx) // This may be the step that fails. The Service leads to etcd without it.
+	return f.recovery.LimitInterruption(ctx)
 }
 
 // steps are in order of priority: only one of them gets to take a destructive action. Once a step
@@ -84,7 +107,7 @@ func (f *features) steps() []holdableStep {
 		step("read members", f.observe.ReadMembers),                       // All later decisions use this list.
 		step("restart removed pods", f.membership.RestartPossiblyRemoved), // Without a list, only a new agent can tell.
 		step("record disks", f.recovery.RecordDisks),                      // A recovery is planned from them.
-		step("check Secrets", f.access.HoldUnsafeSecrets),                 // Later steps would give them to pods.
+		step("check Secrets", f.holdUnsafeSecrets),                        // Later steps would give them to pods.
 
 		// Recover. While the cluster is being replaced, no later step runs.
 		step("start operation", f.recovery.StartOperation),               // It decides which data is needed.
@@ -202,6 +225,22 @@ func (f *features) statusSteps() cycle.Steps {
 
 func (f *features) addFinalizer(ctx context.Context) error {
 	return f.out.AddFinalizer(ctx, v1alpha1.FinalizerEtcd)
+}
+
+// holdUnsafeSecrets ends the reconcile if the pods must not get the Secrets that the spec leads to. Holding
+// only the rolling update would not do, because any pod that Kubernetes recreates has the new template.
+// The hold lasts until a person acts, so neither an operation nor a write stop may wait for its end.
+func (f *features) holdUnsafeSecrets(ctx context.Context) error {
+	problem := f.access.ReportUnsafeSecrets(ctx)
+	if problem == "" {
+		return nil
+	}
+	steps := cycle.Steps{
+		{"refuse operations", func(ctx context.Context) error { return f.recovery.RefuseOperations(ctx, problem) }},
+		{"resume writes", f.recovery.ResumeWrites},
+		{"retain volumes", f.recovery.RetainVolumes},
+	}
+	return cmp.Or(steps.Run(ctx), state.ErrSkipToStatus)
 }
 
 func (f *features) stopIfFinalizerRemoved(context.Context) error {

@@ -7,11 +7,14 @@ import (
 	"testing"
 	"time"
 
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	etcdclient "github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/etcd/login"
 )
 
 // safetyCase is a restore with its backup, whose controller the test plays.
@@ -178,11 +181,51 @@ func TestBaseIsNoSafetySnapshotAfterTheQuorumIsLost(t *testing.T) {
 	c.want(false, v1alpha1.PhaseRunning, "")
 }
 
+// addForeignTokenKey turns on authentication beside a copy of another Etcd's token key.
+func (l *life) addForeignTokenKey() *corev1.Secret {
+	key := &corev1.Secret{
+		ObjectMeta: metav1.ObjectMeta{Namespace: "plant", Name: l.names.TokenKeySecret()},
+		Type:       v1alpha1.SecretType, Data: map[string][]byte{login.TokenKeyFile: []byte("key")},
+	}
+	put(l.apiStore, key)
+	l.edit(func(s *v1alpha1.EtcdSpec) { s.Etcd.Auth = &v1alpha1.Auth{} })
+	return key
+}
+
+type refusedDeletions struct{ client.Client }
+
+func (refusedDeletions) Delete(context.Context, client.Object, ...client.DeleteOption) error {
+	return errors.New("a webhook is down")
+}
+
+// unreadableSet ends every reconcile before it reads the members.
+type unreadableSet struct{ client.Reader }
+
+func (r unreadableSet) Get(ctx context.Context, key client.ObjectKey, into client.Object, opts ...client.GetOption) error {
+	if _, isSet := into.(*appsv1.StatefulSet); isSet {
+		return errors.New("a role lacks a verb")
+	}
+	return r.Reader.Get(ctx, key, into, opts...)
+}
+
 func TestWritesResumeIfTheRestoreDoesNotHappen(t *testing.T) {
 	for name, end := range map[string]func(*life, *v1alpha1.EtcdOperation, *v1alpha1.EtcdBackup){
 		"deleted": func(l *life, op *v1alpha1.EtcdOperation, _ *v1alpha1.EtcdBackup) { l.drop(op) },
 		"paused": func(l *life, _ *v1alpha1.EtcdOperation, _ *v1alpha1.EtcdBackup) {
 			l.edit(func(s *v1alpha1.EtcdSpec) { s.Paused = true })
+		},
+		"deleted while pod deletions are refused": func(l *life, op *v1alpha1.EtcdOperation, _ *v1alpha1.EtcdBackup) {
+			l.r.Client = refusedDeletions{l.r.Client}
+			l.drop(op)
+		},
+		"deleted beside a foreign Secret": func(l *life, op *v1alpha1.EtcdOperation, _ *v1alpha1.EtcdBackup) {
+			l.addForeignTokenKey()
+			l.drop(op)
+		},
+		"a foreign Secret": func(l *life, _ *v1alpha1.EtcdOperation, _ *v1alpha1.EtcdBackup) { l.addForeignTokenKey() },
+		"a foreign Secret just before the members stop": func(l *life, op *v1alpha1.EtcdOperation, _ *v1alpha1.EtcdBackup) {
+			l.etcd().Status.Recovery = &v1alpha1.Recovery{Operation: op.Name, Token: string(op.UID), Step: v1alpha1.RecoveryStopping}
+			l.addForeignTokenKey()
 		},
 		"failed": func(_ *life, _ *v1alpha1.EtcdOperation, b *v1alpha1.EtcdBackup) {
 			b.Status.Conditions = []metav1.Condition{{Type: v1alpha1.ConditionReady, Status: metav1.ConditionFalse}}
@@ -196,6 +239,32 @@ func TestWritesResumeIfTheRestoreDoesNotHappen(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestOperationDoesNotWaitForUnsafeSecrets(t *testing.T) {
+	l := settledLife(t, 3)
+	name, check := l.withBackup().add(1, nil), l.unchanged(0, 1, 2)
+	key := l.addForeignTokenKey()
+	op := l.restore(name)
+	l.pass()
+	l.wantPhase(op, v1alpha1.PhasePaused, "Secret "+key.Name)
+	l.edit(func(s *v1alpha1.EtcdSpec) { s.Etcd.Auth = nil })
+	l.passFor(5 * time.Minute)
+	check()
+}
+
+func TestFailingReconcilesEndTheWriteStopAndThenTheOperation(t *testing.T) {
+	c := awaitingBase(t)
+	c.report("", "Users have changed.")
+	c.r.Live = unreadableSet{c.r.Live}
+	c.passFor(time.Minute)
+	c.want(true, v1alpha1.PhasePending, "")
+	c.passFor(time.Minute)
+	if c.want(false, v1alpha1.PhasePending, ""); !c.etcd().Status.SnapshotRequest.Done {
+		c.fatal("the safety snapshot still counts, although writes have resumed")
+	}
+	c.passFor(10 * time.Minute)
+	c.want(false, v1alpha1.PhasePaused, "a role lacks a verb")
 }
 
 func TestSafetySnapshotIsRepeatedAfterWritesWerePossible(t *testing.T) {

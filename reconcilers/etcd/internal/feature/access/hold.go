@@ -18,19 +18,25 @@ import (
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
 )
 
-// HoldUnsafeSecrets ends the reconcile if the pods must not get the Secrets that the spec leads to. Holding
-// only the rolling update would not do, because any pod that Kubernetes recreates has the new template.
-func (r *Reconciler) HoldUnsafeSecrets(ctx context.Context) error {
+// ReportUnsafeSecrets reports and returns why the pods must not get the Secrets that the spec leads to. It
+// returns nothing if they may.
+func (r *Reconciler) ReportUnsafeSecrets(ctx context.Context) (problem string) {
 	if r.foreign { // WriteSecrets has reported it.
-		return state.ErrSkipToStatus
+		problem = "Quorate changes nothing, because the members would mount a Secret that may belong to another Etcd."
+		for _, f := range r.Out.Failures {
+			if f.Code == v1alpha1.ErrWriteSecret {
+				problem += " " + f.Text
+			}
+		}
+		return problem
 	}
-	if problem := r.checkIssuerChange(ctx); problem != "" {
-		r.Out.FailFirst(v1alpha1.ErrReadTLS, "Quorate changes nothing, because the members could not restart with the new certificates one at a time. "+
-			problem+" Correct the Secrets, or revert the spec.")
+	if problem = r.checkIssuerChange(ctx); problem != "" {
+		problem = "Quorate changes nothing, because the members could not restart with the new certificates one at a time. " +
+			problem + " Correct the Secrets, or revert the spec."
+		r.Out.FailFirst(v1alpha1.ErrReadTLS, problem)
 		r.Out.AgainWithin(state.RequeueBlocked)
-		return state.ErrSkipToStatus
 	}
-	return nil
+	return problem
 }
 
 // checkIssuerChange says why the members cannot move between Quorate's certificates and the user's own, or is

@@ -35,6 +35,8 @@ const (
 
 	// lastChangesTimeout bounds the wait for the second part. The backup reports its own failures sooner.
 	lastChangesTimeout = 90 * time.Second
+	// interruptedStopTimeout bounds a write stop that no reconcile attends to. A few conflicts must not end it.
+	interruptedStopTimeout = 90 * time.Second
 )
 
 // safetyMemory has the clocks of one operation's safety snapshot. The operation's own age says nothing, because
@@ -190,6 +192,7 @@ func (r *Reconciler) awaitBackup(b *v1alpha1.EtcdBackup, request *v1alpha1.Snaps
 // ResumeWrites lets etcd accept writes again after a restore has failed or was canceled.
 func (r *Reconciler) ResumeWrites(ctx context.Context) error {
 	s := r.State
+	r.reachedResume = true
 	if s.View == nil || r.keepsFrozen || s.IsReplacingCluster() {
 		return nil
 	}
@@ -209,4 +212,33 @@ func (r *Reconciler) ResumeWrites(ctx context.Context) error {
 	}
 	r.Out.Inform(v1alpha1.EventAlarmDisarmed, "etcd accepts writes again, because no restore needs a safety snapshot now.")
 	return statusErr
+}
+
+// RecordInterruption follows the steps of every reconcile. It notes whether they have ended before they could resume
+// the writes or stop the members, and reports whether that has lasted long enough for LimitInterruption.
+func (r *Reconciler) RecordInterruption() (isOverdue bool) {
+	s := r.State
+	if !r.Enabled || s.DeletedAt() != nil || r.reachedResume && !isAboutToStop(s) {
+		r.Memory.interruptedSince = time.Time{}
+		return false
+	}
+	r.Memory.interruptedSince = cmp.Or(r.Memory.interruptedSince, s.Clock.Now())
+	return s.Clock.Since(r.Memory.interruptedSince) >= interruptedStopTimeout
+}
+
+// LimitInterruption resumes the writes, after which a safety snapshot starts again. After the progress deadline
+// it also pauses the operations.
+func (r *Reconciler) LimitInterruption(ctx context.Context) (err error) {
+	s := r.State
+	if s.Clock.Since(r.Memory.interruptedSince) >= s.ProgressDeadline() {
+		why := fmt.Sprintf("Quorate has been unable to reconcile the Etcd for %s.", s.ProgressDeadline())
+		if last := r.Out.Status.LastOperation; last != nil && last.Description != "" {
+			why += " The Etcd reports: " + diagnose.WithPeriod(last.Description)
+		}
+		err = r.RefuseOperations(ctx, why)
+	}
+	if s.HasFormed() {
+		r.Observe.RefreshMembers(ctx)
+	}
+	return errors.Join(err, r.ResumeWrites(ctx), r.Out.WriteStatus(ctx))
 }

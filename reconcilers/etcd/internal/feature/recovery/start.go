@@ -37,8 +37,10 @@ type Memory struct {
 	roomOf string
 	// outageSince is when a restore began to wait for the object store, the API server or scratch space.
 	outageSince time.Time
-	build       atomic.Pointer[build]
-	safety      safetyMemory
+	// interruptedSince is when the reconciles began to end too early for an operation to go on.
+	interruptedSince time.Time
+	build            atomic.Pointer[build]
+	safety           safetyMemory
 }
 
 // Reconciler has the recovery steps for one reconcile.
@@ -71,6 +73,10 @@ type Reconciler struct {
 	retentionErr error
 	// keepsFrozen is set if this reconcile waits for a safety snapshot.
 	keepsFrozen bool
+	// reachedResume is set once ResumeWrites has run.
+	reachedResume bool
+	// refusal is why no operation can go on, or is empty.
+	refusal string
 }
 
 // StartOperation starts what an EtcdOperation or spec.etcd.restoreFrom asks for, and ends what is no
@@ -97,7 +103,7 @@ func (r *Reconciler) StartOperation(ctx context.Context) error {
 		return err
 	}
 	for _, op := range open {
-		if op == r.operation {
+		if op == r.operation || op.Ended() {
 			continue
 		}
 		if err := r.start(ctx, op); err != nil {
@@ -108,10 +114,26 @@ func (r *Reconciler) StartOperation(ctx context.Context) error {
 	if r.operation == nil && !startsFromSnapshot(s) { // The wait of a deleted operation does not count for the next one.
 		r.Memory.outageSince = time.Time{}
 	}
-	if err := errors.Join(r.deleteUnusedStagingPods(ctx), r.deleteStoreCheckPod(ctx)); err != nil || s.Etcd.Status.Recovery != nil || !startsFromSnapshot(s) || s.IsPaused() {
+	err = r.Out.Tolerate(errors.Join(r.deleteUnusedStagingPods(ctx), r.deleteStoreCheckPod(ctx)))
+	if err != nil || s.Etcd.Status.Recovery != nil || !startsFromSnapshot(s) || s.IsPaused() || r.refusal != "" {
 		return err
 	}
 	return r.startRestoreFrom(ctx)
+}
+
+// RefuseOperations takes the place of StartOperation while no operation can go on. It pauses those that have not
+// stopped the members. They would otherwise start by themselves, perhaps days later, and replace all writes since.
+func (r *Reconciler) RefuseOperations(ctx context.Context, why string) error {
+	if !r.Enabled {
+		return nil
+	}
+	r.refusal = "The operation cannot start. " + why
+	return r.StartOperation(ctx)
+}
+
+// isAboutToStop reports whether an operation is recorded, but has not scaled the StatefulSet to 0 yet.
+func isAboutToStop(s *state.Observed) bool {
+	return s.IsReplacingCluster() && s.SetReplicas() > 0
 }
 
 func startsFromSnapshot(s *state.Observed) bool {
@@ -126,8 +148,13 @@ func (r *Reconciler) resume(ctx context.Context, open []*v1alpha1.EtcdOperation)
 		return nil
 	}
 	if i := slices.IndexFunc(open, func(op *v1alpha1.EtcdOperation) bool { return string(op.UID) == recorded.Token }); i >= 0 {
-		r.operation = open[i]
-		return nil
+		if r.refusal == "" || !isAboutToStop(r.State) {
+			r.operation = open[i]
+			return nil
+		}
+		if err := r.pause(ctx, open[i], r.refusal); err != nil {
+			return err
+		}
 	}
 	if err := r.deleteHelperPod(ctx, r.Live, r.State.Names.SeedPod()); err != nil {
 		return err
@@ -139,7 +166,10 @@ func (r *Reconciler) resume(ctx context.Context, open []*v1alpha1.EtcdOperation)
 // start checks an operation against the live cluster, and records its first step. A refused operation
 // ends at once, so that it cannot start by itself in a later outage.
 func (r *Reconciler) start(ctx context.Context, op *v1alpha1.EtcdOperation) error {
-	if err := r.Operations.MarkObserved(ctx, op); err != nil {
+	switch err := r.Operations.MarkObserved(ctx, op); {
+	case r.refusal != "": // That error may be the cause of the refusal.
+		return errors.Join(err, r.pause(ctx, op, r.refusal))
+	case err != nil:
 		return err
 	}
 	if r.operation != nil {
@@ -172,6 +202,11 @@ func (r *Reconciler) start(ctx context.Context, op *v1alpha1.EtcdOperation) erro
 	if waits {
 		if err := r.withdrawOutdatedRequest(ctx); err != nil {
 			return err
+		}
+		if r.keepsFrozen { // The request's age bounds the write stop, so a later step that fails must not discard it.
+			if err := r.Out.WriteStatus(ctx); err != nil {
+				return err
+			}
 		}
 		return r.Operations.Report(ctx, op, v1alpha1.PhasePending, "", r.Out.Activity.Text)
 	}
