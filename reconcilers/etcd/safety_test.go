@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -177,8 +178,23 @@ func TestBaseIsNoSafetySnapshotAfterTheQuorumIsLost(t *testing.T) {
 	if c.want(false, v1alpha1.PhasePending, "Taking a safety snapshot"); c.etcd().Status.SnapshotRequest.InParts {
 		c.fatal("no member can record its changes")
 	}
-	c.list(v1alpha1.Snapshot{UndoOf: c.op.Name})
+	c.list(v1alpha1.Snapshot{UndoOf: c.op.Name, WithoutQuorum: true})
 	c.want(false, v1alpha1.PhaseRunning, "")
+}
+
+func TestMissingMemberListIsNoWriteStop(t *testing.T) {
+	for name, err := range map[string]error{"etcd denies access": rpctypes.ErrAuthFailed, "only the backup finds a quorum": context.DeadlineExceeded} {
+		t.Run(name, func(t *testing.T) {
+			c := awaitingBase(t)
+			c.failDials(err)
+			c.pass()
+			c.list(v1alpha1.Snapshot{UndoOf: c.op.Name})
+			c.want(false, v1alpha1.PhasePending, "Waiting for a member list")
+			c.reconcileRestore(11 * time.Minute)
+			c.list(v1alpha1.Snapshot{UndoOf: c.op.Name})
+			c.want(false, v1alpha1.PhasePaused, "--without-undo")
+		})
+	}
 }
 
 // addForeignTokenKey turns on authentication beside a copy of another Etcd's token key.

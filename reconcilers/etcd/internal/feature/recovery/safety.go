@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/quorate/quorate/api/v1alpha1"
@@ -45,6 +46,8 @@ type safetyMemory struct {
 	operation types.UID
 	// refusedSince is when etcd first failed to stop its writes, and frozenSince when the second part was requested.
 	refusedSince, frozenSince time.Time
+	// unlistedSince is when the wait for a member list began.
+	unlistedSince time.Time
 }
 
 // awaitSafetySnapshot reports whether the restore has to wait for its safety snapshot.
@@ -63,17 +66,43 @@ func (r *Reconciler) awaitSafetySnapshot(ctx context.Context, b *v1alpha1.EtcdBa
 	}
 	switch {
 	case s.View != nil:
+		r.Memory.safety.unlistedSince = time.Time{}
 	case !isOutdated && isInParts && last.InParts && guard.Answered(last, b.Status.Snapshots, s.Clock.Now()):
 		return false, nil
-	case !isOutdated && isWhole: // Without a quorum, nothing is written.
+	case !isOutdated && isWhole: // The alarm outlasts the member list.
 		return r.awaitWholeSnapshot(b, last.Before)
 	default:
-		return r.awaitWholeSnapshot(b, before)
+		return r.awaitSnapshotWithoutQuorum(b, before)
 	}
 	if isWhole || s.View.Frozen && !isInParts {
 		return r.stopWritesForSnapshot(ctx, b, before, "")
 	}
 	return r.awaitParts(ctx, b, before)
+}
+
+// awaitSnapshotWithoutQuorum is for a restore without a member list, which cannot stop the writes. That is safe only
+// if neither the controller nor the backup finds a quorum, because nothing is written then.
+func (r *Reconciler) awaitSnapshotWithoutQuorum(b *v1alpha1.EtcdBackup, before string) (waits bool, _ error) {
+	s, memory := r.State, &r.Memory.safety
+	if diagnose.Quorum(s, true).Status == metav1.ConditionFalse {
+		request := r.requestSnapshot(before, r.operation.Name)
+		if !r.isAnsweredBy(request, b, func(taken v1alpha1.Snapshot) bool { return !taken.WithoutQuorum }) {
+			return r.awaitWholeSnapshot(b, before)
+		}
+		r.Out.Status.SnapshotRequest = nil
+	}
+	if memory.unlistedSince = cmp.Or(memory.unlistedSince, s.Clock.Now()); s.Clock.Since(memory.unlistedSince) >= s.ProgressDeadline() {
+		return false, errors.New("etcd may still accept writes, and Quorate cannot list its members to stop them for the safety snapshot. " + withoutSafetySnapshot)
+	}
+	r.Out.HoldChanges(v1alpha1.ReasonTakingSnapshot, "Waiting for a member list, because etcd may still accept writes that the safety snapshot would lack.")
+	return true, nil
+}
+
+// isAnsweredBy reports whether one of the snapshots that match answers a request.
+func (r *Reconciler) isAnsweredBy(request *v1alpha1.SnapshotRequest, b *v1alpha1.EtcdBackup, matches func(v1alpha1.Snapshot) bool) bool {
+	return slices.ContainsFunc(b.Status.Snapshots, func(taken v1alpha1.Snapshot) bool {
+		return matches(taken) && guard.Answered(request, []v1alpha1.Snapshot{taken}, r.State.Clock.Now())
+	})
 }
 
 // followsWriteStop reports whether a request's snapshot is complete only for as long as writes stay stopped.
