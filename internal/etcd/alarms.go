@@ -17,6 +17,9 @@ import (
 // resumes only with the first alarm of a type. A member that restarts enforces all that are listed. It
 // would then reject writes that the other members apply. So no call here that succeeds leaves an alarm
 // listed but not enforced, and the callers repeat one that fails.
+//
+// etcd 3.5 also enforces only the type of alarm that was raised last. If a client's write raises NOSPACE after
+// Freeze, deletions succeed until Thaw and another Freeze.
 
 // freezeID is the member ID of the alarm that Freeze raises. It spells "quorate", and no member has it.
 const freezeID = 0x71756f72617465

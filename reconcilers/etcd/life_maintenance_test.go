@@ -35,6 +35,8 @@ type database struct {
 	ignoresOptions bool
 	frozen         bool
 	freezeErr      error
+	// viewRevision is the revision in the member list.
+	viewRevision int64
 }
 
 // currentRevision is the revision of all members.
@@ -80,7 +82,7 @@ func (c databaseConn) View(ctx context.Context) (*etcdclient.View, error) {
 	if err != nil {
 		return nil, err
 	}
-	v.Alarms, v.Frozen = map[uint64][]string{}, c.d.frozen
+	v.Alarms, v.Frozen, v.Revision = map[uint64][]string{}, c.d.frozen, max(v.Revision, c.d.viewRevision)
 	for id, alarm := range c.d.alarms {
 		v.Alarms[id] = []string{alarm.String()}
 	}

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -311,6 +312,31 @@ func TestSafetySnapshotIsVoidOnceWritesHaveResumed(t *testing.T) {
 			c.r.Dial = func(context.Context, etcdclient.Options) (Cluster, error) { return nil, context.DeadlineExceeded }
 			c.pass()
 			c.want(false, v1alpha1.PhasePending, "Taking a safety snapshot")
+		})
+	}
+}
+
+// etcd 3.5 accepts deletions if it raises NOSPACE during the write stop.
+func TestSafetySnapshotIsRepeatedAfterDeletionsInAFullDatabase(t *testing.T) {
+	for name, row := range map[string]struct {
+		failure   string
+		deletions int64
+	}{
+		"in parts":               {deletions: 1},
+		"whole":                  {failure: "Users have changed.", deletions: 1},
+		"in parts, no deletions": {},
+		"whole, no deletions":    {failure: "Users have changed."},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := awaitingBase(t)
+			c.report("base", row.failure)
+			c.d.alarms[c.seat(0).ID], c.d.viewRevision = etcdserverpb.AlarmType_NOSPACE, currentRevision+row.deletions
+			c.list(v1alpha1.Snapshot{UndoOf: c.op.Name, Revision: currentRevision, InParts: row.failure == ""})
+			if row.deletions == 0 {
+				c.want(true, v1alpha1.PhaseRunning, "")
+			} else if c.want(false, v1alpha1.PhasePending, "The safety snapshot starts again"); c.etcd().Status.SnapshotRequest != nil {
+				c.fatal("the request was not withdrawn")
+			}
 		})
 	}
 }

@@ -51,3 +51,31 @@ func TestDisarmingOneAlarmKeepsTheOtherEnforced(t *testing.T) {
 		})
 	}
 }
+
+// A restore repeats its safety snapshot because of what etcd 3.5 does here.
+func TestNoSpaceDuringAFreeze(t *testing.T) {
+	for minor, want := range map[string]error{"3.5": nil, "3.6": rpctypes.ErrCorrupt, "3.7": rpctypes.ErrCorrupt} {
+		t.Run(minor, func(t *testing.T) {
+			c, members := formed(t, minor)
+			e := client(t, etcd.Options{}, members...)
+			kv, err := c.Client(t.Context())
+			must(t, err)
+			t.Cleanup(func() { _ = kv.Close() })
+			full := seen(t, e, "healthy members", func(v *etcd.View) bool { return count(v, healthy) == 3 }).Members[0]
+
+			must(t, e.Freeze(t.Context()))
+			request := &etcdserverpb.AlarmRequest{Action: etcdserverpb.AlarmRequest_ACTIVATE, MemberID: full.ID, Alarm: etcdserverpb.AlarmType_NOSPACE}
+			_, err = etcdserverpb.NewMaintenanceClient(kv.ActiveConnection()).Alarm(t.Context(), request)
+			must(t, err)
+			if _, err := kv.Delete(t.Context(), "key"); !errors.Is(err, want) {
+				t.Errorf("after NOSPACE, a deletion got %v, want %v", err, want)
+			}
+
+			must(t, e.Thaw(t.Context()))
+			must(t, e.Freeze(t.Context()))
+			if _, err := kv.Delete(t.Context(), "key"); !errors.Is(err, rpctypes.ErrCorrupt) {
+				t.Errorf("after another freeze, a deletion got %v", err)
+			}
+		})
+	}
+}

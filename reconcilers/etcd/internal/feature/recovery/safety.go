@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
@@ -48,10 +49,41 @@ type safetyMemory struct {
 	refusedSince, frozenSince time.Time
 	// unlistedSince is when the wait for a member list began.
 	unlistedSince time.Time
+	// isRepeated is set once a snapshot has lacked deletions.
+	isRepeated bool
 }
 
 // awaitSafetySnapshot reports whether the restore has to wait for its safety snapshot.
 func (r *Reconciler) awaitSafetySnapshot(ctx context.Context, b *v1alpha1.EtcdBackup) (waits bool, _ error) {
+	if waits, err := r.awaitAnswer(ctx, b); waits || err != nil || !r.lacksDeletions(b) {
+		return waits, err
+	}
+	if r.Memory.safety.isRepeated {
+		return false, errors.New("etcd has raised NOSPACE, and its revision is ahead of the safety snapshot again. " + withoutSafetySnapshot)
+	}
+	// Without keepsFrozen, the request is withdrawn and the writes resume. The next write stop follows NOSPACE, so it holds.
+	r.Memory.safety.isRepeated = true
+	r.Out.HoldChanges(v1alpha1.ReasonTakingSnapshot, "The safety snapshot starts again, because etcd has accepted deletions after it raised NOSPACE.")
+	return true, nil
+}
+
+// lacksDeletions reports whether the revision has moved past the snapshot that answers the request. etcd 3.5 allows that
+// if it raises NOSPACE during the write stop. Without that alarm, a higher revision is that of a member with wrong data.
+func (r *Reconciler) lacksDeletions(b *v1alpha1.EtcdBackup) bool {
+	view := r.State.View
+	if view == nil || !view.Frozen {
+		return false
+	}
+	for _, alarms := range view.Alarms {
+		if slices.Contains(alarms, etcdserverpb.AlarmType_NOSPACE.String()) {
+			return !r.isAnsweredBy(r.Out.Status.SnapshotRequest, b, func(taken v1alpha1.Snapshot) bool { return max(taken.Revision, 1) >= view.Revision })
+		}
+	}
+	return false
+}
+
+// awaitAnswer reports whether the backup has yet to list the safety snapshot.
+func (r *Reconciler) awaitAnswer(ctx context.Context, b *v1alpha1.EtcdBackup) (waits bool, _ error) {
 	s, before, last := r.State, "restore "+string(r.operation.UID), cmp.Or(r.Out.Status.SnapshotRequest, &v1alpha1.SnapshotRequest{})
 	if r.Memory.safety.operation != r.operation.UID {
 		r.Memory.safety = safetyMemory{operation: r.operation.UID}
