@@ -326,6 +326,9 @@ const (
 	// EventWholeSafetySnapshot means that a safety snapshot cannot be taken in two parts, so that
 	// etcd rejects writes for a whole snapshot.
 	EventWholeSafetySnapshot = "WholeSafetySnapshot"
+	// EventPermissionsUnchecked means that a restore has stopped the writes of etcd 3.5, which then
+	// does not check who changes users and roles.
+	EventPermissionsUnchecked = "PermissionsUnchecked"
 )
 
 // Reasons of maintenance events of an Etcd.

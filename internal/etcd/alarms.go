@@ -27,7 +27,8 @@ const freezeID = 0x71756f72617465
 var errCorruptFirst = errors.New("NOSPACE cannot be disarmed while CORRUPT is raised")
 
 // Freeze makes the cluster reject all writes until Thaw, while it still serves reads and snapshots. It
-// raises CORRUPT, because NOSPACE would let deletions through.
+// raises CORRUPT, because NOSPACE would let deletions through. Until Thaw, etcd 3.5 does not check the
+// permissions of requests about users, roles and authentication.
 func (c *Client) Freeze(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, c.options.CallTimeout)
 	defer cancel()

@@ -1,6 +1,7 @@
 package etcd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"strings"
@@ -37,6 +38,8 @@ type database struct {
 	freezeErr      error
 	// viewRevision is the revision in the member list.
 	viewRevision int64
+	// viewVersion replaces the members' version in that list.
+	viewVersion string
 }
 
 // currentRevision is the revision of all members.
@@ -89,6 +92,7 @@ func (c databaseConn) View(ctx context.Context) (*etcdclient.View, error) {
 	for i, m := range v.Members {
 		if m.Healthy {
 			c.d.start(m)
+			v.Members[i].Version = cmp.Or(c.d.viewVersion, m.Version)
 			v.Members[i].DatabaseSize, v.Members[i].DatabaseInUse = max(c.d.size[m.ID], c.d.inUse), c.d.inUse
 		}
 		v.Members[i].Healthy = m.Healthy && c.d.alarms[m.ID] != etcdserverpb.AlarmType_CORRUPT

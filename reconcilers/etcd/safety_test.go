@@ -341,6 +341,27 @@ func TestSafetySnapshotIsRepeatedAfterDeletionsInAFullDatabase(t *testing.T) {
 	}
 }
 
+func TestWriteStopWarnsOfUncheckedPermissions(t *testing.T) {
+	for name, row := range map[string]struct {
+		version string
+		hasAuth bool
+		events  int
+	}{
+		"3.5 with authentication":    {"3.5.35", true, 1},
+		"3.5 without authentication": {"3.5.35", false, 0},
+		"3.6 with authentication":    {"3.6.0", true, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := awaitingBase(t)
+			c.d.viewVersion, c.etcd().Status.AuthenticationEnabled = row.version, row.hasAuth
+			c.report("base", "")
+			if c.want(true, v1alpha1.PhasePending, "Saving the last changes"); c.events(v1alpha1.EventPermissionsUnchecked) != row.events {
+				c.fatal(fmt.Sprintf("want %d warnings", row.events))
+			}
+		})
+	}
+}
+
 func TestRestoreRetriesToStopTheWrites(t *testing.T) {
 	c := awaitingBase(t)
 	l, op := c.life, c.op

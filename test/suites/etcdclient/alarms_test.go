@@ -7,8 +7,10 @@ import (
 
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/etcd/login"
 )
 
 // A member that restarts enforces every listed alarm. If the others do not, they apply writes that it rejects.
@@ -75,6 +77,37 @@ func TestNoSpaceDuringAFreeze(t *testing.T) {
 			must(t, e.Freeze(t.Context()))
 			if _, err := kv.Delete(t.Context(), "key"); !errors.Is(err, rpctypes.ErrCorrupt) {
 				t.Errorf("after another freeze, a deletion got %v", err)
+			}
+		})
+	}
+}
+
+// The event PermissionsUnchecked and the manual describe what etcd 3.5 does here.
+func TestPermissionsDuringAFreeze(t *testing.T) {
+	for minor, want := range map[string]error{"3.5": nil, "3.6": rpctypes.ErrPermissionDenied, "3.7": rpctypes.ErrPermissionDenied} {
+		t.Run(minor, func(t *testing.T) {
+			c, members := formed(t, minor)
+			ctx, succeeds := t.Context(), func(_ any, err error) { t.Helper(); must(t, err) }
+			kv, err := c.Client(ctx, members[0]) // Another member may apply AuthEnable later.
+			must(t, err)
+			t.Cleanup(func() { _ = kv.Close() })
+			succeeds(kv.UserAdd(ctx, "app", "of app"))
+			succeeds(kv.UserAdd(ctx, "root", "of root"))
+			succeeds(kv.RoleAdd(ctx, "root"))
+			succeeds(kv.UserGrantRole(ctx, "root", "root"))
+			succeeds(kv.AuthEnable(ctx))
+			e := client(t, etcd.Options{Login: &login.Credentials{Password: "of root"}}, members[0])
+			app, err := clientv3.New(clientv3.Config{Context: ctx, Endpoints: []string{members[0].ClientURL}, Username: "app", Password: "of app"})
+			must(t, err)
+			t.Cleanup(func() { _ = app.Close() })
+
+			must(t, e.Freeze(ctx))
+			if _, err := app.RoleAdd(ctx, "while-frozen"); !errors.Is(err, want) {
+				t.Errorf("in a frozen cluster, a user without the role root got %v, want %v", err, want)
+			}
+			must(t, e.Thaw(ctx))
+			if _, err := app.RoleAdd(ctx, "after-the-thaw"); !errors.Is(err, rpctypes.ErrPermissionDenied) {
+				t.Errorf("after the thaw, a user without the role root got %v", err)
 			}
 		})
 	}

@@ -30,6 +30,8 @@ const (
 	withoutSafetySnapshot = "To restore without it, pass --without-undo (spec.restore.withoutUndo)"
 	takingSafetySnapshot  = "Taking a safety snapshot of the current data before the restore."
 	writesRejected        = " etcd rejects writes until the restore ends."
+	permissionsUnchecked  = "While its writes are stopped for the safety snapshot, etcd 3.5 lets any client that can connect change users and roles. " +
+		"Check them if the restore does not complete, or if you undo it. etcd 3.6 does not have this fault."
 
 	// These end the stored values of status.snapshotRequest.before. A request without a quorum has neither.
 	inParts       = " in two parts"
@@ -206,6 +208,9 @@ func (r *Reconciler) stopWrites(ctx context.Context) (waits bool, _ error) {
 	case err == nil:
 		memory.refusedSince = time.Time{}
 		r.Observe.SetFrozen()
+		if r.Out.Status.AuthenticationEnabled && slices.ContainsFunc(r.State.Running().Members, func(m guard.Release) bool { return m.Minor == 5 }) {
+			r.Out.Warn(v1alpha1.EventPermissionsUnchecked, permissionsUnchecked)
+		}
 	case errors.Is(err, errors.ErrUnsupported):
 	case memory.refusedSince.IsZero() || now.Sub(memory.refusedSince) < r.State.ProgressDeadline(): // An election is enough to fail the call.
 		memory.refusedSince = cmp.Or(memory.refusedSince, now)
