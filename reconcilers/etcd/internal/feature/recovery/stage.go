@@ -65,7 +65,7 @@ func (r *Reconciler) awaitStaging(ctx context.Context) (waits bool, _ error) {
 	if err != nil {
 		return false, err
 	}
-	if why := stagingObstacle(r.State, staging); why != "" {
+	if why := r.stagingObstacle(ctx, staging); why != "" {
 		return r.skipStaging(ctx, staging, why), nil
 	}
 	switch outcome := outcomeOf(pods); outcome.State {
@@ -116,7 +116,7 @@ func (r *Reconciler) startStaging(ctx context.Context, inputs string) (waits boo
 		return r.skipStaging(ctx, staging, plan.Skipped), nil
 	}
 	staging.Members, staging.Floor = plan.Members, max(job.Floor, s.View.Revision)
-	if why := stagingObstacle(s, staging); why != "" {
+	if why := r.stagingObstacle(ctx, staging); why != "" {
 		return r.skipStaging(ctx, staging, why), nil
 	}
 	// Members that start on staged data have one more mount, which a policy may forbid.
@@ -163,7 +163,8 @@ func (r *Reconciler) stagingInputs(ctx context.Context) (string, error) {
 }
 
 // stagingObstacle returns why the staging must not go on, whatever its pods report.
-func stagingObstacle(s *state.Observed, staging *v1alpha1.Staging) string {
+func (r *Reconciler) stagingObstacle(ctx context.Context, staging *v1alpha1.Staging) string {
+	s := r.State
 	if s.View != nil && s.View.Revision-staging.Floor > snapshot.RevisionBump/2 {
 		return "the running cluster's revision has come too close to that of the staged data"
 	}
@@ -173,6 +174,17 @@ func stagingObstacle(s *state.Observed, staging *v1alpha1.Staging) string {
 			return "the PVC of " + member + " was deleted"
 		case pod == nil && s.PodCreationFailure != "", diagnose.Unschedulable(pod) != nil:
 			return "the pod of " + member + " cannot start, and may need the resources of the staging pods"
+		}
+	}
+	// Running members keep their connections whatever happens to the certificate. Staged members would have no
+	// quorum without new ones, whereas the founder of a restore that is not staged serves alone.
+	if ref := render.PeerSecret(s.Names); ref.Name != "" && len(staging.Members) > 1 {
+		config, err := r.Remote.ReadTLS(ctx, ref)
+		if err != nil {
+			return "the peer certificate cannot be read: " + conditions.OneLine(err)
+		}
+		if problem := diagnose.PeerCertificate(s, config); problem != "" {
+			return "the peer certificate in Secret " + ref.Name + " " + problem
 		}
 	}
 	return ""
@@ -214,7 +226,7 @@ func (r *Reconciler) stagedResult(ctx context.Context) (_ *seed.Result, why stri
 	if inputs, err := r.stagingInputs(ctx); err != nil || inputs != staging.Inputs {
 		return nil, "the Etcd's settings have changed since the data was staged", nil //nolint:nilerr // The seed pod's job reports the error.
 	}
-	if why := stagingObstacle(r.State, staging); why != "" {
+	if why := r.stagingObstacle(ctx, staging); why != "" {
 		return nil, why, nil
 	}
 	var pods []stagingPod
