@@ -1,12 +1,15 @@
 package etcd
 
 import (
+	"context"
+	"fmt"
 	"testing"
 	"time"
 
 	"k8s.io/apimachinery/pkg/api/resource"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	etcdclient "github.com/quorate/quorate/internal/etcd"
 )
 
 // lifeWithSettings returns an Etcd of three members that has not been reconciled yet.
@@ -28,5 +31,59 @@ func TestStagingNeedsAUsablePeerCertificate(t *testing.T) {
 			l.wantReady()
 			l.wantRestored(l.restore(l.withBackup().add(1, nil)), restoredCluster, "not staged, because the peer certificate in Secret server "+problem)
 		})
+	}
+}
+
+// authStore answers the calls about authentication. It accepts every change, and stores none.
+type authStore struct {
+	enabled bool
+	err     error
+}
+
+func (a *authStore) AuthStatus(context.Context) (bool, uint64, error) { return a.enabled, 1, a.err }
+
+func (*authStore) Accounts(context.Context) (etcdclient.Accounts, error) {
+	return etcdclient.Accounts{}, nil
+}
+
+func (*authStore) CheckPassword(context.Context, string, string) (bool, error) { return true, nil }
+
+func (*authStore) ChangeAuth(context.Context, etcdclient.AuthChange) error { return nil }
+
+func (l *life) withAuthStore(enabled bool) *authStore {
+	a := &authStore{enabled: enabled}
+	l.r.Dial = func(ctx context.Context, o etcdclient.Options) (Cluster, error) {
+		conn, err := l.dial(ctx, o)
+		return struct {
+			Cluster
+			*authStore
+		}{conn, a}, err
+	}
+	return a
+}
+
+func TestAuthenticationWithoutAuthInTheSpecIsReported(t *testing.T) {
+	l := lifeWithSettings(t, v1alpha1.EtcdConfig{TLS: &v1alpha1.ManagedTLS{}})
+	l.withAuthStore(true)
+	l.passFor(15 * time.Minute)
+	if l.wantReady(); !l.etcd().Status.AuthenticationEnabled || l.events("the certificate in Secret main-client-tls gives no access") != 1 {
+		l.fatal("want status.authenticationEnabled, and one warning")
+	}
+}
+
+// A job whose access names no user refuses a snapshot that has authentication enabled.
+func TestIssuedCertificateLetsNoRestoreEnableAuthentication(t *testing.T) {
+	for enabled, user := range map[bool]string{false: "", true: "root"} {
+		l := lifeWithSettings(t, v1alpha1.EtcdConfig{TLS: &v1alpha1.ManagedTLS{}})
+		auth := l.withAuthStore(false)
+		l.passUntilSettled()
+		auth.enabled, l.stagers.areSlow = enabled, true // By hand, just before the restore.
+		op := l.restore(l.withBackup().add(1, nil))
+		l.passFor(2 * time.Minute)
+		l.wantPhase(op, v1alpha1.PhasePending, "0 of 3 volumes have it")
+		if got := jobOf(t, l.stagingPod(0)).Access; got == nil || got.User != user {
+			l.fatal(fmt.Sprintf("the job has the access %+v, want the user %q", got, user))
+		}
+		l.wantRestored(op, stagedCluster, "")
 	}
 }

@@ -28,7 +28,7 @@ const recheckInterval = 5 * time.Minute
 func (r *Reconciler) SyncAuthentication(ctx context.Context) error {
 	s, auth := r.State, r.State.Names.Settings().Auth
 	if auth == nil {
-		r.Out.Status.AuthenticationEnabled = false
+		r.observeAuthentication(ctx)
 		return nil
 	}
 	credentials, err := r.Remote.Credentials(ctx)
@@ -68,6 +68,37 @@ func (r *Reconciler) SyncAuthentication(ctx context.Context) error {
 		r.fail("Cannot apply spec.etcd.auth: " + diagnose.CallFailure(err.Error()) + ". Quorate will retry.")
 	}
 	return nil
+}
+
+// observeAuthentication is for an Etcd without spec.etcd.auth. With spec.etcd.tls the controller logs in as root, so
+// no failure shows that a snapshot or a person has enabled authentication.
+func (r *Reconciler) observeAuthentication(ctx context.Context) {
+	s, status := r.State, r.Out.Status
+	if s.Names.Settings().TLS == nil {
+		status.AuthenticationEnabled = false
+		return
+	}
+	// A pending restore holds the changes, and needs a current answer.
+	key := func() string {
+		return fmt.Sprintf("%s %t %t", status.ClusterID, status.AuthenticationEnabled, r.Out.ChangesHeld)
+	}
+	if s.View == nil || key() == r.Memory.authChecked && s.Clock.Since(r.Memory.authCheckedAt) < recheckInterval {
+		return
+	}
+	var enabled bool
+	if err := r.Remote.Authenticate(ctx, func(etcd remote.Authenticator) (err error) {
+		enabled, _, err = etcd.AuthStatus(ctx)
+		return err
+	}); err != nil {
+		r.Out.Log.V(1).Info("cannot read whether authentication is enabled", "why", err.Error())
+		return
+	}
+	if enabled && !status.AuthenticationEnabled {
+		r.Out.Warn(v1alpha1.EventAuthentication, fmt.Sprintf("etcd's authentication is enabled without spec.etcd.auth, so the certificate in Secret %s gives no access to keys. "+
+			"List your users in spec.etcd.auth, or set spec.etcd.auth.disabled to turn authentication off.", s.Names.ClientsSecret()))
+	}
+	status.AuthenticationEnabled = enabled
+	r.Memory.authChecked, r.Memory.authCheckedAt = key(), s.Clock.Now()
 }
 
 func (r *Reconciler) applyAuth(ctx context.Context, etcd remote.Authenticator, is cluster, password rootPassword) (matches bool, err error) {

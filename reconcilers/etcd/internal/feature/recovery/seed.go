@@ -249,6 +249,9 @@ func (r *Reconciler) access(ctx context.Context) (*seed.Access, error) {
 		return nil, nil
 	case settings.ClientTLS == nil, settings.ClientCertificates == v1alpha1.ClientCertificatesIgnored:
 		return &seed.Access{}, nil
+	case settings.TLS != nil && !r.Out.Status.AuthenticationEnabled:
+		// The controller's certificate would log in as root, but that of the applications names no user.
+		return &seed.Access{}, nil
 	}
 	config, err := r.Remote.ReadTLS(ctx, render.ClientSecret(r.State.Names))
 	if err != nil {
