@@ -9,6 +9,7 @@ import (
 
 	"github.com/go-logr/logr"
 	"github.com/prometheus/client_golang/prometheus"
+	appsv1 "k8s.io/api/apps/v1"
 	"k8s.io/client-go/tools/events"
 	"k8s.io/utils/clock"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -23,6 +24,7 @@ import (
 	"github.com/quorate/quorate/reconcilers/etcd/internal/metrics"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/observe"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
 )
 
 const (
@@ -114,8 +116,8 @@ func NewMetrics(registry prometheus.Registerer) (*Metrics, error) {
 // Members returns the members of an Etcd as sources of a snapshot: healthy followers first, then the
 // leader, then the unhealthy members. It leaves out members whose data is wrong.
 func (r *Reconciler) Members(ctx context.Context, e *v1alpha1.Etcd) ([]stored.Source, error) {
-	s := r.newObserved(e)
-	if err := observe.ReadPods(ctx, r.cache(), s); err != nil {
+	s, err := r.observeForConnection(ctx, e)
+	if err != nil {
 		return nil, err
 	}
 	o, err := r.newRemote(s, nil).Options(ctx)
@@ -139,6 +141,22 @@ func (r *Reconciler) Members(ctx context.Context, e *v1alpha1.Etcd) ([]stored.So
 		}
 	}
 	return slices.Concat(followers, leader, unhealthy), nil
+}
+
+// observeForConnection reads what a connection to an Etcd depends on, outside of a reconcile.
+func (r *Reconciler) observeForConnection(ctx context.Context, e *v1alpha1.Etcd) (*state.Observed, error) {
+	s := r.newObserved(e)
+	if s.Names.Settings().ClientTLS != nil {
+		// The pod template says which issuer's client certificate is in effect. The cache does not keep its volumes.
+		set, err := cycle.Get[appsv1.StatefulSet](ctx, r.Live, s.Names.Key(s.Names.StatefulSet()))
+		if err != nil {
+			return nil, err
+		}
+		if set != nil && s.Owns(set) {
+			s.Set = set
+		}
+	}
+	return s, observe.ReadPods(ctx, r.cache(), s)
 }
 
 // Store opens the object store of a backup.

@@ -1,10 +1,13 @@
 package etcd
 
 import (
+	"crypto/tls"
 	"fmt"
 	"testing"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/quorate/quorate/api/v1alpha1"
 )
 
 func TestExpiringCertificatesAreReported(t *testing.T) {
@@ -33,4 +36,21 @@ func TestExpiringCertificatesAreReported(t *testing.T) {
 		}
 	}
 	l.wantReady()
+}
+
+// The Secret that the spec leads to does not exist yet, and the members would not accept its certificate.
+func TestConnectionsKeepTheClientCertificateOfThePodTemplate(t *testing.T) {
+	l := healthyLifeWithTLS(t)
+	l.edit(func(s *v1alpha1.EtcdSpec) {
+		s.Etcd.ClientTLS, s.Etcd.TLS = nil, &v1alpha1.ManagedTLS{Peers: new(false)}
+	})
+	sources, err := l.r.Members(t.Context(), l.etcd())
+	noError(t, err)
+	voters, err := l.r.voterOptions(t.Context(), l.etcd())
+	noError(t, err)
+	for use, config := range map[string]*tls.Config{"a snapshot": sources[0].Options.TLS, "restore-keys": voters.TLS} {
+		if got := config.Certificates[0].Leaf.Subject.CommonName; got != "main" {
+			t.Errorf("%s uses the certificate of %q", use, got)
+		}
+	}
 }

@@ -14,7 +14,6 @@ import (
 	etcdclient "github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/feature/keyrestore"
-	"github.com/quorate/quorate/reconcilers/etcd/internal/observe"
 )
 
 // setupKeyRestores lets the manager run the EtcdOperations of kind restore-keys.
@@ -31,8 +30,8 @@ func (r *Reconciler) setupKeyRestores(m ctrl.Manager) error {
 
 // voterOptions returns the options of a connection to an Etcd's own healthy voters.
 func (r *Reconciler) voterOptions(ctx context.Context, e *v1alpha1.Etcd) (etcdclient.Options, error) {
-	s := r.newObserved(e)
-	if err := observe.ReadPods(ctx, r.cache(), s); err != nil {
+	s, err := r.observeForConnection(ctx, e)
+	if err != nil {
 		return etcdclient.Options{}, err
 	}
 	var urls []string
