@@ -2,7 +2,9 @@ package etcd
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -85,5 +87,31 @@ func TestIssuedCertificateLetsNoRestoreEnableAuthentication(t *testing.T) {
 			l.fatal(fmt.Sprintf("the job has the access %+v, want the user %q", got, user))
 		}
 		l.wantRestored(op, stagedCluster, "")
+	}
+}
+
+func TestRestoreWaitsForTheUsers(t *testing.T) {
+	for name, recovers := range map[string]bool{"until they exist": true, "until the progress deadline": false} {
+		t.Run(name, func(t *testing.T) {
+			l := lifeWithSettings(t, v1alpha1.EtcdConfig{TLS: &v1alpha1.ManagedTLS{}, Auth: &v1alpha1.Auth{}})
+			auth := l.withAuthStore(true)
+			l.passUntilSettled()
+			op := l.restore(l.withBackup().add(1, nil))
+			l.untilStep(v1alpha1.RecoveryRejoining)
+			auth.err = errors.New("etcdserver: too many requests")
+			l.reconcileRestore(2 * time.Minute)
+			l.wantPhase(op, v1alpha1.PhaseRunning, "Applying spec.etcd.auth")
+			if !recovers {
+				l.reconcileRestore(10 * time.Minute)
+				l.wantPhase(op, v1alpha1.PhaseCompleted, "spec.etcd.auth is not fully applied")
+				l.wantStatus("too many requests")
+				return
+			}
+			auth.err = nil
+			l.reconcileRestore(time.Minute)
+			if l.wantPhase(op, v1alpha1.PhaseCompleted, ""); strings.Contains(op.Status.Message, "spec.etcd.auth") {
+				l.fatal("the operation says: " + op.Status.Message)
+			}
+		})
 	}
 }

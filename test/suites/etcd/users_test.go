@@ -80,6 +80,9 @@ func TestUsers(t *testing.T) {
 				served <- was
 			}()
 			p.quorate(restoreLine+" --without-undo --snapshot "+snapshot, 0)
+			if err := p.try(p.user("kept"), clientv3.OpGet("/kept/x")); isDenial(err) {
+				t.Errorf("the restore has completed before its users exist: %v", err)
+			}
 			p.settled(1)
 			if cancel(); <-served {
 				t.Error("revoked credentials worked during the restore")

@@ -24,9 +24,22 @@ type access struct {
 	Login *login.Credentials
 }
 
-// Memory has how a shared cluster was last reached. A GitOps tool deletes the Secrets together with the
-// Etcd, whose members have yet to be removed then.
-type Memory struct{ access *access }
+// Memory is kept from one reconcile to the next.
+type Memory struct {
+	// access is how a shared cluster was last reached. A GitOps tool deletes the Secrets together with the
+	// Etcd, whose members have yet to be removed then.
+	access *access
+	// authAppliedTo is the cluster to which spec.etcd.auth was last applied.
+	authAppliedTo v1alpha1.HexID
+}
+
+// SetAuthApplied records that the current cluster has as much of spec.etcd.auth as the controller can give it.
+func (c *Client) SetAuthApplied() { c.Memory.authAppliedTo = c.State.Etcd.Status.ClusterID }
+
+// AwaitsAuth reports whether spec.etcd.auth has yet to be applied to the current cluster.
+func (c *Client) AwaitsAuth() bool {
+	return c.State.Names.Settings().Auth != nil && c.Memory.authAppliedTo != c.State.Etcd.Status.ClusterID
+}
 
 // access reads the credentials. A deleted Etcd falls back to those that RememberAccess has kept.
 func (c *Client) access(ctx context.Context) (current access, err error) {

@@ -66,7 +66,12 @@ func (r *Reconciler) SyncAuthentication(ctx context.Context) error {
 	})
 	if err != nil && !errors.Is(err, errors.ErrUnsupported) {
 		r.fail("Cannot apply spec.etcd.auth: " + diagnose.CallFailure(err.Error()) + ". Quorate will retry.")
+		return nil
 	}
+	if s.IsRejoining() && r.Remote.AwaitsAuth() { // The operation can complete now.
+		r.Out.AgainWithin(state.RequeueImmediate)
+	}
+	r.Remote.SetAuthApplied()
 	return nil
 }
 

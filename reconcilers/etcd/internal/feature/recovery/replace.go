@@ -272,13 +272,18 @@ func (r *Reconciler) awaitRejoin(ctx context.Context) error {
 		} else if len(remedies) > 0 {
 			text += ": " + strings.Join(problems, "; ")
 		}
+	case r.Remote.AwaitsAuth() && !late: // A restored cluster denies Quorate's users until a later step has created them.
+		text = "All members have joined. Applying spec.etcd.auth to the new cluster"
 	default:
 		r.Out.AgainWithin(state.RequeueImmediate)
 		if resolved := r.operation.Status.ResolvedTarget; resolved != nil {
 			text = fmt.Sprintf("Restored the data of %s. ", resolved)
 		}
-		return r.Operations.Report(ctx, r.operation, v1alpha1.PhaseCompleted, "",
-			text+fmt.Sprintf("Cluster %s started at revision %d and has %s.", status.ClusterID, status.Lineage.Revision, diagnose.Count(s.Replicas(), "healthy voter")))
+		text += fmt.Sprintf("Cluster %s started at revision %d and has %s.", status.ClusterID, status.Lineage.Revision, diagnose.Count(s.Replicas(), "healthy voter"))
+		if r.Remote.AwaitsAuth() || slices.ContainsFunc(status.LastErrors, func(e v1alpha1.LastError) bool { return e.Code == v1alpha1.ErrAuthentication }) {
+			text += " spec.etcd.auth is not fully applied yet, so clients may be denied. Check the Etcd's Ready condition."
+		}
+		return r.Operations.Report(ctx, r.operation, v1alpha1.PhaseCompleted, "", text)
 	}
 	if !late {
 		r.Out.Failures = slices.DeleteFunc(r.Out.Failures, func(f state.Failure) bool { return f.Code == v1alpha1.ErrListMembers })
