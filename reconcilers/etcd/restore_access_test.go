@@ -115,3 +115,13 @@ func TestRestoreWaitsForTheUsers(t *testing.T) {
 		})
 	}
 }
+
+func TestCommitRecordsAuthentication(t *testing.T) {
+	l := lifeWithSettings(t, v1alpha1.EtcdConfig{TLS: &v1alpha1.ManagedTLS{}, Auth: &v1alpha1.Auth{}})
+	l.passUntilSettled()
+	l.etcd().Status.AuthenticationEnabled = false // As for an open cluster that got spec.etcd.auth while it was down.
+	l.restore(l.withBackup().add(1, nil))
+	if l.untilStep(v1alpha1.RecoveryRejoining); !l.etcd().Status.AuthenticationEnabled {
+		l.fatal("admission would let spec.etcd.auth be removed")
+	}
+}

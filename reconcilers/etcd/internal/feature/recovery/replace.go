@@ -224,6 +224,9 @@ func (r *Reconciler) commit(ctx context.Context, seeded seed.Result) error {
 	status.Lineage = &lineage
 	status.ClusterID, status.Members, status.RemovedMembers = etcdclient.FormatID(uint64(seeded.ClusterID)), nil, nil
 	status.Repair = v1alpha1.RepairStatus{KeptVolumes: status.Repair.KeptVolumes}
+	if wantsAuthentication(r.State) { // The new data has it enabled, so admission must keep spec.etcd.auth before any member answers.
+		status.AuthenticationEnabled = true
+	}
 	if version := guard.ReleaseOf(string(status.Recovery.ClusterVersion)); version.Known() {
 		// No member has an older release, so they may be more than one minor version ahead of the snapshot.
 		_, requested := desired.RequestedImage(r.State)
