@@ -15,6 +15,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard"
 	etcdclient "github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/stored"
@@ -114,7 +115,7 @@ func NewMetrics(registry prometheus.Registerer) (*Metrics, error) {
 }
 
 // Members returns the members of an Etcd as sources of a snapshot: healthy followers first, then the
-// leader, then the unhealthy members. It leaves out members whose data is wrong.
+// leader, then the unhealthy members. It leaves out members whose data is wrong, or was rejected in a dispute.
 func (r *Reconciler) Members(ctx context.Context, e *v1alpha1.Etcd) ([]stored.Source, error) {
 	s, err := r.observeForConnection(ctx, e)
 	if err != nil {
@@ -124,6 +125,10 @@ func (r *Reconciler) Members(ctx context.Context, e *v1alpha1.Etcd) ([]stored.So
 	if err != nil {
 		return nil, err
 	}
+	var chosen []v1alpha1.HexID
+	if e.Status.Repair.DataDisputed {
+		chosen = guard.TrustedMembers(e)
+	}
 	var followers, leader, unhealthy []stored.Source
 	for ordinal := range int(e.Status.Replicas) {
 		name := s.Names.Pod(ordinal)
@@ -131,6 +136,7 @@ func (r *Reconciler) Members(ctx context.Context, e *v1alpha1.Etcd) ([]stored.So
 		source := stored.MemberAt("member "+name, o)
 		switch i := slices.IndexFunc(e.Status.Members, func(m v1alpha1.EtcdMember) bool { return m.Name == name }); {
 		case i >= 0 && slices.Contains(e.Status.Repair.CorruptMembers, e.Status.Members[i].ID):
+		case i >= 0 && len(chosen) > 0 && !slices.Contains(chosen, e.Status.Members[i].ID):
 		case i < 0 && len(e.Status.Members) > 0: // A member that was removed for its data may still run.
 		case i < 0 || !e.Status.Members[i].Healthy:
 			unhealthy = append(unhealthy, source)

@@ -102,6 +102,28 @@ func TestCopyDoesNotOutvoteTheGoodMember(t *testing.T) {
 	}
 }
 
+func TestSnapshotsComeFromTheChosenData(t *testing.T) {
+	l, _ := withWrongMajority(t)
+	want := func(members ...string) {
+		t.Helper()
+		sources, err := l.r.Members(t.Context(), l.etcd())
+		noError(t, err)
+		var got []string
+		for _, source := range sources {
+			got = append(got, strings.TrimPrefix(source.Name, "member "))
+		}
+		if slices.Sort(got); !slices.Equal(got, members) {
+			t.Errorf("the sources are %v, want %v", got, members)
+		}
+	}
+	l.passFor(checkInterval)
+	want("main-0", "main-1", "main-2")
+	l.choose("main-1")
+	want("main-1")
+	l.choose("main-2")
+	want("main-0", "main-2")
+}
+
 func TestScaleOutDoesNotOutvoteTheGoodMembers(t *testing.T) {
 	l, _ := withWrongLeader(t)
 	good := l.unchanged(1, 2)
