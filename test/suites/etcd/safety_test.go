@@ -27,7 +27,7 @@ import (
 // writeUntilReplaced puts new keys, and also adds roles if asked. stop returns a check that the Etcd has each key
 // that the current cluster has acknowledged.
 func (p *plant) writeUntilReplaced(prefix string, roles bool) (stop func() (check func())) {
-	old, c := p.oneLineage(1), p.client()
+	old, c := p.oneLineage(int(*p.get().Spec.Replicas)), p.client()
 	ctx, cancel := context.WithCancel(p.t.Context())
 	var writer sync.WaitGroup
 	var acknowledged []string

@@ -8,8 +8,10 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
+	clientv3 "go.etcd.io/etcd/client/v3"
 	corev1 "k8s.io/api/core/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -102,6 +104,73 @@ func TestStagedRestore(t *testing.T) {
 		}
 	}
 	p.untilNothingIsStaged(3)
+}
+
+// The peer certificate is not Quorate's, because here it needs the address 127.0.0.1.
+func TestStagedRestoreWithUsersAndPeerTLSIsUndone(t *testing.T) {
+	t.Parallel()
+	p := &plant{t: t, ns: newNamespace(t), name: "main"}
+	p.secret("peer", newAuthority(t).pair(p))
+	p.create(3, p.withEtcd("tls: {}, peerTLS: {secretRef: {name: peer}}, auth: {users: ["+shopUser+"]}"))
+	p.settled(3)
+	shop, v := p.user("shop"), p.backUp()
+	p.tls = shop.tls
+	first := v.take()
+	p.allows(shop, clientv3.OpPut("/shop/late", ""))
+	wantLateKeys := func(want int64) {
+		t.Helper()
+		c := p.client()
+		p.answered(func(ctx context.Context) error {
+			got, err := c.Get(ctx, "/shop/late")
+			if err == nil && got.Count != want {
+				t.Errorf("found %d keys from after the first snapshot, want %d", got.Count, want)
+			}
+			return err
+		})
+	}
+	stop := p.writeUntilReplaced("/shop/key/", false)
+
+	// The restore cannot end without this member, so the parts are not merged yet.
+	member := client.ObjectKey{Namespace: p.ns, Name: p.pod(2)}
+	hold(member, true)
+	op, err := p.order(choiceOf(first))
+	must(t, err)
+	p.until("the stop of the members", func(e *v1alpha1.Etcd) error { return expect(e.Status.Recovery != nil) })
+	snapshots := v.get().Status.Snapshots
+	hold(member, false)
+	p.quorate("operation watch "+op.Name, 0, "has 3 healthy voters")
+	hasEveryKey := stop()
+	safety := snapshots[0]
+	if !safety.InParts || safety.UndoOf != op.Name || slices.ContainsFunc(snapshots[1:], func(s v1alpha1.Snapshot) bool { return s.UndoOf != "" }) {
+		t.Fatalf("want one safety snapshot, in two parts: %+v", snapshots)
+	}
+	p.oneLineage(3)
+	wantLateKeys(0)
+
+	v.awaitMerges()
+	p.untilNothingIsStaged(3)
+	p.quorate(restoreLine+" --without-undo --snapshot "+safety.Name, 0, "completed")
+	p.oneLineage(3)
+	wantLateKeys(1)
+	hasEveryKey()
+	p.denies(loginOf(t, p.readSecret("main-client-tls")), clientv3.OpGet("/shop/late"))
+
+	var operations v1alpha1.EtcdOperationList
+	if must(t, admin.List(t.Context(), &operations, client.InNamespace(p.ns))); len(operations.Items) != 2 {
+		t.Fatalf("%d operations, want the restore and its undo", len(operations.Items))
+	}
+	for _, done := range operations.Items {
+		if s := done.Status.Staging; s == nil || s.ClusterID == "" || s.Skipped != "" {
+			t.Errorf("%s was not staged: %+v", done.Name, s)
+		}
+	}
+	events, err := p.events(t.Context())
+	must(t, err)
+	for _, event := range events {
+		if strings.HasPrefix(event, v1alpha1.EventWholeSafetySnapshot) || strings.HasPrefix(event, v1alpha1.EventStagingSkipped) {
+			t.Error(event)
+		}
+	}
 }
 
 func TestClientsDoNotNoticeAnEndedStaging(t *testing.T) {
