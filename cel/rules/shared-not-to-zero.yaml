@@ -1,14 +1,16 @@
 id: shared-not-to-zero
-doc: An Etcd cannot be hibernated while members of the existing cluster that it joined are still part of the cluster.
+doc: An Etcd cannot be hibernated while it shares its cluster, whether it has joined other members or they have joined it.
 resource: etcds
 expression: |
-  !(self.spec.replicas == 0 && oldSelf.spec.replicas > 0
-    && has(oldSelf.status) && has(oldSelf.status.bootstrapWithExistingClusterMembers)
-    && oldSelf.status.bootstrapWithExistingClusterMembers.size() > 0)
+  !(self.spec.replicas == 0 && oldSelf.spec.replicas > 0 && has(oldSelf.status)
+    && (has(oldSelf.status.bootstrapWithExistingClusterMembers) && oldSelf.status.bootstrapWithExistingClusterMembers.size() > 0
+      || has(oldSelf.status.conditions) && oldSelf.status.conditions.exists(c, c.type == 'ClusterShared' && c.status == 'True')))
 message: >-
-  Scaling to 0 is refused while the cluster still has bootstrap members: stopping the members of this Etcd could cause the shared cluster to lose quorum. Unset bootstrapWithExistingCluster once condition ScaleOperationInProgress is False, wait until the bootstrap members are removed, then scale to 0. (shared-not-to-zero)
+  Scaling to 0 is refused while the cluster also has members of others: stopping the members of this Etcd could cause the shared cluster to lose quorum. Finish or cancel the migration, wait until condition ClusterShared is gone, then scale to 0. (shared-not-to-zero)
 messageExpression: |
-  'Scaling from %d to 0 is refused while the cluster still has bootstrap members (%d, including %s): stopping the members of this Etcd could cause the shared cluster to lose quorum. %s, then scale to 0%s. (shared-not-to-zero)'.format([
+  !(has(oldSelf.status.bootstrapWithExistingClusterMembers) && oldSelf.status.bootstrapWithExistingClusterMembers.size() > 0)
+  ? 'Scaling to 0 is refused while the cluster also has members of others: stopping the members of this Etcd could cause the shared cluster to lose quorum. Finish or cancel the migration, wait until condition ClusterShared is gone, then scale to 0. (shared-not-to-zero)'
+  : 'Scaling from %d to 0 is refused while the cluster still has bootstrap members (%d, including %s): stopping the members of this Etcd could cause the shared cluster to lose quorum. %s, then scale to 0%s. (shared-not-to-zero)'.format([
     oldSelf.spec.replicas,
     oldSelf.status.bootstrapWithExistingClusterMembers.size(), oldSelf.status.bootstrapWithExistingClusterMembers[0].name,
     !(has(oldSelf.spec.etcd) && has(oldSelf.spec.etcd.bootstrapWithExistingCluster))

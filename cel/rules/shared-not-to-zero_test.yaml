@@ -58,6 +58,32 @@ cases:
   raw: true
   patch: {spec: {replicas: 0}, status: {bootstrapWithExistingClusterMembers: []}}
   expect: deny
+- name: a source to zero
+  old: {spec: {etcd: null}, status: {bootstrapWithExistingClusterMembers: null, conditions: [{type: Stalled, status: 'False', reason: AsAsked}, {type: ClusterShared, status: 'True', reason: SharedWithEtcd}]}}
+  expect: deny
+  message: 'Scaling to 0 is refused while the cluster also has members of others: stopping the members of this Etcd could cause the shared cluster to lose quorum. Finish or cancel the migration, wait until condition ClusterShared is gone, then scale to 0. (shared-not-to-zero)'
+- name: to zero while only unrecorded source members are left
+  old: {status: {bootstrapWithExistingClusterMembers: [], conditions: [{type: ClusterShared, status: 'True', reason: SharedWithEtcd}]}}
+  expect: deny
+  message: 'Scaling to 0 is refused while the cluster also has members of others: stopping the members of this Etcd could cause the shared cluster to lose quorum. Finish or cancel the migration, wait until condition ClusterShared is gone, then scale to 0. (shared-not-to-zero)'
+- name: conditions sent along as absent lift nothing
+  raw: true
+  old: {status: {bootstrapWithExistingClusterMembers: null, conditions: [{type: ClusterShared, status: 'True', reason: SharedWithEtcd}]}}
+  patch: {spec: {replicas: 0}, status: {conditions: null, replicas: 3}}
+  expect: deny
+  message: 'Scaling to 0 is refused while the cluster also has members of others: stopping the members of this Etcd could cause the shared cluster to lose quorum. Finish or cancel the migration, wait until condition ClusterShared is gone, then scale to 0. (shared-not-to-zero)'
+- name: conditions sent along as none lift nothing
+  raw: true
+  old: {status: {bootstrapWithExistingClusterMembers: null, conditions: [{type: ClusterShared, status: 'True', reason: SharedWithEtcd}]}}
+  patch: {spec: {replicas: 0}, status: {conditions: []}}
+  expect: deny
+  message: 'Scaling to 0 is refused while the cluster also has members of others: stopping the members of this Etcd could cause the shared cluster to lose quorum. Finish or cancel the migration, wait until condition ClusterShared is gone, then scale to 0. (shared-not-to-zero)'
+- name: to zero with other conditions
+  old: {status: {bootstrapWithExistingClusterMembers: null, conditions: [{type: Ready, status: 'True', reason: AsAsked}]}}
+  expect: allow
+- name: to zero while ClusterShared is False
+  old: {status: {bootstrapWithExistingClusterMembers: null, conditions: [{type: ClusterShared, status: 'False', reason: SharedWithEtcd}]}}
+  expect: allow
 - name: fewer while shared
   patch: {spec: {replicas: 1}}
   expect: allow

@@ -220,3 +220,28 @@ func TestDeletionDuringTheJoinStopsThePods(t *testing.T) {
 		l.fatal("a pod can still join")
 	}
 }
+
+// newSourceLife returns an Etcd that two members of an Etcd with the same name have joined.
+func newSourceLife(t *testing.T) *life {
+	l := settledLife(t, 3)
+	for _, name := range []string{"main-0", "main-1"} {
+		m := stranger(name+".main-peer.other.svc", l.members()[0].Version)
+		m.Name = name
+		l.strangers = append(l.strangers, m)
+	}
+	return l
+}
+
+func TestSourceDoesNotHibernate(t *testing.T) {
+	l := newSourceLife(t)
+	if l.passWithQuorum(1); l.change(newGate(t), []edits.Edit{edits.Replicas(0)}) {
+		l.fatal("admission allows the hibernation")
+	}
+	l.edit(func(spec *v1alpha1.EtcdSpec) { spec.Replicas = new(int32(0)) })
+	l.passWithQuorum(3)
+	l.wantStatus("Hibernation is blocked.", "Set spec.replicas back to 3")
+	l.strangers = nil
+	if l.pass(); *one[*appsv1.StatefulSet](l.apiStore, "main").Spec.Replicas != 0 {
+		l.fatal("the Etcd does not hibernate after the others have left")
+	}
+}

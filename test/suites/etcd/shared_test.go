@@ -40,6 +40,17 @@ func (p *plant) healed() {
 	})
 }
 
+// untilShared waits until the Etcd has seen the members of others.
+func (p *plant) untilShared() {
+	p.t.Helper()
+	p.until("the condition ClusterShared", func(e *v1alpha1.Etcd) error {
+		if condition(e, v1alpha1.ConditionClusterShared).Status != metav1.ConditionTrue {
+			return errNotYet
+		}
+		return nil
+	})
+}
+
 // forbidden checks that admission refuses by the rule.
 func forbidden(t *testing.T, err error, rule string) {
 	t.Helper()
@@ -111,6 +122,8 @@ func TestBothAreScaledAtOnce(t *testing.T) {
 	source := newPlant(t, 3)
 	source.put("before")
 	moved := join(t, source, "moved", 1, sourced(source, 0, 1, 2))
+	source.untilShared()
+	forbidden(t, source.tryScale(0), "shared-not-to-zero")
 	writes := moved.write()
 	source.scale(1)
 	moved.scale(3)

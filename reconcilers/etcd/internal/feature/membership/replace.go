@@ -129,10 +129,16 @@ func (r *Reconciler) replaceVolume(ctx context.Context, ordinal int, why string)
 	return action.DeletePod(ctx, pod)
 }
 
-// HoldHibernation holds the changes while stopping all pods would destroy data that is still needed.
+// HoldHibernation holds the changes while stopping all pods would destroy data that is still needed, or
+// could cost a shared cluster its quorum. Admission cannot know of members that joined a moment ago.
 func (r *Reconciler) HoldHibernation(ctx context.Context) error {
 	s := r.State
 	if s.Replicas() > 0 || s.SetReplicas() == 0 {
+		return nil
+	}
+	if isShared(s) && !diagnose.IsDecommissioned(s) {
+		r.Out.HoldChanges(v1alpha1.ReasonBlocked, fmt.Sprintf("Hibernation is blocked. The cluster also has members of others, which could lose their quorum. "+
+			"Set spec.replicas back to %d, and finish or cancel the migration first.", s.Recorded().Size()))
 		return nil
 	}
 	err := r.Observe.RefreshPods(ctx)
