@@ -131,13 +131,41 @@ func (p RecoveryPlan) unfit(e *v1alpha1.Etcd, order v1alpha1.EtcdOperationSpec) 
 		return fmt.Sprintf("The operation was created for cluster %s (spec.clusterID), but the Etcd has cluster %s now. The operation may have run already.", order.ClusterID, s.ClusterID)
 	case ptr.Deref(e.Spec.Replicas, 0) == 0 || len(p.Members) == 0:
 		return "The Etcd is hibernated. Set spec.replicas above 0 first."
-	case len(s.SourceEndpoints) > 0 || !hasAbandonedMembers(e) && slices.ContainsFunc(s.Members, func(m v1alpha1.EtcdMember) bool { return m.Name != "" && p.lacks(m.Name) }):
+	case p.mayOthersContinue(e):
 		return "The Etcd shares its cluster with members that Quorate cannot stop, and they could continue as a second cluster. " +
-			"Create a new Etcd with spec.etcd.restoreFrom. To keep the latest writes, use a snapshot of a surviving member (etcdctl snapshot save, then quorate backup import)."
+			"If the cluster has a quorum, finish or cancel the migration first. Otherwise, create a new Etcd with spec.etcd.restoreFrom. To keep the latest writes, use a snapshot of a surviving member (etcdctl snapshot save, then quorate backup import)."
 	case stranger >= 0:
 		return fmt.Sprintf("Cannot exclude %q: it is not a member of this Etcd.", order.Without[stranger])
 	}
 	return ""
+}
+
+// mayOthersContinue reports whether members of others may keep the old cluster running. The condition
+// ClusterShared decides. The names are for a status that an older manager has written.
+func (p RecoveryPlan) mayOthersContinue(e *v1alpha1.Etcd) bool {
+	s := e.Status
+	switch ready := meta.FindStatusCondition(s.Conditions, v1alpha1.ConditionReady); {
+	case len(s.SourceEndpoints) > 0 && !meta.IsStatusConditionTrue(s.Conditions, v1alpha1.ConditionBootstrappedWithExistingCluster):
+		return true
+	case ready != nil && ready.Reason == v1alpha1.ReasonDecommissioned:
+		return true
+	case hasAbandonedMembers(e): // Their pods may have outlived their Etcd. With a quorum, they can be removed.
+		return meta.IsStatusConditionTrue(s.Conditions, v1alpha1.ConditionQuorate)
+	}
+	return meta.IsStatusConditionTrue(s.Conditions, v1alpha1.ConditionClusterShared) || HasDuplicateNames(s.Members) ||
+		slices.ContainsFunc(s.Members, func(m v1alpha1.EtcdMember) bool { return m.Name != "" && p.lacks(m.Name) })
+}
+
+// HasDuplicateNames reports whether two members have the same name, so that they cannot belong to one Etcd.
+func HasDuplicateNames(members []v1alpha1.EtcdMember) bool {
+	seen := map[string]bool{}
+	for _, m := range members {
+		if m.Name != "" && seen[m.Name] {
+			return true
+		}
+		seen[m.Name] = true
+	}
+	return false
 }
 
 func (p RecoveryPlan) unrecoverable(e *v1alpha1.Etcd, order v1alpha1.EtcdOperationSpec, best v1alpha1.MemberDisk) string {
@@ -157,7 +185,8 @@ func (p RecoveryPlan) unrecoverable(e *v1alpha1.Etcd, order v1alpha1.EtcdOperati
 
 // hasAbandonedMembers reports whether the other members of a shared cluster went with their Etcd.
 func hasAbandonedMembers(e *v1alpha1.Etcd) bool {
-	return slices.ContainsFunc(e.Status.LastErrors, func(l v1alpha1.LastError) bool { return l.Code == v1alpha1.ErrMembersAbandoned })
+	shared := meta.FindStatusCondition(e.Status.Conditions, v1alpha1.ConditionClusterShared)
+	return shared != nil && shared.Reason == v1alpha1.ReasonMembersAbandoned
 }
 
 // VotersLeft counts the voters of the last member list, and those of them that are neither given

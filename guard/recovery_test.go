@@ -67,6 +67,50 @@ func TestPlanRecovery(t *testing.T) {
 	}
 }
 
+func TestSharedClusterIsNotReplaced(t *testing.T) {
+	const refused = "The Etcd shares its cluster with members that Quorate cannot stop, and they could continue as a second cluster. " +
+		"If the cluster has a quorum, finish or cancel the migration first. Otherwise, create a new Etcd with spec.etcd.restoreFrom. " +
+		"To keep the latest writes, use a snapshot of a surviving member (etcdctl snapshot save, then quorate backup import)."
+	type conditions = []metav1.Condition
+	var (
+		shared    = metav1.Condition{Type: v1alpha1.ConditionClusterShared, Status: metav1.ConditionTrue, Reason: v1alpha1.ReasonSharedWithEtcd}
+		abandoned = metav1.Condition{Type: v1alpha1.ConditionClusterShared, Status: metav1.ConditionTrue, Reason: v1alpha1.ReasonMembersAbandoned}
+		quorate   = metav1.Condition{Type: v1alpha1.ConditionQuorate, Status: metav1.ConditionTrue}
+		joined    = metav1.Condition{Type: v1alpha1.ConditionBootstrappedWithExistingCluster, Status: metav1.ConditionTrue}
+		retired   = metav1.Condition{Type: v1alpha1.ConditionReady, Status: metav1.ConditionFalse, Reason: v1alpha1.ReasonDecommissioned}
+	)
+	for name, c := range map[string]struct {
+		conditions conditions
+		other      string
+		hasSource  bool
+		want       string
+	}{
+		"only the condition shows the others": {conditions: conditions{shared}, want: refused},
+		"only a duplicate name shows them":    {other: "m-0", want: refused},
+		"decommissioned":                      {conditions: conditions{retired}, want: refused},
+		"abandoned, with a quorum":            {conditions: conditions{abandoned, quorate}, other: "old-0", want: refused},
+		"abandoned, without a quorum":         {conditions: conditions{abandoned}, other: "old-0"},
+		"abandoned by the source":             {conditions: conditions{abandoned, joined}, other: "old-0", hasSource: true},
+		"abandoned during the join":           {conditions: conditions{abandoned}, other: "old-0", hasSource: true, want: refused},
+		"the source is still there":           {conditions: conditions{shared, joined}, hasSource: true, want: refused},
+		"the source has left":                 {conditions: conditions{joined}, hasSource: true},
+	} {
+		e := withDisks("-5-")
+		e.Status.Conditions = c.conditions
+		if c.other != "" {
+			e.Status.Members = append(e.Status.Members, v1alpha1.EtcdMember{Name: c.other, Role: v1alpha1.RoleVoter})
+		}
+		if c.hasSource {
+			e.Status.SourceEndpoints = []v1alpha1.URL{"http://old.example.com:2379"}
+		}
+		for _, kind := range []string{v1alpha1.OperationRestore, v1alpha1.OperationRecoverQuorum} {
+			if got := guard.PlanRecovery(e, v1alpha1.EtcdOperationSpec{Kind: kind}).Blocked; got != c.want {
+				t.Errorf("%s, %s: got %q, want %q", name, kind, got, c.want)
+			}
+		}
+	}
+}
+
 func TestRecoveryAsksBeforeItUsesDoubtfulData(t *testing.T) {
 	const asks = `may be wrong. Restore a snapshot, or choose the member to recover from and try again. For m-`
 	for name, c := range map[string]struct {

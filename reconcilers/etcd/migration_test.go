@@ -245,3 +245,32 @@ func TestSourceDoesNotHibernate(t *testing.T) {
 		l.fatal("the Etcd does not hibernate after the others have left")
 	}
 }
+
+func TestSourceWithTheJoinersNameIsNotRestored(t *testing.T) {
+	l := newSourceLife(t)
+	op := l.restore(l.withBackup().add(1, nil))
+	l.passWithQuorum(1)
+	l.wantPhase(op, v1alpha1.PhasePaused, "shares its cluster")
+}
+
+// loseMemberList makes every call of the manager time out.
+func (l *life) loseMemberList() {
+	l.r.Dial = func(context.Context, etcdclient.Options) (Cluster, error) { return livingEtcd{l, false}, nil }
+}
+
+func TestJoinerCanBeRestoredOnceItsSourceHasLeft(t *testing.T) {
+	for name, hasLeft := range map[string]bool{"the source has left": true, "the source is listed": false} {
+		t.Run(name, func(t *testing.T) {
+			l := newJoinedLife(t)
+			if hasLeft {
+				l.strangers = nil
+			}
+			l.passWithQuorum(2)
+			l.loseMemberList()
+			l.passWithQuorum(2)
+			if blocked := guard.PlanRecovery(l.etcd(), v1alpha1.EtcdOperationSpec{Kind: v1alpha1.OperationRestore}).Blocked; (blocked == "") != hasLeft {
+				l.fatal("the plan is wrong: " + blocked)
+			}
+		})
+	}
+}

@@ -35,7 +35,7 @@ func AbandonedMembers(s *state.Observed) string {
 		}
 	}
 	otherwise := "make sure that their pods are gone, and run: " + shell.Command("quorate", "restore", "etcd", s.Etcd.Name, "-n", s.Etcd.Namespace, "--recover-quorum", "--override", "--follow")
-	if len(s.Etcd.Status.SourceEndpoints) > 0 { // guard.PlanRecovery refuses an Etcd that has a source.
+	if s.JoiningSource() != nil { // guard.PlanRecovery refuses an Etcd that is still joining.
 		otherwise = "create a new Etcd from a snapshot with spec.etcd.restoreFrom."
 	}
 	return fmt.Sprintf("No quorum. %s, and the quorum still counts %s. If their PVCs exist, create that Etcd again with spec.storage.adoptClusterID set to %s. Otherwise, %s",

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"k8s.io/apimachinery/pkg/api/meta"
+
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/guard/shell"
@@ -148,10 +150,11 @@ func canRegainQuorum(e *v1alpha1.Etcd, without []string) bool {
 }
 
 // whenAgentsRespond returns the Etcd as it is once a person has done what the advice asks for first.
-// It has no conditions, because they may still be those of the previous reconcile.
+// It has no Quorate condition, because that may still be the one of the previous reconcile.
 func whenAgentsRespond(e *v1alpha1.Etcd, silent []string) *v1alpha1.Etcd {
 	e = e.DeepCopy()
-	e.Spec.Paused, e.Status.Conditions = false, nil
+	e.Spec.Paused = false
+	meta.RemoveStatusCondition(&e.Status.Conditions, v1alpha1.ConditionQuorate)
 	for i, d := range e.Status.Disks {
 		if slices.Contains(silent, d.Name) {
 			e.Status.Disks[i].State = v1alpha1.DiskLog

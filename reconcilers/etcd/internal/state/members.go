@@ -171,15 +171,15 @@ func (s *Observed) LastListed() (ordinals []int, isSource bool) {
 	return ordinals, isSource
 }
 
-// IsShared reports whether the status shows members of others. The condition also covers those that
-// have the same names as this Etcd's members.
+// IsShared reports whether the last member list had members of others, or a join is in progress.
 func (s *Observed) IsShared() bool {
 	return s.IsTrue(v1alpha1.ConditionClusterShared) || s.MayShareCluster()
 }
 
-// MayShareCluster reports whether members of others may depend on this Etcd's members.
+// MayShareCluster is IsShared without the condition, which an older manager has not written. The recorded
+// source members are no evidence: they stay for as long as the spec lists them, even after they have left.
 func (s *Observed) MayShareCluster() bool {
-	if len(s.Etcd.Status.BootstrapWithExistingClusterMembers) > 0 || s.JoiningSource() != nil && s.HasFormed() {
+	if s.JoiningSource() != nil && s.HasFormed() || guard.HasDuplicateNames(s.Etcd.Status.Members) {
 		return true
 	}
 	return slices.ContainsFunc(s.Etcd.Status.Members, func(m v1alpha1.EtcdMember) bool {

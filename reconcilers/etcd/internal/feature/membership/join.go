@@ -27,7 +27,7 @@ func (r *Reconciler) RecordSource(ctx context.Context) error {
 	// source still has the quorum, or has members that the spec never listed.
 	if spec := s.Names.Settings().BootstrapWithExistingCluster; spec != nil {
 		status.SourceEndpoints = slices.Clone(spec.ClientEndpoints)
-	} else if !s.MayShareCluster() {
+	} else if !s.HasSource() && !s.IsShared() {
 		status.SourceEndpoints = nil
 	}
 	source := s.JoiningSource()

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -255,8 +256,11 @@ func observedEtcd(s *state.Observed) *v1alpha1.Etcd {
 	current, quorate := s.Etcd.DeepCopy(), diagnose.Quorum(s, true)
 	if s.View != nil { // A linearizable list takes a quorum.
 		current.Status.Members, quorate.Status = etcdclient.StatusOf(s.View.Members, state.MaxMembers), metav1.ConditionTrue
+		if len(s.ForeignMembers()) == 0 {
+			meta.RemoveStatusCondition(&current.Status.Conditions, v1alpha1.ConditionClusterShared)
+		}
 	}
-	current.Status.Conditions = []metav1.Condition{quorate}
+	meta.SetStatusCondition(&current.Status.Conditions, quorate)
 	return current
 }
 
