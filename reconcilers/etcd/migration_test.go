@@ -274,3 +274,28 @@ func TestJoinerCanBeRestoredOnceItsSourceHasLeft(t *testing.T) {
 		})
 	}
 }
+
+// addPartner stores the Etcd of the other members.
+func (l *life) addPartner() *v1alpha1.Etcd {
+	partner := &v1alpha1.Etcd{ObjectMeta: metav1.ObjectMeta{Namespace: "plant", Name: "partner", UID: "partner"}}
+	partner.Status.ClusterID = l.etcd().Status.ClusterID
+	partner.Status.Conditions = []metav1.Condition{{Type: v1alpha1.ConditionClusterShared, Status: metav1.ConditionTrue}}
+	put(l.apiStore, partner)
+	return partner
+}
+
+func TestMembersAreAbandonedOnlyOnceTheirEtcdIsGone(t *testing.T) {
+	l := newSourceLife(t)
+	partner := l.addPartner()
+	l.passWithQuorum(1)
+	// This is what a source sees once its last member is removed.
+	partner.Status.Conditions = nil
+	put(l.apiStore, partner)
+	l.loseMemberList()
+	if l.passWithQuorum(2); l.hasAbandonedMembers() {
+		l.fatal("a finished migration counts as a deletion")
+	}
+	l.drop(partner)
+	l.passWithQuorum(1)
+	l.wantError(v1alpha1.ErrMembersAbandoned, "--recover-quorum")
+}

@@ -91,4 +91,9 @@ func rests(t *testing.T, source, moved *plant) {
 	if got := moved.names(); !slices.Equal(got, members) {
 		t.Errorf("members %v, want %v as before", got, members)
 	}
+	for _, event := range source.story() {
+		if strings.HasPrefix(event, v1alpha1.EventMembersAbandoned) {
+			t.Errorf("the source of a finished migration has the event %s", event)
+		}
+	}
 }

@@ -12,7 +12,8 @@ import (
 )
 
 // A source of our own name in another namespace has members of our names. Scale-in
-// and bootstrap removal each take the right ones, and those alone.
+// and bootstrap removal each take the right ones, and those alone. The source notices
+// when it has none left.
 //
 //
 func TestSourceOfOurName(t *testing.T) {
@@ -51,6 +52,9 @@ func TestSourceOfOurName(t *testing.T) {
 	if got := moved.idsIn(moved.ns); !slices.Equal(got, ours[:1]) {
 		t.Errorf("the joined Etcd's members are %v, want %v", got, ours[:1])
 	}
+	must(t, moved.list())
+	moved.settled(1)
+	rests(t, source, moved)
 	moved.kept()
 }
 

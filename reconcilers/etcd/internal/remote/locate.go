@@ -60,12 +60,17 @@ func (c *Client) HasDoubtfulData(ctx context.Context, cluster v1alpha1.HexID) (b
 	return slices.ContainsFunc(etcds, state.HasDoubtfulData), err
 }
 
-// HasPartner reports whether another Etcd shares this Etcd's cluster.
-func (c *Client) HasPartner(ctx context.Context) (bool, error) {
+// FindPartner reports whether another Etcd that is not decommissioned has this Etcd's cluster, and
+// whether such an Etcd says that it shares the cluster. One that has finished its migration no longer does.
+func (c *Client) FindPartner(ctx context.Context) (exists, isSharing bool, _ error) {
 	etcds, err := c.etcdsOf(ctx, c.State.Etcd.Status.ClusterID, nil)
-	return slices.ContainsFunc(etcds, func(e *v1alpha1.Etcd) bool {
-		return e.UID != c.State.Etcd.UID && meta.IsStatusConditionTrue(e.Status.Conditions, v1alpha1.ConditionClusterShared)
-	}), err
+	for _, e := range etcds {
+		ready := meta.FindStatusCondition(e.Status.Conditions, v1alpha1.ConditionReady)
+		if e.UID != c.State.Etcd.UID && (ready == nil || ready.Reason != v1alpha1.ReasonDecommissioned) {
+			exists, isSharing = true, isSharing || meta.IsStatusConditionTrue(e.Status.Conditions, v1alpha1.ConditionClusterShared)
+		}
+	}
+	return exists, isSharing, err
 }
 
 func (c *Client) locator(ctx context.Context) func(guard.Member, []string) []string {

@@ -159,14 +159,15 @@ func (s *Observed) HasSource() bool {
 func (s *Observed) IsMigrationSource() bool { return len(s.ForeignMembers()) > 0 && !s.HasSource() }
 
 // LastListed returns the ordinals of this Etcd's members in status.members, and whether that list
-// shows a migration source.
+// shows a migration source. The list has only names. If an Etcd with the same name has joined, the
+// ordinals may therefore include those of members that the source has lost already.
 func (s *Observed) LastListed() (ordinals []int, isSource bool) {
+	isSource = len(s.Etcd.Status.Members) > 0 && s.IsShared() && !s.HasSource()
 	for _, m := range s.Etcd.Status.Members {
 		ordinal, own := s.Names.Ordinal(m.Name)
-		if own {
+		if own && !slices.Contains(ordinals, ordinal) && (!isSource || ordinal < s.Recorded().Size()) {
 			ordinals = append(ordinals, ordinal)
 		}
-		isSource = isSource || m.Name != "" && !own && !s.HasSource()
 	}
 	return ordinals, isSource
 }

@@ -23,7 +23,7 @@ func (r *Reconciler) RecordSharing(ctx context.Context) error {
 		return nil
 	}
 	r.Remote.RememberAccess(ctx)
-	hasPartner, err := r.Remote.HasPartner(ctx)
+	hasPartner, isPartnerSharing, err := r.Remote.FindPartner(ctx)
 	if err != nil {
 		return err
 	}
@@ -34,9 +34,9 @@ func (r *Reconciler) RecordSharing(ctx context.Context) error {
 	hadPartner := before == v1alpha1.ReasonSharedWithEtcd || before == v1alpha1.ReasonMembersAbandoned
 	isMissing := s.View == nil || slices.ContainsFunc(s.ForeignMembers(), func(m guard.Member) bool { return !m.Healthy })
 	switch {
-	case hadPartner && !hasPartner && isMissing && s.Etcd.Status.Recovery == nil:
+	case hadPartner && !hasPartner && isMissing && s.Etcd.Status.Recovery == nil && !diagnose.IsDecommissioned(s):
 		r.reportAbandoned(before != v1alpha1.ReasonMembersAbandoned)
-	case hadPartner || hasPartner:
+	case hadPartner || isPartnerSharing:
 		r.Out.SetCondition(v1alpha1.ConditionClusterShared, true, v1alpha1.ReasonSharedWithEtcd, sharedMessage)
 	default:
 		r.Out.SetCondition(v1alpha1.ConditionClusterShared, true, v1alpha1.ReasonSharedWithOthers, sharedMessage)
@@ -46,8 +46,8 @@ func (r *Reconciler) RecordSharing(ctx context.Context) error {
 
 // isShared counts an Etcd with a source even while it has no member, because one may join at any moment.
 func isShared(s *state.Observed) bool {
-	if s.View == nil {
-		return s.IsShared() && !diagnose.IsDecommissioned(s)
+	if s.View == nil { // IsDecommissioned may depend on the condition, so it stays until Ready has that reason.
+		return s.IsShared() && !diagnose.WasDecommissioned(s)
 	}
 	return len(s.ForeignMembers()) > 0 && (len(s.OwnMembers(0)) > 0 || s.HasSource())
 }
