@@ -299,3 +299,23 @@ func TestMembersAreAbandonedOnlyOnceTheirEtcdIsGone(t *testing.T) {
 	l.passWithQuorum(1)
 	l.wantError(v1alpha1.ErrMembersAbandoned, "--recover-quorum")
 }
+
+func TestAdviceForAbandonedMembers(t *testing.T) {
+	for name, tc := range map[string]struct {
+		start      func(*testing.T) *life
+		afterTheID string
+	}{
+		"the joiner is gone": {newSourceLife, ", and without spec.etcd.bootstrapWithExistingCluster. Once the quorum is back, delete it with --cascade=orphan and create it from its original manifest"},
+		"the source is gone": {newJoinedLife, ". If they do not, make sure that their pods are gone, and run: quorate restore etcd main -n plant --recover-quorum"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			l := tc.start(t)
+			partner := l.addPartner()
+			l.passWithQuorum(1)
+			l.drop(partner)
+			l.loseMemberList()
+			l.passWithQuorum(1)
+			l.wantError(v1alpha1.ErrMembersAbandoned, "spec.storage.adoptClusterID set to "+string(l.etcd().Status.ClusterID)+tc.afterTheID)
+		})
+	}
+}

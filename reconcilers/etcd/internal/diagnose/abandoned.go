@@ -38,6 +38,13 @@ func AbandonedMembers(s *state.Observed) string {
 	if s.JoiningSource() != nil { // guard.PlanRecovery refuses an Etcd that is still joining.
 		otherwise = "create a new Etcd from a snapshot with spec.etcd.restoreFrom."
 	}
-	return fmt.Sprintf("No quorum. %s, and the quorum still counts %s. If their PVCs exist, create that Etcd again with spec.storage.adoptClusterID set to %s. Otherwise, %s",
-		cause, cmp.Or(conditions.List(names, 5), "them"), s.Etcd.Status.ClusterID, otherwise)
+	adopt := "create that Etcd again with spec.storage.adoptClusterID set to " + string(s.Etcd.Status.ClusterID)
+	if len(s.Etcd.Status.SourceEndpoints) == 0 {
+		// The other Etcd was the joiner. It cannot join without a quorum, and until one of the two names
+		// the other as its source, neither may check the other's members.
+		adopt += ", and without spec.etcd.bootstrapWithExistingCluster. Once the quorum is back, delete it with --cascade=orphan " +
+			"and create it from its original manifest, so that the migration can be finished or canceled"
+	}
+	return fmt.Sprintf("No quorum. %s, and the quorum still counts %s. If their PVCs exist, %s. If they do not, %s",
+		cause, cmp.Or(conditions.List(names, 5), "them"), adopt, otherwise)
 }
