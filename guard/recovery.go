@@ -133,7 +133,8 @@ func (p RecoveryPlan) unfit(e *v1alpha1.Etcd, order v1alpha1.EtcdOperationSpec) 
 		return "The Etcd is hibernated. Set spec.replicas above 0 first."
 	case p.mayOthersContinue(e):
 		return "The Etcd shares its cluster with members that Quorate cannot stop, and they could continue as a second cluster. " +
-			"If the cluster has a quorum, finish or cancel the migration first. Otherwise, create a new Etcd with spec.etcd.restoreFrom. To keep the latest writes, use a snapshot of a surviving member (etcdctl snapshot save, then quorate backup import)."
+			"If the cluster has a quorum, finish or cancel the migration first. Otherwise, create a new Etcd with spec.etcd.restoreFrom. To keep the latest writes, use a snapshot of a surviving member (etcdctl snapshot save, then quorate backup import). " +
+			"If etcdctl cannot log in without a quorum, copy member/snap/db from a stopped member, and import it with --member-database."
 	case stranger >= 0:
 		return fmt.Sprintf("Cannot exclude %q: it is not a member of this Etcd.", order.Without[stranger])
 	}

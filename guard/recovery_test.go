@@ -70,7 +70,8 @@ func TestPlanRecovery(t *testing.T) {
 func TestSharedClusterIsNotReplaced(t *testing.T) {
 	const refused = "The Etcd shares its cluster with members that Quorate cannot stop, and they could continue as a second cluster. " +
 		"If the cluster has a quorum, finish or cancel the migration first. Otherwise, create a new Etcd with spec.etcd.restoreFrom. " +
-		"To keep the latest writes, use a snapshot of a surviving member (etcdctl snapshot save, then quorate backup import)."
+		"To keep the latest writes, use a snapshot of a surviving member (etcdctl snapshot save, then quorate backup import). " +
+		"If etcdctl cannot log in without a quorum, copy member/snap/db from a stopped member, and import it with --member-database."
 	type conditions = []metav1.Condition
 	var (
 		shared    = metav1.Condition{Type: v1alpha1.ConditionClusterShared, Status: metav1.ConditionTrue, Reason: v1alpha1.ReasonSharedWithEtcd}
