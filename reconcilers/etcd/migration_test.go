@@ -63,6 +63,10 @@ func raiseNoSpace(v *etcdclient.View) {
 	v.Alarms = map[uint64][]string{v.Members[0].ID: {"NOSPACE"}}
 }
 
+func raiseCorrupt(member uint64) func(*etcdclient.View) {
+	return func(v *etcdclient.View) { v.Alarms = map[uint64][]string{member: {"CORRUPT"}} }
+}
+
 func TestSourceIsCheckedBeforeTheJoin(t *testing.T) {
 	for want, alter := range map[string]func(*etcdclient.View){
 		"is unhealthy":                     func(v *etcdclient.View) { v.Members[1].Healthy = false },
@@ -159,6 +163,14 @@ func TestDeletedEtcdLeavesItsSource(t *testing.T) {
 			l.alterEtcd(raiseNoSpace, errors.New("database space exceeded"))
 			l.deleteEtcd()
 		},
+		"corrupt member": func(l *life) {
+			l.alterEtcd(raiseCorrupt(l.seats[0].ID), errors.New("corrupt cluster"))
+			l.deleteEtcd()
+		},
+		"stopped writes": func(l *life) {
+			l.alterEtcd(func(v *etcdclient.View) { v.Frozen = true }, errors.New("database space exceeded"))
+			l.deleteEtcd()
+		},
 		"ConfigMap that cannot be written": func(l *life) {
 			configMap := one[*corev1.ConfigMap](l.apiStore, l.names.ConfigMap())
 			configMap.OwnerReferences = nil
@@ -172,6 +184,17 @@ func TestDeletedEtcdLeavesItsSource(t *testing.T) {
 				l.fatal("the members have not left")
 			}
 		})
+	}
+}
+
+func TestOnlyTheCorruptSourceMemberIsRemovedWithoutTheLock(t *testing.T) {
+	for corrupt, left := range []int{2, 3} {
+		l := newJoinedLife(t)
+		l.alterEtcd(raiseCorrupt(l.strangers[corrupt].ID), errors.New("corrupt cluster"))
+		l.mustChange(newGate(t), edits.Sources(l.source, l.source.Members[1:]...))
+		if l.passWithQuorum(10); len(l.strangers) != left {
+			l.fatal("the wrong number of source members is left")
+		}
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 
@@ -42,9 +43,7 @@ func (r *Reconciler) RemoveNext(ctx context.Context, candidates []guard.Member) 
 	if recorded, err := r.recordIntent(ctx, action, next); err != nil || !recorded {
 		return err
 	}
-	// Nobody can write the lock into a full database, and a deleted Etcd cannot wait for that to change.
-	skipsLock := s.DeletedAt() != nil && len(s.Alarmed(etcdserverpb.AlarmType_NOSPACE)) > 0
-	if len(s.ForeignMembers()) > 0 && !skipsLock {
+	if needsLock(s, next) {
 		unlock := r.lockSharedCluster(ctx)
 		if unlock == nil {
 			return nil
@@ -56,6 +55,14 @@ func (r *Reconciler) RemoveNext(ctx context.Context, candidates []guard.Member) 
 		r.removeMember(ctx, action, candidates, next)
 	}
 	return nil
+}
+
+// needsLock reports whether a removal takes the lock of a shared cluster. Nobody can write the lock during
+// an alarm or a write stop. A deleted Etcd cannot wait for their end, and the alarm CORRUPT must stay
+// until its member is removed.
+func needsLock(s *state.Observed, m guard.Member) bool {
+	rejectsWrites := len(s.View.Alarms) > 0 || s.View.Frozen
+	return len(s.ForeignMembers()) > 0 && (s.DeletedAt() == nil || !rejectsWrites) && !slices.Contains(s.Alarmed(etcdserverpb.AlarmType_CORRUPT), m.ID)
 }
 
 func (r *Reconciler) reportUnsafe(m guard.Member, why string) {
