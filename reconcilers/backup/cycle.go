@@ -36,6 +36,8 @@ type backupCycle struct {
 	left     *Entry
 	// markerDoubt is why the marker in the store is not obeyed; nil if it is, or there is none.
 	markerDoubt error
+	// restoreOverdue is set if a Talos restore holds up the backups of a cluster that may be serving writes.
+	restoreOverdue bool
 	// wanted says that a snapshot is due, and requested for which request; empty if by
 	// the schedule.
 	wanted    bool

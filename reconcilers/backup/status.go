@@ -53,14 +53,14 @@ func (c *backupCycle) status(ctx context.Context) error {
 	return nil
 }
 
-// verdict sets Ready. Sleep or a restore changes nothing about the last snapshot; after a failure
-// Ready stays False until one is taken.
+// verdict sets Ready. Hibernation, or a restore that is not overdue, changes nothing about the last snapshot;
+// after a failure Ready stays False until one is taken.
 func (c *backupCycle) verdict() {
 	is := metav1.ConditionFalse
 	switch ready := c.Condition(v1alpha1.ConditionReady); {
 	case c.trouble != nil && c.trouble.reason == v1alpha1.ReasonEtcdNotRunning && len(c.seen.Whole) == 0: // Both may be new.
 		c.SetConditionStatus(v1alpha1.ConditionReady, is, v1alpha1.ReasonNoSnapshot, c.trouble.text)
-	case c.trouble != nil && c.trouble.reason != v1alpha1.ReasonRestoreInProgress && c.trouble.reason != v1alpha1.ReasonHibernated:
+	case c.trouble != nil && (c.restoreOverdue || c.trouble.reason != v1alpha1.ReasonRestoreInProgress && c.trouble.reason != v1alpha1.ReasonHibernated):
 		c.SetConditionStatus(v1alpha1.ConditionReady, is, c.trouble.reason, c.trouble.text)
 	case c.waits(c.backup.GetUID()).failures > 0 && ready != nil && ready.Status == is:
 		// It is said why, and the next attempt is to come.

@@ -6,12 +6,14 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard/shell"
 	"github.com/quorate/quorate/internal/controlplane"
 	"github.com/quorate/quorate/internal/restore"
 	"github.com/quorate/quorate/internal/snapshot"
@@ -65,15 +67,21 @@ func (c *talosSubject) observe(ctx context.Context) error {
 	return err
 }
 
+// rejoinPatience is how long a recovered etcd may go without backups before the backup is not Ready.
+const rejoinPatience = 15 * time.Minute
+
 // available ends the steps while a restore's marker is there. One that is not obeyed is told,
 // and stops no snapshot: else whoever writes to the store could end all backups with it.
 func (c *talosSubject) available(ctx context.Context) error {
-	_, _, err := restore.Markers{Store: c.store, Key: c.keys.Key, Cluster: c.cluster}.Load(ctx)
+	m, _, err := restore.Markers{Store: c.store, Key: c.keys.Key, Cluster: c.cluster}.Load(ctx)
 	c.markerDoubt = nil
 	switch {
 	case err == nil:
-		return c.stop(trouble{v1alpha1.ReasonRestoreInProgress,
-			fmt.Sprintf("A restore is in progress (the store contains its marker %s). No snapshots are taken or deleted until the restore ends.", restore.MarkerName), false})
+		text := fmt.Sprintf("A restore is in progress (the store contains its marker %s). No snapshots are taken or deleted until the restore ends.", restore.MarkerName)
+		if c.restoreOverdue = m.Failure != "" || m.RejoinSince != nil && c.Clock.Since(*m.RejoinSince) > rejoinPatience; c.restoreOverdue {
+			text += " The restore is paused or waiting, so new writes are not backed up. To see why, run " + shell.Command("quorate", "operation", "list", "-n", c.object.Namespace) + "."
+		}
+		return c.stop(trouble{v1alpha1.ReasonRestoreInProgress, text, false})
 	case errors.Is(err, restore.ErrNoMarker), errors.Is(err, restore.ErrEnded):
 		return nil
 	case restore.Unusable(err):

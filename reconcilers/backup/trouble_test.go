@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/testutil"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -109,16 +111,59 @@ func TestRestoreHoldsBackups(t *testing.T) {
 	w.is("Reconciling", "", "", "")
 }
 
+func TestOverdueRestoreMakesTheBackupFail(t *testing.T) {
+	recoveredAt := func(minute int) func(*restore.Marker) {
+		return func(m *restore.Marker) {
+			m.Step, m.RejoinSince = v1alpha1.StepReconciling, new(time.Date(2030, 1, 2, 12, minute, 0, 0, time.UTC))
+		}
+	}
+	for name, c := range map[string]struct {
+		edit    func(*restore.Marker)
+		failing float64
+	}{
+		"wiping":                  {func(*restore.Marker) {}, 0},
+		"paused":                  {func(m *restore.Marker) { m.Failure = "A node does not respond." }, 1},
+		"etcd was just recovered": {recoveredAt(25), 0},
+		"waiting for a machine":   {recoveredAt(5), 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(t)
+			w.to(12, 0)
+			w.reconcile()
+			w.mark(c.edit)
+			w.restart()
+			metrics, err := NewMetrics(prometheus.NewPedanticRegistry())
+			must(t, err)
+			w.r.Metrics = metrics
+			check := func(failing float64) {
+				t.Helper()
+				w.reconcile()
+				all := w.backup().Status.Conditions
+				if got := testutil.ToFloat64(metrics.talos.failing); got != failing || meta.IsStatusConditionTrue(all, v1alpha1.ConditionReady) != (failing == 0) {
+					t.Errorf("failing is %v, want %v: %+v", got, failing, all)
+				}
+			}
+			w.to(12, 30)
+			check(c.failing)
+			w.unstore(restore.MarkerName)
+			check(0)
+		})
+	}
+}
+
 const unsignedMarker = `{"schema":2,"cluster":"quay","step":"Wiping","target":"cp-1","pinned":{"floor":1},"nodes":[{"machine":"cp-1"}]}`
 
 // mark begins a restore.
-func (w *world) mark() {
+func (w *world) mark(edits ...func(*restore.Marker)) {
 	w.t.Helper()
 	bundle, noBundle := bundleYAML()
 	key, noKey := snapshot.DeriveKey(bundle)
 	m, noMarker := restore.Decode([]byte(unsignedMarker))
 	if err := errors.Join(noBundle, noKey, noMarker); err != nil {
 		w.t.Fatal(err)
+	}
+	for _, edit := range edits {
+		edit(m)
 	}
 	if _, err := (restore.Markers{Store: w.disk, Key: key}).Create(w.t.Context(), m); err != nil {
 		w.t.Fatal(err)
