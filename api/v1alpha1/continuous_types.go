@@ -97,7 +97,8 @@ type RestoreTarget struct {
 	Revision int64 `json:"revision,omitempty"`
 
 	// latest selects the newest state in the object store, whether it is in a
-	// snapshot or in recorded changes.
+	// snapshot or in recorded changes. It is refused if that state is the safety
+	// snapshot of an earlier restore, unless baseSnapshot is set.
 	// +optional
 	Latest bool `json:"latest,omitempty"`
 

@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate/guard/shell"
 	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/restore/preflight"
+	"github.com/quorate/quorate/internal/snapshot/changes"
 )
 
 // addTarget chooses the backup for a target and describes the restore, or blocks the plan. The controller
@@ -52,6 +53,10 @@ func (p *EtcdPlan) addTarget(ctx context.Context, kube client.Reader, e *v1alpha
 		}
 		return nil, nil
 	}
+	if s, ok := endsAtSafetySnapshot(chosen.Status); ok && target.Latest && target.BaseSnapshot == "" {
+		p.Blocked = fmt.Sprintf("In EtcdBackup %s, %s.", chosen.Name, changes.SafetyRefusal(s.Name, s.UndoOf))
+		return nil, nil
+	}
 	p.Order.Restore = &v1alpha1.SnapshotChoice{BackupRef: v1alpha1.LocalRef{Name: chosen.Name}, Target: target, WithoutUndo: r.WithoutUndo}
 	p.Lost = []string{lostAfter(target, best)}
 	if target.BaseSnapshot != "" { // The status does not say which cluster a snapshot is of.
@@ -60,6 +65,16 @@ func (p *EtcdPlan) addTarget(ctx context.Context, kube client.Reader, e *v1alpha
 	p.Lost = append(p.Lost, "etcd users and roles revert to those of the base snapshot, except those of spec.etcd.auth.")
 	p.Steps = []string{fmt.Sprintf("A snapshot with %s is built from EtcdBackup %s, and stored there. The members keep running. If this step fails, nothing is changed.", target, chosen.Name)}
 	return chosen, nil
+}
+
+// endsAtSafetySnapshot returns a backup's newest snapshot, and whether that is a safety snapshot which no recorded change follows.
+func endsAtSafetySnapshot(status v1alpha1.TalosEtcdBackupStatus) (v1alpha1.Snapshot, bool) {
+	if len(status.Snapshots) == 0 {
+		return v1alpha1.Snapshot{}, false
+	}
+	s := status.Snapshots[0]
+	// The controller may prefer an earlier state to a disputed snapshot, or to one without a quorum.
+	return s, s.UndoOf != "" && !s.DataDisputed && !s.WithoutQuorum && changes.RecordedOf(status.Continuous).Revision <= max(s.Revision, 1)
 }
 
 // span is what a recorded range, or the history inside a snapshot, can restore.

@@ -58,3 +58,36 @@ func TestPlanOfATarget(t *testing.T) {
 		}
 	}
 }
+
+func TestPlanOfTheLatestStateAfterARestore(t *testing.T) {
+	const safety = "etcd-20300102T120000Z.snapshot.age"
+	noon := metav1.NewTime(time.Date(2030, 1, 2, 12, 0, 0, 0, time.UTC))
+	latest := &v1alpha1.RestoreTarget{Latest: true}
+	for name, c := range map[string]struct {
+		request   EtcdRequest
+		recorded  int64
+		isBlocked bool
+	}{
+		"nothing is recorded":        {EtcdRequest{Target: latest}, 0, true},
+		"the recording ends with it": {EtcdRequest{Target: latest}, 100, true},
+		"the restore was canceled":   {EtcdRequest{Target: latest}, 101, false},
+		"it is named as the base":    {EtcdRequest{Target: latest, Snapshot: safety}, 0, false},
+		"it is named instead":        {EtcdRequest{Snapshot: safety}, 0, false},
+	} {
+		b := &v1alpha1.EtcdBackup{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "daily"}}
+		b.Spec.EtcdRef.Name = "main"
+		b.Status.Snapshots = []v1alpha1.Snapshot{{Name: safety, Time: noon, Revision: 100, UndoOf: "rewind"}}
+		if c.recorded > 0 {
+			b.Status.Continuous = &v1alpha1.ContinuousStatus{Ranges: []v1alpha1.RestorableRange{{From: noon, To: noon, FromRevision: 90, ToRevision: c.recorded}}}
+		}
+		e := &v1alpha1.Etcd{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "main"}}
+		e.Spec.Replicas, e.Status.ClusterID, e.Status.Replicas = new(int32(1)), "c1", 1
+		p, err := PlanEtcd(t.Context(), fake.NewClientBuilder().WithScheme(Scheme()).WithObjects(b).Build(), e, c.request)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if (p.Order.Restore == nil) != c.isBlocked || strings.Contains(p.Blocked, "replace --to-latest with --snapshot "+safety) != c.isBlocked {
+			t.Errorf("%s: got %+v", name, p)
+		}
+	}
+}

@@ -28,6 +28,8 @@ func revision(r int64) func(*snapshot.Meta) {
 
 func oldest(r int64) func(*snapshot.Meta) { return func(m *snapshot.Meta) { m.OldestRevision = r } }
 
+func beforeRestore(m *snapshot.Meta) { m.UndoOf = "rewind" }
+
 func TestRangesAndTargets(t *testing.T) {
 	type ask struct {
 		target v1alpha1.RestoreTarget
@@ -133,6 +135,15 @@ func TestRangesAndTargets(t *testing.T) {
 			w.describe(50, revision(1000))
 			w.write(at(60), func(*Writer) {})
 		}, "50-60 r1000-1000, 10-40 r10-40", "", []ask{{toLatest, "r1000=50+0"}, {from(10, toLatest), "r40=10+3"}, {toRevision(15), "r15=10+1"}}},
+		{"a safety snapshot", func(w *world) { w.describe(10); w.describe(20, beforeRestore) }, "", "", []ask{
+			{toLatest, "from before restore rewind"}, {toLatest, "replace --to-latest with --snapshot " + snapshot.SnapshotName(at(20))},
+			{from(20, toLatest), "r20=20+0"}, {toRevision(20), "r20=20+0"},
+		}},
+		{"a safety snapshot at the end of the recording", func(w *world) { usual(w); w.describe(40, beforeRestore) }, "10-40 r10-40", "", []ask{
+			{toLatest, "from before restore rewind"}, {from(40, toLatest), "r40=40+0"}, {from(10, toLatest), "r40=10+3"},
+		}},
+		{"changes after a canceled restore", func(w *world) { usual(w); w.describe(30, beforeRestore) }, "10-40 r10-40", "", []ask{{toLatest, "r40=30+1"}}},
+		{"a snapshot after a restore", func(w *world) { w.describe(20, beforeRestore); w.describe(30) }, "", "", []ask{{toLatest, "r30=30+0"}}},
 		{"a snapshot without a cluster ID", func(w *world) {
 			w.describe(20, oldest(5), func(m *snapshot.Meta) { m.EtcdClusterID = "" })
 			w.describe(30, oldest(5))

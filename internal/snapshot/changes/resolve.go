@@ -313,5 +313,16 @@ func (f search) latest() (Point, error) {
 			return Point{}, f.refuse("a later state may exist: %s", problem.Message)
 		}
 	}
+	// The store cannot show whether the restore happened, unless its cluster has recorded changes since.
+	if f.named == nil && p.Base.UndoOf != "" && p.isAtBase() {
+		return Point{}, f.refuse("%s", SafetyRefusal(p.Base.Name, p.Base.UndoOf))
+	}
 	return p, nil
+}
+
+// SafetyRefusal explains why a safety snapshot is not used as the latest state, and how to proceed. It is no whole sentence.
+func SafetyRefusal(name, undoOf string) string {
+	return fmt.Sprintf("the latest state is safety snapshot %[1]s, which has the data from before restore %[2]s and would undo it. "+
+		"To use that data, name the snapshot instead: replace --to-latest with --snapshot %[1]s, or in a manifest, target with snapshot: %[1]s. "+
+		"Otherwise, name another snapshot from quorate backup list", name, undoOf)
 }
