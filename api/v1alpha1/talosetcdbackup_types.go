@@ -145,9 +145,9 @@ type TalosEtcdBackupStatus struct {
 	// +listType=atomic
 	// +kubebuilder:validation:MaxItems=500
 	Snapshots []Snapshot `json:"snapshots,omitempty"`
-	// otherSnapshots lists the imported and derived snapshots, newest first, at
-	// most 500. Their data is older than their time, so they count as no backup
-	// and are restored only by name.
+	// otherSnapshots lists the imported and derived snapshots and the first parts
+	// of safety snapshots, newest first, at most 500. They count as no backup and
+	// are restored only by name.
 	// +optional
 	// +listType=atomic
 	// +kubebuilder:validation:MaxItems=500
@@ -235,6 +235,11 @@ type Snapshot struct {
 	// into an object with this name after the restore.
 	// +optional
 	InParts bool `json:"inParts,omitempty"`
+	// firstPart is true if the snapshot was taken as the first part of a safety
+	// snapshot. It lacks the last writes before that restore, and is listed in
+	// otherSnapshots until another snapshot has its data.
+	// +optional
+	FirstPart bool `json:"firstPart,omitempty"`
 	// withoutQuorum is true if etcd had no quorum when the snapshot was taken.
 	// The snapshot has one member's data, and may lack the last acknowledged
 	// writes.
@@ -257,9 +262,9 @@ type Snapshot struct {
 	MetadataSum string `json:"metadataSum,omitempty"`
 }
 
-// IsTaken reports whether the snapshot was taken from the cluster at its time. An imported or
-// derived one has older data, so it is no default of a restore and no proof of a recent backup.
-func (s Snapshot) IsTaken() bool { return !s.Imported && s.DerivedFrom == "" }
+// IsTaken reports whether the snapshot was taken as a backup of the cluster at its time. An imported or derived one has
+// older data, and a first part has the data that a restore replaces. None is a default of a restore or proof of a recent backup.
+func (s Snapshot) IsTaken() bool { return !s.Imported && s.DerivedFrom == "" && !s.FirstPart }
 
 // TalosEtcdBackupList is a list of TalosEtcdBackup.
 //

@@ -186,15 +186,28 @@ func (o owner) hasImported(m snapshot.Meta, data []byte, name string) bool {
 func (c Catalog) snapshots() []v1alpha1.Snapshot { return listOf(c.listed(), false) }
 
 // otherSnapshots is status.otherSnapshots.
-func (c Catalog) otherSnapshots() []v1alpha1.Snapshot { return listOf(c.NotTaken, true) }
+func (c Catalog) otherSnapshots() []v1alpha1.Snapshot { return listOf(c.others(), true) }
+
+// others are the snapshots that are restored only by name, newest first. A first part is among them until another
+// snapshot has its data, because it is all that is left if the second part is lost.
+func (c Catalog) others() []Entry {
+	out, spent := slices.Clone(c.NotTaken), c.spentParts(c.records)
+	for _, e := range c.Whole {
+		if c.isPart(e) && !slices.ContainsFunc(spent, func(p spentPart) bool { return p.Name == e.Name }) {
+			out = append(out, e)
+		}
+	}
+	slices.SortFunc(out, newestFirst)
+	return out
+}
 
 func listOf(entries []Entry, notTaken bool) (out []v1alpha1.Snapshot) {
 	for _, e := range entries[:min(len(entries), maxListed)] {
 		s := v1alpha1.Snapshot{Name: e.Name, Time: metav1.NewTime(e.Time), Size: e.Size, Revision: e.Revision, UndoOf: e.UndoOf, InParts: e.InParts, WithoutQuorum: e.WithoutQuorum(), DataDisputed: e.DataDisputed, Signed: e.Signature != "", MetadataSum: e.MetaSum}
 		if s.OldestRevision = e.OldestRevision; e.Derived != nil {
 			s.DerivedFrom = e.Derived.From
-		} else {
-			s.Imported = notTaken
+		} else if notTaken {
+			s.Imported, s.FirstPart = e.IsImported(), !e.IsImported()
 		}
 		if e.Verified != nil {
 			at := metav1.NewTime(e.Verified.At)

@@ -42,7 +42,7 @@ func (c *Catalog) addRecords(records []changes.Parts) {
 	}
 }
 
-// isPart reports whether a snapshot only serves a safety snapshot. The status does not list it, or the data that
+// isPart reports whether a snapshot only serves a safety snapshot. status.snapshots omits it, or the data that
 // a restore is meant to replace would become the default of the next attempt, or be taken for the whole undo.
 func (c Catalog) isPart(e Entry) bool {
 	return isFirstPart(e.Meta) || slices.ContainsFunc(c.records, func(r changes.Parts) bool { return r.Base.Name == e.Name && r.UndoOf == e.UndoOf })
@@ -179,7 +179,7 @@ func mergeFailure(record changes.Parts, err error) string {
 	text := fmt.Sprintf("Cannot merge the parts of safety snapshot %s: %s ", record.Name, conditions.Cut(conditions.Sentence(err), conditions.MaxNote/2))
 	if errors.Is(err, changes.ErrBroken) || errors.Is(err, snapshot.ErrDamaged) || errors.Is(err, store.ErrNotFound) {
 		return text + fmt.Sprintf("A part is missing or damaged, so restore %s cannot be undone completely. Check the bucket's lifecycle rules and who has write access. "+
-			"The first part is snapshot %s.", record.UndoOf, record.Base.Name)
+			"The first part is snapshot %s, which you can restore by that name.", record.UndoOf, record.Base.Name)
 	}
 	return text + "The parts are kept, and Quorate can restore them. " + retrying
 }

@@ -89,10 +89,11 @@ func Read(ctx context.Context, s store.Store, namespace, cluster, id string) (Ca
 	return c, err
 }
 
-// ReadProved is the catalog of a backup's snapshots, by the keys of its cluster. Like the status, it omits the parts of safety snapshots.
+// ReadProved is the catalog of a backup's snapshots, by the keys of its cluster. Like the status, it
+// keeps the first parts of safety snapshots apart: they are in NotTaken, not in Whole.
 func ReadProved(ctx context.Context, s store.Store, b v1alpha1.Backup, keys Keys) (Catalog, error) {
 	c, _, err := read(ctx, s, ownerOf(b, keys), nil)
-	c.Whole = c.listed()
+	c.Whole, c.NotTaken = c.listed(), c.others()
 	return c, err
 }
 

@@ -176,11 +176,30 @@ func (w *safetyWorld) lists(want string) {
 	}
 }
 
+// firstPart returns the name of the only first part. Commands must find it by that name, and never by default.
+func (w *safetyWorld) firstPart() string {
+	w.t.Helper()
+	b := w.get()
+	others := b.Status.OtherSnapshots
+	if len(others) != 1 || !others[0].FirstPart || others[0].Imported || others[0].IsTaken() {
+		w.t.Fatalf("the other snapshots are %+v", others)
+	}
+	keys, err := KeysOfBackup(w.t.Context(), w.api, b)
+	must(w.t, err)
+	seen, err := ReadProved(w.t.Context(), w.disk, b, keys)
+	must(w.t, err)
+	isIt := func(e Entry) bool { return e.Name == others[0].Name }
+	if !slices.ContainsFunc(seen.NotTaken, isIt) || slices.ContainsFunc(seen.Whole, isIt) {
+		w.t.Errorf("the catalog has %+v and %+v", seen.Whole, seen.NotTaken)
+	}
+	return others[0].Name
+}
+
 // hasOnly checks that nothing is left but so many snapshots.
 func (w *safetyWorld) hasOnly(snapshots int) {
 	w.t.Helper()
 	synctest.Wait()
-	if s := w.get().Status; len(w.files()) != 2*snapshots || s.Continuous != nil || s.Safety != nil || w.watches.Load() != 0 || w.warned("") {
+	if s := w.get().Status; len(w.files()) != 2*snapshots || s.Continuous != nil || s.Safety != nil || len(s.OtherSnapshots) > 0 || w.watches.Load() != 0 || w.warned("") {
 		w.t.Errorf("left %v, %d watches and %+v", w.files(), w.watches.Load(), s)
 	}
 }
@@ -333,6 +352,7 @@ func TestPartsOfACanceledRestoreExpire(t *testing.T) {
 		w.begin(nightly.Name)
 		w.end()
 		w.lists("100")
+		w.firstPart()
 		w.write(24 * time.Hour)
 		w.run()
 		w.lists("103")
@@ -426,7 +446,10 @@ func TestFailedMergeIsReportedAndRetried(t *testing.T) {
 		must(w.t, w.disk.Delete(w.t.Context(), slices.Max(w.named("changes-"))))
 		w.end()
 		if is := failure(); is == nil || !strings.Contains(is.Message, "cannot be undone completely") {
-			t.Errorf("%+v", is)
+			t.Fatalf("%+v", is)
+		}
+		if first := w.firstPart(); !strings.Contains(failure().Message, "The first part is snapshot "+first) {
+			t.Errorf("%+v does not name %s", failure(), first)
 		}
 		w.write(undoAge)
 		w.run()

@@ -80,6 +80,9 @@ func (c *backupCycle) newest() string {
 	if e == nil {
 		e = &c.seen.Whole[0]
 	}
+	if e.InParts && c.Condition(v1alpha1.ConditionMergeFailed) != nil {
+		return fmt.Sprintf("Snapshots: %d. The latest, %s, has revision %d; its two parts are not merged, see the condition MergeFailed.", len(c.seen.listed()), e.Name, e.Revision)
+	}
 	if e.InParts {
 		return fmt.Sprintf("Snapshots: %d. The latest, %s, has revision %d; it is verified, and its two parts are merged after the restore.", len(c.seen.listed()), e.Name, e.Revision)
 	}

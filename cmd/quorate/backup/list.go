@@ -131,6 +131,8 @@ func writeSnapshots(w io.Writer, found []operate.Snapshot, now time.Time) error 
 			undoOf += " (imported)"
 		} else if s.DerivedFrom != "" {
 			undoOf += " (derived from " + s.DerivedFrom + ")"
+		} else if s.FirstPart {
+			undoOf += " (first part of a safety snapshot)"
 		}
 		if s.InParts {
 			undoOf += " (in parts until it is merged)"

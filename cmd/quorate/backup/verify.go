@@ -140,7 +140,7 @@ func chosen(ctx context.Context, s store.Store, b v1alpha1.Backup, keys backup.K
 	case all:
 		return listed, nil
 	case len(names) == 0 && len(seen.Whole) == 0:
-		return nil, fmt.Errorf("%w; an imported or derived snapshot has to be named, such as %s", errNoSnapshot, listed[0].Name)
+		return nil, fmt.Errorf("%w; an imported or derived snapshot or a first part has to be named, such as %s", errNoSnapshot, listed[0].Name)
 	case len(names) == 0:
 		return seen.Whole[:1], nil
 	}

@@ -105,3 +105,18 @@ func TestDerivedSnapshotsTimeIsNotThatOfItsData(t *testing.T) {
 		t.Errorf("lost is %+v in:\n%s", p.Lost, &text)
 	}
 }
+
+func TestFirstPartIsNoWholeUndo(t *testing.T) {
+	const first = "etcd-20300102T160000Z.snapshot.age"
+	all := world()
+	for _, o := range all {
+		if b, ok := o.(*v1alpha1.TalosEtcdBackup); ok {
+			b.Status.OtherSnapshots = []v1alpha1.Snapshot{{Name: first, Time: metav1.NewTime(later), Revision: 70, UndoOf: "rewind/incomplete", FirstPart: true}}
+		}
+	}
+	p, err := planned(t, nil, Request{Snapshot: first}, all...)
+	must(t, err)
+	if !strings.Contains(p.Warnings[0], "only the first part") {
+		t.Errorf("the warnings are %q", p.Warnings)
+	}
+}

@@ -152,7 +152,9 @@ func (f *facts) warnings(p *Plan, prospect restoring.Prospect) []string {
 	if f.gone != "" {
 		say("The newest snapshot listed by backup %s, %s, is no longer in the object store, or its metadata was modified. Using %s, the newest intact snapshot.", f.backup.Name, f.gone, f.snapshot.Name)
 	}
-	if all := f.backup.Status.Snapshots; f.snapshot.UndoOf != "" {
+	if all := f.backup.Status.Snapshots; f.snapshot.FirstPart {
+		say("This is only the first part of a safety snapshot. It lacks the last writes before that restore.")
+	} else if f.snapshot.UndoOf != "" {
 		say("This is the safety snapshot taken before restore %s. Restoring it undoes that restore.", f.snapshot.UndoOf)
 	} else if f.request.Snapshot == "" && f.request.Target == nil && all[0].UndoOf != "" {
 		say("The newest snapshot, %s, is skipped because it is the safety snapshot taken before restore %s. To undo that restore, select it with --snapshot.", all[0].Name, all[0].UndoOf)
