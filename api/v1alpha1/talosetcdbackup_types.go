@@ -240,6 +240,11 @@ type Snapshot struct {
 	// otherSnapshots until another snapshot has its data.
 	// +optional
 	FirstPart bool `json:"firstPart,omitempty"`
+	// additional is true if the snapshot was taken only for the continuous
+	// backup. It does not count towards the retention, and is deleted when the
+	// window no longer needs it.
+	// +optional
+	Additional bool `json:"additional,omitempty"`
 	// withoutQuorum is true if etcd had no quorum when the snapshot was taken.
 	// The snapshot has one member's data, and may lack the last acknowledged
 	// writes.

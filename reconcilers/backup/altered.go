@@ -20,13 +20,16 @@ const (
 	maxNamed = 5
 )
 
-// vanished are the snapshots that were listed and are not whole any more, although no
-// retention explains it: that removes the oldest. What nobody vouches for is told as that.
-func (c Catalog) vanished(listed []v1alpha1.Snapshot, retention int) (names []string) {
+// vanished are the snapshots that were listed and are not whole any more, although Quorate had no reason to
+// delete them. A Talos restore brings back a list from before such deletions. Untrusted snapshots are reported as that.
+func (c Catalog) vanished(listed []v1alpha1.Snapshot, spec v1alpha1.TalosEtcdBackupSpec, now time.Time) (names []string) {
+	cutoff := c.cutoff(spec, now)
 	for _, s := range listed {
 		newer, found := slices.BinarySearchFunc(c.Whole, s.Name, func(e Entry, name string) int { return cmp.Compare(name, e.Name) })
 		unproved := slices.ContainsFunc(c.Unproved, func(u Unproved) bool { return u.Name == s.Name })
-		if !found && !unproved && newer < retention {
+		expired := newer >= int(spec.Retention) || s.Additional && newer > 0 && !s.Time.After(cutoff)
+		superseded := s.UndoOf != "" && slices.ContainsFunc(c.Whole[:newer], func(e Entry) bool { return e.UndoOf == s.UndoOf })
+		if !found && !unproved && !expired && !superseded {
 			names = append(names, s.Name)
 		}
 	}
@@ -37,7 +40,7 @@ func (c Catalog) vanished(listed []v1alpha1.Snapshot, retention int) (names []st
 // where the spec has changed since, which may name another store.
 func (c *backupCycle) compare() {
 	if was := c.backup.BackupStatus(); was.ObservedGeneration == c.backup.GetGeneration() {
-		c.vanished = c.seen.vanished(was.Snapshots, int(c.backup.BackupSpec().Retention))
+		c.vanished = c.seen.vanished(was.Snapshots, c.backup.BackupSpec(), c.Clock.Now())
 		c.left = c.seen.newest(c.Clock.Now())
 	}
 }

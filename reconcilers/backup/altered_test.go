@@ -205,3 +205,29 @@ func TestNamesAreTaken(t *testing.T) {
 		t.Error("no second is free")
 	}
 }
+
+func TestOwnDeletionsHaveNotVanished(t *testing.T) {
+	spec := v1alpha1.TalosEtcdBackupSpec{Retention: 48, Continuous: &v1alpha1.ContinuousBackup{Window: metav1.Duration{Duration: time.Hour}}}
+	ago := func(minutes int) time.Time { return start.Add(-time.Duration(minutes) * time.Minute) }
+	for name, c := range map[string]struct {
+		// gone and left are ages in minutes.
+		gone, left int
+		was        v1alpha1.Snapshot
+		leftUndoOf string
+		vanished   bool
+	}{
+		"an additional snapshot before the window": {90, 70, v1alpha1.Snapshot{Additional: true}, "", false},
+		"an additional snapshot in the window":     {30, 10, v1alpha1.Snapshot{Additional: true}, "", true},
+		"the newest snapshot, an additional one":   {90, 120, v1alpha1.Snapshot{Additional: true}, "", true},
+		"a scheduled snapshot before the window":   {90, 70, v1alpha1.Snapshot{}, "", true},
+		"a superseded safety snapshot":             {30, 10, v1alpha1.Snapshot{UndoOf: "rewind"}, "rewind", false},
+		"the last safety snapshot of a restore":    {10, 30, v1alpha1.Snapshot{UndoOf: "rewind"}, "rewind", true},
+		"the safety snapshot of another restore":   {30, 10, v1alpha1.Snapshot{UndoOf: "rewind"}, "other", true},
+	} {
+		c.was.Name, c.was.Time = snapshot.SnapshotName(ago(c.gone)), metav1.NewTime(ago(c.gone))
+		seen := Catalog{Whole: []Entry{{Meta: snapshot.Meta{Name: snapshot.SnapshotName(ago(c.left)), Time: ago(c.left), UndoOf: c.leftUndoOf}}}}
+		if got := seen.vanished([]v1alpha1.Snapshot{c.was}, spec, start); (len(got) > 0) != c.vanished {
+			t.Errorf("%s: got %q", name, got)
+		}
+	}
+}

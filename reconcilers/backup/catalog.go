@@ -204,6 +204,7 @@ func (c Catalog) others() []Entry {
 func listOf(entries []Entry, notTaken bool) (out []v1alpha1.Snapshot) {
 	for _, e := range entries[:min(len(entries), maxListed)] {
 		s := v1alpha1.Snapshot{Name: e.Name, Time: metav1.NewTime(e.Time), Size: e.Size, Revision: e.Revision, UndoOf: e.UndoOf, InParts: e.InParts, WithoutQuorum: e.WithoutQuorum(), DataDisputed: e.DataDisputed, Signed: e.Signature != "", MetadataSum: e.MetaSum}
+		s.Additional = e.ForRecording && !notTaken
 		if s.OldestRevision = e.OldestRevision; e.Derived != nil {
 			s.DerivedFrom = e.Derived.From
 		} else if notTaken {
