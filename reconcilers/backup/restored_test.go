@@ -3,8 +3,10 @@ package backup
 import (
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/snapshot"
 )
 
 // A restore of a control plane brings back a status that lists a snapshot which the window has left since.
@@ -24,5 +26,22 @@ func TestRestoredStatusReportsNoVanishedSnapshot(t *testing.T) {
 		must(t, w.api.Status().Update(t.Context(), b))
 		w.reconcile()
 		w.is(v1alpha1.ConditionSnapshotsVanished, "", "", "")
+	})
+}
+
+// A second restore on the same node gives the same cluster ID. Its revision has risen by a little less than the bump.
+func TestRestoreWithTheSameClusterIDIsNoGap(t *testing.T) {
+	whileRecording(t, func(w *watchedWorld) {
+		for range 3 {
+			w.write(10 * time.Minute)
+		}
+		w.r.recordings.end(talosKind, nightly)
+		w.head.Store(100 + snapshot.RevisionBump)
+		w.write(5 * time.Minute)
+		w.reconcile()
+		w.has("1000000101-1000000101 100-103 00:35 00:00 Recording SnapshotProved")
+		if s := w.recordingOf().current().State(); s.Gaps != 0 || w.warned(v1alpha1.EventRecordingGap) {
+			t.Errorf("a gap was reported: %+v", s)
+		}
 	})
 }

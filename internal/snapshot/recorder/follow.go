@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/internal/base/format"
 	"github.com/quorate/quorate/internal/base/pause"
 	"github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/changes"
 )
 
@@ -249,7 +250,10 @@ func (s *session) while(ctx context.Context, do func() error) error {
 func (s *session) begin(clusterID uint64, revision int64, asked time.Time) (from int64, _ error) {
 	source := changes.Source{EtcdUID: s.config.Archive.Owner.EtcdUID, EtcdClusterID: string(etcd.FormatID(clusterID))}
 	first := s.source == (changes.Source{})
-	if s.source != source && (!first || s.config.Tail == nil || !s.config.Tail.IsOf(source)) {
+	// Talos gives each cluster that it recovers on one node the same ID, so only the revision shows the restore. The
+	// bump counts from a revision before the last recorded ones.
+	restored := s.end.Revision != 0 && revision-s.end.Revision > snapshot.RevisionBump/2
+	if restored || s.source != source && (!first || s.config.Tail == nil || !s.config.Tail.IsOf(source)) {
 		s.endChain(nil)
 	}
 	if base := s.config.Base; first && base != nil && s.config.Tail == nil && base.EtcdClusterID == source.EtcdClusterID {
