@@ -199,7 +199,7 @@ func (s *SafetySnapshots) archive(of snapshot.Meta) changes.Archive {
 func (s *SafetySnapshots) scratch() string { return filepath.Dir(s.Folder.SnapshotPath()) }
 
 func (s *SafetySnapshots) take(ctx context.Context, meta snapshot.Meta, nodes []Node, withoutQuorum bool) (snapshot.Meta, error) {
-	now, err := s.unusedSecond(ctx)
+	now, err := s.archive(meta).FreeSecond(ctx, s.Now().UTC().Truncate(time.Second), time.Second) // A controller may take a snapshot too.
 	if err != nil {
 		return snapshot.Meta{}, err
 	}
@@ -215,20 +215,4 @@ func (s *SafetySnapshots) take(ctx context.Context, meta snapshot.Meta, nodes []
 	}
 	taking := stored.Taking{Store: s.Store, Key: s.Key, Inspector: s.Inspector, Scratch: s.scratch(), Now: s.Now, WithoutQuorum: withoutQuorum}
 	return taking.Take(ctx, meta, sources)
-}
-
-// unusedSecond returns the next second that names no snapshot, since a controller may take one too.
-func (s *SafetySnapshots) unusedSecond(ctx context.Context) (time.Time, error) {
-	for at := s.Now().UTC().Truncate(time.Second); ; at = at.Add(time.Second) {
-		_, err := s.Store.Stat(ctx, snapshot.SnapshotName(at))
-		if errors.Is(err, store.ErrNotFound) {
-			_, err = s.Store.Stat(ctx, snapshot.PartsName(snapshot.SnapshotName(at)))
-		}
-		if errors.Is(err, store.ErrNotFound) {
-			return at, nil
-		}
-		if err != nil {
-			return at, err
-		}
-	}
 }

@@ -99,7 +99,7 @@ func (a Archive) Derive(ctx context.Context, p Point, d Derivation) (_ snapshot.
 
 // Save stores a file that Build made of a point as a derived snapshot, and verifies it.
 func (a Archive) Save(ctx context.Context, p Point, f File, d Derivation) (snapshot.Meta, error) {
-	at, err := a.freeSecond(ctx, d.Now().UTC().Truncate(time.Second).Add(-time.Second), -time.Second) // A later name would be that of the next backup.
+	at, err := a.FreeSecond(ctx, d.Now().UTC().Truncate(time.Second).Add(-time.Second), -time.Second) // A later name would be that of the next backup.
 	if err != nil {
 		return snapshot.Meta{}, err
 	}
@@ -119,8 +119,8 @@ func (i inspected) Inspect(context.Context, string) (snapshot.Inspection, error)
 	return snapshot.Inspection(i), nil
 }
 
-// freeSecond returns the first time from at on, in steps, whose name no snapshot has.
-func (a Archive) freeSecond(ctx context.Context, at time.Time, step time.Duration) (time.Time, error) {
+// FreeSecond returns the first time from at on, in steps, whose name no snapshot has. It fails after 60 steps.
+func (a Archive) FreeSecond(ctx context.Context, at time.Time, step time.Duration) (time.Time, error) {
 	for range 60 {
 		name := snapshot.SnapshotName(at)
 		_, err := a.Store.Stat(ctx, name)

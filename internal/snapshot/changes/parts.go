@@ -143,7 +143,7 @@ func (a Archive) WriteParts(ctx context.Context, r Parts) (_ Parts, err error) {
 	if _, err := a.point(r); err != nil {
 		return Parts{}, err
 	}
-	if r.Time, err = a.freeSecond(ctx, latest(r.Time, r.Base.Time).UTC().Truncate(time.Second), time.Second); err != nil {
+	if r.Time, err = a.FreeSecond(ctx, latest(r.Time, r.Base.Time).UTC().Truncate(time.Second), time.Second); err != nil {
 		return Parts{}, err
 	}
 	r.Schema, r.Name, r.Recipients, r.Signature = partsSchema, snapshot.SnapshotName(r.Time), a.Key.OtherRecipients(), ""
