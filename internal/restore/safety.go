@@ -193,7 +193,7 @@ func (s *SafetySnapshots) markIncomplete(ctx context.Context, base snapshot.Meta
 }
 
 func (s *SafetySnapshots) archive(of snapshot.Meta) changes.Archive {
-	return changes.Archive{Store: s.Store, Key: s.Key, Owner: changes.Owner{Namespace: of.Namespace, Cluster: of.Cluster, TalosClusterID: of.TalosClusterID}, Scratch: s.scratch()}
+	return changes.Archive{Store: s.Store, Key: s.Key, Owner: changes.OwnerOf(of), Scratch: s.scratch()}
 }
 
 func (s *SafetySnapshots) scratch() string { return filepath.Dir(s.Folder.SnapshotPath()) }

@@ -75,7 +75,7 @@ func (a Archive) buildParts(ctx context.Context, r Parts, growth int64) (File, e
 	if err != nil {
 		return File{}, err
 	}
-	a.Owner = ownerOf(r.Base)
+	a.Owner = OwnerOf(r.Base)
 	return a.build(ctx, p, growth)
 }
 

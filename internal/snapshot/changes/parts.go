@@ -86,7 +86,8 @@ func (r *Retention) Keep(all ...Parts) {
 	}
 }
 
-func ownerOf(m snapshot.Meta) Owner {
+// OwnerOf returns the cluster that a snapshot was taken of.
+func OwnerOf(m snapshot.Meta) Owner {
 	return Owner{Namespace: m.Namespace, Cluster: m.Cluster, TalosClusterID: m.TalosClusterID, EtcdUID: m.EtcdUID}
 }
 
@@ -127,7 +128,7 @@ func (a Archive) VerifySegment(ctx context.Context, s Segment) error {
 func (a Archive) point(r Parts) (Point, error) {
 	var all []Segment
 	for _, part := range r.Segments {
-		s, err := parseSegment(store.Info{Name: part.Name, Size: part.Size}, ownerOf(r.Base).Prefix(), a.Key)
+		s, err := parseSegment(store.Info{Name: part.Name, Size: part.Size}, OwnerOf(r.Base).Prefix(), a.Key)
 		if err != nil {
 			return Point{}, fmt.Errorf("%w: segment %s: %w", ErrBroken, part.Name, err)
 		}
