@@ -22,6 +22,12 @@ type RepairStatus struct {
 	// +optional
 	DisputedSince metav1.Time `json:"disputedSince,omitzero"`
 
+	// lastMismatch is when a member was last found to have wrong data, or when
+	// dataDisputed last changed. Snapshots up to that time may have wrong data,
+	// so a continuous backup takes a new one.
+	// +optional
+	LastMismatch metav1.Time `json:"lastMismatch,omitzero"`
+
 	// dataGroups lists which members have the same data while dataDisputed is
 	// true, at most 9 groups.
 	// +optional

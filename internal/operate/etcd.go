@@ -82,6 +82,7 @@ func PlanEtcd(ctx context.Context, kube client.Reader, e *v1alpha1.Etcd, r EtcdR
 		if p.Blocked != "" {
 			return p, nil
 		}
+		p.warnOfMismatch(e, b)
 		from.text = "the built snapshot. " + identityNote(b)
 		for _, s := range b.Status.AllSnapshots() { // The target is built from one of them.
 			if r.Snapshot == s.Name || r.Snapshot == "" && s.IsTaken() {
@@ -95,6 +96,7 @@ func PlanEtcd(ctx context.Context, kube client.Reader, e *v1alpha1.Etcd, r EtcdR
 		}
 		from = source{fmt.Sprintf("%s of EtcdBackup %s. %s", s.Name, b.Name, identityNote(b)), s.Size}
 		p.addSnapshot(b, s, r.WithoutUndo)
+		p.warnOfMismatch(e, b)
 	}
 	if !r.RecoverQuorum && r.WithoutUndo {
 		p.Lost = append(p.Lost, "No safety snapshot of the current data is taken.")
@@ -181,6 +183,22 @@ func (p *EtcdPlan) addSnapshot(b *v1alpha1.EtcdBackup, s v1alpha1.Snapshot, with
 	}
 	if note := plan.NewerChanges(b, s); note != "" {
 		p.Lost = append(p.Lost, note)
+	}
+}
+
+// warnOfMismatch warns unless the restore starts from a snapshot that was taken after the members last had different data.
+func (p *EtcdPlan) warnOfMismatch(e *v1alpha1.Etcd, b *v1alpha1.EtcdBackup) {
+	at, target := e.Status.Repair.LastMismatch, cmp.Or(p.Order.Restore.Target, &v1alpha1.RestoreTarget{})
+	named := string(cmp.Or(p.Order.Restore.Snapshot, target.BaseSnapshot))
+	isSoundBase := func(s v1alpha1.Snapshot) bool {
+		isLater := s.IsTaken() && s.Time.After(at.Time) && !s.DataDisputed
+		if named != "" {
+			return s.Name == named && (isLater || s.Imported)
+		}
+		return isLater && (target.Latest || target.Time != nil && !target.Time.Before(&s.Time) || target.Revision > 0 && s.Revision <= target.Revision)
+	}
+	if !at.IsZero() && !slices.ContainsFunc(b.Status.AllSnapshots(), isSoundBase) {
+		p.Lost = append(p.Lost, fmt.Sprintf("The members had different data at %s, and possibly earlier. The restored data may come from a member whose data was wrong.", at.UTC().Format(time.RFC3339)))
 	}
 }
 

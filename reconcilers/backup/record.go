@@ -75,7 +75,12 @@ func (c *backupCycle) reconfigure(context.Context) error {
 	if c.observed = true; c.recording == nil || c.recording.current() == nil {
 		return nil
 	}
-	if w, exists := c.subject.watched(); exists && c.settings(w) != c.recording.settings {
+	w, exists := c.subject.watched()
+	// The previous reconcile may have read the Etcd before the finding, and begun a snapshot after it.
+	if w.mismatch.After(c.recording.state().mismatch) {
+		c.recording.locked(func() { c.recording.noteMismatch(c.Clock.Now()) })
+	}
+	if exists && c.settings(w) != c.recording.settings {
 		c.recording.stop(false)
 	} else if running := c.recording.current(); running != nil {
 		running.SetStore(c.store)
@@ -95,6 +100,7 @@ func (c *backupCycle) record(ctx context.Context) error {
 		return nil
 	}
 	w, _ := c.subject.watched()
+	r.locked(func() { r.noteMismatch(w.mismatch) })
 	switch {
 	case !c.wantsRecorder():
 	case w.disputed:
@@ -251,11 +257,15 @@ func (c *backupCycle) requestBase(context.Context) error {
 	if c.recording == nil || c.wanted || c.subject.request() != nil {
 		return nil
 	}
-	why, now := c.recording.state().needsSnapshot(), c.Clock.Now()
+	state, now := c.recording.state(), c.Clock.Now()
+	why := state.needsSnapshot()
 	if why == "" {
 		return nil
 	}
 	at := nextBase(c.seen.earlier(now), now)
+	if earliest := state.mismatch.Add(time.Second); at.Before(earliest) { // A snapshot's time has to show that it follows the mismatch.
+		at = earliest
+	}
 	c.recording.locked(func() { c.recording.baseAt = at })
 	if wait := at.Sub(now); wait > 0 {
 		c.AgainWithin(wait)

@@ -413,15 +413,17 @@ func TestRecordingIsFlushedAtItsEnd(t *testing.T) {
 func TestNeedsSnapshot(t *testing.T) {
 	for want, change := range map[string]func(*recordingState){
 		"": func(*recordingState) {},
-		"the recorded changes follow no snapshot":           func(s *recordingState) { s.survey.base = nil },
-		"the recorded changes failed their verification":    func(s *recordingState) { s.suspect = noon },
-		"the last snapshot is older than a gap":             func(s *recordingState) { s.GapFound = start },
-		"the encryption key has changed":                    func(s *recordingState) { s.key = "new" },
-		"users or roles have changed":                       func(s *recordingState) { s.AuthRevision++ },
-		"replaying the changes could soon exceed the quota": func(s *recordingState) { s.survey.replay, s.Bytes = 100, 60 },
-		"/not all changes were uploaded":                    func(s *recordingState) { s.survey.base, s.survey.complete = nil, false },
-		"/the new chain is not listed yet":                  func(s *recordingState) { s.survey.base, s.Gaps = nil, 1 },
-		"/the database is nearly full by itself":            func(s *recordingState) { s.survey.base.PlainSize, s.Bytes = 900, 10 },
+		"the recorded changes follow no snapshot":              func(s *recordingState) { s.survey.base = nil },
+		"the recorded changes failed their verification":       func(s *recordingState) { s.suspect = noon },
+		"the last snapshot is older than a gap":                func(s *recordingState) { s.GapFound = start },
+		"the last snapshot may be of a member with wrong data": func(s *recordingState) { s.survey.base.Time, s.mismatch = start, start },
+		"/the snapshot follows the mismatch":                   func(s *recordingState) { s.survey.base.Time, s.mismatch = start.Add(time.Second), start },
+		"the encryption key has changed":                       func(s *recordingState) { s.key = "new" },
+		"users or roles have changed":                          func(s *recordingState) { s.AuthRevision++ },
+		"replaying the changes could soon exceed the quota":    func(s *recordingState) { s.survey.replay, s.Bytes = 100, 60 },
+		"/not all changes were uploaded":                       func(s *recordingState) { s.survey.base, s.survey.complete = nil, false },
+		"/the new chain is not listed yet":                     func(s *recordingState) { s.survey.base, s.Gaps = nil, 1 },
+		"/the database is nearly full by itself":               func(s *recordingState) { s.survey.base.PlainSize, s.Bytes = 900, 10 },
 	} {
 		s := recordingState{quota: 1000, key: "old", survey: &survey{complete: true, base: &snapshot.Meta{Name: noon, KeyFingerprint: "old", PlainSize: 500}}}
 		change(&s)

@@ -42,6 +42,8 @@ type recordingState struct {
 	survey *survey
 	// suspect is the newest snapshot at the time of a failed verification.
 	suspect string
+	// mismatch is the last second in which a snapshot may have been requested from a member with wrong data, or zero.
+	mismatch time.Time
 	// note describes the last gap or damage.
 	note string
 	// backup is the backup's name, and baseAt the earliest time of another snapshot for the recording.
@@ -98,6 +100,8 @@ func (r recordingState) needsSnapshot() string {
 	// If etcd's data was replaced, an older snapshot may have the right revision and the wrong data.
 	case base.Time.Before(r.GapFound.Truncate(time.Second)):
 		return "the last snapshot is older than a gap"
+	case mayBeWrong(*base, r.mismatch):
+		return "the last snapshot may be of a member with wrong data"
 	case base.Name == r.suspect:
 		return "the recorded changes failed their verification"
 	case base.KeyFingerprint != r.key:
@@ -109,6 +113,18 @@ func (r recordingState) needsSnapshot() string {
 		return "replaying the changes could soon exceed the quota"
 	}
 	return ""
+}
+
+// mayBeWrong reports whether a snapshot is not known to be newer than a mismatch. Both times are in whole seconds.
+func mayBeWrong(m snapshot.Meta, mismatch time.Time) bool {
+	return !mismatch.IsZero() && !m.Time.After(mismatch)
+}
+
+// noteMismatch never goes back in time.
+func (r *recordingState) noteMismatch(at time.Time) {
+	if at.After(r.mismatch) {
+		r.mismatch = at.Truncate(time.Second)
+	}
 }
 
 // nextBase returns when a recording may have another snapshot. snapshots are sorted newest first.

@@ -52,6 +52,8 @@ const (
 // safetyWorkers only wait for etcd and the store.
 var safetyWorkers = cycle.Workers{All: 32, PerNamespace: 16, FirstRetry: firstRetry, LastRetry: lastRetry}
 
+var errMismatch = errors.New("the first part may be of a member with wrong data")
+
 // secondPart is what a backup's reconcile hands to the controller of second parts, which alone uses it from then on.
 type secondPart struct {
 	recorder.Saving
@@ -124,8 +126,9 @@ func (c *backupCycle) requestFirstPart(ctx context.Context) error {
 		status.Failure = failureText("The recording cannot start", err)
 		return nil
 	}
-	if c.wanted = running.State().GapFound.Before(c.Clock.Now().Truncate(time.Second)); !c.wanted {
-		c.AgainWithin(soonest) // A snapshot's time has to show that it follows the gap.
+	now := c.Clock.Now().Truncate(time.Second)
+	if c.wanted = running.State().GapFound.Before(now) && c.recording.state().mismatch.Before(now); !c.wanted {
+		c.AgainWithin(soonest) // A snapshot's time has to show that it follows the gap and the mismatch.
 	}
 	c.firstPartOf = request.UndoOf
 	return nil
@@ -145,6 +148,10 @@ func (c *backupCycle) offerFirstPart(ctx context.Context) error {
 	i := slices.IndexFunc(c.seen.Whole, func(e Entry) bool { return e.Name == name })
 	if i < 0 || running == nil {
 		status.Failure = fmt.Sprintf("Snapshot %s or the recording of the later changes is gone.", name)
+		return nil
+	}
+	if mayBeWrong(c.seen.Whole[i].Meta, c.recording.state().mismatch) {
+		status.Failure = failureText("Cannot save the changes", errMismatch)
 		return nil
 	}
 	second := &secondPart{
@@ -202,7 +209,11 @@ func (r *Reconciler) saveSecondPart(ctx context.Context, backup reconcile.Reques
 		return reconcile.Result{}, nil
 	}
 	var failure error
-	if second.saved == nil || second.saved.Revision != request.LastRevision {
+	switch {
+	case second.saved != nil && second.saved.Revision == request.LastRevision:
+	case mayBeWrong(second.Base, e.Status.Repair.LastMismatch.Time): // The backup's reconcile may not have seen it yet.
+		failure = errMismatch
+	default:
 		if second.saved, failure = r.finish(ctx, second, request); ctx.Err() != nil {
 			return reconcile.Result{}, ctx.Err() // The next manager continues.
 		}

@@ -35,8 +35,10 @@ type watched struct {
 	maxResponse int
 	quota       int64
 	disputed    bool
-	sources     func(context.Context) ([]recorder.Source, error)
-	mayWrite    func(context.Context, store.Store) error
+	// mismatch is an Etcd's status.repair.lastMismatch.
+	mismatch time.Time
+	sources  func(context.Context) ([]recorder.Source, error)
+	mayWrite func(context.Context, store.Store) error
 }
 
 func (r *Reconciler) member(name string, o etcd.Options) recorder.Source {
@@ -68,6 +70,7 @@ func (c *etcdSubject) watched() (watched, bool) {
 	w := watched{
 		source:   changes.Source{EtcdUID: string(e.UID), EtcdClusterID: string(e.Status.ClusterID)},
 		identity: recordedAs(e), maxResponse: maxResponseOf(e), quota: defaultQuota, disputed: e.Status.Repair.DataDisputed,
+		mismatch: e.Status.Repair.LastMismatch.Time,
 	}
 	if quota := e.Status.Space.Quota; quota != nil {
 		w.quota = quota.Value()

@@ -47,6 +47,9 @@ func TestMemberWithWrongDataIsReplaced(t *testing.T) {
 		if others(); l.diskOf(ordinal).wrong || l.events("MemberCorrupt") != 1 || len(l.etcd().Status.Repair.CorruptMembers) > 0 {
 			l.fatal("want one warning and a new volume")
 		}
+		if l.etcd().Status.Repair.LastMismatch.IsZero() {
+			l.fatal("the backups cannot tell which snapshots may be wrong")
+		}
 	}
 }
 
@@ -75,10 +78,14 @@ func TestNothingIsDeletedWithoutAMajority(t *testing.T) {
 	l.passFor(3 * checkInterval)
 	check()
 	l.wantStatus("ERR_DATA_MISMATCH", "no majority")
+	began := l.etcd().Status.Repair.LastMismatch
 	clear(d.hashes)
 	l.passFor(checkInterval)
 	if l.wantReady(); l.events("although nobody chose") != 1 {
 		l.fatal("want a warning that the difference has vanished")
+	}
+	if began.IsZero() || !l.etcd().Status.Repair.LastMismatch.After(began.Time) {
+		l.fatal("want lastMismatch to be the start of the dispute, and then its end")
 	}
 }
 

@@ -46,6 +46,9 @@ func rememberRevisions(s *state.Observed, last *Memory, samples []guard.DataSamp
 }
 
 func setDisputed(s *state.Observed, found *v1alpha1.RepairStatus, disputed bool) {
+	if found.DataDisputed != disputed {
+		found.LastMismatch = s.Now()
+	}
 	if found.DataDisputed = disputed; !disputed {
 		found.DisputedSince, found.DataGroups = metav1.Time{}, nil
 	} else if found.DisputedSince.IsZero() {

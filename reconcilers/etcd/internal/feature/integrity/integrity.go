@@ -218,7 +218,7 @@ func newlyCorrupt(s *state.Observed, f guard.DataFinding) []guard.Member {
 
 func (r *Reconciler) markCorrupt(m guard.Member, reference string) {
 	found := &r.Out.Status.Repair
-	found.CorruptMembers = append(found.CorruptMembers, etcdclient.FormatID(m.ID))
+	found.CorruptMembers, found.LastMismatch = append(found.CorruptMembers, etcdclient.FormatID(m.ID)), r.State.Now()
 	r.Out.Warn(v1alpha1.EventMemberCorrupt, fmt.Sprintf("The data of member %s differs from %s. Its clients may have read wrong values.", m.Label(), reference))
 }
 

@@ -1,0 +1,58 @@
+package operate
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client/fake"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+)
+
+const ofTwoOClock, ofSixOClock = "etcd-20300102T020000Z.snapshot.age", "etcd-20300102T060000Z.snapshot.age"
+
+func atHour(hour int) *metav1.Time {
+	return &metav1.Time{Time: time.Date(2030, 1, 2, hour, 0, 0, 0, time.UTC)}
+}
+
+// planWithRecording plans for an Etcd whose backup has recorded from two to eight o'clock.
+func planWithRecording(t *testing.T, status v1alpha1.EtcdStatus, r EtcdRequest) *EtcdPlan {
+	t.Helper()
+	b := &v1alpha1.EtcdBackup{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "daily"}}
+	b.Spec.EtcdRef.Name = "main"
+	b.Status.Snapshots = []v1alpha1.Snapshot{{Name: ofSixOClock, Time: *atHour(6), Revision: 600}, {Name: ofTwoOClock, Time: *atHour(2), Revision: 200}}
+	b.Status.Continuous = &v1alpha1.ContinuousStatus{Ranges: []v1alpha1.RestorableRange{{From: *atHour(2), To: *atHour(8), FromRevision: 200, ToRevision: 800}}}
+	e := &v1alpha1.Etcd{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "main"}, Spec: v1alpha1.EtcdSpec{Replicas: new(int32(3))}, Status: status}
+	e.Status.ClusterID, e.Status.Replicas = "c1", 3
+	p, err := PlanEtcd(t.Context(), fake.NewClientBuilder().WithScheme(Scheme()).WithObjects(b).Build(), e, r)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return p
+}
+
+func TestPlanWarnsOfDataFromBeforeAMismatch(t *testing.T) {
+	for name, c := range map[string]struct {
+		mismatch int
+		request  EtcdRequest
+		warns    bool
+	}{
+		"a later snapshot":               {4, EtcdRequest{}, false},
+		"an earlier snapshot":            {4, EtcdRequest{Snapshot: ofTwoOClock}, true},
+		"a snapshot of the same second":  {6, EtcdRequest{}, true},
+		"the latest on a later base":     {4, EtcdRequest{Target: &v1alpha1.RestoreTarget{Latest: true}}, false},
+		"the latest on an earlier base":  {7, EtcdRequest{Target: &v1alpha1.RestoreTarget{Latest: true}}, true},
+		"the latest on a named base":     {4, EtcdRequest{Target: &v1alpha1.RestoreTarget{Latest: true}, Snapshot: ofTwoOClock}, true},
+		"a time before the new base":     {4, EtcdRequest{Target: &v1alpha1.RestoreTarget{Time: atHour(5)}}, true},
+		"a time after the new base":      {4, EtcdRequest{Target: &v1alpha1.RestoreTarget{Time: atHour(7)}}, false},
+		"a revision before the new base": {4, EtcdRequest{Target: &v1alpha1.RestoreTarget{Revision: 599}}, true},
+		"the revision of the new base":   {4, EtcdRequest{Target: &v1alpha1.RestoreTarget{Revision: 600}}, false},
+	} {
+		p := planWithRecording(t, v1alpha1.EtcdStatus{Repair: v1alpha1.RepairStatus{LastMismatch: *atHour(c.mismatch)}}, c.request)
+		if p.Blocked != "" || strings.Contains(strings.Join(p.Lost, " "), "a member whose data was wrong") != c.warns {
+			t.Errorf("%s: blocked by %q, and loses %q", name, p.Blocked, p.Lost)
+		}
+	}
+}
