@@ -52,6 +52,8 @@ func PlanRecovery(e *v1alpha1.Etcd, order v1alpha1.EtcdOperationSpec) RecoveryPl
 		if p.Blocked = p.unrecoverable(e, order, best); p.Blocked == "" {
 			best, p.Blocked = survivorOf(e, kept)
 		}
+	} else {
+		p.Blocked = undecidedSafetySnapshot(e, order)
 	}
 	if p.Blocked == "" {
 		p.Founder = best

@@ -58,7 +58,11 @@ func PlanEtcd(ctx context.Context, kube client.Reader, e *v1alpha1.Etcd, r EtcdR
 	if r.RecoverQuorum {
 		p.Title, p.Order.Kind = "Recover the quorum of Etcd "+e.Name, v1alpha1.OperationRecoverQuorum
 	}
-	p.RecoveryPlan = guard.PlanRecovery(e, p.Order)
+	order := p.Order
+	if !r.RecoverQuorum { // The snapshot is chosen later, and a blocked plan has none.
+		order.Restore = &v1alpha1.SnapshotChoice{WithoutUndo: r.WithoutUndo}
+	}
+	p.RecoveryPlan = guard.PlanRecovery(e, order)
 	hasData := slices.ContainsFunc(e.Status.Disks, func(d v1alpha1.MemberDisk) bool { return d.State == v1alpha1.DiskLog })
 	if p.Blocked != "" || !r.RecoverQuorum && hasData {
 		p.Instead = e.Status.RecoveryCommand
@@ -127,6 +131,8 @@ func (p *EtcdPlan) addSteps(e *v1alpha1.Etcd, from source) {
 	}
 	switch {
 	case restore == nil || restore.WithoutUndo:
+	case isQuorate && e.Status.Repair.DataDisputed:
+		add("Writes stop, and a safety snapshot of the chosen data is taken. They stay stopped for the whole snapshot, because the members have different data. If the snapshot fails, nothing is changed.")
 	case isQuorate:
 		add("A safety snapshot of the current data is taken while writes continue. Writes then stop, and the last changes are added. If the snapshot fails, nothing is changed.")
 	default:

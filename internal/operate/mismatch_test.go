@@ -56,3 +56,17 @@ func TestPlanWarnsOfDataFromBeforeAMismatch(t *testing.T) {
 		}
 	}
 }
+
+func TestPlanOfARestoreInADispute(t *testing.T) {
+	status := v1alpha1.EtcdStatus{
+		Members:    []v1alpha1.EtcdMember{{Name: "main-0", ID: "a0"}, {Name: "main-1", ID: "a1"}},
+		Conditions: []metav1.Condition{{Type: v1alpha1.ConditionQuorate, Status: metav1.ConditionTrue}},
+		Repair:     v1alpha1.RepairStatus{DataDisputed: true, DataGroups: []v1alpha1.DataGroup{{Members: []v1alpha1.HexID{"a0"}}, {Members: []v1alpha1.HexID{"a1"}}}},
+	}
+	if p := planWithRecording(t, status, EtcdRequest{}); !strings.Contains(p.Blocked, "trust-member=a1") || p.Order.Restore != nil {
+		t.Errorf("with a safety snapshot: %+v", p)
+	}
+	if p := planWithRecording(t, status, EtcdRequest{WithoutUndo: true}); p.Blocked != "" {
+		t.Errorf("without a safety snapshot: %s", p.Blocked)
+	}
+}

@@ -30,7 +30,7 @@ func describeChoice(s *state.Observed) string {
 		return text
 	}
 	text := "The members have different data, and no majority of independent copies agrees. " +
-		"Quorate adds, restarts and replaces no member until you choose the data to keep, or restore a snapshot."
+		"Quorate adds, restarts and replaces no member until you choose the data to keep, or restore a snapshot with --without-undo."
 	for _, group := range s.Etcd.Status.Repair.DataGroups {
 		text += fmt.Sprintf(" To keep the data of %s, run %q.", labelsOf(s, group.Members), guard.TrustCommand(s.Etcd, group.Members[0]))
 	}
