@@ -71,6 +71,20 @@ func TestCorruptMemberIsIsolatedWithoutAutoRepair(t *testing.T) {
 	}
 }
 
+func TestPausedEtcdSaysThatItIsolatesNoMember(t *testing.T) {
+	for want, hashes := range map[string][2]uint32{"The data of main-1 is wrong.": {11, 0}, "To keep the data of main-1, run": {11, 22}} {
+		l := settledLife(t, 3)
+		d, check := l.withComparedDatabase(), l.unchanged(0, 1, 2)
+		l.edit(func(s *v1alpha1.EtcdSpec) { s.Paused = true })
+		if d.hashes["main-1"] = hashes[0]; hashes[1] != 0 {
+			d.hashes["main-2"] = hashes[1]
+		}
+		l.passFor(3 * checkInterval)
+		check()
+		l.wantStatus(want, "takes no member with wrong data out of the Service", "Unset spec.paused")
+	}
+}
+
 func TestNothingIsDeletedWithoutAMajority(t *testing.T) {
 	l := settledLife(t, 3)
 	d, check := l.withDatabase(), l.unchanged(0, 1, 2)

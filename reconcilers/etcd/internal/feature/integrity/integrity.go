@@ -82,11 +82,21 @@ func (r *Reconciler) CompareData(ctx context.Context) error {
 	if voters := comparableVoters(s); !r.Act.HasActed() && isDue(s, r.Memory, voters) {
 		r.compare(ctx, voters)
 	}
-	if found.DataDisputed && s.View != nil { // The list is read again after a finding.
+	switch {
+	case s.View == nil: // The list is read again after a finding.
+	case found.DataDisputed && s.IsPaused():
+		r.Out.Fail(v1alpha1.ErrDataMismatch, whilePaused+" "+describeDispute(s))
+	case found.DataDisputed:
 		r.Out.Fail(v1alpha1.ErrDataMismatch, describeDispute(s))
+	case len(found.CorruptMembers) > 0 && s.IsPaused():
+		r.Out.Fail(v1alpha1.ErrReplaceMember, fmt.Sprintf("The data of %s is wrong. %s", labelsOf(s, found.CorruptMembers), whilePaused))
 	}
 	return nil
 }
+
+// whilePaused is needed because the agents learn of a finding from their ConfigMap, which a paused Etcd leaves as it is.
+const whilePaused = "While spec.paused is true, Quorate takes no member with wrong data out of the Service, and does not keep a joining member from copying that data. " +
+	"Unset spec.paused. To keep such a member for an investigation, set spec.autoRepair to false first."
 
 func hasAlarm(s *state.Observed) bool { return len(s.Alarmed(etcdserverpb.AlarmType_CORRUPT)) > 0 }
 
