@@ -42,3 +42,19 @@ func TestPlanNamesTheWayThatLosesLeast(t *testing.T) {
 		}
 	}
 }
+
+// The surviving member may have been down for longer than the recording.
+func TestPlanWeighsTheRecordingAgainstTheSurvivor(t *testing.T) {
+	status := v1alpha1.EtcdStatus{RecoveryCommand: "quorate restore etcd main --recover-quorum", Disks: []v1alpha1.MemberDisk{
+		{Name: "main-0", State: v1alpha1.DiskLog}, {Name: "main-1", State: v1alpha1.DiskEmpty}, {Name: "main-2", State: v1alpha1.DiskEmpty},
+	}}
+	for want, request := range map[string]EtcdRequest{
+		"up to 2030-01-02T08:00:00Z (revision 800). If main-0 was down or cut off before then, a restore loses less: use --to-latest": {RecoverQuorum: true},
+
+		"A surviving member may have later writes": {Target: &v1alpha1.RestoreTarget{Latest: true}},
+	} {
+		if p := planWithRecording(t, status, request); p.Instead != "" || !strings.Contains(strings.Join(p.Lost, " "), want) {
+			t.Errorf("got %+v, want %q and no other command", p, want)
+		}
+	}
+}

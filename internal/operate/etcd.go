@@ -78,6 +78,7 @@ func PlanEtcd(ctx context.Context, kube client.Reader, e *v1alpha1.Etcd, r EtcdR
 			from.size = size.Value()
 		}
 		p.Lost = []string{fmt.Sprintf("All data on %s is kept. Writes that reached only the lost members are lost, even if etcd acknowledged them.", p.Founder.Name)}
+		p.addRecordedChanges(ctx, kube, e)
 	case r.Target != nil:
 		b, err := p.addTarget(ctx, kube, e, r)
 		if err != nil {
@@ -85,6 +86,10 @@ func PlanEtcd(ctx context.Context, kube client.Reader, e *v1alpha1.Etcd, r EtcdR
 		}
 		if p.Blocked != "" {
 			return p, nil
+		}
+		if _, isRecorded := newestRange(b); isRecorded && p.Instead != "" { // No status shows whether the recording or a member is further.
+			p.Instead = ""
+			p.Lost = append(p.Lost, "A surviving member may have later writes, unless it was down or cut off before the others. A quorum recovery (--recover-quorum) keeps its data.")
 		}
 		p.warnOfMismatch(e, b)
 		from.text = "the built snapshot. " + identityNote(b)
@@ -110,6 +115,29 @@ func PlanEtcd(ctx context.Context, kube client.Reader, e *v1alpha1.Etcd, r EtcdR
 	}
 	p.addSteps(e, from)
 	return p, nil
+}
+
+func newestRange(b *v1alpha1.EtcdBackup) (v1alpha1.RestorableRange, bool) {
+	if recorded := b.Status.Continuous; recorded != nil && len(recorded.Ranges) > 0 {
+		return recorded.Ranges[0], true
+	}
+	return v1alpha1.RestorableRange{}, false
+}
+
+// addRecordedChanges says how far the recordings reach, because the surviving member may have been behind.
+// A recovery needs no backup, so it also works for a user who cannot list them.
+func (p *EtcdPlan) addRecordedChanges(ctx context.Context, kube client.Reader, e *v1alpha1.Etcd) {
+	var all v1alpha1.EtcdBackupList
+	if err := kube.List(ctx, &all, client.InNamespace(e.Namespace)); err != nil {
+		p.Lost = append(p.Lost, "A continuous backup may have some of those writes, but the EtcdBackups cannot be listed.")
+		return
+	}
+	for _, b := range all.Items {
+		if newest, ok := newestRange(&b); ok && b.Spec.EtcdRef.Name == e.Name {
+			p.Lost = append(p.Lost, fmt.Sprintf("EtcdBackup %s has recorded the writes up to %s (revision %d). If %s was down or cut off before then, a restore loses less: use --to-latest instead of --recover-quorum.",
+				b.Name, newest.To.UTC().Format(time.RFC3339), newest.ToRevision, p.Founder.Name))
+		}
+	}
 }
 
 // source is what the new cluster is built from. size is in bytes.
