@@ -126,6 +126,17 @@ func TestLostQuorumComesWithItsNextStep(t *testing.T) {
 	}
 }
 
+func TestAdvisedRestoreKeepsTheRecordedChanges(t *testing.T) {
+	for states, flags := range map[string]string{"empty empty empty": "--without-undo --to-latest", "up empty empty": "--recover-quorum"} {
+		f := withoutQuorum(states, nil)
+		f.state.HasRecordedChanges = true
+		noError(t, f.status.Update(t.Context()))
+		if got, want := f.state.Etcd.Status.RecoveryCommand, "quorate restore etcd main -n plant "+flags+" --override --follow"; got != want {
+			t.Errorf("%s: got %q, want %q", states, got, want)
+		}
+	}
+}
+
 // orderOf returns the operation that a command line asks for.
 func orderOf(command string) v1alpha1.EtcdOperationSpec {
 	order, args := v1alpha1.EtcdOperationSpec{Kind: v1alpha1.OperationRestore}, strings.Fields(command)

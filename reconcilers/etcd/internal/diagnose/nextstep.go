@@ -93,6 +93,9 @@ func NextStep(s *state.Observed) Advice {
 		return Advice{Text: conclude("note that Quorate cannot recover this Etcd at present. " + blocked)}
 	}
 	args := []string{"quorate", "restore", "etcd", s.Etcd.Name, "-n", s.Etcd.Namespace, flag}
+	if order.Kind == v1alpha1.OperationRestore && s.HasRecordedChanges {
+		args = append(args, "--to-latest")
+	}
 	for _, name := range without {
 		args = append(args, "--without", name)
 	}

@@ -51,6 +51,8 @@ type Observed struct {
 	// View is the linearizable member list. It is nil if no member runs, or if ViewErr says why there is none.
 	View    *etcdclient.View
 	ViewErr error
+	// HasRecordedChanges is set if a continuous backup has writes that no snapshot has. It is read only with status.disks.
+	HasRecordedChanges bool
 	// Space is what package maintenance has noted for the diagnosis of NOSPACE.
 	Space *SpaceNotes
 }

@@ -33,6 +33,7 @@ func (r *Reconciler) RecordDisks(ctx context.Context) error {
 			status.Disks[i] = r.Remote.Disk(ctx, i)
 		}
 	})
+	r.findRecordedChanges(ctx)
 	if text := diagnose.LostVolumes(s); text != "" {
 		r.Out.FailFirst(v1alpha1.ErrVolumesLost, text)
 	}
