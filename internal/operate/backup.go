@@ -58,8 +58,11 @@ func ListAgain(b v1alpha1.Backup, now time.Time) Change {
 	return patchOf(fmt.Sprintf("Backup %s lists its object store again.", b.GetName()), changed, client.MergeFrom(b))
 }
 
-// OriginText explains an imported or derived snapshot, whose time is not that of its data.
+// OriginText explains a snapshot that is restored only by name.
 func OriginText(s v1alpha1.Snapshot) string {
+	if s.FirstPart {
+		return fmt.Sprintf("The snapshot is only the first part of a safety snapshot. Its data ends at revision %d, before the last writes that preceded that restore.", s.Revision)
+	}
 	if s.Imported {
 		return fmt.Sprintf("The snapshot was imported from a file at %s. Its data is older, and ends at revision %d of the cluster that it came from.", s.Time.UTC().Format(time.RFC3339), s.Revision)
 	}

@@ -58,6 +58,8 @@ func originOf(s v1alpha1.Snapshot) string {
 		return "imported"
 	case s.DerivedFrom != "":
 		return "built by a restore"
+	case s.FirstPart:
+		return "first part of a safety snapshot"
 	case s.UndoOf != "":
 		return "before a restore"
 	}
