@@ -223,7 +223,7 @@ func (r *Reconciler) commit(ctx context.Context, seeded seed.Result) error {
 	lineage.Revision = seeded.Revision
 	status.Lineage = &lineage
 	status.ClusterID, status.Members, status.RemovedMembers = etcdclient.FormatID(uint64(seeded.ClusterID)), nil, nil
-	status.Repair = v1alpha1.RepairStatus{KeptVolumes: status.Repair.KeptVolumes}
+	status.Repair = v1alpha1.RepairStatus{KeptVolumes: status.Repair.KeptVolumes, LastMismatch: status.Repair.LastMismatch}
 	if wantsAuthentication(r.State) { // The new data has it enabled, so admission must keep spec.etcd.auth before any member answers.
 		status.AuthenticationEnabled = true
 	}
