@@ -110,7 +110,8 @@ type EtcdStatus struct {
 	Trusted string `json:"trusted,omitempty"`
 
 	// authenticationEnabled is true once the controller has found or made etcd's
-	// authentication enabled for spec.etcd.auth. A new cluster starts that way.
+	// authentication enabled. It is set only with spec.etcd.auth or spec.etcd.tls.
+	// A new or restored cluster with spec.etcd.auth starts that way.
 	// +optional
 	AuthenticationEnabled bool `json:"authenticationEnabled,omitempty"`
 
