@@ -373,3 +373,53 @@ func TestRestoreRetriesToStopTheWrites(t *testing.T) {
 	l.passFor(10 * time.Minute)
 	l.wantPhase(op, v1alpha1.PhasePaused, "etcd did not stop its writes")
 }
+
+// refusedStatus fails the writes of an Etcd's status.
+type refusedStatus struct {
+	client.Client
+	err error
+}
+
+type refusingWriter struct {
+	client.SubResourceWriter
+	err error
+}
+
+func (c refusedStatus) Status() client.SubResourceWriter {
+	return refusingWriter{c.Client.Status(), c.err}
+}
+
+func (w refusingWriter) Patch(ctx context.Context, o client.Object, p client.Patch, opts ...client.SubResourcePatchOption) error {
+	if _, isEtcd := o.(*v1alpha1.Etcd); isEtcd {
+		return w.err
+	}
+	return w.SubResourceWriter.Patch(ctx, o, p, opts...)
+}
+
+func TestSafetySnapshotIsVoidEvenIfTheStatusCannotSaySo(t *testing.T) {
+	for name, failure := range map[string]string{"in parts": "", "whole": "Users have changed."} {
+		t.Run(name, func(t *testing.T) {
+			c := awaitingBase(t)
+			c.report("base", failure)
+			writer, reader := c.r.Client, c.r.Live
+			c.r.Client, c.r.Live = refusedStatus{writer, errors.New("a webhook is down")}, unreadableSet{reader}
+			c.passFor(2 * time.Minute)
+			c.want(false, v1alpha1.PhasePending, "")
+			c.r.Client, c.r.Live = writer, reader
+			c.failDials(context.DeadlineExceeded)
+			c.list(v1alpha1.Snapshot{UndoOf: c.op.Name, Revision: currentRevision, InParts: failure == ""})
+			c.want(false, v1alpha1.PhasePending, "Taking a safety snapshot")
+		})
+	}
+}
+
+// A write of status.recovery that has timed out can be stored after the writes have resumed.
+func TestMembersDoNotStopAfterWritesHaveResumed(t *testing.T) {
+	l, d, op, _ := awaitingSafetySnapshot(t)
+	check := l.unchanged(0, 1, 2)
+	l.etcd().Status.Recovery = &v1alpha1.Recovery{Operation: op.Name, Token: string(op.UID), Step: v1alpha1.RecoveryStopping, Founder: v1alpha1.MemberDisk{Name: l.names.Pod(0)}}
+	d.frozen = false
+	l.pass()
+	l.wantPhase(op, v1alpha1.PhasePaused, "etcd accepts writes that the safety snapshot lacks")
+	check()
+}

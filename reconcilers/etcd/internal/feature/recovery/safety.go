@@ -91,7 +91,8 @@ func (r *Reconciler) awaitAnswer(ctx context.Context, b *v1alpha1.EtcdBackup) (w
 		r.Memory.safety = safetyMemory{operation: r.operation.UID}
 	}
 	isWhole, isInParts := last.Before == before+withoutWrites, last.Before == before+inParts
-	isOutdated := followsWriteStop(last) && (last.Done || s.View != nil && !s.View.Frozen) // Writes have been possible since that request.
+	hasResumed := last.Done || last.Since.Time.Equal(r.Memory.voidRequest) || s.View != nil && !s.View.Frozen
+	isOutdated := followsWriteStop(last) && hasResumed // Writes have been possible since that request.
 	if isOutdated {
 		r.Out.Status.SnapshotRequest = nil
 		if err := r.Out.WriteStatus(ctx); err != nil {
@@ -265,7 +266,7 @@ func (r *Reconciler) ResumeWrites(ctx context.Context) error {
 	// If the quorum is lost later, nothing else shows that writes were possible. They resume even if the status cannot be written.
 	var statusErr error
 	if last := r.Out.Status.SnapshotRequest; followsWriteStop(last) && !last.Done {
-		last.Done = true
+		last.Done, r.Memory.voidRequest = true, last.Since.Time
 		statusErr = r.Out.WriteStatus(ctx)
 	}
 	if !s.View.Frozen {

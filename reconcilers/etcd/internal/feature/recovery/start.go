@@ -40,8 +40,10 @@ type Memory struct {
 	outageSince time.Time
 	// interruptedSince is when the reconciles began to end too early for an operation to go on.
 	interruptedSince time.Time
-	build            atomic.Pointer[build]
-	safety           safetyMemory
+	// voidRequest is the time of the last snapshot request after which the writes have resumed. The status may not say so.
+	voidRequest time.Time
+	build       atomic.Pointer[build]
+	safety      safetyMemory
 }
 
 // Reconciler has the recovery steps for one reconcile.
@@ -149,11 +151,15 @@ func (r *Reconciler) resume(ctx context.Context, open []*v1alpha1.EtcdOperation)
 		return nil
 	}
 	if i := slices.IndexFunc(open, func(op *v1alpha1.EtcdOperation) bool { return string(op.UID) == recorded.Token }); i >= 0 {
-		if r.refusal == "" || !isAboutToStop(r.State) {
+		why := r.refusal
+		if restore, view := open[i].Spec.Restore, r.State.View; restore != nil && !restore.WithoutUndo && view != nil && !view.Frozen {
+			why = "No member was stopped, because etcd accepts writes that the safety snapshot lacks."
+		}
+		if why == "" || !isAboutToStop(r.State) {
 			r.operation = open[i]
 			return nil
 		}
-		if err := r.pause(ctx, open[i], r.refusal); err != nil {
+		if err := r.pause(ctx, open[i], why); err != nil {
 			return err
 		}
 	}
