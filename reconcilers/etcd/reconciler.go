@@ -231,9 +231,9 @@ func (f *features) addFinalizer(ctx context.Context) error {
 // only the rolling update would not do, because any pod that Kubernetes recreates has the new template.
 // The hold lasts until a person acts, so neither an operation nor a write stop may wait for its end.
 func (f *features) holdUnsafeSecrets(ctx context.Context) error {
-	problem := f.access.ReportUnsafeSecrets(ctx)
+	problem, err := f.access.ReportUnsafeSecrets(ctx)
 	if problem == "" {
-		return nil
+		return err
 	}
 	steps := cycle.Steps{
 		{"refuse operations", func(ctx context.Context) error { return f.recovery.RefuseOperations(ctx, problem) }},

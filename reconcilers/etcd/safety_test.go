@@ -11,7 +11,9 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
@@ -422,4 +424,44 @@ func TestMembersDoNotStopAfterWritesHaveResumed(t *testing.T) {
 	l.pass()
 	l.wantPhase(op, v1alpha1.PhasePaused, "etcd accepts writes that the safety snapshot lacks")
 	check()
+}
+
+type slowSecrets struct{ client.Reader }
+
+func (r slowSecrets) Get(ctx context.Context, key client.ObjectKey, into client.Object, opts ...client.GetOption) error {
+	if _, isSecret := into.(*corev1.Secret); isSecret {
+		return apierrors.NewTimeoutError("the API server is slow", 1)
+	}
+	return r.Reader.Get(ctx, key, into, opts...)
+}
+
+func TestSlowSecretsPauseAnOperationOnlyAfterTheDeadline(t *testing.T) {
+	for name, change := range map[string]func(*v1alpha1.EtcdSpec){
+		"the client certificate": func(*v1alpha1.EtcdSpec) {},
+		"a change of the issuer": func(s *v1alpha1.EtcdSpec) {
+			s.Etcd.ClientTLS, s.Etcd.TLS = nil, &v1alpha1.ManagedTLS{Peers: new(false)}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			l := healthyLifeWithTLS(t)
+			op := l.restore(l.withBackup().add(1, nil))
+			l.edit(change)
+			l.r.Live = slowSecrets{l.r.Live}
+			if l.reconcileRestore(5 * time.Minute); op.Ended() {
+				l.fatal("the operation has ended: " + op.Status.Message)
+			}
+			l.reconcileRestore(6 * time.Minute)
+			l.wantPhase(op, v1alpha1.PhasePaused, "unable to reconcile the Etcd")
+		})
+	}
+}
+
+func TestConflictDoesNotPauseARestore(t *testing.T) {
+	c := awaitingBase(t)
+	writer := c.r.Client
+	c.r.Client = refusedStatus{writer, apierrors.NewConflict(schema.GroupResource{}, "main", errors.New("somebody has added a label"))}
+	c.report("base", "")
+	c.r.Client = writer
+	c.pass()
+	c.want(true, v1alpha1.PhasePending, "Saving the last changes")
 }

@@ -19,8 +19,8 @@ import (
 )
 
 // ReportUnsafeSecrets reports and returns why the pods must not get the Secrets that the spec leads to. It
-// returns nothing if they may.
-func (r *Reconciler) ReportUnsafeSecrets(ctx context.Context) (problem string) {
+// returns nothing if they may, and an error if the API server does not tell.
+func (r *Reconciler) ReportUnsafeSecrets(ctx context.Context) (problem string, err error) {
 	if r.foreign { // WriteSecrets has reported it.
 		problem = "Quorate changes nothing, because the members would mount a Secret that may belong to another Etcd."
 		for _, f := range r.Out.Failures {
@@ -28,24 +28,24 @@ func (r *Reconciler) ReportUnsafeSecrets(ctx context.Context) (problem string) {
 				problem += " " + f.Text
 			}
 		}
-		return problem
+		return problem, nil
 	}
-	if problem = r.checkIssuerChange(ctx); problem != "" {
+	if problem, err = r.checkIssuerChange(ctx); problem != "" {
 		problem = "Quorate changes nothing, because the members could not restart with the new certificates one at a time. " +
 			problem + " Correct the Secrets, or revert the spec."
 		r.Out.FailFirst(v1alpha1.ErrReadTLS, problem)
 		r.Out.AgainWithin(state.RequeueBlocked)
 	}
-	return problem
+	return problem, err
 }
 
 // checkIssuerChange says why the members cannot move between Quorate's certificates and the user's own, or is
 // empty. It checks until the template has the new Secrets. Pods that are not ready count only if none is,
 // so that a change which has broken the first pod can be reverted.
-func (r *Reconciler) checkIssuerChange(ctx context.Context) string {
+func (r *Reconciler) checkIssuerChange(ctx context.Context) (problem string, _ error) {
 	s := r.State
 	if s.Set == nil || !s.HasFormed() || len(trustChecks(s.Names, &s.Set.Spec.Template.Spec)) == 0 {
-		return ""
+		return "", nil
 	}
 	anyReady := slices.ContainsFunc(s.Pods, func(pod corev1.Pod) bool { return conditions.IsPodReady(&pod) })
 	for i := range s.Pods {
@@ -54,12 +54,17 @@ func (r *Reconciler) checkIssuerChange(ctx context.Context) string {
 			continue
 		}
 		for _, check := range trustChecks(s.Names, &pod.Spec) {
-			if problem := r.checkTrust(ctx, check, pod); problem != "" {
-				return problem
+			switch problem, err := r.checkTrust(ctx, check, pod); {
+			case state.IsAPIOutage(err):
+				return "", err
+			case err != nil:
+				return conditions.Sentence(err), nil
+			case problem != "":
+				return problem, nil
 			}
 		}
 	}
-	return ""
+	return "", nil
 }
 
 // trustCheck says that the certificate of one Secret must be valid for the CAs of another.
@@ -86,29 +91,29 @@ func trustChecks(n render.Names, pod *corev1.PodSpec) (checks []trustCheck) {
 	return checks
 }
 
-func (r *Reconciler) checkTrust(ctx context.Context, check trustCheck, pod *corev1.Pod) string {
+func (r *Reconciler) checkTrust(ctx context.Context, check trustCheck, pod *corev1.Pod) (problem string, _ error) {
 	presented, err := r.Remote.ReadTLS(ctx, check.certificate)
 	if err != nil {
-		return conditions.Sentence(err)
+		return "", err
 	}
 	verifier, err := r.Remote.ReadTLS(ctx, check.cas)
 	if err != nil {
-		return conditions.Sentence(err)
+		return "", err
 	}
 	if check.diagnose != nil {
 		if problem := check.diagnose(r.State, presented); problem != "" {
-			return fmt.Sprintf("The certificate in Secret %s %s.", check.certificate.Name, problem)
+			return fmt.Sprintf("The certificate in Secret %s %s.", check.certificate.Name, problem), nil
 		}
 	}
 	presented.RootCAs = verifier.RootCAs
 	chains, err := diagnose.Verify(r.State, presented, x509.ExtKeyUsageAny)
 	if err != nil {
-		return fmt.Sprintf("The certificate in Secret %s is not valid for the CAs of Secret %s. Issue the new certificates from the current CAs.", check.certificate.Name, check.cas.Name)
+		return fmt.Sprintf("The certificate in Secret %s is not valid for the CAs of Secret %s. Issue the new certificates from the current CAs.", check.certificate.Name, check.cas.Name), nil
 	}
 	if check.byMember && !slices.ContainsFunc(chains, func(chain []*x509.Certificate) bool {
 		return strings.Contains(pod.Annotations[render.TrustAnnotation], observe.CAName(chain[len(chain)-1]))
 	}) {
-		return fmt.Sprintf("Pod %s has not loaded the CA of the certificate in Secret %s.", pod.Name, check.certificate.Name)
+		return fmt.Sprintf("Pod %s has not loaded the CA of the certificate in Secret %s.", pod.Name, check.certificate.Name), nil
 	}
-	return ""
+	return "", nil
 }

@@ -57,8 +57,8 @@ func TestIssuerChange(t *testing.T) {
 		s.Etcd.Spec.Etcd, s.Etcd.Status.ClusterID, s.Clock = c.spec, "c1", clock.RealClock{}
 		s.Set, s.Pods = render.StatefulSet(c.template, 3), c.pods
 		r := &Reconciler{State: s, Remote: &remote.Client{State: s, Live: live}}
-		if got := r.checkIssuerChange(t.Context()); !strings.Contains(got, c.want) || c.want == "" && got != "" {
-			t.Errorf("%s: %q, want %q", c.name, got, c.want)
+		if got, err := r.checkIssuerChange(t.Context()); err != nil || !strings.Contains(got, c.want) || c.want == "" && got != "" {
+			t.Errorf("%s: %q and %v, want %q", c.name, got, err, c.want)
 		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
@@ -182,6 +183,9 @@ func (r *Reconciler) start(ctx context.Context, op *v1alpha1.EtcdOperation) erro
 	if r.operation != nil {
 		return r.pause(ctx, op, fmt.Sprintf("EtcdOperation %s is already in progress.", r.operation.Name))
 	}
+	if err := r.State.ViewErr; errors.Is(err, remote.ErrTLS) && state.IsAPIOutage(err) { // The Secret may be fine.
+		return err
+	}
 	plan := planOperation(r.State, op)
 	if plan.Blocked != "" {
 		return r.pause(ctx, op, plan.Blocked)
@@ -199,10 +203,13 @@ func (r *Reconciler) start(ctx context.Context, op *v1alpha1.EtcdOperation) erro
 	default:
 		waits, err = r.awaitSuccessors(ctx, plan, "")
 	}
-	if text := r.outage(err); text != "" {
+	switch text := r.outage(err); {
+	case text != "":
 		waits = true
 		r.Out.HoldChanges(v1alpha1.ReasonRestoreWaits, text)
-	} else if err != nil {
+	case apierrors.IsConflict(err): // The next reconcile reads the object again.
+		return err
+	case err != nil:
 		r.operation = nil
 		return r.pause(ctx, op, "The operation cannot start: "+conditions.Sentence(err))
 	}
