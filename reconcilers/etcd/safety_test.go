@@ -465,3 +465,15 @@ func TestConflictDoesNotPauseARestore(t *testing.T) {
 	c.pass()
 	c.want(true, v1alpha1.PhasePending, "Saving the last changes")
 }
+
+func TestSnapshotWithoutQuorumIsRequestedOnceAMinute(t *testing.T) {
+	c := awaitingBase(t)
+	c.failDials(context.DeadlineExceeded)
+	c.pass()
+	c.list(v1alpha1.Snapshot{UndoOf: c.op.Name})
+	c.pass()
+	c.want(false, v1alpha1.PhasePending, "Waiting for a member list")
+	c.reconcileRestore(time.Minute)
+	c.list(v1alpha1.Snapshot{UndoOf: c.op.Name, WithoutQuorum: true})
+	c.want(false, v1alpha1.PhaseRunning, "")
+}

@@ -41,6 +41,8 @@ const (
 	lastChangesTimeout = 90 * time.Second
 	// interruptedStopTimeout bounds a write stop that no reconcile attends to. A few conflicts must not end it.
 	interruptedStopTimeout = 90 * time.Second
+	// requestAgainAfter spaces out the snapshots of a backup that keeps finding a quorum. Each one is stored.
+	requestAgainAfter = time.Minute
 )
 
 // safetyMemory has the clocks of one operation's safety snapshot. The operation's own age says nothing, because
@@ -124,7 +126,9 @@ func (r *Reconciler) awaitSnapshotWithoutQuorum(b *v1alpha1.EtcdBackup, before s
 		if !r.isAnsweredBy(request, b, func(taken v1alpha1.Snapshot) bool { return !taken.WithoutQuorum }) {
 			return r.awaitWholeSnapshot(b, before)
 		}
-		r.Out.Status.SnapshotRequest = nil
+		if s.Clock.Since(request.Since.Time) >= requestAgainAfter { // The quorum may have been lost since.
+			r.Out.Status.SnapshotRequest = nil
+		}
 	}
 	if memory.unlistedSince = cmp.Or(memory.unlistedSince, s.Clock.Now()); s.Clock.Since(memory.unlistedSince) >= s.ProgressDeadline() {
 		return false, errors.New("etcd may still accept writes, and Quorate cannot list its members to stop them for the safety snapshot. " + withoutSafetySnapshot)
