@@ -110,7 +110,8 @@ func PlanEtcd(ctx context.Context, kube client.Reader, e *v1alpha1.Etcd, r EtcdR
 	if !r.RecoverQuorum && r.WithoutUndo {
 		p.Lost = append(p.Lost, "No safety snapshot of the current data is taken.")
 	}
-	if !r.RecoverQuorum && !r.WithoutUndo && e.Status.AuthenticationEnabled && guard.ReleaseOf(string(e.Status.ClusterVersion)).Minor == 5 {
+	raisesAlarm := !r.RecoverQuorum && !r.WithoutUndo && meta.IsStatusConditionTrue(e.Status.Conditions, v1alpha1.ConditionQuorate)
+	if raisesAlarm && e.Status.AuthenticationEnabled && guard.ReleaseOf(string(e.Status.ClusterVersion)).Minor == 5 {
 		p.Lost = append(p.Lost, "While writes are stopped for the safety snapshot, etcd 3.5 lets any client that can connect change users and roles. "+
 			"To avoid that, upgrade to etcd 3.6 first, or take a snapshot and restore with --without-undo.")
 	}
