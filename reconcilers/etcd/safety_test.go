@@ -426,10 +426,11 @@ func TestMembersDoNotStopAfterWritesHaveResumed(t *testing.T) {
 	check()
 }
 
-type slowSecrets struct{ client.Reader }
+// slowClientSecret spares the Secret with the CAs, without which a reconcile ends earlier.
+type slowClientSecret struct{ client.Reader }
 
-func (r slowSecrets) Get(ctx context.Context, key client.ObjectKey, into client.Object, opts ...client.GetOption) error {
-	if _, isSecret := into.(*corev1.Secret); isSecret {
+func (r slowClientSecret) Get(ctx context.Context, key client.ObjectKey, into client.Object, opts ...client.GetOption) error {
+	if _, isSecret := into.(*corev1.Secret); isSecret && key.Name == "client" {
 		return apierrors.NewTimeoutError("the API server is slow", 1)
 	}
 	return r.Reader.Get(ctx, key, into, opts...)
@@ -446,7 +447,7 @@ func TestSlowSecretsPauseAnOperationOnlyAfterTheDeadline(t *testing.T) {
 			l := healthyLifeWithTLS(t)
 			op := l.restore(l.withBackup().add(1, nil))
 			l.edit(change)
-			l.r.Live = slowSecrets{l.r.Live}
+			l.r.Live = slowClientSecret{l.r.Live}
 			if l.reconcileRestore(5 * time.Minute); op.Ended() {
 				l.fatal("the operation has ended: " + op.Status.Message)
 			}
