@@ -158,7 +158,7 @@ func (r *Reconciler) observeForConnection(ctx context.Context, e *v1alpha1.Etcd)
 		if err != nil {
 			return nil, err
 		}
-		if set != nil && s.Owns(set) {
+		if set != nil && (s.Owns(set) || s.IsOrphan(set)) {
 			s.Set = set
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/prometheus/client_golang/prometheus"
+	appsv1 "k8s.io/api/apps/v1"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 )
@@ -44,13 +45,18 @@ func TestConnectionsKeepTheClientCertificateOfThePodTemplate(t *testing.T) {
 	l.edit(func(s *v1alpha1.EtcdSpec) {
 		s.Etcd.ClientTLS, s.Etcd.TLS = nil, &v1alpha1.ManagedTLS{Peers: new(false)}
 	})
-	sources, err := l.r.Members(t.Context(), l.etcd())
-	noError(t, err)
-	voters, err := l.r.voterOptions(t.Context(), l.etcd())
-	noError(t, err)
-	for use, config := range map[string]*tls.Config{"a snapshot": sources[0].Options.TLS, "restore-keys": voters.TLS} {
-		if got := config.Certificates[0].Leaf.Subject.CommonName; got != "main" {
-			t.Errorf("%s uses the certificate of %q", use, got)
+	for _, isOrphan := range []bool{false, true} {
+		if isOrphan { // The hold also keeps the controller from adopting it.
+			one[*appsv1.StatefulSet](l.apiStore, "main").OwnerReferences = nil
+		}
+		sources, err := l.r.Members(t.Context(), l.etcd())
+		noError(t, err)
+		voters, err := l.r.voterOptions(t.Context(), l.etcd())
+		noError(t, err)
+		for use, config := range map[string]*tls.Config{"a snapshot": sources[0].Options.TLS, "restore-keys": voters.TLS} {
+			if got := config.Certificates[0].Leaf.Subject.CommonName; got != "main" {
+				t.Errorf("%s uses the certificate of %q", use, got)
+			}
 		}
 	}
 }
