@@ -71,6 +71,9 @@ func TestAuthenticationWithoutAuthInTheSpecIsReported(t *testing.T) {
 	if l.wantReady(); !l.etcd().Status.AuthenticationEnabled || l.events("the certificate in Secret main-client-tls gives no access") != 1 {
 		l.fatal("want status.authenticationEnabled, and one warning")
 	}
+	if l.events("rootPasswordSecretRef if root is to keep a password") != 1 {
+		l.fatal("the warning's advice would remove the password of root")
+	}
 }
 
 // A job whose access names no user refuses a snapshot that has authentication enabled.

@@ -99,8 +99,9 @@ func (r *Reconciler) observeAuthentication(ctx context.Context) {
 		return
 	}
 	if enabled && !status.AuthenticationEnabled {
-		r.Out.Warn(v1alpha1.EventAuthentication, fmt.Sprintf("etcd's authentication is enabled without spec.etcd.auth, so the certificate in Secret %s gives no access to keys. "+
-			"List your users in spec.etcd.auth, or set spec.etcd.auth.disabled to turn authentication off.", s.Names.ClientsSecret()))
+		r.Out.Warn(v1alpha1.EventAuthentication, fmt.Sprintf("etcd's authentication is enabled without spec.etcd.auth, so the certificate in Secret %s gives no access to keys by itself. "+
+			"If your applications have no other login, list them in spec.etcd.auth.users, and set spec.etcd.auth.rootPasswordSecretRef if root is to keep a password. "+
+			"To turn authentication off, set spec.etcd.auth.disabled.", s.Names.ClientsSecret()))
 	}
 	status.AuthenticationEnabled = enabled
 	r.Memory.authChecked, r.Memory.authCheckedAt = key(), s.Clock.Now()
