@@ -307,6 +307,39 @@ func (l *life) addPartner() *v1alpha1.Etcd {
 	return partner
 }
 
+// newLifeWithUnstartedMember returns an Etcd after an etcdctl member add that no member has followed.
+func newLifeWithUnstartedMember(t *testing.T) *life {
+	l := settledLife(t, 3)
+	l.strangers = []guard.Member{{ID: 1, PeerURLs: []string{"http://typo.example.com:2380"}}}
+	return l
+}
+
+func TestUnstartedMemberBlocksARestoreOnlyIfAnEtcdIsJoining(t *testing.T) {
+	for name, isJoining := range map[string]bool{"added by mistake": false, "added by an Etcd": true} {
+		t.Run(name, func(t *testing.T) {
+			l := newLifeWithUnstartedMember(t)
+			if isJoining {
+				l.addPartner()
+			}
+			l.passWithQuorum(2)
+			l.loseMemberList()
+			l.passWithQuorum(2)
+			if blocked := guard.PlanRecovery(l.etcd(), v1alpha1.EtcdOperationSpec{Kind: v1alpha1.OperationRestore}).Blocked; (blocked != "") != isJoining {
+				l.fatal("the plan is wrong: " + blocked)
+			}
+		})
+	}
+}
+
+func TestUnstartedMemberDoesNotBlockHibernation(t *testing.T) {
+	l := newLifeWithUnstartedMember(t)
+	l.passWithQuorum(2)
+	l.mustChange(newGate(t), edits.Replicas(0))
+	if l.pass(); *one[*appsv1.StatefulSet](l.apiStore, "main").Spec.Replicas != 0 {
+		l.fatal("the Etcd does not hibernate")
+	}
+}
+
 func TestMembersAreAbandonedOnlyOnceTheirEtcdIsGone(t *testing.T) {
 	l := newSourceLife(t)
 	partner := l.addPartner()

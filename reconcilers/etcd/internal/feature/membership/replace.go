@@ -136,7 +136,7 @@ func (r *Reconciler) HoldHibernation(ctx context.Context) error {
 	if s.Replicas() > 0 || s.SetReplicas() == 0 {
 		return nil
 	}
-	if isShared(s) && !diagnose.IsDecommissioned(s) {
+	if isShared(s) && !haveOthersNeverStarted(s) && !diagnose.IsDecommissioned(s) {
 		r.Out.HoldChanges(v1alpha1.ReasonBlocked, fmt.Sprintf("Hibernation is blocked. The cluster also has members of others, which could lose their quorum. "+
 			"Set spec.replicas back to %d, and finish or cancel the migration first.", s.Recorded().Size()))
 		return nil

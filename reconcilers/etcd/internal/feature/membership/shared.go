@@ -38,6 +38,8 @@ func (r *Reconciler) RecordSharing(ctx context.Context) error {
 		r.reportAbandoned(before != v1alpha1.ReasonMembersAbandoned)
 	case hadPartner || isPartnerSharing:
 		r.Out.SetCondition(v1alpha1.ConditionClusterShared, true, v1alpha1.ReasonSharedWithEtcd, sharedMessage)
+	case haveOthersNeverStarted(s):
+		r.Out.RemoveConditions(v1alpha1.ConditionClusterShared)
 	default:
 		r.Out.SetCondition(v1alpha1.ConditionClusterShared, true, v1alpha1.ReasonSharedWithOthers, sharedMessage)
 	}
@@ -50,6 +52,12 @@ func isShared(s *state.Observed) bool {
 		return s.IsShared() && !diagnose.WasDecommissioned(s)
 	}
 	return len(s.ForeignMembers()) > 0 && (len(s.OwnMembers(0)) > 0 || s.HasSource())
+}
+
+// haveOthersNeverStarted reports whether the other members were only added, as by a mistaken etcdctl
+// member add. They have no data, so they can neither continue the cluster nor depend on this Etcd.
+func haveOthersNeverStarted(s *state.Observed) bool {
+	return s.View != nil && !s.HasSource() && !slices.ContainsFunc(s.ForeignMembers(), func(m guard.Member) bool { return m.Name != "" })
 }
 
 func (r *Reconciler) reportAbandoned(isNew bool) {
