@@ -48,8 +48,10 @@ func (r *Reconciler) RecordSharing(ctx context.Context) error {
 
 // isShared counts an Etcd with a source even while it has no member, because one may join at any moment.
 func isShared(s *state.Observed) bool {
-	if s.View == nil { // IsDecommissioned may depend on the condition, so it stays until Ready has that reason.
-		return s.IsShared() && !diagnose.WasDecommissioned(s)
+	if s.View == nil {
+		// The cluster that a recovery has created has no other members. IsDecommissioned may depend on
+		// the condition, so that stays until Ready has the reason Decommissioned.
+		return s.IsShared() && !s.IsRejoining() && !diagnose.WasDecommissioned(s)
 	}
 	return len(s.ForeignMembers()) > 0 && (len(s.OwnMembers(0)) > 0 || s.HasSource())
 }
