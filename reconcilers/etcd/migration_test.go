@@ -324,6 +324,9 @@ func TestUnstartedMemberBlocksARestoreOnlyIfAnEtcdIsJoining(t *testing.T) {
 			l.passWithQuorum(2)
 			l.loseMemberList()
 			l.passWithQuorum(2)
+			if meta.IsStatusConditionTrue(l.etcd().Status.Conditions, v1alpha1.ConditionClusterShared) != isJoining {
+				l.fatal("the condition ClusterShared is wrong")
+			}
 			if blocked := guard.PlanRecovery(l.etcd(), v1alpha1.EtcdOperationSpec{Kind: v1alpha1.OperationRestore}).Blocked; (blocked != "") != isJoining {
 				l.fatal("the plan is wrong: " + blocked)
 			}
