@@ -98,7 +98,7 @@ type RestoreTarget struct {
 
 	// latest selects the newest state in the object store, whether it is in a
 	// snapshot or in recorded changes. It is refused if that state is the safety
-	// snapshot of an earlier restore, unless baseSnapshot is set.
+	// snapshot of a restore that may have happened, unless baseSnapshot is set.
 	// +optional
 	Latest bool `json:"latest,omitempty"`
 

@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate/guard/shell"
 	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/restore/preflight"
+	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/changes"
 )
 
@@ -53,7 +54,7 @@ func (p *EtcdPlan) addTarget(ctx context.Context, kube client.Reader, e *v1alpha
 		}
 		return nil, nil
 	}
-	if s, ok := endsAtSafetySnapshot(chosen.Status); ok && target.Latest && target.BaseSnapshot == "" {
+	if s, ok := endsAtSafetySnapshot(chosen.Status); ok && target.Latest && target.BaseSnapshot == "" && isRestoredSince(e, s) {
 		p.Blocked = fmt.Sprintf("In EtcdBackup %s, %s.", chosen.Name, changes.SafetyRefusal(s.Name, s.UndoOf))
 		return nil, nil
 	}
@@ -75,6 +76,11 @@ func endsAtSafetySnapshot(status v1alpha1.TalosEtcdBackupStatus) (v1alpha1.Snaps
 	s := status.Snapshots[0]
 	// The controller may prefer an earlier state to a disputed snapshot, or to one without a quorum.
 	return s, s.UndoOf != "" && !s.DataDisputed && !s.WithoutQuorum && changes.RecordedOf(status.Continuous).Revision <= max(s.Revision, 1)
+}
+
+// isRestoredSince reports whether an Etcd's data was replaced after a snapshot. A restore that has paused leaves a safety snapshot too.
+func isRestoredSince(e *v1alpha1.Etcd, s v1alpha1.Snapshot) bool {
+	return e.Status.Lineage != nil && snapshot.IsRestoredSince(s.Revision, e.Status.Lineage.Revision)
 }
 
 // span is what a recorded range, or the history inside a snapshot, can restore.

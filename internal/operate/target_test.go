@@ -10,6 +10,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/snapshot"
 )
 
 func TestPlanOfATarget(t *testing.T) {
@@ -62,17 +63,20 @@ func TestPlanOfATarget(t *testing.T) {
 func TestPlanOfTheLatestStateAfterARestore(t *testing.T) {
 	const safety = "etcd-20300102T120000Z.snapshot.age"
 	noon := metav1.NewTime(time.Date(2030, 1, 2, 12, 0, 0, 0, time.UTC))
-	latest := &v1alpha1.RestoreTarget{Latest: true}
+	latest, restored := &v1alpha1.RestoreTarget{Latest: true}, &v1alpha1.Lineage{Revision: 100 + snapshot.RevisionBump}
 	for name, c := range map[string]struct {
 		request   EtcdRequest
 		recorded  int64
+		lineage   *v1alpha1.Lineage
 		isBlocked bool
 	}{
-		"nothing is recorded":        {EtcdRequest{Target: latest}, 0, true},
-		"the recording ends with it": {EtcdRequest{Target: latest}, 100, true},
-		"the restore was canceled":   {EtcdRequest{Target: latest}, 101, false},
-		"it is named as the base":    {EtcdRequest{Target: latest, Snapshot: safety}, 0, false},
-		"it is named instead":        {EtcdRequest{Snapshot: safety}, 0, false},
+		"nothing is recorded":          {EtcdRequest{Target: latest}, 0, restored, true},
+		"the recording ends with it":   {EtcdRequest{Target: latest}, 100, restored, true},
+		"later changes are recorded":   {EtcdRequest{Target: latest}, 101, restored, false},
+		"it is named as the base":      {EtcdRequest{Target: latest, Snapshot: safety}, 0, restored, false},
+		"it is named instead":          {EtcdRequest{Snapshot: safety}, 0, restored, false},
+		"the first restore has paused": {EtcdRequest{Target: latest}, 0, nil, false},
+		"a later restore has paused":   {EtcdRequest{Target: latest}, 0, &v1alpha1.Lineage{Revision: 100}, false},
 	} {
 		b := &v1alpha1.EtcdBackup{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "daily"}}
 		b.Spec.EtcdRef.Name = "main"
@@ -81,7 +85,7 @@ func TestPlanOfTheLatestStateAfterARestore(t *testing.T) {
 			b.Status.Continuous = &v1alpha1.ContinuousStatus{Ranges: []v1alpha1.RestorableRange{{From: noon, To: noon, FromRevision: 90, ToRevision: c.recorded}}}
 		}
 		e := &v1alpha1.Etcd{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "main"}}
-		e.Spec.Replicas, e.Status.ClusterID, e.Status.Replicas = new(int32(1)), "c1", 1
+		e.Spec.Replicas, e.Status.ClusterID, e.Status.Replicas, e.Status.Lineage = new(int32(1)), "c1", 1, c.lineage
 		p, err := PlanEtcd(t.Context(), fake.NewClientBuilder().WithScheme(Scheme()).WithObjects(b).Build(), e, c.request)
 		if err != nil {
 			t.Fatal(err)

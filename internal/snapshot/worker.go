@@ -273,3 +273,7 @@ func (l Limits) orDefaults() Limits {
 // RevisionBump is how far a restored cluster's revision starts above the highest revision that the
 // old cluster reached, so that no watcher has seen any of the new revisions.
 const RevisionBump = 1_000_000_000
+
+// IsRestoredSince reports whether a restore lies between two revisions of a cluster. The bump may count from a
+// revision before the earlier one.
+func IsRestoredSince(earlier, later int64) bool { return later-earlier > RevisionBump/2 }

@@ -280,6 +280,22 @@ func TestReadRecordedChanges(t *testing.T) {
 		"keys", "hourly", "--time", "2030-01-02T14:31:00Z")
 }
 
+// Reading undoes no restore.
+func TestLatestStateMayBeASafetySnapshot(t *testing.T) {
+	w := newReadWorld(t, map[string]func(mvcc.KV){"a.db": beforeAccident})
+	w.storesFile(twoOClock, "a.db", 5)
+	data, _, err := store.ReadSmall(t.Context(), w.store, snapshot.MetaName(twoOClock))
+	check(t, err)
+	m, err := snapshot.DecodeMeta(data)
+	check(t, err)
+	m.UndoOf, m.Signature = "rewind", ""
+	data, err = m.Sign(w.key)
+	check(t, err)
+	_, err = w.store.Put(t.Context(), snapshot.MetaName(twoOClock), bytes.NewReader(data))
+	check(t, err)
+	w.gives(0, "order 17", "Reading "+twoOClock+".\n", "get", "hourly", "/orders/0017", "--latest")
+}
+
 // The output is buffered, so a character may reach the screen in two writes.
 func TestLongTextPassesTheScreen(t *testing.T) {
 	var out bytes.Buffer

@@ -324,7 +324,7 @@ func (w *workspace) openStored(ctx context.Context, s source, f *opened) error {
 
 func (w *workspace) archive() changes.Archive {
 	a := changes.ArchiveOf(w.backup, w.store, w.keys.Key, w.keys.ClusterID)
-	a.Scratch = w.dir
+	a.Scratch, a.AllowUndo = w.dir, true
 	return a
 }
 

@@ -115,6 +115,7 @@ func Gather(ctx context.Context, s Sources, r Request) *Facts {
 	check("compare the CAs and the backup encryption key", f.readSecrets)
 	check("check that the object store supports conditional writes", f.probeStore)
 	check("check that the control plane nodes can be wiped and can rejoin etcd", f.surveyNodes)
+	f.refuseUndo()
 	if !f.isOffline() {
 		check("check whether another restore has started", f.readMarker)
 		check("check for unfinished operations", f.readOperations)

@@ -19,6 +19,7 @@ func (f *Facts) resolveTarget(ctx context.Context, s Sources) error {
 		return err
 	}
 	f.Archive = s.archiveOf(f.Backup)
+	f.Archive.AllowUndo = true // refuseUndo decides once etcd has answered.
 	point, err := f.Archive.Resolve(ctx, *f.Target)
 	if f.refuseTarget(err) {
 		return nil
@@ -27,6 +28,22 @@ func (f *Facts) resolveTarget(ctx context.Context, s Sources) error {
 		f.Point, f.Snapshot, f.prospect.Snapshot = &point, point.Base.Name, point.Base.Name
 	}
 	return err
+}
+
+// refuseUndo records a blocker if the latest state is the safety snapshot of a restore that may have happened. An
+// attempt that has failed before the wipe also leaves one.
+func (f *Facts) refuseUndo() {
+	if f.Target == nil || f.Point == nil {
+		return
+	}
+	var current int64
+	if op, base := f.Operation, f.Point.Base; op != nil && base.UndoOf == op.Name && !base.Time.Before(op.CreationTimestamp.Time) {
+		current = f.Point.Revision
+	}
+	if latest := f.Latest(); latest != nil && latest.Revision >= f.Point.Revision { // A lower one may be of an etcd that has started empty.
+		current = latest.Revision
+	}
+	f.refuseTarget(f.Point.CheckUndo(*f.Target, current))
 }
 
 // refuseTarget records a blocker if an error means that the store cannot give the target's state.

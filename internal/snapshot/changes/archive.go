@@ -42,6 +42,8 @@ type Archive struct {
 	// Known and Recorded are what the backup's status remembers; see ArchiveOf. Both may be zero.
 	Known    snapshot.Known
 	Recorded Recorded
+	// AllowUndo lets latest select a safety snapshot. It is for a caller that only reads, or that calls Point.CheckUndo itself.
+	AllowUndo bool
 
 	// Worker and Scratch are needed to build. An empty Scratch is the system's directory for temporary files.
 	Worker  Rebuilder
@@ -202,7 +204,11 @@ func (a Archive) ResolveIn(ctx context.Context, x *Index, target v1alpha1.Restor
 	case err != nil:
 		return Point{}, err
 	case target.Latest:
-		return f.latest()
+		p, err := f.latest()
+		if err == nil && !a.AllowUndo {
+			err = p.CheckUndo(target, 0)
+		}
+		return p, err
 	case target.Time != nil:
 		return a.resolveTime(ctx, f, target.Time.UTC())
 	}

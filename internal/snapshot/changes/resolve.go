@@ -313,16 +313,21 @@ func (f search) latest() (Point, error) {
 			return Point{}, f.refuse("a later state may exist: %s", problem.Message)
 		}
 	}
-	// The store cannot show whether the restore happened, unless its cluster has recorded changes since.
-	if f.named == nil && p.Base.UndoOf != "" && p.isAtBase() {
-		return Point{}, f.refuse("%s", SafetyRefusal(p.Base.Name, p.Base.UndoOf))
-	}
 	return p, nil
+}
+
+// CheckUndo returns an ErrTarget if latest has selected a safety snapshot whose restore may have happened. The store
+// cannot show that, so current is a revision that the cluster has had since its last restore, or 0 if none is known.
+func (p Point) CheckUndo(t v1alpha1.RestoreTarget, current int64) error {
+	if t.Latest && t.BaseSnapshot == "" && p.Base.UndoOf != "" && p.isAtBase() && (current == 0 || snapshot.IsRestoredSince(p.Revision, current)) {
+		return fmt.Errorf("%w: %s", ErrTarget, SafetyRefusal(p.Base.Name, p.Base.UndoOf))
+	}
+	return nil
 }
 
 // SafetyRefusal explains why a safety snapshot is not used as the latest state, and how to proceed. It is no whole sentence.
 func SafetyRefusal(name, undoOf string) string {
-	return fmt.Sprintf("the latest state is safety snapshot %[1]s, which has the data from before restore %[2]s and would undo it. "+
+	return fmt.Sprintf("the latest state is safety snapshot %[1]s, which has the data from before restore %[2]s and may undo it. "+
 		"To use that data, name the snapshot instead: replace --to-latest with --snapshot %[1]s, or in a manifest, target with snapshot: %[1]s. "+
 		"Otherwise, name another snapshot from quorate backup list", name, undoOf)
 }

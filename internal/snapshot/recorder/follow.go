@@ -250,9 +250,8 @@ func (s *session) while(ctx context.Context, do func() error) error {
 func (s *session) begin(clusterID uint64, revision int64, asked time.Time) (from int64, _ error) {
 	source := changes.Source{EtcdUID: s.config.Archive.Owner.EtcdUID, EtcdClusterID: string(etcd.FormatID(clusterID))}
 	first := s.source == (changes.Source{})
-	// Talos gives each cluster that it recovers on one node the same ID, so only the revision shows the restore. The
-	// bump counts from a revision before the last recorded ones.
-	restored := s.end.Revision != 0 && revision-s.end.Revision > snapshot.RevisionBump/2
+	// Talos gives each cluster that it recovers on one node the same ID, so only the revision shows the restore.
+	restored := s.end.Revision != 0 && snapshot.IsRestoredSince(s.end.Revision, revision)
 	if restored || s.source != source && (!first || s.config.Tail == nil || !s.config.Tail.IsOf(source)) {
 		s.endChain(nil)
 	}

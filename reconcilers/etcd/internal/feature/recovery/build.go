@@ -29,6 +29,8 @@ type build struct {
 	target     v1alpha1.RestoreTarget
 	// newEtcd is nil for an operation.
 	newEtcd *newEtcd
+	// startRevision is the revision at which the current data of an operation's Etcd began, and 0 for a new Etcd.
+	startRevision int64
 
 	cancel context.CancelFunc
 	// began and retryAt belong to the reconciles.
@@ -128,7 +130,11 @@ func (b *build) resolve(ctx context.Context, known *v1alpha1.ResolvedTarget) (po
 		earlier.Snapshot = v1alpha1.SnapshotName(m.Name)
 		return point, earlier, nil
 	}
-	if point, err = b.archive.Resolve(ctx, target); err == nil && b.newEtcd != nil {
+	b.archive.AllowUndo = true
+	if point, err = b.archive.Resolve(ctx, target); err != nil {
+		return point, nil, err
+	}
+	if err = point.CheckUndo(target, b.startRevision); err == nil && b.newEtcd != nil {
 		err = b.newEtcd.checkPoint(point, target, taken)
 	}
 	return point, nil, err
