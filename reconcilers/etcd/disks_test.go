@@ -6,8 +6,41 @@ import (
 	"slices"
 	"testing"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/client/fake"
+
 	"github.com/quorate/quorate/api/v1alpha1"
 )
+
+func readerOf(t *testing.T, backups ...client.Object) client.Client {
+	scheme := runtime.NewScheme()
+	noError(t, v1alpha1.AddToScheme(scheme))
+	return fake.NewClientBuilder().WithScheme(scheme).WithObjects(backups...).Build()
+}
+
+func TestRecordingsAreReadOnceNoDiskHasData(t *testing.T) {
+	for of, want := range map[string]bool{"main": true, "other": false} {
+		o := newDestroyedObjects()
+		for i := range 3 {
+			o.ended(i, 10, "ErrDiskLost: no log")
+		}
+		o.etcd.Status.Members = []v1alpha1.EtcdMember{
+			{Name: "main-0", Role: v1alpha1.RoleVoter}, {Name: "main-1", Role: v1alpha1.RoleVoter}, {Name: "main-2", Role: v1alpha1.RoleVoter},
+		}
+		b, at := &v1alpha1.EtcdBackup{ObjectMeta: metav1.ObjectMeta{Namespace: o.etcd.Namespace, Name: "hourly"}}, metav1.NewTime(destroyedAt)
+		b.Spec.EtcdRef.Name = of
+		b.Status.Continuous = &v1alpha1.ContinuousStatus{Ranges: []v1alpha1.RestorableRange{{From: at, To: at, FromRevision: 1, ToRevision: 7}}}
+		f := o.features(&Reconciler{Recovery: true, Live: readerOf(t, b)})
+		f.state.ViewErr = errors.New("no leader")
+		ctx, cancel := context.WithCancel(t.Context())
+		cancel() // No agent is contacted.
+		if noError(t, f.recovery.RecordDisks(ctx)); f.state.HasRecordedChanges != want {
+			t.Errorf("with a backup of %s, HasRecordedChanges is %t", of, !want)
+		}
+	}
+}
 
 func TestDisksAreReportedWithoutQuorum(t *testing.T) {
 	o := newDestroyedObjects()
@@ -16,7 +49,7 @@ func TestDisksAreReportedWithoutQuorum(t *testing.T) {
 	o.etcd.Status.Members = []v1alpha1.EtcdMember{
 		{Name: "main-0", Role: v1alpha1.RoleVoter}, {Name: "main-1", Role: v1alpha1.RoleVoter}, {Name: "main-2", Role: v1alpha1.RoleVoter},
 	}
-	f := o.features(&Reconciler{Recovery: true})
+	f := o.features(&Reconciler{Recovery: true, Live: readerOf(t)})
 	f.state.ViewErr = errors.New("no leader")
 	// With a canceled context no agent is contacted, so the pods' termination messages decide.
 	ctx, cancel := context.WithCancel(t.Context())

@@ -304,3 +304,14 @@ func TestRestoreFromATargetAfterALaterEtcd(t *testing.T) {
 		t.Errorf("built %+v", b.derived())
 	}
 }
+
+func TestLastMismatchOutlastsARestore(t *testing.T) {
+	l, _, _, _ := recording(t)
+	at := metav1.NewTime(destroyedAt.Add(-time.Minute))
+	l.etcd().Status.Repair.LastMismatch = at
+	op := l.restoreTo(v1alpha1.RestoreTarget{Latest: true})
+	l.passUntil("the restore", op.Ended)
+	if l.wantPhase(op, v1alpha1.PhaseCompleted, "Restored the data"); !l.etcd().Status.Repair.LastMismatch.Equal(&at) {
+		l.fatal("plans no longer warn of the earlier snapshots")
+	}
+}
