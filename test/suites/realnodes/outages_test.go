@@ -17,12 +17,12 @@ import (
 	"github.com/quorate/quorate/test/harness/realnode"
 )
 
-// TestShortOutages takes the quorum away ten times, and orders recoveries for as long as each
-// outage lasts.
+// TestShortOutages takes the quorum away in three ways, and then in the first way again. It orders
+// recoveries for as long as each outage lasts. Package etcd repeats outages a hundred times, on fake nodes.
 func TestShortOutages(t *testing.T) {
 	e := orders(t)
 	w, id := written(t, e), kubectl(t, "get", "etcd/orders", "-o", "jsonpath={.status.clusterID}")
-	for round := range 10 {
+	for round := range 4 {
 		began, refused := time.Now(), 0
 		lasts, heal := outage(t, e, round)
 		kubectl(t, "wait", "--for=condition=Quorate=False", "--timeout=4m", "etcd/orders")
@@ -53,8 +53,8 @@ func outage(t *testing.T, e realnode.Etcd, round int) (lasts time.Duration, heal
 			must(t, do(pod.Spec.NodeName))
 		}
 	}
-	switch round % 4 {
-	case 0, 3: // The pods are killed, and the next ones find no node for a while.
+	switch round % 3 {
+	case 0: // The pods are killed, and the next ones find no node for a while.
 		kubectl(t, "cordon", "-l", "kubernetes.io/hostname")
 		skipProtection(t, e, "pod/"+hit[0].Name, "pod/"+hit[1].Name)
 		kubectl(t, "delete", "pod", "--force", hit[0].Name, hit[1].Name)
