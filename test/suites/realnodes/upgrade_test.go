@@ -54,11 +54,9 @@ func TestUpgradeFromFirstRelease(t *testing.T) { upgradeFrom(t, "8b7e0f1") }
 // keep every member and every key.
 func upgradeFrom(t *testing.T, released string) {
 	source := checkout(t, released)
-	_, err := images()
-	must(t, err)
 	removeQuorate(t)
 	image := "quorate:" + released
-	_, err = shared.LoadProduct(within(t, buildTimeout), source, image)
+	_, err := shared.LoadProduct(within(t, buildTimeout), source, image)
 	must(t, err)
 	// The default image of etcd in 8b7e0f1 exists nowhere, so its users have set another.
 	manifests := strings.NewReplacer("quorate:latest", image, "value: etcd:v{version}", "value: gcr.io/etcd-development/etcd:v{version}").
@@ -148,6 +146,11 @@ spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}`, "-
 // removeQuorate ends every Etcd and takes Quorate out for good, as the documentation says to end everything.
 func removeQuorate(t *testing.T) {
 	t.Helper()
+	_, err := images()
+	must(t, err)
+	if kubectl(t, "get", "namespace/quorate-system", "crd/etcds.quorate.dev", "--ignore-not-found", "-o", "name") == "" {
+		return
+	}
 	installed(t)
 	kubectl(t, "delete", "etcds,etcdbackups,etcdoperations,talosetcdbackups,talosoperations", "--all", "--all-namespaces")
 	kubectl(t, "delete", "pvc", "--all", "--all-namespaces")
