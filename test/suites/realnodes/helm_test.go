@@ -28,6 +28,7 @@ func helm(t *testing.T, args ...string) {
 // API server add to each object, and what the manager keeps in it.
 func asInstalled(t *testing.T) map[string]string {
 	t.Helper()
+	must(t, shared.WaitProtection(within(t, limit))) // The manager adds those webhooks' rules after it has started.
 	var list unstructured.UnstructuredList
 	must(t, list.UnmarshalJSON([]byte(kubectl(t, "get", "-k", manifests(), "-o", "json"))))
 	found := map[string]string{}
