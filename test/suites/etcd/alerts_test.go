@@ -148,11 +148,14 @@ func TestAlertsFireAndGoQuiet(t *testing.T) {
 	s.fires("ManagerDown", "WebhookDown")
 	s.cut.Store(false)
 	s.fires()
-	// The other alerts need a Talos cluster or an hour, so promtool evaluates them on recorded series.
+	// The other alerts need a Talos cluster or a long time, so promtool evaluates them on recorded series.
 	if out, err := exec.CommandContext(t.Context(), filepath.Join(filepath.Dir(binary), "promtool"), "test", "rules", "testdata/alerts.yaml").CombinedOutput(); err != nil {
 		t.Errorf("promtool: %v\n%s", err, out)
 	}
-	for _, name := range []string{"BackupLate", "TalosNoQuorum", "TalosAlarm", "SnapshotsUnverified", "SnapshotsVanished", "RestoreMarkerUnverified", "SlowDisk", "FrequentElections"} {
+	for _, name := range []string{
+		"BackupLate", "RecordingBehind", "RecordingGap", "TalosNoQuorum", "TalosAlarm", "SnapshotsUnverified", "SnapshotsVanished",
+		"RestoreMarkerUnverified", "SlowDisk", "FrequentElections",
+	} {
 		s.fired[name] = true
 	}
 	if all := bytes.Count(s.rules, []byte("- alert:")); len(s.fired) != all {
