@@ -73,6 +73,7 @@ packages:
       - TestWorkerOfAnotherCluster
     minutes: 9
     alone: {TestCrashMatrix: 35}
+    parallel: {TestCrashMatrix: 8}
 
   - path: test/harness/faketalos
     default: long
@@ -124,7 +125,12 @@ packages:
       TestCrashMatrixOfUpgrades: 30
       TestPasswordClientKeepsOneConnection: 12
       TestShortOutages: 10
-    parallel: {TestActionsAgainstObstacles: 18, TestCrashMatrixOfRecoveries: 12, TestCrashMatrixOfRepairs: 6}
+    parallel:
+      TestActionsAgainstObstacles: 18
+      TestCrashMatrix: 8
+      TestCrashMatrixOfRecoveries: 12
+      TestCrashMatrixOfRepairs: 6
+      TestShortOutages: 10
 
   - path: test/suites/talosrestore
     default: long

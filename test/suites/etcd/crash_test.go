@@ -12,7 +12,7 @@ import (
 )
 
 // lanes is how many clusters are shrunk side by side.
-const lanes = 4
+const lanes = 8
 
 // TestCrashMatrix kills the controller before and after each of its calls that change
 // something, on the way from 5 to 3 with the leader at the highest ordinal. Dying at a
@@ -40,9 +40,9 @@ type crashes struct {
 	seen map[string]bool
 }
 
-// irreversible has a call for each lane to aim at by name. Counting calls can miss one, since
+// irreversible has a call for each pair of lanes to aim at by name. Counting calls can miss one, since
 // the number of status writes before it differs from run to run.
-var irreversible = [lanes]string{
+var irreversible = [lanes / 2]string{
 	"remove a member", "move the leader", "delete *v1.PersistentVolumeClaim data-main-3", "delete *v1.PersistentVolumeClaim data-main-4",
 }
 
@@ -69,7 +69,7 @@ func keysOf(m map[string]bool) func(func(string) bool) {
 // from 5 to 3 takes some calls more than another.
 const misses = 2
 
-// lane takes every fourth call, one cluster for all of them.
+// lane takes every fourth call, with one cluster for all of them. Even lanes die before the call, and odd ones after it.
 func (c *crashes) lane(t *testing.T, lane int) {
 	p, reign := mortalPlant(t)
 	p.create(3)
@@ -90,9 +90,7 @@ func (c *crashes) lane(t *testing.T, lane int) {
 		}
 		return reached
 	}
-	for _, after := range []bool{false, true} {
-		shrink(&mortal{at: -1, aim: irreversible[lane], after: after})
-	}
+	shrink(&mortal{at: -1, aim: irreversible[lane/2], after: lane%2 == 1})
 	for point, missed := lane, 0; missed < misses; point += lanes {
 		if missed++; shrink(&mortal{at: point / 2, after: point%2 == 1}) {
 			missed = 0

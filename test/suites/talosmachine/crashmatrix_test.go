@@ -8,7 +8,7 @@ import (
 )
 
 // sideBySide is how many fleets each way has.
-const sideBySide = 2
+const sideBySide = 4
 
 // TestCrashMatrix kills the controllers before and after each of their calls that a
 // removal makes: to machines, to etcd, and to the API server if it changes something

@@ -17,9 +17,8 @@ import (
 // limit bounds what a test waits for at once.
 const limit = 3 * time.Minute
 
-// slots keep the Talos clusters that run at once to what two cores bear: their tests
-// wait more than they work.
-var slots = make(chan struct{}, 4)
+// slots limit how many Talos clusters run at once, because a test may have several.
+var slots chan struct{}
 
 func must(t *testing.T, err error) {
 	t.Helper()

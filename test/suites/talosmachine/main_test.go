@@ -3,6 +3,7 @@ package talosmachine
 import (
 	"context"
 	"errors"
+	"flag"
 	"fmt"
 	"os"
 	"testing"
@@ -32,6 +33,9 @@ var (
 
 func TestMain(m *testing.M) {
 	log.SetLogger(log.Log.WithSink(log.NullLogSink{}))
+	flag.Parse()
+	parallel, _ := flag.Lookup("test.parallel").Value.(flag.Getter).Get().(int)
+	slots = make(chan struct{}, max(4, parallel))
 	code, err := run(m)
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
