@@ -240,6 +240,25 @@ func TestTargetIsResolvedOnce(t *testing.T) {
 	}
 }
 
+// A restore that pauses leaves its safety snapshot as the latest state, and so does one that completes.
+func TestLatestIsRefusedOnlyAfterARestore(t *testing.T) {
+	for _, isRestored := range []bool{false, true} {
+		l := settledLife(t, 3)
+		b := l.withBackup()
+		safety := b.take(1, "main", string(l.etcd().UID))
+		safety.UndoOf = "rewind"
+		sample.Put(t, b.open(), b.key, safety)
+		phase, message := v1alpha1.PhaseCompleted, "Restored the data of revision 11"
+		if isRestored {
+			l.etcd().Status.Lineage = &v1alpha1.Lineage{Revision: safety.Revision + snapshot.RevisionBump}
+			phase, message = v1alpha1.PhasePaused, "from before restore rewind"
+		}
+		op := l.restoreTo(v1alpha1.RestoreTarget{Latest: true})
+		l.passUntil("the end", op.Ended)
+		l.wantPhase(op, phase, message)
+	}
+}
+
 // A manager that does not know targets sees this operation and this Etcd.
 func TestEmptySnapshotNameRestoresNothing(t *testing.T) {
 	l, _, _, _ := recording(t)

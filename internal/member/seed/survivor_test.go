@@ -24,6 +24,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"go.uber.org/zap"
 	"google.golang.org/protobuf/proto"
+	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
@@ -215,7 +216,7 @@ func TestNewestSurvivorLosesNothing(t *testing.T) {
 func (h history) end() []uint64 { return []uint64{h[len(h)-1], uint64(len(h))} }
 
 func planned(t *testing.T, e *v1alpha1.Etcd, logs map[string]history) guard.RecoveryPlan {
-	plan, err := operate.PlanEtcd(t.Context(), nil, e, operate.EtcdRequest{RecoverQuorum: true})
+	plan, err := operate.PlanEtcd(t.Context(), fake.NewClientBuilder().WithScheme(operate.Scheme()).Build(), e, operate.EtcdRequest{RecoverQuorum: true})
 	must(t, err)
 	var text strings.Builder
 	must(t, plan.WriteText(&text))

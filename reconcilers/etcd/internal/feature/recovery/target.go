@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"k8s.io/apimachinery/pkg/api/equality"
+	"k8s.io/utils/ptr"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/snapshot/changes"
@@ -88,6 +89,7 @@ func (r *Reconciler) ensureBuild(ctx context.Context, token string, target v1alp
 		b.newEtcd = &newEtcd{name: s.Etcd.Namespace + "/" + s.Etcd.Name, source: from.SourceEtcd, allowOutdated: from.AllowOutdated}
 	} else {
 		b.archive.Owner.EtcdUID = string(s.Etcd.UID)
+		b.startRevision = max(1, ptr.Deref(s.Etcd.Status.Lineage, v1alpha1.Lineage{}).Revision)
 	}
 	lifetime, stop := context.WithCancel(r.Lifetime)
 	b.cancel = stop
