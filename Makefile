@@ -227,7 +227,7 @@ test-upkeep: ## Test etcd upgrades from 3.5 to 3.7, a downgrade, defragmentation
 	cd test && QUORATE_NODES=require go test -count=1 -v -tags upgrade -timeout 40m -run Upkeep ./suites/realnodes
 
 .PHONY: test-outages
-test-outages: tools test-disk-sets ## Check that short outages need no recovery (100, plus 10 on real nodes), and the choice of survivor in 1,000 disk sets
+test-outages: tools test-disk-sets ## Check that short outages need no recovery (100, plus 4 on real nodes), and the choice of survivor in 1,000 disk sets
 	cd test && QUORATE_NODES=require go test -count=1 -v -tags crash -p 1 -parallel 10 -timeout 60m -run ShortOutages ./suites/etcd ./suites/realnodes
 
 .PHONY: test-disk-sets

@@ -43,7 +43,7 @@ packages:
       TestManualOfInstallation: 15
       TestManualOfLostQuorum: 8
       TestManualOfRestore: 4
-      TestShortOutages: 30
+      TestShortOutages: 13
       TestUpgradeFromFirstRelease: 18
       TestUpgradeFromLatestRelease: 18
       TestUpgradeFromSecondRelease: 18
