@@ -1831,6 +1831,7 @@ func (in *RepairStatus) DeepCopyInto(out *RepairStatus) {
 		copy(*out, *in)
 	}
 	in.DisputedSince.DeepCopyInto(&out.DisputedSince)
+	in.LastMismatch.DeepCopyInto(&out.LastMismatch)
 	if in.DataGroups != nil {
 		in, out := &in.DataGroups, &out.DataGroups
 		*out = make([]DataGroup, len(*in))

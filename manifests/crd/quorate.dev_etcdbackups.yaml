@@ -393,12 +393,18 @@ spec:
                 type: integer
               otherSnapshots:
                 description: |-
-                  otherSnapshots lists the imported and derived snapshots, newest first, at
-                  most 500. Their data is older than their time, so they count as no backup
-                  and are restored only by name.
+                  otherSnapshots lists the imported and derived snapshots and the first parts
+                  of safety snapshots, newest first, at most 500. They count as no backup and
+                  are restored only by name.
                 items:
                   description: Snapshot describes a snapshot in the object store.
                   properties:
+                    additional:
+                      description: |-
+                        additional is true if the snapshot was taken only for the continuous
+                        backup. It does not count towards the retention, and is deleted when the
+                        window no longer needs it.
+                      type: boolean
                     dataDisputed:
                       description: |-
                         dataDisputed is true if the Etcd's members had different data when the
@@ -411,6 +417,12 @@ spec:
                         otherSnapshots.
                       maxLength: 63
                       type: string
+                    firstPart:
+                      description: |-
+                        firstPart is true if the snapshot was taken as the first part of a safety
+                        snapshot. It lacks the last writes before that restore, and is listed in
+                        otherSnapshots until another snapshot has its data.
+                      type: boolean
                     imported:
                       description: |-
                         imported is true if the snapshot was stored by `quorate backup import`. Such
@@ -527,6 +539,12 @@ spec:
                 items:
                   description: Snapshot describes a snapshot in the object store.
                   properties:
+                    additional:
+                      description: |-
+                        additional is true if the snapshot was taken only for the continuous
+                        backup. It does not count towards the retention, and is deleted when the
+                        window no longer needs it.
+                      type: boolean
                     dataDisputed:
                       description: |-
                         dataDisputed is true if the Etcd's members had different data when the
@@ -539,6 +557,12 @@ spec:
                         otherSnapshots.
                       maxLength: 63
                       type: string
+                    firstPart:
+                      description: |-
+                        firstPart is true if the snapshot was taken as the first part of a safety
+                        snapshot. It lacks the last writes before that restore, and is listed in
+                        otherSnapshots until another snapshot has its data.
+                      type: boolean
                     imported:
                       description: |-
                         imported is true if the snapshot was stored by `quorate backup import`. Such

@@ -654,7 +654,8 @@ spec:
                           latest:
                             description: |-
                               latest selects the newest state in the object store, whether it is in a
-                              snapshot or in recorded changes.
+                              snapshot or in recorded changes. It is refused if that state is the safety
+                              snapshot of a restore that may have happened, unless baseSnapshot is set.
                             type: boolean
                           revision:
                             description: |-
@@ -1472,7 +1473,8 @@ spec:
               authenticationEnabled:
                 description: |-
                   authenticationEnabled is true once the controller has found or made etcd's
-                  authentication enabled for spec.etcd.auth. A new cluster starts that way.
+                  authentication enabled. It is set only with spec.etcd.auth or spec.etcd.tls.
+                  A new or restored cluster with spec.etcd.auth starts that way.
                 type: boolean
               autoCompaction:
                 description: |-
@@ -2301,6 +2303,13 @@ spec:
                     maxItems: 32
                     type: array
                     x-kubernetes-list-type: atomic
+                  lastMismatch:
+                    description: |-
+                      lastMismatch is when a member was last found to have wrong data, or when
+                      dataDisputed last changed. Snapshots up to that time may have wrong data,
+                      so a continuous backup takes a new one.
+                    format: date-time
+                    type: string
                 type: object
               replicas:
                 description: replicas is the replica count of the StatefulSet.
@@ -2738,13 +2747,14 @@ spec:
               && oldSelf.status.conditions.exists(c, c.type == 'ScaleOperationInProgress'
                 && c.status == 'True' && c.reason in ['ScalingIn', 'BootstrapMembersRemoval']))
         - fieldPath: .spec.replicas
-          message: 'Scaling to 0 is refused while the cluster still has bootstrap
-            members: stopping the members of this Etcd could cause the shared cluster
-            to lose quorum. Unset bootstrapWithExistingCluster once condition ScaleOperationInProgress
-            is False, wait until the bootstrap members are removed, then scale to
-            0. (shared-not-to-zero)'
+          message: 'Scaling to 0 is refused while the cluster also has members of
+            others: stopping the members of this Etcd could cause the shared cluster
+            to lose quorum. Finish or cancel the migration, wait until condition ClusterShared
+            is gone, then scale to 0. (shared-not-to-zero)'
           messageExpression: |-
-            'Scaling from %d to 0 is refused while the cluster still has bootstrap members (%d, including %s): stopping the members of this Etcd could cause the shared cluster to lose quorum. %s, then scale to 0%s. (shared-not-to-zero)'.format([
+            !(has(oldSelf.status.bootstrapWithExistingClusterMembers) && oldSelf.status.bootstrapWithExistingClusterMembers.size() > 0)
+            ? 'Scaling to 0 is refused while the cluster also has members of others: stopping the members of this Etcd could cause the shared cluster to lose quorum. Finish or cancel the migration, wait until condition ClusterShared is gone, then scale to 0. (shared-not-to-zero)'
+            : 'Scaling from %d to 0 is refused while the cluster still has bootstrap members (%d, including %s): stopping the members of this Etcd could cause the shared cluster to lose quorum. %s, then scale to 0%s. (shared-not-to-zero)'.format([
               oldSelf.spec.replicas,
               oldSelf.status.bootstrapWithExistingClusterMembers.size(), oldSelf.status.bootstrapWithExistingClusterMembers[0].name,
               !(has(oldSelf.spec.etcd) && has(oldSelf.spec.etcd.bootstrapWithExistingCluster))
@@ -2757,9 +2767,9 @@ spec:
               ? '. If the join is Stalled, you can reduce spec.replicas (but not to 0) or delete this Etcd' : ''])
           reason: FieldValueForbidden
           rule: |-
-            !(self.spec.replicas == 0 && oldSelf.spec.replicas > 0
-              && has(oldSelf.status) && has(oldSelf.status.bootstrapWithExistingClusterMembers)
-              && oldSelf.status.bootstrapWithExistingClusterMembers.size() > 0)
+            !(self.spec.replicas == 0 && oldSelf.spec.replicas > 0 && has(oldSelf.status)
+              && (has(oldSelf.status.bootstrapWithExistingClusterMembers) && oldSelf.status.bootstrapWithExistingClusterMembers.size() > 0
+                || has(oldSelf.status.conditions) && oldSelf.status.conditions.exists(c, c.type == 'ClusterShared' && c.status == 'True')))
         - fieldPath: .spec.etcd
           message: 'Removing bootstrap members is refused while this Etcd is hibernated:
             it has no running member to keep the data. Set spec.replicas above 0,

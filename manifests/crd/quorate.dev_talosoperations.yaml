@@ -159,7 +159,8 @@ spec:
                       latest:
                         description: |-
                           latest selects the newest state in the object store, whether it is in a
-                          snapshot or in recorded changes.
+                          snapshot or in recorded changes. It is refused if that state is the safety
+                          snapshot of a restore that may have happened, unless baseSnapshot is set.
                         type: boolean
                       revision:
                         description: |-

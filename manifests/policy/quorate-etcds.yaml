@@ -394,16 +394,18 @@ spec:
     reason: Forbidden
   - expression: |-
       oldObject == null || (
-      !(object.spec.replicas == 0 && oldObject.spec.replicas > 0
-        && has(oldObject.status) && has(oldObject.status.bootstrapWithExistingClusterMembers)
-        && oldObject.status.bootstrapWithExistingClusterMembers.size() > 0)
+      !(object.spec.replicas == 0 && oldObject.spec.replicas > 0 && has(oldObject.status)
+        && (has(oldObject.status.bootstrapWithExistingClusterMembers) && oldObject.status.bootstrapWithExistingClusterMembers.size() > 0
+          || has(oldObject.status.conditions) && oldObject.status.conditions.exists(c, c.type == 'ClusterShared' && c.status == 'True')))
       )
-    message: 'Scaling to 0 is refused while the cluster still has bootstrap members:
+    message: 'Scaling to 0 is refused while the cluster also has members of others:
       stopping the members of this Etcd could cause the shared cluster to lose quorum.
-      Unset bootstrapWithExistingCluster once condition ScaleOperationInProgress is
-      False, wait until the bootstrap members are removed, then scale to 0. (shared-not-to-zero)'
+      Finish or cancel the migration, wait until condition ClusterShared is gone,
+      then scale to 0. (shared-not-to-zero)'
     messageExpression: |-
-      'Scaling from %d to 0 is refused while the cluster still has bootstrap members (%d, including %s): stopping the members of this Etcd could cause the shared cluster to lose quorum. %s, then scale to 0%s. (shared-not-to-zero)'.format([
+      !(has(oldObject.status.bootstrapWithExistingClusterMembers) && oldObject.status.bootstrapWithExistingClusterMembers.size() > 0)
+      ? 'Scaling to 0 is refused while the cluster also has members of others: stopping the members of this Etcd could cause the shared cluster to lose quorum. Finish or cancel the migration, wait until condition ClusterShared is gone, then scale to 0. (shared-not-to-zero)'
+      : 'Scaling from %d to 0 is refused while the cluster still has bootstrap members (%d, including %s): stopping the members of this Etcd could cause the shared cluster to lose quorum. %s, then scale to 0%s. (shared-not-to-zero)'.format([
         oldObject.spec.replicas,
         oldObject.status.bootstrapWithExistingClusterMembers.size(), oldObject.status.bootstrapWithExistingClusterMembers[0].name,
         !(has(oldObject.spec.etcd) && has(oldObject.spec.etcd.bootstrapWithExistingCluster))
