@@ -127,11 +127,12 @@ func writeSnapshots(w io.Writer, found []operate.Snapshot, now time.Time) error 
 			verified = duration.HumanDuration(now.Sub(s.Verified.Time)) + " ago"
 		}
 		undoOf := cmp.Or(s.UndoOf, "-")
-		if s.Imported {
+		switch {
+		case s.Imported:
 			undoOf += " (imported)"
-		} else if s.DerivedFrom != "" {
+		case s.DerivedFrom != "":
 			undoOf += " (derived from " + s.DerivedFrom + ")"
-		} else if s.FirstPart {
+		case s.FirstPart:
 			undoOf += " (first part of a safety snapshot)"
 		}
 		if s.InParts {

@@ -108,7 +108,7 @@ func (r *Reconciler) checkTrust(ctx context.Context, check trustCheck, pod *core
 	presented.RootCAs = verifier.RootCAs
 	chains, err := diagnose.Verify(r.State, presented, x509.ExtKeyUsageAny)
 	if err != nil {
-		return fmt.Sprintf("The certificate in Secret %s is not valid for the CAs of Secret %s. Issue the new certificates from the current CAs.", check.certificate.Name, check.cas.Name), nil
+		return fmt.Sprintf("The certificate in Secret %s is not valid for the CAs of Secret %s. Issue the new certificates from the current CAs.", check.certificate.Name, check.cas.Name), nil //nolint:nilerr // The problem explains the error.
 	}
 	if check.byMember && !slices.ContainsFunc(chains, func(chain []*x509.Certificate) bool {
 		return strings.Contains(pod.Annotations[render.TrustAnnotation], observe.CAName(chain[len(chain)-1]))
