@@ -36,6 +36,10 @@ func TestRestoreWithTheSameClusterIDIsNoGap(t *testing.T) {
 			w.write(10 * time.Minute)
 		}
 		w.r.recordings.end(talosKind, nightly)
+		// The next recorder continues a chain only if the status has its cluster ID.
+		cluster := w.cluster()
+		cluster.Status.ClusterID = "e7"
+		must(t, w.api.Update(t.Context(), cluster))
 		w.head.Store(100 + snapshot.RevisionBump)
 		w.write(5 * time.Minute)
 		w.reconcile()
