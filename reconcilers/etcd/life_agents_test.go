@@ -46,6 +46,8 @@ func (l *life) RoundTrip(request *http.Request) (*http.Response, error) {
 			answer = map[string]any{"answer": rejoin.Yes, "why": "invalid database"}
 		}
 	default:
+		l.answering.Lock()
+		defer l.answering.Unlock()
 		answer = map[string]any{"name": name, "token": l.config().Cluster.Token, "state": rejoin.NoWAL, "busy": disk.busy, "free": disk.free}
 		if !disk.hasOldAgent {
 			answer["seLinuxLevel"] = disk.seLinuxLevel

@@ -10,6 +10,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -59,6 +60,8 @@ type life struct {
 	// told is what the agents read, of that version.
 	told   *agent.Config
 	toldAt string
+	// answering lets one agent answer at a time. The controller asks them all at once.
+	answering sync.Mutex
 	// nodes is how many nodes there are, or 0 for enough.
 	nodes int
 	// oldEntries answers for the agent at an address whether its WAL has entries of etcd 3.5.
