@@ -1,6 +1,6 @@
 // Command mutants measures how well the tests find faults. It draws random mutants, each a
-// negated condition or a dropped call, and runs the quick tests of the mutated package against
-// each. It runs in the repository's root and changes no source file.
+// negated condition or a dropped call, and runs the quick tests of the mutated package and of its
+// controller against each. It runs in the repository's root and changes no source file.
 package main
 
 import (
@@ -68,19 +68,36 @@ func run(ctx context.Context, count int, seed uint64) error {
 		m := all[drawn]
 		copied := filepath.Join("bin", "mutants", fmt.Sprint(i+1, ".go.txt"))
 		fmt.Printf("%2d. %s:%d: %.100s\n", i+1, m.file, m.line, strings.Join(strings.Fields(m.replacement), " "))
-		failed, err := m.test(ctx, copied, plan.Tests(path.Dir(m.file), tiers.Quick))
-		if err != nil {
-			return err
+		failed := false
+		for _, dir := range testedBy(path.Dir(m.file)) {
+			if failed, err = m.test(ctx, copied, dir, plan.Tests(dir, tiers.Quick)); err != nil {
+				return err
+			} else if failed {
+				break
+			}
 		}
 		if failed {
 			found++
 			fmt.Println("    found")
 		} else {
-			fmt.Printf("    SURVIVED its package's tests. To try the others: cp %s %s && make test\n", copied, m.file)
+			fmt.Printf("    SURVIVED. To try the other tests: cp %s %s && make test\n", copied, m.file)
 		}
 	}
-	fmt.Printf("%d of %d were found by the tests of their own package (seed %d)\n", found, count, seed)
+	fmt.Printf("%d of %d were found by the tests of their package or its controller (seed %d)\n", found, count, seed)
 	return nil
+}
+
+// testedBy returns the packages whose tests run against a mutant in dir. The internal packages of a
+// controller are mostly tested through whole reconciles.
+func testedBy(dir string) []string {
+	switch owner, _, isInternal := strings.Cut(dir, "/internal/"); {
+	case !isInternal:
+		return []string{dir}
+	case owner == "reconcilers":
+		return []string{dir, "reconcilers/cluster", "reconcilers/machine"}
+	default:
+		return []string{dir, owner}
+	}
 }
 
 // findMutants returns all possible mutants, in an order that depends only on the sources.
@@ -132,8 +149,8 @@ func mutantsOf(file string, source []byte) ([]mutant, error) {
 	return mutants, nil
 }
 
-// test writes the mutated file to copied, and reports whether one of the tests fails with it.
-func (m mutant) test(ctx context.Context, copied string, tests []string) (failed bool, err error) {
+// test writes the mutated file to copied, and reports whether one of the tests in dir fails with it.
+func (m mutant) test(ctx context.Context, copied, dir string, tests []string) (failed bool, err error) {
 	source, err := os.ReadFile(m.file)
 	if err != nil {
 		return false, err
@@ -154,7 +171,7 @@ func (m mutant) test(ctx context.Context, copied string, tests []string) (failed
 		}
 	}
 	out, err := exec.CommandContext(ctx, "go", "test", "-short", "-failfast", "-timeout=3m", "-overlay="+copied+".json",
-		"-run=^("+strings.Join(tests, "|")+")$", "./"+path.Dir(m.file)).CombinedOutput()
+		"-run=^("+strings.Join(tests, "|")+")$", "./"+dir).CombinedOutput()
 	if ctx.Err() != nil {
 		return false, ctx.Err()
 	}

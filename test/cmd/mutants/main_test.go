@@ -19,3 +19,15 @@ func TestMutantsOf(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
+
+func TestTestedBy(t *testing.T) {
+	for dir, others := range map[string][]string{
+		"guard/rejoin": nil,
+		"reconcilers/etcd/internal/feature/repair": {"reconcilers/etcd"},
+		"reconcilers/internal/removal":             {"reconcilers/cluster", "reconcilers/machine"},
+	} {
+		if got, want := testedBy(dir), append([]string{dir}, others...); !slices.Equal(got, want) {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
