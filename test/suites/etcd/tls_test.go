@@ -204,8 +204,11 @@ func TestClientTLSIsSwitched(t *testing.T) {
 func (p *plant) served() *x509.Certificate {
 	p.t.Helper()
 	dialer := &tls.Dialer{Config: p.tls}
-	connection, err := dialer.DialContext(p.t.Context(), "tcp", p.service()[len("https://"):])
-	must(p.t, err)
+	var connection net.Conn
+	p.until("a Service that routes to its ready pods", func(*v1alpha1.Etcd) (err error) {
+		connection, err = dialer.DialContext(p.t.Context(), "tcp", p.service()[len("https://"):])
+		return err
+	})
 	defer func() { _ = connection.Close() }()
 	return connection.(*tls.Conn).ConnectionState().PeerCertificates[0]
 }
