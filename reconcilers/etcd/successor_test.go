@@ -8,11 +8,13 @@ import (
 	"time"
 
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
+	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
@@ -187,4 +189,25 @@ func TestBlockedRestoreDoesNotStartMuchLater(t *testing.T) {
 	l.reconcileRestore(restoreTakes)
 	l.wantPhase(op, v1alpha1.PhasePaused, "must specify limits.memory")
 	check()
+}
+
+// ownerPolicy is an admission policy that refuses a pod whose StatefulSet does not exist.
+type ownerPolicy struct {
+	client.Client
+	set types.UID
+}
+
+func (p ownerPolicy) Create(ctx context.Context, o client.Object, options ...client.CreateOption) error {
+	if owner := metav1.GetControllerOf(o); owner != nil && owner.Kind == "StatefulSet" && owner.UID != p.set {
+		return apierrors.NewForbidden(corev1.Resource("pods"), o.GetName(), errors.New("its owner does not exist"))
+	}
+	return p.Client.Create(ctx, o, options...)
+}
+
+func TestRestoreChecksItsPodsWithTheirRealOwner(t *testing.T) {
+	l := settledLife(t, 3)
+	l.r.Client = ownerPolicy{l.r.Client, one[*appsv1.StatefulSet](l.apiStore, "main").UID}
+	op := l.restore(l.withBackup().add(1, nil))
+	l.reconcileRestore(restoreTakes)
+	l.wantPhase(op, v1alpha1.PhaseCompleted, "")
 }

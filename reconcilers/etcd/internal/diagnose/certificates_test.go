@@ -1,12 +1,14 @@
 package diagnose
 
 import (
+	"cmp"
 	"context"
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
+	"crypto/x509/pkix"
 	"encoding/binary"
 	"encoding/pem"
 	"io"
@@ -20,6 +22,9 @@ import (
 	"time"
 
 	etcdtransport "go.etcd.io/etcd/client/pkg/v3/transport"
+	clocktesting "k8s.io/utils/clock/testing"
+
+	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
 )
 
 const (
@@ -197,4 +202,35 @@ func answerTo(query []byte) []byte {
 	reply[7] = 1
 	reply = append(reply, 0xc0, header, 0, byte(kind), 0, 1, 0, 0, 0, 0)
 	return append(binary.BigEndian.AppendUint16(reply, uint16(len(data))), data...) //nolint:gosec // a name
+}
+
+func TestVerifyUsesIntermediateCAs(t *testing.T) {
+	now := time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)
+	var chain []*x509.Certificate
+	var issuerKey *ecdsa.PrivateKey
+	for i, name := range []string{"root", "intermediate", "leaf"} {
+		key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+		if err != nil {
+			t.Fatal(err)
+		}
+		cert := &x509.Certificate{Subject: pkix.Name{CommonName: name}, NotBefore: now, NotAfter: now.Add(time.Hour), IsCA: name != "leaf", BasicConstraintsValid: true}
+		issuer := cert
+		if i > 0 {
+			issuer = chain[i-1]
+		}
+		der, err := x509.CreateCertificate(rand.Reader, cert, issuer, key.Public(), cmp.Or(issuerKey, key))
+		if err == nil {
+			cert, err = x509.ParseCertificate(der)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		chain, issuerKey = append(chain, cert), key
+	}
+	root, intermediate, leaf := chain[0], chain[1], chain[2]
+	config := &tls.Config{RootCAs: x509.NewCertPool(), Certificates: []tls.Certificate{{Leaf: leaf, Certificate: [][]byte{leaf.Raw, intermediate.Raw}}}}
+	config.RootCAs.AddCert(root)
+	if _, err := Verify(&state.Observed{Clock: clocktesting.NewFakePassiveClock(now)}, config, x509.ExtKeyUsageServerAuth); err != nil {
+		t.Error(err)
+	}
 }
