@@ -2,7 +2,10 @@ package agent
 
 import (
 	"context"
+	"fmt"
 	"strings"
+
+	"sigs.k8s.io/yaml"
 
 	"github.com/quorate/quorate/guard/rejoin"
 )
@@ -34,4 +37,17 @@ func (a *Agent) postponeSnapshot(ctx context.Context, c *Config, id rejoin.ID) {
 		a.Log.Info("raising the snapshot count, because etcd would take a snapshot before it has replayed a membership change", "count", replay.Entries)
 		c.Etcd[snapshotCountOption] = replay.Entries
 	}
+}
+
+// keepSnapshotCount takes the snapshot count from the configuration that Prepare has written. etcd starts
+// together with the agent, and may read that file only after the agent has written it again.
+func (c *Config) keepSnapshotCount(written []byte) error {
+	var options map[string]any
+	if err := yaml.Unmarshal(written, &options); err != nil {
+		return fmt.Errorf("read etcd's configuration: %w", err)
+	}
+	if count, isSet := options[snapshotCountOption]; isSet {
+		c.Etcd[snapshotCountOption] = count
+	}
+	return nil
 }
