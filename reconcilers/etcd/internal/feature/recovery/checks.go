@@ -5,13 +5,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"slices"
 	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
@@ -145,14 +143,13 @@ func (r *Reconciler) outage(err error) string {
 		return string(merging)
 	}
 	s, what := r.State, "the API server, which is unreachable"
-	_, isNetwork := errors.AsType[net.Error](err)
 	_, isBuild := errors.AsType[buildError](err)
 	switch {
 	case errors.Is(err, store.ErrUnreachable):
 		what = "the object store, which is unreachable"
 	case errors.Is(err, snapshot.ErrScratchInUse), errors.Is(err, snapshot.ErrRestoreNeedsRoom):
 		what = "room in the manager's scratch space, which other snapshots are using"
-	case isBuild, !isNetwork && !apierrors.IsInternalError(err) && !apierrors.IsServiceUnavailable(err) && !apierrors.IsTimeout(err) && !apierrors.IsTooManyRequests(err):
+	case isBuild, !state.IsAPIOutage(err):
 		return ""
 	}
 	if r.Memory.outageSince = cmp.Or(r.Memory.outageSince, s.Clock.Now()); s.Clock.Since(r.Memory.outageSince) >= s.ProgressDeadline() {
