@@ -119,7 +119,7 @@ func Quorum(s *state.Observed, hadQuorum bool) metav1.Condition {
 		return noQuorum(OtherCluster(s))
 	case IsDecommissioned(s):
 		return noQuorum("All members of this Etcd have been removed from the cluster")
-	case IsAccessDenied(s) && slices.ContainsFunc(s.Pods, func(p corev1.Pod) bool { return conditions.IsPodReady(&p) }):
+	case IsAccessDenied(s) && s.HasReadyPod():
 		return quorate(metav1.ConditionTrue, v1alpha1.ReasonQuorate, "A pod is ready, which requires a quorum. The members' health is unknown, because etcd denies Quorate access")
 	case hasAbandonedMembers(s):
 		return noQuorum(AbandonedMembers(s))

@@ -37,7 +37,7 @@ func (o *Observer) ReadMembers(ctx context.Context) error {
 	if s.JoiningSource() != nil && !s.HasFormed() { // Its cluster ID comes from the source, once that allows the join.
 		return nil
 	}
-	if diagnose.WasDecommissioned(s) && !slices.ContainsFunc(s.Pods, func(p corev1.Pod) bool { return conditions.IsPodReady(&p) }) {
+	if diagnose.WasDecommissioned(s) && !s.HasReadyPod() {
 		s.ViewErr = errDecommissioned
 		return nil
 	}

@@ -144,6 +144,11 @@ func (s *Observed) ClientURL(ordinal int) string {
 	return s.Names.ClientURL(s.Names.Pod(ordinal))
 }
 
+// HasReadyPod reports whether any pod is ready.
+func (s *Observed) HasReadyPod() bool {
+	return slices.ContainsFunc(s.Pods, func(p corev1.Pod) bool { return conditions.IsPodReady(&p) })
+}
+
 // IsUpToDate reports whether a pod has the StatefulSet's current template.
 func IsUpToDate(pod *corev1.Pod, set *appsv1.StatefulSet) bool {
 	return pod.Labels[appsv1.ControllerRevisionHashLabelKey] == set.Status.UpdateRevision

@@ -47,7 +47,7 @@ func (r *Reconciler) checkIssuerChange(ctx context.Context) (problem string, _ e
 	if s.Set == nil || !s.HasFormed() || len(trustChecks(s.Names, &s.Set.Spec.Template.Spec)) == 0 {
 		return "", nil
 	}
-	anyReady := slices.ContainsFunc(s.Pods, func(pod corev1.Pod) bool { return conditions.IsPodReady(&pod) })
+	anyReady := s.HasReadyPod()
 	for i := range s.Pods {
 		pod := &s.Pods[i]
 		if anyReady && !conditions.IsPodReady(pod) {

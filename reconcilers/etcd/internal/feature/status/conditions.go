@@ -6,11 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/quorate/quorate/api/v1alpha1"
-	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/diagnose"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
 )
@@ -88,7 +86,7 @@ func whyNotReady(s *state.Observed, out *state.Outcome) (reason, message string)
 		return v1alpha1.ReasonRollingOut, cmp.Or(out.Activity.Text, "A rolling update is in progress.")
 	case out.Status.ScaleOperation != nil:
 		return string(out.Status.ScaleOperation.Type), diagnose.ScaleOperation(s)
-	case len(s.Pods) > 0 && !slices.ContainsFunc(s.Pods, func(p corev1.Pod) bool { return conditions.IsPodReady(&p) }):
+	case len(s.Pods) > 0 && !s.HasReadyPod():
 		// The controller reaches the members by their own names, before any client can.
 		return v1alpha1.ReasonMemberUnhealthy, fmt.Sprintf("No pod is ready, so Service %s has no endpoints.", s.Names.ClientService())
 	}
