@@ -7,6 +7,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/snapshot/changes"
 )
 
 // findRecordedChanges reads the backups once no member is known to have its data, for the advice to restore one.
@@ -35,7 +36,7 @@ func hasRecordedChanges(backups []v1alpha1.EtcdBackup) bool {
 		}
 	}
 	return slices.ContainsFunc(backups, func(b v1alpha1.EtcdBackup) bool {
-		recorded := b.Status.Continuous
-		return recorded != nil && len(recorded.Ranges) > 0 && !recorded.Ranges[0].To.Before(&newest.Time) && recorded.Ranges[0].ToRevision > newest.Revision
+		recorded := changes.RecordedOf(b.Status.Continuous)
+		return !recorded.Until.Before(newest.Time.Time) && recorded.Revision > newest.Revision
 	})
 }
