@@ -2,8 +2,8 @@
 // package changes. It knows nothing of Kubernetes, and takes no snapshots: the caller starts a Recorder,
 // waits for Flush, and then takes the snapshot that the changes are replayed on.
 //
-// One goroutine watches and appends to a file in scratch space (follow.go, spool.go). Another ends the file
-// at each interval and uploads it (upload.go). Neither waits for the other's server.
+// One goroutine watches and appends to a file in scratch space (follow.go, session.go, spool.go). Another
+// ends the file at each interval and uploads it (upload.go). Neither waits for the other's server.
 package recorder
 
 import (

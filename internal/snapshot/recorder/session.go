@@ -1,0 +1,289 @@
+package recorder
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/quorate/quorate/internal/base/format"
+	"github.com/quorate/quorate/internal/base/pause"
+	"github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/internal/snapshot/changes"
+)
+
+const (
+	// maxCheck is the longest time between two linearizable reads.
+	maxCheck = 5 * time.Second
+	// maxDelay is how late a change may arrive after a reconnection, and still be restored by its time.
+	maxDelay = 2 * time.Second
+	// leasePause limits how often a lease's lifetime is read.
+	leasePause = 20 * time.Millisecond
+)
+
+// session is one watch at one member.
+type session struct {
+	*Recorder
+	*watcher
+	member  Member
+	started bool
+
+	// The fields below are guarded by the recorder's lock.
+
+	// repeated is the last recorded revision while it is being received again, and else 0. sum is that of its events so far.
+	repeated int64
+	sum      changes.Sum
+	// awaited is the revision that etcd had at the time asked, until it has been received.
+	awaited int64
+	asked   time.Time
+	// advanced is when a whole revision last arrived, or none was missing.
+	advanced time.Time
+}
+
+func (s *session) run(ctx context.Context, source Source) (err error) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	if s.member, err = source.Connect(ctx); err != nil {
+		return err
+	}
+	defer func() { _ = s.member.Close() }() // Nothing is written through it.
+	asked := now()
+	clusterID, revision, err := s.member.Position(ctx)
+	if err != nil {
+		return err
+	}
+	var from int64
+	if err := s.while(ctx, func() (err error) { from, err = s.begin(clusterID, revision, asked); return err }); err != nil {
+		return err
+	}
+	in := &intake{config: &s.config, fail: cancel}
+	defer func() {
+		cancel(nil)
+		in.reset()
+	}()
+	limit := max(s.config.MaxResponse, maxLargeResponse)
+	next, err := s.member.Watch(ctx, clusterID, from, limit, func(bytes int) error { return in.add(ctx, bytes) })
+	if err != nil {
+		return err
+	}
+	s.started = true
+	_ = s.while(ctx, func() error { // The loops below return why ctx has ended.
+		s.state.WatchError, s.awaited, s.asked, s.advanced = nil, revision, asked, now()
+		s.watched = source.Name
+		s.settle()
+		return nil
+	})
+	var all sync.WaitGroup
+	all.Go(func() { cancel(s.receive(ctx, next, in)) })
+	all.Go(func() { cancel(s.checkPosition(ctx, clusterID)) })
+	all.Go(func() { cancel(s.checkUsers(ctx)) })
+	all.Go(func() { cancel(s.readLeases(ctx)) })
+	all.Wait()
+	if errors.Is(context.Cause(ctx), etcd.ErrLargeResponse) {
+		return fmt.Errorf("%w: more than %s, from the deletion of very many keys or a catch-up of large values", etcd.ErrLargeResponse, format.Bytes(int64(limit)))
+	}
+	return context.Cause(ctx)
+}
+
+// while calls do with the lock held, unless the session has ended. So nothing is added after Hold or Break.
+func (s *session) while(ctx context.Context, do func() error) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	return do()
+}
+
+// begin continues the chain or begins one, and returns the revision to watch from.
+func (s *session) begin(clusterID uint64, revision int64, asked time.Time) (from int64, _ error) {
+	source := changes.Source{EtcdUID: s.config.Archive.Owner.EtcdUID, EtcdClusterID: string(etcd.FormatID(clusterID))}
+	first := s.source == (changes.Source{})
+	// Talos gives each cluster that it recovers on one node the same ID, so only the revision shows the restore.
+	restored := s.end.Revision != 0 && snapshot.IsRestoredSince(s.end.Revision, revision)
+	if restored || s.source != source && (!first || s.config.Tail == nil || !s.config.Tail.IsOf(source)) {
+		s.endChain(nil)
+	}
+	if base := s.config.Base; first && base != nil && s.config.Tail == nil && base.EtcdClusterID == source.EtcdClusterID {
+		if s.end = (changes.Position{Revision: max(base.Revision, 1), Time: asked}); base.Time.Before(asked) {
+			s.end.Time = base.Time
+		}
+	}
+	if s.source = source; s.end.Revision == 0 {
+		s.end = changes.Position{Revision: revision, Time: asked}
+	}
+	if err := checkBacklog(s.end.Revision, revision); err != nil {
+		return 0, err
+	}
+	if asked.Sub(s.heard) > maxDelay && asked.Sub(s.current) > maxDelay {
+		s.catchUpTo = revision
+	}
+	if revision == s.end.Revision && s.end.Sum == (changes.Sum{}) {
+		return revision + 1, nil
+	}
+	// Asking for the last revision again shows that the history is the same, and that the next revision is not
+	// the compacted one, of which etcd may have dropped some events.
+	s.repeated = s.end.Revision
+	return s.repeated, nil
+}
+
+func (s *session) receive(ctx context.Context, next etcd.Watch, in *intake) error {
+	leases := map[int64]bool{}
+	for {
+		var arrival changes.Arrival
+		response, err := next(func(e etcd.Event) error {
+			return s.while(ctx, func() error {
+				if arrival.Time.IsZero() {
+					arrival = changes.Arrival{Time: now(), CatchUp: s.isBehind(), Partial: true}
+				}
+				if e.ModRevision == s.repeated && s.repeated != 0 {
+					return s.sum.Add(protoOf(e))
+				}
+				if err := s.compare(); err != nil {
+					return err
+				}
+				s.noteLease(leases, e.Lease)
+				return s.add(&e, arrival)
+			})
+		})
+		if in.reset(); err == nil && !arrival.Time.IsZero() {
+			err = s.while(ctx, func() error { return s.endResponse(response, arrival) })
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
+// compare ends the repetition of the last recorded revision.
+func (s *session) compare() error {
+	if s.repeated != 0 && s.end.Sum != (changes.Sum{}) && s.sum != s.end.Sum {
+		return errDiverged
+	}
+	s.repeated = 0
+	return nil
+}
+
+func (s *session) endResponse(response etcd.Response, arrival changes.Arrival) error {
+	if err := s.compare(); err != nil {
+		return err
+	}
+	s.advanced, arrival.Partial = arrival.Time, false
+	if err := s.add(nil, arrival); err != nil {
+		return err
+	}
+	if arrival.CatchUp {
+		s.catchUpTo = max(s.catchUpTo, response.Revision)
+	} else {
+		s.heard = arrival.Time
+	}
+	s.settle()
+	s.cutIfDue()
+	return checkBacklog(s.last(), max(s.last(), response.Revision))
+}
+
+// settle notes that the awaited revision has been received.
+func (s *session) settle() {
+	if s.awaited != 0 && s.last() >= s.awaited && s.repeated == 0 {
+		s.awaited = 0
+		if s.reached(s.asked); s.asked.Before(s.flushFrom) {
+			s.check.send()
+		}
+	}
+}
+
+// checkPosition compares the recording with a linearizable read, so that a member that is cut off does not look idle.
+func (s *session) checkPosition(ctx context.Context, clusterID uint64) error {
+	period := min(s.config.Interval/2, maxCheck)
+	for {
+		select {
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		case <-s.check:
+		case <-time.After(period):
+		}
+		var before int64
+		s.locked(func() { before = s.last() })
+		asked := now()
+		id, revision, err := s.member.Position(ctx)
+		if err == nil && id != clusterID {
+			err = fmt.Errorf("%w: %x", etcd.ErrOtherCluster, id)
+		}
+		if err == nil {
+			err = s.while(ctx, func() error { return s.expect(before, revision, asked) })
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
+// expect notes a revision that etcd had at a time. before is the last one that had been received by then.
+func (s *session) expect(before, revision int64, asked time.Time) error {
+	switch {
+	case revision < before:
+		return errSetBack
+	case s.awaited == 0:
+		s.awaited, s.asked, s.advanced = revision, asked, asked
+		s.settle()
+	case asked.Sub(s.advanced) > maxStall:
+		return errStalled
+	case asked.Sub(s.asked) > maxDelay:
+		s.catchUpTo = max(s.catchUpTo, revision)
+	}
+	return checkBacklog(s.last(), max(s.last(), revision))
+}
+
+// checkUsers reads the revision of the users and roles, whose changes no watch shows.
+func (s *session) checkUsers(ctx context.Context) error {
+	for {
+		_, revision, err := s.member.AuthStatus(ctx)
+		if err != nil {
+			return err
+		}
+		s.locked(func() { s.state.AuthRevision = revision })
+		if err := pause.For(ctx, s.config.Interval); err != nil {
+			return err
+		}
+	}
+}
+
+// noteLease queues a lease that is new to the session. One that does not fit is queued at its next event.
+func (s *session) noteLease(seen map[int64]bool, id int64) {
+	if id == 0 || seen[id] {
+		return
+	}
+	if len(seen) == maxLeases {
+		clear(seen)
+	}
+	select {
+	case s.leases <- id:
+		seen[id] = true
+	default:
+	}
+}
+
+// readLeases records the lifetimes of leases, which no event has.
+func (s *session) readLeases(ctx context.Context) error {
+	for {
+		var id int64
+		select {
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		case id = <-s.leases:
+		}
+		ttl, err := s.member.GrantedTTL(ctx, id)
+		if err == nil && ttl > 0 {
+			err = s.while(ctx, func() error { return s.addLease(id, ttl) })
+		}
+		if err != nil {
+			s.noteLease(map[int64]bool{}, id)
+			return err
+		}
+		if err := pause.For(ctx, leasePause); err != nil {
+			return err
+		}
+	}
+}
