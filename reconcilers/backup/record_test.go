@@ -1,14 +1,11 @@
 package backup
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"testing/iotest"
 	"testing/synctest"
@@ -16,137 +13,14 @@ import (
 
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/utils/clock"
-	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
-	"github.com/quorate/quorate/internal/base/pause"
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/restore"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/recorder"
 )
-
-// watchedWorld has members that can be watched, on a simulated clock that starts at a full hour.
-type watchedWorld struct {
-	*world
-	head, watches atomic.Int64
-	noQuorum      atomic.Bool
-	// replayed is the digest that a replay gives.
-	replayed string
-	// replayTime is how long a replay takes.
-	replayTime time.Duration
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
-// whileRecording runs a test after the first reconcile of a backup with a window of an hour, which keeps one snapshot.
-func whileRecording(t *testing.T, test func(*watchedWorld)) {
-	_, err := bundleYAML()
-	must(t, err)
-	synctest.Test(t, func(t *testing.T) {
-		w := &watchedWorld{replayed: "equal", world: newWorld(t, func(b *v1alpha1.TalosEtcdBackup) {
-			b.CreationTimestamp, b.Spec.Retention = metav1.Now(), 1
-			b.Spec.Continuous = &v1alpha1.ContinuousBackup{Interval: metav1.Duration{Duration: time.Minute}, Window: metav1.Duration{Duration: time.Hour}}
-		})}
-		w.head.Store(w.revision)
-		w.r.Clock, w.r.Inspector = clock.RealClock{}, w
-		w.r.memberAt = func(name string, _ etcd.Options) recorder.Source {
-			return recorder.Source{Name: name, Connect: func(context.Context) (recorder.Member, error) { return w, nil }}
-		}
-		defer w.r.recordings.end(talosKind, nightly)
-		w.reconcile()
-		synctest.Wait() // The test's first change must not race with the start of the watch.
-		test(w)
-	})
-}
-
-func (w *watchedWorld) Close() error                                     { return nil }
-func (w *watchedWorld) AuthStatus(context.Context) (bool, uint64, error) { return false, 0, nil }
-func (w *watchedWorld) GrantedTTL(context.Context, int64) (int64, error) { return 0, nil }
-func (w *watchedWorld) Leases(context.Context) (map[int64]int64, error)  { return nil, nil }
-
-func (w *watchedWorld) Position(context.Context) (uint64, int64, error) {
-	if w.noQuorum.Load() {
-		return 0, 0, errors.New("no leader")
-	}
-	return 0xe7, w.head.Load(), nil
-}
-
-func (w *watchedWorld) Watch(ctx context.Context, _ uint64, from int64, _ int, _ func(int) error) (etcd.Watch, error) {
-	w.watches.Add(1)
-	context.AfterFunc(ctx, func() { w.watches.Add(-1) })
-	return func(each func(etcd.Event) error) (etcd.Response, error) {
-		for from > w.head.Load() {
-			select {
-			case <-ctx.Done():
-				return etcd.Response{}, ctx.Err()
-			case <-time.After(time.Second):
-			}
-		}
-		from++
-		return etcd.Response{Revision: from - 1}, each(etcd.Event{Key: []byte("k"), ModRevision: from - 1})
-	}, nil
-}
-
-func (w *watchedWorld) Inspect(ctx context.Context, path string) (snapshot.Inspection, error) {
-	found, err := w.world.Inspect(ctx, path)
-	found.Digest = "equal"
-	return found, err
-}
-
-func (w *watchedWorld) Rebuild(ctx context.Context, _, _ string, revision int64) (snapshot.Inspection, error) {
-	return snapshot.Inspection{Revision: revision, Digest: w.replayed}, pause.For(ctx, w.replayTime)
-}
-
-// write makes a revision, and lets time pass.
-func (w *watchedWorld) write(then time.Duration) {
-	w.revision = w.head.Add(1)
-	<-time.After(then)
-	synctest.Wait()
-}
-
-// hours makes two revisions an hour, and reconciles after each.
-func (w *watchedWorld) hours(n int) {
-	for range 2 * n {
-		w.write(30 * time.Minute)
-		w.reconcile()
-	}
-}
-
-// has compares the ranges' revisions, the snapshots' times, and the reasons of Recording and Ready.
-func (w *watchedWorld) has(want string) {
-	w.t.Helper()
-	synctest.Wait()
-	s := w.backup().Status
-	var got []string
-	for _, r := range cmp.Or(s.Continuous, &v1alpha1.ContinuousStatus{}).Ranges {
-		got = append(got, fmt.Sprintf("%d-%d", r.FromRevision, r.ToRevision))
-	}
-	for _, taken := range s.Snapshots {
-		got = append(got, taken.Time.UTC().Format("15:04"))
-	}
-	for _, kind := range []string{v1alpha1.ConditionRecording, v1alpha1.ConditionReady} {
-		got = append(got, cmp.Or(meta.FindStatusCondition(s.Conditions, kind), &metav1.Condition{Reason: "-"}).Reason)
-	}
-	if strings.Join(got, " ") != want {
-		w.t.Errorf("got %q, want %q\n%+v", got, want, s.Conditions)
-	}
-}
-
-func (w *watchedWorld) named(prefix string) []string {
-	return slices.DeleteFunc(w.files(), func(name string) bool { return !strings.HasPrefix(name, prefix) })
-}
-
-func (w *watchedWorld) warned(reason string) bool {
-	return slices.ContainsFunc(w.took(), func(e string) bool { return strings.HasPrefix(e, "Warning "+reason) })
-}
 
 func TestStatusFollowsUploadsWithoutAListing(t *testing.T) {
 	whileRecording(t, func(w *watchedWorld) {
@@ -211,75 +85,6 @@ func TestChangesOutlastTheirRecordingAsLongAsTheirSnapshot(t *testing.T) {
 	})
 }
 
-func TestFailedVerificationRemovesTheRange(t *testing.T) {
-	whileRecording(t, func(w *watchedWorld) {
-		w.replayed = "different"
-		w.hours(1)
-		w.has("102-102 100-100 01:00 00:00 Recording SnapshotProved")
-		if w.backup().Status.Continuous.Verified != nil || len(w.named(suspectPrefix)) != 1 || !w.warned(v1alpha1.EventChangesDamaged) {
-			t.Errorf("%+v, %v", w.backup().Status, w.files())
-		}
-		w.write(time.Minute)
-		w.reconcile()
-		if newest := w.backup().Status.Snapshots[0]; newest.Revision != 103 {
-			t.Errorf("no new snapshot: %+v", newest)
-		}
-	})
-}
-
-func TestVerificationGivesWayToARequest(t *testing.T) {
-	whileRecording(t, func(w *watchedWorld) {
-		w.replayTime = 20 * time.Minute
-		w.write(time.Hour)
-		time.AfterFunc(time.Minute, func() {
-			b := w.backup()
-			before := client.MergeFrom(b.DeepCopy()) // The recording writes the status at the same instant.
-			b.Annotations = map[string]string{v1alpha1.AnnotationBackupRequested: "1"}
-			must(t, w.api.Patch(t.Context(), b, before))
-		})
-		w.reconcile()
-		w.reconcile()
-		w.has("100-101 01:01 00:00 Recording SnapshotProved")
-		if s := w.backup().Status; s.Continuous.Verified != nil || w.warned("") || strings.Contains(fmt.Sprint(s.Conditions), "failed") {
-			t.Errorf("an interrupted verification has a result: %+v", s)
-		}
-		w.write(verifyPause)
-		if w.reconcile(); w.backup().Status.Continuous.Verified == nil {
-			t.Error("the verification was not repeated")
-		}
-	})
-}
-
-func TestVerificationGivesWayToASafetySnapshot(t *testing.T) {
-	w, e := newWorld(t), &v1alpha1.Etcd{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "orders"}}
-	b := &v1alpha1.EtcdBackup{ObjectMeta: e.ObjectMeta}
-	must(t, errors.Join(w.api.Create(t.Context(), e), w.api.Create(t.Context(), b)))
-	w.r.Client = trimmingCache{w.r.Client}
-	c := w.r.newCycle(b)
-	c.subject.(*etcdSubject).etcd = e.DeepCopy()
-	hasNewWork := c.watchForWork()
-	if hasNewWork(t.Context()) {
-		t.Error("it gives way although nothing has changed")
-	}
-	b.Labels = map[string]string{"team": "shop"}
-	if must(t, w.api.Update(t.Context(), b)); hasNewWork(t.Context()) {
-		t.Error("it gives way to a change that starts no work")
-	}
-	e.Status.SnapshotRequest = &v1alpha1.SnapshotRequest{Since: metav1.Now()}
-	if must(t, w.api.Update(t.Context(), e)); !hasNewWork(t.Context()) {
-		t.Error("the request has to wait")
-	}
-}
-
-// trimmingCache returns other annotations than the API server, as the manager's cache does.
-type trimmingCache struct{ client.Client }
-
-func (c trimmingCache) Get(ctx context.Context, key client.ObjectKey, o client.Object, options ...client.GetOption) error {
-	err := c.Client.Get(ctx, key, o, options...)
-	o.SetAnnotations(map[string]string{"trimmed": "true"})
-	return err
-}
-
 func TestStatusSaysWhenAGapEnds(t *testing.T) {
 	whileRecording(t, func(w *watchedWorld) {
 		w.recordingOf().current().Break(etcd.ErrCompacted)
@@ -293,8 +98,6 @@ func TestStatusSaysWhenAGapEnds(t *testing.T) {
 		}
 	})
 }
-
-func (w *watchedWorld) recordingOf() *recording { return w.r.recordings.get(talosKind, nightly, "b-1") }
 
 func TestChangesOutlastTheirCluster(t *testing.T) {
 	whileRecording(t, func(w *watchedWorld) {
