@@ -34,6 +34,9 @@ const (
 	// ReasonMemberUnhealthy means that a member is missing, unhealthy or not yet a voting
 	// member.
 	ReasonMemberUnhealthy = "MemberUnhealthy"
+	// ReasonNoReadyPod means that the members are healthy, but the client Service has no
+	// endpoints, because no pod is ready.
+	ReasonNoReadyPod = "NoReadyPod"
 	// ReasonAlarmRaised means that etcd rejects writes, or all requests, because a member has
 	// raised an alarm.
 	ReasonAlarmRaised = "AlarmRaised"

@@ -174,7 +174,10 @@ func (r *Reconciler) awaitLastPod(name string) {
 		pod := s.Pod(i)
 		restarting = restarting || pod != nil && !pod.DeletionTimestamp.IsZero() && !state.IsUpToDate(pod, s.Set)
 	}
-	if restarting || !s.IsTrue(v1alpha1.ConditionReady) {
+	// Pods that became unready by themselves, for example because of a sidecar, are not a rolling update.
+	ready := s.Condition(v1alpha1.ConditionReady)
+	settled := s.IsTrue(v1alpha1.ConditionReady) || ready != nil && ready.Reason == v1alpha1.ReasonNoReadyPod
+	if restarting || !settled {
 		r.Out.AwaitRolling(cmp.Or(r.Out.Activity.Text, "Waiting for pod "+name+" to become ready.")) // A repair says more.
 	}
 }
