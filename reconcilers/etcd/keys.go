@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	etcdclient "github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/reconcilers/cycle"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/feature/keyrestore"
 )
 
@@ -21,7 +22,8 @@ func (r *Reconciler) setupKeyRestores(m ctrl.Manager) error {
 	restoresKeys := predicate.NewPredicateFuncs(func(o client.Object) bool {
 		return o.(*v1alpha1.EtcdOperation).Spec.Kind == v1alpha1.OperationRestoreKeys
 	})
-	b := ctrl.NewControllerManagedBy(m).Named("keyrestore").For(&v1alpha1.EtcdOperation{}, builder.WithPredicates(restoresKeys, predicate.GenerationChangedPredicate{}))
+	changes := predicate.Or(predicate.GenerationChangedPredicate{}, cycle.SetBack())
+	b := ctrl.NewControllerManagedBy(m).Named("keyrestore").For(&v1alpha1.EtcdOperation{}, builder.WithPredicates(restoresKeys, changes))
 	return keyrestore.Workers.Complete(b, &keyrestore.Reconciler{
 		Client: r.Client, Cache: r.cache(), Live: r.Live, Clock: r.Clock, Operations: r.newOperations(), Metrics: r.collectors(), Interlock: r.Gate,
 		Options: r.voterOptions, OpenStore: r.Store, Worker: cmp.Or(r.Worker, &snapshot.Worker{}),
