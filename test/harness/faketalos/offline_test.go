@@ -2,10 +2,10 @@ package faketalos
 
 import (
 	"context"
-	"errors"
 	"io"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -137,7 +137,8 @@ func TestRecoverRefusesAFounder(t *testing.T) {
 	for _, n := range c.ControlPlanes() {
 		before = append(before, n.BootID())
 	}
-	if _, err := r.Prepare(within(t, recoverLimit)); !errors.Is(err, product.ErrFounds) {
+	// The refusal has the node's error only as text.
+	if _, err := r.Prepare(within(t, recoverLimit)); err == nil || !strings.Contains(err.Error(), product.ErrFounds.Error()) {
 		t.Errorf("got %v, want %v", err, product.ErrFounds)
 	}
 	for _, n := range c.ControlPlanes() {
