@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 
 	"github.com/quorate/quorate/guard/rejoin"
+	"github.com/quorate/quorate/guard/rejoin/tombstone"
 )
 
 // readerName is the program beside this one that reads a file which may kill it.
@@ -49,6 +50,13 @@ func (w witnesses) Damaged(ctx context.Context, dataDir string) rejoin.Witness {
 		return unreadable(w.lost)
 	}
 	return w.child.Damaged(ctx, dataDir)
+}
+
+func (w witnesses) Membership(ctx context.Context, dataDir string) (tombstone.Membership, error) {
+	if w.lost != nil {
+		return tombstone.Membership{}, w.lost
+	}
+	return w.child.Membership(ctx, dataDir)
 }
 
 func unreadable(err error) rejoin.Witness {

@@ -49,6 +49,18 @@ func (c Child) Applied(ctx context.Context, dataDir string) Witness {
 	return c.ask(ctx, tombstone.Request{Ask: tombstone.AskApplied, DataDir: dataDir})
 }
 
+// Membership is tombstone.ReadMembership in a child, asked as Tombstone is. It is empty if no entry was applied.
+func (c Child) Membership(ctx context.Context, dataDir string) (m tombstone.Membership, err error) {
+	switch w := c.ask(ctx, tombstone.Request{Ask: tombstone.AskMembership, DataDir: dataDir}); w.Answer {
+	case Yes:
+		err = json.Unmarshal([]byte(w.Why), &m)
+	case No:
+	default:
+		err = errors.New(w.Why)
+	}
+	return m, err
+}
+
 // damageTimeout is the least time for a check that reads the whole database.
 const damageTimeout = 5 * time.Minute
 

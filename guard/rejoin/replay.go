@@ -29,39 +29,22 @@ func NeedsNewEntries(release string) bool {
 // It reads one record at a time, and stops with ctx. The segments before the newest snapshot
 // are left out, of which a busy etcd keeps some hundred megabytes.
 func ReadOldEntries(ctx context.Context, dataDir string, id ID, running bool) Witness {
-	r, err := readReplay(ctx, dataDir, id, running)
+	r, err := readReplay(ctx, dataDir, id, running, false)
 	if err != nil {
 		return Witness{Answer: Unreadable, Why: err.Error()}
 	}
 	return r.witness()
 }
 
-// Replay describes the entries that a stopped member applies again when it starts.
-type Replay struct {
-	// Entries is the number of entries after the last snapshot.
-	Entries uint64
-	// ToMembershipChange counts them up to the last membership change. It is 0 if there is none.
-	ToMembershipChange uint64
-}
-
-// ReadReplay reads the WAL of a stopped member from its last snapshot on.
-func ReadReplay(ctx context.Context, dataDir string, id ID) (Replay, error) {
-	r, err := readReplay(ctx, dataDir, id, false)
-	if err != nil {
-		return Replay{}, err
-	}
-	from := r.from()
-	return Replay{Entries: max(r.last, from) - from, ToMembershipChange: max(r.lastChange, from) - from}, nil
-}
-
-func readReplay(ctx context.Context, dataDir string, id ID, running bool) (r replay, err error) {
+// readReplay leaves out the segments before the last snapshot, unless whole is set.
+func readReplay(ctx context.Context, dataDir string, id ID, running, whole bool) (r replay, err error) {
 	err = witness.Guarded(func() error {
 		paths, err := segmentsOf(dataDir)
 		if err != nil {
 			return err
 		}
 		newest := newestSnapshot(dataDir)
-		if from := segmentOf(paths, newest+1); from > 0 {
+		if from := segmentOf(paths, newest+1); from > 0 && !whole {
 			err := (&walk{id: id, to: &r, written: running}).over(ctx, paths[from:])
 			if err != nil || r.from() == newest {
 				return err
@@ -103,8 +86,7 @@ type replay struct {
 	// snapshots and old are the indexes of snapshots and of entries that 3.5 wrote, rising.
 	// Of the committed ones the last is kept alone, which bounds both.
 	snapshots, old []uint64
-	// last and lastChange are the indexes of the last entry and of the last membership change.
-	last, lastChange uint64
+	history        History
 }
 
 func (r *replay) committed(index uint64) {
@@ -120,8 +102,8 @@ func (r *replay) snapshot(at Position) {
 // entry takes an entry. One at an index that was there before replaces all from that index
 // on, as a new leader does with what was not committed.
 func (r *replay) entry(e *raftpb.Entry) error {
-	if r.last = e.GetIndex(); e.GetType() != raftpb.EntryNormal {
-		r.lastChange = r.last
+	if err := r.history.add(e); err != nil {
+		return err
 	}
 	r.old = slices.DeleteFunc(r.old, func(index uint64) bool { return index >= e.GetIndex() })
 	if e.GetType() == raftpb.EntryNormal && len(e.GetData()) > 0 && proto.Unmarshal(e.GetData(), &etcdserverpb.InternalRaftRequest{}) != nil {

@@ -24,9 +24,10 @@ const (
 
 // What a request asks for.
 const (
-	AskTombstone = "tombstone" // see Read
-	AskApplied   = "applied"   // see Applied
-	AskDamaged   = "damaged"   // see Damaged
+	AskTombstone  = "tombstone"  // see Read
+	AskApplied    = "applied"    // see Applied
+	AskDamaged    = "damaged"    // see Damaged
+	AskMembership = "membership" // see ReadMembership
 )
 
 // Request is one line of JSON on the child's standard input. The answer is a
@@ -72,6 +73,8 @@ func answer(line []byte, out io.Writer) error {
 		w = Applied(ctx, r.DataDir)
 	case AskDamaged:
 		w = Damaged(ctx, r.DataDir)
+	case AskMembership:
+		w = ReadMembership(ctx, r.DataDir)
 	}
 	if err := json.NewEncoder(out).Encode(w); err != nil {
 		return fmt.Errorf("answer: %w", err)

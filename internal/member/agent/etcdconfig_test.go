@@ -13,6 +13,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/quorate/quorate/guard/rejoin"
+	"github.com/quorate/quorate/guard/rejoin/tombstone"
 )
 
 func options(t *testing.T, c *Config, name string, begin func(Identity) start) map[string]any {
@@ -71,6 +72,10 @@ func TestEtcdConfigOfALearner(t *testing.T) {
 
 // playedDisk answers for a database.
 type playedDisk struct{ applied rejoin.Answer }
+
+func (playedDisk) Membership(context.Context, string) (tombstone.Membership, error) {
+	return tombstone.Membership{}, nil
+}
 
 func (playedDisk) Damaged(context.Context, string) rejoin.Witness {
 	return rejoin.Witness{Answer: rejoin.No}

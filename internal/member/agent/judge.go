@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/guard/rejoin"
+	"github.com/quorate/quorate/guard/rejoin/tombstone"
 )
 
 // Witnesses reads what a disk says: of its member's removal, and whether its
@@ -19,6 +20,7 @@ type Witnesses interface {
 	Damaged(ctx context.Context, dataDir string) rejoin.Witness
 	Tombstone(ctx context.Context, dataDir string, id rejoin.ID) rejoin.Witness
 	Log(ctx context.Context, dataDir string, id rejoin.ID) rejoin.Witness
+	Membership(ctx context.Context, dataDir string) (tombstone.Membership, error)
 }
 
 // Judgement is a verdict with the facts that it is made of.

@@ -45,9 +45,6 @@ func (a *Agent) keep(ctx context.Context) (done bool, err error) {
 		return false, err
 	}
 	if rejoin.ReadDisk(c.DataDir).State == rejoin.HasWAL {
-		if err := c.keepSnapshotCount(written); err != nil {
-			return false, err
-		}
 		return true, a.rewrite(c, id, c.restart(id), written)
 	}
 	j, err := a.judge(ctx, c, id)

@@ -18,10 +18,15 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/quorate/quorate/guard/rejoin"
+	"github.com/quorate/quorate/guard/rejoin/tombstone"
 )
 
 // innocent are the witnesses of a member that nobody has removed.
 type innocent struct{}
+
+func (innocent) Membership(context.Context, string) (tombstone.Membership, error) {
+	return tombstone.Membership{}, nil
+}
 
 func (innocent) Damaged(context.Context, string) rejoin.Witness {
 	return rejoin.Witness{Answer: rejoin.No}

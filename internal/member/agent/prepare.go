@@ -121,7 +121,7 @@ func (a *Agent) try(ctx context.Context, began time.Time) (done bool, err error)
 		}
 		return false, c.join(ctx, id, j.Facts.Live, a.ListTimeout)
 	case rejoin.Start:
-		a.postponeSnapshot(ctx, c, j.Facts.Disk.MemberID)
+		a.protectMembership(ctx, c.DataDir, j.Facts.Disk.MemberID)
 		return true, a.restart(c, id, j.By == rejoin.ByList)
 	case rejoin.StartAsFounder:
 		if a.LoginDir != "" && j.By == rejoin.ByConfiguration { // A cluster that already responds sends its log.
