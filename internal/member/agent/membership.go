@@ -64,10 +64,10 @@ func (a *Agent) snapshotMembership(ctx context.Context, dataDir string, id rejoi
 // planRaftSnapshot decides whether a snapshot is needed, and of which entry. It takes the earliest entry that will do,
 // because a follower that lacks an entry before the snapshot gets the leader's whole database.
 func planRaftSnapshot(last *raftpb.ConfState, history rejoin.History, stored tombstone.Membership) (_ *raftpb.SnapshotMetadata, needed bool, _ error) {
-	if stored.Index <= history.Snapshot {
+	if stored.Index == 0 || stored.Index < history.Snapshot { // The database is new, or the leader's is about to replace it.
 		return nil, false, nil
 	}
-	if term := history.TermOf(stored.Index); term == 0 || term != stored.Term {
+	if term := history.TermOf(stored.Index); stored.Index > history.Snapshot && (term == 0 || term != stored.Term) {
 		return nil, false, fmt.Errorf("the WAL lacks the database's last entry, %d of term %d", stored.Index, stored.Term)
 	}
 	applied := slices.DeleteFunc(slices.Clone(history.Changes), func(c rejoin.Change) bool { return c.Index > stored.Index })
@@ -81,6 +81,9 @@ func planRaftSnapshot(last *raftpb.ConfState, history rejoin.History, stored tom
 		index = applied[n-1].Index
 	} else if isSame(config.Voters, last.GetVoters()) && isSame(config.Learners, last.GetLearners()) {
 		return nil, false, nil
+	}
+	if index > stored.Index {
+		return nil, false, errors.New("the last snapshot has the wrong voters, and the database has no later entry: delete this pod once more")
 	}
 	// etcd drops replaced entries only when it reads a later record for one of them after the snapshot.
 	if index == history.Last && history.Highest > index {
@@ -100,6 +103,10 @@ func confirmedConfig(last *raftpb.ConfState, applied []rejoin.Change, stored tom
 		if change.Type == raftpb.ConfChangeAddLearnerNode {
 			learners = append(learners, uint64(change.Member))
 		}
+		isStored := slices.ContainsFunc(stored.Members, func(m tombstone.Member) bool { return m.ID == uint64(change.Member) })
+		if change.Type == raftpb.ConfChangeRemoveNode && isStored {
+			return nil, fmt.Errorf("%w on member %s", errDisagree, change.Member)
+		}
 	}
 	config := &raftpb.ConfState{AutoLeave: new(false)}
 	for _, m := range stored.Members {
@@ -112,7 +119,8 @@ func confirmedConfig(last *raftpb.ConfState, applied []rejoin.Change, stored tom
 			return nil, fmt.Errorf("%w on member %s", errDisagree, rejoin.ID(m.ID))
 		}
 	}
-	for _, id := range voters {
+	// An addition that left no trace in the database was rejected, but a voter of the snapshot must have been removed.
+	for _, id := range last.GetVoters() {
 		if !slices.Contains(config.Voters, id) && !slices.Contains(stored.Removed, rejoin.ID(id)) {
 			return nil, fmt.Errorf("%w on member %s", errDisagree, rejoin.ID(id))
 		}

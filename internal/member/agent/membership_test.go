@@ -29,12 +29,16 @@ func TestPlanRaftSnapshot(t *testing.T) {
 		index, highest uint64
 		want           string
 	}{
-		"no change":                    {members: two, want: "nothing"},
-		"a change before the snapshot": {changes: changes{change(10, add, 2)}, members: two, want: "nothing"},
-		"a change that is not applied": {changes: changes{change(21, add, 3)}, members: two, want: "nothing"},
-		"a database at the snapshot":   {members: three, index: 10, want: "nothing"},
-		"a learner":                    {changes: changes{change(20, addLearner, 3)}, members: withLearner, want: "entry 20 of term 2: [1 2] [3]"},
-		"a rejected learner":           {changes: changes{change(11, addLearner, 3)}, members: two, want: "entry 11 of term 1: [1 2] []"},
+		"no change":                         {members: two, want: "nothing"},
+		"a change before the snapshot":      {changes: changes{change(10, add, 2)}, members: two, want: "nothing"},
+		"a change that is not applied":      {changes: changes{change(21, add, 3)}, members: two, want: "nothing"},
+		"a database at the snapshot":        {members: two, index: 10, want: "nothing"},
+		"a database before the snapshot":    {members: three, index: 9, want: "nothing"},
+		"a database at a wrong snapshot":    {members: members{{ID: 1}}, removed: 2, index: 10, want: "delete this pod once more"},
+		"a rejected voter":                  {changes: changes{change(11, add, 3)}, members: two, want: "entry 11 of term 1: [1 2] []"},
+		"a removal that the database lacks": {changes: changes{change(11, remove, 2)}, members: two, want: "disagree on member 2"},
+		"a learner":                         {changes: changes{change(20, addLearner, 3)}, members: withLearner, want: "entry 20 of term 2: [1 2] [3]"},
+		"a rejected learner":                {changes: changes{change(11, addLearner, 3)}, members: two, want: "entry 11 of term 1: [1 2] []"},
 		"a replacement": {
 			changes: changes{change(11, remove, 2), change(12, addLearner, 3), change(13, add, 3)},
 			members: members{{ID: 1}, {ID: 3}}, removed: 2, want: "entry 13 of term 1: [1 3] []",
