@@ -65,13 +65,27 @@ func (h *History) add(e *raftpb.Entry) error {
 	if len(h.Terms) == 0 || h.Terms[len(h.Terms)-1].Term != e.GetTerm() {
 		h.Terms = append(h.Terms, Position{Term: e.GetTerm(), Index: index})
 	}
-	if e.GetType() != raftpb.EntryConfChange { // etcd proposes no other type of change.
-		return nil
-	}
-	var c raftpb.ConfChange
-	if err := proto.Unmarshal(e.GetData(), &c); err != nil {
+	changes, err := changesIn(e)
+	if err != nil {
 		return fmt.Errorf("entry %d: %w", index, err)
 	}
-	h.Changes = append(h.Changes, Change{Index: index, Type: c.GetType(), Member: ID(c.GetNodeId())})
+	h.Changes = append(h.Changes, changes...)
 	return nil
+}
+
+// changesIn returns the membership changes that an entry proposes. Other types of entry change only names and URLs.
+func changesIn(e *raftpb.Entry) (changes []Change, err error) {
+	switch e.GetType() {
+	case raftpb.EntryConfChange:
+		var c raftpb.ConfChange
+		err = proto.Unmarshal(e.GetData(), &c)
+		changes = append(changes, Change{Index: e.GetIndex(), Type: c.GetType(), Member: ID(c.GetNodeId())})
+	case raftpb.EntryConfChangeV2:
+		var joint raftpb.ConfChangeV2
+		err = proto.Unmarshal(e.GetData(), &joint)
+		for _, c := range joint.GetChanges() {
+			changes = append(changes, Change{Index: e.GetIndex(), Type: c.GetType(), Member: ID(c.GetNodeId())})
+		}
+	}
+	return changes, err
 }

@@ -6,10 +6,13 @@ import (
 	"sync"
 	"time"
 
+	"k8s.io/apimachinery/pkg/util/resourceversion"
 	"k8s.io/client-go/util/workqueue"
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/builder"
 	"sigs.k8s.io/controller-runtime/pkg/controller"
+	"sigs.k8s.io/controller-runtime/pkg/event"
+	"sigs.k8s.io/controller-runtime/pkg/predicate"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 )
 
@@ -34,6 +37,15 @@ func (w Workers) Complete(b *builder.Builder, r reconcile.Reconciler, kinds stri
 		return fmt.Errorf("set up the reconciler of %s: %w", kinds, err)
 	}
 	return nil
+}
+
+// SetBack passes an update in which a restore of the control plane has brought back an earlier version of an object.
+// A controller that ignores changes of the status and does not requeue gets no other sign that work is due again.
+func SetBack() predicate.Predicate {
+	return predicate.Funcs{UpdateFunc: func(e event.UpdateEvent) bool {
+		order, err := resourceversion.CompareResourceVersion(e.ObjectNew.GetResourceVersion(), e.ObjectOld.GetResourceVersion())
+		return err == nil && order < 0
+	}}
 }
 
 // limitedRetry is the requeue delay for an object whose namespace has reached its limit.

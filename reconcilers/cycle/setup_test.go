@@ -8,7 +8,10 @@ import (
 	"testing/synctest"
 
 	"k8s.io/apimachinery/pkg/types"
+	"sigs.k8s.io/controller-runtime/pkg/event"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
+
+	"github.com/quorate/quorate/api/v1alpha1"
 )
 
 func of(namespace string, n int) reconcile.Request {
@@ -47,4 +50,14 @@ func TestShare(t *testing.T) {
 			t.Errorf("%v are taken at the end", running)
 		}
 	})
+}
+
+func TestOnlyAnEarlierVersionIsASetBack(t *testing.T) {
+	for version, want := range map[string]bool{"99": true, "100": false, "1000": false, "": false} {
+		was, is := &v1alpha1.TalosEtcdBackup{}, &v1alpha1.TalosEtcdBackup{}
+		was.ResourceVersion, is.ResourceVersion = "100", version
+		if got := SetBack().Update(event.UpdateEvent{ObjectOld: was, ObjectNew: is}); got != want {
+			t.Errorf("from 100 to %q: got %t", version, got)
+		}
+	}
 }

@@ -12,6 +12,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime/debug"
+	"slices"
 	"strconv"
 	"time"
 
@@ -95,33 +96,36 @@ func readOnly(path string, _ int, _ os.FileMode) (*os.File, error) {
 	return file, err
 }
 
-// buried looks for the tombstone. bbolt's pages have no checksum, so all that is in
-// the bucket must look as etcd writes it.
+// buried looks for the tombstone.
 func buried(tx *bbolt.Tx, id witness.ID) (witness.Witness, error) {
 	bucket := tx.Bucket([]byte("members_removed"))
 	if bucket == nil {
 		return young(tx)
 	}
-	found, count := false, 0
+	removed, err := removedIDs(bucket)
+	switch {
+	case err != nil:
+		return witness.Witness{}, err
+	case slices.Contains(removed, id):
+		return witness.Witness{Answer: witness.Yes, Why: fmt.Sprintf("among %d in members_removed", len(removed))}, nil
+	}
+	return witness.Witness{Answer: witness.No, Why: fmt.Sprintf("not among %d in members_removed", len(removed))}, nil
+}
+
+// removedIDs reads the bucket members_removed. bbolt's pages have no checksum, so every entry must look as etcd writes it.
+func removedIDs(bucket *bbolt.Bucket) (ids []witness.ID, _ error) {
 	err := bucket.ForEach(func(key, value []byte) error {
 		if len(key) > 16 || string(value) != "removed" {
 			return errors.New("bucket members_removed has an invalid entry")
 		}
-		other, err := strconv.ParseUint(string(key), 16, 64)
-		if err != nil || witness.ID(other).String() != string(key) {
+		id, err := strconv.ParseUint(string(key), 16, 64)
+		if err != nil || witness.ID(id).String() != string(key) {
 			return fmt.Errorf("bucket members_removed has the key %q", key)
 		}
-		found = found || witness.ID(other) == id
-		count++
+		ids = append(ids, witness.ID(id))
 		return nil
 	})
-	switch {
-	case err != nil:
-		return witness.Witness{}, err
-	case found:
-		return witness.Witness{Answer: witness.Yes, Why: fmt.Sprintf("among %d in members_removed", count)}, nil
-	}
-	return witness.Witness{Answer: witness.No, Why: fmt.Sprintf("not among %d in members_removed", count)}, nil
+	return ids, err
 }
 
 // young answers for a file without the bucket. etcd creates it soon after the WAL,

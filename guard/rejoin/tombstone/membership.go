@@ -5,8 +5,6 @@ import (
 	"encoding/binary"
 	"encoding/json"
 	"errors"
-	"fmt"
-	"strconv"
 
 	"go.etcd.io/bbolt"
 
@@ -59,20 +57,16 @@ func membershipOf(tx *bbolt.Tx) (m Membership, _ error) {
 	}
 	m.Index, m.Term = binary.BigEndian.Uint64(index), binary.BigEndian.Uint64(term)
 	m.Version = string(cluster.Get([]byte("clusterVersion")))
-	err := errors.Join(members.ForEach(func(key, value []byte) error {
+	err := members.ForEach(func(key, value []byte) error {
 		var member Member
 		if json.Unmarshal(value, &member) != nil || witness.ID(member.ID).String() != string(key) {
 			return errors.New("bucket members has an invalid entry")
 		}
 		m.Members = append(m.Members, member)
 		return nil
-	}), removed.ForEach(func(key, _ []byte) error {
-		id, err := strconv.ParseUint(string(key), 16, 64)
-		if err != nil {
-			return fmt.Errorf("bucket members_removed has the key %.20q", key)
-		}
-		m.Removed = append(m.Removed, witness.ID(id))
-		return nil
-	}))
+	})
+	if err == nil {
+		m.Removed, err = removedIDs(removed)
+	}
 	return m, err
 }

@@ -28,7 +28,10 @@ func (a *Agent) protectMembership(ctx context.Context, dataDir string, id rejoin
 	if !strings.HasPrefix(a.Release, "3.6.") {
 		return
 	}
-	stored, err := a.Witnesses.Membership(ctx, dataDir)
+	witnessCtx, cancel := context.WithTimeout(ctx, witnessTimeout)
+	defer cancel()
+	stored, err := a.Witnesses.Membership(witnessCtx, dataDir)
+	// Reading the WAL has no deadline, because a slow disk needs the protection too, and etcd itself reads as much.
 	if err == nil {
 		err = a.snapshotMembership(ctx, dataDir, id, stored, false)
 	}
@@ -97,15 +100,15 @@ func planRaftSnapshot(last *raftpb.ConfState, history rejoin.History, stored tom
 func confirmedConfig(last *raftpb.ConfState, applied []rejoin.Change, stored tombstone.Membership) (*raftpb.ConfState, error) {
 	voters, learners := slices.Clone(last.GetVoters()), slices.Clone(last.GetLearners())
 	for _, change := range applied {
-		if change.Type == raftpb.ConfChangeAddNode { // This type also promotes a learner.
-			voters = append(voters, uint64(change.Member))
-		}
-		if change.Type == raftpb.ConfChangeAddLearnerNode {
-			learners = append(learners, uint64(change.Member))
-		}
-		isStored := slices.ContainsFunc(stored.Members, func(m tombstone.Member) bool { return m.ID == uint64(change.Member) })
-		if change.Type == raftpb.ConfChangeRemoveNode && isStored {
-			return nil, fmt.Errorf("%w on member %s", errDisagree, change.Member)
+		switch id := uint64(change.Member); change.Type {
+		case raftpb.ConfChangeAddNode: // This type also promotes a learner.
+			voters = append(voters, id)
+		case raftpb.ConfChangeAddLearnerNode:
+			learners = append(learners, id)
+		case raftpb.ConfChangeRemoveNode:
+			if slices.ContainsFunc(stored.Members, func(m tombstone.Member) bool { return m.ID == id }) {
+				return nil, fmt.Errorf("%w on member %s", errDisagree, change.Member)
+			}
 		}
 	}
 	config := &raftpb.ConfState{AutoLeave: new(false)}

@@ -92,14 +92,22 @@ func writeRaftSnapshot(dataDir string, history rejoin.History, snapshot *raftpb.
 		}
 	}
 	// etcd does not start if the database is older than the snapshot, and a killed etcd may not have synced the database.
-	if err := disk.SyncFolder(datadir.ToBackendFileName(dataDir)); err != nil {
-		return err
+	if err := syncFile(datadir.ToBackendFileName(dataDir)); err != nil {
+		return fmt.Errorf("sync the database: %w", err)
 	}
 	dir := datadir.ToSnapDir(dataDir)
 	if err := errors.Join(snap.New(zap.NewNop(), dir).SaveSnap(snapshot), disk.SyncFolder(dir)); err != nil {
 		return fmt.Errorf("write the snapshot's file: %w", err)
 	}
 	return w.SaveSnapshot(&walpb.Snapshot{Index: at.Index, Term: at.Term, ConfState: at.GetConfState()})
+}
+
+func syncFile(path string) error {
+	file, err := disk.Open(path)
+	if err != nil {
+		return err
+	}
+	return errors.Join(file.Sync(), file.Close())
 }
 
 // openWAL opens the WAL for appending. It starts at the last entry, because all later entries are read into memory.
