@@ -126,7 +126,7 @@ packages:
       TestPasswordClientKeepsOneConnection: 12
       TestShortOutages: 10
     parallel:
-      TestActionsAgainstObstacles: 18
+      TestActionsAgainstObstacles: 9
       TestCrashMatrix: 8
       TestCrashMatrixOfRecoveries: 12
       TestCrashMatrixOfRepairs: 6

@@ -49,7 +49,7 @@ func (b *block) nextPod() string {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.pods++
-	return b.address("10.77", b.pods)
+	return b.address("239.77", b.pods)
 }
 
 // nextService is an address of the loopback.

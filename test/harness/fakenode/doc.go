@@ -2,10 +2,10 @@
 // scheduler, a kubelet for each node, a kube-proxy and the cluster's DNS, in one
 // process. Pods are bound, get their volumes and run as processes of this machine.
 //
-// A pod's address in the API is 10.77.x.y, since EndpointSlices refuse loopback
-// addresses. Its processes listen at 127.77.x.y, and nothing is ever sent to the
-// other. Names lead to the loopback for programs that are built with package wrap
-// (see Wrapped), and for no others.
+// A pod's processes listen at 127.77.x.y. Its address in the API is 239.77.x.y, because
+// EndpointSlices refuse loopback addresses. That is a multicast address, so the kernel
+// refuses a TCP connection to it without sending a packet. Names lead to the loopback
+// for programs that are built with package wrap (see Wrapped), and for no others.
 //
 // Connections come from 127.0.0.1, whichever pod makes them. An etcd that checks where
 // its peers come from accepts those whose certificate has localhost or 127.0.0.1

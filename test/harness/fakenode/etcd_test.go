@@ -44,7 +44,7 @@ func spread(t *testing.T, ns string) {
 		p, err := pod(t.Context(), ns, name)
 		must(t, err)
 		on[p.Spec.NodeName] = true
-		if !strings.HasPrefix(p.Status.PodIP, "10.77.") || p.Status.HostIP == "" || p.Status.StartTime == nil {
+		if !strings.HasPrefix(p.Status.PodIP, "239.77.") || p.Status.HostIP == "" || p.Status.StartTime == nil {
 			t.Errorf("%s: addresses %q on %q", name, p.Status.PodIP, p.Status.HostIP)
 		}
 	}

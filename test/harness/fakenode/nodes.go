@@ -3,6 +3,8 @@ package fakenode
 import (
 	"context"
 	"fmt"
+	"slices"
+	"sync"
 	"time"
 
 	coordinationv1 "k8s.io/api/coordination/v1"
@@ -52,7 +54,6 @@ func (k *Kubelets) join(ctx context.Context) error {
 }
 
 func newNode(name string, number int) *corev1.Node {
-	now := metav1.Now()
 	size := corev1.ResourceList{
 		corev1.ResourceCPU: resource.MustParse("64"), corev1.ResourceMemory: resource.MustParse("256Gi"),
 		corev1.ResourcePods: resource.MustParse("110"),
@@ -63,13 +64,18 @@ func newNode(name string, number int) *corev1.Node {
 		}},
 		Status: corev1.NodeStatus{
 			Capacity: size, Allocatable: size,
-			Addresses: []corev1.NodeAddress{{Type: corev1.NodeInternalIP, Address: nodeAddress(number)}, {Type: corev1.NodeHostName, Address: name}},
-			Conditions: []corev1.NodeCondition{{
-				Type: corev1.NodeReady, Status: corev1.ConditionTrue, Reason: "KubeletReady",
-				LastHeartbeatTime: now, LastTransitionTime: now,
-			}},
+			Addresses:  []corev1.NodeAddress{{Type: corev1.NodeInternalIP, Address: nodeAddress(number)}, {Type: corev1.NodeHostName, Address: name}},
+			Conditions: readyConditions(),
 		},
 	}
+}
+
+func readyConditions() []corev1.NodeCondition {
+	now := metav1.Now()
+	return []corev1.NodeCondition{{
+		Type: corev1.NodeReady, Status: corev1.ConditionTrue, Reason: "KubeletReady",
+		LastHeartbeatTime: now, LastTransitionTime: now,
+	}}
 }
 
 // nodeAddress is one that nothing is sent to.
@@ -87,8 +93,16 @@ func (k *Kubelets) hostIP(node string) string {
 	return ""
 }
 
-// heartbeats keeps the nodes' Leases alive.
+// heartbeats renews each node's Lease on its own, so that slow calls do not add up to the node controller's grace period.
 func (k *Kubelets) heartbeats(ctx context.Context) {
+	var nodes sync.WaitGroup
+	for _, name := range k.options.Nodes {
+		nodes.Go(func() { k.keepAlive(ctx, name) })
+	}
+	nodes.Wait()
+}
+
+func (k *Kubelets) keepAlive(ctx context.Context, name string) {
 	ticker := time.NewTicker(heartbeat)
 	defer ticker.Stop()
 	for {
@@ -97,14 +111,32 @@ func (k *Kubelets) heartbeats(ctx context.Context) {
 			return
 		case <-ticker.C:
 		}
-		for _, name := range k.options.Nodes {
-			// The next one is in time if this one failed: an API server may be away.
-			if !k.silent(name) {
-				_ = k.beat(ctx, name)
-				_ = k.report(ctx)
-			}
+		// The next one is in time if this one failed: an API server may be away.
+		if !k.silent(name) {
+			_ = k.beat(ctx, name)
+			_ = k.report(ctx)
+			_ = k.restoreReady(ctx, name)
 		}
 	}
+}
+
+// restoreReady reports a node as ready after the node controller has given up on it. A renewed Lease does not do that.
+func (k *Kubelets) restoreReady(ctx context.Context, name string) error {
+	if k.options.Kubelet != nil { // report has written the status.
+		return nil
+	}
+	node, err := k.world().nodes.Get(name)
+	if err != nil || !slices.ContainsFunc(node.Status.Conditions, func(c corev1.NodeCondition) bool {
+		return c.Type == corev1.NodeReady && c.Status == corev1.ConditionUnknown
+	}) {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	node = node.DeepCopy()
+	node.Status.Conditions = readyConditions()
+	_, err = k.client.CoreV1().Nodes().UpdateStatus(ctx, node, metav1.UpdateOptions{})
+	return err
 }
 
 func (k *Kubelets) beat(ctx context.Context, name string) error {

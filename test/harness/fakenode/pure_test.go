@@ -123,7 +123,7 @@ func TestAddressesComeBackLate(t *testing.T) {
 	for range perX * blockSize {
 		seen[b.nextPod()] = true
 	}
-	if len(seen) != perX*blockSize || !seen["10.77.8.2"] || !seen["10.77.11.254"] || b.nextPod() != "10.77.8.2" {
+	if len(seen) != perX*blockSize || !seen["239.77.8.2"] || !seen["239.77.11.254"] || b.nextPod() != "239.77.8.2" {
 		t.Errorf("%d addresses", len(seen))
 	}
 }
