@@ -25,3 +25,19 @@ func TestHistoryForgetsReplacedEntries(t *testing.T) {
 		t.Errorf("the terms are %s, want 1 1 3 0", got)
 	}
 }
+
+// A former leader has proposed entry 2 and never committed it. No later record overwrites that entry.
+func TestHistoryForgetsWhatALeadersSnapshotReplaces(t *testing.T) {
+	for at, want := range map[Position]int{{Term: 1, Index: 3}: 2, {Term: 2, Index: 3}: 1, {Term: 2, Index: 100}: 1} {
+		var r replay
+		for i, e := range []*raftpb.Entry{add(me), add(me + 1), request(1)} {
+			e.Term, e.Index = new(uint64(1)), new(uint64(i+1))
+			must(t, r.entry(e))
+		}
+		r.committed(1)
+		r.snapshot(at)
+		if len(r.history.Changes) != want {
+			t.Errorf("a snapshot of %+v leaves %+v, want %d changes", at, r.history.Changes, want)
+		}
+	}
+}

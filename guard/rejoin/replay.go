@@ -96,6 +96,9 @@ func (r *replay) committed(index uint64) {
 
 func (r *replay) snapshot(at Position) {
 	r.snapshots = append(r.snapshots, at.Index)
+	if r.history.TermOf(at.Index) != at.Term { // A leader's snapshot replaces what was not committed here.
+		r.history.Changes = slices.DeleteFunc(r.history.Changes, func(c Change) bool { return r.commit < c.Index && c.Index <= at.Index })
+	}
 	r.trim()
 }
 

@@ -122,9 +122,11 @@ func confirmedConfig(last *raftpb.ConfState, applied []rejoin.Change, stored tom
 			return nil, fmt.Errorf("%w on member %s", errDisagree, rejoin.ID(m.ID))
 		}
 	}
-	// An addition that left no trace in the database was rejected, but a voter of the snapshot must have been removed.
-	for _, id := range last.GetVoters() {
-		if !slices.Contains(config.Voters, id) && !slices.Contains(stored.Removed, rejoin.ID(id)) {
+	// An addition that left no trace in the database was rejected, but a voter of the snapshot or a promoted learner must
+	// have been removed.
+	for _, id := range voters {
+		accepted := slices.Contains(last.GetVoters(), id) || slices.Contains(learners, id)
+		if accepted && !slices.Contains(config.Voters, id) && !slices.Contains(stored.Removed, rejoin.ID(id)) {
 			return nil, fmt.Errorf("%w on member %s", errDisagree, rejoin.ID(id))
 		}
 	}

@@ -48,6 +48,7 @@ func TestPlanRaftSnapshot(t *testing.T) {
 		"a stale member in the database":       {members: three, want: "disagree on member 3"},
 		"a voter that the database lacks":      {members: members{{ID: 1}}, want: "disagree on member 2"},
 		"a promotion that the database lacks":  {changes: changes{change(11, addLearner, 3), change(12, add, 3)}, members: withLearner, want: "disagree on member 3"},
+		"an addition that the database lacks":  {changes: changes{change(11, addLearner, 3), change(12, add, 3)}, members: two, want: "disagree on member 3"},
 		"a database of another term":           {members: two, index: 14, want: "lacks the database's last entry"},
 		"a database beyond the log":            {members: two, index: 31, want: "lacks the database's last entry"},
 		"a change at the end":                  {changes: changes{change(30, add, 3)}, members: three, index: 30, want: "entry 30 of term 2: [1 2 3] []"},
