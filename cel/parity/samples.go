@@ -99,6 +99,16 @@ var hints = map[string][]any{
 	"status.removedMembers[*].id": {"b1", "b2"},
 }
 
+// coherentSpecs have fields that fit each other, which random ones seldom do. Without them, some rules would never be the
+// only ones that refuse a pair.
+var coherentSpecs = map[string]map[string]any{
+	"etcdoperations": {
+		"kind": "restore-keys", "etcdRef": map[string]any{"name": "prod"}, "confirm": "prod", "without": []any{"restore-keys needs a newer Quorate"},
+		"restoreKeys": map[string]any{"prefix": "/a", "target": map[string]any{"revision": int64(5)}},
+	},
+	"talosoperations": {"kind": "etcd-defrag", "clusterRef": map[string]any{"name": "prod"}},
+}
+
 // sources are the members of a cluster that is joined.
 var sources = []any{"src-0", "src-1", "src-2", "src-3"}
 

@@ -60,6 +60,9 @@ func (p *product) refused(ctx context.Context, g *parity.Generator) ([]parity.Pa
 	}
 	var out []parity.Pair
 	for pair := range g.Pairs(searched, stays) {
+		if !slices.ContainsFunc(p.rules.Rules, func(r *cel.Rule) bool { return missing[r.ID] > 0 && r.Resource == pair.Request.Resource }) {
+			continue // Judging takes most of the time.
+		}
 		id := onlyDenial(p.layers[cel.LayerWebhook].Judge(ctx, pair.Request))
 		if missing[id] > 0 {
 			out = append(out, pair)
