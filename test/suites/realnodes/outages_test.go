@@ -4,6 +4,7 @@ package realnodes
 
 import (
 	"context"
+	"errors"
 	"strings"
 	"testing"
 	"time"
@@ -74,14 +75,23 @@ func outage(t *testing.T, e realnode.Etcd, round int) (lasts time.Duration, heal
 }
 
 func wantRefusal(t *testing.T, e realnode.Etcd) {
-	op := &v1alpha1.EtcdOperation{
-		ObjectMeta: metav1.ObjectMeta{Namespace: e.Namespace, GenerateName: "too-early-"},
-		Spec:       v1alpha1.EtcdOperationSpec{Kind: v1alpha1.OperationRecoverQuorum, EtcdRef: v1alpha1.LocalRef{Name: e.Name}, Confirm: e.Name},
-	}
-	must(t, cluster.Until(within(t, limit), "a gate that answers", func(ctx context.Context) error { return shared.Client.Create(ctx, op) }))
-	kubectl(t, "wait", "--for=condition=Stalled", "--timeout=3m", "etcdoperation/"+op.Name)
-	must(t, shared.Client.Get(t.Context(), client.ObjectKeyFromObject(op), op))
-	if op.Status.Step != "" || !strings.Contains(op.Status.Message, "The cluster can regain its quorum") {
-		t.Fatalf("it was not refused for the quorum: %+v", op.Status)
-	}
+	must(t, cluster.Until(within(t, limit), "a refusal during the outage", func(ctx context.Context) error {
+		op := &v1alpha1.EtcdOperation{
+			ObjectMeta: metav1.ObjectMeta{Namespace: e.Namespace, GenerateName: "too-early-"},
+			Spec:       v1alpha1.EtcdOperationSpec{Kind: v1alpha1.OperationRecoverQuorum, EtcdRef: v1alpha1.LocalRef{Name: e.Name}, Confirm: e.Name},
+		}
+		if err := shared.Client.Create(ctx, op); err != nil {
+			return err
+		}
+		kubectl(t, "wait", "--for=condition=Stalled", "--timeout=3m", "etcdoperation/"+op.Name)
+		must(t, shared.Client.Get(t.Context(), client.ObjectKeyFromObject(op), op))
+		// The members of pods that were deleted by force keep running for a moment.
+		if op.Status.Step == "" && strings.Contains(op.Status.Message, "The Etcd has a quorum") {
+			return errors.New(op.Status.Message)
+		}
+		if op.Status.Step != "" || !strings.Contains(op.Status.Message, "The cluster can regain its quorum") {
+			t.Fatalf("it was not refused for the quorum: %+v", op.Status)
+		}
+		return nil
+	}))
 }
