@@ -97,6 +97,10 @@ func policyFinding(c *cel.Catalogue, s metav1.Status) []cel.Finding {
 	if !ok {
 		return nil
 	}
+	// The reasons of a policy do not include Required, so such a rule answers Invalid.
+	if reason == field.ErrorTypeInvalid && rule.Reason == string(field.ErrorTypeRequired) {
+		reason = field.ErrorTypeRequired
+	}
 	return []cel.Finding{{Rule: rule.ID, Outcome: cel.Deny, Message: said[1], Reason: string(reason), Field: strings.TrimPrefix(rule.Path+rule.FieldPath, ".")}}
 }
 
