@@ -116,7 +116,7 @@ func importFrom(t *testing.T, e realnode.Etcd) string {
 		t.Fatal(cmp.Or(result.Stderr, result.Stdout))
 	}
 	name := strings.TrimSpace(result.Stdout)
-	if listed := kubectl(t, "get", "etcdbackup/imported", "-o", "jsonpath={.status.snapshots[?(@.imported)].name}"); listed != name {
+	if listed := kubectl(t, "get", "etcdbackup/imported", "-o", "jsonpath={.status.otherSnapshots[?(@.imported)].name}"); listed != name {
 		t.Errorf("the backup of an Etcd that does not exist lists %q, want %s", listed, name)
 	}
 	return name
