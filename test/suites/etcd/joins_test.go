@@ -150,7 +150,8 @@ func (p *plant) podUIDs() map[string]string {
 func (p *plant) passes(n int) {
 	p.t.Helper()
 	for i := range n {
-		patch := fmt.Appendf(nil, `{"metadata":{"annotations":{"example.com/look":"%d"}},"spec":{"progressDeadlineSeconds":%d}}`, i, 601+i)
+		// The deadline must differ from that of an earlier call, or there is no new generation to wait for.
+		patch := fmt.Appendf(nil, `{"metadata":{"annotations":{"example.com/look":"%d"}},"spec":{"progressDeadlineSeconds":%d}}`, i, 601+p.get().Generation)
 		must(p.t, admin.Patch(p.t.Context(), p.get(), client.RawPatch("application/merge-patch+json", patch)))
 		p.until("the controller to look again", func(e *v1alpha1.Etcd) error {
 			if e.Status.ObservedGeneration != e.Generation {

@@ -30,6 +30,11 @@ func TestCrashMatrixOfUpgrades(t *testing.T) {
 					p.arrives("3.5.35")
 					p.scale(3)
 					p.settled(3)
+					// The agent of 3.6 writes a snapshot at the last membership change. Only a later entry of 3.5 needs padding.
+					up := p.down(2)
+					p.shows("main-2 is unhealthy")
+					up()
+					p.settled(3)
 					ids := p.statusIDs()
 					for i, release := range []string{"3.6.16", "3.7.3", "3.6.16", "3.5.35"} {
 						w := p.write()

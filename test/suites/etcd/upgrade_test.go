@@ -45,7 +45,8 @@ func (p *plant) arrives(release string) {
 	p.t.Helper()
 	p.runsEverywhere(release, release[:4]+"0")
 	p.until("the end of the change", func(e *v1alpha1.Etcd) error {
-		if e.Status.Downgrade != "" {
+		// After a canceled downgrade, etcd takes some seconds to raise the cluster version again.
+		if e.Status.Downgrade != "" || string(e.Status.ClusterVersion) != release[:4]+"0" {
 			return errNotYet
 		}
 		return settledAt(e, int(*e.Spec.Replicas))

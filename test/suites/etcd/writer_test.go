@@ -2,6 +2,7 @@ package etcd
 
 import (
 	"context"
+	"crypto/rand"
 	"fmt"
 	"sync/atomic"
 	"time"
@@ -36,7 +37,8 @@ const (
 func (p *plant) write(urls ...string) *writer {
 	p.t.Helper()
 	ctx, cancel := context.WithCancel(p.t.Context())
-	w := &writer{p: p, urls: urls, prefix: "/writer/" + p.scheme() + "/", cancel: cancel, done: make(chan struct{})}
+	// The keys of an earlier writer would hide lost writes.
+	w := &writer{p: p, urls: urls, prefix: "/writer/" + rand.Text() + "/", cancel: cancel, done: make(chan struct{})}
 	p.t.Cleanup(cancel)
 	c := p.client(urls...)
 	go func() {
