@@ -130,7 +130,7 @@ packages:
       TestCrashMatrix: 8
       TestCrashMatrixOfRecoveries: 12
       TestCrashMatrixOfRepairs: 6
-      TestShortOutages: 10
+      TestShortOutages: 5
 
   - path: test/suites/talosrestore
     default: long

@@ -78,6 +78,7 @@ func (c *crashes) lane(t *testing.T, lane int) {
 		p.settled(5)
 		p.lead(4)
 		p.put(fmt.Sprint("before ", victim.at, victim.after))
+		victim.uncounted = []string{"apply Service", "apply ServiceAccount"} // Each new controller applies them unchanged.
 		reign(victim)
 		p.scale(3)
 		reached := p.diesOrSettles(victim)

@@ -37,6 +37,8 @@ type mortal struct {
 	aim   string // if set, it dies at the first call of this name
 	since string // if set, aim counts only after a call of this name
 	after bool   // whether the call is still made
+	// uncounted are calls that change nothing in this test, so that dying there is dying between two others.
+	uncounted []string
 
 	mu    sync.Mutex
 	calls []string
@@ -51,6 +53,10 @@ func (m *mortal) call(what string, do func() error) error {
 	if m.died {
 		m.mu.Unlock()
 		return errDead
+	}
+	if slices.Contains(m.uncounted, what) {
+		m.mu.Unlock()
+		return do()
 	}
 	if m.at < 0 && what == m.aim && (m.since == "" || slices.Contains(m.calls, m.since)) {
 		m.at = len(m.calls)

@@ -187,14 +187,14 @@ func (p *plant) watchLineage(old v1alpha1.HexID) (stop func()) {
 	}
 }
 
-// TestShortOutages takes the quorum away a hundred times, and orders a recovery each time.
+// TestShortOutages takes the quorum away, and orders a recovery each time. Each kind of outage meets each pair of members twice.
 func TestShortOutages(t *testing.T) {
-	for lane := range 10 {
+	for lane := range 5 {
 		t.Run(fmt.Sprint(lane), func(t *testing.T) {
 			t.Parallel()
 			p := newPlant(t, 3)
 			id := p.oneLineage(3)
-			for round := range 10 {
+			for round := range 6 {
 				p.put(fmt.Sprint(round))
 				heal := p.outage(lane+round, round%3, (round+1)%3)
 				p.shows("Quorate=False")

@@ -19,7 +19,7 @@ import (
 )
 
 // TestShortOutages takes the quorum away in three ways, and then in the first way again. It orders
-// recoveries for as long as each outage lasts. Package etcd repeats outages a hundred times, on fake nodes.
+// recoveries for as long as each outage lasts. Package etcd has more kinds of outage, on fake nodes.
 func TestShortOutages(t *testing.T) {
 	e := orders(t)
 	w, id := written(t, e), kubectl(t, "get", "etcd/orders", "-o", "jsonpath={.status.clusterID}")

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/watch"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -31,8 +32,9 @@ func follow(t *testing.T, ns string) *story {
 	s := &story{ended: map[string]time.Time{}}
 	ctx, cancel := context.WithCancel(context.Background())
 	var following sync.WaitGroup
+	watchSeconds := int64(4 * 60 * 60) // By default the API server may end a watch after 30 minutes.
 	for _, list := range []client.ObjectList{&v1alpha1.TalosMachineList{}, &v1alpha1.TalosClusterList{}} {
-		w, err := admin.Watch(ctx, list, client.InNamespace(ns))
+		w, err := admin.Watch(ctx, list, &client.ListOptions{Namespace: ns, Raw: &metav1.ListOptions{TimeoutSeconds: &watchSeconds}})
 		if err != nil {
 			cancel()
 			t.Fatal(err)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 
@@ -16,7 +17,7 @@ type way struct {
 	// prepare makes the world such that it is taken; undo is called once the machine is
 	// gone.
 	prepare func(*removal) (undo func())
-	// must are calls at which deaths are looked for, each before and after the first of
+	// must are calls at which deaths are looked for, each at the first of
 	// its kind.
 	must    []string
 	middles []middle
@@ -111,7 +112,11 @@ func (w *way) points(calls []string) []point {
 	out, nth := w.amid(), map[string]int{}
 	for _, what := range calls {
 		nth[what]++
-		out = append(out, point{what: what, nth: nth[what], when: before}, point{what: what, nth: nth[what], when: after})
+		out = append(out, point{what: what, nth: nth[what], when: before})
+		// A death after a read leaves the same state as a death before it.
+		if call, _, _ := strings.Cut(what, " of "); !slices.Contains([]string{"Version", "VerifyCluster", "MemberID", "Members"}, call) {
+			out = append(out, point{what: what, nth: nth[what], when: after})
+		}
 	}
 	return out
 }
