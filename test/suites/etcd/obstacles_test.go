@@ -11,6 +11,7 @@ import (
 
 	admissionv1 "k8s.io/api/admissionregistration/v1"
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
@@ -142,15 +143,25 @@ var cordons = struct {
 }{of: map[string]int{}}
 
 // cordonLocalVolume ties the middle member's volume to its node, and cordons that node. The other
-// members can move, so the cordons of parallel tests do not hold them up.
+// members can move, so the cordons of parallel tests do not hold them up. They cannot move to that
+// node, where the anti-affinity would keep the middle member from coming back after a restore.
 func (p *plant) cordonLocalVolume() (word string, remove func()) {
 	ctx := p.t.Context()
 	middle, pod := int(*p.get().Spec.Replicas)/2, &corev1.Pod{}
 	must(p.t, admin.Get(ctx, client.ObjectKey{Namespace: p.ns, Name: p.pod(middle)}, pod))
-	node, claim := pod.Spec.NodeName, &corev1.PersistentVolumeClaim{}
-	must(p.t, admin.Get(ctx, client.ObjectKey{Namespace: p.ns, Name: p.claim(middle)}, claim))
-	must(p.t, admin.Patch(ctx, &corev1.PersistentVolume{ObjectMeta: metav1.ObjectMeta{Name: claim.Spec.VolumeName}}, client.RawPatch(types.MergePatchType, fmt.Appendf(nil,
-		`{"spec":{"nodeAffinity":{"required":{"nodeSelectorTerms":[{"matchExpressions":[{"key":%q,"operator":"In","values":[%q]}]}]}}}}`, corev1.LabelHostname, node))))
+	node := pod.Spec.NodeName
+	for i := range int(*p.get().Spec.Replicas) {
+		operator, claim := corev1.NodeSelectorOpNotIn, &corev1.PersistentVolumeClaim{}
+		err := admin.Get(ctx, client.ObjectKey{Namespace: p.ns, Name: p.claim(i)}, claim)
+		if i == middle {
+			operator = corev1.NodeSelectorOpIn
+		} else if apierrors.IsNotFound(err) || err == nil && claim.Spec.VolumeName == "" { // The action creates or replaces this volume.
+			continue
+		}
+		must(p.t, err)
+		must(p.t, admin.Patch(ctx, &corev1.PersistentVolume{ObjectMeta: metav1.ObjectMeta{Name: claim.Spec.VolumeName}}, client.RawPatch(types.MergePatchType, fmt.Appendf(nil,
+			`{"spec":{"nodeAffinity":{"required":{"nodeSelectorTerms":[{"matchExpressions":[{"key":%q,"operator":%q,"values":[%q]}]}]}}}}`, corev1.LabelHostname, operator, node))))
+	}
 	count := func(change int) {
 		cordons.Lock()
 		defer cordons.Unlock()
