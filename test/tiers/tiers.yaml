@@ -51,7 +51,7 @@ packages:
       TestUpkeepOfVersions: 10
       TestUpkeepOfVolumes: 5
 
-  - {path: test/suites/realtalos, default: long, alone: {TestWithoutDiscovery: 40, TestWithDiscovery: 30}}
+  - {path: test/suites/realtalos, default: long, alone: {TestWithoutDiscovery: 20, TestWithDiscovery: 10}}
 
   - path: test/suites/admission
     ci: [TestAnotherNamespace, TestChart, TestChartValues, TestCommandsAcrossLayers, TestDemo, TestRollingRestartAndRotation]
@@ -72,7 +72,7 @@ packages:
       - TestWorker
       - TestWorkerOfAnotherCluster
     minutes: 9
-    alone: {TestCrashMatrix: 35}
+    alone: {TestCrashMatrix: 15}
     parallel: {TestCrashMatrix: 8}
 
   - path: test/harness/faketalos
@@ -118,11 +118,11 @@ packages:
       - TestTemplateIsRolledOnePodAtATime
     minutes: 41
     alone:
-      TestActionsAgainstObstacles: 10
-      TestCrashMatrix: 50
+      TestActionsAgainstObstacles: 15
+      TestCrashMatrix: 25
       TestCrashMatrixOfRecoveries: 12
       TestCrashMatrixOfRepairs: 10
-      TestCrashMatrixOfUpgrades: 30
+      TestCrashMatrixOfUpgrades: 6
       TestPasswordClientKeepsOneConnection: 12
       TestShortOutages: 10
     parallel:
@@ -197,8 +197,8 @@ packages:
 
 # Targets of the Makefile that belong to the long tier. Each is a slice.
 targets:
-  - {make: test-parity, minutes: 4}
-  - {make: test-fuzz, minutes: 3}
+  - {make: test-parity, minutes: 10}
+  - {make: test-fuzz, minutes: 12} # most of it compiles with instrumentation
   - {make: test-disk-sets, minutes: 5}
   - {make: demo, minutes: 2}
   - {make: demo-talos, minutes: 2}
