@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sync/atomic"
 	"syscall"
+	"time"
 )
 
 // ErrForbidden says that an address is closed to this process by [Restrict].
@@ -66,8 +67,17 @@ func CheckHost(host string) error {
 
 // Fenced has a dialer keep to what [Restrict] leaves open. Each address is checked when it is
 // connected to: what DNS said before does not count.
+//
+// Its connections also end when their peer has vanished: after the dialer's keepalive probes, or else
+// after a minute. Probes alone stop while data is unacknowledged, and gRPC and HTTP/2 would send all
+// retries through the dead connection for 15 minutes.
 func Fenced(d net.Dialer) *net.Dialer {
-	d.Control = func(_, address string, _ syscall.RawConn) error {
+	silence := time.Minute
+	if probes := d.KeepAliveConfig; probes.Enable {
+		silence = probes.Idle + time.Duration(probes.Count)*probes.Interval
+	}
+	d.Control = func(_, address string, conn syscall.RawConn) error {
+		limitSilence(conn, silence)
 		at, err := netip.ParseAddrPort(address)
 		if err != nil && fence.Load() != nil {
 			return fmt.Errorf("%w: %w", ErrForbidden, err)
