@@ -24,7 +24,12 @@ const lockSeconds = 30
 func (c *Client) Lock(ctx context.Context) (unlock func() error, err error) {
 	ctx, cancel := context.WithTimeout(ctx, c.options.CallTimeout)
 	defer cancel()
-	session, err := concurrency.NewSession(c.etcd, concurrency.WithTTL(lockSeconds))
+	// A session would request its lease with the client's context, which outlasts this call.
+	lease, err := c.etcd.Grant(ctx, lockSeconds)
+	if err != nil {
+		return nil, fmt.Errorf("request a lease for the membership lock: %w", err)
+	}
+	session, err := concurrency.NewSession(c.etcd, concurrency.WithTTL(lockSeconds), concurrency.WithLease(lease.ID))
 	if err != nil {
 		return nil, fmt.Errorf("open a session for the membership lock: %w", err)
 	}
