@@ -91,6 +91,9 @@ func Describe(e *v1alpha1.Etcd) string {
 	return text
 }
 
+// keepAlive is what docs/etcd/connect.md advises. Without it, a client stays with a member whose node has vanished.
+const keepAlive = 10 * time.Second
+
 // Connect makes a client that goes through the Etcd's Service, as an application does.
 func (e Etcd) Connect(ctx context.Context) (*clientv3.Client, error) {
 	if e.direct != nil {
@@ -102,6 +105,9 @@ func (e Etcd) Connect(ctx context.Context) (*clientv3.Client, error) {
 	}
 	port := strconv.Itoa(int(service.Spec.Ports[0].Port))
 	dial := func(ctx context.Context, _ string) (net.Conn, error) { // this machine does not know the Service's name
+		// The Service leads to a dead node's member until Kubernetes has given up on the node.
+		ctx, cancel := context.WithTimeout(ctx, putTimeout)
+		defer cancel()
 		return e.Cluster.Dial(ctx, net.JoinHostPort(service.Spec.ClusterIP, port))
 	}
 	user := ""
@@ -111,7 +117,7 @@ func (e Etcd) Connect(ctx context.Context) (*clientv3.Client, error) {
 	c, err := clientv3.New(clientv3.Config{
 		Username: user, Password: e.Password, DialTimeout: e.loginTimeout(), MaxCallSendMsgSize: 16 << 20,
 		Endpoints: []string{net.JoinHostPort(e.Name+"."+e.Namespace+".svc", port)}, TLS: e.TLS, Logger: zap.NewNop(),
-		DialOptions: []grpc.DialOption{grpc.WithContextDialer(dial)},
+		DialOptions: []grpc.DialOption{grpc.WithContextDialer(dial)}, DialKeepAliveTime: keepAlive, DialKeepAliveTimeout: keepAlive,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("connect to %s: %w", e.Name, err)

@@ -22,7 +22,8 @@ func (c *Cluster) find(node string) (*machine, error) {
 	return c.nodes[i], nil
 }
 
-// Kill takes the power from a node: everything on it ends at once, and nobody is told.
+// Kill takes the power from a node: everything on it ends at once. The kernel usually still closes the
+// node's connections, unless Partition was called first.
 func (c *Cluster) Kill(node string) error {
 	m, err := c.find(node)
 	if err != nil {

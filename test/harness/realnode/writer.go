@@ -21,6 +21,7 @@ type Writer struct {
 	client *clientv3.Client
 	acked  atomic.Int64
 	pause  atomic.Int64
+	member atomic.Uint64
 	last   atomic.Value // the last refusal, as text
 	cancel context.CancelFunc
 	done   chan struct{}
@@ -60,7 +61,8 @@ func (w *Writer) run(ctx context.Context) {
 		}
 		put, stop := context.WithTimeout(ctx, putTimeout)
 		// One that failed is written again: only what was acknowledged counts.
-		if _, err := w.client.Put(put, fmt.Sprintf("%s%08d", writerPrefix, w.acked.Load()), "there"); err == nil {
+		if r, err := w.client.Put(put, fmt.Sprintf("%s%08d", writerPrefix, w.acked.Load()), "there"); err == nil {
+			w.member.Store(r.Header.GetMemberId())
 			w.pause.Store(max(w.pause.Load(), int64(time.Since(acked))))
 			acked = time.Now()
 			w.acked.Add(1)
@@ -95,6 +97,9 @@ func (w *Writer) connect(ctx context.Context) (_ *clientv3.Client, err error) {
 
 // Acknowledged is how many keys are written by now.
 func (w *Writer) Acknowledged() int { return int(w.acked.Load()) }
+
+// Member returns the ID of the member that acknowledged the last key.
+func (w *Writer) Member() uint64 { return w.member.Load() }
 
 // LongestPause is the longest time between two acknowledged writes since it was last asked for.
 func (w *Writer) LongestPause() time.Duration { return time.Duration(w.pause.Swap(0)) }

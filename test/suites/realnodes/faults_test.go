@@ -10,6 +10,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
@@ -17,6 +18,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/test/harness/cluster"
 	"github.com/quorate/quorate/test/harness/realnode"
 )
@@ -112,12 +114,15 @@ func wantEvictableByAutoscaler(t *testing.T, pod *corev1.Pod) {
 	}
 }
 
-// A node loses its power. Writes go on, and when the power is back the cluster heals by itself.
+// The node of the client's member loses its power, and closes no connection. Writes go on, and when
+// the power is back the cluster heals by itself.
 func TestANodeLosesPower(t *testing.T) {
 	e := orders(t)
 	w := written(t, e)
-	node := member(t, e, 0).Spec.NodeName
-	must(t, shared.Kill(node))
+	node := nodeOfMember(t, e, w.Member())
+	_, err := shared.Partition(t.Context(), node) // PowerOn connects the node again.
+	must(t, err)
+	powerOn := cutPower(t, node)
 	goesOn(t, w, 50)
 	must(t, cluster.Until(within(t, limit), "the member to be told ill", func(ctx context.Context) error {
 		got, err := e.Get(ctx)
@@ -132,10 +137,39 @@ func TestANodeLosesPower(t *testing.T) {
 		}
 		return nil
 	}))
-	must(t, shared.PowerOn(node))
-	must(t, shared.WaitReady(within(t, limit), node))
+	powerOn()
 	must(t, e.WaitSettled(within(t, limit), 3))
 	goesOn(t, w, 50)
+}
+
+func nodeOfMember(t *testing.T, e realnode.Etcd, id uint64) string {
+	t.Helper()
+	got, err := e.Get(t.Context())
+	must(t, err)
+	for _, m := range got.Status.Members {
+		if m.ID == etcd.FormatID(id) {
+			return kubectl(t, "get", "pod", m.Name, "-o", "jsonpath={.spec.nodeName}")
+		}
+	}
+	t.Fatalf("no member has the ID %x: %+v", id, got.Status.Members)
+	return ""
+}
+
+// cutPower turns a node off until powerOn is called or the test ends, so that a failure does not spread to later tests.
+func cutPower(t *testing.T, node string) (powerOn func()) {
+	t.Helper()
+	must(t, shared.Kill(node))
+	powerOn = sync.OnceFunc(func() {
+		ctx, cancel := context.WithTimeout(context.Background(), limit)
+		defer cancel()
+		if err := shared.PowerOn(node); err != nil {
+			t.Error(err)
+		} else if err := shared.WaitReady(ctx, node); err != nil {
+			t.Error(err)
+		}
+	})
+	t.Cleanup(powerOn)
+	return powerOn
 }
 
 // A node dies that has no member, but one of DNS's two replicas: half of all names go unanswered
@@ -144,13 +178,7 @@ func TestHalfOfDNSIsLost(t *testing.T) {
 	e := orders(t)
 	w := written(t, e)
 	node := dnsWithoutMember(t, e)
-	must(t, shared.Kill(node))
-	t.Cleanup(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), limit)
-		defer cancel()
-		must(t, shared.PowerOn(node))
-		must(t, shared.WaitReady(ctx, node))
-	})
+	cutPower(t, node)
 	must(t, cluster.Until(within(t, limit), node+" to be given up", func(ctx context.Context) error {
 		got, err := e.Get(ctx)
 		if err != nil {
