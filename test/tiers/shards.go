@@ -30,12 +30,6 @@ func Shard[T any](t testing.TB, cases []T) []T {
 	return part
 }
 
-// ShardSize returns how many of n cases Shard would select.
-func ShardSize(t testing.TB, n int) int {
-	t.Helper()
-	return len(Shard(t, make([]struct{}, n)))
-}
-
 func parseShard(text string) (index, count int, err error) {
 	if text == "" {
 		return 1, 1, nil

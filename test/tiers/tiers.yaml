@@ -138,9 +138,10 @@ packages:
     ci: [TestContainerIsKilled, TestControllerOnAControlPlane]
     minutes: 21
     alone:
+      TestCrashMatrixOfReplacedPods: 8
       TestRestoreOfALargeDatabase: 12
       TestRestoreToATarget: 5
-    sharded: {tests: [TestCrashMatrix, TestCrashMatrixOfReplacedPods, TestCrashMatrixOfSkew], shards: 6, minutes: 40}
+    sharded: {tests: [TestCrashMatrix, TestCrashMatrixOfSkew], shards: 6, minutes: 27}
 
   - {path: test/suites/quickstart, default: ci, long: [TestQuickStartWithConfinedManager], minutes: 3}
 

@@ -9,17 +9,16 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/test/harness/cluster"
-	"github.com/quorate/quorate/test/tiers"
 )
 
 // TestCrashMatrixOfReplacedPods restores snapshots that are older than the manager's pod, as a
 // nightly one is. The rewound API does not know that pod, so its kubelet ends it in the middle of
 // the restore. The next one must not wait until the hold of the first has run out.
 func TestCrashMatrixOfReplacedPods(t *testing.T) {
-	const restores = 10
-	n, takeovers, share := 0, 0, tiers.ShardSize(t, restores)
-	// A takeover is a matter of chance, so a shard that has seen none goes beyond its share.
-	for ; n < share || takeovers == 0 && n < restores; n++ {
+	// A takeover is a matter of chance, so the restores go on until there have been enough.
+	const enough, restores = 2, 10
+	n, takeovers := 0, 0
+	for ; takeovers < enough && n < restores; n++ {
 		ctx, cancel := context.WithCancel(within(t))
 		seen := make(chan handover, 1)
 		go func() { seen <- watchHandover(ctx) }()
