@@ -3,6 +3,7 @@ package fakenode
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -22,36 +23,46 @@ func (k *Kubelets) register(ctx context.Context) error {
 	if err := k.beat(ctx, name); err != nil {
 		return err
 	}
-	return k.report(ctx)
+	return k.report(ctx, name)
 }
 
-// report writes the status of the Node of a kubelet alone. Elsewhere nobody does, and
-// the Lease is all that there is. A Node that was deleted is not made again before
-// the kubelet's next start.
-func (k *Kubelets) report(ctx context.Context) error {
-	if k.options.Kubelet == nil {
-		return nil
+// report writes the status of a Node. A kubelet alone always does. For other nodes the Lease is enough,
+// until the node controller has given up on them. A Node that was deleted is not made again before the
+// kubelet's next start.
+func (k *Kubelets) report(ctx context.Context, name string) error {
+	kubelet := k.options.Kubelet
+	if kubelet == nil {
+		if cached, err := k.world().nodes.Get(name); err != nil || !givenUp(cached) {
+			return err
+		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	nodes := k.client.CoreV1().Nodes()
-	found, err := nodes.Get(ctx, k.options.Nodes[0], metav1.GetOptions{})
+	node, err := nodes.Get(ctx, name, metav1.GetOptions{})
 	if err == nil {
-		ready(found, k.options.Kubelet)
-		_, err = nodes.UpdateStatus(ctx, found, metav1.UpdateOptions{})
+		if kubelet != nil {
+			node.Status.NodeInfo = kubelet.Info
+			node.Status.Addresses = []corev1.NodeAddress{
+				{Type: corev1.NodeInternalIP, Address: kubelet.Address}, {Type: corev1.NodeHostName, Address: name},
+			}
+		}
+		markReady(node)
+		_, err = nodes.UpdateStatus(ctx, node, metav1.UpdateOptions{})
 	}
 	if err != nil {
-		return fmt.Errorf("report the status of node %s: %w", k.options.Nodes[0], err)
+		return fmt.Errorf("report the status of node %s: %w", name, err)
 	}
 	return nil
 }
 
-// ready puts in what a kubelet knows of its node.
-func ready(n *corev1.Node, kubelet *Kubelet) {
-	n.Status.NodeInfo = kubelet.Info
-	n.Status.Addresses = []corev1.NodeAddress{
-		{Type: corev1.NodeInternalIP, Address: kubelet.Address}, {Type: corev1.NodeHostName, Address: n.Name},
-	}
+func givenUp(n *corev1.Node) bool {
+	return slices.ContainsFunc(n.Status.Conditions, func(c corev1.NodeCondition) bool {
+		return c.Type == corev1.NodeReady && c.Status == corev1.ConditionUnknown
+	})
+}
+
+func markReady(n *corev1.Node) {
 	now := metav1.Now()
 	fresh := corev1.NodeCondition{
 		Type: corev1.NodeReady, Status: corev1.ConditionTrue, Reason: "KubeletReady", Message: "kubelet is posting ready status",

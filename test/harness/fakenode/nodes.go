@@ -3,7 +3,6 @@ package fakenode
 import (
 	"context"
 	"fmt"
-	"slices"
 	"sync"
 	"time"
 
@@ -58,24 +57,17 @@ func newNode(name string, number int) *corev1.Node {
 		corev1.ResourceCPU: resource.MustParse("64"), corev1.ResourceMemory: resource.MustParse("256Gi"),
 		corev1.ResourcePods: resource.MustParse("110"),
 	}
-	return &corev1.Node{
+	node := &corev1.Node{
 		ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{
 			corev1.LabelHostname: name, corev1.LabelOSStable: "linux",
 		}},
 		Status: corev1.NodeStatus{
 			Capacity: size, Allocatable: size,
-			Addresses:  []corev1.NodeAddress{{Type: corev1.NodeInternalIP, Address: nodeAddress(number)}, {Type: corev1.NodeHostName, Address: name}},
-			Conditions: readyConditions(),
+			Addresses: []corev1.NodeAddress{{Type: corev1.NodeInternalIP, Address: nodeAddress(number)}, {Type: corev1.NodeHostName, Address: name}},
 		},
 	}
-}
-
-func readyConditions() []corev1.NodeCondition {
-	now := metav1.Now()
-	return []corev1.NodeCondition{{
-		Type: corev1.NodeReady, Status: corev1.ConditionTrue, Reason: "KubeletReady",
-		LastHeartbeatTime: now, LastTransitionTime: now,
-	}}
+	markReady(node)
+	return node
 }
 
 // nodeAddress is one that nothing is sent to.
@@ -114,29 +106,9 @@ func (k *Kubelets) keepAlive(ctx context.Context, name string) {
 		// The next one is in time if this one failed: an API server may be away.
 		if !k.silent(name) {
 			_ = k.beat(ctx, name)
-			_ = k.report(ctx)
-			_ = k.restoreReady(ctx, name)
+			_ = k.report(ctx, name)
 		}
 	}
-}
-
-// restoreReady reports a node as ready after the node controller has given up on it. A renewed Lease does not do that.
-func (k *Kubelets) restoreReady(ctx context.Context, name string) error {
-	if k.options.Kubelet != nil { // report has written the status.
-		return nil
-	}
-	node, err := k.world().nodes.Get(name)
-	if err != nil || !slices.ContainsFunc(node.Status.Conditions, func(c corev1.NodeCondition) bool {
-		return c.Type == corev1.NodeReady && c.Status == corev1.ConditionUnknown
-	}) {
-		return err
-	}
-	ctx, cancel := context.WithTimeout(ctx, callTimeout)
-	defer cancel()
-	node = node.DeepCopy()
-	node.Status.Conditions = readyConditions()
-	_, err = k.client.CoreV1().Nodes().UpdateStatus(ctx, node, metav1.UpdateOptions{})
-	return err
 }
 
 func (k *Kubelets) beat(ctx context.Context, name string) error {

@@ -145,14 +145,12 @@ func (p *plant) podUIDs() map[string]string {
 	return out
 }
 
-// passes makes the controller look at the Etcd a number of times, each told by an
-// annotation, and waits until each was seen.
+// passes makes the controller reconcile a number of new generations, and waits for each.
 func (p *plant) passes(n int) {
 	p.t.Helper()
-	for i := range n {
+	for range n {
 		// The deadline must differ from that of an earlier call, or there is no new generation to wait for.
-		patch := fmt.Appendf(nil, `{"metadata":{"annotations":{"example.com/look":"%d"}},"spec":{"progressDeadlineSeconds":%d}}`, i, 601+p.get().Generation)
-		must(p.t, admin.Patch(p.t.Context(), p.get(), client.RawPatch("application/merge-patch+json", patch)))
+		p.change(fmt.Sprintf(`{"progressDeadlineSeconds":%d}`, 601+p.get().Generation))
 		p.until("the controller to look again", func(e *v1alpha1.Etcd) error {
 			if e.Status.ObservedGeneration != e.Generation {
 				return errNotYet

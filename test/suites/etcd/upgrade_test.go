@@ -1,6 +1,7 @@
 package etcd
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -27,29 +28,29 @@ func (p *plant) refuses(version, rule, instead string) {
 // runsEverywhere waits until all members report a release, and etcd has raised its own.
 func (p *plant) runsEverywhere(version, cluster string) {
 	p.t.Helper()
-	p.until("etcd "+version+" in all members", func(e *v1alpha1.Etcd) error {
-		for _, m := range e.Status.Members {
-			if string(m.Version) != version {
-				return fmt.Errorf("%w: %s runs %q", errNotYet, m.Name, m.Version)
-			}
+	p.until("etcd "+version+" in all members", func(e *v1alpha1.Etcd) error { return hasVersions(e, version, cluster) })
+}
+
+func hasVersions(e *v1alpha1.Etcd, version, cluster string) error {
+	for _, m := range e.Status.Members {
+		if string(m.Version) != version {
+			return fmt.Errorf("%w: %s runs %q", errNotYet, m.Name, m.Version)
 		}
-		if string(e.Status.Version) != version || string(e.Status.ClusterVersion) != cluster {
-			return fmt.Errorf("%w: version %q, cluster version %q", errNotYet, e.Status.Version, e.Status.ClusterVersion)
-		}
-		return nil
-	})
+	}
+	if string(e.Status.Version) != version || string(e.Status.ClusterVersion) != cluster {
+		return fmt.Errorf("%w: version %q, cluster version %q", errNotYet, e.Status.Version, e.Status.ClusterVersion)
+	}
+	return nil
 }
 
 // arrives waits until a change of the release has nothing left to do.
 func (p *plant) arrives(release string) {
 	p.t.Helper()
-	p.runsEverywhere(release, release[:4]+"0")
-	p.until("the end of the change", func(e *v1alpha1.Etcd) error {
-		// After a canceled downgrade, etcd takes some seconds to raise the cluster version again.
-		if e.Status.Downgrade != "" || string(e.Status.ClusterVersion) != release[:4]+"0" {
+	p.until("the end of the change to "+release, func(e *v1alpha1.Etcd) error {
+		if e.Status.Downgrade != "" {
 			return errNotYet
 		}
-		return settledAt(e, int(*e.Spec.Replicas))
+		return errors.Join(hasVersions(e, release, release[:4]+"0"), settledAt(e, int(*e.Spec.Replicas)))
 	})
 }
 
