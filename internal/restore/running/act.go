@@ -123,7 +123,7 @@ func (r *run) call(ctx context.Context, client restore.NodeClient, a restoring.A
 		}
 		r.leaving = r.Clock.Now().Add(talos.LeaveNeeds)
 		err := client.Leave(ctx)
-		if ctx.Err() == nil {
+		if ctx.Err() == nil && !errors.Is(err, talos.ErrUnreachable) {
 			r.leaving = time.Time{}
 		}
 		return err

@@ -2,6 +2,7 @@ package running
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"testing"
 	"testing/synctest"
@@ -10,6 +11,8 @@ import (
 	"github.com/go-logr/logr"
 	"k8s.io/utils/clock"
 
+	"github.com/quorate/quorate/guard/restoring"
+	"github.com/quorate/quorate/internal/restore"
 	"github.com/quorate/quorate/internal/talos"
 )
 
@@ -67,4 +70,24 @@ func TestHoldOutlastsALeave(t *testing.T) {
 			t.Errorf("the hold ends at %v, %v; want it to be over", is.Owner.Expires, err)
 		}
 	})
+}
+
+// leaver is a node whose request to leave etcd ends with err.
+type leaver struct {
+	restore.NodeClient
+	err error
+}
+
+func (leaver) ForfeitLeadership(context.Context) error { return nil }
+func (l leaver) Leave(context.Context) error           { return l.err }
+
+// A node goes on leaving when the connection to it breaks.
+func TestUnansweredLeaveStaysOpen(t *testing.T) {
+	for err, want := range map[error]bool{nil: false, errors.New("refused"): false, fmt.Errorf("leave: %w", talos.ErrUnreachable): true} {
+		r := &run{Job: &Job{Clock: clock.RealClock{}}}
+		_ = r.call(t.Context(), leaver{err: err}, restoring.Act{Kind: restoring.ActLeave}, restore.Node{})
+		if open := !r.leaving.IsZero(); open != want {
+			t.Errorf("after %v, the node may still be leaving: %t, want %t", err, open, want)
+		}
+	}
 }
