@@ -7,7 +7,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// limitSilence has the kernel end a connection whose peer has acknowledged nothing for the given time.
+// limitSilence has the kernel end a connection whose peer has acknowledged nothing, or accepted no
+// more data, for the given time.
 func limitSilence(conn syscall.RawConn, limit time.Duration) {
 	// Some sandboxes lack the option. The deadline of each call still applies there.
 	_ = conn.Control(func(fd uintptr) {

@@ -33,8 +33,8 @@ func TestCrashMatrixOfReplacedPods(t *testing.T) {
 		}
 	}
 	t.Logf("%d restores, %d of them taken over by another pod", n, takeovers)
-	if takeovers == 0 {
-		t.Error("no pod was ended before its job was done, so nothing is shown")
+	if takeovers < enough {
+		t.Error("too few pods were ended before their job was done")
 	}
 }
 
