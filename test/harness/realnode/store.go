@@ -8,6 +8,10 @@ import (
 	"net"
 	"os"
 
+	corev1 "k8s.io/api/core/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/quorate/quorate/test/harness/cluster"
 	"github.com/quorate/quorate/test/harness/s3"
 )
 
@@ -54,7 +58,21 @@ func (c *Cluster) StartStore(ctx context.Context, identity string) error {
 	if err == nil && result.Code != 0 {
 		err = fmt.Errorf("wait for the object store: %s", result.Stderr)
 	}
-	return err
+	service := &corev1.Service{}
+	if err == nil {
+		err = c.Client.Get(ctx, client.ObjectKey{Namespace: "default", Name: "store"}, service)
+	}
+	if err != nil {
+		return err
+	}
+	// kube-proxy refuses connections for a moment after the pod has become ready.
+	return cluster.Until(ctx, "the object store's Service", func(ctx context.Context) error {
+		conn, err := c.Dial(ctx, net.JoinHostPort(service.Spec.ClusterIP, "7070"))
+		if err != nil {
+			return err
+		}
+		return conn.Close()
+	})
 }
 
 // Forward listens on this machine's loopback, and passes connections to an address in the cluster.
