@@ -60,14 +60,11 @@ func (p *product) install(ctx context.Context) (err error) {
 	if p.identity, err = age.GenerateX25519Identity(); err != nil {
 		return err
 	}
-	if err := errors.Join(p.nodes.StartStore(ctx, p.identity.String()), p.nodes.WaitManager(ctx)); err != nil {
+	store, err := p.nodes.StartStore(ctx, p.identity.String())
+	if err := errors.Join(err, p.nodes.WaitManager(ctx)); err != nil {
 		return err
 	}
-	service := &corev1.Service{}
-	if err := p.nodes.Client.Get(ctx, client.ObjectKey{Namespace: "default", Name: "store"}, service); err != nil {
-		return err
-	}
-	p.door, err = p.nodes.Forward(net.JoinHostPort(service.Spec.ClusterIP, "7070"))
+	p.door, err = p.nodes.Forward(store)
 	return err
 }
 

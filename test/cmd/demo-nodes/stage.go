@@ -103,7 +103,7 @@ func (s *stage) powerFails() script.Action {
 			return err
 		}
 		s.node = pod.Spec.NodeName
-		if err := s.cluster.Kill(s.node); err != nil {
+		if err := s.cluster.Kill(ctx, s.node); err != nil {
 			return err
 		}
 		return s.until(ctx, "the status to report the failure", func(e *v1alpha1.Etcd) bool {

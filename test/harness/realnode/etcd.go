@@ -188,7 +188,7 @@ func (e Etcd) HarmVolumes(ctx context.Context, harm func(dataDir string) error, 
 			e.Cluster.Client.Get(ctx, client.ObjectKey{Namespace: e.Namespace, Name: "data-" + name}, claim)); err != nil {
 			return err
 		}
-		if err := e.Cluster.Kill(pod.Spec.NodeName); err != nil {
+		if err := e.Cluster.Kill(ctx, pod.Spec.NodeName); err != nil {
 			return err
 		}
 		off = append(off, pod.Spec.NodeName)

@@ -22,11 +22,14 @@ func (c *Cluster) find(node string) (*machine, error) {
 	return c.nodes[i], nil
 }
 
-// Kill takes the power from a node: everything on it ends at once. The kernel usually still closes the
-// node's connections, unless Partition was called first.
-func (c *Cluster) Kill(node string) error {
+// Kill takes the power from a node: everything on it ends at once, and no connection is closed.
+func (c *Cluster) Kill(ctx context.Context, node string) error {
 	m, err := c.find(node)
 	if err != nil {
+		return err
+	}
+	// The host's kernel would close the connections of the ended processes. PowerOn connects the node again.
+	if _, err := c.Partition(ctx, node); err != nil {
 		return err
 	}
 	return m.powerOff()

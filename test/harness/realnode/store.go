@@ -43,16 +43,17 @@ stringData: {accessKeyID: %[1]s, secretAccessKey: %[2]s, identity: %[3]s}
 const StoreFields = `identityRef: {name: vault}, objectStore: {endpoint: "http://store.default.svc:7070", bucket: backups, credentialsRef: {name: vault}}`
 
 // StartStore runs an object store with one bucket, as pod and Service "store" with the Secret "vault".
-func (c *Cluster) StartStore(ctx context.Context, identity string) error {
+// It returns the address of the Service.
+func (c *Cluster) StartStore(ctx context.Context, identity string) (address string, _ error) {
 	binary, err := s3.Binary(ctx, os.Stderr)
 	if err != nil {
-		return err
+		return "", err
 	}
 	if err := c.LoadImage(ctx, Image{Name: "registry.example.com/store:v1", Entrypoint: "/versitygw", Files: []string{binary}}); err != nil {
-		return err
+		return "", err
 	}
 	if err := c.Apply(ctx, fmt.Sprintf(objectStore, s3.AccessKeyID, s3.SecretAccessKey, identity)); err != nil {
-		return err
+		return "", err
 	}
 	result, err := c.Kubectl(ctx, "", "wait", "--for=condition=Ready", "--timeout=2m", "pod/store")
 	if err == nil && result.Code != 0 {
@@ -63,11 +64,12 @@ func (c *Cluster) StartStore(ctx context.Context, identity string) error {
 		err = c.Client.Get(ctx, client.ObjectKey{Namespace: "default", Name: "store"}, service)
 	}
 	if err != nil {
-		return err
+		return "", err
 	}
+	address = net.JoinHostPort(service.Spec.ClusterIP, "7070")
 	// kube-proxy refuses connections for a moment after the pod has become ready.
-	return cluster.Until(ctx, "the object store's Service", func(ctx context.Context) error {
-		conn, err := c.Dial(ctx, net.JoinHostPort(service.Spec.ClusterIP, "7070"))
+	return address, cluster.Until(ctx, "the object store's Service", func(ctx context.Context) error {
+		conn, err := c.Dial(ctx, address)
 		if err != nil {
 			return err
 		}

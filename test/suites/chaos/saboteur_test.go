@@ -172,7 +172,7 @@ func (s *saboteur) outage(ctx context.Context) {
 }
 
 func (s *saboteur) cutPower(ctx context.Context, v victim) error {
-	if err := s.nodes.Kill(v.Spec.NodeName); err != nil {
+	if err := s.nodes.Kill(ctx, v.Spec.NodeName); err != nil {
 		return err
 	}
 	s.outage(ctx)
@@ -260,7 +260,7 @@ func (s *saboteur) deleteNode(ctx context.Context, v victim) error {
 	if err := s.nodes.TieVolume(ctx, pvc.Spec.VolumeName, node); err != nil {
 		return err
 	}
-	if err := errors.Join(s.nodes.Kill(node), admin.Delete(ctx, &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: node}})); err != nil {
+	if err := errors.Join(s.nodes.Kill(ctx, node), admin.Delete(ctx, &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: node}})); err != nil {
 		return err
 	}
 	if err := awaitHealthy(ctx, v.id); err != nil {

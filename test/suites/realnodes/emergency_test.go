@@ -53,20 +53,8 @@ func powerOff(t *testing.T, e realnode.Etcd) (nodes []string, got *v1alpha1.Etcd
 	t.Helper()
 	nodes = []string{member(t, e, 1).Spec.NodeName, member(t, e, 2).Spec.NodeName}
 	moveAwayFrom(t, nodes)
-	t.Cleanup(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), limit)
-		defer cancel()
-		for _, node := range nodes {
-			must(t, shared.PowerOn(node))
-		}
-		for _, node := range nodes {
-			must(t, shared.WaitReady(ctx, node))
-			kubectlLater(t, "uncordon", node)
-		}
-	})
-	for _, node := range nodes {
-		must(t, shared.Kill(node))
-	}
+	t.Cleanup(func() { kubectlLater(t, append([]string{"uncordon"}, nodes...)...) })
+	cutPower(t, nodes...)
 	must(t, cluster.Until(within(t, limit), "a command in the status", func(ctx context.Context) (err error) {
 		if got, err = e.Get(ctx); err == nil && strings.Count(got.Status.RecoveryCommand, "--without ") != len(nodes) {
 			err = fmt.Errorf("%w: %s", errNotYet, realnode.Describe(got))

@@ -4,6 +4,7 @@ package realnodes
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -119,10 +120,7 @@ func wantEvictableByAutoscaler(t *testing.T, pod *corev1.Pod) {
 func TestANodeLosesPower(t *testing.T) {
 	e := orders(t)
 	w := written(t, e)
-	node := nodeOfMember(t, e, w.Member())
-	_, err := shared.Partition(t.Context(), node) // PowerOn connects the node again.
-	must(t, err)
-	powerOn := cutPower(t, node)
+	powerOn := cutPower(t, nodeOfMember(t, e, w.Member()))
 	goesOn(t, w, 50)
 	must(t, cluster.Until(within(t, limit), "the member to be told ill", func(ctx context.Context) error {
 		got, err := e.Get(ctx)
@@ -148,27 +146,38 @@ func nodeOfMember(t *testing.T, e realnode.Etcd, id uint64) string {
 	must(t, err)
 	for _, m := range got.Status.Members {
 		if m.ID == etcd.FormatID(id) {
-			return kubectl(t, "get", "pod", m.Name, "-o", "jsonpath={.spec.nodeName}")
+			pod := &corev1.Pod{}
+			must(t, shared.Client.Get(t.Context(), client.ObjectKey{Namespace: e.Namespace, Name: m.Name}, pod))
+			return pod.Spec.NodeName
 		}
 	}
 	t.Fatalf("no member has the ID %x: %+v", id, got.Status.Members)
 	return ""
 }
 
-// cutPower turns a node off until powerOn is called or the test ends, so that a failure does not spread to later tests.
-func cutPower(t *testing.T, node string) (powerOn func()) {
+// cutPower turns nodes off until powerOn is called or the test ends, so that a failure does not spread to later tests.
+func cutPower(t *testing.T, nodes ...string) (powerOn func()) {
 	t.Helper()
-	must(t, shared.Kill(node))
+	var off []string
 	powerOn = sync.OnceFunc(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), limit)
 		defer cancel()
-		if err := shared.PowerOn(node); err != nil {
-			t.Error(err)
-		} else if err := shared.WaitReady(ctx, node); err != nil {
+		var errs []error
+		for _, node := range off {
+			errs = append(errs, shared.PowerOn(node))
+		}
+		for _, node := range off {
+			errs = append(errs, shared.WaitReady(ctx, node))
+		}
+		if err := errors.Join(errs...); err != nil {
 			t.Error(err)
 		}
 	})
 	t.Cleanup(powerOn)
+	for _, node := range nodes {
+		must(t, shared.Kill(t.Context(), node))
+		off = append(off, node)
+	}
 	return powerOn
 }
 

@@ -117,7 +117,8 @@ func startStore(t *testing.T) {
 	identity, err := age.GenerateX25519Identity()
 	must(t, err)
 	t.Cleanup(func() { kubectlLater(t, "delete", "--ignore-not-found", "pod/store", "service/store", "secret/vault") })
-	must(t, shared.StartStore(t.Context(), identity.String()))
+	_, err = shared.StartStore(t.Context(), identity.String())
+	must(t, err)
 }
 
 func TestSecuredEtcdIsUpgradedScaledRestoredAndRecovered(t *testing.T) {
