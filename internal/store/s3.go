@@ -184,6 +184,8 @@ func proxy(r *http.Request) (*url.URL, error) {
 func (o Options) retryer() aws.Retryer {
 	standard := retry.NewStandard(func(s *retry.StandardOptions) {
 		s.MaxAttempts, s.MaxBackoff, s.RateLimiter = o.Attempts, o.Backoff, ratelimit.None
+		// With the SDK's default of 50 ms, all attempts would fall into the same short outage.
+		s.BaseDelay = time.Second
 	})
 	return retry.AddWithErrorCodes(standard, codeConflict)
 }
