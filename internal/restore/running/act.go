@@ -7,7 +7,6 @@ import (
 	"io"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/quorate/quorate/guard/restoring"
 	"github.com/quorate/quorate/internal/base/parallel"
@@ -121,10 +120,11 @@ func (r *run) call(ctx context.Context, client restore.NodeClient, a restoring.A
 		if err := client.ForfeitLeadership(ctx); err != nil {
 			r.Log.Info("failed to transfer etcd leadership away from the controller's node", "why", err.Error())
 		}
+		earlier := r.leaving
 		r.leaving = r.Clock.Now().Add(talos.LeaveNeeds)
 		err := client.Leave(ctx)
 		if ctx.Err() == nil && !errors.Is(err, talos.ErrUnreachable) {
-			r.leaving = time.Time{}
+			r.leaving = earlier
 		}
 		return err
 	case restoring.ActReset:

@@ -11,6 +11,7 @@ import (
 	"github.com/go-logr/logr"
 	"k8s.io/utils/clock"
 
+	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard/restoring"
 	"github.com/quorate/quorate/internal/restore"
 	"github.com/quorate/quorate/internal/talos"
@@ -90,4 +91,35 @@ func TestUnansweredLeaveStaysOpen(t *testing.T) {
 			t.Errorf("after %v, the node may still be leaving: %t, want %t", err, open, want)
 		}
 	}
+}
+
+// The answer to a second request says nothing about the first.
+func TestRefusedLeaveKeepsAnEarlierOneOpen(t *testing.T) {
+	r := &run{Job: &Job{Clock: clock.RealClock{}}}
+	for _, err := range []error{talos.ErrUnreachable, errors.New("refused")} {
+		_ = r.call(t.Context(), leaver{err: err}, restoring.Act{Kind: restoring.ActLeave}, restore.Node{})
+	}
+	if r.leaving.IsZero() {
+		t.Error("the unanswered request is forgotten")
+	}
+}
+
+// Once etcd is recovered, the old cluster is gone, and an unanswered Leave must not delay the next process.
+func TestHoldIsReleasedOnceEtcdIsRecovered(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newPlay()
+		p.begin()
+		m, version, err := p.second("x", false).markers().Load(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		job := p.second(m.Owner.Identity, false)
+		job.Clock, job.Log = clock.RealClock{}, logr.Discard()
+		m.Step = v1alpha1.StepRejoining
+		h := hold{job: job, marker: m, version: version, leaving: time.Now().Add(talos.LeaveNeeds)}
+		h.release(t.Context())
+		if is, _, err := job.markers().Load(t.Context()); err != nil || is.Owner.Expires.After(time.Now()) {
+			t.Errorf("the hold ends at %v, %v; want it to be over", is.Owner.Expires, err)
+		}
+	})
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/base/pause"
 	"github.com/quorate/quorate/internal/restore"
@@ -121,11 +122,11 @@ func (h *hold) yield() {
 	h.marker.Owner.Expires = now.Add(yieldFor)
 }
 
-// release gives the hold up at once: this process does nothing any more. It stays as long
-// as a node may be leaving etcd yet, as it was asked to: nobody else is to act meanwhile.
+// release gives the hold up at once, because this process does nothing more. The hold stays while
+// a node may still be leaving the old etcd, which is gone once the restore has reached StepRejoining.
 func (h *hold) release(ctx context.Context) {
 	now := h.job.Clock.Now()
-	if now.Before(h.leaving) {
+	if now.Before(h.leaving) && h.marker.Step != v1alpha1.StepRejoining {
 		return
 	}
 	h.marker.Owner.Expires = now
