@@ -61,7 +61,7 @@ func outage(t *testing.T, e realnode.Etcd, round int) (lasts time.Duration, heal
 		kubectl(t, "delete", "pod", "--force", hit[0].Name, hit[1].Name)
 		return 0, func() { kubectl(t, "uncordon", "-l", "kubernetes.io/hostname") }
 	case 1:
-		each(shared.Kill)
+		each(func(node string) error { return shared.Kill(t.Context(), node) })
 		return time.Minute, func() { each(shared.PowerOn) }
 	}
 	partition := func(verb string) {
