@@ -85,6 +85,8 @@ func (c databaseConn) View(ctx context.Context) (*etcdclient.View, error) {
 	if err != nil {
 		return nil, err
 	}
+	c.d.l.answering.Lock()
+	defer c.d.l.answering.Unlock()
 	v.Alarms, v.Frozen, v.Revision = map[uint64][]string{}, c.d.frozen, max(v.Revision, c.d.viewRevision)
 	for id, alarm := range c.d.alarms {
 		v.Alarms[id] = []string{alarm.String()}

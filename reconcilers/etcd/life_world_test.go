@@ -60,7 +60,7 @@ type life struct {
 	// told is what the agents read, of that version.
 	told   *agent.Config
 	toldAt string
-	// answering lets one agent answer at a time. The controller asks them all at once.
+	// answering serializes the answers that change the world. The controller asks agents and members concurrently.
 	answering sync.Mutex
 	// nodes is how many nodes there are, or 0 for enough.
 	nodes int
