@@ -25,6 +25,7 @@ import (
 	"github.com/quorate/quorate/internal/base/pause"
 	"github.com/quorate/quorate/internal/snapshot/changes"
 	"github.com/quorate/quorate/internal/snapshot/recorder"
+	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/reconcilers/cycle"
 )
 
@@ -184,8 +185,12 @@ func (r *Reconciler) catchUp(ctx context.Context, second *secondPart) error {
 
 // retry repeats a call until it succeeds, or fails for good.
 func retry(ctx context.Context, call func(context.Context) error) error {
+	began := time.Now()
 	for wait := firstRetry; ; wait *= 2 {
-		if err := call(ctx); err == nil || errors.Is(err, recorder.ErrNeedsSnapshot) || wait > lastRetry || pause.For(ctx, wait) != nil {
+		err := call(ctx)
+		// The store's client spends seconds on its own attempts, which would prolong a write stop.
+		storeIsDown := errors.Is(err, store.ErrUnreachable) && time.Since(began) > 2*lastRetry
+		if err == nil || errors.Is(err, recorder.ErrNeedsSnapshot) || storeIsDown || wait > lastRetry || pause.For(ctx, wait) != nil {
 			return err
 		}
 	}
