@@ -22,8 +22,8 @@ import (
 // errCut is what a caller hears that is dead, or whose machine goes down.
 var errCut = status.Error(codes.Unavailable, "the connection is cut")
 
-// awayFor is how long the store is away: long against the pause between two looks (3 s).
-const awayFor = 5 * time.Second
+// awayFor is how long the store is away. It outlasts the attempts of one call, which take up to 7 s.
+const awayFor = 8 * time.Second
 
 // door sees each call of a restore to the outside, and has something go wrong at one.
 type door struct {
