@@ -32,6 +32,8 @@ type door struct {
 	wipes wipes
 	// command is the way out that the manager had named when it was struck.
 	command string
+	// ordered is closed once the request for the restore has been answered.
+	ordered chan struct{}
 
 	mu    sync.Mutex
 	count map[string]int
@@ -45,7 +47,7 @@ type door struct {
 
 // open begins to count.
 func open(t *testing.T, at point) *door {
-	d := &door{t: t, at: at, count: map[string]int{}, wipes: wipes{t: t, of: map[string]map[string]bool{}}}
+	d := &door{t: t, at: at, ordered: make(chan struct{}), count: map[string]int{}, wipes: wipes{t: t, of: map[string]map[string]bool{}}}
 	for _, n := range shared.Talos.Nodes() {
 		d.lifts = append(d.lifts, n.Fault(d.machine(n)))
 	}
@@ -65,10 +67,14 @@ func (d *door) close() {
 // comes counts a call, and tells whether it is the one.
 func (d *door) comes(call string) bool {
 	d.mu.Lock()
-	defer d.mu.Unlock()
 	d.count[call]++
 	here := !d.met && call == d.at.call && d.count[call] == d.at.nth
 	d.met = d.met || here
+	d.mu.Unlock()
+	if here {
+		// Backups call the store too. A fault at their call must not take the webhook from the request.
+		<-d.ordered
+	}
 	return here
 }
 

@@ -61,7 +61,9 @@ func try(t *testing.T, at point) (r *trial, end outcome) {
 	trials++
 	r = &trial{T: t, door: open(t, at), lineages: watchLineages(t), order: restoreworld.Order(fmt.Sprintf("trial-%d", trials), restoreworld.Backup, snapshot)}
 	defer r.door.close()
-	must(t, shared.Client.Create(ctx, r.order))
+	err = shared.Client.Create(ctx, r.order)
+	close(r.door.ordered)
+	must(t, err)
 	end = r.follow(ctx)
 	r.door.close()
 	r.check(end)
