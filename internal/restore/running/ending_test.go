@@ -47,27 +47,33 @@ func TestProcessThatIsToldToEnd(t *testing.T) {
 	}
 }
 
+// holdDuringLeave returns the hold of a restore whose request to leave etcd is unanswered.
+func holdDuringLeave(t *testing.T) *hold {
+	t.Helper()
+	p := newPlay()
+	p.begin()
+	m, version, err := p.second("x", false).markers().Load(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	job := p.second(m.Owner.Identity, false)
+	job.Clock, job.Log = clock.RealClock{}, logr.Discard()
+	return &hold{job: job, marker: m, version: version, leaving: time.Now().Add(talos.LeaveNeeds)}
+}
+
 // While a node may be leaving etcd yet, as the process asked it to, nobody else is to act: the
 // hold stays.
 func TestHoldOutlastsALeave(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := newPlay()
-		p.begin()
-		m, version, err := p.second("x", false).markers().Load(t.Context())
-		if err != nil {
-			t.Fatal(err)
-		}
-		until := m.Owner.Expires
-		job := p.second(m.Owner.Identity, false)
-		job.Clock, job.Log = clock.RealClock{}, logr.Discard()
-		h := hold{job: job, marker: m, version: version, leaving: time.Now().Add(talos.LeaveNeeds)}
+		h := holdDuringLeave(t)
+		until := h.marker.Owner.Expires
 		h.release(t.Context())
-		if is, _, err := job.markers().Load(t.Context()); err != nil || !is.Owner.Expires.Equal(until) {
+		if is, _, err := h.job.markers().Load(t.Context()); err != nil || !is.Owner.Expires.Equal(until) {
 			t.Errorf("the hold ends at %v, %v; want %v", is.Owner.Expires, err, until)
 		}
 		<-time.After(talos.LeaveNeeds)
 		h.release(t.Context())
-		if is, _, err := job.markers().Load(t.Context()); err != nil || is.Owner.Expires.After(time.Now()) {
+		if is, _, err := h.job.markers().Load(t.Context()); err != nil || is.Owner.Expires.After(time.Now()) {
 			t.Errorf("the hold ends at %v, %v; want it to be over", is.Owner.Expires, err)
 		}
 	})
@@ -107,18 +113,10 @@ func TestRefusedLeaveKeepsAnEarlierOneOpen(t *testing.T) {
 // Once etcd is recovered, the old cluster is gone, and an unanswered Leave must not delay the next process.
 func TestHoldIsReleasedOnceEtcdIsRecovered(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := newPlay()
-		p.begin()
-		m, version, err := p.second("x", false).markers().Load(t.Context())
-		if err != nil {
-			t.Fatal(err)
-		}
-		job := p.second(m.Owner.Identity, false)
-		job.Clock, job.Log = clock.RealClock{}, logr.Discard()
-		m.Step = v1alpha1.StepRejoining
-		h := hold{job: job, marker: m, version: version, leaving: time.Now().Add(talos.LeaveNeeds)}
+		h := holdDuringLeave(t)
+		h.marker.Step = v1alpha1.StepRejoining
 		h.release(t.Context())
-		if is, _, err := job.markers().Load(t.Context()); err != nil || is.Owner.Expires.After(time.Now()) {
+		if is, _, err := h.job.markers().Load(t.Context()); err != nil || is.Owner.Expires.After(time.Now()) {
 			t.Errorf("the hold ends at %v, %v; want it to be over", is.Owner.Expires, err)
 		}
 	})
