@@ -141,7 +141,6 @@ func (d *defragmenter) defragment(ctx context.Context) error {
 	}
 	// The record comes first. The call can stall this manager's API server and cost the manager its
 	// leadership, and the next manager must not repeat that for ever.
-	first := len(status.Members) == 0
 	status.Members = append(status.Members, etcd.FormatID(member.ID))
 	if err := d.cycle.writeStatus(ctx); err != nil {
 		return err
@@ -149,7 +148,7 @@ func (d *defragmenter) defragment(ctx context.Context) error {
 	if len(status.Members) == 0 {
 		return errors.New("the API server dropped status.defragmentation: apply the CRDs of this version")
 	}
-	if err := d.defragmentMember(ctx, member, first); removal.IsRefusal(err) { // The member keeps its turn.
+	if err := d.defragmentMember(ctx, member); removal.IsRefusal(err) { // The member keeps its turn.
 		status.Members = status.Members[:len(status.Members)-1]
 		return errors.Join(err, d.cycle.writeStatus(ctx))
 	} else if err != nil {
@@ -158,14 +157,15 @@ func (d *defragmenter) defragment(ctx context.Context) error {
 	return nil
 }
 
-func (d *defragmenter) defragmentMember(ctx context.Context, member guard.Member, first bool) error {
+func (d *defragmenter) defragmentMember(ctx context.Context, member guard.Member) error {
 	conn, err := d.connect(ctx, member)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = conn.Close() }()
-	// The API server compacts with a write, which a full database rejects.
-	if first && len(alarmed(d.cycle.view, etcdserverpb.AlarmType_NOSPACE)) > 0 {
+	// The API server compacts with a write, which a full database rejects. Each member is asked, because
+	// the call returns once that member has compacted, and a defragmentation would keep the history until then.
+	if len(alarmed(d.cycle.view, etcdserverpb.AlarmType_NOSPACE)) > 0 {
 		revision, err := d.cycle.actor.CompactHistory(ctx, conn)
 		if err != nil {
 			return err

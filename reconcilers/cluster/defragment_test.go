@@ -33,7 +33,7 @@ func (w *world) maintain(_ context.Context, o etcd.Options) (Maintainer, error) 
 func (c memberConn) Close() error { return nil }
 
 func (c memberConn) Compact(ctx context.Context) (int64, error) {
-	return 7, c.bounded(ctx, "etcd: compact", func() error { return nil })
+	return 7, c.bounded(ctx, fmt.Sprint("etcd: compact ", c.n), func() error { return nil })
 }
 
 func (c memberConn) Defragment(ctx context.Context) error {
@@ -134,14 +134,14 @@ func TestFullDatabase(t *testing.T) {
 		t.Errorf("the status is %+v", s)
 	}
 	w.configure("@weekly", "")
-	w.maintains("compact", "defragment 2", "defragment 3", "move leader", "defragment 1", "disarm")
+	w.maintains("compact 2", "defragment 2", "compact 3", "defragment 3", "compact 1", "move leader", "defragment 1", "disarm")
 	if w.readyReason() != v1alpha1.ReasonAsAsked {
 		t.Errorf("after the alarm, the reason is %s", w.readyReason())
 	}
 	w.alarms[2] = []string{"NOSPACE"}
 	w.maintains()
 	w.after(fullBackoff)
-	w.maintains("compact", "defragment 1", "defragment 3", "move leader", "defragment 2", "disarm")
+	w.maintains("compact 1", "defragment 1", "compact 3", "defragment 3", "compact 2", "move leader", "defragment 2", "disarm")
 }
 
 func TestDefragmentationStopsAtAFailure(t *testing.T) {
