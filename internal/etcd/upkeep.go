@@ -17,7 +17,7 @@ import (
 const upkeepTimeout = 75 * time.Second
 
 // Compact drops all history, and returns the revision that is left; 0 if there was none to drop.
-// Other members than the one that is asked may free their pages later.
+// Other members than the one that is asked may free their pages later; see RefreshSize.
 func (c *Client) Compact(ctx context.Context) (int64, error) {
 	ctx, cancel := context.WithTimeout(ctx, upkeepTimeout)
 	defer cancel()
@@ -33,6 +33,21 @@ func (c *Client) Compact(ctx context.Context) (int64, error) {
 		return 0, fmt.Errorf("compact: %w", c.reached(err))
 	}
 	return revision, nil
+}
+
+// RefreshSize makes the member at the client's endpoints report the space that compactions have freed.
+// etcd counts freed pages as in use until its next commit, and a full database has no writes to commit.
+// A read that is still open keeps the pages in use, so the caller repeats the call.
+//
+// A physical compaction waits for earlier ones and then commits, even if it is rejected. Revision -1
+// is always rejected as compacted, so no history is lost.
+func (c *Client) RefreshSize(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, c.options.CallTimeout)
+	defer cancel()
+	if _, err := c.etcd.Compact(ctx, -1, clientv3.WithCompactPhysical()); err != nil && !errors.Is(err, rpctypes.ErrCompacted) {
+		return fmt.Errorf("refresh the database's size: %w", c.reached(err))
+	}
+	return nil
 }
 
 // Defragment rewrites the database of the member at the client's endpoints, which serves nothing meanwhile.

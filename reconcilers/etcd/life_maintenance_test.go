@@ -19,6 +19,10 @@ type database struct {
 	// size is the file size by member ID, and inUse what all members use of it.
 	size  map[uint64]int64
 	inUse int64
+	// staleInUse is what a member reports instead of inUse until RefreshSize, by name.
+	staleInUse map[string]int64
+	// refreshes counts the calls of RefreshSize.
+	refreshes int
 	// alarms has the alarm of each member that has raised one.
 	alarms map[uint64]etcdserverpb.AlarmType
 	// compacted is the revision of the last compaction, and hashed lists the revisions that were hashed.
@@ -95,7 +99,7 @@ func (c databaseConn) View(ctx context.Context) (*etcdclient.View, error) {
 		if m.Healthy {
 			c.d.start(m)
 			v.Members[i].Version = cmp.Or(c.d.viewVersion, m.Version)
-			v.Members[i].DatabaseSize, v.Members[i].DatabaseInUse = max(c.d.size[m.ID], c.d.inUse), c.d.inUse
+			v.Members[i].DatabaseSize, v.Members[i].DatabaseInUse = max(c.d.size[m.ID], c.d.inUse), cmp.Or(c.d.staleInUse[m.Name], c.d.inUse)
 		}
 		v.Members[i].Healthy = m.Healthy && c.d.alarms[m.ID] != etcdserverpb.AlarmType_CORRUPT
 	}
@@ -118,6 +122,14 @@ func (c databaseConn) Hash(_ context.Context, revision int64) (hash uint32, comp
 }
 
 func (c databaseConn) HasKeys(context.Context, int64) (bool, error) { return !c.d.isEmpty, nil }
+
+func (c databaseConn) RefreshSize(context.Context) error {
+	c.d.l.answering.Lock()
+	defer c.d.l.answering.Unlock()
+	delete(c.d.staleInUse, c.member)
+	c.d.refreshes++
+	return nil
+}
 
 func (c databaseConn) Defragment(context.Context) error {
 	c.d.online++

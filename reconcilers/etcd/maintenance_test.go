@@ -3,6 +3,7 @@ package etcd
 import (
 	"errors"
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -10,6 +11,7 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/api/resource"
 
 	"github.com/quorate/quorate/api/v1alpha1"
@@ -63,6 +65,40 @@ func TestFullDatabaseIgnoresTheWindowButNotNever(t *testing.T) {
 		if l.wantDefragmented(want); want == 0 {
 			l.wantStatus("spec.etcd.defragmentation")
 		}
+	}
+}
+
+// Whoever has compacted a full database, only the member that was called reports the space that is free now.
+func TestFullDatabaseWithStaleSizes(t *testing.T) {
+	for _, mode := range []string{v1alpha1.CompactionPeriodic, v1alpha1.CompactionNever} {
+		t.Run(mode, func(t *testing.T) {
+			l, d := sparseLife(t, v1alpha1.Defragmentation{})
+			if mode == v1alpha1.CompactionNever {
+				l.edit(func(s *v1alpha1.EtcdSpec) { s.Etcd.AutoCompaction = &v1alpha1.AutoCompaction{Mode: mode} })
+				l.passFor(5 * time.Minute)
+			}
+			d.resize(256<<20, 5<<20)
+			d.staleInUse = map[string]int64{"main-1": 250 << 20, "main-2": 250 << 20}
+			d.alarms[l.seat(0).ID] = etcdserverpb.AlarmType_NOSPACE
+			l.passFor(3 * time.Minute)
+			l.wantDefragmented(3)
+			l.wantReady()
+		})
+	}
+}
+
+// The snapshot of an analysis would keep the freed pages in use, and delay the defragmentation.
+func TestAnalysisWaitsForFreshSizes(t *testing.T) {
+	l, d := sparseLife(t, v1alpha1.Defragmentation{})
+	d.resize(256<<20, 250<<20)
+	d.alarms[l.seat(0).ID] = etcdserverpb.AlarmType_NOSPACE
+	l.reconcileOnly(1)
+	if ready := meta.FindStatusCondition(l.etcd().Status.Conditions, v1alpha1.ConditionReady); d.refreshes != 3 || strings.Contains(ready.Message, "The quota is") {
+		l.fatal(fmt.Sprintf("after the first reconcile, %d members were refreshed, and the message is %q", d.refreshes, ready.Message))
+	}
+	l.reconcileOnly(5)
+	if l.wantStatus("The quota is"); d.refreshes != 3 {
+		l.fatal("the members were refreshed again at once")
 	}
 }
 

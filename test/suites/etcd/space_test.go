@@ -65,7 +65,8 @@ func (p *plant) fillWithKeys(words ...string) {
 
 func TestHistoryFillsTheQuota(t *testing.T) {
 	t.Parallel()
-	p := newPlant(t, 3, withSmallQuota)
+	// With a commit for each write, the files have almost no free pages when the alarm is raised.
+	p := newPlant(t, 3, withSmallQuota, func(e *v1alpha1.Etcd) { e.Spec.Etcd.Options = &v1alpha1.EtcdOptions{"backend-batch-limit": "1"} })
 	p.put("before")
 	p.fill(func() string { return "/one" })
 	full := time.Now()

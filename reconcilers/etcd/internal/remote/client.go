@@ -32,6 +32,7 @@ type Conn interface {
 // defragmented or downgraded.
 type Maintainer interface {
 	Compact(context.Context) (revision int64, err error)
+	RefreshSize(context.Context) error
 	Defragment(context.Context) error
 	Disarm(ctx context.Context, member uint64, alarm etcdserverpb.AlarmType) error
 	Downgrade(ctx context.Context, to string) error

@@ -16,6 +16,7 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/internal/base/format"
+	"github.com/quorate/quorate/internal/base/parallel"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/act"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/apply"
@@ -42,6 +43,8 @@ type Memory struct {
 	// compactedAt, failedAt and analyzedAt are when the history was last compacted, maintenance failed,
 	// and the database's contents were analyzed.
 	compactedAt, failedAt, analyzedAt time.Time
+	// refreshedAt is when the sizes of a full database were last refreshed because nothing could be defragmented.
+	refreshedAt time.Time
 	// analysis delivers the next Contents. It is nil unless the database is being analyzed.
 	analysis <-chan string
 	// sparseSince is since when a database file has been about half empty.
@@ -98,7 +101,7 @@ func (r *Reconciler) CompactAndDefragment(ctx context.Context) error {
 		memory.sparseSince = s.Clock.Now()
 	}
 	if memory.Failure = ""; !full {
-		memory.analyzedAt, memory.Contents, memory.analysis = time.Time{}, "", nil
+		memory.refreshedAt, memory.analyzedAt, memory.Contents, memory.analysis = time.Time{}, time.Time{}, "", nil
 		if !worthwhile || !isTimeToDefragment(s, memory.sparseSince) || s.Etcd.Status.ScaleOperation != nil || r.Out.ChangesHeld || r.Out.Activity.InProgress {
 			return nil
 		}
@@ -153,7 +156,16 @@ func (r *Reconciler) freeSpace(ctx context.Context, action *act.Action, full boo
 			return err
 		}
 	}
-	switch next, worthwhile := guard.NextToDefragment(s.View.Members, quota, full); {
+	next, worthwhile := guard.NextToDefragment(s.View.Members, quota, full)
+	// etcd or a user may have compacted, or a member was still compacting.
+	if last := memory.refreshedAt; crowded && !worthwhile && s.Clock.Since(last) >= freedWithin {
+		r.refreshSizes(ctx)
+		memory.refreshedAt = s.Clock.Now()
+		if last.IsZero() { // The snapshot of an analysis would delay a defragmentation that the new sizes call for.
+			return nil
+		}
+	}
+	switch {
 	case worthwhile && isDefragmentationOn(s):
 		return r.defragment(ctx, action, next, full)
 	case !crowded:
@@ -190,7 +202,26 @@ func (r *Reconciler) compact(ctx context.Context) (dropped bool, err error) {
 		}
 		return err
 	})
+	if dropped {
+		r.refreshSizes(ctx)
+	}
 	return dropped, err
+}
+
+// refreshSizes lets the next reconcile see what compactions have freed on each member. A failure is
+// only logged, because a member may take longer to compact than a call may wait.
+func (r *Reconciler) refreshSizes(ctx context.Context) {
+	members := r.State.View.Members
+	parallel.For(len(members), func(i int) {
+		m := members[i]
+		if !m.Healthy || m.Learner {
+			return
+		}
+		err := r.Remote.Maintain(ctx, m, func(m remote.Maintainer) error { return m.RefreshSize(ctx) })
+		if err != nil && !errors.Is(err, errors.ErrUnsupported) {
+			r.Out.Log.Info("cannot refresh the size of a database", "member", m.Label(), "why", err.Error())
+		}
+	})
 }
 
 func (r *Reconciler) disarm(ctx context.Context) error {
