@@ -169,6 +169,7 @@ func cutPower(t *testing.T, nodes ...string) (powerOn func()) {
 		for _, node := range off {
 			errs = append(errs, shared.WaitReady(ctx, node))
 		}
+		errs = append(errs, shared.WaitAfterPowerCut(ctx))
 		if err := errors.Join(errs...); err != nil {
 			t.Error(err)
 		}

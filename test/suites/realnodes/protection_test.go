@@ -173,7 +173,7 @@ func TestTerminatingPVCWithoutAQuorum(t *testing.T) {
 		"last-copy": func(t *testing.T, e realnode.Etcd) {
 			must(t, e.DestroyVolumes(t.Context(), "main-1", "main-2"))
 			awaitStatus(t, e, limit, "The data of main-1, main-2 is lost")
-			must(t, shared.WaitManager(within(t, limit)))
+			must(t, shared.WaitAfterPowerCut(within(t, limit)))
 			admitted(t, e, "delete pvc data-main-0 --wait=false")
 		},
 		// The quorum comes back by itself if the controller retains the volumes before the pods are gone.

@@ -165,7 +165,7 @@ func TestSecuredEtcdIsUpgradedScaledRestoredAndRecovered(t *testing.T) {
 		d := e.Status.Disks
 		return len(d) == 3 && d[0].State == v1alpha1.DiskEmpty && d[1].State == v1alpha1.DiskLog && d[2].State == v1alpha1.DiskEmpty
 	})
-	must(t, shared.WaitManager(within(t, limit)))
+	must(t, shared.WaitAfterPowerCut(within(t, limit)))
 	s.operate("recover", "kind: "+v1alpha1.OperationRecoverQuorum)
 	must(t, w.Check(within(t, limit)))
 }

@@ -103,7 +103,7 @@ func TestRestoreAfterAllVolumesAreDestroyed(t *testing.T) {
 	must(t, e.DestroyVolumes(t.Context(), "journal-0", "journal-1", "journal-2"))
 	must(t, w.Stop())
 	acknowledged := stopTiming()
-	must(t, shared.WaitManager(within(t, limit)))
+	must(t, shared.WaitAfterPowerCut(within(t, limit)))
 	must(t, cluster.Until(within(t, limit), "three empty volumes", func(ctx context.Context) error {
 		got, err := e.Get(ctx)
 		if err == nil && (len(got.Status.Disks) != 3 || slices.ContainsFunc(got.Status.Disks, func(d v1alpha1.MemberDisk) bool { return d.State != v1alpha1.DiskEmpty })) {
