@@ -47,6 +47,9 @@ func (s *stage) volumesFail() script.Action {
 		if err := s.etcd.DestroyVolumes(ctx, "orders-0", "orders-2"); err != nil {
 			return err
 		}
+		if err := s.cluster.WaitAfterPowerCut(ctx); err != nil {
+			return err
+		}
 		return s.until(ctx, "the status to report the lost volumes", func(e *v1alpha1.Etcd) bool {
 			return guard.PlanRecovery(e, v1alpha1.EtcdOperationSpec{Kind: v1alpha1.OperationRecoverQuorum}).Blocked == ""
 		})

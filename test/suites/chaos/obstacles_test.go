@@ -46,7 +46,7 @@ func (s *saboteur) obstruct(ctx context.Context, add func() (realnode.Obstacle, 
 		return err
 	}
 	defer func() { err = errors.Join(err, o.Remove(context.WithoutCancel(ctx))) }()
-	if err := patchSpec(ctx, templateEdit(e)); err != nil {
+	if err := patchSpecWithRetries(ctx, templateEdit(e)); err != nil {
 		return err
 	}
 	var until time.Time

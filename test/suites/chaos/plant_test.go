@@ -15,6 +15,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/test/harness/cluster"
 	"github.com/quorate/quorate/test/harness/world"
 )
 
@@ -89,6 +90,21 @@ func patchSpec(ctx context.Context, spec string) error {
 	e := &v1alpha1.Etcd{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: name}}
 	patch := fmt.Appendf(nil, `{"spec":%s}`, spec)
 	return admin.Patch(ctx, e, client.RawPatch("application/merge-patch+json", patch))
+}
+
+// patchSpecWithRetries repeats a patch while the API server cannot reach the webhook, which can be the case
+// for 90 seconds after an earlier fault's power cut. It does not repeat a refused patch.
+func patchSpecWithRetries(ctx context.Context, spec string) error {
+	var result error
+	err := cluster.UntilStable(ctx, "the webhook to answer", func(ctx context.Context) error {
+		err := patchSpec(ctx, spec)
+		if err != nil && strings.Contains(err.Error(), "failed calling webhook") {
+			return err
+		}
+		result = err
+		return nil
+	})
+	return errors.Join(err, result)
 }
 
 var errNotYet = errors.New("not yet")

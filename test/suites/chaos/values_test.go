@@ -62,9 +62,9 @@ func (s *saboteur) provokeComparison(ctx context.Context) error {
 		return err
 	}
 	if *e.Spec.Replicas == home && s.random.IntN(2) == 0 {
-		return scale(ctx, largest)
+		return patchSpecWithRetries(ctx, fmt.Sprintf(`{"replicas":%d}`, largest))
 	}
-	return patchSpec(ctx, templateEdit(e))
+	return patchSpecWithRetries(ctx, templateEdit(e))
 }
 
 // changeValue changes the canary on one member, calls then, and waits for the repair.
