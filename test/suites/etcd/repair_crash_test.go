@@ -26,9 +26,13 @@ func TestCrashMatrixOfRepairs(t *testing.T) {
 						last, _ := p.at(2)
 						victim := &mortal{at: -1, aim: aim, after: after}
 						reign(victim)
+						// One status write can record both the finding and the repair. The finding only gets
+						// a write of its own while the repair has to wait.
+						p.change(fmt.Sprintf(`{"autoRepair":%t}`, aim != "record a corrupt member"))
 						id := p.editDatabase(1, alterValue)
 						p.raiseCorrupt(id)
 						p.diesAt(victim)
+						p.change(`{"autoRepair":true}`)
 						reign(&mortal{at: -1})
 						p.repaired(id)
 						if a, _ := p.at(0); a.ID != first.ID {
