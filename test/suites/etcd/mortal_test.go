@@ -102,8 +102,17 @@ func (c mortalClient) Patch(ctx context.Context, o client.Object, p client.Patch
 	return c.m.call(named("patch", o), func() error { return c.Client.Patch(ctx, o, p, opts...) })
 }
 
+// markDryRun gives a dry run a name of its own, so that the controller does not die there instead of at the real call.
+func markDryRun(what string, dryRun []string) string {
+	if len(dryRun) > 0 {
+		return what + " (dry run)"
+	}
+	return what
+}
+
 func (c mortalClient) Create(ctx context.Context, o client.Object, opts ...client.CreateOption) error {
-	return c.m.call(named("create", o), func() error { return c.Client.Create(ctx, o, opts...) })
+	what := markDryRun(named("create", o), new(client.CreateOptions).ApplyOptions(opts).DryRun)
+	return c.m.call(what, func() error { return c.Client.Create(ctx, o, opts...) })
 }
 
 func (c mortalClient) Delete(ctx context.Context, o client.Object, opts ...client.DeleteOption) error {
@@ -111,7 +120,8 @@ func (c mortalClient) Delete(ctx context.Context, o client.Object, opts ...clien
 }
 
 func (c mortalClient) Apply(ctx context.Context, o runtime.ApplyConfiguration, opts ...client.ApplyOption) error {
-	return c.m.call("apply "+o.(interface{ GetKind() string }).GetKind(), func() error { return c.Client.Apply(ctx, o, opts...) })
+	what := markDryRun("apply "+o.(interface{ GetKind() string }).GetKind(), new(client.ApplyOptions).ApplyOptions(opts).DryRun)
+	return c.m.call(what, func() error { return c.Client.Apply(ctx, o, opts...) })
 }
 
 func (c mortalClient) Status() client.SubResourceWriter {
