@@ -6,8 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
 	"sync"
 	"testing"
@@ -22,7 +20,6 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard/rejoin"
 	"github.com/quorate/quorate/internal/etcd"
-	"github.com/quorate/quorate/internal/member/staged"
 )
 
 // death is a call at which the controller dies, and what else happens before the next one starts.
@@ -146,7 +143,7 @@ func (p *plant) meddle(what string, op *v1alpha1.EtcdOperation) {
 	case "a staging pod is killed":
 		must(p.t, admin.Delete(ctx, &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: p.ns, Name: p.stagingPod(1)}}, client.GracePeriodSeconds(0)))
 	case "a volume loses its staged data":
-		must(p.t, os.RemoveAll(filepath.Join(p.dataDir(1), staged.Dir)))
+		p.loseStagedData(1)
 	case "the operation is deleted":
 		must(p.t, admin.Delete(ctx, op))
 	case "the StatefulSet is deleted":

@@ -61,6 +61,13 @@ func (p *plant) watchUndisturbed() (check func()) {
 	}
 }
 
+// loseStagedData deletes the staged data under a running staging pod. The pod notices that and renames what is
+// left, which can make a plain os.RemoveAll fail.
+func (p *plant) loseStagedData(ordinal int) {
+	p.t.Helper()
+	must(p.t, staged.Remove(p.dataDir(ordinal)))
+}
+
 // untilNothingIsStaged waits until the staging pods and their data are gone.
 func (p *plant) untilNothingIsStaged(size int) {
 	p.t.Helper()
@@ -209,7 +216,7 @@ func TestRestoreWithoutStaging(t *testing.T) {
 			before: func(p *plant) { hold(client.ObjectKey{Namespace: p.ns, Name: p.stagingPod(0)}, true) },
 		},
 		"the manager cannot reach pod main-0-stage": {during: func(p *plant) { must(p.t, shared.Nodes.Halt(p.ns, p.stagingPod(0), "seed")) }},
-		"pod main-0-stage has failed":               {during: func(p *plant) { must(p.t, os.RemoveAll(filepath.Join(p.dataDir(0), staged.Dir))) }},
+		"pod main-0-stage has failed":               {during: func(p *plant) { p.loseStagedData(0) }},
 	} {
 		t.Run(why, func(t *testing.T) {
 			t.Parallel()
