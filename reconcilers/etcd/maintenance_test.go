@@ -68,6 +68,62 @@ func TestFullDatabaseIgnoresTheWindowButNotNever(t *testing.T) {
 	}
 }
 
+// raiseQuotaInRefusedTemplate raises the alarm, and a quota that the members do not get.
+func (l *life) raiseQuotaInRefusedTemplate(d *database) {
+	d.alarms[l.seat(0).ID] = etcdserverpb.AlarmType_NOSPACE
+	l.edit(func(s *v1alpha1.EtcdSpec) {
+		s.Etcd.Quota = new(resource.MustParse("400Mi"))
+		s.Pod = &v1alpha1.PodSettings{Labels: map[string]v1alpha1.LabelValue{"not a key": ""}}
+	})
+}
+
+// The members enforce the old quota until they restart, so the alarm returns with the next write.
+func TestAlarmStaysUntilALargerQuotaIsApplied(t *testing.T) {
+	l, d := sparseLife(t, v1alpha1.Defragmentation{})
+	d.resize(256<<20, 250<<20)
+	check := l.unchanged(0, 1, 2)
+	l.raiseQuotaInRefusedTemplate(d)
+	for range 10 {
+		l.passFor(time.Minute)
+		d.alarms[l.seat(0).ID] = etcdserverpb.AlarmType_NOSPACE
+	}
+	if got := l.events("Disarmed the NOSPACE alarm"); got != 1 || l.events("so the alarm may return") != 1 {
+		l.fatal(fmt.Sprintf("the alarm was disarmed %d times, want once and with a warning", got))
+	}
+	l.wantStatus("ERR_SYNC_RESOURCE")
+	check()
+
+	l.edit(func(s *v1alpha1.EtcdSpec) { s.Pod = nil })
+	l.passFor(10 * time.Minute)
+	if len(d.alarms) > 0 {
+		l.fatal("the alarm is still raised")
+	}
+	l.wantReady()
+}
+
+func TestAnalysisNamesAQuotaThatIsNotApplied(t *testing.T) {
+	l, d := sparseLife(t, v1alpha1.Defragmentation{})
+	d.resize(256<<20, 250<<20)
+	l.apiStore.podErr = errNoPods
+	l.edit(func(s *v1alpha1.EtcdSpec) { s.Etcd.Quota = new(resource.MustParse("400Mi")) })
+	for range 3 {
+		d.alarms[l.seat(0).ID] = etcdserverpb.AlarmType_NOSPACE
+		l.passFor(time.Minute)
+	}
+	l.wantStatus("The quota is 400 MiB once the members have restarted")
+}
+
+// An earlier manager has defragmented the members, so the size of their files says nothing about their quota.
+func TestAlarmOfASmallDatabaseIsDisarmedUnderAnUnknownQuota(t *testing.T) {
+	l, d := sparseLife(t, v1alpha1.Defragmentation{})
+	d.resize(100<<20, 100<<20)
+	l.raiseQuotaInRefusedTemplate(d)
+	l.passFor(3 * time.Minute)
+	if len(d.alarms) > 0 {
+		l.fatal("the alarm is still raised")
+	}
+}
+
 // Whoever has compacted a full database, only the member that was called reports the space that is free now.
 func TestFullDatabaseWithStaleSizes(t *testing.T) {
 	for _, mode := range []string{v1alpha1.CompactionPeriodic, v1alpha1.CompactionNever} {

@@ -218,18 +218,49 @@ func TestRestoreKeysLeavesLaterChangesAlone(t *testing.T) {
 
 func TestRestoreKeysStopsBeforeTheQuota(t *testing.T) {
 	t.Parallel()
-	p := newPlant(t, 1, withSmallQuota)
-	k := keyspace{p, p.client()}
-	revision := k.fill(360, 100<<10, 10) // The history keeps them, so they do not fit a second time.
-	planned := k.wipe()
-	p.quorate(fmt.Sprint("restore keys main --plan --prefix ", ordersPrefix, " --revision ", revision), 1, "too close to its quota")
-	if got := k.ends(k.order(revision, v1alpha1.KeysRestore{PlannedRevision: planned}), v1alpha1.PhasePaused, "too close to its quota"); got.Created == 0 || int(got.Created) != len(k.values()) {
-		t.Errorf("the counts are %+v, and there are %d keys", got, len(k.values()))
+	// The history keeps the deleted keys, so they do not fit a second time.
+	const keys = 360
+	prepare := func(t *testing.T) (k keyspace, revision, planned int64) {
+		p := newPlant(t, 1, withSmallQuota)
+		k = keyspace{p, p.client()}
+		revision = k.fill(keys, 100<<10, 10)
+		return k, revision, k.wipe()
 	}
-	k.do(clientv3.OpPut("a client", "can still write"))
-	if alarms, err := k.c.AlarmList(t.Context()); err != nil || len(alarms.Alarms) > 0 {
-		t.Errorf("the alarms are %v (%v)", alarms, err)
-	}
+	t.Run("the quota is too small", func(t *testing.T) {
+		t.Parallel()
+		k, revision, planned := prepare(t)
+		k.quorate(fmt.Sprint("restore keys main --plan --prefix ", ordersPrefix, " --revision ", revision), 1, "too close to its quota")
+		if got := k.ends(k.order(revision, v1alpha1.KeysRestore{PlannedRevision: planned}), v1alpha1.PhasePaused, "too close to its quota"); got.Created == 0 || int(got.Created) != len(k.values()) {
+			t.Errorf("the counts are %+v, and there are %d keys", got, len(k.values()))
+		}
+		k.do(clientv3.OpPut("a client", "can still write"))
+		if alarms, err := k.c.AlarmList(t.Context()); err != nil || len(alarms.Alarms) > 0 {
+			t.Errorf("the alarms are %v (%v)", alarms, err)
+		}
+	})
+	t.Run("a larger quota has not reached the members", func(t *testing.T) {
+		t.Parallel()
+		k, revision, planned := prepare(t)
+		// The API server refuses the new pod template, so the StatefulSet and the pod keep the old quota.
+		k.change(`{"etcd": {"quotaBackendBytes": 268435456}, "pod": {"tolerations": [{"key": "not a key", "operator": "Exists"}]}}`)
+		k.until("the larger quota in the status", func(e *v1alpha1.Etcd) error { return expect(e.Status.Space.Quota.String() == "256Mi") })
+		op := k.order(revision, v1alpha1.KeysRestore{PlannedRevision: planned})
+		const waiting = "quota is unknown"
+		k.until("the operation to wait or end", func(*v1alpha1.Etcd) error {
+			if err := admin.Get(t.Context(), client.ObjectKeyFromObject(op), op); err != nil {
+				return err
+			}
+			return expect(op.Ended() || strings.Contains(op.Status.Message, waiting))
+		})
+		if written := len(k.values()); op.Ended() || written > 0 {
+			t.Fatalf("the operation is %s after %d keys: %s", op.Status.Phase, written, op.Status.Message)
+		}
+
+		k.change(`{"pod": null}`)
+		if got := k.ends(op, v1alpha1.PhaseCompleted, ""); got.Created != keys {
+			t.Errorf("the counts are %+v", got)
+		}
+	})
 }
 
 // It stops the controllers, so it is not parallel.

@@ -124,6 +124,13 @@ func Quota(s *state.Observed) int64 {
 	return guard.FittingQuota(size)
 }
 
+// RunsWithQuota reports whether every existing pod has the options hash for a quota and the current spec. It does
+// not compare with the StatefulSet, which keeps its old template while an update is paused, held or refused.
+func RunsWithQuota(s *state.Observed, quota int64) bool {
+	wanted := render.StatefulSet(render.Params{Names: s.Names, Quota: quota}, 0).Spec.Template.Annotations[render.OptionsAnnotation]
+	return !slices.ContainsFunc(s.Pods, func(p corev1.Pod) bool { return p.Annotations[render.OptionsAnnotation] != wanted })
+}
+
 // WantsPDB reports whether the spec asks for a PodDisruptionBudget at the cluster's current size.
 func WantsPDB(s *state.Observed) bool {
 	mode := s.Etcd.Spec.PodDisruptionBudget

@@ -3,18 +3,14 @@ package keyrestore
 import (
 	"context"
 	"errors"
-	"fmt"
-	"slices"
 	"strings"
 	"time"
-
-	appsv1 "k8s.io/api/apps/v1"
-	corev1 "k8s.io/api/core/v1"
 
 	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/internal/base/format"
 	"github.com/quorate/quorate/internal/base/pause"
 	etcdclient "github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/desired"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/observe"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
@@ -88,23 +84,20 @@ func (b *budget) check(ctx context.Context) error {
 	return nil
 }
 
-// quota fails while the quota of a member is unknown, because its pod has older options.
+// quota returns status.space.quota. That is the desired value, so quota fails until every pod has restarted with it.
 func (j *job) quota(ctx context.Context) (int64, error) {
 	e, err := j.admit(ctx, true)
 	if err != nil {
 		return 0, err
 	}
-	s, set := &state.Observed{Etcd: e, Names: render.Names{Etcd: e}}, &appsv1.StatefulSet{}
-	if err := j.Live.Get(ctx, s.Names.Key(s.Names.StatefulSet()), set); err != nil {
-		return 0, fmt.Errorf("get the StatefulSet: %w", err)
-	}
+	s := &state.Observed{Etcd: e, Names: render.Names{Etcd: e}}
 	if err := observe.ReadPods(ctx, j.Cache, s); err != nil {
 		return 0, err
 	}
-	if e.Status.Space.Quota == nil || slices.ContainsFunc(s.Pods, func(p corev1.Pod) bool {
-		return p.Annotations[render.OptionsAnnotation] != set.Spec.Template.Annotations[render.OptionsAnnotation]
-	}) {
-		return 0, errors.New("the members' quota is unknown until they have restarted with the current options")
+	if e.Status.Space.Quota == nil || !desired.RunsWithQuota(s, e.Status.Space.Quota.Value()) {
+		return 0, errUnknownQuota
 	}
 	return e.Status.Space.Quota.Value(), nil
 }
+
+var errUnknownQuota = errors.New("the members' quota is unknown until they have restarted with the current options; see the Etcd's status")

@@ -34,6 +34,8 @@ const (
 	freedWithin = 15 * time.Second
 	// analyzeInterval is the time between two analyses of what fills the database.
 	analyzeInterval = 30 * time.Minute
+	// trialInterval is the time between two attempts to disarm the alarm while the members' quota is unknown.
+	trialInterval = 30 * time.Minute
 )
 
 // Memory is what maintenance keeps from one reconcile to the next. Others may read the exported fields.
@@ -58,6 +60,8 @@ type Memory struct {
 	defragmentsOnline bool
 	// fullSize is the largest database file since NOSPACE was raised, or 0 without that alarm.
 	fullSize int64
+	// triedAt is when the alarm was last disarmed to find out whether the members have room.
+	triedAt time.Time
 }
 
 // Reconciler has the maintenance steps for one reconcile.
@@ -170,6 +174,11 @@ func (r *Reconciler) freeSpace(ctx context.Context, action *act.Action, full boo
 		return r.defragment(ctx, action, next, full)
 	case !crowded:
 		return r.disarm(ctx)
+	case r.isTrialDue():
+		if err := r.disarm(ctx); err != nil {
+			return err
+		}
+		memory.triedAt = s.Clock.Now()
 	case memory.analysis != nil:
 		r.collectAnalysis(ctx, 0)
 	case s.Clock.Since(memory.compactedAt) >= freedWithin && s.Clock.Since(memory.analyzedAt) >= analyzeInterval:
@@ -179,12 +188,19 @@ func (r *Reconciler) freeSpace(ctx context.Context, action *act.Action, full boo
 	return nil
 }
 
+// isTrialDue is for a database that is crowded only by runningQuota's estimate. The estimate is too low if the
+// files were defragmented before this manager saw the alarm. If a trial is wrong, etcd raises the alarm again.
+// A restore holds all changes, and its repeated safety snapshot relies on an alarm that stays raised.
+func (r *Reconciler) isTrialDue() bool {
+	s, memory := r.State, r.Memory
+	return !r.Out.ChangesHeld && !guard.Crowded(largestMember(s).DatabaseSize, desired.Quota(s)) &&
+		s.Clock.Since(memory.compactedAt) >= freedWithin && s.Clock.Since(memory.triedAt) >= trialInterval
+}
+
 // runningQuota returns the quota that the members enforce. That of a pod with older options is unknown,
 // so the size at which the database was full stands for it.
 func runningQuota(s *state.Observed, fullSize int64) int64 {
-	if slices.ContainsFunc(s.Pods, func(p corev1.Pod) bool {
-		return p.Annotations[render.OptionsAnnotation] != s.Set.Spec.Template.Annotations[render.OptionsAnnotation]
-	}) && fullSize > 0 {
+	if fullSize > 0 && !desired.RunsWithQuota(s, desired.Quota(s)) {
 		return min(desired.Quota(s), fullSize)
 	}
 	return desired.Quota(s)
@@ -232,6 +248,10 @@ func (r *Reconciler) disarm(ctx context.Context) error {
 		}
 	}
 	r.Out.AgainWithin(state.RequeueImmediate)
-	r.Out.Inform(v1alpha1.EventAlarmDisarmed, fmt.Sprintf("Disarmed the NOSPACE alarm, and etcd accepts writes again. The database uses %s of its %s quota.", format.Bytes(largestMember(s).DatabaseSize), format.Bytes(desired.Quota(s))))
+	message := "Disarmed the NOSPACE alarm, and etcd accepts writes again. The database uses %s of its %s quota."
+	if !desired.RunsWithQuota(s, desired.Quota(s)) {
+		message = "Disarmed the NOSPACE alarm. The database uses %s. The members have not restarted with the current options, so the alarm may return below the quota of %s."
+	}
+	r.Out.Inform(v1alpha1.EventAlarmDisarmed, fmt.Sprintf(message, format.Bytes(largestMember(s).DatabaseSize), format.Bytes(desired.Quota(s))))
 	return nil
 }

@@ -71,23 +71,32 @@ func (c *closedInterlock) Wait(context.Context, string, string) (string, error) 
 func TestRunningQuota(t *testing.T) {
 	for _, tt := range []struct {
 		name           string
-		outdated       bool
+		template       int64
+		pods           [3]int64
 		fullSize, want int64
 	}{
-		{"all pods have the new quota", false, 100, 200},
-		{"a pod has the quota at which the database was full", true, 100, 100},
-		{"the database is not full", true, 0, 200},
+		{"all pods have the new quota", 200, [3]int64{200, 200, 200}, 100, 200},
+		{"a pod has the quota at which the database was full", 200, [3]int64{200, 200, 100}, 100, 100},
+		{"the StatefulSet has the old quota too", 100, [3]int64{100, 100, 100}, 100, 100},
+		{"the database is not full", 200, [3]int64{200, 200, 100}, 0, 200},
 	} {
 		s := healthy()
 		s.Etcd.Spec.Etcd.QuotaBackendBytes = new(int64(200))
-		for i := range s.Pods {
-			s.Pods[i].Annotations = s.Set.Spec.Template.Annotations
-		}
-		if tt.outdated {
-			s.Pods[2].Annotations = nil
+		s.Set = render.StatefulSet(render.Params{Names: s.Names, Quota: tt.template}, 3)
+		for i, quota := range tt.pods {
+			s.Pods[i].Annotations = render.StatefulSet(render.Params{Names: s.Names, Quota: quota}, 3).Spec.Template.Annotations
 		}
 		if got := runningQuota(s, tt.fullSize); got != tt.want {
 			t.Errorf("%s: got %d, want %d", tt.name, got, tt.want)
+		}
+	}
+}
+
+func TestNoTrialWhileChangesAreHeld(t *testing.T) {
+	for _, held := range []bool{false, true} {
+		r := &Reconciler{State: healthy(), Out: &state.Outcome{ChangesHeld: held}, Memory: &Memory{}}
+		if due := r.isTrialDue(); due == held {
+			t.Errorf("changes are held: %t, and a trial is due: %t", held, due)
 		}
 	}
 }

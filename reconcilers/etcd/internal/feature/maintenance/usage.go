@@ -53,6 +53,9 @@ const (
 func (r *Reconciler) startAnalysis(ctx context.Context) <-chan string {
 	s, worker, result := r.State, r.Worker, make(chan string, 1)
 	quota, namespace, m, log := format.Bytes(desired.Quota(s)), s.Etcd.Namespace, largestMember(s), r.Out.Log
+	if !desired.RunsWithQuota(s, desired.Quota(s)) {
+		quota += " once the members have restarted"
+	}
 	if worker == nil {
 		result <- fmt.Sprintf("The quota is %s.", quota)
 		return result
