@@ -109,9 +109,10 @@ func (a *azure) link(ctx context.Context, name string, valid time.Duration) (Lin
 	if err != nil {
 		return Link{}, fmt.Errorf("sign a URL for %s: %w", name, err)
 	}
-	return Link{a.blob(name).URL() + "?" + query.Encode(), a.options.CA}, nil
+	return Link{URL: a.blob(name).URL() + "?" + query.Encode(), CA: a.options.CA, Expires: values.ExpiryTime.Truncate(time.Second)}, nil
 }
 
+// sign gets a new delegation key for each SAS. That key lasts as long as the SAS, whenever the identity's token ends.
 func (a *azure) sign(ctx context.Context, values sas.BlobSignatureValues) (sas.QueryParameters, error) {
 	if a.key != nil {
 		return values.SignWithSharedKey(a.key)

@@ -131,15 +131,43 @@ func identityRegion(region string) string {
 func cloudIdentity(ctx context.Context, region string) (aws.Credentials, error) {
 	provider, ok := identities.Load(region)
 	if !ok {
-		c, err := config.LoadDefaultConfig(ctx, config.WithDefaultRegion(region), config.WithLogger(logging.Nop{}),
-			config.WithCredentialsCacheOptions(func(o *aws.CredentialsCacheOptions) { o.ExpiryWindow = renewBefore }))
+		made, err := newProvider(ctx, region, renewBefore)
 		if err != nil {
 			return aws.Credentials{}, err
 		}
-		provider, _ = identities.LoadOrStore(region, c.Credentials)
+		provider, _ = identities.LoadOrStore(region, made)
 	}
 	return provider.(aws.CredentialsProvider).Retrieve(ctx)
 }
+
+// newProvider returns a provider with an empty cache. It reports the end of credentials too early by the margin.
+func newProvider(ctx context.Context, region string, margin time.Duration) (aws.CredentialsProvider, error) {
+	c, err := config.LoadDefaultConfig(ctx, config.WithDefaultRegion(region), config.WithLogger(logging.Nop{}),
+		config.WithCredentialsCacheOptions(func(o *aws.CredentialsCacheOptions) { o.ExpiryWindow = margin }))
+	return c.Credentials, err
+}
+
+// credentialsUntil returns credentials that last until the given time, or else as long as possible. It does not
+// invalidate the cached ones, because they keep backups and restores working while the issuer is down.
+func (o Options) credentialsUntil(ctx context.Context, end time.Time) (aws.Credentials, error) {
+	longest, err := o.credentials().Retrieve(ctx)
+	if err != nil || !endsBefore(longest, end) {
+		return longest, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, min(o.Timeout, refreshTimeout))
+	defer cancel()
+	if provider, err := newProvider(ctx, identityRegion(o.Region), 0); err == nil {
+		if fresh, err := provider.Retrieve(ctx); err == nil && !endsBefore(fresh, longest.Expires) {
+			longest = fresh
+		}
+	}
+	return longest, nil
+}
+
+func endsBefore(c aws.Credentials, end time.Time) bool { return c.CanExpire && c.Expires.Before(end) }
+
+// refreshTimeout is short, because the members of an Etcd may be stopped while a link is signed.
+const refreshTimeout = 5 * time.Second
 
 // renewBefore keeps credentials from running out between signing a request and its arrival.
 const renewBefore = 2 * time.Minute

@@ -9,6 +9,7 @@ import (
 	"net/url"
 	"time"
 
+	"github.com/aws/aws-sdk-go-v2/credentials"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
 	"github.com/quorate/quorate/internal/base/dial"
@@ -19,9 +20,16 @@ type Link struct {
 	URL string `json:"url"`
 	// CA is that of Options.
 	CA []byte `json:"ca,omitempty"`
+	// Expires is when the store stops accepting the link. A download that has begun by then goes on. A session
+	// token from a Secret does not reveal its end, and may end the link earlier. Earlier releases left it zero.
+	Expires time.Time `json:"expires,omitzero"`
 }
 
-// LinkTo signs a link to an object of a store that New made.
+// HasExpired goes by the system's clock, as the signature does.
+func (l Link) HasExpired() bool { return !l.Expires.IsZero() && !time.Now().Before(l.Expires) }
+
+// LinkTo signs a link to an object of a store that New made. Temporary credentials may make it valid
+// for less time than was asked for.
 func LinkTo(ctx context.Context, s Store, name string, valid time.Duration) (Link, error) {
 	switch s := s.(type) {
 	case *bucket:
@@ -33,11 +41,21 @@ func LinkTo(ctx context.Context, s Store, name string, valid time.Duration) (Lin
 }
 
 func (b *bucket) link(ctx context.Context, name string, valid time.Duration) (Link, error) {
-	signed, err := s3.NewPresignClient(b.api).PresignGetObject(ctx, &s3.GetObjectInput{Bucket: &b.bucket, Key: b.key(name)}, s3.WithPresignExpires(valid))
+	expires := time.Now().Add(valid)
+	found, err := b.options.credentialsUntil(ctx, expires)
 	if err != nil {
 		return Link{}, fmt.Errorf("presign a URL for %s: %w", name, b.classify(err))
 	}
-	return Link{signed.URL, b.options.CA}, nil
+	if endsBefore(found, expires) {
+		expires = found.Expires
+	}
+	signer := credentials.StaticCredentialsProvider{Value: found}
+	presigner := s3.NewPresignClient(b.api, s3.WithPresignExpires(valid), s3.WithPresignClientFromClientOptions(func(o *s3.Options) { o.Credentials = signer }))
+	signed, err := presigner.PresignGetObject(ctx, &s3.GetObjectInput{Bucket: &b.bucket, Key: b.key(name)})
+	if err != nil {
+		return Link{}, fmt.Errorf("presign a URL for %s: %w", name, b.classify(err))
+	}
+	return Link{URL: signed.URL, CA: b.options.CA, Expires: expires.UTC().Truncate(time.Second)}, nil
 }
 
 // Open reads the object once, with the deadlines of a store. No error has the link in it.
