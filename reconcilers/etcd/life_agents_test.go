@@ -16,6 +16,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard/rejoin"
+	"github.com/quorate/quorate/internal/member/agent"
 	"github.com/quorate/quorate/internal/testing/edits"
 )
 
@@ -40,6 +41,12 @@ func (l *life) RoundTrip(request *http.Request) (*http.Response, error) {
 			return nil, err
 		}
 		answer = map[string]any{"answer": w.Answer, "why": w.Why}
+	case "/store":
+		if disk.hasOldAgent {
+			return &http.Response{StatusCode: http.StatusNotFound, Body: http.NoBody}, nil
+		}
+		link := one[*corev1.ConfigMap](l.apiStore, l.names.ConfigMap()).Data[agent.StoreLinkFile]
+		answer = map[string]any{"name": name, "link": agent.LinkDigest(link), "opened": l.helperFailure == "", "why": l.helperFailure}
 	case "/damage":
 		answer = map[string]any{"answer": rejoin.No}
 		if disk.damaged {

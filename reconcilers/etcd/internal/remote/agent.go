@@ -27,6 +27,8 @@ const (
 	stagingTimeout = 2 * time.Second
 	// An agent that needs longer than scanTimeout for a large WAL or database has the answer ready the next time.
 	scanTimeout = 10 * time.Second
+	// storeTimeout lets an agent report that the store has timed out.
+	storeTimeout = agent.StoreTimeout + 2*time.Second
 )
 
 // DiskReport returns the report of the agent of an ordinal. It is zero after an error.
@@ -36,6 +38,17 @@ func (c *Client) DiskReport(ctx context.Context, ordinal int) (agent.DiskReport,
 	report, err := agent.AskDisk(ctx, c.agentClient(), c.agentAddress(ordinal))
 	if name := c.State.Names.Pod(ordinal); err != nil || report.Name != name {
 		return agent.DiskReport{}, cmp.Or(err, fmt.Errorf("another agent responds at the address of %s", name))
+	}
+	return report, nil
+}
+
+// StoreReport has the agent of an ordinal open the link in its agent.StoreLinkFile. It is zero after an error.
+func (c *Client) StoreReport(ctx context.Context, ordinal int) (agent.StoreReport, error) {
+	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
+	defer cancel()
+	report, err := agent.AskStore(ctx, c.agentClient(), c.agentAddress(ordinal))
+	if name := c.State.Names.Pod(ordinal); err != nil || report.Name != name {
+		return agent.StoreReport{}, cmp.Or(err, fmt.Errorf("another agent responds at the address of %s", name))
 	}
 	return report, nil
 }
