@@ -286,6 +286,7 @@ func TestRestoreOfAnEarlierReleaseIsFinished(t *testing.T) {
 				checked := &corev1.Pod{ObjectMeta: l.names.Meta(l.names.StoreCheckPod()), Status: corev1.PodStatus{Phase: corev1.PodSucceeded}}
 				checked.Annotations, checked.Labels[render.LabelName] = map[string]string{"quorate.dev/seed": string(op.UID)}, "etcd-seed"
 				checked.Spec.Containers = []corev1.Container{{Name: render.SeedContainer, Env: []corev1.EnvVar{{Value: "{}"}}}}
+				checked.Status.ContainerStatuses = []corev1.ContainerStatus{{Name: render.SeedContainer, State: corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{}}}}
 				put(l.apiStore, checked) // That release checked the store before it stopped the writes.
 				if l.passFor(time.Minute); !d.frozen || l.stagingPod(0) != nil {
 					l.fatal("the writes were resumed for a staging")

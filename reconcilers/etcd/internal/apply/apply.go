@@ -24,6 +24,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
+	"github.com/quorate/quorate/internal/member/agent"
 	"github.com/quorate/quorate/reconcilers/cycle"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/desired"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
@@ -51,6 +52,8 @@ type Applier struct {
 	Live   client.Reader
 	// Defragmenting returns the member that is restarting to defragment, or nil.
 	Defragmenting func() *guard.Member
+	// StoreLink is the content of agent.StoreLinkFile. A reconcile that does not set it removes that file.
+	StoreLink string
 }
 
 // Apply applies an object, and reports whether that changed it. It adopts an orphan, and fails with
@@ -150,6 +153,9 @@ func (a *Applier) ApplyConfigMap(ctx context.Context) (changed bool, _ error) {
 	wanted, err := desired.ConfigMap(a.State, a.Defragmenting())
 	if err != nil {
 		return false, err
+	}
+	if a.StoreLink != "" {
+		wanted.Data[agent.StoreLinkFile] = a.StoreLink
 	}
 	return a.Apply(ctx, wanted)
 }

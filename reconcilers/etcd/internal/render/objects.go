@@ -165,10 +165,14 @@ func SeedPod(p Params, job seed.Job, pvc, identity string) *corev1.Pod {
 }
 
 // StoreCheckPod returns a seed pod that only opens the snapshot. It runs beside the members, so it has
-// neither a volume nor their anti-affinity.
+// no volume, need not keep apart from them, and is as small as an agent. It keeps their node affinity,
+// because other nodes may have other routes to the store.
 func StoreCheckPod(p Params, link store.Link, identity string) *corev1.Pod {
 	pod := SeedPod(p, seed.Job{Snapshot: &seed.Snapshot{Link: link}, CheckOnly: true}, "", identity)
-	pod.Name, pod.Spec.Affinity = p.StoreCheckPod(), nil
+	pod.Name = p.StoreCheckPod()
+	pod.Spec.Affinity.PodAntiAffinity, pod.Spec.TopologySpreadConstraints = nil, nil
+	pod.Spec.Containers[0].Resources = agentResources(p.podSettings())
+	pod.Spec.TerminationGracePeriodSeconds = new(int64(1)) // An injected sidecar must not hold on to quota that the seed pod needs.
 	pod.Spec.Volumes, pod.Spec.Containers[0].VolumeMounts = pod.Spec.Volumes[1:], pod.Spec.Containers[0].VolumeMounts[1:]
 	return pod
 }

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -17,12 +16,12 @@ import (
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/changes"
 	"github.com/quorate/quorate/internal/store"
-	"github.com/quorate/quorate/reconcilers/cycle"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/act"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/desired"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/diagnose"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/storecheck"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/successor"
 )
 
@@ -92,41 +91,22 @@ func (r *Reconciler) checkRoom(ctx context.Context, founder string, size int64) 
 	return nil
 }
 
-// checkStoreAccess has a pod open the snapshot as the seed pod will, because the manager may reach a
-// store that the Etcd's namespace cannot. Only a restore that is not staged needs that. It returns what it waits for.
-// If there is no room for that pod beside the members, the check is skipped: they start again if the seed pod cannot read the snapshot.
-func (r *Reconciler) checkStoreAccess(ctx context.Context, chosen verifiedSnapshot) (waiting string, _ error) {
-	s := r.State
-	pod, err := cycle.Get[corev1.Pod](ctx, r.Live, s.Names.Key(s.Names.StoreCheckPod()))
-	waiting = fmt.Sprintf("Pod %s is checking that the object store is reachable from this namespace", s.Names.StoreCheckPod())
+// checkStoreAccess returns what it waits for.
+func (r *Reconciler) checkStoreAccess(ctx context.Context, founder string, chosen verifiedSnapshot) (waiting string, _ error) {
+	checker := storecheck.Checker{State: r.State, Out: r.Out, Live: r.Live, Apply: r.Apply, Act: r.Act, Remote: r.Remote, Memory: &r.Memory.storeCheck}
+	result, err := checker.Check(ctx, storecheck.Request{
+		Operation: r.operation.UID, Founder: founder, Identity: chosen.backup.Spec.IdentityRef.Name,
+		Link: func(ctx context.Context) (store.Link, error) {
+			return store.LinkTo(ctx, chosen.store, chosen.Name, seedTimeout)
+		},
+	})
 	switch {
-	case err != nil:
+	case err != nil, result.Verdict == storecheck.Passed:
 		return "", err
-	case pod == nil:
-		link, err := store.LinkTo(ctx, chosen.store, chosen.Name, seedTimeout)
-		if err != nil {
-			return "", err
-		}
-		pod = render.StoreCheckPod(desired.Params(s, r.Out), link, chosen.backup.Spec.IdentityRef.Name)
-		pod.Annotations[seedAnnotation] = string(r.operation.UID)
-		if err := r.Apply.Client.Create(ctx, pod); successor.IsOverQuota(err) {
-			return "", nil
-		} else if err != nil {
-			return "", err
-		}
-		return waiting, nil
-	case !s.Owns(pod):
-		return "", nil
-	case pod.Annotations[seedAnnotation] != string(r.operation.UID):
-		return waiting, r.Act.DeleteHelperPod(ctx, pod)
-	case pod.Status.Phase == corev1.PodSucceeded, pod.Status.Phase == corev1.PodFailed, diagnose.Unschedulable(pod) != nil:
-		return "", nil // It is restarted after its own failures, so Failed means that it was evicted.
+	case result.Verdict == storecheck.Failed:
+		return "", errors.New(result.Text)
 	}
-	problem := diagnose.PodProblem(s, pod).Text
-	if s.Clock.Since(pod.CreationTimestamp.Time) >= s.ProgressDeadline() {
-		return "", fmt.Errorf("pod %s cannot read the snapshot: %s", pod.Name, cmp.Or(problem, "check its logs"))
-	}
-	return strings.TrimSuffix(waiting+": "+problem, ": "), nil
+	return result.Text, nil
 }
 
 // deleteStoreCheckPod cleans up once no operation waits for that pod.

@@ -28,6 +28,7 @@ import (
 	"github.com/quorate/quorate/reconcilers/etcd/internal/observe"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/remote"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/storecheck"
 )
 
 // Memory is kept from one reconcile to the next.
@@ -45,6 +46,7 @@ type Memory struct {
 	voidRequest time.Time
 	build       atomic.Pointer[build]
 	safety      safetyMemory
+	storeCheck  storecheck.Memory
 }
 
 // Reconciler has the recovery steps for one reconcile.
@@ -312,7 +314,7 @@ func (r *Reconciler) prepareRestore(ctx context.Context, plan guard.RecoveryPlan
 	}
 	// Without a quorum, stopping the members costs nothing. Staging pods that completed have reached the store.
 	if s.View != nil && r.operation.Status.Staging.ClusterID == "" {
-		if waiting, err := r.checkStoreAccess(ctx, chosen); err != nil {
+		if waiting, err := r.checkStoreAccess(ctx, plan.Founder.Name, chosen); err != nil {
 			return chosen, false, err
 		} else if waiting != "" {
 			r.Out.HoldChanges(v1alpha1.ReasonPreparing, diagnose.WithPeriod(waiting))
