@@ -23,12 +23,12 @@ const ReplacedVariable = "QUORATE_REPLACED_CLUSTERS"
 // Names in the data directory.
 const (
 	// SeedDir is the data directory of a new cluster's founder, until the agent moves it in.
-	SeedDir = "seed"
-	// ReplacedDir keeps the data of the cluster that was replaced last.
+	SeedDir = staged.SeedDir
+	// ReplacedDir keeps the data of the cluster that was replaced last. Earlier old data has a number after this name.
 	ReplacedDir = "member.replaced"
 	// clusterFile has the ID of the cluster for which the disk was last cleared.
 	clusterFile = "quorate-cluster"
-	// DiscardedDir is an earlier ReplacedDir, which is deleted once the member runs.
+	// DiscardedDir is old data that is being deleted.
 	DiscardedDir = "member.discarded"
 )
 
@@ -37,6 +37,17 @@ const (
 func (c *Config) follow(replaced []string) error {
 	if slices.Contains(replaced, c.Cluster.ID.String()) || c.Cluster.ID == 0 && len(replaced) > 0 {
 		return fmt.Errorf("%w: the configuration is from before the last restore", errNotYet)
+	}
+	ownsSeed := false
+	if staged.MayHaveSeed(c.DataDir) {
+		unlock, err := staged.LockSeed(c.DataDir)
+		switch {
+		case err == nil:
+			defer unlock()
+			ownsSeed = true
+		case !c.hasCurrentData() && !c.hasStaged(): // Otherwise the pod of a canceled operation would prolong the outage.
+			return fmt.Errorf("%w: lock the seed directory: %w", errNotYet, err)
+		}
 	}
 	if len(replaced) > 0 {
 		if err := c.retire(replaced); err != nil {
@@ -49,8 +60,18 @@ func (c *Config) follow(replaced []string) error {
 			return fmt.Errorf("move the restored data into place: %w", err)
 		}
 	}
-	// Any other seed is of an operation that was called off.
-	return errors.Join(os.RemoveAll(filepath.Join(c.DataDir, SeedDir)), c.removeUnusedStaged())
+	if ownsSeed { // Any other seed is of an operation that was called off.
+		if err := staged.RemoveSeed(c.DataDir); err != nil {
+			return err
+		}
+	}
+	return c.removeUnusedStaged()
+}
+
+// hasCurrentData reports whether the member has a WAL of the configured cluster.
+func (c *Config) hasCurrentData() bool {
+	found := rejoin.ReadDisk(c.DataDir)
+	return found.State == rejoin.HasWAL && found.ClusterID == c.Cluster.ID
 }
 
 // hasSeed reports whether the first data of the configured cluster waits to be moved into place.
@@ -61,7 +82,7 @@ func (c *Config) hasStaged() bool { return c.findSeed() == filepath.Join(c.DataD
 
 // findSeed returns the directory with that data, or "".
 func (c *Config) findSeed() string {
-	if found := rejoin.ReadDisk(c.DataDir); found.State == rejoin.HasWAL && found.ClusterID == c.Cluster.ID {
+	if c.hasCurrentData() {
 		return "" // A staging pod has started late. The member has its data, and must not forget its votes.
 	}
 	for _, name := range []string{SeedDir, staged.Dir} {
@@ -76,21 +97,18 @@ func (c *Config) findSeed() string {
 // retire puts aside the data of a replaced cluster. Data that does not say whose it is counts as
 // that on the first start after a restore.
 func (c *Config) retire(replaced []string) error {
-	mark, member, aside := filepath.Join(c.DataDir, clusterFile), filepath.Join(c.DataDir, "member"), filepath.Join(c.DataDir, ReplacedDir)
+	mark := filepath.Join(c.DataDir, clusterFile)
 	marked, err := os.ReadFile(mark)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	first := string(marked) != c.Cluster.ID.String()
-	old := first
-	if found := rejoin.ReadDisk(c.DataDir); found.State == rejoin.HasWAL {
+	old, found := first, rejoin.ReadDisk(c.DataDir)
+	if found.State == rejoin.HasWAL {
 		old = slices.Contains(replaced, found.ClusterID.String())
 	}
-	if _, err := os.Lstat(member); err == nil && old {
-		if err := c.discardReplaced(); err != nil {
-			return err
-		}
-		if err := disk.Replace(member, aside); err != nil {
+	if old && exists(filepath.Join(c.DataDir, "member")) {
+		if err := c.setAside(found.ClusterID); err != nil {
 			return err
 		}
 	}
@@ -100,14 +118,14 @@ func (c *Config) retire(replaced []string) error {
 	return replaceFile(mark, []byte(c.Cluster.ID.String()))
 }
 
-// discardReplaced gives up the data that the previous restore has put aside. Deleting it would prolong the outage,
-// so Sweep does that if the new data is on the volume already. Any other member needs the room at once.
-func (c *Config) discardReplaced() error {
-	aside, discarded := filepath.Join(c.DataDir, ReplacedDir), filepath.Join(c.DataDir, DiscardedDir)
-	if c.hasStaged() && os.Rename(aside, discarded) == nil {
-		return nil
+// removeUnusedSeed deletes the seed of a canceled operation. It fails while that operation's pod runs.
+func (c *Config) removeUnusedSeed() error {
+	unlock, err := staged.LockSeed(c.DataDir)
+	if err != nil {
+		return err
 	}
-	return os.RemoveAll(aside)
+	defer unlock()
+	return staged.RemoveSeed(c.DataDir)
 }
 
 // removeUnusedStaged deletes staged data whose pod has ended. It must not be called between the commit of a restore
@@ -130,17 +148,19 @@ const sweepEvery = 5 * time.Second
 // Sweep deletes what restores have left on the volume, until the context ends. A restore is committed only while no
 // member's pod exists, so staged data without a staging pod is that of a restore that was canceled.
 func (a *Agent) Sweep(ctx context.Context) {
+	// A seed that appears later is that of an operation which takes this pod for gone, and may be committed.
+	first, _, err := a.load()
+	hasUnusedSeed := err == nil && exists(filepath.Join(first.DataDir, SeedDir))
 	for pause.For(ctx, sweepEvery) == nil {
 		c, _, err := a.load()
 		if err != nil || c.hasSeed() {
 			continue
 		}
-		err = c.removeUnusedStaged()
-		discarded := filepath.Join(c.DataDir, DiscardedDir)
-		if _, missing := os.Lstat(discarded); missing == nil && a.Ready(ctx) == nil {
-			err = errors.Join(err, os.RemoveAll(discarded))
+		if hasUnusedSeed {
+			err = c.removeUnusedSeed()
+			hasUnusedSeed = errors.Is(err, staged.ErrLocked)
 		}
-		if err != nil {
+		if err := errors.Join(err, c.removeUnusedStaged(), a.deleteOldData(c)); err != nil {
 			a.Log.Info("cannot delete the data that a restore has left", "because", err)
 		}
 	}

@@ -99,6 +99,9 @@ func (a *Agent) try(ctx context.Context, began time.Time) (done bool, err error)
 	if err != nil {
 		return false, err
 	}
+	if err := a.deleteOldData(c); err != nil { // The member may be able to start without the room.
+		a.Log.Info("cannot delete old data", "because", err)
+	}
 	judge := *a
 	if c.hasSeed() { // The new cluster has never run, so waiting for its answer would only prolong the outage.
 		judge.ListTimeout = min(a.ListTimeout, askEvery)

@@ -47,6 +47,11 @@ type DiskReport struct {
 	// Free is the volume's free space in bytes, and Reclaimable the size of what a restore may delete.
 	Free        int64 `json:"free,omitempty"`
 	Reclaimable int64 `json:"reclaimable,omitempty"`
+	// Database and WAL are the sizes of the member's own files, in bytes. Older agents leave them 0.
+	Database int64 `json:"database,omitempty"`
+	WAL      int64 `json:"wal,omitempty"`
+	// OldData is nil only for an older agent, which counts that data as Reclaimable.
+	OldData []OldData `json:"oldData,omitzero"`
 	// SELinuxLevel is the pod's level if it has categories, and otherwise empty. Older agents leave it nil.
 	SELinuxLevel *string `json:"seLinuxLevel,omitempty"`
 }
@@ -78,10 +83,13 @@ func (a *Agent) diskHandler(ctx context.Context, running bool) http.Handler {
 		report := DiskReport{
 			Name: a.Name, Token: c.Cluster.Token, State: reportedState(found), ClusterID: found.ClusterID,
 			Term: end.Term, Index: end.Index, Busy: isBusy(c.DataDir), SELinuxLevel: new(seLinuxLevelOf(label)),
+			Database: disk.SizeOf(filepath.Join(c.DataDir, "member", "snap", "db")),
+			WAL:      disk.SizeOf(filepath.Join(c.DataDir, "member", "wal")),
+			OldData:  c.measureOldData(),
 		}
 		if free, err := disk.Free(filepath.Dir(c.DataDir)); err == nil {
 			report.Free = max(1, int64(min(free, math.MaxInt64))) //nolint:gosec // It is bounded. 0 would mean unknown.
-			for _, dir := range []string{ReplacedDir, DiscardedDir, SeedDir, staged.Dir} {
+			for _, dir := range []string{DiscardedDir, SeedDir, staged.Dir} {
 				report.Reclaimable += disk.SizeOf(filepath.Join(c.DataDir, dir))
 			}
 		}

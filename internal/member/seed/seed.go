@@ -81,6 +81,18 @@ func (j Job) Run(ctx context.Context, dataDir, identityFile string, log *slog.Lo
 	if j.CheckOnly && j.Snapshot != nil {
 		return Result{}, j.Snapshot.read(ctx, identityFile, 0, log, func(io.Reader) error { return nil })
 	}
+	if err := os.MkdirAll(dataDir, 0o700); err != nil {
+		return Result{}, err
+	}
+	// The pod of a canceled operation may still run, and so may an agent.
+	unlock, err := awaitLock(ctx, staged.LockSeed, dataDir)
+	if err != nil {
+		return Result{}, fmt.Errorf("lock the seed directory: %w", err)
+	}
+	defer unlock()
+	if err := staged.RemoveSeed(dataDir); err != nil {
+		return Result{}, err
+	}
 	// This job takes the place of any staging, and may need the room. A staging pod that still runs notices the loss.
 	if err := errors.Join(staged.Remove(dataDir), os.RemoveAll(filepath.Join(dataDir, agent.DiscardedDir))); err != nil {
 		log.Info("cannot delete the data that a restore has left", "because", err)
@@ -88,7 +100,7 @@ func (j Job) Run(ctx context.Context, dataDir, identityFile string, log *slog.Lo
 	return j.build(ctx, dataDir, agent.SeedDir, identityFile, log)
 }
 
-// build creates a data directory with the given name inside the member's.
+// build creates a data directory with the given name inside the member's. The caller has locked and deleted it.
 func (j Job) build(ctx context.Context, dataDir, name, identityFile string, log *slog.Logger) (_ Result, err error) {
 	now, write := time.Now(), save
 	if j.Stage != nil {
@@ -99,7 +111,7 @@ func (j Job) build(ctx context.Context, dataDir, name, identityFile string, log 
 	ctx = progress.WithReports(ctx, progress.Interval, func(r progress.Report) { log.Info(r.String()) })
 	seed := filepath.Join(dataDir, name)
 	database, built := filepath.Join(seed, "db"), filepath.Join(seed, "built")
-	if err := errors.Join(os.RemoveAll(seed), os.MkdirAll(seed, 0o700)); err != nil {
+	if err := os.MkdirAll(seed, 0o700); err != nil {
 		return Result{}, err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(database), os.RemoveAll(built)) }()
@@ -200,27 +212,15 @@ func (s *Snapshot) read(ctx context.Context, identityFile string, patience time.
 // RoomFor returns the free space that restoring a database of this size takes.
 func RoomFor(size int64) int64 { return staged.Size(size) }
 
-// makeRoom gives up the data that an earlier restore has put aside, if this one fits only without it.
-func makeRoom(dataDir string, free, needed int64) error {
-	replaced := filepath.Join(dataDir, agent.ReplacedDir)
-	switch {
-	case free >= needed:
-		return nil
-	case free+disk.SizeOf(replaced) < needed:
-		return fmt.Errorf("the volume has %d MiB free and needs %d MiB; increase spec.storage.size", free>>20, needed>>20)
-	}
-	return os.RemoveAll(replaced)
-}
-
 // save writes a database of the given size into the seed directory, if there is room to restore it.
 func save(ctx context.Context, path string, from io.Reader, size int64) error {
 	dataDir := filepath.Dir(filepath.Dir(path))
 	free, err := disk.Free(dataDir)
-	if err == nil {
-		err = makeRoom(dataDir, int64(free), RoomFor(size)) //nolint:gosec // No volume has 8 EiB.
-	}
 	if err != nil {
 		return err
+	}
+	if needed := RoomFor(size); free < uint64(needed) {
+		return fmt.Errorf("the volume has %d MiB free and needs %d MiB; increase spec.storage.size, or delete old data with a command from the Etcd's status.lineage.oldData", free>>20, needed>>20)
 	}
 	return alone.write(ctx, path, from)
 }

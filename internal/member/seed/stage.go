@@ -85,10 +85,14 @@ func (s *Stager) lock(ctx context.Context) (unlock func(), err error) {
 	if s.job.Snapshot == nil {
 		return nil, errors.New("only a snapshot can be staged")
 	}
+	return awaitLock(ctx, staged.Lock, s.dataDir)
+}
+
+func awaitLock(ctx context.Context, lock func(dataDir string) (func(), error), dataDir string) (unlock func(), err error) {
 	ctx, cancel := context.WithTimeout(ctx, lockPatience)
 	defer cancel()
 	for {
-		if unlock, err = staged.Lock(s.dataDir); !errors.Is(err, staged.ErrLocked) || pause.For(ctx, checkEvery) != nil {
+		if unlock, err = lock(dataDir); !errors.Is(err, staged.ErrLocked) || pause.For(ctx, checkEvery) != nil {
 			return unlock, err
 		}
 	}

@@ -1,5 +1,6 @@
 // Package staged describes the data that a restore builds on a member's volume while the member still runs: where
 // it is, how much room it takes, and what its pod reports. Package seed builds it, and the agent moves it in.
+// It also has the lock of a seed, which is the data that is built after the members have stopped.
 package staged
 
 import (
@@ -8,6 +9,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"syscall"
 
 	"github.com/quorate/quorate/internal/base/disk"
 	"github.com/quorate/quorate/internal/base/progress"
@@ -17,8 +19,11 @@ import (
 const (
 	// Dir is a data directory of the new cluster. It belongs to whoever holds the lock.
 	Dir = "staged"
-	// lockFile is never removed, so that all processes lock the same file.
-	lockFile = "staged.lock"
+	// SeedDir is the same for a seed, and has its own lock.
+	SeedDir = "seed"
+	// The lock files are never removed, so that all processes lock the same files.
+	lockFile     = "staged.lock"
+	seedLockFile = "seed.lock"
 )
 
 // Sizes in bytes.
@@ -86,11 +91,32 @@ func ParseExit(message string) Report {
 }
 
 // ErrLocked means that another process holds the lock.
-var ErrLocked = errors.New("another process is using the staged data")
+var ErrLocked = errors.New("another process is using the new cluster's data")
 
 // Lock claims Dir until unlock is called or the process ends.
 func Lock(dataDir string) (unlock func(), _ error) {
-	file, err := os.OpenFile(filepath.Join(dataDir, lockFile), os.O_RDWR|os.O_CREATE, 0o600)
+	return lock(filepath.Join(dataDir, lockFile))
+}
+
+// LockSeed claims SeedDir until unlock is called or the process ends. It succeeds on a file system without
+// locks, where a seed is the only way to restore.
+func LockSeed(dataDir string) (unlock func(), _ error) {
+	unlock, err := lock(filepath.Join(dataDir, seedLockFile))
+	if errors.Is(err, errors.ErrUnsupported) || errors.Is(err, syscall.ENOLCK) {
+		return func() {}, nil
+	}
+	return unlock, err
+}
+
+// MayHaveSeed reports whether a volume has a seed, or a pod may be about to build one.
+func MayHaveSeed(dataDir string) bool {
+	_, dirErr := os.Lstat(filepath.Join(dataDir, SeedDir))
+	_, lockErr := os.Lstat(filepath.Join(dataDir, seedLockFile))
+	return dirErr == nil || lockErr == nil
+}
+
+func lock(path string) (unlock func(), _ error) {
+	file, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
 		return nil, err
 	}
@@ -107,8 +133,12 @@ func Lock(dataDir string) (unlock func(), _ error) {
 }
 
 // Remove deletes Dir. The caller holds the lock, or knows that the restore will not use the data.
-func Remove(dataDir string) error {
-	dir := filepath.Join(dataDir, Dir)
+func Remove(dataDir string) error { return remove(filepath.Join(dataDir, Dir)) }
+
+// RemoveSeed deletes SeedDir. The caller holds its lock.
+func RemoveSeed(dataDir string) error { return remove(filepath.Join(dataDir, SeedDir)) }
+
+func remove(dir string) error {
 	// After the renaming, an agent can neither take a half-deleted directory nor lose files that it has just moved in.
 	discarded := filepath.Join(dir, "discarded")
 	if err := os.RemoveAll(discarded); err != nil {

@@ -40,7 +40,9 @@ func TestStagedMembersFormOneCluster(t *testing.T) {
 			s.scale(3)
 			s.ready(s.pods...)
 			s.equivalent(result, true)
-			s.pods[0].deletes(agent.DiscardedDir)
+			if _, err := os.Stat(filepath.Join(s.pods[0].DataDir, agent.ReplacedDir+".1")); err != nil {
+				t.Errorf("the data of an earlier restore was not kept: %v", err)
+			}
 		})
 		t.Run(r.Version+" with a late member and lost data", func(t *testing.T) {
 			t.Parallel()
