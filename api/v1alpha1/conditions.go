@@ -29,6 +29,9 @@ const (
 	ConditionClusterShared = "ClusterShared"
 	// ConditionPaused is True while spec.paused stops all changes, and absent otherwise.
 	ConditionPaused = "Paused"
+	// ConditionVolumeSpaceLow is True while a member's volume would be full before its database
+	// reaches the quota, and absent otherwise.
+	ConditionVolumeSpaceLow = "VolumeSpaceLow"
 )
 
 // Condition types of EtcdBackup and TalosEtcdBackup. They are present only while True.

@@ -1,6 +1,11 @@
 package v1alpha1
 
-import metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+import (
+	"time"
+
+	"k8s.io/apimachinery/pkg/api/resource"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+)
 
 // RestoreFrom identifies a snapshot taken by an EtcdBackup in any namespace
 // or Kubernetes cluster.
@@ -153,6 +158,11 @@ type Recovery struct {
 	// +optional
 	Snapshot SnapshotName `json:"snapshot,omitempty"`
 
+	// safetySnapshot is set if a safety snapshot has all the data that the
+	// restore replaces.
+	// +optional
+	SafetySnapshot *SnapshotRef `json:"safetySnapshot,omitempty"`
+
 	// staged is set if the new cluster's data is on the members' volumes
 	// already, so that all members start together.
 	// +optional
@@ -229,4 +239,64 @@ type Lineage struct {
 	// +kubebuilder:validation:MaxItems=32
 	// +kubebuilder:validation:items:MaxLength=16
 	CompletedOperations []string `json:"completedOperations,omitempty"`
+
+	// oldData lists the data of replaced clusters that is still on the members'
+	// volumes, at most 32 entries.
+	// +optional
+	// +listType=atomic
+	// +kubebuilder:validation:MaxItems=32
+	OldData []OldData `json:"oldData,omitempty"`
+}
+
+// OldDataRetention is how long old data is kept if a safety snapshot also has it.
+const OldDataRetention = 24 * time.Hour
+
+// OldData is the data that a restore or a quorum recovery has set aside on the
+// members' volumes.
+type OldData struct {
+	// name consists of the ID of the data's cluster, or "unknown", and the ID of
+	// the cluster that replaced it.
+	// +required
+	// +kubebuilder:validation:MaxLength=63
+	Name string `json:"name"`
+
+	// size is the most space that the data takes on one volume, including its
+	// WAL. It is unset until an agent has reported the data.
+	// +optional
+	// +kubebuilder:validation:XIntOrString
+	// +kubebuilder:validation:MaxLength=32
+	Size *resource.Quantity `json:"size,omitempty"`
+
+	// safetySnapshot also has all of this data. If it is unset, the volumes may
+	// have the only copy, and the data does not expire.
+	// +optional
+	SafetySnapshot *SnapshotRef `json:"safetySnapshot,omitempty"`
+
+	// expires is 24 hours after the restore, or the time of the next restore or
+	// recovery if that is earlier. The data is then deleted, once the Etcd has a
+	// quorum, and the backup is ready and lists the merged safety snapshot.
+	// +optional
+	Expires metav1.Time `json:"expires,omitzero"`
+
+	// deleting is true once the agents are asked to delete the data. The entry
+	// disappears when all of them have done so.
+	// +optional
+	Deleting bool `json:"deleting,omitempty"`
+
+	// deleteCommand is the command that deletes the data from all volumes.
+	// +optional
+	// +kubebuilder:validation:MaxLength=1024
+	DeleteCommand string `json:"deleteCommand,omitempty"`
+}
+
+// SnapshotRef identifies a snapshot of an EtcdBackup in the same namespace.
+type SnapshotRef struct {
+	// backup is the name of the EtcdBackup.
+	// +required
+	// +kubebuilder:validation:MaxLength=253
+	Backup string `json:"backup"`
+
+	// name is the name of the snapshot.
+	// +required
+	Name SnapshotName `json:"name"`
 }

@@ -18,7 +18,7 @@ type EtcdStatus struct {
 	// reason ScalingIn, ScalingOut or BootstrapMembersRemoval; otherwise False
 	// with NoScaleOperation. BootstrappedWithExistingCluster: every member has
 	// joined the existing cluster as a voting member. ClusterShared, Paused,
-	// Reconciling and Stalled are present only while True.
+	// VolumeSpaceLow, Reconciling and Stalled are present only while True.
 	// +optional
 	// +listType=map
 	// +listMapKey=type

@@ -18,6 +18,9 @@ const (
 	// AnnotationTrustMember on an Etcd chooses the member whose data is kept when the members
 	// disagree. The status gives the value, which is valid for one disagreement only.
 	AnnotationTrustMember = "quorate.dev/trust-member"
+	// AnnotationDeleteOldData on an Etcd is a comma-separated list of names from
+	// status.lineage.oldData. The agents delete that data. Later data has other names.
+	AnnotationDeleteOldData = "quorate.dev/delete-old-data"
 	// AnnotationReclaimPolicy is set by the controller on a PersistentVolume that it keeps after a
 	// repair, and has the volume's original reclaim policy.
 	AnnotationReclaimPolicy = "quorate.dev/reclaim-policy"

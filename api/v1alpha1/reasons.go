@@ -310,6 +310,8 @@ const (
 const (
 	// ReasonVolumesLost means that the cluster cannot regain quorum without an EtcdOperation.
 	ReasonVolumesLost = "VolumesLost"
+	// ReasonQuotaDoesNotFit is the reason of ConditionVolumeSpaceLow.
+	ReasonQuotaDoesNotFit = "QuotaDoesNotFit"
 	// ReasonTakingSnapshot means that a snapshot is being taken, or that a change is waiting
 	// for one.
 	ReasonTakingSnapshot = "TakingSnapshot"
@@ -349,6 +351,10 @@ const (
 	// EventQuotaAhead means that the database will reach its quota within a day at the current
 	// growth rate.
 	EventQuotaAhead = "QuotaAhead"
+	// EventDeletingOldData means that the agents are asked to delete the data of a replaced cluster.
+	EventDeletingOldData = "DeletingOldData"
+	// EventOldDataKept means that old data no longer expires, because its safety snapshot is gone.
+	EventOldDataKept = "OldDataKept"
 	// EventAuthentication means that authentication was enabled or disabled, or that the root password was changed.
 	EventAuthentication = "Authentication"
 	// EventCARotation means that the rotation of a CA of spec.etcd.tls has taken a step.

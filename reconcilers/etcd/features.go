@@ -32,6 +32,7 @@ import (
 	"github.com/quorate/quorate/reconcilers/etcd/internal/observe"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/remote"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/room"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/successor"
 )
@@ -53,6 +54,7 @@ type features struct {
 	upgrade     *upgrade.Reconciler
 	maintenance *maintenance.Reconciler
 	recovery    *recovery.Reconciler
+	room        *room.Reconciler
 	status      *status.Reconciler
 }
 
@@ -71,6 +73,7 @@ type memory struct {
 	upgrade     upgrade.Memory
 	maintenance maintenance.Memory
 	recovery    recovery.Memory
+	room        room.Memory
 }
 
 // memoryOf starts afresh for a recreated Etcd, whose deletion no reconcile may have seen.
@@ -121,6 +124,7 @@ func (r *Reconciler) newFeatures(e *v1alpha1.Etcd) *features {
 			State: s, Out: out, Memory: &m.recovery, Observe: observer, Remote: etcd, Apply: applier, Act: actor, Live: r.Live,
 			Operations: r.newOperations(), OpenStore: r.Store, Enabled: r.Recovery, Version: r.Version,
 		},
+		room:   &room.Reconciler{State: s, Out: out, Memory: &m.room, Remote: etcd, Act: actor, Live: r.Live, CanReadBackups: r.Recovery},
 		status: &status.Reconciler{State: s, Out: out, RunID: runID},
 	}
 }

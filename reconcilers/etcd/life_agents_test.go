@@ -1,6 +1,7 @@
 package etcd
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -55,9 +56,10 @@ func (l *life) RoundTrip(request *http.Request) (*http.Response, error) {
 	default:
 		l.answering.Lock()
 		defer l.answering.Unlock()
-		answer = map[string]any{"name": name, "token": l.config().Cluster.Token, "state": rejoin.NoWAL, "busy": disk.busy, "free": disk.free}
+		answer = map[string]any{"name": name, "token": l.config().Cluster.Token, "state": rejoin.NoWAL, "busy": disk.busy, "free": cmp.Or(disk.free, 1<<40)}
 		if !disk.hasOldAgent {
 			answer["seLinuxLevel"] = disk.seLinuxLevel
+			answer["oldData"] = disk.oldData
 		}
 		if disk.member != 0 {
 			answer["state"], answer["clusterID"] = rejoin.HasWAL, disk.cluster

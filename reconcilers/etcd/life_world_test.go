@@ -89,8 +89,9 @@ type played struct {
 	damaged, wrong bool
 	// busy is set while etcd writes to the disk.
 	busy bool
-	// free is the free space in bytes, or 0 if the agent does not report it.
-	free int64
+	// free is the free space in bytes, or 0 for plenty.
+	free    int64
+	oldData []agent.OldData
 	// seLinuxLevel is that of the member's pod. An old agent does not report it.
 	seLinuxLevel string
 	hasOldAgent  bool

@@ -131,6 +131,7 @@ func (f *features) steps() []holdableStep {
 		step("free nodes", f.workload.FreeNodesForVoters).despiteHold(),             // Sync then removes the preempted ordinals.
 		step("delete unbound PVCs", f.storage.DeleteStaleUnboundPVCs).despiteHold(), // Timestamps cannot tell them from a new StatefulSet's.
 		step("sync authentication", f.access.SyncAuthentication).despiteHold(),      // A restored cluster has no users until then.
+		step("delete old data", f.room.DeleteOldData).despiteHold(),                 // Sync passes the order to the agents.
 		step("sync", f.workload.Sync).despiteHold(),                                 // It respects all holds above.
 
 		// Repair, then update, then maintain. These steps need the current StatefulSet.
@@ -217,7 +218,7 @@ func (f *features) statusSteps() cycle.Steps {
 		{"record sharing", f.membership.RecordSharing},                // It may explain those failures.
 		{"finish scale operation", f.membership.FinishScaleOperation}, // The same write then says Ready.
 		{"record space", f.maintenance.RecordSpace},                   // Admission needs the volume size by the time the Etcd is Ready.
-		{"record room", f.recovery.RecordRoom},                        // It measures again once that size has changed.
+		{"record room", f.room.Record},                                // It measures again once that size has changed.
 		{"update status", f.status.Update},
 		{"write status", f.out.WriteStatus}, // Events are sent only if this succeeds.
 	}

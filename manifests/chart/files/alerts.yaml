@@ -42,6 +42,13 @@ groups:
     annotations:
       summary: Etcd {{ $labels.namespace }}/{{ $labels.etcd }} has used {{ $value | humanizePercentage }} of its quota.
       runbook: Compare SIZE and IN USE in kubectl get etcd -o wide. If most of the database is in use, delete keys, keep less history with spec.etcd.autoCompaction, or increase spec.storage.size (and spec.etcd.quota, if it is set).
+  - alert: QuorateVolumeSpaceLow
+    expr: max by (namespace, etcd) (quorate_etcd_volume_space_low) == 1
+    for: 10m
+    labels: {severity: warning}
+    annotations:
+      summary: Etcd {{ $labels.namespace }}/{{ $labels.etcd }} has a volume that would be full before the database reaches its quota.
+      runbook: Check the VolumeSpaceLow condition. It has the command that expands the volumes, and the one that deletes the old data of restores if that frees enough.
   - alert: QuorateAlarm
     expr: max by (namespace, etcd) (quorate_etcd_alarms) > 0
     for: 3m

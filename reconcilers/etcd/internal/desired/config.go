@@ -3,10 +3,12 @@ package desired
 import (
 	"cmp"
 	"errors"
+	"slices"
 	"strings"
 	"unicode"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/utils/ptr"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
@@ -59,12 +61,32 @@ func ConfigMap(s *state.Observed, defragment *guard.Member) (*corev1.ConfigMap, 
 	if hold := s.JoinHold(); err == nil && hold != "" {
 		configMap.Data[agent.JoinHoldFile] = hold
 	}
+	if names := OldDataToDelete(s.Etcd); err == nil && len(names) > 0 {
+		configMap.Data[agent.DeleteOldDataFile] = strings.Join(names, ",")
+	}
 	return configMap, err
 }
 
+// OldDataToDelete returns the names that the status marks, and those in v1alpha1.AnnotationDeleteOldData.
+// The status need not list the latter, because an older CRD drops that list.
+func OldDataToDelete(e *v1alpha1.Etcd) (names []string) {
+	for name := range strings.FieldsFuncSeq(e.Annotations[v1alpha1.AnnotationDeleteOldData], isSeparator) {
+		if agent.IsOldDataName(name) {
+			names = append(names, name)
+		}
+	}
+	for _, data := range ptr.Deref(e.Status.Lineage, v1alpha1.Lineage{}).OldData {
+		if data.Deleting && !slices.Contains(names, data.Name) {
+			names = append(names, data.Name)
+		}
+	}
+	return names
+}
+
+func isSeparator(r rune) bool { return r == ',' || unicode.IsSpace(r) }
+
 // AcceptedMembers returns the IDs in v1alpha1.AnnotationAcceptMembers, and the entries that are not IDs.
 func AcceptedMembers(e *v1alpha1.Etcd) (ids []rejoin.ID, invalid []string) {
-	isSeparator := func(r rune) bool { return r == ',' || unicode.IsSpace(r) }
 	for entry := range strings.FieldsFuncSeq(e.Annotations[v1alpha1.AnnotationAcceptMembers], isSeparator) {
 		var id rejoin.ID
 		if err := id.UnmarshalText([]byte(entry)); err != nil || id == 0 {

@@ -48,6 +48,7 @@ var gaugeHelp = map[string]string{
 	"expiring_certificates":                "Number of TLS Secrets whose certificate or CA has expired, or expires within 21 days or a quarter of its lifetime, whichever is less.",
 	"certificate_expiry_timestamp_seconds": "Unix time at which the first of the Etcd's certificates or their CAs expires. Absent without TLS.",
 	"quota_bytes":                          "Database size at which etcd rejects writes, in bytes.",
+	"volume_space_low":                     "Whether a member's volume would be full before its database reaches the quota (1) or not (0).",
 }
 
 // Discard takes the place of metrics that nobody has registered.
@@ -173,6 +174,7 @@ func (m *Metrics) ObserveStatus(e *v1alpha1.Etcd) {
 			unhealthy += number[!member.Healthy]
 		}
 		m.set(e, map[string]int64{"quorate": number[meta.IsStatusConditionTrue(e.Status.Conditions, v1alpha1.ConditionQuorate)], "unhealthy_members": unhealthy, "needs_recovery": number[ready.Reason == v1alpha1.ReasonVolumesLost]})
+		m.set(e, map[string]int64{"volume_space_low": number[meta.IsStatusConditionTrue(e.Status.Conditions, v1alpha1.ConditionVolumeSpaceLow)]})
 	}
 	m.set(e, map[string]int64{"blocked": number[meta.IsStatusConditionTrue(e.Status.Conditions, v1alpha1.ConditionStalled) || len(e.Status.LastErrors) > 0]})
 }

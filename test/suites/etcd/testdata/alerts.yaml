@@ -12,6 +12,7 @@ tests:
   - {series: 'quorate_talosetcdbackup_recording_lag_seconds{namespace="factory", talosetcdbackup="hourly"}', values: 600x9 1400x89 600x20}
   - {series: 'quorate_talosetcdbackup_recording_interval_seconds{namespace="factory", talosetcdbackup="hourly"}', values: 600x120}
   - {series: 'quorate_talosetcdbackup_unproved_markers{namespace="factory", talosetcdbackup="hourly"}', values: 0x9 1x89 0x20}
+  - {series: 'quorate_etcd_volume_space_low{namespace="shop", etcd="orders"}', values: 0x9 1x89 0x20}
   - {series: 'quorate_taloscluster_quorate{namespace="factory", taloscluster="quay"}', values: 1x9 0x89 1x20}
   - {series: 'quorate_taloscluster_alarms{namespace="factory", taloscluster="quay"}', values: 0x9 1x89 0x20}
   - {series: 'quorate_talosetcdbackup_due_timestamp_seconds{namespace="factory", talosetcdbackup="hourly"}', values: 600x99 7800x20}
@@ -28,6 +29,7 @@ tests:
     - {labels: '{alertname="QuorateTalosNoQuorum"}', value: 1}
     - {labels: '{alertname="QuorateTalosAlarm"}', value: 1}
     - {labels: '{alertname="QuorateSlowDisk"}', value: 1}
+    - {labels: '{alertname="QuorateVolumeSpaceLow"}', value: 1}
     - {labels: '{alertname="QuorateFrequentElections"}', value: 1}
     - {labels: '{alertname="QuorateSnapshotsUnverified"}', value: 1}
     - {labels: '{alertname="QuorateSnapshotsVanished"}', value: 1}

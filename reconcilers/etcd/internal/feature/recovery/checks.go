@@ -78,18 +78,6 @@ func (r *Reconciler) stopObstacle(ctx context.Context, founder string, abandoned
 	return r.Act.StopAllObstacle(ctx, successor.Successor{Pod: seedPod, Ordinal: ordinal}, set, abandoned, staging)
 }
 
-// checkRoom fails if the first member's volume is too small. Older agents do not report their room.
-func (r *Reconciler) checkRoom(ctx context.Context, founder string, size int64) error {
-	ordinal, _ := r.State.Names.Ordinal(founder)
-	if r.State.Pod(ordinal) == nil {
-		return nil
-	}
-	report, _ := r.Remote.DiskReport(ctx, ordinal) // The seed pod checks again.
-	if room, needed := report.Free+report.Reclaimable, seed.RoomFor(size); report.Free > 0 && room < needed {
-		return fmt.Errorf("the volume of %s has %d MiB free, and the restore needs %d MiB; increase spec.storage.size", founder, room>>20, needed>>20)
-	}
-	return nil
-}
 
 // checkStoreAccess returns what it waits for.
 func (r *Reconciler) checkStoreAccess(ctx context.Context, founder string, chosen verifiedSnapshot) (waiting string, _ error) {

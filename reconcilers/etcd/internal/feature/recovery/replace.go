@@ -23,6 +23,7 @@ import (
 	"github.com/quorate/quorate/reconcilers/etcd/internal/desired"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/diagnose"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/room"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
 )
 
@@ -212,6 +213,7 @@ func (r *Reconciler) commit(ctx context.Context, seeded seed.Result) error {
 			return err
 		}
 	}
+	room.RecordCommit(r.State, r.Out, seeded.ClusterID)
 	status := r.Out.Status
 	lineage := ptr.Deref(status.Lineage, v1alpha1.Lineage{})
 	if status.ClusterID != "" {

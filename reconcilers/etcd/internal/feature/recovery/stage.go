@@ -10,23 +10,20 @@ import (
 	"strings"
 	"time"
 
-	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/guard/rejoin"
 	"github.com/quorate/quorate/internal/base/conditions"
-	"github.com/quorate/quorate/internal/base/parallel"
 	etcdclient "github.com/quorate/quorate/internal/etcd"
-	"github.com/quorate/quorate/internal/member/agent"
 	"github.com/quorate/quorate/internal/member/seed"
 	"github.com/quorate/quorate/internal/member/staged"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/desired"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/diagnose"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
-	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/room"
 )
 
 // A restore builds the new cluster's data on every member's volume while the members still serve. The
@@ -36,8 +33,6 @@ import (
 const (
 	// minStagingPoll is for a small database, whose staging is over at once. No watch reports that.
 	minStagingPoll = 200 * time.Millisecond
-	// roomInterval is how often the volumes' free space is measured. An agent reads its log for each answer.
-	roomInterval = 5 * time.Minute
 )
 
 func isStaging(op *v1alpha1.EtcdOperation) bool {
@@ -106,9 +101,9 @@ func (r *Reconciler) startStaging(ctx context.Context, inputs string) (waits boo
 		return false, err
 	}
 	current := observedEtcd(s)
-	current.Status.Space.Quota, current.Status.Space.SinglePod = resource.NewQuantity(desired.Quota(s), resource.BinarySI), hasSinglePodPVC(s)
+	current.Status.Space.Quota, current.Status.Space.SinglePod = resource.NewQuantity(desired.Quota(s), resource.BinarySI), room.HasSinglePodPVC(s)
 	current.Status.Space.Free = nil
-	if free := r.leastFree(ctx); free > 0 {
+	if free := room.LeastFree(room.Reports(ctx, s, r.Remote)); free > 0 {
 		current.Status.Space.Free = resource.NewQuantity(free, resource.BinarySI)
 	}
 	plan := guard.PlanStaging(current, r.operation.Spec, job.Snapshot.Size)
@@ -245,51 +240,4 @@ func (r *Reconciler) stagedResult(ctx context.Context) (_ *seed.Result, why stri
 		}
 	}
 	return &seed.Result{ClusterID: rejoin.ID(pods[0].ClusterID), Revision: staging.Revision, OpenUsers: pods[0].OpenUsers}, "", nil
-}
-
-// RecordRoom records what a restore's plan needs to know of the volumes.
-func (r *Reconciler) RecordRoom(ctx context.Context) error {
-	s, space := r.State, &r.Out.Status.Space
-	if !r.Enabled {
-		return nil
-	}
-	space.SinglePod = hasSinglePodPVC(s)
-	isSettled := s.View != nil && !r.Out.Activity.InProgress && r.Out.Status.ScaleOperation == nil && len(s.Pods) > 0 &&
-		!slices.ContainsFunc(s.Pods, func(p corev1.Pod) bool { return !conditions.IsPodReady(&p) })
-	volumes := fmt.Sprint(r.Out.Status.ClusterID, " ", s.Replicas(), " ", space.Volume)
-	if !isSettled || r.Memory.roomOf == volumes && s.Clock.Since(r.Memory.roomAt) < roomInterval {
-		return nil
-	}
-	r.Memory.roomOf, r.Memory.roomAt = volumes, s.Clock.Now()
-	if free := r.leastFree(ctx); free > 0 {
-		space.Free = etcdclient.RoundSize(free, space.Free)
-	}
-	return nil
-}
-
-// leastFree returns the free bytes of the fullest volume whose agent reports them, or 0.
-func (r *Reconciler) leastFree(ctx context.Context) (least int64) {
-	for _, report := range r.diskReports(ctx) { // Each staging pod checks its volume again.
-		if report.Free > 0 {
-			least = min(cmp.Or(least, report.Free), report.Free)
-		}
-	}
-	return least
-}
-
-// diskReports returns the agents' reports by ordinal. A report is zero if its pod is not ready, or does not answer.
-func (r *Reconciler) diskReports(ctx context.Context) []agent.DiskReport {
-	reports := make([]agent.DiskReport, render.MaxOrdinals)
-	parallel.For(len(reports), func(i int) {
-		if pod := r.State.Pod(i); pod != nil && conditions.IsPodReady(pod) {
-			reports[i], _ = r.Remote.DiskReport(ctx, i)
-		}
-	})
-	return reports
-}
-
-func hasSinglePodPVC(s *state.Observed) bool {
-	return slices.ContainsFunc(s.PVCs, func(pvc corev1.PersistentVolumeClaim) bool {
-		return slices.Contains(pvc.Spec.AccessModes, corev1.ReadWriteOncePod)
-	})
 }

@@ -24,6 +24,7 @@ import (
 	"github.com/quorate/quorate/reconcilers/etcd/internal/diagnose"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/remote"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/room"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
 )
 
@@ -185,7 +186,7 @@ func (r *Reconciler) syncStagingPods(ctx context.Context, staging *v1alpha1.Stag
 	if len(missing) == 0 || !hasAllMembers { // A staging pod must not take the quota that a restarting member needs.
 		return "", nil
 	}
-	reports := r.diskReports(ctx)
+	reports := room.Reports(ctx, r.State, r.Remote)
 	if i := slices.IndexFunc(missing, func(i int) bool { return reports[i].SELinuxLevel == nil }); i >= 0 {
 		if reports[missing[i]].Name == "" && min(s.Clock.Since(staging.Since.Time), s.Clock.Since(s.Pod(missing[i]).CreationTimestamp.Time)) < silenceTimeout {
 			return "", nil

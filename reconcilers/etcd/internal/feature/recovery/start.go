@@ -27,6 +27,7 @@ import (
 	"github.com/quorate/quorate/reconcilers/etcd/internal/diagnose"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/observe"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/remote"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/room"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/storecheck"
 )
@@ -35,9 +36,6 @@ import (
 type Memory struct {
 	// silentSince has since when each running staging pod has not answered.
 	silentSince map[types.UID]time.Time
-	// roomAt is when the free space was last measured, and roomOf says of which volumes.
-	roomAt time.Time
-	roomOf string
 	// outageSince is when a restore began to wait for the object store, the API server or scratch space.
 	outageSince time.Time
 	// interruptedSince is when the reconciles began to end too early for an operation to go on.
@@ -226,10 +224,11 @@ func (r *Reconciler) start(ctx context.Context, op *v1alpha1.EtcdOperation) erro
 		}
 		return r.Operations.Report(ctx, op, v1alpha1.PhasePending, "", r.Out.Activity.Text)
 	}
+	safety := room.SafetySnapshot(r.State, op, chosen.backup)
 	r.Out.Status.SnapshotRequest, r.Out.Status.Disks, r.Out.Failures = nil, nil, nil
 	r.Out.Status.Recovery = &v1alpha1.Recovery{
 		Operation: op.Name, Token: string(op.UID), Step: v1alpha1.RecoveryStopping, Since: r.State.Now(), Founder: plan.Founder, Abandoned: plan.Abandoned,
-		ClusterVersion: v1alpha1.Release(guard.ReleaseOf(chosen.ClusterVersion).String()),
+		ClusterVersion: v1alpha1.Release(guard.ReleaseOf(chosen.ClusterVersion).String()), SafetySnapshot: safety,
 	}
 	if resolved := op.Status.ResolvedTarget; resolved != nil {
 		r.Out.Status.Recovery.Snapshot = resolved.Snapshot
@@ -308,7 +307,7 @@ func (r *Reconciler) prepareRestore(ctx context.Context, plan guard.RecoveryPlan
 		return chosen, waits, err
 	}
 	if !isStaged(r.operation) {
-		if err := r.checkRoom(ctx, plan.Founder.Name, chosen.PlainSize); err != nil {
+		if err := room.Check(ctx, s, r.Remote, plan, chosen.PlainSize); err != nil {
 			return chosen, false, err
 		}
 	}
