@@ -37,6 +37,8 @@ type EtcdPlan struct {
 	// Lost and Steps are complete sentences. Both are empty if the plan is blocked.
 	Lost  []string `json:"lost,omitempty"`
 	Steps []string `json:"steps,omitempty"`
+	// OldData says in complete sentences which replaced data stays on the volumes, and which is deleted.
+	OldData []string `json:"oldData,omitempty"`
 	// StagingSkipped says why a restore cannot build the new data while the members run.
 	StagingSkipped string `json:"stagingSkipped,omitempty"`
 	// WriteStopSeconds estimates how long etcd accepts no writes.
@@ -119,6 +121,7 @@ func PlanEtcd(ctx context.Context, kube client.Reader, e *v1alpha1.Etcd, r EtcdR
 		p.Lost = append(p.Lost, fmt.Sprintf("The PVCs of %s are deleted without being inspected. Their nodes must be powered off, or these members could keep running as a second cluster.", strings.Join(p.Abandoned, ", ")))
 	}
 	p.addSteps(e, from)
+	p.OldData = describeOldData(e, p.Order)
 	return p, nil
 }
 

@@ -56,6 +56,7 @@ func (p *EtcdPlan) WriteText(w io.Writer) error {
 	} else {
 		section("What is lost", p.Lost...)
 		section("What happens", p.Steps...)
+		section("Old data", p.OldData...)
 	}
 	if p.Instead != "" { // The command is not wrapped, so that it can be copied.
 		section("The way that loses the least", "If the lost members cannot return, read the Etcd's Quorate condition, and run:")
