@@ -37,6 +37,8 @@ metadata:
 spec:
   etcdRef: {name: payments}
   schedule: "@hourly"
+  # Also records the changes between snapshots.
+  continuous: {interval: 30s, window: 24h}
   identityRef: {name: payments-identity}
   objectStore:
     endpoint: https://s3.example.com

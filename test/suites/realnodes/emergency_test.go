@@ -91,7 +91,7 @@ func TestManualOfLostQuorum(t *testing.T) {
 	if len(commands) != 3 {
 		t.Fatalf("the page has other commands than this test runs: %q", commands)
 	}
-	recovery, taint, accept := commands[0], commands[1], commands[2]
+	taint, recovery, accept := commands[0], commands[1], commands[2]
 	e := orders(t)
 
 	t.Run("recover", func(t *testing.T) {
