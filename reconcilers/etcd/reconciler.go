@@ -144,6 +144,7 @@ func (f *features) steps() []holdableStep {
 		step("move leadership", f.integrity.MoveLeadership).despiteHold(),             // It must not wait for a repair.
 		step("prune repairs", f.repair.PruneHistory).despiteHold(),                    // The history limits the repairs.
 		step("repair", f.repair.RepairMember),                                         // The rolling update may be waiting for this member.
+		step("repair rejoining", f.repair.RepairRejoining).despiteHold(),              // The operation that holds the changes waits for this member.
 		step("rolling update", f.rollout.RestartOutdatedPod).despiteHold(),            // A new template may be what heals.
 		step("replace small volumes", f.storage.ReplaceUnexpandable),                  // It waits for a rolling update.
 		step("maintain", f.maintenance.CompactAndDefragment).despiteHold(),            // It runs only when nothing else does.

@@ -141,13 +141,18 @@ func (l *life) addNode(name string, ready corev1.ConditionStatus) *corev1.Node {
 
 // strand ties the volume of main-1 to a node label, and deletes the pod as the loss of that node does.
 func (l *life) strand(key string) {
+	l.tieVolume(key)
+	l.mustDelete(l.pod(1))
+}
+
+func (l *life) tieVolume(key string) {
 	volume := &corev1.PersistentVolume{ObjectMeta: metav1.ObjectMeta{Name: strandedVolume}}
 	volume.Spec.NodeAffinity = &corev1.VolumeNodeAffinity{Required: &corev1.NodeSelector{NodeSelectorTerms: []corev1.NodeSelectorTerm{{
 		MatchExpressions: []corev1.NodeSelectorRequirement{{Key: key, Operator: corev1.NodeSelectorOpIn, Values: []string{"lost"}}},
 	}}}}
+	volume.Spec.ClaimRef = &corev1.ObjectReference{UID: l.claim(1).UID}
 	put(l.apiStore, volume)
 	l.claim(1).Spec.VolumeName = strandedVolume
-	l.mustDelete(l.pod(1))
 }
 
 func TestVolumeOnAnAbsentNode(t *testing.T) {

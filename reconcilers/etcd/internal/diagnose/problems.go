@@ -1,6 +1,7 @@
 package diagnose
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
@@ -196,5 +197,40 @@ func Problems(s *state.Observed) (texts, remedies []string) {
 			remedies = append(remedies, p.Remedy)
 		}
 	}
+	if remedy := strandedRemedy(s); remedy != "" {
+		remedies = append(remedies, remedy)
+	}
 	return texts, remedies
+}
+
+// IsStranded reports whether a member has a volume and no working node, and the cluster has a quorum without it.
+func IsStranded(s *state.Observed, ordinal int) bool {
+	pod := s.Pod(ordinal)
+	if pvc, _ := s.BoundPVC(ordinal); s.View == nil || pod == nil || pvc == nil {
+		return false
+	}
+	m, listed := s.Member(ordinal)
+	isSpare := !listed || !m.Healthy && s.CanSpare(ordinal)
+	findsNoNode := Unschedulable(pod) != nil && s.Clock.Since(pod.CreationTimestamp.Time) >= transientFor
+	return isSpare && (findsNoNode || IsOnLostNode(s, pod))
+}
+
+// strandedRemedy gives the command for the first stranded member that the cluster is waiting for, or is empty.
+func strandedRemedy(s *state.Observed) string {
+	if s.IsMigrationSource() || s.AwaitsDataChoice() { // No member could join in its place.
+		return ""
+	}
+	for i := range s.Replicas() {
+		m, _ := s.Member(i)
+		isAwaited := !m.Started || s.IsRejoining()
+		if !isAwaited || !IsStranded(s, i) {
+			continue
+		}
+		command := ReplaceCommand(s.Names, i)
+		if IsOnLostNode(s, s.Pod(i)) {
+			command += " --force"
+		}
+		return fmt.Sprintf("If the volume of %s is on a node that is gone for good, give up that volume with %q", s.Names.Pod(i), command)
+	}
+	return ""
 }

@@ -272,10 +272,8 @@ func (r *Reconciler) awaitRejoin(ctx context.Context) error {
 		text = "Starting the new cluster on " + foundersOf(status.Recovery) + diagnose.ProblemSuffix(s, founder)
 	case len(unhealthy) > 0:
 		text = fmt.Sprintf("The new cluster accepts writes, and %d of %d members have joined", s.Replicas()-len(unhealthy), s.Replicas())
-		if problems, remedies := diagnose.Problems(s); late {
-			text += ": " + strings.Join(unhealthy, "; ")
-		} else if len(remedies) > 0 {
-			text += ": " + strings.Join(problems, "; ")
+		if _, remedies := diagnose.Problems(s); late || len(remedies) > 0 {
+			text += ": " + diagnose.DescribeUnhealthy(s)
 		}
 	case r.Remote.AwaitsAuth() && !late: // A restored cluster denies Quorate's users until a later step has created them.
 		text = "All members have joined. Applying spec.etcd.auth to the new cluster"

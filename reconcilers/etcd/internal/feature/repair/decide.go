@@ -29,6 +29,8 @@ const (
 type facts struct {
 	name    string
 	symptom symptom
+	// unlisted is set if the member has yet to join.
+	unlisted bool
 	// unhealthyFor counts from when the member became unhealthy, the quorum returned, its pod was created
 	// or another repair was decided, whichever came last.
 	unhealthyFor, deadline time.Duration
@@ -79,6 +81,8 @@ func decide(f facts) decision {
 		return decision{needsPerson: late, waits: !late, text: fmt.Sprintf("The node of member %s is not ready, and Quorate waits for it. If it is gone for good, replace the member: %s --force", f.name, f.command)}
 	case f.symptom == unschedulable && f.nodeAbsentFor >= 0:
 		return f.decideAbsentNode()
+	case f.symptom == unschedulable && f.unlisted: // Most often there are too few nodes, as the diagnosis says.
+		return decision{}
 	case f.symptom == unschedulable && late:
 		return decision{needsPerson: true, text: fmt.Sprintf("Member %s cannot be scheduled. If no node that can mount its volume will come back, replace the member: %s", f.name, f.command)}
 	case f.symptom == busy:

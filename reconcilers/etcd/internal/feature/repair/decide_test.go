@@ -28,6 +28,7 @@ func TestDecide(t *testing.T) {
 		{"hanging", facts{symptom: hanging, enabled: true, unhealthyFor: late}, restart},
 		{"hanging after a restart", facts{symptom: hanging, enabled: true, unhealthyFor: late, restarted: true}, needsPerson},
 		{"its Node exists", facts{symptom: unschedulable, enabled: true, unhealthyFor: late, nodeAbsentFor: -1, hasFreeNode: true}, needsPerson},
+		{"it has yet to join, and its Node exists", facts{symptom: unschedulable, unlisted: true, enabled: true, unhealthyFor: late, nodeAbsentFor: -1}, decision{}},
 		{"its Node has just gone", facts{symptom: unschedulable, enabled: true, unhealthyFor: late, hasFreeNode: true}, waits},
 		{"its Node is gone", facts{symptom: unschedulable, enabled: true, unhealthyFor: late, nodeAbsentFor: late, hasFreeNode: true}, replace},
 		{"its Node is gone, after another repair", facts{symptom: unschedulable, enabled: true, nodeAbsentFor: late, hasFreeNode: true}, waits},

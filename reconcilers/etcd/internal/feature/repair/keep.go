@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	// keepFor is how long the data of a member stays available after a comparison has found it wrong.
+	// keepFor is how long the data of a member stays available after a repair that may have replaced the only copy.
 	keepFor = 7 * 24 * time.Hour
 	// maxKept is the most that status.repair.keptVolumes can hold.
 	maxKept = 32
@@ -28,8 +28,8 @@ var (
 	errTooManyKept = errors.New("status.repair.keptVolumes is full")
 )
 
-// keepVolume makes the data of an ordinal outlast its PVC, in case the comparison has blamed the wrong
-// member. The original reclaim policy is stored by the same patch, so a restart of the manager cannot lose it.
+// keepVolume makes the data of an ordinal outlast its PVC, in case no other member has it.
+// The original reclaim policy is stored by the same patch, so a restart of the manager cannot lose it.
 func (r *Reconciler) keepVolume(ctx context.Context, ordinal int) error {
 	s, status, pvc := r.State, &r.Out.Status.Repair, r.State.PVC(ordinal)
 	isListed := slices.ContainsFunc(status.KeptVolumes, func(k v1alpha1.KeptVolume) bool { return k.ClaimUID == string(pvc.UID) })

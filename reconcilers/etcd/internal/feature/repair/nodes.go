@@ -12,7 +12,6 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
-	etcdclient "github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/reconcilers/cycle"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/diagnose"
@@ -50,8 +49,7 @@ func (r *Reconciler) recordAbsentNodes(ctx context.Context, ordinals []int) erro
 		if isPresent {
 			continue
 		}
-		m, _ := s.Member(i)
-		entry := v1alpha1.AbsentNode{ID: etcdclient.FormatID(m.ID), Since: s.Now()}
+		entry := v1alpha1.AbsentNode{ID: repairID(s, i), Since: s.Now()}
 		if known := slices.IndexFunc(status.AbsentNodes, func(e v1alpha1.AbsentNode) bool { return e.ID == entry.ID }); known >= 0 {
 			entry = status.AbsentNodes[known]
 		}

@@ -5,6 +5,7 @@ package repair
 import (
 	"context"
 	"fmt"
+	"hash/fnv"
 	"slices"
 	"time"
 
@@ -89,11 +90,24 @@ func (r *Reconciler) PruneHistory(context.Context) error {
 
 // RepairMember takes the next step for one unhealthy member, and says what happens to the others.
 func (r *Reconciler) RepairMember(ctx context.Context) error {
+	return r.repairOneOf(ctx, candidates(r.State))
+}
+
+// RepairRejoining takes the place of RepairMember while a restore or a recovery holds the changes and waits
+// for its members. It is only for those that find no node, because the others may still be opening their data.
+func (r *Reconciler) RepairRejoining(ctx context.Context) error {
+	s := r.State
+	if !s.IsRejoining() || !r.Out.ChangesHeld {
+		return nil
+	}
+	return r.repairOneOf(ctx, slices.DeleteFunc(candidates(s), func(i int) bool { return !diagnose.IsStranded(s, i) }))
+}
+
+func (r *Reconciler) repairOneOf(ctx context.Context, ordinals []int) error {
 	s := r.State
 	if s.View == nil || r.Act.HasActed() || len(s.ForeignMembers()) > 0 {
 		return nil
 	}
-	ordinals := candidates(s)
 	if err := r.recordAbsentNodes(ctx, ordinals); err != nil { // The other repairs do not depend on it.
 		r.Out.Status.Repair.AbsentNodes = nil
 		r.Out.Fail(v1alpha1.ErrReplaceMember, "Cannot check whether the Node of an unschedulable member exists: "+conditions.Sentence(err))
@@ -113,13 +127,15 @@ func (r *Reconciler) RepairMember(ctx context.Context) error {
 	return nil
 }
 
-// candidates returns the ordinals of the unhealthy members that the quorum can spare. It leaves out
-// those that other steps handle: a Terminating PVC, and a pod that the rolling update will restart.
+// candidates returns the ordinals of the unhealthy members that the quorum can spare, and of those that lack
+// a node to join from. It leaves out those that other steps handle: a Terminating PVC, and a pod that the rolling
+// update will restart.
 func candidates(s *state.Observed) (ordinals []int) {
 	for i := range min(s.Replicas(), s.SetReplicas()) {
 		m, listed := s.Member(i)
 		pod := s.Pod(i)
-		if pvc, _ := s.BoundPVC(i); listed && !m.Healthy && pod != nil && pvc != nil && s.CanSpare(i) &&
+		needsRepair := listed && !m.Healthy && s.CanSpare(i) || diagnose.IsStranded(s, i)
+		if pvc, _ := s.BoundPVC(i); needsRepair && pod != nil && pvc != nil &&
 			(state.IsUpToDate(pod, s.Set) || s.IsCorrupt(m) || diagnose.IsOnLostNode(s, pod)) {
 			ordinals = append(ordinals, i)
 		}
@@ -150,11 +166,26 @@ func (r *Reconciler) examine(ctx context.Context, ordinal int) facts {
 	return f
 }
 
+// repairID identifies a candidate in status.repair. A member that has not joined has no ID, and the
+// released CRDs require one that is not 0, so it gets a hash of its PVC's UID.
+func repairID(s *state.Observed, ordinal int) v1alpha1.HexID {
+	if m, listed := s.Member(ordinal); listed {
+		return etcdclient.FormatID(m.ID)
+	}
+	hash := fnv.New64a()
+	hash.Write([]byte(s.PVC(ordinal).UID))
+	return etcdclient.FormatID(max(1, hash.Sum64()))
+}
+
 func factsOf(s *state.Observed, ordinal int, hasFreeNode bool) facts {
-	m, _ := s.Member(ordinal)
-	pod, id, since := s.Pod(ordinal), etcdclient.FormatID(m.ID), s.UnhealthySince(m)
+	m, listed := s.Member(ordinal)
+	pod, id := s.Pod(ordinal), repairID(s, ordinal)
+	since := pod.CreationTimestamp.Time
+	if listed {
+		since = s.UnhealthySince(m)
+	}
 	f := facts{
-		name: pod.Name, symptom: symptomOf(s, m, pod), deadline: s.ProgressDeadline(), nodeAbsentFor: -1, hasFreeNode: hasFreeNode,
+		name: pod.Name, unlisted: !listed, symptom: symptomOf(s, m, pod), deadline: s.ProgressDeadline(), nodeAbsentFor: -1, hasFreeNode: hasFreeNode,
 		repeats: map[v1alpha1.RepairAction]int{}, enabled: s.IsAutoRepairOn(), command: diagnose.ReplaceCommand(s.Names, ordinal),
 	}
 	starts := []time.Time{since, pod.CreationTimestamp.Time}
@@ -208,7 +239,7 @@ func symptomOf(s *state.Observed, m guard.Member, pod *corev1.Pod) symptom {
 
 func (r *Reconciler) repair(ctx context.Context, ordinal int, d decision) error {
 	s, status := r.State, &r.Out.Status.Repair
-	m, _ := s.Member(ordinal)
+	m, listed := s.Member(ordinal)
 	pod, uid := s.Pod(ordinal), s.Pod(ordinal).UID
 	if d.action == v1alpha1.RepairReplace {
 		if why := whyNotReplaced(s, m); why != "" {
@@ -221,7 +252,9 @@ func (r *Reconciler) repair(ctx context.Context, ordinal int, d decision) error 
 	if action == nil {
 		return err
 	}
-	if d.action == v1alpha1.RepairReplace && (s.IsCorrupt(m) || status.DataDisputed) {
+	// The volume of a member that never started in this cluster may have the data of an earlier one.
+	mayBeOnlyCopy := s.IsCorrupt(m) || status.DataDisputed || !m.Started && diagnose.IsStranded(s, ordinal)
+	if d.action == v1alpha1.RepairReplace && mayBeOnlyCopy {
 		if err := r.keepVolume(ctx, ordinal); err != nil {
 			r.Out.Fail(v1alpha1.ErrReplaceMember, fmt.Sprintf("Member %s needs a repair: %s. Quorate does not replace it, because it cannot keep its data: %s "+
 				"To replace the member and lose that data, run: %s", pod.Name, d.text, conditions.Sentence(err), diagnose.ReplaceCommand(s.Names, ordinal)))
@@ -230,7 +263,7 @@ func (r *Reconciler) repair(ctx context.Context, ordinal int, d decision) error 
 	}
 	if !isRecorded(s, uid) {
 		status.History = append(status.History[max(0, len(status.History)+1-maxHistory):], v1alpha1.MemberRepair{
-			Member: pod.Name, ID: etcdclient.FormatID(m.ID), Action: d.action, UID: string(uid), At: s.Now(),
+			Member: pod.Name, ID: repairID(s, ordinal), Action: d.action, UID: string(uid), At: s.Now(),
 		})
 		if d.action == v1alpha1.RepairReplace {
 			r.Out.Warn(v1alpha1.EventMemberReplaced, fmt.Sprintf("Replacing member %s and its volume: %s.", pod.Name, d.text))
@@ -242,10 +275,13 @@ func (r *Reconciler) repair(ctx context.Context, ordinal int, d decision) error 
 		}
 	}
 	r.Out.Await(fmt.Sprintf("Repairing member %s: %s.", pod.Name, d.text))
-	if d.action == v1alpha1.RepairReplace {
+	switch {
+	case d.action == v1alpha1.RepairRestart:
+		return action.DeletePod(ctx, pod)
+	case listed:
 		return r.RemoveNext(ctx, []guard.Member{m})
 	}
-	return action.DeletePod(ctx, pod)
+	return action.Reserve() // DeleteReplacedVolume continues, with a new member list.
 }
 
 // whyNotReplaced is empty if the member can be replaced now. A corrupt member still votes, so it stays
