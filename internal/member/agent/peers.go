@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,24 +12,31 @@ import (
 	"github.com/quorate/quorate/internal/base/dial"
 )
 
-// checkPeers fails unless this pod can connect to the peer port of every voter. A learner that cannot would
-// never start, and would block the membership changes of a cluster that belongs to somebody else. Only the
-// pod can check that: a firewall or a NetworkPolicy need not admit the manager to that port.
-func checkPeers(ctx context.Context, live rejoin.Live, timeout time.Duration) error {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
+// checkPeers fails unless this pod can connect to the peer port of a voter. etcd would otherwise exit with
+// "discovery failed", as it does after a restore while DNS caches have the address of the founder's previous pod.
+//
+// In a cluster that belongs to somebody else, the pod must reach every voter, because a learner that never starts
+// would block that cluster's membership changes. Only the pod can check that: a firewall or a NetworkPolicy need
+// not admit the manager to that port.
+func (c *Config) checkPeers(ctx context.Context, live rejoin.Live, timeout time.Duration) error {
+	needsAll := len(c.Cluster.Source) > 0
+	var failure error
 	for _, m := range live.Members {
 		if m.Learner {
 			continue
 		}
-		if err := connectToAny(ctx, m.PeerURLs); err != nil {
-			return fmt.Errorf("%w: this pod cannot reach the peer URL of member %s: %w", errNotYet, m.Name, err)
+		if err := connectToAny(ctx, m.PeerURLs, timeout); err != nil {
+			failure = cmp.Or(failure, fmt.Errorf("%w: this pod cannot reach the peer URL of member %s: %w", errNotYet, m.Name, err))
+		} else if !needsAll {
+			return nil
 		}
 	}
-	return nil
+	return failure
 }
 
-func connectToAny(ctx context.Context, urls []string) error {
+func connectToAny(ctx context.Context, urls []string, timeout time.Duration) error {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
 	var errs []error
 	for _, text := range urls {
 		u, err := url.Parse(text)

@@ -24,3 +24,18 @@ func TestNoLearnerIsAddedToASourceWithAnUnreachablePeer(t *testing.T) {
 		t.Errorf("got %v after %d requests to join, want no second one", err, source.adds.Load())
 	}
 }
+
+func TestNoLearnerIsAddedBeforeItReachesAPeer(t *testing.T) {
+	service, _, _ := startCountingCluster(t)
+	gone, _, stop := startCountingCluster(t)
+	stop()
+	c, id := &Config{}, Identity{PeerURLs: []string{"http://main-2.example.com:2380"}}
+	live := rejoin.Live{Endpoint: service.url, Members: []rejoin.Member{{Name: "main-0", PeerURLs: []string{gone.url}}}}
+	if err := c.join(t.Context(), id, live, time.Minute); !errors.Is(err, errNotYet) || service.adds.Load() != 0 {
+		t.Fatalf("got %v after %d requests to join, want none", err, service.adds.Load())
+	}
+	live.Members = append(live.Members, rejoin.Member{Name: "main-1", PeerURLs: []string{service.url}})
+	if err := c.join(t.Context(), id, live, time.Minute); err != nil || service.adds.Load() != 1 {
+		t.Errorf("got %v after %d requests to join, want one", err, service.adds.Load())
+	}
+}

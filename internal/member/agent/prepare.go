@@ -186,10 +186,8 @@ func (a *Agent) load() (*Config, Identity, error) {
 // join adds the member as a learner; the next look finds the entry and starts as
 // it. etcd allows one learner at a time, and no change while a member is ill.
 func (c *Config) join(ctx context.Context, id Identity, live rejoin.Live, timeout time.Duration) error {
-	if len(c.Cluster.Source) > 0 {
-		if err := checkPeers(ctx, live, timeout); err != nil {
-			return err
-		}
+	if err := c.checkPeers(ctx, live, timeout); err != nil {
+		return err
 	}
 	err := c.through(ctx, live, timeout, func(ctx context.Context, cluster clientv3.Cluster) error {
 		_, err := cluster.MemberAddAsLearner(ctx, id.PeerURLs)
