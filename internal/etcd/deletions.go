@@ -39,13 +39,24 @@ type Deletions struct {
 	complete int64
 }
 
-// WatchDeletions follows the keys with a prefix until Close. It fails with rpctypes.ErrCompacted or
-// rpctypes.ErrFutureRev if etcd does not have the revision.
-func (c *Client) WatchDeletions(ctx context.Context, prefix string, after int64) (*Deletions, error) {
+// WatchDeletions follows the keys with a prefix until Close. It returns once it has caught up with current, which is the
+// cluster's revision. It fails with rpctypes.ErrCompacted or rpctypes.ErrFutureRev if etcd does not have the revision
+// after, and otherwise like Backlog.Check.
+func (c *Client) WatchDeletions(ctx context.Context, prefix string, after, current int64, maxRequest int) (*Deletions, error) {
 	from, end := PrefixRange(prefix)
 	// A watch that starts at the compacted revision would miss its deletions (etcd issue 18089).
 	if _, err := c.rawRange(ctx, &etcdserverpb.RangeRequest{Key: from, Revision: after, CountOnly: true}); err != nil {
 		return nil, fmt.Errorf("read revision %d: %w", after, c.explain(err))
+	}
+	// etcd reads the writes of all keys, whatever the watch selects.
+	watchAll := func(ctx context.Context, from int64) (Watch, error) {
+		return c.Watch(ctx, c.options.ClusterID, from, maxValuesResponse, func(int) error { return nil })
+	}
+	backlog := Backlog{First: after + 1, Last: current, MaxRequest: maxRequest, Usage: c.Usage, Watch: watchAll}
+	if err := backlog.Check(ctx); errors.Is(err, ErrLargeResponse) {
+		return nil, ErrLargeBacklog // To the caller, ErrLargeResponse would mean deletions with the prefix.
+	} else if err != nil {
+		return nil, err
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	next, stream, err := c.watch(ctx, c.options.ClusterID, maxValuesResponse, &etcdserverpb.WatchCreateRequest{
@@ -62,6 +73,10 @@ func (c *Client) WatchDeletions(ctx context.Context, prefix string, after int64)
 			d.err = d.receive()
 		}
 	}()
+	if err := d.Await(ctx, current); err != nil {
+		d.Close()
+		return nil, fmt.Errorf("%w: %w", ErrCatchUp, err)
+	}
 	return d, nil
 }
 

@@ -67,6 +67,7 @@ type Watch func(each func(Event) error) (Response, error)
 
 // Watch follows all keys from a revision, until ctx ends or the member loses its leader. Call Position
 // first, which finds a token that the member accepts. etcd checks the token only at the start.
+// A past revision must have passed Backlog.Check.
 // A response has up to 1,000 whole revisions. One of more than maxResponse bytes ends the watch with ErrLargeResponse.
 // received is called with the size of each later read from the connection. It can block to delay the read, or return an error to close the connection.
 //

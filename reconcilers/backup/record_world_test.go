@@ -67,6 +67,10 @@ func (w *watchedWorld) AuthStatus(context.Context) (bool, uint64, error) { retur
 func (w *watchedWorld) GrantedTTL(context.Context, int64) (int64, error) { return 0, nil }
 func (w *watchedWorld) Leases(context.Context) (map[int64]int64, error)  { return nil, nil }
 
+func (w *watchedWorld) Usage(context.Context) (etcd.Usage, error) {
+	return etcd.Usage{Revision: w.head.Load(), Bytes: 1 << 20}, nil
+}
+
 func (w *watchedWorld) Position(context.Context) (uint64, int64, error) {
 	if w.noQuorum.Load() {
 		return 0, 0, errors.New("no leader")

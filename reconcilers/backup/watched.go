@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"time"
 
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -54,12 +53,7 @@ func recordedAs(e *v1alpha1.Etcd) string {
 }
 
 func maxResponseOf(e *v1alpha1.Etcd) int {
-	if e.Spec.Etcd != nil && e.Spec.Etcd.Options != nil {
-		if n, err := strconv.ParseInt(string((*e.Spec.Etcd.Options)["max-request-bytes"]), 10, 32); err == nil {
-			return max(int(n)+recorder.ResponseOverhead, recorder.DefaultMaxResponse)
-		}
-	}
-	return recorder.DefaultMaxResponse
+	return etcd.MaxRequestOf(e) + recorder.ResponseOverhead
 }
 
 func (c *etcdSubject) watched() (watched, bool) {

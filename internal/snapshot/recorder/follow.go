@@ -13,9 +13,6 @@ import (
 )
 
 const (
-	// maxBacklog is how many revisions a watch may be behind. For each 1,000 that it sends, etcd reads the
-	// whole backlog again, and blocks writes meanwhile.
-	maxBacklog = 20_000
 	// maxStall is how long a healthy member may take for one response.
 	maxStall = 30 * time.Second
 	// The pause between two attempts to watch doubles from firstPause to lastPause.
@@ -23,30 +20,21 @@ const (
 	lastPause  = 5 * time.Second
 )
 
-// Causes of a gap, besides etcd.ErrCompacted, etcd.ErrLargeResponse and changes.ErrBroken.
+// Causes of a gap, besides those of other packages.
 var (
-	errBacklog  = fmt.Errorf("the recording was more than %d revisions behind, and catching up would have slowed etcd down", maxBacklog)
 	errSetBack  = errors.New("etcd's revision is lower than the recorded one, so its data was replaced")
 	errDiverged = errors.New("etcd's last recorded revision differs from the recording")
 	errStalled  = fmt.Errorf("etcd did not send its next changes within %s", maxStall)
 	errHuge     = errors.New("one revision does not fit into the scratch space")
 )
 
-// isGap reports whether the changes that a watch has missed cannot be had from any member.
+// isGap reports whether the changes that a watch has missed cannot or must not be had from any member.
 func isGap(err error) bool {
-	return slices.ContainsFunc([]error{errBacklog, errSetBack, errDiverged, errStalled, errHuge, etcd.ErrCompacted, etcd.ErrLargeResponse, changes.ErrBroken},
-		func(cause error) bool { return errors.Is(err, cause) })
-}
-
-// checkBacklog returns why a recording at one revision cannot follow a cluster at another.
-func checkBacklog(recorded, cluster int64) error {
-	switch {
-	case cluster < recorded:
-		return errSetBack
-	case cluster-recorded > maxBacklog:
-		return errBacklog
+	causes := []error{
+		errSetBack, errDiverged, errStalled, errHuge, changes.ErrBroken,
+		etcd.ErrCompacted, etcd.ErrLargeResponse, etcd.ErrLargeBacklog, etcd.ErrCatchUp,
 	}
-	return nil
+	return slices.ContainsFunc(causes, func(cause error) bool { return errors.Is(err, cause) })
 }
 
 // follow watches one member after the other.

@@ -2,8 +2,8 @@
 // package changes. It knows nothing of Kubernetes, and takes no snapshots: the caller starts a Recorder,
 // waits for Flush, and then takes the snapshot that the changes are replayed on.
 //
-// One goroutine watches and appends to a file in scratch space (follow.go, session.go, spool.go). Another
-// ends the file at each interval and uploads it (upload.go). Neither waits for the other's server.
+// One goroutine watches and appends to a file in scratch space (follow.go, session.go, backlog.go, spool.go).
+// Another ends the file at each interval and uploads it (upload.go). Neither waits for the other's server.
 package recorder
 
 import (
@@ -23,7 +23,7 @@ import (
 )
 
 // DefaultMaxResponse fits etcd's default max-request-bytes.
-const DefaultMaxResponse = 1536<<10 + ResponseOverhead
+const DefaultMaxResponse = etcd.DefaultMaxRequest + ResponseOverhead
 
 // ResponseOverhead is how much larger than max-request-bytes the watch response for one write can be.
 const ResponseOverhead = 512 << 10
@@ -32,6 +32,7 @@ const ResponseOverhead = 512 << 10
 type Member interface {
 	Position(context.Context) (clusterID uint64, revision int64, err error)
 	Watch(ctx context.Context, clusterID uint64, from int64, maxResponse int, received func(bytes int) error) (etcd.Watch, error)
+	Usage(context.Context) (etcd.Usage, error)
 	GrantedTTL(ctx context.Context, lease int64) (int64, error)
 	Leases(context.Context) (map[int64]int64, error)
 	AuthStatus(context.Context) (enabled bool, revision uint64, err error)
@@ -100,7 +101,7 @@ type State struct {
 // Recorder records one cluster. Its methods can be called at the same time.
 type Recorder struct {
 	config Config
-	cancel context.CancelFunc
+	cancel context.CancelCauseFunc
 	ended  chan struct{}
 	// The goroutines wake each other and the caller through these.
 	check, resume, upload, changed signal
@@ -143,7 +144,7 @@ func Start(c Config) (*Recorder, error) {
 		return nil, err
 	}
 	_ = disk.Sweep(c.Archive.Scratch, filePrefix) // What a killed process left only takes room.
-	ctx, cancel := context.WithCancel(context.Background())
+	ctx, cancel := context.WithCancelCause(context.Background())
 	r := &Recorder{
 		config: c, store: c.Archive.Store, cancel: cancel, ended: make(chan struct{}), progress: make(chan struct{}), leases: make(chan int64, maxLeases),
 		check: make(signal, 1), resume: make(signal, 1), upload: make(signal, 1), changed: make(signal, 1), disconnect: func(error) {},
@@ -160,9 +161,11 @@ func Start(c Config) (*Recorder, error) {
 	return r, nil
 }
 
+var errEnded = errors.New("the recording has ended")
+
 // Close stops at once, and drops what is not uploaded. Call Drain first to keep it.
 func (r *Recorder) Close() {
-	r.cancel()
+	r.cancel(errEnded)
 	<-r.ended
 }
 
@@ -253,7 +256,7 @@ func (r *Recorder) await(ctx context.Context, done func() (bool, error)) error {
 		select {
 		case <-progress:
 		case <-r.ended:
-			return errors.New("the recording has ended")
+			return errEnded
 		case <-ctx.Done():
 			return fmt.Errorf("wait for the recording: %w", context.Cause(ctx))
 		}

@@ -36,6 +36,10 @@ type world struct {
 	// values has that of revision 2 first.
 	values    []string
 	compacted int64
+	// otherBytes is what the database has besides the values.
+	otherBytes int64
+	// frozen, if it is set, holds up Usage until it is closed.
+	frozen chan struct{}
 	// cutOff fails reads, and stalled sends no more than the first event of a revision.
 	cutOff, stalled bool
 	watches         []int64
@@ -170,6 +174,19 @@ func (m member) Position(context.Context) (uint64, int64, error) {
 
 var errNoLeader = errors.New("no leader")
 
+func (m member) Usage(context.Context) (etcd.Usage, error) {
+	m.w.mu.Lock()
+	usage, frozen := etcd.Usage{Revision: int64(len(m.w.values)) + 1, Bytes: m.w.otherBytes}, m.w.frozen
+	for _, value := range m.w.values {
+		usage.Bytes += 2 * int64(len(value))
+	}
+	m.w.mu.Unlock()
+	if frozen != nil {
+		<-frozen
+	}
+	return usage, nil
+}
+
 func (m member) GrantedTTL(context.Context, int64) (int64, error) {
 	m.w.change(func() { m.w.leaseReads++ })
 	return 300, nil
@@ -205,6 +222,8 @@ func (m member) Watch(ctx context.Context, _ uint64, from int64, _ int, received
 		switch {
 		case compacted:
 			return r, etcd.ErrCompacted
+		case string(e.Value) == "fatal":
+			return r, etcd.ErrUnreached
 		case string(e.Value) == "skipped":
 			return r, nil
 		case string(e.Value) == "leased":
@@ -244,7 +263,7 @@ func TestResume(t *testing.T) {
 		"a backlog":                 {func(w *world) { w.put(3, "v") }, "2-5 late", nil, 2},
 		"a compaction of the last":  {func(w *world) { w.put(3, "v"); w.compacted = 2 }, "2-5 late", nil, 2},
 		"a compaction of the next":  {func(w *world) { w.put(3, "v"); w.compacted = 3 }, "5-5", etcd.ErrCompacted, 6},
-		"too long a backlog":        {func(w *world) { w.put(maxBacklog+1, "v") }, "20003-20003", errBacklog, 20004},
+		"too long a backlog":        {func(w *world) { w.put(etcd.MaxBacklogRevisions+1, "v") }, "20003-20003", etcd.ErrLargeBacklog, 20004},
 		"a lower revision":          {func(w *world) { w.values = nil }, "1-1", errSetBack, 2},
 		"another history":           {func(w *world) { w.values = []string{"other", "v"} }, "3-3", errDiverged, 4},
 		"another history, and idle": {func(w *world) { w.values = []string{"other"} }, "2-2", errDiverged, 3},
@@ -255,7 +274,7 @@ func TestResume(t *testing.T) {
 			simulate(t, nil, func(w *world) {
 				w.restart(func() { w.pass(time.Minute); c.meanwhile(w) })
 				w.has("1-1, 1-2, "+c.want, c.gap)
-				if last := w.watches[len(w.watches)-1]; last != c.watch || errors.Is(c.gap, errBacklog) && len(w.watches) != 2 {
+				if last := w.watches[len(w.watches)-1]; last != c.watch || errors.Is(c.gap, etcd.ErrLargeBacklog) && len(w.watches) != 2 {
 					w.t.Errorf("watched from %v, want %d last", w.watches, c.watch)
 				}
 			})
@@ -265,9 +284,9 @@ func TestResume(t *testing.T) {
 
 func TestWatchThatFallsBehindIsCanceled(t *testing.T) {
 	simulate(t, nil, func(w *world) {
-		w.put(maxBacklog+2, "v")
+		w.put(etcd.MaxBacklogRevisions+2, "v")
 		w.pass(interval)
-		w.has("1-1, 1-2, 2-3, 20004-20004", errBacklog)
+		w.has("1-1, 1-2, 2-3, 20004-20004", etcd.ErrLargeBacklog)
 	})
 }
 

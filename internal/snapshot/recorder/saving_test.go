@@ -92,6 +92,7 @@ func TestFinish(t *testing.T) {
 		"the manager restarted":         {meanwhile: func(w *world, _ *Saving) { w.put(1, "v"); w.pass(interval); w.restart(func() { w.put(3, "v") }) }},
 		"the recorder starts late":      {meanwhile: func(w *world, s *Saving) { lateStart(w, s, func() { w.put(3, "v") }) }},
 		"the recorder starts too late":  {meanwhile: func(w *world, s *Saving) { lateStart(w, s, func() { w.put(3, "v"); w.compacted = 4 }) }, refused: "has a gap: m-0: etcd has compacted"},
+		"the backlog is large":          {meanwhile: func(w *world, s *Saving) { lateStart(w, s, func() { w.put(100, halfMegabyte) }) }, refused: "exceed 64 MiB"},
 		"a gap":                         {meanwhile: func(w *world, _ *Saving) { w.put(1, "skipped"); w.put(2, "v") }, refused: "has a gap"},
 		"a user was added":              {meanwhile: func(w *world, _ *Saving) { w.change(func() { w.authRevision++ }) }, refused: "users or roles have changed"},
 		"authentication was enabled":    {meanwhile: func(w *world, _ *Saving) { w.change(func() { w.authEnabled = true }) }, refused: "users or roles have changed"},

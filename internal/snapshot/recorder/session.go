@@ -1,13 +1,12 @@
 package recorder
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"sync"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/format"
 	"github.com/quorate/quorate/internal/base/pause"
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/snapshot"
@@ -40,6 +39,8 @@ type session struct {
 	asked   time.Time
 	// advanced is when a whole revision last arrived, or none was missing.
 	advanced time.Time
+	// lagChecked is when the backlog of the running watch was last known to be small.
+	lagChecked time.Time
 }
 
 func (s *session) run(ctx context.Context, source Source) (err error) {
@@ -63,26 +64,55 @@ func (s *session) run(ctx context.Context, source Source) (err error) {
 		cancel(nil)
 		in.reset()
 	}()
+	onRead := func(bytes int) error {
+		if s.isLagUnknown() {
+			cancel(errUnchecked)
+			return errUnchecked
+		}
+		return in.add(ctx, bytes)
+	}
 	limit := max(s.config.MaxResponse, maxLargeResponse)
-	next, err := s.member.Watch(ctx, clusterID, from, limit, func(bytes int) error { return in.add(ctx, bytes) })
+	watch := func(ctx context.Context, from int64) (etcd.Watch, error) {
+		next, err := s.member.Watch(ctx, clusterID, from, limit, onRead)
+		return in.wrap(next, limit), err
+	}
+	backlog := etcd.Backlog{
+		First: from, Last: revision, MaxRequest: max(s.config.MaxResponse-ResponseOverhead, etcd.DefaultMaxRequest),
+		Usage: s.member.Usage, Watch: watch,
+	}
+	if err := backlog.Check(ctx); err != nil {
+		return cmp.Or(context.Cause(ctx), err) // The recorder's own interruption is no failure of the member.
+	}
+	next, err := watch(ctx, from)
 	if err != nil {
 		return err
 	}
 	s.started = true
 	_ = s.while(ctx, func() error { // The loops below return why ctx has ended.
 		s.state.WatchError, s.awaited, s.asked, s.advanced = nil, revision, asked, now()
-		s.watched = source.Name
+		s.watched, s.lagChecked = source.Name, time.Now()
+		if time.Since(s.heard) > maxDelay && time.Since(s.current) > maxDelay {
+			s.catchUpTo = revision
+		}
 		s.settle()
 		return nil
 	})
+	return s.record(ctx, cancel, next, clusterID, revision)
+}
+
+// record runs the session's loops until one fails. revision is the end of the backlog that the watch began with.
+func (s *session) record(ctx context.Context, cancel context.CancelCauseFunc, next etcd.Watch, clusterID uint64, revision int64) error {
 	var all sync.WaitGroup
-	all.Go(func() { cancel(s.receive(ctx, next, in)) })
+	all.Go(func() { cancel(s.receive(ctx, next)) })
+	all.Go(func() { cancel(s.checkLag(ctx)) })
 	all.Go(func() { cancel(s.checkPosition(ctx, clusterID)) })
 	all.Go(func() { cancel(s.checkUsers(ctx)) })
 	all.Go(func() { cancel(s.readLeases(ctx)) })
 	all.Wait()
-	if errors.Is(context.Cause(ctx), etcd.ErrLargeResponse) {
-		return fmt.Errorf("%w: more than %s, from the deletion of very many keys or a catch-up of large values", etcd.ErrLargeResponse, format.Bytes(int64(limit)))
+	var received int64
+	s.locked(func() { received = s.last() })
+	if received < revision {
+		return catchUpError(context.Cause(ctx))
 	}
 	return context.Cause(ctx)
 }
@@ -114,11 +144,8 @@ func (s *session) begin(clusterID uint64, revision int64, asked time.Time) (from
 	if s.source = source; s.end.Revision == 0 {
 		s.end = changes.Position{Revision: revision, Time: asked}
 	}
-	if err := checkBacklog(s.end.Revision, revision); err != nil {
+	if err := checkRevisions(s.end.Revision, revision); err != nil {
 		return 0, err
-	}
-	if asked.Sub(s.heard) > maxDelay && asked.Sub(s.current) > maxDelay {
-		s.catchUpTo = revision
 	}
 	if revision == s.end.Revision && s.end.Sum == (changes.Sum{}) {
 		return revision + 1, nil
@@ -129,7 +156,7 @@ func (s *session) begin(clusterID uint64, revision int64, asked time.Time) (from
 	return s.repeated, nil
 }
 
-func (s *session) receive(ctx context.Context, next etcd.Watch, in *intake) error {
+func (s *session) receive(ctx context.Context, next etcd.Watch) error {
 	leases := map[int64]bool{}
 	for {
 		var arrival changes.Arrival
@@ -148,7 +175,7 @@ func (s *session) receive(ctx context.Context, next etcd.Watch, in *intake) erro
 				return s.add(&e, arrival)
 			})
 		})
-		if in.reset(); err == nil && !arrival.Time.IsZero() {
+		if err == nil && !arrival.Time.IsZero() {
 			err = s.while(ctx, func() error { return s.endResponse(response, arrival) })
 		}
 		if err != nil {
@@ -181,7 +208,7 @@ func (s *session) endResponse(response etcd.Response, arrival changes.Arrival) e
 	}
 	s.settle()
 	s.cutIfDue()
-	return checkBacklog(s.last(), max(s.last(), response.Revision))
+	return checkRevisions(s.last(), max(s.last(), response.Revision))
 }
 
 // settle notes that the awaited revision has been received.
@@ -233,7 +260,7 @@ func (s *session) expect(before, revision int64, asked time.Time) error {
 	case asked.Sub(s.asked) > maxDelay:
 		s.catchUpTo = max(s.catchUpTo, revision)
 	}
-	return checkBacklog(s.last(), max(s.last(), revision))
+	return checkRevisions(s.last(), max(s.last(), revision))
 }
 
 // checkUsers reads the revision of the users and roles, whose changes no watch shows.

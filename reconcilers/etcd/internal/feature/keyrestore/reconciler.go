@@ -275,6 +275,10 @@ func whyFinal(err error) string {
 		return "Too many keys with the prefix were deleted after the plan was made. Make a new plan, or choose a longer prefix."
 	case errors.Is(err, etcdclient.ErrOtherCluster), errors.Is(err, progress.ErrStalled), login.IsDenied(err):
 		return "The operation failed: " + conditions.Sentence(err)
+	case errors.Is(err, etcdclient.ErrLargeBacklog):
+		return "Too much was written since the plan was made. Searching it for deleted keys could overload etcd." + planAgain
+	case errors.Is(err, etcdclient.ErrCatchUp):
+		return "Cannot read the writes since the plan: " + conditions.WithoutRPC(conditions.Sentence(err)) + planAgain
 	}
 	return ""
 }

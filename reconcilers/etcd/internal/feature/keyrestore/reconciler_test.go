@@ -135,6 +135,14 @@ func TestNoSpaceIsLeftToTheNextCheck(t *testing.T) {
 	}
 }
 
+func TestBacklogIsNotAskedForAgain(t *testing.T) {
+	for _, err := range []error{etcdclient.ErrLargeBacklog, fmt.Errorf("%w: %w", etcdclient.ErrCatchUp, etcdclient.ErrUnreached)} {
+		if why := whyFinal(err); !strings.HasSuffix(why, planAgain) {
+			t.Errorf("after %q, the operation ends with %q", err, why)
+		}
+	}
+}
+
 func TestWaitEndsAtTheProgressDeadline(t *testing.T) {
 	w, reconcileOnce := newWorld(t, func(*world) {})
 	reconcileOnce()

@@ -141,19 +141,13 @@ func (w *writer) read(ctx context.Context, batch []snapshot.Record) ([]present, 
 	return now, nil
 }
 
-// To start the watch for deletions, etcd copies everything that was written since the plan into memory, and
-// blocks all writes meanwhile.
-const (
-	// maxBacklog is how many revisions a plan may be behind.
-	maxBacklog = 100_000
-	// maxOwnBacklog is how many bytes an operation may have written before it connects again. Its
-	// transactions are large, so maxBacklog alone would allow gigabytes.
-	maxOwnBacklog = 64 << 20
-)
+// maxBacklog is how many revisions a plan may be behind, however small the database is. To start the watch for
+// deletions, etcd reads everything that was written since the plan, and blocks all writes meanwhile.
+const maxBacklog = 100_000
 
 // restore connects, reads the source unless an earlier connection has, and handles the remaining keys.
 func (j *job) restore(ctx context.Context) error {
-	if k := j.keys; k != nil && !j.spec.DryRun && k.Bytes+keyOverhead*(k.Created+k.Overwritten) > maxOwnBacklog {
+	if k := j.keys; k != nil && !j.spec.DryRun && k.Bytes+keyOverhead*(k.Created+k.Overwritten) > etcdclient.MaxBacklogBytes {
 		return refusal("The operation was interrupted, and has written too much to continue without stalling etcd's clients. Run quorate restore keys again to restore the rest.")
 	}
 	options, err := j.Options(ctx, j.etcd)
@@ -206,7 +200,8 @@ func (j *job) restore(ctx context.Context) error {
 
 func (j *job) watchDeletions(ctx context.Context, etcd *etcdclient.Client) (*etcdclient.Deletions, error) {
 	planned := j.keys.PlannedRevision
-	switch _, now, err := etcd.Position(ctx); {
+	_, now, err := etcd.Position(ctx)
+	switch {
 	case err != nil:
 		return nil, err
 	case planned > now:
@@ -214,5 +209,5 @@ func (j *job) watchDeletions(ctx context.Context, etcd *etcdclient.Client) (*etc
 	case now-planned > maxBacklog:
 		return nil, refusal(fmt.Sprintf("The cluster has had more than %d writes since the plan was made.", maxBacklog) + planAgain)
 	}
-	return etcd.WatchDeletions(ctx, j.spec.Prefix, planned)
+	return etcd.WatchDeletions(ctx, j.spec.Prefix, planned, now, etcdclient.MaxRequestOf(j.etcd))
 }

@@ -1,0 +1,97 @@
+package recorder
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/internal/etcd"
+)
+
+// halfMegabyte makes a revision of one megabyte.
+var halfMegabyte = strings.Repeat("v", 500_000)
+
+func TestBacklogOnALargeDatabase(t *testing.T) {
+	absences := map[string]func(*world, func()){
+		"restart": (*world).restart,
+		"reconnection": func(w *world, meanwhile func()) {
+			w.change(func() { w.cutOff = true })
+			w.pass(time.Minute)
+			meanwhile()
+			w.change(func() { w.cutOff = false })
+			w.pass(2 * interval)
+		},
+	}
+	for name, c := range map[string]struct {
+		revisions int
+		value     string
+		// freed is what a compaction removes during the absence.
+		freed int64
+		want  string
+		gap   error
+		// catchUps is how often the whole backlog is asked for.
+		catchUps int
+	}{
+		"large values":                       {100, halfMegabyte, 0, "102-102", etcd.ErrLargeBacklog, 0},
+		"large values and a compaction":      {100, halfMegabyte, 700e6, "102-102", etcd.ErrLargeBacklog, 0},
+		"small values and a compaction":      {6050, "v", 700e6, "2-6052 late", nil, 1},
+		"the member dies in the catch-up":    {3, "fatal", 0, "5-5", etcd.ErrCatchUp, 1},
+		"the member dies in the measurement": {700, "fatal", 0, "702-702", etcd.ErrCatchUp, 0},
+	} {
+		for absence, during := range absences {
+			t.Run(name+"/"+absence, func(t *testing.T) {
+				simulate(t, nil, func(w *world) {
+					w.change(func() { w.otherBytes, w.watches = 2<<30, nil })
+					during(w, func() {
+						w.pass(time.Minute)
+						w.change(func() { w.otherBytes -= c.freed })
+						w.put(c.revisions, c.value)
+					})
+					w.has("1-1, 1-2, "+c.want, c.gap)
+					if whole := slices.DeleteFunc(w.watches, func(from int64) bool { return from > 2 }); len(whole) != c.catchUps {
+						w.t.Errorf("the backlog was asked for %d times, want %d", len(whole), c.catchUps)
+					}
+				})
+			})
+		}
+	}
+}
+
+func TestWatchThatFallsBehindInBytesIsCanceled(t *testing.T) {
+	simulate(t, nil, func(w *world) {
+		w.change(func() { w.stalled = true })
+		w.put(70, halfMegabyte)
+		w.pass(2 * lagCheck)
+		w.has("1-1, 1-2, 72-72", etcd.ErrLargeBacklog)
+	})
+}
+
+func TestWatchIsNotReadAfterAFreeze(t *testing.T) {
+	simulate(t, nil, func(w *world) {
+		w.change(func() { w.frozen = make(chan struct{}) })
+		w.pass(time.Minute)
+		w.put(70, halfMegabyte)
+		w.pass(time.Second)
+		close(w.frozen)
+		w.pass(interval)
+		w.has("1-1, 1-2, 72-72", etcd.ErrLargeBacklog)
+	})
+}
+
+func TestHoldDuringACatchUpMakesNoGap(t *testing.T) {
+	for revisions, want := range map[int]string{3: "2-5 late", 100: "2-102 late"} { // The longer backlog is measured first.
+		simulate(t, nil, func(w *world) {
+			w.restart(func() {
+				w.otherBytes, w.stalled = 2<<30, true
+				w.put(revisions, "v")
+			})
+			w.Hold(true)
+			w.pass(time.Second)
+			w.change(func() { w.stalled = false })
+			w.Hold(false)
+			w.pass(interval)
+			w.has("1-1, 1-2, "+want, nil)
+		})
+	}
+}
