@@ -112,6 +112,27 @@ type SnapshotChoice struct {
 	// false.
 	// +optional
 	WithoutUndo bool `json:"withoutUndo,omitempty"`
+
+	// writeStopDeadlineSeconds limits how long a serving cluster accepts no writes
+	// before the new cluster is committed. If it passes, the operation is paused
+	// and the old cluster serves again. The default is 5 minutes, plus 2 minutes
+	// for each GiB of the snapshot and of the safety snapshot.
+	// +optional
+	// +kubebuilder:validation:Minimum=30
+	// +kubebuilder:validation:Maximum=86400
+	WriteStopDeadlineSeconds int32 `json:"writeStopDeadlineSeconds,omitempty"`
+}
+
+// WriteStop is a time in which a restore keeps a cluster from accepting writes.
+type WriteStop struct {
+	// since is when the write stop began.
+	// +required
+	Since metav1.Time `json:"since"`
+
+	// deadline is when the old cluster is started again, unless the operation has
+	// reached the step Rejoining.
+	// +required
+	Deadline metav1.Time `json:"deadline"`
 }
 
 // EtcdOperationStatus is the progress of an EtcdOperation.
@@ -145,6 +166,10 @@ type EtcdOperationStatus struct {
 	// staging describes the data that a restore builds while the members still run.
 	// +optional
 	Staging *Staging `json:"staging,omitempty"`
+
+	// writeStop is set once a restore stops the writes of a serving cluster.
+	// +optional
+	WriteStop *WriteStop `json:"writeStop,omitempty"`
 
 	// keys counts the keys that a restore-keys operation has handled so far.
 	// +optional

@@ -26,6 +26,8 @@ type EtcdRequest struct {
 	Without          []string
 	// Target selects a time or a revision instead of a snapshot. Snapshot then names its base, if any.
 	Target *v1alpha1.RestoreTarget
+	// WriteStopDeadline is 0 for the default.
+	WriteStopDeadline time.Duration
 }
 
 // EtcdPlan is what an EtcdOperation would do.
@@ -121,6 +123,7 @@ func PlanEtcd(ctx context.Context, kube client.Reader, e *v1alpha1.Etcd, r EtcdR
 		p.Lost = append(p.Lost, fmt.Sprintf("The PVCs of %s are deleted without being inspected. Their nodes must be powered off, or these members could keep running as a second cluster.", strings.Join(p.Abandoned, ", ")))
 	}
 	p.addSteps(e, from)
+	p.addDeadline(e, r.WriteStopDeadline, from.size)
 	p.OldData = describeOldData(e, p.Order)
 	return p, nil
 }
@@ -174,10 +177,13 @@ func (p *EtcdPlan) addSteps(e *v1alpha1.Etcd, from source) {
 	default:
 		add("A safety snapshot of the current data is taken. If no member can provide one, nothing is changed.")
 	}
-	if len(p.Silent) > 0 {
-		add("All members are stopped. Currently unhealthy: %s. If the pod of an unhealthy member does not terminate, the operation is aborted.", strings.Join(p.Silent, ", "))
-	} else {
+	switch silent := strings.Join(p.Silent, ", "); {
+	case silent == "":
 		add("All members are stopped.")
+	case isQuorate:
+		add("All members are stopped. Currently unhealthy: %s. If the node of an unhealthy member is down, the operation is paused before that, unless you exclude the member with --without.", silent)
+	default:
+		add("All members are stopped. Currently unhealthy: %s. If the pod of an unhealthy member does not terminate, the operation is aborted.", silent)
 	}
 	const watches = "Watches fail with a compaction error, so clients list again."
 	if isStaged {
@@ -189,6 +195,22 @@ func (p *EtcdPlan) addSteps(e *v1alpha1.Etcd, from source) {
 		add("%s starts with a new cluster ID and accepts writes, and the other members join it. %s", p.Founder.Name, watches)
 	}
 	add("Writes are expected to resume %s after the members stop. Slow volumes or pods that start slowly add to that time.", plan.About(p.WriteStopSeconds))
+}
+
+// addDeadline puts the deadline into the operation, so that the controller keeps the one that the plan states.
+func (p *EtcdPlan) addDeadline(e *v1alpha1.Etcd, chosen time.Duration, size int64) {
+	restore := p.Order.Restore
+	if restore == nil {
+		return
+	}
+	restore.WriteStopDeadlineSeconds = int32(chosen.Seconds())
+	if !meta.IsStatusConditionTrue(e.Status.Conditions, v1alpha1.ConditionQuorate) {
+		return
+	}
+	deadline := plan.WriteStopDeadline(e, restore, size)
+	restore.WriteStopDeadlineSeconds = int32(deadline.Seconds())
+	p.Steps = append(p.Steps, fmt.Sprintf("If the new data is not in place %s after the writes have stopped, the operation is paused, and the old cluster serves again. "+
+		"To allow more time, use --write-stop-deadline.", deadline))
 }
 
 // withoutEndedOperation drops status.recovery if its EtcdOperation has ended or is gone. The

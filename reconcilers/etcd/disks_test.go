@@ -36,7 +36,7 @@ func TestRecordingsAreReadOnceNoDiskHasData(t *testing.T) {
 		f.state.ViewErr = errors.New("no leader")
 		ctx, cancel := context.WithCancel(t.Context())
 		cancel() // No agent is contacted.
-		if noError(t, f.recovery.RecordDisks(ctx)); f.state.HasRecordedChanges != want {
+		if noError(t, f.volumes.RecordDisks(ctx)); f.state.HasRecordedChanges != want {
 			t.Errorf("with a backup of %s, HasRecordedChanges is %t", of, !want)
 		}
 	}
@@ -54,7 +54,7 @@ func TestDisksAreReportedWithoutQuorum(t *testing.T) {
 	// With a canceled context no agent is contacted, so the pods' termination messages decide.
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if err := f.recovery.RecordDisks(ctx); err != nil {
+	if err := f.volumes.RecordDisks(ctx); err != nil {
 		t.Fatal(err)
 	}
 	want := []v1alpha1.MemberDisk{

@@ -24,15 +24,18 @@ import (
 	"github.com/quorate/quorate/reconcilers/etcd/internal/feature/recovery"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/feature/repair"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/feature/rollout"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/feature/snapshots"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/feature/status"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/feature/storage"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/feature/upgrade"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/feature/volumes"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/feature/workload"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/metrics"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/observe"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/remote"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/room"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/source"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/successor"
 )
@@ -52,6 +55,8 @@ type features struct {
 	integrity   *integrity.Reconciler
 	repair      *repair.Reconciler
 	upgrade     *upgrade.Reconciler
+	volumes     *volumes.Reconciler
+	snapshots   *snapshots.Reconciler
 	maintenance *maintenance.Reconciler
 	recovery    *recovery.Reconciler
 	room        *room.Reconciler
@@ -109,7 +114,7 @@ func (r *Reconciler) newFeatures(e *v1alpha1.Etcd) *features {
 	}
 	canary := &rollout.Canary{State: s, Out: out, Cache: r.Client, Live: r.Live, Registry: &r.canaries}
 	restarter := &rollout.Reconciler{State: s, Out: out, Observe: observer, Act: actor, Live: r.Live}
-	return &features{
+	f := &features{
 		state: s, out: out, observe: observer, membership: members,
 		access:      &access.Reconciler{State: s, Out: out, Memory: &m.access, Observe: observer, Remote: etcd, Client: r.Client},
 		adoption:    &adoption.Reconciler{State: s, Out: out, Remote: etcd, Live: r.Live},
@@ -120,13 +125,20 @@ func (r *Reconciler) newFeatures(e *v1alpha1.Etcd) *features {
 		repair:      &repair.Reconciler{State: s, Out: out, Memory: &m.repair, Remote: etcd, Act: actor, Client: r.Client, Live: r.Live, RemoveNext: members.RemoveNext},
 		upgrade:     &upgrade.Reconciler{State: s, Out: out, Memory: &m.upgrade, Observe: observer, Remote: etcd, Act: actor},
 		maintenance: &maintenance.Reconciler{State: s, Out: out, Memory: &m.maintenance, Remote: etcd, Apply: applier, Act: actor, Restart: restarter.Restart, Worker: r.Worker},
-		recovery: &recovery.Reconciler{
-			State: s, Out: out, Memory: &m.recovery, Observe: observer, Remote: etcd, Apply: applier, Act: actor, Live: r.Live,
-			Operations: r.newOperations(), OpenStore: r.Store, Enabled: r.Recovery, Version: r.Version,
-		},
-		room:   &room.Reconciler{State: s, Out: out, Memory: &m.room, Remote: etcd, Act: actor, Live: r.Live, CanReadBackups: r.Recovery},
-		status: &status.Reconciler{State: s, Out: out, RunID: runID},
+		volumes:     &volumes.Reconciler{State: s, Out: out, Observe: observer, Remote: etcd, Apply: applier, Act: actor, Live: r.Live, Enabled: r.Recovery},
+		snapshots:   &snapshots.Reconciler{State: s, Out: out, Live: r.Live, Enabled: r.Recovery},
+		room:        &room.Reconciler{State: s, Out: out, Memory: &m.room, Remote: etcd, Act: actor, Live: r.Live, CanReadBackups: r.Recovery},
+		status:      &status.Reconciler{State: s, Out: out, RunID: runID},
 	}
+	f.recovery = &recovery.Reconciler{
+		Clients: recovery.Clients{
+			State: s, Out: out, Observe: observer, Remote: etcd, Apply: applier, Act: actor, Live: r.Live,
+			Operations: r.newOperations(), KeepVolumes: f.keepVolumes, RetentionError: f.volumes.RetentionError,
+		},
+		Source: source.Source{State: s, Out: out, Memory: &m.recovery.Memory, Live: r.Live, OpenStore: r.Store, Version: r.Version},
+		Memory: &m.recovery, Enabled: r.Recovery,
+	}
+	return f
 }
 
 func (r *Reconciler) cache() client.Reader { return cached.Reader{Reader: r.Client, Live: r.Live} }

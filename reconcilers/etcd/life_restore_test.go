@@ -47,6 +47,9 @@ func (l *life) runHelperPods() {
 			l.runStagingPod(pod)
 		case hasVolume && l.claim(0).Status.Phase != corev1.ClaimBound:
 			pod.Status.Phase = corev1.PodPending
+		case hasVolume && l.isSeedSlow:
+			container.State.Running = &corev1.ContainerStateRunning{StartedAt: pod.CreationTimestamp}
+			pod.Status = corev1.PodStatus{Phase: corev1.PodRunning, ContainerStatuses: []corev1.ContainerStatus{container}}
 		case l.helperFailure != "":
 			container.RestartCount, container.LastTerminationState.Terminated = 3, &corev1.ContainerStateTerminated{ExitCode: 1, Message: l.helperFailure}
 			pod.Status = corev1.PodStatus{Phase: corev1.PodRunning, ContainerStatuses: []corev1.ContainerStatus{container}}
@@ -179,5 +182,8 @@ func (l *life) wantPhase(op *v1alpha1.EtcdOperation, phase v1alpha1.OperationPha
 	l.t.Helper()
 	if op.Status.Phase != phase || !strings.Contains(op.Status.Message, message) {
 		l.fatal(fmt.Sprintf("the operation is %s: %s\nwant %s: %s", op.Status.Phase, op.Status.Message, phase, message))
+	}
+	if phase == v1alpha1.PhasePaused && !strings.Contains(op.Status.Message, ": quorate restore etcd main -n plant ") {
+		l.fatal("the message has no command: " + op.Status.Message)
 	}
 }

@@ -41,7 +41,7 @@ func (r *Reconciler) Reconcile(parent context.Context, request reconcile.Request
 		return reconcile.Result{}, r.forget(ctx, request.NamespacedName)
 	}
 	f := r.newFeatures(e)
-	f.recovery.Lifetime = parent
+	f.recovery.Source.Lifetime = parent
 	f.observe.ReadNamespace(ctx)
 	switch {
 	case f.state.DeletedAt() != nil:
@@ -106,20 +106,17 @@ func (f *features) steps() []holdableStep {
 		// Observe etcd.
 		step("read members", f.observe.ReadMembers),                       // All later decisions use this list.
 		step("restart removed pods", f.membership.RestartPossiblyRemoved), // Without a list, only a new agent can tell.
-		step("record disks", f.recovery.RecordDisks),                      // A recovery is planned from them.
+		step("record disks", f.volumes.RecordDisks),                       // A recovery is planned from them.
 		step("check Secrets", f.holdUnsafeSecrets),                        // Later steps would give them to pods.
 
 		// Recover. While the cluster is being replaced, no later step runs.
-		step("start operation", f.recovery.StartOperation),               // It decides which data is needed.
-		step("resume writes", f.recovery.ResumeWrites).despiteHold(),     // That also decides whether they stay stopped.
-		step("retain volumes", f.recovery.RetainVolumes).despiteHold(),   // Needed data is safe before pods stop.
-		step("expand PVCs", f.storage.ExpandPVCs).despiteHold(),          // A restore may need the room.
-		step("replace cluster", f.recovery.ReplaceCluster).despiteHold(), // Later steps would start the old members.
+		step("recover", f.recovery.Recover),               // It decides which data is needed.
+		step("keep volumes", f.keepVolumes).despiteHold(), // Needed data is safe before pods stop.
 
 		// Hold back changes that the cluster is not ready for.
 		step("hold minor change", f.upgrade.HoldMinorChange).despiteHold(),      // An unhealthy cluster keeps its release.
 		step("flush legacy WAL", f.upgrade.FlushLegacyWALEntries).despiteHold(), // It writes, so only for a release that is not held.
-		step("snapshot before change", f.recovery.SnapshotBeforeChange),         // As late as possible. An operation has its own request.
+		step("snapshot before change", f.snapshots.SnapshotBeforeChange),        // As late as possible. An operation has its own request.
 		step("end downgrade", f.upgrade.EndDowngrade).despiteHold(),             // It holds the release, so that no new downgrade starts.
 		step("start downgrade", f.upgrade.StartDowngrade),                       // It converts the data, so it follows the snapshot.
 
@@ -190,10 +187,9 @@ func (f *features) pausedSteps() cycle.Steps {
 		{"read objects", f.observe.ReadObjects},
 		{"read CAs", f.observe.ReadTrustedCAs},
 		{"read members", f.observe.ReadMembers},
-		{"record disks", f.recovery.RecordDisks},
-		{"start operation", f.recovery.StartOperation}, // It refuses them, so that none starts by surprise later.
-		{"resume writes", f.recovery.ResumeWrites},
-		{"retain volumes", f.recovery.RetainVolumes},
+		{"record disks", f.volumes.RecordDisks},
+		{"recover", f.recovery.Recover}, // It refuses operations, so that none starts by surprise later.
+		{"retain volumes", f.volumes.RetainVolumes},
 		{"compare data", f.integrity.CompareData},
 	}
 }
@@ -229,6 +225,11 @@ func (f *features) addFinalizer(ctx context.Context) error {
 	return f.out.AddFinalizer(ctx, v1alpha1.FinalizerEtcd)
 }
 
+// keepVolumes also runs while the cluster is being replaced, because a restore stops pods and may need more room.
+func (f *features) keepVolumes(ctx context.Context) error {
+	return cycle.Steps{{"retain volumes", f.volumes.RetainVolumes}, {"expand PVCs", f.storage.ExpandPVCs}}.Run(ctx)
+}
+
 // holdUnsafeSecrets ends the reconcile if the pods must not get the Secrets that the spec leads to. Holding
 // only the rolling update would not do, because any pod that Kubernetes recreates has the new template.
 // The hold lasts until a person acts, so neither an operation nor a write stop may wait for its end.
@@ -239,8 +240,7 @@ func (f *features) holdUnsafeSecrets(ctx context.Context) error {
 	}
 	steps := cycle.Steps{
 		{"refuse operations", func(ctx context.Context) error { return f.recovery.RefuseOperations(ctx, problem) }},
-		{"resume writes", f.recovery.ResumeWrites},
-		{"retain volumes", f.recovery.RetainVolumes},
+		{"retain volumes", f.volumes.RetainVolumes},
 	}
 	return cmp.Or(steps.Run(ctx), state.ErrSkipToStatus)
 }
@@ -258,7 +258,7 @@ func (f *features) leaveAndRemoveFinalizer(ctx context.Context) error {
 	if done, err := f.membership.Leave(ctx); err != nil || !done {
 		return err
 	}
-	f.recovery.ReleaseVolumes(ctx)
+	f.volumes.ReleaseVolumes(ctx)
 	f.out.SendEvents()
 	if err := f.out.RemoveFinalizer(ctx, v1alpha1.FinalizerEtcd); err != nil {
 		return err

@@ -52,7 +52,7 @@ func (s *survivor) step() (*corev1.PersistentVolume, *corev1.PersistentVolumeCla
 	ctx, f := s.t.Context(), s.r.newFeatures(s.etcd())
 	f.out.Status.Disks = []v1alpha1.MemberDisk{{Name: "main-0", State: s.disk}}
 	volume := &corev1.PersistentVolume{}
-	s.must(errors.Join(observe.ReadPods(ctx, s.api, f.state), f.recovery.RetainVolumes(ctx), f.out.WriteStatus(ctx),
+	s.must(errors.Join(observe.ReadPods(ctx, s.api, f.state), f.volumes.RetainVolumes(ctx), f.out.WriteStatus(ctx),
 		observe.ReadPods(ctx, s.api, f.state), s.api.Get(ctx, client.ObjectKey{Name: "disk"}, volume)))
 	if i := slices.IndexFunc(f.out.Failures, func(f state.Failure) bool { return f.Code != v1alpha1.ErrVolumeTerminating }); i >= 0 {
 		s.t.Fatal(f.out.Failures[i])
@@ -111,7 +111,7 @@ func TestEmptyPVCMakesWayForTheRetainedVolume(t *testing.T) {
 	s.r.Recovery = true
 	f := s.r.newFeatures(s.etcd())
 	f.state.ViewErr = errSilent
-	s.must(errors.Join(observe.ReadPods(t.Context(), s.api, f.state), f.recovery.RecordDisks(t.Context())))
+	s.must(errors.Join(observe.ReadPods(t.Context(), s.api, f.state), f.volumes.RecordDisks(t.Context())))
 	if state := f.state.DiskState(0); state != v1alpha1.DiskUnknown {
 		t.Errorf("the disk is %s, although its data is about to come back", state)
 	}
@@ -139,7 +139,7 @@ func TestReservedVolumeIsReleasedWithItsEtcd(t *testing.T) {
 			if !keepsPVC {
 				s.must(s.api.Delete(t.Context(), claim))
 			}
-			s.r.newFeatures(s.etcd()).recovery.ReleaseVolumes(t.Context())
+			s.r.newFeatures(s.etcd()).volumes.ReleaseVolumes(t.Context())
 			s.must(s.api.Get(t.Context(), client.ObjectKeyFromObject(volume), volume))
 			// Kubernetes reclaims a volume only if its claimRef has a UID.
 			if isReserved := volume.Spec.ClaimRef.UID == ""; isReserved != keepsPVC || volume.Spec.PersistentVolumeReclaimPolicy != corev1.PersistentVolumeReclaimDelete {

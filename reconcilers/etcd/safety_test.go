@@ -1,6 +1,7 @@
 package etcd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	etcdclient "github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/snapshot"
 )
 
 // safetyCase is a restore with its backup, whose controller the test plays.
@@ -46,7 +48,7 @@ func (c safetyCase) report(base, failure string) {
 }
 
 func (c safetyCase) list(s v1alpha1.Snapshot) {
-	s.Time = metav1.NewTime(c.clock.Now())
+	s.Name, s.Time = cmp.Or(s.Name, snapshot.SnapshotName(c.clock.Now())), metav1.NewTime(c.clock.Now())
 	c.backup.Status.Snapshots = []v1alpha1.Snapshot{s}
 	c.pass()
 }
@@ -89,7 +91,7 @@ func TestPartsStartAgainAfterWritesWerePossible(t *testing.T) {
 	c.listParts(currentRevision)
 	c.passFor(time.Minute)
 	c.want(false, v1alpha1.PhasePending, "etcd still accepts writes")
-	c.report("another base", "")
+	c.report(snapshot.SnapshotName(c.clock.Now()), "")
 	c.want(true, v1alpha1.PhasePending, "Saving the last changes")
 	c.listParts(currentRevision)
 	c.want(true, v1alpha1.PhaseRunning, "")
@@ -205,6 +207,7 @@ func TestSafetySnapshotIsRepeatedAfterWritesWerePossible(t *testing.T) {
 	answer()
 	l.passFor(time.Minute)
 	l.wantPhase(op, v1alpha1.PhasePending, "Taking a safety snapshot")
+	safetyCase{life: l, backup: backup}.report("", "Users have changed again.")
 	if answer(); op.Status.Phase != v1alpha1.PhaseRunning || !d.frozen {
 		l.fatal("the members do not stop while etcd rejects writes")
 	}
@@ -284,6 +287,7 @@ func TestSafetySnapshotIsVoidEvenIfTheStatusCannotSaySo(t *testing.T) {
 			c.passFor(2 * time.Minute)
 			c.want(false, v1alpha1.PhasePending, "")
 			c.r.Client, c.r.Live = writer, reader
+			c.restartManager()
 			c.failDials(context.DeadlineExceeded)
 			c.list(v1alpha1.Snapshot{UndoOf: c.op.Name, Revision: currentRevision, InParts: failure == ""})
 			c.want(false, v1alpha1.PhasePending, "Taking a safety snapshot")

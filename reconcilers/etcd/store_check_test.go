@@ -139,9 +139,12 @@ func TestStoreCheckWithoutEvidenceNeedsAWaiver(t *testing.T) {
 	}
 }
 
-func TestStoreCheckMakesTheKubeletDeliverTheLink(t *testing.T) {
+// The kubelet takes up to 90 seconds to update a ConfigMap volume, whatever the progress deadline is.
+func TestStoreCheckWaitsForTheKubelet(t *testing.T) {
 	l, op := beforeStoreCheck(t, &checkPodFate{refusal: errNoRoomForCheckPod})
-	l.r.agents = storeAnswer{life: l, body: `{"name":%q}`, applies: func() bool { return l.pod(0).Annotations["quorate.dev/config-refreshed"] == "" }}
+	l.etcd().Spec.ProgressDeadlineSeconds = new(int32(60))
+	delivery := l.clock.Now().Add(90 * time.Second)
+	l.r.agents = storeAnswer{life: l, body: `{"name":%q}`, applies: func() bool { return l.clock.Now().Before(delivery) }}
 	l.pass()
 	l.wantPhase(op, v1alpha1.PhasePending, "The agent of main-0 is checking it instead.")
 	l.wantRestored(op, restoredCluster, "")

@@ -70,7 +70,7 @@ func TestFailingReconcilesEndTheWriteStopAndThenTheOperation(t *testing.T) {
 	c.passFor(time.Minute)
 	c.want(true, v1alpha1.PhasePending, "")
 	c.passFor(time.Minute)
-	if c.want(false, v1alpha1.PhasePending, ""); !c.etcd().Status.SnapshotRequest.Done {
+	if c.want(false, v1alpha1.PhasePending, ""); c.etcd().Status.SnapshotRequest != nil {
 		c.fatal("the safety snapshot still counts, although writes have resumed")
 	}
 	c.passFor(10 * time.Minute)

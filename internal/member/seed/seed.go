@@ -175,9 +175,9 @@ func (s *Snapshot) download(ctx context.Context, identityFile, to string, write 
 }
 
 const (
-	// storePatience is how long an unreachable store is retried. The pod's restarts alone would give up
-	// within a minute.
-	storePatience = 3 * time.Minute
+	// storePatience is how long an unreachable store is retried in each of a seed pod's three attempts. The
+	// members are stopped meanwhile.
+	storePatience = time.Minute
 	storeRetry    = 2 * time.Second
 )
 

@@ -91,8 +91,8 @@ func (o *Observer) RefreshMembersAt(ctx context.Context, urls []string) bool {
 	return true
 }
 
-// SetFrozen records that this reconcile has stopped the writes, which saves another member list.
-func (o *Observer) SetFrozen() { o.State.View.Frozen = true }
+// SetFrozen records that this reconcile has stopped or resumed the writes, which saves another member list.
+func (o *Observer) SetFrozen(frozen bool) { o.State.View.Frozen = frozen }
 
 // recordClusterID stores the ID of a cluster that has just formed. From then on members only join,
 // and never form another cluster. An ID that the initial members would not produce is somebody else's.

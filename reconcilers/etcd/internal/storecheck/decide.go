@@ -2,7 +2,6 @@ package storecheck
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"strings"
 	"time"
@@ -13,8 +12,6 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard/shell"
 	"github.com/quorate/quorate/internal/base/conditions"
-	"github.com/quorate/quorate/internal/member/seed"
-	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/diagnose"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
@@ -60,7 +57,7 @@ type evidence struct {
 
 // judgePod goes by the job's container, because an injected sidecar keeps the pod Running after the job has ended.
 func judgePod(s *state.Observed, pod *corev1.Pod, operation types.UID, hasLinkExpired bool) finding {
-	job := jobStatus(pod)
+	job := render.JobStatus(pod)
 	exit := cmp.Or(job.State.Terminated, job.LastTerminationState.Terminated)
 	switch {
 	case !s.Owns(pod):
@@ -87,28 +84,6 @@ func judgePod(s *state.Observed, pod *corev1.Pod, operation types.UID, hasLinkEx
 	return finding{starting, cmp.Or(diagnose.PodProblem(s, pod).Text, notStarted)}
 }
 
-func jobStatus(pod *corev1.Pod) corev1.ContainerStatus {
-	for _, c := range pod.Status.ContainerStatuses {
-		if c.Name == render.SeedContainer {
-			return c
-		}
-	}
-	return corev1.ContainerStatus{}
-}
-
-// linkOf returns the link in a pod's job, or the zero Link.
-func linkOf(pod *corev1.Pod) store.Link {
-	for _, c := range pod.Spec.Containers {
-		for _, variable := range c.Env {
-			var job seed.Job
-			if variable.Name == seed.JobVariable && json.Unmarshal([]byte(variable.Value), &job) == nil && job.Snapshot != nil {
-				return job.Snapshot.Link
-			}
-		}
-	}
-	return store.Link{}
-}
-
 func timeLimit(s *state.Observed) time.Duration { return min(maxWait, s.ProgressDeadline()) }
 
 // needsAgent gives the pod half of the time to start. The agent never stands in for a pod that has tried the
@@ -123,7 +98,8 @@ func needsAgent(s *state.Observed, e evidence) bool {
 func decide(s *state.Observed, e evidence) Result {
 	const fixNetwork = "Check that NetworkPolicies, firewalls and DNS let the pods of this namespace reach the object store."
 	pod, verdict := s.Names.StoreCheckPod(), Waiting
-	if e.waited >= timeLimit(s) {
+	awaitsKubelet := needsAgent(s, e) && e.agent.state == starting && e.waited < maxWait
+	if e.waited >= timeLimit(s) && !awaitsKubelet {
 		verdict = Failed
 	}
 	noPod := fmt.Sprintf("Pod %s cannot check the object store: %s", pod, e.pod.describe())
@@ -151,7 +127,7 @@ func decide(s *state.Observed, e evidence) Result {
 		return Result{Waiting, fmt.Sprintf("%s The agent of %s is checking it instead.", noPod, e.founder)}
 	}
 	waive := shell.Command("kubectl", "annotate", "-n", s.Etcd.Namespace, "etcd/"+s.Etcd.Name, v1alpha1.AnnotationSkipRestartCheck+"=true")
-	return Result{verdict, text + " To restore without this check, run: " + waive}
+	return Result{verdict, text + " You can waive this check (" + waive + ")."}
 }
 
 // describe returns the cause as the end of a sentence. A tenant's pod can make a cause long.

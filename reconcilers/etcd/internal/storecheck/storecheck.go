@@ -13,7 +13,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -30,12 +29,8 @@ import (
 	"github.com/quorate/quorate/reconcilers/etcd/internal/successor"
 )
 
-const (
-	// operationAnnotation has the UID of the operation that a check pod was created for.
-	operationAnnotation = "quorate.dev/seed"
-	// refreshAnnotation is changed on a member's pod, so that the kubelet updates the pod's ConfigMap volume.
-	refreshAnnotation = "quorate.dev/config-refreshed"
-)
+// operationAnnotation has the UID of the operation that a check pod was created for.
+const operationAnnotation = "quorate.dev/seed"
 
 // Verdict says whether the members may be stopped.
 type Verdict int
@@ -49,7 +44,7 @@ const (
 	Failed
 )
 
-// Result is the state of a check. Text is whole sentences, and may end with a command.
+// Result is the state of a check. Text is whole sentences.
 type Result struct {
 	Verdict Verdict
 	Text    string
@@ -151,7 +146,7 @@ func (c *Checker) runPod(ctx context.Context, request Request) (finding, error) 
 	if pod == nil {
 		return c.createPod(ctx, request), nil
 	}
-	found := judgePod(s, pod, request.Operation, linkOf(pod).HasExpired())
+	found := judgePod(s, pod, request.Operation, render.LinkOf(pod).HasExpired())
 	if found.state == outdated && pod.DeletionTimestamp == nil {
 		err = c.Act.DeleteHelperPod(ctx, pod)
 	}
@@ -206,21 +201,9 @@ func (c *Checker) askAgent(ctx context.Context, founder string) finding {
 		c.Out.Log.Info("an agent cannot check the object store", "member", founder, "why", err.Error())
 		return finding{unavailable, fmt.Sprintf("it does not respond at port %d, or is too old", render.AgentPort)}
 	case report.Link != agent.LinkDigest(c.Apply.StoreLink):
-		c.refreshVolumes(ctx, c.State.Pod(ordinal))
 		return finding{starting, "the kubelet has not updated its ConfigMap volume"}
 	case report.Opened:
 		return finding{state: opened}
 	}
 	return finding{unreadable, report.Why}
-}
-
-// refreshVolumes only saves time: the kubelet updates a pod's volumes when the pod changes, and otherwise within 90 seconds.
-func (c *Checker) refreshVolumes(ctx context.Context, pod *corev1.Pod) {
-	// Each change starts a reconcile, which must not make the next change at once.
-	now := c.State.Clock.Now().UTC().Truncate(state.RequeueWaiting).Format(time.RFC3339)
-	changed := pod.DeepCopy()
-	metav1.SetMetaDataAnnotation(&changed.ObjectMeta, refreshAnnotation, now)
-	if err := c.Apply.Client.Patch(ctx, changed, client.MergeFrom(pod)); err != nil {
-		c.Out.Log.Info("cannot make the kubelet update a pod's volumes", "pod", pod.Name, "why", err.Error())
-	}
 }

@@ -1,32 +1,128 @@
 package recovery
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
-	"time"
+	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
-	"github.com/quorate/quorate/guard"
+	"github.com/quorate/quorate/guard/shell"
+	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/member/seed"
-	"github.com/quorate/quorate/internal/snapshot"
-	"github.com/quorate/quorate/internal/snapshot/changes"
-	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/act"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/desired"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/diagnose"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/replacing"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/room"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/storecheck"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/successor"
 )
 
-// The checks in this file run before a restore stops any member, so that a restore that cannot
-// succeed causes no outage.
+// checks run before a job stops any member, so that a job that cannot succeed causes no outage.
+type checks struct{ *job }
+
+func (c checks) checkInterlock(ctx context.Context) replacing.Result {
+	if blocked, err := c.Act.IsBlocked(ctx); err != nil || !blocked {
+		return resultOfCall(err)
+	}
+	return replacing.Result{Verdict: replacing.Working, Reason: c.Out.Wait.Reason, Text: c.Out.Wait.Text}
+}
+
+// checkNodes fails if a pod would not terminate. The other members would stay stopped while the restore waits for it.
+func (c checks) checkNodes(ctx context.Context) replacing.Result {
+	s := c.State
+	var lost, silent []*corev1.Pod
+	for i := range render.MaxOrdinals {
+		pod := s.Pod(i)
+		if pod == nil || pod.Spec.NodeName == "" || slices.Contains(c.plan.Abandoned, pod.Name) {
+			continue
+		}
+		isReady, err := c.isNodeReady(ctx, pod.Spec.NodeName)
+		switch {
+		case diagnose.IsOnLostNode(s, pod), err == nil && !isReady:
+			lost = append(lost, pod)
+		case isWaived(s):
+		case err != nil:
+			return c.inconclusive("Quorate cannot read the members' Nodes: " + conditions.OneLine(err))
+		case c.isSilent(ctx, i):
+			silent = append(silent, pod)
+		}
+	}
+	switch {
+	case len(lost) > 0:
+		return cannotTerminate(lost)
+	case len(silent) > 0:
+		return c.inconclusive(fmt.Sprintf("neither etcd nor the agent in pod %s responds, so node %s may be down", silent[0].Name, silent[0].Spec.NodeName))
+	}
+	return done
+}
+
+// isNodeReady lists the Node, because the manager may lack the permission to get it.
+func (c checks) isNodeReady(ctx context.Context, name string) (bool, error) {
+	var nodes corev1.NodeList
+	err := c.Live.List(ctx, &nodes, client.MatchingFields{"metadata.name": name})
+	isReady := func(c corev1.NodeCondition) bool {
+		return c.Type == corev1.NodeReady && c.Status == corev1.ConditionTrue
+	}
+	return slices.ContainsFunc(nodes.Items, func(node corev1.Node) bool {
+		return node.Name == name && slices.ContainsFunc(node.Status.Conditions, isReady)
+	}), err
+}
+
+// isSilent reports whether nothing answers in a pod that Kubernetes believes to run. A Node stays Ready for
+// almost a minute after it has lost power.
+func (c checks) isSilent(ctx context.Context, ordinal int) bool {
+	if member, _ := c.State.Member(ordinal); member.Healthy || c.State.Pod(ordinal).Status.Phase != corev1.PodRunning {
+		return false
+	}
+	_, err := c.Remote.DiskReport(ctx, ordinal)
+	return err != nil
+}
+
+// cannotTerminate is the failure for pods whose nodes do not respond.
+func cannotTerminate(pods []*corev1.Pod) replacing.Result {
+	var names, places []string
+	for _, pod := range pods {
+		names, places = append(names, pod.Name), append(places, pod.Name+" on node "+pod.Spec.NodeName)
+	}
+	result := failed("these pods cannot terminate, because their nodes do not respond, and they may still serve the old cluster: %s. "+
+		"Bring the nodes back if you can, and try again", strings.Join(places, ", "))
+	result.Remedy.Without = names
+	return result
+}
+
+func isWaived(s *state.Observed) bool {
+	return s.Etcd.Annotations[v1alpha1.AnnotationSkipRestartCheck] == "true"
+}
+
+// inconclusive is the result of a check that could not be made. It has not passed, but a person can waive it.
+func (c checks) inconclusive(cause string) replacing.Result {
+	e := c.State.Etcd
+	if isWaived(c.State) {
+		return done
+	}
+	cause += ". You can waive this check (" + shell.Command("kubectl", "annotate", "-n", e.Namespace, "etcd/"+e.Name, v1alpha1.AnnotationSkipRestartCheck+"=true") + ")"
+	return stalled(v1alpha1.ReasonRestoreWaits, "Waiting to stop the members, because "+cause+".", cause)
+}
+
+func (c checks) checkSuccessors(ctx context.Context) replacing.Result {
+	if c.chosen != nil {
+		if err := checkTemplate(c.State); err != nil {
+			return resultOfCheck(err)
+		}
+	}
+	if obstacle := c.stopObstacle(ctx, c.staging() == replacing.StagingComplete); obstacle != nil {
+		return stalled(v1alpha1.ReasonRestartBlocked, obstacle.Text, "a new pod might not start: "+obstacle.Cause)
+	}
+	return done
+}
 
 // checkTemplate fails while a rolling update has stopped at a pod that does not start. A restore would
 // give the same template to the members that still serve.
@@ -42,169 +138,44 @@ func checkTemplate(s *state.Observed) error {
 	return fmt.Errorf("pod %s does not start with the current spec%s. Correct the spec first, or no member would start after the restore", states[failed].Name, diagnose.ProblemSuffix(s, failed))
 }
 
-// awaitSuccessors reports whether the operation has to wait, because its pods might not start. The wait
-// ends at the progress deadline, because it holds up repairs, and an unrelated change must not start a forgotten restore.
-func (r *Reconciler) awaitSuccessors(ctx context.Context, plan guard.RecoveryPlan, identity string) (waits bool, _ error) {
-	s := r.State
-	obstacle := r.stopObstacle(ctx, plan.Founder.Name, plan.Abandoned, identity, isStaged(r.operation))
-	switch {
-	case obstacle == nil:
-		return false, nil
-	case r.waited() >= s.ProgressDeadline():
-		return false, errors.New("a new pod might not start: " + obstacle.Cause)
-	}
-	r.Out.HoldChanges(v1alpha1.ReasonRestartBlocked, obstacle.Text)
-	r.Out.RestartBlocked = true
-	return true, nil
-}
-
 // stopObstacle checks the pods that the current spec gives. The StatefulSet may have an older template.
-func (r *Reconciler) stopObstacle(ctx context.Context, founder string, abandoned []string, identity string, staged bool) *act.Obstacle {
-	s := r.State
+func (c checks) stopObstacle(ctx context.Context, isStaged bool) *act.Obstacle {
+	s := c.State
 	params := desired.Params(s, &state.Outcome{ReleaseHeld: true})
 	params.EtcdImage, params.Release = desired.RequestedImage(s)
-	params.HostsFile = params.HostsFile || staged
-	ordinal, _ := s.Names.Ordinal(founder)
+	params.HostsFile = params.HostsFile || isStaged
+	ordinal, _ := s.Names.Ordinal(c.plan.Founder.Name)
 	set := render.StatefulSet(params, s.Replicas())
 	set.UID = s.Etcd.UID // An owner reference needs one.
 	if s.Set != nil {
 		set.UID = s.Set.UID
 	}
-	seedPod := render.SeedPod(params, seed.Job{}, s.Names.PVC(ordinal), identity)
-	var staging []*corev1.Pod
-	if op := r.operation; op != nil && op.Status.Staging != nil {
-		staging, _ = r.stagingPodsOf(ctx, r.Live, 0, len(op.Status.Staging.Members)) // Without them, the check is only stricter.
-	}
-	return r.Act.StopAllObstacle(ctx, successor.Successor{Pod: seedPod, Ordinal: ordinal}, set, abandoned, staging)
-}
-
-
-// checkStoreAccess returns what it waits for.
-func (r *Reconciler) checkStoreAccess(ctx context.Context, founder string, chosen verifiedSnapshot) (waiting string, _ error) {
-	checker := storecheck.Checker{State: r.State, Out: r.Out, Live: r.Live, Apply: r.Apply, Act: r.Act, Remote: r.Remote, Memory: &r.Memory.storeCheck}
-	result, err := checker.Check(ctx, storecheck.Request{
-		Operation: r.operation.UID, Founder: founder, Identity: chosen.backup.Spec.IdentityRef.Name,
-		Link: func(ctx context.Context) (store.Link, error) {
-			return store.LinkTo(ctx, chosen.store, chosen.Name, seedTimeout)
-		},
+	seedPod := render.SeedPod(params, seed.Job{}, s.Names.PVC(ordinal), c.identity())
+	leaving, _ := helperPods(c).preparing(ctx) // Without them, the check is only stricter.
+	leaving = slices.DeleteFunc(leaving, func(pod *corev1.Pod) bool { // A pod that has ended frees no more quota.
+		return pod.Status.Phase == corev1.PodSucceeded || pod.Status.Phase == corev1.PodFailed
 	})
+	return c.Act.StopAllObstacle(ctx, successor.Successor{Pod: seedPod, Ordinal: ordinal}, set, c.plan.Abandoned, leaving)
+}
+
+func (c checks) checkRoom(ctx context.Context) replacing.Result {
+	err := room.Check(ctx, c.State, c.Remote, c.plan, c.snapshotSize())
+	if errors.Is(err, room.ErrUnknown) {
+		return c.inconclusive(conditions.OneLine(err))
+	}
+	return resultOfCheck(err)
+}
+
+func (c checks) checkStore(ctx context.Context) replacing.Result {
+	checker := storecheck.Checker{State: c.State, Out: c.Out, Live: c.Live, Apply: c.Apply, Act: c.Act, Remote: c.Remote, Memory: &c.memory.storeCheck}
+	result, err := checker.Check(ctx, storecheck.Request{Operation: c.operation.UID, Founder: c.plan.Founder.Name, Identity: c.identity(), Link: c.chosen.Link})
 	switch {
-	case err != nil, result.Verdict == storecheck.Passed:
-		return "", err
-	case result.Verdict == storecheck.Failed:
-		return "", errors.New(result.Text)
+	case err != nil:
+		return resultOfCheck(err)
+	case result.Verdict == storecheck.Passed:
+		return done
+	case result.Verdict == storecheck.Waiting:
+		return working(result.Text)
 	}
-	return result.Text, nil
-}
-
-// deleteStoreCheckPod cleans up once no operation waits for that pod.
-func (r *Reconciler) deleteStoreCheckPod(ctx context.Context) error {
-	if r.operation != nil && r.Out.Status.Recovery == nil {
-		return nil
-	}
-	return r.deleteHelperPod(ctx, r.Apply.Client, r.State.Names.StoreCheckPod())
-}
-
-// outage returns a message if an error may pass by itself, and has not lasted for the progress deadline.
-func (r *Reconciler) outage(err error) string {
-	if merging, ok := errors.AsType[mergingError](err); ok {
-		return string(merging)
-	}
-	s, what := r.State, "the API server, which is unreachable"
-	_, isBuild := errors.AsType[buildError](err)
-	switch {
-	case errors.Is(err, store.ErrUnreachable):
-		what = "the object store, which is unreachable"
-	case errors.Is(err, snapshot.ErrScratchInUse), errors.Is(err, snapshot.ErrRestoreNeedsRoom):
-		what = "room in the manager's scratch space, which other snapshots are using"
-	case isBuild, !state.IsAPIOutage(err):
-		return ""
-	}
-	if r.Memory.outageSince = cmp.Or(r.Memory.outageSince, s.Clock.Now()); s.Clock.Since(r.Memory.outageSince) >= s.ProgressDeadline() {
-		r.Memory.outageSince = time.Time{}
-		return ""
-	}
-	r.Out.Log.Info("a restore is waiting", "for", what, "why", err.Error())
-	return fmt.Sprintf("Waiting for %s. Quorate retries for %s.", what, s.ProgressDeadline())
-}
-
-// To check spec.etcd.restoreFrom, the newest maxNewer snapshots that were taken are read. maxNewerRead
-// includes the imported and derived ones between them.
-const maxNewer, maxNewerRead = 10, 100
-
-// checkNewer returns the highest revision among newer snapshots of the same cluster or of this Etcd, so
-// that clients never see the revision fall. A newer snapshot of a later Etcd with this name means that
-// spec.etcd.restoreFrom was left in the manifest after an earlier restore.
-func (r *Reconciler) checkNewer(ctx context.Context, chosen verifiedSnapshot) (revision int64, _ error) {
-	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
-	defer cancel()
-	since := chosen.Name
-	if chosen.Derived != nil { // Its name is later than its data.
-		since = chosen.Derived.From
-	}
-	var names []string
-	for info, err := range chosen.store.List(ctx, "etcd-") {
-		if err != nil && !errors.Is(err, store.ErrDenied) { // Credentials that can only read objects are enough for a restore.
-			return 0, err
-		}
-		if name, ok := snapshot.OfDescription(info.Name); ok && name > since && name != chosen.Name && !slices.Contains(names, name) {
-			names = append(names[max(0, len(names)+1-maxNewerRead):], name)
-		}
-	}
-	e, newest, read := r.State.Etcd, "", 0
-	for _, name := range slices.Backward(names) {
-		m, err := chosen.named(ctx, name)
-		if err == nil && (m.IsImported() || m.Derived != nil) {
-			continue
-		}
-		if read++; read > maxNewer {
-			break
-		}
-		own := m.Namespace == e.Namespace && m.Cluster == e.Name
-		switch {
-		case errors.Is(err, store.ErrUnreachable):
-			return 0, err
-		case err != nil, !own && m.EtcdUID != chosen.EtcdUID:
-		case own && m.EtcdUID != chosen.EtcdUID && !r.State.Names.Settings().RestoreFrom.AllowOutdated:
-			return 0, outdatedError(name)
-		default:
-			revision, newest = max(revision, m.Revision), cmp.Or(newest, name)
-		}
-	}
-	if newest != "" && r.State.Names.Settings().RestoreFrom.Target == nil {
-		r.Out.Warn(v1alpha1.ReasonRestoreDoubtful, fmt.Sprintf("The store has a newer snapshot than %s: %s.", chosen.Name, newest))
-	}
-	return revision, nil
-}
-
-// otherRevisions returns the highest revision that clients may have seen and that no listed snapshot has: that of
-// recorded changes, and that of the snapshot which a target was rewound from.
-func (r *Reconciler) otherRevisions(ctx context.Context, chosen verifiedSnapshot) (revision int64, _ error) {
-	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
-	defer cancel()
-	if chosen.Derived != nil {
-		base, err := chosen.named(ctx, chosen.Derived.From)
-		if errors.Is(err, store.ErrUnreachable) {
-			return 0, err
-		}
-		revision = base.Revision // It is 0 if the base is gone.
-	}
-	if recorded := chosen.backup.Status.Continuous; recorded != nil {
-		for _, span := range recorded.Ranges {
-			revision = max(revision, span.ToRevision)
-		}
-	}
-	if r.operation != nil {
-		return revision, nil
-	}
-	// A new Etcd has no backup's status to go by.
-	e := r.State.Etcd
-	for _, owner := range slices.Compact([]changes.Owner{{Namespace: chosen.Namespace, Cluster: chosen.Cluster}, {Namespace: e.Namespace, Cluster: e.Name}}) {
-		recorded, err := changes.Archive{Store: chosen.store, Key: chosen.beside.Key, Owner: owner}.HighestRecorded(ctx)
-		if err != nil && !errors.Is(err, store.ErrDenied) {
-			return 0, err
-		}
-		revision = max(revision, recorded)
-	}
-	return revision, nil
+	return failed("the check of the object store has not passed. %s", result.Text)
 }

@@ -1,116 +1,144 @@
 package recovery
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
+	"strconv"
+	"time"
 
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"sigs.k8s.io/controller-runtime/pkg/client"
+	"k8s.io/utils/ptr"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard/shell"
 	"github.com/quorate/quorate/internal/base/conditions"
-	"github.com/quorate/quorate/reconcilers/cycle"
-	"github.com/quorate/quorate/reconcilers/etcd/internal/metrics"
+	restoreplan "github.com/quorate/quorate/internal/restore/plan"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/diagnose"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/replacing"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
 )
 
-// Operations reads EtcdOperations and writes their status.
-type Operations struct {
-	Cache, Live client.Reader
-	Metrics     *metrics.Metrics
-	// NewFrame returns what writes the status and the events of an operation.
-	NewFrame func(*v1alpha1.EtcdOperation) cycle.Frame[*v1alpha1.EtcdOperation]
-}
-
-// list returns the operations of an Etcd that have not ended, oldest first, and those that have
-// completed. It trusts the cache only if that has no open operation and none is expected. It leaves out
-// those of kind restore-keys, which have their own controller.
-func (o *Operations) list(ctx context.Context, etcd client.ObjectKey, expected bool) (open, completed []*v1alpha1.EtcdOperation, _ error) {
-	for _, from := range []client.Reader{o.Cache, o.Live} {
-		var all v1alpha1.EtcdOperationList
-		if err := from.List(ctx, &all, client.InNamespace(etcd.Namespace)); err != nil {
-			return nil, nil, fmt.Errorf("list the EtcdOperations: %w", err)
-		}
-		open, completed = nil, nil
-		for _, op := range all.Items {
-			switch {
-			case op.Spec.EtcdRef.Name != etcd.Name, op.Spec.Kind == v1alpha1.OperationRestoreKeys:
-			case op.Status.Phase == v1alpha1.PhaseCompleted:
-				completed = append(completed, &op)
-			case !op.Ended() && op.DeletionTimestamp.IsZero():
-				open = append(open, &op)
-			}
-		}
-		if len(open) == 0 && !expected {
-			break
-		}
+// reportWait says what the job waits for, on the Etcd and on its operation.
+func (j *job) reportWait(ctx context.Context, d replacing.Decision) error {
+	phase, reason := v1alpha1.PhaseRunning, v1alpha1.ReasonRestoreInProgress
+	if j.step() == "" {
+		phase, reason = v1alpha1.PhasePending, v1alpha1.ReasonPreparing
 	}
-	slices.SortStableFunc(open, func(a, b *v1alpha1.EtcdOperation) int { return a.CreationTimestamp.Compare(b.CreationTimestamp.Time) })
-	return open, completed, nil
-}
-
-// MarkObserved records an operation's UID in its metadata, which a backup tool keeps, unlike the status.
-func (o *Operations) MarkObserved(ctx context.Context, op *v1alpha1.EtcdOperation) error {
-	if metav1.HasAnnotation(op.ObjectMeta, v1alpha1.AnnotationObservedUID) {
+	isHibernating := j.State.IsRejoining() && j.State.Replicas() == 0
+	if !isHibernating { // A hold would keep the pods running.
+		j.Out.HoldChanges(cmp.Or(d.Reason, reason), d.Text)
+	}
+	if d.Reason == v1alpha1.ReasonRestartBlocked {
+		j.Out.RestartBlocked = true
+	}
+	if j.operation == nil {
 		return nil
 	}
-	f := o.NewFrame(op)
-	return f.Patch(ctx, func(op *v1alpha1.EtcdOperation) {
-		metav1.SetMetaDataAnnotation(&op.ObjectMeta, v1alpha1.AnnotationObservedUID, string(op.UID))
-	})
+	return j.Operations.Report(ctx, j.operation, phase, j.step(), d.Text)
 }
 
-const etcdDeleted = "The Etcd was deleted. If its PVCs still exist, create it again with spec.storage.adoptClusterID, which keeps their data. " +
-	"Otherwise, create it from a snapshot with spec.etcd.restoreFrom."
-
-// PauseAll ends the operations of an Etcd that is gone.
-func (o *Operations) PauseAll(ctx context.Context, etcd client.ObjectKey) error {
-	open, _, err := o.list(ctx, etcd, false)
-	for _, op := range open {
-		err = errors.Join(err, o.Report(ctx, op, v1alpha1.PhasePaused, op.Status.Step, etcdDeleted))
-	}
-	return err
+func (j *job) reportFailure(cause string) replacing.Result {
+	j.Out.FailAndRetry(state.RequeueBlocked, v1alpha1.ErrRestoreFrom, "Cannot restore the snapshot: "+cause+". Quorate will retry; correct spec.etcd.restoreFrom if it is wrong.")
+	return done
 }
 
-// record changes an operation's status. It leaves the operation as it was if the write fails.
-func (o *Operations) record(ctx context.Context, op *v1alpha1.EtcdOperation, change func(*v1alpha1.EtcdOperationStatus)) error {
-	changed := op.DeepCopy()
-	f := o.NewFrame(changed)
-	change(&changed.Status)
-	if err := f.WriteStatus(ctx); err != nil {
-		return err
+// end forgets the operation, unless the write of its last phase has failed.
+func (j *job) end(err error) replacing.Result {
+	if err == nil {
+		j.kind, j.operation, *j.memory = replacing.NoJob, nil, jobMemory{}
+		j.Out.AgainWithin(state.RequeueImmediate)
 	}
-	*op = *changed
+	return resultOfCall(err)
+}
+
+// refuseOthers pauses the operations that would have to wait for the job. Without a job, the next reconcile starts one.
+func (j *job) refuseOthers(ctx context.Context, others []*v1alpha1.EtcdOperation, facts *replacing.Facts) error {
+	for _, op := range others {
+		why := facts.Refusal
+		switch {
+		case facts.IsRefused:
+		case j.kind == replacing.NoJob:
+			j.Out.AgainWithin(state.RequeueImmediate)
+			return nil
+		case j.kind == replacing.RestoreFrom:
+			why = "The Etcd has never formed a cluster, and is being restored from spec.etcd.restoreFrom."
+		default:
+			why = fmt.Sprintf("EtcdOperation %s is already in progress.", j.operation.Name)
+		}
+		if err := j.pause(ctx, op, why, replacing.Remedy{PlanOnly: true}); err != nil {
+			return err
+		}
+	}
 	return nil
 }
 
-// Report writes an operation's status.
-func (o *Operations) Report(ctx context.Context, op *v1alpha1.EtcdOperation, phase v1alpha1.OperationPhase, step v1alpha1.RecoveryStep, text string) error {
-	f, s := o.NewFrame(op), &op.Status
-	if s.Staging != nil && s.Staging.Skipped != "" && phase != v1alpha1.PhasePaused {
-		text += " The data was not staged, because " + s.Staging.Skipped + "."
+// maxCause leaves room for the command at the end of a message.
+const maxCause = conditions.MaxMessage - 1500
+
+// pause ends an operation that has not replaced the cluster. Its message ends with a command.
+func (j *job) pause(ctx context.Context, op *v1alpha1.EtcdOperation, why string, remedy replacing.Remedy) error {
+	if err := j.Operations.MarkObserved(ctx, op); err != nil { // That error may be the cause of the pause.
+		j.Out.Log.Info("cannot annotate the operation", "why", err.Error())
 	}
-	s.ObservedGeneration, s.Phase, s.Step, s.Message = op.Generation, phase, step, conditions.Cut(conditions.WithoutRPC(text), conditions.MaxMessage)
-	reason := v1alpha1.ReasonInProgress
-	switch phase {
-	case v1alpha1.PhaseCompleted:
-		reason = v1alpha1.ReasonRestored
-		f.Inform(reason, text)
-	case v1alpha1.PhasePaused:
-		reason = v1alpha1.ReasonRestorePaused
-		f.Warn(reason, text)
-		f.SetCondition(v1alpha1.ConditionStalled, true, reason, text)
-	default:
-		f.SetCondition(v1alpha1.ConditionReconciling, true, reason, text)
+	next := *op.Spec.DeepCopy()
+	next.Without = slices.Compact(slices.Sorted(slices.Values(slices.Concat(next.Without, remedy.Without))))
+	if restore, resolved := next.Restore, op.Status.ResolvedTarget; restore != nil && restore.Target != nil && restore.Target.Latest && resolved != nil {
+		// The latest state may be the safety snapshot by now.
+		restore.Target = &v1alpha1.RestoreTarget{Revision: resolved.Revision, BaseSnapshot: resolved.BaseSnapshot}
 	}
-	f.SetCondition(v1alpha1.ConditionReady, phase == v1alpha1.PhaseCompleted, reason, text)
-	if op.Ended() {
-		f.RemoveConditions(v1alpha1.ConditionReconciling)
+	advice, last := "Once the cause is fixed, run", []string{"--override", "--follow"}
+	switch {
+	case remedy.PlanOnly:
+		advice, last = "To see the plan of a new one, run", []string{"--plan"}
+	case remedy.LongerWriteStop && next.Restore != nil:
+		stop := writeStop{j}.facts()
+		longer := min(max(2*stop.Limit, 4*stop.Needed), restoreplan.MaxWriteStop)
+		advice, next.Restore.WriteStopDeadlineSeconds = "To allow a longer write stop, run", int32(longer.Seconds())
+		if j.memory.writeStop != nil && op.Status.Message != "" {
+			why += ". Its last message was: " + op.Status.Message
+		}
+	case len(remedy.Without) > 0:
+		advice = "To give up these members and delete their PVCs, power their nodes off and run"
 	}
-	if err := f.WriteStatus(ctx); err != nil {
-		return err
+	why = diagnose.WithPeriod(conditions.Cut(why, maxCause))
+	j.Out.Warn(v1alpha1.ReasonRestorePaused, fmt.Sprintf("EtcdOperation %s is paused: %s", op.Name, why))
+	text := fmt.Sprintf("%s The Etcd's data was not replaced, and this operation will not resume. %s: %s", why, advice, command(op.Namespace, next, last))
+	return j.Operations.Report(ctx, op, v1alpha1.PhasePaused, op.Status.Step, text)
+}
+
+// command returns the command line that creates an operation.
+func command(namespace string, spec v1alpha1.EtcdOperationSpec, last []string) string {
+	args := []string{"quorate", "restore", "etcd", spec.EtcdRef.Name, "-n", namespace}
+	if restore := spec.Restore; restore == nil {
+		args = append(args, "--recover-quorum")
+	} else {
+		args = append(args, restoreFlags(restore)...)
 	}
-	o.Metrics.CountOperation(op)
-	return nil
+	for _, member := range spec.Without {
+		args = append(args, "--without", member)
+	}
+	return shell.Command(append(args, last...)...)
+}
+
+func restoreFlags(restore *v1alpha1.SnapshotChoice) []string {
+	flags, target := []string{"--backup", restore.BackupRef.Name}, ptr.Deref(restore.Target, v1alpha1.RestoreTarget{})
+	if name := cmp.Or(restore.Snapshot, target.BaseSnapshot); name != "" {
+		flags = append(flags, "--snapshot", string(name))
+	}
+	switch {
+	case target.Latest:
+		flags = append(flags, "--to-latest")
+	case target.Time != nil:
+		flags = append(flags, "--to-time", target.Time.UTC().Format(time.RFC3339))
+	case target.Revision > 0:
+		flags = append(flags, "--to-revision", strconv.FormatInt(target.Revision, 10))
+	}
+	if restore.WithoutUndo {
+		flags = append(flags, "--without-undo")
+	}
+	if seconds := restore.WriteStopDeadlineSeconds; seconds > 0 {
+		flags = append(flags, "--write-stop-deadline", (time.Duration(seconds) * time.Second).String())
+	}
+	return flags
 }

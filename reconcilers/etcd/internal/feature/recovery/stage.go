@@ -23,82 +23,72 @@ import (
 	"github.com/quorate/quorate/reconcilers/etcd/internal/desired"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/diagnose"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/replacing"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/room"
 )
 
-// A restore builds the new cluster's data on every member's volume while the members still serve. The
-// operation's status.staging has the state of that work until status.recovery takes over. Whatever gets
-// in the way, other than a bad snapshot, only skips the staging: the members then stop first.
+// minStagingPoll is for a small database, whose staging is over at once. No watch reports that.
+const minStagingPoll = 200 * time.Millisecond
 
-const (
-	// minStagingPoll is for a small database, whose staging is over at once. No watch reports that.
-	minStagingPoll = 200 * time.Millisecond
-)
+// stager builds the new cluster's data on every member's volume while the members still serve. Whatever gets
+// in the way, other than a bad snapshot, only skips the staging. The checks of a restore without staging follow then.
+type stager struct{ *job }
 
-func isStaging(op *v1alpha1.EtcdOperation) bool {
-	return op.Status.Staging != nil && op.Status.Staging.Ended.IsZero()
-}
-
-func isStaged(op *v1alpha1.EtcdOperation) bool {
-	return op.Status.Staging != nil && op.Status.Staging.ClusterID != "" && op.Status.Staging.Skipped == ""
-}
-
-// awaitStaging reports whether the restore has to wait for its staged data. It also checks data that was complete before.
-func (r *Reconciler) awaitStaging(ctx context.Context) (waits bool, _ error) {
+// stage is done once the data is complete or the staging is skipped. It also checks data that was complete before.
+func (r stager) stage(ctx context.Context) replacing.Result {
 	staging := r.operation.Status.Staging.DeepCopy()
 	if staging != nil && staging.Skipped != "" {
-		return false, nil
+		return done
 	}
 	inputs, err := r.stagingInputs(ctx)
 	switch {
 	case err != nil:
-		return false, err
+		return resultOfCheck(err)
 	case staging == nil || staging.Inputs != inputs:
 		return r.startStaging(ctx, inputs)
 	}
 	pods, err := r.readStagingPods(ctx, staging)
 	if err != nil {
-		return false, err
+		return resultOfCheck(err)
 	}
 	if why := r.stagingObstacle(ctx, staging); why != "" {
-		return r.skipStaging(ctx, staging, why), nil
+		return r.skipStaging(ctx, staging, why)
 	}
 	switch outcome := outcomeOf(pods); outcome.State {
 	case staged.BadData:
-		return false, fmt.Errorf("the snapshot cannot be restored: %s", outcome.Message)
+		return failed("the snapshot cannot be restored: %s", outcome.Message)
 	case staged.Complete:
 		if staging.ClusterID != "" {
-			return false, nil
+			return done
 		}
 		staging.Ended, staging.ClusterID, staging.Revision = r.State.Now(), etcdclient.FormatID(outcome.ClusterID), outcome.Revision
-		return !r.recordStaging(ctx, staging), nil
+		return resultOfCall(r.recordStaging(ctx, staging))
 	case staged.Building:
 	default:
-		return r.skipStaging(ctx, staging, outcome.Message), nil
+		return r.skipStaging(ctx, staging, outcome.Message)
 	}
 	if staging.ClusterID != "" { // A pod was lost, and the next one starts from the beginning.
 		*staging = v1alpha1.Staging{Since: staging.Since, Members: staging.Members, Floor: staging.Floor, Inputs: inputs}
-		if !r.recordStaging(ctx, staging) {
-			return true, nil
+		if err := r.recordStaging(ctx, staging); err != nil {
+			return resultOfCall(err)
 		}
 	}
 	return r.continueStaging(ctx, staging, pods)
 }
 
 // startStaging records the inputs that all pods share, or why there are no pods.
-func (r *Reconciler) startStaging(ctx context.Context, inputs string) (waits bool, _ error) {
+func (r stager) startStaging(ctx context.Context, inputs string) replacing.Result {
 	s := r.State
 	staging := &v1alpha1.Staging{Since: s.Now(), Inputs: inputs}
-	if request := r.Out.Status.SnapshotRequest; r.operation.Status.Staging == nil && request != nil && s.View != nil && s.View.Frozen &&
-		strings.Contains(request.Before, string(r.operation.UID)) {
-		return r.skipStaging(ctx, staging, "an earlier release of Quorate has stopped the writes already"), nil
+	if r.operation.Status.Staging == nil && s.View != nil && s.View.Frozen && safety(r).request() == replacing.WholeSnapshot {
+		return r.skipStaging(ctx, staging, "an earlier release of Quorate has stopped the writes already")
 	}
 	if s.View == nil { // The status can show a quorum even so, as when only the manager's DNS fails.
-		return r.skipStaging(ctx, staging, cmp.Or(guard.PlanStaging(observedEtcd(s), r.operation.Spec, 0).Skipped, "the manager cannot list the members")), nil
+		return r.skipStaging(ctx, staging, cmp.Or(guard.PlanStaging(observedEtcd(s), r.operation.Spec, 0).Skipped, "the manager cannot list the members"))
 	}
-	job, identity, err := r.restoreJob(ctx)
+	work, err := r.restoreJob(ctx)
 	if err != nil {
-		return false, err
+		return resultOfCheck(err)
 	}
 	current := observedEtcd(s)
 	current.Status.Space.Quota, current.Status.Space.SinglePod = resource.NewQuantity(desired.Quota(s), resource.BinarySI), room.HasSinglePodPVC(s)
@@ -106,49 +96,47 @@ func (r *Reconciler) startStaging(ctx context.Context, inputs string) (waits boo
 	if free := room.LeastFree(room.Reports(ctx, s, r.Remote)); free > 0 {
 		current.Status.Space.Free = resource.NewQuantity(free, resource.BinarySI)
 	}
-	plan := guard.PlanStaging(current, r.operation.Spec, job.Snapshot.Size)
+	plan := guard.PlanStaging(current, r.operation.Spec, work.Snapshot.Size)
 	if plan.Skipped != "" {
-		return r.skipStaging(ctx, staging, plan.Skipped), nil
+		return r.skipStaging(ctx, staging, plan.Skipped)
 	}
-	staging.Members, staging.Floor = plan.Members, max(job.Floor, s.View.Revision)
+	staging.Members, staging.Floor = plan.Members, max(work.Floor, s.View.Revision)
 	if why := r.stagingObstacle(ctx, staging); why != "" {
-		return r.skipStaging(ctx, staging, why), nil
+		return r.skipStaging(ctx, staging, why)
 	}
 	// Members that start on staged data have one more mount, which a policy may forbid.
-	if obstacle := r.stopObstacle(ctx, plan.Members[0], nil, identity, true); obstacle != nil {
-		return r.skipStaging(ctx, staging, "a member's pod might not start after it: "+obstacle.Cause), nil
+	if obstacle := checks(r).stopObstacle(ctx, true); obstacle != nil {
+		return r.skipStaging(ctx, staging, "a member's pod might not start after it: "+obstacle.Cause)
 	}
-	if isRecorded := r.recordStaging(ctx, staging); !isRecorded || !isStaging(r.operation) {
-		return !isRecorded, nil
+	if err := r.recordStaging(ctx, staging); err != nil || r.staging() == replacing.StagingSkipped {
+		return resultOfCall(err)
 	}
-	r.preparedJob = &preparedJob{job, identity}
 	pods, err := r.readStagingPods(ctx, staging)
 	if err != nil {
-		return false, err
+		return resultOfCheck(err)
 	}
 	return r.continueStaging(ctx, staging, pods)
 }
 
 // continueStaging gives each member a pod, and reports their progress.
-func (r *Reconciler) continueStaging(ctx context.Context, staging *v1alpha1.Staging, pods []stagingPod) (waits bool, _ error) {
+func (r stager) continueStaging(ctx context.Context, staging *v1alpha1.Staging, pods []stagingPod) replacing.Result {
 	s := r.State
 	age := s.Clock.Since(staging.Since.Time)
 	if age > buildLimit(s) {
-		return r.skipStaging(ctx, staging, fmt.Sprintf("the data was not complete after %s", buildLimit(s))), nil
+		return r.skipStaging(ctx, staging, fmt.Sprintf("the data was not complete after %s", buildLimit(s)))
 	}
 	switch obstacle, err := r.syncStagingPods(ctx, staging, pods); {
 	case err != nil:
-		return false, err
+		return resultOfCheck(err)
 	case obstacle != "":
-		return r.skipStaging(ctx, staging, obstacle), nil
+		return r.skipStaging(ctx, staging, obstacle)
 	}
-	r.Out.HoldChanges(v1alpha1.ReasonPreparing, describeStaging(pods))
 	r.Out.AgainWithin(max(age/20, minStagingPoll))
-	return true, nil
+	return working(describeStaging(pods))
 }
 
 // stagingInputs hashes the settings that the staged data depends on. An operation's own spec is immutable.
-func (r *Reconciler) stagingInputs(ctx context.Context) (string, error) {
+func (r stager) stagingInputs(ctx context.Context) (string, error) {
 	access, err := r.access(ctx)
 	if err != nil {
 		return "", err
@@ -158,7 +146,7 @@ func (r *Reconciler) stagingInputs(ctx context.Context) (string, error) {
 }
 
 // stagingObstacle returns why the staging must not go on, whatever its pods report.
-func (r *Reconciler) stagingObstacle(ctx context.Context, staging *v1alpha1.Staging) string {
+func (r stager) stagingObstacle(ctx context.Context, staging *v1alpha1.Staging) string {
 	s := r.State
 	if s.View != nil && s.View.Revision-staging.Floor > snapshot.RevisionBump/2 {
 		return "the running cluster's revision has come too close to that of the staged data"
@@ -185,38 +173,48 @@ func (r *Reconciler) stagingObstacle(ctx context.Context, staging *v1alpha1.Stag
 	return ""
 }
 
-// skipStaging records why the members stop first. It reports whether the restore has to wait for that record.
-func (r *Reconciler) skipStaging(ctx context.Context, staging *v1alpha1.Staging, why string) (waits bool) {
+// skipStaging records why the members stop first.
+func (r stager) skipStaging(ctx context.Context, staging *v1alpha1.Staging, why string) replacing.Result {
 	staging.Ended, staging.Skipped = r.State.Now(), conditions.Cut(strings.TrimSuffix(why, "."), maxSkipped)
 	if view := r.State.View; view != nil {
 		staging.Floor = max(staging.Floor, view.Revision)
 	}
-	if !r.recordStaging(ctx, staging) {
-		return true
+	if err := r.recordStaging(ctx, staging); err != nil {
+		return resultOfCall(err)
 	}
 	r.Out.Inform(v1alpha1.EventStagingSkipped, fmt.Sprintf("EtcdOperation %s builds the new data after the members have stopped, because %s.", r.operation.Name, staging.Skipped))
-	return false
+	return done
 }
 
 // maxSkipped leaves room for the rest of an event's note.
 const maxSkipped = 600
 
-// recordStaging reports whether it has written the operation's status. A later reconcile tries again.
-func (r *Reconciler) recordStaging(ctx context.Context, staging *v1alpha1.Staging) bool {
+func (r stager) recordStaging(ctx context.Context, staging *v1alpha1.Staging) error {
 	err := r.Operations.record(ctx, r.operation, func(status *v1alpha1.EtcdOperationStatus) { status.Staging = staging.DeepCopy() })
-	switch {
-	case err != nil:
-		r.Out.Log.Info("cannot record the staging; retrying", "why", err.Error())
-		r.Out.HoldChanges(v1alpha1.ReasonPreparing, "Waiting to record the progress of the staging.")
-	case r.operation.Status.Staging == nil: // An older CRD drops the field. The copy in memory lasts for this reconcile.
-		r.operation.Status.Staging = &v1alpha1.Staging{Since: staging.Since, Ended: r.operation.CreationTimestamp, Skipped: "the EtcdOperation CRD is older than the manager"}
+	if err == nil && r.operation.Status.Staging == nil { // An older CRD drops the field. The copy in memory lasts until the next write.
+		r.operation.Status.Staging = &v1alpha1.Staging{Since: staging.Since, Ended: staging.Since, Skipped: "the EtcdOperation CRD is older than the manager"}
 	}
-	return err == nil
+	return err
+}
+
+// confirm sets built, or else skips the staging after all.
+func (r stager) confirm(ctx context.Context) replacing.Result {
+	built, why, err := r.stagedResult(ctx)
+	if err != nil || built != nil {
+		r.built = built
+		return resultOfCall(err)
+	}
+	recorded := r.Out.Status.Recovery
+	result := r.skipStaging(ctx, recorded.Staged.DeepCopy(), why)
+	if result.Verdict == replacing.Done {
+		recorded.Staged = nil
+	}
+	return result
 }
 
 // stagedResult returns the new cluster if every volume has its data now, and otherwise why not. No member runs, so
 // a pod that reports complete data keeps it.
-func (r *Reconciler) stagedResult(ctx context.Context) (_ *seed.Result, why string, _ error) {
+func (r stager) stagedResult(ctx context.Context) (_ *seed.Result, why string, _ error) {
 	staging := r.Out.Status.Recovery.Staged
 	if inputs, err := r.stagingInputs(ctx); err != nil || inputs != staging.Inputs {
 		return nil, "the Etcd's settings have changed since the data was staged", nil //nolint:nilerr // The seed pod's job reports the error.

@@ -49,19 +49,13 @@ type stagingPod struct {
 	isSilent bool
 }
 
-// preparedJob is what all staging pods of a reconcile share.
-type preparedJob struct {
-	seed.Job
-	identity string
-}
-
 // stagingToken differs from the token of the operation's seed pod, and from that of data with other inputs. So does the cluster ID.
 func stagingToken(op *v1alpha1.EtcdOperation, staging *v1alpha1.Staging) string {
 	return fmt.Sprintf("%s-%s-%d", op.UID, staging.Inputs, staging.Since.Unix())
 }
 
 // readStagingPods asks the pod of each member for its state.
-func (r *Reconciler) readStagingPods(ctx context.Context, staging *v1alpha1.Staging) ([]stagingPod, error) {
+func (r stager) readStagingPods(ctx context.Context, staging *v1alpha1.Staging) ([]stagingPod, error) {
 	s, token := r.State, stagingToken(r.operation, staging)
 	pods, errs := make([]stagingPod, len(staging.Members)), make([]error, len(staging.Members))
 	parallel.For(len(pods), func(i int) {
@@ -78,14 +72,14 @@ func (r *Reconciler) readStagingPods(ctx context.Context, staging *v1alpha1.Stag
 		if !p.isSilent {
 			continue
 		}
-		silentSince[p.pod.UID] = cmp.Or(r.Memory.silentSince[p.pod.UID], s.Clock.Now())
+		silentSince[p.pod.UID] = cmp.Or(r.memory.silentSince[p.pod.UID], s.Clock.Now())
 		if s.Clock.Since(silentSince[p.pod.UID]) >= silenceTimeout {
 			pods[i].Report = failure("the manager cannot reach pod %s at port %d", p.name, render.AgentPort)
 		} else if id, _ := etcdclient.ParseID(staging.ClusterID); id != 0 { // One lost answer must not resume the writes.
 			pods[i].Report = staged.Report{State: staged.Complete, ClusterID: id, Revision: staging.Revision}
 		}
 	}
-	r.Memory.silentSince = silentSince
+	r.memory.silentSince = silentSince
 	return pods, errors.Join(errs...)
 }
 
@@ -115,6 +109,8 @@ func judgeStagingPod(s *state.Observed, ordinal int, pod *corev1.Pod, token stri
 	// A member that has moved cannot attach its volume while this pod has it.
 	case pod.Annotations[seedAnnotation] != token, member != nil && member.Spec.NodeName != "" && member.Spec.NodeName != pod.Spec.NodeName:
 		p.isOutdated = true
+	case jobExit(pod) != nil && startsAfterLinkExpired(s, pod): // Its failure says nothing about the snapshot.
+		p.isOutdated = true
 	case pod.Status.Phase == corev1.PodFailed, pod.Status.Phase == corev1.PodSucceeded, jobExit(pod) != nil:
 		message := pod.Status.Message
 		if t := jobExit(pod); t != nil {
@@ -127,16 +123,6 @@ func judgeStagingPod(s *state.Observed, ordinal int, pod *corev1.Pod, token stri
 		p.Report = failure("pod %s does not start: %s", pod.Name, cmp.Or(diagnose.PodProblem(s, pod).Text, "two pods may not be able to share its volume"))
 	}
 	return p
-}
-
-// jobExit is nil until the job's container has ended. An injected sidecar keeps the pod Running after that.
-func jobExit(pod *corev1.Pod) *corev1.ContainerStateTerminated {
-	for _, c := range pod.Status.ContainerStatuses {
-		if c.Name == render.SeedContainer {
-			return c.State.Terminated
-		}
-	}
-	return nil
 }
 
 // outcomeOf returns the report that decides for all pods.
@@ -167,7 +153,7 @@ func describeStaging(pods []stagingPod) string {
 }
 
 // syncStagingPods deletes the outdated pods and creates the missing ones. obstacle says why a pod cannot be created.
-func (r *Reconciler) syncStagingPods(ctx context.Context, staging *v1alpha1.Staging, pods []stagingPod) (obstacle string, _ error) {
+func (r stager) syncStagingPods(ctx context.Context, staging *v1alpha1.Staging, pods []stagingPod) (obstacle string, _ error) {
 	s := r.State
 	var missing []int
 	hasAllMembers := true
@@ -186,80 +172,32 @@ func (r *Reconciler) syncStagingPods(ctx context.Context, staging *v1alpha1.Stag
 	if len(missing) == 0 || !hasAllMembers { // A staging pod must not take the quota that a restarting member needs.
 		return "", nil
 	}
-	reports := room.Reports(ctx, r.State, r.Remote)
+	reports := room.Reports(ctx, s, r.Remote)
 	if i := slices.IndexFunc(missing, func(i int) bool { return reports[i].SELinuxLevel == nil }); i >= 0 {
 		if reports[missing[i]].Name == "" && min(s.Clock.Since(staging.Since.Time), s.Clock.Since(s.Pod(missing[i]).CreationTimestamp.Time)) < silenceTimeout {
 			return "", nil
 		}
 		return "the agent of " + staging.Members[missing[i]] + " does not respond, or is too old to report its SELinux level", nil
 	}
-	if r.preparedJob == nil { // Each new pod gets a new link to the snapshot.
-		job, identity, err := r.restoreJob(ctx)
-		if err != nil {
-			return "", err
-		}
-		r.preparedJob = &preparedJob{job, identity}
+	work, err := r.restoreJob(ctx)
+	if err != nil {
+		return "", err
 	}
-	params, job, token := desired.Params(s, r.Out), r.preparedJob.Job, stagingToken(r.operation, staging)
-	job.Floor, job.Stage = staging.Floor, &seed.Stage{Time: staging.Since.UTC(), Quota: params.Quota}
+	params, token := desired.Params(s, r.Out), stagingToken(r.operation, staging)
+	work.Floor, work.Stage = staging.Floor, &seed.Stage{Time: staging.Since.UTC(), Quota: params.Quota}
 	members := map[string]string{}
 	for _, name := range staging.Members {
 		members[name] = s.Names.PeerURL(name)
 	}
-	err := cmp.Or(parallel.Map(missing, func(i int) error {
-		own, name := job, staging.Members[i]
+	err = cmp.Or(parallel.Map(missing, func(i int) error {
+		own, name := work, staging.Members[i]
 		own.Founder = worker.Founder{Name: name, PeerURL: members[name], Token: token, Members: members}
-		pod := render.StagingPod(params, own, i, s.Pod(i).Spec.NodeName, *reports[i].SELinuxLevel, r.preparedJob.identity)
+		pod := render.StagingPod(params, own, i, s.Pod(i).Spec.NodeName, *reports[i].SELinuxLevel, r.identity())
 		pod.Annotations[seedAnnotation] = token
 		return client.IgnoreAlreadyExists(r.Apply.Client.Create(ctx, pod))
 	})...)
-	if _, isRefused := errors.AsType[permanentError](markRefusal(err)); isRefused {
+	if isRefusal(err) {
 		return "the API server has refused a staging pod: " + conditions.OneLine(err), nil
 	}
 	return "", err
-}
-
-// stagingPodsOf returns the Etcd's staging pods, including terminating ones, for the ordinals from the given one to the other.
-func (r *Reconciler) stagingPodsOf(ctx context.Context, reader client.Reader, from, to int) (pods []*corev1.Pod, _ error) {
-	for i := from; i < to; i++ {
-		pod, err := cycle.Get[corev1.Pod](ctx, reader, r.State.Names.Key(r.State.Names.StagingPod(i)))
-		if err != nil {
-			return nil, err
-		}
-		if pod != nil && r.State.Owns(pod) {
-			pods = append(pods, pod)
-		}
-	}
-	return pods, nil
-}
-
-// deleteUnusedStagingPods runs in every reconcile, so that no end of an operation leaves a pod behind. Once its pod is
-// gone, the member's agent deletes data that was not committed.
-func (r *Reconciler) deleteUnusedStagingPods(ctx context.Context) error {
-	used := 0
-	if op, recorded := r.operation, r.Out.Status.Recovery; op != nil && op.Status.Staging != nil && op.Status.Staging.Skipped == "" &&
-		(recorded == nil || recorded.Step == v1alpha1.RecoveryStopping) {
-		used = len(op.Status.Staging.Members)
-	}
-	pods, err := r.stagingPodsOf(ctx, r.Apply.Client, used, render.MaxOrdinals)
-	pods = slices.DeleteFunc(pods, func(p *corev1.Pod) bool { return p.DeletionTimestamp != nil })
-	return errors.Join(err, errors.Join(parallel.Map(pods, func(p *corev1.Pod) error { return r.Act.DeleteHelperPod(ctx, p) })...))
-}
-
-// awaitStagingPodsGone reports whether the seed pod has to wait for the volume and the quota that staging pods still have.
-func (r *Reconciler) awaitStagingPodsGone(ctx context.Context) (waits bool, _ error) {
-	if r.operation == nil || r.operation.Status.Staging == nil {
-		return false, nil
-	}
-	pods, err := r.stagingPodsOf(ctx, r.Live, 0, len(r.operation.Status.Staging.Members))
-	for _, pod := range pods {
-		if pod.DeletionTimestamp == nil {
-			err = errors.Join(err, r.Act.DeleteHelperPod(ctx, pod))
-		}
-		waits = waits || pod.DeletionTimestamp == nil || r.State.Clock.Since(pod.DeletionTimestamp.Time) <= stopTimeout
-	}
-	if err != nil || !waits {
-		return false, err
-	}
-	return true, r.reportWait(ctx, "Waiting for the staging pods to terminate.")
 }

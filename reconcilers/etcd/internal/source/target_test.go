@@ -1,4 +1,4 @@
-package recovery
+package source
 
 import (
 	"context"
@@ -10,24 +10,25 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/changes"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
 )
 
 // Memory stores only one build, so ensureBuild must cancel the earlier build before replacing it.
 func TestEnsureBuildCancelsTheBuildOfAnotherToken(t *testing.T) {
-	s := healthy()
-	s.Etcd.Spec.Etcd.RestoreFrom = &v1alpha1.RestoreFrom{}
-	r := &Reconciler{State: s, Out: &state.Outcome{Status: &s.Etcd.Status}, Memory: &Memory{}, Live: fake.NewClientBuilder().Build()}
+	s := &state.Observed{Names: render.Names{Etcd: &v1alpha1.Etcd{}}}
+	r := &Source{Request: Request{Token: "first", restoreFrom: &v1alpha1.RestoreFrom{}}, State: s, Memory: &Memory{}, Live: fake.NewClientBuilder().Build()}
 	lifetime, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	earlier := &build{derivation: changes.Derivation{Token: "first"}, cancel: cancel}
 	r.Memory.build.Store(earlier)
 
-	if got, err := r.ensureBuild(t.Context(), "first", v1alpha1.RestoreTarget{}, nil); got != earlier || err != nil || lifetime.Err() != nil {
+	if got, err := r.ensureBuild(t.Context(), &build{}); got != earlier || err != nil || lifetime.Err() != nil {
 		t.Fatalf("got build %p, want %p; error %v, context error %v", got, earlier, err, lifetime.Err())
 	}
 	// The identity's Secret is missing, so ensureBuild fails before it starts another build.
-	if _, err := r.ensureBuild(t.Context(), "second", v1alpha1.RestoreTarget{}, nil); !errors.Is(err, snapshot.ErrIdentity) {
+	r.Token = "second"
+	if _, err := r.ensureBuild(t.Context(), &build{}); !errors.Is(err, snapshot.ErrIdentity) {
 		t.Fatalf("got error %v, want %v", err, snapshot.ErrIdentity)
 	}
 	if lifetime.Err() == nil {

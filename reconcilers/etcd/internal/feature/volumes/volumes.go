@@ -1,4 +1,6 @@
-package recovery
+// Package volumes records what the members' volumes hold while there is no quorum, and retains those
+// whose data is needed.
+package volumes
 
 import (
 	"context"
@@ -12,11 +14,32 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/base/parallel"
 	"github.com/quorate/quorate/reconcilers/cycle"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/act"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/apply"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/diagnose"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/observe"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/remote"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
 )
+
+// Reconciler has the steps for one reconcile.
+type Reconciler struct {
+	State   *state.Observed
+	Out     *state.Outcome
+	Observe *observe.Observer
+	Remote  *remote.Client
+	Apply   *apply.Applier
+	Act     *act.Actor
+	Live    client.Reader
+	// Enabled is false if the manager cannot read EtcdBackups and EtcdOperations.
+	Enabled bool
+
+	retentionErr error
+}
+
+// RetentionError returns why RetainVolumes could not retain a volume whose data is needed.
+func (r *Reconciler) RetentionError() error { return r.retentionErr }
 
 // RecordDisks records what each volume holds while there is no member list, and reports if too many
 // are lost for the quorum to come back. It never starts a recovery.

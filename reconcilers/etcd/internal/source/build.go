@@ -1,4 +1,4 @@
-package recovery
+package source
 
 import (
 	"context"
@@ -27,6 +27,8 @@ type build struct {
 	archive    changes.Archive
 	derivation changes.Derivation
 	target     v1alpha1.RestoreTarget
+	// merges names the snapshot whose parts are merged, instead of a target.
+	merges v1alpha1.SnapshotName
 	// newEtcd is nil for an operation.
 	newEtcd *newEtcd
 	// startRevision is the revision at which the current data of an operation's Etcd began, and 0 for a new Etcd.
@@ -74,7 +76,8 @@ func (b *build) run(ctx context.Context, namespace string) {
 		err = snapshot.ErrRestoreNeedsRoom
 	}
 	b.update(func(s *buildState) {
-		if s.err = progress.Explain(ctx, err); err == nil {
+		s.err = progress.Explain(ctx, err)
+		if err == nil {
 			s.resolved = resolved
 		}
 	})
@@ -83,7 +86,7 @@ func (b *build) run(ctx context.Context, namespace string) {
 // derive continues where an earlier manager has stopped: it keeps the state that was chosen, and the snapshot if
 // that was stored.
 func (b *build) derive(ctx context.Context) (*v1alpha1.ResolvedTarget, error) {
-	if b.target == mergeOf(b.target.BaseSnapshot) {
+	if b.merges != "" {
 		return b.merge(ctx)
 	}
 	known := b.current().resolved
@@ -105,6 +108,20 @@ func (b *build) derive(ctx context.Context) (*v1alpha1.ResolvedTarget, error) {
 	}
 	resolved.Snapshot = v1alpha1.SnapshotName(built.Name)
 	return resolved, err
+}
+
+func (b *build) merge(ctx context.Context) (*v1alpha1.ResolvedTarget, error) {
+	name := b.merges
+	parts, err := b.archive.ReadParts(ctx, string(name))
+	if errors.Is(err, store.ErrNotFound) { // The backup has merged and deleted them.
+		err = nil
+	} else if err == nil {
+		_, err = b.archive.Merge(ctx, parts, b.derivation.Now)
+	}
+	if errors.Is(err, store.ErrDenied) {
+		err = fmt.Errorf("snapshot %s is still stored in parts, and merging them needs credentials that can write to the bucket. With read-only credentials, wait until its EtcdBackup has merged them: %w", name, err)
+	}
+	return &v1alpha1.ResolvedTarget{Snapshot: name}, err
 }
 
 // resolve returns the point to build, or else what an earlier build has stored.

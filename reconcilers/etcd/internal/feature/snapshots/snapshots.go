@@ -1,0 +1,105 @@
+// Package snapshots requests a snapshot before a risky change.
+package snapshots
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/desired"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/diagnose"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
+)
+
+// Reconciler has the step for one reconcile.
+type Reconciler struct {
+	State *state.Observed
+	Out   *state.Outcome
+	Live  client.Reader
+	// Enabled is false if the manager cannot read EtcdBackups.
+	Enabled bool
+}
+
+// SnapshotBeforeChange holds back hibernation, a scale-in or a new release until each EtcdBackup has a snapshot.
+func (r *Reconciler) SnapshotBeforeChange(ctx context.Context) error {
+	s := r.State
+	var backups v1alpha1.EtcdBackupList
+	change := riskyChange(s, r.Out.ReleaseHeld)
+	if r.Enabled && change != "" {
+		if err := r.Live.List(ctx, &backups, client.InNamespace(s.Etcd.Namespace)); err != nil {
+			return fmt.Errorf("list the EtcdBackups: %w", err)
+		}
+	}
+	own := slices.DeleteFunc(backups.Items, func(b v1alpha1.EtcdBackup) bool {
+		return b.Spec.EtcdRef.Name != s.Etcd.Name || !b.DeletionTimestamp.IsZero()
+	})
+	if len(own) == 0 {
+		r.Out.Status.SnapshotRequest = nil
+		return nil
+	}
+	request := r.requestSnapshot(change)
+	if request.Done {
+		return nil
+	}
+	if change == beforeHibernation {
+		change = "hibernation"
+	}
+	var skipped []string
+	for _, b := range own {
+		switch why := guard.SnapshotFailure(&b, s.Clock.Since(request.Since.Time), s.ProgressDeadline()); {
+		case guard.Answered(request, b.Status.Snapshots, s.Clock.Now()):
+		case why == "":
+			r.Out.HoldChanges(v1alpha1.ReasonTakingSnapshot, fmt.Sprintf("Waiting for EtcdBackup %s to take a snapshot before %s.", b.Name, change))
+		case b.Spec.HoldChanges:
+			r.Out.HoldChanges(v1alpha1.ReasonTakingSnapshot, fmt.Sprintf("The change is waiting for a snapshot. To continue without one, unset spec.holdChanges of EtcdBackup %s.", b.Name))
+			r.Out.Fail(v1alpha1.ErrSnapshotBefore, fmt.Sprintf("The snapshot before %s has not been taken yet. %s", change, why))
+		default:
+			skipped = append(skipped, why)
+		}
+	}
+	if request.Done = !r.Out.ChangesHeld; request.Done && len(skipped) > 0 {
+		r.Out.Warn(v1alpha1.EventSnapshotSkipped, fmt.Sprintf("Continuing with %s without a snapshot. %s", change, strings.Join(skipped, " ")))
+	}
+	return r.Out.WriteStatus(ctx)
+}
+
+// beforeHibernation is a stored value of status.snapshotRequest.before.
+const beforeHibernation = "sleep"
+
+// riskyChange names the imminent change that a snapshot should precede, or is empty.
+func riskyChange(s *state.Observed, releaseHeld bool) string {
+	if !s.HasFormed() || s.SetReplicas() == 0 || diagnose.IsDecommissioned(s) {
+		return ""
+	}
+	image, release := desired.RequestedImage(s)
+	changes := image != render.EtcdImageOf(s.Set) && (!release.Known() || release != render.ReleaseOf(s.Set))
+	switch op := s.Etcd.Status.ScaleOperation; {
+	case s.Replicas() == 0:
+		return beforeHibernation
+	case changes && !releaseHeld && s.Running().Reaches(release) == nil:
+		// A downgrade gets two snapshots, because only the second can be restored into the older release.
+		if s.Running().Downgrades(release) {
+			return "the downgrade for " + image
+		}
+		return "the change to " + image
+	case op != nil && op.Type == v1alpha1.ScaleIn:
+		return fmt.Sprintf("the scale-in to %d members", op.To)
+	}
+	return ""
+}
+
+// requestSnapshot returns status.snapshotRequest, which the backup controller answers. It replaces a
+// request for another change.
+func (r *Reconciler) requestSnapshot(before string) *v1alpha1.SnapshotRequest {
+	status := r.Out.Status
+	if status.SnapshotRequest == nil || status.SnapshotRequest.Before != before {
+		status.SnapshotRequest = &v1alpha1.SnapshotRequest{Before: before, Since: r.State.Now()}
+	}
+	return status.SnapshotRequest
+}

@@ -1,0 +1,132 @@
+package source
+
+import (
+	"context"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"k8s.io/utils/ptr"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/snapshot/changes"
+)
+
+// A restore to a target first builds that state into a snapshot, while nothing has stopped. From then on
+// it is the restore of that snapshot.
+
+// buildRetry is the least time between two attempts to build a target.
+const buildRetry = 30 * time.Second
+
+// InProgressError describes a build that has not ended.
+type InProgressError string
+
+func (e InProgressError) Error() string { return string(e) }
+
+// BuildError is why a build has failed. That is never the API server, although a disk's errors implement net.Error.
+type BuildError struct{ error }
+
+func (e BuildError) Unwrap() error { return e.error }
+
+// Memory has the build that runs in the background.
+type Memory struct{ build atomic.Pointer[build] }
+
+// StopBuild cancels the build of a target, if there is one.
+func (m *Memory) StopBuild() {
+	if b := m.build.Swap(nil); b != nil {
+		b.cancel()
+	}
+}
+
+// StopOtherBuild cancels a build whose operation has ended, or whose spec.etcd.restoreFrom has changed.
+func (m *Memory) StopOtherBuild(token string) {
+	if b := m.build.Load(); b != nil && b.derivation.Token != token {
+		m.StopBuild()
+	}
+}
+
+// Build starts or continues the build of the target. known is what an earlier reconcile has resolved it to, if anything.
+// Build returns the resolved target as soon as there is one, and an InProgressError until that has a snapshot.
+func (r *Source) Build(ctx context.Context, known *v1alpha1.ResolvedTarget) (*v1alpha1.ResolvedTarget, error) {
+	b, err := r.ensureBuild(ctx, &build{target: *r.Target, state: buildState{resolved: known.DeepCopy()}})
+	if err != nil {
+		return nil, err
+	}
+	switch at := b.current(); {
+	case at.err != nil:
+		r.retryBuild(b)
+		return at.resolved.DeepCopy(), BuildError{at.err}
+	case at.isBuilt():
+		return at.resolved.DeepCopy(), nil
+	case at.resolved == nil:
+		return nil, InProgressError(fmt.Sprintf("Looking for %s in the object store.", r.Target))
+	default:
+		return at.resolved.DeepCopy(), inProgress(fmt.Sprintf("Building a snapshot of %s from %s.", at.resolved, at.resolved.BaseSnapshot), at)
+	}
+}
+
+// merge starts or continues the merge of the snapshot's parts. It returns an InProgressError, or why the merge has failed.
+func (r *Source) merge(ctx context.Context) error {
+	b, err := r.ensureBuild(ctx, &build{merges: r.Snapshot})
+	if err != nil {
+		return err
+	}
+	at := b.current()
+	if at.err != nil {
+		r.retryBuild(b)
+		return BuildError{at.err}
+	}
+	if at.isBuilt() {
+		r.Memory.StopBuild()
+	}
+	return inProgress(fmt.Sprintf("Merging the parts of snapshot %s.", r.Snapshot), at)
+}
+
+func inProgress(text string, at buildState) error {
+	if at.step != "" {
+		text += " Quorate is " + at.step + "."
+	}
+	return InProgressError(text)
+}
+
+// retryBuild forgets a failed build after a delay, so that the next reconcile starts another.
+func (r *Source) retryBuild(b *build) {
+	now := r.State.Clock.Now()
+	if b.retryAt.IsZero() {
+		b.retryAt = now.Add(buildRetry)
+		if r.restoreFrom != nil { // It is retried for ever, so a build that always fails gets at most half of the time.
+			b.retryAt = b.retryAt.Add(now.Sub(b.began))
+		}
+	}
+	if !now.Before(b.retryAt) {
+		r.Memory.StopBuild()
+	}
+}
+
+// ensureBuild starts a build, unless this process has one with the same purpose. It returns the one that runs.
+func (r *Source) ensureBuild(ctx context.Context, b *build) (*build, error) {
+	if running := r.Memory.build.Load(); running != nil && running.derivation.Token == r.Token && running.merges == b.merges {
+		return running, nil
+	}
+	r.Memory.StopBuild()
+	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
+	defer cancel()
+	opened, err := r.open(ctx)
+	if err != nil {
+		return nil, err
+	}
+	s := r.State
+	b.archive, b.began = changes.ArchiveOf(opened.Backup, opened.store, opened.key, ""), s.Clock.Now()
+	b.derivation = changes.Derivation{Token: r.Token, Version: r.Version, Now: s.Clock.Now}
+	if from := r.restoreFrom; from != nil {
+		b.newEtcd = &newEtcd{name: s.Etcd.Namespace + "/" + s.Etcd.Name, source: from.SourceEtcd, allowOutdated: from.AllowOutdated}
+	} else {
+		b.archive.Owner.EtcdUID = string(s.Etcd.UID)
+		b.startRevision = max(1, ptr.Deref(s.Etcd.Status.Lineage, v1alpha1.Lineage{}).Revision)
+	}
+	lifetime, stop := context.WithCancel(r.Lifetime)
+	b.cancel = stop
+	r.Memory.build.Store(b)
+	go b.run(lifetime, s.Etcd.Namespace)
+	return b, nil
+}
