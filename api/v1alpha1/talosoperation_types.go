@@ -94,6 +94,14 @@ type EtcdRestoreSpec struct {
 	// there, so check where it came from. Defaults to false.
 	// +optional
 	AllowUnsignedSnapshot bool `json:"allowUnsignedSnapshot,omitempty"`
+	// writeStopDeadlineSeconds limits how long the Kubernetes API is read-only
+	// before the first node is wiped. If it passes, writes resume and the
+	// operation is paused. The default is 5 minutes, plus 2 minutes for each GiB
+	// of the snapshot.
+	// +optional
+	// +kubebuilder:validation:Minimum=30
+	// +kubebuilder:validation:Maximum=86400
+	WriteStopDeadlineSeconds int32 `json:"writeStopDeadlineSeconds,omitempty"`
 }
 
 // TalosOperationList is a list of TalosOperation.

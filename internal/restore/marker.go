@@ -83,6 +83,11 @@ type Marker struct {
 	// brings back an older list.
 	Completed []string `json:"completed,omitempty"`
 
+	// WriteStopDeadlineSeconds is the deadline that the plan has stated, and WritesStopped is set from just before
+	// the old etcd's writes are stopped until they are resumed. Older versions ignore and drop both.
+	WriteStopDeadlineSeconds int32 `json:"writeStopDeadlineSeconds,omitempty"`
+	WritesStopped            bool  `json:"writesStopped,omitempty"`
+
 	// LastNote is what is done or waited for.
 	LastNote string `json:"lastNote,omitempty"`
 	// TakenOver says of the last takeover from whom, by whom and why.
@@ -94,6 +99,11 @@ func (m *Marker) StateWithFloor() restoring.State {
 	s := m.State
 	s.Floor = m.Pinned.Floor
 	return s
+}
+
+// WriteStopDeadline returns how long the writes may be stopped before the first wipe.
+func (m *Marker) WriteStopDeadline() time.Duration {
+	return WriteStopDeadline(m.WriteStopDeadlineSeconds, m.Pinned.PlainSize)
 }
 
 // LeaveOut has the restore do without machines from here on; restoring.ErrLeaveOut if it

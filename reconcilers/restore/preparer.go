@@ -209,10 +209,16 @@ func (p *Preparer) begin(ctx context.Context, o Order, work *prepare.Preparation
 	m.Operation = restore.Operation{Namespace: op.Namespace, Name: op.Name, UID: string(op.UID), Requester: op.Annotations[v1alpha1.AnnotationRequestedBy], Spec: op.Spec}
 	m.Cluster, m.Namespace, m.Backup = o.Cluster.Name, o.Cluster.Namespace, o.Backup.Name
 	m.RequestedAt, m.Completed = op.CreationTimestamp.Time, o.Cluster.Status.CompletedOperations
+	chosenDeadline := op.Spec.EtcdRestore.WriteStopDeadlineSeconds
+	m.WriteStopDeadlineSeconds = int32(restore.WriteStopDeadline(chosenDeadline, facts.Size()).Seconds())
+	if m.Snapshot.Target != nil || chosenDeadline != 0 {
+		// The recreated operation may lack these fields, and then has another fingerprint.
+		m.Completed = guard.WithCompleted(m.Completed, guard.Fingerprint(op.Name, op.Spec))
+	}
 	if m.Snapshot.Target != nil {
 		// The restore may bring back CRDs and a manager that know no target. They recreate the operation from this
 		// spec, which therefore names the base. A recreated operation only follows the marker, and starts no restore.
-		m.Completed, m.Operation.Spec = guard.WithCompleted(m.Completed, guard.Fingerprint(op.Name, op.Spec)), *op.Spec.DeepCopy()
+		m.Operation.Spec = *op.Spec.DeepCopy()
 		m.Operation.Spec.EtcdRestore.Snapshot, m.Operation.Spec.EtcdRestore.Target = m.Snapshot.Name, nil
 	}
 	m.Nodes, m.Own = facts.RestoreNodes(), facts.Prospect().Own

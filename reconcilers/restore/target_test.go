@@ -59,6 +59,22 @@ func TestPrepareATarget(t *testing.T) {
 	}
 }
 
+func TestPrepareWithAWriteStopDeadline(t *testing.T) {
+	b := newBench(t)
+	op := b.order.Operation
+	op.Spec.EtcdRestore.WriteStopDeadlineSeconds = 1200
+	m, err := b.prepare()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := m.WriteStopDeadline(); got != 20*time.Minute {
+		t.Errorf("the marker has the deadline %s, want 20m", got)
+	}
+	if !slices.Contains(m.Completed, guard.Fingerprint(op.Name, op.Spec)) {
+		t.Error("the operation could run again after a released version has recreated it without its deadline")
+	}
+}
+
 // releasedCRD refuses an operation without a snapshot.
 type releasedCRD struct{ client.Client }
 

@@ -81,6 +81,7 @@ type liveOptions struct {
 	allowUnsigned, planOnly   bool
 	installation              string
 	target                    *v1alpha1.RestoreTarget
+	writeStopDeadline         time.Duration
 }
 
 func (o *liveOptions) addFlags(flags *pflag.FlagSet) {
@@ -93,6 +94,7 @@ func (o *liveOptions) addFlags(flags *pflag.FlagSet) {
 	flags.BoolVar(&o.yes, "yes", false, "Skip the yes/no prompt. You must still type the cluster name or pass --confirm.")
 	flags.StringVar(&o.confirm, "confirm", "", "Name of the cluster, to confirm the restore without typing the name at the prompt.")
 	flags.BoolVar(&o.withoutUndo, "without-undo", false, "Do not take a safety snapshot of the current data before the restore.")
+	flags.DurationVar(&o.writeStopDeadline, "write-stop-deadline", 0, "How long writes may be stopped before the point of no return, from 30s to 24h. After that, writes resume and the restore pauses. Defaults to 5m plus 2m per GiB.")
 	flags.BoolVar(&o.weakStore, "allow-unconditional-store", false, "Allow an object store that ignores conditional writes.")
 	flags.BoolVar(&o.allowUnsigned, "allow-unsigned", false, "Restore the snapshot named by --snapshot even if no valid signature shows that this cluster's controller took it.")
 	flags.StringVar(&o.installation, "installation", doctor.DefaultNames().Namespace, "Namespace that Quorate is installed in.")
@@ -159,6 +161,7 @@ func (l *live) makePlan(ctx context.Context, namespace string) (err error) {
 	l.request = plan.Request{
 		Namespace: namespace, Cluster: l.cluster, Backup: l.backup, Snapshot: l.snapshot, Target: l.target,
 		WithoutUndo: l.withoutUndo, AllowUnconditionalStore: l.weakStore, AllowUnsigned: l.allowUnsigned, Installation: l.installation, Quorate: l.version,
+		WriteStopDeadlineSeconds: int32(l.writeStopDeadline.Seconds()),
 	}
 	l.plan, err = plan.Make(ctx, l.kube, plan.Reacher(l.kube), l.request, l.now())
 	if errors.Is(err, plan.ErrChoice) {

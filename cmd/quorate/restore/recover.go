@@ -210,6 +210,8 @@ func (o *recoverOptions) recovery(said liveOptions, p *cli.Person) (r *offline.R
 		Offline: restoring.Recovery{Store: o.store, Endpoint: cmp.Or(o.azureEndpoint, o.endpoint), Region: o.region, HostStyle: o.hostStyle},
 		Nodes:   nodes, Etcd: nodes, Folder: folder, Snapshot: said.snapshot, Target: said.target, Endpoints: o.nodes, Without: o.without, AdoptMarker: o.adoptMarker,
 		WithoutUndo: said.withoutUndo, AllowUnsigned: said.allowUnsigned, Members: nodes, ClusterID: secrets.Bundle.ClusterID(),
+		WriteStopDeadlineSeconds: int32(said.writeStopDeadline.Seconds()),
+
 		Requester: requesterHere(), Quorate: o.version, Now: time.Now, Report: recoverReport(p.Out), Preparing: preparingTo(p.Out),
 	}
 	return r, func() error { return errors.Join(nodes.Close(), os.RemoveAll(dir)) }, nil

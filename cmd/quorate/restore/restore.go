@@ -10,6 +10,7 @@ import (
 	"k8s.io/cli-runtime/pkg/genericclioptions"
 
 	"github.com/quorate/quorate/cmd/quorate/cli"
+	"github.com/quorate/quorate/internal/restore"
 )
 
 type options struct {
@@ -83,7 +84,7 @@ func newOptions(version string) *options {
 
 // addFlags gives a subcommand the flags that every restore has, and the named ones.
 func (o *options) addFlags(cmd *cobra.Command, names ...string) {
-	for _, name := range append(names, "snapshot", "to-time", "to-revision", "to-latest", "plan", "yes", "confirm", "without-undo") {
+	for _, name := range append(names, "snapshot", "to-time", "to-revision", "to-latest", "plan", "yes", "confirm", "without-undo", "write-stop-deadline") {
 		cmd.Flags().AddFlag(o.restoreFlags.Lookup(name))
 	}
 	cli.AddOutputFlag(cmd, &o.output, cli.ListFormats)
@@ -100,6 +101,11 @@ func runRestore(cmd *cobra.Command, o options) (err error) {
 	}
 	if o.livePart.target != nil && o.livePart.allowUnsigned {
 		return cli.UsageError(errors.New("--allow-unsigned cannot be combined with --to-time, --to-revision or --to-latest, which use only verified snapshots"))
+	}
+	deadline := o.livePart.writeStopDeadline
+	isInRange := deadline >= restore.MinWriteStop && deadline <= restore.MaxWriteStop
+	if cmd.Flags().Changed("write-stop-deadline") && !isInRange {
+		return cli.UsageError(errors.New("--write-stop-deadline must be between 30s and 24h"))
 	}
 	p := cli.NewPerson(cmd.InOrStdin(), cmd.ErrOrStderr())
 	if o.etcd != "" {

@@ -101,11 +101,11 @@ func TestEtcdCreatesTheOperation(t *testing.T) {
 func TestTalosCreatesTheOperation(t *testing.T) {
 	want := v1alpha1.EtcdRestoreSpec{
 		BackupRef: v1alpha1.LocalRef{Name: "nightly"}, Snapshot: lostSnapshot, Confirm: "prod",
-		WithoutUndo: true, AllowUnconditionalStore: true, AllowUnsignedSnapshot: true,
+		WithoutUndo: true, AllowUnconditionalStore: true, AllowUnsignedSnapshot: true, WriteStopDeadlineSeconds: 1200,
 	}
 	for _, form := range []string{"talos", "--live"} {
 		api := &liveAPI{allowed: true}
-		got := execute(t, "y\nprod\n", form+" --override --follow --without-undo --allow-unconditional-store --allow-unsigned --snapshot "+lostSnapshot, serve(t, api)...)
+		got := execute(t, "y\nprod\n", form+" --override --follow --without-undo --write-stop-deadline 20m --allow-unconditional-store --allow-unsigned --snapshot "+lostSnapshot, serve(t, api)...)
 		if got.code != cli.ExitOK || len(api.created) != 1 || !strings.HasSuffix(got.stdout, " completed\n") {
 			t.Fatalf("%s: %d operations, %+v", form, len(api.created), got)
 		}
@@ -135,6 +135,9 @@ func TestSubcommandsMatchTheOlderFlags(t *testing.T) {
 		{"talos", "", talos, cli.ExitFailed, "requires --override"},
 		{"talos", "--override --allow-unsigned", talos, cli.ExitUsage, "--allow-unsigned requires --snapshot"},
 		{"talos", "--plan -o xml", talos, cli.ExitUsage, `unknown output format "xml"`},
+		{"etcd orders", "--plan --write-stop-deadline 0", etcd, cli.ExitUsage, "must be between 30s and 24h"},
+		{"talos", "--plan --write-stop-deadline 29s", talos, cli.ExitUsage, "must be between 30s and 24h"},
+		{"talos-offline", "--plan --write-stop-deadline 25h", offline, cli.ExitUsage, "must be between 30s and 24h"},
 		{"talos-offline", "", nil, cli.ExitUsage, "--bundle is required"},
 		{"talos-offline", "--plan", offline, cli.ExitOK, "127.9.8.7:1, 127.9.8.8:1"},
 		{"talos-offline", "--yes --confirm test", offline, cli.ExitFailed, `"test" does not match the cluster name "prod"`},
@@ -150,7 +153,7 @@ func TestSubcommandsMatchTheOlderFlags(t *testing.T) {
 }
 
 func TestSubcommandsHaveOnlyTheirOwnFlags(t *testing.T) {
-	const shared = " snapshot to-time to-revision to-latest plan yes confirm without-undo output"
+	const shared = " snapshot to-time to-revision to-latest plan yes confirm without-undo write-stop-deadline output"
 	kubectl := pflag.NewFlagSet("kubectl", pflag.ContinueOnError)
 	newOptions("").flags.AddFlags(kubectl)
 	var connection string

@@ -32,6 +32,7 @@ func alive(t *testing.T, revision int64) (*Recovery, *nodes) {
 // covers: C-38, C-41
 func TestAlive(t *testing.T) {
 	r, n := alive(t, 50)
+	r.WriteStopDeadlineSeconds = 1200
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
 	plan, err := r.Prepare(ctx)
@@ -41,6 +42,7 @@ func TestAlive(t *testing.T) {
 	for _, want := range []string{
 		"WARNING: etcd is still running. A quorum of its members (node-192.0.2.11, node-192.0.2.12, node-192.0.2.13) responds, at revision 50. Its data will be discarded, including the 39 revisions since the snapshot. If the Kubernetes API is also available, use quorate restore talos instead.\n",
 		"  1. Take a safety snapshot of the current etcd data\n  2. Verify snapshot",
+		"if the wipe cannot start within 20m0s (--write-stop-deadline)",
 	} {
 		if !strings.Contains(text.String(), want) {
 			t.Errorf("the plan does not say %q:\n%s", want, text.String())
@@ -51,6 +53,9 @@ func TestAlive(t *testing.T) {
 		t.Fatalf("%v, %+v", err, result)
 	}
 	m := result.Marker
+	if got := m.WriteStopDeadline(); got != 20*time.Minute {
+		t.Errorf("the marker has the deadline %s, want the plan's", got)
+	}
 	data, _, err := store.ReadSmall(ctx, r.Store, snapshot.MetaName(m.Pinned.Undo))
 	must(t, err)
 	meta, err := snapshot.DecodeMeta(data)

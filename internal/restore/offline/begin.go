@@ -26,6 +26,7 @@ func (r *Recovery) begin(ctx context.Context, p *Plan, identity string) error {
 	if err == nil {
 		m.Owner.Identity, m.Epoch, m.Operation.Requester = identity, p.epoch, r.Requester
 		m.Cluster, m.Namespace, m.LeftOut = p.meta.Cluster, p.meta.Namespace, p.left
+		m.WriteStopDeadlineSeconds = int32(p.deadline.Seconds())
 		// The nodes may have rebooted since the plan was made, and now all of them have to respond.
 		err = m.AddControlPlanes(ctx, r.Nodes, restore.Addresses(p.nodes))
 	}

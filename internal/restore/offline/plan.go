@@ -61,6 +61,7 @@ func (r *Recovery) planNew(ctx context.Context) (*Plan, error) {
 	}
 	p.Warnings = slices.Concat(p.Warnings, nodeWarnings(facts.Nodes, target, services[target.Address]), restoring.Doubts(facts.Prospect()))
 	p.Afterwards = r.afterwards(facts)
+	p.deadline = restore.WriteStopDeadline(r.WriteStopDeadlineSeconds, facts.Size())
 	p.describeSteps(r.WithoutUndo)
 	return p, nil
 }
@@ -154,8 +155,11 @@ func (p *Plan) describeSteps(withoutUndo bool) {
 	if p.ResolvedTarget != nil {
 		verified = "the snapshot of " + p.ResolvedTarget.String()
 	}
+	p.Steps = append(p.Steps, fmt.Sprintf("Verify %s, and store an encrypted copy in the object store", verified))
+	if p.alive != nil && !withoutUndo {
+		p.Steps = append(p.Steps, plan.WriteStopStep(p.deadline))
+	}
 	p.Steps = append(p.Steps,
-		fmt.Sprintf("Verify %s, and store an encrypted copy in the object store", verified),
 		"Wipe etcd data on "+strings.Join(restore.Addresses(p.nodes), ", ")+" in parallel; each node that has data reboots",
 		plan.RecoveryStep(restoring.FirstFound(p.nodes).Address, p.WriteStopSeconds),
 		"Wait until the other nodes have rejoined etcd",

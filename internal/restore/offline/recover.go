@@ -17,6 +17,7 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard/restoring"
 	"github.com/quorate/quorate/internal/restore"
+	"github.com/quorate/quorate/internal/restore/plan"
 	"github.com/quorate/quorate/internal/restore/prepare"
 	"github.com/quorate/quorate/internal/restore/running"
 	"github.com/quorate/quorate/internal/snapshot"
@@ -51,6 +52,8 @@ type Recovery struct {
 	AdoptMarker bool
 	// WithoutUndo: no snapshot is taken that leads back.
 	WithoutUndo bool
+	// WriteStopDeadlineSeconds is 0 for the default, or for the deadline of the restore that is resumed.
+	WriteStopDeadlineSeconds int32
 	// Members give the snapshot that leads back.
 	Members restore.Members
 	// ClusterID is the Talos cluster's, of the bundle.
@@ -107,6 +110,8 @@ type Plan struct {
 	alive       *restore.Probe
 	// work is the preparation of a new restore.
 	work *prepare.Preparation
+	// deadline limits the write stop of a new restore.
+	deadline time.Duration
 	// epoch is the number of the restore.
 	epoch int64
 	// adopted is the marker that a person vouches for, as the plan shows it; version is its.
@@ -140,6 +145,7 @@ func (r *Recovery) Prepare(ctx context.Context) (*Plan, error) {
 		return nil, other(m)
 	}
 	shown := *m // the job leaves machines out by itself
+	shown.WriteStopDeadlineSeconds = cmp.Or(r.WriteStopDeadlineSeconds, m.WriteStopDeadlineSeconds)
 	p, err := planOn(&shown, r.Without, r.Now())
 	if err != nil {
 		return nil, err
@@ -173,6 +179,9 @@ func planOn(m *restore.Marker, without []string, now time.Time) (*Plan, error) {
 	p.Steps = []string{fmt.Sprintf("Take over the restore from %s, which can then no longer act on it", m.Owner.Name())}
 	if left := m.LeftOut[len(before):]; len(left) > 0 {
 		p.Steps = append(p.Steps, fmt.Sprintf("Exclude %s from the rest of the restore", named(left)))
+	}
+	if m.Step == v1alpha1.StepWiping && m.Pinned.Undo != "" {
+		p.Steps = append(p.Steps, plan.WriteStopStep(m.WriteStopDeadline())+" (skipped if etcd has no quorum)")
 	}
 	p.Steps = append(p.Steps,
 		fmt.Sprintf("Resume at step %s on %s; the recovery target is %s", m.Step, named(m.Nodes), m.Target),
@@ -213,7 +222,7 @@ func (r *Recovery) Run(ctx context.Context, p *Plan) (running.Result, error) {
 	}
 	job := &running.Job{
 		Nodes: r.Nodes, Etcd: r.Etcd, Store: r.Store, Key: r.Key, Epoch: p.epoch, Desk: r.Folder, Identity: identity, Process: r.Requester, Ordered: p.GoesOn, Without: r.Without, Log: logr.Discard(), Limits: r.Limits, Report: r.Report,
-		Offline: r.Offline,
+		Offline: r.Offline, WriteStopDeadlineSeconds: r.WriteStopDeadlineSeconds,
 		Safety:  r.safetySnapshots(),
 		Decrypt: func(from io.Reader) (io.Reader, error) { return snapshot.Open(from, r.Key) },
 	}

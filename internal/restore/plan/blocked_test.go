@@ -74,7 +74,7 @@ func TestOnlyControlPlane(t *testing.T) {
 	if len(p.Blocked) != 1 || p.Blocked[0] != (restoring.Block{Reason: restoring.BlockedOnlyControlPlane, Message: want}) {
 		t.Errorf("got %+v", p.Blocked)
 	}
-	if got := p.Steps[3]; got != "Wipe etcd data on cp-b (where the controller runs)" {
+	if got := p.Steps[4]; got != "Wipe etcd data on cp-b (where the controller runs)" {
 		t.Errorf("got %s", got)
 	}
 }

@@ -31,6 +31,8 @@ type Request struct {
 	Target *v1alpha1.RestoreTarget
 	// AllowUnsigned lets a snapshot pass for which nobody can vouch.
 	AllowUnsigned bool
+	// WriteStopDeadlineSeconds is 0 for the default.
+	WriteStopDeadlineSeconds int32
 	// Installation is the namespace of the manager.
 	Installation string
 	// Quorate is the version of this program.

@@ -36,12 +36,13 @@ Steps
   1. Take a safety snapshot of the current etcd data, so that this restore can be undone
   2. Verify snapshot etcd-20300102T150405Z.snapshot.age of backup nightly, and store an encrypted copy in the object store
   3. Remove cp-b (where the controller runs) from etcd
-  4. Wipe etcd data on cp-a, cp-c, then cp-b (where the controller runs) once the others have rejoined
-  5. Recover etcd on cp-a from the snapshot; the Kubernetes API is unavailable from the wipe until this step completes, for about 45 seconds plus the time of a reboot
-  6. Wait until cp-b and cp-c have rejoined etcd
-  7. Restart the kubelet on worker-1, and replace the kube-proxy and CNI pods there
-  8. Reconcile every machine against the restored state, and wait until each is Ready: cp-a, cp-b, cp-c and worker-1
-  9. Delete the encrypted copy
+  4. Stop etcd's writes, and add the last changes to the safety snapshot; if the wipe cannot start within 5m0s (--write-stop-deadline), writes resume and the restore pauses
+  5. Wipe etcd data on cp-a, cp-c, then cp-b (where the controller runs) once the others have rejoined
+  6. Recover etcd on cp-a from the snapshot; the Kubernetes API is unavailable from the wipe until this step completes, for about 45 seconds plus the time of a reboot
+  7. Wait until cp-b and cp-c have rejoined etcd
+  8. Restart the kubelet on worker-1, and replace the kube-proxy and CNI pods there
+  9. Reconcile every machine against the restored state, and wait until each is Ready: cp-a, cp-b, cp-c and worker-1
+  10. Delete the encrypted copy
 
 If the restore stops after the wipe has started, resume it from any machine that can reach the nodes:
   quorate restore talos-offline --bundle BUNDLE.yaml --store s3://backups/prod --s3-endpoint https://s3.example.com --snapshot etcd-20300102T150405Z.snapshot.age --node-endpoint 192.0.2.11 --node-endpoint 192.0.2.12 --node-endpoint 192.0.2.13
@@ -100,7 +101,7 @@ func TestUnknown(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			p, err := planned(t, tt.b, Request{}, world()...)
-			if err != nil || !slices.Equal(p.Unknown, tt.want) || p.Objects != nil || len(p.Blocked) != 0 || len(p.Steps) != 9 {
+			if err != nil || !slices.Equal(p.Unknown, tt.want) || p.Objects != nil || len(p.Blocked) != 0 || len(p.Steps) != 10 {
 				t.Errorf("%v, got %q", err, p.Unknown)
 			}
 		})

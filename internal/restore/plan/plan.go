@@ -5,6 +5,7 @@
 package plan
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard/restoring"
+	"github.com/quorate/quorate/internal/restore"
 	"github.com/quorate/quorate/internal/snapshot"
 )
 
@@ -103,6 +105,9 @@ func (f *facts) steps() []string {
 	}
 	if own != "" {
 		say("Remove %s (where the controller runs) from etcd", own)
+	}
+	if !f.request.WithoutUndo {
+		say("%s", WriteStopStep(restore.WriteStopDeadline(f.request.WriteStopDeadlineSeconds, cmp.Or(f.Size(), f.snapshot.Size))))
 	}
 	say("Wipe etcd data on %s", wiped(planes, own))
 	say("%s", RecoveryStep(target, TalosStop.Seconds(f.snapshot.Size)))
@@ -214,4 +219,10 @@ func (f *facts) extent(l Lost) string {
 		return fmt.Sprintf(" (%s, %d etcd %s)", since, l.Revisions, english.PluralWord(int(l.Revisions), "revision", "revisions"))
 	}
 	return " (" + since + ")"
+}
+
+// WriteStopStep is the step of a Talos restore that stops the writes, with its deadline.
+func WriteStopStep(deadline time.Duration) string {
+	return fmt.Sprintf("Stop etcd's writes, and add the last changes to the safety snapshot; "+
+		"if the wipe cannot start within %s (--write-stop-deadline), writes resume and the restore pauses", deadline)
 }

@@ -1,6 +1,7 @@
 package running
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -38,6 +39,11 @@ func (r *run) carryOut(ctx context.Context, before restoring.State, d restoring.
 		}
 		if a.Kind == restoring.ActLeave && results[i] == nil {
 			results[i] = r.extend(ctx, talos.LeaveNeeds+leaveSlack)
+		}
+	}
+	if r.isWriteStopOverdue() { // The store may have used up the time since the decision.
+		for i := range results {
+			results[i] = cmp.Or(results[i], errWriteStopOverdue)
 		}
 	}
 	parallel.For(len(d.Acts), func(i int) {
@@ -188,6 +194,9 @@ func (r *run) recordAnswer(before restoring.State, a restoring.Act, err error) s
 	switch {
 	case a.Kind == restoring.ActReset:
 		n.Answered = err == nil
+		if !errors.Is(err, errSkipped) {
+			r.stop = nil // Even a request that has failed may wipe the node.
+		}
 		if err == nil && a.Node == r.marker.Own && a.Node == r.Here {
 			r.yield()
 		}

@@ -350,6 +350,7 @@ func (r *run) claim(ctx context.Context, m *restore.Marker, sequence int64, vers
 		}
 		m.Failure, m.TargetWipes, m.Since = "", 0, r.Clock.Now()
 		m.Done = false
+		m.WriteStopDeadlineSeconds = cmp.Or(r.WriteStopDeadlineSeconds, m.WriteStopDeadlineSeconds)
 		// A person's order is later than all markers before it, also than those that somebody
 		// has replaced by an earlier one.
 		m.Sequence = max(m.Sequence, r.Clock.Now().UnixMilli())

@@ -61,8 +61,11 @@ type Job struct {
 	Ordered bool
 	// Without are machines to leave out from here on, if it is Ordered.
 	Without []string
-	Log     logr.Logger
-	Limits  Limits
+	// WriteStopDeadlineSeconds replaces the marker's, if it is Ordered and this is not 0.
+	WriteStopDeadlineSeconds int32
+
+	Log    logr.Logger
+	Limits Limits
 	// Report is told each change of what is done or waited for. It must not block.
 	Report func(Progress)
 }
@@ -195,6 +198,8 @@ type run struct {
 	seen restoring.Observation
 	// caughtUp and finalized are set once this run has tried the two steps that bring the safety snapshot up to date.
 	caughtUp, finalized bool
+	// stop is nil unless the deadline of a write stop applies.
+	stop *writeStop
 	// refusals count answers without a code in a row.
 	refusals map[restoring.Kind]int
 	pause    time.Duration
@@ -238,6 +243,9 @@ func (r *run) loop(ctx context.Context) (Result, error) {
 		case ctx.Err() != nil:
 			return r.result("", ""), ctx.Err()
 		case r.marker.Failure != "" || r.marker.Done:
+			return r.end(ctx)
+		case r.isWriteStopOverdue():
+			r.marker.Failure = r.writeStopFailure()
 			return r.end(ctx)
 		}
 		if err := pause.For(ctx, r.pause); err != nil {
@@ -293,6 +301,9 @@ func (r *run) nextDecision(ctx context.Context) (restoring.Decision, error) {
 			return decision, err
 		}
 		decision = r.decide(ctx)
+	}
+	if r.isWriteStopOverdue() {
+		return decision, errWriteStopOverdue
 	}
 	if decision.Confirm {
 		if again := r.decide(ctx); !again.Confirm {
@@ -350,6 +361,10 @@ func (r *run) end(ctx context.Context) (Result, error) {
 			return r.result(Lost, err.Error()), nil
 		case err == nil && !r.behind, !r.Clock.Now().Before(giveUp):
 			return r.result(outcome, why), nil
+		}
+		if r.stop != nil { // The writes must not wait for the store.
+			r.stop = nil
+			r.resumeWrites(ctx, r.result(outcome, why))
 		}
 		r.backOff()
 		if err := pause.For(ctx, r.pause); err != nil {

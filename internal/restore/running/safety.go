@@ -16,7 +16,7 @@ import (
 // then lacks the later writes. The job needs no API. It stores the changes since that snapshot, and stops the
 // writes just before the first wipe, for the last changes only. If it cannot, the restore continues with the
 // first snapshot and says so. Nothing whose duration depends on the database's size belongs between the stop
-// and the wipe.
+// and the wipe. The exception is a whole snapshot in place of unusable changes, so the stop has a deadline.
 
 // Safety is implemented by [restore.SafetySnapshots].
 type Safety interface {
@@ -31,7 +31,7 @@ func (r *run) needsFinalSnapshot(d restoring.Decision) bool {
 	return r.Safety != nil && !r.finalized && r.marker.Pinned.Undo != "" && d.State.Step == v1alpha1.StepWiping &&
 		slices.ContainsFunc(d.Acts, func(a restoring.Act) bool { return a.Kind == restoring.ActReset }) &&
 		// Once a wipe has ended the quorum, whatever an earlier process has recorded is final.
-		(len(r.servingNodes()) > 0 || !slices.ContainsFunc(r.marker.Nodes, func(n restore.Node) bool { return n.ResetAt != nil }))
+		(len(r.servingNodes()) > 0 || !r.isWipeRequested())
 }
 
 // servingNodes returns the nodes whose etcd had a quorum in the last observation.
@@ -55,6 +55,10 @@ func (r *run) catchUp(ctx context.Context) error {
 }
 
 func (r *run) takeFinalSnapshot(ctx context.Context) error {
+	r.marker.WritesStopped = true // If this process is killed, the deadline also covers the next one's catch-up.
+	if err := r.save(ctx, true); err != nil {
+		return err
+	}
 	name, failure, err := r.updateSnapshot(ctx, "stopping etcd's writes and updating the safety snapshot", r.Safety.Finalize)
 	if err != nil {
 		return err
@@ -82,8 +86,15 @@ func (r *run) updateSnapshot(ctx context.Context, note string, update func(conte
 			cancel(err)
 		}
 	})
+	r.trackWriteStop()
+	limited := taking
+	if r.stop != nil {
+		var release context.CancelFunc
+		limited, release = context.WithTimeout(taking, r.stop.limit-r.Clock.Since(r.stop.began))
+		defer release()
+	}
 	began := r.Clock.Now()
-	name, failure = update(taking, r.marker.Pinned.Undo, r.servingNodes())
+	name, failure = update(limited, r.marker.Pinned.Undo, r.servingNodes())
 	r.marker.Since = r.marker.Since.Add(r.Clock.Since(began)) // The snapshot has had its own deadline.
 	return name, failure, context.Cause(taking)
 }
@@ -108,6 +119,7 @@ func (r *run) isBeforeWipe(m *restore.Marker) bool {
 
 // warnOfResumedWrites is for a next job that finds no quorum, and so cannot add those writes to the snapshot.
 func (r *run) warnOfResumedWrites() {
+	r.marker.WritesStopped = false
 	if !r.isOldEtcdGone() {
 		r.marker.Pinned.WarnOfUndo("etcd may have accepted writes while the restore was interrupted")
 	}

@@ -93,7 +93,7 @@ func TestFinalSafetySnapshot(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				p := newPlay()
-				p.prepare = func(_ *world, m *restore.Marker) { m.Pinned.Undo = "first" }
+				p.prepare = func(_ *world, m *restore.Marker) { m.Pinned.Undo, m.WriteStopDeadlineSeconds = "first", 4*3600 }
 				p.begin()
 				ctx, end := context.WithCancelCause(t.Context())
 				defer end(nil)
