@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -68,9 +69,9 @@ func TestPlanSaysHowLongWritesStop(t *testing.T) {
 		request EtcdRequest
 		want    []string
 	}{
-		"staged":   {"20Gi", EtcdRequest{}, []string{"While the members keep running", "while writes continue", "are stopped", "start together", "about 80 seconds"}},
-		"a target": {"20Gi", EtcdRequest{Target: &v1alpha1.RestoreTarget{Latest: true}, WithoutUndo: true}, []string{"is built from EtcdBackup", "While the members keep running", "are stopped", "start together", "about 80 seconds"}},
-		"no room":  {"8Gi", EtcdRequest{}, []string{"because a member's volume has 8192 MiB free", "while writes continue", "are stopped", "on the volume of main-0", "other members join", "about 2 minutes"}},
+		"staged":   {"20Gi", EtcdRequest{}, []string{"While the members keep running", "while writes continue", "are stopped", "start together", "about 80 seconds", "not in place 21m0s after"}},
+		"a target": {"20Gi", EtcdRequest{Target: &v1alpha1.RestoreTarget{Latest: true}, WithoutUndo: true}, []string{"is built from EtcdBackup", "While the members keep running", "are stopped", "start together", "about 80 seconds", "not in place 21m0s after"}},
+		"no room":  {"8Gi", EtcdRequest{WriteStopDeadline: time.Hour}, []string{"because a member's volume has 8192 MiB free", "while writes continue", "are stopped", "on the volume of main-0", "other members join", "about 2 minutes", "not in place 1h0m0s after"}},
 	} {
 		e := &v1alpha1.Etcd{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "main"}}
 		e.Spec.Replicas = new(int32(1))

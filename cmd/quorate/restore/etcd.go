@@ -83,6 +83,8 @@ func (o options) checkEtcd() error {
 		return cli.UsageError(errors.New("--recover-quorum does not use a snapshot and cannot be combined with --backup, --snapshot or --without-undo"))
 	case o.recoverQuorum && l.target != nil:
 		return cli.UsageError(errors.New("--recover-quorum keeps all data of a member and cannot be combined with --to-time, --to-revision or --to-latest"))
+	case o.recoverQuorum && l.writeStopDeadline > 0:
+		return cli.UsageError(errors.New("--recover-quorum is for a cluster that accepts no writes and cannot be combined with --write-stop-deadline"))
 	case !l.override && !l.planOnly:
 		return errors.New("restoring an Etcd or recovering its quorum requires --override, because writes may be lost. Use --plan to see what would be lost")
 	}
@@ -101,6 +103,7 @@ func runEtcd(ctx context.Context, o options, person *cli.Person, stdout io.Write
 	l := o.livePart
 	plan, err := operate.PlanEtcd(ctx, kube, e, operate.EtcdRequest{
 		RecoverQuorum: o.recoverQuorum, Backup: l.backup, Snapshot: l.snapshot, Target: l.target, WithoutUndo: l.withoutUndo, Without: o.recoverPart.without,
+		WriteStopDeadline: l.writeStopDeadline,
 	})
 	if err != nil {
 		return err

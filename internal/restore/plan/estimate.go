@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/restore"
 )
 
 // WriteStop is how long a kind of restore stops writes, in seconds. The values are rough, because the number of keys
@@ -27,23 +28,13 @@ func (w WriteStop) Seconds(size int64) int64 {
 	return step * int64(math.Round((w.fixed+w.perGiB*float64(size)/(1<<30))/step))
 }
 
-// The limits of an EtcdOperation's spec.restore.writeStopDeadlineSeconds.
-const (
-	MinWriteStop = 30 * time.Second
-	MaxWriteStop = 24 * time.Hour
-)
-
 // WriteStopDeadline returns how long the restore of a database of size bytes may stop an Etcd's writes. The default
-// allows for a restore without staging, after a whole safety snapshot, each at half of the slowest measured speed.
-func WriteStopDeadline(e *v1alpha1.Etcd, restore *v1alpha1.SnapshotChoice, size int64) time.Duration {
-	const fixed, perMiB = 5 * time.Minute, 2 * time.Minute / 1024
-	if restore.WriteStopDeadlineSeconds > 0 {
-		return time.Duration(restore.WriteStopDeadlineSeconds) * time.Second
-	}
-	if current := e.Status.Space.Size; current != nil && !restore.WithoutUndo {
+// allows for a restore without staging that follows a whole safety snapshot.
+func WriteStopDeadline(e *v1alpha1.Etcd, choice *v1alpha1.SnapshotChoice, size int64) time.Duration {
+	if current := e.Status.Space.Size; current != nil && !choice.WithoutUndo {
 		size += current.Value()
 	}
-	return min((fixed + perMiB*time.Duration(size>>20)).Round(time.Minute), MaxWriteStop)
+	return restore.WriteStopDeadline(choice.WriteStopDeadlineSeconds, size)
 }
 
 // About describes an estimate.

@@ -151,7 +151,7 @@ func (c checks) stopObstacle(ctx context.Context, isStaged bool) *act.Obstacle {
 		set.UID = s.Set.UID
 	}
 	seedPod := render.SeedPod(params, seed.Job{}, s.Names.PVC(ordinal), c.identity())
-	leaving, _ := helperPods(c).preparing(ctx) // Without them, the check is only stricter.
+	leaving, _ := helperPods(c).preparing(ctx)                        // Without them, the check is only stricter.
 	leaving = slices.DeleteFunc(leaving, func(pod *corev1.Pod) bool { // A pod that has ended frees no more quota.
 		return pod.Status.Phase == corev1.PodSucceeded || pod.Status.Phase == corev1.PodFailed
 	})

@@ -69,7 +69,6 @@ func (h helperPods) deleteUnused(ctx context.Context) error {
 	return h.delete(ctx, h.Apply.Client, names...)
 }
 
-
 // jobExit is nil until the job's container has ended.
 func jobExit(pod *corev1.Pod) *corev1.ContainerStateTerminated {
 	return render.JobStatus(pod).State.Terminated

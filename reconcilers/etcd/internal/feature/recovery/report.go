@@ -13,7 +13,7 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard/shell"
 	"github.com/quorate/quorate/internal/base/conditions"
-	restoreplan "github.com/quorate/quorate/internal/restore/plan"
+	"github.com/quorate/quorate/internal/restore"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/diagnose"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/replacing"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
@@ -83,9 +83,9 @@ func (j *job) pause(ctx context.Context, op *v1alpha1.EtcdOperation, why string,
 	}
 	next := *op.Spec.DeepCopy()
 	next.Without = slices.Compact(slices.Sorted(slices.Values(slices.Concat(next.Without, remedy.Without))))
-	if restore, resolved := next.Restore, op.Status.ResolvedTarget; restore != nil && restore.Target != nil && restore.Target.Latest && resolved != nil {
+	if choice, resolved := next.Restore, op.Status.ResolvedTarget; choice != nil && choice.Target != nil && choice.Target.Latest && resolved != nil {
 		// The latest state may be the safety snapshot by now.
-		restore.Target = &v1alpha1.RestoreTarget{Revision: resolved.Revision, BaseSnapshot: resolved.BaseSnapshot}
+		choice.Target = &v1alpha1.RestoreTarget{Revision: resolved.Revision, BaseSnapshot: resolved.BaseSnapshot}
 	}
 	advice, last := "Once the cause is fixed, run", []string{"--override", "--follow"}
 	switch {
@@ -93,7 +93,7 @@ func (j *job) pause(ctx context.Context, op *v1alpha1.EtcdOperation, why string,
 		advice, last = "To see the plan of a new one, run", []string{"--plan"}
 	case remedy.LongerWriteStop && next.Restore != nil:
 		stop := writeStop{j}.facts()
-		longer := min(max(2*stop.Limit, 4*stop.Needed), restoreplan.MaxWriteStop)
+		longer := min(max(2*stop.Limit, 4*stop.Needed), restore.MaxWriteStop)
 		advice, next.Restore.WriteStopDeadlineSeconds = "To allow a longer write stop, run", int32(longer.Seconds())
 		if j.memory.writeStop != nil && op.Status.Message != "" {
 			why += ". Its last message was: " + op.Status.Message
@@ -110,10 +110,10 @@ func (j *job) pause(ctx context.Context, op *v1alpha1.EtcdOperation, why string,
 // command returns the command line that creates an operation.
 func command(namespace string, spec v1alpha1.EtcdOperationSpec, last []string) string {
 	args := []string{"quorate", "restore", "etcd", spec.EtcdRef.Name, "-n", namespace}
-	if restore := spec.Restore; restore == nil {
+	if choice := spec.Restore; choice == nil {
 		args = append(args, "--recover-quorum")
 	} else {
-		args = append(args, restoreFlags(restore)...)
+		args = append(args, restoreFlags(choice)...)
 	}
 	for _, member := range spec.Without {
 		args = append(args, "--without", member)
@@ -121,9 +121,9 @@ func command(namespace string, spec v1alpha1.EtcdOperationSpec, last []string) s
 	return shell.Command(append(args, last...)...)
 }
 
-func restoreFlags(restore *v1alpha1.SnapshotChoice) []string {
-	flags, target := []string{"--backup", restore.BackupRef.Name}, ptr.Deref(restore.Target, v1alpha1.RestoreTarget{})
-	if name := cmp.Or(restore.Snapshot, target.BaseSnapshot); name != "" {
+func restoreFlags(choice *v1alpha1.SnapshotChoice) []string {
+	flags, target := []string{"--backup", choice.BackupRef.Name}, ptr.Deref(choice.Target, v1alpha1.RestoreTarget{})
+	if name := cmp.Or(choice.Snapshot, target.BaseSnapshot); name != "" {
 		flags = append(flags, "--snapshot", string(name))
 	}
 	switch {
@@ -134,10 +134,10 @@ func restoreFlags(restore *v1alpha1.SnapshotChoice) []string {
 	case target.Revision > 0:
 		flags = append(flags, "--to-revision", strconv.FormatInt(target.Revision, 10))
 	}
-	if restore.WithoutUndo {
+	if choice.WithoutUndo {
 		flags = append(flags, "--without-undo")
 	}
-	if seconds := restore.WriteStopDeadlineSeconds; seconds > 0 {
+	if seconds := choice.WriteStopDeadlineSeconds; seconds > 0 {
 		flags = append(flags, "--write-stop-deadline", (time.Duration(seconds) * time.Second).String())
 	}
 	return flags
