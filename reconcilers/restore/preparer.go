@@ -210,7 +210,7 @@ func (p *Preparer) begin(ctx context.Context, o Order, work *prepare.Preparation
 	m.Cluster, m.Namespace, m.Backup = o.Cluster.Name, o.Cluster.Namespace, o.Backup.Name
 	m.RequestedAt, m.Completed = op.CreationTimestamp.Time, o.Cluster.Status.CompletedOperations
 	chosenDeadline := op.Spec.EtcdRestore.WriteStopDeadlineSeconds
-	m.WriteStopDeadlineSeconds = int32(restore.WriteStopDeadline(chosenDeadline, facts.Size()).Seconds())
+	m.WriteStopDeadlineSeconds = int32(restore.WriteStopDeadline(chosenDeadline, facts.CurrentSize()).Seconds())
 	if m.Snapshot.Target != nil || chosenDeadline != 0 {
 		// The recreated operation may lack these fields, and then has another fingerprint.
 		m.Completed = guard.WithCompleted(m.Completed, guard.Fingerprint(op.Name, op.Spec))

@@ -107,7 +107,7 @@ func (f *facts) steps() []string {
 		say("Remove %s (where the controller runs) from etcd", own)
 	}
 	if !f.request.WithoutUndo {
-		say("%s", WriteStopStep(restore.WriteStopDeadline(f.request.WriteStopDeadlineSeconds, cmp.Or(f.Size(), f.snapshot.Size))))
+		say("%s", WriteStopStep(restore.WriteStopDeadline(f.request.WriteStopDeadlineSeconds, cmp.Or(f.CurrentSize(), f.snapshot.Size))))
 	}
 	say("Wipe etcd data on %s", wiped(planes, own))
 	say("%s", RecoveryStep(target, TalosStop.Seconds(f.snapshot.Size)))

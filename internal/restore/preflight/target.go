@@ -82,6 +82,15 @@ func (f *Facts) Size() int64 {
 	return size
 }
 
+// CurrentSize estimates the bytes of the running database, which a whole safety snapshot uploads. An offline
+// restore knows only the snapshot's size.
+func (f *Facts) CurrentSize() int64 {
+	if f.Cluster != nil && f.Cluster.Status.Space.Size != nil {
+		return max(f.Size(), f.Cluster.Status.Space.Size.Value())
+	}
+	return f.Size()
+}
+
 // WithBase returns a copy of a target that starts from a snapshot, if one is named. It returns nil for no target.
 func WithBase(t *v1alpha1.RestoreTarget, snapshot string) *v1alpha1.RestoreTarget {
 	if t = t.DeepCopy(); t != nil {

@@ -16,6 +16,8 @@ type writeStop struct {
 	limit time.Duration
 	// followsWipe is set if an earlier run has requested a wipe, which may still end the quorum.
 	followsWipe bool
+	// hasStalled is set if the snapshot has given up before the deadline. A longer deadline must not turn a pause into a wipe.
+	hasStalled bool
 }
 
 var errWriteStopOverdue = errors.New("the deadline of the write stop has passed")
@@ -36,12 +38,12 @@ func (r *run) isWriteStopOverdue() bool {
 		return false
 	}
 	canServeAgain := !r.stop.followsWipe || len(r.servingNodes()) > 0
-	return canServeAgain && r.Clock.Since(r.stop.began) >= r.stop.limit
+	return canServeAgain && (r.stop.hasStalled || r.Clock.Since(r.stop.began) >= r.stop.limit)
 }
 
 // writeStopFailure ends with the command that resumes the restore with a longer deadline.
 func (r *run) writeStopFailure() string {
-	what := fmt.Sprintf("The write stop for the safety snapshot reached its deadline of %s, so Quorate resumes etcd's writes. The object store may be too slow.", r.stop.limit)
+	what := fmt.Sprintf("The safety snapshot cannot be completed within the write stop's deadline of %s, so Quorate resumes etcd's writes. The object store may be too slow.", r.stop.limit)
 	if !r.stop.followsWipe {
 		what += " No node was wiped."
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/base/pause"
+	"github.com/quorate/quorate/internal/base/progress"
 	"github.com/quorate/quorate/internal/restore"
 )
 
@@ -94,6 +95,31 @@ func TestWriteStopDeadline(t *testing.T) {
 			})
 		})
 	}
+}
+
+// stalledSafety gives up before the deadline.
+type stalledSafety struct{ fakeSafety }
+
+func (*stalledSafety) CatchUp(_ context.Context, earlier string, _ []restore.Node) (string, error) {
+	return earlier, nil
+}
+
+func (*stalledSafety) Finalize(context.Context, string, []restore.Node) (string, error) {
+	return "", progress.ErrStalled
+}
+
+// A longer deadline must not turn a pause into a wipe without the last writes.
+func TestStalledSafetySnapshotWipesNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newPlay()
+		p.prepare = func(_ *world, m *restore.Marker) { m.Pinned.Undo = "first" }
+		p.begin()
+		job := p.second(p.desk.id, false)
+		job.Safety = &stalledSafety{}
+		if got, err := job.Run(t.Context()); err != nil || got.Outcome != Paused || p.w.wipes > 0 {
+			t.Errorf("got %q (%s, %v) after %d wipes, want a pause before any", got.Outcome, got.Why, err, p.w.wipes)
+		}
+	})
 }
 
 func TestNoWriteStopDeadlineWithoutQuorum(t *testing.T) {

@@ -65,6 +65,9 @@ func (r *run) takeFinalSnapshot(ctx context.Context) error {
 	}
 	if r.finalized = true; failure != nil {
 		r.marker.Pinned.WarnOfUndo(conditions.OneLine(failure))
+		if r.stop != nil {
+			r.stop.hasStalled = errors.Is(failure, progress.ErrStalled)
+		}
 		return nil
 	}
 	r.marker.Pinned.UndoWarning = ""
