@@ -3,6 +3,7 @@ package etcd
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"net/http"
 	"strings"
 	"testing"
@@ -210,11 +211,73 @@ func TestDoubtfulWholeSafetySnapshotIsRepeated(t *testing.T) {
 // The quorum may have returned and gone again while no manager ran.
 func TestSnapshotWithoutQuorumIsRepeatedAfterARestart(t *testing.T) {
 	c := awaitingBase(t)
-	c.failDials(context.DeadlineExceeded)
+	c.loseQuorum()
 	c.pass()
 	c.restartManager()
 	c.list(v1alpha1.Snapshot{UndoOf: c.op.Name, WithoutQuorum: true})
 	c.want(false, v1alpha1.PhasePending, "Taking a safety snapshot")
 	c.list(v1alpha1.Snapshot{UndoOf: c.op.Name, WithoutQuorum: true})
 	c.want(false, v1alpha1.PhaseRunning, "")
+}
+
+func TestOneLostAnswerKeepsTheWriteStop(t *testing.T) {
+	for name, lose := range map[string]func(safetyCase){
+		"the member list":   func(c safetyCase) { c.failDials(context.DeadlineExceeded) },
+		"an agent's report": func(c safetyCase) { c.r.agents = silentAgent{c.life, "main-1"} },
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := awaitingBase(t, func(l *life) { l.stagers.cannotStart = true })
+			c.report("base", "")
+			dial, agents := c.r.Dial, c.r.agents
+			lose(c)
+			c.pass()
+			c.r.Dial, c.r.agents = dial, agents
+			c.listParts(currentRevision)
+			c.want(true, v1alpha1.PhaseRunning, "")
+		})
+	}
+}
+
+func TestRestoreDoesNotStartOverForEver(t *testing.T) {
+	c := awaitingBase(t)
+	for range 3 {
+		c.report("base", "")
+		c.want(true, v1alpha1.PhasePending, "Saving the last changes")
+		c.drop(c.stagingPod(1))
+		c.passFor(time.Minute)
+	}
+	c.want(false, v1alpha1.PhasePaused, "has started over 3 times")
+}
+
+func TestWholeSnapshotThatCannotFinishStopsNoWrite(t *testing.T) {
+	c := awaitingBase(t)
+	c.passFor(20 * time.Minute)
+	c.d.freezeErr = errors.New("it must not be called")
+	c.report("", "Users have changed.")
+	c.want(false, v1alpha1.PhasePaused, "--write-stop-deadline 41m0s")
+}
+
+func TestCommandSkipsASafetySnapshotThatNoMemberCanProvide(t *testing.T) {
+	c := awaitingBase(t)
+	c.loseQuorum()
+	c.backup.Status.Conditions = []metav1.Condition{{Type: v1alpha1.ConditionReady, Status: metav1.ConditionFalse}}
+	c.reconcileRestore(time.Minute)
+	c.want(false, v1alpha1.PhasePaused, "--without-undo --override --follow")
+}
+
+func TestStoreCheckIsRepeatedDuringALongFirstPart(t *testing.T) {
+	c := awaitingBase(t, func(l *life) { l.stagers.cannotStart = true })
+	c.helperFailure = "unreachable"
+	c.passFor(10 * time.Minute)
+	c.want(false, v1alpha1.PhasePaused, "cannot read the snapshot")
+}
+
+func TestPodWithAFinalizerStopsNothing(t *testing.T) {
+	l := settledLife(t, 3)
+	op, check := l.restore(l.withBackup().add(1, nil)), l.unchanged(0, 2)
+	op.Spec.Without = []string{"main-1"}
+	l.pod(1).Finalizers, l.pod(1).DeletionTimestamp = []string{"example.com/hold"}, new(metav1.NewTime(l.clock.Now().Add(-time.Hour)))
+	l.reconcileOnly(1)
+	l.wantPhase(op, v1alpha1.PhasePaused, "has the finalizers example.com/hold")
+	check()
 }

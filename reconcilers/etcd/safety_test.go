@@ -14,7 +14,6 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
-	etcdclient "github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/snapshot"
 )
 
@@ -51,6 +50,12 @@ func (c safetyCase) list(s v1alpha1.Snapshot) {
 	s.Name, s.Time = cmp.Or(s.Name, snapshot.SnapshotName(c.clock.Now())), metav1.NewTime(c.clock.Now())
 	c.backup.Status.Snapshots = []v1alpha1.Snapshot{s}
 	c.pass()
+}
+
+// loseQuorum crashes two of the three members, so that no pod is ready.
+func (c safetyCase) loseQuorum() {
+	c.diskOf(1).stale, c.diskOf(2).stale = true, true
+	c.kubernetes()
 }
 
 func (c safetyCase) listParts(revision int64) {
@@ -172,7 +177,7 @@ func TestSafetySnapshotFallsBackToAWholeOne(t *testing.T) {
 
 func TestBaseIsNoSafetySnapshotAfterTheQuorumIsLost(t *testing.T) {
 	c := awaitingBase(t)
-	c.r.Dial = func(context.Context, etcdclient.Options) (Cluster, error) { return nil, context.DeadlineExceeded }
+	c.loseQuorum()
 	c.report("base", "")
 	c.list(v1alpha1.Snapshot{})
 	if c.want(false, v1alpha1.PhasePending, "Taking a safety snapshot"); c.etcd().Status.SnapshotRequest.InParts {
@@ -223,7 +228,7 @@ func TestSafetySnapshotIsVoidOnceWritesHaveResumed(t *testing.T) {
 			c.list(v1alpha1.Snapshot{UndoOf: c.op.Name, Revision: currentRevision, InParts: failure == ""})
 			c.want(false, v1alpha1.PhasePending, "Waiting for the object store")
 			c.bucket.down.Store(false)
-			c.r.Dial = func(context.Context, etcdclient.Options) (Cluster, error) { return nil, context.DeadlineExceeded }
+			c.loseQuorum()
 			c.pass()
 			c.want(false, v1alpha1.PhasePending, "Taking a safety snapshot")
 		})
@@ -288,7 +293,7 @@ func TestSafetySnapshotIsVoidEvenIfTheStatusCannotSaySo(t *testing.T) {
 			c.want(false, v1alpha1.PhasePending, "")
 			c.r.Client, c.r.Live = writer, reader
 			c.restartManager()
-			c.failDials(context.DeadlineExceeded)
+			c.loseQuorum()
 			c.list(v1alpha1.Snapshot{UndoOf: c.op.Name, Revision: currentRevision, InParts: failure == ""})
 			c.want(false, v1alpha1.PhasePending, "Taking a safety snapshot")
 		})
@@ -297,7 +302,7 @@ func TestSafetySnapshotIsVoidEvenIfTheStatusCannotSaySo(t *testing.T) {
 
 func TestSnapshotWithoutQuorumIsRequestedOnceAMinute(t *testing.T) {
 	c := awaitingBase(t)
-	c.failDials(context.DeadlineExceeded)
+	c.loseQuorum()
 	c.pass()
 	c.list(v1alpha1.Snapshot{UndoOf: c.op.Name})
 	c.pass()

@@ -31,7 +31,7 @@ func TestSafetySnapshotIsRepeatedAfterAnotherStaging(t *testing.T) {
 			c.passFor(time.Minute)
 			c.want(false, v1alpha1.PhasePending, "Staging the new data")
 			c.stagers.areSlow = false
-			c.failDials(context.DeadlineExceeded)
+			c.loseQuorum()
 			c.pass()
 			c.want(false, v1alpha1.PhasePending, "Taking a safety snapshot")
 		})

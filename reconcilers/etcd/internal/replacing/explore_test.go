@@ -123,13 +123,15 @@ func (x *exploration) checkEnds(w world) string {
 		late := w
 		late.clock = pastDeadline
 		// One reconcile starts the members, and the next one resumes their writes. The backup does nothing meanwhile.
-		if w.clock == noDeadline || isKeptStopped(x.reconcile(x.reconcile(late))) {
-			return "a write stop outlasts its deadline"
+		for _, failing := range []Action{Idle, Pause, ClearRecovery, WithdrawRequest} {
+			if w.clock == noDeadline || isKeptStopped(x.reconcile(x.reconcile(late, failing), failing)) {
+				return "a write stop outlasts its deadline"
+			}
 		}
 	}
 	w.memory.isPastProgressDeadline = true
 	for range 10 {
-		w = x.reconcile(w).with((*world).answerRequest).with((*world).passTime)
+		w = x.reconcile(w, Idle).with((*world).answerRequest).with((*world).passTime)
 		switch {
 		case w.hasEnded && w.step == "" && !isKeptStopped(w):
 			return "" // The message of a paused operation has a command.
@@ -142,15 +144,19 @@ func (x *exploration) checkEnds(w world) string {
 	return fmt.Sprintf("the operation never ends\n%+v", w)
 }
 
-// reconcile runs one reconcile without a fault or a delay.
-func (x *exploration) reconcile(w world) world {
+// reconcile runs one reconcile without a delay, in which one action returns an error. With Idle, none does.
+func (x *exploration) reconcile(w world, failing Action) world {
 	w.begin()
 	for range Actions {
 		d := x.next(w.readFacts(&x.facts))
 		if d.IsLast() {
 			break
 		}
-		w = w.outcomes(d.Action)[0]
+		if d.Action == failing {
+			w.reconcile.verdicts[failing] = Errored
+		} else {
+			w = w.outcomes(d.Action)[0]
+		}
 	}
 	return w.with((*world).end)
 }

@@ -119,6 +119,8 @@ type Facts struct {
 	Safety           Safety
 	WriteStop        WriteStop
 	ProgressDeadline time.Duration
+	// Restarts counts how often the operation has ended a write stop or returned to Pending.
+	Restarts int
 
 	// IsInterrupted is set if an earlier step of the reconcile keeps the job from continuing.
 	IsInterrupted bool
@@ -165,8 +167,10 @@ type Result struct {
 type Remedy struct {
 	// Without has more members to exclude.
 	Without []string
-	// LongerWriteStop asks for a later deadline.
-	LongerWriteStop bool
+	// WriteStop is a longer limit for the write stop, or 0.
+	WriteStop time.Duration
+	// WithoutUndo skips a safety snapshot that no member can provide.
+	WithoutUndo bool
 	// PlanOnly is for an operation that should perhaps not be repeated.
 	PlanOnly bool
 }

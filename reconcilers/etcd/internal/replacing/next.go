@@ -13,8 +13,16 @@ package replacing
 import (
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+)
+
+const (
+	// maxRestarts keeps a fault that comes and goes from causing write stops or snapshots without end.
+	maxRestarts = 3
+	// lostAnswerGrace is how long a write stop waits for an answer that a check had before.
+	lostAnswerGrace = 30 * time.Second
 )
 
 // Next returns what to do now.
@@ -40,7 +48,9 @@ func decide(f *Facts) Decision {
 	case f.isDone(ReturnToPending):
 		return wait(v1alpha1.ReasonPreparing, "Repeating the checks, because the quorum may have changed before the members were stopped.")
 	case f.isOverdue():
-		return fail(f, fmt.Sprintf("the write stop has reached its deadline of %s", f.WriteStop.Limit), Remedy{LongerWriteStop: true})
+		return fail(f, fmt.Sprintf("the write stop has reached its deadline of %s", f.WriteStop.Limit), Remedy{WriteStop: 2 * f.WriteStop.Limit})
+	case f.Step == "" && f.Restarts >= maxRestarts:
+		return fail(f, fmt.Sprintf("it has started over %d times just before the members would have stopped. Check the Etcd's events and status", f.Restarts), Remedy{})
 	case f.IsInterrupted:
 		return interrupted(f)
 	case f.Step == "":
@@ -56,9 +66,13 @@ func decide(f *Facts) Decision {
 // afterError takes no further step, because the facts may be wrong. But a status that cannot be written must not
 // keep the writes stopped. Resuming them is safe, because a safety snapshot counts only while they are seen to be stopped.
 func afterError(f *Facts) Decision {
-	isEnding := f.hasRun(WithdrawRequest) || f.hasRun(Pause) || f.hasRun(ClearRecovery) || f.IsInterrupted
-	mayResume := f.isOverdue() || isEnding && !f.isReplacing()
-	if mayResume && f.Writes == WritesRejected && !f.hasRun(ResumeWrites) {
+	hasEnded := f.Job == NoJob && f.isDone(FindJob)
+	isEnding := f.hasRun(WithdrawRequest) || f.hasRun(Pause) || f.IsInterrupted
+	mayResume := f.isOverdue() || hasEnded || isEnding && !f.isReplacing()
+	switch {
+	case f.isOverdue() && f.isReplacing() && !f.hasRun(Commit) && !f.hasRun(StartOldMembers):
+		return Decision{Action: StartOldMembers}
+	case mayResume && f.Writes == WritesRejected && !f.hasRun(ResumeWrites):
 		return Decision{Action: ResumeWrites}
 	}
 	return Decision{KeepsWritesStopped: !mayResume}
@@ -109,10 +123,11 @@ func prepare(f *Facts) Decision {
 		return Decision{Action: RecordSeeding}
 	}
 	if d, isDone := require(f, preparations(f)...); !isDone {
+		d.KeepsWritesStopped = hasJustLostAnAnswer(f)
 		return d
 	}
-	if lacksTime(f) {
-		return failForTime(f)
+	if lacksTime(f, 0) {
+		return failForTime(f, 0)
 	}
 	if f.WithUndo {
 		if d, isSaved := saveCurrentData(f); !isSaved {
@@ -123,6 +138,14 @@ func prepare(f *Facts) Decision {
 		return Decision{Action: RecordDeadline}
 	}
 	return Decision{Action: RecordStopping}
+}
+
+// hasJustLostAnAnswer reports whether a write stop is worth keeping although a check could not be repeated.
+func hasJustLostAnAnswer(f *Facts) bool {
+	isRecent := func(a Action) bool {
+		return f.Results[a].Verdict == Stalled && f.Results[a].StalledFor < lostAnswerGrace
+	}
+	return f.Writes == WritesRejected && f.WriteStop.HasDeadline && (isRecent(CheckNodes) || isRecent(CheckRoom))
 }
 
 // preparations lists what must be done before the writes stop. Stopping a cluster that does not serve
@@ -156,18 +179,22 @@ func needsDeadline(f *Facts) bool {
 }
 
 // lacksTime reports whether stopping the members of a serving cluster would probably end at the deadline.
-func lacksTime(f *Facts) bool {
+// snapshot is how long a safety snapshot would take first.
+func lacksTime(f *Facts, snapshot time.Duration) bool {
 	left := f.WriteStop.Limit
 	if f.Writes != WritesAccepted || f.Step != "" {
 		left -= f.WriteStop.Elapsed
 	}
-	return f.IsServing && left < f.WriteStop.Needed
+	return f.IsServing && left < snapshot+f.WriteStop.Needed
 }
 
-func failForTime(f *Facts) Decision {
-	cause := fmt.Sprintf("the write stop would exceed its deadline of %s, because replacing the cluster takes about %s after the members have stopped",
-		f.WriteStop.Limit, f.WriteStop.Needed)
-	return fail(f, cause, Remedy{LongerWriteStop: true})
+func failForTime(f *Facts, snapshot time.Duration) Decision {
+	limit, needed := f.WriteStop.Limit, f.WriteStop.Needed
+	cause := fmt.Sprintf("the write stop would exceed its deadline of %s, because replacing the cluster takes about %s after the members have stopped", limit, needed)
+	if snapshot > 0 {
+		cause += fmt.Sprintf(", and a whole safety snapshot about %s before that. %s", snapshot.Round(time.Second), f.Safety.Why)
+	}
+	return fail(f, cause, Remedy{WriteStop: (2 * max(limit, snapshot+needed)).Round(time.Minute)})
 }
 
 // replace stops the members, and builds and commits the new cluster.
@@ -202,9 +229,9 @@ func replace(f *Facts) Decision {
 // recheck is for members that still run, although an earlier reconcile has decided to stop them. Anything may have happened since.
 func recheck(f *Facts) (_ Decision, mayStop bool) {
 	// The operation was prepared for a cluster that did not serve. Releases without staging recorded no deadline in any case.
-	wasNotServing := !f.WriteStop.HasDeadline && f.Writes != WritesRejected && (f.Job == RecoverQuorum || f.Staging != StagingNotStarted)
+	wasNotServing := !f.WriteStop.HasDeadline && f.Writes != WritesRejected && f.Staging != StagingNotStarted
 	switch {
-	case wasNotServing && (f.IsServing || f.WithUndo):
+	case f.Job == RecoverQuorum && f.IsServing, wasNotServing && (f.IsServing || f.WithUndo):
 		return Decision{Action: ReturnToPending}, false
 	case f.WithUndo && f.Writes == WritesAccepted:
 		return fail(f, "no member was stopped, because etcd accepts writes that the safety snapshot lacks", Remedy{}), false
@@ -214,8 +241,8 @@ func recheck(f *Facts) (_ Decision, mayStop bool) {
 		return wait(v1alpha1.ReasonRestoreInProgress, awaitingMemberList), false
 	case f.IsServing && !f.WriteStop.HasDeadline:
 		return Decision{Action: RecordDeadline}, false
-	case lacksTime(f):
-		return failForTime(f), false
+	case lacksTime(f, 0):
+		return failForTime(f, 0), false
 	case f.Results[CheckSuccessors].Verdict == Stalled: // Waiting for a person would keep the writes stopped.
 		return fail(f, "no member was stopped, because "+f.Results[CheckSuccessors].Cause, Remedy{}), false
 	case f.IsServing:

@@ -58,6 +58,8 @@ func saveFirstPart(f *Facts) Decision {
 		return wait(v1alpha1.ReasonTakingSnapshot, takingSafetySnapshot+" etcd still accepts writes.")
 	case f.Safety.Answer == BackupFailed:
 		return failForBackup(f)
+	case f.Safety.Answer == PartsFailed && lacksTime(f, f.Safety.Age): // A whole snapshot takes as long as the first part.
+		return failForTime(f, f.Safety.Age)
 	case f.hasRun(ResumeWrites): // One reconcile does not both end and begin a write stop.
 		return wait(v1alpha1.ReasonTakingSnapshot, takingSafetySnapshot)
 	case needsDeadline(f):
@@ -74,7 +76,8 @@ func saveFirstPart(f *Facts) Decision {
 }
 
 func saveDuringWriteStop(f *Facts) (_ Decision, isSaved bool) {
-	text := takingSafetySnapshot
+	text, firstPart := takingSafetySnapshot, max(0, f.Safety.Age-f.WriteStop.Elapsed)
+	isLate := f.Safety.Request == SecondPart && f.WriteStop.Elapsed >= lastChangesTimeout
 	switch safety := f.Safety; {
 	case needsDeadline(f): // An earlier release has stopped the writes.
 		return Decision{Action: RecordDeadline}, false
@@ -86,9 +89,11 @@ func saveDuringWriteStop(f *Facts) (_ Decision, isSaved bool) {
 		return fail(f, "etcd has raised NOSPACE, and its revision is ahead of the safety snapshot again. "+WithoutSafetySnapshot, Remedy{}), false
 	case safety.Answer == LacksDeletions:
 		return Decision{Action: NoteRepetition}, false
+	case (safety.Answer != NoAnswer || isLate) && lacksTime(f, firstPart):
+		return failForTime(f, firstPart), false
 	case safety.Answer != NoAnswer:
 		return Decision{Action: RequestWholeSnapshot, Text: safety.Why}, false
-	case safety.Request == SecondPart && f.WriteStop.Elapsed >= lastChangesTimeout:
+	case isLate:
 		return Decision{Action: RequestWholeSnapshot, Text: fmt.Sprintf("The EtcdBackup has not saved the last changes within %s.", lastChangesTimeout)}, false
 	case safety.Request == SecondPart:
 		text = "Saving the last changes for the safety snapshot."
@@ -99,14 +104,15 @@ func saveDuringWriteStop(f *Facts) (_ Decision, isSaved bool) {
 }
 
 // saveWithoutQuorum is for a restore without a member list, which cannot stop the writes. That is safe only
-// if neither the controller nor the backup finds a quorum, because nothing is written then.
+// if nobody finds a quorum, because nothing is written then. The controller and the backup share a network, so the
+// pods' readiness is the only independent witness.
 func saveWithoutQuorum(f *Facts) (_ Decision, isSaved bool) {
-	safety := f.Safety
-	mayAcceptWrites := !f.HasNoQuorum || safety.Answer == FoundQuorum
+	safety, mayHaveQuorum := f.Safety, !f.HasNoQuorum || f.IsServing
+	mayAcceptWrites := mayHaveQuorum || safety.Answer == FoundQuorum
 	switch {
 	case mayAcceptWrites && f.UnlistedFor >= f.ProgressDeadline:
 		return fail(f, "etcd may still accept writes, and Quorate cannot list its members to stop them for the safety snapshot. "+WithoutSafetySnapshot, Remedy{}), false
-	case !f.HasNoQuorum, safety.Answer == FoundQuorum && safety.Age < requestAgainAfter:
+	case mayHaveQuorum, safety.Answer == FoundQuorum && safety.Age < requestAgainAfter:
 		return wait(v1alpha1.ReasonTakingSnapshot, awaitingMemberList), false
 	case safety.Request != SnapshotWithoutQuorum:
 	case safety.Answer == Saved:
@@ -120,5 +126,5 @@ func saveWithoutQuorum(f *Facts) (_ Decision, isSaved bool) {
 }
 
 func failForBackup(f *Facts) Decision {
-	return fail(f, "the safety snapshot of the current data failed. "+f.Safety.Why+" "+WithoutSafetySnapshot, Remedy{})
+	return fail(f, "the safety snapshot of the current data failed. "+f.Safety.Why+" "+WithoutSafetySnapshot, Remedy{WithoutUndo: !f.IsServing})
 }

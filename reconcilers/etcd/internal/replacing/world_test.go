@@ -84,6 +84,7 @@ func (w world) with(change func(*world)) world {
 
 func (w *world) begin() {
 	w.reconcile = reconcile{isRunning: true, hasJob: !w.hasEnded, hadDeadNode: w.hasDeadNode, hadStoreProblem: w.store != storeWorks}
+	w.reconcile.verdicts[FindJob] = Done
 	w.reconcile.isServing = w.canList() || w.hasQuorum() && w.job == Restore
 	if w.canList() {
 		w.reconcile.writes, w.memory.knowsRequest = WritesAccepted, false
@@ -154,10 +155,10 @@ func (w *world) answerRequest() {
 		w.answer = BackupFailed
 	case w.request == FirstPart:
 		w.answer = Saved
-	case w.request == SnapshotWithoutQuorum && w.hasQuorum():
+	case w.request == SnapshotWithoutQuorum && w.canList():
 		w.answer = FoundQuorum
-	case w.request == SnapshotWithoutQuorum: // It begins after the backup has found no quorum.
-		w.answer, w.hasUnsavedWrites = Saved, w.isRequestedDataWrong
+	case w.request == SnapshotWithoutQuorum: // The backup shares the manager's network, and may reach only a member that is cut off.
+		w.answer, w.hasUnsavedWrites = Saved, w.isRequestedDataWrong || w.hasQuorum()
 	case w.request == WholeSnapshot && w.hasLostQuorum:
 		w.answer = Doubtful
 	default:
@@ -237,7 +238,11 @@ func (w world) outcomes(a Action) (all []world) {
 	case CheckSuccessors:
 		add(Done)
 		addFault(Stalled)
-	case CheckRoom, KeepVolumes:
+	case CheckRoom:
+		add(Done)
+		addFault(Stalled)
+		addFault(Failed)
+	case KeepVolumes:
 		add(Done)
 		addFault(Failed)
 	case CheckInterlock, BuildTarget, AwaitVolume:

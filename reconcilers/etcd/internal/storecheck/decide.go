@@ -55,6 +55,13 @@ type evidence struct {
 	waited     time.Duration
 }
 
+// isOutdated reports whether evidence from a time has to be renewed. A safety snapshot's first part can take hours.
+// Once the writes have stopped, another check would only prolong that.
+func isOutdated(s *state.Observed, at time.Time) bool {
+	const maxAge = 5 * time.Minute
+	return s.View != nil && !s.View.Frozen && s.Clock.Since(at) > maxAge
+}
+
 // judgePod goes by the job's container, because an injected sidecar keeps the pod Running after the job has ended.
 func judgePod(s *state.Observed, pod *corev1.Pod, operation types.UID, hasLinkExpired bool) finding {
 	job := render.JobStatus(pod)
@@ -64,6 +71,8 @@ func judgePod(s *state.Observed, pod *corev1.Pod, operation types.UID, hasLinkEx
 		return finding{unavailable, "it is not controlled by this Etcd"}
 	case pod.Annotations[operationAnnotation] != string(operation):
 		return finding{outdated, "it belongs to an earlier operation"}
+	case isOutdated(s, pod.CreationTimestamp.Time):
+		return finding{outdated, "its result is too old"}
 	case exit != nil && exit.ExitCode == 0:
 		return finding{state: opened}
 	case pod.DeletionTimestamp != nil:

@@ -84,11 +84,11 @@ type Checker struct {
 	Memory *Memory
 }
 
-// Check advances the check. Once an operation has passed, it makes no more calls. The caller deletes the
+// Check advances the check. After a pass, it makes no calls until that is outdated. The caller deletes the
 // check pod, which an injected sidecar may keep running, before the seed pod needs its quota.
 func (c *Checker) Check(ctx context.Context, request Request) (Result, error) {
 	s, m := c.State, c.Memory
-	if m.operation != request.Operation {
+	if m.operation != request.Operation || m.result.Verdict == Passed && isOutdated(s, m.checkedAt) {
 		*m = Memory{operation: request.Operation, checkedAt: s.Clock.Now()}
 	}
 	if m.result.Verdict == Passed {

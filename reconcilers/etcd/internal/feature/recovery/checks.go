@@ -41,6 +41,9 @@ func (c checks) checkNodes(ctx context.Context) replacing.Result {
 	var lost, silent []*corev1.Pod
 	for i := range render.MaxOrdinals {
 		pod := s.Pod(i)
+		if pod != nil && isStuckTerminating(s, pod) && len(pod.Finalizers) > 0 {
+			return heldByFinalizers(pod)
+		}
 		if pod == nil || pod.Spec.NodeName == "" || slices.Contains(c.plan.Abandoned, pod.Name) {
 			continue
 		}
@@ -57,7 +60,7 @@ func (c checks) checkNodes(ctx context.Context) replacing.Result {
 	}
 	switch {
 	case len(lost) > 0:
-		return cannotTerminate(lost)
+		return cannotTerminate(s, lost)
 	case len(silent) > 0:
 		return c.inconclusive(fmt.Sprintf("neither etcd nor the agent in pod %s responds, so node %s may be down", silent[0].Name, silent[0].Spec.NodeName))
 	}
@@ -87,15 +90,24 @@ func (c checks) isSilent(ctx context.Context, ordinal int) bool {
 }
 
 // cannotTerminate is the failure for pods whose nodes do not respond.
-func cannotTerminate(pods []*corev1.Pod) replacing.Result {
+func cannotTerminate(s *state.Observed, pods []*corev1.Pod) replacing.Result {
 	var names, places []string
 	for _, pod := range pods {
+		// Only a member can be excluded, and a scale-in has removed this one.
+		if ordinal, _ := s.Names.Ordinal(pod.Name); ordinal >= s.Recorded().Size() {
+			return failed("the surplus pod %s cannot terminate, because node %s does not respond. Power the node off, and delete the pod (%s)", pod.Name, pod.Spec.NodeName,
+				shell.Command("kubectl", "delete", "-n", pod.Namespace, "pod/"+pod.Name, "--force"))
+		}
 		names, places = append(names, pod.Name), append(places, pod.Name+" on node "+pod.Spec.NodeName)
 	}
 	result := failed("these pods cannot terminate, because their nodes do not respond, and they may still serve the old cluster: %s. "+
 		"Bring the nodes back if you can, and try again", strings.Join(places, ", "))
 	result.Remedy.Without = names
 	return result
+}
+
+func heldByFinalizers(pod *corev1.Pod) replacing.Result {
+	return failed("pod %s is stuck terminating, and has the finalizers %s", pod.Name, strings.Join(pod.Finalizers, ", "))
 }
 
 func isWaived(s *state.Observed) bool {

@@ -37,7 +37,7 @@ func (j *job) updateFacts(f *replacing.Facts) {
 	s := j.State
 	f.Job, f.Step, f.Staging = j.kind, j.step(), j.staging()
 	f.WithUndo = j.kind == replacing.Restore && !j.operation.Spec.Restore.WithoutUndo
-	f.IsScaledDown, f.ProgressDeadline = s.SetReplicas() == 0, s.ProgressDeadline()
+	f.IsScaledDown, f.ProgressDeadline, f.Restarts = s.SetReplicas() == 0, s.ProgressDeadline(), j.memory.restarts
 	switch {
 	case s.View == nil:
 		f.Writes = replacing.WritesUnknown

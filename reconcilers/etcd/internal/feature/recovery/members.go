@@ -25,6 +25,10 @@ import (
 // stopTimeout is how long a pod may outlast its grace period before its node counts as unreachable.
 const stopTimeout = time.Minute
 
+func isStuckTerminating(s *state.Observed, pod *corev1.Pod) bool {
+	return pod.DeletionTimestamp != nil && s.Clock.Since(pod.DeletionTimestamp.Time) > stopTimeout
+}
+
 // members stops the old cluster's members, and waits for those of the new one.
 type members struct{ *job }
 
@@ -72,17 +76,17 @@ func judgeTermination(s *state.Observed) replacing.Result {
 			continue
 		}
 		left = append(left, pod.Name)
-		switch at := pod.DeletionTimestamp; {
-		case at == nil, s.Clock.Since(at.Time) <= stopTimeout:
+		switch {
+		case !isStuckTerminating(s, &pod):
 		case len(pod.Finalizers) > 0:
-			return failed("pod %s is stuck terminating, and has the finalizers %s", pod.Name, strings.Join(pod.Finalizers, ", "))
+			return heldByFinalizers(&pod)
 		case !slices.Contains(s.Etcd.Status.Recovery.Abandoned, pod.Name):
 			stuck = append(stuck, &pod)
 		}
 	}
 	switch {
 	case len(stuck) > 0:
-		return cannotTerminate(stuck)
+		return cannotTerminate(s, stuck)
 	case len(left) > 0:
 		return working("Waiting for these pods to terminate: " + strings.Join(left, ", ") + ".")
 	}

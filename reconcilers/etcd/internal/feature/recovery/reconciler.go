@@ -41,6 +41,7 @@ type Memory struct {
 // jobMemory belongs to the job with the token. Without it, a manager only waits longer or repeats some work.
 type jobMemory struct {
 	token        string
+	restarts     int
 	stalledSince map[replacing.Action]time.Time
 	// silentSince has since when each running staging pod has not answered.
 	silentSince map[types.UID]time.Time

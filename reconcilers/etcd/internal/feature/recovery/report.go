@@ -91,12 +91,13 @@ func (j *job) pause(ctx context.Context, op *v1alpha1.EtcdOperation, why string,
 	switch {
 	case remedy.PlanOnly:
 		advice, last = "To see the plan of a new one, run", []string{"--plan"}
-	case remedy.LongerWriteStop && next.Restore != nil:
-		stop := writeStop{j}.facts()
-		longer := min(max(2*stop.Limit, 4*stop.Needed), restore.MaxWriteStop)
+	case remedy.WithoutUndo:
+		advice, next.Restore.WithoutUndo = "If no member can provide a snapshot, run", true
+	case remedy.WriteStop > 0 && next.Restore != nil:
+		longer := min(remedy.WriteStop, restore.MaxWriteStop)
 		advice, next.Restore.WriteStopDeadlineSeconds = "To allow a longer write stop, run", int32(longer.Seconds())
 		if j.memory.writeStop != nil && op.Status.Message != "" {
-			why += ". Its last message was: " + op.Status.Message
+			why = diagnose.WithPeriod(why) + " The last message was: " + op.Status.Message
 		}
 	case len(remedy.Without) > 0:
 		advice = "To give up these members and delete their PVCs, power their nodes off and run"

@@ -50,8 +50,7 @@ func (r seeder) awaitVolume(ctx context.Context) replacing.Result {
 		return resultOfCall(err)
 	}
 	for _, pod := range pods {
-		isStuck := pod.DeletionTimestamp != nil && s.Clock.Since(pod.DeletionTimestamp.Time) > stopTimeout
-		if pod.Name != s.Names.StoreCheckPod() && !isStuck { // The check pod has no volume, and quotaDelay covers its quota.
+		if pod.Name != s.Names.StoreCheckPod() && !isStuckTerminating(s, pod) { // The check pod has no volume, and quotaDelay covers its quota.
 			return working("Waiting for the staging pods to terminate.")
 		}
 	}
@@ -154,13 +153,12 @@ func seedFailure(s *state.Observed, pod *corev1.Pod) error {
 		failures++
 	}
 	isStuckStarting := age > s.ProgressDeadline() && pod.Status.Phase == corev1.PodPending
-	isStuckTerminating := pod.DeletionTimestamp != nil && s.Clock.Since(pod.DeletionTimestamp.Time) > stopTimeout
 	switch {
 	case failures >= seedAttempts && container.LastTerminationState.Terminated != nil:
 		return fmt.Errorf("pod %s has failed %d times%s", pod.Name, seedAttempts, diagnose.LastExit(container))
 	case pod.Status.Phase == corev1.PodFailed, pod.Status.Phase == corev1.PodSucceeded:
 		return fmt.Errorf("pod %s has failed: %s", pod.Name, cmp.Or(pod.Status.Message, "it was terminated externally"))
-	case age > buildLimit(s), isStuckStarting, isStuckTerminating:
+	case age > buildLimit(s), isStuckStarting, isStuckTerminating(s, pod):
 		return fmt.Errorf("pod %s timed out: %s", pod.Name, cmp.Or(diagnose.PodProblem(s, pod).Text, "check its events"))
 	}
 	return nil

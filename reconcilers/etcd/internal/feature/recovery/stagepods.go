@@ -103,7 +103,7 @@ func judgeStagingPod(s *state.Observed, ordinal int, pod *corev1.Pod, token stri
 	case !s.Owns(pod):
 		p.Report = failure("pod %s is not controlled by this Etcd", pod.Name)
 	case pod.DeletionTimestamp != nil:
-		if s.Clock.Since(pod.DeletionTimestamp.Time) > stopTimeout {
+		if isStuckTerminating(s, pod) {
 			p.Report = failure("pod %s is stuck terminating", pod.Name)
 		}
 	// A member that has moved cannot attach its volume while this pod has it.

@@ -48,6 +48,7 @@ func (r steps) returnToPending(ctx context.Context) replacing.Result {
 	if err := r.Operations.Report(ctx, r.operation, v1alpha1.PhasePending, "", "Repeating the checks."); err != nil {
 		return resultOfCall(err)
 	}
+	r.memory.restarts++
 	return r.clear(ctx)
 }
 

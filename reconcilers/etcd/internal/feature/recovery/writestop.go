@@ -23,11 +23,15 @@ type writeStop struct{ *job }
 
 func (w writeStop) facts() (f replacing.WriteStop) {
 	if w.kind == replacing.Restore {
+		size := w.snapshotSize()
+		if current := w.Out.Status.Space.Size; size == 0 && current != nil { // The snapshot is not read again in the step Stopping.
+			size = current.Value()
+		}
 		estimate := restoreplan.SeededStop
 		if w.staging() == replacing.StagingComplete {
 			estimate = restoreplan.StagedStop
 		}
-		f.Limit = restoreplan.WriteStopDeadline(w.State.Etcd, w.operation.Spec.Restore, w.snapshotSize())
+		f.Limit = restoreplan.WriteStopDeadline(w.State.Etcd, w.operation.Spec.Restore, size)
 		f.Needed = time.Duration(estimate.Seconds(w.snapshotSize())) * time.Second
 	}
 	if stop := w.memory.writeStop; stop != nil {
@@ -71,6 +75,9 @@ func (w writeStop) resumeWrites(ctx context.Context) replacing.Result {
 		return stalled(v1alpha1.ReasonRestoreWaits, text, text)
 	}
 	w.Observe.SetFrozen(false)
+	if w.memory.writeStop != nil {
+		w.memory.restarts++
+	}
 	w.Out.Inform(v1alpha1.EventAlarmDisarmed, "etcd accepts writes again, because no restore needs a safety snapshot now.")
 	return done
 }
