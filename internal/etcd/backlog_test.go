@@ -83,7 +83,7 @@ func TestBacklogCheck(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				b := Backlog{First: 1, Last: int64(len(c.sizes)), MaxRequest: max(c.maxRequest, DefaultMaxRequest), Usage: c.usage, Watch: c.watch}
+				b := Backlog{First: 1, Last: int64(len(c.sizes)), MaxRevisions: MaxBacklogRevisions, MaxRequest: max(c.maxRequest, DefaultMaxRequest), Usage: c.usage, Watch: c.watch}
 				if err := b.Check(t.Context()); !errors.Is(err, c.want) {
 					t.Errorf("got %v, want %v", err, c.want)
 				}

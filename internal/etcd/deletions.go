@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -50,9 +51,9 @@ func (c *Client) WatchDeletions(ctx context.Context, prefix string, after, curre
 	}
 	// etcd reads the writes of all keys, whatever the watch selects.
 	watchAll := func(ctx context.Context, from int64) (Watch, error) {
-		return c.Watch(ctx, c.options.ClusterID, from, maxValuesResponse, func(int) error { return nil })
+		return c.Watch(ctx, c.options.ClusterID, from, MaxBacklogBytes, largeSteps.meter(ctx))
 	}
-	backlog := Backlog{First: after + 1, Last: current, MaxRequest: maxRequest, Usage: c.Usage, Watch: watchAll}
+	backlog := Backlog{First: after + 1, Last: current, MaxRevisions: MaxDeletionsBacklog, MaxRequest: maxRequest, Usage: c.Usage, Watch: watchAll}
 	if err := backlog.Check(ctx); errors.Is(err, ErrLargeResponse) {
 		return nil, ErrLargeBacklog // To the caller, ErrLargeResponse would mean deletions with the prefix.
 	} else if err != nil {
@@ -75,9 +76,33 @@ func (c *Client) WatchDeletions(ctx context.Context, prefix string, after, curre
 	}()
 	if err := d.Await(ctx, current); err != nil {
 		d.Close()
-		return nil, fmt.Errorf("%w: %w", ErrCatchUp, err)
+		return nil, backlog.Failure(err)
 	}
 	return d, nil
+}
+
+// turns limits how many steps of measurements receive more than maxValuesResponse at once.
+type turns chan struct{}
+
+// largeSteps is shared by the process, because such a step takes up to twice MaxBacklogBytes of memory.
+var largeSteps = make(turns, 1)
+
+// meter returns a function for Client.Watch that makes a large step wait for a turn, which lasts until ctx ends.
+func (t turns) meter(ctx context.Context) func(bytes int) error {
+	awaitTurn := sync.OnceFunc(func() {
+		select {
+		case t <- struct{}{}:
+			context.AfterFunc(ctx, func() { <-t })
+		case <-ctx.Done():
+		}
+	})
+	var received atomic.Int64
+	return func(bytes int) error {
+		if received.Add(int64(bytes)) > maxValuesResponse {
+			awaitTurn()
+		}
+		return nil
+	}
 }
 
 func (d *Deletions) receive() error {

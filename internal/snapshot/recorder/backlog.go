@@ -14,6 +14,8 @@ const (
 	// lagCheck is how often the backlog of a running watch is estimated, and maxUnchecked how long an estimate is trusted.
 	lagCheck     = time.Second
 	maxUnchecked = 5 * time.Second
+	// maxMissedTurns is how often a catch-up may end with errNoTurn. The pauses between outlast one turn of maxStall.
+	maxMissedTurns = 4
 )
 
 var errUnchecked = fmt.Errorf("the watch's backlog has been unknown for more than %s", maxUnchecked)
@@ -65,10 +67,35 @@ func (s *session) isLagUnknown() bool {
 
 // catchUpError returns what it means that a catch-up has ended with an error. Unless the recorder itself has
 // interrupted the catch-up, the backlog may have killed the member, and would kill the next one too.
-func catchUpError(err error) error {
+func catchUpError(backlog etcd.Backlog, err error) error {
 	isOwn := errors.Is(err, errHeld) || errors.Is(err, errEnded) || errors.Is(err, ErrNoScratch) || errors.Is(err, errNoTurn)
 	if isOwn || isGap(err) {
 		return err
 	}
-	return fmt.Errorf("%w: %w", etcd.ErrCatchUp, err)
+	return backlog.Failure(err)
+}
+
+// setbacks counts the attempts at a backlog that may be repeated, since the last catch-up or gap.
+type setbacks struct{ interruptions, missedTurns int }
+
+// count returns the error that ended an attempt, or the cause of a gap if there were too many.
+func (s *setbacks) count(backlog etcd.Backlog, err error) error {
+	switch {
+	case errors.Is(err, etcd.ErrInterrupted):
+		s.interruptions++
+	case errors.Is(err, errNoTurn) && backlog.IsCatchUp():
+		s.missedTurns++
+	}
+	if s.interruptions > 1 || s.missedTurns >= maxMissedTurns {
+		return fmt.Errorf("%w: %w", etcd.ErrCatchUp, err)
+	}
+	return err
+}
+
+// pauseAfter returns the shortest pause after an attempt. Each new one makes a member read the backlog again.
+func (s *setbacks) pauseAfter(err error) time.Duration {
+	if s.missedTurns == 0 || !errors.Is(err, errNoTurn) {
+		return 0
+	}
+	return lastPause << (s.missedTurns - 1)
 }

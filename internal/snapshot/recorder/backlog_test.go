@@ -1,6 +1,7 @@
 package recorder
 
 import (
+	"context"
 	"slices"
 	"strings"
 	"testing"
@@ -36,7 +37,8 @@ func TestBacklogOnALargeDatabase(t *testing.T) {
 		"large values":                       {100, halfMegabyte, 0, "102-102", etcd.ErrLargeBacklog, 0},
 		"large values and a compaction":      {100, halfMegabyte, 700e6, "102-102", etcd.ErrLargeBacklog, 0},
 		"small values and a compaction":      {6050, "v", 700e6, "2-6052 late", nil, 1},
-		"the member dies in the catch-up":    {3, "fatal", 0, "5-5", etcd.ErrCatchUp, 1},
+		"the member dies in the catch-up":    {4, "fatal", 0, "6-6", etcd.ErrCatchUp, 1},
+		"members keep dying on one revision": {1, "fatal", 0, "3-3", etcd.ErrCatchUp, 2},
 		"the member dies in the measurement": {700, "fatal", 0, "702-702", etcd.ErrCatchUp, 0},
 	} {
 		for absence, during := range absences {
@@ -92,6 +94,85 @@ func TestHoldDuringACatchUpMakesNoGap(t *testing.T) {
 			w.Hold(false)
 			w.pass(interval)
 			w.has("1-1, 1-2, "+want, nil)
+		})
+	}
+}
+
+func TestRestartOfAMemberOneRevisionAheadMakesNoGap(t *testing.T) {
+	simulate(t, nil, func(w *world) {
+		for range 2 { // The first restart does not count against the second.
+			w.Hold(true)
+			w.pass(time.Minute)
+			w.put(1, "fatal")
+			w.watches = nil
+			w.onWatch = func() error {
+				if len(w.watches) == 2 {
+					w.values[len(w.values)-1] = "v"
+				}
+				return nil
+			}
+			w.Hold(false)
+			w.pass(2 * interval)
+		}
+		w.has("1-1, 1-2, 2-3 late, 3-4 late", nil)
+	})
+}
+
+func TestRestartOfAMemberBetweenTwoSteps(t *testing.T) {
+	for _, c := range []struct {
+		size int
+		want string
+		gap  error
+	}{{1, "2-202 late", nil}, {100_000, "202-202", etcd.ErrCatchUp}} {
+		simulate(t, nil, func(w *world) {
+			w.restart(func() {
+				w.otherBytes, w.watches = 2<<30, nil
+				w.put(200, halfMegabyte[:c.size])
+				w.onWatch = func() error {
+					if len(w.watches) == 2 {
+						return etcd.ErrUnreached
+					}
+					return nil
+				}
+			})
+			w.has("1-1, 1-2, "+c.want, c.gap)
+		})
+	}
+}
+
+func TestCatchUpWithoutATurnBacksOffAndEnds(t *testing.T) {
+	for _, c := range []struct {
+		revisions int
+		taken     time.Duration
+		want      string
+		gap       error
+	}{
+		{100, maxStall, "2-103 late", nil},
+		{100, 5 * time.Minute, "103-103", errNoTurn},
+		{10, 5 * time.Minute, "13-13", errNoTurn}, // This backlog needs no measurement.
+	} {
+		budget := &Budget{
+			Memory: Limit{All: 1 << 30, PerNamespace: 1 << 30}, Disk: Limit{All: 1 << 30, PerNamespace: 1 << 30},
+			Uploads: Limit{All: 1, PerNamespace: 1}, LargeResponses: Limit{All: 1, PerNamespace: 1},
+		}
+		simulate(t, budget, func(w *world) {
+			release, err := budget.awaitLargeResponse(w.t.Context(), "shop")
+			must(w.t, err)
+			time.AfterFunc(c.taken, release)
+			w.restart(func() {
+				one, err := w.config.Sources(w.t.Context())
+				must(w.t, err)
+				w.config.Sources = func(context.Context) ([]Source, error) { return slices.Repeat(one, 3), nil }
+				w.otherBytes, w.watches = 2<<30, nil
+				w.put(c.revisions-10, "v")
+				w.put(1, strings.Repeat("v", DefaultMaxResponse+1))
+				w.put(10, "v")
+			})
+			w.pass(10 * time.Minute)
+			w.has("1-1, 1-2, "+c.want, c.gap)
+			if len(w.watches) != 5 { // Four attempts precede the watch that records.
+				w.t.Errorf("started %d watches, want 5", len(w.watches))
+			}
 		})
 	}
 }

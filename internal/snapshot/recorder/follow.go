@@ -55,7 +55,7 @@ func (r *Recorder) follow(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 		case <-r.resume:
-		case <-time.After(wait):
+		case <-time.After(max(wait, w.setbacks.pauseAfter(err))):
 		}
 	}
 }
@@ -65,7 +65,8 @@ type watcher struct {
 	// failed is the member that was watched last.
 	failed string
 	// heard is when a response last arrived in time. It is guarded by the recorder's lock.
-	heard time.Time
+	heard    time.Time
+	setbacks setbacks
 }
 
 // attempt watches the first member that answers, until that fails.
@@ -94,6 +95,7 @@ func (w *watcher) attempt(ctx context.Context, r *Recorder) (err error) {
 		}
 		if r.cut(); isGap(err) {
 			r.endChain(err)
+			w.setbacks = setbacks{}
 		}
 	}()
 	if err := r.resumeTail(ctx); err != nil {
@@ -107,7 +109,8 @@ func (w *watcher) attempt(ctx context.Context, r *Recorder) (err error) {
 	for _, source := range sources {
 		s := &session{Recorder: r, watcher: w}
 		err := s.run(ctx, source)
-		if s.started || isGap(err) || ctx.Err() != nil {
+		failsAtAnyMember := isGap(err) || errors.Is(err, errNoTurn)
+		if s.started || failsAtAnyMember || ctx.Err() != nil {
 			w.failed = source.Name
 			return fmt.Errorf("%s: %w", source.Name, err)
 		}

@@ -40,6 +40,8 @@ type world struct {
 	otherBytes int64
 	// frozen, if it is set, holds up Usage until it is closed.
 	frozen chan struct{}
+	// onWatch, if it is set, is called with the lock held at the start of a watch, and can refuse it.
+	onWatch func() error
 	// cutOff fails reads, and stalled sends no more than the first event of a revision.
 	cutOff, stalled bool
 	watches         []int64
@@ -194,7 +196,16 @@ func (m member) GrantedTTL(context.Context, int64) (int64, error) {
 
 func (m member) Watch(ctx context.Context, _ uint64, from int64, _ int, received func(int) error) (etcd.Watch, error) {
 	w, key := m.w, "a"
-	w.change(func() { w.watches = append(w.watches, from) })
+	var err error
+	w.change(func() {
+		w.watches = append(w.watches, from)
+		if w.onWatch != nil {
+			err = w.onWatch()
+		}
+	})
+	if err != nil {
+		return nil, err
+	}
 	from = max(from, 2)
 	event := func(each func(etcd.Event) error) (r etcd.Response, _ error) {
 		w.mu.Lock()

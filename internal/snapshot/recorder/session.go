@@ -78,10 +78,10 @@ func (s *session) run(ctx context.Context, source Source) (err error) {
 	}
 	backlog := etcd.Backlog{
 		First: from, Last: revision, MaxRequest: max(s.config.MaxResponse-ResponseOverhead, etcd.DefaultMaxRequest),
-		Usage: s.member.Usage, Watch: watch,
+		MaxRevisions: etcd.MaxBacklogRevisions, Usage: s.member.Usage, Watch: watch,
 	}
 	if err := backlog.Check(ctx); err != nil {
-		return cmp.Or(context.Cause(ctx), err) // The recorder's own interruption is no failure of the member.
+		return s.setbacks.count(backlog, cmp.Or(context.Cause(ctx), err)) // The recorder's own interruption is no failure of the member.
 	}
 	next, err := watch(ctx, from)
 	if err != nil {
@@ -97,11 +97,11 @@ func (s *session) run(ctx context.Context, source Source) (err error) {
 		s.settle()
 		return nil
 	})
-	return s.record(ctx, cancel, next, clusterID, revision)
+	return s.record(ctx, cancel, next, clusterID, backlog)
 }
 
-// record runs the session's loops until one fails. revision is the end of the backlog that the watch began with.
-func (s *session) record(ctx context.Context, cancel context.CancelCauseFunc, next etcd.Watch, clusterID uint64, revision int64) error {
+// record runs the session's loops until one fails. backlog is what the watch began with.
+func (s *session) record(ctx context.Context, cancel context.CancelCauseFunc, next etcd.Watch, clusterID uint64, backlog etcd.Backlog) error {
 	var all sync.WaitGroup
 	all.Go(func() { cancel(s.receive(ctx, next)) })
 	all.Go(func() { cancel(s.checkLag(ctx)) })
@@ -111,9 +111,10 @@ func (s *session) record(ctx context.Context, cancel context.CancelCauseFunc, ne
 	all.Wait()
 	var received int64
 	s.locked(func() { received = s.last() })
-	if received < revision {
-		return catchUpError(context.Cause(ctx))
+	if received < backlog.Last {
+		return s.setbacks.count(backlog, catchUpError(backlog, context.Cause(ctx)))
 	}
+	s.setbacks = setbacks{}
 	return context.Cause(ctx)
 }
 

@@ -54,6 +54,8 @@ type Reconciler struct {
 
 	// outages has an outage for each waiting operation, by its namespace and name.
 	outages sync.Map
+	// interrupted has the UID of each operation that has had its one retry after ErrInterrupted, by the same key.
+	interrupted sync.Map
 }
 
 // outage is the time since which an operation has not got past a number of keys.
@@ -103,6 +105,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, request reconcile.Request) (
 		}
 	}
 	r.outages.LoadAndDelete(request.NamespacedName)
+	r.interrupted.LoadAndDelete(request.NamespacedName)
 	return reconcile.Result{}, nil
 }
 

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/base/pause"
@@ -143,7 +144,7 @@ func (w *writer) read(ctx context.Context, batch []snapshot.Record) ([]present, 
 
 // maxBacklog is how many revisions a plan may be behind, however small the database is. To start the watch for
 // deletions, etcd reads everything that was written since the plan, and blocks all writes meanwhile.
-const maxBacklog = 100_000
+const maxBacklog = etcdclient.MaxDeletionsBacklog
 
 // restore connects, reads the source unless an earlier connection has, and handles the remaining keys.
 func (j *job) restore(ctx context.Context) error {
@@ -209,5 +210,11 @@ func (j *job) watchDeletions(ctx context.Context, etcd *etcdclient.Client) (*etc
 	case now-planned > maxBacklog:
 		return nil, refusal(fmt.Sprintf("The cluster has had more than %d writes since the plan was made.", maxBacklog) + planAgain)
 	}
-	return etcd.WatchDeletions(ctx, j.spec.Prefix, planned, now, etcdclient.MaxRequestOf(j.etcd))
+	deletions, err := etcd.WatchDeletions(ctx, j.spec.Prefix, planned, now, etcdclient.MaxRequestOf(j.etcd))
+	if errors.Is(err, etcdclient.ErrInterrupted) {
+		if earlier, _ := j.interrupted.Swap(client.ObjectKeyFromObject(j.op), j.op.UID); earlier == j.op.UID {
+			return nil, fmt.Errorf("%w: %w", etcdclient.ErrCatchUp, err)
+		}
+	}
+	return deletions, err
 }
