@@ -191,10 +191,10 @@ func (f *Facts) hasError() bool {
 // isReplacing reports whether the job may have stopped members, and has not passed the point of no return.
 func (f *Facts) isReplacing() bool { return f.Step != "" && f.Step != v1alpha1.RecoveryRejoining }
 
-// TimeLeft returns the time until the deadline, if a write stop may be in effect and can still be undone.
+// TimeLeft returns the time until the deadline, if there is one and the old cluster can still serve again. It also
+// applies after the writes have resumed, so that an operation that could not be paused does not stop them again.
 func (f *Facts) TimeLeft() (_ time.Duration, isLimited bool) {
-	mayBeStopped := f.isReplacing() || f.Step == "" && f.Writes != WritesAccepted
-	return f.WriteStop.Limit - f.WriteStop.Elapsed, mayBeStopped && f.WriteStop.HasDeadline
+	return f.WriteStop.Limit - f.WriteStop.Elapsed, f.WriteStop.HasDeadline && f.Step != v1alpha1.RecoveryRejoining
 }
 
 func (f *Facts) isOverdue() bool {
