@@ -1562,7 +1562,7 @@ spec:
                   reason ScalingIn, ScalingOut or BootstrapMembersRemoval; otherwise False
                   with NoScaleOperation. BootstrappedWithExistingCluster: every member has
                   joined the existing cluster as a voting member. ClusterShared, Paused,
-                  Reconciling and Stalled are present only while True.
+                  VolumeSpaceLow, Reconciling and Stalled are present only while True.
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.
@@ -1762,6 +1762,72 @@ spec:
                     maxItems: 32
                     type: array
                     x-kubernetes-list-type: atomic
+                  oldData:
+                    description: |-
+                      oldData lists the data of replaced clusters that is still on the members'
+                      volumes, at most 32 entries.
+                    items:
+                      description: |-
+                        OldData is the data that a restore or a quorum recovery has set aside on the
+                        members' volumes.
+                      properties:
+                        deleteCommand:
+                          description: deleteCommand is the command that deletes the
+                            data from all volumes.
+                          maxLength: 1024
+                          type: string
+                        deleting:
+                          description: |-
+                            deleting is true once the agents are asked to delete the data. The entry
+                            disappears when all of them have done so.
+                          type: boolean
+                        expires:
+                          description: |-
+                            expires is 24 hours after the restore, or the time of the next restore or
+                            recovery if that is earlier. The data is then deleted, once the Etcd has a
+                            quorum, and the backup is ready and lists the merged safety snapshot.
+                          format: date-time
+                          type: string
+                        name:
+                          description: |-
+                            name consists of the ID of the data's cluster, or "unknown", and the ID of
+                            the cluster that replaced it.
+                          maxLength: 63
+                          type: string
+                        safetySnapshot:
+                          description: |-
+                            safetySnapshot also has all of this data. If it is unset, the volumes may
+                            have the only copy, and the data does not expire.
+                          properties:
+                            backup:
+                              description: backup is the name of the EtcdBackup.
+                              maxLength: 253
+                              type: string
+                            name:
+                              description: name is the name of the snapshot.
+                              maxLength: 63
+                              pattern: ^etcd-[0-9]{8}T[0-9]{6}Z\.snapshot\.age$
+                              type: string
+                          required:
+                          - backup
+                          - name
+                          type: object
+                        size:
+                          anyOf:
+                          - type: integer
+                          - type: string
+                          description: |-
+                            size is the most space that the data takes on one volume, including its
+                            WAL. It is unset until an agent has reported the data.
+                          maxLength: 32
+                          pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
+                          x-kubernetes-int-or-string: true
+                      required:
+                      - name
+                      type: object
+                    maxItems: 32
+                    type: array
+                    x-kubernetes-list-type: atomic
                   replaced:
                     description: |-
                       replaced lists this Etcd's previous cluster IDs, at most the last 16. A
@@ -1948,6 +2014,24 @@ spec:
                       restoreFrom.
                     maxLength: 253
                     type: string
+                  safetySnapshot:
+                    description: |-
+                      safetySnapshot is set if a safety snapshot has all the data that the
+                      restore replaces.
+                    properties:
+                      backup:
+                        description: backup is the name of the EtcdBackup.
+                        maxLength: 253
+                        type: string
+                      name:
+                        description: name is the name of the snapshot.
+                        maxLength: 63
+                        pattern: ^etcd-[0-9]{8}T[0-9]{6}Z\.snapshot\.age$
+                        type: string
+                    required:
+                    - backup
+                    - name
+                    type: object
                   since:
                     description: since is when the step started.
                     format: date-time
