@@ -20,7 +20,9 @@ func (k *Kubelets) admit(ctx context.Context) {
 	})
 }
 
-func (k *Kubelets) ours(node string) bool { return slices.Contains(k.options.Nodes, node) }
+func (k *Kubelets) ours(node string) bool {
+	return slices.Contains(k.options.Nodes, node) || isDedicated(node)
+}
 
 // adopt starts a worker for a pod that has none, and for one that had left the API and is
 // there again, as after a rewind of etcd.

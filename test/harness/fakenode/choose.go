@@ -64,7 +64,7 @@ func count(others []placed, node string) (n int) {
 
 func refuses(pod *corev1.Pod, node *corev1.Node, others []placed) string {
 	switch {
-	case node.Spec.Unschedulable:
+	case node.Spec.Unschedulable, isClosedTo(pod, node):
 		return whyCordoned
 	case !labels.SelectorFromSet(pod.Spec.NodeSelector).Matches(labels.Set(node.Labels)):
 		return whySelector

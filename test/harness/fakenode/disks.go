@@ -2,9 +2,12 @@ package fakenode
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"time"
 )
 
 // disk is the folder of a PersistentVolume. It is not where the provisioner of
@@ -34,6 +37,40 @@ func (k *Kubelets) LoseDisk(namespace, claim string) error {
 		return fmt.Errorf("erase the disk of %s/%s: %w", namespace, claim, err)
 	}
 	return os.MkdirAll(disk, 0o700)
+}
+
+// LimitDisk moves a claim's data to a file system of so many bytes. It needs Linux and root, and fails like
+// LoseDisk. Unmounting loses the data.
+func (k *Kubelets) LimitDisk(ctx context.Context, namespace, claim string, size int64) (unmount func() error, _ error) {
+	disk, err := k.DiskPath(namespace, claim)
+	if err != nil {
+		return nil, err
+	}
+	if k.inUse(disk) {
+		return nil, fmt.Errorf("%s/%s: %w", namespace, claim, ErrDiskInUse)
+	}
+	aside := disk + ".unlimited"
+	if err := errors.Join(os.Rename(disk, aside), os.Mkdir(disk, 0o700)); err != nil {
+		return nil, err
+	}
+	if err := runOnHost(ctx, "mount", "-t", "tmpfs", "-o", fmt.Sprint("size=", size), "tmpfs", disk); err != nil {
+		return nil, err
+	}
+	unmount = func() error { return runOnHost(k.ctx, "umount", "--lazy", disk) }
+	// The space that etcd has allocated for its log must stay taken.
+	if err := errors.Join(runOnHost(ctx, "cp", "-a", "--sparse=never", aside+"/.", disk), os.RemoveAll(aside)); err != nil {
+		return nil, errors.Join(err, unmount())
+	}
+	return unmount, nil
+}
+
+func runOnHost(ctx context.Context, program string, args ...string) error {
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	if out, err := exec.CommandContext(ctx, program, args...).CombinedOutput(); err != nil {
+		return fmt.Errorf("run %s: %w: %s", program, err, out)
+	}
+	return nil
 }
 
 // inUse tells whether a process may have the disk open.

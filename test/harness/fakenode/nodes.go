@@ -82,7 +82,7 @@ func (k *Kubelets) hostIP(node string) string {
 			return nodeAddress(i)
 		}
 	}
-	return ""
+	return nodeAddress(len(k.options.Nodes)) // The dedicated nodes share it.
 }
 
 // heartbeats renews each node's Lease on its own, so that slow calls do not add up to the node controller's grace period.

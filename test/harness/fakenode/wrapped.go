@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -40,6 +41,9 @@ func Wrapped(ctx context.Context, progress io.Writer, minors ...string) (Program
 	}
 	return func(image string, command []string) (string, error) {
 		name := programName(image, command)
+		if name == "sleep" { // It stands in for an injected sidecar.
+			return exec.LookPath(name)
+		}
 		if binaries[name] == "" {
 			return "", fmt.Errorf("%w: %s", ErrNoProgram, name)
 		}

@@ -29,6 +29,8 @@ type action struct {
 	prepare func(*cell) (start, await func())
 	// replacesCluster is set if the members are meant to stop, so that no writer runs beside it.
 	replacesCluster bool
+	// encounters are further obstacles, each in a subtest of its own.
+	encounters []encounter
 }
 
 // cell is the Etcd on which an action meets the obstacles.
@@ -85,7 +87,7 @@ var actions = []action{
 	}},
 	{name: "restore", sizes: []int{1, 3}, waitsFor: noNewPod, replacesCluster: true, prepare: func(c *cell) (start, await func()) {
 		return c.operation(choiceOf(c.backUp().take())) // The full quota has no room for staging pods.
-	}},
+	}, encounters: []encounter{deadNode, unreachableStore, unreachableStoreAndQuota, reachableStoreAndQuota, nearlyFullVolume, sidecarInRestore}},
 	// The obstacles come when the staging pods exist already, and use more than the full quota.
 	{name: "staged restore", sizes: []int{3}, waitsFor: noNewPod, replacesCluster: true, prepare: func(c *cell) (start, await func()) {
 		op, release := c.stageAllButOne(c.size, choiceOf(c.backUp().take()))
@@ -95,15 +97,19 @@ var actions = []action{
 				c.t.Errorf("the staging was skipped, because %s", op.Status.Staging.Skipped)
 			}
 		}
-	}},
+	}, encounters: []encounter{sidecarInStagedRestore}},
 	{name: "recovery", sizes: []int{3}, waitsFor: noNewPod, replacesCluster: true, prepare: func(c *cell) (start, await func()) {
-		_, err := c.client(c.member(1)).Get(c.t.Context(), "/") // The survivor has all writes then.
-		must(c.t, err)
-		c.destroy(0, 2)
-		c.surveyed("Empty Log Empty")
-		c.until("no pod to be ready", func(*v1alpha1.Etcd) error { return expect(len(c.readyPods()) == 0) })
+		c.loseQuorum()
 		return c.operation(nil)
-	}},
+	}, encounters: []encounter{sidecarInRecovery}},
+}
+
+func (c *cell) loseQuorum() {
+	_, err := c.client(c.member(1)).Get(c.t.Context(), "/") // The survivor has all writes then.
+	must(c.t, err)
+	c.destroy(0, 2)
+	c.surveyed("Empty Log Empty")
+	c.until("no pod to be ready", func(*v1alpha1.Etcd) error { return expect(len(c.readyPods()) == 0) })
 }
 
 func withoutDefragmentation(e *v1alpha1.Etcd) {
@@ -169,17 +175,26 @@ func TestActionsAgainstObstacles(t *testing.T) {
 		for _, size := range a.sizes {
 			t.Run(fmt.Sprintf("%s/%d", a.name, size), func(t *testing.T) {
 				t.Parallel()
-				newCell(t, a, size).run(a)
+				newCell(t, a, size, nil).run(a)
+			})
+		}
+		for _, e := range a.encounters {
+			t.Run(a.name+"/"+e.name, func(t *testing.T) {
+				t.Parallel()
+				e.run(newCell(t, a, 3, e.prepare))
 			})
 		}
 	}
 }
 
-func newCell(t *testing.T, a action, size int) *cell {
+func newCell(t *testing.T, a action, size int, prepare func(*plant)) *cell {
 	c := &cell{plant: &plant{t: t, ns: newNamespace(t), name: "main", leisurely: true}, size: size, ca: newAuthority(t)}
 	c.tls = c.ca.client(c.plant)
 	for _, name := range []string{"server", "client", peerSecret} {
 		c.secret(name, c.ca.pair(c.plant))
+	}
+	if prepare != nil {
+		prepare(c.plant)
 	}
 	c.create(size, overTLS, func(e *v1alpha1.Etcd) {
 		e.Spec.Etcd.PeerTLS.SecretRef.Name = peerSecret

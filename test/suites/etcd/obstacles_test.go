@@ -94,10 +94,14 @@ func (p *plant) createAll(objects ...client.Object) (remove func()) {
 }
 
 func (p *plant) dryRunPod(ctx context.Context) error {
-	return admin.Create(ctx, &corev1.Pod{
+	return admin.Create(ctx, p.probePod(), client.DryRunAll)
+}
+
+func (p *plant) probePod() *corev1.Pod {
+	return &corev1.Pod{
 		ObjectMeta: metav1.ObjectMeta{Namespace: p.ns, Name: "probe"},
 		Spec:       corev1.PodSpec{Containers: []corev1.Container{{Name: "probe", Image: "probe"}}},
-	}, client.DryRunAll)
+	}
 }
 
 // refusePods creates objects, and waits until the API server refuses a pod with these words.

@@ -3,22 +3,25 @@ package etcd
 import (
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"sync/atomic"
 	"time"
 
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
 // writer writes keys one after the other, each until it is acknowledged.
 type writer struct {
-	p      *plant
-	urls   []string
-	prefix string
-	acked  atomic.Int64
-	stalls atomic.Int64 // calls that nobody answered within putTimeout
-	cancel context.CancelFunc
-	done   chan struct{}
+	p        *plant
+	urls     []string
+	prefix   string
+	acked    atomic.Int64
+	stalls   atomic.Int64 // calls that nobody answered within putTimeout
+	rejected atomic.Int64 // calls that met a write stop
+	cancel   context.CancelFunc
+	done     chan struct{}
 }
 
 // putTimeout is longer than an election.
@@ -55,6 +58,8 @@ func (p *plant) write(urls ...string) *writer {
 			switch {
 			case err == nil:
 				w.acked.Add(1)
+			case errors.Is(err, rpctypes.ErrCorrupt):
+				w.rejected.Add(1)
 			case call.Err() != nil && ctx.Err() == nil:
 				w.stalls.Add(1)
 			}
