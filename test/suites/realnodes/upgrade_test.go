@@ -44,7 +44,11 @@ func checkout(t *testing.T, released string) string {
 	return dir
 }
 
-func TestUpgradeFromLatestRelease(t *testing.T) { upgradeFrom(t, "f10d3147") }
+const latestRelease, thirdRelease = "d3ab8736", "f10d3147"
+
+func TestUpgradeFromLatestRelease(t *testing.T) { upgradeFrom(t, latestRelease) }
+
+func TestUpgradeFromThirdRelease(t *testing.T) { upgradeFrom(t, thirdRelease) }
 
 func TestUpgradeFromSecondRelease(t *testing.T) { upgradeFrom(t, "77a6fe7") }
 
@@ -73,14 +77,19 @@ func upgradeFrom(t *testing.T, released string) {
 	w := written(t, e)
 	goesOn(t, w, 100)
 	stillSecured := func() {}
-	if released == "f10d3147" { // Earlier releases write no Secrets.
+	if released == latestRelease || released == thirdRelease { // Earlier releases write no Secrets.
 		stillSecured = startSecured(t)
+	}
+	awaitRestore := func() {}
+	if released == latestRelease {
+		awaitRestore = interruptRestore(t)
 	}
 
 	stopProbing := probeSafeRequests(t, e)
 	install(t)
 	must(t, shared.WaitProtection(within(t, limit)))
 	stopProbing()
+	awaitRestore()
 	must(t, cluster.Until(within(t, limit), "the members to run today's agent", func(context.Context) error {
 		var errs []error
 		for _, p := range members(t, e) {
@@ -95,6 +104,34 @@ func upgradeFrom(t *testing.T, released string) {
 	must(t, e.WaitSettled(within(t, limit), 3))
 	goesOn(t, w, 100)
 	stillSecured()
+}
+
+// interruptRestore stops the manager while its restore waits for the members to stop. It returns what checks
+// that the next manager finishes the restore.
+func interruptRestore(t *testing.T) (await func()) {
+	e := ordersIn(t, "restored-during-upgrade")
+	snapshot := backUpContinuously(t, e)
+	setFinalizers := func(list string) {
+		kubectlLater(t, "-n", e.Namespace, "patch", "pod/orders-2", "--type=merge", "-p", `{"metadata":{"finalizers":`+list+`}}`)
+	}
+	setFinalizers(`["example.com/hold"]`)
+	defer setFinalizers("null")
+	op := "etcdoperation/" + createRestore(t, e, snapshot).Name
+	kubectl(t, "-n", e.Namespace, "wait", "--for=jsonpath={.spec.replicas}=0", "--timeout=4m", "statefulset/orders")
+	kubectl(t, "-n", "quorate-system", "scale", "deployment/quorate-manager", "--replicas=0") // Applying the manifests undoes this.
+	must(t, cluster.UntilStable(within(t, limit), "the manager to stop", func(context.Context) error {
+		if len(pods(t, "quorate-system", client.MatchingLabels{"app.kubernetes.io/component": "manager"})) > 0 {
+			return errNotYet
+		}
+		return nil
+	}))
+	if step := kubectl(t, "-n", e.Namespace, "get", "etcd/orders", "-o", "jsonpath={.status.recovery.step}"); step != "Stopping" {
+		t.Fatalf("the released manager has left the restore at step %q", step)
+	}
+	return func() {
+		kubectl(t, "-n", e.Namespace, "wait", "--for=jsonpath={.status.phase}=Completed", "--timeout=4m", op)
+		wantSnapshotRestored(t, e)
+	}
 }
 
 // startSecured creates an Etcd with a password and Quorate's certificates. It returns what checks, after the
