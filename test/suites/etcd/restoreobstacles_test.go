@@ -41,7 +41,7 @@ var (
 		c.wantReplaced(old)
 	}}
 	unreachableStore = encounter{"unreachable store", nil, func(c *cell) {
-		c.wantPaused(c.snapshotForManagerOnly(), "store")
+		c.wantPaused(c.snapshotForManagerOnly(), " store") // Without the space, "restore" would match.
 	}}
 	unreachableStoreAndQuota = encounter{"unreachable store and full quota", nil, func(c *cell) {
 		c.quota(3)

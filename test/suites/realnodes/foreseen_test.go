@@ -53,7 +53,7 @@ func TestRestoreFromAnUnreachableStoreStopsNothing(t *testing.T) {
 	typeLine(t, "quorate backup now weekly -n "+e.Namespace) // The manager still reaches the store.
 	kubectl(t, "-n", e.Namespace, "patch", "etcd/orders", "--type=merge", "-p", `{"spec":{"progressDeadlineSeconds":30}}`)
 
-	if message := wantHarmlessPause(t, e, snapshot, 90*time.Second); !strings.Contains(message, "store") {
+	if message := wantHarmlessPause(t, e, snapshot, 90*time.Second); !strings.Contains(message, " store") {
 		t.Errorf("the message does not name the store: %s", message)
 	}
 	admitAll()
