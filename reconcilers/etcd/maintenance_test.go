@@ -233,3 +233,20 @@ func TestVolumesAreNotReplacedBeyondTheResourceQuota(t *testing.T) {
 		l.fatal(l.lacking()[0].what)
 	}
 }
+
+func TestVolumesWithTheOnlyCopyOfOldDataAreNotReplaced(t *testing.T) {
+	l := settledLife(t, 3)
+	l.apiStore.noExpansion, l.r.agents = true, silentAgents{}
+	l.etcd().Status.Lineage = &v1alpha1.Lineage{OldData: []v1alpha1.OldData{{Name: "a-b", DeleteCommand: "the command"}}}
+	check := l.unchanged(0, 1, 2)
+	l.edit(func(s *v1alpha1.EtcdSpec) {
+		s.Storage.Size, s.Storage.OnResize = new(resource.MustParse("2Gi")), v1alpha1.ResizeReplace
+	})
+	l.passFor(5 * time.Minute)
+	check()
+	l.wantStatus("may be the only copy", "the command")
+	l.etcd().Annotations = map[string]string{v1alpha1.AnnotationDeleteOldData: "a-b"}
+	if l.passFor(10 * time.Minute); len(l.lacking()) > 0 {
+		l.fatal(l.lacking()[0].what)
+	}
+}

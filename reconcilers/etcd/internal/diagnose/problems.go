@@ -230,7 +230,7 @@ func strandedRemedy(s *state.Observed) string {
 		if IsOnLostNode(s, s.Pod(i)) {
 			command += " --force"
 		}
-		return fmt.Sprintf("If the volume of %s is on a node that is gone for good, give up that volume with %q", s.Names.Pod(i), command)
+		return fmt.Sprintf("If the volume of %s is on a node that is gone for good, give up that volume and all data on it with %q", s.Names.Pod(i), command)
 	}
 	return ""
 }

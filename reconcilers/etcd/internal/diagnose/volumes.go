@@ -1,6 +1,7 @@
 package diagnose
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -58,6 +59,18 @@ func IsExpansionUnsupported(err error) bool {
 	return apierrors.IsForbidden(err) && strings.Contains(err.Error(), "support resize")
 }
 
+var errOnlyCopy = errors.New("the volumes cannot expand, and are not replaced while they have old data that may be the only copy")
+
+// CheckOldData fails if replacing all volumes would delete data that no safety snapshot has.
+func CheckOldData(s *state.Observed) error {
+	for _, data := range ptr.Deref(s.Etcd.Status.Lineage, v1alpha1.Lineage{}).OldData {
+		if data.SafetySnapshot == nil && !data.Deleting {
+			return fmt.Errorf("%w. Save that data if you need it, and delete it (%s)", errOnlyCopy, data.DeleteCommand)
+		}
+	}
+	return nil
+}
+
 // MismatchedVolumes names the volumes that differ from spec.storage, and says why. It is empty if there are none.
 func MismatchedVolumes(s *state.Observed, expansionErrors map[string]error) string {
 	size, class := render.VolumeSize(s.Etcd), s.Etcd.Spec.Storage.Class
@@ -92,6 +105,8 @@ func whyNotExpanded(pvc *corev1.PersistentVolumeClaim, err error) string {
 	switch {
 	case IsExpansionUnsupported(err):
 		return "Their StorageClass does not support expansion. With three or more members, set spec.storage.onResize to Replace to give each member a new PVC."
+	case errors.Is(err, errOnlyCopy):
+		return "Waiting, because " + conditions.Sentence(err)
 	case err != nil:
 		return "The API server rejected the expansion: " + conditions.Sentence(err)
 	}

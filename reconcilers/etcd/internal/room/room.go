@@ -14,9 +14,11 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
+	"github.com/quorate/quorate/guard/rejoin"
 	"github.com/quorate/quorate/guard/shell"
 	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/base/parallel"
+	etcdclient "github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/member/agent"
 	"github.com/quorate/quorate/internal/member/staged"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/diagnose"
@@ -148,6 +150,10 @@ func remedy(s *state.Observed, d demand) string {
 		return fmt.Sprintf("%s, or delete %d MiB of old data that a safety snapshot also has (%s)", expand, savedSize>>20, deleteCommand(s.Etcd, saved...))
 	case allSize >= d.missing():
 		return fmt.Sprintf("%s, or delete %d MiB of old data, which may be the only copy (%s)", expand, allSize>>20, deleteCommand(s.Etcd, all...))
+	case d.report.OldData == nil && d.report.Reclaimable >= d.missing(): // An older agent neither names nor deletes old data.
+		cluster, _ := etcdclient.ParseID(s.Etcd.Status.ClusterID)
+		return fmt.Sprintf("%s, or delete the old data, which may be the only copy (%s), and restart the pod to update its agent (%s)", expand,
+			deleteCommand(s.Etcd, agent.OldDataName(0, rejoin.ID(cluster))), shell.Command("kubectl", "delete", "-n", s.Etcd.Namespace, "pod/"+d.report.Name))
 	}
 	return expand
 }

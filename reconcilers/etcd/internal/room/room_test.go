@@ -68,7 +68,7 @@ func TestCheck(t *testing.T) {
 		"a member that joins":          {func(f *fixture) { f.reports[2].Free = 259 << 20 }, "m-2 has 259 MiB free, and the restore needs 260 MiB; " + expand},
 		"an abandoned member":          {func(f *fixture) { f.reports[2].Free, f.plan.Abandoned = 1, []string{"m-2"} }, ""},
 		"unused staged data":           {func(f *fixture) { f.reports[2].Free, f.reports[2].Reclaimable = 1, 1<<30 }, ""},
-		"an older agent's old data":    {func(f *fixture) { f.reports[2] = agent.DiskReport{Name: "m-2", Free: 1, Reclaimable: 1 << 30} }, expand},
+		"an older agent's old data":    {func(f *fixture) { f.reports[2] = agent.DiskReport{Name: "m-2", Free: 1, Reclaimable: 1 << 30} }, "pod/m-2)"},
 		"saved old data is enough":     {func(f *fixture) { f.reports[2].Free, f.reports[2].OldData = 160<<20, old }, "a safety snapshot also has" + command + "b-c)"},
 		"all old data is enough":       {func(f *fixture) { f.reports[2].Free, f.reports[2].OldData = 60<<20, old }, "may be the only copy" + command + "a-b,b-c)"},
 		"old data is not enough":       {func(f *fixture) { f.reports[2].Free, f.reports[2].OldData = 59<<20, old }, expand},

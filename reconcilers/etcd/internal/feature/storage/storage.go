@@ -113,7 +113,11 @@ func (r *Reconciler) ReplaceUnexpandable(ctx context.Context) error {
 	if len(unexpandable) == 0 || r.Act.HasActed() || r.Out.Rolling || !canReplaceMember(s) {
 		return nil
 	}
-	if err := r.checkQuota(ctx, unexpandable); err != nil {
+	err := diagnose.CheckOldData(s)
+	if err == nil {
+		err = r.checkQuota(ctx, unexpandable)
+	}
+	if err != nil {
 		for _, m := range unexpandable {
 			ordinal, _ := s.Names.Ordinal(m.Name)
 			r.Out.ExpansionErrors[s.Names.PVC(ordinal)] = err
