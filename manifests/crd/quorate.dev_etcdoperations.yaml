@@ -177,6 +177,16 @@ spec:
                       cannot be undone. Set it if no member can provide a snapshot. Defaults to
                       false.
                     type: boolean
+                  writeStopDeadlineSeconds:
+                    description: |-
+                      writeStopDeadlineSeconds limits how long a serving cluster accepts no writes
+                      before the new cluster is committed. If it passes, the operation is paused
+                      and the old cluster serves again. The default is 5 minutes, plus 2 minutes
+                      for each GiB of the snapshot and of the safety snapshot.
+                    format: int32
+                    maximum: 86400
+                    minimum: 30
+                    type: integer
                 required:
                 - backupRef
                 type: object
@@ -610,6 +620,24 @@ spec:
                 - Seeding
                 - Rejoining
                 type: string
+              writeStop:
+                description: writeStop is set once a restore stops the writes of a
+                  serving cluster.
+                properties:
+                  deadline:
+                    description: |-
+                      deadline is when the old cluster is started again, unless the operation has
+                      reached the step Rejoining.
+                    format: date-time
+                    type: string
+                  since:
+                    description: since is when the write stop began.
+                    format: date-time
+                    type: string
+                required:
+                - deadline
+                - since
+                type: object
             type: object
         required:
         - spec

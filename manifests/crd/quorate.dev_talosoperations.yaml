@@ -185,6 +185,16 @@ spec:
                       if it fails. Set withoutUndo if etcd can no longer provide a snapshot.
                       Defaults to false.
                     type: boolean
+                  writeStopDeadlineSeconds:
+                    description: |-
+                      writeStopDeadlineSeconds limits how long the Kubernetes API is read-only
+                      before the first node is wiped. If it passes, writes resume and the
+                      operation is paused. The default is 5 minutes, plus 2 minutes for each GiB
+                      of the snapshot.
+                    format: int32
+                    maximum: 86400
+                    minimum: 30
+                    type: integer
                 required:
                 - backupRef
                 - confirm

@@ -32,6 +32,9 @@ packages:
       TestHighUserIDs: 4
       TestMigrationFromBitnami: 6
       TestObstacles: 7
+      TestRecorderCatchesUpOnlyOnASmallBacklog: 6
+      TestRestoreWithADeadNodeStopsNothing: 6
+      TestRestoreFromAnUnreachableStoreStopsNothing: 7
       TestRestoreAfterAllVolumesAreDestroyed: 6
       TestPasswordAndCAAreRotated: 12
       TestSecuredEtcdIsUpgradedScaledRestoredAndRecovered: 10
@@ -47,6 +50,7 @@ packages:
       TestUpgradeFromFirstRelease: 18
       TestUpgradeFromLatestRelease: 18
       TestUpgradeFromSecondRelease: 18
+      TestUpgradeFromThirdRelease: 18
       TestUpkeepOfSpace: 6
       TestUpkeepOfVersions: 10
       TestUpkeepOfVolumes: 5
@@ -164,7 +168,7 @@ packages:
 
   - {path: test/suites/parity, default: long, minutes: 6}
   - {path: test/suites/console, default: long, ci: [TestPages], minutes: 3}
-  - {path: test/suites/snapshots, default: long, ci: [TestResealedIsAccepted, TestSomeRevisionsEqualALiveRead, TestReadingLeavesNothingBehind], minutes: 13}
+  - {path: test/suites/snapshots, default: long, ci: [TestResealedIsAccepted, TestSomeRevisionsEqualALiveRead, TestReadingLeavesNothingBehind], minutes: 14}
   - {path: test/suites/disks, default: long, minutes: 2}
   - {path: test/suites/chaos, default: long, minutes: 3, alone: {TestChaosOnRealNodes: 38}}
   - {path: test/suites/hostile, default: long, minutes: 4, alone: {TestLargeForeignObjects: 20, TestAuditBesideLargeObjects: 12}}
