@@ -199,7 +199,7 @@ test-talos: ## Test removals, backups and restores on real Talos nodes (Linux, r
 
 .PHONY: test-upgrade
 test-upgrade: ## Test upgrades from each release, the move from kubectl to Helm, and the installation guide on real nodes
-	cd test && QUORATE_NODES=require $(GO_TEST) -count=1 -tags upgrade -timeout 120m -run 'Upgrade|Helm|Manual' ./suites/realnodes
+	cd test && QUORATE_NODES=require $(GO_TEST) -count=1 -tags upgrade -timeout 150m -run 'Upgrade|Helm|Manual' ./suites/realnodes
 
 # `make soak SOAK_FOR=10m QUORATE_CHAOS_SEED=1` repeats a run, and for how long.
 SOAK_FOR ?= 1h

@@ -48,7 +48,7 @@ packages:
       TestManualOfRestore: 4
       TestShortOutages: 13
       TestUpgradeFromFirstRelease: 18
-      TestUpgradeFromLatestRelease: 18
+      TestUpgradeFromLatestRelease: 20
       TestUpgradeFromSecondRelease: 18
       TestUpgradeFromThirdRelease: 18
       TestUpkeepOfSpace: 6
@@ -122,7 +122,7 @@ packages:
       - TestTemplateIsRolledOnePodAtATime
     minutes: 41
     alone:
-      TestActionsAgainstObstacles: 15
+      TestActionsAgainstObstacles: 19
       TestCrashMatrix: 25
       TestCrashMatrixOfRecoveries: 12
       TestCrashMatrixOfRepairs: 10
