@@ -120,7 +120,7 @@ packages:
       - TestStagedRestore
       - TestSurplusPodThatComesBackIsSwept
       - TestTemplateIsRolledOnePodAtATime
-    minutes: 41
+    minutes: 44
     alone:
       TestActionsAgainstObstacles: 19
       TestCrashMatrix: 25
