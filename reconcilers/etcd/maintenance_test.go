@@ -237,7 +237,7 @@ func TestVolumesAreNotReplacedBeyondTheResourceQuota(t *testing.T) {
 func TestVolumesWithTheOnlyCopyOfOldDataAreNotReplaced(t *testing.T) {
 	l := settledLife(t, 3)
 	l.apiStore.noExpansion, l.r.agents = true, silentAgents{}
-	l.etcd().Status.Lineage = &v1alpha1.Lineage{OldData: []v1alpha1.OldData{{Name: "a-b", DeleteCommand: "the command"}}}
+	l.etcd().Status.Lineage = &v1alpha1.Lineage{OldData: []v1alpha1.OldData{{Name: "a-b", DeleteCommand: "the command", SafetySnapshot: &v1alpha1.SnapshotRef{Backup: "deleted"}}}}
 	check := l.unchanged(0, 1, 2)
 	l.edit(func(s *v1alpha1.EtcdSpec) {
 		s.Storage.Size, s.Storage.OnResize = new(resource.MustParse("2Gi")), v1alpha1.ResizeReplace

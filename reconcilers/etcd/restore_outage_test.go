@@ -257,6 +257,22 @@ func TestWholeSnapshotThatCannotFinishStopsNoWrite(t *testing.T) {
 	c.want(false, v1alpha1.PhasePaused, "--write-stop-deadline 41m0s")
 }
 
+func TestAbsenceOfTheManagerIsNoSlowSnapshot(t *testing.T) {
+	c := awaitingBase(t)
+	c.restartManager()
+	c.clock.SetTime(c.clock.Now().Add(20 * time.Minute))
+	c.report("", "The recording has a gap.")
+	c.want(true, v1alpha1.PhasePending, "Taking a safety snapshot")
+}
+
+func TestWholeSnapshotIsNotRepeatedWithoutTime(t *testing.T) {
+	c := awaitingBase(t)
+	c.report("", "Users have changed.")
+	c.passFor(3 * time.Minute)
+	c.list(v1alpha1.Snapshot{UndoOf: c.op.Name, WithoutQuorum: true})
+	c.want(false, v1alpha1.PhasePaused, "would exceed its deadline")
+}
+
 func TestCommandSkipsASafetySnapshotThatNoMemberCanProvide(t *testing.T) {
 	c := awaitingBase(t)
 	c.loseQuorum()

@@ -61,10 +61,10 @@ func IsExpansionUnsupported(err error) bool {
 
 var errOnlyCopy = errors.New("the volumes cannot expand, and are not replaced while they have old data that may be the only copy")
 
-// CheckOldData fails if replacing all volumes would delete data that no safety snapshot has.
+// CheckOldData fails if replacing all volumes would delete old data. Its safety snapshot, if it has one, may be gone.
 func CheckOldData(s *state.Observed) error {
 	for _, data := range ptr.Deref(s.Etcd.Status.Lineage, v1alpha1.Lineage{}).OldData {
-		if data.SafetySnapshot == nil && !data.Deleting {
+		if !data.Deleting {
 			return fmt.Errorf("%w. Save that data if you need it, and delete it (%s)", errOnlyCopy, data.DeleteCommand)
 		}
 	}

@@ -79,7 +79,7 @@ const (
 // Safety is the state of the safety snapshot.
 type Safety struct {
 	Request Request
-	// Age is that of the request.
+	// Age is that of the request. It is 0 if another manager has made the request, because the backup has not been at work all that time.
 	Age    time.Duration
 	Answer Answer
 	// Why explains PartsFailed, BackupFailed and Doubtful.

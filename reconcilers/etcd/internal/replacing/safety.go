@@ -76,7 +76,11 @@ func saveFirstPart(f *Facts) Decision {
 }
 
 func saveDuringWriteStop(f *Facts) (_ Decision, isSaved bool) {
-	text, firstPart := takingSafetySnapshot, max(0, f.Safety.Age-f.WriteStop.Elapsed)
+	// Another whole snapshot would take as long as the last one, or as the first part.
+	text, expected := takingSafetySnapshot, f.Safety.Age
+	if f.Safety.Request == SecondPart {
+		expected = max(0, expected-f.WriteStop.Elapsed)
+	}
 	isLate := f.Safety.Request == SecondPart && f.WriteStop.Elapsed >= lastChangesTimeout
 	switch safety := f.Safety; {
 	case needsDeadline(f): // An earlier release has stopped the writes.
@@ -89,8 +93,8 @@ func saveDuringWriteStop(f *Facts) (_ Decision, isSaved bool) {
 		return fail(f, "etcd has raised NOSPACE, and its revision is ahead of the safety snapshot again. "+WithoutSafetySnapshot, Remedy{}), false
 	case safety.Answer == LacksDeletions:
 		return Decision{Action: NoteRepetition}, false
-	case (safety.Answer != NoAnswer || isLate) && lacksTime(f, firstPart):
-		return failForTime(f, firstPart), false
+	case (safety.Answer != NoAnswer || isLate) && lacksTime(f, expected):
+		return failForTime(f, expected), false
 	case safety.Answer != NoAnswer:
 		return Decision{Action: RequestWholeSnapshot, Text: safety.Why}, false
 	case isLate:

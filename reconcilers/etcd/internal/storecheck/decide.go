@@ -135,7 +135,7 @@ func decide(s *state.Observed, e evidence) Result {
 	case e.agent.state == starting && verdict == Waiting: // Nobody has to act yet.
 		return Result{Waiting, fmt.Sprintf("%s The agent of %s is checking it instead.", noPod, e.founder)}
 	}
-	waive := shell.Command("kubectl", "annotate", "-n", s.Etcd.Namespace, "etcd/"+s.Etcd.Name, v1alpha1.AnnotationSkipRestartCheck+"=true")
+	waive := shell.Command("kubectl", "annotate", "-n", s.Etcd.Namespace, "etcd/"+s.Etcd.Name, v1alpha1.AnnotationSkipRestartCheck+"=true", "--overwrite")
 	return Result{verdict, text + " You can waive this check (" + waive + ")."}
 }
 

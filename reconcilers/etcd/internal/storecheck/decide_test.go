@@ -62,7 +62,7 @@ func TestJudgePod(t *testing.T) {
 }
 
 func TestVerdictAtTheDeadline(t *testing.T) {
-	const command = "run: kubectl annotate -n plant etcd/main quorate.dev/skip-restart-check=true"
+	const command = "(kubectl annotate -n plant etcd/main quorate.dev/skip-restart-check=true --overwrite)."
 	long := strings.Repeat("long\n", 1000)
 	for seconds, limit := range map[int32]time.Duration{30: 30 * time.Second, 600: 2 * time.Minute} {
 		for pod := range opened + 1 {
@@ -71,6 +71,9 @@ func TestVerdictAtTheDeadline(t *testing.T) {
 				s.Etcd.Spec.ProgressDeadlineSeconds = &seconds
 				before := decide(s, e)
 				e.waited = limit
+				if needsAgent(s, e) && agent == starting { // The kubelet gets its time whatever the progress deadline is.
+					e.waited = maxWait
+				}
 				at := decide(s, e)
 				s.Etcd.Annotations = map[string]string{v1alpha1.AnnotationSkipRestartCheck: "true"}
 				waived := decide(s, e)

@@ -120,7 +120,7 @@ func (c checks) inconclusive(cause string) replacing.Result {
 	if isWaived(c.State) {
 		return done
 	}
-	cause += ". You can waive this check (" + shell.Command("kubectl", "annotate", "-n", e.Namespace, "etcd/"+e.Name, v1alpha1.AnnotationSkipRestartCheck+"=true") + ")"
+	cause += ". You can waive this check (" + shell.Command("kubectl", "annotate", "-n", e.Namespace, "etcd/"+e.Name, v1alpha1.AnnotationSkipRestartCheck+"=true", "--overwrite") + ")"
 	return stalled(v1alpha1.ReasonRestoreWaits, "Waiting to stop the members, because "+cause+".", cause)
 }
 

@@ -25,6 +25,8 @@ type safetyMemory struct {
 	// unlistedSince is when the wait for a member list began.
 	unlistedSince time.Time
 	wasRepeated   bool
+	// requested is the time of the last request that this manager has made.
+	requested time.Time
 	// withoutQuorum is the time of the last request without a quorum, and logEnd the end of the members' logs at that
 	// time. A quorum that has returned unseen has made the logs longer.
 	withoutQuorum time.Time
@@ -89,7 +91,9 @@ func (r safety) unlistedFor() time.Duration {
 func (r safety) facts() replacing.Safety {
 	f := replacing.Safety{Request: r.request(), WasRepeated: r.memory.safety.wasRepeated}
 	if r.chosen != nil && f.Request != replacing.NoRequest && f.Request != replacing.VoidRequest {
-		f.Age = r.State.Clock.Since(r.Out.Status.SnapshotRequest.Since.Time)
+		if since := r.Out.Status.SnapshotRequest.Since.Time; since.Equal(r.memory.safety.requested) {
+			f.Age = r.State.Clock.Since(since)
+		}
 		f.Answer, f.Why = answerOf(r.State, f.Request, r.chosen.Backup)
 	}
 	return f
@@ -140,7 +144,9 @@ func judgeSnapshot(s *state.Observed, kind replacing.Request, taken v1alpha1.Sna
 }
 
 func (r safety) newRequest(kind replacing.Request) *v1alpha1.SnapshotRequest {
-	return &v1alpha1.SnapshotRequest{Before: r.encode(kind), Since: r.State.Now(), UndoOf: r.operation.Name, InParts: kind == replacing.FirstPart}
+	now := r.State.Now()
+	r.memory.safety.requested = now.Time
+	return &v1alpha1.SnapshotRequest{Before: r.encode(kind), Since: now, UndoOf: r.operation.Name, InParts: kind == replacing.FirstPart}
 }
 
 // record writes the request at once, so that the backup does not wait for the rest of this reconcile.
