@@ -34,7 +34,7 @@ func skippedDuring(t *testing.T, holder string) (skipped []string) {
 func TestStepsAreHeldUnlessExempt(t *testing.T) {
 	for holder, want := range map[string][]string{
 		"nobody":                 nil,
-		"recover":                {"snapshot before change", "start downgrade", "scale in", "replace terminating", "repair", "replace small volumes", "a new step"},
+		"replace cluster":        {"snapshot before change", "start downgrade", "scale in", "replace terminating", "repair", "replace small volumes", "a new step"},
 		"snapshot before change": {"start downgrade", "scale in", "replace terminating", "repair", "replace small volumes", "a new step"},
 		"hold hibernation":       {"replace terminating", "repair", "replace small volumes", "a new step"},
 	} {

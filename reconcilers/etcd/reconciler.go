@@ -110,8 +110,8 @@ func (f *features) steps() []holdableStep {
 		step("check Secrets", f.holdUnsafeSecrets),                        // Later steps would give them to pods.
 
 		// Recover. While the cluster is being replaced, no later step runs.
-		step("recover", f.recovery.Recover),               // It decides which data is needed.
-		step("keep volumes", f.keepVolumes).despiteHold(), // Needed data is safe before pods stop.
+		step("replace cluster", f.recovery.ReplaceCluster), // It decides which data is needed.
+		step("keep volumes", f.keepVolumes).despiteHold(),  // Needed data is safe before pods stop.
 
 		// Hold back changes that the cluster is not ready for.
 		step("hold minor change", f.upgrade.HoldMinorChange).despiteHold(),      // An unhealthy cluster keeps its release.
@@ -188,7 +188,7 @@ func (f *features) pausedSteps() cycle.Steps {
 		{"read CAs", f.observe.ReadTrustedCAs},
 		{"read members", f.observe.ReadMembers},
 		{"record disks", f.volumes.RecordDisks},
-		{"recover", f.recovery.Recover}, // It refuses operations, so that none starts by surprise later.
+		{"replace cluster", f.recovery.ReplaceCluster}, // It refuses operations, so that none starts by surprise later.
 		{"retain volumes", f.volumes.RetainVolumes},
 		{"compare data", f.integrity.CompareData},
 	}

@@ -42,7 +42,7 @@ var strandings = map[string]func(*testing.T) (*life, *v1alpha1.EtcdOperation){
 		l.strandWhileStopped()
 		return l, op
 	},
-	"a learner in a scale-out": func(t *testing.T) (*life, *v1alpha1.EtcdOperation) {
+	"a learner in a scale-out": func(t *testing.T) (*life, *v1alpha1.EtcdOperation) { //nolint:unparam // The other cases have an operation.
 		l := settledLife(t, 1)
 		l.mustChange(newGate(t), edits.Replicas(3))
 		l.passUntil("a learner", func() bool { return l.seat(1) != nil })

@@ -79,9 +79,9 @@ type Reconciler struct {
 	hasDecided bool
 }
 
-// Recover continues what an EtcdOperation or spec.etcd.restoreFrom asks for, and ends what is no longer asked
+// ReplaceCluster continues what an EtcdOperation or spec.etcd.restoreFrom asks for, and ends what is no longer asked
 // for. While the cluster is being replaced, no later step runs, because that would start the old members.
-func (r *Reconciler) Recover(ctx context.Context) error {
+func (r *Reconciler) ReplaceCluster(ctx context.Context) error {
 	facts := &replacing.Facts{}
 	if err := r.run(ctx, facts); err != nil {
 		return err
@@ -94,7 +94,7 @@ func (r *Reconciler) Recover(ctx context.Context) error {
 	return nil
 }
 
-// RefuseOperations takes the place of Recover while no operation can go on.
+// RefuseOperations takes the place of ReplaceCluster while no operation can go on.
 func (r *Reconciler) RefuseOperations(ctx context.Context, why string) error {
 	return r.run(ctx, refused(why))
 }
@@ -203,7 +203,7 @@ func (r *Reconciler) findJob(ctx context.Context) (j *job, others []*v1alpha1.Et
 		if j.operation.Spec.Restore != nil {
 			j.kind = replacing.Restore
 		}
-		others = slices.Delete(others, current, current+1)
+		others = slices.Concat(others[:current], others[current+1:])
 	}
 	if recorded != nil {
 		j.source.Snapshot = cmp.Or(j.source.Snapshot, recorded.Snapshot)
