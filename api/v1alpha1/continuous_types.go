@@ -97,8 +97,9 @@ type RestoreTarget struct {
 	Revision int64 `json:"revision,omitempty"`
 
 	// latest selects the newest state in the object store, whether it is in a
-	// snapshot or in recorded changes. It is refused if that state is the safety
-	// snapshot of a restore that may have happened, unless baseSnapshot is set.
+	// snapshot or in recorded changes. Unless baseSnapshot is set, it is refused if
+	// that state is the safety snapshot of a restore that may have happened, or is
+	// of a recreated Etcd that lacks its predecessor's data.
 	// +optional
 	Latest bool `json:"latest,omitempty"`
 
@@ -140,6 +141,12 @@ type ResolvedTarget struct {
 	// built it.
 	// +optional
 	Snapshot SnapshotName `json:"snapshot,omitempty"`
+
+	// unknownLeases is the number of leases whose lifetime was not recorded. They
+	// get the longest lifetime that is known for the cluster, and at least an hour.
+	// +optional
+	// +kubebuilder:validation:Minimum=0
+	UnknownLeases int64 `json:"unknownLeases,omitempty"`
 }
 
 // String returns a phrase such as "revision 48100 (2030-01-02T15:04:05Z)".

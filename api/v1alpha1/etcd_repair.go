@@ -114,7 +114,8 @@ type KeptVolume struct {
 
 // AbsentNode is a member whose volume is tied to a Node that does not exist.
 type AbsentNode struct {
-	// id is the member's ID.
+	// id is the member's ID. A member that never joined has a hash of its PVC's
+	// UID instead.
 	// +required
 	ID HexID `json:"id"`
 
@@ -142,7 +143,8 @@ type MemberRepair struct {
 	// +kubebuilder:validation:MaxLength=63
 	Member string `json:"member"`
 
-	// id is the member's ID before the repair.
+	// id is the member's ID before the repair. A member that never joined has a
+	// hash of its PVC's UID instead.
 	// +required
 	ID HexID `json:"id"`
 

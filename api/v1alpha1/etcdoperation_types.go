@@ -113,6 +113,13 @@ type SnapshotChoice struct {
 	// +optional
 	WithoutUndo bool `json:"withoutUndo,omitempty"`
 
+	// allowDisablingAuthentication allows restoring data that has authentication
+	// disabled into a cluster that has it enabled. Any client that can connect
+	// can then read and write every key. It has no effect with spec.etcd.auth,
+	// which a restore always follows. Defaults to false.
+	// +optional
+	AllowDisablingAuthentication bool `json:"allowDisablingAuthentication,omitempty"`
+
 	// writeStopDeadlineSeconds limits how long a serving cluster accepts no writes
 	// before the new cluster is committed. If it passes, the operation is paused
 	// and the old cluster serves again. The default is 5 minutes, plus 2 minutes

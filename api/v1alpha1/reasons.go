@@ -334,6 +334,11 @@ const (
 	// EventPermissionsUnchecked means that a restore has stopped the writes of etcd 3.5, which then
 	// does not check who changes users and roles.
 	EventPermissionsUnchecked = "PermissionsUnchecked"
+	// EventRestoreDisablesAuthentication means that a restore replaces a cluster that required
+	// authentication with data that does not.
+	EventRestoreDisablesAuthentication = "RestoreDisablesAuthentication"
+	// EventLeaseLifetimesUnknown means that a restore gives some leases a default lifetime.
+	EventLeaseLifetimesUnknown = "LeaseLifetimesUnknown"
 )
 
 // Reasons of maintenance events of an Etcd.

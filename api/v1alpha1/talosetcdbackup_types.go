@@ -164,6 +164,31 @@ type TalosEtcdBackupStatus struct {
 	// is set only during a restore.
 	// +optional
 	Safety *SafetyStatus `json:"safety,omitempty"`
+	// earlierEtcds lists the deleted Etcds of the same name whose data is still in
+	// the object store, newest first, at most 10.
+	// +optional
+	// +listType=atomic
+	// +kubebuilder:validation:MaxItems=10
+	EarlierEtcds []EarlierEtcd `json:"earlierEtcds,omitempty"`
+}
+
+// EarlierEtcd describes the last state of a deleted Etcd in the object store.
+type EarlierEtcd struct {
+	// snapshot is the snapshot that the state is built from.
+	// +required
+	Snapshot SnapshotName `json:"snapshot"`
+	// time is when the Etcd had that state.
+	// +required
+	Time metav1.Time `json:"time"`
+	// revision is the etcd revision of that state.
+	// +required
+	// +kubebuilder:validation:Minimum=0
+	Revision int64 `json:"revision"`
+	// restoreCommand shows the plan of a restore of that state into the current
+	// Etcd.
+	// +optional
+	// +kubebuilder:validation:MaxLength=1024
+	RestoreCommand string `json:"restoreCommand,omitempty"`
 }
 
 // SafetyStatus answers an Etcd's status.snapshotRequest that has inParts set.
@@ -254,6 +279,14 @@ type Snapshot struct {
 	// snapshot was taken. The snapshot has one member's data, which may be wrong.
 	// +optional
 	DataDisputed bool `json:"dataDisputed,omitempty"`
+	// ofEarlierEtcd is true if the snapshot was taken of a deleted Etcd of the
+	// same name.
+	// +optional
+	OfEarlierEtcd bool `json:"ofEarlierEtcd,omitempty"`
+	// authenticationEnabled is true if the snapshot's metadata says that etcd
+	// required authentication. Older versions of Quorate did not record that.
+	// +optional
+	AuthenticationEnabled bool `json:"authenticationEnabled,omitempty"`
 	// signed is true if the snapshot's metadata is signed with a key derived
 	// from the secrets bundle or the backup's identity. Older versions of
 	// Quorate did not sign snapshots.
