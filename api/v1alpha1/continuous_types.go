@@ -147,6 +147,12 @@ type ResolvedTarget struct {
 	// +optional
 	// +kubebuilder:validation:Minimum=0
 	UnknownLeases int64 `json:"unknownLeases,omitempty"`
+
+	// warning says why the result may differ from what the cluster had, as when
+	// its users were changed close to the target.
+	// +optional
+	// +kubebuilder:validation:MaxLength=2048
+	Warning string `json:"warning,omitempty"`
 }
 
 // String returns a phrase such as "revision 48100 (2030-01-02T15:04:05Z)".

@@ -110,8 +110,9 @@ type EtcdStatus struct {
 	Trusted string `json:"trusted,omitempty"`
 
 	// authenticationEnabled is true once the controller has found or made etcd's
-	// authentication enabled. It is set only with spec.etcd.auth or spec.etcd.tls.
-	// A new or restored cluster with spec.etcd.auth starts that way.
+	// authentication enabled. Without spec.etcd.auth or spec.etcd.tls, only a
+	// restore finds that out. A new or restored cluster with spec.etcd.auth starts
+	// that way.
 	// +optional
 	AuthenticationEnabled bool `json:"authenticationEnabled,omitempty"`
 

@@ -378,6 +378,43 @@ spec:
                     format: date-time
                     type: string
                 type: object
+              earlierEtcds:
+                description: |-
+                  earlierEtcds lists the deleted Etcds of the same name whose data is still in
+                  the object store, newest first, at most 10.
+                items:
+                  description: EarlierEtcd describes the last state of a deleted Etcd
+                    in the object store.
+                  properties:
+                    restoreCommand:
+                      description: |-
+                        restoreCommand shows the plan of a restore of that state into the current
+                        Etcd.
+                      maxLength: 1024
+                      type: string
+                    revision:
+                      description: revision is the etcd revision of that state.
+                      format: int64
+                      minimum: 0
+                      type: integer
+                    snapshot:
+                      description: snapshot is the snapshot that the state is built
+                        from.
+                      maxLength: 63
+                      pattern: ^etcd-[0-9]{8}T[0-9]{6}Z\.snapshot\.age$
+                      type: string
+                    time:
+                      description: time is when the Etcd had that state.
+                      format: date-time
+                      type: string
+                  required:
+                  - revision
+                  - snapshot
+                  - time
+                  type: object
+                maxItems: 10
+                type: array
+                x-kubernetes-list-type: atomic
               observedBackupRequest:
                 description: |-
                   observedBackupRequest is the last value of the
@@ -404,6 +441,11 @@ spec:
                         additional is true if the snapshot was taken only for the continuous
                         backup. It does not count towards the retention, and is deleted when the
                         window no longer needs it.
+                      type: boolean
+                    authenticationEnabled:
+                      description: |-
+                        authenticationEnabled is true if the snapshot's metadata says that etcd
+                        required authentication. Older versions of Quorate did not record that.
                       type: boolean
                     dataDisputed:
                       description: |-
@@ -448,6 +490,11 @@ spec:
                       maxLength: 63
                       minLength: 1
                       type: string
+                    ofEarlierEtcd:
+                      description: |-
+                        ofEarlierEtcd is true if the snapshot was taken of a deleted Etcd of the
+                        same name.
+                      type: boolean
                     oldestRevision:
                       description: |-
                         oldestRevision is the earliest revision that the snapshot's history has.
@@ -545,6 +592,11 @@ spec:
                         backup. It does not count towards the retention, and is deleted when the
                         window no longer needs it.
                       type: boolean
+                    authenticationEnabled:
+                      description: |-
+                        authenticationEnabled is true if the snapshot's metadata says that etcd
+                        required authentication. Older versions of Quorate did not record that.
+                      type: boolean
                     dataDisputed:
                       description: |-
                         dataDisputed is true if the Etcd's members had different data when the
@@ -588,6 +640,11 @@ spec:
                       maxLength: 63
                       minLength: 1
                       type: string
+                    ofEarlierEtcd:
+                      description: |-
+                        ofEarlierEtcd is true if the snapshot was taken of a deleted Etcd of the
+                        same name.
+                      type: boolean
                     oldestRevision:
                       description: |-
                         oldestRevision is the earliest revision that the snapshot's history has.

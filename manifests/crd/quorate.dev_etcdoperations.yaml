@@ -118,6 +118,13 @@ spec:
                 description: restore selects the snapshot to restore. Set it only
                   if kind is restore.
                 properties:
+                  allowDisablingAuthentication:
+                    description: |-
+                      allowDisablingAuthentication allows restoring data that has authentication
+                      disabled into a cluster that has it enabled. Any client that can connect
+                      can then read and write every key. It has no effect with spec.etcd.auth,
+                      which a restore always follows. Defaults to false.
+                    type: boolean
                   backupRef:
                     description: backupRef names an EtcdBackup of the same Etcd.
                     properties:
@@ -152,8 +159,9 @@ spec:
                       latest:
                         description: |-
                           latest selects the newest state in the object store, whether it is in a
-                          snapshot or in recorded changes. It is refused if that state is the safety
-                          snapshot of a restore that may have happened, unless baseSnapshot is set.
+                          snapshot or in recorded changes. Unless baseSnapshot is set, it is refused if
+                          that state is the safety snapshot of a restore that may have happened, or is
+                          of a recreated Etcd that lacks its predecessor's data.
                         type: boolean
                       revision:
                         description: |-
@@ -271,8 +279,9 @@ spec:
                       latest:
                         description: |-
                           latest selects the newest state in the object store, whether it is in a
-                          snapshot or in recorded changes. It is refused if that state is the safety
-                          snapshot of a restore that may have happened, unless baseSnapshot is set.
+                          snapshot or in recorded changes. Unless baseSnapshot is set, it is refused if
+                          that state is the safety snapshot of a restore that may have happened, or is
+                          of a recreated Etcd that lacks its predecessor's data.
                         type: boolean
                       revision:
                         description: |-
@@ -547,6 +556,19 @@ spec:
                       time is when the cluster had that revision. It is unset for a revision
                       from the history inside a snapshot, because etcd stores no times.
                     format: date-time
+                    type: string
+                  unknownLeases:
+                    description: |-
+                      unknownLeases is the number of leases whose lifetime was not recorded. They
+                      get the longest lifetime that is known for the cluster, and at least an hour.
+                    format: int64
+                    minimum: 0
+                    type: integer
+                  warning:
+                    description: |-
+                      warning says why the result may differ from what the cluster had, as when
+                      its users were changed close to the target.
+                    maxLength: 2048
                     type: string
                 required:
                 - baseSnapshot

@@ -654,8 +654,9 @@ spec:
                           latest:
                             description: |-
                               latest selects the newest state in the object store, whether it is in a
-                              snapshot or in recorded changes. It is refused if that state is the safety
-                              snapshot of a restore that may have happened, unless baseSnapshot is set.
+                              snapshot or in recorded changes. Unless baseSnapshot is set, it is refused if
+                              that state is the safety snapshot of a restore that may have happened, or is
+                              of a recreated Etcd that lacks its predecessor's data.
                             type: boolean
                           revision:
                             description: |-
@@ -1473,8 +1474,9 @@ spec:
               authenticationEnabled:
                 description: |-
                   authenticationEnabled is true once the controller has found or made etcd's
-                  authentication enabled. It is set only with spec.etcd.auth or spec.etcd.tls.
-                  A new or restored cluster with spec.etcd.auth starts that way.
+                  authentication enabled. Without spec.etcd.auth or spec.etcd.tls, only a
+                  restore finds that out. A new or restored cluster with spec.etcd.auth starts
+                  that way.
                 type: boolean
               autoCompaction:
                 description: |-
@@ -2207,7 +2209,9 @@ spec:
                         a Node that does not exist.
                       properties:
                         id:
-                          description: id is the member's ID.
+                          description: |-
+                            id is the member's ID. A member that never joined has a hash of its PVC's
+                            UID instead.
                           maxLength: 16
                           minLength: 1
                           pattern: ^[1-9a-f][0-9a-f]*$
@@ -2297,7 +2301,9 @@ spec:
                           format: date-time
                           type: string
                         id:
-                          description: id is the member's ID before the repair.
+                          description: |-
+                            id is the member's ID before the repair. A member that never joined has a
+                            hash of its PVC's UID instead.
                           maxLength: 16
                           minLength: 1
                           pattern: ^[1-9a-f][0-9a-f]*$

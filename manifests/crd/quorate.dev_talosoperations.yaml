@@ -159,8 +159,9 @@ spec:
                       latest:
                         description: |-
                           latest selects the newest state in the object store, whether it is in a
-                          snapshot or in recorded changes. It is refused if that state is the safety
-                          snapshot of a restore that may have happened, unless baseSnapshot is set.
+                          snapshot or in recorded changes. Unless baseSnapshot is set, it is refused if
+                          that state is the safety snapshot of a restore that may have happened, or is
+                          of a recreated Etcd that lacks its predecessor's data.
                         type: boolean
                       revision:
                         description: |-
