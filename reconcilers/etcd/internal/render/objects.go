@@ -161,6 +161,9 @@ func SeedPod(p Params, job seed.Job, pvc, identity string) *corev1.Pod {
 	pod.Labels[LabelName] = "etcd-seed"
 	pod.Spec.InitContainers, pod.Spec.Containers, pod.Spec.Volumes = nil, []corev1.Container{run}, volumes
 	pod.Spec.RestartPolicy = corev1.RestartPolicyOnFailure
+	// The members start as soon as the container has exited, while the pod may still exist. The scheduler of
+	// Kubernetes 1.34 does not retry a pod for five minutes if another pod's anti-affinity has rejected it.
+	pod.Spec.Affinity.PodAntiAffinity = nil
 	return pod
 }
 
@@ -170,7 +173,7 @@ func SeedPod(p Params, job seed.Job, pvc, identity string) *corev1.Pod {
 func StoreCheckPod(p Params, link store.Link, identity string) *corev1.Pod {
 	pod := SeedPod(p, seed.Job{Snapshot: &seed.Snapshot{Link: link}, CheckOnly: true}, "", identity)
 	pod.Name = p.StoreCheckPod()
-	pod.Spec.Affinity.PodAntiAffinity, pod.Spec.TopologySpreadConstraints = nil, nil
+	pod.Spec.TopologySpreadConstraints = nil
 	pod.Spec.Containers[0].Resources = agentResources(p.podSettings())
 	pod.Spec.TerminationGracePeriodSeconds = new(int64(1)) // An injected sidecar must not hold on to quota that the seed pod needs.
 	pod.Spec.Volumes, pod.Spec.Containers[0].VolumeMounts = pod.Spec.Volumes[1:], pod.Spec.Containers[0].VolumeMounts[1:]

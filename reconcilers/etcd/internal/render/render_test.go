@@ -14,6 +14,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/member/seed"
 )
 
 func templateOf(e *v1alpha1.Etcd) corev1.PodSpec {
@@ -188,5 +189,12 @@ func TestPodAnnotations(t *testing.T) {
 	}
 	if got := strings.Split(template.Annotations[evictableVolumesAnnotation], ","); !slices.Equal(got, append(want, "mesh")) {
 		t.Errorf("the evictable volumes are %q, want %q and the user's", got, want)
+	}
+}
+
+func TestSeedPodKeepsNoMemberOffItsNode(t *testing.T) {
+	pod := SeedPod(Params{Names: Names{&v1alpha1.Etcd{}}}, seed.Job{}, "data-orders-0", "")
+	if got := pod.Spec.Affinity.PodAntiAffinity; got != nil {
+		t.Errorf("got the anti-affinity %v, want none", got)
 	}
 }
