@@ -65,7 +65,7 @@ type Request struct {
 type Memory struct {
 	operation types.UID
 	result    Result
-	// link is kept, because another one would have to reach the agent anew.
+	// link is kept, because another one would have to reach the agent again.
 	link      store.Link
 	checkedAt time.Time
 	waited    time.Duration
