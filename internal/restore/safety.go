@@ -183,7 +183,7 @@ func (s *SafetySnapshots) Supersede(ctx context.Context, earlier, name string) e
 }
 
 func (s *SafetySnapshots) markIncomplete(ctx context.Context, base snapshot.Meta) error {
-	base.ForRecording, base.Request = true, changes.FirstPartRequest+base.UndoOf
+	base.MarkFirstPart(base.UndoOf)
 	base.UndoOf = fmt.Sprintf("%.*s%s", maxUndoOf-len(incompleteSuffix), base.UndoOf, incompleteSuffix)
 	data, err := base.Sign(s.Key)
 	if err == nil {

@@ -62,6 +62,8 @@ type Meta struct {
 	AuthRevision   uint64 `json:"authRevision,omitempty"`
 	// AuthEnabled is set if etcd required authentication. Older versions did not write it.
 	AuthEnabled bool `json:"authEnabled,omitempty"`
+	// LongestLease is the longest granted lifetime among its leases, in seconds. Older versions did not write it.
+	LongestLease int64 `json:"longestLease,omitempty"`
 	// Derived is set if the snapshot was built from another one. Time is then when it was built.
 	Derived *Derived `json:"derived,omitempty"`
 	// InParts is set for a safety snapshot that has no object yet. changes.Archive can open it. It is never stored.
@@ -78,6 +80,9 @@ type Derived struct {
 	Token string `json:"token,omitempty"`
 	// Time is when the cluster had this state, if that is known.
 	Time time.Time `json:"time,omitzero"`
+	// UnknownLeases counts the leases whose lifetime the store lacked. They got UnknownLeaseTTL seconds.
+	UnknownLeases   int64 `json:"unknownLeases,omitempty"`
+	UnknownLeaseTTL int64 `json:"unknownLeaseTTL,omitempty"`
 }
 
 // Quorum tells whether a snapshot had all that etcd had acknowledged.

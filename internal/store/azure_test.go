@@ -127,7 +127,7 @@ func TestAzureOddResponses(t *testing.T) {
 		{name: "a web server", status: 200, body: "<html></html>", requests: 1, is: store.ErrSettings},
 		{name: "no body", status: 200, requests: 1, is: store.ErrSettings},
 		{name: "an empty entry", status: 200, body: `<R><Blobs><Blob><Name Encoded="true"/><Metadata>x</Metadata></Blob></Blobs></R>`, requests: 1, is: store.ErrSettings},
-		{name: "endless pages", status: 200, body: "<R><Blobs/><NextMarker>more</NextMarker></R>", requests: 200, is: store.ErrSettings},
+		{name: "endless pages", status: 200, body: "<R><Blobs/><NextMarker>more</NextMarker></R>", requests: 1000, is: store.ErrSettings},
 		{name: "a huge page", status: 200, body: strings.Repeat(" ", 2<<20), requests: 4, is: store.ErrUnreachable},
 		{name: "a bare 404", status: 404, requests: 1, is: store.ErrSettings},
 		{name: "a container in the endpoint", status: 400, code: "InvalidUri", requests: 1, is: store.ErrSettings},

@@ -12,10 +12,12 @@ import (
 	"github.com/quorate/quorate/internal/base/pause"
 )
 
-// Bounds on lists: a page of so many objects fits maxText, and maxPages of them have more
-// than anybody keeps snapshots.
 const (
+	// A page of pageSize objects fits maxText.
 	pageSize = 500
+	// maxIdlePages bounds the pages in a row that bring no new object. Azure sends empty pages where many blobs were deleted.
+	maxIdlePages = 1_000
+	// maxPages bounds a list of incomplete uploads.
 	maxPages = 200
 	// maxVersion bounds an ETag, in bytes: callers keep one for each object.
 	maxVersion = 128
@@ -25,14 +27,14 @@ const (
 var errNoLength = errors.New("the store did not report the object's size")
 
 // errEndless: a store gives one page after the other.
-var errEndless = fmt.Errorf("%w: the listing has more than %d objects", ErrSettings, pageSize*maxPages)
+var errEndless = fmt.Errorf("%w: the listing has %d pages in a row without a new object", ErrSettings, maxIdlePages)
 
-// listPages yields the objects of one page after the other, within the bounds on lists.
+// listPages yields the objects of one page after the other. Their number has no limit, so the caller bounds what it keeps, and the time.
 func listPages(more func() bool, next func() ([]Info, error)) iter.Seq2[Info, error] {
 	return func(yield func(Info, error) bool) {
-		listed := 0
-		for n := 0; more(); n++ {
-			if n == maxPages || listed >= pageSize*maxPages {
+		idle, last := 0, ""
+		for more() {
+			if idle == maxIdlePages {
 				yield(Info{}, fmt.Errorf("list objects: %w", errEndless))
 				return
 			}
@@ -41,15 +43,23 @@ func listPages(more func() bool, next func() ([]Info, error)) iter.Seq2[Info, er
 				yield(Info{}, fmt.Errorf("list objects: %w", err))
 				return
 			}
-			listed += len(page)
+			idle++
+			lastBefore := last
 			for _, info := range page {
 				if len(info.Version) > maxVersion {
 					yield(Info{}, fmt.Errorf("list objects: %w: %w: an ETag has more than %d bytes", ErrSettings, dial.ErrTooLong, maxVersion))
 					return
 				}
-				if checkName(info.Name) == nil && !yield(info, nil) {
+				if checkName(info.Name) != nil {
+					continue
+				}
+				if !yield(info, nil) {
 					return
 				}
+				last = info.Name
+			}
+			if last != lastBefore {
+				idle = 0
 			}
 		}
 	}

@@ -8,7 +8,6 @@ import (
 	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/base/progress"
 	"github.com/quorate/quorate/internal/snapshot"
-	"github.com/quorate/quorate/internal/snapshot/changes"
 	"github.com/quorate/quorate/internal/snapshot/stored"
 )
 
@@ -125,7 +124,7 @@ func (c *backupCycle) takeSnapshot(ctx context.Context) (snapshot.Meta, error) {
 		KeyFingerprint: c.keys.Key.Fingerprint(), Quorate: c.Version, UndoOf: c.undoOf, Request: c.requested, ForRecording: c.forRecording,
 	}
 	if c.firstPartOf != "" {
-		meta.Request = changes.FirstPartRequest + c.firstPartOf
+		meta.MarkFirstPart(c.firstPartOf)
 	}
 	from, err := c.subject.sources(ctx, &meta)
 	if err != nil {

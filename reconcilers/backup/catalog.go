@@ -1,7 +1,9 @@
 package backup
 
 import (
+	"cmp"
 	"errors"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -11,6 +13,7 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/changes"
+	"github.com/quorate/quorate/internal/snapshot/stored"
 	"github.com/quorate/quorate/internal/store"
 )
 
@@ -60,25 +63,18 @@ type Entry struct {
 	MetaSum    string
 }
 
+// isAdditional reports whether a snapshot stays only for as long as recorded changes need it.
+func (e Entry) isAdditional() bool { return e.Kind().IsTaken() && !e.Kind().CountsForRetention() }
+
+// isOfRestore reports whether a restore took the snapshot.
+func (e Entry) isOfRestore() bool {
+	return e.Kind() == snapshot.KindSafety || e.Kind() == snapshot.KindFirstPart
+}
+
 // Unproved is a snapshot for which nobody vouches, and why.
 type Unproved struct {
 	Name string
 	Why  error
-}
-
-// beside is what came of the object beside a snapshot.
-type beside struct {
-	object store.Info
-	// foreign: it is of another cluster, or of a newer Quorate. doubt is why it is not to be
-	// believed. There is a meta where neither is, and a sum of it where it is not signed.
-	foreign bool
-	doubt   error
-	meta    snapshot.Meta
-	// imported is set for an Etcd's snapshot that came from a file.
-	imported bool
-	sum      string
-	// weight estimates the memory that meta and doubt take, in bytes.
-	weight int64
 }
 
 // owner is the cluster whose snapshots are looked for. Two of one name are told apart by
@@ -98,62 +94,46 @@ func (o owner) String() string {
 	return strings.Join(append([]string{o.namespace, o.cluster, o.id}, o.key.Fingerprints()...), "/")
 }
 
-// judge tells what lies beside the snapshot of a name: pure. signedBefore: an older one is
-// signed.
-func (o owner) judge(data []byte, name string, signedBefore bool) (b beside) {
-	m, err := snapshot.DecodeMeta(data)
-	switch {
-	case err == nil && o.hasImported(m, data, name):
-		return beside{meta: m, imported: m.Derived == nil}
-	case errors.Is(err, snapshot.ErrNewerMeta) || err == nil && o.foreign(m):
-		return beside{foreign: true}
-	case err == nil && m.Name != name:
-		err = errOther
-	case err == nil && o.key != nil:
-		err = o.key.Vouch(m, data, name, o.known, signedBefore)
+// manages is changes.Owner.Manages, except that a Talos cluster without an ID stands for any of its name.
+func (o owner) manages(m snapshot.Meta) bool {
+	of := changes.Owner{Namespace: o.namespace, Cluster: o.cluster, TalosClusterID: o.id}
+	if !o.etcd {
+		of.TalosClusterID = cmp.Or(o.id, m.TalosClusterID, "unknown")
 	}
-	if err != nil {
-		return beside{doubt: err}
-	}
-	if m.Signature == "" {
-		b.sum = snapshot.SumOf(data)
-	}
-	b.meta = m
-	return b
+	return of.Manages(m)
 }
 
-// Why nobody vouches for a snapshot, besides what package snapshot says.
-var (
-	errOther   = errors.New("the metadata describes a different snapshot")
-	errResized = errors.New("the snapshot's size does not match its metadata")
-)
+func (o owner) reader(s store.Store, cached map[string]stored.Description) stored.Reader {
+	return stored.Reader{Store: s, Key: o.key, Known: o.known, Owns: o.manages, MaxWeight: maxCatalog, Cached: cached}
+}
 
-// arrange sorts objects by what they are: pure. metas are by the snapshot's name.
-func arrange(objects []store.Info, metas map[string]beside) (c Catalog) {
-	for _, o := range objects {
-		if _, ok := snapshot.ParseName(o.Name); !ok {
-			continue
-		}
-		b, ok := metas[o.Name]
+var errResized = errors.New("the snapshot's size does not match its metadata")
+
+// arrange pairs the snapshots' objects with their metadata. metas are by the snapshot's name.
+func (o owner) arrange(objects []store.Info, metas map[string]stored.Description) (c Catalog) {
+	metas = maps.Clone(metas)
+	isImported := func(m snapshot.Meta) bool { return o.etcd && m.Kind() == snapshot.KindImported }
+	for _, object := range objects {
+		b, ok := metas[object.Name]
 		switch {
 		case !ok:
-			c.Partial = append(c.Partial, o)
-		case b.foreign:
-			c.Foreign = append(c.Foreign, o.Name)
-		case b.doubt != nil:
-			c.Unproved = append(c.Unproved, Unproved{o.Name, b.doubt})
-		case b.meta.Size != o.Size:
-			c.Unproved = append(c.Unproved, Unproved{o.Name, errResized})
-		case b.imported || b.meta.Derived != nil:
-			c.NotTaken = append(c.NotTaken, Entry{Meta: b.meta, MetaObject: b.object, MetaSum: b.sum})
+			c.Partial = append(c.Partial, object)
+		case b.IsForeign:
+			c.Foreign = append(c.Foreign, object.Name)
+		case b.Doubt != nil:
+			c.Unproved = append(c.Unproved, Unproved{object.Name, b.Doubt})
+		case b.Meta.Size != object.Size:
+			c.Unproved = append(c.Unproved, Unproved{object.Name, errResized})
+		case isImported(b.Meta) || b.Meta.Kind() == snapshot.KindDerived:
+			c.NotTaken = append(c.NotTaken, Entry{Meta: b.Meta, MetaObject: b.Object, MetaSum: b.Sum})
 		default:
-			c.Whole = append(c.Whole, Entry{Meta: b.meta, MetaObject: b.object, MetaSum: b.sum})
+			c.Whole = append(c.Whole, Entry{Meta: b.Meta, MetaObject: b.Object, MetaSum: b.Sum})
 		}
-		delete(metas, o.Name)
+		delete(metas, object.Name)
 	}
 	for _, b := range metas { // their snapshots are gone
-		if !b.foreign && !b.imported && b.doubt == nil {
-			c.Partial = append(c.Partial, b.object)
+		if b.IsTrusted() && !isImported(b.Meta) {
+			c.Partial = append(c.Partial, b.Object)
 		}
 	}
 	slices.SortFunc(c.Whole, newestFirst)
@@ -168,17 +148,6 @@ func newestFirst(a, b Entry) int { return strings.Compare(b.Name, a.Name) }
 func (c *Catalog) add(e Entry) {
 	c.Whole = append(c.Whole, e)
 	slices.SortFunc(c.Whole, newestFirst)
-}
-
-func (o owner) foreign(m snapshot.Meta) bool {
-	id := m.TalosClusterID
-	return o.etcd != (m.EtcdUID != "") || m.Namespace != o.namespace || m.Cluster != o.cluster || id != "" && o.id != "" && id != o.id
-}
-
-// hasImported reports whether a snapshot was imported for this Etcd, or derived from such a one. Only
-// the signature ties it to the Etcd.
-func (o owner) hasImported(m snapshot.Meta, data []byte, name string) bool {
-	return o.etcd && m.IsImported() && m.Namespace == o.namespace && m.Cluster == o.cluster && m.Name == name && o.key != nil && o.key.CheckMeta(data, name) == nil
 }
 
 // snapshots is status.snapshots. Imported and derived snapshots are not marked in it but left out, because older
@@ -204,11 +173,16 @@ func (c Catalog) others() []Entry {
 func listOf(entries []Entry, notTaken bool) (out []v1alpha1.Snapshot) {
 	for _, e := range entries[:min(len(entries), maxListed)] {
 		s := v1alpha1.Snapshot{Name: e.Name, Time: metav1.NewTime(e.Time), Size: e.Size, Revision: e.Revision, UndoOf: e.UndoOf, InParts: e.InParts, WithoutQuorum: e.WithoutQuorum(), DataDisputed: e.DataDisputed, Signed: e.Signature != "", MetadataSum: e.MetaSum}
-		s.Additional = e.ForRecording && !notTaken
-		if s.OldestRevision = e.OldestRevision; e.Derived != nil {
+		s.OldestRevision, s.AuthenticationEnabled = e.OldestRevision, e.AuthEnabled
+		switch kind := e.Kind(); {
+		case kind == snapshot.KindDerived:
 			s.DerivedFrom = e.Derived.From
-		} else if notTaken {
-			s.Imported, s.FirstPart = e.IsImported(), !e.IsImported()
+		case !notTaken:
+			s.Additional = kind == snapshot.KindRecordingBase
+		case kind == snapshot.KindImported:
+			s.Imported = true
+		default:
+			s.FirstPart = true
 		}
 		if e.Verified != nil {
 			at := metav1.NewTime(e.Verified.At)
@@ -230,9 +204,9 @@ func (c Catalog) surplus(retention int, now time.Time) (out []Entry) {
 	for i, e := range c.Whole {
 		switch {
 		case c.leadsBack(i, now), e.ahead(now):
-		case e.ForRecording && i != proved && i != fresh: // Its recording pins it for as long as it is needed.
+		case e.isAdditional() && i != proved && i != fresh: // Its recording pins it for as long as it is needed.
 			out = append(out, e)
-		case e.ForRecording:
+		case e.isAdditional():
 		case e.DataDisputed && kept < retention: // Its data may be wrong, so it pushes out no other snapshot.
 		case kept < retention || i == proved || i == fresh:
 			kept++
@@ -247,7 +221,7 @@ func (c Catalog) surplus(retention int, now time.Time) (out []Entry) {
 // the only copy, and a restoreFrom anywhere may name it.
 func (c Catalog) expired(now time.Time) (out []Entry) {
 	for _, e := range c.NotTaken {
-		if e.Derived != nil && now.Sub(e.Time) >= undoAge {
+		if e.Kind() == snapshot.KindDerived && now.Sub(e.Time) >= undoAge {
 			out = append(out, e)
 		}
 	}
@@ -303,7 +277,7 @@ func (c Catalog) newest(now time.Time) *Entry {
 func (c Catalog) latest(now time.Time) time.Time {
 	for _, e := range c.Whole {
 		switch {
-		case e.UndoOf != "" || e.ahead(now) || isFirstPart(e.Meta):
+		case e.isOfRestore() || e.ahead(now):
 		case e.Time.After(now):
 			return now
 		default:

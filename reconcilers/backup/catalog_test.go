@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/internal/snapshot/stored"
 	"github.com/quorate/quorate/internal/store"
 )
 
@@ -67,13 +68,13 @@ func TestSurplus(t *testing.T) {
 // covers: C-4
 func TestListIsBounded(t *testing.T) {
 	var objects []store.Info
-	metas := map[string]beside{}
+	metas := map[string]stored.Description{}
 	for n := range 600 {
 		name := snapshot.SnapshotName(start.Add(time.Duration(n) * time.Minute))
 		objects = append(objects, store.Info{Name: name, Size: 7})
-		metas[name] = beside{meta: snapshot.Meta{Name: name, Size: 7, Namespace: "default", Cluster: "quay", Time: start.Add(time.Duration(n) * time.Minute)}}
+		metas[name] = stored.Description{Meta: snapshot.Meta{Name: name, Size: 7, Namespace: "default", Cluster: "quay", Time: start.Add(time.Duration(n) * time.Minute)}}
 	}
-	got := arrange(objects, metas).snapshots()
+	got := owner{}.arrange(objects, metas).snapshots()
 	if len(got) != 500 || got[0].Name != "etcd-20300102T212900Z.snapshot.age" || !slices.IsSortedFunc(got, func(a, b v1alpha1.Snapshot) int { return b.Time.Compare(a.Time.Time) }) {
 		t.Errorf("listed %d, first %s", len(got), got[0].Name)
 	}

@@ -15,6 +15,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/internal/snapshot/stored"
 	"github.com/quorate/quorate/internal/store"
 )
 
@@ -111,7 +112,7 @@ func TestForgedMetadata(t *testing.T) {
 	f := &forger{Rand: rand.New(rand.NewPCG(seed, 0)), good: map[string][]byte{}, key: keyAndBundle(t)}
 	of := owner{"default", "quay", "id", keyAndBundle(t), snapshot.Known{Signed: true, Unsigned: map[string]snapshot.Remembered{}}, false}
 	var objects []store.Info
-	good := map[string]beside{}
+	good := map[string]stored.Description{}
 	for hour := range hours {
 		at := start.Add(time.Duration(hour-hours) * time.Hour)
 		m := snapshot.Meta{
@@ -126,7 +127,7 @@ func TestForgedMetadata(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		f.good[m.Name], f.names, good[m.Name] = data, append(f.names, m.Name), of.judge(data, m.Name, true)
+		f.good[m.Name], f.names, good[m.Name] = data, append(f.names, m.Name), of.reader(nil, nil).Judge(data, m.Name, true)
 		objects = append(objects, store.Info{Name: m.Name, Size: m.Size, Modified: at})
 	}
 	for range forgeries / 100 {
@@ -136,9 +137,9 @@ func TestForgedMetadata(t *testing.T) {
 			if _, ok := metas[name]; !ok {
 				all = append(all, store.Info{Name: name, Size: 5000, Modified: start.Add(-1000 * time.Hour)})
 			}
-			metas[name], forged[name] = of.judge(data, name, true), string(data)
+			metas[name], forged[name] = of.reader(nil, nil).Judge(data, name, true), string(data)
 		}
-		c := arrange(all, metas)
+		c := of.arrange(all, metas)
 		for _, e := range c.Whole {
 			if text, ok := forged[e.Name]; ok {
 				t.Fatalf("seed %d: %s is listed with\n%s", seed, e.Name, text)
@@ -167,7 +168,7 @@ func count(names []string, in map[string]string) (n int) {
 func TestUnprovedTextIsShort(t *testing.T) {
 	var all []Unproved
 	for n := range 1000 {
-		all = append(all, Unproved{snapshot.SnapshotName(start.Add(time.Duration(n) * time.Hour)), errOther})
+		all = append(all, Unproved{snapshot.SnapshotName(start.Add(time.Duration(n) * time.Hour)), errResized})
 	}
 	if text := unprovedText(all, talosKind); !strings.Contains(text, fmt.Sprintf(" and %d more, which Quorate does not list", 1000-maxNamed)) || len(text) > 700 {
 		t.Errorf("got %s", text)

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"k8s.io/apimachinery/pkg/api/meta"
@@ -27,11 +26,6 @@ import (
 // firstPartLead is how long before a first part its own recording may have begun.
 const firstPartLead = 5 * time.Minute
 
-// isFirstPart reports whether a snapshot was taken only as the first part of an Etcd's safety snapshot.
-func isFirstPart(m snapshot.Meta) bool {
-	return m.ForRecording && strings.HasPrefix(m.Request, changes.FirstPartRequest)
-}
-
 // addRecords lists the snapshots that exist only in parts.
 func (c *Catalog) addRecords(records []changes.Parts) {
 	c.records = records
@@ -45,7 +39,7 @@ func (c *Catalog) addRecords(records []changes.Parts) {
 // isPart reports whether a snapshot only serves a safety snapshot. status.snapshots omits it, or the data that
 // a restore is meant to replace would become the default of the next attempt, or be taken for the whole undo.
 func (c Catalog) isPart(e Entry) bool {
-	return isFirstPart(e.Meta) || slices.ContainsFunc(c.records, func(r changes.Parts) bool { return r.Base.Name == e.Name && r.UndoOf == e.UndoOf })
+	return e.Kind() == snapshot.KindFirstPart || slices.ContainsFunc(c.records, func(r changes.Parts) bool { return r.Base.Name == e.Name && r.UndoOf == e.UndoOf })
 }
 
 // listed are the snapshots that were taken, without the parts of others.

@@ -56,7 +56,7 @@ func (c *backupCycle) remove(ctx context.Context) (gone int, err error) {
 	now := c.Clock.Now()
 	c.retention.Keep(c.seen.records...)
 	surplus, leftovers := append(c.seen.surplus(int(c.backup.BackupSpec().Retention), now), c.seen.expired(now)...), c.seen.leftovers(now)
-	if len(surplus)+len(leftovers)+len(c.retention.Expired) == 0 {
+	if len(surplus)+len(leftovers) == 0 && !c.retention.HasExpired() {
 		return 0, nil
 	}
 	pinned, err := c.subject.pinned(ctx)

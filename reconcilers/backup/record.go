@@ -92,7 +92,7 @@ func (c *backupCycle) reconfigure(context.Context) error {
 func (c *backupCycle) record(ctx context.Context) error {
 	c.recorded = true
 	// A restore may have left segments of which the status knows nothing.
-	if slices.ContainsFunc(c.seen.Whole, func(e Entry) bool { return e.UndoOf != "" || isFirstPart(e.Meta) }) {
+	if slices.ContainsFunc(c.seen.Whole, Entry.isOfRestore) {
 		c.ensureRecording()
 	}
 	r := c.recording
@@ -315,9 +315,6 @@ func (c *backupCycle) hold(ctx context.Context, why trouble) bool {
 	return true
 }
 
-// maxExpired bounds the deletions of one reconcile, which keeps the cluster's other backups waiting.
-const maxExpired = 1000
-
 // expireChanges deletes the segments outside the window, and returns which snapshots the others need.
 func (c *backupCycle) expireChanges(ctx context.Context) (isNeeded func(Entry) bool, _ error) {
 	all := func(Entry) bool { return true }
@@ -327,14 +324,8 @@ func (c *backupCycle) expireChanges(ctx context.Context) (isNeeded func(Entry) b
 	if w, _ := c.subject.watched(); c.unlisted != nil || w.disputed {
 		return all, c.unlisted
 	}
-	for i, s := range c.retention.Expired {
-		if i == maxExpired {
-			c.AgainWithin(soonest)
-			return all, nil
-		}
-		if err := c.store.Delete(ctx, s.Name); err != nil {
-			return all, err
-		}
+	if _, err := c.archive().Expire(ctx, c.retention); err != nil {
+		return all, err
 	}
 	return func(e Entry) bool {
 		return c.retention.Needed[e.Name] || e.ForRecording && c.recording != nil && e.Time.After(c.cutoff)
@@ -343,9 +334,9 @@ func (c *backupCycle) expireChanges(ctx context.Context) (isNeeded func(Entry) b
 
 // pruneAll also lists the changes again if the oldest range may have shrunk.
 func (c *backupCycle) pruneAll(ctx context.Context) error {
-	expired, snapshots := len(c.retention.Expired), len(c.seen.Whole)
+	expired, snapshots := c.retention.HasExpired(), len(c.seen.Whole)
 	err := c.prune(ctx)
-	if c.recording != nil && (err == nil || errors.Is(err, cycle.ErrOver)) && (expired > 0 || len(c.seen.Whole) < snapshots) {
+	if c.recording != nil && (err == nil || errors.Is(err, cycle.ErrOver)) && (expired || len(c.seen.Whole) < snapshots) {
 		c.surveyChanges(ctx)
 	}
 	return err

@@ -129,7 +129,9 @@ func (r *recordingState) noteMismatch(at time.Time) {
 
 // nextBase returns when a recording may have another snapshot. snapshots are sorted newest first.
 func nextBase(snapshots []snapshot.Meta, now time.Time) time.Time {
-	recent := slices.DeleteFunc(slices.Clone(snapshots), func(m snapshot.Meta) bool { return !m.ForRecording || isFirstPart(m) || now.Sub(m.Time) > basePeriod })
+	recent := slices.DeleteFunc(slices.Clone(snapshots), func(m snapshot.Meta) bool {
+		return m.Kind() != snapshot.KindRecordingBase || now.Sub(m.Time) > basePeriod
+	})
 	if len(recent) == 0 {
 		return time.Time{}
 	}

@@ -44,24 +44,6 @@ type Problem struct {
 	Message string
 }
 
-// Listing is what a store has of one owner. A recorder may keep one, and append what it uploads.
-type Listing struct {
-	// Segments have valid signatures.
-	Segments []Segment
-	// Snapshots are whole or in parts, and their metadata is trusted.
-	Snapshots []snapshot.Meta
-	// Rejected describes the newest objects that claim to be the owner's and are not.
-	Rejected []Problem
-
-	// earlier has the oldest segments of other Etcds of the same name, and then the newest one.
-	earlier []Segment
-}
-
-func (l *Listing) reject(at time.Time, name string, why error) {
-	l.Rejected = append(l.Rejected, Problem{at, fmt.Sprintf("object %q is ignored because %v", name, why)})
-	l.Rejected = newestProblems(l.Rejected)
-}
-
 func newestProblems(all []Problem) []Problem {
 	slices.SortStableFunc(all, func(a, b Problem) int { return b.Time.Compare(a.Time) })
 	return all[:min(len(all), maxProblems)]
@@ -74,13 +56,18 @@ type Index struct {
 	snapshots []*candidate
 	recorded  Recorded
 	rejected  []Problem
-	earlier   []Segment
+	// uid is that of Owner. omitted and earlier are those of the listing.
+	uid     string
+	omitted int
+	earlier map[sourceID]extent
 }
 
 // node is a segment in its chain. Two leaders can give a segment two successors, so chains form trees.
 type node struct {
-	Segment
+	*Segment
 	parent, root *node
+	// position is the index in Index.nodes.
+	position int
 	// until is Until, or later if the cluster is known to have been idle.
 	until time.Time
 	// snapshots is set in a root. It has those of the index, from the root's first base on.
@@ -100,26 +87,27 @@ type candidate struct {
 func revisionOf(m *snapshot.Meta) int64 { return max(m.Revision, 1) }
 
 // isTaken reports whether a snapshot came from the cluster at its time.
-func isTaken(m *snapshot.Meta) bool { return m.Derived == nil && !m.IsImported() }
+func isTaken(m *snapshot.Meta) bool { return m.Kind().IsTaken() }
 
-// NewIndex arranges a listing.
+// NewIndex arranges a listing, whose segments must not change afterwards.
 func NewIndex(owner Owner, l Listing, recorded Recorded) *Index {
 	if l.isOfEarlierEtcd(owner, recorded) {
 		recorded = Recorded{}
 	}
-	x := &Index{recorded: recorded, rejected: l.Rejected, earlier: l.earlier}
+	x := &Index{recorded: recorded, rejected: l.Rejected, uid: owner.uid(), omitted: l.omitted, earlier: l.earlier}
 	for _, m := range l.Snapshots {
-		eligible := isTaken(&m) && !m.DataDisputed && (m.Verified != nil || m.Revision > 0) && (owner.EtcdUID == "" || owner.EtcdUID == m.EtcdUID)
+		eligible := m.Kind().MayBeBase() && !m.DataDisputed && (m.Verified != nil || m.Revision > 0) && (owner.EtcdUID == "" || owner.EtcdUID == m.EtcdUID)
 		x.snapshots = append(x.snapshots, &candidate{&m, sourceOf(&m), revisionOf(&m), eligible})
 	}
 	slices.SortFunc(x.snapshots, func(a, b *candidate) int { return cmp.Or(a.Time.Compare(b.Time), strings.Compare(a.Name, b.Name)) })
-	for _, s := range l.Segments {
-		x.nodes = append(x.nodes, &node{Segment: s, until: s.Until})
+	for i, s := range l.Segments {
+		x.nodes = append(x.nodes, &node{Segment: &l.Segments[i], until: s.Until})
 	}
 	slices.SortFunc(x.nodes, func(a, b *node) int { return cmp.Or(a.Until.Compare(b.Until), strings.Compare(a.Name, b.Name)) })
 	x.nodes = slices.CompactFunc(x.nodes, func(a, b *node) bool { return a.Name == b.Name })
 	bySum := make(map[string]*node, len(x.nodes))
-	for _, n := range x.nodes {
+	for i, n := range x.nodes {
+		n.position = i
 		if p := bySum[n.previous]; p != nil && p.source == n.source && p.Last == n.After && !p.Until.After(n.From) {
 			n.parent, n.root = p, p.root
 		} else {
@@ -139,13 +127,6 @@ func NewIndex(owner Owner, l Listing, recorded Recorded) *Index {
 		}
 	}
 	return x
-}
-
-// isOfEarlierEtcd reports whether a backup's status remembers the predecessor of the owner, and not the owner.
-func (l *Listing) isOfEarlierEtcd(owner Owner, r Recorded) bool {
-	return len(l.earlier) > 0 && l.earlier[len(l.earlier)-1].Last >= r.Revision &&
-		!slices.ContainsFunc(l.Segments, func(s Segment) bool { return !s.From.After(r.Until) }) &&
-		!slices.ContainsFunc(l.Snapshots, func(m snapshot.Meta) bool { return m.EtcdUID == owner.EtcdUID && !m.Time.After(r.Until) })
 }
 
 // isBase reports whether the chains of a root have every revision after a snapshot's.
@@ -218,7 +199,8 @@ func (x *Index) Ranges() (all []Range) {
 			if to.source != r.source || r.FromRevision > to.ToRevision || r.ToRevision < to.FromRevision || !timeless && (r.From.After(to.To) || r.To.Before(to.From)) {
 				continue
 			}
-			if to.ToRevision = max(to.ToRevision, r.ToRevision); !timeless {
+			to.ToRevision = max(to.ToRevision, r.ToRevision)
+			if !timeless {
 				to.To = latest(to.To, r.To)
 			}
 			return
@@ -296,10 +278,10 @@ func (x *Index) Newest(source Source) (Tail, bool) {
 		if n.source != id {
 			continue
 		}
-		t := Tail{Segment: n.Segment}
+		t := Tail{Segment: *n.Segment}
 		if base := n.newestBase(n.Last, func(*candidate) bool { return true }); base != nil {
-			path := n.pathFrom(base, n.Last)
-			t.Base, t.Segments, t.Bytes = base.Meta, len(path), sizeOf(path)
+			t.Base = base.Meta
+			t.Segments, t.Bytes = n.measureFrom(base, n.Last)
 		}
 		return t, true
 	}
@@ -316,10 +298,21 @@ func (n *node) newestBase(revision int64, accept func(*candidate) bool) *candida
 	return nil
 }
 
+// measureFrom returns the number and the size of the segments from a base to a revision of this one.
+func (n *node) measureFrom(base *candidate, revision int64) (segments int, bytes int64) {
+	for ; n != nil && n.Last > base.revision && revision > base.revision; n = n.parent {
+		segments++
+		bytes += n.Size
+	}
+	return segments, bytes
+}
+
 // pathFrom returns the segments from a base to a revision of this one, oldest first.
 func (n *node) pathFrom(base *candidate, revision int64) (path []Segment) {
-	for ; n != nil && n.Last > base.revision && revision > base.revision; n = n.parent {
-		path = append(path, n.Segment)
+	segments, _ := n.measureFrom(base, revision)
+	path = slices.Grow(path, segments)
+	for ; len(path) < segments; n = n.parent {
+		path = append(path, *n.Segment)
 	}
 	slices.Reverse(path)
 	return path

@@ -213,6 +213,23 @@ func TestLongestName(t *testing.T) {
 	}
 }
 
+// expire returns the last revisions of the segments that a retention deletes.
+func (w *world) expire(r Retention) (lasts []int64) {
+	w.t.Helper()
+	everyEtcd := w.Archive
+	everyEtcd.Owner.EtcdUID = ""
+	before, err := everyEtcd.ListSegments(w.t.Context())
+	must(w.t, err)
+	_, err = w.Expire(w.t.Context(), r)
+	must(w.t, err)
+	for _, s := range before.Segments {
+		if _, err := w.Store.Stat(w.t.Context(), s.Name); err != nil {
+			lasts = append(lasts, s.Last)
+		}
+	}
+	return lasts
+}
+
 func TestRetain(t *testing.T) {
 	for _, c := range []struct {
 		name    string
@@ -230,6 +247,10 @@ func TestRetain(t *testing.T) {
 			w.describe(22)
 			w.describe(25, func(m *snapshot.Meta) { m.AuthRevision = 2 })
 			w.describe(35, func(m *snapshot.Meta) { m.AuthRevision = 2 })
+		}, 5, nil, []int64{10, 25}},
+		{"authentication was enabled", func(w *world) {
+			usual(w)
+			w.describe(25, func(m *snapshot.Meta) { m.AuthEnabled = true })
 		}, 5, nil, []int64{10, 25}},
 		{"the cluster was lost long ago", func(w *world) { usual(w); w.describe(25) }, 1000, []int64{20}, []int64{25}},
 		{"a later snapshot of a member that was behind", func(w *world) {
@@ -267,11 +288,8 @@ func TestRetain(t *testing.T) {
 			}
 			before, x := restorable(), w.index()
 			r := x.Retain(at(c.cutoff))
-			var expired, needed []int64
-			for _, s := range r.Expired {
-				expired = append(expired, s.Last)
-				w.remove(s.Name)
-			}
+			expired := w.expire(r)
+			var needed []int64
 			for _, name := range slices.Sorted(maps.Keys(r.Needed)) {
 				taken, _ := snapshot.ParseName(name)
 				needed = append(needed, minuteOf(taken))
@@ -350,7 +368,8 @@ func TestLongestWindow(t *testing.T) {
 	ranges, problems, r := x.Ranges(), x.Problems(), x.Retain(at(100))
 	p, err := Archive{}.ResolveIn(t.Context(), x, toLatest)
 	t.Log(time.Since(began))
-	if len(ranges) != 1 || len(problems) != 0 || len(r.Expired) != 80 || len(r.Needed) != 1 || err != nil || len(p.Segments) != 40 {
-		t.Errorf("ranges %v, problems %v, %d expired, needed %v, %d segments to replay, %v", ranges, problems, len(r.Expired), r.Needed, len(p.Segments), err)
+	expired := r.expiredBefore[w.source.id().uid]
+	if len(ranges) != 1 || len(problems) != 0 || minuteOf(expired) != 81 || len(r.Needed) != 1 || err != nil || len(p.Segments) != 40 {
+		t.Errorf("ranges %v, problems %v, expired before %v, needed %v, %d segments to replay, %v", ranges, problems, expired, r.Needed, len(p.Segments), err)
 	}
 }

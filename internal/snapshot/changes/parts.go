@@ -12,13 +12,11 @@ import (
 
 	"github.com/quorate/quorate/internal/base/progress"
 	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/internal/snapshot/stored"
 	"github.com/quorate/quorate/internal/store"
 )
 
 const (
-	// FirstPartRequest begins Meta.Request of a first part. The backup controller hides such a snapshot, and deletes it after the merge.
-	FirstPartRequest = "first part before "
-
 	partsSchema = 1
 	// maxParts bounds the records that a listing reads. A store has one for each restore until it is merged.
 	maxParts = 32
@@ -70,20 +68,6 @@ func (r Parts) Meta() snapshot.Meta {
 // Needs reports whether a snapshot or a segment is one of the parts. It must not be deleted before the merge.
 func (r Parts) Needs(name string) bool {
 	return name == r.Base.Name || slices.ContainsFunc(r.Segments, func(s Part) bool { return s.Name == name })
-}
-
-// Keep changes the retention so that it deletes no part of these snapshots.
-func (r *Retention) Keep(all ...Parts) {
-	if r.Needed == nil {
-		r.Needed = map[string]bool{}
-	}
-	for _, p := range all {
-		r.Needed[p.Base.Name] = true
-		// The later segments stay too, because a hole in a chain would be reported as damage.
-		if i := slices.IndexFunc(r.Expired, func(s Segment) bool { return p.Needs(s.Name) }); i >= 0 {
-			r.Expired = r.Expired[:i]
-		}
-	}
 }
 
 // OwnerOf returns the cluster that a snapshot was taken of.
@@ -193,23 +177,18 @@ func (a Archive) ReadParts(ctx context.Context, name string) (Parts, error) {
 
 // ListParts returns the owner's records, oldest first. It includes those that are merged and not yet deleted.
 func (a Archive) ListParts(ctx context.Context) ([]Parts, error) {
-	var objects []store.Info
-	for object, err := range a.Store.List(ctx, "etcd-") {
-		if err != nil {
-			return nil, err
-		}
-		if _, ok := snapshot.OfParts(object.Name); ok {
-			objects = append(objects, object)
-		}
+	objects, err := stored.ListObjects(ctx, a.Store)
+	if err != nil {
+		return nil, err
 	}
-	return a.PartsAmong(ctx, objects)
+	return a.PartsAmong(ctx, objects.Records)
 }
 
 // PartsAmong is ListParts for a caller that has listed the objects named etcd-*. It skips the records that
 // another key has signed, and fails for one of a newer version, whose parts nobody may delete.
 func (a Archive) PartsAmong(ctx context.Context, objects []store.Info) ([]Parts, error) {
 	all, err := a.partsOfAnyOwner(ctx, objects)
-	return slices.DeleteFunc(all, func(r Parts) bool { return !a.Owner.owns(r.Base) }), err
+	return slices.DeleteFunc(all, func(r Parts) bool { return !a.Owner.Owns(r.Base) }), err
 }
 
 func (a Archive) partsOfAnyOwner(ctx context.Context, objects []store.Info) (all []Parts, _ error) {

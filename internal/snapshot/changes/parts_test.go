@@ -191,11 +191,15 @@ func TestRetentionKeepsParts(t *testing.T) {
 	all, err := w.ListParts(t.Context())
 	must(t, err)
 	kept := w.index().Retain(at(30))
-	if len(all) != 1 || len(kept.Expired) != 4 {
+	if len(all) != 1 {
 		t.Fatalf("got %+v and %+v", all, kept)
 	}
-	if kept.Keep(all...); len(kept.Expired) != 1 || !kept.Needed[all[0].Base.Name] {
+	kept.Keep(all...)
+	if len(w.expire(kept)) != 1 || !kept.Needed[all[0].Base.Name] {
 		t.Errorf("got %+v", kept)
+	}
+	if expired := w.expire(w.index().Retain(at(30))); len(expired) != 3 {
+		t.Errorf("without the record, %v expired", expired)
 	}
 	w.Owner.Cluster = "other"
 	if all, err := w.ListParts(t.Context()); err != nil || len(all) != 0 {

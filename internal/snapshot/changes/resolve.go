@@ -154,7 +154,7 @@ func (x *Index) replay(n *node, base *candidate, revision int64, anyTime bool) P
 	for _, o := range x.nodes {
 		concurrent := o.root == n.root || !o.From.After(n.Until) && !o.Until.Before(p.Segments[0].From)
 		if o.source == n.source && max(o.After, base.revision) < min(o.Last, revision) && !used[o.Name] && (anyTime || concurrent) {
-			p.overlaps = append(p.overlaps, o.Segment)
+			p.overlaps = append(p.overlaps, *o.Segment)
 		}
 	}
 	return p

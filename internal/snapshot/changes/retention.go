@@ -2,34 +2,83 @@ package changes
 
 import (
 	"cmp"
+	"context"
+	"maps"
 	"slices"
 	"time"
+
+	"github.com/quorate/quorate/internal/store"
 )
 
 // maxReplay is how many bytes of segments may lie between two snapshots that retention keeps. Replay keeps
 // every version of every key, so a longer one could exceed the cluster's quota.
 const maxReplay = 128 << 20
 
-// Retention is what a window allows and requires.
+// MaxReplaySegments is how many segments should lie between two snapshots. Each costs a restore one request,
+// and none can expire before the window has passed the later snapshot.
+const MaxReplaySegments = 20_000
+
+// Retention is what a window allows and requires. It is small, however many segments there are.
 type Retention struct {
-	// Expired are the segments to delete. Delete them in this order, stop at the first failure, and
-	// delete snapshots only afterwards.
-	Expired []Segment
-	// Needed has the names of the snapshots that must be kept.
+	// Needed has the names of the snapshots that must be kept. Delete others only after Archive.Expire has succeeded.
 	Needed map[string]bool
+
+	// expiredBefore has a time for each Etcd with expired segments, by its UID's hash. Those that end before it are expired.
+	expiredBefore map[string]time.Time
+	unmerged      []Parts
+}
+
+// HasExpired reports whether any segment is outside the window, and not needed for it.
+func (r Retention) HasExpired() bool { return len(r.expiredBefore) > 0 }
+
+// Keep changes the retention so that it deletes no part of these snapshots.
+func (r *Retention) Keep(all ...Parts) {
+	if r.Needed == nil {
+		r.Needed = map[string]bool{}
+	}
+	for _, p := range all {
+		r.Needed[p.Base.Name] = true
+	}
+	r.unmerged = append(r.unmerged, all...)
+}
+
+// Expire deletes the expired segments while it lists them, and returns their number. It begins with the oldest
+// and stops at the first failure, because a hole in a chain would be reported as damage.
+func (a Archive) Expire(ctx context.Context, r Retention) (deleted int, _ error) {
+	if !r.HasExpired() {
+		return 0, nil
+	}
+	before := maps.Clone(r.expiredBefore)
+	end := slices.MaxFunc(slices.Collect(maps.Values(before)), time.Time.Compare)
+	err := a.eachSegment(ctx, func(_ store.Info, s Segment, invalid error) error {
+		isValid := invalid == nil
+		switch {
+		case isValid && !s.Until.Before(end):
+			return errEnough
+		case !isValid || !s.Until.Before(before[s.source.uid]):
+		case slices.ContainsFunc(r.unmerged, func(p Parts) bool { return p.Needs(s.Name) }):
+			delete(before, s.source.uid)
+		default:
+			if err := a.Store.Delete(ctx, s.Name); err != nil {
+				return err
+			}
+			deleted++
+		}
+		return nil
+	})
+	return deleted, err
 }
 
 // Retain decides what is needed to restore every time since a cutoff. Changes that are newer than every
 // snapshot never expire, because they may be all that is left of a cluster.
 func (x *Index) Retain(cutoff time.Time) Retention {
-	r := Retention{Expired: x.abandoned(cutoff), Needed: map[string]bool{}}
+	r := Retention{expiredBefore: x.abandoned(cutoff), Needed: map[string]bool{}}
 	if n := x.newestUnsuperseded(); n != nil && n.until.Before(cutoff) {
 		cutoff = n.until
 	}
 	keepFrom, firsts := len(x.nodes), map[*node]*candidate{}
-	position := make(map[*node]int, len(x.nodes))
 	for i, n := range x.nodes {
-		if position[n] = i; n.until.Before(cutoff) {
+		if n.until.Before(cutoff) {
 			continue
 		}
 		keepFrom = min(keepFrom, i)
@@ -41,6 +90,10 @@ func (x *Index) Retain(cutoff time.Time) Retention {
 			revision = n.Last
 		}
 		base := n.newestBase(revision, func(s *candidate) bool { return !s.Time.After(cutoff) })
+		mayFollowOmitted := x.omitted > 0 && n.root.position == 0
+		if base == nil && mayFollowOmitted {
+			return x.retainAll()
+		}
 		if base == nil {
 			base = n.firstBase()
 		}
@@ -53,11 +106,14 @@ func (x *Index) Retain(cutoff time.Time) Retention {
 		}
 		// A segment's predecessor also tells when the idle period between the two began.
 		for p, next := n.parent, n; p != nil && (p.Last > base.revision || next.From.After(cutoff)); p, next = p.parent, p {
-			keepFrom = min(keepFrom, position[p])
+			keepFrom = min(keepFrom, p.position)
 		}
 	}
 	for _, n := range x.nodes[:keepFrom] {
-		r.Expired = append(r.Expired, n.Segment)
+		endsWithKept := keepFrom < len(x.nodes) && n.Until.Equal(x.nodes[keepFrom].Until)
+		if !endsWithKept {
+			r.expiredBefore[n.source.uid] = n.Until.Add(time.Nanosecond)
+		}
 	}
 	chains := map[*node][]*node{}
 	for _, n := range x.nodes {
@@ -69,16 +125,31 @@ func (x *Index) Retain(cutoff time.Time) Retention {
 	return r
 }
 
-// abandoned returns the segments of earlier Etcds that are outside the window, and have no snapshot left to start from.
-func (x *Index) abandoned(cutoff time.Time) []Segment {
+// retainAll is for a window whose base is older than all listed segments. That ends when the window has passed a later snapshot.
+func (x *Index) retainAll() Retention {
+	r := Retention{Needed: map[string]bool{}}
+	for _, s := range x.snapshots {
+		r.Needed[s.Name] = true
+	}
+	return r
+}
+
+// abandoned returns the cutoff for each earlier Etcd that has segments before it, and no snapshot left to start from.
+func (x *Index) abandoned(cutoff time.Time) map[string]time.Time {
+	expiredBefore := map[string]time.Time{}
 	if len(x.snapshots) == 0 { // The key may be wrong, or the listing incomplete.
-		return nil
+		return expiredBefore
 	}
 	uids := map[string]bool{}
 	for _, s := range x.snapshots {
 		uids[s.source.uid] = true
 	}
-	return slices.DeleteFunc(slices.Clone(x.earlier), func(s Segment) bool { return uids[s.source.uid] || !s.Until.Before(cutoff) })
+	for source, recorded := range x.earlier {
+		if !uids[source.uid] && recorded.oldest.Before(cutoff) {
+			expiredBefore[source.uid] = cutoff
+		}
+	}
+	return expiredBefore
 }
 
 // newestUnsuperseded returns the newest segment, unless a snapshot has its state or a later one.
@@ -110,13 +181,15 @@ func keepLaterBases(chain []*node, kept *candidate, needed map[string]bool) {
 		return !s.Time.After(kept.Time) || s.revision > reached || !root.isBase(s)
 	})
 	for i, s := range later {
-		var bytes int64
+		var bytes, segments int64
 		for _, n := range chain {
 			if n.Last > kept.revision && (i == len(later)-1 || n.After < later[i+1].revision) {
 				bytes += n.Size
+				segments++
 			}
 		}
-		if s.AuthRevision != kept.AuthRevision || bytes > maxReplay {
+		accessChanged := s.AuthRevision != kept.AuthRevision || s.AuthEnabled != kept.AuthEnabled
+		if accessChanged || bytes > maxReplay || segments > MaxReplaySegments {
 			kept, needed[s.Name] = s, true
 		}
 	}

@@ -93,15 +93,13 @@ func (b *Beside) firstSigned(ctx context.Context) (string, error) {
 	if b.first != nil || b.Known.Signed {
 		return ptr.Deref(b.first, ""), nil
 	}
+	objects, err := ListObjects(ctx, b.Store)
+	if err != nil {
+		return "", err
+	}
 	first := ""
-	for info, err := range b.Store.List(ctx, "etcd-") {
-		if err != nil {
-			return "", err
-		}
-		name, ok := snapshot.OfMeta(info.Name)
-		if !ok {
-			continue
-		}
+	for _, info := range objects.Metas {
+		name, _ := snapshot.OfMeta(info.Name)
 		data, _, err := store.ReadSmall(ctx, b.Store, info.Name)
 		if errors.Is(err, store.ErrNotFound) {
 			continue // deleted in between

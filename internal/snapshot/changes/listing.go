@@ -1,0 +1,288 @@
+package changes
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/internal/snapshot/stored"
+	"github.com/quorate/quorate/internal/store"
+)
+
+const (
+	// listTimeout ends a listing that never does. It is enough for millions of segments.
+	listTimeout = 15 * time.Minute
+	// maxEarlier bounds the sources of earlier Etcds that a listing describes.
+	maxEarlier = 1_000
+	// maxInventory is the memory for about 5,000 snapshots, ten times the longest retention.
+	maxInventory = 64 << 20
+)
+
+// A segment takes about 500 bytes in a listing and its index. Tests lower these numbers.
+var (
+	// manySegments is more than a window and the replay before it have. A longer listing needs a turn.
+	manySegments = 50_000
+	// maxSegments is how many segments a listing holds. It omits the oldest of any more.
+	maxSegments = 250_000
+)
+
+// One long listing of each kind of cluster is in memory at a time, so that no namespace can delay a control plane's.
+var etcdTurn, talosTurn = make(chan struct{}, 1), make(chan struct{}, 1)
+
+// turn is one caller's claim to the memory for a long listing.
+type turn struct{ held chan struct{} }
+
+func (t *turn) take(ctx context.Context, o Owner) error {
+	if t.held != nil {
+		return nil
+	}
+	wanted := etcdTurn
+	if o.TalosClusterID != "" {
+		wanted = talosTurn
+	}
+	select {
+	case wanted <- struct{}{}:
+		t.held = wanted
+		return nil
+	case <-ctx.Done():
+		return fmt.Errorf("wait for another listing of more than %d segments: %w", manySegments, context.Cause(ctx))
+	}
+}
+
+func (t *turn) release() {
+	if t.held != nil {
+		<-t.held
+	}
+}
+
+// Listing is what a store has of one owner.
+type Listing struct {
+	// Segments have valid signatures.
+	Segments []Segment
+	// Snapshots are whole or in parts, and their metadata is trusted.
+	Snapshots []snapshot.Meta
+	// Rejected describes the newest objects that claim to be the owner's and are not.
+	Rejected []Problem
+
+	// omitted counts the segments before Segments that did not fit.
+	omitted int
+	// earlier describes the segments of other Etcds of the same name.
+	earlier map[sourceID]extent
+}
+
+func (l *Listing) reject(at time.Time, name string, why error) {
+	l.Rejected = append(l.Rejected, Problem{at, fmt.Sprintf("object %q is ignored because %v", name, why)})
+	l.Rejected = newestProblems(l.Rejected)
+}
+
+// add takes in the next segment. A full listing makes room for it: it drops the previous segment if that is
+// dispensable, so that it always ends with the newest one, and else its oldest segments.
+func (l *Listing) add(s Segment, isDispensable func(Segment) bool) {
+	switch held := len(l.Segments); {
+	case held < maxSegments:
+	case isDispensable != nil && isDispensable(l.Segments[held-1]):
+		l.Segments = l.Segments[:held-1]
+	default:
+		l.Segments = slices.Delete(l.Segments, 0, held/10)
+		l.omitted += held / 10
+	}
+	l.Segments = append(l.Segments, s)
+}
+
+// errEnough ends eachSegment early, and without a failure.
+var errEnough = errors.New("no more segments are needed")
+
+// eachSegment calls use for each object with the owner's prefix, oldest first. invalid is parseSegment's error.
+func (a Archive) eachSegment(ctx context.Context, use func(object store.Info, s Segment, invalid error) error) error {
+	prefix := a.Owner.Prefix()
+	for object, err := range a.Store.List(ctx, prefix) {
+		if err != nil {
+			return err
+		}
+		object.Name = strings.Clone(object.Name) // It would keep the store's prefix in memory.
+		s, invalid := parseSegment(object, prefix, a.Key)
+		switch err := use(object, s, invalid); {
+		case errors.Is(err, errEnough):
+			return nil
+		case err != nil:
+			return err
+		}
+	}
+	return nil
+}
+
+// ListSegments lists the owner's segments, and downloads none. A caller with a catalog adds the snapshots itself.
+// The result can be large, so the caller should not keep it.
+func (a Archive) ListSegments(ctx context.Context) (Listing, error) {
+	var t turn
+	defer t.release()
+	return a.listSegments(ctx, &t, nil)
+}
+
+func (a Archive) listSegments(ctx context.Context, t *turn, isDispensable func(Segment) bool) (Listing, error) {
+	ctx, cancel := context.WithTimeout(ctx, listTimeout)
+	defer cancel()
+	l, uid := Listing{earlier: map[sourceID]extent{}}, a.Owner.uid()
+	err := a.eachSegment(ctx, func(object store.Info, s Segment, invalid error) error {
+		switch {
+		case errors.Is(invalid, errFormat):
+			l.reject(object.Modified, object.Name, invalid)
+		case uid != "" && s.source.uid != uid:
+			if invalid == nil {
+				l.addEarlier(s)
+			}
+		case invalid != nil:
+			l.reject(s.Until, object.Name, invalid)
+		default:
+			l.add(s, isDispensable)
+		}
+		if len(l.Segments) > manySegments {
+			return t.take(ctx, a.Owner)
+		}
+		return nil
+	})
+	if err != nil {
+		return Listing{}, err
+	}
+	return l, nil
+}
+
+// uid returns EtcdUID as a segment's name has it, or "" if the owner is every Etcd of its name.
+func (o Owner) uid() string {
+	if o.EtcdUID == "" {
+		return ""
+	}
+	return Source{EtcdUID: o.EtcdUID}.id().uid
+}
+
+// Owns reports whether a snapshot is of the owner's cluster. An Etcd is known by its name, so that a recreated
+// one finds its data. A Talos cluster is known by its secrets bundle, which is all that an offline restore has.
+func (o Owner) Owns(m snapshot.Meta) bool {
+	switch {
+	case o.TalosClusterID == "":
+		return o.isNamedIn(m) && m.TalosClusterID == "" && (m.EtcdUID != "" || m.IsImported())
+	case m.EtcdUID != "":
+		return false
+	case m.TalosClusterID == "":
+		return o.isNamedIn(m)
+	}
+	return m.TalosClusterID == o.TalosClusterID
+}
+
+// Manages reports whether the owner's backups list, count and delete a snapshot. One that was taken under
+// another TalosCluster's name can be restored, but is left to the backups of that TalosCluster.
+func (o Owner) Manages(m snapshot.Meta) bool { return o.Owns(m) && o.isNamedIn(m) }
+
+func (o Owner) isNamedIn(m snapshot.Meta) bool {
+	return m.Namespace == o.Namespace && m.Cluster == o.Cluster
+}
+
+var errResized = errors.New("the snapshot is missing, or its size does not match its metadata")
+
+// AllSnapshots returns the trusted snapshots of every owner, oldest first, for a caller that has to choose one.
+func (a Archive) AllSnapshots(ctx context.Context) ([]snapshot.Meta, error) {
+	var l Listing
+	_, err := a.listSnapshotsOf(ctx, &l, func(snapshot.Meta) bool { return true })
+	return l.Snapshots, err
+}
+
+// listSnapshots reads the metadata of the owner's snapshots.
+func (a Archive) listSnapshots(ctx context.Context, l *Listing) error {
+	_, err := a.listSnapshotsOf(ctx, l, a.Owner.Owns)
+	return err
+}
+
+// listSnapshotsOf also returns the trusted metadata of snapshots that are missing or resized.
+func (a Archive) listSnapshotsOf(ctx context.Context, l *Listing, owns func(snapshot.Meta) bool) (damaged []snapshot.Meta, _ error) {
+	if a.Key == nil { // The reader would trust everything.
+		return nil, snapshot.ErrKey
+	}
+	found, err := stored.Reader{Store: a.Store, Key: a.Key, Known: a.Known, Owns: owns, MaxWeight: maxInventory}.Read(ctx)
+	if err != nil {
+		return nil, err
+	}
+	sizes := map[string]int64{}
+	for _, object := range found.Snapshots {
+		sizes[object.Name] = object.Size
+	}
+	for _, name := range slices.Sorted(maps.Keys(found.Descriptions)) {
+		switch d := found.Descriptions[name]; {
+		case errors.Is(d.Doubt, snapshot.ErrUnproved):
+			at, _ := snapshot.ParseName(name)
+			l.reject(at, name, d.Doubt)
+		case !d.IsTrusted():
+		case sizes[name] == d.Meta.Size:
+			d.Meta.Members = nil // Nothing here needs them.
+			l.Snapshots = append(l.Snapshots, d.Meta)
+		case d.Meta.Kind().IsTaken():
+			l.reject(d.Meta.Time, name, errResized)
+			damaged = append(damaged, d.Meta)
+		}
+	}
+	records, err := a.partsOfAnyOwner(ctx, found.Records)
+	if errors.Is(err, snapshot.ErrNewerMeta) { // Its parts are listed by themselves.
+		return damaged, nil
+	}
+	for _, r := range records {
+		at, merged := slices.BinarySearchFunc(l.Snapshots, r.Name, func(m snapshot.Meta, name string) int { return strings.Compare(m.Name, name) })
+		if owns(r.Base) && !merged {
+			l.Snapshots = slices.Insert(l.Snapshots, at, r.Meta())
+		}
+	}
+	return damaged, err
+}
+
+// raisesFloor reports whether clients have seen the revision of such a snapshot. An import has another cluster's.
+func raisesFloor(k snapshot.Kind) bool { return k != snapshot.KindImported }
+
+// RevisionFloor returns the highest revision that the store shows the owner's clients to have seen, including those of
+// earlier Etcds. A restored cluster must start above it. With an error, it returns what it has found.
+func (a Archive) RevisionFloor(ctx context.Context) (int64, error) {
+	var l Listing
+	damaged, snapshotsErr := a.listSnapshotsOf(ctx, &l, a.Owner.Owns)
+	floor, segmentsErr := a.HighestRecorded(ctx)
+	for _, m := range append(l.Snapshots, damaged...) {
+		if raisesFloor(m.Kind()) {
+			floor = max(floor, m.Revision)
+		}
+	}
+	return floor, cmp.Or(snapshotsErr, segmentsErr)
+}
+
+// HighestRecorded returns the highest revision in the owner's segments, or 0.
+func (a Archive) HighestRecorded(ctx context.Context) (revision int64, _ error) {
+	ctx, cancel := context.WithTimeout(ctx, listTimeout)
+	defer cancel()
+	err := a.eachSegment(ctx, func(_ store.Info, s Segment, invalid error) error {
+		if invalid == nil {
+			revision = max(revision, s.Last)
+		}
+		return nil
+	})
+	return revision, err
+}
+
+// ListedFloor is RevisionFloor by a backup's status.
+func ListedFloor(status *v1alpha1.TalosEtcdBackupStatus) (floor int64) {
+	for _, s := range status.AllSnapshots() {
+		if raisesFloor(stored.KindOf(s)) {
+			floor = max(floor, s.Revision)
+		}
+	}
+	for _, earlier := range status.EarlierEtcds {
+		floor = max(floor, earlier.Revision)
+	}
+	if status.Continuous != nil {
+		for _, r := range status.Continuous.Ranges {
+			floor = max(floor, r.ToRevision)
+		}
+	}
+	return floor
+}
