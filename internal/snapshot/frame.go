@@ -26,6 +26,8 @@ const (
 	FrameRevisions FrameKind = 'h'
 	FramePiece     FrameKind = 'c'
 	FrameRecord    FrameKind = 'r'
+	// FrameLease has a lease's ID and its lifetime in seconds, each in 8 bytes.
+	FrameLease FrameKind = 'l'
 )
 
 // ProgressUnit is in bytes.

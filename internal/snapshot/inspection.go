@@ -16,6 +16,15 @@ type Inspection struct {
 	// AuthRevision changes with the users and roles.
 	AuthRevision uint64 `json:"authRevision,omitempty"`
 	AuthEnabled  bool   `json:"authEnabled,omitempty"`
+	// LongestLease is the longest lifetime of any lease, in seconds.
+	LongestLease int64 `json:"longestLease,omitempty"`
+	// UnknownLeases counts the leases for which Rebuild had no lifetime, and UnknownLeaseTTL is the one that
+	// they got. UnknownLeaseIDs has the first maxUnknownLeases of them.
+	UnknownLeases   int64   `json:"unknownLeases,omitempty"`
+	UnknownLeaseTTL int64   `json:"unknownLeaseTTL,omitempty"`
+	UnknownLeaseIDs []int64 `json:"-"`
+	// LiveSize is what the records take without history, in bytes. Only Rebuild sets it.
+	LiveSize int64 `json:"liveSize,omitempty"`
 	// ClusterVersion is etcd's own, such as 3.6.0; empty if the database has none.
 	ClusterVersion string `json:"clusterVersion,omitempty"`
 	// Members are as etcd last listed them, by name.

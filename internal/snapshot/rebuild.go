@@ -17,18 +17,43 @@ var ErrDiverged = errors.New("the changes do not continue the snapshot")
 // ReplayGrowth is how many times the size of its entries a database is expected to grow by.
 const ReplayGrowth = 2
 
-// UnknownLeaseTTL is the lifetime of a lease that a key names and nobody recorded, in seconds.
-const UnknownLeaseTTL = 60
+// UnknownLeaseTTL is the shortest lifetime of a lease that a key names and nobody recorded, in seconds.
+// It is long, because a lost key is worse than a stale lock.
+const UnknownLeaseTTL = 3600
+
+// maxUnknownLeases bounds the memory for the search of their lifetimes at about 25 MiB.
+const maxUnknownLeases = 500_000
 
 // Rebuild moves the snapshot in a file to another revision, in place, and inspects the result. It replays a file of
 // entries up to a later revision. If entries is empty, it rewinds, and fails with ErrRevision for a revision that the
 // snapshot does not hold. The result has exactly the leases that its live keys or an EntryLiveLease name. After a
 // failure, the file is useless.
 func (w *Worker) Rebuild(ctx context.Context, path, entries string, revision int64) (found Inspection, _ error) {
-	if err := w.ask(ctx, Job{Do: JobRebuild, Path: path, Entries: entries, Revision: revision}, &found); err != nil {
+	noteUnknown := func(id, _ int64) {
+		if len(found.UnknownLeaseIDs) < maxUnknownLeases {
+			found.UnknownLeaseIDs = append(found.UnknownLeaseIDs, id)
+		}
+	}
+	if err := w.askWithLeases(ctx, Job{Do: JobRebuild, Path: path, Entries: entries, Revision: revision}, &found, noteUnknown); err != nil {
 		return Inspection{}, fmt.Errorf("build the snapshot of revision %d: %w", revision, err)
 	}
 	return found, nil
+}
+
+// Shrink writes a snapshot into an empty file, compacted at its last revision and without free pages, and inspects the result.
+func (w *Worker) Shrink(ctx context.Context, in, out string) (found Inspection, _ error) {
+	if err := w.ask(ctx, Job{Do: JobShrink, Path: in, Out: out}, &found); err != nil {
+		return Inspection{}, fmt.Errorf("remove the snapshot's history: %w", err)
+	}
+	return found, nil
+}
+
+// Leases passes each lease of a snapshot to use, with its granted lifetime in seconds.
+func (w *Worker) Leases(ctx context.Context, path string, use func(id, ttl int64)) error {
+	if err := w.askWithLeases(ctx, Job{Do: JobLeases, Path: path}, &struct{}{}, use); err != nil {
+		return fmt.Errorf("list the leases of the snapshot: %w", err)
+	}
+	return nil
 }
 
 // EntryKind says what an Entry holds.
@@ -45,6 +70,8 @@ const (
 	EntryLaterLease EntryKind = 'L'
 	// EntryLiveLease existed at the target, so the result has it even if no key names it.
 	EntryLiveLease EntryKind = 'K'
+	// EntryMore says that another replay follows. The result then has exactly the leases whose lifetimes are known.
+	EntryMore EntryKind = 'M'
 )
 
 // Entry is one element of a stream of recorded changes.

@@ -3,6 +3,7 @@ package snapshot
 import (
 	"bufio"
 	"context"
+	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -106,10 +107,18 @@ func (w *Worker) Largest(ctx context.Context, path string) (largest []Usage, _ e
 
 // ask has one piece of work done whose result is into.
 func (w *Worker) ask(ctx context.Context, job Job, into any) error {
+	return w.askWithLeases(ctx, job, into, func(_, _ int64) {})
+}
+
+// askWithLeases is ask for a job that also reports leases.
+func (w *Worker) askWithLeases(ctx context.Context, job Job, into any, use func(id, ttl int64)) error {
 	var result []byte
 	err := w.run(ctx, job, func(kind FrameKind, data []byte) bool {
 		if kind == FrameDone {
 			result = data
+		}
+		if kind == FrameLease && len(data) == 16 {
+			use(int64(binary.BigEndian.Uint64(data)), int64(binary.BigEndian.Uint64(data[8:])))
 		}
 		return true
 	})
@@ -140,7 +149,7 @@ func (w *Worker) run(ctx context.Context, job Job, take func(FrameKind, []byte) 
 		step, passes = "raising the snapshot's revision", 4
 		job.Limits.Time, job.Limits.Memory = job.Limits.Time*time.Duration(1+size>>30), job.Limits.Memory+size/64
 	}
-	if job.Do == JobRebuild {
+	if job.Do == JobRebuild || job.Do == JobShrink {
 		if info, err := os.Stat(job.Entries); err == nil {
 			job.Limits.Growth = 2 * ReplayGrowth * info.Size()
 		}
@@ -198,7 +207,7 @@ func read(c *child, take func(FrameKind, []byte) bool) error {
 		case FrameDone:
 			take(kind, data)
 			return nil
-		case FrameKey, FrameProgress, FrameRevisions, FramePiece, FrameRecord:
+		case FrameKey, FrameProgress, FrameRevisions, FramePiece, FrameRecord, FrameLease:
 			if !take(kind, data) {
 				return nil
 			}
@@ -219,6 +228,8 @@ const (
 	JobUsage   = "usage"
 	JobRecords = "records"
 	JobRebuild = "rebuild"
+	JobShrink  = "shrink"
+	JobLeases  = "leases"
 )
 
 // Job is what the parent writes to the child: one line of JSON. After it the child's

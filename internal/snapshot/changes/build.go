@@ -22,9 +22,27 @@ type File struct {
 	Erase func() error
 }
 
-// Build downloads what a point needs, checks all of it, and makes an ordinary snapshot of it. It fails with
-// ErrBroken, ErrTarget and the errors of the store and the worker.
+// Build downloads what a point needs, checks all of it, and makes an ordinary snapshot for a restore. That may lack
+// the history before the point; see Open. It fails with ErrBroken, ErrTarget and the errors of the store and the worker.
 func (a Archive) Build(ctx context.Context, p Point) (File, error) {
+	if p.Parts != nil {
+		p = PointOf(p.Meta())
+	}
+	f, err := a.replayInRounds(ctx, p)
+	if err != nil || p.IsSnapshot() {
+		return f, err
+	}
+	if f.UnknownLeases > 0 && !p.isAtBase() { // The record of a safety snapshot has every lease that existed.
+		f.Inspection, err = a.completeLeases(ctx, p, f)
+		if err != nil {
+			return File{}, errors.Join(err, f.Erase())
+		}
+	}
+	return a.shrink(ctx, f)
+}
+
+// buildHistory makes a snapshot for reading, with every revision from the base's oldest to the point's.
+func (a Archive) buildHistory(ctx context.Context, p Point) (File, error) {
 	if p.Parts != nil {
 		p = PointOf(p.Meta())
 	}
@@ -36,16 +54,7 @@ func (a Archive) build(ctx context.Context, p Point, growth int64) (f File, err 
 	if p.Base.InParts && p.isAtBase() {
 		return a.assemble(ctx, p.Base, growth)
 	}
-	entries := ""
-	if len(p.Segments) > 0 || p.Parts != nil {
-		var erase func() error
-		entries, erase, err = snapshot.Spill(ctx, a.Scratch, sizeOf(p.Segments), func(w io.Writer) error { return a.extract(ctx, p, w) })
-		if err != nil {
-			return File{}, err
-		}
-		defer func() { _ = erase() }() // The next Spill removes what is left.
-		growth += snapshot.ReplayGrowth * sizeOf(p.Segments)
-	}
+	growth += snapshot.ReplayGrowth * sizeOf(p.Segments)
 	if p.Base.InParts {
 		f, err = a.assemble(ctx, p.Base, growth)
 	} else {
@@ -56,7 +65,21 @@ func (a Archive) build(ctx context.Context, p Point, growth int64) (f File, err 
 	if err != nil {
 		return File{}, fmt.Errorf("%s: %w", p.Base.Name, err)
 	}
-	if p.IsSnapshot() {
+	return a.advance(ctx, f, p)
+}
+
+// advance moves a file from a point's base to its revision. After a failure, the file is erased.
+func (a Archive) advance(ctx context.Context, f File, p Point) (_ File, err error) {
+	entries := ""
+	if len(p.Segments) > 0 || p.Parts != nil {
+		var erase func() error
+		entries, erase, err = snapshot.Spill(ctx, a.Scratch, sizeOf(p.Segments), func(w io.Writer) error { return a.extract(ctx, p, w) })
+		if err != nil {
+			return File{}, errors.Join(err, f.Erase())
+		}
+		defer func() { _ = erase() }() // The next Spill removes what is left.
+	}
+	if p.IsSnapshot() && entries == "" {
 		f.Inspection, err = a.Worker.Inspect(ctx, f.Path)
 	} else {
 		f.Inspection, err = a.Worker.Rebuild(ctx, f.Path, entries, p.Revision)
@@ -108,7 +131,7 @@ func (a Archive) Save(ctx context.Context, p Point, f File, d Derivation) (snaps
 		Name: snapshot.SnapshotName(at), Time: at, KeyFingerprint: a.Key.Fingerprint(), Quorate: d.Version,
 		Namespace: b.Namespace, Cluster: b.Cluster, TalosClusterID: b.TalosClusterID, Authorities: b.Authorities,
 		EtcdUID: b.EtcdUID, EtcdClusterID: b.EtcdClusterID, DataDisputed: b.DataDisputed,
-		Derived: &snapshot.Derived{From: b.Name, Token: d.Token, Time: p.Time},
+		Derived: &snapshot.Derived{From: b.Name, Token: d.Token, Time: p.Time, UnknownLeases: f.UnknownLeases, UnknownLeaseTTL: f.UnknownLeaseTTL},
 	}, f.Path)
 }
 
@@ -160,9 +183,12 @@ type Check struct {
 // NextCheck returns the check of the newest snapshot that recorded changes lead to, or false if there is none.
 func (x *Index) NextCheck() (Check, bool) {
 	for _, to := range slices.Backward(x.snapshots) {
+		// A safety snapshot may have been merged from the same segments, and would then confirm nothing.
+		if to.Digest == "" || to.UndoOf != "" || !to.eligible {
+			continue
+		}
 		for _, n := range slices.Backward(x.nodes) {
-			// A safety snapshot may have been merged from the same segments, and would then confirm nothing.
-			if to.Digest == "" || to.UndoOf != "" || n.After >= to.revision || !n.canStartFrom(to, n.Last) {
+			if n.After >= to.revision || !n.canStartFrom(to, n.Last) {
 				continue
 			}
 			if base := n.newestBase(to.revision-1, func(*candidate) bool { return true }); base != nil {
@@ -175,7 +201,7 @@ func (x *Index) NextCheck() (Check, bool) {
 
 // Verify runs a check. It fails with ErrBroken if the result differs.
 func (a Archive) Verify(ctx context.Context, c Check) error {
-	f, err := a.Build(ctx, c.Point)
+	f, err := a.replayInRounds(ctx, c.Point)
 	if err != nil {
 		return err
 	}

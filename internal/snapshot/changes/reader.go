@@ -68,17 +68,27 @@ func (a Archive) isHeaderOf(s Segment, data []byte) bool {
 
 // Resume downloads and checks a segment, such as Index.Newest, and returns the position after it.
 func (a Archive) Resume(ctx context.Context, s Segment) (Position, error) {
+	_, end, err := a.readEnd(ctx, s)
+	return end, err
+}
+
+// readEnd returns what a segment's successor needs.
+func (a Archive) readEnd(ctx context.Context, s Segment) (Source, Position, error) {
+	var h header
 	var last Sum
 	err := a.read(ctx, s, progress.Start(ctx, downloading, s.Size), func(e snapshot.Entry) error {
-		if e.Kind == entryEnd {
+		switch e.Kind {
+		case entryHeader:
+			return json.Unmarshal(e.Data, &h)
+		case entryEnd:
 			copy(last[:], e.Data)
 		}
 		return nil
 	})
 	if err != nil {
-		return Position{}, err
+		return Source{}, Position{}, err
 	}
-	return s.end(last), nil
+	return h.Source, s.end(last), nil
 }
 
 const downloading = "downloading the recorded changes"
@@ -92,7 +102,11 @@ func (a Archive) extract(ctx context.Context, p Point, w io.Writer) error {
 	for _, o := range p.overlaps {
 		sums[max(o.After, base)], sums[min(o.Last, p.Revision)] = tally{}, tally{}
 	}
-	if p.Parts != nil {
+	if p.isIntermediate {
+		if err := (snapshot.Entry{Kind: snapshot.EntryMore}).Write(w); err != nil {
+			return err
+		}
+	} else if p.Parts != nil {
 		for id, ttl := range p.Parts.Leases {
 			if err := leaseEntry(snapshot.EntryLiveLease, id, ttl).Write(w); err != nil {
 				return err
@@ -128,6 +142,9 @@ func (a Archive) extract(ctx context.Context, p Point, w io.Writer) error {
 	}
 	for _, o := range p.overlaps {
 		from, to := max(o.After, base), min(o.Last, p.Revision)
+		if from >= to { // It belongs to another round.
+			continue
+		}
 		other := tallier{sum: sums[from]}
 		err := a.read(ctx, o, meter, func(e snapshot.Entry) error {
 			if e.IsEvent() && from < e.Number && e.Number <= to {

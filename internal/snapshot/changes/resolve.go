@@ -23,9 +23,15 @@ type Point struct {
 	Time time.Time
 	// Parts is set if Named has found a safety snapshot that is not merged yet. Base and Segments are then its parts.
 	Parts *Parts
+	// OtherAccess is a snapshot next to the target whose users, roles or authentication differ from Base's, or nil.
+	OtherAccess *snapshot.Meta
 
 	// overlaps are other segments with some of the same revisions. They must agree.
 	overlaps []Segment
+	// clockSetBack is how far the manager's clock was set back after a target time.
+	clockSetBack time.Duration
+	// isIntermediate is set if a further round of the replay follows.
+	isIntermediate bool
 }
 
 // IsSnapshot reports whether Base has exactly this state, so that nothing has to be built.
@@ -147,7 +153,7 @@ func (x *Index) replay(n *node, base *candidate, revision int64, anyTime bool) P
 	if len(p.Segments) == 0 {
 		return p
 	}
-	used := map[string]bool{}
+	used := make(map[string]bool, len(p.Segments))
 	for _, s := range p.Segments {
 		used[s.Name] = true
 	}
@@ -196,6 +202,9 @@ func (f search) atRevision(revision int64) (Point, error) {
 		p.Time = p.Base.Time
 	}
 	if p.Revision != 0 {
+		if !p.isAtBase() {
+			p.OtherAccess = f.otherAccess(p)
+		}
 		return p, nil
 	}
 	// Older versions did not note where a history begins. The next snapshot is the most likely to have the revision.
@@ -219,9 +228,13 @@ func (f search) atRevision(revision int64) (Point, error) {
 
 // covering returns the segment that decides the revision at a time.
 func (f search) covering(t time.Time) (found *node, _ error) {
+	if err := f.checkUnique(t); err != nil {
+		return nil, err
+	}
 	var catchUp *node
 	for _, n := range f.nodes {
-		if !f.acceptsSource(n.source) {
+		isElsewhere := t.After(n.until) || n.parent != nil && t.Before(n.parent.Until)
+		if isElsewhere || !f.acceptsSource(n.source) {
 			continue
 		}
 		in := n
@@ -244,6 +257,8 @@ func (f search) covering(t time.Time) (found *node, _ error) {
 	switch {
 	case found != nil:
 		return found, nil
+	case catchUp != nil && catchUp.After == catchUp.Last:
+		return nil, f.refuse("the manager's clock skipped %s, so the state at that time is unknown; choose a revision instead", stamp(t))
 	case catchUp != nil:
 		return nil, f.refuse("the recording was catching up at %s, so the state at that time is unknown; choose a revision from %d to %d instead", stamp(t), catchUp.After, catchUp.Last)
 	}
@@ -258,6 +273,7 @@ func (f search) atTime(t time.Time, n *node, revision int64) (Point, error) {
 	}
 	p := f.replay(n, base, revision, false)
 	p.Time = t
+	p.OtherAccess, p.clockSetBack = f.otherAccess(p), f.setBackAfter(t)
 	return p, nil
 }
 
@@ -302,6 +318,7 @@ func (f search) latest() (Point, error) {
 		}
 		p = f.replay(tail, base, tail.Last, false)
 		p.Time = tail.until
+		p.OtherAccess = f.otherAccess(p)
 	}
 	// What is remembered may be of a later source than the named snapshot's.
 	elsewhere := slices.ContainsFunc(f.nodes, func(n *node) bool { return !f.acceptsSource(n.source) && n.Last >= f.recorded.Revision })

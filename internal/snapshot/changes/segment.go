@@ -74,7 +74,7 @@ type Segment struct {
 	// The segment has what arrived after From, up to Until. Nothing changed between its predecessor's Until and From.
 	From, Until time.Time
 	// Exact is the end of the last catch-up, or From if there was none. Times between the two cannot be
-	// restored. It is after Until if the catch-up went on.
+	// restored. It is after Until if the catch-up went on, and by the size of the step if the clock was set back.
 	Exact time.Time
 
 	source sourceID

@@ -166,7 +166,8 @@ func (w *Writer) endRevision(arrival Arrival) error {
 	}
 	s := &w.segment
 	s.Last, s.Until = s.Last+1, latest(s.Until, arrival.Time.Round(0).UTC())
-	if w.behind = arrival.CatchUp; w.behind {
+	w.behind = arrival.CatchUp
+	if w.behind {
 		s.Exact = s.Until
 	}
 	w.last, w.open = w.open, Sum{}
@@ -185,6 +186,14 @@ func leaseEntry(kind snapshot.EntryKind, id, ttl int64) snapshot.Entry {
 	return snapshot.Entry{Kind: kind, Number: id, Data: binary.BigEndian.AppendUint64(nil, uint64(ttl))}
 }
 
+// MarkClockStep makes an empty segment say that the clock was set, and now shows a time. No time between
+// the segment's beginning and that one can be restored. Call only Close afterwards.
+func (w *Writer) MarkClockStep(now time.Time) {
+	s := &w.segment
+	s.Until = latest(s.Until, now.Round(0).UTC())
+	s.Exact = s.Until.Add(max(1, s.Until.Sub(now)))
+}
+
 // Revision returns the last whole revision.
 func (w *Writer) Revision() int64 { return w.segment.Last }
 
@@ -199,7 +208,8 @@ func (w *Writer) Close(current time.Time) (Segment, Position, error) {
 		return Segment{}, Position{}, fmt.Errorf("end a segment: %w", err)
 	}
 	s := w.segment
-	if s.Until = latest(s.Until, current.Round(0).UTC()); w.behind && current.IsZero() {
+	s.Until = latest(s.Until, current.Round(0).UTC())
+	if w.behind && current.IsZero() {
 		s.Exact = s.Until.Add(1)
 	}
 	s.Size, s.sum = w.object.size, w.object.sum()

@@ -68,7 +68,7 @@ func (s *session) isLagUnknown() bool {
 // catchUpError returns what it means that a catch-up has ended with an error. Unless the recorder itself has
 // interrupted the catch-up, the backlog may have killed the member, and would kill the next one too.
 func catchUpError(backlog etcd.Backlog, err error) error {
-	isOwn := errors.Is(err, errHeld) || errors.Is(err, errEnded) || errors.Is(err, ErrNoScratch) || errors.Is(err, errNoTurn)
+	isOwn := errors.Is(err, errHeld) || errors.Is(err, errEnded) || errors.Is(err, ErrNoScratch) || errors.Is(err, errNoTurn) || errors.Is(err, errClockStep)
 	if isOwn || isGap(err) {
 		return err
 	}

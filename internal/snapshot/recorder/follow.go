@@ -67,6 +67,8 @@ type watcher struct {
 	// heard is when a response last arrived in time. It is guarded by the recorder's lock.
 	heard    time.Time
 	setbacks setbacks
+	// unread has the leases that were taken from the queue, until their lifetimes are recorded.
+	unread []int64
 }
 
 // attempt watches the first member that answers, until that fails.
@@ -148,6 +150,7 @@ func (r *Recorder) resumeTail(ctx context.Context) error {
 	r.locked(func() {
 		if !r.tailUsed {
 			r.end, r.tailUsed = end, true
+			r.leasesLost = end.Revision // The last recorder may have ended with some in its queue.
 		}
 	})
 	return nil

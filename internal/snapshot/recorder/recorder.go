@@ -74,6 +74,11 @@ type Config struct {
 	// MayWrite is called before each upload, and puts it off with an error.
 	MayWrite func(context.Context, store.Store) error
 	Budget   *Budget
+	// NotBefore is the latest time in the store's segments. A new chain sorts after them even if the clock was set back.
+	NotBefore time.Time
+
+	// clockOffset is added to the wall clock. A simulated clock cannot be set otherwise.
+	clockOffset func() time.Duration
 }
 
 // State is what a recorder has done so far.
@@ -90,6 +95,10 @@ type State struct {
 	Bytes int64
 	// AuthRevision rises with each change of users or roles.
 	AuthRevision uint64
+	// Access is the cluster's, as it was last read. A base with an earlier one is outdated.
+	Access snapshot.Access
+	// LeasesMissed is the last revision with a lease whose lifetime may not be recorded, or 0. A snapshot has them all.
+	LeasesMissed int64
 	// Gaps counts the periods whose changes are lost. Gap and GapFound describe the last one.
 	Gaps     int
 	Gap      error
@@ -117,6 +126,8 @@ type Recorder struct {
 	// watched names the member of the last watch, and recent has the last uploads.
 	watched string
 	recent  []changes.Segment
+	// clock is the reading of the last checkClock.
+	clock reading
 	// flushFrom is when Flush was last called.
 	flushFrom time.Time
 	// progress is closed and replaced whenever Flush may be done.
@@ -133,9 +144,6 @@ func (s signal) send() {
 	}
 }
 
-// maxLeases bounds the leases whose lifetimes are yet to be read.
-const maxLeases = 4096
-
 // Start begins to record. It fails only with ErrNoMemory. The caller must call Close.
 func Start(c Config) (*Recorder, error) {
 	c.MaxResponse, c.Archive.Scratch = cmp.Or(c.MaxResponse, DefaultMaxResponse), cmp.Or(c.Archive.Scratch, os.TempDir())
@@ -149,6 +157,7 @@ func Start(c Config) (*Recorder, error) {
 		config: c, store: c.Archive.Store, cancel: cancel, ended: make(chan struct{}), progress: make(chan struct{}), leases: make(chan int64, maxLeases),
 		check: make(signal, 1), resume: make(signal, 1), upload: make(signal, 1), changed: make(signal, 1), disconnect: func(error) {},
 	}
+	r.clock, r.notBefore = r.readClock(), c.NotBefore
 	go func() {
 		defer close(r.ended)
 		defer release()
@@ -214,15 +223,18 @@ func (r *Recorder) Hold(held bool) {
 func (r *Recorder) Break(why error) {
 	r.locked(func() {
 		r.disconnect(errHeld)
+		r.cut()
+		r.endedAt = time.Time{} // The chain is in doubt, so no idle period is added to it.
 		r.endChain(why)
 	})
 }
 
-// Drain holds the recording, and waits until all that was received is uploaded, or an upload fails.
+// Drain holds the recording, and waits until all that was received and the idle period after it are uploaded, or an upload fails.
 func (r *Recorder) Drain(ctx context.Context) error {
 	r.Hold(true)
 	r.locked(func() {
 		r.cut()
+		r.storeIdlePeriod()
 		r.state.UploadError = nil
 	})
 	r.upload.send()
@@ -231,12 +243,16 @@ func (r *Recorder) Drain(ctx context.Context) error {
 
 // Flush waits until the store has every change that etcd had at the call. It fails as soon as the watch or an upload does.
 func (r *Recorder) Flush(ctx context.Context) error {
-	began := now()
-	r.locked(func() { r.flushFrom, r.state.UploadError = began, nil })
+	var began reading
+	r.locked(func() {
+		r.checkClock()
+		began = r.clock
+		r.flushFrom, r.state.UploadError = began.wall, nil
+	})
 	r.check.send()
 	r.upload.send()
 	return r.await(ctx, func() (bool, error) {
-		return !r.confirmed.Before(began), cmp.Or(r.state.WatchError, r.state.UploadError)
+		return !r.confirmed.Before(began.wall), cmp.Or(r.state.WatchError, r.state.UploadError)
 	})
 }
 
@@ -268,6 +284,3 @@ func (r *Recorder) announce() {
 	close(r.progress)
 	r.progress = make(chan struct{})
 }
-
-// now has no monotonic reading, because times are compared with stored ones.
-func now() time.Time { return time.Now().Round(0).UTC() }

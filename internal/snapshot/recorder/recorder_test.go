@@ -52,6 +52,8 @@ type world struct {
 	changed         chan struct{}
 }
 
+func now() time.Time { return time.Now().Round(0).UTC() }
+
 func must(t *testing.T, err error) {
 	t.Helper()
 	if err != nil {

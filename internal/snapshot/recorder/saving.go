@@ -161,7 +161,7 @@ func (s *Saving) connect(ctx context.Context) (Member, int64, error) {
 // checkUsers also compares whether authentication is enabled, because enabling it does not change its revision.
 func (s *Saving) checkUsers(ctx context.Context, member Member) error {
 	enabled, revision, err := member.AuthStatus(ctx)
-	if err == nil && (revision != s.Base.AuthRevision || enabled != s.Base.AuthEnabled) {
+	if err == nil && s.Base.Access() != (snapshot.Access{Revision: revision, Enabled: enabled}) {
 		err = fmt.Errorf("%w: users or roles have changed since snapshot %s", ErrNeedsSnapshot, s.Base.Name)
 	}
 	return err

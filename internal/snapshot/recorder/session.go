@@ -18,8 +18,6 @@ const (
 	maxCheck = 5 * time.Second
 	// maxDelay is how late a change may arrive after a reconnection, and still be restored by its time.
 	maxDelay = 2 * time.Second
-	// leasePause limits how often a lease's lifetime is read.
-	leasePause = 20 * time.Millisecond
 )
 
 // session is one watch at one member.
@@ -50,7 +48,7 @@ func (s *session) run(ctx context.Context, source Source) (err error) {
 		return err
 	}
 	defer func() { _ = s.member.Close() }() // Nothing is written through it.
-	asked := now()
+	asked := s.now()
 	clusterID, revision, err := s.member.Position(ctx)
 	if err != nil {
 		return err
@@ -89,9 +87,9 @@ func (s *session) run(ctx context.Context, source Source) (err error) {
 	}
 	s.started = true
 	_ = s.while(ctx, func() error { // The loops below return why ctx has ended.
-		s.state.WatchError, s.awaited, s.asked, s.advanced = nil, revision, asked, now()
+		s.state.WatchError, s.awaited, s.asked, s.advanced = nil, revision, asked, s.clock.wall
 		s.watched, s.lagChecked = source.Name, time.Now()
-		if time.Since(s.heard) > maxDelay && time.Since(s.current) > maxDelay {
+		if time.Since(s.heard) > maxDelay && s.clock.wall.Sub(s.current) > maxDelay {
 			s.catchUpTo = revision
 		}
 		s.settle()
@@ -118,10 +116,11 @@ func (s *session) record(ctx context.Context, cancel context.CancelCauseFunc, ne
 	return context.Cause(ctx)
 }
 
-// while calls do with the lock held, unless the session has ended. So nothing is added after Hold or Break.
+// while calls do with the lock held, unless the session has ended. So nothing is added after Hold, Break or a step of the clock.
 func (s *session) while(ctx context.Context, do func() error) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.checkClock()
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
@@ -138,12 +137,24 @@ func (s *session) begin(clusterID uint64, revision int64, asked time.Time) (from
 		s.endChain(nil)
 	}
 	if base := s.config.Base; first && base != nil && s.config.Tail == nil && base.EtcdClusterID == source.EtcdClusterID {
-		if s.end = (changes.Position{Revision: max(base.Revision, 1), Time: asked}); base.Time.Before(asked) {
+		s.end = changes.Position{Revision: max(base.Revision, 1), Time: asked}
+		if base.Time.Before(asked) {
 			s.end.Time = base.Time
 		}
 	}
-	if s.source = source; s.end.Revision == 0 {
+	s.source = source
+	isNewChain := s.end.Revision == 0
+	if isNewChain {
 		s.end = changes.Position{Revision: revision, Time: asked}
+		if !asked.After(s.notBefore) {
+			s.end.Time = s.notBefore.Add(1)
+		}
+	}
+	if first || isNewChain { // The clock may have been set back while no recorder ran, or be another node's.
+		s.hasUnmarkedStep = s.end.Time.Sub(asked) > maxDrift
+	}
+	if err := s.markClockStep(); err != nil {
+		return 0, err
 	}
 	if err := checkRevisions(s.end.Revision, revision); err != nil {
 		return 0, err
@@ -164,7 +175,7 @@ func (s *session) receive(ctx context.Context, next etcd.Watch) error {
 		response, err := next(func(e etcd.Event) error {
 			return s.while(ctx, func() error {
 				if arrival.Time.IsZero() {
-					arrival = changes.Arrival{Time: now(), CatchUp: s.isBehind(), Partial: true}
+					arrival = changes.Arrival{Time: s.clock.wall, CatchUp: s.isBehind(), Partial: true}
 				}
 				if e.ModRevision == s.repeated && s.repeated != 0 {
 					return s.sum.Add(protoOf(e))
@@ -172,7 +183,7 @@ func (s *session) receive(ctx context.Context, next etcd.Watch) error {
 				if err := s.compare(); err != nil {
 					return err
 				}
-				s.noteLease(leases, e.Lease)
+				s.noteLease(leases, e.Lease, e.ModRevision)
 				return s.add(&e, arrival)
 			})
 		})
@@ -205,7 +216,7 @@ func (s *session) endResponse(response etcd.Response, arrival changes.Arrival) e
 	if arrival.CatchUp {
 		s.catchUpTo = max(s.catchUpTo, response.Revision)
 	} else {
-		s.heard = arrival.Time
+		s.heard = s.clock.monotonic
 	}
 	s.settle()
 	s.cutIfDue()
@@ -234,7 +245,7 @@ func (s *session) checkPosition(ctx context.Context, clusterID uint64) error {
 		}
 		var before int64
 		s.locked(func() { before = s.last() })
-		asked := now()
+		asked := s.now()
 		id, revision, err := s.member.Position(ctx)
 		if err == nil && id != clusterID {
 			err = fmt.Errorf("%w: %x", etcd.ErrOtherCluster, id)
@@ -264,53 +275,22 @@ func (s *session) expect(before, revision int64, asked time.Time) error {
 	return checkRevisions(s.last(), max(s.last(), revision))
 }
 
-// checkUsers reads the revision of the users and roles, whose changes no watch shows.
+// checkUsers reads the state of the users, the roles and the authentication, whose changes no watch shows.
 func (s *session) checkUsers(ctx context.Context) error {
 	for {
-		_, revision, err := s.member.AuthStatus(ctx)
+		enabled, revision, err := s.member.AuthStatus(ctx)
 		if err != nil {
 			return err
 		}
-		s.locked(func() { s.state.AuthRevision = revision })
-		if err := pause.For(ctx, s.config.Interval); err != nil {
-			return err
-		}
-	}
-}
-
-// noteLease queues a lease that is new to the session. One that does not fit is queued at its next event.
-func (s *session) noteLease(seen map[int64]bool, id int64) {
-	if id == 0 || seen[id] {
-		return
-	}
-	if len(seen) == maxLeases {
-		clear(seen)
-	}
-	select {
-	case s.leases <- id:
-		seen[id] = true
-	default:
-	}
-}
-
-// readLeases records the lifetimes of leases, which no event has.
-func (s *session) readLeases(ctx context.Context) error {
-	for {
-		var id int64
-		select {
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		case id = <-s.leases:
-		}
-		ttl, err := s.member.GrantedTTL(ctx, id)
-		if err == nil && ttl > 0 {
-			err = s.while(ctx, func() error { return s.addLease(id, ttl) })
-		}
-		if err != nil {
-			s.noteLease(map[int64]bool{}, id)
-			return err
-		}
-		if err := pause.For(ctx, leasePause); err != nil {
+		access := snapshot.Access{Revision: revision, Enabled: enabled}
+		s.locked(func() {
+			s.state.AuthRevision = revision
+			if access != s.state.Access {
+				s.state.Access = access
+				s.changed.send()
+			}
+		})
+		if err := pause.For(ctx, min(s.config.Interval, maxCheck)); err != nil {
 			return err
 		}
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/quorate/quorate/internal/base/disk"
 	"github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/changes"
 )
 
@@ -24,8 +25,9 @@ const (
 	entryOverhead = 128
 	// unreserved is how much a recording can write to each of two segments when others have used up the budget.
 	unreserved = 1 << 20
-	// idleUpload is how often an idle cluster gets an empty segment. It lets a restore that has only the store choose a recent time.
-	idleUpload = time.Hour
+	// idleUpload is how often an idle cluster gets an empty segment. With the time for a check and an upload, a
+	// restore that has only the store is at most five minutes behind the status.
+	idleUpload = 270 * time.Second
 )
 
 // spool has the segments that are not uploaded yet. It is guarded by the recorder's lock, which the methods in this file need.
@@ -35,6 +37,12 @@ type spool struct {
 	end changes.Position
 	// endedAt is the end of that segment. It is zero if an idle period cannot follow it, as after a catch-up.
 	endedAt time.Time
+	// notBefore is the end of the earlier chains.
+	notBefore time.Time
+	// hasUnmarkedStep is set from a step of the clock until a segment says so.
+	hasUnmarkedStep bool
+	// leasesLost is the revision up to which lifetimes may be neither recorded nor queued, or 0.
+	leasesLost int64
 	// tailUsed is set once Config.Tail has no use any more.
 	tailUsed bool
 	open     *file
@@ -72,6 +80,8 @@ func (s *spool) last() int64 {
 	}
 	return s.end.Revision
 }
+
+func (s *spool) hasChain() bool { return s.end.Revision != 0 && s.source != (changes.Source{}) }
 
 func (s *spool) isBehind() bool { return s.last() < s.catchUpTo }
 
@@ -122,6 +132,9 @@ func (r *Recorder) eraseAll() {
 func (r *Recorder) discard() {
 	if r.open != nil {
 		r.erase(r.open)
+		if r.open.hasLeases {
+			r.leasesLost = r.end.Revision
+		}
 	}
 	r.open, r.partial, r.cutDue, r.current = nil, false, false, time.Time{}
 }
@@ -233,13 +246,30 @@ func (r *Recorder) reached(at time.Time) {
 	}
 }
 
+// storeIdlePeriod queues an empty segment for the time since the last one, which only the status has listed so far.
+// No segment may be open.
+func (r *Recorder) storeIdlePeriod() {
+	if r.endedAt.IsZero() || !r.end.Time.After(r.endedAt) {
+		return
+	}
+	if err := r.reserve(0); err == nil {
+		r.enqueue()
+	}
+}
+
 // endChain makes the next watch begin at etcd's current revision. why is nil if no change is lost.
 func (r *Recorder) endChain(why error) {
 	r.cut()
+	r.storeIdlePeriod()
+	if r.end.Time.After(r.notBefore) {
+		r.notBefore = r.end.Time
+	}
+	// The next chain gets a new base, and may be of a cluster with lower revisions.
+	r.state.Access, r.state.LeasesMissed, r.leasesLost = snapshot.Access{}, 0, 0
 	r.end, r.endedAt, r.tailUsed, r.catchUpTo, r.current = changes.Position{}, time.Time{}, true, 0, time.Time{}
 	if why != nil {
 		r.state.Gaps++
-		r.state.Gap, r.state.GapFound = why, now()
+		r.state.Gap, r.state.GapFound = why, r.now()
 		r.changed.send()
 	}
 }

@@ -32,6 +32,13 @@ func describe(tx *bolt.Tx, b *bolt.Bucket, found *snapshot.Inspection, progress 
 	}
 	found.Compacted = compacted(tx)
 	found.AuthEnabled, found.AuthRevision = authStatus(tx)
+	err = eachLease(tx, func(_, ttl int64) error {
+		found.LongestLease = max(found.LongestLease, ttl)
+		return nil
+	})
+	if err != nil {
+		return err
+	}
 	if found.Members, err = members(tx); err != nil {
 		return err
 	}

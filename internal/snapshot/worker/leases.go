@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"fmt"
+	"io"
 
 	bolt "go.etcd.io/bbolt"
 	"go.etcd.io/etcd/server/v3/lease/leasepb"
@@ -31,11 +32,30 @@ type leases struct {
 	facts sorter
 	count uint64
 	last  uint64
+	// longest is the longest lifetime in any fact.
+	longest int64
+	// isIntermediate is set by snapshot.EntryMore.
+	isIntermediate bool
 }
 
 // open adds the snapshot's own leases. Their checkpoints are from another time than the target, and are dropped.
 func (l *leases) open(tx *bolt.Tx) error {
 	l.facts = sorter{dir: sortDir(tx), memory: sortMemory / 2, compare: bytes.Compare}
+	return eachLease(tx, func(id, ttl int64) error { return l.add(uint64(id), inSnapshot, uint64(ttl)) })
+}
+
+// listLeases writes a frame for each lease of a snapshot.
+func listLeases(path string, out io.Writer) error {
+	return reading(path, func(tx *bolt.Tx) error {
+		return eachLease(tx, func(id, ttl int64) error { return sendLease(out, id, ttl) })
+	})
+}
+
+func sendLease(out io.Writer, id, ttl int64) error {
+	return snapshot.WriteFrame(out, snapshot.FrameLease, binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, uint64(id)), uint64(ttl)))
+}
+
+func eachLease(tx *bolt.Tx, use func(id, ttl int64) error) error {
 	b := tx.Bucket(leaseBucket)
 	if b == nil {
 		return nil
@@ -45,17 +65,22 @@ func (l *leases) open(tx *bolt.Tx) error {
 		if err := proto.Unmarshal(v, &lease); err != nil {
 			return fmt.Errorf("%w: decode a lease: %w", snapshot.ErrDamaged, err)
 		}
-		return l.add(uint64(lease.GetID()), inSnapshot, uint64(lease.GetTTL()))
+		return use(lease.GetID(), lease.GetTTL())
 	})
 }
 
 func (l *leases) add(id uint64, fact byte, ttl uint64) error {
 	l.count++
+	l.longest = max(l.longest, int64(ttl))
 	record := append(binary.BigEndian.AppendUint64(make([]byte, 0, 25), id), fact)
 	return l.facts.add(binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(record, l.count), ttl), nil)
 }
 
 func (l *leases) record(e snapshot.Entry) error {
+	if e.Kind == snapshot.EntryMore {
+		l.isIntermediate = true
+		return nil
+	}
 	fact, known := map[snapshot.EntryKind]byte{snapshot.EntryLease: recorded, snapshot.EntryLaterLease: recordedLater, snapshot.EntryLiveLease: live}[e.Kind]
 	if !known || len(e.Data) != 8 {
 		return fmt.Errorf("%w: an entry of kind %q is invalid", snapshot.ErrWorker, e.Kind)
@@ -64,15 +89,15 @@ func (l *leases) record(e snapshot.Entry) error {
 }
 
 func (l *leases) need(k liveKey) error {
-	if k.lease == 0 || k.lease == l.last {
+	if k.lease == 0 || k.lease == l.last || l.isIntermediate {
 		return nil
 	}
 	l.last = k.lease
 	return l.add(k.lease, needed, 0)
 }
 
-// write replaces the bucket of leases.
-func (l *leases) write(e *editor) error {
+// write replaces the bucket of leases. It counts those with unknown lifetimes in found, and reports them to out.
+func (l *leases) write(e *editor, found *snapshot.Inspection, out io.Writer) error {
 	if err := e.begin(leaseBucket); err != nil {
 		return err
 	}
@@ -85,17 +110,25 @@ func (l *leases) write(e *editor) error {
 	if err := e.begin(leaseBucket); err != nil {
 		return err
 	}
+	found.LongestLease = 0
 	lease := &leasepb.Lease{}
 	err := l.facts.each(func(record []byte) error {
-		if id := int64(binary.BigEndian.Uint64(record)); id != lease.GetID() {
-			lease.ID, lease.TTL = id, snapshot.UnknownLeaseTTL
+		id, fact := int64(binary.BigEndian.Uint64(record)), record[8]
+		switch {
+		case fact != needed:
+			lease.ID, lease.TTL = id, int64(binary.BigEndian.Uint64(record[17:]))
+		case id != lease.GetID():
+			lease.ID, lease.TTL = id, max(l.longest, snapshot.UnknownLeaseTTL)
+			found.UnknownLeases++
+			found.UnknownLeaseTTL = lease.GetTTL()
+			if err := sendLease(out, id, lease.GetTTL()); err != nil {
+				return err
+			}
 		}
-		if record[8] != needed {
-			lease.TTL = int64(binary.BigEndian.Uint64(record[17:]))
-		}
-		if record[8] < live {
+		if fact < live && !l.isIntermediate {
 			return nil
 		}
+		found.LongestLease = max(found.LongestLease, lease.GetTTL())
 		value, err := proto.Marshal(lease)
 		if err != nil {
 			return err

@@ -20,23 +20,32 @@ const (
 	entryCost = 128
 )
 
-// rebuild moves a snapshot to another revision, in place.
-func rebuild(job snapshot.Job, progress io.Writer) (found snapshot.Inspection, err error) {
+// rebuild moves a snapshot to another revision, in place. It reports the leases with unknown lifetimes to out.
+func rebuild(job snapshot.Job, out, progress io.Writer) (found snapshot.Inspection, err error) {
 	if err := removeChecksum(job.Path); err != nil {
 		return found, fmt.Errorf("%w: %w", snapshot.ErrWorker, err)
 	}
+	return edit(job.Path, progress, func(e *editor) (snapshot.Inspection, error) { return e.rebuild(job, out) })
+}
+
+// edit changes a database, makes a snapshot of it, and adds the size and the checksum to what change returns.
+func edit(path string, progress io.Writer, change func(*editor) (snapshot.Inspection, error)) (found snapshot.Inspection, err error) {
 	// The options are etcd's, except that nothing is synced: seal does that once.
-	db, err := bolt.Open(job.Path, 0o600, &bolt.Options{Timeout: lockTimeout, NoSync: true, NoGrowSync: true, NoFreelistSync: true, FreelistType: bolt.FreelistMapType})
+	db, err := bolt.Open(path, 0o600, &bolt.Options{Timeout: lockTimeout, NoSync: true, NoGrowSync: true, NoFreelistSync: true, FreelistType: bolt.FreelistMapType})
 	if err != nil {
 		return found, fmt.Errorf("%w: open the database: %w", blamed(err), err)
 	}
 	e := &editor{db: db, progress: progress}
-	found, length, err := e.rebuild(job)
+	var length int64
+	found, err = change(e)
+	if err == nil {
+		err = db.View(func(tx *bolt.Tx) error { length = tx.Size(); return nil })
+	}
 	if err = errors.Join(err, e.close()); err != nil {
 		return found, err
 	}
-	if err = os.Truncate(job.Path, length); err == nil {
-		found.Size, found.Sum, err = seal(job.Path)
+	if err = os.Truncate(path, length); err == nil {
+		found.Size, found.Sum, err = seal(path)
 	}
 	if err != nil {
 		return found, fmt.Errorf("%w: write the checksum: %w", snapshot.ErrWorker, err)
@@ -55,8 +64,8 @@ type editor struct {
 	pending int
 }
 
-// rebuild returns what is in the result, and how many bytes of the file that takes.
-func (e *editor) rebuild(job snapshot.Job) (found snapshot.Inspection, length int64, err error) {
+// rebuild returns what is in the result.
+func (e *editor) rebuild(job snapshot.Job, out io.Writer) (found snapshot.Inspection, err error) {
 	var held snapshot.Revisions
 	var known leases
 	defer known.close()
@@ -78,20 +87,29 @@ func (e *editor) rebuild(job snapshot.Job) (found snapshot.Inspection, length in
 		err = e.rewind(job.Revision)
 	}
 	if err != nil {
-		return found, 0, err
+		return found, err
 	}
-	err = e.db.View(func(tx *bolt.Tx) error { return describe(tx, tx.Bucket(keyBucket), &found, e.progress, known.need) })
+	err = e.db.View(func(tx *bolt.Tx) error {
+		return describe(tx, tx.Bucket(keyBucket), &found, e.progress, func(k liveKey) error {
+			found.LiveSize += leafElementSize + revisionSize + k.size
+			return known.need(k)
+		})
+	})
 	if err != nil {
-		return found, 0, err
+		return found, err
 	}
 	if max(found.Revision, 1) != job.Revision {
-		return found, 0, fmt.Errorf("%w: the result ends at revision %d", snapshot.ErrDiverged, found.Revision)
+		return found, fmt.Errorf("%w: the result ends at revision %d", snapshot.ErrDiverged, found.Revision)
 	}
-	if err := known.write(e); err != nil {
-		return found, 0, err
+	if err := known.write(e, &found, out); err != nil {
+		return found, err
 	}
-	err = e.db.View(func(tx *bolt.Tx) error { length = tx.Size(); return nil })
-	return found, length, err
+	err = e.db.View(func(tx *bolt.Tx) error {
+		size, err := sizeBesideKeys(tx)
+		found.LiveSize += size
+		return err
+	})
+	return found, err
 }
 
 // replay appends every event, because etcd counts a key's records to find its version.

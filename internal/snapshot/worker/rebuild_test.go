@@ -79,7 +79,7 @@ func TestRebuildKeepsTheLeasesOfLiveKeys(t *testing.T) {
 			return err
 		})
 	}))
-	if want := map[int64]int64{kept: 100, granted: 200, unknown: 60, late: 400, reused: 300, reusedLater: 100, negative: 600}; !maps.Equal(got, want) {
+	if want := map[int64]int64{kept: 100, granted: 200, unknown: 3600, late: 400, reused: 300, reusedLater: 100, negative: 600}; !maps.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}
 }

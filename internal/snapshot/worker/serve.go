@@ -109,7 +109,11 @@ func do(job snapshot.Job, out *bufio.Writer) (result any, err error) {
 	case snapshot.JobReseal:
 		return reseal(job, progress)
 	case snapshot.JobRebuild:
-		return rebuild(job, progress)
+		return rebuild(job, out, progress)
+	case snapshot.JobShrink:
+		return shrink(job, progress)
+	case snapshot.JobLeases:
+		return nil, listLeases(job.Path, out)
 	case snapshot.JobUsage:
 		return largest(job.Path, progress)
 	case snapshot.JobRecords:

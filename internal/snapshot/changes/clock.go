@@ -1,0 +1,82 @@
+package changes
+
+import "time"
+
+// Times never go backwards in a recording. After a step of the manager's clock, Writer.MarkClockStep stores a
+// segment that makes the skipped or repeated times unrestorable.
+
+// repeated returns how much of the time before Until the clock shows a second time, or 0.
+func (s Segment) repeated() time.Duration {
+	if step := s.Exact.Sub(s.Until); step > 1 {
+		return step
+	}
+	return 0
+}
+
+// isAheadOfClock reports whether a segment has its predecessor's time, because the clock showed an earlier one.
+func (s Segment) isAheadOfClock() bool {
+	return s.repeated() > 0 || s.Last > s.After && s.Until.Sub(s.From) == 1
+}
+
+// End returns the latest time of any segment, or zero.
+func (x *Index) End() time.Time {
+	if len(x.nodes) == 0 {
+		return time.Time{}
+	}
+	return x.nodes[len(x.nodes)-1].until
+}
+
+// period has the times after from, up to until.
+type period struct{ from, until time.Time }
+
+// repeatedPeriods returns the times that the clock showed twice, so that they do not identify a state.
+func (x *Index) repeatedPeriods() (all []period) {
+	for _, n := range x.nodes {
+		if step := n.repeated(); step > 0 {
+			all = append(all, period{n.Until.Add(-step), n.Until})
+		}
+	}
+	return all
+}
+
+// withoutRepeatedTimes shortens ranges to the times that identify a state.
+func (x *Index) withoutRepeatedTimes(ranges []Range) []Range {
+	for _, p := range x.repeatedPeriods() {
+		var kept []Range
+		for _, r := range ranges {
+			if !r.From.After(p.from) {
+				before := r
+				if r.To.After(p.from) {
+					before.To = p.from
+				}
+				kept = append(kept, before)
+			}
+			if r.To.After(p.until) {
+				r.From = latest(r.From, p.until.Add(1))
+				kept = append(kept, r)
+			}
+		}
+		ranges = kept
+	}
+	return ranges
+}
+
+// checkUnique refuses a time that the clock showed twice.
+func (x *Index) checkUnique(t time.Time) error {
+	for _, p := range x.repeatedPeriods() {
+		if t.After(p.from) && !t.After(p.until) {
+			return x.refuse("the manager's clock was set back from %s to %s, so the state at %s is unknown; choose a revision instead", stamp(p.until), stamp(p.from), stamp(t))
+		}
+	}
+	return nil
+}
+
+// setBackAfter returns the largest step back after a time. Nothing shows since when the clock had been ahead.
+func (x *Index) setBackAfter(t time.Time) (step time.Duration) {
+	for _, p := range x.repeatedPeriods() {
+		if p.until.After(t) {
+			step = max(step, p.until.Sub(p.from))
+		}
+	}
+	return step
+}
