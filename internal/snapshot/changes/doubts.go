@@ -31,36 +31,41 @@ func (x *Index) snapshotsAround(p Point) (earlier, later []*candidate) {
 	return earlier, later
 }
 
-// otherAccess returns a snapshot next to a point whose access differs from the base's, or nil. It prefers one that requires authentication.
-func (x *Index) otherAccess(p Point) (other *snapshot.Meta) {
-	if _, known := p.Base.Authentication(); !known {
-		return nil
-	}
-	earlier, later := x.snapshotsAround(p)
+// compareAccess notes whether a snapshot next to a point has another access than its base.
+func (x *Index) compareAccess(p *Point) {
+	earlier, later := x.snapshotsAround(*p)
 	for _, side := range [][]*candidate{earlier, later} {
 		if len(side) == 0 {
 			continue
 		}
-		enabled, known := side[0].Authentication()
-		if known && side[0].Access() != p.Base.Access() && (other == nil || enabled) {
-			other = new(*side[0].Meta)
+		if _, known := side[0].Authentication(); known {
+			p.doubtAccess(side[0].Access())
 		}
 	}
-	return other
+}
+
+// doubtAccess notes an access that the cluster may have had at the target. It keeps one that requires authentication.
+func (p *Point) doubtAccess(other snapshot.Access) {
+	_, known := p.Base.Authentication()
+	if known && other != p.Base.Access() && (p.OtherAccess == nil || other.Enabled) {
+		p.OtherAccess = &other
+	}
 }
 
 // MayOpen reports whether the point needs no authentication, although the cluster may have required it at the target.
 func (p Point) MayOpen() bool {
-	return p.OtherAccess != nil && p.OtherAccess.AuthEnabled && !p.Base.AuthEnabled
+	return p.OtherAccess != nil && p.OtherAccess.Enabled && !p.Base.AuthEnabled
 }
 
 // Warnings describes how the point may differ from the state that its target means.
 func (p Point) Warnings() (all []string) {
-	if other := p.OtherAccess; other != nil {
-		state := map[bool]string{true: "enabled", false: "disabled"}
-		all = append(all, fmt.Sprintf("The result has the users and roles of snapshot %s, with authentication %s. "+
-			"The cluster's access changed between that snapshot and %s (authentication %s), so it may have been different at the target.",
-			p.Base.Name, state[p.Base.AuthEnabled], other.Name, state[other.AuthEnabled]))
+	if p.OtherAccess != nil {
+		state := "disabled"
+		if p.Base.AuthEnabled {
+			state = "enabled"
+		}
+		all = append(all, fmt.Sprintf("The users or authentication may differ from those at the target, because they changed between two snapshots. "+
+			"The result has the users and roles of snapshot %s, with authentication %s.", p.Base.Name, state))
 	}
 	if p.clockSetBack > 0 {
 		all = append(all, fmt.Sprintf("The manager's clock was later set back by %s. If it was already ahead at the target, the result is that much older than the target.",

@@ -23,8 +23,8 @@ type Point struct {
 	Time time.Time
 	// Parts is set if Named has found a safety snapshot that is not merged yet. Base and Segments are then its parts.
 	Parts *Parts
-	// OtherAccess is a snapshot next to the target whose users, roles or authentication differ from Base's, or nil.
-	OtherAccess *snapshot.Meta
+	// OtherAccess is set if the cluster may have had this access at the target, and not Base's.
+	OtherAccess *snapshot.Access
 
 	// overlaps are other segments with some of the same revisions. They must agree.
 	overlaps []Segment
@@ -203,7 +203,7 @@ func (f search) atRevision(revision int64) (Point, error) {
 	}
 	if p.Revision != 0 {
 		if !p.isAtBase() {
-			p.OtherAccess = f.otherAccess(p)
+			f.compareAccess(&p)
 		}
 		return p, nil
 	}
@@ -273,7 +273,8 @@ func (f search) atTime(t time.Time, n *node, revision int64) (Point, error) {
 	}
 	p := f.replay(n, base, revision, false)
 	p.Time = t
-	p.OtherAccess, p.clockSetBack = f.otherAccess(p), f.setBackAfter(t)
+	p.clockSetBack = f.setBackAfter(t)
+	f.compareAccess(&p)
 	return p, nil
 }
 
@@ -318,7 +319,7 @@ func (f search) latest() (Point, error) {
 		}
 		p = f.replay(tail, base, tail.Last, false)
 		p.Time = tail.until
-		p.OtherAccess = f.otherAccess(p)
+		f.compareAccess(&p)
 	}
 	// What is remembered may be of a later source than the named snapshot's.
 	elsewhere := slices.ContainsFunc(f.nodes, func(n *node) bool { return !f.acceptsSource(n.source) && n.Last >= f.recorded.Revision })

@@ -238,7 +238,7 @@ func (r *Recorder) Drain(ctx context.Context) error {
 		r.state.UploadError = nil
 	})
 	r.upload.send()
-	return r.await(ctx, func() (bool, error) { return len(r.queue) == 0, r.state.UploadError })
+	return r.await(ctx, func() (bool, error) { return len(r.queue) == 0 && len(r.notes) == 0, r.state.UploadError })
 }
 
 // Flush waits until the store has every change that etcd had at the call. It fails as soon as the watch or an upload does.

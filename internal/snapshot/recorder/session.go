@@ -7,7 +7,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/pause"
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/changes"
@@ -57,6 +56,9 @@ func (s *session) run(ctx context.Context, source Source) (err error) {
 	if err := s.while(ctx, func() (err error) { from, err = s.begin(clusterID, revision, asked); return err }); err != nil {
 		return err
 	}
+	if err := s.checkAccess(ctx, revision, asked); err != nil {
+		return err
+	}
 	in := &intake{config: &s.config, fail: cancel}
 	defer func() {
 		cancel(nil)
@@ -104,7 +106,6 @@ func (s *session) record(ctx context.Context, cancel context.CancelCauseFunc, ne
 	all.Go(func() { cancel(s.receive(ctx, next)) })
 	all.Go(func() { cancel(s.checkLag(ctx)) })
 	all.Go(func() { cancel(s.checkPosition(ctx, clusterID)) })
-	all.Go(func() { cancel(s.checkUsers(ctx)) })
 	all.Go(func() { cancel(s.readLeases(ctx)) })
 	all.Wait()
 	var received int64
@@ -251,6 +252,9 @@ func (s *session) checkPosition(ctx context.Context, clusterID uint64) error {
 			err = fmt.Errorf("%w: %x", etcd.ErrOtherCluster, id)
 		}
 		if err == nil {
+			err = s.checkAccess(ctx, revision, asked)
+		}
+		if err == nil {
 			err = s.while(ctx, func() error { return s.expect(before, revision, asked) })
 		}
 		if err != nil {
@@ -273,25 +277,4 @@ func (s *session) expect(before, revision int64, asked time.Time) error {
 		s.catchUpTo = max(s.catchUpTo, revision)
 	}
 	return checkRevisions(s.last(), max(s.last(), revision))
-}
-
-// checkUsers reads the state of the users, the roles and the authentication, whose changes no watch shows.
-func (s *session) checkUsers(ctx context.Context) error {
-	for {
-		enabled, revision, err := s.member.AuthStatus(ctx)
-		if err != nil {
-			return err
-		}
-		access := snapshot.Access{Revision: revision, Enabled: enabled}
-		s.locked(func() {
-			s.state.AuthRevision = revision
-			if access != s.state.Access {
-				s.state.Access = access
-				s.changed.send()
-			}
-		})
-		if err := pause.For(ctx, min(s.config.Interval, maxCheck)); err != nil {
-			return err
-		}
-	}
 }

@@ -47,6 +47,9 @@ type spool struct {
 	tailUsed bool
 	open     *file
 	queue    []*file
+	notes    []note
+	// accessChecked is where etcd was at the last checkAccess of this chain.
+	accessChecked changes.Position
 
 	// partial is set while the open segment may lack some events of its last revision, and cutDue if it should end after them.
 	partial, cutDue bool
@@ -265,7 +268,8 @@ func (r *Recorder) endChain(why error) {
 		r.notBefore = r.end.Time
 	}
 	// The next chain gets a new base, and may be of a cluster with lower revisions.
-	r.state.Access, r.state.LeasesMissed, r.leasesLost = snapshot.Access{}, 0, 0
+	r.state.Access, r.accessChecked = snapshot.Access{}, changes.Position{}
+	r.state.LeasesMissed, r.leasesLost = 0, 0
 	r.end, r.endedAt, r.tailUsed, r.catchUpTo, r.current = changes.Position{}, time.Time{}, true, 0, time.Time{}
 	if why != nil {
 		r.state.Gaps++

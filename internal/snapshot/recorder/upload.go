@@ -60,8 +60,8 @@ func (r *Recorder) uploadQueue(ctx context.Context) error {
 				f = r.queue[0]
 			}
 		})
-		if f == nil {
-			return nil
+		if err := r.uploadNotes(ctx); err != nil || f == nil {
+			return err
 		}
 		if err := r.uploadFile(ctx, to, f); err != nil {
 			return err
@@ -99,7 +99,7 @@ func (r *Recorder) uploadFile(ctx context.Context, to store.Store, f *file) erro
 
 // confirm extends what is stored over an idle period, without an upload. The lock must be held.
 func (r *Recorder) confirm() {
-	if len(r.queue) == 0 && !r.endedAt.IsZero() {
+	if len(r.queue) == 0 && len(r.notes) == 0 && !r.endedAt.IsZero() {
 		r.state.Stored.Until = r.end.Time
 	}
 	r.announce()

@@ -1,0 +1,104 @@
+package changes
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/internal/snapshot"
+)
+
+const (
+	noteKind = "access"
+	// noteFields are the source's two hashes, the time, the revision and the access. A name has dashes for the spaces.
+	noteFields = "%s %s %d %d %d %t"
+	// maxExpiredNotes bounds the deletions of one call.
+	maxExpiredNotes = 1000
+)
+
+// AccessNote says that a cluster got an access at some moment after a time and a revision. It tells a restore
+// that its base is outdated, even if the next snapshot is never taken. The object's signed name holds all of it.
+type AccessNote struct {
+	Access   snapshot.Access
+	After    time.Time
+	Revision int64
+}
+
+func (o Owner) notePrefix() string { return noteKind + "-" + o.id() + "-" }
+
+// NoteAccess stores a note. It can be repeated after a failure.
+func (a Archive) NoteAccess(ctx context.Context, source Source, n AccessNote) error {
+	id := source.id()
+	fields := fmt.Sprintf(noteFields, id.uid, id.cluster, n.After.UnixNano(), n.Revision, n.Access.Revision, n.Access.Enabled)
+	body := a.Owner.notePrefix() + strings.ReplaceAll(fields, " ", "-")
+	_, err := a.Store.Put(ctx, body+"."+nameEncoding.EncodeToString(a.Key.Tag(noteKind, body)), strings.NewReader("\n"))
+	return err
+}
+
+// eachNote lists the owner's notes that have a valid signature.
+func (a Archive) eachNote(ctx context.Context, use func(name string, source sourceID, n AccessNote)) error {
+	prefix := a.Owner.notePrefix()
+	for object, err := range a.Store.List(ctx, prefix) {
+		if err != nil {
+			return err
+		}
+		body, signature, _ := strings.Cut(object.Name, ".")
+		tag, err := nameEncoding.DecodeString(signature)
+		if err != nil || !a.Key.HasTag(tag, noteKind, body) {
+			continue
+		}
+		var n AccessNote
+		var source sourceID
+		var after int64
+		fields := strings.ReplaceAll(strings.TrimPrefix(body, prefix), "-", " ")
+		if _, err := fmt.Sscanf(fields, noteFields, &source.uid, &source.cluster, &after, &n.Revision, &n.Access.Revision, &n.Access.Enabled); err == nil {
+			n.After = time.Unix(0, after).UTC()
+			use(object.Name, source, n)
+		}
+	}
+	return nil
+}
+
+// outdates reports whether a note is about a change after a snapshot of its source.
+func (n AccessNote) outdates(m *snapshot.Meta) bool {
+	return m.Access().Before(n.Access) && !isAcrossRestore(m.Revision, n.Revision)
+}
+
+// withAccessNotes adds the changes of access between a point's base and its target.
+func (a Archive) withAccessNotes(ctx context.Context, p Point) (Point, error) {
+	own := sourceOf(&p.Base)
+	err := a.eachNote(ctx, func(_ string, source sourceID, n AccessNote) {
+		precedesTarget := n.Revision < p.Revision || n.Revision == p.Revision && n.After.Before(p.Time)
+		if source == own && precedesTarget && n.outdates(&p.Base) {
+			p.doubtAccess(n.Access)
+		}
+	})
+	return p, err
+}
+
+// ExpireAccessNotes deletes the notes that outdate none of these snapshots, which must be all of the owner's.
+// No snapshot may be in progress.
+func (a Archive) ExpireAccessNotes(ctx context.Context, snapshots []snapshot.Meta) error {
+	bySource := map[sourceID][]*snapshot.Meta{}
+	for i := range snapshots {
+		m := &snapshots[i]
+		bySource[sourceOf(m)] = append(bySource[sourceOf(m)], m)
+	}
+	var expired []string
+	err := a.eachNote(ctx, func(name string, source sourceID, n AccessNote) {
+		if len(expired) < maxExpiredNotes && !slices.ContainsFunc(bySource[source], n.outdates) {
+			expired = append(expired, name)
+		}
+	})
+	if err != nil {
+		return err
+	}
+	for _, name := range expired {
+		if err := a.Store.Delete(ctx, name); err != nil {
+			return err
+		}
+	}
+	return nil
+}
