@@ -30,6 +30,8 @@ type world struct {
 	t      *testing.T
 	config Config
 	down   atomic.Bool
+	// offset is how far the wall clock was set, in nanoseconds.
+	offset atomic.Int64
 
 	mu        sync.Mutex
 	clusterID uint64
@@ -46,6 +48,7 @@ type world struct {
 	cutOff, stalled bool
 	watches         []int64
 	leaseReads      int
+	granted         map[int64]int64
 	leasesErr       error
 	authEnabled     bool
 	authRevision    uint64
@@ -75,6 +78,7 @@ func simulate(t *testing.T, budget *Budget, test func(*world)) {
 		w.config.Sources = func(context.Context) ([]Source, error) {
 			return []Source{{"m-0", func(context.Context) (Member, error) { return member{w}, nil }}}, nil
 		}
+		w.config.clockOffset = func() time.Duration { return time.Duration(w.offset.Load()) }
 		w.start()
 		defer func() {
 			w.Close()
@@ -164,7 +168,7 @@ func (m member) AuthStatus(context.Context) (bool, uint64, error) {
 }
 
 func (m member) Leases(context.Context) (map[int64]int64, error) {
-	return map[int64]int64{7: 300}, m.w.leasesErr
+	return m.w.granted, m.w.leasesErr
 }
 
 func (m member) Position(context.Context) (uint64, int64, error) {
@@ -241,6 +245,8 @@ func (m member) Watch(ctx context.Context, _ uint64, from int64, _ int, received
 			return r, nil
 		case string(e.Value) == "leased":
 			e.Lease = 7
+		case string(e.Value) == "own lease":
+			e.Lease = e.ModRevision
 		}
 		return r, each(e)
 	}
@@ -252,14 +258,14 @@ func (m member) Watch(ctx context.Context, _ uint64, from int64, _ int, received
 	}, nil
 }
 
-func TestIdleClusterUploadsOnceAnHour(t *testing.T) {
+func TestIdleClusterUploadsWithinFiveMinutes(t *testing.T) {
 	simulate(t, nil, func(w *world) {
-		w.pass(50 * time.Minute)
+		w.pass(4 * time.Minute)
 		w.has("1-1, 1-2", nil)
 		if s := w.State(); time.Since(s.Stored.Until) > interval+maxCheck || s.Stored.Revision != 2 || s.Breaks != 1 {
 			w.t.Errorf("%+v at %v", s, now())
 		}
-		w.pass(20 * time.Minute)
+		w.pass(45 * time.Second)
 		w.has("1-1, 1-2, 2-2", nil)
 	})
 }

@@ -1,0 +1,213 @@
+package recorder
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/internal/snapshot/changes"
+)
+
+// describeBase returns the metadata of a snapshot that is taken now.
+func (w *world) describeBase() snapshot.Meta {
+	at := w.now()
+	return snapshot.Meta{
+		Name: snapshot.SnapshotName(at), Time: at, TalosClusterID: "talos", EtcdClusterID: string(etcd.FormatID(w.clusterID)),
+		Revision: int64(len(w.values)) + 1, OldestRevision: 1, AuthRevision: w.authRevision, Verified: &snapshot.Verified{At: at},
+	}
+}
+
+// index is the view of somebody who has only the store.
+func (w *world) index(bases ...snapshot.Meta) *changes.Index {
+	return changes.NewIndex(w.config.Archive.Owner, changes.Listing{Segments: w.segments(), Snapshots: bases}, changes.Recorded{})
+}
+
+func (w *world) resolve(x *changes.Index, at time.Time) (changes.Point, error) {
+	return w.config.Archive.ResolveIn(w.t.Context(), x, v1alpha1.RestoreTarget{Time: &metav1.Time{Time: at}})
+}
+
+func TestListedTimeStaysRestorable(t *testing.T) {
+	for name, end := range map[string]func(*world){
+		"a drain":   func(w *world) { must(w.t, w.Drain(w.t.Context())) },
+		"a gap":     func(w *world) { w.change(func() { w.values = nil }) },
+		"a restore": func(w *world) { w.change(func() { w.clusterID = 2 }) },
+		"a kill": func(w *world) {
+			w.Close()
+			for range 2 {
+				must(w.t, w.config.Archive.CloseChain(w.t.Context(), w.State().Stored))
+			}
+			w.has("1-1, 1-2, 2-2", nil)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, nil, func(w *world) {
+				base := w.describeBase()
+				w.pass(2 * time.Minute)
+				listed := w.State().Stored.Until
+				end(w)
+				w.pass(interval)
+				if p, err := w.resolve(w.index(base), listed); err != nil || p.Revision != 2 {
+					w.t.Errorf("got revision %d, %v", p.Revision, err)
+				}
+			})
+		})
+	}
+}
+
+func TestClockSteps(t *testing.T) {
+	const step = 10 * time.Minute
+	for name, c := range map[string]struct {
+		offsets  []time.Duration
+		restarts bool
+	}{
+		"ahead":                 {offsets: []time.Duration{step}},
+		"back":                  {offsets: []time.Duration{-step}},
+		"slightly back":         {offsets: []time.Duration{-25 * time.Second}},
+		"ahead and corrected":   {offsets: []time.Duration{step, 0}},
+		"back and corrected":    {offsets: []time.Duration{-step, 0}},
+		"back during a restart": {offsets: []time.Duration{-step}, restarts: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, nil, func(w *world) {
+				base := w.describeBase()
+				// shown has the revisions that etcd had whenever the clock showed a second.
+				shown := map[time.Time][]int64{}
+				live := func(d time.Duration) {
+					for i := range d / time.Second {
+						if i%20 == 5 {
+							w.put(1, "v")
+						}
+						shown[w.now()] = append(shown[w.now()], int64(len(w.values))+1)
+						w.pass(time.Second)
+					}
+				}
+				live(time.Minute)
+				for _, offset := range c.offsets {
+					if c.restarts {
+						w.restart(func() { w.offset.Store(int64(offset)) })
+					}
+					w.offset.Store(int64(offset))
+					live(time.Minute)
+					p, err := w.config.Archive.ResolveIn(w.t.Context(), w.index(base), v1alpha1.RestoreTarget{Latest: true})
+					if err != nil || p.Revision != int64(len(w.values))+1 {
+						w.t.Errorf("the latest state is revision %d, %v", p.Revision, err)
+					}
+				}
+				live(step + time.Minute)
+				last := w.now().Add(-time.Second)
+				must(w.t, w.Drain(w.t.Context()))
+				x := w.index(base)
+				for at := base.Time; at.Before(last); at = at.Add(time.Second) {
+					w.checkTime(x, at, shown[at])
+				}
+				if _, err := w.resolve(x, last.Add(-interval)); err != nil || w.State().Gaps != 0 {
+					w.t.Errorf("after the step: %v, %+v", err, w.State())
+				}
+			})
+		})
+	}
+}
+
+// checkTime fails unless a time is listed and gives the only revision that it can mean, or is unlisted and refused.
+func (w *world) checkTime(x *changes.Index, at time.Time, revisions []int64) {
+	isListed := false
+	for _, r := range x.Ranges() {
+		isListed = isListed || !at.Before(r.From) && !at.After(r.To)
+	}
+	p, err := w.resolve(x, at)
+	if !isListed && errors.Is(err, changes.ErrTarget) {
+		return
+	}
+	isRight := isListed && err == nil && len(revisions) > 0 && p.Revision == revisions[len(revisions)-1]
+	if !isRight {
+		w.t.Fatalf("%v (listed: %v) gives revision %d, %v; the clock showed it at revisions %v", at, isListed, p.Revision, err, revisions)
+	}
+}
+
+func TestRestoreAfterTheClockWasSetBack(t *testing.T) {
+	simulate(t, nil, func(w *world) {
+		old := w.describeBase()
+		w.pass(interval)
+		w.offset.Store(int64(-time.Hour))
+		w.change(func() { w.clusterID = 2 })
+		w.pass(interval)
+		w.put(1, "v")
+		base := w.describeBase()
+		w.put(1, "v")
+		w.pass(2 * interval)
+		p, err := w.config.Archive.ResolveIn(w.t.Context(), w.index(old, base), v1alpha1.RestoreTarget{Latest: true})
+		if err != nil || p.Revision != 4 || p.Base.Name != base.Name {
+			w.t.Errorf("got %v, %v", p, err)
+		}
+	})
+}
+
+func TestEnabledAuthenticationOutdatesTheBase(t *testing.T) {
+	for _, isAway := range []bool{false, true} {
+		simulate(t, nil, func(w *world) {
+			w.change(func() { w.authRevision = 4 })
+			base := w.describeBase()
+			w.pass(time.Minute)
+			must(w.t, w.Drain(w.t.Context()))
+			enable := func() { w.change(func() { w.authEnabled = true }) }
+			if isAway {
+				w.restart(enable)
+			} else {
+				w.Hold(false)
+				w.pass(interval)
+				enable()
+				w.pass(interval)
+			}
+			must(w.t, w.Drain(w.t.Context()))
+			if !base.Access().Before(w.State().Access) {
+				w.t.Errorf("the access is %+v", w.State().Access)
+			}
+			expect := func(at time.Time, mayOpen bool) {
+				w.t.Helper()
+				p, err := w.resolve(w.index(base), at)
+				isWarned := strings.Contains(fmt.Sprint(p.Warnings()), "users or authentication may differ")
+				if err != nil || p.MayOpen() != mayOpen || isWarned != mayOpen {
+					w.t.Errorf("away: %v; at %v: %v, %v", isAway, at, p.Warnings(), err)
+				}
+			}
+			must(w.t, w.config.Archive.ExpireAccessNotes(w.t.Context(), []snapshot.Meta{base}))
+			expect(base.Time.Add(interval), false)
+			expect(w.State().Stored.Until, true)
+			must(w.t, w.config.Archive.ExpireAccessNotes(w.t.Context(), nil))
+			expect(w.State().Stored.Until, false)
+		})
+	}
+}
+
+func TestBurstOfLeases(t *testing.T) {
+	simulate(t, nil, func(w *world) {
+		w.put(3008, "own lease")
+		w.pass(4 * time.Second)
+		if s := w.State(); w.leaseReads != 3008 || s.LeasesMissed != 0 {
+			w.t.Errorf("%d reads, %+v", w.leaseReads, s)
+		}
+		w.put(maxLeases+2*leaseBatch, "own lease")
+		w.pass(time.Second)
+		if s := w.State(); s.LeasesMissed <= maxLeases {
+			w.t.Errorf("after an overflow: %+v", s)
+		}
+	})
+}
+
+func TestRestartRecoversLeases(t *testing.T) {
+	simulate(t, nil, func(w *world) {
+		w.restart(func() { w.granted = map[int64]int64{7: 300} })
+		w.has("1-1, 1-2, 2-2, 2-2", nil)
+		w.restart(func() { w.leasesErr = etcd.ErrManyLeases })
+		if s := w.State(); s.LeasesMissed != 2 {
+			w.t.Errorf("%+v", s)
+		}
+	})
+}
