@@ -50,6 +50,7 @@ func (s traced) List(ctx context.Context, prefix string) iter.Seq2[store.Info, e
 func TestFinishWaitsForNothingAndReadsOnlyTheRest(t *testing.T) {
 	simulate(t, nil, func(w *world) {
 		s, ctx := w.base(), w.t.Context()
+		w.granted = map[int64]int64{7: 300}
 		for range 3 {
 			w.put(2, "early")
 			w.pass(interval)
