@@ -108,6 +108,14 @@ const longestIdle = 2 * time.Hour
 
 // ResolveIn is Resolve with an index that the caller already has.
 func (a Archive) ResolveIn(ctx context.Context, x *Index, target v1alpha1.RestoreTarget) (Point, error) {
+	p, err := a.findPoint(ctx, x, target)
+	if err != nil {
+		return p, err
+	}
+	return a.withAccessNotes(ctx, p)
+}
+
+func (a Archive) findPoint(ctx context.Context, x *Index, target v1alpha1.RestoreTarget) (Point, error) {
 	f, err := x.search(target)
 	switch {
 	case err != nil:

@@ -1,6 +1,10 @@
 package changes
 
-import "time"
+import (
+	"cmp"
+	"slices"
+	"time"
+)
 
 // Times never go backwards in a recording. After a step of the manager's clock, Writer.MarkClockStep stores a
 // segment that makes the skipped or repeated times unrestorable.
@@ -16,6 +20,21 @@ func (s Segment) repeated() time.Duration {
 // isAheadOfClock reports whether a segment has its predecessor's time, because the clock showed an earlier one.
 func (s Segment) isAheadOfClock() bool {
 	return s.repeated() > 0 || s.Last > s.After && s.Until.Sub(s.From) == 1
+}
+
+// inOrderOfState sorts the snapshots of a chain in which the clock was set back, so that the last is the newest.
+func inOrderOfState(snapshots []*candidate) []*candidate {
+	return slices.SortedStableFunc(slices.Values(snapshots), func(a, b *candidate) int {
+		switch {
+		case a.revision != b.revision:
+			return cmp.Compare(a.revision, b.revision)
+		case a.Access().Before(b.Access()):
+			return -1
+		case b.Access().Before(a.Access()):
+			return 1
+		}
+		return 0
+	})
 }
 
 // End returns the latest time of any segment, or zero.

@@ -116,6 +116,9 @@ func NewIndex(owner Owner, l Listing, recorded Recorded) *Index {
 				n.snapshots = x.snapshots[first:]
 			}
 		}
+		if n.repeated() > 0 {
+			n.root.snapshots = inOrderOfState(n.root.snapshots)
+		}
 		bySum[n.sum[:linkLength]] = n
 	}
 	for _, n := range slices.Backward(x.nodes) {
@@ -135,7 +138,7 @@ func (n *node) isBase(s *candidate) bool {
 		return false
 	}
 	// If a snapshot was further before the chain began, somebody has set etcd back since.
-	wasCurrent := n.previous == noPrevious || n.Exact.Equal(n.From)
+	wasCurrent := (n.previous == noPrevious || n.Exact.Equal(n.From)) && !n.isAheadOfClock()
 	return s.revision == n.After || !wasCurrent || s.Verified == nil || !s.Verified.At.Add(skew).Before(n.From)
 }
 
@@ -213,6 +216,7 @@ func (x *Index) Ranges() (all []Range) {
 		add(n.idleSpan())
 		add(n.span())
 	}
+	all = x.withoutRepeatedTimes(all)
 	slices.SortStableFunc(all, func(a, b Range) int { return b.To.Compare(a.To) })
 	return all
 }

@@ -92,7 +92,7 @@ func (a Archive) findLifetimes(ctx context.Context, p Point, l *lifetimes) error
 		if l.missing == 0 {
 			return nil
 		}
-		if err := a.readSegmentLeases(ctx, n.Segment, meter, l); err != nil && !isUnusable(err) {
+		if err := a.readSegmentLeases(ctx, *n.Segment, meter, l); err != nil && !isUnusable(err) {
 			return err
 		}
 	}

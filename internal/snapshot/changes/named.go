@@ -52,7 +52,7 @@ func (a Archive) Open(ctx context.Context, p Point) (path string, erase func() e
 			return stored.Described(ctx, a.Store, a.Key, a.Scratch, p.Base)
 		}
 	}
-	f, err := a.Build(ctx, p)
+	f, err := a.buildHistory(ctx, p)
 	return f.Path, f.Erase, err
 }
 
@@ -126,7 +126,7 @@ func (a Archive) merge(ctx context.Context, r Parts, now func() time.Time) (snap
 			return m, err
 		}
 		if f.Erase == nil {
-			if f, err = a.buildParts(ctx, r, 0); err != nil {
+			if f, err = a.buildMerged(ctx, r); err != nil {
 				if current, _ := a.readMeta(ctx, r.Name); current != nil && !bytes.Equal(current, seen) {
 					continue // Another process has merged the parts, and may have deleted them.
 				}

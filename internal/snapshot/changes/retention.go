@@ -10,8 +10,7 @@ import (
 	"github.com/quorate/quorate/internal/store"
 )
 
-// maxReplay is how many bytes of segments may lie between two snapshots that retention keeps. Replay keeps
-// every version of every key, so a longer one could exceed the cluster's quota.
+// maxReplay is how many bytes of segments may lie between two snapshots that retention keeps. It bounds the time of a replay.
 const maxReplay = 128 << 20
 
 // MaxReplaySegments is how many segments should lie between two snapshots. Each costs a restore one request,
@@ -188,7 +187,7 @@ func keepLaterBases(chain []*node, kept *candidate, needed map[string]bool) {
 				segments++
 			}
 		}
-		accessChanged := s.AuthRevision != kept.AuthRevision || s.AuthEnabled != kept.AuthEnabled
+		accessChanged := s.Access() != kept.Access()
 		if accessChanged || bytes > maxReplay || segments > MaxReplaySegments {
 			kept, needed[s.Name] = s, true
 		}

@@ -50,7 +50,11 @@ func TestBacklogOnALargeDatabase(t *testing.T) {
 						w.change(func() { w.otherBytes -= c.freed })
 						w.put(c.revisions, c.value)
 					})
-					w.has("1-1, 1-2, "+c.want, c.gap)
+					before := "1-1, 1-2, "
+					if absence == "reconnection" && c.gap != nil { // The idle period closes the chain.
+						before += "2-2, "
+					}
+					w.has(before+c.want, c.gap)
 					if whole := slices.DeleteFunc(w.watches, func(from int64) bool { return from > 2 }); len(whole) != c.catchUps {
 						w.t.Errorf("the backlog was asked for %d times, want %d", len(whole), c.catchUps)
 					}
@@ -65,7 +69,7 @@ func TestWatchThatFallsBehindInBytesIsCanceled(t *testing.T) {
 		w.change(func() { w.stalled = true })
 		w.put(70, halfMegabyte)
 		w.pass(2 * lagCheck)
-		w.has("1-1, 1-2, 72-72", etcd.ErrLargeBacklog)
+		w.has("1-1, 1-2, 2-2, 72-72", etcd.ErrLargeBacklog)
 	})
 }
 
@@ -77,7 +81,7 @@ func TestWatchIsNotReadAfterAFreeze(t *testing.T) {
 		w.pass(time.Second)
 		close(w.frozen)
 		w.pass(interval)
-		w.has("1-1, 1-2, 72-72", etcd.ErrLargeBacklog)
+		w.has("1-1, 1-2, 2-2, 72-72", etcd.ErrLargeBacklog)
 	})
 }
 
@@ -147,9 +151,9 @@ func TestCatchUpWithoutATurnBacksOffAndEnds(t *testing.T) {
 		want      string
 		gap       error
 	}{
-		{100, maxStall, "2-103 late", nil},
-		{100, 5 * time.Minute, "103-103", errNoTurn},
-		{10, 5 * time.Minute, "13-13", errNoTurn}, // This backlog needs no measurement.
+		{100, maxStall, "2-103 late, 103-103, 103-103", nil},
+		{100, 5 * time.Minute, "103-103, 103-103, 103-103", errNoTurn},
+		{10, 5 * time.Minute, "13-13, 13-13, 13-13", errNoTurn}, // This backlog needs no measurement.
 	} {
 		budget := &Budget{
 			Memory: Limit{All: 1 << 30, PerNamespace: 1 << 30}, Disk: Limit{All: 1 << 30, PerNamespace: 1 << 30},

@@ -36,7 +36,10 @@ func (r *Recorder) checkClock() {
 	}
 	r.disconnect(errClockStep)
 	r.cut()
-	r.hasUnmarkedStep = true
+	r.steppedTo = r.clock.wall
+	if step < 0 { // The step may have come right after the last check.
+		r.steppedTo = was.wall.Add(step)
+	}
 	r.current, r.confirmed = time.Time{}, time.Time{}
 	for _, f := range r.queue {
 		f.current = time.Time{}
@@ -51,7 +54,7 @@ func (r *Recorder) checkClock() {
 
 // markClockStep queues the segment that tells a restore of a step, if one is due. The lock must be held.
 func (r *Recorder) markClockStep() error {
-	if !r.hasUnmarkedStep || !r.hasChain() {
+	if r.steppedTo.IsZero() || !r.hasChain() {
 		return nil
 	}
 	if len(r.queue) >= maxQueue {
@@ -60,9 +63,11 @@ func (r *Recorder) markClockStep() error {
 	if err := r.reserve(0); err != nil {
 		return err
 	}
-	r.open.writer.MarkClockStep(r.clock.wall)
+	r.open.writer.MarkClockStep(r.steppedTo)
 	queued := len(r.queue)
 	r.enqueue()
-	r.hasUnmarkedStep = len(r.queue) == queued
+	if len(r.queue) > queued {
+		r.steppedTo = time.Time{}
+	}
 	return nil
 }

@@ -203,8 +203,14 @@ func TestBurstOfLeases(t *testing.T) {
 
 func TestRestartRecoversLeases(t *testing.T) {
 	simulate(t, nil, func(w *world) {
-		w.restart(func() { w.granted = map[int64]int64{7: 300} })
-		w.has("1-1, 1-2, 2-2, 2-2", nil)
+		w.granted = map[int64]int64{}
+		for id := range int64(1000) {
+			w.granted[id+1] = 300
+		}
+		w.restart(func() {})
+		if s := w.State(); s.Bytes < 8*1000 || s.LeasesMissed != 0 {
+			w.t.Errorf("the lifetimes were not uploaded: %+v", s)
+		}
 		w.restart(func() { w.leasesErr = etcd.ErrManyLeases })
 		if s := w.State(); s.LeasesMissed != 2 {
 			w.t.Errorf("%+v", s)

@@ -89,6 +89,8 @@ func simulate(t *testing.T, budget *Budget, test func(*world)) {
 		w.pass(time.Second)
 		w.put(1, "first")
 		w.pass(interval)
+		w.check.send() // An idle period now follows the segment, whichever timer fired first.
+		synctest.Wait()
 		test(w)
 	})
 }
@@ -314,7 +316,7 @@ func TestRevisionThatNeverEndsIsNotAskedForAgain(t *testing.T) {
 		w.change(func() { w.stalled = true })
 		w.put(1, "v")
 		w.pass(maxStall + 2*interval)
-		w.has("1-1, 1-2, 3-3", errStalled)
+		w.has("1-1, 1-2, 2-2, 3-3", errStalled)
 	})
 }
 

@@ -152,7 +152,10 @@ func (s *session) begin(clusterID uint64, revision int64, asked time.Time) (from
 		}
 	}
 	if first || isNewChain { // The clock may have been set back while no recorder ran, or be another node's.
-		s.hasUnmarkedStep = s.end.Time.Sub(asked) > maxDrift
+		s.steppedTo = time.Time{}
+		if s.end.Time.Sub(asked) > maxDrift {
+			s.steppedTo = asked
+		}
 	}
 	if err := s.markClockStep(); err != nil {
 		return 0, err

@@ -39,8 +39,8 @@ type spool struct {
 	endedAt time.Time
 	// notBefore is the end of the earlier chains.
 	notBefore time.Time
-	// hasUnmarkedStep is set from a step of the clock until a segment says so.
-	hasUnmarkedStep bool
+	// steppedTo is the time that the clock was set to, until a segment says so.
+	steppedTo time.Time
 	// leasesLost is the revision up to which lifetimes may be neither recorded nor queued, or 0.
 	leasesLost int64
 	// tailUsed is set once Config.Tail has no use any more.

@@ -150,7 +150,7 @@ func (t Taking) transferFile(ctx context.Context, meta snapshot.Meta, path strin
 	meta.Size, meta.PlainSize, meta.Sum, meta.PlainSum = sealed.Size, sealed.PlainSize, sealed.Sum, sealed.PlainSum
 	meta.Revision, meta.Keys, meta.Members, meta.ClusterVersion = found.Revision, found.Keys, found.Members, found.ClusterVersion
 	meta.OldestRevision, meta.Digest, meta.AuthRevision = max(1, found.Compacted), found.Digest, found.AuthRevision
-	meta.AuthEnabled = found.AuthEnabled
+	meta.AuthEnabled, meta.LongestLease = found.AuthEnabled, found.LongestLease
 	meta.Verified = &snapshot.Verified{Revision: found.Revision, Keys: found.Keys, Members: len(found.Members), At: t.Now().UTC().Truncate(time.Second)}
 	return meta, nil
 }
