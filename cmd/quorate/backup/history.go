@@ -6,12 +6,19 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strconv"
+	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cmd/quorate/cli"
+	"github.com/quorate/quorate/guard/shell"
+	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/base/format"
 	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/internal/snapshot/changes"
 )
 
 // maxRowsPerRevision is how many changes of one revision a table lists. More are counted in one row.
@@ -20,6 +27,7 @@ const maxRowsPerRevision = 10
 type historyOptions struct {
 	query           snapshot.Query
 	deleted, expand bool
+	period          time.Duration
 }
 
 func newHistoryCommand(o *options) *cobra.Command {
@@ -29,53 +37,96 @@ func newHistoryCommand(o *options) *cobra.Command {
 		Use:   "history BACKUP [SNAPSHOT] [KEY]",
 		Short: "Show the revisions at which keys were written or deleted",
 		Long: `Show the writes and deletions of KEY, of the keys under --prefix, or of all keys, oldest
-first. A snapshot has every change since etcd's last compaction. --revision ends the history
-at that revision.
+first. --revision or --time ends the history there.
+
+Without SNAPSHOT, all snapshots and recorded changes of the last --period are searched, and
+the revisions that none of them has are reported on standard error. Recorded changes have a
+time. With SNAPSHOT or --file, the history begins at that snapshot's last compaction.
 
 The column UNDO WITH has the revision at which a deleted or overwritten value can be read.
 A table has one row for a revision that changed more than ten keys, unless --expand is set.
 
-` + sourceHelp,
+` + accessHelp,
 		Example: `  quorate backup history hourly --prefix /orders/ --deleted -n shop
   quorate backup history --file snapshot.db /orders/17`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if args, h.query.Key = s.cutKey(args); h.query.Key != "" && h.query.Prefix != "" {
 				return cli.UsageError(errors.New("a key cannot be combined with --prefix"))
 			}
-			return o.read(cmd, s, args, func(ctx context.Context, f *opened) error { return o.history(ctx, cmd, f, h) })
+			if err := s.setArgs(args); err != nil {
+				return err
+			}
+			history := (*workspace).historyOfBackup
+			switch isOneSnapshot := s.file != "" || s.snapshot != ""; {
+			case h.period < 0:
+				return cli.UsageError(errors.New("--period must be positive"))
+			case isOneSnapshot && h.period > 0:
+				return cli.UsageError(errors.New("--period cannot be combined with SNAPSHOT or --file"))
+			case isOneSnapshot:
+				history = (*workspace).historyOfSnapshot
+			}
+			return o.inWorkspace(cmd, s.scratch, func(ctx context.Context, w *workspace) error { return history(w, ctx, cmd.OutOrStdout(), s, h) })
 		},
 	}
 	cmd.Flags().StringVar(&h.query.Prefix, "prefix", "", prefixUsage)
 	cmd.Flags().BoolVar(&h.deleted, "deleted", false, "Show only deletions.")
 	cmd.Flags().BoolVar(&h.expand, "expand", false, "List every key of a revision that changed many.")
+	cmd.Flags().DurationVar(&h.period, "period", 0, "How far to search back from the end of the history. Defaults to the window of a continuous backup, and at least 24h.")
 	s.addFlags(cmd)
 	o.addFlags(cmd)
 	return cmd
 }
 
-func (o *options) history(ctx context.Context, cmd *cobra.Command, f *opened, h historyOptions) error {
-	e := newEncoder(cmd.OutOrStdout(), o.output)
-	t := &historyTable{table: newTable(cmd.OutOrStdout(), "REVISION", "CHANGE", "UNDO WITH", "KEY"), held: &f.held, expand: h.expand}
+func (w *workspace) historyOfSnapshot(ctx context.Context, out io.Writer, s source, h historyOptions) error {
+	f, err := w.open(ctx, s)
+	if err != nil {
+		return err
+	}
+	t := newHistoryPrinter(out, w.output, h, false)
 	for r, err := range f.records(ctx, h.query) {
-		switch {
-		case err != nil, h.deleted && !r.Deleted:
-		case o.output == "table":
-			err = t.addChange(r)
-		default:
-			err = e.item(changeFields(r, f.held)...)
+		if err == nil {
+			err = t.addChange(changes.Change{Record: r, CanUndo: f.held.Has(r.ModRevision - 1)})
 		}
 		if err != nil {
 			return err
 		}
 	}
-	if o.output != "table" {
-		e.endList()
-		return e.end()
-	}
-	if err := errors.Join(t.endRevision(), t.flush()); err != nil {
+	if err := t.end(w.stderr); err != nil || w.output != "table" {
 		return err
 	}
-	t.summarize(cmd.ErrOrStderr())
+	fmt.Fprintf(w.stderr, "The snapshot holds %s.", f.held)
+	if f.held.First > 1 {
+		fmt.Fprint(w.stderr, " Earlier changes were compacted, and may be missing.")
+	}
+	fmt.Fprintln(w.stderr)
+	t.summarize(w.stderr)
+	return nil
+}
+
+func (w *workspace) historyOfBackup(ctx context.Context, out io.Writer, s source, h historyOptions) error {
+	target, err := s.target(w.now())
+	if err == nil {
+		err = w.connectTo(ctx, s.backup)
+	}
+	if err != nil {
+		return err
+	}
+	hasTimes := w.backup.BackupSpec().Continuous != nil || w.backup.BackupStatus().Continuous != nil
+	t := newHistoryPrinter(out, w.output, h, hasTimes)
+	covered, err := w.searchBackup(ctx, target, h, t.addChange)
+	if err == nil {
+		err = t.end(w.stderr)
+	}
+	if err != nil {
+		return err
+	}
+	describeCoverage(w.stderr, covered, w.backup, target == nil || target.Latest, w.now())
+	t.summarize(w.stderr)
+	prefix := cmp.Or(h.query.Key, h.query.Prefix)
+	if b, isEtcd := w.backup.(*v1alpha1.EtcdBackup); isEtcd && t.largest.canUndo && prefix != "" {
+		args := []string{"quorate", "restore", "keys", b.Spec.EtcdRef.Name, "-n", b.Namespace, "--backup", b.Name, "--prefix", prefix}
+		fmt.Fprintf(w.stderr, "To plan the restore of the keys, run: %s --plan\n", shell.Command(append(args, t.largest.undoFlags()...)...))
+	}
 	return nil
 }
 
@@ -85,7 +136,7 @@ const (
 	deleted = "deleted"
 )
 
-func changeOf(r snapshot.Record) string {
+func changeOf(r changes.Change) string {
 	switch {
 	case r.Deleted:
 		return deleted
@@ -95,7 +146,7 @@ func changeOf(r snapshot.Record) string {
 	return updated
 }
 
-func changeFields(r snapshot.Record, held snapshot.Revisions) []field {
+func changeFields(r changes.Change) []field {
 	fields := []field{{"revision", r.ModRevision}, {"change", changeOf(r)}, dataField("key", string(r.Key))}
 	if !r.Deleted {
 		fields = append(fields, field{"version", r.Version}, field{"size", r.Size})
@@ -103,8 +154,14 @@ func changeFields(r snapshot.Record, held snapshot.Revisions) []field {
 	if r.Lease != 0 {
 		fields = append(fields, field{"lease", leaseID(r.Lease)})
 	}
-	if changeOf(r) != created && held.Has(r.ModRevision-1) {
+	if changeOf(r) != created && r.CanUndo {
 		fields = append(fields, field{"undoRevision", r.ModRevision - 1})
+		if r.UndoSnapshot != "" {
+			fields = append(fields, field{"undoSnapshot", r.UndoSnapshot})
+		}
+	}
+	if !r.Time.IsZero() {
+		fields = append(fields, field{"time", conditions.Time(r.Time)})
 	}
 	return fields
 }
@@ -126,28 +183,63 @@ func (s span) String() string {
 	return fmt.Sprintf("%d keys, from %s to %s", s.keys, cell(s.first), cell(s.last))
 }
 
-// historyTable gathers the changes of one revision before it prints them.
-type historyTable struct {
-	*table
-	held   *snapshot.Revisions
-	expand bool
+// revision is what all changes of one revision have in common.
+type revision struct {
+	number       int64
+	time         time.Time
+	canUndo      bool
+	undoSnapshot string
+}
 
-	revision int64
+func (r revision) undoFlags() []string {
+	flags := []string{"--revision", strconv.FormatInt(r.number-1, 10)}
+	if r.undoSnapshot != "" {
+		flags = append(flags, "--snapshot", r.undoSnapshot)
+	}
+	return flags
+}
+
+// historyPrinter prints changes. For a table, it gathers those of one revision first.
+type historyPrinter struct {
+	*table
+	historyOptions
+	// encoder is nil for a table.
+	encoder  *encoder
+	hasTimes bool
+
+	revision revision
 	// pending has the first changes of the revision, and spans has all of them by their kind.
-	pending []snapshot.Record
+	pending []changes.Change
 	spans   map[string]span
 
 	// These describe the deletions: how many keys, the first and the last revision, and the one that deleted the most.
 	deletedKeys, largestKeys int
-	first, last, largest     int64
+	first, last, largest     revision
 }
 
-func (t *historyTable) addChange(r snapshot.Record) error {
-	if r.ModRevision != t.revision {
+func newHistoryPrinter(out io.Writer, output string, h historyOptions, hasTimes bool) *historyPrinter {
+	if output != "table" {
+		return &historyPrinter{historyOptions: h, encoder: newEncoder(out, output)}
+	}
+	header := []string{"REVISION", "CHANGE", "UNDO WITH", "KEY"}
+	if hasTimes { // It comes last, so that the other columns keep their positions.
+		header = append(header, "TIME")
+	}
+	return &historyPrinter{historyOptions: h, table: newTable(out, header...), hasTimes: hasTimes}
+}
+
+func (t *historyPrinter) addChange(r changes.Change) error {
+	if t.deleted && !r.Deleted {
+		return nil
+	}
+	if t.encoder != nil {
+		return t.encoder.item(changeFields(r)...)
+	}
+	if at := (revision{r.ModRevision, r.Time, r.CanUndo, r.UndoSnapshot}); at != t.revision {
 		if err := t.endRevision(); err != nil {
 			return err
 		}
-		t.revision, t.pending, t.spans = r.ModRevision, t.pending[:0], map[string]span{}
+		t.revision, t.pending, t.spans = at, t.pending[:0], map[string]span{}
 	}
 	t.spans[changeOf(r)] = t.spans[changeOf(r)].with(string(r.Key))
 	if t.expand {
@@ -159,7 +251,7 @@ func (t *historyTable) addChange(r snapshot.Record) error {
 	return nil
 }
 
-func (t *historyTable) endRevision() (err error) {
+func (t *historyPrinter) endRevision() (err error) {
 	if keys := t.spans[deleted].keys; keys > 0 {
 		t.deletedKeys, t.first, t.last = t.deletedKeys+keys, cmp.Or(t.first, t.revision), t.revision
 		if keys >= t.largestKeys {
@@ -180,40 +272,50 @@ func (t *historyTable) endRevision() (err error) {
 	return err
 }
 
-func (t *historyTable) addRow(change, keys string) error {
-	undo := fmt.Sprintf("--revision %d", t.revision-1)
+func (t *historyPrinter) addRow(change, keys string) error {
+	undo := strings.Join(t.revision.undoFlags(), " ")
 	if change == created {
 		undo = "-"
-	} else if !t.held.Has(t.revision - 1) {
+	} else if !t.revision.canUndo {
 		undo = "(compacted)"
 	}
-	return t.add(t.revision, change, undo, keys)
+	switch {
+	case !t.hasTimes:
+		return t.add(t.revision.number, change, undo, keys)
+	case t.revision.time.IsZero():
+		return t.add(t.revision.number, change, undo, keys, "-")
+	}
+	return t.add(t.revision.number, change, undo, keys, conditions.Time(t.revision.time))
 }
 
-// summarize comes last, where a long table does not push it off the screen.
-func (t *historyTable) summarize(w io.Writer) {
+func (t *historyPrinter) end(notes io.Writer) error {
+	if t.encoder != nil {
+		t.encoder.endList()
+		return t.encoder.end()
+	}
+	err := errors.Join(t.endRevision(), t.flush())
 	if t.rows == 0 {
-		fmt.Fprint(w, "No changes found. ")
+		fmt.Fprint(notes, "No changes found. ")
 	}
-	fmt.Fprintf(w, "The snapshot holds %s.", t.held)
-	if t.held.First > 1 {
-		fmt.Fprint(w, " Earlier changes were compacted, and may be missing.")
-	}
-	fmt.Fprintln(w)
+	return err
+}
+
+// summarize describes the deletions in a table. It comes last, where a long table does not push it off the screen.
+func (t *historyPrinter) summarize(w io.Writer) {
 	were := func(keys int) string { return format.Count(keys, "key was", "keys were") }
 	if t.first != t.last {
-		fmt.Fprintf(w, "%s deleted in revisions %d to %d. %s\n", were(t.deletedKeys), t.first, t.last, t.howToUndo(t.first, "the first deletion"))
+		fmt.Fprintf(w, "%s deleted in revisions %d to %d. %s\n", were(t.deletedKeys), t.first.number, t.last.number, t.first.howToUndo("the first deletion"))
 	}
 	if t.first != t.last && t.largestKeys > 1 {
-		fmt.Fprintf(w, "The largest deletion removed %d keys at revision %d. %s\n", t.largestKeys, t.largest, t.howToUndo(t.largest, "it"))
+		fmt.Fprintf(w, "The largest deletion removed %d keys at revision %d. %s\n", t.largestKeys, t.largest.number, t.largest.howToUndo("it"))
 	} else if t.first == t.last && t.deletedKeys > 0 {
-		fmt.Fprintf(w, "%s deleted at revision %d. %s\n", were(t.deletedKeys), t.first, t.howToUndo(t.first, "the deletion"))
+		fmt.Fprintf(w, "%s deleted at revision %d. %s\n", were(t.deletedKeys), t.first.number, t.first.howToUndo("the deletion"))
 	}
 }
 
-func (t *historyTable) howToUndo(revision int64, what string) string {
-	if !t.held.Has(revision - 1) {
+func (r revision) howToUndo(what string) string {
+	if !r.canUndo {
 		return fmt.Sprintf("The state before %s was compacted; an earlier snapshot may have it.", what)
 	}
-	return fmt.Sprintf("For the state before %s, use --revision %d.", what, revision-1)
+	return fmt.Sprintf("For the state before %s, use %s.", what, strings.Join(r.undoFlags(), " "))
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/cmd/quorate/cli"
 	"github.com/quorate/quorate/internal/operate"
+	"github.com/quorate/quorate/internal/restore/listed"
 )
 
 func newListCommand(o *options) *cobra.Command {
@@ -56,6 +57,9 @@ func (o *options) list(cmd *cobra.Command, args []string, all, ranges bool) erro
 	found := operate.Snapshots(backups...)
 	for _, b := range backups {
 		tellAltered(cmd.ErrOrStderr(), b)
+		for _, e := range b.BackupStatus().EarlierEtcds {
+			fmt.Fprintf(cmd.ErrOrStderr(), "%s/%s: %s %s\n", b.GetNamespace(), b.GetName(), listed.DescribeEarlier(e), e.RestoreCommand)
+		}
 	}
 	recordings := recordingsOf(backups, o.now())
 	if ranges {
@@ -134,6 +138,9 @@ func writeSnapshots(w io.Writer, found []operate.Snapshot, now time.Time) error 
 			undoOf += " (derived from " + s.DerivedFrom + ")"
 		case s.FirstPart:
 			undoOf += " (first part of a safety snapshot)"
+		}
+		if s.OfEarlierEtcd {
+			undoOf += " (of an earlier Etcd)"
 		}
 		if s.InParts {
 			undoOf += " (in parts until it is merged)"

@@ -366,3 +366,41 @@ func TestReadSnapshotInParts(t *testing.T) {
 		t.Errorf("reading has written to the store: %v", err)
 	}
 }
+
+func TestHistoryOfABackup(t *testing.T) {
+	w := newReadWorld(t, map[string]func(mvcc.KV){"a.db": beforeAccident, "b.db": compactedAt(t, 7)})
+	w.gives(1, "", "the store has no complete snapshot of the cluster\n", "history", "hourly")
+	w.storesFile(twoOClock, "a.db", 5)
+	w.storesFile(threeOClock, "b.db", 8)
+	const (
+		older, newer = "Reading " + twoOClock + ".\n", "Reading " + threeOClock + ".\n"
+		searched     = "Searched up to revision 8 (2030-01-02T15:00:00Z). To include later changes, first run: quorate backup now hourly -n factory\n"
+		gap          = "Could not search revisions 6 to 7, between 2030-01-02T14:00:00Z and 2030-01-02T15:00:00Z: no snapshot or recording has all of their changes.\n"
+	)
+	w.gives(0, "", older+newer+"No changes found. "+searched+gap, "history", "hourly", "/orders/0017", "--deleted")
+	w.gives(0, "[]\n", newer+searched+"The store also has older data, back to 2030-01-02T14:00:00Z. To search it, use --period 2h.\n"+gap,
+		"history", "hourly", "/config", "--period", "30m", "-o", "json")
+
+	at := func(minute int) time.Time { return time.Date(2030, 1, 2, 14, minute, 0, 0, time.UTC) }
+	var object bytes.Buffer
+	recording, err := changes.NewWriter(&object, w.key, w.owner(), changes.Source{EtcdClusterID: "c1"}, changes.Position{Revision: 5, Time: at(0)})
+	check(t, err)
+	deletion := func(key string, revision int64) []*mvccpb.Event {
+		return []*mvccpb.Event{{Type: mvccpb.Event_DELETE, Kv: &mvccpb.KeyValue{Key: []byte(key), ModRevision: revision}}}
+	}
+	check(t, recording.Add(deletion("/orders/0017", 6), changes.Arrival{Time: at(10), CatchUp: true}))
+	check(t, recording.Add(deletion("/orders/0018", 7), changes.Arrival{Time: at(20)}))
+	segment, _, err := recording.Close(at(30))
+	check(t, errors.Join(err, changes.Upload(t.Context(), w.store, segment, &object)))
+	b := &v1alpha1.TalosEtcdBackup{}
+	check(t, w.api.Get(t.Context(), client.ObjectKey{Namespace: "factory", Name: "hourly"}, b))
+	b.Spec.Continuous = &v1alpha1.ContinuousBackup{}
+	check(t, w.api.Update(t.Context(), b))
+	w.gives(0, `REVISION  CHANGE   UNDO WITH     KEY                      TIME
+6         deleted  --revision 5  /orders/0017             -
+7         deleted  --revision 6  /orders/0018             2030-01-02T14:20:00Z
+8         deleted  --revision 7  /registry/pods/shop/web  -
+`, older+newer+searched+"3 keys were deleted in revisions 6 to 8. For the state before the first deletion, use --revision 5.\n", "history", "hourly", "--deleted")
+	w.gives(0, "- revision: 7\n  change: \"deleted\"\n  key: \"/orders/0018\"\n  undoRevision: 6\n  time: \"2030-01-02T14:20:00Z\"\n",
+		older+"Searched up to revision 7 (2030-01-02T14:25:00Z).\n", "history", "hourly", "/orders/0018", "--deleted", "--time", "2030-01-02T14:25:00Z", "-o", "yaml")
+}

@@ -22,6 +22,7 @@ import (
 	"github.com/quorate/quorate/internal/base/disk"
 	"github.com/quorate/quorate/internal/base/progress"
 	"github.com/quorate/quorate/internal/base/screen"
+	"github.com/quorate/quorate/internal/restore/listed"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/changes"
 	"github.com/quorate/quorate/internal/snapshot/stored"
@@ -32,7 +33,9 @@ import (
 const sourceHelp = `Without SNAPSHOT, the newest snapshot is read, or one that holds --revision. With a continuous
 backup, --revision, --time and --latest also reach the changes that were recorded since.
 
-You need permission to get the backup, the TalosCluster that it references, if any, and the
+` + accessHelp
+
+const accessHelp = `You need permission to get the backup, the TalosCluster that it references, if any, and the
 Secrets of both, and this machine must be able to reach the object store. The snapshot is
 decrypted into a private temporary directory, which is deleted afterwards.
 
@@ -297,6 +300,9 @@ func (w *workspace) openStored(ctx context.Context, s source, f *opened) error {
 	if f.name, f.backup = p.Base.Name, w.backup; target != nil {
 		f.revision = p.Revision
 	}
+	for _, warning := range p.Warnings() {
+		fmt.Fprintln(w.stderr, warning)
+	}
 	what := p.Base.Name
 	if len(p.Segments) > 0 {
 		what, f.name = p.String(), f.name+" with recorded changes"
@@ -304,22 +310,29 @@ func (w *workspace) openStored(ctx context.Context, s source, f *opened) error {
 	if f.path = w.paths[what]; f.path == "" {
 		fmt.Fprintf(w.stderr, "Reading %s.\n", what)
 	}
-	if recorded := changes.RecordedOf(w.backup.BackupStatus().Continuous); target == nil && s.snapshot == "" && recorded.Revision > p.Base.Revision {
-		fmt.Fprintf(w.stderr, "It ends at revision %d. To include the recorded changes up to revision %d, use --%slatest.\n", p.Base.Revision, recorded.Revision, s.flagPrefix)
+	if recorded, _ := listed.Of(w.backup).NewestRange(); target == nil && s.snapshot == "" && recorded.ToRevision > p.Base.Revision {
+		fmt.Fprintf(w.stderr, "It ends at revision %d. To include the recorded changes up to revision %d, use --%slatest.\n", p.Base.Revision, recorded.ToRevision, s.flagPrefix)
 	}
 	if f.path != "" {
 		return nil
 	}
-	if len(p.Segments) > 0 || p.Base.InParts { // A replay reports no progress for a while, so it gets more time than a download.
-		limited, cancel = progress.WithTimeout(ctx, snapshot.DefaultTime)
-		defer cancel()
-	}
-	path, erase, err := w.archive().Open(limited, p)
+	path, erase, err := w.download(ctx, p)
 	if err != nil {
-		return fmt.Errorf("%s: %w", f.name, progress.Explain(limited, err))
+		return fmt.Errorf("%s: %w", f.name, err)
 	}
 	f.path, w.paths[what], w.files = path, path, append(w.files, erase)
 	return nil
+}
+
+func (w *workspace) download(ctx context.Context, p changes.Point) (path string, erase func() error, err error) {
+	patience := downloadPatience
+	if len(p.Segments) > 0 || p.Base.InParts { // A replay reports no progress for a while, so it gets more time than a download.
+		patience = snapshot.DefaultTime
+	}
+	ctx, cancel := progress.WithTimeout(ctx, patience)
+	defer cancel()
+	path, erase, err = w.archive().Open(ctx, p)
+	return path, erase, progress.Explain(ctx, err)
 }
 
 func (w *workspace) archive() changes.Archive {

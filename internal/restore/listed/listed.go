@@ -1,0 +1,127 @@
+// Package listed answers from a backup's status what can be restored, so that a plan needs no access to the
+// object store. The controllers check each answer again, against the store itself.
+package listed
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/base/conditions"
+	"github.com/quorate/quorate/internal/snapshot/changes"
+	"github.com/quorate/quorate/internal/snapshot/stored"
+)
+
+// View is the status of a backup.
+type View struct {
+	*v1alpha1.TalosEtcdBackupStatus
+}
+
+// Of returns the view of a backup.
+func Of(b v1alpha1.Backup) View { return View{b.BackupStatus()} }
+
+// Snapshot returns the named snapshot, or the default one if the name is empty.
+func (v View) Snapshot(name string) (v1alpha1.Snapshot, bool) {
+	if name == "" {
+		return stored.DefaultSnapshot(v.Snapshots)
+	}
+	for _, s := range v.AllSnapshots() {
+		if s.Name == name {
+			return s, true
+		}
+	}
+	return v1alpha1.Snapshot{}, false
+}
+
+// NewestRange returns the last range of recorded changes.
+func (v View) NewestRange() (v1alpha1.RestorableRange, bool) {
+	if v.Continuous == nil || len(v.Continuous.Ranges) == 0 {
+		return v1alpha1.RestorableRange{}, false
+	}
+	return v.Continuous.Ranges[0], true
+}
+
+// EndsAtSafetySnapshot returns the newest snapshot, and whether that is a safety snapshot which no recorded change follows.
+func (v View) EndsAtSafetySnapshot() (v1alpha1.Snapshot, bool) {
+	if len(v.Snapshots) == 0 {
+		return v1alpha1.Snapshot{}, false
+	}
+	s := v.Snapshots[0]
+	recorded, _ := v.NewestRange()
+	// The controller may prefer an earlier state to a disputed snapshot, or to one without a quorum.
+	return s, s.UndoOf != "" && !s.DataDisputed && !s.WithoutQuorum && recorded.ToRevision <= max(s.Revision, 1)
+}
+
+// WasAuthenticating reports whether the current cluster required authentication at its newest snapshot.
+func (v View) WasAuthenticating() bool {
+	return len(v.Snapshots) > 0 && v.Snapshots[0].AuthenticationEnabled && !v.Snapshots[0].OfEarlierEtcd
+}
+
+// Base returns the snapshot that a target is most likely built from, or zero.
+func (v View) Base(t *v1alpha1.RestoreTarget) (base v1alpha1.Snapshot) {
+	if t.BaseSnapshot != "" {
+		base, _ = v.Snapshot(string(t.BaseSnapshot))
+		return base
+	}
+	for _, s := range v.Snapshots {
+		if s.OfEarlierEtcd || s.DataDisputed {
+			continue
+		}
+		if precedes(s, t) {
+			isRewound := t.Revision > s.Revision && base.Name != "" && !slices.ContainsFunc(v.Spans(""), func(r Span) bool { return r.isRecorded && r.Has(t) })
+			if !isRewound {
+				base = s
+			}
+			break
+		}
+		base = s
+	}
+	return base
+}
+
+func precedes(s v1alpha1.Snapshot, t *v1alpha1.RestoreTarget) bool {
+	return t.Latest || t.Time != nil && !t.Time.Before(&s.Time) || t.Revision > 0 && s.Revision <= t.Revision
+}
+
+// EarlierBase returns a snapshot of an earlier Etcd that may lead to a target.
+func (v View) EarlierBase(t *v1alpha1.RestoreTarget) (v1alpha1.Snapshot, bool) {
+	isReached := t.Revision == 0 || slices.ContainsFunc(v.EarlierEtcds, func(e v1alpha1.EarlierEtcd) bool { return t.Revision <= e.Revision })
+	for _, s := range v.Snapshots {
+		switch holds := t.Revision > 0 && s.OldestRevision <= t.Revision; {
+		case s.OfEarlierEtcd && isReached && (holds || precedes(s, t)):
+			return s, true
+		case t.Time != nil && precedes(s, t): // The current Etcd existed by then.
+			return v1alpha1.Snapshot{}, false
+		}
+	}
+	return v1alpha1.Snapshot{}, false
+}
+
+// CheckSuccessor returns a changes.SuccessorError if the state at a revision, which a snapshot leads to, is of
+// a cluster that has started empty in place of another one.
+func (v View) CheckSuccessor(s v1alpha1.Snapshot, revision int64) error {
+	refuse := func(earlier string, reached int64) error {
+		return &changes.SuccessorError{Snapshot: s.Name, Revision: max(revision, 1), EarlierSnapshot: earlier, EarlierRevision: reached}
+	}
+	for _, e := range v.EarlierEtcds {
+		if string(e.Snapshot) < s.Name && changes.LacksEarlierData(e.Revision, revision) {
+			return refuse(string(e.Snapshot), e.Revision)
+		}
+	}
+	isRevisionKnown := revision > 0 || s.OldestRevision > 0
+	if !isRevisionKnown || s.WithoutQuorum || s.DataDisputed {
+		return nil
+	}
+	// Talos and older CRDs list no earlier Etcds.
+	for _, earlier := range v.Snapshots {
+		if earlier.Name < s.Name && earlier.Revision > max(revision, 1) && !earlier.DataDisputed {
+			return refuse(earlier.Name, earlier.Revision)
+		}
+	}
+	return nil
+}
+
+// DescribeEarlier introduces the restoreCommand of an earlier Etcd.
+func DescribeEarlier(e v1alpha1.EarlierEtcd) string {
+	return fmt.Sprintf("The object store has data of an earlier Etcd with this name, up to %s (revision %d). To plan its restore, run:", conditions.Time(e.Time.Time), e.Revision)
+}

@@ -1,0 +1,65 @@
+package changes
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+)
+
+// fewWrites is how many revisions a new cluster can get from clients that merely reconnect.
+const fewWrites = 1000
+
+// LacksEarlierData reports whether an Etcd at a revision counts as the empty successor of one that had reached
+// another revision. Users and roles take no revision, and any restore raises it far beyond the predecessor's. The
+// predecessor's snapshots are never pruned, so an Etcd that was meant to start empty has to outgrow it instead.
+func LacksEarlierData(earlier, revision int64) bool {
+	return earlier > 1 && revision < earlier+fewWrites
+}
+
+// SuccessorError refuses to choose the state of a cluster that has started empty in place of another one.
+type SuccessorError struct {
+	// Snapshot leads to the successor's Revision, and EarlierSnapshot to the predecessor's EarlierRevision.
+	Snapshot, EarlierSnapshot string
+	Revision, EarlierRevision int64
+}
+
+func (e *SuccessorError) Error() string {
+	return fmt.Sprintf("the newest state, at revision %d, is of a cluster that did not start with the data of its predecessor, which reached revision %d. "+
+		"Name a snapshot with --snapshot, or in a manifest with target.baseSnapshot: %s for the predecessor's data, or %s for the newest state",
+		e.Revision, e.EarlierRevision, e.EarlierSnapshot, e.Snapshot)
+}
+
+// Is implements errors.Is.
+func (e *SuccessorError) Is(target error) bool { return target == ErrTarget }
+
+// CheckSuccessor returns a SuccessorError if latest has selected an empty successor, unless the target names its base.
+func (a Archive) CheckSuccessor(ctx context.Context, p Point, target v1alpha1.RestoreTarget) error {
+	if !target.Latest || target.BaseSnapshot != "" {
+		return nil
+	}
+	a.Owner.EtcdUID = ""
+	x, err := a.Index(ctx)
+	if err != nil {
+		return err
+	}
+	return x.checkSuccessor(p)
+}
+
+func (x *Index) checkSuccessor(p Point) error {
+	for _, l := range slices.Backward(x.lives()) {
+		earlier := l.newestBackup()
+		if earlier == nil || !earlier.Time.Before(p.Base.Time) {
+			continue
+		}
+		// An Etcd that has adopted its predecessor's volumes has the same cluster ID.
+		isRecreated := earlier.EtcdUID != p.Base.EtcdUID && earlier.EtcdClusterID != p.Base.EtcdClusterID
+		// Talos has no UID, and keeps its cluster ID if it is bootstrapped again.
+		isSetBack := earlier.revision > p.Revision && (p.Base.EtcdUID == "" || earlier.EtcdUID != p.Base.EtcdUID)
+		if isSetBack || isRecreated && LacksEarlierData(l.last, p.Revision) {
+			return &SuccessorError{Snapshot: p.Base.Name, Revision: p.Revision, EarlierSnapshot: earlier.Name, EarlierRevision: l.last}
+		}
+	}
+	return nil
+}
