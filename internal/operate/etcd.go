@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/guard/shell"
+	"github.com/quorate/quorate/internal/restore/listed"
 	"github.com/quorate/quorate/internal/restore/plan"
 )
 
@@ -47,6 +48,8 @@ type EtcdPlan struct {
 	WriteStopSeconds int64 `json:"writeStopSeconds,omitempty"`
 	// Instead is the Etcd's status.recoveryCommand, if this plan is blocked or loses more data.
 	Instead string `json:"instead,omitempty"`
+	// EarlierEtcds are the deleted Etcds of this name whose data could be restored instead.
+	EarlierEtcds []v1alpha1.EarlierEtcd `json:"earlierEtcds,omitempty"`
 }
 
 // PlanEtcd builds the plan from statuses only, so it needs no permission to read Secrets.
@@ -91,11 +94,12 @@ func PlanEtcd(ctx context.Context, kube client.Reader, e *v1alpha1.Etcd, r EtcdR
 		if p.Blocked != "" {
 			return p, nil
 		}
-		if _, isRecorded := newestRange(b); isRecorded && p.Instead != "" { // No status shows whether the recording or a member is further.
+		if _, isRecorded := listed.Of(b).NewestRange(); isRecorded && p.Instead != "" { // No status shows whether the recording or a member is further.
 			p.Instead = ""
 			p.Lost = append(p.Lost, "A surviving member may have later writes, unless it was down or cut off before the others. A quorum recovery (--recover-quorum) keeps its data.")
 		}
 		p.warnOfMismatch(e, b)
+		p.addAuthentication(e, b, listed.Of(b).Base(p.Order.Restore.Target))
 		from.text = "the built snapshot. " + identityNote(b)
 		for _, s := range b.Status.AllSnapshots() { // The target is built from one of them.
 			if r.Snapshot == s.Name || r.Snapshot == "" && s.IsTaken() {
@@ -107,8 +111,14 @@ func PlanEtcd(ctx context.Context, kube client.Reader, e *v1alpha1.Etcd, r EtcdR
 		if err != nil {
 			return nil, err
 		}
+		p.addEarlierEtcds(e, b)
+		if why := successorBlocker(b, s, s.Revision); r.Snapshot == "" && why != "" {
+			p.Blocked = why
+			return p, nil
+		}
 		from = source{fmt.Sprintf("%s of EtcdBackup %s. %s", s.Name, b.Name, identityNote(b)), s.Size}
 		p.addSnapshot(b, s, r.WithoutUndo)
+		p.addAuthentication(e, b, s)
 		p.warnOfMismatch(e, b)
 	}
 	if !r.RecoverQuorum && r.WithoutUndo {
@@ -128,11 +138,21 @@ func PlanEtcd(ctx context.Context, kube client.Reader, e *v1alpha1.Etcd, r EtcdR
 	return p, nil
 }
 
-func newestRange(b *v1alpha1.EtcdBackup) (v1alpha1.RestorableRange, bool) {
-	if recorded := b.Status.Continuous; recorded != nil && len(recorded.Ranges) > 0 {
-		return recorded.Ranges[0], true
+// addAuthentication says so if a restore may enable or disable authentication. To disable it, the operation gets
+// the consent that the controller requires.
+func (p *EtcdPlan) addAuthentication(e *v1alpha1.Etcd, b *v1alpha1.EtcdBackup, base v1alpha1.Snapshot) {
+	followsSpec := e.Spec.Etcd != nil && e.Spec.Etcd.Auth != nil
+	isEnabled := e.Status.AuthenticationEnabled || listed.Of(b).WasAuthenticating()
+	if followsSpec || isEnabled == base.AuthenticationEnabled {
+		return
 	}
-	return v1alpha1.RestorableRange{}, false
+	if base.AuthenticationEnabled {
+		p.Lost = append(p.Lost, "The snapshot has authentication enabled, so clients lose their access unless they log in as one of its users.")
+		return
+	}
+	p.Order.Restore.AllowDisablingAuthentication = true
+	p.Lost = append(p.Lost, "Authentication may be disabled by this restore: the cluster requires it, and the snapshot is not known to. "+
+		"Any client that can connect could then read and write every key. To prevent that, restore a later state, or set spec.etcd.auth first.")
 }
 
 // addRecordedChanges says how far the recordings reach, because the surviving member may have been behind.
@@ -144,7 +164,7 @@ func (p *EtcdPlan) addRecordedChanges(ctx context.Context, kube client.Reader, e
 		return
 	}
 	for _, b := range all.Items {
-		if newest, ok := newestRange(&b); ok && b.Spec.EtcdRef.Name == e.Name {
+		if newest, ok := listed.Of(&b).NewestRange(); ok && b.Spec.EtcdRef.Name == e.Name {
 			p.Lost = append(p.Lost, fmt.Sprintf("EtcdBackup %s has recorded the writes up to %s (revision %d). If %s was down or cut off before then, a restore loses less: use --to-latest instead of --recover-quorum.",
 				b.Name, newest.To.UTC().Format(time.RFC3339), newest.ToRevision, p.Founder.Name))
 		}
@@ -239,6 +259,9 @@ func (p *EtcdPlan) addSnapshot(b *v1alpha1.EtcdBackup, s v1alpha1.Snapshot, with
 	if !s.IsTaken() {
 		p.Lost[0] = fmt.Sprintf("All current data is replaced. %s etcd users and roles also revert to the snapshot, except those of spec.etcd.auth.", OriginText(s))
 	}
+	if s.OfEarlierEtcd {
+		p.Lost = append(p.Lost, "The snapshot is of an earlier Etcd, so all data of the current one is replaced. To include the changes that were recorded after it, add --to-latest.")
+	}
 	if s.WithoutQuorum {
 		p.Lost = append(p.Lost, "The snapshot was taken without quorum, so it may lack the latest writes from before that time.")
 	}
@@ -276,12 +299,9 @@ func chooseSnapshot(ctx context.Context, kube client.Reader, e *v1alpha1.Etcd, r
 		return nil, chosen, fmt.Errorf("list the EtcdBackups: %w", err)
 	}
 	for _, b := range all.Items {
-		listed := b.Status.AllSnapshots()
-		i := slices.IndexFunc(listed, func(s v1alpha1.Snapshot) bool {
-			return s.Name == r.Snapshot || r.Snapshot == "" && s.UndoOf == "" && s.IsTaken()
-		})
-		if b.Spec.EtcdRef.Name == e.Name && cmp.Or(r.Backup, b.Name) == b.Name && i >= 0 && listed[i].Name > chosen.Name {
-			backup, chosen = &b, listed[i]
+		s, isListed := listed.Of(&b).Snapshot(r.Snapshot)
+		if b.Spec.EtcdRef.Name == e.Name && cmp.Or(r.Backup, b.Name) == b.Name && isListed && s.Name > chosen.Name {
+			backup, chosen = &b, s
 		}
 	}
 	if backup == nil {

@@ -18,6 +18,7 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/base/pause"
 	"github.com/quorate/quorate/internal/base/screen"
+	"github.com/quorate/quorate/internal/restore/listed"
 )
 
 // DiskText describes what a member has on its volume.
@@ -57,6 +58,10 @@ func (p *EtcdPlan) WriteText(w io.Writer) error {
 		section("What is lost", p.Lost...)
 		section("What happens", p.Steps...)
 		section("Old data", p.OldData...)
+	}
+	for _, e := range p.EarlierEtcds {
+		section("Earlier data", listed.DescribeEarlier(e))
+		fmt.Fprintln(t, "    "+e.RestoreCommand)
 	}
 	if p.Instead != "" { // The command is not wrapped, so that it can be copied.
 		section("The way that loses the least", "If the lost members cannot return, read the Etcd's Quorate condition, and run:")

@@ -70,6 +70,9 @@ func (p *KeysPlan) chooseSource(ctx context.Context, kube client.Reader, e *v1al
 		if err != nil {
 			return err
 		}
+		if r.Snapshot == "" {
+			p.Blocked = successorBlocker(b, s, s.Revision)
+		}
 		spec.BackupRef.Name, spec.Snapshot = b.Name, v1alpha1.SnapshotName(s.Name)
 		p.Source = fmt.Sprintf("snapshot %s of EtcdBackup %s", s.Name, b.Name)
 		if s.DataDisputed {

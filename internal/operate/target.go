@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard/shell"
 	"github.com/quorate/quorate/internal/base/conditions"
+	"github.com/quorate/quorate/internal/restore/listed"
 	"github.com/quorate/quorate/internal/restore/preflight"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/changes"
@@ -28,20 +29,27 @@ func (p *EtcdPlan) addTarget(ctx context.Context, kube client.Reader, e *v1alpha
 	}
 	target := preflight.WithBase(r.Target, r.Snapshot)
 	var chosen *v1alpha1.EtcdBackup
-	var best span
+	var best listed.Span
 	var offers []string
 	for _, b := range all.Items {
 		if b.Spec.EtcdRef.Name != e.Name || cmp.Or(r.Backup, b.Name) != b.Name {
 			continue
 		}
-		spans := spansOf(b.Status, string(target.BaseSnapshot))
+		spans := listed.Of(&b).Spans(string(target.BaseSnapshot))
 		for _, s := range spans {
-			if s.has(target) && (chosen == nil || s.To.After(best.To.Time)) {
+			if s.Has(target) && (chosen == nil || s.To.After(best.To.Time)) {
 				chosen, best = &b, s
 			}
 		}
 		if len(spans) > 0 {
-			offers = append(offers, fmt.Sprintf("EtcdBackup %s has %s.", b.Name, describeSpans(spans)))
+			offers = append(offers, fmt.Sprintf("EtcdBackup %s has %s.", b.Name, listed.DescribeSpans(spans)))
+		}
+		if target.BaseSnapshot != "" {
+			continue
+		}
+		p.addEarlierEtcds(e, &b)
+		if base, ok := listed.Of(&b).EarlierBase(target); ok {
+			offers = append(offers, fmt.Sprintf("EtcdBackup %s has data of an earlier Etcd. To look there, add --snapshot %s.", b.Name, base.Name))
 		}
 	}
 	switch {
@@ -54,7 +62,12 @@ func (p *EtcdPlan) addTarget(ctx context.Context, kube client.Reader, e *v1alpha
 		}
 		return nil, nil
 	}
-	if s, ok := endsAtSafetySnapshot(chosen.Status); ok && target.Latest && target.BaseSnapshot == "" && isRestoredSince(e, s) {
+	view, isUnnamedLatest := listed.Of(chosen), target.Latest && target.BaseSnapshot == ""
+	if why := successorBlocker(chosen, view.Base(target), max(best.ToRevision, view.Base(target).Revision)); isUnnamedLatest && why != "" {
+		p.Blocked = why
+		return nil, nil
+	}
+	if s, ok := view.EndsAtSafetySnapshot(); ok && isUnnamedLatest && isRestoredSince(e, s.Revision) {
 		p.Blocked = fmt.Sprintf("In EtcdBackup %s, %s.", chosen.Name, changes.SafetyRefusal(s.Name, s.UndoOf))
 		return nil, nil
 	}
@@ -68,74 +81,29 @@ func (p *EtcdPlan) addTarget(ctx context.Context, kube client.Reader, e *v1alpha
 	return chosen, nil
 }
 
-// endsAtSafetySnapshot returns a backup's newest snapshot, and whether that is a safety snapshot which no recorded change follows.
-func endsAtSafetySnapshot(status v1alpha1.TalosEtcdBackupStatus) (v1alpha1.Snapshot, bool) {
-	if len(status.Snapshots) == 0 {
-		return v1alpha1.Snapshot{}, false
-	}
-	s := status.Snapshots[0]
-	// The controller may prefer an earlier state to a disputed snapshot, or to one without a quorum.
-	return s, s.UndoOf != "" && !s.DataDisputed && !s.WithoutQuorum && changes.RecordedOf(status.Continuous).Revision <= max(s.Revision, 1)
-}
-
-// isRestoredSince reports whether an Etcd's data was replaced after a snapshot. A restore that has paused leaves a safety snapshot too.
-func isRestoredSince(e *v1alpha1.Etcd, s v1alpha1.Snapshot) bool {
-	return e.Status.Lineage != nil && snapshot.IsRestoredSince(s.Revision, e.Status.Lineage.Revision)
-}
-
-// span is what a recorded range, or the history inside a snapshot, can restore.
-type span struct {
-	v1alpha1.RestorableRange
-	isRecorded bool
-	// isOpen means that the store may have changes after this snapshot which the status does not show, as it
-	// shows none of an earlier Etcd.
-	isOpen bool
-}
-
-// spansOf returns the spans in a backup's status, which are none if it lacks the named base.
-func spansOf(status v1alpha1.TalosEtcdBackupStatus, base string) (spans []span) {
-	for _, s := range status.AllSnapshots() {
-		if s.Name == base || base == "" && s.IsTaken() {
-			// The oldest revision is 0 if it is unknown, and the controller then finds out. An empty cluster is at revision 1.
-			held := v1alpha1.RestorableRange{From: s.Time, To: s.Time, FromRevision: s.OldestRevision, ToRevision: max(s.Revision, 1)}
-			isOpen := base != "" && s.IsTaken() && status.Continuous != nil &&
-				!slices.ContainsFunc(status.Continuous.Ranges, func(r v1alpha1.RestorableRange) bool { return !r.From.After(s.Time.Time) })
-			spans = append(spans, span{RestorableRange: held, isOpen: isOpen})
+// addEarlierEtcds mentions the data of earlier Etcds that the current one has not been restored from.
+func (p *EtcdPlan) addEarlierEtcds(e *v1alpha1.Etcd, b *v1alpha1.EtcdBackup) {
+	for _, earlier := range b.Status.EarlierEtcds {
+		if !isRestoredSince(e, earlier.Revision) {
+			p.EarlierEtcds = append(p.EarlierEtcds, earlier)
 		}
 	}
-	if status.Continuous == nil || base != "" && len(spans) == 0 {
-		return spans
-	}
-	var recorded []span
-	for _, r := range status.Continuous.Ranges {
-		recorded = append(recorded, span{RestorableRange: r, isRecorded: true})
-	}
-	return append(recorded, spans...)
 }
 
-func (s span) has(t *v1alpha1.RestoreTarget) bool {
-	switch {
-	case t.Time != nil:
-		return !t.Time.Before(&s.From) && (s.isOpen || s.isRecorded && !t.Time.After(s.To.Time))
-	case t.Revision > 0:
-		return s.FromRevision <= t.Revision && (s.isOpen || t.Revision <= s.ToRevision)
+// successorBlocker returns why a state is not restored unless its snapshot is named, or "".
+func successorBlocker(b *v1alpha1.EtcdBackup, base v1alpha1.Snapshot, revision int64) string {
+	if err := listed.Of(b).CheckSuccessor(base, revision); err != nil {
+		return fmt.Sprintf("In EtcdBackup %s, %s.", b.Name, err)
 	}
-	return true
+	return ""
 }
 
-func describeSpans(spans []span) string {
-	var texts []string
-	for _, s := range spans {
-		if s.isRecorded {
-			texts = append(texts, fmt.Sprintf("%s to %s (revisions %d to %d)", conditions.Time(s.From.Time), conditions.Time(s.To.Time), s.FromRevision, s.ToRevision))
-		} else {
-			texts = append(texts, fmt.Sprintf("the snapshot of %s (revisions %d to %d)", conditions.Time(s.To.Time), max(s.FromRevision, 1), s.ToRevision))
-		}
-	}
-	return conditions.List(texts, 5)
+// isRestoredSince reports whether an Etcd's data was replaced after a revision. A restore that has paused leaves a safety snapshot too.
+func isRestoredSince(e *v1alpha1.Etcd, revision int64) bool {
+	return e.Status.Lineage != nil && snapshot.IsRestoredSince(revision, e.Status.Lineage.Revision)
 }
 
-func lostAfter(t *v1alpha1.RestoreTarget, s span) string {
+func lostAfter(t *v1alpha1.RestoreTarget, s listed.Span) string {
 	switch {
 	case t.Time != nil:
 		return fmt.Sprintf("All writes after %s are lost.", conditions.Time(t.Time.Time))

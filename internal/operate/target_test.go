@@ -95,3 +95,78 @@ func TestPlanOfTheLatestStateAfterARestore(t *testing.T) {
 		}
 	}
 }
+
+func listedAt(hour int, revision int64) v1alpha1.Snapshot {
+	at := time.Date(2030, 1, 2, hour, 0, 0, 0, time.UTC)
+	return v1alpha1.Snapshot{Name: snapshot.SnapshotName(at), Time: metav1.NewTime(at), OldestRevision: 1, Revision: revision}
+}
+
+// planOf returns the plan for an Etcd with one backup, and its text on one line.
+func planOf(t *testing.T, status v1alpha1.TalosEtcdBackupStatus, r EtcdRequest) (*EtcdPlan, string) {
+	t.Helper()
+	b := &v1alpha1.EtcdBackup{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "daily"}, Status: status}
+	b.Spec.EtcdRef.Name = "main"
+	e := &v1alpha1.Etcd{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "main"}}
+	e.Spec.Replicas, e.Status.ClusterID, e.Status.Replicas = new(int32(1)), "c1", 1
+	var text strings.Builder
+	p, err := PlanEtcd(t.Context(), fake.NewClientBuilder().WithScheme(Scheme()).WithObjects(b).Build(), e, r)
+	if err == nil {
+		err = p.WriteText(&text)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return p, strings.Join(strings.Fields(text.String()), " ")
+}
+
+func TestPlanAfterARecreation(t *testing.T) {
+	const refusal = "did not start with the data of its predecessor"
+	earlier, latest, end := listedAt(1, 0), &v1alpha1.RestoreTarget{Latest: true}, listedAt(2, 0).Time
+	earlier.OfEarlierEtcd = true
+	for name, c := range map[string]struct {
+		revision int64
+		request  EtcdRequest
+		blocked  string
+	}{
+		"the default snapshot":       {0, EtcdRequest{}, refusal},
+		"the latest state":           {0, EtcdRequest{Target: latest}, refusal},
+		"a few writes":               {200, EtcdRequest{Target: latest}, refusal},
+		"many writes":                {1101, EtcdRequest{Target: latest}, ""},
+		"a named snapshot":           {0, EtcdRequest{Snapshot: listedAt(3, 0).Name}, ""},
+		"an earlier time":            {0, EtcdRequest{Target: &v1alpha1.RestoreTarget{Time: &end}}, "add --snapshot " + earlier.Name},
+		"an earlier revision":        {0, EtcdRequest{Target: &v1alpha1.RestoreTarget{Revision: 50}}, "add --snapshot " + earlier.Name},
+		"an earlier time and a base": {0, EtcdRequest{Snapshot: earlier.Name, Target: &v1alpha1.RestoreTarget{Time: &end}}, ""},
+	} {
+		p, text := planOf(t, v1alpha1.TalosEtcdBackupStatus{
+			Snapshots:    []v1alpha1.Snapshot{listedAt(3, c.revision), earlier},
+			EarlierEtcds: []v1alpha1.EarlierEtcd{{Snapshot: v1alpha1.SnapshotName(earlier.Name), Time: end, Revision: 101, RestoreCommand: "COMMAND"}},
+		}, c.request)
+		lacksCommand := c.request.Snapshot == "" && !strings.Contains(text, "run: COMMAND")
+		if (p.Blocked == "") != (c.blocked == "") || !strings.Contains(p.Blocked, c.blocked) || lacksCommand {
+			t.Errorf("%s: got %s", name, text)
+		}
+	}
+}
+
+func TestPlanSaysThatAuthenticationIsDisabled(t *testing.T) {
+	open, closed := listedAt(1, 10), listedAt(3, 30)
+	closed.AuthenticationEnabled = true
+	status := v1alpha1.TalosEtcdBackupStatus{Snapshots: []v1alpha1.Snapshot{closed, open}, Continuous: &v1alpha1.ContinuousStatus{
+		Ranges: []v1alpha1.RestorableRange{{From: open.Time, To: listedAt(2, 0).Time, FromRevision: 10, ToRevision: 20}},
+	}}
+	for name, c := range map[string]struct {
+		request  EtcdRequest
+		disables bool
+	}{
+		"the newest snapshot": {EtcdRequest{}, false},
+		"an open snapshot":    {EtcdRequest{Snapshot: open.Name}, true},
+		"the latest state":    {EtcdRequest{Target: &v1alpha1.RestoreTarget{Latest: true}}, false},
+		"a replayed revision": {EtcdRequest{Target: &v1alpha1.RestoreTarget{Revision: 15}}, true},
+		"a rewound revision":  {EtcdRequest{Target: &v1alpha1.RestoreTarget{Revision: 25}}, false},
+	} {
+		p, text := planOf(t, status, c.request)
+		if p.Order.Restore.AllowDisablingAuthentication != c.disables || strings.Contains(text, "Authentication may be disabled") != c.disables {
+			t.Errorf("%s: got %+v and %s", name, p.Order.Restore, text)
+		}
+	}
+}

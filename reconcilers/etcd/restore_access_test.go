@@ -8,10 +8,12 @@ import (
 	"testing"
 	"time"
 
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"k8s.io/apimachinery/pkg/api/resource"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	etcdclient "github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/snapshot"
 )
 
 // lifeWithSettings returns an Etcd of three members that has not been reconciled yet.
@@ -76,9 +78,10 @@ func TestAuthenticationWithoutAuthInTheSpecIsReported(t *testing.T) {
 	}
 }
 
-// A job whose access names no user refuses a snapshot that has authentication enabled.
-func TestIssuedCertificateLetsNoRestoreEnableAuthentication(t *testing.T) {
-	for enabled, user := range map[bool]string{false: "", true: "root"} {
+// The metadata does not say whether the snapshot has authentication enabled, so the job has to check. The issued
+// certificate logs in as root either way, so a restore that has disabled authentication can be undone.
+func TestJobChecksTheAuthenticationOfAnOldSnapshot(t *testing.T) {
+	for _, enabled := range []bool{false, true} {
 		l := lifeWithSettings(t, v1alpha1.EtcdConfig{TLS: &v1alpha1.ManagedTLS{}})
 		auth := l.withAuthStore(false)
 		l.passUntilSettled()
@@ -86,8 +89,8 @@ func TestIssuedCertificateLetsNoRestoreEnableAuthentication(t *testing.T) {
 		op := l.restore(l.withBackup().add(1, nil))
 		l.passFor(2 * time.Minute)
 		l.wantPhase(op, v1alpha1.PhasePending, "0 of 3 volumes have it")
-		if got := jobOf(t, l.stagingPod(0)).Access; got == nil || got.User != user {
-			l.fatal(fmt.Sprintf("the job has the access %+v, want the user %q", got, user))
+		if got := jobOf(t, l.stagingPod(0)).Access; got == nil || got.User != "root" || got.KeepAuthentication != enabled {
+			l.fatal(fmt.Sprintf("the job has the access %+v, want root and KeepAuthentication %t", got, enabled))
 		}
 		l.wantRestored(op, stagedCluster, "")
 	}
@@ -126,5 +129,47 @@ func TestCommitRecordsAuthentication(t *testing.T) {
 	l.restore(l.withBackup().add(1, nil))
 	if l.untilStep(v1alpha1.RecoveryRejoining); !l.etcd().Status.AuthenticationEnabled {
 		l.fatal("admission would let spec.etcd.auth be removed")
+	}
+}
+
+func TestRestoreDisablesAuthenticationOnlyWithConsent(t *testing.T) {
+	withTLS := v1alpha1.EtcdConfig{TLS: &v1alpha1.ManagedTLS{}}
+	const refusal = "would disable authentication"
+	for name, c := range map[string]struct {
+		settings                 v1alpha1.EtcdConfig
+		cluster                  authStore
+		snapshotHasIt, isAllowed bool
+		refusal                  string
+		events                   int
+	}{
+		"without consent":          {settings: withTLS, cluster: authStore{enabled: true}, refusal: refusal},
+		"the controller is denied": {cluster: authStore{err: rpctypes.ErrUserEmpty}, refusal: refusal},
+		"etcd does not say":        {cluster: authStore{err: rpctypes.ErrTimeout}, refusal: "cannot tell whether etcd requires authentication"},
+		"with consent":             {settings: withTLS, cluster: authStore{enabled: true}, isAllowed: true, events: 1},
+		"the snapshot has it":      {settings: withTLS, cluster: authStore{enabled: true}, snapshotHasIt: true},
+		"the cluster is open":      {settings: withTLS, isAllowed: true},
+		"the spec enables it":      {settings: v1alpha1.EtcdConfig{TLS: withTLS.TLS, Auth: &v1alpha1.Auth{}}, cluster: authStore{enabled: true}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			l := lifeWithSettings(t, c.settings)
+			auth := l.withAuthStore(c.settings.Auth != nil)
+			l.passUntilSettled()
+			*auth = c.cluster // The status does not show that yet.
+			op := l.restore(l.withBackup().add(1, func(m *snapshot.Meta) {
+				m.Digest, m.OldestRevision, m.AuthRevision, m.AuthEnabled = "digest", 1, 1, c.snapshotHasIt
+			}))
+			op.Spec.Restore.AllowDisablingAuthentication = c.isAllowed
+			check := l.unchanged(0, 1, 2)
+			l.reconcileRestore(20 * time.Minute)
+			if c.refusal != "" {
+				l.wantPhase(op, v1alpha1.PhasePaused, c.refusal)
+				check()
+				return
+			}
+			l.wantPhase(op, v1alpha1.PhaseCompleted, "")
+			if got := l.events("restores data that has authentication disabled"); got != c.events {
+				t.Errorf("got %d events, want %d", got, c.events)
+			}
+		})
 	}
 }

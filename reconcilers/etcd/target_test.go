@@ -334,3 +334,42 @@ func TestLastMismatchOutlastsARestore(t *testing.T) {
 		l.fatal("plans no longer warn of the earlier snapshots")
 	}
 }
+
+func TestLatestStateOfAnEmptySuccessorIsRefused(t *testing.T) {
+	l := settledLife(t, 3)
+	b := l.withBackup()
+	earlier := b.take(3, "main", "first")
+	recorded.After(t, b.open(), b.key, earlier, "a", "b", "c")
+	b.add(1, func(m *snapshot.Meta) { // Its clients have written a few keys.
+		m.EtcdUID, m.EtcdClusterID, m.Revision, m.Quorum = string(l.etcd().UID), "c2", 20, &snapshot.Quorum{Answered: true}
+	})
+	op := l.restoreTo(v1alpha1.RestoreTarget{Latest: true})
+	l.passUntil("the refusal", op.Ended)
+	l.wantPhase(op, v1alpha1.PhasePaused, "predecessor, which reached revision 14")
+	l.wantPhase(op, v1alpha1.PhasePaused, "--backup hourly --snapshot "+earlier.Name+" --to-latest")
+
+	op = l.restoreTo(v1alpha1.RestoreTarget{Latest: true, BaseSnapshot: v1alpha1.SnapshotName(earlier.Name)})
+	l.passUntil("the restore", op.Ended)
+	l.wantPhase(op, v1alpha1.PhaseCompleted, "Restored the data of revision 14")
+}
+
+func TestRestoreFromWaitsForARecentTime(t *testing.T) {
+	l, _ := fromTarget(t, v1alpha1.RestoreTarget{Time: &metav1.Time{Time: destroyedAt}})
+	l.passUntilStatus("Waiting for the recording to reach 2030-01-02T15:04:05Z")
+	l.passUntilStatus("no recorded changes cover")
+}
+
+func TestUnknownLeasesAreReported(t *testing.T) {
+	l, b, base, _ := recording(t)
+	op := l.restoreTo(v1alpha1.RestoreTarget{Latest: true})
+	b.add(0, func(m *snapshot.Meta) {
+		m.Derived = &snapshot.Derived{From: base.Name, Token: string(op.UID), UnknownLeases: 7}
+	})
+	l.passUntil("the build", func() bool { return op.Status.ResolvedTarget != nil })
+	const report = "7 leases whose lifetime was not recorded"
+	if op.Status.ResolvedTarget.UnknownLeases != 7 || l.events(report) != 1 {
+		l.fatal("want the count in the status and in an event")
+	}
+	l.passUntil("the restore", op.Ended)
+	l.wantPhase(op, v1alpha1.PhaseCompleted, report)
+}

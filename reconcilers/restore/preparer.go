@@ -122,7 +122,7 @@ func (p *Preparer) Prepare(ctx context.Context, o Order, check func(context.Cont
 	// The snapshot, its resealed copy and that copy's scratch files exist at the same time.
 	defer snapshot.MakeRoom(ctx, filepath.Dir(folder.SnapshotPath()), 3*facts.Size())()
 	work.Inspect(ctx)
-	p.warn(o.Operation, restoring.Doubts(facts.Prospect()))
+	p.warn(o.Operation, facts.Doubts())
 	if err := facts.Err(); err != nil {
 		return nil, err
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/lease"
+	"github.com/quorate/quorate/internal/restore"
 	"github.com/quorate/quorate/reconcilers/cycle"
 )
 
@@ -161,6 +162,9 @@ func (c *restoredCluster) summary(ctx context.Context) string {
 	said := []string{fmt.Sprintf("Restored etcd to its state at %s.", conditions.Time(m.Snapshot.Time))}
 	if m.Snapshot.Resolved != nil {
 		said[0] = fmt.Sprintf("Restored etcd to its state at %s.", m.Snapshot.Resolved)
+		if count := m.Snapshot.Resolved.UnknownLeases; count > 0 {
+			said = append(said, restore.DescribeUnknownLeases(count))
+		}
 	}
 	if m.Pinned.Undo != "" {
 		said = append(said, strings.TrimSpace(fmt.Sprintf("The state before the restore is saved in snapshot %s. %s", m.Pinned.Undo, m.Pinned.UndoWarning)))

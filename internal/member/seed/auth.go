@@ -15,14 +15,20 @@ import (
 
 var errLockedOut = errors.New("the snapshot has authentication enabled; set spec.etcd.auth, or set spec.etcd.clientTLS with a client certificate whose common name is one of its users with the role root")
 
+// ErrDisablesAuthentication refuses a snapshot that would open a cluster to anonymous clients.
+var ErrDisablesAuthentication = errors.New("the restore would disable authentication, which the cluster requires and the snapshot does not. " +
+	"Restore a later state, set spec.etcd.auth, or accept that with spec.restore.allowDisablingAuthentication, which a new plan sets")
+
 // Access is how the controller and the agents will connect to the restored cluster.
 type Access struct {
 	// User is the common name of their client certificate. It is empty without client TLS.
 	User string `json:"user"`
+	// KeepAuthentication is set if the snapshot must have authentication enabled.
+	KeepAuthentication bool `json:"keepAuthentication,omitempty"`
 }
 
 // check fails if the database has authentication enabled, and would not let the user manage members.
-// No second member could join such a cluster.
+// No second member could join such a cluster. It also enforces KeepAuthentication.
 func (a *Access) check(database string) (err error) {
 	db, err := bbolt.Open(database, 0, &bbolt.Options{ReadOnly: true})
 	if err != nil {
@@ -36,9 +42,12 @@ func (a *Access) check(database string) (err error) {
 			}
 			return nil
 		}
+		isEnabled := bytes.Equal(get(schema.Auth, schema.AuthEnabledKeyName), []byte{1})
+		if a.KeepAuthentication && !isEnabled {
+			return ErrDisablesAuthentication
+		}
 		user := &authpb.User{}
-		if !bytes.Equal(get(schema.Auth, schema.AuthEnabledKeyName), []byte{1}) ||
-			proto.Unmarshal(get(schema.AuthUsers, []byte(a.User)), user) == nil && slices.Contains(user.Roles, "root") {
+		if !isEnabled || proto.Unmarshal(get(schema.AuthUsers, []byte(a.User)), user) == nil && slices.Contains(user.Roles, "root") {
 			return nil
 		}
 		return errLockedOut

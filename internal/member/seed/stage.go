@@ -208,7 +208,7 @@ func stateOf(err error) staged.State {
 	if errors.Is(err, errNoRoom) || errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
 		return staged.NoRoom
 	}
-	for _, bad := range []error{snapshot.ErrDamaged, snapshot.ErrKey, snapshot.ErrIdentity, store.ErrRefused, errLockedOut} {
+	for _, bad := range []error{snapshot.ErrDamaged, snapshot.ErrKey, snapshot.ErrIdentity, store.ErrRefused, errLockedOut, ErrDisablesAuthentication} {
 		if errors.Is(err, bad) {
 			return staged.BadData
 		}

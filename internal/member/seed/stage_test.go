@@ -83,8 +83,9 @@ func TestStagingFailures(t *testing.T) {
 		"the member grows during the download": {func(s *staging) {
 			s.serve = func(_ http.ResponseWriter, r *http.Request, _ []byte) { s.room.Add(-1); <-r.Context().Done() }
 		}, staged.NoRoom, "not enough free space"},
-		"another checksum": {func(s *staging) { s.job.Snapshot.Sum = "sha256:0" }, staged.BadData, "checksum"},
-		"another identity": {func(s *staging) { s.newIdentity() }, staged.BadData, "different key"},
+		"another checksum":  {func(s *staging) { s.job.Snapshot.Sum = "sha256:0" }, staged.BadData, "checksum"},
+		"another identity":  {func(s *staging) { s.newIdentity() }, staged.BadData, "different key"},
+		"no authentication": {func(s *staging) { s.job.Access = &Access{KeepAuthentication: true} }, staged.BadData, "would disable authentication"},
 		"a truncated object": {func(s *staging) {
 			s.serve = func(w http.ResponseWriter, _ *http.Request, object []byte) { _, _ = w.Write(object[:len(object)/2]) }
 		}, staged.BadData, "damaged"},

@@ -14,7 +14,6 @@ import (
 	"github.com/quorate/quorate/internal/restore/prepare"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/changes"
-	"github.com/quorate/quorate/internal/snapshot/stored"
 )
 
 // begin takes the safety snapshot, stores the restore's copy of the snapshot, and writes the marker. If it fails,
@@ -78,28 +77,10 @@ func (r *Recovery) leadsHere(meta snapshot.Meta, found snapshot.Inspection) stri
 
 // latestRevision returns the last revision that etcd is known to have had: what is recorded beside
 // all snapshots and in recorded changes, and what nodes say whose etcd still answers.
-func (r *Recovery) latestRevision(ctx context.Context) (revision int64, _ error) {
-	beside := stored.Beside{Store: r.Store, Key: r.Key}
-	archive := changes.Archive{Store: r.Store, Key: r.Key, Owner: changes.Owner{TalosClusterID: r.ClusterID}}
-	for info, err := range r.Store.List(ctx, "etcd-") {
-		if err != nil {
-			return 0, fmt.Errorf("list the snapshots in the store to find the latest etcd revision: %w", err)
-		}
-		if name, ok := snapshot.OfParts(info.Name); ok {
-			if parts, err := archive.ReadParts(ctx, name); err == nil {
-				revision = max(revision, parts.Revision)
-			}
-		}
-		if _, ok := snapshot.ParseName(info.Name); !ok {
-			continue
-		}
-		if meta, err := beside.Meta(ctx, info.Name); err == nil {
-			revision = max(revision, meta.Revision)
-		}
-	}
-	recorded, err := archive.HighestRecorded(ctx)
+func (r *Recovery) latestRevision(ctx context.Context) (int64, error) {
+	floor, err := changes.Archive{Store: r.Store, Key: r.Key, Owner: changes.Owner{TalosClusterID: r.ClusterID}}.RevisionFloor(ctx)
 	if err != nil {
-		return 0, fmt.Errorf("list the recorded changes to find the latest etcd revision: %w", err)
+		return 0, fmt.Errorf("list the snapshots in the store to find the latest etcd revision: %w", err)
 	}
 	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
 	defer cancel()
@@ -110,7 +91,7 @@ func (r *Recovery) latestRevision(ctx context.Context) (revision int64, _ error)
 		}
 		return found.Revision
 	})
-	return slices.Max(append(live, revision, recorded)), nil
+	return slices.Max(append(live, floor)), nil
 }
 
 // undo takes a snapshot that leads back, and gives its name. If etcd has no quorum, it is of

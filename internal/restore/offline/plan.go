@@ -35,7 +35,7 @@ func (r *Recovery) planNew(ctx context.Context) (*Plan, error) {
 	if len(facts.Incomplete) == 0 && meta.Name == "" {
 		return nil, fmt.Errorf("%w: the object store has no complete snapshot named %s", ErrBlocked, facts.Snapshot)
 	}
-	p := &Plan{Cluster: meta.Cluster, Snapshot: meta.Name, SnapshotTime: meta.Time.UTC(), ResolvedTarget: facts.Resolved(), meta: meta, nodes: facts.RestoreNodes(), alive: runningEtcd(facts, services)}
+	p := &Plan{Cluster: meta.Cluster, Snapshot: meta.Name, SnapshotTime: meta.Time.UTC(), meta: meta, nodes: facts.RestoreNodes(), alive: runningEtcd(facts, services)}
 	if meta.Signature == "" && facts.Prospect().Unproved == "" {
 		p.Warnings = append(p.Warnings, snapshot.UnsignedWarning)
 	}
@@ -59,7 +59,8 @@ func (r *Recovery) planNew(ctx context.Context) (*Plan, error) {
 		p.work.Close(ctx)
 		return nil, fmt.Errorf("%w: %w", ErrBlocked, err)
 	}
-	p.Warnings = slices.Concat(p.Warnings, nodeWarnings(facts.Nodes, target, services[target.Address]), restoring.Doubts(facts.Prospect()))
+	p.Warnings = slices.Concat(p.Warnings, nodeWarnings(facts.Nodes, target, services[target.Address]), facts.Doubts())
+	p.ResolvedTarget = facts.Resolved()
 	p.Afterwards = r.afterwards(facts)
 	p.deadline = restore.WriteStopDeadline(r.WriteStopDeadlineSeconds, facts.Size())
 	p.describeSteps(r.WithoutUndo)

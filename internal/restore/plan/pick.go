@@ -18,7 +18,9 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard/shell"
 	"github.com/quorate/quorate/internal/lease"
+	"github.com/quorate/quorate/internal/restore/listed"
 	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/internal/snapshot/stored"
 )
 
 // ErrChoice means that what is to be restored was not said, and is not the only one of its kind; or
@@ -82,12 +84,14 @@ func pickSnapshot(b *v1alpha1.TalosEtcdBackup, name string) (s v1alpha1.Snapshot
 		if len(b.Status.Snapshots) == 0 {
 			return s, choicef("TalosEtcdBackup %s has no snapshots yet; take one with %s", b.Name, shell.Command("quorate", "backup", "now", b.Name, "-n", b.Namespace))
 		}
-		return defaults(b)[0], nil
-	}
-	for _, s := range b.Status.AllSnapshots() {
-		if s.Name == name {
-			return s, nil
+		s = defaults(b)[0]
+		if err := listed.Of(b).CheckSuccessor(s, s.Revision); err != nil {
+			return s, choice(err.Error())
 		}
+		return s, nil
+	}
+	if s, ok := listed.Of(b).Snapshot(name); ok {
+		return s, nil
 	}
 	taken, ok := snapshot.ParseName(name)
 	if !ok {
@@ -101,7 +105,7 @@ func pickSnapshot(b *v1alpha1.TalosEtcdBackup, name string) (s v1alpha1.Snapshot
 func defaults(b *v1alpha1.TalosEtcdBackup) []v1alpha1.Snapshot {
 	var ordinary, undos []v1alpha1.Snapshot
 	for _, s := range b.Status.Snapshots {
-		if s.UndoOf == "" {
+		if stored.KindOf(s).MayBeDefault() {
 			ordinary = append(ordinary, s)
 		} else {
 			undos = append(undos, s)
@@ -178,12 +182,8 @@ func leader(ctx context.Context, kube client.Reader, pods []corev1.Pod) (string,
 // NewerChanges returns a sentence if a backup has recorded changes after a snapshot, which a restore of that
 // snapshot would not use.
 func NewerChanges(b v1alpha1.Backup, s v1alpha1.Snapshot) string {
-	recorded := b.BackupStatus().Continuous
-	if recorded == nil || len(recorded.Ranges) == 0 {
-		return ""
-	}
-	newest := recorded.Ranges[0]
-	if newest.ToRevision == s.Revision || !newest.To.After(s.Time.Time) {
+	newest, isRecorded := listed.Of(b).NewestRange()
+	if !isRecorded || s.OfEarlierEtcd || newest.ToRevision == s.Revision || !newest.To.After(s.Time.Time) {
 		return ""
 	}
 	return fmt.Sprintf("Backup %s has recorded newer changes, up to %s (revision %d). To keep them, restore to the latest state or to a time (on the command line, --to-latest or --to-time).", b.GetName(), newest.To.UTC().Format(time.RFC3339), newest.ToRevision)

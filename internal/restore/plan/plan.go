@@ -196,7 +196,7 @@ func (f *facts) warnings(p *Plan, prospect restoring.Prospect) []string {
 	for _, alarm := range p.Alarms {
 		say("etcd has an active alarm: %s. If the snapshot contains the same alarm, it will still be active after the restore.", alarm)
 	}
-	out = append(out, restoring.Doubts(prospect)...)
+	out = append(out, f.Doubts()...)
 	if f.Own != nil && prospect.Own == "" {
 		say("The controller runs on %s, which will not be wiped.", f.Own.Name)
 	}

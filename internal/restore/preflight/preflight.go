@@ -8,7 +8,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -20,6 +19,7 @@ import (
 	"github.com/quorate/quorate/internal/controlplane"
 	"github.com/quorate/quorate/internal/restore"
 	"github.com/quorate/quorate/internal/restore/gate"
+	"github.com/quorate/quorate/internal/restore/listed"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/changes"
 	"github.com/quorate/quorate/internal/store"
@@ -141,7 +141,7 @@ func newFacts(r Request) *Facts {
 	if r.Operation != nil {
 		p.Confirm = &r.Operation.Spec.EtcdRestore.Confirm
 	} else if r.Target == nil {
-		p.Listed = slices.ContainsFunc(b.Status.AllSnapshots(), func(s v1alpha1.Snapshot) bool { return s.Name == r.Snapshot })
+		_, p.Listed = listed.Of(b).Snapshot(r.Snapshot)
 	}
 	return f
 }

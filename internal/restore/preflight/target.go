@@ -9,6 +9,7 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard/restoring"
 	"github.com/quorate/quorate/internal/base/conditions"
+	"github.com/quorate/quorate/internal/restore"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/changes"
 )
@@ -21,6 +22,9 @@ func (f *Facts) resolveTarget(ctx context.Context, s Sources) error {
 	f.Archive = s.archiveOf(f.Backup)
 	f.Archive.AllowUndo = true // refuseUndo decides once etcd has answered.
 	point, err := f.Archive.Resolve(ctx, *f.Target)
+	if err == nil {
+		err = f.Archive.CheckSuccessor(ctx, point, *f.Target)
+	}
 	if f.refuseTarget(err) {
 		return nil
 	}
@@ -60,7 +64,23 @@ func (f *Facts) Resolved() *v1alpha1.ResolvedTarget {
 	if f.Point == nil || f.Target == nil {
 		return nil
 	}
-	return f.Point.Resolved()
+	resolved := f.Point.Resolved()
+	if f.Found != nil {
+		resolved.UnknownLeases = f.Found.UnknownLeases
+	}
+	return resolved
+}
+
+// Doubts returns what a user should know, although it does not block the restore.
+func (f *Facts) Doubts() []string {
+	doubts := restoring.Doubts(f.Prospect())
+	if f.Point != nil {
+		doubts = append(doubts, f.Point.Warnings()...)
+	}
+	if f.Found != nil && f.Found.UnknownLeases > 0 {
+		doubts = append(doubts, restore.DescribeUnknownLeases(f.Found.UnknownLeases))
+	}
+	return doubts
 }
 
 // WithTarget has a command restore a target instead of a snapshot. The target may be nil.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/base/format"
+	"github.com/quorate/quorate/internal/restore/listed"
 )
 
 // state is a label with a severity, which the page shows as a shape and a colour.
@@ -49,6 +50,7 @@ var formats = template.FuncMap{
 	"count":   format.Count,
 	"flags":   func(command string) []string { return strings.Split(command, " --") },
 	"path":    pathOf,
+	"earlier": listed.DescribeEarlier,
 }
 
 // originOf marks a snapshot that is not an ordinary one.
@@ -60,6 +62,8 @@ func originOf(s v1alpha1.Snapshot) string {
 		return "built by a restore"
 	case s.FirstPart:
 		return "first part of a safety snapshot"
+	case s.OfEarlierEtcd:
+		return "of an earlier Etcd"
 	case s.UndoOf != "":
 		return "before a restore"
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/quorate/quorate/internal/operate"
 	"github.com/quorate/quorate/internal/restore/plan"
 	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/internal/snapshot/stored"
 )
 
 // snapshotList is the first step of the restore dialog, in which the user chooses a snapshot.
@@ -38,11 +39,10 @@ func newestFirst(backups []v1alpha1.TalosEtcdBackup) []operate.Snapshot {
 	return all
 }
 
-// suggested returns the first snapshot that was taken and is not a safety snapshot, or zero. A safety snapshot
-// has the data that an earlier restore discarded.
+// suggested returns the first snapshot that may be restored by default, or zero.
 func suggested(all []operate.Snapshot) operate.Snapshot {
 	for _, s := range all {
-		if s.UndoOf == "" && s.IsTaken() {
+		if stored.KindOf(s.Snapshot).MayBeDefault() {
 			return s
 		}
 	}

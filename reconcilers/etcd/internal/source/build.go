@@ -4,14 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
-	"slices"
 	"strings"
 	"sync"
 	"time"
 
 	"github.com/quorate/quorate/api/v1alpha1"
-	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/base/progress"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/changes"
@@ -100,6 +97,7 @@ func (b *build) derive(ctx context.Context) (*v1alpha1.ResolvedTarget, error) {
 	resolved := known.DeepCopy()
 	if resolved == nil {
 		resolved = point.Resolved()
+		resolved.Warning = strings.Join(point.Warnings(), " ")
 	}
 	b.update(func(s *buildState) { s.resolved, s.step = resolved.DeepCopy(), "" })
 	built, err := b.archive.Derive(ctx, point, b.derivation)
@@ -107,6 +105,9 @@ func (b *build) derive(ctx context.Context) (*v1alpha1.ResolvedTarget, error) {
 		err = fmt.Errorf("the snapshot of %s has to be stored in the bucket, so a target needs credentials that can write there. With read-only credentials, name a snapshot instead: %w", resolved, err)
 	}
 	resolved.Snapshot = v1alpha1.SnapshotName(built.Name)
+	if built.Derived != nil {
+		resolved.UnknownLeases = built.Derived.UnknownLeases
+	}
 	return resolved, err
 }
 
@@ -144,76 +145,13 @@ func (b *build) resolve(ctx context.Context, known *v1alpha1.ResolvedTarget) (po
 		fallthrough
 	case found && known.Revision == m.Revision:
 		earlier = known.DeepCopy()
-		earlier.Snapshot = v1alpha1.SnapshotName(m.Name)
+		earlier.Snapshot, earlier.UnknownLeases = v1alpha1.SnapshotName(m.Name), m.Derived.UnknownLeases
 		return point, earlier, nil
 	}
-	b.archive.AllowUndo = true
-	if point, err = b.archive.Resolve(ctx, target); err != nil {
-		return point, nil, err
-	}
-	if err = point.CheckUndo(target, b.startRevision); err == nil && b.newEtcd != nil {
-		err = b.newEtcd.checkPoint(point, target, taken)
+	if b.newEtcd != nil {
+		point, err = b.resolveForNewEtcd(ctx, taken)
+	} else {
+		point, err = Resolve(ctx, b.archive, target, b.startRevision)
 	}
 	return point, nil, err
-}
-
-// chooseSource sets the Etcd whose snapshots and changes spec.etcd.restoreFrom uses, and returns all snapshots that were taken.
-func (b *build) chooseSource(ctx context.Context) ([]snapshot.Meta, error) {
-	all, err := b.archive.AllSnapshots(ctx)
-	if err != nil {
-		return nil, err
-	}
-	source, err := b.newEtcd.sourceAmong(all, b.target)
-	b.archive.Owner.Namespace, b.archive.Owner.Cluster, _ = strings.Cut(source, "/")
-	return slices.DeleteFunc(all, func(m snapshot.Meta) bool { return m.Derived != nil || m.IsImported() }), err
-}
-
-// newEtcd is an Etcd with spec.etcd.restoreFrom.
-type newEtcd struct {
-	// name and source are NAMESPACE/NAME.
-	name, source  string
-	allowOutdated bool
-}
-
-func ownerOf(m snapshot.Meta) string { return m.Namespace + "/" + m.Cluster }
-
-// sourceAmong returns sourceEtcd, or else the only Etcd that the snapshots can mean.
-func (e *newEtcd) sourceAmong(all []snapshot.Meta, target v1alpha1.RestoreTarget) (string, error) {
-	if e.source != "" {
-		return e.source, nil
-	}
-	found := map[string]bool{}
-	for _, m := range all {
-		if m.TalosClusterID == "" && (target.BaseSnapshot == "" || m.Name == string(target.BaseSnapshot)) {
-			found[ownerOf(m)] = true
-		}
-	}
-	switch owners := slices.Sorted(maps.Keys(found)); len(owners) {
-	case 0:
-		return "", fmt.Errorf("the store has no %s that is signed with this identity", strings.TrimSpace("snapshot "+string(target.BaseSnapshot)))
-	case 1:
-		return owners[0], nil
-	default:
-		return "", fmt.Errorf("the store has snapshots of several Etcds (%s); choose one with spec.etcd.restoreFrom.sourceEtcd", conditions.List(owners, 5))
-	}
-}
-
-// checkPoint refuses a point that is probably not what the manifest was written for. taken is sorted, oldest first.
-func (e *newEtcd) checkPoint(p changes.Point, target v1alpha1.RestoreTarget, taken []snapshot.Meta) error {
-	for _, m := range slices.Backward(taken) {
-		switch {
-		case e.allowOutdated, m.EtcdUID == p.Base.EtcdUID:
-		case ownerOf(m) == e.name && m.Name > p.Base.Name:
-			return outdatedError(m.Name)
-		// A restore raises the revision, so an Etcd with a lower one than its predecessor has started empty.
-		case target.Latest && target.BaseSnapshot == "" && ownerOf(m) == ownerOf(p.Base) && m.Revision > p.Revision:
-			return fmt.Errorf("the latest state, at revision %d, is of an Etcd that did not start with the data of its predecessor, whose snapshot %s has revision %d. "+
-				"Set spec.etcd.restoreFrom.target.baseSnapshot to the newest snapshot of the Etcd that you want", p.Revision, m.Name, m.Revision)
-		}
-	}
-	return nil
-}
-
-func outdatedError(newer string) error {
-	return fmt.Errorf("a later Etcd with this name has taken the newer snapshot %s. Restore that one, or set spec.etcd.restoreFrom.allowOutdated", newer)
 }

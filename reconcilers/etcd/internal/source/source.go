@@ -75,6 +75,9 @@ type Source struct {
 	Lifetime context.Context
 	// Version is Quorate's.
 	Version string
+
+	// EarlierBase is set once Build has refused an empty successor, and leads to the data of its predecessor.
+	EarlierBase v1alpha1.SnapshotName
 }
 
 // Verified is a snapshot with metadata that the backup's identity has signed.
@@ -159,4 +162,20 @@ func (r *Source) readBackup(ctx context.Context) (*v1alpha1.EtcdBackup, error) {
 		err = fmt.Errorf("this Etcd has no EtcdBackup named %s", r.backup)
 	}
 	return b, err
+}
+
+// Resolve finds the state that the target of an operation selects. It refuses a latest state that would undo a
+// restore, or is that of an empty successor. startRevision is the result of StartRevision.
+func Resolve(ctx context.Context, a changes.Archive, target v1alpha1.RestoreTarget, startRevision int64) (changes.Point, error) {
+	a.AllowUndo = true
+	point, err := a.Resolve(ctx, target)
+	if err != nil {
+		return point, err
+	}
+	return point, cmp.Or(a.CheckSuccessor(ctx, point, target), point.CheckUndo(target, startRevision))
+}
+
+// StartRevision returns the revision at which the current data of an Etcd began.
+func StartRevision(e *v1alpha1.Etcd) int64 {
+	return max(1, ptr.Deref(e.Status.Lineage, v1alpha1.Lineage{}).Revision)
 }

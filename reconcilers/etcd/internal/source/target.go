@@ -2,11 +2,10 @@ package source
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync/atomic"
 	"time"
-
-	"k8s.io/utils/ptr"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/snapshot/changes"
@@ -54,6 +53,9 @@ func (r *Source) Build(ctx context.Context, known *v1alpha1.ResolvedTarget) (*v1
 	}
 	switch at := b.current(); {
 	case at.err != nil:
+		if refusal, ok := errors.AsType[*changes.SuccessorError](at.err); ok {
+			r.EarlierBase = v1alpha1.SnapshotName(refusal.EarlierSnapshot)
+		}
 		r.retryBuild(b)
 		return at.resolved.DeepCopy(), BuildError{at.err}
 	case at.isBuilt():
@@ -119,10 +121,10 @@ func (r *Source) ensureBuild(ctx context.Context, b *build) (*build, error) {
 	b.archive, b.began = changes.ArchiveOf(opened.Backup, opened.store, opened.key, ""), s.Clock.Now()
 	b.derivation = changes.Derivation{Token: r.Token, Version: r.Version, Now: s.Clock.Now}
 	if from := r.restoreFrom; from != nil {
-		b.newEtcd = &newEtcd{name: s.Etcd.Namespace + "/" + s.Etcd.Name, source: from.SourceEtcd, allowOutdated: from.AllowOutdated}
+		b.newEtcd = &newEtcd{name: s.Etcd.Namespace + "/" + s.Etcd.Name, source: from.SourceEtcd, allowOutdated: from.AllowOutdated, hasAuth: s.Names.Settings().Auth != nil}
 	} else {
 		b.archive.Owner.EtcdUID = string(s.Etcd.UID)
-		b.startRevision = max(1, ptr.Deref(s.Etcd.Status.Lineage, v1alpha1.Lineage{}).Revision)
+		b.startRevision = StartRevision(s.Etcd)
 	}
 	lifetime, stop := context.WithCancel(r.Lifetime)
 	b.cancel = stop

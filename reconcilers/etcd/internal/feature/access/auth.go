@@ -79,8 +79,8 @@ func (r *Reconciler) SyncAuthentication(ctx context.Context) error {
 // no failure shows that a snapshot or a person has enabled authentication.
 func (r *Reconciler) observeAuthentication(ctx context.Context) {
 	s, status := r.State, r.Out.Status
-	if s.Names.Settings().TLS == nil {
-		status.AuthenticationEnabled = false
+	hasIssuedTLS := s.Names.Settings().TLS != nil
+	if !hasIssuedTLS && !status.AuthenticationEnabled { // Only a restore asks such a cluster.
 		return
 	}
 	// A pending restore holds the changes, and needs a current answer.
@@ -90,13 +90,13 @@ func (r *Reconciler) observeAuthentication(ctx context.Context) {
 	if s.View == nil || key() == r.Memory.authChecked && s.Clock.Since(r.Memory.authCheckedAt) < recheckInterval {
 		return
 	}
-	var enabled bool
-	if err := r.Remote.Authenticate(ctx, func(etcd remote.Authenticator) (err error) {
-		enabled, _, err = etcd.AuthStatus(ctx)
-		return err
-	}); err != nil {
+	enabled, err := r.Remote.RequiresAuthentication(ctx)
+	if err != nil {
 		r.Out.Log.V(1).Info("cannot read whether authentication is enabled", "why", err.Error())
 		return
+	}
+	if !enabled && status.AuthenticationEnabled {
+		r.Out.Warn(v1alpha1.EventAuthentication, "etcd's authentication is no longer enabled, so any client that can connect can read and write every key.")
 	}
 	if enabled && !status.AuthenticationEnabled {
 		r.Out.Warn(v1alpha1.EventAuthentication, fmt.Sprintf("etcd's authentication is enabled without spec.etcd.auth, so the certificate in Secret %s gives no access to keys by itself. "+

@@ -18,6 +18,7 @@ import (
 	"github.com/quorate/quorate/internal/snapshot/stored"
 	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/reconcilers/cycle"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/source"
 )
 
 // readSource copies the selected keys, and records their revision.
@@ -121,7 +122,7 @@ func (j *job) resolve(ctx context.Context, a changes.Archive) (changes.Point, er
 		if target.Latest && j.keys.Revision != 0 { // More has been recorded since the operation began.
 			target.Latest, target.Revision = false, j.keys.Revision
 		}
-		return a.Resolve(ctx, target)
+		return source.Resolve(ctx, a, target, source.StartRevision(j.etcd))
 	}
 	p, err := a.Named(ctx, string(j.spec.Snapshot))
 	switch m := p.Meta(); {

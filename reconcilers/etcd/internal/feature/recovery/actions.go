@@ -52,7 +52,7 @@ func (j *job) take(ctx context.Context, d replacing.Decision) replacing.Result {
 	case replacing.BuildTarget:
 		return j.buildTarget(ctx)
 	case replacing.VerifySnapshot:
-		return resultOfCheck(j.verifySnapshot(ctx))
+		return checks{j}.checkSnapshot(ctx)
 	case replacing.CheckNodes:
 		return checks{j}.checkNodes(ctx)
 	case replacing.CheckSuccessors:

@@ -167,7 +167,7 @@ func (r members) awaitRejoin(ctx context.Context) replacing.Result {
 		text = "All members have joined. Applying spec.etcd.auth to the new cluster"
 	default:
 		if resolved := r.operation.Status.ResolvedTarget; resolved != nil {
-			text = fmt.Sprintf("Restored the data of %s. ", resolved)
+			text = describeRestored(resolved)
 		}
 		text += fmt.Sprintf("Cluster %s started at revision %d and has %s.", status.ClusterID, status.Lineage.Revision, diagnose.Count(s.Replicas(), "healthy voter"))
 		if r.Remote.AwaitsAuth() || slices.ContainsFunc(status.LastErrors, func(e v1alpha1.LastError) bool { return e.Code == v1alpha1.ErrAuthentication }) {

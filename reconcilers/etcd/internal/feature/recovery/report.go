@@ -83,12 +83,15 @@ func (j *job) pause(ctx context.Context, op *v1alpha1.EtcdOperation, why string,
 	}
 	next := *op.Spec.DeepCopy()
 	next.Without = slices.Compact(slices.Sorted(slices.Values(slices.Concat(next.Without, remedy.Without))))
-	if choice, resolved := next.Restore, op.Status.ResolvedTarget; choice != nil && choice.Target != nil && choice.Target.Latest && resolved != nil {
-		// The latest state may be the safety snapshot by now.
+	if choice, resolved := next.Restore, op.Status.ResolvedTarget; choice != nil && choice.Target != nil && (choice.Target.Latest || remedy.PlanOnly) && resolved != nil {
+		// The latest state may be the safety snapshot by now, and a plan can only estimate the base.
 		choice.Target = &v1alpha1.RestoreTarget{Revision: resolved.Revision, BaseSnapshot: resolved.BaseSnapshot}
 	}
 	advice, last := "Once the cause is fixed, run", []string{"--override", "--follow"}
 	switch {
+	case op == j.operation && j.source.EarlierBase != "":
+		next.Restore.Target.BaseSnapshot = j.source.EarlierBase
+		advice, last = "To see the plan for the predecessor's data, run", []string{"--plan"}
 	case remedy.PlanOnly:
 		advice, last = "To see the plan of a new one, run", []string{"--plan"}
 	case remedy.WithoutUndo:

@@ -9,6 +9,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/member/seed"
+	"github.com/quorate/quorate/internal/restore"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/desired"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/replacing"
@@ -33,7 +34,31 @@ func (j *job) buildTarget(ctx context.Context) replacing.Result {
 	}
 	result := resultOfCheck(buildErr)
 	result.Text += " Nothing has stopped yet."
+	if buildErr == nil {
+		j.warnOfTarget(resolved)
+	}
 	return result
+}
+
+func (j *job) warnOfTarget(t *v1alpha1.ResolvedTarget) {
+	if t.Warning != "" {
+		j.Out.Warn(v1alpha1.ReasonRestoreDoubtful, t.Warning)
+	}
+	if t.UnknownLeases > 0 {
+		j.Out.Warn(v1alpha1.EventLeaseLifetimesUnknown, restore.DescribeUnknownLeases(t.UnknownLeases))
+	}
+}
+
+// describeRestored begins the last message of an operation with a target.
+func describeRestored(t *v1alpha1.ResolvedTarget) string {
+	text := fmt.Sprintf("Restored the data of %s. ", t)
+	if t.Warning != "" {
+		text += t.Warning + " "
+	}
+	if t.UnknownLeases > 0 {
+		text += restore.DescribeUnknownLeases(t.UnknownLeases) + " "
+	}
+	return text
 }
 
 func (j *job) buildTargetOfNewEtcd(ctx context.Context) replacing.Result {
@@ -45,6 +70,7 @@ func (j *job) buildTargetOfNewEtcd(ctx context.Context) replacing.Result {
 	}
 	j.Out.Status.Recovery.Snapshot, j.source.Snapshot = resolved.Snapshot, resolved.Snapshot
 	j.Out.Inform(v1alpha1.ReasonRestoreStarted, fmt.Sprintf("Restoring %s, which is in snapshot %s.", resolved, resolved.Snapshot))
+	j.warnOfTarget(resolved)
 	return resultOfCall(j.Out.WriteStatus(ctx))
 }
 
@@ -127,14 +153,11 @@ func (j *job) access(ctx context.Context) (*seed.Access, error) {
 	case settings.Auth != nil:
 		return nil, nil
 	case settings.ClientTLS == nil, settings.ClientCertificates == v1alpha1.ClientCertificatesIgnored:
-		return &seed.Access{}, nil
-	case settings.TLS != nil && !j.Out.Status.AuthenticationEnabled:
-		// The controller's certificate would log in as root, but that of the applications names no user.
-		return &seed.Access{}, nil
+		return &seed.Access{KeepAuthentication: j.mustKeepAuthentication()}, nil
 	}
 	config, err := j.Remote.ReadTLS(ctx, render.ClientSecret(j.State.Names))
 	if err != nil {
 		return nil, err
 	}
-	return &seed.Access{User: config.Certificates[0].Leaf.Subject.CommonName}, nil
+	return &seed.Access{User: config.Certificates[0].Leaf.Subject.CommonName, KeepAuthentication: j.mustKeepAuthentication()}, nil
 }
