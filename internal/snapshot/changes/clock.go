@@ -52,7 +52,7 @@ type period struct{ from, until time.Time }
 func (x *Index) repeatedPeriods() (all []period) {
 	for _, n := range x.nodes {
 		if step := n.repeated(); step > 0 {
-			all = append(all, period{n.Until.Add(-step), n.Until})
+			all = append(all, period{n.Until.Add(-step - 1), n.Until})
 		}
 	}
 	return all

@@ -366,7 +366,7 @@ func TestLongestWindow(t *testing.T) {
 	began := time.Now()
 	x := NewIndex(w.Owner, l, Recorded{})
 	ranges, problems, r := x.Ranges(), x.Problems(), x.Retain(at(100))
-	p, err := Archive{}.ResolveIn(t.Context(), x, toLatest)
+	p, err := newWorld(t).ResolveIn(t.Context(), x, toLatest)
 	t.Log(time.Since(began))
 	expired := r.expiredBefore[w.source.id().uid]
 	if len(ranges) != 1 || len(problems) != 0 || minuteOf(expired) != 81 || len(r.Needed) != 1 || err != nil || len(p.Segments) != 40 {

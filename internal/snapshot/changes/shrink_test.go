@@ -3,6 +3,7 @@ package changes
 import (
 	"context"
 	"maps"
+	"os"
 	"testing"
 	"time"
 
@@ -23,16 +24,17 @@ func (w *world) overwrite(times int64) Segment {
 	})
 }
 
-// measuring is a worker that remembers its largest result.
+// measuring is a worker that remembers the size of its largest replay.
 type measuring struct {
 	snapshot.Worker
 	largest int64
 }
 
 func (m *measuring) Rebuild(ctx context.Context, path, entries string, revision int64) (snapshot.Inspection, error) {
-	found, err := m.Worker.Rebuild(ctx, path, entries, revision)
-	m.largest = max(m.largest, found.Size)
-	return found, err
+	if info, err := os.Stat(entries); err == nil {
+		m.largest = max(m.largest, info.Size())
+	}
+	return m.Worker.Rebuild(ctx, path, entries, revision)
 }
 
 func TestLongReplayKeepsOnlyLiveData(t *testing.T) {
@@ -42,19 +44,19 @@ func TestLongReplayKeepsOnlyLiveData(t *testing.T) {
 	w.begin(10)
 	// One lifetime comes a round after its key, one a round before, and one has no key.
 	w.putLeased(0)
-	w.recordLease(108, 200)
+	w.recordLease(80, 200)
 	w.recordLease(999, 400)
-	for range 3 {
-		w.overwrite(32)
+	for _, times := range []int64{32, 32, 4} {
+		w.overwrite(times)
 	}
 	w.recordLease(11, 300)
 	w.putLeased(0)
 	f, err := w.build(toLatest)
 	must(t, err)
-	if f.Size > 4<<20 || worker.largest > minRound+16<<20 {
-		t.Errorf("the result has %d bytes, and the largest file had %d", f.Size, worker.largest)
+	if f.Size > 4<<20 || worker.largest > 65<<20 {
+		t.Errorf("the result has %d bytes, and the largest replay had %d", f.Size, worker.largest)
 	}
-	if got := w.leasesOf(f); !maps.Equal(got, map[int64]int64{11: 300, 108: 200}) || f.UnknownLeases != 0 {
+	if got := w.leasesOf(f); !maps.Equal(got, map[int64]int64{11: 300, 80: 200}) || f.UnknownLeases != 0 {
 		t.Errorf("the leases are %v, with %d unknown", got, f.UnknownLeases)
 	}
 	p, err := w.Resolve(t.Context(), toLatest)

@@ -81,11 +81,12 @@ func TestClockSteps(t *testing.T) {
 				shown := map[time.Time][]int64{}
 				live := func(d time.Duration) {
 					for i := range d / time.Second {
+						shown[w.now()] = append(shown[w.now()], int64(len(w.values))+1)
+						w.pass(333 * time.Millisecond) // No timer of the recorder fires at the time of a write.
 						if i%20 == 5 {
 							w.put(1, "v")
 						}
-						shown[w.now()] = append(shown[w.now()], int64(len(w.values))+1)
-						w.pass(time.Second)
+						w.pass(667 * time.Millisecond)
 					}
 				}
 				live(time.Minute)

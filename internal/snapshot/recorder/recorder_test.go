@@ -88,9 +88,9 @@ func simulate(t *testing.T, budget *Budget, test func(*world)) {
 		}()
 		w.pass(time.Second)
 		w.put(1, "first")
-		w.pass(interval)
+		w.pass(interval - time.Millisecond)
 		w.check.send() // An idle period now follows the segment, whichever timer fired first.
-		synctest.Wait()
+		w.pass(time.Millisecond)
 		test(w)
 	})
 }
