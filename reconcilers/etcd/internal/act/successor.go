@@ -13,7 +13,6 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
-	"github.com/quorate/quorate/guard/shell"
 	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/base/parallel"
 	"github.com/quorate/quorate/reconcilers/cycle"
@@ -60,7 +59,7 @@ func isInService(s *state.Observed, ordinal int) bool {
 
 // wantsSuccessors is false during hibernation and deletion, and if a person has waived the check.
 func wantsSuccessors(s *state.Observed) bool {
-	return s.Replicas() > 0 && s.DeletedAt() == nil && s.Etcd.Annotations[v1alpha1.AnnotationSkipRestartCheck] != "true"
+	return s.Replicas() > 0 && s.DeletedAt() == nil && !s.AreChecksWaived()
 }
 
 // RestartObstacle returns nil if a pod may be restarted now. It reports nothing.
@@ -168,7 +167,7 @@ func (a *Actor) check(action, template string, run func() error) *Obstacle {
 		last.at, last.cause = s.Clock.Now(), diagnose.WithPeriod(conditions.Cut(conditions.OneLine(err), maxCause))
 	}
 	a.checked[key] = &Obstacle{Cause: last.cause, Text: fmt.Sprintf("Waiting to %s, because a new pod might not start: %s Quorate continues once that is fixed. To continue without this check, run: %s",
-		action, last.cause, shell.Command("kubectl", "annotate", "-n", s.Etcd.Namespace, "etcd/"+s.Etcd.Name, v1alpha1.AnnotationSkipRestartCheck+"=true"))}
+		action, last.cause, s.WaiveCommand())}
 	return a.checked[key]
 }
 

@@ -16,6 +16,9 @@ import (
 	"github.com/quorate/quorate/internal/store"
 )
 
+// JobAnnotation identifies the work that a seed pod, a staging pod or a check pod was created for.
+const JobAnnotation = "quorate.dev/seed"
+
 const defaultVolumeSize = "8Gi"
 
 // StatefulSet runs the members. Only the controller restarts pods (OnDelete), so that it can check

@@ -33,7 +33,7 @@ func SafetySnapshot(s *state.Observed, op *v1alpha1.EtcdOperation, backup *v1alp
 	request := s.Etcd.Status.SnapshotRequest
 	hasUndo := op.Spec.Restore != nil && !op.Spec.Restore.WithoutUndo && backup != nil && request != nil && request.UndoOf == op.Name
 	areWritesStopped := s.View != nil && s.View.Frozen
-	if !hasUndo || !areWritesStopped || hasDifferentData(&s.Etcd.Status) {
+	if !hasUndo || !areWritesStopped || state.HasDoubtfulData(s.Etcd) {
 		return nil
 	}
 	for _, taken := range backup.Status.Snapshots {
@@ -43,10 +43,6 @@ func SafetySnapshot(s *state.Observed, op *v1alpha1.EtcdOperation, backup *v1alp
 		}
 	}
 	return nil
-}
-
-func hasDifferentData(status *v1alpha1.EtcdStatus) bool {
-	return status.Repair.DataDisputed || len(status.Repair.CorruptMembers) > 0
 }
 
 // RecordCommit starts the retention of the data that a new cluster replaces, if a safety snapshot has it. It ends the
@@ -61,7 +57,7 @@ func RecordCommit(s *state.Observed, out *state.Outcome, newCluster rejoin.ID) {
 		}
 	}
 	cluster, err := etcdclient.ParseID(status.ClusterID)
-	isSaved := status.Recovery.SafetySnapshot != nil && !hasDifferentData(status)
+	isSaved := status.Recovery.SafetySnapshot != nil && !state.HasDoubtfulData(s.Etcd)
 	if err != nil || !isSaved || len(listed) >= maxOldData {
 		return
 	}

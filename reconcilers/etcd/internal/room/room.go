@@ -10,7 +10,6 @@ import (
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
@@ -21,7 +20,6 @@ import (
 	etcdclient "github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/member/agent"
 	"github.com/quorate/quorate/internal/member/staged"
-	"github.com/quorate/quorate/reconcilers/etcd/internal/diagnose"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/remote"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
@@ -67,8 +65,7 @@ func HasSinglePodPVC(s *state.Observed) bool {
 //
 // While the cluster serves, every member that the plan keeps needs the room, and the error wraps ErrUnknown if a healthy
 // member does not report it. Without a quorum, only a founder that is known to lack the room fails the check.
-func Check(ctx context.Context, s *state.Observed, remote *remote.Client, plan guard.RecoveryPlan, size int64) error {
-	isServing := s.View != nil || diagnose.Quorum(s, true).Status == metav1.ConditionTrue
+func Check(ctx context.Context, s *state.Observed, remote *remote.Client, plan guard.RecoveryPlan, size int64, isServing bool) error {
 	members := membersToCheck(plan, isServing)
 	reports := readReports(ctx, s, remote, func(pod *corev1.Pod) bool {
 		return slices.ContainsFunc(members, func(m v1alpha1.MemberDisk) bool { return m.Name == pod.Name })

@@ -10,7 +10,6 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/quorate/quorate/api/v1alpha1"
-	"github.com/quorate/quorate/guard/shell"
 	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/diagnose"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
@@ -69,7 +68,7 @@ func judgePod(s *state.Observed, pod *corev1.Pod, operation types.UID, hasLinkEx
 	switch {
 	case !s.Owns(pod):
 		return finding{unavailable, "it is not controlled by this Etcd"}
-	case pod.Annotations[operationAnnotation] != string(operation):
+	case pod.Annotations[render.JobAnnotation] != string(operation):
 		return finding{outdated, "it belongs to an earlier operation"}
 	case isOutdated(s, pod.CreationTimestamp.Time):
 		return finding{outdated, "its result is too old"}
@@ -130,13 +129,12 @@ func decide(s *state.Observed, e evidence) Result {
 		text = fmt.Sprintf("%s The agent of %s has not checked it either: %s Allow that pod to run beside the members.", noPod, e.founder, e.agent.describe())
 	}
 	switch {
-	case s.Etcd.Annotations[v1alpha1.AnnotationSkipRestartCheck] == "true":
+	case s.AreChecksWaived():
 		return Result{Passed, fmt.Sprintf("The annotation %s waives the check of the object store.", v1alpha1.AnnotationSkipRestartCheck)}
 	case e.agent.state == starting && verdict == Waiting: // Nobody has to act yet.
 		return Result{Waiting, fmt.Sprintf("%s The agent of %s is checking it instead.", noPod, e.founder)}
 	}
-	waive := shell.Command("kubectl", "annotate", "-n", s.Etcd.Namespace, "etcd/"+s.Etcd.Name, v1alpha1.AnnotationSkipRestartCheck+"=true", "--overwrite")
-	return Result{verdict, text + " You can waive this check (" + waive + ")."}
+	return Result{verdict, text + " You can waive this check (" + s.WaiveCommand() + ")."}
 }
 
 // describe returns the cause as the end of a sentence. A tenant's pod can make a cause long.

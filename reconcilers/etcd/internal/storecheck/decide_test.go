@@ -44,11 +44,11 @@ func TestJudgePod(t *testing.T) {
 		"evicted":                     {now: exited(1), change: func(p *corev1.Pod) { p.Status.Phase = corev1.PodFailed }, want: unavailable},
 		"deleted":                     {now: exited(1), change: func(p *corev1.Pod) { p.DeletionTimestamp = new(metav1.Now()) }, want: starting},
 		"foreign":                     {now: exited(0), change: func(p *corev1.Pod) { p.OwnerReferences = nil }, want: unavailable},
-		"of another operation":        {now: exited(0), change: func(p *corev1.Pod) { p.Annotations[operationAnnotation] = "other" }, want: outdated},
+		"of another operation":        {now: exited(0), change: func(p *corev1.Pod) { p.Annotations[render.JobAnnotation] = "other" }, want: outdated},
 	} {
 		s := observed()
 		pod := &corev1.Pod{ObjectMeta: s.Names.Meta(s.Names.StoreCheckPod())}
-		pod.Annotations = map[string]string{operationAnnotation: "restore"}
+		pod.Annotations = map[string]string{render.JobAnnotation: "restore"}
 		pod.Status = corev1.PodStatus{Phase: corev1.PodRunning, ContainerStatuses: []corev1.ContainerStatus{
 			{Name: "sidecar", State: exited(0)}, {Name: render.SeedContainer, State: row.now, LastTerminationState: row.last},
 		}}

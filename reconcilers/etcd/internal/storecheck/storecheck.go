@@ -12,7 +12,6 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -28,9 +27,6 @@ import (
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/successor"
 )
-
-// operationAnnotation has the UID of the operation that a check pod was created for.
-const operationAnnotation = "quorate.dev/seed"
 
 // Verdict says whether the members may be stopped.
 type Verdict int
@@ -161,14 +157,13 @@ func (c *Checker) createPod(ctx context.Context, request Request) finding {
 		}
 	}
 	pod := render.StoreCheckPod(desired.Params(s, c.Out), c.Memory.link, request.Identity)
-	pod.Annotations[operationAnnotation] = string(request.Operation)
+	pod.Annotations[render.JobAnnotation] = string(request.Operation)
 	err := c.Apply.Client.Create(ctx, pod)
 	if err == nil {
 		return finding{starting, notStarted}
 	}
-	isRefused := apierrors.IsForbidden(err) || apierrors.IsInvalid(err) || apierrors.IsBadRequest(err)
 	willHaveRoom := successor.IsOverQuota(err) && c.hasStagingPod(ctx)
-	if isRefused && !willHaveRoom {
+	if state.IsRefusal(err) && !willHaveRoom {
 		return finding{unavailable, conditions.OneLine(err)}
 	}
 	return finding{starting, conditions.OneLine(err)}

@@ -137,7 +137,7 @@ func (c *Checker) admitPVC(ctx context.Context, ordinal int) error {
 }
 
 func describeRefusal(what string, err error) error {
-	if apierrors.IsForbidden(err) || apierrors.IsInvalid(err) || apierrors.IsBadRequest(err) {
+	if state.IsRefusal(err) {
 		return fmt.Errorf("the API server would refuse %s: %w", what, err)
 	}
 	return fmt.Errorf("the dry run of %s failed: %w", what, err)

@@ -141,15 +141,10 @@ func resultOfCall(err error) replacing.Result {
 
 // resultOfWrite is resultOfCall, except that a refusal is a failure.
 func resultOfWrite(err error) replacing.Result {
-	if isRefusal(err) {
+	if state.IsRefusal(err) {
 		return failed("%s", conditions.OneLine(err))
 	}
 	return resultOfCall(err)
-}
-
-// isRefusal reports whether the API server would refuse a request again, as for a ResourceQuota.
-func isRefusal(err error) bool {
-	return apierrors.IsForbidden(err) || apierrors.IsInvalid(err) || apierrors.IsBadRequest(err) || errors.Is(err, state.ErrForeign)
 }
 
 // resultOfCheck takes every error for a failure, unless it may pass by itself.

@@ -51,7 +51,7 @@ func (c checks) checkNodes(ctx context.Context) replacing.Result {
 		switch {
 		case diagnose.IsOnLostNode(s, pod), err == nil && !isReady:
 			lost = append(lost, pod)
-		case isWaived(s):
+		case s.AreChecksWaived():
 		case err != nil:
 			return c.inconclusive("Quorate cannot read the members' Nodes: " + conditions.OneLine(err))
 		case c.isSilent(ctx, i):
@@ -110,17 +110,12 @@ func heldByFinalizers(pod *corev1.Pod) replacing.Result {
 	return failed("pod %s is stuck terminating, and has the finalizers %s", pod.Name, strings.Join(pod.Finalizers, ", "))
 }
 
-func isWaived(s *state.Observed) bool {
-	return s.Etcd.Annotations[v1alpha1.AnnotationSkipRestartCheck] == "true"
-}
-
 // inconclusive is the result of a check that could not be made. It has not passed, but a person can waive it.
 func (c checks) inconclusive(cause string) replacing.Result {
-	e := c.State.Etcd
-	if isWaived(c.State) {
+	if c.State.AreChecksWaived() {
 		return done
 	}
-	cause += ". You can waive this check (" + shell.Command("kubectl", "annotate", "-n", e.Namespace, "etcd/"+e.Name, v1alpha1.AnnotationSkipRestartCheck+"=true", "--overwrite") + ")"
+	cause += ". You can waive this check (" + c.State.WaiveCommand() + ")"
 	return stalled(v1alpha1.ReasonRestoreWaits, "Waiting to stop the members, because "+cause+".", cause)
 }
 
@@ -171,7 +166,7 @@ func (c checks) stopObstacle(ctx context.Context, isStaged bool) *act.Obstacle {
 }
 
 func (c checks) checkRoom(ctx context.Context) replacing.Result {
-	err := room.Check(ctx, c.State, c.Remote, c.plan, c.snapshotSize())
+	err := room.Check(ctx, c.State, c.Remote, c.plan, c.snapshotSize(), c.isServing())
 	if errors.Is(err, room.ErrUnknown) {
 		return c.inconclusive(conditions.OneLine(err))
 	}

@@ -46,8 +46,7 @@ func (j *job) updateFacts(f *replacing.Facts) {
 	default:
 		f.Writes = replacing.WritesAccepted
 	}
-	// A quorum recovery is admitted only once too many members are known to be lost, whatever their pods' status says.
-	f.IsServing = s.View != nil || j.kind == replacing.Restore && hasReadyMajority(s, j.plan.Abandoned)
+	f.IsServing = j.isServing()
 	f.HasNoQuorum = f.WithUndo && s.View == nil && diagnose.Quorum(s, true).Status == metav1.ConditionFalse
 	f.Safety, f.UnlistedFor, f.WriteStop = safety{j}.facts(), safety{j}.unlistedFor(), writeStop{j}.facts()
 }
@@ -89,4 +88,9 @@ func (j *job) staging() replacing.Staging {
 		return replacing.StagingComplete
 	}
 	return replacing.StagingInProgress
+}
+
+func (j *job) isServing() bool {
+	// A quorum recovery is admitted only once too many members are known to be lost, whatever their pods' status says.
+	return j.State.View != nil || j.kind == replacing.Restore && hasReadyMajority(j.State, j.plan.Abandoned)
 }

@@ -138,7 +138,7 @@ func (r members) startOld(ctx context.Context) replacing.Result {
 	_ = helperPods(r).delete(ctx, r.Live, s.Names.SeedPod())
 	scaled := s.Set.DeepCopy()
 	scaled.Spec.Replicas = new(int32(guard.TargetSize(s.Recorded(), s.Progress())))
-	if err := r.Apply.Client.Patch(ctx, scaled, client.MergeFrom(s.Set)); err != nil && !isRefusal(err) { // The later step reports a refusal.
+	if err := r.Apply.Client.Patch(ctx, scaled, client.MergeFrom(s.Set)); err != nil && !state.IsRefusal(err) { // The later step reports a refusal.
 		return resultOfCall(err)
 	}
 	return resultOfCall(r.Observe.RefreshStatefulSet(ctx))

@@ -26,9 +26,6 @@ import (
 )
 
 const (
-	// seedAnnotation says for which operation, and which generation of the StatefulSet, a seed pod was
-	// created. After another generation members may have run, so the seed is built again.
-	seedAnnotation = "quorate.dev/seed"
 	// seedAttempts is how often the pod's container may fail.
 	seedAttempts = 3
 	// seedTimeout bounds the pod, for each started GiB of the quota.
@@ -79,7 +76,7 @@ func (r seeder) run(ctx context.Context) replacing.Result {
 		result = r.createPod(ctx, founder)
 	case !s.Owns(pod):
 		return failed("pod %s: %s", pod.Name, state.ErrForeign)
-	case pod.Annotations[seedAnnotation] != seedToken(s):
+	case pod.Annotations[render.JobAnnotation] != seedToken(s):
 		result = resultOfCall(r.Act.DeleteHelperPod(ctx, pod))
 	case jobExit(pod) != nil && jobExit(pod).ExitCode == 0:
 		return r.readResult(pod, founder)
@@ -105,7 +102,7 @@ func (r seeder) run(ctx context.Context) replacing.Result {
 func (r seeder) deleteWrongSeedPVC(ctx context.Context, pod *corev1.Pod, founder int) error {
 	s := r.State
 	pvc, wanted := s.PVC(founder), render.PVC(s.Names, founder).Spec
-	if pvc == nil || !pvc.DeletionTimestamp.IsZero() || pod == nil || pod.Annotations[seedAnnotation] == seedToken(s) {
+	if pvc == nil || !pvc.DeletionTimestamp.IsZero() || pod == nil || pod.Annotations[render.JobAnnotation] == seedToken(s) {
 		return nil
 	}
 	unbound := pvc.Status.Phase == corev1.ClaimPending && pvc.Spec.VolumeName == ""
@@ -121,6 +118,7 @@ func (r seeder) deleteWrongSeedPVC(ctx context.Context, pod *corev1.Pod, founder
 	return action.DeleteUnchangedPVC(ctx, pvc)
 }
 
+// seedToken includes the generation of the StatefulSet. After another one members may have run, so the seed is built again.
 func seedToken(s *state.Observed) string {
 	return fmt.Sprintf("%s %d %s %d", s.Etcd.Status.Recovery.Token, s.Etcd.Generation, s.Set.UID, s.Set.Generation)
 }
@@ -186,7 +184,7 @@ func (r seeder) createPod(ctx context.Context, founder int) replacing.Result {
 		}
 	}
 	pod := render.SeedPod(desired.Params(s, r.Out), work, s.Names.PVC(founder), r.identity())
-	pod.Annotations[seedAnnotation] = seedToken(s)
+	pod.Annotations[render.JobAnnotation] = seedToken(s)
 	err = r.Apply.Client.Create(ctx, pod)
 	if successor.IsOverQuota(err) && s.Clock.Since(s.Etcd.Status.Recovery.Since.Time) < quotaDelay {
 		return done

@@ -121,17 +121,22 @@ func wantsAuthentication(s *state.Observed) bool {
 	return auth != nil && !auth.Disabled
 }
 
-// restoreJob returns a pod's job without a founder, and with a new link to the snapshot.
-func (j *job) restoreJob(ctx context.Context) (seed.Job, error) {
-	work := j.newSeedJob()
+// revisionFloor verifies the snapshot, and returns the highest revision that the Etcd is known to have had.
+func (j *job) revisionFloor(ctx context.Context) (int64, error) {
 	if err := j.verifySnapshot(ctx); err != nil {
-		return work, err
+		return 0, err
 	}
 	floor, err := j.source.Floor(ctx, *j.chosen)
+	return max(j.newSeedJob().Floor, floor), err
+}
+
+// restoreJob returns a pod's job without a founder, and with a new link to the snapshot.
+func (j *job) restoreJob(ctx context.Context) (work seed.Job, err error) {
+	work = j.newSeedJob()
+	work.Floor, err = j.revisionFloor(ctx)
 	if err != nil {
 		return work, err
 	}
-	work.Floor = max(work.Floor, floor)
 	if j.kind == replacing.Restore { // A new Etcd can still be given the certificate that it needs.
 		work.Access, err = j.access(ctx)
 		if err != nil {

@@ -86,7 +86,7 @@ func (r stager) startStaging(ctx context.Context, inputs string) replacing.Resul
 	if s.View == nil { // The status can show a quorum even so, as when only the manager's DNS fails.
 		return r.skipStaging(ctx, staging, cmp.Or(guard.PlanStaging(observedEtcd(s), r.operation.Spec, 0).Skipped, "the manager cannot list the members"))
 	}
-	work, err := r.restoreJob(ctx)
+	floor, err := r.revisionFloor(ctx)
 	if err != nil {
 		return resultOfCheck(err)
 	}
@@ -96,11 +96,11 @@ func (r stager) startStaging(ctx context.Context, inputs string) replacing.Resul
 	if free := room.LeastFree(room.Reports(ctx, s, r.Remote)); free > 0 {
 		current.Status.Space.Free = resource.NewQuantity(free, resource.BinarySI)
 	}
-	plan := guard.PlanStaging(current, r.operation.Spec, work.Snapshot.Size)
+	plan := guard.PlanStaging(current, r.operation.Spec, r.snapshotSize())
 	if plan.Skipped != "" {
 		return r.skipStaging(ctx, staging, plan.Skipped)
 	}
-	staging.Members, staging.Floor = plan.Members, max(work.Floor, s.View.Revision)
+	staging.Members, staging.Floor = plan.Members, max(floor, s.View.Revision)
 	if why := r.stagingObstacle(ctx, staging); why != "" {
 		return r.skipStaging(ctx, staging, why)
 	}

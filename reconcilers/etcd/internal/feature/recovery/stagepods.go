@@ -107,7 +107,7 @@ func judgeStagingPod(s *state.Observed, ordinal int, pod *corev1.Pod, token stri
 			p.Report = failure("pod %s is stuck terminating", pod.Name)
 		}
 	// A member that has moved cannot attach its volume while this pod has it.
-	case pod.Annotations[seedAnnotation] != token, member != nil && member.Spec.NodeName != "" && member.Spec.NodeName != pod.Spec.NodeName:
+	case pod.Annotations[render.JobAnnotation] != token, member != nil && member.Spec.NodeName != "" && member.Spec.NodeName != pod.Spec.NodeName:
 		p.isOutdated = true
 	case jobExit(pod) != nil && startsAfterLinkExpired(s, pod): // Its failure says nothing about the snapshot.
 		p.isOutdated = true
@@ -193,10 +193,10 @@ func (r stager) syncStagingPods(ctx context.Context, staging *v1alpha1.Staging, 
 		own, name := work, staging.Members[i]
 		own.Founder = worker.Founder{Name: name, PeerURL: members[name], Token: token, Members: members}
 		pod := render.StagingPod(params, own, i, s.Pod(i).Spec.NodeName, *reports[i].SELinuxLevel, r.identity())
-		pod.Annotations[seedAnnotation] = token
+		pod.Annotations[render.JobAnnotation] = token
 		return client.IgnoreAlreadyExists(r.Apply.Client.Create(ctx, pod))
 	})...)
-	if isRefusal(err) {
+	if state.IsRefusal(err) {
 		return "the API server has refused a staging pod: " + conditions.OneLine(err), nil
 	}
 	return "", err
