@@ -22,7 +22,7 @@ func TestPlanOfATarget(t *testing.T) {
 	recording.Name = "recording"
 	recording.Status.Snapshots = []v1alpha1.Snapshot{{Name: "etcd-20300102T120000Z.snapshot.age", Time: *at(12), OldestRevision: 90, Revision: 100}}
 	const current, ofEarlierEtcd = "etcd-20300102T120000Z.snapshot.age", "etcd-20300102T050000Z.snapshot.age"
-	recording.Status.Snapshots = append(recording.Status.Snapshots, v1alpha1.Snapshot{Name: ofEarlierEtcd, Time: *at(5), OldestRevision: 700, Revision: 800})
+	recording.Status.Snapshots = append(recording.Status.Snapshots, v1alpha1.Snapshot{Name: ofEarlierEtcd, Time: *at(5), OldestRevision: 70, Revision: 80})
 	recording.Status.Continuous = &v1alpha1.ContinuousStatus{Ranges: []v1alpha1.RestorableRange{{From: *at(12), To: *at(15), FromRevision: 100, ToRevision: 400}}}
 	kube := fake.NewClientBuilder().WithScheme(Scheme()).WithObjects(daily, recording).Build()
 	e := &v1alpha1.Etcd{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "main"}}
