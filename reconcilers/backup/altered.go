@@ -36,27 +36,8 @@ func (c Catalog) vanished(listed []v1alpha1.Snapshot, spec v1alpha1.TalosEtcdBac
 	return names
 }
 
-// compare notes which snapshots are gone since the status was written. That says nothing
-// where the spec has changed since, which may name another store.
-func (c *backupCycle) compare() {
-	if was := c.backup.BackupStatus(); was.ObservedGeneration == c.backup.GetGeneration() {
-		c.vanished = c.seen.vanished(was.Snapshots, c.backup.BackupSpec(), c.Clock.Now())
-		c.left = c.seen.newest(c.Clock.Now())
-	}
-}
-
-// remember writes down what is in the store, for what becomes of it there.
-func (c *backupCycle) remember() {
-	s := c.backup.BackupStatus()
-	s.Snapshots, s.OtherSnapshots = c.seen.snapshots(), c.seen.otherSnapshots()
-	if s.SignedSince == nil && slices.ContainsFunc(s.Snapshots, func(s v1alpha1.Snapshot) bool { return s.Signed }) {
-		now := metav1.NewTime(c.Clock.Now())
-		s.SignedSince = &now
-	}
-}
-
 // altered sets the conditions about what others did in the store.
-func (c *backupCycle) altered() {
+func (c *summary) altered() {
 	all := &c.backup.BackupStatus().Conditions
 	if c.seen != nil {
 		c.changedInStore(v1alpha1.ConditionSnapshotsUnproved, unprovedText(c.seen.Unproved, kindOf(c.backup)))
@@ -72,7 +53,7 @@ func (c *backupCycle) altered() {
 }
 
 // changedInStore sets a condition, or removes it where there is nothing to say.
-func (c *backupCycle) changedInStore(kind, text string) {
+func (c *summary) changedInStore(kind, text string) {
 	if text == "" {
 		meta.RemoveStatusCondition(&c.backup.BackupStatus().Conditions, kind)
 		return
@@ -115,7 +96,7 @@ func vanishedText(names []string, left *Entry) string {
 func some(names []string) string { return "snapshots " + conditions.List(names, maxNamed) }
 
 // warnOfAltered warns of what the conditions say anew.
-func (c *backupCycle) warnOfAltered(was []metav1.Condition) {
+func (c *summary) warnOfAltered(was []metav1.Condition) {
 	for _, kind := range []string{v1alpha1.ConditionSnapshotsUnproved, v1alpha1.ConditionMarkerUnproved, v1alpha1.ConditionSnapshotsVanished} {
 		before, is := meta.FindStatusCondition(was, kind), c.Condition(kind)
 		if is == nil || before != nil && before.Message == is.Message {

@@ -53,6 +53,8 @@ type Catalog struct {
 	// deleted while recordsErr says why one cannot be read.
 	records    []changes.Parts
 	recordsErr error
+	// current is the cluster that is backed up now. It is zero if that is unknown.
+	current changes.Source
 }
 
 // Entry is one whole snapshot.
@@ -152,10 +154,10 @@ func (c *Catalog) add(e Entry) {
 
 // snapshots is status.snapshots. Imported and derived snapshots are not marked in it but left out, because older
 // CRDs would drop a mark, and older releases and users' rules would not read it.
-func (c Catalog) snapshots() []v1alpha1.Snapshot { return listOf(c.listed(), false) }
+func (c Catalog) snapshots() []v1alpha1.Snapshot { return c.listOf(c.listed(), false) }
 
 // otherSnapshots is status.otherSnapshots.
-func (c Catalog) otherSnapshots() []v1alpha1.Snapshot { return listOf(c.others(), true) }
+func (c Catalog) otherSnapshots() []v1alpha1.Snapshot { return c.listOf(c.others(), true) }
 
 // others are the snapshots that are restored only by name, newest first. A first part is among them until another
 // snapshot has its data, because it is all that is left if the second part is lost.
@@ -170,10 +172,12 @@ func (c Catalog) others() []Entry {
 	return out
 }
 
-func listOf(entries []Entry, notTaken bool) (out []v1alpha1.Snapshot) {
+func (c Catalog) listOf(entries []Entry, notTaken bool) (out []v1alpha1.Snapshot) {
+	earlier := c.earlierUIDs()
 	for _, e := range entries[:min(len(entries), maxListed)] {
 		s := v1alpha1.Snapshot{Name: e.Name, Time: metav1.NewTime(e.Time), Size: e.Size, Revision: e.Revision, UndoOf: e.UndoOf, InParts: e.InParts, WithoutQuorum: e.WithoutQuorum(), DataDisputed: e.DataDisputed, Signed: e.Signature != "", MetadataSum: e.MetaSum}
 		s.OldestRevision, s.AuthenticationEnabled = e.OldestRevision, e.AuthEnabled
+		s.OfEarlierEtcd = earlier[e.EtcdUID]
 		switch kind := e.Kind(); {
 		case kind == snapshot.KindDerived:
 			s.DerivedFrom = e.Derived.From
@@ -193,68 +197,11 @@ func listOf(entries []Entry, notTaken bool) (out []v1alpha1.Snapshot) {
 	return out
 }
 
-// surplus are the whole snapshots beyond so many: the oldest, but never the newest that
-// is proved, nor the newest that was shown to be of now when it was taken, nor a way back
-// within a week, nor one of a clock that was ahead, which counts for nothing until its time
-// has come.
-func (c Catalog) surplus(retention int, now time.Time) (out []Entry) {
-	proved := slices.IndexFunc(c.Whole, func(e Entry) bool { return e.Verified != nil && !e.ahead(now) })
-	fresh := slices.IndexFunc(c.Whole, func(e Entry) bool { return e.Fresh() && !e.ahead(now) })
-	kept := 0
-	for i, e := range c.Whole {
-		switch {
-		case c.leadsBack(i, now), e.ahead(now):
-		case e.isAdditional() && i != proved && i != fresh: // Its recording pins it for as long as it is needed.
-			out = append(out, e)
-		case e.isAdditional():
-		case e.DataDisputed && kept < retention: // Its data may be wrong, so it pushes out no other snapshot.
-		case kept < retention || i == proved || i == fresh:
-			kept++
-		default:
-			out = append(out, e)
-		}
-	}
-	return out
-}
-
-// expired are the derived snapshots that are older than a week. Imports are never deleted: each may be
-// the only copy, and a restoreFrom anywhere may name it.
-func (c Catalog) expired(now time.Time) (out []Entry) {
-	for _, e := range c.NotTaken {
-		if e.Kind() == snapshot.KindDerived && now.Sub(e.Time) >= undoAge {
-			out = append(out, e)
-		}
-	}
-	return out
-}
-
-// leadsBack tells whether a snapshot was taken within a week before a restore, or is the last
-// before the revision fell: then somebody has set etcd back by other means, or an older
-// version took the next one of a member that was cut off.
-func (c Catalog) leadsBack(i int, now time.Time) bool {
-	e := c.Whole[i]
-	if e.UndoOf != "" {
-		return now.Sub(e.Time) < undoAge
-	}
-	return i > 0 && 0 < c.Whole[i-1].Revision && c.Whole[i-1].Revision < e.Revision && now.Sub(c.Whole[i-1].Time) < undoAge
-}
-
 // earlier describes the snapshots so far, newest first.
 func (c Catalog) earlier(now time.Time) (out []snapshot.Meta) {
 	for _, e := range c.Whole {
 		if !e.ahead(now) {
 			out = append(out, e.Meta)
-		}
-	}
-	return out
-}
-
-// leftovers are what is not whole and has been so for a day, and copies of restores that
-// never began or did not end.
-func (c Catalog) leftovers(now time.Time) (out []store.Info) {
-	for _, o := range slices.Concat(c.Partial, c.Copies) {
-		if now.Sub(o.Modified) >= leftoverAge {
-			out = append(out, o)
 		}
 	}
 	return out
@@ -303,4 +250,10 @@ func (c Catalog) has(name string) bool {
 	return slices.Contains(c.Foreign, name) ||
 		slices.ContainsFunc(slices.Concat(c.Whole, c.NotTaken), func(e Entry) bool { return e.Name == name }) ||
 		slices.ContainsFunc(c.Partial, func(o store.Info) bool { return o.Name == name })
+}
+
+// mayHaveSegments reports whether the store may have segments of which the backup's status knows nothing:
+// those of a restore, of a deleted backup, or of an earlier Etcd.
+func (c Catalog) mayHaveSegments() bool {
+	return len(c.earlierUIDs()) > 0 || slices.ContainsFunc(c.Whole, func(e Entry) bool { return e.isOfRestore() || e.isAdditional() })
 }

@@ -12,15 +12,15 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	"github.com/quorate/quorate/api/v1alpha1"
-	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/internal/snapshot/changes"
 	"github.com/quorate/quorate/internal/snapshot/stored"
 	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/reconcilers/cycle"
 )
 
-// backupCycle is one reconcile of one backup: what was read, and what is to be said.
+// backupCycle is what the parts of one reconcile share: what was read, and what is to be reported.
 type backupCycle struct {
 	*Reconciler
 	frame
@@ -38,27 +38,21 @@ type backupCycle struct {
 	markerDoubt error
 	// restoreOverdue is set if a Talos restore holds up the backups of a cluster that may be serving writes.
 	restoreOverdue bool
-	// wanted says that a snapshot is due, and requested for which request; empty if by
-	// the schedule.
-	wanted    bool
-	requested string
-	// urgent skips the pause after a failure, once for each change that waits.
-	urgent bool
-	// undoOf is the restore that the snapshot leads back from; empty for an ordinary one.
-	undoOf  string
+	// earlierEtcds is status.earlierEtcds, which an older CRD drops at each write.
+	earlierEtcds []v1alpha1.EarlierEtcd
+	// dueAt is the time of the next scheduled snapshot.
 	dueAt   time.Time
 	trouble *trouble
 
-	// inParts is the Etcd's request for a safety snapshot in two parts, if it is for this backup. firstPartOf
-	// names its restore if the snapshot is the first part.
-	inParts     *v1alpha1.SnapshotRequest
-	firstPartOf string
+	// inParts is the Etcd's request for a safety snapshot in two parts, if it is for this backup.
+	inParts *v1alpha1.SnapshotRequest
 	// took names the snapshot that this reconcile has taken.
 	took string
 
 	// stored is the frame's copy of the backup as it was last read or written.
 	stored v1alpha1.Backup
-	recordingCycle
+	// recording is nil if the backup neither records nor has recorded changes.
+	recording *recording
 }
 
 // frame is a cycle.Frame of either kind of backup.
@@ -99,6 +93,7 @@ type subject interface {
 
 func (r *Reconciler) newCycle(backup v1alpha1.Backup) *backupCycle {
 	c := &backupCycle{Reconciler: r, backup: backup, log: r.Log.WithValues(kindOf(backup), client.ObjectKeyFromObject(backup).String())}
+	c.earlierEtcds = backup.BackupStatus().EarlierEtcds
 	o := cycle.Options{Client: r.Client, Events: r.Events, Clock: r.Clock, Log: c.log, Action: "Reconcile", Soonest: soonest}
 	switch b := backup.(type) {
 	case *v1alpha1.EtcdBackup:
@@ -153,6 +148,11 @@ func (c *backupCycle) catalog(ctx context.Context) error {
 	}
 	c.compare()
 	c.recallAnswer()
+	if c.seen.mayHaveSegments() {
+		c.ensureRecording()
+	} else {
+		c.earlierEtcds = nil
+	}
 	return c.subject.available(ctx)
 }
 
@@ -162,6 +162,8 @@ func (c *backupCycle) readCatalog(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	w, _ := c.subject.watched()
+	seen.current = w.source
 	c.seen = &seen
 	c.metas.keep(c.backup.GetUID(), of, known)
 	return nil
@@ -183,31 +185,74 @@ func (c *backupCycle) recallAnswer() {
 	}
 }
 
-// due decides whether a snapshot is to be taken now.
-func (c *backupCycle) due(context.Context) error {
-	now := c.Clock.Now()
-	after := c.seen.latest(now)
-	if created := c.backup.GetCreationTimestamp().Time; created.After(after) {
-		after = created
+func (c *backupCycle) ensureRecording() {
+	c.recording = c.recordings.get(kindOf(c.backup), client.ObjectKeyFromObject(c.backup), c.backup.GetUID())
+}
+
+// archive must be called after observe has succeeded.
+func (c *backupCycle) archive() changes.Archive {
+	a := changes.ArchiveOf(c.backup, c.store, c.keys.Key, c.keys.ClusterID)
+	w, _ := c.subject.watched()
+	a.Scratch, a.Owner.EtcdUID = c.Scratch, w.source.EtcdUID
+	if worker, ok := c.Inspector.(changes.Rebuilder); ok {
+		a.Worker = worker
 	}
-	at, err := snapshot.Due(c.backup.BackupSpec().Schedule, after)
-	if err != nil {
-		return c.stop(trouble{v1alpha1.ReasonScheduleUnusable, conditions.Sentence(err) + " Use five cron fields (in UTC), @hourly, @daily or @weekly.", true})
+	if c.mayListOtherStore() {
+		a.Recorded = changes.Recorded{}
 	}
-	c.dueAt = at
-	if asked := c.request(); asked != c.backup.BackupStatus().ObservedBackupRequest {
-		c.requested = asked
+	return a
+}
+
+// compare notes which snapshots are gone since the status was written.
+func (c *backupCycle) compare() {
+	if !c.mayListOtherStore() {
+		c.vanished = c.seen.vanished(c.backup.BackupStatus().Snapshots, c.backup.BackupSpec(), c.Clock.Now())
+		c.left = c.seen.newest(c.Clock.Now())
 	}
-	c.wanted = c.requested != "" || !at.After(now)
-	if r := c.subject.request(); r != nil && !r.InParts && !guard.Answered(r, c.seen.snapshots(), now) {
-		if now.Unix() <= r.Since.Unix() {
-			c.AgainWithin(soonest)
-			return nil
-		}
-		c.wanted, c.undoOf = true, r.UndoOf
-		c.urgent = c.waits(c.backup.GetUID()).last.Unix() <= r.Since.Unix()
+}
+
+// remember writes down what is in the store, for what becomes of it there.
+func (c *backupCycle) remember() {
+	s := c.backup.BackupStatus()
+	s.Snapshots, s.OtherSnapshots = c.seen.snapshots(), c.seen.otherSnapshots()
+	s.EarlierEtcds = c.earlierEtcds
+	if s.SignedSince == nil && slices.ContainsFunc(s.Snapshots, func(s v1alpha1.Snapshot) bool { return s.Signed }) {
+		now := metav1.NewTime(c.Clock.Now())
+		s.SignedSince = &now
 	}
-	return nil
+}
+
+// isSaving reports whether a safety snapshot needs the changes to be recorded.
+func (c *backupCycle) isSaving() bool {
+	s := c.backup.BackupStatus().Safety
+	return s != nil && s.Failure == ""
+}
+
+func (c *backupCycle) failedOrNil(err error) error {
+	if err == nil {
+		return nil
+	}
+	return c.failed(err)
+}
+
+// mayListOtherStore reports whether the spec has changed since the status listed the store, and so may name another one.
+func (c *backupCycle) mayListOtherStore() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.unread[c.backup.GetUID()] || c.stored.BackupStatus().ObservedGeneration != c.backup.GetGeneration()
+}
+
+func (r *Reconciler) setUnread(backup types.UID, isUnread bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if !isUnread {
+		delete(r.unread, backup)
+		return
+	}
+	if r.unread == nil {
+		r.unread = map[types.UID]bool{}
+	}
+	r.unread[backup] = true
 }
 
 func (r *Reconciler) waits(of types.UID) patience {

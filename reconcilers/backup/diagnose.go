@@ -8,6 +8,7 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/base/dial"
+	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/store"
 )
 
@@ -44,4 +45,30 @@ func (c *backupCycle) diagnoseStore(action string, err error) (trouble, bool) {
 		return trouble{f.reason, fmt.Sprintf("Cannot %s %s: %s %s%s", cmp.Or(action, f.action), where, conditions.Sentence(cause), f.remedy, retrying), f.stalls}, true
 	}
 	return trouble{}, false
+}
+
+// judge is what an error means to whoever reads the status; false for one of the API
+// server.
+func (c *backupCycle) judge(err error) (trouble, bool) {
+	if t, ok := c.diagnoseStore("", err); ok {
+		return t, true
+	}
+	for _, known := range judgements {
+		if errors.Is(err, known.is) {
+			return trouble{known.reason, known.begins + conditions.Sentence(err) + known.way, known.stalls}, true
+		}
+	}
+	return trouble{}, false
+}
+
+var judgements = []struct {
+	is          error
+	reason      string
+	begins, way string
+	stalls      bool
+}{
+	{errBundle, v1alpha1.ReasonBundleUnusable, "Cannot encrypt snapshots: ", "", true},
+	{snapshot.ErrIdentity, v1alpha1.ReasonIdentityUnusable, "Cannot encrypt snapshots: ", "", true},
+	{snapshot.ErrDamaged, v1alpha1.ReasonSnapshotDamaged, "A snapshot failed verification and is not listed: ", " Quorate will take another snapshot.", false},
+	{errNobody, v1alpha1.ReasonSnapshotFailed, "Failed to take a snapshot: ", "", true},
 }

@@ -83,8 +83,28 @@ func (p spentPart) ownSegments(all []changes.Segment, unmerged []changes.Parts) 
 	return own, true
 }
 
+// wasRecordedBefore reports whether a first part's segments also lead on from an older snapshot. A continuous backup
+// has then listed them, even if it has been turned off since.
+func (c Catalog) wasRecordedBefore(part spentPart, segments []changes.Segment) bool {
+	if len(segments) == 0 {
+		return false
+	}
+	first := segments[0]
+	return slices.ContainsFunc(c.Whole, func(e Entry) bool {
+		isOlderBase := !e.isOfRestore() && e.EtcdClusterID == part.EtcdClusterID && e.Time.Before(part.Time)
+		return isOlderBase && !e.Time.Before(first.From.Truncate(time.Second))
+	})
+}
+
+// merger is the part of a reconcile that merges safety snapshots, and deletes their parts.
+type merger struct {
+	*backupCycle
+	continuous *recordingCycle
+	summary    *summary
+}
+
 // merge turns the snapshots in parts into ordinary ones, once no restore needs the disks and the network.
-func (c *backupCycle) merge(ctx context.Context) error {
+func (c *merger) merge(ctx context.Context) error {
 	if c.inParts != nil || c.markerDoubt != nil || c.seen.recordsErr != nil || len(c.seen.records)+len(c.seen.spentParts(nil)) == 0 {
 		return nil //nolint:nilerr // The pruning reports a record that cannot be read.
 	}
@@ -114,12 +134,12 @@ func (c *backupCycle) merge(ctx context.Context) error {
 	if err := c.readCatalog(ctx); err != nil {
 		return c.failed(err)
 	}
-	c.surveyChanges(ctx)
+	c.continuous.surveyChanges(ctx)
 	return nil
 }
 
 // mergeAll ends the cycle if other work interrupts it. It reports a failure in the status.
-func (c *backupCycle) mergeAll(ctx context.Context) (merged, unmerged []changes.Parts, _ error) {
+func (c *merger) mergeAll(ctx context.Context) (merged, unmerged []changes.Parts, _ error) {
 	uid, records := c.backup.GetUID(), c.seen.records
 	if len(records) == 0 {
 		return nil, nil, nil
@@ -128,10 +148,9 @@ func (c *backupCycle) mergeAll(ctx context.Context) (merged, unmerged []changes.
 		c.AgainWithin(wait)
 		return nil, records, nil
 	}
-	if err := c.status(ctx); err != nil { // A snapshot's result does not wait for the merge.
+	if err := c.summary.status(ctx); err != nil { // A snapshot's result does not wait for the merge.
 		return nil, nil, err
 	}
-	c.vanished = nil
 	var failure string
 	for _, record := range records {
 		switch err := c.mergeOne(ctx, record); {
@@ -158,7 +177,7 @@ func (c *backupCycle) mergeAll(ctx context.Context) (merged, unmerged []changes.
 	return merged, unmerged, nil
 }
 
-func (c *backupCycle) mergeOne(ctx context.Context, record changes.Parts) error {
+func (c *merger) mergeOne(ctx context.Context, record changes.Parts) error {
 	ctx, cancel := progress.WithTimeout(ctx, takeTimeout)
 	defer cancel()
 	return c.untilNewWork(ctx, func(ctx context.Context) error {
@@ -180,7 +199,7 @@ func mergeFailure(record changes.Parts, err error) string {
 
 // deleteParts deletes what only the merged snapshots needed, and what restores that did not happen have left. The
 // records go last, because they tell the next attempt which snapshots were parts. It reports whether it tried to delete anything.
-func (c *backupCycle) deleteParts(ctx context.Context, merged, unmerged []changes.Parts) (tried bool, _ error) {
+func (c *merger) deleteParts(ctx context.Context, merged, unmerged []changes.Parts) (tried bool, _ error) {
 	pinned, err := c.subject.pinned(ctx)
 	if err != nil {
 		return false, err
@@ -189,8 +208,8 @@ func (c *backupCycle) deleteParts(ctx context.Context, merged, unmerged []change
 	if err != nil {
 		return false, err
 	}
-	if err := c.subject.available(ctx); err != nil || c.markerDoubt != nil || c.unlisted != nil {
-		return false, cmp.Or(err, c.unlisted)
+	if err := c.subject.available(ctx); err != nil || c.markerDoubt != nil || c.continuous.unlisted != nil {
+		return false, cmp.Or(err, c.continuous.unlisted)
 	}
 	for _, part := range c.seen.spentParts(unmerged) {
 		if pinned[part.Name] || targeted { // It is left to the retention.
@@ -217,14 +236,14 @@ func (c *backupCycle) deleteParts(ctx context.Context, merged, unmerged []change
 }
 
 // objectsOf returns what can be deleted with a first part, in order. A continuous backup keeps its segments, and the snapshots that they need.
-func (c *backupCycle) objectsOf(ctx context.Context, part spentPart, unmerged []changes.Parts) (names []string, _ error) {
-	isNeeded := c.retention.Needed[part.Name]
+func (c *merger) objectsOf(ctx context.Context, part spentPart, unmerged []changes.Parts) (names []string, _ error) {
+	isNeeded := c.continuous.retention.Needed[part.Name]
 	if c.backup.BackupSpec().Continuous == nil {
 		l, err := c.archive().ListSegments(ctx)
 		if err != nil {
 			return nil, err
 		}
-		if own, ok := part.ownSegments(l.Segments, unmerged); ok {
+		if own, ok := part.ownSegments(l.Segments, unmerged); ok && !c.seen.wasRecordedBefore(part, own) {
 			for _, s := range own {
 				names = append(names, s.Name)
 			}

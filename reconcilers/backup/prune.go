@@ -10,15 +10,38 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/base/conditions"
+	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/changes"
 	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/reconcilers/cycle"
 )
 
+// expireTimeout bounds the deletion of segments in one reconcile, which keeps scheduled snapshots waiting.
+const expireTimeout = 10 * time.Minute
+
+// pruner is the part of a reconcile that deletes what the retention and the window no longer need.
+type pruner struct {
+	*backupCycle
+	continuous *recordingCycle
+	// expired counts the deleted segments.
+	expired int
+}
+
+// pruneAll also lists the changes again if the oldest range may have shrunk.
+func (c *pruner) pruneAll(ctx context.Context) error {
+	snapshots := len(c.seen.Whole)
+	err := c.prune(ctx)
+	hasDeleted := c.expired > 0 || len(c.seen.Whole) < snapshots
+	if hasDeleted && (err == nil || errors.Is(err, cycle.ErrOver)) {
+		c.continuous.surveyChanges(ctx)
+	}
+	return err
+}
+
 // prune removes the oldest beyond the retention, and what has not been whole for a day.
 // An error of it is told until it is over, and tried again with growing pauses; no
 // snapshot is put off by it.
-func (c *backupCycle) prune(ctx context.Context) error {
+func (c *pruner) prune(ctx context.Context) error {
 	was := c.stuckAt(c.backup.GetUID())
 	if was.patience.until().After(c.Clock.Now()) {
 		return c.stuck(was)
@@ -35,15 +58,19 @@ func (c *backupCycle) prune(ctx context.Context) error {
 	}
 	c.pruned(c.backup.GetUID())
 	c.sweep(ctx)
-	if gone > 0 {
-		return c.failedOrNil(c.readCatalog(ctx))
+	if gone == 0 {
+		return nil
 	}
+	if err := c.readCatalog(ctx); err != nil {
+		return c.failed(err)
+	}
+	c.expireAccessNotes(ctx)
 	return nil
 }
 
 // remove tells how many snapshots are gone. Of one that goes, what lies beside it goes
 // first: it is not listed from then on, and what is left is a leftover.
-func (c *backupCycle) remove(ctx context.Context) (gone int, err error) {
+func (c *pruner) remove(ctx context.Context) (gone int, err error) {
 	if c.seen.recordsErr != nil {
 		return 0, c.seen.recordsErr
 	}
@@ -54,9 +81,9 @@ func (c *backupCycle) remove(ctx context.Context) (gone int, err error) {
 		}
 	}
 	now := c.Clock.Now()
-	c.retention.Keep(c.seen.records...)
+	c.continuous.retention.Keep(c.seen.records...)
 	surplus, leftovers := append(c.seen.surplus(int(c.backup.BackupSpec().Retention), now), c.seen.expired(now)...), c.seen.leftovers(now)
-	if len(surplus)+len(leftovers) == 0 && !c.retention.HasExpired() {
+	if len(surplus)+len(leftovers) == 0 && !c.continuous.retention.HasExpired() {
 		return 0, nil
 	}
 	pinned, err := c.subject.pinned(ctx)
@@ -92,11 +119,55 @@ func (c *backupCycle) remove(ctx context.Context) (gone int, err error) {
 	return gone, errors.Join(errs...)
 }
 
+// expireChanges deletes the segments outside the window, and returns which snapshots the others need.
+func (c *pruner) expireChanges(ctx context.Context) (isNeeded func(Entry) bool, _ error) {
+	all := func(Entry) bool { return true }
+	if targeted, err := c.subject.isTargeted(ctx); err != nil || targeted {
+		return all, err
+	}
+	if w, _ := c.subject.watched(); c.continuous.unlisted != nil || w.disputed {
+		return all, c.continuous.unlisted
+	}
+	ctx, cancel := context.WithTimeout(ctx, expireTimeout)
+	defer cancel()
+	err := c.untilNewWork(ctx, func(ctx context.Context) (err error) {
+		c.expired, err = c.archive().Expire(ctx, c.continuous.retention)
+		return err
+	})
+	needsMoreTime := errors.Is(ctx.Err(), context.DeadlineExceeded) && c.expired > 0
+	switch {
+	case needsMoreTime || errors.Is(err, errNewWork):
+		c.AgainWithin(soonest)
+		return all, nil
+	case err != nil:
+		return all, err
+	}
+	return func(e Entry) bool {
+		return c.continuous.retention.Needed[e.Name] || e.isAdditional() && e.Time.After(c.continuous.cutoff)
+	}, nil
+}
+
+// expireAccessNotes deletes the notes that only deleted snapshots needed. The next pruning makes up for a failure.
+func (c *pruner) expireAccessNotes(ctx context.Context) {
+	if c.recording == nil {
+		return
+	}
+	var remaining []snapshot.Meta
+	for _, e := range slices.Concat(c.seen.Whole, c.seen.NotTaken) {
+		remaining = append(remaining, e.Meta)
+	}
+	ctx, cancel := context.WithTimeout(ctx, expireTimeout)
+	defer cancel()
+	if err := c.archive().ExpireAccessNotes(ctx, remaining); err != nil {
+		c.log.Error(err, "could not delete the notes on changes of users and authentication")
+	}
+}
+
 // sweep frees what writers left that died. It needs a right of its own, and nothing but
 // room depends on it.
-func (c *backupCycle) sweep(ctx context.Context) {
+func (c *pruner) sweep(ctx context.Context) {
 	s, ok := c.store.(store.Sweeper)
-	if !ok || !c.wanted {
+	if !ok || c.took == "" {
 		return
 	}
 	if err := s.Sweep(ctx, c.Clock.Now().Add(-leftoverAge)); err != nil {
@@ -105,7 +176,7 @@ func (c *backupCycle) sweep(ctx context.Context) {
 }
 
 // removeLeftover removes it as it was seen: another one may be written by that name.
-func (c *backupCycle) removeLeftover(ctx context.Context, o store.Info) error {
+func (c *pruner) removeLeftover(ctx context.Context, o store.Info) error {
 	c.log.Info("removing an incomplete snapshot object", "name", o.Name, "since", o.Modified.UTC().Format(time.RFC3339))
 	err := c.store.Remove(ctx, o.Name, o.Version)
 	if errors.Is(err, store.ErrChanged) {
@@ -122,7 +193,7 @@ type stuck struct {
 
 // stuck says what stands in the way, and asks for the next attempt. What is due comes in
 // its time.
-func (c *backupCycle) stuck(s stuck) error {
+func (c *pruner) stuck(s stuck) error {
 	c.trouble = &s.trouble
 	c.AgainWithin(s.patience.until().Sub(c.Clock.Now()))
 	if c.waits(c.backup.GetUID()).failures == 0 {
@@ -132,7 +203,7 @@ func (c *backupCycle) stuck(s stuck) error {
 }
 
 // diagnosePrune explains why old snapshots could not be deleted.
-func (c *backupCycle) diagnosePrune(err error) trouble {
+func (c *pruner) diagnosePrune(err error) trouble {
 	if t, ok := c.diagnoseStore("delete old snapshots from", err); ok {
 		return t
 	}

@@ -72,6 +72,8 @@ type Reconciler struct {
 	patience map[types.UID]patience
 	unpruned map[types.UID]stuck
 	unmerged map[types.UID]patience
+	// unread has the backups whose store could not be read since their spec changed.
+	unread map[types.UID]bool
 }
 
 // How soon a backup is looked at again.
@@ -113,30 +115,43 @@ func (r *Reconciler) reconcile(ctx context.Context, request reconcile.Request, b
 	}
 	defer free()
 	c := r.newCycle(b)
-	c.findRecording()
-	err = cycle.Steps{
-		{"observe", c.subject.observe},
-		{"safety request", c.findSafetyRequest},
-		{"reconfigure", c.reconfigure}, // New credentials reach the recording even while the store fails.
-		{"catalog", c.catalog},
-		{"record", c.record}, // The watch begins before the snapshot that its changes are replayed on.
-		{"due", c.due},
-		{"base", c.requestBase},
-		{"first part", c.requestFirstPart},
-		{"snapshot", c.snapshot},
-		{"offer first part", c.offerFirstPart},
-		{"merge", c.merge},
-		{"prune", c.pruneAll},
-		{"verify", c.verifyChanges}, // It may take minutes, and nothing else depends on it.
-	}.Run(ctx)
-	// A step that ends the cycle has noted why, and the status says it.
-	if err == nil || errors.Is(err, cycle.ErrOver) {
-		err = cycle.Steps{{"hold", c.holdRecording}, {"status", c.status}}.Run(ctx)
-	}
+	err = runSteps(ctx, c)
 	if apierrors.IsNotFound(err) { // The backup was deleted while a snapshot was taken.
 		return reconcile.Result{RequeueAfter: soonest}, nil
 	}
 	return c.Result(err)
+}
+
+// runSteps divides a reconcile into its parts, and runs their steps.
+func runSteps(ctx context.Context, c *backupCycle) error {
+	continuous := &recordingCycle{backupCycle: c}
+	safety := &safetyCycle{backupCycle: c}
+	summary := &summary{backupCycle: c}
+	taker := &taker{backupCycle: c, continuous: continuous, safety: safety}
+	merger := &merger{backupCycle: c, continuous: continuous, summary: summary}
+	pruner := &pruner{backupCycle: c, continuous: continuous}
+	verifier := &verifier{backupCycle: c, continuous: continuous, summary: summary}
+
+	continuous.findRecording()
+	err := cycle.Steps{
+		{"observe", c.subject.observe},
+		{"safety request", safety.findSafetyRequest},
+		{"reconfigure", continuous.reconfigure}, // New credentials reach the recording even while the store fails.
+		{"catalog", c.catalog},
+		{"record", continuous.record}, // The watch begins before the snapshot that its changes are replayed on.
+		{"first part", safety.prepareFirstPart},
+		{"due", taker.decide},
+		{"snapshot", taker.snapshot},
+		{"offer first part", safety.offerFirstPart},
+		{"merge", merger.merge},
+		{"prune", pruner.pruneAll},
+		{"verify", verifier.verifyChanges}, // It may take minutes, and nothing else depends on it.
+	}.Run(ctx)
+	if err != nil && !errors.Is(err, cycle.ErrOver) {
+		return err
+	}
+	// A step that ends the cycle has noted why, and the status says it.
+	return cycle.Steps{{"hold", continuous.holdRecording}, {"status", summary.status}}.Run(ctx)
 }
 
 // turn names a cluster. An Etcd and a TalosCluster may have the same name.

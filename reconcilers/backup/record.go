@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -14,7 +13,6 @@ import (
 	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/snapshot/changes"
 	"github.com/quorate/quorate/internal/snapshot/recorder"
-	"github.com/quorate/quorate/reconcilers/cycle"
 )
 
 // flushTimeout is how long a reconcile waits for the recording before it lists the store.
@@ -22,12 +20,9 @@ const flushTimeout = 10 * time.Second
 
 // recordingCycle is the part of a reconcile that concerns the continuous backup.
 type recordingCycle struct {
-	// recording is nil if the backup neither records nor has recorded changes.
-	recording *recording
+	*backupCycle
 	// observed is set once the cluster, the store and the keys are known, and recorded once the step record has run.
 	observed, recorded bool
-	// forRecording is set if the snapshot is taken only for the recording.
-	forRecording bool
 
 	// The fields below are from this reconcile's last listing. They are zero if unlisted is set.
 	unlisted  error
@@ -36,43 +31,41 @@ type recordingCycle struct {
 	check     *changes.Check
 }
 
-func (c *backupCycle) findRecording() {
+func (c *recordingCycle) findRecording() {
 	if !c.wantsRecorder() && c.backup.BackupStatus().Continuous == nil {
 		c.recordings.end(kindOf(c.backup), client.ObjectKeyFromObject(c.backup))
 		return
 	}
-	if c.ensureRecording(); !c.wantsRecorder() {
+	c.ensureRecording()
+	if !c.wantsRecorder() {
 		c.recording.stop(false)
 	}
 }
 
-func (c *backupCycle) ensureRecording() {
-	c.recording = c.recordings.get(kindOf(c.backup), client.ObjectKeyFromObject(c.backup), c.backup.GetUID())
-}
-
 // wantsRecorder reports whether the continuous backup or a safety snapshot needs the changes. They share one recorder.
-func (c *backupCycle) wantsRecorder() bool {
+func (c *recordingCycle) wantsRecorder() bool {
 	return c.backup.BackupSpec().Continuous != nil || c.isSaving()
 }
 
-func (c *backupCycle) interval() time.Duration {
-	return orDefault(cmp.Or(c.backup.BackupSpec().Continuous, &v1alpha1.ContinuousBackup{}).Interval, v1alpha1.DefaultContinuousInterval)
+func intervalOf(b v1alpha1.Backup) time.Duration {
+	return orDefault(cmp.Or(b.BackupSpec().Continuous, &v1alpha1.ContinuousBackup{}).Interval, v1alpha1.DefaultContinuousInterval)
 }
 
 // settings identifies all that a recorder keeps for its whole life.
-func (c *backupCycle) settings(w watched) string {
+func (c *recordingCycle) settings(w watched) string {
 	at := c.backup.BackupSpec().ObjectStore
 	at.CredentialsRef = v1alpha1.LocalRef{}
 	var recipients []string
 	if b, ok := c.backup.(*v1alpha1.EtcdBackup); ok {
 		recipients = b.Spec.Recipients
 	}
-	return fmt.Sprint(at, c.keys.Key.Fingerprints(), recipients, c.keys.ClusterID, c.interval(), w.identity)
+	return fmt.Sprint(at, c.keys.Key.Fingerprints(), recipients, c.keys.ClusterID, intervalOf(c.backup), w.identity)
 }
 
 // reconfigure stops a recorder whose settings are out of date.
-func (c *backupCycle) reconfigure(context.Context) error {
-	if c.observed = true; c.recording == nil || c.recording.current() == nil {
+func (c *recordingCycle) reconfigure(context.Context) error {
+	c.observed = true
+	if c.recording == nil || c.recording.current() == nil {
 		return nil
 	}
 	w, exists := c.subject.watched()
@@ -89,12 +82,8 @@ func (c *backupCycle) reconfigure(context.Context) error {
 }
 
 // record starts the recorder, and finds out what can be restored. No failure of it keeps a snapshot from being taken.
-func (c *backupCycle) record(ctx context.Context) error {
+func (c *recordingCycle) record(ctx context.Context) error {
 	c.recorded = true
-	// A restore may have left segments of which the status knows nothing.
-	if slices.ContainsFunc(c.seen.Whole, Entry.isOfRestore) {
-		c.ensureRecording()
-	}
 	r := c.recording
 	if r == nil {
 		return nil
@@ -107,7 +96,9 @@ func (c *backupCycle) record(ctx context.Context) error {
 		c.hold(ctx, trouble{reason: v1alpha1.ReasonRecordingHeld, text: "Changes are not recorded while the members have different data. The Etcd's status says how to choose the data to keep."})
 	default:
 		held := c.startRecorder(ctx, w)
-		r.locked(func() { r.held, r.interval, r.quota, r.key = held, c.interval(), w.quota, c.keys.Key.Fingerprint() })
+		r.locked(func() {
+			r.held, r.interval, r.quota, r.key = held, intervalOf(c.backup), w.quota, c.keys.Key.Fingerprint()
+		})
 		if held.reason != "" {
 			c.AgainWithin(time.Minute)
 			return nil
@@ -121,19 +112,20 @@ func (c *backupCycle) record(ctx context.Context) error {
 }
 
 // startRecorder makes sure that a recorder runs, or returns why none can.
-func (c *backupCycle) startRecorder(ctx context.Context, w watched) trouble {
+func (c *recordingCycle) startRecorder(ctx context.Context, w watched) trouble {
 	r := c.recording
 	if running := r.current(); running != nil {
 		running.Hold(false)
 		return trouble{}
 	}
 	config := recorder.Config{
-		Sources: w.sources, Archive: c.archive(), Interval: c.interval(), MaxResponse: w.maxResponse, MayWrite: w.mayWrite, Budget: budgets[kindOf(c.backup)],
+		Sources: w.sources, Archive: c.archive(), Interval: intervalOf(c.backup), MaxResponse: w.maxResponse, MayWrite: w.mayWrite, Budget: budgets[kindOf(c.backup)],
 	}
 	x := c.list(ctx, recorder.State{}, false)
 	if x == nil {
 		return trouble{reason: v1alpha1.ReasonStoreUnusable, text: "Cannot list the recorded changes: " + conditions.Sentence(c.unlisted) + " " + retrying}
 	}
+	config.NotBefore = x.End()
 	// A chain that ended in a dispute may have come from a member with wrong data.
 	was := c.Condition(v1alpha1.ConditionRecording)
 	// A safety snapshot needs no change from before its first part, and etcd is slow while it sends old ones.
@@ -152,34 +144,20 @@ func (c *backupCycle) startRecorder(ctx context.Context, w watched) trouble {
 			" Remove spec.continuous from another backup, or lower an Etcd's max-request-bytes. " + retrying}
 	}
 	r.settings = c.settings(w)
-	r.locked(func() { r.recorder = started })
+	r.locked(func() { r.recorder, r.isClosed, r.isFinal = started, false, false })
 	return trouble{}
-}
-
-// archive must be called after observe has succeeded.
-func (c *backupCycle) archive() changes.Archive {
-	a := changes.ArchiveOf(c.backup, c.store, c.keys.Key, c.keys.ClusterID)
-	w, _ := c.subject.watched()
-	a.Scratch, a.Owner.EtcdUID = c.Scratch, w.source.EtcdUID
-	if worker, ok := c.Inspector.(changes.Rebuilder); ok {
-		a.Worker = worker
-	}
-	if c.stored.BackupStatus().ObservedGeneration != c.backup.GetGeneration() { // The status may be of another store.
-		a.Recorded = changes.Recorded{}
-	}
-	return a
 }
 
 var errRemoved = errors.New("the newest recorded changes were removed from the object store")
 
 // surveyChanges uploads what was recorded so far, and lists the store.
-func (c *backupCycle) surveyChanges(ctx context.Context) {
+func (c *recordingCycle) surveyChanges(ctx context.Context) {
 	r := c.recording
 	if r == nil {
 		return
 	}
 	running := r.current()
-	if running == nil || r.state().held.reason != "" {
+	if running == nil || r.state().isHeld() {
 		c.list(ctx, recorder.State{}, false)
 		return
 	}
@@ -201,10 +179,16 @@ func (c *backupCycle) surveyChanges(ctx context.Context) {
 }
 
 // list reads the names of the segments, and keeps only what follows from them. It returns nil after a failure.
-func (c *backupCycle) list(ctx context.Context, seen recorder.State, complete bool) *changes.Index {
+func (c *recordingCycle) list(ctx context.Context, seen recorder.State, complete bool) *changes.Index {
 	a, r, now := c.archive(), c.recording, c.Clock.Now()
-	l, err := a.ListSegments(ctx)
-	if c.unlisted, c.retention, c.check = err, (changes.Retention{}), nil; err != nil {
+	var l changes.Listing
+	err := c.closeChain(ctx)
+	if err == nil {
+		l, err = a.ListSegments(ctx)
+	}
+	c.unlisted, c.retention, c.check = err, changes.Retention{}, nil
+	if err != nil {
+		c.AgainWithin(unwell)
 		c.log.Error(err, "could not list the recorded changes")
 		return nil
 	}
@@ -220,24 +204,54 @@ func (c *backupCycle) list(ctx context.Context, seen recorder.State, complete bo
 	s := &survey{ranges: x.Ranges(), segments: len(l.Segments), seen: seen, complete: complete}
 	s.ranges = append([]changes.Range(nil), s.ranges[:min(len(s.ranges), 2*maxRanges)]...)
 	if tail, ok := x.Newest(seen.Source); ok && tail.Base != nil && !tail.Until.Before(seen.SegmentEnd) {
-		s.base, s.replay = new(*tail.Base), tail.Bytes
+		s.base, s.replay, s.replaySegments = new(*tail.Base), tail.Bytes, tail.Segments
 		s.isGrowing = len(s.ranges) > 0 && s.ranges[0].ToRevision == tail.Last && !s.ranges[0].To.Before(tail.Until)
 	}
 	c.cutoff = c.seen.cutoff(c.backup.BackupSpec(), now)
 	c.retention = x.Retain(c.cutoff)
-	if check, ok := x.NextCheck(); ok {
+	if check, ok := x.NextCheck(); ok && len(check.Segments) <= maxVerified {
 		c.check = &check
 	}
+	c.earlierEtcds = c.seen.earlierEtcds(c.backup, x.EarlierEtcds())
 	r.locked(func() { r.survey = s })
 	c.warnOfProblems(x.Problems())
 	return x
+}
+
+// closeTimeout is enough to list millions of segments.
+const closeTimeout = 15 * time.Minute
+
+// closeChain stores the idle period that only the status has, before a listing replaces it. A recorder that was
+// killed, or could not reach the store at its end, has not done so.
+func (c *recordingCycle) closeChain(ctx context.Context) error {
+	r := c.recording
+	state := r.state()
+	listed := changes.RecordedOf(state.continuousStatus(c.backup.BackupStatus().Continuous, true))
+	if state.isClosed || r.current() != nil || listed.Revision == 0 {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, closeTimeout)
+	defer cancel()
+	if w, _ := c.subject.watched(); w.mayWrite != nil {
+		switch err := w.mayWrite(ctx, c.store); {
+		case errors.Is(err, errRestoring): // The restore's safety snapshot ends the chain.
+			return nil
+		case err != nil:
+			return err
+		}
+	}
+	if err := c.archive().CloseChain(ctx, listed); err != nil {
+		return err
+	}
+	r.locked(func() { r.isClosed = true })
+	return nil
 }
 
 // maxRanges is what the API allows. Some more are kept, because those of less than a second are not shown.
 const maxRanges = 50
 
 // warnOfProblems reports the newest problem once.
-func (c *backupCycle) warnOfProblems(all []changes.Problem) {
+func (c *recordingCycle) warnOfProblems(all []changes.Problem) {
 	r := c.recording
 	if len(all) == 0 || all[0].Message == r.problem {
 		return
@@ -246,38 +260,14 @@ func (c *backupCycle) warnOfProblems(all []changes.Problem) {
 	c.warnOfDamage("Some recorded changes cannot be restored: " + r.problem + ". Check the bucket's lifecycle rules and who has write access.")
 }
 
-func (c *backupCycle) warnOfDamage(text string) {
+func (c *recordingCycle) warnOfDamage(text string) {
 	c.recording.locked(func() { c.recording.note = text })
 	c.Metrics.gap(c.backup, 1)
 	c.Warn(v1alpha1.EventChangesDamaged, text)
 }
 
-// requestBase asks for a snapshot if the recording needs one, and no other is due.
-func (c *backupCycle) requestBase(context.Context) error {
-	if c.recording == nil || c.wanted || c.subject.request() != nil {
-		return nil
-	}
-	state, now := c.recording.state(), c.Clock.Now()
-	why := state.needsSnapshot()
-	if why == "" {
-		return nil
-	}
-	at := nextBase(c.seen.earlier(now), now)
-	if earliest := state.mismatch.Add(time.Second); at.Before(earliest) { // A snapshot's time has to show that it follows the mismatch.
-		at = earliest
-	}
-	c.recording.locked(func() { c.recording.baseAt = at })
-	if wait := at.Sub(now); wait > 0 {
-		c.AgainWithin(wait)
-		return nil
-	}
-	c.log.Info("the recording needs a snapshot", "why", why)
-	c.wanted, c.forRecording = true, true
-	return nil
-}
-
 // holdRecording stops the watch if the reconcile ended before the step record. An outage of the store stops nothing.
-func (c *backupCycle) holdRecording(ctx context.Context) error {
+func (c *recordingCycle) holdRecording(ctx context.Context) error {
 	r := c.recording
 	if r == nil || c.recorded || c.trouble == nil {
 		return nil
@@ -288,14 +278,23 @@ func (c *backupCycle) holdRecording(ctx context.Context) error {
 		return nil
 	}
 	// Listing again gives the status the last upload. Nothing changes after that.
-	if wasRunning := r.current() != nil; c.hold(ctx, *c.trouble) && c.seen != nil && exists && (wasRunning || r.state().survey == nil) {
-		c.list(ctx, recorder.State{}, false)
+	needsListing := r.current() != nil || !r.state().isFinal || c.mayListOtherStore()
+	if hasEnded := c.hold(ctx, *c.trouble); !hasEnded || c.seen == nil || !needsListing {
+		return nil
 	}
+	if !exists {
+		if err := c.closeChain(ctx); err != nil {
+			c.log.Error(err, "could not store the end of the recording")
+		}
+		return nil
+	}
+	isListed := c.list(ctx, recorder.State{}, false) != nil
+	r.locked(func() { r.isFinal = isListed })
 	return nil
 }
 
 // hold stops the watch, and reports whether the recorder has ended. One that cannot upload all that it has received keeps trying.
-func (c *backupCycle) hold(ctx context.Context, why trouble) bool {
+func (c *recordingCycle) hold(ctx context.Context, why trouble) bool {
 	r := c.recording
 	r.locked(func() { r.held = why })
 	running := r.current()
@@ -313,31 +312,4 @@ func (c *backupCycle) hold(ctx context.Context, why trouble) bool {
 	}
 	r.stop(false)
 	return true
-}
-
-// expireChanges deletes the segments outside the window, and returns which snapshots the others need.
-func (c *backupCycle) expireChanges(ctx context.Context) (isNeeded func(Entry) bool, _ error) {
-	all := func(Entry) bool { return true }
-	if targeted, err := c.subject.isTargeted(ctx); err != nil || targeted {
-		return all, err
-	}
-	if w, _ := c.subject.watched(); c.unlisted != nil || w.disputed {
-		return all, c.unlisted
-	}
-	if _, err := c.archive().Expire(ctx, c.retention); err != nil {
-		return all, err
-	}
-	return func(e Entry) bool {
-		return c.retention.Needed[e.Name] || e.ForRecording && c.recording != nil && e.Time.After(c.cutoff)
-	}, nil
-}
-
-// pruneAll also lists the changes again if the oldest range may have shrunk.
-func (c *backupCycle) pruneAll(ctx context.Context) error {
-	expired, snapshots := c.retention.HasExpired(), len(c.seen.Whole)
-	err := c.prune(ctx)
-	if c.recording != nil && (err == nil || errors.Is(err, cycle.ErrOver)) && (expired || len(c.seen.Whole) < snapshots) {
-		c.surveyChanges(ctx)
-	}
-	return err
 }

@@ -222,15 +222,19 @@ func TestNeedsSnapshot(t *testing.T) {
 		"the last snapshot may be of a member with wrong data": func(s *recordingState) { s.survey.base.Time, s.mismatch = start, start },
 		"/the snapshot follows the mismatch":                   func(s *recordingState) { s.survey.base.Time, s.mismatch = start.Add(time.Second), start },
 		"the encryption key has changed":                       func(s *recordingState) { s.key = "new" },
-		"users or roles have changed":                          func(s *recordingState) { s.AuthRevision++ },
-		"replaying the changes could soon exceed the quota":    func(s *recordingState) { s.survey.replay, s.Bytes = 100, 60 },
+		"users or roles have changed":                          func(s *recordingState) { s.Access.Revision++ },
+		"authentication was enabled or disabled":               func(s *recordingState) { s.Access.Enabled = true },
+		"the lifetimes of some leases were not recorded":       func(s *recordingState) { s.LeasesMissed = 7 },
+		"/the snapshot has the missed leases":                  func(s *recordingState) { s.LeasesMissed, s.survey.base.Revision = 7, 7 },
+		"many segments follow the last snapshot":               func(s *recordingState) { s.survey.replaySegments = 20_001 },
+		"the changes are large for the quota":                  func(s *recordingState) { s.survey.replay, s.Bytes = 100, 60 },
 		"/not all changes were uploaded":                       func(s *recordingState) { s.survey.base, s.survey.complete = nil, false },
 		"/the new chain is not listed yet":                     func(s *recordingState) { s.survey.base, s.Gaps = nil, 1 },
 		"/the database is nearly full by itself":               func(s *recordingState) { s.survey.base.PlainSize, s.Bytes = 900, 10 },
 	} {
 		s := recordingState{quota: 1000, key: "old", survey: &survey{complete: true, base: &snapshot.Meta{Name: noon, KeyFingerprint: "old", PlainSize: 500}}}
 		change(&s)
-		if why, _, _ := strings.Cut(want, "/"); s.needsSnapshot() != why {
+		if why, _, _ := strings.Cut(want, "/"); s.needsSnapshot().String() != why {
 			t.Errorf("%s: got %q", want, s.needsSnapshot())
 		}
 	}
@@ -244,7 +248,7 @@ func TestSnapshotsForARecordingAreLimited(t *testing.T) {
 	take(start.Add(-time.Hour), false)
 	now := start
 	for take(now, true); len(c.Whole) < 250; take(now, true) {
-		now = nextBase(c.earlier(now), now)
+		now = nextBase(baseMissing, c.earlier(now), now)
 	}
 	if second, last := c.Whole[247].Time.Sub(start), now.Sub(c.Whole[1].Time); second != firstBasePause || last != lastBasePause {
 		t.Errorf("the pauses grow from %v to %v", second, last)

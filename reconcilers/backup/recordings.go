@@ -37,7 +37,8 @@ const drainTimeout = 5 * time.Second
 
 // recording is what is remembered of a continuous backup between reconciles.
 type recording struct {
-	uid types.UID
+	uid    types.UID
+	status statusWriter
 
 	// running guards starting and stopping. Only a reconcile of the backup and the shutdown do either.
 	running sync.Mutex
@@ -54,8 +55,7 @@ type recording struct {
 	// second is set from when the first part of a safety snapshot is complete until its request ends.
 	second *secondPart
 	recordingState
-	// gaps is how many of the recorder's gaps were reported, and problem the store's last reported problem.
-	gaps    int
+	// problem is the store's last reported problem.
 	problem string
 }
 
@@ -103,7 +103,7 @@ func (r *recording) stop(final bool) {
 	running.Close()
 	r.locked(func() {
 		r.update(running.State())
-		r.recorder, r.second, r.stopReports, r.gaps = nil, nil, nil, 0
+		r.recorder, r.second, r.stopReports = nil, nil, nil
 		r.State, r.survey = recorder.State{}, r.survey.withoutRecorder()
 	})
 }

@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -12,6 +13,7 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard/shell"
 	"github.com/quorate/quorate/internal/base/conditions"
+	"github.com/quorate/quorate/internal/etcd/login"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/changes"
 	"github.com/quorate/quorate/internal/snapshot/recorder"
@@ -21,12 +23,8 @@ import (
 const (
 	// lateAfter is how far beyond two intervals a recording may be behind, so that an election changes no condition.
 	lateAfter = 15 * time.Second
-	// The pause between two snapshots for a recording doubles from firstBasePause to lastBasePause with each one in basePeriod.
-	firstBasePause = 15 * time.Second
-	lastBasePause  = 30 * time.Minute
-	basePeriod     = 6 * time.Hour
-	// maxBases bounds the snapshots that a recording keeps, so that the status can list the scheduled ones.
-	maxBases = 200
+	// reasonClockSetBack is a reason of the condition Recording.
+	reasonClockSetBack = "ClockSetBack"
 )
 
 // recordingState is all that decisions about a recording need.
@@ -40,6 +38,10 @@ type recordingState struct {
 	held trouble
 	// survey is nil until the store was listed.
 	survey *survey
+	// isClosed is set while no recorder runs, once the store has every time that was listed.
+	isClosed bool
+	// isFinal is set once the store was listed after the recording was held.
+	isFinal bool
 	// suspect is the newest snapshot at the time of a failed verification.
 	suspect string
 	// mismatch is the last second in which a snapshot may have been requested from a member with wrong data, or zero.
@@ -58,9 +60,11 @@ type survey struct {
 	// seen is the recorder's state before the listing. It is complete if the store had every change by then.
 	seen     recorder.State
 	complete bool
-	// base is the newest snapshot that the recorder's chain can be replayed on, or nil. replay is the size of that chain.
-	base   *snapshot.Meta
-	replay int64
+	// base is the newest snapshot that the recorder's chain can be replayed on, or nil.
+	base *snapshot.Meta
+	// replay is the size of the chain after base, in bytes.
+	replay         int64
+	replaySegments int
 	// isGrowing is set if the newest range is the recorder's.
 	isGrowing bool
 }
@@ -73,46 +77,24 @@ func (s *survey) withoutRecorder() *survey {
 }
 
 // update takes in the recorder's progress. Uploads that simply continue the newest range need no listing.
-func (r *recordingState) update(is recorder.State) {
-	r.State = is
-	if s := r.survey; s != nil && s.isGrowing && is.Breaks == s.seen.Breaks && is.Stored.Until.After(s.ranges[0].To) {
-		grown := *s
-		grown.ranges = slices.Clone(s.ranges)
-		grown.ranges[0].To, grown.ranges[0].ToRevision = is.Stored.Until, is.Stored.Revision
-		r.survey = &grown
+func (r *recordingState) update(current recorder.State) {
+	r.State = current
+	continuesRange := r.survey != nil && r.survey.isGrowing && current.Breaks == r.survey.seen.Breaks
+	if !continuesRange || !current.Stored.Until.After(r.survey.ranges[0].To) {
+		return
 	}
+	grown := *r.survey
+	grown.ranges = slices.Clone(grown.ranges)
+	grown.ranges[0].To = current.Stored.Until
+	grown.ranges[0].ToRevision = current.Stored.Revision
+	r.survey = &grown
 }
+
+func (r recordingState) isHeld() bool { return r.held.reason != "" }
 
 // isSurveyed reports whether the last listing saw the chain that is being recorded.
 func (r recordingState) isSurveyed() bool {
 	return r.survey != nil && r.survey.seen.Gaps == r.Gaps && r.survey.seen.Source == r.Source
-}
-
-// needsSnapshot returns why the recording needs a new snapshot, or "".
-func (r recordingState) needsSnapshot() string {
-	if !r.isSurveyed() || !r.survey.complete || r.held.reason != "" {
-		return ""
-	}
-	base, growth := r.survey.base, snapshot.ReplayGrowth*(r.survey.replay+r.Bytes-r.survey.seen.Bytes)
-	switch {
-	case base == nil:
-		return "the recorded changes follow no snapshot"
-	// If etcd's data was replaced, an older snapshot may have the right revision and the wrong data.
-	case base.Time.Before(r.GapFound.Truncate(time.Second)):
-		return "the last snapshot is older than a gap"
-	case mayBeWrong(*base, r.mismatch):
-		return "the last snapshot may be of a member with wrong data"
-	case base.Name == r.suspect:
-		return "the recorded changes failed their verification"
-	case base.KeyFingerprint != r.key:
-		return "the encryption key has changed"
-	case base.AuthRevision < r.AuthRevision:
-		return "users or roles have changed"
-	// A new snapshot does not help a database that is nearly full by itself.
-	case base.PlainSize+growth > r.quota/10*8 && growth > r.quota/20:
-		return "replaying the changes could soon exceed the quota"
-	}
-	return ""
 }
 
 // mayBeWrong reports whether a snapshot is not known to be newer than a mismatch. Both times are in whole seconds.
@@ -127,75 +109,64 @@ func (r *recordingState) noteMismatch(at time.Time) {
 	}
 }
 
-// nextBase returns when a recording may have another snapshot. snapshots are sorted newest first.
-func nextBase(snapshots []snapshot.Meta, now time.Time) time.Time {
-	recent := slices.DeleteFunc(slices.Clone(snapshots), func(m snapshot.Meta) bool {
-		return m.Kind() != snapshot.KindRecordingBase || now.Sub(m.Time) > basePeriod
-	})
-	if len(recent) == 0 {
-		return time.Time{}
-	}
-	return recent[0].Time.Add(min(firstBasePause<<min(len(recent)-1, 10), lastBasePause))
-}
-
-// cutoff returns the earliest time that must stay restorable. Without spec.continuous, the changes
-// stay for as long as the retention keeps a snapshot before them.
-func (c Catalog) cutoff(spec v1alpha1.TalosEtcdBackupSpec, now time.Time) time.Time {
-	at, scheduled, bases := now, 0, 0
-	if spec.Continuous != nil {
-		at = now.Add(-orDefault(spec.Continuous.Window, v1alpha1.DefaultContinuousWindow))
-	}
-	for _, m := range c.earlier(now) {
-		if m.ForRecording {
-			if bases++; bases == maxBases && m.Time.After(at) {
-				return m.Time
-			}
-		} else if scheduled++; spec.Continuous == nil && scheduled <= int(spec.Retention) {
-			at = m.Time
-		}
-	}
-	if spec.Continuous == nil && scheduled < int(spec.Retention) {
-		return time.Time{} // The retention has not deleted anything yet.
-	}
-	return at
-}
-
-func orDefault(d metav1.Duration, otherwise time.Duration) time.Duration {
-	if d.Duration <= 0 {
-		return otherwise
-	}
-	return d.Duration
-}
-
 // verdict returns the reason and the message of the condition Recording.
 func (r recordingState) verdict(now time.Time) trouble {
-	t := trouble{reason: v1alpha1.ReasonRecording, text: fmt.Sprintf("Every change is recorded, and uploaded every %s.", r.interval)}
-	switch late := now.Sub(r.Stored.Until) > 2*r.interval+lateAfter; {
-	case r.held.reason != "":
-		t = r.held
-	case errors.Is(r.UploadError, errRestoring):
-		t = trouble{reason: v1alpha1.ReasonRestoreInProgress, text: "Nothing is uploaded until the restore ends."}
-	case late && r.UploadError != nil:
-		t = diagnoseUpload(r.UploadError)
-	case late && errors.Is(r.WatchError, recorder.ErrNoScratch):
-		t = trouble{reason: v1alpha1.ReasonRecordingLimit, text: "Changes are not recorded: " + conditions.Sentence(r.WatchError) +
-			" Check the object stores of this namespace's backups, and the manager's disk."}
-	case late && r.WatchError != nil:
-		t = trouble{reason: v1alpha1.ReasonWatchFailed, text: "No member sends its changes: " + conditions.Cut(conditions.Sentence(r.WatchError), maxLogged) +
-			" Check that the cluster has a quorum, and that the manager can reach etcd's client port. " + retrying}
-	case late:
-		t = trouble{reason: v1alpha1.ReasonWatchFailed, text: "The recording is waiting for etcd or for the object store. " + retrying}
-	case !r.isSurveyed() || r.survey.base == nil:
-		t = trouble{reason: v1alpha1.ReasonAwaitingSnapshot, text: "Changes are recorded, but cannot be restored until Quorate has taken a snapshot."}
-		if r.baseAt.After(now) {
-			t.text += " That waits until " + conditions.Time(r.baseAt) + ", because the recording has needed one recently."
-		}
-		t.text += " To take it now, run " + shell.Command("quorate", "backup", "now", r.backup.Name, "-n", r.backup.Namespace) + "."
-	}
+	t := r.diagnose(now)
 	if r.note != "" {
 		t.text += " " + r.note
 	}
 	return t
+}
+
+func (r recordingState) diagnose(now time.Time) trouble {
+	lag := now.Sub(r.Stored.Until)
+	isLate := lag > 2*r.interval+lateAfter
+	// While the recording is ahead of the clock, the lag cannot show that it has stopped.
+	isAhead := lag < -lateAfter
+	mayHaveStopped := isLate || isAhead
+	need := r.needsSnapshot()
+	accessIsOutdated := (need == authenticationChanged || need == usersChanged) && r.baseAt.Sub(now) > lateAfter
+	switch {
+	case r.isHeld():
+		return r.held
+	case errors.Is(r.UploadError, errRestoring):
+		return trouble{reason: v1alpha1.ReasonRestoreInProgress, text: "Nothing is uploaded until the restore ends."}
+	case mayHaveStopped && r.UploadError != nil:
+		return diagnoseUpload(r.UploadError)
+	case mayHaveStopped && r.WatchError != nil:
+		return diagnoseWatch(r.WatchError)
+	case isAhead:
+		return trouble{reason: reasonClockSetBack, text: "The manager's clock was set back. Changes are recorded, and can be restored by revision or as the latest state, " +
+			"but not by time until " + conditions.Time(r.Stored.Until) + ". Check the clocks of the manager's nodes."}
+	case isLate:
+		return trouble{reason: v1alpha1.ReasonWatchFailed, text: "The recording is waiting for etcd or for the object store. " + retrying}
+	case !r.isSurveyed() || r.survey.base == nil:
+		return r.awaitingSnapshot("Changes are recorded, but cannot be restored until Quorate has taken a snapshot.", now)
+	case accessIsOutdated:
+		return r.awaitingSnapshot("Users, roles or authentication have changed. A restore has those of "+r.survey.base.Name+" until Quorate has taken a snapshot.", now)
+	}
+	return trouble{reason: v1alpha1.ReasonRecording, text: fmt.Sprintf("Every change is recorded, and uploaded every %s.", r.interval)}
+}
+
+func (r recordingState) awaitingSnapshot(text string, now time.Time) trouble {
+	if r.baseAt.After(now) {
+		text += " That waits until " + conditions.Time(r.baseAt) + ", because the recording has needed one recently."
+	}
+	text += " To take it now, run " + shell.Command("quorate", "backup", "now", r.backup.Name, "-n", r.backup.Namespace) + "."
+	return trouble{reason: v1alpha1.ReasonAwaitingSnapshot, text: text}
+}
+
+func diagnoseWatch(err error) trouble {
+	switch {
+	case errors.Is(err, recorder.ErrNoScratch):
+		return trouble{reason: v1alpha1.ReasonRecordingLimit, text: "Changes are not recorded: " + conditions.Sentence(err) +
+			" Check the object stores of this namespace's backups, and the manager's disk."}
+	case login.IsDenied(err):
+		return trouble{reason: v1alpha1.ReasonWatchFailed, text: "etcd denies the manager access, so authentication was enabled or changed outside Quorate. " +
+			"Nothing is recorded, and a restore has the users and the authentication of the last snapshot. Undo that change, or let an Etcd's spec.etcd.auth manage authentication. " + retrying}
+	}
+	return trouble{reason: v1alpha1.ReasonWatchFailed, text: "No member sends its changes: " + conditions.Cut(conditions.Sentence(err), maxLogged) +
+		" Check that the cluster has a quorum, and that the manager can reach etcd's client port. " + retrying}
 }
 
 func diagnoseUpload(err error) trouble {
@@ -218,12 +189,20 @@ func isIdle(reason string) bool {
 	return reason == v1alpha1.ReasonHibernated || reason == v1alpha1.ReasonRestoreInProgress
 }
 
-// describe sets the ranges in a status, rounded inwards to seconds. It leaves them alone until the store was listed.
-func (r recordingState) describe(status *v1alpha1.ContinuousStatus) {
-	if r.survey == nil {
-		return
+// continuousStatus returns status.continuous with the current ranges. It keeps the listed ones until the store was read.
+func (r recordingState) continuousStatus(listed *v1alpha1.ContinuousStatus, isContinuous bool) *v1alpha1.ContinuousStatus {
+	status := cmp.Or(listed.DeepCopy(), &v1alpha1.ContinuousStatus{})
+	switch {
+	case r.survey == nil && isContinuous:
+		return status
+	case r.survey == nil:
+		return listed
+	case r.survey.segments == 0 && !isContinuous:
+		return nil
 	}
-	if status.Ranges = changes.StatusRanges(r.survey.ranges); len(r.survey.ranges) > 0 {
+	status.Ranges = changes.StatusRanges(r.survey.ranges)
+	if len(r.survey.ranges) > 0 {
 		status.RecordedUntil = new(metav1.NewTime(r.survey.ranges[0].To.Truncate(time.Second)))
 	}
+	return status
 }

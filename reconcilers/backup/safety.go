@@ -46,6 +46,8 @@ const (
 	firstRetry = 50 * time.Millisecond
 	lastRetry  = 4 * time.Second
 
+	// writeAttempts bounds how many edits of the backup the report of a second part outlasts.
+	writeAttempts = 5
 	// maxFailure is what the API allows.
 	maxFailure = 1024
 )
@@ -60,12 +62,19 @@ type secondPart struct {
 	recorder.Saving
 	etcd      client.ObjectKey
 	requested metav1.Time
+	status    *statusWriter
 	// saved is kept, so that a failed write of the status causes no second record.
 	saved *changes.Parts
 }
 
+// safetyCycle is the part of a reconcile that serves a request in parts.
+type safetyCycle struct {
+	*backupCycle
+	firstPart firstPartState
+}
+
 // findSafetyRequest notices a request in parts for this backup, and ends the work on any earlier one.
-func (c *backupCycle) findSafetyRequest(ctx context.Context) error {
+func (c *safetyCycle) findSafetyRequest(ctx context.Context) error {
 	status := c.backup.BackupStatus()
 	request, err := c.subject.safetyRequest(ctx)
 	switch {
@@ -91,23 +100,19 @@ func (c *backupCycle) findSafetyRequest(ctx context.Context) error {
 	return nil
 }
 
-// isSaving reports whether a safety snapshot needs the changes to be recorded.
-func (c *backupCycle) isSaving() bool {
-	s := c.backup.BackupStatus().Safety
-	return s != nil && s.Failure == ""
-}
-
-// requestFirstPart asks for the first part once the recording runs. Other snapshots wait for the restore.
-func (c *backupCycle) requestFirstPart(ctx context.Context) error {
+// prepareFirstPart makes the first part due once the recording runs.
+func (c *safetyCycle) prepareFirstPart(ctx context.Context) error {
 	request, status := c.inParts, c.backup.BackupStatus().Safety
 	if request == nil {
 		return nil
 	}
 	c.AgainWithin(unwell) // The end of the operation starts no reconcile.
-	c.wanted, c.requested, c.forRecording = false, "", true
-	c.urgent = c.waits(c.backup.GetUID()).last.Unix() <= request.Since.Unix()
-	if status == nil { // A listed snapshot without status.safety tells the Etcd that the CRD is too old.
-		c.wanted = !slices.ContainsFunc(c.seen.snapshots(), func(s v1alpha1.Snapshot) bool { return !s.Time.Before(&request.Since) })
+	c.firstPart = firstPartNotDue
+	if status == nil {
+		isListed := slices.ContainsFunc(c.seen.snapshots(), func(s v1alpha1.Snapshot) bool { return !s.Time.Before(&request.Since) })
+		if !isListed {
+			c.firstPart = partsUnsupported
+		}
 		return nil
 	}
 	if status.Failure != "" {
@@ -128,16 +133,17 @@ func (c *backupCycle) requestFirstPart(ctx context.Context) error {
 		return nil
 	}
 	now := c.Clock.Now().Truncate(time.Second)
-	if c.wanted = running.State().GapFound.Before(now) && c.recording.state().mismatch.Before(now); !c.wanted {
+	if running.State().GapFound.Before(now) && c.recording.state().mismatch.Before(now) {
+		c.firstPart = firstPartDue
+	} else {
 		c.AgainWithin(soonest) // A snapshot's time has to show that it follows the gap and the mismatch.
 	}
-	c.firstPartOf = request.UndoOf
 	return nil
 }
 
 // offerFirstPart verifies the changes so far, and reports that the writes can be stopped. After a restart of the
 // manager or of the recorder, it continues with the first part in the status.
-func (c *backupCycle) offerFirstPart(ctx context.Context) error {
+func (c *safetyCycle) offerFirstPart(ctx context.Context) error {
 	if !c.isSaving() || guard.Answered(c.inParts, c.seen.snapshots(), c.Clock.Now()) {
 		return nil
 	}
@@ -156,7 +162,7 @@ func (c *backupCycle) offerFirstPart(ctx context.Context) error {
 		return nil
 	}
 	second := &secondPart{
-		Saving: recorder.Saving{Recorder: running, Base: c.seen.Whole[i].Meta}, requested: status.Requested,
+		Saving: recorder.Saving{Recorder: running, Base: c.seen.Whole[i].Meta}, requested: status.Requested, status: &c.recording.status,
 		etcd: client.ObjectKey{Namespace: c.backup.GetNamespace(), Name: c.backup.BackupSpec().ClusterRef.Name},
 	}
 	if err := c.catchUp(ctx, second); ctx.Err() != nil {
@@ -219,11 +225,14 @@ func (r *Reconciler) saveSecondPart(ctx context.Context, backup reconcile.Reques
 	case mayBeWrong(second.Base, e.Status.Repair.LastMismatch.Time): // The backup's reconcile may not have seen it yet.
 		failure = errMismatch
 	default:
-		if second.saved, failure = r.finish(ctx, second, request); ctx.Err() != nil {
+		second.saved, failure = r.finish(ctx, second, request)
+		if ctx.Err() != nil {
 			return reconcile.Result{}, ctx.Err() // The next manager continues.
 		}
 	}
-	return reconcile.Result{}, r.reportSecondPart(ctx, backup.NamespacedName, second, failure)
+	return reconcile.Result{}, second.status.write(ctx, func(ctx context.Context) error {
+		return r.reportSecondPart(ctx, backup.NamespacedName, second, failure)
+	})
 }
 
 func (r *Reconciler) finish(ctx context.Context, second *secondPart, request *v1alpha1.SnapshotRequest) (*changes.Parts, error) {
@@ -244,8 +253,6 @@ func (r *Reconciler) finish(ctx context.Context, second *secondPart, request *v1
 
 // reportSecondPart lists the snapshot as the next listing of the store will, or reports the failure.
 func (r *Reconciler) reportSecondPart(ctx context.Context, name client.ObjectKey, second *secondPart, failure error) (err error) {
-	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
-	defer cancel()
 	for range writeAttempts {
 		b := &v1alpha1.EtcdBackup{}
 		if err := r.Live.Get(ctx, name, b); err != nil || b.Status.Safety == nil || !b.Status.Safety.Requested.Equal(&second.requested) {
@@ -255,7 +262,7 @@ func (r *Reconciler) reportSecondPart(ctx context.Context, name client.ObjectKey
 			if s := &b.Status; failure != nil {
 				s.Safety.Failure = failureText("Cannot save the last changes", failure)
 			} else if !slices.ContainsFunc(s.Snapshots, func(s v1alpha1.Snapshot) bool { return s.Name == second.saved.Name }) {
-				s.Snapshots = append(listOf([]Entry{{Meta: second.saved.Meta()}}, false), s.Snapshots[:min(len(s.Snapshots), maxListed-1)]...)
+				s.Snapshots = append(Catalog{}.listOf([]Entry{{Meta: second.saved.Meta()}}, false), s.Snapshots[:min(len(s.Snapshots), maxListed-1)]...)
 			}
 		})
 		if !apierrors.IsConflict(err) {

@@ -20,9 +20,15 @@ import (
 
 var errBundle = talos.ErrBundle
 
+// summary is the part of a reconcile that sets the conditions.
+type summary struct{ *backupCycle }
+
 // status says what is in the store, and what stands in the way.
-func (c *backupCycle) status(ctx context.Context) error {
+func (c *summary) status(ctx context.Context) error {
 	s := c.backup.BackupStatus()
+	if c.seen == nil && c.mayListOtherStore() {
+		c.setUnread(c.backup.GetUID(), true)
+	}
 	s.ObservedGeneration = c.backup.GetGeneration()
 	if c.seen != nil {
 		c.remember()
@@ -50,12 +56,16 @@ func (c *backupCycle) status(ctx context.Context) error {
 		return err
 	}
 	c.Metrics.lost(c.backup, len(c.vanished))
+	c.vanished = nil // A reconcile may report more than once.
+	if c.seen != nil {
+		c.setUnread(c.backup.GetUID(), false)
+	}
 	return nil
 }
 
 // verdict sets Ready. Hibernation, or a restore that is not overdue, changes nothing about the last snapshot;
 // after a failure Ready stays False until one is taken.
-func (c *backupCycle) verdict() {
+func (c *summary) verdict() {
 	is := metav1.ConditionFalse
 	switch ready := c.Condition(v1alpha1.ConditionReady); {
 	case c.trouble != nil && c.trouble.reason == v1alpha1.ReasonEtcdNotRunning && len(c.seen.Whole) == 0: // Both may be new.
@@ -71,11 +81,11 @@ func (c *backupCycle) verdict() {
 		}
 		c.SetConditionStatus(v1alpha1.ConditionReady, is, v1alpha1.ReasonNoSnapshot, text+c.nextText())
 	default:
-		c.SetCondition(v1alpha1.ConditionReady, true, v1alpha1.ReasonSnapshotProved, c.newest()+c.nextText())
+		c.SetCondition(v1alpha1.ConditionReady, true, v1alpha1.ReasonSnapshotProved, c.newest()+c.nextText()+earlierText(c.earlierEtcds, c.seen.Whole[0].Revision))
 	}
 }
 
-func (c *backupCycle) newest() string {
+func (c *summary) newest() string {
 	e := c.seen.newest(c.Clock.Now())
 	if e == nil {
 		e = &c.seen.Whole[0]
@@ -103,7 +113,7 @@ func (c *backupCycle) newest() string {
 	return text + "; it is verified."
 }
 
-func (c *backupCycle) nextText() string {
+func (c *summary) nextText() string {
 	if c.trouble != nil && c.trouble.reason == v1alpha1.ReasonHibernated {
 		return " " + c.trouble.text
 	}
@@ -114,7 +124,7 @@ func (c *backupCycle) nextText() string {
 }
 
 // abnormal sets Reconciling and Stalled, which are there only while they are True.
-func (c *backupCycle) abnormal() {
+func (c *summary) abnormal() {
 	all := &c.backup.BackupStatus().Conditions
 	meta.RemoveStatusCondition(all, v1alpha1.ConditionReconciling)
 	switch t := c.trouble; {
@@ -133,7 +143,7 @@ func (c *backupCycle) abnormal() {
 }
 
 // warnOfLowSpace warns before a growing database loses its backups.
-func (c *backupCycle) warnOfLowSpace() {
+func (c *summary) warnOfLowSpace() {
 	if c.seen == nil || len(c.seen.Whole) == 0 {
 		return
 	}
@@ -149,7 +159,7 @@ func (c *backupCycle) warnOfLowSpace() {
 }
 
 // recordReady records an event for a change of Ready.
-func (c *backupCycle) recordReady(was *metav1.Condition) {
+func (c *summary) recordReady(was *metav1.Condition) {
 	is := c.Condition(v1alpha1.ConditionReady)
 	if was != nil && was.Status == is.Status && was.Reason == is.Reason {
 		return
@@ -162,4 +172,19 @@ func (c *backupCycle) recordReady(was *metav1.Condition) {
 		return // nothing has happened
 	}
 	c.Record(kind, reason, is.Message)
+}
+
+// judgeRecording makes Ready False while the recording fails, because the spec asks for it.
+func (c *summary) judgeRecording() {
+	describeRecording(c.backupCycle)
+	is := c.Condition(v1alpha1.ConditionRecording)
+	if is == nil || is.Status == metav1.ConditionTrue || isIdle(is.Reason) {
+		return
+	}
+	if c.recording.current() == nil {
+		c.AgainWithin(time.Minute) // No report keeps the lag up to date.
+	}
+	if c.Condition(v1alpha1.ConditionReady).Status == metav1.ConditionTrue {
+		c.SetCondition(v1alpha1.ConditionReady, false, v1alpha1.ReasonNotRecording, "Snapshots work, but the continuous backup does not. "+is.Message)
+	}
 }

@@ -29,8 +29,7 @@ func (r *Reconciler) Undo(ctx context.Context, b *v1alpha1.TalosEtcdBackup, rest
 		return "", err
 	}
 	defer free()
-	c := r.newCycle(b.DeepCopy())
-	c.undoOf = restore
+	c := &taker{backupCycle: r.newCycle(b.DeepCopy()), due: dueSnapshot{kind: snapshot.KindSafety, restore: restore}}
 	for _, do := range []func(context.Context) error{c.subject.observe, c.readCatalog, c.free} {
 		if err := do(ctx); errors.Is(err, cycle.ErrOver) {
 			return "", errors.New(c.trouble.text)
@@ -55,7 +54,7 @@ func (r *Reconciler) turn(ctx context.Context, cluster types.NamespacedName) (fr
 }
 
 // free waits for a second of which there is no snapshot.
-func (c *backupCycle) free(ctx context.Context) error {
+func (c *taker) free(ctx context.Context) error {
 	for c.seen.has(snapshot.SnapshotName(c.Clock.Now())) {
 		if err := pause.For(ctx, turnPause); err != nil {
 			return err

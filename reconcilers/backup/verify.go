@@ -4,18 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"strings"
-	"sync"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"sigs.k8s.io/controller-runtime/pkg/client"
-	"sigs.k8s.io/controller-runtime/pkg/event"
 
-	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/base/conditions"
-	"github.com/quorate/quorate/internal/base/pause"
 	"github.com/quorate/quorate/internal/base/progress"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/changes"
@@ -24,25 +18,37 @@ import (
 const (
 	verifyEvery = 24 * time.Hour
 	verifyRetry = time.Hour
-	// verifyPause follows a verification that gave way to other work, for which it looks every workCheck.
+	// verifyPause follows a verification that gave way to other work.
 	verifyPause = 10 * time.Minute
-	workCheck   = 250 * time.Millisecond
+	// maxVerified bounds the segments of a verification, whose names stay in memory. Snapshots are normally closer together.
+	maxVerified = 2 * changes.MaxReplaySegments
 	// suspectPrefix begins the name of a segment that was taken out of its chain.
 	suspectPrefix = "suspect-"
 )
 
+// verifier is the part of a reconcile that verifies the recorded changes.
+type verifier struct {
+	*backupCycle
+	continuous *recordingCycle
+	summary    *summary
+}
+
 // verifyChanges replays the changes between the last two snapshots once a day, and compares the result with the later one.
-func (c *backupCycle) verifyChanges(ctx context.Context) error {
+func (c *verifier) verifyChanges(ctx context.Context) error {
 	r, status, now := c.recording, c.backup.BackupStatus(), c.Clock.Now()
-	if c.check == nil || c.backup.BackupSpec().Continuous == nil || r.state().held.reason != "" || now.Before(r.nextCheck) || c.subject.request() != nil ||
-		status.Continuous != nil && status.Continuous.Verified != nil && now.Sub(status.Continuous.Verified.Time) < verifyEvery {
+	if c.continuous.check == nil || c.backup.BackupSpec().Continuous == nil {
 		return nil
 	}
-	if err := c.status(ctx); err != nil { // The snapshot's result does not wait for the replay.
+	isVerified := status.Continuous != nil && status.Continuous.Verified != nil && now.Sub(status.Continuous.Verified.Time) < verifyEvery
+	mustWait := r.state().isHeld() || now.Before(r.nextCheck) || c.subject.request() != nil
+	if isVerified || mustWait {
+		return nil
+	}
+	if err := c.summary.status(ctx); err != nil { // The snapshot's result does not wait for the replay.
 		return err
 	}
-	c.vanished, r.nextCheck = nil, now.Add(verifyRetry)
-	a, check := c.archive(), *c.check
+	r.nextCheck = now.Add(verifyRetry)
+	a, check := c.archive(), *c.continuous.check
 	ctx, cancel := progress.WithTimeout(ctx, takeTimeout)
 	defer cancel()
 	err := c.untilNewWork(ctx, func(ctx context.Context) error {
@@ -64,8 +70,8 @@ func (c *backupCycle) verifyChanges(ctx context.Context) error {
 		} else {
 			text += " That period cannot be restored any more. Check who has write access to the store, and whether the members have different data."
 		}
-		c.surveyChanges(ctx)
-		c.warnOfDamage(text)
+		c.continuous.surveyChanges(ctx)
+		c.continuous.warnOfDamage(text)
 		c.AgainWithin(soonest)
 	default:
 		c.log.Error(err, "could not verify the recorded changes")
@@ -74,59 +80,9 @@ func (c *backupCycle) verifyChanges(ctx context.Context) error {
 	return nil
 }
 
-var errNewWork = errors.New("the backup has more urgent work")
-
-// untilNewWork cancels do as soon as another reconcile is needed, and then fails with errNewWork.
-// An Etcd that waits for a snapshot may have stopped its writes.
-func (c *backupCycle) untilNewWork(ctx context.Context, do func(context.Context) error) error {
-	ctx, cancel := context.WithCancelCause(ctx)
-	var looking sync.WaitGroup
-	hasNewWork := c.watchForWork()
-	looking.Go(func() {
-		for pause.For(ctx, workCheck) == nil {
-			if hasNewWork(ctx) {
-				cancel(errNewWork)
-			}
-		}
-	})
-	err := do(ctx)
-	cancel(nil)
-	if looking.Wait(); err != nil && errors.Is(context.Cause(ctx), errNewWork) {
-		return errNewWork
-	}
-	return err
-}
-
-// watchForWork returns a function that reports whether the backup or its Etcd has changed in a way that starts a reconcile.
-func (c *backupCycle) watchForWork() func(context.Context) bool {
-	backupChanged := c.watch(c.backup, func() client.Object { return emptyLike(c.backup) }, func(e event.UpdateEvent) bool {
-		return e.ObjectOld.GetGeneration() != e.ObjectNew.GetGeneration() || !maps.Equal(e.ObjectOld.GetAnnotations(), e.ObjectNew.GetAnnotations())
-	})
-	of, ok := c.subject.(*etcdSubject)
-	if !ok {
-		return backupChanged
-	}
-	etcdChanged := c.watch(of.etcd, func() client.Object { return &v1alpha1.Etcd{} }, concernsBackups)
-	return func(ctx context.Context) bool { return backupChanged(ctx) || etcdChanged(ctx) }
-}
-
-// watch returns a function that reports whether an object has changed in a way that matters, or cannot be read.
-// The cache only shows that there is another version, because it keeps neither annotations nor the whole spec.
-func (c *backupCycle) watch(o client.Object, empty func() client.Object, matters func(event.UpdateEvent) bool) func(context.Context) bool {
-	was, key, checked := o.DeepCopyObject().(client.Object), client.ObjectKeyFromObject(o), o.GetResourceVersion()
-	return func(ctx context.Context) bool {
-		cached, live := empty(), empty()
-		if err := c.Client.Get(ctx, key, cached); err != nil || cached.GetResourceVersion() == checked {
-			return err != nil
-		}
-		checked = cached.GetResourceVersion()
-		return c.Live.Get(ctx, key, live) != nil || matters(event.UpdateEvent{ObjectOld: was, ObjectNew: live})
-	}
-}
-
 // setAside renames the first segment of a replay, so that no restore can follow it, even one that has only the store.
 // The last segment also leads to later revisions, so it goes too if it is damaged.
-func (c *backupCycle) setAside(ctx context.Context, a changes.Archive, replay []changes.Segment) error {
+func (c *verifier) setAside(ctx context.Context, a changes.Archive, replay []changes.Segment) error {
 	if err := c.subject.available(ctx); err != nil {
 		return errRestoring
 	}

@@ -253,10 +253,14 @@ func (w *world) Inspect(_ context.Context, path string) (found snapshot.Inspecti
 type eventRecorder struct{ *world }
 
 func (r eventRecorder) Eventf(_, _ runtime.Object, kind, reason, _, note string, args ...any) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
 	r.events = append(r.events, kind+" "+reason+": "+fmt.Sprintf(note, args...))
 }
 
 func (w *world) took() []string {
+	w.mu.Lock()
+	defer w.mu.Unlock()
 	out := w.events
 	w.events = nil
 	return out

@@ -44,8 +44,6 @@ type LastState struct {
 	Base     snapshot.Meta
 	Revision int64
 	Time     time.Time
-	// IsLatest is set if the target latest leads there from Base. Otherwise, only Base itself is known to be restorable.
-	IsLatest bool
 }
 
 // EarlierEtcds returns the last state of each other Etcd of the owner's name that has a snapshot, newest first.
@@ -65,8 +63,8 @@ func (x *Index) EarlierEtcds() (all []LastState) {
 	for _, base := range bases {
 		state := LastState{Base: *base.Meta, Revision: base.revision, Time: base.Time}
 		recorded := x.earlier[base.source]
-		state.IsLatest = isSound(base) && recorded.chainAfter <= base.revision
-		if state.IsLatest && recorded.last.Last >= base.revision {
+		leadsToEnd := isSound(base) && recorded.chainAfter <= base.revision
+		if leadsToEnd && recorded.last.Last >= base.revision {
 			state.Revision, state.Time = recorded.last.Last, latest(base.Time, recorded.last.Until)
 		}
 		all = append(all, state)

@@ -3,20 +3,60 @@ package backup
 import (
 	"context"
 	"errors"
+	"sync"
+	"time"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/base/progress"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/stored"
 )
 
+// taker is the part of a reconcile that takes a snapshot.
+type taker struct {
+	*backupCycle
+	continuous *recordingCycle
+	safety     *safetyCycle
+	due        dueSnapshot
+}
+
+// decide gathers the demands, and finds the snapshot that is due.
+func (c *taker) decide(context.Context) error {
+	now := c.Clock.Now()
+	scheduled, err := snapshot.Due(c.backup.BackupSpec().Schedule, later(c.seen.latest(now), c.backup.GetCreationTimestamp().Time))
+	if err != nil {
+		return c.stop(trouble{v1alpha1.ReasonScheduleUnusable, conditions.Sentence(err) + " Use five cron fields (in UTC), @hourly, @daily or @weekly.", true})
+	}
+	c.dueAt = scheduled
+	d := demands{scheduled: scheduled, etcd: c.subject.request(), firstPart: c.safety.firstPart, failures: c.waits(c.backup.GetUID())}
+	d.isEtcdAnswered = d.etcd != nil && guard.Answered(d.etcd, c.seen.snapshots(), now)
+	if request := c.request(); request != c.backup.BackupStatus().ObservedBackupRequest {
+		d.request = request
+	}
+	if r := c.recording; r != nil {
+		state := r.state()
+		d.base = state.needsSnapshot()
+		if d.base != noBaseNeeded {
+			// A snapshot's time has to show that it follows a mismatch.
+			d.baseAt = later(nextBase(d.base, c.seen.earlier(now), now), state.mismatch.Add(time.Second))
+		}
+		r.locked(func() { r.baseAt = later(d.baseAt, d.failures.until()) })
+	}
+	c.due = nextSnapshot(d, now)
+	if d.etcd != nil && !d.etcd.InParts && now.Unix() <= d.etcd.Since.Unix() {
+		c.AgainWithin(soonest) // Only a snapshot of a later second answers the request.
+	}
+	return nil
+}
+
 // snapshot takes one if it is due, and says so first: it may take minutes.
-func (c *backupCycle) snapshot(ctx context.Context) error {
-	if !c.wanted {
+func (c *taker) snapshot(ctx context.Context) error {
+	if c.due.isNone() {
 		return nil
 	}
-	if wait := c.waits(c.backup.GetUID()).until().Sub(c.Clock.Now()); wait > 0 && !c.urgent {
+	if wait := c.due.notBefore.Sub(c.Clock.Now()); wait > 0 {
 		c.AgainWithin(wait)
 		return nil
 	}
@@ -32,112 +72,94 @@ func (c *backupCycle) snapshot(ctx context.Context) error {
 		return err
 	}
 	began := c.Clock.Now()
-	meta, err := c.takeSnapshot(progress.WithReports(ctx, progress.Interval, c.progressWriter(ctx)))
+	report, stopReports := c.progressWriter(ctx)
+	meta, err := c.takeSnapshot(progress.WithReports(ctx, progress.Interval, report))
+	stopReports()
 	c.tried(c.backup.GetUID(), c.Clock.Now(), err)
 	c.Metrics.took(c.backup, c.Clock.Since(began), err)
 	if err != nil {
 		c.AgainWithin(c.waits(c.backup.GetUID()).until().Sub(c.Clock.Now()))
 		return c.notTaken(err)
 	}
-	c.log.Info("took a snapshot", "name", meta.Name, "revision", meta.Revision, "bytes", meta.Size)
+	c.log.Info("took a snapshot", "name", meta.Name, "revision", meta.Revision, "bytes", meta.Size, "why", c.due.why)
 	if err := c.taken(ctx, meta); err != nil {
 		return err
 	}
 	if err := c.readCatalog(ctx); err != nil {
 		return c.failed(err)
 	}
-	c.surveyChanges(ctx)
+	c.continuous.surveyChanges(ctx)
 	return nil
 }
 
-// progressWriter returns a function that adds the progress to the announcement of a snapshot.
-func (c *backupCycle) progressWriter(ctx context.Context) func(progress.Report) {
+// progressWriter returns a function that adds the progress to the announcement of a snapshot. The goroutines of a
+// transfer call it, and can outlast a failure, so the reconcile must call stop before it uses the status again.
+func (c *taker) progressWriter(ctx context.Context) (report func(progress.Report), stop func()) {
 	announced := *c.Condition(v1alpha1.ConditionReconciling)
-	return func(r progress.Report) {
+	var mu sync.Mutex
+	isStopped := false
+	report = func(r progress.Report) {
+		mu.Lock()
+		defer mu.Unlock()
+		if isStopped {
+			return
+		}
 		c.SetCondition(announced.Type, true, announced.Reason, announced.Message+" Quorate is "+r.String()+".")
 		if err := c.WriteStatus(ctx); err != nil {
 			c.log.V(1).Info("cannot report the progress", "why", err.Error())
 		}
 	}
+	stop = func() {
+		mu.Lock()
+		defer mu.Unlock()
+		isStopped = true
+	}
+	return report, stop
 }
 
 // taken says at once that a snapshot was taken, and which request it answers: whatever
 // fails afterwards, it is not taken again.
-func (c *backupCycle) taken(ctx context.Context, meta snapshot.Meta) error {
+func (c *taker) taken(ctx context.Context, meta snapshot.Meta) error {
 	c.took = meta.Name
 	c.seen.add(Entry{Meta: meta})
 	c.remember()
-	if c.requested != "" {
-		c.backup.BackupStatus().ObservedBackupRequest = c.requested
+	if c.due.request != "" {
+		c.backup.BackupStatus().ObservedBackupRequest = c.due.request
 	}
 	return c.WriteStatus(ctx)
 }
 
-func (c *backupCycle) failedOrNil(err error) error {
-	if err == nil {
-		return nil
-	}
-	return c.failed(err)
-}
-
 // notTaken notes why; nothing is pruned for want of a newer one.
-func (c *backupCycle) notTaken(err error) error {
+func (c *taker) notTaken(err error) error {
 	if t, ok := c.judge(err); ok {
 		return c.stop(t)
 	}
 	return c.stop(trouble{v1alpha1.ReasonSnapshotFailed, "Failed to take a snapshot: " + conditions.Sentence(err), false})
 }
 
-// judge is what an error means to whoever reads the status; false for one of the API
-// server.
-func (c *backupCycle) judge(err error) (trouble, bool) {
-	if t, ok := c.diagnoseStore("", err); ok {
-		return t, true
-	}
-	for _, known := range judgements {
-		if errors.Is(err, known.is) {
-			return trouble{known.reason, known.begins + conditions.Sentence(err) + known.way, known.stalls}, true
-		}
-	}
-	return trouble{}, false
-}
-
-var judgements = []struct {
-	is          error
-	reason      string
-	begins, way string
-	stalls      bool
-}{
-	{errBundle, v1alpha1.ReasonBundleUnusable, "Cannot encrypt snapshots: ", "", true},
-	{snapshot.ErrIdentity, v1alpha1.ReasonIdentityUnusable, "Cannot encrypt snapshots: ", "", true},
-	{snapshot.ErrDamaged, v1alpha1.ReasonSnapshotDamaged, "A snapshot failed verification and is not listed: ", " Quorate will take another snapshot.", false},
-	{errNobody, v1alpha1.ReasonSnapshotFailed, "Failed to take a snapshot: ", "", true},
-}
-
 // takeSnapshot stores a snapshot of the first member that gives one of now, and proves it.
 // The way back from a restore is taken without a quorum too: the lack of one is why etcd is
 // restored.
-func (c *backupCycle) takeSnapshot(ctx context.Context) (snapshot.Meta, error) {
+func (c *taker) takeSnapshot(ctx context.Context) (snapshot.Meta, error) {
 	now := c.Clock.Now().UTC()
 	meta := snapshot.Meta{
 		Name: snapshot.SnapshotName(now), Time: now.Truncate(1e9), Namespace: c.backup.GetNamespace(), Cluster: c.backup.BackupSpec().ClusterRef.Name,
-		KeyFingerprint: c.keys.Key.Fingerprint(), Quorate: c.Version, UndoOf: c.undoOf, Request: c.requested, ForRecording: c.forRecording,
+		KeyFingerprint: c.keys.Key.Fingerprint(), Quorate: c.Version,
 	}
-	if c.firstPartOf != "" {
-		meta.MarkFirstPart(c.firstPartOf)
-	}
+	c.due.describe(&meta)
+	isSafety := c.due.kind == snapshot.KindSafety
 	from, err := c.subject.sources(ctx, &meta)
 	if err != nil {
 		return meta, err
 	}
 	taking := stored.Taking{
 		Store: c.store, Key: c.keys.Key, Inspector: c.Inspector, Scratch: c.Scratch, Now: c.Clock.Now,
-		Earlier: c.seen.earlier(now), WithoutQuorum: c.undoOf != "",
+		Earlier: c.seen.earlier(now), WithoutQuorum: isSafety,
 	}
 	ctx, cancel := progress.WithTimeout(ctx, takeTimeout)
 	defer cancel()
 	pool := poolOf(c.backup)
-	if pool != snapshot.Talos || c.undoOf == "" { // The restore of a control plane waits for no backup.
+	if pool != snapshot.Talos || !isSafety { // The restore of a control plane waits for no backup.
 		var done func()
 		ctx, done = snapshot.WithShare(ctx, pool, c.backup.GetNamespace())
 		defer done()

@@ -1,0 +1,101 @@
+package backup
+
+import (
+	"time"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/snapshot"
+)
+
+// firstPartState says what a restore that waits for a safety snapshot in parts needs from this backup.
+type firstPartState int
+
+const (
+	noSafetyRequest firstPartState = iota
+	// firstPartNotDue means that it is taken, has failed, or must wait for the recording.
+	firstPartNotDue
+	firstPartDue
+	// partsUnsupported means that the CRD drops status.safety. A listed snapshot without it tells the Etcd so.
+	partsUnsupported
+)
+
+// demands has every reason to take a snapshot.
+type demands struct {
+	scheduled time.Time
+	// request is the backup-requested annotation, unless it is answered.
+	request string
+	// etcd is the snapshot that the Etcd's controller has asked for, or nil.
+	etcd           *v1alpha1.SnapshotRequest
+	isEtcdAnswered bool
+	firstPart      firstPartState
+	// base is why the recording needs a snapshot, which it may have from baseAt on.
+	base   baseNeed
+	baseAt time.Time
+	// failures are those of the last attempts.
+	failures patience
+}
+
+// dueSnapshot is the snapshot to take next. The zero value means none.
+type dueSnapshot struct {
+	kind snapshot.Kind
+	// why is for the log.
+	why string
+	// request is the annotation that the snapshot answers, and restore the operation that it precedes.
+	request, restore string
+	// notBefore is zero if nothing delays the snapshot.
+	notBefore time.Time
+}
+
+func (s dueSnapshot) isNone() bool { return s == dueSnapshot{} }
+
+// nextSnapshot decides which snapshot is due, and why. The cases are in the order of their priority.
+func nextSnapshot(d demands, now time.Time) dueSnapshot {
+	retryAt := d.failures.until()
+	// An Etcd that waits gets one attempt without the pause after a failure.
+	etcdRetryAt := retryAt
+	if d.etcd != nil && d.failures.last.Unix() <= d.etcd.Since.Unix() {
+		etcdRetryAt = time.Time{}
+	}
+	etcdWaits := d.etcd != nil && !d.etcd.InParts && !d.isEtcdAnswered
+	switch {
+	case d.firstPart == firstPartDue:
+		return dueSnapshot{kind: snapshot.KindFirstPart, why: "a restore waits for it", restore: d.etcd.UndoOf, notBefore: etcdRetryAt}
+	case d.firstPart == partsUnsupported:
+		return dueSnapshot{kind: snapshot.KindRecordingBase, why: "the CRD is too old for a snapshot in parts", notBefore: etcdRetryAt}
+	case d.firstPart == firstPartNotDue: // All other snapshots wait for the restore.
+		return dueSnapshot{}
+	case etcdWaits && now.Unix() > d.etcd.Since.Unix(): // Only a snapshot of a later second answers the request.
+		s := dueSnapshot{why: "the Etcd waits for it", request: d.request, restore: d.etcd.UndoOf, notBefore: etcdRetryAt}
+		if s.restore != "" {
+			s.kind = snapshot.KindSafety
+		}
+		return s
+	case d.request != "":
+		return dueSnapshot{why: "it was requested", request: d.request, notBefore: retryAt}
+	case !d.scheduled.After(now):
+		return dueSnapshot{why: "it is scheduled", notBefore: retryAt}
+	case d.base != noBaseNeeded && d.etcd == nil:
+		return dueSnapshot{kind: snapshot.KindRecordingBase, why: d.base.String(), notBefore: later(d.baseAt, retryAt)}
+	}
+	return dueSnapshot{}
+}
+
+// describe notes in a snapshot's metadata why it is taken.
+func (s dueSnapshot) describe(m *snapshot.Meta) {
+	m.Request = s.request
+	switch s.kind {
+	case snapshot.KindRecordingBase:
+		m.ForRecording = true
+	case snapshot.KindSafety:
+		m.UndoOf = s.restore
+	case snapshot.KindFirstPart:
+		m.MarkFirstPart(s.restore)
+	}
+}
+
+func later(a, b time.Time) time.Time {
+	if b.After(a) {
+		return b
+	}
+	return a
+}

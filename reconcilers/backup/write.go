@@ -1,0 +1,81 @@
+package backup
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"k8s.io/apimachinery/pkg/api/equality"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/meta"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+)
+
+// A recording must be reported while a reconcile spends minutes on a snapshot, and so must the second part of a
+// safety snapshot. Each works on its own copy of the backup, and writes only through the recording's statusWriter.
+
+// writeTimeout bounds how long one write keeps the others waiting.
+const writeTimeout = 30 * time.Second
+
+// statusWriter runs the status writes of one backup one after the other.
+type statusWriter struct{ mu sync.Mutex }
+
+func (w *statusWriter) write(ctx context.Context, write func(context.Context) error) error {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
+	defer cancel()
+	return write(ctx)
+}
+
+// WriteStatus writes the status with the recording's latest state. A report since the backup was read is no conflict.
+func (c *backupCycle) WriteStatus(ctx context.Context) error {
+	if c.recording == nil {
+		describeRecording(c)
+		return c.frame.WriteStatus(ctx)
+	}
+	return c.recording.status.write(ctx, func(ctx context.Context) error {
+		describeRecording(c)
+		err := c.frame.WriteStatus(ctx)
+		if apierrors.IsConflict(err) && c.skipReports(ctx) {
+			return c.frame.WriteStatus(ctx)
+		}
+		return err
+	})
+}
+
+// skipReports moves on to the backup's current version, and returns false if more than reports have changed it.
+func (c *backupCycle) skipReports(ctx context.Context) bool {
+	live := emptyLike(c.backup)
+	if err := c.Live.Get(ctx, client.ObjectKeyFromObject(c.backup), live); err != nil {
+		return false
+	}
+	if !equality.Semantic.DeepEqual(withoutReport(live), withoutReport(c.stored)) {
+		return false
+	}
+	c.stored.SetResourceVersion(live.GetResourceVersion())
+	*c.stored.BackupStatus() = *live.BackupStatus()
+	return true
+}
+
+func emptyLike(b v1alpha1.Backup) v1alpha1.Backup {
+	if kindOf(b) == etcdKind {
+		return &v1alpha1.EtcdBackup{}
+	}
+	return &v1alpha1.TalosEtcdBackup{}
+}
+
+// withoutReport returns what a reconcile's decisions depend on.
+func withoutReport(b v1alpha1.Backup) []any {
+	status := b.BackupStatus().DeepCopy()
+	meta.RemoveStatusCondition(&status.Conditions, v1alpha1.ConditionRecording)
+	if status.Continuous != nil {
+		status.Continuous.Ranges, status.Continuous.RecordedUntil = nil, nil
+	}
+	if equality.Semantic.DeepEqual(status.Continuous, &v1alpha1.ContinuousStatus{}) {
+		status.Continuous = nil
+	}
+	return []any{b.GetUID(), b.GetGeneration(), b.GetAnnotations(), b.GetDeletionTimestamp(), status}
+}
