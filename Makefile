@@ -236,7 +236,18 @@ test-disk-sets:
 
 .PHONY: test-race
 test-race: ## Run the main module's tests with the race detector (needs a C compiler)
-	CGO_ENABLED=1 go test -race ./...
+	CGO_ENABLED=1 go test -race -skip '$(SKIP_WITH_RACE)' ./...
+
+# These measure memory, of which the race detector needs several times as much.
+SKIP_WITH_RACE = ^Test(Memory|LimitOfMemory)$$
+
+.PHONY: test-race-backup
+test-race-backup: ## Run the tests of the backup's packages with the race detector (needs a C compiler)
+	CGO_ENABLED=1 go test -race -timeout 60m -skip '$(SKIP_WITH_RACE)' ./reconcilers/backup ./internal/snapshot/...
+
+.PHONY: bench-segments
+bench-segments: ## Compare a store of 50,000 segments with one of 200,000, and measure the memory of four such backups
+	QUORATE_BENCH_SEGMENTS=1 go test -count=1 -v -timeout 60m -run '^TestSegmentsBenchmark$$' ./internal/snapshot/changes
 
 .PHONY: bench
 bench: export QUORATE_TEST_KUBERNETES ?= $(NEWEST)

@@ -148,7 +148,8 @@ func (c *backupCycle) catalog(ctx context.Context) error {
 	}
 	c.compare()
 	c.recallAnswer()
-	if c.seen.mayHaveSegments() {
+	isInherited := c.mayListOtherStore() && len(c.seen.Whole) > 0
+	if isInherited || c.seen.mayHaveSegments() {
 		c.ensureRecording()
 	} else {
 		c.earlierEtcds = nil

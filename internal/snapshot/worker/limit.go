@@ -28,7 +28,7 @@ func limit(l snapshot.Limits, path string) error {
 		most uint64
 	}{
 		{"cores", unix.RLIMIT_CORE, 0},
-		{"memory", unix.RLIMIT_DATA, uint64(l.Memory)},
+		{"memory", unix.RLIMIT_DATA, uint64(l.Memory) * memoryFactor},
 		{"CPU time", unix.RLIMIT_CPU, uint64(l.Time.Seconds()) + 1 + uint64((info.Size()+l.Growth)/progress.MinRate)},
 		{"file size", unix.RLIMIT_FSIZE, uint64(2*info.Size() + l.Growth + room)},
 		{"open files", unix.RLIMIT_NOFILE, 64},

@@ -1,0 +1,113 @@
+package backup
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"k8s.io/apimachinery/pkg/api/meta"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/internal/store"
+)
+
+func TestStatusNamesAnEarlierEtcd(t *testing.T) {
+	for clusterID, isAdopted := range map[uint64]bool{0xe7: true, 0xe8: false} {
+		beforeRestore(t, everyMinute, func(w *safetyWorld) {
+			w.setContinuous(nil)
+			before, base := w.files(), w.get().Status.Snapshots[0].Name
+			must(w.t, w.api.Delete(w.t.Context(), w.etcd))
+			w.etcd.UID, w.etcd.ResourceVersion, w.etcd.Status.ClusterID = "e-2", "", etcd.FormatID(clusterID)
+			must(w.t, w.api.Create(w.t.Context(), w.etcd))
+			w.blind = true // The snapshots get the cluster ID of the Etcd's status.
+			for range 3 {
+				w.write(8 * 24 * time.Hour)
+				w.run()
+			}
+			status := w.get().Status
+			if lost := slices.DeleteFunc(before, func(name string) bool { return slices.Contains(w.files(), name) }); len(lost) > 0 || w.warned("") {
+				t.Errorf("lost %v, or there was a warning", lost)
+			}
+			if s := status.Snapshots; len(s) != 2 || s[0].OfEarlierEtcd || s[1].OfEarlierEtcd == isAdopted {
+				t.Errorf("adopted: %t, snapshots: %+v", isAdopted, s)
+			}
+			command := "quorate restore etcd orders -n default --backup nightly --snapshot " + base + " --to-latest --plan"
+			isListed := slices.ContainsFunc(status.EarlierEtcds, func(e v1alpha1.EarlierEtcd) bool { return e.Revision == 101 && e.RestoreCommand == command })
+			isInReady := strings.Contains(meta.FindStatusCondition(status.Conditions, v1alpha1.ConditionReady).Message, command)
+			if isListed == isAdopted || isInReady == isAdopted {
+				t.Errorf("adopted: %t, status: %+v", isAdopted, status)
+			}
+		})
+	}
+}
+
+func TestListedIdlePeriodOutlastsAKilledManager(t *testing.T) {
+	whileRecording(t, func(w *watchedWorld) {
+		w.write(4 * time.Minute)
+		listed := w.backup().Status.Continuous.Ranges[0].To
+		before := w.files()
+		w.r.recordings.end(talosKind, nightly)
+		for _, name := range w.files() {
+			if !slices.Contains(before, name) { // A killed manager uploads nothing at its end.
+				w.unstore(name)
+			}
+		}
+		w.head.Store(1_000_000)
+		w.write(5 * time.Minute)
+		w.reconcile()
+		if ranges := w.backup().Status.Continuous.Ranges; ranges[len(ranges)-1].To.Before(&listed) {
+			t.Errorf("%v was listed, and now %v is", listed, ranges)
+		}
+	})
+}
+
+func TestRecreatedBackupFindsTheRecordedChanges(t *testing.T) {
+	whileRecording(t, func(w *watchedWorld) {
+		w.hours(3)
+		b := w.backup()
+		must(t, w.api.Delete(t.Context(), b))
+		b.UID, b.ResourceVersion, b.Status = "b-3", "", v1alpha1.TalosEtcdBackupStatus{}
+		b.Spec.Continuous, b.Spec.Retention = nil, 2
+		must(t, w.api.Create(t.Context(), b))
+		w.reconcile()
+		if w.backup().Status.Continuous == nil {
+			t.Error("no range is listed")
+		}
+		w.hours(3)
+		if left := w.named("changes-"); len(left) > 0 {
+			t.Errorf("%d segments have outlasted their snapshots", len(left))
+		}
+	})
+}
+
+func TestNewStoreThatFailsAtFirstHasLostNothing(t *testing.T) {
+	w := newWorld(t)
+	w.to(12, 0)
+	w.reconcile()
+	b := w.backup()
+	b.Generation++
+	b.Spec.ObjectStore.Bucket = "other"
+	must(t, w.api.Update(t.Context(), b))
+	for _, name := range w.files() {
+		w.unstore(name)
+	}
+	w.broken["list"] = store.ErrDenied
+	w.reconcile()
+	delete(w.broken, "list")
+	w.to(12, 1)
+	w.reconcile()
+	if c := meta.FindStatusCondition(w.backup().Status.Conditions, v1alpha1.ConditionSnapshotsVanished); c != nil {
+		t.Error(c.Message)
+	}
+}
+
+func TestSafetySnapshotDoesNotShortenTheRanges(t *testing.T) {
+	earlier := start.Add(-time.Hour)
+	c := Catalog{Whole: []Entry{{Meta: snapshot.Meta{Time: start, UndoOf: "rewind"}}, {Meta: snapshot.Meta{Time: earlier}}}}
+	if got := c.cutoff(v1alpha1.TalosEtcdBackupSpec{Retention: 1}, start); !got.Equal(earlier) {
+		t.Errorf("the changes are kept from %v on, and the snapshots from %v", got, earlier)
+	}
+}
