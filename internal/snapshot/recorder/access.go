@@ -34,7 +34,6 @@ func (s *session) checkAccess(ctx context.Context, revision int64, asked time.Ti
 			s.queueNote(note{s.source, changes.AccessNote{Access: access, After: since.Time, Revision: since.Revision}})
 		}
 		s.state.Access, s.accessChecked = access, changes.Position{Revision: revision, Time: asked}
-		s.state.AuthRevision = authRevision
 		return nil
 	})
 }

@@ -93,8 +93,6 @@ type State struct {
 	Breaks int
 	// Bytes is the size of all uploaded segments.
 	Bytes int64
-	// AuthRevision rises with each change of users or roles.
-	AuthRevision uint64
 	// Access is the cluster's, as it was last read. A base with an earlier one is outdated.
 	Access snapshot.Access
 	// LeasesMissed is the last revision with a lease whose lifetime may not be recorded, or 0. A snapshot has them all.
