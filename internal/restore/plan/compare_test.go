@@ -11,7 +11,7 @@ import (
 	"testing"
 )
 
-func listed(keys ...string) iter.Seq2[string, error] {
+func listOf(keys ...string) iter.Seq2[string, error] {
 	return func(yield func(string, error) bool) {
 		for _, k := range keys {
 			if !yield(k, nil) {
@@ -22,8 +22,8 @@ func listed(keys ...string) iter.Seq2[string, error] {
 }
 
 func TestCompare(t *testing.T) {
-	now := listed("/registry/configmaps/shop/a", "/registry/configmaps/shop/c", "/registry/health", "/registry/pods/bank/web", "/registry/pods/shop/web")
-	then := listed("/registry/configmaps/shop/a", "/registry/configmaps/shop/b", "/registry/minions/cp-d", "/registry/pods/shop/web", "/registry/secrets/shop/s")
+	now := listOf("/registry/configmaps/shop/a", "/registry/configmaps/shop/c", "/registry/health", "/registry/pods/bank/web", "/registry/pods/shop/web")
+	then := listOf("/registry/configmaps/shop/a", "/registry/configmaps/shop/b", "/registry/minions/cp-d", "/registry/pods/shop/web", "/registry/secrets/shop/s")
 	got, err := compareNames(t.Context(), now, then)
 	if err != nil {
 		t.Fatal(err)
@@ -51,7 +51,7 @@ func TestCompareAll(t *testing.T) {
 	}
 	for a := range 1 << len(keys) {
 		for b := range 1 << len(keys) {
-			got, err := compareNames(t.Context(), listed(subset(a)...), listed(subset(b)...))
+			got, err := compareNames(t.Context(), listOf(subset(a)...), listOf(subset(b)...))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -68,9 +68,9 @@ func TestCompareFails(t *testing.T) {
 		now, then iter.Seq2[string, error]
 		want      string
 	}{
-		{listed("/registry/b", "/registry/a"), listed(), "list the objects in etcd: the keys are not sorted: /registry/a after /registry/b"},
-		{listed(), listed("/registry/a", "/registry/a"), "list the objects in the snapshot: the keys are not sorted: /registry/a after /registry/a"},
-		{listed("/registry/a"), broken, "list the objects in the snapshot: the store is away"},
+		{listOf("/registry/b", "/registry/a"), listOf(), "list the objects in etcd: the keys are not sorted: /registry/a after /registry/b"},
+		{listOf(), listOf("/registry/a", "/registry/a"), "list the objects in the snapshot: the keys are not sorted: /registry/a after /registry/a"},
+		{listOf("/registry/a"), broken, "list the objects in the snapshot: the store is away"},
 	} {
 		if d, err := compareNames(t.Context(), tt.now, tt.then); d != nil || err == nil || err.Error() != tt.want {
 			t.Errorf("got %v, %v; want %s", d, err, tt.want)
@@ -78,7 +78,7 @@ func TestCompareFails(t *testing.T) {
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if _, err := compareNames(ctx, listed("/registry/a"), listed()); !errors.Is(err, context.Canceled) {
+	if _, err := compareNames(ctx, listOf("/registry/a"), listOf()); !errors.Is(err, context.Canceled) {
 		t.Errorf("got %v", err)
 	}
 }
@@ -97,7 +97,7 @@ func TestCompareIsBounded(t *testing.T) {
 	var before, after runtime.MemStats
 	runtime.GC()
 	runtime.ReadMemStats(&before)
-	d, err := compareNames(t.Context(), many, listed())
+	d, err := compareNames(t.Context(), many, listOf())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -123,7 +123,7 @@ func TestCompareIsBounded(t *testing.T) {
 			}
 		}
 	}
-	d, err = compareNames(t.Context(), listed(), one)
+	d, err = compareNames(t.Context(), listOf(), one)
 	if err != nil || len(d.Return.Groups) != 1 || d.Return.Groups[0].Objects != 100 || len(d.Return.Groups[0].Names) != maxNames {
 		t.Errorf("%+v, %v", d, err)
 	}
@@ -137,7 +137,7 @@ func compareNames(ctx context.Context, now, then iter.Seq2[string, error]) (*Dif
 func TestChangedObjectsAreCounted(t *testing.T) {
 	const lease, kept, late = "/registry/leases/shop/leader", "/registry/secrets/shop/key", "/registry/secrets/shop/late"
 	for written, want := range map[int64]int{7: 0, 8: 1} {
-		d, err := compare(t.Context(), writtenAt(written, listed(lease, kept, late)), listed(lease, kept), 7)
+		d, err := compare(t.Context(), writtenAt(written, listOf(lease, kept, late)), listOf(lease, kept), 7)
 		if err != nil || d.Changed.Objects != want || d.Vanish.Objects != 1 {
 			t.Errorf("written at %d: %+v, %v", written, d, err)
 		}

@@ -115,7 +115,7 @@ func (b *beyond) keys(ctx context.Context, question string, keys []string) iter.
 	if err := b.asked(ctx, question); err != nil {
 		return func(yield func(string, error) bool) { yield("", err) }
 	}
-	return listed(keys...)
+	return listOf(keys...)
 }
 func (b *beyond) Close() error { b.closed++; return nil }
 
