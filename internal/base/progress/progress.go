@@ -134,6 +134,13 @@ func (m *Meter) Add(bytes int64) {
 	}
 }
 
+// Credit postpones the timeouts by a second, for finished work whose time does not depend on its bytes.
+func (m *Meter) Credit() {
+	for _, observe := range m.observers {
+		observe(m.report, MinRate)
+	}
+}
+
 // Write counts the bytes of p, and never fails.
 func (m *Meter) Write(p []byte) (int, error) {
 	m.Add(int64(len(p)))

@@ -16,6 +16,8 @@ const (
 	noteFields = "%s %s %d %d %d %t"
 	// maxExpiredNotes bounds the deletions of one call.
 	maxExpiredNotes = 1000
+	// notesTimeout bounds a listing of the notes.
+	notesTimeout = 2 * time.Minute
 )
 
 // AccessNote says that a cluster got an access at some moment after a time and a revision. It tells a restore
@@ -39,6 +41,8 @@ func (a Archive) NoteAccess(ctx context.Context, source Source, n AccessNote) er
 
 // eachNote lists the owner's notes that have a valid signature.
 func (a Archive) eachNote(ctx context.Context, use func(name string, source sourceID, n AccessNote)) error {
+	ctx, cancel := context.WithTimeout(ctx, notesTimeout)
+	defer cancel()
 	prefix := a.Owner.notePrefix()
 	for object, err := range a.Store.List(ctx, prefix) {
 		if err != nil {
@@ -64,18 +68,6 @@ func (a Archive) eachNote(ctx context.Context, use func(name string, source sour
 // outdates reports whether a note is about a change after a snapshot of its source.
 func (n AccessNote) outdates(m *snapshot.Meta) bool {
 	return m.Access().Before(n.Access) && !isAcrossRestore(m.Revision, n.Revision)
-}
-
-// withAccessNotes adds the changes of access between a point's base and its target.
-func (a Archive) withAccessNotes(ctx context.Context, p Point) (Point, error) {
-	own := sourceOf(&p.Base)
-	err := a.eachNote(ctx, func(_ string, source sourceID, n AccessNote) {
-		precedesTarget := n.Revision < p.Revision || n.Revision == p.Revision && n.After.Before(p.Time)
-		if source == own && precedesTarget && n.outdates(&p.Base) {
-			p.doubtAccess(n.Access)
-		}
-	})
-	return p, err
 }
 
 // ExpireAccessNotes deletes the notes that outdate none of these snapshots, which must be all of the owner's.

@@ -112,7 +112,7 @@ func (a Archive) ResolveIn(ctx context.Context, x *Index, target v1alpha1.Restor
 	if err != nil {
 		return p, err
 	}
-	return a.withAccessNotes(ctx, p)
+	return a.compareAccess(ctx, x, target, p)
 }
 
 func (a Archive) findPoint(ctx context.Context, x *Index, target v1alpha1.RestoreTarget) (Point, error) {

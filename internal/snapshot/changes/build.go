@@ -38,7 +38,7 @@ func (a Archive) Build(ctx context.Context, p Point) (File, error) {
 			return File{}, errors.Join(err, f.Erase())
 		}
 	}
-	return a.shrink(ctx, f)
+	return a.shrink(ctx, f, p.Base.PlainSize)
 }
 
 // buildHistory makes a snapshot for reading, with every revision from the base's oldest to the point's.

@@ -12,10 +12,12 @@ import (
 	"sync"
 	"testing"
 	"testing/iotest"
+	"testing/synctest"
 	"time"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
+	"github.com/quorate/quorate/internal/base/progress"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/sample"
 	"github.com/quorate/quorate/internal/snapshot/stored"
@@ -136,6 +138,26 @@ func TestFailedDownloadIsNoDamage(t *testing.T) {
 			t.Errorf("after %d of %d bytes: %v", after, s.Size, err)
 		}
 	}
+}
+
+// distant is a store with a long round trip.
+type distant struct{ store.Store }
+
+func (s distant) Get(ctx context.Context, name string) (io.ReadCloser, store.Info, error) {
+	<-time.After(500 * time.Millisecond)
+	return s.Store.Get(ctx, name)
+}
+
+func TestSmallSegmentsCountAsProgress(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		w.begin(1)
+		p := Point{Segments: w.record(2, 3, 4, 5, 6), Revision: 6}
+		w.Store = distant{w.Store}
+		ctx, cancel := progress.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		must(t, errors.Join(w.extract(ctx, p, io.Discard), context.Cause(ctx)))
+	})
 }
 
 // overtaken is a store in which another writer finishes while a snapshot is uploaded or read back.

@@ -2,10 +2,12 @@ package changes
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"slices"
 	"time"
 
+	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/snapshot"
 )
 
@@ -31,17 +33,45 @@ func (x *Index) snapshotsAround(p Point) (earlier, later []*candidate) {
 	return earlier, later
 }
 
-// compareAccess notes whether a snapshot next to a point has another access than its base.
-func (x *Index) compareAccess(p *Point) {
-	earlier, later := x.snapshotsAround(*p)
-	for _, side := range [][]*candidate{earlier, later} {
-		if len(side) == 0 {
-			continue
+// compareAccess sets OtherAccess from the notes, and from the snapshots next to the point.
+func (a Archive) compareAccess(ctx context.Context, x *Index, target v1alpha1.RestoreTarget, p Point) (Point, error) {
+	own := sourceOf(&p.Base)
+	earlier, later := x.snapshotsAround(p)
+	var isNextNoted, changedAtRevision bool
+	err := a.eachNote(ctx, func(_ string, source sourceID, n AccessNote) {
+		if source != own {
+			return
 		}
-		if _, known := side[0].Authentication(); known {
-			p.doubtAccess(side[0].Access())
+		precedesTarget := n.Revision < p.Revision || n.Revision == p.Revision && n.After.Before(p.Time)
+		if precedesTarget && n.outdates(&p.Base) {
+			p.doubtAccess(n.Access)
+		}
+		changedAtRevision = changedAtRevision || n.Revision == p.Revision
+		// A snapshot's time is rounded down. A later note is only that of a recorder's start.
+		if len(later) > 0 && n.Access == later[0].Access() && n.After.Before(later[0].Time.Add(time.Second)) {
+			isNextNoted = true
+		}
+	})
+	others := slices.Clone(earlier[:min(len(earlier), 1)])
+	if len(later) > 0 && !isNextNoted {
+		others = append(others, later[0])
+	}
+	if target.Revision > 0 && target.BaseSnapshot == "" && p.isAtBase() { // The revision is older than its snapshot.
+		for _, s := range earlier {
+			if s.revision == p.Revision || changedAtRevision {
+				others = append(others, s)
+			}
+			if s.revision < p.Revision {
+				break
+			}
 		}
 	}
+	for _, s := range others {
+		if _, known := s.Authentication(); known {
+			p.doubtAccess(s.Access())
+		}
+	}
+	return p, err
 }
 
 // doubtAccess notes an access that the cluster may have had at the target. It keeps one that requires authentication.

@@ -13,6 +13,13 @@ import (
 	"github.com/quorate/quorate/internal/store"
 )
 
+// A lifetime is recorded within seconds of its lease's first key. These limits apply to each side of a point, and
+// end the search for a lease that was gone by then.
+const (
+	maxSearchedSegments = 1000
+	maxSearchedBytes    = 1 << 30
+)
+
 // leaseReader is a Rebuilder that can list a snapshot's leases.
 type leaseReader interface {
 	Leases(ctx context.Context, path string, use func(id, ttl int64)) error
@@ -88,11 +95,11 @@ func (a Archive) findLifetimes(ctx context.Context, p Point, l *lifetimes) error
 	}
 	earlier, later := x.snapshotsAround(p)
 	meter := progress.Start(ctx, "reading the lifetimes of leases", 0)
-	for _, n := range x.segmentsBetween(p, earlier, later) {
+	for _, s := range x.segmentsBetween(p, earlier, later) {
 		if l.missing == 0 {
 			return nil
 		}
-		if err := a.readSegmentLeases(ctx, *n.Segment, meter, l); err != nil && !isUnusable(err) {
+		if err := a.readSegmentLeases(ctx, s, meter, l); err != nil && !isUnusable(err) {
 			return err
 		}
 	}
@@ -116,16 +123,13 @@ func (a Archive) findLifetimes(ctx context.Context, p Point, l *lifetimes) error
 // isUnusable reports whether another attempt to read an object would fail too. The point does not need the
 // object, so that must not prevent its restore.
 func isUnusable(err error) bool {
-	if errors.Is(err, snapshot.ErrScratchInUse) || errors.Is(err, snapshot.ErrRestoreNeedsRoom) {
-		return false
-	}
-	causes := []error{ErrBroken, store.ErrNotFound, snapshot.ErrDamaged, snapshot.ErrKey, snapshot.ErrWorker}
-	return slices.ContainsFunc(causes, func(cause error) bool { return errors.Is(err, cause) })
+	causes := []error{ErrBroken, store.ErrNotFound, snapshot.ErrDamaged, snapshot.ErrKey}
+	return lacksRoom(err) || slices.ContainsFunc(causes, func(cause error) bool { return errors.Is(err, cause) })
 }
 
 // segmentsBetween returns the segments between the nearest snapshots that a point's build has not read. Those
 // before the point come first, and on each side the nearest, because a client can use a lease's ID again.
-func (x *Index) segmentsBetween(p Point, earlier, later []*candidate) []*node {
+func (x *Index) segmentsBetween(p Point, earlier, later []*candidate) []Segment {
 	var before, after []*node
 	source, isRewind := sourceOf(&p.Base), len(p.Segments) == 0
 	for _, n := range x.nodes {
@@ -139,7 +143,20 @@ func (x *Index) segmentsBetween(p Point, earlier, later []*candidate) []*node {
 		}
 	}
 	slices.Reverse(before)
-	return append(before, after...)
+	return append(nearest(before), nearest(after)...)
+}
+
+// nearest returns as many of the first segments as a search reads.
+func nearest(nodes []*node) (first []Segment) {
+	var size int64
+	for _, n := range nodes {
+		if len(first) == maxSearchedSegments || size >= maxSearchedBytes {
+			break
+		}
+		first = append(first, *n.Segment)
+		size += n.Size
+	}
+	return first
 }
 
 func (a Archive) readSegmentLeases(ctx context.Context, s Segment, meter *progress.Meter, l *lifetimes) error {
@@ -175,6 +192,9 @@ func (a Archive) readSnapshotLeases(ctx context.Context, m snapshot.Meta, l *lif
 		return nil
 	}
 	path, erase, err := a.Open(ctx, PointOf(m))
+	if errors.Is(err, snapshot.ErrWorker) { // A download starts no worker, so its file has failed.
+		return noRoomError{err}
+	}
 	if err != nil {
 		return err
 	}

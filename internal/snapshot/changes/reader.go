@@ -19,6 +19,8 @@ import (
 func (a Archive) read(ctx context.Context, s Segment, meter *progress.Meter, use func(snapshot.Entry) error) error {
 	err := a.readObject(ctx, s, meter, use)
 	switch {
+	case err == nil:
+		meter.Credit() // A small segment takes a round trip, however fast the store is.
 	case errors.Is(err, store.ErrNotFound):
 		return fmt.Errorf("%w: segment %s is missing", ErrBroken, s.Name)
 	case errors.Is(err, snapshot.ErrDamaged), errors.Is(err, snapshot.ErrKey):

@@ -202,9 +202,6 @@ func (f search) atRevision(revision int64) (Point, error) {
 		p.Time = p.Base.Time
 	}
 	if p.Revision != 0 {
-		if !p.isAtBase() {
-			f.compareAccess(&p)
-		}
 		return p, nil
 	}
 	// Older versions did not note where a history begins. The next snapshot is the most likely to have the revision.
@@ -274,7 +271,6 @@ func (f search) atTime(t time.Time, n *node, revision int64) (Point, error) {
 	p := f.replay(n, base, revision, false)
 	p.Time = t
 	p.clockSetBack = f.setBackAfter(t)
-	f.compareAccess(&p)
 	return p, nil
 }
 
@@ -289,6 +285,10 @@ func (f search) noBase() string {
 func (f search) latest() (Point, error) {
 	var newest *candidate
 	for _, s := range f.snapshots {
+		// After the clock was set back, the snapshot with the later time can have the older users.
+		if newest != nil && s.source == newest.source && s.revision == newest.revision && s.OldestRevision > 0 && s.Access().Before(newest.Access()) {
+			continue
+		}
 		// A member without a quorum may have been behind.
 		if s.eligible && f.acceptsSource(s.source) && (newest == nil || !s.WithoutQuorum() || s.revision >= newest.revision) {
 			newest = s
@@ -319,7 +319,6 @@ func (f search) latest() (Point, error) {
 		}
 		p = f.replay(tail, base, tail.Last, false)
 		p.Time = tail.until
-		f.compareAccess(&p)
 	}
 	// What is remembered may be of a later source than the named snapshot's.
 	elsewhere := slices.ContainsFunc(f.nodes, func(n *node) bool { return !f.acceptsSource(n.source) && n.Last >= f.recorded.Revision })

@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	// minSaving is how many bytes a copy without history must save, besides a quarter of the file.
+	// minSaving is how many bytes a copy without history must save.
 	minSaving = 1 << 20
 	// minRound is how many bytes of segments are replayed before their history is dropped.
 	minRound = 64 << 20
@@ -86,21 +86,32 @@ func (a Archive) copyLive(ctx context.Context, worker shrinker, f File, growth i
 	return File{Path: path, Inspection: found, Erase: erase}, nil
 }
 
-// noRoomError is a failure to reserve scratch space for a copy.
+// noRoomError is a failure to reserve scratch space for a second database.
 type noRoomError struct{ error }
 
 func (e noRoomError) Unwrap() error { return e.error }
 
-// shrink replaces a rebuilt file with a copy without history, if that is much smaller. After a failure, the file is erased.
-func (a Archive) shrink(ctx context.Context, f File) (File, error) {
+// lacksRoom reports whether there is no room for a second database, even when other work has ended.
+func lacksRoom(err error) bool {
+	_, hasNoRoom := errors.AsType[noRoomError](err)
+	return hasNoRoom && !errors.Is(err, snapshot.ErrScratchInUse) && !errors.Is(err, snapshot.ErrRestoreNeedsRoom)
+}
+
+// isWorthShrinking reports whether a copy saves much, or takes back some of a replay's growth. The base has fit
+// into the cluster's quota, but a slightly larger file may not.
+func isWorthShrinking(size, liveSize, baseSize int64) bool {
+	saving, growth := size-liveSize, size-baseSize
+	return saving >= minSaving && (saving >= size/4 || min(saving, growth) >= size/50)
+}
+
+// shrink replaces a rebuilt file with a copy without history, if that is worth it. After a failure, the file is erased.
+func (a Archive) shrink(ctx context.Context, f File, baseSize int64) (File, error) {
 	worker, canShrink := a.Worker.(shrinker)
-	if !canShrink || f.Size-f.LiveSize < max(minSaving, f.Size/4) {
+	if !canShrink || !isWorthShrinking(f.Size, f.LiveSize, baseSize) {
 		return f, nil
 	}
 	small, err := a.copyLive(ctx, worker, f, 0)
-	_, hasNoRoom := errors.AsType[noRoomError](err)
-	mayGetRoom := errors.Is(err, snapshot.ErrScratchInUse) || errors.Is(err, snapshot.ErrRestoreNeedsRoom)
-	if hasNoRoom && !mayGetRoom { // A large result is better than none.
+	if lacksRoom(err) { // A large result is better than none.
 		return f, nil
 	}
 	_ = f.Erase() // The next Spill removes what is left.
@@ -122,5 +133,5 @@ func (a Archive) buildMerged(ctx context.Context, r Parts) (File, error) {
 	if err != nil {
 		return File{}, err
 	}
-	return a.shrink(ctx, f)
+	return a.shrink(ctx, f, r.Base.PlainSize)
 }

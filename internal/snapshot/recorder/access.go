@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/quorate/quorate/internal/etcd/login"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/changes"
 )
@@ -18,7 +19,7 @@ type note struct {
 }
 
 // checkAccess reads the state of the users, the roles and the authentication, whose changes no watch shows.
-// It follows the read of a revision at a time, before that time can be listed as restorable.
+// It follows the read of a revision at a time, before an idle period is listed up to that time.
 func (s *session) checkAccess(ctx context.Context, revision int64, asked time.Time) error {
 	enabled, authRevision, err := s.member.AuthStatus(ctx)
 	if err != nil {
@@ -36,6 +37,17 @@ func (s *session) checkAccess(ctx context.Context, revision int64, asked time.Ti
 		s.state.Access, s.accessChecked = access, changes.Position{Revision: revision, Time: asked}
 		return nil
 	})
+}
+
+// noteDenial concludes that authentication was enabled if an open cluster has rejected the recorder. No snapshot
+// can be taken then, so nothing else tells a restore. The lock must be held.
+func (r *Recorder) noteDenial(err error) {
+	since := r.accessChecked
+	if since.Revision == 0 || r.state.Access.Enabled || !login.IsDenied(err) {
+		return
+	}
+	r.state.Access.Enabled = true
+	r.queueNote(note{r.source, changes.AccessNote{Access: r.state.Access, After: since.Time, Revision: since.Revision}})
 }
 
 // queueNote joins the last notes during a long outage of the store. The lock must be held.

@@ -39,7 +39,7 @@ func isGap(err error) bool {
 
 // follow watches one member after the other.
 func (r *Recorder) follow(ctx context.Context) {
-	var w watcher
+	w := watcher{queued: map[int64]bool{}}
 	for wait := firstPause; ctx.Err() == nil; wait = min(2*wait, lastPause) {
 		began := time.Now()
 		err := w.attempt(ctx, r)
@@ -67,6 +67,8 @@ type watcher struct {
 	// heard is when a response last arrived in time. It is guarded by the recorder's lock.
 	heard    time.Time
 	setbacks setbacks
+	// queued has the leases in the queue. It is guarded by the recorder's lock.
+	queued map[int64]bool
 	// unread has the leases that were taken from the queue, until their lifetimes are recorded.
 	unread []int64
 }
@@ -95,6 +97,7 @@ func (w *watcher) attempt(ctx context.Context, r *Recorder) (err error) {
 		if errors.Is(err, ErrNoScratch) && len(r.queue) == 0 && r.open != nil && r.open.used > maxSegment && r.last() == r.end.Revision {
 			err = errHuge
 		}
+		r.noteDenial(err)
 		if r.cut(); isGap(err) {
 			r.endChain(err)
 			w.setbacks = setbacks{}

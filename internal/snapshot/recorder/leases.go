@@ -19,7 +19,7 @@ const (
 
 // noteLease queues a lease that is new to the session. The lock must be held.
 func (s *session) noteLease(seen map[int64]bool, id, revision int64) {
-	if id == 0 || seen[id] {
+	if id == 0 || seen[id] || s.queued[id] {
 		return
 	}
 	if len(seen) == maxLeases {
@@ -27,7 +27,7 @@ func (s *session) noteLease(seen map[int64]bool, id, revision int64) {
 	}
 	select {
 	case s.leases <- id:
-		seen[id] = true
+		seen[id], s.queued[id] = true, true
 	default:
 		s.state.LeasesMissed = revision
 	}
@@ -50,6 +50,11 @@ func (s *session) readLeases(ctx context.Context) error {
 		for len(s.unread) < leaseBatch && len(s.leases) > 0 {
 			s.unread = append(s.unread, <-s.leases)
 		}
+		s.locked(func() {
+			for _, id := range s.unread {
+				delete(s.queued, id)
+			}
+		})
 		var reads errgroup.Group
 		for _, id := range s.unread {
 			reads.Go(func() error { return s.readLease(ctx, id) })

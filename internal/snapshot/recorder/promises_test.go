@@ -218,3 +218,28 @@ func TestRestartRecoversLeases(t *testing.T) {
 		}
 	})
 }
+
+func TestLeaseIsReadAgainAfterADeletion(t *testing.T) {
+	simulate(t, nil, func(w *world) {
+		for _, value := range []string{"leased", "deleted", "leased"} {
+			w.put(1, value)
+			w.pass(time.Second)
+		}
+		if w.leaseReads != 2 {
+			w.t.Errorf("%d reads", w.leaseReads)
+		}
+	})
+}
+
+func TestDenialMeansThatAuthenticationWasEnabled(t *testing.T) {
+	simulate(t, nil, func(w *world) {
+		base := w.describeBase()
+		w.change(func() { w.denies = true })
+		w.put(1, "secret")
+		w.pass(interval)
+		p, err := w.config.Archive.ResolveIn(w.t.Context(), w.index(base), v1alpha1.RestoreTarget{Latest: true})
+		if err != nil || p.Revision != 3 || !p.MayOpen() {
+			w.t.Errorf("got %v with %v, %v", p, p.Warnings(), err)
+		}
+	})
+}

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"filippo.io/age"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/snapshot"
@@ -50,6 +51,7 @@ type world struct {
 	leaseReads      int
 	granted         map[int64]int64
 	leasesErr       error
+	denies          bool
 	authEnabled     bool
 	authRevision    uint64
 	changed         chan struct{}
@@ -176,6 +178,9 @@ func (m member) Leases(context.Context) (map[int64]int64, error) {
 func (m member) Position(context.Context) (uint64, int64, error) {
 	m.w.mu.Lock()
 	defer m.w.mu.Unlock()
+	if m.w.denies {
+		return 0, 0, rpctypes.ErrUserEmpty
+	}
 	if m.w.cutOff {
 		return 0, 0, errNoLeader
 	}
@@ -247,6 +252,8 @@ func (m member) Watch(ctx context.Context, _ uint64, from int64, _ int, received
 			return r, nil
 		case string(e.Value) == "leased":
 			e.Lease = 7
+		case string(e.Value) == "deleted":
+			e.Deleted = true
 		case string(e.Value) == "own lease":
 			e.Lease = e.ModRevision
 		}

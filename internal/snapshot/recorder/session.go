@@ -187,6 +187,9 @@ func (s *session) receive(ctx context.Context, next etcd.Watch) error {
 				if err := s.compare(); err != nil {
 					return err
 				}
+				if e.Deleted && len(leases) > 0 { // A lease may have ended, and a client can grant its ID again.
+					leases = map[int64]bool{}
+				}
 				s.noteLease(leases, e.Lease, e.ModRevision)
 				return s.add(&e, arrival)
 			})

@@ -1,0 +1,38 @@
+package changes
+
+import (
+	"testing"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/snapshot"
+)
+
+func TestMayOpen(t *testing.T) {
+	open, closed, reopened := snapshot.Access{Revision: 4}, snapshot.Access{Revision: 4, Enabled: true}, snapshot.Access{Revision: 5}
+	for name, c := range map[string]struct {
+		first, second snapshot.Access
+		// noted is the revision after which the access changed, or 0 without a note.
+		noted  int64
+		target v1alpha1.RestoreTarget
+		want   bool
+	}{
+		"before a noted change":        {open, closed, 25, toTime(20), false},
+		"after a noted change":         {open, closed, 25, toTime(27), true},
+		"a change without a note":      {open, closed, 0, toTime(20), true},
+		"the last closed revision":     {closed, reopened, 30, toRevision(30), true},
+		"a revision after the opening": {closed, reopened, 25, toRevision(30), false},
+	} {
+		w := newWorld(t)
+		for minute, access := range map[int64]snapshot.Access{10: c.first, 30: c.second} {
+			w.describe(minute, func(m *snapshot.Meta) { m.AuthRevision, m.AuthEnabled = access.Revision, access.Enabled })
+		}
+		w.begin(10)
+		w.record(30)
+		if c.noted != 0 {
+			must(t, w.NoteAccess(t.Context(), w.source, AccessNote{Access: c.second, After: at(c.noted), Revision: c.noted}))
+		}
+		if p, err := w.Resolve(t.Context(), c.target); err != nil || p.MayOpen() != c.want {
+			t.Errorf("%s: %v, %v", name, p.Warnings(), err)
+		}
+	}
+}
