@@ -260,7 +260,7 @@ func (p *EtcdPlan) addSnapshot(b *v1alpha1.EtcdBackup, s v1alpha1.Snapshot, with
 		p.Lost[0] = fmt.Sprintf("All current data is replaced. %s etcd users and roles also revert to the snapshot, except those of spec.etcd.auth.", OriginText(s))
 	}
 	if s.OfEarlierEtcd {
-		p.Lost = append(p.Lost, "The snapshot is of an earlier Etcd, so all data of the current one is replaced. To include the changes that were recorded after it, add --to-latest.")
+		p.Lost = append(p.Lost, "The snapshot is of an earlier Etcd, so all data of the current one is replaced.")
 	}
 	if s.WithoutQuorum {
 		p.Lost = append(p.Lost, "The snapshot was taken without quorum, so it may lack the latest writes from before that time.")

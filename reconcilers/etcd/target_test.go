@@ -363,11 +363,11 @@ func TestUnknownLeasesAreReported(t *testing.T) {
 	l, b, base, _ := recording(t)
 	op := l.restoreTo(v1alpha1.RestoreTarget{Latest: true})
 	b.add(0, func(m *snapshot.Meta) {
-		m.Derived = &snapshot.Derived{From: base.Name, Token: string(op.UID), UnknownLeases: 7}
+		m.Derived = &snapshot.Derived{From: base.Name, Token: string(op.UID), UnknownLeases: 7, UnknownLeaseTTL: 7200}
 	})
 	l.passUntil("the build", func() bool { return op.Status.ResolvedTarget != nil })
 	const report = "7 leases whose lifetime was not recorded"
-	if op.Status.ResolvedTarget.UnknownLeases != 7 || l.events(report) != 1 {
+	if op.Status.ResolvedTarget.UnknownLeases != 7 || l.events(report+". Such a lease gets 7200 seconds") != 1 {
 		l.fatal("want the count in the status and in an event")
 	}
 	l.passUntil("the restore", op.Ended)

@@ -163,7 +163,7 @@ func (c *restoredCluster) summary(ctx context.Context) string {
 	if m.Snapshot.Resolved != nil {
 		said[0] = fmt.Sprintf("Restored etcd to its state at %s.", m.Snapshot.Resolved)
 		if count := m.Snapshot.Resolved.UnknownLeases; count > 0 {
-			said = append(said, restore.DescribeUnknownLeases(count))
+			said = append(said, restore.DescribeUnknownLeases(count, 0))
 		}
 	}
 	if m.Pinned.Undo != "" {

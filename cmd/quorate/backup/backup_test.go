@@ -106,7 +106,7 @@ func (w *backupWorld) stores(name string, revision int64, edit func(*snapshot.Me
 	check(w.t, err)
 	_, err = w.store.Put(w.t.Context(), name, &sealed)
 	check(w.t, err)
-	m := snapshot.Meta{Name: name, Namespace: "factory", Cluster: "mill", Size: s.Size, PlainSize: s.PlainSize, Sum: s.Sum, PlainSum: s.PlainSum, Revision: revision}
+	m := snapshot.Meta{Name: name, Namespace: "factory", Cluster: "mill", TalosClusterID: w.owner().TalosClusterID, Size: s.Size, PlainSize: s.PlainSize, Sum: s.Sum, PlainSum: s.PlainSum, Revision: revision}
 	edit(&m)
 	data, err := m.Encode()
 	check(w.t, err)

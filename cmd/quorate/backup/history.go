@@ -122,10 +122,8 @@ func (w *workspace) historyOfBackup(ctx context.Context, out io.Writer, s source
 	}
 	describeCoverage(w.stderr, covered, w.backup, target == nil || target.Latest, w.now())
 	t.summarize(w.stderr)
-	prefix := cmp.Or(h.query.Key, h.query.Prefix)
-	if b, isEtcd := w.backup.(*v1alpha1.EtcdBackup); isEtcd && t.largest.canUndo && prefix != "" {
-		args := []string{"quorate", "restore", "keys", b.Spec.EtcdRef.Name, "-n", b.Namespace, "--backup", b.Name, "--prefix", prefix}
-		fmt.Fprintf(w.stderr, "To plan the restore of the keys, run: %s --plan\n", shell.Command(append(args, t.largest.undoFlags()...)...))
+	if b, isEtcd := w.backup.(*v1alpha1.EtcdBackup); isEtcd {
+		t.suggestRestore(w.stderr, b)
 	}
 	return nil
 }
@@ -318,4 +316,14 @@ func (r revision) howToUndo(what string) string {
 		return fmt.Sprintf("The state before %s was compacted; an earlier snapshot may have it.", what)
 	}
 	return fmt.Sprintf("For the state before %s, use %s.", what, strings.Join(r.undoFlags(), " "))
+}
+
+// suggestRestore goes back to before the first deletion, because keys may have been deleted one by one or in batches.
+func (t *historyPrinter) suggestRestore(w io.Writer, b *v1alpha1.EtcdBackup) {
+	prefix := cmp.Or(t.query.Key, t.query.Prefix)
+	if prefix == "" || !t.first.canUndo {
+		return
+	}
+	args := []string{"quorate", "restore", "keys", b.Spec.EtcdRef.Name, "-n", b.Namespace, "--backup", b.Name, "--prefix", prefix}
+	fmt.Fprintf(w, "To plan the restore of all keys with this prefix from before revision %d, run: %s --plan\n", t.first.number, shell.Command(append(args, t.first.undoFlags()...)...))
 }

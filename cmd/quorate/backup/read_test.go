@@ -224,6 +224,7 @@ func TestReadFromBackup(t *testing.T) {
 	w.storesFile(threeOClock, "b.db", 8)
 	w.gives(0, "[]\n", newer, "keys", "hourly", "--prefix", "/orders/", "-o", "json")
 	w.gives(0, "order 17", older, "get", "hourly", twoOClock, "/orders/0017")
+	w.gives(0, "order 17", older, "get", "hourly", "/orders/0017", "--snapshot", twoOClock)
 	w.gives(0, "a", older, "get", "hourly", "/config", "--revision", "4")
 	w.gives(0, "pod", newer, "get", "hourly", "/registry/pods/shop/web", "--revision", "7")
 	const same = ": 0 deleted, 0 changed, 0 added.\n"
@@ -244,6 +245,10 @@ func TestReadFromBackup(t *testing.T) {
 	_, err = w.store.Put(t.Context(), snapshot.MetaName(twoOClock), signed)
 	check(t, err)
 	w.gives(1, "", older+twoOClock+": the snapshot is damaged: its checksum does not match its metadata\n", "get", "hourly", twoOClock, "/config")
+	w.gives(0, "- revision: 8\n  change: \"deleted\"\n  key: \"/registry/pods/shop/web\"\n  undoRevision: 7\n", older+newer+
+		"Searched up to revision 8 (2030-01-02T15:00:00Z). To include later changes, first run: quorate backup now hourly -n factory\n"+
+		"Warning: "+twoOClock+": the snapshot is damaged: its checksum does not match its metadata.\n"+
+		"Could not search revisions 2 to 7, before 2030-01-02T15:00:00Z: no snapshot or recording has all of their changes.\n", "history", "hourly", "--deleted", "-o", "yaml")
 }
 
 func TestReadRecordedChanges(t *testing.T) {
@@ -403,4 +408,19 @@ func TestHistoryOfABackup(t *testing.T) {
 `, older+newer+searched+"3 keys were deleted in revisions 6 to 8. For the state before the first deletion, use --revision 5.\n", "history", "hourly", "--deleted")
 	w.gives(0, "- revision: 7\n  change: \"deleted\"\n  key: \"/orders/0018\"\n  undoRevision: 6\n  time: \"2030-01-02T14:20:00Z\"\n",
 		older+"Searched up to revision 7 (2030-01-02T14:25:00Z).\n", "history", "hourly", "/orders/0018", "--deleted", "--time", "2030-01-02T14:25:00Z", "-o", "yaml")
+}
+
+func TestSuggestedRestoreUndoesEveryDeletion(t *testing.T) {
+	var out bytes.Buffer
+	p := newHistoryPrinter(&out, "table", historyOptions{query: snapshot.Query{Prefix: "/my orders/"}}, false)
+	for revision := range int64(3) {
+		check(t, p.addChange(changes.Change{Record: snapshot.Record{ModRevision: 201 + revision, Deleted: true}, CanUndo: true}))
+	}
+	check(t, p.end(&out))
+	b := &v1alpha1.EtcdBackup{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "hourly"}}
+	b.Spec.EtcdRef.Name = "orders"
+	p.suggestRestore(&out, b)
+	if !strings.HasSuffix(out.String(), "quorate restore keys orders -n shop --backup hourly --prefix '/my orders/' --revision 200 --plan\n") {
+		t.Errorf("got %s", &out)
+	}
 }

@@ -30,7 +30,7 @@ func (w *workspace) searchBackup(ctx context.Context, target *v1alpha1.RestoreTa
 	index, err := archive.Index(listing)
 	if err == nil && target != nil && !target.Latest {
 		search.End = &changes.Point{}
-		*search.End, err = archive.ResolveIn(listing, index, *target)
+		*search.End, err = w.resolve(listing, *target)
 	}
 	if err != nil {
 		return changes.Coverage{}, progress.Explain(listing, err)

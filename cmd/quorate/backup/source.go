@@ -63,6 +63,7 @@ type source struct {
 
 func (s *source) addFlags(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&s.file, "file", "", "Read this snapshot file instead of a backup. It may be compressed, or be a member's database file.")
+	cmd.Flags().StringVar(&s.snapshot, "snapshot", "", "The same as the argument SNAPSHOT.")
 	s.addScratchFlag(cmd)
 	s.addTargetFlags(cmd, "", "Read")
 }
@@ -92,6 +93,8 @@ func (s *source) setArgs(args []string) error {
 		return cli.UsageError(fmt.Errorf("a snapshot file has no times; use --%srevision, which quorate backup history shows", s.flagPrefix))
 	case s.file != "" && len(args) > 0:
 		return cli.UsageError(fmt.Errorf("unexpected argument %q: --file replaces BACKUP and SNAPSHOT", args[0]))
+	case s.snapshot != "" && (s.file != "" || len(args) > 1):
+		return cli.UsageError(errors.New("--snapshot cannot be combined with SNAPSHOT or --file"))
 	case s.file != "":
 		return nil
 	case len(args) == 0:
@@ -344,7 +347,7 @@ func (w *workspace) archive() changes.Archive {
 // choose finds a target as a restore would. Without one, it returns the named or the newest snapshot.
 func (w *workspace) choose(ctx context.Context, name string, target *v1alpha1.RestoreTarget) (changes.Point, error) {
 	if target != nil && name == "" {
-		return w.archive().Resolve(ctx, *target)
+		return w.resolve(ctx, *target)
 	}
 	entries, err := chosen(ctx, w.store, w.backup, w.keys, strings.Fields(name), false)
 	switch {
@@ -356,4 +359,19 @@ func (w *workspace) choose(ctx context.Context, name string, target *v1alpha1.Re
 		return changes.Point{Base: entries[0].Meta, Revision: target.Revision}, nil
 	}
 	return w.archive().Resolve(ctx, *target)
+}
+
+// resolve prefers the newest Etcd if several of one name had a revision, as a restore does.
+func (w *workspace) resolve(ctx context.Context, target v1alpha1.RestoreTarget) (changes.Point, error) {
+	archive := w.archive()
+	p, refusal := archive.Resolve(ctx, target)
+	newest, isListed := listed.Of(w.backup).Snapshot("")
+	if !errors.Is(refusal, changes.ErrTarget) || !isListed {
+		return p, refusal
+	}
+	if found, err := archive.Named(ctx, newest.Name); err == nil && found.Base.EtcdUID != "" {
+		archive.Owner.EtcdUID = found.Base.EtcdUID
+		return archive.Resolve(ctx, target)
+	}
+	return p, refusal
 }

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 
+	"k8s.io/apimachinery/pkg/api/meta"
+
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/snapshot/changes"
@@ -109,16 +111,25 @@ func (v View) CheckSuccessor(s v1alpha1.Snapshot, revision int64) error {
 		}
 	}
 	isRevisionKnown := revision > 0 || s.OldestRevision > 0
-	if !isRevisionKnown || s.WithoutQuorum || s.DataDisputed {
+	if !isRevisionKnown || s.WithoutQuorum || s.DataDisputed || v.isClockSetBack() {
 		return nil
 	}
 	// Talos and older CRDs list no earlier Etcds.
 	for _, earlier := range v.Snapshots {
-		if earlier.Name < s.Name && earlier.Revision > max(revision, 1) && !earlier.DataDisputed {
+		if earlier.Name < s.Name && changes.WritesUpTo(earlier.Revision) > max(revision, 1) && !earlier.DataDisputed {
 			return refuse(earlier.Name, earlier.Revision)
 		}
 	}
 	return nil
+}
+
+// ReasonClockSetBack is the reason of the condition Recording while the manager's clock repeats a period.
+const ReasonClockSetBack = "ClockSetBack"
+
+// isClockSetBack reports whether the snapshots may be out of order, and the ranges lack the newest revisions.
+func (v View) isClockSetBack() bool {
+	c := meta.FindStatusCondition(v.Conditions, v1alpha1.ConditionRecording)
+	return c != nil && c.Reason == ReasonClockSetBack
 }
 
 // DescribeEarlier introduces the restoreCommand of an earlier Etcd.

@@ -13,7 +13,7 @@ type Span struct {
 	v1alpha1.RestorableRange
 	isRecorded bool
 	// isOpen means that the store may have changes after this snapshot which the status does not show, as it
-	// shows none of an earlier Etcd.
+	// shows none of an earlier Etcd, or while the clock repeats a period.
 	isOpen bool
 }
 
@@ -25,7 +25,7 @@ func (v View) Spans(base string) (spans []Span) {
 			held := v1alpha1.RestorableRange{From: s.Time, To: s.Time, FromRevision: s.OldestRevision, ToRevision: max(s.Revision, 1)}
 			isOpen := base != "" && s.IsTaken() && v.Continuous != nil &&
 				!slices.ContainsFunc(v.Continuous.Ranges, func(r v1alpha1.RestorableRange) bool { return !r.From.After(s.Time.Time) })
-			spans = append(spans, Span{RestorableRange: held, isOpen: isOpen || s.OfEarlierEtcd})
+			spans = append(spans, Span{RestorableRange: held, isOpen: isOpen || s.OfEarlierEtcd || v.isClockSetBack()})
 		}
 	}
 	if v.Continuous == nil || base != "" && len(spans) == 0 {

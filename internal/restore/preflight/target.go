@@ -78,7 +78,7 @@ func (f *Facts) Doubts() []string {
 		doubts = append(doubts, f.Point.Warnings()...)
 	}
 	if f.Found != nil && f.Found.UnknownLeases > 0 {
-		doubts = append(doubts, restore.DescribeUnknownLeases(f.Found.UnknownLeases))
+		doubts = append(doubts, restore.DescribeUnknownLeases(f.Found.UnknownLeases, f.Found.UnknownLeaseTTL))
 	}
 	return doubts
 }

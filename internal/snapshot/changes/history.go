@@ -62,7 +62,7 @@ type Coverage struct {
 	Gaps     []Gap
 	// Oldest is the time of the oldest object that the period has left out, or zero.
 	Oldest time.Time
-	// Unreadable has an error for each segment that is missing or altered, and for each snapshot that is missing.
+	// Unreadable has an error for each segment or snapshot that was left out.
 	Unreadable []error
 }
 
@@ -189,8 +189,9 @@ func (s *historySearch) readSegment(ctx context.Context, segment Segment) (found
 	err := s.archive.read(ctx, segment, progress.Start(ctx, downloading, segment.Size), func(e snapshot.Entry) error {
 		switch {
 		case e.Kind == entryArrival:
-			// A change from a catch-up has happened at some time before its arrival.
-			if at := time.Unix(0, e.Number).UTC(); at.After(segment.Exact) {
+			// A change from a catch-up has happened at some time before its arrival. While the clock repeats a
+			// period, every arrival is one nanosecond into its segment.
+			if at := time.Unix(0, e.Number).UTC(); at.Sub(segment.Exact) > time.Nanosecond {
 				for i := arrived; i < len(found); i++ {
 					found[i].Time = at
 				}
@@ -223,7 +224,7 @@ func (s *historySearch) searchSnapshots(ctx context.Context, l *life, last int64
 			break
 		}
 		err := s.readSnapshot(ctx, l, c, last)
-		if errors.Is(err, store.ErrNotFound) { // It was pruned after the listing.
+		if isUnreadable(err) { // Other snapshots may have the changes.
 			s.Unreadable = append(s.Unreadable, err)
 			l.snapshots = slices.DeleteFunc(l.snapshots, func(other *candidate) bool { return other == c })
 			continue
@@ -239,6 +240,11 @@ func (s *historySearch) searchSnapshots(ctx context.Context, l *life, last int64
 		s.advance(min(c.revision, last), at)
 	}
 	return nil
+}
+
+// isUnreadable reports whether an error concerns only one snapshot.
+func isUnreadable(err error) bool {
+	return slices.ContainsFunc([]error{store.ErrNotFound, store.ErrDenied, snapshot.ErrDamaged, snapshot.ErrKey, ErrBroken}, func(kind error) bool { return errors.Is(err, kind) })
 }
 
 // nextSnapshot returns the snapshot with the longest history that follows a revision most closely, or nil.

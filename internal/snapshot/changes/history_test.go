@@ -77,12 +77,14 @@ func TestEmptySuccessor(t *testing.T) {
 		snapshots []heldBy
 		isRefused bool
 	}{
-		"a few writes":         {[]heldBy{{"1", "x", 1, 100}, {"2", "y", 1, 1099}}, true},
-		"many writes":          {[]heldBy{{"1", "x", 1, 100}, {"2", "y", 1, 1100}}, false},
-		"an empty predecessor": {[]heldBy{{"1", "x", 1, 1}, {"2", "y", 1, 1}}, false},
-		"two recreations":      {[]heldBy{{"1", "x", 1, 100}, {"2", "y", 1, 1}, {"3", "z", 1, 1}}, true},
-		"an adoption":          {[]heldBy{{"1", "x", 1, 100}, {"2", "x", 1, 100}}, false},
-		"another bootstrap":    {[]heldBy{{"", "x", 1, 100}, {"", "x", 1, 50}}, true},
+		"a few writes":           {[]heldBy{{"1", "x", 1, 100}, {"2", "y", 1, 1099}}, true},
+		"many writes":            {[]heldBy{{"1", "x", 1, 100}, {"2", "y", 1, 1100}}, false},
+		"a restored predecessor": {[]heldBy{{"1", "x", 1, snapshot.RevisionBump + 100}, {"2", "y", 1, 5}}, true},
+		"it has been outgrown":   {[]heldBy{{"1", "x", 1, snapshot.RevisionBump + 100}, {"2", "y", 1, 1100}}, false},
+		"an empty predecessor":   {[]heldBy{{"1", "x", 1, 1}, {"2", "y", 1, 1}}, false},
+		"two recreations":        {[]heldBy{{"1", "x", 1, 100}, {"2", "y", 1, 1}, {"3", "z", 1, 1}}, true},
+		"an adoption":            {[]heldBy{{"1", "x", 1, 100}, {"2", "x", 1, 100}}, false},
+		"another bootstrap":      {[]heldBy{{"", "x", 1, 100}, {"", "x", 1, 50}}, true},
 	} {
 		x := indexOfSnapshots(c.snapshots)
 		if err := x.checkSuccessor(PointOf(*x.snapshots[len(x.snapshots)-1].Meta)); errors.Is(err, ErrTarget) != c.isRefused {

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/snapshot"
 )
 
 // fewWrites is how many revisions a new cluster can get from clients that merely reconnect.
@@ -15,8 +16,11 @@ const fewWrites = 1000
 // another revision. Users and roles take no revision, and any restore raises it far beyond the predecessor's. The
 // predecessor's snapshots are never pruned, so an Etcd that was meant to start empty has to outgrow it instead.
 func LacksEarlierData(earlier, revision int64) bool {
-	return earlier > 1 && revision < earlier+fewWrites
+	return earlier > 1 && revision < WritesUpTo(earlier)+fewWrites
 }
+
+// WritesUpTo returns a revision without what restores have added to it, which no successor could reach by writing.
+func WritesUpTo(revision int64) int64 { return revision % snapshot.RevisionBump }
 
 // SuccessorError refuses to choose the state of a cluster that has started empty in place of another one.
 type SuccessorError struct {
@@ -56,7 +60,7 @@ func (x *Index) checkSuccessor(p Point) error {
 		// An Etcd that has adopted its predecessor's volumes has the same cluster ID.
 		isRecreated := earlier.EtcdUID != p.Base.EtcdUID && earlier.EtcdClusterID != p.Base.EtcdClusterID
 		// Talos has no UID, and keeps its cluster ID if it is bootstrapped again.
-		isSetBack := earlier.revision > p.Revision && (p.Base.EtcdUID == "" || earlier.EtcdUID != p.Base.EtcdUID)
+		isSetBack := WritesUpTo(earlier.revision) > p.Revision && (p.Base.EtcdUID == "" || earlier.EtcdUID != p.Base.EtcdUID)
 		if isSetBack || isRecreated && LacksEarlierData(l.last, p.Revision) {
 			return &SuccessorError{Snapshot: p.Base.Name, Revision: p.Revision, EarlierSnapshot: earlier.Name, EarlierRevision: l.last}
 		}

@@ -92,7 +92,7 @@ func (s *server) talosCluster(r *http.Request) (*page, error) {
 		objects, d.Machines = append(objects, &m), append(d.Machines, machine{&m, machineState(&m), controlplane.Address(&m)})
 	}
 	slices.SortStableFunc(d.Machines, func(a, b machine) int { return cmp.Compare(a.State.Severity, b.State.Severity) })
-	newest := suggested(newestFirst(f.backups))
+	newest := preselected(f.backups)
 	for _, b := range f.backups {
 		objects, d.Backups = append(objects, &b), append(d.Backups, backupOf(&b))
 		if newest.Backup == b.Name {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/operate"
+	"github.com/quorate/quorate/internal/restore/listed"
 	"github.com/quorate/quorate/internal/restore/plan"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/stored"
@@ -49,6 +50,17 @@ func suggested(all []operate.Snapshot) operate.Snapshot {
 	return operate.Snapshot{}
 }
 
+// preselected is zero if the suggested snapshot is of a cluster that was bootstrapped again without its data.
+func preselected(backups []v1alpha1.TalosEtcdBackup) operate.Snapshot {
+	s := suggested(newestFirst(backups))
+	for _, b := range backups {
+		if b.Name == s.Backup && listed.Of(&b).CheckSuccessor(s.Snapshot, s.Revision) != nil {
+			return operate.Snapshot{}
+		}
+	}
+	return s
+}
+
 func dialogPage(name string, cluster link, body, data any) *page {
 	return &page{Template: name, Body: body, Title: "Restore " + cluster.Text, Breadcrumbs: []link{cluster, {Text: "Restore"}}, data: data}
 }
@@ -59,7 +71,7 @@ func (s *server) chooseSnapshot(r *http.Request) (*page, error) {
 		return nil, err
 	}
 	all := newestFirst(f.backups)
-	shown := snapshotList{Cluster: pageOf(f.cluster), Namespace: f.cluster.Namespace, Snapshots: all, Suggested: suggested(all), Unknown: unknown}
+	shown := snapshotList{Cluster: pageOf(f.cluster), Namespace: f.cluster.Namespace, Snapshots: all, Suggested: preselected(f.backups), Unknown: unknown}
 	for _, b := range f.backups {
 		shown.Backups = append(shown.Backups, b.Name)
 	}

@@ -42,6 +42,7 @@ type build struct {
 // buildState is how far a build is. It has ended once it has an error, or resolved has a snapshot.
 type buildState struct {
 	resolved *v1alpha1.ResolvedTarget
+	findings Findings
 	// step completes "Quorate is …".
 	step string
 	err  error
@@ -99,6 +100,7 @@ func (b *build) derive(ctx context.Context) (*v1alpha1.ResolvedTarget, error) {
 		resolved = point.Resolved()
 		resolved.Warning = strings.Join(point.Warnings(), " ")
 	}
+	b.update(func(s *buildState) { s.findings.MayOpen = point.MayOpen() })
 	b.update(func(s *buildState) { s.resolved, s.step = resolved.DeepCopy(), "" })
 	built, err := b.archive.Derive(ctx, point, b.derivation)
 	if errors.Is(err, store.ErrDenied) {
@@ -106,9 +108,14 @@ func (b *build) derive(ctx context.Context) (*v1alpha1.ResolvedTarget, error) {
 	}
 	resolved.Snapshot = v1alpha1.SnapshotName(built.Name)
 	if built.Derived != nil {
-		resolved.UnknownLeases = built.Derived.UnknownLeases
+		b.countLeases(resolved, built.Derived)
 	}
 	return resolved, err
+}
+
+func (b *build) countLeases(resolved *v1alpha1.ResolvedTarget, d *snapshot.Derived) {
+	resolved.UnknownLeases = d.UnknownLeases
+	b.update(func(s *buildState) { s.findings.UnknownLeaseTTL = d.UnknownLeaseTTL })
 }
 
 func (b *build) merge(ctx context.Context) (*v1alpha1.ResolvedTarget, error) {
@@ -142,10 +149,19 @@ func (b *build) resolve(ctx context.Context, known *v1alpha1.ResolvedTarget) (po
 		return point, nil, err
 	case found && known == nil:
 		known = changes.Point{Base: snapshot.Meta{Name: m.Derived.From}, Revision: m.Revision, Time: m.Derived.Time}.Resolved()
+		// The manager that built it has not reported its warnings. They are lost only if the base has expired since.
+		target.BaseSnapshot = known.BaseSnapshot
+		again, err := b.archive.Resolve(ctx, target)
+		if err != nil && !errors.Is(err, changes.ErrTarget) {
+			return point, nil, err
+		}
+		known.Warning = strings.Join(again.Warnings(), " ")
+		b.update(func(s *buildState) { s.findings.MayOpen = again.MayOpen() })
 		fallthrough
 	case found && known.Revision == m.Revision:
 		earlier = known.DeepCopy()
-		earlier.Snapshot, earlier.UnknownLeases = v1alpha1.SnapshotName(m.Name), m.Derived.UnknownLeases
+		earlier.Snapshot = v1alpha1.SnapshotName(m.Name)
+		b.countLeases(earlier, m.Derived)
 		return point, earlier, nil
 	}
 	if b.newEtcd != nil {

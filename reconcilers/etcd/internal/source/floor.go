@@ -37,14 +37,18 @@ func (r *Source) Floor(ctx context.Context, chosen Verified) (int64, error) {
 	if err != nil {
 		return 0, err
 	}
-	newer, err := r.checkNewer(chosen.Meta, all)
-	if err != nil {
+	if err := r.checkNewer(chosen.Meta, all); err != nil {
 		return 0, err
 	}
 	e := r.State.Etcd
 	for _, owner := range slices.Compact([]changes.Owner{{Namespace: chosen.Namespace, Cluster: chosen.Cluster}, {Namespace: e.Namespace, Cluster: e.Name}}) {
 		archive.Owner = owner
-		reached, err := archive.RevisionFloor(ctx)
+		for _, m := range all {
+			if owner.Owns(m) && !m.IsImported() {
+				floor = max(floor, m.Revision)
+			}
+		}
+		reached, err := archive.HighestRecorded(ctx)
 		// Very many segments take too long to list. They are far less than snapshot.RevisionBump ahead of the snapshots.
 		isTooLong := errors.Is(ctx.Err(), context.DeadlineExceeded)
 		if err != nil && !isTooLong && !errors.Is(err, store.ErrDenied) {
@@ -52,12 +56,12 @@ func (r *Source) Floor(ctx context.Context, chosen Verified) (int64, error) {
 		}
 		floor = max(floor, reached)
 	}
-	return max(floor, newer), nil
+	return floor, nil
 }
 
-// checkNewer returns the highest revision among newer snapshots of the same cluster or of this Etcd. A newer snapshot
+// checkNewer warns of newer snapshots of the same cluster or of this Etcd. A newer snapshot
 // of a later Etcd with this name means that spec.etcd.restoreFrom was left in the manifest after an earlier restore.
-func (r *Source) checkNewer(chosen snapshot.Meta, all []snapshot.Meta) (revision int64, _ error) {
+func (r *Source) checkNewer(chosen snapshot.Meta, all []snapshot.Meta) error {
 	since := chosen.Name
 	if chosen.Derived != nil { // Its name is later than its data.
 		since = chosen.Derived.From
@@ -67,13 +71,13 @@ func (r *Source) checkNewer(chosen snapshot.Meta, all []snapshot.Meta) (revision
 		switch own := m.Namespace == e.Namespace && m.Cluster == e.Name; {
 		case m.Name <= since, m.IsImported(), m.Derived != nil, !own && m.EtcdUID != chosen.EtcdUID:
 		case m.EtcdUID != chosen.EtcdUID && !r.restoreFrom.AllowOutdated:
-			return 0, outdatedError(m.Name)
+			return outdatedError(m.Name)
 		default:
-			revision, newest = max(revision, m.Revision), cmp.Or(newest, m.Name)
+			newest = cmp.Or(newest, m.Name)
 		}
 	}
 	if newest != "" && r.restoreFrom.Target == nil {
 		r.Out.Warn(v1alpha1.ReasonRestoreDoubtful, fmt.Sprintf("The store has a newer snapshot than %s: %s.", chosen.Name, newest))
 	}
-	return revision, nil
+	return nil
 }

@@ -61,13 +61,9 @@ func (e *newEtcd) sourceAmong(all []snapshot.Meta, target v1alpha1.RestoreTarget
 // resolveForNewEtcd refuses a point that is probably not what the manifest was written for. taken is sorted, oldest first.
 func (b *build) resolveForNewEtcd(ctx context.Context, taken []snapshot.Meta) (changes.Point, error) {
 	e := b.newEtcd
-	index, err := b.archive.Index(ctx)
-	if err != nil {
-		return changes.Point{}, err
-	}
-	p, err := b.archive.ResolveIn(ctx, index, b.target)
+	p, err := b.archive.Resolve(ctx, b.target)
 	switch {
-	case errors.Is(err, changes.ErrTarget) && mayBeRecordedSoon(b.target, index.Ranges(), b.began):
+	case errors.Is(err, changes.ErrTarget) && b.mayBeRecordedSoon(ctx):
 		return p, InProgressError(fmt.Sprintf("Waiting for the recording to reach %s in the object store, which can be five minutes behind an idle cluster.", conditions.Time(b.target.Time.Time)))
 	case err != nil:
 		return p, err
@@ -88,10 +84,14 @@ func (b *build) resolveForNewEtcd(ctx context.Context, taken []snapshot.Meta) (c
 // storeLag is how long the store may lack a time that a backup's status lists, with a minute for the upload.
 const storeLag = 6 * time.Minute
 
-// mayBeRecordedSoon reports whether a target is a recent time after all ranges, which are sorted newest first.
-func mayBeRecordedSoon(target v1alpha1.RestoreTarget, ranges []changes.Range, now time.Time) bool {
-	isRecent := target.Time != nil && now.Sub(target.Time.Time).Abs() < storeLag
-	return isRecent && (len(ranges) == 0 || target.Time.After(ranges[0].To))
+// mayBeRecordedSoon reports whether the target is a recent time after all ranges.
+func (b *build) mayBeRecordedSoon(ctx context.Context) bool {
+	at := b.target.Time
+	if at == nil || b.began.Sub(at.Time).Abs() >= storeLag {
+		return false
+	}
+	index, err := b.archive.Index(ctx)
+	return err == nil && !slices.ContainsFunc(index.Ranges(), func(r changes.Range) bool { return !at.After(r.To) })
 }
 
 func outdatedError(newer string) error {

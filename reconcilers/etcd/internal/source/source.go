@@ -76,8 +76,17 @@ type Source struct {
 	// Version is Quorate's.
 	Version string
 
-	// EarlierBase is set once Build has refused an empty successor, and leads to the data of its predecessor.
+	// Findings are set by Build.
+	Findings
+}
+
+// Findings are what a build has learned beyond the resolved target.
+type Findings struct {
+	// EarlierBase is set if an empty successor was refused, and leads to the data of its predecessor.
 	EarlierBase v1alpha1.SnapshotName
+	// MayOpen is as in changes.Point, and UnknownLeaseTTL as in snapshot.Derived.
+	MayOpen         bool
+	UnknownLeaseTTL int64
 }
 
 // Verified is a snapshot with metadata that the backup's identity has signed.

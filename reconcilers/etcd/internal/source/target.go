@@ -51,7 +51,9 @@ func (r *Source) Build(ctx context.Context, known *v1alpha1.ResolvedTarget) (*v1
 	if err != nil {
 		return nil, err
 	}
-	switch at := b.current(); {
+	at := b.current()
+	r.Findings = at.findings
+	switch {
 	case at.err != nil:
 		if refusal, ok := errors.AsType[*changes.SuccessorError](at.err); ok {
 			r.EarlierBase = v1alpha1.SnapshotName(refusal.EarlierSnapshot)

@@ -33,7 +33,7 @@ func (c checks) checkSnapshot(ctx context.Context) replacing.Result {
 // readAuthentication updates the status, which may be minutes old and is all that is left once the members stop.
 func (c checks) readAuthentication(ctx context.Context) replacing.Result {
 	status, view := c.Out.Status, c.State.View
-	if view == nil || len(c.State.VoterURLs()) == 0 {
+	if !c.canAskEtcd() {
 		isFirstCheck := c.step() == "" && c.operation.Status.Staging == nil
 		if login.IsDenied(c.State.ViewErr) || isFirstCheck && listed.Of(c.chosen.Backup).WasAuthenticating() {
 			status.AuthenticationEnabled = true
@@ -54,6 +54,8 @@ func (c checks) readAuthentication(ctx context.Context) replacing.Result {
 	return done
 }
 
+func (j *job) canAskEtcd() bool { return j.State.View != nil && len(j.State.VoterURLs()) > 0 }
+
 func (j *job) takesAuthenticationFromSnapshot() bool {
 	return j.kind == replacing.Restore && j.State.Names.Settings().Auth == nil
 }
@@ -62,10 +64,14 @@ func (j *job) mustKeepAuthentication() bool {
 	return j.takesAuthenticationFromSnapshot() && j.Out.Status.AuthenticationEnabled && !j.operation.Spec.Restore.AllowDisablingAuthentication
 }
 
-// warnOfDisabledAuthentication reports that an operation makes use of its consent.
-func (j *job) warnOfDisabledAuthentication() {
+// warnOfAuthentication reports that an operation enables or disables authentication.
+func (j *job) warnOfAuthentication() {
 	isEnabled, isKnown := j.chosen.Authentication()
-	if isEnabled || !j.takesAuthenticationFromSnapshot() || !j.Out.Status.AuthenticationEnabled || j.mustKeepAuthentication() {
+	if !j.takesAuthenticationFromSnapshot() || isEnabled == j.Out.Status.AuthenticationEnabled || j.mustKeepAuthentication() {
+		return
+	}
+	if isEnabled {
+		j.Out.Warn(v1alpha1.EventAuthentication, fmt.Sprintf("EtcdOperation %s restores data that has authentication enabled. Clients will have to log in as its users.", j.operation.Name))
 		return
 	}
 	verb := "may have"

@@ -26,6 +26,9 @@ func (j *job) buildTarget(ctx context.Context) replacing.Result {
 		return j.buildTargetOfNewEtcd(ctx)
 	}
 	resolved, buildErr := j.source.Build(ctx, j.operation.Status.ResolvedTarget)
+	if j.source.MayOpen && j.takesAuthenticationFromSnapshot() && !j.canAskEtcd() { // The recording is the only witness left.
+		j.Out.Status.AuthenticationEnabled = true
+	}
 	if resolved != nil {
 		if err := j.Operations.record(ctx, j.operation, func(status *v1alpha1.EtcdOperationStatus) { status.ResolvedTarget = resolved }); err != nil {
 			return resultOfCall(err)
@@ -45,7 +48,7 @@ func (j *job) warnOfTarget(t *v1alpha1.ResolvedTarget) {
 		j.Out.Warn(v1alpha1.ReasonRestoreDoubtful, t.Warning)
 	}
 	if t.UnknownLeases > 0 {
-		j.Out.Warn(v1alpha1.EventLeaseLifetimesUnknown, restore.DescribeUnknownLeases(t.UnknownLeases))
+		j.Out.Warn(v1alpha1.EventLeaseLifetimesUnknown, restore.DescribeUnknownLeases(t.UnknownLeases, j.source.UnknownLeaseTTL))
 	}
 }
 
@@ -56,7 +59,7 @@ func describeRestored(t *v1alpha1.ResolvedTarget) string {
 		text += t.Warning + " "
 	}
 	if t.UnknownLeases > 0 {
-		text += restore.DescribeUnknownLeases(t.UnknownLeases) + " "
+		text += restore.DescribeUnknownLeases(t.UnknownLeases, 0) + " "
 	}
 	return text
 }
@@ -71,6 +74,9 @@ func (j *job) buildTargetOfNewEtcd(ctx context.Context) replacing.Result {
 	j.Out.Status.Recovery.Snapshot, j.source.Snapshot = resolved.Snapshot, resolved.Snapshot
 	j.Out.Inform(v1alpha1.ReasonRestoreStarted, fmt.Sprintf("Restoring %s, which is in snapshot %s.", resolved, resolved.Snapshot))
 	j.warnOfTarget(resolved)
+	if j.source.MayOpen && j.State.Names.Settings().Auth == nil {
+		j.Out.Warn(v1alpha1.EventRestoreDisablesAuthentication, "This Etcd starts with authentication disabled, although its source may have required it. To enable it, set spec.etcd.auth.")
+	}
 	return resultOfCall(j.Out.WriteStatus(ctx))
 }
 

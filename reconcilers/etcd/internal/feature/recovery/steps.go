@@ -31,7 +31,7 @@ func (r steps) recordStopping(ctx context.Context) replacing.Result {
 	if r.chosen != nil {
 		recorded.ClusterVersion = v1alpha1.Release(guard.ReleaseOf(r.chosen.ClusterVersion).String())
 		recorded.SafetySnapshot = room.SafetySnapshot(r.State, op, r.chosen.Backup)
-		r.warnOfDisabledAuthentication()
+		r.warnOfAuthentication()
 	}
 	if r.source.Target != nil {
 		recorded.Snapshot = r.source.Snapshot
