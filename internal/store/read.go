@@ -32,7 +32,7 @@ var errEndless = fmt.Errorf("%w: the listing has %d pages in a row without a new
 // listPages yields the objects of one page after the other. Their number has no limit, so the caller bounds what it keeps, and the time.
 func listPages(more func() bool, next func() ([]Info, error)) iter.Seq2[Info, error] {
 	return func(yield func(Info, error) bool) {
-		idle, last := 0, ""
+		idle, highest := 0, ""
 		for more() {
 			if idle == maxIdlePages {
 				yield(Info{}, fmt.Errorf("list objects: %w", errEndless))
@@ -44,7 +44,6 @@ func listPages(more func() bool, next func() ([]Info, error)) iter.Seq2[Info, er
 				return
 			}
 			idle++
-			lastBefore := last
 			for _, info := range page {
 				if len(info.Version) > maxVersion {
 					yield(Info{}, fmt.Errorf("list objects: %w: %w: an ETag has more than %d bytes", ErrSettings, dial.ErrTooLong, maxVersion))
@@ -56,10 +55,9 @@ func listPages(more func() bool, next func() ([]Info, error)) iter.Seq2[Info, er
 				if !yield(info, nil) {
 					return
 				}
-				last = info.Name
-			}
-			if last != lastBefore {
-				idle = 0
+				if info.Name > highest {
+					idle, highest = 0, info.Name
+				}
 			}
 		}
 	}

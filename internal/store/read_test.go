@@ -11,8 +11,8 @@ func TestOnlyPagesWithoutProgressEndAListing(t *testing.T) {
 		page func(n int) []Info
 		want error
 	}{
-		"many pages, half of them empty": {func(n int) []Info { return []Info{{Name: fmt.Sprint(n)}}[:n%2] }, nil},
-		"the same page again":            {func(int) []Info { return []Info{{Name: "a"}, {Name: "b"}} }, ErrSettings},
+		"many pages, half of them empty": {func(n int) []Info { return []Info{{Name: fmt.Sprintf("%05d", n)}}[:n%2] }, nil},
+		"two pages in a cycle":           {func(n int) []Info { return []Info{{Name: fmt.Sprint(n % 2)}} }, ErrSettings},
 	} {
 		pages := 0
 		next := func() ([]Info, error) {

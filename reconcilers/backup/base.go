@@ -36,6 +36,11 @@ const (
 	replayTooLong
 )
 
+// isUrgent reports whether a restore would succeed with wrong users or leases until the snapshot is taken.
+func (n baseNeed) isUrgent() bool {
+	return n == authenticationChanged || n == usersChanged || n == leasesMissed
+}
+
 func (n baseNeed) String() string {
 	return [...]string{
 		baseMissing:           "the recorded changes follow no snapshot",
@@ -71,7 +76,7 @@ func (r recordingState) needsSnapshot() baseNeed {
 		return authenticationChanged
 	case accessChanged:
 		return usersChanged
-	case base.Revision < r.LeasesMissed:
+	case min(base.Revision, r.leasesSaved) < r.LeasesMissed:
 		return leasesMissed
 	// If etcd's data was replaced, an older snapshot may have the right revision and the wrong data.
 	case base.Time.Before(r.GapFound.Truncate(time.Second)):

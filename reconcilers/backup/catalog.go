@@ -116,26 +116,26 @@ func (o owner) arrange(objects []store.Info, metas map[string]stored.Description
 	metas = maps.Clone(metas)
 	isImported := func(m snapshot.Meta) bool { return o.etcd && m.Kind() == snapshot.KindImported }
 	for _, object := range objects {
-		b, ok := metas[object.Name]
+		d, ok := metas[object.Name]
 		switch {
 		case !ok:
 			c.Partial = append(c.Partial, object)
-		case b.IsForeign:
+		case d.IsForeign:
 			c.Foreign = append(c.Foreign, object.Name)
-		case b.Doubt != nil:
-			c.Unproved = append(c.Unproved, Unproved{object.Name, b.Doubt})
-		case b.Meta.Size != object.Size:
+		case d.Doubt != nil:
+			c.Unproved = append(c.Unproved, Unproved{object.Name, d.Doubt})
+		case d.Meta.Size != object.Size:
 			c.Unproved = append(c.Unproved, Unproved{object.Name, errResized})
-		case isImported(b.Meta) || b.Meta.Kind() == snapshot.KindDerived:
-			c.NotTaken = append(c.NotTaken, Entry{Meta: b.Meta, MetaObject: b.Object, MetaSum: b.Sum})
+		case isImported(d.Meta) || d.Meta.Kind() == snapshot.KindDerived:
+			c.NotTaken = append(c.NotTaken, Entry{Meta: d.Meta, MetaObject: d.Object, MetaSum: d.Sum})
 		default:
-			c.Whole = append(c.Whole, Entry{Meta: b.Meta, MetaObject: b.Object, MetaSum: b.Sum})
+			c.Whole = append(c.Whole, Entry{Meta: d.Meta, MetaObject: d.Object, MetaSum: d.Sum})
 		}
 		delete(metas, object.Name)
 	}
-	for _, b := range metas { // their snapshots are gone
-		if b.IsTrusted() && !isImported(b.Meta) {
-			c.Partial = append(c.Partial, b.Object)
+	for _, d := range metas { // their snapshots are gone
+		if d.IsTrusted() && !isImported(d.Meta) {
+			c.Partial = append(c.Partial, d.Object)
 		}
 	}
 	slices.SortFunc(c.Whole, newestFirst)

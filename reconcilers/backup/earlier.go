@@ -45,7 +45,11 @@ func (c Catalog) earlierEtcds(b v1alpha1.Backup, states []changes.LastState) (al
 			continue
 		}
 		command := []string{"quorate", "restore", "etcd", b.BackupSpec().ClusterRef.Name, "-n", b.GetNamespace(), "--backup", b.GetName(), "--snapshot", s.Base.Name}
-		if s.Revision > s.Base.Revision {
+		switch {
+		case s.Revision == s.Base.Revision:
+		case s.PrecedesGap:
+			command = append(command, "--to-revision", fmt.Sprint(s.Revision))
+		default:
 			command = append(command, "--to-latest")
 		}
 		all = append(all, v1alpha1.EarlierEtcd{

@@ -24,7 +24,7 @@ var errNewWork = errors.New("the backup has more urgent work")
 func (c *backupCycle) untilNewWork(ctx context.Context, do func(context.Context) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	var looking sync.WaitGroup
-	hasNewWork, needsBase := c.watchForWork(), c.recording.watchForBase()
+	hasNewWork, needsBase := c.watchForWork(), c.recording.watchForBase(c.Clock.Now)
 	looking.Go(func() {
 		for pause.For(ctx, workCheck) == nil {
 			if needsBase() || hasNewWork(ctx) {
@@ -69,13 +69,15 @@ func (r *Reconciler) watch(o client.Object, empty func() client.Object, matters 
 }
 
 // watchForBase returns a function that reports whether the recording has come to need a snapshot. r may be nil.
-func (r *recording) watchForBase() func() bool {
+func (r *recording) watchForBase(now func() time.Time) func() bool {
 	if r == nil {
 		return func() bool { return false }
 	}
 	before := r.state()
 	return func() bool {
-		now := r.state()
-		return now.Gaps != before.Gaps || now.needsSnapshot() != before.needsSnapshot()
+		state := r.state()
+		need := state.needsSnapshot()
+		isDue := need.isUrgent() && !state.baseAt.After(now())
+		return isDue || state.Gaps != before.Gaps || need != before.needsSnapshot()
 	}
 }

@@ -90,9 +90,13 @@ func (c Catalog) wasRecordedBefore(part spentPart, segments []changes.Segment) b
 		return false
 	}
 	first := segments[0]
+	// The recorder of a safety snapshot begins a chain of its own.
+	hasEarlierChain := slices.ContainsFunc(segments[1:], changes.Segment.BeginsChain)
 	return slices.ContainsFunc(c.Whole, func(e Entry) bool {
 		isOlderBase := !e.isOfRestore() && e.EtcdClusterID == part.EtcdClusterID && e.Time.Before(part.Time)
-		return isOlderBase && !e.Time.Before(first.From.Truncate(time.Second))
+		wasTakenWhileRecording := e.Verified != nil && !e.Verified.At.Before(first.From)
+		leadsIntoChain := max(e.Revision, 1) >= first.After
+		return isOlderBase && (wasTakenWhileRecording || hasEarlierChain && leadsIntoChain)
 	})
 }
 

@@ -1,16 +1,20 @@
 package backup
 
 import (
+	"context"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
 	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/internal/snapshot/changes"
 	"github.com/quorate/quorate/internal/store"
 )
 
@@ -110,4 +114,49 @@ func TestSafetySnapshotDoesNotShortenTheRanges(t *testing.T) {
 	if got := c.cutoff(v1alpha1.TalosEtcdBackupSpec{Retention: 1}, start); !got.Equal(earlier) {
 		t.Errorf("the changes are kept from %v on, and the snapshots from %v", got, earlier)
 	}
+}
+
+func TestMissedLeasesNeedASnapshotThatTheWindowKeeps(t *testing.T) {
+	for forRecording, want := range map[bool]baseNeed{false: leasesMissed, true: noBaseNeeded} {
+		base := snapshot.Meta{Name: noon, EtcdUID: "e-1", Revision: 7, ForRecording: forRecording}
+		s := recordingState{survey: &survey{complete: true, base: &base}}
+		s.LeasesMissed = 7
+		s.noteSavedLeases([]snapshot.Meta{base}, changes.Source{EtcdUID: "e-1"})
+		if got := s.needsSnapshot(); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
+func TestShortRecordingIsNotTakenForPartOfASafetySnapshot(t *testing.T) {
+	part := spentPart{Entry: Entry{Meta: snapshot.Meta{Time: start.Add(time.Minute)}}}
+	for taken, want := range map[time.Time]bool{start: true, start.Add(-time.Minute): false} {
+		c := Catalog{Whole: []Entry{{Meta: snapshot.Meta{Time: taken, Verified: &snapshot.Verified{At: taken}}}}}
+		if got := c.wasRecordedBefore(part, []changes.Segment{{From: start}}); got != want {
+			t.Errorf("with a snapshot of %v: got %t", taken, got)
+		}
+	}
+}
+
+type watchedDeletions struct {
+	store.Store
+	before func()
+}
+
+func (s watchedDeletions) Delete(ctx context.Context, name string) error {
+	s.before()
+	return s.Store.Delete(ctx, name)
+}
+
+func TestPruningNoticesARestoreThatBeginsMeanwhile(t *testing.T) {
+	whileRecording(t, func(w *watchedWorld) {
+		oldest := w.listed()[0]
+		op := &v1alpha1.TalosOperation{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "rewind"}}
+		op.Spec.ClusterRef.Name, op.Spec.EtcdRestore = "quay", &v1alpha1.EtcdRestoreSpec{Snapshot: oldest}
+		w.disk = watchedDeletions{w.disk, sync.OnceFunc(func() { must(t, w.api.Create(t.Context(), op)) })}
+		w.hours(3)
+		if op.ResourceVersion == "" || !slices.Contains(w.files(), oldest) {
+			t.Errorf("no segment has expired, or %s is gone: %v", oldest, w.named("etcd-"))
+		}
+	})
 }

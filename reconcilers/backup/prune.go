@@ -1,8 +1,10 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"time"
 
@@ -31,6 +33,10 @@ type pruner struct {
 func (c *pruner) pruneAll(ctx context.Context) error {
 	snapshots := len(c.seen.Whole)
 	err := c.prune(ctx)
+	if errors.Is(err, errNewWork) {
+		c.AgainWithin(soonest)
+		return cycle.ErrOver
+	}
 	hasDeleted := c.expired > 0 || len(c.seen.Whole) < snapshots
 	if hasDeleted && (err == nil || errors.Is(err, cycle.ErrOver)) {
 		c.continuous.surveyChanges(ctx)
@@ -50,7 +56,7 @@ func (c *pruner) prune(ctx context.Context) error {
 	if ctx.Err() != nil {
 		return errors.Join(ctx.Err(), err) // it is no word on the store
 	}
-	if errors.Is(err, cycle.ErrOver) {
+	if errors.Is(err, cycle.ErrOver) || errors.Is(err, errNewWork) {
 		return err
 	}
 	if err != nil {
@@ -94,7 +100,10 @@ func (c *pruner) remove(ctx context.Context) (gone int, err error) {
 	if err := c.subject.available(ctx); err != nil || c.markerDoubt != nil {
 		return 0, err
 	}
-	isNeeded, err := c.expireChanges(ctx)
+	isNeeded, err := c.expireChanges(ctx, pinned)
+	if errors.Is(err, cycle.ErrOver) || errors.Is(err, errNewWork) {
+		return 0, err
+	}
 	errs := []error{err}
 	for _, e := range surplus {
 		if pinned[e.Name] || isNeeded(e) {
@@ -120,7 +129,7 @@ func (c *pruner) remove(ctx context.Context) (gone int, err error) {
 }
 
 // expireChanges deletes the segments outside the window, and returns which snapshots the others need.
-func (c *pruner) expireChanges(ctx context.Context) (isNeeded func(Entry) bool, _ error) {
+func (c *pruner) expireChanges(ctx context.Context, pinned map[string]bool) (isNeeded func(Entry) bool, _ error) {
 	all := func(Entry) bool { return true }
 	if targeted, err := c.subject.isTargeted(ctx); err != nil || targeted {
 		return all, err
@@ -130,13 +139,19 @@ func (c *pruner) expireChanges(ctx context.Context) (isNeeded func(Entry) bool, 
 	}
 	ctx, cancel := context.WithTimeout(ctx, expireTimeout)
 	defer cancel()
+	checkRestores := func(ctx context.Context) error { return c.checkRestores(ctx, pinned) }
+	archive := c.archive()
+	archive.Store = &checkedStore{Store: c.store, check: checkRestores}
 	err := c.untilNewWork(ctx, func(ctx context.Context) (err error) {
-		c.expired, err = c.archive().Expire(ctx, c.continuous.retention)
+		c.expired, err = archive.Expire(ctx, c.continuous.retention)
 		return err
 	})
+	if err == nil && c.expired > 0 {
+		err = checkRestores(ctx)
+	}
 	needsMoreTime := errors.Is(ctx.Err(), context.DeadlineExceeded) && c.expired > 0
 	switch {
-	case needsMoreTime || errors.Is(err, errNewWork):
+	case needsMoreTime:
 		c.AgainWithin(soonest)
 		return all, nil
 	case err != nil:
@@ -147,11 +162,41 @@ func (c *pruner) expireChanges(ctx context.Context) (isNeeded func(Entry) bool, 
 	}, nil
 }
 
+// checkRestores fails with errNewWork or cycle.ErrOver if a restore has begun since the pruning did.
+func (c *pruner) checkRestores(ctx context.Context, pinnedBefore map[string]bool) error {
+	pinned, pinnedErr := c.subject.pinned(ctx)
+	isTargeted, targetedErr := c.subject.isTargeted(ctx)
+	if err := cmp.Or(pinnedErr, targetedErr, c.subject.available(ctx)); err != nil {
+		return err
+	}
+	if isTargeted || c.markerDoubt != nil || !maps.Equal(pinned, pinnedBefore) {
+		return errNewWork
+	}
+	return nil
+}
+
+// deletionsPerCheck take a few seconds in a distant store.
+const deletionsPerCheck = 200
+
+// checkedStore repeats a check during a long series of deletions.
+type checkedStore struct {
+	store.Store
+	check     func(context.Context) error
+	deletions int
+}
+
+func (s *checkedStore) Delete(ctx context.Context, name string) error {
+	s.deletions++
+	if s.deletions%deletionsPerCheck == 0 {
+		if err := s.check(ctx); err != nil {
+			return err
+		}
+	}
+	return s.Store.Delete(ctx, name)
+}
+
 // expireAccessNotes deletes the notes that only deleted snapshots needed. The next pruning makes up for a failure.
 func (c *pruner) expireAccessNotes(ctx context.Context) {
-	if c.recording == nil {
-		return
-	}
 	var remaining []snapshot.Meta
 	for _, e := range slices.Concat(c.seen.Whole, c.seen.NotTaken) {
 		remaining = append(remaining, e.Meta)

@@ -126,7 +126,7 @@ func (r *Reconciler) reconcile(ctx context.Context, request reconcile.Request, b
 func runSteps(ctx context.Context, c *backupCycle) error {
 	continuous := &recordingCycle{backupCycle: c}
 	safety := &safetyCycle{backupCycle: c}
-	summary := &summary{backupCycle: c}
+	summary := &summary{backupCycle: c, continuous: continuous}
 	taker := &taker{backupCycle: c, continuous: continuous, safety: safety}
 	merger := &merger{backupCycle: c, continuous: continuous, summary: summary}
 	pruner := &pruner{backupCycle: c, continuous: continuous}

@@ -23,6 +23,8 @@ type recordingCycle struct {
 	*backupCycle
 	// observed is set once the cluster, the store and the keys are known, and recorded once the step record has run.
 	observed, recorded bool
+	// unclosed is the last error of closeChain.
+	unclosed error
 
 	// The fields below are from this reconcile's last listing. They are zero if unlisted is set.
 	unlisted  error
@@ -125,6 +127,9 @@ func (c *recordingCycle) startRecorder(ctx context.Context, w watched) trouble {
 	if x == nil {
 		return trouble{reason: v1alpha1.ReasonStoreUnusable, text: "Cannot list the recorded changes: " + conditions.Sentence(c.unlisted) + " " + retrying}
 	}
+	if c.unclosed != nil {
+		return trouble{reason: v1alpha1.ReasonStoreUnusable, text: "Cannot store the end of the previous recording: " + conditions.Sentence(c.unclosed) + " " + retrying}
+	}
 	config.NotBefore = x.End()
 	// A chain that ended in a dispute may have come from a member with wrong data.
 	was := c.Condition(v1alpha1.ConditionRecording)
@@ -181,11 +186,13 @@ func (c *recordingCycle) surveyChanges(ctx context.Context) {
 // list reads the names of the segments, and keeps only what follows from them. It returns nil after a failure.
 func (c *recordingCycle) list(ctx context.Context, seen recorder.State, complete bool) *changes.Index {
 	a, r, now := c.archive(), c.recording, c.Clock.Now()
-	var l changes.Listing
-	err := c.closeChain(ctx)
-	if err == nil {
-		l, err = a.ListSegments(ctx)
+	// A full bucket refuses the closing segment, and must still be listed and pruned.
+	c.unclosed = c.closeChain(ctx)
+	if c.unclosed != nil {
+		a.Recorded = changes.RecordedOf(c.backup.BackupStatus().Continuous)
+		c.AgainWithin(unwell)
 	}
+	l, err := a.ListSegments(ctx)
 	c.unlisted, c.retention, c.check = err, changes.Retention{}, nil
 	if err != nil {
 		c.AgainWithin(unwell)
@@ -213,7 +220,10 @@ func (c *recordingCycle) list(ctx context.Context, seen recorder.State, complete
 		c.check = &check
 	}
 	c.earlierEtcds = c.seen.earlierEtcds(c.backup, x.EarlierEtcds())
-	r.locked(func() { r.survey = s })
+	r.locked(func() {
+		r.survey = s
+		r.noteSavedLeases(l.Snapshots, seen.Source)
+	})
 	c.warnOfProblems(x.Problems())
 	return x
 }
@@ -234,7 +244,7 @@ func (c *recordingCycle) closeChain(ctx context.Context) error {
 	defer cancel()
 	if w, _ := c.subject.watched(); w.mayWrite != nil {
 		switch err := w.mayWrite(ctx, c.store); {
-		case errors.Is(err, errRestoring): // The restore's safety snapshot ends the chain.
+		case errors.Is(err, errRestoring): // Nothing is written beside a restore's marker.
 			return nil
 		case err != nil:
 			return err
@@ -289,7 +299,7 @@ func (c *recordingCycle) holdRecording(ctx context.Context) error {
 		return nil
 	}
 	isListed := c.list(ctx, recorder.State{}, false) != nil
-	r.locked(func() { r.isFinal = isListed })
+	r.locked(func() { r.isFinal = isListed && c.unclosed == nil })
 	return nil
 }
 

@@ -225,7 +225,6 @@ func TestNeedsSnapshot(t *testing.T) {
 		"users or roles have changed":                          func(s *recordingState) { s.Access.Revision++ },
 		"authentication was enabled or disabled":               func(s *recordingState) { s.Access.Enabled = true },
 		"the lifetimes of some leases were not recorded":       func(s *recordingState) { s.LeasesMissed = 7 },
-		"/the snapshot has the missed leases":                  func(s *recordingState) { s.LeasesMissed, s.survey.base.Revision = 7, 7 },
 		"many segments follow the last snapshot":               func(s *recordingState) { s.survey.replaySegments = 20_001 },
 		"the changes are large for the quota":                  func(s *recordingState) { s.survey.replay, s.Bytes = 100, 60 },
 		"/not all changes were uploaded":                       func(s *recordingState) { s.survey.base, s.survey.complete = nil, false },

@@ -104,6 +104,7 @@ func (r *recording) stop(final bool) {
 	r.locked(func() {
 		r.update(running.State())
 		r.recorder, r.second, r.stopReports = nil, nil, nil
+		r.leasesSaved = 0
 		r.State, r.survey = recorder.State{}, r.survey.withoutRecorder()
 	})
 }

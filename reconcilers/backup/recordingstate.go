@@ -42,6 +42,8 @@ type recordingState struct {
 	isClosed bool
 	// isFinal is set once the store was listed after the recording was held.
 	isFinal bool
+	// leasesSaved is the highest revision of the snapshots that were taken for the recorder's cluster.
+	leasesSaved int64
 	// suspect is the newest snapshot at the time of a failed verification.
 	suspect string
 	// mismatch is the last second in which a snapshot may have been requested from a member with wrong data, or zero.
@@ -51,6 +53,8 @@ type recordingState struct {
 	// backup is the backup's name, and baseAt the earliest time of another snapshot for the recording.
 	backup types.NamespacedName
 	baseAt time.Time
+	// snapshotFailed is set while the last attempt to take one has failed.
+	snapshotFailed bool
 }
 
 // survey is what a listing of the store showed. It is small, unlike the listing. It is replaced and never changed.
@@ -102,6 +106,17 @@ func mayBeWrong(m snapshot.Meta, mismatch time.Time) bool {
 	return !mismatch.IsZero() && !m.Time.After(mismatch)
 }
 
+// noteSavedLeases counts only the recording's own snapshots, because the retention can delete any other one while
+// the window needs its leases. The revision outlasts them, so that their expiry causes no new snapshot.
+func (r *recordingState) noteSavedLeases(snapshots []snapshot.Meta, source changes.Source) {
+	for _, m := range snapshots {
+		isOfSource := m.EtcdUID == source.EtcdUID && m.EtcdClusterID == source.EtcdClusterID
+		if isOfSource && m.Kind() == snapshot.KindRecordingBase {
+			r.leasesSaved = max(r.leasesSaved, m.Revision)
+		}
+	}
+}
+
 // noteMismatch never goes back in time.
 func (r *recordingState) noteMismatch(at time.Time) {
 	if at.After(r.mismatch) {
@@ -125,7 +140,8 @@ func (r recordingState) diagnose(now time.Time) trouble {
 	isAhead := lag < -lateAfter
 	mayHaveStopped := isLate || isAhead
 	need := r.needsSnapshot()
-	accessIsOutdated := (need == authenticationChanged || need == usersChanged) && r.baseAt.Sub(now) > lateAfter
+	baseIsDelayed := r.snapshotFailed || r.baseAt.Sub(now) > lateAfter
+	accessIsOutdated := (need == authenticationChanged || need == usersChanged) && baseIsDelayed
 	switch {
 	case r.isHeld():
 		return r.held
@@ -149,6 +165,9 @@ func (r recordingState) diagnose(now time.Time) trouble {
 }
 
 func (r recordingState) awaitingSnapshot(text string, now time.Time) trouble {
+	if r.snapshotFailed {
+		return trouble{reason: v1alpha1.ReasonAwaitingSnapshot, text: text + " The last attempt failed; the condition Ready says why. " + retrying}
+	}
 	if r.baseAt.After(now) {
 		text += " That waits until " + conditions.Time(r.baseAt) + ", because the recording has needed one recently."
 	}

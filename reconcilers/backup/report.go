@@ -137,6 +137,10 @@ func (p *reporter) requestReconcile() {
 		return
 	}
 	wait := wakePause
+	if p.outline.need.isUrgent() { // nextBase limits these snapshots.
+		p.recordings.wake(kindOf(p.backup), client.ObjectKeyFromObject(p.backup), 0)
+		return
+	}
 	if state.survey != nil {
 		wait = min(wakePause+time.Duration(state.survey.segments)*listingCost, maxWakePause)
 	}

@@ -14,10 +14,8 @@ import (
 // maxBases bounds the snapshots that a recording keeps, so that the status can list the scheduled ones.
 const maxBases = 200
 
-// surplus are the whole snapshots beyond so many: the oldest, but never the newest that
-// is proved, nor the newest that was shown to be of now when it was taken, nor a way back
-// within a week, nor one of a clock that was ahead, which counts for nothing until its time
-// has come.
+// surplus returns the snapshots beyond the retention. It never returns the newest verified one, the newest one
+// that was taken with a quorum, one that can undo a recent restore, or one whose time is in the future.
 func (c Catalog) surplus(retention int, now time.Time) (out []Entry) {
 	proved := slices.IndexFunc(c.Whole, func(e Entry) bool { return e.Verified != nil && !e.ahead(now) })
 	fresh := slices.IndexFunc(c.Whole, func(e Entry) bool { return e.Fresh() && !e.ahead(now) })
@@ -49,9 +47,8 @@ func (c Catalog) expired(now time.Time) (out []Entry) {
 	return out
 }
 
-// leadsBack tells whether a snapshot was taken within a week before a restore, or is the last
-// before the revision fell: then somebody has set etcd back by other means, or an older
-// version took the next one of a member that was cut off.
+// leadsBack reports whether a snapshot can undo a restore of the last week. That is a safety snapshot, or the last
+// one before the revision fell, which happens if somebody restores etcd without Quorate.
 func (c Catalog) leadsBack(i int, now time.Time) bool {
 	e := c.Whole[i]
 	if e.UndoOf != "" {

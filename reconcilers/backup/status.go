@@ -21,12 +21,16 @@ import (
 var errBundle = talos.ErrBundle
 
 // summary is the part of a reconcile that sets the conditions.
-type summary struct{ *backupCycle }
+type summary struct {
+	*backupCycle
+	continuous *recordingCycle
+}
 
 // status says what is in the store, and what stands in the way.
 func (c *summary) status(ctx context.Context) error {
 	s := c.backup.BackupStatus()
-	if c.seen == nil && c.mayListOtherStore() {
+	isRead := c.seen != nil && c.continuous.unlisted == nil
+	if !isRead && c.mayListOtherStore() {
 		c.setUnread(c.backup.GetUID(), true)
 	}
 	s.ObservedGeneration = c.backup.GetGeneration()
@@ -57,7 +61,7 @@ func (c *summary) status(ctx context.Context) error {
 	}
 	c.Metrics.lost(c.backup, len(c.vanished))
 	c.vanished = nil // A reconcile may report more than once.
-	if c.seen != nil {
+	if isRead {
 		c.setUnread(c.backup.GetUID(), false)
 	}
 	return nil

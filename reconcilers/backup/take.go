@@ -76,6 +76,9 @@ func (c *taker) snapshot(ctx context.Context) error {
 	meta, err := c.takeSnapshot(progress.WithReports(ctx, progress.Interval, report))
 	stopReports()
 	c.tried(c.backup.GetUID(), c.Clock.Now(), err)
+	if r := c.recording; r != nil {
+		r.locked(func() { r.snapshotFailed = err != nil })
+	}
 	c.Metrics.took(c.backup, c.Clock.Since(began), err)
 	if err != nil {
 		c.AgainWithin(c.waits(c.backup.GetUID()).until().Sub(c.Clock.Now()))

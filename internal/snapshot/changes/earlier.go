@@ -12,28 +12,42 @@ import (
 type extent struct {
 	// oldest is the first segment's Until.
 	oldest time.Time
-	// last is the segment with the highest revision. Its chain has the revisions after chainAfter.
-	last       Segment
-	chainAfter int64
+	// chains has the newest ones, oldest first. reached is the last revision of all.
+	chains  []chainEnds
+	reached int64
 }
+
+// chainEnds describes a chain that has the revisions after after, up to last.
+type chainEnds struct {
+	after, last int64
+	until       time.Time
+}
+
+// maxChains is more than the gaps that can be expected after a cluster's last snapshot.
+const maxChains = 64
 
 func (l *Listing) addEarlier(s Segment) {
 	e, isKnown := l.earlier[s.source]
-	switch {
-	case !isKnown && len(l.earlier) == maxEarlier, s.Last < e.last.Last:
+	isFull := !isKnown && len(l.earlier) == maxEarlier
+	if isFull || s.Last < e.reached {
 		return
-	case !isKnown:
-		e.oldest, e.chainAfter = s.Until, s.After
-	case s.previous == noPrevious || s.After > e.last.Last:
-		e.chainAfter = s.After
 	}
-	e.last = s
+	if !isKnown {
+		e.oldest = s.Until
+	}
+	if !isKnown || s.BeginsChain() || s.After > e.reached {
+		e.chains = append(e.chains, chainEnds{after: s.After})
+		e.chains = e.chains[max(0, len(e.chains)-maxChains):]
+	}
+	newest := &e.chains[len(e.chains)-1]
+	newest.last, newest.until = s.Last, s.Until
+	e.reached = s.Last
 	l.earlier[s.source] = e
 }
 
 // isOfEarlierEtcd reports whether a backup's status remembers the predecessor of the owner, and not the owner.
 func (l *Listing) isOfEarlierEtcd(owner Owner, r Recorded) bool {
-	earlierReachedIt := slices.ContainsFunc(slices.Collect(maps.Values(l.earlier)), func(e extent) bool { return e.last.Last >= r.Revision })
+	earlierReachedIt := slices.ContainsFunc(slices.Collect(maps.Values(l.earlier)), func(e extent) bool { return e.reached >= r.Revision })
 	ownerExisted := slices.ContainsFunc(l.Segments, func(s Segment) bool { return !s.From.After(r.Until) }) ||
 		slices.ContainsFunc(l.Snapshots, func(m snapshot.Meta) bool { return m.EtcdUID == owner.EtcdUID && !m.Time.After(r.Until) })
 	return earlierReachedIt && !ownerExisted
@@ -44,6 +58,8 @@ type LastState struct {
 	Base     snapshot.Meta
 	Revision int64
 	Time     time.Time
+	// PrecedesGap is set if a later chain has no base, so that the target latest is refused.
+	PrecedesGap bool
 }
 
 // EarlierEtcds returns the last state of each other Etcd of the owner's name that has a snapshot, newest first.
@@ -62,10 +78,11 @@ func (x *Index) EarlierEtcds() (all []LastState) {
 	}
 	for _, base := range bases {
 		state := LastState{Base: *base.Meta, Revision: base.revision, Time: base.Time}
-		recorded := x.earlier[base.source]
-		leadsToEnd := isSound(base) && recorded.chainAfter <= base.revision
-		if leadsToEnd && recorded.last.Last >= base.revision {
-			state.Revision, state.Time = recorded.last.Last, latest(base.Time, recorded.last.Until)
+		for _, chain := range x.earlier[base.source].chains {
+			state.PrecedesGap = chain.after > base.revision
+			if isSound(base) && !state.PrecedesGap && chain.last >= base.revision {
+				state.Revision, state.Time = chain.last, latest(base.Time, chain.until)
+			}
 		}
 		all = append(all, state)
 	}

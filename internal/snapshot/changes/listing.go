@@ -5,12 +5,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/base/progress"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/stored"
 	"github.com/quorate/quorate/internal/store"
@@ -19,6 +21,8 @@ import (
 const (
 	// listTimeout ends a listing that never does. It is enough for millions of segments.
 	listTimeout = 15 * time.Minute
+	// A listing of reportedFrom segments or more reports its progress, which postpones a restore's deadline.
+	reportedFrom = 5_000
 	// maxEarlier bounds the sources of earlier Etcds that a listing describes.
 	maxEarlier = 1_000
 	// maxInventory is the memory for about 5,000 snapshots, ten times the longest retention.
@@ -33,19 +37,24 @@ var (
 	maxSegments = 250_000
 )
 
-// One long listing of each kind of cluster is in memory at a time, so that no namespace can delay a control plane's.
-var etcdTurn, talosTurn = make(chan struct{}, 1), make(chan struct{}, 1)
+// Each of these lets one long listing be in memory. No namespace can delay a control plane's, and no backup an Etcd's restore.
+var talosTurn, etcdBackupTurn, etcdRestoreTurn = make(chan struct{}, 1), make(chan struct{}, 1), make(chan struct{}, 1)
 
 // turn is one caller's claim to the memory for a long listing.
-type turn struct{ held chan struct{} }
+type turn struct {
+	isForBackup bool
+	held        chan struct{}
+}
 
 func (t *turn) take(ctx context.Context, o Owner) error {
 	if t.held != nil {
 		return nil
 	}
-	wanted := etcdTurn
+	wanted := etcdRestoreTurn
 	if o.TalosClusterID != "" {
 		wanted = talosTurn
+	} else if t.isForBackup {
+		wanted = etcdBackupTurn
 	}
 	select {
 	case wanted <- struct{}{}:
@@ -101,12 +110,18 @@ var errEnough = errors.New("no more segments are needed")
 
 // eachSegment calls use for each object with the owner's prefix, oldest first. invalid is parseSegment's error.
 func (a Archive) eachSegment(ctx context.Context, use func(object store.Info, s Segment, invalid error) error) error {
-	prefix := a.Owner.Prefix()
+	prefix, listed := a.Owner.Prefix(), 0
+	meter := io.Discard
 	for object, err := range a.Store.List(ctx, prefix) {
 		if err != nil {
 			return err
 		}
-		object.Name = strings.Clone(object.Name) // It would keep the store's prefix in memory.
+		listed++
+		if listed == reportedFrom {
+			meter = progress.Start(ctx, "listing the recorded changes", 0)
+		}
+		_, _ = io.WriteString(meter, object.Name) // Neither writer fails.
+		object.Name = strings.Clone(object.Name)  // It would keep the store's prefix in memory.
 		s, invalid := parseSegment(object, prefix, a.Key)
 		switch err := use(object, s, invalid); {
 		case errors.Is(err, errEnough):
@@ -121,7 +136,7 @@ func (a Archive) eachSegment(ctx context.Context, use func(object store.Info, s 
 // ListSegments lists the owner's segments, and downloads none. A caller with a catalog adds the snapshots itself.
 // The result can be large, so the caller should not keep it.
 func (a Archive) ListSegments(ctx context.Context) (Listing, error) {
-	var t turn
+	t := turn{isForBackup: true}
 	defer t.release()
 	return a.listSegments(ctx, &t, nil)
 }
@@ -247,7 +262,7 @@ func raisesFloor(k snapshot.Kind) bool { return k != snapshot.KindImported }
 func (a Archive) RevisionFloor(ctx context.Context) (int64, error) {
 	var l Listing
 	damaged, snapshotsErr := a.listSnapshotsOf(ctx, &l, a.Owner.Owns)
-	floor, segmentsErr := a.HighestRecorded(ctx)
+	floor, segmentsErr := a.highestRecorded(ctx)
 	for _, m := range append(l.Snapshots, damaged...) {
 		if raisesFloor(m.Kind()) {
 			floor = max(floor, m.Revision)
@@ -256,8 +271,8 @@ func (a Archive) RevisionFloor(ctx context.Context) (int64, error) {
 	return floor, cmp.Or(snapshotsErr, segmentsErr)
 }
 
-// HighestRecorded returns the highest revision in the owner's segments, or 0.
-func (a Archive) HighestRecorded(ctx context.Context) (revision int64, _ error) {
+// highestRecorded returns the highest revision in the owner's segments, or 0.
+func (a Archive) highestRecorded(ctx context.Context) (revision int64, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, listTimeout)
 	defer cancel()
 	err := a.eachSegment(ctx, func(_ store.Info, s Segment, invalid error) error {

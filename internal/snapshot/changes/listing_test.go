@@ -104,3 +104,14 @@ func TestRevisionFloor(t *testing.T) {
 	w.remove(snapshot.SnapshotName(at(50)))
 	has(50)
 }
+
+func TestEarlierEtcdEndsAtAGapWithoutASnapshot(t *testing.T) {
+	w := newWorld(t)
+	usual(w)
+	w.begin(50)
+	w.record(60)
+	w.Owner.EtcdUID = "successor"
+	if got := w.index().EarlierEtcds(); len(got) != 1 || got[0].Revision != 40 || !got[0].PrecedesGap {
+		t.Errorf("got %+v", got)
+	}
+}

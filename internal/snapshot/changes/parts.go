@@ -75,6 +75,9 @@ func OwnerOf(m snapshot.Meta) Owner {
 	return Owner{Namespace: m.Namespace, Cluster: m.Cluster, TalosClusterID: m.TalosClusterID, EtcdUID: m.EtcdUID}
 }
 
+// BeginsChain reports whether a recorder started anew with this segment.
+func (s Segment) BeginsChain() bool { return s.previous == noPrevious }
+
 // Chain returns the segments that lead from a snapshot to a revision, oldest first. Each is the signed
 // predecessor of the next. It fails with ErrBroken.
 func Chain(base snapshot.Meta, revision int64, all []Segment) ([]Segment, error) {
