@@ -173,11 +173,10 @@ func (c Catalog) others() []Entry {
 }
 
 func (c Catalog) listOf(entries []Entry, notTaken bool) (out []v1alpha1.Snapshot) {
-	earlier := c.earlierUIDs()
 	for _, e := range entries[:min(len(entries), maxListed)] {
 		s := v1alpha1.Snapshot{Name: e.Name, Time: metav1.NewTime(e.Time), Size: e.Size, Revision: e.Revision, UndoOf: e.UndoOf, InParts: e.InParts, WithoutQuorum: e.WithoutQuorum(), DataDisputed: e.DataDisputed, Signed: e.Signature != "", MetadataSum: e.MetaSum}
 		s.OldestRevision, s.AuthenticationEnabled = e.OldestRevision, e.AuthEnabled
-		s.OfEarlierEtcd = earlier[e.EtcdUID]
+		s.OfEarlierEtcd = e.Kind().IsTaken() && c.current.EtcdUID != "" && e.EtcdUID != c.current.EtcdUID
 		switch kind := e.Kind(); {
 		case kind == snapshot.KindDerived:
 			s.DerivedFrom = e.Derived.From

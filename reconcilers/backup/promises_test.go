@@ -35,7 +35,7 @@ func TestStatusNamesAnEarlierEtcd(t *testing.T) {
 			if lost := slices.DeleteFunc(before, func(name string) bool { return slices.Contains(w.files(), name) }); len(lost) > 0 || w.warned("") {
 				t.Errorf("lost %v, or there was a warning", lost)
 			}
-			if s := status.Snapshots; len(s) != 2 || s[0].OfEarlierEtcd || s[1].OfEarlierEtcd == isAdopted {
+			if s := status.Snapshots; len(s) != 2 || s[0].OfEarlierEtcd || !s[1].OfEarlierEtcd {
 				t.Errorf("adopted: %t, snapshots: %+v", isAdopted, s)
 			}
 			command := "quorate restore etcd orders -n default --backup nightly --snapshot " + base + " --to-latest --plan"
@@ -140,6 +140,7 @@ func TestShortRecordingIsNotTakenForPartOfASafetySnapshot(t *testing.T) {
 
 type watchedDeletions struct {
 	store.Store
+	store.Sweeper
 	before func()
 }
 
@@ -153,7 +154,7 @@ func TestPruningNoticesARestoreThatBeginsMeanwhile(t *testing.T) {
 		oldest := w.listed()[0]
 		op := &v1alpha1.TalosOperation{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "rewind"}}
 		op.Spec.ClusterRef.Name, op.Spec.EtcdRestore = "quay", &v1alpha1.EtcdRestoreSpec{Snapshot: oldest}
-		w.disk = watchedDeletions{w.disk, sync.OnceFunc(func() { must(t, w.api.Create(t.Context(), op)) })}
+		w.disk = watchedDeletions{w.disk, w.disk.(store.Sweeper), sync.OnceFunc(func() { must(t, w.api.Create(t.Context(), op)) })}
 		w.hours(3)
 		if op.ResourceVersion == "" || !slices.Contains(w.files(), oldest) {
 			t.Errorf("no segment has expired, or %s is gone: %v", oldest, w.named("etcd-"))

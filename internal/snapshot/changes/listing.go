@@ -201,9 +201,22 @@ func (o Owner) isNamedIn(m snapshot.Meta) bool {
 
 var errResized = errors.New("the snapshot is missing, or its size does not match its metadata")
 
+// skippingUnreadable reports an object as missing if the store refuses to give it, as from an archive tier.
+// One such snapshot must not prevent the restore of another.
+type skippingUnreadable struct{ store.Store }
+
+func (s skippingUnreadable) Get(ctx context.Context, name string) (io.ReadCloser, store.Info, error) {
+	object, info, err := s.Store.Get(ctx, name)
+	if err != nil && ctx.Err() == nil && !errors.Is(err, store.ErrUnreachable) {
+		err = store.ErrNotFound
+	}
+	return object, info, err
+}
+
 // AllSnapshots returns the trusted snapshots of every owner, oldest first, for a caller that has to choose one.
 func (a Archive) AllSnapshots(ctx context.Context) ([]snapshot.Meta, error) {
 	var l Listing
+	a.Store = skippingUnreadable{a.Store}
 	_, err := a.listSnapshotsOf(ctx, &l, func(snapshot.Meta) bool { return true })
 	return l.Snapshots, err
 }
@@ -261,8 +274,9 @@ func raisesFloor(k snapshot.Kind) bool { return k != snapshot.KindImported }
 // earlier Etcds. A restored cluster must start above it. With an error, it returns what it has found.
 func (a Archive) RevisionFloor(ctx context.Context) (int64, error) {
 	var l Listing
+	a.Store = skippingUnreadable{a.Store}
 	damaged, snapshotsErr := a.listSnapshotsOf(ctx, &l, a.Owner.Owns)
-	floor, segmentsErr := a.highestRecorded(ctx)
+	floor, segmentsErr := a.HighestRecorded(ctx)
 	for _, m := range append(l.Snapshots, damaged...) {
 		if raisesFloor(m.Kind()) {
 			floor = max(floor, m.Revision)
@@ -271,8 +285,8 @@ func (a Archive) RevisionFloor(ctx context.Context) (int64, error) {
 	return floor, cmp.Or(snapshotsErr, segmentsErr)
 }
 
-// highestRecorded returns the highest revision in the owner's segments, or 0.
-func (a Archive) highestRecorded(ctx context.Context) (revision int64, _ error) {
+// HighestRecorded returns the highest revision in the owner's segments, or 0.
+func (a Archive) HighestRecorded(ctx context.Context) (revision int64, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, listTimeout)
 	defer cancel()
 	err := a.eachSegment(ctx, func(_ store.Info, s Segment, invalid error) error {

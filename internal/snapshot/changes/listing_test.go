@@ -3,6 +3,7 @@ package changes
 import (
 	"context"
 	"fmt"
+	"io"
 	"iter"
 	"strings"
 	"testing"
@@ -103,6 +104,20 @@ func TestRevisionFloor(t *testing.T) {
 	w.describe(50)
 	w.remove(snapshot.SnapshotName(at(50)))
 	has(50)
+	w.Store = withArchived{w.Store, snapshot.MetaName(snapshot.SnapshotName(at(10)))}
+	has(50)
+}
+
+type withArchived struct {
+	store.Store
+	name string
+}
+
+func (s withArchived) Get(ctx context.Context, name string) (io.ReadCloser, store.Info, error) {
+	if name == s.name {
+		return nil, store.Info{}, store.ErrDenied
+	}
+	return s.Store.Get(ctx, name)
 }
 
 func TestEarlierEtcdEndsAtAGapWithoutASnapshot(t *testing.T) {
