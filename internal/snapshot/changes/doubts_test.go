@@ -36,3 +36,12 @@ func TestMayOpen(t *testing.T) {
 		}
 	}
 }
+
+func TestLatestHasTheNewerUsersAfterTheClockWasSetBack(t *testing.T) {
+	w := newWorld(t)
+	w.describe(50, func(m *snapshot.Meta) { m.Revision, m.OldestRevision = 10, 10 })
+	w.describe(10, func(m *snapshot.Meta) { m.AuthEnabled = true })
+	if got := w.resolve(toLatest); got != "r10=10+0" {
+		t.Errorf("got %s", got)
+	}
+}

@@ -2,6 +2,7 @@ package changes
 
 import (
 	"maps"
+	"slices"
 	"testing"
 	"time"
 
@@ -9,6 +10,7 @@ import (
 
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/stored"
+	"github.com/quorate/quorate/internal/store"
 )
 
 // putLeased records the next revision, with a lease whose ID is that revision. A ttl of 0 is not recorded.
@@ -96,5 +98,28 @@ func TestBuildUsesEveryLifetimeInTheStore(t *testing.T) {
 				t.Errorf("got %v and %+v, want %d seconds and %d unknown", got, m.Derived, c.ttl, c.unknown)
 			}
 		})
+	}
+}
+
+func TestSearchForLifetimesIsBounded(t *testing.T) {
+	for size, want := range map[int64]int{500: 1000, 32 << 20: 32} {
+		nodes := slices.Repeat([]*node{{Segment: &Segment{Size: size}}}, 2000)
+		if got := len(nearest(nodes)); got != want {
+			t.Errorf("%d segments of %d bytes are read, want %d", got, size, want)
+		}
+	}
+}
+
+func TestOnlyLastingFailuresSkipLifetimes(t *testing.T) {
+	for err, want := range map[error]bool{
+		snapshot.ErrChecksum:                  true,
+		noRoomError{snapshot.ErrWorker}:       true,
+		noRoomError{snapshot.ErrScratchInUse}: false,
+		snapshot.ErrWorker:                    false,
+		store.ErrUnreachable:                  false,
+	} {
+		if got := isUnusable(err); got != want {
+			t.Errorf("%T %v: got %v", err, err, got)
+		}
 	}
 }

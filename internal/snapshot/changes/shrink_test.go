@@ -84,3 +84,19 @@ func TestMergeDropsOnlyALargeHistory(t *testing.T) {
 		}
 	}
 }
+
+func TestIsWorthShrinking(t *testing.T) {
+	for name, c := range map[string]struct {
+		size, live, base int64 // in MiB
+		want             bool
+	}{
+		"a replay on a nearly full database": {2200, 1700, 1750, true},
+		"a rewind to before a flood":         {2000, 10, 2000, true},
+		"a short replay":                     {1760, 1500, 1750, false},
+		"a replay that only adds keys":       {2200, 2190, 1750, false},
+	} {
+		if got := isWorthShrinking(c.size<<20, c.live<<20, c.base<<20); got != c.want {
+			t.Errorf("%s: got %v", name, got)
+		}
+	}
+}
