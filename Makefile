@@ -230,6 +230,10 @@ test-upkeep: ## Test etcd upgrades from 3.5 to 3.7, a downgrade, defragmentation
 test-outages: tools test-disk-sets ## Check that short outages need no recovery (100, plus 4 on real nodes), and the choice of survivor in 1,000 disk sets
 	cd test && QUORATE_NODES=require go test -count=1 -v -tags crash -p 1 -parallel 10 -timeout 60m -run ShortOutages ./suites/etcd ./suites/realnodes
 
+.PHONY: test-model
+test-model: tools ## Compare backups and restores with a model, in new random histories (QUORATE_MODEL_FOR=1h)
+	cd test && go test -count=1 -v -timeout 0 -run TestNewSeeds ./suites/model
+
 .PHONY: test-disk-sets
 test-disk-sets:
 	QUORATE_DISK_SETS=1000 $(GO_TEST) -count=1 -timeout 30m ./internal/member/seed

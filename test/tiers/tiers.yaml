@@ -30,6 +30,7 @@ packages:
     alone:
       TestDeletionLeavesTheSharedClusterItsQuorum: 6
       TestHighUserIDs: 4
+      TestLeasedKeysOutliveARestore: 11
       TestMigrationFromBitnami: 6
       TestObstacles: 7
       TestRecorderCatchesUpOnlyOnASmallBacklog: 6
@@ -147,6 +148,11 @@ packages:
       TestRestoreToATarget: 5
     sharded: {tests: [TestCrashMatrix, TestCrashMatrixOfSkew], shards: 6, minutes: 27}
 
+  - path: test/suites/model
+    default: long
+    ci: [TestFixedSeeds]
+    sharded: {tests: [TestNewSeeds], shards: 3, minutes: 18}
+
   - {path: test/suites/quickstart, default: ci, long: [TestQuickStartWithConfinedManager], minutes: 3}
 
   - path: test/suites/talosrecovery
@@ -205,6 +211,7 @@ targets:
   - {make: test-parity, minutes: 10}
   - {make: test-fuzz, minutes: 12} # most of it compiles with instrumentation
   - {make: test-disk-sets, minutes: 5}
+  - {make: test-race-backup, minutes: 20} # most of it compiles with instrumentation
   - {make: demo, minutes: 2}
   - {make: demo-talos, minutes: 2}
   - {make: demo-restore, minutes: 2}

@@ -1,0 +1,11 @@
+// Package model plays a user of backups and restores through random histories, and compares the
+// product with a model of what each moment's state was.
+//
+// The API server, the manager, etcd, the object store and the command line are real. The tests import
+// no package of the product, so they also run in a checkout of an earlier release.
+//
+//	timeline_test.go  the model of the data
+//	ledger_test.go    the model of what the backup has promised
+//	history_test.go   the table of actions, and the loop that draws them
+//	promises_test.go  the checks after each step
+package model

@@ -1,0 +1,197 @@
+package model
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/quorate/quorate/test/harness/cluster"
+	"github.com/quorate/quorate/test/harness/s3"
+)
+
+// action is one step of a history. take reports whether the step was possible.
+type action struct {
+	name   string
+	weight int
+	take   func(*history) bool
+}
+
+// clientActions also happen while the manager or the store is away.
+func clientActions() []action {
+	return []action{
+		{"write", 14, (*history).write},
+		{"delete", 7, (*history).deleteKeys},
+		{"compact", 5, (*history).compact},
+		{"idle", 5, (*history).idle},
+		{"one lease", 3, func(h *history) bool { return h.grantLeases(1) }},
+		{"many leases", 2, func(h *history) bool { return h.grantLeases(1000 + h.random.IntN(500)) }},
+		{"revoke", 2, (*history).revokeLease},
+		{"change a user", 3, (*history).changeUser},
+		{"switch authentication", 4, (*history).switchAuthentication},
+		{"change the leader", 2, (*history).changeLeader},
+	}
+}
+
+func allActions() []action {
+	return append(clientActions(), []action{
+		{"manager away", 3, (*history).withoutManager},
+		{"store away", 2, (*history).withoutStore},
+		{"snapshot", 6, (*history).takeSnapshot},
+		{"restore a time", 5, func(h *history) bool { return h.restore(h.listedTime) }},
+		{"restore a revision", 4, func(h *history) bool { return h.restore(h.listedRevision) }},
+		{"restore a snapshot", 2, func(h *history) bool { return h.restore(h.listedSnapshot) }},
+		{"restore the latest", 4, func(h *history) bool { return h.restore(h.latest) }},
+		{"restore the default", 2, func(h *history) bool { return h.restore(h.defaultSnapshot) }},
+		{"undo", 3, func(h *history) bool { return h.restore(func() *target { return h.undo }) }},
+		{"restore keys", 3, (*history).restoreKeys},
+		{"clone", 3, (*history).clone},
+		{"search the history", 5, (*history).searchHistory},
+		{"hibernate", 2, (*history).hibernate},
+		{"edit the declared users", 4, (*history).editDeclaredUsers},
+		{"recreate the Etcd", 2, (*history).recreateEtcd},
+		{"recreate the backup", 2, (*history).recreateBackup},
+		{"edit the backup", 3, (*history).editBackup},
+	}...)
+}
+
+// security is how an Etcd is protected.
+type security string
+
+const (
+	plain    security = "no TLS"
+	byHand   security = "TLS, and authentication by hand"
+	declared security = "TLS and spec.etcd.auth"
+)
+
+// tally counts what histories have done.
+type tally struct {
+	actions  map[string]int
+	restores int
+	// uncertain counts the restores and clones that had another access than their target, and warned of that.
+	uncertain int
+}
+
+// history is one user with one Etcd, in a namespace and a store of their own.
+type history struct {
+	t     *testing.T
+	tally *tally
+	// random is replaced at each step, so that a choice which depends on timing does not change the later steps.
+	random *rand.Rand
+	step   int
+	broken map[promise]bool
+
+	namespace, version string
+	security           security
+	replicas           int
+	// declaredVersion is part of the root password, and of the declared user's prefix.
+	declaredVersion int
+	settings        settings
+	store           *s3.Server
+	proxy           *s3.Proxy
+	client          *clientv3.Client
+
+	timeline timeline
+	ledger   ledger
+	// undo is the safety snapshot of the last restore that has one.
+	undo *target
+	// overtaken excuses a gap, because a compaction or a member's death may have come before the recording.
+	overtaken excuse
+	// disturbed excuses a failed snapshot and its leftovers, because the manager, the store or the cluster was away.
+	disturbed excuse
+	// outageEnded is when the manager or the store last came back.
+	outageEnded time.Time
+	// recordedSince is when the user last created the backup or turned the recording on.
+	recordedSince time.Time
+}
+
+// play runs the history of a seed. Consecutive seeds have different versions of etcd.
+func play(t *testing.T, seed uint64, total *tally, continues func(step int) bool) {
+	t.Run(fmt.Sprint(seed), func(t *testing.T) {
+		h := &history{
+			t: t, tally: total, random: rand.New(rand.NewPCG(seed, 0)), broken: map[promise]bool{},
+			version:  []string{"3.5.35", "3.6.16", "3.7.3"}[seed%3],
+			security: []security{plain, byHand, declared}[seed/3%3],
+			// On fake nodes, peers connect from an address that Quorate's certificates do not name.
+			replicas: []int{3, 1, 1}[seed/3%3],
+		}
+		defer func() {
+			if t.Failed() {
+				t.Logf("To repeat: QUORATE_MODEL_SEEDS=%d go test -v -timeout 0 -run TestFixedSeeds ./suites/model", seed)
+			}
+		}()
+		h.note("etcd %s, %d members, %s", h.version, h.replicas, h.security)
+		h.setUp()
+		for h.step = 1; continues(h.step); h.step++ {
+			h.random = rand.New(rand.NewPCG(seed, uint64(h.step)))
+			h.takeOneOf(allActions())
+			h.checkPromises()
+		}
+	})
+}
+
+func (h *history) takeOneOf(actions []action) {
+	var lots []action
+	for _, a := range actions {
+		lots = append(lots, slices.Repeat([]action{a}, a.weight)...)
+	}
+	if h.tally.actions == nil {
+		h.tally.actions = map[string]int{}
+	}
+	for {
+		if a := pick(h, lots...); a.take(h) {
+			h.tally.actions[a.name]++
+			return
+		}
+	}
+}
+
+func pick[T any](h *history, from ...T) T { return from[h.random.IntN(len(from))] }
+
+func (h *history) oneIn(n int) bool { return h.random.IntN(n) == 0 }
+
+// note adds a line to the history that a failure prints.
+func (h *history) note(format string, args ...any) {
+	_, _ = fmt.Fprintf(h.t.Output(), "%s %2d  %s\n", time.Now().UTC().Format("15:04:05.0"), h.step, fmt.Sprintf(format, args...))
+}
+
+// fail reports the first breach of a promise. The history continues, so that a frequent fault does not hide a rare one.
+func (h *history) fail(p promise, format string, args ...any) {
+	h.t.Helper()
+	if !h.broken[p] {
+		h.broken[p] = true
+		h.t.Errorf("BROKEN: %s: %s\n%s", p, strings.TrimSpace(fmt.Sprintf(format, args...)), h.saveEvidence())
+	}
+}
+
+// must ends the history, because the model no longer knows the state.
+func (h *history) must(err error) {
+	h.t.Helper()
+	if err != nil {
+		h.t.Fatalf("STUCK: %v\n%s", err, h.saveEvidence())
+	}
+}
+
+// patience bounds one command or one wait. A backup pauses for a minute or two after its store has failed.
+const patience = 4 * time.Minute
+
+// eventually returns the last error of a check that has not passed within a limit.
+func (h *history) eventually(limit time.Duration, what string, check func(context.Context) error) error {
+	ctx, cancel := context.WithTimeout(h.t.Context(), limit)
+	defer cancel()
+	return cluster.UntilStable(ctx, what, func(context.Context) error {
+		attempt, cancel := context.WithTimeout(h.t.Context(), 20*time.Second)
+		defer cancel()
+		return check(attempt)
+	})
+}
+
+func (h *history) await(what string, check func(context.Context) error) {
+	h.t.Helper()
+	h.must(h.eventually(patience, what, check))
+}

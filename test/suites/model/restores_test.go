@@ -1,0 +1,278 @@
+package model
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+)
+
+const confirmed = "--override --yes --follow --confirm " + etcdName
+
+func (h *history) restore(choose func() *target) bool {
+	h.awaitReady()
+	h.list()
+	t := choose()
+	if t == nil {
+		return false
+	}
+	flags, hasUndo := t.flags("--to-", "--snapshot="), !h.oneIn(4)
+	if !hasUndo {
+		flags += " --without-undo"
+	}
+	h.note("restore etcd %s", flags)
+	old, began := h.timeline.current(), time.Now()
+	isRecorded := h.checkRecorded(h.list()) == nil
+	out, err := h.runRestore(flags)
+	if err != nil && out.says("would disable authentication") && old.wasEverClosed() {
+		h.note("paused, because the plan did not know of the authentication; plan again")
+		out, err = h.runRestore(flags)
+	}
+	if err != nil {
+		h.checkRefusal(t, isRecorded, out, err)
+		return true
+	}
+	h.tally.restores++
+	h.reconnect()
+	restored := h.readEpoch(h.client, old.etcd, began)
+	h.note("the cluster has %d keys at revision %d, and the access %+v", len(restored.initial), restored.first, restored.access())
+	isOwnState := slices.ContainsFunc(t.moments, func(m moment) bool { return m.epoch == old && maps.Equal(m.keys(), restored.initial) })
+	if t.isImplicit() && isOwnState && h.isEmptySuccessor() {
+		h.fail(noEmptySuccessor, "the restore has completed with %d keys of the new Etcd", len(restored.initial))
+	}
+	if old.access().closed && !restored.access().closed && !out.says("Authentication may be disabled") {
+		h.fail(staysClosed, "authentication is off, and the plan has not said so")
+	}
+	h.must(require(restored.first > old.revision(), "the revision went from %d to %d", old.revision(), restored.first))
+	for _, s := range h.ledger.snapshots {
+		h.must(require(restored.first > s.Revision || !s.isRetained(), "snapshot %s already has revision %d", s.Name, s.Revision))
+	}
+	h.timeline = append(h.timeline, restored)
+	h.checkRestored(t, restored, out)
+	h.checkDeclaredUsers(h.client)
+	if hasUndo {
+		h.undo = &target{snapshot: h.awaitSafetySnapshot(), moments: []moment{{old, old.revision(), period{began, began}}}}
+	}
+	return true
+}
+
+// runRestore sometimes restarts the manager while the command runs.
+func (h *history) runRestore(flags string) (out output, err error) {
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		out, err = h.quorate("restore etcd %s %s %s", etcdName, flags, confirmed)
+	}()
+	if h.oneIn(6) {
+		select {
+		case <-done:
+		case <-time.After(time.Duration(h.random.IntN(10_000)) * time.Millisecond):
+		}
+		h.stopManager()
+		h.startManager()
+	}
+	<-done
+	return out, err
+}
+
+// checkRefusal accepts the refusals that the manual describes. Nothing that was listed may be refused.
+func (h *history) checkRefusal(t *target, isRecorded bool, out output, err error) {
+	isNewEtcd := slices.ContainsFunc(t.moments, func(m moment) bool { return m.etcd > 0 && m.first == 1 })
+	switch {
+	case t.isImplicit() && isNewEtcd && out.says("the data of its predecessor"):
+		h.note("refused, because the Etcd lacks its predecessor's data")
+	case t.latest && !isRecorded && (isNewEtcd || out.says("is safety snapshot") || out.says("no unbroken recording")):
+		h.note("refused, because the newest state has no snapshot yet")
+	default:
+		h.fail(listedIsRestored, "%v", err)
+	}
+}
+
+// isEmptySuccessor reports whether the Etcd was never restored since it replaced one whose keys are in the backup.
+func (h *history) isEmptySuccessor() bool {
+	e := h.timeline.current()
+	hasEarlierKeys := func(m moment) bool { return m.etcd < e.etcd && len(m.keys()) > 0 }
+	return e.first == 1 && len(e.changes) < 1000 &&
+		(slices.ContainsFunc(h.ledger.snapshots, func(s snapshot) bool { return s.isRetained() && hasEarlierKeys(s.moment()) }) ||
+			slices.ContainsFunc(h.ledger.promised(0), func(s span) bool { return hasEarlierKeys(s.epoch.at(s.ToRevision)) }))
+}
+
+func (h *history) awaitSafetySnapshot() (name string) {
+	operation := h.lastOperation().Metadata.Name
+	h.await("the safety snapshot of "+operation, func(context.Context) error {
+		for _, s := range h.list().Snapshots {
+			if strings.HasSuffix(s.UndoOf, operation) {
+				name = s.Name
+				break
+			}
+		}
+		return require(name != "", "it is not listed")
+	})
+	return name
+}
+
+// matching returns the moments of a target that have the given keys, and reports if there are none.
+func (h *history) matching(t *target, got keys, want func(moment) keys) []moment {
+	found := slices.DeleteFunc(slices.Clone(t.moments), func(m moment) bool { return !maps.Equal(got, want(m)) })
+	if last := t.moments[len(t.moments)-1]; len(found) == 0 {
+		h.fail(exactKeys, "%s, compared with revision %d: %s", t.flags("", ""), last.revision, difference(got, want(last)))
+	}
+	return found
+}
+
+// checkRestored compares a new cluster with its target. told is all that the user was told about the restore.
+func (h *history) checkRestored(t *target, got *epoch, told output) {
+	moments := h.matching(t, got.initial, moment.keys)
+	if len(moments) == 0 {
+		return
+	}
+	var possible []access
+	for _, m := range moments {
+		possible = append(possible, m.possibleAccess()...)
+	}
+	switch {
+	case slices.ContainsFunc(possible, got.access().equal):
+	case told.says("users or authentication may differ") && slices.ContainsFunc(moments, func(m moment) bool { return h.mayHaveEarlierAccess(m, got.access()) }):
+		h.note("the access is that of another moment, with a warning")
+		h.tally.uncertain++
+	default:
+		h.fail(exactAccess, "got %+v, want one of %+v", got.access(), possible)
+	}
+	if !slices.ContainsFunc(moments, func(m moment) bool { return h.compareLifetimes(m.epoch, got, told) == nil }) {
+		h.fail(exactLifetimes, "%v", h.compareLifetimes(moments[0].epoch, got, told))
+	}
+}
+
+// mayHaveEarlierAccess reports whether the cluster has had an access since its last snapshot before a moment. No watch shows users.
+func (h *history) mayHaveEarlierAccess(m moment, got access) bool {
+	since := m.began
+	if i := slices.IndexFunc(h.ledger.snapshots, func(s snapshot) bool { return s.epoch == m.epoch && s.moment().to.Before(m.from) }); i >= 0 {
+		since = h.ledger.snapshots[i].Time
+	}
+	m.from = since
+	return slices.ContainsFunc(m.possibleAccess(), got.equal)
+}
+
+// leaseReading is how long a working recording may take to store the lifetimes of new leases.
+const leaseReading = 25 * time.Second
+
+// compareLifetimes accepts another lifetime only if the store may lack the right one, it is the longest, and the user is told.
+func (h *history) compareLifetimes(want, got *epoch, told output) error {
+	var saved []int64
+	for _, s := range h.ledger.snapshots {
+		if s.epoch == want && s.isRetained() {
+			saved = append(saved, leasesOf(s.moment().keys())...)
+		}
+	}
+	for _, s := range h.ledger.promised(0) {
+		if before := s.To.Add(-leaseReading); s.epoch == want && s.hasTime(before) {
+			earlier, later := leasesOf(want.during(period{before, before})[0].keys()), leasesOf(want.at(s.ToRevision).keys())
+			saved = append(saved, slices.DeleteFunc(earlier, func(id int64) bool { return !slices.Contains(later, id) })...)
+		}
+	}
+	longest := slices.Max(slices.AppendSeq([]int64{3600}, maps.Values(got.lifetimes)))
+	for id, lifetime := range got.lifetimes {
+		if lifetime == want.lifetimes[id] {
+			continue
+		}
+		if lifetime < longest || !told.says("lifetime was not recorded") || slices.Contains(saved, id) {
+			return fmt.Errorf("lease %x has %d s, want %d s (known to be in the store: %t)", id, lifetime, want.lifetimes[id], slices.Contains(saved, id))
+		}
+	}
+	return nil
+}
+
+func (h *history) restoreKeys() bool {
+	h.awaitReady()
+	h.list()
+	t := h.anyListed()
+	if t == nil {
+		return false
+	}
+	prefix, overwrite := pick(h, append(prefixes, "/")...), h.oneIn(2)
+	flags := fmt.Sprintf("--prefix %s --overwrite=%t %s", prefix, overwrite, t.flags("--", "--snapshot="))
+	h.note("restore keys %s", flags)
+	e, began := h.timeline.current(), time.Now()
+	if _, err := h.quorate("restore keys %s --backup %s %s %s", etcdName, backupName, flags, confirmed); err != nil {
+		h.fail(listedIsRestored, "%v", err)
+		return true
+	}
+	got, response := h.readKeys(h.client)
+	h.matching(t, got, func(m moment) keys { return withRestoredKeys(e.keys(), m.keys(), prefix, overwrite) })
+	// How the operation divides the keys into transactions is its own choice.
+	for e.revision() < response.Header.Revision {
+		written := keys{}
+		for _, kv := range response.Kvs {
+			if kv.ModRevision == e.revision()+1 {
+				written[string(kv.Key)] = got[string(kv.Key)]
+			}
+		}
+		e.changes = append(e.changes, change{period{began, time.Now()}, written})
+	}
+	return true
+}
+
+// withRestoredKeys leaves keys with a lease alone, on either side.
+func withRestoredKeys(live, source keys, prefix string, overwrite bool) keys {
+	for key, earlier := range source {
+		current, exists := live[key]
+		if strings.HasPrefix(key, prefix) && earlier.lease == 0 && (!exists || overwrite && current.lease == 0) {
+			live[key] = earlier
+		}
+	}
+	return live
+}
+
+// storeLag is how far a route that has only the store may be behind the list.
+const storeLag = 5 * time.Minute
+
+func (h *history) clone() bool {
+	t := h.anyListed()
+	if t != nil && t.snapshot == "" && h.timeline.current().etcd > 0 {
+		t = h.withBase(t) // The store does not say which of the Etcds is meant.
+	}
+	if t == nil {
+		return false
+	}
+	limit := 2 * time.Minute
+	switch {
+	case time.Since(t.time) > storeLag:
+	case h.settings.window > 2*storeLag && h.step > fixedLength && h.oneIn(3):
+		limit += storeLag
+	default:
+		h.write() // The next upload ends the lag, so that the history need not wait for it.
+	}
+	name := fmt.Sprint("copy-", h.step)
+	h.note("create Etcd %s from %s", name, t.fields())
+	h.applyEtcd(name, 1, fmt.Sprintf(", restoreFrom: {%s, %s}", h.storeFields(), t.fields()))
+	var isRefused bool
+	err := h.eventually(limit, "the clone", func(context.Context) error {
+		err := h.checkReady(name)
+		isRefused = strings.Contains(fmt.Sprint(err), "would disable authentication") && t.moments[0].wasEverClosed()
+		return require(err == nil || isRefused, "%w", err)
+	})
+	switch {
+	case err != nil:
+		h.fail(listedIsCloned, "%v", err)
+	case isRefused:
+		h.note("refused, because the source may have had authentication at the target")
+	default:
+		h.checkClone(name, t)
+	}
+	h.deleteEtcd(name)
+	return true
+}
+
+func (h *history) checkClone(name string, t *target) {
+	c := h.connect(name, name)
+	defer func() { _ = c.Close() }()
+	got := h.readEpoch(c, 0, time.Now())
+	var told output
+	for _, event := range h.events(name) {
+		told.stdout += event.Message + "\n"
+	}
+	h.checkRestored(t, got, told)
+	h.checkDeclaredUsers(c)
+}

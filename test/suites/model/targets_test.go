@@ -1,0 +1,147 @@
+package model
+
+import (
+	"fmt"
+	"slices"
+	"time"
+)
+
+// margin keeps the targets away from the end of the window, which moves while a command runs.
+const margin = time.Minute
+
+// target is what a user asks for, with the states that would be a right answer. A nil target means that nothing of its kind is listed.
+type target struct {
+	time     time.Time
+	revision int64
+	latest   bool
+	// snapshot is the target itself, or the base of a time or a revision.
+	snapshot string
+
+	moments []moment
+}
+
+// isImplicit reports whether the user leaves the choice to Quorate.
+func (t *target) isImplicit() bool { return t.time.IsZero() && t.revision == 0 && t.snapshot == "" }
+
+// flags returns the target for a command. Commands differ in the prefix of the flags, and in how they take a snapshot.
+func (t *target) flags(prefix, snapshotFlag string) (flags string) {
+	switch {
+	case t.latest:
+		flags = prefix + "latest"
+	case t.revision != 0:
+		flags = fmt.Sprintf("%srevision %d", prefix, t.revision)
+	case !t.time.IsZero():
+		flags = prefix + "time " + t.time.UTC().Format(time.RFC3339)
+	}
+	if t.snapshot != "" {
+		flags += " " + snapshotFlag + t.snapshot
+	}
+	return flags
+}
+
+// fields returns a time, a revision or a snapshot for restoreFrom.
+func (t *target) fields() string {
+	base := ""
+	if t.snapshot != "" {
+		base = ", baseSnapshot: " + t.snapshot
+	}
+	switch {
+	case t.revision != 0:
+		return fmt.Sprintf("target: {revision: %d%s}", t.revision, base)
+	case !t.time.IsZero():
+		return fmt.Sprintf("target: {time: %q%s}", t.time.UTC().Format(time.RFC3339), base)
+	}
+	return "snapshot: " + t.snapshot
+}
+
+// between favours the ends of a range, where most faults are.
+func (h *history) between(first, last int64) int64 {
+	return pick(h, first, last, first+h.random.Int64N(last-first+1))
+}
+
+func (h *history) anyListed() *target {
+	return pick(h, h.listedTime, h.listedTime, h.listedRevision, h.listedSnapshot)()
+}
+
+func (h *history) listedTime() *target {
+	spans := h.ledger.promised(margin)
+	if len(spans) == 0 {
+		return nil
+	}
+	s := pick(h, append(spans, spans[len(spans)-1])...)
+	at := time.Unix(h.between(s.From.Unix(), s.To.Unix()), 0)
+	return h.withBaseIfEarlier(&target{time: at, moments: s.epoch.during(period{at.Add(-arrival), at})})
+}
+
+func (h *history) listedRevision() *target {
+	spans := h.ledger.promised(margin)
+	if len(spans) == 0 {
+		return nil
+	}
+	s := pick(h, append(spans, spans[len(spans)-1])...)
+	revision := h.between(s.FromRevision, s.ToRevision)
+	return h.withBaseIfEarlier(&target{revision: revision, moments: []moment{s.epoch.at(revision)}})
+}
+
+// withBaseIfEarlier names a base for the data of an earlier Etcd, as the manual asks.
+func (h *history) withBaseIfEarlier(t *target) *target {
+	if t.moments[0].etcd == h.timeline.current().etcd {
+		return t
+	}
+	return h.withBase(t)
+}
+
+// withBase names the newest snapshot before a time or a revision. It returns nil if their order is not certain.
+func (h *history) withBase(t *target) *target {
+	first, last := t.moments[0], t.moments[len(t.moments)-1]
+	listed := h.list().Snapshots
+	i := slices.IndexFunc(listed, func(s snapshot) bool {
+		return s.epoch == last.epoch && s.Revision <= last.revision && !s.Time.After(last.to)
+	})
+	if i < 0 || listed[i].Revision > first.revision || h.mayBeDisplacedSoon(listed[i]) {
+		return nil
+	}
+	t.snapshot = listed[i].Name
+	return t
+}
+
+func (h *history) mayBeDisplacedSoon(s snapshot) bool {
+	isRetained := slices.ContainsFunc(h.ledger.snapshots, func(known snapshot) bool { return known.Name == s.Name && known.isRetained() })
+	return s.isOrdinary() && s.epoch.etcd == h.timeline.current().etcd && (h.settings.schedule == everyMinute || !isRetained)
+}
+
+func (h *history) listedSnapshot() *target {
+	retained := slices.DeleteFunc(slices.Clone(h.ledger.snapshots), func(s snapshot) bool {
+		return !s.isRetained() || h.mayBeDisplacedSoon(s)
+	})
+	if len(retained) == 0 {
+		return nil
+	}
+	s := pick(h, retained...)
+	return &target{snapshot: s.Name, moments: []moment{s.moment()}}
+}
+
+// latest may be any state from the newest listed one on, because the store can be ahead of the list.
+func (h *history) latest() *target {
+	if h.oneIn(2) {
+		h.awaitRecording()
+	}
+	newest := h.ledger.snapshots[0].moment()
+	for _, s := range h.ledger.promised(0) {
+		if s.To.Add(-arrival).After(newest.from) || s.epoch == newest.epoch && s.ToRevision > newest.revision {
+			newest = moment{s.epoch, s.ToRevision, period{s.To.Add(-arrival), s.To}}
+		}
+	}
+	return &target{latest: true, moments: h.timeline.since(newest)}
+}
+
+// defaultSnapshot is the newest one that is no safety snapshot. Another one may be listed before the command runs.
+func (h *history) defaultSnapshot() *target {
+	for _, s := range h.list().Snapshots {
+		if s.UndoOf == "" {
+			now := time.Now()
+			return &target{moments: append(h.timeline.current().during(period{now.Add(-arrival), now}), s.moment())}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,195 @@
+package model
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/quorate/quorate/test/harness/s3"
+)
+
+// windows are mostly shorter than a history.
+var windows = []time.Duration{2 * time.Minute, 3 * time.Minute, time.Hour}
+
+const everyMinute = "* * * * *"
+
+// never is a schedule that no history reaches.
+func never() string { return fmt.Sprintf("0 0 1 %d *", time.Now().AddDate(0, 6, 0).Month()) }
+
+func (h *history) rootPassword() string { return fmt.Sprint("password-", h.declaredVersion) }
+
+func (h *history) declaredPrefix() string {
+	return fmt.Sprintf("/%s-%d/", declaredUser, h.declaredVersion)
+}
+
+// applyEtcd takes further fields of spec.etcd, each after a comma.
+func (h *history) applyEtcd(name string, replicas int, fields string) {
+	if h.security != plain {
+		fields += ", tls: {}"
+	}
+	if h.security == declared {
+		h.applySecret("root", "etcd-root-password: "+h.rootPassword())
+		fields += fmt.Sprintf(", auth: {rootPasswordSecretRef: {name: root}, users: [{name: %s, keys: [{prefix: %s, access: ReadWrite}]}]}", declaredUser, h.declaredPrefix())
+	}
+	h.apply("{apiVersion: quorate.dev/v1alpha1, kind: Etcd, metadata: {name: %s}, spec: {replicas: %d, storage: {size: 2Gi}, etcd: {version: %s%s}}}",
+		name, replicas, h.version, fields)
+}
+
+// checkReady returns an error unless an Etcd runs as its spec says.
+func (h *history) checkReady(name string) error {
+	e := h.etcd(name)
+	ready := e.Status.condition("Ready")
+	isSettled := e.Status.ObservedGeneration == e.Metadata.Generation && e.Status.LastOperation.State == "Succeeded"
+	return require(isSettled && ready.Status == "True", "Ready is %s: %s %v", ready.Status, ready.Message, e.Status.LastErrors)
+}
+
+func (h *history) awaitReady() {
+	h.await("the Etcd to be ready", func(context.Context) error { return h.checkReady(etcdName) })
+}
+
+func (h *history) awaitNoPods(name string) {
+	h.await("the pods to end", func(ctx context.Context) error {
+		pods, err := shared.Client().CoreV1().Pods(h.namespace).List(ctx, metav1.ListOptions{LabelSelector: "app.kubernetes.io/instance=" + name})
+		if err != nil {
+			return err
+		}
+		return require(len(pods.Items) == 0, "%d pods are left", len(pods.Items))
+	})
+}
+
+func (h *history) createEtcd(number int) {
+	began := time.Now()
+	h.applyEtcd(etcdName, h.replicas, "")
+	h.awaitReady()
+	h.reconnect()
+	h.timeline = append(h.timeline, h.readEpoch(h.client, number, began))
+}
+
+func (h *history) deleteEtcd(name string) {
+	h.kubectl("", "delete", "etcd", name)
+	h.awaitNoPods(name)
+	h.kubectl("", "delete", "pvc", "-l", "app.kubernetes.io/instance="+name)
+}
+
+func (h *history) recreateEtcd() bool {
+	h.note("delete the Etcd and its PVCs, and apply its manifest again")
+	h.disturbed.begin()
+	h.deleteEtcd(etcdName)
+	h.list()
+	h.createEtcd(h.timeline.current().etcd + 1)
+	if h.isEmptySuccessor() && h.oneIn(2) {
+		h.check(predecessorIsNamed, 2*settling, func() error {
+			out, err := h.quorate("backup list")
+			return cmp.Or(err, require(out.says("data of an earlier Etcd"), "quorate backup list does not mention it"))
+		})
+	}
+	return true
+}
+
+func (h *history) hibernate() bool {
+	h.note("hibernate and wake up")
+	h.applyEtcd(etcdName, 0, "")
+	h.awaitNoPods(etcdName)
+	h.checkList()
+	h.checkContents()
+	h.applyEtcd(etcdName, h.replicas, "")
+	h.awaitReady()
+	h.reconnect()
+	return true
+}
+
+func (h *history) editDeclaredUsers() bool {
+	if h.security != declared {
+		return false
+	}
+	h.declaredVersion++
+	h.note("change the root password, and the declared user's prefix to %s", h.declaredPrefix())
+	h.applyEtcd(etcdName, h.replicas, "")
+	h.awaitReady()
+	return true
+}
+
+// storeFields are those that a backup and restoreFrom share.
+func (h *history) storeFields() string {
+	return fmt.Sprintf("identityRef: {name: store}, objectStore: {endpoint: %q, bucket: %s, credentialsRef: {name: store}}", h.proxy.URL, s3.Bucket)
+}
+
+func (h *history) applyBackup() {
+	fields := fmt.Sprintf("schedule: %q, retention: %d", h.settings.schedule, h.settings.retention)
+	if h.settings.window > 0 {
+		fields += fmt.Sprintf(", continuous: {interval: %s, window: %s}", h.settings.interval, h.settings.window)
+	}
+	h.note("apply the backup with %s", fields)
+	h.apply("{apiVersion: quorate.dev/v1alpha1, kind: EtcdBackup, metadata: {name: %s}, spec: {etcdRef: {name: %s}, %s, %s}}", backupName, etcdName, h.storeFields(), fields)
+	h.await("the backup to be reconciled", func(context.Context) error {
+		var b object
+		h.get("etcdbackups/"+backupName, &b)
+		return require(b.Status.ObservedGeneration == b.Metadata.Generation, "it has observed generation %d", b.Status.ObservedGeneration)
+	})
+}
+
+func (h *history) editBackup() bool {
+	old := h.settings
+	switch choice := h.random.IntN(6); {
+	case old.window == 0:
+		h.settings.window, h.recordedSince = pick(h, windows...), time.Now()
+	case choice == 0:
+		h.settings.window = 0
+	case choice == 1:
+		h.settings.window = pick(h, windows...)
+	case choice == 2:
+		h.settings.interval = time.Duration(5+h.random.IntN(4)) * time.Second
+	case choice == 3:
+		h.settings.schedule = pick(h, everyMinute, never())
+	default:
+		h.settings.retention = 1 + h.random.IntN(4)
+	}
+	if h.settings == old {
+		return false
+	}
+	h.applyBackup()
+	// The manager may have pruned with the old settings until now.
+	h.list()
+	h.ledger.expire(old, h.timeline.current().etcd, time.Now())
+	return true
+}
+
+func (h *history) recreateBackup() bool {
+	h.note("delete the backup")
+	h.kubectl("", "delete", "etcdbackup", backupName)
+	h.disturbed.begin()
+	if time.Since(h.outageEnded) < settling { // The status is gone before a manager could store it, so only the store is left.
+		h.ledger.forgetIdleTime(time.Now().Add(-storeLag))
+	}
+	if h.oneIn(2) {
+		h.write()
+	}
+	if h.oneIn(3) {
+		h.compact()
+	}
+	h.recordedSince = time.Now()
+	h.applyBackup()
+	return true
+}
+
+func (h *history) takeSnapshot() bool {
+	began, e := time.Now(), h.timeline.current()
+	h.await("a snapshot", func(context.Context) error {
+		// The command gives up while the status still has an earlier failure.
+		_, err := h.quorate("backup now %s", backupName)
+		if err != nil && !h.disturbed.covers(began) {
+			h.fail(noFalseAlarm, "%v", err)
+		}
+		return err
+	})
+	taken := h.list().Snapshots[0]
+	h.note("take snapshot %s", taken.Name)
+	if taken.epoch != e || taken.Revision != e.revision() {
+		h.fail(exactKeys, "the new snapshot has revision %d, want %d", taken.Revision, e.revision())
+	}
+	h.checkPruned(began)
+	return true
+}
