@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/guard/shell"
 	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/etcd/login"
+	"github.com/quorate/quorate/internal/restore/listed"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/changes"
 	"github.com/quorate/quorate/internal/snapshot/recorder"
@@ -23,8 +24,6 @@ import (
 const (
 	// lateAfter is how far beyond two intervals a recording may be behind, so that an election changes no condition.
 	lateAfter = 15 * time.Second
-	// reasonClockSetBack is a reason of the condition Recording.
-	reasonClockSetBack = "ClockSetBack"
 )
 
 // recordingState is all that decisions about a recording need.
@@ -152,7 +151,7 @@ func (r recordingState) diagnose(now time.Time) trouble {
 	case mayHaveStopped && r.WatchError != nil:
 		return diagnoseWatch(r.WatchError)
 	case isAhead:
-		return trouble{reason: reasonClockSetBack, text: "The manager's clock was set back. Changes are recorded, and can be restored by revision or as the latest state, " +
+		return trouble{reason: listed.ReasonClockSetBack, text: "The manager's clock was set back. Changes are recorded, and can be restored by revision or as the latest state, " +
 			"but not by time until " + conditions.Time(r.Stored.Until) + ". Check the clocks of the manager's nodes."}
 	case isLate:
 		return trouble{reason: v1alpha1.ReasonWatchFailed, text: "The recording is waiting for etcd or for the object store. " + retrying}
