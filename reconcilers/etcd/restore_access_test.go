@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/api/v1alpha1"
 	etcdclient "github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/internal/snapshot/changes"
 )
 
 // lifeWithSettings returns an Etcd of three members that has not been reconciled yet.
@@ -171,5 +172,19 @@ func TestRestoreDisablesAuthenticationOnlyWithConsent(t *testing.T) {
 				t.Errorf("got %d events, want %d", got, c.events)
 			}
 		})
+	}
+}
+
+func TestRecordingShowsThatALostClusterRequiredAuthentication(t *testing.T) {
+	l, b, base, _ := recording(t)
+	archive := changes.Archive{Store: b.open(), Key: b.key, Owner: changes.OwnerOf(base)}
+	noError(t, archive.NoteAccess(t.Context(), changes.Source{EtcdUID: base.EtcdUID, EtcdClusterID: base.EtcdClusterID},
+		changes.AccessNote{Access: snapshot.Access{Revision: 5, Enabled: true}, After: base.Time, Revision: base.Revision}))
+	l.r.Dial = func(context.Context, etcdclient.Options) (Cluster, error) { return nil, etcdclient.ErrUnreached }
+	op := l.restoreTo(v1alpha1.RestoreTarget{Latest: true})
+	l.passUntil("the refusal", op.Ended)
+	l.wantPhase(op, v1alpha1.PhasePaused, "would disable authentication")
+	if !l.etcd().Status.AuthenticationEnabled {
+		l.fatal("the next plan would not ask for consent")
 	}
 }
