@@ -13,6 +13,7 @@ import (
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/restore"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/changes"
 	"github.com/quorate/quorate/internal/store"
@@ -159,5 +160,22 @@ func TestPruningNoticesARestoreThatBeginsMeanwhile(t *testing.T) {
 		if op.ResourceVersion == "" || !slices.Contains(w.files(), oldest) {
 			t.Errorf("no segment has expired, or %s is gone: %v", oldest, w.named("etcd-"))
 		}
+	})
+}
+
+func TestNewRecorderIsNotLateAtOnce(t *testing.T) {
+	whileRecording(t, func(w *watchedWorld) {
+		w.mark()
+		w.reconcile()
+		w.noQuorum.Store(true)
+		w.unstore(restore.MarkerName)
+		for _, want := range []string{"Starting SnapshotProved", "Starting SnapshotProved", "WatchFailed NotRecording"} {
+			w.reconcile()
+			w.has("100-100 00:00 " + want)
+			<-time.After(3 * time.Minute)
+		}
+		w.r.recordings.end(talosKind, nightly) // A new manager does not hide the failure.
+		w.reconcile()
+		w.has("100-100 00:00 WatchFailed NotRecording")
 	})
 }

@@ -149,7 +149,10 @@ func (c *recordingCycle) startRecorder(ctx context.Context, w watched) trouble {
 			" Remove spec.continuous from another backup, or lower an Etcd's max-request-bytes. " + retrying}
 	}
 	r.settings = c.settings(w)
-	r.locked(func() { r.recorder, r.isClosed, r.isFinal = started, false, false })
+	r.locked(func() {
+		r.recorder, r.isClosed, r.isFinal = started, false, false
+		r.startingUntil = c.Clock.Now().Add(timeToStart(was, config.Interval))
+	})
 	return trouble{}
 }
 

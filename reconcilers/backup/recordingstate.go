@@ -24,6 +24,10 @@ import (
 const (
 	// lateAfter is how far beyond two intervals a recording may be behind, so that an election changes no condition.
 	lateAfter = 15 * time.Second
+	// clusterStart is how long the pods of a stopped cluster may take to serve again.
+	clusterStart = 2 * time.Minute
+	// reasonStarting is a reason of the condition Recording that is no failure.
+	reasonStarting = "Starting"
 )
 
 // recordingState is all that decisions about a recording need.
@@ -37,6 +41,8 @@ type recordingState struct {
 	held trouble
 	// survey is nil until the store was listed.
 	survey *survey
+	// startingUntil is when a new recorder that has stored nothing becomes late.
+	startingUntil time.Time
 	// isClosed is set while no recorder runs, once the store has every time that was listed.
 	isClosed bool
 	// isFinal is set once the store was listed after the recording was held.
@@ -148,6 +154,8 @@ func (r recordingState) diagnose(now time.Time) trouble {
 		return trouble{reason: v1alpha1.ReasonRestoreInProgress, text: "Nothing is uploaded until the restore ends."}
 	case mayHaveStopped && r.UploadError != nil:
 		return diagnoseUpload(r.UploadError)
+	case r.isStarting(now):
+		return trouble{reason: reasonStarting, text: "The recording is starting, and waits for etcd."}
 	case mayHaveStopped && r.WatchError != nil:
 		return diagnoseWatch(r.WatchError)
 	case isAhead:
@@ -161,6 +169,28 @@ func (r recordingState) diagnose(now time.Time) trouble {
 		return r.awaitingSnapshot("Users, roles or authentication have changed. A restore has those of "+r.survey.base.Name+" until Quorate has taken a snapshot.", now)
 	}
 	return trouble{reason: v1alpha1.ReasonRecording, text: fmt.Sprintf("Every change is recorded, and uploaded every %s.", r.interval)}
+}
+
+// isStarting reports whether a new recorder still has time for its first upload, and for the listing that finds it.
+func (r recordingState) isStarting(now time.Time) bool {
+	hasListedUpload := r.survey != nil && !r.survey.seen.Stored.Until.IsZero()
+	return now.Before(r.startingUntil) && !hasListedUpload && !login.IsDenied(r.WatchError)
+}
+
+// timeToStart returns how long a new recorder may store nothing. before is the condition Recording, and may be nil.
+// A recording that was failing gets no time, so that a restart of the manager does not hide the failure.
+func timeToStart(before *metav1.Condition, interval time.Duration) time.Duration {
+	allowedLag := 2*interval + lateAfter
+	if before == nil {
+		return allowedLag
+	}
+	switch before.Reason {
+	case v1alpha1.ReasonRecording:
+		return allowedLag
+	case v1alpha1.ReasonHibernated, v1alpha1.ReasonRestoreInProgress, v1alpha1.ReasonEtcdNotRunning, v1alpha1.ReasonClusterNotFound, reasonStarting:
+		return allowedLag + clusterStart
+	}
+	return 0
 }
 
 func (r recordingState) awaitingSnapshot(text string, now time.Time) trouble {

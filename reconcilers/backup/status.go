@@ -182,7 +182,7 @@ func (c *summary) recordReady(was *metav1.Condition) {
 func (c *summary) judgeRecording() {
 	describeRecording(c.backupCycle)
 	is := c.Condition(v1alpha1.ConditionRecording)
-	if is == nil || is.Status == metav1.ConditionTrue || isIdle(is.Reason) {
+	if is == nil || is.Status == metav1.ConditionTrue || isIdle(is.Reason) || is.Reason == reasonStarting {
 		return
 	}
 	if c.recording.current() == nil {
