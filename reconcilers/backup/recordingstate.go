@@ -174,7 +174,7 @@ func (r recordingState) diagnose(now time.Time) trouble {
 // isStarting reports whether a new recorder still has time for its first upload, and for the listing that finds it.
 func (r recordingState) isStarting(now time.Time) bool {
 	hasListedUpload := r.survey != nil && !r.survey.seen.Stored.Until.IsZero()
-	return now.Before(r.startingUntil) && !hasListedUpload && !login.IsDenied(r.WatchError)
+	return now.Before(r.startingUntil) && !hasListedUpload
 }
 
 // timeToStart returns how long a new recorder may store nothing. before is the condition Recording, and may be nil.
