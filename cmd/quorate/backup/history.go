@@ -25,9 +25,9 @@ import (
 const maxRowsPerRevision = 10
 
 type historyOptions struct {
-	query           snapshot.Query
-	deleted, expand bool
-	period          time.Duration
+	query                      snapshot.Query
+	deleted, expand, showTimes bool
+	period                     time.Duration
 }
 
 func newHistoryCommand(o *options) *cobra.Command {
@@ -71,7 +71,8 @@ A table has one row for a revision that changed more than ten keys, unless --exp
 	cmd.Flags().StringVar(&h.query.Prefix, "prefix", "", prefixUsage)
 	cmd.Flags().BoolVar(&h.deleted, "deleted", false, "Show only deletions.")
 	cmd.Flags().BoolVar(&h.expand, "expand", false, "List every key of a revision that changed many.")
-	cmd.Flags().DurationVar(&h.period, "period", 0, "How far to search back from the end of the history. Defaults to the window of a continuous backup, and at least 24h.")
+	cmd.Flags().DurationVar(&h.period, "period", 0, "How far to search back from the end of the history. Defaults to the window of a continuous backup, at least 24h, and all that the newest snapshot has.")
+	cmd.Flags().BoolVar(&h.showTimes, "show-times", false, "Add the column TIME to the table.")
 	s.addFlags(cmd)
 	o.addFlags(cmd)
 	return cmd
@@ -82,7 +83,7 @@ func (w *workspace) historyOfSnapshot(ctx context.Context, out io.Writer, s sour
 	if err != nil {
 		return err
 	}
-	t := newHistoryPrinter(out, w.output, h, false)
+	t := newHistoryPrinter(out, w.output, h)
 	for r, err := range f.records(ctx, h.query) {
 		if err == nil {
 			err = t.addChange(changes.Change{Record: r, CanUndo: f.held.Has(r.ModRevision - 1)})
@@ -111,8 +112,7 @@ func (w *workspace) historyOfBackup(ctx context.Context, out io.Writer, s source
 	if err != nil {
 		return err
 	}
-	hasTimes := w.backup.BackupSpec().Continuous != nil || w.backup.BackupStatus().Continuous != nil
-	t := newHistoryPrinter(out, w.output, h, hasTimes)
+	t := newHistoryPrinter(out, w.output, h)
 	covered, err := w.searchBackup(ctx, target, h, t.addChange)
 	if err == nil {
 		err = t.end(w.stderr)
@@ -189,6 +189,13 @@ type revision struct {
 	undoSnapshot string
 }
 
+func (r revision) String() string {
+	if r.time.IsZero() {
+		return strconv.FormatInt(r.number, 10)
+	}
+	return fmt.Sprintf("%d (%s)", r.number, conditions.Time(r.time))
+}
+
 func (r revision) undoFlags() []string {
 	flags := []string{"--revision", strconv.FormatInt(r.number-1, 10)}
 	if r.undoSnapshot != "" {
@@ -202,8 +209,7 @@ type historyPrinter struct {
 	*table
 	historyOptions
 	// encoder is nil for a table.
-	encoder  *encoder
-	hasTimes bool
+	encoder *encoder
 
 	revision revision
 	// pending has the first changes of the revision, and spans has all of them by their kind.
@@ -215,15 +221,15 @@ type historyPrinter struct {
 	first, last, largest     revision
 }
 
-func newHistoryPrinter(out io.Writer, output string, h historyOptions, hasTimes bool) *historyPrinter {
+func newHistoryPrinter(out io.Writer, output string, h historyOptions) *historyPrinter {
 	if output != "table" {
 		return &historyPrinter{historyOptions: h, encoder: newEncoder(out, output)}
 	}
 	header := []string{"REVISION", "CHANGE", "UNDO WITH", "KEY"}
-	if hasTimes { // It comes last, so that the other columns keep their positions.
+	if h.showTimes {
 		header = append(header, "TIME")
 	}
-	return &historyPrinter{historyOptions: h, table: newTable(out, header...), hasTimes: hasTimes}
+	return &historyPrinter{historyOptions: h, table: newTable(out, header...)}
 }
 
 func (t *historyPrinter) addChange(r changes.Change) error {
@@ -278,7 +284,7 @@ func (t *historyPrinter) addRow(change, keys string) error {
 		undo = "(compacted)"
 	}
 	switch {
-	case !t.hasTimes:
+	case !t.showTimes:
 		return t.add(t.revision.number, change, undo, keys)
 	case t.revision.time.IsZero():
 		return t.add(t.revision.number, change, undo, keys, "-")
@@ -302,12 +308,12 @@ func (t *historyPrinter) end(notes io.Writer) error {
 func (t *historyPrinter) summarize(w io.Writer) {
 	were := func(keys int) string { return format.Count(keys, "key was", "keys were") }
 	if t.first != t.last {
-		fmt.Fprintf(w, "%s deleted in revisions %d to %d. %s\n", were(t.deletedKeys), t.first.number, t.last.number, t.first.howToUndo("the first deletion"))
+		fmt.Fprintf(w, "%s deleted in revisions %s to %s. %s\n", were(t.deletedKeys), t.first, t.last, t.first.howToUndo("the first deletion"))
 	}
 	if t.first != t.last && t.largestKeys > 1 {
-		fmt.Fprintf(w, "The largest deletion removed %d keys at revision %d. %s\n", t.largestKeys, t.largest.number, t.largest.howToUndo("it"))
+		fmt.Fprintf(w, "The largest deletion removed %d keys at revision %s. %s\n", t.largestKeys, t.largest, t.largest.howToUndo("it"))
 	} else if t.first == t.last && t.deletedKeys > 0 {
-		fmt.Fprintf(w, "%s deleted at revision %d. %s\n", were(t.deletedKeys), t.first.number, t.first.howToUndo("the deletion"))
+		fmt.Fprintf(w, "%s deleted at revision %s. %s\n", were(t.deletedKeys), t.first, t.first.howToUndo("the deletion"))
 	}
 }
 

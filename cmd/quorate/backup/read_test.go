@@ -397,22 +397,20 @@ func TestHistoryOfABackup(t *testing.T) {
 	check(t, recording.Add(deletion("/orders/0018", 7), changes.Arrival{Time: at(20)}))
 	segment, _, err := recording.Close(at(30))
 	check(t, errors.Join(err, changes.Upload(t.Context(), w.store, segment, &object)))
-	b := &v1alpha1.TalosEtcdBackup{}
-	check(t, w.api.Get(t.Context(), client.ObjectKey{Namespace: "factory", Name: "hourly"}, b))
-	b.Spec.Continuous = &v1alpha1.ContinuousBackup{}
-	check(t, w.api.Update(t.Context(), b))
 	w.gives(0, `REVISION  CHANGE   UNDO WITH     KEY                      TIME
 6         deleted  --revision 5  /orders/0017             -
 7         deleted  --revision 6  /orders/0018             2030-01-02T14:20:00Z
 8         deleted  --revision 7  /registry/pods/shop/web  -
-`, older+newer+searched+"3 keys were deleted in revisions 6 to 8. For the state before the first deletion, use --revision 5.\n", "history", "hourly", "--deleted")
+`, older+newer+searched+"3 keys were deleted in revisions 6 to 8. For the state before the first deletion, use --revision 5.\n", "history", "hourly", "--deleted", "--show-times")
+	w.gives(0, "REVISION  CHANGE   UNDO WITH     KEY\n7         deleted  --revision 6  /orders/0018\n",
+		older+newer+searched+"1 key was deleted at revision 7 (2030-01-02T14:20:00Z). For the state before the deletion, use --revision 6.\n", "history", "hourly", "/orders/0018", "--deleted")
 	w.gives(0, "- revision: 7\n  change: \"deleted\"\n  key: \"/orders/0018\"\n  undoRevision: 6\n  time: \"2030-01-02T14:20:00Z\"\n",
 		older+"Searched up to revision 7 (2030-01-02T14:25:00Z).\n", "history", "hourly", "/orders/0018", "--deleted", "--time", "2030-01-02T14:25:00Z", "-o", "yaml")
 }
 
 func TestSuggestedRestoreUndoesEveryDeletion(t *testing.T) {
 	var out bytes.Buffer
-	p := newHistoryPrinter(&out, "table", historyOptions{query: snapshot.Query{Prefix: "/my orders/"}}, false)
+	p := newHistoryPrinter(&out, "table", historyOptions{query: snapshot.Query{Prefix: "/my orders/"}})
 	for revision := range int64(3) {
 		check(t, p.addChange(changes.Change{Record: snapshot.Record{ModRevision: 201 + revision, Deleted: true}, CanUndo: true}))
 	}
@@ -422,5 +420,34 @@ func TestSuggestedRestoreUndoesEveryDeletion(t *testing.T) {
 	p.suggestRestore(&out, b)
 	if !strings.HasSuffix(out.String(), "quorate restore keys orders -n shop --backup hourly --prefix '/my orders/' --revision 200 --plan\n") {
 		t.Errorf("got %s", &out)
+	}
+}
+
+func TestHistoryKeepsOldChangesOfTheNewestSnapshot(t *testing.T) {
+	w := newReadWorld(t, map[string]func(mvcc.KV){"a.db": beforeAccident, "b.db": afterAccident})
+	w.storesFile("etcd-20291231T150000Z.snapshot.age", "a.db", 5)
+	w.storesFile(threeOClock, "b.db", 8)
+	w.gives(0, "REVISION  CHANGE   UNDO WITH     KEY\n2         created  -             /config\n5         updated  --revision 4  /config\n", "Reading "+threeOClock+`.
+Searched up to revision 8 (2030-01-02T15:00:00Z). To include later changes, first run: quorate backup now hourly -n factory
+The store also has older data, back to 2029-12-31T15:00:00Z. To search it, use --period 49h.
+`, "history", "hourly", "/config")
+}
+
+func TestRevisionOfTwoEtcdsIsReadFromTheNewest(t *testing.T) {
+	objects, err := store.NewFolder(t.TempDir())
+	check(t, err)
+	b := &v1alpha1.EtcdBackup{ObjectMeta: metav1.ObjectMeta{Namespace: "shop"}}
+	b.Spec.EtcdRef.Name, b.Status.Snapshots = "orders", []v1alpha1.Snapshot{{Name: threeOClock}}
+	w := &workspace{backup: b, store: objects, keys: backup.Keys{Key: sample.Key("orders")}}
+	for name, id := range map[string]string{twoOClock: "e1", threeOClock: "e2"} {
+		at, _ := snapshot.ParseName(name)
+		sample.Put(t, objects, w.keys.Key, snapshot.Meta{Name: name, Time: at, Namespace: "shop", Cluster: "orders", EtcdUID: id, EtcdClusterID: id, OldestRevision: 1})
+	}
+	target := v1alpha1.RestoreTarget{Revision: 3}
+	if _, err := w.archive().Resolve(t.Context(), target); !errors.Is(err, changes.ErrTarget) {
+		t.Fatalf("the revision is not ambiguous: %v", err)
+	}
+	if p, err := w.choose(t.Context(), "", &target); err != nil || p.Base.Name != threeOClock {
+		t.Errorf("got %s and %v", p, err)
 	}
 }

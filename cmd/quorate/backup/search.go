@@ -23,7 +23,7 @@ func (w *workspace) searchBackup(ctx context.Context, target *v1alpha1.RestoreTa
 	defer reader.close()
 	search := changes.History{
 		Key: h.query.Key, Prefix: h.query.Prefix, Period: cmp.Or(h.period, defaultPeriod(w.backup)),
-		Patience: downloadPatience, Records: reader.records, Found: found,
+		WithLastSnapshot: h.period == 0, Patience: downloadPatience, Records: reader.records, Found: found,
 	}
 	listing, cancel := progress.WithTimeout(ctx, snapshot.DefaultTime)
 	defer cancel()

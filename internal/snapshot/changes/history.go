@@ -46,6 +46,8 @@ type History struct {
 	End *Point
 	// Period is how far the search goes back from its end, at least.
 	Period time.Duration
+	// WithLastSnapshot adds all changes in and after the last snapshot, or the base of End, however old they are.
+	WithLastSnapshot bool
 	// Patience is how long the download of a segment may go without progress.
 	Patience time.Duration
 	// Records runs a query on a snapshot.
@@ -70,9 +72,12 @@ type Coverage struct {
 type historySearch struct {
 	History
 	Coverage
-	archive Archive
-	lives   []*life
-	since   time.Time
+	archive    Archive
+	lives      []*life
+	since, end time.Time
+	// lastSnapshot is set for WithLastSnapshot. It has given its changes up to oldRevision.
+	lastSnapshot *candidate
+	oldRevision  int64
 	// oldest has the first revision of each snapshot that was read, which older metadata lacks.
 	oldest map[*candidate]int64
 	// previous is the last change of the current life.
@@ -82,7 +87,16 @@ type historySearch struct {
 // Search runs a History across all clusters of an index.
 func (a Archive) Search(ctx context.Context, x *Index, h History) (Coverage, error) {
 	s := &historySearch{History: h, archive: a, lives: x.lives(), oldest: map[*candidate]int64{}}
-	s.since = s.endTime().Add(-h.Period)
+	s.end = s.endTime()
+	s.since = s.end.Add(-h.Period)
+	for _, c := range x.snapshots {
+		if h.WithLastSnapshot && c.Kind().IsTaken() && (h.End == nil || h.End.Base.Name == c.Name) {
+			s.lastSnapshot = c
+		}
+	}
+	if s.lastSnapshot != nil && s.lastSnapshot.Time.Before(s.since) {
+		s.since = s.lastSnapshot.Time
+	}
 	highest := int64(1)
 	for i, l := range s.lives {
 		switch {
@@ -133,11 +147,15 @@ const concurrentSegments = 16
 
 func (s *historySearch) searchLife(ctx context.Context, l *life, last int64) error {
 	s.previous = Change{}
+	start := s.Revision
 	for _, c := range l.snapshots {
 		s.skipIfOld(c.Time, c.revision)
 	}
 	for _, n := range l.nodes {
 		s.skipIfOld(n.Until, n.Last)
+	}
+	if err := s.addOldChanges(ctx, l, start, min(s.Revision, last)); err != nil {
+		return err
 	}
 	wanted := slices.DeleteFunc(slices.Clone(l.nodes), func(n *node) bool { return n.Last <= s.Revision || n.After >= last })
 	for batch := range slices.Chunk(wanted, concurrentSegments) {
@@ -162,7 +180,28 @@ func (s *historySearch) searchLife(ctx context.Context, l *life, last int64) err
 			s.advance(min(n.Last, last), n.Until)
 		}
 	}
-	return s.searchSnapshots(ctx, l, last, s.since.Add(s.Period))
+	return s.searchSnapshots(ctx, l, last, s.end)
+}
+
+// addOldChanges reports what the last snapshot has of the revisions that the period has skipped.
+func (s *historySearch) addOldChanges(ctx context.Context, l *life, after, last int64) error {
+	c, after := s.lastSnapshot, max(after, s.oldRevision)
+	if c == nil || after >= last {
+		return nil
+	}
+	mayHaveItsData := slices.Contains(l.snapshots, c) || c.source.cluster == l.source.cluster || snapshot.IsRestoredSince(l.last, c.revision)
+	if !mayHaveItsData {
+		return nil
+	}
+	skipped := s.Revision
+	s.Revision = after
+	err := s.readSnapshot(ctx, l, c, last)
+	s.Revision, s.oldRevision = skipped, last
+	if isUnreadable(err) {
+		s.Unreadable = append(s.Unreadable, err)
+		return nil
+	}
+	return err
 }
 
 func (s *historySearch) skipIfOld(at time.Time, revision int64) {
