@@ -170,3 +170,15 @@ func TestPlanSaysThatAuthenticationIsDisabled(t *testing.T) {
 		}
 	}
 }
+
+func TestEmptySnapshotOfAnEarlierEtcdIsNoDefault(t *testing.T) {
+	empty := listedAt(1, 0)
+	empty.OfEarlierEtcd = true
+	p, text := planOf(t, v1alpha1.TalosEtcdBackupStatus{
+		Snapshots:    []v1alpha1.Snapshot{empty},
+		EarlierEtcds: []v1alpha1.EarlierEtcd{{Snapshot: v1alpha1.SnapshotName(empty.Name), Time: empty.Time, Revision: 101, RestoreCommand: "COMMAND"}},
+	}, EtcdRequest{})
+	if !strings.Contains(p.Blocked, "recorded after the empty snapshot") || !strings.Contains(text, "run: COMMAND") {
+		t.Errorf("got %s", text)
+	}
+}

@@ -365,11 +365,11 @@ func (w *workspace) choose(ctx context.Context, name string, target *v1alpha1.Re
 func (w *workspace) resolve(ctx context.Context, target v1alpha1.RestoreTarget) (changes.Point, error) {
 	archive := w.archive()
 	p, refusal := archive.Resolve(ctx, target)
-	newest, isListed := listed.Of(w.backup).Snapshot("")
-	if !errors.Is(refusal, changes.ErrTarget) || !isListed {
+	snapshots := w.backup.BackupStatus().Snapshots
+	if !errors.Is(refusal, changes.ErrTarget) || len(snapshots) == 0 {
 		return p, refusal
 	}
-	if found, err := archive.Named(ctx, newest.Name); err == nil && found.Base.EtcdUID != "" {
+	if found, err := archive.Named(ctx, snapshots[0].Name); err == nil && found.Base.EtcdUID != "" {
 		archive.Owner.EtcdUID = found.Base.EtcdUID
 		return archive.Resolve(ctx, target)
 	}

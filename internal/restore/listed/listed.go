@@ -99,13 +99,16 @@ func (v View) EarlierBase(t *v1alpha1.RestoreTarget) (v1alpha1.Snapshot, bool) {
 	return v1alpha1.Snapshot{}, false
 }
 
-// CheckSuccessor returns a changes.SuccessorError if the state at a revision, which a snapshot leads to, is of
+// CheckSuccessor fails if the state at a revision, which a snapshot leads to, is of
 // a cluster that has started empty in place of another one.
 func (v View) CheckSuccessor(s v1alpha1.Snapshot, revision int64) error {
 	refuse := func(earlier string, reached int64) error {
 		return &changes.SuccessorError{Snapshot: s.Name, Revision: max(revision, 1), EarlierSnapshot: earlier, EarlierRevision: reached}
 	}
 	for _, e := range v.EarlierEtcds {
+		if string(e.Snapshot) == s.Name && revision <= 1 {
+			return fmt.Errorf("this Etcd has no snapshot yet, and the data of its predecessor was recorded after the empty snapshot %s. Name that snapshot together with a target", s.Name)
+		}
 		if string(e.Snapshot) < s.Name && changes.LacksEarlierData(e.Revision, revision) {
 			return refuse(string(e.Snapshot), e.Revision)
 		}
