@@ -50,6 +50,8 @@ type Meta struct {
 	Request string `json:"request,omitempty"`
 	// ForRecording is set if only a continuous backup needed the snapshot. It does not count towards the retention.
 	ForRecording bool `json:"forRecording,omitempty"`
+	// WhileContinuous is set in a first part if its backup was continuous, so that the segments around it are not only its own.
+	WhileContinuous bool `json:"whileContinuous,omitempty"`
 	// Quorum is what etcd said before the snapshot was taken; nil in what older versions
 	// wrote, which did not ask.
 	Quorum *Quorum `json:"quorum,omitempty"`

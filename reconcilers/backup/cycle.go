@@ -48,6 +48,8 @@ type backupCycle struct {
 	inParts *v1alpha1.SnapshotRequest
 	// took names the snapshot that this reconcile has taken.
 	took string
+	// awaitsFreeName is set if a snapshot only waits for the next second.
+	awaitsFreeName bool
 
 	// stored is the frame's copy of the backup as it was last read or written.
 	stored v1alpha1.Backup
@@ -79,6 +81,8 @@ type subject interface {
 	safetyRequest(context.Context) (*v1alpha1.SnapshotRequest, error)
 	// isRestoring reports whether a restore is in progress although the subject is available.
 	isRestoring(context.Context) (bool, error)
+	// isInTransition reports whether Quorate is starting or stopping the cluster, so that a snapshot may fail.
+	isInTransition(context.Context) bool
 	// announce says in the status that a snapshot is being taken.
 	announce()
 	// sources returns the members to ask, and notes in meta whose snapshot it is.

@@ -29,6 +29,15 @@ var storeFailures = []struct {
 	{store.ErrUnreachable, v1alpha1.ReasonStoreUnreachable, "reach", "", false},
 }
 
+func isStoreFailure(err error) bool {
+	for _, f := range storeFailures {
+		if errors.Is(err, f.kind) {
+			return true
+		}
+	}
+	return false
+}
+
 // diagnoseStore explains an error of the object store for the status, and logs the error itself.
 // It returns false for any other error. action completes "Cannot ... bucket", and may be empty.
 func (c *backupCycle) diagnoseStore(action string, err error) (trouble, bool) {

@@ -46,12 +46,17 @@ func (c *etcdSubject) observe(ctx context.Context) (err error) {
 }
 
 func (c *etcdSubject) available(context.Context) error {
+	isInTransition := c.transitions.observe(c.object.UID, c.etcd, c.Clock.Now())
 	if c.etcd == nil {
 		return c.stop(trouble{v1alpha1.ReasonClusterNotFound, fmt.Sprintf("Etcd %s does not exist. Create it, or delete this backup.", c.object.Spec.EtcdRef.Name), true})
 	}
 	t := unavailable(c.etcd)
 	if t.reason == "" {
 		return nil
+	}
+	isWaking := t.reason == v1alpha1.ReasonEtcdNotRunning && c.etcd.Status.ClusterID != "" && isInTransition
+	if isWaking {
+		return c.awaitTransition()
 	}
 	c.trouble = &t // The Etcd's next change starts a cycle.
 	return cycle.ErrOver

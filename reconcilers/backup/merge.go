@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
@@ -81,6 +82,36 @@ func (p spentPart) ownSegments(all []changes.Segment, unmerged []changes.Parts) 
 		own = append(own, s)
 	}
 	return own, true
+}
+
+// isPromised reports whether a first part's segments are or were listed as restorable. Only the retention may then delete them.
+func (c Catalog) isPromised(part spentPart, segments []changes.Segment, status *v1alpha1.ContinuousStatus) bool {
+	isListed := status != nil && slices.ContainsFunc(status.Ranges, func(r v1alpha1.RestorableRange) bool { return endsIn(segments, r.ToRevision, r.To.Time) })
+	return isListed || part.WhileContinuous || c.wasRecordedBefore(part, segments)
+}
+
+// endsIn reports whether a range with this end comes from these segments.
+func endsIn(segments []changes.Segment, revision int64, at time.Time) bool {
+	return slices.ContainsFunc(segments, func(s changes.Segment) bool { return s.Last == revision && !at.Before(s.From.Truncate(time.Second)) })
+}
+
+// withoutSafetyRanges removes the ranges that a backup without spec.continuous records only for a safety snapshot,
+// because the merge deletes their segments.
+func (c Catalog) withoutSafetyRanges(ranges []changes.Range, all []changes.Segment, status *v1alpha1.TalosEtcdBackupStatus) []changes.Range {
+	if s := status.Safety; s != nil { // The recording begins before its first part exists.
+		listedUntil := changes.RecordedOf(status.Continuous).Until
+		ranges = slices.DeleteFunc(ranges, func(r changes.Range) bool { return !r.From.Before(s.Requested.Time) && r.From.After(listedUntil) })
+	}
+	for _, e := range c.Whole {
+		if !c.isPart(e) {
+			continue
+		}
+		part := spentPart{Entry: e, until: math.MaxInt64}
+		if own, ok := part.ownSegments(all, nil); ok && !c.isPromised(part, own, status.Continuous) {
+			ranges = slices.DeleteFunc(ranges, func(r changes.Range) bool { return endsIn(own, r.ToRevision, r.To) })
+		}
+	}
+	return ranges
 }
 
 // wasRecordedBefore reports whether a first part's segments also lead on from an older snapshot. A continuous backup
@@ -247,7 +278,7 @@ func (c *merger) objectsOf(ctx context.Context, part spentPart, unmerged []chang
 		if err != nil {
 			return nil, err
 		}
-		if own, ok := part.ownSegments(l.Segments, unmerged); ok && !c.seen.wasRecordedBefore(part, own) {
+		if own, ok := part.ownSegments(l.Segments, unmerged); ok && !c.seen.isPromised(part, own, c.stored.BackupStatus().Continuous) {
 			for _, s := range own {
 				names = append(names, s.Name)
 			}

@@ -2,6 +2,7 @@ package backup
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"strings"
 	"sync"
@@ -177,5 +178,37 @@ func TestNewRecorderIsNotLateAtOnce(t *testing.T) {
 		w.r.recordings.end(talosKind, nightly) // A new manager does not hide the failure.
 		w.reconcile()
 		w.has("100-100 00:00 WatchFailed NotRecording")
+	})
+}
+
+func TestRecordingOfASafetySnapshotIsNotListed(t *testing.T) {
+	beforeRestore(t, nil, func(w *safetyWorld) {
+		w.saveBothParts()
+		w.write(time.Minute)
+		w.run()
+		if status := w.get().Status.Continuous; status != nil && len(status.Ranges) > 0 {
+			t.Errorf("the merge will delete %v", status.Ranges)
+		}
+	})
+}
+
+func TestSnapshotWaitsForAnEtcdThatWakesUp(t *testing.T) {
+	beforeRestore(t, nil, func(w *safetyWorld) {
+		running := w.etcd.Status
+		w.etcd.Status.Replicas = 0
+		w.etcd.Status.Conditions = []metav1.Condition{{Type: v1alpha1.ConditionReady, Reason: v1alpha1.ReasonHibernated}}
+		must(w.t, w.api.Update(w.t.Context(), w.etcd))
+		w.run()
+		w.write(24 * time.Hour)
+		w.etcd.Status = running
+		must(w.t, w.api.Update(w.t.Context(), w.etcd))
+		w.broken["standing "] = errors.New("no such host")
+		for _, want := range []bool{false, true} {
+			w.run()
+			if got := w.warned(v1alpha1.EventBackupFailed); got != want {
+				t.Errorf("warned: %t, want %t", got, want)
+			}
+			w.write(clusterStart)
+		}
 	})
 }

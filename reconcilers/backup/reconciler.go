@@ -62,9 +62,10 @@ type Reconciler struct {
 	// Metrics may be nil.
 	Metrics *Metrics
 
-	metas      metas
-	turns      turns
-	recordings recordings
+	metas       metas
+	turns       turns
+	recordings  recordings
+	transitions transitions
 	// memberAt replaces recorder.MemberAt in tests.
 	memberAt func(string, etcd.Options) recorder.Source
 

@@ -212,6 +212,9 @@ func (c *recordingCycle) list(ctx context.Context, seen recorder.State, complete
 	}
 	x := changes.NewIndex(a.Owner, l, a.Recorded)
 	s := &survey{ranges: x.Ranges(), segments: len(l.Segments), seen: seen, complete: complete}
+	if c.backup.BackupSpec().Continuous == nil {
+		s.ranges = c.seen.withoutSafetyRanges(s.ranges, l.Segments, c.stored.BackupStatus())
+	}
 	s.ranges = append([]changes.Range(nil), s.ranges[:min(len(s.ranges), 2*maxRanges)]...)
 	if tail, ok := x.Newest(seen.Source); ok && tail.Base != nil && !tail.Until.Before(seen.SegmentEnd) {
 		s.base, s.replay, s.replaySegments = new(*tail.Base), tail.Bytes, tail.Segments

@@ -185,6 +185,9 @@ func (c *summary) judgeRecording() {
 	if is == nil || is.Status == metav1.ConditionTrue || isIdle(is.Reason) || is.Reason == reasonStarting {
 		return
 	}
+	if is.Reason == v1alpha1.ReasonAwaitingSnapshot && c.awaitsFreeName {
+		return
+	}
 	if c.recording.current() == nil {
 		c.AgainWithin(time.Minute) // No report keeps the lag up to date.
 	}

@@ -64,6 +64,7 @@ func (c *taker) snapshot(ctx context.Context) error {
 		if c.seen.crowded(now) {
 			return c.stop(trouble{v1alpha1.ReasonStoreUnusable, "Cannot take a snapshot: every snapshot name for the next minute is taken by an object that Quorate did not write. Delete these objects from the store.", true})
 		}
+		c.awaitsFreeName = true
 		c.AgainWithin(soonest) // names tell seconds apart
 		return nil
 	}
@@ -75,6 +76,10 @@ func (c *taker) snapshot(ctx context.Context) error {
 	report, stopReports := c.progressWriter(ctx)
 	meta, err := c.takeSnapshot(progress.WithReports(ctx, progress.Interval, report))
 	stopReports()
+	if err != nil && !isStoreFailure(err) && c.subject.isInTransition(ctx) {
+		c.log.Info("the snapshot waits for the cluster to start", "why", conditions.Cut(err.Error(), maxLogged))
+		return c.awaitTransition()
+	}
 	c.tried(c.backup.GetUID(), c.Clock.Now(), err)
 	if r := c.recording; r != nil {
 		r.locked(func() { r.snapshotFailed = err != nil })
@@ -150,6 +155,7 @@ func (c *taker) takeSnapshot(ctx context.Context) (snapshot.Meta, error) {
 		KeyFingerprint: c.keys.Key.Fingerprint(), Quorate: c.Version,
 	}
 	c.due.describe(&meta)
+	meta.WhileContinuous = c.due.kind == snapshot.KindFirstPart && c.backup.BackupSpec().Continuous != nil
 	isSafety := c.due.kind == snapshot.KindSafety
 	from, err := c.subject.sources(ctx, &meta)
 	if err != nil {
