@@ -4,12 +4,16 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
 )
 
 const confirmed = "--override --yes --follow --confirm " + etcdName
+
+// advisedTarget finds the target in the command that a paused operation prints.
+var advisedTarget = regexp.MustCompile(`--snapshot etcd-\w+\.snapshot\.age( --to-revision \d+)?`)
 
 func (h *history) restore(choose func() *target) bool {
 	h.awaitReady()
@@ -18,17 +22,14 @@ func (h *history) restore(choose func() *target) bool {
 	if t == nil {
 		return false
 	}
-	flags, hasUndo := t.flags("--to-", "--snapshot="), !h.oneIn(4)
-	if !hasUndo {
-		flags += " --without-undo"
-	}
-	h.note("restore etcd %s", flags)
+	undo := pick(h, "--without-undo", "", "", "")
 	old, began := h.timeline.current(), time.Now()
 	isRecorded := h.checkRecorded(h.list()) == nil
-	out, err := h.runRestore(flags)
+	out, err := h.runRestore(t.flags("--to-", "--snapshot=") + " " + undo)
 	if err != nil && out.says("would disable authentication") && old.wasEverClosed() {
-		h.note("paused, because the plan did not know of the authentication; plan again")
-		out, err = h.runRestore(flags)
+		h.note("paused, because the plan did not know of the authentication")
+		_, advice, _ := strings.Cut(out.stderr, "would disable authentication")
+		out, err = h.runRestore(advisedTarget.FindString(advice) + " " + undo)
 	}
 	if err != nil {
 		h.checkRefusal(t, isRecorded, out, err)
@@ -38,8 +39,8 @@ func (h *history) restore(choose func() *target) bool {
 	h.reconnect()
 	restored := h.readEpoch(h.client, old.etcd, began)
 	h.note("the cluster has %d keys at revision %d, and the access %+v", len(restored.initial), restored.first, restored.access())
-	isOwnState := slices.ContainsFunc(t.moments, func(m moment) bool { return m.epoch == old && maps.Equal(m.keys(), restored.initial) })
-	if t.isImplicit() && isOwnState && h.isEmptySuccessor() {
+	isEarlierState := slices.ContainsFunc(t.moments, func(m moment) bool { return m.epoch != old && maps.Equal(m.keys(), restored.initial) })
+	if t.isImplicit() && !isEarlierState && h.isEmptySuccessor() {
 		h.fail(noEmptySuccessor, "the restore has completed with %d keys of the new Etcd", len(restored.initial))
 	}
 	if old.access().closed && !restored.access().closed && !out.says("Authentication may be disabled") {
@@ -52,7 +53,7 @@ func (h *history) restore(choose func() *target) bool {
 	h.timeline = append(h.timeline, restored)
 	h.checkRestored(t, restored, out)
 	h.checkDeclaredUsers(h.client)
-	if hasUndo {
+	if undo == "" {
 		h.undo = &target{snapshot: h.awaitSafetySnapshot(), moments: []moment{{old, old.revision(), period{began, began}}}}
 	}
 	return true
@@ -60,6 +61,7 @@ func (h *history) restore(choose func() *target) bool {
 
 // runRestore sometimes restarts the manager while the command runs.
 func (h *history) runRestore(flags string) (out output, err error) {
+	h.note("restore etcd %s", flags)
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
