@@ -43,7 +43,7 @@ linters:
       - {linters: [forbidigo], text: drains, path: '^(test|reconcilers/machine|cmd/quorate/internal/manager)/'}
       # These only share a name: methods with fewer than Talos' two arguments, the time limits, and the Etcd controller's own.
       - {linters: [forbidigo], text: '\.(Reset|Recover)` ', source: '\.(Reset|Recover)\([^,]*\)[^,]*$'}
-      - {linters: [forbidigo], text: 'l\.(Recover|Leave)`', path: '^guard/restoring/|^internal/restore/running/job\.go$'}
+      - {linters: [forbidigo], text: 'l\.(Recover|Leave)`', path: '^guard/restoring/|^internal/restore/running/limits\.go$'}
       - {linters: [forbidigo], text: '`(f\.membership\.Leave|action\.RemoveMember)`', path: ^reconcilers/etcd/}
       - {linters: [forbidigo], text: NewHTTPClient, path: '^(test|release)/|^internal/base/dial/http\.go$'}
       - {linters: [forbidigo], text: NewHTTPClient, source: '^\s*func .*\*http\.Client\b[^{]*\{$'} # a signature builds no client

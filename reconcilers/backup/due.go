@@ -7,13 +7,12 @@ import (
 	"github.com/quorate/quorate/internal/snapshot"
 )
 
-// firstPartState says what a restore that waits for a safety snapshot in parts needs from this backup.
+// firstPartState says what a restore that waits for a safety snapshot in parts needs from this backup. It is 0 without such a restore.
 type firstPartState int
 
 const (
-	noSafetyRequest firstPartState = iota
 	// firstPartNotDue means that it is taken, has failed, or must wait for the recording.
-	firstPartNotDue
+	firstPartNotDue firstPartState = iota + 1
 	firstPartDue
 	// partsUnsupported means that the CRD drops status.safety. A listed snapshot without it tells the Etcd so.
 	partsUnsupported

@@ -7,8 +7,6 @@ import (
 	"fmt"
 	"strings"
 	"time"
-
-	"github.com/quorate/quorate/internal/store"
 )
 
 // maxUnstored is the longest idle period that any release has listed without storing a segment.
@@ -51,9 +49,8 @@ func (a Archive) CloseChain(ctx context.Context, listed Recorded) error {
 // openTail returns the segment after which an idle period is missing. It looks at every Etcd of the owner's
 // name, because the status outlives an Etcd.
 func (a Archive) openTail(ctx context.Context, listed Recorded) (tail Segment, found bool, err error) {
-	err = a.eachSegment(ctx, func(_ store.Info, s Segment, invalid error) error { // Names sort by Until.
+	err = a.eachTrustedSegment(ctx, func(s Segment) { // Names sort by Until.
 		switch {
-		case invalid != nil:
 		case s.Last >= listed.Revision && !s.From.After(listed.Until):
 			idle := listed.Until.Sub(s.Until)
 			tail = s
@@ -61,7 +58,6 @@ func (a Archive) openTail(ctx context.Context, listed Recorded) (tail Segment, f
 		case s.previous != noPrevious && strings.HasPrefix(tail.sum, s.previous):
 			found = false
 		}
-		return nil
 	})
 	return tail, found, err
 }

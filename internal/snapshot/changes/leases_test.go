@@ -14,9 +14,9 @@ import (
 )
 
 // putLeased records the next revision, with a lease whose ID is that revision. A ttl of 0 is not recorded.
-func (w *world) putLeased(ttl int64) Segment {
+func (w *world) putLeased(ttl int64) {
 	revision := w.position.Revision + 1
-	return w.write(at(revision), func(s *Writer) {
+	w.write(at(revision), func(s *Writer) {
 		e := put(revision)
 		e.Kv.Lease = revision
 		must(w.t, s.Add([]*mvccpb.Event{e}, Arrival{Time: at(revision)}))

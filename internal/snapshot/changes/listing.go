@@ -133,6 +133,18 @@ func (a Archive) eachSegment(ctx context.Context, use func(object store.Info, s 
 	return nil
 }
 
+// eachTrustedSegment calls use for each of the owner's segments that has a valid signature, oldest first.
+func (a Archive) eachTrustedSegment(ctx context.Context, use func(Segment)) error {
+	ctx, cancel := context.WithTimeout(ctx, listTimeout)
+	defer cancel()
+	return a.eachSegment(ctx, func(_ store.Info, s Segment, invalid error) error {
+		if invalid == nil {
+			use(s)
+		}
+		return nil
+	})
+}
+
 // ListSegments lists the owner's segments, and downloads none. A caller with a catalog adds the snapshots itself.
 // The result can be large, so the caller should not keep it.
 func (a Archive) ListSegments(ctx context.Context) (Listing, error) {
@@ -287,14 +299,7 @@ func (a Archive) RevisionFloor(ctx context.Context) (int64, error) {
 
 // HighestRecorded returns the highest revision in the owner's segments, or 0.
 func (a Archive) HighestRecorded(ctx context.Context) (revision int64, _ error) {
-	ctx, cancel := context.WithTimeout(ctx, listTimeout)
-	defer cancel()
-	err := a.eachSegment(ctx, func(_ store.Info, s Segment, invalid error) error {
-		if invalid == nil {
-			revision = max(revision, s.Last)
-		}
-		return nil
-	})
+	err := a.eachTrustedSegment(ctx, func(s Segment) { revision = max(revision, s.Last) })
 	return revision, err
 }
 
