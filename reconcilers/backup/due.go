@@ -34,6 +34,12 @@ type demands struct {
 	failures patience
 }
 
+// withholdsBase reports whether the Etcd's request keeps the recording's snapshot waiting. An answered request
+// can stay open for as long as another backup fails, so only that of a restore does.
+func (d demands) withholdsBase() bool {
+	return d.etcd != nil && (!d.isEtcdAnswered || d.etcd.UndoOf != "")
+}
+
 // dueSnapshot is the snapshot to take next. The zero value means none.
 type dueSnapshot struct {
 	kind snapshot.Kind
@@ -73,7 +79,7 @@ func nextSnapshot(d demands, now time.Time) dueSnapshot {
 		return dueSnapshot{why: "it was requested", request: d.request, notBefore: retryAt}
 	case !d.scheduled.After(now):
 		return dueSnapshot{why: "it is scheduled", notBefore: retryAt}
-	case d.base != noBaseNeeded && d.etcd == nil:
+	case d.base != noBaseNeeded && !d.withholdsBase():
 		return dueSnapshot{kind: snapshot.KindRecordingBase, why: d.base.String(), notBefore: later(d.baseAt, retryAt)}
 	}
 	return dueSnapshot{}

@@ -77,7 +77,7 @@ func (r *recording) watchForBase(now func() time.Time) func() bool {
 	return func() bool {
 		state := r.state()
 		need := state.needsSnapshot()
-		isDue := need.isUrgent() && !state.baseAt.After(now())
+		isDue := need.isUrgent() && !state.isBaseWithheld && !state.baseAt.After(now())
 		return isDue || state.Gaps != before.Gaps || need != before.needsSnapshot()
 	}
 }

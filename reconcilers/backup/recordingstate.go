@@ -58,6 +58,8 @@ type recordingState struct {
 	// backup is the backup's name, and baseAt the earliest time of another snapshot for the recording.
 	backup types.NamespacedName
 	baseAt time.Time
+	// isBaseWithheld is set while that snapshot waits for the Etcd's request to end.
+	isBaseWithheld bool
 	// snapshotFailed is set while the last attempt to take one has failed.
 	snapshotFailed bool
 }

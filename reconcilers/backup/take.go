@@ -42,7 +42,10 @@ func (c *taker) decide(context.Context) error {
 			// A snapshot's time has to show that it follows a mismatch.
 			d.baseAt = later(nextBase(d.base, c.seen.earlier(now), now), state.mismatch.Add(time.Second))
 		}
-		r.locked(func() { r.baseAt = later(d.baseAt, d.failures.until()) })
+		r.locked(func() {
+			r.baseAt = later(d.baseAt, d.failures.until())
+			r.isBaseWithheld = d.withholdsBase()
+		})
 	}
 	c.due = nextSnapshot(d, now)
 	if d.etcd != nil && !d.etcd.InParts && now.Unix() <= d.etcd.Since.Unix() {

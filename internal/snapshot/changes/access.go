@@ -12,8 +12,8 @@ import (
 
 const (
 	noteKind = "access"
-	// noteFields are the source's two hashes, the time, the revision and the access. A name has dashes for the spaces.
-	noteFields = "%s %s %d %d %d %t"
+	// noteFields are the source's two hashes, the time, the revision, the access and MayBeEarlier. A name has dashes for the spaces.
+	noteFields = "%s %s %d %d %d %t %t"
 	// maxExpiredNotes bounds the deletions of one call.
 	maxExpiredNotes = 1000
 	// notesTimeout bounds a listing of the notes.
@@ -26,6 +26,8 @@ type AccessNote struct {
 	Access   snapshot.Access
 	After    time.Time
 	Revision int64
+	// MayBeEarlier is set in the first note of a recorder, which has not seen the access before it.
+	MayBeEarlier bool
 }
 
 func (o Owner) notePrefix() string { return noteKind + "-" + o.id() + "-" }
@@ -33,7 +35,7 @@ func (o Owner) notePrefix() string { return noteKind + "-" + o.id() + "-" }
 // NoteAccess stores a note. It can be repeated after a failure.
 func (a Archive) NoteAccess(ctx context.Context, source Source, n AccessNote) error {
 	id := source.id()
-	fields := fmt.Sprintf(noteFields, id.uid, id.cluster, n.After.UnixNano(), n.Revision, n.Access.Revision, n.Access.Enabled)
+	fields := fmt.Sprintf(noteFields, id.uid, id.cluster, n.After.UnixNano(), n.Revision, n.Access.Revision, n.Access.Enabled, n.MayBeEarlier)
 	body := a.Owner.notePrefix() + strings.ReplaceAll(fields, " ", "-")
 	_, err := a.Store.Put(ctx, body+"."+nameEncoding.EncodeToString(a.Key.Tag(noteKind, body)), strings.NewReader("\n"))
 	return err
@@ -57,7 +59,7 @@ func (a Archive) eachNote(ctx context.Context, use func(name string, source sour
 		var source sourceID
 		var after int64
 		fields := strings.ReplaceAll(strings.TrimPrefix(body, prefix), "-", " ")
-		if _, err := fmt.Sscanf(fields, noteFields, &source.uid, &source.cluster, &after, &n.Revision, &n.Access.Revision, &n.Access.Enabled); err == nil {
+		if _, err := fmt.Sscanf(fields, noteFields, &source.uid, &source.cluster, &after, &n.Revision, &n.Access.Revision, &n.Access.Enabled, &n.MayBeEarlier); err == nil {
 			n.After = time.Unix(0, after).UTC()
 			use(object.Name, source, n)
 		}

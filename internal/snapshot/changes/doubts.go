@@ -47,8 +47,8 @@ func (a Archive) compareAccess(ctx context.Context, x *Index, target v1alpha1.Re
 			p.doubtAccess(n.Access)
 		}
 		changedAtRevision = changedAtRevision || n.Revision == p.Revision
-		// A snapshot's time is rounded down. A later note is only that of a recorder's start.
-		if len(later) > 0 && n.Access == later[0].Access() && n.After.Before(later[0].Time.Add(time.Second)) {
+		// A snapshot's time is rounded down.
+		if !n.MayBeEarlier && len(later) > 0 && n.Access == later[0].Access() && n.After.Before(later[0].Time.Add(time.Second)) {
 			isNextNoted = true
 		}
 	})

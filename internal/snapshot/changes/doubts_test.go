@@ -45,3 +45,17 @@ func TestLatestHasTheNewerUsersAfterTheClockWasSetBack(t *testing.T) {
 		t.Errorf("got %s", got)
 	}
 }
+
+func TestFirstNoteDoesNotShowWhenAuthenticationWasEnabled(t *testing.T) {
+	for _, isFirst := range []bool{false, true} {
+		w := newWorld(t)
+		w.describe(10, func(m *snapshot.Meta) { m.AuthRevision = 3 })
+		w.describe(30, func(m *snapshot.Meta) { m.AuthRevision, m.AuthEnabled = 3, true })
+		w.begin(10)
+		w.record(30)
+		must(t, w.NoteAccess(t.Context(), w.source, AccessNote{Access: snapshot.Access{Revision: 3, Enabled: true}, After: at(29), Revision: 29, MayBeEarlier: isFirst}))
+		if p, err := w.Resolve(t.Context(), toRevision(20)); err != nil || p.MayOpen() != isFirst {
+			t.Errorf("first note: %t, warnings: %v, %v", isFirst, p.Warnings(), err)
+		}
+	}
+}

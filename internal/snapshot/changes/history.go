@@ -283,7 +283,7 @@ func (s *historySearch) searchSnapshots(ctx context.Context, l *life, last int64
 
 // isUnreadable reports whether an error concerns only one snapshot.
 func isUnreadable(err error) bool {
-	return slices.ContainsFunc([]error{store.ErrNotFound, store.ErrDenied, snapshot.ErrDamaged, snapshot.ErrKey, ErrBroken}, func(kind error) bool { return errors.Is(err, kind) })
+	return slices.ContainsFunc([]error{store.ErrNotFound, store.ErrDenied, store.ErrRefused, snapshot.ErrDamaged, snapshot.ErrKey, ErrBroken}, func(kind error) bool { return errors.Is(err, kind) })
 }
 
 // nextSnapshot returns the snapshot with the longest history that follows a revision most closely, or nil.

@@ -10,7 +10,6 @@ import (
 
 	"github.com/quorate/quorate/internal/base/progress"
 	"github.com/quorate/quorate/internal/snapshot"
-	"github.com/quorate/quorate/internal/store"
 )
 
 // A lifetime is recorded within seconds of its lease's first key. These limits apply to each side of a point, and
@@ -122,10 +121,7 @@ func (a Archive) findLifetimes(ctx context.Context, p Point, l *lifetimes) error
 
 // isUnusable reports whether another attempt to read an object would fail too. The point does not need the
 // object, so that must not prevent its restore.
-func isUnusable(err error) bool {
-	causes := []error{ErrBroken, store.ErrNotFound, snapshot.ErrDamaged, snapshot.ErrKey}
-	return lacksRoom(err) || slices.ContainsFunc(causes, func(cause error) bool { return errors.Is(err, cause) })
-}
+func isUnusable(err error) bool { return lacksRoom(err) || isUnreadable(err) }
 
 // segmentsBetween returns the segments between the nearest snapshots that a point's build has not read. Those
 // before the point come first, and on each side the nearest, because a client can use a lease's ID again.

@@ -28,11 +28,12 @@ func (s *session) checkAccess(ctx context.Context, revision int64, asked time.Ti
 	access := snapshot.Access{Revision: authRevision, Enabled: enabled}
 	return s.while(ctx, func() error {
 		since := s.accessChecked
-		if since.Revision == 0 {
+		isFirstCheck := since.Revision == 0
+		if isFirstCheck {
 			since = s.end
 		}
 		if access != s.state.Access && initialAccess.Before(access) {
-			s.queueNote(note{s.source, changes.AccessNote{Access: access, After: since.Time, Revision: since.Revision}})
+			s.queueNote(note{s.source, changes.AccessNote{Access: access, After: since.Time, Revision: since.Revision, MayBeEarlier: isFirstCheck}})
 		}
 		s.state.Access, s.accessChecked = access, changes.Position{Revision: revision, Time: asked}
 		return nil
