@@ -324,12 +324,23 @@ func (r revision) howToUndo(what string) string {
 	return fmt.Sprintf("For the state before %s, use %s.", what, strings.Join(r.undoFlags(), " "))
 }
 
-// suggestRestore goes back to before the first deletion, because keys may have been deleted one by one or in batches.
+// suggestRestore prints a command for each deletion that the summary names. Only the user knows whether several
+// deletions were one accident.
 func (t *historyPrinter) suggestRestore(w io.Writer, b *v1alpha1.EtcdBackup) {
 	prefix := cmp.Or(t.query.Key, t.query.Prefix)
-	if prefix == "" || !t.first.canUndo {
+	suggest := func(r revision, which string) {
+		if prefix != "" && r.canUndo {
+			args := []string{"quorate", "restore", "keys", b.Spec.EtcdRef.Name, "-n", b.Namespace, "--backup", b.Name, "--prefix", prefix}
+			fmt.Fprintf(w, "To plan the restore of all keys with this prefix from before %s, run: %s --plan\n", which, shell.Command(append(args, r.undoFlags()...)...))
+		}
+	}
+	if t.first == t.last {
+		suggest(t.first, "the deletion")
 		return
 	}
-	args := []string{"quorate", "restore", "keys", b.Spec.EtcdRef.Name, "-n", b.Namespace, "--backup", b.Name, "--prefix", prefix}
-	fmt.Fprintf(w, "To plan the restore of all keys with this prefix from before revision %d, run: %s --plan\n", t.first.number, shell.Command(append(args, t.first.undoFlags()...)...))
+	fmt.Fprintln(w, "Choose the deletion at which the accident began. An earlier revision has older values, and lacks the keys that were created since.")
+	suggest(t.first, "the first deletion")
+	if t.largestKeys > 1 && t.largest != t.first {
+		suggest(t.largest, "the largest deletion")
+	}
 }

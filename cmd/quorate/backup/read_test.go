@@ -408,17 +408,18 @@ func TestHistoryOfABackup(t *testing.T) {
 		older+"Searched up to revision 7 (2030-01-02T14:25:00Z).\n", "history", "hourly", "/orders/0018", "--deleted", "--time", "2030-01-02T14:25:00Z", "-o", "yaml")
 }
 
-func TestSuggestedRestoreUndoesEveryDeletion(t *testing.T) {
+func TestSuggestedRestoresOfSeveralDeletions(t *testing.T) {
 	var out bytes.Buffer
 	p := newHistoryPrinter(&out, "table", historyOptions{query: snapshot.Query{Prefix: "/my orders/"}})
-	for revision := range int64(3) {
-		check(t, p.addChange(changes.Change{Record: snapshot.Record{ModRevision: 201 + revision, Deleted: true}, CanUndo: true}))
+	for _, revision := range []int64{201, 300, 300, 400} {
+		check(t, p.addChange(changes.Change{Record: snapshot.Record{ModRevision: revision, Deleted: true}, CanUndo: true}))
 	}
 	check(t, p.end(&out))
 	b := &v1alpha1.EtcdBackup{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "hourly"}}
 	b.Spec.EtcdRef.Name = "orders"
 	p.suggestRestore(&out, b)
-	if !strings.HasSuffix(out.String(), "quorate restore keys orders -n shop --backup hourly --prefix '/my orders/' --revision 200 --plan\n") {
+	const command = " deletion, run: quorate restore keys orders -n shop --backup hourly --prefix '/my orders/' --revision "
+	if !strings.Contains(out.String(), "first"+command+"200 --plan\n") || !strings.Contains(out.String(), "largest"+command+"299 --plan\n") {
 		t.Errorf("got %s", &out)
 	}
 }

@@ -66,8 +66,8 @@ type Sources struct {
 	NodeTimeout, ReadTimeout time.Duration
 }
 
-// defaultReadTimeout leaves time to list the Services of a large cluster.
-const defaultReadTimeout = 10 * time.Minute
+// defaultReadTimeout leaves time to list the Services of a large cluster, or the most segments that a store may have.
+const defaultReadTimeout = 20 * time.Minute
 
 // Facts are what is known about a restore before it changes anything.
 type Facts struct {

@@ -21,10 +21,7 @@ func (f *Facts) resolveTarget(ctx context.Context, s Sources) error {
 	}
 	f.Archive = s.archiveOf(f.Backup)
 	f.Archive.AllowUndo = true // refuseUndo decides once etcd has answered.
-	point, err := f.Archive.Resolve(ctx, *f.Target)
-	if err == nil {
-		err = f.Archive.CheckSuccessor(ctx, point, *f.Target)
-	}
+	point, err := f.Archive.ResolveForTalos(ctx, *f.Target)
 	if f.refuseTarget(err) {
 		return nil
 	}

@@ -1,6 +1,7 @@
 package preflight
 
 import (
+	"bytes"
 	"strings"
 	"testing"
 	"time"
@@ -12,6 +13,7 @@ import (
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/sample"
 	"github.com/quorate/quorate/internal/store"
+	"github.com/quorate/quorate/internal/testing/recorded"
 )
 
 func TestLatestIsRefusedOnlyIfItMayUndoARestore(t *testing.T) {
@@ -54,5 +56,44 @@ func TestLatestIsRefusedOnlyIfItMayUndoARestore(t *testing.T) {
 
 	if err := Gather(t.Context(), s, request).Err(); err == nil || !strings.Contains(err.Error(), "from before restore rewind") {
 		t.Errorf("the whole preflight gives %v", err)
+	}
+}
+
+func TestRefusalAfterAnotherBootstrapLeadsToTheEarlierData(t *testing.T) {
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	at, err := store.NewFolder(t.TempDir())
+	must(err)
+	s := Sources{Store: at, Key: sample.Key("prod"), ClusterID: "prod"}
+	record := func(hour int, revision int64) string {
+		taken := time.Date(2030, 1, 2, hour, 0, 0, 0, time.UTC)
+		m := snapshot.Meta{
+			Name: snapshot.SnapshotName(taken), Time: taken, TalosClusterID: "prod", EtcdClusterID: "c1", Revision: revision,
+			Size: 1, PlainSize: 1, Sum: "sha256:0", PlainSum: "sha256:0",
+		}
+		signed, err := m.Sign(s.Key)
+		must(err)
+		for name, data := range map[string][]byte{m.Name: {0}, snapshot.MetaName(m.Name): signed} {
+			_, err := at.Put(t.Context(), name, bytes.NewReader(data))
+			must(err)
+		}
+		recorded.After(t, at, s.Key, m, "a", "b")
+		return m.Name
+	}
+	earlier := record(1, 100)
+	record(2, 10)
+	f := &Facts{Request: Request{Target: &v1alpha1.RestoreTarget{Latest: true}}}
+	must(f.resolveTarget(t.Context(), s))
+	if !strings.Contains(f.prospect.Unrestorable, earlier+" with --to-revision 102") {
+		t.Errorf("got %v and %q", f.Point, f.prospect.Unrestorable)
+	}
+	f = &Facts{Request: Request{Target: &v1alpha1.RestoreTarget{Revision: 102, BaseSnapshot: v1alpha1.SnapshotName(earlier)}}}
+	must(f.resolveTarget(t.Context(), s))
+	if f.Point == nil || f.Point.Revision != 102 {
+		t.Errorf("got %v and %q", f.Point, f.prospect.Unrestorable)
 	}
 }

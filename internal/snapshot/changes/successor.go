@@ -27,12 +27,18 @@ type SuccessorError struct {
 	// Snapshot leads to the successor's Revision, and EarlierSnapshot to the predecessor's EarlierRevision.
 	Snapshot, EarlierSnapshot string
 	Revision, EarlierRevision int64
+	// sharesSource is set if latest cannot tell the two apart even with a named base.
+	sharesSource bool
 }
 
 func (e *SuccessorError) Error() string {
+	earlier := e.EarlierSnapshot
+	if e.sharesSource {
+		earlier += fmt.Sprintf(" with --to-revision %d (target.revision) instead of latest", e.EarlierRevision)
+	}
 	return fmt.Sprintf("the newest state, at revision %d, is of a cluster that did not start with the data of its predecessor, which reached revision %d. "+
 		"Name a snapshot with --snapshot, or in a manifest with target.baseSnapshot: %s for the predecessor's data, or %s for the newest state",
-		e.Revision, e.EarlierRevision, e.EarlierSnapshot, e.Snapshot)
+		e.Revision, e.EarlierRevision, earlier, e.Snapshot)
 }
 
 // Is implements errors.Is.
@@ -51,6 +57,22 @@ func (a Archive) CheckSuccessor(ctx context.Context, p Point, target v1alpha1.Re
 	return x.checkSuccessor(p)
 }
 
+// ResolveForTalos is Resolve and CheckSuccessor with one listing, which is enough for an owner without a UID.
+func (a Archive) ResolveForTalos(ctx context.Context, target v1alpha1.RestoreTarget) (Point, error) {
+	if !target.Latest || target.BaseSnapshot != "" {
+		return a.Resolve(ctx, target)
+	}
+	x, err := a.Index(ctx)
+	if err != nil {
+		return Point{}, err
+	}
+	p, err := a.ResolveIn(ctx, x, target)
+	if err != nil {
+		return p, err
+	}
+	return p, x.checkSuccessor(p)
+}
+
 func (x *Index) checkSuccessor(p Point) error {
 	for _, l := range slices.Backward(x.lives()) {
 		earlier := l.newestBackup()
@@ -62,7 +84,7 @@ func (x *Index) checkSuccessor(p Point) error {
 		// Talos has no UID, and keeps its cluster ID if it is bootstrapped again.
 		isSetBack := WritesUpTo(earlier.revision) > p.Revision && (p.Base.EtcdUID == "" || earlier.EtcdUID != p.Base.EtcdUID)
 		if isSetBack || isRecreated && LacksEarlierData(l.last, p.Revision) {
-			return &SuccessorError{Snapshot: p.Base.Name, Revision: p.Revision, EarlierSnapshot: earlier.Name, EarlierRevision: l.last}
+			return &SuccessorError{Snapshot: p.Base.Name, Revision: p.Revision, EarlierSnapshot: earlier.Name, EarlierRevision: l.last, sharesSource: earlier.source == sourceOf(&p.Base)}
 		}
 	}
 	return nil
