@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"io"
+	"strings"
 
 	bolt "go.etcd.io/bbolt"
 	"go.etcd.io/etcd/server/v3/lease/leasepb"
@@ -22,7 +23,17 @@ const (
 	recorded
 	live
 	needed
+	// neededByAPIServer sorts last, so that any other key of the lease decides first.
+	neededByAPIServer
 )
+
+// apiServerTTL is for an unknown lease that only announces a Kubernetes API server, in seconds. A running server
+// writes its key again, and a stopped one would get connections for as long as its key exists.
+const apiServerTTL = 60
+
+func announcesAPIServer(key string) bool {
+	return strings.HasPrefix(key, "/registry/masterleases/") || strings.HasPrefix(key, "/registry/peerserverleases/")
+}
 
 // leases works out the leases of a rebuilt snapshot. A watch shows neither grants nor revocations, so the
 // result has those that its live keys name: etcd would never expire a key whose lease is missing, and a
@@ -92,6 +103,9 @@ func (l *leases) need(k liveKey) error {
 	if k.lease == 0 || k.lease == l.last || l.isIntermediate {
 		return nil
 	}
+	if announcesAPIServer(k.name) {
+		return l.add(k.lease, neededByAPIServer, 0)
+	}
 	l.last = k.lease
 	return l.add(k.lease, needed, 0)
 }
@@ -115,8 +129,10 @@ func (l *leases) write(e *editor, found *snapshot.Inspection, out io.Writer) err
 	err := l.facts.each(func(record []byte) error {
 		id, fact := int64(binary.BigEndian.Uint64(record)), record[8]
 		switch {
-		case fact != needed:
+		case fact < needed:
 			lease.ID, lease.TTL = id, int64(binary.BigEndian.Uint64(record[17:]))
+		case id != lease.GetID() && fact == neededByAPIServer:
+			lease.ID, lease.TTL = id, apiServerTTL
 		case id != lease.GetID():
 			lease.ID, lease.TTL = id, max(l.longest, snapshot.UnknownLeaseTTL)
 			found.UnknownLeases++

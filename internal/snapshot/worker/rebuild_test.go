@@ -65,6 +65,10 @@ func TestRebuildKeepsTheLeasesOfLiveKeys(t *testing.T) {
 	for _, id := range []int64{granted, unknown, late, reused, reusedLater, negative} {
 		entries = append(entries, putEntry(t, 3, fmt.Sprint(id), nil, id))
 	}
+	const ofAPIServer = 9
+	for _, id := range []int64{ofAPIServer, granted, unknown} {
+		entries = append(entries, putEntry(t, 3, fmt.Sprint("/registry/masterleases/", id), nil, id))
+	}
 	entries = append(entries, ttl(snapshot.EntryLaterLease, late, 400), ttl(snapshot.EntryLaterLease, reusedLater, 500))
 	_, err := (&snapshot.Worker{}).Rebuild(t.Context(), path, entriesOf(t, entries...), 3)
 	must(t, err)
@@ -79,7 +83,7 @@ func TestRebuildKeepsTheLeasesOfLiveKeys(t *testing.T) {
 			return err
 		})
 	}))
-	if want := map[int64]int64{kept: 100, granted: 200, unknown: 3600, late: 400, reused: 300, reusedLater: 100, negative: 600}; !maps.Equal(got, want) {
+	if want := map[int64]int64{kept: 100, granted: 200, unknown: 3600, late: 400, reused: 300, reusedLater: 100, negative: 600, ofAPIServer: 60}; !maps.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}
 }
