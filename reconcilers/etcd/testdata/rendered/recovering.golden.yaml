@@ -264,15 +264,7 @@ metadata:
     name: main
     uid: main
 spec:
-  affinity:
-    podAntiAffinity:
-      requiredDuringSchedulingIgnoredDuringExecution:
-      - labelSelector:
-          matchLabels:
-            app.kubernetes.io/instance: main
-            app.kubernetes.io/managed-by: quorate
-            app.kubernetes.io/name: etcd
-        topologyKey: kubernetes.io/hostname
+  affinity: {}
   automountServiceAccountToken: false
   containers:
   - command:
