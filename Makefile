@@ -13,6 +13,10 @@ MAKEFLAGS += --no-print-directory
 export CGO_ENABLED := 0
 export GOFLAGS     := $(GOFLAGS) -trimpath -buildvcs=false -ldflags=-w -vet=off
 
+# Releases need the security fixes of this Go version, and the tests run what is released.
+# The go command downloads it as a module, also where it is set to ignore the toolchain line.
+export GOTOOLCHAIN := $(shell awk '$$1 == "toolchain" { print $$2 }' go.mod)
+
 # The compiler, the linter and tests with small heaps take a third less time when they
 # collect garbage this rarely. Servers take more, so the end-to-end tests do without.
 build image release generate verify test-unit test-parity test-policy test-fuzz: export GOGC := 400
