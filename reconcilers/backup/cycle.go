@@ -7,7 +7,6 @@ import (
 
 	"github.com/go-logr/logr"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
@@ -28,6 +27,7 @@ type backupCycle struct {
 	backup  v1alpha1.Backup
 	subject subject
 	keys    Keys
+	memory  *memory
 
 	store store.Store
 	seen  *Catalog // nil while the store was not read
@@ -96,7 +96,7 @@ type subject interface {
 }
 
 func (r *Reconciler) newCycle(backup v1alpha1.Backup) *backupCycle {
-	c := &backupCycle{Reconciler: r, backup: backup, log: r.Log.WithValues(kindOf(backup), client.ObjectKeyFromObject(backup).String())}
+	c := &backupCycle{Reconciler: r, backup: backup, memory: r.memories.of(backup), log: r.Log.WithValues(kindOf(backup), client.ObjectKeyFromObject(backup).String())}
 	c.earlierEtcds = backup.BackupStatus().EarlierEtcds
 	o := cycle.Options{Client: r.Client, Events: r.Events, Clock: r.Clock, Log: c.log, Action: "Reconcile", Soonest: soonest}
 	switch b := backup.(type) {
@@ -242,60 +242,5 @@ func (c *backupCycle) failedOrNil(err error) error {
 
 // mayListOtherStore reports whether the spec has changed since the status listed the store, and so may name another one.
 func (c *backupCycle) mayListOtherStore() bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.unread[c.backup.GetUID()] || c.stored.BackupStatus().ObservedGeneration != c.backup.GetGeneration()
-}
-
-func (r *Reconciler) setUnread(backup types.UID, isUnread bool) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if !isUnread {
-		delete(r.unread, backup)
-		return
-	}
-	if r.unread == nil {
-		r.unread = map[types.UID]bool{}
-	}
-	r.unread[backup] = true
-}
-
-func (r *Reconciler) waits(of types.UID) patience {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.patience[of]
-}
-
-// tried notes how an attempt ended.
-func (r *Reconciler) tried(of types.UID, now time.Time, err error) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if err == nil {
-		delete(r.patience, of)
-		return
-	}
-	if r.patience == nil {
-		r.patience = map[types.UID]patience{}
-	}
-	r.patience[of] = patience{r.patience[of].failures + 1, now}
-}
-
-// firstPause is the wait after an attempt that failed; it doubles up to lastPause.
-const (
-	firstPause = time.Minute
-	lastPause  = time.Hour
-)
-
-// patience is how often in a row no snapshot could be taken, and since when.
-type patience struct {
-	failures int
-	last     time.Time
-}
-
-// until is when the next attempt may be made.
-func (p patience) until() time.Time {
-	if p.failures == 0 {
-		return time.Time{}
-	}
-	return p.last.Add(min(firstPause<<min(p.failures-1, 6), lastPause))
+	return c.memory.get().isStoreUnread || c.stored.BackupStatus().ObservedGeneration != c.backup.GetGeneration()
 }

@@ -46,7 +46,7 @@ func (c *etcdSubject) observe(ctx context.Context) (err error) {
 }
 
 func (c *etcdSubject) available(context.Context) error {
-	isInTransition := c.transitions.observe(c.object.UID, c.etcd, c.Clock.Now())
+	isInTransition := c.observeTransition(c.etcd)
 	if c.etcd == nil {
 		return c.stop(trouble{v1alpha1.ReasonClusterNotFound, fmt.Sprintf("Etcd %s does not exist. Create it, or delete this backup.", c.object.Spec.EtcdRef.Name), true})
 	}

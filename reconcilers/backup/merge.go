@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"k8s.io/apimachinery/pkg/api/meta"
-	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/base/conditions"
@@ -175,11 +174,11 @@ func (c *merger) merge(ctx context.Context) error {
 
 // mergeAll ends the cycle if other work interrupts it. It reports a failure in the status.
 func (c *merger) mergeAll(ctx context.Context) (merged, unmerged []changes.Parts, _ error) {
-	uid, records := c.backup.GetUID(), c.seen.records
+	records := c.seen.records
 	if len(records) == 0 {
 		return nil, nil, nil
 	}
-	if wait := c.mergePatience(uid).until().Sub(c.Clock.Now()); wait > 0 {
+	if wait := c.memory.get().merges.until().Sub(c.Clock.Now()); wait > 0 {
 		c.AgainWithin(wait)
 		return nil, records, nil
 	}
@@ -199,7 +198,7 @@ func (c *merger) mergeAll(ctx context.Context) (merged, unmerged []changes.Parts
 			unmerged, failure = append(unmerged, record), mergeFailure(record, err)
 		}
 	}
-	c.triedMerge(uid, failure == "")
+	c.memory.update(func(r *remembered) { r.merges = r.merges.after(c.Clock.Now(), failure == "") })
 	if failure == "" {
 		meta.RemoveStatusCondition(&c.backup.BackupStatus().Conditions, v1alpha1.ConditionMergeFailed)
 		return merged, nil, nil
@@ -208,7 +207,7 @@ func (c *merger) mergeAll(ctx context.Context) (merged, unmerged []changes.Parts
 		c.Warn(v1alpha1.ConditionMergeFailed, failure)
 	}
 	c.SetCondition(v1alpha1.ConditionMergeFailed, true, v1alpha1.ReasonSnapshotFailed, failure)
-	c.AgainWithin(c.mergePatience(uid).until().Sub(c.Clock.Now()))
+	c.AgainWithin(c.memory.get().merges.until().Sub(c.Clock.Now()))
 	return merged, unmerged, nil
 }
 
@@ -289,23 +288,4 @@ func (c *merger) objectsOf(ctx context.Context, part spentPart, unmerged []chang
 		return names, nil
 	}
 	return append(names, part.MetaObject.Name, part.Name), nil
-}
-
-func (r *Reconciler) mergePatience(of types.UID) patience {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.unmerged[of]
-}
-
-func (r *Reconciler) triedMerge(of types.UID, succeeded bool) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if succeeded {
-		delete(r.unmerged, of)
-		return
-	}
-	if r.unmerged == nil {
-		r.unmerged = map[types.UID]patience{}
-	}
-	r.unmerged[of] = patience{r.unmerged[of].failures + 1, r.Clock.Now()}
 }

@@ -8,8 +8,6 @@ import (
 	"slices"
 	"time"
 
-	"k8s.io/apimachinery/pkg/types"
-
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/base/conditions"
 	"github.com/quorate/quorate/internal/snapshot"
@@ -48,7 +46,7 @@ func (c *pruner) pruneAll(ctx context.Context) error {
 // An error of it is told until it is over, and tried again with growing pauses; no
 // snapshot is put off by it.
 func (c *pruner) prune(ctx context.Context) error {
-	was := c.stuckAt(c.backup.GetUID())
+	was := c.memory.get().pruning
 	if was.patience.until().After(c.Clock.Now()) {
 		return c.stuck(was)
 	}
@@ -60,9 +58,11 @@ func (c *pruner) prune(ctx context.Context) error {
 		return err
 	}
 	if err != nil {
-		return c.stuck(c.notPruned(c.backup.GetUID(), c.diagnosePrune(err)))
+		failed := stuck{was.patience.after(c.Clock.Now(), false), c.diagnosePrune(err)}
+		c.memory.update(func(r *remembered) { r.pruning = failed })
+		return c.stuck(failed)
 	}
-	c.pruned(c.backup.GetUID())
+	c.memory.update(func(r *remembered) { r.pruning = stuck{} })
 	c.sweep(ctx)
 	if gone == 0 {
 		return nil
@@ -241,7 +241,7 @@ type stuck struct {
 func (c *pruner) stuck(s stuck) error {
 	c.trouble = &s.trouble
 	c.AgainWithin(s.patience.until().Sub(c.Clock.Now()))
-	if c.waits(c.backup.GetUID()).failures == 0 {
+	if c.memory.get().snapshots.failures == 0 {
 		c.AgainWithin(c.dueAt.Sub(c.Clock.Now()))
 	}
 	return cycle.ErrOver
@@ -253,28 +253,4 @@ func (c *pruner) diagnosePrune(err error) trouble {
 		return t
 	}
 	return trouble{v1alpha1.ReasonStoreUnusable, "Snapshots are taken, but old ones cannot be deleted: " + conditions.Sentence(err) + " " + retrying, false}
-}
-
-func (r *Reconciler) stuckAt(of types.UID) stuck {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.unpruned[of]
-}
-
-// notPruned notes an attempt that failed.
-func (r *Reconciler) notPruned(of types.UID, t trouble) stuck {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.unpruned == nil {
-		r.unpruned = map[types.UID]stuck{}
-	}
-	s := stuck{patience{r.unpruned[of].patience.failures + 1, r.Clock.Now()}, t}
-	r.unpruned[of] = s
-	return s
-}
-
-func (r *Reconciler) pruned(of types.UID) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	delete(r.unpruned, of)
 }

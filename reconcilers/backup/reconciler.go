@@ -62,19 +62,12 @@ type Reconciler struct {
 	// Metrics may be nil.
 	Metrics *Metrics
 
-	metas       metas
-	turns       turns
-	recordings  recordings
-	transitions transitions
+	metas      metas
+	turns      turns
+	recordings recordings
+	memories   memories
 	// memberAt replaces recorder.MemberAt in tests.
 	memberAt func(string, etcd.Options) recorder.Source
-
-	mu       sync.Mutex
-	patience map[types.UID]patience
-	unpruned map[types.UID]stuck
-	unmerged map[types.UID]patience
-	// unread has the backups whose store could not be read since their spec changed.
-	unread map[types.UID]bool
 }
 
 // How soon a backup is looked at again.
@@ -101,6 +94,7 @@ func (r *Reconciler) reconcile(ctx context.Context, request reconcile.Request, b
 	switch {
 	case apierrors.IsNotFound(err):
 		r.recordings.end(kindOf(b), request.NamespacedName)
+		r.memories.forget(kindOf(b), request.NamespacedName)
 		r.Metrics.forget(b, request.NamespacedName)
 		return reconcile.Result{}, nil
 	case err != nil:
@@ -115,6 +109,7 @@ func (r *Reconciler) reconcile(ctx context.Context, request reconcile.Request, b
 		return reconcile.Result{RequeueAfter: soonest}, nil
 	}
 	defer free()
+	r.memories.ensure(b)
 	c := r.newCycle(b)
 	err = runSteps(ctx, c)
 	if apierrors.IsNotFound(err) { // The backup was deleted while a snapshot was taken.

@@ -2,11 +2,9 @@ package backup
 
 import (
 	"context"
-	"sync"
 	"time"
 
 	"k8s.io/apimachinery/pkg/api/meta"
-	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
@@ -19,41 +17,41 @@ const startRetry = 3 * time.Second
 // inTransition changes nothing about the condition Ready.
 var inTransition = trouble{reason: v1alpha1.ReasonHibernated, text: "The Etcd is starting or stopping. Snapshots resume when it is running."}
 
-// transitions has, for each backup, since when its Etcd is starting or stopping on purpose. The time is zero while it is stopped.
-type transitions struct {
-	mu    sync.Mutex
-	since map[types.UID]time.Time
+// transition is a period in which an Etcd is stopped, or is starting or stopping on purpose.
+type transition struct {
+	isUnderWay bool
+	// since is when the Etcd began to start or to stop. It is zero while the Etcd is stopped.
+	since time.Time
 }
 
-// observe notes the Etcd's state, and reports whether it may be unreachable without a fault. e is nil if it does not exist.
-func (t *transitions) observe(backup types.UID, e *v1alpha1.Etcd, now time.Time) bool {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if t.since == nil {
-		t.since = map[types.UID]time.Time{}
-	}
+// next returns the transition that an Etcd is in now. e is nil if the Etcd does not exist.
+func (t transition) next(e *v1alpha1.Etcd, now time.Time) transition {
 	if e == nil || e.Status.ClusterID == "" || isIdle(unavailable(e).reason) {
-		t.since[backup] = time.Time{}
-		return true
+		return transition{isUnderWay: true}
 	}
-	since, isKnown := t.since[backup]
 	awaitsSnapshot := e.Status.SnapshotRequest != nil && !e.Status.SnapshotRequest.Done
 	isStopping := e.Spec.Replicas != nil && *e.Spec.Replicas == 0 && !awaitsSnapshot
-	isStarting := isKnown && !meta.IsStatusConditionTrue(e.Status.Conditions, v1alpha1.ConditionReady)
-	if !isStopping && !isStarting {
-		delete(t.since, backup)
-		return false
+	isStarting := t.isUnderWay && !meta.IsStatusConditionTrue(e.Status.Conditions, v1alpha1.ConditionReady)
+	switch {
+	case !isStopping && !isStarting:
+		return transition{}
+	case t.since.IsZero():
+		return transition{isUnderWay: true, since: now}
 	}
-	if since.IsZero() {
-		t.since[backup] = now
-	}
-	return now.Sub(t.since[backup]) < clusterStart
+	return t
+}
+
+// observeTransition notes the Etcd's state, and reports whether the Etcd may be unreachable without a fault.
+func (c *etcdSubject) observeTransition(e *v1alpha1.Etcd) bool {
+	now := c.Clock.Now()
+	t := c.memory.update(func(r *remembered) { r.transition = r.transition.next(e, now) }).transition
+	return t.isUnderWay && (t.since.IsZero() || now.Sub(t.since) < clusterStart)
 }
 
 // isInTransition reads the Etcd again, because it may have begun to stop during the reconcile.
 func (c *etcdSubject) isInTransition(ctx context.Context) bool {
 	e, err := cycle.Get[v1alpha1.Etcd](ctx, c.Live, client.ObjectKeyFromObject(c.etcd))
-	return err == nil && c.transitions.observe(c.object.UID, e, c.Clock.Now())
+	return err == nil && c.observeTransition(e)
 }
 
 // isInTransition is false, because a restore's marker stays until the cluster serves again.

@@ -31,7 +31,7 @@ func (c *summary) status(ctx context.Context) error {
 	s := c.backup.BackupStatus()
 	isRead := c.seen != nil && c.continuous.unlisted == nil
 	if !isRead && c.mayListOtherStore() {
-		c.setUnread(c.backup.GetUID(), true)
+		c.memory.update(func(r *remembered) { r.isStoreUnread = true })
 	}
 	s.ObservedGeneration = c.backup.GetGeneration()
 	if c.seen != nil {
@@ -51,7 +51,7 @@ func (c *summary) status(ctx context.Context) error {
 		meta.RemoveStatusCondition(&s.Conditions, v1alpha1.ConditionMergeFailed)
 	}
 	c.AgainWithin(usual)
-	if !c.dueAt.IsZero() && c.trouble == nil && c.waits(c.backup.GetUID()).failures == 0 {
+	if !c.dueAt.IsZero() && c.trouble == nil && c.memory.get().snapshots.failures == 0 {
 		c.AgainWithin(c.dueAt.Sub(c.Clock.Now()))
 	}
 	c.recordReady(was)
@@ -62,7 +62,7 @@ func (c *summary) status(ctx context.Context) error {
 	c.Metrics.lost(c.backup, len(c.vanished))
 	c.vanished = nil // A reconcile may report more than once.
 	if isRead {
-		c.setUnread(c.backup.GetUID(), false)
+		c.memory.update(func(r *remembered) { r.isStoreUnread = false })
 	}
 	return nil
 }
@@ -76,7 +76,7 @@ func (c *summary) verdict() {
 		c.SetConditionStatus(v1alpha1.ConditionReady, is, v1alpha1.ReasonNoSnapshot, c.trouble.text)
 	case c.trouble != nil && (c.restoreOverdue || c.trouble.reason != v1alpha1.ReasonRestoreInProgress && c.trouble.reason != v1alpha1.ReasonHibernated):
 		c.SetConditionStatus(v1alpha1.ConditionReady, is, c.trouble.reason, c.trouble.text)
-	case c.waits(c.backup.GetUID()).failures > 0 && ready != nil && ready.Status == is:
+	case c.memory.get().snapshots.failures > 0 && ready != nil && ready.Status == is:
 		// It is said why, and the next attempt is to come.
 	case c.seen == nil || len(c.seen.listed()) == 0:
 		text := "The store has no snapshots yet."
@@ -139,8 +139,8 @@ func (c *summary) abnormal() {
 		// Nothing is left to do until the Etcd wakes.
 	case t != nil:
 		c.SetCondition(v1alpha1.ConditionReconciling, true, t.reason, t.text)
-	case c.waits(c.backup.GetUID()).failures > 0:
-		until := c.waits(c.backup.GetUID()).until()
+	case c.memory.get().snapshots.failures > 0:
+		until := c.memory.get().snapshots.until()
 		c.SetCondition(v1alpha1.ConditionReconciling, true, v1alpha1.ReasonInProgress, "The next attempt is at "+until.UTC().Format(time.RFC3339)+".")
 	}
 	meta.RemoveStatusCondition(all, v1alpha1.ConditionStalled)

@@ -30,7 +30,7 @@ func (c *taker) decide(context.Context) error {
 		return c.stop(trouble{v1alpha1.ReasonScheduleUnusable, conditions.Sentence(err) + " Use five cron fields (in UTC), @hourly, @daily or @weekly.", true})
 	}
 	c.dueAt = scheduled
-	d := demands{scheduled: scheduled, etcd: c.subject.request(), firstPart: c.safety.firstPart, failures: c.waits(c.backup.GetUID())}
+	d := demands{scheduled: scheduled, etcd: c.subject.request(), firstPart: c.safety.firstPart, failures: c.memory.get().snapshots}
 	d.isEtcdAnswered = d.etcd != nil && guard.Answered(d.etcd, c.seen.snapshots(), now)
 	if request := c.request(); request != c.backup.BackupStatus().ObservedBackupRequest {
 		d.request = request
@@ -83,13 +83,13 @@ func (c *taker) snapshot(ctx context.Context) error {
 		c.log.Info("the snapshot waits for the cluster to start", "why", conditions.Cut(err.Error(), maxLogged))
 		return c.awaitTransition()
 	}
-	c.tried(c.backup.GetUID(), c.Clock.Now(), err)
+	c.memory.update(func(r *remembered) { r.snapshots = r.snapshots.after(c.Clock.Now(), err == nil) })
 	if r := c.recording; r != nil {
 		r.locked(func() { r.snapshotFailed = err != nil })
 	}
 	c.Metrics.took(c.backup, c.Clock.Since(began), err)
 	if err != nil {
-		c.AgainWithin(c.waits(c.backup.GetUID()).until().Sub(c.Clock.Now()))
+		c.AgainWithin(c.memory.get().snapshots.until().Sub(c.Clock.Now()))
 		return c.notTaken(err)
 	}
 	c.log.Info("took a snapshot", "name", meta.Name, "revision", meta.Revision, "bytes", meta.Size, "why", c.due.why)

@@ -1,0 +1,98 @@
+package backup
+
+import (
+	"sync"
+	"time"
+
+	"k8s.io/apimachinery/pkg/types"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+)
+
+// remembered is what the reconciles of one backup pass on to each other. A restarted manager has none of it.
+type remembered struct {
+	snapshots, merges patience
+	pruning           stuck
+	// isStoreUnread is set if the store could not be read since the spec changed.
+	isStoreUnread bool
+	transition    transition
+}
+
+// memory guards what is remembered of one backup, because a recording reads it beside the reconcile.
+type memory struct {
+	uid types.UID
+
+	mu    sync.Mutex
+	state remembered
+}
+
+func (m *memory) get() remembered {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.state
+}
+
+// update applies a change, and returns the result.
+func (m *memory) update(change func(*remembered)) remembered {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	change(&m.state)
+	return m.state
+}
+
+// memories has the memory of each existing backup.
+type memories struct {
+	byName sync.Map
+}
+
+type memoryKey struct {
+	kind string
+	name types.NamespacedName
+}
+
+// of returns a backup's memory. For a deleted backup, it returns an empty one that is not kept.
+func (m *memories) of(b v1alpha1.Backup) *memory {
+	value, _ := m.byName.Load(memoryKey{kindOf(b), client.ObjectKeyFromObject(b)})
+	if kept, ok := value.(*memory); ok && kept.uid == b.GetUID() {
+		return kept
+	}
+	return &memory{uid: b.GetUID()}
+}
+
+// ensure keeps a memory for a backup that has just been read, in place of that of an earlier backup of its name.
+func (m *memories) ensure(b v1alpha1.Backup) {
+	m.byName.Store(memoryKey{kindOf(b), client.ObjectKeyFromObject(b)}, m.of(b))
+}
+
+func (m *memories) forget(kind string, name types.NamespacedName) {
+	m.byName.Delete(memoryKey{kind, name})
+}
+
+// firstPause is the wait after an attempt that failed; it doubles up to lastPause.
+const (
+	firstPause = time.Minute
+	lastPause  = time.Hour
+)
+
+// patience is how many attempts in a row have failed, and when the last one did.
+type patience struct {
+	failures int
+	last     time.Time
+}
+
+// after returns the patience after another attempt.
+func (p patience) after(now time.Time, succeeded bool) patience {
+	if succeeded {
+		return patience{}
+	}
+	return patience{p.failures + 1, now}
+}
+
+// until is when the next attempt may be made.
+func (p patience) until() time.Time {
+	if p.failures == 0 {
+		return time.Time{}
+	}
+	return p.last.Add(min(firstPause<<min(p.failures-1, 6), lastPause))
+}
