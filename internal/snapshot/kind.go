@@ -20,16 +20,17 @@ const (
 	KindImported
 )
 
-var kindRules = [...]struct{ taken, countsForRetention, mayBeDefault, mayBeBase bool }{
-	KindOrdinary:      {taken: true, mayBeBase: true, countsForRetention: true, mayBeDefault: true},
-	KindRecordingBase: {taken: true, mayBeBase: true, mayBeDefault: true},
-	KindSafety:        {taken: true, mayBeBase: true, countsForRetention: true},
-	KindFirstPart:     {taken: true, mayBeBase: true},
+var kindRules = [...]struct{ taken, countsForRetention, mayBeDefault bool }{
+	KindOrdinary:      {taken: true, countsForRetention: true, mayBeDefault: true},
+	KindRecordingBase: {taken: true, mayBeDefault: true},
+	KindSafety:        {taken: true, countsForRetention: true},
+	KindFirstPart:     {taken: true},
 	KindDerived:       {},
 	KindImported:      {},
 }
 
 // IsTaken reports whether such a snapshot came from the cluster at the time in its name.
+// Only then may recorded changes be replayed on it.
 func (k Kind) IsTaken() bool { return kindRules[k].taken }
 
 // CountsForRetention reports whether such a snapshot takes one of the places of spec.retention.
@@ -38,9 +39,6 @@ func (k Kind) CountsForRetention() bool { return kindRules[k].countsForRetention
 
 // MayBeDefault reports whether such a snapshot may be restored without being named.
 func (k Kind) MayBeDefault() bool { return kindRules[k].mayBeDefault }
-
-// MayBeBase reports whether recorded changes may be replayed on such a snapshot.
-func (k Kind) MayBeBase() bool { return kindRules[k].mayBeBase }
 
 // firstPartRequest begins Meta.Request of a first part. It is part of the stored format.
 const firstPartRequest = "first part before "

@@ -48,8 +48,8 @@ func (w *Worker) Shrink(ctx context.Context, in, out string) (found Inspection, 
 	return found, nil
 }
 
-// Leases passes each lease of a snapshot to use, with its granted lifetime in seconds.
-func (w *Worker) Leases(ctx context.Context, path string, use func(id, ttl int64)) error {
+// EachLease passes each lease of a snapshot to use, with its granted lifetime in seconds.
+func (w *Worker) EachLease(ctx context.Context, path string, use func(id, ttl int64)) error {
 	if err := w.askWithLeases(ctx, Job{Do: JobLeases, Path: path}, &struct{}{}, use); err != nil {
 		return fmt.Errorf("list the leases of the snapshot: %w", err)
 	}

@@ -104,6 +104,14 @@ func (w *watchedWorld) Rebuild(ctx context.Context, _, _ string, revision int64)
 	return snapshot.Inspection{Revision: revision, Digest: w.replayed}, pause.For(ctx, w.replayTime)
 }
 
+// Shrink implements changes.Rebuilder.
+func (*watchedWorld) Shrink(context.Context, string, string) (snapshot.Inspection, error) {
+	return snapshot.Inspection{}, errors.ErrUnsupported
+}
+
+// EachLease implements changes.Rebuilder.
+func (*watchedWorld) EachLease(context.Context, string, func(id, ttl int64)) error { return nil }
+
 // write makes a revision, and lets time pass.
 func (w *watchedWorld) write(then time.Duration) {
 	w.revision = w.head.Add(1)

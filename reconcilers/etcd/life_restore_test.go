@@ -108,6 +108,9 @@ func (l *life) withBackup() *bucket {
 	return b
 }
 
+// archived is the content of an object that the bucket lists, and refuses to give.
+var archived = []byte("archived")
+
 func (b *bucket) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	content, found := b.objects.Load(path.Base(r.URL.Path))
 	switch {
@@ -125,6 +128,8 @@ func (b *bucket) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		_, _ = fmt.Fprintf(w, "<ListBucketResult>%s</ListBucketResult>", strings.Join(slices.Sorted(slices.Values(entries)), ""))
 	case !found:
 		w.WriteHeader(http.StatusNotFound)
+	case bytes.Equal(content.([]byte), archived):
+		w.WriteHeader(http.StatusForbidden)
 	default:
 		http.ServeContent(w, r, "", destroyedAt, bytes.NewReader(content.([]byte)))
 	}

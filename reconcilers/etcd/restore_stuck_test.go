@@ -183,6 +183,19 @@ func TestRestoreFromChecksTheSourceEtcd(t *testing.T) {
 	l.wantReady()
 }
 
+func TestRestoreFromBesideUnreadableMetadata(t *testing.T) {
+	l, b := fromSnapshot(t)
+	older, newer := b.add(20, nil), b.add(1, func(m *snapshot.Meta) { m.EtcdUID = "second" })
+	b.objects.Store(snapshot.MetaName(string(older)), archived)
+	b.objects.Store(snapshot.MetaName(string(newer)), archived)
+	l.reconcileRestore(2 * time.Minute)
+	l.wantStatus("ERR_RESTORE_FROM", string(newer), "allowOutdated")
+
+	b.objects.Delete(snapshot.MetaName(string(newer)))
+	l.reconcileRestore(restoreTakes)
+	l.wantReady()
+}
+
 func TestStaleRestoreFrom(t *testing.T) {
 	l, b := fromSnapshot(t)
 	newest := b.add(1, func(m *snapshot.Meta) { m.EtcdUID, m.Revision = "second", 4242 })

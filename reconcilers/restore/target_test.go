@@ -2,6 +2,7 @@ package restore
 
 import (
 	"context"
+	"errors"
 	"os"
 	"slices"
 	"testing"
@@ -30,6 +31,14 @@ func (p *playedWorker) Rebuild(_ context.Context, path, _ string, revision int64
 	p.inspection.Revision = revision
 	return p.inspection, os.WriteFile(path, []byte("the target's data"), 0o600)
 }
+
+// Shrink implements changes.Rebuilder.
+func (*playedWorker) Shrink(context.Context, string, string) (snapshot.Inspection, error) {
+	return snapshot.Inspection{}, errors.ErrUnsupported
+}
+
+// EachLease implements changes.Rebuilder.
+func (*playedWorker) EachLease(context.Context, string, func(id, ttl int64)) error { return nil }
 
 func TestPrepareATarget(t *testing.T) {
 	b := newBench(t)

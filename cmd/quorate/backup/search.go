@@ -27,18 +27,25 @@ func (w *workspace) searchBackup(ctx context.Context, target *v1alpha1.RestoreTa
 	}
 	listing, cancel := progress.WithTimeout(ctx, snapshot.DefaultTime)
 	defer cancel()
-	index, err := archive.Index(listing)
-	if err == nil && target != nil && !target.Latest {
-		search.End = &changes.Point{}
-		*search.End, err = w.resolve(listing, *target)
+	if target != nil && !target.Latest {
+		end, err := w.resolve(listing, *target)
+		if err != nil {
+			return changes.Coverage{}, progress.Explain(listing, err)
+		}
+		search.End = &end
 	}
-	if err != nil {
-		return changes.Coverage{}, progress.Explain(listing, err)
+	var covered changes.Coverage
+	var err error
+	listErr := archive.UseIndex(listing, func(index *changes.Index) error {
+		for _, problem := range index.Problems() {
+			fmt.Fprintf(w.stderr, "Warning: %s.\n", problem.Message)
+		}
+		covered, err = archive.Search(ctx, index, search)
+		return nil
+	})
+	if listErr != nil {
+		return changes.Coverage{}, progress.Explain(listing, listErr)
 	}
-	for _, problem := range index.Problems() {
-		fmt.Fprintf(w.stderr, "Warning: %s.\n", problem.Message)
-	}
-	covered, err := archive.Search(ctx, index, search)
 	if err == nil && covered.Revision == 0 {
 		err = errNoSnapshot
 	}

@@ -16,6 +16,10 @@ import (
 type Rebuilder interface {
 	stored.Inspector
 	Rebuild(ctx context.Context, path, entries string, revision int64) (snapshot.Inspection, error)
+	// Shrink copies a snapshot without its history.
+	Shrink(ctx context.Context, in, out string) (snapshot.Inspection, error)
+	// EachLease lists a snapshot's leases.
+	EachLease(ctx context.Context, path string, use func(id, ttl int64)) error
 }
 
 // Archive is the snapshots and the recorded changes of one backup. A restore calls Resolve, and then Build
@@ -44,22 +48,23 @@ func ArchiveOf(b v1alpha1.Backup, s store.Store, key *snapshot.Key, talosCluster
 	}
 }
 
-// Index lists the store, and reads the metadata of each snapshot.
-func (a Archive) Index(ctx context.Context) (*Index, error) {
-	var t turn
-	defer t.release()
-	return a.index(ctx, &t, nil)
+// UseIndex lists the store, reads the metadata of each snapshot, and calls use with the result. Other long listings
+// wait until use returns, which bounds the memory. So use must neither keep the index nor list the segments again.
+func (a Archive) UseIndex(ctx context.Context, use func(*Index) error) error {
+	return a.useIndex(ctx, nil, use)
 }
 
-func (a Archive) index(ctx context.Context, t *turn, isDispensable func(Segment) bool) (*Index, error) {
-	l, err := a.listSegments(ctx, t, isDispensable)
+func (a Archive) useIndex(ctx context.Context, isDispensable func(Segment) bool, use func(*Index) error) error {
+	var t turn
+	defer t.release()
+	l, err := a.listSegments(ctx, &t, isDispensable)
 	if err == nil {
 		err = a.listSnapshots(ctx, &l)
 	}
 	if err != nil {
-		return nil, err
+		return err
 	}
-	return NewIndex(a.Owner, l, a.Recorded), nil
+	return use(NewIndex(a.Owner, l, a.Recorded))
 }
 
 // Resolve finds the state that a target selects. It fails with ErrTarget or ErrBroken, and else with the
@@ -73,13 +78,12 @@ func (a Archive) Resolve(ctx context.Context, target v1alpha1.RestoreTarget) (Po
 	if err != nil {
 		return Point{}, err
 	}
-	var t turn
-	defer t.release()
-	x, err := a.index(ctx, &t, isDispensable)
-	if err != nil {
-		return Point{}, err
-	}
-	return a.ResolveIn(ctx, x, target)
+	var p Point
+	err = a.useIndex(ctx, isDispensable, func(x *Index) (err error) {
+		p, err = a.ResolveIn(ctx, x, target)
+		return err
+	})
+	return p, err
 }
 
 // dispensableFor returns a function that reports whether a target can do without a segment. Only a full listing calls it.

@@ -72,7 +72,7 @@ func (x *Index) EarlierEtcds() (all []LastState) {
 	for _, s := range x.snapshots {
 		older := bases[s.EtcdUID]
 		isBetter := older == nil || isSound(s) || !isSound(older)
-		if s.source.uid != x.uid && s.Kind().MayBeBase() && isBetter {
+		if s.source.uid != x.uid && s.Kind().IsTaken() && isBetter {
 			bases[s.EtcdUID] = s
 		}
 	}

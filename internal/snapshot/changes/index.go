@@ -86,9 +86,6 @@ type candidate struct {
 // revisionOf returns the revision at which etcd starts on a snapshot. A database without any record is at 1.
 func revisionOf(m *snapshot.Meta) int64 { return max(m.Revision, 1) }
 
-// isTaken reports whether a snapshot came from the cluster at its time.
-func isTaken(m *snapshot.Meta) bool { return m.Kind().IsTaken() }
-
 // NewIndex arranges a listing, whose segments must not change afterwards.
 func NewIndex(owner Owner, l Listing, recorded Recorded) *Index {
 	if l.isOfEarlierEtcd(owner, recorded) {
@@ -96,7 +93,7 @@ func NewIndex(owner Owner, l Listing, recorded Recorded) *Index {
 	}
 	x := &Index{recorded: recorded, rejected: l.Rejected, uid: owner.uid(), omitted: l.omitted, earlier: l.earlier}
 	for _, m := range l.Snapshots {
-		eligible := m.Kind().MayBeBase() && !m.DataDisputed && (m.Verified != nil || m.Revision > 0) && (owner.EtcdUID == "" || owner.EtcdUID == m.EtcdUID)
+		eligible := m.Kind().IsTaken() && !m.DataDisputed && (m.Verified != nil || m.Revision > 0) && (owner.EtcdUID == "" || owner.EtcdUID == m.EtcdUID)
 		x.snapshots = append(x.snapshots, &candidate{&m, sourceOf(&m), revisionOf(&m), eligible})
 	}
 	slices.SortFunc(x.snapshots, func(a, b *candidate) int { return cmp.Or(a.Time.Compare(b.Time), strings.Compare(a.Name, b.Name)) })

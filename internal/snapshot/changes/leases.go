@@ -19,13 +19,6 @@ const (
 	maxSearchedBytes    = 1 << 30
 )
 
-// leaseReader is a Rebuilder that can list a snapshot's leases.
-type leaseReader interface {
-	Leases(ctx context.Context, path string, use func(id, ttl int64)) error
-}
-
-var _ leaseReader = (*snapshot.Worker)(nil)
-
 // lifetimes collects those of the leases that a point's own base and segments lack.
 type lifetimes struct {
 	// wanted has 0 for each lease that is still missing.
@@ -83,18 +76,23 @@ func (a Archive) completeLeases(ctx context.Context, p Point, f File) (snapshot.
 // nearest readable snapshot on each side of the point can help.
 func (a Archive) findLifetimes(ctx context.Context, p Point, l *lifetimes) error {
 	a.Owner.EtcdUID = p.Base.EtcdUID
-	x, err := a.Index(ctx)
+	var earlier, later []*candidate
+	var segments []Segment
+	err := a.UseIndex(ctx, func(x *Index) error {
+		for _, s := range x.snapshots {
+			if s.eligible {
+				l.longest = max(l.longest, s.LongestLease)
+			}
+		}
+		earlier, later = x.snapshotsAround(p)
+		segments = x.segmentsBetween(p, earlier, later)
+		return nil
+	})
 	if err != nil {
 		return err
 	}
-	for _, s := range x.snapshots {
-		if s.eligible {
-			l.longest = max(l.longest, s.LongestLease)
-		}
-	}
-	earlier, later := x.snapshotsAround(p)
 	meter := progress.Start(ctx, "reading the lifetimes of leases", 0)
-	for _, s := range x.segmentsBetween(p, earlier, later) {
+	for _, s := range segments {
 		if l.missing == 0 {
 			return nil
 		}
@@ -183,10 +181,6 @@ func (a Archive) readSnapshotLeases(ctx context.Context, m snapshot.Meta, l *lif
 			return err
 		}
 	}
-	worker, canRead := a.Worker.(leaseReader)
-	if !canRead {
-		return nil
-	}
 	path, erase, err := a.Open(ctx, PointOf(m))
 	if errors.Is(err, snapshot.ErrWorker) { // A download starts no worker, so its file has failed.
 		return noRoomError{err}
@@ -194,5 +188,5 @@ func (a Archive) readSnapshotLeases(ctx context.Context, m snapshot.Meta, l *lif
 	if err != nil {
 		return err
 	}
-	return errors.Join(worker.Leases(ctx, path, l.add), erase())
+	return errors.Join(a.Worker.EachLease(ctx, path, l.add), erase())
 }

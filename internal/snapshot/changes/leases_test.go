@@ -39,7 +39,7 @@ func (w *world) takeRecorded() {
 
 func (w *world) leasesOf(f File) map[int64]int64 {
 	all := map[int64]int64{}
-	must(w.t, (&snapshot.Worker{}).Leases(w.t.Context(), f.Path, func(id, ttl int64) { all[id] = ttl }))
+	must(w.t, (&snapshot.Worker{}).EachLease(w.t.Context(), f.Path, func(id, ttl int64) { all[id] = ttl }))
 	return all
 }
 

@@ -1,7 +1,6 @@
 package changes
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,7 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/internal/base/progress"
 	"github.com/quorate/quorate/internal/snapshot"
 	"github.com/quorate/quorate/internal/snapshot/stored"
@@ -213,26 +211,6 @@ func (o Owner) isNamedIn(m snapshot.Meta) bool {
 
 var errResized = errors.New("the snapshot is missing, or its size does not match its metadata")
 
-// skippingUnreadable reports an object as missing if the store refuses to give it, as from an archive tier.
-// One such snapshot must not prevent the restore of another.
-type skippingUnreadable struct{ store.Store }
-
-func (s skippingUnreadable) Get(ctx context.Context, name string) (io.ReadCloser, store.Info, error) {
-	object, info, err := s.Store.Get(ctx, name)
-	if err != nil && ctx.Err() == nil && !errors.Is(err, store.ErrUnreachable) {
-		err = store.ErrNotFound
-	}
-	return object, info, err
-}
-
-// AllSnapshots returns the trusted snapshots of every owner, oldest first, for a caller that has to choose one.
-func (a Archive) AllSnapshots(ctx context.Context) ([]snapshot.Meta, error) {
-	var l Listing
-	a.Store = skippingUnreadable{a.Store}
-	_, err := a.listSnapshotsOf(ctx, &l, func(snapshot.Meta) bool { return true })
-	return l.Snapshots, err
-}
-
 // listSnapshots reads the metadata of the owner's snapshots.
 func (a Archive) listSnapshots(ctx context.Context, l *Listing) error {
 	_, err := a.listSnapshotsOf(ctx, l, a.Owner.Owns)
@@ -277,46 +255,4 @@ func (a Archive) listSnapshotsOf(ctx context.Context, l *Listing, owns func(snap
 		}
 	}
 	return damaged, err
-}
-
-// raisesFloor reports whether clients have seen the revision of such a snapshot. An import has another cluster's.
-func raisesFloor(k snapshot.Kind) bool { return k != snapshot.KindImported }
-
-// RevisionFloor returns the highest revision that the store shows the owner's clients to have seen, including those of
-// earlier Etcds. A restored cluster must start above it. With an error, it returns what it has found.
-func (a Archive) RevisionFloor(ctx context.Context) (int64, error) {
-	var l Listing
-	a.Store = skippingUnreadable{a.Store}
-	damaged, snapshotsErr := a.listSnapshotsOf(ctx, &l, a.Owner.Owns)
-	floor, segmentsErr := a.HighestRecorded(ctx)
-	for _, m := range append(l.Snapshots, damaged...) {
-		if raisesFloor(m.Kind()) {
-			floor = max(floor, m.Revision)
-		}
-	}
-	return floor, cmp.Or(snapshotsErr, segmentsErr)
-}
-
-// HighestRecorded returns the highest revision in the owner's segments, or 0.
-func (a Archive) HighestRecorded(ctx context.Context) (revision int64, _ error) {
-	err := a.eachTrustedSegment(ctx, func(s Segment) { revision = max(revision, s.Last) })
-	return revision, err
-}
-
-// ListedFloor is RevisionFloor by a backup's status.
-func ListedFloor(status *v1alpha1.TalosEtcdBackupStatus) (floor int64) {
-	for _, s := range status.AllSnapshots() {
-		if raisesFloor(stored.KindOf(s)) {
-			floor = max(floor, s.Revision)
-		}
-	}
-	for _, earlier := range status.EarlierEtcds {
-		floor = max(floor, earlier.Revision)
-	}
-	if status.Continuous != nil {
-		for _, r := range status.Continuous.Ranges {
-			floor = max(floor, r.ToRevision)
-		}
-	}
-	return floor
 }

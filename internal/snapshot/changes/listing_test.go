@@ -130,3 +130,19 @@ func TestEarlierEtcdEndsAtAGapWithoutASnapshot(t *testing.T) {
 		t.Errorf("got %+v", got)
 	}
 }
+
+func TestLongIndexKeepsItsTurnWhileInUse(t *testing.T) {
+	defer func(many int) { manySegments = many }(manySegments)
+	manySegments = 1
+	w := newWorld(t)
+	usual(w)
+	must(t, w.UseIndex(t.Context(), func(*Index) error {
+		if len(etcdRestoreTurn) != 1 {
+			t.Error("another long listing could begin while the index is in use")
+		}
+		return nil
+	}))
+	if len(etcdRestoreTurn) != 0 {
+		t.Error("the turn was not released")
+	}
+}

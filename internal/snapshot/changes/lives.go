@@ -34,7 +34,7 @@ func (x *Index) lives() (all []*life) {
 		return begin(source, at, revision)
 	}
 	for _, s := range x.snapshots {
-		if s.Derived != nil || s.IsImported() {
+		if !s.Kind().IsTaken() {
 			continue
 		}
 		source := s.source

@@ -75,7 +75,7 @@ func OwnerOf(m snapshot.Meta) Owner {
 	return Owner{Namespace: m.Namespace, Cluster: m.Cluster, TalosClusterID: m.TalosClusterID, EtcdUID: m.EtcdUID}
 }
 
-// BeginsChain reports whether a recorder started anew with this segment.
+// BeginsChain reports whether this segment has no predecessor.
 func (s Segment) BeginsChain() bool { return s.previous == noPrevious }
 
 // Chain returns the segments that lead from a snapshot to a revision, oldest first. Each is the signed

@@ -198,7 +198,7 @@ func (f search) atRevision(revision int64) (Point, error) {
 	if len(sources) > 1 {
 		return Point{}, f.refuse(ambiguous, fmt.Sprint("revision ", revision))
 	}
-	if p.isAtBase() && isTaken(&p.Base) {
+	if p.isAtBase() && p.Base.Kind().IsTaken() {
 		p.Time = p.Base.Time
 	}
 	if p.Revision != 0 {

@@ -17,13 +17,6 @@ const (
 	maxMergedHistory = 8 << 20
 )
 
-// shrinker is a Rebuilder that can drop a snapshot's history.
-type shrinker interface {
-	Shrink(ctx context.Context, in, out string) (snapshot.Inspection, error)
-}
-
-var _ shrinker = (*snapshot.Worker)(nil)
-
 // roundLength returns how many of the segments are replayed at once on a file. Each round copies the live data,
 // so rounds grow with the file, and the time stays linear. The last round has at least the target revision.
 func roundLength(segments []Segment, fileSize, target int64) int {
@@ -39,9 +32,8 @@ func roundLength(segments []Segment, fileSize, target int64) int {
 
 // replayInRounds builds a point in scratch space that depends on the live data, and not on the number of changes.
 func (a Archive) replayInRounds(ctx context.Context, p Point) (File, error) {
-	worker, canShrink := a.Worker.(shrinker)
 	length := roundLength(p.Segments, p.Base.PlainSize, p.Revision)
-	if !canShrink || length == len(p.Segments) {
+	if length == len(p.Segments) {
 		return a.build(ctx, p, 0)
 	}
 	round, rest := p.split(length)
@@ -49,7 +41,7 @@ func (a Archive) replayInRounds(ctx context.Context, p Point) (File, error) {
 	for err == nil && len(rest.Segments) > 0 {
 		round, rest = rest.split(roundLength(rest.Segments, f.LiveSize, p.Revision))
 		var next File
-		next, err = a.copyLive(ctx, worker, f, snapshot.ReplayGrowth*sizeOf(round.Segments))
+		next, err = a.copyLive(ctx, f, snapshot.ReplayGrowth*sizeOf(round.Segments))
 		_ = f.Erase() // The next Spill removes what is left.
 		if err == nil {
 			f, err = a.advance(ctx, next, round)
@@ -72,13 +64,13 @@ func (p Point) split(length int) (first, rest Point) {
 }
 
 // copyLive copies a file without its history, and reserves room for the copy to grow.
-func (a Archive) copyLive(ctx context.Context, worker shrinker, f File, growth int64) (File, error) {
+func (a Archive) copyLive(ctx context.Context, f File, growth int64) (File, error) {
 	size := min(f.Size, 2*f.LiveSize+minSaving) // Large records can leave half of a page empty.
 	path, erase, err := snapshot.SpillEditable(ctx, a.Scratch, size+growth, func(io.Writer) error { return nil })
 	if err != nil {
 		return File{}, noRoomError{err}
 	}
-	found, err := worker.Shrink(ctx, f.Path, path)
+	found, err := a.Worker.Shrink(ctx, f.Path, path)
 	if err != nil {
 		return File{}, errors.Join(err, erase())
 	}
@@ -106,11 +98,10 @@ func isWorthShrinking(size, liveSize, baseSize int64) bool {
 
 // shrink replaces a rebuilt file with a copy without history, if that is worth it. After a failure, the file is erased.
 func (a Archive) shrink(ctx context.Context, f File, baseSize int64) (File, error) {
-	worker, canShrink := a.Worker.(shrinker)
-	if !canShrink || !isWorthShrinking(f.Size, f.LiveSize, baseSize) {
+	if !isWorthShrinking(f.Size, f.LiveSize, baseSize) {
 		return f, nil
 	}
-	small, err := a.copyLive(ctx, worker, f, 0)
+	small, err := a.copyLive(ctx, f, 0)
 	if lacksRoom(err) { // A large result is better than none.
 		return f, nil
 	}

@@ -50,11 +50,7 @@ func (a Archive) CheckSuccessor(ctx context.Context, p Point, target v1alpha1.Re
 		return nil
 	}
 	a.Owner.EtcdUID = ""
-	x, err := a.Index(ctx)
-	if err != nil {
-		return err
-	}
-	return x.checkSuccessor(p)
+	return a.UseIndex(ctx, func(x *Index) error { return x.checkSuccessor(p) })
 }
 
 // ResolveForTalos is Resolve and CheckSuccessor with one listing, which is enough for an owner without a UID.
@@ -62,15 +58,15 @@ func (a Archive) ResolveForTalos(ctx context.Context, target v1alpha1.RestoreTar
 	if !target.Latest || target.BaseSnapshot != "" {
 		return a.Resolve(ctx, target)
 	}
-	x, err := a.Index(ctx)
-	if err != nil {
-		return Point{}, err
-	}
-	p, err := a.ResolveIn(ctx, x, target)
-	if err != nil {
-		return p, err
-	}
-	return p, x.checkSuccessor(p)
+	var p Point
+	err := a.UseIndex(ctx, func(x *Index) (err error) {
+		p, err = a.ResolveIn(ctx, x, target)
+		if err != nil {
+			return err
+		}
+		return x.checkSuccessor(p)
+	})
+	return p, err
 }
 
 func (x *Index) checkSuccessor(p Point) error {

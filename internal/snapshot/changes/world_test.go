@@ -172,9 +172,12 @@ func (w *world) remove(name string) { must(w.t, w.Store.Delete(w.t.Context(), na
 
 func (w *world) index() *Index {
 	w.t.Helper()
-	x, err := w.Index(w.t.Context())
-	must(w.t, err)
-	return x
+	var index *Index
+	must(w.t, w.UseIndex(w.t.Context(), func(x *Index) error {
+		index = x
+		return nil
+	}))
+	return index
 }
 
 // ranges describes the ranges as minutes and revisions.

@@ -124,8 +124,8 @@ func (h *history) matching(t *target, got keys, want func(moment) keys) []moment
 	return found
 }
 
-// checkRestored compares a new cluster with its target. told is all that the user was told about the restore.
-func (h *history) checkRestored(t *target, got *epoch, told output) {
+// checkRestored compares a new cluster with its target. shown is all that the user was shown about the restore.
+func (h *history) checkRestored(t *target, got *epoch, shown output) {
 	moments := h.matching(t, got.initial, moment.keys)
 	if len(moments) == 0 {
 		return
@@ -136,14 +136,14 @@ func (h *history) checkRestored(t *target, got *epoch, told output) {
 	}
 	switch {
 	case slices.ContainsFunc(possible, got.access().equal):
-	case told.says("users or authentication may differ") && slices.ContainsFunc(moments, func(m moment) bool { return h.mayHaveEarlierAccess(m, got.access()) }):
+	case shown.says("users or authentication may differ") && slices.ContainsFunc(moments, func(m moment) bool { return h.mayHaveEarlierAccess(m, got.access()) }):
 		h.note("the access is that of another moment, with a warning")
 		h.tally.uncertain++
 	default:
 		h.fail(exactAccess, "got %+v, want one of %+v", got.access(), possible)
 	}
-	if !slices.ContainsFunc(moments, func(m moment) bool { return h.compareLifetimes(m.epoch, got, told) == nil }) {
-		h.fail(exactLifetimes, "%v", h.compareLifetimes(moments[0].epoch, got, told))
+	if !slices.ContainsFunc(moments, func(m moment) bool { return h.compareLifetimes(m.epoch, got, shown) == nil }) {
+		h.fail(exactLifetimes, "%v", h.compareLifetimes(moments[0].epoch, got, shown))
 	}
 }
 
@@ -160,8 +160,8 @@ func (h *history) mayHaveEarlierAccess(m moment, got access) bool {
 // leaseReading is how long a working recording may take to store the lifetimes of new leases.
 const leaseReading = 25 * time.Second
 
-// compareLifetimes accepts another lifetime only if the store may lack the right one, it is the longest, and the user is told.
-func (h *history) compareLifetimes(want, got *epoch, told output) error {
+// compareLifetimes accepts another lifetime only if the store may lack the right one, it is the longest, and the user is warned.
+func (h *history) compareLifetimes(want, got *epoch, shown output) error {
 	var saved []int64
 	for _, s := range h.ledger.snapshots {
 		if s.epoch == want && s.isRetained() {
@@ -179,7 +179,7 @@ func (h *history) compareLifetimes(want, got *epoch, told output) error {
 		if lifetime == want.lifetimes[id] {
 			continue
 		}
-		if lifetime < longest || !told.says("lifetime was not recorded") || slices.Contains(saved, id) {
+		if lifetime < longest || !shown.says("lifetime was not recorded") || slices.Contains(saved, id) {
 			return fmt.Errorf("lease %x has %d s, want %d s (known to be in the store: %t)", id, lifetime, want.lifetimes[id], slices.Contains(saved, id))
 		}
 	}
@@ -271,10 +271,10 @@ func (h *history) checkClone(name string, t *target) {
 	c := h.connect(name, name)
 	defer func() { _ = c.Close() }()
 	got := h.readEpoch(c, 0, time.Now())
-	var told output
+	var shown output
 	for _, event := range h.events(name) {
-		told.stdout += event.Message + "\n"
+		shown.stdout += event.Message + "\n"
 	}
-	h.checkRestored(t, got, told)
+	h.checkRestored(t, got, shown)
 	h.checkDeclaredUsers(c)
 }

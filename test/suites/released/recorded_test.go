@@ -130,9 +130,12 @@ func TestSegmentsReplay(t *testing.T) {
 	archive, states := openArchive(t)
 	// Only the segments may lead to the later revisions.
 	noError(t, archive.DeleteRecord(t.Context(), must(archive.ListParts(t.Context()))[0]))
-	if problems := must(archive.Index(t.Context())).Problems(); len(problems) > 0 {
-		t.Errorf("the recording has problems: %v", problems)
-	}
+	noError(t, archive.UseIndex(t.Context(), func(x *changes.Index) error {
+		if problems := x.Problems(); len(problems) > 0 {
+			t.Errorf("the recording has problems: %v", problems)
+		}
+		return nil
+	}))
 	for _, want := range states[1:] {
 		for _, target := range []v1alpha1.RestoreTarget{{Revision: want.Revision}, {Time: &want.Time}} {
 			point, err := archive.Resolve(t.Context(), target)

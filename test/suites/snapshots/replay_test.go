@@ -37,8 +37,11 @@ func TestEveryRevisionIsRebuilt(t *testing.T) {
 		t.Run(release.Version, func(t *testing.T) {
 			ctx := within(t, 8*time.Minute)
 			r := record(ctx, t, release, *replaySeed*10+uint64(i))
-			index, err := r.Index(ctx)
-			must(t, err)
+			var index *changes.Index
+			must(t, r.UseIndex(ctx, func(x *changes.Index) error {
+				index = x
+				return nil
+			}))
 			if ranges := index.Ranges(); len(ranges) != 1 || ranges[0].FromRevision != 1 || ranges[0].ToRevision != r.history.Revision || len(index.Problems()) > 0 {
 				t.Fatalf("ranges %v and problems %v, want revisions 1 to %d", ranges, index.Problems(), r.history.Revision)
 			}

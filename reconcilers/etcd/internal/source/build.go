@@ -134,9 +134,9 @@ func (b *build) merge(ctx context.Context) (*v1alpha1.ResolvedTarget, error) {
 
 // resolve returns the point to build, or else what an earlier build has stored.
 func (b *build) resolve(ctx context.Context, known *v1alpha1.ResolvedTarget) (point changes.Point, earlier *v1alpha1.ResolvedTarget, err error) {
-	var taken []snapshot.Meta
+	var all changes.Snapshots
 	if b.newEtcd != nil {
-		if taken, err = b.chooseSource(ctx); err != nil {
+		if all, err = b.chooseSource(ctx); err != nil {
 			return point, nil, err
 		}
 	}
@@ -165,7 +165,7 @@ func (b *build) resolve(ctx context.Context, known *v1alpha1.ResolvedTarget) (po
 		return point, earlier, nil
 	}
 	if b.newEtcd != nil {
-		point, err = b.resolveForNewEtcd(ctx, taken)
+		point, err = b.resolveForNewEtcd(ctx, all)
 	} else {
 		point, err = Resolve(ctx, b.archive, target, b.startRevision)
 	}

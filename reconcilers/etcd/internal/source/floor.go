@@ -1,7 +1,6 @@
 package source
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -43,12 +42,7 @@ func (r *Source) Floor(ctx context.Context, chosen Verified) (int64, error) {
 	e := r.State.Etcd
 	for _, owner := range slices.Compact([]changes.Owner{{Namespace: chosen.Namespace, Cluster: chosen.Cluster}, {Namespace: e.Namespace, Cluster: e.Name}}) {
 		archive.Owner = owner
-		for _, m := range all {
-			if owner.Owns(m) && !m.IsImported() {
-				floor = max(floor, m.Revision)
-			}
-		}
-		reached, err := archive.HighestRecorded(ctx)
+		reached, err := archive.RevisionFloorWith(ctx, all)
 		// Very many segments take too long to list. They are far less than snapshot.RevisionBump ahead of the snapshots.
 		isTooLong := errors.Is(ctx.Err(), context.DeadlineExceeded)
 		if err != nil && !isTooLong && !errors.Is(err, store.ErrDenied) {
@@ -59,25 +53,40 @@ func (r *Source) Floor(ctx context.Context, chosen Verified) (int64, error) {
 	return floor, nil
 }
 
-// checkNewer warns of newer snapshots of the same cluster or of this Etcd. A newer snapshot
-// of a later Etcd with this name means that spec.etcd.restoreFrom was left in the manifest after an earlier restore.
-func (r *Source) checkNewer(chosen snapshot.Meta, all []snapshot.Meta) error {
-	since := chosen.Name
+// checkNewer warns of newer snapshots of the same cluster or of this Etcd, and fails if spec.etcd.restoreFrom is outdated.
+func (r *Source) checkNewer(chosen snapshot.Meta, all changes.Snapshots) error {
 	if chosen.Derived != nil { // Its name is later than its data.
-		since = chosen.Derived.From
+		chosen.Name = chosen.Derived.From
 	}
-	e, newest := r.State.Etcd, ""
-	for _, m := range slices.Backward(all) {
-		switch own := m.Namespace == e.Namespace && m.Cluster == e.Name; {
-		case m.Name <= since, m.IsImported(), m.Derived != nil, !own && m.EtcdUID != chosen.EtcdUID:
-		case m.EtcdUID != chosen.EtcdUID && !r.restoreFrom.AllowOutdated:
-			return outdatedError(m.Name)
-		default:
-			newest = cmp.Or(newest, m.Name)
+	name := r.State.Etcd.Namespace + "/" + r.State.Etcd.Name
+	if !r.restoreFrom.AllowOutdated {
+		if err := checkOutdated(name, chosen, all); err != nil {
+			return err
 		}
 	}
-	if newest != "" && r.restoreFrom.Target == nil {
-		r.Out.Warn(v1alpha1.ReasonRestoreDoubtful, fmt.Sprintf("The store has a newer snapshot than %s: %s.", chosen.Name, newest))
+	for _, m := range slices.Backward(all.Trusted) {
+		isRelated := ownerOf(m) == name || m.EtcdUID == chosen.EtcdUID
+		if isRelated && isTakenAfter(m, chosen) && r.restoreFrom.Target == nil {
+			r.Out.Warn(v1alpha1.ReasonRestoreDoubtful, fmt.Sprintf("The store has a newer snapshot than %s: %s.", chosen.Name, m.Name))
+			break
+		}
+	}
+	return nil
+}
+
+func isTakenAfter(m, other snapshot.Meta) bool { return m.Kind().IsTaken() && m.Name > other.Name }
+
+// checkOutdated fails if a later Etcd with this NAMESPACE/NAME has, or may have, a newer snapshot than the chosen one.
+// Then spec.etcd.restoreFrom was probably left in the manifest after an earlier restore.
+func checkOutdated(name string, chosen snapshot.Meta, all changes.Snapshots) error {
+	for _, m := range slices.Backward(all.Trusted) {
+		if ownerOf(m) == name && m.EtcdUID != chosen.EtcdUID && isTakenAfter(m, chosen) {
+			return fmt.Errorf("a later Etcd with this name has taken the newer snapshot %s. Restore that one, or set spec.etcd.restoreFrom.allowOutdated", m.Name)
+		}
+	}
+	if i := slices.IndexFunc(all.Unreadable, func(unreadable string) bool { return unreadable > chosen.Name }); i >= 0 {
+		return fmt.Errorf("the store refuses to give the metadata of the newer snapshot %s, which a later Etcd with this name may have taken. "+
+			"Make that metadata readable, or set spec.etcd.restoreFrom.allowOutdated", all.Unreadable[i])
 	}
 	return nil
 }

@@ -15,15 +15,15 @@ import (
 	"github.com/quorate/quorate/internal/snapshot/changes"
 )
 
-// chooseSource sets the Etcd whose snapshots and changes spec.etcd.restoreFrom uses, and returns all snapshots that were taken.
-func (b *build) chooseSource(ctx context.Context) ([]snapshot.Meta, error) {
+// chooseSource sets the Etcd whose snapshots and changes spec.etcd.restoreFrom uses, and returns the snapshots of all Etcds.
+func (b *build) chooseSource(ctx context.Context) (changes.Snapshots, error) {
 	all, err := b.archive.AllSnapshots(ctx)
 	if err != nil {
-		return nil, err
+		return all, err
 	}
-	source, err := b.newEtcd.sourceAmong(all, b.target)
+	source, err := b.newEtcd.sourceAmong(all.Trusted, b.target)
 	b.archive.Owner.Namespace, b.archive.Owner.Cluster, _ = strings.Cut(source, "/")
-	return slices.DeleteFunc(all, func(m snapshot.Meta) bool { return m.Derived != nil || m.IsImported() }), err
+	return all, err
 }
 
 // newEtcd is an Etcd with spec.etcd.restoreFrom.
@@ -58,8 +58,8 @@ func (e *newEtcd) sourceAmong(all []snapshot.Meta, target v1alpha1.RestoreTarget
 	}
 }
 
-// resolveForNewEtcd refuses a point that is probably not what the manifest was written for. taken is sorted, oldest first.
-func (b *build) resolveForNewEtcd(ctx context.Context, taken []snapshot.Meta) (changes.Point, error) {
+// resolveForNewEtcd refuses a point that is probably not what the manifest was written for.
+func (b *build) resolveForNewEtcd(ctx context.Context, all changes.Snapshots) (changes.Point, error) {
 	e := b.newEtcd
 	p, err := b.archive.Resolve(ctx, b.target)
 	switch {
@@ -73,10 +73,8 @@ func (b *build) resolveForNewEtcd(ctx context.Context, taken []snapshot.Meta) (c
 	case e.allowOutdated:
 		return p, nil
 	}
-	for _, m := range slices.Backward(taken) {
-		if m.EtcdUID != p.Base.EtcdUID && ownerOf(m) == e.name && m.Name > p.Base.Name {
-			return p, outdatedError(m.Name)
-		}
+	if err := checkOutdated(e.name, p.Base, all); err != nil {
+		return p, err
 	}
 	return p, b.archive.CheckSuccessor(ctx, p, b.target)
 }
@@ -90,10 +88,10 @@ func (b *build) mayBeRecordedSoon(ctx context.Context) bool {
 	if at == nil || b.began.Sub(at.Time).Abs() >= storeLag {
 		return false
 	}
-	index, err := b.archive.Index(ctx)
-	return err == nil && !slices.ContainsFunc(index.Ranges(), func(r changes.Range) bool { return !at.After(r.To) })
-}
-
-func outdatedError(newer string) error {
-	return fmt.Errorf("a later Etcd with this name has taken the newer snapshot %s. Restore that one, or set spec.etcd.restoreFrom.allowOutdated", newer)
+	var ranges []changes.Range
+	err := b.archive.UseIndex(ctx, func(x *changes.Index) error {
+		ranges = x.Ranges()
+		return nil
+	})
+	return err == nil && !slices.ContainsFunc(ranges, func(r changes.Range) bool { return !at.After(r.To) })
 }
