@@ -273,13 +273,23 @@ mutants: export GOGC := 400
 mutants: ## Test COUNT (default 20) random mutants of guard, webhooks and reconcilers; SEED=N repeats a selection
 	@$(call command,mutants) -count '$(or $(COUNT),20)' -seed '$(or $(SEED),0)'
 
-# Not a part of verify, which asks no other host. VULNDB may name a mirror or a folder (file://).
-VULNDB ?= https://vuln.go.dev
+# VULNDB names the database: https://vuln.go.dev, a mirror or a folder (file://). The default is a pinned copy, which
+# is a Go module, so that the scan works wherever the build does.
+VULNDB ?=
+PINNED_VULNDB := golang.org/x/vulndb@v0.0.0-20261105234957-e22db6528018
 
 .PHONY: vulnerabilities
-vulnerabilities: build ## Scan the binaries against the Go vulnerability database
-	@for program in quorate quorate-guard quorate-guard-reader; do \
-		go run golang.org/x/vuln/cmd/govulncheck@v1.10.0 -db '$(VULNDB)' -mode binary bin/$$program || exit 1; done
+vulnerabilities: build ## Scan the binaries against a pinned Go vulnerability database, or VULNDB=https://vuln.go.dev
+	@set -e; database='$(VULNDB)'; \
+	if [ -z "$$database" ]; then \
+		go mod download $(PINNED_VULNDB); \
+		database=file://$$(go list -m -f '{{.Dir}}' $(PINNED_VULNDB))/data/osv; \
+		go list -m -f 'The pinned database is of {{.Time.Format "2006-01-02"}}. For the current one, set VULNDB=https://vuln.go.dev.' $(PINNED_VULNDB); \
+	fi; \
+	for program in quorate quorate-guard quorate-guard-reader; do \
+		echo "== $$program"; \
+		go run golang.org/x/vuln/cmd/govulncheck@v1.10.0 -db "$$database" -mode binary bin/$$program; \
+	done
 
 .PHONY: verify
 verify: verify-generated verify-format verify-modules verify-paths verify-vet verify-lint verify-workflows verify-api ## Check generated files, formatting, modules, vet, lint, workflows and Go API compatibility
