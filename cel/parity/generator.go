@@ -138,8 +138,7 @@ func (g *Generator) Pair(number uint64) Pair {
 		if m.chance(0.1) {
 			p.Sent["metadata"].(map[string]any)["name"] = pick(m, []string{"2-it", "it.example", strings.Repeat("i", 53)})
 		}
-		// The API server drops the status after it has filled in the defaults.
-		p.Request.Object = withPart(k.decoded(p.Sent), nil, "status")
+		p.Request.Object = k.received(p)
 	case cel.Delete:
 		p.Request.OldObject = k.decoded(k.new(m))
 	default:
@@ -154,12 +153,20 @@ func (g *Generator) update(m maker, k *kind, p *Pair) {
 	r.Subresource, r.DryRun = m.subresource(k), m.chance(0.1)
 	r.OldObject = k.decoded(k.new(m))
 	p.Sent = k.changed(m, r.OldObject, r.Subresource)
+	p.AsSent = r.Subresource == cel.Main && m.chance(0.1)
+	r.Object = k.received(*p)
+}
+
+// received returns the new object that the API server makes of what a pair sends.
+func (k *kind) received(p Pair) map[string]any {
 	asked := k.decoded(p.Sent)
-	if p.AsSent = r.Subresource == cel.Main && m.chance(0.1); p.AsSent {
-		r.Object = asked
-		return
+	switch {
+	case p.Request.Operation == cel.Create: // The API server drops the status after it has filled in the defaults.
+		return withPart(asked, nil, "status")
+	case p.AsSent:
+		return asked
 	}
-	r.Object = stored(r.Subresource, asked, r.OldObject)
+	return stored(p.Request.Subresource, asked, p.Request.OldObject)
 }
 
 // focus lists the paths that rules are about, of spec or of status; a change goes

@@ -15,8 +15,8 @@ import (
 // new makes an object as a user could send it.
 func (k *kind) new(m maker) map[string]any {
 	object := m.object(k.root)
-	if spec, ok := coherentSpecs[k.resource]; ok && m.chance(0.3) {
-		object["spec"] = runtime.DeepCopyJSON(spec)
+	if specs, ok := coherentSpecs[k.resource]; ok && m.chance(0.3) {
+		object["spec"] = runtime.DeepCopyJSON(pick(m, specs))
 		if m.chance(0.5) {
 			p, _ := k.root.property("spec")
 			object["spec"] = m.change(p.node, object["spec"])

@@ -99,14 +99,28 @@ var hints = map[string][]any{
 	"status.removedMembers[*].id": {"b1", "b2"},
 }
 
-// coherentSpecs have fields that fit each other, which random ones seldom do. Without them, some rules would never be the
-// only ones that refuse a pair.
-var coherentSpecs = map[string]map[string]any{
+// coherentSpecs have fields that fit each other, which random ones seldom do, or just one mistake that shrinking
+// does not lead to. Without them, some rules would never be the only ones that refuse a pair.
+var coherentSpecs = map[string][]map[string]any{
 	"etcdoperations": {
-		"kind": "restore-keys", "etcdRef": map[string]any{"name": "prod"}, "confirm": "prod", "without": []any{"restore-keys needs a newer Quorate"},
-		"restoreKeys": map[string]any{"prefix": "/a", "target": map[string]any{"revision": int64(5)}},
+		restoringKeys(map[string]any{"revision": int64(5)}),
+		restoringKeys(map[string]any{"latest": true}), // It lacks a backupRef.
 	},
-	"talosoperations": {"kind": "etcd-defrag", "clusterRef": map[string]any{"name": "prod"}},
+	"talosoperations": {
+		{"kind": "etcd-defrag", "clusterRef": map[string]any{"name": "prod"}},
+		{ // It has neither a snapshot nor a target.
+			"kind": "etcd-restore", "clusterRef": map[string]any{"name": "prod"},
+			"etcdRestore": map[string]any{"confirm": "prod", "backupRef": map[string]any{"name": "prod"}},
+		},
+	},
+}
+
+func restoringKeys(target map[string]any) map[string]any {
+	return map[string]any{
+		"kind": "restore-keys", "etcdRef": map[string]any{"name": "prod"}, "confirm": "prod", "clusterID": "a1",
+		"without":     []any{"restore-keys needs a newer Quorate"},
+		"restoreKeys": map[string]any{"prefix": "/a", "target": target, "plannedRevision": int64(5)},
+	}
 }
 
 // sources are the members of a cluster that is joined.

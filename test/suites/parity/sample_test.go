@@ -50,7 +50,7 @@ func (p *product) sample(ctx context.Context) (iter.Seq[parity.Pair], error) {
 
 // refused finds enough pairs for each rule of several layers, which it alone
 // refuses: a policy tells no second finding. None is about an object that is being
-// deleted, which cannot always be had.
+// deleted, which cannot always be had. Pairs are shrunk, because few that are drawn break only one rule.
 func (p *product) refused(ctx context.Context, g *parity.Generator) ([]parity.Pair, error) {
 	missing := map[string]int{}
 	for _, r := range p.rules.Rules {
@@ -63,8 +63,24 @@ func (p *product) refused(ctx context.Context, g *parity.Generator) ([]parity.Pa
 		if !slices.ContainsFunc(p.rules.Rules, func(r *cel.Rule) bool { return missing[r.ID] > 0 && r.Resource == pair.Request.Resource }) {
 			continue // Judging takes most of the time.
 		}
-		id := onlyDenial(p.layers[cel.LayerWebhook].Judge(ctx, pair.Request))
-		if missing[id] > 0 {
+		ids := p.denials(ctx, pair)
+		wanted := slices.IndexFunc(ids, func(id string) bool { return missing[id] > 0 })
+		if wanted < 0 {
+			continue
+		}
+		id := ids[wanted]
+		pair = g.Shrink(pair, func(smaller parity.Pair) bool {
+			if len(ids) == 1 {
+				return false
+			}
+			left := p.denials(ctx, smaller)
+			isBetter := slices.Contains(left, id) && len(left) <= len(ids)
+			if isBetter {
+				ids = left
+			}
+			return isBetter
+		})
+		if len(ids) == 1 {
 			out = append(out, pair)
 			if missing[id]--; missing[id] == 0 {
 				delete(missing, id)
@@ -77,18 +93,14 @@ func (p *product) refused(ctx context.Context, g *parity.Generator) ([]parity.Pa
 	return nil, fmt.Errorf("%w in %d for rules %v", errTooFew, searched, missing)
 }
 
-// onlyDenial is the rule that denies, if it is one alone. Rules that look at other
-// objects fail here, where there are none.
-func onlyDenial(v cel.Verdict) (id string) {
-	for _, f := range v.Findings {
-		if f.Outcome == cel.Deny && id != "" {
-			return ""
-		}
+// denials returns the rules that deny a pair. Rules that look at other objects fail here, where there are none.
+func (p *product) denials(ctx context.Context, pair parity.Pair) (ids []string) {
+	for _, f := range p.layers[cel.LayerWebhook].Judge(ctx, pair.Request).Findings {
 		if f.Outcome == cel.Deny {
-			id = f.Rule
+			ids = append(ids, f.Rule)
 		}
 	}
-	return id
+	return ids
 }
 
 func stays(p parity.Pair) bool {
