@@ -77,7 +77,8 @@ type bucket struct {
 	key     *snapshot.Key
 	spec    v1alpha1.ObjectStore
 	objects sync.Map
-	down    atomic.Bool
+	// down fails every request, and deniesListing only listings.
+	down, deniesListing atomic.Bool
 	// readOnly refuses uploads. stalls keeps uploads waiting until they are canceled, and stalled counts those.
 	readOnly, stalls atomic.Bool
 	stalled          atomic.Int32
@@ -118,6 +119,8 @@ func (b *bucket) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(http.StatusServiceUnavailable)
 	case r.Method == http.MethodPut:
 		b.upload(w, r)
+	case r.URL.Query().Has("list-type") && b.deniesListing.Load():
+		w.WriteHeader(http.StatusForbidden)
 	case r.URL.Query().Has("list-type"):
 		var entries []string
 		for name, content := range b.objects.Range {

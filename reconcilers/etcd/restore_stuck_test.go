@@ -196,6 +196,16 @@ func TestRestoreFromBesideUnreadableMetadata(t *testing.T) {
 	l.wantReady()
 }
 
+func TestRestoreFromWarnsIfItCannotListTheStore(t *testing.T) {
+	l, b := fromSnapshot(t)
+	b.deniesListing.Store(true)
+	l.reconcileRestore(restoreTakes)
+	l.wantReady()
+	if l.events("cannot list the bucket") == 0 {
+		l.fatal("want a warning that newer snapshots were not looked for")
+	}
+}
+
 func TestStaleRestoreFrom(t *testing.T) {
 	l, b := fromSnapshot(t)
 	newest := b.add(1, func(m *snapshot.Meta) { m.EtcdUID, m.Revision = "second", 4242 })

@@ -62,7 +62,7 @@ type Sources struct {
 	// StoreErr says why Store is missing, and BundleErr why Key, Authorities, Dial and Probe are.
 	StoreErr, BundleErr error
 
-	// NodeTimeout bounds the survey of the nodes, and ReadTimeout each other check.
+	// NodeTimeout bounds the survey of the nodes, and ReadTimeout each other check but the search for a target.
 	NodeTimeout, ReadTimeout time.Duration
 }
 
@@ -99,15 +99,19 @@ type Failure struct {
 // Gather makes every check that does not need the content of the snapshot.
 func Gather(ctx context.Context, s Sources, r Request) *Facts {
 	f := newFacts(r)
-	check := func(what string, do func(context.Context, Sources) error) {
-		ctx, cancel := context.WithTimeout(ctx, cmp.Or(s.ReadTimeout, defaultReadTimeout))
+	checkWithin := func(timeout time.Duration, what string, do func(context.Context, Sources) error) {
+		ctx, cancel := context.WithTimeout(ctx, timeout)
 		defer cancel()
 		if err := do(ctx, s); err != nil {
 			f.Incomplete = append(f.Incomplete, Failure{what, err})
 		}
 	}
+	check := func(what string, do func(context.Context, Sources) error) {
+		checkWithin(cmp.Or(s.ReadTimeout, defaultReadTimeout), what, do)
+	}
 	if r.Target != nil {
-		check("find the target in the object store", f.resolveTarget)
+		// The time grows with the number of segments. Each request to the store has a short deadline of its own.
+		checkWithin(defaultReadTimeout, "find the target in the object store", f.resolveTarget)
 	}
 	if r.Target == nil || f.Point != nil {
 		check("read the snapshot's metadata", f.readMeta)

@@ -38,13 +38,20 @@ func (a Archive) compareAccess(ctx context.Context, x *Index, target v1alpha1.Re
 	own := sourceOf(&p.Base)
 	earlier, later := x.snapshotsAround(p)
 	var isNextNoted, changedAtRevision bool
+	var undated, dated []snapshot.Access
 	err := a.eachNote(ctx, func(_ string, source sourceID, n AccessNote) {
 		if source != own {
 			return
 		}
 		precedesTarget := n.Revision < p.Revision || n.Revision == p.Revision && n.After.Before(p.Time)
-		if precedesTarget && n.outdates(&p.Base) {
+		switch {
+		case !n.outdates(&p.Base):
+		case precedesTarget:
 			p.doubtAccess(n.Access)
+		case n.MayBeEarlier:
+			undated = append(undated, n.Access)
+		default:
+			dated = append(dated, n.Access)
 		}
 		changedAtRevision = changedAtRevision || n.Revision == p.Revision
 		// A snapshot's time is rounded down.
@@ -52,6 +59,14 @@ func (a Archive) compareAccess(ctx context.Context, x *Index, target v1alpha1.Re
 			isNextNoted = true
 		}
 	})
+	// A recorder's first note does not say when the access changed, so only other evidence can put that after the target.
+	for _, access := range undated {
+		followsSnapshot := len(later) > 0 && later[0].Access().Before(access)
+		followsNote := slices.ContainsFunc(dated, func(other snapshot.Access) bool { return !access.Before(other) })
+		if !followsSnapshot && !followsNote {
+			p.doubtAccess(access)
+		}
+	}
 	others := slices.Clone(earlier[:min(len(earlier), 1)])
 	if len(later) > 0 && !isNextNoted {
 		others = append(others, later[0])

@@ -59,3 +59,34 @@ func TestFirstNoteDoesNotShowWhenAuthenticationWasEnabled(t *testing.T) {
 		}
 	}
 }
+
+func TestFirstNoteIsDoubtedWithoutASnapshotOfItsAccess(t *testing.T) {
+	enabled, withRole := snapshot.Access{Revision: 3, Enabled: true}, snapshot.Access{Revision: 4, Enabled: true}
+	note := func(w *world, access snapshot.Access, revision int64) {
+		must(t, w.NoteAccess(t.Context(), w.source, AccessNote{Access: access, After: at(revision), Revision: revision}))
+	}
+	for name, c := range map[string]struct {
+		more    func(*world)
+		mayOpen bool
+	}{
+		"no later snapshot": {func(*world) {}, true},
+		"another change before the next snapshot": {func(w *world) {
+			note(w, withRole, 29)
+			w.describe(30, func(m *snapshot.Meta) { m.AuthRevision, m.AuthEnabled = 4, true })
+		}, true},
+		"an earlier recorder saw the change": {func(w *world) { note(w, enabled, 25) }, false},
+		"a snapshot after the target is open": {func(w *world) {
+			w.describe(25, func(m *snapshot.Meta) { m.AuthRevision = 3 })
+		}, false},
+	} {
+		w := newWorld(t)
+		w.describe(10, func(m *snapshot.Meta) { m.AuthRevision = 3 })
+		w.begin(10)
+		w.record(30)
+		must(t, w.NoteAccess(t.Context(), w.source, AccessNote{Access: enabled, After: at(29), Revision: 29, MayBeEarlier: true}))
+		c.more(w)
+		if p, err := w.Resolve(t.Context(), toRevision(20)); err != nil || p.MayOpen() != c.mayOpen {
+			t.Errorf("%s: warnings %v, error %v", name, p.Warnings(), err)
+		}
+	}
+}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/quorate/quorate/internal/base/progress"
 	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/internal/store"
 )
 
 // A lifetime is recorded within seconds of its lease's first key. These limits apply to each side of a point, and
@@ -96,7 +97,8 @@ func (a Archive) findLifetimes(ctx context.Context, p Point, l *lifetimes) error
 		if l.missing == 0 {
 			return nil
 		}
-		if err := a.readSegmentLeases(ctx, s, meter, l); err != nil && !isUnusable(err) {
+		// A denial can pass, as when an identity is refreshed, and this segment may be the only one with a lifetime.
+		if err := a.readSegmentLeases(ctx, s, meter, l); errors.Is(err, store.ErrDenied) || err != nil && !isUnusable(err) {
 			return err
 		}
 	}

@@ -1,6 +1,7 @@
 package changes
 
 import (
+	"errors"
 	"maps"
 	"slices"
 	"testing"
@@ -98,6 +99,18 @@ func TestBuildUsesEveryLifetimeInTheStore(t *testing.T) {
 				t.Errorf("got %v and %+v, want %d seconds and %d unknown", got, m.Derived, c.ttl, c.unknown)
 			}
 		})
+	}
+}
+
+func TestDeniedSegmentShortensNoLease(t *testing.T) {
+	w := newWorld(t)
+	w.take(10)
+	w.begin(10)
+	w.putLeased(0)
+	w.record(20)
+	w.Store = withArchived{w.Store, w.recordLease(11, 86400).Name}
+	if _, err := w.build(from(10, toRevision(11))); !errors.Is(err, store.ErrDenied) {
+		t.Errorf("got %v, want the denial", err)
 	}
 }
 

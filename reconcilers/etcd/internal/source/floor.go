@@ -31,6 +31,7 @@ func (r *Source) Floor(ctx context.Context, chosen Verified) (int64, error) {
 	archive := changes.Archive{Store: chosen.store, Key: chosen.key}
 	all, err := archive.AllSnapshots(ctx)
 	if errors.Is(err, store.ErrDenied) { // Credentials that can only read objects are enough for a restore.
+		r.Out.Warn(v1alpha1.ReasonRestoreDoubtful, "The credentials cannot list the bucket, so Quorate could not check for a newer snapshot than "+chosen.Name+".")
 		return floor, nil
 	}
 	if err != nil {
