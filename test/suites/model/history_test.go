@@ -85,6 +85,8 @@ type history struct {
 	random *rand.Rand
 	step   int
 	broken map[promise]bool
+	// taken has the names of the actions so far.
+	taken map[string]bool
 
 	namespace, version string
 	security           security
@@ -114,7 +116,7 @@ type history struct {
 func play(t *testing.T, seed uint64, total *tally, continues func(step int) bool) {
 	t.Run(fmt.Sprint(seed), func(t *testing.T) {
 		h := &history{
-			t: t, tally: total, random: rand.New(rand.NewPCG(seed, 0)), broken: map[promise]bool{},
+			t: t, tally: total, random: rand.New(rand.NewPCG(seed, 0)), broken: map[promise]bool{}, taken: map[string]bool{},
 			version:  []string{"3.5.35", "3.6.16", "3.7.3"}[seed%3],
 			security: []security{plain, byHand, declared}[seed/3%3],
 			// On fake nodes, peers connect from an address that Quorate's certificates do not name.
@@ -138,7 +140,11 @@ func play(t *testing.T, seed uint64, total *tally, continues func(step int) bool
 func (h *history) takeOneOf(actions []action) {
 	var lots []action
 	for _, a := range actions {
-		lots = append(lots, slices.Repeat([]action{a}, a.weight)...)
+		weight := a.weight
+		if h.step > fullLength/2 && !h.taken[a.name] { // Otherwise, a whole hour can pass without a rare action.
+			weight *= 10
+		}
+		lots = append(lots, slices.Repeat([]action{a}, weight)...)
 	}
 	if h.tally.actions == nil {
 		h.tally.actions = map[string]int{}
@@ -146,6 +152,7 @@ func (h *history) takeOneOf(actions []action) {
 	for {
 		if a := pick(h, lots...); a.take(h) {
 			h.tally.actions[a.name]++
+			h.taken[a.name] = true
 			return
 		}
 	}
