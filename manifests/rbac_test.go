@@ -131,7 +131,7 @@ func TestRightsOverMembers(t *testing.T) {
 		"statefulsets": "get list watch create patch delete", "services": "get list watch create patch", "configmaps": "get list watch create patch",
 		"serviceaccounts": "get list watch create patch", "poddisruptionbudgets": "get list watch create patch delete", "pods": "get list watch create delete",
 		"pods/eviction": "create", "persistentvolumeclaims": "get list watch create patch delete", "secrets": "get", "etcds/finalizers": "update", "events": "list create patch",
-		"persistentvolumes": "get patch", "nodes": "list", "networkpolicies": "get create patch delete", "resourcequotas": "list",
+		"persistentvolumes": "get list patch", "storageclasses": "get list", "nodes": "list", "networkpolicies": "get create patch delete", "resourcequotas": "list",
 	}
 	got := map[string]string{}
 	for _, r := range rules(t)["quorate-etcd"] {

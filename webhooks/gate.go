@@ -113,6 +113,7 @@ func (g *Gate) verdict(ctx context.Context, review *reviewRequest) (*admissionv1
 	verdict := g.judged(ctx, b, r, controller)
 	if verdict.Outcome == cel.Allow {
 		verdict.Warnings = append(slices.Clip(verdict.Warnings), advice(res.kind.GroupKind(), r)...)
+		verdict.Warnings = append(verdict.Warnings, g.storageClassAdvice(ctx, b, res.kind.GroupKind(), r)...)
 	}
 	if g.own != nil && !controller && res.builtIn == "" {
 		verdict = g.addOwnRules(ctx, b, r, verdict)

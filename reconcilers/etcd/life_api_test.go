@@ -14,6 +14,7 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
+	storagev1 "k8s.io/api/storage/v1"
 	"k8s.io/apimachinery/pkg/api/equality"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
@@ -116,6 +117,11 @@ func (s *apiStore) List(_ context.Context, into client.ObjectList, _ ...client.L
 		}
 		if len(l.Items) == 0 {
 			l.Items = s.spareNodes()
+		}
+	case *storagev1.StorageClassList:
+		for i, name := range classes {
+			annotations := map[string]string{"storageclass.kubernetes.io/is-default-class": strconv.FormatBool(i == 0)}
+			l.Items = append(l.Items, storagev1.StorageClass{ObjectMeta: metav1.ObjectMeta{Name: name, Annotations: annotations}, Provisioner: "disks.example.com"})
 		}
 	case *v1alpha1.EtcdList:
 		for _, e := range all[*v1alpha1.Etcd](s) {

@@ -17,7 +17,6 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/internal/kube"
-	"github.com/quorate/quorate/reconcilers/cycle"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
 )
 
@@ -41,19 +40,19 @@ func (c *Checker) checkNodes(ctx context.Context, stopping []*corev1.Pod, starti
 	p.members = slices.DeleteFunc(slices.Clone(c.State.Pods), func(pod corev1.Pod) bool { return p.isStopping(&pod) })
 	var moves []func() error
 	for _, next := range starting {
-		volume, err := c.volumeOf(ctx, next.Successor)
+		volumes, err := c.volumesOf(ctx, next.Successor)
 		if err != nil {
 			return err
 		}
 		home := ptr.Deref(c.State.Pod(next.Ordinal), corev1.Pod{}).Spec.NodeName
 		placed, why := false, ""
 		if home != "" {
-			if placed, why, err = p.place(ctx, next.Successor, volume, client.MatchingFields{"metadata.name": home}); err != nil {
+			if placed, why, err = p.place(ctx, next.Successor, volumes, client.MatchingFields{"metadata.name": home}); err != nil {
 				return err
 			}
 		}
 		if !placed {
-			moves = append(moves, func() error { return p.move(ctx, next.Successor, volume, why) })
+			moves = append(moves, func() error { return p.move(ctx, next.Successor, volumes, why) })
 		}
 	}
 	for _, move := range moves {
@@ -65,8 +64,8 @@ func (c *Checker) checkNodes(ctx context.Context, stopping []*corev1.Pod, starti
 }
 
 // move places a successor on any node. whyNotHome is why its predecessor's node does not take it, if it has one.
-func (p *placement) move(ctx context.Context, next Successor, volume *corev1.PersistentVolume, whyNotHome string) error {
-	placed, why, err := p.place(ctx, next, volume)
+func (p *placement) move(ctx context.Context, next Successor, volumes []*corev1.PersistentVolume, whyNotHome string) error {
+	placed, why, err := p.place(ctx, next, volumes)
 	switch {
 	case placed || err != nil:
 		return err
@@ -75,18 +74,18 @@ func (p *placement) move(ctx context.Context, next Successor, volume *corev1.Per
 	case why == "":
 		return fmt.Errorf("no node can mount the volume of pod %s", next.Pod.Name)
 	}
-	if volume != nil && volume.Spec.NodeAffinity != nil {
+	if slices.ContainsFunc(volumes, func(v *corev1.PersistentVolume) bool { return v.Spec.NodeAffinity != nil }) {
 		return fmt.Errorf("%s, and no other node that can mount the volume of pod %s can take the pod", why, next.Pod.Name)
 	}
 	return fmt.Errorf("%s, and no other node can take pod %s", why, next.Pod.Name)
 }
 
 // place gives a successor the first of the selected nodes that can take it. Otherwise it returns the
-// obstacle on the first node that can mount the volume.
-func (p *placement) place(ctx context.Context, next Successor, volume *corev1.PersistentVolume, options ...client.ListOption) (placed bool, obstacle string, err error) {
+// obstacle on the first node that can mount one of the volumes.
+func (p *placement) place(ctx context.Context, next Successor, volumes []*corev1.PersistentVolume, options ...client.ListOption) (placed bool, obstacle string, err error) {
 	inspected := 0
 	isLast := func(node corev1.Node) bool {
-		if !CanMount(&node, volume) {
+		if len(volumes) > 0 && !slices.ContainsFunc(volumes, func(v *corev1.PersistentVolume) bool { return CanMount(&node, v) }) {
 			return false
 		}
 		why := WhyNotOn(&node, next.Pod, p.members)
@@ -114,15 +113,6 @@ func (p *placement) place(ctx context.Context, next Successor, volume *corev1.Pe
 
 func (p *placement) isStopping(pod *corev1.Pod) bool {
 	return slices.ContainsFunc(p.stopping, func(other *corev1.Pod) bool { return other.UID == pod.UID })
-}
-
-// volumeOf returns nil if the successor's volume has yet to be provisioned.
-func (c *Checker) volumeOf(ctx context.Context, next Successor) (*corev1.PersistentVolume, error) {
-	pvc := c.State.PVC(next.Ordinal)
-	if next.NewVolume || pvc == nil || pvc.Spec.VolumeName == "" {
-		return nil, nil
-	}
-	return cycle.Get[corev1.PersistentVolume](ctx, c.Live, client.ObjectKey{Name: pvc.Spec.VolumeName})
 }
 
 // CanMount reports whether a volume's node affinity allows a node. It is true in case of doubt.

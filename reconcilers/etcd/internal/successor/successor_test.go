@@ -28,8 +28,17 @@ type world struct {
 	volume      *corev1.PersistentVolume
 	others      []client.Object
 	newVolume   bool
+	// class is spec.storage.class.
+	class *string
 	// createErr and pvcErr answer the dry runs of pods and of PVCs, and listErr the lists.
 	createErr, pvcErr, listErr error
+}
+
+func newWorld() *world {
+	return &world{
+		old: newPod("main-0", "home", "1Gi"), next: newPod("main-0", "", "1Gi"), home: newNode("home"), spare: newNode("spare"),
+		volume: &corev1.PersistentVolume{ObjectMeta: metav1.ObjectMeta{Name: "disk"}}, others: []client.Object{newDefaultClass("standard", "disks.example.com")},
+	}
 }
 
 func memory(amount string) corev1.ResourceList {
@@ -104,6 +113,7 @@ func (w *world) check(ctx context.Context) error {
 			},
 		}).Build()
 	e := &v1alpha1.Etcd{ObjectMeta: metav1.ObjectMeta{Namespace: "plant", Name: "main"}}
+	e.Spec.Storage.Class = w.class
 	s := &state.Observed{Etcd: e, Names: render.Names{Etcd: e}, Pods: []corev1.Pod{*w.old}, PVCs: []corev1.PersistentVolumeClaim{{
 		ObjectMeta: metav1.ObjectMeta{Name: "data-main-0"}, Spec: corev1.PersistentVolumeClaimSpec{VolumeName: w.volume.Name},
 	}}}
@@ -191,10 +201,7 @@ func TestCheck(t *testing.T) {
 		}, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
-			w := &world{
-				old: newPod("main-0", "home", "1Gi"), next: newPod("main-0", "", "1Gi"), home: newNode("home"), spare: newNode("spare"),
-				volume: &corev1.PersistentVolume{ObjectMeta: metav1.ObjectMeta{Name: "disk"}},
-			}
+			w := newWorld()
 			tc.change(w)
 			if got := strings.TrimPrefix(fmt.Sprint(w.check(t.Context())), "<nil>"); got != tc.want {
 				t.Errorf("got %q, want %q", got, tc.want)
