@@ -22,6 +22,12 @@ type RepairStatus struct {
 	// +optional
 	DisputedSince metav1.Time `json:"disputedSince,omitzero"`
 
+	// overwrittenDispute is the disputedSince of a dispute that ended because one
+	// version of the data was overwritten or lost. It stays until the annotation
+	// quorate.dev/acknowledge-overwrite acknowledges it, or a snapshot is restored.
+	// +optional
+	OverwrittenDispute metav1.Time `json:"overwrittenDispute,omitzero"`
+
 	// lastMismatch is when a member was last found to have wrong data, or when
 	// dataDisputed last changed. Snapshots up to that time may have wrong data,
 	// so a continuous backup takes a new one.

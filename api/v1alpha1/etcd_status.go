@@ -18,7 +18,8 @@ type EtcdStatus struct {
 	// reason ScalingIn, ScalingOut or BootstrapMembersRemoval; otherwise False
 	// with NoScaleOperation. BootstrappedWithExistingCluster: every member has
 	// joined the existing cluster as a voting member. ClusterShared, Paused,
-	// VolumeSpaceLow, Reconciling and Stalled are present only while True.
+	// VolumeSpaceLow, DrainsBlocked, VersionsSaved, MemberDisrupted, VotersAtRisk,
+	// Reconciling and Stalled are present only while True.
 	// +optional
 	// +listType=map
 	// +listMapKey=type

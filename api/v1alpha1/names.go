@@ -6,7 +6,7 @@ const (
 	AnnotationAllowDelete = "quorate.dev/allow-delete"
 	// AnnotationSkipProtection disables the admission rules for a pod, a PVC or another object
 	// of an Etcd when it is set to "true" on that object. It also works while the webhook is
-	// down.
+	// down. While the members have different data, it also lets a drain evict that pod.
 	AnnotationSkipProtection = "quorate.dev/skip-protection"
 	// AnnotationSkipRestartCheck on an Etcd, when set to "true", lets the controller stop a healthy
 	// pod without checking that a new pod can start. Setting it requires the verb override.
@@ -18,6 +18,9 @@ const (
 	// AnnotationTrustMember on an Etcd chooses the member whose data is kept when the members
 	// disagree. The status gives the value, which is valid for one disagreement only.
 	AnnotationTrustMember = "quorate.dev/trust-member"
+	// AnnotationAcknowledgeOverwrite on an Etcd ends the error ERR_DATA_OVERWRITTEN. The status
+	// gives the value, which is valid for one disagreement only.
+	AnnotationAcknowledgeOverwrite = "quorate.dev/acknowledge-overwrite"
 	// AnnotationDeleteOldData on an Etcd is a comma-separated list of names from
 	// status.lineage.oldData. The agents delete that data. Later data has other names.
 	AnnotationDeleteOldData = "quorate.dev/delete-old-data"

@@ -87,6 +87,12 @@ type subject interface {
 	announce()
 	// sources returns the members to ask, and notes in meta whose snapshot it is.
 	sources(ctx context.Context, meta *snapshot.Meta) ([]stored.Source, error)
+	// unsavedVersion returns the IDs of the members whose disputed data has no snapshot yet, or nil.
+	unsavedVersion() []string
+	// versionSources is sources for a snapshot of that data.
+	versionSources(ctx context.Context, meta *snapshot.Meta) ([]stored.Source, error)
+	// reportVersions says in the status which snapshots have disputed data.
+	reportVersions()
 	// pinned returns the names of the snapshots that stay, whatever the retention.
 	pinned(context.Context) (map[string]bool, error)
 	// watched describes the cluster to its recording. It returns false if the cluster does not exist.

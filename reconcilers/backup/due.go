@@ -27,6 +27,8 @@ type demands struct {
 	etcd           *v1alpha1.SnapshotRequest
 	isEtcdAnswered bool
 	firstPart      firstPartState
+	// hasUnsavedVersion is set if the members have different data, and one version has no snapshot.
+	hasUnsavedVersion bool
 	// base is why the recording needs a snapshot, which it may have from baseAt on.
 	base   baseNeed
 	baseAt time.Time
@@ -47,6 +49,8 @@ type dueSnapshot struct {
 	why string
 	// request is the annotation that the snapshot answers, and restore the operation that it precedes.
 	request, restore string
+	// isVersion is set if the snapshot saves one version of disputed data.
+	isVersion bool
 	// notBefore is zero if nothing delays the snapshot.
 	notBefore time.Time
 }
@@ -79,6 +83,8 @@ func nextSnapshot(d demands, now time.Time) dueSnapshot {
 		return dueSnapshot{why: "it was requested", request: d.request, notBefore: retryAt}
 	case !d.scheduled.After(now):
 		return dueSnapshot{why: "it is scheduled", notBefore: retryAt}
+	case d.hasUnsavedVersion: // It must not keep the others waiting if it fails.
+		return dueSnapshot{why: "the members have different data", isVersion: true, notBefore: retryAt}
 	case d.base != noBaseNeeded && !d.withholdsBase():
 		return dueSnapshot{kind: snapshot.KindRecordingBase, why: d.base.String(), notBefore: later(d.baseAt, retryAt)}
 	}

@@ -114,26 +114,31 @@ func (c *etcdSubject) announce() {
 }
 
 func (c *etcdSubject) sources(ctx context.Context, meta *snapshot.Meta) ([]stored.Source, error) {
+	c.identify(meta)
+	return c.Etcds.Members(ctx, c.etcd)
+}
+
+func (c *etcdSubject) identify(meta *snapshot.Meta) {
 	meta.EtcdUID, meta.EtcdClusterID = string(c.etcd.UID), string(c.etcd.Status.ClusterID)
 	meta.DataDisputed = c.etcd.Status.Repair.DataDisputed
-	return c.Etcds.Members(ctx, c.etcd)
 }
 
 // pinned are the snapshots that unfinished operations name, and those of an earlier Etcd of the
 // same name: one that was deleted by mistake and came back empty must not push them out. While the
-// members have different data, all are pinned, because any may be the last with the right data.
+// members have different data, and until the loss of a version is acknowledged, all are pinned,
+// because any may be the last with the right data.
 func (c *etcdSubject) pinned(ctx context.Context) (map[string]bool, error) {
 	var all v1alpha1.EtcdOperationList
 	if err := c.Live.List(ctx, &all, client.InNamespace(c.object.Namespace)); err != nil {
 		return nil, fmt.Errorf("list EtcdOperations: %w", err)
 	}
-	names := map[string]bool{}
+	names, isDoubtful := map[string]bool{}, c.etcd.Status.Repair.DataDisputed || !c.etcd.Status.Repair.OverwrittenDispute.IsZero()
 	for _, e := range c.seen.Whole {
-		names[e.Name] = e.EtcdUID != string(c.etcd.UID) || c.etcd.Status.Repair.DataDisputed
+		names[e.Name] = e.EtcdUID != string(c.etcd.UID) || isDoubtful
 	}
 	from := cmp.Or(cmp.Or(c.etcd.Spec.Etcd, &v1alpha1.EtcdConfig{}).RestoreFrom, &v1alpha1.RestoreFrom{})
 	for _, e := range c.seen.NotTaken {
-		names[e.Name] = e.Name == string(from.Snapshot) || c.etcd.Status.Repair.DataDisputed
+		names[e.Name] = e.Name == string(from.Snapshot) || isDoubtful
 	}
 	for _, op := range all.Items {
 		if r := op.Spec.Restore; r != nil && r.BackupRef.Name == c.object.Name && op.Status.Phase != v1alpha1.PhaseCompleted {
@@ -153,7 +158,8 @@ func (c *etcdSubject) pinned(ctx context.Context) (map[string]bool, error) {
 func concernsBackups(e event.UpdateEvent) bool {
 	was, is := e.ObjectOld.(*v1alpha1.Etcd), e.ObjectNew.(*v1alpha1.Etcd)
 	return unavailable(was) != unavailable(is) || !equality.Semantic.DeepEqual(withoutLastRevision(was), withoutLastRevision(is)) ||
-		recordedAs(was) != recordedAs(is) || was.Status.Repair.DataDisputed != is.Status.Repair.DataDisputed || was.Status.Recovery != nil && is.Status.Recovery == nil
+		recordedAs(was) != recordedAs(is) || was.Status.Repair.DataDisputed != is.Status.Repair.DataDisputed || was.Status.Recovery != nil && is.Status.Recovery == nil ||
+		!equality.Semantic.DeepEqual(versionsToSave(was), versionsToSave(is)) || !was.Status.Repair.OverwrittenDispute.Equal(&is.Status.Repair.OverwrittenDispute)
 }
 
 // withoutLastRevision returns an Etcd's request without what only saveSecondPart reacts to.

@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/testutil"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
@@ -23,9 +25,19 @@ func TestFailedMergeIsReportedAndRetried(t *testing.T) {
 		failure := func() *metav1.Condition {
 			return meta.FindStatusCondition(w.get().Status.Conditions, v1alpha1.ConditionMergeFailed)
 		}
+		metrics, err := NewMetrics(prometheus.NewPedanticRegistry())
+		must(t, err)
+		w.r.Metrics = metrics
+		wantGauge := func(want float64) {
+			t.Helper()
+			if got := testutil.ToFloat64(metrics.etcd.unmerged); got != want {
+				t.Errorf("the gauge is %v, want %v", got, want)
+			}
+		}
 		w.saveBothParts()
 		w.broken["rebuild"] = snapshot.ErrWorker
 		w.end()
+		wantGauge(1)
 		if is := failure(); is == nil || !strings.Contains(is.Message, "The parts are kept") || !w.warned(v1alpha1.ConditionMergeFailed) {
 			t.Errorf("%+v", is)
 		}
@@ -38,6 +50,7 @@ func TestFailedMergeIsReportedAndRetried(t *testing.T) {
 		if w.run(); failure() != nil {
 			t.Errorf("%+v", failure())
 		}
+		wantGauge(0)
 		w.lists("106* 103* 100")
 		w.hasOnly(3)
 

@@ -24,6 +24,7 @@ type kindMetrics struct {
 	attempts  *prometheus.CounterVec
 	unproved  *prometheus.GaugeVec
 	failing   *prometheus.GaugeVec
+	unmerged  *prometheus.GaugeVec
 	markers   *prometheus.GaugeVec
 	vanished  *prometheus.CounterVec
 	lag       *prometheus.GaugeVec
@@ -71,6 +72,7 @@ func newKindMetrics(registry prometheus.Registerer, kind string) (*kindMetrics, 
 		}, append(of[:2:2], "result")),
 		unproved: gauge("unproved_snapshots", "Number of snapshots in the store that are untrusted because they are unsigned or were modified."),
 		failing:  gauge("failing", "1 if snapshots cannot be taken or deleted, otherwise 0."),
+		unmerged: gauge("merge_failed", "1 if the two parts of a safety snapshot cannot be merged, otherwise 0."),
 		markers:  gauge("unproved_markers", "1 if the store contains a restore marker that is ignored because it cannot be verified, otherwise 0."),
 		vanished: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "quorate_" + kind + "_vanished_snapshots_total", Help: "Number of snapshots that disappeared from the store without being deleted by Quorate.",
@@ -81,7 +83,7 @@ func newKindMetrics(registry prometheus.Registerer, kind string) (*kindMetrics, 
 			Name: "quorate_" + kind + "_recording_gaps_total", Help: "Number of times that a continuous backup missed changes, or found recorded ones damaged.",
 		}, of),
 	}
-	for _, collector := range []prometheus.Collector{m.snapshots, m.newest, m.due, m.size, m.lasted, m.attempts, m.unproved, m.markers, m.failing, m.vanished, m.lag, m.interval, m.gaps} {
+	for _, collector := range []prometheus.Collector{m.snapshots, m.newest, m.due, m.size, m.lasted, m.attempts, m.unproved, m.markers, m.failing, m.unmerged, m.vanished, m.lag, m.interval, m.gaps} {
 		if err := registry.Register(collector); err != nil {
 			return nil, fmt.Errorf("register the backup metrics: %w", err)
 		}
@@ -166,6 +168,18 @@ func (m *Metrics) judged(b v1alpha1.Backup, ready *metav1.Condition) {
 	}
 }
 
+// observeMerge records the condition MergeFailed. Only an EtcdBackup has snapshots in parts.
+func (m *Metrics) observeMerge(b v1alpha1.Backup, hasFailed bool) {
+	if m == nil || kindOf(b) != etcdKind {
+		return
+	}
+	failed := 0.0
+	if hasFailed {
+		failed = 1
+	}
+	m.of(b).unmerged.WithLabelValues(b.GetNamespace(), b.GetName()).Set(failed)
+}
+
 // took counts an attempt.
 func (m *Metrics) took(b v1alpha1.Backup, d time.Duration, err error) {
 	if m == nil {
@@ -185,7 +199,7 @@ func (m *Metrics) forget(b v1alpha1.Backup, name types.NamespacedName) {
 		return
 	}
 	k, of := m.of(b), prometheus.Labels{"namespace": name.Namespace, kindOf(b): name.Name}
-	for _, g := range []*prometheus.GaugeVec{k.snapshots, k.newest, k.due, k.size, k.lasted, k.unproved, k.markers, k.failing, k.lag, k.interval} {
+	for _, g := range []*prometheus.GaugeVec{k.snapshots, k.newest, k.due, k.size, k.lasted, k.unproved, k.markers, k.failing, k.unmerged, k.lag, k.interval} {
 		g.DeletePartialMatch(of)
 	}
 	k.attempts.DeletePartialMatch(of)

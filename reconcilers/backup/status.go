@@ -47,9 +47,11 @@ func (c *summary) status(ctx context.Context) error {
 	c.abnormal()
 	c.altered()
 	c.warnOfLowSpace()
+	c.subject.reportVersions()
 	if c.seen != nil && c.seen.recordsErr == nil && len(c.seen.records) == 0 {
 		meta.RemoveStatusCondition(&s.Conditions, v1alpha1.ConditionMergeFailed)
 	}
+	c.Metrics.observeMerge(c.backup, c.Condition(v1alpha1.ConditionMergeFailed) != nil)
 	c.AgainWithin(usual)
 	if !c.dueAt.IsZero() && c.trouble == nil && c.memory.get().snapshots.failures == 0 {
 		c.AgainWithin(c.dueAt.Sub(c.Clock.Now()))

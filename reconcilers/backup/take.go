@@ -31,6 +31,7 @@ func (c *taker) decide(context.Context) error {
 	}
 	c.dueAt = scheduled
 	d := demands{scheduled: scheduled, etcd: c.subject.request(), firstPart: c.safety.firstPart, failures: c.memory.get().snapshots}
+	d.hasUnsavedVersion = c.subject.unsavedVersion() != nil
 	d.isEtcdAnswered = d.etcd != nil && guard.Answered(d.etcd, c.seen.snapshots(), now)
 	if request := c.request(); request != c.backup.BackupStatus().ObservedBackupRequest {
 		d.request = request
@@ -100,6 +101,9 @@ func (c *taker) snapshot(ctx context.Context) error {
 		return c.failed(err)
 	}
 	c.continuous.surveyChanges(ctx)
+	if c.subject.unsavedVersion() != nil {
+		c.AgainWithin(soonest)
+	}
 	return nil
 }
 
@@ -160,7 +164,11 @@ func (c *taker) takeSnapshot(ctx context.Context) (snapshot.Meta, error) {
 	c.due.describe(&meta)
 	meta.WhileContinuous = c.due.kind == snapshot.KindFirstPart && c.backup.BackupSpec().Continuous != nil
 	isSafety := c.due.kind == snapshot.KindSafety
-	from, err := c.subject.sources(ctx, &meta)
+	sources := c.subject.sources
+	if c.due.isVersion {
+		sources = c.subject.versionSources
+	}
+	from, err := sources(ctx, &meta)
 	if err != nil {
 		return meta, err
 	}

@@ -95,7 +95,7 @@ func TestNothingIsDeletedWithoutAMajority(t *testing.T) {
 	began := l.etcd().Status.Repair.LastMismatch
 	clear(d.hashes)
 	l.passFor(checkInterval)
-	if l.wantReady(); l.events("although nobody chose") != 1 {
+	if l.wantStatus("ERR_DATA_OVERWRITTEN"); l.events("have the same data again") != 1 {
 		l.fatal("want a warning that the difference has vanished")
 	}
 	if began.IsZero() || !l.etcd().Status.Repair.LastMismatch.After(began.Time) {

@@ -138,6 +138,7 @@ func (f *features) steps() []holdableStep {
 		step("replace lost members", f.membership.ReplaceLostMembers).despiteHold(),   // The rolling update needs healthy members.
 		step("compare data", f.integrity.CompareData).despiteHold(),                   // A member with wrong data needs a repair.
 		step("follow choice", f.integrity.FollowChoice).despiteHold(),                 // So does one that differs from the chosen data.
+		step("hold drains", f.workload.HoldDrains).despiteHold(),                      // A drain must not get ahead of a finding.
 		step("move leadership", f.integrity.MoveLeadership).despiteHold(),             // It must not wait for a repair.
 		step("prune repairs", f.repair.PruneHistory).despiteHold(),                    // The history limits the repairs.
 		step("repair", f.repair.RepairMember),                                         // The rolling update may be waiting for this member.
@@ -191,6 +192,7 @@ func (f *features) pausedSteps() cycle.Steps {
 		{"replace cluster", f.recovery.ReplaceCluster}, // It refuses operations, so that none starts by surprise later.
 		{"retain volumes", f.volumes.RetainVolumes},
 		{"compare data", f.integrity.CompareData},
+		{"hold drains", f.workload.HoldDrains},
 	}
 }
 
@@ -216,6 +218,8 @@ func (f *features) statusSteps() cycle.Steps {
 		{"finish scale operation", f.membership.FinishScaleOperation}, // The same write then says Ready.
 		{"record space", f.maintenance.RecordSpace},                   // Admission needs the volume size by the time the Etcd is Ready.
 		{"record room", f.room.Record},                                // It measures again once that size has changed.
+		{"report overwrite", f.integrity.ReportOverwrite},             // Any other failure is more urgent.
+		{"report saved versions", f.snapshots.ReportSavedVersions},    // It ends with the acknowledgement.
 		{"update status", f.status.Update},
 		{"write status", f.out.WriteStatus}, // Events are sent only if this succeeds.
 	}
@@ -241,6 +245,7 @@ func (f *features) holdUnsafeSecrets(ctx context.Context) error {
 	steps := cycle.Steps{
 		{"refuse operations", func(ctx context.Context) error { return f.recovery.RefuseOperations(ctx, problem) }},
 		{"retain volumes", f.volumes.RetainVolumes},
+		{"hold drains", f.workload.HoldDrains},
 	}
 	return cmp.Or(steps.Run(ctx), state.ErrSkipToStatus)
 }

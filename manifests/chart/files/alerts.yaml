@@ -28,6 +28,20 @@ groups:
     annotations:
       summary: Etcd {{ $labels.namespace }}/{{ $labels.etcd }} has a deleted PVC, whose data will be lost when its pod stops.
       runbook: Do not delete this Etcd's pods or drain their nodes. ERR_VOLUME_TERMINATING in status.lastErrors reports whether Quorate can replace the member automatically.
+  - alert: QuorateDataDisputed
+    expr: max by (namespace, etcd) (quorate_etcd_data_disputed) == 1
+    for: 1m
+    labels: {severity: critical}
+    annotations:
+      summary: The members of Etcd {{ $labels.namespace }}/{{ $labels.etcd }} have different data, and node drains wait until that is resolved.
+      runbook: Do not restart a member or force a drain. Choose the data to keep with a command from ERR_DATA_MISMATCH in status.lastErrors. With a backup, the VersionsSaved condition has the command that lists the differing keys.
+  - alert: QuorateDataOverwritten
+    expr: max by (namespace, etcd) (quorate_etcd_data_overwritten) == 1
+    for: 1m
+    labels: {severity: critical}
+    annotations:
+      summary: Etcd {{ $labels.namespace }}/{{ $labels.etcd }} has lost one version of its disputed data, and may have kept the wrong one.
+      runbook: Check the data, and restore a snapshot if it is wrong. Otherwise run the command from ERR_DATA_OVERWRITTEN in status.lastErrors.
   - alert: QuorateMemberUnhealthy
     expr: max by (namespace, etcd) (quorate_etcd_unhealthy_members > 0 and quorate_etcd_quorate == 1)
     for: 10m
@@ -98,6 +112,13 @@ groups:
     annotations:
       summary: Continuous backup {{ $labels.namespace }}/{{ $labels.etcdbackup }}{{ $labels.talosetcdbackup }} has a new gap, to which no restore can return.
       runbook: Run quorate backup list to see what can be restored. The backup's RecordingGap and ChangesDamaged events give the cause. Quorate takes a new snapshot by itself.
+  - alert: QuorateMergeFailed
+    expr: max by (namespace, etcdbackup) (quorate_etcdbackup_merge_failed) == 1
+    for: 30m
+    labels: {severity: warning}
+    annotations:
+      summary: Backup {{ $labels.namespace }}/{{ $labels.etcdbackup }} cannot merge the two parts of a safety snapshot, so undoing that restore may fail.
+      runbook: Check the backup's MergeFailed condition. Its message gives the cause. Quorate keeps both parts and retries, so do not delete them.
   - alert: QuorateSnapshotsUnverified
     expr: max by (namespace, etcdbackup, talosetcdbackup) (quorate_etcdbackup_unproved_snapshots or quorate_talosetcdbackup_unproved_snapshots) > 0
     for: 5m
@@ -133,6 +154,13 @@ groups:
     annotations:
       summary: The etcd of TalosCluster {{ $labels.namespace }}/{{ $labels.taloscluster }} has raised an alarm and is rejecting writes.
       runbook: Check the Ready condition of the TalosCluster. It names the alarm, and says how to clear it.
+  - alert: QuorateTalosWrongVoters
+    expr: max by (namespace, taloscluster) (quorate_taloscluster_wrong_voters_members) > 0
+    for: 2m
+    labels: {severity: critical}
+    annotations:
+      summary: An etcd member of TalosCluster {{ $labels.namespace }}/{{ $labels.taloscluster }} has the wrong voters, and may lose acknowledged writes.
+      runbook: Do not reboot a control plane node. Check the WrongVoters condition of the TalosMachines, which says how to replace the member.
   - alert: QuorateSlowDisk
     expr: histogram_quantile(0.99, sum by (namespace, etcd, pod, le) (rate(etcd_disk_wal_fsync_duration_seconds_bucket{etcd!=""}[5m]))) > 0.25
     for: 10m

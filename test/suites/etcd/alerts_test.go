@@ -154,7 +154,7 @@ func TestAlertsFireAndGoQuiet(t *testing.T) {
 	}
 	for _, name := range []string{
 		"BackupLate", "RecordingBehind", "RecordingGap", "TalosNoQuorum", "TalosAlarm", "SnapshotsUnverified", "SnapshotsVanished",
-		"RestoreMarkerUnverified", "SlowDisk", "FrequentElections", "VolumeSpaceLow",
+		"RestoreMarkerUnverified", "SlowDisk", "FrequentElections", "VolumeSpaceLow", "DataDisputed", "DataOverwritten", "MergeFailed", "TalosWrongVoters",
 	} {
 		s.fired[name] = true
 	}

@@ -9,12 +9,10 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
-	policyv1 "k8s.io/api/policy/v1"
 
 	"github.com/quorate/quorate/api/v1alpha1"
 	"github.com/quorate/quorate/guard"
 	"github.com/quorate/quorate/internal/base/conditions"
-	etcdclient "github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
 )
@@ -129,35 +127,4 @@ func Quota(s *state.Observed) int64 {
 func RunsWithQuota(s *state.Observed, quota int64) bool {
 	wanted := render.StatefulSet(render.Params{Names: s.Names, Quota: quota}, 0).Spec.Template.Annotations[render.OptionsAnnotation]
 	return !slices.ContainsFunc(s.Pods, func(p corev1.Pod) bool { return p.Annotations[render.OptionsAnnotation] != wanted })
-}
-
-// WantsPDB reports whether the spec asks for a PodDisruptionBudget at the cluster's current size.
-func WantsPDB(s *state.Observed) bool {
-	mode := s.Etcd.Spec.PodDisruptionBudget
-	return mode != v1alpha1.BudgetDisabled && (mode != v1alpha1.BudgetUnlessSingleMember || max(s.Recorded().Size(), s.Replicas()) > 1)
-}
-
-// PDB keeps a quorum of the requested size available.
-func PDB(s *state.Observed) *policyv1.PodDisruptionBudget {
-	size := max(s.Recorded().Size(), s.Replicas())
-	if s.Etcd.Status.Downgrade != "" || s.IsRelaxingAffinity() { // A scale-out waits for these restarts.
-		size = s.Recorded().Size()
-	}
-	return render.PDB(s.Names, guard.Quorum(size)+departingPods(s))
-}
-
-// departingPods counts the ready pods that the quorum cannot rely on, because their members are
-// being replaced or removed. Kubernetes counts every ready pod as available.
-func departingPods(s *state.Observed) (count int) {
-	for i := range render.MaxOrdinals {
-		if pod := s.Pod(i); pod == nil || !conditions.IsPodReady(pod) || !pod.DeletionTimestamp.IsZero() {
-			continue
-		}
-		m, listed := s.Member(i)
-		intended := slices.ContainsFunc(s.Etcd.Status.RemovedMembers, func(r v1alpha1.RemovedMember) bool { return r.ID == etcdclient.FormatID(m.ID) })
-		if s.HasTerminatingPVC(i) || s.View != nil && (!listed || intended) {
-			count++
-		}
-	}
-	return count
 }

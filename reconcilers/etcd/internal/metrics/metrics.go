@@ -42,6 +42,8 @@ var gaugeHelp = map[string]string{
 	"blocked":                              "Whether the Etcd is Stalled or has entries in status.lastErrors (1) or not (0).",
 	"needs_recovery":                       "Whether the Etcd has lost too many volumes to regain its quorum (1) or not (0).",
 	"terminating_volumes":                  "Number of voters whose PVC is Terminating and will be deleted when their pod stops.",
+	"data_disputed":                        "Whether the members have different data that no majority decides, so that drains wait (1), or not (0).",
+	"data_overwritten":                     "Whether a version of disputed data was overwritten and nobody has acknowledged that (1), or not (0).",
 	"alarms":                               "Number of members that have raised an alarm.",
 	"database_bytes":                       "Size of the largest database file among the members, in bytes.",
 	"database_in_use_bytes":                "Bytes in use in the largest database file. Defragmentation frees the rest.",
@@ -175,6 +177,7 @@ func (m *Metrics) ObserveStatus(e *v1alpha1.Etcd) {
 		}
 		m.set(e, map[string]int64{"quorate": number[meta.IsStatusConditionTrue(e.Status.Conditions, v1alpha1.ConditionQuorate)], "unhealthy_members": unhealthy, "needs_recovery": number[ready.Reason == v1alpha1.ReasonVolumesLost]})
 		m.set(e, map[string]int64{"volume_space_low": number[meta.IsStatusConditionTrue(e.Status.Conditions, v1alpha1.ConditionVolumeSpaceLow)]})
+		m.set(e, map[string]int64{"data_disputed": number[e.Status.Repair.DataDisputed], "data_overwritten": number[!e.Status.Repair.OverwrittenDispute.IsZero()]})
 	}
 	m.set(e, map[string]int64{"blocked": number[meta.IsStatusConditionTrue(e.Status.Conditions, v1alpha1.ConditionStalled) || len(e.Status.LastErrors) > 0]})
 }

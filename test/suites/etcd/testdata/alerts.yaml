@@ -13,7 +13,11 @@ tests:
   - {series: 'quorate_talosetcdbackup_recording_interval_seconds{namespace="factory", talosetcdbackup="hourly"}', values: 600x120}
   - {series: 'quorate_talosetcdbackup_unproved_markers{namespace="factory", talosetcdbackup="hourly"}', values: 0x9 1x89 0x20}
   - {series: 'quorate_etcd_volume_space_low{namespace="shop", etcd="orders"}', values: 0x9 1x89 0x20}
+  - {series: 'quorate_etcd_data_disputed{namespace="shop", etcd="orders"}', values: 0x9 1x89 0x20}
+  - {series: 'quorate_etcd_data_overwritten{namespace="shop", etcd="orders"}', values: 0x9 1x89 0x20}
+  - {series: 'quorate_etcdbackup_merge_failed{namespace="shop", etcdbackup="hourly"}', values: 0x9 1x89 0x20}
   - {series: 'quorate_taloscluster_quorate{namespace="factory", taloscluster="quay"}', values: 1x9 0x89 1x20}
+  - {series: 'quorate_taloscluster_wrong_voters_members{namespace="factory", taloscluster="quay"}', values: 0x9 1x89 0x20}
   - {series: 'quorate_taloscluster_alarms{namespace="factory", taloscluster="quay"}', values: 0x9 1x89 0x20}
   - {series: 'quorate_talosetcdbackup_due_timestamp_seconds{namespace="factory", talosetcdbackup="hourly"}', values: 600x99 7800x20}
   - {series: 'quorate_etcdbackup_due_timestamp_seconds{namespace="shop", etcdbackup="hourly"}', values: 600x99 7800x20}
@@ -28,8 +32,12 @@ tests:
     exp_samples:
     - {labels: '{alertname="QuorateTalosNoQuorum"}', value: 1}
     - {labels: '{alertname="QuorateTalosAlarm"}', value: 1}
+    - {labels: '{alertname="QuorateTalosWrongVoters"}', value: 1}
     - {labels: '{alertname="QuorateSlowDisk"}', value: 1}
     - {labels: '{alertname="QuorateVolumeSpaceLow"}', value: 1}
+    - {labels: '{alertname="QuorateDataDisputed"}', value: 1}
+    - {labels: '{alertname="QuorateDataOverwritten"}', value: 1}
+    - {labels: '{alertname="QuorateMergeFailed"}', value: 1}
     - {labels: '{alertname="QuorateFrequentElections"}', value: 1}
     - {labels: '{alertname="QuorateSnapshotsUnverified"}', value: 1}
     - {labels: '{alertname="QuorateSnapshotsVanished"}', value: 1}

@@ -17,6 +17,9 @@ func describeDispute(s *state.Observed) string {
 	if s.Etcd.Status.ScaleOperation == nil && s.Replicas() > 0 && s.Replicas() < s.SetReplicas() {
 		return fmt.Sprintf("%s The scale-in cannot start before that. Set spec.replicas back to %d for now.", describeChoice(s), s.SetReplicas())
 	}
+	if s.Etcd.Spec.PodDisruptionBudget == v1alpha1.BudgetDisabled {
+		return describeChoice(s) + " Do not drain the members' nodes meanwhile: spec.podDisruptionBudget is Disabled, so Quorate cannot stop an eviction."
+	}
 	return describeChoice(s)
 }
 

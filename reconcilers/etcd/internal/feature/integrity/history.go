@@ -25,7 +25,11 @@ func forgetOutdated(s *state.Observed, last *Memory, found *v1alpha1.RepairStatu
 		found.DataGroups[i].Members = slices.DeleteFunc(found.DataGroups[i].Members, hasLeft)
 	}
 	found.DataGroups = slices.DeleteFunc(found.DataGroups, func(g v1alpha1.DataGroup) bool { return len(g.Members) == 0 })
-	setDisputed(s, found, found.DataDisputed && guard.CountOf(s.View.Members).Voters > 1)
+	hasSeveralVoters := guard.CountOf(s.View.Members).Voters > 1
+	if !hasSeveralVoters && s.AwaitsDataChoice() {
+		recordOverwrite(s, found)
+	}
+	setDisputed(s, found, found.DataDisputed && hasSeveralVoters)
 	isOutdated := func(known v1alpha1.IndependentMember) bool {
 		return !slices.ContainsFunc(s.View.Members, func(m guard.Member) bool { return identify(s, m) == known && isInTouch(s, m) && !s.IsCorrupt(m) })
 	}
@@ -104,6 +108,9 @@ func withFinding(s *state.Observed, f guard.DataFinding) v1alpha1.RepairStatus {
 			found.DataGroups = append(found.DataGroups, v1alpha1.DataGroup{Members: formatIDs(group)})
 		}
 	case len(f.Confirmed) > 0:
+		if isOverwritten(s, f) {
+			recordOverwrite(s, &found)
+		}
 		setDisputed(s, &found, false)
 		found.CorruptMembers = slices.DeleteFunc(found.CorruptMembers, func(id v1alpha1.HexID) bool { return slices.Contains(formatIDs(f.Confirmed), id) })
 	}

@@ -205,8 +205,8 @@ func (r *Reconciler) compare(ctx context.Context, voters []guard.Member) {
 		last.suspected = &finding
 		r.Out.AgainWithin(confirmAfter)
 	default:
-		if s.AwaitsDataChoice() && finding.Identical && !next.DataDisputed {
-			r.Out.Warn(string(v1alpha1.ErrDataMismatch), "The members have the same data again, although nobody chose which to keep. "+
+		if !next.OverwrittenDispute.Equal(&s.Etcd.Status.Repair.OverwrittenDispute) { // An outdated CRD drops that field, so the event may be the only trace.
+			r.Out.Warn(string(v1alpha1.ErrDataMismatch), "Members that had different data have the same data again, although Quorate has not replaced them. "+
 				"A member that fell behind may have received the leader's database. Check the data, and restore a snapshot from before the mismatch if it is wrong.")
 		}
 		r.Out.Status.Repair = next

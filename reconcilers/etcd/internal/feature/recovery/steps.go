@@ -88,7 +88,11 @@ func (r steps) commit(ctx context.Context) replacing.Result {
 	lineage.Revision = seeded.Revision
 	status.Lineage = &lineage
 	status.ClusterID, status.Members, status.RemovedMembers = etcdclient.FormatID(uint64(seeded.ClusterID)), nil, nil
-	status.Repair = v1alpha1.RepairStatus{KeptVolumes: status.Repair.KeptVolumes, LastMismatch: status.Repair.LastMismatch}
+	repair := v1alpha1.RepairStatus{KeptVolumes: status.Repair.KeptVolumes, LastMismatch: status.Repair.LastMismatch}
+	if op := r.operation; op != nil && op.Spec.Restore == nil { // A quorum recovery keeps the data that may be wrong.
+		repair.OverwrittenDispute = status.Repair.OverwrittenDispute
+	}
+	status.Repair = repair
 	if wantsAuthentication(r.State) { // The new data has it enabled, so admission must keep spec.etcd.auth before any member answers.
 		status.AuthenticationEnabled = true
 	}

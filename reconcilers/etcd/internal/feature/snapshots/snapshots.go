@@ -1,4 +1,4 @@
-// Package snapshots requests a snapshot before a risky change.
+// Package snapshots requests a snapshot before a risky change, and reports the snapshots of disputed data.
 package snapshots
 
 import (
@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"k8s.io/apimachinery/pkg/api/meta"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/quorate/quorate/api/v1alpha1"
@@ -17,7 +18,7 @@ import (
 	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
 )
 
-// Reconciler has the step for one reconcile.
+// Reconciler has the steps for one reconcile.
 type Reconciler struct {
 	State *state.Observed
 	Out   *state.Outcome
@@ -29,16 +30,14 @@ type Reconciler struct {
 // SnapshotBeforeChange holds back hibernation, a scale-in or a new release until each EtcdBackup has a snapshot.
 func (r *Reconciler) SnapshotBeforeChange(ctx context.Context) error {
 	s := r.State
-	var backups v1alpha1.EtcdBackupList
+	var own []v1alpha1.EtcdBackup
 	change := riskyChange(s, r.Out.ReleaseHeld)
-	if r.Enabled && change != "" {
-		if err := r.Live.List(ctx, &backups, client.InNamespace(s.Etcd.Namespace)); err != nil {
-			return fmt.Errorf("list the EtcdBackups: %w", err)
+	if change != "" {
+		var err error
+		if own, err = r.listBackups(ctx); err != nil {
+			return err
 		}
 	}
-	own := slices.DeleteFunc(backups.Items, func(b v1alpha1.EtcdBackup) bool {
-		return b.Spec.EtcdRef.Name != s.Etcd.Name || !b.DeletionTimestamp.IsZero()
-	})
 	if len(own) == 0 {
 		r.Out.Status.SnapshotRequest = nil
 		return nil
@@ -67,6 +66,38 @@ func (r *Reconciler) SnapshotBeforeChange(ctx context.Context) error {
 		r.Out.Warn(v1alpha1.EventSnapshotSkipped, fmt.Sprintf("Continuing with %s without a snapshot. %s", change, strings.Join(skipped, " ")))
 	}
 	return r.Out.WriteStatus(ctx)
+}
+
+func (r *Reconciler) listBackups(ctx context.Context) ([]v1alpha1.EtcdBackup, error) {
+	if !r.Enabled {
+		return nil, nil
+	}
+	var backups v1alpha1.EtcdBackupList
+	if err := r.Live.List(ctx, &backups, client.InNamespace(r.State.Etcd.Namespace)); err != nil {
+		return nil, fmt.Errorf("list the EtcdBackups: %w", err)
+	}
+	return slices.DeleteFunc(backups.Items, func(b v1alpha1.EtcdBackup) bool {
+		return b.Spec.EtcdRef.Name != r.State.Etcd.Name || !b.DeletionTimestamp.IsZero()
+	}), nil
+}
+
+// ReportSavedVersions copies the condition VersionsSaved from one of the Etcd's backups. Nothing waits for those snapshots.
+func (r *Reconciler) ReportSavedVersions(ctx context.Context) error {
+	if found := r.Out.Status.Repair; found.DataDisputed || !found.OverwrittenDispute.IsZero() {
+		backups, err := r.listBackups(ctx)
+		if err != nil { // The rest of the status must still be written.
+			r.Out.Log.Info("cannot report the snapshots of the disputed data", "why", err.Error())
+			return nil
+		}
+		for _, b := range backups {
+			if saved := meta.FindStatusCondition(b.Status.Conditions, v1alpha1.ConditionVersionsSaved); saved != nil {
+				r.Out.SetCondition(saved.Type, true, saved.Reason, saved.Message)
+				return nil
+			}
+		}
+	}
+	r.Out.RemoveConditions(v1alpha1.ConditionVersionsSaved)
+	return nil
 }
 
 // beforeHibernation is a stored value of status.snapshotRequest.before.

@@ -1,0 +1,132 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"k8s.io/apimachinery/pkg/api/meta"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard"
+	"github.com/quorate/quorate/guard/shell"
+	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/internal/snapshot/stored"
+)
+
+// This file saves each version of the data while an Etcd's members disagree, because any may be overwritten.
+
+// versionsToSave returns the member IDs of each version that a healthy member can give. It returns none once a user has
+// chosen: the newest snapshot must not have rejected data, and the volumes with that data are kept anyway.
+func versionsToSave(e *v1alpha1.Etcd) (versions [][]string) {
+	if !e.Status.Repair.DataDisputed || len(guard.TrustedMembers(e)) > 0 {
+		return nil
+	}
+	for _, group := range e.Status.Repair.DataGroups {
+		if !slices.ContainsFunc(e.Status.Members, func(m v1alpha1.EtcdMember) bool { return m.Healthy && slices.Contains(group.Members, m.ID) }) {
+			continue
+		}
+		var ids []string
+		for _, id := range group.Members {
+			ids = append(ids, string(id))
+		}
+		versions = append(versions, ids)
+	}
+	return versions
+}
+
+// savedVersions returns the snapshots of a dispute's versions, oldest first.
+func (c Catalog) savedVersions(dispute time.Time) (saved []Entry) {
+	for _, e := range slices.Backward(c.Whole) {
+		if e.VersionOf(dispute) != nil {
+			saved = append(saved, e)
+		}
+	}
+	return saved
+}
+
+// unsavedVersion returns the members of a version without a snapshot, or nil. Members leave and join a
+// group, so one member in common is enough.
+func (c *etcdSubject) unsavedVersion() []string {
+	dispute := c.etcd.Status.Repair.DisputedSince.Time
+	var saved []string
+	for _, e := range c.seen.savedVersions(dispute) {
+		saved = append(saved, e.VersionOf(dispute)...)
+	}
+	for _, members := range versionsToSave(c.etcd) {
+		if !slices.ContainsFunc(members, func(id string) bool { return slices.Contains(saved, id) }) {
+			return members
+		}
+	}
+	return nil
+}
+
+func (c *etcdSubject) versionSources(ctx context.Context, meta *snapshot.Meta) ([]stored.Source, error) {
+	ids, e := c.unsavedVersion(), c.etcd.DeepCopy()
+	c.identify(meta)
+	meta.MarkVersion(e.Status.Repair.DisputedSince.Time, ids)
+	// A member that the status does not list is no source.
+	e.Status.Members = slices.DeleteFunc(e.Status.Members, func(m v1alpha1.EtcdMember) bool { return !slices.Contains(ids, string(m.ID)) })
+	return c.Etcds.Members(ctx, e)
+}
+
+// reportVersions sets VersionsSaved during a dispute, and until the loss of a version is acknowledged.
+func (c *etcdSubject) reportVersions() {
+	if c.seen == nil {
+		return
+	}
+	var dispute time.Time
+	if c.etcd != nil {
+		dispute = cmp.Or(c.etcd.Status.Repair.DisputedSince, c.etcd.Status.Repair.OverwrittenDispute).Time
+	}
+	if saved := c.seen.savedVersions(dispute); len(saved) > 0 {
+		c.SetCondition(v1alpha1.ConditionVersionsSaved, true, v1alpha1.ReasonDataDisputed, describeVersions(c.object, dispute, saved))
+	} else {
+		meta.RemoveStatusCondition(&c.backup.BackupStatus().Conditions, v1alpha1.ConditionVersionsSaved)
+	}
+}
+
+func describeVersions(b *v1alpha1.EtcdBackup, dispute time.Time, saved []Entry) string {
+	var sentences []string
+	for _, e := range saved {
+		var names []string
+		for _, id := range e.VersionOf(dispute) {
+			if i := slices.IndexFunc(e.Members, func(m snapshot.Member) bool { return m.ID == id }); i >= 0 {
+				id = e.Members[i].Name
+			}
+			names = append(names, id)
+		}
+		slices.Sort(names)
+		sentences = append(sentences, fmt.Sprintf("Snapshot %s of EtcdBackup %s has the data of %s.", e.Name, b.Name, strings.Join(names, " and ")))
+	}
+	for _, other := range saved[1:] {
+		sentences = append(sentences, describeDiff(b, saved[0].Meta, other.Meta))
+	}
+	return strings.Join(sentences, " ")
+}
+
+// describeDiff compares at the last revision that both snapshots have, so that the writes between them do not count.
+func describeDiff(b *v1alpha1.EtcdBackup, from, to snapshot.Meta) string {
+	args := []string{"quorate", "backup", "diff", b.Name, from.Name, to.Name, "-n", b.Namespace}
+	common := min(from.Revision, to.Revision)
+	if common < max(from.OldestRevision, to.OldestRevision) {
+		return fmt.Sprintf("To list the keys that differ or were written between the snapshots, run %q.", shell.Command(args...))
+	}
+	revision := strconv.FormatInt(common, 10)
+	return fmt.Sprintf("To list the keys that differ, run %q.", shell.Command(append(args, "--revision", revision, "--to-revision", revision)...))
+}
+
+// Quorate does not compare the data of a Talos control plane, so it has no versions.
+
+func (c *talosSubject) unsavedVersion() []string { return nil }
+
+func (c *talosSubject) versionSources(context.Context, *snapshot.Meta) ([]stored.Source, error) {
+	return nil, errors.ErrUnsupported
+}
+
+func (c *talosSubject) reportVersions() {}

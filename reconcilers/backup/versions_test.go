@@ -1,0 +1,126 @@
+package backup
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/snapshot"
+	"github.com/quorate/quorate/internal/snapshot/stored"
+)
+
+// disputeWorld notes which members were offered for each snapshot.
+type disputeWorld struct {
+	*safetyWorld
+	offered []string
+}
+
+func (w *disputeWorld) Members(ctx context.Context, e *v1alpha1.Etcd) ([]stored.Source, error) {
+	var names []string
+	for _, m := range e.Status.Members {
+		names = append(names, m.Name)
+	}
+	w.offered = append(w.offered, strings.Join(names, "+"))
+	return w.safetyWorld.Members(ctx, e)
+}
+
+// duringDispute runs a test once cp-1 and cp-2 were found to have different data.
+func duringDispute(t *testing.T, test func(*disputeWorld)) {
+	beforeRestore(t, nil, func(inner *safetyWorld) {
+		w := &disputeWorld{safetyWorld: inner}
+		w.etcd.Status.Members = []v1alpha1.EtcdMember{{Name: "cp-1", ID: "a1", Healthy: true}, {Name: "cp-2", ID: "a2", Healthy: true}}
+		w.beginDispute()
+		test(w)
+	})
+}
+
+func (w *disputeWorld) beginDispute() {
+	w.etcd.Status.Repair = v1alpha1.RepairStatus{
+		DataDisputed: true, DisputedSince: metav1.Now().Rfc3339Copy(), DataGroups: []v1alpha1.DataGroup{{Members: []v1alpha1.HexID{"a1"}}, {Members: []v1alpha1.HexID{"a2"}}},
+	}
+}
+
+// wantSnapshotsOf stores the Etcd, reconciles several times with new managers, and compares the sources of all snapshots so far.
+func (w *disputeWorld) wantSnapshotsOf(members ...string) {
+	w.t.Helper()
+	must(w.t, w.api.Update(w.t.Context(), w.etcd))
+	for range 4 {
+		w.newManager()
+		w.r.Etcds = w
+		w.run()
+		w.write(2 * time.Second)
+	}
+	if !slices.Equal(w.offered, members) {
+		w.t.Fatalf("the snapshots are of %q, want %q", w.offered, members)
+	}
+}
+
+func (w *disputeWorld) versionsSaved() string {
+	if saved := meta.FindStatusCondition(w.get().Status.Conditions, v1alpha1.ConditionVersionsSaved); saved != nil {
+		return saved.Message
+	}
+	return ""
+}
+
+func TestEachVersionIsSavedOncePerDispute(t *testing.T) {
+	duringDispute(t, func(w *disputeWorld) {
+		w.wantSnapshotsOf("cp-1", "cp-2")
+		listed := w.get().Status.Snapshots
+		want := fmt.Sprintf(`Snapshot %[1]s of EtcdBackup nightly has the data of cp-1. Snapshot %[2]s of EtcdBackup nightly has the data of cp-2. `+
+			`To list the keys that differ, run "quorate backup diff nightly %[1]s %[2]s -n default --revision 101 --to-revision 101".`, listed[1].Name, listed[0].Name)
+		if got := w.versionsSaved(); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+		w.beginDispute()
+		w.wantSnapshotsOf("cp-1", "cp-2", "cp-1", "cp-2")
+	})
+}
+
+func TestVersionOfAnUnhealthyMemberIsSavedLater(t *testing.T) {
+	duringDispute(t, func(w *disputeWorld) {
+		w.etcd.Status.Members[0].Healthy = false
+		w.wantSnapshotsOf("cp-2")
+		w.etcd.Status.Members[0].Healthy = true
+		w.wantSnapshotsOf("cp-2", "cp-1")
+	})
+}
+
+func TestNoVersionIsSavedAfterTheChoice(t *testing.T) {
+	duringDispute(t, func(w *disputeWorld) {
+		w.etcd.Annotations = map[string]string{v1alpha1.AnnotationTrustMember: fmt.Sprint("a1@", w.etcd.Status.Repair.DisputedSince.Unix())}
+		w.wantSnapshotsOf()
+	})
+}
+
+func TestVersionsOutlastAnOverwrite(t *testing.T) {
+	duringDispute(t, func(w *disputeWorld) {
+		w.wantSnapshotsOf("cp-1", "cp-2")
+		during := w.versionsSaved()
+		w.etcd.Status.Repair = v1alpha1.RepairStatus{OverwrittenDispute: w.etcd.Status.Repair.DisputedSince}
+		w.write(24 * time.Hour)
+		w.wantSnapshotsOf("cp-1", "cp-2", "cp-1+cp-2")
+		if got := w.versionsSaved(); got != during || len(w.get().Status.Snapshots) != 4 {
+			t.Errorf("the condition says %q, and the snapshots are %+v", got, w.get().Status.Snapshots)
+		}
+		w.etcd.Status.Repair = v1alpha1.RepairStatus{}
+		w.wantSnapshotsOf("cp-1", "cp-2", "cp-1+cp-2")
+		if got := w.versionsSaved(); got != "" || len(w.get().Status.Snapshots) != 1 {
+			t.Errorf("after the acknowledgement, the condition says %q, and the snapshots are %+v", got, w.get().Status.Snapshots)
+		}
+	})
+}
+
+func TestDiffWithoutACommonRevision(t *testing.T) {
+	b := &v1alpha1.EtcdBackup{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "hourly"}}
+	got := describeDiff(b, snapshot.Meta{Name: "a", OldestRevision: 1, Revision: 10}, snapshot.Meta{Name: "b", OldestRevision: 11, Revision: 20})
+	if want := `To list the keys that differ or were written between the snapshots, run "quorate backup diff hourly a b -n shop".`; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

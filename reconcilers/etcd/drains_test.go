@@ -1,0 +1,155 @@
+package etcd
+
+import (
+	"context"
+	"fmt"
+	"regexp"
+	"slices"
+	"testing"
+	"time"
+
+	policyv1 "k8s.io/api/policy/v1"
+	"k8s.io/apimachinery/pkg/api/meta"
+	"k8s.io/apimachinery/pkg/api/resource"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/internal/testing/edits"
+)
+
+// wantBudget compares the PDB's minAvailable, and the pods that it leaves out.
+func (l *life) wantBudget(minAvailable int, exempt ...string) {
+	l.t.Helper()
+	spec := one[*policyv1.PodDisruptionBudget](l.apiStore, "main").Spec
+	var got []string
+	for _, requirement := range spec.Selector.MatchExpressions {
+		got = append(got, requirement.Values...)
+	}
+	if spec.MinAvailable.IntValue() != minAvailable || !slices.Equal(got, exempt) {
+		l.fatal(fmt.Sprintf("the PDB needs %s pods and leaves out %v, want %d and %v", spec.MinAvailable, got, minAvailable, exempt))
+	}
+}
+
+func (l *life) wantCondition(kind string, want bool) {
+	l.t.Helper()
+	if meta.IsStatusConditionTrue(l.etcd().Status.Conditions, kind) != want {
+		l.fatal(fmt.Sprintf("want the condition %s to be %t", kind, want))
+	}
+}
+
+func TestBudgetAllowsNoEvictionDuringADispute(t *testing.T) {
+	for _, paused := range []bool{false, true} {
+		t.Run(fmt.Sprint("paused ", paused), func(t *testing.T) {
+			l, _ := withWrongMajority(t)
+			l.edit(func(s *v1alpha1.EtcdSpec) { s.Paused = paused })
+			l.passFor(checkInterval)
+			l.wantBudget(3)
+			l.wantStatus("Node drains wait", "kubectl annotate -n plant pod/NAME quorate.dev/skip-protection=true")
+
+			for _, ordinal := range []int{1, 2} { // The quorum can spare only the first.
+				metav1.SetMetaDataAnnotation(&l.pod(ordinal).ObjectMeta, v1alpha1.AnnotationSkipProtection, "true")
+				l.passFor(time.Minute)
+				l.wantBudget(2, "main-1")
+			}
+
+			l.edit(func(s *v1alpha1.EtcdSpec) { s.Paused = false })
+			l.choose("main-1")
+			l.passFor(2 * checkInterval)
+			l.wantNoWrongData()
+			l.wantBudget(2)
+			l.wantCondition(v1alpha1.ConditionDrainsBlocked, false)
+		})
+	}
+}
+
+func TestDisputeWithoutABudgetWarnsOfDrains(t *testing.T) {
+	l, _ := withWrongMajority(t)
+	l.edit(func(s *v1alpha1.EtcdSpec) { s.PodDisruptionBudget = v1alpha1.BudgetDisabled })
+	l.passFor(checkInterval)
+	l.wantStatus("Do not drain the members' nodes")
+	l.wantCondition(v1alpha1.ConditionDrainsBlocked, false)
+}
+
+// The pod of a corrupt member stays ready in a paused Etcd. The eviction of another one would leave one good copy.
+func TestBudgetDoesNotRelyOnACorruptMember(t *testing.T) {
+	l, _ := withWrongLeader(t)
+	l.edit(func(s *v1alpha1.EtcdSpec) { s.Paused = true })
+	l.passFor(2 * checkInterval)
+	l.wantStatus("The data of main-0 is wrong")
+	l.wantBudget(3)
+}
+
+func TestOverwriteIsReportedUntilItIsAcknowledged(t *testing.T) {
+	for name, before := range map[string]func(*life){
+		"before a choice": func(*life) {},
+		"after a choice": func(l *life) {
+			l.edit(func(s *v1alpha1.EtcdSpec) { s.Paused = true }) // The other members are not replaced yet.
+			l.choose("main-1")
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			l, _ := withWrongMajority(t)
+			l.passFor(checkInterval)
+			before(l)
+			l.diskOf(1).wrong = true
+			l.passFor(2 * checkInterval)
+			l.wantBudget(2)
+			l.r.memories.Clear()
+			l.edit(func(s *v1alpha1.EtcdSpec) { s.Paused = false })
+			metav1.SetMetaDataAnnotation(&l.etcd().ObjectMeta, v1alpha1.AnnotationAcknowledgeOverwrite, "1700000000")
+			l.passFor(time.Hour)
+			l.wantStatus("ERR_DATA_OVERWRITTEN")
+			l.wantCondition(v1alpha1.ConditionReady, false)
+
+			command := regexp.MustCompile(`To acknowledge this, run "kubectl annotate --overwrite -n plant etcd/main (\S+)=(\S+)"`).FindStringSubmatch(edits.Says(l.etcd().Status))
+			l.etcd().Annotations[command[1]] = command[2]
+			l.passFor(time.Minute)
+			l.wantReady()
+		})
+	}
+}
+
+// listedBackup adds an EtcdBackup to the lists of a reader.
+type listedBackup struct {
+	client.Reader
+	backup *v1alpha1.EtcdBackup
+}
+
+func (r listedBackup) List(ctx context.Context, into client.ObjectList, options ...client.ListOption) error {
+	if backups, ok := into.(*v1alpha1.EtcdBackupList); ok {
+		backups.Items = append(backups.Items, *r.backup.DeepCopy())
+	}
+	return r.Reader.List(ctx, into, options...)
+}
+
+func TestStatusNamesTheSavedVersions(t *testing.T) {
+	l, _ := withWrongMajority(t)
+	l.r.Recovery = true
+	backup := &v1alpha1.EtcdBackup{ObjectMeta: metav1.ObjectMeta{Namespace: "plant", Name: "hourly"}}
+	backup.Spec.EtcdRef.Name = "main"
+	backup.Status.Conditions = []metav1.Condition{{Type: v1alpha1.ConditionVersionsSaved, Status: metav1.ConditionTrue, Reason: v1alpha1.ReasonDataDisputed, Message: "Run the diff."}}
+	l.r.Live = listedBackup{l.r.Live, backup}
+	l.passFor(checkInterval)
+	l.wantStatus("Run the diff.")
+	l.choose("main-1")
+	l.passFor(2 * checkInterval)
+	l.wantNoWrongData()
+	l.wantCondition(v1alpha1.ConditionVersionsSaved, false)
+}
+
+func TestMemberIsNotReplacedForAClassThatDoesNotExist(t *testing.T) {
+	l := settledLife(t, 3)
+	l.apiStore.noExpansion = true
+	check := l.unchanged(0, 1, 2)
+	l.edit(func(s *v1alpha1.EtcdSpec) {
+		s.Storage.Class, s.Storage.Size, s.Storage.OnResize = new("standrad"), new(resource.MustParse("30Gi")), v1alpha1.ResizeReplace
+	})
+	l.passFor(20 * time.Minute)
+	check()
+	l.wantStatus("StorageClass standrad does not exist")
+	l.edit(func(s *v1alpha1.EtcdSpec) { s.Storage.Class = new(edits.OtherClass) })
+	if l.passFor(10 * time.Minute); len(l.lacking()) > 0 {
+		l.fatal(l.lacking()[0].what)
+	}
+}

@@ -1,0 +1,84 @@
+package desired
+
+import (
+	"slices"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard"
+	"github.com/quorate/quorate/internal/base/conditions"
+	etcdclient "github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/render"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
+)
+
+// WantsPDB reports whether the spec asks for a PodDisruptionBudget at the cluster's current size.
+func WantsPDB(s *state.Observed) bool {
+	mode := s.Etcd.Spec.PodDisruptionBudget
+	return mode != v1alpha1.BudgetDisabled && (mode != v1alpha1.BudgetUnlessSingleMember || max(s.Recorded().Size(), s.Replicas()) > 1)
+}
+
+// PDB keeps a quorum of the requested size available. While the members have different data it keeps all of
+// them available, because a member that is away for long receives the leader's database.
+func PDB(s *state.Observed) *policyv1.PodDisruptionBudget {
+	size := max(s.Recorded().Size(), s.Replicas())
+	if s.Etcd.Status.Downgrade != "" || s.IsRelaxingAffinity() { // A scale-out waits for these restarts.
+		size = s.Recorded().Size()
+	}
+	needed := guard.Quorum(size) + unreliablePods(s)
+	if !s.Etcd.Status.Repair.DataDisputed {
+		return render.PDB(s.Names, needed)
+	}
+	// A lower minAvailable would let any pod go, so an overridden pod is left out of the budget instead.
+	exempt := exemptPods(s, needed)
+	pdb := render.PDB(s.Names, max(size, len(s.Pods), needed)-len(exempt))
+	if len(exempt) > 0 {
+		pdb.Spec.Selector.MatchExpressions = []metav1.LabelSelectorRequirement{{Key: appsv1.StatefulSetPodNameLabel, Operator: metav1.LabelSelectorOpNotIn, Values: exempt}}
+	}
+	return pdb
+}
+
+// exemptPods names the pods whose protection a user has overridden, as far as the needed number stays available without them.
+func exemptPods(s *state.Observed, needed int) (names []string) {
+	spare := -needed
+	for i := range render.MaxOrdinals {
+		if isAvailable(s.Pod(i)) {
+			spare++
+		}
+	}
+	for i := range render.MaxOrdinals {
+		switch pod := s.Pod(i); {
+		case pod == nil || pod.Annotations[v1alpha1.AnnotationSkipProtection] != "true":
+		case isAvailable(pod) && spare > 0:
+			names, spare = append(names, pod.Name), spare-1
+		case !isAvailable(pod) && spare >= 0:
+			names = append(names, pod.Name)
+		}
+	}
+	return names
+}
+
+// isAvailable reports whether Kubernetes counts a pod towards a budget.
+func isAvailable(pod *corev1.Pod) bool {
+	return pod != nil && conditions.IsPodReady(pod) && pod.DeletionTimestamp.IsZero()
+}
+
+// unreliablePods counts the available pods that the quorum cannot rely on, because their members
+// have wrong data, or are being replaced or removed.
+func unreliablePods(s *state.Observed) (count int) {
+	for i := range render.MaxOrdinals {
+		if !isAvailable(s.Pod(i)) {
+			continue
+		}
+		m, listed := s.Member(i)
+		intended := slices.ContainsFunc(s.Etcd.Status.RemovedMembers, func(r v1alpha1.RemovedMember) bool { return r.ID == etcdclient.FormatID(m.ID) })
+		if s.HasTerminatingPVC(i) || s.View != nil && (!listed || intended || s.IsCorrupt(m)) {
+			count++
+		}
+	}
+	return count
+}

@@ -1,0 +1,55 @@
+package integrity
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/quorate/quorate/api/v1alpha1"
+	"github.com/quorate/quorate/guard"
+	"github.com/quorate/quorate/guard/shell"
+	"github.com/quorate/quorate/reconcilers/etcd/internal/state"
+)
+
+// isOverwritten reports whether a finding that confirms data ends a dispute because a version was lost. Members of
+// different groups then have the same data, or the only members that differed have left before anybody chose.
+func isOverwritten(s *state.Observed, f guard.DataFinding) bool {
+	merged := 0
+	for _, group := range s.Etcd.Status.Repair.DataGroups {
+		if slices.ContainsFunc(formatIDs(f.Confirmed), func(id v1alpha1.HexID) bool { return slices.Contains(group.Members, id) }) {
+			merged++
+		}
+	}
+	return merged > 1 || s.AwaitsDataChoice() && f.Identical
+}
+
+// recordOverwrite must be called before the dispute is ended.
+func recordOverwrite(s *state.Observed, found *v1alpha1.RepairStatus) {
+	if found.OverwrittenDispute = found.DisputedSince; found.DisputedSince.IsZero() { // An earlier release did not record it.
+		found.OverwrittenDispute = s.Now()
+	}
+}
+
+// ReportOverwrite keeps the Etcd from being Ready until a user acknowledges that a version of its data was lost.
+func (r *Reconciler) ReportOverwrite(context.Context) error {
+	e, found := r.State.Etcd, &r.Out.Status.Repair
+	since := found.OverwrittenDispute
+	if since.IsZero() {
+		return nil
+	}
+	// The time keeps an annotation that was left behind from acknowledging a later loss.
+	value := strconv.FormatInt(since.Unix(), 10)
+	if e.Annotations[v1alpha1.AnnotationAcknowledgeOverwrite] == value {
+		found.OverwrittenDispute = metav1.Time{}
+		return nil
+	}
+	r.Out.Fail(v1alpha1.ErrDataOverwritten, fmt.Sprintf(
+		"The members were found to have different data at %s, and one version has been overwritten or lost since. The data that is left may be the wrong one. "+
+			"Check it, and restore a snapshot if it is wrong. To acknowledge this, run %q.", since.UTC().Format(time.RFC3339),
+		shell.Command("kubectl", "annotate", "--overwrite", "-n", e.Namespace, "etcd/"+e.Name, v1alpha1.AnnotationAcknowledgeOverwrite+"="+value)))
+	return nil
+}
