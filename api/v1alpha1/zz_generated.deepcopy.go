@@ -1890,6 +1890,7 @@ func (in *RepairStatus) DeepCopyInto(out *RepairStatus) {
 		copy(*out, *in)
 	}
 	in.DisputedSince.DeepCopyInto(&out.DisputedSince)
+	in.OverwrittenDispute.DeepCopyInto(&out.OverwrittenDispute)
 	in.LastMismatch.DeepCopyInto(&out.LastMismatch)
 	if in.DataGroups != nil {
 		in, out := &in.DataGroups, &out.DataGroups

@@ -1564,7 +1564,8 @@ spec:
                   reason ScalingIn, ScalingOut or BootstrapMembersRemoval; otherwise False
                   with NoScaleOperation. BootstrappedWithExistingCluster: every member has
                   joined the existing cluster as a voting member. ClusterShared, Paused,
-                  VolumeSpaceLow, Reconciling and Stalled are present only while True.
+                  VolumeSpaceLow, DrainsBlocked, VersionsSaved, MemberDisrupted, VotersAtRisk,
+                  Reconciling and Stalled are present only while True.
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.
@@ -2398,6 +2399,13 @@ spec:
                       lastMismatch is when a member was last found to have wrong data, or when
                       dataDisputed last changed. Snapshots up to that time may have wrong data,
                       so a continuous backup takes a new one.
+                    format: date-time
+                    type: string
+                  overwrittenDispute:
+                    description: |-
+                      overwrittenDispute is the disputedSince of a dispute that ended because one
+                      version of the data was overwritten or lost. It stays until the annotation
+                      quorate.dev/acknowledge-overwrite acknowledges it, or a snapshot is restored.
                     format: date-time
                     type: string
                 type: object

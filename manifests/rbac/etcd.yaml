@@ -54,7 +54,12 @@ rules:
 # Retain the volume of a deleted PVC while its data is needed, and bind it to a new PVC.
 - apiGroups: [""]
   resources: [persistentvolumes]
-  verbs: [get, patch]
+  verbs: [get, list, patch]
+# Check that a new volume can exist before a healthy member is replaced. That also lists the volumes.
+# A manager that serves the webhook gets a class to warn that it does not exist.
+- apiGroups: [storage.k8s.io]
+  resources: [storageclasses]
+  verbs: [get, list]
 # Find out whether the Node of a local volume still exists, and whether a node can take a new pod.
 - apiGroups: [""]
   resources: [nodes]

@@ -38,6 +38,10 @@ rules:
 - apiGroups: [""]
   resources: [namespaces]
   verbs: [get, list, watch]
+# Warn of a StorageClass that does not exist.
+- apiGroups: [storage.k8s.io]
+  resources: [storageclasses]
+  verbs: [get]
 # Check whether a user has the override verb. A review is not stored.
 - apiGroups: [authorization.k8s.io]
   resources: [subjectaccessreviews]
