@@ -29,6 +29,8 @@ type demands struct {
 	firstPart      firstPartState
 	// hasUnsavedVersion is set if the members have different data, and one version has no snapshot.
 	hasUnsavedVersion bool
+	// followsDispute is set if the members agree again, and the newest snapshot may have the data that was rejected.
+	followsDispute bool
 	// base is why the recording needs a snapshot, which it may have from baseAt on.
 	base   baseNeed
 	baseAt time.Time
@@ -87,6 +89,8 @@ func nextSnapshot(d demands, now time.Time) dueSnapshot {
 		return dueSnapshot{why: "the members have different data", isVersion: true, notBefore: retryAt}
 	case d.base != noBaseNeeded && !d.withholdsBase():
 		return dueSnapshot{kind: snapshot.KindRecordingBase, why: d.base.String(), notBefore: later(d.baseAt, retryAt)}
+	case d.followsDispute: // A restore takes the newest snapshot by default.
+		return dueSnapshot{why: "the members have the same data again", notBefore: retryAt}
 	}
 	return dueSnapshot{}
 }

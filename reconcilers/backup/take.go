@@ -32,6 +32,10 @@ func (c *taker) decide(context.Context) error {
 	c.dueAt = scheduled
 	d := demands{scheduled: scheduled, etcd: c.subject.request(), firstPart: c.safety.firstPart, failures: c.memory.get().snapshots}
 	d.hasUnsavedVersion = c.subject.unsavedVersion() != nil
+	if newest := c.seen.newest(now); newest != nil && newest.DataDisputed {
+		cluster, _ := c.subject.watched()
+		d.followsDispute = !cluster.disputed
+	}
 	d.isEtcdAnswered = d.etcd != nil && guard.Answered(d.etcd, c.seen.snapshots(), now)
 	if request := c.request(); request != c.backup.BackupStatus().ObservedBackupRequest {
 		d.request = request

@@ -99,6 +99,14 @@ func TestNoVersionIsSavedAfterTheChoice(t *testing.T) {
 	})
 }
 
+func TestNewestSnapshotFollowsTheDispute(t *testing.T) {
+	duringDispute(t, func(w *disputeWorld) {
+		w.wantSnapshotsOf("cp-1", "cp-2")
+		w.etcd.Status.Repair = v1alpha1.RepairStatus{}
+		w.wantSnapshotsOf("cp-1", "cp-2", "cp-1+cp-2")
+	})
+}
+
 func TestVersionsOutlastAnOverwrite(t *testing.T) {
 	duringDispute(t, func(w *disputeWorld) {
 		w.wantSnapshotsOf("cp-1", "cp-2")

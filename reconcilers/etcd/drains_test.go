@@ -3,6 +3,7 @@ package etcd
 import (
 	"context"
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"testing"
@@ -108,6 +109,43 @@ func TestOverwriteIsReportedUntilItIsAcknowledged(t *testing.T) {
 			l.wantReady()
 		})
 	}
+}
+
+func TestCommandDoesNotFollowAMemberToOtherData(t *testing.T) {
+	for name, c := range map[string]struct {
+		hashes        map[string]uint32
+		isVersionLost bool
+	}{
+		"another member has its version": {map[string]uint32{"main-1": 11, "main-2": 11, "main-3": 22}, false},
+		"it had the only copy":           {map[string]uint32{"main-1": 11, "main-2": 22, "main-3": 33, "main-4": 33}, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			l := settledLife(t, 5)
+			d := l.withDatabase()
+			maps.Copy(d.hashes, c.hashes)
+			l.passFor(2 * checkInterval)
+			l.choose("main-1")
+			printedEarlier := l.etcd().Annotations
+			l.etcd().Annotations = nil
+			delete(d.hashes, "main-1") // It has received the data of main-0.
+			l.passFor(2 * checkInterval)
+			check := l.unchanged(0, 1, 2, 3, 4)
+			l.etcd().Annotations = printedEarlier
+			l.passFor(2 * checkInterval)
+			check()
+			if l.wantStatus("To keep the data of main-0 and main-1"); l.etcd().Status.Repair.OverwrittenDispute.IsZero() == c.isVersionLost {
+				l.fatal(fmt.Sprintf("want the loss of a version to be reported: %t", c.isVersionLost))
+			}
+		})
+	}
+}
+
+func TestPausedBudgetIgnoresAWaitingScaleOut(t *testing.T) {
+	l := settledLife(t, 3)
+	l.etcd().Status.Repair.LastMismatch = metav1.NewTime(l.clock.Now())
+	l.edit(func(s *v1alpha1.EtcdSpec) { s.Paused, s.Replicas = true, new(int32(5)) })
+	l.passFor(time.Minute)
+	l.wantBudget(2)
 }
 
 // listedBackup adds an EtcdBackup to the lists of a reader.

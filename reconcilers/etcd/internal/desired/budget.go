@@ -26,7 +26,7 @@ func WantsPDB(s *state.Observed) bool {
 // them available, because a member that is away for long receives the leader's database.
 func PDB(s *state.Observed) *policyv1.PodDisruptionBudget {
 	size := max(s.Recorded().Size(), s.Replicas())
-	if s.Etcd.Status.Downgrade != "" || s.IsRelaxingAffinity() { // A scale-out waits for these restarts.
+	if s.Etcd.Status.Downgrade != "" || s.IsRelaxingAffinity() || s.IsPaused() { // A scale-out waits for these to end.
 		size = s.Recorded().Size()
 	}
 	needed := guard.Quorum(size) + unreliablePods(s)

@@ -103,10 +103,7 @@ func withFinding(s *state.Observed, f guard.DataFinding) v1alpha1.RepairStatus {
 	switch {
 	case f.Disputed:
 		setDisputed(s, &found, true)
-		found.DataGroups = nil
-		for _, group := range f.Groups {
-			found.DataGroups = append(found.DataGroups, v1alpha1.DataGroup{Members: formatIDs(group)})
-		}
+		regroup(s, &found, f.Groups)
 	case len(f.Confirmed) > 0:
 		if isOverwritten(s, f) {
 			recordOverwrite(s, &found)

@@ -18,13 +18,50 @@ import (
 // isOverwritten reports whether a finding that confirms data ends a dispute because a version was lost. Members of
 // different groups then have the same data, or the only members that differed have left before anybody chose.
 func isOverwritten(s *state.Observed, f guard.DataFinding) bool {
-	merged := 0
-	for _, group := range s.Etcd.Status.Repair.DataGroups {
-		if slices.ContainsFunc(formatIDs(f.Confirmed), func(id v1alpha1.HexID) bool { return slices.Contains(group.Members, id) }) {
-			merged++
+	return groupsAmong(s.Etcd.Status.Repair.DataGroups, formatIDs(f.Confirmed)) > 1 || s.AwaitsDataChoice() && f.Identical
+}
+
+// regroup updates the groups of a dispute that continues. If a member has changed sides, a command that names it would
+// now choose other data. The dispute then begins anew, which voids the earlier commands and the choice.
+func regroup(s *state.Observed, found *v1alpha1.RepairStatus, compared [][]uint64) {
+	before := found.DataGroups
+	found.DataGroups = nil
+	for _, group := range compared {
+		found.DataGroups = append(found.DataGroups, v1alpha1.DataGroup{Members: formatIDs(group)})
+	}
+	isMixed := func(g v1alpha1.DataGroup) bool { return groupsAmong(before, g.Members) > 1 }
+	for _, old := range before { // A member that is away keeps its side, so that a change shows when it returns.
+		away := slices.DeleteFunc(slices.Clone(old.Members), func(id v1alpha1.HexID) bool {
+			return groupsAmong(found.DataGroups, []v1alpha1.HexID{id}) > 0 || slices.Contains(found.CorruptMembers, id)
+		})
+		i := slices.IndexFunc(found.DataGroups, func(g v1alpha1.DataGroup) bool { return !isMixed(g) && hasAnyOf(g, old.Members) })
+		if i >= 0 {
+			found.DataGroups[i].Members = append(found.DataGroups[i].Members, away...)
+		} else if len(away) > 0 {
+			found.DataGroups = append(found.DataGroups, v1alpha1.DataGroup{Members: away})
 		}
 	}
-	return merged > 1 || s.AwaitsDataChoice() && f.Identical
+	if !slices.ContainsFunc(found.DataGroups, isMixed) {
+		return
+	}
+	if len(found.DataGroups) < len(before) {
+		recordOverwrite(s, found)
+	}
+	found.DisputedSince = s.Now()
+}
+
+// groupsAmong counts the groups that these members belong to.
+func groupsAmong(groups []v1alpha1.DataGroup, ids []v1alpha1.HexID) (count int) {
+	for _, group := range groups {
+		if hasAnyOf(group, ids) {
+			count++
+		}
+	}
+	return count
+}
+
+func hasAnyOf(group v1alpha1.DataGroup, ids []v1alpha1.HexID) bool {
+	return slices.ContainsFunc(ids, func(id v1alpha1.HexID) bool { return slices.Contains(group.Members, id) })
 }
 
 // recordOverwrite must be called before the dispute is ended.

@@ -25,7 +25,8 @@ func (r *Reconciler) HoldDrains(ctx context.Context) error {
 	}
 	r.Out.SetCondition(v1alpha1.ConditionDrainsBlocked, true, v1alpha1.ReasonDataDisputed, fmt.Sprintf(
 		"Node drains wait until the members have the same data, because a member that is away for long receives the leader's data. "+
-			"To let one pod go although it may have the only good copy, run %q with the pod's name.",
+			"To let one pod go although it may have the only good copy, run %q with the pod's name. "+
+			"The drain then continues if the other members keep a quorum. Otherwise you have to delete that pod.",
 		shell.Command("kubectl", "annotate", "-n", s.Etcd.Namespace, "pod/NAME", v1alpha1.AnnotationSkipProtection+"=true")))
 	return nil
 }
