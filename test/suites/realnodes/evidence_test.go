@@ -95,23 +95,30 @@ func TestCopyOfWrongDataDoesNotOutvote(t *testing.T) {
 // writeCanaryAndCutLog writes so much after the canary that a new member gets a database instead of the Raft log.
 func writeCanaryAndCutLog(t *testing.T, e realnode.Etcd) {
 	t.Helper()
+	writeRepeatedly(t, e, "canary", goodValue, 1)
+	writeFiller(t, e, 16_000)
+}
+
+func writeFiller(t *testing.T, e realnode.Etcd, writes int) {
+	t.Helper()
+	writeRepeatedly(t, e, "filler", "", writes)
+}
+
+func writeRepeatedly(t *testing.T, e realnode.Etcd, key, value string, writes int) {
+	t.Helper()
 	ctx := within(t, limit)
 	c, err := e.Connect(ctx)
 	must(t, err)
 	defer func() { must(t, c.Close()) }()
-	put := func(key, value string) error {
-		return cluster.Until(ctx, "a write", func(ctx context.Context) error {
-			_, err := c.Put(ctx, key, value)
-			return err
-		})
-	}
-	must(t, put("canary", goodValue))
-	errs := make([]error, 100)
+	errs := make([]error, min(writes, 100))
 	var writers sync.WaitGroup
 	for i := range errs {
 		writers.Go(func() {
-			for n := 0; n < 160 && errs[i] == nil; n++ {
-				errs[i] = put("filler", "")
+			for n := i; n < writes && errs[i] == nil; n += len(errs) {
+				errs[i] = cluster.Until(ctx, "a write", func(ctx context.Context) error {
+					_, err := c.Put(ctx, key, value)
+					return err
+				})
 			}
 		})
 	}

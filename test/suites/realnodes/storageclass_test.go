@@ -1,0 +1,48 @@
+//go:build linux
+
+package realnodes
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/test/harness/cluster"
+	"github.com/quorate/quorate/test/harness/realnode"
+)
+
+func TestMemberIsNotRemovedForAVolumeThatCannotExist(t *testing.T) {
+	e := ownEtcd(t, "mistyped")
+	ids := func() string { return try(t, e, "get etcd/main -o jsonpath={.status.members[*].id}").Stdout }
+	before := ids()
+	wantWaiting := func(obstacle string) {
+		t.Helper()
+		must(t, cluster.Until(within(t, 2*time.Minute), "a status with "+obstacle, func(ctx context.Context) error {
+			got, err := e.Get(ctx)
+			if err != nil {
+				return err
+			}
+			if len(got.Status.RemovedMembers) > 0 || ids() != before {
+				t.Fatalf("a healthy member was removed: %s", realnode.Describe(got))
+			}
+			if !strings.Contains(realnode.Describe(got), obstacle) {
+				return fmt.Errorf("%w: %s", errNotYet, realnode.Describe(got))
+			}
+			return nil
+		}))
+	}
+
+	result := try(t, e, `patch etcd/main --type=merge -p {"spec":{"storage":{"class":"standrad","size":"30Gi","onResize":"Replace"}}}`)
+	if result.Code != 0 || !strings.Contains(result.Stderr, "StorageClass standrad does not exist") {
+		t.Errorf("want the change admitted with a warning: %s%s", result.Stdout, result.Stderr)
+	}
+	wantWaiting("StorageClass standrad does not exist")
+
+	// The volumes of the default class have 20Gi.
+	if result := try(t, e, `patch etcd/main --type=merge -p {"spec":{"storage":{"class":"standard"}}}`); result.Code != 0 || result.Stderr != "" {
+		t.Errorf("want the change admitted without a warning: %s%s", result.Stdout, result.Stderr)
+	}
+	wantWaiting("StorageClass standard has no provisioner")
+}
