@@ -38,11 +38,13 @@ func newPrepareCommand() *cobra.Command {
 			a.EtcdConfig, a.Patience = etcdConfig, patience
 			a.Replaced = strings.FieldsFunc(os.Getenv(agent.ReplacedVariable), func(r rune) bool { return r == ',' })
 			a.ReportDisk(cmd.Context())
-			err = a.Prepare(cmd.Context())
-			if err != nil {
-				err = errors.Join(err, terminate(message, agent.TerminationMessage(err)))
+			if err := a.Prepare(cmd.Context()); err != nil {
+				return errors.Join(err, terminate(message, agent.TerminationMessage(err)))
 			}
-			return err
+			if warning := a.SuccessMessage(); warning != "" {
+				_ = terminate(message, warning) // The log has the warning too, and the member must start.
+			}
+			return nil
 		},
 	}
 	c.register(cmd.Flags())

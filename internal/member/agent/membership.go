@@ -24,9 +24,9 @@ var errDisagree = errors.New("the database and the log disagree")
 //
 // The agent therefore writes a snapshot at the last change. That snapshot also supersedes a wrong one. A failure
 // does not stop the member, because the next start can still correct the voters.
-func (a *Agent) protectMembership(ctx context.Context, dataDir string, id rejoin.ID) {
+func (a *Agent) protectMembership(ctx context.Context, dataDir string, id rejoin.ID) error {
 	if !strings.HasPrefix(a.Release, "3.6.") {
-		return
+		return nil
 	}
 	witnessCtx, cancel := context.WithTimeout(ctx, witnessTimeout)
 	defer cancel()
@@ -41,6 +41,25 @@ func (a *Agent) protectMembership(ctx context.Context, dataDir string, id rejoin
 	if err != nil {
 		a.Log.Warn("cannot write a Raft snapshot of the membership", "error", err)
 	}
+	return err
+}
+
+const correctionFailed = "WarnCorrectionFailed: "
+
+// SuccessMessage returns the termination message after Prepare has succeeded. It is empty unless there is a warning.
+func (a *Agent) SuccessMessage() string {
+	if a.uncorrected == nil {
+		return ""
+	}
+	return correctionFailed + shortReason(a.uncorrected) + "\n"
+}
+
+// ParseCorrectionFailure returns from a SuccessMessage why the agent could not protect the voters, or is empty.
+func ParseCorrectionFailure(message string) string {
+	if why, failed := strings.CutPrefix(message, correctionFailed); failed {
+		return strings.TrimSpace(why)
+	}
+	return ""
 }
 
 func (a *Agent) snapshotMembership(ctx context.Context, dataDir string, id rejoin.ID, stored tombstone.Membership, wholeWAL bool) error {

@@ -12,6 +12,8 @@ import (
 	"github.com/quorate/quorate/internal/base/dial"
 )
 
+var errPeerUnreachable = errors.New("this pod cannot reach the peer URL")
+
 // checkPeers fails unless this pod can connect to the peer port of a voter. etcd would otherwise exit with
 // "discovery failed", as it does after a restore while DNS caches have the address of the founder's previous pod.
 //
@@ -26,7 +28,7 @@ func (c *Config) checkPeers(ctx context.Context, live rejoin.Live, timeout time.
 			continue
 		}
 		if err := connectToAny(ctx, m.PeerURLs, timeout); err != nil {
-			failure = cmp.Or(failure, fmt.Errorf("%w: this pod cannot reach the peer URL of member %s: %w", errNotYet, m.Name, err))
+			failure = cmp.Or(failure, fmt.Errorf("%w: %w of member %s: %w", errNotYet, errPeerUnreachable, m.Name, err))
 		} else if !needsAll {
 			return nil
 		}

@@ -39,7 +39,10 @@ type Agent struct {
 	Log      *slog.Logger
 
 	// beside is the host that probes are served at: etcd is asked there.
-	beside string
+	beside    string
+	obstacles *obstacles
+	// uncorrected is why protectMembership has failed.
+	uncorrected error
 }
 
 // retryEvery does not grow during a wait. A member waits for as long as the previous learner copies the
@@ -74,6 +77,7 @@ func (a *Agent) Prepare(ctx context.Context) error {
 		if waited := time.Since(began); a.Patience-waited < retryEvery {
 			return overdue(waited, err)
 		}
+		a.obstacles.setWaiting(err)
 		a.Log.Info("waiting before the member can start", "for", err, "again", retryEvery)
 		if pause.For(ctx, retryEvery) != nil {
 			return context.Cause(ctx)
@@ -124,7 +128,7 @@ func (a *Agent) try(ctx context.Context, began time.Time) (done bool, err error)
 		}
 		return false, c.join(ctx, id, j.Facts.Live, a.ListTimeout)
 	case rejoin.Start:
-		a.protectMembership(ctx, c.DataDir, j.Facts.Disk.MemberID)
+		a.uncorrected = a.protectMembership(ctx, c.DataDir, j.Facts.Disk.MemberID)
 		return true, a.restart(c, id, j.By == rejoin.ByList)
 	case rejoin.StartAsFounder:
 		if a.LoginDir != "" && j.By == rejoin.ByConfiguration { // A cluster that already responds sends its log.

@@ -25,7 +25,7 @@ func (a *Agent) Promote(ctx context.Context) {
 	said := ""
 	for ; ctx.Err() == nil; _ = pause.For(ctx, promoteEvery) {
 		done, err := a.promote(ctx)
-		if done {
+		if a.obstacles.setWaiting(err); done {
 			return
 		}
 		if text := fmt.Sprint(err); text != said && ctx.Err() == nil {

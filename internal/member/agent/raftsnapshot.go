@@ -5,7 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"path"
 	"path/filepath"
+	"slices"
 
 	"go.etcd.io/etcd/server/v3/etcdserver/api/snap"
 	"go.etcd.io/etcd/server/v3/etcdserver/api/v2store"
@@ -34,6 +36,43 @@ func readRaftSnapshot(dataDir string, index uint64) (*raftpb.Snapshot, error) {
 		return nil, fmt.Errorf("read %s: %w", paths[0], err)
 	}
 	return snapshot, nil
+}
+
+// maxCheckedSnapshot is in bytes. A larger snapshot has keys of etcd's v2 API, which might not fit into the agent's memory.
+const maxCheckedSnapshot = 1 << 20
+
+// hasWrongVoters reports whether the newest Raft snapshot has other voters or learners than the member list
+// that is stored with them. It is false if there is no snapshot that can be read.
+func hasWrongVoters(dataDir string) bool {
+	paths, _ := filepath.Glob(filepath.Join(datadir.ToSnapDir(dataDir), "*.snap")) // Their names sort by term and index.
+	if len(paths) == 0 || disk.SizeOf(paths[len(paths)-1]) > maxCheckedSnapshot {
+		return false
+	}
+	snapshot, err := snap.Read(zap.NewNop(), paths[len(paths)-1])
+	store := v2store.New("/0", "/1")
+	if err != nil || store.Recovery(snapshot.GetData()) != nil {
+		return false
+	}
+	members, err := store.Get("/0/members", false, false)
+	if err != nil {
+		return false
+	}
+	config := snapshot.GetMetadata().GetConfState()
+	for _, node := range members.Node.Nodes {
+		var attributes tombstone.Member
+		stored, err := store.Get(node.Key+"/raftAttributes", false, false)
+		if err != nil || stored.Node.Value == nil || json.Unmarshal([]byte(*stored.Node.Value), &attributes) != nil {
+			return false
+		}
+		ids := config.GetVoters()
+		if attributes.IsLearner {
+			ids = config.GetLearners()
+		}
+		if !slices.Contains(ids, uint64(idOrZero(path.Base(node.Key)))) {
+			return true
+		}
+	}
+	return len(members.Node.Nodes) != len(config.GetVoters())+len(config.GetLearners())
 }
 
 // withMembership replaces the membership in a snapshot's data, which is a store of etcd's v2 API. Anything else in

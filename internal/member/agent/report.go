@@ -120,21 +120,22 @@ func reportedState(found rejoin.Disk) rejoin.DiskState {
 	return found.State
 }
 
-// ReportDisk answers AskDisk until the context ends, for the time before Serve runs.
+// ReportDisk answers AskDisk and AskStatus until the context ends, for the time before Serve runs.
 func (a *Agent) ReportDisk(ctx context.Context) {
-	serveReport(ctx, diskPath, a.diskHandler(ctx, false), a.Log)
+	a.obstacles = &obstacles{}
+	serveReports(ctx, reports{diskPath: a.diskHandler(ctx, false), statusPath: a.statusHandler(false)}, a.Log)
 }
 
 // ReportProgress answers AskProgress with the progress under the returned context, until the context ends.
 func ReportProgress(ctx context.Context, log *slog.Logger) context.Context {
 	var latest atomic.Pointer[progress.Report]
-	serveReport(ctx, progressPath, &cachedAnswer{read: func() any { return latest.Load() }}, log)
+	serveReports(ctx, reports{progressPath: &cachedAnswer{read: func() any { return latest.Load() }}}, log)
 	return progress.WithReports(ctx, time.Second, func(r progress.Report) { latest.Store(&r) })
 }
 
 // ReportStaging answers AskStaging with a new report each time, until the context ends.
 func ReportStaging(ctx context.Context, report func() staged.Report, log *slog.Logger) {
-	serveReport(ctx, stagingPath, &cachedAnswer{keep: -1, read: func() any { return report() }}, log)
+	serveReports(ctx, reports{stagingPath: &cachedAnswer{keep: -1, read: func() any { return report() }}}, log)
 }
 
 // AskStaging has the staging pod at host:port check its data.
@@ -143,17 +144,22 @@ func AskStaging(ctx context.Context, client *http.Client, address string) (repor
 	return report, err
 }
 
-// serveReport serves one path in the background, if AddressVariable is set. The pod's own work does not
+// reports are handlers by their paths.
+type reports map[string]http.Handler
+
+// serveReports serves in the background, if AddressVariable is set. The pod's own work does not
 // depend on it, and the controller repeats a request that the end of the process interrupts.
-func serveReport(ctx context.Context, path string, handler http.Handler, log *slog.Logger) {
+func serveReports(ctx context.Context, handlers reports, log *slog.Logger) {
 	address, mux := os.Getenv(AddressVariable), http.NewServeMux()
 	if address == "" {
 		return
 	}
-	mux.Handle("GET "+path, handler)
+	for path, handler := range handlers {
+		mux.Handle("GET "+path, handler)
+	}
 	go func() {
 		if err := serve(ctx, address, mux); err != nil && ctx.Err() == nil {
-			log.Info("cannot serve a report to the controller", "path", path, "because", err)
+			log.Info("cannot serve a report to the controller", "because", err)
 		}
 	}()
 }

@@ -31,11 +31,12 @@ const (
 // Serve answers probes at the address, promotes the member, and keeps etcd's
 // configuration true, until the context ends. /readyz answers 200 if the member serves a
 // linearizable read, 503 with the reason if not; /healthz always answers 200. /old-entries is
-// for AskOldEntries, /damage for AskDamage, /disk for AskDisk, and /store for AskStore.
+// for AskOldEntries, /damage for AskDamage, /disk for AskDisk, /status for AskStatus, and /store for AskStore.
 func (a *Agent) Serve(ctx context.Context, address string) error {
 	if _, _, err := a.load(); err != nil {
 		return err
 	}
+	a.obstacles = &obstacles{}
 	var err error
 	if a.beside, _, err = net.SplitHostPort(address); err == nil {
 		err = serve(ctx, address, a.routes(ctx), a.Promote, a.Keep, a.Sweep, a.expireHosts)
@@ -75,7 +76,8 @@ func serve(ctx context.Context, address string, handler http.Handler, tasks ...f
 func (a *Agent) routes(ctx context.Context) http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusOK) })
-	mux.Handle("GET /readyz", readyHandler(ctx, a.Ready))
+	mux.Handle("GET /readyz", readyHandler(ctx, a.obstacles.recording(a.Ready)))
+	mux.Handle("GET "+statusPath, a.statusHandler(true))
 	mux.Handle("GET "+oldEntriesPath, &cachedAnswer{keep: foundFor, read: func() any { return witnessAnswer(a.oldEntries(ctx)) }})
 	mux.Handle("GET "+damagePath, &cachedAnswer{keep: damageFor, read: func() any { return witnessAnswer(a.damage(ctx)) }})
 	mux.Handle("GET "+diskPath, a.diskHandler(ctx, true))
