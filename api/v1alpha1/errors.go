@@ -74,6 +74,8 @@ const (
 	ErrOptions ErrorCode = "ERR_OPTIONS"
 	// ErrWriteSecret means that a Secret for spec.etcd.tls or spec.etcd.auth could not be written.
 	ErrWriteSecret ErrorCode = "ERR_WRITE_SECRET" //nolint:gosec // It is no credential.
+	// ErrTooLarge means that the Etcd object is too large for the controller to read.
+	ErrTooLarge ErrorCode = "ERR_TOO_LARGE"
 	// ErrReconcile means that the last reconcile failed, usually on a request to the API server.
 	ErrReconcile ErrorCode = "ERR_RECONCILE"
 )

@@ -84,7 +84,7 @@ func (r *Reconciler) Setup(m ctrl.Manager) error {
 			return err
 		}
 	}
-	return workers.Complete(b, r, "Etcds")
+	return workers.Complete(b, reconcile.Func(r.reconcileUnlessOversized), "Etcds")
 }
 
 // instance is the Etcd that a pod or a claim belongs to, by its label.

@@ -13,11 +13,16 @@ import (
 // ReportError writes the error of a failed reconcile into the stored status. The rest of the status
 // stays as it was, because the reconcile may not have observed anything.
 func (r *Reconciler) ReportError(ctx context.Context, err error) error {
+	return r.ReportFailure(ctx, state.Failure{Code: v1alpha1.ErrReconcile, Text: "The reconcile failed: " + conditions.Sentence(err) + " Quorate will retry."})
+}
+
+// ReportFailure is ReportError for a failure with a code of its own.
+func (r *Reconciler) ReportFailure(ctx context.Context, failure state.Failure) error {
 	out := r.Out
 	out.Reset(out.Stored)
-	out.Pending, out.Failures = nil, []state.Failure{{Code: v1alpha1.ErrReconcile, Text: "The reconcile failed: " + conditions.Sentence(err) + " Quorate will retry."}}
+	out.Pending, out.Failures = nil, []state.Failure{failure}
 	for _, e := range out.Status.LastErrors {
-		if e.Code != v1alpha1.ErrReconcile {
+		if e.Code != v1alpha1.ErrReconcile && e.Code != v1alpha1.ErrTooLarge {
 			out.Fail(e.Code, e.Description)
 		}
 	}
